@@ -64,7 +64,7 @@ func TestComparison_WarnsOfVariantsThatAMergeLeaves(t *testing.T) {
 	for text, want := range map[string]string{
 		"id,size,price\na,L,35\n":        `the variants of 1 item, which repeat "price"`,
 		"id,title\na,Scarf\n":            "",
-		"id,size,price\na,S,31\na,,35\n": "",
+		"id,size,price\na,S,31\na,,35\n": "keeps only the filled cells",
 	} {
 		c := catalog(t, text, Choices{Merge: true}).Compare()
 		c.Add("a", []byte(`{"title":"A","size":"S","price":30,"variants":[{"size":"S","price":30},{"size":"L","price":32}]}`))

@@ -28,13 +28,21 @@ type Comparison struct {
 	// outdated counts the items whose variants a merge leaves as they are, although it changes the attributes in stale.
 	outdated uint64
 	stale    map[string]bool
+	// replaced counts the items whose variants a merge replaces. The old ones have the attributes in lost, and the rows do not.
+	replaced uint64
+	lost     map[string]bool
+	// unvaried has the attributes that the file puts into variants, and that other items have only outside of them.
+	unvaried map[string]bool
 	// uncleared counts, by attribute, the items that keep it in a merge although their cell is empty.
 	uncleared map[string]uint64
 }
 
 // Compare returns the comparison of c with a collection that has no items yet.
 func (c *Catalog) Compare() *Comparison {
-	return &Comparison{file: c, Dropped: map[string]uint64{}, stale: map[string]bool{}, uncleared: map[string]uint64{}}
+	return &Comparison{
+		file: c, Dropped: map[string]uint64{}, uncleared: map[string]uint64{},
+		stale: map[string]bool{}, lost: map[string]bool{}, unvaried: map[string]bool{},
+	}
 }
 
 // IDs returns the ids of the file that are greater than after, in no order.
@@ -57,7 +65,7 @@ func (c *Comparison) Add(id string, attrs []byte) {
 			c.Missing = append(c.Missing, id)
 		}
 		if c.stock.items < api.MaxListLimit { // A sample shows what is usual.
-			c.stock.Add(attrs)
+			c.noteUnvaried(c.stock.Add(attrs))
 		}
 		return
 	}
@@ -66,6 +74,8 @@ func (c *Comparison) Add(id string, attrs []byte) {
 	hasRows := given.has(c.file.runes[variantsName])
 	if choices.Merge && !hasRows {
 		c.compareVariants(id, values[variantsName], given)
+	} else if choices.Merge && !c.file.kinds.Has(variantsName) {
+		c.noteReplaced(values[variantsName], given)
 	}
 
 	loses := false
@@ -82,6 +92,29 @@ func (c *Comparison) Add(id string, attrs []byte) {
 	}
 	if loses {
 		c.Losing++
+	}
+}
+
+// noteUnvaried notes the attributes of an item outside of the file that a filter on variants will not find.
+func (c *Comparison) noteUnvaried(values map[string]json.RawMessage) {
+	varied := variantNames(values[variantsName])
+	for name, varies := range c.file.varying {
+		if varies && values[name] != nil && !varied[name] && !c.file.mapping.choices.DeleteMissing {
+			c.unvaried[name] = true
+		}
+	}
+}
+
+// noteReplaced notes what the variants of an item lose when the rows of a merge replace them. Nothing says which row is which variant.
+func (c *Comparison) noteReplaced(variants []byte, given shape) {
+	names := variantNames(variants)
+	if len(names) > 0 {
+		c.replaced++
+	}
+	for name := range names {
+		if !given.has(c.file.runes[name]) {
+			c.lost[name] = true
+		}
 	}
 }
 
@@ -141,8 +174,18 @@ func (c *Comparison) Warnings() (warnings []string) {
 		warn("an empty cell leaves %q as it is, in %s; --clear-empty %s removes it", name, words.Plural(c.uncleared[name], "item"), words.Quote(name))
 	}
 	if c.outdated > 0 {
-		warn("the merge does not change the variants of %s, which repeat %s; give such an item a row for each variant",
+		warn("the merge does not change the variants of %s, which repeat %s; give such an item a complete row for each variant",
 			words.Plural(c.outdated, "item"), quoted(slices.Sorted(maps.Keys(c.stale))))
+	}
+	if c.replaced > 0 {
+		warn("the rows replace all variants of %s, also in a merge, so a variant keeps only the filled cells of its row", words.Plural(c.replaced, "item"))
+	}
+	if len(c.lost) > 0 {
+		warn("the variants lose %s; add these columns to the file", quoted(slices.Sorted(maps.Keys(c.lost))))
+	}
+	if len(c.unvaried) > 0 {
+		warn("other items have %s only outside of %q, so a filter on variants misses them; import their file again after this one",
+			quoted(slices.Sorted(maps.Keys(c.unvaried))), variantsName)
 	}
 	spellings := map[string]string{}
 	for _, name := range c.file.kinds.names() {

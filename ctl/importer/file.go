@@ -21,6 +21,8 @@ type File struct {
 	ahead  []readRow // Sample has read these rows, and next has not returned them yet.
 	cells  []string  // Those of the last row, if it came from ahead.
 
+	itemless uint64 // The events that read has left out.
+
 	catalog        *Catalog    // Nil: each row stands for itself.
 	group          []table.Row // The rows of an item so far, if it has several.
 	rows, groupEnd uint64      // The numbers of the last row that nextItem has read, and of the last row of the group.
@@ -69,11 +71,22 @@ func (f *File) KeepTypes(types map[string]table.Type) {
 func (f *File) next() (table.Row, error) {
 	if len(f.ahead) == 0 {
 		f.cells = nil
-		return f.reader.Next()
+		return f.read()
 	}
 	r := f.ahead[0]
 	f.ahead, f.cells = f.ahead[1:], r.cells
 	return r.row, r.err
+}
+
+// read returns the next row of the file. Where events list their items in an array, it leaves out those without any, such as page views.
+func (f *File) read() (table.Row, error) {
+	for {
+		row, err := f.reader.Next()
+		if err != nil || f.Kind != Signals || !table.Repeats(f.Columns[Item]) || f.filled(row, Item) {
+			return row, err
+		}
+		f.itemless++
+	}
 }
 
 // lastCells returns the cells of the row that next has just returned.
@@ -91,7 +104,7 @@ const sampleReach = 100
 // methods that read rows.
 func (f *File) Sample(n int) (rows []table.Row, _ error) {
 	for len(rows) < n && len(f.ahead) < sampleReach {
-		row, err := f.reader.Next()
+		row, err := f.read()
 		row = row.Clone()
 		f.ahead = append(f.ahead, readRow{row: row, err: err})
 		if err == nil {

@@ -28,17 +28,25 @@ func (s *Stock) Add(attrs []byte) (values map[string]json.RawMessage) {
 		s.addValue(name, v)
 	}
 
+	if s.varying == nil {
+		s.varying = map[string]bool{}
+	}
+	maps.Copy(s.varying, variantNames(values[variantsName]))
+	return values
+}
+
+// variantNames returns the attributes that the objects in a list of variants have.
+func variantNames(list []byte) map[string]bool {
 	var variants []map[string]json.RawMessage
-	_ = json.Unmarshal(values[variantsName], &variants) // Anything else is no list of variants.
+	_ = json.Unmarshal(list, &variants) // Anything else is no list of variants.
+
+	names := map[string]bool{}
 	for _, variant := range variants {
-		if s.varying == nil {
-			s.varying = map[string]bool{}
-		}
 		for name := range variant {
-			s.varying[name] = true
+			names[name] = true
 		}
 	}
-	return values
+	return names
 }
 
 func (s *Stock) addValue(name string, v []byte) {

@@ -12,6 +12,7 @@ import (
 
 	"github.com/tidaldb/tidal/ctl/importer/table"
 	"github.com/tidaldb/tidal/daemon/api"
+	"github.com/tidaldb/tidal/tui/words"
 )
 
 const (
@@ -63,7 +64,7 @@ type Survey struct {
 	// Aliases are the names that an import of the file leaves, and Probes those that an earlier import of it may have left.
 	Aliases, Probes []string
 
-	// Warnings are sentences about ratings that alone would be read differently.
+	// Warnings are sentences about events that are left out, and about ratings that alone would be read differently.
 	Warnings []string
 
 	ratings ratingBands
@@ -87,6 +88,9 @@ func (f *File) Survey(now time.Time) (*Survey, error) {
 			e, err = f.event(row)
 		}
 		if errors.Is(err, io.EOF) {
+			if f.itemless > 0 {
+				s.Warnings = append(s.Warnings, fmt.Sprintf("the import leaves out %s without an item in %q", words.Plural(f.itemless, "event"), f.Columns[Item]))
+			}
 			return s, s.settleRatings(f.Mapping)
 		} else if err != nil {
 			bad, ok := errors.AsType[*table.RowError](err)

@@ -138,6 +138,15 @@ func TestImport_FiltersCountWhatTheExportOfAShopSays(t *testing.T) {
 		i.counts(shop, `"variants.option1 value":L`, all, false, large)
 		i.counts(shop, `"variants.variant price":9..1000`, all, false, cheap)
 
+		load(shop, "Handle,Variant Price\np0,1.00\np0,2.00\n", "--merge --repeated-ids variants --dry-run", "variants lose", "option1 value")
+
+		// The first file does not show that the shop has variants.
+		late := fmt.Sprint("late", seed)
+		load(late, shopify(all[:1]), "")
+		load(late, shopify(all[1:]), "", "import their file again")
+		load(late, shopify(all[:1]), "")
+		i.counts(late, `"variants.option1 value":L`, all, false, large)
+
 		load(woo, wooCommerce(all), "")
 		i.counts(woo, `"regular price":9..1000`, all, true, cheap)
 		load(feed, merchant(all), "", "become numbers")
@@ -199,11 +208,12 @@ func TestImport_HistoriesAreWhatTheExportOfAnalyticsSays(t *testing.T) {
 			"type": "track", "event": kinds[kind][1], "timestamp": at, "userId": account, "anonymousId": fmt.Sprint("visitor", visitor), "properties": properties,
 		})
 	}
+	fmt.Fprintf(&ga4, `{"event_timestamp":"%d","event_name":"page_view","user_id":"(not set)","user_pseudo_id":"visitor3","items":[]}`, time.Now().UnixMicro())
 	i.write("ga4.ndjson", ga4.String())
 	i.write("segment.ndjson", segment.String())
 
 	i.run(0, "import signals ga4.ndjson --dry-run --item-column items.0.item_id", "only the first element", "items.*.item_id")
-	i.run(0, "import signals ga4.ndjson --dry-run --item-column items.*.item_id", fmt.Sprint(anonymous, " of "), "--user-column user_id,user_pseudo_id")
+	i.run(0, "import signals ga4.ndjson --dry-run --item-column items.*.item_id", fmt.Sprint(anonymous, " of "), "--user-column user_id,user_pseudo_id", "leaves out 1 event")
 	for collection, flags := range map[string]string{
 		"ga4":     "--item-column items.*.item_id --user-column user_id,user_pseudo_id",
 		"segment": "--item-column properties.product_id,properties.products.*.product_id --user-column userId,anonymousId",

@@ -328,7 +328,7 @@ func (c *column) notes(opts *Options) []string {
 	inferredText := c.Type == Text && !c.chosen
 	switch {
 	case c.kept && c.Type == Text && e.numbers == e.values && e.priced.line > 0:
-		add("Column %q is text, like its earlier values, so no range finds amounts such as %s; --number %s reads them.", c.Name, e.priced, name)
+		add("Column %q is text, like its earlier values, so ranges of amounts such as %s are wrong; --number %s reads them.", c.Name, e.priced, name)
 	case c.kept:
 		add("Column %q has the type %s, like its earlier values; --text, --number and --list choose another.", c.Name, c.Type)
 	case inferredText && e.numbers == e.values && e.code.areCodes(c.Name):
@@ -342,7 +342,7 @@ func (c *column) notes(opts *Options) []string {
 	case c.Type == Number && !c.chosen && e.priced.line > 0:
 		add("Column %q has amounts such as %s, which become numbers without the currency; --text %s keeps them.", c.Name, e.priced, name)
 	case c.Type == Any && !c.chosen && 2*e.numbers >= e.values && e.priced.line > 0:
-		add("Column %q has amounts such as %s, which stay text, so no range finds them; --number %s converts them.", c.Name, e.priced, name)
+		add("Column %q has amounts such as %s, which stay text, so ranges of them are wrong; --number %s converts them.", c.Name, e.priced, name)
 	case c.Type == Any && !c.chosen && e.codes == 0 && 2*e.numbers >= e.values && e.quoted.line > 0:
 		add("Column %q has numbers in quotes, such as %s, which stay text; --number %s converts them.", c.Name, e.quoted, name)
 	case inferredText && e.numbers == e.values && e.byPoint.line > 0 && e.byComma.line > 0:

@@ -2,6 +2,7 @@ package table
 
 import (
 	"bytes"
+	"regexp"
 	"slices"
 	"strconv"
 	"strings"
@@ -69,40 +70,52 @@ func appendNumber(dst, b []byte, mark byte) ([]byte, numberKind) {
 	return appendPlainNumber(dst, b, mark)
 }
 
-// currencyCodeLetters is the length of a code of ISO 4217.
-const currencyCodeLetters = 3
+// maxCurrencyBytes bounds the spelling of a currency.
+const maxCurrencyBytes = 8
 
-// withoutCurrency returns b without the sign or the code of a currency at one of its ends, and that currency, if any.
+// currencySign matches the sign of a currency, which may follow the letters of a country as in R$, and the common abbreviations.
+var currencySign = regexp.MustCompile(`^(?:[A-Z]{0,3}\p{Sc}|(?:[Kk]r|zł|Kč|lei|лв|руб|грн|Rs|Rp|Fr)\.?|円|元|원)$`)
+
+// withoutCurrency returns b without the currency at one of its ends, and that currency, if any.
 func withoutCurrency(b []byte) (amount []byte, currency string) {
-	i := bytes.IndexFunc(b, func(r rune) bool { return r == '$' || r >= utf8.RuneSelf && unicode.Is(unicode.Sc, r) })
-	_, size := utf8.DecodeRune(b[max(i, 0):])
-	if i < 0 {
-		i, size = bytes.IndexFunc(b, func(r rune) bool { return r >= 'A' && r <= 'Z' }), currencyCodeLetters
-		if i < 0 || !isCurrencyCode(b, i) {
-			return b, ""
-		}
+	outsideAmount := func(r rune) bool {
+		return !unicode.IsDigit(r) && !unicode.IsSpace(r) && !strings.ContainsRune(".,'’()+-−，．", r)
 	}
-
-	before, after := bytes.TrimSpace(b[:i]), bytes.TrimSpace(b[i+size:])
-	if len(after) > 0 && len(before) > 0 && string(before) != "-" {
+	start := bytes.IndexFunc(b, outsideAmount)
+	if start < 0 || len(b) > maxTimeLength {
 		return b, ""
 	}
-	return slices.Concat(before, after), string(b[i : i+size])
+	last := bytes.LastIndexFunc(b, outsideAmount)
+	_, size := utf8.DecodeRune(b[last:])
+	end := last + size
+	if bytes.HasPrefix(b[end:], []byte(".")) && currencySign.Match(b[start:end+1]) {
+		end++
+	}
+
+	before, unit, after := bytes.TrimSpace(b[:start]), b[start:end], bytes.TrimSpace(b[end:])
+	if len(unit) > maxCurrencyBytes || len(after) > 0 && len(before) > 0 && string(before) != "-" {
+		return b, ""
+	}
+
+	amount = slices.Concat(before, after)
+	isCode := isCurrencyCode(string(unit))
+	if !isCode && !currencySign.Match(unit) {
+		return b, ""
+	}
+
+	// Without a decimal mark, "PEN12" may be a SKU, and "12 AWG" is a wire.
+	isAttached := len(amount)+len(unit) == len(b)
+	inLetters := unit[0] < utf8.RuneSelf && !bytes.ContainsFunc(unit, unicode.IsSymbol)
+	if !bytes.ContainsAny(amount, ".,") && (isAttached && inLetters || isOneOf(unit, "ALL", "AWG", "CUP", "GEL", "MOP", "PEN", "TOP")) {
+		return b, ""
+	}
+	return amount, string(unit)
 }
 
-// isCurrencyCode reports whether a code such as USD begins at b[i], with a space between it and the rest. "PEN12" may be a SKU.
-func isCurrencyCode(b []byte, i int) bool {
-	end := i + currencyCodeLetters
-	if end > len(b) || len(b) > maxTimeLength || !bytes.Equal(b[i:end], bytes.ToUpper(b[i:end])) {
-		return false
-	}
-	last, _ := utf8.DecodeLastRune(b[:i])
-	first, _ := utf8.DecodeRune(b[end:])
-	if !unicode.IsSpace(last) && !unicode.IsSpace(first) {
-		return false
-	}
-	_, err := iso4217.ParseISO(string(b[i:end]))
-	return err == nil
+// isCurrencyCode reports whether s is a code of ISO 4217, such as USD.
+func isCurrencyCode(s string) bool {
+	_, err := iso4217.ParseISO(s)
+	return err == nil && s == strings.ToUpper(s)
 }
 
 func appendPlainNumber(dst, b []byte, mark byte) ([]byte, numberKind) {
@@ -174,10 +187,10 @@ func isOneOf(b []byte, words ...string) bool {
 	return false
 }
 
-// IsMissing recognizes the placeholders that databases, R, pandas and spreadsheets write for a missing value.
+// IsMissing recognizes the placeholders that databases, R, pandas, spreadsheets and analytics write for a missing value.
 func IsMissing(b []byte) bool {
 	return len(b) == 0 || !isDigit(b[0]) && isOneOf(b, "-", "na", "n/a", "nan", "nat", "null", "none", `\n`, "<na>",
-		"#n/a", "#div/0!", "#value!", "#ref!", "#num!", "#name?")
+		"#n/a", "#div/0!", "#value!", "#ref!", "#num!", "#name?", "undefined", "(not set)")
 }
 
 // parseBoolean also reads the words that spreadsheets write in German, French and Spanish.

@@ -23,6 +23,9 @@ import (
 // each stands for the elements of an array in a path.
 const each = ".*"
 
+// Repeats reports whether the name of a column has a path to each element of an array.
+func Repeats(name string) bool { return strings.Contains(name, each) || strings.Contains(name, "[]") }
+
 // findDerived adds a derived column. It returns nil if the look-ahead lacks a part of it.
 func (r *Reader) findDerived(name string) *column {
 	if r.started {

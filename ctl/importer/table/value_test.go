@@ -13,6 +13,7 @@ func TestColumns_Types(t *testing.T) {
 		{name: "a year in brackets", file: "n\n(1995)\n", want: rows(`n="(1995)"`)},
 		{name: "currency", file: "a;b\n$1,5;1,5 €\n$2;-£3\n", opts: Options{Numbers: rows("b")}, want: rows(`a=1.5 b=1.5`, `a=2 b=-3`)},
 		{name: "currency code", file: "a\tb\n1,200.50 USD\tEUR 3\n2 USD\t4\n", want: rows(`a=1200.5 b=3`, `a=2 b=4`)},
+		{name: "local currencies", file: "a\tb\tc\td\te\n1 299 kr.\tR$ 12,50\t12,50 zł\tUS$5.25\t15.75USD\n", want: rows(`a=1299 b=12.5 c=12.5 d=5.25 e=15.75`)},
 		{name: "two currencies", file: "a\n1 USD\n2 EUR\n", want: rows(`a="1 USD"`, `a="2 EUR"`)},
 		{name: "no currencies", file: "a,b,c\n12 AWG,PEN12,5 Cup\n", want: rows(`a="12 AWG" b="PEN12" c="5 Cup"`)},
 		{name: "leading zero", file: "n\n12\n007\n", want: rows(`n="12"`, `n="007"`)},
