@@ -16,7 +16,7 @@ const (
 	MaxPageSignals = 100
 )
 
-// Scope is what a scoped token limits its key to. The token is a JWT with the algorithm HS256, whose header has the name of the key
+// Scope is what a scoped token limits its key to. The token is a JWT with HS256, HS384 or HS512, whose header has the name of the key
 // as kid, and whose claims are these fields and exp.
 type Scope struct {
 	// Collections are those that the token may use, at least one.

@@ -8,6 +8,7 @@ import (
 	"maps"
 	"slices"
 	"strings"
+	"time"
 
 	"github.com/golang-jwt/jwt/v5"
 
@@ -45,10 +46,13 @@ func (c *claims) UnmarshalJSON(b []byte) error {
 // latestExpiry is in Unix seconds. JavaScript counts in milliseconds, and such a token would never expire.
 const latestExpiry = 1e11
 
-var tokenParser = jwt.NewParser(jwt.WithValidMethods([]string{jwt.SigningMethodHS256.Alg()}), jwt.WithExpirationRequired())
+// earlyBy is how far nbf may be ahead. Libraries set it to the present of the backend, whose clock may be fast.
+const earlyBy = time.Minute
+
+var tokenParser = jwt.NewParser(jwt.WithValidMethods([]string{"HS256", "HS384", "HS512"}), jwt.WithExpirationRequired(), jwt.WithLeeway(earlyBy))
 
 // errSignature does not say whether a key has the name, because anybody may ask.
-var errSignature = fmt.Errorf("it is not signed with HS256 and a key of at least %d bytes whose name is the kid of its header", api.MinSigningKeyBytes)
+var errSignature = fmt.Errorf("it is not signed with HS256, HS384 or HS512 and a key of at least %d bytes whose name is the kid of its header", api.MinSigningKeyBytes)
 
 // Verify returns the scope of a token, and the key that has signed it. Of the roles of that key, the token has only Search, which
 // Read includes, and Signal. The error says why the token is not valid now, and contains no secret.
@@ -58,7 +62,7 @@ func (k *Keys) Verify(token string) (Principal, api.Scope, error) {
 	}
 	var c claims
 	var parent Principal
-	_, err := tokenParser.ParseWithClaims(token, &c, func(t *jwt.Token) (any, error) {
+	parsed, err := tokenParser.ParseWithClaims(token, &c, func(t *jwt.Token) (any, error) {
 		var signers jwt.VerificationKeySet
 		for _, key := range k.all { // Keys that share a name have the same roles.
 			if t.Header["kid"] == key.Name && len(key.secret) >= api.MinSigningKeyBytes {
@@ -70,8 +74,8 @@ func (k *Keys) Verify(token string) (Principal, api.Scope, error) {
 	if errors.Is(err, jwt.ErrTokenUnverifiable) || errors.Is(err, jwt.ErrTokenSignatureInvalid) {
 		err = errSignature
 	}
-	if err == nil && c.ExpiresAt.Unix() > latestExpiry {
-		err = errors.New("its claim exp is after the year 5000; expected Unix seconds, not milliseconds")
+	if err == nil {
+		err = checkSigned(parsed.Header, c.ExpiresAt.Time)
 	}
 	if err != nil {
 		return Principal{}, api.Scope{}, err
@@ -85,4 +89,17 @@ func (k *Keys) Verify(token string) (Principal, api.Scope, error) {
 	}
 	c.User = c.Subject
 	return p, c.Scope, c.Check()
+}
+
+// checkSigned has the checks of a token that the parser leaves out.
+func checkSigned(header map[string]any, expires time.Time) error {
+	switch _, critical := header["crit"]; {
+	case critical:
+		return errors.New("its header has crit, and no extension is understood")
+	case !time.Now().Before(expires): // The leeway of the parser is only meant for nbf.
+		return jwt.ErrTokenExpired
+	case expires.Unix() > latestExpiry:
+		return errors.New("its claim exp is after the year 5000; expected Unix seconds, not milliseconds")
+	}
+	return nil
 }

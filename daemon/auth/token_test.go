@@ -1,6 +1,7 @@
 package auth
 
 import (
+	"crypto/ed25519"
 	"maps"
 	"reflect"
 	"strings"
@@ -56,9 +57,25 @@ func TestVerify_GivesTheScopeAndAtMostTwoRoles(t *testing.T) {
 	}
 }
 
+func TestVerify_TakesWhatCommonLibrariesMake(t *testing.T) {
+	for _, method := range []jwt.SigningMethod{jwt.SigningMethodHS256, jwt.SigningMethodHS384, jwt.SigningMethodHS512} {
+		token := signed(t, method, "shop", []byte(shopKey), jwt.MapClaims{"nbf": time.Now().Unix() + 10, "iat": time.Now().Unix() + 10})
+		if _, _, err := signingKeys(t).Verify(token); err != nil {
+			t.Errorf("%s, from a backend whose clock is fast: %v", method.Alg(), err)
+		}
+	}
+}
+
 func TestVerify_Refuses(t *testing.T) {
 	keys, hs256 := signingKeys(t), jwt.SigningMethodHS256
 	with := func(changes jwt.MapClaims) string { return signed(t, hs256, "shop", []byte(shopKey), changes) }
+	extended := jwt.NewWithClaims(hs256, jwt.MapClaims{"exp": 4e9, "collections": []string{"films"}})
+	extended.Header["kid"], extended.Header["crit"] = "shop", []string{"b64"}
+	critical, err := extended.SignedString([]byte(shopKey))
+	if err != nil {
+		t.Fatal(err)
+	}
+
 	for name, c := range map[string]struct{ token, want string }{
 		"another key":        {signed(t, hs256, "shop", []byte(writerKey), nil), "not signed"},
 		"an unknown name":    {signed(t, hs256, "nobody", []byte(shopKey), nil), "not signed"},
@@ -66,7 +83,11 @@ func TestVerify_Refuses(t *testing.T) {
 		"a list as kid":      {signed(t, hs256, []string{"shop"}, []byte(shopKey), nil), "not signed"},
 		"a short key":        {signed(t, hs256, "short", []byte(shortKey), nil), "at least 32 bytes"},
 		"no signature":       {signed(t, jwt.SigningMethodNone, "shop", jwt.UnsafeAllowNoneSignatureType, nil), "not signed"},
-		"another algorithm":  {signed(t, jwt.SigningMethodHS512, "shop", []byte(shopKey), nil), "HS256"},
+		"another algorithm":  {signed(t, jwt.SigningMethodEdDSA, "shop", ed25519.NewKeyFromSeed(make([]byte, ed25519.SeedSize)), nil), "HS256"},
+		"an extension":       {critical, "crit"},
+		"an empty Filter":    {with(jwt.MapClaims{"Filter": ""}), "Filter is empty"},
+		"null as Attributes": {with(jwt.MapClaims{"Attributes": []string(nil)}), "Attributes is empty"},
+		"null as signals":    {with(jwt.MapClaims{"signals": []string(nil)}), "signals is empty"},
 		"expired":            {with(jwt.MapClaims{"exp": time.Now().Unix() - 1}), "expired"},
 		"milliseconds":       {with(jwt.MapClaims{"exp": time.Now().UnixMilli()}), "seconds"},
 		"not yet valid":      {with(jwt.MapClaims{"nbf": time.Now().Unix() + 600}), "not valid yet"},
