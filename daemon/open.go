@@ -420,6 +420,7 @@ func (d *Daemon) makeSurface() error {
 		Self: d.self, Cluster: cluster, Data: d.data, Ops: d.ops, Client: d.proxy,
 		Request: c.Forward.Request, Feeds: feeds, Election: time.Duration(c.Election.ElectionTicks) * c.Election.Tick, Events: d.hub, Access: httpd.Access{PeerKeys: d.peerKeys, Origins: c.HTTP.CORSOrigins}, Ack: c.Replication.Ack, Logger: d.log, Metrics: d.registry,
 	}
+	h.KeepAlive = c.HTTP.IdleTimeout
 	h.Rates, h.Slow, h.Logs = c.HTTP.Rates, c.Log.Slow, d.opts.Logs
 	h.Serves = func() bool { return d.member.Progress().Serves }
 	h.Setup = func(ctx context.Context, check bool) (r api.SetupReport, err error) {

@@ -29,6 +29,13 @@ type renewingTransport struct {
 	current *http.Transport
 }
 
+const (
+	// idleConnections is how many concurrent callers keep their connections to a member.
+	idleConnections = 1024
+	// idleTimeout is below the default of the members, so that a request seldom meets a connection that is being closed.
+	idleTimeout = 90 * time.Second
+)
+
 // RoundTrip implements http.RoundTripper.
 func (t *renewingTransport) RoundTrip(req *http.Request) (*http.Response, error) {
 	return t.transport().RoundTrip(req)
@@ -53,6 +60,8 @@ func (t *renewingTransport) transport() *http.Transport {
 		TLSHandshakeTimeout:   EndpointTimeout,
 		TLSClientConfig:       config.Clone(), // The transport adds its protocols to it.
 		ForceAttemptHTTP2:     true,
+		MaxIdleConnsPerHost:   idleConnections,
+		IdleConnTimeout:       idleTimeout,
 		ResponseHeaderTimeout: t.headerTimeout,
 	}
 	return t.current

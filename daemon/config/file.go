@@ -110,7 +110,8 @@ type document struct {
 		MaxDuration setting[time.Duration] `yaml:"max_duration"`
 	} `yaml:"drills"`
 	HTTP struct {
-		CORSOrigins setting[[]string] `yaml:"cors_origins"`
+		CORSOrigins setting[[]string]      `yaml:"cors_origins"`
+		IdleTimeout setting[time.Duration] `yaml:"idle_timeout"`
 	} `yaml:"http"`
 	Auth struct {
 		PeerKeyFile setting[string]         `yaml:"peer_key_file"`

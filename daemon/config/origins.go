@@ -3,6 +3,7 @@ package config
 import (
 	"net/url"
 	"strings"
+	"time"
 )
 
 // EnvCORSOrigins names the variable that replaces http.cors_origins. Its origins are separated by commas.
@@ -16,6 +17,8 @@ type HTTP struct {
 	// CORSOrigins are the sites whose pages may call the API, as browsers write them in the header Origin, or AnyOrigin.
 	// Empty: none may.
 	CORSOrigins []string
+	// IdleTimeout is how long a connection may wait for its next request: 1 s to 24 h.
+	IdleTimeout time.Duration
 	// Rates are the requests per second that API keys may send to this member, by their names: 1 to 1,000,000.
 	Rates map[string]int
 }
@@ -27,7 +30,7 @@ func (doc *document) http(getenv func(string) string, hasKeys bool, ps *problems
 	if list := getenv(EnvCORSOrigins); list != "" {
 		origins, where = strings.Fields(strings.ReplaceAll(list, ",", " ")), Problem{Key: EnvCORSOrigins}
 	}
-	var h HTTP
+	h := HTTP{IdleTimeout: doc.HTTP.IdleTimeout.within(ps, "http.idle_timeout", 2*time.Minute, time.Second, 24*time.Hour)}
 	for name, rate := range doc.Auth.Rates.value {
 		h.Rates = doc.Auth.Rates.value // It stays nil if the file has an empty map.
 		setting[int]{rate, doc.Auth.Rates.line}.within(ps, "auth.rates."+name, 0, 1, 1_000_000)

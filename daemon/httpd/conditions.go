@@ -14,8 +14,8 @@ var (
 	// tagList matches the value of If-Match or If-None-Match (RFC 9110, section 13.1), and listedTag one element of it.
 	tagList   = regexp.MustCompile(`^\*$|^[ \t,]*((W/)?"[^\x00- "\x7f]*"[ \t]*(,[ \t,]*|$))+$`)
 	listedTag = regexp.MustCompile(`^\*$|(W/)?"[^"]*"`)
-	// afterVersion matches the end of an entity tag that has more than a version.
-	afterVersion = regexp.MustCompile(`\.[\d.]+(")`)
+	// versionTag matches an entity tag of a member, also as proxies change it when they compress a response, and has its version.
+	versionTag = regexp.MustCompile(`(?:W/)?"(\d+)(?:\.[\d.]+)?(?:-(?:gzip|br|zstd|deflate))?"`)
 )
 
 // condition has the entity tags of If-Match and If-None-Match as they were sent. A header that is absent is nil.
@@ -43,8 +43,8 @@ func (r *request) readCondition(rt route) (err error) {
 	return err
 }
 
-// entityTags returns the elements of the header called name. Those of a change are reduced to their versions, so that signals do
-// not make it fail.
+// entityTags returns the elements of the header called name. Those of a change are reduced to their versions, so that neither
+// signals nor proxies make it fail.
 func (r *request) entityTags(name string, rt route) ([]string, error) {
 	text := strings.Join(r.Header[name], ",")
 	switch {
@@ -56,7 +56,7 @@ func (r *request) entityTags(name string, rt route) ([]string, error) {
 		return nil, api.BadField(name, `is %s; expected * or entity tags in quotes, like "17"`, quoted(text))
 	}
 	if !r.reads() {
-		text = afterVersion.ReplaceAllString(text, "$1")
+		text = versionTag.ReplaceAllString(text, `"$1"`)
 	}
 	return listedTag.FindAllString(text, -1), nil
 }

@@ -140,7 +140,7 @@ func TestConditions_OfChanges(t *testing.T) {
 			a.do("PUT", "/collections/c", `{"half_life":"1h","signals":{}}`)
 			tag, path := tagAt(t, a, tc.target), prefix+tc.path
 			for _, h := range [][]string{
-				{"If-Match", `"0"`}, {"If-Match", "W/" + tag}, {"If-None-Match", "*"}, {"If-None-Match", `"0", W/` + tag},
+				{"If-Match", `"0"`}, {"If-Match", `W/"0"`}, {"If-None-Match", "*"}, {"If-None-Match", `"0", W/` + tag},
 				{"If-Match", tag, "If-None-Match", tag},
 			} {
 				wantProblem(t, b.do(tc.method, path, tc.body, h...), api.CodePreconditionFailed)

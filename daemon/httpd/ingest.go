@@ -443,7 +443,6 @@ func (st *stream) write(v any) error {
 func (st *stream) open() error {
 	h := st.w.Header()
 	h.Set("Content-Type", api.NDJSONType)
-	h.Set("Cache-Control", "no-store")
 	h.Set("Connection", "close")
 	h.Set("X-Accel-Buffering", "no")
 	st.w.WriteHeader(http.StatusOK)

@@ -84,7 +84,6 @@ func (l lines) begin() {
 	if l.sse {
 		h.Set("Content-Type", api.EventStreamType)
 	}
-	h.Set("Cache-Control", "no-store")
 	h.Set("X-Accel-Buffering", "no") // a proxy that gathers would turn the stream into a page
 	l.w.WriteHeader(http.StatusOK)
 }

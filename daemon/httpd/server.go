@@ -61,6 +61,8 @@ type Options struct {
 	Client  *proxy.Client // required; its owner closes it after Stop
 	// Request is how long a forwarded request may take, unless it says more. 0: 5 s.
 	Request time.Duration
+	// KeepAlive is how long a connection may wait for its next request. 0: 2 minutes.
+	KeepAlive time.Duration
 	// Feeds is where change feeds read. Required.
 	Feeds *feed.Source
 	// Election is the election timeout. A member that has no majority for several of them tells the readers of feeds.
@@ -190,7 +192,7 @@ func New(opts Options) *Server {
 		ReadHeaderTimeout: readHeaderTimeout,
 		ReadTimeout:       readTimeout,
 		WriteTimeout:      writeTimeout,
-		IdleTimeout:       idleTimeout,
+		IdleTimeout:       cmp.Or(opts.KeepAlive, idleTimeout),
 		MaxHeaderBytes:    maxHeaderBytes,
 		ErrorLog:          slog.NewLogLogger(opts.Logger.Handler(), slog.LevelDebug), // about connections, not about us
 	}
@@ -366,6 +368,8 @@ func (s *Server) ServeHTTP(w http.ResponseWriter, r *http.Request) {
 		panic(http.ErrAbortHandler) // Stop has closed the connection already
 	}
 	defer s.mu.running.Done()
+	// Every response depends on the key of its request and on the moment. A cache with a default lifetime would give it to others.
+	w.Header().Set("Cache-Control", "no-store")
 	if p := r.URL.EscapedPath(); path.Clean(p) != p {
 		// The mux would redirect; a path that is not clean is no route.
 		r = r.Clone(r.Context())
