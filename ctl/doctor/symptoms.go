@@ -26,7 +26,7 @@ var symptoms = []Symptom{
 		Command: "tidalctl status",
 		Steps:   []string{"tidalctl status", "tidalctl wait --for=leader --timeout 2m"},
 		Alerts: []Alert{{
-			Expr:    `sum by (job) (tidal_replica_is_leader) == 0`,
+			Expr:    `sum by (namespace, job) (tidal_replica_is_leader) == 0`,
 			For:     "15s",
 			Summary: "{{ $labels.job }} has no leader: it takes no writes.",
 		}},
@@ -41,10 +41,10 @@ var symptoms = []Symptom{
 		Lead:    "To see which, and why:",
 		Command: "tidalctl requests",
 		Alerts: []Alert{{
-			Expr: `sum by (job) (rate(tidal_httpd_requests_total{status=~"5..", route!~"GET /readyz.*"}[5m])
-				    unless on (job, instance) tidal_member_role{role="non_voter"})
-				  / sum by (job) (rate(tidal_httpd_requests_total{route!~"GET /readyz.*"}[5m])
-				    unless on (job, instance) tidal_member_role{role="non_voter"}) > 0.05`,
+			Expr: `sum by (namespace, job) (rate(tidal_httpd_requests_total{status=~"5..", route!~"GET /readyz.*"}[5m])
+				    unless on (namespace, job, instance) tidal_member_role{role="non_voter"})
+				  / sum by (namespace, job) (rate(tidal_httpd_requests_total{route!~"GET /readyz.*"}[5m])
+				    unless on (namespace, job, instance) tidal_member_role{role="non_voter"}) > 0.05`,
 			For:     "5m",
 			Summary: "{{ $labels.job }} fails {{ $value | humanizePercentage }} of its requests.",
 		}},
@@ -59,7 +59,7 @@ var symptoms = []Symptom{
 		Command: "tidalctl status",
 		Alerts: []Alert{{
 			Note:    "always so in a cluster of one or two voters, or with shards.copies 1: silence it for those",
-			Expr:    `max by (job) (tidal_membership_spare_voters) == 0`,
+			Expr:    `max by (namespace, job) (tidal_membership_spare_voters) == 0`,
 			For:     "5m",
 			Summary: "One more failure stops the writes of {{ $labels.job }}, or leaves a shard without a copy.",
 		}},
@@ -81,7 +81,7 @@ var symptoms = []Symptom{
 			"if the two are unrelated: tidalctl members remove NAME, and give each its own peer key",
 		},
 		Alerts: []Alert{{
-			Expr:    `max by (job) (tidal_peer_other_cluster_members) > 0`,
+			Expr:    `max by (namespace, job) (tidal_peer_other_cluster_members) > 0`,
 			For:     "1m",
 			Summary: "{{ $labels.job }} meets another cluster at the address of a member: clients may write to both.",
 		}},
@@ -98,7 +98,7 @@ var symptoms = []Symptom{
 		Command: "tidalctl verify", Cures: true,
 		Steps: []string{"tidalctl verify", "tidalctl verify --trust NAME"},
 		Alerts: []Alert{{
-			Expr:    `max by (job) (tidal_replica_divergence_unresolved) == 1`,
+			Expr:    `max by (namespace, job) (tidal_replica_divergence_unresolved) == 1`,
 			For:     "5m",
 			Summary: "The members of {{ $labels.job }} have different data, and no majority agrees.",
 		}},
@@ -113,7 +113,7 @@ var symptoms = []Symptom{
 		Command: "tidalctl status",
 		Steps:   []string{"tidalctl members show NAME", "make room on that disk, or delete items or users; the member continues automatically"},
 		Alerts: []Alert{{
-			Expr:    `tidal_member_disk_full == 1 unless on (job, instance) tidal_member_role{role="non_voter"}`,
+			Expr:    `tidal_member_disk_full == 1 unless on (namespace, job, instance) tidal_member_role{role="non_voter"}`,
 			For:     "1m",
 			Summary: "The disk of {member} is full: it takes no writes.",
 		}},
@@ -133,7 +133,7 @@ var symptoms = []Symptom{
 			"if there is no backup either: tidalctl shards reset NUMBER",
 		},
 		Alerts: []Alert{{
-			Expr:    `max by (job) (tidal_shard_unavailable) > 0`,
+			Expr:    `max by (namespace, job) (tidal_shard_unavailable) > 0`,
 			For:     "1m",
 			Summary: "No copy of some shards of {{ $labels.job }} responds: feeds and searches lack their items.",
 		}},
@@ -152,7 +152,7 @@ var symptoms = []Symptom{
 		Steps:   []string{"check that Prometheus runs, and that it reaches the address metrics.bind of each member", "tidalctl doctor"},
 		Alerts: []Alert{{
 			Note: "a cluster that was there within a day: the other alerts need at least one of its members",
-			Expr: `(group by (job) (last_over_time(tidal_replica_is_leader[1d])) unless group by (job) (tidal_replica_is_leader))
+			Expr: `(group by (namespace, job) (last_over_time(tidal_replica_is_leader[1d])) unless group by (namespace, job) (tidal_replica_is_leader))
 				  or on () absent(tidal_replica_is_leader)`,
 			For:     "2m",
 			Summary: `No member of {{ or $labels.job "any cluster" }} responds to Prometheus.`,
@@ -173,7 +173,7 @@ var symptoms = []Symptom{
 			"if its disk is lost: tidalctl members replace NAME",
 		},
 		Alerts: []Alert{{
-			Expr:    `max by (job, peer) (tidal_peer_connected) == 0`,
+			Expr:    `max by (namespace, job, peer) (tidal_peer_connected) == 0`,
 			For:     "10m",
 			Summary: "No member of {{ $labels.job }} is connected to {peer}.",
 		}, {
@@ -234,7 +234,7 @@ var symptoms = []Symptom{
 		},
 		Alerts: []Alert{{
 			Note:    "sees only the starts that a scrape has met",
-			Expr:    `changes(process_start_time_seconds[10m]) >= 4 and on (job, instance) tidal_member_role`,
+			Expr:    `changes(process_start_time_seconds[10m]) >= 4 and on (namespace, job, instance) tidal_member_role`,
 			Summary: "{member} has restarted {{ $value }} times within ten minutes.",
 		}},
 	},
@@ -262,7 +262,7 @@ var symptoms = []Symptom{
 		holds:   "shards have all their copies",
 		Command: "tidalctl shards",
 		Alerts: []Alert{{
-			Expr:    `max by (job) (tidal_shard_short) > 0`,
+			Expr:    `max by (namespace, job) (tidal_shard_short) > 0`,
 			For:     "15m",
 			Summary: "Some shards of {{ $labels.job }} have fewer copies than they should.",
 		}},
@@ -276,7 +276,7 @@ var symptoms = []Symptom{
 		Command: "tidalctl verify",
 		Steps:   []string{"tidalctl shards", "replace the wrong one: tidalctl reseed NAME --shard NUMBER"},
 		Alerts: []Alert{{
-			Expr:    `max by (job) (tidal_shard_differs) > 0`,
+			Expr:    `max by (namespace, job) (tidal_shard_differs) > 0`,
 			For:     "10m",
 			Summary: "Copies of a shard of {{ $labels.job }} differ.",
 		}},
@@ -295,9 +295,9 @@ var symptoms = []Symptom{
 		Steps:   []string{"check the time synchronization of that member"},
 		Alerts: []Alert{{
 			Note: "by the clocks of all others: of two that differ, the third one tells which is wrong. Half of the round trip is the error of a measurement.",
-			Expr: `min by (job, peer) (abs(tidal_peer_clock_skew_seconds) - (tidal_peer_rtt_seconds / 2 or 0 * tidal_peer_clock_skew_seconds))
-				> on (job) group_left ()
-				(max by (job) (tidal_member_clock_max_drift_seconds) or {limit} * group by (job) (tidal_peer_clock_skew_seconds))`,
+			Expr: `min by (namespace, job, peer) (abs(tidal_peer_clock_skew_seconds) - (tidal_peer_rtt_seconds / 2 or 0 * tidal_peer_clock_skew_seconds))
+				> on (namespace, job) group_left ()
+				(max by (namespace, job) (tidal_member_clock_max_drift_seconds) or {limit} * group by (namespace, job) (tidal_peer_clock_skew_seconds))`,
 			For:     "10m",
 			Summary: "The clock of {peer} of {{ $labels.job }} is wrong by {{ $value | humanizeDuration }}.",
 		}},
@@ -332,7 +332,7 @@ var symptoms = []Symptom{
 		Command: "tidalctl why {member}",
 		Alerts: []Alert{{
 			Note:    "no write waits for a non-voter, so nothing else shows that one cannot keep up",
-			Expr:    `max by (job) (tidal_replica_commit_index) - on (job) group_right () tidal_replica_applied_index > {limit}`,
+			Expr:    `max by (namespace, job) (tidal_replica_commit_index) - on (namespace, job) group_right () tidal_replica_applied_index > {limit}`,
 			For:     "10m",
 			Summary: "{member} is {{ $value }} entries behind, so reads from it are old.",
 		}},
@@ -347,15 +347,15 @@ var symptoms = []Symptom{
 		Command: "tidalctl status",
 		Alerts: []Alert{{
 			Note:    "in the place of TidalDiskFull",
-			Expr:    `tidal_member_disk_full == 1 and on (job, instance) tidal_member_role{role="non_voter"}`,
+			Expr:    `tidal_member_disk_full == 1 and on (namespace, job, instance) tidal_member_role{role="non_voter"}`,
 			For:     "1m",
 			Label:   "cause: disk_full",
 			Summary: "The disk of the non-voter {member} is full. This affects its clients, not the majority.",
 		}, {
 			Note: "in the place of TidalRequestsFail",
-			Expr: `sum by (job, instance) (rate(tidal_httpd_requests_total{status=~"5..", route!~"GET /readyz.*"}[5m]))
-				  / sum by (job, instance) (rate(tidal_httpd_requests_total{route!~"GET /readyz.*"}[5m])) > 0.05
-				  and on (job, instance) tidal_member_role{role="non_voter"}`,
+			Expr: `sum by (namespace, job, instance) (rate(tidal_httpd_requests_total{status=~"5..", route!~"GET /readyz.*"}[5m]))
+				  / sum by (namespace, job, instance) (rate(tidal_httpd_requests_total{route!~"GET /readyz.*"}[5m])) > 0.05
+				  and on (namespace, job, instance) tidal_member_role{role="non_voter"}`,
 			For:     "5m",
 			Label:   "cause: requests_fail",
 			Summary: "The non-voter {member} fails {{ $value | humanizePercentage }} of its requests.",
@@ -379,8 +379,8 @@ var symptoms = []Symptom{
 		},
 		Alerts: []Alert{{
 			Note: "by the longest stage of the leader",
-			Expr: `max by (job) (tidal_member_progress_usual_seconds
-				    and on (job, instance) tidal_replica_is_leader == 1) > 0.5`,
+			Expr: `max by (namespace, job) (tidal_member_progress_usual_seconds
+				    and on (namespace, job, instance) tidal_replica_is_leader == 1) > 0.5`,
 			For:     "10m",
 			Summary: "One stage of a write takes {{ $value | humanizeDuration }} in {{ $labels.job }}.",
 		}},
@@ -408,7 +408,7 @@ var symptoms = []Symptom{
 		Lead:    "To see it:",
 		Command: "tidalctl feeds list",
 		Alerts: []Alert{{
-			Expr:    `max by (job, feed) (tidal_feed_state{state="expired"}) == 1`,
+			Expr:    `max by (namespace, job, feed) (tidal_feed_state{state="expired"}) == 1`,
 			For:     "1m",
 			Summary: "The change feed {{ $labels.feed }} of {{ $labels.job }} has expired: its consumer has missed changes, and must begin again with a snapshot.",
 		}},
@@ -426,7 +426,7 @@ var symptoms = []Symptom{
 		Lead:    "To see its error:",
 		Command: "tidalctl feeds list",
 		Alerts: []Alert{{
-			Expr:    `max by (job, feed) (tidal_feed_state{state=~"failing|failed"}) == 1`,
+			Expr:    `max by (namespace, job, feed) (tidal_feed_state{state=~"failing|failed"}) == 1`,
 			For:     "5m",
 			Summary: "The change feed {{ $labels.feed }} of {{ $labels.job }} is failing: its consumer reports an error, or a member cannot read it.",
 		}},
@@ -444,7 +444,7 @@ var symptoms = []Symptom{
 		Lead:    "To see it:",
 		Command: "tidalctl feeds list",
 		Alerts: []Alert{{
-			Expr:    `max by (job, feed) (tidal_feed_expiring) == 1`,
+			Expr:    `max by (namespace, job, feed) (tidal_feed_expiring) == 1`,
 			For:     "1m",
 			Summary: "The change feed {{ $labels.feed }} of {{ $labels.job }} is about to expire. Let its consumer catch up, or raise feeds.retain_bytes.",
 		}},
@@ -461,7 +461,7 @@ var symptoms = []Symptom{
 		Lead:    "To see it:",
 		Command: "tidalctl feeds list",
 		Alerts: []Alert{{
-			Expr:    `max by (job, feed) (tidal_feed_checkpoint_lag_seconds) > {limit} unless on (job, feed) tidal_feed_state{state="paused"}`,
+			Expr:    `max by (namespace, job, feed) (tidal_feed_checkpoint_lag_seconds) > {limit} unless on (namespace, job, feed) tidal_feed_state{state="paused"}`,
 			For:     "5m",
 			Summary: "The change feed {{ $labels.feed }} of {{ $labels.job }} has changes that its consumer has not confirmed for over ten minutes.",
 		}},
@@ -513,7 +513,7 @@ var symptoms = []Symptom{
 			"for collections or the clusters of a hub, delete unused ones",
 		},
 		Alerts: []Alert{{
-			Expr:    `100 * max by (job, limit) (tidal_member_limit_used_ratio{limit!~"collections|hub_clusters"}) > {limit}`,
+			Expr:    `100 * max by (namespace, job, limit) (tidal_member_limit_used_ratio{limit!~"collections|hub_clusters"}) > {limit}`,
 			For:     "1m",
 			Summary: "{{ $labels.job }} is near its limit of {{ $labels.limit }}.",
 		}},
@@ -558,7 +558,7 @@ var symptoms = []Symptom{
 			"the log is then dropped within a third of replication.erase_within",
 		},
 		Alerts: []Alert{{
-			Expr:    `max by (job, cause) (tidal_member_erasure_overdue) == 1`,
+			Expr:    `max by (namespace, job, cause) (tidal_member_erasure_overdue) == 1`,
 			For:     "5m",
 			Summary: "{{ $labels.job }} keeps a deleted user beyond replication.erase_within; the cause is: {{ $labels.cause }}. tidalctl doctor has the details.",
 		}},
@@ -682,8 +682,8 @@ var symptoms = []Symptom{
 		Command: "tidalctl fleet status",
 		Alerts: []Alert{{
 			Note: "only members that copy MySQL have this metric, and only the leader reads",
-			Expr: `time() - max by (job) (tidal_events_poll_timestamp_seconds) > {limit} +
-				(max by (job) (tidal_events_poll_interval_seconds) or 0 * group by (job) (tidal_events_poll_timestamp_seconds))`,
+			Expr: `time() - max by (namespace, job) (tidal_events_poll_timestamp_seconds) > {limit} +
+				(max by (namespace, job) (tidal_events_poll_interval_seconds) or 0 * group by (namespace, job) (tidal_events_poll_timestamp_seconds))`,
 			For:     "2m",
 			Summary: "The event hub of {{ $labels.job }} has read nothing from MySQL for {{ $value | humanizeDuration }}, and shows an old state. The log of its leader says why.",
 		}},
@@ -739,8 +739,8 @@ var symptoms = []Symptom{
 			Summary: "The log of the cluster in namespace {{ $labels.namespace }} is not being copied. The log of the Deployment that runs backup follow says why.",
 		}, {
 			Note: "of a follower with --metrics-addr, anywhere; a sample may be a minute old. The value of one that is dead ages like that of one that cannot write. After a day only the name of its job shows that it is missing, so that name should end with tidal-backup-follow.",
-			Expr: `time() - max by (job) (last_over_time(tidal_backup_recovery_point_timestamp_seconds[1d])) > {limit} + 60
-				or max by (job) (up{job=~".*tidal-backup-follow"}) == 0`,
+			Expr: `time() - max by (namespace, job) (last_over_time(tidal_backup_recovery_point_timestamp_seconds[1d])) > {limit} + 60
+				or max by (namespace, job) (up{job=~".*tidal-backup-follow"}) == 0`,
 			For:     "5m",
 			Label:   "source: follower",
 			Summary: "The backup store of {{ $labels.job }} lacks the latest writes: the follower is down, or cannot copy the log. Its log says why.",

@@ -5,14 +5,14 @@ tests:
   - name: the leader is lost, and no other member is elected
     interval: 15s
     input_series:
-      - {series: 'tidal_replica_is_leader{job="tidal", instance="a"}', values: '1x4 0x20'}
-      - {series: 'tidal_replica_is_leader{job="tidal", instance="b"}', values: '0x25'}
+      - {series: 'tidal_replica_is_leader{namespace="shop", job="tidal", instance="a"}', values: '1x4 0x20'}
+      - {series: 'tidal_replica_is_leader{namespace="shop", job="tidal", instance="b"}', values: '0x25'}
     alert_rule_test:
       - {eval_time: 1m, alertname: TidalNoLeader}
       - eval_time: 2m
         alertname: TidalNoLeader
         exp_alerts:
-          - exp_labels: {severity: page, job: tidal}
+          - exp_labels: {severity: page, namespace: shop, job: tidal}
             exp_annotations: {summary: "tidal has no leader: it takes no writes.", command: tidalctl status}
 
   - name: one member is called by another cluster, until that is stopped

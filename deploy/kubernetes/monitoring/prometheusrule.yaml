@@ -15,7 +15,7 @@ spec:
       rules:
         - alert: TidalNoLeader
           expr: |
-            sum by (job) (tidal_replica_is_leader) == 0
+            sum by (namespace, job) (tidal_replica_is_leader) == 0
           for: 15s
           labels: {severity: page}
           annotations:
@@ -25,10 +25,10 @@ spec:
 
         - alert: TidalRequestsFail
           expr: |
-            sum by (job) (rate(tidal_httpd_requests_total{status=~"5..", route!~"GET /readyz.*"}[5m])
-                unless on (job, instance) tidal_member_role{role="non_voter"})
-              / sum by (job) (rate(tidal_httpd_requests_total{route!~"GET /readyz.*"}[5m])
-                unless on (job, instance) tidal_member_role{role="non_voter"}) > 0.05
+            sum by (namespace, job) (rate(tidal_httpd_requests_total{status=~"5..", route!~"GET /readyz.*"}[5m])
+                unless on (namespace, job, instance) tidal_member_role{role="non_voter"})
+              / sum by (namespace, job) (rate(tidal_httpd_requests_total{route!~"GET /readyz.*"}[5m])
+                unless on (namespace, job, instance) tidal_member_role{role="non_voter"}) > 0.05
           for: 5m
           labels: {severity: page}
           annotations:
@@ -38,7 +38,7 @@ spec:
 
         - alert: TidalNoneToSpare   # always so in a cluster of one or two voters, or with shards.copies 1: silence it for those
           expr: |
-            max by (job) (tidal_membership_spare_voters) == 0
+            max by (namespace, job) (tidal_membership_spare_voters) == 0
           for: 5m
           labels: {severity: page}
           annotations:
@@ -48,7 +48,7 @@ spec:
 
         - alert: TidalOtherCluster
           expr: |
-            max by (job) (tidal_peer_other_cluster_members) > 0
+            max by (namespace, job) (tidal_peer_other_cluster_members) > 0
           for: 1m
           labels: {severity: page}
           annotations:
@@ -58,7 +58,7 @@ spec:
 
         - alert: TidalUnresolved
           expr: |
-            max by (job) (tidal_replica_divergence_unresolved) == 1
+            max by (namespace, job) (tidal_replica_divergence_unresolved) == 1
           for: 5m
           labels: {severity: page}
           annotations:
@@ -68,7 +68,7 @@ spec:
 
         - alert: TidalDiskFull
           expr: |
-            tidal_member_disk_full == 1 unless on (job, instance) tidal_member_role{role="non_voter"}
+            tidal_member_disk_full == 1 unless on (namespace, job, instance) tidal_member_role{role="non_voter"}
           for: 1m
           labels: {severity: page}
           annotations:
@@ -79,7 +79,7 @@ spec:
 
         - alert: TidalShardUnavailable
           expr: |
-            max by (job) (tidal_shard_unavailable) > 0
+            max by (namespace, job) (tidal_shard_unavailable) > 0
           for: 1m
           labels: {severity: page}
           annotations:
@@ -89,7 +89,7 @@ spec:
 
         - alert: TidalNotMeasured   # a cluster that was there within a day: the other alerts need at least one of its members
           expr: |
-            (group by (job) (last_over_time(tidal_replica_is_leader[1d])) unless group by (job) (tidal_replica_is_leader))
+            (group by (namespace, job) (last_over_time(tidal_replica_is_leader[1d])) unless group by (namespace, job) (tidal_replica_is_leader))
               or on () absent(tidal_replica_is_leader)
           for: 2m
           labels: {severity: page}
@@ -100,7 +100,7 @@ spec:
 
         - alert: TidalUnreachable
           expr: |
-            max by (job, peer) (tidal_peer_connected) == 0
+            max by (namespace, job, peer) (tidal_peer_connected) == 0
           for: 10m
           labels: {severity: ticket}
           annotations:
@@ -144,7 +144,7 @@ spec:
 
         - alert: TidalRestartsOften   # sees only the starts that a scrape has met
           expr: |
-            changes(process_start_time_seconds[10m]) >= 4 and on (job, instance) tidal_member_role
+            changes(process_start_time_seconds[10m]) >= 4 and on (namespace, job, instance) tidal_member_role
           labels: {severity: ticket}
           annotations:
             summary: >-
@@ -165,7 +165,7 @@ spec:
 
         - alert: TidalShardShort
           expr: |
-            max by (job) (tidal_shard_short) > 0
+            max by (namespace, job) (tidal_shard_short) > 0
           for: 15m
           labels: {severity: ticket}
           annotations:
@@ -175,7 +175,7 @@ spec:
 
         - alert: TidalShardDiffers
           expr: |
-            max by (job) (tidal_shard_differs) > 0
+            max by (namespace, job) (tidal_shard_differs) > 0
           for: 10m
           labels: {severity: ticket}
           annotations:
@@ -185,9 +185,9 @@ spec:
 
         - alert: TidalClockSkew   # by the clocks of all others: of two that differ, the third one tells which is wrong. Half of the round trip is the error of a measurement.
           expr: |
-            min by (job, peer) (abs(tidal_peer_clock_skew_seconds) - (tidal_peer_rtt_seconds / 2 or 0 * tidal_peer_clock_skew_seconds))
-            > on (job) group_left ()
-            (max by (job) (tidal_member_clock_max_drift_seconds) or 0.5 * group by (job) (tidal_peer_clock_skew_seconds))
+            min by (namespace, job, peer) (abs(tidal_peer_clock_skew_seconds) - (tidal_peer_rtt_seconds / 2 or 0 * tidal_peer_clock_skew_seconds))
+            > on (namespace, job) group_left ()
+            (max by (namespace, job) (tidal_member_clock_max_drift_seconds) or 0.5 * group by (namespace, job) (tidal_peer_clock_skew_seconds))
           for: 10m
           labels: {severity: ticket}
           annotations:
@@ -198,7 +198,7 @@ spec:
 
         - alert: TidalBehind   # no write waits for a non-voter, so nothing else shows that one cannot keep up
           expr: |
-            max by (job) (tidal_replica_commit_index) - on (job) group_right () tidal_replica_applied_index > 1024
+            max by (namespace, job) (tidal_replica_commit_index) - on (namespace, job) group_right () tidal_replica_applied_index > 1024
           for: 10m
           labels: {severity: ticket}
           annotations:
@@ -209,7 +209,7 @@ spec:
 
         - alert: TidalNonVoterReads   # in the place of TidalDiskFull
           expr: |
-            tidal_member_disk_full == 1 and on (job, instance) tidal_member_role{role="non_voter"}
+            tidal_member_disk_full == 1 and on (namespace, job, instance) tidal_member_role{role="non_voter"}
           for: 1m
           labels: {severity: ticket, cause: disk_full}
           annotations:
@@ -220,9 +220,9 @@ spec:
 
         - alert: TidalNonVoterReads   # in the place of TidalRequestsFail
           expr: |
-            sum by (job, instance) (rate(tidal_httpd_requests_total{status=~"5..", route!~"GET /readyz.*"}[5m]))
-              / sum by (job, instance) (rate(tidal_httpd_requests_total{route!~"GET /readyz.*"}[5m])) > 0.05
-              and on (job, instance) tidal_member_role{role="non_voter"}
+            sum by (namespace, job, instance) (rate(tidal_httpd_requests_total{status=~"5..", route!~"GET /readyz.*"}[5m]))
+              / sum by (namespace, job, instance) (rate(tidal_httpd_requests_total{route!~"GET /readyz.*"}[5m])) > 0.05
+              and on (namespace, job, instance) tidal_member_role{role="non_voter"}
           for: 5m
           labels: {severity: ticket, cause: requests_fail}
           annotations:
@@ -233,8 +233,8 @@ spec:
 
         - alert: TidalWritesSlow   # by the longest stage of the leader
           expr: |
-            max by (job) (tidal_member_progress_usual_seconds
-                and on (job, instance) tidal_replica_is_leader == 1) > 0.5
+            max by (namespace, job) (tidal_member_progress_usual_seconds
+                and on (namespace, job, instance) tidal_replica_is_leader == 1) > 0.5
           for: 10m
           labels: {severity: ticket}
           annotations:
@@ -244,7 +244,7 @@ spec:
 
         - alert: TidalFeedExpired
           expr: |
-            max by (job, feed) (tidal_feed_state{state="expired"}) == 1
+            max by (namespace, job, feed) (tidal_feed_state{state="expired"}) == 1
           for: 1m
           labels: {severity: ticket}
           annotations:
@@ -254,7 +254,7 @@ spec:
 
         - alert: TidalFeedFailing
           expr: |
-            max by (job, feed) (tidal_feed_state{state=~"failing|failed"}) == 1
+            max by (namespace, job, feed) (tidal_feed_state{state=~"failing|failed"}) == 1
           for: 5m
           labels: {severity: ticket}
           annotations:
@@ -264,7 +264,7 @@ spec:
 
         - alert: TidalFeedExpiring
           expr: |
-            max by (job, feed) (tidal_feed_expiring) == 1
+            max by (namespace, job, feed) (tidal_feed_expiring) == 1
           for: 1m
           labels: {severity: ticket}
           annotations:
@@ -274,7 +274,7 @@ spec:
 
         - alert: TidalFeedBehind
           expr: |
-            max by (job, feed) (tidal_feed_checkpoint_lag_seconds) > 600 unless on (job, feed) tidal_feed_state{state="paused"}
+            max by (namespace, job, feed) (tidal_feed_checkpoint_lag_seconds) > 600 unless on (namespace, job, feed) tidal_feed_state{state="paused"}
           for: 5m
           labels: {severity: ticket}
           annotations:
@@ -295,7 +295,7 @@ spec:
 
         - alert: TidalLimitNear
           expr: |
-            100 * max by (job, limit) (tidal_member_limit_used_ratio{limit!~"collections|hub_clusters"}) > 80
+            100 * max by (namespace, job, limit) (tidal_member_limit_used_ratio{limit!~"collections|hub_clusters"}) > 80
           for: 1m
           labels: {severity: ticket}
           annotations:
@@ -316,7 +316,7 @@ spec:
 
         - alert: TidalErasureOverdue
           expr: |
-            max by (job, cause) (tidal_member_erasure_overdue) == 1
+            max by (namespace, job, cause) (tidal_member_erasure_overdue) == 1
           for: 5m
           labels: {severity: ticket}
           annotations:
@@ -347,8 +347,8 @@ spec:
 
         - alert: TidalHubNotCopied   # only members that copy MySQL have this metric, and only the leader reads
           expr: |
-            time() - max by (job) (tidal_events_poll_timestamp_seconds) > 60 +
-            (max by (job) (tidal_events_poll_interval_seconds) or 0 * group by (job) (tidal_events_poll_timestamp_seconds))
+            time() - max by (namespace, job) (tidal_events_poll_timestamp_seconds) > 60 +
+            (max by (namespace, job) (tidal_events_poll_interval_seconds) or 0 * group by (namespace, job) (tidal_events_poll_timestamp_seconds))
           for: 2m
           labels: {severity: ticket}
           annotations:
@@ -382,8 +382,8 @@ spec:
 
         - alert: TidalRecoveryPoint   # of a follower with --metrics-addr, anywhere; a sample may be a minute old. The value of one that is dead ages like that of one that cannot write. After a day only the name of its job shows that it is missing, so that name should end with tidal-backup-follow.
           expr: |
-            time() - max by (job) (last_over_time(tidal_backup_recovery_point_timestamp_seconds[1d])) > 60 + 60
-            or max by (job) (up{job=~".*tidal-backup-follow"}) == 0
+            time() - max by (namespace, job) (last_over_time(tidal_backup_recovery_point_timestamp_seconds[1d])) > 60 + 60
+            or max by (namespace, job) (up{job=~".*tidal-backup-follow"}) == 0
           for: 5m
           labels: {severity: ticket, source: follower}
           annotations:

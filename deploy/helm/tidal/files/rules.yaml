@@ -9,7 +9,7 @@ groups:
     rules:
       - alert: TidalNoLeader
         expr: |
-          sum by (job) (tidal_replica_is_leader) == 0
+          sum by (namespace, job) (tidal_replica_is_leader) == 0
         for: 15s
         labels: {severity: page}
         annotations:
@@ -19,10 +19,10 @@ groups:
 
       - alert: TidalRequestsFail
         expr: |
-          sum by (job) (rate(tidal_httpd_requests_total{status=~"5..", route!~"GET /readyz.*"}[5m])
-              unless on (job, instance) tidal_member_role{role="non_voter"})
-            / sum by (job) (rate(tidal_httpd_requests_total{route!~"GET /readyz.*"}[5m])
-              unless on (job, instance) tidal_member_role{role="non_voter"}) > 0.05
+          sum by (namespace, job) (rate(tidal_httpd_requests_total{status=~"5..", route!~"GET /readyz.*"}[5m])
+              unless on (namespace, job, instance) tidal_member_role{role="non_voter"})
+            / sum by (namespace, job) (rate(tidal_httpd_requests_total{route!~"GET /readyz.*"}[5m])
+              unless on (namespace, job, instance) tidal_member_role{role="non_voter"}) > 0.05
         for: 5m
         labels: {severity: page}
         annotations:
@@ -32,7 +32,7 @@ groups:
 
       - alert: TidalNoneToSpare   # always so in a cluster of one or two voters, or with shards.copies 1: silence it for those
         expr: |
-          max by (job) (tidal_membership_spare_voters) == 0
+          max by (namespace, job) (tidal_membership_spare_voters) == 0
         for: 5m
         labels: {severity: page}
         annotations:
@@ -42,7 +42,7 @@ groups:
 
       - alert: TidalOtherCluster
         expr: |
-          max by (job) (tidal_peer_other_cluster_members) > 0
+          max by (namespace, job) (tidal_peer_other_cluster_members) > 0
         for: 1m
         labels: {severity: page}
         annotations:
@@ -52,7 +52,7 @@ groups:
 
       - alert: TidalUnresolved
         expr: |
-          max by (job) (tidal_replica_divergence_unresolved) == 1
+          max by (namespace, job) (tidal_replica_divergence_unresolved) == 1
         for: 5m
         labels: {severity: page}
         annotations:
@@ -62,7 +62,7 @@ groups:
 
       - alert: TidalDiskFull
         expr: |
-          tidal_member_disk_full == 1 unless on (job, instance) tidal_member_role{role="non_voter"}
+          tidal_member_disk_full == 1 unless on (namespace, job, instance) tidal_member_role{role="non_voter"}
         for: 1m
         labels: {severity: page}
         annotations:
@@ -73,7 +73,7 @@ groups:
 
       - alert: TidalShardUnavailable
         expr: |
-          max by (job) (tidal_shard_unavailable) > 0
+          max by (namespace, job) (tidal_shard_unavailable) > 0
         for: 1m
         labels: {severity: page}
         annotations:
@@ -83,7 +83,7 @@ groups:
 
       - alert: TidalNotMeasured   # a cluster that was there within a day: the other alerts need at least one of its members
         expr: |
-          (group by (job) (last_over_time(tidal_replica_is_leader[1d])) unless group by (job) (tidal_replica_is_leader))
+          (group by (namespace, job) (last_over_time(tidal_replica_is_leader[1d])) unless group by (namespace, job) (tidal_replica_is_leader))
             or on () absent(tidal_replica_is_leader)
         for: 2m
         labels: {severity: page}
@@ -94,7 +94,7 @@ groups:
 
       - alert: TidalUnreachable
         expr: |
-          max by (job, peer) (tidal_peer_connected) == 0
+          max by (namespace, job, peer) (tidal_peer_connected) == 0
         for: 10m
         labels: {severity: ticket}
         annotations:
@@ -138,7 +138,7 @@ groups:
 
       - alert: TidalRestartsOften   # sees only the starts that a scrape has met
         expr: |
-          changes(process_start_time_seconds[10m]) >= 4 and on (job, instance) tidal_member_role
+          changes(process_start_time_seconds[10m]) >= 4 and on (namespace, job, instance) tidal_member_role
         labels: {severity: ticket}
         annotations:
           summary: >-
@@ -159,7 +159,7 @@ groups:
 
       - alert: TidalShardShort
         expr: |
-          max by (job) (tidal_shard_short) > 0
+          max by (namespace, job) (tidal_shard_short) > 0
         for: 15m
         labels: {severity: ticket}
         annotations:
@@ -169,7 +169,7 @@ groups:
 
       - alert: TidalShardDiffers
         expr: |
-          max by (job) (tidal_shard_differs) > 0
+          max by (namespace, job) (tidal_shard_differs) > 0
         for: 10m
         labels: {severity: ticket}
         annotations:
@@ -179,9 +179,9 @@ groups:
 
       - alert: TidalClockSkew   # by the clocks of all others: of two that differ, the third one tells which is wrong. Half of the round trip is the error of a measurement.
         expr: |
-          min by (job, peer) (abs(tidal_peer_clock_skew_seconds) - (tidal_peer_rtt_seconds / 2 or 0 * tidal_peer_clock_skew_seconds))
-          > on (job) group_left ()
-          (max by (job) (tidal_member_clock_max_drift_seconds) or 0.5 * group by (job) (tidal_peer_clock_skew_seconds))
+          min by (namespace, job, peer) (abs(tidal_peer_clock_skew_seconds) - (tidal_peer_rtt_seconds / 2 or 0 * tidal_peer_clock_skew_seconds))
+          > on (namespace, job) group_left ()
+          (max by (namespace, job) (tidal_member_clock_max_drift_seconds) or 0.5 * group by (namespace, job) (tidal_peer_clock_skew_seconds))
         for: 10m
         labels: {severity: ticket}
         annotations:
@@ -192,7 +192,7 @@ groups:
 
       - alert: TidalBehind   # no write waits for a non-voter, so nothing else shows that one cannot keep up
         expr: |
-          max by (job) (tidal_replica_commit_index) - on (job) group_right () tidal_replica_applied_index > 1024
+          max by (namespace, job) (tidal_replica_commit_index) - on (namespace, job) group_right () tidal_replica_applied_index > 1024
         for: 10m
         labels: {severity: ticket}
         annotations:
@@ -203,7 +203,7 @@ groups:
 
       - alert: TidalNonVoterReads   # in the place of TidalDiskFull
         expr: |
-          tidal_member_disk_full == 1 and on (job, instance) tidal_member_role{role="non_voter"}
+          tidal_member_disk_full == 1 and on (namespace, job, instance) tidal_member_role{role="non_voter"}
         for: 1m
         labels: {severity: ticket, cause: disk_full}
         annotations:
@@ -214,9 +214,9 @@ groups:
 
       - alert: TidalNonVoterReads   # in the place of TidalRequestsFail
         expr: |
-          sum by (job, instance) (rate(tidal_httpd_requests_total{status=~"5..", route!~"GET /readyz.*"}[5m]))
-            / sum by (job, instance) (rate(tidal_httpd_requests_total{route!~"GET /readyz.*"}[5m])) > 0.05
-            and on (job, instance) tidal_member_role{role="non_voter"}
+          sum by (namespace, job, instance) (rate(tidal_httpd_requests_total{status=~"5..", route!~"GET /readyz.*"}[5m]))
+            / sum by (namespace, job, instance) (rate(tidal_httpd_requests_total{route!~"GET /readyz.*"}[5m])) > 0.05
+            and on (namespace, job, instance) tidal_member_role{role="non_voter"}
         for: 5m
         labels: {severity: ticket, cause: requests_fail}
         annotations:
@@ -227,8 +227,8 @@ groups:
 
       - alert: TidalWritesSlow   # by the longest stage of the leader
         expr: |
-          max by (job) (tidal_member_progress_usual_seconds
-              and on (job, instance) tidal_replica_is_leader == 1) > 0.5
+          max by (namespace, job) (tidal_member_progress_usual_seconds
+              and on (namespace, job, instance) tidal_replica_is_leader == 1) > 0.5
         for: 10m
         labels: {severity: ticket}
         annotations:
@@ -238,7 +238,7 @@ groups:
 
       - alert: TidalFeedExpired
         expr: |
-          max by (job, feed) (tidal_feed_state{state="expired"}) == 1
+          max by (namespace, job, feed) (tidal_feed_state{state="expired"}) == 1
         for: 1m
         labels: {severity: ticket}
         annotations:
@@ -248,7 +248,7 @@ groups:
 
       - alert: TidalFeedFailing
         expr: |
-          max by (job, feed) (tidal_feed_state{state=~"failing|failed"}) == 1
+          max by (namespace, job, feed) (tidal_feed_state{state=~"failing|failed"}) == 1
         for: 5m
         labels: {severity: ticket}
         annotations:
@@ -258,7 +258,7 @@ groups:
 
       - alert: TidalFeedExpiring
         expr: |
-          max by (job, feed) (tidal_feed_expiring) == 1
+          max by (namespace, job, feed) (tidal_feed_expiring) == 1
         for: 1m
         labels: {severity: ticket}
         annotations:
@@ -268,7 +268,7 @@ groups:
 
       - alert: TidalFeedBehind
         expr: |
-          max by (job, feed) (tidal_feed_checkpoint_lag_seconds) > 600 unless on (job, feed) tidal_feed_state{state="paused"}
+          max by (namespace, job, feed) (tidal_feed_checkpoint_lag_seconds) > 600 unless on (namespace, job, feed) tidal_feed_state{state="paused"}
         for: 5m
         labels: {severity: ticket}
         annotations:
@@ -289,7 +289,7 @@ groups:
 
       - alert: TidalLimitNear
         expr: |
-          100 * max by (job, limit) (tidal_member_limit_used_ratio{limit!~"collections|hub_clusters"}) > 80
+          100 * max by (namespace, job, limit) (tidal_member_limit_used_ratio{limit!~"collections|hub_clusters"}) > 80
         for: 1m
         labels: {severity: ticket}
         annotations:
@@ -310,7 +310,7 @@ groups:
 
       - alert: TidalErasureOverdue
         expr: |
-          max by (job, cause) (tidal_member_erasure_overdue) == 1
+          max by (namespace, job, cause) (tidal_member_erasure_overdue) == 1
         for: 5m
         labels: {severity: ticket}
         annotations:
@@ -341,8 +341,8 @@ groups:
 
       - alert: TidalHubNotCopied   # only members that copy MySQL have this metric, and only the leader reads
         expr: |
-          time() - max by (job) (tidal_events_poll_timestamp_seconds) > 60 +
-          (max by (job) (tidal_events_poll_interval_seconds) or 0 * group by (job) (tidal_events_poll_timestamp_seconds))
+          time() - max by (namespace, job) (tidal_events_poll_timestamp_seconds) > 60 +
+          (max by (namespace, job) (tidal_events_poll_interval_seconds) or 0 * group by (namespace, job) (tidal_events_poll_timestamp_seconds))
         for: 2m
         labels: {severity: ticket}
         annotations:
@@ -376,8 +376,8 @@ groups:
 
       - alert: TidalRecoveryPoint   # of a follower with --metrics-addr, anywhere; a sample may be a minute old. The value of one that is dead ages like that of one that cannot write. After a day only the name of its job shows that it is missing, so that name should end with tidal-backup-follow.
         expr: |
-          time() - max by (job) (last_over_time(tidal_backup_recovery_point_timestamp_seconds[1d])) > 60 + 60
-          or max by (job) (up{job=~".*tidal-backup-follow"}) == 0
+          time() - max by (namespace, job) (last_over_time(tidal_backup_recovery_point_timestamp_seconds[1d])) > 60 + 60
+          or max by (namespace, job) (up{job=~".*tidal-backup-follow"}) == 0
         for: 5m
         labels: {severity: ticket, source: follower}
         annotations:
