@@ -30,7 +30,7 @@ var layers = map[string]int{
 	"ctl": 5, "runbooks": 6, "ctl/verbs": 8, "ctl/reference": 9, "completions": 9, "completions/gen": 10,
 	"runbooks/harm": 5, "runbooks/history": 0, "runbooks/past": 7, "runbooks/random": 7, "runbooks/report": 7,
 	"cmd/tidalctl": 10, "cmd/internal/buildinfo": 1, "ctl/manual": 0,
-	"ctl/importer": 4, "ctl/transfer": 4, "ctl/importer/table/formula": 0, "ctl/filelock": 0,
+	"ctl/importer": 4, "ctl/evaluate": 4, "ctl/transfer": 4, "ctl/importer/table/formula": 0, "ctl/filelock": 0,
 	"runbooks/faults": 1,
 }
 
