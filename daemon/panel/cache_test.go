@@ -293,3 +293,18 @@ func TestShapeOf_FitsTheBudget(t *testing.T) {
 		}
 	}
 }
+
+func TestWarm_IsNotDoneWithAPanelThatIsNotKept(t *testing.T) {
+	g := newGroup(t, 64<<20, "c")
+	g.write(signal("c", 1, 1, "view"), signal("c", 1, 2, "view"))
+	early := g.view()
+	g.write(signal("c", 2, 1, "view"))
+
+	for i, view := range []*state.View{early, g.view()} {
+		kept, err := Warm(view, collection(1000), 0)
+		check(t, err)
+		if cached := g.budget.Usage()[memory.Samples].Bytes > 0; kept != cached || kept != (i == 1) {
+			t.Errorf("view %d: Warm returns %t, and the cache has a panel: %t", i, kept, cached)
+		}
+	}
+}

@@ -45,13 +45,10 @@ func shapeOf(entries, shards int, room int64) shape {
 // Use calls read with the panel of a collection, unless that is being built. The panel does not change until read returns, and never
 // has a user whose deletion the view reflects. Errors: those of the store.
 func Use(view *state.View, c *entity.Collection, o Options, read func(*recommend.Panel)) (ready bool, err error) {
-	all, err := state.CacheOf(view, memory.Samples, func(account *memory.Account, revision uint64) *cache {
-		return newCache(account, revision, view.Tasks())
-	})
+	w, err := watchIn(view, c, o.Shards)
 	if err != nil {
 		return false, err
 	}
-	w := all.watchOf(c.ID, shapeOf(c.PanelLimit(), o.Shards, all.account.Largest()))
 	p, err := w.panelFor(view, o)
 	if p == nil || err != nil {
 		return false, err
@@ -61,4 +58,30 @@ func Use(view *state.View, c *entity.Collection, o Options, read func(*recommend
 	defer w.changing.RUnlock()
 	read(p)
 	return true, nil
+}
+
+// Warm has the panel of a collection built, and reports whether later readers will find it. Use cannot tell that: a view that is older
+// than the first use gets a panel of its own. Errors: those of the store.
+func Warm(view *state.View, c *entity.Collection, shards int) (kept bool, err error) {
+	w, err := watchIn(view, c, shards)
+	if err == nil {
+		_, err = w.panelFor(view, Options{Shards: shards})
+	}
+	if err != nil {
+		return false, err
+	}
+
+	w.cache.account.Lock()
+	defer w.cache.account.Unlock()
+	return w.panel != nil, nil
+}
+
+func watchIn(view *state.View, c *entity.Collection, shards int) (*watch, error) {
+	all, err := state.CacheOf(view, memory.Samples, func(account *memory.Account, revision uint64) *cache {
+		return newCache(account, revision, view.Tasks())
+	})
+	if err != nil {
+		return nil, err
+	}
+	return all.watchOf(c.ID, shapeOf(c.PanelLimit(), shards, all.account.Largest())), nil
 }

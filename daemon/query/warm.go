@@ -5,7 +5,6 @@ import (
 	"github.com/tidaldb/tidal/daemon/panel"
 	"github.com/tidaldb/tidal/daemon/query/codes"
 	"github.com/tidaldb/tidal/daemon/query/columns"
-	"github.com/tidaldb/tidal/daemon/recommend"
 	"github.com/tidaldb/tidal/daemon/state"
 )
 
@@ -26,7 +25,7 @@ func Warm(view *state.View, c entity.Collection, shards int) (done bool, err err
 	done = true
 	histories, err := view.Size(entity.DataInteractions.Bounds(c.ID))
 	if err == nil && histories > warmHistoryBytes {
-		done, err = panel.Use(view, &c, panel.Options{Shards: shards}, func(*recommend.Panel) {})
+		done, err = panel.Warm(view, &c, shards)
 	}
 	if err != nil || table.Items() <= warmItems {
 		return done, err
