@@ -33,6 +33,7 @@ type spelling struct {
 	rival      bool     // see DictionaryTerm.Rival: of the terms that are added next
 	unfinished bool     // the word may be the beginning of another
 	beginnings []string // of terms, which differ from the word by one error
+	guesses    []string // beginnings with another first letter, which terms may have
 }
 
 // similar returns the corrections of a folded word with its term, which no item has. It tries the kinds of errors by falling
@@ -43,7 +44,7 @@ func (s *search) similar(plain, term string, typos int, last bool) ([]Dictionary
 	}
 	x := s.newSpelling(plain, last)
 	err := x.asWritten(plain, 1, oneTypoWeight)
-	rivalBeginnings := x.rival && len(x.beginnings) > 0
+	mayRival := x.rival
 	x.rival = false
 	if x.goesOn(err) {
 		err = x.firstLetter([]rune(plain))
@@ -51,12 +52,14 @@ func (s *search) similar(plain, term string, typos int, last bool) ([]Dictionary
 	if x.goesOn(err) && term != plain { // the items may have the word only with another ending
 		err = x.walk(term, false, 1, stemTypoWeight)
 	}
+	known := len(x.found)
 	if err == nil {
-		x.rival = rivalBeginnings
-		err = x.complete()
+		err = x.complete(x.beginnings, mayRival)
+	}
+	if err == nil && len(x.found) == known { // The beginnings cannot decide this: they may be those of terms that a scope hides.
+		err = x.complete(x.guesses, false)
 	}
 	if x.goesOn(err) && typos > 1 {
-		x.rival = false
 		err = x.asWritten(plain, typos, twoTyposWeight)
 		if err == nil && term != plain {
 			err = x.walk(term, false, typos, twoTyposWeight)
@@ -79,7 +82,7 @@ func (s *search) likelier(plain string, exact []DictionaryTerm, last bool) ([]Di
 	x := s.newSpelling(plain, last)
 	err := x.asWritten(plain, 1, oneTypoWeight)
 	if err == nil {
-		err = x.complete()
+		err = x.complete(x.beginnings, true)
 	}
 	return slices.DeleteFunc(x.found, func(t DictionaryTerm) bool { return hasTerm(exact, t.Term) }), err
 }
@@ -89,8 +92,8 @@ func hasTerm(terms []DictionaryTerm, term string) bool {
 }
 
 // complete adds the most frequent words that have one of the corrected beginnings.
-func (x *spelling) complete() error {
-	for _, beginning := range x.beginnings {
+func (x *spelling) complete(beginnings []string, rival bool) error {
+	for _, beginning := range beginnings {
 		begun, err := x.withBegun(nil, beginning, completions)
 		if err != nil {
 			return err
@@ -105,7 +108,7 @@ func (x *spelling) complete() error {
 		added := 0
 		for _, t := range begun {
 			if form, _ := text.ParseForm([]byte(t.Term)); added < begunSimilars && !form.Joined && !hasTerm(x.found, t.Term) {
-				t.Typos, t.Weight, t.Rival = 1, begunTypoWeight, x.rival
+				t.Typos, t.Weight, t.Rival = 1, begunTypoWeight, rival
 				x.found = append(x.found, t)
 				added++
 			}
@@ -206,8 +209,8 @@ func (x *spelling) firstLetter(word []rune) error {
 			}
 		}
 	}
-	if x.unfinished && len(x.found)+len(x.beginnings) == 0 {
-		x.beginnings = guesses
+	if x.unfinished && len(x.found) == 0 {
+		x.guesses = guesses
 	}
 	return nil
 }
