@@ -43,7 +43,8 @@ func (p *partSet) openPage(page Page, limit, depth int, like bool, d query.Diver
 
 	w.from = cursor{shown: query.Shown{Seed: page.List}, skips: make([]int, parts)}
 	if page.Next != "" {
-		if w.from, err = decodeCursor(page.Next, page.List, parts); err != nil {
+		w.from, err = decodeCursor(page.Next, page.List, parts)
+		if err != nil {
 			return w, err
 		}
 	}

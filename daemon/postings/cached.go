@@ -81,7 +81,8 @@ func (r *Cached) reader() (*Reader, error) {
 	if !current {
 		earlier, _ := r.cache.earlier(r.view.Revision(), r.collection, kindRuns).(storedRuns)
 		var err error
-		if stored, err = readRuns(r.view, r.collection, earlier); err != nil {
+		stored, err = readRuns(r.view, r.collection, earlier)
+		if err != nil {
 			return nil, err
 		}
 		r.Keep(kindRuns, nil, stored, stored.size())

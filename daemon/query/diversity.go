@@ -27,7 +27,8 @@ func (f *feed) diverse(limit int, d Diversity) (Ranking, error) {
 	looked := 0
 	for _, scan := range []int{4 * limit, diversityScan * limit} {
 		var err error
-		if top, err = f.best(scan + 1); err != nil {
+		top, err = f.best(scan + 1)
+		if err != nil {
 			return Ranking{}, err
 		}
 		for ; looked < min(len(top), scan); looked++ {
@@ -42,7 +43,8 @@ func (f *feed) diverse(limit int, d Diversity) (Ranking, error) {
 			if err := hold(f.view, r.Attrs); err != nil {
 				return Ranking{}, err
 			}
-			if out.Items = append(out.Items, r); len(out.Items) == limit {
+			out.Items = append(out.Items, r)
+			if len(out.Items) == limit {
 				return out, nil
 			}
 		}
@@ -72,7 +74,8 @@ func Select(ranked []Ranked, ended bool, limit int, d Diversity) (out Ranking, n
 			out.Passed = true
 			continue
 		}
-		if out.Items = append(out.Items, r); len(out.Items) == limit {
+		out.Items = append(out.Items, r)
+		if len(out.Items) == limit {
 			return out, 0
 		}
 	}

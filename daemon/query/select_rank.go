@@ -59,7 +59,8 @@ func (f *feed) best(limit int) (top []Ranked, err error) {
 			if len(top) == limit {
 				break
 			}
-			if r.ID = f.table.ID(r.number); !f.shown.Has(r.ID) {
+			r.ID = f.table.ID(r.number)
+			if !f.shown.Has(r.ID) {
 				top = append(top, r)
 			}
 		}

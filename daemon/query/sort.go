@@ -385,8 +385,11 @@ func (s *search) sortMatches(out SearchResult) (_ SearchResult, err error) {
 	items := s.matches(len(s.words))
 	if n := items.Len(); n > 0 {
 		s.complete(&out, n)
-	} else if items, err = s.relax(&out); err != nil {
-		return out, err
+	} else {
+		items, err = s.relax(&out)
+		if err != nil {
+			return out, err
+		}
 	}
 	if err := s.describe(&out, items); err != nil {
 		return out, err

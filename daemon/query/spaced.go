@@ -105,7 +105,8 @@ func (s *search) havingSpaced(w spacing) (text.Set, error) {
 
 	pattern, read := w.pattern(), 0
 	for n := range numbersOf(slices.Clone(items)) {
-		if read++; read > maxSpacedItems {
+		read++
+		if read > maxSpacedItems {
 			break
 		}
 		doc, _, err := document(s.view, s.c.ID, s.table.ID(n))

@@ -15,14 +15,14 @@ import (
 	"github.com/tidaldb/tidal/testenv"
 )
 
-// article is a product of the model from which the exports of shops are written.
-type article struct {
+// shopItem is a product of the model from which the exports of shops are written.
+type shopItem struct {
 	id       string
-	variants []articleVariant
+	variants []shopVariant
 	pictures int
 }
 
-type articleVariant struct {
+type shopVariant struct {
 	size      string
 	cents     int
 	saleCents int // 0: none
@@ -30,12 +30,12 @@ type articleVariant struct {
 
 func amount(cents int) string { return fmt.Sprintf("%d.%02d", cents/100, cents%100) }
 
-func drawArticles(random *rand.Rand) (all []article) {
+func drawShopItems(random *rand.Rand) (all []shopItem) {
 	for i := range 30 {
-		a := article{id: fmt.Sprint("p", i), pictures: 1 + random.IntN(4)}
+		a := shopItem{id: fmt.Sprint("p", i), pictures: 1 + random.IntN(4)}
 		for _, size := range random.Perm(3)[:1+random.IntN(3)] {
 			cents := 100 + random.IntN(200_000)
-			a.variants = append(a.variants, articleVariant{"SML"[size : size+1], cents, random.IntN(2) * cents / 2})
+			a.variants = append(a.variants, shopVariant{"SML"[size : size+1], cents, random.IntN(2) * cents / 2})
 		}
 		all = append(all, a)
 	}
@@ -43,7 +43,7 @@ func drawArticles(random *rand.Rand) (all []article) {
 }
 
 // shopify returns the file in which the first row has the product, and further rows have further variants and pictures.
-func shopify(all []article) string {
+func shopify(all []shopItem) string {
 	text := "Handle,Title,Body (HTML),Vendor,Option1 Name,Option1 Value,Variant SKU,Variant Price,Image Src,Image Position\n"
 	for _, a := range all {
 		for row := range max(len(a.variants), a.pictures) {
@@ -65,7 +65,7 @@ func shopify(all []article) string {
 }
 
 // byVariant returns a file with a row for each variant, as WooCommerce and Google Merchant have.
-func byVariant(all []article, header string, row func(a article, v articleVariant, sale string) string) string {
+func byVariant(all []shopItem, header string, row func(a shopItem, v shopVariant, sale string) string) string {
 	for _, a := range all {
 		for _, v := range a.variants {
 			sale := ""
@@ -78,8 +78,8 @@ func byVariant(all []article, header string, row func(a article, v articleVarian
 	return header
 }
 
-func merchant(all []article) string {
-	return byVariant(all, "id\ttitle\titem_group_id\tsize\tprice\tsale_price\n", func(a article, v articleVariant, sale string) string {
+func merchant(all []shopItem) string {
+	return byVariant(all, "id\ttitle\titem_group_id\tsize\tprice\tsale_price\n", func(a shopItem, v shopVariant, sale string) string {
 		if sale != "" {
 			sale += " USD"
 		}
@@ -87,18 +87,18 @@ func merchant(all []article) string {
 	})
 }
 
-func wooCommerce(all []article) string {
-	return byVariant(all, "\ufeffType,SKU,Name,Sale price,Regular price,Parent,Attribute 1 name,Attribute 1 value(s)\n", func(a article, v articleVariant, sale string) string {
+func wooCommerce(all []shopItem) string {
+	return byVariant(all, "\ufeffType,SKU,Name,Sale price,Regular price,Parent,Attribute 1 name,Attribute 1 value(s)\n", func(a shopItem, v shopVariant, sale string) string {
 		return fmt.Sprintf("variation,%s-%s,Shirt - %[2]s,%s,%s,%[1]s,Size,%[2]s", a.id, v.size, sale, amount(v.cents))
 	})
 }
 
-// counts fails unless a filter finds the articles with a variant for which holds is true or, with eachVariant, those variants.
-func (i *importing) counts(collection, filter string, all []article, eachVariant bool, holds func(articleVariant) bool) {
+// counts fails unless a filter finds the products with a variant for which holds is true or, with eachVariant, those variants.
+func (i *importing) counts(collection, filter string, all []shopItem, eachVariant bool, holds func(shopVariant) bool) {
 	i.t.Helper()
 	want := 0
 	for _, a := range all {
-		n := len(slices.DeleteFunc(slices.Clone(a.variants), func(v articleVariant) bool { return !holds(v) }))
+		n := len(slices.DeleteFunc(slices.Clone(a.variants), func(v shopVariant) bool { return !holds(v) }))
 		if !eachVariant {
 			n = min(n, 1)
 		}
@@ -116,11 +116,11 @@ func (i *importing) counts(collection, filter string, all []article, eachVariant
 func TestImport_FiltersCountWhatTheExportOfAShopSays(t *testing.T) {
 	testenv.Slow(t)
 	i := startImporting(t, 1)
-	large := func(v articleVariant) bool { return v.size == "L" }
-	cheap := func(v articleVariant) bool { return v.cents >= 900 && v.cents <= 100_000 }
-	onSale := func(v articleVariant) bool { return v.saleCents > 0 }
+	large := func(v shopVariant) bool { return v.size == "L" }
+	cheap := func(v shopVariant) bool { return v.cents >= 900 && v.cents <= 100_000 }
+	onSale := func(v shopVariant) bool { return v.saleCents > 0 }
 	for seed := range uint64(4) {
-		all := drawArticles(rand.New(rand.NewPCG(seed, 0)))
+		all := drawShopItems(rand.New(rand.NewPCG(seed, 0)))
 		load := func(collection, file, flags string, want ...string) {
 			i.write("export.csv", file)
 			i.run(0, "import items export.csv --yes --collection "+collection+" "+flags, want...)
@@ -128,7 +128,7 @@ func TestImport_FiltersCountWhatTheExportOfAShopSays(t *testing.T) {
 		shop, woo, feed := fmt.Sprint("shopify", seed), fmt.Sprint("woo", seed), fmt.Sprint("merchant", seed)
 
 		// The last file has only a product with one row, so it does not show that the shop has variants.
-		all[0].variants, all[0].pictures = []articleVariant{{"L", 1000, 0}}, 1
+		all[0].variants, all[0].pictures = []shopVariant{{"L", 1000, 0}}, 1
 		load(shop, shopify(all[1:]), "")
 		load(shop, shopify(all[:1]), "")
 		i.counts(shop, `"variants.option1 value":L`, all, false, large)

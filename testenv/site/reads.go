@@ -38,7 +38,8 @@ func (v *visitor) scrollWithImpressions() error {
 		if err := v.addSignals(products, impressions...); err != nil {
 			return err
 		}
-		if query.Next = page.Next; query.Next == "" {
+		query.Next = page.Next
+		if query.Next == "" {
 			break
 		}
 	}

@@ -93,7 +93,8 @@ func (e *evidence) add(line int, c *cell, opts *Options) {
 		e.notNumber.keep(line, text)
 	case currency != "":
 		e.priced.keep(line, text)
-		if e.currency = cmp.Or(e.currency, currency); currency != e.currency {
+		e.currency = cmp.Or(e.currency, currency)
+		if currency != e.currency {
 			e.otherCurrency.keep(line, text)
 		}
 	case c.json != nil && !c.isJSON():

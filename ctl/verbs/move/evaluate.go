@@ -97,7 +97,8 @@ func (e *evaluation) run(ctx context.Context, path string) error {
 	}
 
 	r := &importRun{tableImport: &e.tableImport, f: e.f}
-	if r.in, err = openTableInput(e.f, path); err != nil {
+	r.in, err = openTableInput(e.f, path)
+	if err != nil {
 		return err
 	}
 	defer r.in.close()
