@@ -23,7 +23,7 @@ import (
 var withoutCluster = []string{"keys new", "keys scope", "completion", "docs man", "explain", "schema", "context list", "context show", "context use", "context add", "context remove", "drill list", "drill show",
 	"faults kill", "faults start", "faults restart", "faults pause", "faults resume", "faults empty",
 	"faults slow-disk", "faults hang-disk", "faults thin-link", "faults starve", "faults crash-loop",
-	"init", "start", "bundle add", "bundle write", "bundle remove", "bundle install"}
+	"evaluate", "init", "start", "bundle add", "bundle write", "bundle remove", "bundle install"}
 
 // Every command works through one address, whatever is at the addresses that the members advertise. A new command needs a line
 // in operate, or in withoutCluster.
