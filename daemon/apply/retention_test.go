@@ -1,6 +1,7 @@
 package apply
 
 import (
+	"errors"
 	"testing"
 	"time"
 
@@ -82,7 +83,8 @@ func TestRetention_DecidesWhenAUserIsForgotten(t *testing.T) {
 			v := g.store.NewView()
 			h, err := query.HistoryOf(v, *g.m.collections["default"], query.HistoryRequest{User: "ada"})
 			known := len(h.Interactions) > 0
-			if v.Close(); err != nil || tenths <= 10 && !known || tenths >= 20 && known {
+			err = errors.Join(err, v.Close())
+			if err != nil || tenths <= 10 && !known || tenths >= 20 && known {
 				rt.Fatalf("after %d tenths of the retention, the history is %v, %v", tenths, h, err)
 			}
 		}
