@@ -14,6 +14,7 @@ import (
 func newConfig() *cobra.Command {
 	parent := group("config", "Look at a topology file")
 	var flags config.Flags
+	var settingsOnly bool
 	check := &cobra.Command{
 		Use:   "check FILE",
 		Short: "Say whether tidald serve would start with a topology file",
@@ -28,7 +29,7 @@ must be able to start here. The other flags, and their twins in the environment,
 		Args: func(cmd *cobra.Command, args []string) error { return usage(cobra.ExactArgs(1)(cmd, args)) },
 		RunE: func(cmd *cobra.Command, args []string) error {
 			flags.Config = args[0]
-			n, warnings, err := checkFile(flags, os.Getenv)
+			n, warnings, err := checkFile(flags, settingsOnly, os.Getenv)
 			if err != nil {
 				return &exitError{exitConfig, err}
 			}
@@ -44,13 +45,14 @@ must be able to start here. The other flags, and their twins in the environment,
 		},
 	}
 	addFlags(check.Flags(), &flags)
+	check.Flags().BoolVar(&settingsOnly, "settings-only", false, "check nothing of this machine: no other file, no directory and no address")
 	parent.AddCommand(check)
 	return parent
 }
 
 // checkFile checks the topology file for the member that flags or the environment name, or for each of its
 // members. It returns how many members the file declares, and the warnings for the member that can start.
-func checkFile(flags config.Flags, getenv func(string) string) (members int, warnings []string, err error) {
+func checkFile(flags config.Flags, settingsOnly bool, getenv func(string) string) (members int, warnings []string, err error) {
 	names, err := config.Names(flags.Config)
 	if err != nil {
 		return 0, nil, err
@@ -68,6 +70,10 @@ func checkFile(flags config.Flags, getenv func(string) string) (members int, war
 		}
 		all = append(all, c)
 	}
+	if settingsOnly {
+		return len(names), nil, nil
+	}
+
 	// Certificates, addresses and data belong to the member on this machine: one must suit.
 	for _, c := range all {
 		if failed := daemon.Check(c); failed == nil {

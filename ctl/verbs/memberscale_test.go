@@ -5,6 +5,7 @@ import (
 	"strings"
 	"sync/atomic"
 	"testing"
+	"time"
 
 	"github.com/tidaldb/tidal/ctl"
 	"github.com/tidaldb/tidal/daemon/api"
@@ -30,6 +31,18 @@ func oversized(changes *atomic.Int32, codes ...api.Code) http.Handler {
 			reply(w, http.StatusOK, api.MemberChanged{OK: true, Index: 7})
 		}
 	})
+}
+
+// The hook before a rollback passes although no member responds. Every other form needs the cluster.
+func TestMembersScale_WithoutAResponse(t *testing.T) {
+	t.Parallel()
+	down := http.HandlerFunc(func(w http.ResponseWriter, _ *http.Request) { w.WriteHeader(http.StatusBadGateway) })
+	for flags, want := range map[string]int{"--prepare --override=healthy": 0, "--prepare": 124, "--override=healthy": 124} {
+		exit, out, errs, took := runInFakeTime(t, down, strings.Fields("members scale db --voters 1 --confirm=db --timeout 4m "+flags)...)
+		if exit != want || took < 20*time.Second {
+			t.Errorf("%s: exit %d after %v, want %d after at least 20s\n%s%s", flags, exit, took, want, out, errs)
+		}
+	}
 }
 
 func TestMembersScale(t *testing.T) {

@@ -49,8 +49,7 @@ func fieldOfSetting(t reflect.Type) (reflect.Type, bool) {
 	return field.Type, ok
 }
 
-// Helm refuses a misspelt setting before it changes anything. Otherwise the mistake would reach the ConfigMap, and no member
-// that restarts for any reason would return.
+// Helm refuses a misspelt setting before it changes anything, also without hooks.
 func TestChart_HasEverySettingInItsSchema(t *testing.T) {
 	text, err := os.ReadFile("../../deploy/helm/tidal/values.schema.json")
 	if err != nil {

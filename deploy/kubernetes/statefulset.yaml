@@ -88,7 +88,7 @@ spec:
               memory: 2Gi
             requests:
               cpu: 500m
-              memory: 512Mi
+              memory: 2Gi
           securityContext:
             allowPrivilegeEscalation: false
             readOnlyRootFilesystem: true
@@ -96,10 +96,13 @@ spec:
           volumeMounts:
             - {name: data, mountPath: /var/lib/tidal}
             - {name: config, mountPath: /etc/tidal}
+            - {name: tmp, mountPath: /tmp}
             - {name: keys, mountPath: /run/tidal/keys}
       volumes:
         - name: config
           configMap: {name: tidal}
+        - name: tmp   # for tidalctl, which restores a collection there
+          emptyDir: {}
         - name: keys
           secret: {secretName: "tidal-keys", defaultMode: 0440}
   volumeClaimTemplates:

@@ -46,6 +46,7 @@ func TestSoak_Kubernetes(t *testing.T) {
 	t.Run("shrink and grow", i.shrinkAndGrow)
 	t.Run("lost majority", i.lostMajority)
 	t.Run("hooks with TLS", i.hooksWithTLS)
+	t.Run("failed changes", i.failedChanges)
 }
 
 // Five voters shrink to three while a client uses the Service, although the last one leads and holds shards. Then one of the
@@ -134,7 +135,6 @@ func rendered(t *testing.T, settings string) (workloads map[string]workload, con
 	for document := range strings.SplitSeq(string(out), "\n---\n") {
 		var w workload
 		var other struct {
-			Data map[string]string
 			Spec struct {
 				DNSNames []string `yaml:"dnsNames"`
 			}
@@ -147,9 +147,9 @@ func rendered(t *testing.T, settings string) (workloads map[string]workload, con
 		if len(w.Spec.Template.Spec.Containers) > 0 {
 			workloads[w.Metadata.Name] = w
 		}
-		config, hosts = config+other.Data["tidal.yaml"], append(hosts, other.Spec.DNSNames...)
+		hosts = append(hosts, other.Spec.DNSNames...)
 	}
-	return workloads, config, hosts
+	return workloads, workloads["tidal"].Spec.Template.Metadata.Annotations["tidal/config"], hosts
 }
 
 // tlsSecret returns the files of a Secret at dir: an authority, and a certificate of it for hosts.
@@ -203,5 +203,29 @@ func (i image) hooksWithTLS(t *testing.T) {
 	out := i.run(t, run("tidal-after")+run("tidal-before-upgrade")+run("tidal-before-rollback")+"in_pod tidal-non-voter-0 tidalctl status", pods...)
 	if strings.Count(out, "4 of 4 voters up") != 4 || strings.Count(out, "can be changed now") != 2 {
 		t.Errorf("the hooks and the status print\n%s", out)
+	}
+}
+
+// The first hook refuses a wrong setting without any Secret, and that of a rollback passes while pods have addresses but no members.
+func (i image) failedChanges(t *testing.T) {
+	if _, err := exec.LookPath("helm"); err != nil {
+		t.Skip("helm is not installed")
+	}
+	for _, c := range []struct{ job, settings, want string }{
+		{"tidal-check-settings", "tls.enabled=true,config.replication.erase_within=24h", "ok, 3 members\nexit 0"},
+		{"tidal-check-settings", "config.replication.erase_within=9000h", `(?s)erase_within.*exit [1-9]`},
+		{"tidal-before-rollback", "hooks.timeout=4s", `no member responds.*\nexit 0`},
+	} {
+		workloads, _, _ := rendered(t, c.settings)
+		template := workloads[c.job].Spec.Template
+		hook := workloads[c.job].pod("hook", template.Metadata.Annotations["tidal/config"])
+		hook.args = []string{"--version"} // The script runs the command.
+		hook.names = []string{"tidal-peers", "tidal-0.tidal-peers", "tidal-1.tidal-peers", "tidal-2.tidal-peers"}
+
+		command := strings.Join(template.Spec.Containers[0].Command, " ")
+		out := i.run(t, "code=0; in_pod hook "+command+" 2>&1 || code=$?; echo exit $code", hook)
+		if !regexp.MustCompile(c.want).MatchString(out) {
+			t.Errorf("with %s, %s prints\n%s\nwant %q", c.settings, c.job, out, c.want)
+		}
 	}
 }

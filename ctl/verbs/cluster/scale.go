@@ -24,6 +24,8 @@ const (
 	scaleTimeout = 10 * time.Minute
 	// scalePause is the pause before the status is read again.
 	scalePause = 200 * time.Millisecond
+	// scalePatience outlasts a restart of the DNS servers, or of a member.
+	scalePatience = 20 * time.Second
 	// maxSetSize bounds --voters and --non-voters, far above the size of any cluster.
 	maxSetSize = 1000
 
@@ -52,7 +54,8 @@ are left alone. The hooks of the Helm chart run this command.
 
 Run it with --prepare before you change the replicas. It waits until the cluster is
 healthy, makes the surplus voters non-voters, and waits until their shards have moved.
-They still serve clients, and can now be stopped.
+They still serve clients, and can now be stopped. With --override=healthy, it also passes
+if no member responds for 20 seconds, so that a rollback can bring them back.
 
 Run it without --prepare afterwards. It removes each surplus member once that has stopped,
 promotes those that were demoted but stay, and waits until all new members have joined and
@@ -78,7 +81,7 @@ Exit 0: done. 6: a change was refused. 124: the time ran out.`,
 	flags.IntVar(&o.voters, "voters", 0, "the `count` of voters")
 	flags.IntVar(&o.nonVoters, "non-voters", 0, "the `count` of non-voters; without the flag, they are left alone")
 	flags.BoolVar(&o.prepare, "prepare", false, "only make it safe to change the replicas")
-	flags.StringVar(&o.ifResolves, "if-resolves", "", "do nothing if this `host` name does not exist, as before the first installation")
+	flags.StringVar(&o.ifResolves, "if-resolves", "", "do nothing if this `host` name has no address, as before the first installation")
 	flags.StringArrayVar(&o.override, "override", nil, "continue even if this `check` fails: healthy")
 	flags.StringVar(&o.confirmed, "confirm", "", "confirm with the `name` of the StatefulSet instead of typing it")
 	flags.BoolVar(&o.dryRun, "dry-run", false, "show the steps and change nothing")
@@ -111,9 +114,12 @@ func (o *scaleOptions) run(ctx context.Context, name string, goal scaleGoal) err
 	answer := scaleAnswer{Name: name, DryRun: o.dryRun, Prepare: o.prepare, Steps: []scaleStep{}}
 	// The look-up comes before the client, whose key and certificates may not exist before the first installation either.
 	if o.ifResolves != "" {
-		_, err := net.DefaultResolver.LookupHost(ctx, o.ifResolves)
-		if failure, ok := errors.AsType[*net.DNSError](err); ok && failure.IsNotFound {
-			answer.Skipped = o.ifResolves + " does not exist, so no member runs"
+		err := resolve(ctx, net.DefaultResolver.LookupHost, o.ifResolves, o.patience())
+		if ctx.Err() != nil {
+			return ctl.Failed(notScaled, context.Cause(ctx))
+		}
+		if err != nil {
+			answer.Skipped = fmt.Sprintf("%s has no address (%v), so no member runs", o.ifResolves, err)
 			return o.f.Printer().Print(scaleDocument(answer, nil))
 		}
 	}
@@ -147,7 +153,28 @@ func (o *scaleOptions) run(ctx context.Context, name string, goal scaleGoal) err
 	if err != nil {
 		return err
 	}
-	return o.f.Printer().Print(scaleDocument(answer, &s))
+	return o.f.Printer().Print(scaleDocument(answer, s))
+}
+
+// patience returns how long the command tries before it concludes that no member runs.
+func (o *scaleOptions) patience() time.Duration {
+	return min(scalePatience, o.f.Timeout(scaleTimeout)/2)
+}
+
+// resolve returns why a host has no address, or nil. Resolvers report a missing name in many ways, some of which are also those
+// of a short outage, so it tries again after every error but "no such host" until its patience ends.
+func resolve(ctx context.Context, lookup func(context.Context, string) ([]string, error), host string, patience time.Duration) error {
+	ctx, cancel := context.WithTimeout(ctx, patience)
+	defer cancel()
+
+	for {
+		_, err := lookup(ctx, host)
+		failure, ok := errors.AsType[*net.DNSError](err)
+		isFinal := err == nil || ok && failure.IsNotFound
+		if isFinal || client.Sleep(ctx, scalePause) != nil {
+			return err
+		}
+	}
 }
 
 // read returns the state of a cluster that the goal fits.
@@ -177,20 +204,24 @@ func (g scaleGoal) fits(s api.Status) error {
 }
 
 // reach takes one step after the other until none is left, adds the changes to the answer, and returns the last status.
-// Each step follows from a new status, so a change whose response was lost needs no look-up.
-func (o *scaleOptions) reach(ctx context.Context, c *client.Client, goal scaleGoal, answer *scaleAnswer) (api.Status, error) {
+// Each step follows from a new status, so a change whose response was lost needs no look-up. The status is nil if the goal
+// needs no response of a member, and there was none.
+func (o *scaleOptions) reach(ctx context.Context, c *client.Client, goal scaleGoal, answer *scaleAnswer) (*api.Status, error) {
 	within := o.f.Timeout(scaleTimeout)
 	deadline, cancel := context.WithTimeout(ctx, within)
 	defer cancel()
 	progress := o.f.Progress("scaling " + answer.Name)
 	defer progress.End()
 	seen, began := runbooks.NoResponse, false
+	// A rollback may be what brings the members back.
+	maySkip, skipAt := goal.prepare && goal.anyHealth, time.Now().Add(o.patience())
 	for deadline.Err() == nil {
 		s, err := goal.read(deadline, c)
 		if err == nil {
+			maySkip = false
 			steps := goal.steps(s)
 			if len(steps) == 0 {
-				return s.Status, nil
+				return &s.Status, nil
 			}
 			seen = progressOf(steps)
 			progress.Show(seen)
@@ -206,7 +237,11 @@ func (o *scaleOptions) reach(ctx context.Context, c *client.Client, goal scaleGo
 		}
 		if err != nil && deadline.Err() == nil {
 			if !mayPass(err) {
-				return s.Status, scaleFailed(began, err)
+				return nil, scaleFailed(began, err)
+			}
+			if maySkip && time.Now().After(skipAt) {
+				answer.Skipped = "no member responds, so none can be prepared"
+				return nil, nil
 			}
 			seen = err.Error()
 			progress.Show(seen)
@@ -214,9 +249,9 @@ func (o *scaleOptions) reach(ctx context.Context, c *client.Client, goal scaleGo
 		_ = client.Sleep(deadline, scalePause) // The loop ends with the deadline.
 	}
 	if ctx.Err() != nil {
-		return api.Status{}, scaleFailed(began, context.Cause(ctx))
+		return nil, scaleFailed(began, context.Cause(ctx))
 	}
-	return api.Status{}, scaleFailed(began, &ctl.TimeoutError{After: within, Last: seen, Try: []string{"tidalctl status"}})
+	return nil, scaleFailed(began, &ctl.TimeoutError{After: within, Last: seen, Try: []string{"tidalctl status"}})
 }
 
 // progressOf describes the first step. If that waits for health, the members that are awaited follow, because they may be

@@ -26,12 +26,14 @@ storage:
   className: ""        # default: that of the Kubernetes cluster
 
 resources:
-  requests: {cpu: 500m, memory: 512Mi}
+  requests: {cpu: 500m}   # and as much memory as the limit, unless you set it: a member fills its caches
   limits: {memory: 2Gi}   # in Mi or Gi; GOMEMLIMIT is nine tenths of it
 
 spread: required       # the voters need three nodes; "preferred" lets them share one
 nodeSelector: {}       # of the voters, the backups and the hooks
 tolerations: []
+affinity: {}           # of the voters
+runAsUser: 65532       # the user and the group of all pods; "auto" leaves both to the platform, as OpenShift needs
 priorityClassName: ""
 serviceAccountName: "" # an account that exists, such as one with a role for the bucket
 podLabels: {}          # of the members
@@ -58,6 +60,7 @@ nonVoters:
   replicas: 2
   nodeSelector: {}     # where the readers are
   tolerations: []
+  affinity: {}         # default: away from the voters
 
 backup:
   store: ""            # s3://BUCKET/PREFIX

@@ -27,6 +27,8 @@ func TestControlPlane(t *testing.T) {
 	t.Run("takes larger volumes", c.takesLargerVolumes)
 	t.Run("refuses other volumes before its hooks", c.refusesOtherVolumes)
 	t.Run("turns TLS on", c.turnsTLSOn)
+	t.Run("keeps the settings of running pods", c.keepsSettings)
+	t.Run("never skips the hook for ready members", c.neverSkipsTheHook)
 }
 
 func (c controlPlane) acceptsEachOption(t *testing.T) {
@@ -198,4 +200,42 @@ func (c controlPlane) turnsTLSOn(t *testing.T) {
 	c.await(t, "1", "-n", namespace, "get", "statefulset", "tidal", "-o=jsonpath={.status.updatedReplicas}")
 	c.run(t, "", "kubectl", "-n", namespace, "delete", "pod", "-l", "app.kubernetes.io/name in (tidal,tidal-non-voter)")
 	c.await(t, "tidal-tls tidal-tls tidal-tls", "-n", namespace, "get", "pods", `-o=jsonpath={.items[*].spec.volumes[?(@.name=="tls")].secret.secretName}`)
+}
+
+// Without hooks, a wrong setting stops the rollout at its first pod. The others keep the file with which they have started.
+func (c controlPlane) keepsSettings(t *testing.T) {
+	const namespace = "settings"
+	c.install(t, namespace)
+	c.run(t, "", "helm", "-n", namespace, "upgrade", "tidal", chart, "--no-hooks", "--set=config.replication.erase_within=9000h")
+	c.await(t, "1", "-n", namespace, "get", "statefulset", "tidal", "-o=jsonpath={.status.updatedReplicas}")
+
+	for name, isNew := range map[string]bool{"tidal-0": false, "tidal-1": false, "tidal-2": true} {
+		var pod core.Pod
+		decode(t, c.run(t, "", "kubectl", "-n", namespace, "get", "pod", name, "-o=yaml"), &pod)
+		source := pod.Spec.Volumes[slices.IndexFunc(pod.Spec.Volumes, func(v core.Volume) bool { return v.Name == "config" })].DownwardAPI
+		if source == nil || source.Items[0].FieldRef.FieldPath != "metadata.annotations['tidal/config']" {
+			t.Fatalf("%s does not take tidal.yaml from its own annotation", name)
+		}
+		if file := pod.Annotations["tidal/config"]; !strings.Contains(file, "members:") || strings.Contains(file, "9000h") != isNew {
+			t.Errorf("%s has the file\n%s\nwant the new setting: %t", name, file, isNew)
+		}
+	}
+}
+
+// If DNS fails during a shrink, the hook has to fail too, and must not take that for a first installation.
+func (c controlPlane) neverSkipsTheHook(t *testing.T) {
+	const namespace = "skips"
+	c.install(t, namespace)
+	skippable := func() int {
+		return strings.Count(c.run(t, "", "helm", "-n", namespace, "upgrade", "tidal", chart, "--dry-run=server"), "--if-resolves")
+	}
+	if n := skippable(); n != 2 {
+		t.Errorf("without a ready member, %d hooks can be skipped, want those before an upgrade and a rollback", n)
+	}
+
+	c.setReady(t, namespace, 0, "True")
+	c.await(t, "1", "-n", namespace, "get", "statefulset", "tidal", "-o=jsonpath={.status.readyReplicas}")
+	if n := skippable(); n != 1 {
+		t.Errorf("with a ready member, %d hooks can be skipped, want only that before a rollback", n)
+	}
 }

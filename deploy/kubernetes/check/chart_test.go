@@ -1,17 +1,24 @@
 package check
 
 import (
+	"reflect"
 	"regexp"
 	"strings"
 	"testing"
+
+	core "k8s.io/api/core/v1"
 )
 
 // options are settings of the chart, each of which the API server must accept alone and with all others.
 var options = map[string]string{
 	"placement": "spread=preferred,nodeSelector.disk=ssd,tolerations[0].operator=Exists,priorityClassName=high,podLabels.team=feeds,podAnnotations.a=b",
-	"account":   "serviceAccountName=default",
-	"image":     "image.repository=registry.example:5000/tidal,image.tag=next,image.pullSecrets[0]=registry,image.digest=sha256:" + strings.Repeat("0", 64),
-	"storage":   "storage.size=1Ti,storage.className=fast,resources.limits.memory=8192Mi,resources.limits.cpu=4",
+	"account":   "serviceAccountName=default,runAsUser=1000",
+	"affinity": "affinity.nodeAffinity.requiredDuringSchedulingIgnoredDuringExecution.nodeSelectorTerms[0].matchExpressions[0].key=ssd," +
+		"affinity.nodeAffinity.requiredDuringSchedulingIgnoredDuringExecution.nodeSelectorTerms[0].matchExpressions[0].operator=Exists," +
+		"nonVoters.affinity.podAffinity.requiredDuringSchedulingIgnoredDuringExecution[0].topologyKey=zone," +
+		"nonVoters.affinity.podAffinity.requiredDuringSchedulingIgnoredDuringExecution[0].labelSelector.matchLabels.app=shop",
+	"image":   "image.repository=registry.example:5000/tidal,image.tag=next,image.pullSecrets[0]=registry,image.digest=sha256:" + strings.Repeat("0", 64),
+	"storage": "storage.size=1Ti,storage.className=fast,resources.limits.memory=8192Mi,resources.limits.cpu=4",
 	"settings": "config.auth.rates.shop=100,config.shards.count=16,config.state.cache=1GiB,config.events.retain=1h30m,keysSecret=keys,env[0].name=TIDAL_LOG_FORMAT,env[0].value=json," +
 		"extraVolumes[0].name=hub,extraVolumes[0].secret.secretName=hub,extraVolumeMounts[0].name=hub,extraVolumeMounts[0].mountPath=/run/hub",
 	"service":      "service.type=LoadBalancer,service.annotations.a=b",
@@ -29,6 +36,7 @@ func combinations() map[string][]string {
 	all := map[string][]string{
 		"default": nil,
 		"five":    {"--set=replicas=5"},
+		"auto":    {"--set=runAsUser=auto"},
 		"one":     {"--set=replicas=1,initialMembers=1,spread=preferred,hooks.enabled=false"},
 		"issuer":  {"--set=" + options["cert-manager"], "--set=tls.certManager.issuerRef.name=vault,tls.certManager.issuerRef.kind=ClusterIssuer"},
 	}
@@ -65,23 +73,81 @@ func TestChart_RendersTheSameEachTime(t *testing.T) {
 	}
 }
 
-func TestChart_RestartsMembersOnlyForTheirSettings(t *testing.T) {
-	checksum := func(flags ...string) string {
-		return regexp.MustCompile(`checksum/config: .*`).FindString(render(t, "tidal", flags...))
+// podOf returns the template for the pods of a StatefulSet or a Job of the release tidal.
+func podOf(t *testing.T, name string, flags ...string) core.PodTemplateSpec {
+	t.Helper()
+	for document := range strings.SplitSeq(render(t, "tidal", flags...), "\n---\n") {
+		var workload struct {
+			Metadata struct{ Name string }
+			Spec     struct{ Template core.PodTemplateSpec }
+		}
+		decode(t, document, &workload)
+		if workload.Metadata.Name == name && len(workload.Spec.Template.Spec.Containers) > 0 {
+			return workload.Spec.Template
+		}
 	}
-	before := checksum()
-	if checksum("--set=replicas=5,nonVoters.enabled=true") != before {
+	t.Fatalf("with %s, the chart has no workload %s", flags, name)
+	return core.PodTemplateSpec{}
+}
+
+func TestChart_RestartsMembersOnlyForTheirSettings(t *testing.T) {
+	before := podOf(t, "tidal")
+	if !reflect.DeepEqual(podOf(t, "tidal", "--set=replicas=5,nonVoters.enabled=true"), before) {
 		t.Error("growing restarts the members")
 	}
-	if checksum("--set=config.shards.count=16") == before {
+	if reflect.DeepEqual(podOf(t, "tidal", "--set=config.shards.count=16"), before) {
 		t.Error("a new setting does not restart the members")
+	}
+}
+
+func TestChart_SetsTheUserOfEveryPod(t *testing.T) {
+	for value, want := range map[string]string{"1000670000": "1000670000", "null": "65532", "auto": ""} {
+		out := render(t, "tidal", append(combinations()["all"], "--set=runAsUser="+value)...)
+		pods := strings.Count(out, " containers:\n")
+		if want == "" {
+			pods = 0
+		}
+
+		for _, field := range []string{"runAsUser: ", "runAsGroup: ", "fsGroup: "} {
+			if n := strings.Count(out, field+want); n != pods {
+				t.Errorf("with runAsUser=%s, %d pods have %s%s, want %d", value, n, field, want, pods)
+			}
+		}
+	}
+}
+
+// A hook that avoided the voters too would find no node in a cluster of three.
+func TestChart_GivesAffinityToMembersOnly(t *testing.T) {
+	flags := combinations()["all"]
+	if a := podOf(t, "tidal", flags...).Spec.Affinity; a == nil || a.NodeAffinity == nil {
+		t.Errorf("the voters have the affinity %v, want that of the values", a)
+	}
+	if a := podOf(t, "tidal-non-voter", flags...).Spec.Affinity; a == nil || a.PodAffinity == nil || a.PodAntiAffinity != nil {
+		t.Errorf("the non-voters have the affinity %v, want only that of their own values", a)
+	}
+	if a := podOf(t, "tidal-after", flags...).Spec.Affinity; a != nil {
+		t.Errorf("a hook has the affinity %v", a)
+	}
+}
+
+// The kubelet first evicts the pods that use more than they request, and a member fills its caches up to the limit.
+func TestChart_RequestsTheMemoryOfItsLimit(t *testing.T) {
+	for flag, want := range map[string]string{
+		"--set=replicas=3":                      "2Gi",
+		"--set=resources.limits.memory=1Gi":     "1Gi",
+		"--set=resources.limits.memory=8Gi":     "8Gi",
+		"--set=resources.requests.memory=512Mi": "512Mi",
+	} {
+		if got := podOf(t, "tidal", flag).Spec.Containers[0].Resources.Requests.Memory().String(); got != want {
+			t.Errorf("with %s, a member requests %s, want %s", flag, got, want)
+		}
 	}
 }
 
 // Two releases can share a namespace.
 func TestChart_NamesEverythingAfterTheRelease(t *testing.T) {
 	// Paths, metrics and the names of the programs stay, and so does the group of the alerts.
-	fixed := regexp.MustCompile(`#.*|/(etc|run|var/lib|tidaldb)/tidal|tidal(d|ctl|_|\.yaml|\.example)|5000/tidal|- name: tidal$|summary: .*|job=~.*|\.tidal\b`)
+	fixed := regexp.MustCompile(`#.*|/(etc|run|var/lib|tidaldb)/tidal|tidal(d|ctl|_|/config|\.yaml|\.example)|5000/tidal|- name: tidal$|summary: .*|job=~.*|\.tidal\b`)
 	for line := range strings.SplitSeq(render(t, "x", append(combinations()["all"], "--set=fullnameOverride=orders")...), "\n") {
 		if strings.Contains(fixed.ReplaceAllString(line, ""), "tidal") {
 			t.Errorf("the release orders has the line %q", line)
@@ -97,6 +163,8 @@ func TestChart_RefusesWrongValues(t *testing.T) {
 		"replicas=three":                        "/replicas",
 		"storage.size=20GB":                     "/storage/size",
 		"resources.limits.memory=2G":            "/resources/limits/memory",
+		"runAsUser=0":                           "/runAsUser",
+		"affinity.nodeAfinity.a=b":              "nodeAfinity",
 		"config.tls.cert_file=x":                "/config",
 		`podLabels.app\.kubernetes\.io/name=db`: "selects its pods",
 		"config.state.cach=1GiB":                "cach",
@@ -129,8 +197,8 @@ func TestChart_LetsEnvReplaceTheMemoryLimit(t *testing.T) {
 
 // helm upgrade --reuse-values takes the defaults of the former chart, which lack the values that were added since.
 func TestChart_RendersWithoutLaterValues(t *testing.T) {
-	if render(t, "tidal", "--set=serviceAccountName=null") != render(t, "tidal") {
-		t.Error("the chart renders differently without serviceAccountName than with its default")
+	if render(t, "tidal", "--set=serviceAccountName=null,runAsUser=null,affinity=null,nonVoters.affinity=null") != render(t, "tidal") {
+		t.Error("the chart renders differently without the later values than with their defaults")
 	}
 }
 

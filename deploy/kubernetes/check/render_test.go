@@ -6,12 +6,10 @@ import (
 	"os/exec"
 	"path/filepath"
 	"reflect"
-	"regexp"
 	"strings"
 	"testing"
 
 	monitoring "github.com/prometheus-operator/prometheus-operator/pkg/apis/monitoring/v1"
-	core "k8s.io/api/core/v1"
 	"sigs.k8s.io/yaml"
 )
 
@@ -71,13 +69,14 @@ func renderPlain(t *testing.T) map[string]string {
 		t.Fatal(err)
 	}
 	write(t, source+"/templates/restore.yaml", read(t, "testdata/restore.tpl"))
+	write(t, source+"/templates/_carrier.tpl", read(t, "testdata/carrier.tpl"))
+	write(t, source+"/templates/tidal.yaml", `{{ include "tidal.config" . }}`)
 	out, err := offline(t, "template", "tidal", source, "--namespace=tidal", "--values=testdata/plain.yaml", "--no-hooks")
 	if err != nil {
 		t.Fatalf("%v\n%s", err, out)
 	}
-	// kustomize names the version of the image, and restarts the pods by a hash in the name of the ConfigMap.
+	// kustomize names the version of the image.
 	out = strings.ReplaceAll(out, "image: tidal:plain", "image: tidal")
-	out = regexp.MustCompile(`(?m)^ *checksum/config: .*\n`).ReplaceAllString(out, "")
 	files := map[string]string{}
 	for _, document := range strings.Split(out, "---\n# Source: tidal/templates/")[1:] {
 		name, text, _ := strings.Cut(document, "\n")
@@ -97,10 +96,6 @@ func TestManifests_AreRenderedFromTheChart(t *testing.T) {
 		rules   = "monitoring/prometheusrule.yaml"
 	)
 	files := renderPlain(t)
-	var config core.ConfigMap
-	decode(t, files["configmap.yaml"], &config)
-	files["tidal.yaml"] = config.Data["tidal.yaml"]
-	delete(files, "configmap.yaml")
 
 	// go generate writes the alerts, so that a change of one needs no Helm.
 	var got, want monitoring.PrometheusRule

@@ -47,11 +47,27 @@ priorityClassName: {{ quote . }}
 {{- end }}
 securityContext:
   runAsNonRoot: true
-  runAsUser: 65532
-  runAsGroup: 65532
-  fsGroup: 65532
+  {{- if ne (toString .Values.runAsUser) "auto" }}
+  {{- $id := .Values.runAsUser | default 65532 | int64 }}
+  runAsUser: {{ $id }}
+  runAsGroup: {{ $id }}
+  fsGroup: {{ $id }}
+  {{- end }}
   fsGroupChangePolicy: OnRootMismatch
   seccompProfile: {type: RuntimeDefault}
+{{- end }}
+
+{{/* The head of the Job of a hook. The argument has root, job, events, and weight, of which the lowest runs first. */}}
+{{- define "tidal.hook" -}}
+apiVersion: batch/v1
+kind: Job
+metadata:
+  name: {{ include "tidal.name" .root }}-{{ .job }}
+  annotations:
+    helm.sh/hook: {{ .events }}
+    helm.sh/hook-weight: {{ .weight | default 0 | quote }}
+    helm.sh/hook-delete-policy: before-hook-creation,hook-succeeded
+    helm.sh/hook-output-log-policy: hook-failed
 {{- end }}
 
 {{/* The nodes of a pod. The argument has nodeSelector and tolerations. */}}

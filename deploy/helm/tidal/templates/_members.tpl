@@ -53,13 +53,16 @@ spec:
         app.kubernetes.io/name: {{ $set }}
         {{- with $values.podLabels }}{{ toYaml . | nindent 8 }}{{ end }}
       annotations:
-        checksum/config: {{ include "tidal.config" .root | sha256sum | quote }}
+        {{- with include "tidal.configAnnotation" .root }}{{ nindent 8 . }}{{ end }}
         {{- merge (dict) $values.podAnnotations (dict "prometheus.io/scrape" "true" "prometheus.io/port" "9090") | toYaml | nindent 8 }}
     spec:
       {{- include "tidal.pod" .root | nindent 6 }}
       {{- with include "tidal.nodes" (ternary $values $values.nonVoters .voters) }}{{ trim . | nindent 6 }}{{ end }}
       terminationGracePeriodSeconds: 60
-      {{- if not .voters }}
+      {{- $affinity := (ternary $values $values.nonVoters .voters).affinity }}
+      {{- if $affinity }}
+      affinity: {{- toYaml $affinity | nindent 8 }}
+      {{- else if not .voters }}
       affinity:
         podAntiAffinity:   # reads should not compete with a voter for its node
           preferredDuringSchedulingIgnoredDuringExecution:
@@ -148,19 +151,21 @@ spec:
             periodSeconds: 10
             timeoutSeconds: 5
             failureThreshold: 30
-          resources: {{- toYaml $values.resources | nindent 12 }}
+          resources: {{- merge (deepCopy $values.resources) (dict "requests" (dict "memory" $limit)) | toYaml | nindent 12 }}
           {{- include "tidal.containerSecurity" . | nindent 10 }}
           volumeMounts:
             - {name: data, mountPath: /var/lib/tidal}
             - {name: config, mountPath: /etc/tidal}
+            - {name: tmp, mountPath: /tmp}
             {{- include "tidal.secretMounts" .root | nindent 12 }}
             {{- if $restores }}
             - {name: restore, mountPath: /restore}
             {{- end }}
             {{- with $values.extraVolumeMounts }}{{ toYaml . | nindent 12 }}{{ end }}
       volumes:
-        - name: config
-          configMap: {name: {{ $name }}}
+        {{- include "tidal.configVolume" .root | nindent 8 }}
+        - name: tmp   # for tidalctl, which restores a collection there
+          emptyDir: {}
         - name: keys
           secret: {secretName: {{ include "tidal.keysSecret" .root | quote }}, defaultMode: 0440}
         {{- if $values.tls.enabled }}

@@ -1,7 +1,7 @@
 {{- /*
 The steps around a change, for Helm, Flux and Argo CD. Argo CD runs the hook of an upgrade before the first installation too,
-so that hook starts without its Secrets, and does nothing unless a member has an address. A rollback is the way out of a
-broken rollout, so its first hook does not wait for health.
+so that hook starts without its Secrets, and does nothing unless a member has an address. If Helm sees a ready member, a
+failure of DNS must not skip that hook. A rollback is the way out of a broken rollout, so its first hook does not wait for health.
 */ -}}
 {{- if .Values.hooks.enabled }}
 {{- $name := include "tidal.name" . }}
@@ -9,20 +9,14 @@ broken rollout, so its first hook does not wait for health.
 {{- range until (int .Values.initialMembers) }}
 {{- $endpoints = append $endpoints (printf "%s://%s-%d.%s-peers:9500" (include "tidal.scheme" $) $name . $name) }}
 {{- end }}
-{{- $prepare := list "--prepare" (printf "--if-resolves=%s-peers" $name) }}
+{{- $ifResolves := printf "--if-resolves=%s-peers" $name }}
+{{- $isReady := lookup "apps/v1" "StatefulSet" .Release.Namespace $name | dig "status" "readyReplicas" 0 | int | lt 0 }}
 {{- range list
-  (dict "job" "before-upgrade" "events" "pre-upgrade" "flags" $prepare)
-  (dict "job" "before-rollback" "events" "pre-rollback" "flags" (append $prepare "--override=healthy"))
+  (dict "job" "before-upgrade" "events" "pre-upgrade" "flags" ($isReady | ternary (list "--prepare") (list "--prepare" $ifResolves)))
+  (dict "job" "before-rollback" "events" "pre-rollback" "flags" (list "--prepare" $ifResolves "--override=healthy"))
   (dict "job" "after" "events" "post-install,post-upgrade,post-rollback" "flags" list) }}
 ---
-apiVersion: batch/v1
-kind: Job
-metadata:
-  name: {{ $name }}-{{ .job }}
-  annotations:
-    helm.sh/hook: {{ .events }}
-    helm.sh/hook-delete-policy: before-hook-creation,hook-succeeded
-    helm.sh/hook-output-log-policy: hook-failed
+{{ include "tidal.hook" (merge (dict "root" $) .) }}
 spec:
   backoffLimit: 0   # the command itself tries again until its time runs out
   template:

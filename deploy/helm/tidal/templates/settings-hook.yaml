@@ -1,0 +1,28 @@
+{{- /* The schema knows the names and types of the settings. Their ranges, and the rules between them, are known to tidald alone. */ -}}
+{{- if .Values.hooks.enabled -}}
+{{ include "tidal.hook" (dict "root" . "job" "check-settings" "events" "pre-install,pre-upgrade" "weight" -1) }}
+spec:
+  backoffLimit: 0
+  template:
+    metadata:
+      labels: {app.kubernetes.io/name: {{ include "tidal.name" . }}-hook}
+      annotations:
+        {{- include "tidal.configAnnotation" . | nindent 8 }}
+    spec:
+      restartPolicy: Never
+      {{- include "tidal.pod" . | nindent 6 }}
+      {{- with include "tidal.nodes" .Values }}{{ trim . | nindent 6 }}{{ end }}
+      containers:
+        - name: check
+          image: {{ include "tidal.image" . }}
+          command: [/usr/bin/tidald, config, check, /etc/tidal/tidal.yaml, --settings-only]
+          terminationMessagePolicy: FallbackToLogsOnError
+          resources:
+            requests: {cpu: 10m, memory: 32Mi}
+            limits: {memory: 128Mi}
+          {{- include "tidal.containerSecurity" . | nindent 10 }}
+          volumeMounts:
+            - {name: config, mountPath: /etc/tidal}
+      volumes:
+        {{- include "tidal.configVolume" . | nindent 8 }}
+{{- end }}
