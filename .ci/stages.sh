@@ -227,11 +227,16 @@ stage_containers() {
 }
 
 stage_docker() { # Without an engine, the stage "containers" runs the same script on hosts in network namespaces.
-  local volumes
+  local volumes image refusal
   docker info > /dev/null 2>&1 || { skip 'no Docker engine is running'; return; }
   export COMPOSE_FILE=deploy/container/compose.yaml
   volumes=$(docker volume ls --quiet --filter label=com.docker.compose.project=tidal)
   [ -z "$volumes" ] || { skip 'the drill would delete the data of the compose project tidal'; return; }
+  docker compose version > /dev/null 2>&1 || { skip 'the Docker client has no Compose 2'; return; }
+  for image in $(sed -n 's/^FROM .*\(golang:[^ ]*\).*/\1/p' deploy/container/Dockerfile) $(docker compose config --images | grep -v '^tidal:'); do
+    docker image inspect "$image" > /dev/null 2>&1 || refusal=$(timeout 5m docker pull --quiet "$image" 2>&1) ||
+      { skip "the Docker engine cannot pull $image: $(tail -1 <<< "$refusal")"; return; }
+  done
   release_programs
   trap 'docker compose down --volumes' EXIT
   docker compose up --build --detach
@@ -240,6 +245,8 @@ stage_docker() { # Without an engine, the stage "containers" runs the same scrip
   export TIDALCTL_ENDPOINTS=http://127.0.0.1:9501,http://127.0.0.1:9502,http://127.0.0.1:9503
   tidalctl wait --for=healthy --timeout 2m
   docker compose exec -T tidal-0 tidalctl drill run leader-loss --yes
+  docker compose exec -T tidal-0 tidalctl drill run leader-loss --local --yes
+  docker run --rm --entrypoint tidalctl tidal:dev drill run leader-loss --local --yes
   tidalctl drill run --yes -- deploy/container/move.sh tidal-2
 }
 

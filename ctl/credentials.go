@@ -73,6 +73,7 @@ func (c *credentialFiles) read(path string) ([]byte, error) {
 func (f *Factory) loadToken(files *credentialFiles) error {
 	path := f.setting(envTokenFile)
 	if path == "" {
+		files.usable.Token = f.memberKey()
 		return nil
 	}
 
@@ -90,6 +91,16 @@ func (f *Factory) loadToken(files *credentialFiles) error {
 	}
 	files.usable.Token = token
 	return nil
+}
+
+// memberKey returns the key that a member on this machine has from the same environment, as in its container. It is not
+// used with a context or with other machines, which may belong to another cluster.
+func (f *Factory) memberKey() string {
+	endpoints, _ := f.endpoints()
+	if f.Context() != "" || slices.ContainsFunc(endpoints, elsewhere) {
+		return ""
+	}
+	return strings.TrimSpace(f.Env(envMemberKey))
 }
 
 // loadTLS makes a new configuration only if a file has changed, because that costs the client its connections.

@@ -144,3 +144,23 @@ func TestCredentials_ReadAPipeOnce(t *testing.T) {
 		}
 	}
 }
+
+func TestCredentials_UseTheKeyOfAMemberOnlyOnItsMachine(t *testing.T) {
+	file := filepath.Join(t.TempDir(), "key")
+	if err := os.WriteFile(file, []byte("from-file"), 0o600); err != nil {
+		t.Fatal(err)
+	}
+
+	for _, c := range []struct{ name, value, want string }{
+		{"TIDALCTL_ENDPOINTS", "", "of-member"},
+		{"TIDALCTL_ENDPOINTS", "http://localhost:9500", "of-member"},
+		{"TIDALCTL_ENDPOINTS", "http://localhost:9500,https://db.example", ""},
+		{"TIDALCTL_TOKEN_FILE", file, "from-file"},
+	} {
+		env := map[string]string{"TIDAL_API_KEY": "of-member", c.name: c.value}
+		f := &ctl.Factory{Env: func(name string) string { return env[name] }}
+		if got, err := f.Credentials(); err != nil || got.Token != c.want {
+			t.Errorf("with %s=%s, the key is %q (%v), want %q", c.name, c.value, got.Token, err, c.want)
+		}
+	}
+}

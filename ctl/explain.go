@@ -5,7 +5,9 @@ import (
 	"errors"
 	"fmt"
 	"io"
+	"os"
 	"strings"
+	"syscall"
 	"time"
 
 	"github.com/tidaldb/tidal/ctl/client"
@@ -114,6 +116,8 @@ func Explain(err error, impact Impact) Fault {
 	} else if errors.Is(err, context.DeadlineExceeded) {
 		f.Exit, f.Code, f.Retryable = ExitTimeout, "timeout", true
 		why("no response in time; --timeout sets a longer limit")
+	} else if errors.Is(err, syscall.EACCES) && os.Geteuid() > 0 { // In a container, nothing else shows the user.
+		f.Why = append(f.Why, fmt.Sprintf("tidalctl runs as user %d and group %d, which need access to that path", os.Geteuid(), os.Getegid()))
 	}
 	if impact == ImpactRead {
 		f.Effect = api.EffectNone

@@ -24,6 +24,7 @@ import (
 const (
 	EnvEndpoints = "TIDALCTL_ENDPOINTS" // comma-separated
 	envTokenFile = "TIDALCTL_TOKEN_FILE"
+	envMemberKey = "TIDAL_API_KEY" // a variable of tidald
 	envCAFile    = "TIDALCTL_CA_FILE"
 	envCertFile  = "TIDALCTL_CERT_FILE"
 	envKeyFile   = "TIDALCTL_KEY_FILE"

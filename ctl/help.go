@@ -201,6 +201,8 @@ func environmentText() string {
                        Default: ` + strings.Join(defaultEndpoints(), ",\n                       ") + `
                        (the cluster of "tidald dev")
   ` + envTokenFile + `  the file with the API key. Keys are never passed in flags.
+  ` + envMemberKey + `        the key itself, as tidald reads it; used only without that file or
+                       a context, and if all endpoints are on loopback
   ` + envCAFile + `     certificates of the cluster's authority, in PEM format. Default: the
                        authorities of the system.
   ` + envCertFile + `, ` + envKeyFile + `

@@ -7,6 +7,7 @@ import (
 	"os/signal"
 	"runtime"
 	"syscall"
+	_ "time/tzdata" // The image and Windows have no time zones.
 
 	"github.com/tidaldb/tidal/cmd/internal/buildinfo"
 	"github.com/tidaldb/tidal/ctl"

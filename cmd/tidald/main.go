@@ -12,6 +12,7 @@ import (
 	"os/signal"
 	"strings"
 	"syscall"
+	_ "time/tzdata" // The image has no time zones.
 
 	"github.com/spf13/cobra"
 
@@ -59,6 +60,9 @@ func main() {
 	}
 
 	cmd.PrintErrln("error:", err)
+	if remedy := accessRemedy(err, os.Geteuid(), os.Getegid()); remedy != "" {
+		cmd.PrintErrln(remedy)
+	}
 	flushStderr(cmd)
 
 	code := exitFailed

@@ -1,7 +1,7 @@
 # An image with tidald and tidalctl, and no other program. Build it from the root of the repository:
 #   docker build -f deploy/container/Dockerfile -t tidal:dev .
 # A release builds it for amd64 and arm64, and publishes it as ghcr.io/tidaldb/tidal.
-# It runs as user 65532 and writes only to /var/lib/tidal, so the root file system can be read-only.
+# It runs as user 65532. A member writes only to /var/lib/tidal, and some other commands to /tmp.
 FROM --platform=$BUILDPLATFORM golang:1.26 AS build
 WORKDIR /src
 COPY go.mod go.sum ./
@@ -9,13 +9,14 @@ RUN go mod download
 COPY . .
 ARG VERSION=dev TARGETOS TARGETARCH
 RUN CGO_ENABLED=0 GOOS=$TARGETOS GOARCH=$TARGETARCH go build -trimpath -tags grpcnotrace -ldflags "-s -w -X main.version=$VERSION" -o /out/ ./cmd/tidald ./cmd/tidalctl
-RUN mkdir /data
+RUN mkdir /data /skeleton && mkdir -m 1777 /skeleton/tmp
 
 FROM scratch
 LABEL org.opencontainers.image.title=tidal org.opencontainers.image.licenses=Apache-2.0 \
   org.opencontainers.image.source=https://github.com/tidaldb/tidal
 COPY --from=build /out/tidald /out/tidalctl /usr/bin/
 COPY --from=build /etc/ssl/certs/ca-certificates.crt /etc/ssl/certs/
+COPY --from=build /skeleton/ /
 COPY --from=build --chown=65532:65532 /data /var/lib/tidal
 USER 65532:65532
 # A member with TIDAL_API_KEY and no topology file listens on all interfaces, where docker run -p reaches it.

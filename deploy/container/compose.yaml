@@ -9,6 +9,7 @@ x-member: &member
   pull_policy: never # tidal-0 builds the image for all members.
   restart: always
   read_only: true
+  tmpfs: ["/tmp:mode=1777"] # for local drills, and to restore a collection
   cap_drop: [ALL]
   security_opt: ["no-new-privileges:true"]
   depends_on:

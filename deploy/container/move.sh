@@ -16,16 +16,31 @@ bring_back() { compose up --detach --no-deps --no-build "$1"; }
 # Other hosts than containers are a file that defines these functions.
 [ -z "${MOVE_HOSTS:-}" ] || . "$MOVE_HOSTS"
 
+# An interrupted drill must leave neither the other container nor a missing member. Either step may have nothing to do.
+is_moving=false
+clean_up() {
+  $is_moving || return 0
+  vacate > /dev/null 2>&1 || true
+  bring_back "$member"
+  echo "the move did not finish: the other container is gone, and $member was started again" >&2
+}
+trap clean_up EXIT
+trap 'exit 130' INT
+trap 'exit 143' TERM HUP
+
 for disk in kept lost; do
   was=$(address_of "$member")
+  is_moving=true
   take_away "$member"
   [ "$disk" = kept ] || lose_disk "$member"
   occupy "$was"
   start=$(date +%s%3N)
   bring_back "$member"
-  tidalctl wait --for=healthy --timeout 2m
+  # The error of wait would say that nothing changed, which is true only of that command.
+  tidalctl wait --for=healthy --timeout 2m 2> /dev/null || { tidalctl status >&2; exit 1; }
   now=$(address_of "$member")
   [ "$now" != "$was" ] || { echo "$member has its old address $was" >&2; exit 1; }
   echo "$member, disk $disk, moved from $was to $now: healthy after $(($(date +%s%3N) - start)) ms"
   vacate
+  is_moving=false
 done

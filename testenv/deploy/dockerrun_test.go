@@ -29,3 +29,26 @@ func (i image) dockerRun(t *testing.T) {
 		t.Errorf("%s prints\n%s\nwant status 201 with the key, and 401 with another one", curl, out)
 	}
 }
+
+// commands runs what the manual shows, in a container with nothing but the key of the first docker run.
+func (i image) commands(t *testing.T) {
+	one := pod{name: "one", env: []string{"TIDAL_API_KEY=" + operatorKey}, ownVolume: true, writableRoot: true}
+	one.files = map[string]string{"/events.csv": "user,item,time\nann,a,2026-07-01 12:00:00\n"}
+	out := i.run(t, `
+		ctl() { in_pod one tidalctl "$@" 2>&1; }
+		ctl wait healthy --timeout 1m
+		ctl status
+		ctl import signals /events.csv --time-zone Europe/Berlin --dry-run
+		ctl drill run leader-loss --local --yes
+		ctl drill run restore-a-collection --local --yes
+
+		mkdir one/data/bound
+		in_pod one tidald serve --data-dir /var/lib/tidal/bound --http 127.0.0.1:9701 --grpc 127.0.0.1:9702 2>&1 || true
+		ctl backup save /var/lib/tidal/bound || true`, one)
+
+	for _, want := range []string{"1 of 1 voter", `"ts":1782900000000`, "chown -R 65532:65532", "tidalctl runs as user 65532"} {
+		if !strings.Contains(out, want) {
+			t.Errorf("the output lacks %q:\n%s", want, out)
+		}
+	}
+}

@@ -15,6 +15,8 @@ in_pod() { # in_pod NAME COMMAND...
     mount --bind "$root" "$root"
     mount -o remount,bind,ro "$root"
     mount --bind "$data" "$root/var/lib/tidal"
+    if [ -d "$root/../tmp" ]; then chmod 1777 "$root/../tmp"; mount --bind "$root/../tmp" "$root/tmp"; fi
+    if [ -d "$root/proc" ]; then mount -t proc proc "$root/proc"; mount --rbind /dev "$root/dev"; fi
     exec env -i PATH=/usr/sbin:/usr/bin:/sbin:/bin "$@"' sh "$PWD/$1" "${env[@]}" chroot --userspec=65532:65532 "$PWD/$1/root" "${@:2}"
 }
 

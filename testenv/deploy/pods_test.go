@@ -25,6 +25,7 @@ type image struct {
 	programs        string // directory
 	env             []string
 	entrypoint, cmd []string
+	hasTmp          bool
 }
 
 // buildImage does what docker build would, without a container engine.
@@ -53,6 +54,7 @@ func buildImage(t *testing.T) image {
 		t.Fatalf("%s: %v\n%s", build[1], err, out)
 	}
 	_, last, _ := strings.Cut(text, "FROM scratch")
+	i.hasTmp = strings.Contains(text, "mkdir -m 1777 /skeleton/tmp") && strings.Contains(last, "COPY --from=build /skeleton/ /\n")
 	for line := range strings.Lines(last) {
 		instruction, value, _ := strings.Cut(strings.TrimSpace(line), " ")
 		var err error
@@ -85,6 +87,8 @@ type pod struct {
 	// ownVolume: the volume belongs to the user of the image, as Docker makes it; else only its group does, as with
 	// fsGroup in Kubernetes.
 	ownVolume bool
+	// writableRoot gives the pod the /tmp of the image, and what a process needs to start others.
+	writableRoot bool
 }
 
 // run starts pods and returns what script prints. The script ends them.
@@ -123,6 +127,11 @@ func (i image) run(t *testing.T, script string, pods ...pod) string {
 		for _, d := range []string{filepath.Join(root, "usr/bin"), filepath.Join(root, "var/lib/tidal"), data, filepath.Join(data, "lost+found")} {
 			if err := os.MkdirAll(d, 0o755); err != nil {
 				t.Fatal(err)
+			}
+		}
+		if p.writableRoot && i.hasTmp {
+			for _, mount := range []string{"root/tmp", "tmp", "root/proc", "root/dev"} { // see in_pod
+				write(filepath.Join(home, mount, ".keep"), "", 0o644)
 			}
 		}
 		for _, program := range []string{"tidald", "tidalctl"} {
@@ -167,6 +176,7 @@ func TestSoak_MembersStart(t *testing.T) {
 		}
 	})
 	t.Run("docker run", func(t *testing.T) { i.dockerRun(t) })
+	t.Run("commands in the image", i.commands)
 	t.Run("kubernetes", func(t *testing.T) { i.kubernetes(t) })
 	t.Run("compose", func(t *testing.T) { i.compose(t) })
 	t.Run("systemd", func(t *testing.T) { i.systemd(t) })

@@ -192,7 +192,7 @@ func (t *tableImport) readFlags(cmd *cobra.Command) (err error) {
 		t.choices.DislikeUpTo = &limit
 	}
 	if flags.Changed("time-zone") {
-		t.form.Location, err = timeZone(value("time-zone"), time.LoadLocation)
+		t.form.Location, err = timeZone(value("time-zone"))
 	}
 	return err
 }
@@ -205,15 +205,11 @@ func parseHalfLife(text string) (time.Duration, error) {
 	return d, nil
 }
 
-// timeZone returns the zone of --time-zone. tidalctl has no copy of the zone database, and some systems have none either.
-func timeZone(name string, find func(string) (*time.Location, error)) (*time.Location, error) {
-	zone, err := find(name)
-	if err == nil {
-		return zone, nil
+// timeZone returns the zone of --time-zone.
+func timeZone(name string) (*time.Location, error) {
+	zone, err := time.LoadLocation(name)
+	if err != nil {
+		return nil, kit.BadArgument(fmt.Sprintf("--time-zone: %q is not a known zone; expected a name such as Europe/Berlin, UTC or Local", name))
 	}
-	if _, err := find("Europe/Berlin"); err != nil {
-		return nil, kit.BadArgument(fmt.Sprintf("--time-zone: %q cannot be looked up, because this system has no time zone database; "+
-			"install tzdata, or set ZONEINFO to a zoneinfo.zip, or pass UTC or Local", name))
-	}
-	return nil, kit.BadArgument(fmt.Sprintf("--time-zone: %q is not a known zone; expected a name such as Europe/Berlin, UTC or Local", name))
+	return zone, nil
 }
