@@ -27,7 +27,7 @@ func check(c *config.Config, fs vfs.FS, open []listener) error {
 		err = canJoin(c, namesCluster)
 	}
 	if err != nil {
-		problems = append(problems, config.Problem{Key: dataDirKeys, Detail: err.Error()})
+		problems = append(problems, config.Problem{Key: dataDirKeys, Detail: err.Error(), Err: err})
 	}
 	for _, l := range listeners(c) {
 		if slices.Contains(open, l) {
@@ -109,7 +109,9 @@ func checkFiles(c *config.Config) []config.Problem {
 	var problems []config.Problem
 	add := func(key string, err error) {
 		if err != nil {
-			problems = append(problems, c.Problem(key, err.Error()))
+			p := c.Problem(key, err.Error())
+			p.Err = err
+			problems = append(problems, p)
 		}
 	}
 	if c.Auth.PeerKeyFile != "" {

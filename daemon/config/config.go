@@ -269,6 +269,7 @@ type Problem struct {
 	Line   int    // from 1; 0: none
 	Key    string // as the file, the flag or the environment calls it; may be empty
 	Detail string
+	Err    error // the cause, if a file or a directory could not be used
 }
 
 func (p Problem) String() string {
@@ -297,6 +298,11 @@ func (e *InvalidError) Error() string {
 	return strings.Join(lines, "\n")
 }
 
+// Is reports whether target is among the causes of the problems.
+func (e *InvalidError) Is(target error) bool {
+	return slices.ContainsFunc(e.Problems, func(p Problem) bool { return errors.Is(p.Err, target) })
+}
+
 // Load reads the topology file, if flags or the environment name one, and returns the whole
 // configuration of this member, or an *InvalidError. getenv is os.Getenv.
 func Load(flags Flags, getenv func(string) string) (*Config, error) {
@@ -306,7 +312,7 @@ func Load(flags Flags, getenv func(string) string) (*Config, error) {
 	}
 	text, err := readFile(file)
 	if err != nil {
-		return nil, &InvalidError{[]Problem{{File: file, Detail: err.Error()}}}
+		return nil, &InvalidError{[]Problem{{File: file, Detail: err.Error(), Err: err}}}
 	}
 	return Parse(file, text, flags, getenv)
 }

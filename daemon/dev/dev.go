@@ -217,7 +217,7 @@ func (o Options) directory() (dir string, cleanup func() error, err error) {
 		err = os.MkdirAll(dir, 0o700)
 	}
 	if err != nil {
-		return "", nil, &UsageError{fmt.Sprintf("--dir: %v", err)}
+		return "", nil, fmt.Errorf("%w: %w", &UsageError{"--dir"}, err)
 	}
 	if err := refuseForeign(dir); err != nil {
 		return "", nil, err
