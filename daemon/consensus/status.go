@@ -92,6 +92,9 @@ func (m *Machine) Transferee() ident.MemberID {
 // Uncommitted reports whether the log has entries that are not known to be committed.
 func (m *Machine) Uncommitted() bool { return m.commit < m.last }
 
+// Last returns the index of the last entry of the log.
+func (m *Machine) Last() uint64 { return m.last }
+
 // Status returns the position of the machine. After a Fatal it is the last one before that.
 func (m *Machine) Status() Status {
 	s := Status{

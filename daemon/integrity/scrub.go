@@ -7,6 +7,7 @@ import (
 	"fmt"
 	"runtime"
 	"sync"
+	"sync/atomic"
 	"time"
 
 	"github.com/cockroachdb/pebble/v2/vfs"
@@ -55,20 +56,25 @@ type ScrubStatus struct {
 type Scrubber struct {
 	mu     sync.Mutex
 	status ScrubStatus
+	// bytes is apart from the status, so that a thread with a low priority never holds the lock that a request needs.
+	bytes atomic.Int64
 }
 
 // Status describes the passes so far.
 func (s *Scrubber) Status() ScrubStatus {
 	s.mu.Lock()
 	defer s.mu.Unlock()
-	return s.status
+	status := s.status
+	status.Bytes = s.bytes.Load()
+	return status
 }
 
 // Scrub is one pass over store, at most rate bytes per second; rate below 1: no limit. onRead gets the bytes as
 // they are read. The error is what is wrong with the state; after the end of ctx or of the store it means nothing.
 func (s *Scrubber) Scrub(ctx context.Context, store *state.Store, rate int64, now func() time.Time, onRead func(bytes int)) error {
 	s.mu.Lock()
-	s.status.Running, s.status.Bytes = true, 0
+	s.status.Running = true
+	s.bytes.Store(0)
 	s.mu.Unlock()
 	view := store.NewView()
 	view.Settle()
@@ -77,9 +83,7 @@ func (s *Scrubber) Scrub(ctx context.Context, store *state.Store, rate int64, no
 	var err error
 	nice.Do(func() {
 		err = readAll(view, func(bytes int) error {
-			s.mu.Lock()
-			s.status.Bytes += int64(bytes)
-			s.mu.Unlock()
+			s.bytes.Add(int64(bytes))
 			onRead(bytes)
 			return limit.wait(ctx, bytes)
 		})
@@ -155,6 +159,14 @@ func newLimiter(rate int64) *limiter {
 // clockBytes is how much is read between two readings of the clock.
 const clockBytes = 64 << 10
 
+// A low priority does not help under the quota of a container, and Go's scheduler knows none. So a reader that was held up for
+// starvedAfter takes its member for starved, and rests restFactor times as long, up to longestRest.
+const (
+	starvedAfter = 20 * time.Millisecond
+	restFactor   = 9
+	longestRest  = 3 * time.Second
+)
+
 func (l *limiter) wait(ctx context.Context, bytes int) error {
 	if l == nil {
 		return ctx.Err()
@@ -166,6 +178,9 @@ func (l *limiter) wait(ctx context.Context, bytes int) error {
 	l.unpaced = 0
 	early := time.Duration(float64(l.read)/float64(l.rate)*float64(time.Second)) - time.Since(l.began)
 	if early <= 0 { // time that was not used is lost, so there are no bursts
+		if late := -early; late > starvedAfter {
+			beat.Sleep(ctx, min(restFactor*late, longestRest))
+		}
 		l.began, l.read = time.Now(), 0
 		return ctx.Err()
 	}

@@ -4,6 +4,7 @@ import (
 	"context"
 	"errors"
 	"testing"
+	"testing/synctest"
 	"time"
 )
 
@@ -48,5 +49,23 @@ func TestPace_First(t *testing.T) {
 		if got := c.pace.First(c.nth, c.count); got.Round(time.Second) != c.want.Round(time.Second) {
 			t.Errorf("%+v: the first pass of member %d of %d after %s, want %s", c.pace, c.nth, c.count, got, c.want)
 		}
+	}
+}
+
+func TestLimiter_RestsOnAStarvedMember(t *testing.T) {
+	for heldUp, want := range map[time.Duration]time.Duration{
+		10 * time.Millisecond:  0,
+		101 * time.Millisecond: 900 * time.Millisecond,
+		time.Minute:            longestRest,
+	} {
+		synctest.Test(t, func(t *testing.T) {
+			l := newLimiter(1000 * clockBytes)
+			<-time.After(heldUp)
+
+			start := time.Now()
+			if err := l.wait(t.Context(), clockBytes); err != nil || time.Since(start) != want {
+				t.Errorf("a reader that was held up for %v rests for %v (%v), want %v", heldUp, time.Since(start), err, want)
+			}
+		})
 	}
 }

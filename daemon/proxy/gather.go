@@ -3,6 +3,7 @@ package proxy
 import (
 	"context"
 	"errors"
+	"slices"
 	"sync"
 	"time"
 
@@ -54,6 +55,14 @@ type forwardedWrite struct {
 	leader Leader
 	result Result
 	done   chan struct{} // closed when result is set
+	// request is nil while the write waits for one. The mutex of the gatherer guards it.
+	request *sharedRequest
+}
+
+// sharedRequest is one request with the writes of several callers.
+type sharedRequest struct {
+	callers int // that still wait; the mutex of the gatherer guards it
+	cancel  context.CancelFunc
 }
 
 func (h *forwardedWrite) size() int64 { return int64(len(h.Data)) + waitingBytes }
@@ -71,6 +80,7 @@ func (r *Router) WriteTo(ctx context.Context, l Leader, w Write) (Written, error
 	case <-h.done:
 		return h.result.Written, h.result.Err
 	case <-ctx.Done():
+		g.abandon(h)
 		return Written{}, &LostError{Addr: l.Addr, Err: context.Cause(ctx)}
 	}
 }
@@ -91,19 +101,37 @@ func (g *gatherer) admit(h *forwardedWrite) error {
 	return nil
 }
 
+// abandon drops h if it still waits, and else ends its request with the last of its callers. An overloaded leader would otherwise
+// work on old writes long after their callers have left.
+func (g *gatherer) abandon(h *forwardedWrite) {
+	g.mu.Lock()
+	defer g.mu.Unlock()
+	if h.request == nil {
+		g.mu.waiting = slices.DeleteFunc(g.mu.waiting, func(other *forwardedWrite) bool { return other == h })
+		g.mu.bytes -= h.size()
+		return
+	}
+
+	h.request.callers--
+	if h.request.callers == 0 {
+		h.request.cancel()
+	}
+}
+
 // send makes requests of what waits until nothing does.
 func (g *gatherer) send() {
-	for batch := g.next(nil); len(batch) > 0; batch = g.next(batch) {
-		g.exchange(batch)
+	for ctx, batch := g.next(nil); len(batch) > 0; ctx, batch = g.next(batch) {
+		g.exchange(ctx, batch)
+		batch[0].request.cancel()
 		for _, h := range batch {
 			close(h.done)
 		}
 	}
 }
 
-// next returns the writes of the next request, all to one leader; none: this sender has ended. batch
-// is the last one, which is over.
-func (g *gatherer) next(batch []*forwardedWrite) []*forwardedWrite {
+// next returns the context and the writes of the next request, all to one leader; none: this sender has ended.
+// batch is the last one, which is over.
+func (g *gatherer) next(batch []*forwardedWrite) (context.Context, []*forwardedWrite) {
 	g.mu.Lock()
 	defer g.mu.Unlock()
 	for _, h := range batch {
@@ -119,16 +147,23 @@ func (g *gatherer) next(batch []*forwardedWrite) []*forwardedWrite {
 	if n == 0 {
 		g.mu.sending--
 		g.mu.waiting = nil
-		return nil
+		return nil, nil
 	}
 	out := g.mu.waiting[:n:n]
 	g.mu.waiting = g.mu.waiting[n:]
-	return out
+
+	// The callers' own deadlines end their waits, not the request that they share.
+	ctx, cancel := context.WithCancel(g.base)
+	request := &sharedRequest{callers: n, cancel: cancel}
+	for _, h := range out {
+		h.request = request
+	}
+	return ctx, out
 }
 
 // exchange sends one request and sets the result of every write in it.
-func (g *gatherer) exchange(batch []*forwardedWrite) {
-	results, err := g.ask(batch)
+func (g *gatherer) exchange(ctx context.Context, batch []*forwardedWrite) {
+	results, err := g.ask(ctx, batch)
 	for i, h := range batch {
 		if err != nil {
 			h.result.Err = err
@@ -138,11 +173,10 @@ func (g *gatherer) exchange(batch []*forwardedWrite) {
 	}
 }
 
-func (g *gatherer) ask(batch []*forwardedWrite) ([]Result, error) {
+func (g *gatherer) ask(ctx context.Context, batch []*forwardedWrite) ([]Result, error) {
 	r, l := g.router, batch[0].leader
-	// The callers' own deadlines end their waits, not the request that they share.
 	wait, given := times(0, r.opts.Request)
-	ctx, cancel := context.WithTimeout(g.base, wait)
+	ctx, cancel := context.WithTimeout(ctx, wait)
 	defer cancel()
 	ctx, stop := r.Follow(ctx, l)
 	defer stop()

@@ -2,11 +2,8 @@ package proxy
 
 import (
 	"context"
-	"errors"
 	"fmt"
 	"math"
-	"net"
-	"net/http"
 	"slices"
 	"strings"
 	"testing"
@@ -79,37 +76,20 @@ func TestLimits_ResultsWithoutRefusalsFit(t *testing.T) {
 // refusing serves a leader that refuses all api.MaxRecords records of each write but the first write, with details of this size.
 func refusing(t *testing.T, detailBytes int) (addr string) {
 	t.Helper()
-	ln, err := net.Listen("tcp", "127.0.0.1:0")
-	if err != nil {
-		t.Fatal(err)
-	}
 	refused := make([]command.Refusal, api.MaxRecords)
 	for i := range refused {
 		refused[i] = command.Refusal{Record: i, Code: command.CodeUnknownCollection, Detail: strings.Repeat("d", detailBytes)}
 	}
-	server := NewServer(ServerOptions{
-		Handler: func(http.ResponseWriter, *http.Request) error { return errors.New("unexpected") },
-		Write: func(_ context.Context, _ string, writes []Write) ([]Result, error) {
-			results := make([]Result, len(writes))
-			for i := range results {
-				results[i].ID.Index = 7
-				if i > 0 {
-					results[i].Refused = refused
-				}
+	return serveWrites(t, func(_ context.Context, _ string, writes []Write) ([]Result, error) {
+		results := make([]Result, len(writes))
+		for i := range results {
+			results[i].ID.Index = 7
+			if i > 0 {
+				results[i].Refused = refused
 			}
-			return results, nil
-		},
-	})
-	network := peer.New(peer.Options{Self: func() peer.Hello { return peer.Hello{} }, Handler: struct{ peer.Handler }{}, Services: server.Register})
-	served := make(chan error, 1)
-	go func() { served <- network.Serve(ln) }()
-	t.Cleanup(func() {
-		network.Stop()
-		if err := <-served; err != nil {
-			t.Error(err)
 		}
+		return results, nil
 	})
-	return ln.Addr().String()
 }
 
 // Results beyond the default limit of gRPC arrive whole.

@@ -56,21 +56,24 @@ func (w *applier) applyRuns(queued []*consensus.Apply) (Stage, error) {
 	} else if err != nil {
 		return StageState, fmt.Errorf("apply entries %d to %d: %w", first, last, err)
 	}
+	var bytes uint64
 	for _, x := range runs {
 		for _, c := range x.state.Conf {
 			x.apply.Conf = append(x.apply.Conf, consensus.ConfApplied{Change: c.Change, Want: c.State, Refused: c.Refused})
 		}
-		var bytes uint64
 		for _, e := range x.apply.Entries {
 			bytes += uint64(len(e.GetData()))
 		}
-		w.unflushed += int64(bytes)
-		w.appliedBytes.Add(bytes)
 		for _, writes := range x.state.Outcomes {
 			w.appliedWrites.Add(uint64(len(writes)))
 		}
 	}
-	w.metrics.applySeconds.Observe(time.Since(start).Seconds())
+
+	took := time.Since(start)
+	w.unflushed += int64(bytes)
+	w.appliedBytes.Add(bytes)
+	w.speed.note(bytes, took)
+	w.metrics.applySeconds.Observe(took.Seconds())
 	w.metrics.applyEntries.Observe(float64(last - first + 1))
 	w.observe(runs) // before a message can go out under a new roster
 	w.applied.advance(last)

@@ -31,6 +31,7 @@ type loop struct {
 	// Invariant: inflight <= Limits.InflightBatches.
 	pending  map[consensus.Token]*batch
 	inflight int
+	backlog  backlog // of the present term
 	// rooms is Status.Rooms.
 	rooms map[ident.MemberID]space.Room
 	// pacer and meters are nil under a Driver, which has no timers.
@@ -254,7 +255,7 @@ func (l *loop) step(in consensus.Input) {
 func (l *loop) newRole(role consensus.Role) {
 	was := l.role.Load()
 	if was.Term != role.Term {
-		l.inflight = 0
+		l.inflight, l.backlog = 0, backlog{}
 		l.load.waiting.Store(0)
 	}
 	if role.Leader != 0 && (was.Term != role.Term || was.Leader != role.Leader) { // during an election, that of the last leader is kept

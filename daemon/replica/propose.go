@@ -52,11 +52,12 @@ func (l *loop) proposeBatches() {
 		return
 	}
 	for l.inflight < l.opts.Limits.InflightBatches && l.failed.Load() == nil {
-		if l.pacer.holds(l.machine.Uncommitted(), l.queue.bytes()) {
+		entryBytes := l.nextEntryBytes()
+		if entryBytes == 0 || l.pacer.holds(l.machine.Uncommitted(), l.queue.bytes()) {
 			return
 		}
 		b := l.newBatch()
-		b.writes = l.queue.take(b.writes, l.opts.Limits.EntryBytes-entryOverhead, writeOverhead)
+		b.writes = l.queue.take(b.writes, entryBytes-entryOverhead, writeOverhead)
 		if len(b.writes) == 0 {
 			l.recycle(b)
 			return
@@ -76,6 +77,7 @@ func (l *loop) proposeBatches() {
 		l.inflight++
 		l.pacer.noteProposal(len(b.writes))
 		l.propose(b, &consensus.Proposal{Data: payload, Ack: b.writes[0].ack})
+		l.backlog.add(l.machine.Last(), len(payload))
 	}
 }
 

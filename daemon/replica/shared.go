@@ -30,7 +30,8 @@ type shared struct {
 	applied       appliedIndex
 	appliedWrites atomic.Uint64 // of clients
 	appliedBytes  atomic.Uint64 // of payloads
-	received      atomic.Int64  // bytes of peer messages in inbox
+	speed         applySpeed
+	received      atomic.Int64 // bytes of peer messages in inbox
 
 	role   atomic.Pointer[consensus.Role] // as last published by the loop; never nil
 	status atomic.Pointer[Status]         // as last published by the loop; never nil
