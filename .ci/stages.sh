@@ -191,13 +191,13 @@ readonly membership_tests='Soak_Gate|Soak_Join|Soak_Remove|Soak_Change'
 readonly drill_tests='Soak_Runbook|Soak_Drill|Soak_RestoreABackup'
 
 stage_processes() { # The deep form has every soak test of testenv/cluster that no other stage selects.
-  debian strace e2fsprogs iproute2
+  debian strace e2fsprogs iproute2 nginx-light
   if deep; then
     cluster_tests -run Soak -skip "$membership_tests|$drill_tests|Soak_Upgrade"
   else
     cluster_tests -run "$(any_of Soak_{AllKilledAgainAndAgain,AllCopiesOfAShardAreKilled,PartitionOfTheLeader,SplitAndReconcile} \
       Soak_{ReadyForWrites,HealthCheck,MountedSecrets,DiskFullOnTheLeader,FailedSync,FlippedByteInASealedSegment,RestoredOldDisk,RecoverFromOneOfThree} \
-      Soak_{DocumentedRequests,SurfaceForwardedWriteLands})"
+      Soak_{DocumentedRequests,SurfaceForwardedWriteLands,BehindNginx,StarvedMembersRecover})"
   fi
 }
 
