@@ -47,7 +47,7 @@ type Plan struct {
 // MakePlan sorts events, and draws at most so many trials from the last fifth of them. The same events give the same trials. It
 // numbers the items from 1, because not every id fits into every request.
 func MakePlan(events []Event, trials int) Plan {
-	slices.SortStableFunc(events, func(a, b Event) int { return a.Time.Compare(b.Time) })
+	sortByTime(events)
 	numbers := map[string]string{}
 	for i, e := range events {
 		if numbers[e.Item] == "" {

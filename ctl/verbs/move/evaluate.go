@@ -220,9 +220,6 @@ func (r *importRun) surveyEvents(ctx context.Context) (err error) {
 	if r.meter.clear(); err != nil {
 		return err
 	}
-	if r.survey.Events > evaluate.MaxEvents {
-		return kit.BadArgument(fmt.Sprintf("%s has %s events, limit %s; evaluate the latest ones", r.in.name, words.Count(r.survey.Events), words.Count(evaluate.MaxEvents)))
-	}
 	r.types = r.file.Types(r.survey, nil)
 	r.plan, err = importer.MakePlan(nil, nil, r.types, 0)
 	return err
@@ -236,22 +233,23 @@ func (r *importRun) readEvents(ctx context.Context) (events []evaluate.Event, wa
 	}
 
 	now, impressions := time.Now(), 0
+	latest := evaluate.Latest{Most: evaluate.MaxEvents}
 	for signal, err := range file.Signals(r.types) {
 		if err != nil {
 			return nil, nil, err
 		}
 		if signal.Time.IsZero() {
-			signal.Time = now.Add(time.Duration(len(events)-int(r.survey.Events)) * time.Second)
+			signal.Time = now.Add(time.Duration(latest.Seen-int(r.survey.Events)) * time.Second)
 		}
 		// An impression would keep the item that follows it out of all lists.
 		if means := r.types.Used[signal.Type].Means; means == "seen" {
 			impressions++
 		} else if !signal.Time.After(now) {
-			events = append(events, evaluate.Event{Signal: signal, Interest: means == ""})
+			latest.Add(evaluate.Event{Signal: signal, Interest: means == ""})
 		}
 	}
 
-	s := r.survey
+	events, s := latest.Events(), r.survey
 	warnings = slices.Concat(r.file.Warnings, s.Warnings)
 	warn := func(applies bool, format string, args ...any) {
 		if applies {
@@ -260,6 +258,7 @@ func (r *importRun) readEvents(ctx context.Context) (events []evaluate.Event, wa
 	}
 	warn(s.Refused > 0, "left out %s that an import would refuse; the first is %v", words.Plural(s.Refused, "row"), s.FirstRefused)
 	warn(s.Future.Count > 0, "left out %s in the future; the first is line %d (--time-zone, --time-unit, --date-order)", words.Plural(s.Future.Count, "event"), s.Future.Line)
+	warn(latest.Seen > len(events), "left out the oldest events, because a replay takes at most %s", words.Count(evaluate.MaxEvents))
 	warn(impressions > 0, "left out %s, which say what the former lists have shown", words.Plural(impressions, "impression"))
 	warn(s.Anonymous.Count > 0, "%s", r.file.WithoutUsers(s))
 	warn(s.Nobody.Count > 0, "%q (line %d) counts as a real user; leave the cell empty for an event without a user", s.Nobody.Value, s.Nobody.Line)
