@@ -185,7 +185,7 @@ func restoreBackup() Runbook {
 	return Runbook{
 		Name: "restore-a-backup",
 		Goal: "Begin a new cluster with a backup, or with the state at a moment before a mistake.",
-		When: "If the data of all members is lost, or a mistake has spoiled it. Later writes are lost. If only a shard has lost its copies, keep the cluster and run `tidald restore-shard NUMBER STORE` on the machine of a voter.\n\n" +
+		When: "Use it if the data of all members is lost, or a mistake has spoiled it. Later writes are lost. If only a shard has lost its copies, keep the cluster and run `tidald restore-shard NUMBER STORE` on the machine of a voter.\n\n" +
 			"`tidalctl backup restore " + store + "@2026-12-25T14:02:59Z` checks that the store covers a moment, and prints the steps for it; it changes nothing. " +
 			"The steps below restore the newest full backup. If `tidalctl backup follow` has copied the log, give every member the same target in `TIDAL_RESTORE` instead: " +
 			"`" + store + "@latest` loses the least, and `" + store + "@2026-12-25T14:02:59Z` has no write after that moment. " +
@@ -193,14 +193,14 @@ func restoreBackup() Runbook {
 			"A member that has data ignores `TIDAL_RESTORE`. Move the data aside and do not delete it until the new cluster has been checked: it may have the only copy of the later writes. " +
 			"The disk needs room for both. If `/var/lib/tidal` is a mount point, move everything in it, hidden files included, to another disk.\n\n" +
 			"The members that `tidal.yaml` lists begin the new cluster, and all others join it afterwards. If one of them has left, correct the list in `prod/tidal.yaml`, " +
-			"run `tidalctl bundle write`, and install the bundles. Remove the setting `cluster_id` if you have it. " +
+			"run `tidalctl bundle write`, and install the bundles. Remove the setting `cluster_id` if you have it, and give it the new id afterwards. " +
 			"In a cluster without bundles, `systemctl start tidald` takes the place of `tidalctl start --new-cluster`.",
 		Plan: func(s api.Status, a Args) ([]Step, error) {
 			steps := []Step{
 				{Name: "see which backups and moments can be restored", Command: "tidalctl backup list " + store, Within: time.Minute},
 				{Name: "read every file of the backups", Command: "tidalctl backup verify " + store, Within: joinWithin},
 				{
-					Name:    "stop the follower, if there is one, and any job that saves or prunes, here on " + s.Regions[0].Name,
+					Name:    "stop the backup follower, if there is one, and any job that saves or prunes, here on " + s.Regions[0].Name,
 					Command: onHosts(s.Regions[:1], "sudo systemctl stop tidal-backup-follow tidal-backup-save.timer tidal-backup-prune.timer"), Within: time.Minute,
 				},
 				{
@@ -227,7 +227,7 @@ func restoreBackup() Runbook {
 				Name:    "remove the setting, so that a member with a new disk does not begin with the backup",
 				Command: onHosts(voters, "sudo sed -i /^TIDAL_RESTORE=/d /etc/tidal/tidald.env"), Within: time.Minute,
 			}, Step{
-				Name: "start the follower again, and those timers and jobs that you use", Command: onHosts(s.Regions[:1], "sudo systemctl start tidal-backup-follow"), Within: time.Minute,
+				Name: "start the backup follower again, and those timers and jobs that you use", Command: onHosts(s.Regions[:1], "sudo systemctl start tidal-backup-follow"), Within: time.Minute,
 			}), nil
 		},
 	}

@@ -702,7 +702,7 @@ var symptoms = []Symptom{
 		Name: "backup_age", Severity: Ticket, Unit: MS, Limit: 26 * hour,
 		measure: backupAge, from: wholeCluster,
 		Title:   "There is no recent backup",
-		Means:   "Measures the age of this cluster's newest backup in the store of the context. Without a follower, a restore loses all later writes.",
+		Means:   "Measures the age of this cluster's newest backup in the store of the context. Without \"backup follow\", a restore loses all later writes.",
 		holds:   "the newest backup is recent",
 		passes:  "The newest backup is {value} old",
 		fails:   "The newest backup is {value} old",
@@ -721,12 +721,12 @@ var symptoms = []Symptom{
 		Name: "recovery_point", Severity: Ticket, Unit: MS, Limit: minute,
 		measure: recoveryPoint, from: wholeCluster,
 		Title:   "The log is not copied to the backup store",
-		Means:   "Names the latest moment that can be restored. If a follower has copied the log, it measures how far that copy is behind.",
+		Means:   "Names the latest moment that can be restored. If \"backup follow\" has copied the log, it measures how far that copy is behind.",
 		holds:   "the copied log is current",
 		passes:  "The copied log is {value} behind",
 		full:    "The recovery point is {detail}",
 		fails:   "The copied log is {value} behind",
-		Action:  "Start the follower of the log again, as a service",
+		Action:  "Start the backup follower again, as a service",
 		Command: "tidalctl backup follow {store}",
 		Alerts: []Alert{{
 			Note: "of the Deployment in deploy/kubernetes: it has no pod, or no member has sent it any log",
@@ -738,12 +738,12 @@ var symptoms = []Symptom{
 			For:     "5m",
 			Summary: "The log of the cluster in namespace {{ $labels.namespace }} is not being copied. The log of the Deployment that runs backup follow says why.",
 		}, {
-			Note: "of a follower with --metrics-addr, anywhere; a sample may be a minute old. The value of one that is dead ages like that of one that cannot write. After a day only the name of its job shows that it is missing, so that name should end with tidal-backup-follow.",
+			Note: "of a backup follower with --metrics-addr, anywhere; a sample may be a minute old. The value of one that is dead ages like that of one that cannot write. After a day only the name of its job shows that it is missing, so that name should end with tidal-backup-follow.",
 			Expr: `time() - max by (namespace, job) (last_over_time(tidal_backup_recovery_point_timestamp_seconds[1d])) > {limit} + 60
 				or max by (namespace, job) (up{job=~".*tidal-backup-follow"}) == 0`,
 			For:     "5m",
 			Label:   "source: follower",
-			Summary: "The backup store of {{ $labels.job }} lacks the latest writes: the follower is down, or cannot copy the log. Its log says why.",
+			Summary: "The backup store of {{ $labels.job }} lacks the latest writes: the backup follower is down, or cannot copy the log. Its log says why.",
 		}},
 	},
 	{

@@ -42,7 +42,7 @@ type SearchRequest struct {
 	Limit       *uint64   `json:"limit,omitempty"`     // 0 to 1000; default 20
 	Facets      []string  `json:"facets,omitempty"`    // attributes whose values are counted
 	Diversity   string    `json:"diversity,omitempty"` // ATTRIBUTE:N: at most N of the results share a value
-	Typos       *bool     `json:"typos,omitempty"`     // false: typing errors are not corrected
+	Typos       *bool     `json:"typos,omitempty"`     // false: typos are not corrected
 	Highlight   []string  `json:"highlight,omitempty"` // attributes in which the places of matches are returned
 	Explain     bool      `json:"explain,omitempty"`
 	Require     string    `json:"require,omitempty"` // complete

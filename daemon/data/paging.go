@@ -215,7 +215,7 @@ func (p *partSet) feedPage(req FeedRequest) (query.Ranking, string, error) {
 	return ranking, next, nil
 }
 
-// ignored returns the keys of a sort, and the diversity, whose attribute none of the items has. That is usually a typing error.
+// ignored returns the keys of a sort, and the diversity, whose attribute none of the items has. That is usually a typo.
 func ignored(sort query.Sort, d query.Diversity, items []query.Ranked) (parameters []string) {
 	lacking := func(path string) bool {
 		for _, item := range items {

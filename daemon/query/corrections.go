@@ -137,7 +137,7 @@ func (x *spelling) asWritten(word string, typos int, weight uint64) error {
 	return x.walk(word, true, typos, weight)
 }
 
-// walk adds the terms, or the forms, that have the first letter of word and differ from it by at most so many typing errors. It
+// walk adds the terms, or the forms, that have the first letter of word and differ from it by at most so many typos. It
 // skips those whose beginning is too far from the word.
 func (x *spelling) walk(word string, forms bool, typos int, weight uint64) error {
 	_, n := utf8.DecodeRuneInString(word)

@@ -76,7 +76,7 @@ func (s *search) possibleTerms(i, longer int) ([]DictionaryTerm, error) {
 }
 
 // matching returns the terms that match a word in version 1: its own term; for the last word also at most longer ones that begin
-// with it; and if there is none, those that differ by few typing errors.
+// with it; and if there is none, those that differ by few typos.
 func (s *search) matching(word, term string, last bool, longer int) (all []DictionaryTerm, err error) {
 	h, err := s.postings.Head(text.AppendWordTerm(nil, term))
 	if err != nil {
@@ -152,7 +152,7 @@ func (s *search) dictionary(kind, prefix string, weigh func(term []byte) uint64)
 	return l.terms, err
 }
 
-// compare orders terms that match a word: those with fewer typing errors first, then the word's own term, then those of more items.
+// compare orders terms that match a word: those with fewer typos first, then the word's own term, then those of more items.
 func (t DictionaryTerm) compare(o DictionaryTerm) int {
 	if order := cmp.Or(cmp.Compare(t.Typos, o.Typos), cmp.Compare(o.Weight, t.Weight), cmp.Compare(o.Items, t.Items)); order != 0 {
 		return order
@@ -162,7 +162,7 @@ func (t DictionaryTerm) compare(o DictionaryTerm) int {
 
 // chosen returns those of the terms that match a word which are searched: the word's own term, the most frequent ones that begin
 // with it, and corrections that are far more frequent. If there are only corrections, it returns those with the likeliest kind of
-// typing error, and the words that these begin. It notes in t if there are too many.
+// typo, and the words that these begin. It notes in t if there are too many.
 func chosen(all []DictionaryTerm, t *Truncated) []DictionaryTerm {
 	slices.SortFunc(all, DictionaryTerm.compare)
 	first := func(terms []DictionaryTerm, most int, what string) []DictionaryTerm {

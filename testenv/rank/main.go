@@ -62,7 +62,7 @@ func run(dir string, compare bool) error {
 	fmt.Print("| | Tidal | compared with | floor or target |\n|---|--:|--:|--:|\n")
 	err = errors.Join(
 		t.search("text search, SciFact, nDCG@10", textFloor, data.abstracts, data.claims, false, gain),
-		t.search("film by a title with one typing error, MRR@10", typoFloor, data.films, misspelt(data.films), true, reciprocal),
+		t.search("film by a title with one typo, MRR@10", typoFloor, data.films, misspelt(data.films), true, reciprocal),
 		t.search("film by the first 60 % of its title, MRR@10", prefixFloor, data.films, begun(data.films), false, reciprocal),
 		t.feeds(feedFloor, data.people),
 		t.traffic(data.retail, retailFeedFloor, retailLikeFloor),
@@ -117,7 +117,7 @@ func (t *table) each(do func(engine) error) error {
 	return nil
 }
 
-// search measures the results of questions about documents. typos says that they have typing errors.
+// search measures the results of questions about documents. typos says that they have typos.
 func (t *table) search(what string, floor float64, documents []document, questions []question, typos bool, measure func([]string, map[string]bool) float64) error {
 	var results []float64
 	err := t.each(func(e engine) error {

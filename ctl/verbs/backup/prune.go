@@ -52,7 +52,7 @@ copy needs stay, and so do those that are younger than a day and those of other 
 		return runBackupPrune(ctx, o, policy)
 	})
 	flags := cmd.Flags()
-	flags.IntVar(&o.Keep, "keep", 0, "how many backups to `keep`, at least 1")
+	flags.IntVar(&o.Keep, "keep", 0, "the `number` of backups to keep, at least 1")
 	flags.StringVar(&within, "keep-within", "", "keep every moment of this `period` restorable, such as 7d or 36h")
 	flags.BoolVar(&o.Yes, "yes", false, "do not ask")
 	flags.BoolVar(&o.DryRun, "dry-run", false, "show what would be removed")

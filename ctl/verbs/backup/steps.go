@@ -63,7 +63,7 @@ func restoreSteps(r restorePlan, identity string, connect func(string) string) [
 		`printf '\n%s\n' `+words.Quote(`TIDAL_RESTORE="`+environmentEscaper.Replace(restore)+`"`)+" | sudo tee -a "+serviceSettings, "sudo systemctl start tidald")
 	add("Wait for the new cluster, and check its data:", healthy)
 	add("On each, remove the setting. Remove the old data and any copy of the backup when you no longer need them:", "sudo sed -i '/^TIDAL_RESTORE=/d' "+serviceSettings)
-	add("Save the first backup of the new cluster, and then start the follower and the jobs again:",
+	add("Save the first backup of the new cluster, and then start the backup follower and the jobs again:",
 		connect("tidalctl backup save")+" "+words.Quote(r.Store)+" --override="+otherCluster)
 
 	platform, number = "kubernetes", 0
@@ -79,7 +79,7 @@ func restoreSteps(r restorePlan, identity string, connect func(string) string) [
 	}
 	add(title+", and add that file to the patches in kustomization.yaml:",
 		"# command: ["+fetch+podString(source)+", /restore]", "# - {name: TIDAL_RESTORE, value: "+podString("/restore@"+r.Target)+"}")
-	add("Stop the voters, the non-voters and the follower, and delete the volumes. Take snapshots of them first if you may need the old data:",
+	add("Stop the voters, the non-voters and the backup follower, and delete the volumes. Take snapshots of them first if you may need the old data:",
 		"kubectl delete -k deploy/kubernetes --ignore-not-found", "kubectl -n tidal delete pvc -l 'app.kubernetes.io/name in (tidal,tidal-non-voter)'")
 	add("Give the backups of the new cluster another prefix, start it, and check its data:",
 		"kubectl apply -k deploy/kubernetes", "kubectl -n tidal rollout status statefulset tidal", healthy)

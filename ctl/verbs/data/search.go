@@ -24,7 +24,7 @@ func NewSearchCmd(f *kit.Factory) *cobra.Command {
 	cmd := &cobra.Command{
 		Use:   "search [WORDS]",
 		Short: "Find items by their text and attributes",
-		Long: `Find items that contain words, the best ones first. Typing errors are corrected, and the
+		Long: `Find items that contain words, the best ones first. Typos are corrected, and the
 last word may be incomplete. An id or a SKU finds its item. Without words, items are
 ordered by their signals.
 
@@ -89,7 +89,7 @@ contain it. Put such a search in single quotes for the shell.`,
 	flags.BoolVar(&selectable, "selectable", false, "compute each facet and bound without the filter's choice for its own attribute")
 	flags.StringVar(&match, "match", "", "all: only items with every word; any: items that lack words follow them (default any)")
 	flags.StringArrayVar(&highlight, "highlight", nil, "mark the matching words in these attributes, separated by commas")
-	flags.BoolVar(&typos, "typos", true, "correct typing errors; --typos=false switches that off")
+	flags.BoolVar(&typos, "typos", true, "correct typos; --typos=false switches that off")
 	flags.BoolVar(&explain, "explain", false, "show which words or signals each score comes from")
 	kit.FlagWords(cmd, "order", api.OrderNew, api.OrderTrending)
 	kit.FlagWords(cmd, "match", api.MatchAll, api.MatchAny)

@@ -142,7 +142,7 @@ func (Tab) Page(in viewmodel.TabInput) viewmodel.Page {
 		p.Keys = append(p.Keys, viewmodel.Key{Key: "esc", Word: "back"})
 	}
 	p.Legend = []string{
-		"A search corrects typing errors, and its last word may be incomplete.",
+		"A search corrects typos, and its last word may be incomplete.",
 		"A feed is personal once the user has interacted with 3 items.",
 		"BECAUSE OF names the user's items that led to a recommendation.",
 	}

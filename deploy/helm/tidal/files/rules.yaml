@@ -374,7 +374,7 @@ groups:
             The log of the cluster in namespace {{ $labels.namespace }} is not being copied. The log of the Deployment that runs backup follow says why.
           command: tidalctl backup follow {store}
 
-      - alert: TidalRecoveryPoint   # of a follower with --metrics-addr, anywhere; a sample may be a minute old. The value of one that is dead ages like that of one that cannot write. After a day only the name of its job shows that it is missing, so that name should end with tidal-backup-follow.
+      - alert: TidalRecoveryPoint   # of a backup follower with --metrics-addr, anywhere; a sample may be a minute old. The value of one that is dead ages like that of one that cannot write. After a day only the name of its job shows that it is missing, so that name should end with tidal-backup-follow.
         expr: |
           time() - max by (namespace, job) (last_over_time(tidal_backup_recovery_point_timestamp_seconds[1d])) > 60 + 60
           or max by (namespace, job) (up{job=~".*tidal-backup-follow"}) == 0
@@ -382,5 +382,5 @@ groups:
         labels: {severity: ticket, source: follower}
         annotations:
           summary: >-
-            The backup store of {{ $labels.job }} lacks the latest writes: the follower is down, or cannot copy the log. Its log says why.
+            The backup store of {{ $labels.job }} lacks the latest writes: the backup follower is down, or cannot copy the log. Its log says why.
           command: tidalctl backup follow {store}
