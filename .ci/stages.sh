@@ -154,7 +154,7 @@ stage_kubernetes() {
 stage_ranking() {
   local data=${TIDAL_RANKING:-../shared/data/ranking}
   if [ -z "${TIDAL_RANKING:-}" ] && [ ! -d "$data" ]; then
-    skip "no judged data: TIDAL_RANKING is not set, and $data does not exist"
+    skip "no judged data: testenv/rank/README.md says where to get it for TIDAL_RANKING"
     return
   fi
   data=$(cd "$data" && pwd) # go -C would resolve a relative path in another directory.

@@ -20,6 +20,7 @@ figures 'Beside an expensive key' go test ./daemon/httpd -run XXX -bench BesideA
 TIDAL_IMPORT_MB=32 cluster 'Import' -run none -bench CostOfImport -benchtime 1x
 figures 'Change feeds, beside etcd and NATS' go -C testenv/duel run . -rounds 3 -for 1s
 cluster 'Failures' -v -run 'Soak_FailsOver|Cluster_PromotesUnderLoad'
+cluster 'Recovery from an overload' -run none -bench RecoveryFromOverload -benchtime 1x
 cluster 'Resources' -run none -bench CostOfIdling -benchtime 1x
 cluster 'Membership changes under load, and joining' -v -run Soak_Gate -figures
 cluster 'Backups' -run none -bench 'CostOfBackups|CostOfRestores' -benchtime 1x -figures
