@@ -30,7 +30,7 @@ func (f *Factory) Confirm(ctx context.Context, yes bool, question string, summar
 	case yes:
 		return nil
 	case !f.canAsk():
-		return &UsageError{Code: "confirmation_missing", Detail: "this changes the cluster and needs a confirmation; without a terminal, pass --yes", Try: f.again("--yes")}
+		return &UsageError{Code: "confirmation_missing", Detail: "this change needs a confirmation; without a terminal, pass --yes", Try: f.again("--yes")}
 	case guarded != nil:
 		return f.ask(ctx, fmt.Sprintf("%s Type %q to continue: ", question, guarded.Name), summary, func(answer string) bool { return answer == guarded.Name })
 	}

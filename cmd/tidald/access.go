@@ -12,6 +12,6 @@ func accessRemedy(err error, uid, gid int) string {
 	if !errors.Is(err, syscall.EACCES) || uid == 0 {
 		return ""
 	}
-	return fmt.Sprintf("tidald runs as user %d and group %d. Give it its files and its data directory with \"chown -R %[1]d:%[2]d PATH\" "+
+	return fmt.Sprintf("tidald runs as user %d and group %d. Give it access with \"chown -R %[1]d:%[2]d PATH\" "+
 		"(for a container, on the host), or run it as their owner (docker run --user).", uid, gid)
 }

@@ -164,7 +164,7 @@ func Map(r *table.Reader, kind Kind, choices Choices) (*Mapping, error) {
 		if given := choices.Columns[role]; given != "" {
 			name, ok := r.Find(given)
 			if !ok {
-				return nil, columnError("--%s-column: there is no column %q; the file has %s", role, given, all)
+				return nil, columnError("--%s-column: there is no column %q; the file has %s", role, firstMissing(r, given), all)
 			}
 			take(role, name)
 		}
@@ -387,4 +387,14 @@ func quoted(names []string) string {
 		list = append(list, fmt.Sprintf("and %d more", len(names)-most))
 	}
 	return strings.Join(list, ", ")
+}
+
+// firstMissing returns the first name of a list of fallback columns that r lacks, or else the whole list.
+func firstMissing(r *table.Reader, list string) string {
+	for name := range strings.SplitSeq(list, ",") {
+		if _, ok := r.Find(strings.TrimSpace(name)); !ok {
+			return strings.TrimSpace(name)
+		}
+	}
+	return list
 }

@@ -77,6 +77,7 @@ func TestMap_FindsColumns(t *testing.T) {
 		{Items, "sku,isbn", Choices{Columns: map[Role]string{ID: "ISBN"}}, "map[id:isbn]"},
 		{Items, "name,category_id", Choices{}, `the file has "name", "category_id"; name one with --id-column`},
 		{Items, "id,name", Choices{Columns: map[Role]string{ID: "ean"}}, `--id-column: there is no column "ean"`},
+		{Items, "id,name", Choices{Columns: map[Role]string{ID: "id,ean"}}, `--id-column: there is no column "ean"`},
 		{Signals, "userId,movieId,rating,timestamp", Choices{}, "map[item:movieId rating:rating time:timestamp user:userId]"},
 		{Signals, "id,user_id,item_id,event,rating", Choices{}, "map[item:item_id signal:event user:user_id]"},
 		{Signals, "user,item,rating", Choices{Signal: "buy"}, "map[item:item user:user]"},

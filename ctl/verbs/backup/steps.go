@@ -56,18 +56,19 @@ func restoreSteps(r restorePlan, identity string, connect func(string) string) [
 		add("On "+each+", mount or copy the store at this path, and let the service read it:", "sudo chgrp -R tidal "+words.Quote(directory))
 	}
 	restore := directory + "@" + r.Target
-	add("Stop all members before any starts again:", "sudo systemctl stop tidald")
+	add("Stop all members before any starts again, and remove the setting cluster_id if you have it:", "sudo systemctl stop tidald")
 	add("On each, move the data aside, because a member that has data ignores the backup. If it is a mount point, move its contents:",
 		"sudo mv -T "+serviceData+" "+serviceData+`.before-"$(date +%Y%m%dT%H%M%S)"`)
-	add("Start those that tidal.yaml declares (without systemd: tidald serve --restore "+words.Quote(restore)+"), and then let the others join:",
-		`printf '\n%s\n' `+words.Quote(`TIDAL_RESTORE="`+environmentEscaper.Replace(restore)+`"`)+" | sudo tee -a "+serviceSettings, "sudo systemctl start tidald")
+	add("Start those that tidal.yaml declares, and then let the others join. If tidalctl init did not make the cluster, use systemctl start tidald, "+
+		"or tidald serve --restore "+words.Quote(restore)+":",
+		`printf '\n%s\n' `+words.Quote(`TIDAL_RESTORE="`+environmentEscaper.Replace(restore)+`"`)+" | sudo tee -a "+serviceSettings, "sudo tidalctl start --new-cluster")
 	add("Wait for the new cluster, and check its data:", healthy)
 	add("On each, remove the setting. Remove the old data and any copy of the backup when you no longer need them:", "sudo sed -i '/^TIDAL_RESTORE=/d' "+serviceSettings)
 	add("Save the first backup of the new cluster, and then start the backup follower and the jobs again:",
 		connect("tidalctl backup save")+" "+words.Quote(r.Store)+" --override="+otherCluster)
 
 	platform, number = "kubernetes", 0
-	add(quiet)
+	add(quiet + " These steps are for the plain manifests; docs/operate/kubernetes.md has those for Helm.")
 	if !bucket {
 		const yours = "s3://BUCKET/PREFIX"
 		add("Copy the backup to a bucket that the pods can read:", "tidalctl backup copy "+words.Quote(source)+" "+yours)

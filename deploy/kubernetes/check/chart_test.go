@@ -163,6 +163,8 @@ func TestChart_RefusesWrongValues(t *testing.T) {
 		"replicas=three":                        "/replicas",
 		"storage.size=20GB":                     "/storage/size",
 		"resources.limits.memory=2G":            "/resources/limits/memory",
+		"podAnnotations.tidal/config=x":         "keeps tidal.yaml",
+		"config.auth.rates.shop=1.5":            "whole number",
 		"runAsUser=0":                           "/runAsUser",
 		"affinity.nodeAfinity.a=b":              "nodeAfinity",
 		"config.tls.cert_file=x":                "/config",
