@@ -212,6 +212,9 @@ func TestBackupRestore_PrintsStepsThatAShellReads(t *testing.T) {
 	if exit != 0 || !strings.HasPrefix(out, "index=500 can be restored: backup 03030303 and 2 log segments") || !strings.Contains(out, "each member (us-east)") {
 		t.Fatalf("exit %d\n%s%s", exit, out, errs)
 	}
+	if !strings.Contains(out, "tidalctl start --new-cluster") {
+		t.Errorf("the steps would not start a cluster of init:\n%s", out)
+	}
 	t.Log(out)
 	if _, err := exec.LookPath("sh"); err != nil {
 		t.Skip(err)
