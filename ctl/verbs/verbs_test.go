@@ -462,7 +462,10 @@ func TestDocuments_HaveCommandsThatCanBeTyped(t *testing.T) {
 				code = !code
 			}
 			line, _, _ = strings.Cut(line, "#")
-			if _, command, ok := strings.Cut(line, "tidalctl "); code && ok && !strings.HasSuffix(line, "\\\n") {
+			if before, command, ok := strings.Cut(line, "tidalctl "); code && ok && !strings.HasSuffix(line, "\\\n") {
+				if strings.HasSuffix(before, "(") { // The shell substitutes its output.
+					command, _, _ = strings.Cut(command, ")")
+				}
 				found++
 				canBeTyped(t, page, "tidalctl "+strings.TrimSpace(command))
 			}
