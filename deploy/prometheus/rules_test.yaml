@@ -129,19 +129,19 @@ tests:
         exp_alerts:
           - exp_labels: {severity: ticket, source: follower, job: dead}
             exp_annotations:
-              summary: "The backup store of dead lacks the latest writes: the follower is down, or cannot copy the log. Its log says why."
+              summary: "The backup store of dead lacks the latest writes: the backup follower is down, or cannot copy the log. Its log says why."
               command: tidalctl backup follow {store}
           - exp_labels: {severity: ticket, source: follower, job: unwritten}
             exp_annotations:
-              summary: "The backup store of unwritten lacks the latest writes: the follower is down, or cannot copy the log. Its log says why."
+              summary: "The backup store of unwritten lacks the latest writes: the backup follower is down, or cannot copy the log. Its log says why."
               command: tidalctl backup follow {store}
           - exp_labels: {severity: ticket, source: follower, job: emptied}
             exp_annotations:
-              summary: "The backup store of emptied lacks the latest writes: the follower is down, or cannot copy the log. Its log says why."
+              summary: "The backup store of emptied lacks the latest writes: the backup follower is down, or cannot copy the log. Its log says why."
               command: tidalctl backup follow {store}
           - exp_labels: {severity: ticket, source: follower, job: tidal-backup-follow}
             exp_annotations:
-              summary: "The backup store of tidal-backup-follow lacks the latest writes: the follower is down, or cannot copy the log. Its log says why."
+              summary: "The backup store of tidal-backup-follow lacks the latest writes: the backup follower is down, or cannot copy the log. Its log says why."
               command: tidalctl backup follow {store}
 
   - name: a is cut off, and b and c are connected to each other; then c fails too
