@@ -126,12 +126,6 @@ func (s *scatter) shares(limit int) []ShardTop { return s.all(shard.FirstItems(l
 // unavailable returns the shards that did not respond.
 func (s *scatter) unavailable() []int { return slices.Sorted(maps.Keys(s.missing)) }
 
-// hit is an item that a shard has returned.
-type hit struct {
-	query.Hit
-	shard, place int
-}
-
 // unindexed returns about how many items may be missing because they are not indexed yet.
 func (s *scatter) unindexed() (n uint64) {
 	for _, items := range s.behind {
@@ -160,15 +154,7 @@ func front(s *scatter, q ShardQuery, want int, order func(a, b hit) int, items f
 			for _, h := range more {
 				if !known[h.ID] { // its place may have changed since the last response
 					known[h.ID] = true
-					if n := len(x.Items); n > 0 && q.Search != nil && q.Search.Sort == nil && x.Items[n-1].Score == h.Score && x.Items[n-1].Full == h.Full {
-						// A shard breaks ties by number, which follows age only roughly. The merge must keep the order of each shard,
-						// or it would depend on where a page ends.
-						h.Order = min(h.Order, x.Items[n-1].Order)
-						if h.Order == x.Items[n-1].Order {
-							h.Created = max(h.Created, x.Items[n-1].Created)
-						}
-					}
-					x.Items = append(x.Items, hit{h, top.Shard, len(x.Items)})
+					x.Items = appendHit(x.Items, h)
 				}
 			}
 		}
@@ -229,26 +215,6 @@ func (s *scatter) statistics(q ShardQuery) query.Statistics {
 	}
 	return query.Combine(all)
 }
-
-// The orders of the hits of several shards. In a shard, items with equal scores by text are ordered by the order of their words, then by age.
-func byText(a, b hit) int {
-	if a.Full != b.Full {
-		if a.Full {
-			return -1
-		}
-		return 1
-	}
-	return cmp.Or(cmp.Compare(b.Score, a.Score), cmp.Compare(b.Order, a.Order), cmp.Compare(a.Created, b.Created),
-		cmp.Compare(a.shard, b.shard), cmp.Compare(a.place, b.place))
-}
-
-func byVector(a, b hit) int { return cmp.Or(cmp.Compare(b.Score, a.Score), cmp.Compare(a.ID, b.ID)) }
-
-func byRating(a, b hit) int {
-	return cmp.Or(cmp.Compare(b.Score, a.Score), b.Mass.Compare(a.Mass), cmp.Compare(a.ID, b.ID))
-}
-
-func bySignals(a, b hit) int { return query.Precedence(a.Ranked, b.Ranked) }
 
 // searchShards searches all shards: first they return their statistics of the words, and then they rank their items with those
 // of all shards. The best items by text and by vector are merged last. It finds what a replicated collection with the items of

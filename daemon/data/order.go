@@ -1,0 +1,67 @@
+package data
+
+import (
+	"cmp"
+
+	"github.com/tidaldb/tidal/daemon/query"
+)
+
+// hit is an item that a shard has returned.
+type hit struct {
+	query.Hit
+	tie tie
+}
+
+// tie orders hits with equal scores by text: by the order of their words, and then by age. Shards do not know in which order one
+// entry has created items, so ids decide there. An import or a copy creates items in that order, wherever its entries end.
+type tie struct {
+	words   uint8
+	created uint64
+	id      string
+	place   int // in the list of the shard
+}
+
+func (t tie) compare(other tie) int {
+	return cmp.Or(
+		cmp.Compare(other.words, t.words),
+		cmp.Compare(t.created, other.created),
+		cmp.Compare(t.id, other.id),
+		cmp.Compare(t.place, other.place),
+	)
+}
+
+// appendHit appends the next item of a shard to its list. A shard breaks ties by number, which follows age only roughly. The merge
+// must keep the order of each shard, or it would depend on where a page ends, so no item precedes an equal one before it.
+func appendHit(list []hit, h query.Hit) []hit {
+	t := tie{words: h.Order, created: h.Created, id: h.ID}
+	if len(list) > 0 {
+		last := list[len(list)-1]
+		tied := last.Score == h.Score && last.Full == h.Full
+		if tied && t.compare(last.tie) < 0 {
+			t = last.tie
+		}
+	}
+
+	t.place = len(list)
+	return append(list, hit{Hit: h, tie: t})
+}
+
+// The following functions are the orders in which the hits of several shards are merged.
+
+func byText(a, b hit) int {
+	if a.Full != b.Full {
+		if a.Full {
+			return -1
+		}
+		return 1
+	}
+	return cmp.Or(cmp.Compare(b.Score, a.Score), a.tie.compare(b.tie))
+}
+
+func byVector(a, b hit) int { return cmp.Or(cmp.Compare(b.Score, a.Score), cmp.Compare(a.ID, b.ID)) }
+
+func byRating(a, b hit) int {
+	return cmp.Or(cmp.Compare(b.Score, a.Score), b.Mass.Compare(a.Mass), cmp.Compare(a.ID, b.ID))
+}
+
+func bySignals(a, b hit) int { return query.Precedence(a.Ranked, b.Ranked) }
