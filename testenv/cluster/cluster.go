@@ -296,7 +296,8 @@ func (c *Cluster) Until(what string, f func() error) {
 		}
 		select {
 		case <-deadline.C:
-			c.t.Fatalf("waited %s for %s: %v\n%s", Budget(), what, err, c.words)
+			c.t.Log(c.words) // The reason comes last, because a shortened log keeps only the lines before the verdict.
+			c.t.Fatalf("waited %s for %s: %v", Budget(), what, err)
 		case <-tick.C:
 		}
 	}
