@@ -20,7 +20,8 @@ func newConfig() *cobra.Command {
 		Short: "Say whether tidald serve would start with a topology file",
 		Long: `Say whether "tidald serve" would start with a topology file on this machine. The rules are those of serve:
 every file that FILE names is read, and the data directory and the addresses are checked. Nothing is changed,
-and the member may be running. API keys without a name cause a warning, and the exit code stays 0.
+and the member may be running. API keys without a name, and a fraction in place of a whole number,
+cause a warning, and the exit code stays 0.
 
 With --name, the check is about that member. Without it, the settings must suit every member, and one of them
 must be able to start here. The other flags, and their twins in the environment, are those of serve.`,
@@ -71,13 +72,13 @@ func checkFile(flags config.Flags, settingsOnly bool, getenv func(string) string
 		all = append(all, c)
 	}
 	if settingsOnly {
-		return len(names), nil, nil
+		return len(names), all[0].Warnings, nil
 	}
 
 	// Certificates, addresses and data belong to the member on this machine: one must suit.
 	for _, c := range all {
 		if failed := daemon.Check(c); failed == nil {
-			return len(names), daemon.Warnings(c), nil
+			return len(names), append(c.Warnings, daemon.Warnings(c)...), nil
 		} else if err == nil {
 			err = failed
 		}

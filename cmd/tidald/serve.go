@@ -95,6 +95,10 @@ func serve(cmd *cobra.Command, flags config.Flags) error {
 	if limitErr != nil {
 		log.Warn("the memory limit of the container is unknown; if there is one, set GOMEMLIMIT to nine tenths of it", "err", limitErr)
 	}
+	for _, warning := range c.Warnings {
+		log.Warn(warning)
+	}
+
 	load := reloader(flags, c.File, os.Getenv)
 	d, err := daemon.New(daemon.Options{Config: c, Reload: load, Version: buildinfo.Read(version).Version, Logger: log, Logs: tail.after, LogDropped: stderr.Dropped})
 	if err != nil {

@@ -118,6 +118,9 @@ type Config struct {
 	Auth        Auth
 	TLS         TLS
 	Log         Log
+
+	// Warnings has a sentence for each setting that does not count as it is written.
+	Warnings []string
 }
 
 // Member is a declared member. The addresses are what others use: host or IP, and port.
@@ -425,6 +428,8 @@ func Parse(file string, text []byte, flags Flags, getenv func(string) string) (*
 	if len(ps.all) > 0 {
 		return nil, &InvalidError{ps.sorted()}
 	}
+
+	c.Warnings = ps.warnings
 	return c, nil
 }
 

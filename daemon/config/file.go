@@ -114,9 +114,9 @@ type document struct {
 		IdleTimeout setting[time.Duration] `yaml:"idle_timeout"`
 	} `yaml:"http"`
 	Auth struct {
-		PeerKeyFile setting[string]         `yaml:"peer_key_file"`
-		KeyFile     setting[string]         `yaml:"key_file"`
-		Rates       setting[map[string]int] `yaml:"rates"`
+		PeerKeyFile setting[string]                  `yaml:"peer_key_file"`
+		KeyFile     setting[string]                  `yaml:"key_file"`
+		Rates       setting[map[string]setting[int]] `yaml:"rates"`
 	} `yaml:"auth"`
 	TLS struct {
 		CertFile          setting[string] `yaml:"cert_file"`
@@ -146,6 +146,8 @@ type declared struct {
 type setting[T any] struct {
 	value T
 	line  int // from 1; 0: not given
+	// fraction is the text of a number that was cut to a whole one.
+	fraction string
 }
 
 // UnmarshalYAML remembers the line. A duration needs its unit: yaml alone would take 3 for 3 ns.
@@ -163,7 +165,13 @@ func (s *setting[T]) UnmarshalYAML(n *yaml.Node) error {
 	} else if err := n.Decode(&s.value); err != nil {
 		return err
 	}
+
 	s.line = n.Line
+	var exact float64
+	whole, isInteger := any(s.value).(int)
+	if isInteger && n.Decode(&exact) == nil && exact != float64(whole) {
+		s.fraction = n.Value
+	}
 	return nil
 }
 
@@ -181,13 +189,24 @@ func (s setting[T]) within(ps *problems, key string, fallback, low, high T) T {
 		ps.add(s.line, key, "is %v; expected %v to %v", v, low, high)
 		return fallback // so that nothing else is said of a value that is out of range anyway
 	}
+
+	s.warnOfFraction(ps, key)
 	return v
+}
+
+// warnOfFraction adds a warning if a number was cut. It is no error, because members of earlier releases start with such a file.
+func (s setting[T]) warnOfFraction(ps *problems, key string) {
+	if s.fraction != "" {
+		detail := fmt.Sprintf("is %s, which counts as %v; expected a whole number", s.fraction, s.value)
+		ps.warnings = append(ps.warnings, Problem{File: ps.file, Line: s.line, Key: key, Detail: detail}.String())
+	}
 }
 
 // zeroOr is like within, but also allows 0, which has a special meaning.
 func (s setting[T]) zeroOr(ps *problems, key string, fallback, low, high T) T {
 	var zero T
 	if any(s.or(fallback)) == any(zero) {
+		s.warnOfFraction(ps, key)
 		return zero
 	}
 	before := len(ps.all)
@@ -200,8 +219,9 @@ func (s setting[T]) zeroOr(ps *problems, key string, fallback, low, high T) T {
 
 // problems gathers what is wrong with the file and with what was given beside it.
 type problems struct {
-	file string
-	all  []Problem
+	file     string
+	all      []Problem
+	warnings []string
 }
 
 // add notes a problem of the file. Without a line, a default is part of it.

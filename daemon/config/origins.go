@@ -1,7 +1,10 @@
 package config
 
 import (
+	"cmp"
+	"maps"
 	"net/url"
+	"slices"
 	"strings"
 	"time"
 )
@@ -31,9 +34,13 @@ func (doc *document) http(getenv func(string) string, hasKeys bool, ps *problems
 		origins, where = strings.Fields(strings.ReplaceAll(list, ",", " ")), Problem{Key: EnvCORSOrigins}
 	}
 	h := HTTP{IdleTimeout: doc.HTTP.IdleTimeout.within(ps, "http.idle_timeout", 2*time.Minute, time.Second, 24*time.Hour)}
-	for name, rate := range doc.Auth.Rates.value {
-		h.Rates = doc.Auth.Rates.value // It stays nil if the file has an empty map.
-		setting[int]{rate, doc.Auth.Rates.line}.within(ps, "auth.rates."+name, 0, 1, 1_000_000)
+	for _, name := range slices.Sorted(maps.Keys(doc.Auth.Rates.value)) {
+		if h.Rates == nil {
+			h.Rates = map[string]int{}
+		}
+		rate := doc.Auth.Rates.value[name]
+		rate.line = cmp.Or(rate.line, doc.Auth.Rates.line) // A name without a value has no line of its own.
+		h.Rates[name] = rate.within(ps, "auth.rates."+name, 0, 1, 1_000_000)
 	}
 	for _, text := range origins {
 		origin, ok := canonicalOrigin(text)

@@ -48,9 +48,27 @@ func TestParse_Rates(t *testing.T) {
 	if c, err := parse("{storefront: 100}"); err != nil || c.HTTP.Rates["storefront"] != 100 {
 		t.Errorf("a rate of 100: %+v, %v", c, err)
 	}
-	for _, bad := range []string{"{a: 0}", "{a: -1}", "{a: 0.5}", "{a: 1000001}", "{a: many}", "100"} {
+	for _, bad := range []string{"{a: 0}", "{a: -1}", "{a: 0.5}", "{a: 1000001}", "{a: many}", "{a: }", "100"} {
 		if _, err := parse(bad); err == nil || !strings.Contains(err.Error(), "t.yaml:2") {
 			t.Errorf("%s: error %v, want one with the line", bad, err)
+		}
+	}
+}
+
+func TestParse_WarnsOfAFractionThatIsCut(t *testing.T) {
+	t.Parallel()
+	const members = "members: [{name: a, grpc_addr: '127.0.0.1:1', http_addr: '127.0.0.1:2'}]\n"
+	for settings, want := range map[string]string{
+		"auth: {rates: {shop: 1.5}}":       "t.yaml:2: auth.rates.shop: is 1.5, which counts as 1; expected a whole number",
+		"shards: {count: 2.5}":             "t.yaml:2: shards.count: is 2.5, which counts as 2; expected a whole number",
+		"feeds: {scan_workers: 0.5}":       "t.yaml:2: feeds.scan_workers: is 0.5, which counts as 0; expected a whole number",
+		"auth: {rates: {a: 1e3, b: 20.0}}": "",
+	} {
+		c, err := Parse("t.yaml", []byte(members+settings), Flags{Name: "a"}, func(string) string { return "" })
+		if err != nil {
+			t.Errorf("%s: %v", settings, err)
+		} else if got := strings.Join(c.Warnings, "\n"); got != want {
+			t.Errorf("%s: warnings %q, want %q", settings, got, want)
 		}
 	}
 }
