@@ -53,14 +53,15 @@ func TestJoin_NonVoterNeverVotesUnnoticed(t *testing.T) {
 		want    string
 		invited bool
 	}{
-		"an old member":       {joining(), "--non-voter --seed " + seed(current, current), 6, "which has no non-voters", false},
-		"its dry run":         {joining(), "--non-voter --dry-run --seed " + seed(current, current), 6, "which has no non-voters", false},
-		"an old seed":         {fresh, "--non-voter --seed " + seed(old, current), 6, "tidald on us-east has no non-voters", false},
-		"another old member":  {fresh, "--non-voter --seed " + seed(current, old), 6, "tidald on us-west has no non-voters", false},
-		"a dry run":           {fresh, "--non-voter --dry-run --seed " + seed(current, current), 0, "admit it as a non-voter", false},
-		"a voter":             {joiningAs(api.RoleVoter)[5:], "--non-voter", 6, "tidalctl members demote eu-west", false},
-		"it replaces a voter": {joiningAs(api.RoleVoter), "--non-voter --seed " + seed(current, current), 1, "has joined, but as a voter", true},
-		"shards of a voter":   {fresh, "--hold-shards --seed " + seed(current, current), 64, "--hold-shards needs --non-voter", false},
+		"an old member":           {joining(), "--non-voter --seed " + seed(current, current), 6, "which has no non-voters", false},
+		"its dry run":             {joining(), "--non-voter --dry-run --seed " + seed(current, current), 6, "which has no non-voters", false},
+		"an old seed":             {fresh, "--non-voter --seed " + seed(old, current), 6, "tidald on us-east has no non-voters", false},
+		"another old member":      {fresh, "--non-voter --seed " + seed(current, old), 6, "tidald on us-west has no non-voters", false},
+		"a dry run":               {fresh, "--non-voter --dry-run --seed " + seed(current, current), 0, "admit it as a non-voter", false},
+		"a voter":                 {joiningAs(api.RoleVoter)[5:], "--non-voter", 6, "tidalctl members demote eu-west", false},
+		"it replaces a voter":     {joiningAs(api.RoleVoter), "--non-voter --seed " + seed(current, current), 1, "has joined, but as a voter", true},
+		"a seed without a scheme": {fresh, "--seed db1:9500", 64, "tidalctl join --seed https://db1:9500", false},
+		"shards of a voter":       {fresh, "--hold-shards --seed " + seed(current, current), 64, "--hold-shards needs --non-voter", false},
 	} {
 		member := &changing{steps: c.steps}
 		exit, out, errs := run(t, []string{member.start(t)}, strings.Fields("join --yes "+c.args)...)

@@ -115,6 +115,10 @@ func (o *joinOptions) inspect(ctx context.Context) (c *client.Client, s api.Loca
 	if o.HoldShards && !o.NonVoter {
 		return nil, s, kit.BadArgument("--hold-shards needs --non-voter: every voter holds shards", "tidalctl join --seed URL --non-voter --hold-shards")
 	}
+	if err := o.checkSeeds(); err != nil {
+		return nil, s, err
+	}
+
 	o.f.PreferHost()
 	candidates, err := o.candidates()
 	if err != nil {

@@ -4,6 +4,7 @@ import (
 	"context"
 	"errors"
 	"fmt"
+	"net"
 	"slices"
 	"strings"
 	"time"
@@ -24,6 +25,26 @@ const (
 
 func (o *joinOptions) request() api.SeedRequest {
 	return api.SeedRequest{Seeds: o.Seeds, Rejoin: o.Rejoin, NonVoter: o.NonVoter, HoldShards: o.HoldShards}
+}
+
+// checkSeeds refuses a seed that is only an address. Whether the cluster has TLS is not known yet, so both schemes are offered.
+func (o *joinOptions) checkSeeds() error {
+	for _, seed := range o.Seeds {
+		if strings.Contains(seed, "://") {
+			continue
+		}
+
+		address := seed
+		if _, _, err := net.SplitHostPort(seed); err != nil {
+			address += ":PORT"
+		}
+		secure, plain := words.Quote("https://"+address), words.Quote("http://"+address)
+		return &ctl.UsageError{
+			Code: "bad_endpoint", Detail: "--seed is " + words.Quote(seed) + "; expected a URL like " + secure,
+			Try: []string{"tidalctl join --seed " + secure, "tidalctl join --seed " + plain + "  # if the cluster has no TLS"},
+		}
+	}
+	return nil
 }
 
 // checkSchemes refuses a seed without TLS for a member with TLS, before a key is sent to that seed as plain text.
