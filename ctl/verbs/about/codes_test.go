@@ -6,13 +6,18 @@ import (
 	"testing"
 
 	"github.com/tidaldb/tidal/ctl/doctor/verdict"
+	"github.com/tidaldb/tidal/ctl/setup/bundle"
+	"github.com/tidaldb/tidal/ctl/setup/rotation"
 	"github.com/tidaldb/tidal/ctl/transfer"
 	"github.com/tidaldb/tidal/daemon/api"
+	"github.com/tidaldb/tidal/daemon/reconfig"
 )
 
 func TestExplanations_HaveAdviceAndErrorsOfCommands(t *testing.T) {
 	codes := []string{
 		transfer.ConflictPositions, transfer.ConflictOtherRestore, transfer.ConflictOwnData, transfer.ConflictDeleted, transfer.ConflictData,
+		transfer.ConflictSalt, transfer.ConflictSignals, bundle.CodeOtherMember, bundle.CodeOlderBundle, bundle.CodeEditedFile,
+		rotation.CodeUnfinished, rotation.CodeBusy, rotation.CodeMembersDiffer, rotation.CodeUnknownKey, reconfig.GateLastCopy,
 		"clock_skew",
 	}
 	for _, r := range verdict.Remedies() {
