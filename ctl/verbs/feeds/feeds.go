@@ -32,7 +32,8 @@ consumer has confirmed. Members keep the log for it, up to feeds.retain_bytes.
 For the ranked feed of a user, see "tidalctl recommend".`,
 		Example: "  tidalctl feeds follow default\n  tidalctl feeds create search --kind item,delete\n  tidalctl feeds list",
 	}, newFeedsListCmd(f), newFeedsShowCmd(f), newFeedsFollowCmd(f), newFeedsCreateCmd(f),
-		newFeedsPauseCmd(f, "pause", "Pause a change feed", true), newFeedsPauseCmd(f, "resume", "Resume a paused change feed", false),
+		newFeedsPauseCmd(f, "pause", "Pause a change feed", "Its checkpoint remains, and members keep the log\nafter it.", true),
+		newFeedsPauseCmd(f, "resume", "Resume a paused change feed", "Its consumers continue at its checkpoint.", false),
 		newFeedsRewindCmd(f), newFeedsRemoveCmd(f), newFeedsForwardCmd(f))
 }
 
@@ -187,11 +188,11 @@ func editFeed(cmd *cobra.Command, f *kit.Factory, name string, edit func(*api.Fe
 	})
 }
 
-func newFeedsPauseCmd(f *kit.Factory, use, short string, paused bool) *cobra.Command {
+func newFeedsPauseCmd(f *kit.Factory, use, short, effect string, paused bool) *cobra.Command {
 	cmd := &cobra.Command{
 		Use:               use + " FEED",
 		Short:             short,
-		Long:              short + ". Its checkpoint remains, and members keep the log\nafter it.",
+		Long:              short + ". " + effect,
 		Example:           "  tidalctl feeds " + use + " search",
 		Annotations:       ctl.ImpactChange.Annotation(),
 		Args:              cobra.ExactArgs(1),
