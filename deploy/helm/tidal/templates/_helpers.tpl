@@ -17,10 +17,11 @@
 {{/* A string in a command or a variable of a container, in which Kubernetes expands no $(VARIABLE). */}}
 {{- define "tidal.literal" }}{{ replace "$" "$$" . | quote }}{{ end }}
 
-{{/* The bytes of a quantity, to twelve digits. The API server rewrites 1024Mi as 1Gi, and 1.1Gi in thousandths of a byte. */}}
-{{- define "tidal.bytes" -}}
+{{/* The value of a quantity, in bytes or cores, to twelve digits. The API server rewrites 1024Mi as 1Gi, and 1.1Gi in thousandths of a byte. */}}
+{{- define "tidal.quantity" -}}
 {{- $units := dict "m" 1e-3 "" 1 "k" 1e3 "M" 1e6 "G" 1e9 "T" 1e12 "P" 1e15 "Ki" 1024 "Mi" 1048576 "Gi" 1073741824 "Ti" 1099511627776 "Pi" 1125899906842624 -}}
-{{- mulf (regexFind "^[0-9.]+" .) (get $units (regexFind "[A-Za-z]*$" .)) | printf "%.12g" -}}
+{{- $text := toString . -}}
+{{- mulf (regexFind "^[0-9.]+(e[+-]?[0-9]+)?" $text) (get $units (regexFind "[A-Za-z]*$" $text)) | printf "%.12g" -}}
 {{- end }}
 
 {{/* The selector of voters and non-voters. */}}

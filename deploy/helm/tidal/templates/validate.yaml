@@ -10,8 +10,8 @@
 {{- range $set := $.Values.nonVoters.enabled | ternary (list $name (printf "%s-non-voter" $name)) (list $name) }}
 {{- with lookup "apps/v1" "StatefulSet" $.Release.Namespace $set }}
 {{- $claim := (first .spec.volumeClaimTemplates).spec }}
-{{- $has := list (include "tidal.bytes" $claim.resources.requests.storage) ($claim.storageClassName | default "") }}
-{{- if not (deepEqual $has (list (include "tidal.bytes" $.Values.storage.size) $.Values.storage.className)) }}
+{{- $has := list (include "tidal.quantity" $claim.resources.requests.storage) ($claim.storageClassName | default "") }}
+{{- if not (deepEqual $has (list (include "tidal.quantity" $.Values.storage.size) $.Values.storage.className)) }}
 {{- fail (printf "storage.size is %s and storage.className is %q, but the StatefulSet %s has %s and %q, and cannot change them; see \"Larger volumes\" in docs/operate/kubernetes.md" $.Values.storage.size $.Values.storage.className $set $claim.resources.requests.storage (last $has)) }}
 {{- end }}
 {{- end }}
@@ -26,6 +26,15 @@
 {{- range $key, $rate := (.config.auth).rates }}
 {{- if ne (float64 $rate) (floor $rate) }}
 {{- fail (printf "config.auth.rates.%s is %v; expected a whole number of requests per second" $key $rate) }}
+{{- end }}
+{{- end }}
+{{- /* The API server may notice this only when it creates a pod, and by then the StatefulSet has deleted the old one. */}}
+{{- range $path, $resources := dict "resources" .resources "backup.resources" .backup.resources }}
+{{- range $kind, $request := ($resources).requests }}
+{{- $limit := get (($resources).limits | default dict) $kind }}
+{{- if and $limit (gt (include "tidal.quantity" $request | float64) (include "tidal.quantity" $limit | float64)) }}
+{{- fail (printf "%s.requests.%s is %v, but must be at most its limit, which is %v" $path $kind $request $limit) }}
+{{- end }}
 {{- end }}
 {{- end }}
 {{- if lt (int .replicas) (int .initialMembers) }}
