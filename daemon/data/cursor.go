@@ -37,6 +37,16 @@ type cursor struct {
 	counts []int
 }
 
+// mayRemember reports whether the pages from this offset after c may remember their items. Deep in a list they must not: a hash
+// also leaves out the skipped items that share it, which shifts the next page, and their number grows with the depth.
+func (c cursor) mayRemember(offset int) bool {
+	skipped := offset
+	for _, skip := range c.skips {
+		skipped += skip
+	}
+	return skipped < api.MaxRemembered
+}
+
 // seal returns the cursor with these bytes and their checksum.
 func seal(b []byte) string {
 	return base64.RawURLEncoding.EncodeToString(binary.BigEndian.AppendUint32(b, crc32.ChecksumIEEE(b)))

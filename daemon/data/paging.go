@@ -48,7 +48,7 @@ func (p *partSet) openPage(page Page, limit, depth int, like bool, d query.Diver
 			return w, err
 		}
 	}
-	if p.lasting && w.from.counts == nil {
+	if p.lasting && w.from.counts == nil && w.from.mayRemember(page.Offset) {
 		w.from.counts = make([]int, parts)
 	}
 	if w.shards != nil {

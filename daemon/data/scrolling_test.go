@@ -16,6 +16,7 @@ import (
 	"github.com/tidaldb/tidal/daemon/filter"
 	"github.com/tidaldb/tidal/daemon/ident"
 	"github.com/tidaldb/tidal/daemon/query"
+	"github.com/tidaldb/tidal/daemon/shard"
 )
 
 // reader is the user who scrolls.
@@ -221,6 +222,52 @@ func TestPages_ContinueBeyondTheRememberedItems(t *testing.T) {
 			if different := len(slices.Compact(all)); read != c.want || different != c.want {
 				t.Errorf("%+v: the pages have %d items, of which %d differ; want %d", c.feed, read, different, c.want)
 			}
+		}
+	}
+}
+
+// Shown items are left out before the others are counted. If the hash of one were that of an item which the cursor only counts, the
+// next page would begin one item too late, and the risk of that would grow with the depth.
+func TestPages_LoseNoItemBeyondTheRememberedOnes(t *testing.T) {
+	t.Parallel()
+	const limit = api.MaxRemembered
+	x := newTwins(t, 3)
+	defer x.close()
+	x.entry(command.EncodeFeature(ident.Eager))
+	stock(x, 2*limit, rand.New(rand.NewPCG(1, 2)))
+	entry := pairOf(x).entry
+
+	read := func(collection string, seed uint64) (all []string) {
+		ctx, b := entry.Open(context.Background())
+		defer b.Close()
+		for page := (Page{List: seed}); len(all) == 0 || page.Next != ""; {
+			out, _, err := entry.Feed(ctx, FeedRequest{Collection: collection, Limit: limit / 2, Page: page, Complete: true})
+			if err != nil {
+				t.Fatal(err)
+			}
+			for _, item := range out.Results {
+				all = append(all, item.ID)
+			}
+			page.Next = out.Next
+		}
+		return all
+	}
+	want := read("whole", 0)
+
+	// The counted item and the shown one are in the same shard, which has a count of its own.
+	counted, third := want[:limit], want[limit:limit+limit/2]
+	inFirstShard := func(ids []string) []string {
+		return slices.DeleteFunc(slices.Clone(ids), func(id string) bool { return x.p.Of(shard.SlotOf("parts", id)) != 1 })
+	}
+	counted, third = inFirstShard(counted), inFirstShard(third)
+	seed := uint64(27858) // The search ends at once, unless the stock has changed.
+	for !slices.ContainsFunc(counted, (query.Shown{Seed: seed}).With(third).Has) {
+		seed++
+	}
+
+	for _, collection := range []string{"whole", "parts"} {
+		if got := read(collection, seed); !slices.Equal(got, want) {
+			t.Errorf("%s: the pages have %d items, want the same %d as without a collision", collection, len(got), len(want))
 		}
 	}
 }
