@@ -186,7 +186,7 @@ func (s setting[T]) or(fallback T) T {
 func (s setting[T]) within(ps *problems, key string, fallback, low, high T) T {
 	v := s.or(fallback)
 	if n := reflect.ValueOf(v).Int(); n < reflect.ValueOf(low).Int() || n > reflect.ValueOf(high).Int() {
-		ps.add(s.line, key, "is %v; expected %v to %v", v, low, high)
+		ps.add(s.line, key, "is %s; expected %v to %v", cmp.Or(s.fraction, fmt.Sprint(v)), low, high)
 		return fallback // so that nothing else is said of a value that is out of range anyway
 	}
 

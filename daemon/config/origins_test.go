@@ -53,6 +53,9 @@ func TestParse_Rates(t *testing.T) {
 			t.Errorf("%s: error %v, want one with the line", bad, err)
 		}
 	}
+	if _, err := parse("{a: 0.5}"); err == nil || !strings.Contains(err.Error(), "is 0.5; expected 1 to") {
+		t.Errorf("error %v, want the value as it is written", err)
+	}
 }
 
 func TestParse_WarnsOfAFractionThatIsCut(t *testing.T) {
