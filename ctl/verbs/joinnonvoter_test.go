@@ -61,6 +61,9 @@ func TestJoin_NonVoterNeverVotesUnnoticed(t *testing.T) {
 		"a voter":                 {joiningAs(api.RoleVoter)[5:], "--non-voter", 6, "tidalctl members demote eu-west", false},
 		"it replaces a voter":     {joiningAs(api.RoleVoter), "--non-voter --seed " + seed(current, current), 1, "has joined, but as a voter", true},
 		"a seed without a scheme": {fresh, "--seed db1:9500", 64, "tidalctl join --seed https://db1:9500", false},
+		"a seed without a port":   {fresh, "--seed db1", 64, "tidalctl join --seed https://db1:PORT", false},
+		"a list of seeds":         {fresh, "--seed http://db1:9500,db2:9500", 64, "may be repeated; expected a URL like https://HOST:PORT", false},
+		"a seed with a typo":      {fresh, "--seed http:/db1:9500", 64, "tidalctl join --seed https://HOST:PORT", false},
 		"shards of a voter":       {fresh, "--hold-shards --seed " + seed(current, current), 64, "--hold-shards needs --non-voter", false},
 	} {
 		member := &changing{steps: c.steps}

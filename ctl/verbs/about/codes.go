@@ -58,7 +58,7 @@ var commandCodes = []struct{ code, title, try string }{
 	{"confirmation_wrong", "The confirmation does not name the target", "tidalctl help safety"},
 	{"context_exists", "A context of this name exists already", "tidalctl context list"},
 	{"declined", "The question was not answered with yes, and nothing changed", "run the command again"},
-	{"deletes_target_data", "The input deletes a collection in which the target has data of its own", "tidalctl collections list"},
+	{"deletes_target_data", "The input deletes a collection in which the target has data of its own", "to lose that data, delete the collection there; to keep it, see the error"},
 	{"directory_exists", "The directory for a new cluster is not empty", "for one more member: tidalctl bundle add HOST"},
 	{"edited_file", "A file was edited on the host, and the bundle changes it too", "make the edit in the directory of the cluster, write the bundles again, and pass --overwrite"},
 	{"faults_remain", "Faults of a drill may still be in force, until they end automatically", "tidalctl heal --all"},
@@ -94,7 +94,7 @@ var commandCodes = []struct{ code, title, try string }{
 	{"rotation_unfinished", "An earlier rotation has not ended", "finish it by repeating its command"},
 	{"salt_differs", "The target hashes the ids of users differently from the input", "use a new cluster, or pass --no-personal-feeds"},
 	{"same_cluster", "The source and the target of a copy are one cluster", "tidalctl context list"},
-	{"sharding_differs", "A collection is sharded in only one of the input and the target", "tidalctl collections show NAME"},
+	{"sharding_differs", "A collection is sharded in only one of the input and the target", "delete the collection in the target, and repeat the command"},
 	{
 		"signals_in_doubt", "All data has arrived, but signals that clients sent to the target meanwhile may not count exactly once",
 		"to accept the counts, repeat the command; for exact ones, stop the clients and delete the collections first",

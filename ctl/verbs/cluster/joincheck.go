@@ -4,7 +4,7 @@ import (
 	"context"
 	"errors"
 	"fmt"
-	"net"
+	"net/url"
 	"slices"
 	"strings"
 	"time"
@@ -27,24 +27,35 @@ func (o *joinOptions) request() api.SeedRequest {
 	return api.SeedRequest{Seeds: o.Seeds, Rejoin: o.Rejoin, NonVoter: o.NonVoter, HoldShards: o.HoldShards}
 }
 
-// checkSeeds refuses a seed that is only an address. Whether the cluster has TLS is not known yet, so both schemes are offered.
+// checkSeeds refuses a seed that is not the URL of one member. Whether the cluster has TLS is not known yet, so both schemes are offered.
 func (o *joinOptions) checkSeeds() error {
 	for _, seed := range o.Seeds {
-		if strings.Contains(seed, "://") {
+		u, err := url.Parse(seed)
+		if err == nil && (u.Scheme == "http" || u.Scheme == "https") && u.Host != "" && !strings.Contains(u.Host, ",") {
 			continue
 		}
 
-		address := seed
-		if _, _, err := net.SplitHostPort(seed); err != nil {
-			address += ":PORT"
-		}
+		address := addressIn(seed)
 		secure, plain := words.Quote("https://"+address), words.Quote("http://"+address)
 		return &ctl.UsageError{
-			Code: "bad_endpoint", Detail: "--seed is " + words.Quote(seed) + "; expected a URL like " + secure,
-			Try: []string{"tidalctl join --seed " + secure, "tidalctl join --seed " + plain + "  # if the cluster has no TLS"},
+			Code:   "bad_endpoint",
+			Detail: "--seed is " + words.Quote(seed) + "; it takes one member, and may be repeated; expected a URL like " + secure,
+			Try:    []string{"tidalctl join --seed " + secure, "tidalctl join --seed " + plain + "  # if the cluster has no TLS"},
 		}
 	}
 	return nil
+}
+
+// addressIn returns the address that a seed without a scheme names, with placeholders for what is missing.
+func addressIn(seed string) string {
+	u, err := url.Parse("//" + seed)
+	switch {
+	case err != nil || u.Host != seed || seed == "" || strings.Contains(seed, ","):
+		return "HOST:PORT"
+	case u.Port() == "":
+		return strings.TrimSuffix(seed, ":") + ":PORT"
+	}
+	return seed
 }
 
 // checkSchemes refuses a seed without TLS for a member with TLS, before a key is sent to that seed as plain text.
