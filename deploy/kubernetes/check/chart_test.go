@@ -155,6 +155,15 @@ func TestChart_NamesEverythingAfterTheRelease(t *testing.T) {
 	}
 }
 
+// An overlay removes a limit with null, which the API server would take for zero.
+func TestChart_LeavesOutResourcesThatAreNull(t *testing.T) {
+	all := combinations()["all"]
+	got := render(t, "tidal", append(all, "--set=resources.limits.cpu=null,resources.requests.memory=null,backup.resources.limits.cpu=null")...)
+	if want := strings.ReplaceAll(render(t, "tidal", all...), "              cpu: 4\n", ""); got != want {
+		t.Errorf("the manifests differ in more than the limit of processors:\n%s", got)
+	}
+}
+
 func TestChart_RefusesWrongValues(t *testing.T) {
 	for settings, want := range map[string]string{
 		"replica=5":                                       "replica",
@@ -169,6 +178,9 @@ func TestChart_RefusesWrongValues(t *testing.T) {
 		"resources.limits.cpu=400m":                       "resources.requests.cpu is 500m",
 		"resources.requests.cpu=2,resources.limits.cpu=1": "resources.requests.cpu is 2",
 		"backup.resources.limits.memory=100M":             "backup.resources.requests.memory is 128Mi",
+		"resources.limits.cpu=0":                          "resources.requests.cpu is 500m",
+		"resources.requests.memory=3E9":                   "resources.requests.memory is 3E9",
+		"resources.requests.memory=1GB":                   "/resources/requests/memory",
 		"runAsUser=0":                                     "/runAsUser",
 		"affinity.nodeAfinity.a=b":                        "nodeAfinity",
 		"config.tls.cert_file=x":                          "/config",

@@ -19,9 +19,20 @@
 
 {{/* The value of a quantity, in bytes or cores, to twelve digits. The API server rewrites 1024Mi as 1Gi, and 1.1Gi in thousandths of a byte. */}}
 {{- define "tidal.quantity" -}}
-{{- $units := dict "m" 1e-3 "" 1 "k" 1e3 "M" 1e6 "G" 1e9 "T" 1e12 "P" 1e15 "Ki" 1024 "Mi" 1048576 "Gi" 1073741824 "Ti" 1099511627776 "Pi" 1125899906842624 -}}
+{{- $units := dict "m" 1e-3 "" 1 "k" 1e3 "M" 1e6 "G" 1e9 "T" 1e12 "P" 1e15 "E" 1e18 "Ki" 1024 "Mi" 1048576 "Gi" 1073741824 "Ti" 1099511627776 "Pi" 1125899906842624 "Ei" 1152921504606846976 -}}
 {{- $text := toString . -}}
-{{- mulf (regexFind "^[0-9.]+(e[+-]?[0-9]+)?" $text) (get $units (regexFind "[A-Za-z]*$" $text)) | printf "%.12g" -}}
+{{- mulf (regexFind "[0-9.]+([eE][+-]?[0-9]+)?" $text) (get $units (regexFind "[A-Za-z]*$" $text)) | printf "%.12g" -}}
+{{- end }}
+
+{{/* Requests and limits without those that are null. Helm removes a null only where values.yaml has a default. */}}
+{{- define "tidal.resources" -}}
+{{- $resources := deepCopy . -}}
+{{- range $quantities := $resources -}}
+{{- range $kind, $quantity := $quantities -}}
+{{- if kindIs "invalid" $quantity }}{{ $_ := unset $quantities $kind }}{{ end -}}
+{{- end -}}
+{{- end -}}
+{{- toYaml $resources -}}
 {{- end }}
 
 {{/* The selector of voters and non-voters. */}}

@@ -151,7 +151,7 @@ spec:
             periodSeconds: 10
             timeoutSeconds: 5
             failureThreshold: 30
-          resources: {{- merge (deepCopy $values.resources) (dict "requests" (dict "memory" $limit)) | toYaml | nindent 12 }}
+          resources: {{- merge (include "tidal.resources" $values.resources | fromYaml) (dict "requests" (dict "memory" $limit)) | toYaml | nindent 12 }}
           {{- include "tidal.containerSecurity" . | nindent 10 }}
           volumeMounts:
             - {name: data, mountPath: /var/lib/tidal}

@@ -9,7 +9,7 @@
   {{- end }}
   envFrom:
     - secretRef: {name: {{ include "tidal.backupSecret" . | quote }}}
-  resources: {{- toYaml .Values.backup.resources | nindent 4 }}
+  resources: {{- include "tidal.resources" .Values.backup.resources | nindent 4 }}
   {{- include "tidal.containerSecurity" . | nindent 2 }}
   volumeMounts:
     - {name: restore, mountPath: /restore}

@@ -30,9 +30,11 @@
 {{- end }}
 {{- /* The API server may notice this only when it creates a pod, and by then the StatefulSet has deleted the old one. */}}
 {{- range $path, $resources := dict "resources" .resources "backup.resources" .backup.resources }}
-{{- range $kind, $request := ($resources).requests }}
-{{- $limit := get (($resources).limits | default dict) $kind }}
-{{- if and $limit (gt (include "tidal.quantity" $request | float64) (include "tidal.quantity" $limit | float64)) }}
+{{- $resources = include "tidal.resources" $resources | fromYaml }}
+{{- $limits := $resources.limits | default dict }}
+{{- range $kind, $request := $resources.requests }}
+{{- $limit := get $limits $kind }}
+{{- if and (hasKey $limits $kind) (gt (include "tidal.quantity" $request | float64) (include "tidal.quantity" $limit | float64)) }}
 {{- fail (printf "%s.requests.%s is %v, but must be at most its limit, which is %v" $path $kind $request $limit) }}
 {{- end }}
 {{- end }}
