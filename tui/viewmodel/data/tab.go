@@ -143,7 +143,7 @@ func (Tab) Page(in viewmodel.TabInput) viewmodel.Page {
 	}
 	p.Legend = []string{
 		"A search corrects typos, and its last word may be incomplete.",
-		"A feed is personal once the user has interacted with 3 items.",
+		"A feed is personal once the user has shown interest in an item.",
 		"BECAUSE OF names the user's items that led to a recommendation.",
 	}
 	return p
