@@ -53,6 +53,15 @@ func (p *part) line(i int) Line {
 // body returns the first n lines, at least one, as they are sent.
 func (p *part) body(n int) []byte { return p.text[p.lines[0].text.start:p.lines[n-1].text.end] }
 
+// linesWithin returns the number of the first lines, up to the one that reaches this size.
+func (p *part) linesWithin(bytes int) int {
+	n := 1
+	for n < len(p.lines) && len(p.body(n)) < bytes {
+		n++
+	}
+	return n
+}
+
 // input cuts the lines of the caller into parts.
 type input struct {
 	full      chan *part    // unbuffered, so that no line is added while a full part waits; closed after the last part
