@@ -22,6 +22,7 @@ func TestRun_SendsLessAfterARequestHasTimedOut(t *testing.T) {
 
 	var mu sync.Mutex
 	var applied []string
+	var sizes []int // of the requests that were applied, in bytes
 	member := httptest.NewServer(http.HandlerFunc(func(w http.ResponseWriter, r *http.Request) {
 		w.Header().Set(api.HeaderMember, "a")
 		body, _ := io.ReadAll(r.Body)
@@ -36,6 +37,7 @@ func TestRun_SendsLessAfterARequestHasTimedOut(t *testing.T) {
 		mu.Lock()
 		defer mu.Unlock()
 		applied = append(applied, got...)
+		sizes = append(sizes, len(body))
 		ack := api.Ack{Acked: uint64(len(got))}
 		if i := slices.Index(got, line(refusedLine)); i >= 0 {
 			ack.Refused = []api.LineRefusal{{Line: uint64(i + 1), Code: api.CodeBadRequest}}
@@ -62,5 +64,11 @@ func TestRun_SendsLessAfterARequestHasTimedOut(t *testing.T) {
 	defer mu.Unlock()
 	if err != nil || result.Lines != lines || !slices.Equal(applied, want) || !slices.Equal(refused, []uint64{refusedLine}) {
 		t.Errorf("the load came to %+v, %v; the member got %d lines, and refused %v", result, err, len(applied), refused)
+	}
+
+	// However slow the machine is, the first response at least doubles the size.
+	const aboveFirst = 12 << 10
+	if !slices.ContainsFunc(sizes, func(size int) bool { return size > aboveFirst }) {
+		t.Errorf("the requests have %v bytes, and do not grow", sizes)
 	}
 }
