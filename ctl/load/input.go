@@ -22,7 +22,7 @@ const (
 	plainLines = 4 * api.MaxRecords
 )
 
-// part is a run of consecutive lines that travel in one request.
+// part is a run of consecutive lines that travel in one request. The sender may cut it into several.
 type part struct {
 	text  []byte // the lines, each with its line break
 	raw   []byte

@@ -257,6 +257,31 @@ func TestRun(t *testing.T) {
 		x.wantViews(11_000)
 	})
 
+	t.Run("a cluster that is too slow for a full part", func(t *testing.T) {
+		const mostInTime = 100 << 10
+		x := newTarget(t, c, "overloaded", false)
+		slow := x
+		slow.endpoints = x.proxy(func(w http.ResponseWriter, r *http.Request, forward func(http.ResponseWriter)) {
+			if r.ContentLength > mostInTime {
+				w.WriteHeader(http.StatusGatewayTimeout)
+				return
+			}
+			forward(w)
+		})
+
+		job := x.job()
+		job.Patience = cluster.Budget()
+		if r := slow.run(job, 9000); r.Applied != 8991 || r.Refused != 9 {
+			t.Errorf("the load came to %+v", r)
+		}
+		x.wantViews(9000)
+
+		// The marks of the smaller parts are those of the whole input.
+		if r := x.run(x.job(), 9000); r.Skipped != 9000 {
+			t.Errorf("the repetition came to %+v", r)
+		}
+	})
+
 	t.Run("two loads at the same time", func(t *testing.T) {
 		x := newTarget(t, c, "twice", false)
 		x.run(x.job(), 123)

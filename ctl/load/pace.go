@@ -3,8 +3,8 @@ package load
 import "time"
 
 const (
-	// requestTime is how long a request without a source should take. The writes of other clients wait behind it, and fail after
-	// three seconds by default.
+	// requestTime is how long the cluster should work on the requests that are under way. The writes of other clients wait behind
+	// them, and fail after three seconds by default.
 	requestTime = 300 * time.Millisecond
 	// leastBytes is the size below which a request costs little more than its round trip.
 	leastBytes = 8 << 10
@@ -19,22 +19,32 @@ type pace struct {
 // newPace begins with small requests, because size alone says little: a deletion is a short line, and much work.
 func newPace() *pace { return &pace{bytes: leastBytes} }
 
-// succeeded records a request of this size.
+// goal returns how long a request should take. The fastest one was small, so it shows the time of the way to the cluster, which
+// smaller requests do not shorten.
+func (p *pace) goal() time.Duration { return p.fastest + requestTime }
+
+// fitting returns the size at which a request would have met the goal.
+func (p *pace) fitting(sent int, took time.Duration) int {
+	bytes := float64(sent) * p.goal().Seconds() / max(took, time.Microsecond).Seconds()
+	return int(min(bytes, plainBytes))
+}
+
+// succeeded records a request of this size. The size changes by a factor of at most two: one quick response of a busy cluster may be
+// luck, and a short request may have waited behind longer ones.
 func (p *pace) succeeded(sent int, took time.Duration) {
-	took = max(took, time.Microsecond)
 	if p.fastest == 0 || took < p.fastest {
 		p.fastest = took
 	}
 
-	// The fastest request was a small one, so it shows the time of the way to the cluster, which smaller requests do not shorten.
-	goal := max(requestTime, 2*p.fastest)
-	fitting := int(min(float64(sent)*goal.Seconds()/took.Seconds(), plainBytes))
-	if took > goal {
-		p.bytes = max(min(p.bytes, fitting), leastBytes)
+	fitting := p.fitting(sent, took)
+	if took > p.goal() {
+		p.bytes = max(min(p.bytes, fitting), p.bytes/2, leastBytes)
 	} else {
-		p.bytes = max(p.bytes, min(fitting, 4*p.bytes))
+		p.bytes = max(p.bytes, min(fitting, 2*p.bytes))
 	}
 }
 
 // failed records a request that has failed, perhaps because the cluster is overloaded.
-func (p *pace) failed() { p.bytes = max(p.bytes/2, leastBytes) }
+func (p *pace) failed(sent int, took time.Duration) {
+	p.bytes = max(min(p.bytes, sent/2, p.fitting(sent, took)), leastBytes)
+}

@@ -23,8 +23,9 @@ func (c costs) settle(p *pace) (took time.Duration) {
 func TestPace_KeepsRequestsShortOnASlowCluster(t *testing.T) {
 	p := newPace()
 	took := costs{roundTrip: 20 * time.Millisecond, bytesPerSecond: 250_000}.settle(p)
-	if off := (took - requestTime).Abs(); off > requestTime/10 {
-		t.Errorf("a request of %d bytes takes %s, want about %s", p.bytes, took, requestTime)
+	const want = 353 * time.Millisecond // the first request takes 53 ms
+	if off := (took - want).Abs(); off > want/20 {
+		t.Errorf("a request of %d bytes takes %s, want about %s", p.bytes, took, want)
 	}
 
 	costs{roundTrip: time.Millisecond, bytesPerSecond: 10 << 20}.settle(p)
@@ -44,9 +45,35 @@ func TestPace_SendsFullRequestsToADistantCluster(t *testing.T) {
 func TestPace_ShrinksAfterFailures(t *testing.T) {
 	p := &pace{bytes: plainBytes}
 	for range 10 {
-		p.failed()
+		p.failed(p.bytes, time.Millisecond)
 	}
 	if p.bytes != leastBytes {
 		t.Errorf("requests have %d bytes, want %d", p.bytes, leastBytes)
+	}
+}
+
+// A copy sends signals, and then the deletions of a night. Only one request may time out.
+func TestPace_AdaptsAtOnceToATimeout(t *testing.T) {
+	p := newPace()
+	costs{roundTrip: time.Millisecond, bytesPerSecond: 10 << 20}.settle(p)
+	p.failed(p.bytes, 3*time.Second)
+	if want := plainBytes / 9; p.bytes > want {
+		t.Errorf("requests have %d bytes, want at most %d", p.bytes, want)
+	}
+}
+
+// If even the smallest request is slow, the time is that of the work, and twice as much of it would come close to the timeout.
+func TestPace_StaysSmallIfTheFirstRequestIsSlow(t *testing.T) {
+	took := costs{bytesPerSecond: leastBytes * 2 / 3}.settle(newPace())
+	if want := 2 * time.Second; took > want {
+		t.Errorf("a request takes %s, want at most %s", took, want)
+	}
+}
+
+func TestPace_OnlyHalvesAfterAShortRequestHasWaited(t *testing.T) {
+	p := &pace{bytes: plainBytes, fastest: time.Millisecond}
+	p.succeeded(100, 2*requestTime)
+	if want := plainBytes / 2; p.bytes != want {
+		t.Errorf("requests have %d bytes, want %d", p.bytes, want)
 	}
 }

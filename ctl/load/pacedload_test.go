@@ -66,7 +66,7 @@ func TestRun_SendsLessAfterARequestHasTimedOut(t *testing.T) {
 		t.Errorf("the load came to %+v, %v; the member got %d lines, and refused %v", result, err, len(applied), refused)
 	}
 
-	// However slow the machine is, the first response at least doubles the size.
+	// However slow the machine is, the first responses let the size grow.
 	const aboveFirst = 12 << 10
 	if !slices.ContainsFunc(sizes, func(size int) bool { return size > aboveFirst }) {
 		t.Errorf("the requests have %v bytes, and do not grow", sizes)

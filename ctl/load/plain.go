@@ -64,24 +64,18 @@ func withoutMantissas(_ string, text []byte) []byte {
 func (s *sender) sendPlain(ctx context.Context, key keyer) error {
 	query := s.query()
 	query.Set("ack", api.AckQuorum)
-	size := newPace()
 	for {
 		if err := s.await(ctx); err != nil || len(s.queue) == 0 {
 			return err
 		}
-		p := s.queue[0]
-		sent := p.linesWithin(size.bytes)
-		body, began := s.keyed(p, sent, key), time.Now()
+		p := s.cut(0)
+		body, began := s.keyed(p, key), time.Now()
 		request, cancel := context.WithTimeout(ctx, requestTimeout)
 		ack, failure := s.client.SendLines(request, query, body)
 		cancel()
+		s.adapt(p, response{ack, failure, time.Since(began)})
 
-		if failure == nil {
-			size.succeeded(len(p.body(sent)), time.Since(began))
-		} else {
-			size.failed()
-		}
-
+		sent := len(p.lines)
 		n := int(min(ack.Acked, uint64(sent)))
 		if i := slices.IndexFunc(ack.Refused, func(r api.LineRefusal) bool { return r.Code == api.CodeTooManyKeys }); i >= 0 && key != nil {
 			return api.NewProblem(api.CodeTooManyKeys, ack.Refused[i].Detail+"; upgrade all members to load more signals exactly once")
@@ -95,7 +89,6 @@ func (s *sender) sendPlain(ctx context.Context, key keyer) error {
 		switch {
 		case len(p.lines) == 0:
 			s.queue = s.queue[1:]
-		case n == sent: // The rest of the part follows.
 		case failure == nil:
 			return fmt.Errorf("the cluster has acknowledged only %d of %d lines", n, sent)
 		default:
@@ -106,12 +99,12 @@ func (s *sender) sendPlain(ctx context.Context, key keyer) error {
 	}
 }
 
-// keyed returns the first n lines of p as they are sent.
-func (s *sender) keyed(p *part, n int, key keyer) (body []byte) {
+// keyed returns the lines of p as they are sent.
+func (s *sender) keyed(p *part, key keyer) (body []byte) {
 	if key == nil {
-		return p.body(n)
+		return p.body(len(p.lines))
 	}
-	for i := range n {
+	for i := range p.lines {
 		l := p.line(i)
 		place := fmt.Sprint(p.from.Lines + uint64(i))
 		if s.job.From != nil { // the lines of such a source count from 0 in every run

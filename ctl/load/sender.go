@@ -8,6 +8,7 @@ import (
 	"fmt"
 	"hash"
 	"net/url"
+	"slices"
 	"strconv"
 	"time"
 
@@ -28,6 +29,7 @@ type sender struct {
 	job    Job
 	in     *input
 	retry  *client.Retrier
+	pace   *pace
 	result Result
 
 	queue []*part     // read and not decided, in their order
@@ -44,12 +46,13 @@ type sender struct {
 
 // response is the outcome of one request.
 type response struct {
-	ack api.Ack
-	err error
+	ack  api.Ack
+	err  error
+	took time.Duration
 }
 
 func newSender(c *client.Client, job Job, in *input) *sender {
-	s := &sender{client: c, job: job, in: in, retry: job.retrier(), hash: sha256.New().(hash.Cloner)}
+	s := &sender{client: c, job: job, in: in, retry: job.retrier(), pace: newPace(), hash: sha256.New().(hash.Cloner)}
 	if job.From != nil {
 		s.read, s.result.Cursor = *job.From, job.From.Mark
 	}
@@ -177,7 +180,7 @@ func (s *sender) pipeline(ctx context.Context) (failure, err error) {
 	}()
 	for window := 1; ; { // it grows with each response, which spares a cluster that is recovering and a slow network
 		for ; sent < min(window, len(s.queue)); sent++ {
-			s.start(requests, s.queue[sent])
+			s.start(requests, s.cut(sent))
 		}
 		if sent == 0 {
 			if err := s.await(ctx); err != nil || len(s.queue) == 0 {
@@ -194,6 +197,7 @@ func (s *sender) pipeline(ctx context.Context) (failure, err error) {
 			s.enqueue(p, ok)
 		case r := <-s.queue[0].response:
 			p := s.queue[0]
+			s.adapt(p, r)
 			if r.err != nil {
 				p.note(r.err)
 				return r.err, nil
@@ -227,9 +231,41 @@ func (s *sender) start(ctx context.Context, p *part) {
 	go func() {
 		ctx, cancel := context.WithTimeout(ctx, requestTimeout)
 		defer cancel()
+
+		began := time.Now()
 		ack, err := s.client.SendPart(ctx, name, query, body)
-		done <- response{ack, err}
+		done <- response{ack, err, time.Since(began)}
 	}()
+}
+
+// cut returns part i of the queue, after it has moved the lines beyond the size of a request into a part of their own.
+//
+// REQUIRES: the part is not under way.
+func (s *sender) cut(i int) *part {
+	p := s.queue[i]
+	n := p.linesWithin(s.pace.bytes)
+	if n == len(p.lines) {
+		return p
+	}
+
+	rest := *p
+	rest.before = clone(p.before)
+	rest.from = s.positionAfter(p, n, rest.before)
+	rest.lines = p.lines[n:]
+	s.queue = slices.Insert(s.queue, i+1, &rest)
+
+	p.to, p.lines = rest.from, p.lines[:n]
+	return p
+}
+
+// adapt tells the pace how the request for p has ended. That another load is ahead says nothing about the size.
+func (s *sender) adapt(p *part, r response) {
+	sent := len(p.body(len(p.lines)))
+	if r.err == nil {
+		s.pace.succeeded(sent, r.took)
+	} else if !moved(r.err) {
+		s.pace.failed(sent, r.took)
+	}
 }
 
 // partQuery adds to query where a part begins in its source, and the mark after it.
