@@ -66,6 +66,8 @@ type Catalog struct {
 	// Rows are numbered from 1, with the refused ones, because rows of JSON can share a line.
 	lastRow map[uint64]uint64 // of an item that has several, by its first row
 	strays  map[uint64]string // the reason for each row that only other rows make a refused one
+
+	overrides map[string][]override // by id, in the order of their rows
 }
 
 // head is the row that began the latest item.
@@ -80,7 +82,7 @@ type head struct {
 func (f *File) Catalog() (*Catalog, error) {
 	c := &Catalog{
 		mapping: f.Mapping, items: map[string]entry{}, runes: map[string]rune{}, lastRow: map[uint64]uint64{}, strays: map[uint64]string{},
-		varying: map[string]bool{}, merged: map[string][]byte{},
+		varying: map[string]bool{}, merged: map[string][]byte{}, overrides: map[string][]override{},
 	}
 	var above head
 	e := newEncoder(f.Mapping, Types{})
@@ -163,6 +165,7 @@ func (c *Catalog) add(above *head, now head, row table.Row) (reason string) {
 			"move it below that line to continue the item, or pass --repeated-ids last", now.id, earlier.line)
 	default:
 		c.Repeated.add(row, c.mapping.idColumn())
+		c.noteRepeat(now.id, now.row, row)
 		c.items[now.id] = now.entry
 	}
 	*above = now

@@ -129,7 +129,7 @@ func (f *File) Lines(types Types, refuse func(Refusal) error) iter.Seq2[load.Lin
 	return func(yield func(load.Line, error) bool) {
 		e := newEncoder(f.Mapping, types)
 		for {
-			row, err := f.nextItem()
+			row, err := f.nextFinal()
 			var text []byte
 			if err == nil {
 				text, err = e.line(row)
