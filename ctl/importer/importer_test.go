@@ -261,6 +261,21 @@ func TestRefusedFile_HasNoFormulaAndReplacesNoFile(t *testing.T) {
 	}
 }
 
+// An import can be killed at any time, and the cluster refuses a row after the importer has refused later ones.
+func TestRefusedFile_IsCompleteBeforeItIsClosed(t *testing.T) {
+	f := &RefusedFile{Path: filepath.Join(t.TempDir(), "a.csv")}
+	defer func() { _ = f.Close() }()
+
+	err := errors.Join(f.AddEarlier(Refusal{2, "then", "a"}), f.Add(Refusal{9, "bad", "c"}), f.Add(Refusal{5, "late", "b"}))
+	text, _ := os.ReadFile(f.Path)
+	if want := "line,reason,row\n2,then,a\n9,bad,c\n5,late,b\n"; err != nil || string(text) != want {
+		t.Errorf("the file has %q, want %q: %v", text, want, err)
+	}
+	if f.Count != 2 || f.Earlier != 1 || f.First[0].Line != 5 {
+		t.Errorf("it counts %d and %d earlier rows, and the first are %v", f.Count, f.Earlier, f.First)
+	}
+}
+
 func TestRefusedFile_IsMarkedAsUTF8IfTheInputIsNot(t *testing.T) {
 	f := &RefusedFile{Path: filepath.Join(t.TempDir(), "a.csv"), Form: table.Description{Encoding: "shift_jis"}}
 	if err := errors.Join(f.Add(Refusal{Line: 2, Reason: "why", Row: "大阪"}), f.Close()); err != nil {

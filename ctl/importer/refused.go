@@ -1,10 +1,12 @@
 package importer
 
 import (
+	"cmp"
 	"encoding/csv"
 	"errors"
 	"os"
 	"regexp"
+	"slices"
 	"strconv"
 	"strings"
 	"sync"
@@ -33,8 +35,9 @@ type RefusedFile struct {
 	// Form is that of the imported file.
 	Form table.Description
 
-	Count uint64
-	First []Refusal
+	// Count and First, which has the lowest lines, are those of Add. Earlier counts the calls of AddEarlier.
+	Count, Earlier uint64
+	First          []Refusal
 
 	mu   sync.Mutex
 	file *os.File
@@ -45,10 +48,27 @@ type RefusedFile struct {
 func (f *RefusedFile) Add(r Refusal) error {
 	f.mu.Lock()
 	defer f.mu.Unlock()
+
+	// The cluster refuses a row later than the importer refuses the rows below it.
 	f.Count++
-	if len(f.First) < firstRefusals {
-		f.First = append(f.First, r)
-	}
+	f.First = append(f.First, r)
+	slices.SortStableFunc(f.First, func(a, b Refusal) int { return cmp.Compare(a.Line, b.Line) })
+	f.First = f.First[:min(len(f.First), firstRefusals)]
+	return f.append(r)
+}
+
+// AddEarlier appends a row that the cluster refused in an earlier import, which may have ended before it learned of that.
+// It is safe for concurrent use.
+func (f *RefusedFile) AddEarlier(r Refusal) error {
+	f.mu.Lock()
+	defer f.mu.Unlock()
+
+	f.Earlier++
+	return f.append(r)
+}
+
+// REQUIRES: f.mu is held.
+func (f *RefusedFile) append(r Refusal) error {
 	if f.file == nil {
 		if err := f.create(); err != nil {
 			return err
@@ -69,11 +89,12 @@ func (f *RefusedFile) cells(row string) []string {
 	return append(cells, make([]string, max(0, len(f.Form.Columns)-len(cells)))...)
 }
 
+// write buffers nothing, because the cluster may not name a refused signal again to the successor of an import that was killed.
 func (f *RefusedFile) write(cells []string) error {
 	for i := range cells {
 		cells[i] = inert(cells[i])
 	}
-	return f.csv.Write(cells)
+	return f.csv.WriteAll([][]string{cells})
 }
 
 func (f *RefusedFile) create() (err error) {
@@ -119,8 +140,7 @@ func (f *RefusedFile) Close() error {
 	if f.file == nil {
 		return nil
 	}
-	f.csv.Flush()
-	return errors.Join(f.csv.Error(), f.file.Close())
+	return f.file.Close()
 }
 
 var number = regexp.MustCompile(`^[+-][0-9.]+(?:[eE][+-]?[0-9]+)?$`)

@@ -81,6 +81,8 @@ type Job struct {
 	Progress func(Result)
 	// Refused is called for the refused lines in their order. An error ends the load.
 	Refused func(Refusal) error
+	// RefusedEarlier is like Refused, for the skipped lines that another load has had refused. The cluster stores only the last ones.
+	RefusedEarlier func(Refusal) error
 	// Warn is called if the cluster cannot store positions, with a sentence about the consequences.
 	Warn func(string)
 	// Interrupt is called when the load has failed. Run cannot return while the iterator blocks, so this should unblock it.

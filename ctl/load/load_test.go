@@ -231,8 +231,14 @@ func TestRun(t *testing.T) {
 	t.Run("a repeated, a grown and a different input", func(t *testing.T) {
 		x := newTarget(t, c, "repeated", false)
 		x.run(x.job(), 5000)
-		if r := x.run(x.job(), 5000); r.Skipped != 5000 || r.RefusedEarlier != 5 {
-			t.Errorf("the repetition came to %+v", r)
+		var named []uint64
+		repetition := x.job()
+		repetition.RefusedEarlier = func(r load.Refusal) error {
+			named = append(named, r.Number)
+			return nil
+		}
+		if r := x.run(repetition, 5000); r.Skipped != 5000 || r.RefusedEarlier != 5 || fmt.Sprint(named) != "[1000 2000 3000 4000 5000]" {
+			t.Errorf("the repetition came to %+v, and names the refused lines %v", r, named)
 		}
 		if r := x.run(x.job(), 9000); r.Skipped != 5000 || r.Refused != 4 {
 			t.Errorf("the grown input came to %+v", r)

@@ -1,6 +1,7 @@
 package load
 
 import (
+	"fmt"
 	"testing"
 	"time"
 )
@@ -75,5 +76,22 @@ func TestPace_OnlyHalvesAfterAShortRequestHasWaited(t *testing.T) {
 	p.succeeded(100, 2*requestTime)
 	if want := plainBytes / 2; p.bytes != want {
 		t.Errorf("requests have %d bytes, want %d", p.bytes, want)
+	}
+}
+
+func TestPace_LeavesASilentEndpointSoonAndThenWaitsLonger(t *testing.T) {
+	p := newPace()
+	p.succeeded(p.bytes, 25*time.Millisecond)
+
+	var timeouts []time.Duration
+	for range 4 {
+		timeouts = append(timeouts, p.timeout())
+		p.failed(p.bytes, p.timeout())
+	}
+	p.succeeded(p.bytes, 25*time.Millisecond)
+	timeouts = append(timeouts, p.timeout())
+
+	if got, want := fmt.Sprint(timeouts), "[6.3s 12.6s 25.2s 30s 6.3s]"; got != want {
+		t.Errorf("the timeouts are %s, want %s", got, want)
 	}
 }

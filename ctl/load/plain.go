@@ -70,7 +70,7 @@ func (s *sender) sendPlain(ctx context.Context, key keyer) error {
 		}
 		p := s.cut(0)
 		body, began := s.keyed(p, key), time.Now()
-		request, cancel := context.WithTimeout(ctx, requestTimeout)
+		request, cancel := context.WithTimeout(ctx, s.pace.timeout())
 		ack, failure := s.client.SendLines(request, query, body)
 		cancel()
 		s.adapt(p, response{ack, failure, time.Since(began)})

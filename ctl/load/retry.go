@@ -8,7 +8,7 @@ import (
 	"github.com/tidaldb/tidal/daemon/api"
 )
 
-// requestTimeout bounds a request to an endpoint that has stopped responding. A full part then needs about 30 kB/s.
+// requestTimeout bounds a request to an endpoint that has stopped responding.
 const requestTimeout = 30 * time.Second
 
 // retrier returns the Retrier for the requests of a job. A request that has found its source moved is retried too: the caller reads

@@ -228,8 +228,9 @@ func (s *sender) start(ctx context.Context, p *part) {
 		body = s.job.Rewrite(body)
 	}
 	p.response = done
+	timeout := s.pace.timeout()
 	go func() {
-		ctx, cancel := context.WithTimeout(ctx, requestTimeout)
+		ctx, cancel := context.WithTimeout(ctx, timeout)
 		defer cancel()
 
 		began := time.Now()
@@ -303,21 +304,21 @@ func (s *sender) settle(p *part, n int, base uint64, ack api.Ack) error {
 	s.result.Applied += uint64(n) - refused
 	s.result.Refused += refused
 	s.result.Index = max(s.result.Index, ack.Index)
-	err := s.report(p, base, ack.Refused)
+	err := p.report(s.job.Refused, base, ack.Refused)
 	s.advance(p, n)
 	return err
 }
 
-// report calls Job.Refused for refused lines of p, whose first line has the number base+1.
-func (s *sender) report(p *part, base uint64, refused []api.LineRefusal) error {
+// report passes refused lines of p to a callback, which may be nil. The first line of p has the number base+1.
+func (p *part) report(callback func(Refusal) error, base uint64, refused []api.LineRefusal) error {
 	for _, r := range refused {
 		if r.Line <= base || r.Line-base > uint64(len(p.lines)) {
 			return fmt.Errorf("the response refuses line %d, which was not in the request", r.Line)
 		}
-		if s.job.Refused == nil {
+		if callback == nil {
 			continue
 		}
-		if err := s.job.Refused(Refusal{Line: p.line(int(r.Line - base - 1)), Code: r.Code, Detail: r.Detail}); err != nil {
+		if err := callback(Refusal{Line: p.line(int(r.Line - base - 1)), Code: r.Code, Detail: r.Detail}); err != nil {
 			return err
 		}
 	}

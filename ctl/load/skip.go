@@ -54,14 +54,16 @@ func (s *sender) skip(ctx context.Context) error {
 // was lost, they count as its own, and the refusals that the source stores replace that response.
 func (s *sender) skipped(p *part, n int) error {
 	s.result.Index = max(s.result.Index, s.stored.Index)
-	if !p.unknown {
-		s.result.Skipped += uint64(n)
-		s.advance(p, n)
-		return nil
-	}
 	refused := slices.DeleteFunc(slices.Clone(s.stored.LatestRefusals), func(r api.LineRefusal) bool {
 		return r.Line <= p.from.Lines || r.Line > p.from.Lines+uint64(n)
 	})
+	if !p.unknown {
+		s.result.Skipped += uint64(n)
+		err := p.report(s.job.RefusedEarlier, p.from.Lines, refused)
+		s.advance(p, n)
+		return err
+	}
+
 	s.unattributed -= min(s.unattributed, uint64(len(refused)))
 	s.lost += uint64(n - len(refused))
 	return s.settle(p, n, p.from.Lines, api.Ack{Refused: refused})

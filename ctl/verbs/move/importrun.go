@@ -420,7 +420,9 @@ func (r *importRun) send(ctx context.Context, path string) error {
 	if r.survey != nil {
 		job.Source, job.Aliases, r.meter.total = cmp.Or(r.source, r.earlier.Name, load.ByContent), r.survey.Aliases, r.survey.Events
 	} else {
-		repeated = r.catalog.Repeated.Count
+		if r.choices.Merge { // Otherwise only the last row of an id is sent.
+			repeated = r.catalog.Repeated.Count
+		}
 		r.meter.total = r.catalog.Len() + repeated
 	}
 	if err := r.prepare(ctx); err != nil {
@@ -428,13 +430,9 @@ func (r *importRun) send(ctx context.Context, path string) error {
 	}
 
 	refused := &importer.RefusedFile{Path: cmp.Or(r.refused, refusedName(path, r.kind)), Replace: r.refused != "", Form: r.file.Form()}
-	refuse := func(row importer.Refusal) error {
-		if err := refused.Add(row); err != nil {
-			return fmt.Errorf("write the refused rows (--refused names another file): %w", err)
-		}
-		return nil
-	}
+	refuse := func(row importer.Refusal) error { return unwritten(refused.Add(row)) }
 	job.Refused = func(line load.Refusal) error { return refuse(importer.RefusalOf(line)) }
+	job.RefusedEarlier = func(line load.Refusal) error { return unwritten(refused.AddEarlier(importer.RefusalOf(line))) }
 	job.Progress = r.meter.settled
 	job.Warn = func(warning string) {
 		r.meter.clear()
@@ -454,6 +452,14 @@ func (r *importRun) send(ctx context.Context, path string) error {
 	}
 	result.Applied -= min(repeated, result.Applied) // An item counts once, however many rows have its id.
 	r.answer.complete(result, refused, time.Since(start))
+	return nil
+}
+
+// unwritten explains an error of the file of refused rows. It returns nil for nil.
+func unwritten(err error) error {
+	if err != nil {
+		return fmt.Errorf("write the refused rows (--refused names another file): %w", err)
+	}
 	return nil
 }
 

@@ -47,12 +47,14 @@ type importResult struct {
 	Skipped  uint64 `json:"skipped"` // an earlier import has sent them
 	Refused  uint64 `json:"refused"`
 	Deleted  uint64 `json:"deleted"` // by --delete-missing
-	// RefusedEarlier counts the skipped rows that the cluster refused then. They are not in RefusedFile.
+	// RefusedEarlier counts the skipped rows that the cluster refused then. RefusedFile has those that the cluster still knows.
 	RefusedEarlier uint64             `json:"refused_earlier"`
 	RefusedFile    *string            `json:"refused_file"` // null: there is none
 	FirstRefused   []importer.Refusal `json:"first_refused"`
 	Index          uint64             `json:"index"` // a read with this min_index includes the import
 	TookMS         int64              `json:"took_ms"`
+
+	listedAgain uint64 // the rows of RefusedEarlier that are in RefusedFile
 }
 
 // describe returns the answer of a dry run. rows are the first ones of the file, and sample the first lines that are sent.
@@ -144,8 +146,9 @@ func (a *importAnswer) complete(sent load.Result, refused *importer.RefusedFile,
 	a.Result = &importResult{
 		Imported: sent.Applied, Skipped: sent.Skipped, Refused: refused.Count + sent.Unlisted, RefusedEarlier: sent.RefusedEarlier,
 		FirstRefused: append([]importer.Refusal{}, refused.First...), Index: sent.Index, TookMS: took.Milliseconds(),
+		listedAgain: refused.Earlier,
 	}
-	if refused.Count > 0 {
+	if refused.Count+refused.Earlier > 0 {
 		a.Result.RefusedFile = &refused.Path
 	}
 	a.OK = a.Result.Refused+a.Result.RefusedEarlier == 0
@@ -232,6 +235,9 @@ func importDocument(a importAnswer) output.Document {
 		}
 		if r.RefusedEarlier > 0 {
 			v.Notes = append(v.Notes, fmt.Sprintf("the cluster refused %s of those then", words.Count(r.RefusedEarlier)))
+		}
+		if r.listedAgain > 0 {
+			v.Notes = append(v.Notes, fmt.Sprintf("%s lists %s of them again", *r.RefusedFile, words.Count(r.listedAgain)))
 		}
 		if r.Refused == 0 {
 			return v
