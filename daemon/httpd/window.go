@@ -29,8 +29,9 @@ type window struct {
 	took       chan time.Duration // by each settled part; it has room for all open ones
 }
 
+// newWindow begins narrow, because nothing is known yet about the cost of the lines.
 func newWindow() *window {
-	return &window{size: widestWindow, took: make(chan time.Duration, widestWindow)}
+	return &window{size: narrowestWindow, took: make(chan time.Duration, widestWindow)}
 }
 
 // enter waits until another part may begin.

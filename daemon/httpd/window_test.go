@@ -9,9 +9,13 @@ import (
 // Parts are applied one after the other, so each waits for those before it.
 func TestWindow_KeepsPartsWithinTheQuorumTimeout(t *testing.T) {
 	for _, c := range []struct {
-		final    time.Duration // that the last parts need to be applied; the first ones need a millisecond
-		wantOpen int
-	}{{10 * time.Millisecond, widestWindow}, {time.Second, narrowestWindow}} {
+		first, final time.Duration // that the first and the last parts need to be applied
+		wantOpen     int
+	}{
+		{time.Millisecond, 10 * time.Millisecond, widestWindow},
+		{time.Millisecond, time.Second, narrowestWindow},
+		{time.Second, time.Second, narrowestWindow}, // deletions in a large collection
+	} {
 		synctest.Test(t, func(t *testing.T) {
 			const parts = 500
 			w, begun := newWindow(), make(chan time.Time, widestWindow)
@@ -21,7 +25,7 @@ func TestWindow_KeepsPartsWithinTheQuorumTimeout(t *testing.T) {
 				defer close(done)
 				for n := range parts {
 					began := <-begun
-					time.Sleep(time.Millisecond + c.final*time.Duration(n)/parts)
+					time.Sleep(c.first + (c.final-c.first)*time.Duration(n)/parts)
 					longest = max(longest, time.Since(began))
 					w.leave(time.Since(began))
 				}
