@@ -137,13 +137,7 @@ func (r *Cached) Each(term []byte, h text.Head, do func([]byte) error) error {
 // Terms is Reader.Terms. It reads the store: callers Remember what they make of it.
 func (r *Cached) Terms(prefix []byte, do func(term []byte, head func() (text.Head, error)) (bool, error)) error {
 	if r.whole != nil {
-		return r.whole.Terms(prefix, func(term []byte, _ func() (text.Head, error)) (bool, error) {
-			h, err := r.confine(term)
-			if err != nil || h.Items == 0 {
-				return err == nil, err
-			}
-			return do(term, func() (text.Head, error) { return h, nil })
-		})
+		return r.confinedTerms(prefix, do)
 	}
 	plain, err := r.reader()
 	if err != nil {

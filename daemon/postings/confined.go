@@ -22,10 +22,14 @@ func (r *Cached) confine(term []byte) (text.Head, error) {
 	if err != nil {
 		return h, err
 	}
+	return r.narrow(term, h)
+}
 
+// narrow is confine for a caller that has the head of the term in the whole index.
+func (r *Cached) narrow(term []byte, h text.Head) (text.Head, error) {
 	kept := r.scratch[:0]
 	ordered := true
-	err = r.whole.Each(term, h, func(b []byte) error {
+	err := r.whole.Each(term, h, func(b []byte) error {
 		return text.EachPosting(b, func(number uint32, w text.Weight) {
 			if r.items.Has(number) {
 				ordered = ordered && (len(kept) == 0 || kept[len(kept)-1].Number < number)
@@ -43,4 +47,34 @@ func (r *Cached) confine(term []byte) (text.Head, error) {
 	h = text.Head{Items: uint32(len(kept)), Newest: text.AppendPostings(nil, kept)}
 	r.heads[string(term)], r.scratch = h, kept
 	return h, nil
+}
+
+// confinedTerms is Terms among r.items. It takes the heads from the walk, because a lookup would search all runs for each term.
+func (r *Cached) confinedTerms(prefix []byte, do func(term []byte, head func() (text.Head, error)) (bool, error)) error {
+	return r.whole.Terms(prefix, func(term []byte, head func() (text.Head, error)) (bool, error) {
+		h, err := head()
+		if err != nil {
+			return false, err
+		}
+
+		shown, err := r.shows(term, h)
+		if err != nil || !shown {
+			return err == nil, err
+		}
+		return do(term, func() (text.Head, error) { return r.narrow(term, h) })
+	})
+}
+
+// shows reports whether one of r.items has the term with this head in the whole index. The newest postings usually decide that.
+func (r *Cached) shows(term []byte, h text.Head) (shown bool, _ error) {
+	newest, err := h.Remaining(h.Newest)
+	if err == nil {
+		err = text.EachPosting(newest, func(number uint32, _ text.Weight) { shown = shown || r.items.Has(number) })
+	}
+	if err != nil || shown || h.Upto == 0 {
+		return shown, err
+	}
+
+	h, err = r.narrow(term, h)
+	return h.Items > 0, err
 }

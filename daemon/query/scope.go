@@ -6,6 +6,7 @@ import (
 	"math/bits"
 	"slices"
 
+	"github.com/tidaldb/tidal/daemon/closing"
 	"github.com/tidaldb/tidal/daemon/entity"
 	"github.com/tidaldb/tidal/daemon/filter"
 	"github.com/tidaldb/tidal/daemon/filter/column"
@@ -90,10 +91,13 @@ func (s *search) withVisibleWords(numbers []uint32) []uint32 {
 func (s *search) visibleStats() (text.Stats, error) {
 	items := uint64(s.visible.Len())
 	kind := fmt.Sprintf("lengths %d %#v", items, s.r.Scope.Filter)
-	return postings.Remember(s.allPostings, kind, nil, func() (_ text.Stats, size int, _ error) {
+	return postings.Remember(s.allPostings, kind, nil, func() (_ text.Stats, size int, err error) {
+		records := s.view.Iter(entity.TermsBounds()) // It is cheaper than a separate read for each of these ascending keys.
+		defer closing.Into(&err, records)
+
 		var read, length uint64
 		for number := range sampleOf(s.visible, int(1+items/(lengthSample+1))) {
-			terms, ok, err := s.view.Get(entity.AppendTermsKey(nil, s.c.ID, number))
+			terms, ok, err := records.Get(entity.AppendTermsKey(nil, s.c.ID, number))
 			if err != nil {
 				return text.Stats{}, 0, err
 			}

@@ -126,14 +126,33 @@ func (h *Head) Remaining(b []byte) ([]byte, error) {
 	if len(h.removed) == 0 {
 		return b, nil
 	}
-	all, err := DecodePostings(nil, b)
+	all, err := DecodePostings(make([]Posting, 0, len(b)/2), b)
 	if err != nil {
 		return nil, err
 	}
-	return AppendPostings(nil, slices.DeleteFunc(all, func(p Posting) bool {
-		_, gone := slices.BinarySearchFunc(h.removed, p, comparePostings)
-		return gone
-	})), nil
+
+	// Few postings are removed, so most of them precede the next removed one and need no search.
+	kept, ahead, last := all[:0], h.removed, uint32(0)
+	for _, p := range all {
+		if p.Number <= last { // The numbers of an added head begin anew.
+			ahead = h.removed
+		}
+		last = p.Number
+
+		if len(ahead) > 0 && ahead[0].Number <= p.Number {
+			at, gone := slices.BinarySearchFunc(ahead, p, comparePostings)
+			ahead = ahead[at:]
+			if gone {
+				continue
+			}
+		}
+		kept = append(kept, p)
+	}
+
+	if len(kept) == len(all) {
+		return b, nil
+	}
+	return AppendPostings(nil, kept), nil
 }
 
 // DecodeHead decodes what Append wrote, and what was added to it. Newest aliases b.

@@ -309,3 +309,13 @@ func FuzzDecode(f *testing.F) {
 		}
 	})
 }
+
+func TestRemaining_RemovesPostingsFromEveryAddedHead(t *testing.T) {
+	stored := AppendPostings(nil, []Posting{{5, 1}, {9, 1}, {2, 1}, {3, 1}, {7, 1}, {7, 2}})
+	h := Head{removed: []Posting{{2, 1}, {4, 1}, {7, 2}, {9, 1}}}
+
+	got, err := h.Remaining(stored)
+	if want := AppendPostings(nil, []Posting{{5, 1}, {3, 1}, {7, 1}}); err != nil || !slices.Equal(got, want) {
+		t.Errorf("Remaining = %v, %v, want %v", got, err, want)
+	}
+}
