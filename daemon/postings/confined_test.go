@@ -13,8 +13,8 @@ import (
 // such searches twenty times as expensive while items were written in small requests.
 func TestConfined_ListsTheTermsOfItsItemsWithoutLookingThemUp(t *testing.T) {
 	const items, terms, commits, frequentTerms = 3000, 400, 30, 3
-	for seed := range uint64(5) {
-		random := rand.New(rand.NewPCG(seed, 0))
+	for seed, inScope := range []int{100, 100, 100, 100, 100, 2, 2, 2} {
+		random := rand.New(rand.NewPCG(uint64(seed), 0))
 		s := newShelf(t, 8<<20)
 
 		// The frequent terms have blocks. The last commits stay in runs, and all of them remove some postings.
@@ -38,9 +38,9 @@ func TestConfined_ListsTheTermsOfItsItemsWithoutLookingThemUp(t *testing.T) {
 			s.commit(&d, commit < commits-5)
 		}
 
-		// Only old items are visible, so that the newest postings of a frequent term are all hidden.
+		// Only old items are visible. If they are few, a frequent term has them only in its blocks.
 		visible := make(text.Set, items/64+1)
-		for range 100 {
+		for range inScope {
 			visible.Add(1 + random.Uint32N(items/3))
 		}
 		want := map[string]uint32{}
