@@ -34,6 +34,8 @@ func TestCatalog_RowsWithTheSameID(t *testing.T) {
 			[]string{`"b"`, `"a","attrs":{"title":"C"`, `"c"`, "6: "}, "3 0 1 1"},
 		"replaced values in a merge": {header + "a,A,1,S\nb,B,1,\na,B,2,\nc,C,1,\na,,3,\n", Choices{Merge: true},
 			[]string{`"a","attrs":{"size":"S"}}`, `"b"`, `"a","attrs":{"title":"B"}}`, `"c"`, `"a","attrs":{"price":3}}`}, "3 0 2 0"},
+		"a cleared value in a merge": {header + "a,A,1,S\nb,B,1,L\na,,2,\n", Choices{Merge: true, ClearEmpty: []string{"size"}},
+			[]string{`"a","attrs":{"title":"A"}}`, `"b"`, `"a","attrs":{"price":2,"size":null}}`}, "2 0 1 0"},
 		"objects in a merge": {`[{"id":1,"o":{"x":1},"n":1},{"id":2},{"id":1,"o":{"y":2},"n":2}]`, Choices{Merge: true},
 			[]string{`"1","attrs":{"o":{"x":1}}}`, `"2"`, `"1","attrs":{"o":{"y":2},"n":2}}`}, "2 0 1 0"},
 		"whole variants": {header + "a,A,1,\na,A,2,\n", Choices{Repeats: RepeatsVariants},
