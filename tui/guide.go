@@ -45,17 +45,21 @@ func (g guide) follow(v verdict.Verdict, s *api.Status, now time.Time) guide {
 	// A cluster counts as healthy while its new members are learners, but it cannot yet lose as many members as before.
 	joining := slices.ContainsFunc(s.Regions, func(r api.Region) bool { return r.Role == api.RoleLearner })
 	cured := !joining && (v.Next.Kind == "" || v.Healthy && v.Next.Runbook == "")
+	noStep := v.Next.Kind == "" || v.Healthy && v.Next.IsUpkeep()
+	sameStep := v.Next.Code == g.advice.Code && slices.Equal(g.cureOf(v.Next), g.cure())
+
 	switch {
-	case joining && v.Next.Kind == "":
+	case joining && noStep:
 		return g
 	case g.job != 0: // The command has caused the change, and its result belongs to the old advice.
 		return g
 	case g.healthy && cured:
 		return g
-	case v.Next.Code == g.advice.Code && slices.Equal(g.cureOf(v.Next), g.cure()):
+	case sameStep && !cured:
 		g.advice = v.Next
 		return g
 	}
+
 	steps := g.passed
 	if len(steps) == 0 && g.advice.Kind != "" && g.advice.Kind != verdict.Run {
 		steps = []viewmodel.Step{{Name: g.advice.Action, State: viewmodel.StepPassed, Took: now.Sub(g.since)}}

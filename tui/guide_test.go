@@ -62,6 +62,41 @@ func TestGuide_FollowsTheVerdictToItsEnd(t *testing.T) {
 	d.shows(t, "!runbook")
 }
 
+func TestGuide_EndsBesideUpkeep(t *testing.T) {
+	withLowDisk := func(s api.Status) api.Status {
+		scenes.Row(&s, "us-east").Disk = &api.Disk{TotalBytes: 100 << 30, FreeBytes: 9 << 30}
+		return s
+	}
+	joining := func(look int) api.Status {
+		s := scenes.Status(scenes.Members(3), look)
+		scenes.Row(&s, "ap-south").Role = api.RoleLearner
+		return s
+	}
+
+	for name, looks := range map[string][]api.Status{
+		"from the join on":     {withLowDisk(joining(2)), withLowDisk(scenes.Status(scenes.Members(3), 3))},
+		"only during the join": {withLowDisk(joining(2)), scenes.Status(scenes.Members(3), 3)},
+		"after the join":       {joining(2), withLowDisk(scenes.Status(scenes.Members(3), 3))},
+	} {
+		t.Run(name, func(t *testing.T) {
+			d := newDesk(t, nil)
+			d.send(tea.WindowSizeMsg{Width: 160, Height: 40})
+			d.see(withoutMajority(1))
+			d.press("x")
+
+			d.see(looks[0])
+			d.shows(t, "!has ended")
+			d.see(looks[1])
+			d.shows(t, "The runbook has ended")
+			for _, step := range d.guide.past {
+				if strings.HasPrefix(step.Name, "Make room") {
+					t.Errorf("%q counts as a step that is done", step.Name)
+				}
+			}
+		})
+	}
+}
+
 func TestGuide_DropsThePlanIfTheMembersReturn(t *testing.T) {
 	d := newDesk(t, nil)
 	d.see(withoutMajority(1))

@@ -42,6 +42,11 @@ type Advice struct {
 	How string `json:"how,omitempty"`
 }
 
+// IsUpkeep reports whether the advice is for a check that can fail while all members work, such as that of the disks.
+func (a Advice) IsUpkeep() bool {
+	return slices.ContainsFunc(upkeep(), func(r Remedy) bool { return r.Code == a.Code })
+}
+
 // A Remedy is a row of the table of advice. In its texts, {members} stands for the members that have the symptom, {member} for the
 // first of them, and {value} for what else was found, such as an amount of space.
 type Remedy struct {
