@@ -68,6 +68,35 @@ func TestCatalog_RowsWithTheSameID(t *testing.T) {
 	}
 }
 
+// The preview counts the bad row, so the file of refused rows must have it.
+func TestCatalog_RefusesABadRowThatALaterOneReplaces(t *testing.T) {
+	const text = "item,vector\na,\"[1,2]\"\nb,\"[3,4]\"\na,\nc,\"[5,6]\"\na,\"[7,8]\"\n"
+	all, err := open(t, text, Embeddings, Choices{}).Catalog()
+	if err != nil {
+		t.Fatal(err)
+	}
+	f := open(t, text, Embeddings, Choices{})
+	f.Follow(all)
+
+	var got []string
+	refuse := func(r Refusal) error {
+		got = append(got, fmt.Sprint("line ", r.Line))
+		return nil
+	}
+	for line, err := range f.Lines(Types{}, refuse) {
+		if err != nil {
+			t.Fatal(err)
+		}
+		_, rest, _ := strings.Cut(string(line.Text), `"item":`)
+		got = append(got, rest)
+	}
+
+	want := []string{`"b"`, "line 4", `"c"`, `"a","vector":[7,8]`}
+	if !slices.EqualFunc(got, want, strings.HasPrefix) || all.Refused != 1 {
+		t.Errorf("%d refused in the preview, and then %q; want 1 and %q", all.Refused, got, want)
+	}
+}
+
 func TestComparison_WarnsOfVariantsThatAMergeLeaves(t *testing.T) {
 	for text, want := range map[string]string{
 		"id,size,price\na,L,35\n":        `the variants of 1 item, which repeat "price"`,
