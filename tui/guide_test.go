@@ -8,6 +8,7 @@ import (
 	tea "github.com/charmbracelet/bubbletea"
 	"github.com/charmbracelet/x/ansi"
 
+	"github.com/tidaldb/tidal/ctl/doctor/verdict"
 	"github.com/tidaldb/tidal/daemon/api"
 	"github.com/tidaldb/tidal/tui/viewmodel/scenes"
 )
@@ -94,6 +95,19 @@ func TestGuide_EndsBesideUpkeep(t *testing.T) {
 				}
 			}
 		})
+	}
+}
+
+func TestGuide_EndsAlthoughTheAdviceStays(t *testing.T) {
+	advice := verdict.Advice{Kind: verdict.Outside, Code: "disk_low", Action: "Make room on the disk of us-east"}
+	s := scenes.Status(scenes.Members(3), 1)
+	g := guide{runbook: "replace-a-lost-member"}
+
+	for _, healthy := range []bool{false, true} {
+		g = g.follow(verdict.Verdict{Healthy: healthy, Next: advice}, &s, scenes.Start())
+		if g.healthy != healthy {
+			t.Fatalf("the cluster is healthy: %t, but the runbook has ended: %t", healthy, g.healthy)
+		}
 	}
 }
 
