@@ -69,26 +69,27 @@ func (s *Scrubber) Status() ScrubStatus {
 	return status
 }
 
+// errRoomWanted ends an attempt whose view keeps files on a disk that needs their space.
+var errRoomWanted = errors.New("the disk needs the space of the files that the scrub keeps")
+
+// roomPause is how long a scrub that has made room waits before it begins again.
+const roomPause = time.Minute
+
 // Scrub is one pass over store, at most rate bytes per second; rate below 1: no limit. onRead gets the bytes as
 // they are read. The error is what is wrong with the state; after the end of ctx or of the store it means nothing.
+//
+// Erasures and backups do not wait for a pass, and do not disturb it: it keeps the files that they replace. Only if the disk
+// needs that space does it begin again.
 func (s *Scrubber) Scrub(ctx context.Context, store *state.Store, rate int64, now func() time.Time, onRead func(bytes int)) error {
 	s.mu.Lock()
 	s.status.Running = true
-	s.bytes.Store(0)
 	s.mu.Unlock()
-	view := store.NewView()
-	view.Settle()
-	at := view.Position().Applied.Index
-	limit := newLimiter(rate)
-	var err error
-	nice.Do(func() {
-		err = readAll(view, func(bytes int) error {
-			s.bytes.Add(int64(bytes))
-			onRead(bytes)
-			return limit.wait(ctx, bytes)
-		})
-	})
-	err = errors.Join(err, view.Close())
+
+	at, err := s.attempt(ctx, store, rate, onRead)
+	for errors.Is(err, errRoomWanted) && beat.Sleep(ctx, roomPause) {
+		at, err = s.attempt(ctx, store, rate, onRead)
+	}
+
 	s.mu.Lock()
 	defer s.mu.Unlock()
 	if s.status.Running = false; err == nil {
@@ -97,12 +98,34 @@ func (s *Scrubber) Scrub(ctx context.Context, store *state.Store, rate int64, no
 	return err
 }
 
-// readAll reads everything in a view, and every block of its tables. onRead may be nil.
-func readAll(view *state.View, onRead func(bytes int) error) error {
-	if err := apply.Scrub(view, onRead); err != nil {
-		return err
+// attempt reads the pairs of store as of the index that it returns, and then every block of its tables.
+func (s *Scrubber) attempt(ctx context.Context, store *state.Store, rate int64, onRead func(bytes int)) (index uint64, err error) {
+	s.bytes.Store(0)
+	view := store.NewView()
+	view.Settle()
+	index = view.Position().Applied.Index
+
+	limit := newLimiter(rate)
+	pace := func(bytes int) error {
+		s.bytes.Add(int64(bytes))
+		onRead(bytes)
+		return limit.wait(ctx, bytes)
 	}
-	return view.VerifyTables(onRead)
+	nice.Do(func() {
+		err = apply.Scrub(view, func(bytes int) error {
+			if view.RoomWanted() {
+				return errRoomWanted
+			}
+			return pace(bytes)
+		})
+
+		// The tables are read without the view, which would keep deleted data on the disk for twice as long.
+		err = errors.Join(err, view.Close())
+		if err == nil {
+			err = store.VerifyTables(pace)
+		}
+	})
+	return index, err
 }
 
 // Verify reads all of store without a limit.
@@ -112,8 +135,13 @@ func Verify(store *state.Store) error {
 	return VerifyView(view)
 }
 
-// VerifyView is Verify for a view.
-func VerifyView(view *state.View) error { return readAll(view, nil) }
+// VerifyView reads everything in a view, and every block of the tables of its store.
+func VerifyView(view *state.View) error {
+	if err := apply.Scrub(view, nil); err != nil {
+		return err
+	}
+	return view.VerifyTables(nil)
+}
 
 // VerifyArtifact computes the digest of the state in dir, which no process has open, compares it with the manifest of
 // the artifact, and verifies every block of its tables. foreground: on this goroutine alone.

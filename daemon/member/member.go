@@ -379,7 +379,12 @@ func (m *Member) Start() error {
 	b := m.opts.Beat
 	m.done.Go(func() { m.delivery.run(ctx, b) })
 	m.done.Go(func() { m.clocks.run(ctx, b) })
-	m.done.Go(func() { m.space.Run(ctx, b, m.passRoom) })
+	m.done.Go(func() {
+		m.space.Run(ctx, b, func() {
+			m.passRoom()
+			m.requestRoom()
+		})
+	})
 	m.done.Go(func() { m.runReclaim(ctx) })
 	m.done.Go(func() { m.watchErasures(ctx) })
 	m.done.Go(func() { m.indexer.run(ctx, b) })

@@ -77,16 +77,25 @@ func (m *Member) findOverdue() ([]api.ErasureHold, error) {
 	}
 
 	holds, logErr := maintainer.LogHolds(o, index)
+	isOverdue := func(deletion time.Time) bool { return !deletion.IsZero() && !deletion.After(deadline) }
+	addCause := func(cause string) {
+		if hold := (api.ErasureHold{Cause: cause}); !slices.Contains(holds, hold) {
+			holds = append(holds, hold)
+		}
+	}
+
 	late := index >= o.Log.FirstIndex() && len(holds) == 0
 	for _, store := range m.stores() {
 		u := store.Unerased()
-		hold := api.ErasureHold{Cause: u.HeldBy}
 		switch {
-		case u.Since.IsZero() || u.Since.After(deadline):
+		case !isOverdue(u.Since):
 		case u.HeldBy == "":
 			late = true
-		case !slices.Contains(holds, hold):
-			holds = append(holds, hold)
+		default:
+			addCause(u.HeldBy)
+		}
+		if isOverdue(u.Retained) {
+			addCause(api.HeldByRead)
 		}
 	}
 	if late && m.space.Now().Full {

@@ -38,7 +38,12 @@ func (m *Member) runReclaim(ctx context.Context) {
 		}
 		if disk.Full || (disk.ShortBytes() > 0 || start.Before(until)) && !start.Before(next) {
 			m.expireKeys()
-			m.reclaim(ctx, (*state.Store).Reclaim)
+			// A disk can be short of space for months. If each pass ended the scrub then, no scrub would finish.
+			pass := (*state.Store).Reclaim
+			if start.Before(until) {
+				pass = (*state.Store).ReclaimUrgently
+			}
+			m.reclaim(ctx, pass)
 			next = time.Now().Add(reclaimPause * time.Since(start))
 		}
 		if begun := time.Now(); !disk.Full && !begun.Before(nextErase) {
@@ -54,6 +59,20 @@ func (m *Member) reclaim(ctx context.Context, pass func(*state.Store, context.Co
 		if err := pass(store, ctx); err != nil && !errors.Is(err, state.ErrClosed) {
 			m.log.Warn("space of deleted data not reclaimed", slog.Any("err", err))
 		}
+	}
+}
+
+// requestRoom ends the scrubs that keep replaced files, if the disk is nearly full. It does not block.
+func (m *Member) requestRoom() {
+	// The log of change feeds may grow until the disk is short of space, so that alone is no reason. Half of the remaining margin is
+	// left for the compactions that run until the scrubs have ended.
+	disk := m.space.Now()
+	nearlyFull := disk.Full || disk.ShortBytes() > disk.ReserveBytes/2
+	if !nearlyFull {
+		return
+	}
+	for _, store := range m.stores() {
+		store.RequestRoom()
 	}
 }
 

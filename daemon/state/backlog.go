@@ -50,6 +50,10 @@ type Unerased struct {
 	Urgent bool      // an erasure is under way, or would free the space of Batch.Vacate
 	Since  time.Time // of the first deletion that Batch.Erase has noted, also before a restart; zero: there is none
 	HeldBy string    // api.HeldByRead or api.HeldByDisk, if that has stopped the last attempt
+
+	// Retained is the time of the first deletion of a user who may still be in the replaced tables that an open view keeps, although
+	// the store and its checkpoints lack the user. Zero: there is none.
+	Retained time.Time
 }
 
 // Unerased does not block.
@@ -57,10 +61,17 @@ func (s *Store) Unerased() (u Unerased) {
 	pending := cmp.Or(s.erasure.pending.Load(), &backlog{})
 	u.Urgent = pending.urgent
 	u.HeldBy, _ = s.erasure.heldBy.Load().(string)
-	if pending.since != 0 {
-		u.Since = time.UnixMilli(pending.since.Millis())
-	}
+	u.Since = pending.firstDeletion()
+	u.Retained = s.heads.retainedSince()
 	return u
+}
+
+// firstDeletion returns since as a time; zero: b has no deleted user.
+func (b *backlog) firstDeletion() time.Time {
+	if b.since == 0 {
+		return time.Time{}
+	}
+	return time.UnixMilli(b.since.Millis())
 }
 
 // add appends later deletions to b.

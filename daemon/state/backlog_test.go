@@ -71,13 +71,13 @@ func TestUnerased_KeepsTheFirstDeletionUntilItIsErased(t *testing.T) {
 			}
 		}
 
-		if done, err := s.EraseThrough(t.Context(), 30); done || err != nil {
-			t.Errorf("beside an earlier view: %t, %v; want the erasure to wait", done, err)
+		fs.full = true
+		if done, err := s.EraseThrough(t.Context(), 30); done || err != nil || !view.RoomWanted() {
+			t.Errorf("on a full disk beside an earlier view: %t, %v; want the erasure to wait, and to ask for the room of the view", done, err)
 		}
-		expect("beside a view", state.Unerased{Urgent: true, Since: minute(10), HeldBy: api.HeldByRead})
+		expect("beside a view", state.Unerased{Urgent: true, Since: minute(10), HeldBy: api.HeldByRead, Retained: minute(10)})
 		must(view.Close())
 
-		fs.full = true
 		if done, err := s.EraseThrough(t.Context(), 30); done || !errors.Is(err, state.ErrNoRoomToErase) {
 			t.Errorf("on a full disk: %t, %v", done, err)
 		}

@@ -60,14 +60,15 @@ func (s *Store) Erasures() uint64 { return s.erasure.done.Load() }
 
 // CompactVacated erases the deleted keys in the ranges of Batch.Vacate and Batch.Erase from all files of the store, which also frees their space.
 // Pebble would do that only when enough new data has arrived. A call does what it can without waiting, and the next one continues:
-// an erasure needs the views from before it to be closed, and room for its compactions. Ranges that arrive meanwhile share the next
-// erasure. An erasure that a restart has interrupted begins again, for its whole tables.
+// an erasure needs room for its compactions. Ranges that arrive meanwhile share the next erasure. An erasure that a restart has
+// interrupted begins again, for its whole tables. Open views keep their content, and the replaced files, see Unerased.Retained.
 func (s *Store) CompactVacated(ctx context.Context) error {
 	return s.inTurn(ctx, func() error { return s.erase(ctx) })
 }
 
 // EraseThrough erases at once what Batch.Erase has noted up to an applied index, so that later checkpoints lack it. If it returns false,
-// the erasure waits for a view or a compaction, and the caller should retry. Error: ErrNoRoomToErase, those of the store.
+// the erasure waits for a flush, a compaction or the space that a view keeps, and the caller should retry.
+// Error: ErrNoRoomToErase, those of the store.
 func (s *Store) EraseThrough(ctx context.Context, index uint64) (done bool, err error) {
 	erased := func() bool {
 		pending := s.erasure.pending.Load()
@@ -130,13 +131,22 @@ func (s *Store) erase(ctx context.Context) error {
 		}
 	}
 	for e.left != nil {
-		if s.db.Metrics().Snapshots.EarliestSeqNum < e.flushed {
-			heldBy = api.HeldByRead
+		detached, err := s.heads.detachEarlier(e.running.firstDeletion())
+		if err != nil {
+			return err
+		}
+		if s.db.Metrics().Snapshots.EarliestSeqNum < e.flushed { // Another flush is about to replace the newest base.
 			return nil
 		}
+
 		complete, err := s.compactLeft(ctx)
 		if err != nil || ctx.Err() != nil || s.closing() {
 			return err
+		}
+		if !complete && detached { // The tables that the views keep may take the missing room.
+			s.RequestRoom()
+			heldBy = api.HeldByRead
+			return nil
 		}
 		if !complete {
 			heldBy = api.HeldByDisk
@@ -168,6 +178,7 @@ func (s *Store) erase(ctx context.Context) error {
 // of the lowest level only together with a newer key, so compactLeft writes one for each such file, and leaves it to the next call.
 func (s *Store) compactLeft(ctx context.Context) (complete bool, err error) {
 	e := &s.erasure
+	s.removeObsolete(ctx) // A view that was just closed may have kept the room that the compactions need.
 	levels, err := s.db.SSTables()
 	if err != nil {
 		return false, err

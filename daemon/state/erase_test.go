@@ -69,7 +69,7 @@ func TestCompactVacated_LeavesNoTraceInAnyFile(t *testing.T) {
 		"set delete",
 		"set flush delete",
 		"set flush reclaim delete restart",
-		"set flush reclaim view delete reclaim blocked",
+		"set flush reclaim view delete reclaim erase",
 		"set flush reclaim delete others",
 	} {
 		t.Run(history, func(t *testing.T) {
@@ -132,10 +132,10 @@ func testErasure(t *testing.T, history []string) {
 			must(err)
 		case "view":
 			view = s.NewView()
-		case "blocked":
+		case "erase":
 			must(s.CompactVacated(t.Context()))
-			if _, ok, err := view.Get(gone); !ok || err != nil || s.Erasures() != 0 {
-				t.Errorf("an earlier view finds the key: %t, %v, after %d erasures; want true after none", ok, err, s.Erasures())
+			if _, ok, err := view.Get(gone); !ok || err != nil || s.Erasures() != 1 {
+				t.Errorf("an earlier view finds the key: %t, %v, after %d erasures; want true after one", ok, err, s.Erasures())
 			}
 			must(view.Close())
 		}

@@ -25,18 +25,13 @@ type moment struct {
 	revision uint64 // see View.Revision
 }
 
-// base is Pebble after a checkpoint. Nothing is written to Pebble until the next one, so the snapshot keeps no garbage.
-type base struct {
-	snapshot *pebble.Snapshot
-	moment
-	users int // the views, and the newest head; heads.mu guards it
-}
-
 // heads has the newest head, and knows which earlier ones are still read.
 type heads struct {
 	mu   sync.Mutex
 	now  *head
 	open list.List // of *head, one for each view with layers, the oldest one first
+
+	earlier []*base // those before the base of now that are still read
 }
 
 // acquire returns the newest head or, without layers, its base. The element is nil then.
@@ -58,9 +53,12 @@ func (h *heads) release(b *base, open *list.Element) error {
 	}
 	b.users--
 	unused := b.users == 0
+	if unused {
+		h.earlier = slices.DeleteFunc(h.earlier, func(other *base) bool { return other == b })
+	}
 	h.mu.Unlock()
 	if unused {
-		return b.snapshot.Close()
+		return b.close()
 	}
 	return nil
 }
@@ -96,6 +94,7 @@ func (h *heads) rebase(db *pebble.DB, written layer.Version, m moment) error {
 	h.mu.Lock()
 	was := h.now
 	h.now = &head{layers: slices.DeleteFunc(slices.Clone(was.layers), written.SameLayer), base: next, moment: was.moment}
+	h.earlier = append(h.earlier, was.base)
 	h.mu.Unlock()
 	return h.release(was.base, nil)
 }

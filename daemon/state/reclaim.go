@@ -26,13 +26,20 @@ func (p piece) meets(o piece) bool {
 //
 // A compaction needs room for its output before it frees its input, so Reclaim compacts one table of the lowest level at a time. It leaves
 // out those for which the disk has no room, and the next call tries them again. It returns early when ctx ends or the store is being
-// closed.
-func (s *Store) Reclaim(ctx context.Context) error {
+// closed. Keys that an open view still shows keep their space.
+func (s *Store) Reclaim(ctx context.Context) error { return s.reclaimInTurn(ctx, false) }
+
+// ReclaimUrgently is Reclaim for a disk that is full, be it this member's or that of a member that needs a snapshot. It also drops
+// the keys that open views show, by detaching these views. Checkpoints lack the keys at once, and the space is free when the views are
+// closed, see RequestRoom.
+func (s *Store) ReclaimUrgently(ctx context.Context) error { return s.reclaimInTurn(ctx, true) }
+
+func (s *Store) reclaimInTurn(ctx context.Context, detach bool) error {
 	return s.inTurn(ctx, func() error {
 		if s.reclaimed.Swap(true) {
 			return nil
 		}
-		complete, err := s.reclaim(ctx)
+		complete, err := s.reclaim(ctx, detach)
 		if !complete {
 			s.reclaimed.Store(false)
 		}
@@ -43,7 +50,7 @@ func (s *Store) Reclaim(ctx context.Context) error {
 // Reclaiming reports whether Reclaim is at work.
 func (s *Store) Reclaiming() bool { return s.background.pieces.Load() != nil }
 
-func (s *Store) reclaim(ctx context.Context) (complete bool, err error) {
+func (s *Store) reclaim(ctx context.Context, detach bool) (complete bool, err error) {
 	defer s.background.hurry()()
 	levels, err := s.db.SSTables()
 	if err != nil {
@@ -55,6 +62,11 @@ func (s *Store) reclaim(ctx context.Context) (complete bool, err error) {
 	defer s.background.pieces.Store(nil)
 	if s.background.unflushed.Load() > 0 || s.FlushedIndex() < s.Position().Applied.Index {
 		if err := s.flush(); err != nil {
+			return false, err
+		}
+	}
+	if detach {
+		if _, err := s.heads.detachEarlier(time.Time{}); err != nil {
 			return false, err
 		}
 	}

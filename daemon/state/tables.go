@@ -28,15 +28,31 @@ const verifyBytes = 256 << 10
 // bypasses every cache. Reading all pairs does not cover every block: filters are read only by lookups,
 // and values hidden by a deletion are never read. For pace see VerifyTable. Tables that a compaction
 // removes meanwhile are skipped.
+func (s *Store) VerifyTables(pace func(bytes int) error) error {
+	if err := s.enter(); err != nil {
+		return err
+	}
+	defer s.leave()
+	return s.verifyTables(pace)
+}
+
+// VerifyTables is Store.VerifyTables for the store of the view, which may be a copy that is read once.
 func (v *View) VerifyTables(pace func(bytes int) error) error {
-	names, err := v.tables()
+	if v.err != nil {
+		return v.err
+	}
+	return v.s.verifyTables(pace)
+}
+
+func (s *Store) verifyTables(pace func(bytes int) error) error {
+	names, err := s.tables()
 	if err != nil {
 		return err
 	}
 	for _, name := range names {
-		err := VerifyTable(v.s.fs, v.s.fs.PathJoin(v.s.dir, name), pace)
+		err := VerifyTable(s.fs, s.fs.PathJoin(s.dir, name), pace)
 		if errors.Is(err, os.ErrNotExist) {
-			left, failed := v.tables()
+			left, failed := s.tables()
 			if failed == nil && !slices.Contains(left, name) {
 				continue
 			}
@@ -50,11 +66,8 @@ func (v *View) VerifyTables(pace func(bytes int) error) error {
 }
 
 // tables returns the file names of the current tables.
-func (v *View) tables() ([]string, error) {
-	if v.err != nil {
-		return nil, v.err
-	}
-	levels, err := v.s.db.SSTables()
+func (s *Store) tables() ([]string, error) {
+	levels, err := s.db.SSTables()
 	if err != nil {
 		return nil, fmt.Errorf("list tables: %w", err)
 	}

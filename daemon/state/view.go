@@ -37,7 +37,8 @@ func get(r pebble.Reader, key []byte) ([]byte, io.Closer, error) {
 // View is the store at one moment. It is owned by one goroutine, except for Iter, Scan and VerifyTables. It
 // must be closed: the store's Close waits for it, and the versions of keys that it shows stay on disk and in memory until then.
 //
-// An open iterator costs more than an open view: every file that compactions replace meanwhile stays on disk.
+// An open iterator costs more than an open view: every file that compactions replace meanwhile stays on disk. So does a
+// view once an erasure has detached it, see RoomWanted.
 type View struct {
 	s       *Store
 	head    *head         // nil: err is set
@@ -94,7 +95,7 @@ func (v *View) Get(key []byte) (value []byte, ok bool, err error) {
 	recent, known := v.head.layers.Get(key)
 	v.value, ok = v.value[:0], known == layer.Replaced || known == layer.Appended
 	if needsDisk(known) {
-		stored, closer, err := get(v.head.base.snapshot, key)
+		stored, closer, err := v.head.base.get(key)
 		if closer != nil {
 			v.value, ok = append(v.value, stored...), true // an open closer is an open iterator
 			err = closer.Close()
@@ -117,7 +118,7 @@ func (v *View) Iter(lower, upper []byte) *Iter {
 	if v.err != nil {
 		return &Iter{err: v.err}
 	}
-	disk, err := v.head.base.snapshot.NewIter(&pebble.IterOptions{LowerBound: lower, UpperBound: upper})
+	disk, err := v.head.base.newIter(lower, upper)
 	if err != nil {
 		return &Iter{err: err}
 	}
