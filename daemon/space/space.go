@@ -235,6 +235,9 @@ func (s *Space) StateRoom() uint64 { return reserveOf(s.Now().TotalBytes).floor 
 // FollowingRoom returns the free space that a transfer must leave, so that this member still accepts entries from a leader.
 func (s *Space) FollowingRoom() uint64 { return s.Now().ReserveBytes / 2 }
 
+// EntryRoom returns how many bytes of entries fit into FollowingRoom before the disk is exhausted.
+func (s *Space) EntryRoom() uint64 { return s.FollowingRoom() - reserveOf(s.Now().TotalBytes).floor }
+
 // SegmentBytes is the size of the log's segments on this disk.
 func (s *Space) SegmentBytes() int64 { return segmentBytes(cmp.Or(s.Now().TotalBytes, math.MaxUint64)) }
 

@@ -3,6 +3,7 @@ package state
 import (
 	"errors"
 	"fmt"
+	"slices"
 	"sync"
 
 	"github.com/tidaldb/tidal/daemon/state/layer"
@@ -14,8 +15,9 @@ type Batch struct {
 	writes *layer.Writes // nil: the batch is closed
 	err    error         // the first invalid key; Commit returns it
 
-	deletes bool     // it removes keys
-	vacated *backlog // nil: nothing; a pointer, so that Batch stays comparable
+	deletes     bool     // it removes keys
+	deletesBulk bool     // some of them are in the tables of Options.Bulky
+	vacated     *backlog // nil: nothing; a pointer, so that Batch stays comparable
 }
 
 var errSpent = errors.New("the batch was committed before")
@@ -55,7 +57,7 @@ func (b *Batch) Append(key, value []byte) {
 // Delete removes key, if it exists.
 func (b *Batch) Delete(key []byte) {
 	if b.checkKey(key) {
-		b.deletes = true
+		b.noteRemoval(key)
 		b.add(layer.Delete, key, nil)
 	}
 }
@@ -64,8 +66,16 @@ func (b *Batch) Delete(key []byte) {
 // two calls wins.
 func (b *Batch) DeleteRange(lower, upper []byte) {
 	if b.checkKey(lower) && b.checkKey(upper) {
-		b.deletes = true
+		b.noteRemoval(lower)
 		b.add(layer.DeleteRange, lower, upper)
+	}
+}
+
+// noteRemoval notes for Reclaim that the batch removes keys from the table of key.
+func (b *Batch) noteRemoval(key []byte) {
+	b.deletes = true
+	if slices.Contains(b.s.background.bulky, key[0]) {
+		b.deletesBulk = true
 	}
 }
 
@@ -135,6 +145,9 @@ func (s *Store) commitLocked(b *Batch, pos Position) error {
 	s.applyLocked(b, pos)
 	if b.deletes {
 		s.reclaimed.Store(false)
+	}
+	if b.deletesBulk {
+		s.bulkDeleted.Store(true)
 	}
 	s.metrics.committed.Add(float64(b.Len()))
 	unflushed := int64(s.write.layer.Bytes())

@@ -36,6 +36,7 @@ func (s *Store) ReclaimUrgently(ctx context.Context) error { return s.reclaimInT
 
 func (s *Store) reclaimInTurn(ctx context.Context, detach bool) error {
 	return s.inTurn(ctx, func() error {
+		s.bulkDeleted.Store(false)
 		if s.reclaimed.Swap(true) {
 			return nil
 		}
@@ -46,6 +47,10 @@ func (s *Store) reclaimInTurn(ctx context.Context, detach bool) error {
 		return err
 	})
 }
+
+// BulkDeleted reports whether keys were removed from the tables of Options.Bulky since Reclaim last began. Ordinary writes remove other
+// keys all the time, and those free little space.
+func (s *Store) BulkDeleted() bool { return s.bulkDeleted.Load() }
 
 // Reclaiming reports whether Reclaim is at work.
 func (s *Store) Reclaiming() bool { return s.background.pieces.Load() != nil }

@@ -85,6 +85,15 @@ func (s *Store) Bytes() uint64 {
 	return uint64(s.db.Metrics().Total().TablesSize + s.background.unflushed.Load() + 1)
 }
 
+// TableBytes returns the size of the tables that a checkpoint would have without a flush; 0 if the store is closed.
+func (s *Store) TableBytes() uint64 {
+	if s.enter() != nil {
+		return 0
+	}
+	defer s.leave()
+	return uint64(s.db.Metrics().Total().TablesSize)
+}
+
 // UnflushedBytes returns the size in memory of what was committed since the last flush began.
 func (s *Store) UnflushedBytes() uint64 { return uint64(s.background.unflushed.Load()) }
 

@@ -139,6 +139,7 @@ type Store struct {
 	room        room
 	derived     derived
 	reclaimed   atomic.Bool // no key was removed since Reclaim last succeeded
+	bulkDeleted atomic.Bool // see BulkDeleted
 	erasure     erasure
 
 	// write is held during a commit or a flush.

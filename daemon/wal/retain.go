@@ -61,3 +61,17 @@ func (l *Log) BytesAfter(index uint64) int64 {
 	}
 	return bytes
 }
+
+// BytesFrom returns the size of the frames from entry index on. Unlike BytesAfter, it does not round up to whole segments.
+func (l *Log) BytesFrom(index uint64) (bytes int64) {
+	l.mu.RLock()
+	defer l.mu.RUnlock()
+	for _, s := range l.mu.index.segments {
+		if s.positions.count == 0 || s.next() <= index {
+			continue
+		}
+		start := s.positions.seek(max(index, s.first) - s.first)
+		bytes += int64(s.positions.end - s.positions.next(&start).off)
+	}
+	return bytes
+}
