@@ -77,6 +77,7 @@ type SnapshotRequest struct {
 	Least  uint64
 	Have   [16]byte
 	Resume SnapshotCursor
+	Room   uint64
 }
 
 // SnapshotCursor is a place in an artifact.
@@ -92,6 +93,7 @@ type SnapshotHeader struct {
 	Manifest []byte
 	From     SnapshotCursor
 	LogFrom  uint64 // see snapshot.Header
+	TooLarge uint64 // see snapshot.Header
 }
 
 // SnapshotChunk is a piece of an artifact.
@@ -193,7 +195,10 @@ func (s *SnapshotStream) open(ctx context.Context, r SnapshotRequest) (SnapshotH
 	if h == nil {
 		return SnapshotHeader{}, s.broken("the first frame is not a header")
 	}
-	return SnapshotHeader{Needed: h.GetNeeded(), Term: h.GetTerm(), Manifest: h.GetManifest(), From: decodeCursor(h.GetFrom()), LogFrom: h.GetLogFrom()}, nil
+	return SnapshotHeader{
+		Needed: h.GetNeeded(), Term: h.GetTerm(), Manifest: h.GetManifest(), From: decodeCursor(h.GetFrom()), LogFrom: h.GetLogFrom(),
+		TooLarge: h.GetTooLarge(),
+	}, nil
 }
 
 // Next returns the next chunk, whose data is valid until it is called again, or io.EOF after the last one.
@@ -324,7 +329,7 @@ type snapshotSender struct {
 
 func (s snapshotSender) Header(h SnapshotHeader) error {
 	return s.stream.Send(&peerpb.SnapshotFrame{Header: &peerpb.SnapshotHeader{
-		Needed: h.Needed, Term: h.Term, Manifest: h.Manifest, From: encodeCursor(h.From), LogFrom: h.LogFrom,
+		Needed: h.Needed, Term: h.Term, Manifest: h.Manifest, From: encodeCursor(h.From), LogFrom: h.LogFrom, TooLarge: h.TooLarge,
 	}})
 }
 
@@ -348,7 +353,7 @@ func decodeCursor(p *peerpb.SnapshotCursor) SnapshotCursor {
 func encodeSnapshotRequest(r SnapshotRequest) *peerpb.SnapshotRequest {
 	return &peerpb.SnapshotRequest{
 		Hello: encodeHello(r.Hello), Group: uint32(r.Group), FromIndex: r.From, Always: r.Always, LeastIndex: r.Least,
-		Have: r.Have[:], Resume: encodeCursor(r.Resume),
+		Have: r.Have[:], Resume: encodeCursor(r.Resume), Room: r.Room,
 	}
 }
 
@@ -356,7 +361,7 @@ func decodeSnapshotRequest(p *peerpb.SnapshotRequest) (SnapshotRequest, error) {
 	hello, err := decodeHello(p.GetHello())
 	r := SnapshotRequest{
 		Hello: hello, Group: ident.GroupID(p.GetGroup()), From: p.GetFromIndex(), Always: p.GetAlways(), Least: p.GetLeastIndex(),
-		Resume: decodeCursor(p.GetResume()),
+		Resume: decodeCursor(p.GetResume()), Room: p.GetRoom(),
 	}
 	return r, errors.Join(err, fill(r.Have[:], "snapshot request: artifact", p.GetHave()))
 }

@@ -66,13 +66,14 @@ func (s *shelf) Pinned(_ ident.MemberID, p []Pin) { offer(s.pinned, p) }
 func TestNetwork_FetchesSnapshots(t *testing.T) {
 	s := newShelf()
 	s.header = SnapshotHeader{Needed: true, Term: 7, Manifest: make([]byte, 5<<20), From: SnapshotCursor{File: 1, Offset: 5}} // more than gRPC's own limit
+	s.header.TooLarge = 21
 	s.chunks = []SnapshotChunk{
 		{At: SnapshotCursor{File: 1, Offset: 5}, Data: []byte("abc"), Sum: 17, Term: 7},
 		{At: SnapshotCursor{File: 2}, Data: []byte("d"), Sum: 18, Term: 7},
 	}
 	source := startMember(t, 1, anyPort, func(o *Options) { o.Snapshots = s })
 	m := startMember(t, 2, anyPort)
-	want := SnapshotRequest{Hello: m.self(), Group: 3, From: 12, Always: true, Least: 9, Have: [16]byte{1}, Resume: SnapshotCursor{File: 1, Offset: 5}}
+	want := SnapshotRequest{Hello: m.self(), Group: 3, From: 12, Always: true, Least: 9, Have: [16]byte{1}, Resume: SnapshotCursor{File: 1, Offset: 5}, Room: 20}
 	h, stream, err := m.FetchSnapshot(t.Context(), source.addr, want)
 	if err != nil {
 		t.Fatal(err)

@@ -81,10 +81,10 @@ type ProbeReply struct {
 	Leader         ident.MemberID // 0: none known
 	Term           uint64
 	DiskFull       bool   // client writes are refused for lack of space
-	StateBytes     uint64 // about the size of a snapshot; 0: unknown, or an older binary
+	StateBytes     uint64 // about the size of a snapshot with its tail; 0: unknown, or an older binary
 	TakesDeletions bool   // there is room for deletions; false also from an older binary
 	Quarantined    bool   // its replica of group 0 is in quarantine
-	Reseeds        bool   // its replica of group 0 waits to be installed again
+	Reseeds        bool   // its replica of group 0, or a copy of a shard that it has given up, waits to be installed again
 
 	Capabilities ident.Capabilities // 0: an older binary, which reports them only in a handshake
 }

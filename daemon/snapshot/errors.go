@@ -42,11 +42,18 @@ func (e *FormatError) Error() string {
 	return fmt.Sprintf("upgrade_required: the artifact has formats %d and %d, this binary reads up to %d and %d", e.Pebble, e.State, state.Format, StateFormat)
 }
 
-// NoRoomError reports that an artifact does not fit on the disk.
+// NoRoomError reports that an artifact does not fit on the disk. Both numbers count its received part as free space.
 type NoRoomError struct{ Need, Free uint64 }
 
 func (e *NoRoomError) Error() string {
 	return fmt.Sprintf("an artifact needs %d bytes of disk, %d are free", e.Need, e.Free)
+}
+
+// TooLargeError reports that a stager has lent no artifact, because the consumer has no room for one.
+type TooLargeError struct{ Bytes uint64 }
+
+func (e *TooLargeError) Error() string {
+	return fmt.Sprintf("an artifact takes %d bytes, which is more than the consumer can store", e.Bytes)
 }
 
 // ProofError reports that the files of an artifact match its manifest, but that the state in them cannot be read

@@ -41,6 +41,8 @@ type Request struct {
 	// Have is the artifact that was received up to Resume; zero: none.
 	Have   ID
 	Resume Cursor
+	// Room is the most bytes that the consumer can store, including those that it has received; 0: unknown. Fetch sets it.
+	Room uint64
 }
 
 // Header is the response to a Request.
@@ -53,6 +55,9 @@ type Header struct {
 	// LogFrom is the first log entry that shards need; 0: there are no shards. A log that replaces the consumer's log must
 	// reach back to it.
 	LogFrom uint64
+	// TooLarge is the size of an artifact that exceeds Request.Room. If it is not 0, there is no manifest and there are no chunks.
+	// A source of an earlier release ignores the room, and sends its artifact.
+	TooLarge uint64
 }
 
 // Cursor is a position in an artifact: the index of a file in the manifest, and an offset in it.
@@ -134,6 +139,12 @@ func (f *Fetcher) fetch(ctx context.Context, src Source, r Request) (*Artifact, 
 	if in := f.in; in != nil {
 		r.Have, r.Resume = in.id, in.next
 	}
+	room, err := f.measure()
+	if err != nil {
+		return nil, err
+	}
+	r.Room = room.forArtifact()
+
 	h, stream, err := src.Open(ctx, r)
 	if err != nil {
 		return nil, fmt.Errorf("ask for an artifact of group %s: %w", r.Group, err)
@@ -144,7 +155,10 @@ func (f *Fetcher) fetch(ctx context.Context, src Source, r Request) (*Artifact, 
 	if !h.Needed {
 		return nil, nil
 	}
-	if err := f.begin(h, r); err != nil {
+	if h.TooLarge > 0 { // The received part can no longer be completed, and would only take up space.
+		return nil, errors.Join(&NoRoomError{Need: h.TooLarge + room.reserve, Free: room.free}, f.Discard())
+	}
+	if err := f.begin(h, r, room); err != nil {
 		return nil, err
 	}
 	disk := newWriteback(f.opts.Foreground)
@@ -180,8 +194,28 @@ func Needed(ctx context.Context, src Source, r Request) (bool, error) {
 	return h.Needed, nil
 }
 
+// Size asks src for the size of an artifact, without receiving it. It counts as a consumer that waits, see Stager.Awaited.
+func Size(ctx context.Context, src Source, group ident.GroupID) (uint64, error) {
+	h, stream, err := src.Open(ctx, Request{Group: group, Always: true, Room: noRoom})
+	if err != nil {
+		return 0, fmt.Errorf("ask for the size of an artifact of group %s: %w", group, err)
+	}
+	if stream != nil {
+		stream.Close()
+	}
+	if h.TooLarge > 0 {
+		return h.TooLarge, nil
+	}
+
+	m, err := DecodeManifest(h.Manifest)
+	if err != nil {
+		return 0, err
+	}
+	return uint64(m.Bytes()), nil
+}
+
 // begin validates the manifest and creates the directory, unless the transfer of the same artifact continues.
-func (f *Fetcher) begin(h Header, r Request) error {
+func (f *Fetcher) begin(h Header, r Request, room room) error {
 	m, err := DecodeManifest(h.Manifest)
 	if err != nil {
 		return err
@@ -202,10 +236,10 @@ func (f *Fetcher) begin(h Header, r Request) error {
 	if err := f.Discard(); err != nil {
 		return err
 	}
-	dir := f.opts.Dir(id.String())
-	if err := f.room(f.opts.FS.PathDir(dir), uint64(m.Bytes())); err != nil {
+	if err := room.check(m); err != nil {
 		return err
 	}
+	dir := f.opts.Dir(id.String())
 	if err := f.opts.FS.RemoveAll(dir); err != nil {
 		return fmt.Errorf("remove %s: %w", dir, err)
 	}
@@ -215,22 +249,6 @@ func (f *Fetcher) begin(h Header, r Request) error {
 	f.in = &incoming{id: id, manifest: m, dir: dir}
 	f.arrived.Store(0)
 	f.total.Store(m.Bytes())
-	return nil
-}
-
-// room returns a *NoRoomError if need bytes do not fit. If the file system does not report its free space, room
-// assumes that they fit.
-func (f *Fetcher) room(dir string, need uint64) error {
-	if f.opts.Reserve != nil {
-		need += f.opts.Reserve()
-	}
-	usage, err := f.opts.FS.GetDiskUsage(dir)
-	if err == nil && usage.AvailBytes < need {
-		return &NoRoomError{Need: need, Free: usage.AvailBytes}
-	}
-	if err != nil && !errors.Is(err, vfs.ErrUnsupported) {
-		return fmt.Errorf("measure the room in %s: %w", dir, err)
-	}
 	return nil
 }
 
@@ -245,7 +263,11 @@ func (f *Fetcher) receive(stream Stream, term uint64, disk *writeback) error {
 			return nil
 		}
 		if in.next.Offset == 0 { // other writers may have used up space meanwhile
-			if err := f.room(in.dir, uint64(in.manifest.Bytes()-in.whole)); err != nil {
+			room, err := f.measure()
+			if err == nil {
+				err = room.check(in.manifest)
+			}
+			if err != nil {
 				return err
 			}
 		}

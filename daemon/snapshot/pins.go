@@ -35,9 +35,11 @@ type Following struct {
 	Cap uint64
 	// Erasable is the index below which the log should be dropped because it has deleted users. An unused artifact gives way to that.
 	Erasable uint64
+	// Full is set if the disk is full. An unused artifact gives way to that too, because it keeps the files of deleted data.
+	Full bool
 }
 
-// unusedFor is how long an artifact that is in the way of an erasure stays after a file of it was read, because a backup fetches one
+// unusedFor is how long an artifact that is in the way stays after a file of it was read, because a backup fetches one
 // file at a time. An artifact that was never read stays for its TTL: a backup stages all shards before it reads the first.
 const unusedFor = 5 * time.Second
 
@@ -68,8 +70,9 @@ func (s *Stager) Pinned(f Following) uint64 {
 	}
 	var gone *artifact
 	a := s.mu.current
-	erased := a != nil && (s.outdated(a) || a.index()+1 < f.Erasable) && a.users == 1 && !a.read.IsZero() && now.Sub(a.read) >= unusedFor
-	if p.staged.index != 0 && (erased || now.Sub(p.staged.since) >= s.opts.TTL || over(p.staged, 0)) {
+	unused := a != nil && a.users == 1 && !a.read.IsZero() && now.Sub(a.read) >= unusedFor
+	givesWay := unused && (f.Full || s.outdated(a) || a.index()+1 < f.Erasable)
+	if p.staged.index != 0 && (givesWay || now.Sub(p.staged.since) >= s.opts.TTL || over(p.staged, 0)) {
 		gone = s.dropCurrentLocked()
 	}
 	switch {

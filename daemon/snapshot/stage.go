@@ -35,6 +35,7 @@ const (
 type Store interface {
 	Checkpoint(dir string, read func(*state.View) error) error
 	FlushedIndex() uint64
+	TableBytes() uint64
 	Erasures() uint64
 	EraseThrough(ctx context.Context, index uint64) (bool, error)
 }
@@ -100,6 +101,7 @@ type Stager struct {
 		made      int             // number of artifacts so far, for the names of their directories
 		sums      map[string]File // of the tables of the newest artifact, by name; read-only
 		current   *artifact       // offered to further consumers; nil: none
+		refused   time.Time       // when a consumer last had no room for an artifact; zero: never
 		pins      pins
 		followed  pin                  // see Follow
 		wanted    map[uint64]time.Time // when snapshots of change feeds last needed the log from an entry on
@@ -147,6 +149,14 @@ func (s *Stager) Close() {
 // the log keeps the entries after the artifact, unless consumer is 0: that is a backup, which follows no log. After the errors ErrStaging, ErrBusy, *BehindError and ErrClosed
 // the consumer should retry.
 func (s *Stager) Lend(consumer ident.MemberID, least uint64) (*Lease, error) {
+	return s.LendFitting(consumer, least, Fit{})
+}
+
+// LendFitting is Lend for a consumer with limited room. An artifact that is too large is replaced once the state has shrunk enough.
+// Until then the error is a *TooLargeError, and nothing is staged: an artifact would keep the files of deleted data on this disk.
+func (s *Stager) LendFitting(consumer ident.MemberID, least uint64, fit Fit) (*Lease, error) {
+	tableBytes := s.opts.Store.TableBytes() // A disk that hangs can delay this, so the lock is not held yet.
+
 	s.mu.Lock()
 	switch {
 	case s.mu.closed:
@@ -159,12 +169,18 @@ func (s *Stager) Lend(consumer ident.MemberID, least uint64) (*Lease, error) {
 		s.mu.Unlock()
 		return nil, ErrBusy
 	}
-	s.mu.transfers++
-	if a := s.mu.current; a != nil && a.index() >= least && s.opts.Now().Sub(a.at) < s.opts.TTL && (consumer != 0 || !s.outdated(a)) {
+	if a := s.mu.current; a != nil && a.index() >= least && s.offers(a, consumer) && fit.check(a.bytes()) == nil {
+		s.mu.transfers++
 		l := s.leaseLocked(a, consumer)
 		s.mu.Unlock()
 		return l, nil
 	}
+	if err := s.admitLocked(fit, s.nextBytesLocked(tableBytes)); err != nil {
+		s.mu.Unlock()
+		return nil, err
+	}
+
+	s.mu.transfers++
 	// Pin the log before the checkpoint: the checkpoint has the flushed index or a later one, and the log keeps
 	// every entry after the flushed index.
 	s.mu.staging = true
@@ -190,12 +206,16 @@ func (s *Stager) Lend(consumer ident.MemberID, least uint64) (*Lease, error) {
 	a.users = 1
 	s.mu.current = a
 	s.mu.pins.staged = pin{index: a.index() + 1, since: a.at}
+	if a.index() < least {
+		err = &BehindError{Want: least, Have: a.index()}
+	} else {
+		err = s.admitLocked(fit, a.bytes())
+	}
 	var l *Lease
-	if a.index() >= least {
+	if err == nil {
 		l = s.leaseLocked(a, consumer)
 	} else {
 		s.mu.transfers--
-		err = &BehindError{Want: least, Have: a.index()}
 	}
 	s.mu.Unlock()
 	s.remove(old)
@@ -216,6 +236,13 @@ func (s *Stager) LendErased(least uint64) (*Lease, error) {
 }
 
 func (a *artifact) index() uint64 { return a.manifest.Position.Applied.Index }
+
+func (a *artifact) bytes() uint64 { return uint64(a.manifest.Bytes()) }
+
+// offers reports whether a is recent enough for a further consumer.
+func (s *Stager) offers(a *artifact, consumer ident.MemberID) bool {
+	return s.opts.Now().Sub(a.at) < s.opts.TTL && (consumer != 0 || !s.outdated(a))
+}
 
 // outdated reports whether a may contain data that the store has erased. A member may get it nevertheless, so that it can resume a
 // transfer: it repeats the erasure.

@@ -1042,6 +1042,7 @@ type SnapshotRequest struct {
 	LeastIndex    uint64                 `protobuf:"varint,5,opt,name=least_index,json=leastIndex,proto3" json:"least_index,omitempty"` // the artifact must hold this index
 	Have          []byte                 `protobuf:"bytes,6,opt,name=have,proto3" json:"have,omitempty"`                                // 16 bytes: the artifact of which everything before resume has arrived
 	Resume        *SnapshotCursor        `protobuf:"bytes,7,opt,name=resume,proto3" json:"resume,omitempty"`
+	Room          uint64                 `protobuf:"varint,8,opt,name=room,proto3" json:"room,omitempty"` // the most bytes that the caller can store; 0: unknown, or an older binary
 	unknownFields protoimpl.UnknownFields
 	sizeCache     protoimpl.SizeCache
 }
@@ -1123,6 +1124,13 @@ func (x *SnapshotRequest) GetResume() *SnapshotCursor {
 		return x.Resume
 	}
 	return nil
+}
+
+func (x *SnapshotRequest) GetRoom() uint64 {
+	if x != nil {
+		return x.Room
+	}
+	return 0
 }
 
 type SnapshotCursor struct {
@@ -1236,7 +1244,8 @@ type SnapshotHeader struct {
 	Term          uint64                 `protobuf:"varint,2,opt,name=term,proto3" json:"term,omitempty"`        // of the callee; every chunk has the same
 	Manifest      []byte                 `protobuf:"bytes,3,opt,name=manifest,proto3" json:"manifest,omitempty"` // package snapshot
 	From          *SnapshotCursor        `protobuf:"bytes,4,opt,name=from,proto3" json:"from,omitempty"`
-	LogFrom       uint64                 `protobuf:"varint,5,opt,name=log_from,json=logFrom,proto3" json:"log_from,omitempty"` // the first log entry that shards need; 0: there are none, or an older binary
+	LogFrom       uint64                 `protobuf:"varint,5,opt,name=log_from,json=logFrom,proto3" json:"log_from,omitempty"`    // the first log entry that shards need; 0: there are none, or an older binary
+	TooLarge      uint64                 `protobuf:"varint,6,opt,name=too_large,json=tooLarge,proto3" json:"too_large,omitempty"` // the size of an artifact that exceeds the room of the request; nothing else is sent then
 	unknownFields protoimpl.UnknownFields
 	sizeCache     protoimpl.SizeCache
 }
@@ -1302,6 +1311,13 @@ func (x *SnapshotHeader) GetFrom() *SnapshotCursor {
 func (x *SnapshotHeader) GetLogFrom() uint64 {
 	if x != nil {
 		return x.LogFrom
+	}
+	return 0
+}
+
+func (x *SnapshotHeader) GetTooLarge() uint64 {
+	if x != nil {
+		return x.TooLarge
 	}
 	return 0
 }
@@ -2102,7 +2118,7 @@ const file_peer_proto_rawDesc = "" +
 	"\x0ftakes_deletions\x18\x12 \x01(\bR\x0etakesDeletions\x12\x1f\n" +
 	"\vstate_bytes\x18\x19 \x01(\x04R\n" +
 	"stateBytes\x12\"\n" +
-	"\fcapabilities\x18\x1e \x01(\x04R\fcapabilities\"\xf6\x01\n" +
+	"\fcapabilities\x18\x1e \x01(\x04R\fcapabilities\"\x8a\x02\n" +
 	"\x0fSnapshotRequest\x12*\n" +
 	"\x05hello\x18\x01 \x01(\v2\x14.tidal.peer.v1.HelloR\x05hello\x12\x14\n" +
 	"\x05group\x18\x02 \x01(\rR\x05group\x12\x1d\n" +
@@ -2112,19 +2128,21 @@ const file_peer_proto_rawDesc = "" +
 	"\vleast_index\x18\x05 \x01(\x04R\n" +
 	"leastIndex\x12\x12\n" +
 	"\x04have\x18\x06 \x01(\fR\x04have\x125\n" +
-	"\x06resume\x18\a \x01(\v2\x1d.tidal.peer.v1.SnapshotCursorR\x06resume\"<\n" +
+	"\x06resume\x18\a \x01(\v2\x1d.tidal.peer.v1.SnapshotCursorR\x06resume\x12\x12\n" +
+	"\x04room\x18\b \x01(\x04R\x04room\"<\n" +
 	"\x0eSnapshotCursor\x12\x12\n" +
 	"\x04file\x18\x01 \x01(\rR\x04file\x12\x16\n" +
 	"\x06offset\x18\x02 \x01(\x04R\x06offset\"z\n" +
 	"\rSnapshotFrame\x125\n" +
 	"\x06header\x18\x01 \x01(\v2\x1d.tidal.peer.v1.SnapshotHeaderR\x06header\x122\n" +
-	"\x05chunk\x18\x02 \x01(\v2\x1c.tidal.peer.v1.SnapshotChunkR\x05chunk\"\xa6\x01\n" +
+	"\x05chunk\x18\x02 \x01(\v2\x1c.tidal.peer.v1.SnapshotChunkR\x05chunk\"\xc3\x01\n" +
 	"\x0eSnapshotHeader\x12\x16\n" +
 	"\x06needed\x18\x01 \x01(\bR\x06needed\x12\x12\n" +
 	"\x04term\x18\x02 \x01(\x04R\x04term\x12\x1a\n" +
 	"\bmanifest\x18\x03 \x01(\fR\bmanifest\x121\n" +
 	"\x04from\x18\x04 \x01(\v2\x1d.tidal.peer.v1.SnapshotCursorR\x04from\x12\x19\n" +
-	"\blog_from\x18\x05 \x01(\x04R\alogFrom\"\x82\x01\n" +
+	"\blog_from\x18\x05 \x01(\x04R\alogFrom\x12\x1b\n" +
+	"\ttoo_large\x18\x06 \x01(\x04R\btooLarge\"\x82\x01\n" +
 	"\rSnapshotChunk\x12-\n" +
 	"\x02at\x18\x01 \x01(\v2\x1d.tidal.peer.v1.SnapshotCursorR\x02at\x12\x12\n" +
 	"\x04data\x18\x02 \x01(\fR\x04data\x12\x1a\n" +

@@ -6,6 +6,7 @@ package remote
 
 import (
 	"context"
+	"errors"
 
 	"github.com/tidaldb/tidal/daemon/peer"
 	"github.com/tidaldb/tidal/daemon/snapshot"
@@ -17,12 +18,14 @@ type Source func(context.Context, peer.SnapshotRequest) (peer.SnapshotHeader, *p
 // Open implements snapshot.Source.
 func (s Source) Open(ctx context.Context, r snapshot.Request) (snapshot.Header, snapshot.Stream, error) {
 	h, stream, err := s(ctx, peer.SnapshotRequest{
-		Group: r.Group, From: r.From, Always: r.Always, Least: r.Least, Have: r.Have, Resume: peer.SnapshotCursor(r.Resume),
+		Group: r.Group, From: r.From, Always: r.Always, Least: r.Least, Have: r.Have, Resume: peer.SnapshotCursor(r.Resume), Room: r.Room,
 	})
 	if err != nil {
 		return snapshot.Header{}, nil, err
 	}
-	header := snapshot.Header{Needed: h.Needed, Term: h.Term, Manifest: h.Manifest, From: snapshot.Cursor(h.From), LogFrom: h.LogFrom}
+	header := snapshot.Header{
+		Needed: h.Needed, Term: h.Term, Manifest: h.Manifest, From: snapshot.Cursor(h.From), LogFrom: h.LogFrom, TooLarge: h.TooLarge,
+	}
 	if stream == nil {
 		return header, nil, nil
 	}
@@ -64,4 +67,13 @@ func (x Response) Send(ctx context.Context, r peer.SnapshotRequest, to peer.Snap
 		}
 		return to.Chunk(peer.SnapshotChunk{At: peer.SnapshotCursor(c.Cursor), Data: c.Data, Sum: c.Sum, Term: x.Term})
 	})
+}
+
+// Refuse responds to a request for which the stager has returned err instead of a lease. If the artifact is too large, the caller
+// receives its size. Refuse returns any other error as it is.
+func Refuse(err error, to peer.SnapshotSender) error {
+	if tooLarge, ok := errors.AsType[*snapshot.TooLargeError](err); ok {
+		return to.Header(peer.SnapshotHeader{Needed: true, TooLarge: tooLarge.Bytes})
+	}
+	return err
 }
