@@ -34,6 +34,8 @@ type loop struct {
 	backlog  backlog // of the present term
 	// rooms is Status.Rooms.
 	rooms map[ident.MemberID]space.Room
+	// entryBytes counts the entries that leaders have sent while there was room, for Options.MaxEntryBytes.
+	entryBytes int64
 	// pacer and meters are nil under a Driver, which has no timers.
 	pacer  *pacer
 	meters *meters
@@ -129,7 +131,7 @@ func (l *loop) handle(e any) {
 		for _, m := range e.msgs {
 			l.noteRoom(m)
 			// Raft sends dropped entries again. Heartbeats are always accepted, so there is no election.
-			if m.GetType() != pb.MsgApp || len(m.GetEntries()) == 0 || l.room.Load().Spent == nil {
+			if l.accepts(m) {
 				l.step(consensus.Input{Receive: m})
 			} else {
 				l.metrics.noRoom.Inc()
@@ -227,7 +229,7 @@ func (l *loop) step(in consensus.Input) {
 			l.transfer.note(fx.Send)
 		}
 		for _, m := range fx.Send {
-			reportRoom(m, l.room.Load())
+			reportRoom(m, l.roomForEntries())
 		}
 		l.send(fx.Send)
 	}

@@ -121,6 +121,10 @@ type Options struct {
 	NonVoter       func() bool   // see consensus.Options; may be nil
 	HeartbeatTicks int           // 0: 1
 
+	// MaxEntryBytes is how many bytes of entries the replica accepts from leaders until it is closed. Afterwards it acts as if its disk
+	// were exhausted. It is for a replica that can neither apply nor drop its entries. 0: there is no limit.
+	MaxEntryBytes int64
+
 	Name       func(ident.MemberID) string // of a member, for errors; nil: its id
 	FlushEvery time.Duration               // state is flushed at least this often; 0: 30 s
 	Now        func() time.Time            // wall time, for status; nil: time.Now

@@ -21,6 +21,31 @@ func acknowledges(m *pb.Message) bool {
 	return m.GetType() == pb.MsgAppResp || m.GetType() == pb.MsgHeartbeatResp
 }
 
+// roomForEntries returns the room of this replica as a follower. Beyond Options.MaxEntryBytes it has none, and no amount of free space
+// would change that.
+func (l *loop) roomForEntries() *space.Room {
+	if limit := l.opts.MaxEntryBytes; limit > 0 && l.entryBytes >= limit {
+		return &space.Room{Full: &space.FullError{}, Spent: &space.FullError{Deletion: true}}
+	}
+	return l.room.Load()
+}
+
+// accepts reports whether there is room for the entries of a message, and counts them.
+func (l *loop) accepts(m *pb.Message) bool {
+	if m.GetType() != pb.MsgApp || len(m.GetEntries()) == 0 {
+		return true
+	}
+	if l.roomForEntries().Spent != nil {
+		return false
+	}
+
+	// The message that passes the limit is dropped too, because a single one can be large.
+	for _, e := range m.GetEntries() {
+		l.entryBytes += int64(len(e.GetData()))
+	}
+	return l.roomForEntries().Spent == nil
+}
+
 // reportRoom adds the report of room to m, if it is an acknowledgement.
 func reportRoom(m *pb.Message, room *space.Room) {
 	for _, e := range []*space.FullError{room.Full, room.Spent} {
@@ -84,12 +109,23 @@ func (s *Status) refusal(deletes bool, name func(ident.MemberID) string, needed 
 	var all []string
 	for _, p := range s.Progress {
 		if e := s.Rooms[p.ID].Refuses(deletes); e != nil && p.Full && needed(p) {
-			all = append(all, fmt.Sprintf("%s has %d bytes free and needs %d", name(p.ID), e.FreeBytes, e.NeedBytes))
+			all = append(all, lackOfRoom(name(p.ID), e))
 			err = &space.FullError{FreeBytes: e.FreeBytes, NeedBytes: e.NeedBytes, Deletion: deletes, Members: all}
 		}
 	}
 	return err
 }
+
+// lackOfRoom describes the report of a member without room.
+func lackOfRoom(name string, e *space.FullError) string {
+	if e.NeedBytes == 0 { // see roomForEntries
+		return name + " keeps its free space for a snapshot"
+	}
+	return fmt.Sprintf("%s has %d bytes free and needs %d", name, e.FreeBytes, e.NeedBytes)
+}
+
+// AdmitsDeletions reports whether the disks of this replica and of a majority of the voters have room for deletions.
+func (r *Replica) AdmitsDeletions() bool { return r.full(true) == nil }
 
 // AppliedBytes returns the size of the payloads that were applied since the replica was opened. A View shows at least those.
 func (r *Replica) AppliedBytes() uint64 { return r.appliedBytes.Load() }
