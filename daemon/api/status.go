@@ -286,6 +286,8 @@ type Disk struct {
 	// NeedBytes is the free space that writes need now: the reserve or, while the disk is full, a quarter more. Deletions need
 	// a quarter of the reserve. Members of earlier versions leave it out.
 	NeedBytes uint64 `json:"need_bytes,omitempty"`
+	// Freeing is set while the member gives back the space of deleted items or, as the leader, of deleted collections.
+	Freeing bool `json:"freeing,omitempty"`
 }
 
 // LocalStatus is the body of GET /cluster/status/local: one member's own view.

@@ -18,6 +18,7 @@ import (
 	"github.com/tidaldb/tidal/daemon/ident"
 	"github.com/tidaldb/tidal/daemon/integrity"
 	"github.com/tidaldb/tidal/daemon/peer"
+	"github.com/tidaldb/tidal/daemon/shard"
 	"github.com/tidaldb/tidal/daemon/snapshot"
 	"github.com/tidaldb/tidal/daemon/snapshot/remote"
 	"github.com/tidaldb/tidal/daemon/state"
@@ -97,11 +98,15 @@ func (f *fetches) round(ctx context.Context) {
 	if err := m.serveDesk(ctx, r); err != nil {
 		failed = fmt.Errorf("look for restored copies: %w", err)
 	}
+	giveUps := m.giveUps.Load() // before the list, so that a GiveUp meanwhile stays pending
 	all := m.all()
 	lacking := slices.DeleteFunc(m.Placement().HeldBy(m.opts.Self()), func(n int) bool {
 		h := find(all, n)
 		return h != nil && !h.lost() && !h.refetch.Load()
 	})
+	if len(lacking) == 0 {
+		m.restored.Store(giveUps)
+	}
 	f.keepOnly(lacking)
 	maps.DeleteFunc(f.stuck, func(n, _ int) bool { return !slices.Contains(lacking, n) })
 	for _, n := range lacking {
@@ -173,16 +178,7 @@ func (f *fetches) replace(ctx context.Context, r Replica, n int) error {
 // the most advanced one first. After them, or without any, it is the turn of the logs.
 func (f *fetches) obtain(ctx context.Context, r Replica, n int, old *held) (arrived bool, err error) {
 	m := f.m
-	sources := slices.DeleteFunc(m.Holders(m.Placement(), n), func(h Holder) bool { return h.Member == m.opts.Self() || !m.mayBeRight(old, h) })
-	slices.SortStableFunc(sources, func(a, b Holder) int {
-		switch {
-		case a.Late == b.Late:
-			return cmp.Compare(b.Applied, a.Applied)
-		case a.Late:
-			return 1
-		}
-		return -1
-	})
+	sources := m.sources(m.Placement(), n, old)
 	if turn := f.stuck[n] / attemptsPerSource % (len(sources) + 1); turn < len(sources) {
 		return f.fetch(ctx, r, n, sources[turn].Member)
 	}
@@ -194,6 +190,21 @@ func (f *fetches) obtain(ctx context.Context, r Replica, n int, old *held) (arri
 		return false, nil
 	}
 	return err == nil, err
+}
+
+// sources returns the other members whose copy of a shard can replace old, which may be nil. The most advanced one comes first.
+func (m *Manager) sources(p shard.Placement, n int, old *held) []Holder {
+	sources := slices.DeleteFunc(m.Holders(p, n), func(h Holder) bool { return h.Member == m.opts.Self() || !m.mayBeRight(old, h) })
+	slices.SortStableFunc(sources, func(a, b Holder) int {
+		switch {
+		case a.Late == b.Late:
+			return cmp.Compare(b.Applied, a.Applied)
+		case a.Late:
+			return 1
+		}
+		return -1
+	})
+	return sources
 }
 
 // fetch fetches a copy, or continues where the last attempt has ended. The copy is ready once the replica here is as far, because
@@ -222,7 +233,9 @@ func (f *fetches) fetch(ctx context.Context, r Replica, n int, from ident.Member
 		}
 		before, _ := x.fetcher.Progress()
 		a, err := x.fetcher.Fetch(ctx, o.source(from), snapshot.Request{Group: ident.GroupID(n), Always: true, Least: x.least})
-		if after, _ := x.fetcher.Progress(); err != nil && after <= before {
+		after, _ := x.fetcher.Progress()
+		lacksRoom := errors.As(err, new(*snapshot.NoRoomError)) // Neither another source nor a rebuild would need less.
+		if err != nil && after <= before && !lacksRoom {
 			f.stuck[n]++
 		}
 		if err != nil {
@@ -323,9 +336,9 @@ func (m *Manager) Send(ctx context.Context, r peer.SnapshotRequest, s peer.Snaps
 	if err != nil {
 		return err
 	}
-	lease, err := h.stager.Lend(0, r.Least) // the log that the caller will need is its own
+	lease, err := h.stager.LendFitting(0, r.Least, snapshot.Fit{Room: r.Room}) // the log that the caller will need is its own
 	if err != nil {
-		return err
+		return remote.Refuse(err, s)
 	}
 	defer func() { lease.Close(err == nil) }()
 	err = remote.Response{Lease: lease, Term: h.store.Position().Applied.Term}.Send(ctx, r, s)

@@ -13,6 +13,8 @@ const (
 	flushShare = 4
 	// tightReserves is how many times Options.Reserve must be free for copies to compact at the same time.
 	tightReserves = 8
+	// fullReserves is how many times Options.Reserve must be free for the disk to be certainly not full.
+	fullReserves = 3
 	// compactionTurn is how long the flush of the next copy waits for the compactions of one.
 	compactionTurn = 2 * time.Second
 )
@@ -36,7 +38,7 @@ func (m *Manager) Flush() {
 			}
 			h.bytes.Store(m.opts.size(h.number))
 		}
-		h.stager.Pinned(snapshot.Following{}) // removes what no member has fetched for long
+		h.stager.Pinned(snapshot.Following{Full: m.opts.below(fullReserves)}) // removes what no member has fetched for long
 	}
 }
 

@@ -338,6 +338,12 @@ func (d *decision) attempted(err error) {
 	d.opts.Metrics.reseedRefused.Set(metric.Truth(pending && why != ""))
 }
 
+// awaitsRoom reports whether the replica cannot follow its leader, and has no room for a snapshot.
+func (d *decision) awaitsRoom() bool {
+	s := d.status()
+	return s != nil && s.Reason == reasonCompacted && s.NeedBytes > 0
+}
+
 // status returns the reseed that is pending; nil: none is.
 func (d *decision) status() *ReseedStatus {
 	d.mu.Lock()

@@ -166,7 +166,7 @@ func New(opts Options) *Maintainer {
 	m.current.dir, m.reopener.m = opts.Dir, m
 	m.quarantines = quarantines{opts: &m.opts, current: &m.current, decision: &m.decision, poke: m.poke}
 	m.comparison = comparison{opts: &m.opts, current: &m.current, look: m.look, verified: m.reseeder.verified, quarantine: m.Quarantine}
-	m.supplier = supplier{opts: &m.opts, current: &m.current}
+	m.supplier = supplier{opts: &m.opts, current: &m.current, decision: &m.decision}
 	m.scrubber = scrubber{opts: &m.opts, damaged: m.onStateFatal}
 	m.life, m.stop = context.WithCancel(context.Background())
 	return m

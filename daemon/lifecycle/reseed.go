@@ -42,7 +42,6 @@ func ReseedPhases() []ReseedPhase {
 }
 
 var (
-	errDiskFull = errors.New("the disk is full: free space, so that the data can be opened, or replaced")
 	// errManual: with replication.reseed: manual nothing is installed without a request.
 	errManual = errors.New("it waits for the command tidalctl reseed, because replication.reseed is manual")
 	// errLeads: a leader does not close its own replica; the next leader is the source.
@@ -140,6 +139,9 @@ func (r *reseeder) reseed(ctx context.Context) error {
 		return nil
 	}
 	if err := d.storeAgain(o.Quarantine); err != nil {
+		if vfs.IsNoSpaceError(err) {
+			return errors.Join(err, r.unblock(ctx, o))
+		}
 		return err
 	}
 	if ordered, _ := d.ordered(); ordered && d.now() == nil {
@@ -171,8 +173,10 @@ func (r *reseeder) reseed(ctx context.Context) error {
 	d.enter(PhaseFindSource)
 	src, err := r.source(ctx, o)
 	if err == nil && pending == nil && !starved {
+		q := r.request(o, reasonCompacted)
+		q.Room = r.room() // so that the source stages no snapshot in vain
 		var needed bool
-		if needed, err = snapshot.Needed(ctx, src, r.request(o, reasonCompacted)); err == nil && !needed {
+		if needed, err = snapshot.Needed(ctx, src, q); err == nil && !needed {
 			return nil // a message from before the last install, or a leader that has changed
 		}
 	}
@@ -200,10 +204,7 @@ func (r *reseeder) carryOut(ctx context.Context, o *Opening, pending *datadir.Re
 	q := r.request(o, pending.Reason)
 	forced := q.Always
 	if r.m.opts.Space.Now().Exhausted {
-		if !o.TakesPart() { // with room the data may be opened again, and without it nothing can replace it
-			return errDiskFull
-		}
-		// No snapshot is requested, because its source would keep the files of deleted data for as long as it offers one.
+		// The disk may not even take the vote for a barrier, so room comes first.
 		return r.makeRoom(ctx, src, 0)
 	}
 	if !o.TakesPart() {
@@ -258,6 +259,10 @@ func (r *reseeder) request(o *Opening, reason string) snapshot.Request {
 	if o.TakesPart() {
 		q.From = o.Replica.Status().Commit + 1
 		q.Least = o.Log.FirstIndex() - 1 // the log stays, and must reach back to the snapshot
+		if o.Store.IsStandIn() {
+			// From an older snapshot, the member would replay the entries that have filled its disk, and give up its state again.
+			q.Least = max(q.Least, o.Store.Position().Applied.Index)
+		}
 	}
 	return q
 }
@@ -306,9 +311,13 @@ func (r *reseeder) fetch(ctx context.Context, from source, q snapshot.Request) (
 	if err == nil && a != nil {
 		err = r.fetchTail(ctx, from, a)
 	}
-	if after, _ := f.Progress(); err == nil || after > before || r.tail.last > logged.last {
+
+	after, _ := f.Progress()
+	switch {
+	case err == nil, after > before, r.tail.last > logged.last:
 		r.stuck = 0
-	} else {
+	case errors.As(err, new(*snapshot.NoRoomError)): // The source works, and any other one has the same data.
+	default:
 		r.stuck++
 	}
 	return a, err
@@ -497,7 +506,12 @@ func (m *Maintainer) settle(gen datadir.Generation) error {
 	if d == nil || d.Obsolete == gen {
 		return nil
 	}
-	if d.Keep {
+
+	// A write that has failed on a full disk is no evidence of damage, and the old data would keep that disk full.
+	failedWrite := d.Reason == string(CauseLogWrite) || d.Reason == string(CauseStateError)
+	m.opts.Space.Measure()
+	overflowed := failedWrite && m.opts.Space.Now().Full
+	if d.Keep && !overflowed {
 		if err := m.kept.add(d.Obsolete, fmt.Sprintf("%d-%s", d.Since, d.Reason)); err != nil {
 			return err
 		}

@@ -2,6 +2,7 @@ package lifecycle
 
 import (
 	"cmp"
+	"context"
 	"log/slog"
 	"sync"
 	"time"
@@ -141,6 +142,10 @@ type Copies interface {
 	// Bytes returns the size of the copies on this member, and GiveUp deletes them.
 	Bytes() uint64
 	GiveUp() error
+	// GivenUp reports whether copies are still missing after GiveUp.
+	GivenUp() bool
+	// ReplacementBytes asks other members for the size of the copies that this member would fetch after GiveUp.
+	ReplacementBytes(ctx context.Context) (uint64, error)
 }
 
 // paceBytes is how much log the most advanced copy of a shard may be behind the leader before the shard takes no writes.
@@ -186,12 +191,16 @@ func (s *supplier) keepLog() {
 		Cap:     o.Log.KeepFrom(s.opts.Retention.PinBytes),
 		Feeds:   s.feedsNeed(o),
 	}
+	if s.decision.awaitsRoom() { // The snapshot will replace this log, and may fit without it.
+		r.Size = o.Log.KeepFrom(0)
+		r.Feeds = 0
+	}
 	r.Shards = s.shardsNeed(o, now)
 	if r.Shards > 0 {
 		r.Copies = s.opts.Copies.Need()
 	}
 	s.forShards.Store(min(r.Shards, cmp.Or(r.Copies, r.Shards)))
-	f := snapshot.Following{Cap: r.Cap}
+	f := snapshot.Following{Cap: r.Cap, Full: s.opts.Space.Now().Full}
 	if step := s.opts.Retention.ErasureStep(); step > 0 {
 		deletion, err := o.Store.ErasedEntry()
 		if err == nil {

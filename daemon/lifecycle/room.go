@@ -21,6 +21,15 @@ func (r *reseeder) starved() bool {
 	return r.m.opts.Space.Now().Exhausted && s.Replica.LeaderLast > s.Replica.Last
 }
 
+// room returns the value of snapshot.Request.Room before a transfer has begun.
+func (r *reseeder) room() uint64 {
+	disk, reserve := r.m.opts.Space.Now(), r.m.opts.Space.FollowingRoom()
+	if disk.TotalBytes == 0 {
+		return 0
+	}
+	return max(disk.FreeBytes, reserve+1) - reserve
+}
+
 // tidy deletes the part of a snapshot that did not fit, and what earlier quarantines kept.
 func (r *reseeder) tidy() error {
 	r.endFetch()
@@ -29,7 +38,7 @@ func (r *reseeder) tidy() error {
 }
 
 // makeRoom gives up the state if a snapshot fits in its place and the leader permits that. The copies of shards go too if that is
-// necessary, and the leader's log can no longer update them. need is the free space for the snapshot; 0: it is estimated. If the
+// necessary, see copiesMayGo. need is the free space for the snapshot; 0: it is estimated. If the
 // snapshot would not fit anyway, the data stays, and the error is a *snapshot.NoRoomError.
 func (r *reseeder) makeRoom(ctx context.Context, leader source, need uint64) error {
 	m, opts := r.m, &r.m.opts
@@ -47,11 +56,12 @@ func (r *reseeder) makeRoom(ctx context.Context, leader source, need uint64) err
 	if disk.FreeBytes >= need && !disk.Exhausted {
 		return nil
 	}
-	withCopies := r.compacted && disk.FreeBytes+own < need
+	withCopies := disk.FreeBytes+own < need && r.copiesMayGo(ctx, disk.FreeBytes+own, need)
 	if withCopies {
 		own += opts.Copies.Bytes()
 	}
-	if reply.StateBytes == 0 || o != nil && o.Store.IsStandIn() { // A leader of an earlier release confirms nothing.
+	nothingLeft := o != nil && o.Store.IsStandIn() && (!withCopies || opts.Copies.Bytes() == 0)
+	if reply.StateBytes == 0 || nothingLeft { // A leader of an earlier release confirms nothing.
 		own = 0
 	}
 	if own == 0 || disk.FreeBytes+own < need {
@@ -72,6 +82,53 @@ func (r *reseeder) makeRoom(ctx context.Context, leader source, need uint64) err
 		opts.Network.Opened(leader.ID, now)
 	}
 	return err
+}
+
+// unblock is makeRoom for a quarantined replica whose disk does not even take the file of its reseed. Nothing else would ever free
+// that disk: the replica can neither be opened again nor apply deletions.
+func (r *reseeder) unblock(ctx context.Context, o *Opening) error {
+	d := &r.m.decision
+	heals := o.Quarantine != nil && o.Quarantine.Cause.Conduct().Heals && d.expelled() == nil
+	if !heals || !d.allowed() || !r.m.opts.Space.Now().Exhausted {
+		return nil
+	}
+
+	leader, err := r.source(ctx, o)
+	if err != nil {
+		return err
+	}
+	return r.makeRoom(ctx, leader, 0)
+}
+
+// copiesMayGo reports whether the copies of shards may be given up for a snapshot that needs more than the free space.
+//
+// A copy that the log can still update protects its shard against the loss of a disk. So it goes only if its replacement fits at once.
+// That is the case after deletions which this member has no room to apply.
+func (r *reseeder) copiesMayGo(ctx context.Context, free, need uint64) bool {
+	if r.compacted {
+		return true
+	}
+
+	copies := r.m.opts.Copies
+	own := copies.Bytes()
+	if own == 0 || free+own < need {
+		return false
+	}
+	replacements, err := copies.ReplacementBytes(ctx)
+	return err == nil && free+own >= need+replacements
+}
+
+// maxEntryBytes returns the value of replica.Options.MaxEntryBytes for a log and its state.
+//
+// The log of a stand-in is never shortened. If it could grow, the leader's backlog would take the space that the state has left for
+// the snapshot, and no deletion would free it again. So it gets only the space that a transfer leaves for entries.
+func (m *Maintainer) maxEntryBytes(log *wal.Log, store *state.Store) int64 {
+	allowed := int64(m.opts.Space.EntryRoom())
+	if !store.IsStandIn() || allowed == 0 {
+		return 0
+	}
+	stored := log.BytesFrom(store.Position().Applied.Index + 1)
+	return max(allowed-stored, 1)
 }
 
 // giveUp closes the replica and deletes its state in dir. If o, which may be nil, can still be read, a stand-in with the position and the

@@ -18,6 +18,7 @@ import (
 type supplier struct {
 	opts     *Options
 	current  *current
+	decision *decision
 	waits    waits
 	permits  permits
 	released snapshot.Released
@@ -37,9 +38,15 @@ func (s *supplier) FetchSnapshot(ctx context.Context, r peer.SnapshotRequest, to
 		s.probeAgain(o, r.Hello.Member) // raft continues with the log
 		return to.Header(peer.SnapshotHeader{Term: term})
 	}
-	lease, err := o.Stager.Lend(r.Hello.Member, r.Least)
+
+	// A member that follows keeps its log, and one that resumes may have the tail already.
+	fit, now := snapshot.Fit{Room: r.Room}, o.Replica.Status()
+	if !now.ProgressOf(r.Hello.Member).TakesWrites() && snapshot.ID(r.Have) == (snapshot.ID{}) {
+		fit.Beside = s.tailBytes(o)
+	}
+	lease, err := o.Stager.LendFitting(r.Hello.Member, r.Least, fit)
 	if err != nil {
-		return err
+		return remote.Refuse(err, to)
 	}
 	response := remote.Response{Lease: lease, Term: term, LogFrom: s.shardsNeed(o, o.Replica.Status())}
 	response.Check = func() error {
@@ -55,6 +62,9 @@ func (s *supplier) FetchSnapshot(ctx context.Context, r peer.SnapshotRequest, to
 	lease.Close(err == nil)
 	return err
 }
+
+// SnapshotBytes returns about the size of a snapshot of o together with its tail.
+func (s *supplier) SnapshotBytes(o *Opening) uint64 { return o.Store.Bytes() + s.tailBytes(o) }
 
 // Opened makes raft try a member again whose replica was opened, and ends its permit.
 func (s *supplier) Opened(from ident.MemberID) {

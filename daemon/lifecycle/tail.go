@@ -55,6 +55,15 @@ func (s *supplier) ReadLog(r peer.LogRequest) (reply peer.LogReply, err error) {
 	return reply, err
 }
 
+// tailBytes returns about the size of the tail that a member would fetch now.
+func (s *supplier) tailBytes(o *Opening) uint64 {
+	first := s.forShards.Load()
+	if first == 0 {
+		return 0
+	}
+	return uint64(o.Log.BytesFrom(first))
+}
+
 // tail is the log that leads up to a fetched snapshot. It belongs to the reseeder.
 type tail struct {
 	of   snapshot.ID // the snapshot for which there is a log in tailDir; zero: there is none

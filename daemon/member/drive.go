@@ -34,7 +34,7 @@ func (d *Driver) Seek() (serves bool, err error) {
 }
 
 // Keep does one round of the maintainer, see lifecycle.Maintainer.Round; before that, a leader in quarantine transfers its
-// leadership. Afterwards, a member that is short of space gives back that of deleted data.
+// leadership. Afterwards it gives back the space of deleted data, if this member or another one is short of it.
 func (d *Driver) Keep() {
 	m := d.m
 	if o := m.leadership.Leads(); o != nil && o.Quarantine != nil {
@@ -44,7 +44,7 @@ func (d *Driver) Keep() {
 	if k := m.maintainer(); k != nil {
 		k.Round(context.Background())
 	}
-	if m.space.Now().ShortBytes() > 0 {
+	if m.space.Now().ShortBytes() > 0 || m.othersLackRoom() {
 		m.reclaim(context.Background(), (*state.Store).Reclaim)
 	}
 	m.handler.rollback.Save()

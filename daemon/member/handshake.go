@@ -54,9 +54,10 @@ func (s *handshakes) Probe(peer.ProbeRequest) peer.ProbeReply {
 		if s := o.Replica.Status(); o.TakesPart() {
 			reply.Leader, reply.Term = s.Leader, s.Term
 		}
-		reply.Quarantined, reply.Reseeds = o.Quarantine != nil, k.ReseedPending()
+		reply.Quarantined = o.Quarantine != nil
+		reply.Reseeds = k.Incomplete()
 		if reply.Leader == id.ID { // Only the leader is asked for it, and a disk that hangs can delay it.
-			reply.StateBytes = o.Store.Bytes()
+			reply.StateBytes = k.SnapshotBytes(o)
 		}
 	}
 	return reply

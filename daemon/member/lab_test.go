@@ -241,7 +241,7 @@ func (n *node) gauge(name string, labels ...string) (sum float64) {
 				return slices.ContainsFunc(m.GetLabel(), func(l *dto.LabelPair) bool { return l.GetValue() == value })
 			}
 			if family.GetName() == name && !slices.ContainsFunc(labels, func(value string) bool { return !has(value) }) {
-				sum += m.GetGauge().GetValue()
+				sum += m.GetGauge().GetValue() + m.GetCounter().GetValue()
 			}
 		}
 	}

@@ -176,6 +176,7 @@ type Member struct {
 	monitor    *progress.Monitor
 	copies     *copies.Manager
 	space      *space.Space
+	freeing    atomic.Bool // see Status.Freeing
 	budget     *memory.Budget
 	indexer    *indexer
 	warmer     *warmer

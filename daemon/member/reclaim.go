@@ -4,6 +4,7 @@ import (
 	"context"
 	"errors"
 	"log/slog"
+	"slices"
 	"sync"
 	"time"
 
@@ -11,6 +12,7 @@ import (
 	"github.com/tidaldb/tidal/daemon/command"
 	"github.com/tidaldb/tidal/daemon/consensus"
 	"github.com/tidaldb/tidal/daemon/ident"
+	"github.com/tidaldb/tidal/daemon/space"
 	"github.com/tidaldb/tidal/daemon/state"
 )
 
@@ -20,37 +22,107 @@ const (
 	// reclaimPause is how many times as long as a pass has taken the next one waits, unless the disk is full. Ordinary writes delete keys
 	// too, and the compactions would otherwise never end.
 	reclaimPause = 10
+	// idleReclaimPause takes the place of reclaimPause if only other members lack room and no items were deleted. Such a pass rarely
+	// frees much, and a member may wait for days. The pause is at least minIdleReclaimPause.
+	idleReclaimPause    = 100
+	minIdleReclaimPause = time.Minute
 	// reclaimAfterFull is how long passes continue after the disk was full: an operator deletes more than what makes room for a moment.
 	reclaimAfterFull = 10 * time.Minute
 	// maxErasePause bounds the pause after a pass that has erased deleted collections or users, which is otherwise as for reclaimPause.
 	maxErasePause = 5 * time.Minute
 )
 
+// shortage is what a member knows about the lack of space in its cluster.
+type shortage struct {
+	full   bool // its own disk is full
+	short  bool // its own disk is short of space, or was full a while ago
+	others bool // another member waits for a smaller snapshot, or did a while ago
+	// bulkDeleted is set if items were deleted since the last pass.
+	bulkDeleted bool
+}
+
+// passDue reports whether it is time for a pass of Reclaim. The last pass took so long, and ended so long ago.
+func (s shortage) passDue(took, ago time.Duration) bool {
+	switch {
+	case s.full:
+		return true
+	case s.short, s.others && s.bulkDeleted:
+		return ago >= reclaimPause*took
+	case s.others:
+		return ago >= max(idleReclaimPause*took, minIdleReclaimPause)
+	}
+	return false
+}
+
 // runReclaim gives back the space of deleted data until ctx ends: that of deleted collections at once, that of deleted users when
-// it is due, and any other while the disk is short of it.
+// it is due, and any other while this member or another one is short of it.
 func (m *Member) runReclaim(ctx context.Context) {
-	var next, nextErase, until time.Time
+	var ended, nextErase, shortUntil, othersUntil time.Time
+	var took time.Duration
 	for range m.opts.Beat.Ticks(ctx, reclaimEvery) {
 		start, disk := time.Now(), m.space.Now()
-		// The snapshot for a full follower is only smaller once the leader has given back the space too.
-		if o := m.sound(); disk.Full || o != nil && o.Replica.Status().Rooms != nil {
-			until = start.Add(reclaimAfterFull)
+		if disk.Full {
+			shortUntil = start.Add(reclaimAfterFull)
 		}
-		if disk.Full || (disk.ShortBytes() > 0 || start.Before(until)) && !start.Before(next) {
+		if m.othersLackRoom() {
+			othersUntil = start.Add(reclaimAfterFull)
+		}
+
+		s := shortage{
+			full:        disk.Full,
+			short:       disk.ShortBytes() > 0 || start.Before(shortUntil),
+			others:      start.Before(othersUntil),
+			bulkDeleted: slices.ContainsFunc(m.stores(), (*state.Store).BulkDeleted),
+		}
+		due := s.passDue(took, start.Sub(ended))
+		m.freeing.Store(due && s.bulkDeleted || m.freesCollections(disk))
+
+		if s.short || s.others {
 			m.expireKeys()
+		}
+		if due {
 			// A disk can be short of space for months. If each pass ended the scrub then, no scrub would finish.
 			pass := (*state.Store).Reclaim
-			if start.Before(until) {
+			if start.Before(shortUntil) || s.others {
 				pass = (*state.Store).ReclaimUrgently
 			}
 			m.reclaim(ctx, pass)
-			next = time.Now().Add(reclaimPause * time.Since(start))
+			ended = time.Now()
+			took = ended.Sub(start)
 		}
 		if begun := time.Now(); !disk.Full && !begun.Before(nextErase) {
 			m.reclaim(ctx, m.eraseIfDue())
 			nextErase = time.Now().Add(min(reclaimPause*time.Since(begun), maxErasePause))
 		}
 	}
+}
+
+// othersLackRoom reports whether a follower is full, or a member has no room for a snapshot that it wants from this one. Their
+// snapshots only get smaller once this member has given back the space of deleted data.
+func (m *Member) othersLackRoom() bool {
+	o := m.sound()
+	return o != nil && (o.Replica.Status().Rooms != nil || o.Stager.Awaited() || m.copies.Awaited())
+}
+
+// freesCollections reports whether this member leads, and is still removing deleted collections from its state or its files.
+func (m *Member) freesCollections(disk space.Disk) bool {
+	o := m.leadership.Leads()
+	if o == nil || o.Quarantine != nil || !o.Replica.AdmitsDeletions() {
+		return false
+	}
+
+	erases := func(store *state.Store) bool {
+		u := store.Unerased()
+		return u.Urgent && u.HeldBy == ""
+	}
+	if !disk.Full && slices.ContainsFunc(m.stores(), erases) {
+		return true
+	}
+
+	view := o.Replica.View()
+	defer func() { _ = view.Close() }()
+	sweeps, err := apply.Sweeps(view)
+	return err == nil && sweeps > 0
 }
 
 // reclaim makes one pass over the state and the copies of shards.

@@ -215,6 +215,7 @@ func TestRoom_GivingUpSurvivesAPowerLoss(t *testing.T) {
 		t.Fatalf("only %d changes", len(images))
 	}
 	for _, disks := range images {
+		l.led = nil // Each image begins another history, whose elections may have other winners.
 		for i, n := range l.nodes {
 			n.stop()
 			n.fs = disks[i]

@@ -34,6 +34,7 @@ type Status struct {
 	Roster      membership.Roster
 	Data        *lifecycle.Status // the replica and its data; nil: there are none
 	Disk        space.Disk        // zero where the file system does not say
+	Freeing     bool              // see api.Disk
 	Removed     *datadir.Removed  // nil: it belongs to its cluster
 	Clocks      []ClockStatus     // of the peers, by id
 	MaxDrift    time.Duration     // that their clocks may be off
@@ -60,6 +61,7 @@ func (m *Member) Status() Status {
 		Version: m.opts.Version, StartedAt: m.started, Phase: phase, WaitingFor: m.seeker.Waiting(),
 		GRPCAddr: m.opts.GRPCAddr, HTTPAddr: m.opts.HTTPAddr, Roster: m.Roster(), Ready: m.ready.Load(), Disk: m.space.Now(),
 		Removed: m.removal.gone(), Clocks: m.clocks.all(), MaxDrift: m.opts.MaxDrift, Capabilities: m.capabilities,
+		Freeing: m.freeing.Load(),
 	}
 	s.Identity.Declared, s.Identity.Others = m.seeker.DeclaredVoter(), m.handler.met.recent(m.opts.Now())
 	s.Identity.ManualBootstrap = m.opts.ManualBootstrap

@@ -71,7 +71,10 @@ func (s *Self) Local() api.LocalStatus {
 		out.Placed, out.Shards, out.ShardCopies = p.Version, shardsOf(p, own, m), s.opts.ShardCopies
 	}
 	if d := m.Disk; d.TotalBytes != 0 {
-		out.Disk = &api.Disk{TotalBytes: d.TotalBytes, FreeBytes: d.FreeBytes, ReserveBytes: d.ReserveBytes, Full: d.Full, Exhausted: d.Exhausted, NeedBytes: d.NeedBytes()}
+		out.Disk = &api.Disk{
+			TotalBytes: d.TotalBytes, FreeBytes: d.FreeBytes, ReserveBytes: d.ReserveBytes, Full: d.Full, Exhausted: d.Exhausted,
+			NeedBytes: d.NeedBytes(), Freeing: m.Freeing,
+		}
 	}
 	return out
 }
