@@ -119,8 +119,13 @@ func repairs() []Remedy {
 			find: keptData,
 		},
 		{
+			Code: "freeing_space", Kind: Wait, Symptom: "A disk is full, and the leader is freeing the space of deleted data.", Within: 5 * time.Minute,
+			Action: "Deleted data is being removed, which may help {member}", Lead: "To wait for it:", Command: waitForHealth,
+			find: func(s *situation) *found { return when(len(s.members(freesSpace)) > 0, among(s.members(full))) },
+		},
+		{
 			Code: "no_room", Kind: Outside, Symptom: "A disk is full, or has no room for a snapshot.", Example: "SIZE",
-			Action: "Make room on the disk of {member}, which needs {value} free", Lead: "Details:", Command: showMember,
+			Action: "Make room on the disk of {member}, which needs {value} free, or delete data", Lead: "Details:", Command: showMember,
 			find: lackOfRoom,
 		},
 		{

@@ -88,6 +88,21 @@ func TestNext_FullDisk(t *testing.T) {
 	}
 }
 
+// Deleting data cures a full disk, and nothing else is asked for while the leader frees that space.
+func TestNext_FullDiskAndDeletedData(t *testing.T) {
+	s := scenes.Status(scenes.Members(3), 0)
+	scenes.Because(&s, api.HealthDegraded, "disk_full", "us-west", "")
+	scenes.Row(&s, "ap-south").Disk = &api.Disk{Freeing: true} // It is not the source of snapshots.
+	if got := verdict.OfStatus(s).Next; got.Code != "no_room" || !strings.Contains(got.Text, "delete data") {
+		t.Error(got)
+	}
+
+	scenes.Row(&s, *s.Leader).Disk = &api.Disk{Freeing: true}
+	if got := verdict.OfStatus(s).Next; got.Code != "freeing_space" || got.Kind != verdict.Wait {
+		t.Error(got)
+	}
+}
+
 // A member that fails at TLS runs, so it is neither waited for nor given up, whether or not the others have a majority.
 func TestNext_NamesTheCauseOfTLS(t *testing.T) {
 	const cause = "x509: certificate signed by unknown authority"

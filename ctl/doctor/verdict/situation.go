@@ -167,6 +167,11 @@ func full(s *situation, r api.Region) bool {
 	return r.Disk != nil && r.Disk.Full || because(api.ReasonDiskFull)(s, r) || r.Reseed != nil && r.Reseed.NeedBytes > 0
 }
 
+// freesSpace reports whether a member leads and is removing deleted data. The snapshots that it sends are smaller afterwards.
+func freesSpace(_ *situation, r api.Region) bool {
+	return r.IsLeader && r.Disk != nil && r.Disk.Freeing
+}
+
 // restarting reports whether a member went away so recently that it may be back soon, and the cluster can afford to wait.
 func restarting(s *situation, r api.Region) bool {
 	return silent(s, r) && s.absence(r) < restartTime && s.Quorum.Up >= s.Quorum.Needed && !s.Health.Has(api.ReasonNoCopy)
