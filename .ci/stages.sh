@@ -197,7 +197,7 @@ stage_processes() { # The deep form has every soak test of testenv/cluster that 
   else
     cluster_tests -run "$(any_of Soak_{AllKilledAgainAndAgain,AllCopiesOfAShardAreKilled,PartitionOfTheLeader,SplitAndReconcile} \
       Soak_{ReadyForWrites,HealthCheck,MountedSecrets,DiskFullOnTheLeader,FailedSync,FlippedByteInASealedSegment,RestoredOldDisk,RecoverFromOneOfThree} \
-      Soak_{DocumentedRequests,SurfaceForwardedWriteLands,BehindNginx,StarvedMembersRecover})"
+      Soak_{DocumentedRequests,SurfaceForwardedWriteLands,BehindNginx,StarvedMembersRecover,FullMemberRecoversAfterADeletion})"
   fi
 }
 
