@@ -7,6 +7,7 @@ import (
 	"slices"
 	"strings"
 
+	"github.com/tidaldb/tidal/ctl/waits"
 	"github.com/tidaldb/tidal/tui/words"
 )
 
@@ -89,6 +90,8 @@ func (f *Factory) canAsk() bool {
 // ask shows the summary, asks, and returns nil if the answer is a yes, else a *DeclinedError.
 func (f *Factory) ask(ctx context.Context, question string, summary Summary, isYes func(string) bool) error {
 	lines := summary(ctx)
+	resume := waits.Mute(ctx)
+	defer resume()
 	if name := f.Context(); name != "" && !f.detached {
 		lines = append([]string{"context " + name}, lines...)
 	}

@@ -47,6 +47,10 @@ type Factory struct {
 	// Transport is the seam to the network; nil means the real one.
 	Transport http.RoundTripper
 
+	// ReportWaits makes a command that is silent for some seconds say what it waits for. Without it, the notes of a command do not
+	// depend on the speed of the machine.
+	ReportWaits bool
+
 	flags struct {
 		context   string
 		endpoints []string
@@ -152,7 +156,7 @@ func (f *Factory) clientOf(endpoints []string, fromEnv bool, timeout time.Durati
 		UserAgent:   "tidalctl/" + f.Build.Version,
 		Timeout:     timeout,
 		Transport:   f.Transport,
-		Wrap:        f.Traced,
+		Wrap:        f.Observed,
 	})
 	if e, ok := errors.AsType[*client.EndpointError](err); ok {
 		if fromEnv {
@@ -291,6 +295,7 @@ func (f *Factory) forTerminal(line string) string {
 
 // Report prints an error that does not end the command, as Run prints one that does.
 func (f *Factory) Report(err error, impact Impact) {
+	f.noteSpoken()
 	fault := Explain(err, impact)
 	setsKey := func(line string) bool { return strings.HasPrefix(line, envTokenFile) }
 	if name := f.Context(); name != "" && slices.ContainsFunc(fault.Try, setsKey) { // which would be ignored

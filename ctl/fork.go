@@ -7,7 +7,7 @@ import (
 
 // Fork returns a factory for another command line in the same environment, with streams of its own.
 func (f *Factory) Fork(io *iostreams.Streams) *Factory {
-	return &Factory{IO: io, Env: f.Env, Build: f.Build, Transport: f.Transport, trace: f.trace}
+	return &Factory{IO: io, Env: f.Env, Build: f.Build, Transport: f.Transport, ReportWaits: f.ReportWaits, trace: f.trace}
 }
 
 // InContext returns a factory like f for the cluster of another context.

@@ -250,6 +250,9 @@ empty list; remarks, and a health that is not ok, go to stderr.
 Data is written to stdout, everything else to stderr. With -o json and without -v, stderr contains
 nothing but errors, each as one line of JSON with the schema "tidalctl.error/v1".
 
+A command that has waited in silence for five seconds says on stderr what it waits for, such as a
+member that does not respond, and repeats that once a minute. With -o json it does not.
+
 -v writes a line to stderr for each request to a member: the method, the URL, the status, the time
 until the response began, and the id of the request. It shows no other header, and no body.
 

@@ -56,9 +56,15 @@ func execute(ctx context.Context, f *Factory, verbs Verbs, args []string) (impac
 	}
 	// Where a panic ends the command, ExecuteC does not return it; so its impact is kept before.
 	check := root.PersistentPreRunE
+	stopReporting := func() {}
+	defer func() { stopReporting() }()
 	root.PersistentPreRunE = func(cmd *cobra.Command, args []string) error {
 		impact, _ = ImpactOf(cmd)
-		return check(cmd, args)
+		if err := check(cmd, args); err != nil {
+			return err
+		}
+		stopReporting = f.reportWaits(cmd)
+		return nil
 	}
 	cmd, err := root.ExecuteContextC(ctx)
 	if i, ok := ImpactOf(cmd); ok {

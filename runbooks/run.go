@@ -6,11 +6,13 @@ import (
 	"errors"
 	"fmt"
 	"slices"
+	"strconv"
 	"strings"
 	"time"
 
 	"github.com/tidaldb/tidal/ctl"
 	"github.com/tidaldb/tidal/ctl/client"
+	"github.com/tidaldb/tidal/ctl/waits"
 	"github.com/tidaldb/tidal/daemon/api"
 )
 
@@ -358,6 +360,9 @@ func (r *Run) try(ctx context.Context, s Step) Result {
 	start := time.Now()
 	limited, cancel := context.WithTimeout(ctx, s.Within)
 	defer cancel()
+	end := waits.Begin(ctx, "the step "+strconv.Quote(s.Name))
+	defer end()
+
 	s, err := r.late(limited, s)
 	if err == nil {
 		err = context.Cause(ctx)

@@ -30,7 +30,8 @@ func run() int {
 		signal.Stop(signals) // a second one ends the process at once
 		cancel(&ctl.InterruptedError{Signal: s})
 	}()
-	return ctl.Run(ctx, &ctl.Factory{IO: iostreams.System(), Env: getenv, Build: buildinfo.Read(version)}, verbs.All, os.Args[1:])
+	f := &ctl.Factory{IO: iostreams.System(), Env: getenv, Build: buildinfo.Read(version), ReportWaits: true}
+	return ctl.Run(ctx, f, verbs.All, os.Args[1:])
 }
 
 // getenv is os.Getenv, except that HOME and LANG fall back to what the system has, because Windows sets neither.

@@ -13,6 +13,7 @@ import (
 	"github.com/tidaldb/tidal/ctl/output"
 	"github.com/tidaldb/tidal/ctl/verbs/kit"
 	"github.com/tidaldb/tidal/ctl/verbs/kit/stores"
+	"github.com/tidaldb/tidal/ctl/waits"
 	"github.com/tidaldb/tidal/daemon/backup"
 	"github.com/tidaldb/tidal/tui/words"
 )
@@ -70,7 +71,11 @@ func (o *backupOptions) run(notDone string, do func(context.Context, *backupOpti
 		o.Store, o.ID = args[0], strings.Join(args[1:], "")
 		ctx, cancel := o.f.Within(cmd.Context(), 0)
 		defer cancel()
+
+		// A store in a directory sends no requests that would be reported, and its file system can hang.
+		end := waits.Begin(ctx, "the backup store "+o.Store)
 		d, err := do(ctx, o)
+		end()
 		if err != nil {
 			return ctl.Failed(notDone, err)
 		}

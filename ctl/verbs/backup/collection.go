@@ -175,7 +175,7 @@ func (r *collectionRestore) open(ctx context.Context) (job *transfer.Restore, st
 	if err != nil {
 		return nil, nil, r.startError(ctx, err)
 	}
-	c, err := client.New(client.Options{Endpoints: []string{member.Endpoint}, Token: r.data.Key, Wrap: r.f.Traced})
+	c, err := client.New(client.Options{Endpoints: []string{member.Endpoint}, Token: r.data.Key, Wrap: r.f.Observed})
 	if err == nil {
 		r.f.Note("counting the rows of " + words.Quote(r.collection))
 		source := &transfer.Cluster{Client: c, Patience: r.f.Timeout(0)}

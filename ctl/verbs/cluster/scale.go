@@ -14,6 +14,7 @@ import (
 	"github.com/tidaldb/tidal/ctl/client"
 	"github.com/tidaldb/tidal/ctl/output"
 	"github.com/tidaldb/tidal/ctl/verbs/kit"
+	"github.com/tidaldb/tidal/ctl/waits"
 	"github.com/tidaldb/tidal/daemon/api"
 	"github.com/tidaldb/tidal/runbooks"
 	"github.com/tidaldb/tidal/tui/words"
@@ -166,6 +167,8 @@ func (o *scaleOptions) patience() time.Duration {
 func resolve(ctx context.Context, lookup func(context.Context, string) ([]string, error), host string, patience time.Duration) error {
 	ctx, cancel := context.WithTimeout(ctx, patience)
 	defer cancel()
+	end := waits.Begin(ctx, "the address of "+host)
+	defer end()
 
 	for {
 		_, err := lookup(ctx, host)

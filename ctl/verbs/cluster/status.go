@@ -21,6 +21,7 @@ import (
 	"github.com/tidaldb/tidal/ctl/output"
 	"github.com/tidaldb/tidal/ctl/verbs/kit"
 	"github.com/tidaldb/tidal/ctl/verbs/kit/stores"
+	"github.com/tidaldb/tidal/ctl/waits"
 	"github.com/tidaldb/tidal/daemon/api"
 	"github.com/tidaldb/tidal/tui/words"
 )
@@ -130,6 +131,10 @@ func watchStatus(ctx context.Context, f *kit.Factory, every time.Duration) error
 	out := f.Printer()
 	out.Compact = true
 	redraw := f.IO.OutTTY && (out.Format.Name == output.Table || out.Format.Name == output.Wide)
+	if redraw { // The screen shows why there is no status, and a line on Err would garble it.
+		resume := waits.Mute(ctx)
+		defer resume()
+	}
 	var last []byte
 	var retry client.Retrier
 	store := stores.Read(ctx, f.Backups())

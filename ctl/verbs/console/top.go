@@ -21,6 +21,7 @@ import (
 	"github.com/tidaldb/tidal/ctl/output"
 	"github.com/tidaldb/tidal/ctl/verbs/kit"
 	"github.com/tidaldb/tidal/ctl/verbs/kit/stores"
+	"github.com/tidaldb/tidal/ctl/waits"
 	"github.com/tidaldb/tidal/tui"
 	"github.com/tidaldb/tidal/tui/theme"
 	"github.com/tidaldb/tidal/tui/view"
@@ -229,6 +230,9 @@ func fullScreen(ctx context.Context, show func(context.Context) error) error {
 	// A screen runs for days on a heap of a few megabytes, and collecting it was half of what it cost.
 	// It is collected a quarter as often, for 10 MiB more.
 	defer debug.SetGCPercent(debug.SetGCPercent(400))
+	// The screen shows itself which members do not respond, and a line on Err would garble it.
+	resume := waits.Mute(ctx)
+	defer resume()
 	err := show(ctx)
 	if p, ok := errors.AsType[*tui.PanicError](err); ok {
 		panic(p) // on the right goroutine, and with the terminal as it was

@@ -15,6 +15,7 @@ import (
 	"github.com/tidaldb/tidal/ctl/client"
 	"github.com/tidaldb/tidal/ctl/setup/bundle"
 	"github.com/tidaldb/tidal/ctl/verbs/kit"
+	"github.com/tidaldb/tidal/ctl/waits"
 	"github.com/tidaldb/tidal/daemon/api"
 	"github.com/tidaldb/tidal/tui/words"
 )
@@ -48,6 +49,8 @@ func (o *startOptions) chooseService(ctx context.Context, l *launch) error {
 }
 
 func systemctl(ctx context.Context, args ...string) error {
+	end := waits.Begin(ctx, "systemctl "+strings.Join(args, " "))
+	defer end()
 	out, err := exec.CommandContext(ctx, "systemctl", args...).CombinedOutput()
 	if err != nil {
 		return fmt.Errorf("systemctl %s: %w: %s", strings.Join(args, " "), err, strings.TrimSpace(string(out)))

@@ -6,7 +6,6 @@ import (
 	"encoding/json"
 	"errors"
 	"fmt"
-	"sync"
 	"time"
 
 	"github.com/spf13/cobra"
@@ -14,6 +13,7 @@ import (
 	"github.com/tidaldb/tidal/ctl"
 	"github.com/tidaldb/tidal/ctl/client"
 	"github.com/tidaldb/tidal/ctl/output"
+	"github.com/tidaldb/tidal/ctl/waits"
 	"github.com/tidaldb/tidal/daemon/api"
 )
 
@@ -223,11 +223,10 @@ func (c Change[T]) begin(ctx, deadline context.Context, members Cluster) (api.Op
 	return op, source, nil
 }
 
-// ask sends the request and waits for the response. Meanwhile it notes that it is waiting.
+// ask sends the request and waits for the response.
 func (c Change[T]) ask(ctx, deadline context.Context, members Cluster) (T, client.Source, error) {
-	quiet := c.noteSilence(ctx, members)
-	done, source, err := c.Do(deadline)
-	quiet()
+	remark := func(ctx context.Context) string { return c.remark(ctx, members) }
+	done, source, err := c.Do(waits.WithRemark(deadline, remark))
 	lost, ok := errors.AsType[*client.LostError](err)
 	switch {
 	case !ok:
@@ -241,36 +240,13 @@ func (c Change[T]) ask(ctx, deadline context.Context, members Cluster) (T, clien
 	return c.lookUp(ctx, deadline, members, lost)
 }
 
-// silentFor is how long a response may take before the notes say that it is missing, and between two such notes.
-const silentFor = 5 * time.Second
-
-// noteSilence writes a note at intervals while a response is missing, until quiet is called. The health can be the reason.
-func (c Change[T]) noteSilence(ctx context.Context, members Cluster) (quiet func()) {
-	start := time.Now()
-	ctx, stop := context.WithCancel(ctx)
-	var noting sync.WaitGroup
-	noting.Go(func() {
-		again := time.NewTicker(silentFor)
-		defer again.Stop()
-		for {
-			select {
-			case <-ctx.Done():
-				return
-			case <-again.C:
-				note := fmt.Sprintf("no response after %s of at most %s; operation %s", time.Since(start).Round(time.Second), c.Timeout, c.Operation)
-				if s := ReadHealth(ctx, members); s != nil {
-					note += "; " + HealthLine(*s)
-				}
-				if ctx.Err() == nil {
-					c.Note(note)
-				}
-			}
-		}
-	})
-	return func() {
-		stop()
-		noting.Wait()
+// remark returns what a line about a missing response adds. The health can be the reason.
+func (c Change[T]) remark(ctx context.Context, members Cluster) string {
+	remark := fmt.Sprintf("operation %s, for at most %s", c.Operation, c.Timeout.Round(time.Second))
+	if s := ReadHealth(ctx, members); s != nil {
+		remark += "; " + HealthLine(*s)
 	}
+	return remark
 }
 
 // lookUp determines the outcome of a change whose response was lost: from the operation or, if the member that ran it

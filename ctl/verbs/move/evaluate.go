@@ -97,7 +97,7 @@ func (e *evaluation) run(ctx context.Context, path string) error {
 	}
 
 	r := &importRun{tableImport: &e.tableImport, f: e.f}
-	r.in, err = openTableInput(e.f, path)
+	r.in, err = openTableInput(ctx, e.f, path)
 	if err != nil {
 		return err
 	}

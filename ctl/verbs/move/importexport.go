@@ -11,6 +11,7 @@ import (
 	"github.com/tidaldb/tidal/ctl"
 	"github.com/tidaldb/tidal/ctl/transfer"
 	"github.com/tidaldb/tidal/ctl/verbs/kit"
+	"github.com/tidaldb/tidal/ctl/waits"
 	"github.com/tidaldb/tidal/daemon/api"
 	"github.com/tidaldb/tidal/tui/words"
 )
@@ -91,6 +92,9 @@ func openTwice(ctx context.Context, f *kit.Factory, path string) (io.ReadSeekClo
 		}
 		defer func() { _ = file.Close() }()
 		from = file
+	}
+	if path != "-" || !f.IO.InTTY { // A user who types needs no reminder.
+		from = waits.Reader(ctx, from, moreInput)
 	}
 	spool, err := transfer.NewSpool()
 	if err != nil {

@@ -10,6 +10,7 @@ import (
 	"github.com/tidaldb/tidal/ctl"
 	"github.com/tidaldb/tidal/ctl/load"
 	"github.com/tidaldb/tidal/ctl/verbs/kit"
+	"github.com/tidaldb/tidal/ctl/waits"
 )
 
 // tableInput is the file of an import. It is read more than once.
@@ -22,8 +23,11 @@ type tableInput struct {
 	spool  *os.File       // the copy of a stream that is read twice
 }
 
+// moreInput is what a command waits for while the writer of a pipe sends nothing.
+const moreInput = "more input from the pipe"
+
 // openTableInput opens a path, or standard input for "-".
-func openTableInput(f *kit.Factory, path string) (*tableInput, error) {
+func openTableInput(ctx context.Context, f *kit.Factory, path string) (*tableInput, error) {
 	in, source := &tableInput{name: "standard input", size: -1}, f.IO.In
 	if path != "-" {
 		file, err := os.Open(path)
@@ -40,6 +44,10 @@ func openTableInput(f *kit.Factory, path string) (*tableInput, error) {
 	} else if f.IO.InTTY {
 		f.Note("reading from the terminal; end with Ctrl-D")
 	}
+	if path != "-" || !f.IO.InTTY { // A user who types needs no reminder.
+		source = waits.Reader(ctx, source, moreInput)
+	}
+
 	// A read of standard input cannot be interrupted, but a read of a pipe can.
 	r, w := io.Pipe()
 	in.stream = r

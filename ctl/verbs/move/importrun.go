@@ -6,6 +6,7 @@ import (
 	"encoding/json"
 	"errors"
 	"fmt"
+	"io"
 	"path/filepath"
 	"slices"
 	"strings"
@@ -60,7 +61,7 @@ func (t *tableImport) run(ctx context.Context, f *kit.Factory, path string) (err
 		return err
 	}
 	r.collection = client.NewCollection[json.RawMessage](r.client, t.choices.Collection).Linearizable()
-	r.in, err = openTableInput(f, path)
+	r.in, err = openTableInput(ctx, f, path)
 	if err != nil {
 		return err
 	}
@@ -78,7 +79,7 @@ func (t *tableImport) run(ctx context.Context, f *kit.Factory, path string) (err
 	}
 	preview := r.answer.preview()
 	summary := ctl.Lines(preview...)
-	if f.IO.Notes == f.IO.Err { // The preview is also shown with --yes, unless notes are discarded.
+	if f.IO.Notes != io.Discard { // The preview is also shown with --yes, unless notes are discarded.
 		for _, line := range preview {
 			f.Note(line)
 		}

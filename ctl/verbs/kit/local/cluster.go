@@ -14,6 +14,7 @@ import (
 	"time"
 
 	"github.com/tidaldb/tidal/ctl"
+	"github.com/tidaldb/tidal/ctl/waits"
 	"github.com/tidaldb/tidal/daemon/api"
 	"github.com/tidaldb/tidal/runbooks"
 	"github.com/tidaldb/tidal/runbooks/faults"
@@ -153,6 +154,9 @@ func (c *Cluster) startVoters(ctx context.Context, spec Spec, flags []string) er
 			return err
 		}
 	}
+
+	end := waits.Begin(ctx, membersStarting)
+	defer end()
 
 	// One member that has ended can keep all others from becoming ready.
 	ended := func(m *clusterMember) bool { return !m.runs() }

@@ -22,8 +22,12 @@ import (
 	"time"
 
 	"github.com/tidaldb/tidal/ctl"
+	"github.com/tidaldb/tidal/ctl/waits"
 	"github.com/tidaldb/tidal/daemon/api"
 )
+
+// membersStarting is what a command waits for until its own cluster is ready.
+const membersStarting = "the temporary members on this machine to start"
 
 // Start starts `tidald dev` on free ports, with nodes members and more flags, and returns its members once they are
 // ready. within bounds that. stop ends it.
@@ -75,6 +79,8 @@ func start(ctx context.Context, env []string, files []*os.File, nodes int, withi
 		_ = cmd.Process.Signal(syscall.SIGTERM) // it has ended if this fails
 		<-ended
 	}
+	end := waits.Begin(ctx, membersStarting)
+	defer end()
 	limit := time.NewTimer(within)
 	defer limit.Stop()
 	select {

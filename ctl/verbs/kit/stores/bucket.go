@@ -12,6 +12,7 @@ import (
 	"github.com/zeebo/blake3"
 
 	"github.com/tidaldb/tidal/ctl/client/resume"
+	"github.com/tidaldb/tidal/ctl/waits"
 	"github.com/tidaldb/tidal/daemon/backup"
 	"github.com/tidaldb/tidal/daemon/backup/s3"
 )
@@ -23,7 +24,7 @@ type bucket struct{ *s3.Store }
 func openBucket(place string) (backup.Store, error) {
 	s, err := s3.OpenThrough(place, func(t *http.Transport) http.RoundTripper {
 		t.ResponseHeaderTimeout = 0
-		return resume.Transport{Next: t}
+		return waits.TransportTo("the backup store "+place, resume.Transport{Next: t})
 	})
 	if err != nil {
 		return nil, err

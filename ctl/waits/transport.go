@@ -1,0 +1,133 @@
+package waits
+
+import (
+	"bytes"
+	"context"
+	"encoding/json"
+	"errors"
+	"io"
+	"net/http"
+	"strings"
+	"time"
+
+	"github.com/tidaldb/tidal/daemon/api"
+)
+
+const (
+	// heartbeatEvery is how long a member sends nothing on a stream without events.
+	heartbeatEvery = 5 * time.Second
+	// maxProblemBytes bounds what is read of a refusal to find its reason.
+	maxProblemBytes = 16 << 10
+)
+
+// Transport returns next for requests to members. Three things count as a wait: a request without a response, a response that stalls,
+// and a request that keeps failing while the command repeats it.
+func Transport(next http.RoundTripper) http.RoundTripper {
+	return transport{next: next, describe: describeMemberRequest}
+}
+
+// TransportTo is Transport for another service, which all its waits name, as in "the backup store".
+func TransportTo(service string, next http.RoundTripper) http.RoundTripper {
+	return transport{next: next, describe: func(*http.Request) string { return service }}
+}
+
+// describeMemberRequest completes "waiting for". It leaves out the query, which can be long and can contain the data of users.
+func describeMemberRequest(req *http.Request) string {
+	const snapshots = "/cluster/snapshot"
+	host, path := req.URL.Host, req.URL.Path
+	switch {
+	case strings.HasSuffix(path, snapshots) && !strings.HasPrefix(req.URL.Query().Get("of"), "log"):
+		return host + " to make a snapshot"
+	case strings.Contains(path, snapshots+"/"):
+		return host + " to send a file of its snapshot"
+	}
+	return host + " to serve " + req.Method + " " + path
+}
+
+type transport struct {
+	next     http.RoundTripper
+	describe func(*http.Request) string
+}
+
+// RoundTrip implements http.RoundTripper.
+func (t transport) RoundTrip(req *http.Request) (*http.Response, error) {
+	ctx := req.Context()
+	r := reporterOf(ctx)
+	if r == nil {
+		return t.next.RoundTrip(req)
+	}
+
+	what := t.describe(req)
+	end := Begin(ctx, what)
+	defer end()
+	resp, err := t.next.RoundTrip(req)
+
+	// A retry may go to another member, so the host is not part of the key.
+	key := req.Method + " " + req.URL.Path
+	switch {
+	case errors.Is(ctx.Err(), context.Canceled): // A hedged request that has lost says nothing about the member.
+	case err != nil:
+		r.failed(key, newWait(ctx, what+": "+err.Error()), 0)
+	case resp.StatusCode == http.StatusTooManyRequests || resp.StatusCode >= http.StatusInternalServerError:
+		reason, retryAfter := peekRefusal(resp)
+		r.failed(key, newWait(ctx, what+": "+reason), retryAfter)
+	default:
+		r.served(key)
+	}
+	if err != nil {
+		return nil, err
+	}
+
+	body := reader{ctx: ctx, from: resp.Body, what: what}
+	if strings.HasPrefix(resp.Header.Get("Content-Type"), api.NDJSONType) {
+		body.normal = heartbeatEvery
+	}
+	resp.Body = readCloser{body, resp.Body}
+	return resp, nil
+}
+
+type readCloser struct {
+	io.Reader
+	io.Closer
+}
+
+// peekRefusal returns why a request was refused, and the pause that the member asks for. It leaves the body to be read again.
+func peekRefusal(resp *http.Response) (reason string, retryAfter time.Duration) {
+	if !strings.HasPrefix(resp.Header.Get("Content-Type"), api.ProblemType) {
+		return resp.Status, 0
+	}
+
+	start, err := io.ReadAll(io.LimitReader(resp.Body, maxProblemBytes))
+	resp.Body = readCloser{io.MultiReader(bytes.NewReader(start), resp.Body), resp.Body}
+	var problem api.Problem
+	if err != nil || json.Unmarshal(start, &problem) != nil || problem.Detail == "" {
+		return resp.Status, 0
+	}
+	return problem.Detail, time.Duration(problem.RetryAfterMS) * time.Millisecond
+}
+
+// retry is a request whose attempts have all failed. The transport cannot see whether the command tries again, so it assumes that
+// until expires.
+type retry struct {
+	*wait   // began with the first failure, and has the reason of the last one
+	expires time.Time
+}
+
+// failed records the failure of a request. A single failure expires before it would be reported, unless the member has asked for a
+// long pause.
+func (r *Reporter) failed(key string, w *wait, retryAfter time.Duration) {
+	r.mu.Lock()
+	defer r.mu.Unlock()
+	now := w.since
+	if earlier, ok := r.retries[key]; ok && now.Before(earlier.expires) {
+		w.since = earlier.since
+	}
+	r.retries[key] = retry{wait: w, expires: now.Add(max(reportAfter, retryAfter+checkEvery))}
+}
+
+// served records that a request has not failed.
+func (r *Reporter) served(key string) {
+	r.mu.Lock()
+	defer r.mu.Unlock()
+	delete(r.retries, key)
+}
