@@ -8,7 +8,6 @@ import (
 	"os/exec"
 	"path/filepath"
 	"slices"
-	"strings"
 	"testing"
 
 	"github.com/tidaldb/tidal/daemon/api"
@@ -107,13 +106,7 @@ func TestBackup_LacksUsersWhoseErasureWasPutOff(t *testing.T) {
 		return paths
 	}
 
-	for n := range 400 { // With 12 MB, an erasure waits for over a minute.
-		var filler strings.Builder
-		for filler.Len() < 30_000 {
-			filler.WriteString(rand.Text())
-		}
-		c.insist("POST", "/items", fmt.Sprintf(`{"id":"f%d","filler":%q}`, n, filler.String()))
-	}
+	c.storeFillers("default", 400) // With 12 MB, an erasure waits for over a minute.
 	c.insist("PUT", "/collections/parts", `{"sharded":true}`)
 
 	for _, restart := range []bool{false, true} {
