@@ -250,7 +250,10 @@ stage_docker() { # Without an engine, the stage "containers" runs the same scrip
   tidalctl drill run --yes -- deploy/container/move.sh tidal-2
 }
 
-stage_upgrades() { cluster_tests -run Soak_Upgrade; }
+stage_upgrades() { # The short form upgrades clusters of the first and the latest release, and opens the stored data of all.
+  release_programs
+  soak -run Soak_Upgrade ./testenv/cluster -middle-releases="$(by_form false true)"
+}
 
 stage_compatibility() {
   release_programs

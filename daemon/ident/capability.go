@@ -82,7 +82,7 @@ const CapChanges Capabilities = 1 << 18
 const CapLasting Capabilities = 1 << 19
 
 // Supported is what this binary understands.
-const Supported = release030 | CapApplied | CapChanges | CapLasting
+const Supported = release040
 
 // Eager are the capabilities that the leader activates as soon as every member supports them, because no request asks
 // for them. From then on no older binary can take part.
@@ -94,6 +94,7 @@ const (
 	release010 = CapBase | CapSearch | CapEvents | CapShards | CapInteractions | CapBulk
 	release020 = release010 | CapConsumers | CapErasure | CapReset | CapFence | CapCopies | CapFinding | CapManage | CapNonVoters
 	release030 = release020 | CapNotes | CapCatalog
+	release040 = release030 | CapApplied | CapChanges | CapLasting
 )
 
 // Withheld returns the capabilities that a log must not use if members are to return to the release that they came from. That
@@ -105,10 +106,12 @@ func Withheld(active Capabilities) Capabilities {
 		return Supported &^ release010 &^ CapFence
 	case active != 0 && release020.Has(active):
 		return Supported &^ release020
-	case release030.Has(active):
+	case active != 0 && release030.Has(active):
 		return Supported &^ release030
+	case release040.Has(active):
+		return Supported &^ release040
 	}
-	return (CapChanges | CapLasting) &^ active
+	return 0
 }
 
 // Has reports whether c holds every bit of want.

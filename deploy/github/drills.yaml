@@ -18,7 +18,7 @@ permissions:
 concurrency: tidal-drills # Two drills at once could cost a cluster its majority.
 
 env:
-  TIDAL_VERSION: 0.3.0 # the first version that runs drills from files
+  TIDAL_VERSION: 0.4.0 # 0.3.0 is the first version that runs drills from files
 
 jobs:
   drills:

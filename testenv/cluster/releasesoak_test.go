@@ -5,6 +5,7 @@ package cluster
 import (
 	"encoding/json"
 	"errors"
+	"flag"
 	"fmt"
 	"maps"
 	"net/http"
@@ -19,9 +20,16 @@ import (
 	"github.com/tidaldb/tidal/testenv/compat"
 )
 
+var middleReleases = flag.Bool("middle-releases", true, "also upgrade clusters of the releases between the first and the latest")
+
 // forEachRelease runs a test for each release from which a cluster can be upgraded member by member.
 func forEachRelease(t *testing.T, test func(t *testing.T, release string)) {
-	for _, release := range []string{compat.Release010, compat.Release020, compat.Release030} {
+	releases := []string{compat.Release010, compat.Release020, compat.Release030, compat.Release040}
+	if !*middleReleases {
+		releases = []string{compat.Release010, compat.Latest}
+	}
+
+	for _, release := range releases {
 		t.Run(release, func(t *testing.T) { test(t, release) })
 	}
 }

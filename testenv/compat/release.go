@@ -14,8 +14,9 @@ const (
 	Release010 = "29bf1a5"
 	Release020 = "51ffe8d4"
 	Release030 = "40c2b654"
+	Release040 = "67a8da56"
 
-	Latest = Release030
+	Latest = Release040
 )
 
 // Source returns a directory with the files of a commit. The directory is in the user's cache and keeps its path, because Go's

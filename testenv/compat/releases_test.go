@@ -61,4 +61,5 @@ var releases = []release{
 		},
 	},
 	{commit: Release030, phase: "catalog", offered: offered},
+	{commit: Release040, phase: "lasting", offered: offered},
 }
