@@ -2,11 +2,13 @@ package transfer
 
 import (
 	"context"
+	"encoding/hex"
 	"regexp"
 	"slices"
 
 	"github.com/tidaldb/tidal/ctl/load"
 	"github.com/tidaldb/tidal/daemon/api"
+	"github.com/tidaldb/tidal/daemon/command"
 	"github.com/tidaldb/tidal/daemon/entity"
 )
 
@@ -72,7 +74,14 @@ func confine(fact api.Applied, renamed bool) {
 	if key != nil && key.FirstUsed.IsZero() {
 		key.FirstUsed = key.Expires.Add(-entity.KeyLifetime)
 	}
-	if key != nil && renamed {
+	if key != nil && renamed && !isOfToken(key) {
 		key.Body = "" // It is a hash of records with the former name.
 	}
+}
+
+// isOfToken reports whether key is the receipt of a token's signal. Its body is no hash but a mark, by which the target holds back
+// the receipts of deleted users.
+func isOfToken(key *api.AppliedKey) bool {
+	body, err := hex.DecodeString(key.Body)
+	return err == nil && len(body) == len(command.Key{}.Body) && command.IsOnceBody([16]byte(body))
 }

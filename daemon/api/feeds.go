@@ -20,8 +20,8 @@ const (
 // KindDeleteCollection is a line which says that a collection was deleted with all its data.
 const KindDeleteCollection = "delete_collection"
 
-// KindInteraction is a line which says that a user has interacted with an item, in a snapshot or from a copy. Only a request with
-// include=IncludeInteractions gets such lines.
+// KindInteraction is a line which says that a user has interacted with an item, in a snapshot, from a copy, or by repeating the
+// signal of a token. Only a request with include=IncludeInteractions gets such lines.
 const KindInteraction = "interaction"
 
 // IncludeInteractions is the value of the parameter include that asks for lines of KindInteraction.

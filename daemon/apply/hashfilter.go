@@ -115,9 +115,13 @@ func (f *hashFilter) mayHave(hash [16]byte) bool {
 	return true
 }
 
-// place returns the block of a hash, and its bit in each word of the block. Blocks are in the order of the keys, so that fill writes
-// to memory sequentially.
+// place returns the block of a hash, and its bit in each word of the block. Blocks are roughly in the order of the keys, so that fill
+// writes to memory almost sequentially.
 func (f *hashFilter) place(hash [16]byte) (block *[8]uint64, bits [8]byte) {
 	index := uint64(binary.BigEndian.Uint32(hash[:])) * uint64(len(f.blocks)) >> 32
+
+	// The keys of one sender's signals begin alike, see command.OnceKey, and would saturate a single block.
+	index ^= uint64(hash[14]^hash[15]) % minFilterBlocks
+
 	return &f.blocks[index], [8]byte(hash[8:])
 }

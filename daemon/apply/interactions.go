@@ -233,6 +233,9 @@ func (w *writer) deleteUser(d command.DeleteUser) (done, error) {
 	if err := w.buryUser(c, d); err != nil {
 		return done{}, err
 	}
+	if err := w.forgetCounted(c, d.User); err != nil {
+		return done{}, err
+	}
 	if c.Sharded {
 		return done{}, nil
 	}

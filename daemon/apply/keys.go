@@ -65,6 +65,8 @@ func (w *writer) nextRecord(n int, records *command.Records) (done, error) {
 		return w.record(records)
 	case key == command.CopiedKey(key.Hash):
 		return w.copiedRecord(key.Hash, records)
+	case w.m.countsOnce(key.Body) && records.Kind() == command.RecordSignal:
+		return w.onceRecord(key, records)
 	default:
 		return w.keyedRecord(key, records)
 	}
@@ -79,6 +81,9 @@ func (w *writer) copiedRecord(hash [16]byte, records *command.Records) (done, er
 	}
 	if c := w.collectionOf(*records); stored != nil && c != nil {
 		if scope, ok := stored.ScopeOf(c.ID); ok && !scope.Carried {
+			if w.m.countsOnce(stored.Body) {
+				return w.recordUncounted(records)
+			}
 			w.count(1, false)
 			return done{}, nil
 		}
@@ -213,6 +218,10 @@ func (w *writer) adoptKey(c *entity.Collection, key command.UsedKey) (done, erro
 	stored, err := w.find(key.Hash)
 	if err != nil {
 		return done{}, err
+	}
+
+	if stored == nil && w.m.mayBeOfDeletedUser(&key.Receipt) {
+		return done{void: true}, nil
 	}
 
 	r := key.Receipt

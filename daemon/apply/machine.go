@@ -346,6 +346,8 @@ type txn struct {
 	void    entity.Void
 	// voidUsers has the signals of the current entry that count without their users, see entity.VoidUser.
 	voidUsers entity.Void
+	// voidCounts has the signals of the current entry that only reach the histories of their users, see entity.VoidCount.
+	voidCounts entity.Void
 	// paused reports that no write was made in the quietMillis before the current entry.
 	paused bool
 

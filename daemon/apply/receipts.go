@@ -19,7 +19,8 @@ type receiptID struct {
 type receipt struct {
 	period uint32
 	entity.Receipt
-	was state.Sum // of the pair in the store; zero: there is none
+	was     state.Sum // of the pair in the store; zero: there is none
+	deleted bool      // by the batch
 }
 
 // Keys counts the stored receipts of idempotency keys: those that a write with the stamp now would keep, and those that it would delete.
@@ -76,6 +77,9 @@ func (t *txn) findIn(id receiptID, count uint64) (*receipt, error) {
 		return nil, nil
 	}
 	if r, ok := t.receipts.get(id); ok {
+		if r.deleted {
+			return nil, nil
+		}
 		return r, nil
 	}
 
@@ -83,9 +87,13 @@ func (t *txn) findIn(id receiptID, count uint64) (*receipt, error) {
 	if !ok || err != nil {
 		return nil, err
 	}
+	return t.decodeReceipt(id, record)
+}
 
+// decodeReceipt returns the receipt that the store has as record.
+func (t *txn) decodeReceipt(id receiptID, record []byte) (r *receipt, err error) {
 	t.key = entity.AppendReceiptKey(t.key[:0], id.period, id.hash)
-	r := &receipt{period: id.period, was: t.pair(t.key, record)}
+	r = &receipt{period: id.period, was: t.pair(t.key, record)}
 	r.Receipt, err = entity.DecodeReceipt(record)
 	if err != nil {
 		return nil, err
@@ -101,16 +109,31 @@ func (t *txn) putReceipt(id receiptID, r entity.Receipt, found *receipt) {
 	}
 
 	next := &receipt{period: id.period, Receipt: r}
-	switch {
-	case found != nil && found.period == id.period:
+	replaces := found != nil && found.period == id.period
+	if replaces {
 		next.was = found.was
-	case id.period == t.m.receipts.Period:
-		t.m.receipts.Now++
-	default:
-		t.m.receipts.Earlier++
 	}
+	if !replaces || found.deleted {
+		*t.countOf(id.period)++
+	}
+
 	t.counted = true
 	t.receipts.set(id, next)
+}
+
+// deleteReceipt deletes found, which is the present receipt under id.
+func (t *txn) deleteReceipt(id receiptID, found *receipt) {
+	*t.countOf(id.period)--
+	t.counted = true
+	t.receipts.set(id, &receipt{period: id.period, was: found.was, deleted: true})
+}
+
+// countOf returns the counter of the receipts of the current period or of the one before.
+func (t *txn) countOf(period uint32) *uint64 {
+	if period == t.m.receipts.Period {
+		return &t.m.receipts.Now
+	}
+	return &t.m.receipts.Earlier
 }
 
 // commitReceipts writes the new receipts and deletes those of past periods as a range.
@@ -129,6 +152,10 @@ func (t *txn) commitReceipts() error {
 		t.key = entity.AppendReceiptKey(t.key[:0], p.key.period, p.key.hash)
 		if p.value.was != (state.Sum{}) {
 			t.batch.Delete(entity.NoteKey(t.key))
+		}
+		if p.value.deleted {
+			t.delete(t.key, p.value.was)
+			continue
 		}
 		p.value.Refused = slices.Clone(p.value.Refused) // the outcome keeps its details
 		t.moveToNote(t.key, p.value.Details())

@@ -53,6 +53,7 @@ type Effect struct {
 	record command.Records // at the record, which was not read yet
 
 	anonymous bool // the record is a signal that counts without its user
+	uncounted bool // the record is a signal that only reaches the history of its user
 }
 
 // place returns the position of the record in the log.
@@ -97,6 +98,7 @@ func Effects(e *pb.Entry, void entity.Void, schemas Schemas, each func(slot int,
 			}
 			x.record = records
 			x.anonymous = void.Has(entity.VoidUser(x.seq - 1))
+			x.uncounted = void.Has(entity.VoidCount(x.seq - 1))
 			each(slot, x)
 		}
 	}
@@ -146,7 +148,7 @@ func (c *Copy) Apply(effects []Effect, schemas Schemas, at ident.EntryID) error 
 				}
 				continue
 			}
-			w := writer{txn: t, id: x.id, stamp: x.stamp, seq: x.seq}
+			w := writer{txn: t, id: x.id, stamp: x.stamp, seq: x.seq, uncounted: x.uncounted}
 			if err := w.effect(x.record, x.anonymous); err != nil {
 				return fmt.Errorf("apply record %d of entry %s: %w", x.seq-1, x.id, err)
 			}

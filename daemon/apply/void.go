@@ -42,6 +42,7 @@ func (t *txn) count(n uint64, effect bool) {
 // putVoid writes which changes of an entry had no effect. An entry without such changes needs no record.
 func (t *txn) putVoid(index uint64) {
 	t.void = append(t.void, t.voidUsers...)
+	t.void = append(t.void, t.voidCounts...)
 	if len(t.void) == 0 {
 		return
 	}

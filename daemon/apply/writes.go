@@ -27,6 +27,8 @@ type writer struct {
 	// replaying is the receipt of the current write or record if that is applied once more, because one of its collections was
 	// restored or created since. Otherwise it is nil.
 	replaying *entity.Receipt
+	// uncounted reports that the current record is a signal which the totals have already. It only reaches the history of its user.
+	uncounted bool
 }
 
 // writes applies the writes of a decoded entry.
@@ -34,6 +36,7 @@ func (t *txn) writes(entry command.Entry, id ident.EntryID) ([]command.Outcome, 
 	w := writer{txn: t, id: id, stamp: entry.Stamp}
 	t.turn(entity.PeriodOf(entry.Stamp))
 	t.changes, t.void = 0, t.void[:0]
+	t.voidCounts = nil
 	t.voidUsers = nil
 	t.allowance = t.m.allowance
 	if entry.Index != 0 {
@@ -196,6 +199,13 @@ func (w *writer) signal(s command.Signal) (done, error) {
 		w.voidUsers.Add(entity.VoidUser(w.changes), 1)
 	}
 
+	if w.uncounted {
+		if s.User == "" || c.NoInteractions {
+			return done{void: true}, nil
+		}
+		w.voidCounts.Add(entity.VoidCount(w.changes), 1)
+	}
+
 	w.use(c)
 	if c.Sharded {
 		if s.User != "" && c.InteractionsFrom == 0 && !c.NoInteractions && w.m.features.Has(ident.CapInteractions) {
@@ -224,12 +234,12 @@ func (w *writer) observedAt(s command.Signal) int64 {
 	return at
 }
 
-// observe adds a signal of type typ to the row of its item.
+// observe returns the row of the item of a signal of type typ. It adds the signal to the row, unless that has it already.
 func (w *writer) observe(c *entity.Collection, typ int, s command.Signal) (*cachedRow, error) {
 	at := w.observedAt(s)
 	r, err := w.row(c.ID, s.Item)
-	if err != nil {
-		return nil, err
+	if err != nil || w.uncounted {
+		return r, err
 	}
 	r.row.Observe(typ, s.Milli, c.Mass(typ, s.Milli, at))
 	if w.timed(c) {

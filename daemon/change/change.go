@@ -20,6 +20,7 @@ import (
 type Entry struct {
 	*pb.Entry
 	Void entity.Void
+	Salt entity.Salt // of the cluster, once the entry is applied
 }
 
 // Append appends the changes of e that come after the position after and match all filters. They alias the entry.
@@ -63,17 +64,35 @@ func (w *walker) write(records command.Records, stamp ident.Stamp) {
 		}
 		if w.at.Compare(w.after) > 0 && !w.e.Void.Has(w.at.Record) {
 			c, ok := convert(&records, stamp)
-			if w.e.Void.Has(entity.VoidUser(w.at.Record)) {
-				c.User = ""
-			}
-			if ok && Matches(&c, w.filters...) {
-				line := MakeLine(c, w.at)
-				line.keys = keysOf(&records)
-				w.to = append(w.to, line)
+			if ok {
+				w.add(c, &records)
 			}
 		}
 		w.at.Record++
 	}
+}
+
+// add appends c, which is the current record, with the effects that it has had.
+func (w *walker) add(c api.Change, records *command.Records) {
+	keyed := true
+	switch {
+	case w.e.Void.Has(entity.VoidCount(w.at.Record)):
+		c = interactionOf(c, w.e.Salt)
+		keyed = false
+	case w.e.Void.Has(entity.VoidUser(w.at.Record)):
+		c.User = ""
+		key, _ := records.Key()
+		keyed = !command.IsOnceBody(key.Body) // That key is derived from the user.
+	}
+	if !Matches(&c, w.filters...) {
+		return
+	}
+
+	line := MakeLine(c, w.at)
+	if keyed {
+		line.keys = keysOf(records)
+	}
+	w.to = append(w.to, line)
 }
 
 // keysOf returns the hashes of the idempotency keys of the current record and of its write.

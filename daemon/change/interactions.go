@@ -67,6 +67,14 @@ func interaction(collection, item string, salt entity.Salt, user entity.User, at
 	}
 }
 
+// interactionOf returns the line for a signal that has only reached the history of its user.
+func interactionOf(signal api.Change, salt entity.Salt) api.Change {
+	c := interaction(signal.Collection, signal.Item, salt, salt.User(signal.User), signal.At.UnixMilli())
+	c.TS = signal.At
+	c.Signal = signal.Signal
+	return c
+}
+
 // hashes reports whether c is an interaction of the user with this id.
 func hashes(c *api.Change, user string) bool {
 	salt, err := hex.DecodeString(c.Salt)

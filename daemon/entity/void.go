@@ -44,6 +44,10 @@ func (v Void) Has(n uint64) bool {
 // who was deleted after the signal was made. Such numbers are above those of all records, and need the capability applied.
 func VoidUser(n uint64) uint64 { return 1<<32 + n }
 
+// VoidCount returns the number that stands in a Void for the count of record n. It marks a repeated signal, which reached the history
+// of its user but not the totals. Such numbers are above those of VoidUser, and need the capability once.
+func VoidCount(n uint64) uint64 { return 2<<32 + n }
+
 // The record of the void records of an entry:
 //
 //	| 1 u8 | distance from the end of the range before uvarint, length uvarint | … |

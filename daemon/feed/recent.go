@@ -128,11 +128,15 @@ func (l *log) read(lo uint64, filters ...change.Filter) ([]entry, error) {
 	if err != nil {
 		return nil, err
 	}
+	salt, _, err := apply.Salt(l.view)
+	if err != nil {
+		return nil, err
+	}
 	run := make([]entry, len(entries))
 	for i, e := range entries {
 		run[i].index = e.GetIndex()
 		before := change.Position{History: l.end.History}
-		if run[i].lines, err = change.Append(nil, change.Entry{Entry: e, Void: voids[e.GetIndex()]}, before, filters...); err != nil {
+		if run[i].lines, err = change.Append(nil, change.Entry{Entry: e, Void: voids[e.GetIndex()], Salt: salt}, before, filters...); err != nil {
 			return nil, err
 		}
 		run[i].bytes = lineBytes

@@ -84,16 +84,22 @@ func (r *request) confine(asked *query.SearchRequest, read *data.Read, page *dat
 }
 
 // limitWrites makes d take only what r may write. With the role signal, a page chooses neither how much a signal counts nor when it
-// was, and the signal of a token counts once while its idempotency key is kept.
+// was, and the signal of a token counts once while its receipt is kept.
 func (s *writes) limitWrites(r *request, d *record.Decoder) {
 	d.CheckSignal, d.CheckHardNeg, d.SignalKey = nil, nil, nil
+	d.Sender = nil
 	if r.narrowRole != auth.Signal {
 		return
 	}
 
 	page := pageWrite{request: r, signals: map[command.Signal]bool{}}
 	d.CheckSignal, d.CheckHardNeg = page.checkSignal, page.checkHardNeg
-	if r.scope != nil && s.data.Uses(r.Context(), ident.CapApplied) { // Before that, the keys of pages could use up those of all writers.
+
+	switch {
+	case r.scope == nil:
+	case s.data.Uses(r.Context(), ident.CapOnce):
+		d.Sender = new(page.sender())
+	case s.data.Uses(r.Context(), ident.CapApplied): // Before that, the keys of pages could use up those of all writers.
 		d.SignalKey = page.signalKey
 	}
 }
@@ -147,13 +153,25 @@ func (w *pageWrite) checkHardNeg(h *command.HardNeg, key string) error {
 	return w.checkRecord("hard negative", &h.Collection, &h.User, key)
 }
 
-// signalKey is the same for all tokens of a user. A token without a user stands for one itself, but for its signature, which has
-// several spellings.
+// sender is the same for all tokens of a user. A token without a user stands for one itself.
+func (w *pageWrite) sender() command.SenderPrefix {
+	if w.scope.User == "" {
+		return command.TokenPrefix(w.unsignedToken())
+	}
+	return command.UserPrefix(w.scope.User)
+}
+
+// unsignedToken returns the token without its signature, which has several spellings.
+func (w *pageWrite) unsignedToken() string {
+	_, token, _ := strings.Cut(w.Header.Get("Authorization"), " ")
+	return strings.TrimSpace(token[:strings.LastIndexByte(token, '.')])
+}
+
+// signalKey returns the idempotency key that release 0.4.0 gives a signal. Members must agree on it while that release can take part.
 func (w *pageWrite) signalKey(s command.Signal) [16]byte {
 	sender := "user " + s.User
 	if s.User == "" {
-		_, token, _ := strings.Cut(w.Header.Get("Authorization"), " ")
-		sender = "token " + strings.TrimSpace(token[:strings.LastIndexByte(token, '.')])
+		sender = "token " + w.unsignedToken()
 	}
 	const principal = "a page" // The name of a key has no space.
 	return command.HashKey(principal, fmt.Sprintf("%q %q %q %q", sender, s.Collection, s.Item, s.Type))

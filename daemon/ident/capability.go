@@ -81,12 +81,16 @@ const CapChanges Capabilities = 1 << 18
 // what members ask of shards beyond the feeds and searches of 0.3.0.
 const CapLasting Capabilities = 1 << 19
 
+// CapOnce is that the repeated signal of a token reaches the history of its user, and that the deletion of a user deletes the receipts
+// with which such signals count once.
+const CapOnce Capabilities = 1 << 20
+
 // Supported is what this binary understands.
-const Supported = release040
+const Supported = release040 | CapOnce
 
 // Eager are the capabilities that the leader activates as soon as every member supports them, because no request asks
 // for them. From then on no older binary can take part.
-const Eager = CapSearch | CapInteractions | CapBulk | CapErasure | CapFinding | CapNotes | CapCatalog | CapApplied | CapChanges | CapLasting
+const Eager = CapSearch | CapInteractions | CapBulk | CapErasure | CapFinding | CapNotes | CapCatalog | CapApplied | CapChanges | CapLasting | CapOnce
 
 // What the releases support. A release that adds capabilities is added here, and must have an eager one among them: its
 // activation is what finalizes an upgrade.
@@ -120,7 +124,7 @@ func (c Capabilities) Has(want Capabilities) bool { return c&want == want }
 // capabilityNames has the name of each bit, from the lowest on.
 var capabilityNames = [...]string{
 	"base", "search", "events", "shards", "interactions", "bulk", "consumers", "erasure", "reset", "fence", "copies", "finding", "manage",
-	"non_voters", "notes", "hold", "catalog", "applied", "changes", "lasting",
+	"non_voters", "notes", "hold", "catalog", "applied", "changes", "lasting", "once",
 }
 
 // Names lists the bits that are set, in order of their value; unknown bits as "bit<n>".

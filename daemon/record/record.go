@@ -38,6 +38,9 @@ type Decoder struct {
 	CheckSignal func(s *command.Signal, key string) error
 	// SignalKey returns the hash of an idempotency key for a signal that has none. If it is nil, such a signal gets no key.
 	SignalKey func(s command.Signal) [16]byte
+	// Sender makes each signal without an idempotency key count once for that sender, and takes precedence over SignalKey. It needs
+	// the capability once. If it is nil, the signals have no sender.
+	Sender *command.SenderPrefix
 	// CheckHardNeg is CheckSignal for hard negatives. It may add the user.
 	CheckHardNeg func(h *command.HardNeg, key string) error
 	// MayDeleteCollections lets Change take a line that deletes a collection.
@@ -248,10 +251,14 @@ func (d *Decoder) signal(fields []field) error {
 		s = checked
 	}
 	d.Out.Signal(s)
-	if key == "" && d.SignalKey != nil {
+	switch {
+	case key != "":
+		d.keyLast(key)
+	case d.Sender != nil:
+		d.Out.KeyLastOnce(*d.Sender, s)
+	case d.SignalKey != nil:
 		d.Out.KeyLast(d.SignalKey(s))
 	}
-	d.keyLast(key)
 	return nil
 }
 

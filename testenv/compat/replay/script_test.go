@@ -82,6 +82,9 @@ func writeScript(t *testing.T) []Step {
 	s.activate("lasting", ident.CapLasting)
 	s.retention()
 
+	s.activate("once", ident.CapOnce)
+	s.tokenSignals()
+
 	return s.steps
 }
 
@@ -205,6 +208,30 @@ func (s *script) retention() {
 	s.write("another retention", c, seen)
 	c.Schema.Retention, c.Schema.HalfLife = 0, time.Minute
 	s.write("another half-life keeps the retention", command.Amend{Collection: c, Reweigh: true}, seen)
+}
+
+// tokenSignals repeats the signals of a token, deletes their user, and sends the signals again.
+func (s *script) tokenSignals() {
+	for _, name := range []string{"plain", "parts"} {
+		signal := command.Signal{Collection: name, Item: "i0", Type: "view", User: "visitor", Milli: 1000}
+		key := command.OnceKey(command.UserPrefix(signal.User), signal)
+		once := command.Keyed{Key: key, Record: signal}
+		s.write("the signal of a token in "+name, once)
+		s.write("its repetition in "+name, once)
+
+		earlier := s.now
+		s.write("the deletion of its user in "+name, command.DeleteUser{Collection: name, User: signal.User})
+
+		signal.At = earlier
+		late := command.Keyed{Key: key, Record: signal}
+		s.write("late repetitions in "+name, late, late)
+
+		receipt := entity.Receipt{Body: key.Body, FirstUsed: earlier}
+		fact := command.UsedKey{Period: entity.PeriodOf(ident.MakeStamp(earlier)), Hash: key.Hash, Receipt: receipt}
+		s.write("its restored receipt in "+name, command.Carried{Collection: name, Fact: fact})
+
+		s.write("the return of its user in "+name, once, once)
+	}
 }
 
 // everything adds the records and the refusals that the capabilities so far allow.
