@@ -140,7 +140,7 @@ func dump(t fataler, s *state.Store) string {
 	pairs, items, terms := map[string]string{}, map[string]int{}, map[string][]text.Posting{}
 	it := view.Iter([]byte{0x01}, nil)
 	merging := map[entity.CollectionID]entity.Merging{}
-	columns, err := column.NewSums(view)
+	columns, err := column.NewSums(view, nil)
 	if err != nil {
 		t.Fatalf("dump: %v", err)
 	}

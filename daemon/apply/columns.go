@@ -14,27 +14,14 @@ import (
 // convertRetry is how long the conversion pauses while the disk is short of space.
 const convertRetry = 10 * time.Second
 
-// loadColumns loads the writer of the columns, and deletes them if an earlier release has changed the items since they were written.
-func (m *Machine) loadColumns(view *state.View) (err error) {
+// loadColumns loads the writer of the columns, which deletes those of an earlier release that it cannot use.
+func (m *Machine) loadColumns() (err error) {
 	indexes := map[entity.CollectionID]entity.Index{}
 	for c, x := range m.indexes {
 		indexes[c] = x.Index
 	}
-	var void bool
-	m.columns, void, err = column.LoadWriter(view, m.pos.Digest, indexes)
-	if err != nil || !void {
-		return err
-	}
-
-	it := view.Iter(entity.AllColumnBounds())
-	some := it.First()
-	if err := it.Close(); err != nil || !some {
-		return err
-	}
-	batch := m.store.NewBatch()
-	defer closing.Into(&err, batch)
-	batch.DeleteRange(entity.AllColumnBounds())
-	return batch.Commit(m.pos)
+	m.columns, err = column.LoadWriter(m.store, m.pos, indexes)
+	return err
 }
 
 // ConvertInBackground stores the columns of the items that an earlier release has written, until they are complete or the store is
@@ -64,14 +51,14 @@ func (m *Machine) unconverted() (c entity.CollectionID, block uint32, ok bool) {
 	return c, block, ok && m.failed == nil
 }
 
-// Convert is one step of ConvertInBackground, with a recent view. It reports whether another step should follow. It may be called while
-// another goroutine applies entries.
+// Convert is one step of ConvertInBackground, with a view that is newer than the step before it. It reports whether another step should
+// follow. It may be called while another goroutine applies entries, which only waits for the commit.
 func (m *Machine) Convert(view *state.View) (more bool) {
 	c, block, ok := m.unconverted()
 	if !ok {
 		return false
 	}
-	items, err := column.ReadConversion(view, c, block)
+	converted, err := m.converter.Read(view, c, block)
 
 	m.committing.Lock()
 	defer m.committing.Unlock()
@@ -79,7 +66,7 @@ func (m *Machine) Convert(view *state.View) (more bool) {
 		return false
 	}
 	if err == nil {
-		err = m.commitConversion(items, c, block)
+		err = m.commitConversion(converted)
 	}
 	if err != nil {
 		m.failed = fmt.Errorf("convert the columns of collection %d: %w", c, err)
@@ -87,23 +74,15 @@ func (m *Machine) Convert(view *state.View) (more bool) {
 	return err == nil
 }
 
-// commitConversion stores the columns of a block, given its items in an earlier view. REQUIRES: committing held.
-func (m *Machine) commitConversion(items *column.Conversion, c entity.CollectionID, block uint32) (err error) {
-	if next, _, ok := m.columns.Unconverted(); !ok || next != c {
-		return nil // A sweep has removed the collection.
-	}
-	if !items.Current(m.pos.Digest) { // Writes wait for this read, but the first one has left most of it in memory.
-		view := m.store.NewView()
-		items, err = column.ReadConversion(view, c, block)
-		if err := errors.Join(err, view.Close()); err != nil {
-			return err
-		}
+// commitConversion stores the columns of a block. REQUIRES: committing held.
+func (m *Machine) commitConversion(converted *column.Conversion) (err error) {
+	if err := m.columns.Convert(converted); err != nil {
+		return err
 	}
 
 	batch := m.store.NewBatch()
 	defer closing.Into(&err, batch)
-	m.columns.Convert(items)
-	if err := m.columns.Commit(m.store, batch, m.pos); err != nil {
+	if err := m.columns.Commit(batch, m.pos); err != nil {
 		return err
 	}
 	return batch.Commit(m.pos)

@@ -30,7 +30,9 @@ func newShop(t *testing.T, items int) *shop {
 	for i := range items {
 		records = append(records, s.offer(i, i%100))
 	}
-	s.write(records...)
+	if len(records) > 0 {
+		s.write(records...)
+	}
 	return s
 }
 
@@ -44,6 +46,15 @@ func (s *shop) remove(i int) command.Record {
 	return command.Delete{ID: fmt.Sprint(i)}
 }
 
+// rated returns an item with a map of so many users, whom no other item has.
+func rated(id string, users int) command.Record {
+	attrs := []byte(`{"ratings":{"":1`)
+	for user := range users {
+		attrs = fmt.Appendf(attrs, `,"%s%04d":1`, id, user)
+	}
+	return doc(id, string(attrs)+`},"year":1994}`)
+}
+
 // change writes, creates and deletes some items.
 func (s *shop) change(rng *rand.Rand) {
 	var records []command.Record
@@ -54,6 +65,7 @@ func (s *shop) change(rng *rand.Rand) {
 			records = append(records, s.offer(i, rng.IntN(100)))
 		}
 	}
+	records = append(records, rated(fmt.Sprint("rated", rng.IntN(3)), rng.IntN(1000)))
 	s.write(records...)
 }
 
@@ -151,6 +163,36 @@ func TestConvert_ReplacesTheColumnsThatAnEarlierReleaseHasLeftBehind(t *testing.
 	}
 }
 
+// The view of the step shows no later block, so the step would take the collection for complete.
+func TestConvert_FindsABlockThatBeginsDuringTheLastStep(t *testing.T) {
+	t.Parallel()
+	s := newShop(t, 1000)
+	s.asEarlierRelease(func() { s.write(s.offer(0, 30)) })
+	s.convert(func() {
+		for i := 1000; i < 1100; i++ {
+			s.write(s.offer(i, 30))
+		}
+	})
+	s.check("after the first step")
+	for s.convert(func() {}) {
+	}
+	s.check("after the conversion")
+}
+
+func TestColumns_OfMapsKeyedByUserHaveFewKeys(t *testing.T) {
+	t.Parallel()
+	for _, users := range []int{5, 60, 2000} {
+		s := newShop(t, 0)
+		for i := range 200 {
+			s.write(rated(fmt.Sprint("r", i), users))
+		}
+		if pairs, _ := s.columnPairs(); len(pairs) > 300 {
+			t.Errorf("200 items with %d users each have %d pairs in the columns", users, len(pairs))
+		}
+		s.check(fmt.Sprint("with ", users, " users"))
+	}
+}
+
 func TestColumns_KeepLittleOfWhatIsGone(t *testing.T) {
 	t.Parallel()
 	const items = 1500
@@ -191,12 +233,29 @@ func TestScrub_FindsWrongColumns(t *testing.T) {
 				b.Set(key, []byte(strings.Replace(string(value), "56", "65", 1)))
 			}
 		},
+		"lost signatures": func(b *state.Batch, key, _ []byte) {
+			if k, ok := column.ParseBlockKey(key); ok && k.Column == column.Signatures(0) {
+				b.Delete(key)
+			}
+		},
+		"lost marks of spilled items": func(b *state.Batch, key, _ []byte) {
+			if k, ok := column.ParseBlockKey(key); ok && k.Column == column.Spilled {
+				b.Delete(key)
+			}
+		},
+		"a wrong value of a spilled item": func(b *state.Batch, key, value []byte) {
+			if k, ok := column.ParseBlockKey(key); ok && k.Column == column.Of("year") {
+				b.Set(key, []byte(strings.Replace(string(value), "1994", "1949", 1)))
+			}
+		},
 		"lost bounds": func(b *state.Batch, _, _ []byte) {
 			b.DeleteRange(column.GroupKeys(entity.DefaultCollection().ID, price))
 		},
 	} {
 		t.Run(name, func(t *testing.T) {
 			s := newShop(t, 10)
+			s.write(rated("few", 100), rated("many", 1000))
+			s.check("before the damage")
 			pairs, _ := s.columnPairs()
 			s.commit(func(b *state.Batch) {
 				for _, p := range pairs {

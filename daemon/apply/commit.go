@@ -57,7 +57,7 @@ func (t *txn) commit() error {
 	}
 	t.putVoidSpan()
 	t.pos.Digest = t.digest.end()
-	if err := t.m.columns.Commit(t.m.store, t.batch, t.pos); err != nil {
+	if err := t.m.columns.Commit(t.batch, t.pos); err != nil {
 		return err
 	}
 	return t.batch.Commit(t.pos)

@@ -119,7 +119,7 @@ func scan(view *state.View, lower, upper []byte, index bool, pace func(bytes int
 	var derived, number []byte
 	swept, err := loadSweeps(view)
 	if err == nil && index {
-		s.columns, err = column.NewSums(view)
+		s.columns, err = column.NewSums(view, pace)
 	}
 	if err != nil {
 		return s, err

@@ -332,8 +332,9 @@ func (s *step) visit(c *entity.Collection, id string, number uint32, item entity
 		if number = r.row.Number; number == 0 {
 			return nil // none is left
 		}
-		item.Attrs = bytes.Clone(item.Attrs)
-		s.m.columns.Change(c.ID, number, id, nil, &item)
+		if err := s.m.columns.Create(c.ID, number, id, &item); err != nil {
+			return err
+		}
 	}
 	return s.replaceTerms(c, number, item.Attrs)
 }
@@ -349,7 +350,11 @@ func (s *step) replaceTerms(c *entity.Collection, number uint32, attrs []byte) e
 		record = bytes.Clone(record)
 		s.terms.set(item, indexed{was: record, is: record})
 	}
-	return s.setTerms(c, number, attrs, false)
+	err := s.setTerms(c, number, attrs, false)
+	if !s.mayShrink() {
+		s.left.bytes = 0
+	}
+	return err
 }
 
 // commitIndexes writes the indexes that changed, and which items are pending.

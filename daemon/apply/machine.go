@@ -77,6 +77,7 @@ type Machine struct {
 	// committing is held while a batch is made. Convert needs it for columns, pos and failed.
 	committing sync.Mutex
 	columns    *column.Writer
+	converter  column.Converter // Only Convert uses it, and needs no lock for that.
 
 	// Copies of parts of the committed state.
 	pos         state.Position
@@ -185,7 +186,7 @@ func New(store *state.Store) (*Machine, error) {
 	if err := m.loadVoids(view); err != nil {
 		return nil, fmt.Errorf("load the span of void records: %w", err)
 	}
-	if err := m.loadColumns(view); err != nil {
+	if err := m.loadColumns(); err != nil {
 		return nil, fmt.Errorf("load the columns: %w", err)
 	}
 	if err := m.moveRanks(view); err != nil {
@@ -296,7 +297,7 @@ type txn struct {
 	roster []byte
 	// check is the check that ends the batch; nil: none so far.
 	check *Check
-	// full reports that the next entry reads the store, so this batch must be committed first.
+	// full reports that this batch must be committed before the next entry, because that reads the store or the batch has enough work.
 	full bool
 	// indexes are the collections whose index changed, in the order of their first change.
 	indexes []entity.CollectionID
@@ -309,6 +310,9 @@ type txn struct {
 	// bulk reports that the allowance does not cover the items of the current write. They all become pending: the index would be
 	// incomplete anyway, and so the other writes of the entry keep the allowance and do not wait.
 	bulk bool
+	// shrunk is by how many bytes the current entry has made the encoded terms of items smaller, and replaced is the size of the items that
+	// the batch has read to delete or replace them. See work.go.
+	shrunk, replaced int
 	// schemas are the changed collections, in the order of their first change.
 	schemas []*entity.Collection
 
@@ -399,7 +403,8 @@ func (t *txn) normal(run *Run, e *pb.Entry) ([]command.Outcome, error) {
 	if err != nil {
 		return nil, err
 	}
-	if reads := entry.Index != 0 || entry.Sweep != 0 || entry.Kind == command.KindFeature; reads && t.pos.Applied != t.m.pos.Applied {
+	reads := entry.Index != 0 || entry.Sweep != 0 || entry.Kind == command.KindFeature
+	if (reads || t.replaced >= maxReplacedBytes) && t.pos.Applied != t.m.pos.Applied {
 		t.full = true
 		return nil, nil
 	}

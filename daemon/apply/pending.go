@@ -20,11 +20,12 @@ func (t *txn) reindex(c *entity.Collection, r *cachedRow, before, after *entity.
 	created := before == nil
 	updated := before != nil && after != nil
 	precise := t.m.features.Has(ident.CapChanges)
-	var changed []column.ID
-	if !updated || !bytes.Equal(before.Attrs, after.Attrs) {
-		changed = t.m.columns.Change(c.ID, r.row.Number, r.key.id, before, after)
-	} else if precise || t.m.isCopy {
+	if updated && (precise || t.m.isCopy) && bytes.Equal(before.Attrs, after.Attrs) {
 		return nil
+	}
+	changed, err := t.changeColumns(r, before, after)
+	if err != nil {
+		return err
 	}
 
 	var attrs []byte
@@ -36,7 +37,7 @@ func (t *txn) reindex(c *entity.Collection, r *cachedRow, before, after *entity.
 	if err != nil {
 		return err
 	}
-	if !t.bulk && t.allowance.take(len(attrs)) {
+	if !t.bulk && (created || t.mayShrink()) && t.allowance.take(len(attrs)) {
 		t.setPending(item, p, nil)
 		return t.setTerms(c, item.number, attrs, created)
 	}
@@ -55,6 +56,19 @@ func (t *txn) reindex(c *entity.Collection, r *cachedRow, before, after *entity.
 	}
 	t.setPending(item, p, changes.With(changed...))
 	return nil
+}
+
+// changeColumns is the part of reindex for the columns. For an update it returns the result of column.Writer.Update.
+func (t *txn) changeColumns(r *cachedRow, before, after *entity.Item) (changed []column.ID, err error) {
+	c, number := r.key.collection, r.row.Number
+	switch {
+	case before == nil:
+		return nil, t.m.columns.Create(c, number, r.key.id, after)
+	case after == nil:
+		t.m.columns.Delete(c, number)
+		return nil, nil
+	}
+	return t.m.columns.Update(c, number, before, after)
 }
 
 // skuColumn is the column of entity.SKUAttribute.

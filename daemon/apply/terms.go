@@ -84,6 +84,7 @@ func (t *txn) setTerms(c *entity.Collection, number uint32, attrs []byte, create
 		e.was, e.is = record, record
 	}
 	x := t.index(c.ID)
+	t.shrunk += len(e.is)
 	if len(e.is) > 0 {
 		x.Items--
 		x.Length -= text.LengthOf(e.is)
@@ -93,6 +94,7 @@ func (t *txn) setTerms(c *entity.Collection, number uint32, attrs []byte, create
 		x.Items++
 		x.Length += text.LengthOf(e.is)
 	}
+	t.shrunk -= len(e.is)
 	t.terms.set(item, e)
 	return nil
 }

@@ -39,6 +39,7 @@ func (t *txn) writes(entry command.Entry, id ident.EntryID) ([]command.Outcome, 
 	t.voidCounts = nil
 	t.voidUsers = nil
 	t.allowance = t.m.allowance
+	t.shrunk = 0
 	if entry.Index != 0 {
 		if err := t.indexPending(t.m.stepOf(entry.Index)); err != nil {
 			return nil, err
@@ -369,6 +370,7 @@ func (t *txn) itemOf(r *cachedRow) (*entity.Item, error) {
 		t.storedItems = map[*cachedRow]state.Sum{}
 	}
 	t.storedItems[r] = t.pair(t.key, record)
+	t.replaced += len(record)
 	return &item, nil
 }
 

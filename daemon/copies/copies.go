@@ -31,6 +31,7 @@ import (
 	"github.com/cockroachdb/pebble/v2/vfs"
 	pb "go.etcd.io/raft/v3/raftpb"
 
+	"github.com/tidaldb/tidal/daemon/api"
 	"github.com/tidaldb/tidal/daemon/apply"
 	"github.com/tidaldb/tidal/daemon/apply/feeder"
 	"github.com/tidaldb/tidal/daemon/beat"
@@ -520,7 +521,7 @@ func (m *Manager) read(r Replica, view *state.View) (more bool, err error) {
 		return false, err
 	}
 	f := m.feeder(live...)
-	f.MaxDeletions = free/deletionBytes + 1
+	f.MaxDeletions = min(free/deletionBytes+1, api.MaxRecords) // Each reads its item, so a few bytes of log can be much work.
 	if !m.opts.Foreground {
 		f.Parallel = len(live)
 	}

@@ -21,6 +21,12 @@ func AppendColumnBoundsPrefix(b []byte, c CollectionID) []byte {
 // IsColumnBlock reports whether key is that of a block of a column.
 func IsColumnBlock(key []byte) bool { return len(key) > 0 && key[0] == tableColumnBlocks }
 
+// IsColumnBounds reports whether key is that of the bounds of some blocks of a column.
+func IsColumnBounds(key []byte) bool { return len(key) > 0 && key[0] == tableColumnBounds }
+
+// ColumnRanges returns the ranges of the keys of a collection's columns.
+func ColumnRanges(c CollectionID) []KeyRange { return rangesOf(c, tableColumnBlocks, tableColumnBounds) }
+
 // ColumnStatusKey returns the one key of the record that says which columns are complete.
 func ColumnStatusKey() []byte { return []byte{tableColumnStatus} }
 

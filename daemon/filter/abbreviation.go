@@ -21,6 +21,9 @@ func Abbreviate(raw []byte) Abbreviation {
 // IsNumber reports whether the scalar is a number, or a text that is one.
 func (a Abbreviation) IsNumber() bool { return kind(a>>kindShift) == kindNumber }
 
+// IsText reports whether the scalar is a text that is neither a number nor a time.
+func (a Abbreviation) IsText() bool { return kind(a>>kindShift) == kindText }
+
 func (v *scalar) abbreviate() Abbreviation {
 	var order uint64
 	switch v.kind {

@@ -1,6 +1,7 @@
 package filter
 
 import (
+	"bytes"
 	"cmp"
 	"math"
 	"strconv"
@@ -89,6 +90,10 @@ func parseTime(s string) (time.Time, bool) {
 // CompareValues orders scalars in canonical JSON: first numbers and texts that are numbers, then RFC 3339 times, then other
 // texts by their bytes, then false and true. It returns 0 for two spellings of one number or time.
 func CompareValues(a, b []byte) int {
+	if isPlainText(a) && isPlainText(b) {
+		return bytes.Compare(a[1:len(a)-1], b[1:len(b)-1])
+	}
+
 	x, y := scalarOf(a), scalarOf(b)
 	switch {
 	case x.kind != y.kind:
@@ -99,6 +104,12 @@ func CompareValues(a, b []byte) int {
 		return x.time.Compare(y.time)
 	}
 	return strings.Compare(x.text, y.text)
+}
+
+// isPlainText reports that a scalar is a text without escapes that is neither a number nor a time, so that it need not be copied to be
+// compared. It may miss that.
+func isPlainText(raw []byte) bool {
+	return len(raw) > 2 && raw[0] == '"' && raw[1] > '9' && bytes.IndexByte(raw, '\\') < 0
 }
 
 // compare orders a value and a bound of x.

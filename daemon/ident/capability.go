@@ -85,12 +85,16 @@ const CapLasting Capabilities = 1 << 19
 // with which such signals count once.
 const CapOnce Capabilities = 1 << 20
 
+// CapWork is that an entry takes a bounded number of terms out of the search index, and leaves further deleted or replaced items pending.
+const CapWork Capabilities = 1 << 21
+
 // Supported is what this binary understands.
-const Supported = release040 | CapOnce
+const Supported = release040 | CapOnce | CapWork
 
 // Eager are the capabilities that the leader activates as soon as every member supports them, because no request asks
 // for them. From then on no older binary can take part.
-const Eager = CapSearch | CapInteractions | CapBulk | CapErasure | CapFinding | CapNotes | CapCatalog | CapApplied | CapChanges | CapLasting | CapOnce
+const Eager = CapSearch | CapInteractions | CapBulk | CapErasure | CapFinding | CapNotes | CapCatalog | CapApplied | CapChanges | CapLasting |
+	CapOnce | CapWork
 
 // What the releases support. A release that adds capabilities is added here, and must have an eager one among them: its
 // activation is what finalizes an upgrade.
@@ -124,7 +128,7 @@ func (c Capabilities) Has(want Capabilities) bool { return c&want == want }
 // capabilityNames has the name of each bit, from the lowest on.
 var capabilityNames = [...]string{
 	"base", "search", "events", "shards", "interactions", "bulk", "consumers", "erasure", "reset", "fence", "copies", "finding", "manage",
-	"non_voters", "notes", "hold", "catalog", "applied", "changes", "lasting", "once",
+	"non_voters", "notes", "hold", "catalog", "applied", "changes", "lasting", "once", "work",
 }
 
 // Names lists the bits that are set, in order of their value; unknown bits as "bit<n>".

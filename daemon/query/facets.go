@@ -1,6 +1,7 @@
 package query
 
 import (
+	"bytes"
 	"cmp"
 	"slices"
 
@@ -100,23 +101,44 @@ func (out *SearchResult) DescribeHits(turn *budget.Turn, r *SearchRequest, hits 
 func (s *search) bound(out *SearchResult, path string, items text.Set) {
 	attribute := s.table.Attribute(path)
 	low, high := ^filter.Abbreviation(0), filter.Abbreviation(0)
+	var lowest, highest []byte // values with these abbreviations
+	widen := func(b *column.Block, offsets *column.Bits) {
+		for offset := range offsets.All {
+			for _, code := range b.Codes(offset) {
+				// Few values need to be parsed: those that may be new bounds, and of equal ones only the first.
+				short := b.Abbreviation(code)
+				if !short.IsNumber() || low < short && short < high {
+					continue
+				}
+				value := b.Value(code)
+				if bytes.Equal(value, lowest) || bytes.Equal(value, highest) {
+					continue
+				}
+				n, ok := filter.Number(value)
+				if !ok {
+					continue
+				}
+
+				out.Widen(path, api.Bounds{Min: n, Max: n})
+				if short <= low {
+					low = short
+					lowest = value
+				}
+				if short >= high {
+					high = short
+					highest = value
+				}
+			}
+		}
+	}
+
 	for block, offsets := range s.blocksOf(items) {
 		if bounds := attribute.Bounds(block); bounds.Empty() || low < bounds.Low && bounds.High < high {
 			continue
 		}
 
-		b := attribute.Block(block)
-		for offset := range offsets.All {
-			for _, code := range b.Codes(offset) {
-				short := b.Abbreviation(code)
-				if !short.IsNumber() || low < short && short < high { // few values need to be parsed
-					continue
-				}
-				if n, ok := filter.Number(b.Value(code)); ok {
-					low, high = min(low, short), max(high, short)
-					out.Widen(path, api.Bounds{Min: n, Max: n})
-				}
-			}
+		for b, some := range attribute.Blocks(block, offsets) {
+			widen(b, some)
 		}
 	}
 }
@@ -136,24 +158,12 @@ func (out *SearchResult) Widen(attribute string, b api.Bounds) {
 // are counted as one. It may leave out values that are not among the most frequent ones.
 func (s *search) countValues(attribute *columns.Attribute, items text.Set, most int) (values []FacetValue, long, ok bool) {
 	t := tallies{all: make([]tally, tooLong+1), byValue: map[string]uint16{}}
-	var places []uint16 // in t.all, by the code of the present block; 0: not known yet
 	for block, offsets := range s.blocksOf(items) {
-		b := attribute.Block(block)
-		places = append(places[:0], make([]uint16, b.Len())...)
-		for offset := range offsets.All {
-			n := block*column.BlockItems + offset
-			for _, code := range b.Codes(offset) {
-				if places[code] == 0 {
-					places[code] = t.place(b.Value(code))
-				}
-				if x := &t.all[places[code]]; x.last != n { // An item may have several spellings of one value.
-					x.count++
-					x.last = n
-				}
+		for b, some := range attribute.Blocks(block, offsets) {
+			t.count(b, block, some)
+			if t.all[0].count > 0 {
+				return nil, false, false
 			}
-		}
-		if t.all[0].count > 0 {
-			return nil, false, false
 		}
 	}
 	return t.frequent(most), t.all[tooLong].count > 0, true
@@ -163,6 +173,25 @@ func (s *search) countValues(attribute *columns.Attribute, items text.Set, most 
 type tallies struct {
 	all     []tally
 	byValue map[string]uint16
+	places  []uint16 // scratch: in all, by the code of a block; 0: not known yet
+}
+
+// count adds the values that some items of a block have in b.
+func (t *tallies) count(b *column.Block, block uint32, offsets *column.Bits) {
+	t.places = append(t.places[:0], make([]uint16, b.Len())...)
+	places := t.places
+	for offset := range offsets.All {
+		n := block*column.BlockItems + offset
+		for _, code := range b.Codes(offset) {
+			if places[code] == 0 {
+				places[code] = t.place(b.Value(code))
+			}
+			if x := &t.all[places[code]]; x.last != n { // An item may have several spellings of one value.
+				x.count++
+				x.last = n
+			}
+		}
+	}
 }
 
 // tally counts the items with one value. last is the item that was counted last.

@@ -143,6 +143,7 @@ func (s *search) posted(c filter.Condition) (text.Set, error) {
 	}
 	if outdated != nil {
 		having.Remove(outdated)
+		outdated.Keep(s.table.Exists())
 		holds := attribute.Test(c)
 		for n := range numbersOf(outdated) {
 			if holds(n) {

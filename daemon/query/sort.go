@@ -53,9 +53,9 @@ func (k SortKey) direct(order int) int {
 	return order
 }
 
-// compare orders two raw scalars; nil stands for no value.
+// compare orders two raw scalars; an empty one stands for no value.
 func (k SortKey) compare(a, b []byte) int {
-	if a == nil || b == nil {
+	if len(a) == 0 || len(b) == 0 {
 		return cmp.Compare(len(b), len(a))
 	}
 	if bytes.Equal(a, b) {
@@ -76,9 +76,11 @@ func (k SortKey) first(best, value []byte) []byte {
 type sortable struct {
 	id     string           // empty: not read yet, see name
 	table  *columns.Columns // has the id
-	values [][]byte         // for each key
-	number uint32
-	lead   filter.Abbreviation // of values[0]; 0: not known, or there is no value
+	values [][]byte         // for each key; empty: it has none
+	// columns has the column of each key, whose long texts are cut. nil: the values are whole.
+	columns []*columns.Attribute
+	number  uint32
+	lead    filter.Abbreviation // of values[0]; 0: not known, or there is no value
 
 	// These decide the key api.SortByScore, in this order.
 	relevance float64
@@ -93,6 +95,19 @@ func (x *sortable) name() string {
 	return x.id
 }
 
+// isCut reports whether the value for key i may be only the beginning of a text.
+func (x *sortable) isCut(i int) bool {
+	return x.columns != nil && x.columns[i] != nil && x.columns[i].MayBeCut(x.values[i])
+}
+
+// whole returns the value by which k, which is key i, places the item. It reads the item.
+func (x *sortable) whole(i int, k SortKey) (first []byte) {
+	for _, value := range x.columns[i].Whole(x.number) {
+		first = k.first(first, value)
+	}
+	return first
+}
+
 func (s Sort) compare(a, b *sortable) int {
 	if a.lead != b.lead && a.lead != 0 && b.lead != 0 {
 		return s[0].direct(cmp.Compare(a.lead, b.lead))
@@ -102,6 +117,9 @@ func (s Sort) compare(a, b *sortable) int {
 			return k.direct(strings.Compare(a.name(), b.name()))
 		}
 		order := k.compare(a.values[i], b.values[i])
+		if order == 0 && a.isCut(i) {
+			order = k.compare(a.whole(i, k), b.whole(i, k))
+		}
 		if k.Attribute == api.SortByScore {
 			order = k.direct(cmp.Or(cmp.Compare(a.relevance, b.relevance), a.signals.Compare(b.signals)))
 		}
@@ -205,11 +223,17 @@ func (x *sorter) dismisses(best filter.Abbreviation) bool {
 
 // visit offers some items of a block.
 func (x *sorter) visit(block uint32, items *column.Bits) {
-	first := &column.Block{}
-	if x.attributes[0] != nil {
-		first = x.attributes[0].Block(block)
+	if x.attributes[0] == nil {
+		x.visitIn(&column.Block{}, block, items)
+		return
 	}
+	for first, some := range x.attributes[0].Blocks(block, items) {
+		x.visitIn(first, block, some)
+	}
+}
 
+// visitIn offers some items of a block, whose values for the first key are in first.
+func (x *sorter) visitIn(first *column.Block, block uint32, items *column.Bits) {
 	x.hopeful = x.hopeful[:0]
 	tied := true
 	for offset := range items.All {
@@ -225,16 +249,16 @@ func (x *sorter) visit(block uint32, items *column.Bits) {
 
 	if tied { // Ordering them would dismiss none.
 		for _, item := range x.hopeful {
-			x.offer(item.number)
+			x.offer(first, item.number)
 		}
 		return
 	}
 	for n := range x.inOrder(x.hopeful) {
-		x.offer(n)
+		x.offer(first, n)
 	}
 }
 
-func (x *sorter) offer(n uint32) {
+func (x *sorter) offer(first *column.Block, n uint32) {
 	if len(x.unused) == 0 {
 		count := min(2*x.limit, sortablesAtOnce)
 		items, values := make([]sortable, count), make([][]byte, count*len(x.keys))
@@ -245,7 +269,7 @@ func (x *sorter) offer(n uint32) {
 	}
 
 	item := x.unused[len(x.unused)-1]
-	x.read(item, n)
+	x.read(item, first, n)
 	if x.bar != nil && x.keys.compare(item, x.bar) > 0 {
 		return
 	}
@@ -266,11 +290,10 @@ func (x *sorter) trim() {
 	}
 }
 
-// read fills item with the item that has the number n.
-func (x *sorter) read(item *sortable, n uint32) {
-	*item = sortable{table: x.table, number: n, values: item.values}
+// read fills item with the item that has the number n, and its values for the first key in first.
+func (x *sorter) read(item *sortable, first *column.Block, n uint32) {
+	*item = sortable{table: x.table, columns: x.attributes, number: n, values: item.values}
 	for i, k := range x.keys {
-		item.values[i] = nil
 		if k.Attribute == api.SortByScore {
 			x.score(item)
 			continue
@@ -280,16 +303,33 @@ func (x *sorter) read(item *sortable, n uint32) {
 			continue
 		}
 
-		b := x.attributes[i].Block(n / column.BlockItems)
-		for _, code := range b.Codes(n % column.BlockItems) {
-			if value := b.Value(code); k.compare(value, item.values[i]) < 0 {
-				item.values[i] = value
-				if i == 0 {
-					item.lead = b.Abbreviation(code)
-				}
-			}
+		b := first
+		if i > 0 {
+			b = x.attributes[i].BlockOf(n)
+		}
+		value, short := k.firstIn(b, n%column.BlockItems)
+		if i == 0 {
+			item.lead = short
+		}
+
+		// The value is copied, or the best items would keep all their blocks in memory.
+		room := cap(item.values[i])
+		item.values[i] = append(item.values[i][:0], value...)
+		x.table.Hold(cap(item.values[i]) - room)
+	}
+}
+
+// firstIn returns the value by which k places an item of a block, and its abbreviation. They are nil and 0 if the item has no value.
+func (k SortKey) firstIn(b *column.Block, offset uint32) (first []byte, short filter.Abbreviation) {
+	for _, code := range b.Codes(offset) {
+		// Abbreviations decide most comparisons within a long list.
+		order := k.direct(cmp.Compare(b.Abbreviation(code), short))
+		if first == nil || order < 0 || order == 0 && k.compare(b.Value(code), first) < 0 {
+			first = b.Value(code)
+			short = b.Abbreviation(code)
 		}
 	}
+	return first, short
 }
 
 // sorted returns the first of some items in the order of SearchRequest.Sort, without those that were shown. It may change the set,

@@ -3,7 +3,6 @@ package column
 import (
 	"fmt"
 	"math"
-	"math/bits"
 	"slices"
 
 	"github.com/tidaldb/tidal/daemon/fields"
@@ -13,33 +12,6 @@ import (
 // BlockItems is how many consecutive item numbers a block has. Item n is at the offset n % BlockItems of block n / BlockItems.
 const BlockItems = 1024
 
-// Bits is a set of the items of a block, by offset.
-type Bits [BlockItems / 64]uint64
-
-// Add adds an item.
-func (b *Bits) Add(offset uint32) { b[offset/64] |= 1 << (offset % 64) }
-
-// Has reports whether b contains an item.
-func (b *Bits) Has(offset uint32) bool { return b[offset/64]>>(offset%64)&1 == 1 }
-
-// All iterates over the offsets in ascending order.
-func (b *Bits) All(yield func(offset uint32) bool) {
-	for i, word := range b {
-		for ; word != 0; word &= word - 1 {
-			if !yield(uint32(i*64 + bits.TrailingZeros64(word))) {
-				return
-			}
-		}
-	}
-}
-
-// Descriptions and long lists would double the size of the state, and are rarely filtered. If an item has a longer value than
-// maxValueBytes in a column, or more than maxCellBytes of them, the block only has an empty value, which refers readers to the item.
-const (
-	maxValueBytes = 256
-	maxCellBytes  = 2048
-)
-
 // The cells of a Block. Any other cell is the code of the item's only value.
 const (
 	noValue = math.MaxUint32
@@ -47,7 +19,7 @@ const (
 )
 
 // Block has a dictionary of scalars in canonical JSON, and the codes of the values of each item. Codes mean nothing outside of it. The
-// dictionary may have a value several times, and values that no item has. The zero Block has no values.
+// dictionary may have a value several times, and values that no item has. Long texts are cut, see MayBeCut. The zero Block has no values.
 type Block struct {
 	cells []uint32 // by offset
 	lists []uint32 // each is its length and then its codes
@@ -55,6 +27,8 @@ type Block struct {
 	text  []byte   // the values, one after the other
 	ends  []uint32 // of each value in text
 	short []filter.Abbreviation
+
+	referring Bits // the items whose cell is a reference
 
 	segments int
 	removed  int // how many times a segment has taken all values from an item
@@ -97,11 +71,15 @@ func (b *Block) Having() (items Bits) {
 	return items
 }
 
-// Select returns the items that have a value for whose code holds is true. It calls holds at most once for each code.
+// Referring returns the items whose values are too large for the block, and must be derived. Their only code has an empty value.
+func (b *Block) Referring() *Bits { return &b.referring }
+
+// Select returns the items that have a value for whose code holds is true. It calls holds at most once for each code, and not for that
+// of a reference.
 func (b *Block) Select(holds func(code uint32) bool) (items Bits) {
 	held := make([]bool, b.Len())
 	for code := range held {
-		held[code] = holds(uint32(code))
+		held[code] = b.short[code] != 0 && holds(uint32(code))
 	}
 	for offset := range uint32(len(b.cells)) {
 		for _, code := range b.Codes(offset) {
@@ -115,18 +93,12 @@ func (b *Block) Select(holds func(code uint32) bool) (items Bits) {
 
 // Bytes returns about the memory of b.
 func (b *Block) Bytes() int {
-	return 4*(cap(b.cells)+cap(b.lists)+cap(b.ends)) + 8*cap(b.short) + cap(b.text)
+	return 8*len(b.referring) + 4*(cap(b.cells)+cap(b.lists)+cap(b.ends)) + 8*cap(b.short) + cap(b.text)
 }
 
 // reset empties b, and keeps its memory.
 func (b *Block) reset() {
 	*b = Block{cells: b.cells[:0], lists: b.lists[:0], text: b.text[:0], ends: b.ends[:0], short: b.short[:0]}
-}
-
-// refersToItem reports whether the values of an item are too large for the block.
-func (b *Block) refersToItem(offset uint32) bool {
-	codes := b.Codes(offset)
-	return len(codes) == 1 && b.short[codes[0]] == 0
 }
 
 // The record of a block is a sequence of segments. A later segment replaces the values of the items that it has.
@@ -195,9 +167,13 @@ func (b *Block) readItems(d *fields.Reader, items int, first uint32) {
 			b.cells = append(b.cells, noValue)
 		}
 
+		b.referring.Set(uint32(offset), false)
 		switch cell := d.Uvarint(); {
 		case cell%2 == 1:
 			b.cells[offset] = codeOf(cell / 2)
+			if cell/2 < values && b.short[b.cells[offset]] == 0 {
+				b.referring.Add(uint32(offset))
+			}
 		case cell == 0:
 			b.cells[offset] = noValue
 			b.removed++

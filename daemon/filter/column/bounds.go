@@ -78,3 +78,13 @@ func GroupKeys(c entity.CollectionID, column ID) (lower, upper []byte) {
 	last := BlockKey{c, math.MaxUint32, column}.appendGroupKey(nil)
 	return BlockKey{c, 0, column}.appendGroupKey(nil), append(last, 0)
 }
+
+// GroupPrefix returns the beginning that the key of a record of bounds has in common with the others of its column, or false for any
+// other key.
+func GroupPrefix(key []byte) ([]byte, bool) {
+	const prefixBytes = 1 + 4 + len(ID{})
+	if len(key) < prefixBytes || !entity.IsColumnBounds(key) {
+		return nil, false
+	}
+	return key[:prefixBytes], true
+}

@@ -1,12 +1,23 @@
 // Package column stores the values of items by item number, so that filters, facets and sorts need not read the items.
 //
-// Every path at which an item has a value is a column, and so are the ids and the order of creation. Users declare none of them. A
-// column is cut into blocks of consecutive numbers (block.go), and the bounds of each block let readers skip it (bounds.go). A write
-// appends its changes to the blocks without reading them, and a block is rewritten once it has collected enough (writer.go).
+// A column has the values at one path, or the ids, or the order of creation. Users declare none of them. A column is cut into blocks of
+// consecutive numbers (block.go), and the bounds of each block let readers skip it (bounds.go). A write appends its changes to the
+// blocks without reading them (writer.go), and a block is rewritten once it has collected enough (commit.go).
+//
+// The work must follow the bytes of the items, whatever their shape. A stored value costs far more than its bytes if it has a block to
+// itself, as each key of a map keyed by user would. So columns have only a bounded part of an item:
+//
+//   - The blocks with the same items, which are called a place, belong to a bounded number of paths (admission.go). An item with
+//     values at other paths is spilled. It has a signature of its paths, by which readers find it (signature.go).
+//   - A long text is cut, and a long list is replaced by a reference to the item (cell.go).
+//
+// Invariant: for each path at which an item has values, its cell in that column is current, or it has no cell there, is spilled, and its
+// signature has the path. Which of the two holds depends on the history of the member, and no result depends on it. A deleted item
+// loses only its cells in IDs and Created at once, so the values of other columns mean nothing for an item that does not exist.
 //
 // Guarantees: the columns are those of the items in the same view, also of pending ones. They are derived, so they are not part of the
-// digest, and members may store equal values differently. They need no capability: a release that does not know them ignores them, and
-// Status detects that it has changed items since. Until a block is converted, readers derive it from the items (items.go).
+// digest, and members may store equal values differently. They need no capability: Status tells each release whether it can use the
+// columns that it finds. Until a block is converted, readers derive it from the items (items.go).
 //
 // Callers: apply writes, converts and scrubs; query/columns reads.
 package column
@@ -15,8 +26,6 @@ import (
 	"bytes"
 	"cmp"
 	"encoding/binary"
-	"slices"
-	"strconv"
 
 	"github.com/zeebo/blake3"
 
@@ -27,15 +36,22 @@ import (
 // ID identifies a column within its collection. That of an attribute is a hash of its path, so all keys have one length.
 type ID [16]byte
 
-// These are no attributes. IDs sorts before all other columns.
+// These are no attributes, and sort before them. Changes uses the number 4, and Signatures the number 6.
 var (
+	// directoryID is no column. It has the place's directory.
+	directoryID = ID{}
 	// IDs has the id of each item as a JSON string.
 	IDs = ID{15: 1}
 	// Created has entity.Item.Created as a JSON number.
 	Created = ID{15: 2}
 	// Words is not stored. It stands for the searched texts in Changes.
 	Words = ID{15: 3}
+	// Spilled has the value true for each spilled item. Its cell is written again whenever the item changes at a path without a cell.
+	Spilled = ID{15: 5}
 )
+
+// lastID sorts after every other ID.
+var lastID = ID(bytes.Repeat([]byte{0xff}, len(ID{})))
 
 // Of returns the column of the values that filter.Values finds at a path.
 func Of(path string) ID { return ofKey(filter.Key(path)) }
@@ -45,137 +61,28 @@ func ofKey(key []byte) ID {
 	return ID(sum[:len(ID{})])
 }
 
+// IsAttribute reports whether the column is that of a path.
+func (id ID) IsAttribute() bool { return [14]byte(id[:]) != [14]byte{} }
+
 func (id ID) compare(other ID) int {
 	if a, b := binary.BigEndian.Uint64(id[:]), binary.BigEndian.Uint64(other[:]); a != b {
 		return cmp.Compare(a, b)
 	}
-	return bytes.Compare(id[:], other[:])
+	return cmp.Compare(binary.BigEndian.Uint64(id[8:]), binary.BigEndian.Uint64(other[8:]))
 }
 
-// value is a scalar in canonical JSON that an item has in a column.
-type value struct {
-	column ID
-	raw    []byte
+// place identifies the blocks of all columns that have the same items.
+type place struct {
+	collection entity.CollectionID
+	block      uint32
 }
 
-func (v value) compare(other value) int {
-	if v.column != other.column {
-		return v.column.compare(other.column)
-	}
-	return bytes.Compare(v.raw, other.raw)
-}
+func (p place) key(column ID) BlockKey { return BlockKey{p.collection, p.block, column} }
 
-func (v value) equal(other value) bool {
-	return v.column == other.column && bytes.Equal(v.raw, other.raw)
-}
-
-// cut returns the first values that belong to a column, and the rest.
-func cut(values []value, column ID) (first, rest []value) {
-	n := 0
-	for n < len(values) && values[n].column == column {
-		n++
-	}
-	return values[:n], values[n:]
-}
-
-// A splitter remembers the columns of at most knownPaths paths, of at most entity.MaxIDBytes each.
-const knownPaths = 1024
-
-// splitter finds the values of items. The zero splitter is ready.
-type splitter struct {
-	columns map[string]ID // by path
-
-	// Scratch.
-	values  []value
-	path    []byte
-	shadows []shadow
-}
-
-// shadow is the keys with dots of an object. As in filter.Values, such a key hides the nested values that have the same path.
-type shadow struct {
-	prefix int // the length of the object's path, with its dot
-	keys   map[string]bool
-}
-
-// split returns the distinct values of an item, ordered by column. They alias its attributes. A nil item has none.
-func (s *splitter) split(id string, item *entity.Item) []value {
-	if item == nil {
-		return nil
-	}
-
-	const mostDigits = 20
-	quoted := entity.AppendString(make([]byte, 0, len(id)+2+mostDigits), id)
-	s.values = append(s.values[:0], value{IDs, quoted}, value{Created, strconv.AppendUint(quoted[len(quoted):], item.Created, 10)})
-	s.object(item.Attrs, 0)
-
-	slices.SortFunc(s.values, value.compare)
-	all := slices.Clone(slices.CompactFunc(s.values, value.equal))
-	clear(s.values) // They would keep the item in memory.
-	return all
-}
-
-// object adds the values in an object whose members have paths that begin with the first prefix bytes of s.path.
-func (s *splitter) object(object []byte, prefix int) {
-	outer := len(s.shadows)
-	for key, member := range entity.Members(object) {
-		s.path = append(s.path[:prefix], key...)
-		nests := member[0] == '{' || member[0] == '['
-		if nests && len(s.shadows) == outer {
-			s.shadows = append(s.shadows, shadowOf(object, prefix))
-		}
-
-		hidden := slices.ContainsFunc(s.shadows[:outer], func(x shadow) bool { return x.keys[string(s.path[x.prefix:])] })
-		s.member(member, len(s.path), s.column(), hidden)
-	}
-	s.shadows = s.shadows[:outer]
-}
-
-// member adds the values in a member whose path is the first length bytes of s.path. If it is hidden, only its objects have any.
-func (s *splitter) member(member []byte, length int, column ID, hidden bool) {
-	switch member[0] {
-	case '{':
-		s.path = append(s.path[:length], '.')
-		s.object(member, length+1)
-	case '[':
-		for element := range entity.Elements(member) {
-			s.member(element, length, column, hidden)
-		}
-	case 'n':
-	default:
-		if !hidden {
-			s.values = append(s.values, value{column, member})
-		}
-	}
-}
-
-func shadowOf(object []byte, prefix int) shadow {
-	x := shadow{prefix: prefix}
-	for key := range entity.Members(object) {
-		if bytes.IndexByte(key, '.') < 0 {
-			continue
-		}
-		if x.keys == nil {
-			x.keys = map[string]bool{}
-		}
-		x.keys[string(key)] = true
-	}
-	return x
-}
-
-// column returns the column of s.path.
-func (s *splitter) column() ID {
-	if id, ok := s.columns[string(s.path)]; ok {
-		return id
-	}
-
-	id := ofKey(s.path)
-	if s.columns == nil || len(s.columns) == knownPaths {
-		s.columns = map[string]ID{}
-	}
-	if len(s.path) <= entity.MaxIDBytes {
-		s.columns[string(s.path)] = id
-	}
-	return id
+// keys returns the half-open range of the keys of the place's directory and blocks.
+func (p place) keys() (lower, upper []byte) {
+	next := place{p.collection, p.block + 1}
+	return p.key(directoryID).append(nil), next.key(directoryID).append(nil)
 }
 
 // BlockKey identifies a block. Blocks with the same number are neighbours in the store, so new items are written at the end of
@@ -195,7 +102,7 @@ func (k BlockKey) append(b []byte) []byte {
 	return append(b, k.Column[:]...)
 }
 
-// ParseBlockKey returns the parts of the key of a block, or false for any other key.
+// ParseBlockKey returns the parts of the key of a block or a directory, or false for any other key.
 func ParseBlockKey(key []byte) (BlockKey, bool) {
 	if len(key) != blockKeyBytes || !entity.IsColumnBlock(key) {
 		return BlockKey{}, false

@@ -1,37 +1,29 @@
 package column
 
 import (
+	"bytes"
 	"errors"
 	"fmt"
+	"iter"
 	"slices"
+	"strconv"
 	"strings"
 
 	"github.com/tidaldb/tidal/daemon/closing"
 	"github.com/tidaldb/tidal/daemon/entity"
+	"github.com/tidaldb/tidal/daemon/filter"
 	"github.com/tidaldb/tidal/daemon/state"
 )
 
-// Read returns a block that Status.Stored covers, with the values that are too large to be stored. Errors: those of the store.
-func Read(view *state.View, k BlockKey) (*Block, error) {
-	b, err := ReadStored(view, k)
-	if err != nil || !slices.Contains(b.short, 0) {
-		return b, err
-	}
-	if err := b.addItems(view, k, b.refersToItem); err != nil {
-		return nil, err
-	}
-
-	// The references must leave the dictionary, because callers pass over it.
-	var e encoder
-	e.addBlock(b, &Bits{})
-	segment, _ := e.finish(nil)
-	b = &Block{}
-	return b, b.extend(segment)
+// Getter is a store, or a view of it.
+type Getter interface {
+	Get(key []byte) (value []byte, ok bool, err error)
 }
 
-// ReadStored is Read for a caller that only needs Block.Having. It reads no item.
-func ReadStored(view *state.View, k BlockKey) (*Block, error) {
-	record, _, err := view.Get(k.append(make([]byte, 0, blockKeyBytes)))
+// Read returns a block that Status.Stored covers. It reads no item, so the block lacks the values of the items that are Block.Referring
+// or spilled. Errors: those of the store.
+func Read(from Getter, k BlockKey) (*Block, error) {
+	record, _, err := from.Get(k.append(make([]byte, 0, blockKeyBytes)))
 	if err != nil {
 		return nil, err
 	}
@@ -39,59 +31,124 @@ func ReadStored(view *state.View, k BlockKey) (*Block, error) {
 	return b, b.extend(record)
 }
 
-// Derive is Read for a block that is not stored yet. It takes about a thousand times as long.
-func Derive(view *state.View, k BlockKey) (*Block, error) {
-	b := &Block{}
-	return b, b.addItems(view, k, func(uint32) bool { return true })
+// Source says where items have the values of a column. Source{Column: IDs} and Source{Column: Created} are valid too.
+type Source struct {
+	Column ID
+	key    []byte // the filter.Key of the path
 }
 
-// addItems gives the wanted items of b all values that they have in the view.
-func (b *Block) addItems(view *state.View, k BlockKey, wanted func(offset uint32) bool) error {
-	var s splitter
-	e := encoder{whole: true}
-	err := eachItem(view, k.Collection, k.Block, wanted, func(number uint32, id string, item *entity.Item) {
-		values := slices.DeleteFunc(s.split(id, item), func(v value) bool { return v.column != k.Column })
-		e.add(number%BlockItems, values)
-	})
-	if err != nil {
-		return err
-	}
-	segment, _ := e.finish(nil)
-	return b.extend(segment)
+// SourceOf returns the Source of the values that filter.Values finds at a path.
+func SourceOf(path string) Source {
+	key := filter.Key(path)
+	return Source{Column: ofKey(key), key: key}
 }
 
-// eachItem calls do with the wanted items of a block, in no order. The attributes are valid until do returns.
-func eachItem(view *state.View, c entity.CollectionID, block uint32, wanted func(offset uint32) bool, do func(uint32, string, *entity.Item)) (err error) {
-	type numbered struct {
-		id     string
-		number uint32
+// Values iterates over the whole values of an item, as scalars in canonical JSON that may alias its attributes.
+func (s Source) Values(id string, item *entity.Item) iter.Seq[[]byte] {
+	switch s.Column {
+	case IDs:
+		return slices.Values([][]byte{entity.AppendString(nil, id)})
+	case Created:
+		return slices.Values([][]byte{strconv.AppendUint(nil, item.Created, 10)})
 	}
-	var items []numbered
-	first := block * BlockItems
-	lower, last := entity.AppendNumberKey(nil, c, first), entity.AppendNumberKey(nil, c, first+BlockItems-1)
-	err = view.Scan(lower, append(last, 0), func(key, id []byte) error {
-		if number := entity.NumberIn(key); wanted(number % BlockItems) {
-			items = append(items, numbered{string(id), number})
+	return filter.ValuesAt(item.Attrs, s.key)
+}
+
+// Candidates returns those of some items that may have values, by a block of their Signatures.
+func (s Source) Candidates(signatures *Block, items *Bits) (found Bits) {
+	var hash uint64
+	for segment := range bytes.SplitSeq(s.key, []byte(".")) {
+		hash = extendHash(hash, segment)
+	}
+	for offset := range items.All {
+		for _, code := range signatures.Codes(offset) {
+			found.Set(offset, mayHave(signatures.Value(code), hash))
 		}
+	}
+	return found
+}
+
+// Derive returns a block with the values of some items, from the items themselves. It has no references, so its size is bounded only
+// by that of the items: derive one part at a time. Errors: those of the store.
+func (s Source) Derive(view *state.View, c entity.CollectionID, block uint32, items *Bits) (*Block, error) {
+	var (
+		e        encoder
+		distinct valueSet
+		copies   arena
+	)
+	err := eachItem(view, place{c, block}, items, func(number uint32, id string, item *entity.Item) error {
+		distinct.reset()
+		for raw := range s.Values(id, item) {
+			if short, ok := cut(raw); ok && s.Column.IsAttribute() {
+				raw = short
+			}
+			distinct.add(raw)
+		}
+
+		// The encoder keeps the values that are new to it, and the item is only valid until the next one.
+		for i, raw := range distinct.values {
+			if !e.dictionary.has(raw) {
+				distinct.values[i] = copies.copyValue(raw)
+			}
+		}
+		e.add(s.Column, number%BlockItems, distinct.values)
 		return nil
 	})
+	if err != nil {
+		return nil, err
+	}
+
+	segment, _ := e.finish(nil)
+	b := &Block{}
+	return b, b.extend(segment)
+}
+
+// eachItem calls do with those of some items of a place that exist, in no order. The attributes are valid until do returns.
+func eachItem(view *state.View, at place, wanted *Bits, do func(number uint32, id string, item *entity.Item) error) (err error) {
+	items, err := idsOf(view, at, wanted)
 	if err != nil {
 		return err
 	}
 
 	// An iterator finds ascending keys several times as fast as others.
-	slices.SortFunc(items, func(a, b numbered) int { return strings.Compare(a.id, b.id) })
-	it := view.Iter(entity.DataItem.Bounds(c))
+	slices.SortFunc(items, func(a, b numberedID) int { return strings.Compare(a.id, b.id) })
+	it := view.Iter(entity.DataItem.Bounds(at.collection))
 	defer closing.Into(&err, it)
 	var key []byte
 	for _, x := range items {
-		key = entity.AppendItemKey(key[:0], c, x.id)
+		key = entity.AppendItemKey(key[:0], at.collection, x.id)
 		record, _, err := it.Get(key)
 		item, malformed := entity.DecodeItem(record)
 		if err := errors.Join(err, malformed); err != nil {
 			return fmt.Errorf("read item %q: %w", x.id, err)
 		}
-		do(x.number, x.id, &item)
+		if err := do(x.number, x.id, &item); err != nil {
+			return err
+		}
 	}
 	return nil
+}
+
+type numberedID struct {
+	id     string
+	number uint32
+}
+
+// idsOf returns the ids of those of some items of a place that exist.
+func idsOf(view *state.View, at place, wanted *Bits) (items []numberedID, err error) {
+	it := view.Iter(entity.NumberBounds(at.collection))
+	defer closing.Into(&err, it)
+	var key []byte
+	for offset := range wanted.All {
+		number := at.block*BlockItems + offset
+		key = entity.AppendNumberKey(key[:0], at.collection, number)
+		id, exists, err := it.Get(key)
+		if err != nil {
+			return nil, err
+		}
+		if exists {
+			items = append(items, numberedID{string(id), number})
+		}
+	}
+	return items, nil
 }

@@ -7,6 +7,7 @@ import (
 	"math"
 	"slices"
 
+	"github.com/tidaldb/tidal/daemon/closing"
 	"github.com/tidaldb/tidal/daemon/entity"
 	"github.com/tidaldb/tidal/daemon/fields"
 	"github.com/tidaldb/tidal/daemon/state"
@@ -18,14 +19,21 @@ const AllBlocks = math.MaxUint32
 // Status says which blocks of a state are stored. Each batch that changes items writes it with the sum of their digests. An earlier
 // release changes the digests without it, which voids all columns.
 //
+// Release 0.4.0 has a column for every path, and would miss the values of spilled items. So the sum is written with an offset, which
+// voids the columns for that release. Its own columns satisfy the invariant of this package, and are kept unless they are too many.
+//
 //	| 1 u8 | sum, 32 | collection u32, blocks u32 … |
 type Status struct {
-	void bool
+	void      bool
+	unbounded bool // release 0.4.0 has written the columns
 	// unconverted has the collections that an earlier release has written, with the number of blocks that are converted.
 	unconverted map[entity.CollectionID]uint32
 }
 
 const statusVersion = 1
+
+// sumOffset is added to the sum in a Status.
+var sumOffset = state.DecodeSum([]byte("a bounded number of paths has columns")[:32])
 
 // sumOf returns the part of a digest that changes whenever an item or its number does.
 func sumOf(d state.Digest) state.Sum { return d.Sums[entity.SumItems].Plus(d.Sums[entity.SumIndexes]) }
@@ -47,22 +55,64 @@ func DecodeStatus(record []byte, d state.Digest) (Status, error) {
 		}
 	}
 
-	if d.Version != entity.DigestVersion || sum != sumOf(d) {
+	if d.Version != entity.DigestVersion {
+		return Status{void: true}, nil
+	}
+	s.unbounded = sum == sumOf(d)
+	if !s.unbounded && sum != sumOf(d).Plus(sumOffset) {
 		return Status{void: true}, nil
 	}
 	return s, nil
 }
 
-func loadStatus(view *state.View, d state.Digest) (Status, error) {
+// loadStatus returns the Status of a view with the digest d. It counts the collections that have too many columns as not converted, and
+// returns them as excessive.
+func loadStatus(view *state.View, d state.Digest) (s Status, excessive []entity.CollectionID, err error) {
 	record, _, err := view.Get(entity.ColumnStatusKey())
 	if err != nil {
-		return Status{}, fmt.Errorf("read the status of the columns: %w", err)
+		return Status{}, nil, fmt.Errorf("read the status of the columns: %w", err)
 	}
-	return DecodeStatus(record, d)
+	s, err = DecodeStatus(record, d)
+	if err != nil || !s.unbounded {
+		return s, nil, err
+	}
+
+	excessive, err = findExcessive(view)
+	for _, c := range excessive {
+		s.convert(c, 0)
+	}
+	return s, excessive, err
+}
+
+// findExcessive returns the collections that have more than maxColumns attributes with bounds. It takes one seek for each column, up
+// to that number in each collection.
+func findExcessive(view *state.View) (excessive []entity.CollectionID, err error) {
+	it := view.Iter(entity.AppendColumnBoundsPrefix(nil, 0), entity.ColumnStatusKey())
+	defer closing.Into(&err, it)
+
+	columns := map[entity.CollectionID]int{}
+	for ok := it.First(); ok; {
+		prefix, isGroup := GroupPrefix(it.Key())
+		if !isGroup {
+			return nil, fmt.Errorf("key %x is not that of the bounds of a column", it.Key())
+		}
+		c, column := entity.CollectionOf(prefix), ID(prefix[len(prefix)-len(ID{}):])
+		if column.IsAttribute() {
+			columns[c]++
+		}
+
+		_, next := GroupKeys(c, column)
+		if columns[c] > maxColumns {
+			excessive = append(excessive, c)
+			_, next = GroupKeys(c, lastID)
+		}
+		ok = it.SeekGE(next)
+	}
+	return excessive, nil
 }
 
 func (s *Status) append(b []byte, sum state.Sum) []byte {
-	b = sum.Append(append(b, statusVersion))
+	b = sum.Plus(sumOffset).Append(append(b, statusVersion))
 	for _, c := range slices.Sorted(maps.Keys(s.unconverted)) {
 		b = binary.LittleEndian.AppendUint32(b, uint32(c))
 		b = binary.LittleEndian.AppendUint32(b, s.unconverted[c])

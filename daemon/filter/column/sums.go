@@ -4,14 +4,20 @@ import (
 	"errors"
 	"fmt"
 	"hash/maphash"
+	"slices"
+	"strconv"
 
 	"github.com/tidaldb/tidal/daemon/entity"
 	"github.com/tidaldb/tidal/daemon/state"
 )
 
 // Sums compares the columns of a view with its items and their numbers: the sums over all their values must be equal.
+//
+// The pair of an item does not show which of its paths have cells. So it counts with all of them, or with none if they are more than a
+// place has columns. The spilled items are read once more after their place, which corrects the sum and checks their signatures.
 type Sums struct {
 	view   *state.View
+	pace   func(bytes int) error
 	status Status
 	seed   maphash.Seed
 
@@ -19,36 +25,72 @@ type Sums struct {
 	numbered    map[entity.CollectionID]bool   // every item has a number
 	wrong       error                          // about the first pair that is malformed or contradicts another one
 
-	splitter splitter
-	ids      *Block // of the place that is being added
-	place    place
+	current *summedPlace // nil: the last pair was no block
+
+	// Scratch.
+	paths paths
+	maker cellMaker
 }
 
-// NewSums returns empty Sums. Errors: those of the store.
-func NewSums(view *state.View) (*Sums, error) {
-	status, err := loadStatus(view, view.Position().Digest)
+// summedPlace has what the blocks of a place have shown so far.
+type summedPlace struct {
+	place
+	directory  *directory         // nil: it has none
+	ids        [BlockItems]uint64 // the hash of each id; 0: the item does not exist
+	having     map[ID]*Bits       // the items with a cell, by attribute
+	cells      [BlockItems]int    // the number of those of each item
+	spilled    Bits
+	signatures [BlockItems][]byte
+}
+
+// NewSums returns empty Sums. pace is called with the size of each item that they read themselves; nil: there is no limit.
+// Errors: those of the store.
+func NewSums(view *state.View, pace func(bytes int) error) (*Sums, error) {
+	status, _, err := loadStatus(view, view.Position().Digest)
 	return &Sums{
-		view: view, status: status, seed: maphash.MakeSeed(),
+		view: view, pace: pace, status: status, seed: maphash.MakeSeed(),
 		differences: map[entity.CollectionID]uint64{}, numbered: map[entity.CollectionID]bool{},
 	}, err
 }
 
-// Add adds the pair under key, if columns depend on it. Pairs come in the order of their keys. Errors: those of the store.
+// Add adds the pair under key, if columns depend on it. Pairs come in the order of their keys. Errors: those of the store and of pace.
 func (s *Sums) Add(key, record []byte) error {
-	var wrong error
-	if k, ok := ParseBlockKey(key); ok && !s.status.void {
-		bounds, _, err := s.view.Get(k.appendGroupKey(nil))
-		if err != nil {
+	k, isBlock := ParseBlockKey(key)
+	at := place{k.Collection, k.Block}
+	if s.current != nil && (!isBlock || at != s.current.place) { // The status follows the last place.
+		if err := s.endPlace(); err != nil {
 			return err
 		}
-		wrong = s.addBlock(k, record, bounds)
-	} else {
-		wrong = s.addSource(key, record)
 	}
+	if !isBlock {
+		s.note(key, s.addSource(key, record))
+		return nil
+	}
+	if k.Block >= s.status.Stored(k.Collection) {
+		return nil
+	}
+
+	if s.current == nil {
+		s.current = &summedPlace{place: at, having: map[ID]*Bits{}}
+	}
+	if k.Column == directoryID {
+		var wrong error
+		s.current.directory, wrong = decodeDirectory(record)
+		s.note(key, wrong)
+		return nil
+	}
+	bounds, _, err := s.view.Get(k.appendGroupKey(nil))
+	if err == nil {
+		s.note(key, s.addBlock(k, record, bounds))
+	}
+	return err
+}
+
+// note keeps what is wrong with the pair under key, if anything is.
+func (s *Sums) note(key []byte, wrong error) {
 	if wrong != nil && s.wrong == nil {
 		s.wrong = fmt.Errorf("key %x: %w", key, wrong)
 	}
-	return nil
 }
 
 // addSource adds a pair from which the columns are derived.
@@ -59,15 +101,28 @@ func (s *Sums) addSource(key, record []byte) error {
 		s.numbered[entity.CollectionOf(key)] = index.Next != 0 && index.Left == 0
 		return err
 	case entity.IsNumber(key):
-		s.differences[entity.CollectionOf(key)] += s.hash(entity.AppendString(nil, record), value{}) * uint64(entity.NumberIn(key))
+		s.differences[entity.CollectionOf(key)] += s.hashID(entity.AppendString(nil, record)) * uint64(entity.NumberIn(key))
 	case entity.DataKind(key[0]) == entity.DataItem:
 		return s.addItem(key, record)
 	}
 	return nil
 }
 
-func (s *Sums) hash(id []byte, v value) uint64 {
-	return maphash.Comparable(s.seed, [3]uint64{maphash.Bytes(s.seed, id), maphash.Comparable(s.seed, v.column), maphash.Bytes(s.seed, v.raw)})
+// hashID returns the hash of an id as a JSON string. It is never 0.
+func (s *Sums) hashID(quoted []byte) uint64 { return maphash.Bytes(s.seed, quoted) | 1 }
+
+// hashCell returns the hash of a cell of the item whose id has a hash.
+//
+// Release 0.4.0 has a reference wherever this version cuts a value, so both count alike. Their bounds are checked all the same.
+func (s *Sums) hashCell(id uint64, column ID, cell [][]byte) uint64 {
+	if column.IsAttribute() && slices.ContainsFunc(cell, MayBeCut) {
+		cell = reference
+	}
+	var values uint64
+	for _, raw := range cell {
+		values += maphash.Bytes(s.seed, raw)
+	}
+	return maphash.Comparable(s.seed, [3]uint64{id, maphash.Comparable(s.seed, column), values})
 }
 
 func (s *Sums) addItem(key, record []byte) error {
@@ -80,21 +135,25 @@ func (s *Sums) addItem(key, record []byte) error {
 		return err
 	}
 
-	rest := s.splitter.split(id, &item)
-	quoted := rest[0].raw
-	var sum uint64
-	for len(rest) > 0 {
-		var values []value
-		values, rest = cut(rest, rest[0].column)
-		if tooLarge(values) {
-			values = []value{{column: values[0].column}}
-		}
-		for _, v := range values {
-			sum += s.hash(quoted, v)
+	quoted := entity.AppendString(nil, id)
+	idHash := s.hashID(quoted)
+	sum := s.hashCell(idHash, IDs, [][]byte{quoted})
+	sum += s.hashCell(idHash, Created, [][]byte{strconv.AppendUint(nil, item.Created, 10)})
+
+	s.paths.split(nil, item.Attrs)
+	if nodes := s.paths.inOrderOfAdmission(); len(nodes) <= maxColumns {
+		for _, at := range nodes {
+			sum += s.hashAt(idHash, s.paths.column(at), at)
 		}
 	}
 	s.differences[c] += sum
 	return nil
+}
+
+// hashAt returns the hash of the cell that a node of s.paths would have.
+func (s *Sums) hashAt(id uint64, column ID, at int32) uint64 {
+	cell, _ := s.maker.cellAt(&s.paths, at)
+	return s.hashCell(id, column, cell)
 }
 
 func (s *Sums) addBlock(k BlockKey, record, bounds []byte) error {
@@ -103,31 +162,89 @@ func (s *Sums) addBlock(k BlockKey, record, bounds []byte) error {
 	if err := errors.Join(g.Widen(bounds), b.extend(record)); err != nil {
 		return err
 	}
-	if at := (place{k.Collection, k.Block}); k.Column == IDs {
-		s.ids, s.place = b, at
-	} else if at != s.place {
-		s.ids, s.place = &Block{}, at
+	p, having := s.current, b.Having()
+	if k.Column.IsAttribute() && p.directory != nil && !p.directory.has(k.Column) {
+		return errors.New("the directory of the place lacks the column")
 	}
 
 	var sum uint64
-	having := b.Having()
+	var cell [][]byte
 	for offset := range having.All {
-		if len(s.ids.Codes(offset)) != 1 {
-			return fmt.Errorf("item number %d has values and no id", k.Block*BlockItems+offset)
-		}
-		id := s.ids.Value(s.ids.Codes(offset)[0])
-		if k.Column == IDs {
-			sum += s.hash(id, value{}) * uint64(k.Block*BlockItems+offset)
-		}
-
+		number := k.Block*BlockItems + offset
+		cell = cell[:0]
 		for _, code := range b.Codes(offset) {
-			sum += s.hash(id, value{k.Column, b.Value(code)})
+			cell = append(cell, b.Value(code))
 			if stored := g[k.Block%GroupBlocks]; stored.union(Bounds{b.short[code], b.short[code]}) != stored {
-				return fmt.Errorf("a value of item %s is outside the bounds of its block", id)
+				return fmt.Errorf("a value of item number %d is outside the bounds of its block", number)
 			}
 		}
+		if k.Column == IDs {
+			p.ids[offset] = s.hashID(cell[0])
+			sum += p.ids[offset] * uint64(number)
+		}
+
+		switch deleted := p.ids[offset] == 0; {
+		case deleted && k.Column == Created:
+			return fmt.Errorf("item number %d exists and has no id", number)
+		case deleted:
+		case k.Column == Spilled:
+			p.spilled.Add(offset)
+		case k.Column.hasSignatures():
+			p.signatures[offset] = cell[0]
+		case k.Column.IsAttribute():
+			p.cells[offset]++
+			fallthrough
+		default:
+			sum += s.hashCell(p.ids[offset], k.Column, cell)
+		}
 	}
+	p.having[k.Column] = &having
 	s.differences[k.Collection] -= sum
+	return nil
+}
+
+// endPlace reads the spilled items of the current place.
+func (s *Sums) endPlace() error {
+	p := s.current
+	s.current = nil
+	if p.spilled == (Bits{}) {
+		return nil
+	}
+	return eachItem(s.view, p.place, &p.spilled, func(number uint32, id string, item *entity.Item) error {
+		s.note(entity.AppendItemKey(nil, p.collection, id), s.addSpilled(p, number%BlockItems, item))
+		if s.pace == nil {
+			return nil
+		}
+		return s.pace(len(item.Attrs))
+	})
+}
+
+// addSpilled makes an item count with exactly the paths at which it has cells, and checks that its signature has the others.
+func (s *Sums) addSpilled(p *summedPlace, offset uint32, item *entity.Item) error {
+	s.paths.split(nil, item.Attrs)
+	nodes := s.paths.inOrderOfAdmission()
+	counted, unmatched := len(nodes) <= maxColumns, p.cells[offset]
+
+	var sum uint64
+	for _, at := range nodes {
+		signed := mayHave(p.signatures[offset], s.paths.nodes[at].hash)
+		if signed && !counted && unmatched == 0 { // The columns of thousands of keys need not be computed.
+			continue
+		}
+
+		column := s.paths.column(at)
+		hasCell := p.having[column] != nil && p.having[column].Has(offset)
+		switch {
+		case !hasCell && !signed:
+			return errors.New("a path of the item is neither in a column nor in its signature")
+		case !hasCell && counted:
+			sum -= s.hashAt(p.ids[offset], column, at)
+		case hasCell && !counted:
+			sum += s.hashAt(p.ids[offset], column, at)
+			unmatched--
+		}
+	}
+	s.differences[p.collection] += sum
 	return nil
 }
 

@@ -34,13 +34,13 @@ func BenchmarkWriter(b *testing.B) {
 				b.Fatal(err)
 			}
 
-			var w Writer
+			w, err := LoadWriter(store, pos, nil)
 			for n := 1; b.Loop() && err == nil; n++ {
-				w.Change(1, uint32(n), fmt.Sprint(n), nil, &items[n%len(items)])
-				if n%size == 0 {
+				err = w.Create(1, uint32(n), fmt.Sprint(n), &items[n%len(items)])
+				if n%size == 0 && err == nil {
 					batch := store.NewBatch()
 					pos.Applied.Index++
-					err = errors.Join(w.Commit(store, batch, pos), batch.Commit(pos), batch.Close())
+					err = errors.Join(w.Commit(batch, pos), batch.Commit(pos), batch.Close())
 				}
 			}
 			if err := errors.Join(err, store.Close()); err != nil {

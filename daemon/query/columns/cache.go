@@ -24,7 +24,9 @@ type cache struct {
 	account  *memory.Account
 	revision uint64 // of the last commit
 	columns  map[columnKey]*cachedColumn
-	trackers map[[prefixBytes]byte][]*tracker
+
+	// A commit finds the only tracker that a write can concern by the beginning of its key, however many there are. See trackersOf.
+	tableTrackers, boundsTrackers map[string]*tracker
 }
 
 type columnKey struct {
@@ -37,7 +39,8 @@ type cachedColumn struct {
 	entry      memory.Entry
 	since      uint64 // all commits after this revision were noted; never: it was dropped
 	blocks     []cachedBlock
-	selections map[string]*selection // by condition
+	selections map[string]*selection   // by condition
+	parts      map[uint32]*derivedPart // by block * column.BlockParts + part
 }
 
 type cachedBlock struct {
@@ -66,7 +69,10 @@ type result struct {
 const resultBytes = 144
 
 func newCache(account *memory.Account, revision uint64) *cache {
-	return &cache{account: account, revision: revision, columns: map[columnKey]*cachedColumn{}, trackers: map[[prefixBytes]byte][]*tracker{}}
+	return &cache{
+		account: account, revision: revision, columns: map[columnKey]*cachedColumn{},
+		tableTrackers: map[string]*tracker{}, boundsTrackers: map[string]*tracker{},
+	}
 }
 
 // Committing implements state.Derived.
@@ -96,16 +102,12 @@ func (c *cache) dropWithin(w state.Write) {
 		return // A merge of postings deletes many such ranges.
 	}
 
-	for _, trackers := range c.trackers {
-		for _, t := range trackers {
-			if w.DeletesWithin(t.lower, t.upper) {
-				t.entry.Drop()
-			}
-		}
-	}
+	dropTrackersWithin(c.tableTrackers, w)
 	if !w.DeletesWithin(entity.AllColumnBounds()) {
 		return
 	}
+
+	dropTrackersWithin(c.boundsTrackers, w)
 	for key, x := range c.columns {
 		first := entity.AppendColumnBlocksPrefix(nil, key.collection)
 		if w.DeletesWithin(first, append(first, 0xff)) {
@@ -120,10 +122,10 @@ func (c *cache) column(key columnKey, blocks uint32) *cachedColumn {
 	defer c.account.Unlock()
 	x := c.columns[key]
 	if x == nil {
-		x = &cachedColumn{since: c.revision, selections: map[string]*selection{}}
+		x = &cachedColumn{since: c.revision}
 		x.entry = c.account.NewEntry(func() {
 			delete(c.columns, key)
-			x.dropParts()
+			x.dropContent()
 		})
 		c.columns[key] = x
 	}
@@ -140,7 +142,7 @@ func (x *cachedColumn) reach(blocks uint32) {
 	}
 }
 
-func (x *cachedColumn) dropParts() {
+func (x *cachedColumn) dropContent() {
 	x.since = never
 	for _, b := range x.blocks {
 		if b.loaded != nil {
@@ -149,6 +151,9 @@ func (x *cachedColumn) dropParts() {
 	}
 	for _, s := range x.selections {
 		s.entry.Drop()
+	}
+	for _, p := range x.parts {
+		p.entry.Drop()
 	}
 }
 
@@ -194,11 +199,19 @@ func (c *cache) keepBlock(x *cachedColumn, block uint32, revision uint64, b *col
 	loaded.entry.Resize(int64(entryBytes + b.Bytes()))
 }
 
+// inputs are the columns from which the values of an attribute follow. Results are kept in the attribute's own.
+type inputs struct{ own, spilled *cachedColumn }
+
+// current reports whether a block of both columns is now as it was at a revision. REQUIRES: account held.
+func (in inputs) current(block uint32, revision uint64) bool {
+	return in.own.current(block, revision) && in.spilled.current(block, revision)
+}
+
 // recall calls do with each of blocks for which the result of a condition is known, and returns the others.
-func (c *cache) recall(x *cachedColumn, condition string, blocks []uint32, revision uint64, do func(uint32, *column.Bits)) []uint32 {
+func (c *cache) recall(in inputs, condition string, blocks []uint32, revision uint64, do func(uint32, *column.Bits)) []uint32 {
 	c.account.Lock()
 	defer c.account.Unlock()
-	s := x.selections[condition]
+	s := in.own.selections[condition]
 	if s == nil {
 		return blocks
 	}
@@ -209,7 +222,7 @@ func (c *cache) recall(x *cachedColumn, condition string, blocks []uint32, revis
 			return false
 		}
 		r := s.results[block]
-		known := r != nil && x.current(block, min(r.revision, revision))
+		known := r != nil && in.current(block, min(r.revision, revision))
 		if known {
 			do(block, &r.items)
 		}
@@ -218,11 +231,15 @@ func (c *cache) recall(x *cachedColumn, condition string, blocks []uint32, revis
 }
 
 // remember offers the results of a condition for the first of blocks to later readers.
-func (c *cache) remember(x *cachedColumn, condition string, blocks []uint32, results []*result) {
+func (c *cache) remember(in inputs, condition string, blocks []uint32, results []*result) {
 	c.account.Lock()
 	defer c.account.Unlock()
+	x := in.own
 	if len(results) == 0 || x.since == never {
 		return
+	}
+	if x.selections == nil {
+		x.selections = map[string]*selection{}
 	}
 	s := x.selections[condition]
 	if s == nil {
@@ -232,7 +249,7 @@ func (c *cache) remember(x *cachedColumn, condition string, blocks []uint32, res
 
 	s.results = append(s.results, make([]*result, len(x.blocks)-len(s.results))...)
 	for i, r := range results {
-		if !x.current(blocks[i], r.revision) {
+		if !in.current(blocks[i], r.revision) {
 			continue
 		}
 		if s.results[blocks[i]] == nil {
@@ -241,4 +258,54 @@ func (c *cache) remember(x *cachedColumn, condition string, blocks []uint32, res
 		s.results[blocks[i]] = r
 	}
 	s.entry.Resize(int64(entryBytes + len(condition) + 8*cap(s.results) + resultBytes*s.known))
+}
+
+// derivedPart has the values of some items in a part of a block, from the view with a revision. It does not change.
+type derivedPart struct {
+	entry    memory.Entry
+	revision uint64
+	items    uint64 // their word of column.Bits
+	block    *column.Block
+}
+
+// partKey identifies a derivedPart. It is outdated once its block of signatures is written.
+type partKey struct {
+	column, signatures *cachedColumn
+	block, part        uint32
+}
+
+func (k partKey) index() uint32 { return k.block*column.BlockParts + k.part }
+
+// part returns a block with the values of some items of a part, as the view with a revision has them; nil: it is not in memory.
+func (c *cache) part(k partKey, items uint64, revision uint64) *column.Block {
+	c.account.Lock()
+	defer c.account.Unlock()
+	p := k.column.parts[k.index()]
+	if p == nil || items&^p.items != 0 || !k.signatures.current(k.block, min(p.revision, revision)) {
+		return nil
+	}
+	p.entry.Touch()
+	return p.block
+}
+
+// keepPart offers a part to later readers.
+func (c *cache) keepPart(k partKey, p *derivedPart) {
+	c.account.Lock()
+	defer c.account.Unlock()
+	x, index := k.column, k.index()
+	if x.since == never || !k.signatures.current(k.block, p.revision) {
+		return
+	}
+	if former := x.parts[index]; former != nil {
+		former.entry.Drop()
+	}
+	if x.parts == nil {
+		x.parts = map[uint32]*derivedPart{}
+	}
+
+	p.entry = c.account.NewEntry(func() { delete(x.parts, index) })
+	x.parts[index] = p
+	x.entry.Touch() // Otherwise a long pass would evict the columns that its parts depend on.
+	k.signatures.entry.Touch()
+	p.entry.Resize(int64(entryBytes + p.block.Bytes()))
 }

@@ -1,13 +1,16 @@
 // Package columns gives searches and feeds what they need of many items by item number, exactly as their view has it. No read depends
 // on what is in memory, so less memory only makes reads slower.
 //
-//   - Ids and the values of attributes are stored by package filter/column. Their blocks are cached and evicted one by one, and so is
-//     what a condition selects in them (attribute.go).
+//   - Ids and the values of attributes are stored by package filter/column. Their blocks are cached and evicted one by one (attribute.go),
+//     and so is what a condition selects in them (condition.go).
+//   - The values that a block lacks are derived from the items, and cached in smaller parts (derived.go).
 //   - The bounds of blocks, the sets of existing and of pending items (sets.go), and the most popular items (top.go) are small summaries.
 //     They are read once, and then follow the commits (tracker.go).
 //   - Masses change with every signal, so they are stored only in the rows. One scan copies them into memory in the background, and
 //     commits keep them current (signals.go). Until then they are read from the rows. Only trends wait for that scan (trends.go).
 //   - The records of the items, embeddings and collections that were read last are cached too (records.go).
+//
+// A deleted item may still have values in the column of an attribute, so readers begin with a set of items that exist.
 //
 // An item without a number is in no column. An older binary has created it, and it counts as not indexed yet.
 //
@@ -45,6 +48,8 @@ type Columns struct {
 	sets       []*text.Set              // see NewSet
 	top        *top                     // nil: not used yet
 
+	held, charged int // bytes, see Hold
+
 	signals      *signals // nil: masses are read from the rows
 	signalsKnown bool
 
@@ -76,6 +81,8 @@ func (c *Columns) Close(err *error) {
 		idleSets.Put(set)
 	}
 	c.sets = nil
+	c.view.Turn().Release(c.charged)
+	c.charged = 0
 	if c.err != nil {
 		*err = c.err
 	}
@@ -95,6 +102,22 @@ func (c *Columns) fail(err error) bool {
 		c.err = fmt.Errorf("read the columns of collection %q: %w", c.schema.Name, err)
 	}
 	return c.err != nil
+}
+
+// unchargedBytes is the working memory that a reader has without asking its budget. The blocks of ordinary attributes need far less.
+const unchargedBytes = 1 << 20
+
+// Hold records that the reader keeps so many bytes more in memory, or fewer if the number is negative. The most that it has kept at once
+// is charged to its turn until Close. If the budget refuses that, the read fails.
+func (c *Columns) Hold(bytes int) {
+	c.held += bytes
+	if c.err != nil || c.held <= unchargedBytes+c.charged {
+		return
+	}
+	more := c.held - c.charged
+	if !c.fail(c.view.Turn().Hold(more)) {
+		c.charged += more
+	}
 }
 
 // Index returns the state of the collection's index.
@@ -162,9 +185,9 @@ func (c *Columns) ID(n uint32) string {
 
 	ids, block := c.IDs(), n/column.BlockItems
 	allFit := c.err == nil && int64(c.index.Next)*idBytes <= c.cache.account.Share()/8
-	inOrder := ids.lastIndex == block+1 || c.lastLookup == block+1
+	inOrder := ids.held.index == block+1 || c.lastLookup == block+1
 	if (allFit || inOrder) && block < c.storedBlocks() {
-		b := ids.Block(block)
+		b := ids.BlockOf(n)
 		for _, code := range b.Codes(n % column.BlockItems) {
 			quoted := b.Value(code)
 			return entity.Unescaped(quoted[1 : len(quoted)-1])

@@ -1,14 +1,18 @@
 package columns
 
 import (
+	"bytes"
 	"context"
+	"encoding/json"
 	"errors"
 	"fmt"
 	"math/rand/v2"
 	"slices"
+	"strings"
 	"sync"
 	"testing"
 
+	"github.com/tidaldb/tidal/daemon/apply"
 	"github.com/tidaldb/tidal/daemon/command"
 	"github.com/tidaldb/tidal/daemon/entity"
 	"github.com/tidaldb/tidal/daemon/filter"
@@ -82,37 +86,75 @@ func compare(view *state.View, collection entity.CollectionID, paths ...string) 
 	return comparePopular(c)
 }
 
-func valuesOf(a *Attribute, n uint32) (values []string) {
-	b := a.Block(n / column.BlockItems)
+// valuesOf returns the distinct values of an item, ascending. Those that are cut are read from the item.
+func valuesOf(a *Attribute, n uint32) []string { return valuesIn(a, a.BlockOf(n), n) }
+
+func valuesIn(a *Attribute, b *column.Block, n uint32) (values []string) {
 	for _, code := range b.Codes(n % column.BlockItems) {
-		values = append(values, string(b.Value(code)))
+		value := b.Value(code)
+		if !a.MayBeCut(value) {
+			values = append(values, string(value))
+			continue
+		}
+		for _, whole := range a.Whole(n) {
+			if bytes.HasPrefix(whole, value[:len(value)-1]) {
+				values = append(values, string(whole))
+			}
+		}
 	}
-	return values
+	slices.Sort(values)
+	return slices.Compact(values)
 }
 
 var cheap = filter.Condition{Ranges: []filter.Range{{To: "500"}}}
 
+// longText is the beginning of texts that differ only behind the place at which a column cuts them.
+var longText = strings.Repeat("long ", 60)
+
+// compareAttribute checks only the items that exist, because a deleted one may keep its values for a while.
 func compareAttribute(c *Columns, path string, items map[uint32]entity.Item) error {
-	a, holds := c.Attribute(path), cheap.Test()
-	selected, test := text.NewSet(c.index.Next), a.Test(cheap)
-	for n := range c.index.Next + 2 {
-		var want []string
-		for raw := range filter.Values(items[n].Attrs, path) {
-			want = append(want, string(raw))
-			if holds(raw) {
-				selected.Add(n)
-			}
+	a, exists := c.Attribute(path), c.Exists()
+	wanted := map[uint32][]string{}
+	for n, item := range items {
+		for raw := range filter.Values(item.Attrs, path) {
+			wanted[n] = append(wanted[n], string(raw))
 		}
-		slices.Sort(want)
-		if got := valuesOf(a, n); !slices.Equal(got, slices.Compact(want)) || test(n) != selected.Has(n) {
-			return fmt.Errorf("item %d has %q, want %q; the test returns %t", n, got, want, test(n))
-		}
+		slices.Sort(wanted[n])
+		wanted[n] = slices.Compact(wanted[n])
 	}
 
-	got := c.Exists()
-	a.Keep(cheap, got)
-	if !slices.Equal(got, selected) {
-		return fmt.Errorf("selected %x, want %x", got, selected)
+	visited := 0
+	for block := range c.Blocks() {
+		for b, offsets := range a.Blocks(block, BitsOf(exists, block)) {
+			for offset := range offsets.All {
+				n := block*column.BlockItems + offset
+				if got, alone := valuesIn(a, b, n), valuesOf(a, n); !slices.Equal(got, wanted[n]) || !slices.Equal(alone, wanted[n]) {
+					return fmt.Errorf("item %d has %.20q, and %.20q if it is asked for alone; want %.20q", n, got, alone, wanted[n])
+				}
+				visited++
+			}
+		}
+	}
+	if visited != len(items) {
+		return fmt.Errorf("%d items were visited, want %d", visited, len(items))
+	}
+
+	for _, condition := range []filter.Condition{cheap, {Any: true}, {Ranges: []filter.Range{{From: longText + "1"}}}, {Values: []string{longText + "2"}}} {
+		selected, test, holds := text.NewSet(c.index.Next), a.Test(condition), condition.Test()
+		for n := range c.index.Next {
+			if slices.ContainsFunc(wanted[n], func(value string) bool { return holds([]byte(value)) }) {
+				selected.Add(n)
+			}
+			if exists.Has(n) && test(n) != selected.Has(n) {
+				return fmt.Errorf("item %d has %.20q, and the test of %.20v returns %t", n, wanted[n], condition, test(n))
+			}
+		}
+
+		got := c.Exists()
+		a.Keep(condition, got)
+		if !slices.Equal(got, selected) {
+			return fmt.Errorf("%.20v selects %x, want %x", condition, got, selected)
+		}
 	}
 	return nil
 }
@@ -140,8 +182,45 @@ func randomItem(rng *rand.Rand, collection, id string) command.Item {
 		fmt.Sprintf(`{"brand":{"name":"b%d"},"price":null,"tags":[]}`, rng.IntN(5)),
 		fmt.Sprintf(`{"price":%d.5,"tags":["t%d","t%d",%d]}`, rng.IntN(9), rng.IntN(3), rng.IntN(3), rng.IntN(1e6)),
 		fmt.Sprintf(`{"price":%d,"tags":["%0300d",7]}`, rng.IntN(1000), rng.IntN(3)), // too long to be stored
+		fmt.Sprintf(`{"tags":["%s%d","%[1]s%[3]d"]}`, longText, rng.IntN(4), rng.IntN(4)),
+		fmt.Sprintf(`{"brand":{"name":"%s%d"},"price":7}`, longText, rng.IntN(4)),
+	}
+	if rng.IntN(20) == 0 {
+		return command.Item{Collection: collection, ID: id, Attrs: oddAttributes(rng)}
 	}
 	return command.Item{Collection: collection, ID: id, Attrs: []byte(attrs[rng.IntN(len(attrs))])}
+}
+
+// oddAttributes returns those of an item of which the columns have only a part. Two of them often differ at only a few paths.
+func oddAttributes(rng *rand.Rand) []byte {
+	attrs := map[string]any{"price": rng.IntN(1000)}
+	brand := map[string]any{}
+	switch rng.IntN(5) {
+	case 0: // keys that no other item has
+		for range 70 {
+			brand[fmt.Sprint("u", rng.Uint32())] = 1
+		}
+	case 1: // so many shared keys that the place is full
+		for i := range 600 {
+			brand[fmt.Sprint("k", i)] = 1
+		}
+	case 2: // a list that is replaced by a reference
+		attrs["tags"] = rng.Perm(700 + rng.IntN(2))
+	default: // so many bytes that the later paths get no cells
+		for i := range 35 {
+			brand[fmt.Sprint("a", i)] = longText
+		}
+	}
+	if rng.IntN(3) > 0 {
+		brand["name"] = rng.IntN(1000)
+	}
+	if rng.IntN(3) == 0 {
+		brand[fmt.Sprint("rare", rng.IntN(2))] = rng.IntN(1000)
+	}
+	attrs["brand"] = brand
+
+	text, _ := json.Marshal(attrs) // It has only numbers and texts.
+	return text
 }
 
 func randomWrites(rng *rand.Rand, collection string, items, n int) (records []command.Record) {
@@ -177,10 +256,16 @@ func checkBudget(t *testing.T, budget *memory.Budget, view *state.View) {
 		for _, s := range x.selections {
 			sum += s.entry.Bytes()
 		}
+		for _, p := range x.parts {
+			sum += int64(entryBytes + p.block.Bytes())
+		}
 	}
-	for _, trackers := range c.trackers {
+	for _, trackers := range []map[string]*tracker{c.tableTrackers, c.boundsTrackers} {
 		for _, x := range trackers {
 			sum += x.entry.Bytes()
+			for _, h := range x.summaries {
+				sum += h.entry.Bytes()
+			}
 		}
 	}
 	c.account.Unlock()
@@ -234,13 +319,14 @@ func TestColumns_AreThoseOfTheView(t *testing.T) {
 				if rng.IntN(3) == 0 {
 					view = views[max(0, len(views)-1-rng.IntN(6))]
 				}
-				paths := []string{"price", "tags", "brand.name", "absent"}
+				paths := []string{"price", "tags", "brand.name", "brand.rare0", "absent"}
 				rng.Shuffle(len(paths), func(i, j int) { paths[i], paths[j] = paths[j], paths[i] })
-				if err := compare(view, g.collection(name), paths[:rng.IntN(4)]...); err != nil {
+				if err := compare(view, g.collection(name), paths[:rng.IntN(6)]...); err != nil {
 					t.Fatalf("step %d: %v", step, err)
 				}
 				checkBudget(t, g.budget, view)
 			}
+			check(t, apply.Scrub(g.view(), nil))
 		})
 	}
 }
@@ -258,7 +344,7 @@ func TestColumns_WhileOthersWriteAndRead(t *testing.T) {
 			for {
 				view := g.store.NewView()
 				id := entity.DefaultCollection().ID
-				if err := errors.Join(compareRecords(view, id, 100), compare(view, id, "price", "tags"), view.Close()); err != nil {
+				if err := errors.Join(compareRecords(view, id, 100), compare(view, id, "price", "tags", "brand.name"), view.Close()); err != nil {
 					t.Error(err)
 					return
 				}
@@ -294,11 +380,11 @@ func TestBlock_IsReadAgainOnlyAfterItHasChanged(t *testing.T) {
 	t.Parallel()
 	g := loaded(t, 0, 2000)
 	before := g.columns(g.view()).Attribute("price")
-	first, second := before.Block(0), before.Block(1)
+	first, second := before.stored(0), before.stored(1)
 	g.write(signal("i1500", 1000), command.Item{ID: "i1", Attrs: []byte(`{"price":"free"}`)}, command.Item{ID: "i1500", Attrs: []byte(`{"a":1,"price":500}`)})
 
 	after := g.columns(g.view()).Attribute("price")
-	if after.Block(0) == first || after.Block(1) != second {
+	if after.stored(0) == first || after.stored(1) != second {
 		t.Error("the wrong block was read again")
 	}
 	if was, is := valuesOf(before, 2), valuesOf(after, 2); was[0] != "1" || is[0] != `"free"` {
@@ -379,7 +465,7 @@ func TestTracker_CostsNothingOnceItIsNotRead(t *testing.T) {
 		}
 		g.write(records...)
 	}
-	if n := len(c.cache.trackers); n != 0 {
+	if n := len(c.cache.tableTrackers); n != 0 {
 		t.Errorf("%d ranges are still followed", n)
 	}
 	check(t, comparePopular(g.columns(g.view())))

@@ -84,7 +84,7 @@ func (c *Columns) copySet(s *itemSet) text.Set {
 func (c *Columns) Exists() text.Set {
 	lower, upper := entity.NumberBounds(c.schema.ID)
 	always := func([]byte) bool { return true }
-	return c.copySet(follow(c, &tracker{lower: lower, upper: upper, maxEdits: maxEdits}, func() (*itemSet, error) {
+	return c.copySet(follow(c, keyRange{lower, upper, maxEdits}, "", func() (*itemSet, error) {
 		if !c.Converted() {
 			return c.readSet(lower, upper, always)
 		}
@@ -92,7 +92,7 @@ func (c *Columns) Exists() text.Set {
 		// Every item has a value in this column, which is read ten times as fast as the keys.
 		s := &itemSet{includes: always, blocks: make([]*column.Bits, c.Blocks())}
 		for block := range c.Blocks() {
-			b, err := column.ReadStored(c.view, column.BlockKey{Collection: c.schema.ID, Block: block, Column: column.Created})
+			b, err := column.Read(c.view, column.BlockKey{Collection: c.schema.ID, Block: block, Column: column.Created})
 			if err != nil {
 				return nil, err
 			}
@@ -112,7 +112,7 @@ func (c *Columns) Outdated(id column.ID) text.Set {
 	}
 
 	lower, upper := entity.PendingBounds(c.schema.ID)
-	s := follow(c, &tracker{name: string(id[:]), lower: lower, upper: upper, maxEdits: maxEdits}, func() (*itemSet, error) {
+	s := follow(c, keyRange{lower, upper, maxEdits}, string(id[:]), func() (*itemSet, error) {
 		return c.readSet(lower, upper, func(value []byte) bool { return column.Changes(value).Has(id) })
 	})
 	if s == nil || !slices.ContainsFunc(s.blocks, func(b *column.Bits) bool { return b != nil && *b != column.Bits{} }) {

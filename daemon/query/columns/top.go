@@ -91,7 +91,7 @@ func (c *Columns) Top() []*Place {
 	}
 
 	lower, upper := entity.RankBounds(c.schema.ID)
-	c.top = follow(c, &tracker{lower: lower, upper: upper, maxEdits: 2 * TopItems}, func() (*top, error) {
+	c.top = follow(c, keyRange{lower, upper, 2 * TopItems}, "", func() (*top, error) {
 		t := &top{upper: upper, all: true}
 		err := c.eachPlace(lower, func(p *Place) bool {
 			kept := *p

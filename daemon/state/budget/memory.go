@@ -44,6 +44,18 @@ func (t *Turn) Hold(n int) error {
 	return nil
 }
 
+// Release gives back n of the bytes that Hold has charged, for working memory that the response does not keep.
+func (t *Turn) Release(n int) {
+	if t == nil || t.budget == nil || n == 0 {
+		return
+	}
+	p := t.budget.pool
+	p.mu.Lock()
+	defer p.mu.Unlock()
+	t.held -= n
+	t.budget.release(n)
+}
+
 // hold implements Hold. It calls idle with Pool.mu held before it waits.
 func (b *Budget) hold(ctx context.Context, n int, idle func()) (waited bool, err error) {
 	p, a := b.pool, b.account

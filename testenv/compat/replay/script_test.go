@@ -85,6 +85,9 @@ func writeScript(t *testing.T) []Step {
 	s.activate("once", ident.CapOnce)
 	s.tokenSignals()
 
+	s.activate("work", ident.CapWork)
+	s.write("a deletion within the bound of its terms", command.Delete{Collection: "plain", ID: "i0"})
+
 	return s.steps
 }
 

@@ -1,0 +1,107 @@
+package column
+
+// These limits decide which paths of an item get cells. The aim is that ordinary attributes always do, also beside a map with thousands
+// of keys, and that the keys of such a map only do if many items have them.
+const (
+	// maxColumns bounds the attributes that have columns in a place.
+	maxColumns = 512
+	// freeColumns is how many of those go to ordinary paths as they come. The others are for frequent paths.
+	freeColumns = 128
+
+	// maxItemBytes bounds the values in all cells of an item, and so the work of rewriting a place.
+	maxItemBytes = 8 << 10
+	// maxPathBytes is the length above which a path is not worth hashing. No filter names a longer one, apart from its escapes.
+	maxPathBytes = 1024
+
+	// crowdedMembers is the number of keys above which an object is taken for a map. The paths below it are crowded.
+	crowdedMembers = 64
+)
+
+// inOrderOfAdmission returns the nodes at which the present version has values, with the crowded ones last. The result is valid until
+// the next call.
+func (p *paths) inOrderOfAdmission() []int32 {
+	p.order = p.order[:0]
+	for i := 1; i < len(p.nodes); i++ {
+		n, parent := &p.nodes[i], &p.nodes[p.nodes[i].parent]
+		n.crowded = parent.crowded || parent.children > crowdedMembers || len(p.order) >= maxColumns
+		if n.newest[present] != 0 && !n.crowded {
+			p.order = append(p.order, int32(i))
+		}
+	}
+	for i := range p.nodes {
+		if n := &p.nodes[i]; n.newest[present] != 0 && n.crowded {
+			p.order = append(p.order, int32(i))
+		}
+	}
+	return p.order
+}
+
+// admit returns the column of a path that is new in an item, or false if the path gets no cell.
+func (b *builder) admit(at int32) (ID, bool) {
+	n, d := &b.paths.nodes[at], b.to.directory
+	if n.length > maxPathBytes {
+		return ID{}, false
+	}
+
+	// Most crowded paths occur in no other item, so they are refused before their column is computed.
+	if n.crowded && !b.frequent.note(n.hash) {
+		return ID{}, false
+	}
+	column := b.paths.column(at)
+	if b.to.has(column) {
+		return column, true
+	}
+
+	if d.len() >= maxColumns {
+		return ID{}, false
+	}
+	if !n.crowded && d.len() >= freeColumns && !b.frequent.note(n.hash) {
+		return ID{}, false
+	}
+	d.add(column)
+	return column, true
+}
+
+const (
+	// frequentCount is in how many recent items a path must have been to count as frequent.
+	frequentCount = 8
+	// The buckets have room for several times the keys of the largest item, so its other keys do not displace a recurring one.
+	frequentBuckets = 4096
+	bucketPaths     = 4
+)
+
+// frequentPaths finds the paths that recur in a stream of paths, in constant memory. Each bucket is a summary of Misra and Gries. It
+// only informs a choice between two correct representations, so it may err, and a restart may forget it. The zero value is ready.
+type frequentPaths struct {
+	buckets *[frequentBuckets][bucketPaths]pathCount // nil until an item needs it, which no ordinary one does
+}
+
+type pathCount struct{ tag, count uint32 }
+
+// note counts an occurrence of the path with a hash, and reports whether the path is frequent.
+func (f *frequentPaths) note(hash uint64) bool {
+	if f.buckets == nil {
+		f.buckets = new([frequentBuckets][bucketPaths]pathCount)
+	}
+	bucket, tag := &f.buckets[hash%frequentBuckets], uint32(hash>>32)
+
+	rarest := &bucket[0]
+	for i := range bucket {
+		entry := &bucket[i]
+		if entry.tag == tag {
+			// With a limit, a path that has gone out of use gives way soon.
+			entry.count = min(entry.count+1, 2*frequentCount)
+			return entry.count >= frequentCount
+		}
+		if entry.count < rarest.count {
+			rarest = entry
+		}
+	}
+
+	if rarest.count > 1 {
+		rarest.count--
+	} else {
+		*rarest = pathCount{tag, 1}
+	}
+	return false
+}

@@ -1,0 +1,226 @@
+package column
+
+import (
+	"slices"
+	"strconv"
+
+	"github.com/tidaldb/tidal/daemon/entity"
+)
+
+// changedPlace has the new cells of the items of a place.
+type changedPlace struct {
+	place
+	columns   map[ID]*changedColumn
+	directory *directory // with the new columns; nil: no change has needed it yet
+
+	// spilled has at least the items that are spilled, if it is complete. Otherwise it lacks those of earlier batches.
+	spilled  Bits
+	complete bool
+
+	deletions int
+	full      bool // it has got its last item
+}
+
+// changedColumn has the new cells of a block, in the order of the changes.
+type changedColumn struct {
+	cells   []changedCell
+	updates int // how many of them may replace stored ones
+}
+
+type changedCell struct {
+	offset uint32
+	values [][]byte
+}
+
+func newChangedPlace(at place) *changedPlace {
+	return &changedPlace{place: at, columns: map[ID]*changedColumn{}}
+}
+
+// has reports whether the place has a column. REQUIRES: it has its directory.
+func (p *changedPlace) has(column ID) bool {
+	return p.columns[column] != nil || p.directory.has(column) // The map is faster.
+}
+
+// builder turns the changes of items into cells. The zero builder is ready.
+type builder struct {
+	paths    paths
+	frequent frequentPaths
+	arena    arena
+
+	// The item that is being changed.
+	to      *changedPlace
+	offset  uint32
+	updated bool // it has had cells before
+
+	// Scratch.
+	maker   cellMaker
+	text    []byte
+	changed []int32
+}
+
+// begin names the item to which the next calls refer.
+func (b *builder) begin(to *changedPlace, number uint32, updated bool) {
+	b.to = to
+	b.offset = number % BlockItems
+	b.updated = updated
+}
+
+// set gives the item a copy of a cell, which is empty if the item has no values in the column.
+func (b *builder) set(column ID, cell ...[]byte) {
+	changes := b.to.columns[column]
+	if changes == nil {
+		changes = &changedColumn{}
+		b.to.columns[column] = changes
+	}
+
+	copied := changedCell{b.offset, b.arena.copyCell(cell)}
+	if last := len(changes.cells) - 1; last >= 0 && changes.cells[last].offset == b.offset {
+		changes.cells[last] = copied
+		return
+	}
+	changes.cells = append(changes.cells, copied)
+	if b.updated {
+		changes.updates++
+	}
+}
+
+// create gives a new item its cells. REQUIRES: the place has its directory.
+func (b *builder) create(to *changedPlace, number uint32, id string, item *entity.Item) {
+	b.begin(to, number, false)
+	to.full = to.full || b.offset == BlockItems-1
+
+	b.text = entity.AppendString(b.text[:0], id)
+	b.set(IDs, b.text)
+	b.text = strconv.AppendUint(b.text[:0], item.Created, 10)
+	b.set(Created, b.text)
+
+	b.paths.split(nil, item.Attrs)
+	b.setAll()
+	b.paths.release()
+}
+
+// delete removes an item from the columns that say which items exist. A rewrite of the place removes its other cells, so the work does
+// not depend on its shape.
+func (b *builder) delete(to *changedPlace, number uint32) {
+	b.begin(to, number, false)
+	to.deletions++
+	b.set(IDs)
+	b.set(Created)
+}
+
+// setAll sets the cells for the present version of an item that has none.
+func (b *builder) setAll() {
+	nodes := b.paths.inOrderOfAdmission()
+	var needs itemNeeds
+	for _, at := range nodes {
+		b.setAdmitted(at, &needs)
+	}
+	b.sign(nodes, needs)
+}
+
+// itemNeeds collects what the cells of an item have used, and what they have left out.
+type itemNeeds struct {
+	cells, bytes int
+	spills       bool // a changed path has no cell
+	refers       bool // a changed path has a reference
+}
+
+// setAdmitted sets the cell for a path at which the item has none, if it is admitted.
+func (b *builder) setAdmitted(at int32, needs *itemNeeds) {
+	if needs.cells < maxColumns && needs.bytes < maxItemBytes {
+		if column, ok := b.admit(at); ok {
+			b.setValues(column, at, needs)
+			return
+		}
+	}
+	needs.spills = true
+}
+
+// setValues sets the cell in a column to the present values at a node.
+func (b *builder) setValues(column ID, at int32, needs *itemNeeds) {
+	cell, size := b.maker.cellAt(&b.paths, at)
+	b.set(column, cell...)
+	needs.cells++
+	needs.bytes += size
+	needs.refers = needs.refers || isReference(cell)
+}
+
+// sign writes the signature of an item with values at these nodes, if readers derive values that have changed.
+func (b *builder) sign(nodes []int32, needs itemNeeds) {
+	if needs.spills {
+		b.set(Spilled, []byte("true"))
+		b.to.spilled.Add(b.offset)
+	}
+	if needs.spills || needs.refers {
+		b.text = appendSignature(b.text[:0], &b.paths, nodes)
+		b.set(Signatures(b.offset/PartItems), b.text)
+	}
+}
+
+// compare finds the paths at which two versions of an item differ. It reports whether the present one has lost any of its paths.
+func (b *builder) compare(before, after *entity.Item) (lost bool) {
+	b.paths.split(before.Attrs, after.Attrs)
+	b.changed = b.changed[:0]
+	for at := range int32(len(b.paths.nodes)) {
+		if b.paths.differs(at, &b.maker.distinct) {
+			b.changed = append(b.changed, at)
+			lost = lost || !b.paths.has(at, present)
+		}
+	}
+	return lost
+}
+
+// changedColumns returns the columns of the changed paths, ascending. Of more than Changes can list, it returns enough to show that,
+// and that of entity.SKUAttribute if it is among them.
+func (b *builder) changedColumns() (columns []ID) {
+	for i, at := range b.changed {
+		n := &b.paths.nodes[at]
+		isSKU := n.parent == 0 && string(n.segment) == entity.SKUAttribute
+		if i < 2*maxTags || isSKU {
+			columns = append(columns, b.paths.column(at))
+		}
+	}
+	slices.SortFunc(columns, ID.compare)
+	return columns
+}
+
+// update changes the cells of an item after compare. REQUIRES: the place has its directory, and all its spilled items if a path is lost.
+func (b *builder) update(to *changedPlace, number uint32) {
+	b.begin(to, number, true)
+	wasSpilled := to.spilled.Has(b.offset)
+
+	// The work is bounded by the smaller of two numbers: the changed paths, and the columns in which the item can have cells.
+	if len(b.changed) > max(to.directory.len(), crowdedMembers) {
+		for _, column := range to.directory.columns {
+			b.set(column)
+		}
+		if wasSpilled {
+			b.set(Spilled)
+			b.set(Signatures(b.offset / PartItems))
+		}
+		b.setAll()
+		return
+	}
+
+	nodes := b.paths.inOrderOfAdmission()
+	var needs itemNeeds
+	for _, at := range b.changed {
+		column := b.paths.column(at)
+		exists := to.has(column)
+		switch {
+		case !b.paths.has(at, present):
+			needs.spills = needs.spills || wasSpilled // A cache may have derived the former values.
+			if exists {
+				b.set(column)
+			}
+		case !exists:
+			b.setAdmitted(at, &needs)
+		case needs.bytes < maxItemBytes:
+			b.setValues(column, at, &needs)
+		default:
+			needs.spills = true
+			b.set(column)
+		}
+	}
+	b.sign(nodes, needs)
+}

@@ -1,0 +1,266 @@
+package column
+
+import (
+	"cmp"
+	"fmt"
+	"maps"
+	"slices"
+
+	"github.com/tidaldb/tidal/daemon/state"
+)
+
+// A block is rewritten so that it has one segment again and no former values. All blocks of a place are rewritten when it gets its last
+// item, and after enough deletions. A single block is rewritten after enough updates, by chance, so that nothing is read to decide that.
+const (
+	// rewriteUpdates is after how many updates of its cells a block is rewritten on average.
+	rewriteUpdates = BlockItems / 2
+	// segmentUpdates is how many further updates each segment counts for, because a reader has to collect the segments.
+	segmentUpdates = 3
+	// A place is rewritten once its deleted items are a rewriteShare-th of the others. So a place without items disappears.
+	rewriteShare = 2
+	// maxRewrittenBytes is the size of the blocks that a batch has read, from which on it leaves rewrites to later changes. Deletions
+	// that are spread evenly would otherwise make it rewrite a whole collection.
+	maxRewrittenBytes = 16 << 20
+)
+
+// commit is the state of one call of Writer.Commit.
+type commit struct {
+	store *state.Store
+	view  *state.View
+	batch *state.Batch
+	index uint64
+	*scratch
+
+	groups    map[string]*changedGroup // by key
+	rewritten int                      // bytes
+}
+
+// scratch is the memory that commits reuse.
+type scratch struct {
+	encoder      encoder
+	stored       Block
+	key, segment []byte
+
+	// enclosed has bounds that the stored ones of some blocks are known to include. Most new values fall within them, and so need no
+	// entry, which would double the keys in the batch of a single item.
+	enclosed map[BlockKey]Bounds
+}
+
+// maxEnclosed is the size at which scratch.enclosed begins again.
+const maxEnclosed = 4 * maxColumns
+
+// changedGroup has the changes of one record of bounds.
+type changedGroup struct {
+	entries   []byte
+	rewritten []uint32 // the blocks whose former entries are void
+}
+
+func (c *commit) writePlace(p *changedPlace) error {
+	if p.full || p.deletions > 0 {
+		if err := c.maybeRewritePlace(p); err != nil {
+			return err
+		}
+	}
+	for _, column := range slices.SortedFunc(maps.Keys(p.columns), ID.compare) {
+		if err := c.writeBlock(p, column); err != nil {
+			return err
+		}
+	}
+
+	if p.directory != nil {
+		p.directory.write(c.batch, p.place)
+	}
+	return nil
+}
+
+// writeBlock appends the changes of one column to its block, or rewrites the block with them.
+func (c *commit) writeBlock(p *changedPlace, column ID) error {
+	k, changes := p.key(column), p.columns[column]
+	c.key = k.append(c.key[:0])
+	if !c.rewriteDue(k, changes.updates) {
+		bounds := c.encode(column, changes.cells)
+		c.batch.Append(c.key, c.segment)
+		c.noteBounds(k, bounds, false)
+		return nil
+	}
+
+	record, _, err := c.view.Get(c.key)
+	if err := cmp.Or(err, c.decode(record)); err != nil {
+		return err
+	}
+	c.rewriteBlock(p, column, Bits{})
+	return nil
+}
+
+// rewriteDue draws whether a block is rewritten with so many updates.
+func (c *commit) rewriteDue(k BlockKey, updates int) bool {
+	if updates == 0 || c.rewritten >= maxRewrittenBytes {
+		return false
+	}
+	if k.Column.hasSignatures() { // Such a block has the items of only one part.
+		updates *= BlockParts
+	}
+
+	// The multiplication spreads consecutive entries and blocks over the high bits.
+	draw := (c.index<<22 + uint64(k.Block)) * 0x9e3779b97f4a7c15 >> 32 * rewriteUpdates >> 32
+	return draw < uint64(updates+segmentUpdates)
+}
+
+// maybeRewritePlace rewrites the blocks of a place without the deleted items, if that is due. It takes the changes that it has written
+// out of p.
+func (c *commit) maybeRewritePlace(p *changedPlace) error {
+	// Every item has one value in this column, which only its deletion changes.
+	created, err := Read(c.view, p.key(Created))
+	if err != nil {
+		return err
+	}
+	existing := created.Having()
+	for _, cell := range p.columns[Created].cells {
+		existing.Set(cell.offset, len(cell.values) > 0)
+	}
+
+	items, deleted := existing.Len(), created.removed+p.deletions
+	due := p.full || deleted*rewriteShare >= items
+	if !due || items > 0 && c.rewritten >= maxRewrittenBytes {
+		return nil
+	}
+	if err := p.loadDirectory(c.store); err != nil {
+		return err
+	}
+	return c.rewritePlace(p, existing.Not())
+}
+
+func (c *commit) rewritePlace(p *changedPlace, absent Bits) error {
+	lower, upper := p.keys()
+	err := c.view.Scan(lower, upper, func(key, record []byte) error {
+		k, _ := ParseBlockKey(key)
+		if k.Column == directoryID {
+			return nil
+		}
+		if absent.Len() == BlockItems { // Nothing of the block is left, so it need not be decoded.
+			record = nil
+		}
+		if err := c.decode(record); err != nil {
+			return err
+		}
+
+		having := c.stored.Having()
+		tidy := c.stored.segments == 1 && c.stored.removed == 0 && having.And(&absent) == Bits{}
+		if !tidy || p.columns[k.Column] != nil {
+			c.rewriteBlock(p, k.Column, absent)
+		}
+		return nil
+	})
+	if err != nil {
+		return err
+	}
+
+	c.stored.reset()
+	for _, column := range slices.SortedFunc(maps.Keys(p.columns), ID.compare) {
+		c.rewriteBlock(p, column, absent)
+	}
+	return nil
+}
+
+// decode makes c.stored the block in a record.
+func (c *commit) decode(record []byte) error {
+	c.rewritten += len(record)
+	c.stored.reset()
+	return c.stored.extend(record)
+}
+
+// rewriteBlock writes c.stored and the changes of its column as one segment, with the last cell of each item that is not dropped. It takes
+// the changes out of p. REQUIRES: the place has its directory.
+func (c *commit) rewriteBlock(p *changedPlace, column ID, dropped Bits) {
+	var cells []changedCell
+	if changes := p.columns[column]; changes != nil {
+		cells = changes.cells
+		delete(p.columns, column)
+	}
+	for i, cell := range slices.Backward(cells) {
+		if dropped.Has(cell.offset) {
+			cells[i].values = nil
+		}
+		dropped.Add(cell.offset)
+	}
+
+	c.encoder.addBlock(&c.stored, &dropped)
+	bounds := c.encode(column, slices.DeleteFunc(cells, func(cell changedCell) bool { return len(cell.values) == 0 }))
+
+	k := p.key(column)
+	c.key = k.append(c.key[:0])
+	if bounds.Empty() {
+		c.batch.Delete(c.key)
+		p.directory.remove(column)
+	} else {
+		c.batch.Set(c.key, c.segment)
+	}
+	c.noteBounds(k, bounds, true)
+}
+
+// encode makes c.segment from cells and what the encoder has already, and returns its bounds.
+func (c *commit) encode(column ID, cells []changedCell) (bounds Bounds) {
+	for _, cell := range cells {
+		c.encoder.add(column, cell.offset, cell.values)
+	}
+	c.segment, bounds = c.encoder.finish(c.segment[:0])
+	return bounds
+}
+
+// noteBounds widens the bounds of a block, or replaces them if it was rewritten.
+func (c *commit) noteBounds(k BlockKey, bounds Bounds, rewritten bool) {
+	known := c.enclosed[k]
+	if rewritten {
+		known = Bounds{}
+	} else if known.union(bounds) == known {
+		return
+	}
+	if c.enclosed == nil || len(c.enclosed) >= maxEnclosed {
+		c.enclosed = map[BlockKey]Bounds{}
+	}
+	c.enclosed[k] = known.union(bounds)
+
+	c.key = k.appendGroupKey(c.key[:0])
+	g := c.groups[string(c.key)]
+	if g == nil {
+		g = &changedGroup{}
+		c.groups[string(c.key)] = g
+	}
+
+	g.entries = appendEntry(g.entries, k.Block, bounds)
+	if rewritten {
+		g.rewritten = append(g.rewritten, k.Block%GroupBlocks)
+	}
+}
+
+func (c *commit) writeBounds() error {
+	for _, key := range slices.Sorted(maps.Keys(c.groups)) {
+		changes := c.groups[key]
+		c.key = append(c.key[:0], key...)
+		if len(changes.rewritten) == 0 {
+			c.batch.Append(c.key, changes.entries)
+			continue
+		}
+
+		var g Group
+		record, _, err := c.view.Get(c.key)
+		err = cmp.Or(err, g.Widen(record))
+		for _, block := range changes.rewritten {
+			g[block] = Bounds{}
+		}
+		if err := cmp.Or(err, g.Widen(changes.entries)); err != nil {
+			return fmt.Errorf("write the bounds %x: %w", c.key, err)
+		}
+
+		c.segment = c.segment[:0]
+		for block, bounds := range g {
+			c.segment = appendEntry(c.segment, uint32(block), bounds)
+		}
+		if len(c.segment) == 0 {
+			c.batch.Delete(c.key)
+		} else {
+			c.batch.Set(c.key, c.segment)
+		}
+	}
+	return nil
+}

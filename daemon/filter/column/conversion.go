@@ -1,0 +1,109 @@
+package column
+
+import (
+	"errors"
+	"slices"
+
+	"github.com/tidaldb/tidal/daemon/entity"
+	"github.com/tidaldb/tidal/daemon/state"
+)
+
+// Unconverted returns the next block that an earlier release has left without columns; false: there is none.
+func (w *Writer) Unconverted() (c entity.CollectionID, block uint32, ok bool) {
+	for id, stored := range w.status.unconverted {
+		// The block with the lowest number comes first, so small collections do not wait for large ones.
+		if !ok || stored < block || stored == block && id < c {
+			c, block, ok = id, stored, true
+		}
+	}
+	return c, block, ok
+}
+
+// missedChanges has the changes that the conversion of a collection's next block may not find in its view.
+type missedChanges struct {
+	items Bits // of that block
+	later bool // an item of a later block has changed
+}
+
+// noteMissed records the change of an item in a collection of which so many blocks are stored.
+func (w *Writer) noteMissed(c entity.CollectionID, number, stored uint32) {
+	missed := w.missed[c]
+	if missed == nil {
+		missed = &missedChanges{}
+		w.missed[c] = missed
+	}
+	if number/BlockItems == stored {
+		missed.items.Add(number % BlockItems)
+	} else {
+		missed.later = true
+	}
+}
+
+// Converter makes the cells of blocks that are not converted. It shares nothing with the Writer, so writes can go on meanwhile. It is
+// owned by one goroutine. The zero Converter is ready.
+type Converter struct{ builder builder }
+
+// Conversion has the cells of one place, as a view has its items.
+type Conversion struct {
+	changes *changedPlace
+	last    bool // no later block has items
+}
+
+// Read makes the cells of a block, one item after the other. The view must be newer than the conversion of the block before it.
+// Errors: those of the store.
+func (x *Converter) Read(view *state.View, c entity.CollectionID, block uint32) (*Conversion, error) {
+	changes := newChangedPlace(place{c, block})
+	changes.directory = &directory{}
+	all := new(Bits).Not()
+	if err := x.builder.createAll(view, changes, &all); err != nil {
+		return nil, err
+	}
+
+	_, upper := entity.NumberBounds(c)
+	later := view.Iter(append(entity.AppendNumberKey(nil, c, block*BlockItems+BlockItems-1), 0), upper)
+	return &Conversion{changes: changes, last: !later.First()}, later.Close()
+}
+
+// createAll gives some items of a place their cells.
+func (b *builder) createAll(view *state.View, to *changedPlace, items *Bits) error {
+	return eachItem(view, to.place, items, func(number uint32, id string, item *entity.Item) error {
+		b.create(to, number, id, item)
+		return nil
+	})
+}
+
+// Convert records the cells of x. It reads the items again that have changed since the view of x. It does nothing if the collection no
+// longer needs the block, because it was deleted. REQUIRES: the Writer has no other changes. Errors: those of the store.
+func (w *Writer) Convert(x *Conversion) error {
+	changes, c := x.changes, x.changes.collection
+	if w.status.Stored(c) != changes.block {
+		return nil
+	}
+	var missed missedChanges
+	if noted := w.missed[c]; noted != nil {
+		missed = *noted
+		delete(w.missed, c)
+	}
+
+	if missed.items != (Bits{}) {
+		for _, column := range changes.columns {
+			column.cells = slices.DeleteFunc(column.cells, func(cell changedCell) bool { return missed.items.Has(cell.offset) })
+		}
+		view := w.store.NewView()
+		if err := errors.Join(w.builder.createAll(view, changes, &missed.items), view.Close()); err != nil {
+			return err
+		}
+	}
+
+	stored := changes.block + 1
+	if x.last && !missed.later {
+		stored = AllBlocks
+	}
+	w.status.convert(c, stored)
+	w.moved = true
+
+	// Some columns may have lost all their cells. A rewrite leaves those out.
+	changes.full = len(changes.columns) > 0
+	w.addPlace(changes)
+	return nil
+}

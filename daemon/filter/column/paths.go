@@ -1,0 +1,305 @@
+package column
+
+import (
+	"bytes"
+	"math/bits"
+	"math/rand/v2"
+	"slices"
+
+	"github.com/cespare/xxhash/v2"
+)
+
+// The versions of an item that paths can hold at the same time.
+const (
+	former = iota
+	present
+	versions
+)
+
+// paths has the scalars of an item by their paths, as filter.Values finds them.
+//
+// It is a trie whose edges are the parts of a path between its dots. So it is built in time proportional to the bytes of the item,
+// although the paths themselves may have far more: thousands of them can begin with the same long key. The zero paths is ready.
+type paths struct {
+	nodes  []node // each after its parent; the first one is the root
+	leaves []leaf // the first one is unused
+
+	// table finds a node by its hash, with linear probing. It has the indexes of nodes, and is at most half full.
+	table []int32
+
+	known *[knownColumns]knownColumn // nil until it is used
+
+	// Scratch.
+	path  []byte
+	order []int32
+}
+
+// node is a path.
+type node struct {
+	segment []byte // the part after the last dot
+	hash    uint64 // see extendHash
+	parent  int32
+	length  int32 // of the whole path
+
+	newest   [versions]int32 // the last of its leaves in each version; 0: it has no value
+	children int32
+	crowded  bool // see inOrderOfAdmission
+}
+
+// leaf is a scalar in canonical JSON. It aliases the attributes.
+type leaf struct {
+	raw     []byte
+	earlier int32 // the previous leaf with the same path and version; 0: there is none
+}
+
+// extendHash returns the hash of a path from that of its parent, which is 0 for the root. Stored signatures depend on it.
+func extendHash(parent uint64, segment []byte) uint64 {
+	return bits.RotateLeft64(parent, 29)*0x9e3779b97f4a7c15 + xxhash.Sum64(segment)
+}
+
+// slotFactor is random, so that no choice of keys fills neighbouring slots of a table (multiply-shift hashing).
+var slotFactor = rand.Uint64() | 1
+
+// split replaces the content of p by the attributes of an item, in canonical form. Either version may be nil.
+func (p *paths) split(formerAttrs, presentAttrs []byte) {
+	const leastSlots = 64
+
+	// Items of one shape follow each other, so the table begins with the size that the last one has needed.
+	p.resizeTable(max(leastSlots, 2<<bits.Len(uint(len(p.nodes)))))
+	p.nodes = append(p.nodes[:0], node{length: -1})
+	p.leaves = append(p.leaves[:0], leaf{})
+
+	p.value(formerAttrs, 0, former)
+	p.value(presentAttrs, 0, present)
+}
+
+// release drops the references to the attributes, which would otherwise stay in memory.
+func (p *paths) release() {
+	clear(p.nodes)
+	clear(p.leaves)
+}
+
+// value adds the scalars of the JSON value at the beginning of text, whose path is the node at. It returns the rest of the text, which
+// is empty if that is malformed. It passes over each byte once, while entity.Members would do so once for each level.
+func (p *paths) value(text []byte, at int32, version int) (rest []byte) {
+	if len(text) == 0 {
+		return nil
+	}
+	switch text[0] {
+	case '{':
+		return p.object(text, at, version)
+	case '[':
+		return p.array(text, at, version)
+	}
+
+	end := scalarEnd(text)
+	if end == 0 {
+		return nil
+	}
+	if text[0] != 'n' && at != 0 {
+		newest := &p.nodes[at].newest[version]
+		p.leaves = append(p.leaves, leaf{raw: text[:end:end], earlier: *newest})
+		*newest = int32(len(p.leaves) - 1)
+	}
+	return text[end:]
+}
+
+func (p *paths) array(text []byte, at int32, version int) (rest []byte) {
+	for len(text) > 1 && text[0] != ']' {
+		if text[1] == ']' {
+			return text[2:]
+		}
+		text = p.value(text[1:], at, version)
+	}
+	return text[min(len(text), 1):]
+}
+
+func (p *paths) object(text []byte, at int32, version int) (rest []byte) {
+	firstLeaf := int32(len(p.leaves))
+	for len(text) > 1 && text[0] != '}' {
+		if text[1] == '}' {
+			return text[2:]
+		}
+		end := 1 + scalarEnd(text[1:])
+		if end < len(`{""`) || end == len(text) {
+			return nil
+		}
+		member := p.descend(at, text[2:end-1])
+
+		// A key with dots hides the values that have the same path through the other members of this object. Their keys are prefixes
+		// of this one, so the canonical order has put them first.
+		for newest := &p.nodes[member].newest[version]; *newest >= firstLeaf; {
+			*newest = p.leaves[*newest].earlier
+		}
+		text = p.value(text[end+1:], member, version)
+	}
+	return text[min(len(text), 1):]
+}
+
+// scalarEnd returns the length of the string, number or literal at the beginning of text, which is not empty; 0: there is none.
+func scalarEnd(text []byte) int {
+	if text[0] != '"' {
+		end := 0
+		for end < len(text) && text[end] != ',' && text[end] != '}' && text[end] != ']' {
+			end++
+		}
+		return end
+	}
+
+	for end := 1; ; {
+		quote := bytes.IndexByte(text[end:], '"')
+		if quote < 0 {
+			return 0
+		}
+		end += quote + 1
+
+		backslashes := 0
+		for text[end-2-backslashes] == '\\' {
+			backslashes++
+		}
+		if backslashes%2 == 0 {
+			return end
+		}
+	}
+}
+
+// descend returns the node of a key in the object at a node.
+func (p *paths) descend(at int32, key []byte) int32 {
+	for {
+		dot := bytes.IndexByte(key, '.')
+		if dot < 0 {
+			return p.child(at, key)
+		}
+		at = p.child(at, key[:dot])
+		key = key[dot+1:]
+	}
+}
+
+// child returns the node below parent with a segment, and adds it if there is none.
+func (p *paths) child(parent int32, segment []byte) int32 {
+	hash := extendHash(p.nodes[parent].hash, segment)
+	slot := p.find(hash, parent, segment)
+	if *slot != 0 {
+		return *slot
+	}
+
+	added := int32(len(p.nodes))
+	*slot = added
+	p.nodes[parent].children++
+	p.nodes = append(p.nodes, node{segment: segment, hash: hash, parent: parent, length: p.nodes[parent].length + 1 + int32(len(segment))})
+
+	if 2*len(p.nodes) > len(p.table) {
+		p.resizeTable(4 * len(p.table))
+		for i, n := range p.nodes[1:] {
+			*p.find(n.hash, n.parent, n.segment) = int32(i + 1)
+		}
+	}
+	return added
+}
+
+// find returns the slot of the table that has a node, or the empty one where it belongs.
+func (p *paths) find(hash uint64, parent int32, segment []byte) *int32 {
+	for at := hash * slotFactor >> 32; ; at++ {
+		slot := &p.table[at&uint64(len(p.table)-1)]
+		if *slot == 0 {
+			return slot
+		}
+		if n := &p.nodes[*slot]; n.hash == hash && n.parent == parent && bytes.Equal(n.segment, segment) {
+			return slot
+		}
+	}
+}
+
+// resizeTable empties the table. size is a power of two.
+func (p *paths) resizeTable(size int) {
+	p.table = slices.Grow(p.table[:0], size)[:size]
+	clear(p.table)
+}
+
+// has reports whether a version has a value at a node.
+func (p *paths) has(at int32, version int) bool { return p.nodes[at].newest[version] != 0 }
+
+// differs reports whether the two versions have different sets of scalars at a node. set is scratch.
+func (p *paths) differs(at int32, set *valueSet) bool {
+	newest := p.nodes[at].newest
+	if newest[former] == 0 || newest[present] == 0 {
+		return newest[former] != newest[present]
+	}
+
+	was, is := newest[former], newest[present]
+	for was != 0 && is != 0 && bytes.Equal(p.leaves[was].raw, p.leaves[is].raw) {
+		was = p.leaves[was].earlier
+		is = p.leaves[is].earlier
+	}
+	if was == 0 && is == 0 {
+		return false
+	}
+	if p.leaves[newest[former]].earlier == 0 && p.leaves[newest[present]].earlier == 0 {
+		return true
+	}
+
+	// The lists differ, but they may only have another order, or other repetitions.
+	return !p.includes(newest[former], is, set) || !p.includes(newest[present], was, set)
+}
+
+// includes reports whether the list of leaves that ends with all has every scalar of the list that ends with some.
+func (p *paths) includes(all, some int32, set *valueSet) bool {
+	set.reset()
+	for ; some != 0; some = p.leaves[some].earlier {
+		// The set is filled no further than necessary, because the same order is the usual case.
+		for wanted := p.leaves[some].raw; !set.has(wanted); all = p.leaves[all].earlier {
+			if all == 0 {
+				return false
+			}
+			set.add(p.leaves[all].raw)
+		}
+	}
+	return true
+}
+
+// knownColumn is an entry of a direct-mapped cache of the columns of paths. Hashing a path costs as much as the rest of its cell.
+type knownColumn struct {
+	length uint8
+	path   [47]byte
+	column ID
+}
+
+// knownColumns is the size of that cache.
+const knownColumns = 2048
+
+// column returns the column of a node. That takes time in proportion to the length of its path.
+func (p *paths) column(at int32) ID {
+	path := p.pathOf(at)
+	if p.known == nil {
+		p.known = new([knownColumns]knownColumn)
+	}
+	known := &p.known[p.nodes[at].hash%knownColumns]
+	if len(path) == 0 || len(path) > len(known.path) {
+		return ofKey(path)
+	}
+
+	if !bytes.Equal(known.path[:known.length], path) {
+		known.length = uint8(copy(known.path[:], path))
+		known.column = ofKey(path)
+	}
+	return known.column
+}
+
+// pathOf returns the filter.Key of the path of a node. It is valid until the next call.
+func (p *paths) pathOf(at int32) []byte {
+	if n := &p.nodes[at]; n.parent == 0 {
+		return n.segment
+	}
+
+	length := int(p.nodes[at].length)
+	p.path = slices.Grow(p.path[:0], length)[:length]
+	for ; at != 0; at = p.nodes[at].parent {
+		n := &p.nodes[at]
+		start := int(n.length) - len(n.segment)
+		copy(p.path[start:], n.segment)
+		if start > 0 {
+			p.path[start-1] = '.'
+		}
+	}
+	return p.path
+}

@@ -1,0 +1,176 @@
+package columns
+
+import (
+	"fmt"
+	"slices"
+
+	"github.com/tidaldb/tidal/daemon/entity"
+	"github.com/tidaldb/tidal/daemon/filter"
+	"github.com/tidaldb/tidal/daemon/filter/column"
+	"github.com/tidaldb/tidal/daemon/text"
+)
+
+// test decides a condition on an attribute, without regard to its Not.
+type test struct {
+	a     *Attribute
+	sieve filter.Sieve
+	exact func(raw []byte) bool
+	// long has the column.Beginning of each long value and bound of the condition. A cut value that equals one decides nothing.
+	long map[string]bool
+}
+
+func (a *Attribute) testOf(condition filter.Condition) *test {
+	t := &test{a: a, sieve: condition.Sieve(), exact: condition.Test()}
+	var quoted []byte
+	note := func(literal string) {
+		quoted = entity.AppendString(quoted[:0], literal)
+		if !a.MayBeCut(quoted) {
+			return
+		}
+		if t.long == nil {
+			t.long = map[string]bool{}
+		}
+		t.long[string(column.Beginning(quoted))] = true
+	}
+
+	for _, value := range condition.Values {
+		note(value)
+	}
+	for _, r := range condition.Ranges {
+		note(r.From)
+		note(r.To)
+	}
+	return t
+}
+
+// needsItem reports whether the value with a code is cut before the place that decides the condition.
+func (t *test) needsItem(b *column.Block, code uint32) bool {
+	return t.long != nil && t.long[string(b.Value(code))]
+}
+
+// holds reports whether the value with a code surely satisfies the condition.
+func (t *test) holds(b *column.Block, code uint32) bool {
+	if holds, sure := t.sieve.Decide(b.Abbreviation(code)); sure {
+		return holds
+	}
+	return !t.needsItem(b, code) && t.exact(b.Value(code))
+}
+
+// holdsFor reports whether item n, whose values are in b, satisfies the condition.
+func (t *test) holdsFor(b *column.Block, n uint32) bool {
+	needsItem := false
+	for _, code := range b.Codes(n % column.BlockItems) {
+		if t.holds(b, code) {
+			return true
+		}
+		needsItem = needsItem || t.needsItem(b, code)
+	}
+	return needsItem && slices.ContainsFunc(t.a.Whole(n), t.exact)
+}
+
+// excludes reports that no value within bounds satisfies the condition.
+func (t *test) excludes(bounds column.Bounds) bool {
+	return bounds.Empty() || t.sieve.Excludes(bounds.Low, bounds.High)
+}
+
+// Test returns a function that reports whether a condition holds for an item, without regard to its Not. It is for a few items in any
+// order. If the cache does not keep their blocks, it costs at most two passes over the column.
+func (a *Attribute) Test(condition filter.Condition) func(n uint32) bool {
+	condition.Not = false
+	t := a.testOf(condition)
+	var having text.Set
+	return func(n uint32) bool {
+		if having == nil && a.misses > a.c.Blocks() {
+			having = a.c.Exists()
+			a.Keep(condition, having)
+		}
+		if having != nil {
+			return having.Has(n)
+		}
+
+		if a.held.index != n/column.BlockItems+1 && t.excludes(a.Bounds(n/column.BlockItems)) {
+			return false
+		}
+		return t.holdsFor(a.BlockOf(n), n)
+	}
+}
+
+// Keep removes the items that do not satisfy a condition from a set of NewSet. It reads only the blocks in which the set has items, whose
+// bounds allow a match, and which have changed since a reader has decided the same condition.
+func (a *Attribute) Keep(condition filter.Condition, items text.Set) {
+	c, t := a.c, a.testOf(condition)
+	keep := func(block uint32, having *column.Bits) {
+		bits := BitsOf(items, block)
+		if condition.Not {
+			*bits = bits.Without(having)
+		} else {
+			*bits = bits.And(having)
+		}
+	}
+
+	blocks := make([]uint32, 0, min(c.Blocks(), column.GroupBlocks))
+	for block := range c.Blocks() {
+		switch {
+		case *BitsOf(items, block) == column.Bits{}:
+		case t.excludes(a.Bounds(block)):
+			keep(block, &column.Bits{})
+		default:
+			blocks = append(blocks, block)
+		}
+	}
+	if c.Err() != nil || len(blocks) == 0 {
+		return
+	}
+
+	name := fmt.Sprintf("%q %#v %t", condition.Values, condition.Ranges, condition.Any)
+	if c.Converted() {
+		blocks = c.cache.recall(a.inputs(), name, blocks, c.view.Revision(), keep)
+	}
+	var results []*result
+	for _, block := range blocks {
+		r := &result{revision: c.view.Revision()}
+		if condition.Any {
+			r.items = a.having(block)
+		} else {
+			r.items = t.selectIn(block)
+		}
+		if c.err != nil {
+			break // The next reader continues from here.
+		}
+		keep(block, &r.items)
+		results = append(results, r)
+	}
+	if c.Converted() {
+		c.cache.remember(a.inputs(), name, blocks, results)
+	}
+}
+
+// having returns the items of a block that have any value. A reference shows that, so its item need not be read.
+func (a *Attribute) having(block uint32) column.Bits {
+	having := a.stored(block).Having()
+	others := having.Not()
+	for b, items := range a.Blocks(block, &others) {
+		found := b.Having()
+		found = found.And(items)
+		having = having.Or(&found)
+	}
+	return having
+}
+
+// selectIn returns the items of a block for which the condition holds.
+func (t *test) selectIn(block uint32) (selected column.Bits) {
+	all := new(column.Bits).Not()
+	for b, items := range t.a.Blocks(block, &all) {
+		found := b.Select(func(code uint32) bool { return t.holds(b, code) })
+		if t.long != nil {
+			undecided := b.Select(func(code uint32) bool { return t.needsItem(b, code) })
+			undecided = undecided.And(items)
+			for offset := range undecided.All {
+				found.Set(offset, t.holdsFor(b, block*column.BlockItems+offset))
+			}
+		}
+		found = found.And(items)
+		selected = selected.Or(&found)
+	}
+	return selected
+}

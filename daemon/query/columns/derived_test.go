@@ -1,0 +1,106 @@
+package columns
+
+import (
+	"encoding/json"
+	"fmt"
+	"math/rand/v2"
+	"testing"
+
+	"github.com/tidaldb/tidal/daemon/apply"
+	"github.com/tidaldb/tidal/daemon/command"
+	"github.com/tidaldb/tidal/daemon/entity"
+	"github.com/tidaldb/tidal/daemon/filter"
+	"github.com/tidaldb/tidal/daemon/filter/column"
+)
+
+// rated returns an item with a price, and with a map of 200 users whom no other item has. The map comes first among its attributes.
+func rated(i int, more map[string]any) command.Item {
+	byUser := map[string]any{}
+	for user := range 200 {
+		byUser[fmt.Sprintf("u%d-%d", i, user)] = 4
+	}
+	for key, value := range more {
+		byUser[key] = value
+	}
+	attrs, _ := json.Marshal(map[string]any{"liked": byUser, "price": i}) // It has only numbers and texts.
+	return command.Item{ID: fmt.Sprint("i", i), Attrs: attrs}
+}
+
+func withRatings(t *testing.T, items int) *group {
+	g := newGroup(t, 0)
+	g.number()
+	var records []command.Record
+	for i := range items {
+		records = append(records, rated(i, nil))
+	}
+	g.write(records...)
+	return g
+}
+
+func TestAttribute_BesideAMapHasAColumn(t *testing.T) {
+	t.Parallel()
+	g := withRatings(t, 300)
+	price := g.columns(g.view()).Attribute("price")
+	if derived := price.derivedIn(0, price.stored(0)); derived.Len() > 0 || price.Bounds(0) == column.Unbounded {
+		t.Errorf("the prices of %d items are derived, and the bounds are %v", derived.Len(), price.Bounds(0))
+	}
+}
+
+func TestKeyOfAMap_IsReadOnlyFromTheItemsThatHaveIt(t *testing.T) {
+	t.Parallel()
+	g := withRatings(t, 300)
+	c := g.columns(g.view())
+	key := c.Attribute("liked.u77-5")
+	items := c.Exists()
+	key.Keep(filter.Condition{Any: true}, items)
+
+	const falsePositives = 2
+	if derived := key.derivedIn(0, key.stored(0)); items.Len() != 1 || derived.Len() > 1+falsePositives {
+		t.Errorf("%d items are selected, want 1, and %d are read", items.Len(), derived.Len())
+	}
+}
+
+func TestPart_IsDerivedAgainOnlyAfterOneOfItsItemsHasChanged(t *testing.T) {
+	t.Parallel()
+	g := newGroup(t, 0)
+	g.number()
+	listed := func(i, length int) command.Record {
+		attrs, _ := json.Marshal(map[string]any{"list": rand.New(rand.NewPCG(1, 1)).Perm(length)}) // It has only numbers.
+		return command.Item{ID: fmt.Sprint("i", i), Attrs: attrs}
+	}
+	for i := range 100 {
+		g.write(listed(i, 800))
+	}
+
+	before := g.columns(g.view()).Attribute("list")
+	first, second := before.BlockOf(1), before.BlockOf(100)
+	g.write(listed(99, 900))
+
+	after := g.columns(g.view()).Attribute("list")
+	if after.BlockOf(1) != first || after.BlockOf(100) == second {
+		t.Error("the wrong part was derived again")
+	}
+	if was, is := len(valuesOf(before, 100)), len(valuesOf(after, 100)); was != 800 || is != 900 {
+		t.Errorf("the list had %d elements and has %d, want 800 and 900", was, is)
+	}
+}
+
+// The path gets a column once it is frequent, so its values move between the items and their cells. Caches see every step.
+func TestKeyOfAMap_FollowsPatches(t *testing.T) {
+	t.Parallel()
+	const items = 70
+	g, rng := withRatings(t, items), rand.New(rand.NewPCG(1, 2))
+	for step := range 150 {
+		more := map[string]any{}
+		for _, key := range []string{"ann", fmt.Sprint("rare", step/6)} {
+			if rng.IntN(3) > 0 {
+				more[key] = []any{rng.IntN(1000), longText + "1", rng.Perm(800)}[rng.IntN(3)]
+			}
+		}
+		g.write(rated([]int{0, 1, items - 1}[rng.IntN(3)], more))
+		if err := compare(g.view(), entity.DefaultCollection().ID, "liked.ann", fmt.Sprint("liked.rare", step/6)); err != nil {
+			t.Fatalf("step %d: %v", step, err)
+		}
+	}
+	check(t, apply.Scrub(g.view(), nil))
+}
