@@ -6,6 +6,7 @@ import (
 	"slices"
 
 	"github.com/tidaldb/tidal/daemon/api"
+	"github.com/tidaldb/tidal/daemon/apply"
 	"github.com/tidaldb/tidal/daemon/command"
 	"github.com/tidaldb/tidal/daemon/filter"
 	"github.com/tidaldb/tidal/daemon/proxy"
@@ -68,6 +69,15 @@ func (d *Data) DeletionsAtOnce() int {
 		return api.MaxRecords
 	}
 	return int(d.opts.Disk().ItemsAtOnce())
+}
+
+// Replaced estimates the bytes of the stored items that a valid write deletes or replaces. It is 0 if this member has no replica.
+func (d *Data) Replaced(write []byte) int {
+	r, err := d.opts.Replica()
+	if err != nil {
+		return 0
+	}
+	return apply.Replaced(r.View, write)
 }
 
 // deleteMatches deletes the items of one page of a list that still match when their records are queued.

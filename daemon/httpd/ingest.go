@@ -29,6 +29,9 @@ const (
 	partBytes = 128 << 10 // encoded, of one part; a record may go beyond
 	partsMax  = 8         // begun and not settled
 
+	// partReplacedBytes is the size of the stored items from which on a part takes no more lines that delete or replace some.
+	partReplacedBytes = 4 << 20
+
 	// overloadPoll is how often a part is offered again after it found a queue full. The stream is not read during
 	// that time, which slows the client down.
 	overloadPoll = 5 * time.Millisecond
@@ -257,7 +260,8 @@ func (st *stream) read(ctx context.Context) error {
 		if err != nil && p.last == 0 {
 			return ended(err)
 		}
-		if err == nil && p.out.Len() < partBytes && p.out.Count() < most && len(p.refused) < api.MaxRecords && st.ready() {
+		hasRoom := p.out.Len() < partBytes && p.out.Count() < most && len(p.refused) < api.MaxRecords
+		if err == nil && hasRoom && st.ready() && !st.replacesMuch(p) {
 			continue
 		}
 		st.room.enter()
@@ -271,6 +275,13 @@ func (st *stream) read(ctx context.Context) error {
 		}
 		p, most = st.newPart(), st.s.data.DeletionsAtOnce()
 	}
+}
+
+// replacesMuch reports whether a part is full because of the stored items that it deletes or replaces. It only looks at two sizes.
+func (st *stream) replacesMuch(p *part) bool {
+	const first, second = 256, 1024
+	count := p.out.Count()
+	return (count == first || count == second) && st.s.data.Replaced(p.out.Bytes()) >= partReplacedBytes
 }
 
 // ended says that the end of the lines is no error.

@@ -52,12 +52,13 @@ func (l *loop) proposeBatches() {
 		return
 	}
 	for l.inflight < l.opts.Limits.InflightBatches && l.failed.Load() == nil {
-		entryBytes := l.nextEntryBytes()
-		if entryBytes == 0 || l.pacer.holds(l.machine.Uncommitted(), l.queue.bytes()) {
+		room := l.nextEntryRoom()
+		if room.alone <= 0 || l.pacer.holds(l.machine.Uncommitted(), l.queue.bytes()) {
 			return
 		}
 		b := l.newBatch()
-		b.writes = l.queue.take(b.writes, entryBytes-entryOverhead, writeOverhead)
+		var work int
+		b.writes, work = l.queue.take(b.writes, room)
 		if len(b.writes) == 0 {
 			l.recycle(b)
 			return
@@ -77,7 +78,7 @@ func (l *loop) proposeBatches() {
 		l.inflight++
 		l.pacer.noteProposal(len(b.writes))
 		l.propose(b, &consensus.Proposal{Data: payload, Ack: b.writes[0].ack})
-		l.backlog.add(l.machine.Last(), len(payload))
+		l.backlog.add(l.machine.Last(), work)
 	}
 }
 

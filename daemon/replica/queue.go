@@ -25,6 +25,8 @@ type write struct {
 	ack  consensus.Ack
 	// deletes: it only removes data, and may use the reserve of the disk.
 	deletes bool
+	// hidden is the work of applying it beyond that of its data, in bytes of the window.
+	hidden int
 	// term is the only one in which it may be proposed; 0: any.
 	term uint64
 
@@ -95,19 +97,25 @@ func (q *queue) abandon(w *write) bool {
 	return true
 }
 
-// take appends to into, which is empty, the oldest writes with the same acknowledgement level. Together, with
-// perWrite added for each, they have at most maxBytes; there is at least one if the queue has any.
-func (q *queue) take(into []*write, maxBytes, perWrite int) []*write {
+// take appends to into, which is empty, the oldest writes with the same acknowledgement level for which an entry has room, and returns
+// the sum of their work.
+func (q *queue) take(into []*write, room entryRoom) (_ []*write, work int) {
 	q.mu.Lock()
 	defer q.mu.Unlock()
 	for w := q.mu.head; w != nil; w = q.mu.head {
-		if maxBytes -= len(w.data) + perWrite; len(into) > 0 && (maxBytes < 0 || w.ack != into[0].ack) {
+		more := work + len(w.data) + writeOverhead + w.hidden
+		fits := more <= room.alone
+		if len(into) > 0 {
+			fits = more <= room.shared && w.ack == into[0].ack
+		}
+		if !fits {
 			break
 		}
 		q.removeLocked(w)
 		into = append(into, w)
+		work = more
 	}
-	return into
+	return into, work
 }
 
 // refuse answers everything that waits with err: nothing of it was proposed.

@@ -36,7 +36,7 @@ func TestQueue_TakesTheOldestUpToTheSizeOfAnEntry(t *testing.T) {
 		}
 	}
 	for _, want := range [][]*write{all[0:2], all[2:3], all[3:4], all[4:5], nil} {
-		got := q.take(nil, 100, 5) // the write of 200 goes alone
+		got, _ := q.take(nil, roomIn(1<<20, 0, 100+entryOverhead)) // the write of 200 goes alone
 		if len(got) != len(want) {
 			t.Fatalf("take returned %d writes, want %d", len(got), len(want))
 		}
@@ -63,7 +63,7 @@ func TestQueue_AbandonsAnywhereAndOnce(t *testing.T) {
 		if !q.abandon(all[gone]) || q.abandon(all[gone]) {
 			t.Fatalf("abandon(%d): want true, then false", gone)
 		}
-		rest := q.take(nil, 1000, 0)
+		rest, _ := q.take(nil, roomIn(1<<20, 0, 1000))
 		if len(rest) != 2 || rest[0] == all[gone] || rest[1] == all[gone] || q.abandon(rest[0]) {
 			t.Fatalf("after abandon(%d) %d writes are left", gone, len(rest))
 		}

@@ -115,6 +115,9 @@ type Options struct {
 	Apply     Applier
 	Net       Network
 
+	// Replaced estimates the bytes of the stored items that a write deletes or replaces. It must be safe for concurrent use. nil: none.
+	Replaced func(write []byte) int
+
 	Tick           time.Duration // of the raft clock
 	Beat           beat.Beat     // the timer of its ticks; zero: a separate one
 	ElectionTicks  int           // 0: 10

@@ -1,6 +1,7 @@
 package replica
 
 import (
+	"math"
 	"sync/atomic"
 	"time"
 )
@@ -16,6 +17,8 @@ const (
 	leastWindow = 64 << 10
 	// speedMemory is about how much work of the applier its speed is taken from.
 	speedMemory = time.Second
+	// replacedPerByte is about how many bytes of stored items the applier deletes in the time that it takes for a byte of an entry.
+	replacedPerByte = 8
 )
 
 // applySpeed measures how many bytes the applier takes in windowTime. Only the applier calls note.
@@ -37,7 +40,7 @@ func (s *applySpeed) note(bytes uint64, took time.Duration) {
 // windowBytes returns how many bytes of client writes may be proposed and not applied.
 func (s *applySpeed) windowBytes() int { return int(max(s.window.Load(), leastWindow)) }
 
-// backlog has the entries of client writes that this leader has proposed and not applied, oldest first.
+// backlog has the entries of client writes that this leader has proposed and not applied, oldest first, with their work in bytes.
 type backlog struct {
 	entries []backlogEntry
 	bytes   int
@@ -62,17 +65,38 @@ func (b *backlog) after(applied uint64) int {
 	return b.bytes
 }
 
-// nextEntryBytes returns the size of the next entry of client writes, or 0 if they have to wait. A larger write still goes
-// alone. A Driver has no window, because its runs must not depend on real time.
-func (l *loop) nextEntryBytes() int {
-	unapplied, most := l.backlog.after(l.applied.get()), l.opts.Limits.EntryBytes
-	if l.pacer == nil {
-		return most
-	}
-
-	window := l.speed.windowBytes()
-	if unapplied >= window {
+// hiddenWork returns the work of a write that its size does not show, in bytes of the window.
+func (r *Replica) hiddenWork(write []byte) int {
+	if r.opts.Replaced == nil {
 		return 0
 	}
-	return min(window/2, most)
+	return r.opts.Replaced(write) / replacedPerByte
+}
+
+// entryRoom is the work that the next entry of client writes may have, in bytes of the window.
+type entryRoom struct {
+	shared int // for several writes together
+	alone  int // for a single write
+}
+
+// roomIn returns the room for an entry of at most so many bytes, if a part of a window is taken by entries that are not applied.
+//
+// A write is one entry, and cannot be divided. One that exceeds the whole window therefore waits until nothing else is in flight, where
+// its caller can still withdraw it, and then keeps all others waiting.
+func roomIn(window, unapplied, entryBytes int) entryRoom {
+	room := entryRoom{alone: window - unapplied}
+	room.shared = min(room.alone, window/2, entryBytes-entryOverhead)
+	if unapplied == 0 {
+		room.alone = math.MaxInt
+	}
+	return room
+}
+
+// nextEntryRoom returns the room for the next entry. A Driver has no window, because its runs must not depend on real time.
+func (l *loop) nextEntryRoom() entryRoom {
+	unapplied := l.backlog.after(l.applied.get())
+	if l.pacer == nil {
+		return roomIn(math.MaxInt, 0, l.opts.Limits.EntryBytes)
+	}
+	return roomIn(l.speed.windowBytes(), unapplied, l.opts.Limits.EntryBytes)
 }

@@ -84,6 +84,7 @@ func (r *Replica) admitIn(term uint64, data []byte, ack consensus.Ack) (*write, 
 	}
 	w := r.writes.Get().(*write)
 	w.data, w.ack, w.deletes, w.term = data, ack, deletes, term
+	w.hidden = r.hiddenWork(data)
 	wake, err := r.queue.admit(w)
 	if err != nil {
 		r.recycle(w)
