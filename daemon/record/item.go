@@ -66,6 +66,10 @@ func (d *Decoder) item(fields []field, size int, nested bool) (err error) {
 	return nil
 }
 
+// namesChecked is for a value that was read before, which has refused repeated names. Looking for them again would take a map of all
+// keys of each object, which is most of the memory that an item with a large map needs.
+var namesChecked = jsontext.AllowDuplicateNames(true)
+
 // canonical writes fields to d.attrs as one object in the form in which attributes are stored: see
 // package entity.
 func (d *Decoder) canonical(fields []field) error {
@@ -80,7 +84,7 @@ func (d *Decoder) canonical(fields []field) error {
 		}
 		d.attrs = append(entity.AppendString(d.attrs, f.name), ':')
 		var err error
-		d.attrs, err = jsontext.AppendFormat(d.attrs, f.value, jsontext.ReorderRawObjects(true))
+		d.attrs, err = jsontext.AppendFormat(d.attrs, f.value, jsontext.ReorderRawObjects(true), namesChecked)
 		if err != nil {
 			return err
 		}
@@ -94,7 +98,7 @@ func (d *Decoder) checkValue(f field) error {
 	if k := f.value.Kind(); k != '{' && k != '[' && k != '0' {
 		return nil
 	}
-	d.inner.reset(f.value)
+	d.inner.reset(f.value, namesChecked)
 	for {
 		t, err := d.inner.json.ReadToken()
 		if err != nil {

@@ -30,10 +30,10 @@ type reader struct {
 	json   jsontext.Decoder
 }
 
-func (r *reader) reset(text []byte) {
+func (r *reader) reset(text []byte, options ...jsontext.Options) {
 	text = TrimBOM(text)
 	r.text, r.source = text, *bytes.NewBuffer(text)
-	r.json.Reset(&r.source)
+	r.json.Reset(&r.source, options...)
 }
 
 // value returns the next value without the white space around it.
