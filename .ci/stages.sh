@@ -276,7 +276,7 @@ stage_scenarios() {
   packages=$(packages_with 'testenv\.(Long\(|Soak)|^//go:build .*soak' '*_test.go')
   for package in $packages; do
     case $package in
-      ./testenv/sim | ./testenv/sweep | ./testenv/mutants | ./testenv/compat | ./testenv/operator | ./testenv/site | ./daemon/events/mysql) ;;
+      ./testenv/sim | ./testenv/sweep | ./testenv/mutants | ./testenv/compat | ./testenv/operator | ./testenv/site | ./testenv/shapes | ./daemon/events/mysql) ;;
       ./testenv/cluster | ./testenv/deploy) soak -skip Soak "$package" || failed=1 ;;
       *) soak "$package" || failed=1 ;;
     esac
@@ -309,6 +309,15 @@ stage_site() {
   fi
   runs=$(tests_with '^func TestSoak' ./testenv/site | slice)
   soak -run "$(exactly <<< "$runs")" ./testenv/site -days 400
+}
+
+stage_shapes() {
+  release_programs
+  if deep; then
+    soak ./testenv/shapes -items 400
+  else
+    soak -skip NoSizeIsACliff ./testenv/shapes
+  fi
 }
 
 stage_mysql() {

@@ -1,0 +1,159 @@
+package shapes
+
+import (
+	"bytes"
+	"encoding/json"
+	"fmt"
+	"io"
+	"net/http"
+	"os"
+	"os/exec"
+	"path/filepath"
+	"syscall"
+	"testing"
+	"time"
+
+	"github.com/tidaldb/tidal/ctl/verbs/kit/local"
+	"github.com/tidaldb/tidal/testenv/ports"
+)
+
+const (
+	// patience bounds each request and each wait. A release needs minutes for some shapes.
+	patience  = 5 * time.Minute
+	pollEvery = 20 * time.Millisecond
+)
+
+// settings keep timeouts and background work that a run is not about out of its way.
+const settings = `
+members:
+  - {name: a, http_addr: %q, grpc_addr: %q}
+replication: {scrub_every: 0s, quorum_timeout: 50s}
+forward: {request: 60s}
+`
+
+// Build is the programs of one version.
+type Build struct{ Name, Daemon, Ctl string }
+
+// member is the only member of a cluster. Its methods fail the test after an error, unless they return it.
+type member struct {
+	t      testing.TB
+	dir    string
+	client *http.Client
+
+	addr, metricsAddr string
+	process           *exec.Cmd // nil: it does not run
+}
+
+func newMember(t testing.TB) *member {
+	base := ports.Reserve(t, 3)
+	addr := func(n int) string { return fmt.Sprint("127.0.0.1:", base+n) }
+	m := &member{t: t, dir: t.TempDir(), client: &http.Client{Timeout: patience}, addr: addr(1), metricsAddr: addr(3)}
+	m.must(os.WriteFile(m.file("tidal.yaml"), fmt.Appendf(nil, settings, m.addr, addr(2)), 0o600))
+	t.Cleanup(func() { m.end(syscall.SIGKILL) })
+	return m
+}
+
+func (m *member) file(name string) string { return filepath.Join(m.dir, name) }
+
+func (m *member) must(err error) {
+	m.t.Helper()
+	if err != nil {
+		output, _ := os.ReadFile(m.file("output"))
+		m.t.Fatalf("%v\nthe member's log ends with:\n%s", err, output[max(len(output)-2000, 0):])
+	}
+}
+
+// start starts a process, and waits until it has applied its log and indexed all items.
+func (m *member) start(b Build, flags ...string) {
+	m.t.Helper()
+	output, err := os.Create(m.file("output"))
+	m.must(err)
+	defer func() { _ = output.Close() }() // The process has its own descriptor.
+
+	process := exec.Command(b.Daemon, "serve", "--config", m.file("tidal.yaml"), "--name", "a", "--data-dir", m.file("data"), "--metrics", m.metricsAddr)
+	process.Args = append(process.Args, flags...)
+	process.Env = []string{"HOME=" + m.dir}
+	process.Stdout = output
+	process.Stderr = output
+	process.SysProcAttr = local.Attr()
+	m.must(process.Start())
+	m.process = process
+
+	m.until("/readyz")
+	m.awaitIndex()
+}
+
+// end sends a signal to the process, if there is one, and waits for its exit.
+func (m *member) end(signal syscall.Signal) {
+	if m.process == nil {
+		return
+	}
+	m.client.CloseIdleConnections()
+	_ = m.process.Process.Signal(signal) // An error means that it has exited.
+	_ = m.process.Wait()
+	m.process = nil
+}
+
+func (m *member) awaitIndex() {
+	m.t.Helper()
+	m.until("/search?q=oak&limit=0&require=complete&consistency=linearizable")
+}
+
+// until repeats a request until it succeeds.
+func (m *member) until(path string) {
+	m.t.Helper()
+	m.poll(func() error { return m.send(http.MethodGet, path, nil, nil) })
+}
+
+func (m *member) poll(try func() error) {
+	m.t.Helper()
+	ticker := time.NewTicker(pollEvery)
+	defer ticker.Stop()
+	deadline := time.Now().Add(patience)
+	for err := try(); err != nil; err = try() {
+		if now := <-ticker.C; now.After(deadline) {
+			m.must(err)
+		}
+	}
+}
+
+// send sends a request, and decodes the JSON of a successful response into result, which may be nil.
+func (m *member) send(method, path string, body []byte, result any) error {
+	text, err := m.fetch(method, "http://"+m.addr+path, body)
+	if err != nil || result == nil {
+		return err
+	}
+	return json.Unmarshal(text, result)
+}
+
+func (m *member) fetch(method, url string, body []byte) ([]byte, error) {
+	request, err := http.NewRequest(method, url, bytes.NewReader(body))
+	if err != nil {
+		return nil, err
+	}
+	request.Header.Set("Content-Type", "application/json")
+	request.Header.Set("Tidal-Timeout-Ms", "60000")
+	response, err := m.client.Do(request)
+	if err != nil {
+		return nil, err
+	}
+	defer func() { _ = response.Body.Close() }() // It has been read.
+
+	text, err := io.ReadAll(response.Body)
+	if err == nil && response.StatusCode >= http.StatusMultipleChoices {
+		err = fmt.Errorf("%s %.200s: %s %.500s", method, url, response.Status, text)
+	}
+	return text, err
+}
+
+// backUp saves a backup, and returns its store.
+func (m *member) backUp(b Build) string {
+	m.t.Helper()
+	store := m.file("backups")
+	save := exec.Command(b.Ctl, "--endpoint", "http://"+m.addr, "backup", "save", store)
+	save.Env = []string{"HOME=" + m.dir}
+	if output, err := save.CombinedOutput(); err != nil {
+		m.must(fmt.Errorf("save a backup: %w: %s", err, output))
+	}
+	return store
+}

@@ -1,0 +1,110 @@
+package shapes
+
+import (
+	"cmp"
+	"fmt"
+	"maps"
+	"net/http"
+	"net/url"
+	"slices"
+	"strconv"
+)
+
+const (
+	pageSize   = 10
+	facetLimit = 20
+	// longestBound is the length to which the bound of a range is cut, so that the URL stays within its limit.
+	longestBound = 1000
+)
+
+// read is a request, and what a plain scan gives for it.
+type read struct {
+	kind  string // the operation to which its work is added
+	route string
+	query url.Values
+
+	rows   []row          // all that match, in the order of the response
+	facet  map[string]int // nil: none is asked for
+	bounds span
+}
+
+// readsOf returns one read of each kind for the items in a table.
+func readsOf(t table, path string) []read {
+	bound := t.middle()
+	bound.text = bound.text[:min(len(bound.text), longestBound)]
+	inRange := fmt.Sprintf("%s<=%q", path, bound.text)
+	low := t.where(func(r row) bool { return r.atMost(bound) })
+
+	equal := t.where(func(r row) bool { return slices.Contains(r.values, bound) })
+	lacking := t.where(func(r row) bool { return len(r.values) == 0 })
+
+	ascending := t.where(anyRow)
+	sortByValue(ascending, false)
+
+	byBatch := t.where(anyRow)
+	sortByValue(byBatch, true)
+	slices.SortStableFunc(byBatch, func(a, b row) int { return cmp.Compare(a.batch, b.batch) })
+
+	cheap := t.where(func(r row) bool { return r.price < 500 })
+	counted := read{kind: "facet", route: "/search", rows: cheap, facet: facet(cheap, facetLimit), bounds: spanOf(cheap)}
+	counted.query = url.Values{
+		"filter": {"price<500"}, "sort": {"id:asc"}, "facets": {path}, "facet_limit": {strconv.Itoa(facetLimit)}, "bounds": {path},
+	}
+
+	byPrice := slices.Clone(cheap)
+	slices.SortStableFunc(byPrice, func(a, b row) int { return cmp.Compare(a.price, b.price) })
+
+	return []read{
+		{kind: "filter", route: "/search", query: url.Values{"filter": {inRange}, "sort": {"id:asc"}}, rows: low},
+		{kind: "filter", route: "/search", query: url.Values{"filter": {fmt.Sprintf("%s:%q", path, bound.text)}, "sort": {"id:asc"}}, rows: equal},
+		{kind: "filter", route: "/search", query: url.Values{"filter": {"-" + path + ":*"}, "sort": {"id:asc"}}, rows: lacking},
+		{kind: "sort", route: "/search", query: url.Values{"sort": {path + ":asc"}}, rows: ascending},
+		{kind: "sort", route: "/search", query: url.Values{"sort": {"batch:asc," + path + ":desc"}}, rows: byBatch},
+		counted,
+		// No item has signals, so a feed is ordered by id.
+		{kind: "feed", route: "/feed", query: url.Values{"filter": {inRange}}, rows: low},
+		{kind: "list", route: "/items", query: url.Values{"filter": {inRange}}, rows: low},
+		// The odd attribute must not slow down the reads of the ordinary ones beside it.
+		{kind: "search", route: "/search", query: url.Values{"q": {"oak chair"}, "filter": {"price<500"}, "sort": {"price:asc"}}, rows: byPrice},
+	}
+}
+
+// response has the fields of the responses of all three routes that a scan predicts.
+type response struct {
+	Results, Items []struct{ ID string }
+	Matches        int
+	Facets         map[string]map[string]int
+	Bounds         map[string]span
+}
+
+// check sends the read, and returns an error if the response differs from the scan.
+func (r read) check(m *member, path string) error {
+	query := maps.Clone(r.query)
+	query.Set("limit", strconv.Itoa(pageSize))
+	query.Set("fields", "title")
+	var got response
+	if err := m.send(http.MethodGet, r.route+"?"+query.Encode(), nil, &got); err != nil {
+		return err
+	}
+
+	var gotIDs, wantIDs []string
+	for _, result := range slices.Concat(got.Results, got.Items) {
+		gotIDs = append(gotIDs, result.ID)
+	}
+	for _, want := range r.rows[:min(len(r.rows), pageSize)] {
+		wantIDs = append(wantIDs, want.id)
+	}
+
+	request := fmt.Sprintf("%s %.200v", r.route, r.query)
+	switch {
+	case !slices.Equal(gotIDs, wantIDs):
+		return fmt.Errorf("%s returns %v, want %v", request, gotIDs, wantIDs)
+	case r.route == "/search" && got.Matches != len(r.rows):
+		return fmt.Errorf("%s has %d matches, want %d", request, got.Matches, len(r.rows))
+	case !maps.Equal(got.Facets[path], r.facet):
+		return fmt.Errorf("%s has the facet %v, want %v", request, got.Facets[path], r.facet)
+	case got.Bounds[path] != r.bounds:
+		return fmt.Errorf("%s has the bounds %v, want %v", request, got.Bounds[path], r.bounds)
+	}
+	return nil
+}

@@ -1,0 +1,296 @@
+package shapes
+
+import (
+	"bytes"
+	"encoding/json"
+	"fmt"
+	"net/http"
+	"slices"
+	"syscall"
+	"testing"
+
+	"github.com/tidaldb/tidal/daemon/api"
+)
+
+const (
+	// requestBytes leaves room for one more item within the limit of a request.
+	requestBytes = 900 << 10
+	// singles is how many requests an operation on single items sends.
+	singles = 20
+	// repeats is how many times each read is sent once the caches have what it needs.
+	repeats = 5
+)
+
+// Plan says which items a run has.
+type Plan struct {
+	Shape       Shape
+	Items, Size int
+}
+
+// Report has the results of a run.
+type Report struct {
+	// Bytes is the size of all items as JSON.
+	Bytes int
+	// Operations has the keys of Work, in the order in which they ran.
+	Operations []string
+	Work       map[string]Work
+}
+
+// run is a Plan that is being carried out.
+type run struct {
+	Plan
+	*member
+	build  Build
+	table  table
+	report Report
+}
+
+func newRun(t testing.TB, b Build, p Plan) *run {
+	return &run{Plan: p, member: newMember(t), build: b, table: table{}, report: Report{Work: map[string]Work{}}}
+}
+
+// Run goes through all operations. It fails the test if a response differs from a plain scan.
+func Run(t testing.TB, b Build, p Plan) Report {
+	t.Helper()
+	r := newRun(t, b, p)
+	r.start(b)
+	r.load()
+	r.write("replace", r.batches(0, p.Items, 1))
+	r.write("write_one", r.oneByOne(p.Items, p.Items+singles))
+	r.patch()
+	r.index()
+
+	r.end(syscall.SIGTERM)
+	r.start(b)
+	r.read()
+	r.readBetweenWrites()
+
+	r.restore()
+	r.deleteByFilter()
+	r.checkReads()
+	r.deleteAll()
+	r.end(syscall.SIGKILL)
+	return r.report
+}
+
+// Upgrade gives the items of a release to a build, and returns the work of that until it is quiet.
+func Upgrade(t testing.TB, release, b Build, p Plan) Work {
+	t.Helper()
+	r := newRun(t, release, p)
+	r.start(release)
+	r.load()
+	r.end(syscall.SIGTERM)
+
+	r.start(b)
+	r.awaitQuiet()
+	work := r.work()
+	r.checkReads()
+	r.write("replace", r.batches(0, p.Items/2, 1))
+	r.checkReads()
+	r.end(syscall.SIGKILL)
+	return work
+}
+
+// perform adds the work of do, and what it leaves to the background, to an operation.
+func (r *run) perform(operation string, do func()) {
+	r.t.Helper()
+	r.awaitQuiet()
+	r.add(operation, func() {
+		do()
+		r.awaitIndex()
+		r.awaitQuiet()
+	})
+}
+
+// add adds the work of do to an operation.
+func (r *run) add(operation string, do func()) {
+	r.t.Helper()
+	before, after := r.measure(do)
+	r.record(operation, before, after)
+}
+
+func (r *run) record(operation string, before, after Work) {
+	if !slices.Contains(r.report.Operations, operation) {
+		r.report.Operations = append(r.report.Operations, operation)
+	}
+	r.report.Work[operation] = r.report.Work[operation].plus(before, after)
+}
+
+func idOf(item int) string { return fmt.Sprintf("p%05d", item) }
+
+// encode returns the JSON of an item, and puts its row into the table.
+func (r *run) encode(item, revision int) []byte {
+	r.t.Helper()
+	attributes := r.Shape.Item(item, r.Size, revision)
+	id := idOf(item)
+	r.table[id] = row{id: id, price: attributes["price"].(int), batch: attributes["batch"].(int), values: valuesAt(attributes, r.Shape.Path)}
+
+	attributes["id"] = id
+	text, err := json.Marshal(attributes)
+	r.must(err)
+	return text
+}
+
+// batches returns the bodies of the fewest requests that write the items in [from, to).
+func (r *run) batches(from, to, revision int) (bodies [][]byte) {
+	var items [][]byte
+	size := 0
+	for item := from; item < to; item++ {
+		text := r.encode(item, revision)
+		items = append(items, text)
+		size += len(text)
+		if size >= requestBytes || item == to-1 {
+			bodies = append(bodies, fmt.Appendf(nil, "[%s]", bytes.Join(items, []byte(","))))
+			items = nil
+			size = 0
+		}
+	}
+	return bodies
+}
+
+// oneByOne returns the body of a request for each of the items in [from, to).
+func (r *run) oneByOne(from, to int) (bodies [][]byte) {
+	for item := from; item < to; item++ {
+		bodies = append(bodies, r.encode(item, 0))
+	}
+	return bodies
+}
+
+func (r *run) load() {
+	r.t.Helper()
+	bodies := r.batches(0, r.Items, 0)
+	for _, body := range bodies {
+		r.report.Bytes += len(body)
+	}
+	r.write("write", bodies)
+}
+
+func (r *run) write(operation string, bodies [][]byte) {
+	r.t.Helper()
+	r.perform(operation, func() {
+		for _, body := range bodies {
+			var written struct{ Refused []any }
+			r.must(r.send(http.MethodPost, "/items", body, &written))
+			if len(written.Refused) > 0 {
+				r.t.Fatalf("items are refused: %.500v", written.Refused)
+			}
+		}
+	})
+}
+
+// patch changes an ordinary attribute of some items.
+func (r *run) patch() {
+	r.t.Helper()
+	r.perform("patch", func() {
+		for i := range singles {
+			changed := r.table[idOf(i*r.Items/singles)]
+			changed.price = (changed.price + 500) % 1000
+			r.table[changed.id] = changed
+			r.must(r.send(http.MethodPatch, "/items/"+changed.id, fmt.Appendf(nil, `{"price":%d}`, changed.price), nil))
+		}
+	})
+}
+
+// index changes a setting on which the terms depend, so that all items are indexed again.
+func (r *run) index() {
+	r.t.Helper()
+	r.perform("index", func() {
+		r.must(r.send(http.MethodPut, "/collections/default", []byte(`{"search":{"fields":{"title":1}}}`), nil))
+	})
+}
+
+// read sends each kind of read to a process that has just started, and then again.
+func (r *run) read() {
+	r.t.Helper()
+	r.perform("first_reads", r.checkReads)
+	for _, x := range readsOf(r.table, r.Shape.Path) {
+		r.add(x.kind, func() {
+			for range repeats {
+				r.must(x.check(r.member, r.Shape.Path))
+			}
+		})
+	}
+}
+
+// readBetweenWrites replaces one item before each round of reads, so that they cannot come from caches alone.
+func (r *run) readBetweenWrites() {
+	r.t.Helper()
+	for i := range repeats {
+		r.must(r.send(http.MethodPost, "/items", r.encode(i*r.Items/repeats+3, 2), nil))
+		r.add("reads_between_writes", r.checkReads)
+	}
+}
+
+func (r *run) checkReads() {
+	r.t.Helper()
+	for _, x := range readsOf(r.table, r.Shape.Path) {
+		r.must(x.check(r.member, r.Shape.Path))
+	}
+}
+
+// restore continues the run with a new member that was restored from a backup.
+func (r *run) restore() {
+	r.t.Helper()
+	store := r.backUp(r.build)
+	r.end(syscall.SIGKILL)
+
+	r.member = newMember(r.t)
+	r.start(r.build, "--restore", store)
+	r.awaitQuiet()
+	r.record("restore", Work{}, r.work())
+	r.checkReads()
+}
+
+// deleteByFilter deletes a quarter of the items.
+func (r *run) deleteByFilter() {
+	r.t.Helper()
+	doomed := r.table.where(func(x row) bool { return x.batch == 0 })
+	r.perform("delete_by_filter", func() {
+		deleted := 0
+		request := map[string]any{"filter": "batch:0"}
+		for more := true; more; {
+			result := r.delete(request)
+			deleted += result.Deleted
+			request["next"] = result.Next
+			more = result.Next != ""
+		}
+		r.forget(doomed, deleted)
+	})
+}
+
+// deleteAll deletes some items one by one, and the others in the fewest requests.
+func (r *run) deleteAll() {
+	r.t.Helper()
+	r.perform("delete_one", func() { r.deleteRows(r.table.where(anyRow)[:singles], 1) })
+	r.perform("delete", func() { r.deleteRows(r.table.where(anyRow), api.MaxDeleted) })
+}
+
+func (r *run) deleteRows(doomed []row, perRequest int) {
+	r.t.Helper()
+	for some := range slices.Chunk(doomed, perRequest) {
+		var ids []string
+		for _, x := range some {
+			ids = append(ids, x.id)
+		}
+		r.forget(some, r.delete(map[string]any{"ids": ids}).Deleted)
+	}
+}
+
+func (r *run) delete(request map[string]any) (result api.Deletion) {
+	r.t.Helper()
+	body, err := json.Marshal(request)
+	r.must(err)
+	r.must(r.send(http.MethodPost, "/deletions", body, &result))
+	return result
+}
+
+// forget removes rows from the table, of which the member says that it has deleted so many.
+func (r *run) forget(doomed []row, deleted int) {
+	r.t.Helper()
+	if deleted != len(doomed) {
+		r.t.Fatalf("%d items were deleted, want %d", deleted, len(doomed))
+	}
+	for _, x := range doomed {
+		delete(r.table, x.id)
+	}
+}

@@ -1,0 +1,163 @@
+package shapes
+
+import (
+	"cmp"
+	"fmt"
+	"maps"
+	"slices"
+	"strconv"
+	"strings"
+)
+
+// The functions in this file follow the manual, and share no code with the daemon. They know the values that the shapes have: whole
+// numbers, booleans, and texts without escapes that are no times.
+
+// value is a scalar of an item.
+type value struct {
+	rank   int // in an ascending sort: numbers, texts, booleans
+	number int
+	text   string // as a filter or a facet writes it
+}
+
+const (
+	rankNumber = iota
+	rankText
+	rankBool
+)
+
+func (v value) compare(other value) int {
+	return cmp.Or(cmp.Compare(v.rank, other.rank), cmp.Compare(v.number, other.number), strings.Compare(v.text, other.text))
+}
+
+// valuesAt returns the distinct scalars at a path, in ascending order.
+func valuesAt(node any, path string) []value {
+	values := appendValues(nil, node, strings.Split(path, "."))
+	slices.SortFunc(values, value.compare)
+	return slices.Compact(values)
+}
+
+func appendValues(values []value, node any, path []string) []value {
+	switch node := node.(type) {
+	case nil:
+		return values
+	case []any:
+		for _, element := range node {
+			values = appendValues(values, element, path)
+		}
+		return values
+	case object:
+		if len(path) == 0 {
+			return values
+		}
+		return appendValues(values, node[path[0]], path[1:])
+	}
+	if len(path) > 0 {
+		return values
+	}
+
+	v := value{rank: rankText, text: fmt.Sprint(node)}
+	if number, err := strconv.Atoi(v.text); err == nil {
+		v.rank = rankNumber
+		v.number = number
+	} else if _, isBool := node.(bool); isBool {
+		v.rank = rankBool
+	}
+	return append(values, v)
+}
+
+// row is what the reads need of an item.
+type row struct {
+	id     string
+	price  int
+	batch  int
+	values []value // at the path of the shape
+}
+
+// table has the rows of the items that exist, by id.
+type table map[string]row
+
+// where returns the rows that satisfy a condition, by ascending id.
+func (t table) where(holds func(row) bool) (rows []row) {
+	for _, id := range slices.Sorted(maps.Keys(t)) {
+		if holds(t[id]) {
+			rows = append(rows, t[id])
+		}
+	}
+	return rows
+}
+
+func anyRow(row) bool { return true }
+
+// middle returns a number or a text of which about half of the items have a lower one.
+func (t table) middle() value {
+	var lowest []value
+	for _, r := range t {
+		if len(r.values) > 0 && r.values[0].rank != rankBool {
+			lowest = append(lowest, r.values[0])
+		}
+	}
+	slices.SortFunc(lowest, value.compare)
+	return lowest[len(lowest)/2]
+}
+
+// atMost reports whether the row has a value that satisfies the condition <=bound.
+func (r row) atMost(bound value) bool {
+	return slices.ContainsFunc(r.values, func(v value) bool {
+		if bound.rank == rankNumber {
+			return v.rank == rankNumber && v.number <= bound.number
+		}
+		return v.rank != rankBool && v.text <= bound.text
+	})
+}
+
+// sortByValue orders rows by their first value in a direction. Rows without a value come last, and ties keep their order.
+func sortByValue(rows []row, descending bool) {
+	slices.SortStableFunc(rows, func(a, b row) int {
+		switch {
+		case len(a.values) == 0 || len(b.values) == 0:
+			return cmp.Compare(min(len(b.values), 1), min(len(a.values), 1))
+		case descending:
+			return b.values[len(b.values)-1].compare(a.values[len(a.values)-1])
+		}
+		return a.values[0].compare(b.values[0])
+	})
+}
+
+// facet returns the counts of the most frequent values. A facet leaves out values above 128 bytes.
+func facet(rows []row, limit int) map[string]int {
+	counts := map[string]int{}
+	for _, r := range rows {
+		for _, v := range r.values {
+			if len(v.text) <= 128 {
+				counts[v.text]++
+			}
+		}
+	}
+
+	texts := slices.SortedFunc(maps.Keys(counts), func(a, b string) int {
+		return cmp.Or(cmp.Compare(counts[b], counts[a]), strings.Compare(a, b))
+	})
+	for _, rare := range texts[min(limit, len(texts)):] {
+		delete(counts, rare)
+	}
+	return counts
+}
+
+// span is the lowest and the highest number of an attribute.
+type span struct{ Min, Max float64 }
+
+// spanOf returns the zero span if no row has a number.
+func spanOf(rows []row) span {
+	var numbers []int
+	for _, r := range rows {
+		for _, v := range r.values {
+			if v.rank == rankNumber {
+				numbers = append(numbers, v.number)
+			}
+		}
+	}
+	if len(numbers) == 0 {
+		return span{}
+	}
+	return span{float64(slices.Min(numbers)), float64(slices.Max(numbers))}
+}

@@ -1,0 +1,175 @@
+package shapes
+
+import (
+	"fmt"
+	"math/rand/v2"
+	"strings"
+)
+
+type object = map[string]any
+
+// Shape is a kind of items.
+type Shape struct {
+	Name string
+	// Largest is the size at which an item is near the limit of 64 KiB, or the largest of which the shape is typical. Depending on
+	// the shape, a size is a number of keys, of elements, or of bytes. The bytes of an item grow in proportion to it.
+	Largest int
+	// Path is the attribute that the reads are about.
+	Path string
+
+	attributes func(d draw) object
+}
+
+// draw is what a shape makes the attributes of an item from.
+type draw struct {
+	*rand.Rand
+	item, size int
+}
+
+// All has the shapes.
+var All = []Shape{
+	{"user_maps", 4000, "ratings.ann", userMap},
+	{"small_user_maps", 40, "ratings.ann", userMap},
+	{"shared_maps", 3000, "stock.s7", sharedMap},
+	{"different_names", 3000, "ann", ratings},
+	{"sparse_names", 100, "spec7", sparseNames},
+	{"long_lists", 5000, "tags", longList},
+	{"nested_lists", 8000, "history.days", nestedList},
+	{"lists_of_objects", 1500, "variants.size", listOfObjects},
+	{"long_texts", 60_000, "body", longText},
+	{"similar_texts", 60_000, "link", similarText},
+	{"deep_nesting", 3000, strings.Repeat("a.", depth) + "ann", deepNesting},
+	{"long_names", 2000, "ann", longName},
+	{"changing_types", 3000, "value", changingType},
+}
+
+// Item returns the attributes of an item. Another revision has other values, and keys too if the shape draws them.
+func (s Shape) Item(item, size, revision int) map[string]any {
+	d := draw{rand.New(rand.NewPCG(uint64(item), uint64(revision))), item, size}
+	attributes := s.attributes(d)
+	attributes["title"] = fmt.Sprint("Oak chair ", item)
+	attributes["price"] = d.IntN(1000)
+	attributes["batch"] = item % 4
+	return attributes
+}
+
+// ratings has one key for each of many users. Nearly all of them are in no other item, but one user has rated every tenth item.
+func ratings(d draw) object {
+	byUser := make(object, d.size)
+	for range d.size {
+		byUser[fmt.Sprintf("u%08d", d.IntN(100_000_000))] = 1 + d.IntN(5)
+	}
+	if d.item%10 == 3 {
+		byUser["ann"] = 1 + d.IntN(5)
+	}
+	return byUser
+}
+
+func userMap(d draw) object { return object{"ratings": ratings(d)} }
+
+// sharedMap has the same keys in every item.
+func sharedMap(d draw) object {
+	byStore := make(object, d.size)
+	for store := range d.size {
+		byStore[fmt.Sprint("s", store)] = d.IntN(20)
+	}
+	return object{"stock": byStore}
+}
+
+// sparseNames draws from the names of a large catalogue, in which each category has its own.
+func sparseNames(d draw) object {
+	const names = 2000
+	specs := object{}
+	for range d.size {
+		specs[fmt.Sprint("spec", d.IntN(names))] = d.IntN(50)
+	}
+	if d.item%10 == 3 {
+		specs["spec7"] = d.IntN(50)
+	}
+	return specs
+}
+
+func longList(d draw) object {
+	tags := make([]any, d.size)
+	for i := range tags {
+		tags[i] = fmt.Sprintf("tag%04d", d.IntN(9000))
+	}
+	return object{"tags": tags}
+}
+
+// nestedList has numbers that the search index does not have, so only columns add work to their bytes.
+func nestedList(d draw) object {
+	days := make([]any, d.size)
+	for i := range days {
+		days[i] = 100_000 + d.IntN(9000)
+	}
+	return object{"history": object{"days": days}}
+}
+
+func listOfObjects(d draw) object {
+	variants := make([]any, d.size)
+	for i := range variants {
+		variants[i] = object{"size": 30 + d.IntN(20), "code": d.IntN(1_000_000_000)}
+	}
+	return object{"variants": variants}
+}
+
+// prose returns words of a large vocabulary, with so many bytes in all.
+func prose(d draw, bytes int) string {
+	var text strings.Builder
+	for text.Len() < bytes {
+		word := d.IntN(1 + d.IntN(20_000))
+		for range 5 {
+			text.WriteByte(byte('a' + word%26))
+			word /= 26
+		}
+		text.WriteByte(' ')
+	}
+	return text.String()[:bytes]
+}
+
+func longText(d draw) object { return object{"body": prose(d, d.size)} }
+
+// similarText differs from item to item only at its end.
+func similarText(d draw) object {
+	const ending = 8
+	return object{"link": strings.Repeat("lorem ", d.size)[:d.size-ending] + fmt.Sprintf("%08d", d.IntN(100_000_000))}
+}
+
+// depth leaves room for the item itself and its innermost object within the limit of 32 levels.
+const depth = 30
+
+func deepNesting(d draw) object {
+	nested := ratings(d)
+	for range depth {
+		nested = object{"a": nested}
+	}
+	return nested
+}
+
+// longName has many paths that each begin with the same long key, so the bytes of all paths grow with the square of the size.
+func longName(d draw) object {
+	return object{strings.Repeat("n", 15*d.size): ratings(d), "ann": d.IntN(5)}
+}
+
+// changingType has another type at one path in each item, and in each revision.
+func changingType(d draw) object {
+	var value any
+	switch d.IntN(8) {
+	case 0:
+		value = d.IntN(100)
+	case 1:
+		value = fmt.Sprint(d.IntN(100))
+	case 2:
+		value = d.IntN(2) == 0
+	case 3:
+		value = prose(d, 14*d.size)
+	case 4:
+		value = ratings(d)
+	case 5:
+		value = longList(d)["tags"]
+	case 6:
+		value = []any{d.IntN(100), []any{"unknown", nil}, ratings(d)}
+	}
+	return object{"value": value}
+}

@@ -1,0 +1,158 @@
+//go:build soak
+
+package shapes
+
+import (
+	"cmp"
+	"encoding/json"
+	"flag"
+	"fmt"
+	"net/http"
+	"slices"
+	"syscall"
+	"testing"
+
+	"github.com/tidaldb/tidal/daemon/api"
+)
+
+var items = flag.Int("items", 0, "the number of items in each run; 0: as few as each test needs")
+
+const (
+	mib = 1 << 20
+	// slack is the counted work that says nothing about a shape: scrapes, polls, and a flush that falls into one operation or the next.
+	slack = 8 * mib
+)
+
+func planOf(s Shape, size int) Plan {
+	return Plan{Shape: s, Items: cmp.Or(*items, 80), Size: size}
+}
+
+func shapeNamed(name string) Shape {
+	return All[slices.IndexFunc(All, func(s Shape) bool { return s.Name == name })]
+}
+
+// atMost fails the test if work exceeds a multiple of a reference.
+func atMost(t *testing.T, operation string, work Work, factor float64, reference Work, what string) {
+	t.Helper()
+	t.Logf("%s: %.2f of its limit", operation, work.Counted()/(factor*reference.Counted()+slack))
+	if work.Counted() > factor*reference.Counted()+slack {
+		t.Errorf("%s allocates %.1f MiB and commits %.1f MiB, which is more than %v times the %.1f and %.1f MiB %s",
+			operation, work.Allocated/mib, work.Committed/mib, factor, reference.Allocated/mib, reference.Committed/mib, what)
+	}
+}
+
+// byKind adds up the operations that change the index. Postings are merged once enough of them have gathered, so with small items one
+// operation leaves work to the next, which it does itself with large ones.
+func byKind(r Report) map[string]Work {
+	kinds := map[string]Work{}
+	for operation, work := range r.Work {
+		switch operation {
+		case "write", "replace", "write_one", "patch", "index":
+			operation = "writing"
+		case "delete", "delete_one", "delete_by_filter":
+			operation = "deleting"
+		}
+		kinds[operation] = kinds[operation].plus(Work{}, work)
+	}
+	return kinds
+}
+
+func TestSoak_WorkFollowsTheBytesOfTheItems(t *testing.T) {
+	current, cheapest, previous := thisVersion(t), release(t, withoutColumns), release(t, withAllColumns)
+	for _, s := range All {
+		t.Run(s.Name, func(t *testing.T) {
+			t.Parallel()
+			plan := planOf(s, s.Largest/10)
+			released := Run(t, cheapest, plan)
+			small := Run(t, current, plan)
+			large := Run(t, current, planOf(s, s.Largest))
+
+			for _, operation := range small.Operations {
+				atMost(t, operation, small.Work[operation], 2, released.Work[operation], "of "+cheapest.Name)
+			}
+			smallByKind, largeByKind := byKind(small), byKind(large)
+			for kind, work := range largeByKind {
+				atMost(t, kind, work, 12, smallByKind[kind], "for a tenth of the size")
+			}
+
+			// A start reads the log again, and a conversion does a part of what a write does.
+			reference := released.Work["write"].plus(Work{}, released.Work["restore"])
+			for _, from := range []Build{cheapest, previous} {
+				atMost(t, "the upgrade from "+from.Name, Upgrade(t, from, current, plan), 2, reference, "of a write and a restore")
+			}
+		})
+	}
+}
+
+// Columns store values up to some sizes, and readers find larger ones in the items.
+func TestSoak_NoSizeIsACliff(t *testing.T) {
+	current := thisVersion(t)
+	for _, threshold := range []struct {
+		shape        string
+		below, above int
+	}{
+		{"long_texts", 250, 270},
+		{"similar_texts", 250, 270},
+		{"nested_lists", 330, 360},
+		{"shared_maps", 60, 70},
+		{"shared_maps", 490, 530},
+	} {
+		t.Run(threshold.shape, func(t *testing.T) {
+			t.Parallel()
+			plan := Plan{Shape: shapeNamed(threshold.shape), Items: cmp.Or(*items, 300), Size: threshold.below}
+			below := Run(t, current, plan)
+			plan.Size = threshold.above
+			above := Run(t, current, plan)
+			for _, operation := range below.Operations {
+				atMost(t, operation, above.Work[operation], 2, below.Work[operation], "just below the threshold")
+			}
+		})
+	}
+}
+
+// The release runs out of memory while it applies such a deletion, and again at each start.
+func TestSoak_DeletionInTheLogOfTheReleaseIsAppliedInLittleMemory(t *testing.T) {
+	current, previous := thisVersion(t), release(t, withAllColumns)
+	plan := Plan{Shape: shapeNamed("user_maps"), Items: min(cmp.Or(*items, 200), api.MaxDeleted), Size: 2000}
+	r := newRun(t, previous, plan)
+	r.start(previous)
+	r.load()
+
+	// The entry is on the disk as soon as the applier has begun to collect its changes.
+	var ids []string
+	for id := range r.table {
+		ids = append(ids, id)
+	}
+	body, err := json.Marshal(map[string]any{"ids": ids})
+	r.must(err)
+	r.awaitQuiet()
+	before := r.work()
+	sent := make(chan error, 1)
+	go func() { sent <- r.send(http.MethodPost, "/deletions", body, nil) }()
+	r.awaitAllocations(before.Allocated + 100*mib)
+	r.end(syscall.SIGKILL)
+	if err := <-sent; err == nil {
+		t.Fatal("the release has completed the deletion before it was killed")
+	}
+
+	r.start(current)
+	r.awaitQuiet()
+	var left struct{ Matches int }
+	r.must(r.send(http.MethodGet, "/search?filter=price:*&consistency=linearizable", nil, &left))
+	peak := r.work().Peak / mib
+	t.Logf("the member has started within %.0f MiB", peak)
+	if left.Matches != 0 || peak > 512 {
+		t.Errorf("%d items are left, and the member has taken %.0f MiB; want none, and at most 512 MiB", left.Matches, peak)
+	}
+}
+
+// awaitAllocations waits until the process has allocated so many bytes since its start.
+func (m *member) awaitAllocations(bytes float64) {
+	m.t.Helper()
+	m.poll(func() error {
+		if allocated := m.work().Allocated; allocated < bytes {
+			return fmt.Errorf("the member has allocated %.0f bytes, want %.0f", allocated, bytes)
+		}
+		return nil
+	})
+}

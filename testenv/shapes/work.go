@@ -1,0 +1,115 @@
+package shapes
+
+import (
+	"fmt"
+	"net/http"
+	"os"
+	"path/filepath"
+	"strconv"
+	"strings"
+	"time"
+)
+
+// Work is what a process has done for an operation.
+type Work struct {
+	// Allocated and Committed count the bytes of heap allocations, and of the batches of the store.
+	Allocated, Committed float64
+	// Processor is the time of all threads. It depends on the machine, so only the benchmark uses it.
+	Processor time.Duration
+	// Peak is the most resident memory that the process has had since its start, in bytes.
+	Peak float64
+}
+
+// Counted returns the work that does not depend on how busy the machine is, in bytes.
+func (w Work) Counted() float64 { return w.Allocated + w.Committed }
+
+// plus returns w with the work between two readings.
+func (w Work) plus(before, after Work) Work {
+	w.Allocated += after.Allocated - before.Allocated
+	w.Committed += after.Committed - before.Committed
+	w.Processor += after.Processor - before.Processor
+	w.Peak = max(w.Peak, after.Peak)
+	return w
+}
+
+// measure calls do, and returns the work of the process before and after that. The processor time leaves out the scrapes.
+func (m *member) measure(do func()) (before, after Work) {
+	m.t.Helper()
+	before = m.work()
+	before.Processor = m.processorTime()
+	do()
+	return before, m.work()
+}
+
+// work returns all work of the process so far.
+func (m *member) work() Work {
+	m.t.Helper()
+	processor := m.processorTime()
+	metrics, err := m.fetch(http.MethodGet, "http://"+m.metricsAddr+"/metrics", nil)
+	m.must(err)
+	status, err := os.ReadFile(fmt.Sprintf("/proc/%d/status", m.process.Process.Pid))
+	m.must(err)
+
+	return Work{
+		Allocated: m.figure(metrics, "go_memstats_alloc_bytes_total"),
+		Committed: m.figure(metrics, "tidal_state_committed_bytes_total"),
+		Processor: processor,
+		Peak:      m.figure(status, "VmHWM:") * 1024,
+	}
+}
+
+// figure returns the second field of the first line that begins with name.
+func (m *member) figure(text []byte, name string) float64 {
+	m.t.Helper()
+	for line := range strings.Lines(string(text)) {
+		if strings.HasPrefix(line, name) {
+			number, err := strconv.ParseFloat(strings.Fields(line)[1], 64)
+			m.must(err)
+			return number
+		}
+	}
+	m.must(fmt.Errorf("the process reports no %s", name))
+	return 0
+}
+
+// processorTime adds up the nanoseconds that the scheduler counts for each thread. /proc/PID/stat has only ticks of 10 ms.
+func (m *member) processorTime() time.Duration {
+	m.t.Helper()
+	threads, err := filepath.Glob(fmt.Sprintf("/proc/%d/task/*/schedstat", m.process.Process.Pid))
+	m.must(err)
+
+	var total time.Duration
+	for _, thread := range threads {
+		figures, err := os.ReadFile(thread)
+		if err != nil {
+			continue // The thread has exited.
+		}
+		var running time.Duration
+		_, err = fmt.Sscan(string(figures), &running)
+		m.must(err)
+		total += running
+	}
+	return total
+}
+
+// awaitQuiet waits until the process no longer works in the background, so that the next operation is not charged for that.
+func (m *member) awaitQuiet() {
+	m.t.Helper()
+	const (
+		quietPolls = 3
+		idle       = time.Millisecond // of processor time between two polls
+	)
+	last, quiet := m.processorTime(), -1
+	m.poll(func() error {
+		now := m.processorTime()
+		quiet++
+		if now-last > idle {
+			quiet = 0
+		}
+		last = now
+		if quiet < quietPolls {
+			return fmt.Errorf("the member is still busy after %s of processor time", now)
+		}
+		return nil
+	})
+}
