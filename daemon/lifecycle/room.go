@@ -89,6 +89,7 @@ func (r *reseeder) makeRoom(ctx context.Context, leader source, need uint64) err
 func (r *reseeder) unblock(ctx context.Context, o *Opening) error {
 	d := &r.m.decision
 	heals := o.Quarantine != nil && o.Quarantine.Cause.Conduct().Heals && d.expelled() == nil
+	r.m.opts.Space.Measure() // The last measurement may be from before the disk overflowed.
 	if !heals || !d.allowed() || !r.m.opts.Space.Now().Exhausted {
 		return nil
 	}

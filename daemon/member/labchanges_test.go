@@ -18,10 +18,10 @@ func (l *lab) write() {
 	l.take(command.Signal{Item: "a", Type: "view", Milli: 1000})
 }
 
-func (l *lab) take(r command.Record) {
+func (l *lab) take(records ...command.Record) {
 	l.t.Helper()
 	leader := l.leader()
-	c, err := leader.driver.Write(command.EncodeWrite(command.Write{Records: []command.Record{r}}), consensus.AckQuorum)
+	c, err := leader.driver.Write(command.EncodeWrite(command.Write{Records: records}), consensus.AckQuorum)
 	if err != nil {
 		l.t.Fatal(err)
 	}

@@ -174,9 +174,13 @@ func TestRoom_AnExhaustedMemberCatchesUpAfterDeletions(t *testing.T) {
 	x.drive.MeasureDisk()
 	l.write()
 	l.until("the need", func() bool { return x.reseedStatus().NeedBytes > 0 })
+
+	// The deletions are one write. Between two of them, the member would install a snapshot that barely fits, and might need another.
+	var deletions []command.Record
 	for i := range bulkItems {
-		l.take(command.Delete{ID: fmt.Sprint("bulk-", i)})
+		deletions = append(deletions, command.Delete{ID: fmt.Sprint("bulk-", i)})
 	}
+	l.take(deletions...)
 	leader.m.reclaim(t.Context(), (*state.Store).Reclaim)
 	l.catchesUp(x)
 	if x.installs() != 1 {
