@@ -25,7 +25,9 @@ func IsColumnBlock(key []byte) bool { return len(key) > 0 && key[0] == tableColu
 func IsColumnBounds(key []byte) bool { return len(key) > 0 && key[0] == tableColumnBounds }
 
 // ColumnRanges returns the ranges of the keys of a collection's columns.
-func ColumnRanges(c CollectionID) []KeyRange { return rangesOf(c, tableColumnBlocks, tableColumnBounds) }
+func ColumnRanges(c CollectionID) []KeyRange {
+	return rangesOf(c, tableColumnBlocks, tableColumnBounds)
+}
 
 // ColumnStatusKey returns the one key of the record that says which columns are complete.
 func ColumnStatusKey() []byte { return []byte{tableColumnStatus} }

@@ -192,6 +192,29 @@ func TestIngest_LinesOfAFeed(t *testing.T) {
 	})
 }
 
+// The lines are short, so their bytes would let one entry delete all these items.
+func TestIngest_DividesTheDeletionOfLargeItems(t *testing.T) {
+	t.Parallel()
+	const items, mostInAnEntry = 600, 256
+	s := start(t, options{}, "a")[0].ingest("")
+
+	var deletions []string
+	for i := range items {
+		s.send(fmt.Sprintf(`{"kind":"item","id":"%d","blank":"%20000s"}`, i, ""))
+		s.until(uint64(2 + i))
+		deletions = append(deletions, fmt.Sprintf(`{"kind":"delete","item":"%d"}`, i))
+	}
+
+	s.send(deletions...)
+	for acked := uint64(1 + items); acked < 1+2*items; {
+		a := s.ack()
+		if a.Acked-acked > mostInAnEntry || a.Refused != nil {
+			t.Fatalf("one part has the lines %d to %d, of which %d are refused", acked+1, a.Acked, len(a.Refused))
+		}
+		acked = a.Acked
+	}
+}
+
 // Many lines share an entry, and each is counted once.
 func TestIngest_GathersLines(t *testing.T) {
 	t.Parallel()

@@ -58,10 +58,10 @@ func cut(raw []byte) ([]byte, bool) {
 	// Numbers and times are not compared by their bytes. Only a text that consists of their characters can be one.
 	beginning := Beginning(raw)
 	mayBeNumberOrTime := len(bytes.Trim(beginning, `"0123456789+-.,:eEtTzZ`)) == 0
-	if mayBeNumberOrTime && !(filter.Abbreviate(beginning).IsText() && filter.Abbreviate(raw).IsText()) {
-		return nil, false
+	if !mayBeNumberOrTime {
+		return beginning, true
 	}
-	return beginning, true
+	return beginning, filter.Abbreviate(beginning).IsText() && filter.Abbreviate(raw).IsText()
 }
 
 // cellMaker turns the values of items into cells. The zero cellMaker is ready.

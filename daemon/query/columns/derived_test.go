@@ -11,6 +11,7 @@ import (
 	"github.com/tidaldb/tidal/daemon/entity"
 	"github.com/tidaldb/tidal/daemon/filter"
 	"github.com/tidaldb/tidal/daemon/filter/column"
+	"github.com/tidaldb/tidal/daemon/state/budget"
 )
 
 // rated returns an item with a price, and with a map of 200 users whom no other item has. The map comes first among its attributes.
@@ -82,6 +83,43 @@ func TestPart_IsDerivedAgainOnlyAfterOneOfItsItemsHasChanged(t *testing.T) {
 	}
 	if was, is := len(valuesOf(before, 100)), len(valuesOf(after, 100)); was != 800 || is != 900 {
 		t.Errorf("the list had %d elements and has %d, want 800 and 900", was, is)
+	}
+}
+
+func TestParts_AreChargedToTheReadOneAtATime(t *testing.T) {
+	t.Parallel()
+	const items, elements = 3 * column.PartItems, 1500
+	g := newGroup(t, 0)
+	g.number()
+	for i := range items {
+		list := make([]int, elements)
+		for k := range list {
+			list[k] = i*elements + k
+		}
+		attrs, _ := json.Marshal(map[string]any{"list": list}) // It has only numbers.
+		g.write(command.Item{ID: fmt.Sprint("i", i), Attrs: attrs})
+	}
+
+	pool, view := budget.NewPool(1, 1<<30), g.view()
+	ctx, request := pool.Open(t.Context(), "key")
+	defer request.Close()
+	turn := request.Turn(ctx)
+	check(t, turn.Begin())
+	defer turn.End(false)
+	view.Charge(turn)
+
+	c := Open(view, new(entity.DefaultCollection()))
+	largest := 0
+	for b := range c.Attribute("list").Blocks(0, BitsOf(c.Exists(), 0)) {
+		largest = max(largest, b.Bytes())
+	}
+	charged := pool.Usage().Bytes
+	var err error
+	c.Close(&err)
+	check(t, err)
+
+	if left := pool.Usage().Bytes; largest <= unchargedBytes || charged <= largest-unchargedBytes || charged > largest || left != 0 {
+		t.Errorf("the largest part has %d bytes; %d are charged, and %d after the read", largest, charged, left)
 	}
 }
 
