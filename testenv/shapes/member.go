@@ -41,6 +41,7 @@ type member struct {
 	client *http.Client
 
 	addr, metricsAddr string
+	env               []string  // further variables of its processes
 	process           *exec.Cmd // nil: it does not run
 }
 
@@ -72,7 +73,7 @@ func (m *member) start(b Build, flags ...string) {
 
 	process := exec.Command(b.Daemon, "serve", "--config", m.file("tidal.yaml"), "--name", "a", "--data-dir", m.file("data"), "--metrics", m.metricsAddr)
 	process.Args = append(process.Args, flags...)
-	process.Env = []string{"HOME=" + m.dir}
+	process.Env = append([]string{"HOME=" + m.dir}, m.env...)
 	process.Stdout = output
 	process.Stderr = output
 	process.SysProcAttr = local.Attr()

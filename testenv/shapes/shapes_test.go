@@ -13,6 +13,7 @@ import (
 	"testing"
 
 	"github.com/tidaldb/tidal/daemon/api"
+	"github.com/tidaldb/tidal/daemon/config"
 )
 
 var items = flag.Int("items", 0, "the number of items in each run; 0: as few as each test needs")
@@ -106,6 +107,33 @@ func TestSoak_NoSizeIsACliff(t *testing.T) {
 			for _, operation := range below.Operations {
 				atMost(t, operation, above.Work[operation], 2, below.Work[operation], "just below the threshold")
 			}
+		})
+	}
+}
+
+// The release has a column for every path, so it must not trust columns that lack some. Each version then changes what the other one
+// has stored.
+func TestSoak_ResultsStayExactOnTheWayBack(t *testing.T) {
+	current, previous := thisVersion(t), release(t, withAllColumns)
+	for _, name := range []string{"user_maps", "similar_texts"} {
+		t.Run(name, func(t *testing.T) {
+			t.Parallel()
+			shape := shapeNamed(name)
+			r := newRun(t, previous, planOf(shape, shape.Largest/40))
+			r.start(previous)
+			r.load()
+
+			r.env = []string{config.EnvHoldUpgrade + "=true"}
+			for revision, build := range []Build{current, previous, current} {
+				r.end(syscall.SIGTERM)
+				r.start(build)
+				r.checkReads()
+				r.write("replace", r.batches(0, r.Items/2, revision+1))
+				r.checkReads()
+			}
+
+			r.build = current
+			r.restore() // A restore scrubs the state.
 		})
 	}
 }
