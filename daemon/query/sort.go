@@ -77,10 +77,10 @@ type sortable struct {
 	id     string           // empty: not read yet, see name
 	table  *columns.Columns // has the id
 	values [][]byte         // for each key; empty: it has none
-	// columns has the column of each key, whose long texts are cut. nil: the values are whole.
-	columns []*columns.Attribute
-	number  uint32
-	lead    filter.Abbreviation // of values[0]; 0: not known, or there is no value
+	texts  *cutTexts        // nil: the values are whole
+	wholes [][]byte         // for each key, see cutTexts; empty: not read yet
+	number uint32
+	lead   filter.Abbreviation // of values[0]; 0: not known, or there is no value
 
 	// These decide the key api.SortByScore, in this order.
 	relevance float64
@@ -95,19 +95,6 @@ func (x *sortable) name() string {
 	return x.id
 }
 
-// isCut reports whether the value for key i may be only the beginning of a text.
-func (x *sortable) isCut(i int) bool {
-	return x.columns != nil && x.columns[i] != nil && x.columns[i].MayBeCut(x.values[i])
-}
-
-// whole returns the value by which k, which is key i, places the item. It reads the item.
-func (x *sortable) whole(i int, k SortKey) (first []byte) {
-	for _, value := range x.columns[i].Whole(x.number) {
-		first = k.first(first, value)
-	}
-	return first
-}
-
 func (s Sort) compare(a, b *sortable) int {
 	if a.lead != b.lead && a.lead != 0 && b.lead != 0 {
 		return s[0].direct(cmp.Compare(a.lead, b.lead))
@@ -117,8 +104,8 @@ func (s Sort) compare(a, b *sortable) int {
 			return k.direct(strings.Compare(a.name(), b.name()))
 		}
 		order := k.compare(a.values[i], b.values[i])
-		if order == 0 && a.isCut(i) {
-			order = k.compare(a.whole(i, k), b.whole(i, k))
+		if order == 0 && a.texts.isCut(a, i) {
+			order = k.compare(a.texts.whole(a, i, k), b.texts.whole(b, i, k))
 		}
 		if k.Attribute == api.SortByScore {
 			order = k.direct(cmp.Or(cmp.Compare(a.relevance, b.relevance), a.signals.Compare(b.signals)))
@@ -164,6 +151,7 @@ type sorter struct {
 	table      *columns.Columns
 	attributes []*columns.Attribute // of each key; nil: it is the id or the score
 	score      func(*sortable)      // sets the score of an item
+	texts      cutTexts
 
 	top, unused []*sortable
 	bar         *sortable // nil: there is none yet
@@ -292,7 +280,11 @@ func (x *sorter) trim() {
 
 // read fills item with the item that has the number n, and its values for the first key in first.
 func (x *sorter) read(item *sortable, first *column.Block, n uint32) {
-	*item = sortable{table: x.table, columns: x.attributes, number: n, values: item.values}
+	*item = sortable{table: x.table, texts: &x.texts, number: n, values: item.values, wholes: item.wholes}
+	for i := range item.wholes {
+		item.wholes[i] = item.wholes[i][:0]
+	}
+
 	for i, k := range x.keys {
 		if k.Attribute == api.SortByScore {
 			x.score(item)
@@ -360,6 +352,7 @@ func (s *search) bestByKeys(items text.Set, limit int) ([]*sortable, error) {
 			x.attributes[i] = s.table.Attribute(k.Attribute)
 		}
 	}
+	x.texts.columns = x.attributes
 	x.score = func(item *sortable) { item.signals = s.table.Mass(item.number) }
 	if len(s.words) > 0 {
 		scored := s.sortedCandidates()

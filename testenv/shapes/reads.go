@@ -11,7 +11,9 @@ import (
 )
 
 const (
-	pageSize   = 10
+	pageSize = 10
+	// largePage makes a sort keep all items of a run, and compare each with many others.
+	largePage  = 1000
 	facetLimit = 20
 	// longestBound is the length to which the bound of a range is cut, so that the URL stays within its limit.
 	longestBound = 1000
@@ -26,6 +28,7 @@ type read struct {
 	rows   []row          // all that match, in the order of the response
 	facet  map[string]int // nil: none is asked for
 	bounds span
+	limit  int // 0: pageSize
 }
 
 // readsOf returns one read of each kind for the items in a table.
@@ -41,8 +44,10 @@ func readsOf(t table, path string) []read {
 	ascending := t.where(anyRow)
 	sortByValue(ascending, false)
 
-	byBatch := t.where(anyRow)
-	sortByValue(byBatch, true)
+	descending := t.where(anyRow)
+	sortByValue(descending, true)
+
+	byBatch := slices.Clone(descending)
 	slices.SortStableFunc(byBatch, func(a, b row) int { return cmp.Compare(a.batch, b.batch) })
 
 	cheap := t.where(func(r row) bool { return r.price < 500 })
@@ -60,6 +65,7 @@ func readsOf(t table, path string) []read {
 		{kind: "filter", route: "/search", query: url.Values{"filter": {"-" + path + ":*"}, "sort": {"id:asc"}}, rows: lacking},
 		{kind: "sort", route: "/search", query: url.Values{"sort": {path + ":asc"}}, rows: ascending},
 		{kind: "sort", route: "/search", query: url.Values{"sort": {"batch:asc," + path + ":desc"}}, rows: byBatch},
+		{kind: "sort", route: "/search", query: url.Values{"sort": {path + ":desc"}}, rows: descending, limit: largePage},
 		counted,
 		// No item has signals, so a feed is ordered by id.
 		{kind: "feed", route: "/feed", query: url.Values{"filter": {inRange}}, rows: low},
@@ -80,7 +86,8 @@ type response struct {
 // check sends the read, and returns an error if the response differs from the scan.
 func (r read) check(m *member, path string) error {
 	query := maps.Clone(r.query)
-	query.Set("limit", strconv.Itoa(pageSize))
+	limit := cmp.Or(r.limit, pageSize)
+	query.Set("limit", strconv.Itoa(limit))
 	query.Set("fields", "title")
 	var got response
 	if err := m.send(http.MethodGet, r.route+"?"+query.Encode(), nil, &got); err != nil {
@@ -91,7 +98,7 @@ func (r read) check(m *member, path string) error {
 	for _, result := range slices.Concat(got.Results, got.Items) {
 		gotIDs = append(gotIDs, result.ID)
 	}
-	for _, want := range r.rows[:min(len(r.rows), pageSize)] {
+	for _, want := range r.rows[:min(len(r.rows), limit)] {
 		wantIDs = append(wantIDs, want.id)
 	}
 

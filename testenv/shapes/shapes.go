@@ -38,6 +38,7 @@ var All = []Shape{
 	{"lists_of_objects", 1500, "variants.size", listOfObjects},
 	{"long_texts", 60_000, "body", longText},
 	{"similar_texts", 60_000, "link", similarText},
+	{"similar_texts_in_lists", 5000, "mixed", similarTextInList},
 	{"deep_nesting", 3000, strings.Repeat("a.", depth) + "ann", deepNesting},
 	{"long_names", 2000, "ann", longName},
 	{"changing_types", 3000, "value", changingType},
@@ -134,6 +135,16 @@ func longText(d draw) object { return object{"body": prose(d, d.size)} }
 func similarText(d draw) object {
 	const ending = 8
 	return object{"link": strings.Repeat("lorem ", d.size)[:d.size-ending] + fmt.Sprintf("%08d", d.IntN(100_000_000))}
+}
+
+// similarTextInList has a text that only its item decides about, among values that a reader has to pass over.
+func similarTextInList(d draw) object {
+	text := strings.Repeat("lorem ", 50) + fmt.Sprintf("%08d", d.IntN(100_000_000))
+	mixed := []any{text}
+	for range d.size {
+		mixed = append(mixed, d.IntN(9000))
+	}
+	return object{"mixed": mixed}
 }
 
 // depth leaves room for the item itself and its innermost object within the limit of 32 levels.

@@ -3,12 +3,17 @@ package column
 // These limits decide which paths of an item get cells. The aim is that ordinary attributes always do, also beside a map with thousands
 // of keys, and that the keys of such a map only do if many items have them.
 const (
-	// maxColumns bounds the attributes that have columns in a place.
-	maxColumns = 512
-	// freeColumns is how many of those go to ordinary paths as they come. The others are for frequent paths.
+	// maxColumns bounds the attributes that have columns in a place. It has room for a catalogue in which each of a hundred
+	// categories has its own attributes.
+	maxColumns = 2048
+	// Paths that may be the keys of a map get no new column beyond these numbers. So there is room for an attribute that is added later.
+	maxNestedColumns  = maxColumns - 128
+	maxCrowdedColumns = 512
+	// freeColumns is how many columns go to ordinary paths as they come. The others are for frequent paths.
 	freeColumns = 128
 
-	// maxItemBytes bounds the values in all cells of an item, and so the work of rewriting a place.
+	// maxItemCells and maxItemBytes bound the cells of an item and their values, and so the work of writing it and of rewriting its place.
+	maxItemCells = 512
 	maxItemBytes = 8 << 10
 	// maxPathBytes is the length above which a path is not worth hashing. No filter names a longer one, apart from its escapes.
 	maxPathBytes = 1024
@@ -23,7 +28,7 @@ func (p *paths) inOrderOfAdmission() []int32 {
 	p.order = p.order[:0]
 	for i := 1; i < len(p.nodes); i++ {
 		n, parent := &p.nodes[i], &p.nodes[p.nodes[i].parent]
-		n.crowded = parent.crowded || parent.children > crowdedMembers || len(p.order) >= maxColumns
+		n.crowded = parent.crowded || parent.children > crowdedMembers || len(p.order) >= maxItemCells
 		if n.newest[present] != 0 && !n.crowded {
 			p.order = append(p.order, int32(i))
 		}
@@ -52,7 +57,7 @@ func (b *builder) admit(at int32) (ID, bool) {
 		return column, true
 	}
 
-	if d.len() >= maxColumns {
+	if d.len() >= n.columnLimit() {
 		return ID{}, false
 	}
 	if !n.crowded && d.len() >= freeColumns && !b.frequent.note(n.hash) {
@@ -60,6 +65,17 @@ func (b *builder) admit(at int32) (ID, bool) {
 	}
 	d.add(column)
 	return column, true
+}
+
+// columnLimit returns the number of columns in a place from which on the path gets no new one.
+func (n *node) columnLimit() int {
+	switch {
+	case n.crowded:
+		return maxCrowdedColumns
+	case n.parent != 0:
+		return maxNestedColumns
+	}
+	return maxColumns
 }
 
 const (

@@ -50,7 +50,8 @@ type builder struct {
 	// The item that is being changed.
 	to      *changedPlace
 	offset  uint32
-	updated bool // it has had cells before
+	updated bool   // it has had cells before
+	version uint64 // entity.Item.Version
 
 	// Scratch.
 	maker   cellMaker
@@ -87,6 +88,7 @@ func (b *builder) set(column ID, cell ...[]byte) {
 // create gives a new item its cells. REQUIRES: the place has its directory.
 func (b *builder) create(to *changedPlace, number uint32, id string, item *entity.Item) {
 	b.begin(to, number, false)
+	b.version = item.Version
 	to.full = to.full || b.offset == BlockItems-1
 
 	b.text = entity.AppendString(b.text[:0], id)
@@ -127,7 +129,7 @@ type itemNeeds struct {
 
 // setAdmitted sets the cell for a path at which the item has none, if it is admitted.
 func (b *builder) setAdmitted(at int32, needs *itemNeeds) {
-	if needs.cells < maxColumns && needs.bytes < maxItemBytes {
+	if needs.cells < maxItemCells && needs.bytes < maxItemBytes {
 		if column, ok := b.admit(at); ok {
 			b.setValues(column, at, needs)
 			return
@@ -152,13 +154,14 @@ func (b *builder) sign(nodes []int32, needs itemNeeds) {
 		b.to.spilled.Add(b.offset)
 	}
 	if needs.spills || needs.refers {
-		b.text = appendSignature(b.text[:0], &b.paths, nodes)
+		b.text = appendSignature(b.text[:0], b.version, &b.paths, nodes)
 		b.set(Signatures(b.offset/PartItems), b.text)
 	}
 }
 
 // compare finds the paths at which two versions of an item differ. It reports whether the present one has lost any of its paths.
 func (b *builder) compare(before, after *entity.Item) (lost bool) {
+	b.version = after.Version
 	b.paths.split(before.Attrs, after.Attrs)
 	b.changed = b.changed[:0]
 	for at := range int32(len(b.paths.nodes)) {

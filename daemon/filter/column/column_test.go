@@ -88,7 +88,7 @@ func TestSplit_FindsWhatAFilterFindsAtEachPath(t *testing.T) {
 				slices.Sort(got[p.column(at)])
 			}
 
-			signatures := blockWith(t, Signatures(0), appendSignature(nil, &p, nodes))
+			signatures := blockWith(t, Signatures(0), appendSignature(nil, 7, &p, nodes))
 			want := map[ID][]string{}
 			for _, path := range all {
 				values := distinctAt(attrs, path)
@@ -197,7 +197,7 @@ func TestSignature_Format(t *testing.T) {
 	t.Parallel()
 	var p paths
 	p.split(nil, []byte(`{"price":1,"ratings":{"ann":5}}`))
-	if got, want := fmt.Sprintf("%x", appendSignature(nil, &p, p.inOrderOfAdmission())), "5011200818020808"; got != want {
+	if got, want := fmt.Sprintf("%x", appendSignature(nil, 7, &p, p.inOrderOfAdmission())), "07000000000000005011200818020808"; got != want {
 		t.Errorf("the signature is %s, want %s", got, want)
 	}
 }
@@ -210,7 +210,7 @@ func TestSignature_RarelyHasAnotherPath(t *testing.T) {
 	}
 	var p paths
 	p.split(nil, append(attrs, "}}"...))
-	signatures := blockWith(t, Signatures(0), appendSignature(nil, &p, p.inOrderOfAdmission()))
+	signatures := blockWith(t, Signatures(0), appendSignature(nil, 7, &p, p.inOrderOfAdmission()))
 
 	const others = 50_000
 	found := 0

@@ -13,8 +13,8 @@ import (
 
 // Sums compares the columns of a view with its items and their numbers: the sums over all their values must be equal.
 //
-// The pair of an item does not show which of its paths have cells. So it counts with all of them, or with none if they are more than a
-// place has columns. The spilled items are read once more after their place, which corrects the sum and checks their signatures.
+// The pair of an item does not show which of its paths have cells. So it counts with all of them, or with none if they are more than
+// countedPaths. Such items and the spilled ones are read once more after their place, which corrects the sum and checks their signatures.
 type Sums struct {
 	view   *state.View
 	pace   func(bytes int) error
@@ -31,6 +31,9 @@ type Sums struct {
 	paths paths
 	maker cellMaker
 }
+
+// countedPaths spares the keys of a map from being hashed twice, only to cancel each other.
+const countedPaths = 64
 
 // summedPlace has what the blocks of a place have shown so far.
 type summedPlace struct {
@@ -141,7 +144,7 @@ func (s *Sums) addItem(key, record []byte) error {
 	sum += s.hashCell(idHash, Created, [][]byte{strconv.AppendUint(nil, item.Created, 10)})
 
 	s.paths.split(nil, item.Attrs)
-	if nodes := s.paths.inOrderOfAdmission(); len(nodes) <= maxColumns {
+	if nodes := s.paths.inOrderOfAdmission(); len(nodes) <= countedPaths {
 		for _, at := range nodes {
 			sum += s.hashAt(idHash, s.paths.column(at), at)
 		}
@@ -203,15 +206,22 @@ func (s *Sums) addBlock(k BlockKey, record, bounds []byte) error {
 	return nil
 }
 
-// endPlace reads the spilled items of the current place.
+// endPlace reads the items of the current place whose pairs have not counted with exactly their cells.
 func (s *Sums) endPlace() error {
 	p := s.current
 	s.current = nil
-	if p.spilled == (Bits{}) {
+	inexact := p.spilled
+	for offset, cells := range p.cells {
+		if cells > countedPaths {
+			inexact.Add(uint32(offset))
+		}
+	}
+	if inexact == (Bits{}) {
 		return nil
 	}
-	return eachItem(s.view, p.place, &p.spilled, func(number uint32, id string, item *entity.Item) error {
-		s.note(entity.AppendItemKey(nil, p.collection, id), s.addSpilled(p, number%BlockItems, item))
+
+	return eachItem(s.view, p.place, &inexact, func(number uint32, id string, item *entity.Item) error {
+		s.note(entity.AppendItemKey(nil, p.collection, id), s.correct(p, number%BlockItems, item))
 		if s.pace == nil {
 			return nil
 		}
@@ -219,15 +229,15 @@ func (s *Sums) endPlace() error {
 	})
 }
 
-// addSpilled makes an item count with exactly the paths at which it has cells, and checks that its signature has the others.
-func (s *Sums) addSpilled(p *summedPlace, offset uint32, item *entity.Item) error {
+// correct makes an item count with exactly the paths at which it has cells, and checks that its signature has the others.
+func (s *Sums) correct(p *summedPlace, offset uint32, item *entity.Item) error {
 	s.paths.split(nil, item.Attrs)
 	nodes := s.paths.inOrderOfAdmission()
-	counted, unmatched := len(nodes) <= maxColumns, p.cells[offset]
+	counted, unmatched := len(nodes) <= countedPaths, p.cells[offset]
 
 	var sum uint64
 	for _, at := range nodes {
-		signed := mayHave(p.signatures[offset], s.paths.nodes[at].hash)
+		signed := p.spilled.Has(offset) && mayHave(p.signatures[offset], s.paths.nodes[at].hash)
 		if signed && !counted && unmatched == 0 { // The columns of thousands of keys need not be computed.
 			continue
 		}

@@ -19,7 +19,6 @@ type Attribute struct {
 	spilled *Attribute // column.Spilled
 
 	held   heldBlock
-	wholes wholeValues
 	misses uint32 // how many times a block or a part was read from the store
 }
 

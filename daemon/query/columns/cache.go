@@ -40,7 +40,7 @@ type cachedColumn struct {
 	since      uint64 // all commits after this revision were noted; never: it was dropped
 	blocks     []cachedBlock
 	selections map[string]*selection   // by condition
-	parts      map[uint32]*derivedPart // by block * column.BlockParts + part
+	parts      map[uint32]*derivedPart // by partKey.index
 }
 
 type cachedBlock struct {
@@ -61,6 +61,9 @@ type selection struct {
 }
 
 // result is what a condition selects in a block of the view with a revision. It does not change.
+//
+// Neither a result nor a derivedPart serves an earlier view. They lack the items that were deleted meanwhile, which no write to their
+// columns shows.
 type result struct {
 	revision uint64
 	items    column.Bits
@@ -222,7 +225,7 @@ func (c *cache) recall(in inputs, condition string, blocks []uint32, revision ui
 			return false
 		}
 		r := s.results[block]
-		known := r != nil && in.current(block, min(r.revision, revision))
+		known := r != nil && r.revision <= revision && in.current(block, r.revision)
 		if known {
 			do(block, &r.items)
 		}
@@ -260,52 +263,50 @@ func (c *cache) remember(in inputs, condition string, blocks []uint32, results [
 	s.entry.Resize(int64(entryBytes + len(condition) + 8*cap(s.results) + resultBytes*s.known))
 }
 
-// derivedPart has the values of some items in a part of a block, from the view with a revision. It does not change.
+// derivedPart has the values of some items in a part of a block. It is valid in the view with its revision, and in later ones in
+// which these items have the same stamp. So commits need not concern themselves with it. It does not change.
 type derivedPart struct {
-	entry    memory.Entry
+	entry memory.Entry
+	partKey
 	revision uint64
-	items    uint64 // their word of column.Bits
-	block    *column.Block
+	values   *column.Block
 }
 
-// partKey identifies a derivedPart. It is outdated once its block of signatures is written.
+// partKey identifies the content of a derivedPart within its column.
 type partKey struct {
-	column, signatures *cachedColumn
-	block, part        uint32
+	index uint32 // block * column.BlockParts + part
+	items uint64 // their word of column.Bits
+	stamp uint64 // see column.Stamp
 }
 
-func (k partKey) index() uint32 { return k.block*column.BlockParts + k.part }
-
-// part returns a block with the values of some items of a part, as the view with a revision has them; nil: it is not in memory.
-func (c *cache) part(k partKey, items uint64, revision uint64) *column.Block {
+// part returns the values of a part of x for the view with a revision; nil: they are not in memory.
+func (c *cache) part(x *cachedColumn, k partKey, revision uint64) *column.Block {
 	c.account.Lock()
 	defer c.account.Unlock()
-	p := k.column.parts[k.index()]
-	if p == nil || items&^p.items != 0 || !k.signatures.current(k.block, min(p.revision, revision)) {
+	p := x.parts[k.index]
+	if p == nil || p.partKey != k || p.revision > revision {
 		return nil
 	}
 	p.entry.Touch()
-	return p.block
+	return p.values
 }
 
-// keepPart offers a part to later readers.
-func (c *cache) keepPart(k partKey, p *derivedPart) {
+// keepPart offers the values of a part of x from the view with a revision to later readers.
+func (c *cache) keepPart(x *cachedColumn, k partKey, revision uint64, values *column.Block) {
 	c.account.Lock()
 	defer c.account.Unlock()
-	x, index := k.column, k.index()
-	if x.since == never || !k.signatures.current(k.block, p.revision) {
+	if x.since == never {
 		return
 	}
-	if former := x.parts[index]; former != nil {
+	if former := x.parts[k.index]; former != nil {
 		former.entry.Drop()
 	}
 	if x.parts == nil {
 		x.parts = map[uint32]*derivedPart{}
 	}
 
-	p.entry = c.account.NewEntry(func() { delete(x.parts, index) })
-	x.parts[index] = p
-	x.entry.Touch() // Otherwise a long pass would evict the columns that its parts depend on.
-	k.signatures.entry.Touch()
-	p.entry.Resize(int64(entryBytes + p.block.Bytes()))
+	p := &derivedPart{entry: c.account.NewEntry(func() { delete(x.parts, k.index) }), partKey: k, revision: revision, values: values}
+	x.parts[k.index] = p
+	x.entry.Touch() // Otherwise a long pass would evict its own column.
+	p.entry.Resize(int64(entryBytes + values.Bytes()))
 }

@@ -96,7 +96,7 @@ func valuesIn(a *Attribute, b *column.Block, n uint32) (values []string) {
 			values = append(values, string(value))
 			continue
 		}
-		for _, whole := range a.Whole(n) {
+		for whole := range a.Whole(n) {
 			if bytes.HasPrefix(whole, value[:len(value)-1]) {
 				values = append(values, string(whole))
 			}
@@ -257,7 +257,7 @@ func checkBudget(t *testing.T, budget *memory.Budget, view *state.View) {
 			sum += s.entry.Bytes()
 		}
 		for _, p := range x.parts {
-			sum += int64(entryBytes + p.block.Bytes())
+			sum += int64(entryBytes + p.values.Bytes())
 		}
 	}
 	for _, trackers := range []map[string]*tracker{c.tableTrackers, c.boundsTrackers} {

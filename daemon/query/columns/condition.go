@@ -2,7 +2,6 @@ package columns
 
 import (
 	"fmt"
-	"slices"
 
 	"github.com/tidaldb/tidal/daemon/entity"
 	"github.com/tidaldb/tidal/daemon/filter"
@@ -65,7 +64,16 @@ func (t *test) holdsFor(b *column.Block, n uint32) bool {
 		}
 		needsItem = needsItem || t.needsItem(b, code)
 	}
-	return needsItem && slices.ContainsFunc(t.a.Whole(n), t.exact)
+	if !needsItem {
+		return false
+	}
+
+	for whole := range t.a.Whole(n) {
+		if t.exact(whole) {
+			return true
+		}
+	}
+	return false
 }
 
 // excludes reports that no value within bounds satisfies the condition.

@@ -2,7 +2,7 @@ package columns
 
 import (
 	"fmt"
-	"slices"
+	"iter"
 
 	"github.com/tidaldb/tidal/daemon/entity"
 	"github.com/tidaldb/tidal/daemon/filter/column"
@@ -68,38 +68,41 @@ func (a *Attribute) signatures(part uint32) *Attribute {
 	return a.c.attribute(column.Source{Column: column.Signatures(part)})
 }
 
-func (a *Attribute) partKey(block, part uint32) partKey {
-	return partKey{column: a.shared(), signatures: a.signatures(part).shared(), block: block, part: part}
+// partKey returns the key under which the cache may have some items of a part, or false if it must not. Commits write no signatures for
+// a block that is not converted, so nothing would show its changes.
+func (a *Attribute) partKey(block, part uint32, items uint64) (partKey, bool) {
+	if block >= min(a.c.Blocks(), a.c.storedBlocks()) {
+		return partKey{}, false
+	}
+	stamp := column.Stamp(a.signatures(part).stored(block), part, items)
+	return partKey{index: block*column.BlockParts + part, items: items, stamp: stamp}, a.c.err == nil
 }
 
 // part returns the values of some items in a part of a block. items is their word of column.Bits.
 func (a *Attribute) part(block, part uint32, items uint64) *column.Block {
-	if b := a.cachedPart(block, part, items); b != nil {
-		return b
+	key, cacheable := a.partKey(block, part, items)
+	if cacheable {
+		if b := a.c.cache.part(a.shared(), key, a.c.view.Revision()); b != nil {
+			return b
+		}
 	}
 
 	var some column.Bits
 	some[part] = items
 	a.misses++
 	b := a.derive(block, &some)
-	if a.cachesParts(block) {
-		a.c.cache.keepPart(a.partKey(block, part), &derivedPart{revision: a.c.view.Revision(), items: items, block: b})
+	if cacheable && a.c.err == nil {
+		a.c.cache.keepPart(a.shared(), key, a.c.view.Revision(), b)
 	}
 	return b
 }
 
 // cachedPart is part without reading any item; nil: the part is not in memory.
 func (a *Attribute) cachedPart(block, part uint32, items uint64) *column.Block {
-	if !a.cachesParts(block) {
-		return nil
+	if key, cacheable := a.partKey(block, part, items); cacheable {
+		return a.c.cache.part(a.shared(), key, a.c.view.Revision())
 	}
-	return a.c.cache.part(a.partKey(block, part), items, a.c.view.Revision())
-}
-
-// cachesParts reports whether the cache may have the parts of a block. Commits do not write a block that is not converted, so the cache
-// would not learn of its changes.
-func (a *Attribute) cachesParts(block uint32) bool {
-	return a.c.Err() == nil && block < min(a.c.Blocks(), a.c.storedBlocks())
+	return nil
 }
 
 func (a *Attribute) derive(block uint32, items *column.Bits) *column.Block {
@@ -119,49 +122,35 @@ func (a *Attribute) MayBeCut(value []byte) bool {
 	return column.MayBeCut(value) && a.source.Column.IsAttribute()
 }
 
-// wholeValues has the last results of Attribute.Whole, because a sort compares an item several times.
-type wholeValues struct {
-	byItem map[uint32][][]byte
-	bytes  int // of the items that they alias
+// Whole iterates over the values of item n that a cut value may stand for. It reads the item, so it is for those that their blocks do not
+// decide. The caller must not change them.
+func (a *Attribute) Whole(n uint32) iter.Seq[[]byte] {
+	return func(yield func([]byte) bool) {
+		id, item, ok := a.c.item(n)
+		if !ok {
+			return
+		}
+		for value := range a.source.Values(id, &item) {
+			if column.MayBeCut(value) && !yield(value) {
+				return
+			}
+		}
+	}
 }
 
-// maxWholeBytes is the size from which on wholeValues begins again. It has room for a page of the largest items.
-const maxWholeBytes = 2 << 20
-
-// Whole returns the values of item n without cutting them. It reads the item, so it is for the few that their blocks do not decide.
-// The caller must not change or keep them.
-func (a *Attribute) Whole(n uint32) [][]byte {
-	c, kept := a.c, &a.wholes
-	if values, ok := kept.byItem[n]; ok {
-		return values
-	}
-
-	id := c.ID(n)
+// item returns item n, or false if it does not exist or cannot be read.
+func (c *Columns) item(n uint32) (id string, item entity.Item, ok bool) {
+	id = c.ID(n)
 	if id == "" {
-		return nil
+		return "", item, false
 	}
 	c.key = entity.AppendItemKey(c.key[:0], c.schema.ID, id)
 	record, _, err := Get(c.view, c.key)
-	if c.fail(err) {
-		return nil
+	if err == nil {
+		item, err = entity.DecodeItem(record)
 	}
-	item, err := entity.DecodeItem(record)
 	if err != nil {
 		c.fail(fmt.Errorf("read item %q: %w", id, err))
-		return nil
 	}
-
-	if kept.byItem == nil || kept.bytes >= maxWholeBytes {
-		c.Hold(-kept.bytes)
-		*kept = wholeValues{byItem: map[uint32][][]byte{}}
-	}
-	values := slices.Collect(a.source.Values(id, &item))
-	size := len(record) + sliceBytes*cap(values)
-	kept.byItem[n] = values
-	kept.bytes += size
-	c.Hold(size)
-	return values
+	return id, item, err == nil
 }
-
-// sliceBytes is the memory of the header of a slice.
-const sliceBytes = 24

@@ -11,6 +11,7 @@ import (
 	"github.com/tidaldb/tidal/daemon/entity"
 	"github.com/tidaldb/tidal/daemon/filter"
 	"github.com/tidaldb/tidal/daemon/filter/column"
+	"github.com/tidaldb/tidal/daemon/state"
 	"github.com/tidaldb/tidal/daemon/state/budget"
 )
 
@@ -44,6 +45,59 @@ func TestAttribute_BesideAMapHasAColumn(t *testing.T) {
 	price := g.columns(g.view()).Attribute("price")
 	if derived := price.derivedIn(0, price.stored(0)); derived.Len() > 0 || price.Bounds(0) == column.Unbounded {
 		t.Errorf("the prices of %d items are derived, and the bounds are %v", derived.Len(), price.Bounds(0))
+	}
+}
+
+func TestAttribute_ThatIsAddedToAFullPlaceGetsAColumn(t *testing.T) {
+	t.Parallel()
+	const items = 700
+	for name, users := range map[string]int{"small maps": 50, "large maps": 100} {
+		g := newGroup(t, 0)
+		g.number()
+		for _, more := range []string{``, `,"sale":true`} {
+			var records []command.Record
+			for i := range items {
+				byUser := map[string]int{}
+				for k := range users {
+					byUser[fmt.Sprint("u", (i*users+k)%2500)] = 4
+				}
+				ratings, _ := json.Marshal(byUser) // It has only numbers.
+				records = append(records, command.Item{ID: fmt.Sprint("i", i), Attrs: fmt.Appendf(nil, `{"ratings":%s%s}`, ratings, more)})
+			}
+			g.write(records...)
+		}
+
+		// The path has to be seen in a few items before it counts as frequent.
+		sale := g.columns(g.view()).Attribute("sale")
+		if derived := sale.derivedIn(0, sale.stored(0)); derived.Len() > 10 {
+			t.Errorf("beside %s, the attribute is derived for %d of %d items", name, derived.Len(), items)
+		}
+	}
+}
+
+func TestPart_OutlastsTheChangeOfAnItemWithoutItsPath(t *testing.T) {
+	t.Parallel()
+	g := withRatings(t, 10)
+	before := g.columns(g.view()).Attribute("liked.u3-5").BlockOf(4)
+	g.write(rated(4, map[string]any{"bob": 1}))
+	if after := g.columns(g.view()).Attribute("liked.u3-5").BlockOf(4); after != before || after.Len() != 1 {
+		t.Errorf("the part was derived again, or has %d values instead of 1", after.Len())
+	}
+}
+
+// A deletion leaves the cells and the signature of its item as they are, but later views can no longer read the item.
+func TestDerivedValues_OfADeletedItemStayInEarlierViews(t *testing.T) {
+	t.Parallel()
+	g := withRatings(t, 10)
+	g.write(rated(3, map[string]any{"ann": 4}), command.Item{ID: "text", Attrs: []byte(`{"text":"` + longText + `2"}`)})
+	earlier := g.view()
+	check(t, compare(earlier, entity.DefaultCollection().ID, "liked.u0-0"))
+	g.columns(earlier).Attribute("liked.ann").shared() // The cache follows these columns from before the deletion on.
+	g.columns(earlier).Attribute("text").shared()
+
+	g.write(command.Delete{ID: "i3"}, command.Delete{ID: "text"})
+	for _, view := range []*state.View{g.view(), earlier} {
+		check(t, compare(view, entity.DefaultCollection().ID, "liked.ann", "text"))
 	}
 }
 
