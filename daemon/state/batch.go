@@ -15,7 +15,6 @@ type Batch struct {
 	writes *layer.Writes // nil: the batch is closed
 	err    error         // the first invalid key; Commit returns it
 
-	deletes     bool     // it removes keys
 	deletesBulk bool     // some of them are in the tables of Options.Bulky
 	vacated     *backlog // nil: nothing; a pointer, so that Batch stays comparable
 }
@@ -71,9 +70,8 @@ func (b *Batch) DeleteRange(lower, upper []byte) {
 	}
 }
 
-// noteRemoval notes for Reclaim that the batch removes keys from the table of key.
+// noteRemoval notes for BulkDeleted that the batch removes keys from the table of key.
 func (b *Batch) noteRemoval(key []byte) {
-	b.deletes = true
 	if slices.Contains(b.s.background.bulky, key[0]) {
 		b.deletesBulk = true
 	}
@@ -143,7 +141,7 @@ func (s *Store) commitLocked(b *Batch, pos Position) error {
 		*b.writes = s.erasure.publish(*b.writes)
 	}
 	s.applyLocked(b, pos)
-	if b.deletes {
+	if b.Len() > 0 {
 		s.reclaimed.Store(false)
 	}
 	if b.deletesBulk {

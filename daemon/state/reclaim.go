@@ -21,8 +21,8 @@ func (p piece) meets(o piece) bool {
 	return bytes.Compare(o.first, p.last) <= 0 && bytes.Compare(p.first, o.last) <= 0
 }
 
-// Reclaim gives the space of deleted keys back to the file system. Pebble does that only when enough new data has arrived, and a full
-// disk takes none. Commits continue meanwhile. Without deletions since the last call, it does nothing.
+// Reclaim gives the space of deleted keys and of replaced values back to the file system. Pebble does that only when enough new data has
+// arrived, and a full disk takes none. Commits continue meanwhile. Without writes since the last call, it does nothing.
 //
 // A compaction needs room for its output before it frees its input, so Reclaim compacts one table of the lowest level at a time. It leaves
 // out those for which the disk has no room, and the next call tries them again. It returns early when ctx ends or the store is being
@@ -75,14 +75,14 @@ func (s *Store) reclaim(ctx context.Context, detach bool) (complete bool, err er
 			return false, err
 		}
 	}
-	levels, err = s.db.SSTables(pebble.WithProperties())
+	levels, err = s.db.SSTables()
 	if err != nil {
 		return false, err
 	}
-	deleting := slices.DeleteFunc(slices.Concat(levels[:lowest]...), func(t pebble.SSTableInfo) bool {
-		return t.Properties.NumDeletions == 0 // which counts ranges too
-	})
-	return s.compactPieces(ctx, pieces, func(p piece) bool { return slices.ContainsFunc(deleting, p.overlaps) })
+
+	// Any table above the lowest level may delete or replace what lies below it.
+	newer := slices.Concat(levels[:lowest]...)
+	return s.compactPieces(ctx, pieces, func(p piece) bool { return slices.ContainsFunc(newer, p.overlaps) })
 }
 
 // compactPieces compacts the wanted pieces for which the disk has room, and reports whether these were all.

@@ -44,7 +44,6 @@ func TestReclaim_OnAFullDisk(t *testing.T) {
 	random, value := rand.NewChaCha8([32]byte{}), make([]byte, valueBytes)
 	for from := uint64(0); from < keys; from += 100 {
 		change(func(b *state.Batch) {
-			b.Delete(key(keys + 1)) // so that Reclaim brings these tables down, too
 			for n := range uint64(100) {
 				_, _ = random.Read(value) // never fails
 				b.Set(key(from+n), value)
@@ -76,6 +75,17 @@ func TestReclaim_OnAFullDisk(t *testing.T) {
 	reclaim()
 	if now, _ := fs.Calls(); now != calls {
 		t.Errorf("%d calls of the disk although nothing was deleted", now-calls)
+	}
+
+	// A value that was replaced is as dead as one that was deleted.
+	before = fs.Used()
+	change(func(b *state.Batch) {
+		for n := uint64(0); n < keys; n += 4 {
+			b.Set(key(n), value[:8])
+		}
+	})
+	if used := reclaim(); used > before/3 {
+		t.Errorf("%d of %d bytes are still used after all values were replaced by short ones", used, before)
 	}
 }
 

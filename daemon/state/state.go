@@ -138,7 +138,7 @@ type Store struct {
 	background  background
 	room        room
 	derived     derived
-	reclaimed   atomic.Bool // no key was removed since Reclaim last succeeded
+	reclaimed   atomic.Bool // no key was written or removed since Reclaim last succeeded
 	bulkDeleted atomic.Bool // see BulkDeleted
 	erasure     erasure
 
