@@ -27,8 +27,8 @@ type permission struct {
 	acked map[ident.MemberID]bool
 	// holder is the member that has closed its replica for an install; 0: none.
 	holder ident.MemberID
-	// starved: the asker cannot acknowledge anything before it is installed, because the log does not reach back
-	// to where it is, or because it has no room for entries.
+	// starved: the asker cannot acknowledge anything before it is installed, for the log does not reach back
+	// to where it is.
 	starved bool
 }
 
@@ -108,9 +108,7 @@ func (s *supplier) Permit(ctx context.Context, r peer.PermitRequest) (peer.Permi
 		if x.Active && x.ID != p.asker && !roster.IsNonVoter(x.ID) {
 			others = append(others, x.ID)
 		}
-		if x.ID == p.asker {
-			p.starved = x.State == tracker.StateSnapshot || now.Rooms[x.ID].Spent != nil
-		}
+		p.starved = p.starved || x.ID == p.asker && x.State == tracker.StateSnapshot
 	}
 	p.acked = s.opts.Cluster.Followers(ctx, others)
 	why := s.permits.give(p.asker, now.Term, s.opts.Now(), s.opts.ReseedWindow, func(holder ident.MemberID) string {

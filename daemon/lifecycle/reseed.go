@@ -446,7 +446,14 @@ func (r *reseeder) permitted(ctx context.Context, leader source) error {
 	if s.Leader == r.m.opts.Self {
 		return r.yield(ctx, o)
 	}
-	return r.permit(ctx, leader, false)
+
+	// A stand-in soon accepts no more entries, see maxEntryBytes. A refusal would therefore only delay the pause of writes, and the
+	// leader might have the only state meanwhile. The stand-in still asks, so that other members wait for their turn.
+	err := r.permit(ctx, leader, false)
+	if refused := errors.As(err, new(*ReseedRefusedError)); refused && o.Store.IsStandIn() {
+		return nil
+	}
+	return err
 }
 
 // permit asks the leader for a permit. giveUp is as in peer.PermitRequest.

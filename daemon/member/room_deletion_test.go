@@ -174,6 +174,27 @@ func standInWithBacklog(t *testing.T) (*lab, *node) {
 	return l, x
 }
 
+// standInThatFollows returns a lab with a member that has given up its state and has not received a snapshot. It acknowledges every entry.
+func standInThatFollows(t *testing.T) (*lab, *node) {
+	l := newLab(t, "n1", "n2", "n3")
+	l.run(time.Second)
+	l.bulk("", bulkItems)
+	l.flushAll()
+	x := l.other(l.leader())
+	x.leave(700 << 10)
+	if err := x.m.Reseed(0); err != nil {
+		t.Fatal(err)
+	}
+	l.until("the state to be given up", x.gaveUp)
+
+	for _, n := range l.nodes {
+		n.noSnapshots = true
+	}
+	l.write()
+	l.until("the last entry", func() bool { return x.status().Last == l.leader().status().Last })
+	return l, x
+}
+
 func TestRoom_TheBacklogLeavesRoomForTheSnapshot(t *testing.T) {
 	t.Parallel()
 	l, x := standInWithBacklog(t)
@@ -181,16 +202,24 @@ func TestRoom_TheBacklogLeavesRoomForTheSnapshot(t *testing.T) {
 	l.catchesUp(x)
 }
 
-// The member acknowledges nothing before its install, so the leader must not wait for a majority without it.
+// The leader has the only state that is left, and a majority without the stand-in may never come. With a backlog, the stand-in also
+// acknowledges nothing before its install.
 func TestRoom_AStandInIsInstalledWhileAnotherMemberIsDown(t *testing.T) {
-	testenv.Slow(t)
-	t.Parallel()
-	l, x := standInWithBacklog(t)
-	leader := l.leader()
-	l.nodes[slices.IndexFunc(l.nodes, func(n *node) bool { return n != x && n != leader })].stop()
-	leader.noSnapshots = false
-	l.catchesUp(x)
-	l.write()
+	for name, prepare := range map[string]func(*testing.T) (*lab, *node){
+		"with a backlog":   standInWithBacklog,
+		"with all entries": standInThatFollows,
+	} {
+		t.Run(name, func(t *testing.T) {
+			testenv.Slow(t)
+			t.Parallel()
+			l, x := prepare(t)
+			leader := l.leader()
+			l.nodes[slices.IndexFunc(l.nodes, func(n *node) bool { return n != x && n != leader })].stop()
+			leader.noSnapshots = false
+			l.catchesUp(x)
+			l.write()
+		})
+	}
 }
 
 func TestRoom_AStandInTakesNoSnapshotFromBeforeItsDiskFilled(t *testing.T) {
