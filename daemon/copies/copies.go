@@ -145,8 +145,6 @@ type Manager struct {
 	// sending is held while this member sends a copy: one at a time.
 	sending sync.Mutex
 	fetches fetches
-	// giveUps counts the calls of GiveUp, and restored those after which this member has had all its copies again.
-	giveUps, restored atomic.Uint64
 
 	newcomer newcomer
 	// offers has the shards of which a restored copy waits for the placement to name this member.

@@ -18,7 +18,6 @@ import (
 	"github.com/tidaldb/tidal/daemon/ident"
 	"github.com/tidaldb/tidal/daemon/integrity"
 	"github.com/tidaldb/tidal/daemon/peer"
-	"github.com/tidaldb/tidal/daemon/shard"
 	"github.com/tidaldb/tidal/daemon/snapshot"
 	"github.com/tidaldb/tidal/daemon/snapshot/remote"
 	"github.com/tidaldb/tidal/daemon/state"
@@ -98,15 +97,11 @@ func (f *fetches) round(ctx context.Context) {
 	if err := m.serveDesk(ctx, r); err != nil {
 		failed = fmt.Errorf("look for restored copies: %w", err)
 	}
-	giveUps := m.giveUps.Load() // before the list, so that a GiveUp meanwhile stays pending
 	all := m.all()
 	lacking := slices.DeleteFunc(m.Placement().HeldBy(m.opts.Self()), func(n int) bool {
 		h := find(all, n)
 		return h != nil && !h.lost() && !h.refetch.Load()
 	})
-	if len(lacking) == 0 {
-		m.restored.Store(giveUps)
-	}
 	f.keepOnly(lacking)
 	maps.DeleteFunc(f.stuck, func(n, _ int) bool { return !slices.Contains(lacking, n) })
 	for _, n := range lacking {
@@ -178,7 +173,16 @@ func (f *fetches) replace(ctx context.Context, r Replica, n int) error {
 // the most advanced one first. After them, or without any, it is the turn of the logs.
 func (f *fetches) obtain(ctx context.Context, r Replica, n int, old *held) (arrived bool, err error) {
 	m := f.m
-	sources := m.sources(m.Placement(), n, old)
+	sources := slices.DeleteFunc(m.Holders(m.Placement(), n), func(h Holder) bool { return h.Member == m.opts.Self() || !m.mayBeRight(old, h) })
+	slices.SortStableFunc(sources, func(a, b Holder) int {
+		switch {
+		case a.Late == b.Late:
+			return cmp.Compare(b.Applied, a.Applied)
+		case a.Late:
+			return 1
+		}
+		return -1
+	})
 	if turn := f.stuck[n] / attemptsPerSource % (len(sources) + 1); turn < len(sources) {
 		return f.fetch(ctx, r, n, sources[turn].Member)
 	}
@@ -190,21 +194,6 @@ func (f *fetches) obtain(ctx context.Context, r Replica, n int, old *held) (arri
 		return false, nil
 	}
 	return err == nil, err
-}
-
-// sources returns the other members whose copy of a shard can replace old, which may be nil. The most advanced one comes first.
-func (m *Manager) sources(p shard.Placement, n int, old *held) []Holder {
-	sources := slices.DeleteFunc(m.Holders(p, n), func(h Holder) bool { return h.Member == m.opts.Self() || !m.mayBeRight(old, h) })
-	slices.SortStableFunc(sources, func(a, b Holder) int {
-		switch {
-		case a.Late == b.Late:
-			return cmp.Compare(b.Applied, a.Applied)
-		case a.Late:
-			return 1
-		}
-		return -1
-	})
-	return sources
 }
 
 // fetch fetches a copy, or continues where the last attempt has ended. The copy is ready once the replica here is as far, because

@@ -1,14 +1,11 @@
 package copies
 
 import (
-	"context"
 	"errors"
-	"fmt"
 	"math"
 	"slices"
 
 	"github.com/tidaldb/tidal/daemon/ident"
-	"github.com/tidaldb/tidal/daemon/snapshot"
 )
 
 // Copies apply entries after these were accepted, and index their items at once. So they stop before the disk overflows; the log keeps
@@ -49,32 +46,10 @@ func (m *Manager) GiveUp() (err error) {
 	defer m.turn.Unlock()
 	all := m.all()
 	m.keep(nil)
-	m.giveUps.Add(1)
 	for _, h := range all {
 		err = errors.Join(err, h.close(), m.attempt(h.number, func() error { return m.opts.discard(h.number) }))
 	}
 	return err
-}
-
-// GivenUp reports whether copies are still missing after GiveUp. Other members may have outdated reports of them meanwhile.
-func (m *Manager) GivenUp() bool { return m.giveUps.Load() != m.restored.Load() }
-
-// ReplacementBytes returns the size of the copies that this member would fetch after GiveUp. It asks their sources, which then give
-// back the space of deleted data.
-func (m *Manager) ReplacementBytes(ctx context.Context) (total uint64, err error) {
-	p := m.Placement()
-	for _, n := range p.HeldBy(m.opts.Self()) {
-		sources := m.sources(p, n, nil)
-		if len(sources) == 0 {
-			return 0, fmt.Errorf("no other member has a copy of shard %d", n)
-		}
-		bytes, err := snapshot.Size(ctx, m.opts.source(sources[0].Member), ident.GroupID(n))
-		if err != nil {
-			return 0, err
-		}
-		total += bytes
-	}
-	return total, nil
 }
 
 // Awaited reports whether another member has no room for a copy that it wants from this one, see snapshot.Stager.Awaited.
@@ -82,8 +57,8 @@ func (m *Manager) Awaited() bool {
 	return slices.ContainsFunc(m.all(), func(h *held) bool { return h.alive() && h.stager.Awaited() })
 }
 
-// Covered reports whether each shard has a copy on a sound member that can continue with a log that begins at first. A member does
-// not count as sound while GivenUp is true there.
+// Covered reports whether each shard has a copy on a sound member that can continue with a log that begins at first. Copies that
+// were given up could not, or the placement no longer names them, so their last reports do not count.
 func (m *Manager) Covered(sound map[ident.MemberID]bool, first uint64) bool {
 	p := m.Placement()
 	for i := range p.Shards {

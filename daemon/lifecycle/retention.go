@@ -2,7 +2,6 @@ package lifecycle
 
 import (
 	"cmp"
-	"context"
 	"log/slog"
 	"sync"
 	"time"
@@ -132,6 +131,8 @@ type Copies interface {
 	// Retain decides on the leader how much of the log the shards need and which of them take writes, see shard.Retain. It
 	// returns the release index. responds reports whether a member receives the log.
 	Retain(p shard.Placement, roster membership.Roster, responds func(ident.MemberID) bool, wanted int, log shard.Log) uint64
+	// Placement returns the placement in force.
+	Placement() shard.Placement
 	// Need returns the first log entry that a copy on this member needs; 0: none does.
 	Need() uint64
 	// Distrust replaces the copies of this member by those of others, if there are some: its state was divergent, and said which
@@ -142,10 +143,6 @@ type Copies interface {
 	// Bytes returns the size of the copies on this member, and GiveUp deletes them.
 	Bytes() uint64
 	GiveUp() error
-	// GivenUp reports whether copies are still missing after GiveUp.
-	GivenUp() bool
-	// ReplacementBytes asks other members for the size of the copies that this member would fetch after GiveUp.
-	ReplacementBytes(ctx context.Context) (uint64, error)
 }
 
 // paceBytes is how much log the most advanced copy of a shard may be behind the leader before the shard takes no writes.

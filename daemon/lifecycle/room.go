@@ -5,6 +5,7 @@ import (
 	"context"
 	"errors"
 	"log/slog"
+	"slices"
 
 	"github.com/tidaldb/tidal/daemon/entity"
 	"github.com/tidaldb/tidal/daemon/ident"
@@ -56,7 +57,7 @@ func (r *reseeder) makeRoom(ctx context.Context, leader source, need uint64) err
 	if disk.FreeBytes >= need && !disk.Exhausted {
 		return nil
 	}
-	withCopies := disk.FreeBytes+own < need && r.copiesMayGo(ctx, disk.FreeBytes+own, need)
+	withCopies := disk.FreeBytes+own < need && r.copiesMayGo(reply.ShardHolders)
 	if withCopies {
 		own += opts.Copies.Bytes()
 	}
@@ -101,22 +102,14 @@ func (r *reseeder) unblock(ctx context.Context, o *Opening) error {
 	return r.makeRoom(ctx, leader, 0)
 }
 
-// copiesMayGo reports whether the copies of shards may be given up for a snapshot that needs more than the free space.
+// copiesMayGo reports whether the copies of shards may be given up. holders are the members that the leader's placement names; a
+// leader of an earlier release sends none.
 //
-// A copy that the log can still update protects its shard against the loss of a disk. So it goes only if its replacement fits at once.
-// That is the case after deletions which this member has no room to apply.
-func (r *reseeder) copiesMayGo(ctx context.Context, free, need uint64) bool {
-	if r.compacted {
-		return true
-	}
-
-	copies := r.m.opts.Copies
-	own := copies.Bytes()
-	if own == 0 || free+own < need {
-		return false
-	}
-	replacements, err := copies.ReplacementBytes(ctx)
-	return err == nil && free+own >= need+replacements
+// A copy that the log can still update protects its shard against the loss of a disk. So it stays until the placement has dropped it,
+// which happens only when its replacement is ready. This member has no room to apply that entry, and therefore asks the leader.
+func (r *reseeder) copiesMayGo(holders []ident.MemberID) bool {
+	replaced := len(holders) > 0 && !slices.Contains(holders, r.m.opts.Self)
+	return r.compacted || replaced
 }
 
 // maxEntryBytes returns the value of replica.Options.MaxEntryBytes for a log and its state.

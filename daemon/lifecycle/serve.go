@@ -66,6 +66,14 @@ func (s *supplier) FetchSnapshot(ctx context.Context, r peer.SnapshotRequest, to
 // SnapshotBytes returns about the size of a snapshot of o together with its tail.
 func (s *supplier) SnapshotBytes(o *Opening) uint64 { return o.Store.Bytes() + s.tailBytes(o) }
 
+// ShardHolders returns the members that the placement names for any shard.
+func (s *supplier) ShardHolders() []ident.MemberID {
+	if s.opts.Copies == nil {
+		return nil
+	}
+	return s.opts.Copies.Placement().Holders()
+}
+
 // Opened makes raft try a member again whose replica was opened, and ends its permit.
 func (s *supplier) Opened(from ident.MemberID) {
 	if o := s.current.Participating(); o != nil {

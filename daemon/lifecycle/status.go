@@ -79,12 +79,6 @@ func (m *Maintainer) Status() (Status, bool) {
 // ReseedPending reports whether the data of the replica is to be replaced.
 func (m *Maintainer) ReseedPending() bool { return m.decision.now() != nil }
 
-// Incomplete reports whether a reseed is pending, or this member still lacks the copies of shards that it has given up for one.
-func (m *Maintainer) Incomplete() bool {
-	// The copies are given up while the reseed is pending, so this order leaves no gap between the two.
-	return m.ReseedPending() || m.opts.Copies != nil && m.opts.Copies.GivenUp()
-}
-
 // kept is the replaced data of quarantines, which operators may want to look at.
 type kept struct {
 	files *datadir.Group

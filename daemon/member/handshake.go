@@ -54,10 +54,10 @@ func (s *handshakes) Probe(peer.ProbeRequest) peer.ProbeReply {
 		if s := o.Replica.Status(); o.TakesPart() {
 			reply.Leader, reply.Term = s.Leader, s.Term
 		}
-		reply.Quarantined = o.Quarantine != nil
-		reply.Reseeds = k.Incomplete()
+		reply.Quarantined, reply.Reseeds = o.Quarantine != nil, k.ReseedPending()
 		if reply.Leader == id.ID { // Only the leader is asked for it, and a disk that hangs can delay it.
 			reply.StateBytes = k.SnapshotBytes(o)
+			reply.ShardHolders = k.ShardHolders()
 		}
 	}
 	return reply

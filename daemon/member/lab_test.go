@@ -123,10 +123,13 @@ func newLabWith(t *testing.T, retention lifecycle.Retention, names ...string) *l
 	return l
 }
 
+// labEpoch is the time at which a lab begins.
+var labEpoch = time.UnixMilli(1_700_000_000_000)
+
 // leaderlessLab is newLabWith before the first election.
 func leaderlessLab(t *testing.T, retention lifecycle.Retention, names ...string) *lab {
 	t.Helper()
-	l := &lab{t: t, now: time.UnixMilli(1_700_000_000_000), cut: map[[2]*node]bool{}, policy: membership.DefaultPolicy(), retention: retention}
+	l := &lab{t: t, now: labEpoch, cut: map[[2]*node]bool{}, policy: membership.DefaultPolicy(), retention: retention}
 	l.bear(names...)
 	return l
 }

@@ -9,7 +9,7 @@ import (
 	"github.com/tidaldb/tidal/daemon/command"
 	"github.com/tidaldb/tidal/daemon/entity"
 	"github.com/tidaldb/tidal/daemon/lifecycle"
-	"github.com/tidaldb/tidal/daemon/peer"
+	"github.com/tidaldb/tidal/daemon/membership"
 	"github.com/tidaldb/tidal/testenv"
 )
 
@@ -263,8 +263,10 @@ func TestRoom_AWaitingMemberDropsItsLog(t *testing.T) {
 }
 
 // exhaustedHolder returns a lab with a member whose disk is filled by its copy of a shard. The log can still update that copy.
-func exhaustedHolder(t *testing.T) (*lab, *node) {
-	l := newLab(t, "n1", "n2", "n3")
+func exhaustedHolder(t *testing.T, recopyAfter time.Duration) (*lab, *node) {
+	l := &lab{t: t, now: labEpoch, cut: map[[2]*node]bool{}, policy: membership.DefaultPolicy()}
+	l.policy.RecopyAfter = recopyAfter
+	l.bear("n1", "n2", "n3")
 	holders := l.shard()
 	l.bulk("clips", 2*bulkItems)
 	l.flushAll()
@@ -275,53 +277,46 @@ func exhaustedHolder(t *testing.T) (*lab, *node) {
 	return l, x
 }
 
-func TestRoom_DeletionsFromAShardMakeRoom(t *testing.T) {
+// A shard has two copies, and must survive the loss of any one disk. So the copy that fills a disk stays, even after its items were
+// deleted, until another member has taken it over.
+func TestRoom_AnExhaustedHolderKeepsACopyThatItsShardNeeds(t *testing.T) {
 	t.Parallel()
-	l, x := exhaustedHolder(t)
-	l.until("the need", x.needsRoom)
-	l.run(5 * time.Second)
-	if x.m.Copies().Bytes() == 0 {
-		t.Fatal("a copy was given up although its replacement does not fit")
-	}
-
+	l, x := exhaustedHolder(t, time.Hour)
 	l.deleteBulk("clips", 2*bulkItems)
-	l.until("the new copy", func() bool { return x.hasClips("old", "new") })
-	l.catchesUp(x)
+	l.run(20 * time.Second)
+	if x.m.Copies().Bytes() == 0 || x.installs() > 0 {
+		t.Error("the copy was given up, so the shard was on one disk")
+	}
 }
 
-// Other members may still have reports of the copy, and would give up their own.
-func TestRoom_AMemberWithoutItsCopiesDoesNotCountAsSound(t *testing.T) {
-	testenv.Slow(t)
+// The log that the copy has missed is larger than the disk, and deletions do not shorten it.
+func TestRoom_AnExhaustedHolderRecoversOnceItsCopiesHaveMoved(t *testing.T) {
 	t.Parallel()
-	l, x := exhaustedHolder(t)
-	x.slow = func() { // The snapshot of the state arrives, and no copy follows it.
-		for _, n := range l.nodes {
-			n.noCopies = true
+	l, x := exhaustedHolder(t, 15*time.Second)
+	l.bulk("clips", 6*bulkItems)
+	l.deleteBulk("clips", 6*bulkItems)
+
+	others := slices.DeleteFunc(slices.Clone(l.nodes), func(n *node) bool { return n == x })
+	l.until("the copy to be given up", func() bool {
+		for _, n := range others { // The log is released only for what copies have stored.
+			n.m.Copies().Flush()
+		}
+		return x.m.Copies().Bytes() == 0
+	})
+	for _, n := range others {
+		if !n.hasClips("old", "new") {
+			t.Errorf("the copy was given up before %s had one", n.name)
 		}
 	}
-	for i := 0; i < 2*bulkItems && x.installs() == 0; i++ {
-		l.take(command.Delete{Collection: "clips", ID: fmt.Sprint("bulk-", i)})
-	}
 	l.catchesUp(x)
-	if x.hasClips("old") {
-		t.Fatal("the member has kept its copy")
-	}
-	if !x.m.handler.Probe(peer.ProbeRequest{}).Reseeds {
-		t.Error("the member lacks its copy, and reports no reseed")
-	}
-
-	x.slow = nil
-	for _, n := range l.nodes {
-		n.noCopies = false
-	}
-	l.until("the end of the reseed", func() bool { return !x.m.handler.Probe(peer.ProbeRequest{}).Reseeds })
+	l.until("a ready member", func() bool { return x.m.Status().Ready })
 }
 
 // The entries that the shards need come with the snapshot, so they count towards its size.
 func TestRoom_NoStateIsGivenUpIfTheTailDoesNotFit(t *testing.T) {
 	testenv.Slow(t)
 	t.Parallel()
-	l, x := exhaustedHolder(t)
+	l, x := exhaustedHolder(t, time.Hour)
 	l.bulk("clips", 6*bulkItems)
 	l.deleteBulk("clips", 6*bulkItems)
 	l.run(10 * time.Second)

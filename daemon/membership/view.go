@@ -48,6 +48,8 @@ type Seen struct {
 	Installing bool   // it needs an artifact first
 	Fetching   bool   // one is on its way to it, from the leader
 	Pace       Pace
+	// Stalled is how long it has stored no entries because its disk is exhausted or its replica does not respond; 0: it stores them.
+	Stalled time.Duration
 	// Impaired is set if its disk is full, or if its state is to be replaced. It is only known after the members were asked.
 	Impaired bool
 

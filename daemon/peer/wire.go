@@ -84,7 +84,10 @@ type ProbeReply struct {
 	StateBytes     uint64 // about the size of a snapshot with its tail; 0: unknown, or an older binary
 	TakesDeletions bool   // there is room for deletions; false also from an older binary
 	Quarantined    bool   // its replica of group 0 is in quarantine
-	Reseeds        bool   // its replica of group 0, or a copy of a shard that it has given up, waits to be installed again
+	Reseeds        bool   // its replica of group 0 waits to be installed again
+
+	// ShardHolders are the members that hold any shard. Only a leader sends them, and an older binary does not.
+	ShardHolders []ident.MemberID
 
 	Capabilities ident.Capabilities // 0: an older binary, which reports them only in a handshake
 }
@@ -200,12 +203,16 @@ func decodeProbeRequest(p *peerpb.ProbeRequest) (ProbeRequest, error) {
 }
 
 func encodeProbeReply(r ProbeReply) *peerpb.ProbeReply {
-	return &peerpb.ProbeReply{
+	p := &peerpb.ProbeReply{
 		Cluster: r.Cluster[:], Member: uint64(r.ID), Name: r.Name, Incarnation: r.Incarnation[:], Fresh: r.Fresh,
 		TopologyDigest: r.TopologyDigest[:], Genesis: r.Genesis, RosterVersion: r.RosterVersion, Version: r.Version,
 		Leader: uint64(r.Leader), Term: r.Term, DiskFull: r.DiskFull, TakesDeletions: r.TakesDeletions, StateBytes: r.StateBytes,
 		Quarantined: r.Quarantined, Reseeds: r.Reseeds, Capabilities: uint64(r.Capabilities),
 	}
+	for _, id := range r.ShardHolders {
+		p.ShardHolders = append(p.ShardHolders, uint64(id))
+	}
+	return p
 }
 
 func decodeProbeReply(p *peerpb.ProbeReply) (ProbeReply, error) {
@@ -214,6 +221,9 @@ func decodeProbeReply(p *peerpb.ProbeReply) (ProbeReply, error) {
 		RosterVersion: p.GetRosterVersion(), Version: p.GetVersion(), Leader: ident.MemberID(p.GetLeader()), Term: p.GetTerm(),
 		DiskFull: p.GetDiskFull(), TakesDeletions: p.GetTakesDeletions(), StateBytes: p.GetStateBytes(),
 		Quarantined: p.GetQuarantined(), Reseeds: p.GetReseeds(), Capabilities: ident.Capabilities(p.GetCapabilities()),
+	}
+	for _, id := range p.GetShardHolders() {
+		r.ShardHolders = append(r.ShardHolders, ident.MemberID(id))
 	}
 	return r, errors.Join(
 		fill(r.Cluster[:], "probe reply: cluster", p.GetCluster()),

@@ -38,6 +38,7 @@ type sighting struct {
 	bytes  uint64
 	sized  time.Time
 	active time.Time // the last time that its replica was known to answer
+	stores time.Time // the last time that it also had room for entries, or when this leader first saw it
 }
 
 // view returns the newest view; false if this member does not lead.
@@ -82,7 +83,10 @@ func (b *observer) look(o *lifecycle.Opening, s replica.Status, led time.Time) (
 	own.Said = &said
 	v.Seen[self] = own
 	for _, p := range s.Progress {
-		v.Seen[p.ID] = b.sight(o, now, s.Last, v.Seen[p.ID], p.ID, p.Match, p.Active, p.State == tracker.StateSnapshot, p.Learner)
+		seen := b.sight(o, now, s.Last, v.Seen[p.ID], p.ID, p.Match, p.Active, p.State == tracker.StateSnapshot, p.Learner)
+		stores := p.ID == self || p.Active && s.Rooms[p.ID].Spent == nil
+		seen.Stalled = b.stalled(p.ID, now, stores)
+		v.Seen[p.ID] = seen
 	}
 	for id := range b.seen {
 		if _, ok := roster.Member(id); !ok {
@@ -117,6 +121,16 @@ func (b *observer) sight(o *lifecycle.Opening, now time.Time, last uint64, is me
 	is.Fetching = o.Stager.Serves(id)
 	is.Unverified = b.opts.Unverified(id)
 	return is
+}
+
+// stalled notes whether a member can store entries now, and returns for how long it could not.
+func (b *observer) stalled(id ident.MemberID, now time.Time, stores bool) time.Duration {
+	was := b.seen[id]
+	if stores || was.stores.IsZero() {
+		was.stores = now
+	}
+	b.seen[id] = was
+	return now.Sub(was.stores)
 }
 
 // show sets the metric of how many entries each learner is behind.

@@ -172,13 +172,18 @@ func (s *shards) inLog(number int) bool {
 	return s.first <= s.placement.Shards[number-1].Begin().Index+1
 }
 
-// away reports whether other members should hold the copies of a member, because it holds the log back for too long.
-// A member that does not respond and has no copies gets none, because they would hold the log back again.
+// away reports whether other members should hold the copies of a member, because it holds the log back for too long or has long
+// stored no entries. A member that stores none and has no copies gets none, because they would hold the log back again.
 func (s *shards) away(v membership.View, id ident.MemberID) bool {
 	if s.placement.Version == 0 {
 		return false
 	}
-	return slices.Contains(s.laggards(), id) || id != v.Self && !v.Seen[id].Active && len(s.placement.HeldBy(id)) == 0
+
+	seen := v.Seen[id]
+	stalls := id != v.Self && (!seen.Active || seen.Stalled > 0)
+	stallsLong := seen.Stalled > 0 && seen.Stalled >= v.Policy.RecopyAfter
+	holdsNone := len(s.placement.HeldBy(id)) == 0
+	return slices.Contains(s.laggards(), id) || stallsLong || stalls && holdsNone
 }
 
 // next returns the record by which the copies get closer to where they should be, or an empty one. It depends only on the

@@ -130,6 +130,16 @@ func (p Placement) HeldBy(m ident.MemberID) (numbers []int) {
 	return numbers
 }
 
+// Holders returns the members that hold any shard, in ascending order.
+func (p Placement) Holders() []ident.MemberID {
+	var all []ident.MemberID
+	for _, s := range p.Shards {
+		all = append(all, s.Members...)
+	}
+	slices.Sort(all)
+	return slices.Compact(all)
+}
+
 // Names names shards in a sentence: "shard 3", or "the shards 3, 5".
 func Names(numbers []int) string {
 	all := make([]string, len(numbers))

@@ -194,26 +194,6 @@ func Needed(ctx context.Context, src Source, r Request) (bool, error) {
 	return h.Needed, nil
 }
 
-// Size asks src for the size of an artifact, without receiving it. It counts as a consumer that waits, see Stager.Awaited.
-func Size(ctx context.Context, src Source, group ident.GroupID) (uint64, error) {
-	h, stream, err := src.Open(ctx, Request{Group: group, Always: true, Room: noRoom})
-	if err != nil {
-		return 0, fmt.Errorf("ask for the size of an artifact of group %s: %w", group, err)
-	}
-	if stream != nil {
-		stream.Close()
-	}
-	if h.TooLarge > 0 {
-		return h.TooLarge, nil
-	}
-
-	m, err := DecodeManifest(h.Manifest)
-	if err != nil {
-		return 0, err
-	}
-	return uint64(m.Bytes()), nil
-}
-
 // begin validates the manifest and creates the directory, unless the transfer of the same artifact continues.
 func (f *Fetcher) begin(h Header, r Request, room room) error {
 	m, err := DecodeManifest(h.Manifest)

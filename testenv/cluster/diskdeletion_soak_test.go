@@ -4,8 +4,10 @@ package cluster
 
 import (
 	"crypto/rand"
+	"encoding/json"
 	"fmt"
 	"net/http"
+	"os"
 	"path/filepath"
 	"strconv"
 	"testing"
@@ -40,8 +42,13 @@ func TestSoak_FullMemberRecoversAfterADeletion(t *testing.T) {
 		t.Run(name, func(t *testing.T) {
 			dir := t.TempDir()
 			mountDisk(t, filepath.Join(dir, "ap-south"))
-			c := Start(t, Binary(t), Options{Dir: dir, Args: append(patient(), "--set", "shards.copies=3")})
+			c := Start(t, Binary(t), Options{Dir: dir, Args: append(patient(), "--set", "shards.recopy_after=5s")})
 			east, south := c.Member("us-east"), c.Member("ap-south")
+			t.Cleanup(func() {
+				if t.Failed() {
+					logMember(c, south, filepath.Join(dir, south.Name+".log"))
+				}
+			})
 			send := func(method, path string, body any) {
 				t.Helper()
 				c.Until(method+" "+path, func() error {
@@ -77,4 +84,14 @@ func TestSoak_FullMemberRecoversAfterADeletion(t *testing.T) {
 			healthy(c)
 		})
 	}
+}
+
+// logMember shows the status and the log of a member, which say what it waits for.
+func logMember(c *Cluster, m api.DevMember, logFile string) {
+	var status json.RawMessage
+	err := c.Get(m, "/cluster/status/local", &status)
+	c.t.Logf("the status of %s (error: %v): %s", m.Name, err, status)
+
+	log, err := os.ReadFile(logFile)
+	c.t.Logf("the log of %s (error: %v):\n%s", m.Name, err, log)
 }

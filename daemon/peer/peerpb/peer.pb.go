@@ -874,12 +874,13 @@ type ProbeReply struct {
 	Version        string                 `protobuf:"bytes,9,opt,name=version,proto3" json:"version,omitempty"`
 	Leader         uint64                 `protobuf:"varint,10,opt,name=leader,proto3" json:"leader,omitempty"` // 0: none known
 	Term           uint64                 `protobuf:"varint,11,opt,name=term,proto3" json:"term,omitempty"`
-	DiskFull       bool                   `protobuf:"varint,12,opt,name=disk_full,json=diskFull,proto3" json:"disk_full,omitempty"`                   // client writes are refused for lack of space
-	Quarantined    bool                   `protobuf:"varint,16,opt,name=quarantined,proto3" json:"quarantined,omitempty"`                             // the replica of group 0 is in quarantine
-	Reseeds        bool                   `protobuf:"varint,17,opt,name=reseeds,proto3" json:"reseeds,omitempty"`                                     // the replica of group 0 has a pending reseed
-	TakesDeletions bool                   `protobuf:"varint,18,opt,name=takes_deletions,json=takesDeletions,proto3" json:"takes_deletions,omitempty"` // the disk has room for deletions; false also from an older binary
-	StateBytes     uint64                 `protobuf:"varint,25,opt,name=state_bytes,json=stateBytes,proto3" json:"state_bytes,omitempty"`             // the size of a snapshot; 0: unknown, or an older binary, which does not know give_up
-	Capabilities   uint64                 `protobuf:"varint,30,opt,name=capabilities,proto3" json:"capabilities,omitempty"`                           // 0: an older binary
+	DiskFull       bool                   `protobuf:"varint,12,opt,name=disk_full,json=diskFull,proto3" json:"disk_full,omitempty"`                    // client writes are refused for lack of space
+	Quarantined    bool                   `protobuf:"varint,16,opt,name=quarantined,proto3" json:"quarantined,omitempty"`                              // the replica of group 0 is in quarantine
+	Reseeds        bool                   `protobuf:"varint,17,opt,name=reseeds,proto3" json:"reseeds,omitempty"`                                      // the replica of group 0 has a pending reseed
+	TakesDeletions bool                   `protobuf:"varint,18,opt,name=takes_deletions,json=takesDeletions,proto3" json:"takes_deletions,omitempty"`  // the disk has room for deletions; false also from an older binary
+	StateBytes     uint64                 `protobuf:"varint,25,opt,name=state_bytes,json=stateBytes,proto3" json:"state_bytes,omitempty"`              // the size of a snapshot; 0: unknown, or an older binary, which does not know give_up
+	Capabilities   uint64                 `protobuf:"varint,30,opt,name=capabilities,proto3" json:"capabilities,omitempty"`                            // 0: an older binary
+	ShardHolders   []uint64               `protobuf:"varint,31,rep,packed,name=shard_holders,json=shardHolders,proto3" json:"shard_holders,omitempty"` // the members that hold any shard; only from a leader, and not from an older binary
 	unknownFields  protoimpl.UnknownFields
 	sizeCache      protoimpl.SizeCache
 }
@@ -1031,6 +1032,13 @@ func (x *ProbeReply) GetCapabilities() uint64 {
 		return x.Capabilities
 	}
 	return 0
+}
+
+func (x *ProbeReply) GetShardHolders() []uint64 {
+	if x != nil {
+		return x.ShardHolders
+	}
+	return nil
 }
 
 type SnapshotRequest struct {
@@ -2097,7 +2105,7 @@ const file_peer_proto_rawDesc = "" +
 	"\fProbeRequest\x12\x12\n" +
 	"\x04name\x18\x01 \x01(\tR\x04name\x12 \n" +
 	"\vincarnation\x18\x02 \x01(\fR\vincarnation\x12'\n" +
-	"\x0ftopology_digest\x18\x03 \x01(\fR\x0etopologyDigest\"\x81\x04\n" +
+	"\x0ftopology_digest\x18\x03 \x01(\fR\x0etopologyDigest\"\xa6\x04\n" +
 	"\n" +
 	"ProbeReply\x12\x18\n" +
 	"\acluster\x18\x01 \x01(\fR\acluster\x12\x16\n" +
@@ -2118,7 +2126,8 @@ const file_peer_proto_rawDesc = "" +
 	"\x0ftakes_deletions\x18\x12 \x01(\bR\x0etakesDeletions\x12\x1f\n" +
 	"\vstate_bytes\x18\x19 \x01(\x04R\n" +
 	"stateBytes\x12\"\n" +
-	"\fcapabilities\x18\x1e \x01(\x04R\fcapabilities\"\x8a\x02\n" +
+	"\fcapabilities\x18\x1e \x01(\x04R\fcapabilities\x12#\n" +
+	"\rshard_holders\x18\x1f \x03(\x04R\fshardHolders\"\x8a\x02\n" +
 	"\x0fSnapshotRequest\x12*\n" +
 	"\x05hello\x18\x01 \x01(\v2\x14.tidal.peer.v1.HelloR\x05hello\x12\x14\n" +
 	"\x05group\x18\x02 \x01(\rR\x05group\x12\x1d\n" +
