@@ -22,7 +22,14 @@ type Builder struct {
 func (w *Builder) Signal(s Signal) { w.b = s.append(w.begin()) }
 
 // Item adds a record.
-func (w *Builder) Item(i Item) { w.b = i.append(w.begin()) }
+func (w *Builder) Item(i Item) {
+	b := w.begin()
+	// append grows a large slice by a quarter, which would copy a write of large items five times.
+	if cap(b)-len(b) < len(i.Attrs) {
+		b = slices.Grow(b, max(len(i.Attrs), len(b)))
+	}
+	w.b = i.append(b)
+}
 
 // Embedding adds a record.
 func (w *Builder) Embedding(e Embedding) { w.b = e.append(w.begin()) }

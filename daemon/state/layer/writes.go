@@ -3,6 +3,7 @@ package layer
 import (
 	"encoding/binary"
 	"iter"
+	"slices"
 )
 
 // Op is the kind of a Write.
@@ -33,6 +34,11 @@ type Writes []byte
 
 // With returns w with a further write.
 func (w Writes) With(op Op, key, value []byte) Writes {
+	// append grows a large slice by a quarter, which would copy a batch of large values five times.
+	if need := 1 + 2*binary.MaxVarintLen64 + len(key) + len(value); cap(w)-len(w) < need {
+		w = slices.Grow(w, max(need, len(w)))
+	}
+
 	w = binary.AppendUvarint(append(w, byte(op)), uint64(len(key)))
 	w = binary.AppendUvarint(w, uint64(len(value)))
 	return append(append(w, key...), value...)
