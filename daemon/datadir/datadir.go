@@ -32,6 +32,7 @@
 package datadir
 
 import (
+	"context"
 	"crypto/rand"
 	"errors"
 	"fmt"
@@ -39,9 +40,11 @@ import (
 	"log/slog"
 	"slices"
 	"sync"
+	"time"
 
 	"github.com/cockroachdb/pebble/v2/vfs"
 
+	"github.com/tidaldb/tidal/daemon/beat"
 	"github.com/tidaldb/tidal/daemon/durable"
 	"github.com/tidaldb/tidal/daemon/ident"
 )
@@ -182,6 +185,13 @@ func Check(o Options) (namesCluster bool, err error) {
 	}
 	d := &Dir{opts: o, path: paths{fs: o.FS, root: o.Path}}
 	f, _, err := d.judge()
+
+	// A running member writes its votes in place, so a read beside that write can be torn. Only damage that stays is real.
+	const rereads, pause = 5, 20 * time.Millisecond
+	for i := 0; i < rereads && errors.As(err, new(*durable.CorruptError)); i++ {
+		beat.Sleep(context.Background(), pause)
+		f, _, err = d.judge()
+	}
 	return f.member.ID != 0 || len(d.Seeds()) > 0, err
 }
 
