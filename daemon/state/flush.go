@@ -25,6 +25,7 @@ func layerLimit(cacheBytes int64, diskBytes uint64) int64 {
 
 // writeOut gives a layer that ends at m to Pebble as one batch, and returns when that is durable or the fuse has blown.
 func (s *Store) writeOut(l *layer.Layer, m moment) {
+	defer s.headroom.lend()()
 	err := s.hand(l)
 	if err == nil && s.fuse.error() == nil { // Apply may call Fatalf and then return nil.
 		err = s.heads.rebase(s.db, l.Version(), m)

@@ -68,7 +68,8 @@ type Options struct {
 	// Metrics registers the metrics while the store is open. Wrap it with a group label if a process has
 	// several groups. nil: not exported.
 	Metrics prometheus.Registerer
-	// CacheBytes is the memory for blocks. Commits that are not flushed may take twice as much besides, see layerLimit. 0: 32 MiB.
+	// CacheBytes is the memory for blocks. Commits that are not flushed may take twice as much besides, see layerLimit and headroom.
+	// 0: 32 MiB.
 	CacheBytes int64
 	// Budget is the memory for the caches of reads, which the store shares with others; see CacheOf. nil: the store has its own.
 	Budget *memory.Budget
@@ -141,6 +142,7 @@ type Store struct {
 	reclaimed   atomic.Bool // no key was written or removed since Reclaim last succeeded
 	bulkDeleted atomic.Bool // see BulkDeleted
 	erasure     erasure
+	headroom    headroom
 
 	// write is held during a commit or a flush.
 	write struct {
@@ -283,7 +285,7 @@ func open(o Options, fresh bool) (*Store, error) {
 	}
 	usage, _ := o.FS.GetDiskUsage(o.Dir) // Without it the size is 0, which means unknown.
 	s.background.limit, s.write.layer = layerLimit(o.CacheBytes, usage.TotalBytes), layer.New()
-	cache := pebble.NewCache(o.CacheBytes)
+	cache := s.headroom.newCache(o, s.background.limit)
 	defer cache.Unref()
 	filter := bloom.FilterPolicy(10)
 	opts := &pebble.Options{
