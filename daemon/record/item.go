@@ -1,10 +1,12 @@
 package record
 
 import (
+	"bytes"
 	"fmt"
 	"slices"
 	"strconv"
 	"strings"
+	"unicode/utf8"
 
 	"github.com/go-json-experiment/json/jsontext"
 
@@ -76,15 +78,17 @@ func (d *Decoder) canonical(fields []field) error {
 	slices.SortFunc(fields, func(a, b field) int { return strings.Compare(a.name, b.name) })
 	d.attrs = append(d.attrs[:0], '{')
 	for i, f := range fields {
-		if err := d.checkValue(f); err != nil {
+		ordered, err := d.checkValue(f)
+		if err != nil {
 			return err
 		}
 		if i > 0 {
 			d.attrs = append(d.attrs, ',')
 		}
 		d.attrs = append(entity.AppendString(d.attrs, f.name), ':')
-		var err error
-		d.attrs, err = jsontext.AppendFormat(d.attrs, f.value, jsontext.ReorderRawObjects(true), namesChecked)
+
+		// Ordering allocates about thirty times the size of a large map. Stored items are in order, and so is what many encoders write.
+		d.attrs, err = jsontext.AppendFormat(d.attrs, f.value, jsontext.ReorderRawObjects(!ordered), namesChecked)
 		if err != nil {
 			return err
 		}
@@ -93,24 +97,48 @@ func (d *Decoder) canonical(fields []field) error {
 	return nil
 }
 
-// checkValue refuses valid JSON that many programs cannot read: numbers beyond 64-bit floats, and deep nesting.
-func (d *Decoder) checkValue(f field) error {
+// checkValue refuses valid JSON that many programs cannot read: numbers beyond 64-bit floats, and deep nesting. ordered is true only if
+// the names of all its objects are certainly in the order in which they are stored.
+func (d *Decoder) checkValue(f field) (ordered bool, err error) {
 	if k := f.value.Kind(); k != '{' && k != '[' && k != '0' {
-		return nil
+		return true, nil
 	}
-	d.inner.reset(f.value, namesChecked)
+
+	ordered = true
+	var last [api.MaxJSONDepth][]byte // the previous name of each open object, by depth
+	in := &d.inner
+	in.reset(f.value, namesChecked)
 	for {
-		t, err := d.inner.json.ReadToken()
+		depth := in.json.StackDepth()
+		kind, tokens := in.json.StackIndex(depth)
+		atName := kind == '{' && tokens%2 == 0 && in.json.PeekKind() == '"'
+		if ordered && atName {
+			quoted, err := in.value()
+			if err != nil {
+				return false, err
+			}
+			name := quoted[1 : len(quoted)-1]
+			ordered = isPlain(name) && (tokens == 0 || bytes.Compare(last[depth], name) < 0)
+			last[depth] = name
+			continue
+		}
+
+		t, err := in.json.ReadToken()
 		if err != nil {
-			return nil // its end: the text was read before
+			return ordered, nil // its end: the text was read before
 		}
 		if t.Kind() == '0' {
 			if _, err := strconv.ParseFloat(t.String(), 64); err != nil {
-				return api.BadField(d.named(f.name), "number %s is out of range", api.Shortened(t.String()))
+				return false, api.BadField(d.named(f.name), "number %s is out of range", api.Shortened(t.String()))
 			}
 		}
-		if d.inner.json.StackDepth() >= api.MaxJSONDepth { // the item itself is one level
-			return api.BadField(d.named(f.name), "is nested deeper than %d", api.MaxJSONDepth)
+		if in.json.StackDepth() >= api.MaxJSONDepth { // the item itself is one level
+			return false, api.BadField(d.named(f.name), "is nested deeper than %d", api.MaxJSONDepth)
 		}
 	}
+}
+
+// isPlain reports whether a name is ASCII without escapes. Names are ordered by UTF-16, which for these is the order of their bytes.
+func isPlain(name []byte) bool {
+	return !slices.ContainsFunc(name, func(c byte) bool { return c == '\\' || c >= utf8.RuneSelf })
 }
