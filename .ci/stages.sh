@@ -359,6 +359,13 @@ stage_sweeps() { soak -run "$(by_form 'TestLog_|TestState_|TestTail_Crash|TestCo
 # The race detector makes the tests of these packages take minutes, so the short form runs a sample of them.
 readonly slow_with_race='^\./(ctl/verbs|ctl/verbs/console|daemon|daemon/(apply|data|httpd|member|snapshot)|tui)$'
 
+# raced_packages prints the code of the product that starts goroutines. The tests of ctl/verbs run the commands of its children.
+raced_packages() { { concurrent_packages ':!*_test.go' ':!testenv' && echo ./ctl/verbs; } | sort -u; }
+
+# This fills Go's cache for the stage "race", which would otherwise compile for minutes while nothing else runs.
+# shellcheck disable=SC2046 # The paths of packages are single words.
+stage_instrumented() { CGO_ENABLED=1 go list -export -test -race -tags full $(raced_packages) > /dev/null; }
+
 # shellcheck disable=SC2086 # The paths of packages are single words.
 stage_race() { # -race also turns on the invariants of Pebble, which the tests of failing disks in daemon/state need.
   local packages quick slow package omitted failed=0
@@ -369,8 +376,7 @@ stage_race() { # -race also turns on the invariants of Pebble, which the tests o
     go_test -race -p 1 $packages
     return
   fi
-  # The code of the product. The tests of ctl/verbs run the commands of its children.
-  packages=$({ concurrent_packages ':!*_test.go' ':!testenv' && echo ./ctl/verbs; } | sort -u)
+  packages=$(raced_packages)
   quick=$(grep -vE "$slow_with_race" <<< "$packages")
   slow=$(grep -E "$slow_with_race" <<< "$packages")
   go_test -race -short $quick || failed=1
