@@ -171,7 +171,7 @@ type Membership struct {
 type Shards struct {
 	Count       int           // fixed when the first sharded collection is created
 	Copies      int           // of each shard; 0: it depends on the number of voters
-	RecopyAfter time.Duration // without contact, until other members get copies of a member's shards
+	RecopyAfter time.Duration // how long a member may store no entries before other members get copies of its shards
 	Deadline    time.Duration // the limit of a read
 }
 

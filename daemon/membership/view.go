@@ -86,7 +86,7 @@ type Policy struct {
 	ReplaceGrace  time.Duration // a member only counts as lost after this time without contact
 	ReplaceManual bool          // a lost member is replaced only when an operator asks for it
 	RemovalGiveup time.Duration // how long to try to notify a removed member
-	RecopyAfter   time.Duration // without contact, until other members get copies of a member's shards
+	RecopyAfter   time.Duration // how long a member may store no entries before other members get copies of its shards
 	ShardCopies   int           // of each shard; 0: it depends on the number of voters
 }
 
