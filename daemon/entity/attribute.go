@@ -111,27 +111,10 @@ func AppendString[S string | []byte](b []byte, v S) []byte {
 // AttributeOf returns the value of an object's member; key is encoded by AppendString. The value aliases object,
 // and is not empty.
 func AttributeOf(object, key []byte) (value []byte, ok bool) {
-	if len(object) == 0 || object[0] != '{' {
+	if len(key) < len(`""`) || key[0] != '"' || key[len(key)-1] != '"' {
 		return nil, false
 	}
-	for rest := object[1:]; ; {
-		n := valueEnd(rest)
-		if n == 0 || n >= len(rest) || rest[n] != ':' {
-			return nil, false
-		}
-		k := rest[:n]
-		rest = rest[n+1:]
-		if n = valueEnd(rest); n == 0 || n >= len(rest) {
-			return nil, false
-		}
-		if bytes.Equal(k, key) {
-			return rest[:n:n], true
-		}
-		if rest[n] != ',' {
-			return nil, false
-		}
-		rest = rest[n+1:]
-	}
+	return Member(object, key[1:len(key)-1])
 }
 
 // Members iterates over the members of an object: their keys without quotes, and their values. They alias object. Values are
@@ -246,42 +229,4 @@ func Unescaped(s []byte) string {
 		b = append(b, c)
 	}
 	return string(b)
-}
-
-// valueEnd returns the length of the first value in b; 0: there is none.
-func valueEnd(b []byte) int {
-	depth := 0
-	for i := 0; i < len(b); i++ {
-		switch b[i] {
-		case '"':
-			for i++; i < len(b) && b[i] != '"'; i++ {
-				if b[i] == '\\' {
-					i++
-				}
-			}
-			if i >= len(b) {
-				return 0
-			}
-			if depth == 0 {
-				return i + 1
-			}
-		case '{', '[':
-			depth++
-		case '}', ']':
-			if depth == 0 {
-				return i // the end of the enclosing value
-			}
-			if depth--; depth == 0 {
-				return i + 1
-			}
-		case ',', ':':
-			if depth == 0 {
-				return i
-			}
-		}
-	}
-	if depth > 0 {
-		return 0
-	}
-	return len(b)
 }

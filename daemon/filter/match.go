@@ -54,16 +54,25 @@ func walk(value, path []byte, yield func([]byte) bool) bool {
 		}
 		return true
 	}
+	if bytes.IndexByte(path, '.') < 0 {
+		v, ok := entity.Member(value, path)
+		return !ok || scalars(v, yield)
+	}
+
+	// The members that lead further count only if no key is the whole path. They are noted, so that the object is read only once.
+	type step struct{ value, rest []byte }
+	steps := make([]step, 0, 1)
 	for key, v := range entity.Members(value) {
-		if bytes.Equal(key, path) {
+		rest, ok := bytes.CutPrefix(path, key)
+		if ok && len(rest) == 0 {
 			return scalars(v, yield)
 		}
+		if ok && rest[0] == '.' {
+			steps = append(steps, step{v, rest[1:]})
+		}
 	}
-	if bytes.IndexByte(path, '.') < 0 {
-		return true
-	}
-	for key, v := range entity.Members(value) {
-		if rest, ok := bytes.CutPrefix(path, key); ok && len(rest) > 0 && rest[0] == '.' && !walk(v, rest[1:], yield) {
+	for _, s := range steps {
+		if !walk(s.value, s.rest, yield) {
 			return false
 		}
 	}

@@ -1,0 +1,186 @@
+package entity
+
+import "bytes"
+
+// This file finds values in canonical JSON. A read of a path without a column does that in every item that has the path, so large
+// values are passed over with the vector instructions of package bytes.
+
+const (
+	// stretchBytes is how many bytes are passed over at once if they cannot change the nesting.
+	stretchBytes = 256
+	// shortBytes is the length up to which a value is read byte by byte, which is faster than any call.
+	shortBytes = 32
+	// comparedMembers is the number of members from which on a binary search for a key is faster than a comparison with each.
+	comparedMembers = 16
+)
+
+// Member returns the value of an object's member. key is encoded by AppendString, but lacks the quotes. The value aliases object, and is
+// not empty.
+func Member(object, key []byte) (value []byte, ok bool) {
+	compared, end := 0, 0
+	for k, v := range Members(object) {
+		if bytes.Equal(k, key) {
+			return v, true
+		}
+
+		end += len(`,"":`) + len(k) + len(v)
+		compared++
+		if compared == comparedMembers {
+			if value, ok := searchMember(object[end:], key); ok {
+				return value, true
+			}
+		}
+	}
+	return nil, false
+}
+
+// searchMember looks for a member in the rest of an object, which begins between two of its members.
+//
+// It is a binary search that takes whatever follows a comma and a quote for a key. Inner objects and lists of texts can mislead it, so a
+// member that it does not find may exist all the same. What it finds is checked.
+func searchMember(rest, key []byte) (value []byte, ok bool) {
+	const beforeKey, afterKey = `,"`, `":`
+	for low, high := 0, len(rest); low < high; {
+		middle := low + (high-low)/2
+		next := bytes.Index(rest[middle:min(high+1, len(rest))], []byte(beforeKey))
+		if next < 0 {
+			high = middle
+			continue
+		}
+
+		comma := middle + next
+		text := rest[comma+len(beforeKey):]
+		if after, isKey := bytes.CutPrefix(text, key); isKey && bytes.HasPrefix(after, []byte(afterKey)) {
+			value = after[len(afterKey):]
+			end := valueEnd(value)
+			return value[:end:end], end > 0 && end < len(value) && endsBetweenMembers(rest[:comma])
+		}
+
+		if found, _, _ := bytes.Cut(text, []byte(`"`)); bytes.Compare(found, key) < 0 {
+			low = comma + 1
+		} else {
+			high = middle
+		}
+	}
+	return nil, false
+}
+
+// endsBetweenMembers reports whether a text that begins between two members of an object also ends there, rather than in a string or in
+// another object.
+func endsBetweenMembers(text []byte) bool {
+	n := nesting{opener: '{', closer: '}', depth: 1}
+	n.advance(text)
+	return n.depth == 1 && !n.quoted
+}
+
+// valueEnd returns the length of the first value in b; 0: there is none.
+func valueEnd(b []byte) int {
+	if len(b) == 0 {
+		return 0
+	}
+	switch b[0] {
+	case '"':
+		return stringEnd(b)
+	case '{':
+		return containerEnd(b, '}')
+	case '[':
+		return containerEnd(b, ']')
+	}
+
+	for i, c := range b {
+		if c == ',' || c == ':' || c == '}' || c == ']' {
+			return i
+		}
+	}
+	return len(b)
+}
+
+// stringEnd returns the length of the string with which b begins; 0: it does not end.
+func stringEnd(b []byte) int {
+	end := 1
+	for short := min(len(b), shortBytes); end < short && b[end] != '\\'; end++ {
+		if b[end] == '"' {
+			return end + 1
+		}
+	}
+
+	for {
+		quote := bytes.IndexByte(b[end:], '"')
+		if quote < 0 {
+			return 0
+		}
+		end += quote + 1
+
+		backslashes := 0
+		for b[end-2-backslashes] == '\\' {
+			backslashes++
+		}
+		if backslashes%2 == 0 {
+			return end
+		}
+	}
+}
+
+// containerEnd returns the length of the object or array with which b begins; 0: it does not end.
+func containerEnd(b []byte, closer byte) int {
+	n := nesting{opener: b[0], closer: closer, at: 1, depth: 1}
+	n.step(b[:min(len(b), shortBytes)])
+	if n.advance(b); n.depth > 0 {
+		return 0
+	}
+	return n.at
+}
+
+// nesting follows one kind of brackets through a text. The other kind is balanced between them, so it does not matter.
+type nesting struct {
+	opener, closer byte
+
+	at     int // of the next byte
+	depth  int
+	quoted bool // the next byte is within a string
+}
+
+// advance moves to the end of a text, or behind the bracket that makes the depth 0.
+func (n *nesting) advance(text []byte) {
+	for n.at < len(text) && n.depth > 0 {
+		end := min(n.at+stretchBytes, len(text))
+		if stretch := text[n.at:end]; n.isPlain(stretch) {
+			n.quoted = n.quoted != (bytes.Count(stretch, []byte(`"`))%2 == 1)
+			n.at = end
+		} else {
+			n.step(text[:end])
+		}
+	}
+}
+
+// isPlain reports whether a stretch has neither brackets nor escapes, so that only the number of its quotes matters.
+func (n *nesting) isPlain(stretch []byte) bool {
+	return bytes.IndexByte(stretch, n.closer) < 0 && bytes.IndexByte(stretch, n.opener) < 0 && bytes.IndexByte(stretch, '\\') < 0
+}
+
+// step is advance, byte by byte. It ends beyond the text if that ends within an escape.
+func (n *nesting) step(text []byte) {
+	at, depth, quoted := n.at, n.depth, n.quoted // The compiler keeps these in registers.
+	for ; at < len(text) && depth > 0; at++ {
+		if quoted {
+			for ; at < len(text) && text[at] != '"'; at++ {
+				if text[at] == '\\' {
+					at++
+				}
+			}
+			if at >= len(text) {
+				break
+			}
+		}
+
+		switch text[at] {
+		case '"':
+			quoted = !quoted
+		case n.opener:
+			depth++
+		case n.closer:
+			depth--
+		}
+	}
+	n.at, n.depth, n.quoted = at, depth, quoted
+}
