@@ -6,6 +6,7 @@ import (
 	"strings"
 	"testing"
 	"testing/synctest"
+	"time"
 
 	"github.com/tidaldb/tidal/ctl"
 	"github.com/tidaldb/tidal/ctl/iostreams"
@@ -30,13 +31,18 @@ func (stuckMember) RoundTrip(req *http.Request) (*http.Response, error) {
 
 // runStuck runs a command line against a stuckMember, in fake time.
 func runStuck(t *testing.T, line string, reportWaits bool) (exit int, out, errs string) {
+	return runWaiting(t, stuckMember{}, line, reportWaits)
+}
+
+// runWaiting runs a command line against a member, in fake time.
+func runWaiting(t *testing.T, member http.RoundTripper, line string, reportWaits bool) (exit int, out, errs string) {
 	home := t.TempDir()
 	env := func(name string) string {
 		return map[string]string{"HOME": home, ctl.EnvEndpoints: "http://db1.invalid:9501"}[name]
 	}
 	synctest.Test(t, func(t *testing.T) {
 		streams, stdout, stderr := iostreams.Test()
-		f := &ctl.Factory{IO: streams, Env: env, Transport: stuckMember{}, ReportWaits: reportWaits}
+		f := &ctl.Factory{IO: streams, Env: env, Transport: member, ReportWaits: reportWaits}
 		exit = ctl.Run(t.Context(), f, verbs.All, strings.Fields(line))
 		out = stdout.String()
 		errs = stderr.String()
@@ -64,5 +70,29 @@ func TestCommands_SayWhatTheyWaitFor(t *testing.T) {
 		if _, _, errs := runStuck(t, line+" -o json", true); strings.Count(errs, "\n") != 1 || !strings.HasPrefix(errs, "{") {
 			t.Errorf("%s: with -o json, stderr has more than the error:\n%s", line, errs)
 		}
+	}
+}
+
+// hesitantMember is a member that makes no snapshot, and needs a while for each response.
+type hesitantMember struct{}
+
+func (hesitantMember) RoundTrip(req *http.Request) (*http.Response, error) {
+	<-time.After(1900 * time.Millisecond)
+	if req.URL.Path == "/healthz" || req.URL.Path == "/cluster/status" {
+		return stuckMember{}.RoundTrip(req)
+	}
+
+	return &http.Response{
+		StatusCode: http.StatusServiceUnavailable,
+		Header:     http.Header{api.HeaderMember: {"db1"}, "Content-Type": {api.ProblemType}},
+		Body:       io.NopCloser(strings.NewReader(`{"code":"no_leader","detail":"no leader is known"}`)),
+	}, nil
+}
+
+func TestBackupSave_DoesNotBlameTheStoreForTheCluster(t *testing.T) {
+	t.Parallel()
+	_, _, errs := runWaiting(t, hesitantMember{}, "backup save "+t.TempDir()+" --timeout 20s", true)
+	if strings.Contains(errs, "waiting for the backup store") || !strings.Contains(errs, "waiting for ") {
+		t.Errorf("the notes do not lead to the cluster:\n%s", errs)
 	}
 }

@@ -6,6 +6,7 @@ import (
 	"fmt"
 	"io"
 	"maps"
+	"slices"
 	"sync"
 	"time"
 
@@ -21,7 +22,9 @@ const (
 	repeatAfter = time.Minute
 	// momentary is how long a wait lasts before it takes the place of an earlier one. It is above the time after which a read with
 	// default settings gives up on a member, so that the attempts of a retry do not hide the retry.
-	momentary  = 3 * time.Second
+	momentary = 3 * time.Second
+	// noticeable is how long a wait lasts before it counts towards a series, and the longest pause within one.
+	noticeable = time.Second
 	checkEvery = time.Second
 )
 
@@ -33,11 +36,14 @@ const eraseLine = "\r\x1b[K"
 // It writes whole lines, also on a terminal. A line that is redrawn would have to be erased before each write to standard output.
 type Reporter struct {
 	mu       sync.Mutex
-	waits    map[*wait]struct{}
+	waits    []*wait             // in the order of their beginning
 	retries  map[string]retry    // by method and path
 	reported map[*wait]time.Time // the waits that were reported within the last repeatAfter, and when
 	mutes    int
 	spokeAt  time.Time // when the command has last written something
+	// series is the latest time that the command has spent in noticeable waits, one after the other. A command that asks a dead member
+	// three questions is silent for long, although no single request is.
+	series struct{ since, until time.Time }
 
 	// output is apart from mu, so that a blocked stream does not block requests. It is taken before mu.
 	output struct {
@@ -50,7 +56,7 @@ type Reporter struct {
 // Start returns a reporter that writes to notes, and a context that carries it. The command must write its own notes to the
 // reporter from then on. No line is written after stop has returned.
 func Start(ctx context.Context, notes io.Writer) (r *Reporter, carrying context.Context, stop func()) {
-	r = &Reporter{waits: map[*wait]struct{}{}, retries: map[string]retry{}, reported: map[*wait]time.Time{}}
+	r = &Reporter{retries: map[string]retry{}, reported: map[*wait]time.Time{}}
 	r.output.to = notes
 
 	// The reporter outlasts an interrupt, after which a command may still wait while it cleans up.
@@ -84,12 +90,26 @@ func (r *Reporter) Spoke() {
 func (r *Reporter) begin(w *wait) (end func()) {
 	r.mu.Lock()
 	defer r.mu.Unlock()
-	r.waits[w] = struct{}{}
+	r.waits = append(r.waits, w)
 	return func() {
 		r.mu.Lock()
 		defer r.mu.Unlock()
-		delete(r.waits, w)
+		r.waits = slices.DeleteFunc(r.waits, func(other *wait) bool { return other == w })
+
+		if now := time.Now(); w.delay(now) >= noticeable {
+			r.series.since = r.seriesStartLocked(w)
+			r.series.until = now
+		}
 	}
+}
+
+// seriesStartLocked returns when the series began that w continues, or else when w did. REQUIRES: r.mu held.
+func (r *Reporter) seriesStartLocked(w *wait) time.Time {
+	continues := w.since.After(r.series.since) && w.since.Sub(r.series.until) < noticeable
+	if continues {
+		return r.series.since
+	}
+	return w.since
 }
 
 // addMutes also waits for a line that is being written, so that none follows the call.
@@ -155,6 +175,9 @@ func (r *Reporter) due() *wait {
 	maps.DeleteFunc(r.reported, func(_ *wait, at time.Time) bool { return now.Sub(at) >= repeatAfter })
 
 	w := r.innermostLocked(now)
+	if w == nil || w.delay(now) < reportAfter {
+		w = r.seriesLocked(now)
+	}
 	if w == nil || w.delay(now) < reportAfter || r.mutes > 0 {
 		return nil
 	}
@@ -174,6 +197,18 @@ func (r *Reporter) due() *wait {
 	return w
 }
 
+// seriesLocked returns the latest noticeable wait as if it had begun with its series, or nil. REQUIRES: r.mu held.
+func (r *Reporter) seriesLocked(now time.Time) *wait {
+	for _, w := range slices.Backward(r.waits) {
+		if w.delay(now) >= noticeable {
+			whole := *w
+			whole.since = r.seriesStartLocked(w)
+			return &whole
+		}
+	}
+	return nil
+}
+
 // innermostLocked returns the latest wait that is not momentary, or nil. The waits around it are not to blame while it lasts.
 // REQUIRES: r.mu held.
 func (r *Reporter) innermostLocked(now time.Time) (latest *wait) {
@@ -182,7 +217,7 @@ func (r *Reporter) innermostLocked(now time.Time) (latest *wait) {
 			latest = w
 		}
 	}
-	for w := range r.waits {
+	for _, w := range slices.Backward(r.waits) {
 		consider(w)
 	}
 	for _, failed := range r.retries {

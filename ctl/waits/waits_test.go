@@ -90,7 +90,7 @@ func TestReporter(t *testing.T) {
 			name: "many short requests",
 			command: func(ctx context.Context, _ io.Writer) {
 				for range 100 {
-					get(ctx, slow(4*time.Second), "/items")
+					get(ctx, slow(900*time.Millisecond), "/items")
 				}
 			},
 		},
@@ -109,6 +109,37 @@ func TestReporter(t *testing.T) {
 				}
 			},
 			want: "waiting for db1:9501 to serve GET /items (5s)\n",
+		},
+		{
+			name: "a series of requests that are slow only together",
+			command: func(ctx context.Context, _ io.Writer) {
+				get(ctx, slow(2*time.Second), "/cluster/status")
+				get(ctx, slow(0), "/healthz")
+				get(ctx, slow(2*time.Second), "/cluster/status")
+				for i := range 10 {
+					get(ctx, slow(2*time.Second), fmt.Sprint("/items/", i))
+				}
+			},
+			want: "waiting for db1:9501 to serve GET /items/0 (5s)\n",
+		},
+		{
+			name: "slow requests with pauses between them",
+			command: func(ctx context.Context, _ io.Writer) {
+				for range 10 {
+					get(ctx, slow(2*time.Second), "/cluster/status")
+					pass(2 * time.Second)
+				}
+			},
+		},
+		{
+			name: "a series of slow requests with notes between them",
+			command: func(ctx context.Context, notes io.Writer) {
+				for range 3 {
+					get(ctx, slow(4*time.Second), "/cluster/status")
+					_, _ = fmt.Fprintln(notes, "joining")
+				}
+			},
+			want: "joining\njoining\njoining\n",
 		},
 		{
 			name: "a file that stalls within a longer wait",

@@ -17,6 +17,7 @@ import (
 	"github.com/tidaldb/tidal/ctl/output"
 	"github.com/tidaldb/tidal/ctl/verbs/kit"
 	"github.com/tidaldb/tidal/ctl/verbs/kit/stores"
+	"github.com/tidaldb/tidal/ctl/waits"
 	"github.com/tidaldb/tidal/daemon/api"
 	"github.com/tidaldb/tidal/daemon/backup"
 	"github.com/tidaldb/tidal/tui/words"
@@ -102,6 +103,10 @@ func runBackupSave(ctx context.Context, o *backupOptions) (output.Document, erro
 // snapshot has the members make the snapshot that is saved. It retries until the cluster serves the request, but does not wait for a
 // shard: the operator decides whether to save the rest.
 func (o *backupOptions) snapshot(ctx context.Context, c *client.Client) (*client.SnapshotReader, error) {
+	// The attempts may each be too short to be reported, and the store must not be blamed for them.
+	end := waits.Begin(ctx, "the cluster to make a snapshot")
+	defer end()
+
 	take := c.Snapshot
 	if o.Partial {
 		take = c.PartialSnapshot
