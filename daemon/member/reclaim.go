@@ -26,6 +26,8 @@ const (
 	// frees much, and a member may wait for days. The pause is at least minIdleReclaimPause.
 	idleReclaimPause    = 100
 	minIdleReclaimPause = time.Minute
+	// largeDeletion is the number of keys below which deletions are taken for ordinary traffic.
+	largeDeletion = 1000
 	// reclaimAfterFull is how long passes continue after the disk was full: an operator deletes more than what makes room for a moment.
 	reclaimAfterFull = 10 * time.Minute
 	// maxErasePause bounds the pause after a pass that has erased deleted collections or users, which is otherwise as for reclaimPause.
@@ -37,28 +39,43 @@ type shortage struct {
 	full   bool // its own disk is full
 	short  bool // its own disk is short of space, or was full a while ago
 	others bool // another member waits for a smaller snapshot, or did a while ago
-	// bulkDeleted is set if items were deleted since the last pass.
-	bulkDeleted bool
+	// deletions counts the keys of items that were deleted since the last pass began.
+	deletions uint64
 }
 
-// passDue reports whether it is time for a pass of Reclaim. The last pass took so long, and ended so long ago.
-func (s shortage) passDue(took, ago time.Duration) bool {
+// pass is a pass of Reclaim over all stores that has ended.
+type pass struct {
+	took          time.Duration
+	deletions     uint64 // shortage.deletions at its beginning
+	before, after uint64 // the bytes of the stores
+}
+
+// passDue reports whether it is time for a pass of Reclaim. The last one ended so long ago.
+func (s shortage) passDue(last pass, ago time.Duration) bool {
 	switch {
-	case s.full:
+	case s.full, s.others && s.continuesDeletion(last):
 		return true
-	case s.short, s.others && s.bulkDeleted:
-		return ago >= reclaimPause*took
+	case s.short, s.others && s.deletions > 0:
+		return ago >= reclaimPause*last.took
 	case s.others:
-		return ago >= max(idleReclaimPause*took, minIdleReclaimPause)
+		return ago >= max(idleReclaimPause*last.took, minIdleReclaimPause)
 	}
 	return false
+}
+
+// continuesDeletion reports whether the last pass has met only the beginning of a large deletion. The rest must not wait for a pause,
+// during which the operator would be told to delete more. Neither sign can hold for long, because each is a geometric series.
+func (s shortage) continuesDeletion(last pass) bool {
+	shrinks := s.deletions > 0 && last.after < last.before-last.before/10
+	surges := s.deletions >= largeDeletion && s.deletions > 2*last.deletions
+	return shrinks || surges
 }
 
 // runReclaim gives back the space of deleted data until ctx ends: that of deleted collections at once, that of deleted users when
 // it is due, and any other while this member or another one is short of it.
 func (m *Member) runReclaim(ctx context.Context) {
 	var ended, nextErase, shortUntil, othersUntil time.Time
-	var took time.Duration
+	var last pass
 	for range m.opts.Beat.Ticks(ctx, reclaimEvery) {
 		start, disk := time.Now(), m.space.Now()
 		if disk.Full {
@@ -69,26 +86,29 @@ func (m *Member) runReclaim(ctx context.Context) {
 		}
 
 		s := shortage{
-			full:        disk.Full,
-			short:       disk.ShortBytes() > 0 || start.Before(shortUntil),
-			others:      start.Before(othersUntil),
-			bulkDeleted: slices.ContainsFunc(m.stores(), (*state.Store).BulkDeleted),
+			full:      disk.Full,
+			short:     disk.ShortBytes() > 0 || start.Before(shortUntil),
+			others:    start.Before(othersUntil),
+			deletions: m.sumOfStores((*state.Store).BulkDeletions),
 		}
-		due := s.passDue(took, start.Sub(ended))
-		m.freeing.Store(due && s.bulkDeleted || m.freesCollections(disk))
+		due := s.passDue(last, start.Sub(ended))
+		m.freeing.Store(due && s.deletions > 0 || m.freesCollections(disk))
 
 		if s.short || s.others {
 			m.expireKeys()
 		}
 		if due {
 			// A disk can be short of space for months. If each pass ended the scrub then, no scrub would finish.
-			pass := (*state.Store).Reclaim
+			reclaim := (*state.Store).Reclaim
 			if start.Before(shortUntil) || s.others {
-				pass = (*state.Store).ReclaimUrgently
+				reclaim = (*state.Store).ReclaimUrgently
 			}
-			m.reclaim(ctx, pass)
+
+			last = pass{deletions: s.deletions, before: m.sumOfStores((*state.Store).Bytes)}
+			m.reclaim(ctx, reclaim)
 			ended = time.Now()
-			took = ended.Sub(start)
+			last.took = ended.Sub(start)
+			last.after = m.sumOfStores((*state.Store).Bytes)
 		}
 		if begun := time.Now(); !disk.Full && !begun.Before(nextErase) {
 			m.reclaim(ctx, m.eraseIfDue())
@@ -173,11 +193,7 @@ func (m *Member) expireKeys() {
 // stores, so that the cost does not grow with the number of shards.
 func (m *Member) eraseIfDue() func(*state.Store, context.Context) error {
 	delay := sync.OnceValue(func() time.Duration {
-		var bytes uint64
-		for _, store := range m.stores() {
-			bytes += store.Bytes()
-		}
-		return m.opts.Retention.ErasureDelay(bytes)
+		return m.opts.Retention.ErasureDelay(m.sumOfStores((*state.Store).Bytes))
 	})
 	return func(store *state.Store, ctx context.Context) error {
 		u := store.Unerased()
@@ -187,6 +203,13 @@ func (m *Member) eraseIfDue() func(*state.Store, context.Context) error {
 		}
 		return store.CompactVacated(ctx)
 	}
+}
+
+func (m *Member) sumOfStores(measure func(*state.Store) uint64) (sum uint64) {
+	for _, store := range m.stores() {
+		sum += measure(store)
+	}
+	return sum
 }
 
 // stores returns the state and the copies of shards; none unless the replica is sound.

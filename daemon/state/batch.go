@@ -15,8 +15,8 @@ type Batch struct {
 	writes *layer.Writes // nil: the batch is closed
 	err    error         // the first invalid key; Commit returns it
 
-	deletesBulk bool     // some of them are in the tables of Options.Bulky
-	vacated     *backlog // nil: nothing; a pointer, so that Batch stays comparable
+	bulkDeletions uint64   // how many of them remove keys from the tables of Options.Bulky
+	vacated       *backlog // nil: nothing; a pointer, so that Batch stays comparable
 }
 
 var errSpent = errors.New("the batch was committed before")
@@ -70,10 +70,10 @@ func (b *Batch) DeleteRange(lower, upper []byte) {
 	}
 }
 
-// noteRemoval notes for BulkDeleted that the batch removes keys from the table of key.
+// noteRemoval notes for BulkDeletions that the batch removes keys from the table of key.
 func (b *Batch) noteRemoval(key []byte) {
 	if slices.Contains(b.s.background.bulky, key[0]) {
-		b.deletesBulk = true
+		b.bulkDeletions++
 	}
 }
 
@@ -144,9 +144,7 @@ func (s *Store) commitLocked(b *Batch, pos Position) error {
 	if b.Len() > 0 {
 		s.reclaimed.Store(false)
 	}
-	if b.deletesBulk {
-		s.bulkDeleted.Store(true)
-	}
+	s.bulkDeletions.Add(b.bulkDeletions)
 	s.metrics.committed.Add(float64(b.Len()))
 	unflushed := int64(s.write.layer.Bytes())
 	s.background.unflushed.Store(unflushed)

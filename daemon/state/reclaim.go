@@ -36,7 +36,7 @@ func (s *Store) ReclaimUrgently(ctx context.Context) error { return s.reclaimInT
 
 func (s *Store) reclaimInTurn(ctx context.Context, detach bool) error {
 	return s.inTurn(ctx, func() error {
-		s.bulkDeleted.Store(false)
+		s.bulkDeletions.Store(0)
 		if s.reclaimed.Swap(true) {
 			return nil
 		}
@@ -48,9 +48,12 @@ func (s *Store) reclaimInTurn(ctx context.Context, detach bool) error {
 	})
 }
 
-// BulkDeleted reports whether keys were removed from the tables of Options.Bulky since Reclaim last began. Ordinary writes remove other
-// keys all the time, and those free little space.
-func (s *Store) BulkDeleted() bool { return s.bulkDeleted.Load() }
+// BulkDeletions returns how many keys and ranges were removed from the tables of Options.Bulky since Reclaim last began. Ordinary writes
+// remove other keys all the time, and those free little space.
+func (s *Store) BulkDeletions() uint64 { return s.bulkDeletions.Load() }
+
+// BulkDeleted reports whether there were any BulkDeletions.
+func (s *Store) BulkDeleted() bool { return s.BulkDeletions() > 0 }
 
 // Reclaiming reports whether Reclaim is at work.
 func (s *Store) Reclaiming() bool { return s.background.pieces.Load() != nil }

@@ -132,17 +132,17 @@ type Store struct {
 	// copies is the directory of the checkpoints; nil: none was made yet.
 	copies atomic.Pointer[string]
 
-	positionKey []byte // or standInKey
-	position    atomic.Pointer[Position]
-	heads       heads
-	flushed     atomic.Uint64
-	background  background
-	room        room
-	derived     derived
-	reclaimed   atomic.Bool // no key was written or removed since Reclaim last succeeded
-	bulkDeleted atomic.Bool // see BulkDeleted
-	erasure     erasure
-	headroom    headroom
+	positionKey   []byte // or standInKey
+	position      atomic.Pointer[Position]
+	heads         heads
+	flushed       atomic.Uint64
+	background    background
+	room          room
+	derived       derived
+	reclaimed     atomic.Bool   // no key was written or removed since Reclaim last succeeded
+	bulkDeletions atomic.Uint64 // see BulkDeletions
+	erasure       erasure
+	headroom      headroom
 
 	// write is held during a commit or a flush.
 	write struct {
