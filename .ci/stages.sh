@@ -215,8 +215,15 @@ stage_drills() { # dist/drills keeps a JUnit file of each drill
   release_programs
   timeout --kill-after=10s 5m "$TIDALCTL" drill run "$(by_form leader-loss all)" --local --junit dist/drills
   cluster_tests -run "$(by_form 'Soak_Runbook|Soak_RestoreABackup|Soak_DrillOfABackup|Soak_DrillIsUndone|Soak_DrillKeepsEvidence' "$drill_tests")"
-  # The deep form of the stage "scenarios" follows all pages.
-  deep || soak -run 'Soak_Pages/(rolling-restart|rotate-the-certificates)' ./testenv/pages
+}
+
+stage_hosts() {
+  debian debootstrap iproute2
+  go -C deploy/release run ./pack -arch "$(go env GOHOSTARCH)" -out "$CI_TMP/packages"
+  export TIDAL_DEB=$CI_TMP/packages/tidal.deb
+  soak ./testenv/guides
+  # The test of the README follows the page of a restore.
+  soak -run "$(by_form 'Soak_Pages/(rolling-restart|rotate-the-certificates)' .)" ./testenv/pages
 }
 
 stage_containers() {
@@ -277,6 +284,7 @@ stage_scenarios() {
   for package in $packages; do
     case $package in
       ./testenv/sim | ./testenv/sweep | ./testenv/mutants | ./testenv/compat | ./testenv/operator | ./testenv/site | ./testenv/shapes | ./daemon/events/mysql) ;;
+      ./testenv/guides | ./testenv/pages) ;; # the stage "hosts"
       ./testenv/cluster | ./testenv/deploy) soak -skip Soak "$package" || failed=1 ;;
       *) soak "$package" || failed=1 ;;
     esac

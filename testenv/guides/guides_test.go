@@ -81,7 +81,7 @@ func TestGuides_DryRunFailsIfTheJoinWould(t *testing.T) {
 	}
 
 	// The members cannot resolve the new host, although it reaches them.
-	const onFirstHosts = "for m in db1 db2 db3; do ssh $m.example "
+	const onFirstHosts = "for m in db1 db2 db3; do ssh $m.example sudo "
 	o.run(onFirstHosts + "sed -i s/db4.example/hidden/ /etc/hosts; done")
 
 	o.follow(startPage, "Write the bundles")
@@ -102,7 +102,7 @@ func TestGuides_DryRunFailsIfTheJoinWould(t *testing.T) {
 	}
 
 	o.run(join + " --yes")
-	o.run("tidalctl members remove db4 --confirm=db4", "ssh db4.example systemctl stop tidald", "ssh db4.example rm -r /var/lib/tidal", "ssh db4.example tidalctl start")
+	o.run("tidalctl members remove db4 --confirm=db4", "ssh db4.example 'sudo systemctl stop tidald && sudo rm -r /var/lib/tidal && sudo tidalctl start'")
 	o.refused(join+" --dry-run", ctl.ExitRefused, "--rejoin")
 	o.refused(join+" --yes", ctl.ExitRefused, "--rejoin")
 	o.run(join+" --rejoin --dry-run", join+" --rejoin --yes")
@@ -128,7 +128,7 @@ func TestGuides_EmptyDisksCreateNoSecondCluster(t *testing.T) {
 	}
 
 	// All disks are lost. The first host is even a new machine, whose bundle is new enough to create a cluster.
-	o.run("for m in db1 db2 db3; do ssh $m.example systemctl crash tidald; done", "for m in db2 db3; do ssh $m.example rm -r /var/lib/tidal; done")
+	o.run("for m in db1 db2 db3; do ssh $m.example sudo systemctl stop tidald; done", "for m in db2 db3; do ssh $m.example sudo rm -r /var/lib/tidal; done")
 	o.Replace("db1.example")
 	o.follow(startPage, "Start the members")
 	o.until("tidalctl logs db1", "waits for a cluster that already exists")
@@ -141,5 +141,5 @@ func TestGuides_EmptyDisksCreateNoSecondCluster(t *testing.T) {
 	o.run("for m in db1 db2 db3; do ssh $m.example " + startOver + "; done")
 	o.waitHealthy()
 	o.refused("ssh db1.example "+startOver, ctl.ExitRefused, "has the data of a cluster")
-	o.run("! ssh db1.example ls /var/lib/tidal | grep new-cluster")
+	o.run("ssh db1.example sudo test ! -e /var/lib/tidal/new-cluster")
 }

@@ -9,7 +9,6 @@ import (
 	"time"
 
 	"github.com/tidaldb/tidal/ctl/client"
-	"github.com/tidaldb/tidal/testenv"
 	"github.com/tidaldb/tidal/testenv/cluster"
 	"github.com/tidaldb/tidal/testenv/hosts"
 )
@@ -18,19 +17,23 @@ const (
 	startPage   = "start-a-cluster.md"
 	membersPage = "members.md"
 	rotatePage  = "rotate.md"
+	systemdPage = "systemd.md"
 )
 
-// operator follows the guides on five hosts, db1.example to db5.example.
+// operator follows the guides.
 type operator struct {
 	*hosts.Lab
 	t    *testing.T
 	load *load
 }
 
-// enter is hosts.Enter. It returns nil in the process that only starts the test.
+// enter is hosts.Enter for db1.example to db5.example. It returns nil in the process that only starts the test.
 func enter(t *testing.T) *operator {
-	testenv.Long(t)
-	lab := hosts.Enter(t, "db1.example", "db2.example", "db3.example", "db4.example", "db5.example")
+	return operate(t, hosts.Enter(t, "db1.example", "db2.example", "db3.example", "db4.example", "db5.example"))
+}
+
+// operate returns the operator of a lab, or nil without one.
+func operate(t *testing.T, lab *hosts.Lab) *operator {
 	if lab == nil {
 		return nil
 	}
@@ -56,6 +59,14 @@ func (o *operator) refused(command string, code int, why string) {
 	exit, failed := errors.AsType[*exec.ExitError](err)
 	if !failed || exit.ExitCode() != code || !strings.Contains(out, why) {
 		o.t.Fatalf("%s: %v, want exit code %d and %q:\n%s", command, err, code, why, out)
+	}
+}
+
+// expect runs a command that must succeed, and must print want.
+func (o *operator) expect(command, want string) {
+	o.t.Helper()
+	if out := o.Run(command); !strings.Contains(out, want) {
+		o.t.Fatalf("%s does not print %q:\n%s", command, want, out)
 	}
 }
 

@@ -12,6 +12,7 @@ import (
 var prompt = regexp.MustCompile(`^(\w*)\$ (.*)`)
 
 // section returns the commands below a heading of a guide. An empty heading stands for the text before the first one.
+// The page is relative to docs/operate.
 func section(t *testing.T, page, heading string) []string {
 	t.Helper()
 	text, err := os.ReadFile("../../docs/operate/" + page)

@@ -60,7 +60,7 @@ func recoverALostMajority(o *operator) {
 func restoreABackup(o *operator) {
 	const clusterID = "tidalctl status -o 'template={{.cluster_id}}'"
 	kept, _ := o.writeMarker()
-	o.Run("tidalctl backup save backups/orders")
+	o.Run("ssh us-east.example sudo tidalctl backup save /backups/orders")
 	o.startFollower()
 	o.Run("tidalctl items delete " + kept + " --confirm=default")
 	before := o.Run(clusterID)

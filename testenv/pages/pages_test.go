@@ -59,8 +59,7 @@ func TestSoak_Pages(t *testing.T) {
 				return
 			}
 
-			// The store is the only thing that differs from the page, because the lab cannot create /backups.
-			o := &operator{Lab: lab, t: t, page: strings.ReplaceAll(string(text), "/backups/", lab.Path("backups")+"/")}
+			o := &operator{Lab: lab, t: t, page: string(text)}
 			o.startCluster()
 			follow(o)
 		})
@@ -86,6 +85,8 @@ func (o *operator) startCluster() {
 		echo 'drills: {enabled: true}' >> prod/tidal.yaml
 		tidalctl bundle write
 		for name in us-east us-west ap-south; do ssh $name.example sudo tidalctl start - < prod/$name.bundle; done
+
+		ssh us-east.example sudo install -d -o tidal -g tidal /backups/orders
 
 		mkdir app
 		cp prod/ca.pem app/

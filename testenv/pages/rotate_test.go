@@ -69,7 +69,7 @@ func (o *operator) refusalOf(credentials client.Credentials) string {
 func (o *operator) startFollower() {
 	o.Run(`
 		sed -n 's/^backup .* //p' prod/api.keys | ssh us-east.example sudo tee /etc/tidal/backup.key
-		printf '%s\n' BACKUP_STORE=$PWD/backups/orders TIDALCTL_ENDPOINTS=https://us-east.example:9500 TIDALCTL_CA_FILE=/etc/tidal/ca.pem |
+		printf '%s\n' BACKUP_STORE=/backups/orders TIDALCTL_ENDPOINTS=https://us-east.example:9500 TIDALCTL_CA_FILE=/etc/tidal/ca.pem |
 			ssh us-east.example sudo tee /etc/tidal/backup.env
 		ssh us-east.example sudo systemctl enable --now tidal-backup-follow`)
 	o.expectFollowing()
@@ -79,7 +79,7 @@ func (o *operator) startFollower() {
 func (o *operator) expectFollowing() {
 	o.t.Helper()
 	_, index := o.writeMarker()
-	o.until(fmt.Sprint("tidalctl backup restore backups/orders@index=", index))
+	o.until(fmt.Sprint("ssh us-east.example sudo tidalctl backup restore /backups/orders@index=", index))
 }
 
 // startForwarder forwards a change feed that only the key gateway may consume. No supervisor restarts it.
@@ -87,7 +87,7 @@ func (o *operator) startForwarder() {
 	o.Run(`
 		tidalctl feeds create search --kind item --consumer gateway
 		export TIDALCTL_ENDPOINTS=https://us-west.example:9500 TIDALCTL_CA_FILE=app/ca.pem TIDALCTL_TOKEN_FILE=app/gateway.key
-		tidalctl feeds forward search file://$PWD/forwarded > "$LAB/logs/forward.log" 2>&1 &`)
+		tidalctl feeds forward search file://$PWD/forwarded > forward.log 2>&1 &`)
 	o.expectForwarding()
 }
 

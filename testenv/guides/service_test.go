@@ -1,0 +1,102 @@
+package guides
+
+import (
+	"strings"
+	"testing"
+
+	"github.com/tidaldb/tidal/ctl"
+	"github.com/tidaldb/tidal/testenv/hosts"
+)
+
+// process returns the id of the process of a host's service.
+func (o *operator) process(host string) string {
+	o.t.Helper()
+	return strings.TrimSpace(o.Run("ssh " + host + " systemctl show --value --property MainPID tidald"))
+}
+
+func TestStart_TakesOverFromAMemberInTheForeground(t *testing.T) {
+	o := operate(t, hosts.EnterBare(t, "db1"))
+	if o == nil {
+		return
+	}
+	const start = "ssh db1 sudo tidalctl start - < prod/db1.bundle"
+
+	// Without the package, the member runs as root, and its files belong to root.
+	o.run("tidalctl init prod db1", "scp go/bin/* db1: && ssh db1 sudo install tidald tidalctl /usr/local/bin/")
+	o.run(start + " > foreground.log 2>&1 &")
+	o.waitHealthy()
+	o.run("tidalctl items set kept n=1 --replace --yes")
+	o.expect("cat foreground.log", "stays in the foreground")
+	o.expect("cat foreground.log", "install the package")
+
+	o.Install("db1")
+	o.run("ssh db1 sudo rm /usr/local/bin/tidald /usr/local/bin/tidalctl")
+	o.refused(start, ctl.ExitRefused, "is not tidald.service")
+
+	o.run("ssh db1 'sudo pkill --euid root tidald; while pgrep --euid root tidald; do sleep 0.1; done'", start)
+	o.waitHealthy()
+	o.run("tidalctl items show kept")
+
+	// What root does by hand afterwards does not lock the service out, even if nobody repeats the start.
+	o.run("ssh db1 sudo systemctl stop tidald", "ssh db1 sudo tidalctl start --foreground > foreground.log 2>&1 &")
+	o.waitHealthy()
+	o.run("tidalctl items set also-kept n=2 --replace --yes", "tidalctl backup save backup")
+	o.run("ssh db1 'sudo pkill --euid root tidald; while pgrep --euid root tidald; do sleep 0.1; done; sudo systemctl start tidald'")
+	o.waitHealthy()
+	o.run("tidalctl items show also-kept", "tidalctl backup save backup")
+}
+
+func TestStart_Converges(t *testing.T) {
+	o := operate(t, hosts.Enter(t, "db1.example", "db2.example", "db3.example"))
+	if o == nil {
+		return
+	}
+	const start = "ssh db1.example sudo tidalctl start"
+	o.follow(startPage, "Write the bundles")
+
+	// One host names its data directory in tidald.env, and another in the unit.
+	o.follow(systemdPage, "Use another data directory")
+	o.run(`ssh db2.example sudo mkdir /etc/systemd/system/tidald.service.d
+		printf '[Service]\nEnvironment="TIDAL_DATA_DIR=/srv/my data"\nReadWritePaths="/srv/my data"\n' |
+			ssh db2.example 'sudo tee /etc/systemd/system/tidald.service.d/override.conf && sudo systemctl daemon-reload'`)
+
+	// A member that waits for the others takes a setting that was added meanwhile.
+	o.run(start + " - < prod/db1.bundle")
+	o.run("echo TIDAL_LOG_FORMAT=json | ssh db1.example sudo tee -a /etc/tidal/tidald.env", start)
+	o.expect("ssh db1.example sudo journalctl --unit tidald --output cat", `"level":"INFO"`)
+
+	o.follow(startPage, "Start the members")
+	o.follow(startPage, "Connect")
+	o.run("ssh db1.example sudo test -d /mnt/large/tidal/groups/0", `ssh db2.example 'sudo test -d "/srv/my data/groups/0"'`)
+
+	// Nothing has changed, so nothing restarts.
+	before := o.process("db1.example")
+	o.run(start, start+" - < prod/db1.bundle")
+	if now := o.process("db1.example"); now != before {
+		t.Errorf("a repeated start has replaced process %s by %s", before, now)
+	}
+
+	// Root has copied the files about with a strict umask.
+	o.run("ssh db1.example 'sudo systemctl stop tidald && sudo chown -R root:root /etc/tidal /mnt/large/tidal && sudo chmod -R go= /etc/tidal'", start)
+	o.waitHealthy()
+
+	// Only the service can find out that it cannot start, and the command says why.
+	o.run("echo TIDAL_HTTP=:80 | ssh db1.example sudo tee -a /etc/tidal/tidald.env")
+	o.refused(start, ctl.ExitFailed, "not allowed to use this port")
+
+	// New settings need a restart, which must not stop the writes while another voter is down.
+	o.run("echo 'drills: {enabled: true}' >> prod/tidal.yaml", "tidalctl bundle write")
+	before = o.process("db2.example")
+	o.refused("ssh db2.example sudo tidalctl start --timeout 5s - < prod/db2.bundle", ctl.ExitRefused, "majority")
+	if now := o.process("db2.example"); now != before {
+		t.Errorf("a refused start has replaced process %s by %s", before, now)
+	}
+
+	o.run("ssh db1.example sudo sed -i /TIDAL_HTTP/d /etc/tidal/tidald.env")
+	o.follow(startPage, "Start the members")
+	o.waitHealthy()
+	o.run("tidalctl drill run leader-loss --dry-run")
+	if now := o.process("db2.example"); now == before {
+		t.Error("db2 still runs with its former settings")
+	}
+}

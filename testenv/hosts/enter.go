@@ -1,0 +1,140 @@
+package hosts
+
+import (
+	"context"
+	"flag"
+	"os"
+	"os/exec"
+	"path/filepath"
+	"regexp"
+	"strings"
+	"testing"
+	"time"
+
+	"github.com/tidaldb/tidal/daemon/beat"
+	"github.com/tidaldb/tidal/testenv"
+	"github.com/tidaldb/tidal/testenv/cluster"
+)
+
+// These variables are set only inside the namespaces.
+const (
+	envLab    = "LAB" // a directory that ends with the test
+	envTree   = "LAB_TREE"
+	envCgroup = "LAB_CGROUP"
+)
+
+// Inside reports whether this is the second run of a test, in the namespaces. What needs the real machine belongs in the first one.
+func Inside() bool { return os.Getenv(envLab) != "" }
+
+// Require skips the test with the reason if this machine cannot have a lab.
+func Require(t *testing.T) {
+	t.Helper()
+	if !testenv.Soak {
+		t.Skip("the hosts need -tags soak")
+	}
+	testenv.NeedsLinux(t, "namespaces")
+	if Inside() {
+		return
+	}
+	if os.Geteuid() != 0 {
+		t.Skip("the hosts need root")
+	}
+
+	dir, cgroup := labDir(t), newCgroup(t)
+	const needs = `ip link add lab type bridge; ip link add port type veth peer name eth0
+		mkdir lower upper work root; mount -t overlay -o lowerdir=lower,upperdir=upper,workdir=work overlay root`
+	outer := exec.CommandContext(t.Context(), "unshare", "--mount", "--net", "sh", "-ec", needs)
+	outer.Dir = dir
+	inner := exec.CommandContext(t.Context(), "mount", "--no-mtab", "-t", "proc", "proc", "/proc")
+	inner.SysProcAttr = isolation(openCgroup(t, cgroup))
+	for _, probe := range []*exec.Cmd{outer, inner} {
+		if out, err := probe.CombinedOutput(); err != nil {
+			t.Skipf("the hosts need unshare, ip, overlays and namespaces of all kinds: %v %s", err, out)
+		}
+	}
+	systemTree(t)
+}
+
+// runInside runs the test again in new namespaces. The hosts end with them, however the test ends.
+func runInside(t *testing.T) {
+	t.Helper()
+	only := "^" + strings.ReplaceAll(regexp.QuoteMeta(t.Name()), "/", "$/^") + "$"
+	timeout := flag.Lookup("test.timeout").Value.String()
+
+	// The shell stays as process 1, and reaps orphans.
+	inner := exec.CommandContext(t.Context(), "unshare", "--mount", "--net", "--pid", "--fork", "--kill-child", "--mount-proc",
+		"sh", "-c", `"$@"; exit $?`, "init", os.Args[0], "-test.v", "-test.run", only, "-test.timeout", timeout)
+	inner.Env = []string{
+		envLab + "=" + labDir(t),
+		envTree + "=" + systemTree(t),
+		envCgroup + "=" + newCgroup(t),
+		envPackage + "=" + debianPackage(t),
+		"PATH=" + os.Getenv("PATH"),
+		"TMPDIR=" + t.TempDir(),
+		"TIDAL_TEST_BUDGET=" + cluster.Budget().String(),
+	}
+
+	out, err := inner.CombinedOutput()
+	t.Logf("in the namespaces:\n%s", out)
+	if err != nil || !strings.Contains(string(out), "--- PASS: "+t.Name()) {
+		t.Fatalf("the test has not passed in the namespaces: %v", err)
+	}
+}
+
+// labDir is t.TempDir for a directory that the root of a host can enter.
+func labDir(t *testing.T) string {
+	t.Helper()
+	dir := t.TempDir()
+	must(t, os.Chmod(filepath.Dir(dir), 0o755))
+	return dir
+}
+
+// newCgroup returns a cgroup below that of this process, and removes it after the test.
+func newCgroup(t *testing.T) string {
+	t.Helper()
+	dir, err := ownCgroup()
+	if err == nil {
+		dir, err = os.MkdirTemp(dir, "tidal-hosts-")
+	}
+	if err != nil {
+		t.Skipf("the hosts need a cgroup of their own: %v", err)
+	}
+
+	t.Cleanup(func() {
+		ctx, cancel := context.WithTimeout(context.Background(), cluster.Budget())
+		defer cancel()
+
+		// The kernel needs a moment to end the processes of the hosts.
+		err := removeCgroup(dir)
+		for ; err != nil && ctx.Err() == nil; err = removeCgroup(dir) {
+			beat.Sleep(ctx, 50*time.Millisecond)
+		}
+		must(t, err)
+	})
+	return dir
+}
+
+func openCgroup(t *testing.T, dir string) *os.File {
+	t.Helper()
+	cgroup, err := os.Open(dir)
+	must(t, err)
+	t.Cleanup(func() { must(t, cgroup.Close()) })
+	return cgroup
+}
+
+// removeCgroup removes a cgroup and those below it. Their files cannot be removed, and need not be.
+func removeCgroup(dir string) error {
+	entries, err := os.ReadDir(dir)
+	if err != nil {
+		return err
+	}
+	for _, e := range entries {
+		if !e.IsDir() {
+			continue
+		}
+		if err := removeCgroup(filepath.Join(dir, e.Name())); err != nil {
+			return err
+		}
+	}
+	return os.Remove(dir)
+}

@@ -1,0 +1,138 @@
+package hosts
+
+import (
+	"context"
+	_ "embed"
+	"fmt"
+	"os"
+	"os/exec"
+	"path/filepath"
+	"strconv"
+	"strings"
+	"time"
+
+	"github.com/tidaldb/tidal/daemon/beat"
+	"github.com/tidaldb/tidal/testenv/cluster"
+)
+
+// firstID is the user and the group of this machine that are root on a host. So a host's root has no power over this machine.
+const firstID = 1_000_000_000
+
+//go:embed scripts/boot.sh
+var bootScript string
+
+// host is a machine of the lab.
+type host struct {
+	name   string
+	number int    // ends its address
+	root   string // its file system, seen from the test
+	init   *exec.Cmd
+}
+
+func (h *host) address() string { return fmt.Sprint("10.0.0.", h.number) }
+
+func (h *host) shortName() string {
+	short, _, _ := strings.Cut(h.name, ".")
+	return short
+}
+
+// newDisk gives a host the file system of a new machine.
+func (l *Lab) newDisk(h *host) {
+	l.t.Helper()
+	dir, err := os.MkdirTemp(l.dir, h.name)
+	must(l.t, err)
+	must(l.t, os.Chmod(dir, 0o755))
+	for _, name := range []string{"upper", "work", "root"} {
+		makeDirOfRoot(l, filepath.Join(dir, name))
+	}
+
+	h.root = filepath.Join(dir, "root")
+	layers := fmt.Sprintf("lowerdir=%s,upperdir=%s/upper,workdir=%[2]s/work", os.Getenv(envTree), dir)
+	run(l.t, "mount", "--no-mtab", "-t", "overlay", "-o", layers, "overlay", h.root)
+
+	// Debian's installer gives a host's own name an address of the loopback interface.
+	l.writeFile(h, "/etc/hostname", []byte(h.shortName()+"\n"))
+	l.writeFile(h, "/etc/hosts", []byte("127.0.1.1 "+h.shortName()+"\n"+l.names()))
+}
+
+// makeDirOfRoot makes a directory that belongs to the root of the hosts.
+func makeDirOfRoot(l *Lab, path string) {
+	l.t.Helper()
+	must(l.t, os.Mkdir(path, 0o755))
+	must(l.t, os.Chown(path, firstID, firstID))
+}
+
+// writeFile puts a file on a host, where it belongs to root and every user can read it.
+func (l *Lab) writeFile(h *host, path string, content []byte) {
+	l.t.Helper()
+	must(l.t, os.WriteFile(filepath.Join(h.root, path), content, 0o644))
+	must(l.t, os.Chown(filepath.Join(h.root, path), firstID, firstID))
+}
+
+// powerOn starts the systemd of a host, and connects the host to the network.
+func (l *Lab) powerOn(h *host) {
+	l.t.Helper()
+	cgroup, err := os.MkdirTemp(os.Getenv(envCgroup), h.name)
+	must(l.t, err)
+	for _, delegated := range []string{".", "cgroup.procs", "cgroup.subtree_control", "cgroup.threads"} {
+		must(l.t, os.Chown(filepath.Join(cgroup, delegated), firstID, firstID))
+	}
+	must(l.t, os.Chmod(cgroup, 0o755))
+
+	// The host outlasts the context of the test, so that its journal can be shown after a failure.
+	h.init = exec.CommandContext(context.WithoutCancel(l.t.Context()), "sh", "-c", bootScript, "boot", h.root, l.share())
+	h.init.Dir = "/"
+	h.init.Env = []string{"PATH=/usr/sbin:/usr/bin:/sbin:/bin"}
+	h.init.Stderr = os.Stderr
+	h.init.SysProcAttr = isolation(openCgroup(l.t, cgroup))
+	must(l.t, h.init.Start())
+
+	// The hardware address stays when the machine is replaced, because the others have cached it.
+	const connect = `
+		ip link add port$1 master lab up type veth peer name eth0 address 02:00:00:00:00:$3 netns $1
+		nsenter --target $1 --net sh -ec "ip address add $2/24 dev eth0; ip link set eth0 up; ip link set lo up"`
+	run(l.t, "sh", "-ec", connect, "connect", strconv.Itoa(h.init.Process.Pid), h.address(), fmt.Sprintf("%02x", h.number))
+}
+
+// awaitBoot returns when a host has started all its units.
+func (l *Lab) awaitBoot(h *host) {
+	l.t.Helper()
+	ctx, cancel := context.WithTimeout(l.t.Context(), cluster.Budget())
+	defer cancel()
+
+	// Until its first process has become systemd, a host still has the file system of this machine.
+	program := fmt.Sprintf("/proc/%d/comm", h.init.Process.Pid)
+	for state := ""; state != "running\n"; beat.Sleep(ctx, 50*time.Millisecond) {
+		if ctx.Err() != nil {
+			l.t.Fatalf("%s has not booted: %s", h.name, state)
+		}
+		if name, _ := os.ReadFile(program); string(name) == "systemd\n" { // A process that has ended has no name.
+			state, _ = h.try("root", "systemctl is-system-running --wait") // The state says more than the exit code.
+		}
+	}
+}
+
+// powerOff ends all processes of a host at once.
+func (l *Lab) powerOff(h *host) {
+	l.t.Helper()
+	must(l.t, h.init.Process.Kill())
+	_ = h.init.Wait() // It reports the signal.
+}
+
+// try runs a script on the console of a host up to its first failing command, and returns all its output.
+func (h *host) try(user, script string) (string, error) {
+	ctx, cancel := context.WithTimeout(context.Background(), 5*cluster.Budget())
+	defer cancel()
+
+	home, path := "/root", "/usr/sbin:/usr/bin"
+	if user != "root" {
+		home = "/home/" + user
+		path = home + "/go/bin:/usr/bin"
+	}
+	cmd := exec.CommandContext(ctx, "nsenter", "--target", strconv.Itoa(h.init.Process.Pid), "--all",
+		"/usr/bin/setpriv", "--reuid", user, "--regid", user, "--init-groups",
+		"/usr/bin/env", "--ignore-environment", "--chdir", home, "HOME="+home, "USER="+user, "PATH="+path, "bash", "-ec", script)
+	cmd.WaitDelay = time.Second
+	out, err := cmd.CombinedOutput()
+	return string(out), err
+}

@@ -1,0 +1,84 @@
+package hosts
+
+import (
+	"crypto/sha256"
+	_ "embed"
+	"fmt"
+	"os"
+	"os/exec"
+	"path/filepath"
+	"runtime"
+	"testing"
+)
+
+// Every host runs this release of Debian, which has systemd 252, with these packages.
+const (
+	suite    = "bookworm"
+	packages = "systemd,systemd-sysv,dbus,sudo,openssh-server,openssh-client,bash-completion,curl,procps"
+)
+
+// envPackage names a package for the hosts. Without it, each test builds one.
+const envPackage = "TIDAL_DEB"
+
+//go:embed scripts/prepare.sh
+var prepareScript string
+
+// systemTree returns the directory with the files of a new host. The first call on a machine downloads them, which takes minutes. They
+// stay in the user's cache, and nothing changes them.
+func systemTree(t *testing.T) string {
+	t.Helper()
+	cache, err := os.UserCacheDir()
+	must(t, err)
+	recipe := sha256.Sum256([]byte(packages + prepareScript))
+	tree := filepath.Join(cache, "tidal-ci", fmt.Sprintf("%s-%x", suite, recipe[:4]))
+	if _, err := os.Stat(tree); err == nil {
+		return tree
+	}
+	if _, err := exec.LookPath("debootstrap"); err != nil {
+		t.Skip("the hosts need debootstrap")
+	}
+
+	must(t, os.MkdirAll(filepath.Dir(tree), 0o700))
+	draft, err := os.MkdirTemp(filepath.Dir(tree), "draft-")
+	must(t, err)
+	defer func() { must(t, os.RemoveAll(draft)) }()
+	must(t, os.Chmod(draft, 0o755))
+
+	// The namespaces end with debootstrap, and so do its mounts and any process that a package has started.
+	run(t, "unshare", "--mount", "--pid", "--fork", "--kill-child", "debootstrap", "--variant=minbase", "--include="+packages, suite, draft)
+	run(t, "chroot", draft, "sh", "-c", prepareScript)
+	must(t, shiftOwners(draft))
+
+	if err := os.Rename(draft, tree); !os.IsExist(err) { // The tests of another package may have been faster.
+		must(t, err)
+	}
+	return tree
+}
+
+// debianPackage returns the path of Tidal's package.
+func debianPackage(t *testing.T) string {
+	t.Helper()
+	if given := os.Getenv(envPackage); given != "" {
+		return given
+	}
+
+	dir := t.TempDir()
+	run(t, "go", "-C", "../../deploy/release", "run", "./pack", "-arch", runtime.GOARCH, "-version", "0.0.0-test", "-out", dir)
+	return filepath.Join(dir, "tidal.deb")
+}
+
+// run runs a program of this machine, which must succeed.
+func run(t *testing.T, program string, args ...string) {
+	t.Helper()
+	cmd := exec.CommandContext(t.Context(), program, args...)
+	if out, err := cmd.CombinedOutput(); err != nil {
+		t.Fatalf("%s: %v\n%s", cmd, err, out)
+	}
+}
+
+func must(t *testing.T, err error) {
+	t.Helper()
+	if err != nil {
+		t.Fatal(err)
+	}
+}
