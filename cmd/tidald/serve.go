@@ -100,7 +100,10 @@ func serve(cmd *cobra.Command, flags config.Flags) error {
 	}
 
 	load := reloader(flags, c.File, os.Getenv)
-	d, err := daemon.New(daemon.Options{Config: c, Reload: load, Version: buildinfo.Read(version).Version, Logger: log, Logs: tail.after, LogDropped: stderr.Dropped})
+	d, err := daemon.New(daemon.Options{
+		Config: c, Reload: load, Version: buildinfo.Read(version).Version, Logger: log, Logs: tail.after, LogDropped: stderr.Dropped,
+		FS: dataFS(c.DataDir),
+	})
 	if err != nil {
 		return withCode(err)
 	}

@@ -11,10 +11,12 @@ import (
 	"runtime"
 	"strings"
 	"syscall"
+
+	"github.com/tidaldb/tidal/daemon/durable/owner"
 )
 
 // Dir is a store in a directory, which only its user and group can read. The contents of a file are on the disk when Put
-// returns, its name after Sync.
+// returns, its name after Sync. What root puts there belongs to the owner of its directory.
 type Dir struct{ Path string }
 
 // Open returns the store at place: a directory.
@@ -46,7 +48,7 @@ func (d Dir) file(name string) string { return filepath.Join(d.Path, filepath.Fr
 func (d Dir) Put(ctx context.Context, name string, r io.Reader, size int64) (err error) {
 	to := d.file(name)
 	dir := filepath.Dir(to)
-	if err := os.MkdirAll(dir, 0o750); err != nil {
+	if err := owner.MkdirAll(dir, 0o750); err != nil {
 		return err
 	}
 	f, err := os.CreateTemp(dir, ".new-*")
@@ -58,6 +60,9 @@ func (d Dir) Put(ctx context.Context, name string, r io.Reader, size int64) (err
 			err = errors.Join(err, os.Remove(f.Name()))
 		}
 	}()
+	if err := owner.Inherit(f); err != nil {
+		return errors.Join(err, f.Close())
+	}
 	n, err := copyAll(f, contextReader{ctx, r})
 	if err == nil && n != size {
 		err = fmt.Errorf("%d bytes came, not %d", n, size)

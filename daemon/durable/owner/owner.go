@@ -1,0 +1,135 @@
+// Package owner gives new files to the owner of their directory. Otherwise one command with sudo would leave files that a service, which
+// runs as a user of its own, can neither read nor replace.
+//
+// Root passes on the user and the group of the directory. Another user cannot give a file away, and passes on only the group, if that
+// may write in the directory. Nothing is passed on in a directory where everybody may write, such as /tmp.
+//
+// Callers: backup (a store in a directory), ctl/setup/bundle (the files of a member), and "tidalctl start" (its data).
+package owner
+
+import (
+	"errors"
+	"fmt"
+	"io/fs"
+	"os"
+	"path/filepath"
+)
+
+// unchanged is the id with which chown(2) leaves the user or the group as it is.
+const unchanged = -1
+
+// ids are the user and the group of a file.
+type ids struct{ user, group int }
+
+// heir returns the ids that a process of a user gives to its new files in a directory.
+func heir(user int, dir ids, mode fs.FileMode) ids {
+	everybodyWrites, groupWrites := mode&0o002 != 0, mode&0o020 != 0
+	switch {
+	case user == dir.user, everybodyWrites:
+		return ids{unchanged, unchanged}
+	case user == 0:
+		return dir
+	case groupWrites:
+		return ids{unchanged, dir.group}
+	}
+	return ids{unchanged, unchanged}
+}
+
+// Error reports that root cannot give a file to the owner of its directory, as on an NFS share with root_squash.
+type Error struct {
+	Dir  string
+	User int
+	Err  error
+}
+
+func (e *Error) Error() string {
+	return fmt.Sprintf("%s belongs to user %d, who could not use the files of root, and root cannot give them away (%v); run the command as that user: sudo -u '#%[2]d' …",
+		e.Dir, e.User, e.Err)
+}
+
+// Unwrap returns the error of the system.
+func (e *Error) Unwrap() error { return e.Err }
+
+// Inherit gives a new file or directory to the owner of the directory that it is in. Errors: *Error, and those of the file system.
+func Inherit(file *os.File) error {
+	dir := filepath.Dir(file.Name())
+	parent, err := os.Stat(dir)
+	if err != nil {
+		return err
+	}
+	ofParent, known := idsOf(parent)
+	want := heir(os.Geteuid(), ofParent, parent.Mode())
+	if !known || want == (ids{unchanged, unchanged}) {
+		return nil
+	}
+
+	err = file.Chown(want.user, want.group)
+	if err == nil || want.user == unchanged { // Only a member of a group can pass it on.
+		return nil
+	}
+
+	// A share may refuse every change of the owner, and give all files to one user itself.
+	info, statErr := file.Stat()
+	if statErr != nil {
+		return statErr
+	}
+	if has, _ := idsOf(info); has.user == want.user {
+		return nil
+	}
+	return &Error{Dir: dir, User: want.user, Err: errors.Unwrap(err)}
+}
+
+// MkdirAll is os.MkdirAll whose new directories Inherit. If their parent is another user's and its group may write, so may theirs.
+func MkdirAll(path string, mode fs.FileMode) error {
+	if info, err := os.Stat(path); err == nil && info.IsDir() {
+		return nil
+	}
+	if parent := filepath.Dir(path); parent != path {
+		if err := MkdirAll(parent, mode); err != nil {
+			return err
+		}
+	}
+
+	if err := os.Mkdir(path, mode); err != nil {
+		return os.MkdirAll(path, mode) // Another goroutine may have been faster.
+	}
+	if err := inheritDir(path); err != nil {
+		return errors.Join(err, os.Remove(path))
+	}
+	return nil
+}
+
+func inheritDir(path string) (err error) {
+	dir, err := openNew(path)
+	if err != nil {
+		return err
+	}
+	defer func() { err = errors.Join(err, dir.Close()) }()
+	if err := Inherit(dir); err != nil {
+		return err
+	}
+
+	parent, parentErr := os.Stat(filepath.Dir(path))
+	own, err := dir.Stat()
+	if err := errors.Join(parentErr, err); err != nil {
+		return err
+	}
+	ofParent, known := idsOf(parent)
+	passed := heir(os.Geteuid(), ofParent, parent.Mode())
+	if onlyGroup := passed.user == unchanged && passed.group != unchanged; known && onlyGroup && own.Mode()&0o040 != 0 {
+		_ = dir.Chmod(own.Mode() | 0o020) // A share that sets the modes itself may refuse this.
+	}
+	return nil
+}
+
+// GroupReads reports whether the mode of a file lets the members of a group read it, or enter it if it is a directory.
+func GroupReads(info fs.FileInfo, group int) bool {
+	right := fs.FileMode(0o004)
+	if info.IsDir() {
+		right = 0o001
+	}
+	if has, _ := idsOf(info); has.group == group {
+		right <<= 3
+	}
+	return info.Mode()&right != 0
+}

@@ -1,0 +1,23 @@
+//go:build !windows
+
+package owner
+
+import (
+	"io/fs"
+	"os"
+	"syscall"
+)
+
+// idsOf returns the user and the group of a file, or false if its file system has none.
+func idsOf(info fs.FileInfo) (ids, bool) {
+	s, ok := info.Sys().(*syscall.Stat_t)
+	if !ok {
+		return ids{}, false
+	}
+	return ids{int(s.Uid), int(s.Gid)}, true
+}
+
+// openNew opens what this process has just created. The owner of its directory could have put a link to any other file in its place.
+func openNew(path string) (*os.File, error) {
+	return os.OpenFile(path, os.O_RDONLY|syscall.O_NOFOLLOW, 0)
+}
