@@ -13,13 +13,21 @@ import (
 // envHeapLimit names the variable with which the Go runtime limits its memory.
 const envHeapLimit = "GOMEMLIMIT"
 
-// containerLimit returns the memory limit of the cgroup of this process in bytes; 0: there is none, or it cannot be read.
+// containerLimit returns the lowest limit of memory in the cgroup of this process and those above it, in bytes; 0: there is none, or
+// it cannot be read.
 func containerLimit() (int64, error) {
-	limit, err := memlimit.FromCgroup()
+	lowest := memoryHigh(os.DirFS("/"))
+	hard, err := memlimit.FromCgroup()
 	if errors.Is(err, memlimit.ErrNoLimit) || errors.Is(err, memlimit.ErrNoCgroup) || errors.Is(err, memlimit.ErrCgroupsNotSupported) {
-		return 0, nil
+		err = nil
+	} else if err == nil {
+		lowest = min(lowest, int64(min(hard, math.MaxInt64)))
 	}
-	return int64(min(limit, math.MaxInt64)), err
+
+	if lowest == math.MaxInt64 {
+		return 0, err
+	}
+	return lowest, err
 }
 
 // heapShare returns how much of a memory limit the Go runtime may take. The rest is for the program's code and for the kernel.

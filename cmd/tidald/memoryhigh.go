@@ -1,0 +1,46 @@
+package main
+
+import (
+	"io/fs"
+	"math"
+	"path"
+	"strconv"
+	"strings"
+)
+
+// memoryHigh returns the lowest memory.high of the cgroup of this process and those above it, in bytes; math.MaxInt64: there is none.
+// Above that limit, which is systemd's MemoryHigh=, the kernel stalls a process. Only cgroup v2 has it. root is the file system.
+func memoryHigh(root fs.FS) int64 {
+	// A file that cannot be read sets no limit. The search for memory.max reports it.
+	read := func(name string) string {
+		text, _ := fs.ReadFile(root, strings.TrimPrefix(name, "/"))
+		return string(text)
+	}
+
+	_, own, unified := strings.Cut("\n"+read("/proc/self/cgroup"), "\n0::")
+	own, _, _ = strings.Cut(own, "\n")
+
+	lowest := int64(math.MaxInt64)
+	for line := range strings.Lines(read("/proc/self/mountinfo")) {
+		// proc_pid_mountinfo(5): id, parent, device, the directory that is mounted, the mount point, …, "-", the type.
+		fields := strings.Fields(line)
+		if !unified || len(fields) < 5 || !strings.Contains(line, " - cgroup2 ") {
+			continue
+		}
+		below, visible := strings.CutPrefix(own+"/", strings.TrimSuffix(fields[3], "/")+"/")
+		if !visible {
+			continue
+		}
+
+		for dir := path.Clean("/" + below); ; dir = path.Dir(dir) {
+			text := strings.TrimSpace(read(path.Join(fields[4], dir, "memory.high")))
+			if high, err := strconv.ParseInt(text, 10, 64); err == nil && high > 0 {
+				lowest = min(lowest, high)
+			}
+			if dir == "/" {
+				break
+			}
+		}
+	}
+	return lowest
+}
