@@ -14,6 +14,9 @@ func (d *Daemon) reportUpkeep() *api.Upkeep {
 	for _, r := range d.reloader.Refused() {
 		u.RefusedFiles = append(u.RefusedFiles, api.RefusedFile{What: r.What, Detail: r.Err.Error()})
 	}
+	if err := d.member.SnapshotFailure(); err != nil {
+		u.SnapshotFailure = err.Error()
+	}
 	if d.tls != nil {
 		u.CertificateExpiresAt = new(d.tls.Expiry().UTC())
 	}

@@ -585,6 +585,26 @@ var symptoms = []Symptom{
 		}},
 	},
 	{
+		Name: "snapshot_fails", Severity: Ticket,
+		measure: failedSnapshots, from: upkeepOfMembers,
+		Title:   "A member cannot make a snapshot",
+		Means:   "Its last attempt has failed. Backups need snapshots, and so do members that join or have fallen behind. The check passes again after the member's next snapshot, or after its restart.",
+		holds:   "every member can make snapshots",
+		fails:   "{members} cannot make a snapshot",
+		Action:  "{members} cannot make snapshots, which backups need",
+		Lead:    "The steps:",
+		Command: "tidalctl explain snapshot_fails",
+		Steps: []string{
+			"to see the error: tidalctl doctor",
+			"if files belong to another user, on that host: sudo tidalctl start",
+			"to try again: tidalctl backup save STORE, or restart the member",
+		},
+		Alerts: []Alert{{
+			Expr:    `increase(tidal_snapshot_stage_failures_total[1h]) > 0`,
+			Summary: "{member} has failed to make a snapshot within the last hour.",
+		}},
+	},
+	{
 		Name: "restart_fails", Severity: Ticket,
 		measure: failingRestarts, from: setupOfMembers,
 		Title:   "A member would not survive a restart",

@@ -23,6 +23,17 @@ func refusedFiles(s Input) measured {
 	return found.measured()
 }
 
+// failedSnapshots counts the members whose last attempt to make a snapshot has failed.
+func failedSnapshots(s Input) measured {
+	var found tally
+	for _, r := range s.Regions {
+		if r.Upkeep.SnapshotFailure != "" {
+			found.add(r.Name, strings.ReplaceAll(r.Upkeep.SnapshotFailure, "\n", "; "))
+		}
+	}
+	return found.measured()
+}
+
 // diskTrends measures the time until the first disk reaches its reserve, if each continues to fill as it has.
 func diskTrends(s Input) measured {
 	const horizon = 10 * 365 * 24 // hours; a later time means nothing, and could overflow a time.Duration

@@ -8,6 +8,8 @@ type Upkeep struct {
 	// RefusedFiles are the files with keys or certificates that have changed and cannot be used. The member continues
 	// with their previous content until it restarts.
 	RefusedFiles []RefusedFile `json:"refused_files,omitempty"`
+	// SnapshotFailure is why the member could not make its last snapshot, of its state or of a copy of a shard; absent: it could.
+	SnapshotFailure string `json:"snapshot_failure,omitempty"`
 	// CertificateExpiresAt is the earliest expiry in the chain of the certificate in use; absent: the member does not use TLS.
 	CertificateExpiresAt *time.Time `json:"certificate_expires_at,omitempty"`
 	// DiskBytesPerHour is how fast the free space of the disk has shrunk in up to six hours; negative: it has grown.

@@ -41,3 +41,16 @@ func (b Backups) Staged(id snapshot.ID) (*snapshot.Lease, error) {
 
 // Replica returns the replica whose log the copies follow.
 func (b Backups) Replica() (Replica, error) { return b.Of.opts.Replica() }
+
+// SnapshotFailure returns the snapshot.Stager.Failure of the first copy that has one; nil: none has.
+func (m *Manager) SnapshotFailure() error {
+	for _, h := range m.all() {
+		if !h.alive() {
+			continue
+		}
+		if err := h.stager.Failure(); err != nil {
+			return err
+		}
+	}
+	return nil
+}

@@ -10,8 +10,6 @@ import (
 	"strconv"
 	"strings"
 
-	"github.com/cockroachdb/pebble/v2/vfs"
-
 	"github.com/tidaldb/tidal/daemon/durable"
 	"github.com/tidaldb/tidal/daemon/entity"
 	"github.com/tidaldb/tidal/daemon/state"
@@ -214,7 +212,7 @@ func (o *Options) linkAll(from, to string) error {
 	}
 	slices.Sort(names) // a simulation repeats its calls
 	for _, name := range names {
-		if err := vfs.LinkOrCopy(o.FS, o.FS.PathJoin(from, name), o.FS.PathJoin(to, name)); err != nil {
+		if err := durable.LinkOrCopy(o.FS, o.FS.PathJoin(from, name), o.FS.PathJoin(to, name)); err != nil {
 			return err
 		}
 	}

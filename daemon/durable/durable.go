@@ -15,6 +15,7 @@ import (
 	"fmt"
 	"io"
 	"os"
+	"syscall"
 
 	"github.com/cockroachdb/pebble/v2/vfs"
 )
@@ -108,6 +109,18 @@ func Rename(fs vfs.FS, from, to string) error {
 		return nil
 	}
 	return SyncDir(fs, outOf)
+}
+
+// LinkOrCopy gives the file at from a second name, or else copies it there. The caller must sync the directory.
+//
+// Unlike vfs.LinkOrCopy, it also copies after EPERM, with which Linux refuses a link to a file of another user, and any link on a
+// file system without them.
+func LinkOrCopy(fs vfs.FS, from, to string) error {
+	err := vfs.LinkOrCopy(fs, from, to)
+	if link, ok := errors.AsType[*os.LinkError](err); ok && errors.Is(link.Err, syscall.EPERM) {
+		return vfs.Copy(fs, from, to)
+	}
+	return err
 }
 
 // MkdirAll makes dir and whatever ancestors are missing, with perm, and returns when dir is durable.

@@ -102,6 +102,7 @@ type Stager struct {
 		sums      map[string]File // of the tables of the newest artifact, by name; read-only
 		current   *artifact       // offered to further consumers; nil: none
 		refused   time.Time       // when a consumer last had no room for an artifact; zero: never
+		failure   error           // of the last attempt to stage an artifact
 		pins      pins
 		followed  pin                  // see Follow
 		wanted    map[uint64]time.Time // when snapshots of change feeds last needed the log from an entry on
@@ -193,6 +194,7 @@ func (s *Stager) LendFitting(consumer ident.MemberID, least uint64, fit Fit) (*L
 
 	s.mu.Lock()
 	s.mu.staging, s.mu.pins.staging = false, pin{}
+	s.mu.failure = err
 	if err == nil && s.mu.closed {
 		err = ErrClosed
 	}
@@ -220,6 +222,13 @@ func (s *Stager) LendFitting(consumer ident.MemberID, least uint64, fit Fit) (*L
 	s.mu.Unlock()
 	s.remove(old)
 	return l, err
+}
+
+// Failure returns why the last artifact could not be staged; nil: it could, or none was asked for.
+func (s *Stager) Failure() error {
+	s.mu.Lock()
+	defer s.mu.Unlock()
+	return s.mu.failure
 }
 
 // LendErased is Lend for a backup, which must lack the users that were deleted up to index least. It erases them first, and can also

@@ -122,6 +122,9 @@ func TestStager_DiscardsWhatFailed(t *testing.T) {
 	if _, err := s.Lend(2, 0); err == nil {
 		t.Fatal("an artifact that cannot be read was staged")
 	}
+	if s.Failure() == nil {
+		t.Error("the stager does not report its failure")
+	}
 	broken.Off()
 	if got, pinned := artifacts(t, m), s.Announce(); len(got) != 0 || pinned != 0 {
 		t.Errorf("left behind: %q, and a pin at %d", got, pinned)
@@ -134,6 +137,9 @@ func TestStager_DiscardsWhatFailed(t *testing.T) {
 		t.Fatal(err)
 	}
 	l.Close(true)
+	if err := s.Failure(); err != nil {
+		t.Errorf("after a success, the stager reports %v", err)
+	}
 }
 
 // A table that has rotted, in whatever block, is not shipped.

@@ -2,8 +2,10 @@ package state_test
 
 import (
 	"errors"
+	"os"
 	"slices"
 	"strings"
+	"syscall"
 	"testing"
 
 	"github.com/cockroachdb/pebble/v2/vfs"
@@ -53,6 +55,23 @@ func TestCheckpoint_IsAStore(t *testing.T) {
 		t.Errorf("opened at %d, want 2", got)
 	}
 	if err := errors.Join(verify(v), v.Close(), c.Close()); err != nil {
+		t.Error(err)
+	}
+}
+
+// withoutLinks is a file system that refuses hard links as Linux does.
+type withoutLinks struct{ vfs.FS }
+
+func (withoutLinks) Link(from, to string) error {
+	return &os.LinkError{Op: "link", Old: from, New: to, Err: syscall.EPERM}
+}
+
+func TestCheckpoint_CopiesWhatItMayNotLink(t *testing.T) {
+	t.Parallel()
+	disk := withoutLinks{vfs.NewMem()}
+	s := mustCreate(t, disk)
+	err := errors.Join(commit(s, 2), durable.MkdirAll(disk, copies, 0o700), s.Checkpoint(copies+"/1", verify), s.Close())
+	if err != nil {
 		t.Error(err)
 	}
 }

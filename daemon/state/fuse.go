@@ -257,7 +257,7 @@ func (fs *fusedFS) OpenDir(name string) (vfs.File, error) {
 
 func (fs *fusedFS) Link(from, to string) error {
 	if fs.ofCopy(to) {
-		return fs.FS.Link(from, to)
+		return durable.LinkOrCopy(fs.FS, from, to)
 	}
 	return fs.fuse.change(func() error { return fs.FS.Link(from, to) })
 }

@@ -520,3 +520,16 @@ tests:
       - {series: 'tidal_peer_rtt_seconds{job="j", instance="1", peer="2"}', values: 2x20}
     alert_rule_test:
       - {eval_time: 15m, alertname: TidalClockSkew}
+
+  - name: a member fails to make a snapshot
+    interval: 1m
+    input_series:
+      - {series: 'tidal_snapshot_stage_failures_total{job="j", instance="a"}', values: 0x10 1x90}
+    alert_rule_test:
+      - {eval_time: 9m, alertname: TidalSnapshotFails}
+      - eval_time: 20m
+        alertname: TidalSnapshotFails
+        exp_alerts:
+          - exp_labels: {severity: ticket, job: j, instance: a}
+            exp_annotations: {summary: "a has failed to make a snapshot within the last hour.", command: tidalctl explain snapshot_fails}
+      - {eval_time: 90m, alertname: TidalSnapshotFails}

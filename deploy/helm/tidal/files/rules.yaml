@@ -329,6 +329,16 @@ groups:
             {{ label "member" (first .) }} (version {{ label "version" (first .) }}){{ else }}{{ $labels.instance }}{{ end }} cannot use its changed {{ $labels.what }}, and uses the previous one. Its log says why.
           command: tidalctl explain reload_failed
 
+      - alert: TidalSnapshotFails
+        expr: |
+          increase(tidal_snapshot_stage_failures_total[1h]) > 0
+        labels: {severity: ticket}
+        annotations:
+          summary: >-
+            {{ with printf "tidal_member_info{job=%q,instance=%q}" $labels.job $labels.instance | query -}}
+            {{ label "member" (first .) }} (version {{ label "version" (first .) }}){{ else }}{{ $labels.instance }}{{ end }} has failed to make a snapshot within the last hour.
+          command: tidalctl explain snapshot_fails
+
       - alert: TidalCertificateExpires   # members of earlier releases have only the second metric
         expr: |
           0 < (tidal_auth_chain_expiry_timestamp_seconds or tidal_auth_certificate_expiry_timestamp_seconds) < time() + 1209600
