@@ -79,6 +79,8 @@ func healthExplanations() []Explanation {
 			[]string{status, "start tidald on the members that are down", "if their data is lost: tidalctl recover plan --out plan.json"}},
 		{"member_empty", nil, "A voter responds with an empty disk", "It does not count until it has been replaced, which needs a leader.",
 			[]string{why, "without a majority: tidalctl recover plan --out plan.json"}},
+		{"former_disk", nil, "A member runs with a disk that has been replaced", "It once started without that disk, and joined anew. The member on the older disk was removed then, and can never take part again.",
+			[]string{"stop tidald on that host", "put the newer data directory back if it still exists, and otherwise move the data directory away", "start tidald again; with a bundle: sudo tidalctl start"}},
 		{"disk_hangs", nil, "A member responds, but its disk stores nothing", "It does not count until the disk works again.",
 			[]string{"repair the disk or its network storage", "if that takes long, stop the member: tidalctl members remove NAME"}},
 		{"link_down", nil, "Two voters have no working connection to each other", "Both respond, but neither can follow the other as the leader.",

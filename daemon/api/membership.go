@@ -98,6 +98,14 @@ type MemberRequest struct {
 	Region string `json:"region,omitempty"`
 	// HoldShards, only for demote, lets the non-voter hold copies of shards. Without it, its copies move to other members.
 	HoldShards bool `json:"hold_shards,omitempty"`
+	// ID, only for remove, chooses one of the two members that have a name during a replacement.
+	ID string `json:"id,omitempty"`
+}
+
+// RemovedMember is a member that a removal takes out.
+type RemovedMember struct {
+	ID   string `json:"id"`
+	Role string `json:"role"` // before the removal
 }
 
 // MemberChanged is the answer of the verbs of membership.
@@ -115,6 +123,8 @@ type MemberChanged struct {
 	// Settled: a majority of the voters has applied it and holds that durably.
 	Settled bool    `json:"settled"`
 	Checks  []Check `json:"checks"`
+	// Removed has each member that a removal takes out, or would in a dry run. It is absent if the leader runs an earlier version.
+	Removed []RemovedMember `json:"removed,omitempty"`
 }
 
 // Pending says why a learner is no voter yet, and when it may be.

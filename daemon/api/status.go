@@ -127,6 +127,7 @@ const (
 	ReasonQuarantined  = "member_quarantined"
 	ReasonUnreachable  = "member_unreachable"
 	ReasonEmpty        = "member_empty"
+	ReasonFormerDisk   = "former_disk"
 	ReasonPartitioned  = "member_partitioned"
 	ReasonLinkDown     = "link_down"
 	ReasonUnresolved   = "divergence_unresolved"

@@ -117,7 +117,7 @@ func (s *Seeker) storeSeeds() error {
 
 // waitForInvitation reports that this member has no seeds.
 func (s *Seeker) waitForInvitation() {
-	s.setWaiting([]membership.Waiting{{Name: s.opts.Name, Reason: "the address of a cluster to join: run tidalctl join --seed http://HOST:PORT, or start tidald with --seed"}})
+	s.setWaiting([]membership.Waiting{{Name: s.opts.Name, Reason: "the address of a cluster to join: run tidalctl join --seed URL, or start tidald with --seed"}})
 }
 
 // joins reports whether this member looks for a cluster that exists, and never makes one: no file

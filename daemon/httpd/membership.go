@@ -85,6 +85,12 @@ func (s *commands) memberVerb(verb string) handler {
 		if req.HoldShards && verb != ops.VerbDemote {
 			return api.BadField("hold_shards", "is only for demote, not for %s", verb)
 		}
+		if req.ID != "" && verb != ops.VerbRemove {
+			return api.BadField("id", "is only for remove, not for %s", verb)
+		}
+		if id, err := ident.ParseMemberID(req.ID); req.ID != "" && (err != nil || id == 0) {
+			return api.BadField("id", "is %s; expected the id of a member, as tidalctl members list shows it", quoted(req.ID))
+		}
 		if req.Region != "" { // a leader of an earlier release accepts only name
 			req.Region = ""
 			if r.body, err = json.Marshal(req); err != nil {

@@ -3,6 +3,7 @@ package membership
 import (
 	"fmt"
 	"net"
+	"slices"
 	"strconv"
 	"time"
 
@@ -175,6 +176,12 @@ func (v View) Join(c Candidate) (Record, Member, error) {
 	}
 	conf := v.without(&next, steps, lost...)
 	return Record{Roster: next, Conf: conf, Does: "join"}, learner, nil
+}
+
+// WouldReplace reports whether a candidate is no member yet, and has the name of one.
+func (r Roster) WouldReplace(c Candidate) bool {
+	named := r.AllNamed(c.Name)
+	return len(named) > 0 && !slices.ContainsFunc(named, func(m Member) bool { return m.Incarnation == c.Incarnation })
 }
 
 // mayJoin returns why a candidate may not become a member; nil: it may.

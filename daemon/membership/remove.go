@@ -3,6 +3,7 @@ package membership
 import (
 	"fmt"
 	"slices"
+	"strings"
 	"time"
 
 	"github.com/tidaldb/tidal/daemon/api"
@@ -56,6 +57,28 @@ func (e *UnsafeError) Problem() *api.Problem {
 // Removal returns every rule for the removal of members, in the order in which they are shown. Learners and non-voters
 // can always be removed safely.
 func (v View) Removal(ids ...ident.MemberID) []Check { return v.withoutVotes("removed", ids...) }
+
+// Unambiguous returns the rule for the removal of several members with one name: a voter and the learner that was to replace it. If the
+// voter has returned, the operator probably means only the learner. For a single member there is no rule.
+func (v View) Unambiguous(named []Member) []Check {
+	if len(named) < 2 {
+		return nil
+	}
+
+	one := Check{Code: GateOne, OK: true}
+	var described []string
+	for _, m := range named {
+		described = append(described, fmt.Sprintf("member %s (%s)", m.ID, m.Role))
+		if m.Role == RoleVoter && v.fitness(m.ID) > unreachable {
+			one.OK = false
+		}
+	}
+	one.Detail = named[0].Name + " stands for " + strings.Join(described, " and ")
+	if !one.OK {
+		one.Detail += ", and the voter responds; choose one with --id"
+	}
+	return []Check{one}
+}
 
 // withoutVotes returns the rules for a change after which members no longer vote. done says what happens to them.
 func (v View) withoutVotes(done string, ids ...ident.MemberID) []Check {

@@ -117,6 +117,7 @@ const (
 	GateNew       = "new_majority"
 	GateRest      = "rest_reachable" // the removal does not leave voters that are down
 	GateReplacing = "not_replaced"   // no other member has its name
+	GateOne       = "one_member"     // the name does not stand for a voter that responds and for another member
 	GateLost      = "lost"           // there was no contact for a while
 )
 

@@ -50,6 +50,19 @@ var errJoinWait = errors.New("the join timed out")
 func (o Membership) Join(ctx context.Context, c membership.Candidate) (api.Joined, error) {
 	ctx, cancel := context.WithTimeoutCause(ctx, o.opts.JoinWait, errJoinWait)
 	defer cancel()
+
+	// No operator has checked an automatic replacement. Its candidate may run on another host than the address that it gives.
+	if !c.DryRun && o.opts.Member.Roster().WouldReplace(c) {
+		trial := c
+		trial.DryRun = true
+		if _, err := o.admit(ctx, trial); err != nil {
+			return api.Joined{}, err
+		}
+	}
+	return o.admit(ctx, c)
+}
+
+func (o Membership) admit(ctx context.Context, c membership.Candidate) (api.Joined, error) {
 	a, err := o.opts.Changes.Join(ctx, c)
 	if err != nil {
 		if errors.Is(context.Cause(ctx), errJoinWait) {
@@ -119,11 +132,21 @@ func (o Membership) ChangeMember(ctx context.Context, verb string, req api.Membe
 	if m, ok := o.opts.Member.Roster().Named(req.Name); ok {
 		in.target = m.ID
 	}
+	if req.ID != "" {
+		in.request += " id=" + req.ID
+		in.target = chosenID(req)
+	}
 	return o.begin(ctx, in, func(ctx context.Context, op *operation) (any, error) {
 		ctx, cancel := context.WithTimeoutCause(ctx, time.Duration(req.TimeoutMS)*time.Millisecond, ErrTimeout)
 		defer cancel()
 		return o.changeMember(ctx, verb, op.id, req)
 	})
+}
+
+// chosenID returns the id in a request, which httpd has checked; 0: there is none.
+func chosenID(req api.MemberRequest) ident.MemberID {
+	id, _ := ident.ParseMemberID(req.ID)
+	return id
 }
 
 func (o Membership) changeMember(ctx context.Context, verb, id string, req api.MemberRequest) (any, error) {
@@ -139,7 +162,7 @@ func (o Membership) changeMember(ctx context.Context, verb, id string, req api.M
 		c, err = o.opts.Changes.Demote(ctx, req.Name, reconfig.DemoteOptions{DryRun: req.DryRun, Override: override, HoldShards: req.HoldShards})
 	case VerbRemove:
 		c, err = o.opts.Changes.Remove(ctx, req.Name, reconfig.RemoveOptions{
-			DryRun: req.DryRun, Override: override, LoseShards: slices.Contains(req.Override, reconfig.GateLastCopy),
+			DryRun: req.DryRun, Override: override, LoseShards: slices.Contains(req.Override, reconfig.GateLastCopy), ID: chosenID(req),
 		})
 	default:
 		c, err = o.opts.Changes.Replace(ctx, req.Name, reconfig.ReplaceOptions{DryRun: req.DryRun, Override: override})
@@ -150,6 +173,9 @@ func (o Membership) changeMember(ctx context.Context, verb, id string, req api.M
 	out := api.MemberChanged{
 		OK: true, DryRun: req.DryRun, Op: id, Verb: verb, Name: req.Name, ID: status.IDText(c.Member.ID), Role: o.roleOf(c.Member.ID),
 		Index: c.Index, Term: o.opts.Self.Position().Term, Settled: c.Settled, Checks: membership.Checks(c.Checks),
+	}
+	for _, m := range c.Removed {
+		out.Removed = append(out.Removed, api.RemovedMember{ID: m.ID.String(), Role: m.Role.String()})
 	}
 	if _, failed := membership.Failed(c.Checks, override); req.DryRun && failed {
 		out.OK = false
@@ -177,7 +203,7 @@ func (o Membership) overridden(ctx context.Context, verb string, req api.MemberR
 	case VerbReplace:
 		c, err = o.opts.Changes.Replace(ctx, req.Name, reconfig.ReplaceOptions{DryRun: true})
 	default:
-		c, err = o.opts.Changes.Remove(ctx, req.Name, reconfig.RemoveOptions{DryRun: true})
+		c, err = o.opts.Changes.Remove(ctx, req.Name, reconfig.RemoveOptions{DryRun: true, ID: chosenID(req)})
 	}
 	if err != nil || len(c.Checks) == 0 { // Without checks, the request is repeated and has had its effect.
 		return false, err

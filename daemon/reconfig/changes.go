@@ -4,6 +4,7 @@ import (
 	"cmp"
 	"context"
 	"errors"
+	"slices"
 	"time"
 
 	"go.etcd.io/raft/v3"
@@ -38,6 +39,8 @@ type Change struct {
 	Member  membership.Member  // the member that was changed; after a removal, as it was before
 	Checks  []membership.Check // the rules that were checked, in order
 	Settled bool               // a majority of the voters has it on disk; false for a dry run
+	// Removed are the members that a removal takes out, as they were before.
+	Removed []membership.Member
 	// KeptAfter is the index after which a reset shard keeps its writes; 0: it keeps all of them.
 	KeptAfter uint64
 }
@@ -48,6 +51,8 @@ type RemoveOptions struct {
 	Override bool // ignore the rules that may be overridden
 	// LoseShards lets Override include GateLastCopy. That check can begin to fail while a removal waits for copies to move.
 	LoseShards bool
+	// ID chooses one of the members that have the name; 0: all of them.
+	ID ident.MemberID
 	// Until is how long a removal waits for the member's copies of shards to move to other members. Remove sets it.
 	Until time.Time
 }
@@ -246,14 +251,22 @@ func (c *Coordinator) BeginRemove(name string, o RemoveOptions) (*Request, error
 	return c.ask(&Request{unseats: name, until: o.Until, decide: func(v membership.View, out *Change) (membership.Record, error) {
 		var ids []ident.MemberID
 		leads, leaving := false, false
-		for _, x := range v.Roster.AllNamed(name) {
+		out.Removed = slices.DeleteFunc(v.Roster.AllNamed(name), func(x membership.Member) bool { return o.ID != 0 && x.ID != o.ID })
+		for _, x := range out.Removed {
 			ids = append(ids, x.ID)
 			leads, leaving = leads || x.ID == v.Self, leaving || x.Role == membership.RoleLeaving
 			out.Member = x
 		}
-		if tombstone, gone := v.Roster.TombstoneOf(name); len(ids) == 0 && gone {
+		tombstone, gone := v.Roster.TombstoneOf(name)
+		if o.ID != 0 {
+			tombstone, gone = v.Roster.Tombstone(o.ID)
+		}
+		if len(ids) == 0 && gone && tombstone.Name == name {
 			out.Member = membership.Member{ID: tombstone.ID, Incarnation: tombstone.Incarnation, Name: tombstone.Name}
 			return membership.Record{}, nil
+		}
+		if len(ids) == 0 && o.ID != 0 {
+			return membership.Record{}, &membership.UnknownMemberError{Name: name + " with the id " + o.ID.String()}
 		}
 		if len(ids) == 0 {
 			return membership.Record{}, &membership.UnknownMemberError{Name: name}
@@ -262,7 +275,7 @@ func (c *Coordinator) BeginRemove(name string, o RemoveOptions) (*Request, error
 			v = c.confirmed(v) // The others are asked before the copies begin to move, and again once they have moved.
 		}
 		d := c.leader.shards.departure(v, ids)
-		out.Checks = c.leader.shards.checks(v.Removal(ids...), d)
+		out.Checks = c.leader.shards.checks(append(v.Unambiguous(out.Removed), v.Removal(ids...)...), d)
 		switch failed, bad := membership.Failed(out.Checks, o.Override); {
 		case o.DryRun:
 			return membership.Record{}, errDryRun

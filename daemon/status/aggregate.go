@@ -30,6 +30,8 @@ type Report struct {
 	Took   time.Duration
 	// Empty is set if the process at the member's address has its name, and another disk than the roster has.
 	Empty bool
+	// Former is set if that disk belongs to an earlier member of the name, which has been replaced.
+	Former bool
 }
 
 // Sound reports whether the replica of the member takes part and its data can be trusted.

@@ -10,6 +10,7 @@ import (
 	"time"
 
 	"github.com/tidaldb/tidal/daemon/api"
+	"github.com/tidaldb/tidal/daemon/ident"
 	"github.com/tidaldb/tidal/daemon/membership"
 	"github.com/tidaldb/tidal/daemon/proxy"
 	"github.com/tidaldb/tidal/daemon/reach"
@@ -140,6 +141,8 @@ func (c *Cluster) ask(ctx context.Context, path, cluster string, r *Report) {
 	case r.Member.ID != "" && local.ID != "" && local.ID != r.Member.ID:
 		r.Err = &api.RowError{Code: api.RowWrongMember, Detail: fmt.Sprintf("%s responds there as member %s", local.Name, local.ID)}
 		r.Empty = true
+		id, err := ident.ParseMemberID(local.ID)
+		r.Former = err == nil && c.self.opts.Member.Roster().Removed(id)
 	default:
 		r.Local = &local
 		if r.Member.ID == "" { // initialized while this member still waits: it knows its own id

@@ -78,6 +78,9 @@ func (v *view) health(q membership.Quorum, consistent bool, regions []api.Region
 		if r.Empty {
 			find(api.HealthDegraded, api.Reason{Code: api.ReasonEmpty, Member: r.Member.Name, Detail: "it runs without the data of member " + r.Member.ID})
 		}
+		if r.Former {
+			find(api.HealthDegraded, api.Reason{Code: api.ReasonFormerDisk, Member: r.Member.Name, Detail: "it runs with the disk of a member that was removed"})
+		}
 	}
 	for i := range v.rows {
 		if why, cut := v.partitioned(&v.rows[i]); cut && v.rows[i].Local != nil {

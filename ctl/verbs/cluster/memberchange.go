@@ -30,6 +30,7 @@ type memberVerb struct {
 	override bool     // it has --override
 	checks   []string // the values that the completion of --override offers
 	shards   bool     // it has --hold-shards
+	byID     bool     // it has --id
 	action   ctl.Action
 }
 
@@ -66,12 +67,16 @@ are gone can be removed in any order; their copies of shards are replaced afterw
 shard has no other copy, the command names it and needs --override=last_copy. The command
 returns when a majority of the remaining voters has applied the removal. The removed
 member stops serving as soon as it receives the notice, and its id is never used again. To
-join again, it needs an empty data directory and --rejoin.`,
+join again, it needs an empty data directory and --rejoin.
+
+During a replacement, a voter and a learner have the same name. The command then names and
+removes both, unless the voter responds. --id chooses one.`,
 			example: `  tidalctl members remove eu-west --dry-run
   tidalctl members remove eu-west --confirm=eu-west
-  tidalctl members remove eu-west --confirm=eu-west --override=rest_reachable`,
+  tidalctl members remove eu-west --confirm=eu-west --override=rest_reachable
+  tidalctl members remove eu-west --confirm=eu-west --id 7`,
 			impact: ctl.ImpactDestroy, notDone: "was not removed", effect: "%s leaves the cluster, and its data stays on its disk. This cannot be undone: it could only come back as a new member", fits: kit.AnyMember,
-			override: true, checks: []string{"rest_reachable", "last_copy"},
+			override: true, checks: []string{"rest_reachable", "last_copy"}, byID: true,
 		},
 		{
 			name: "replace", short: "Replace a member that has lost its data", action: ctl.Action{On: "member", Rank: 80, Title: "Replace {}", Args: "{}"},
@@ -113,6 +118,7 @@ func newMemberChangeCmd(f *kit.Factory, v memberVerb) *cobra.Command {
 	o := f.ChangeFlags(promoteTimeout)
 	var override []string
 	var holdShards bool
+	var id string
 	cmd := &cobra.Command{
 		Use: v.name + " NAME", Short: v.short,
 		Long: v.long + `
@@ -125,12 +131,15 @@ Exit 0: done. 6: a check failed, and nothing changed. 9: the outcome is unknown.
 		RunE: func(cmd *cobra.Command, args []string) error {
 			name := args[0]
 			return kit.Perform(cmd, o, name+" "+v.notDone, func(c *client.Client, operation string) kit.Change[api.MemberChanged] {
-				req := api.MemberRequest{Name: name, OperationID: operation, Override: override, DryRun: o.DryRun, HoldShards: holdShards, TimeoutMS: membersTimeout(f)}
+				req := api.MemberRequest{Name: name, OperationID: operation, Override: override, DryRun: o.DryRun, HoldShards: holdShards, ID: id, TimeoutMS: membersTimeout(f)}
 				plan := kit.Change[api.MemberChanged]{
 					Doubt:    "it is unknown whether " + name + " " + strings.Replace(v.notDone, "was not", "was", 1),
 					Question: "Continue?",
 					Summary: func(ctx context.Context, s *api.Status) (lines []string) {
-						if dry, _, err := c.ChangeMember(ctx, v.name, api.MemberRequest{Name: name, DryRun: true, HoldShards: holdShards, TimeoutMS: api.MinMemberTimeoutMS * 20}); err == nil {
+						if dry, _, err := c.ChangeMember(ctx, v.name, api.MemberRequest{Name: name, DryRun: true, HoldShards: holdShards, ID: id, TimeoutMS: api.MinMemberTimeoutMS * 20}); err == nil {
+							if len(dry.Removed) > 1 || len(dry.Removed) == 1 && id != "" {
+								lines = append(lines, "This removes "+removedText(dry.Removed)+".")
+							}
 							for _, check := range dry.Checks {
 								switch {
 								case !check.OK:
@@ -183,6 +192,10 @@ Exit 0: done. 6: a check failed, and nothing changed. 9: the outcome is unknown.
 	if v.impact == ctl.ImpactDestroy {
 		f.OfferMembers().Complete(cmd, "confirm")
 	}
+	if v.byID {
+		cmd.Flags().StringVar(&id, "id", "", "remove only the member with this `id`, if two have the name")
+		kit.FlagWords(cmd, "id")
+	}
 	if v.shards {
 		cmd.Flags().BoolVar(&holdShards, "hold-shards", false, usageHoldShards)
 	}
@@ -192,7 +205,7 @@ Exit 0: done. 6: a check failed, and nothing changed. 9: the outcome is unknown.
 // seenIn returns the role and the id of the member if the roster is as was asked for, and otherwise nothing.
 func (v memberVerb) seenIn(m api.Members, req api.MemberRequest) (role, id string) {
 	name := req.Name
-	i := slices.IndexFunc(m.Members, func(m api.Member) bool { return m.Name == name })
+	i := slices.IndexFunc(m.Members, func(m api.Member) bool { return m.Name == name && (req.ID == "" || m.ID == req.ID) })
 	switch {
 	case m.Leader == nil:
 	case v.name == "promote" && i >= 0 && m.Members[i].Role == api.RoleVoter:
@@ -201,12 +214,21 @@ func (v memberVerb) seenIn(m api.Members, req api.MemberRequest) (role, id strin
 		return api.RoleNonVoter, m.Members[i].ID
 	case v.name == "remove" && i < 0:
 		for _, t := range m.Tombstones {
-			if t.Name == name {
+			if t.Name == name && (req.ID == "" || t.ID == req.ID) {
 				role, id = api.RoleRemoved, t.ID
 			}
 		}
 	}
 	return role, id
+}
+
+// removedText names the members of a removal.
+func removedText(removed []api.RemovedMember) string {
+	var names []string
+	for _, m := range removed {
+		names = append(names, "member "+m.ID+" ("+viewmodel.RoleName(m.Role)+")")
+	}
+	return strings.Join(names, " and ")
 }
 
 // noSpareVoter ends the result of votersAfter if no voter can fail.
@@ -297,6 +319,9 @@ func memberChangeDocument(c api.MemberChanged, holdShards bool, source client.So
 			v.Notes = append(v.Notes, fmt.Sprintf("%s is %s already; nothing changed", c.Name, role))
 		default:
 			note := fmt.Sprintf("%s, member %s, is %s from index %s on", c.Name, words.Or(c.ID), role, words.Count(c.Index))
+			if len(c.Removed) > 1 {
+				note = fmt.Sprintf("%s, %s, are %s from index %s on", c.Name, removedText(c.Removed), role, words.Count(c.Index))
+			}
 			if !c.Settled {
 				note += "; a majority of the voters has not applied it yet"
 			}
