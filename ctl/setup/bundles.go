@@ -4,11 +4,11 @@ import (
 	"fmt"
 	"path/filepath"
 	"runtime"
-	"slices"
 	"strings"
 	"time"
 
 	"github.com/tidaldb/tidal/ctl/setup/bundle"
+	"github.com/tidaldb/tidal/daemon/api"
 	"github.com/tidaldb/tidal/daemon/auth"
 	"github.com/tidaldb/tidal/daemon/auth/keyfile"
 	"github.com/tidaldb/tidal/daemon/config"
@@ -69,8 +69,11 @@ func (d *Dir) Bundle(m bundle.Member) (*bundle.Bundle, error) {
 	}
 	b.Joins = !c.Declared
 
-	if i := slices.IndexFunc(d.Members, func(other bundle.Member) bool { return other != m }); i >= 0 {
-		b.Seed = d.Members[i].URL()
+	for _, other := range d.Members {
+		if other != m && len(b.Seeds) < api.MaxSeeds {
+			b.Seeds = append(b.Seeds, other.URL())
+			b.Seed = b.Seeds[0]
+		}
 	}
 	return b, nil
 }

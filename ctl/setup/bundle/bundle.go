@@ -59,6 +59,8 @@ type Manifest struct {
 	Joins bool `json:"joins,omitempty"`
 	// Seed is the endpoint of another member, which messages suggest for the join.
 	Seed string `json:"seed,omitempty"`
+	// Seeds are the endpoints of the other members, which a join uses unless it is given one. They begin with Seed.
+	Seeds []string `json:"seeds,omitempty"`
 	// CreateUntil ends the time in which the first start on a host lets the member create the cluster.
 	CreateUntil time.Time `json:"create_until"`
 	// Sums has the SHA-256 of each file. The host uses them to recognize the files that were edited there.

@@ -9,6 +9,8 @@ import (
 	"path/filepath"
 	"slices"
 	"strings"
+
+	"github.com/tidaldb/tidal/daemon/durable/owner"
 )
 
 // SystemDir is the directory of the packages, which tidald.service reads.
@@ -20,6 +22,8 @@ const (
 	ContextFile = "tidalctl.yaml"
 	// EnvFile has the variables that tell tidald which member it is.
 	EnvFile = "member.env"
+	// seedsFile has Manifest.Seeds, one in a line. Anybody may read it, because a shell completes the words after sudo as the operator.
+	seedsFile = "seeds"
 )
 
 // Locate returns the directory of the member on this machine: that of TIDAL_CONFIG, or SystemDir for root, or else one in the user's
@@ -73,7 +77,24 @@ func (m Manifest) Env() []string {
 	return env
 }
 
-// derived returns the contents of ContextFile and EnvFile.
+// InstalledSeeds returns the endpoints of the other members that the bundle in dir knows; nil: there is no such bundle.
+func InstalledSeeds(dir string) []string {
+	if text, err := os.ReadFile(filepath.Join(dir, seedsFile)); err == nil {
+		return strings.Fields(string(text))
+	}
+	m, _ := Installed(dir) // An earlier version may have unpacked the bundle.
+	return m.seeds()
+}
+
+// seeds returns Seeds, also for a bundle of an earlier version.
+func (m Manifest) seeds() []string {
+	if len(m.Seeds) > 0 {
+		return m.Seeds
+	}
+	return strings.Fields(m.Seed)
+}
+
+// derived returns the contents of the files that the host derives.
 func (m Manifest) derived() map[string][]byte {
 	const (
 		heading = "# tidalctl writes this file from the bundle. Do not edit it.\n"
@@ -81,6 +102,7 @@ func (m Manifest) derived() map[string][]byte {
 	)
 	return map[string][]byte{
 		ContextFile: fmt.Appendf(nil, heading+context, m.Cluster, m.Member.URL(), OperatorKey, Authorities),
+		seedsFile:   []byte(strings.Join(m.seeds(), "\n") + "\n"),
 		EnvFile:     []byte(heading + strings.Join(m.Env(), "\n") + "\n"),
 	}
 }
@@ -185,7 +207,10 @@ func makeDir(path string) error {
 	if _, err := os.Stat(path); !errors.Is(err, fs.ErrNotExist) {
 		return err
 	}
-	if err := os.MkdirAll(path, 0o755); err != nil {
+	if err := makeDir(filepath.Dir(path)); err != nil {
+		return err
+	}
+	if err := owner.MkdirAll(path, 0o755); err != nil {
 		return err
 	}
 	return os.Chmod(path, 0o755)
@@ -193,7 +218,7 @@ func makeDir(path string) error {
 
 func modeOf(name string, group int) fs.FileMode {
 	switch {
-	case name == Authorities:
+	case name == Authorities, name == seedsFile:
 		return 0o644
 	case group == NoGroup, name == OperatorKey, name == ContextFile:
 		return 0o600

@@ -10,6 +10,7 @@ import (
 
 	"github.com/tidaldb/tidal/daemon/api"
 	"github.com/tidaldb/tidal/daemon/auth/keyfile"
+	"github.com/tidaldb/tidal/daemon/durable/owner"
 )
 
 const (
@@ -45,14 +46,26 @@ func HasData(dataDir string) bool {
 	return len(groups) > 0
 }
 
+// MakeDataDir creates a data directory that only its owner can enter, below directories that anybody can.
+func MakeDataDir(dataDir string) error {
+	if err := makeDir(filepath.Dir(dataDir)); err != nil {
+		return err
+	}
+	return owner.MkdirAll(dataDir, 0o700)
+}
+
 // PermitNewCluster lets the member of dataDir create a cluster, until it belongs to one.
 func PermitNewCluster(dataDir string) error {
-	if err := os.MkdirAll(dataDir, 0o700); err != nil {
+	if err := MakeDataDir(dataDir); err != nil {
 		return err
 	}
 
 	// WriteFile would leave a temporary file after a crash, for which tidald would refuse the directory.
-	if err := os.WriteFile(filepath.Join(dataDir, api.NewClusterFile), nil, 0o600); err != nil {
+	permit, err := os.OpenFile(filepath.Join(dataDir, api.NewClusterFile), os.O_WRONLY|os.O_CREATE|os.O_EXCL, 0o600)
+	if err == nil {
+		err = errors.Join(owner.Inherit(permit), permit.Close())
+	}
+	if err != nil && !errors.Is(err, fs.ErrExist) {
 		return err
 	}
 	return syncDir(dataDir)

@@ -6,9 +6,11 @@ import (
 	"os"
 	"path/filepath"
 	"runtime"
+
+	"github.com/tidaldb/tidal/daemon/durable/owner"
 )
 
-// NoGroup makes WriteFile keep the group that a new file gets.
+// NoGroup makes WriteFile leave the file to the owner of its directory.
 const NoGroup = -1
 
 // WriteFile replaces or creates a file durably, and completely or not at all. The file never has a wider mode than the given one.
@@ -22,6 +24,8 @@ func WriteFile(path string, content []byte, mode fs.FileMode, group int) error {
 	_, err = temp.Write(content)
 	if err == nil && group != NoGroup {
 		err = temp.Chown(-1, group)
+	} else if err == nil {
+		err = owner.Inherit(temp)
 	}
 	if err := errors.Join(err, temp.Chmod(mode), temp.Sync(), temp.Close()); err != nil {
 		return err

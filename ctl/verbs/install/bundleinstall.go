@@ -17,6 +17,7 @@ import (
 	"github.com/tidaldb/tidal/ctl"
 	"github.com/tidaldb/tidal/ctl/output"
 	"github.com/tidaldb/tidal/ctl/setup/bundle"
+	"github.com/tidaldb/tidal/ctl/setup/systemd"
 	"github.com/tidaldb/tidal/ctl/verbs/kit"
 	"github.com/tidaldb/tidal/daemon/api"
 )
@@ -53,7 +54,7 @@ the command refuses, as it does for an older bundle or that of another member (e
 		Annotations:       ctl.ImpactChange.Annotation(),
 		Args:              cobra.ExactArgs(1),
 		ValidArgsFunction: kit.FirstArgument(kit.Files),
-		RunE: func(_ *cobra.Command, args []string) error {
+		RunE: func(cmd *cobra.Command, args []string) error {
 			const notInstalled = "the bundle was not installed"
 			in, err := o.plan(args[0])
 			if err != nil {
@@ -61,7 +62,7 @@ the command refuses, as it does for an older bundle or that of another member (e
 			}
 
 			first := !exists(filepath.Join(in.Dir, bundle.EnvFile))
-			if err := o.apply(in); err != nil {
+			if err := o.install(cmd.Context(), in); err != nil {
 				return err
 			}
 			if first {
@@ -78,6 +79,28 @@ the command refuses, as it does for an older bundle or that of another member (e
 		}
 		return []api.Check{kit.Effect("%s", effectOf(in))}, nil
 	})
+}
+
+// install unpacks a bundle for a member that may be running.
+func (o *hostOptions) install(ctx context.Context, in *bundle.Installation) error {
+	var service *systemd.Unit
+	if in.Dir == bundle.SystemDir && systemd.Runs() {
+		if unit, err := systemd.Show(ctx, serviceUnit); err == nil && unit.Loaded {
+			service = &unit
+		}
+	}
+
+	group := groupOf(in.Dir, service)
+	if err := o.apply(in, group); err != nil {
+		return err
+	}
+	if bundle.StartedWith(in.Dir) != "" && slices.Contains(in.Changed, bundle.Settings) {
+		o.f.Note("the settings have changed; a member that is running takes them when it restarts")
+	}
+	if err := o.mend(in.Dir, group); err != nil {
+		return kit.Halfway("the service cannot read all its files", err, "the files are new; the command can be repeated")
+	}
+	return nil
 }
 
 // hostDir returns the absolute path of the member's directory.
@@ -128,35 +151,54 @@ func (o *hostOptions) read(path string) (*bundle.Bundle, error) {
 	return bundle.Read(source)
 }
 
-// apply writes the files, for the service of the packages if they are in its directory.
-func (o *hostOptions) apply(in *bundle.Installation) error {
-	group := bundle.NoGroup
-	if _, gid, ok := serviceIDs(); ok && in.Dir == bundle.SystemDir {
-		group = gid
-	}
+// apply writes the files. group is as in bundle.Installation.Apply.
+func (o *hostOptions) apply(in *bundle.Installation, group int) error {
 	if err := in.Apply(group); err != nil {
 		return kit.Halfway("the bundle was not installed completely", err, "some files may be new; the command can be repeated")
 	}
 
-	if bundle.StartedWith(in.Dir) != "" && slices.Contains(in.Changed, bundle.Settings) {
-		o.f.Note("the settings have changed; a member that is running takes them when it restarts")
-	}
 	for _, name := range in.Kept {
 		o.f.Note(filepath.Join(in.Dir, name) + " was edited on this host, and stays as it is; --overwrite replaces it")
 	}
 	return nil
 }
 
-// serviceIDs returns the ids of serviceUser, if it exists and this process may give files to it.
-func serviceIDs() (uid, gid int, ok bool) {
-	u, err := user.Lookup(serviceUser)
-	if err != nil || os.Geteuid() != 0 {
-		return 0, 0, false
+// mend makes the files in dir readable for a group again.
+func (o *hostOptions) mend(dir string, group int) error {
+	mended, err := bundle.Mend(dir, group)
+	if len(mended) > 0 {
+		o.f.Note("the service could not read " + strings.Join(mended, ", ") + ", which it now can")
+	}
+	return err
+}
+
+// groupOf returns the group that reads the files in dir: that of the service if they are in its directory, or else bundle.NoGroup.
+// unit may be nil.
+func groupOf(dir string, unit *systemd.Unit) int {
+	if _, gid, ok := idsOf(unit); ok && dir == bundle.SystemDir {
+		return gid
+	}
+	return bundle.NoGroup
+}
+
+// idsOf returns the user and the group of a service, if they exist and this process may give files to them. Without a unit, they are
+// those of the package.
+func idsOf(unit *systemd.Unit) (uid, gid int, ok bool) {
+	name, group := serviceUser, ""
+	if unit != nil {
+		name, group = unit.User, unit.Group
 	}
 
-	uid, uidErr := strconv.Atoi(u.Uid)
-	gid, gidErr := strconv.Atoi(u.Gid)
-	return uid, gid, uidErr == nil && gidErr == nil
+	// A unit may have names or numbers.
+	if u, err := user.Lookup(name); err == nil {
+		name, group = u.Uid, cmp.Or(group, u.Gid)
+	}
+	if g, err := user.LookupGroup(group); err == nil {
+		group = g.Gid
+	}
+	uid, uidErr := strconv.Atoi(name)
+	gid, gidErr := strconv.Atoi(cmp.Or(group, name))
+	return uid, gid, uidErr == nil && gidErr == nil && os.Geteuid() == 0
 }
 
 // refusal gives a conflict the exit code of a refusal, and returns other errors as they are.

@@ -1,152 +1,227 @@
 package install
 
 import (
+	"cmp"
 	"context"
 	"errors"
 	"fmt"
 	"os"
-	"os/exec"
 	"path/filepath"
-	"strings"
-	"syscall"
+	"slices"
 	"time"
 
 	"github.com/tidaldb/tidal/ctl"
 	"github.com/tidaldb/tidal/ctl/client"
 	"github.com/tidaldb/tidal/ctl/setup/bundle"
+	"github.com/tidaldb/tidal/ctl/setup/systemd"
 	"github.com/tidaldb/tidal/ctl/verbs/kit"
-	"github.com/tidaldb/tidal/ctl/waits"
 	"github.com/tidaldb/tidal/daemon/api"
+	"github.com/tidaldb/tidal/daemon/durable/owner"
 	"github.com/tidaldb/tidal/tui/words"
 )
 
 const (
 	serviceUnit = "tidald.service"
-	// systemdRuns exists if systemd is the init of the machine, as sd_booted(3) has it.
-	systemdRuns = "/run/systemd/system"
+	showJournal = "sudo journalctl -u tidald -n 20"
 
 	respondsWithin = 30 * time.Second
 	pollEvery      = 100 * time.Millisecond
 )
 
+// The codes with which start refuses to run a service.
+const (
+	codeOtherService = "other_service"
+	codeOtherProcess = "other_process"
+	codeNeededVoter  = "needed_voter"
+)
+
 // chooseService decides whether systemd runs the member.
 func (o *startOptions) chooseService(ctx context.Context, l *launch) error {
-	chosenDir := o.Dir != "" || o.f.Env("TIDAL_CONFIG") != ""
+	chosenDir := o.Dir != "" || o.f.Env(envConfig) != ""
 	system := l.Dir == bundle.SystemDir
-	if o.Foreground || chosenDir && !system || !exists(systemdRuns) {
-		return nil
-	}
-	if systemctl(ctx, "cat", serviceUnit) != nil {
-		o.f.Note(serviceUnit + " is not installed, so the member runs in the foreground")
+	if o.Foreground || chosenDir && !system {
 		return nil
 	}
 
-	if os.Geteuid() != 0 && !exists(l.Dir) {
+	const stays = ", so the command stays in the foreground, and the member ends with it; "
+	if !systemd.Runs() {
+		o.f.Note("this machine has no systemd" + stays + "to keep it running, have your service manager run this command with --foreground")
+		return nil
+	}
+	unit, err := systemd.Show(ctx, serviceUnit)
+	if err != nil || !unit.Loaded {
+		o.f.Note(serviceUnit + " is not installed" + stays + "for a service, install the package or run install.sh of the archive, and repeat the command with sudo")
+		return nil
+	}
+
+	if os.Geteuid() != 0 && (system || !exists(l.Dir)) {
 		return kit.BadArgument("this machine has " + serviceUnit + "; run the command with sudo, or pass --foreground to run the member as this user")
 	}
-	l.systemd = system
-	return nil
-}
-
-func systemctl(ctx context.Context, args ...string) error {
-	end := waits.Begin(ctx, "systemctl "+strings.Join(args, " "))
-	defer end()
-	out, err := exec.CommandContext(ctx, "systemctl", args...).CombinedOutput()
-	if err != nil {
-		return fmt.Errorf("systemctl %s: %w: %s", strings.Join(args, " "), err, strings.TrimSpace(string(out)))
+	if !system {
+		return nil
 	}
+
+	if unit.Outdated {
+		o.f.Note("warning: the files of " + serviceUnit + " have changed, which takes effect only after: sudo systemctl daemon-reload")
+	}
+	if len(unit.Command) > 0 && filepath.Base(unit.Command[0]) == "tidald" {
+		l.tidald = unit.Command[0]
+	}
+	l.unit = &unit
 	return nil
 }
 
-// environ returns the environment of tidald. A service does not get that of this process.
-func (l *launch) environ() (all []string) {
-	for _, pair := range os.Environ() {
-		name, _, _ := strings.Cut(pair, "=")
-		if _, replaced := l.env[name]; !replaced && !l.systemd {
-			all = append(all, pair)
+// checkService decides whether the service has to restart, and refuses if it cannot run now.
+func (o *startOptions) checkService(ctx context.Context, l *launch) error {
+	s, running := o.runningMember(ctx, l)
+	if running { // systemd may have started the process since the unit was read.
+		unit, err := systemd.Show(ctx, serviceUnit)
+		if err != nil {
+			return err
+		}
+		l.unit = &unit
+	}
+	if running && !l.unit.Has(s.PID) {
+		return &ctl.RefusedError{
+			Code:   codeOtherProcess,
+			Detail: fmt.Sprintf("%s runs as process %d, which is not %s; stop that process, and repeat the command", s.Name, s.PID, serviceUnit),
 		}
 	}
-	for name, value := range l.env {
-		all = append(all, name+"="+value)
+	if l.unit.PID == 0 {
+		return nil
 	}
-	return all
+
+	started, known := l.unit.StartedAt()
+	if !known {
+		started = time.Now()
+	}
+	l.restartFor = l.changedSince(l.unit.PID, started)
+	if l.restartFor != "" && running {
+		return o.awaitSpareVoter(ctx, l)
+	}
+	return nil
 }
 
-// checkWithTidald returns the reasons for which tidald would not start. Under systemd, they would be only in the journal.
-func (l *launch) checkWithTidald(ctx context.Context) error {
-	check := exec.CommandContext(ctx, l.tidald, "config", "check", filepath.Join(l.Dir, bundle.Settings))
-	check.Env = l.environ()
-	out, err := check.CombinedOutput()
-	if _, ran := errors.AsType[*exec.ExitError](err); ran {
-		return &ctl.ConfigError{Where: "tidald config check", Err: errors.New(strings.TrimSpace(string(out)))}
+// awaitSpareVoter returns once the cluster can do without the member for a moment. Operators run the command on one host after the
+// other, so the voter before this one may still be catching up.
+func (o *startOptions) awaitSpareVoter(ctx context.Context, l *launch) error {
+	c, err := o.localClient(l)
+	if err != nil {
+		return err
+	}
+	p := o.f.Progress("waiting to restart " + l.Bundle.Member.Name)
+	defer p.End()
+	patience, cancel := o.f.Within(ctx, respondsWithin)
+	defer cancel()
+
+	for {
+		s, _, err := c.Status(ctx)
+		if err != nil || !needsVoter(&s, l.Bundle.Member.Name) { // A member that cannot report the status is no help to a majority.
+			return context.Cause(ctx)
+		}
+
+		up := fmt.Sprintf("%d of %d voters are up", s.Quorum.Up, s.Quorum.Voters)
+		p.Show(up)
+		if client.Sleep(patience, time.Second) != nil {
+			return cmp.Or[error](context.Cause(ctx), &ctl.RefusedError{
+				Code: codeNeededVoter, Retryable: true,
+				Detail: fmt.Sprintf("%s has changed, which takes a restart, but only %s, so the cluster would lose its majority", l.restartFor, up),
+				Try:    []string{"tidalctl status", "sudo systemctl stop tidald  # and repeat the command, if writes may stop"},
+			})
+		}
+	}
+}
+
+// needsVoter reports whether writes work now, and would stop without a member. With fewer than three voters, they stop at any restart.
+func needsVoter(s *api.Status, name string) bool {
+	votes := slices.ContainsFunc(s.Regions, func(r api.Region) bool { return r.Name == name && r.Role == api.RoleVoter && r.Quarantine == nil })
+	return votes && s.Leader != nil && s.Quorum.Voters >= 3 && s.Quorum.Up == s.Quorum.Needed
+}
+
+// startService makes the unit run with the files, now and at every boot.
+func (o *startOptions) startService(ctx context.Context, l *launch) error {
+	// A member with former settings must be gone before it could use a permission. A unit that waits for its next attempt starts at once
+	// after a stop.
+	if l.restartFor != "" {
+		o.f.Note(l.restartFor + " has changed since " + l.Bundle.Member.Name + " was started, so it restarts")
+	}
+	if l.restartFor != "" || l.unit.PID == 0 {
+		if err := systemd.Do(ctx, serviceUnit, "stop"); err != nil {
+			return l.halfway(err)
+		}
+	}
+	if err := errors.Join(l.permitNewCluster(), o.giveData(l)); err != nil {
+		return l.halfway(err)
+	}
+
+	began := time.Now()
+	if err := systemd.Do(ctx, serviceUnit, "enable", "--now"); err != nil {
+		return notRunning(ctx, began, err)
+	}
+	s, err := o.awaitService(ctx, l, began)
+	if err != nil {
+		return err
+	}
+	if s.Phase != api.PhaseServing {
+		defer o.adviseNext(l)
+	}
+	return o.f.Finish(hostDocument(l.Installation, s.Phase))
+}
+
+// giveData makes sure that the data directory exists, and belongs to the user of the service with all that is in it.
+// REQUIRES: tidald has accepted the directory, which therefore has no files of other programs.
+func (o *startOptions) giveData(l *launch) error {
+	uid, gid, ok := idsOf(l.unit)
+	if !ok {
+		return nil
+	}
+	if err := bundle.MakeDataDir(l.dataDir); err != nil {
+		return err
+	}
+
+	changed, err := owner.Give(l.dataDir, uid, gid)
+	if changed > 0 && l.hadData {
+		o.f.Note(fmt.Sprintf("%s in %s belonged to another user, and now to %s", words.Plural(changed, "file"), l.dataDir, l.unit.User))
 	}
 	return err
 }
 
-// startService starts the unit, now and at every boot, and waits until the member responds.
-func (o *startOptions) startService(ctx context.Context, l *launch) error {
-	if err := systemctl(ctx, "enable", "--now", serviceUnit); err != nil {
-		return kit.Halfway(notStarted, err, "its files are in "+l.Dir+"; the command can be repeated")
-	}
-
-	ctx, cancel := o.f.Within(ctx, respondsWithin)
+// awaitService returns the status of the member as soon as the process of the unit responds. No other process counts.
+func (o *startOptions) awaitService(ctx context.Context, l *launch, began time.Time) (api.LocalStatus, error) {
+	waiting, cancel := o.f.Within(ctx, respondsWithin)
 	defer cancel()
+	var silence error
 	for {
-		s, err := o.localStatus(ctx, l)
-		if err == nil {
-			if s.Phase != api.PhaseServing {
-				defer o.adviseNext(l)
-			}
-			return o.f.Finish(hostDocument(l.Installation, s.Phase))
+		s, err := o.localStatus(waiting, l)
+		if waiting.Err() == nil || silence == nil {
+			silence = err
 		}
-		if client.Sleep(ctx, pollEvery) != nil {
-			return ctl.Doubtful(serviceUnit+" was started, but the member does not respond", err, "journalctl -u tidald -n 20")
+
+		unit, showErr := systemd.Show(ctx, serviceUnit)
+		switch {
+		case showErr != nil:
+			return s, l.halfway(showErr)
+		case err == nil && unit.Has(s.PID):
+			return s, nil
+		case unit.Ended:
+			return s, notRunning(ctx, began, errors.New("its process has ended"))
+		case err == nil:
+			silence = fmt.Errorf("%s responds at its address as process %d, which is not the service", s.Name, s.PID)
+		}
+
+		if client.Sleep(waiting, pollEvery) != nil {
+			return s, ctl.Doubtful(serviceUnit+" was started, but the member does not respond", silence, showJournal)
 		}
 	}
 }
 
-// startInForeground replaces this process with tidald, which then gets its signals and sets its exit code.
-func (o *startOptions) startInForeground(ctx context.Context, l *launch) error {
-	if o.NewCluster { // A member that runs and waits needs only the permission.
-		if s, err := o.localStatus(ctx, l); err == nil {
-			return o.f.Finish(hostDocument(l.Installation, s.Phase))
-		}
+// notRunning is the error of a service that has failed since it began. Its own last words go before cause.
+func notRunning(ctx context.Context, began time.Time, cause error) error {
+	if said := systemd.LastWords(ctx, serviceUnit, began); said != "" {
+		cause = errors.New(said)
 	}
-
-	o.f.Note(fmt.Sprintf("%s runs in the foreground, with its files in %s and its data in %s", l.Bundle.Member.Name, l.Dir, l.dataDir))
-	o.adviseNext(l)
-	return ctl.Failed(notStarted, syscall.Exec(l.tidald, []string{l.tidald, "serve"}, l.environ()))
-}
-
-func (o *startOptions) localStatus(ctx context.Context, l *launch) (api.LocalStatus, error) {
-	c, err := o.f.AtHost(l.Dir).Client(client.EndpointTimeout)
-	if err != nil {
-		return api.LocalStatus{}, err
+	return &ctl.ActionError{
+		What: serviceUnit + " does not run", Err: cause, Effect: api.EffectApplied,
+		State: "its files are installed, and systemd keeps trying; the command can be repeated", Try: []string{showJournal},
 	}
-	s, _, err := c.LocalStatus(ctx)
-	return s, err
-}
-
-// adviseNext says what a member without data waits for.
-func (o *startOptions) adviseNext(l *launch) {
-	switch {
-	case l.hadData:
-	case l.Bundle.Joins:
-		o.f.Note("next, run on this host: " + l.commandPrefix(o.f) + "tidalctl join --seed " + l.Bundle.Seed)
-	case l.permit || exists(filepath.Join(l.dataDir, api.NewClusterFile)):
-		o.f.Note("the member waits for the others; a new cluster begins once all its members have started")
-	default:
-		o.f.Note("the disk is empty, so the member joins the others; if none of them has data, a new cluster needs this on each host: tidalctl start --new-cluster")
-	}
-}
-
-// commandPrefix returns the words with which another command finds this member.
-func (l *launch) commandPrefix(f *kit.Factory) string {
-	switch {
-	case l.Dir != f.HostDir():
-		return "TIDAL_CONFIG=" + words.Quote(filepath.Join(l.Dir, bundle.Settings)) + " "
-	case f.Env("SUDO_USER") != "":
-		return "sudo "
-	}
-	return ""
 }

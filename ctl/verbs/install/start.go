@@ -1,12 +1,10 @@
 package install
 
 import (
-	"cmp"
 	"context"
 	"errors"
 	"fmt"
 	"io/fs"
-	"os"
 	"path/filepath"
 	"time"
 
@@ -14,9 +12,11 @@ import (
 
 	"github.com/tidaldb/tidal/ctl"
 	"github.com/tidaldb/tidal/ctl/setup/bundle"
+	"github.com/tidaldb/tidal/ctl/setup/systemd"
 	"github.com/tidaldb/tidal/ctl/verbs/kit"
 	"github.com/tidaldb/tidal/ctl/verbs/kit/local"
 	"github.com/tidaldb/tidal/daemon/api"
+	"github.com/tidaldb/tidal/tui/words"
 )
 
 const (
@@ -38,13 +38,16 @@ type launch struct {
 	*bundle.Installation
 	unpack bool // false: the files in Dir stay as they are
 
-	systemd bool
+	unit    *systemd.Unit     // nil: the member runs in the foreground
 	tidald  string            // the path of the program
 	env     map[string]string // of tidald, beside that of this process
 	dataDir string
 	hadData bool
 	// permit is set if the member may create the cluster together with the others.
 	permit bool
+
+	restartFor string           // the file or the variable that has changed since the service was started; empty: none has
+	waiting    *api.LocalStatus // of a member that runs in the foreground, and needs only the permission; nil: there is none
 }
 
 // NewStartCmd makes "tidalctl start".
@@ -56,9 +59,11 @@ func NewStartCmd(f *kit.Factory) *cobra.Command {
 		Long: `Unpack a bundle of "tidalctl init" or "tidalctl bundle add", and start its member. BUNDLE may be
 "-" for stdin, and can be left out once it was unpacked. The command can be repeated.
 
-For root on a machine with the package, it enables and starts tidald.service, and returns
-when the member responds. Otherwise it becomes "tidald serve", and runs until it is stopped.
-More variables of tidald go into tidald.env in the member's directory.
+For root on a machine with the package, it enables and starts tidald.service, and exits with 0
+only when that runs with these files. It mends their owners and modes, and those of the data.
+If the settings or the variables have changed, it restarts the member, unless the cluster
+would lose its majority (exit 6). Without the service it becomes "tidald serve", and runs
+until it is stopped. More variables of tidald go into tidald.env in the member's directory.
 
 The members create the cluster only at the first start on each host, within a day of init.
 Later, a member with an empty disk joins the others or waits, so that the same bundle safely
@@ -87,10 +92,13 @@ func (o *startOptions) preview(ctx context.Context, args []string) ([]api.Check,
 	}
 
 	how := "in the foreground"
-	if l.systemd {
+	if l.unit != nil {
 		how = "as " + serviceUnit
 	}
 	effect := fmt.Sprintf("%s would start %s, with its data in %s", l.Bundle.Member.Name, how, l.dataDir)
+	if l.restartFor != "" {
+		effect += ", after a stop, because " + l.restartFor + " has changed"
+	}
 	if l.permit {
 		effect += ", and may create the cluster"
 	}
@@ -102,19 +110,30 @@ func (o *startOptions) run(ctx context.Context, args []string) error {
 	if err != nil {
 		return ctl.Failed(notStarted, err)
 	}
+
+	group := groupOf(l.Dir, l.unit)
 	if l.unpack {
-		if err := o.apply(l.Installation); err != nil {
+		if err := o.apply(l.Installation, group); err != nil {
 			return err
 		}
 	}
 
-	if err := l.prepare(ctx); err != nil {
-		return kit.Halfway(notStarted, err, "its files are in "+l.Dir+"; the command can be repeated")
+	if err := o.mend(l.Dir, group); err != nil {
+		return l.halfway(err)
 	}
-	if l.systemd {
+
+	if err := l.checkWithTidald(ctx); err != nil {
+		return l.halfway(err)
+	}
+	if l.unit != nil {
 		return o.startService(ctx, l)
 	}
-	return o.startInForeground(ctx, l)
+	return o.startInForeground(l)
+}
+
+// halfway is the error of a start that has unpacked its files.
+func (l *launch) halfway(err error) error {
+	return kit.Halfway(notStarted, err, "its files are in "+l.Dir+"; the command can be repeated")
 }
 
 // check plans the start, and changes nothing.
@@ -147,7 +166,10 @@ func (o *startOptions) check(ctx context.Context, args []string) (*launch, error
 
 	first := l.Bundle.MayCreate(bundle.StartedWith(l.Dir) != "", time.Now())
 	l.permit = !l.hadData && (first || o.NewCluster)
-	return l, nil
+	if l.unit != nil {
+		return l, o.checkService(ctx, l)
+	}
+	return l, o.checkForeground(ctx, l)
 }
 
 // files returns a launch with the bundle of the arguments, or with the one that is installed.
@@ -178,56 +200,37 @@ func (o *startOptions) files(args []string) (*launch, error) {
 	return &launch{Installation: &bundle.Installation{Dir: dir, Bundle: &bundle.Bundle{Manifest: manifest}}}, err
 }
 
-// chooseEnvironment sets the variables and the data directory of l. They are those that the service would have.
-func (o *startOptions) chooseEnvironment(l *launch) (err error) {
-	l.env, err = l.Bundle.Environment(l.Dir)
-	if err != nil {
-		return &ctl.ConfigError{Where: filepath.Join(l.Dir, bundle.OwnEnvFile), Err: err}
-	}
-
-	const variable = "TIDAL_DATA_DIR"
-	if l.systemd {
-		l.dataDir = cmp.Or(l.env[variable], systemDataDir)
-	} else {
-		l.dataDir = cmp.Or(o.DataDir, l.env[variable], o.f.Env(variable), bundle.StartedWith(l.Dir), o.defaultDataDir(l.Dir))
-	}
-	if l.systemd && o.DataDir != "" && filepath.Clean(o.DataDir) != l.dataDir {
-		return kit.BadArgument(fmt.Sprintf("%s keeps its data in %s; for another directory, set %s in %s, and add ReadWritePaths= with systemctl edit tidald",
-			serviceUnit, l.dataDir, variable, filepath.Join(l.Dir, bundle.OwnEnvFile)))
-	}
-
-	l.dataDir, err = filepath.Abs(l.dataDir)
-	l.env[variable] = l.dataDir
-	return err
-}
-
-func (o *startOptions) defaultDataDir(dir string) string {
-	inside := filepath.Join(dir, "data")
-	switch dir {
-	case bundle.SystemDir:
-		return systemDataDir
-	case bundle.UserDir(o.f.Env, "XDG_CONFIG_HOME", ".config"):
-		return cmp.Or(bundle.UserDir(o.f.Env, "XDG_STATE_HOME", ".local/state"), inside)
-	}
-	return inside
-}
-
-// prepare has tidald check the files, and then gives the member its permission, if any.
-func (l *launch) prepare(ctx context.Context) error {
-	if err := l.checkWithTidald(ctx); err != nil {
-		return err
-	}
-
+// permitNewCluster gives the member its permission, if it gets one, and records that this host has had its first start.
+func (l *launch) permitNewCluster() error {
 	if l.permit {
 		if err := bundle.PermitNewCluster(l.dataDir); err != nil {
 			return err
 		}
 	}
-	emptyDisk := !l.hadData && exists(l.dataDir)
-	if uid, gid, ok := serviceIDs(); ok && l.systemd && emptyDisk {
-		if err := os.Chown(l.dataDir, uid, gid); err != nil {
-			return err
-		}
-	}
 	return bundle.MarkStarted(l.Dir, l.dataDir)
+}
+
+// adviseNext says what a member without data waits for.
+func (o *startOptions) adviseNext(l *launch) {
+	switch {
+	case l.hadData:
+	case l.Bundle.Joins:
+		o.f.Note("next, run on this host: " + l.commandPrefix(o.f) + "tidalctl join --seed " + l.Bundle.Seed)
+	case l.permit || exists(filepath.Join(l.dataDir, api.NewClusterFile)):
+		o.f.Note("the member waits for the others; a new cluster begins once all its members have started")
+	default:
+		o.f.Note("the disk is empty, so the member joins the others; if none of them has data, a new cluster needs this on each host: " +
+			l.commandPrefix(o.f) + "tidalctl start --new-cluster")
+	}
+}
+
+// commandPrefix returns the words with which another command finds this member.
+func (l *launch) commandPrefix(f *kit.Factory) string {
+	switch {
+	case l.Dir != f.HostDir():
+		return "TIDAL_CONFIG=" + words.Quote(filepath.Join(l.Dir, bundle.Settings)) + " "
+	case f.Env("SUDO_USER") != "":
+		return "sudo "
+	}
+	return ""
 }

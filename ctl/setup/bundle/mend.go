@@ -1,0 +1,42 @@
+package bundle
+
+import (
+	"errors"
+	"io/fs"
+	"os"
+	"path/filepath"
+
+	"github.com/tidaldb/tidal/daemon/durable/owner"
+)
+
+// Mend lets a group read the files in dir that tidald needs, and returns the paths that it has changed. A file that the group can
+// read keeps its mode, and so does one behind a link. With NoGroup, Mend does nothing.
+func Mend(dir string, group int) (mended []string, err error) {
+	if group == NoGroup {
+		return nil, nil
+	}
+
+	for _, name := range []string{".", Authorities, Certificate, PeerKeys, APIKeys, Settings, EnvFile, OwnEnvFile} {
+		path := filepath.Join(dir, name)
+		info, err := os.Lstat(path)
+		if errors.Is(err, fs.ErrNotExist) {
+			continue
+		}
+		if err != nil {
+			return mended, err
+		}
+		if info.Mode()&fs.ModeSymlink != 0 || owner.GroupReads(info, group) {
+			continue
+		}
+
+		mode := modeOf(name, group)
+		if info.IsDir() {
+			mode = 0o755
+		}
+		if err := errors.Join(os.Chown(path, -1, group), os.Chmod(path, mode)); err != nil {
+			return mended, err
+		}
+		mended = append(mended, path)
+	}
+	return mended, nil
+}

@@ -1,0 +1,14 @@
+package systemd
+
+import (
+	"time"
+
+	"golang.org/x/sys/unix"
+)
+
+// monotonicNow reads the clock of systemd's monotonic timestamps.
+func monotonicNow() (time.Duration, bool) {
+	var now unix.Timespec
+	err := unix.ClockGettime(unix.CLOCK_MONOTONIC, &now)
+	return time.Duration(now.Nano()), err == nil
+}

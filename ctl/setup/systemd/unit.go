@@ -1,0 +1,153 @@
+// Package systemd asks systemd how it runs a unit, and has it start and stop that. It goes by what systemd reports, because drop-ins
+// can change anything that the file of a unit says.
+//
+// Callers: "tidalctl start".
+package systemd
+
+import (
+	"context"
+	"errors"
+	"fmt"
+	"os"
+	"os/exec"
+	"regexp"
+	"strconv"
+	"strings"
+	"time"
+
+	"github.com/tidaldb/tidal/ctl/waits"
+)
+
+// Runs reports whether systemd is the init of this machine, as sd_booted(3) does.
+func Runs() bool {
+	_, err := os.Stat("/run/systemd/system")
+	return err == nil
+}
+
+// Unit is a service at one moment.
+type Unit struct {
+	Name string
+	// Loaded is false if the unit is not installed.
+	Loaded bool
+	// Outdated is set if its files have changed since systemd has read them.
+	Outdated    bool
+	User, Group string
+
+	// Environment has the variables of Environment=. Those of the files take their place, and a later file has the last word.
+	Environment      map[string]string
+	EnvironmentFiles []string
+	// Command is that of ExecStart=, split at spaces: systemd does not report its quotes.
+	Command []string
+
+	PID int // of its main process; 0: there is none
+	// Ended is set if it has no process although it was started, whether or not systemd will try again.
+	Ended bool
+	// started is when the main process began, on the monotonic clock; 0: unknown.
+	started time.Duration
+}
+
+const properties = "LoadState,NeedDaemonReload,User,Group,Environment,EnvironmentFiles,ExecStart,MainPID,SubState,ExecMainStartTimestampMonotonic"
+
+// Show returns a unit as it is now.
+func Show(ctx context.Context, name string) (Unit, error) {
+	text, err := systemctl(ctx, "show", "--property="+properties, name)
+	if err != nil {
+		return Unit{Name: name}, err
+	}
+	return parse(name, text), nil
+}
+
+// parse reads the output of systemctl show. A property that is missing keeps its zero value.
+func parse(name, text string) Unit {
+	u := Unit{Name: name, Environment: map[string]string{}}
+	for line := range strings.Lines(text) {
+		property, value, _ := strings.Cut(strings.TrimSuffix(line, "\n"), "=")
+		switch property {
+		case "LoadState":
+			u.Loaded = value != "not-found" // For a unit that is masked or invalid, the start has the better message.
+		case "NeedDaemonReload":
+			u.Outdated = value == "yes"
+		case "User":
+			u.User = value
+		case "Group":
+			u.Group = value
+		case "Environment":
+			for _, assignment := range unquotedWords(value) {
+				variable, content, _ := strings.Cut(assignment, "=")
+				u.Environment[variable] = content
+			}
+		case "EnvironmentFiles":
+			if path, _, _ := strings.Cut(value, " (ignore_errors="); path != "" {
+				u.EnvironmentFiles = append(u.EnvironmentFiles, path)
+			}
+		case "ExecStart":
+			_, command, _ := strings.Cut(value, "argv[]=")
+			command, _, _ = strings.Cut(command, " ; ignore_errors=")
+			u.Command = strings.Fields(command)
+		case "MainPID":
+			u.PID, _ = strconv.Atoi(value) // Anything but a number means that there is no process.
+		case "SubState":
+			u.Ended = value == "failed" || value == "dead" || strings.HasPrefix(value, "auto-restart")
+		case "ExecMainStartTimestampMonotonic":
+			micros, _ := strconv.ParseInt(value, 10, 64) // Anything but a number means that it is unknown.
+			u.started = time.Duration(micros) * time.Microsecond
+		}
+	}
+	return u
+}
+
+var (
+	word   = regexp.MustCompile(`"(?:[^"\\]|\\.)*"|\S+`)
+	escape = regexp.MustCompile("\\\\([0-7]{3}|.)")
+)
+
+// unquotedWords splits a list in which systemctl has quoted the words with special characters.
+func unquotedWords(list string) []string {
+	words := word.FindAllString(list, -1)
+	for i, w := range words {
+		if len(w) < len(`""`) || w[0] != '"' || w[len(w)-1] != '"' {
+			continue
+		}
+		words[i] = escape.ReplaceAllStringFunc(w[1:len(w)-1], func(sequence string) string {
+			if text, err := strconv.Unquote(`"` + sequence + `"`); err == nil {
+				return text
+			}
+			return sequence[1:] // $ and ` are escaped too.
+		})
+	}
+	return words
+}
+
+// StartedAt returns when the main process began, or false if that is unknown.
+func (u Unit) StartedAt() (time.Time, bool) {
+	now, ok := monotonicNow()
+	return time.Now().Add(u.started - now), ok && u.started > 0
+}
+
+// Do runs a verb of systemctl, such as "stop", for a unit.
+func Do(ctx context.Context, name string, verb ...string) error {
+	_, err := systemctl(ctx, append(verb, name)...)
+	return err
+}
+
+func systemctl(ctx context.Context, args ...string) (string, error) {
+	end := waits.Begin(ctx, "systemctl "+strings.Join(args, " "))
+	defer end()
+	out, err := exec.CommandContext(ctx, "systemctl", args...).Output()
+	if exit, ran := errors.AsType[*exec.ExitError](err); ran {
+		err = fmt.Errorf("%w: %s", err, strings.TrimSpace(string(exit.Stderr)))
+	}
+	if err != nil {
+		return "", fmt.Errorf("systemctl %s: %w", strings.Join(args, " "), err)
+	}
+	return string(out), nil
+}
+
+// LastWords returns the last lines that the processes of a unit have written since a moment; empty: the journal has none.
+func LastWords(ctx context.Context, name string, since time.Time) string {
+	// The journal may still be reading the output of a process that has just ended. Without either call, the caller has less to show.
+	_ = exec.CommandContext(ctx, "journalctl", "--sync").Run()
+	out, _ := exec.CommandContext(ctx, "journalctl", "--quiet", "--output=cat", "--lines=3",
+		fmt.Sprintf("--since=@%d.%06d", since.Unix(), since.Nanosecond()/1000), "_SYSTEMD_UNIT="+name).Output()
+	return strings.TrimSpace(string(out))
+}

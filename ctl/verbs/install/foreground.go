@@ -1,0 +1,44 @@
+package install
+
+import (
+	"context"
+	"fmt"
+	"syscall"
+
+	"github.com/tidaldb/tidal/ctl"
+)
+
+// checkForeground finds a member that runs and waits for the permission of --new-cluster. It refuses one with outdated settings, which
+// could begin an empty cluster in the place of a restore.
+func (o *startOptions) checkForeground(ctx context.Context, l *launch) error {
+	if !o.NewCluster {
+		return nil
+	}
+	s, running := o.runningMember(ctx, l)
+	if !running {
+		return nil
+	}
+
+	if changed := l.changedSince(s.PID, s.StartedAt); changed != "" {
+		return &ctl.RefusedError{
+			Code:   codeOtherProcess,
+			Detail: fmt.Sprintf("%s runs as process %d, and %s has changed since it was started; stop it, and repeat the command", s.Name, s.PID, changed),
+		}
+	}
+	l.waiting = &s
+	return nil
+}
+
+// startInForeground replaces this process with tidald, which then gets its signals and sets its exit code.
+func (o *startOptions) startInForeground(l *launch) error {
+	if err := l.permitNewCluster(); err != nil {
+		return l.halfway(err)
+	}
+	if l.waiting != nil { // It needs only the permission.
+		return o.f.Finish(hostDocument(l.Installation, l.waiting.Phase))
+	}
+
+	o.f.Note(fmt.Sprintf("%s runs in the foreground, with its files in %s and its data in %s", l.Bundle.Member.Name, l.Dir, l.dataDir))
+	o.adviseNext(l)
+	return ctl.Failed(notStarted, syscall.Exec(l.tidald, []string{l.tidald, "serve"}, l.environ()))
+}
