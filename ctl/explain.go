@@ -95,22 +95,7 @@ func Explain(err error, impact Impact) Fault {
 		}
 		why(e.Error())
 	} else if e, ok := errors.AsType[*client.UnreachableError](err); ok {
-		f.Exit, f.Code, f.Retryable = ExitUnreachable, "no_endpoint", client.Retryable(e)
-		f.Details = map[string]any{"endpoints": e.Tried}
-		f.Try = []string{"tidalctl --endpoint http://HOST:9501 status"}
-		if e.At(defaultEndpoints()) { // none was named
-			f.Try = append(f.Try, "tidald dev  # starts a cluster on this machine, to try it out")
-		}
-		lines := []string{"no endpoint responded:"}
-		if e.Member != "" {
-			lines[0] = "tidalctl cannot reach " + e.Member + ", directly or through another member:"
-			f.Details = map[string]any{"endpoints": e.Tried, "member": e.Member}
-			f.Try = []string{"tidalctl status", "tidalctl --endpoint http://HOST:9501 status  # with an address at which " + e.Member + " responds"}
-		}
-		for _, a := range e.Tried {
-			lines = append(lines, a.String())
-		}
-		why(lines...)
+		why(explainUnreachable(&f, e)...)
 	} else if e, ok := errors.AsType[*client.ProblemError](err); ok {
 		explainProblem(&f, e)
 	} else if errors.Is(err, context.DeadlineExceeded) {

@@ -196,9 +196,11 @@ func restoreBackup() Runbook {
 			"run `tidalctl bundle write`, and install the bundles. Remove the setting `cluster_id` if you have it, and give it the new id afterwards. " +
 			"In a cluster without bundles, `systemctl start tidald` takes the place of `tidalctl start --new-cluster`.",
 		Plan: func(s api.Status, a Args) ([]Step, error) {
+			// Only the user of the service and root can read a store in a directory.
+			onStore := func(verb string) string { return onHosts(s.Regions[:1], "sudo tidalctl backup "+verb) }
 			steps := []Step{
-				{Name: "see which backups and moments can be restored", Command: "tidalctl backup list " + store, Within: time.Minute},
-				{Name: "read every file of the backups", Command: "tidalctl backup verify " + store, Within: joinWithin},
+				{Name: "see which backups and moments can be restored", Command: onStore("list " + store), Within: time.Minute},
+				{Name: "read every file of the backups", Command: onStore("verify " + store), Within: joinWithin},
 				{
 					Name:    "stop the backup follower, if there is one, and any job that saves or prunes, here on " + s.Regions[0].Name,
 					Command: onHosts(s.Regions[:1], "sudo systemctl stop tidal-backup-follow tidal-backup-save.timer tidal-backup-prune.timer"), Within: time.Minute,
@@ -222,7 +224,7 @@ func restoreBackup() Runbook {
 			}
 			steps[len(steps)-1].Until, steps[len(steps)-1].Within = []string{"healthy"}, joinWithin // they wait for each other
 			return append(append(steps, nonVoters...), Step{
-				Name: "save the first backup of the new cluster, where the old one saved its own", Command: "tidalctl backup save " + store + " --override=other_cluster", Within: joinWithin,
+				Name: "save the first backup of the new cluster, where the old one saved its own", Command: onStore("save " + store + " --override=other_cluster"), Within: joinWithin,
 			}, Step{
 				Name:    "remove the setting, so that a member with a new disk does not begin with the backup",
 				Command: onHosts(voters, "sudo sed -i /^TIDAL_RESTORE=/d /etc/tidal/tidald.env"), Within: time.Minute,
@@ -281,6 +283,9 @@ func seed(s api.Status) string {
 	m, found := firstOf(s, responding)
 	if !found {
 		m = s.Regions[0]
+	}
+	if m.Upkeep != nil && m.Upkeep.CertificateExpiresAt != nil {
+		return "https://" + m.HTTPAddr
 	}
 	return "http://" + m.HTTPAddr
 }

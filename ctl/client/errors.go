@@ -6,6 +6,8 @@ import (
 	"errors"
 	"fmt"
 	"net"
+	"net/http"
+	"net/url"
 	"slices"
 	"strings"
 	"time"
@@ -48,7 +50,11 @@ type UnreachableError struct {
 	Member string    // empty: any member would have done
 
 	mayPass bool // an attempt may succeed later although its code says otherwise, such as one through a busy proxy
+	expired bool // see Expired
 }
+
+// Expired reports whether an attempt has failed because the certificate of a member, or its authority, has expired.
+func (e *UnreachableError) Expired() bool { return e.expired }
 
 func (e *UnreachableError) Error() string {
 	parts := make([]string, len(e.Tried))
@@ -86,6 +92,19 @@ type Attempt struct {
 }
 
 func (a Attempt) String() string { return a.Endpoint + " " + a.Code + ": " + a.Detail }
+
+// Proxy returns the host and port of the proxy that HTTPS_PROXY or HTTP_PROXY names for the endpoint. It is empty if there is none, or if
+// the attempt is known to have passed it.
+func (a Attempt) Proxy() string {
+	u, err := url.Parse(a.Endpoint)
+	if err != nil || a.Code == string(reach.TLS) || a.Code == "relay" {
+		return ""
+	}
+	if proxy, err := http.ProxyFromEnvironment(&http.Request{URL: u}); err == nil && proxy != nil {
+		return proxy.Host // Its credentials stay out of messages.
+	}
+	return ""
+}
 
 // foreignError: whatever listens at an endpoint is no member of ours.
 type foreignError struct {
@@ -125,7 +144,14 @@ func unreachable(member string, failed ...failure) *UnreachableError {
 		}
 		other, foreign := errors.AsType[*foreignError](f.err)
 		e.mayPass = e.mayPass || foreign && other.busy || Retryable(f.err)
-		e.Tried = append(e.Tried, classify(f.address, f.err, f.took))
+		invalid, _ := errors.AsType[x509.CertificateInvalidError](f.err)
+		e.expired = e.expired || invalid.Cert != nil && invalid.Reason == x509.Expired && time.Now().After(invalid.Cert.NotAfter)
+
+		a := classify(f.address, f.err, f.took)
+		if proxy := a.Proxy(); proxy != "" {
+			a.Detail = "through the proxy " + proxy + ": " + a.Detail
+		}
+		e.Tried = append(e.Tried, a)
 	}
 	return e
 }

@@ -105,7 +105,7 @@ func TestCommands_AreTheSameInEveryOutput(t *testing.T) {
 		"-c prod status":                  "tidalctl -c prod members remove ap-south",
 		"-c prod top --once":              "tidalctl -c prod members remove ap-south",
 		"-c prod members show us-eest":    "tidalctl -c prod members list",
-		"-c dead members list -o json":    "tidalctl -c dead --endpoint http://HOST:9501 status",
+		"-c dead members list -o json":    "tidalctl -c dead --endpoint http://HOST:",
 		"-c dead promote us-east":         "tidalctl -c dead promote us-east --yes",
 		"-c prod quarantine show nowhere": "tidalctl -c prod members list",
 	} {
@@ -283,7 +283,7 @@ func TestWhy_DoesNotAdviseItself(t *testing.T) {
 	r := scenes.Row(&s, "ap-south")
 	r.Reachable, r.Error = false, &api.RowError{Code: "tls", Detail: "its certificate has expired"}
 	scenes.Because(&s, api.HealthDegraded, "unreachable", "ap-south", "no response")
-	const advice = "TLS with ap-south fails: its certificate has expired. Correct the certificates or TLS settings."
+	const advice = "TLS with ap-south fails: its certificate has expired. Rotate certificates, or correct settings."
 	if _, out, _ := run(t, []string{cluster(t, s)}, "status"); !strings.Contains(strings.Join(strings.Fields(out), " "), advice+" Details: tidalctl") {
 		t.Errorf("status prints\n%s", out)
 	}

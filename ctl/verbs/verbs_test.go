@@ -262,7 +262,7 @@ func TestCommands_ExitCodes(t *testing.T) {
 		{"bad colour", dead, "status --color=blue", 64, "auto, always or never"},
 		{"negative timeout", dead, "status --timeout=-1s", 64, "positive"},
 		{"bad endpoint", dead, "status --endpoint localhost:9501", 64, "expected a URL"},
-		{"suggestions for the same cluster", problem(api.CodeNoLeader), "members list --endpoint http://127.0.0.1:1", 7, "try    tidalctl --endpoint http://HOST:9501 status"},
+		{"suggestions for the same cluster", problem(api.CodeNoLeader), "members list --endpoint http://127.0.0.1:1", 7, "try    tidalctl --endpoint http://HOST:1 status"},
 		{"argument too many", dead, "status now", 64, "bad_argument"},
 		{"another endpoint without http", dead, "status --endpoint db1:9500", 64, "try    tidalctl --endpoint http://db1:9500 status"},
 		{"no confirmation", dead, "promote us-west", 64, "try    tidalctl promote us-west --yes"},

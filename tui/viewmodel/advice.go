@@ -44,14 +44,19 @@ func (b *builder) obstacle() obstacle {
 		case api.CodeNotAllowed:
 			return obstacle{"The API key may not read the status.", Advice{"Use a key that has the role read.", command}}
 		case "tls":
-			return obstacle{"The TLS handshake failed.", Advice{"Check the authority, the client certificate and the scheme of the endpoints.", command}}
+			return obstacle{"The TLS handshake failed.", Advice{"Check the authority, the scheme and the certificates, which tidalctl rotate renews.", command}}
 		case "foreign":
 			return obstacle{"The response is not from this cluster.", Advice{"Check the endpoints, and any proxy in front of them.", command}}
 		default:
 			return obstacle{"A member responds with an error.", Advice{"Look up its code:", "tidalctl explain " + words.Quote(f.Code)}}
 		}
 	}
-	return obstacle{"No member responds.", Advice{"Your network may be the reason. Ask a member that is not in the list:", "tidalctl --endpoint http://HOST:9501 status"}}
+
+	other := "URL"
+	if len(b.tried.Failures) > 0 {
+		other = words.OtherEndpoint(b.tried.Failures[0].Endpoint)
+	}
+	return obstacle{"No member responds.", Advice{"Your network may be the reason. Ask a member that is not in the list:", "tidalctl --endpoint " + other + " status"}}
 }
 
 // advice says what to do next, with a command that can be pasted; it is zero while nothing has to be done.

@@ -62,13 +62,34 @@ func awaitedCluster(s *situation) (f *found) {
 		if s.ClusterID != "" || r.Identity == nil || !r.Identity.AwaitsCluster() {
 			continue
 		}
-		f = &found{members: s.members()}
+		f = &found{members: s.members(), command: "tidalctl --endpoint " + words.OtherEndpoint(scheme(r)+r.HTTPAddr) + " status"}
 		if len(r.Identity.Callers) > 0 {
 			f.command = "tidalctl --endpoint " + words.Quote(scheme(r)+r.Identity.Callers[0]) + " status"
 			break
 		}
 	}
 	return f
+}
+
+// unpermittedCluster finds the members of a cluster that nothing but a permission keeps from beginning: all respond with empty disks,
+// and no member with data has called them.
+func unpermittedCluster(s *situation) *found {
+	knowsNoCluster := func(_ *situation, r api.Region) bool { return r.Identity != nil && r.Identity.Awaited == "" }
+	joinsOnly := func(_ *situation, r api.Region) bool { return r.Identity.JoinsOnly && r.Identity.Declared }
+	if s.ClusterID != "" || len(s.members(not(knowsNoCluster))) > 0 {
+		return nil
+	}
+	return among(s.members(joinsOnly))
+}
+
+// needlessLearner finds a learner that does not respond, and has the name of a voter that does. The value is its id.
+func needlessLearner(s *situation) *found {
+	for _, r := range s.concerned {
+		if r.Role == api.RoleLearner && !r.Reachable && s.row(r.Name).Reachable && s.row(r.Name).Role == api.RoleVoter {
+			return &found{members: []string{r.Name}, value: r.ID}
+		}
+	}
+	return nil
 }
 
 // scheme returns the beginning of the URLs in the cluster of a member.

@@ -43,14 +43,20 @@ func blockers() []Remedy {
 			find:    secondCluster,
 		},
 		{
+			Code: "not_permitted", Kind: Outside, Symptom: "All members have empty disks, know of no cluster, and may not create one.",
+			Action: "These disks are empty", Lead: "Restore or, for a new cluster, run on each host:",
+			Command: "tidalctl start --new-cluster",
+			find:    unpermittedCluster,
+		},
+		{
 			Code: "data_elsewhere", Kind: Outside, Symptom: "All members that respond have empty disks, and wait for an existing cluster.",
 			Action: "These disks are empty", Lead: "Ask a member with the data; if there is none, restore:",
-			Command: "tidalctl --endpoint http://HOST:9501 status",
+			Command: "tidalctl --endpoint URL status",
 			find:    awaitedCluster,
 		},
 		{
 			Code: "no_seed", Kind: Run, Symptom: "A new member waits for a seed.",
-			Action: "{member} waits for the address of a cluster to join", Command: "tidalctl join --seed http://HOST:9501",
+			Action: "{member} waits for the address of a cluster to join", Lead: "On its host:", Command: "tidalctl join",
 			find: func(s *situation) *found {
 				return when(s.ClusterID == "" && len(s.Regions) == 1 && s.Regions[0].Role != api.RoleVoter, among(s.members()))
 			},
@@ -99,7 +105,7 @@ func repairs() []Remedy {
 		{
 			Code: "tls_differs", Kind: Outside, Runbook: turnOnTLS, Example: "CAUSE",
 			Symptom: "Only some members use TLS, or a certificate is expired, not trusted or for another host.",
-			Action:  "TLS with {member} fails: {value}. Correct the certificates or TLS settings", Lead: "Details:", Command: "tidalctl why {member}",
+			Action:  "TLS with {member} fails: {value}. Rotate certificates, or correct settings", Lead: "Details:", Command: "tidalctl why {member}",
 			find: tlsDiffers,
 		},
 		{
@@ -211,6 +217,17 @@ func recoveries() []Remedy {
 			Code: "new_disk", Kind: Outside, Symptom: "A disk was rolled back or copied, or was left out of a recovery.",
 			Action: "{member} needs an empty data directory; only an operator can help", Lead: "The steps:", Command: showEvidence,
 			find: with(endsWith(api.EndsWithReplacement)),
+		},
+		{
+			Code: "former_disk", Kind: Outside, Symptom: "A member has returned with a disk that an empty one has replaced.",
+			Action: "{member} runs with a disk that has been replaced", Lead: "The steps:",
+			Command: "tidalctl explain former_disk",
+			find:    with(because(api.ReasonFormerDisk)),
+		},
+		{
+			Code: "needless_learner", Kind: Run, Symptom: "A voter has returned while a learner of its name was to replace it.", Example: "ID",
+			Action: "{member} is back, so member {value} cannot replace it", Lead: "To remove only that learner:", Command: removeMember + " --id {value}",
+			find: needlessLearner,
 		},
 		{
 			Code: "manual_reseed", Kind: Run, Symptom: "A member needs new data, and does not fetch it automatically.",

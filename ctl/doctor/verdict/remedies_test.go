@@ -155,7 +155,7 @@ func TestNext_KeepsAFullStopInsideItsAction(t *testing.T) {
 	s := scenes.Status([]string{"a", "b", "c"}, 0)
 	scenes.Lose(&s, "b", "tls", 0)
 	scenes.Row(&s, "b").Error.Detail = "Acme Inc. is not trusted"
-	const want = "TLS with b fails: Acme Inc. is not trusted. Correct the certificates or TLS settings"
+	const want = "TLS with b fails: Acme Inc. is not trusted. Rotate certificates, or correct settings"
 	if got := verdict.OfStatus(s).Next; got.Action != want || got.Text != want+". Details:" {
 		t.Errorf("%+v", got)
 	}

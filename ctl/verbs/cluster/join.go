@@ -45,6 +45,9 @@ type joinOptions struct {
 	HoldShards bool // although it does not vote
 	// ShardsGiven is set if --hold-shards is on the command line, true or false. Otherwise the member keeps its setting.
 	ShardsGiven bool
+
+	// moved is when the join has last made progress, or the operator has confirmed it.
+	moved time.Time
 }
 
 // NewJoinCmd makes "tidalctl join".
@@ -52,15 +55,15 @@ func NewJoinCmd(f *kit.Factory) *cobra.Command {
 	f.Prints("join", "A member that has joined or is joining: join.", joinAnswer{})
 	o := &joinOptions{f: f}
 	cmd := &cobra.Command{
-		Use:   "join --seed URL",
+		Use:   "join [--seed URL]",
 		Short: "Make the member on this machine join a cluster",
 		Long: `Make the member on this machine join a cluster. It must have been started with "tidalctl
 start", or with "tidald serve" and --await-join or --seed. The command sends it the address
 of a seed, which can be any member of the cluster, and shows its progress until it is a
 voter: admit, snapshot, catch up, promote.
 
-A member that was started from a bundle needs no other flag: its address, the authority and
-a key are on this machine. Otherwise the joining member is the first --endpoint, or an
+A member that was started from a bundle needs no flag: its address, the authority, a key
+and the seeds are on this machine. Otherwise the joining member is the first --endpoint, or an
 endpoint on this machine of the context or of TIDALCTL_ENDPOINTS. The default is
 http://127.0.0.1:9501, and then the port of the seed on this machine.
 
@@ -75,8 +78,8 @@ if it was started with that flag. A --hold-shards that can no longer take effect
 The command can be repeated at any time. Ctrl-C only stops the display, and the member
 continues to join. There is no time limit unless --timeout is given, but without
 progress for --stall-timeout, the command ends with exit code 124. Exit 6: this member
-belongs to another cluster than the seed, was removed, cannot join as a non-voter, or the
-leader cannot connect to it.`,
+belongs to another cluster than the seed, was removed, cannot join as a non-voter, has keys
+that the cluster refuses, or the leader cannot connect to it.`,
 		Example: `  tidalctl join --seed https://db1.example:9500
   tidalctl join --seed https://db1.example:9500 --non-voter --yes
   tidalctl --endpoint http://127.0.0.1:9504 join --seed http://127.0.0.1:9501`,
@@ -87,7 +90,8 @@ leader cannot connect to it.`,
 		},
 	}
 	flags := cmd.Flags()
-	flags.StringArrayVar(&o.Seeds, "seed", nil, "`URL` of any member of the cluster; may be repeated")
+	flags.StringArrayVar(&o.Seeds, "seed", nil, "`URL` of any member of the cluster; may be repeated; default: those in the bundle")
+	kit.CompleteFlag(cmd, "seed", o.completeSeed)
 	flags.StringVar(&o.Name, "name", "", "refuse if the member on this machine does not have this `name`")
 	flags.BoolVar(&o.Rejoin, "rejoin", false, "join even if a member of this name was removed")
 	flags.BoolVar(&o.NonVoter, "non-voter", false, "join as a member that serves reads and never votes")
@@ -126,12 +130,12 @@ func (o *joinOptions) inspect(ctx context.Context) (c *client.Client, s api.Loca
 	}
 	c, s, err = o.find(ctx, candidates)
 	if _, silent := errors.AsType[*client.UnreachableError](err); silent {
-		seed := "URL"
+		seed, other := "URL", words.OtherEndpoint(candidates[0].Endpoints()[0])
 		if len(o.Seeds) > 0 {
-			seed = words.Quote(o.Seeds[0])
+			seed, other = words.Quote(o.Seeds[0]), words.OtherEndpoint(o.Seeds[0])
 		}
 		return nil, s, &ctl.ActionError{What: "the member on this machine does not respond, so it did not join", Err: err,
-			Try: []string{"tidalctl start BUNDLE  # if it does not run", "tidalctl --endpoint http://HOST:9501 join --seed " + seed + "  # if it listens at another address"}}
+			Try: []string{"tidalctl start BUNDLE  # if it does not run", "tidalctl --endpoint " + other + " join --seed " + seed + "  # if it listens at another address"}}
 	}
 	if err != nil {
 		return nil, s, ctl.Failed(notDone, err)
@@ -146,6 +150,9 @@ func (o *joinOptions) inspect(ctx context.Context) (c *client.Client, s api.Loca
 		if err := cmp.Or(canBeNonVoter(s), o.canHaveShards(s)); err != nil {
 			return nil, s, ctl.Failed(s.Name+" did not join as a non-voter", err)
 		}
+	}
+	if len(o.Seeds) == 0 && joins(s) && !admitted(s) {
+		o.Seeds = o.seedsOfBundle(s.Name)
 	}
 	if err := o.checkSchemes(c); err != nil {
 		return nil, s, ctl.Failed(s.Name+" did not join", err)
@@ -169,7 +176,7 @@ func (o *joinOptions) preview(ctx context.Context, _ []string) ([]api.Check, err
 	case !joins(s) || len(o.Seeds) == 0 && admitted(s):
 		return []api.Check{kit.Effect("%s was admitted before, so nothing would change: %s", s.Name, joinStep(s).Detail)}, nil
 	case len(o.Seeds) == 0:
-		return nil, noSeed()
+		return nil, noSeed(c)
 	}
 
 	checks, err := o.dryRun(ctx, c, s.Name)
@@ -190,8 +197,8 @@ func (o *joinOptions) admission(s api.LocalStatus) string {
 // admitted reports whether a member that joins needs no more seeds.
 func admitted(s api.LocalStatus) bool { return s.Phase == api.PhaseJoining && s.ID != "" }
 
-func noSeed() error {
-	return kit.BadArgument("--seed is required: the URL of any member of the cluster", "tidalctl join --seed http://10.0.0.1:9501")
+func noSeed(member *client.Client) error {
+	return kit.BadArgument("--seed is required: the URL of any member of the cluster", "tidalctl join --seed "+words.OtherEndpoint(member.Endpoints()[0]))
 }
 
 func runJoin(ctx context.Context, o *joinOptions) error {
@@ -200,6 +207,7 @@ func runJoin(ctx context.Context, o *joinOptions) error {
 	if err != nil {
 		return err
 	}
+	o.moved = time.Now()
 	if joins(s) {
 		if err := o.invite(ctx, c, s); err != nil {
 			return ctl.Failed(s.Name+" did not join", err)
@@ -230,7 +238,7 @@ func (o *joinOptions) compare(ctx context.Context, here api.LocalStatus, seed st
 		return ctl.Failed(fmt.Sprintf("%s already belongs to cluster %s, and it is unknown whether %s belongs to the same cluster", here.Name, here.ClusterID, seed), err)
 	case there.Name == here.Name && there.Incarnation == here.Incarnation:
 		return kit.BadArgument(fmt.Sprintf("--seed %s is the address of %s, the joining member: --endpoint is for the joining member, and --seed for a member of the cluster", seed, here.Name),
-			"tidalctl join --seed URL  # of another member", "tidalctl --endpoint http://NEW:9501 join --seed "+seed+"  # if another member is to join")
+			"tidalctl join --seed URL  # of another member", "tidalctl --endpoint "+words.OtherEndpoint(seed)+" join --seed "+seed+"  # if another member is to join")
 	case here.ClusterID != "" && there.ClusterID != "" && here.ClusterID != there.ClusterID:
 		return &ctl.RefusedError{Code: "other_cluster", Detail: fmt.Sprintf("%s belongs to cluster %s, but %s, at %s, belongs to cluster %s; to join another cluster, a member needs an empty data directory", here.Name, here.ClusterID, there.Name, seed, there.ClusterID)}
 	case o.NonVoter && joins:
@@ -286,7 +294,7 @@ func (o *joinOptions) invite(ctx context.Context, c *client.Client, s api.LocalS
 		if admitted(s) {
 			return nil
 		}
-		return noSeed()
+		return noSeed(c)
 	}
 	summary := fmt.Sprintf("%s will join the cluster of %s. It starts as a learner and becomes a voter automatically. To undo: tidalctl members remove %[1]s", s.Name, strings.Join(o.Seeds, ", "))
 	if o.asNonVoter(s) {
@@ -295,6 +303,7 @@ func (o *joinOptions) invite(ctx context.Context, c *client.Client, s api.LocalS
 	if err := o.f.Confirm(ctx, o.Yes, "Join?", ctl.Lines(summary)); err != nil {
 		return err
 	}
+	o.moved = time.Now()
 	if err := o.refuseHopeless(ctx, c, s.Name); err != nil {
 		return err
 	}
@@ -308,7 +317,7 @@ func (o *joinOptions) watch(ctx context.Context, c *client.Client, name string, 
 	p.Start = start
 	defer p.End()
 	last := joinAnswer{Phase: "nothing", Detail: name + " does not respond"}
-	moved := time.Now()
+	var best joinProgress
 	var retry client.Retrier
 	retry.Progressed() // the member has responded before
 	for {
@@ -324,8 +333,9 @@ func (o *joinOptions) watch(ctx context.Context, c *client.Client, name string, 
 			p.Show("no response")
 		default:
 			a := o.step(s)
-			if a.Phase != last.Phase || a.Detail != last.Detail {
-				last, moved = a, time.Now()
+			last = a
+			if best.advance(s) {
+				o.moved = time.Now()
 			}
 			if a.Phase == joinDone {
 				p.End()
@@ -340,11 +350,14 @@ func (o *joinOptions) watch(ctx context.Context, c *client.Client, name string, 
 			}
 			p.Show(a.Phase + ": " + a.Detail)
 		}
-		stalled := time.Since(moved) > o.Stall
+		stalled := time.Since(o.moved) > o.Stall
 		if limit := o.f.Timeout(0); stalled || limit > 0 && time.Since(start) > limit {
 			late := &ctl.TimeoutError{After: limit, Last: last.Phase + ": " + last.Detail}
 			if stalled {
 				late.After = o.Stall
+			}
+			if err == nil && joins(s) && !admitted(s) {
+				late.Last = cmp.Or(o.diagnose(ctx, c, name), late.Last)
 			}
 			return ctl.Doubtful(name+" has not joined yet, and continues to try", late, "tidalctl why "+name, "tidalctl join")
 		}

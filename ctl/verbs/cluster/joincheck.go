@@ -9,10 +9,14 @@ import (
 	"strings"
 	"time"
 
+	"github.com/spf13/cobra"
+
 	"github.com/tidaldb/tidal/ctl"
 	"github.com/tidaldb/tidal/ctl/client"
+	"github.com/tidaldb/tidal/ctl/setup/bundle"
 	"github.com/tidaldb/tidal/ctl/verbs/kit"
 	"github.com/tidaldb/tidal/daemon/api"
+	"github.com/tidaldb/tidal/daemon/reach"
 	"github.com/tidaldb/tidal/tui/words"
 )
 
@@ -21,6 +25,8 @@ const (
 	seedWithin = 12 * time.Second
 	// dryRunAttempts keeps one slow connection from failing the dry run. The join would try again too.
 	dryRunAttempts = 3
+	// diagnoseWithin is how long a join that gives up may take to find out why.
+	diagnoseWithin = 2 * time.Second
 )
 
 func (o *joinOptions) request() api.SeedRequest {
@@ -149,15 +155,15 @@ func (o *joinOptions) refuseHopeless(ctx context.Context, member *client.Client,
 	// A new host name or firewall rule may need a moment.
 	deadline := time.Now().Add(min(startsWithin, o.Stall))
 	for {
-		checks, _ := o.trySeeds(ctx, member, name) // The join itself reports such an error.
-		i := slices.IndexFunc(checks, func(c api.Check) bool {
-			return !c.OK && (c.Code == api.CheckReachable || c.Code == string(api.CodeRemoved))
-		})
-		if i < 0 {
+		// Seeds that do not respond must not use up more than the time that the operator has given. The join reports them.
+		bounded, cancel := context.WithTimeout(ctx, o.Stall)
+		checks, _ := o.trySeeds(bounded, member, name)
+		failed, found := o.hopeless(bounded, checks)
+		cancel()
+		if !found {
 			return nil
 		}
 
-		failed := checks[i]
 		if failed.Code != api.CheckReachable || time.Now().After(deadline) {
 			return &ctl.RefusedError{Code: failed.Code, Detail: failed.Detail}
 		}
@@ -166,4 +172,71 @@ func (o *joinOptions) refuseHopeless(ctx context.Context, member *client.Client,
 			return err
 		}
 	}
+}
+
+// hopeless returns the check of a dry run that no further attempt will pass, or false if there is none.
+func (o *joinOptions) hopeless(ctx context.Context, checks []api.Check) (api.Check, bool) {
+	if len(checks) == 0 || kit.AllPass(checks) {
+		return api.Check{}, false
+	}
+
+	lasting := []string{api.CheckReachable, string(api.CodeRemoved), string(api.CodeUnauthorized), string(api.CodeCapabilityMissing)}
+	if i := slices.IndexFunc(checks, func(c api.Check) bool { return slices.Contains(lasting, c.Code) }); i >= 0 {
+		return checks[i], true
+	}
+
+	// A check has no code for a failed handshake, so this command tries one itself.
+	connects := slices.ContainsFunc(checks, func(c api.Check) bool { return c.Code != api.CheckSeed })
+	if connects || slices.ContainsFunc(o.Seeds, func(seed string) bool { return !o.failsTLS(ctx, seed) }) {
+		return api.Check{}, false
+	}
+	failed := checks[0]
+	failed.Detail += "; after a rotation, install the member's current bundle with tidalctl bundle install"
+	return failed, true
+}
+
+// failsTLS reports whether a seed responds, and no secure connection to it comes about with the authorities of the member's bundle.
+func (o *joinOptions) failsTLS(ctx context.Context, seed string) bool {
+	c, err := o.f.AtHost(o.f.HostDir()).At(seed, client.EndpointTimeout)
+	if _, notInstalled := bundle.Installed(o.f.HostDir()); err != nil || notInstalled != nil {
+		return false
+	}
+	_, _, err = c.LocalStatus(ctx)
+	silent, ok := errors.AsType[*client.UnreachableError](err)
+	return ok && silent.Tried[0].Code == string(reach.TLS)
+}
+
+// diagnose returns what a dry run has against the join now; empty: nothing, or it takes too long.
+func (o *joinOptions) diagnose(ctx context.Context, member *client.Client, name string) string {
+	if len(o.Seeds) == 0 {
+		return ""
+	}
+	ctx, cancel := context.WithTimeout(ctx, diagnoseWithin)
+	defer cancel()
+
+	checks, _ := o.trySeeds(ctx, member, name) // The caller has the member's own words.
+	var reasons []string
+	for _, c := range checks {
+		if !c.OK {
+			reasons = append(reasons, c.Detail)
+		}
+	}
+	return strings.Join(reasons, "; ")
+}
+
+// seedsOfBundle returns the seeds in the bundle of the member on this machine, if that has this name.
+func (o *joinOptions) seedsOfBundle(name string) []string {
+	if m, err := bundle.Installed(o.f.HostDir()); err != nil || m.Member.Name != name {
+		return nil
+	}
+	return bundle.InstalledSeeds(o.f.HostDir())
+}
+
+// completeSeed offers the seeds of the bundle on this machine. A shell completes the words after sudo as the operator, who has no bundle.
+func (o *joinOptions) completeSeed(*cobra.Command, []string, string) ([]cobra.Completion, cobra.ShellCompDirective) {
+	seeds := bundle.InstalledSeeds(o.f.HostDir())
+	if len(seeds) == 0 {
+		seeds = bundle.InstalledSeeds(bundle.SystemDir)
+	}
+	return slices.DeleteFunc(seeds, func(seed string) bool { return slices.Contains(o.Seeds, seed) }), cobra.ShellCompDirectiveNoFileComp
 }
