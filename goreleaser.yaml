@@ -1,6 +1,6 @@
 # A release of Tidal. This command builds one in dist/release and publishes nothing; it needs goreleaser and syft:
 #   goreleaser release --snapshot --clean
-# The tests in deploy/release install and start the packages.
+# The tests in deploy/release install and start the packages. deploy/release/pack builds only those, with nothing but Go.
 version: 2
 project_name: tidal
 dist: dist/release
@@ -51,6 +51,10 @@ archives:
       - {src: deploy/systemd/tidal-backup-save.timer, info: *file}
       - {src: deploy/systemd/tidal-backup-prune.service, info: *file}
       - {src: deploy/systemd/tidal-backup-prune.timer, info: *file}
+      - {src: deploy/systemd/sysusers.conf, info: *file}
+      - {src: deploy/systemd/needrestart.conf, info: *file}
+      - {src: deploy/systemd/postinstall.sh, info: *file}
+      - {src: deploy/systemd/install.sh, strip_parent: true, info: {owner: root, group: root, mode: 0755, mtime: "{{ .CommitDate }}"}}
       - {src: deploy/systemd/tidal.yaml, strip_parent: true, info: *file}
 
 nfpms:

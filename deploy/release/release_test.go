@@ -61,6 +61,7 @@ func TestRelease(t *testing.T) {
 		{"checksums", "sha256sum", "sha256sum --check --strict checksums.txt; test $(ls | wc -l) = $(($(wc -l < checksums.txt) + 1))"},
 		{"modules", "grep", `grep -F '"pkg:golang/go.etcd.io/raft/v3@' *_tidald.cdx.json`},
 		{"archive", "tar", "tar xf *.tar.gz; cd */; ./tidald --version | grep -F $VERSION; ./tidalctl drill run leader-loss --local; ls README.md LICENSE tidal.yaml man/tidald.1 man/tidalctl.1 completions/tidalctl.bash"},
+		{"installed archive", "tar", "tar xf *.tar.gz; tidal_*/install.sh" + installed},
 		{"deb", "dpkg", "dpkg -i *.deb" + notRestarted + installed + "dpkg -r tidal; ls /var/lib/tidal; test ! -e /usr/bin/tidald"},
 		{"rpm", "rpm", "rpm -i --nodeps *.rpm" + installed + "rpm -e tidal; ls /var/lib/tidal; test ! -e /usr/bin/tidald"},
 	} {
