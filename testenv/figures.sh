@@ -1,5 +1,5 @@
 #!/usr/bin/env bash
-# Prints the figures of docs/reference/performance.md in its order. It takes about an hour on an idle machine with 2 cores and
+# Prints the figures of docs/reference/performance.md in its order. It takes about an hour and a half on an idle machine with 2 cores and
 # needs 6 GB of disk. TIDAL_RANKING names a directory with judged data for the quality of search and feeds.
 # TIDAL_SHOPS, an absolute path, adds the large site, which takes hours more and keeps its data in that directory.
 set -uo pipefail
@@ -35,6 +35,7 @@ if [ -n "${TIDAL_SHOPS:-}" ]; then
   figures 'Reads at two sizes' go run ./testenv/reads -memory 2048 \
     -items 3000000 -data "$TIDAL_SHOPS/3000000" -smaller 300000 -smaller-data "$TIDAL_SHOPS/300000"
 fi
+figures 'Shapes of items' go test -tags soak -timeout 0 -run none -bench Shapes -benchtime 1x ./testenv/shapes -items 100
 cluster 'Forwarding, the cost of the search, shards' -v -run none -bench 'CostOf(Forwarding|Search|Settings|Sharding)' -benchtime 1x
 uptime
 exit $failed
