@@ -97,15 +97,19 @@ func valueEnd(b []byte) int {
 
 // stringEnd returns the length of the string with which b begins; 0: it does not end.
 func stringEnd(b []byte) int {
-	end := 1
-	for short := min(len(b), shortBytes); end < short && b[end] != '\\'; end++ {
-		if b[end] == '"' {
-			return end + 1
+	for end := 1; end < len(b); {
+		// Most strings are short, and in others one escape is soon followed by the next.
+		for short := min(len(b), end+shortBytes); end < short; end++ {
+			switch b[end] {
+			case '"':
+				return end + 1
+			case '\\':
+				end++
+				short = min(len(b), end+shortBytes)
+			}
 		}
-	}
 
-	for {
-		quote := bytes.IndexByte(b[end:], '"')
+		quote := bytes.IndexByte(b[min(end, len(b)):], '"')
 		if quote < 0 {
 			return 0
 		}
@@ -119,6 +123,7 @@ func stringEnd(b []byte) int {
 			return end
 		}
 	}
+	return 0
 }
 
 // containerEnd returns the length of the object or array with which b begins; 0: it does not end.

@@ -89,6 +89,7 @@ func BenchmarkMember(b *testing.B) {
 		{"ordinary", "year", map[string]any{"brand": "Acme", "price": 12.5, "size": mapOf(2, 30), "tags": []string{"oak", "red"}, "year": 2020}},
 		{"in a map", "s456", mapOf(800, 17)},
 		{"in a map of objects", "s456", mapOf(800, map[string]int{"n": 17})},
+		{"behind escapes", "year", map[string]any{"body": strings.Repeat(`"a": `, 1000), "year": 2020}},
 		{"behind a map", "year", map[string]any{"stock": mapOf(800, 17), "year": 2020}},
 		{"behind a text", "year", map[string]any{"body": strings.Repeat("lorem ", 1000), "year": 2020}},
 	} {
