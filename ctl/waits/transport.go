@@ -11,6 +11,7 @@ import (
 	"time"
 
 	"github.com/tidaldb/tidal/daemon/api"
+	"github.com/tidaldb/tidal/daemon/reach"
 )
 
 const (
@@ -33,9 +34,14 @@ func TransportTo(service string, next http.RoundTripper) http.RoundTripper {
 
 // describeMemberRequest completes "waiting for". It leaves out the query, which can be long and can contain the data of users.
 func describeMemberRequest(req *http.Request) string {
-	const snapshots = "/cluster/snapshot"
+	const snapshots, probe = "/cluster/snapshot", "/healthz"
 	host, path := req.URL.Host, req.URL.Path
+	relayed, isRelayed := strings.CutPrefix(path, api.PathRelay)
 	switch {
+	case strings.HasSuffix(path, probe) && isRelayed:
+		return host + " to reach " + strings.TrimSuffix(relayed, probe)
+	case strings.HasSuffix(path, probe):
+		return host + " to respond"
 	case strings.HasSuffix(path, snapshots) && !strings.HasPrefix(req.URL.Query().Get("of"), "log"):
 		return host + " to make a snapshot"
 	case strings.Contains(path, snapshots+"/"):
@@ -67,7 +73,7 @@ func (t transport) RoundTrip(req *http.Request) (*http.Response, error) {
 	switch {
 	case errors.Is(ctx.Err(), context.Canceled): // A hedged request that has lost says nothing about the member.
 	case err != nil:
-		r.failed(key, newWait(ctx, what+": "+err.Error()), 0)
+		r.failed(key, newWait(ctx, what+": "+reach.Worded(err).Error()), 0)
 	case resp.StatusCode == http.StatusTooManyRequests || resp.StatusCode >= http.StatusInternalServerError:
 		reason, retryAfter := peekRefusal(resp)
 		r.failed(key, newWait(ctx, what+": "+reason), retryAfter)

@@ -123,6 +123,15 @@ func TestReporter(t *testing.T) {
 			want: "waiting for db1:9501 to serve GET /items/0 (5s)\n",
 		},
 		{
+			name: "the search for a route to a member",
+			command: func(ctx context.Context, _ io.Writer) {
+				get(ctx, slow(7*time.Second), "/healthz")
+				pass(2 * time.Second)
+				get(ctx, slow(7*time.Second), "/relay/db2/healthz")
+			},
+			want: "waiting for db1:9501 to respond (5s)\nwaiting for db1:9501 to reach db2 (5s)\n",
+		},
+		{
 			name: "slow requests with pauses between them",
 			command: func(ctx context.Context, _ io.Writer) {
 				for range 10 {

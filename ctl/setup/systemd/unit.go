@@ -98,7 +98,7 @@ func parse(name, text string) Unit {
 
 var (
 	word   = regexp.MustCompile(`"(?:[^"\\]|\\.)*"|\S+`)
-	escape = regexp.MustCompile("\\\\([0-7]{3}|.)")
+	escape = regexp.MustCompile(`\\([0-7]{3}|.)`)
 )
 
 // unquotedWords splits a list in which systemctl has quoted the words with special characters.
