@@ -25,7 +25,7 @@ type ids struct{ user, group int }
 func heir(user int, dir ids, mode fs.FileMode) ids {
 	everybodyWrites, groupWrites := mode&0o002 != 0, mode&0o020 != 0
 	switch {
-	case user == dir.user, everybodyWrites:
+	case everybodyWrites, user == 0 && dir == ids{0, 0}:
 		return ids{unchanged, unchanged}
 	case user == 0:
 		return dir
@@ -79,7 +79,8 @@ func Inherit(file *os.File) error {
 	return &Error{Dir: dir, User: want.user, Err: errors.Unwrap(err)}
 }
 
-// MkdirAll is os.MkdirAll whose new directories Inherit. If their parent is another user's and its group may write, so may theirs.
+// MkdirAll is os.MkdirAll whose new directories Inherit. Those that others share get their mode whatever the umask is, and if the group
+// of the parent may write and mode lets it read, it may write in them too.
 func MkdirAll(path string, mode fs.FileMode) error {
 	if info, err := os.Stat(path); err == nil && info.IsDir() {
 		return nil
@@ -93,13 +94,13 @@ func MkdirAll(path string, mode fs.FileMode) error {
 	if err := os.Mkdir(path, mode); err != nil {
 		return os.MkdirAll(path, mode) // Another goroutine may have been faster.
 	}
-	if err := inheritDir(path); err != nil {
+	if err := inheritDir(path, mode); err != nil {
 		return errors.Join(err, os.Remove(path))
 	}
 	return nil
 }
 
-func inheritDir(path string) (err error) {
+func inheritDir(path string, mode fs.FileMode) (err error) {
 	dir, err := openNew(path)
 	if err != nil {
 		return err
@@ -116,9 +117,15 @@ func inheritDir(path string) (err error) {
 	}
 	ofParent, known := idsOf(parent)
 	passed := heir(os.Geteuid(), ofParent, parent.Mode())
-	if onlyGroup := passed.user == unchanged && passed.group != unchanged; known && onlyGroup && own.Mode()&0o040 != 0 {
-		_ = dir.Chmod(own.Mode() | 0o020) // A share that sets the modes itself may refuse this.
+	private := ofParent == ids{os.Geteuid(), os.Getegid()}
+	if !known || private || passed.group == unchanged {
+		return nil
 	}
+
+	if parent.Mode()&0o020 != 0 && mode&0o040 != 0 {
+		mode |= 0o020
+	}
+	_ = dir.Chmod(mode | own.Mode()&fs.ModeSetgid) // A share that sets the modes itself may refuse this.
 	return nil
 }
 

@@ -22,9 +22,10 @@ func TestHeir(t *testing.T) {
 		want ids
 	}{
 		"root in the directory of a service":     {0, service, 0o750, service},
-		"root in its own directory":              {0, ids{0, service.group}, 0o770, nothing},
+		"root in its own directory":              {0, ids{0, 0}, 0o770, nothing},
+		"root in a directory of a group":         {0, ids{0, service.group}, 0o750, ids{0, service.group}},
 		"root where everybody writes":            {0, service, 0o777, nothing},
-		"the service in its own directory":       {service.user, service, 0o770, nothing},
+		"the service in its own directory":       {service.user, service, 0o750, nothing},
 		"an operator in a directory of a group":  {operator, service, 0o770, ids{unchanged, service.group}},
 		"an operator who writes by another rule": {operator, service, 0o750, nothing},
 	} {
@@ -71,6 +72,19 @@ func TestInherit_PassesTheOwnerDown(t *testing.T) {
 		t.Fatal(err)
 	}
 	expectOwner(t, service, dir, "a", "a/b", "a/b/c")
+}
+
+func TestMkdirAll_KeepsADirectoryOfAGroupWritable(t *testing.T) {
+	t.Parallel()
+	dir := dirOfService(t)
+	if err := errors.Join(os.Chown(dir, 0, service.group), os.Chmod(dir, 0o770), MkdirAll(filepath.Join(dir, "a", "b"), 0o750)); err != nil {
+		t.Fatal(err)
+	}
+
+	expectOwner(t, ids{0, service.group}, dir, "a", "a/b")
+	if info, err := os.Stat(filepath.Join(dir, "a", "b")); err != nil || info.Mode().Perm() != 0o770 {
+		t.Errorf("the new directory is %v: %v", info, err)
+	}
 }
 
 func TestGive_StaysInItsDirectory(t *testing.T) {

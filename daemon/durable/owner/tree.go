@@ -6,8 +6,8 @@ import (
 	"os"
 )
 
-// Give gives a directory and all that is in it to a user and a group, except what that user has already. It follows no link, and
-// returns how many files it has changed. The files may be in use.
+// Give gives a directory and all that is in it to a user and a group, and lets that user read and write it. It follows no link,
+// and returns how many files it has changed. The files may be in use.
 func Give(dir string, user, group int) (changed int, err error) {
 	root, err := os.OpenRoot(dir)
 	if err != nil {
@@ -24,9 +24,9 @@ func Give(dir string, user, group int) (changed int, err error) {
 			info, err = entry.Info()
 		}
 		if err == nil {
-			if has, known := idsOf(info); known && has.user != user {
+			var did bool
+			if did, err = give(root, name, info, ids{user, group}); did {
 				changed++
-				err = root.Lchown(name, user, group)
 			}
 		}
 		if errors.Is(err, fs.ErrNotExist) {
@@ -34,5 +34,21 @@ func Give(dir string, user, group int) (changed int, err error) {
 		}
 		return err
 	})
+	return changed, err
+}
+
+// give is Give for one file.
+func give(root *os.Root, name string, info fs.FileInfo, to ids) (changed bool, err error) {
+	if has, known := idsOf(info); known && has.user != to.user {
+		changed, err = true, root.Lchown(name, to.user, to.group)
+	}
+
+	rights := fs.FileMode(0o600)
+	if info.IsDir() {
+		rights = 0o700
+	}
+	if err == nil && info.Mode()&fs.ModeSymlink == 0 && info.Mode()&rights != rights {
+		changed, err = true, root.Chmod(name, info.Mode()|rights)
+	}
 	return changed, err
 }
