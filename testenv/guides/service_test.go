@@ -77,7 +77,31 @@ func TestStart_Converges(t *testing.T) {
 	}
 
 	// Root has copied the files about with a strict umask.
-	o.run("ssh db1.example 'sudo systemctl stop tidald && sudo chown -R root:root /etc/tidal /mnt/large/tidal && sudo chmod -R go= /etc/tidal'", start)
+	o.run("ssh db1.example 'sudo systemctl stop tidald && sudo chown -R root:root /etc/tidal /mnt/large/tidal && sudo chmod -R go= /etc/tidal'")
+	o.run("ssh db1.example 'sudo chmod 644 /etc/tidal/peer.key && sudo chmod 0 /mnt/large/tidal/votes'", start)
+	o.waitHealthy()
+
+	// Whatever changes in the unit, one start applies it, also without a reload.
+	const dropIn = " | ssh db1.example sudo tee /etc/systemd/system/tidald.service.d/own.conf"
+	for _, change := range []string{
+		`ssh db1.example sudo useradd --system other; printf '[Service]\nUser=other\nGroup=other\n'` + dropIn,
+		`printf '[Service]\nExecStart=\nExecStart=/usr/bin/tidald serve --log-level debug\n'` + dropIn,
+		"ssh db1.example sudo rm /etc/systemd/system/tidald.service.d/own.conf",
+		"echo GOMEMLIMIT=400MiB | ssh db1.example sudo tee -a /etc/tidal/tidald.env",
+		"ssh db1.example sudo sed -i /GOMEMLIMIT/d /etc/tidal/tidald.env",
+	} {
+		before = o.process("db1.example")
+		o.run(change, start)
+		if o.process("db1.example") == before {
+			t.Errorf("after %s, the service has not restarted", change)
+		}
+		o.waitHealthy()
+	}
+
+	// A voter that is cut off by its own settings does not count, so its repair costs no majority.
+	o.run("echo TIDAL_GRPC=127.0.0.1:9600 | ssh db1.example sudo tee -a /etc/tidal/tidald.env", start)
+	o.until("ssh db2.example sudo tidalctl status", "2 of 3 voters up")
+	o.run("ssh db1.example sudo sed -i /TIDAL_GRPC/d /etc/tidal/tidald.env", start)
 	o.waitHealthy()
 
 	// Only the service can find out that it cannot start, and the command says why.

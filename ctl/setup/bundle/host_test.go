@@ -107,15 +107,15 @@ func TestMend_LetsTheServiceReadItsFilesAgain(t *testing.T) {
 	dir := t.TempDir()
 	b, _ := example(t, 1)
 	install(t, dir, b, os.Getgid())
-	settings := filepath.Join(dir, Settings)
-	if err := errors.Join(os.Chmod(dir, 0o700), os.Chmod(settings, 0o600), os.Chmod(filepath.Join(dir, APIKeys), 0o440)); err != nil {
+	settings, peerKeys := filepath.Join(dir, Settings), filepath.Join(dir, PeerKeys)
+	if err := errors.Join(os.Chmod(dir, 0o700), os.Chmod(settings, 0o600), os.Chmod(peerKeys, 0o644), os.Chmod(filepath.Join(dir, APIKeys), 0o440)); err != nil {
 		t.Fatal(err)
 	}
 
-	if mended, err := Mend(dir, os.Getgid()); err != nil || !slices.Equal(mended, []string{dir, settings}) {
+	if mended, err := Mend(dir, os.Getgid()); err != nil || !slices.Equal(mended, []string{dir, peerKeys, settings}) {
 		t.Errorf("Mend has changed %q: %v", mended, err)
 	}
-	for name, mode := range map[string]fs.FileMode{".": 0o755, Settings: 0o640, APIKeys: 0o440, OperatorKey: 0o600} {
+	for name, mode := range map[string]fs.FileMode{".": 0o755, Settings: 0o640, PeerKeys: 0o640, APIKeys: 0o440, OperatorKey: 0o600} {
 		if info, err := os.Stat(filepath.Join(dir, name)); err != nil || info.Mode().Perm() != mode {
 			t.Errorf("%s: %v, %v; want %v", name, info, err, mode)
 		}

@@ -9,14 +9,14 @@ import (
 	"github.com/tidaldb/tidal/daemon/durable/owner"
 )
 
-// Mend lets a group read the files in dir that tidald needs, and returns the paths that it has changed. A file that the group can
-// read keeps its mode, and so does one behind a link. With NoGroup, Mend does nothing.
+// Mend lets a group read the files in dir that tidald needs, keeps others from reading the keys, and returns the paths that it has
+// changed. Any other file keeps its mode, and so does one behind a link. With NoGroup, Mend does nothing.
 func Mend(dir string, group int) (mended []string, err error) {
 	if group == NoGroup {
 		return nil, nil
 	}
 
-	for _, name := range []string{".", Authorities, Certificate, PeerKeys, APIKeys, Settings, EnvFile, OwnEnvFile} {
+	for _, name := range []string{".", Authorities, Certificate, PeerKeys, APIKeys, OperatorKey, Settings, EnvFile, OwnEnvFile} {
 		path := filepath.Join(dir, name)
 		info, err := os.Lstat(path)
 		if errors.Is(err, fs.ErrNotExist) {
@@ -25,7 +25,11 @@ func Mend(dir string, group int) (mended []string, err error) {
 		if err != nil {
 			return mended, err
 		}
-		if info.Mode()&fs.ModeSymlink != 0 || owner.GroupReads(info, group) {
+
+		isKey := name == Certificate || name == PeerKeys || name == APIKeys || name == OperatorKey
+		exposed := isKey && info.Mode()&0o007 != 0
+		unreadable := name != OperatorKey && !owner.GroupReads(info, group)
+		if info.Mode()&fs.ModeSymlink != 0 || !exposed && !unreadable {
 			continue
 		}
 

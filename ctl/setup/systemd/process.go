@@ -3,37 +3,45 @@ package systemd
 import (
 	"fmt"
 	"os"
-	"strconv"
 	"strings"
 )
 
+// Process is how a process was started.
+type Process struct {
+	Parent, User, Group int
+	Command             []string
+	Environment         map[string]string
+}
+
+// ProcessOf returns a process, or false if it has ended, or this user or this system cannot see it.
+func ProcessOf(pid int) (p Process, ok bool) {
+	read := func(name string) string {
+		text, _ := os.ReadFile(fmt.Sprintf("/proc/%d/%s", pid, name)) // An empty file says the same.
+		return string(text)
+	}
+
+	status := read("status")
+	number := func(label string) (n int) {
+		_, rest, _ := strings.Cut(status, "\n"+label+":")
+		_, _ = fmt.Sscan(rest, &n) // Without a status it stays 0.
+		return n
+	}
+	p = Process{Parent: number("PPid"), User: number("Uid"), Group: number("Gid"), Environment: map[string]string{}}
+
+	p.Command = strings.Fields(strings.ReplaceAll(read("cmdline"), "\x00", " ")) // as in Unit.Command
+	for assignment := range strings.SplitSeq(read("environ"), "\x00") {
+		if name, value, ok := strings.Cut(assignment, "="); ok {
+			p.Environment[name] = value
+		}
+	}
+	return p, len(p.Environment) > 0
+}
+
 // Has reports whether a process is the main process of the unit, or descends from it, as below a script.
 func (u Unit) Has(pid int) bool {
-	for ; pid > 1; pid = parentOf(pid) {
-		if pid == u.PID {
-			return true
-		}
+	for pid > 1 && pid != u.PID {
+		p, _ := ProcessOf(pid) // A process that has ended has no parent.
+		pid = p.Parent
 	}
-	return false
-}
-
-// parentOf returns the parent of a process; 0: it is unknown.
-func parentOf(pid int) int {
-	status, _ := os.ReadFile(fmt.Sprintf("/proc/%d/status", pid)) // The process may have ended.
-	_, rest, _ := strings.Cut(string(status), "\nPPid:")
-	number, _, _ := strings.Cut(rest, "\n")
-	parent, _ := strconv.Atoi(strings.TrimSpace(number))
-	return parent
-}
-
-// EnvironmentOf returns the variables with which a process was started, or false if this user or this system cannot see them.
-func EnvironmentOf(pid int) (map[string]string, bool) {
-	text, err := os.ReadFile(fmt.Sprintf("/proc/%d/environ", pid))
-	env := map[string]string{}
-	for assignment := range strings.SplitSeq(string(text), "\x00") {
-		if name, value, ok := strings.Cut(assignment, "="); ok {
-			env[name] = value
-		}
-	}
-	return env, err == nil && len(env) > 0
+	return pid > 1
 }

@@ -29,6 +29,7 @@ type Unit struct {
 	Name string
 	// Loaded is false if the unit is not installed.
 	Loaded bool
+	Masked bool
 	// Outdated is set if its files have changed since systemd has read them.
 	Outdated    bool
 	User, Group string
@@ -36,6 +37,8 @@ type Unit struct {
 	// Environment has the variables of Environment=. Those of the files take their place, and a later file has the last word.
 	Environment      map[string]string
 	EnvironmentFiles []string
+	// DropIns are the paths of the files that change the unit, as those of systemctl edit.
+	DropIns []string
 	// Command is that of ExecStart=, split at spaces: systemd does not report its quotes.
 	Command []string
 
@@ -46,7 +49,8 @@ type Unit struct {
 	started time.Duration
 }
 
-const properties = "LoadState,NeedDaemonReload,User,Group,Environment,EnvironmentFiles,ExecStart,MainPID,SubState,ExecMainStartTimestampMonotonic"
+const properties = "LoadState,NeedDaemonReload,User,Group,Environment,EnvironmentFiles,DropInPaths,ExecStart," +
+	"MainPID,SubState,ExecMainStartTimestampMonotonic"
 
 // Show returns a unit as it is now.
 func Show(ctx context.Context, name string) (Unit, error) {
@@ -64,7 +68,10 @@ func parse(name, text string) Unit {
 		property, value, _ := strings.Cut(strings.TrimSuffix(line, "\n"), "=")
 		switch property {
 		case "LoadState":
-			u.Loaded = value != "not-found" // For a unit that is masked or invalid, the start has the better message.
+			u.Loaded = value != "not-found" // For a unit that is invalid, the start has the better message.
+			u.Masked = value == "masked"
+		case "DropInPaths":
+			u.DropIns = unquotedWords(value)
 		case "NeedDaemonReload":
 			u.Outdated = value == "yes"
 		case "User":
@@ -124,6 +131,12 @@ func (u Unit) StartedAt() (time.Time, bool) {
 	return time.Now().Add(u.started - now), ok && u.started > 0
 }
 
+// Reload makes systemd read the files of all units again.
+func Reload(ctx context.Context) error {
+	_, err := systemctl(ctx, "daemon-reload")
+	return err
+}
+
 // Do runs a verb of systemctl, such as "stop", for a unit.
 func Do(ctx context.Context, name string, verb ...string) error {
 	_, err := systemctl(ctx, append(verb, name)...)
@@ -143,11 +156,11 @@ func systemctl(ctx context.Context, args ...string) (string, error) {
 	return string(out), nil
 }
 
-// LastWords returns the last lines that the processes of a unit have written since a moment; empty: the journal has none.
+// LastWords returns, as one line, the last that the processes of a unit have written since a moment; empty: the journal has none.
 func LastWords(ctx context.Context, name string, since time.Time) string {
 	// The journal may still be reading the output of a process that has just ended. Without either call, the caller has less to show.
 	_ = exec.CommandContext(ctx, "journalctl", "--sync").Run()
 	out, _ := exec.CommandContext(ctx, "journalctl", "--quiet", "--output=cat", "--lines=3",
 		fmt.Sprintf("--since=@%d.%06d", since.Unix(), since.Nanosecond()/1000), "_SYSTEMD_UNIT="+name).Output()
-	return strings.TrimSpace(string(out))
+	return strings.ReplaceAll(strings.TrimSpace(string(out)), "\n", "; ")
 }

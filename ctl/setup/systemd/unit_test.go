@@ -13,6 +13,7 @@ ExecStart={ path=/usr/bin/tidald ; argv[]=/usr/bin/tidald serve --data-dir=/srv/
 Environment=TIDAL_NAME=db1 "TIDAL_DATA_DIR=/srv/my data" "A=\"b\" \\ \$c\td\001" EMPTY=
 EnvironmentFiles=/etc/tidal/member.env (ignore_errors=yes)
 EnvironmentFiles=/etc/my tidal.env (ignore_errors=no)
+DropInPaths=/etc/systemd/system/tidald.service.d/a.conf /run/b.conf
 User=tidal
 Group=tidal
 LoadState=loaded
@@ -26,6 +27,7 @@ func TestParse(t *testing.T) {
 		Name: "tidald.service", Loaded: true, Outdated: true, User: "tidal", Group: "tidal",
 		Environment:      map[string]string{"TIDAL_NAME": "db1", "TIDAL_DATA_DIR": "/srv/my data", "A": "\"b\" \\ $c\td\x01", "EMPTY": ""},
 		EnvironmentFiles: []string{"/etc/tidal/member.env", "/etc/my tidal.env"},
+		DropIns:          []string{"/etc/systemd/system/tidald.service.d/a.conf", "/run/b.conf"},
 		Command:          []string{"/usr/bin/tidald", "serve", "--data-dir=/srv/b"},
 		Ended:            true, started: 1500 * time.Millisecond,
 	}

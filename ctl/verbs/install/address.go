@@ -9,6 +9,7 @@ import (
 	"time"
 
 	"github.com/tidaldb/tidal/ctl"
+	"github.com/tidaldb/tidal/ctl/setup/bundle"
 )
 
 // resolveWithin bounds the lookup of the member's own host name, which only decides about a warning.
@@ -18,7 +19,8 @@ const resolveWithin = 2 * time.Second
 // of another machine. A host name that leads elsewhere may be that of a gateway, so it causes only a warning.
 func (o *startOptions) checkAddress(ctx context.Context, l *launch) error {
 	listensElsewhere := cmp.Or(l.env["TIDAL_HTTP"], o.f.Env("TIDAL_HTTP")) != ""
-	if listensElsewhere || len(l.Changed) == 0 {
+	// A member with data has been reached at its address before.
+	if listensElsewhere || len(l.Changed) == 0 && bundle.HasData(l.dataDir) {
 		return nil
 	}
 

@@ -163,11 +163,11 @@ func (o *hostOptions) apply(in *bundle.Installation, group int) error {
 	return nil
 }
 
-// mend makes the files in dir readable for a group again.
+// mend is bundle.Mend with a note.
 func (o *hostOptions) mend(dir string, group int) error {
 	mended, err := bundle.Mend(dir, group)
 	if len(mended) > 0 {
-		o.f.Note("the service could not read " + strings.Join(mended, ", ") + ", which it now can")
+		o.f.Note("the group or the mode was wrong, and is now mended: " + strings.Join(mended, ", "))
 	}
 	return err
 }

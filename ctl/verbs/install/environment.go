@@ -8,13 +8,10 @@ import (
 	"maps"
 	"os"
 	"path/filepath"
-	"slices"
 	"strings"
-	"time"
 
 	"github.com/tidaldb/tidal/ctl"
 	"github.com/tidaldb/tidal/ctl/setup/bundle"
-	"github.com/tidaldb/tidal/ctl/setup/systemd"
 	"github.com/tidaldb/tidal/ctl/verbs/kit"
 	"github.com/tidaldb/tidal/daemon/auth/keyfile"
 )
@@ -127,30 +124,4 @@ func (l *launch) environ() (all []string) {
 		all = append(all, name+"="+value)
 	}
 	return all
-}
-
-// changedSince returns what has changed since a process of the member was started; empty: nothing that it reads only at its start.
-func (l *launch) changedSince(pid int, started time.Time) string {
-	info, err := os.Stat(filepath.Join(l.Dir, bundle.Settings))
-	if slices.Contains(l.Changed, bundle.Settings) || err == nil && info.ModTime().After(started) {
-		return bundle.Settings
-	}
-
-	has, visible := systemd.EnvironmentOf(pid)
-	if byFlags := has[envConfig] == "" && l.unit == nil; !visible || byFlags {
-		return ""
-	}
-	for name, value := range l.env {
-		if has[name] != value {
-			return name
-		}
-	}
-
-	// In the foreground, a variable may also come from the shell.
-	for name := range has {
-		if _, stays := l.env[name]; !stays && l.unit != nil && strings.HasPrefix(name, "TIDAL_") {
-			return name
-		}
-	}
-	return ""
 }

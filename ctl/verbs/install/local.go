@@ -68,7 +68,7 @@ func (l *launch) checkWithTidald(ctx context.Context) error {
 	check.Env = l.environ()
 	out, err := check.CombinedOutput()
 	if _, ran := errors.AsType[*exec.ExitError](err); ran {
-		return &ctl.ConfigError{Where: "tidald config check", Err: errors.New(strings.TrimSpace(string(out)))}
+		return &ctl.ConfigError{Where: "tidald config check", Err: errors.New(strings.Join(strings.Fields(string(out)), " "))}
 	}
 	return err
 }

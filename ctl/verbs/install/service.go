@@ -61,9 +61,20 @@ func (o *startOptions) chooseService(ctx context.Context, l *launch) error {
 		return nil
 	}
 
-	if unit.Outdated {
-		o.f.Note("warning: the files of " + serviceUnit + " have changed, which takes effect only after: sudo systemctl daemon-reload")
+	if unit.Outdated && o.previewing {
+		o.f.Note("warning: systemd has not read the changed files of " + serviceUnit + " yet, so the start may differ from this")
+	} else if unit.Outdated { // Enabling the unit would read them anyway.
+		if err := systemd.Reload(ctx); err != nil {
+			return err
+		}
+		if unit, err = systemd.Show(ctx, serviceUnit); err != nil {
+			return err
+		}
 	}
+	if unit.Masked {
+		return &ctl.RefusedError{Code: codeOtherService, Detail: serviceUnit + " is masked", Try: []string{"sudo systemctl unmask tidald"}}
+	}
+
 	if len(unit.Command) > 0 && filepath.Base(unit.Command[0]) == "tidald" {
 		l.tidald = unit.Command[0]
 	}
@@ -134,8 +145,10 @@ func (o *startOptions) awaitSpareVoter(ctx context.Context, l *launch) error {
 
 // needsVoter reports whether writes work now, and would stop without a member. With fewer than three voters, they stop at any restart.
 func needsVoter(s *api.Status, name string) bool {
-	votes := slices.ContainsFunc(s.Regions, func(r api.Region) bool { return r.Name == name && r.Role == api.RoleVoter && r.Quarantine == nil })
-	return votes && s.Leader != nil && s.Quorum.Voters >= 3 && s.Quorum.Up == s.Quorum.Needed
+	counts := slices.ContainsFunc(s.Regions, func(r api.Region) bool {
+		return r.Name == name && r.Role == api.RoleVoter && (r.Up == nil || *r.Up) // An earlier version does not say.
+	})
+	return counts && s.Leader != nil && s.Quorum.Voters >= 3 && s.Quorum.Up == s.Quorum.Needed
 }
 
 // startService makes the unit run with the files, now and at every boot.
@@ -162,7 +175,9 @@ func (o *startOptions) startService(ctx context.Context, l *launch) error {
 	if err != nil {
 		return err
 	}
-	if s.Phase != api.PhaseServing {
+	if s.Phase == api.RoleRemoved {
+		defer o.f.Note("warning: " + s.Name + " was removed from its cluster, and takes no part with the data in " + l.dataDir + "; see tidalctl explain removed")
+	} else if s.Phase != api.PhaseServing {
 		defer o.adviseNext(l)
 	}
 	return o.f.Finish(hostDocument(l.Installation, s.Phase))
@@ -181,7 +196,7 @@ func (o *startOptions) giveData(l *launch) error {
 
 	changed, err := owner.Give(l.dataDir, uid, gid)
 	if changed > 0 && l.hadData {
-		o.f.Note(fmt.Sprintf("%s in %s belonged to another user, and now to %s", words.Plural(changed, "file"), l.dataDir, l.unit.User))
+		o.f.Note(fmt.Sprintf("%s could not use %s in %s, and now can", l.unit.User, words.Plural(changed, "file"), l.dataDir))
 	}
 	return err
 }

@@ -31,6 +31,8 @@ type startOptions struct {
 	DataDir    string
 	Foreground bool
 	NewCluster bool
+
+	previewing bool // nothing may change
 }
 
 // launch is a start that was checked.
@@ -61,7 +63,7 @@ func NewStartCmd(f *kit.Factory) *cobra.Command {
 
 For root on a machine with the package, it enables and starts tidald.service, and exits with 0
 only when that runs with these files. It mends their owners and modes, and those of the data.
-If the settings or the variables have changed, it restarts the member, unless the cluster
+If its settings, variables or unit have changed, it restarts the member, unless the cluster
 would lose its majority (exit 6). Without the service it becomes "tidald serve", and runs
 until it is stopped. More variables of tidald go into tidald.env in the member's directory.
 
@@ -86,6 +88,7 @@ replaces a lost disk. --new-cluster on each host lifts that, to start over or to
 }
 
 func (o *startOptions) preview(ctx context.Context, args []string) ([]api.Check, error) {
+	o.previewing = true
 	l, err := o.check(ctx, args)
 	if err != nil {
 		return nil, err
@@ -111,6 +114,7 @@ func (o *startOptions) run(ctx context.Context, args []string) error {
 		return ctl.Failed(notStarted, err)
 	}
 
+	former, _ := bundle.Installed(l.Dir) // A first start has none.
 	group := groupOf(l.Dir, l.unit)
 	if l.unpack {
 		if err := o.apply(l.Installation, group); err != nil {
@@ -123,7 +127,7 @@ func (o *startOptions) run(ctx context.Context, args []string) error {
 	}
 
 	if err := l.checkWithTidald(ctx); err != nil {
-		return l.halfway(err)
+		return o.unusable(l, former.Member.Name, err)
 	}
 	if l.unit != nil {
 		return o.startService(ctx, l)
@@ -134,6 +138,17 @@ func (o *startOptions) run(ctx context.Context, args []string) error {
 // halfway is the error of a start that has unpacked its files.
 func (l *launch) halfway(err error) error {
 	return kit.Halfway(notStarted, err, "its files are in "+l.Dir+"; the command can be repeated")
+}
+
+// unusable is the error of a start whose files tidald refuses. former is the member that the directory has had before, if any.
+func (o *startOptions) unusable(l *launch, former string, err error) error {
+	again := l.commandPrefix(o.f) + "tidalctl start"
+	try := []string{again + "  # once that is corrected"}
+	if former != "" && former != l.Bundle.Member.Name && l.unit != nil {
+		moveAway := fmt.Sprintf("sudo systemctl stop tidald && sudo mv -T %s %s", words.Quote(l.dataDir), words.Quote(l.dataDir+"."+former))
+		try = []string{moveAway + "  # if " + former + " does not belong on this host", again}
+	}
+	return &ctl.ActionError{What: notStarted, Err: err, Effect: api.EffectApplied, State: "its files are in " + l.Dir + "; a member that was running still runs", Try: try}
 }
 
 // check plans the start, and changes nothing.
@@ -217,7 +232,7 @@ func (o *startOptions) adviseNext(l *launch) {
 	case l.Bundle.Joins:
 		o.f.Note("next, run on this host: " + l.commandPrefix(o.f) + "tidalctl join --seed " + l.Bundle.Seed)
 	case l.permit || exists(filepath.Join(l.dataDir, api.NewClusterFile)):
-		o.f.Note("the member waits for the others; a new cluster begins once all its members have started")
+		o.f.Note("the member waits for the others; a new cluster begins once all its members have started, unless it exists already")
 	default:
 		o.f.Note("the disk is empty, so the member joins the others; if none of them has data, a new cluster needs this on each host: " +
 			l.commandPrefix(o.f) + "tidalctl start --new-cluster")
@@ -229,7 +244,7 @@ func (l *launch) commandPrefix(f *kit.Factory) string {
 	switch {
 	case l.Dir != f.HostDir():
 		return "TIDAL_CONFIG=" + words.Quote(filepath.Join(l.Dir, bundle.Settings)) + " "
-	case f.Env("SUDO_USER") != "":
+	case f.UnderSudo():
 		return "sudo "
 	}
 	return ""
