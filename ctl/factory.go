@@ -7,6 +7,7 @@ import (
 	"net"
 	"net/http"
 	"net/url"
+	"os"
 	"regexp"
 	"slices"
 	"strings"
@@ -271,8 +272,17 @@ func (f *Factory) connect(text, context string, endpoints []string) string {
 				return connection + " " + name
 			})
 		}
+		if f.UnderSudo() && context != "" { // The context is root's.
+			lines[i] = withSudo(lines[i], named)
+		}
 	}
 	return strings.Join(lines, "\n")
+}
+
+// withSudo puts sudo before each occurrence of a command in a line that lacks it.
+func withSudo(line, command string) string {
+	line = strings.ReplaceAll(line, "sudo "+command+" ", command+" ")
+	return strings.ReplaceAll(line, command+" ", "sudo "+command+" ")
 }
 
 var (
@@ -305,6 +315,9 @@ func (f *Factory) Report(err error, impact Impact) {
 	if silent, ok := errors.AsType[*client.UnreachableError](err); ok {
 		if endpoints, fromEnv := f.endpoints(); silent.At(endpoints) && len(f.flags.endpoints) == 0 {
 			fault.Why = append(fault.Why, f.origin(fromEnv))
+		}
+		if _, closed := f.hostContext(); closed != nil && silent.At(defaultEndpoints()) && os.Geteuid() != 0 {
+			fault.Try = []string{"sudo tidalctl" + quoteWords(f.line) + "  # the member on this machine belongs to root"}
 		}
 	}
 	for _, lines := range [][]string{fault.Why, fault.Try} {

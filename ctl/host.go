@@ -18,6 +18,9 @@ import (
 // HostDir returns the directory into which a bundle is unpacked on this machine. It is empty if there is no home directory.
 func (f *Factory) HostDir() string { return bundle.Locate(f.Env, os.Geteuid() == 0) }
 
+// UnderSudo reports whether an operator runs the command with sudo.
+func (f *Factory) UnderSudo() bool { return f.Env("SUDO_USER") != "" }
+
 // PreferHost makes the command prefer the context of the member on this machine to current_context. It must be called before the
 // command connects.
 func (f *Factory) PreferHost() { f.prefersHost = true }

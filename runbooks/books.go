@@ -191,7 +191,7 @@ func restoreBackup() Runbook {
 			"`" + store + "@latest` loses the least, and `" + store + "@2026-12-25T14:02:59Z` has no write after that moment. " +
 			"[Restore](../docs/operate/restore.md) has the details, also for buckets and Kubernetes.\n\n" +
 			"A member that has data ignores `TIDAL_RESTORE`. Move the data aside and do not delete it until the new cluster has been checked: it may have the only copy of the later writes. " +
-			"The disk needs room for both. If `/var/lib/tidal` is a mount point, move everything in it, hidden files included, to another disk.\n\n" +
+			"The disk needs room for both. If you have chosen another data directory, move that one. If `/var/lib/tidal` is a mount point, move everything in it, hidden files included, to another disk.\n\n" +
 			"The members that `tidal.yaml` lists begin the new cluster, and all others join it afterwards. If one of them has left, correct the list in `prod/tidal.yaml`, " +
 			"run `tidalctl bundle write`, and install the bundles. Remove the setting `cluster_id` if you have it, and give it the new id afterwards. " +
 			"In a cluster without bundles, `systemctl start tidald` takes the place of `tidalctl start --new-cluster`.",

@@ -15,7 +15,7 @@ func TestMistakes_CostNoVoter(t *testing.T) {
 		return
 	}
 	o.follow(startPage, "Write the bundles")
-	o.run("echo 'membership: {bootstrap: manual, replace_grace: 1s}' > grace; sed -i '/^membership:/d; /^  bootstrap:/d' prod/tidal.yaml; cat grace >> prod/tidal.yaml")
+	o.run("sed -i '/^membership:/d; /^  bootstrap:/d' prod/tidal.yaml", "echo 'membership: {bootstrap: manual, replace_grace: 1s}' >> prod/tidal.yaml")
 	o.run("tidalctl bundle write")
 	o.follow(startPage, "Start the members")
 	o.follow(startPage, "Connect")
@@ -27,11 +27,17 @@ func TestMistakes_CostNoVoter(t *testing.T) {
 	o.PowerOn("db2.example")
 	o.waitHealthy()
 	o.expect("tidalctl members show db2 -o json", `"id": "2"`)
-	o.run("ssh db4.example sudo systemctl disable --now tidald")
+	o.refused("ssh db4.example sudo tidalctl join --yes", ctl.ExitRefused, "the bundle of another host")
+
+	// The right bundle takes the place of the wrong one, with the commands of the refusal.
+	o.run("tidalctl bundle add db4.example")
+	refusal, _ := o.Try("ssh db4.example sudo tidalctl start --overwrite - < prod/db4.bundle") // The hints show that it has failed.
+	_, hints, _ := strings.Cut(refusal, " try ")
+	o.run("ssh db4.example sh -e <<'END'\n"+hints+"END", "ssh db4.example sudo tidalctl join --dry-run", "tidalctl bundle remove db4")
 
 	// db3 boots without its volume, and is replaced. Then the volume is back.
 	o.run("ssh db3.example 'sudo systemctl stop tidald && sudo mv /var/lib/tidal /var/lib/volume && sudo systemctl start tidald'")
-	o.until("tidalctl members list -o json | grep -c '\"name\": \"db3\"'; tidalctl members show db3 -o json", `"id": "4"`)
+	o.until("tidalctl members show db3 -o json", `"id": "4"`)
 	o.waitHealthy()
 	o.run("ssh db3.example 'sudo systemctl stop tidald && sudo mv /var/lib/tidal /var/lib/newer && sudo mv /var/lib/volume /var/lib/tidal && sudo systemctl start tidald'")
 	o.until("tidalctl status", "db3 runs with a disk that has been replaced")
@@ -61,6 +67,9 @@ func TestHints_FitTheCluster(t *testing.T) {
 	checkHints("ssh db2.example sudo tidalctl start - < prod/db2.bundle")
 	checkHints("ssh db2.example sudo tidalctl status")
 	checkHints("ssh db2.example sudo tidalctl why db2")
+
+	o.refused("ssh db2.example tidalctl status", ctl.ExitUnreachable, "sudo tidalctl status")
+	o.until("ssh db2.example sudo tidalctl status", "sudo tidalctl -c prod join")
 
 	// A shell completes the words after sudo as the operator.
 	o.expect(`ssh db2.example "tidalctl __complete join --seed ''"`, "https://db1.example:9500")

@@ -86,7 +86,7 @@ var commandCodes = []struct{ code, title, try string }{
 	{"other_process", "The member runs already, but not as the service or not with these settings", "stop that process, and repeat the command"},
 	{"other_restore", "The collection has a part of another restore", "finish that restore, or delete the collection"},
 	{"other_role", "The member has joined with another role than the one that was asked for", "tidalctl members list"},
-	{"other_service", "tidald.service would run another member than that of the bundle", "systemctl cat tidald"},
+	{"other_service", "tidald.service is masked, or would run another member than that of the bundle", "systemctl cat tidald"},
 	{"partial_backup", "The backup lacks shards of the collection", "choose another one: tidalctl backup list STORE"},
 	{
 		"positions_unknown", "It cannot be known which events of the file the collection has, so an import could count them twice",

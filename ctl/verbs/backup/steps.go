@@ -50,6 +50,9 @@ func restoreSteps(r restorePlan, identity string, connect func(string) string) [
 		if identity != "" {
 			fetch += "--identity " + words.Quote(identity) + " "
 		}
+		if !bucket { // Only the service and root can read a directory, and only the operator has the credentials of a bucket.
+			fetch = "sudo " + fetch
+		}
 		add("On "+each+", copy the backup to a directory that the service can read:",
 			`sudo install -d -o "$USER" -g tidal -m 2750 `+directory, fetch+words.Quote(source)+" "+directory)
 	} else {
@@ -57,7 +60,7 @@ func restoreSteps(r restorePlan, identity string, connect func(string) string) [
 	}
 	restore := directory + "@" + r.Target
 	add("Stop all members before any starts again, and remove the setting cluster_id if you have it:", "sudo systemctl stop tidald")
-	add("On each, move the data aside, because a member that has data ignores the backup. If it is a mount point, move its contents:",
+	add("On each, move the data aside, because a member that has data ignores the backup. If you have chosen another directory, move that one, and of a mount point its contents:",
 		"sudo mv -T "+serviceData+" "+serviceData+`.before-"$(date +%Y%m%dT%H%M%S)"`)
 	add("Start those that tidal.yaml declares, and then let the others join. If tidalctl init did not make the cluster, use systemctl start tidald, "+
 		"or tidald serve --restore "+words.Quote(restore)+":",

@@ -129,7 +129,7 @@ func (o *joinOptions) inspect(ctx context.Context) (c *client.Client, s api.Loca
 		return nil, s, ctl.Failed(notDone, err)
 	}
 	c, s, err = o.find(ctx, candidates)
-	if _, silent := errors.AsType[*client.UnreachableError](err); silent {
+	if silent, ok := errors.AsType[*client.UnreachableError](err); ok && silent.Tried[0].Proxy() == "" && !silent.Expired() {
 		seed, other := "URL", words.OtherEndpoint(candidates[0].Endpoints()[0])
 		if len(o.Seeds) > 0 {
 			seed, other = words.Quote(o.Seeds[0]), words.OtherEndpoint(o.Seeds[0])
@@ -142,6 +142,9 @@ func (o *joinOptions) inspect(ctx context.Context) (c *client.Client, s api.Loca
 	}
 	if o.Name != "" && s.Name != o.Name {
 		return nil, s, ctl.Failed(notDone, &ctl.UsageError{Code: "wrong_member", Detail: fmt.Sprintf("the member on this machine is %s, not %s: pass the address of the right one with --endpoint", s.Name, o.Name)})
+	}
+	if err := o.checkHost(c, s); err != nil {
+		return nil, s, ctl.Failed(notDone, err)
 	}
 	if s.Phase == phaseRemoved {
 		return nil, s, ctl.Failed(s.Name+" did not join", &ctl.RefusedError{Code: "removed", Detail: s.Name + " was removed from its cluster; to join again, it needs an empty data directory", Try: []string{"tidalctl explain removed"}})

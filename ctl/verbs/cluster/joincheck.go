@@ -5,6 +5,7 @@ import (
 	"errors"
 	"fmt"
 	"net/url"
+	"os"
 	"slices"
 	"strings"
 	"time"
@@ -191,7 +192,7 @@ func (o *joinOptions) hopeless(ctx context.Context, checks []api.Check) (api.Che
 		return api.Check{}, false
 	}
 	failed := checks[0]
-	failed.Detail += "; after a rotation, install the member's current bundle with tidalctl bundle install"
+	failed.Detail += "; name the seed as its certificate does or, after a rotation, install the member's current bundle with tidalctl bundle install"
 	return failed, true
 }
 
@@ -222,6 +223,24 @@ func (o *joinOptions) diagnose(ctx context.Context, member *client.Client, name 
 		}
 	}
 	return strings.Join(reasons, "; ")
+}
+
+// checkHost refuses to take another host's member for the one on this machine. That happens with a bundle on the wrong host, whose
+// address leads to the real member: it has data, and this machine has none.
+func (o *joinOptions) checkHost(member *client.Client, s api.LocalStatus) error {
+	m, err := bundle.Installed(o.f.HostDir())
+	dataDir := bundle.StartedWith(o.f.HostDir())
+	if err != nil || member.Endpoints()[0] != m.Member.URL() || s.Phase != api.PhaseServing || dataDir == "" || bundle.HasData(dataDir) {
+		return nil
+	}
+	if _, err := os.ReadDir(dataDir); err != nil { // The member may have moved its data, or may be another user's.
+		return nil
+	}
+	return &ctl.RefusedError{
+		Code:   "other_host",
+		Detail: fmt.Sprintf("%s serves at %s, but %s on this machine has no data: this is the bundle of another host", s.Name, m.Member.URL(), dataDir),
+		Try:    []string{"sudo systemctl disable --now tidald"},
+	}
 }
 
 // seedsOfBundle returns the seeds in the bundle of the member on this machine, if that has this name.

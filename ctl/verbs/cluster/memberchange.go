@@ -302,7 +302,15 @@ func memberChangeDocument(c api.MemberChanged, holdShards bool, source client.So
 		c.Checks = append(slices.Clip(c.Checks), api.Check{Code: "shard_copies", OK: true, Warning: true, Detail: lost})
 	}
 	after := votersAfter(s, c.Verb, c.Name)
-	c.Checks = kit.WithEffect(c.Checks, c.DryRun && c.OK, "%s would %s%s", c.Name, does[c.Verb], after)
+	subject := c.Name
+	hasNamesake := s != nil && slices.ContainsFunc(s.Regions, func(r api.Region) bool { return r.Name == c.Name && r.ID != c.ID })
+	if hasNamesake && len(c.Removed) < 2 && c.Verb == "remove" {
+		subject = "member " + c.ID + " of the name " + c.Name
+	}
+	if c.Role == api.RoleRemoved {
+		does["remove"] = "stay removed"
+	}
+	c.Checks = kit.WithEffect(c.Checks, c.DryRun && c.OK, "%s would %s%s", subject, does[c.Verb], after)
 	if c.DryRun && c.OK && strings.HasSuffix(after, noSpareVoter) {
 		c.Checks[len(c.Checks)-1].Warning = true
 	}
@@ -316,7 +324,7 @@ func memberChangeDocument(c api.MemberChanged, holdShards bool, source client.So
 				fmt.Sprintf("now start tidald for %s with an empty data directory: for ten minutes, it can replace member %s", c.Name, words.Or(c.ID)),
 				"to wait until it has done so: tidalctl wait --for=healthy --timeout 10m")
 		case c.Index == 0:
-			v.Notes = append(v.Notes, fmt.Sprintf("%s is %s already; nothing changed", c.Name, role))
+			v.Notes = append(v.Notes, fmt.Sprintf("%s is %s already; nothing changed", subject, role))
 		default:
 			note := fmt.Sprintf("%s, member %s, is %s from index %s on", c.Name, words.Or(c.ID), role, words.Count(c.Index))
 			if len(c.Removed) > 1 {
