@@ -279,10 +279,11 @@ func (f *Factory) connect(text, context string, endpoints []string) string {
 	return strings.Join(lines, "\n")
 }
 
-// withSudo puts sudo before each occurrence of a command in a line that lacks it.
+// withSudo puts sudo before each occurrence of a command in a line that lacks it. The variables of the command go behind sudo, which
+// would drop them otherwise.
 func withSudo(line, command string) string {
-	line = strings.ReplaceAll(line, "sudo "+command+" ", command+" ")
-	return strings.ReplaceAll(line, command+" ", "sudo "+command+" ")
+	occurrence := regexp.MustCompile(`(?:sudo )?((?:\b[A-Z_]+=\S+ )*` + regexp.QuoteMeta(command) + ` )`)
+	return occurrence.ReplaceAllString(line, "sudo $1")
 }
 
 var (

@@ -183,7 +183,8 @@ func (f TLSFiles) loadCertificate(m *material) error {
 	m.sent = parseCertificates(cert)
 	switch now := time.Now(); {
 	case now.After(leaf.NotAfter):
-		return &FileError{Path: f.Cert, Detail: "the certificate expired on " + leaf.NotAfter.UTC().Format(time.RFC3339)}
+		const renewal = "; if it is from a bundle, run tidalctl rotate certificates where init was run"
+		return &FileError{Path: f.Cert, Detail: "the certificate expired on " + leaf.NotAfter.UTC().Format(time.RFC3339) + renewal}
 	case now.Before(leaf.NotBefore):
 		return &FileError{Path: f.Cert, Detail: "the certificate is not valid before " + leaf.NotBefore.UTC().Format(time.RFC3339)}
 	}
