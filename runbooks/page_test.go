@@ -37,7 +37,7 @@ func capital(s string) string { return strings.ToUpper(s[:1]) + s[1:] }
 func byBundle(name, flags string) string {
 	ssh := "ssh " + name + ".example sudo "
 	if store, ok := strings.CutPrefix(flags, "--restore "); ok {
-		return ssh + "chgrp -R tidal " + store + "\n" +
+		return ssh + "chgrp -R tidal " + store + "\n" + ssh + "chmod -R g+rX " + store + "\n" +
 			"echo TIDAL_RESTORE=" + store + " | " + ssh + "tee -a /etc/tidal/tidald.env\n" +
 			ssh + "tidalctl start --new-cluster"
 	}

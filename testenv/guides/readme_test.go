@@ -56,6 +56,7 @@ func TestReadme_FromThePackageToARestore(t *testing.T) {
 		t.Error("the restored cluster has the id of the old one")
 	}
 	o.runNightlyJobs()
+	o.run("ssh db1 sudo tidalctl start")
 
 	// The service comes back after a power failure, without a command.
 	o.PowerOff("db2")

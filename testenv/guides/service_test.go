@@ -81,46 +81,53 @@ func TestStart_Converges(t *testing.T) {
 	o.run("ssh db1.example 'sudo chmod 644 /etc/tidal/peer.key && sudo chmod 0 /mnt/large/tidal/votes'", start)
 	o.waitHealthy()
 
-	// Whatever changes in the unit, one start applies it, also without a reload.
+	// Whatever changes in the unit, start notices it without a reload, and one restart applies it.
 	const dropIn = " | ssh db1.example sudo tee /etc/systemd/system/tidald.service.d/own.conf"
 	for _, change := range []string{
 		`ssh db1.example sudo useradd --system other; printf '[Service]\nUser=other\nGroup=other\n'` + dropIn,
 		`printf '[Service]\nExecStart=\nExecStart=/usr/bin/tidald serve --log-level debug\n'` + dropIn,
 		"ssh db1.example sudo rm /etc/systemd/system/tidald.service.d/own.conf",
+		"printf '#!/bin/sh\\nTIDAL_LOG_LEVEL=debug exec /usr/bin/tidald serve\\n' | ssh db1.example sudo install /dev/stdin /usr/local/bin/wrapper\n" +
+			`printf '[Service]\nExecStart=\nExecStart=/usr/local/bin/wrapper\n'` + dropIn,
+		"echo TIDAL_LOG_SLOW=2s | ssh db1.example sudo tee /etc/default/tidal\n" + `printf '[Service]\nEnvironmentFile=/etc/default/tid*\n'` + dropIn,
 		"echo GOMEMLIMIT=400MiB | ssh db1.example sudo tee -a /etc/tidal/tidald.env",
 		"ssh db1.example sudo sed -i /GOMEMLIMIT/d /etc/tidal/tidald.env",
 	} {
 		before = o.process("db1.example")
-		o.run(change, start)
-		if o.process("db1.example") == before {
-			t.Errorf("after %s, the service has not restarted", change)
+		o.run(change)
+		o.refused(start, ctl.ExitRefused, "restart_needed")
+		if o.process("db1.example") != before {
+			t.Errorf("after %s, a refused start has restarted the service", change)
 		}
+		o.run(start+" --restart", start)
 		o.waitHealthy()
 	}
 
-	// A voter that is cut off by its own settings does not count, so its repair costs no majority.
-	o.run("echo TIDAL_GRPC=127.0.0.1:9600 | ssh db1.example sudo tee -a /etc/tidal/tidald.env", start)
+	// A voter that is cut off by its own settings does not count, so it restarts unasked.
+	o.run("echo TIDAL_GRPC=127.0.0.1:9600 | ssh db1.example sudo tee -a /etc/tidal/tidald.env", start+" --restart")
 	o.until("ssh db2.example sudo tidalctl status", "2 of 3 voters up")
 	o.run("ssh db1.example sudo sed -i /TIDAL_GRPC/d /etc/tidal/tidald.env", start)
 	o.waitHealthy()
 
 	// Only the service can find out that it cannot start, and the command says why.
 	o.run("echo TIDAL_HTTP=:80 | ssh db1.example sudo tee -a /etc/tidal/tidald.env")
-	o.refused(start, ctl.ExitFailed, "not allowed to use this port")
+	o.refused(start+" --restart", ctl.ExitFailed, "not allowed to use this port")
 
-	// New settings need a restart, which must not stop the writes while another voter is down.
-	o.run("echo 'drills: {enabled: true}' >> prod/tidal.yaml", "tidalctl bundle write")
-	before = o.process("db2.example")
-	o.refused("ssh db2.example sudo tidalctl start --timeout 5s - < prod/db2.bundle", ctl.ExitRefused, "majority")
-	if now := o.process("db2.example"); now != before {
-		t.Errorf("a refused start has replaced process %s by %s", before, now)
-	}
-
-	o.run("ssh db1.example sudo sed -i /TIDAL_HTTP/d /etc/tidal/tidald.env")
-	o.follow(startPage, "Start the members")
+	o.run("ssh db1.example sudo sed -i /TIDAL_HTTP/d /etc/tidal/tidald.env", start)
 	o.waitHealthy()
-	o.run("tidalctl drill run leader-loss --dry-run")
-	if now := o.process("db2.example"); now == before {
-		t.Error("db2 still runs with its former settings")
+
+	// New settings go to all hosts at once, as configuration management does it. No member may restart.
+	o.run("echo 'drills: {enabled: true}' >> prod/tidal.yaml", "tidalctl bundle write")
+	processes := func() string {
+		return o.process("db1.example") + " " + o.process("db2.example") + " " + o.process("db3.example")
 	}
+	before = processes()
+	o.run("for m in db1 db2 db3; do ssh $m.example sudo tidalctl start - < prod/$m.bundle & done; wait")
+	if now := processes(); now != before {
+		t.Errorf("the processes %s have become %s", before, now)
+	}
+
+	o.follow(systemdPage, "Repeat the start")
+	o.follow(startPage, "Start the members")
+	o.expect("tidalctl config show | grep drills.enabled", "true")
 }

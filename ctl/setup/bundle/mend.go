@@ -9,14 +9,14 @@ import (
 	"github.com/tidaldb/tidal/daemon/durable/owner"
 )
 
-// Mend lets a group read the files in dir that tidald needs, keeps others from reading the keys, and returns the paths that it has
-// changed. Any other file keeps its mode, and so does one behind a link. With NoGroup, Mend does nothing.
+// Mend lets a group read the files in dir that tidald needs, keeps others from reading the keys and from writing, and returns the paths
+// that it has changed. Any other file keeps its mode, and so does one behind a link. With NoGroup, Mend does nothing.
 func Mend(dir string, group int) (mended []string, err error) {
 	if group == NoGroup {
 		return nil, nil
 	}
 
-	for _, name := range []string{".", Authorities, Certificate, PeerKeys, APIKeys, OperatorKey, Settings, EnvFile, OwnEnvFile} {
+	for _, name := range []string{".", Authorities, Certificate, PeerKeys, APIKeys, OperatorKey, Settings, EnvFile, OwnEnvFile, ContextFile} {
 		path := filepath.Join(dir, name)
 		info, err := os.Lstat(path)
 		if errors.Is(err, fs.ErrNotExist) {
@@ -27,8 +27,8 @@ func Mend(dir string, group int) (mended []string, err error) {
 		}
 
 		isKey := name == Certificate || name == PeerKeys || name == APIKeys || name == OperatorKey
-		exposed := isKey && info.Mode()&0o007 != 0
-		unreadable := name != OperatorKey && !owner.GroupReads(info, group)
+		exposed := isKey && info.Mode()&0o007 != 0 || info.Mode()&0o002 != 0
+		unreadable := name != OperatorKey && name != ContextFile && !owner.GroupReads(info, group)
 		if info.Mode()&fs.ModeSymlink != 0 || !exposed && !unreadable {
 			continue
 		}

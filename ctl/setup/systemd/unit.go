@@ -10,6 +10,7 @@ import (
 	"fmt"
 	"os"
 	"os/exec"
+	"path/filepath"
 	"regexp"
 	"strconv"
 	"strings"
@@ -28,10 +29,8 @@ func Runs() bool {
 type Unit struct {
 	Name string
 	// Loaded is false if the unit is not installed.
-	Loaded bool
-	Masked bool
-	// Outdated is set if its files have changed since systemd has read them.
-	Outdated    bool
+	Loaded      bool
+	Masked      bool
 	User, Group string
 
 	// Environment has the variables of Environment=. Those of the files take their place, and a later file has the last word.
@@ -49,7 +48,7 @@ type Unit struct {
 	started time.Duration
 }
 
-const properties = "LoadState,NeedDaemonReload,User,Group,Environment,EnvironmentFiles,DropInPaths,ExecStart," +
+const properties = "LoadState,User,Group,Environment,EnvironmentFiles,DropInPaths,ExecStart," +
 	"MainPID,SubState,ExecMainStartTimestampMonotonic"
 
 // Show returns a unit as it is now.
@@ -58,7 +57,18 @@ func Show(ctx context.Context, name string) (Unit, error) {
 	if err != nil {
 		return Unit{Name: name}, err
 	}
-	return parse(name, text), nil
+
+	u := parse(name, text)
+	patterns := u.EnvironmentFiles
+	u.EnvironmentFiles = nil
+	for _, pattern := range patterns {
+		matches, _ := filepath.Glob(pattern) // An invalid pattern matches nothing.
+		if len(matches) == 0 {               // The file may be about to be written.
+			matches = []string{pattern}
+		}
+		u.EnvironmentFiles = append(u.EnvironmentFiles, matches...)
+	}
+	return u, nil
 }
 
 // parse reads the output of systemctl show. A property that is missing keeps its zero value.
@@ -72,8 +82,6 @@ func parse(name, text string) Unit {
 			u.Masked = value == "masked"
 		case "DropInPaths":
 			u.DropIns = unquotedWords(value)
-		case "NeedDaemonReload":
-			u.Outdated = value == "yes"
 		case "User":
 			u.User = value
 		case "Group":
@@ -160,7 +168,11 @@ func systemctl(ctx context.Context, args ...string) (string, error) {
 func LastWords(ctx context.Context, name string, since time.Time) string {
 	// The journal may still be reading the output of a process that has just ended. Without either call, the caller has less to show.
 	_ = exec.CommandContext(ctx, "journalctl", "--sync").Run()
-	out, _ := exec.CommandContext(ctx, "journalctl", "--quiet", "--output=cat", "--lines=3",
+	out, _ := exec.CommandContext(ctx, "journalctl", "--quiet", "--output=cat", "--lines=5",
 		fmt.Sprintf("--since=@%d.%06d", since.Unix(), since.Nanosecond()/1000), "_SYSTEMD_UNIT="+name).Output()
-	return strings.ReplaceAll(strings.TrimSpace(string(out)), "\n", "; ")
+
+	// The lines of the log before a final error would only distract from it.
+	said := "\n" + strings.TrimSpace(string(out))
+	said = said[max(strings.LastIndex(said, "\nerror: "), 0):]
+	return strings.ReplaceAll(said[1:], "\n", "; ")
 }

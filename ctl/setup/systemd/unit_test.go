@@ -18,13 +18,12 @@ User=tidal
 Group=tidal
 LoadState=loaded
 SubState=auto-restart
-NeedDaemonReload=yes
 `
 
 func TestParse(t *testing.T) {
 	t.Parallel()
 	want := Unit{
-		Name: "tidald.service", Loaded: true, Outdated: true, User: "tidal", Group: "tidal",
+		Name: "tidald.service", Loaded: true, User: "tidal", Group: "tidal",
 		Environment:      map[string]string{"TIDAL_NAME": "db1", "TIDAL_DATA_DIR": "/srv/my data", "A": "\"b\" \\ $c\td\x01", "EMPTY": ""},
 		EnvironmentFiles: []string{"/etc/tidal/member.env", "/etc/my tidal.env"},
 		DropIns:          []string{"/etc/systemd/system/tidald.service.d/a.conf", "/run/b.conf"},

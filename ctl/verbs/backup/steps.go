@@ -56,7 +56,8 @@ func restoreSteps(r restorePlan, identity string, connect func(string) string) [
 		add("On "+each+", copy the backup to a directory that the service can read:",
 			`sudo install -d -o "$USER" -g tidal -m 2750 `+directory, fetch+words.Quote(source)+" "+directory)
 	} else {
-		add("On "+each+", mount or copy the store at this path, and let the service read it:", "sudo chgrp -R tidal "+words.Quote(directory))
+		add("On "+each+", mount or copy the store at this path, and let the service read it:", "sudo chgrp -R tidal "+words.Quote(directory),
+			"sudo chmod -R g+rX "+words.Quote(directory), "sudo -u tidal ls "+words.Quote(directory+"/backups"))
 	}
 	restore := directory + "@" + r.Target
 	add("Stop all members before any starts again, and remove the setting cluster_id if you have it:", "sudo systemctl stop tidald")

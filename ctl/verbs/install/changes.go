@@ -22,6 +22,12 @@ func (l *launch) changedSince(pid int, started time.Time) string {
 	if l.unit != nil {
 		files = append(files, l.unit.DropIns...)
 	}
+
+	// A script can start tidald in any way, so its process says nothing about the unit. Only the times of the files do.
+	scripted := l.unit != nil && len(l.unit.Command) > 0 && l.unit.Command[0] != l.tidald
+	if scripted {
+		files = append(files, slices.DeleteFunc(slices.Clone(l.unit.EnvironmentFiles), func(path string) bool { return filepath.Base(path) == bundle.EnvFile })...)
+	}
 	for _, path := range files {
 		if info, err := os.Stat(path); err == nil && info.ModTime().After(started) {
 			return path
@@ -30,8 +36,11 @@ func (l *launch) changedSince(pid int, started time.Time) string {
 
 	// A file that was removed has no time, so the process itself is compared too.
 	p, visible := systemd.ProcessOf(pid)
+	if l.hadData { // It is ignored then, and a restore ends by removing it.
+		p.Environment[envRestore] = l.env[envRestore]
+	}
 	switch {
-	case !visible:
+	case !visible, scripted:
 		return ""
 	case l.unit != nil:
 		return l.differsFromUnit(p)
@@ -58,15 +67,15 @@ func (l *launch) differsFromUnit(p systemd.Process) string {
 	}
 
 	// systemd sets variables of its own, so only those of Tidal and of the Go runtime count as removed.
-	for name := range p.Environment {
-		if _, stays := l.env[name]; !stays && (strings.HasPrefix(name, "TIDAL_") || strings.HasPrefix(name, "GO")) {
+	for name, value := range p.Environment {
+		if l.env[name] != value && (strings.HasPrefix(name, "TIDAL_") || strings.HasPrefix(name, "GO")) {
 			return name
 		}
 	}
 
-	// A script may become any other command, and a word with a variable any other word.
+	// systemd replaces a word with a variable or an escape.
 	command := l.unit.Command
-	literal := len(command) > 0 && command[0] == l.tidald && !strings.ContainsAny(strings.Join(command, ""), `$%\`)
+	literal := len(command) > 0 && !strings.ContainsAny(strings.Join(command, ""), `$%\`)
 	if literal && !slices.Equal(p.Command, command) {
 		return "the command of the service"
 	}

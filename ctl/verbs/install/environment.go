@@ -16,11 +16,12 @@ import (
 	"github.com/tidaldb/tidal/daemon/auth/keyfile"
 )
 
-// The variables that say which member a process is.
+// The variables that say which member a process is, and where its data comes from.
 const (
 	envConfig  = "TIDAL_CONFIG"
 	envName    = "TIDAL_NAME"
 	envDataDir = "TIDAL_DATA_DIR"
+	envRestore = "TIDAL_RESTORE"
 )
 
 // chooseEnvironment sets the variables and the data directory of l.

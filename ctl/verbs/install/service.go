@@ -1,7 +1,6 @@
 package install
 
 import (
-	"cmp"
 	"context"
 	"errors"
 	"fmt"
@@ -30,9 +29,9 @@ const (
 
 // The codes with which start refuses to run a service.
 const (
-	codeOtherService = "other_service"
-	codeOtherProcess = "other_process"
-	codeNeededVoter  = "needed_voter"
+	codeOtherService  = "other_service"
+	codeOtherProcess  = "other_process"
+	codeRestartNeeded = "restart_needed"
 )
 
 // chooseService decides whether systemd runs the member.
@@ -61,9 +60,8 @@ func (o *startOptions) chooseService(ctx context.Context, l *launch) error {
 		return nil
 	}
 
-	if unit.Outdated && o.previewing {
-		o.f.Note("warning: systemd has not read the changed files of " + serviceUnit + " yet, so the start may differ from this")
-	} else if unit.Outdated { // Enabling the unit would read them anyway.
+	// Enabling the unit makes systemd read its files again, so the checks must see them too. systemd does not notice every change.
+	if !o.previewing {
 		if err := systemd.Reload(ctx); err != nil {
 			return err
 		}
@@ -106,59 +104,50 @@ func (o *startOptions) checkService(ctx context.Context, l *launch) error {
 	if !known {
 		started = time.Now()
 	}
-	l.restartFor = l.changedSince(l.unit.PID, started)
-	if l.restartFor != "" && running {
-		return o.awaitSpareVoter(ctx, l)
+	changed := l.changedSince(l.unit.PID, started)
+	l.restarts = o.Restart || changed != ""
+	if changed == "" || o.Restart {
+		return nil
 	}
+
+	// Tools run this command on all hosts at once, so no check of the others could make a restart safe.
+	if running && o.isNeeded(ctx, l) {
+		return &ctl.RefusedError{
+			Code:   codeRestartNeeded,
+			Detail: fmt.Sprintf("%s has changed since %s was started, and a member that serves restarts only with --restart, one after the other", changed, s.Name),
+			Try: []string{
+				"tidalctl rolling restart --exec 'ssh {host} sudo tidalctl start --restart - < " + l.Bundle.Cluster + "/{name}.bundle'  # where you ran init",
+				"sudo tidalctl start --restart  # only here; name the bundle if it is new",
+			},
+		}
+	}
+	o.f.Note(changed + " has changed since " + l.Bundle.Member.Name + " was started, which takes a restart")
 	return nil
 }
 
-// awaitSpareVoter returns once the cluster can do without the member for a moment. Operators run the command on one host after the
-// other, so the voter before this one may still be catching up.
-func (o *startOptions) awaitSpareVoter(ctx context.Context, l *launch) error {
+// isNeeded reports whether the member serves in a cluster that a rolling restart would keep available.
+func (o *startOptions) isNeeded(ctx context.Context, l *launch) bool {
 	c, err := o.localClient(l)
 	if err != nil {
-		return err
+		return true
 	}
-	p := o.f.Progress("waiting to restart " + l.Bundle.Member.Name)
-	defer p.End()
-	patience, cancel := o.f.Within(ctx, respondsWithin)
-	defer cancel()
-
-	for {
-		s, _, err := c.Status(ctx)
-		if err != nil || !needsVoter(&s, l.Bundle.Member.Name) { // A member that cannot report the status is no help to a majority.
-			return context.Cause(ctx)
-		}
-
-		up := fmt.Sprintf("%d of %d voters are up", s.Quorum.Up, s.Quorum.Voters)
-		p.Show(up)
-		if client.Sleep(patience, time.Second) != nil {
-			return cmp.Or[error](context.Cause(ctx), &ctl.RefusedError{
-				Code: codeNeededVoter, Retryable: true,
-				Detail: fmt.Sprintf("%s has changed, which takes a restart, but only %s, so the cluster would lose its majority", l.restartFor, up),
-				Try:    []string{"tidalctl status", "sudo systemctl stop tidald  # and repeat the command, if writes may stop"},
-			})
-		}
+	s, _, err := c.Status(ctx)
+	if err != nil {
+		return l.hadData
 	}
-}
 
-// needsVoter reports whether writes work now, and would stop without a member. With fewer than three voters, they stop at any restart.
-func needsVoter(s *api.Status, name string) bool {
-	counts := slices.ContainsFunc(s.Regions, func(r api.Region) bool {
-		return r.Name == name && r.Role == api.RoleVoter && (r.Up == nil || *r.Up) // An earlier version does not say.
+	serves := slices.ContainsFunc(s.Regions, func(r api.Region) bool {
+		isUp := r.Role == api.RoleVoter && (r.Up == nil || *r.Up) // An earlier version does not say.
+		return r.Name == l.Bundle.Member.Name && (isUp || r.Role == api.RoleNonVoter)
 	})
-	return counts && s.Leader != nil && s.Quorum.Voters >= 3 && s.Quorum.Up == s.Quorum.Needed
+	return serves && s.Leader != nil && s.Quorum.Voters >= 3
 }
 
 // startService makes the unit run with the files, now and at every boot.
 func (o *startOptions) startService(ctx context.Context, l *launch) error {
 	// A member with former settings must be gone before it could use a permission. A unit that waits for its next attempt starts at once
 	// after a stop.
-	if l.restartFor != "" {
-		o.f.Note(l.restartFor + " has changed since " + l.Bundle.Member.Name + " was started, so it restarts")
-	}
-	if l.restartFor != "" || l.unit.PID == 0 {
+	if l.restarts || l.unit.PID == 0 {
 		if err := systemd.Do(ctx, serviceUnit, "stop"); err != nil {
 			return l.halfway(err)
 		}
@@ -176,7 +165,7 @@ func (o *startOptions) startService(ctx context.Context, l *launch) error {
 		return err
 	}
 	if s.Phase == api.RoleRemoved {
-		defer o.f.Note("warning: " + s.Name + " was removed from its cluster, and takes no part with the data in " + l.dataDir + "; see tidalctl explain removed")
+		defer o.f.Note("warning: " + s.Name + " was removed from its cluster, and takes no part with the data in " + l.dataDir + "; see tidalctl explain removed or, if an empty disk has replaced it, tidalctl explain former_disk")
 	} else if s.Phase != api.PhaseServing {
 		defer o.adviseNext(l)
 	}

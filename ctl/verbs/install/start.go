@@ -31,6 +31,7 @@ type startOptions struct {
 	DataDir    string
 	Foreground bool
 	NewCluster bool
+	Restart    bool
 
 	previewing bool // nothing may change
 }
@@ -48,8 +49,8 @@ type launch struct {
 	// permit is set if the member may create the cluster together with the others.
 	permit bool
 
-	restartFor string           // the file or the variable that has changed since the service was started; empty: none has
-	waiting    *api.LocalStatus // of a member that runs in the foreground, and needs only the permission; nil: there is none
+	restarts bool             // the service runs, and is stopped first
+	waiting  *api.LocalStatus // of a member that runs in the foreground, and needs only the permission; nil: there is none
 }
 
 // NewStartCmd makes "tidalctl start".
@@ -63,9 +64,10 @@ func NewStartCmd(f *kit.Factory) *cobra.Command {
 
 For root on a machine with the package, it enables and starts tidald.service, and exits with 0
 only when that runs with these files. It mends their owners and modes, and those of the data.
-If its settings, variables or unit have changed, it restarts the member, unless the cluster
-would lose its majority (exit 6). Without the service it becomes "tidald serve", and runs
-until it is stopped. More variables of tidald go into tidald.env in the member's directory.
+If the settings, the variables or the unit have changed, it restarts a member that is waiting
+or cut off. One that serves among three or more voters needs --restart (exit 6), which is for
+"tidalctl rolling restart --exec". Without the service the command becomes "tidald serve",
+and runs until it is stopped. More variables go into tidald.env in the member's directory.
 
 The members create the cluster only at the first start on each host, within a day of init.
 Later, a member with an empty disk joins the others or waits, so that the same bundle safely
@@ -83,6 +85,7 @@ replaces a lost disk. --new-cluster on each host lifts that, to start over or to
 	flags.StringVar(&o.DataDir, "data-dir", "", "the `directory` of the data, which later starts keep; default: /var/lib/tidal for root, ~/.local/state/tidal, or data in --dir")
 	flags.BoolVar(&o.Foreground, "foreground", false, "run tidald in this process, although the machine has the service")
 	flags.BoolVar(&o.NewCluster, "new-cluster", false, "let the member create a new cluster with the others, if all their disks are empty")
+	flags.BoolVar(&o.Restart, "restart", false, "restart the service if it runs, even while it serves")
 	kit.FlagFiles(cmd, "data-dir")
 	return f.WithPreview(cmd, o.preview)
 }
@@ -99,8 +102,8 @@ func (o *startOptions) preview(ctx context.Context, args []string) ([]api.Check,
 		how = "as " + serviceUnit
 	}
 	effect := fmt.Sprintf("%s would start %s, with its data in %s", l.Bundle.Member.Name, how, l.dataDir)
-	if l.restartFor != "" {
-		effect += ", after a stop, because " + l.restartFor + " has changed"
+	if l.restarts {
+		effect += ", after a stop"
 	}
 	if l.permit {
 		effect += ", and may create the cluster"
@@ -147,6 +150,9 @@ func (o *startOptions) unusable(l *launch, former string, err error) error {
 	if former != "" && former != l.Bundle.Member.Name && l.unit != nil {
 		moveAway := fmt.Sprintf("sudo systemctl stop tidald && sudo mv -T %s %s", words.Quote(l.dataDir), words.Quote(l.dataDir+"."+former))
 		try = []string{moveAway + "  # if " + former + " does not belong on this host", again}
+		if l.hadData { // The bundle is more likely to be wrong than the data.
+			try = []string{again + " --overwrite " + former + ".bundle  # to undo this, before the member restarts", try[0]}
+		}
 	}
 	return &ctl.ActionError{What: notStarted, Err: err, Effect: api.EffectApplied, State: "its files are in " + l.Dir + "; a member that was running still runs", Try: try}
 }
@@ -172,7 +178,13 @@ func (o *startOptions) check(ctx context.Context, args []string) (*launch, error
 	}
 
 	l.hadData = bundle.HasData(l.dataDir)
+	if former := bundle.StartedWith(l.Dir); former != "" && !l.hadData && bundle.HasData(former) {
+		o.f.Note("warning: the member's data is in " + former + ", and " + l.dataDir + " is empty, so the cluster will replace the member")
+	}
+
 	switch {
+	case o.Restart && l.unit == nil:
+		return nil, kit.BadArgument("--restart is for " + serviceUnit + ", and the member would run in the foreground")
 	case o.NewCluster && l.Bundle.Joins:
 		return nil, &ctl.RefusedError{Code: "not_declared", Detail: l.Bundle.Member.Name + " is not among the members in tidal.yaml, so it can only join a cluster"}
 	case o.NewCluster && l.hadData:
