@@ -40,6 +40,10 @@ func TestReadme_FromThePackageToARestore(t *testing.T) {
 
 	o.run("tidalctl items set kept n=1 --replace --yes")
 	o.run(withShortNames(section(t, systemdPage, "Turn on backups"))...)
+	for _, member := range []string{"db1", "db2", "db3"} { // The night comes later than the few seconds in which they read the new key.
+		o.until("tidalctl logs "+member, "changed file is in use")
+	}
+	o.expectFollowing()
 	o.run(withShortNames(section(t, systemdPage, "Save a backup by hand"))...)
 	o.run("tidalctl items set also-kept n=2 --replace --yes")
 	o.runNightlyJobs()
@@ -92,9 +96,16 @@ func (o *operator) watchConsole(command, want string) {
 func (o *operator) runNightlyJobs() {
 	o.t.Helper()
 	o.run("ssh db1 sudo systemctl start tidal-backup-save", "ssh db1 sudo systemctl start tidal-backup-prune")
+	o.expectFollowing()
+	if foreign := o.Run("ssh db1 sudo find /backups/orders -ignore_readdir_race ! -user tidal"); foreign != "" {
+		o.t.Errorf("these files do not belong to the service:\n%s", foreign)
+	}
+}
 
+// expectFollowing waits until the store has a new write.
+func (o *operator) expectFollowing() {
+	o.t.Helper()
 	o.run("tidalctl items set followed at=$(date +%s%N) --replace --yes")
 	index := strings.TrimSpace(o.Run("tidalctl status -o 'template={{(index .regions 0).applied_index}}'"))
 	o.until("ssh db1 sudo -u tidal tidalctl backup restore /backups/orders@index="+index+" && echo covered", "covered\n")
-	o.expect("ssh db1 sudo find /backups/orders ! -user tidal | wc -l | sed 's/$/ foreign files/; s/^/=/'", "=0 foreign files")
 }
