@@ -272,7 +272,9 @@ func (f *Factory) connect(text, context string, endpoints []string) string {
 				return connection + " " + name
 			})
 		}
-		if f.UnderSudo() && context != "" { // The context is root's.
+
+		// Under sudo, the context is root's. A command that visits the hosts is for the operator's own machine.
+		if f.UnderSudo() && context != "" && !strings.Contains(line, "{host}") {
 			lines[i] = withSudo(lines[i], named)
 		}
 	}

@@ -31,9 +31,10 @@ func TestMistakes_CostNoVoter(t *testing.T) {
 
 	// The right bundle takes the place of the wrong one, with the commands of the refusal.
 	o.run("tidalctl bundle add db4.example")
-	refusal, _ := o.Try("ssh db4.example sudo tidalctl start --overwrite - < prod/db4.bundle") // The hints show that it has failed.
+	const overwrite = "ssh db4.example sudo tidalctl start --overwrite - < prod/db4.bundle"
+	refusal, _ := o.Try(overwrite) // The hints show that it has failed.
 	_, hints, _ := strings.Cut(refusal, " try ")
-	o.run("ssh db4.example sh -e <<'END'\n"+hints+"END", "ssh db4.example sudo tidalctl join --dry-run", "tidalctl bundle remove db4")
+	o.run("ssh db4.example sh -e <<'END'\n"+hints+"END", overwrite, "ssh db4.example sudo tidalctl join --dry-run", "tidalctl bundle remove db4")
 
 	// db3 boots without its volume, and is replaced. Then the volume is back.
 	o.run("ssh db3.example 'sudo systemctl stop tidald && sudo mv /var/lib/tidal /var/lib/volume && sudo systemctl start tidald'")

@@ -116,6 +116,11 @@ func TestStart_Converges(t *testing.T) {
 	o.run("ssh db1.example sudo sed -i /TIDAL_HTTP/d /etc/tidal/tidald.env", start)
 	o.waitHealthy()
 
+	// A bundle that tidald refuses leaves nothing behind that would fail the next restart.
+	o.run("cp prod/tidal.yaml good.yaml", `echo 'metrics: {bind: "192.0.2.1:9090"}' >> prod/tidal.yaml`, "tidalctl bundle write")
+	o.refused(start+" --restart - < prod/db1.bundle", ctl.ExitConfig, "has its former files again")
+	o.run("cp good.yaml prod/tidal.yaml", "tidalctl bundle write", start+" - < prod/db1.bundle")
+
 	// New settings go to all hosts at once, as configuration management does it. No member may restart.
 	o.run("echo 'drills: {enabled: true}' >> prod/tidal.yaml", "tidalctl bundle write")
 	processes := func() string {

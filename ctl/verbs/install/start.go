@@ -117,7 +117,7 @@ func (o *startOptions) run(ctx context.Context, args []string) error {
 		return ctl.Failed(notStarted, err)
 	}
 
-	former, _ := bundle.Installed(l.Dir) // A first start has none.
+	former := l.Former()
 	group := groupOf(l.Dir, l.unit)
 	if l.unpack {
 		if err := o.apply(l.Installation, group); err != nil {
@@ -130,7 +130,7 @@ func (o *startOptions) run(ctx context.Context, args []string) error {
 	}
 
 	if err := l.checkWithTidald(ctx); err != nil {
-		return o.unusable(l, former.Member.Name, err)
+		return o.unusable(l, former, group, err)
 	}
 	if l.unit != nil {
 		return o.startService(ctx, l)
@@ -143,18 +143,25 @@ func (l *launch) halfway(err error) error {
 	return kit.Halfway(notStarted, err, "its files are in "+l.Dir+"; the command can be repeated")
 }
 
-// unusable is the error of a start whose files tidald refuses. former is the member that the directory has had before, if any.
-func (o *startOptions) unusable(l *launch, former string, err error) error {
+// unusable is the error of a start whose files tidald refuses. It puts the former files back, if there are any, because the member would
+// not survive its next restart with the new ones.
+func (o *startOptions) unusable(l *launch, former *bundle.Former, group int, err error) error {
 	again := l.commandPrefix(o.f) + "tidalctl start"
-	try := []string{again + "  # once that is corrected"}
-	if former != "" && former != l.Bundle.Member.Name && l.unit != nil {
-		moveAway := fmt.Sprintf("sudo systemctl stop tidald && sudo mv -T %s %s", words.Quote(l.dataDir), words.Quote(l.dataDir+"."+former))
-		try = []string{moveAway + "  # if " + former + " does not belong on this host", again}
-		if l.hadData { // The bundle is more likely to be wrong than the data.
-			try = []string{again + " --overwrite " + former + ".bundle  # to undo this, before the member restarts", try[0]}
+	if former == nil || len(l.Changed) == 0 {
+		return &ctl.ActionError{
+			What: notStarted, Err: err, Effect: api.EffectApplied, State: "its files are in " + l.Dir, Try: []string{again + "  # once that is corrected"},
 		}
 	}
-	return &ctl.ActionError{What: notStarted, Err: err, Effect: api.EffectApplied, State: "its files are in " + l.Dir + "; a member that was running still runs", Try: try}
+	if failed := former.Restore(group); failed != nil {
+		return l.halfway(errors.Join(err, failed))
+	}
+
+	try := []string{"tidalctl bundle write  # where you ran init, once that is corrected; then repeat the command"}
+	if name := former.Bundle.Member.Name; name != l.Bundle.Member.Name && l.unit != nil {
+		moveAway := fmt.Sprintf("sudo systemctl stop tidald && sudo mv -T %s %s", words.Quote(l.dataDir), words.Quote(l.dataDir+"."+name))
+		try = []string{moveAway + "  # only if " + name + " does not belong on this host; then repeat the command"}
+	}
+	return &ctl.ActionError{What: notStarted, Err: err, State: "nothing changed: " + l.Dir + " has its former files again", Try: try}
 }
 
 // check plans the start, and changes nothing.
@@ -186,7 +193,8 @@ func (o *startOptions) check(ctx context.Context, args []string) (*launch, error
 	case o.Restart && l.unit == nil:
 		return nil, kit.BadArgument("--restart is for " + serviceUnit + ", and the member would run in the foreground")
 	case o.NewCluster && l.Bundle.Joins:
-		return nil, &ctl.RefusedError{Code: "not_declared", Detail: l.Bundle.Member.Name + " is not among the members in tidal.yaml, so it can only join a cluster"}
+		return nil, &ctl.RefusedError{Code: "not_declared", Detail: l.Bundle.Member.Name + " is not among the members in tidal.yaml, so it can only join a cluster",
+			Try: []string{l.commandPrefix(o.f) + "tidalctl start  # without TIDAL_RESTORE", l.commandPrefix(o.f) + "tidalctl join"}}
 	case o.NewCluster && l.hadData:
 		return nil, &ctl.RefusedError{Code: "has_data", Detail: l.dataDir + " has the data of a cluster; to begin a new one, stop the member and move the directory away"}
 	}
