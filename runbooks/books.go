@@ -229,7 +229,7 @@ func restoreBackup() Runbook {
 				Name:    "remove the setting, so that a member with a new disk does not begin with the backup",
 				Command: onHosts(voters, "sudo sed -i /^TIDAL_RESTORE=/d /etc/tidal/tidald.env"), Within: time.Minute,
 			}, Step{
-				Name: "start the backup follower again, and those timers and jobs that you use", Command: onHosts(s.Regions[:1], "sudo systemctl start tidal-backup-follow"), Within: time.Minute,
+				Name: "start the backup follower again, and the timers that are enabled, and any other jobs that you use", Command: onHosts(s.Regions[:1], "sudo systemctl start tidal-backup-follow timers.target"), Within: time.Minute,
 			}), nil
 		},
 	}

@@ -60,7 +60,7 @@ func TestReadme_FromThePackageToARestore(t *testing.T) {
 		t.Error("the restored cluster has the id of the old one")
 	}
 	o.runNightlyJobs()
-	o.run("ssh db1 sudo tidalctl start")
+	o.run("ssh db1 sudo tidalctl start", "ssh db1 systemctl is-active tidal-backup-save.timer")
 
 	// The service comes back after a power failure, without a command.
 	o.PowerOff("db2")
