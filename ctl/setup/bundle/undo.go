@@ -23,7 +23,8 @@ func (in *Installation) Former() *Former {
 
 	b := &Bundle{Manifest: manifest, Files: map[string][]byte{}}
 	for _, name := range in.Changed {
-		if b.Files[name], err = os.ReadFile(filepath.Join(in.Dir, name)); err != nil {
+		b.Files[name], err = os.ReadFile(filepath.Join(in.Dir, name))
+		if err != nil {
 			return nil
 		}
 	}

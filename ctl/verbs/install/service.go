@@ -65,7 +65,8 @@ func (o *startOptions) chooseService(ctx context.Context, l *launch) error {
 		if err := systemd.Reload(ctx); err != nil {
 			return err
 		}
-		if unit, err = systemd.Show(ctx, serviceUnit); err != nil {
+		unit, err = systemd.Show(ctx, serviceUnit)
+		if err != nil {
 			return err
 		}
 	}

@@ -25,7 +25,8 @@ func Give(dir string, user, group int) (changed int, err error) {
 		}
 		if err == nil {
 			var did bool
-			if did, err = give(root, name, info, ids{user, group}); did {
+			did, err = give(root, name, info, ids{user, group})
+			if did {
 				changed++
 			}
 		}
