@@ -79,7 +79,7 @@ func documented(page string) (all []request) {
 		if line == "" || strings.Count(line, "'")%2 == 1 || strings.HasSuffix(line, "|") || strings.HasSuffix(line, `\`) {
 			continue
 		}
-		if !fill.MatchString(line) {
+		if strings.Contains(line, "curl ") && !fill.MatchString(line) { // A printf may also feed another program.
 			all = append(all, request{line: line})
 		}
 		line = ""
