@@ -182,6 +182,16 @@ func count(t testing.TB, c prometheus.Collector) (sum float64) {
 	return sum
 }
 
+// awaitCount returns the count of c once it has reached want, or what it is after some seconds.
+func awaitCount(t testing.TB, c prometheus.Collector, want float64) float64 {
+	t.Helper()
+	deadline := time.Now().Add(8 * time.Second)
+	for count(t, c) < want && time.Now().Before(deadline) {
+		receive(t, time.After(time.Millisecond), "a tick")
+	}
+	return count(t, c)
+}
+
 func testContext(t testing.TB) context.Context {
 	ctx, cancel := context.WithTimeout(t.Context(), 8*time.Second)
 	t.Cleanup(cancel)

@@ -207,7 +207,9 @@ func TestServer_SurvivesMalformedStreams(t *testing.T) {
 			}
 		})
 	}
-	if got := count(t, m.metrics.receiveDropped.WithLabelValues(dropMalformed)); got != 4 {
+
+	// gRPC ends a stream that it cannot decode before it tells the handler, so the client can be ahead of the count.
+	if got := awaitCount(t, m.metrics.receiveDropped.WithLabelValues(dropMalformed), 4); got != 4 {
 		t.Errorf("%v malformed, want 4", got)
 	}
 	if len(m.delivered) != 0 {
