@@ -85,9 +85,9 @@ func (f *Factory) loadToken(files *credentialFiles) error {
 		return &ConfigError{f.where(envTokenFile), fmt.Errorf("%s: %w", path, err)}
 	}
 
-	token := strings.TrimSpace(string(content))
+	token := keyfile.ClientKey(content)
 	if token == "" || strings.ContainsFunc(token, func(r rune) bool { return r <= ' ' || r > '~' }) {
-		return &ConfigError{f.where(envTokenFile), fmt.Errorf("%s does not contain one printable key; expected the key alone, without its name and roles", path)}
+		return &ConfigError{f.where(envTokenFile), fmt.Errorf("%s does not contain one printable key; expected the key alone, or one line NAME ROLES KEY", path)}
 	}
 	files.usable.Token = token
 	return nil

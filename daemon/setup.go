@@ -2,6 +2,8 @@ package daemon
 
 import (
 	"context"
+	"encoding/json"
+	"path/filepath"
 	"slices"
 	"strings"
 
@@ -9,6 +11,7 @@ import (
 
 	"github.com/tidaldb/tidal/daemon/api"
 	"github.com/tidaldb/tidal/daemon/auth"
+	"github.com/tidaldb/tidal/daemon/auth/keyfile"
 	"github.com/tidaldb/tidal/daemon/membership"
 	"github.com/tidaldb/tidal/daemon/proxy"
 	"github.com/tidaldb/tidal/daemon/status"
@@ -32,6 +35,8 @@ func (d *Daemon) checkRestart(ctx context.Context, cluster *status.Cluster) (*ap
 	case <-ctx.Done():
 		return nil, context.Cause(ctx)
 	}
+	check.Edition = editionBeside(d.opts.Config.File)
+
 	next, err := d.readFiles()
 	if err != nil {
 		check.Problems = strings.Split(err.Error(), "\n")
@@ -39,6 +44,22 @@ func (d *Daemon) checkRestart(ctx context.Context, cluster *status.Cluster) (*ap
 	}
 	check.Setup = new(next.setup())
 	return check, nil
+}
+
+// editionBeside returns the edition of the bundle that has brought a topology file; empty: it is unknown.
+func editionBeside(file string) string {
+	if file == "" {
+		return ""
+	}
+
+	var manifest struct {
+		Edition string `json:"edition"`
+	}
+	text, err := keyfile.Read(filepath.Join(filepath.Dir(file), api.ManifestFile), keyfile.MaxBytes)
+	if err != nil || json.Unmarshal(text, &manifest) != nil {
+		return ""
+	}
+	return manifest.Edition
 }
 
 // readFiles returns a daemon that has read its configuration and its secrets, as the next start would, and opened nothing.

@@ -19,6 +19,7 @@ func (d *Daemon) reportUpkeep() *api.Upkeep {
 	}
 	if d.tls != nil {
 		u.CertificateExpiresAt = new(d.tls.Expiry().UTC())
+		u.CertificateValidFrom = d.tls.ValidFrom().UTC()
 	}
 	if d.source != nil {
 		u.HubSource = new(d.source.Status())

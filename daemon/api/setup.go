@@ -10,6 +10,8 @@ type Setup struct {
 	Chain             []Certificate `json:"chain,omitempty"`
 	Authorities       []Certificate `json:"authorities,omitempty"`        // in tls.ca_file
 	ClientAuthorities []Certificate `json:"client_authorities,omitempty"` // in tls.client_ca_file
+	// Names are the host names and the IP addresses for which the member's certificate is valid.
+	Names []string `json:"names,omitempty"`
 	// PeerKeys are the fingerprints of the peer keys. The member sends the first key, and accepts all.
 	PeerKeys []string `json:"peer_keys,omitempty"`
 	APIKeys  []APIKey `json:"api_keys,omitempty"`
@@ -20,6 +22,7 @@ type Certificate struct {
 	Fingerprint string    `json:"fingerprint"` // its SHA-256, in hex
 	Subject     string    `json:"subject"`
 	ExpiresAt   time.Time `json:"expires_at"`
+	ValidFrom   time.Time `json:"valid_from,omitzero"` // absent: an earlier release does not report it
 }
 
 // APIKey describes an API key without its secret.
@@ -28,7 +31,14 @@ type APIKey struct {
 	Roles []string `json:"roles"`
 	// Fingerprint can be compared among members that send the same peer key: see auth.APIKeyFingerprint. It may be absent.
 	Fingerprint string `json:"fingerprint,omitempty"`
+	// IdleMS is the time since this secret, or a token that it has signed, was last used on the member, and may be a second too long.
+	// Absent: it was not used since the member started, or an earlier release does not report it.
+	IdleMS *int64 `json:"idle_ms,omitempty"`
 }
+
+// ManifestFile is the file beside the topology file in which tidalctl describes the bundle that it has installed. A member only reports its
+// field "edition", by which tidalctl recognizes an outdated copy of the operator's files.
+const ManifestFile = "member.json"
 
 // SetupReport is the body of GET /cluster/config: the setup that one member runs with.
 type SetupReport struct {
@@ -42,4 +52,6 @@ type RestartCheck struct {
 	Setup    *Setup   `json:"setup,omitempty"`    // in its files; absent if there are problems
 	// Connections has an entry for each other member: why a new connection to it has failed, or "".
 	Connections map[string]string `json:"connections"`
+	// Edition is that of the ManifestFile beside the topology file; absent: no bundle with an edition is installed.
+	Edition string `json:"edition,omitempty"`
 }

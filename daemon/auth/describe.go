@@ -16,6 +16,17 @@ func CertificateFingerprint(c *x509.Certificate) string {
 	return hex.EncodeToString(sum[:])
 }
 
+// CertificateNames returns the host names and the IP addresses for which a certificate is valid.
+func CertificateNames(c *x509.Certificate) (names []string) {
+	for _, name := range c.DNSNames {
+		names = append(names, strings.ToLower(name))
+	}
+	for _, ip := range c.IPAddresses {
+		names = append(names, ip.String())
+	}
+	return names
+}
+
 // PeerKeyFingerprint identifies a key that ReadPeerKeys has returned.
 func PeerKeyFingerprint(key string) string { return APIKeyFingerprint(key, "") }
 
@@ -38,6 +49,7 @@ func (k *Keys) Describe(peerKey string) (all []api.APIKey) {
 			Name:        key.Name + key.suffix,
 			Roles:       strings.Split(joined(key.Roles), ","),
 			Fingerprint: APIKeyFingerprint(peerKey, string(key.secret)),
+			IdleMS:      key.used.idleMS(),
 		})
 	}
 	return all
@@ -48,6 +60,7 @@ func Describe(t *TLS, peerKeys *PeerKeys, apiKeys *KeySet) (s api.Setup) {
 	if t != nil {
 		m := t.now.Load()
 		s.Chain = DescribeCertificates(m.chain)
+		s.Names = CertificateNames(m.cert.Leaf)
 		s.Authorities = DescribeCertificates(m.authorities)
 		s.ClientAuthorities = DescribeCertificates(m.clientAuthorities)
 	}
@@ -69,7 +82,7 @@ func Describe(t *TLS, peerKeys *PeerKeys, apiKeys *KeySet) (s api.Setup) {
 // DescribeCertificates returns certificates as a member reports them.
 func DescribeCertificates(certificates []*x509.Certificate) (all []api.Certificate) {
 	for _, c := range certificates {
-		all = append(all, api.Certificate{Fingerprint: CertificateFingerprint(c), Subject: c.Subject.String(), ExpiresAt: c.NotAfter})
+		all = append(all, api.Certificate{Fingerprint: CertificateFingerprint(c), Subject: c.Subject.String(), ValidFrom: c.NotBefore, ExpiresAt: c.NotAfter})
 	}
 	return all
 }

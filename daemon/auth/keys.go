@@ -63,6 +63,7 @@ type apiKey struct {
 	// secret verifies the tokens that the key has signed.
 	secret []byte
 	line   int // in the file, from 1; 0: from the environment
+	used   *lastUse
 }
 
 // LoadKeys reads the file of API keys at path, and adds the key from the environment, which has all roles.
@@ -85,7 +86,7 @@ func LoadKeys(path, fromEnv string) (*Keys, error) {
 		if err := checkKey(fromEnv); err != nil {
 			return nil, fmt.Errorf("%s: %w", EnvKey, err)
 		}
-		k.all = append(k.all, apiKey{Principal: Principal{EnvKey, Roles()}, sum: sha256.Sum256([]byte(fromEnv)), secret: []byte(fromEnv)})
+		k.all = append(k.all, apiKey{Principal: Principal{EnvKey, Roles()}, sum: sha256.Sum256([]byte(fromEnv)), secret: []byte(fromEnv), used: &lastUse{}})
 	}
 	if path == "" {
 		return k, nil
@@ -98,6 +99,12 @@ func LoadKeys(path, fromEnv string) (*Keys, error) {
 		return nil, &FileError{Path: path, Detail: err.Error()}
 	}
 	return k, nil
+}
+
+// ParseKeys is LoadKeys for the content of a file. Its error lists the wrong lines.
+func ParseKeys(text []byte) (*Keys, error) {
+	k := &Keys{}
+	return k, k.parse(text)
 }
 
 // maxLineErrors bounds the wrong lines that an error lists.
@@ -173,7 +180,7 @@ func IsKeyName(name string) bool { return keyNames.MatchString(name) && name != 
 
 // parseKey reads the fields of one line.
 func parseKey(fields []string) (apiKey, error) {
-	key := apiKey{Principal: Principal{unnamedKey, Roles()}}
+	key := apiKey{Principal: Principal{unnamedKey, Roles()}, used: &lastUse{}}
 	secret := fields[len(fields)-1]
 	switch len(fields) {
 	case 1:
@@ -237,6 +244,8 @@ func (k *Keys) Find(secret string) (Principal, bool) {
 	if found < 0 {
 		return Principal{}, false
 	}
+
+	k.all[found].used.record()
 	return k.all[found].Principal, true
 }
 

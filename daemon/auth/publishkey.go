@@ -60,7 +60,7 @@ func ReadAPIKey(path string) (string, error) {
 	if err != nil {
 		return "", err
 	}
-	key := strings.TrimSpace(string(keyfile.Text(b)))
+	key := keyfile.ClientKey(b)
 	if err := checkKey(key); err != nil {
 		return "", &FileError{Path: path, Detail: err.Error()}
 	}

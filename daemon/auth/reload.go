@@ -28,7 +28,7 @@ type Reloader struct {
 	reloads *prometheus.CounterVec // {what}
 	stale   *prometheus.GaugeVec   // {what}
 
-	expiry, chainExpiry prometheus.Gauge
+	expiry, chainExpiry, chainStart prometheus.Gauge
 
 	mu    sync.Mutex // guards files, and what each of them remembers
 	files []*files
@@ -75,6 +75,7 @@ func NewReloader(logger *slog.Logger, reg prometheus.Registerer) *Reloader {
 		expiry:  set.Gauge("tidal_auth_certificate_expiry_timestamp_seconds", "When the certificate in use expires; 0 without one."),
 
 		chainExpiry: set.Gauge("tidal_auth_chain_expiry_timestamp_seconds", "When the certificate in use or the first of its issuers expires; 0 without one."),
+		chainStart:  set.Gauge("tidal_auth_chain_start_timestamp_seconds", "When the certificate of the chain that expires first became valid; 0 without one."),
 	}
 }
 
@@ -175,6 +176,7 @@ func (r *Reloader) Keys(path, fromEnv string) (*KeySet, error) {
 		if lines := k.Bare(); len(lines) > 0 {
 			r.log.Warn("API keys without a name and roles permit everything", slog.String("file", path), slog.Any("lines", lines), slog.String("want", keyFileForm))
 		}
+		k.keepUses(s.now.Load())
 		s.now.Store(k)
 		return nil
 	}

@@ -63,6 +63,7 @@ func (r *Reloader) TLS(files TLSFiles) (*TLS, error) {
 		t.now.Store(m)
 		r.expiry.Set(float64(m.cert.Leaf.NotAfter.Unix()))
 		r.chainExpiry.Set(float64(expiry(m.chain).Unix()))
+		r.chainStart.Set(float64(firstToExpire(m.chain).NotBefore.Unix()))
 		return nil
 	})
 	if err != nil {
@@ -74,8 +75,16 @@ func (r *Reloader) TLS(files TLSFiles) (*TLS, error) {
 // Expiry returns when the certificate in use expires, or one of its issuers if that is earlier.
 func (t *TLS) Expiry() time.Time { return expiry(t.now.Load().chain) }
 
-func expiry(chain []*x509.Certificate) time.Time {
-	return slices.MinFunc(chain, func(a, b *x509.Certificate) int { return a.NotAfter.Compare(b.NotAfter) }).NotAfter
+// ValidFrom returns when the certificate that Expiry is about became valid.
+func (t *TLS) ValidFrom() time.Time { return firstToExpire(t.now.Load().chain).NotBefore }
+
+func expiry(chain []*x509.Certificate) time.Time { return firstToExpire(chain).NotAfter }
+
+// firstToExpire returns the older one of two certificates that end together. That is an authority which has cut the other one short.
+func firstToExpire(chain []*x509.Certificate) *x509.Certificate {
+	return slices.MinFunc(chain, func(a, b *x509.Certificate) int {
+		return cmp.Or(a.NotAfter.Compare(b.NotAfter), a.NotBefore.Compare(b.NotBefore))
+	})
 }
 
 // LongestChain returns the chain from certs[0], through others of certs, to one of roots that stays valid longest. Nil roots are

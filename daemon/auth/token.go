@@ -62,11 +62,13 @@ func (k *Keys) Verify(token string) (Principal, api.Scope, error) {
 	}
 	var c claims
 	var parent Principal
+	var candidates []apiKey
 	parsed, err := tokenParser.ParseWithClaims(token, &c, func(t *jwt.Token) (any, error) {
 		var signers jwt.VerificationKeySet
 		for _, key := range k.all { // Keys that share a name have the same roles.
 			if t.Header["kid"] == key.Name && len(key.secret) >= api.MinSigningKeyBytes {
 				parent, signers.Keys = key.Principal, append(signers.Keys, key.secret)
+				candidates = append(candidates, key)
 			}
 		}
 		return signers, nil
@@ -80,6 +82,8 @@ func (k *Keys) Verify(token string) (Principal, api.Scope, error) {
 	if err != nil {
 		return Principal{}, api.Scope{}, err
 	}
+	signerOf(parsed, candidates).used.record()
+
 	p := Principal{Name: parent.Name}
 	if parent.Has(Search) || parent.Has(Read) {
 		p.Roles = append(p.Roles, Search)
@@ -89,6 +93,17 @@ func (k *Keys) Verify(token string) (Principal, api.Scope, error) {
 	}
 	c.User = c.Subject
 	return p, c.Scope, c.Check()
+}
+
+// signerOf returns the key that has signed a verified token. There are several candidates only while a key is replaced.
+func signerOf(token *jwt.Token, candidates []apiKey) apiKey {
+	signed := token.Raw[:strings.LastIndexByte(token.Raw, '.')]
+	for _, key := range candidates[1:] {
+		if token.Method.Verify(signed, token.Signature, key.secret) == nil {
+			return key
+		}
+	}
+	return candidates[0]
 }
 
 // checkSigned has the checks of a token that the parser leaves out.

@@ -114,6 +114,25 @@ func Text(content []byte) []byte {
 	return []byte(plain.Replace(string(Decode(content))))
 }
 
+// ClientKey returns the API key in the text of a client's file. That has the key alone, or one line NAME ROLES KEY as "tidalctl keys new"
+// prints it. Any other text is returned without the spaces around it, for the caller to refuse.
+func ClientKey(text []byte) string {
+	var lines []string
+	for _, line := range Lines(text) {
+		lines = append(lines, line)
+	}
+
+	if len(lines) == 1 {
+		if fields := strings.Fields(lines[0]); len(fields) == 3 && roleList.MatchString(fields[1]) {
+			return fields[2]
+		}
+	}
+	return strings.TrimSpace(string(Text(text)))
+}
+
+// roleList tells the second field of a line with a key from that of a header or an assignment, as in "Authorization: Bearer KEY".
+var roleList = regexp.MustCompile(`^[a-z]+(,[a-z]+)*$`)
+
 // Lines yields the lines in the Text of content, with their numbers from 1 and without the spaces around them. It skips empty
 // lines, and comments, which begin with #.
 func Lines(content []byte) iter.Seq2[int, string] {

@@ -73,3 +73,19 @@ func TestReadSecret_DecodesOnlyText(t *testing.T) {
 		}
 	}
 }
+
+func TestClientKey_TakesTheLineOfKeysNew(t *testing.T) {
+	for text, want := range map[string]string{
+		"K\n":                 "K",
+		"#K\n":                "#K",
+		"shop read,write K\n": "K",
+		"\ufeff# the shop\r\nshop+next read K\r\n": "K",
+		"a read K\nb read L\n":                     "a read K\nb read L",
+		"Authorization: Bearer K":                  "Authorization: Bearer K",
+		"KEY = K":                                  "KEY = K",
+	} {
+		if got := ClientKey([]byte(text)); got != want {
+			t.Errorf("%q has the key %q, want %q", text, got, want)
+		}
+	}
+}
