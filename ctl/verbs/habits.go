@@ -18,7 +18,7 @@ var foreignWords = map[string]string{
 	"members":            "node nodes pod pods peer peers servers replicas voters",
 	"members remove":     "kick evict leave decommission",
 	"join":               "add scale",
-	"promote":            "failover switchover step-down stepdown transfer move-leader elect drain",
+	"promote":            "failover switchover transfer move-leader elect",
 	"rolling":            "rollout",
 	"rotate":             "renew rekey cert certs certificates",
 	"ops":                "operation operations job jobs task tasks",

@@ -241,3 +241,13 @@ func TestVerbose_ShowsEveryRequest(t *testing.T) {
 		t.Errorf("a request that failed is not shown:\n%s", errs)
 	}
 }
+
+// Somebody who types these words wants the member to lose the leadership.
+func TestHabits_NeverMakeAMemberLeadThatIsToStepDown(t *testing.T) {
+	t.Parallel()
+	for _, line := range []string{"drain db2", "members drain db2", "stepdown db2", "step-down db2"} {
+		if _, out, errs := run(t, nil, strings.Fields(line)...); strings.Contains(out+errs, "tidalctl promote db2") {
+			t.Errorf("%s advises the opposite:\n%s%s", line, out, errs)
+		}
+	}
+}
