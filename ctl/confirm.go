@@ -30,11 +30,17 @@ func (f *Factory) Confirm(ctx context.Context, yes bool, question string, summar
 		return err
 	case yes:
 		return nil
-	case !f.canAsk():
+	case !f.CanAsk():
 		return &UsageError{Code: "confirmation_missing", Detail: "this change needs a confirmation; without a terminal, pass --yes", Try: f.again("--yes")}
 	case guarded != nil:
 		return f.ask(ctx, fmt.Sprintf("%s Type %q to continue: ", question, guarded.Name), summary, func(answer string) bool { return answer == guarded.Name })
 	}
+	return f.Ask(ctx, question, summary)
+}
+
+// Ask is Confirm for a question that only a person gets, and that the protection of a context does not concern.
+// REQUIRES: CanAsk.
+func (f *Factory) Ask(ctx context.Context, question string, summary Summary) error {
 	return f.ask(ctx, question+" [y/N] ", summary, func(answer string) bool {
 		answer = strings.ToLower(answer)
 		return answer == "y" || answer == "yes"
@@ -54,7 +60,7 @@ func (f *Factory) ConfirmName(ctx context.Context, given, name string, summary S
 		return nil
 	case given != "":
 		return &UsageError{Code: "confirmation_wrong", Detail: fmt.Sprintf("--confirm=%s does not match the target, which is %s", given, name)}
-	case !f.canAsk():
+	case !f.CanAsk():
 		return &UsageError{Code: "confirmation_missing", Detail: fmt.Sprintf("this needs a confirmation; without a terminal, pass --confirm=%s", words.Quote(name)), Try: f.again("--confirm=" + name)}
 	}
 	return f.ask(ctx, fmt.Sprintf("Type %q to continue: ", name), summary, func(answer string) bool { return answer == name })
@@ -82,8 +88,8 @@ func quoteWords(list []string) (line string) {
 	return line
 }
 
-// canAsk reports whether there is a terminal to ask on.
-func (f *Factory) canAsk() bool {
+// CanAsk reports whether there is a terminal to ask on.
+func (f *Factory) CanAsk() bool {
 	return f.IO.InTTY && f.IO.ErrTTY && f.Env(envNoInput) == "" && f.Env("CI") == ""
 }
 

@@ -97,7 +97,7 @@ func (f *Factory) addFlags(flags *pflag.FlagSet) {
 	flags.BoolVarP(&f.flags.verbose, "verbose", "v", false, "show the requests on standard error")
 }
 
-// withoutCluster are the commands that never ask a cluster.
+// withoutCluster are the commands that never ask the cluster of a context.
 var withoutCluster = []string{"help", "explain", "schema", "completion", "docs", "context", "init", "start", "bundle"}
 
 // completeFlag offers words for the value of a flag that cmd has.

@@ -74,7 +74,7 @@ func replaceLost() Runbook {
 		Name: "replace-a-lost-member",
 		Goal: "Start a member again whose machine or disk is lost.",
 		When: "If only its process has ended, start that again with its data. If the new member does not become a voter, `tidalctl why NAME` says what it waits for. A non-voter stays a non-voter.\n\n" +
-			"For a machine at another address, first run `tidalctl bundle add NAME=HOST --move`. A member that has moved, or that `tidal.yaml` does not list, " +
+			"For a machine at another address, first run `tidalctl bundle add NAME=HOST --move`. A member that was added after `init` " +
 			"also needs `tidalctl join --seed URL` on its host. " + withoutBundles,
 		Plan: func(s api.Status, a Args) ([]Step, error) {
 			m, found := firstOf(s, func(m api.Region) bool { return !m.Reachable })
@@ -192,8 +192,9 @@ func restoreBackup() Runbook {
 			"[Restore](../docs/operate/restore.md) has the details, also for buckets and Kubernetes.\n\n" +
 			"A member that has data ignores `TIDAL_RESTORE`. Move the data aside and do not delete it until the new cluster has been checked: it may have the only copy of the later writes. " +
 			"The disk needs room for both. If you have chosen another data directory, move that one. If `/var/lib/tidal` is a mount point, move everything in it, hidden files included, to another disk.\n\n" +
-			"The members that `tidal.yaml` lists begin the new cluster, and all others join it afterwards. If one of them has left, correct the list in `prod/tidal.yaml`, " +
-			"run `tidalctl bundle write`, and install the bundles. Remove the setting `cluster_id` if you have it, and give it the new id afterwards. " +
+			"The voters that `prod/tidal.yaml` lists begin the new cluster, and all others join it afterwards. If one of them has left, first run `tidalctl bundle remove NAME`. If version 0.4.0 has written the last bundles, run `tidalctl bundle write`. " +
+			"For other hosts, [make a new directory with the same keys](../docs/operate/directory.md#new-hosts). " +
+			"If that file has the setting `cluster_id`, remove it and run `tidalctl bundle write`, and give it the new id afterwards. " +
 			"In a cluster without bundles, `systemctl start tidald` takes the place of `tidalctl start --new-cluster`.",
 		Plan: func(s api.Status, a Args) ([]Step, error) {
 			// Only the user of the service and root can read a store in a directory.

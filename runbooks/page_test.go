@@ -39,7 +39,7 @@ func byBundle(name, flags string) string {
 	if store, ok := strings.CutPrefix(flags, "--restore "); ok {
 		return ssh + "chgrp -R tidal " + store + "\n" + ssh + "chmod -R g+rX " + store + "\n" +
 			"echo TIDAL_RESTORE=" + store + " | " + ssh + "tee -a /etc/tidal/tidald.env\n" +
-			ssh + "tidalctl start --new-cluster"
+			ssh + "tidalctl start --new-cluster - < prod/" + name + ".bundle"
 	}
 
 	start := ssh + "tidalctl start - < prod/" + name + ".bundle"
@@ -47,7 +47,11 @@ func byBundle(name, flags string) string {
 		return start
 	}
 	join := ssh + "tidalctl join " + strings.Replace(flags, "http://", "https://", 1) + " --yes"
-	return "tidalctl bundle add " + name + ".example\n" + start + "\n" + join
+	add := "tidalctl bundle add " + name + ".example"
+	if strings.Contains(flags, "--non-voter") {
+		add += " --non-voter"
+	}
+	return add + "\n" + start + "\n" + join
 }
 
 func firstMembers() []string { return []string{"us-east", "us-west", "ap-south"} }

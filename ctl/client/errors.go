@@ -49,12 +49,16 @@ type UnreachableError struct {
 	Tried  []Attempt // every endpoint, in the order given; of a member, its own addresses first
 	Member string    // empty: any member would have done
 
-	mayPass bool // an attempt may succeed later although its code says otherwise, such as one through a busy proxy
-	expired bool // see Expired
+	mayPass   bool // an attempt may succeed later although its code says otherwise, such as one through a busy proxy
+	expired   bool // see Expired
+	untrusted bool // see UnknownAuthority
 }
 
 // Expired reports whether an attempt has failed because the certificate of a member, or its authority, has expired.
 func (e *UnreachableError) Expired() bool { return e.expired }
+
+// UnknownAuthority reports whether an attempt has failed because no trusted authority has signed the certificate of a member.
+func (e *UnreachableError) UnknownAuthority() bool { return e.untrusted }
 
 func (e *UnreachableError) Error() string {
 	parts := make([]string, len(e.Tried))
@@ -146,6 +150,8 @@ func unreachable(member string, failed ...failure) *UnreachableError {
 		e.mayPass = e.mayPass || foreign && other.busy || Retryable(f.err)
 		invalid, _ := errors.AsType[x509.CertificateInvalidError](f.err)
 		e.expired = e.expired || invalid.Cert != nil && invalid.Reason == x509.Expired && time.Now().After(invalid.Cert.NotAfter)
+		_, untrusted := errors.AsType[x509.UnknownAuthorityError](f.err)
+		e.untrusted = e.untrusted || untrusted
 
 		a := classify(f.address, f.err, f.took)
 		if proxy := a.Proxy(); proxy != "" {

@@ -14,8 +14,20 @@ type expiring struct {
 	api.Certificate
 }
 
-// certificates measures the time until the first certificate expires on which connections depend. Every member that has one
-// within the limit is named, because certificates that were issued together differ by seconds.
+// noticeShare is the share of its lifetime for which a short-lived certificate is reported: the last quarter. Tools that renew
+// certificates begin at the last third, so they come first.
+const noticeShare = 4
+
+// notice returns for how many milliseconds before its expiry a certificate is reported.
+func (c expiring) notice() int64 {
+	if c.ValidFrom.IsZero() {
+		return certificateNotice
+	}
+	return max(min(certificateNotice, c.ExpiresAt.Sub(c.ValidFrom).Milliseconds()/noticeShare), 1)
+}
+
+// certificates measures the time until the first certificate expires on which connections depend, of those that are due if there are any.
+// Every member that has one within its limit is named, because certificates that were issued together differ by seconds.
 func certificates(s Input) measured {
 	all, unknown := neededCertificates(s)
 	if len(all) == 0 {
@@ -23,21 +35,23 @@ func certificates(s Input) measured {
 	}
 	slices.SortStableFunc(all, func(a, b expiring) int { return a.ExpiresAt.Compare(b.ExpiresAt) })
 	left := func(c expiring) int64 { return max(c.ExpiresAt.Sub(s.At), 0).Milliseconds() }
-	first := all[0]
+	due := func(c expiring) bool { return left(c) < c.notice() }
+
+	first := all[max(slices.IndexFunc(all, due), 0)]
 	if first.member != "" { // A certificate often ends with its authority, and then renewing it does not help. Issuers come later.
 		for _, c := range all {
-			if c.member == first.member && c.ExpiresAt.Equal(first.ExpiresAt) {
+			if c.member == first.member && c.ExpiresAt.Equal(first.ExpiresAt) && c.notice() >= first.notice() {
 				first = c
 			}
 		}
 	}
-	if len(unknown) > 0 && left(first) >= certificateNotice {
+	if len(unknown) > 0 && !due(first) {
 		return measured{detail: "the authorities are " + s.Setups.missing(unknown)}
 	}
 
 	var found tally
 	for _, c := range all {
-		if c.ExpiresAt.Equal(first.ExpiresAt) || left(c) < certificateNotice {
+		if c.ExpiresAt.Equal(first.ExpiresAt) || due(c) {
 			found.add(c.member, "")
 		}
 	}
@@ -53,7 +67,7 @@ func certificates(s Input) measured {
 	if first.member == "" {
 		detail += ", in the client certificate of this command"
 	}
-	return measured{value: new(left(first)), members: found.members, detail: detail}
+	return measured{value: new(left(first)), limit: first.notice(), members: found.members, detail: detail}
 }
 
 // neededCertificates also returns the members with TLS that were asked for their chains and have not reported them. The
@@ -67,7 +81,7 @@ func neededCertificates(s Input) (all []expiring, unknown []string) {
 				all = append(all, expiring{r.Name, c})
 			}
 		default:
-			all = append(all, expiring{r.Name, api.Certificate{ExpiresAt: *end}})
+			all = append(all, expiring{r.Name, api.Certificate{ValidFrom: r.Upkeep.CertificateValidFrom, ExpiresAt: *end}})
 			if s.Setups != nil {
 				unknown = append(unknown, r.Name)
 			}

@@ -18,6 +18,8 @@ type Setups struct {
 	Errors map[string]string
 	// Own is the client certificate of the caller, with its issuers; empty: it has none.
 	Own []api.Certificate
+	// Rotations are those that the caller's directory of init knows, if it has one.
+	Rotations []Rotation
 }
 
 // AfterRestart returns the reports as they would be once every member that can start has restarted.

@@ -90,7 +90,7 @@ func TestExamine_ClaimsNothingOfAnEarlierRelease(t *testing.T) {
 	in := withSetups(func(*api.SetupReport) {})
 	delete(in.Setups.Reports, "c")
 	in.Setups.Errors["c"] = "it runs an earlier release"
-	want := "restart_fails connections_fail keys_differ settings_differ certificate_expires restart_pending "
+	want := "restart_fails connections_fail keys_differ settings_differ certificate_expires rotation_pending restart_pending "
 	if got := notPassing(in); got+"\n" != strings.ReplaceAll(want, " ", " unknown\n") {
 		t.Errorf("got\n%s", got)
 	}

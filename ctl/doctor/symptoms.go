@@ -649,7 +649,8 @@ var symptoms = []Symptom{
 		Command: "tidalctl keys list",
 		Steps: []string{
 			"tidalctl keys list",
-			"finish the rotation, or copy the right file to the members that differ; they use it within five seconds",
+			"with bundles: finish the rotation, or run tidalctl bundle write and install the bundles on all hosts",
+			"without bundles, copy the right file to the members that differ; they use it within five seconds",
 			"for the key TIDAL_API_KEY, change the environment of the member and restart it",
 		},
 	},
@@ -664,14 +665,16 @@ var symptoms = []Symptom{
 		Command: "tidalctl config show --differences",
 		Steps: []string{
 			"tidalctl config show --differences",
-			"correct the topology file of the members that differ, and restart them one at a time",
+			"with bundles: run tidalctl bundle write, and install the bundles on all hosts",
+			"without bundles, correct the topology file of the members that differ",
+			"restart those members one at a time",
 		},
 	},
 	{
 		Name: "certificate_expires", Severity: Ticket, Unit: MS, Limit: certificateNotice, Least: true,
 		measure: certificates, from: upkeepOfMembers,
 		Title:   "A certificate or an authority expires soon",
-		Means:   "Measures the earliest expiry in the chain of each member, and for doctor also among the authorities of clients and in its own client certificate. After that time, new connections fail and the member does not start.",
+		Means:   "Measures the earliest expiry in the chain of each member, and for doctor also among the authorities of clients and in its own client certificate. After that time, new connections fail and the member does not start. For a certificate that is valid for less than eight weeks, the limit is a quarter of its lifetime.",
 		holds:   "the certificates last",
 		passes:  "The certificates last for {value}",
 		fails:   "The certificate of {members} has {value} left",
@@ -685,10 +688,29 @@ var symptoms = []Symptom{
 			"tidalctl doctor",
 		},
 		Alerts: []Alert{{
-			Note:    "members of earlier releases have only the second metric",
-			Expr:    `0 < (tidal_auth_chain_expiry_timestamp_seconds or tidal_auth_certificate_expiry_timestamp_seconds) < time() + {limit}`,
+			Note: "members of earlier releases have only the second metric",
+			Expr: `0 < (tidal_auth_chain_expiry_timestamp_seconds or tidal_auth_certificate_expiry_timestamp_seconds) < time() + {limit}
+				  unless tidal_auth_chain_expiry_timestamp_seconds - time()
+				    >= (tidal_auth_chain_expiry_timestamp_seconds - tidal_auth_chain_start_timestamp_seconds) / 4`,
 			Summary: "The certificate of {member} expires within two weeks. A new file is used without a restart.",
 		}},
+	},
+	{
+		Name: "rotation_pending", Severity: Ticket,
+		measure: unfinishedRotations, from: setupOfMembers,
+		Title:   "A rotation is unfinished",
+		Means:   "Members accept a second secret of an API key, a second peer key or a second authority, so the old one is not yet revoked. It is only a warning until the directory of init shows that the rotation began more than a week ago.",
+		holds:   "no rotation is unfinished",
+		asks:    "a rotation is unfinished",
+		Action:  "Finish the rotation, or abandon it",
+		Lead:    "The steps:",
+		Command: "tidalctl explain rotation_pending",
+		Steps: []string{
+			"to see how far it has come, repeat its command with --dry-run, such as: tidalctl rotate authority --dry-run",
+			"to finish it, repeat its command; to take it back, add --abandon",
+			"if another copy of the directory has begun it, finish it there; or refresh yours with tidalctl init NAME --from, and run the command without --clients-ready, which takes it over or replaces it",
+			"without bundles, remove the old credential from the files of all members",
+		},
 	},
 	{
 		Name: "hub_not_copied", Severity: Ticket, Unit: MS, Limit: minute,
@@ -827,6 +849,7 @@ var symptoms = []Symptom{
 		Command: "tidalctl explain unnamed_keys",
 		Steps: []string{
 			"write the line as NAME ROLES KEY, or begin it with #, in the file that auth.key_file names, on every member",
+			"with bundles, edit api.keys in the directory of init instead, run tidalctl bundle write, and install them",
 			"tidalctl doctor",
 		},
 	},
@@ -842,6 +865,7 @@ var symptoms = []Symptom{
 		Steps: []string{
 			"set cluster_id in the topology file, or TIDAL_CLUSTER_ID, to the id that tidalctl doctor shows",
 			"or set membership.bootstrap to manual, as tidalctl init does",
+			"with bundles, make that change in the directory of init, run tidalctl bundle write, and install them",
 			"restart the declared voters, one at a time",
 		},
 	},

@@ -9,7 +9,6 @@ import (
 	"crypto/x509"
 	"crypto/x509/pkix"
 	"encoding/pem"
-	"errors"
 	"fmt"
 	"net"
 	"slices"
@@ -85,11 +84,11 @@ func LoadAuthority(certPath, keyPath string) (*Authority, error) {
 func (a *Authority) Trust() []byte { return EncodeCertificates(a.Chain[0]) }
 
 // Issue returns a new certificate for m as a server and as a client, followed by its chain and its private key, in PEM format.
-// The certificate does not outlast the authority.
-func (a *Authority) Issue(m bundle.Member, now time.Time, lifetime time.Duration) ([]byte, error) {
+// The certificate is valid for the host of m and for the further names, and does not outlast the authority.
+func (a *Authority) Issue(m bundle.Member, now time.Time, lifetime time.Duration, names ...string) ([]byte, error) {
 	issuer := a.Chain[0]
 	if now.After(issuer.NotAfter) {
-		return nil, fmt.Errorf("the authority %q expired on %s", issuer.Subject, issuer.NotAfter.UTC().Format(time.RFC3339))
+		return nil, fmt.Errorf("the authority %q expired on %s; replace it with tidalctl rotate authority", issuer.Subject, issuer.NotAfter.UTC().Format(time.RFC3339))
 	}
 	key, err := ecdsa.GenerateKey(elliptic.P256(), rand.Reader)
 	if err != nil {
@@ -104,10 +103,12 @@ func (a *Authority) Issue(m bundle.Member, now time.Time, lifetime time.Duration
 		ExtKeyUsage:           []x509.ExtKeyUsage{x509.ExtKeyUsageServerAuth, x509.ExtKeyUsageClientAuth},
 		BasicConstraintsValid: true,
 	}
-	if ip := net.ParseIP(m.Host()); ip != nil {
-		template.IPAddresses = []net.IP{ip}
-	} else {
-		template.DNSNames = []string{m.Host()}
+	for _, name := range union([]string{m.Host()}, names) {
+		if ip := net.ParseIP(name); ip != nil {
+			template.IPAddresses = append(template.IPAddresses, ip)
+		} else {
+			template.DNSNames = append(template.DNSNames, name)
+		}
 	}
 
 	cert, err := sign(template, issuer, key.Public(), a.key)
@@ -116,27 +117,6 @@ func (a *Authority) Issue(m bundle.Member, now time.Time, lifetime time.Duration
 	}
 	keyText, err := encodeKey(key)
 	return slices.Concat(EncodeCertificates(cert), EncodeCertificates(a.Chain...), keyText), err
-}
-
-// verify returns an error unless members that trust the authorities would accept the chain in text from m.
-func verify(m bundle.Member, text, authorities []byte, now time.Time) error {
-	pair, err := tls.X509KeyPair(text, text)
-	if err != nil {
-		return err
-	}
-
-	options := x509.VerifyOptions{DNSName: m.Host(), CurrentTime: now, Roots: x509.NewCertPool(), Intermediates: x509.NewCertPool()}
-	options.Intermediates.AppendCertsFromPEM(text)
-	if !options.Roots.AppendCertsFromPEM(authorities) {
-		return errors.New("the file of the authority has no certificate in PEM format")
-	}
-	for _, use := range []x509.ExtKeyUsage{x509.ExtKeyUsageServerAuth, x509.ExtKeyUsageClientAuth} {
-		options.KeyUsages = []x509.ExtKeyUsage{use}
-		if _, err := pair.Leaf.Verify(options); err != nil {
-			return fmt.Errorf("it must be valid for %s, as a server and as a client: %w", m.Host(), err)
-		}
-	}
-	return nil
 }
 
 // readPair reads a chain and its key, and names the files in its errors.
@@ -167,20 +147,6 @@ func EncodeCertificates(certs ...*x509.Certificate) (text []byte) {
 		text = append(text, pem.EncodeToMemory(&pem.Block{Type: "CERTIFICATE", Bytes: cert.Raw})...)
 	}
 	return text
-}
-
-// ParseCertificates returns the certificates of a text in PEM format, and skips its private keys. A text without any is an error.
-func ParseCertificates(text []byte) ([]*x509.Certificate, error) {
-	var der []byte
-	for block, rest := pem.Decode(text); block != nil; block, rest = pem.Decode(rest) {
-		if block.Type == "CERTIFICATE" {
-			der = append(der, block.Bytes...)
-		}
-	}
-	if der == nil {
-		return nil, errors.New("there is no certificate in PEM format")
-	}
-	return x509.ParseCertificates(der)
 }
 
 func encodeKey(key crypto.PrivateKey) ([]byte, error) {

@@ -1,69 +1,178 @@
 package setup
 
 import (
+	"context"
+	"errors"
 	"fmt"
+	"io"
+	"maps"
+	"os"
 	"path/filepath"
 	"runtime"
-	"strings"
+	"slices"
 	"time"
 
+	"github.com/tidaldb/tidal/ctl/client"
+	"github.com/tidaldb/tidal/ctl/filelock"
 	"github.com/tidaldb/tidal/ctl/setup/bundle"
+	"github.com/tidaldb/tidal/ctl/setup/credential"
+	"github.com/tidaldb/tidal/ctl/setup/memberlist"
 	"github.com/tidaldb/tidal/daemon/api"
 	"github.com/tidaldb/tidal/daemon/auth"
 	"github.com/tidaldb/tidal/daemon/auth/keyfile"
 	"github.com/tidaldb/tidal/daemon/config"
 )
 
-// WriteBundles writes the bundle of every member from the files as they are now, with the next serial number.
+// writeLock keeps two commands from writing bundles at once. It is held only for the writes.
+const writeLock = ".write.lock"
+
+// WriteBundles is TakeEdits and Publish.
 func (d *Dir) WriteBundles() error {
+	if err := d.TakeEdits(); err != nil {
+		return err
+	}
+	return d.Publish()
+}
+
+// Publish stores the changes that were made since Open, and writes the bundle of every member with the next serial number. After an
+// error, the directory must be opened again.
+func (d *Dir) Publish() error {
+	lock, err := d.lock()
+	if err != nil {
+		return err
+	}
+	defer func() { _ = lock.Close() }() // The file has no content.
+
 	d.Serial++
+	d.Recorded = true
+	if d.changed {
+		d.record.Lineage = d.record.Next()
+	}
+	after := d.inFiles()
+	d.record.Revoked = bundle.Revoke(d.record.Revoked, d.before, after)
+	d.before = after
+	if d.reconfigured {
+		d.record.SettingsSince = d.record.Edition
+		d.record.FormerSettings = ""
+	}
+
 	archives := map[string][]byte{}
 	for _, m := range d.Members {
 		b, err := d.Bundle(m)
 		if err != nil {
 			return err
 		}
-		archives[m.Name], err = b.Encode()
+		archives[filepath.Base(d.BundlePath(m.Name))], err = b.Encode()
 		if err != nil {
 			return fmt.Errorf("the bundle of %s: %w", m.Name, err)
 		}
 	}
+	d.stage(ClientTrust, d.clientTrust())
 
-	// The serial number is stored first, so that no two different bundles of a member have the same one.
+	// The operator's files are first: if the record were ahead of them after a crash, a revoked key would count as an edit. The serial
+	// number comes before the bundles, so that no two different bundles of a member have the same one.
+	if err := d.writeAll(d.staged); err != nil {
+		return err
+	}
 	if err := d.Save(); err != nil {
 		return err
 	}
-	for name, archive := range archives {
-		if err := d.Write(filepath.Base(d.BundlePath(name)), archive); err != nil {
+	if err := d.saveRecord(); err != nil {
+		return err
+	}
+
+	d.staged, d.changed, d.reconfigured = nil, false, false
+	return errors.Join(d.writeAll(archives), d.deleteLeftovers())
+}
+
+func (d *Dir) writeAll(files map[string][]byte) error {
+	for _, name := range slices.Sorted(maps.Keys(files)) {
+		if err := os.MkdirAll(filepath.Dir(d.File(name)), 0o700); err != nil {
+			return err
+		}
+		if err := d.Write(name, files[name]); err != nil {
 			return err
 		}
 	}
 	return nil
 }
 
-// Bundle returns the bundle of m from the files as they are now.
-func (d *Dir) Bundle(m bundle.Member) (*bundle.Bundle, error) {
+// deleteLeftovers deletes the files that the changes have made obsolete.
+func (d *Dir) deleteLeftovers() (err error) {
+	for _, name := range d.obsolete {
+		err = errors.Join(err, d.Delete(name))
+	}
+	d.obsolete = nil
+	return err
+}
+
+// lock takes writeLock, and fails if another command has written bundles since Open, whose changes d would undo.
+func (d *Dir) lock() (io.Closer, error) {
+	const (
+		attempts = 100
+		pause    = 50 * time.Millisecond
+	)
+	file, err := os.OpenFile(d.File(writeLock), os.O_CREATE|os.O_RDWR, 0o600)
+	if err != nil {
+		return nil, err
+	}
+
+	locked, err := filelock.Try(file)
+	for range attempts {
+		if locked || err != nil {
+			break
+		}
+		_ = client.Sleep(context.Background(), pause) // That context does not end.
+		locked, err = filelock.Try(file)
+	}
+
+	stored, unreadable := openState(d.Path)
+	if overtaken := unreadable == nil && stored.Serial > d.Serial; err == nil && (!locked || overtaken) {
+		err = fmt.Errorf("another command has written bundles in %s meanwhile; repeat this one", d.Path)
+	}
+	if err != nil {
+		return nil, errors.Join(err, file.Close())
+	}
+	return file, nil
+}
+
+// Shared returns the part of the next bundles that is the same for all members.
+func (d *Dir) Shared() *bundle.Bundle {
 	b := &bundle.Bundle{
 		Manifest: bundle.Manifest{
-			Cluster: d.Name, Origin: d.Origin, Serial: d.Serial, CreateUntil: d.CreateUntil, Member: m,
+			Cluster: d.Name, Origin: d.Origin, Serial: d.Serial, CreateUntil: d.CreateUntil, LifetimeHours: d.LifetimeHours,
+			Lineage: d.record.Lineage, Traits: d.record.Traits, Revoked: d.record.Revoked,
 		},
 		Files: map[string][]byte{},
 	}
+	for _, name := range bundle.SharedFiles() {
+		b.Files[name] = d.Written(name)
+	}
+	return b
+}
 
-	for _, name := range bundle.Files() {
-		source := name
-		if name == bundle.Certificate {
-			source = CertificateFile(m.Name)
-		}
-
-		content, err := d.Read(source)
-		if err != nil {
-			return nil, err
-		}
-		b.Files[name] = content
+// Bundle returns the next bundle of m.
+func (d *Dir) Bundle(m bundle.Member) (*bundle.Bundle, error) {
+	b := d.Shared()
+	b.Member = m
+	b.Spare = d.IsSpare(m.Name)
+	b.Files[bundle.Certificate] = d.Written(CertificateFile(m.Name))
+	if !b.Spare && len(b.Files[bundle.Certificate]) == 0 {
+		return nil, fmt.Errorf("%s is missing; tidalctl rotate certificates makes a new one", d.File(CertificateFile(m.Name)))
 	}
 
-	c, err := d.settingsOf(m)
+	list, err := memberlist.Cut(b.Files[bundle.Settings])
+	if err != nil {
+		return nil, fmt.Errorf("%s: %w", d.File(bundle.Settings), err)
+	}
+	b.List = string(list)
+
+	// The first members create the cluster without the later ones, which wait for "tidalctl join".
+	b.Files[bundle.Settings], err = memberlist.Remove(b.Files[bundle.Settings], d.record.Later...)
+	if err != nil {
+		return nil, fmt.Errorf("%s: %w", d.File(bundle.Settings), err)
+	}
+	c, err := d.settingsOf(m, b.Files[bundle.Settings])
 	if err != nil {
 		return nil, err
 	}
@@ -78,51 +187,54 @@ func (d *Dir) Bundle(m bundle.Member) (*bundle.Bundle, error) {
 	return b, nil
 }
 
-// settingsOf reads tidal.yaml as m would. A mistake in it would otherwise show only at the next restart of the member.
-func (d *Dir) settingsOf(m bundle.Member) (*config.Config, error) {
-	flags := config.Flags{Config: d.File(bundle.Settings), Name: m.Name, AdvertiseHTTP: m.HTTPAddr, AdvertiseGRPC: m.GRPCAddr}
-	return config.Load(flags, func(string) string { return "" })
+// settingsOf reads a tidal.yaml as m would. A mistake in it would otherwise show only at the next restart of the member.
+func (d *Dir) settingsOf(m bundle.Member, text []byte) (*config.Config, error) {
+	flags := config.Flags{Name: m.Name, AdvertiseHTTP: m.HTTPAddr, AdvertiseGRPC: m.GRPCAddr}
+	return config.Parse(d.File(bundle.Settings), text, flags, func(string) string { return "" })
 }
 
-// Check returns an error if a bundle cannot be written, or a member would refuse its keys or its certificate.
+// Check returns an error if a member would refuse the settings, the keys or the certificate of its next bundle.
 func (d *Dir) Check(now time.Time) error {
 	for _, m := range d.Members {
-		b, err := d.Bundle(m)
-		if err != nil {
+		// The whole list has the lines of the operator's file, which an error names.
+		if _, err := d.settingsOf(m, d.Written(bundle.Settings)); err != nil {
 			return err
 		}
-		if err := verify(m, b.Files[bundle.Certificate], b.Files[bundle.Authorities], now); err != nil {
-			return fmt.Errorf("%s: %w", d.File(CertificateFile(m.Name)), err)
-		}
-		if err := d.CheckShared(m); err != nil {
+		if _, err := d.Bundle(m); err != nil {
 			return err
 		}
 	}
-	return nil
+
+	if err := d.CheckCertificates(d.Written(bundle.Authorities), now); err != nil {
+		return err
+	}
+	return d.checkKeys()
 }
 
-// CheckShared returns an error if m would refuse the settings, the files with keys, or the key of the operator.
-func (d *Dir) CheckShared(m bundle.Member) error {
-	if _, err := d.settingsOf(m); err != nil {
-		return err
+// checkKeys returns an error if a member would refuse the files with keys, or the key of the operator.
+func (d *Dir) checkKeys() error {
+	if size := len(d.Written(bundle.PeerKeys)); size == 0 || size%auth.PeerKeyBytes != 0 {
+		return fmt.Errorf("%s has %d bytes; expected %d for each key", d.File(bundle.PeerKeys), size, auth.PeerKeyBytes)
 	}
-	if runtime.GOOS == "windows" { // Package auth refuses the modes that all files have there.
-		return nil
+	if _, err := auth.ParseKeys(d.Written(bundle.APIKeys)); err != nil {
+		return fmt.Errorf("%s: %w", d.File(bundle.APIKeys), err)
 	}
-	if _, err := auth.ReadPeerKeys(d.File(bundle.PeerKeys)); err != nil {
-		return err
-	}
-	keys, err := auth.LoadKeys(d.File(bundle.APIKeys), "")
-	if err != nil {
-		return err
-	}
-
-	secret, err := keyfile.Read(d.File(bundle.OperatorKey), keyfile.MaxBytes)
-	if err != nil {
-		return err
-	}
-	if _, known := keys.Find(strings.TrimSpace(string(secret))); !known {
+	if !credential.KeyFileOf(d.Written(bundle.APIKeys)).Has(d.OperatorKey()) {
 		return fmt.Errorf("%s lacks the key in %s, so the members would refuse tidalctl", d.File(bundle.APIKeys), bundle.OperatorKey)
 	}
 	return nil
 }
+
+// CheckKeyFiles returns an error if others can read the operator's files with keys, or if a member would find them too large.
+func (d *Dir) CheckKeyFiles() error {
+	if runtime.GOOS == "windows" { // Package auth refuses the modes that all files have there.
+		return nil
+	}
+
+	_, peerErr := auth.ReadPeerKeys(d.File(bundle.PeerKeys))
+	_, apiErr := auth.LoadKeys(d.File(bundle.APIKeys), "")
+	return errors.Join(peerErr, apiErr)
+}
+
+// OperatorKey returns the API key that tidalctl sends on the hosts.
+func (d *Dir) OperatorKey() string { return keyfile.ClientKey(d.Written(bundle.OperatorKey)) }

@@ -9,13 +9,16 @@ import (
 	"os"
 	"path/filepath"
 	"slices"
+	"strings"
 	"time"
 
 	"github.com/tidaldb/tidal/ctl/setup/bundle"
+	"github.com/tidaldb/tidal/ctl/setup/credential"
 )
 
-// ErrNoAuthority is returned for a directory whose certificates are issued elsewhere.
-var ErrNoAuthority = errors.New("the certificates of this cluster are issued elsewhere; name a directory with NAME.pem and NAME.key in --certs")
+// ErrNoAuthority is returned for a directory whose certificates are issued elsewhere, or that was made without the key of the authority.
+var ErrNoAuthority = errors.New("the directory has no key of an authority; if certificates are issued elsewhere, name a directory with " +
+	"NAME.pem and NAME.key in --certs; if the key is lost, tidalctl rotate authority makes a new one")
 
 // Authority returns the authority that signs, or ErrNoAuthority.
 func (d *Dir) Authority() (*Authority, error) {
@@ -57,43 +60,67 @@ func (d *Dir) WriteAuthority(a *Authority, certName, keyName string) error {
 	return errors.Join(d.Write(keyName, key), d.Write(certName, EncodeCertificates(a.Chain...)))
 }
 
-// Issue replaces the certificate of m with a new one of the authority that signs.
-func (d *Dir) Issue(m bundle.Member, now time.Time) error { return d.Import(m, "", now) }
-
-// Import replaces the certificate of m with NAME.pem and NAME.key of the directory certs. If certs is empty, it is Issue.
-func (d *Dir) Import(m bundle.Member, certs string, now time.Time) error {
-	text, err := d.NewCertificate(m, certs, now)
-	if err != nil {
-		return err
-	}
-	return d.Write(CertificateFile(m.Name), text)
+// StoredAuthority is the authority that signs, as a directory stores it.
+type StoredAuthority struct {
+	Chain []byte `json:"chain"`
+	// Key is in PEM format. It is empty if OwnKey names the file of the key.
+	Key    []byte `json:"key,omitempty"`
+	OwnKey string `json:"own_key,omitempty"`
 }
 
-// NewCertificate returns the content that Import would store. The members must trust its authority.
-func (d *Dir) NewCertificate(m bundle.Member, certs string, now time.Time) ([]byte, error) {
-	trusted, err := d.Read(bundle.Authorities)
+// StoredAuthority returns the authority that signs, without reading a key outside the directory; nil: there is none.
+func (d *Dir) StoredAuthority() *StoredAuthority {
+	chain, err := d.Read(AuthorityCert)
 	if err != nil {
-		return nil, err
+		return nil
+	}
+	if d.OwnKey != "" {
+		return &StoredAuthority{Chain: chain, OwnKey: d.OwnKey}
 	}
 
-	source := certificateSource{certs: certs, trusted: trusted, lifetime: time.Duration(d.LifetimeHours) * time.Hour}
+	key, err := d.Read(AuthorityKey)
+	if err != nil {
+		return nil
+	}
+	return &StoredAuthority{Chain: chain, Key: key}
+}
+
+// RestoreAuthority makes a the authority that signs again. After an error, it must be called again.
+func (d *Dir) RestoreAuthority(a *StoredAuthority) error {
+	d.OwnKey = a.OwnKey
+	if a.OwnKey != "" {
+		return errors.Join(d.Write(AuthorityCert, a.Chain), d.Save(), d.Delete(AuthorityKey))
+	}
+	return errors.Join(d.Write(AuthorityKey, a.Key), d.Write(AuthorityCert, a.Chain), d.Save())
+}
+
+// PutCertificate replaces the chain and the private key of a member. Publish stores them.
+func (d *Dir) PutCertificate(member string, text []byte) {
+	d.Put(CertificateFile(member), text)
+	d.record.Spare = slices.DeleteFunc(d.record.Spare, func(name string) bool { return name == member })
+}
+
+// IsSpare reports whether the directory lacks the certificate that a member uses, because it was made from the files of another host.
+func (d *Dir) IsSpare(member string) bool { return slices.Contains(d.record.Spare, member) }
+
+func (d *Dir) lifetime() time.Duration { return time.Duration(d.LifetimeHours) * time.Hour }
+
+// NewCertificate returns a chain and a private key for m, which the members trust, and which is valid for the Names. It reads NAME.pem and
+// NAME.key of the directory certs. If certs is empty, the authority that signs issues them, and also for the names in keep.
+func (d *Dir) NewCertificate(m bundle.Member, certs string, keep []string, now time.Time) (_ []byte, err error) {
+	source := certificateSource{certs: certs, trusted: d.Written(bundle.Authorities), lifetime: d.lifetime(), names: d.record.Names}
 	if certs == "" {
 		source.authority, err = d.Authority()
 		if err != nil {
 			return nil, err
 		}
 	}
-	return source.certificate(m, now)
+	return source.certificate(m, keep, now)
 }
 
-// Certificate returns the current certificate of a member.
+// Certificate returns the certificate in the bundle of a member.
 func (d *Dir) Certificate(member string) (*x509.Certificate, error) {
-	text, err := d.Read(CertificateFile(member))
-	if err != nil {
-		return nil, err
-	}
-
-	chain, err := ParseCertificates(text)
+	chain, err := credential.ParseCertificates(d.Written(CertificateFile(member)))
 	if err != nil {
 		return nil, fmt.Errorf("%s: %w", d.File(CertificateFile(member)), err)
 	}
@@ -106,22 +133,36 @@ type certificateSource struct {
 	lifetime  time.Duration
 	certs     string
 	trusted   []byte
+	names     []string // that all members share
 }
 
-// certificate returns a chain and a private key that the other members would accept from m.
-func (s certificateSource) certificate(m bundle.Member, now time.Time) (text []byte, err error) {
+// certificate returns a chain and a private key that the other members would accept from m. One that it issues is also valid for keep.
+func (s certificateSource) certificate(m bundle.Member, keep []string, now time.Time) (text []byte, err error) {
 	if s.authority != nil {
-		text, err = s.authority.Issue(m, now, s.lifetime)
+		text, err = s.authority.Issue(m, now, s.lifetime, union(s.names, keep)...)
 	} else {
 		text, err = readIssued(filepath.Join(s.certs, m.Name))
 	}
 	if err == nil {
-		err = verify(m, text, s.trusted, now)
+		err = m.Verify(text, s.trusted, now)
 	}
 	if err != nil {
 		return nil, fmt.Errorf("the certificate of %s: %w", m.Name, err)
 	}
+
+	if lacking := Uncovered(s.names, text); len(lacking) > 0 {
+		return nil, fmt.Errorf("the certificate of %s is not valid for %s, which all members share", m.Name, strings.Join(lacking, ", "))
+	}
 	return text, nil
+}
+
+// Uncovered returns those of some names for which the first certificate in text is not valid.
+func Uncovered(names []string, text []byte) []string {
+	has := bundle.NamesIn(text)
+	chain := certificatesIn(text)
+	return slices.DeleteFunc(slices.Clone(names), func(name string) bool {
+		return slices.Contains(has, name) || len(chain) > 0 && chain[0].VerifyHostname(name) == nil
+	})
 }
 
 // readIssued joins the files stem.pem and stem.key.

@@ -13,6 +13,7 @@ import (
 	"time"
 
 	"github.com/tidaldb/tidal/ctl/setup/bundle"
+	"github.com/tidaldb/tidal/ctl/setup/credential"
 	"github.com/tidaldb/tidal/daemon/api"
 	"github.com/tidaldb/tidal/daemon/auth"
 	"github.com/tidaldb/tidal/daemon/auth/keyfile"
@@ -35,6 +36,10 @@ type Options struct {
 	Members []bundle.Member
 	// Lifetime is how long certificates are valid, in whole hours; 0: DefaultLifetime.
 	Lifetime time.Duration
+	// Names are those for which the certificates of all members are valid, beside their own.
+	Names []string
+	// Former is a cluster whose API keys and settings the new one takes over; nil: there is none.
+	Former *Truth
 
 	// CAFile is the user's own authority; empty: one is generated. It needs either CAKeyFile, with which the certificates are issued,
 	// or Certs, a directory with NAME.pem and NAME.key of each member.
@@ -45,7 +50,6 @@ type Options struct {
 type Draft struct {
 	dir       Dir
 	authority *Authority // nil: the certificates are issued elsewhere
-	files     map[string][]byte
 }
 
 // Plan checks the options, and generates the credentials. It writes nothing.
@@ -71,28 +75,43 @@ func Plan(o Options, now time.Time) (*Draft, error) {
 			Path: path, Version: stateVersion, Name: o.Name, Origin: rand.Text(), Members: o.Members,
 			CreateUntil:   now.Add(CreateWindow).UTC().Truncate(time.Second),
 			LifetimeHours: int64(source.lifetime / time.Hour),
+			record:        record{Traits: bundle.Traits{Names: o.Names}, Files: map[string][]byte{}},
 		},
 		authority: source.authority,
-		files: map[string][]byte{
-			".gitignore":       []byte("# This directory has secrets.\n*\n"),
-			bundle.Settings:    settings(o.Name, o.Members),
-			bundle.Authorities: source.trusted,
-			bundle.PeerKeys:    NewPeerKey(),
-			bundle.APIKeys:     []byte(OperatorKeyName + " operate,read,write " + operatorKey + "\n"),
-			bundle.OperatorKey: []byte(operatorKey + "\n"),
-		},
+	}
+	files := map[string][]byte{
+		bundle.Settings:    settings(o.Name, o.Members),
+		bundle.Authorities: source.trusted,
+		bundle.PeerKeys:    NewPeerKey(),
+		bundle.APIKeys:     []byte(OperatorKeyName + " operate,read,write " + operatorKey + "\n"),
+		bundle.OperatorKey: []byte(operatorKey + "\n"),
+	}
+	if o.Former != nil {
+		if err := inherit(files, o.Former); err != nil {
+			return nil, err
+		}
 	}
 	for _, m := range o.Members {
-		draft.files[CertificateFile(m.Name)], err = source.certificate(m, now)
+		files[CertificateFile(m.Name)], err = source.certificate(m, nil, now)
 		if err != nil {
 			return nil, err
 		}
 	}
-	return draft, nil
+
+	d := &draft.dir
+	d.stage(gitignoreFile, []byte(gitignore))
+	for name, content := range files {
+		d.Put(name, content)
+	}
+	return draft, d.Check(now)
 }
+
+// ClientWarnings is Dir.ClientWarnings for the directory that Create would write.
+func (draft *Draft) ClientWarnings() []string { return draft.dir.ClientWarnings() }
 
 func (o Options) certificateSource(now time.Time) (s certificateSource, err error) {
 	s.lifetime = cmp.Or(o.Lifetime, DefaultLifetime)
+	s.names = o.Names
 	switch {
 	case o.Certs != "":
 		s.certs = o.Certs
@@ -118,7 +137,7 @@ func ReadAuthorities(path string) ([]byte, error) {
 		return nil, err
 	}
 
-	certs, err := ParseCertificates(text)
+	certs, err := credential.ParseCertificates(text)
 	if err != nil {
 		return nil, fmt.Errorf("%s: %w", path, err)
 	}
@@ -147,17 +166,12 @@ func (draft *Draft) Create() (*Dir, error) {
 
 func (draft *Draft) write() error {
 	d := &draft.dir
-	for name, content := range draft.files {
-		if err := d.Write(name, content); err != nil {
-			return err
-		}
-	}
 	if draft.authority != nil {
 		if err := d.SetAuthority(draft.authority); err != nil {
 			return err
 		}
 	}
-	return d.WriteBundles()
+	return d.Publish()
 }
 
 // Discard empties a directory that Create has just written, if the rest of init has failed.
@@ -223,7 +237,7 @@ func random(n int) []byte {
 func settings(cluster string, members []bundle.Member) []byte {
 	const text = `# The settings of the cluster %s. Edit them in the directory of tidalctl init, and run tidalctl bundle write.
 
-# These are the members of the first start. The list stays as it is when members join or leave.
+# These members would begin a new cluster, as in a restore. tidalctl bundle add and bundle remove keep the list current.
 members:
 %s
 auth:

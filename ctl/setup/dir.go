@@ -1,30 +1,33 @@
 // Package setup maintains the operator's directory of a cluster, which "tidalctl init" creates.
 //
 //	cluster.json     the members, and the serial number of their bundles
+//	written.json     the files as the bundles have them, and the editions that they replace
 //	tidal.yaml       the settings of all members
-//	ca.pem           every authority that members and clients trust
+//	ca.pem           every authority that members trust, and clients.pem, which also has their roots
 //	authority.pem    the authority that signs, and authority.key, which is in no bundle
 //	peer.key         the keys of the members
 //	api.keys         the keys of clients, and operator.key, the one that tidalctl sends
 //	members/NAME.pem the certificate and private key of a member
 //	NAME.bundle      all that the host of a member needs
 //
-// The files are the only state, so a bundle can be written again at any time. Each file is replaced atomically.
+// The directory is only a copy: the hosts have the truth, and all of it but the key of the authority can be made again from their files.
+// A command changes a Dir in memory, and Publish stores the result. Each file is replaced atomically.
 //
-// Callers: the commands "init", "bundle" and "rotate".
+// Callers: the commands "init", "bundle", "rotate" and "doctor".
 package setup
 
 import (
+	"crypto/x509"
 	"encoding/json"
 	"errors"
 	"fmt"
 	"io/fs"
 	"os"
 	"path/filepath"
-	"slices"
 	"time"
 
 	"github.com/tidaldb/tidal/ctl/setup/bundle"
+	"github.com/tidaldb/tidal/ctl/setup/credential"
 	"github.com/tidaldb/tidal/daemon/auth/keyfile"
 )
 
@@ -33,14 +36,28 @@ const (
 	StateFile     = "cluster.json"
 	AuthorityCert = "authority.pem"
 	AuthorityKey  = "authority.key"
+	RecordFile    = "written.json"
+	// ClientTrust has the authorities for applications.
+	ClientTrust = "clients.pem"
+	// KeysDir has the secrets that rotations have made for clients.
+	KeysDir = "keys"
 
-	membersDir = "members"
+	// These have a generated authority while its rotation is unfinished.
+	NextAuthorityCert = "next-authority.pem"
+	NextAuthorityKey  = "next-authority.key"
+
+	membersDir    = "members"
+	gitignoreFile = ".gitignore"
+	gitignore     = "# This directory has secrets.\n*\n"
 )
+
+// ErrNeedsRefresh is wrapped by the error of Open if the files of the directory do not fit together.
+var ErrNeedsRefresh = errors.New("refresh it from the files of a host, with tidalctl init --from")
 
 // stateVersion is the newest version of StateFile that this program reads.
 const stateVersion = 1
 
-// Dir is an operator's directory. Its fields are stored by Save and WriteBundles.
+// Dir is an operator's directory. Its fields are stored by Save and Publish.
 type Dir struct {
 	Path string `json:"-"` // absolute
 
@@ -58,10 +75,41 @@ type Dir struct {
 	LifetimeHours int64 `json:"lifetime_hours"`
 	// OwnKey is the absolute path of the key of the user's own authority; empty: the key is AuthorityKey, or there is none.
 	OwnKey string `json:"own_key,omitempty"`
+	// Recorded is set if RecordFile has the last bundles. An earlier version drops the field when it stores this file.
+	Recorded bool `json:"recorded,omitempty"`
+
+	record record
+	before credential.Set // of the last bundles
+
+	// These are the changes that Publish stores.
+	staged       map[string][]byte // the operator's files, by name
+	obsolete     []string          // the names of files to delete
+	changed      bool              // the bundles need a new edition
+	reconfigured bool              // that edition changes the settings
+
+	schemeChanged bool                // see ChangesScheme
+	removed       []string            // see HasRemoved
+	issuers       []*x509.Certificate // see KnowIssuers
+	aside         string              // see Aside
 }
 
 // Open reads an operator's directory. The error wraps fs.ErrNotExist if path is not one.
 func Open(path string) (*Dir, error) {
+	d, err := openState(path)
+	if err != nil {
+		return nil, err
+	}
+
+	if err := d.loadRecord(); err != nil {
+		return nil, err
+	}
+
+	d.before = d.inFiles()
+	return d, nil
+}
+
+// openState reads StateFile.
+func openState(path string) (*Dir, error) {
 	path, err := filepath.Abs(path)
 	if err != nil {
 		return nil, err
@@ -107,23 +155,8 @@ func CertificateFile(member string) string { return filepath.Join(membersDir, me
 // BundlePath returns the absolute path of the bundle of a member.
 func (d *Dir) BundlePath(member string) string { return d.File(member + ".bundle") }
 
-// Member returns the member with a name.
-func (d *Dir) Member(name string) (bundle.Member, bool) {
-	i := slices.IndexFunc(d.Members, func(m bundle.Member) bool { return m.Name == name })
-	if i < 0 {
-		return bundle.Member{}, false
-	}
-	return d.Members[i], true
-}
-
-// Remove deletes the bundle and the certificate of a member, which gets no further bundles.
-func (d *Dir) Remove(name string) error {
-	d.Members = slices.DeleteFunc(d.Members, func(m bundle.Member) bool { return m.Name == name })
-	if err := d.Save(); err != nil {
-		return err
-	}
-	return errors.Join(removeIfExists(d.BundlePath(name)), removeIfExists(d.File(CertificateFile(name))))
-}
+// Delete removes a file of the directory, if it exists.
+func (d *Dir) Delete(name string) error { return removeIfExists(d.File(name)) }
 
 func removeIfExists(path string) error {
 	if err := os.Remove(path); !errors.Is(err, fs.ErrNotExist) {

@@ -217,11 +217,18 @@ func TestBundleWrite_RefusesWhatTheMembersWould(t *testing.T) {
 		original := m.read(c.file)
 		m.write(c.file, []byte(c.content))
 		m.want(ctl.ExitConfig, c.want, "bundle write")
-		m.want(ctl.ExitConfig, c.want, "bundle add b")
+		if !bytes.Equal(before, m.read("prod/a.bundle")) {
+			t.Error("a refused command has changed the bundle")
+		}
+
+		// No other command takes the edit.
+		m.want(0, "stays out of the bundles", "bundle add b")
+		if bytes.Contains(m.bundled("prod/b.bundle"), []byte(c.content)) {
+			t.Errorf("the bundle of the new member has the edit of %s", c.file)
+		}
+		m.want(0, "stays out of the bundles", "bundle remove b")
 		m.write(c.file, original)
-	}
-	if !bytes.Equal(before, m.read("prod/a.bundle")) {
-		t.Error("a refused command has changed the bundle")
+		before = m.read("prod/a.bundle")
 	}
 }
 

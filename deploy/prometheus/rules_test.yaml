@@ -250,6 +250,11 @@ tests:
       - {series: 'tidal_auth_certificate_expiry_timestamp_seconds{job="tidal", instance="b"}', values: '864000x100'}
       - {series: 'tidal_auth_certificate_expiry_timestamp_seconds{job="tidal", instance="c"}', values: '31536000x100'}
       - {series: 'tidal_auth_chain_expiry_timestamp_seconds{job="tidal", instance="c"}', values: '172800x100'}
+      # The certificates of d and e are valid for seven days. That of d is new, and that of e has one day left.
+      - {series: 'tidal_auth_chain_start_timestamp_seconds{job="tidal", instance="d"}', values: '0x100'}
+      - {series: 'tidal_auth_chain_expiry_timestamp_seconds{job="tidal", instance="d"}', values: '604800x100'}
+      - {series: 'tidal_auth_chain_start_timestamp_seconds{job="tidal", instance="e"}', values: '-493200x100'}
+      - {series: 'tidal_auth_chain_expiry_timestamp_seconds{job="tidal", instance="e"}', values: '111600x100'}
     alert_rule_test:
       - eval_time: 7h
         alertname: TidalDiskFillsInADay
@@ -263,6 +268,8 @@ tests:
             exp_annotations: {summary: "The certificate of b expires within two weeks. A new file is used without a restart.", command: tidalctl explain certificate_expires}
           - exp_labels: {severity: ticket, job: tidal, instance: c}
             exp_annotations: {summary: "The certificate of c expires within two weeks. A new file is used without a restart.", command: tidalctl explain certificate_expires}
+          - exp_labels: {severity: ticket, job: tidal, instance: e}
+            exp_annotations: {summary: "The certificate of e expires within two weeks. A new file is used without a restart.", command: tidalctl explain certificate_expires}
 
   - name: change feeds are in trouble; each alerts once, and a paused one may be behind
     interval: 1m

@@ -32,6 +32,8 @@ type Credential struct {
 	// Lacking are the other members. A Certificate has none, because each member may have its own.
 	Lacking []string `json:"lacking,omitempty"`
 	SentBy  []string `json:"sent_by,omitempty"` // of a peer key
+	// IdleMS is the time since the secret of an API key was last used; absent: no member knows of a use.
+	IdleMS *int64 `json:"idle_ms,omitempty"`
 }
 
 // Credentials returns the credentials of the members, ordered by kind and name. API keys of one name are separate
@@ -48,6 +50,9 @@ func Credentials(members []Member) []Credential {
 			}
 			if !slices.Contains(all[i].Members, m.Name) {
 				all[i].Members = append(all[i].Members, m.Name)
+			}
+			if c.IdleMS != nil && (all[i].IdleMS == nil || *c.IdleMS < *all[i].IdleMS) {
+				all[i].IdleMS = c.IdleMS
 			}
 		}
 	}
@@ -76,7 +81,7 @@ func (c Credential) same(other Credential) bool {
 // credentialsOf leaves out the fingerprints of API keys unless withSecrets is set.
 func credentialsOf(m Member, withSecrets bool) (all []Credential) {
 	for _, key := range m.APIKeys {
-		c := Credential{Kind: APIKey, Name: key.Name, Roles: slices.Sorted(slices.Values(key.Roles))}
+		c := Credential{Kind: APIKey, Name: key.Name, Roles: slices.Sorted(slices.Values(key.Roles)), IdleMS: key.IdleMS}
 		if withSecrets {
 			c.Fingerprint = key.Fingerprint
 		}

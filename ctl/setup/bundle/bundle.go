@@ -17,8 +17,12 @@ import (
 	"errors"
 	"fmt"
 	"io"
+	"maps"
 	"slices"
 	"time"
+
+	"github.com/tidaldb/tidal/ctl/setup/memberlist"
+	"github.com/tidaldb/tidal/daemon/api"
 )
 
 // The files of a bundle. They have the same names on the host.
@@ -30,7 +34,7 @@ const (
 	OperatorKey = "operator.key" // the key in APIKeys that tidalctl sends
 	Settings    = "tidal.yaml"
 
-	manifestFile = "member.json"
+	manifestFile = api.ManifestFile
 )
 
 // Files returns the files of a bundle in the order of their installation: the host trusts an authority before it shows a
@@ -39,9 +43,17 @@ func Files() []string {
 	return []string{Authorities, Certificate, PeerKeys, APIKeys, OperatorKey, Settings}
 }
 
+// SharedFiles returns the Files that are the same for all members.
+func SharedFiles() []string {
+	return slices.DeleteFunc(Files(), func(name string) bool { return name == Certificate })
+}
+
 const (
-	// version is the newest version of the manifest that this program reads.
-	version = 1
+	// versionWhole is the version of a manifest that every release reads. They ignore the fields that they do not know.
+	versionWhole = 1
+	// version is the newest version that this program reads. It marks a bundle without a certificate, with which an earlier release
+	// would overwrite that of the host.
+	version = 2
 	// maxBytes bounds a bundle after decompression.
 	maxBytes = 8 << 20
 )
@@ -54,6 +66,8 @@ type Manifest struct {
 	Origin string `json:"origin"`
 	// Serial grows each time that the bundles of the cluster are written.
 	Serial uint64 `json:"serial"`
+	Lineage
+
 	Member Member `json:"member"`
 	// Joins is set if tidal.yaml does not declare the member, so that it waits for "tidalctl join".
 	Joins bool `json:"joins,omitempty"`
@@ -65,6 +79,35 @@ type Manifest struct {
 	CreateUntil time.Time `json:"create_until"`
 	// Sums has the SHA-256 of each file. The host uses them to recognize the files that were edited there.
 	Sums map[string]string `json:"sums"`
+	// SettingsSum identifies the values of the settings, without the list of members.
+	SettingsSum string `json:"settings_sum,omitempty"`
+	// Spare is set if the operator's directory does not have the certificate that the member uses. The host then keeps its own, and
+	// takes that of the bundle, which may be absent, only if it has no valid one.
+	Spare bool `json:"spare,omitempty"`
+	// List is a topology file with only the members that would begin a new cluster. Unlike tidal.yaml, it has those that were added later.
+	List string `json:"list,omitempty"`
+	// LifetimeHours is how long a new certificate is valid.
+	LifetimeHours int64 `json:"lifetime_hours,omitempty"`
+	Traits
+
+	// Revoked has the ids of the grants that the cluster has revoked, the oldest first. A host adds those that it has seen itself.
+	Revoked []string `json:"revoked,omitempty"`
+}
+
+// Traits are the facts about a cluster that are in none of its files. Every bundle has them, so that the files of any host can replace
+// the operator's directory.
+type Traits struct {
+	// Later has the members that were added after init. They wait for "tidalctl join", so tidal.yaml on the hosts does not list them.
+	Later []string `json:"later,omitempty"`
+	// Names are the host names and the IP addresses for which the certificates of all members are valid, beside their own.
+	Names []string `json:"names,omitempty"`
+	// Adopted has the Sums of the files with which the cluster was set up by hand; nil: init has made it. The hosts of such a cluster
+	// keep their own paths.
+	Adopted map[string]string `json:"adopted,omitempty"`
+	// FormerSettings is the SHA-256 of the tidal.yaml that hosts had before their first edition, as long as it has the same values.
+	FormerSettings string `json:"former_settings,omitempty"`
+	// Absorbed names the files that were edited on a host, and from which the directory was then refreshed. That host may give them up.
+	Absorbed []string `json:"absorbed,omitempty"`
 }
 
 // Bundle is the content of a bundle.
@@ -73,13 +116,51 @@ type Bundle struct {
 	Files map[string][]byte // by the names in Files
 }
 
-// Encode returns the archive. It fills in Version and Sums.
-func (b *Bundle) Encode() ([]byte, error) {
-	b.Version = version
+// Seal fills in Version, Sums and SettingsSum from the files.
+func (b *Bundle) Seal() {
+	b.Version = versionWhole
+	if len(b.Files[Certificate]) == 0 {
+		b.Version = version
+	}
+
 	b.Sums = map[string]string{}
 	for _, name := range Files() {
 		b.Sums[name] = sum(b.Files[name])
 	}
+	b.SettingsSum = sum(memberlist.Rest(b.Files[Settings]))
+}
+
+// Edited returns the shared files of b that do not have the content which its manifest names.
+func (b *Bundle) Edited() (names []string) {
+	for _, name := range SharedFiles() {
+		sameValues := name == Settings && b.SettingsSum == sum(memberlist.Rest(b.Files[name]))
+		if b.Sums[name] != sum(b.Files[name]) && !sameValues {
+			names = append(names, name)
+		}
+	}
+	return names
+}
+
+// Edits returns the names under which Absorbed has the Edited files of a host.
+func (b *Bundle) Edits() (edits []string) {
+	for _, name := range b.Edited() {
+		edits = append(edits, b.editOf(b.Files[name]))
+	}
+	return edits
+}
+
+// editOf names the edit of a file. It has the edition, because the same edit may be made again later, for another reason.
+func (m Manifest) editOf(content []byte) string { return m.Descent().Edition + ":" + sum(content)[:16] }
+
+func (b *Bundle) clone() *Bundle {
+	c := &Bundle{Manifest: b.Manifest, Files: maps.Clone(b.Files)}
+	c.Sums = maps.Clone(b.Sums)
+	return c
+}
+
+// Encode seals the bundle, and returns the archive.
+func (b *Bundle) Encode() ([]byte, error) {
+	b.Seal()
 
 	var out bytes.Buffer
 	compressed := gzip.NewWriter(&out)
@@ -109,7 +190,7 @@ func Read(r io.Reader) (*Bundle, error) {
 		return nil, fmt.Errorf("it is not a bundle of tidalctl, or the copy is damaged: %w", err)
 	}
 
-	manifest, err := decodeManifest(files[manifestFile])
+	manifest, err := DecodeManifest(files[manifestFile])
 	if err != nil {
 		return nil, err
 	}
@@ -165,14 +246,15 @@ func (m Manifest) encode() ([]byte, error) {
 	return append(text, '\n'), err
 }
 
-func decodeManifest(text []byte) (m Manifest, err error) {
+// DecodeManifest reads the file api.ManifestFile of a bundle or a host.
+func DecodeManifest(text []byte) (m Manifest, err error) {
 	if err := json.Unmarshal(text, &m); err != nil {
 		return m, fmt.Errorf("%s is missing or damaged: %w", manifestFile, err)
 	}
 	if m.Version > version {
 		return m, fmt.Errorf("%s has version %d, and this tidalctl reads up to %d; upgrade tidalctl", manifestFile, m.Version, version)
 	}
-	if err := errors.Join(CheckName("cluster", m.Cluster), m.Member.check()); err != nil {
+	if err := errors.Join(CheckName("cluster", m.Cluster), m.Member.Check()); err != nil {
 		return m, fmt.Errorf("%s: %w", manifestFile, err)
 	}
 	return m, nil

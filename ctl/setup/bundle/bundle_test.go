@@ -11,7 +11,7 @@ import (
 func example(t testing.TB, serial uint64, changes ...string) (*Bundle, []byte) {
 	t.Helper()
 	b := &Bundle{
-		Manifest: Manifest{Cluster: "prod", Origin: "first", Serial: serial, Member: Member{"db1", "db1:9500", "db1:9600"}},
+		Manifest: Manifest{Cluster: "prod", Origin: "first", Serial: serial, Member: Member{Name: "db1", HTTPAddr: "db1:9500", GRPCAddr: "db1:9600"}},
 		Files:    map[string][]byte{},
 	}
 	for _, name := range Files() {
@@ -47,12 +47,12 @@ func TestRead_RefusesEveryPartialCopy(t *testing.T) {
 
 func TestDecodeManifest_RefusesWhatAHostMustNotWrite(t *testing.T) {
 	for text, want := range map[string]string{
-		`{"version":2}`:     "upgrade tidalctl",
+		`{"version":3}`:     "upgrade tidalctl",
 		`{"cluster":"a b"}`: "the name of the cluster",
 		`{"cluster":"a","member":{"name":"a\nB=c","http_addr":"h:1","grpc_addr":"h:2"}}`: "a\\nB",
 		`{"cluster":"a","member":{"name":"a","http_addr":"h:1","grpc_addr":"other:2"}}`:  "one host",
 	} {
-		if _, err := decodeManifest([]byte(text)); err == nil || !strings.Contains(err.Error(), want) {
+		if _, err := DecodeManifest([]byte(text)); err == nil || !strings.Contains(err.Error(), want) {
 			t.Errorf("%s: %v, want an error with %q", text, err, want)
 		}
 	}

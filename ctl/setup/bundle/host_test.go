@@ -6,6 +6,7 @@ import (
 	"os"
 	"path/filepath"
 	"slices"
+	"strings"
 	"testing"
 
 	"github.com/tidaldb/tidal/testenv"
@@ -98,6 +99,18 @@ func TestPlan_OverwritesNothingOfValueUnasked(t *testing.T) {
 		}
 		if in, err := Plan(c.dir, c.bundle, true); err != nil || len(in.Changed) == 0 {
 			t.Errorf("%+v with overwrite: %+v, %v", c.bundle.Manifest, in, err)
+		}
+	}
+}
+
+func TestApply_LetsTheContextShowACertificateIfItMust(t *testing.T) {
+	for settings, want := range map[string]bool{"tls: {}": false, "tls: {require_client_cert: true}": true} {
+		dir := t.TempDir()
+		b, _ := example(t, 1, Settings, settings)
+		install(t, dir, b, NoGroup)
+		install(t, dir, b, NoGroup)
+		if text, _ := os.ReadFile(filepath.Join(dir, ContextFile)); strings.Contains(string(text), Certificate) != want {
+			t.Errorf("with %q, the context is\n%s", settings, text)
 		}
 	}
 }

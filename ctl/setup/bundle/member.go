@@ -30,6 +30,8 @@ type Member struct {
 	Name     string `json:"name"`
 	HTTPAddr string `json:"http_addr"`
 	GRPCAddr string `json:"grpc_addr"`
+	// Plain is set if the settings have no TLS.
+	Plain bool `json:"plain,omitempty"`
 }
 
 // Host returns the host name or IP address of the member.
@@ -39,7 +41,18 @@ func (m Member) Host() string {
 }
 
 // URL returns the endpoint of the member.
-func (m Member) URL() string { return "https://" + m.HTTPAddr }
+func (m Member) URL() string {
+	if m.Plain {
+		return "http://" + m.HTTPAddr
+	}
+	return "https://" + m.HTTPAddr
+}
+
+// Spec returns the addresses of the member as ParseMember reads them.
+func (m Member) Spec() string {
+	_, peerPort, _ := net.SplitHostPort(m.GRPCAddr) // Without a port, ParseMember refuses the result.
+	return m.HTTPAddr + ":" + peerPort
+}
 
 // ParseMember reads [NAME=]HOST[:PORT[:PEERPORT]]. An IPv6 address with a port is in brackets. The name defaults to the first label of
 // a host name, or to an IP address with dashes. The port for peers defaults to PORT + 100.
@@ -150,6 +163,19 @@ func nameOf(host string) string {
 	return label
 }
 
+// ParseSharedName returns a further name of a certificate in its usual spelling. It is an IP address, or a host name that may begin with "*.".
+func ParseSharedName(name string) (string, error) {
+	if ip, err := netip.ParseAddr(name); err == nil && checkHost(name) == nil {
+		return ip.Unmap().String(), nil
+	}
+
+	lower := strings.ToLower(strings.TrimSuffix(name, "."))
+	if strings.ContainsAny(lower, ":/") || checkHost(strings.TrimPrefix(lower, "*.")) != nil {
+		return "", fmt.Errorf("%q is neither a host name nor an IP address; expected a name like tidal.example, without a scheme or a port", name)
+	}
+	return lower, nil
+}
+
 // CheckName returns an error if name cannot be that of a cluster or a member. A valid name is safe as a file name and in a shell.
 func CheckName(kind, name string) error {
 	if !namePattern.MatchString(name) {
@@ -158,10 +184,10 @@ func CheckName(kind, name string) error {
 	return nil
 }
 
-// check returns an error unless ParseMember could have returned m.
-func (m Member) check() error {
-	_, peerPort, _ := net.SplitHostPort(m.GRPCAddr) // Without a port, the comparison fails.
-	parsed, err := ParseMember(m.Name + "=" + m.HTTPAddr + ":" + peerPort)
+// Check returns an error unless ParseMember could have returned m.
+func (m Member) Check() error {
+	parsed, err := ParseMember(m.Name + "=" + m.Spec())
+	parsed.Plain = m.Plain
 	if err == nil && parsed != m {
 		return fmt.Errorf("%q and %q are not the addresses of one host", m.HTTPAddr, m.GRPCAddr)
 	}

@@ -7,13 +7,13 @@ import (
 
 func TestParseMember_TakesEveryForm(t *testing.T) {
 	for arg, want := range map[string]Member{
-		"db1":                   {"db1", "db1:9500", "db1:9600"},
-		"DB1.Example.":          {"db1", "db1.example:9500", "db1.example:9600"},
-		"us-east=10.0.0.1":      {"us-east", "10.0.0.1:9500", "10.0.0.1:9600"},
-		"10.0.0.1:8000":         {"10-0-0-1", "10.0.0.1:8000", "10.0.0.1:8100"},
-		"fd00::1":               {"fd00--1", "[fd00::1]:9500", "[fd00::1]:9600"},
-		"[::1]":                 {"1", "[::1]:9500", "[::1]:9600"},
-		"a=[fd00::1]:8000:8001": {"a", "[fd00::1]:8000", "[fd00::1]:8001"},
+		"db1":                   {Name: "db1", HTTPAddr: "db1:9500", GRPCAddr: "db1:9600"},
+		"DB1.Example.":          {Name: "db1", HTTPAddr: "db1.example:9500", GRPCAddr: "db1.example:9600"},
+		"us-east=10.0.0.1":      {Name: "us-east", HTTPAddr: "10.0.0.1:9500", GRPCAddr: "10.0.0.1:9600"},
+		"10.0.0.1:8000":         {Name: "10-0-0-1", HTTPAddr: "10.0.0.1:8000", GRPCAddr: "10.0.0.1:8100"},
+		"fd00::1":               {Name: "fd00--1", HTTPAddr: "[fd00::1]:9500", GRPCAddr: "[fd00::1]:9600"},
+		"[::1]":                 {Name: "1", HTTPAddr: "[::1]:9500", GRPCAddr: "[::1]:9600"},
+		"a=[fd00::1]:8000:8001": {Name: "a", HTTPAddr: "[fd00::1]:8000", GRPCAddr: "[fd00::1]:8001"},
 	} {
 		if got, err := ParseMember(arg); got != want || err != nil {
 			t.Errorf("%s is %+v, %v; want %+v", arg, got, err, want)
@@ -53,7 +53,7 @@ func FuzzParseMember(f *testing.F) {
 		if err != nil {
 			return
 		}
-		if err := m.check(); err != nil {
+		if err := m.Check(); err != nil {
 			t.Errorf("a host would refuse %+v: %v", m, err)
 		}
 		if strings.ContainsAny(m.Name+m.HTTPAddr+m.GRPCAddr, " \n\"'$`/\\") {

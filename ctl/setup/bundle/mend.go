@@ -16,7 +16,7 @@ func Mend(dir string, group int) (mended []string, err error) {
 		return nil, nil
 	}
 
-	for _, name := range []string{".", Authorities, Certificate, PeerKeys, APIKeys, OperatorKey, Settings, EnvFile, OwnEnvFile, ContextFile} {
+	for _, name := range []string{".", Authorities, Certificate, PeerKeys, APIKeys, OperatorKey, Settings, EnvFile, OwnEnvFile, ContextFile, manifestFile} {
 		path := filepath.Join(dir, name)
 		info, err := os.Lstat(path)
 		if errors.Is(err, fs.ErrNotExist) {

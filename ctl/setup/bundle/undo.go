@@ -1,9 +1,11 @@
 package bundle
 
 import (
+	"bytes"
 	"errors"
 	"os"
 	"path/filepath"
+	"slices"
 	"time"
 )
 
@@ -23,12 +25,22 @@ func (in *Installation) Former() *Former {
 
 	b := &Bundle{Manifest: manifest, Files: map[string][]byte{}}
 	for _, name := range in.Changed {
-		b.Files[name], err = os.ReadFile(filepath.Join(in.Dir, name))
+		b.Files[name], err = os.ReadFile(in.path(name))
 		if err != nil {
 			return nil
 		}
 	}
-	return &Former{Installation{Dir: in.Dir, Bundle: b, Changed: in.Changed}, info.ModTime()}
+
+	// A host that was set up by hand has the private key in a file of its own, and gets both parts back in each.
+	if key := in.path(PrivateKey); b.Files[Certificate] != nil && key != in.path(Certificate) && !bytes.Contains(b.Files[Certificate], []byte("PRIVATE KEY")) {
+		text, err := os.ReadFile(key)
+		if err != nil {
+			return nil
+		}
+		b.Files[Certificate] = slices.Concat(b.Files[Certificate], []byte("\n"), text)
+		b.Sums[Certificate] = sum(b.Files[Certificate])
+	}
+	return &Former{Installation{Dir: in.Dir, Bundle: b, Changed: in.Changed, paths: in.paths}, info.ModTime()}
 }
 
 // Restore puts the files back. The settings get their former time too, by which a later start sees that they have not changed.

@@ -1,9 +1,9 @@
 package rotation
 
 import (
+	"context"
 	"fmt"
 	"maps"
-	"os"
 	"path"
 	"slices"
 	"strings"
@@ -11,118 +11,133 @@ import (
 
 	"github.com/tidaldb/tidal/ctl/setup"
 	"github.com/tidaldb/tidal/ctl/setup/bundle"
+	"github.com/tidaldb/tidal/ctl/setup/credential"
+	"github.com/tidaldb/tidal/ctl/setup/survey"
 	"github.com/tidaldb/tidal/daemon/api"
 	"github.com/tidaldb/tidal/daemon/auth"
-	"github.com/tidaldb/tidal/daemon/auth/keyfile"
 )
 
-const keysDir = "keys"
-
 // KeyFile returns the name of the file of the directory that gets the new secret of an API key, once all members accept it.
-func KeyFile(name string) string { return path.Join(keysDir, name+".key") }
+func KeyFile(name string) string { return path.Join(setup.KeysDir, name+".key") }
 
 func apiKeyProcedure(name string) procedure {
 	return procedure{
 		prepare: prepareAPIKey,
 		steps: []Step{
 			{Title: "accept the new key beside the old one", write: acceptBothKeys},
-			{Title: "write the new key to " + KeyFile(name), Local: true, write: handOutKey},
-			{Title: "revoke the old key", Clients: "give " + KeyFile(name) + " to every client that uses the key", write: revokeOldKey},
+			{Title: "write the new key to " + KeyFile(name), back: "write the old key to " + KeyFile(name), Local: true, write: handOutKey},
+			{
+				Title: "revoke the old key", back: "revoke the new key",
+				Clients: "give " + KeyFile(name) + " to every client that uses the key", write: revokeOldKey,
+			},
 		},
 		differs: apiKeyDiffers,
+		parts:   func(secret []byte) []string { return []string{string(secret)} },
+		written: func(r *Rotation) []string { return slices.Collect(maps.Values(r.keyFile().Secrets(name))) },
+		usesNew: func(r *Rotation, _ api.Setup) bool { return r.dir.OperatorKey() == string(r.state.New) },
 	}
 }
 
-func prepareAPIKey(r *Rotation, _ time.Time) error {
-	file, err := r.keyFile()
+// prepareAPIKey takes up a rotation that the lines of the key show, which another copy of the directory has begun, or an operator by hand.
+func prepareAPIKey(r *Rotation, now time.Time) error {
+	name := r.state.Key
+	draft, err := r.dir.Draft(bundle.APIKeys)
 	if err != nil {
 		return err
 	}
 
-	name := r.state.Key
-	secrets := file.secrets(name)
+	secrets := r.keyFile().Secrets(name)
+	if !maps.Equal(secrets, credential.KeyFileOf(draft).Secrets(name)) {
+		return r.unwritten("the key " + name + " in " + r.dir.File(bundle.APIKeys))
+	}
 	if len(secrets) == 0 {
-		detail := fmt.Sprintf("%s has no key %q; it has %s", r.dir.File(bundle.APIKeys), name, strings.Join(file.names(), ", "))
+		detail := fmt.Sprintf("%s has no key %q; it has %s", r.dir.File(bundle.APIKeys), name, strings.Join(r.keyFile().Names(), ", "))
 		return &RefusedError{CodeUnknownKey, detail}
 	}
-	if len(secrets) > 1 || secrets[name] == "" {
-		detail := fmt.Sprintf("%s has a line %s%s or %[2]s%[4]s, from a rotation by hand; finish that first", r.dir.File(bundle.APIKeys), name, auth.NextSuffix, auth.OldSuffix)
+
+	own, next, old := secrets[""], secrets[auth.NextSuffix], secrets[auth.OldSuffix]
+	switch {
+	case own == "" || len(secrets) > 2:
+		detail := fmt.Sprintf("%s has the lines %s%s and %[2]s%[4]s, or one of them alone; delete the one that no client uses, or its suffix",
+			r.dir.File(bundle.APIKeys), name, auth.NextSuffix, auth.OldSuffix)
 		return &RefusedError{CodeUnfinished, detail}
+	case next != "":
+		r.state.Old, r.state.New = []byte(own), []byte(next)
+	case old != "":
+		r.state.Old, r.state.New = []byte(old), []byte(own)
+		r.state.Step = 1
+	default:
+		r.state.Old, r.state.New = []byte(own), []byte(setup.NewAPIKey())
+		return nil
 	}
 
-	r.state.Old = []byte(secrets[name])
-	r.state.New = []byte(setup.NewAPIKey())
+	// Nobody knows how old the second secret is.
+	r.begun = true
+	r.state.Written = r.state.Step == 0
+	r.state.Forgotten = true
+	r.state.Began = now
 	return nil
 }
 
 func acceptBothKeys(r *Rotation, _ time.Time) error {
-	return r.writeSecrets(map[string][]byte{"": r.state.Old, auth.NextSuffix: r.state.New})
+	return r.writeSecrets(map[string]string{"": string(r.state.Old), auth.NextSuffix: string(r.state.New)})
 }
 
 // handOutKey changes the bundles only for the operator's key, which tidalctl on the hosts sends too. The suffixes then change with
 // it, so that the report of a member shows whether its host has that bundle.
 func handOutKey(r *Rotation, _ time.Time) error {
 	line := []byte(string(r.state.New) + "\n")
-	if err := os.MkdirAll(r.dir.File(keysDir), 0o700); err != nil {
-		return err
-	}
-	if err := r.dir.Write(KeyFile(r.state.Key), line); err != nil {
-		return err
-	}
-
-	text, err := keyfile.Read(r.dir.File(bundle.OperatorKey), keyfile.MaxBytes)
-	if err != nil {
-		return err
-	}
-	operatorKey := strings.TrimSpace(string(text))
-	if operatorKey != string(r.state.Old) && operatorKey != string(r.state.New) {
+	r.dir.PutOwn(KeyFile(r.state.Key), line)
+	if !r.isOperatorKey() {
 		return nil
 	}
 
-	if err := r.dir.Write(bundle.OperatorKey, line); err != nil {
-		return err
-	}
-	return r.writeSecrets(map[string][]byte{"": r.state.New, auth.OldSuffix: r.state.Old})
+	r.dir.Put(bundle.OperatorKey, line)
+	return r.writeSecrets(map[string]string{"": string(r.state.New), auth.OldSuffix: string(r.state.Old)})
+}
+
+func (r *Rotation) isOperatorKey() bool {
+	return r.dir.OperatorKey() == string(r.state.Old) || r.dir.OperatorKey() == string(r.state.New)
 }
 
 func revokeOldKey(r *Rotation, _ time.Time) error {
-	return r.writeSecrets(map[string][]byte{"": r.state.New})
+	if r.dir.OperatorKey() == string(r.state.Old) {
+		return fmt.Errorf("%s has the key that is to be revoked", r.dir.File(bundle.OperatorKey))
+	}
+
+	if !r.state.Abandoned { // The step before may have been skipped.
+		r.dir.PutOwn(KeyFile(r.state.Key), []byte(string(r.state.New)+"\n"))
+	}
+	return r.writeSecrets(map[string]string{"": string(r.state.New)})
 }
 
 // writeSecrets replaces the lines of the key with one for each suffix.
-func (r *Rotation) writeSecrets(bySuffix map[string][]byte) error {
-	file, err := r.keyFile()
+func (r *Rotation) writeSecrets(bySuffix map[string]string) error {
+	draft, err := r.dir.Draft(bundle.APIKeys)
 	if err != nil {
 		return err
 	}
 
-	// An operator who has deleted the key meanwhile must not get it back.
-	if len(file.secrets(r.state.Key)) == 0 {
-		return fmt.Errorf("%s no longer has the key %s; delete %s to end its rotation", r.dir.File(bundle.APIKeys), r.state.Key, r.dir.File(r.state.stateFile()))
+	// An operator who has begun to delete a secret of the key, or to replace it, must not get it back.
+	written := setOf(slices.Collect(maps.Values(r.keyFile().Secrets(r.state.Key))))
+	drafted := setOf(slices.Collect(maps.Values(credential.KeyFileOf(draft).Secrets(r.state.Key))))
+	repeated := slices.Equal(drafted, setOf(slices.Collect(maps.Values(bySuffix)))) // The last attempt was interrupted.
+	if !slices.Equal(drafted, written) && !repeated {
+		return r.unwritten("the key " + r.state.Key + " in " + r.dir.File(bundle.APIKeys))
 	}
-	return r.dir.Write(bundle.APIKeys, []byte(file.with(r.state.Key, bySuffix)))
+
+	return r.dir.Edit(bundle.APIKeys, func(text []byte) ([]byte, error) {
+		return []byte(credential.KeyFileOf(text).With(r.state.Key, bySuffix)), nil
+	})
 }
 
 func apiKeyDiffers(r *Rotation, _ string, s api.Setup) (string, error) {
-	peerKeys, err := r.peerKeys()
-	if err != nil {
-		return "", err
-	}
-	file, err := r.keyFile()
-	if err != nil {
-		return "", err
-	}
-
-	// The fingerprint of an API key depends on the peer key that the member sends.
-	sent := slices.IndexFunc(peerKeys, func(key string) bool { return slices.Index(s.PeerKeys, auth.PeerKeyFingerprint(key)) == 0 })
-	if sent < 0 {
-		return "its peer key is not in " + bundle.PeerKeys, nil
-	}
-
+	set := r.dir.Shared().Credentials()
 	want := map[string]string{}
-	for field, secret := range file.secrets(r.state.Key) {
-		want[field] = auth.APIKeyFingerprint(peerKeys[sent], secret)
+	for suffix, secret := range r.keyFile().Secrets(r.state.Key) {
+		want[r.state.Key+suffix] = set.Fingerprint(secret, s)
 	}
+
 	have := map[string]string{}
 	for _, key := range s.APIKeys {
 		if name, _ := auth.CutKeySuffix(key.Name); name == r.state.Key {
@@ -130,13 +145,76 @@ func apiKeyDiffers(r *Rotation, _ string, s api.Setup) (string, error) {
 		}
 	}
 
-	if !maps.Equal(have, want) {
+	// Where the fingerprints are unknown, the names with their suffixes still show the step.
+	if !maps.EqualFunc(have, want, func(a, b string) bool { return a == b || b == "" }) {
 		return "its key " + r.state.Key + " is not as in " + bundle.APIKeys, nil
 	}
 	return "", nil
 }
 
-func (r *Rotation) keyFile() (keyFile, error) {
-	text, err := keyfile.Read(r.dir.File(bundle.APIKeys), keyfile.MaxBytes)
-	return keyFile(text), err
+func (r *Rotation) keyFile() credential.KeyFile {
+	return credential.KeyFileOf(r.dir.Written(bundle.APIKeys))
+}
+
+// checkRevocation has the caller confirm the last step of an API key if a client has just used the secret that it revokes.
+func (r *Rotation) checkRevocation(ctx context.Context, o Options) error {
+	if r.state.Kind != APIKey {
+		return nil
+	}
+	if o.Token != nil && o.Token() == string(r.state.Old) {
+		return fmt.Errorf("this tidalctl still sends the key that is to be revoked; copy %s over its token file", r.dir.File(KeyFile(r.state.Key)))
+	}
+	if o.Revoking == nil {
+		return nil
+	}
+
+	members, err := survey.InUse(ctx, o.Cluster)
+	if err != nil {
+		return err
+	}
+	if used := r.usesOf(r.state.Old, members); len(used) > 0 {
+		return o.Revoking(ctx, used)
+	}
+	return nil
+}
+
+// InUse returns the revocation that ends the rotation of an API key, or its abandonment, if the members of CheckStart have recently seen
+// that secret. Otherwise it returns nothing.
+func (r *Rotation) InUse(abandon bool) survey.Changes {
+	switch {
+	case r.state.Kind != APIKey, r.void:
+		return nil
+	case abandon && !r.state.Abandoned:
+		return r.usesOf(r.state.New, r.members)
+	}
+	return r.usesOf(r.state.Old, r.members)
+}
+
+func (r *Rotation) usesOf(secret []byte, members survey.Members) (used survey.Changes) {
+	if r.dir.OperatorKey() == string(secret) { // This command has just sent it.
+		return nil
+	}
+
+	set := r.dir.Shared().Credentials()
+	for _, m := range members.Reporting() {
+		fingerprint := set.Fingerprint(string(secret), m.Setup)
+		for _, key := range m.Setup.APIKeys {
+			if key.IdleMS == nil || fingerprint == "" || key.Fingerprint != fingerprint {
+				continue
+			}
+
+			// This tidalctl has itself sent the operator's key, until the last step gave it the other secret.
+			const latency = time.Second
+			idle := time.Duration(*key.IdleMS) * time.Millisecond
+			own := r.isOperatorKey() && idle+latency > time.Since(r.state.Moved)
+			if own || idle >= survey.Recently {
+				continue
+			}
+
+			change := credential.Change{Action: credential.Remove, Kind: credential.APIKey, Key: r.state.Key, IdleMS: key.IdleMS}
+			change.What = "a secret of the API key " + r.state.Key
+			used = used.With(change, m.Name)
+		}
+	}
+	return used
 }

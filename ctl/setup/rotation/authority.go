@@ -11,14 +11,10 @@ import (
 
 	"github.com/tidaldb/tidal/ctl/setup"
 	"github.com/tidaldb/tidal/ctl/setup/bundle"
+	"github.com/tidaldb/tidal/ctl/setup/credential"
 	"github.com/tidaldb/tidal/daemon/api"
 	"github.com/tidaldb/tidal/daemon/auth"
-)
-
-// These files have a generated authority while its rotation is unfinished.
-const (
-	nextAuthorityCert = "next-authority.pem"
-	nextAuthorityKey  = "next-authority.key"
+	"github.com/tidaldb/tidal/daemon/auth/keyfile"
 )
 
 func authorityProcedure() procedure {
@@ -28,16 +24,23 @@ func authorityProcedure() procedure {
 			{Title: "trust the new authority beside the old one", write: trustBoth},
 			{
 				Title:   "give every member a certificate of the new authority",
-				Clients: "give " + bundle.Authorities + ", which has both authorities, to every client",
+				Clients: "give " + setup.ClientTrust + ", which has both authorities, to every client",
+				back:    "give every member a certificate of the old authority again",
 				write:   switchAuthority,
 			},
-			{Title: "stop trusting the old authority", write: trustOnlyNew},
+			{Title: "stop trusting the old authority", back: "stop trusting the new authority", write: trustOnlyNew},
 		},
 		differs: authorityDiffers,
+		parts:   authorityFingerprints,
+		written: func(r *Rotation) []string { return authorityFingerprints(r.dir.Written(bundle.Authorities)) },
+		usesNew: func(r *Rotation, s api.Setup) bool { return !chainsTo(s, r.state.Old) },
 	}
 }
 
 func prepareAuthority(r *Rotation, now time.Time) error {
+	if err := r.refuseEdit(bundle.Authorities); err != nil {
+		return err
+	}
 	old, err := r.trusted()
 	if err != nil {
 		return err
@@ -58,23 +61,69 @@ func prepareAuthority(r *Rotation, now time.Time) error {
 	if err == nil && bytes.Equal(r.state.New, r.state.Old) {
 		return errors.New(r.state.CAFile + " has the authority that is in use; tidalctl rotate certificates renews the certificates alone")
 	}
+	for _, grant := range r.dir.Returning(credential.Parse(r.state.New, nil, nil)) {
+		r.warn("this brings back " + grant.What + ", which the cluster has trusted and then retired; do not go on if its key may be known")
+	}
 	return err
 }
 
+// warnOfLastingTrust says if the new authority would go on to accept what the old one signs. To renew an authority that is about to expire,
+// that is as it should be, so it is no refusal.
+func (r *Rotation) warnOfLastingTrust() {
+	old, _ := credential.ParseCertificates(r.state.Old) // The state was written from certificates.
+	next, _ := credential.ParseCertificates(r.state.New)
+
+	// The authorities between an intermediate one and its root are in the file for clients.
+	text, _ := r.dir.Read(setup.ClientTrust)
+	above, _ := credential.ParseCertificates(text)
+	options := x509.VerifyOptions{Roots: x509.NewCertPool(), Intermediates: x509.NewCertPool(), KeyUsages: []x509.ExtKeyUsage{x509.ExtKeyUsageAny}}
+	for _, c := range above {
+		options.Intermediates.AddCert(c)
+	}
+	for _, c := range next {
+		options.Roots.AddCert(c)
+	}
+
+	const consequence = ", so whatever the old one signs stays valid; if its key or that of a member may be known, choose another authority"
+	for _, c := range old {
+		sameKey := func(other *x509.Certificate) bool {
+			return bytes.Equal(c.RawSubjectPublicKeyInfo, other.RawSubjectPublicKeyInfo)
+		}
+		if slices.ContainsFunc(next, sameKey) {
+			r.warn("the new authority has the key of the old one" + consequence)
+		} else if _, err := c.Verify(options); err == nil {
+			r.warn("the new authority is above the old one" + consequence)
+		}
+	}
+}
+
 func trustBoth(r *Rotation, _ time.Time) error {
-	return r.dir.Write(bundle.Authorities, slices.Concat(r.state.Old, r.state.New))
+	if r.state.CAFile != "" {
+		chain, _ := setup.ReadAuthorities(r.state.CAFile) // Only the next step needs the file.
+		r.dir.KnowIssuers(chain)
+	}
+
+	r.dir.Put(bundle.Authorities, slices.Concat(r.state.Old, r.state.New))
+	return nil
 }
 
 func switchAuthority(r *Rotation, now time.Time) error {
+	if r.state.Abandoned {
+		return switchBack(r, now)
+	}
+	if err := r.rememberAuthority(); err != nil {
+		return err
+	}
+
 	if r.state.Certs != "" {
 		if err := r.dir.RemoveAuthority(); err != nil {
 			return err
 		}
-		return issueCertificates(r, now)
+		return r.issueUnder(r.state.Certs, now)
 	}
 
-	certPath := cmp.Or(r.state.CAFile, r.dir.File(nextAuthorityCert))
-	keyPath := cmp.Or(r.state.CAKeyFile, r.dir.File(nextAuthorityKey))
+	certPath := cmp.Or(r.state.CAFile, r.dir.File(setup.NextAuthorityCert))
+	keyPath := cmp.Or(r.state.CAKeyFile, r.dir.File(setup.NextAuthorityKey))
 	next, err := setup.LoadAuthority(certPath, keyPath)
 	if err != nil {
 		return err
@@ -86,15 +135,88 @@ func switchAuthority(r *Rotation, now time.Time) error {
 	if err := r.dir.SetAuthority(next); err != nil {
 		return err
 	}
-	return issueCertificates(r, now)
+	return r.issueUnder("", now)
+}
+
+// issueUnder gives every member a certificate under the authorities that remain at the end.
+func (r *Rotation) issueUnder(certs string, now time.Time) error {
+	if err := issueCertificates(r, certs, now); err != nil {
+		return err
+	}
+	return r.dir.CheckCertificates(r.state.New, now)
+}
+
+// rememberAuthority keeps the old authority and its certificates in the state before they are replaced, so that the rotation can still
+// be abandoned.
+func (r *Rotation) rememberAuthority() error {
+	if r.state.Former == nil && r.signsUnder(r.state.Old) {
+		r.state.Former = r.dir.StoredAuthority()
+	}
+	if r.state.FormerCertificates == nil {
+		r.state.FormerCertificates = r.formerCertificates(r.state.Old)
+	}
+	return r.save()
+}
+
+// formerCertificates returns the certificates under some authorities that the state or the directory has, by the names of their members.
+func (r *Rotation) formerCertificates(authorities []byte) map[string][]byte {
+	all := map[string][]byte{}
+	for _, m := range r.dir.Members {
+		for _, text := range [][]byte{r.dir.Written(setup.CertificateFile(m.Name)), r.state.FormerCertificates[m.Name]} {
+			if m.Verify(text, authorities, time.Now()) == nil {
+				all[m.Name] = text
+			}
+		}
+	}
+	return all
+}
+
+// signsUnder reports whether the authority of the directory is one of some, in PEM format.
+func (r *Rotation) signsUnder(authorities []byte) bool {
+	stored := r.dir.StoredAuthority()
+	if stored == nil {
+		return false
+	}
+	return slices.ContainsFunc(authorityFingerprints(stored.Chain), func(f string) bool { return slices.Contains(authorityFingerprints(authorities), f) })
+}
+
+// canSwitchBack reports whether every member can get a valid certificate of the old authority again.
+func (r *Rotation) canSwitchBack() bool {
+	old, _ := credential.ParseCertificates(r.state.Old) // The state was written from certificates.
+	valid := slices.ContainsFunc(old, func(c *x509.Certificate) bool { return time.Now().Before(c.NotAfter) })
+	canSign := valid && (r.state.Former != nil || r.signsUnder(r.state.Old))
+	return canSign || len(r.formerCertificates(r.state.Old)) == len(r.dir.Members)
+}
+
+// switchBack runs after Old and New have changed places.
+func switchBack(r *Rotation, now time.Time) error {
+	if r.state.Former != nil {
+		if err := r.dir.RestoreAuthority(r.state.Former); err != nil {
+			return err
+		}
+	}
+	if r.signsUnder(r.state.New) {
+		return r.issueUnder("", now)
+	}
+
+	// The old certificates were issued elsewhere.
+	for member, text := range r.formerCertificates(r.state.New) {
+		r.dir.PutCertificate(member, text)
+	}
+	if err := r.dir.CheckCertificates(r.state.New, now); err != nil {
+		return err
+	}
+	return r.dir.RemoveAuthority()
 }
 
 func trustOnlyNew(r *Rotation, now time.Time) error {
 	// A member that was added meanwhile may have brought a certificate of the old authority.
 	if err := r.dir.CheckCertificates(r.state.New, now); err != nil {
-		return fmt.Errorf("the old authority is still needed: %w", err)
+		return fmt.Errorf("the other authority is still needed: %w", err)
 	}
-	return r.dir.Write(bundle.Authorities, r.state.New)
+
+	r.dir.Put(bundle.Authorities, r.state.New)
+	return nil
 }
 
 func authorityDiffers(r *Rotation, member string, s api.Setup) (string, error) {
@@ -102,29 +224,40 @@ func authorityDiffers(r *Rotation, member string, s api.Setup) (string, error) {
 	if difference != "" || err != nil {
 		return difference, err
 	}
+
+	// The directory may lack the certificate of a member, and must still not go on to drop its authority.
+	if r.state.Step > 0 && r.dir.IsSpare(member) && !chainsTo(s, r.state.New) {
+		return "its certificate is of the authority that is to be dropped", nil
+	}
 	return certificateDiffers(r, member, s)
 }
 
 func trustDiffers(r *Rotation, _ string, s api.Setup) (string, error) {
-	trusted, err := r.trusted()
-	if err != nil {
-		return "", err
-	}
-
-	want := fingerprints(auth.DescribeCertificates(trusted))
-	if !slices.Equal(fingerprints(s.Authorities), want) {
+	if !slices.Equal(fingerprints(s.Authorities), authorityFingerprints(r.dir.Written(bundle.Authorities))) {
 		return "its authorities are not those in " + bundle.Authorities, nil
 	}
 	return "", nil
 }
 
-// trusted returns the authorities of the directory.
+// chainsTo reports whether the certificate of a member is under one of some authorities, in PEM format.
+func chainsTo(s api.Setup, authorities []byte) bool {
+	trusted := authorityFingerprints(authorities)
+	return slices.ContainsFunc(s.Chain, func(c api.Certificate) bool { return slices.Contains(trusted, c.Fingerprint) })
+}
+
+// trusted returns the authorities of the bundles.
 func (r *Rotation) trusted() ([]*x509.Certificate, error) {
-	text, err := setup.ReadAuthorities(r.dir.File(bundle.Authorities))
+	certificates, err := credential.ParseCertificates(keyfile.Text(r.dir.Written(bundle.Authorities)))
 	if err != nil {
-		return nil, err
+		return nil, fmt.Errorf("%s: %w", r.dir.File(bundle.Authorities), err)
 	}
-	return setup.ParseCertificates(text)
+	return certificates, nil
+}
+
+// authorityFingerprints returns the set of fingerprints in a text in PEM format, sorted.
+func authorityFingerprints(text []byte) []string {
+	certificates, _ := credential.ParseCertificates(keyfile.Text(text)) // A text without any has none.
+	return fingerprints(auth.DescribeCertificates(certificates))
 }
 
 // fingerprints returns the set of fingerprints, sorted.
@@ -132,6 +265,5 @@ func fingerprints(certificates []api.Certificate) (all []string) {
 	for _, c := range certificates {
 		all = append(all, c.Fingerprint)
 	}
-	slices.Sort(all)
-	return slices.Compact(all)
+	return setOf(all)
 }

@@ -1,9 +1,16 @@
 package rotation
 
 import (
-	"os"
+	"bytes"
+	"fmt"
+	"slices"
+	"strings"
 	"time"
 
+	"github.com/tidaldb/tidal/ctl/setup"
+	"github.com/tidaldb/tidal/ctl/setup/bundle"
+	"github.com/tidaldb/tidal/ctl/setup/credential"
+	"github.com/tidaldb/tidal/ctl/setup/survey"
 	"github.com/tidaldb/tidal/daemon/api"
 	"github.com/tidaldb/tidal/daemon/auth"
 )
@@ -11,44 +18,175 @@ import (
 func certificatesProcedure() procedure {
 	return procedure{
 		prepare: prepareCertificates,
-		steps:   []Step{{Title: "give every member a new certificate", write: issueCertificates}},
+		steps:   []Step{{Title: "give every member a new certificate", write: renewCertificates}},
 		differs: certificateDiffers,
 	}
 }
 
-func prepareCertificates(r *Rotation, now time.Time) error {
-	// The directory then trusts an authority that some members may not trust yet, or not much longer.
-	if _, err := os.Stat(r.dir.File(Request{Kind: Authority}.stateFile())); err == nil {
-		return &RefusedError{CodeUnfinished, "the rotation of the authority is unfinished, and renews the certificates too; continue it with tidalctl rotate authority"}
+// openCertificates needs no state file, because to issue certificates again does no harm. A command only goes on with the last ones if
+// they are new and nobody has seen all members with them, as when an operator installs the bundles by hand.
+func (r *Rotation) openCertificates(now time.Time) error {
+	renewal := r.dir.Renewal()
+	r.state.Expired = renewal.Expired
+
+	lifetime := time.Duration(r.dir.LifetimeHours) * time.Hour
+	recent := !renewal.At.IsZero() && now.Sub(renewal.At).Abs() < min(forgottenAfter, lifetime/10)
+	if !recent || !r.hasCertificatesAskedFor(now) {
+		return r.plan(now)
 	}
 
-	for _, m := range r.dir.Members {
-		if _, err := r.dir.NewCertificate(m, r.state.Certs, now); err != nil {
-			return err
-		}
+	r.begun = true
+	r.state.Written = true
+	r.state.Began = renewal.At
+	return nil
+}
 
-		current, err := r.dir.Certificate(m.Name)
-		if err == nil && now.After(current.NotAfter) {
-			r.state.Expired = true
+// hasCertificatesAskedFor reports whether the flags of the request are those of the last renewal, or absent.
+func (r *Rotation) hasCertificatesAskedFor(now time.Time) bool {
+	q := r.state.Request
+	if q.ValidDays > 0 && 24*int64(q.ValidDays) != r.dir.LifetimeHours || !slices.Equal(r.sharedNames(), r.dir.Names()) {
+		return false
+	}
+
+	return !slices.ContainsFunc(r.dir.Members, func(m bundle.Member) bool {
+		has := r.dir.Written(setup.CertificateFile(m.Name))
+		if slices.ContainsFunc(bundle.NamesIn(has), r.drops) {
+			return true
 		}
+		if q.Certs == "" {
+			return false
+		}
+		offered, err := r.dir.NewCertificate(m, q.Certs, nil, now)
+		return err != nil || !bytes.Equal(offered, has)
+	})
+}
+
+func splitNames(list string) []string {
+	return strings.FieldsFunc(list, func(c rune) bool { return c == ',' })
+}
+
+func (r *Rotation) drops(name string) bool {
+	return slices.Contains(splitNames(r.state.DropNames), name)
+}
+
+// sharedNames returns the names that all new certificates have.
+func (r *Rotation) sharedNames() []string {
+	names := slices.DeleteFunc(r.dir.Names(), r.drops)
+	for _, name := range splitNames(r.state.AddNames) {
+		if !slices.Contains(names, name) {
+			names = append(names, name)
+		}
+	}
+	return names
+}
+
+// namesOf returns the names in the certificate of a member, as it has reported them or else as the directory has them.
+func (r *Rotation) namesOf(member string) []string {
+	if m, ok := r.members.Reporting().Named(member); ok && len(m.Setup.Names) > 0 {
+		return m.Setup.Names
+	}
+	return bundle.NamesIn(r.dir.Written(setup.CertificateFile(member)))
+}
+
+// newCertificates returns the next certificate of each member. It changes the directory in memory.
+func (r *Rotation) newCertificates(certs string, now time.Time) (map[string][]byte, error) {
+	if r.state.ValidDays > 0 && !r.state.Abandoned {
+		r.dir.LifetimeHours = 24 * int64(r.state.ValidDays)
+	}
+	r.dir.SetNames(r.sharedNames())
+
+	all := map[string][]byte{}
+	for _, m := range r.dir.Members {
+		keep := slices.DeleteFunc(slices.Clone(r.namesOf(m.Name)), r.drops)
+		text, err := r.dir.NewCertificate(m, certs, keep, now)
+		if err != nil {
+			return nil, err
+		}
+		all[m.Name] = text
+
+		r.warnOfReuse(m.Name, text)
+		if lost := setup.Uncovered(keep, text); len(lost) > 0 {
+			r.warn(fmt.Sprintf("the new certificate of %s is not valid for %s, as its present one is", m.Name, strings.Join(lost, ", ")))
+		}
+	}
+	return all, nil
+}
+
+// warnOfReuse says if a certificate that was issued elsewhere is not as new as a rotation promises.
+func (r *Rotation) warnOfReuse(member string, text []byte) {
+	present, err := r.dir.Certificate(member)
+	offered, _ := credential.ParseCertificates(text) // NewCertificate has verified it.
+	if err != nil || r.dir.IsSpare(member) || r.state.Certs == "" || r.state.Abandoned || present.Equal(offered[0]) {
+		return
+	}
+
+	if bytes.Equal(present.RawSubjectPublicKeyInfo, offered[0].RawSubjectPublicKeyInfo) {
+		r.warn("the new certificate of " + member + " has the same private key as its present one, which does not help if that key may be known")
+	}
+	if offered[0].NotBefore.Before(present.NotBefore) {
+		r.warn("the new certificate of " + member + " is older than its present one")
+	}
+}
+
+func prepareCertificates(r *Rotation, _ time.Time) error {
+	for _, m := range r.dir.Members {
+		if r.drops(m.Host()) {
+			return &RefusedError{CodeUnknownName, fmt.Sprintf("%s is the host of %s, at which the other members reach it", m.Host(), m.Name)}
+		}
+	}
+
+	// The other checks need the names that the members report, and are in checkCertificates.
+	if r.state.Certs != "" {
+		return nil
+	}
+	_, err := r.dir.Authority()
+	return err
+}
+
+// checkCertificates refuses a renewal that would not do what it is asked for. It needs the reports of the members.
+func (r *Rotation) checkCertificates(now time.Time) error {
+	known := r.dir.Names()
+	for _, m := range r.dir.Members {
+		known = append(known, r.namesOf(m.Name)...)
+	}
+	for _, name := range splitNames(r.state.DropNames) {
+		if !slices.Contains(known, name) {
+			return &RefusedError{CodeUnknownName, fmt.Sprintf("no certificate has the name %s; they have %s", name, strings.Join(setOf(known), ", "))}
+		}
+	}
+
+	offered, err := r.newCertificates(r.state.Certs, now)
+	if err != nil {
+		return err
+	}
+
+	unchanged := r.members.Where(func(m survey.Member) bool {
+		chain, err := credential.ParseCertificates(offered[m.Name])
+		return err == nil && len(m.Setup.Chain) > 0 && m.Setup.Chain[0].Fingerprint == auth.CertificateFingerprint(chain[0])
+	})
+	if len(unchanged) > 0 && len(unchanged) == len(r.members) {
+		return &RefusedError{CodeNotRenewed, r.state.Certs + " has the certificates that the members use already; have new ones issued first"}
 	}
 	return nil
 }
 
-func issueCertificates(r *Rotation, now time.Time) error {
-	if r.state.ValidDays > 0 {
-		r.dir.LifetimeHours = 24 * int64(r.state.ValidDays) // It is stored with the bundles.
-	}
+func renewCertificates(r *Rotation, now time.Time) error {
+	r.dir.SetRenewal(setup.Renewal{At: now, Expired: r.state.Expired})
+	return issueCertificates(r, r.state.Certs, now)
+}
 
-	for _, m := range r.dir.Members {
-		if err := r.dir.Import(m, r.state.Certs, now); err != nil {
-			return err
-		}
+func issueCertificates(r *Rotation, certs string, now time.Time) error {
+	all, err := r.newCertificates(certs, now)
+	for member, text := range all {
+		r.dir.PutCertificate(member, text)
 	}
-	return nil
+	return err
 }
 
 func certificateDiffers(r *Rotation, member string, s api.Setup) (string, error) {
+	if r.dir.IsSpare(member) {
+		return "", nil
+	}
 	want, err := r.dir.Certificate(member)
 	if err != nil {
 		return "", err
@@ -60,12 +198,20 @@ func certificateDiffers(r *Rotation, member string, s api.Setup) (string, error)
 	return "", nil
 }
 
+// hasExpiredCertificate reports whether the certificate of a member has expired, as far as the directory knows.
+func (r *Rotation) hasExpiredCertificate(now time.Time) bool {
+	return slices.ContainsFunc(r.dir.Members, func(m bundle.Member) bool {
+		c, err := r.dir.Certificate(m.Name)
+		return err == nil && now.After(c.NotAfter)
+	})
+}
+
 // FirstExpiry returns when the first certificate of a member of the directory expires; nil: that is unknown.
 func (r *Rotation) FirstExpiry() *time.Time {
 	var first *time.Time
 	for _, m := range r.dir.Members {
 		c, err := r.dir.Certificate(m.Name)
-		if err != nil {
+		if err != nil || r.dir.IsSpare(m.Name) {
 			return nil
 		}
 		if first == nil || c.NotAfter.Before(*first) {

@@ -43,6 +43,7 @@ type fakeCluster struct {
 
 	publishers  int
 	unreachable bool
+	earlier     bool // the members run a release that reports no edition
 	installs    int
 
 	// These are the credentials of an application.
@@ -127,6 +128,18 @@ func (c *fakeCluster) Setups(context.Context) (all []client.MemberSetup, err err
 	return all, nil
 }
 
+func (c *fakeCluster) Places(context.Context) ([]client.Place, error) { return nil, nil }
+
+func (c *fakeCluster) CheckRestartAt(ctx context.Context, _ []client.Place) []client.MemberSetup {
+	all := must(c.Setups(ctx))
+	for i, h := range slices.Concat(c.hosts, c.removed) {
+		if !h.down && !c.earlier {
+			all[i].Restart = &api.RestartCheck{Edition: must(bundle.Installed(h.dir)).Edition}
+		}
+	}
+	return all
+}
+
 func (c *fakeCluster) FleetStatus(context.Context, client.FleetQuery) (api.FleetStatus, client.Source, error) {
 	return api.FleetStatus{Rows: make([]api.ClusterEvent, c.publishers)}, client.Source{}, nil
 }
@@ -201,6 +214,11 @@ func (c *fakeCluster) run(q Request, o Options) (Outcome, Lags, error) {
 	r, err := Open(c.dir(), q, time.Now())
 	if err == nil {
 		err = r.CheckStart(c.t.Context(), c)
+	}
+	if err == nil && o.Abandon {
+		err = r.CheckAbandon()
+	} else if err == nil {
+		err = r.CheckContinue()
 	}
 	if err != nil {
 		return "", nil, err

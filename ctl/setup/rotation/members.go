@@ -6,15 +6,17 @@ import (
 	"fmt"
 	"slices"
 	"strings"
+	"time"
 
 	"github.com/tidaldb/tidal/ctl/client"
+	"github.com/tidaldb/tidal/ctl/setup/credential"
+	"github.com/tidaldb/tidal/ctl/setup/survey"
 	"github.com/tidaldb/tidal/daemon/api"
 )
 
 // Cluster is what a rotation reads from the members. A *client.Client implements it.
 type Cluster interface {
-	Status(ctx context.Context) (api.Status, client.Source, error)
-	Setups(ctx context.Context) ([]client.MemberSetup, error)
+	survey.Cluster
 	FleetStatus(ctx context.Context, q client.FleetQuery) (api.FleetStatus, client.Source, error)
 }
 
@@ -61,56 +63,28 @@ func (lags Lags) String() string {
 
 type comparison func(r *Rotation, member string, s api.Setup) (string, error)
 
-// rosterSetups is Setups without the processes that respond at an endpoint but are no members. One that was removed must get no
-// new secrets.
-func rosterSetups(ctx context.Context, c Cluster) ([]client.MemberSetup, error) {
-	status, _, err := c.Status(ctx)
-	if err != nil {
-		return nil, err
-	}
-	if status.ClusterID == "" {
-		return nil, errors.New("the member that responds belongs to no cluster yet")
-	}
-	all, err := c.Setups(ctx)
-	if err != nil {
-		return nil, err
+// orDirectory returns the members of the directory in the place of a roster that an expired certificate hides. That list is the last
+// resort, because a host that has left should get no new secrets.
+func (r *Rotation) orDirectory(members survey.Members, err error) (survey.Members, error) {
+	if _, unreachable := errors.AsType[*client.UnreachableError](err); !unreachable || !r.state.Expired {
+		return members, err
 	}
 
-	var setups []client.MemberSetup
-	for _, m := range status.Regions {
-		s := client.MemberSetup{Member: m.Name, Err: errors.New("it has only just joined")}
-		if i := slices.IndexFunc(all, func(s client.MemberSetup) bool { return s.Member == m.Name }); i >= 0 {
-			s = all[i]
-		}
-		setups = append(setups, s)
+	members = nil
+	for _, m := range r.dir.Members {
+		members = append(members, survey.Member{Name: m.Name, Err: err})
 	}
-	return setups, nil
+	return members, nil
 }
 
 // lagging compares every member of the roster with the directory, which may also list members that have left or not yet joined.
-func (r *Rotation) lagging(ctx context.Context, c Cluster, differs comparison) (Lags, error) {
-	if err := r.reopen(); err != nil {
-		return nil, err
-	}
-
-	setups, err := rosterSetups(ctx, c)
-	if err != nil {
-		// The list of the directory is the last resort, because a host that has left should get no new secrets.
-		_, unreachable := errors.AsType[*client.UnreachableError](err)
-		if !unreachable || !r.state.Expired {
-			return nil, err
-		}
-		for _, m := range r.dir.Members {
-			setups = append(setups, client.MemberSetup{Member: m.Name, Err: err})
-		}
-	}
-
-	var lags Lags
-	for _, s := range setups {
-		m, listed := r.dir.Member(s.Member)
+func (r *Rotation) lagging(members survey.Members, differs comparison) (lags Lags, err error) {
+	for _, s := range members {
+		m, listed := r.dir.Member(s.Name)
 		if !listed {
-			reason := fmt.Sprintf("%s has no bundle for it; make one with tidalctl bundle add", r.dir.Path)
-			lags = append(lags, Lag{Member: s.Member, Reason: reason})
+			reason := fmt.Sprintf("%s has no bundle for it; if it has one elsewhere, refresh the directory with tidalctl init --from, and "+
+				"otherwise make one with tidalctl bundle add", r.dir.Path)
+			lags = append(lags, Lag{Member: s.Name, Reason: reason})
 			continue
 		}
 
@@ -132,21 +106,107 @@ func (r *Rotation) lagging(ctx context.Context, c Cluster, differs comparison) (
 
 // Lagging returns the members that do not report the credential as the directory has it now.
 func (r *Rotation) Lagging(ctx context.Context, c Cluster) (Lags, error) {
-	return r.lagging(ctx, c, r.state.procedure().differs)
+	if err := r.reopen(); err != nil {
+		return nil, err
+	}
+	members, err := r.orDirectory(survey.InUse(ctx, c))
+	if err != nil {
+		return nil, err
+	}
+	return r.lagging(members, r.state.procedure().differs)
 }
 
-// CheckStart returns a *RefusedError unless the members are where a new rotation begins. That also catches the directory of another
-// cluster, and an outdated copy of the right one. It passes for a rotation that has begun.
-func (r *Rotation) CheckStart(ctx context.Context, c Cluster) error {
+// Members returns the members as CheckStart has found them.
+func (r *Rotation) Members() survey.Members { return r.members }
+
+// CheckStart compares the directory with the members. It returns a *RefusedError if the directory is outdated, if its bundles would
+// change more than the credential of the rotation, or if the members are not where a new rotation begins.
+func (r *Rotation) CheckStart(ctx context.Context, c Cluster) (err error) {
+	now := time.Now()
+	r.members, err = survey.InFiles(ctx, c)
+	if silent, ok := errors.AsType[*client.UnreachableError](err); ok && r.renews() {
+		r.state.Expired = r.state.Expired || silent.Expired() || r.hasExpiredCertificate(now)
+	}
+	r.members, err = r.orDirectory(r.members, err)
+	if err != nil {
+		return err
+	}
+
+	// An earlier version may have written the first step, which no host has yet.
+	if r.begun && r.state.Step == 0 {
+		r.dir.Vouch(r.newCredential())
+	}
+	if err := r.dir.CheckCurrent(r.members); err != nil {
+		return err
+	}
+	if r.void {
+		return nil
+	}
+	r.warnOfLimits()
+
+	others := r.dir.Uninstalled(r.members).Where(func(c credential.Change) bool { return !r.begun || !r.concerns(c) })
+	if len(others) > 0 {
+		detail := fmt.Sprintf("a rotation ships no other change, and the bundles of %s would also %s; if that is wanted, install them first, and "+
+			"otherwise refresh the directory with tidalctl init --from", r.dir.Path, others)
+		return &RefusedError{CodeMembersDiffer, detail}
+	}
 	if r.begun {
 		return nil
 	}
 
+	if err := r.checkMembers(); err != nil || r.state.Kind != Certificates {
+		return err
+	}
+	return r.checkCertificates(now)
+}
+
+// warnOfLimits notes what the rotation does not achieve, or cannot know.
+func (r *Rotation) warnOfLimits() {
+	if r.state.Kind == Authority && !r.state.Abandoned {
+		r.warnOfLastingTrust()
+	}
+
+	// A release that reports the use of secrets also reports when certificates begin.
+	silent := r.members.Where(func(m survey.Member) bool { return len(m.Setup.Chain) > 0 && m.Setup.Chain[0].ValidFrom.IsZero() })
+	if r.state.Kind == APIKey && len(silent) > 0 {
+		r.warn("an earlier version runs on " + strings.Join(silent.Names(), ", ") + ", and does not report whether clients still use a secret")
+	}
+}
+
+func (r *Rotation) newCredential() credential.Set {
+	switch r.state.Kind {
+	case Authority:
+		return credential.Parse(r.state.New, nil, nil)
+	case PeerKey:
+		return credential.Parse(nil, r.state.New, nil)
+	}
+	return credential.Parse(nil, nil, r.state.New)
+}
+
+// renews reports whether the rotation gives the members new certificates.
+func (r *Rotation) renews() bool { return r.state.Kind == Certificates || r.state.Kind == Authority }
+
+// concerns reports whether a change is one of the credential of the rotation.
+func (r *Rotation) concerns(c credential.Change) bool {
+	switch r.state.Kind {
+	case Authority:
+		return c.Kind == credential.Authority
+	case PeerKey:
+		return c.Kind == credential.PeerKey
+	case APIKey:
+		return c.Kind == credential.APIKey && c.Key == r.state.Key
+	}
+	return false
+}
+
+// checkMembers refuses a new rotation unless every member has a bundle, responds, and has the old credential. An edit on its host would
+// stop the rotation halfway.
+func (r *Rotation) checkMembers() error {
 	differs := r.state.procedure().differs
-	if r.state.Kind == Certificates || r.state.Kind == Authority {
+	if r.renews() {
 		differs = trustDiffers
 	}
-	lags, err := r.lagging(ctx, c, differs)
+	lags, err := r.lagging(r.members, differs)
 	if err != nil {
 		return err
 	}
@@ -158,10 +218,5 @@ func (r *Rotation) CheckStart(ctx context.Context, c Cluster) error {
 	if len(lags) == 0 {
 		return nil
 	}
-
-	detail := "every member must respond, and have the credentials of " + r.dir.Path + "; " + lags.String()
-	if slices.ContainsFunc(lags, func(lag Lag) bool { return !lag.unknown }) {
-		detail += "; if that directory is right, run tidalctl bundle write, and install the bundles"
-	}
-	return &RefusedError{CodeMembersDiffer, detail}
+	return &RefusedError{CodeMembersDiffer, "every member must respond, and have the credentials of " + r.dir.Path + "; " + lags.String()}
 }

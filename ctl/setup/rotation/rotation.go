@@ -1,22 +1,23 @@
 // Package rotation replaces a credential of a running cluster in steps, of which none makes a request fail.
 //
-// A step changes files in the operator's directory and writes the bundles. The next step begins only when every member reports
-// the credential as the directory has it. The new secrets and the position are stored before any other file changes, and every
-// step can be repeated, so a rotation continues after a crash at any moment.
+// A step changes one credential in the operator's directory, and writes the bundles with no other change. The next step begins only when
+// every member reports the credential as the directory has it. The new secrets and the position are stored before any other file changes,
+// and every step can be repeated, so a rotation continues after a crash at any moment.
 //
 // Each credential has its own state file. A rotation that waits for clients therefore does not hold up another one.
 //
-// Callers: the command "rotate", and package runbooks for the titles of the steps.
+// Callers: the commands "rotate", "init" and "doctor", and package runbooks for the titles of the steps.
 package rotation
 
 import (
-	"encoding/json"
 	"errors"
-	"fmt"
 	"io/fs"
+	"slices"
 	"time"
 
 	"github.com/tidaldb/tidal/ctl/setup"
+	"github.com/tidaldb/tidal/ctl/setup/bundle"
+	"github.com/tidaldb/tidal/ctl/setup/survey"
 	"github.com/tidaldb/tidal/daemon/api"
 )
 
@@ -43,14 +44,8 @@ type Request struct {
 	Certs     string `json:"certs,omitempty"`
 	// ValidDays is the lifetime of the new certificates, and of later ones; 0: as before.
 	ValidDays int `json:"valid_days,omitempty"`
-}
-
-// stateFile returns the name of the file that exists while the rotation is unfinished.
-func (q Request) stateFile() string {
-	if q.Kind == APIKey {
-		return "rotation-api-key-" + q.Key + ".json"
-	}
-	return "rotation-" + string(q.Kind) + ".json"
+	// AddNames and DropNames change the names of the certificates, in a rotation of those alone. They are lists with commas.
+	AddNames, DropNames string `json:"-"`
 }
 
 // Step is one change of the directory.
@@ -61,7 +56,9 @@ type Step struct {
 	// Local is set if the step usually changes no bundle.
 	Local bool
 
-	// write changes the files. It can be repeated.
+	// back is the title of the step while the rotation is abandoned.
+	back string
+	// write changes the directory in memory. It can be repeated.
 	write func(r *Rotation, now time.Time) error
 }
 
@@ -72,6 +69,14 @@ type procedure struct {
 	steps   []Step
 	// differs says how a member's credential differs from that of the directory; empty: it is the same.
 	differs func(r *Rotation, member string, s api.Setup) (string, error)
+
+	// These are nil for the certificates, whose rotation has no state.
+
+	// parts returns a string for each credential in Old or New of the state, and written one for each in the bundles.
+	parts   func(content []byte) []string
+	written func(r *Rotation) []string
+	// usesNew reports whether a member depends on the new credential.
+	usesNew func(r *Rotation, s api.Setup) bool
 }
 
 func (q Request) procedure() procedure {
@@ -90,34 +95,18 @@ func (q Request) procedure() procedure {
 // Steps returns the steps of the rotation.
 func (q Request) Steps() []Step { return q.procedure().steps }
 
-// stateVersion is the newest version of the state file that this program reads.
-const stateVersion = 1
-
-// state is the content of the state file.
-type state struct {
-	Version int `json:"version"`
-	Request
-
-	// Step is the index of the current step. Written is set once the files and the bundles have its changes.
-	Step    int  `json:"step"`
-	Written bool `json:"written"`
-
-	// Old and New are the credential before and after: the trusted authorities, the peer keys, or the secret of an API key.
-	Old []byte `json:"old,omitempty"`
-	New []byte `json:"new,omitempty"`
-	// Expired is set if the authority, or in a rotation of the certificates one of them, had expired at the beginning. Members may
-	// then be unreachable until they have their new certificates.
-	Expired bool `json:"expired,omitempty"`
-}
-
 // Rotation is one rotation in an operator's directory. It is not safe for concurrent use.
 type Rotation struct {
 	dir   *setup.Dir
 	state state
 	begun bool
+	// void is set if the operator has changed the credential by hand since the rotation began.
+	void bool
 
 	// generated is the new authority until begin has stored it.
 	generated *setup.Authority
+	members   survey.Members // see CheckStart
+	warnings  []string
 }
 
 // RefusedError says why a rotation cannot begin or go on. Nothing was changed.
@@ -131,12 +120,22 @@ const (
 	CodeBusy          = "rotation_running"
 	CodeMembersDiffer = "members_differ"
 	CodeUnknownKey    = "unknown_key"
+	CodeUnknownName   = "unknown_name"
+	CodeUnwritten     = "unwritten_edit"
+	CodeNotRenewed    = "not_renewed"
+	CodeNotUsed       = "not_used"
+	CodeNoRotation    = "no_rotation"
+	CodeTooLate       = "rotation_too_far"
 )
 
 // Open returns the unfinished rotation of a credential, or else plans a new one. It writes nothing.
 func Open(dir *setup.Dir, q Request, now time.Time) (*Rotation, error) {
 	r := &Rotation{dir: dir, state: state{Version: stateVersion, Request: q}}
-	text, err := dir.Read(q.stateFile())
+	if q.Kind == Certificates {
+		return r, r.openCertificates(now)
+	}
+
+	stored, err := readState(dir, q)
 	if errors.Is(err, fs.ErrNotExist) {
 		return r, r.plan(now)
 	}
@@ -145,48 +144,70 @@ func Open(dir *setup.Dir, q Request, now time.Time) (*Rotation, error) {
 	}
 
 	r.begun = true
-	r.state, err = parseState(text, q)
-	if err != nil {
-		return nil, fmt.Errorf("%s: %w", dir.File(q.stateFile()), err)
+	r.state = stored
+
+	// An operator who has revoked the old credential by hand has left only the last step.
+	if r.holding() == holdsNew && !r.atLastStep() {
+		r.state.Step = len(r.Steps()) - 1
+		r.state.Written = false
 	}
+	r.void = r.overtaken()
+	r.state.Forgotten = r.state.Forgotten || now.Sub(r.state.Moved) > forgottenAfter
 
 	hasOptions := q != Request{Kind: q.Kind, Key: q.Key}
 	if hasOptions && q != r.state.Request {
-		return nil, &RefusedError{CodeUnfinished, "an unfinished rotation was begun with other files or another lifetime; finish it first, without these flags"}
+		return nil, &RefusedError{CodeUnfinished, "an unfinished rotation was begun with other files or another lifetime; run the command without these flags, to finish it or with --abandon"}
 	}
 	return r, nil
 }
 
-// plan prepares a new rotation. A mistake in the settings would otherwise stop it in its first step.
+// plan prepares a new rotation.
 func (r *Rotation) plan(now time.Time) error {
-	for _, m := range r.dir.Members {
-		if err := r.dir.CheckShared(m); err != nil {
-			return err
-		}
+	name := map[Kind]string{Certificates: bundle.Certificate, Authority: bundle.Authorities, PeerKey: bundle.PeerKeys, APIKey: bundle.APIKeys}[r.state.Kind]
+	if bundle.LayoutOf(r.dir.Written(bundle.Settings))[name] == "" {
+		return &RefusedError{CodeNotUsed, "the members do not use " + name + ", because " + r.dir.File(bundle.Settings) + " does not name it"}
 	}
+
+	r.state.Began = now
+	r.state.Moved = now
 	return r.state.procedure().prepare(r, now)
 }
 
-// parseState reads the state file of q.
-func parseState(text []byte, q Request) (s state, err error) {
-	if json.Unmarshal(text, &s) != nil { // The error could quote a secret.
-		return s, errors.New("the file is damaged")
+// refuseEdit keeps a rotation from overwriting a file that the operator has edited.
+func (r *Rotation) refuseEdit(name string) error {
+	if slices.Contains(r.dir.Edits(), name) {
+		return r.unwritten(r.dir.File(name))
 	}
-	if s.Version > stateVersion {
-		return s, fmt.Errorf("it has version %d, and this tidalctl reads up to %d; upgrade tidalctl", s.Version, stateVersion)
-	}
-
-	sameCredential := s.Kind == q.Kind && s.Key == q.Key
-	knownStep := s.Step >= 0 && s.Step < len(q.Steps())
-	hasSecrets := q.Kind == Certificates || len(s.Old) > 0 && len(s.New) > 0
-	if !sameCredential || !knownStep || !hasSecrets {
-		return s, errors.New("the file is damaged, or belongs to another rotation")
-	}
-	return s, nil
+	return nil
 }
 
-// Begun reports whether the rotation has a state file.
+func (r *Rotation) unwritten(what string) error {
+	return &RefusedError{CodeUnwritten, what + " has an edit that is in no bundle; undo it, or run tidalctl bundle write and install the bundles"}
+}
+
+// CheckContinue returns a *RefusedError if the rotation cannot go forward.
+func (r *Rotation) CheckContinue() error {
+	if r.void {
+		return &RefusedError{CodeUnfinished, "the credential was changed by hand during its rotation, which would undo that; end the rotation with --abandon"}
+	}
+	return nil
+}
+
+// Begun reports whether the rotation continues an earlier command.
 func (r *Rotation) Begun() bool { return r.begun }
+
+// Began returns when the new credential was made.
+func (r *Rotation) Began() time.Time { return r.state.Began }
+
+// Forgotten reports whether the rotation has lain idle for a day or more, or for a time that is unknown. To finish it then replaces no
+// credential that clients or members have used since.
+func (r *Rotation) Forgotten() bool { return r.state.Forgotten && !r.state.Abandoned }
+
+// Void reports whether the operator has changed the credential by hand, so that to abandon the rotation changes no bundle.
+func (r *Rotation) Void() bool { return r.void }
+
+// Abandoned reports whether the rotation goes back to the old credential.
+func (r *Rotation) Abandoned() bool { return r.state.Abandoned }
 
 // Dir returns the directory, as it was last read.
 func (r *Rotation) Dir() *setup.Dir { return r.dir }
@@ -194,13 +215,37 @@ func (r *Rotation) Dir() *setup.Dir { return r.dir }
 // Request returns the request with which the rotation was begun.
 func (r *Rotation) Request() Request { return r.state.Request }
 
+// Steps returns the steps of the request, with the titles that they have in the direction of the rotation.
+func (r *Rotation) Steps() []Step {
+	steps := r.state.Steps()
+	for i := range steps {
+		if r.state.Abandoned && steps[i].back != "" {
+			steps[i].Title = steps[i].back
+			steps[i].Clients = ""
+		}
+	}
+	return steps
+}
+
 // Step returns the index of the current step. All earlier steps are complete.
 func (r *Rotation) Step() int { return r.state.Step }
+
+// Written reports whether the bundles have the current step.
+func (r *Rotation) Written() bool { return r.state.Written }
+
+// Warnings returns what the operator may not expect of the certificates that the rotation has checked or written.
+func (r *Rotation) Warnings() []string { return r.warnings }
+
+func (r *Rotation) warn(text string) {
+	if !slices.Contains(r.warnings, text) {
+		r.warnings = append(slices.Clip(r.warnings), text)
+	}
+}
 
 // begin stores the new secrets.
 func (r *Rotation) begin() error {
 	if r.generated != nil {
-		if err := r.dir.WriteAuthority(r.generated, nextAuthorityCert, nextAuthorityKey); err != nil {
+		if err := r.dir.WriteAuthority(r.generated, setup.NextAuthorityCert, setup.NextAuthorityKey); err != nil {
 			return err
 		}
 	}
@@ -217,23 +262,27 @@ func (r *Rotation) write(now time.Time) error {
 	if err := r.reopen(); err != nil {
 		return err
 	}
-	if err := r.state.Steps()[r.state.Step].write(r, now); err != nil {
+
+	// Another command may have written bundles while this one waited.
+	if r.state.Kind != Certificates && r.overtaken() {
+		r.void = true
+		return r.CheckContinue()
+	}
+	if err := r.Steps()[r.state.Step].write(r, now); err != nil {
 		return err
 	}
 
-	// The cluster exists, so no later bundle may let empty disks create it again.
-	if r.dir.CreateUntil.After(now) {
-		r.dir.CreateUntil = time.Unix(0, 0).UTC()
-	}
-	if err := r.dir.WriteBundles(); err != nil {
+	r.dir.NoteCreated(now)
+	if err := r.dir.Publish(); err != nil {
 		return err
 	}
 
 	r.state.Written = true
+	r.state.Moved = time.Now()
 	return r.save()
 }
 
-// reopen reads the list of members again, because "bundle add" may have run during a wait.
+// reopen reads the directory again, because "bundle add" may have run during a wait.
 func (r *Rotation) reopen() error {
 	dir, err := setup.Open(r.dir.Path)
 	if err == nil {
@@ -248,20 +297,16 @@ func (r *Rotation) advance() error {
 	return r.save()
 }
 
-// finish deletes the state, and with it the last copy of the old secret.
-func (r *Rotation) finish() error {
-	if r.state.Kind == Authority {
-		if err := errors.Join(r.dir.Delete(nextAuthorityKey), r.dir.Delete(nextAuthorityCert)); err != nil {
-			return err
-		}
+// finish deletes the state, and with it the last copy of the old secret. An earlier release also had a state file for the certificates.
+func (r *Rotation) finish() (err error) {
+	if r.renews() && !r.void {
+		err = r.dir.ConfirmRenewal()
 	}
-	return r.dir.Delete(r.state.stateFile())
-}
-
-func (r *Rotation) save() error {
-	text, err := json.MarshalIndent(r.state, "", "  ")
+	if r.state.Kind == Authority {
+		err = errors.Join(err, r.dir.Delete(setup.NextAuthorityKey), r.dir.Delete(setup.NextAuthorityCert))
+	}
 	if err != nil {
 		return err
 	}
-	return r.dir.Write(r.state.stateFile(), append(text, '\n'))
+	return r.dir.Delete(r.state.stateFile())
 }

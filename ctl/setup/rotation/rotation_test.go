@@ -2,8 +2,10 @@ package rotation
 
 import (
 	"context"
+	"crypto/rand"
+	"crypto/tls"
+	"crypto/x509"
 	"errors"
-	"maps"
 	"os"
 	"path/filepath"
 	"slices"
@@ -15,6 +17,7 @@ import (
 	"github.com/tidaldb/tidal/ctl/client"
 	"github.com/tidaldb/tidal/ctl/setup"
 	"github.com/tidaldb/tidal/ctl/setup/bundle"
+	"github.com/tidaldb/tidal/ctl/setup/survey"
 	"github.com/tidaldb/tidal/daemon/auth"
 	"github.com/tidaldb/tidal/daemon/auth/authtest"
 	"github.com/tidaldb/tidal/testenv"
@@ -180,7 +183,13 @@ func TestRun_RefusesTheDirectoryOfAnotherCluster(t *testing.T) {
 	eachRequest(t, func(t *testing.T, c *fakeCluster, q Request) {
 		c.path = newCluster(t).path
 		_, _, err := c.run(q, Options{Install: c.install})
-		expectRefusal(t, err, CodeMembersDiffer, "a, b, c: its ")
+		if stale, ok := errors.AsType[*survey.StaleError](err); !ok || len(stale.Ahead) != 3 {
+			t.Errorf("got %v, want that all three members are ahead", err)
+		}
+
+		c.earlier = true
+		_, _, err = c.run(q, Options{Install: c.install})
+		expectRefusal(t, err, CodeMembersDiffer, "remove the authority")
 	})
 }
 
@@ -204,9 +213,8 @@ func TestRun_ChecksAMemberThatJoinsWhileClientsPrepare(t *testing.T) {
 	c := newCluster(t)
 	dir := c.dir()
 	m := must(bundle.ParseMember("d.example"))
-	dir.Members = append(dir.Members, m)
-	check(t, dir.Issue(m, time.Now()))
-	check(t, dir.WriteBundles())
+	check(t, dir.Add(m, must(dir.NewCertificate(m, "", nil, time.Now()))))
+	check(t, dir.Publish())
 	early := must(os.ReadFile(dir.BundlePath("d")))
 
 	q := Request{Kind: Authority}
@@ -241,7 +249,7 @@ func TestRun_KeepsTheKeyThatItSends(t *testing.T) {
 	c := newCluster(t)
 	o := Options{Install: c.install, ClientsReady: true, Token: func() string { return gatewaySecret }}
 	_, _, err := c.run(Request{Kind: APIKey, Key: "gateway"}, o)
-	if err == nil || !strings.Contains(err.Error(), "still sends the old key") {
+	if err == nil || !strings.Contains(err.Error(), "still sends the key that is to be revoked") {
 		t.Errorf("got %v", err)
 	}
 }
@@ -306,8 +314,43 @@ func TestRun_ToAnAuthorityOfOnesOwn(t *testing.T) {
 	if _, _, err := c.run(Request{Kind: Certificates}, Options{}); !errors.Is(err, setup.ErrNoAuthority) {
 		t.Errorf("without --certs: %v", err)
 	}
+	_, _, err := c.run(Request{Kind: Certificates, Certs: certs}, Options{})
+	expectRefusal(t, err, CodeNotRenewed, certs)
 	issue("a", "b", "c")
 	rotate(Request{Kind: Certificates, Certs: certs})
+
+	// Without the key of the old authority, its certificates are the way back.
+	before := c.inUse(Request{Kind: Authority})
+	c.beginUntil(Request{Kind: Authority}, 4)
+	if outcome, _, err := c.run(Request{Kind: Authority}, Options{Abandon: true, Install: c.install}); outcome != Abandoned {
+		t.Fatalf("got %q, %v", outcome, err)
+	}
+	if after := c.inUse(Request{Kind: Authority}); !slices.Equal(after, before) {
+		t.Errorf("the members had %q, and have %q", before, after)
+	}
+}
+
+func TestCheckStart_WarnsIfTheOldAuthorityWouldStillCount(t *testing.T) {
+	t.Parallel()
+	c := newCluster(t)
+	dir := c.dir()
+	pair := must(tls.LoadX509KeyPair(dir.File(setup.AuthorityCert), dir.File(setup.AuthorityKey)))
+
+	renewed := *pair.Leaf
+	renewed.NotAfter = renewed.NotAfter.AddDate(1, 0, 0)
+	der := must(x509.CreateCertificate(rand.Reader, &renewed, &renewed, renewed.PublicKey, pair.PrivateKey))
+	check(t, dir.Write("renewed.pem", setup.EncodeCertificates(must(x509.ParseCertificate(der)))))
+
+	for want, q := range map[int]Request{
+		0: {Kind: Authority},
+		1: {Kind: Authority, CAFile: dir.File("renewed.pem"), CAKeyFile: dir.File(setup.AuthorityKey)},
+	} {
+		r := must(Open(dir, q, time.Now()))
+		check(t, r.CheckStart(t.Context(), c))
+		if got := r.Warnings(); len(got) != want || want > 0 && !strings.Contains(got[0], "has the key of the old one") {
+			t.Errorf("for %+v, it warns: %q", q, got)
+		}
+	}
 }
 
 func TestOpen_BesideAnUnfinishedRotation(t *testing.T) {
@@ -318,9 +361,14 @@ func TestOpen_BesideAnUnfinishedRotation(t *testing.T) {
 		check(t, err)
 	}
 
-	_, _, err := c.run(Request{Kind: Certificates}, Options{})
-	expectRefusal(t, err, CodeUnfinished, "tidalctl rotate authority")
-	_, _, err = c.run(Request{Kind: Authority, CAFile: "/other.pem", CAKeyFile: "/other.key"}, Options{})
+	// A rotation of the authority that nobody finishes must not let the certificates expire.
+	renewal := Request{Kind: Certificates}
+	before := c.inUse(renewal)
+	if outcome, _, err := c.run(renewal, Options{Install: c.install}); outcome != Finished || slices.Contains(before, c.inUse(renewal)[0]) {
+		t.Errorf("the renewal beside the other rotations: %q, %v", outcome, err)
+	}
+
+	_, _, err := c.run(Request{Kind: Authority, CAFile: "/other.pem", CAKeyFile: "/other.key"}, Options{})
 	expectRefusal(t, err, CodeUnfinished, "other files")
 	_, _, err = c.run(Request{Kind: APIKey, Key: "gatewya"}, Options{})
 	expectRefusal(t, err, CodeUnknownKey, "it has gateway, operator")
@@ -349,23 +397,6 @@ func FuzzParseState(f *testing.F) {
 			s, err := parseState(text, q)
 			if err == nil && s.Steps()[s.Step].Title != q.Steps()[s.Step].Title {
 				t.Errorf("%q is taken for a state of %v", text, q)
-			}
-		}
-	})
-}
-
-func FuzzKeyFile(f *testing.F) {
-	f.Add("# a b\na read x\nb write y\na+next read z\nalone")
-	f.Fuzz(func(t *testing.T, text string) {
-		before := keyFile(text)
-		after := before.with("a", map[string][]byte{"": []byte("new")})
-		for _, name := range before.names() {
-			want := before.secrets(name)
-			if name == "a" {
-				want = map[string]string{"a": "new"}
-			}
-			if got := after.secrets(name); !maps.Equal(got, want) {
-				t.Errorf("%s has %q, want %q", name, got, want)
 			}
 		}
 	})

@@ -11,6 +11,7 @@ import (
 	"github.com/tidaldb/tidal/ctl/client"
 	"github.com/tidaldb/tidal/ctl/filelock"
 	"github.com/tidaldb/tidal/ctl/setup"
+	"github.com/tidaldb/tidal/ctl/setup/survey"
 )
 
 const (
@@ -28,6 +29,10 @@ type Options struct {
 
 	// ClientsReady says that the clients have done what Step.Clients asks. Without it, Run ends before such a step.
 	ClientsReady bool
+	// Abandon makes the rotation go back to the old credential.
+	Abandon bool
+	// Revoking is called before a secret is revoked that clients have just used. Its error ends the run. It may be nil.
+	Revoking func(context.Context, survey.Changes) error
 	// Token is the API key that Cluster sends now. It may be nil.
 	Token func() string
 
@@ -42,6 +47,7 @@ type Outcome string
 // The outcomes of a run without an error.
 const (
 	Finished        Outcome = "finished"
+	Abandoned       Outcome = "abandoned"        // the members have only the old credential again
 	AwaitingBundles Outcome = "awaiting_bundles" // the operator must install the bundles of the current step
 	AwaitingClients Outcome = "awaiting_clients" // the clients must prepare for the next step
 )
@@ -69,12 +75,13 @@ func Lock(dir *setup.Dir) (io.Closer, error) {
 }
 
 // Run carries out steps until the rotation is finished or needs the operator. With AwaitingBundles, it returns the members that need
-// their bundles. After an error, a later run continues. The caller must have called CheckStart.
+// their bundles. After an error, a later run continues. The caller must have called CheckStart, and CheckContinue or CheckAbandon.
 func (r *Rotation) Run(ctx context.Context, o Options) (Outcome, Lags, error) {
-	if !r.begun {
-		if err := r.begin(); err != nil {
-			return "", nil, err
-		}
+	if r.void {
+		return Abandoned, nil, r.finish()
+	}
+	if err := r.start(ctx, o); err != nil {
+		return "", nil, err
 	}
 
 	for {
@@ -89,7 +96,10 @@ func (r *Rotation) Run(ctx context.Context, o Options) (Outcome, Lags, error) {
 			o.Done(r.state.Step)
 		}
 
-		if r.state.Step == len(r.state.Steps())-1 {
+		if r.atLastStep() && r.state.Abandoned {
+			return Abandoned, nil, r.finish()
+		}
+		if r.atLastStep() {
 			return Finished, nil, r.finish()
 		}
 
@@ -97,8 +107,10 @@ func (r *Rotation) Run(ctx context.Context, o Options) (Outcome, Lags, error) {
 		if r.needsClients(ctx, o) {
 			return AwaitingClients, nil, nil
 		}
-		if err := r.checkOwnKey(o); err != nil {
-			return "", nil, err
+		if revokes := r.state.Step+2 == len(r.Steps()); revokes {
+			if err := r.checkRevocation(ctx, o); err != nil {
+				return "", nil, err
+			}
 		}
 		if err := r.advance(); err != nil {
 			return "", nil, err
@@ -106,9 +118,30 @@ func (r *Rotation) Run(ctx context.Context, o Options) (Outcome, Lags, error) {
 	}
 }
 
+// start stores the state with which this run begins.
+func (r *Rotation) start(ctx context.Context, o Options) error {
+	if o.Abandon {
+		return r.turnBack(ctx, o, time.Now())
+	}
+
+	// A command that installs the bundles itself is never just a check. If all members have the last certificates, it brings new ones.
+	if r.state.Kind == Certificates && r.state.Written && o.Install != nil && r.state.Certs == "" {
+		lags, err := r.lagging(r.members, certificateDiffers)
+		if err != nil {
+			return err
+		}
+		_, err = r.dir.Authority()
+		r.state.Written = len(lags) > 0 || err != nil
+	}
+	return r.begin()
+}
+
+// Attend notes that the operator continues the rotation on purpose, so that it is not Forgotten.
+func (r *Rotation) Attend() { r.state.Forgotten = false }
+
 // needsClients reports whether the next step must wait until the operator confirms that the clients are ready.
 func (r *Rotation) needsClients(ctx context.Context, o Options) bool {
-	if o.ClientsReady || r.state.Steps()[r.state.Step+1].Clients == "" {
+	if o.ClientsReady || r.Steps()[r.state.Step+1].Clients == "" {
 		return false
 	}
 	if r.state.Kind != PeerKey {
@@ -146,15 +179,6 @@ func (r *Rotation) runStep(ctx context.Context, o Options) (Lags, error) {
 		return lags, nil
 	}
 	return nil, r.await(ctx, o)
-}
-
-// checkOwnKey refuses to revoke the key with which the rotation would have to check its last step.
-func (r *Rotation) checkOwnKey(o Options) error {
-	revokes := r.state.Kind == APIKey && r.state.Step+1 == len(r.state.Steps())-1
-	if revokes && o.Token != nil && o.Token() == string(r.state.Old) {
-		return fmt.Errorf("this tidalctl still sends the old key; copy %s over its token file", r.dir.File(KeyFile(r.state.Key)))
-	}
-	return nil
 }
 
 // install goes on after a failure, so that one dead host does not keep new certificates from the others.

@@ -9,6 +9,7 @@ import (
 	"github.com/tidaldb/tidal/ctl/setup/bundle"
 	"github.com/tidaldb/tidal/ctl/setup/rotation"
 	"github.com/tidaldb/tidal/ctl/transfer"
+	"github.com/tidaldb/tidal/ctl/verbs/kit"
 	"github.com/tidaldb/tidal/daemon/api"
 	"github.com/tidaldb/tidal/daemon/reconfig"
 )
@@ -18,6 +19,8 @@ func TestExplanations_HaveAdviceAndErrorsOfCommands(t *testing.T) {
 		transfer.ConflictPositions, transfer.ConflictOtherRestore, transfer.ConflictOwnData, transfer.ConflictDeleted, transfer.ConflictData,
 		transfer.ConflictSalt, transfer.ConflictSignals, bundle.CodeOtherMember, bundle.CodeOlderBundle, bundle.CodeEditedFile,
 		rotation.CodeUnfinished, rotation.CodeBusy, rotation.CodeMembersDiffer, rotation.CodeUnknownKey, reconfig.GateLastCopy,
+		bundle.CodeStaleBundle, bundle.CodeNoCertificate, bundle.CodeFileElsewhere, kit.CodeStaleDirectory, rotation.CodeUnknownName,
+		rotation.CodeUnwritten, rotation.CodeNotRenewed, rotation.CodeNotUsed, rotation.CodeNoRotation, rotation.CodeTooLate,
 		"clock_skew",
 	}
 	for _, r := range verdict.Remedies() {

@@ -46,8 +46,9 @@ func newKeysNewCmd(f *kit.Factory) *cobra.Command {
 	cmd := &cobra.Command{
 		Use:   "new NAME --roles LIST",
 		Short: "Print a line with a new key for the key file",
-		Long: `Print a line with a name, roles and a new random key. Append it to auth.key_file on every
-member, which reads the file again within seconds. The command stores nothing.`,
+		Long: `Print a line with a name, roles and a new random key. Append it to api.keys in the directory
+of init, and run "tidalctl bundle write". Without bundles, append it to auth.key_file on every
+member. A file with that line also serves as a --token-file. The command stores nothing.`,
 		Example:           "  (umask 077; tidalctl keys new shop --roles search,signal > shop.key)\n  tidalctl keys new gateway --roles read,write",
 		Annotations:       ctl.ImpactRead.Annotation(),
 		Args:              cobra.ExactArgs(1),

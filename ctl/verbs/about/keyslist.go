@@ -32,6 +32,7 @@ func newKeysListCmd(f *kit.Factory) *cobra.Command {
 		Short: "List the keys and certificates that the members use, and where they differ",
 		Long: `List the API keys, the peer keys, the authorities and the certificates that the members use
 now, and the members that lack one. An API key has two rows if its roles or its secret differ.
+Its note says when it was last used, as far as the members have seen since they started.
 
 No secret is shown. The fingerprint of an API key is made with the peer key, so that it does
 not help to guess the key, and it changes with the peer key. That of a certificate is its
@@ -67,6 +68,9 @@ func keysDocument(a keysAnswer) output.Document {
 			if len(c.Lacking) > 0 {
 				v.Headline = "the members accept different keys or authorities"
 				notes = append(notes, "NOT ON "+strings.Join(c.Lacking, ","))
+			}
+			if c.IdleMS != nil {
+				notes = append(notes, "used "+words.AgeOf(c.IdleMS)+" ago")
 			}
 			if len(c.SentBy) > 0 {
 				notes = append(notes, "sent by "+a.cell(c.SentBy))

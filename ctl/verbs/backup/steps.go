@@ -64,12 +64,13 @@ func restoreSteps(r restorePlan, identity string, connect func(string) string) [
 	add("Stop all members before any starts again, and remove the setting cluster_id if you have it:", "sudo systemctl stop tidald")
 	add("On each, move the data aside, because a member that has data ignores the backup. If you have chosen another directory, move that one, and of a mount point its contents:",
 		"sudo mv -T "+serviceData+" "+serviceData+`.before-"$(date +%Y%m%dT%H%M%S)"`)
-	add("Start those that tidal.yaml declares, and no others. If tidalctl init did not make the cluster, use systemctl start tidald, "+
+	add("If members were added or removed since tidalctl init, first run tidalctl bundle write, and install the bundles, which list the present ones. Start the voters that "+
+		"tidal.yaml in its directory lists, and no others. If tidalctl init did not make the cluster, use systemctl start tidald, "+
 		"or tidald serve --restore "+words.Quote(restore)+":",
 		`printf '\n%s\n' `+words.Quote(`TIDAL_RESTORE="`+environmentEscaper.Replace(restore)+`"`)+" | sudo tee -a "+serviceSettings, "sudo tidalctl start --new-cluster")
 	add("Wait for the new cluster, and check its data:", healthy)
 	add("On each, remove the setting. Remove the old data and any copy of the backup when you no longer need them:", "sudo sed -i '/^TIDAL_RESTORE=/d' "+serviceSettings)
-	add("On each member that tidal.yaml does not declare, if there are any, join the new cluster:", "sudo tidalctl start && sudo tidalctl join --yes")
+	add("On each other member, if there are any, join the new cluster:", "sudo tidalctl start && sudo tidalctl join --yes")
 	add("Save the first backup of the new cluster, and then start the backup follower and the jobs again:",
 		connect("tidalctl backup save")+" "+words.Quote(r.Store)+" --override="+otherCluster)
 

@@ -165,6 +165,9 @@ func (o *joinOptions) inspect(ctx context.Context) (c *client.Client, s api.Loca
 			return nil, s, ctl.Failed(s.Name+" did not join", err)
 		}
 	}
+	if err := o.checkBundle(ctx, s); err != nil {
+		return nil, s, ctl.Failed(s.Name+" did not join", err)
+	}
 	return c, s, nil
 }
 

@@ -15,6 +15,8 @@ import (
 	"github.com/tidaldb/tidal/ctl"
 	"github.com/tidaldb/tidal/ctl/client"
 	"github.com/tidaldb/tidal/ctl/setup/bundle"
+	"github.com/tidaldb/tidal/ctl/setup/credential"
+	"github.com/tidaldb/tidal/ctl/setup/survey"
 	"github.com/tidaldb/tidal/ctl/verbs/kit"
 	"github.com/tidaldb/tidal/daemon/api"
 	"github.com/tidaldb/tidal/daemon/reach"
@@ -241,6 +243,43 @@ func (o *joinOptions) checkHost(member *client.Client, s api.LocalStatus) error 
 		Detail: fmt.Sprintf("%s serves at %s, but %s on this machine has no data: this is the bundle of another host", s.Name, m.Member.URL(), dataDir),
 		Try:    []string{"sudo systemctl disable --now tidald"},
 	}
+}
+
+// checkBundle refuses a member that accepts a credential which the cluster has revoked since the member was started. Nobody gives new
+// bundles to a member that is not in the roster.
+func (o *joinOptions) checkBundle(ctx context.Context, s api.LocalStatus) error {
+	b, err := bundle.InUse(o.f.HostDir())
+	if hasBundle := err == nil && b.Member.Name == s.Name; !hasBundle || !joins(s) || admitted(s) {
+		return nil
+	}
+	refuse := func(detail string) error {
+		return &ctl.RefusedError{
+			Code: bundle.CodeStaleBundle, Detail: "the bundle of " + s.Name + " is outdated: " + detail,
+			Try: []string{fmt.Sprintf("ssh %s sudo tidalctl bundle install - < %s/%s.bundle  # from a current directory; if that has none, after tidalctl bundle add",
+				b.Member.Host(), b.Cluster, s.Name)},
+		}
+	}
+
+	for _, seed := range o.Seeds {
+		c, err := o.f.AtHost(o.f.HostDir()).At(seed, client.ReadTimeout)
+		if err != nil {
+			continue
+		}
+		members, err := survey.InFiles(ctx, c)
+		if survey.RefusesKey(err) {
+			return refuse("the members refuse its " + bundle.OperatorKey)
+		}
+		if err != nil { // The dry run reports a seed that does not respond.
+			continue
+		}
+
+		revoked := members.Ahead(b.Descent()).Compare(b.Credentials()).Where(func(c credential.Change) bool { return c.Action == credential.Add })
+		if len(revoked) > 0 {
+			return refuse("it still has " + revoked[0].What + ", which " + strings.Join(revoked[0].Members, ", ") + " no longer accept")
+		}
+		break
+	}
+	return nil
 }
 
 // seedsOfBundle returns the seeds in the bundle of the member on this machine, if that has this name.

@@ -4,15 +4,17 @@ import (
 	"context"
 	"fmt"
 	"path/filepath"
+	"slices"
+	"strings"
 
 	"github.com/spf13/cobra"
 
 	"github.com/tidaldb/tidal/ctl"
 	"github.com/tidaldb/tidal/ctl/setup/bundle"
+	"github.com/tidaldb/tidal/ctl/setup/credential"
 	"github.com/tidaldb/tidal/ctl/setup/rotation"
 	"github.com/tidaldb/tidal/ctl/verbs/kit"
 	"github.com/tidaldb/tidal/daemon/auth"
-	"github.com/tidaldb/tidal/daemon/auth/keyfile"
 	"github.com/tidaldb/tidal/runbooks"
 )
 
@@ -22,7 +24,8 @@ const maxValidDays = 3650
 const rotateHelp = `
 
 Each step changes the directory of "tidalctl init" and writes new bundles. The next step
-begins when every member reports that it uses them. No member is restarted.
+begins when every member reports that it uses them. No member is restarted. The bundles
+have no other change, and the command refuses if the directory is an old copy.
 
 --exec runs on this machine, in a shell, for each member that needs its bundle. In it,
 {name} is the member, {host} its host, and {bundle} the quoted path of its bundle. Without
@@ -39,19 +42,20 @@ func NewRotateCmd(f *kit.Factory) *cobra.Command {
 	return kit.Noun(&cobra.Command{
 		Use:     "rotate",
 		Short:   "Replace certificates and keys while clients work",
-		Long:    "Replace a credential of a cluster that \"tidalctl init\" has made, without a failing request." + rotateHelp,
+		Long:    "Replace a credential of a cluster that has bundles, without a failing request." + rotateHelp,
 		Example: "  tidalctl rotate certificates --exec '" + runbooks.InstallOverSSH + "'",
 	},
 		newRotateKindCmd(f, rotation.Certificates, &cobra.Command{
 			Short: "Give every member a new certificate",
 			Long: `Give every member a new certificate and private key, from the same authority. Clients need
-no change. This also works after the certificates have expired.`,
+no change, because each certificate keeps its names. This also works after the certificates
+have expired. A run that finishes has issued them within the last day, so a timer can call it.`,
 		}),
 		newRotateKindCmd(f, rotation.Authority, &cobra.Command{
 			Short: "Replace the authority, and all certificates",
 			Long: `Replace the authority, and all certificates. The new authority is generated, unless
---ca-file names your own. The command stops once the members trust both: give ca.pem to
-every client, and run it again with --clients-ready.`,
+--ca-file names your own. The command stops once the members trust both: give clients.pem
+to every client, and run it again with --clients-ready.`,
 		}),
 		newRotateKindCmd(f, rotation.PeerKey, &cobra.Command{
 			Short: "Replace the key that members send each other",
@@ -63,7 +67,8 @@ it again with --clients-ready.`,
 			Short: "Replace the secret of an API key",
 			Long: `Replace the secret of an API key, which keeps its name and its roles. The command stops once
 the members accept both secrets: give keys/NAME.key to the clients, and run it again with
---clients-ready, which revokes the old secret.`,
+--clients-ready, which revokes the old secret. If that secret was used in the last five
+minutes, the command says so and asks first.`,
 		}),
 	)
 }
@@ -72,12 +77,17 @@ type rotateOptions struct {
 	f *kit.Factory
 
 	rotation.Request
-	Dir          string
-	Exec         string // the command that installs a bundle; empty: the operator does
-	ClientsReady bool
-	Now          bool
-	DryRun       bool
-	Yes          bool
+	Dir                    string
+	Exec                   string // the command that installs a bundle; empty: the operator does
+	ClientsReady           bool
+	Now                    bool
+	Abandon                bool
+	AltNames, DroppedNames []string
+	DryRun                 bool
+	Yes                    bool
+
+	continues           bool // an earlier command has begun the rotation
+	revocationConfirmed bool // the operator knows that the secret is in use
 }
 
 // newRotateKindCmd completes cmd, which has the texts of one kind.
@@ -105,6 +115,10 @@ func newRotateKindCmd(f *kit.Factory, kind rotation.Kind, cmd *cobra.Command) *c
 	if kind != rotation.Certificates {
 		flags.BoolVar(&o.ClientsReady, "clients-ready", false, "continue a rotation that waits for the clients")
 		flags.BoolVar(&o.Now, "now", false, "do not stop for the clients, which fail until they have the new file")
+		flags.BoolVar(&o.Abandon, "abandon", false, "take an unfinished rotation back, so that only the old credential remains")
+	} else {
+		flags.StringSliceVar(&o.AltNames, "alt-name", nil, "add a `name` or IP address to these and later certificates of all members; may be repeated")
+		flags.StringSliceVar(&o.DroppedNames, "drop-name", nil, "leave a further `name` out of these and later certificates; may be repeated")
 	}
 	if kind == rotation.Certificates || kind == rotation.Authority {
 		flags.StringVar(&o.Certs, "certs", "", "a `directory` with NAME.pem and NAME.key of each member, if certificates are issued elsewhere")
@@ -148,6 +162,13 @@ func (o *rotateOptions) complete(args []string) error {
 		return kit.BadArgument("--valid-days has no effect on the certificates of --certs")
 	}
 
+	if err := o.completeNames(); err != nil {
+		return err
+	}
+	if o.Abandon && (o.ClientsReady || o.Now) {
+		return kit.BadArgument("--abandon takes a rotation back, and --clients-ready and --now go on with it; choose one")
+	}
+
 	for _, path := range []*string{&o.CAFile, &o.CAKeyFile, &o.Certs} {
 		if *path == "" {
 			continue
@@ -161,6 +182,25 @@ func (o *rotateOptions) complete(args []string) error {
 	return nil
 }
 
+// completeNames puts the names that the certificates gain and lose into the request.
+func (o *rotateOptions) completeNames() error {
+	added, err := kit.SharedNames("--alt-name", o.AltNames)
+	if err != nil {
+		return err
+	}
+	dropped, err := kit.SharedNames("--drop-name", o.DroppedNames)
+	if err != nil {
+		return err
+	}
+	if i := slices.IndexFunc(added, func(name string) bool { return slices.Contains(dropped, name) }); i >= 0 {
+		return kit.BadArgument(added[i] + " is both in --alt-name and in --drop-name")
+	}
+
+	o.AddNames = strings.Join(added, ",")
+	o.DropNames = strings.Join(dropped, ",")
+	return nil
+}
+
 // keyNames offers the keys of the directory.
 func (o *rotateOptions) keyNames(ctx context.Context) []kit.Offer {
 	dir, err := o.f.SetupDir(o.Dir)
@@ -168,6 +208,5 @@ func (o *rotateOptions) keyNames(ctx context.Context) []kit.Offer {
 		return nil
 	}
 
-	text, _ := keyfile.Read(dir.File(bundle.APIKeys), keyfile.MaxBytes) // A completion reports no errors.
-	return kit.Fixed(rotation.KeyNames(text)...)(ctx)
+	return kit.Fixed(credential.KeyFileOf(dir.Written(bundle.APIKeys)).Names()...)(ctx)
 }

@@ -1,15 +1,19 @@
 package drill
 
 import (
+	"cmp"
 	"context"
 	"errors"
 	"fmt"
+	"slices"
 	"strings"
 	"time"
 
 	"github.com/tidaldb/tidal/ctl"
 	"github.com/tidaldb/tidal/ctl/client"
+	"github.com/tidaldb/tidal/ctl/setup"
 	"github.com/tidaldb/tidal/ctl/setup/rotation"
+	"github.com/tidaldb/tidal/ctl/setup/survey"
 	"github.com/tidaldb/tidal/ctl/verbs/kit"
 	"github.com/tidaldb/tidal/daemon/api"
 	"github.com/tidaldb/tidal/runbooks"
@@ -23,80 +27,199 @@ const (
 	installTimeout = 2 * time.Minute
 )
 
+const notRotated = "nothing was rotated"
+
 func runRotate(ctx context.Context, o *rotateOptions) error {
-	const notDone = "nothing was rotated"
 	if !o.DryRun {
 		if err := o.f.MayChange(); err != nil {
-			return ctl.Failed(notDone, err)
+			return ctl.Failed(notRotated, err)
 		}
 	}
 
 	dir, err := o.f.SetupDir(o.Dir)
 	if err != nil {
-		return ctl.Failed(notDone, err)
+		return ctl.Failed(notRotated, err)
 	}
 	c, err := o.f.Client(0)
 	if err != nil {
-		return ctl.Failed(notDone, err)
+		return ctl.Failed(notRotated, err)
 	}
 
 	if !o.DryRun {
 		lock, err := rotation.Lock(dir)
 		if err != nil {
-			return notBegun(notDone, err)
+			return notBegun(dir, err)
 		}
 		defer func() { _ = lock.Close() }() // The file has no content.
 	}
 
-	r, err := rotation.Open(dir, o.Request, time.Now())
-	if err == nil {
-		err = r.CheckStart(ctx, c)
-	}
+	r, err := o.open(ctx, c, dir)
 	if err != nil {
-		return notBegun(notDone, err)
+		return err
 	}
-
-	// Repeating the last command of a rotation must not revoke what the clients have just been given.
-	if o.ClientsReady && !o.Now && !r.Begun() {
-		return ctl.Failed(notDone, &ctl.RefusedError{
-			Code:   "no_rotation",
-			Detail: "--clients-ready continues a rotation, and none is unfinished; begin one without that flag, or with --now if it is not to stop for the clients",
-		})
-	}
-	o.ClientsReady = o.ClientsReady || o.Now
-
 	if o.DryRun {
 		return o.preview(ctx, c, r)
 	}
+	if err := o.confirm(ctx, r); err != nil {
+		return ctl.Failed(notRotated, err)
+	}
 
-	if !r.Begun() {
-		if err := o.f.Confirm(ctx, o.Yes, "Begin the rotation?", ctl.Lines(o.summary(r)...)); err != nil {
-			return ctl.Failed(notDone, err)
+	a, err := o.run(ctx, c, r)
+	if err != nil {
+		return err
+	}
+
+	// The command may have been meant to begin a rotation, and has so far only cleared away an earlier one.
+	forgotten := a.State == string(rotation.Finished) && r.Forgotten()
+	takenBack := a.State == string(rotation.Abandoned) && !o.Abandon && (o.Now || !o.ClientsReady)
+	if (forgotten || takenBack) && (o.Yes || o.f.CanAsk()) {
+		return o.runAgain(ctx, c, r, a)
+	}
+	return o.f.Finish(o.document(r, a))
+}
+
+// open returns the rotation that the command begins or continues, once it has passed all checks.
+func (o *rotateOptions) open(ctx context.Context, c *client.Client, dir *setup.Dir) (*rotation.Rotation, error) {
+	r, err := rotation.Open(dir, o.Request, time.Now())
+	if err != nil {
+		return nil, notBegun(dir, outdatedOr(ctx, c, dir, err))
+	}
+	if err := r.CheckStart(ctx, c); err != nil {
+		return nil, notBegun(dir, err)
+	}
+
+	// Repeating the last command of a rotation must not revoke what the clients have just been given.
+	switch {
+	case o.Abandon:
+		err = r.CheckAbandon()
+	case o.ClientsReady && !o.Now && !r.Begun():
+		err = &ctl.RefusedError{
+			Code:   rotation.CodeNoRotation,
+			Detail: "--clients-ready continues a rotation, and none is unfinished; begin one without that flag, or with --now if it is not to stop for the clients",
+		}
+	default:
+		err = r.CheckContinue()
+	}
+	if err != nil {
+		return nil, notBegun(dir, err)
+	}
+
+	if o.ClientsReady && !o.Now {
+		r.Attend()
+	}
+	return r, nil
+}
+
+// outdatedOr returns the error of an outdated directory if dir is one, and otherwise err. What else is wrong with such a directory is
+// beside the point.
+func outdatedOr(ctx context.Context, c *client.Client, dir *setup.Dir, err error) error {
+	members, _ := survey.InFiles(ctx, c) // Without members, err stands.
+	return cmp.Or(dir.CheckCurrent(members), err)
+}
+
+// confirm asks before a rotation begins or turns back, and otherwise says what the command continues.
+func (o *rotateOptions) confirm(ctx context.Context, r *rotation.Rotation) (err error) {
+	o.continues = r.Begun()
+	remarks := o.remarks(r)
+	lines := slices.Concat(o.summary(r), remarks, asWarnings(r.Warnings()))
+
+	// Such a command goes on to the revocation without another stop.
+	var used survey.Changes
+	if o.Abandon || o.Now {
+		used = r.InUse(o.Abandon)
+	}
+
+	asks := !o.Yes && o.f.CanAsk()
+	switch {
+	case o.Abandon && !r.Abandoned():
+		err = o.ask(ctx, "Abandon the rotation?", lines, used)
+	case !r.Begun():
+		err = o.ask(ctx, "Begin the rotation?", lines, used)
+	default:
+		asks = false
+	}
+
+	if err == nil && !asks {
+		for _, line := range remarks {
+			o.f.Note(line)
 		}
 	}
-	return o.run(ctx, c, r)
+	return err
+}
+
+// runAgain begins a new rotation after an earlier one has ended with the answer finished.
+func (o *rotateOptions) runAgain(ctx context.Context, c *client.Client, earlier *rotation.Rotation, finished rotationAnswer) error {
+	o.f.Note("that has ended an earlier rotation, and left a credential that may have been in use for long; a new rotation follows")
+	dir, err := setup.Open(earlier.Dir().Path)
+	if err != nil {
+		return ctl.Failed("the new rotation has not begun", err)
+	}
+
+	o.ClientsReady = false
+	r, err := o.open(ctx, c, dir)
+	if err != nil {
+		return err
+	}
+	err = o.confirm(ctx, r)
+	if _, declined := errors.AsType[*ctl.DeclinedError](err); declined {
+		return o.f.Finish(o.document(earlier, finished))
+	}
+	if err != nil {
+		return ctl.Failed("the new rotation has not begun", err)
+	}
+
+	a, err := o.run(ctx, c, r)
+	if err != nil {
+		return err
+	}
+	return o.f.Finish(o.document(r, a))
 }
 
 // notBegun is the error of a command that has changed nothing.
-func notBegun(what string, err error) error {
-	if refused, ok := errors.AsType[*rotation.RefusedError](err); ok {
-		e := &ctl.RefusedError{Code: refused.Code, Detail: refused.Detail}
-		if refused.Code == rotation.CodeMembersDiffer {
-			e.Try = []string{"tidalctl doctor"}
-		}
-		err = e
+func notBegun(dir *setup.Dir, err error) error {
+	e := &ctl.ActionError{What: notRotated, Err: kit.RotationRefusal(err), Effect: api.EffectNone}
+	if stale, ok := errors.AsType[*survey.StaleError](err); ok {
+		e.Err = kit.Outdated(dir, stale)
 	}
-	return &ctl.ActionError{What: what, Err: err, Effect: api.EffectNone}
+	if survey.RefusesKey(err) || survey.HasOtherAuthority(err) {
+		e.Try = []string{kit.RefreshCommand(dir, "") + "  # if the directory is an old copy"}
+	}
+	return e
 }
 
 // summary returns the lines above the question.
 func (o *rotateOptions) summary(r *rotation.Rotation) []string {
 	lines := []string{"directory " + r.Dir().Path}
+	if r.Void() {
+		return append(lines, "the credential was changed by hand, and stays as it is")
+	}
+	if o.Abandon {
+		return append(lines, "the members go back to the old credential alone, and clients that have only the new one fail")
+	}
+
 	if o.Kind == rotation.Authority && o.CAFile == "" {
 		lines = append(lines, "the new authority is generated")
 	}
-	for i, step := range o.Steps() {
+	for i, step := range r.Steps() {
 		lines = append(lines, fmt.Sprintf("%d. %s", i+1, step.Title))
+	}
+	return lines
+}
+
+// remarks returns what the comparison with the members has shown, and what the rotation leaves out.
+func (o *rotateOptions) remarks(r *rotation.Rotation) (lines []string) {
+	reporting := r.Members().Reporting()
+	if len(reporting) > 0 && !r.Begun() {
+		lines = append(lines, "compared with "+strings.Join(reporting.Names(), ", ")+": the bundles change nothing but the credential of the rotation")
+	}
+	if silence := r.Members().Silence(); silence != "" {
+		lines = append(lines, "could not compare with all members: "+silence)
+	}
+	if edits := r.Dir().Edits(); len(edits) > 0 {
+		lines = append(lines, "your edit of "+strings.Join(edits, " and ")+" stays out of the bundles until you run tidalctl bundle write")
+	}
+	if r.Forgotten() && time.Since(r.Began()) > time.Hour {
+		lines = append(lines, "this continues the rotation that was begun on "+r.Began().UTC().Format(time.DateOnly))
 	}
 	return lines
 }
@@ -104,39 +227,52 @@ func (o *rotateOptions) summary(r *rotation.Rotation) []string {
 func (o *rotateOptions) preview(ctx context.Context, c *client.Client, r *rotation.Rotation) error {
 	a := newRotationAnswer(r, statePlanned)
 	a.DryRun = true
-	a.Checks = []api.Check{kit.Effect("a rotation of %s would begin", words.Plural(len(a.Steps), "step"))}
+	for _, line := range append(o.remarks(r), asWarnings(r.Warnings())...) {
+		a.Checks = append(a.Checks, kit.Passed("members", "%s", line))
+	}
 	if !r.Begun() {
+		a.Checks = append(a.Checks, kit.Effect("a rotation of %s would begin", words.Plural(len(a.Steps), "step")))
 		return o.f.Finish(o.document(r, a))
 	}
 
 	lags, err := r.Lagging(ctx, c)
 	if err != nil {
-		return notBegun("the state of the rotation is unknown", err)
+		return &ctl.ActionError{What: "the state of the rotation is unknown", Err: err, Effect: api.EffectNone}
 	}
 	a.State = stateUnfinished
 	a.Lagging = append(a.Lagging, lags...)
-	a.Checks = []api.Check{kit.Effect("the rotation would continue at step %d of %d", r.Step()+1, len(a.Steps))}
+	a.Steps[r.Step()].Done = len(lags) == 0 && r.Written()
+
+	effect := kit.Effect("the rotation would continue at step %d of %d", r.Step()+1, len(a.Steps))
+	if o.Abandon && !r.Abandoned() {
+		effect = kit.Effect("the rotation would be taken back from step %d of %d", r.Step()+1, len(a.Steps))
+	}
+	a.Checks = append(a.Checks, effect)
 	return o.f.Finish(o.document(r, a))
 }
 
-func (o *rotateOptions) run(ctx context.Context, c *client.Client, r *rotation.Rotation) error {
-	steps := o.Steps()
-	label := func(step int) string { return fmt.Sprintf("step %d of %d", step+1, len(steps)) }
+func (o *rotateOptions) run(ctx context.Context, c *client.Client, r *rotation.Rotation) (rotationAnswer, error) {
+	label := func(step int) string { return fmt.Sprintf("step %d of %d", step+1, len(r.Steps())) }
 
 	progress := o.f.Progress("waiting for the members")
 	defer progress.End()
 	options := rotation.Options{
 		Cluster:      c,
 		Timeout:      o.f.Timeout(stepTimeout),
-		ClientsReady: o.ClientsReady,
+		ClientsReady: o.ClientsReady || o.Now,
+		Abandon:      o.Abandon,
 		Token: func() string {
 			credentials, _ := o.f.Credentials() // The client sends the last usable key.
 			return credentials.Token
 		},
+		Revoking: func(ctx context.Context, used survey.Changes) error {
+			progress.Clear()
+			return o.confirmRevocation(ctx, used)
+		},
 		Waiting: func(lags rotation.Lags) { progress.Show(strings.Join(lags.Members(), ", ")) },
 		Done: func(step int) {
 			progress.Clear()
-			o.f.Note("ok    " + label(step) + ": " + steps[step].Title)
+			o.f.Note("ok    " + label(step) + ": " + r.Steps()[step].Title)
 		},
 	}
 	if strings.TrimSpace(o.Exec) != "" {
@@ -146,12 +282,44 @@ func (o *rotateOptions) run(ctx context.Context, c *client.Client, r *rotation.R
 	outcome, lags, err := r.Run(ctx, options)
 	progress.End()
 	if err != nil {
-		return o.interrupted(r, label(r.Step()), err)
+		return rotationAnswer{}, o.interrupted(r, label(r.Step()), err)
 	}
 
 	a := newRotationAnswer(r, string(outcome))
 	a.Lagging = append(a.Lagging, lags...)
-	return o.f.Finish(o.document(r, a))
+	return a, nil
+}
+
+// ask is Factory.Confirm with a word on a secret that clients have just used. used may be empty.
+func (o *rotateOptions) ask(ctx context.Context, question string, lines []string, used survey.Changes) error {
+	if len(used) == 0 {
+		return o.f.Confirm(ctx, o.Yes, question, ctl.Lines(lines...))
+	}
+
+	err := o.f.Confirm(ctx, o.Yes, question, ctl.Lines(append(lines, o.describeUse(used))...))
+	if missing, ok := errors.AsType[*ctl.UsageError](err); ok {
+		missing.Detail = o.describeUse(used) + "; " + missing.Detail
+	}
+	o.revocationConfirmed = err == nil
+	return err
+}
+
+func (o *rotateOptions) describeUse(used survey.Changes) string {
+	return fmt.Sprintf("the secret of %s that is to be revoked was used %s ago, on %s; clients that still send it will fail",
+		o.Key, words.AgeOf(used[0].IdleMS), strings.Join(used[0].Members, ", "))
+}
+
+// confirmRevocation asks before a secret is revoked that clients have just used. The flag --now says itself that clients may fail.
+func (o *rotateOptions) confirmRevocation(ctx context.Context, used survey.Changes) error {
+	if o.Yes || o.Now || o.revocationConfirmed {
+		o.f.Note("warning: " + o.describeUse(used))
+		return nil
+	}
+
+	if err := o.ask(ctx, "Revoke it?", nil, used); err != nil {
+		return &ctl.ActionError{What: "the secret was not revoked", Err: err, Effect: api.EffectNone, State: "the members accept both secrets"}
+	}
+	return nil
 }
 
 // installer returns the function that runs --exec for a member.
@@ -166,6 +334,14 @@ func (o *rotateOptions) installer(endpoints []string) func(context.Context, rota
 		if ctx.Err() != nil {
 			return fmt.Errorf("--exec did not end in %s", limit)
 		}
+
+		// The whole output has been shown. The end of a refusal is its advice, which must not stand there without its beginning.
+		if failed, ok := errors.AsType[*runbooks.CommandError](err); ok {
+			failed.Why = strings.Join(strings.Fields(failed.Why), " ")
+			if failed.Exit == ctl.ExitRefused {
+				failed.Why = "the host refuses its bundle; tidalctl bundle install --dry-run there says why"
+			}
+		}
 		return err
 	}
 }
@@ -173,13 +349,16 @@ func (o *rotateOptions) installer(endpoints []string) func(context.Context, rota
 // interrupted is the error of a rotation that has stopped at a step.
 func (o *rotateOptions) interrupted(r *rotation.Rotation, step string, err error) error {
 	if !r.Begun() {
-		return notBegun("nothing was rotated", err)
+		return notBegun(r.Dir(), err)
+	}
+	if _, explained := errors.AsType[*ctl.ActionError](err); explained {
+		return err
 	}
 
 	e := &ctl.ActionError{
-		What: "the rotation has stopped at " + step, Err: err, Effect: api.EffectApplied,
+		What: "the rotation has stopped at " + step, Err: kit.RotationRefusal(err), Effect: api.EffectApplied,
 		State: "changed, but not completely: the same command continues",
-		Try:   []string{o.again(o.ClientsReady)},
+		Try:   []string{o.again(o.ClientsReady || o.Now)},
 	}
 	if late, ok := errors.AsType[*rotation.TimeoutError](err); ok {
 		e.Err = &ctl.TimeoutError{After: o.f.Timeout(stepTimeout), Last: late.Error()}
@@ -197,8 +376,20 @@ func (o *rotateOptions) again(clientsReady bool) string {
 	if o.Dir != "" {
 		line += " --dir " + words.Quote(o.Dir)
 	}
-	if clientsReady {
+	switch {
+	case o.Abandon:
+		line += " --abandon"
+	case clientsReady:
 		line += " --clients-ready"
+	}
+
+	// Without a state file, the command has to say again what it asks for.
+	if o.Kind == rotation.Certificates {
+		for _, flag := range [][2]string{{"--certs", o.Certs}, {"--alt-name", o.AddNames}} {
+			if flag[1] != "" {
+				line += " " + flag[0] + " " + words.Quote(flag[1])
+			}
+		}
 	}
 	if o.Exec != "" {
 		line += " --exec " + words.Quote(o.Exec)

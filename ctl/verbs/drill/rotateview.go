@@ -2,10 +2,11 @@ package drill
 
 import (
 	"fmt"
+	"slices"
 	"time"
 
 	"github.com/tidaldb/tidal/ctl/output"
-	"github.com/tidaldb/tidal/ctl/setup/bundle"
+	"github.com/tidaldb/tidal/ctl/setup"
 	"github.com/tidaldb/tidal/ctl/setup/rotation"
 	"github.com/tidaldb/tidal/ctl/verbs/kit"
 	"github.com/tidaldb/tidal/daemon/api"
@@ -28,6 +29,8 @@ type rotationAnswer struct {
 	ClientFile string `json:"client_file,omitempty"`
 	// ExpiresAt is when the first of the new certificates expires.
 	ExpiresAt *time.Time `json:"expires_at,omitempty"`
+	// Warnings say what clients would notice of the new certificates.
+	Warnings []string `json:"warnings,omitempty"`
 
 	DryRun bool        `json:"dry_run"`
 	Checks []api.Check `json:"checks,omitempty"` // of a dry run
@@ -44,21 +47,26 @@ func newRotationAnswer(r *rotation.Rotation, state string) rotationAnswer {
 
 	finished := state == string(rotation.Finished)
 	done := r.Step()
-	if finished || state == string(rotation.AwaitingClients) {
+	if finished || state == string(rotation.Abandoned) || state == string(rotation.AwaitingClients) {
 		done++
 	}
-	for i, step := range q.Steps() {
+	for i, step := range r.Steps() {
 		a.Steps = append(a.Steps, rotationStep{Title: step.Title, Done: i < done})
 	}
 
 	if q.Kind == rotation.Authority {
-		a.ClientFile = r.Dir().File(bundle.Authorities)
+		a.ClientFile = r.Dir().File(setup.ClientTrust)
 	}
 	if q.Kind == rotation.APIKey {
 		a.ClientFile = r.Dir().File(rotation.KeyFile(q.Key))
 	}
 	if finished && (q.Kind == rotation.Certificates || q.Kind == rotation.Authority) {
 		a.ExpiresAt = r.FirstExpiry()
+	}
+
+	a.Warnings = r.Warnings()
+	if state != statePlanned && (q.Kind == rotation.Certificates || q.Kind == rotation.Authority) {
+		a.Warnings = slices.Concat(a.Warnings, r.Dir().ClientWarnings())
 	}
 	return a
 }
@@ -67,23 +75,30 @@ func (o *rotateOptions) document(r *rotation.Rotation, a rotationAnswer) output.
 	return output.Document{Kind: "rotation", Value: a, Names: []string{a.State}, View: func(bool) output.View {
 		switch rotation.Outcome(a.State) {
 		case rotation.Finished:
-			return finishedView(r, a)
+			return o.finishedView(r, a)
+		case rotation.Abandoned:
+			if r.Void() {
+				return output.View{Headline: "the rotation is ended, and the credential stays as you have edited it"}
+			}
+			return output.View{Headline: "the rotation is abandoned"}
 		case rotation.AwaitingBundles:
 			return output.View{
 				Headline: fmt.Sprintf("the bundles of step %d of %d are written: %s", r.Step()+1, len(a.Steps), a.Steps[r.Step()].Title),
 				Sections: []output.Section{
 					{Title: "install each on its host, for example with:", Lines: installCommands(a.Lagging)},
-					{Title: "then check the members, and continue:", Lines: []string{o.f.Commands(o.again(o.ClientsReady))}},
+					{Title: "then check the members, and continue:", Lines: []string{o.f.Commands(o.again(o.ClientsReady || o.Now))}},
 				},
+				Notes: asWarnings(a.Warnings),
 			}
 		case rotation.AwaitingClients:
 			v := output.View{
-				Headline: "the rotation waits for you: " + o.Steps()[r.Step()+1].Clients,
+				Headline: "the rotation waits for you: " + r.Steps()[r.Step()+1].Clients,
 				Sections: []output.Section{{Title: "then continue:", Lines: []string{o.f.Commands(o.again(true))}}},
 			}
 			if a.ClientFile != "" {
 				v.Notes = []string{"the file is " + a.ClientFile}
 			}
+			v.Notes = append(v.Notes, asWarnings(a.Warnings)...)
 			return v
 		default:
 			return previewView(a)
@@ -91,7 +106,7 @@ func (o *rotateOptions) document(r *rotation.Rotation, a rotationAnswer) output.
 	}}
 }
 
-func finishedView(r *rotation.Rotation, a rotationAnswer) output.View {
+func (o *rotateOptions) finishedView(r *rotation.Rotation, a rotationAnswer) output.View {
 	v := output.View{Headline: "the rotation is finished"}
 	if a.ExpiresAt != nil {
 		v.Notes = append(v.Notes, "the certificates are valid until "+a.ExpiresAt.Format(time.DateOnly))
@@ -105,7 +120,19 @@ func finishedView(r *rotation.Rotation, a rotationAnswer) output.View {
 	if a.Kind == string(rotation.APIKey) {
 		v.Notes = append(v.Notes, "the new key is in "+a.ClientFile)
 	}
+	if r.Forgotten() || o.continues && o.Now {
+		v.Notes = append(v.Notes, "warning: an earlier command has made the new credential; if that may be known too, run this command again")
+	}
+
+	v.Notes = append(v.Notes, asWarnings(a.Warnings)...)
 	return v
+}
+
+func asWarnings(texts []string) (notes []string) {
+	for _, warning := range texts {
+		notes = append(notes, "warning: "+warning)
+	}
+	return notes
 }
 
 func previewView(a rotationAnswer) output.View {
@@ -118,9 +145,13 @@ func previewView(a rotationAnswer) output.View {
 		kit.AddRow(&t, fmt.Sprint(i+1), done, step.Title)
 	}
 
-	v := output.View{Headline: "dry run: " + a.Checks[0].Detail + "; nothing changed", Sections: []output.Section{t}}
+	effect := len(a.Checks) - 1
+	v := output.View{Headline: "dry run: " + a.Checks[effect].Detail + "; nothing changed", Sections: []output.Section{t}}
+	for _, c := range a.Checks[:effect] {
+		v.Notes = append(v.Notes, c.Detail)
+	}
 	if len(a.Lagging) > 0 {
-		v.Notes = []string{"it waits for " + rotation.Lags(a.Lagging).String()}
+		v.Notes = append(v.Notes, "it waits for "+rotation.Lags(a.Lagging).String())
 	}
 	return v
 }

@@ -1,13 +1,12 @@
 package install
 
 import (
-	"context"
 	"errors"
 	"fmt"
 	"os"
 	"path/filepath"
 	"slices"
-	"time"
+	"strings"
 
 	"github.com/spf13/cobra"
 
@@ -15,8 +14,8 @@ import (
 	"github.com/tidaldb/tidal/ctl/output"
 	"github.com/tidaldb/tidal/ctl/setup"
 	"github.com/tidaldb/tidal/ctl/setup/bundle"
+	"github.com/tidaldb/tidal/ctl/setup/credential"
 	"github.com/tidaldb/tidal/ctl/verbs/kit"
-	"github.com/tidaldb/tidal/daemon/api"
 )
 
 // NewBundleCmd makes "tidalctl bundle".
@@ -26,7 +25,7 @@ func NewBundleCmd(f *kit.Factory) *cobra.Command {
 		Short: "Write and install the files with which hosts start their members",
 		Long: `A bundle is one file with the settings, the keys and the certificate of a member. The
 commands add, write and remove work in the directory of "tidalctl init", and install works
-on a host. None of them contacts the cluster.`,
+on a host. They compare the files with the members that run, and also work if none does.`,
 		Example: "  tidalctl bundle add db4.example\n  tidalctl bundle write\n  tidalctl bundle install db1.bundle",
 	}, newBundleAddCmd(f), newBundleWriteCmd(f), newBundleRemoveCmd(f), newBundleInstallCmd(f))
 }
@@ -37,99 +36,14 @@ func dirFlag(cmd *cobra.Command, path *string) {
 	kit.FlagFiles(cmd, "dir")
 }
 
-func newBundleWriteCmd(f *kit.Factory) *cobra.Command {
-	var path string
-	open := func() (*setup.Dir, error) {
-		d, err := f.SetupDir(path)
-		if err != nil {
-			return nil, err
-		}
-		return d, unusable(d, d.Check(time.Now()))
+// report says what the next bundles change, for a command that takes no edits.
+func report(f *kit.Factory, d *setup.Dir, compared *comparison) {
+	for _, line := range compared.lines(d) {
+		f.Note(line)
 	}
-
-	cmd := &cobra.Command{
-		Use:   "write",
-		Short: "Write all bundles again, after you have edited the settings or the keys",
-		Long: `Check tidal.yaml and api.keys in the directory of init, and write the bundle of every member
-again. Then run "tidalctl bundle install" on each host.`,
-		Example:     "  tidalctl bundle write",
-		Annotations: ctl.ImpactChange.Annotation(),
-		RunE: func(*cobra.Command, []string) error {
-			d, err := open()
-			if err == nil {
-				err = d.WriteBundles()
-			}
-			if err != nil {
-				return ctl.Failed("the bundles were not written", err)
-			}
-
-			defer f.Note("next, copy each bundle to its host, and run there: sudo tidalctl bundle install BUNDLE")
-			return printBundles(f, d, d.Members)
-		},
+	if edits := d.Edits(); len(edits) > 0 {
+		f.Note("your edit of " + strings.Join(edits, " and ") + " stays out of the bundles until you run tidalctl bundle write")
 	}
-	dirFlag(cmd, &path)
-	return f.WithPreview(cmd, func(context.Context, []string) ([]api.Check, error) {
-		d, err := open()
-		if err != nil {
-			return nil, err
-		}
-		return []api.Check{kit.Effect("the bundles in %s would be written again", d.Path)}, nil
-	})
-}
-
-func newBundleRemoveCmd(f *kit.Factory) *cobra.Command {
-	var path string
-	open := func(name string) (*setup.Dir, error) {
-		d, err := f.SetupDir(path)
-		if err != nil {
-			return nil, err
-		}
-
-		names := memberNames(d)
-		if !slices.Contains(names, name) {
-			return nil, &ctl.NotFoundError{Kind: "bundle", Name: name, Nearest: api.Nearest(name, names)}
-		}
-		return d, nil
-	}
-	offer := kit.Names(func(ctx context.Context) []kit.Offer {
-		d, err := f.SetupDir(path)
-		if err != nil {
-			return nil
-		}
-		return kit.Fixed(memberNames(d)...)(ctx)
-	})
-
-	cmd := &cobra.Command{
-		Use:   "remove NAME",
-		Short: "Delete the bundle of a member that has left the cluster",
-		Long: `Delete the bundle and the certificate of a member from the directory of init, and its
-endpoint from the context. Run it after "tidalctl members remove". It revokes nothing: if
-the host is no longer yours, rotate the keys and the authority.`,
-		Example:           "  tidalctl bundle remove db4",
-		Annotations:       ctl.ImpactChange.Annotation(),
-		Args:              cobra.ExactArgs(1),
-		ValidArgsFunction: offer.First,
-		RunE: func(_ *cobra.Command, args []string) error {
-			const notRemoved = "the bundle was not removed"
-			d, err := open(args[0])
-			if err != nil {
-				return ctl.Failed(notRemoved, err)
-			}
-
-			m, _ := d.Member(args[0])
-			if err := d.Remove(m.Name); err != nil {
-				return ctl.Failed(notRemoved, err)
-			}
-			updateContexts(f, d, m.URL(), "")
-			f.Note("removed the bundle of " + m.Name + "; these remain:")
-			return printBundles(f, d, d.Members)
-		},
-	}
-	dirFlag(cmd, &path)
-	return f.WithPreview(cmd, func(_ context.Context, args []string) ([]api.Check, error) {
-		_, err := open(args[0])
-		return []api.Check{kit.Effect("the bundle and the certificate of %s would be deleted", args[0])}, err
-	})
 }
 
 func memberNames(d *setup.Dir) []string {
@@ -177,6 +91,13 @@ type bundlesAnswer struct {
 	Dir     string       `json:"dir"`
 	Serial  uint64       `json:"serial"`
 	Bundles []bundleInfo `json:"bundles"`
+
+	// Changes are what the bundles change for the members that have responded. Uncompared says why others have not.
+	Changes    []credential.Change `json:"changes,omitempty"`
+	Uncompared string              `json:"uncompared,omitempty"`
+	// ClientFile has the authorities for applications, and Warnings say what common clients would refuse.
+	ClientFile string   `json:"client_file"`
+	Warnings   []string `json:"warnings,omitempty"`
 }
 
 type bundleInfo struct {
@@ -187,8 +108,16 @@ type bundleInfo struct {
 	File     string `json:"file"`
 }
 
-func printBundles(f *kit.Factory, d *setup.Dir, members []bundle.Member) error {
-	a := bundlesAnswer{Cluster: d.Name, Dir: d.Path, Serial: d.Serial, Bundles: []bundleInfo{}}
+// printBundles prints the bundles of some members. compared is nil for a new cluster.
+func printBundles(f *kit.Factory, d *setup.Dir, members []bundle.Member, compared *comparison) error {
+	a := bundlesAnswer{
+		Cluster: d.Name, Dir: d.Path, Serial: d.Serial, Bundles: []bundleInfo{}, ClientFile: d.File(setup.ClientTrust), Warnings: d.ClientWarnings(),
+	}
+	if compared != nil {
+		a.Changes = compared.changes
+		a.Uncompared = compared.uncompared()
+	}
+
 	t := kit.Table("member", "endpoint", "peers", "bundle")
 	var names []string
 	for _, m := range members {

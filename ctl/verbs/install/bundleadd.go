@@ -2,9 +2,11 @@ package install
 
 import (
 	"context"
+	"errors"
 	"fmt"
 	"path/filepath"
 	"slices"
+	"strings"
 	"time"
 
 	"github.com/spf13/cobra"
@@ -19,18 +21,18 @@ import (
 type addOptions struct {
 	f *kit.Factory
 
-	Path  string
-	Certs string
-	Move  bool
+	Path     string
+	Certs    string
+	Move     bool
+	NonVoter bool
 }
 
 // addition is a member that was checked, and is not yet stored in its directory.
 type addition struct {
-	dir         *setup.Dir
-	member      bundle.Member
-	others      []bundle.Member
-	formerURL   string // of a member that moves
-	certificate []byte
+	dir       *setup.Dir
+	member    bundle.Member
+	formerURL string // of a member that moves
+	compared  *comparison
 }
 
 func newBundleAddCmd(f *kit.Factory) *cobra.Command {
@@ -42,27 +44,31 @@ func newBundleAddCmd(f *kit.Factory) *cobra.Command {
 [MEMBER=]HOST[:PORT[:PEERPORT]], as in "tidalctl init". On that host, run "tidalctl start
 BUNDLE", and then "tidalctl join --seed URL". The other members need no change.
 
+The member also enters the list in tidal.yaml, whose members begin a new cluster in a restore.
+
 A member that has a bundle already is refused, unless --move gives it another address.`,
 		Example:           "  tidalctl bundle add db4.example\n  tidalctl bundle add db2=db7.example --move",
 		Annotations:       ctl.ImpactChange.Annotation(),
 		Args:              cobra.ExactArgs(1),
 		ValidArgsFunction: cobra.NoFileCompletions,
-		RunE:              func(_ *cobra.Command, args []string) error { return o.run(args[0]) },
+		RunE:              func(cmd *cobra.Command, args []string) error { return o.run(cmd.Context(), args[0]) },
 	}
 	dirFlag(cmd, &o.Path)
 	cmd.Flags().StringVar(&o.Certs, "certs", "", usageCerts)
 	cmd.Flags().BoolVar(&o.Move, "move", false, "give a member that has a bundle another address")
+	cmd.Flags().BoolVar(&o.NonVoter, "non-voter", false, "the member will join with --non-voter, and has that role after a restore too")
 	kit.FlagFiles(cmd, "certs")
-	return f.WithPreview(cmd, func(_ context.Context, args []string) ([]api.Check, error) {
-		a, err := o.plan(args[0])
+	return f.WithPreview(cmd, func(ctx context.Context, args []string) ([]api.Check, error) {
+		a, err := o.plan(ctx, args[0])
 		if err != nil {
 			return nil, err
 		}
-		return []api.Check{kit.Effect("%s would be written, for %s at %s", a.dir.BundlePath(a.member.Name), a.member.Name, a.member.URL())}, nil
+		effect := kit.Effect("%s would be written, for %s at %s", a.dir.BundlePath(a.member.Name), a.member.Name, a.member.URL())
+		return append(a.compared.checks(a.dir), effect), nil
 	})
 }
 
-func (o *addOptions) plan(host string) (*addition, error) {
+func (o *addOptions) plan(ctx context.Context, host string) (*addition, error) {
 	m, err := bundle.ParseMember(host)
 	if err != nil {
 		return nil, kit.BadArgument(err.Error())
@@ -72,6 +78,7 @@ func (o *addOptions) plan(host string) (*addition, error) {
 		return nil, err
 	}
 
+	m.Plain = d.Plain()
 	a := &addition{dir: d, member: m}
 	former, exists := d.Member(m.Name)
 	switch {
@@ -85,38 +92,83 @@ func (o *addOptions) plan(host string) (*addition, error) {
 		return nil, &ctl.NotFoundError{Kind: "bundle", Name: m.Name, Nearest: api.Nearest(m.Name, memberNames(d)), Try: []string{"tidalctl bundle add NAME=HOST --move"}}
 	}
 
-	a.others = slices.DeleteFunc(slices.Clone(d.Members), func(other bundle.Member) bool { return other.Name == m.Name })
-	if err := setup.CheckDistinct(append(slices.Clip(a.others), m)); err != nil {
+	others := slices.DeleteFunc(slices.Clone(d.Members), func(other bundle.Member) bool { return other.Name == m.Name })
+	if err := setup.CheckDistinct(append(others, m)); err != nil {
 		return nil, kit.BadArgument(err.Error())
 	}
-	a.certificate, err = d.NewCertificate(m, o.Certs, time.Now())
-	if err == nil {
-		err = d.CheckShared(m)
+
+	a.compared = askAbout(ctx, o.f, d)
+	if err := a.compared.judge(ctx, d); err != nil {
+		return nil, err
 	}
-	return a, unusable(d, err)
+	if err := a.compared.checkNewMember(d); err != nil {
+		return nil, err
+	}
+	return a, unusable(d, o.add(a, former))
 }
 
-func (o *addOptions) run(host string) error {
+// add enters the member in the directory. former is the member at its last address, if it moves.
+func (o *addOptions) add(a *addition, former bundle.Member) error {
+	d := a.dir
+
+	// A member that moves keeps its further names.
+	keep := slices.DeleteFunc(bundle.NamesIn(d.Written(setup.CertificateFile(former.Name))), func(name string) bool { return name == former.Host() })
+	certificate, err := d.NewCertificate(a.member, o.Certs, keep, time.Now())
+	if unneeded := errors.Is(err, setup.ErrNoAuthority) && d.Plain(); err != nil && !unneeded {
+		return err
+	}
+	if lost := setup.Uncovered(keep, certificate); len(lost) > 0 {
+		o.f.Note("warning: the new certificate is not valid for " + strings.Join(lost, ", ") + ", as the former one is")
+	}
+
+	if err := d.Add(a.member, certificate); err != nil {
+		return err
+	}
+	if o.NonVoter {
+		if err := d.SetRole(a.member.Name, true); err != nil {
+			return err
+		}
+	}
+
+	_, err = d.Bundle(a.member)
+	return err
+}
+
+func (o *addOptions) run(ctx context.Context, host string) error {
 	const notWritten = "the bundle was not written"
-	a, err := o.plan(host)
+	a, err := o.plan(ctx, host)
 	if err != nil {
 		return ctl.Failed(notWritten, err)
 	}
 
 	d := a.dir
-	d.Members = append(slices.Clip(a.others), a.member)
-	err = d.Write(setup.CertificateFile(a.member.Name), a.certificate)
-	if err == nil {
-		err = d.WriteBundles()
-	}
-	if err != nil {
+	report(o.f, d, a.compared)
+	if err := d.Publish(); err != nil {
 		return ctl.Failed(notWritten, err)
 	}
 	updateContexts(o.f, d, a.formerURL, a.member.URL())
 
-	if err := printBundles(o.f, d, []bundle.Member{a.member}); err != nil {
+	if err := printBundles(o.f, d, []bundle.Member{a.member}, a.compared); err != nil {
 		return err
 	}
-	o.f.Note("next, copy the bundle to " + a.member.Host() + ", and run there: sudo tidalctl start " + filepath.Base(d.BundlePath(a.member.Name)))
+	o.advise(a)
 	return nil
+}
+
+func (o *addOptions) advise(a *addition) {
+	next := "next, copy the bundle to " + a.member.Host() + ", and run there: sudo tidalctl start " + filepath.Base(a.dir.BundlePath(a.member.Name))
+	b, err := a.dir.Bundle(a.member)
+	switch {
+	case err != nil || !b.Joins || a.formerURL != "":
+		o.f.Note(next)
+		return
+	case b.JoinsAsNonVoter():
+		o.f.Note(next + ", and then: sudo tidalctl join --non-voter")
+	default:
+		o.f.Note(next + ", and then: sudo tidalctl join")
+	}
+
+	if a.compared.err != nil && time.Now().Before(a.dir.CreateUntil) {
+		o.f.Note("if the cluster is yet to be created, " + a.member.Name + " takes part in that only if you start all members with --new-cluster")
+	}
 }

@@ -8,7 +8,6 @@ import (
 	"os"
 	"os/user"
 	"path/filepath"
-	"slices"
 	"strconv"
 	"strings"
 
@@ -35,7 +34,7 @@ type hostOptions struct {
 
 func (o *hostOptions) addFlags(cmd *cobra.Command) {
 	cmd.Flags().StringVar(&o.Dir, "dir", "", "the `directory` of the member's files; default: that of TIDAL_CONFIG, or /etc/tidal for root, or ~/.config/tidal")
-	cmd.Flags().BoolVar(&o.Overwrite, "overwrite", false, "also replace files that were edited here, or are from a newer bundle or of another member")
+	cmd.Flags().BoolVar(&o.Overwrite, "overwrite", false, "also replace files that were edited here, or are from another bundle or member; what a bundle has revoked stays revoked")
 	kit.FlagFiles(cmd, "dir")
 }
 
@@ -49,19 +48,20 @@ func newBundleInstallCmd(f *kit.Factory) *cobra.Command {
 the keys and certificates within seconds, and changed settings at its next restart.
 
 A file that was edited on the host stays as it is. If the bundle has changed that file too,
-the command refuses, as it does for an older bundle or that of another member (exit 6).`,
+the command refuses (exit 6). So it does for the bundle of another member, for an older one,
+and for one that was made without knowing the files of this host or of the other members.`,
 		Example:           "  tidalctl bundle install db1.bundle\n  ssh db1.example sudo tidalctl bundle install - < prod/db1.bundle",
 		Annotations:       ctl.ImpactChange.Annotation(),
 		Args:              cobra.ExactArgs(1),
 		ValidArgsFunction: kit.FirstArgument(kit.Files),
 		RunE: func(cmd *cobra.Command, args []string) error {
 			const notInstalled = "the bundle was not installed"
-			in, err := o.plan(args[0])
+			in, err := o.plan(cmd.Context(), args[0])
 			if err != nil {
-				return ctl.Failed(notInstalled, refusal(err))
+				return ctl.Failed(notInstalled, err)
 			}
 
-			first := !exists(filepath.Join(in.Dir, bundle.EnvFile))
+			first := !exists(filepath.Join(in.Dir, bundle.Settings))
 			if err := o.install(cmd.Context(), in); err != nil {
 				return err
 			}
@@ -72,10 +72,10 @@ the command refuses, as it does for an older bundle or that of another member (e
 		},
 	}
 	o.addFlags(cmd)
-	return f.WithPreview(cmd, func(_ context.Context, args []string) ([]api.Check, error) {
-		in, err := o.plan(args[0])
+	return f.WithPreview(cmd, func(ctx context.Context, args []string) ([]api.Check, error) {
+		in, err := o.plan(ctx, args[0])
 		if err != nil {
-			return nil, refusal(err)
+			return nil, err
 		}
 		return []api.Check{kit.Effect("%s", effectOf(in))}, nil
 	})
@@ -94,7 +94,7 @@ func (o *hostOptions) install(ctx context.Context, in *bundle.Installation) erro
 	if err := o.apply(in, group); err != nil {
 		return err
 	}
-	if bundle.StartedWith(in.Dir) != "" && slices.Contains(in.Changed, bundle.Settings) {
+	if in.Reconfigures && !in.Fresh {
 		o.f.Note("the settings have changed; a member that is running takes them when it restarts")
 	}
 	if err := o.mend(in.Dir, group); err != nil {
@@ -112,8 +112,8 @@ func (o *hostOptions) hostDir() (string, error) {
 	return filepath.Abs(dir)
 }
 
-// plan reads a bundle, and compares it with the member's directory.
-func (o *hostOptions) plan(path string) (*bundle.Installation, error) {
+// plan reads a bundle, and compares it with the member's directory and with the other members.
+func (o *hostOptions) plan(ctx context.Context, path string) (*bundle.Installation, error) {
 	dir, err := o.hostDir()
 	if err != nil {
 		return nil, err
@@ -124,9 +124,14 @@ func (o *hostOptions) plan(path string) (*bundle.Installation, error) {
 
 	b, err := o.read(path)
 	if err != nil {
-		return nil, badFile("the bundle was not read", path, err, "tidalctl start --help")
+		return nil, badFile("the bundle was not read", path, err, "tidalctl bundle install --help")
 	}
-	return bundle.Plan(dir, b, o.Overwrite)
+
+	in, err := bundle.Plan(dir, b, o.Overwrite)
+	if err != nil {
+		return nil, refusal(err, b)
+	}
+	return in, o.checkWithOthers(ctx, in)
 }
 
 // checkUser keeps a user who forgot sudo from making a second installation that the service would never read.
@@ -159,6 +164,12 @@ func (o *hostOptions) apply(in *bundle.Installation, group int) error {
 
 	for _, name := range in.Kept {
 		o.f.Note(filepath.Join(in.Dir, name) + " was edited on this host, and stays as it is; --overwrite replaces it")
+	}
+	for _, grant := range in.Regained {
+		o.f.Note("warning: with the edit on this host discarded, the member accepts " + grant.What)
+	}
+	if len(in.LostNames) > 0 {
+		o.f.Note("warning: the certificate of " + in.Bundle.Member.Name + " is no longer valid for " + strings.Join(in.LostNames, ", "))
 	}
 	return nil
 }
@@ -202,12 +213,27 @@ func idsOf(unit *systemd.Unit) (uid, gid int, ok bool) {
 }
 
 // refusal gives a conflict the exit code of a refusal, and returns other errors as they are.
-func refusal(err error) error {
+func refusal(err error, b *bundle.Bundle) error {
 	conflict, ok := errors.AsType[*bundle.ConflictError](err)
 	if !ok {
 		return err
 	}
-	return &ctl.RefusedError{Code: conflict.Code, Detail: conflict.Detail + "; --overwrite replaces the files nevertheless"}
+
+	refused := &ctl.RefusedError{Code: conflict.Code, Detail: conflict.Detail}
+	switch conflict.Code {
+	case bundle.CodeOlderBundle, bundle.CodeStaleBundle:
+		refused.Try = refreshAdvice(b, b.Member.Host())
+	case bundle.CodeEditedFile:
+		refused.Detail += "; to keep the edit, refresh the directory of init from this host; --overwrite discards it"
+		refused.Try = []string{kit.RefreshFrom(b.Member.Host(), b.Cluster) + "  # where the bundle was written; then repeat your change"}
+	case bundle.CodeOtherMember:
+		refused.Detail += "; --overwrite replaces the files nevertheless"
+	case bundle.CodeNoCertificate:
+		refused.Try = []string{"tidalctl bundle add " + b.Member.Name + "=" + b.Member.Spec() + " --move  # where the bundle was written; it issues one"}
+	case bundle.CodeFileElsewhere:
+		refused.Detail += "; move the file there, correct its path in " + bundle.Settings + ", and restart the member"
+	}
+	return refused
 }
 
 func effectOf(in *bundle.Installation) string {

@@ -13,7 +13,7 @@ import (
 
 // changedSince returns what has changed since a process of the member was started; empty: nothing that counts only at a start.
 func (l *launch) changedSince(pid int, started time.Time) string {
-	if slices.Contains(l.Changed, bundle.Settings) {
+	if l.Reconfigures {
 		return bundle.Settings
 	}
 
@@ -36,8 +36,9 @@ func (l *launch) changedSince(pid int, started time.Time) string {
 
 	// A file that was removed has no time, so the process itself is compared too.
 	p, visible := systemd.ProcessOf(pid)
-	if l.hadData { // It is ignored then, and a restore ends by removing it.
+	if l.hadData { // They are ignored then. A restore ends by removing the first, and the next bundle after it brings back the second.
 		p.Environment[envRestore] = l.env[envRestore]
+		p.Environment[envAwaitJoin] = l.env[envAwaitJoin]
 	}
 	switch {
 	case !visible, scripted:

@@ -18,10 +18,11 @@ import (
 
 // The variables that say which member a process is, and where its data comes from.
 const (
-	envConfig  = "TIDAL_CONFIG"
-	envName    = "TIDAL_NAME"
-	envDataDir = "TIDAL_DATA_DIR"
-	envRestore = "TIDAL_RESTORE"
+	envConfig    = "TIDAL_CONFIG"
+	envName      = "TIDAL_NAME"
+	envDataDir   = "TIDAL_DATA_DIR"
+	envRestore   = "TIDAL_RESTORE"
+	envAwaitJoin = "TIDAL_AWAIT_JOIN"
 )
 
 // chooseEnvironment sets the variables and the data directory of l.

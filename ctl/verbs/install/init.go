@@ -7,6 +7,7 @@ import (
 	"fmt"
 	"net"
 	"path/filepath"
+	"reflect"
 	"strings"
 	"time"
 
@@ -32,6 +33,7 @@ type initOptions struct {
 	f *kit.Factory
 	setup.Options
 
+	From      []string
 	ValidDays int
 	Backup    string
 	Protected bool
@@ -42,11 +44,11 @@ func NewInitCmd(f *kit.Factory) *cobra.Command {
 	f.Prints("bundles", "The bundles that were written: init, bundle add, bundle write, bundle remove.", bundlesAnswer{})
 	o := &initOptions{f: f}
 	cmd := &cobra.Command{
-		Use:   "init NAME HOST...",
-		Short: "Write the keys, certificates and bundles of a new cluster",
+		Use:   "init NAME [HOST...]",
+		Short: "Write the keys, certificates and bundles of a cluster",
 		Long: `Write all that a new cluster with TLS needs into the directory NAME: an authority, the keys,
 the settings, and one bundle for each host. Copy each bundle to its host, and run
-"tidalctl start BUNDLE" there. The command contacts no host, and overwrites nothing.
+"tidalctl start BUNDLE" there. The command overwrites nothing.
 
 It also adds the context NAME, and makes it the default. The private key of the authority
 is in no bundle. Keep the directory: "tidalctl bundle" and "tidalctl rotate" need it.
@@ -56,42 +58,66 @@ host. Its full form is [MEMBER=]HOST[:PORT[:PEERPORT]]. By default, a member is 
 the first label of its host, and serves clients on port 9500 and members on that port + 100.
 
 To use an authority of your own, name its certificate in --ca-file, and either its key in
---ca-key-file, or the certificates that it has issued in --certs. Its key is not copied.`,
+--ca-key-file, or the certificates that it has issued in --certs. Its key is not copied.
+
+With --from and no hosts, it makes the directory and the context of a cluster that exists,
+from a copy of one host's files. That refreshes an old directory, replaces a lost one, or
+adopts a cluster that was set up by hand. No host has the key of the authority: if you lack
+it too, "tidalctl rotate authority" is the next step.
+
+With --from and hosts, the new cluster gets the API keys and the settings of the former one,
+for a restore onto new hosts.`,
 		Example: `  tidalctl init prod db1.example db2.example db3.example
   tidalctl init prod us-east=10.0.0.1 us-west=10.0.1.1 ap-south=10.0.2.1 --protected
-  tidalctl init prod db1.example db2.example db3.example --ca-file ca.pem --ca-key-file ca.key`,
+  tidalctl init prod db1.example db2.example db3.example --ca-file ca.pem --ca-key-file ca.key
+  ssh db1.example sudo tar -chC /etc/tidal . | tidalctl init prod --from -`,
 		Annotations:       ctl.ImpactChange.Annotation(),
 		ValidArgsFunction: cobra.NoFileCompletions,
 		Args: func(_ *cobra.Command, args []string) error {
-			if len(args) < 2 {
+			if len(args) == 0 && len(o.From) > 0 {
+				return errors.New("name the cluster, as in: tidalctl init prod --from DIR")
+			}
+			if len(args) < 2 && len(o.From) == 0 {
 				return errors.New("name the cluster and its hosts, as in: tidalctl init prod db1.example db2.example db3.example")
 			}
 			return nil
 		},
-		RunE: func(_ *cobra.Command, args []string) error { return o.run(args) },
+		PreRun: func(cmd *cobra.Command, _ []string) {
+			if cmd.Flags().Changed("valid-days") {
+				o.Lifetime = time.Duration(o.ValidDays) * day
+			}
+		},
+		RunE: func(cmd *cobra.Command, args []string) error { return o.run(cmd.Context(), args) },
 	}
 
 	flags := cmd.Flags()
-	flags.StringVar(&o.Path, "dir", "", "write into this new or empty `directory`; default: NAME")
+	flags.StringVar(&o.Path, "dir", "", "write into this `directory`, which is new or empty unless --from refreshes it; default: NAME")
+	flags.StringArrayVar(&o.From, "from", nil, "a copy of a host's files: a `directory`, a tar archive, or - for an archive on stdin; may be repeated")
+	flags.StringSliceVar(&o.Names, "alt-name", nil, "a further `name` or IP address in the certificates of all members, as for a balancer; may be repeated")
 	flags.StringVar(&o.CAFile, "ca-file", "", "the `file` with the certificate of your own authority")
 	flags.StringVar(&o.CAKeyFile, "ca-key-file", "", "the `file` with the private key of that authority")
 	flags.StringVar(&o.Certs, "certs", "", usageCerts)
 	flags.IntVar(&o.ValidDays, "valid-days", int(setup.DefaultLifetime/day), "the `number` of days for which the certificates of members are valid")
 	flags.StringVar(&o.Backup, "backup", "", "the `store` of the cluster's backups, for the context")
 	flags.BoolVar(&o.Protected, "protected", false, "a change of the cluster needs -c NAME on the command line")
-	kit.FlagFiles(cmd, "dir", "ca-file", "ca-key-file", "certs", "backup")
+	kit.FlagFiles(cmd, "dir", "from", "ca-file", "ca-key-file", "certs", "backup")
 	return f.WithPreview(cmd, o.preview)
 }
 
 // plan checks all that can be checked before anything is written.
-func (o *initOptions) plan(args []string) (*setup.Draft, error) {
+func (o *initOptions) plan(ctx context.Context, args []string) (*setup.Draft, error) {
 	if err := o.parse(args); err != nil {
 		return nil, err
+	}
+	if len(o.From) > 0 {
+		if err := o.inherit(ctx); err != nil {
+			return nil, err
+		}
 	}
 
 	draft, err := setup.Plan(o.Options, time.Now())
 	if errors.Is(err, setup.ErrExists) {
-		return nil, &ctl.RefusedError{Code: "directory_exists", Detail: err.Error(), Try: []string{"tidalctl bundle add HOST  # for one more member"}}
+		return nil, &ctl.RefusedError{Code: "directory_exists", Detail: err.Error(), Try: o.elsewhere()}
 	}
 	if err != nil {
 		return nil, kit.BadArgument(err.Error())
@@ -101,8 +127,33 @@ func (o *initOptions) plan(args []string) (*setup.Draft, error) {
 	if err != nil {
 		return nil, err
 	}
-	_, err = contexts.Prepare(o.context())
+	if _, replaces := o.lostContext(); !replaces {
+		_, err = contexts.Prepare(o.context())
+	}
 	return draft, err
+}
+
+// elsewhere returns the advice for a directory that exists.
+func (o *initOptions) elsewhere() []string {
+	if len(o.From) > 0 {
+		return []string{"tidalctl init OTHER HOST... --from DIR  # a new cluster needs a name and a directory of its own"}
+	}
+	return []string{"tidalctl bundle add HOST  # for one more member"}
+}
+
+// lostContext returns the context of the former cluster if the new one has its name, and its directory is gone.
+func (o *initOptions) lostContext() (ctl.ContextInfo, bool) {
+	contexts, _ := o.f.Contexts() // The caller has read them.
+	former, err := contexts.Named(o.Name)
+	return former, err == nil && len(o.From) > 0 && former.CAFile != "" && !exists(former.CAFile)
+}
+
+// checkValidDays refuses a lifetime that no authority could give.
+func (o *initOptions) checkValidDays() error {
+	if o.ValidDays < 1 || o.ValidDays > maxValidDays {
+		return kit.BadArgument(fmt.Sprintf("--valid-days is %d; expected 1 to %d", o.ValidDays, maxValidDays))
+	}
+	return nil
 }
 
 func (o *initOptions) parse(args []string) error {
@@ -117,8 +168,15 @@ func (o *initOptions) parse(args []string) error {
 		return kit.BadArgument("--ca-key-file and --certs need --ca-file, the certificate of the authority")
 	case o.CAFile != "" && ownSources != 1:
 		return kit.BadArgument("--ca-file needs either --ca-key-file, to issue the certificates, or --certs, which has them")
-	case o.ValidDays < 1 || o.ValidDays > maxValidDays:
-		return kit.BadArgument(fmt.Sprintf("--valid-days is %d; expected 1 to %d", o.ValidDays, maxValidDays))
+	}
+	if err := o.checkValidDays(); err != nil {
+		return err
+	}
+
+	var err error
+	o.Names, err = kit.SharedNames("--alt-name", o.Names)
+	if err != nil {
+		return err
 	}
 
 	// A user who forgets the name would get a cluster without its first host.
@@ -130,7 +188,6 @@ func (o *initOptions) parse(args []string) error {
 
 	o.Name = args[0]
 	o.Path = cmp.Or(o.Path, o.Name)
-	o.Lifetime = time.Duration(o.ValidDays) * day
 	for _, arg := range args[1:] {
 		m, err := bundle.ParseMember(arg)
 		if err != nil {
@@ -146,45 +203,84 @@ func (o *initOptions) context() ctl.ContextInfo {
 	return ctl.ContextInfo{Name: o.Name, Endpoints: kit.NamesOf(o.Members, bundle.Member.URL), Backup: o.Backup, Protected: o.Protected}
 }
 
-func (o *initOptions) preview(_ context.Context, args []string) ([]api.Check, error) {
-	_, err := o.plan(args)
-	return []api.Check{kit.Effect("%s would get the authority, the keys and a bundle for each host, and %s would become the default context", o.Path, o.Name)}, err
+func (o *initOptions) preview(ctx context.Context, args []string) ([]api.Check, error) {
+	if len(args) == 1 {
+		o.Name = args[0]
+		return o.previewRefresh(ctx)
+	}
+
+	draft, err := o.plan(ctx, args)
+	if err != nil {
+		return nil, err
+	}
+
+	var checks []api.Check
+	for _, warning := range draft.ClientWarnings() {
+		checks = append(checks, api.Check{Code: "clients", OK: true, Warning: true, Detail: warning})
+	}
+	return append(checks, kit.Effect("%s would get the authority, the keys and a bundle for each host, and %s would become the default context", o.Path, o.Name)), nil
 }
 
-func (o *initOptions) run(args []string) error {
-	draft, err := o.plan(args)
+func (o *initOptions) run(ctx context.Context, args []string) error {
+	if len(args) == 1 {
+		o.Name = args[0]
+		return o.runRefresh(ctx)
+	}
+
+	draft, err := o.plan(ctx, args)
 	if err != nil {
 		return ctl.Failed(notInitialized, err)
 	}
+
+	c := o.context()
+	former, replaces := o.lostContext()
+	if replaces {
+		c.Backup = cmp.Or(c.Backup, former.Backup)
+		c.Protected = c.Protected || former.Protected
+	}
+
 	d, err := draft.Create()
 	if err != nil {
 		return ctl.Failed(notInitialized, err)
 	}
-	if err := o.addContext(d); err != nil {
+	if err := o.storeContext(d, c, replaces); err != nil {
 		return ctl.Failed(notInitialized, errors.Join(err, d.Discard()))
 	}
 
-	if err := printBundles(o.f, d, d.Members); err != nil {
+	if err := printBundles(o.f, d, d.Members, nil); err != nil {
 		return err
 	}
 	o.advise(d)
 	return nil
 }
 
-func (o *initOptions) addContext(d *setup.Dir) error {
+// storeContext gives c the files of d, and adds it as the default. If it replaces a context of a cluster that goes on, the default stays.
+func (o *initOptions) storeContext(d *setup.Dir, c ctl.ContextInfo, replaces bool) error {
 	contexts, err := o.f.Contexts()
 	if err != nil {
 		return err
 	}
-
-	c := o.context()
-	c.TokenFile = d.File(bundle.OperatorKey)
+	c.TokenFile = cmp.Or(c.TokenFile, d.File(bundle.OperatorKey))
 	c.CAFile = d.File(bundle.Authorities)
-	c, err = contexts.Prepare(c)
+
+	// The context is checked as if it were new, before the former one goes.
+	c, err = ctl.Contexts{File: contexts.File}.Prepare(c)
 	if err != nil {
 		return err
 	}
-	return contexts.Add(c, true)
+	if !replaces {
+		return contexts.Add(c, true)
+	}
+
+	former, _ := contexts.Named(c.Name) // The caller has found it.
+	c.InUse = former.InUse
+	if reflect.DeepEqual(c, former) {
+		return nil
+	}
+	if err := contexts.Remove(c.Name); err != nil {
+		return err
+	}
+	return contexts.Add(c, contexts.Current == c.Name || contexts.Current == "" || o.Former != nil)
 }
 
 func (o *initOptions) advise(d *setup.Dir) {
@@ -197,8 +293,18 @@ func (o *initOptions) advise(d *setup.Dir) {
 	}
 
 	first, err := d.Certificate(d.Members[0].Name)
-	if err == nil && o.Certs == "" && time.Until(first.NotAfter) < o.Lifetime-day {
+	if err == nil && o.Certs == "" && time.Until(first.NotAfter) < time.Duration(d.LifetimeHours)*time.Hour-day {
 		o.f.Note("warning: the authority expires on " + first.NotAfter.UTC().Format(time.DateOnly) + ", and the certificates with it; before then: tidalctl rotate authority")
+	}
+
+	if d.HasIntermediate() {
+		o.f.Note("give applications " + d.File(setup.ClientTrust) + ", which also has the root that many clients need; the members trust only " + bundle.Authorities)
+	}
+	for _, warning := range d.ClientWarnings() {
+		o.f.Note("warning: " + warning)
+	}
+	if o.Former != nil && o.CAFile == "" {
+		o.f.Note("applications keep their keys, but the authority is new: give them " + d.File(setup.ClientTrust))
 	}
 
 	example := words.Quote(filepath.Base(d.BundlePath(d.Members[0].Name)))

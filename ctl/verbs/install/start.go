@@ -71,7 +71,8 @@ and runs until it is stopped. More variables go into tidald.env in the member's 
 
 The members create the cluster only at the first start on each host, within a day of init.
 Later, a member with an empty disk joins the others or waits, so that the same bundle safely
-replaces a lost disk. --new-cluster on each host lifts that, to start over or to restore.`,
+replaces a lost disk. --new-cluster on each host lifts that, to start over or to restore. All
+members that the bundle lists then take part, also those that were added later.`,
 		Example: `  tidalctl start db1.bundle
   tidalctl start db1.bundle --foreground --data-dir /mnt/tidal
   tidalctl start --new-cluster`,
@@ -166,10 +167,18 @@ func (o *startOptions) unusable(l *launch, former *bundle.Former, group int, err
 
 // check plans the start, and changes nothing.
 func (o *startOptions) check(ctx context.Context, args []string) (*launch, error) {
-	l, err := o.files(args)
+	l, err := o.files(ctx, args)
 	if err != nil {
 		return nil, err
 	}
+	if o.NewCluster {
+		joined := l.Bundle.Joins
+		if err := l.Declare(); err != nil {
+			return nil, &ctl.ConfigError{Where: l.Dir, Err: err}
+		}
+		l.unpack = l.unpack || len(l.Changed) > 0 || joined != l.Bundle.Joins
+	}
+
 	l.tidald, err = local.FindTidald()
 	if err != nil {
 		return nil, err
@@ -193,8 +202,11 @@ func (o *startOptions) check(ctx context.Context, args []string) (*launch, error
 	case o.Restart && l.unit == nil:
 		return nil, kit.BadArgument("--restart is for " + serviceUnit + ", and the member would run in the foreground")
 	case o.NewCluster && l.Bundle.Joins:
-		return nil, &ctl.RefusedError{Code: "not_declared", Detail: l.Bundle.Member.Name + " is not among the members in tidal.yaml, so it can only join a cluster",
-			Try: []string{l.commandPrefix(o.f) + "tidalctl start  # without TIDAL_RESTORE", l.commandPrefix(o.f) + "tidalctl join"}}
+		return nil, &ctl.RefusedError{Code: "not_declared", Detail: l.Bundle.Member.Name + " is not among the members that its bundle lists, so it can only join a cluster",
+			Try: []string{
+				"tidalctl bundle write  # where you ran init; then repeat the command on every host with its new bundle",
+				l.commandPrefix(o.f) + "tidalctl start  # or, without TIDAL_RESTORE, to join later", l.commandPrefix(o.f) + "tidalctl join",
+			}}
 	case o.NewCluster && l.hadData:
 		return nil, &ctl.RefusedError{Code: "has_data", Detail: l.dataDir + " has the data of a cluster; to begin a new one, stop the member and move the directory away"}
 	}
@@ -208,12 +220,12 @@ func (o *startOptions) check(ctx context.Context, args []string) (*launch, error
 }
 
 // files returns a launch with the bundle of the arguments, or with the one that is installed.
-func (o *startOptions) files(args []string) (*launch, error) {
+func (o *startOptions) files(ctx context.Context, args []string) (*launch, error) {
 	if len(args) > 0 {
-		in, err := o.plan(args[0])
-		conflict, refused := errors.AsType[*bundle.ConflictError](err)
+		in, err := o.plan(ctx, args[0])
+		conflict, refused := errors.AsType[*ctl.RefusedError](err)
 		if !refused || conflict.Code != bundle.CodeOlderBundle {
-			return &launch{Installation: in, unpack: true}, refusal(err)
+			return &launch{Installation: in, unpack: true}, err
 		}
 
 		// The command of the first day still starts the member after a rotation.
@@ -249,6 +261,8 @@ func (l *launch) permitNewCluster() error {
 func (o *startOptions) adviseNext(l *launch) {
 	switch {
 	case l.hadData:
+	case l.Bundle.JoinsAsNonVoter():
+		o.f.Note("next, run on this host: " + l.commandPrefix(o.f) + "tidalctl join --non-voter --seed " + l.Bundle.Seed)
 	case l.Bundle.Joins:
 		o.f.Note("next, run on this host: " + l.commandPrefix(o.f) + "tidalctl join --seed " + l.Bundle.Seed)
 	case l.permit || exists(filepath.Join(l.dataDir, api.NewClusterFile)):

@@ -1,12 +1,20 @@
 package kit
 
 import (
+	"cmp"
 	"errors"
+	"fmt"
 	"io/fs"
 	"path/filepath"
+	"slices"
+	"strings"
 
 	"github.com/tidaldb/tidal/ctl"
 	"github.com/tidaldb/tidal/ctl/setup"
+	"github.com/tidaldb/tidal/ctl/setup/bundle"
+	"github.com/tidaldb/tidal/ctl/setup/rotation"
+	"github.com/tidaldb/tidal/ctl/setup/survey"
+	"github.com/tidaldb/tidal/tui/words"
 )
 
 // UsageSetupDir is the help of the flag whose value SetupDir takes.
@@ -27,16 +35,86 @@ func (f *Factory) SetupDir(path string) (*setup.Dir, error) {
 		return nil, err
 	}
 	const hint = "run the command where init was run, or name its directory with --dir"
+	const lost = "  # if it is lost, or the cluster was set up by hand"
 	if authorities == "" {
-		return nil, BadArgument("no context of tidalctl init is in use; "+hint, "tidalctl context list")
+		return nil, BadArgument("no context of tidalctl init is in use; "+hint, "tidalctl context list", RefreshFrom("", f.Context())+lost)
 	}
 
 	d, err := setup.Open(filepath.Dir(authorities))
 	if errors.Is(err, fs.ErrNotExist) {
-		return nil, BadArgument(authorities+" is not in a directory of tidalctl init; "+hint, "tidalctl context list")
+		return nil, BadArgument(authorities+" is not in a directory of tidalctl init; "+hint, "tidalctl context list", RefreshFrom("", f.Context())+lost)
 	}
 	if err != nil {
 		return nil, &ctl.ConfigError{Where: filepath.Dir(authorities), Err: err}
 	}
 	return d, nil
+}
+
+// CodeStaleDirectory refuses a copy of the operator's files that does not know the last change of the cluster.
+const CodeStaleDirectory = "stale_directory"
+
+// RefreshFrom returns the command that makes the directory of a cluster from the files of a host. Either name may be empty.
+func RefreshFrom(host, cluster string) string {
+	return copyCommand(host) + " | tidalctl init " + words.Quote(cmp.Or(cluster, "NAME")) + " --from -"
+}
+
+func copyCommand(host string) string {
+	return "ssh " + words.Quote(cmp.Or(host, "HOST")) + " sudo tar -chC " + bundle.SystemDir + " ."
+}
+
+// RefreshFromAll returns the commands that make the directory of a cluster from the files of several hosts.
+func RefreshFromAll(hosts []string, cluster string) []string {
+	if len(hosts) < 2 {
+		return []string{RefreshFrom(cmp.Or(hosts...), cluster)}
+	}
+
+	line := "tidalctl init " + words.Quote(cluster)
+	for _, host := range hosts {
+		line += fmt.Sprintf(" --from <(%s)", copyCommand(host))
+	}
+	return []string{line + "  # in bash or zsh"}
+}
+
+// RefreshCommand is RefreshFrom for a directory that exists. Without a host, it names that of the first member.
+func RefreshCommand(d *setup.Dir, host string) string {
+	if host == "" && len(d.Members) > 0 {
+		host = d.Members[0].Host()
+	}
+	return RefreshFrom(host, d.Name) + " --dir " + words.Quote(d.Path)
+}
+
+// Outdated is the refusal of a command that would write bundles from an old copy of the directory.
+func Outdated(d *setup.Dir, stale *survey.StaleError) error {
+	return &ctl.RefusedError{
+		Code: CodeStaleDirectory, Detail: stale.Error(),
+		Try: []string{RefreshCommand(d, stale.Ahead[0].Host()) + "  # then repeat your change"},
+	}
+}
+
+// RotationRefusal gives a *rotation.RefusedError the exit code of a refusal, and returns other errors as they are.
+func RotationRefusal(err error) error {
+	refused, ok := errors.AsType[*rotation.RefusedError](err)
+	if !ok {
+		return err
+	}
+
+	e := &ctl.RefusedError{Code: refused.Code, Detail: refused.Detail}
+	if refused.Code == rotation.CodeMembersDiffer {
+		e.Try = []string{"tidalctl doctor"}
+	}
+	return e
+}
+
+// SharedNames checks the values of a flag with further names of certificates, and returns each once, in its usual spelling.
+func SharedNames(flag string, values []string) (names []string, _ error) {
+	for _, value := range values {
+		name, err := bundle.ParseSharedName(strings.TrimSpace(value))
+		if err != nil {
+			return nil, BadArgument(flag + ": " + err.Error())
+		}
+		if !slices.Contains(names, name) {
+			names = append(names, name)
+		}
+	}
+	return names, nil
 }

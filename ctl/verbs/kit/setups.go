@@ -5,16 +5,18 @@ import (
 	"crypto/x509"
 	"errors"
 	"slices"
+	"strings"
 
 	"github.com/tidaldb/tidal/ctl/client"
 	"github.com/tidaldb/tidal/ctl/doctor"
+	"github.com/tidaldb/tidal/ctl/setup/rotation"
 	"github.com/tidaldb/tidal/daemon/api"
 	"github.com/tidaldb/tidal/daemon/auth"
 )
 
 // ReadSetups has the members that respond in s check their next restart. A member that fails to is left out, with the cause.
 func (f *Factory) ReadSetups(ctx context.Context, c *client.Client, s api.Status) *doctor.Setups {
-	setups := &doctor.Setups{Reports: map[string]api.SetupReport{}, Errors: map[string]string{}, Own: f.ownCertificates()}
+	setups := &doctor.Setups{Reports: map[string]api.SetupReport{}, Errors: map[string]string{}, Own: f.ownCertificates(), Rotations: f.rotations()}
 	var responding []string
 	for _, r := range s.Regions {
 		if r.Reachable && r.Role != api.RoleRemoved {
@@ -50,6 +52,20 @@ func (f *Factory) ReadSetups(ctx context.Context, c *client.Client, s api.Status
 		return len(check.Problems) > 0 || slices.ContainsFunc(responding, func(to string) bool { return check.Connections[to] != "" })
 	})
 	return setups
+}
+
+// rotations returns those that the context's directory of init has begun, if it has one.
+func (f *Factory) rotations() (all []doctor.Rotation) {
+	dir, err := f.SetupDir("")
+	if err != nil {
+		return nil
+	}
+
+	for _, p := range rotation.Unfinished(dir) {
+		name := strings.TrimSpace(string(p.Kind) + " " + p.Key)
+		all = append(all, doctor.Rotation{Name: name, Began: p.Began, Command: "tidalctl rotate " + name + " --dry-run", Last: p.Last, Trusted: p.Trusted})
+	}
+	return all
 }
 
 // briefly leaves out the addresses that were tried, because several findings repeat the text.

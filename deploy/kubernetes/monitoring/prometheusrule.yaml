@@ -348,6 +348,8 @@ spec:
         - alert: TidalCertificateExpires   # members of earlier releases have only the second metric
           expr: |
             0 < (tidal_auth_chain_expiry_timestamp_seconds or tidal_auth_certificate_expiry_timestamp_seconds) < time() + 1209600
+              unless tidal_auth_chain_expiry_timestamp_seconds - time()
+                >= (tidal_auth_chain_expiry_timestamp_seconds - tidal_auth_chain_start_timestamp_seconds) / 4
           labels: {severity: ticket}
           annotations:
             summary: >-

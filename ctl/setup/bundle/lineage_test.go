@@ -1,0 +1,135 @@
+package bundle
+
+import (
+	"errors"
+	"os"
+	"path/filepath"
+	"slices"
+	"testing"
+	"time"
+)
+
+const (
+	withoutKey = "operator operate 1\n"
+	withKey    = withoutKey + "contractor operate 2\n"
+)
+
+// edition returns a bundle with a lineage and API keys.
+func edition(t *testing.T, serial uint64, l Lineage, keys string) *Bundle {
+	t.Helper()
+	b, _ := example(t, serial, APIKeys, keys)
+	b.Lineage = l
+	return b
+}
+
+func codeOf(t *testing.T, dir string, b *Bundle, overwrite bool) string {
+	t.Helper()
+	_, err := Plan(dir, b, overwrite)
+	if conflict, ok := errors.AsType[*ConflictError](err); ok {
+		return conflict.Code
+	}
+	if err != nil {
+		t.Fatal(err)
+	}
+	return ""
+}
+
+// The files after the revocation are the same as before the key was added, so only the editions tell them apart.
+func TestPlan_BringsNoRevokedKeyBack(t *testing.T) {
+	first := Lineage{}.Next()
+	added := first.Next()
+	revoked := added.Next()
+
+	dir := t.TempDir()
+	install(t, dir, edition(t, 1, first, withoutKey), NoGroup)
+	install(t, dir, edition(t, 2, added, withKey), NoGroup)
+	install(t, dir, edition(t, 3, revoked, withoutKey), NoGroup)
+
+	for name, c := range map[string]struct {
+		bundle          *Bundle
+		want, overwrite string
+	}{
+		"the old bundle":              {edition(t, 2, added, withKey), CodeOlderBundle, CodeStaleBundle},
+		"written again, often":        {edition(t, 9, added, withKey), CodeOlderBundle, CodeStaleBundle},
+		"changed in the old copy":     {edition(t, 9, added.Next(), withKey), CodeStaleBundle, CodeStaleBundle},
+		"harmless, from the old copy": {edition(t, 9, first.Next(), withoutKey), CodeStaleBundle, ""},
+		"by an earlier version":       {edition(t, 9, Lineage{}, withKey), CodeStaleBundle, CodeStaleBundle},
+		"a new key by that version":   {edition(t, 4, Lineage{}, withoutKey+"new read 3\n"), "", ""},
+		"on purpose":                  {edition(t, 4, revoked.Next(), withKey), "", ""},
+		"from a host with less":       {edition(t, 1, revoked.Next(), withoutKey), "", ""},
+	} {
+		if got := codeOf(t, dir, c.bundle, false); got != c.want {
+			t.Errorf("%s: %q, want %q", name, got, c.want)
+		}
+		if got := codeOf(t, dir, c.bundle, true); got != c.overwrite {
+			t.Errorf("%s, with overwrite: %q, want %q", name, got, c.overwrite)
+		}
+	}
+}
+
+func TestPlan_OnAHostOfAnEarlierVersion(t *testing.T) {
+	dir := t.TempDir()
+	installed := edition(t, 3, Lineage{}, withoutKey)
+	install(t, dir, installed, NoGroup)
+
+	after := func(serial uint64, keys string) Lineage { return edition(t, serial, Lineage{}, keys).Descent().Next() }
+	for name, c := range map[string]struct {
+		bundle *Bundle
+		want   string
+	}{
+		"the same directory":               {edition(t, 4, after(3, withoutKey), withKey), ""},
+		"with bundles that nobody took":    {edition(t, 6, after(5, withKey), withKey), ""},
+		"from a host with the same files":  {edition(t, 2, after(1, withoutKey), withKey), ""},
+		"a copy that is one change old":    {edition(t, 9, after(2, withKey), withKey), CodeStaleBundle},
+		"a copy that has written as often": {edition(t, 4, after(3, withKey), withKey), CodeStaleBundle},
+		"that copy's own bundle":           {edition(t, 3, Lineage{}, withKey), CodeStaleBundle},
+	} {
+		if got := codeOf(t, dir, c.bundle, false); got != c.want {
+			t.Errorf("%s: %q, want %q", name, got, c.want)
+		}
+	}
+}
+
+func TestNext_ForgetsTheOldestEditions(t *testing.T) {
+	l := Lineage{Edition: "last"}
+	for i := range maxRemembered {
+		l.Replaces = append(l.Replaces, time.Duration(i).String())
+	}
+
+	next := l.Next()
+	if len(next.Replaces) != maxRemembered || !next.Knows("last") || next.Knows(l.Replaces[0]) || !next.Knows(l.Replaces[1]) {
+		t.Errorf("it replaces %d editions, from %s to %s", len(next.Replaces), next.Replaces[0], next.Replaces[len(next.Replaces)-1])
+	}
+}
+
+func TestPlan_AnotherListOfMembersIsNoOtherSetting(t *testing.T) {
+	const list, own = "members: [{name: db1}, {name: db2}]\n", "drills: {enabled: true}\n"
+	dir, dataDir := t.TempDir(), t.TempDir()
+	if err := errors.Join(os.MkdirAll(filepath.Join(dataDir, "groups", "0"), 0o700), MarkStarted(dir, dataDir)); err != nil {
+		t.Fatal(err)
+	}
+	first, _ := example(t, 1, Settings, list)
+	install(t, dir, first, NoGroup)
+
+	shorter, _ := example(t, 2, Settings, "# db2 has left\nmembers: [{name: db1}]\n")
+	if in := install(t, dir, shorter, NoGroup); in.Reconfigures || !slices.Equal(in.Changed, []string{Settings}) {
+		t.Errorf("changed %q, and needs a restart: %t", in.Changed, in.Reconfigures)
+	}
+
+	if err := os.WriteFile(filepath.Join(dir, Settings), []byte(list+own), 0o600); err != nil {
+		t.Fatal(err)
+	}
+	longer, _ := example(t, 3, Settings, list)
+	longer.List = "members: [{name: db1}, {name: db3}]\n"
+	in := install(t, dir, longer, NoGroup)
+	if !slices.Equal(in.Kept, []string{Settings}) {
+		t.Errorf("kept %q, want the edited settings", in.Kept)
+	}
+
+	if err := errors.Join(in.Declare(), in.Apply(NoGroup)); err != nil {
+		t.Fatal(err)
+	}
+	if text, _ := os.ReadFile(filepath.Join(dir, Settings)); string(text) != longer.List+own {
+		t.Errorf("for a new cluster, the settings are\n%s", text)
+	}
+}

@@ -1,0 +1,148 @@
+package setup
+
+import (
+	"bytes"
+	"crypto/ecdsa"
+	"crypto/ed25519"
+	"crypto/elliptic"
+	"crypto/rsa"
+	"crypto/x509"
+	"crypto/x509/pkix"
+	"encoding/asn1"
+	"fmt"
+	"slices"
+	"strings"
+	"time"
+
+	"github.com/tidaldb/tidal/ctl/setup/bundle"
+	"github.com/tidaldb/tidal/ctl/setup/credential"
+	"github.com/tidaldb/tidal/daemon/auth/keyfile"
+)
+
+// The limits of common clients.
+const (
+	minRSABits = 2048
+	// appleLifetime is the longest validity that macOS and iOS accept of a server's certificate, whoever has signed it.
+	appleLifetime = 825 * 24 * time.Hour
+)
+
+// KnowIssuers tells the directory about certificates in PEM format that may be above one of its authorities.
+func (d *Dir) KnowIssuers(text []byte) { d.issuers = append(d.issuers, certificatesIn(text)...) }
+
+// clientTrust returns the content of ClientTrust.
+func (d *Dir) clientTrust() []byte { return EncodeCertificates(d.clientAuthorities()...) }
+
+// clientAuthorities returns the authorities of the members, followed by those above them as far as they are known. Members trust an
+// intermediate authority alone, but OpenSSL by default accepts only a chain that ends in a root.
+func (d *Dir) clientAuthorities() []*x509.Certificate {
+	known := slices.Clone(d.issuers)
+	for _, name := range []string{ClientTrust, AuthorityCert} {
+		text, _ := d.Read(name) // Either may be absent.
+		known = append(known, certificatesIn(text)...)
+	}
+	for _, m := range d.Members {
+		known = append(known, certificatesIn(d.Written(CertificateFile(m.Name)))...)
+	}
+
+	all := certificatesIn(d.Written(bundle.Authorities))
+	for i := 0; i < len(all); i++ {
+		if issuer := issuerOf(all[i], known); issuer != nil && issuerOf(all[i], all) == nil {
+			all = append(all, issuer)
+		}
+	}
+	return all
+}
+
+// certificatesIn returns none for a text that cannot be parsed.
+func certificatesIn(text []byte) []*x509.Certificate {
+	certificates, _ := credential.ParseCertificates(keyfile.Text(text))
+	return certificates
+}
+
+// issuerOf returns the one of some certificates that has signed c, which for a root is c itself; nil: none has.
+func issuerOf(c *x509.Certificate, some []*x509.Certificate) *x509.Certificate {
+	for _, issuer := range some {
+		// The signature of a root is never checked, and may be of an algorithm that Go no longer verifies.
+		if bytes.Equal(issuer.RawSubject, c.RawIssuer) && (issuer.Equal(c) || c.CheckSignatureFrom(issuer) == nil) {
+			return issuer
+		}
+	}
+	return nil
+}
+
+// HasIntermediate reports whether clients need more than the authorities of the members.
+func (d *Dir) HasIntermediate() bool {
+	return len(d.clientAuthorities()) > len(certificatesIn(d.Written(bundle.Authorities)))
+}
+
+// ClientWarnings returns a sentence for each reason why a common client would refuse the certificates, although members and tidalctl
+// accept them.
+func (d *Dir) ClientWarnings() (warnings []string) {
+	if d.Plain() {
+		return nil
+	}
+
+	authorities := d.clientAuthorities()
+	warn := func(format string, args ...any) {
+		if text := fmt.Sprintf(format, args...); !slices.Contains(warnings, text) {
+			warnings = append(warnings, text)
+		}
+	}
+	for _, c := range authorities {
+		if issuerOf(c, authorities) == nil {
+			warn("%q is an intermediate authority, so applications that use Node, nginx or Python also need its root, %q; append that to %s",
+				c.Subject, c.Issuer, d.File(ClientTrust))
+		}
+	}
+
+	for _, m := range d.Members {
+		chain := certificatesIn(d.Written(CertificateFile(m.Name)))
+		if len(chain) == 0 || d.IsSpare(m.Name) {
+			continue
+		}
+
+		for _, flaw := range flawsOf(chain[0]) {
+			warn("a member's certificate %s", flaw)
+		}
+		authorities = append(authorities, chain[1:]...)
+	}
+	for _, c := range authorities {
+		for _, flaw := range flawsOf(c) {
+			warn("the authority %q %s", c.Subject, flaw)
+		}
+	}
+	return warnings
+}
+
+// flawsOf returns what common clients have against a certificate, as predicates. Python refuses the flaws of RFC 5280, because it sets
+// X509_V_FLAG_X509_STRICT of OpenSSL.
+func flawsOf(c *x509.Certificate) (flaws []string) {
+	add := func(has bool, flaw, client string) {
+		if has {
+			flaws = append(flaws, flaw+", which "+client)
+		}
+	}
+	const python = "Python refuses from version 3.13 on"
+
+	basicConstraints := asn1.ObjectIdentifier{2, 5, 29, 19}
+	critical := slices.ContainsFunc(c.Extensions, func(e pkix.Extension) bool { return e.Id.Equal(basicConstraints) && e.Critical })
+	isRoot := bytes.Equal(c.RawSubject, c.RawIssuer)
+	add(c.IsCA && c.KeyUsage == 0, "has no keyUsage", python)
+	add(c.IsCA && !critical, "has basicConstraints that are not critical", python)
+	add(c.IsCA && len(c.SubjectKeyId) == 0, "has no subjectKeyIdentifier", python)
+	add(!isRoot && len(c.AuthorityKeyId) == 0, "has no authorityKeyIdentifier", python)
+
+	switch key := c.PublicKey.(type) {
+	case *rsa.PublicKey:
+		add(key.N.BitLen() < minRSABits, fmt.Sprintf("has an RSA key of %d bits", key.N.BitLen()), "most clients refuse")
+	case *ecdsa.PublicKey:
+		add(key.Curve == elliptic.P521(), "has a key of the curve P-521", "Chrome refuses")
+	case ed25519.PublicKey:
+		add(true, "has an Ed25519 key", "browsers refuse")
+	}
+
+	hasUnderscore := slices.ContainsFunc(c.DNSNames, func(name string) bool { return strings.Contains(name, "_") })
+	add(!c.IsCA && hasUnderscore, "has a host name with an underscore", "Java refuses")
+	add(!c.IsCA && c.NotAfter.Sub(c.NotBefore) > appleLifetime, "is valid for more than 825 days", "macOS and iOS refuse")
+	return flaws
+}

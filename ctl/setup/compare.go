@@ -1,0 +1,86 @@
+package setup
+
+import (
+	"slices"
+
+	"github.com/tidaldb/tidal/ctl/setup/bundle"
+	"github.com/tidaldb/tidal/ctl/setup/credential"
+	"github.com/tidaldb/tidal/ctl/setup/survey"
+	"github.com/tidaldb/tidal/daemon/auth"
+)
+
+// Compare returns what the next bundles would change for the members that have reported.
+func (d *Dir) Compare(members survey.Members) survey.Changes {
+	changes := members.Compare(d.Shared().Credentials())
+	for _, m := range members.Reporting() {
+		if d.replacesCertificate(m) {
+			changes = changes.With(credential.Change{Action: credential.Replace, Kind: credential.Certificate, What: "the certificate"}, m.Name)
+		}
+		if d.Reconfigures(m.Edition) {
+			changes = changes.With(credential.Change{Action: credential.Replace, Kind: KindSettings, What: bundle.Settings}, m.Name)
+		}
+	}
+	return changes
+}
+
+// KindSettings is the kind of a change of the settings.
+const KindSettings = "settings"
+
+func (d *Dir) replacesCertificate(m survey.Member) bool {
+	own, err := d.Certificate(m.Name)
+	if err != nil || d.IsSpare(m.Name) || len(m.Setup.Chain) == 0 {
+		return false
+	}
+	return m.Setup.Chain[0].Fingerprint != auth.CertificateFingerprint(own)
+}
+
+// Uninstalled returns the changes that bundles which were written earlier would make, and that the next ones would therefore make
+// too. A member that has the edition of the directory gets none: where it differs, its host has edits, which it keeps.
+func (d *Dir) Uninstalled(members survey.Members) survey.Changes {
+	behind := members.Where(func(m survey.Member) bool { return m.Edition != d.record.Edition })
+	return slices.DeleteFunc(d.Compare(behind), func(c credential.Change) bool { return c.Kind == credential.Certificate })
+}
+
+// CheckCurrent returns a *survey.StaleError if the members show that the directory is an old copy.
+func (d *Dir) CheckCurrent(members survey.Members) error {
+	if ahead := members.Ahead(d.record.Lineage); len(ahead) > 0 {
+		return &survey.StaleError{Subject: d.Path, Ahead: ahead, Changes: d.Compare(ahead)}
+	}
+
+	// Until the hosts have editions, a credential in bundles of an earlier version that no member accepts may have been revoked.
+	reporting := members.Reporting()
+	unaccepted := reporting.Compare(d.Shared().Credentials()).Where(func(c credential.Change) bool {
+		return c.Action == credential.Add && len(c.Members) == len(reporting) && slices.Contains(d.record.Imported, c.Grant)
+	})
+	if len(unaccepted) > 0 {
+		return &survey.StaleError{Subject: d.Path, Ahead: reporting, Changes: unaccepted, Presumed: true}
+	}
+
+	if len(reporting) > 0 {
+		d.record.Imported = nil
+	}
+	return nil
+}
+
+// Vouch tells CheckCurrent that some credentials are new, so that it is no wonder if no member accepts them.
+func (d *Dir) Vouch(fresh credential.Set) {
+	for _, grant := range fresh.Beyond(credential.Set{}) {
+		d.record.Imported = slices.DeleteFunc(d.record.Imported, func(id string) bool { return id == grant.ID })
+	}
+}
+
+// inFiles returns the credentials in the next bundles, also those that the settings do not use.
+func (d *Dir) inFiles() credential.Set {
+	return credential.Parse(d.Written(bundle.Authorities), d.Written(bundle.PeerKeys), d.Written(bundle.APIKeys))
+}
+
+// Difference returns what the next bundles grant and revoke, compared with the last ones.
+func (d *Dir) Difference() (granted, revoked []credential.Grant) {
+	after := d.inFiles()
+	return after.CredentialsBeyond(d.before), d.before.CredentialsBeyond(after)
+}
+
+// Returning returns those grants of a set that the last bundles lack because they were revoked.
+func (d *Dir) Returning(set credential.Set) []credential.Grant {
+	return slices.DeleteFunc(set.CredentialsBeyond(d.before), func(g credential.Grant) bool { return !slices.Contains(d.record.Revoked, g.ID) })
+}

@@ -1,0 +1,120 @@
+// Package credential reads what the files of a bundle make a member accept, and compares that with what a member reports. It is pure.
+//
+// Callers: packages setup, bundle, survey and rotation.
+package credential
+
+import (
+	"crypto/sha256"
+	"crypto/x509"
+	"encoding/hex"
+	"encoding/pem"
+	"errors"
+	"slices"
+	"strings"
+
+	"github.com/tidaldb/tidal/daemon/api"
+	"github.com/tidaldb/tidal/daemon/auth"
+	"github.com/tidaldb/tidal/daemon/auth/keyfile"
+)
+
+// The kinds of credentials, as "tidalctl keys list" names them.
+const (
+	APIKey      = "api_key"
+	PeerKey     = "peer_key"
+	Authority   = "authority"
+	Certificate = "certificate" // of a member
+)
+
+// Set is the authorities, the peer keys and the API keys that a member accepts. A kind of which it has none is not compared.
+type Set struct {
+	authorities []api.Certificate
+	peerKeys    []string // the first one is sent
+	apiKeys     []keyLine
+}
+
+// Parse reads the contents of the three files. It skips what a member would refuse.
+func Parse(authorities, peerKeys, apiKeys []byte) Set {
+	certificates, _ := ParseCertificates(keyfile.Text(authorities)) // The file may be absent.
+	return Set{authorities: auth.DescribeCertificates(certificates), peerKeys: PeerKeys(peerKeys), apiKeys: KeyFileOf(apiKeys).lines()}
+}
+
+// PeerKeys returns the keys in the content of a file, as auth.ReadPeerKeys does.
+func PeerKeys(content []byte) (keys []string) {
+	for key := range slices.Chunk(content, auth.PeerKeyBytes) {
+		keys = append(keys, hex.EncodeToString(key))
+	}
+	return keys
+}
+
+// Grant is one thing that a set permits: a credential, or a role of an API key.
+type Grant struct {
+	ID   string // a hash, from which the secret cannot be recovered
+	What string // as in "the API key shop"
+
+	key string // for a role, the ID of its API key
+}
+
+// Beyond returns the grants of s that other lacks. A credential comes before its roles.
+func (s Set) Beyond(other Set) []Grant {
+	has := map[string]bool{}
+	for _, g := range other.grants() {
+		has[g.ID] = true
+	}
+	return slices.DeleteFunc(s.grants(), func(g Grant) bool { return has[g.ID] })
+}
+
+// CredentialsBeyond is Beyond without the roles of an API key that other lacks altogether.
+func (s Set) CredentialsBeyond(other Set) []Grant {
+	all := s.Beyond(other)
+	return slices.DeleteFunc(slices.Clone(all), func(g Grant) bool {
+		return g.key != "" && slices.ContainsFunc(all, func(key Grant) bool { return key.ID == g.key })
+	})
+}
+
+func grantID(parts ...string) string {
+	digest := sha256.Sum256([]byte("tidal grant 1 " + strings.Join(parts, " ")))
+	return hex.EncodeToString(digest[:8])
+}
+
+func (s Set) grants() (all []Grant) {
+	for _, c := range s.authorities {
+		all = append(all, Grant{ID: grantID(Authority, c.Fingerprint), What: describeAuthority(c)})
+	}
+	for _, key := range s.peerKeys {
+		all = append(all, Grant{ID: grantID(PeerKey, key), What: describePeerKey(auth.PeerKeyFingerprint(key))})
+	}
+	for _, key := range s.apiKeys {
+		id := grantID(APIKey, key.secret)
+		all = append(all, Grant{ID: id, What: describeAPIKey(key.name)})
+		for role := range strings.SplitSeq(key.roles, ",") {
+			all = append(all, Grant{ID: grantID(APIKey, key.secret, role), What: describeRole(role, key.name), key: id})
+		}
+	}
+	return all
+}
+
+func describeAuthority(c api.Certificate) string { return "the authority " + c.Subject }
+
+func describePeerKey(fingerprint string) string {
+	return "the peer key " + fingerprint[:min(len(fingerprint), 8)]
+}
+
+func describeAPIKey(name string) string { return "the API key " + name }
+
+func describeRole(role, name string) string {
+	return "the role " + role + " of " + describeAPIKey(name)
+}
+
+// ParseCertificates returns the certificates of a text in PEM format, and skips its private keys. A text without any is an error.
+func ParseCertificates(text []byte) ([]*x509.Certificate, error) {
+	var der []byte
+	for block, rest := pem.Decode(text); block != nil; block, rest = pem.Decode(rest) {
+		if block.Type == "CERTIFICATE" {
+			der = append(der, block.Bytes...)
+		}
+	}
+	if der == nil {
+		return nil, errors.New("there is no certificate in PEM format")
+	}
+	return x509.ParseCertificates(der)
+}

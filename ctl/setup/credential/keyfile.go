@@ -1,0 +1,140 @@
+package credential
+
+import (
+	"fmt"
+	"maps"
+	"slices"
+	"strings"
+
+	"github.com/tidaldb/tidal/daemon/auth"
+	"github.com/tidaldb/tidal/daemon/auth/keyfile"
+)
+
+// KeyFile is the text of a file of API keys, with line feeds.
+type KeyFile string
+
+// KeyFileOf returns the text of a file, however it was saved.
+func KeyFileOf(content []byte) KeyFile { return KeyFile(keyfile.Text(content)) }
+
+// keyLine is a line of the form NAME ROLES KEY.
+type keyLine struct{ name, suffix, roles, secret string }
+
+// unnamed is the name under which members report a line that has only a key.
+const unnamed = "unnamed"
+
+// parseKeyLine returns false for a comment. A key without a name has all roles.
+func parseKeyLine(text string) (keyLine, bool) {
+	fields := strings.Fields(text)
+	if len(fields) == 1 && !strings.HasPrefix(fields[0], "#") {
+		var roles []string
+		for _, role := range auth.Roles() {
+			roles = append(roles, string(role))
+		}
+		return keyLine{name: unnamed, roles: strings.Join(roles, ","), secret: fields[0]}, true
+	}
+	if len(fields) != 3 {
+		return keyLine{}, false
+	}
+
+	name, suffix := auth.CutKeySuffix(fields[0])
+	return keyLine{name: name, suffix: suffix, roles: fields[1], secret: fields[2]}, auth.IsKeyName(name)
+}
+
+func (f KeyFile) lines() (lines []keyLine) {
+	for text := range strings.Lines(string(f)) {
+		if line, ok := parseKeyLine(text); ok {
+			lines = append(lines, line)
+		}
+	}
+	return lines
+}
+
+// Names returns the names of the keys that have one, sorted and without suffixes.
+func (f KeyFile) Names() (names []string) {
+	for _, line := range f.lines() {
+		if line.name != unnamed {
+			names = append(names, line.name)
+		}
+	}
+	slices.Sort(names)
+	return slices.Compact(names)
+}
+
+// Secrets returns the secrets of a key, by the suffix of their name: "", auth.NextSuffix or auth.OldSuffix.
+func (f KeyFile) Secrets(name string) map[string]string {
+	secrets := map[string]string{}
+	for _, line := range f.lines() {
+		if line.name == name {
+			secrets[line.suffix] = line.secret
+		}
+	}
+	return secrets
+}
+
+// Has reports whether a line has this secret.
+func (f KeyFile) Has(secret string) bool {
+	return slices.ContainsFunc(f.lines(), func(line keyLine) bool { return line.secret == secret })
+}
+
+// WithRoles returns the name and the secret of the first key that has all these roles, or false if there is none.
+func (f KeyFile) WithRoles(roles ...auth.Role) (name, secret string, found bool) {
+	for _, line := range f.lines() {
+		lacks := func(role auth.Role) bool { return !slices.Contains(strings.Split(line.roles, ","), string(role)) }
+		if !slices.ContainsFunc(roles, lacks) {
+			return line.name, line.secret, true
+		}
+	}
+	return "", "", false
+}
+
+// With replaces the lines of a key with one for each suffix, in the place and with the roles of the first. All other lines stay.
+func (f KeyFile) With(name string, bySuffix map[string]string) KeyFile {
+	var out []byte
+	replaced := false
+	for text := range strings.Lines(string(f)) {
+		line, ok := parseKeyLine(text)
+		if !ok || line.name != name {
+			out = append(out, text...)
+			continue
+		}
+		if replaced {
+			continue
+		}
+
+		replaced = true
+		for _, suffix := range slices.Sorted(maps.Keys(bySuffix)) {
+			out = fmt.Appendf(out, "%s%s %s %s\n", name, suffix, line.roles, bySuffix[suffix])
+		}
+	}
+	return KeyFile(out)
+}
+
+// Intersect returns f without the secrets and the roles that other lacks. Comments stay.
+func (f KeyFile) Intersect(other KeyFile) KeyFile {
+	permitted := map[string][]string{}
+	for _, line := range other.lines() {
+		permitted[line.secret] = strings.Split(line.roles, ",")
+	}
+
+	var out []byte
+	for text := range strings.Lines(string(f)) {
+		line, ok := parseKeyLine(text)
+		roles := slices.DeleteFunc(strings.Split(line.roles, ","), func(role string) bool { return !slices.Contains(permitted[line.secret], role) })
+		switch shared := strings.Join(roles, ","); {
+		case !ok, shared == line.roles:
+			out = append(out, text...)
+		case shared != "" && line.name != unnamed:
+			out = fmt.Appendf(out, "%s%s %s %s\n", line.name, line.suffix, shared, line.secret)
+		}
+	}
+
+	// A secret that has lost its partner is no longer a part of a rotation.
+	result := KeyFile(out)
+	for _, name := range result.Names() {
+		secrets := result.Secrets(name)
+		if len(secrets) == 1 && secrets[""] == "" {
+			result = result.With(name, map[string]string{"": secrets[auth.NextSuffix] + secrets[auth.OldSuffix]})
+		}
+	}
+	return result
+}

@@ -1,0 +1,174 @@
+package setup
+
+import (
+	"bytes"
+	"cmp"
+	"crypto/sha256"
+	"crypto/x509"
+	"encoding/hex"
+	"errors"
+	"fmt"
+	"maps"
+	"slices"
+	"strings"
+	"time"
+
+	"github.com/tidaldb/tidal/ctl/setup/bundle"
+	"github.com/tidaldb/tidal/ctl/setup/credential"
+	"github.com/tidaldb/tidal/daemon/auth"
+	"github.com/tidaldb/tidal/daemon/auth/keyfile"
+)
+
+// Truth is what the copies of some hosts say about their cluster.
+type Truth struct {
+	// Bundle has the shared files. Its lineage has the editions of all the hosts.
+	*bundle.Bundle
+	// Merged is set if the hosts had changes that did not know of each other.
+	Merged bool
+	// Notes say what the operator should know about the result.
+	Notes []string
+
+	certificates [][]byte   // of the hosts
+	generated    *Authority // for a cluster that was set up without TLS
+}
+
+// Combine returns the files of the host that has the latest edition. If two hosts have changes that were made without knowing of each other,
+// it keeps only the credentials that both accept, because either change may have been a revocation.
+func Combine(name string, sources []Source, now time.Time) (*Truth, error) {
+	t := &Truth{}
+	for _, s := range sources {
+		if s.Origin != sources[0].Origin {
+			return nil, fmt.Errorf("%s and %s are from different clusters, or only one of them has a bundle", sources[0].Path, s.Path)
+		}
+		t.certificates = append(t.certificates, s.Files[bundle.Certificate])
+	}
+
+	latest := latestOf(sources)
+	first := latest[0]
+	t.Bundle = &bundle.Bundle{Manifest: first.Manifest, Files: maps.Clone(first.Files)}
+	t.Revoked = nil
+	for _, s := range sources {
+		t.Revoked = append(t.Revoked, s.Revoked...)
+	}
+	if t.Origin == "" {
+		return t, t.adopt(name, now)
+	}
+
+	var others []bundle.Lineage
+	for _, s := range sources {
+		others = append(others, s.Descent())
+	}
+	t.Lineage = first.Descent().After(others...)
+	if first.Edition == "" {
+		t.FormerSettings = first.Sums[bundle.Settings]
+	}
+
+	for _, s := range latest {
+		t.Absorbed = union(t.Absorbed, s.Absorbed, s.Edits())
+	}
+	if edited := first.Edited(); len(edited) > 0 {
+		t.Lineage = t.Next()
+		t.Notes = append(t.Notes, fmt.Sprintf("%s was edited on that host, and the next bundles take the edit to all hosts", strings.Join(edited, " and ")))
+		if slices.Contains(edited, bundle.Settings) {
+			t.FormerSettings = ""
+		}
+	}
+	if len(latest) == 1 {
+		return t, nil
+	}
+
+	t.Merged = true
+	t.Lineage = t.Next()
+	t.Notes = append(t.Notes, "the hosts have changes that were made without knowing of each other; the directory has the settings of "+first.Path+
+		", and only the credentials that all of them accept; install its bundles on all hosts")
+	return t, t.intersect(latest[1:])
+}
+
+// latestOf returns one source for each edition that no other source replaces, and those with edits, the highest serial number first.
+func latestOf(sources []Source) (latest []Source) {
+	sorted := slices.Clone(sources)
+	slices.SortStableFunc(sorted, func(a, b Source) int { return cmp.Compare(b.Serial, a.Serial) })
+	if sorted[0].Origin == "" {
+		return sorted[:1]
+	}
+
+	for _, s := range sorted {
+		own := s.Descent()
+		replaced := slices.ContainsFunc(sorted, func(other Source) bool {
+			theirs := other.Descent()
+			earlier := s.Edition == "" && s.Serial < theirs.Earlier
+			return theirs.Edition != own.Edition && (theirs.Knows(own.Edition) || earlier)
+		})
+		listed := slices.ContainsFunc(latest, func(other Source) bool { return other.Descent().Edition == own.Edition && len(other.Edited()) == 0 })
+
+		// An edit of the credentials on a host may be a revocation too, of which no edition knows.
+		edited := slices.ContainsFunc(s.Edited(), func(name string) bool { return name != bundle.Settings })
+		if edited || !replaced && !listed {
+			latest = append(latest, s)
+		}
+	}
+
+	// The files name the editions of an earlier version, so two of them can replace each other.
+	if len(latest) == 0 {
+		return sorted[:1]
+	}
+	return latest
+}
+
+func (t *Truth) intersect(others []Source) error {
+	authorities := certificatesIn(t.Files[bundle.Authorities])
+	peerKeys := slices.Collect(slices.Chunk(t.Files[bundle.PeerKeys], auth.PeerKeyBytes))
+	apiKeys := credential.KeyFileOf(t.Files[bundle.APIKeys])
+	operatorKeys := [][]byte{t.Files[bundle.OperatorKey]}
+
+	for _, s := range others {
+		theirs := certificatesIn(s.Files[bundle.Authorities])
+		authorities = slices.DeleteFunc(authorities, func(c *x509.Certificate) bool { return !slices.ContainsFunc(theirs, c.Equal) })
+		peerKeys = slices.DeleteFunc(peerKeys, func(key []byte) bool { return !bytes.Contains(s.Files[bundle.PeerKeys], key) })
+		apiKeys = apiKeys.Intersect(credential.KeyFileOf(s.Files[bundle.APIKeys]))
+		operatorKeys = append(operatorKeys, s.Files[bundle.OperatorKey])
+	}
+
+	accepted := slices.IndexFunc(operatorKeys, func(key []byte) bool { return apiKeys.Has(keyfile.ClientKey(key)) })
+	if len(authorities) == 0 || len(peerKeys) == 0 || accepted < 0 {
+		return errors.New("the hosts have no authority, no peer key or no key of the operator in common; leave out those that are cut off")
+	}
+
+	t.Files[bundle.Authorities] = EncodeCertificates(authorities...)
+	t.Files[bundle.PeerKeys] = slices.Concat(peerKeys...)
+	t.Files[bundle.APIKeys] = []byte(apiKeys)
+	t.Files[bundle.OperatorKey] = operatorKeys[accepted]
+	return nil
+}
+
+// adopt completes the files of a cluster that was set up by hand. Those that its settings do not name are generated, and are not used until
+// the settings name them.
+func (t *Truth) adopt(name string, now time.Time) (err error) {
+	t.Adopted = maps.Clone(t.Sums)
+	t.FormerSettings = t.Sums[bundle.Settings]
+	t.CreateUntil = time.Unix(0, 0).UTC()
+
+	// Two operators who adopt the same cluster get the same origin, so that the hosts can compare their editions.
+	digest := sha256.Sum256([]byte("tidal origin 1 " + t.Sums[bundle.Authorities] + t.Sums[bundle.PeerKeys]))
+	t.Origin = hex.EncodeToString(digest[:16])
+
+	if t.Files[bundle.PeerKeys] == nil {
+		t.Files[bundle.PeerKeys] = NewPeerKey()
+	}
+	if t.Files[bundle.Authorities] == nil {
+		t.generated, err = NewAuthority(name, now)
+		if err != nil {
+			return err
+		}
+		t.Files[bundle.Authorities] = t.generated.Trust()
+	}
+
+	// The key of the authority must not reach the other hosts.
+	if bytes.Contains(keyfile.Text(t.Files[bundle.Authorities]), []byte("PRIVATE KEY")) {
+		t.Files[bundle.Authorities] = EncodeCertificates(certificatesIn(t.Files[bundle.Authorities])...)
+	}
+
+	t.Seal()
+	t.Lineage = bundle.Lineage{Edition: t.Descent().Edition}
+	return nil
+}

@@ -1,0 +1,288 @@
+package setup
+
+import (
+	"bytes"
+	"encoding/json"
+	"errors"
+	"fmt"
+	"io/fs"
+	"os"
+	"slices"
+	"time"
+
+	"github.com/tidaldb/tidal/ctl/setup/bundle"
+	"github.com/tidaldb/tidal/ctl/setup/credential"
+	"github.com/tidaldb/tidal/ctl/setup/memberlist"
+)
+
+// recordVersion is the newest version of RecordFile that this program reads.
+const recordVersion = 1
+
+// record is the content of RecordFile: all that the bundles were last written from. The files beside it are for the operator to edit,
+// and an edit reaches no bundle until TakeEdits. It has a file of its own because an earlier version would drop it from StateFile.
+type record struct {
+	Version int    `json:"version"`
+	Serial  uint64 `json:"serial"`
+	bundle.Lineage
+	bundle.Traits
+
+	// Files are by their names in the directory.
+	Files map[string][]byte `json:"files"`
+	// Spare has the members whose certificates in Files are not those in use. See bundle.Manifest.
+	Spare []string `json:"spare,omitempty"`
+	// Revoked is as in bundle.Manifest.
+	Revoked []string `json:"revoked,omitempty"`
+	// Imported has the ids of the grants in the last bundles of an earlier version, until members were seen to accept them.
+	Imported []string `json:"imported,omitempty"`
+	// SettingsSince is the edition that has last changed the settings; empty: none is known to.
+	SettingsSince string `json:"settings_since,omitempty"`
+	// Renewal is zero once the members were seen with the certificates in Files.
+	Renewal Renewal `json:"renewal,omitzero"`
+}
+
+// Renewal describes certificates that were issued for all members.
+type Renewal struct {
+	At time.Time `json:"at"`
+	// Expired is set if the former certificates had expired, so that the members may be unreachable until they have the new ones.
+	Expired bool `json:"expired,omitempty"`
+}
+
+// loadRecord reads RecordFile, or makes up for it if an earlier version has written the bundles.
+func (d *Dir) loadRecord() error {
+	text, err := d.Read(RecordFile)
+	if errors.Is(err, fs.ErrNotExist) {
+		return d.importRecord()
+	}
+	if err != nil {
+		return err
+	}
+
+	if json.Unmarshal(text, &d.record) != nil || d.record.Files == nil { // The error could quote a secret.
+		return fmt.Errorf("%s is damaged; %w", d.File(RecordFile), ErrNeedsRefresh)
+	}
+	if d.record.Version > recordVersion {
+		return fmt.Errorf("%s has version %d, and this tidalctl reads up to %d; upgrade tidalctl", d.File(RecordFile), d.record.Version, recordVersion)
+	}
+
+	// StateFile is stored first. If it is behind, older files were copied over the directory, and would count as edits.
+	if d.record.Serial > d.Serial {
+		return fmt.Errorf("%s is older than %s, so the directory has the files of two copies; %w", d.File(StateFile), RecordFile, ErrNeedsRefresh)
+	}
+	if !d.Recorded && d.record.Serial < d.Serial {
+		return d.importRecord()
+	}
+	if !d.Recorded {
+		d.followMembers()
+	}
+	return nil
+}
+
+// importRecord takes the files from the bundles in the directory. If they were deleted, the files beside them have to do.
+func (d *Dir) importRecord() error {
+	former := d.record
+	d.record = record{Traits: former.Traits, Revoked: former.Revoked, Files: map[string][]byte{}}
+
+	var newest *bundle.Bundle
+	for _, m := range d.Members {
+		b := d.readBundle(m.Name)
+		if b == nil {
+			d.record.Files[CertificateFile(m.Name)], _ = d.Read(CertificateFile(m.Name)) // Check reports a missing one.
+			continue
+		}
+
+		d.record.Files[CertificateFile(m.Name)] = b.Files[bundle.Certificate]
+		if b.Spare {
+			d.record.Spare = append(d.record.Spare, m.Name)
+		}
+		if newest == nil || b.Serial > newest.Serial {
+			newest = b
+		}
+	}
+
+	if newest != nil && newest.Edition == "" {
+		for _, grant := range newest.Credentials().Beyond(credential.Set{}) {
+			d.record.Imported = append(d.record.Imported, grant.ID)
+		}
+	}
+	if newest == nil {
+		// These files may have edits, so a host with the last serial number need not have the same.
+		newest = &bundle.Bundle{Manifest: bundle.Manifest{Serial: d.Serial + 1}, Files: map[string][]byte{}}
+		for _, name := range bundle.SharedFiles() {
+			content, err := d.Read(name)
+			if err != nil {
+				return fmt.Errorf("%s cannot be read; %w", d.File(name), ErrNeedsRefresh)
+			}
+			newest.Files[name] = content
+		}
+		newest.Seal()
+	}
+
+	if err := d.record.take(newest); err != nil {
+		return fmt.Errorf("%s: %w", d.File(bundle.Settings), err)
+	}
+	d.record.Lineage = d.record.After(former.Lineage)
+	if newest.Edition == "" {
+		d.followMembers()
+	}
+	return nil
+}
+
+// readBundle returns the bundle of a member that is in the directory; nil: there is no whole one of this cluster.
+func (d *Dir) readBundle(member string) *bundle.Bundle {
+	archive, err := os.ReadFile(d.BundlePath(member))
+	if err != nil {
+		return nil
+	}
+
+	b, err := bundle.Read(bytes.NewReader(archive))
+	if err != nil || b.Origin != d.Origin {
+		return nil
+	}
+	return b
+}
+
+// take gives r the shared files and the lineage of a bundle.
+func (r *record) take(b *bundle.Bundle) (err error) {
+	r.Lineage = b.Descent()
+	for _, name := range bundle.SharedFiles() {
+		r.Files[name] = b.Files[name]
+	}
+	if b.Edition == "" {
+		r.FormerSettings = b.Sums[bundle.Settings]
+		return nil
+	}
+
+	r.Traits = b.Traits
+	r.Revoked = b.Revoked
+	r.Files[bundle.Settings], err = memberlist.Paste(b.Files[bundle.Settings], []byte(b.List))
+	return err
+}
+
+func (d *Dir) saveRecord() error {
+	d.record.Version = recordVersion
+	d.record.Serial = d.Serial
+	text, err := json.MarshalIndent(d.record, "", "  ")
+	if err != nil {
+		return err
+	}
+	return d.Write(RecordFile, append(text, '\n'))
+}
+
+// Lineage returns the edition of the last bundles, and those that it replaces.
+func (d *Dir) Lineage() bundle.Lineage { return d.record.Lineage }
+
+// Written returns a file as the bundles have it, with the changes that were made since Open; nil: they have no such file.
+func (d *Dir) Written(name string) []byte { return d.record.Files[name] }
+
+// Draft returns a file as the operator has it, with the changes that were made since Open.
+func (d *Dir) Draft(name string) ([]byte, error) {
+	if content, staged := d.staged[name]; staged {
+		return content, nil
+	}
+	return d.Read(name)
+}
+
+// Put replaces a file, both for the operator and for the bundles. Publish stores it.
+func (d *Dir) Put(name string, content []byte) {
+	d.stage(name, content)
+	d.setWritten(name, content)
+}
+
+// PutOwn replaces a file that is in no bundle. Publish stores it.
+func (d *Dir) PutOwn(name string, content []byte) { d.stage(name, content) }
+
+// Edit makes the same change to a file as the bundles have it, and as the operator has it, whose own edits thus stay out of the bundles.
+// Publish stores both.
+func (d *Dir) Edit(name string, change func([]byte) ([]byte, error)) error {
+	draft, err := d.Draft(name)
+	if err != nil {
+		return err
+	}
+	edited, err := change(draft)
+	if err != nil {
+		return fmt.Errorf("%s: %w", d.File(name), err)
+	}
+	written, err := change(d.Written(name))
+	if err != nil {
+		return fmt.Errorf("%s: %w", d.File(RecordFile), err)
+	}
+
+	if !bytes.Equal(edited, draft) {
+		d.stage(name, edited)
+	}
+	d.setWritten(name, written)
+	return nil
+}
+
+func (d *Dir) stage(name string, content []byte) {
+	if d.staged == nil {
+		d.staged = map[string][]byte{}
+	}
+	d.staged[name] = content
+}
+
+// setWritten changes a file of the record, and notes whether that makes a new edition.
+func (d *Dir) setWritten(name string, content []byte) {
+	former := d.record.Files[name]
+	d.record.Files[name] = content
+
+	if name != bundle.Settings {
+		d.changed = d.changed || !bytes.Equal(former, content)
+	} else if !bytes.Equal(memberlist.Rest(former), memberlist.Rest(content)) {
+		d.changed = true
+		d.reconfigured = true
+	}
+}
+
+// Edits returns the files that the operator has changed since the bundles were written.
+func (d *Dir) Edits() (names []string) {
+	all := bundle.SharedFiles()
+	for _, m := range d.Members {
+		all = append(all, CertificateFile(m.Name))
+	}
+
+	for _, name := range all {
+		if draft, err := d.Draft(name); err == nil && !bytes.Equal(draft, d.Written(name)) {
+			names = append(names, name)
+		}
+	}
+	return names
+}
+
+// TakeEdits puts the files that the operator has changed into the next bundles.
+func (d *Dir) TakeEdits() error {
+	for _, name := range bundle.SharedFiles() {
+		content, err := d.Draft(name)
+		if err != nil {
+			return err
+		}
+		d.setWritten(name, content)
+	}
+
+	for _, m := range d.Members {
+		name := CertificateFile(m.Name)
+		content, err := d.Draft(name)
+		if errors.Is(err, fs.ErrNotExist) && d.IsSpare(m.Name) {
+			continue
+		}
+		if err != nil {
+			return err
+		}
+		if !bytes.Equal(content, d.Written(name)) {
+			d.PutCertificate(m.Name, content)
+		}
+	}
+
+	return d.followScheme()
+}
+
+// Reconfigures reports whether the next bundles change the settings for a member that has the bundle of an edition, which may be empty.
+func (d *Dir) Reconfigures(edition string) bool {
+	if d.reconfigured {
+		return true
+	}
+
+	editions := append(slices.Clip(d.record.Replaces), d.record.Edition)
+	at := slices.Index(editions, edition)
+	return at >= 0 && at < slices.Index(editions, d.record.SettingsSince)
+}

@@ -1,0 +1,376 @@
+package setup
+
+import (
+	"bytes"
+	"cmp"
+	"crypto/x509"
+	"errors"
+	"fmt"
+	"io/fs"
+	"os"
+	"path/filepath"
+	"slices"
+	"strings"
+	"time"
+
+	"github.com/tidaldb/tidal/ctl/setup/bundle"
+	"github.com/tidaldb/tidal/ctl/setup/credential"
+	"github.com/tidaldb/tidal/ctl/setup/memberlist"
+	"github.com/tidaldb/tidal/ctl/setup/survey"
+	"github.com/tidaldb/tidal/daemon/auth/keyfile"
+)
+
+// Refresh is an operator's directory that was made from the files of hosts, and is not yet written.
+type Refresh struct {
+	*Dir
+	// Former is the directory that is at the path now; nil: there is none. Its record is empty if that could not be read.
+	Former *Dir
+
+	truth     *Truth
+	authority *Authority // nil: its key is not at hand
+}
+
+// PlanRefresh returns the directory that has the files of t, with the members that those list. Of o, it takes Path, Name, Lifetime,
+// CAFile and CAKeyFile. The path may have an outdated directory of the same cluster, whose authority is kept. It writes nothing.
+func PlanRefresh(o Options, t *Truth) (*Refresh, error) {
+	path, err := filepath.Abs(o.Path)
+	if err != nil {
+		return nil, err
+	}
+	r := &Refresh{truth: t}
+	if err := errors.Join(bundle.CheckName("cluster", o.Name), r.openFormer(path)); err != nil {
+		return nil, err
+	}
+
+	former := cmp.Or(r.Former, &Dir{})
+	r.Dir = &Dir{
+		Path: path, Version: stateVersion, Name: cmp.Or(t.Cluster, o.Name), Origin: t.Origin, CreateUntil: t.CreateUntil,
+		Serial:        max(t.Serial, former.Serial),
+		LifetimeHours: cmp.Or(int64(o.Lifetime/time.Hour), t.LifetimeHours, former.LifetimeHours, int64(DefaultLifetime/time.Hour)),
+		record:        record{Lineage: t.Lineage, Traits: t.Traits, Revoked: t.Revoked, Files: map[string][]byte{}},
+	}
+	for _, name := range bundle.SharedFiles() {
+		r.record.Files[name] = t.Files[name]
+		r.stage(name, t.Files[name])
+	}
+	for _, certificate := range t.certificates {
+		r.KnowIssuers(certificate)
+	}
+
+	if err := r.takeList(); err != nil {
+		return nil, err
+	}
+	return r, r.chooseAuthority(o)
+}
+
+func (r *Refresh) openFormer(path string) error {
+	if checkEmpty(path) == nil {
+		return nil
+	}
+
+	former, err := openState(path)
+	if err != nil {
+		return fmt.Errorf("%s %w", path, ErrExists)
+	}
+	if former.Origin != r.truth.Origin {
+		return fmt.Errorf("%s belongs to another cluster; it %w", path, ErrExists)
+	}
+
+	if former.loadRecord() != nil { // This is how such a directory is mended.
+		former.record = record{}
+	}
+	r.Former = former
+	return nil
+}
+
+// takeList gives a bundle to every member that the files list.
+func (r *Refresh) takeList() error {
+	t := r.truth
+	list := []byte(t.List)
+
+	// Hosts get a changed list only with their next bundles, so a directory that knows their edition may know better.
+	if f := r.Former; f != nil && f.record.Knows(t.Edition) && f.Serial > t.Serial {
+		list = f.Written(bundle.Settings)
+		r.record.Later = f.record.Later
+	}
+	if len(list) > 0 {
+		if err := r.Edit(bundle.Settings, func(text []byte) ([]byte, error) { return memberlist.Paste(text, list) }); err != nil {
+			return err
+		}
+	}
+
+	entries, err := memberlist.Entries(r.Written(bundle.Settings))
+	if err != nil {
+		return fmt.Errorf("%s: %w", bundle.Settings, err)
+	}
+	for _, e := range entries {
+		r.Members = append(r.Members, bundle.Member{Name: e.Name, HTTPAddr: e.HTTPAddr, GRPCAddr: e.GRPCAddr})
+	}
+
+	// The hosts of an earlier version have only the list of init, which may lack their own member or have its former address.
+	if len(list) == 0 && r.Former != nil {
+		r.Members = slices.Clone(r.Former.Members)
+	} else if len(list) == 0 && t.Member.Name != "" {
+		r.Members = append(slices.DeleteFunc(r.Members, func(m bundle.Member) bool { return m.Name == t.Member.Name }), t.Member)
+	}
+	if len(r.Members) == 0 {
+		return errors.New(bundle.Settings + " lists no members")
+	}
+
+	r.followMembers()
+	return r.followScheme()
+}
+
+// chooseAuthority takes the authority that the options name, or else one of the former directory that the members still trust.
+func (r *Refresh) chooseAuthority(o Options) (err error) {
+	trusted := certificatesIn(r.Written(bundle.Authorities))
+	isTrusted := func(a *Authority) bool {
+		return slices.ContainsFunc(a.Chain, func(c *x509.Certificate) bool { return slices.ContainsFunc(trusted, c.Equal) })
+	}
+	if o.CAFile != "" {
+		r.authority, err = LoadAuthority(o.CAFile, o.CAKeyFile)
+		if err == nil && !isTrusted(r.authority) {
+			return fmt.Errorf("the members do not trust the authority in %s, which may have been retired; name the present one, or none", o.CAFile)
+		}
+		return err
+	}
+
+	r.authority = r.truth.generated
+	if r.Former == nil {
+		return nil
+	}
+
+	current, _ := r.Former.Authority() // Either may be absent.
+	next, _ := LoadAuthority(r.File(NextAuthorityCert), r.File(NextAuthorityKey))
+	own := certificatesIn(r.truth.Files[bundle.Certificate])
+	for _, a := range []*Authority{current, next} {
+		if a == nil || !isTrusted(a) {
+			continue
+		}
+
+		// The next authority of a rotation signs nothing until the clients trust it, which the host's certificate shows.
+		hasSigned := len(own) > 0 && issuerOf(own[0], a.Chain[:1]) != nil
+		if hasSigned || a == current {
+			r.authority = a
+		}
+	}
+
+	// The key of an authority of one's own may be locked away.
+	if stored := r.Former.StoredAuthority(); r.authority == nil && stored != nil && isTrusted(&Authority{Chain: certificatesIn(stored.Chain)}) {
+		r.OwnKey = stored.OwnKey
+	}
+	return nil
+}
+
+// HasAuthority reports whether the directory can issue certificates.
+func (r *Refresh) HasAuthority() bool { return r.authority != nil || r.OwnKey != "" }
+
+// IsBehindFormer reports whether the former directory has written bundles that replace the files of the hosts.
+func (r *Refresh) IsBehindFormer() bool {
+	return r.Former != nil && slices.Contains(r.Former.record.Replaces, r.record.Edition)
+}
+
+// FollowRoster makes the members of the directory those of the cluster, and returns a sentence for each difference.
+func (r *Refresh) FollowRoster(roster survey.Members, now time.Time) (notes []string, err error) {
+	r.NoteCreated(now)
+	for _, m := range slices.Clone(r.Members) {
+		if _, belongs := roster.Named(m.Name); !belongs {
+			notes = append(notes, m.Name+" is not a member of the cluster, so it gets no bundle; if it has yet to join, run tidalctl bundle add for it again")
+			err = errors.Join(err, r.Remove(m.Name))
+		}
+	}
+
+	for _, m := range roster {
+		member := bundle.Member{Name: m.Name, HTTPAddr: m.HTTPAddr, GRPCAddr: m.GRPCAddr}
+		if listed, ok := r.Member(m.Name); !ok || listed.HTTPAddr != m.HTTPAddr || listed.GRPCAddr != m.GRPCAddr {
+			err = errors.Join(err, r.Add(member, nil))
+		}
+	}
+
+	r.record.Names = union(r.record.Names, sharedNames(roster))
+	return notes, errors.Join(err, r.FollowRoles(roster))
+}
+
+// sharedNames returns the names that are in the certificates of all members, and are not the host of one of them.
+func sharedNames(roster survey.Members) []string {
+	reporting := roster.Reporting()
+	if len(reporting) < 2 {
+		return nil
+	}
+
+	return slices.DeleteFunc(slices.Clone(reporting[0].Setup.Names), func(name string) bool {
+		isHost := slices.ContainsFunc(roster, func(m survey.Member) bool { return m.Host() == name })
+		return isHost || slices.ContainsFunc(reporting, func(m survey.Member) bool { return !slices.Contains(m.Setup.Names, name) })
+	})
+}
+
+// Complete gives the members their spare certificates, and checks the result. It comes after FollowRoster.
+func (r *Refresh) Complete(now time.Time) error {
+	r.record.Spare = nil
+	for _, m := range r.Members {
+		if err := m.Check(); err != nil {
+			return fmt.Errorf("the member %s: %w", m.Name, err)
+		}
+
+		name := CertificateFile(m.Name)
+		spare := r.spareOf(m, now)
+		r.record.Files[name] = spare
+		r.stage(name, spare)
+		if spare == nil {
+			delete(r.staged, name)
+			r.obsolete = append(r.obsolete, name)
+		}
+		r.record.Spare = append(r.record.Spare, m.Name)
+	}
+
+	if r.Former != nil {
+		for _, m := range r.Former.Members {
+			if _, stays := r.Member(m.Name); !stays {
+				r.forget(m.Name)
+			}
+		}
+	}
+
+	// The edition is that of the hosts, whatever has become of the list and the spare certificates.
+	r.changed = false
+	return errors.Join(CheckDistinct(r.Members), r.Check(now))
+}
+
+// spareOf returns a certificate with which m could start on a new machine; nil: there is none.
+func (r *Refresh) spareOf(m bundle.Member, now time.Time) []byte {
+	trusted := r.Written(bundle.Authorities)
+	candidates := slices.Clone(r.truth.certificates)
+	if r.authority != nil {
+		source := certificateSource{authority: r.authority, lifetime: r.lifetime(), names: r.record.Names, trusted: trusted}
+		issued, _ := source.certificate(m, nil, now) // An authority that has expired leaves the member without.
+		candidates = append(candidates, issued)
+	}
+	if r.Former != nil {
+		candidates = append(candidates, r.Former.Written(CertificateFile(m.Name)))
+	}
+
+	// Members that share a host are told apart by the subject.
+	candidates = slices.DeleteFunc(candidates, func(text []byte) bool {
+		if !m.IsNamedIn(text) {
+			return true
+		}
+		subject := certificatesIn(text)[0].Subject.CommonName
+		_, ofMember := r.Member(subject)
+		return ofMember && subject != m.Name
+	})
+
+	// A host's certificate that has expired stays, because it shows a rotation why no member responds.
+	for _, text := range candidates {
+		ofHost := slices.ContainsFunc(r.truth.certificates, func(own []byte) bool { return bytes.Equal(own, text) })
+		if ofHost || m.Verify(text, trusted, now) == nil {
+			return text
+		}
+	}
+	return nil
+}
+
+// Write writes the directory with its bundles. What it replaces and only the former directory had, it keeps in the directory of SetAside.
+func (r *Refresh) Write() error {
+	if err := os.MkdirAll(r.File(membersDir), 0o700); err != nil {
+		return err
+	}
+	r.stage(gitignoreFile, []byte(gitignore))
+
+	if err := errors.Join(r.keepDrafts(), r.refreshHandedOut(), r.replaceAuthority()); err != nil {
+		return err
+	}
+	return r.Publish()
+}
+
+// keepDrafts keeps the operator's files if the hosts may never have had them: an edit must not be lost, and neither may a key
+// that an application was given.
+func (r *Refresh) keepDrafts() error {
+	if r.Former == nil {
+		return nil
+	}
+
+	shipped := r.Former.record.Edition != "" && r.record.Knows(r.Former.record.Edition)
+	for _, name := range bundle.SharedFiles() {
+		draft, err := r.Former.Draft(name)
+		if err != nil || bytes.Equal(draft, r.Written(name)) || shipped && bytes.Equal(draft, r.Former.Written(name)) {
+			continue
+		}
+		if err := r.keep(name, draft); err != nil {
+			return err
+		}
+	}
+	return nil
+}
+
+// refreshHandedOut gives the files that rotations have written for clients the present secrets of their keys.
+func (r *Refresh) refreshHandedOut() error {
+	entries, err := os.ReadDir(r.File(KeysDir))
+	if errors.Is(err, fs.ErrNotExist) {
+		return nil
+	}
+
+	keys := credential.KeyFileOf(r.Written(bundle.APIKeys))
+	for _, entry := range entries {
+		file := filepath.Join(KeysDir, entry.Name())
+		text, _ := r.Read(file) // The operator may keep anything here.
+		secret := keys.Secrets(strings.TrimSuffix(entry.Name(), ".key"))[""]
+		if secret != "" && !keys.Has(keyfile.ClientKey(text)) {
+			r.stage(file, []byte(secret+"\n"))
+		}
+	}
+	return err
+}
+
+func (r *Refresh) replaceAuthority() error {
+	// The key of an authority that the hosts do not trust may still be the right one, if their copy is the outdated part.
+	former, _ := r.Read(AuthorityCert)
+	stays := r.OwnKey != "" || r.authority != nil && bytes.HasPrefix(former, r.authority.Trust())
+	if !stays {
+		if err := errors.Join(r.SetAside(AuthorityCert), r.SetAside(AuthorityKey)); err != nil {
+			return err
+		}
+	}
+
+	if r.authority == nil {
+		return nil
+	}
+	return r.SetAuthority(r.authority)
+}
+
+// SetAside moves a file of the directory, if it exists, to where Aside says.
+func (d *Dir) SetAside(name string) error {
+	content, err := d.Read(name)
+	if errors.Is(err, fs.ErrNotExist) {
+		return nil
+	}
+	if err == nil {
+		err = d.keep(name, content)
+	}
+	if err != nil {
+		return err
+	}
+	return d.Delete(name)
+}
+
+// Aside returns the absolute path of the directory with the files that were replaced since Open; empty: there are none.
+func (d *Dir) Aside() string { return d.aside }
+
+func (d *Dir) keep(name string, content []byte) (err error) {
+	if d.aside == "" {
+		d.aside, err = os.MkdirTemp(d.Path, "replaced-"+time.Now().UTC().Format("20060102")+"-")
+		if err != nil {
+			return err
+		}
+	}
+	return bundle.WriteFile(filepath.Join(d.aside, name), content, 0o600, bundle.NoGroup)
+}
+
+// union returns the names of all lists, each once and in their order.
+func union(lists ...[]string) (all []string) {
+	for _, name := range slices.Concat(lists...) {
+		if !slices.Contains(all, name) {
+			all = append(all, name)
+		}
+	}
+	return all
+}

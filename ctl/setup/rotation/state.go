@@ -1,0 +1,212 @@
+package rotation
+
+import (
+	"encoding/json"
+	"errors"
+	"fmt"
+	"os"
+	"path/filepath"
+	"slices"
+	"strings"
+	"time"
+
+	"github.com/tidaldb/tidal/ctl/setup"
+)
+
+const (
+	// stateVersion is the version of a state file that every release reads.
+	stateVersion = 1
+	// abandonedVersion is the newest version that this program reads. An earlier release would take an abandonment for a rotation.
+	abandonedVersion = 2
+
+	// forgottenAfter is the time without progress after which a command is taken to ask for a new rotation.
+	forgottenAfter = 24 * time.Hour
+)
+
+// state is the content of the state file. The rotation of the certificates has none.
+type state struct {
+	Version int `json:"version"`
+	Request
+
+	// Step is the index of the current step. Written is set once the files and the bundles have its changes.
+	Step    int  `json:"step"`
+	Written bool `json:"written"`
+
+	// Old and New are the credential before and after: the trusted authorities, the peer keys, or the secret of an API key.
+	Old []byte `json:"old,omitempty"`
+	New []byte `json:"new,omitempty"`
+	// Expired is set if the authority or a certificate had expired at the beginning. Members may then be unreachable until they have
+	// their new certificates.
+	Expired bool `json:"expired,omitempty"`
+
+	// Began is when the new credential was made, and Moved when the last step was written. An earlier release has stored neither.
+	Began time.Time `json:"began,omitzero"`
+	Moved time.Time `json:"moved,omitzero"`
+	// Forgotten is set if the rotation has lain idle, so that its new credential may itself be due by now.
+	Forgotten bool `json:"forgotten,omitempty"`
+
+	// Abandoned is set if the rotation goes back. Old and New have then changed places, and the same steps remove what it had added.
+	Abandoned bool `json:"abandoned,omitempty"`
+	// Former is the authority that signed before the rotation replaced it; nil: it was not replaced, or the directory had none.
+	Former *setup.StoredAuthority `json:"former,omitempty"`
+	// FormerCertificates are those that the rotation of the authority has replaced, by the names of their members.
+	FormerCertificates map[string][]byte `json:"former_certificates,omitempty"`
+}
+
+// stateFile returns the name of the file that exists while the rotation is unfinished.
+func (q Request) stateFile() string {
+	if q.Kind == APIKey {
+		return "rotation-api-key-" + q.Key + ".json"
+	}
+	return "rotation-" + string(q.Kind) + ".json"
+}
+
+// readState reads the state file of q. The error wraps fs.ErrNotExist if there is none.
+func readState(dir *setup.Dir, q Request) (state, error) {
+	text, err := dir.Read(q.stateFile())
+	if err != nil {
+		return state{}, err
+	}
+	s, err := parseState(text, q)
+	if err != nil {
+		return s, fmt.Errorf("%s: %w", dir.File(q.stateFile()), err)
+	}
+
+	if info, err := os.Stat(dir.File(q.stateFile())); err == nil && s.Began.IsZero() {
+		s.Began = info.ModTime()
+		s.Moved = info.ModTime()
+	}
+	return s, nil
+}
+
+// parseState reads the text of the state file of q.
+func parseState(text []byte, q Request) (s state, err error) {
+	if json.Unmarshal(text, &s) != nil { // The error could quote a secret.
+		return s, errors.New("the file is damaged")
+	}
+	if s.Version > abandonedVersion {
+		return s, fmt.Errorf("it has version %d, and this tidalctl reads up to %d; upgrade tidalctl", s.Version, abandonedVersion)
+	}
+
+	sameCredential := s.Kind == q.Kind && s.Key == q.Key
+	knownStep := s.Step >= 0 && s.Step < len(q.Steps())
+	hasSecrets := len(s.Old) > 0 && len(s.New) > 0
+	if !sameCredential || !knownStep || !hasSecrets {
+		return s, errors.New("the file is damaged, or belongs to another rotation")
+	}
+	return s, nil
+}
+
+func (r *Rotation) save() error {
+	if r.state.Kind == Certificates {
+		return nil
+	}
+
+	text, err := json.MarshalIndent(r.state, "", "  ")
+	if err != nil {
+		return err
+	}
+	return r.dir.Write(r.state.stateFile(), append(text, '\n'))
+}
+
+// holding says which credentials of a rotation the bundles have.
+type holding int
+
+const (
+	holdsOthers holding = iota // the operator has changed the credential by hand, or another copy has
+	holdsOld
+	holdsBoth
+	holdsNew
+)
+
+func (r *Rotation) holding() holding {
+	p := r.state.procedure()
+	old, next := p.parts(r.state.Old), p.parts(r.state.New)
+	has := setOf(p.written(r))
+
+	switch {
+	case slices.Equal(has, setOf(old, next)):
+		return holdsBoth
+	case slices.Equal(has, setOf(old)):
+		return holdsOld
+	case slices.Equal(has, setOf(next)):
+		return holdsNew
+	}
+	return holdsOthers
+}
+
+func setOf(lists ...[]string) []string {
+	return slices.Compact(slices.Sorted(slices.Values(slices.Concat(lists...))))
+}
+
+// overtaken reports whether the bundles have a credential that is not a stage of this rotation. To go on would then bring back what the
+// operator has revoked.
+func (r *Rotation) overtaken() bool {
+	switch r.holding() {
+	case holdsBoth:
+		return false
+	case holdsOld:
+		return r.state.Step > 0 || r.state.Written
+	case holdsNew:
+		return !r.atLastStep()
+	}
+	return true
+}
+
+func (r *Rotation) atLastStep() bool { return r.state.Step == len(r.Steps())-1 }
+
+// Pending is a rotation that a directory has begun.
+type Pending struct {
+	Request
+	Began time.Time
+	// Last is set if the bundles of the last step are written, so that only the members can tell whether it is finished.
+	Last bool
+	// Trusted has the fingerprints of the authorities that remain at the end of their rotation.
+	Trusted []string
+}
+
+// Unfinished returns the rotations that have a state file in a directory. It skips a file that cannot be read.
+func Unfinished(dir *setup.Dir) (all []Pending) {
+	for _, q := range requestsIn(dir) {
+		if s, err := readState(dir, q); err == nil {
+			last := s.Written && s.Step == len(q.Steps())-1
+			all = append(all, Pending{Request: q, Began: s.Began, Last: last, Trusted: authorityFingerprints(s.New)})
+		}
+	}
+	return all
+}
+
+// requestsIn returns the rotations whose state files a directory may have.
+func requestsIn(dir *setup.Dir) []Request {
+	all := []Request{{Kind: Authority}, {Kind: PeerKey}}
+	entries, _ := os.ReadDir(dir.Path) // The directory was just opened.
+	for _, entry := range entries {
+		if key, ok := strings.CutPrefix(entry.Name(), "rotation-api-key-"); ok && filepath.Ext(key) == ".json" {
+			all = append(all, Request{Kind: APIKey, Key: strings.TrimSuffix(key, ".json")})
+		}
+	}
+	return all
+}
+
+// Reconcile fits the unfinished rotations to a directory that was just refreshed from the hosts. One that the hosts are in the middle
+// of repeats its steps, because the directory may have been ahead of them. Any other one is over, and its files are set aside.
+func Reconcile(dir *setup.Dir) (continuing []Request, err error) {
+	for _, q := range requestsIn(dir) {
+		r := &Rotation{dir: dir}
+		var unreadable error
+		r.state, unreadable = readState(dir, q)
+		if unreadable == nil && r.holding() == holdsBoth {
+			r.state.Step = min(r.state.Step, 1)
+			r.state.Written = false
+			continuing = append(continuing, q)
+			err = errors.Join(err, r.save())
+			continue
+		}
+
+		err = errors.Join(err, dir.SetAside(q.stateFile()))
+		if q.Kind == Authority {
+			err = errors.Join(err, dir.SetAside(setup.NextAuthorityCert), dir.SetAside(setup.NextAuthorityKey))
+		}
+	}
+	return continuing, err
+}

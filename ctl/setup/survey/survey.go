@@ -1,0 +1,205 @@
+// Package survey asks the members of a cluster which credentials they have, and compares bundles with their answers. The cluster is
+// the truth: any copy of the operator's directory may be older.
+//
+// Callers: package rotation, and the commands that write or install bundles.
+package survey
+
+import (
+	"context"
+	"errors"
+	"fmt"
+	"slices"
+	"strings"
+
+	"github.com/tidaldb/tidal/ctl/client"
+	"github.com/tidaldb/tidal/ctl/setup/bundle"
+	"github.com/tidaldb/tidal/ctl/setup/credential"
+	"github.com/tidaldb/tidal/daemon/api"
+)
+
+// Cluster is what a survey reads. A *client.Client implements it.
+type Cluster interface {
+	Status(ctx context.Context) (api.Status, client.Source, error)
+	Setups(ctx context.Context) ([]client.MemberSetup, error)
+	Places(ctx context.Context) ([]client.Place, error)
+	CheckRestartAt(ctx context.Context, places []client.Place) []client.MemberSetup
+}
+
+// Member is a member of the roster.
+type Member struct {
+	Name, Role         string
+	HTTPAddr, GRPCAddr string
+
+	// Setup is what it accepts, and Edition that of its bundle, which is empty if it has not reported one.
+	Setup   api.Setup
+	Edition string
+	Err     error // why both are unknown
+}
+
+// Host returns the host name or the IP address of the member.
+func (m Member) Host() string { return bundle.Member{HTTPAddr: m.HTTPAddr}.Host() }
+
+// Members is the roster. It lacks the processes that respond at an endpoint but are no members, because one that was removed must
+// get no new secrets.
+type Members []Member
+
+// ErrNoCluster is the error of a survey that has reached a member without data.
+var ErrNoCluster = errors.New("the member that responds belongs to no cluster yet")
+
+// InUse returns the members with the credentials that they use now.
+func InUse(ctx context.Context, c Cluster) (Members, error) {
+	status, err := readStatus(ctx, c)
+	if err != nil {
+		return nil, err
+	}
+
+	reports, err := c.Setups(ctx)
+	return membersOf(status, reports), err
+}
+
+// InFiles returns the members with the credentials in their files, which they use within seconds, and with the editions of their bundles.
+// That costs them more than InUse does.
+func InFiles(ctx context.Context, c Cluster) (Members, error) {
+	status, err := readStatus(ctx, c)
+	if err != nil {
+		return nil, err
+	}
+	places, err := c.Places(ctx)
+	if err != nil {
+		return nil, err
+	}
+	return membersOf(status, c.CheckRestartAt(ctx, places)), nil
+}
+
+func readStatus(ctx context.Context, c Cluster) (api.Status, error) {
+	status, _, err := c.Status(ctx)
+	if err == nil && status.ClusterID == "" {
+		err = ErrNoCluster
+	}
+	return status, err
+}
+
+func membersOf(status api.Status, reports []client.MemberSetup) (members Members) {
+	for _, r := range status.Regions {
+		// During a replacement, a voter and a learner have one name.
+		listed := slices.ContainsFunc(members, func(m Member) bool { return m.Name == r.Name })
+		if listed || r.Role == api.RoleRemoved {
+			continue
+		}
+
+		m := Member{Name: r.Name, Role: r.Role, HTTPAddr: r.HTTPAddr, GRPCAddr: r.GRPCAddr, Err: errors.New("it has only just joined")}
+		if i := slices.IndexFunc(reports, func(s client.MemberSetup) bool { return s.Member == r.Name }); i >= 0 {
+			m.Setup, m.Edition = nextSetup(reports[i].SetupReport)
+			m.Err = reports[i].Err
+		}
+		members = append(members, m)
+	}
+	return members
+}
+
+// nextSetup returns the setup in the files of a member if it has reported them, with the last uses of the keys that it has now.
+func nextSetup(report api.SetupReport) (_ api.Setup, edition string) {
+	check := report.Restart
+	if check == nil {
+		return report.Setup, ""
+	}
+	if check.Setup == nil {
+		return report.Setup, check.Edition
+	}
+
+	next := *check.Setup
+	next.APIKeys = slices.Clone(next.APIKeys)
+	for i, key := range next.APIKeys {
+		same := func(used api.APIKey) bool { return used.Name == key.Name && used.Fingerprint == key.Fingerprint }
+		if at := slices.IndexFunc(report.APIKeys, same); at >= 0 {
+			next.APIKeys[i].IdleMS = report.APIKeys[at].IdleMS
+		}
+	}
+	return next, check.Edition
+}
+
+// Where returns the members that have reported, and for which keep holds.
+func (members Members) Where(keep func(Member) bool) Members {
+	return slices.DeleteFunc(slices.Clone(members), func(m Member) bool { return m.Err != nil || !keep(m) })
+}
+
+// Reporting returns the members that have reported.
+func (members Members) Reporting() Members { return members.Where(func(Member) bool { return true }) }
+
+// Names returns the names of the members.
+func (members Members) Names() (names []string) {
+	for _, m := range members {
+		names = append(names, m.Name)
+	}
+	return names
+}
+
+// Hosts returns the hosts of the members.
+func (members Members) Hosts() (hosts []string) {
+	for _, m := range members {
+		hosts = append(hosts, m.Host())
+	}
+	return hosts
+}
+
+// OnePerEdition returns the first member of each edition that was reported.
+func (members Members) OnePerEdition() Members {
+	seen := map[string]bool{"": true}
+	return members.Where(func(m Member) bool {
+		first := !seen[m.Edition]
+		seen[m.Edition] = true
+		return first
+	})
+}
+
+// Named returns the member with a name.
+func (members Members) Named(name string) (Member, bool) {
+	i := slices.IndexFunc(members, func(m Member) bool { return m.Name == name })
+	if i < 0 {
+		return Member{}, false
+	}
+	return members[i], true
+}
+
+// Ahead returns the members that have a bundle which the author of l did not know.
+func (members Members) Ahead(l bundle.Lineage) Members {
+	return members.Where(func(m Member) bool { return m.Edition != "" && !l.Knows(m.Edition) })
+}
+
+// Compare returns what would change for the members that have reported, if they took set. A non-voter may be meant to accept fewer API
+// keys than the others, so those that only non-voters lack are left out.
+func (members Members) Compare(set credential.Set) (changes Changes) {
+	for _, m := range members.Reporting() {
+		for _, c := range set.Compare(m.Setup) {
+			changes = changes.With(c, m.Name)
+		}
+	}
+
+	votes := func(name string) bool {
+		m, _ := members.Named(name)
+		return m.Role != api.RoleNonVoter
+	}
+	return changes.Where(func(c credential.Change) bool {
+		return c.Action != credential.Add || c.Kind != credential.APIKey || slices.ContainsFunc(c.Members, votes)
+	})
+}
+
+// Unproven returns what set would add for members that do not report the edition of their bundle. Those credentials may be new, or
+// may have been revoked.
+func (members Members) Unproven(l bundle.Lineage, set credential.Set) Changes {
+	unknown := members.Where(func(m Member) bool { return m.Edition == "" || l.Edition == "" })
+	return unknown.Compare(set).Where(func(c credential.Change) bool { return c.Action == credential.Add })
+}
+
+// Silence says which members have not reported, and why; empty: all have.
+func (members Members) Silence() string {
+	var parts []string
+	for _, m := range members {
+		if _, unreachable := errors.AsType[*client.UnreachableError](m.Err); unreachable {
+			parts = append(parts, m.Name+" does not respond")
+		} else if m.Err != nil {
+			parts = append(parts, fmt.Sprintf("%s: %v", m.Name, m.Err))
+		}
+	}
+	return strings.Join(parts, "; ")
+}

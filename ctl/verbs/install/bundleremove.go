@@ -1,0 +1,102 @@
+package install
+
+import (
+	"context"
+	"slices"
+	"time"
+
+	"github.com/spf13/cobra"
+
+	"github.com/tidaldb/tidal/ctl"
+	"github.com/tidaldb/tidal/ctl/setup"
+	"github.com/tidaldb/tidal/ctl/setup/bundle"
+	"github.com/tidaldb/tidal/ctl/verbs/kit"
+	"github.com/tidaldb/tidal/daemon/api"
+)
+
+type removeOptions struct {
+	f *kit.Factory
+
+	Path string
+}
+
+// removal is a directory without a member, which is not yet stored.
+type removal struct {
+	dir      *setup.Dir
+	member   bundle.Member
+	compared *comparison
+}
+
+func newBundleRemoveCmd(f *kit.Factory) *cobra.Command {
+	o := &removeOptions{f: f}
+	cmd := &cobra.Command{
+		Use:   "remove NAME",
+		Short: "Delete the bundle of a member that has left the cluster",
+		Long: `Delete the bundle and the certificate of a member from the directory of init, and take it
+out of the list in tidal.yaml and out of the context. Run it after "tidalctl members remove".
+It revokes nothing: if the host is no longer yours, rotate the keys and the authority.`,
+		Example:           "  tidalctl bundle remove db4",
+		Annotations:       ctl.ImpactChange.Annotation(),
+		Args:              cobra.ExactArgs(1),
+		ValidArgsFunction: kit.Names(o.offer).First,
+		RunE:              func(cmd *cobra.Command, args []string) error { return o.run(cmd.Context(), args[0]) },
+	}
+	dirFlag(cmd, &o.Path)
+	return f.WithPreview(cmd, func(ctx context.Context, args []string) ([]api.Check, error) {
+		r, err := o.plan(ctx, args[0])
+		if err != nil {
+			return nil, err
+		}
+		return append(r.compared.checks(r.dir), kit.Effect("the bundle and the certificate of %s would be deleted", args[0])), nil
+	})
+}
+
+func (o *removeOptions) offer(ctx context.Context) []kit.Offer {
+	d, err := o.f.SetupDir(o.Path)
+	if err != nil {
+		return nil
+	}
+	return kit.Fixed(memberNames(d)...)(ctx)
+}
+
+func (o *removeOptions) plan(ctx context.Context, name string) (*removal, error) {
+	d, err := o.f.SetupDir(o.Path)
+	if err != nil {
+		return nil, err
+	}
+	if names := memberNames(d); !slices.Contains(names, name) {
+		return nil, &ctl.NotFoundError{Kind: "bundle", Name: name, Nearest: api.Nearest(name, names)}
+	}
+
+	r := &removal{dir: d, compared: askAbout(ctx, o.f, d)}
+	r.member, _ = d.Member(name)
+
+	// With a shorter list, fewer empty disks could create the cluster again.
+	if r.compared.err == nil {
+		d.NoteCreated(time.Now())
+	}
+	if err := d.Remove(name); err != nil {
+		return nil, unusable(d, err)
+	}
+	return r, r.compared.judge(ctx, d)
+}
+
+func (o *removeOptions) run(ctx context.Context, name string) error {
+	const notRemoved = "the bundle was not removed"
+	r, err := o.plan(ctx, name)
+	if err != nil {
+		return ctl.Failed(notRemoved, err)
+	}
+
+	report(o.f, r.dir, r.compared)
+	if _, belongs := r.compared.members.Named(name); belongs {
+		o.f.Note("warning: " + name + " is still a member, and no rotation can finish without its bundle; to remove it: tidalctl members remove " + name)
+	}
+	if err := r.dir.Publish(); err != nil {
+		return ctl.Failed(notRemoved, err)
+	}
+
+	updateContexts(o.f, r.dir, r.member.URL(), "")
+	o.f.Note("removed the bundle of " + name + "; these remain:")
+	return printBundles(o.f, r.dir, r.dir.Members, r.compared)
+}

@@ -1,0 +1,152 @@
+package install
+
+import (
+	"context"
+	"time"
+
+	"github.com/spf13/cobra"
+
+	"github.com/tidaldb/tidal/ctl"
+	"github.com/tidaldb/tidal/ctl/setup"
+	"github.com/tidaldb/tidal/ctl/setup/bundle"
+	"github.com/tidaldb/tidal/ctl/setup/credential"
+	"github.com/tidaldb/tidal/ctl/verbs/kit"
+	"github.com/tidaldb/tidal/daemon/api"
+	"github.com/tidaldb/tidal/daemon/auth"
+)
+
+type writeOptions struct {
+	f *kit.Factory
+
+	Path string
+	Yes  bool
+}
+
+func newBundleWriteCmd(f *kit.Factory) *cobra.Command {
+	o := &writeOptions{f: f}
+	cmd := &cobra.Command{
+		Use:   "write",
+		Short: "Write all bundles again, after you have edited the settings or the keys",
+		Long: `Check tidal.yaml and api.keys in the directory of init, and write the bundle of every member
+again. Then run "tidalctl bundle install" on each host. No other command takes your edits.
+
+It compares the directory with the members first, and says what the bundles add and remove.
+If no member responds, it says so and goes on. At a terminal, it asks before it takes
+something from a key that was used in the last five minutes, or brings a revoked one back.
+
+Exit 6: the members have a change that the directory does not know, which its bundles would
+undo. "tidalctl init NAME --from" refreshes it.`,
+		Example:     "  tidalctl bundle write\n  tidalctl bundle write --dry-run",
+		Annotations: ctl.ImpactChange.Annotation(),
+		RunE: func(cmd *cobra.Command, _ []string) error {
+			if err := o.run(cmd.Context()); err != nil {
+				return ctl.Failed("the bundles were not written", err)
+			}
+			return nil
+		},
+	}
+	dirFlag(cmd, &o.Path)
+	cmd.Flags().BoolVar(&o.Yes, "yes", false, "do not ask for a confirmation")
+	return f.WithPreview(cmd, func(ctx context.Context, _ []string) ([]api.Check, error) {
+		d, compared, err := o.plan(ctx)
+		if err != nil {
+			return nil, err
+		}
+		checks := compared.checks(d)
+		for _, line := range remarksOnEdits(d, compared) {
+			checks = append(checks, kit.Passed("files", "%s", line))
+		}
+		return append(checks, kit.Effect("the bundles in %s would be written again", d.Path)), nil
+	})
+}
+
+// plan returns the directory with the operator's edits, and writes nothing.
+func (o *writeOptions) plan(ctx context.Context) (*setup.Dir, *comparison, error) {
+	d, err := o.f.SetupDir(o.Path)
+	if err != nil {
+		return nil, nil, err
+	}
+
+	compared := askAbout(ctx, o.f, d)
+	if err := d.TakeEdits(); err != nil {
+		return nil, nil, unusable(d, err)
+	}
+
+	// An old copy may also have certificates that have expired, and to renew those is not the cure.
+	if err := compared.judge(ctx, d); err != nil {
+		return nil, nil, err
+	}
+	if err := d.Check(time.Now()); err != nil {
+		return nil, nil, unusable(d, err)
+	}
+	return d, compared, unusable(d, d.CheckKeyFiles())
+}
+
+func (o *writeOptions) run(ctx context.Context) error {
+	d, compared, err := o.plan(ctx)
+	if err != nil {
+		return err
+	}
+
+	lines := append(compared.lines(d), remarksOnEdits(d, compared)...)
+
+	// A script that revokes a stolen key must not stop at a question, so only a person is asked.
+	question := ""
+	if len(compared.changes.InUse()) > 0 {
+		question = "Clients that still use that key will fail. Write the bundles?"
+	} else if len(d.Returning(d.Shared().Credentials())) > 0 {
+		question = "Write the bundles?"
+	}
+	if question != "" && !o.Yes && o.f.CanAsk() {
+		if err := o.f.Ask(ctx, question, ctl.Lines(lines...)); err != nil {
+			return err
+		}
+		lines = nil
+	}
+	for _, line := range lines {
+		o.f.Note(line)
+	}
+
+	if err := d.Publish(); err != nil {
+		return err
+	}
+
+	defer o.f.Note("next, copy each bundle to its host, and run there: sudo tidalctl bundle install BUNDLE")
+	return printBundles(o.f, d, d.Members, compared)
+}
+
+// remarksOnEdits returns what the operator may not have meant, and what the edits do if no member could say so.
+func remarksOnEdits(d *setup.Dir, compared *comparison) (lines []string) {
+	if len(compared.members.Reporting()) == 0 {
+		granted, revoked := d.Difference()
+		for _, grant := range granted {
+			lines = append(lines, "compared with the last ones, the bundles add "+grant.What)
+		}
+		for _, grant := range revoked {
+			lines = append(lines, "compared with the last ones, the bundles remove "+grant.What)
+		}
+	}
+
+	for _, grant := range d.Returning(d.Shared().Credentials()) {
+		lines = append(lines, "warning: your edit brings back "+grant.What+", which was revoked")
+	}
+	keys := credential.KeyFileOf(d.Written(bundle.APIKeys))
+	for _, name := range keys.Names() {
+		for _, suffix := range []string{auth.NextSuffix, auth.OldSuffix} {
+			if secrets := keys.Secrets(name); secrets[""] == "" && secrets[suffix] != "" {
+				lines = append(lines, "warning: the key "+name+" still works with its other secret; to revoke the key, also delete the line "+name+suffix)
+			}
+		}
+	}
+
+	if d.ChangesScheme() {
+		lines = append(lines, "this turns TLS on or off, so restart all members together, and then correct the context with: "+kit.RefreshCommand(d, ""))
+	}
+
+	for _, m := range d.Members {
+		if _, belongs := compared.members.Named(m.Name); !belongs && compared.err == nil {
+			lines = append(lines, m.Name+" has not joined yet, or has left; in that case, a restore waits for it until: tidalctl bundle remove "+m.Name)
+		}
+	}
+	return lines
+}

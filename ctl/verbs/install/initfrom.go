@@ -1,0 +1,302 @@
+package install
+
+import (
+	"cmp"
+	"context"
+	"errors"
+	"fmt"
+	"net/url"
+	"path/filepath"
+	"slices"
+	"strings"
+	"time"
+
+	"github.com/tidaldb/tidal/ctl"
+	"github.com/tidaldb/tidal/ctl/setup"
+	"github.com/tidaldb/tidal/ctl/setup/bundle"
+	"github.com/tidaldb/tidal/ctl/setup/rotation"
+	"github.com/tidaldb/tidal/ctl/setup/survey"
+	"github.com/tidaldb/tidal/ctl/verbs/kit"
+	"github.com/tidaldb/tidal/daemon/api"
+	"github.com/tidaldb/tidal/runbooks"
+)
+
+const notRefreshed = "the directory was not written"
+
+// refresh is "init --from" for the cluster of the hosts, checked and not yet written.
+type refresh struct {
+	*setup.Refresh
+	compared *comparison
+	notes    []string
+}
+
+// readSources reads the copies of --from.
+func (o *initOptions) readSources(now time.Time) (*setup.Truth, error) {
+	var sources []setup.Source
+	for _, path := range o.From {
+		if path == "-" && o.f.IO.InTTY {
+			return nil, kit.BadArgument("--from - reads a tar archive from stdin", kit.RefreshFrom("", o.Name))
+		}
+
+		s, err := setup.ReadSource(path, o.f.IO.In)
+		if err != nil {
+			return nil, badFile(notRefreshed, "--from "+path, err, kit.RefreshFrom("", o.Name))
+		}
+		sources = append(sources, s)
+	}
+
+	truth, err := setup.Combine(o.Name, sources, now)
+	if err != nil {
+		return nil, kit.BadArgument(err.Error())
+	}
+	return truth, nil
+}
+
+// planRefresh checks all that can be checked before anything is written.
+func (o *initOptions) planRefresh(ctx context.Context) (*refresh, error) {
+	switch {
+	case o.Certs != "", len(o.Names) > 0:
+		return nil, kit.BadArgument("--from without hosts changes no certificate; give --certs and --alt-name to tidalctl rotate certificates afterwards")
+	case (o.CAFile == "") != (o.CAKeyFile == ""):
+		return nil, kit.BadArgument("with --from, --ca-file and --ca-key-file together name the authority that the members already trust")
+	}
+
+	if err := o.checkValidDays(); err != nil {
+		return nil, err
+	}
+
+	now := time.Now()
+	truth, err := o.readSources(now)
+	if err != nil {
+		return nil, err
+	}
+	o.Path = cmp.Or(o.Path, o.dirOfContext(), o.Name)
+
+	planned, err := setup.PlanRefresh(o.Options, truth)
+	if errors.Is(err, setup.ErrExists) {
+		return nil, &ctl.RefusedError{Code: "directory_exists", Detail: err.Error() + "; name another directory with --dir"}
+	}
+	if err != nil {
+		return nil, badFile(notRefreshed, "--from", err, "tidalctl init --help")
+	}
+
+	r := &refresh{Refresh: planned, notes: truth.Notes}
+	files := r.Shared().Files
+	files[bundle.Certificate] = truth.Files[bundle.Certificate]
+	members, err := askMembers(ctx, o.f, append(kit.NamesOf(r.Members, bundle.Member.URL), truth.AllSeeds()...), files)
+	r.compared = &comparison{members: members, err: err}
+	if err := errors.Join(context.Cause(ctx), r.checkCopy(truth)); err != nil {
+		return nil, err
+	}
+
+	if r.compared.err == nil {
+		notes, err := r.FollowRoster(members, now)
+		if err != nil {
+			return nil, badFile(notRefreshed, "--from", err, "tidalctl init --help")
+		}
+		r.notes = append(r.notes, notes...)
+	} else {
+		r.notes = append(r.notes, "no roster confirms the list of members; correct it with tidalctl bundle add and bundle remove, or repeat the command later")
+	}
+	if err := r.Complete(now); err != nil {
+		return nil, badFile(notRefreshed, "--from", err, "tidalctl init --help")
+	}
+	r.compared.changes = r.Compare(members)
+
+	_, _, err = o.contextOf(r)
+	return r, err
+}
+
+// dirOfContext returns the directory of init that the context with the name of the cluster uses; empty: there is none.
+func (o *initOptions) dirOfContext() string {
+	contexts, _ := o.f.Contexts() // contextOf reports a file that cannot be read.
+	c, err := contexts.Named(o.Name)
+	if err != nil || filepath.Base(c.CAFile) != bundle.Authorities || !exists(filepath.Join(filepath.Dir(c.CAFile), setup.StateFile)) {
+		return ""
+	}
+	return filepath.Dir(c.CAFile)
+}
+
+// checkCopy refuses the copy of a host that is itself outdated, because it would take the place of better files.
+func (r *refresh) checkCopy(truth *setup.Truth) error {
+	refuse := func(detail string, hosts ...string) error {
+		return &ctl.RefusedError{Code: kit.CodeStaleDirectory, Detail: detail, Try: kit.RefreshFromAll(hosts, r.Name)}
+	}
+	const subject = "the copy in --from"
+	c := r.compared
+
+	switch {
+	case survey.RefusesKey(c.err), survey.HasOtherAuthority(c.err):
+		return refuse(subject + " is outdated, or not of the members that run: " + whyUncompared(c.err))
+	case len(c.members.Reporting()) == 0 && r.IsBehindFormer():
+		return refuse(fmt.Sprintf("%s is older than %s, and no member responds to confirm it; to use it nevertheless, name another directory with --dir", subject, r.Path))
+	}
+
+	// Members that are ahead may also have gone another way than those that the copy knows, and then both count.
+	if ahead := c.members.Ahead(r.Lineage()); len(ahead) > 0 {
+		stale := &survey.StaleError{Subject: subject, Ahead: ahead, Changes: r.Compare(ahead)}
+		hosts := c.members.OnePerEdition().Hosts()
+		if own := truth.Member.Host(); len(truth.Absorbed) > 0 && !slices.Contains(hosts, own) { // Its edit must not get lost.
+			hosts = append(hosts, own)
+		}
+		return refuse(stale.Error(), hosts...)
+	}
+
+	// Without editions, only the credentials show whether the copy is that of a member as it is now.
+	reporting := c.members.Reporting()
+	agree := reporting.Where(func(m survey.Member) bool {
+		return m.Edition != "" || len(r.Shared().Credentials().Compare(m.Setup)) == 0
+	})
+	if len(reporting) == len(c.members) && len(reporting) > 0 && len(agree) == 0 && !truth.Merged {
+		return refuse(subject + " has other credentials than every member, and would " + r.Compare(reporting).String())
+	}
+	return nil
+}
+
+// contextOf returns the context for the directory, and whether it takes the place of one that has this name.
+func (o *initOptions) contextOf(r *refresh) (_ ctl.ContextInfo, replaces bool, _ error) {
+	contexts, err := o.f.Contexts()
+	if err != nil {
+		return ctl.ContextInfo{}, false, err
+	}
+
+	c := ctl.ContextInfo{Name: o.Name, Endpoints: kit.NamesOf(r.Members, bundle.Member.URL), Backup: o.Backup, Protected: o.Protected}
+	former, err := contexts.Named(o.Name)
+	if err != nil {
+		_, err := contexts.Prepare(c)
+		return c, false, err
+	}
+
+	isMember := func(endpoint string) bool {
+		u, err := url.Parse(endpoint)
+		return err == nil && slices.ContainsFunc(r.Members, func(m bundle.Member) bool { return m.HTTPAddr == u.Host })
+	}
+	isOurs := former.CAFile == r.File(bundle.Authorities)
+	isLost := former.CAFile != "" && !exists(former.CAFile)
+	if !isOurs && !isLost && !slices.ContainsFunc(former.Endpoints, isMember) {
+		_, err := contexts.Prepare(c) // It refuses the name.
+		return c, false, err
+	}
+
+	// Further endpoints, such as that of a balancer, stay unless they are known to be of members that have left.
+	for _, endpoint := range former.Endpoints {
+		hasLeft := r.Former == nil || slices.Contains(kit.NamesOf(r.Former.Members, bundle.Member.URL), endpoint)
+		if !isMember(endpoint) && !hasLeft {
+			c.Endpoints = append(c.Endpoints, endpoint)
+		}
+	}
+	if isOurs && exists(former.TokenFile) {
+		c.TokenFile = former.TokenFile
+	}
+	if exists(former.CertFile) && exists(former.KeyFile) {
+		c.CertFile, c.KeyFile = former.CertFile, former.KeyFile
+	}
+	c.Backup = cmp.Or(c.Backup, former.Backup)
+	c.Protected = c.Protected || former.Protected
+	return c, true, nil
+}
+
+func (o *initOptions) previewRefresh(ctx context.Context) ([]api.Check, error) {
+	r, err := o.planRefresh(ctx)
+	if err != nil {
+		return nil, err
+	}
+
+	checks := r.compared.checks(r.Dir)
+	for _, note := range r.notes {
+		checks = append(checks, kit.Passed("files", "%s", note))
+	}
+	return append(checks, kit.Effect("%s would get the files of the hosts and a bundle for each member, and the context %s would use it", r.Path, o.Name)), nil
+}
+
+func (o *initOptions) runRefresh(ctx context.Context) error {
+	r, err := o.planRefresh(ctx)
+	if err != nil {
+		return ctl.Failed(notRefreshed, err)
+	}
+	info, replaces, err := o.contextOf(r)
+	if err != nil {
+		return ctl.Failed(notRefreshed, err)
+	}
+
+	if r.Former != nil {
+		lock, err := rotation.Lock(r.Former)
+		if err != nil {
+			return ctl.Failed(notRefreshed, kit.RotationRefusal(err))
+		}
+		defer func() { _ = lock.Close() }() // The file has no content.
+	}
+
+	const again = "the command can be repeated"
+	if err := r.Write(); err != nil && r.Former == nil {
+		return ctl.Failed(notRefreshed, errors.Join(err, r.Discard()))
+	} else if err != nil {
+		return kit.Halfway(notRefreshed+" completely", err, again)
+	}
+	continuing, err := rotation.Reconcile(r.Dir)
+	if err != nil {
+		return kit.Halfway(notRefreshed+" completely", err, again)
+	}
+	if err := o.storeContext(r.Dir, info, replaces); err != nil {
+		return kit.Halfway("the context was not stored", err, "the directory is written; "+again)
+	}
+
+	o.reportRefresh(r, continuing)
+	return printBundles(o.f, r.Dir, r.Members, r.compared)
+}
+
+func (o *initOptions) reportRefresh(r *refresh, continuing []rotation.Request) {
+	for _, line := range append(r.notes, r.compared.lines(r.Dir)...) {
+		o.f.Note(line)
+	}
+	o.f.Note(r.Path + " has the files of the hosts, and the context " + o.Name + " uses it")
+	if aside := r.Aside(); aside != "" {
+		o.f.Note("its former files are in " + aside + "; repeat an edit that you still want, and copy no file back, because it may have revoked keys")
+	}
+
+	// The default context may be that of another cluster.
+	rotate := func(q rotation.Request) string {
+		return strings.Replace(runbooks.RotateCommand(q), "tidalctl ", "tidalctl -c "+o.Name+" ", 1)
+	}
+	for _, q := range continuing {
+		o.f.Note("a rotation is unfinished; continue it with " + rotate(q))
+	}
+
+	authority := rotation.Request{Kind: rotation.Authority}
+	if !r.HasAuthority() && !r.Plain() && !slices.Contains(continuing, authority) {
+		o.f.Note("the directory lacks the key of the authority, so it can neither issue certificates nor add members")
+		o.f.Note("if you have that key, repeat the command with --ca-file and --ca-key-file; if it is lost, the next step is: " + rotate(authority))
+	}
+}
+
+// inherit makes the new cluster take the API keys and the settings of the one in --from.
+func (o *initOptions) inherit(ctx context.Context) (err error) {
+	o.Former, err = o.readSources(time.Now())
+	if err != nil {
+		return err
+	}
+	if len(o.Names) == 0 && o.Certs == "" {
+		o.Names = o.Former.Names
+	}
+	if o.Lifetime == 0 {
+		o.Lifetime = time.Duration(o.Former.LifetimeHours) * time.Hour
+	}
+
+	// The former cluster is usually gone. If it still runs, it knows which keys it has revoked.
+	endpoints := o.Former.AllSeeds()
+	if o.Former.Member.Name != "" {
+		endpoints = append(endpoints, o.Former.Member.URL())
+	}
+	members, err := askMembers(ctx, o.f, endpoints, o.Former.Files)
+	if survey.RefusesKey(err) || survey.HasOtherAuthority(err) {
+		return &ctl.RefusedError{Code: kit.CodeStaleDirectory, Detail: "the copy in --from is outdated, or not of the members that run: " + whyUncompared(err)}
+	}
+	if err != nil {
+		o.f.Note("could not compare the copy with the former members: " + whyUncompared(err) + "; check that " + bundle.APIKeys + " has no key that you have revoked")
+	}
+	if ahead := members.Ahead(o.Former.Lineage); len(ahead) > 0 {
+		stale := &survey.StaleError{Subject: "the copy in --from", Ahead: ahead, Changes: ahead.Compare(o.Former.Credentials())}
+		return &ctl.RefusedError{Code: kit.CodeStaleDirectory, Detail: stale.Error() + "; copy the files of " + ahead[0].Host()}
+	}
+	return context.Cause(ctx)
+}
