@@ -51,7 +51,7 @@ func (o *operator) rotate() {
 		before := strings.Split(o.Run(credentials), "\n")[i]
 		for _, command := range commands {
 			o.run(variable + "; " + command + " --yes")
-			o.load.useCredentials(o.applicationKey(), o.Path("prod/ca.pem"))
+			o.load.useCredentials(o.applicationKey(), o.Path("prod/clients.pem"))
 		}
 		if strings.Contains(o.Run(credentials), before) {
 			o.t.Errorf("%q has not changed %s", commands, before)

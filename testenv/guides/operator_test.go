@@ -115,7 +115,7 @@ status: {member: 20s}`
 	for _, member := range []string{"db1", "db2", "db3"} {
 		o.until("tidalctl logs "+member, "changed file is in use")
 	}
-	o.load = startLoad(o.t, o.applicationKey(), o.Path("prod/ca.pem"), "db1", "db2", "db3")
+	o.load = startLoad(o.t, o.applicationKey(), o.Path("prod/clients.pem"), "db1", "db2", "db3")
 }
 
 func (o *operator) applicationKey() string {

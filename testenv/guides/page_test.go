@@ -37,7 +37,7 @@ func commandsOf(text, heading string) (commands []string) {
 	for i := 1; i < len(parts); i += 2 {
 		lines := strings.Split(strings.TrimSpace(parts[i]), "\n")
 		if !prompt.MatchString(lines[0]) {
-			commands = append(commands, lines...)
+			commands = append(commands, joinHereDocuments(lines)...)
 			continue
 		}
 
@@ -46,6 +46,20 @@ func commandsOf(text, heading string) (commands []string) {
 				commands = append(commands, onTerminal(typed[1], typed[2]))
 			}
 		}
+	}
+	return commands
+}
+
+// joinHereDocuments returns the commands of a script. The lines up to END belong to the one that has <<'END'.
+func joinHereDocuments(lines []string) (commands []string) {
+	inside := false
+	for _, line := range lines {
+		if inside {
+			commands[len(commands)-1] += "\n" + line
+		} else {
+			commands = append(commands, line)
+		}
+		inside = strings.HasSuffix(line, "<<'END'") || inside && line != "END"
 	}
 	return commands
 }
@@ -68,10 +82,10 @@ func renamed(commands []string, example, name string) []string {
 }
 
 func TestCommandsOf_TakesScriptsAndTranscripts(t *testing.T) {
-	const page = "# Title\n```\nintro\n```\n## One\n```\na\nb\n```\ntext\n```\n$ c\noutput\ndb4$ d\n```\n## Two\n```\ne\n```\n"
+	const page = "# Title\n```\nintro\n```\n## One\n```\na\nb <<'END'\nx\nEND\n```\ntext\n```\n$ c\noutput\ndb4$ d\n```\n## Two\n```\ne\n```\n"
 	for heading, want := range map[string][]string{
 		"":      {"intro"},
-		"One":   {"a", "b", "c", onTerminal("db4", "d")},
+		"One":   {"a", "b <<'END'\nx\nEND", "c", onTerminal("db4", "d")},
 		"Three": nil,
 	} {
 		if got := commandsOf(page, heading); !slices.Equal(got, want) {

@@ -19,10 +19,11 @@ const (
 func TestReadme_FromThePackageToARestore(t *testing.T) {
 	commands := section(t, readme, "Operate it")
 	hosts.Require(t)
+	var deb string
 	if !hosts.Inside() {
-		buildPackage(t, commands[0])
+		deb = buildPackage(t, commands[0])
 	}
-	o := operate(t, hosts.EnterBare(t, "db1", "db2", "db3", "db4"))
+	o := operate(t, hosts.EnterBare(t, deb, "db1", "db2", "db3", "db4"))
 	if o == nil {
 		return
 	}
@@ -53,6 +54,7 @@ func TestReadme_FromThePackageToARestore(t *testing.T) {
 	restore := section(t, restoreRunbook, "")
 	for example, name := range map[string]string{"us-east.example": "db1", "us-west.example": "db2", "ap-south.example": "db3"} {
 		restore = renamed(restore, example, name)
+		restore = renamed(restore, strings.TrimSuffix(example, ".example")+".bundle", name+".bundle")
 	}
 	o.run(restore...)
 	o.run("tidalctl items show kept", "tidalctl items show also-kept")
@@ -69,7 +71,7 @@ func TestReadme_FromThePackageToARestore(t *testing.T) {
 }
 
 // buildPackage runs the README's command in the repository, and has the lab use its result. The lab has neither Go nor a network.
-func buildPackage(t *testing.T, command string) {
+func buildPackage(t *testing.T, command string) (path string) {
 	t.Helper()
 	build := exec.CommandContext(t.Context(), "sh", "-ec", command+"\nrealpath dist/tidal.deb")
 	build.Dir = "../.."
@@ -79,7 +81,7 @@ func buildPackage(t *testing.T, command string) {
 		t.Fatalf("%s: %v\n%s", command, err, out)
 	}
 	words := strings.Fields(string(out))
-	t.Setenv("TIDAL_DEB", words[len(words)-1])
+	return words[len(words)-1]
 }
 
 func withShortNames(commands []string) []string { return renamed(commands, ".example", "") }

@@ -15,7 +15,7 @@ func (o *operator) process(host string) string {
 }
 
 func TestStart_TakesOverFromAMemberInTheForeground(t *testing.T) {
-	o := operate(t, hosts.EnterBare(t, "db1"))
+	o := operate(t, hosts.EnterBare(t, "", "db1"))
 	if o == nil {
 		return
 	}

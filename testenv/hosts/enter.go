@@ -56,8 +56,15 @@ func Require(t *testing.T) {
 }
 
 // runInside runs the test again in new namespaces. The hosts end with them, however the test ends.
-func runInside(t *testing.T) {
+func runInside(t *testing.T, deb string) {
 	t.Helper()
+
+	// A lab mostly waits, for example for the members to read their files.
+	t.Parallel()
+
+	if deb == "" {
+		deb = debianPackage(t)
+	}
 	only := "^" + strings.ReplaceAll(regexp.QuoteMeta(t.Name()), "/", "$/^") + "$"
 	timeout := flag.Lookup("test.timeout").Value.String()
 
@@ -68,7 +75,7 @@ func runInside(t *testing.T) {
 		envLab + "=" + labDir(t),
 		envTree + "=" + systemTree(t),
 		envCgroup + "=" + newCgroup(t),
-		envPackage + "=" + debianPackage(t),
+		envPackage + "=" + deb,
 		"PATH=" + os.Getenv("PATH"),
 		"TMPDIR=" + t.TempDir(),
 		"TIDAL_TEST_BUDGET=" + cluster.Budget().String(),

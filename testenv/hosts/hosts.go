@@ -29,22 +29,22 @@ type Lab struct {
 }
 
 // Enter runs the test again in new namespaces, and returns nil when that has ended. In the second run it returns a lab with the
-// named hosts, which have Tidal's package. The test must be in a package two levels below the module.
+// named hosts, which have Tidal's package. The test must be in a package two levels below the module, and runs in parallel with others.
 func Enter(t *testing.T, names ...string) *Lab {
 	t.Helper()
-	l := EnterBare(t, names...)
+	l := EnterBare(t, "", names...)
 	if l != nil {
 		l.Install(names...)
 	}
 	return l
 }
 
-// EnterBare is Enter for hosts without Tidal.
-func EnterBare(t *testing.T, names ...string) *Lab {
+// EnterBare is Enter for hosts without Tidal. deb is the path of the package that the operator has; empty: as for Enter.
+func EnterBare(t *testing.T, deb string, names ...string) *Lab {
 	t.Helper()
 	Require(t)
 	if !Inside() {
-		runInside(t)
+		runInside(t, deb)
 		return nil
 	}
 

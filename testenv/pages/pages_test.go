@@ -89,7 +89,7 @@ func (o *operator) startCluster() {
 		ssh us-east.example sudo install -d -o tidal -g tidal /backups/orders
 
 		mkdir app
-		cp prod/ca.pem app/
+		cp prod/clients.pem app/ca.pem
 		sed -n 's/^gateway .* //p' prod/api.keys > app/gateway.key`)
 	o.restoreLeader()
 }

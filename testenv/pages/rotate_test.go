@@ -18,7 +18,7 @@ func rotateTheCertificates(o *operator) { o.rotate("member.pem", nil) }
 func rotateThePeerKey(o *operator) { o.rotate("peer.key", nil) }
 
 func rotateTheAuthority(o *operator) {
-	o.clientsAreReady = func() { o.Run("cp prod/ca.pem app/next && mv app/next app/ca.pem") }
+	o.clientsAreReady = func() { o.Run("cp prod/clients.pem app/next && mv app/next app/ca.pem") }
 	o.rotate("ca.pem", func(old client.Credentials) bool { return strings.Contains(o.refusalOf(old), "unknown authority") })
 
 	// Only new connections show that the running commands trust the new authority.

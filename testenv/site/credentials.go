@@ -61,10 +61,10 @@ func (t *trustingTransport) RoundTrip(req *http.Request) (*http.Response, error)
 
 func (t *trustingTransport) CloseIdleConnections() { t.current.Load().CloseIdleConnections() }
 
-// trustAuthorities gives the current ca.pem to the applications.
+// trustAuthorities gives the current clients.pem to the applications.
 func (s *site) trustAuthorities() {
 	roots := x509.NewCertPool()
-	roots.AppendCertsFromPEM([]byte(s.readFile(clusterName + "/ca.pem")))
+	roots.AppendCertsFromPEM([]byte(s.readFile(clusterName + "/clients.pem")))
 	former := s.transport.current.Swap(&http.Transport{
 		TLSClientConfig:     &tls.Config{RootCAs: roots, Time: s.clock.now},
 		MaxIdleConnsPerHost: s.plan.Clients,

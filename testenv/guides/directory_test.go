@@ -1,0 +1,86 @@
+package guides
+
+import (
+	"strings"
+	"testing"
+
+	"github.com/tidaldb/tidal/ctl"
+)
+
+const (
+	directoryPage    = "directory.md"
+	certificatesPage = "certificates.md"
+
+	installAll = "for m in db1 db2 db3; do ssh $m.example sudo tidalctl bundle install - < prod/$m.bundle; done"
+)
+
+// atDesk returns a script that runs commands as the colleague, who works on db4 and has contexts and a directory of their own.
+func atDesk(commands ...string) string {
+	return "ssh db4.example bash -e <<'DESK'\n{\n" + strings.Join(commands, "\n") + "\n} < /dev/null\nDESK"
+}
+
+// statusOf returns a command that prints the HTTP status which a member gives to the key in a file.
+func statusOf(member, keyFile string) string {
+	return `curl -s -o /dev/null -w '%{http_code}' --cacert prod/clients.pem -H "Authorization: Bearer $(cut -d' ' -f3 ` + keyFile + `)" https://` +
+		member + ".example:9500/cluster/status"
+}
+
+func TestGuides_TwoOperatorsATimerAndALostDirectory(t *testing.T) {
+	o := enter(t)
+	if o == nil {
+		return
+	}
+	o.follow(startPage, "Write the bundles")
+	o.run("(umask 077; tidalctl keys new contractor --roles read,operate | tee contractor.key >> prod/api.keys)")
+	o.startCluster()
+	o.expect("TIDALCTL_ENDPOINTS=https://db1.example:9500 TIDALCTL_CA_FILE=prod/clients.pem TIDALCTL_TOKEN_FILE=contractor.key tidalctl status", "3 of 3")
+
+	// The colleague gets a directory, which is outdated once the key is revoked.
+	o.run("ssh db4.example mkdir authority", "scp -q prod/authority.pem prod/authority.key db4.example:authority/")
+	o.run(atDesk(section(t, directoryPage, "A second operator")...))
+	o.run("tidalctl bundle add db4.example", "ssh db4.example sudo tidalctl start - < prod/db4.bundle")
+	o.run("cp prod/db2.bundle old.bundle", "sed -i /^contractor/d prod/api.keys")
+	o.expect("tidalctl bundle write", "remove the API key contractor on db1, db2, db3 (last used")
+	o.run(installAll)
+	o.until(statusOf("db2", "contractor.key"), "401")
+
+	o.refused(atDesk(section(t, directoryPage, "An outdated copy")...), ctl.ExitRefused, "would add the API key contractor on db1, db2, db3")
+	o.refused(atDesk("tidalctl rotate certificates --yes"), ctl.ExitRefused, "stale_directory")
+	o.refused(atDesk("ssh db2.example sudo tidalctl bundle install --overwrite - < prod/db2.bundle"), ctl.ExitRefused, "bring back the API key contractor")
+	o.refused("ssh db5.example sudo tidalctl start - < old.bundle", ctl.ExitRefused, "would add the API key contractor")
+	o.refused("ssh db4.example sudo tidalctl join --yes", ctl.ExitRefused, "it still has the API key contractor")
+	o.run("ssh db4.example sudo tidalctl bundle install - < prod/db4.bundle", "ssh db4.example sudo tidalctl join --dry-run")
+	o.run("ssh db4.example sudo systemctl disable --now tidald", "tidalctl bundle remove db4")
+
+	// The timer renews from that outdated directory, and keeps a name that was added since.
+	o.run(section(t, certificatesPage, "One name for all members")[0] + " --yes")
+	const shared = "curl -sS --cacert prod/clients.pem --connect-to tidal.example:9500:db3.example:9500 https://tidal.example:9500/healthz"
+	const certificate = "ssh db3.example sudo cksum /etc/tidal/member.pem"
+	before := o.Run(certificate)
+	o.run(atDesk(section(t, certificatesPage, "Renew by a timer")...))
+	if o.Run(certificate) == before {
+		t.Error("the timer's job has not renewed the certificate")
+	}
+	o.expect(atDesk("systemctl is-active tidal-renew.timer"), "active")
+	o.expect(shared, "alive")
+
+	o.run("rm -r prod")
+	lost := section(t, directoryPage, "A lost directory")
+	o.expect(lost[1], "the next step is: tidalctl -c prod rotate authority")
+	for _, command := range lost[2:] {
+		o.run(lost[0] + "; " + command + " --yes")
+		o.load.useCredentials(o.applicationKey(), o.Path("prod/clients.pem"))
+	}
+	o.expect(shared, "alive")
+	o.refused("ssh db5.example sudo tidalctl start - < old.bundle", ctl.ExitRefused, "another authority")
+	o.refused("tidalctl init prod2 db5.example --from old.bundle", ctl.ExitRefused, "another authority")
+
+	// The guide's bundle of a former host is current now.
+	o.follow(directoryPage, "New hosts")
+	o.run("cmp prod/api.keys prod2/api.keys", "tidalctl context use prod")
+
+	o.checkWrites()
+	for _, member := range []string{"db1", "db2", "db3"} {
+		o.expect(statusOf(member, "contractor.key"), "401")
+	}
+}
