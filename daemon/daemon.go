@@ -85,6 +85,7 @@ type Daemon struct {
 	faults   *peer.Faults       // nil: there are no drills
 	throttle *throttle.Throttle // nil: no local drill has started the member
 	network  *peer.Network
+	resolver *peer.Resolver // for all connections to other members
 	proxy    *proxy.Client
 	requests *proxy.Server // of other members
 	self     *status.Self

@@ -321,7 +321,7 @@ func (d *Daemon) connect(m *member.Member) member.Network {
 	})
 	h := m.Handler()
 	o := peer.Options{
-		Beat: d.beat, Dial: d.opts.Dial,
+		Beat: d.beat, Dial: d.opts.Dial, Resolve: d.resolver.Resolve,
 		Self: h.SelfHello, Handler: h, Keys: d.peerKeys,
 		Snapshots: h, Pins: h.Pins, Digests: h.Digests, Copies: m.Copies().Reports, Members: h, Faults: d.faults,
 		Outboxes: h, Progress: m.Monitor(), Services: d.requests.Register,
@@ -347,7 +347,13 @@ func (d *Daemon) disconnect(context.Context) error {
 
 // makeClient makes what sends requests to other members, and to the seeds of a member that joins.
 func (d *Daemon) makeClient() error {
-	d.proxy = newClient(d)
+	d.resolver = peer.NewResolver(nil)
+	d.onStop("look-ups", func(context.Context) error {
+		d.resolver.Close()
+		return nil
+	})
+
+	d.proxy = newClient(d, d.resolver.Resolve)
 	d.onStop("requests to members", func(context.Context) error {
 		d.proxy.Close()
 		return nil
@@ -355,10 +361,11 @@ func (d *Daemon) makeClient() error {
 	return nil
 }
 
-func newClient(d *Daemon) *proxy.Client {
+// newClient returns a client of the other members that looks their names up with resolve; nil: at the name server, for each connection.
+func newClient(d *Daemon, resolve peer.LookupFunc) *proxy.Client {
 	c := d.opts.Config
-	dial := peer.DialOptions{Name: func() string { return c.Name }, Keys: d.peerKeys, Faults: d.faults, Idle: time.Minute, Dial: d.opts.Dial}
-	web := proxy.WebOptions{Name: c.Name, Keys: d.peerKeys, HTTPAddr: d.httpAddr, Dial: d.opts.Dial}
+	dial := peer.DialOptions{Name: func() string { return c.Name }, Keys: d.peerKeys, Faults: d.faults, Idle: time.Minute, Resolve: resolve, Dial: d.opts.Dial}
+	web := proxy.WebOptions{Name: c.Name, Keys: d.peerKeys, HTTPAddr: d.httpAddr}
 	if d.tls != nil {
 		dial.TLS, web.TLS = d.tls.Dial, d.tls.Dial
 	}

@@ -82,7 +82,8 @@ func (d *Daemon) readFiles() (_ *Daemon, err error) {
 // connectAgain sends a request to each other member over a new connection. Those that are open outlast an expired
 // certificate, a lost name or a new firewall rule.
 func (d *Daemon) connectAgain(ctx context.Context, cluster *status.Cluster) map[string]string {
-	client := newClient(d)
+	// A process that has just started remembers no address.
+	client := newClient(d, nil)
 	defer client.Close()
 
 	others := slices.DeleteFunc(slices.Clone(d.member.Roster().Members), func(m membership.Member) bool {

@@ -196,7 +196,7 @@ func TestDaemon_MutualTLS(t *testing.T) {
 		d.reloader.Check()
 	}
 	for i, d := range s.members { // their open connections were made with the old ones
-		client, to := newClient(d), s.members[(i+1)%len(s.members)]
+		client, to := newClient(d, nil), s.members[(i+1)%len(s.members)]
 		r, err := client.Do(t.Context(), to.opts.Config.Self().GRPCAddr, &proxy.Request{Method: "GET", URI: "/healthz"})
 		if err != nil || r.Status != http.StatusOK {
 			t.Errorf("member %d with new certificates = %+v %v", i, r, err)

@@ -172,6 +172,15 @@ func (d *Dialer) Dial(ctx context.Context, addr string) (*Conn, *ConnectError) {
 	return &Conn{ClientConn: client, tcp: tcp, addr: addr, secure: secure, dialer: d}, nil
 }
 
+// DialTCP connects to addr as Dial does, for a caller that speaks another protocol than gRPC.
+func (d *Dialer) DialTCP(ctx context.Context, _, addr string) (net.Conn, error) {
+	tcp, failed := d.dial(ctx, addr)
+	if failed != nil {
+		return nil, failed.Err
+	}
+	return tcp, nil
+}
+
 // Pass waits until the faults let something be asked of p.
 func (d *Dialer) Pass(ctx context.Context, p Party) *ConnectError {
 	err := d.opts.Faults.Pass(ctx, p)

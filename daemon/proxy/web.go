@@ -29,8 +29,6 @@ type WebOptions struct {
 	TLS  func() *tls.Config // asked at every dial; nil: plain text
 	// HTTPAddr returns the HTTP address of the member whose peers reach it at addr; empty: it is not known.
 	HTTPAddr func(addr string) string
-	// Dial makes the connections, below TLS; nil: the network of the system.
-	Dial func(ctx context.Context, network, addr string) (net.Conn, error)
 }
 
 func (o WebOptions) scheme() string {
@@ -41,11 +39,8 @@ func (o WebOptions) scheme() string {
 }
 
 func newTransport(opts Options) *http.Transport {
-	d := &net.Dialer{Timeout: opts.ConnectTimeout}
-	dial := opts.Web.Dial
-	if dial == nil {
-		dial = d.DialContext
-	}
+	// The transport goes on with a connection after the request that has needed it is over, so only the dialer limits its time.
+	dial := opts.Dialer.DialTCP
 	return &http.Transport{
 		DialContext: dial,
 		DialTLSContext: func(ctx context.Context, network, addr string) (net.Conn, error) {
@@ -56,13 +51,13 @@ func newTransport(opts Options) *http.Transport {
 			config := opts.Web.TLS()
 			config.ServerName = host
 
-			ctx, cancel := context.WithTimeout(ctx, opts.ConnectTimeout)
-			defer cancel()
 			plain, err := dial(ctx, network, addr)
 			if err != nil {
 				return nil, err
 			}
 
+			ctx, cancel := context.WithTimeout(ctx, opts.ConnectTimeout)
+			defer cancel()
 			conn := tls.Client(plain, config)
 			if err := conn.HandshakeContext(ctx); err != nil {
 				_ = plain.Close()
