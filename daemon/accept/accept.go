@@ -11,7 +11,6 @@ import (
 	"io"
 	"log"
 	"net"
-	"sync"
 	"syscall"
 	"time"
 
@@ -25,6 +24,7 @@ const handshakeTimeout = 5 * time.Second
 type Metrics struct {
 	Open    prometheus.Gauge
 	Refused prometheus.Counter // because too many were open
+	Evicted prometheus.Counter // idle ones that made room for a new one; may be nil without TrackIdle
 }
 
 // Options configures Listen.
@@ -35,15 +35,9 @@ type Options struct {
 	Metrics Metrics
 }
 
-// Listen returns a listener for a server whose ConnContext is Context.
+// Listen returns a listener for a server whose ConnContext is Context, and whose ConnState is TrackIdle.
 func Listen(ln net.Listener, o Options) net.Listener {
 	return listener{Limit(ln, cmp.Or(o.Most, HalfOfFiles()), o.Metrics), o.TLS, o.Log}
-}
-
-// Limit returns ln with at most most connections at a time. One too many is closed at once: a client learns of it then,
-// and the process keeps the descriptors that its log and its state need.
-func Limit(ln net.Listener, most int, m Metrics) net.Listener {
-	return &limited{Listener: ln, slots: make(chan struct{}, most), Metrics: m}
 }
 
 // listener accepts connections whose requests are followed.
@@ -125,42 +119,4 @@ func HalfOfFiles() int {
 		return fallback
 	}
 	return int(min(l.Cur/2, 1<<20))
-}
-
-// limited is a listener with a bound.
-type limited struct {
-	net.Listener
-	slots chan struct{} // one for each connection that is open
-	Metrics
-}
-
-func (l *limited) Accept() (net.Conn, error) {
-	for {
-		c, err := l.Listener.Accept()
-		if err != nil {
-			return nil, err
-		}
-		select {
-		case l.slots <- struct{}{}:
-			l.Open.Inc()
-			return &limitedConn{Conn: c, free: sync.OnceFunc(func() {
-				<-l.slots
-				l.Open.Dec()
-			})}, nil
-		default:
-			l.Refused.Inc()
-			c.Close()
-		}
-	}
-}
-
-// limitedConn gives its slot back when it is closed.
-type limitedConn struct {
-	net.Conn
-	free func()
-}
-
-func (c *limitedConn) Close() error {
-	defer c.free()
-	return c.Conn.Close()
 }

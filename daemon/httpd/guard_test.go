@@ -22,6 +22,7 @@ import (
 
 	"github.com/tidaldb/tidal/daemon/api"
 	"github.com/tidaldb/tidal/daemon/auth"
+	"github.com/tidaldb/tidal/daemon/beat"
 	"github.com/tidaldb/tidal/daemon/ops/opstest"
 	"github.com/tidaldb/tidal/daemon/proxy"
 )
@@ -346,28 +347,10 @@ func TestServer_IdleConnections(t *testing.T) {
 		}
 		defer open[i].Close()
 	}
-	transport := &http.Transport{}
-	defer transport.CloseIdleConnections()
-	get := func() error { // on one connection, the last that there is room for
-		req, err := http.NewRequestWithContext(t.Context(), http.MethodGet, "http://"+ln.Addr().String()+"/healthz", nil)
-		if err != nil {
-			return err
-		}
-		resp, err := transport.RoundTrip(req)
-		if err != nil {
-			return err
-		}
-		_, err = io.Copy(io.Discard, resp.Body)
-		return errors.Join(err, resp.Body.Close())
-	}
-	start := time.Now()
-	for range 20 {
-		if err := get(); err != nil {
-			t.Fatal(err)
-		}
-	}
-	if took := time.Since(start); took > 5*time.Second {
-		t.Errorf("20 requests beside %d idle connections took %s", idle, took)
+	// The last connection has sent no request yet, so it cannot make room.
+	last, err := net.Dial("tcp", ln.Addr().String())
+	if err != nil {
+		t.Fatal(err)
 	}
 	extra, err := net.Dial("tcp", ln.Addr().String())
 	if err != nil {
@@ -380,8 +363,41 @@ func TestServer_IdleConnections(t *testing.T) {
 	if got := counterValue(t, reg, "tidal_httpd_connections_refused_total"); got != 1 {
 		t.Errorf("%v connections were refused, want 1", got)
 	}
-	transport.CloseIdleConnections()
-	for get() != nil { // until the server noticed
+	last.Close()
+
+	transport, newcomer := &http.Transport{}, &http.Transport{}
+	defer transport.CloseIdleConnections()
+	defer newcomer.CloseIdleConnections()
+	get := func(transport *http.Transport) error { // on one connection, the last that there is room for
+		req, err := http.NewRequestWithContext(t.Context(), http.MethodGet, "http://"+ln.Addr().String()+"/healthz", nil)
+		if err != nil {
+			return err
+		}
+		resp, err := transport.RoundTrip(req)
+		if err != nil {
+			return err
+		}
+		_, err = io.Copy(io.Discard, resp.Body)
+		return errors.Join(err, resp.Body.Close())
+	}
+	for get(transport) != nil { // until the server noticed
+	}
+	start := time.Now()
+	for range 20 {
+		if err := get(transport); err != nil {
+			t.Fatal(err)
+		}
+	}
+	if took := time.Since(start); took > 5*time.Second {
+		t.Errorf("20 requests beside %d idle connections took %s", idle, took)
+	}
+
+	// A connection that waits for a further request makes room for another client.
+	for get(newcomer) != nil {
+		beat.Sleep(t.Context(), 50*time.Millisecond)
+	}
+	if got := counterValue(t, reg, "tidal_httpd_connections_evicted_total"); got != 1 {
+		t.Errorf("%v idle connections were closed, want 1", got)
 	}
 }
 

@@ -57,6 +57,10 @@ func newMetrics(reg prometheus.Registerer) *metrics {
 		Name: "tidal_httpd_connections_refused_total",
 		Help: "Connections closed at once because too many were open.",
 	})
+	m.connections.Evicted = prometheus.NewCounter(prometheus.CounterOpts{
+		Name: "tidal_httpd_connections_evicted_total",
+		Help: "Idle connections closed to make room for a new one.",
+	})
 	m.feedStreams = prometheus.NewGauge(prometheus.GaugeOpts{
 		Name: "tidal_feed_streams",
 		Help: "Clients that follow change feeds on this member.",
@@ -67,7 +71,7 @@ func newMetrics(reg prometheus.Registerer) *metrics {
 	})
 	if reg != nil {
 		reg.MustRegister(m.feedStreams, m.feedChanges)
-		reg.MustRegister(m.connections.Open, m.connections.Refused)
+		reg.MustRegister(m.connections.Open, m.connections.Refused, m.connections.Evicted)
 		reg.MustRegister(m.seconds, m.requests, m.lines, m.refusedLines, m.panics)
 	}
 	return m

@@ -189,6 +189,7 @@ func New(opts Options) *Server {
 		Handler:           s,
 		BaseContext:       func(net.Listener) context.Context { return s.base },
 		ConnContext:       accept.Context,
+		ConnState:         accept.TrackIdle,
 		ReadHeaderTimeout: readHeaderTimeout,
 		ReadTimeout:       readTimeout,
 		WriteTimeout:      writeTimeout,
