@@ -44,11 +44,12 @@ type machines struct {
 }
 
 // startMachines calls prepare, which may change the files, before the members start.
+// The authority is a year old, and expires after authorityLasts.
 func startMachines(t *testing.T, authorityLasts time.Duration, prepare func(*machines)) *machines {
 	t.Helper()
 	testenv.Slow(t)
 	m := &machines{t: t, dir: t.TempDir()}
-	ca := authtest.NewLastingCA(t, m.dir, "ca", authorityLasts)
+	ca := authtest.NewAgedCA(t, m.dir, "ca", year, authorityLasts)
 	names := []string{"a", "b", "c"}
 
 	// The limits are so long that a busy machine causes no finding.

@@ -35,10 +35,17 @@ func NewCA(t testing.TB, dir, name string) *CA {
 // NewLastingCA is NewCA for an authority that expires after valid instead of an hour.
 func NewLastingCA(t testing.TB, dir, name string, valid time.Duration) *CA {
 	t.Helper()
+	return NewAgedCA(t, dir, name, time.Hour, valid)
+}
+
+// NewAgedCA is NewLastingCA for an authority that has already been valid for age.
+// Whether an expiry is near depends on the whole lifetime.
+func NewAgedCA(t testing.TB, dir, name string, age, valid time.Duration) *CA {
+	t.Helper()
 	key := newKey(t)
 	template := &x509.Certificate{
 		SerialNumber: serial(t), Subject: pkix.Name{CommonName: name}, IsCA: true, BasicConstraintsValid: true,
-		KeyUsage: x509.KeyUsageCertSign, NotBefore: time.Now().Add(-time.Hour), NotAfter: time.Now().Add(valid),
+		KeyUsage: x509.KeyUsageCertSign, NotBefore: time.Now().Add(-age), NotAfter: time.Now().Add(valid),
 	}
 	ca := &CA{File: filepath.Join(dir, name+".pem"), t: t, key: key}
 	ca.cert = sign(t, template, template, key, key)
