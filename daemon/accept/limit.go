@@ -45,7 +45,7 @@ func (l *limited) Accept() (net.Conn, error) {
 			return &limitedConn{Conn: c, listener: l}, nil
 		default:
 			l.Refused.Inc()
-			c.Close()
+			_ = c.Close() // Nothing has been read or written.
 		}
 	}
 }
