@@ -72,6 +72,9 @@ func (o *operator) startFollower() {
 		printf '%s\n' BACKUP_STORE=/backups/orders TIDALCTL_ENDPOINTS=https://us-east.example:9500 TIDALCTL_CA_FILE=/etc/tidal/ca.pem |
 			ssh us-east.example sudo tee /etc/tidal/backup.env
 		ssh us-east.example sudo systemctl enable --now tidal-backup-follow`)
+
+	// The store never covers an index before that of its first full backup, so the marker has to follow it.
+	o.until("ssh us-east.example sudo tidalctl backup restore /backups/orders")
 	o.expectFollowing()
 }
 
