@@ -86,6 +86,7 @@ const (
 	CodeChangeInProgress   Code = "conf_change_in_progress"
 	CodeUnsafeRemoval      Code = "unsafe_removal"
 	CodeUnsafeDemotion     Code = "unsafe_demotion"
+	CodeBadLinks           Code = "bad_links"
 	CodePromotionPending   Code = "promotion_pending"
 	CodeJoinPending        Code = "join_pending"
 	CodeRestart            Code = "restart"
@@ -171,6 +172,7 @@ func Codes() []CodeSpec {
 		{CodeChangeInProgress, http.StatusConflict, 6, "Another change of the membership is in progress", true, EffectNone},
 		{CodeUnsafeRemoval, http.StatusConflict, 6, "The removal would be unsafe", true, EffectNone},
 		{CodeUnsafeDemotion, http.StatusConflict, 6, "The demotion would be unsafe", true, EffectNone},
+		{CodeBadLinks, http.StatusConflict, 6, "Bad links between members make the change harmful", true, EffectNone},
 		{CodePromotionPending, http.StatusConflict, 6, "The member cannot become a voter yet", true, EffectNone},
 		{CodeJoinPending, http.StatusServiceUnavailable, 8, "The join was not applied in time; the same request continues it", true, EffectUnknown},
 		{CodeRestart, http.StatusConflict, 5, "The position is no longer valid: load all events again", false, EffectNone},

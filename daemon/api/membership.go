@@ -125,6 +125,8 @@ type MemberChanged struct {
 	Checks  []Check `json:"checks"`
 	// Removed has each member that a removal takes out, or would in a dry run. It is absent if the leader runs an earlier version.
 	Removed []RemovedMember `json:"removed,omitempty"`
+	// Forecast is absent if nothing has to change, or if the leader runs an earlier version.
+	Forecast *Forecast `json:"forecast,omitempty"`
 }
 
 // Pending says why a learner is no voter yet, and when it may be.

@@ -55,6 +55,8 @@ type PromoteRequest struct {
 	// OperationID makes the verb safe to repeat: 1 to 64 letters, digits, dashes, dots and
 	// underscores, made by the caller. Default: one is made.
 	OperationID string `json:"operation_id,omitempty"`
+	// Override names checks that may fail. Only "links" can, and only if writes go on.
+	Override []string `json:"override,omitempty"`
 }
 
 // Promoted is the answer of POST /cluster/promote.
@@ -70,6 +72,8 @@ type Promoted struct {
 	// Acked are the members that confirmed the new leader within 2 s, Failed the others.
 	Acked  []string `json:"acked"`
 	Failed []string `json:"failed"`
+	// Forecast is absent if nothing has to move or can, if there is no leader, or if the leader runs an earlier version.
+	Forecast *Forecast `json:"forecast,omitempty"`
 }
 
 // Transfer says what a change of leader cost.

@@ -47,14 +47,23 @@ type Measurements struct {
 	Tick Timing `json:"tick"`
 	// RoundTripMS is the time in which pings reach a majority of the voters and return; 0: not known.
 	RoundTripMS float64 `json:"round_trip_ms"`
-	// Unheard are the ids of the voters whose reports do not arrive.
+	// Unheard are the ids of the voters whose messages do not arrive.
 	Unheard []string `json:"unheard,omitempty"`
+	// Links has the link with each other voter, by id. Members of earlier versions leave it out.
+	Links map[string]LinkMeasurements `json:"links,omitzero"`
+	// Drilled is set while the member applies the fault of a drill, and for a few seconds afterwards.
+	Drilled bool `json:"drilled,omitempty"`
+	// Stalls counts how often the member's disk or state has stalled lately, if that is too often to rely on it.
+	Stalls int `json:"stalls,omitempty"`
+	// Full is set while all connections for clients are in use, so that new clients are refused.
+	Full bool `json:"full,omitempty"`
 	// NextID is above the id of every member in the roster that this one has applied. It has no connection to a later member.
 	// 0: not reported.
 	NextID uint64 `json:"next_id,omitempty"`
 	// BytesPerSecond is the most payload that the member has applied in one of the last twelve seconds.
 	BytesPerSecond float64 `json:"bytes_per_second,omitempty"`
 	// Acks are, on the leader, the times until the other voters, and the non-voters in Behind, have stored an entry, by id.
+	// A member whose disk is full, or that has not responded for five seconds, is left out.
 	Acks map[string]Timing `json:"acks,omitempty"`
 	// Behind are, on the leader, the ids of the members that lack an entry which was committed five seconds ago. Unlike Acks, it
 	// covers the time in which a member did not respond.
@@ -88,6 +97,11 @@ type MemberProgress struct {
 
 	// Restarts is the number of recent restarts, if they are so many that the member cannot be relied on; otherwise absent.
 	Restarts int `json:"restarts,omitempty"`
+	// Relapses is the number of recent failures of any kind, if they are so many that the member is not trusted in between: crashes,
+	// stalls, and failures of the links for which it is blamed.
+	Relapses int `json:"relapses,omitempty"`
+	// Full is that of Measurements.
+	Full bool `json:"full,omitempty"`
 	// InTime is set if writes would continue in time if they depended on this member. Only then it counts in Quorum.Spare.
 	InTime bool `json:"in_time"`
 	// Serves is set unless clients should send their writes to another member.

@@ -71,6 +71,8 @@ type ReseedRequest struct {
 	DryRun         bool   `json:"dry_run,omitempty"`      // evaluate the checks and change nothing
 	NoWait         bool   `json:"no_wait,omitempty"`      // answer 202 with the operation once it has begun
 	OperationID    string `json:"operation_id,omitempty"` // as of promote
+	// Override names checks that may fail. Only "links" can, and only if writes go on.
+	Override []string `json:"override,omitempty"`
 }
 
 // Reseeded is the answer of POST /cluster/reseed.
@@ -84,6 +86,8 @@ type Reseeded struct {
 	Index  uint64  `json:"index"` // applied when the replica was open again; 0 in a dry run
 	Bytes  int64   `json:"bytes"` // of the artifact
 	TookMS int64   `json:"took_ms"`
+	// Forecast is absent for a shard, if the member reaches no majority, or if it runs an earlier version.
+	Forecast *Forecast `json:"forecast,omitempty"`
 }
 
 // Progress is how far an operation is.

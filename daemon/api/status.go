@@ -50,6 +50,11 @@ type Status struct {
 	// Tombstones are the members that were removed and do not know it yet, as far as is known here.
 	Tombstones []Tombstone `json:"tombstones"`
 	Regions    []Region    `json:"regions"`
+	// BadLinks are the links between running members that do not work as they should. Blamed is the member that all of them share
+	// or, if that shows nothing, all their ends; links of non-voters count only while those between the voters work. Observers of
+	// earlier versions leave both out.
+	BadLinks []BadLink `json:"bad_links,omitempty"`
+	Blamed   []string  `json:"blamed,omitempty"`
 	// Shards are the parts of the sharded collections; absent: there are none.
 	Shards []Shard `json:"shards,omitempty"`
 	// Vitals are those of the cluster in the last whole second; absent: no member reports any.
@@ -135,6 +140,9 @@ const (
 	ReasonDiskHangs    = "disk_hangs"
 	ReasonStuck        = "member_stuck"
 	ReasonSlow         = "member_slow"
+	ReasonLinkSlow     = "link_slow"
+	ReasonUnsteady     = "member_unsteady"
+	ReasonNoClients    = "connections_full"
 	ReasonOutbox       = "outbox_failed"
 	ReasonDisagree     = "leaders_disagree"
 	ReasonFault        = "fault_injected"
@@ -168,6 +176,10 @@ type Region struct {
 	// Up is set for a voter that counts in Quorum.Up. Members of earlier versions leave it out.
 	Up    *bool     `json:"up,omitempty"`
 	Error *RowError `json:"error,omitempty"`
+	// Heard is set for a member that does not respond because of its link with the observer, while other members hear it.
+	Heard bool `json:"heard,omitempty"`
+	// Takes says what the member can do, whichever member leads. Observers of earlier versions leave it out.
+	Takes *Takes `json:"takes,omitempty"`
 	// LastSeen is the last contact of any responding member with this one; null: none since they started. For a
 	// member that responds it is now.
 	LastSeen *time.Time `json:"last_seen"`
@@ -231,6 +243,12 @@ type Region struct {
 	UnchangedMS int64 `json:"unchanged_ms,omitempty"`
 	// Warming is that of LocalStatus.
 	Warming bool `json:"warming,omitempty"`
+}
+
+// Takes says what a member can do by itself.
+type Takes struct {
+	Part    bool `json:"part"`    // it has an open replica
+	Entries bool `json:"entries"` // that would store an entry now
 }
 
 // Link is the connection of a member to another one.

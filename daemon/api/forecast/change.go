@@ -1,0 +1,119 @@
+package forecast
+
+import (
+	"slices"
+
+	"github.com/tidaldb/tidal/daemon/api"
+)
+
+// Change is what a command does to a cluster. The zero value does nothing.
+type Change struct {
+	// Leader gets the leadership.
+	Leader string
+	// Resigns gives the leadership to the best successor, if it has it.
+	Resigns string
+
+	// Stopped members no longer run, and Slowed ones are no longer in time.
+	Stopped, Slowed []string
+	// Links become bad.
+	Links Links
+
+	// Removed leaves the cluster. RemovedID chooses one of two members with that name.
+	Removed, RemovedID string
+	// Demoted becomes a non-voter. Its copies of shards move to other members, unless it HoldsShards.
+	Demoted     string
+	HoldsShards bool
+	// Promoted becomes a voter.
+	Promoted string
+
+	// Reseeded fetches data over new connections, and needs the permission of the leader for that.
+	Reseeded string
+}
+
+// Removal is the change that removes a member. id may be empty.
+func Removal(name, id string) Change { return Change{Resigns: name, Removed: name, RemovedID: id} }
+
+// Demotion is the change that makes a member a non-voter.
+func Demotion(name string, holdsShards bool) Change {
+	return Change{Resigns: name, Demoted: name, HoldsShards: holdsShards}
+}
+
+// Reseed is the change that replaces the data of a member.
+func Reseed(name string) Change { return Change{Resigns: name, Reseeded: name} }
+
+// Stop is the change that stops a member in an orderly way.
+func Stop(name string) Change { return Change{Resigns: name, Stopped: []string{name}} }
+
+// apply returns the members, links and shards after the change. The leader is still the same.
+func (c Change) apply(p Picture) Picture {
+	after := Picture{Leader: p.Leader, Links: slices.Concat(p.Links, c.Links), Strangers: p.Strangers, Shards: p.Shards}
+	for _, m := range p.Members {
+		if m.Name == c.Removed && (c.RemovedID == "" || c.RemovedID == m.ID) {
+			continue
+		}
+
+		if slices.Contains(c.Stopped, m.Name) {
+			m.Runs, m.Stores, m.Serves = false, false, false
+		}
+		if slices.Contains(c.Slowed, m.Name) {
+			m.InTime, m.Doubtful = false, true
+		}
+		if m.Name == c.Demoted || m.Name == c.Promoted {
+			m.Voter, m.Learner = m.Name == c.Promoted, false
+		}
+		after.Members = append(after.Members, m)
+	}
+
+	// A learner that becomes a voter takes the place of the member of its name.
+	if c.Promoted != "" && after.member(c.Promoted).Runs {
+		after.Members = slices.DeleteFunc(after.Members, func(m Member) bool { return m.Name == c.Promoted && !m.Runs })
+	}
+
+	switch {
+	case c.Removed != "" && after.member(c.Removed).Name == "":
+		after.Shards = after.shardsWithout(c.Removed)
+	case c.Demoted != "" && !c.HoldsShards:
+		after.Shards = after.shardsWithout(c.Demoted)
+	}
+	return after
+}
+
+// shardsWithout returns the shards once the voters have taken over the copies of a member, as far as they can.
+func (p Picture) shardsWithout(member string) []Shard {
+	shards := slices.Clone(p.Shards)
+	for i, s := range shards {
+		if len(s.Holders) == 0 { // There is nothing to copy.
+			continue
+		}
+
+		holders := slices.DeleteFunc(slices.Clone(s.Holders), func(name string) bool { return name == member })
+		for _, m := range p.voters() {
+			if m.Stores && len(holders) < s.Placed && !slices.Contains(holders, m.Name) {
+				holders = append(holders, m.Name)
+			}
+		}
+		shards[i].Holders = holders
+	}
+	return shards
+}
+
+// Cut returns the links that a partition cuts or, if slow is set, delays: those between any two sides.
+func Cut(sides [][]string, slow bool) (links Links) {
+	for i, side := range sides {
+		others := slices.Concat(slices.Concat(sides[:i]...), slices.Concat(sides[i+1:]...))
+		for _, from := range side {
+			for _, to := range others {
+				links = append(links, CutLink(from, to, slow))
+			}
+		}
+	}
+	return links
+}
+
+// CutLink returns one direction of a link that a drill cuts or, if slow is set, delays. Any delay counts as one that is too long.
+func CutLink(from, to string, slow bool) api.BadLink {
+	if slow {
+		return api.BadLink{From: from, To: to, Slow: true, DelayMS: LateMS, Drill: true}
+	}
+	return api.BadLink{From: from, To: to, Down: true, Drill: true}
+}

@@ -1,0 +1,209 @@
+package forecast
+
+import (
+	"slices"
+
+	"github.com/tidaldb/tidal/daemon/api"
+)
+
+// Result is the forecast of a change, with what its command needs to act on it.
+type Result struct {
+	api.Forecast
+	// Successor is the voter to which a leader that resigns has to transfer its leadership; empty: there is none, or it does not resign.
+	Successor string
+	// Side are the members that work together afterwards, even if they are no majority.
+	Side []string
+	// Risk says what writes would depend on that is slow or keeps failing, if they do not now; otherwise it is empty.
+	Risk string
+	// Largest counts the voters of the largest side afterwards. A leader stays as long as its own side is a majority.
+	Largest api.Quorum
+	// Shards is the number of all shards.
+	Shards int
+
+	harm string // what the links make of the change; empty: no harm
+}
+
+// Of returns how a cluster will work after a change, if its links stay as they are.
+func Of(p Picture, c Change) Result {
+	now := p.settle(p.Leader, false)
+	after, successor := p.after(c)
+
+	r := Result{Successor: successor, Side: after.side(), Largest: after.Side(after.Pivot()), Shards: len(p.Shards)}
+	r.Now = now.outlook()
+	r.After = after.outlook()
+	if trouble := p.liveLinks().Describe(); trouble != "" {
+		r.Now.Text += "; " + trouble
+	}
+
+	if r.After.Late && !r.Now.Late {
+		r.Risk = after.risk()
+	}
+	if len(c.Links) > 0 { // It is meant to do harm.
+		return r
+	}
+
+	// What would also happen with good links is a matter of the members, which the command has other checks for.
+	ideal := p
+	ideal.Links = nil
+	best, _ := ideal.after(c)
+
+	var causes Links
+	r.harm, causes = harmOf(c, now, after, best)
+	if r.harm != "" {
+		r.Repair = causes.repair()
+	}
+	return r
+}
+
+// LinksCheck returns the check that the links permit the change. An operator may override it unless writes would stop.
+func (r Result) LinksCheck() api.Check {
+	if r.harm == "" {
+		return api.Check{Code: api.CheckLinks, OK: true, Detail: "the links between the members permit it"}
+	}
+	return api.Check{Code: api.CheckLinks, Detail: r.harm + "; " + r.Repair + " first", Overridable: len(r.After.Writers) > 0}
+}
+
+// after returns the cluster after a change, and the successor of a leader that resigns.
+func (p Picture) after(c Change) (_ settled, successor string) {
+	later := c.apply(p)
+	if c.Leader != "" {
+		return later.settle(c.Leader, true), ""
+	}
+
+	// The leader stays if only the learner of its name is removed.
+	staysWithNamesake := c.RemovedID != "" && later.member(c.Removed).Voter
+	if c.Resigns != "" && c.Resigns == p.Leader && !staysWithNamesake {
+		if successors := p.successorsIn(later); len(successors) > 0 {
+			successor = successors[0]
+			later.Leader = successor
+		}
+	}
+
+	// A successor would hand over again only after a pause, in which its links do their harm. A leader that should have handed over
+	// already is in such a pause, or runs an earlier version.
+	s := later.settle(later.Leader, successor != "")
+	prompt := successor == "" && p.Relief() == "" && !p.Earlier
+	if relief := s.Relief(); relief != "" && len(s.candidates) == 0 && prompt {
+		s = later.settle(relief, true)
+	}
+	return s, successor
+}
+
+// settled is a picture whose leadership has come to rest. If Leader cannot lead, writes stop, and it is the pivot of the side that
+// is counted.
+type settled struct {
+	Picture
+	// candidates are the voters of which an election chooses one, if there are several. Leader is the best of them.
+	candidates []string
+}
+
+// settle returns the cluster under a leader. If that cannot lead and has not been chosen by a command, the voters elect another one.
+func (p Picture) settle(leader string, chosen bool) settled {
+	s := settled{Picture: p}
+	s.Leader = leader
+	if chosen || p.canLead(p.member(leader)) {
+		return s
+	}
+
+	candidates := p.ranked(p.having(p.canLead))
+	if len(candidates) == 0 {
+		s.Leader = p.Pivot()
+		return s
+	}
+
+	s.Leader = candidates[0]
+	if len(candidates) > 1 {
+		s.candidates = candidates
+	}
+	return s
+}
+
+func (s settled) writing() []string { return s.writers(s.member(s.Leader)) }
+
+// side returns the members that reach the leader.
+func (s settled) side() []string {
+	return names(s.having(func(m Member) bool { return s.Leader != "" && m.Runs && !s.Links.Apart(m.Name, s.Leader) }))
+}
+
+// late reports whether writes go on, but every majority has a member or a link that is slow or keeps failing. A leader that is slow
+// hands over, so any voter may be the one with a majority that is in time.
+func (s settled) late() bool {
+	timely := func(m Member) bool {
+		return m.Stores && m.InTime && s.reliableWith(m.Name, s.Up(m.Name)) > len(s.voters())/2
+	}
+	return len(s.writing()) > 0 && !slices.ContainsFunc(s.voters(), timely)
+}
+
+// unreliableLinks returns the links between the voters on which writes could not rely.
+func (s settled) unreliableLinks() Links {
+	return s.liveLinks().Where(func(l api.BadLink) bool {
+		return s.isVoter(l.From) && s.isVoter(l.To) && s.Links.unreliable(l.From, l.To)
+	})
+}
+
+func (s settled) outlook() api.Outlook {
+	o := api.Outlook{Writers: s.writing(), Quorum: s.Side(s.Leader), Candidates: s.candidates}
+	if len(o.Writers) > 0 && len(s.candidates) == 0 {
+		o.Leader = &s.Leader
+	}
+
+	o.Late = s.late()
+
+	side := s.side()
+	var reliable []int
+	for _, shard := range s.Shards {
+		holders := s.having(func(m Member) bool {
+			return m.Serves && slices.Contains(shard.Holders, m.Name) && slices.Contains(side, m.Name)
+		})
+		if len(holders) == 0 {
+			o.LostShards = append(o.LostShards, shard.Number)
+		}
+		reliable = append(reliable, count(holders, func(m Member) bool { return m.InTime }))
+	}
+	o.Quorum.Spare = api.CanLose(o.Quorum.Spare, reliable)
+
+	o.Text = s.describe(o)
+	return o
+}
+
+// harmOf returns what the links make of a change, and which of them are the cause. best is the cluster after the change with good links.
+func harmOf(c Change, now, after, best settled) (harm string, causes Links) {
+	writers, possible := after.writing(), best.writing()
+	broken := after.liveLinks().Where(api.BadLink.Broken)
+	if len(writers) == 0 && len(possible) > 0 && len(now.writing()) > 0 {
+		between := broken.Where(func(l api.BadLink) bool { return after.isVoter(l.From) && after.isVoter(l.To) })
+		return "afterwards, " + after.whyNoWrites(after.Side(after.Leader)) + ", and writes stop", between
+	}
+
+	lost := slices.DeleteFunc(now.writing(), func(name string) bool { return slices.Contains(writers, name) || !slices.Contains(possible, name) })
+	gained := slices.DeleteFunc(writers, func(name string) bool { return slices.Contains(now.writing(), name) })
+	if len(lost) > len(gained) {
+		toLost := broken.Of(after.Leader).Where(func(l api.BadLink) bool { return slices.ContainsFunc(lost, l.Touches) })
+		return "under " + after.Leader + ", " + list(lost) + " would take no writes", toLost
+	}
+
+	if after.late() && !now.late() && !best.late() {
+		return "afterwards, " + after.risk(), after.unreliableLinks()
+	}
+
+	if relief := after.Relief(); c.Leader != "" && relief != "" {
+		return c.Leader + " would hand over to " + relief + " because of its links", after.liveLinks().Of(c.Leader)
+	}
+
+	toLeader := after.liveLinks().Of(c.Reseeded).Of(after.Leader)
+	blocked := toLeader.Where(func(l api.BadLink) bool { return l.Down || l.From == c.Reseeded && l.NewFailure != "" })
+	if len(blocked) > 0 && c.Reseeded != after.Leader {
+		return c.Reseeded + " could not connect to the leader " + after.Leader, blocked
+	}
+
+	if after.needs(c.Reseeded) && !best.needs(c.Reseeded) {
+		return after.Leader + " needs " + c.Reseeded + " for its majority, so the reseed would wait", broken.Of(after.Leader)
+	}
+	return "", nil
+}
+
+// needs reports whether the leader has a majority only with a member.
+func (s settled) needs(member string) bool {
+	q := s.Side(s.Leader)
+	return q.Up == q.Needed && slices.Contains(names(s.Up(s.Leader)), member)
+}

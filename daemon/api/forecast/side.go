@@ -1,0 +1,140 @@
+package forecast
+
+import (
+	"cmp"
+	"slices"
+
+	"github.com/tidaldb/tidal/daemon/api"
+)
+
+// Up returns the voters that would store a write of pivot. A pivot that is no member reaches all of them.
+func (p Picture) Up(pivot string) []Member {
+	return p.having(func(m Member) bool { return m.Voter && m.Stores && !p.Links.Apart(m.Name, pivot) })
+}
+
+// Side counts the voters that would store a write of pivot. Its Spare does not consider the shards.
+func (p Picture) Side(pivot string) api.Quorum {
+	up := p.Up(pivot)
+	voters := len(p.voters())
+	q := api.Quorum{Voters: voters, Up: len(up), Needed: voters/2 + 1}
+
+	// A quarantined voter may vote, but it does not serve, so the last sound one never counts as spare.
+	sound := count(up, func(m Member) bool { return !m.Quarantined })
+	inTime := count(up, func(m Member) bool { return m.InTime })
+	spare := min(sound-1, inTime-q.Needed)
+
+	// After a failure, any of these voters may have the longest log, and must then win the election with the voters that it reaches.
+	for _, candidate := range up {
+		reached := count(up, func(m Member) bool { return !p.Links.Apart(m.Name, candidate.Name) })
+		if candidate.InTime {
+			reached = p.reliableWith(candidate.Name, up)
+		}
+		strangers := count(up, func(m Member) bool { return p.Strangers.Apart(m.Name, candidate.Name) })
+		spare = min(spare, reached-strangers-q.Needed)
+	}
+
+	q.Spare = max(spare, 0)
+	return q
+}
+
+// reliableWith counts the members on which the writes of pivot could rely.
+func (p Picture) reliableWith(pivot string, members []Member) int {
+	return count(members, func(m Member) bool { return m.InTime && !p.Links.unreliable(m.Name, pivot) })
+}
+
+func count(members []Member, has func(Member) bool) (n int) {
+	for _, m := range members {
+		if has(m) {
+			n++
+		}
+	}
+	return n
+}
+
+// Pivot returns the voter that most voters reach; empty if none of them stores anything.
+func (p Picture) Pivot() (pivot string) {
+	most := 0
+	for _, m := range p.voters() {
+		if up := len(p.Up(m.Name)); m.Runs && up > most {
+			pivot, most = m.Name, up
+		}
+	}
+	return pivot
+}
+
+// canLead reports whether a member would commit writes as the leader.
+func (p Picture) canLead(m Member) bool {
+	return m.Voter && m.Stores && !m.Quarantined && len(p.Up(m.Name)) > len(p.voters())/2
+}
+
+// writers returns the members that would take writes under a leader.
+func (p Picture) writers(leader Member) []string {
+	if !p.canLead(leader) {
+		return []string{}
+	}
+	return names(p.having(func(m Member) bool { return m.Serves && !m.Learner && p.Links.forwards(m.Name, leader.Name) }))
+}
+
+// Compare orders two voters by how well they would lead, the better one first: by the members that would take writes, then by
+// their own condition, and then by their bad links. It returns 0 for equally good ones.
+func (p Picture) Compare(a, b string) int {
+	links := p.liveLinks()
+	doubt := func(name string) int {
+		if p.member(name).Doubtful {
+			return 1
+		}
+		return 0
+	}
+
+	return cmp.Or(
+		cmp.Compare(len(p.writers(p.member(b))), len(p.writers(p.member(a)))),
+		cmp.Compare(doubt(a), doubt(b)),
+		cmp.Compare(len(links.Peers(a)), len(links.Peers(b))),
+	)
+}
+
+// ranked returns the names of voters, the best leader first.
+func (p Picture) ranked(voters []Member) []string {
+	all := names(voters)
+	slices.SortStableFunc(all, p.Compare)
+	return all
+}
+
+// Successors returns the voters to which the leader can transfer its leadership, the best first. Even the best one may lack a majority.
+func (p Picture) Successors() []string { return p.successorsIn(p) }
+
+// successorsIn is Successors for a leadership that is to work in a later picture.
+func (p Picture) successorsIn(later Picture) []string {
+	successors := names(later.having(func(m Member) bool {
+		return m.Voter && m.Stores && !m.Quarantined && m.Name != p.Leader && p.Links.forwards(p.Leader, m.Name)
+	}))
+
+	// Without the leader, both ends of a link look alike. Its own links show which of them is at fault.
+	slices.SortStableFunc(successors, func(a, b string) int { return cmp.Or(later.Compare(a, b), p.Compare(a, b)) })
+	return successors
+}
+
+// Relief returns the voter to which the leader should hand over because it is to blame for bad links; empty if it should stay. That
+// voter has fewer bad links, so the leadership comes to rest even if the fault is on the other side.
+func (p Picture) Relief() string {
+	links := p.liveLinks().Where(func(l api.BadLink) bool { return p.isVoter(l.From) && p.isVoter(l.To) })
+	blamed := links.Blame()
+	if !slices.Contains(blamed, p.Leader) {
+		return ""
+	}
+
+	// A single slow link is more often the fault of the follower, whose other links carry too little to show it.
+	pressing := links.Where(func(l api.BadLink) bool {
+		return l.Broken() || l.NewFailure != "" || l.Failures > 0 || (l.Slow || l.Thin) && len(blamed) == 1
+	})
+
+	for _, name := range p.Successors() {
+		successor := p.member(name)
+		better := len(pressing.Peers(name)) < len(pressing.Peers(p.Leader))
+		harmless := len(p.writers(successor)) >= max(len(p.writers(p.member(p.Leader))), 1)
+		if better && harmless && !successor.Doubtful {
+			return name
+		}
+	}
+	return ""
+}
