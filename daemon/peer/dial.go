@@ -172,6 +172,23 @@ func (d *Dialer) Dial(ctx context.Context, addr string) (*Conn, *ConnectError) {
 	return &Conn{ClientConn: client, tcp: tcp, addr: addr, secure: secure, dialer: d}, nil
 }
 
+// Open is Dial, and returns once calls can be made. It has the same patience as the streams of Raft for the look-up, for TCP and for
+// the handshakes.
+func (d *Dialer) Open(ctx context.Context, addr string) (*Conn, *ConnectError) {
+	conn, failed := d.Dial(ctx, addr)
+	if failed != nil {
+		return nil, failed
+	}
+
+	ctx, cancel := context.WithTimeout(ctx, openTimeout)
+	defer cancel()
+	if failed := conn.Ready(ctx); failed != nil {
+		conn.Close()
+		return nil, failed
+	}
+	return conn, nil
+}
+
 // DialTCP connects to addr as Dial does, for a caller that speaks another protocol than gRPC.
 func (d *Dialer) DialTCP(ctx context.Context, _, addr string) (net.Conn, error) {
 	tcp, failed := d.dial(ctx, addr)

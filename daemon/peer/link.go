@@ -87,9 +87,11 @@ type link struct {
 	wake   chan struct{} // capacity 1: the queue is not empty
 	hint   chan struct{} // capacity 1: the peer was just here, dial now
 
-	contactAt atomic.Int64  // nanoseconds since net.start; 0: never
-	pinged    atomic.Int64  // when the last ping left, likewise; also its number
-	asked     atomic.Uint64 // the peer's own ping that is not answered; 0: none
+	contactAt  atomic.Int64  // nanoseconds since net.start; 0: never
+	receivedAt atomic.Int64  // likewise, on the stream that the peer has dialled
+	breaks     atomic.Uint64 // of that stream
+	pinged     atomic.Int64  // when the last ping left, likewise; also its number
+	asked      atomic.Uint64 // the peer's own ping that is not answered; 0: none
 
 	lost limiter // of log lines about losing or not reaching the peer
 
@@ -533,6 +535,13 @@ func (l *link) down(err *ConnectError) {
 // noteContact records that something was received from the peer now.
 func (l *link) noteContact() { l.contactAt.Store(int64(l.net.elapsed())) }
 
+// noteReceived is noteContact for the stream that the peer has dialled.
+func (l *link) noteReceived() {
+	now := int64(l.net.elapsed())
+	l.contactAt.Store(now)
+	l.receivedAt.Store(now)
+}
+
 func (l *link) snapshot() PeerStatus {
 	l.mu.Lock()
 	defer l.mu.Unlock()
@@ -541,6 +550,10 @@ func (l *link) snapshot() PeerStatus {
 	if at := l.contactAt.Load(); at != 0 {
 		s.LastContact = l.net.start.Add(time.Duration(at))
 	}
+	if at := l.receivedAt.Load(); at != 0 {
+		s.LastReceived = l.net.start.Add(time.Duration(at))
+	}
+	s.Breaks = l.breaks.Load()
 	return s
 }
 

@@ -171,6 +171,10 @@ type PeerStatus struct {
 	// most Options.PingEvery ago. Zero: never.
 	LastContact time.Time
 	RTT         time.Duration // of the last ping; 0: none yet
+	// LastReceived is when a message last arrived on the stream that the peer has dialled. Zero: never.
+	LastReceived time.Time
+	// Breaks counts the streams of the peer that the network or the end of its process has ended.
+	Breaks uint64
 	// QueueBytes is roughly what waits to be sent.
 	QueueBytes int64
 }
@@ -321,6 +325,14 @@ func (n *Network) Peers() []PeerStatus {
 		all = append(all, links[id].snapshot())
 	}
 	return all
+}
+
+// Peer returns the status of one peer; zero if the dial table lacks it.
+func (n *Network) Peer(id ident.MemberID) PeerStatus {
+	if l := n.link(id); l != nil {
+		return l.snapshot()
+	}
+	return PeerStatus{}
 }
 
 // link returns the row of id, or nil.

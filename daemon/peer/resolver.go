@@ -100,9 +100,7 @@ func (r *Resolver) begin(host string) (_ *lookup, last []string, _ error) {
 
 	n := r.names[host]
 	if n == nil {
-		if len(r.names) >= maxNames {
-			clear(r.names)
-		}
+		r.makeRoom()
 		n = &name{}
 		r.names[host] = n
 	}
@@ -113,6 +111,22 @@ func (r *Resolver) begin(host string) (_ *lookup, last []string, _ error) {
 		r.running.Go(func() { r.ask(host, n, pending) })
 	}
 	return n.pending, n.last, nil
+}
+
+// makeRoom forgets one name if there are too many, and prefers one that has no address. REQUIRES: r.mu held.
+func (r *Resolver) makeRoom() {
+	if len(r.names) < maxNames {
+		return
+	}
+
+	var victim string
+	for host, n := range r.names {
+		victim = host
+		if n.last == nil {
+			break
+		}
+	}
+	delete(r.names, victim)
 }
 
 func (r *Resolver) ask(host string, n *name, l *lookup) {

@@ -138,6 +138,12 @@ func (s *server) Stream(stream grpc.BidiStreamingServer[peerpb.Frame, peerpb.Fra
 	for {
 		f, err := s.receive(stream)
 		if err != nil {
+			// The rotation of a key also ends a stream, and that is no fault of the link. A stream that the peer has replaced may
+			// time out long after the interruption, which must not count twice.
+			broken := status.Code(err) != codes.Unauthenticated && s.net.sessions.isNewest(here)
+			if l := s.net.link(hello.Member); l != nil && broken {
+				l.breaks.Add(1)
+			}
 			return err
 		}
 		if s.net.opts.Faults.Judge(from, In).Drop {
@@ -154,7 +160,7 @@ func (s *server) Stream(stream grpc.BidiStreamingServer[peerpb.Frame, peerpb.Fra
 			return s.refuse(stream, hello, refusal)
 		}
 		if l := s.net.link(hello.Member); l != nil {
-			l.noteContact()
+			l.noteReceived()
 		}
 		if refusal := s.standing(hello); refusal != nil {
 			return s.refuse(stream, hello, refusal)

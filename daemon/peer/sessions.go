@@ -159,6 +159,13 @@ func (all *sessions) open(h Hello, stream sender) (*session, bool) {
 	return s, true
 }
 
+// isNewest reports whether the member of s has opened no session since.
+func (all *sessions) isNewest(s *session) bool {
+	all.Lock()
+	defer all.Unlock()
+	return all.newest[s.hello.Member] == s
+}
+
 // end ends s.
 func (all *sessions) end(s *session) {
 	all.Lock()

@@ -801,6 +801,86 @@ func (x *GroupPosition) GetTerm() uint64 {
 	return 0
 }
 
+type CheckRequest struct {
+	state         protoimpl.MessageState `protogen:"open.v1"`
+	Padding       []byte                 `protobuf:"bytes,1,opt,name=padding,proto3" json:"padding,omitempty"`
+	unknownFields protoimpl.UnknownFields
+	sizeCache     protoimpl.SizeCache
+}
+
+func (x *CheckRequest) Reset() {
+	*x = CheckRequest{}
+	mi := &file_peer_proto_msgTypes[9]
+	ms := protoimpl.X.MessageStateOf(protoimpl.Pointer(x))
+	ms.StoreMessageInfo(mi)
+}
+
+func (x *CheckRequest) String() string {
+	return protoimpl.X.MessageStringOf(x)
+}
+
+func (*CheckRequest) ProtoMessage() {}
+
+func (x *CheckRequest) ProtoReflect() protoreflect.Message {
+	mi := &file_peer_proto_msgTypes[9]
+	if x != nil {
+		ms := protoimpl.X.MessageStateOf(protoimpl.Pointer(x))
+		if ms.LoadMessageInfo() == nil {
+			ms.StoreMessageInfo(mi)
+		}
+		return ms
+	}
+	return mi.MessageOf(x)
+}
+
+// Deprecated: Use CheckRequest.ProtoReflect.Descriptor instead.
+func (*CheckRequest) Descriptor() ([]byte, []int) {
+	return file_peer_proto_rawDescGZIP(), []int{9}
+}
+
+func (x *CheckRequest) GetPadding() []byte {
+	if x != nil {
+		return x.Padding
+	}
+	return nil
+}
+
+type CheckReply struct {
+	state         protoimpl.MessageState `protogen:"open.v1"`
+	unknownFields protoimpl.UnknownFields
+	sizeCache     protoimpl.SizeCache
+}
+
+func (x *CheckReply) Reset() {
+	*x = CheckReply{}
+	mi := &file_peer_proto_msgTypes[10]
+	ms := protoimpl.X.MessageStateOf(protoimpl.Pointer(x))
+	ms.StoreMessageInfo(mi)
+}
+
+func (x *CheckReply) String() string {
+	return protoimpl.X.MessageStringOf(x)
+}
+
+func (*CheckReply) ProtoMessage() {}
+
+func (x *CheckReply) ProtoReflect() protoreflect.Message {
+	mi := &file_peer_proto_msgTypes[10]
+	if x != nil {
+		ms := protoimpl.X.MessageStateOf(protoimpl.Pointer(x))
+		if ms.LoadMessageInfo() == nil {
+			ms.StoreMessageInfo(mi)
+		}
+		return ms
+	}
+	return mi.MessageOf(x)
+}
+
+// Deprecated: Use CheckReply.ProtoReflect.Descriptor instead.
+func (*CheckReply) Descriptor() ([]byte, []int) {
+	return file_peer_proto_rawDescGZIP(), []int{10}
+}
+
 type ProbeRequest struct {
 	state          protoimpl.MessageState `protogen:"open.v1"`
 	Name           string                 `protobuf:"bytes,1,opt,name=name,proto3" json:"name,omitempty"`
@@ -812,7 +892,7 @@ type ProbeRequest struct {
 
 func (x *ProbeRequest) Reset() {
 	*x = ProbeRequest{}
-	mi := &file_peer_proto_msgTypes[9]
+	mi := &file_peer_proto_msgTypes[11]
 	ms := protoimpl.X.MessageStateOf(protoimpl.Pointer(x))
 	ms.StoreMessageInfo(mi)
 }
@@ -824,7 +904,7 @@ func (x *ProbeRequest) String() string {
 func (*ProbeRequest) ProtoMessage() {}
 
 func (x *ProbeRequest) ProtoReflect() protoreflect.Message {
-	mi := &file_peer_proto_msgTypes[9]
+	mi := &file_peer_proto_msgTypes[11]
 	if x != nil {
 		ms := protoimpl.X.MessageStateOf(protoimpl.Pointer(x))
 		if ms.LoadMessageInfo() == nil {
@@ -837,7 +917,7 @@ func (x *ProbeRequest) ProtoReflect() protoreflect.Message {
 
 // Deprecated: Use ProbeRequest.ProtoReflect.Descriptor instead.
 func (*ProbeRequest) Descriptor() ([]byte, []int) {
-	return file_peer_proto_rawDescGZIP(), []int{9}
+	return file_peer_proto_rawDescGZIP(), []int{11}
 }
 
 func (x *ProbeRequest) GetName() string {
@@ -887,7 +967,7 @@ type ProbeReply struct {
 
 func (x *ProbeReply) Reset() {
 	*x = ProbeReply{}
-	mi := &file_peer_proto_msgTypes[10]
+	mi := &file_peer_proto_msgTypes[12]
 	ms := protoimpl.X.MessageStateOf(protoimpl.Pointer(x))
 	ms.StoreMessageInfo(mi)
 }
@@ -899,7 +979,7 @@ func (x *ProbeReply) String() string {
 func (*ProbeReply) ProtoMessage() {}
 
 func (x *ProbeReply) ProtoReflect() protoreflect.Message {
-	mi := &file_peer_proto_msgTypes[10]
+	mi := &file_peer_proto_msgTypes[12]
 	if x != nil {
 		ms := protoimpl.X.MessageStateOf(protoimpl.Pointer(x))
 		if ms.LoadMessageInfo() == nil {
@@ -912,7 +992,7 @@ func (x *ProbeReply) ProtoReflect() protoreflect.Message {
 
 // Deprecated: Use ProbeReply.ProtoReflect.Descriptor instead.
 func (*ProbeReply) Descriptor() ([]byte, []int) {
-	return file_peer_proto_rawDescGZIP(), []int{10}
+	return file_peer_proto_rawDescGZIP(), []int{12}
 }
 
 func (x *ProbeReply) GetCluster() []byte {
@@ -1057,7 +1137,7 @@ type SnapshotRequest struct {
 
 func (x *SnapshotRequest) Reset() {
 	*x = SnapshotRequest{}
-	mi := &file_peer_proto_msgTypes[11]
+	mi := &file_peer_proto_msgTypes[13]
 	ms := protoimpl.X.MessageStateOf(protoimpl.Pointer(x))
 	ms.StoreMessageInfo(mi)
 }
@@ -1069,7 +1149,7 @@ func (x *SnapshotRequest) String() string {
 func (*SnapshotRequest) ProtoMessage() {}
 
 func (x *SnapshotRequest) ProtoReflect() protoreflect.Message {
-	mi := &file_peer_proto_msgTypes[11]
+	mi := &file_peer_proto_msgTypes[13]
 	if x != nil {
 		ms := protoimpl.X.MessageStateOf(protoimpl.Pointer(x))
 		if ms.LoadMessageInfo() == nil {
@@ -1082,7 +1162,7 @@ func (x *SnapshotRequest) ProtoReflect() protoreflect.Message {
 
 // Deprecated: Use SnapshotRequest.ProtoReflect.Descriptor instead.
 func (*SnapshotRequest) Descriptor() ([]byte, []int) {
-	return file_peer_proto_rawDescGZIP(), []int{11}
+	return file_peer_proto_rawDescGZIP(), []int{13}
 }
 
 func (x *SnapshotRequest) GetHello() *Hello {
@@ -1151,7 +1231,7 @@ type SnapshotCursor struct {
 
 func (x *SnapshotCursor) Reset() {
 	*x = SnapshotCursor{}
-	mi := &file_peer_proto_msgTypes[12]
+	mi := &file_peer_proto_msgTypes[14]
 	ms := protoimpl.X.MessageStateOf(protoimpl.Pointer(x))
 	ms.StoreMessageInfo(mi)
 }
@@ -1163,7 +1243,7 @@ func (x *SnapshotCursor) String() string {
 func (*SnapshotCursor) ProtoMessage() {}
 
 func (x *SnapshotCursor) ProtoReflect() protoreflect.Message {
-	mi := &file_peer_proto_msgTypes[12]
+	mi := &file_peer_proto_msgTypes[14]
 	if x != nil {
 		ms := protoimpl.X.MessageStateOf(protoimpl.Pointer(x))
 		if ms.LoadMessageInfo() == nil {
@@ -1176,7 +1256,7 @@ func (x *SnapshotCursor) ProtoReflect() protoreflect.Message {
 
 // Deprecated: Use SnapshotCursor.ProtoReflect.Descriptor instead.
 func (*SnapshotCursor) Descriptor() ([]byte, []int) {
-	return file_peer_proto_rawDescGZIP(), []int{12}
+	return file_peer_proto_rawDescGZIP(), []int{14}
 }
 
 func (x *SnapshotCursor) GetFile() uint32 {
@@ -1204,7 +1284,7 @@ type SnapshotFrame struct {
 
 func (x *SnapshotFrame) Reset() {
 	*x = SnapshotFrame{}
-	mi := &file_peer_proto_msgTypes[13]
+	mi := &file_peer_proto_msgTypes[15]
 	ms := protoimpl.X.MessageStateOf(protoimpl.Pointer(x))
 	ms.StoreMessageInfo(mi)
 }
@@ -1216,7 +1296,7 @@ func (x *SnapshotFrame) String() string {
 func (*SnapshotFrame) ProtoMessage() {}
 
 func (x *SnapshotFrame) ProtoReflect() protoreflect.Message {
-	mi := &file_peer_proto_msgTypes[13]
+	mi := &file_peer_proto_msgTypes[15]
 	if x != nil {
 		ms := protoimpl.X.MessageStateOf(protoimpl.Pointer(x))
 		if ms.LoadMessageInfo() == nil {
@@ -1229,7 +1309,7 @@ func (x *SnapshotFrame) ProtoReflect() protoreflect.Message {
 
 // Deprecated: Use SnapshotFrame.ProtoReflect.Descriptor instead.
 func (*SnapshotFrame) Descriptor() ([]byte, []int) {
-	return file_peer_proto_rawDescGZIP(), []int{13}
+	return file_peer_proto_rawDescGZIP(), []int{15}
 }
 
 func (x *SnapshotFrame) GetHeader() *SnapshotHeader {
@@ -1260,7 +1340,7 @@ type SnapshotHeader struct {
 
 func (x *SnapshotHeader) Reset() {
 	*x = SnapshotHeader{}
-	mi := &file_peer_proto_msgTypes[14]
+	mi := &file_peer_proto_msgTypes[16]
 	ms := protoimpl.X.MessageStateOf(protoimpl.Pointer(x))
 	ms.StoreMessageInfo(mi)
 }
@@ -1272,7 +1352,7 @@ func (x *SnapshotHeader) String() string {
 func (*SnapshotHeader) ProtoMessage() {}
 
 func (x *SnapshotHeader) ProtoReflect() protoreflect.Message {
-	mi := &file_peer_proto_msgTypes[14]
+	mi := &file_peer_proto_msgTypes[16]
 	if x != nil {
 		ms := protoimpl.X.MessageStateOf(protoimpl.Pointer(x))
 		if ms.LoadMessageInfo() == nil {
@@ -1285,7 +1365,7 @@ func (x *SnapshotHeader) ProtoReflect() protoreflect.Message {
 
 // Deprecated: Use SnapshotHeader.ProtoReflect.Descriptor instead.
 func (*SnapshotHeader) Descriptor() ([]byte, []int) {
-	return file_peer_proto_rawDescGZIP(), []int{14}
+	return file_peer_proto_rawDescGZIP(), []int{16}
 }
 
 func (x *SnapshotHeader) GetNeeded() bool {
@@ -1342,7 +1422,7 @@ type SnapshotChunk struct {
 
 func (x *SnapshotChunk) Reset() {
 	*x = SnapshotChunk{}
-	mi := &file_peer_proto_msgTypes[15]
+	mi := &file_peer_proto_msgTypes[17]
 	ms := protoimpl.X.MessageStateOf(protoimpl.Pointer(x))
 	ms.StoreMessageInfo(mi)
 }
@@ -1354,7 +1434,7 @@ func (x *SnapshotChunk) String() string {
 func (*SnapshotChunk) ProtoMessage() {}
 
 func (x *SnapshotChunk) ProtoReflect() protoreflect.Message {
-	mi := &file_peer_proto_msgTypes[15]
+	mi := &file_peer_proto_msgTypes[17]
 	if x != nil {
 		ms := protoimpl.X.MessageStateOf(protoimpl.Pointer(x))
 		if ms.LoadMessageInfo() == nil {
@@ -1367,7 +1447,7 @@ func (x *SnapshotChunk) ProtoReflect() protoreflect.Message {
 
 // Deprecated: Use SnapshotChunk.ProtoReflect.Descriptor instead.
 func (*SnapshotChunk) Descriptor() ([]byte, []int) {
-	return file_peer_proto_rawDescGZIP(), []int{15}
+	return file_peer_proto_rawDescGZIP(), []int{17}
 }
 
 func (x *SnapshotChunk) GetAt() *SnapshotCursor {
@@ -1409,7 +1489,7 @@ type BarrierRequest struct {
 
 func (x *BarrierRequest) Reset() {
 	*x = BarrierRequest{}
-	mi := &file_peer_proto_msgTypes[16]
+	mi := &file_peer_proto_msgTypes[18]
 	ms := protoimpl.X.MessageStateOf(protoimpl.Pointer(x))
 	ms.StoreMessageInfo(mi)
 }
@@ -1421,7 +1501,7 @@ func (x *BarrierRequest) String() string {
 func (*BarrierRequest) ProtoMessage() {}
 
 func (x *BarrierRequest) ProtoReflect() protoreflect.Message {
-	mi := &file_peer_proto_msgTypes[16]
+	mi := &file_peer_proto_msgTypes[18]
 	if x != nil {
 		ms := protoimpl.X.MessageStateOf(protoimpl.Pointer(x))
 		if ms.LoadMessageInfo() == nil {
@@ -1434,7 +1514,7 @@ func (x *BarrierRequest) ProtoReflect() protoreflect.Message {
 
 // Deprecated: Use BarrierRequest.ProtoReflect.Descriptor instead.
 func (*BarrierRequest) Descriptor() ([]byte, []int) {
-	return file_peer_proto_rawDescGZIP(), []int{16}
+	return file_peer_proto_rawDescGZIP(), []int{18}
 }
 
 func (x *BarrierRequest) GetHello() *Hello {
@@ -1468,7 +1548,7 @@ type BarrierReply struct {
 
 func (x *BarrierReply) Reset() {
 	*x = BarrierReply{}
-	mi := &file_peer_proto_msgTypes[17]
+	mi := &file_peer_proto_msgTypes[19]
 	ms := protoimpl.X.MessageStateOf(protoimpl.Pointer(x))
 	ms.StoreMessageInfo(mi)
 }
@@ -1480,7 +1560,7 @@ func (x *BarrierReply) String() string {
 func (*BarrierReply) ProtoMessage() {}
 
 func (x *BarrierReply) ProtoReflect() protoreflect.Message {
-	mi := &file_peer_proto_msgTypes[17]
+	mi := &file_peer_proto_msgTypes[19]
 	if x != nil {
 		ms := protoimpl.X.MessageStateOf(protoimpl.Pointer(x))
 		if ms.LoadMessageInfo() == nil {
@@ -1493,7 +1573,7 @@ func (x *BarrierReply) ProtoReflect() protoreflect.Message {
 
 // Deprecated: Use BarrierReply.ProtoReflect.Descriptor instead.
 func (*BarrierReply) Descriptor() ([]byte, []int) {
-	return file_peer_proto_rawDescGZIP(), []int{17}
+	return file_peer_proto_rawDescGZIP(), []int{19}
 }
 
 func (x *BarrierReply) GetTerm() uint64 {
@@ -1523,7 +1603,7 @@ type FarewellRequest struct {
 
 func (x *FarewellRequest) Reset() {
 	*x = FarewellRequest{}
-	mi := &file_peer_proto_msgTypes[18]
+	mi := &file_peer_proto_msgTypes[20]
 	ms := protoimpl.X.MessageStateOf(protoimpl.Pointer(x))
 	ms.StoreMessageInfo(mi)
 }
@@ -1535,7 +1615,7 @@ func (x *FarewellRequest) String() string {
 func (*FarewellRequest) ProtoMessage() {}
 
 func (x *FarewellRequest) ProtoReflect() protoreflect.Message {
-	mi := &file_peer_proto_msgTypes[18]
+	mi := &file_peer_proto_msgTypes[20]
 	if x != nil {
 		ms := protoimpl.X.MessageStateOf(protoimpl.Pointer(x))
 		if ms.LoadMessageInfo() == nil {
@@ -1548,7 +1628,7 @@ func (x *FarewellRequest) ProtoReflect() protoreflect.Message {
 
 // Deprecated: Use FarewellRequest.ProtoReflect.Descriptor instead.
 func (*FarewellRequest) Descriptor() ([]byte, []int) {
-	return file_peer_proto_rawDescGZIP(), []int{18}
+	return file_peer_proto_rawDescGZIP(), []int{20}
 }
 
 func (x *FarewellRequest) GetCluster() []byte {
@@ -1594,7 +1674,7 @@ type FarewellReply struct {
 
 func (x *FarewellReply) Reset() {
 	*x = FarewellReply{}
-	mi := &file_peer_proto_msgTypes[19]
+	mi := &file_peer_proto_msgTypes[21]
 	ms := protoimpl.X.MessageStateOf(protoimpl.Pointer(x))
 	ms.StoreMessageInfo(mi)
 }
@@ -1606,7 +1686,7 @@ func (x *FarewellReply) String() string {
 func (*FarewellReply) ProtoMessage() {}
 
 func (x *FarewellReply) ProtoReflect() protoreflect.Message {
-	mi := &file_peer_proto_msgTypes[19]
+	mi := &file_peer_proto_msgTypes[21]
 	if x != nil {
 		ms := protoimpl.X.MessageStateOf(protoimpl.Pointer(x))
 		if ms.LoadMessageInfo() == nil {
@@ -1619,7 +1699,7 @@ func (x *FarewellReply) ProtoReflect() protoreflect.Message {
 
 // Deprecated: Use FarewellReply.ProtoReflect.Descriptor instead.
 func (*FarewellReply) Descriptor() ([]byte, []int) {
-	return file_peer_proto_rawDescGZIP(), []int{19}
+	return file_peer_proto_rawDescGZIP(), []int{21}
 }
 
 type PermitRequest struct {
@@ -1633,7 +1713,7 @@ type PermitRequest struct {
 
 func (x *PermitRequest) Reset() {
 	*x = PermitRequest{}
-	mi := &file_peer_proto_msgTypes[20]
+	mi := &file_peer_proto_msgTypes[22]
 	ms := protoimpl.X.MessageStateOf(protoimpl.Pointer(x))
 	ms.StoreMessageInfo(mi)
 }
@@ -1645,7 +1725,7 @@ func (x *PermitRequest) String() string {
 func (*PermitRequest) ProtoMessage() {}
 
 func (x *PermitRequest) ProtoReflect() protoreflect.Message {
-	mi := &file_peer_proto_msgTypes[20]
+	mi := &file_peer_proto_msgTypes[22]
 	if x != nil {
 		ms := protoimpl.X.MessageStateOf(protoimpl.Pointer(x))
 		if ms.LoadMessageInfo() == nil {
@@ -1658,7 +1738,7 @@ func (x *PermitRequest) ProtoReflect() protoreflect.Message {
 
 // Deprecated: Use PermitRequest.ProtoReflect.Descriptor instead.
 func (*PermitRequest) Descriptor() ([]byte, []int) {
-	return file_peer_proto_rawDescGZIP(), []int{20}
+	return file_peer_proto_rawDescGZIP(), []int{22}
 }
 
 func (x *PermitRequest) GetHello() *Hello {
@@ -1694,7 +1774,7 @@ type PermitReply struct {
 
 func (x *PermitReply) Reset() {
 	*x = PermitReply{}
-	mi := &file_peer_proto_msgTypes[21]
+	mi := &file_peer_proto_msgTypes[23]
 	ms := protoimpl.X.MessageStateOf(protoimpl.Pointer(x))
 	ms.StoreMessageInfo(mi)
 }
@@ -1706,7 +1786,7 @@ func (x *PermitReply) String() string {
 func (*PermitReply) ProtoMessage() {}
 
 func (x *PermitReply) ProtoReflect() protoreflect.Message {
-	mi := &file_peer_proto_msgTypes[21]
+	mi := &file_peer_proto_msgTypes[23]
 	if x != nil {
 		ms := protoimpl.X.MessageStateOf(protoimpl.Pointer(x))
 		if ms.LoadMessageInfo() == nil {
@@ -1719,7 +1799,7 @@ func (x *PermitReply) ProtoReflect() protoreflect.Message {
 
 // Deprecated: Use PermitReply.ProtoReflect.Descriptor instead.
 func (*PermitReply) Descriptor() ([]byte, []int) {
-	return file_peer_proto_rawDescGZIP(), []int{21}
+	return file_peer_proto_rawDescGZIP(), []int{23}
 }
 
 func (x *PermitReply) GetGranted() bool {
@@ -1761,7 +1841,7 @@ type OutboxRequest struct {
 
 func (x *OutboxRequest) Reset() {
 	*x = OutboxRequest{}
-	mi := &file_peer_proto_msgTypes[22]
+	mi := &file_peer_proto_msgTypes[24]
 	ms := protoimpl.X.MessageStateOf(protoimpl.Pointer(x))
 	ms.StoreMessageInfo(mi)
 }
@@ -1773,7 +1853,7 @@ func (x *OutboxRequest) String() string {
 func (*OutboxRequest) ProtoMessage() {}
 
 func (x *OutboxRequest) ProtoReflect() protoreflect.Message {
-	mi := &file_peer_proto_msgTypes[22]
+	mi := &file_peer_proto_msgTypes[24]
 	if x != nil {
 		ms := protoimpl.X.MessageStateOf(protoimpl.Pointer(x))
 		if ms.LoadMessageInfo() == nil {
@@ -1786,7 +1866,7 @@ func (x *OutboxRequest) ProtoReflect() protoreflect.Message {
 
 // Deprecated: Use OutboxRequest.ProtoReflect.Descriptor instead.
 func (*OutboxRequest) Descriptor() ([]byte, []int) {
-	return file_peer_proto_rawDescGZIP(), []int{22}
+	return file_peer_proto_rawDescGZIP(), []int{24}
 }
 
 func (x *OutboxRequest) GetHello() *Hello {
@@ -1818,7 +1898,7 @@ type OutboxReply struct {
 
 func (x *OutboxReply) Reset() {
 	*x = OutboxReply{}
-	mi := &file_peer_proto_msgTypes[23]
+	mi := &file_peer_proto_msgTypes[25]
 	ms := protoimpl.X.MessageStateOf(protoimpl.Pointer(x))
 	ms.StoreMessageInfo(mi)
 }
@@ -1830,7 +1910,7 @@ func (x *OutboxReply) String() string {
 func (*OutboxReply) ProtoMessage() {}
 
 func (x *OutboxReply) ProtoReflect() protoreflect.Message {
-	mi := &file_peer_proto_msgTypes[23]
+	mi := &file_peer_proto_msgTypes[25]
 	if x != nil {
 		ms := protoimpl.X.MessageStateOf(protoimpl.Pointer(x))
 		if ms.LoadMessageInfo() == nil {
@@ -1843,7 +1923,7 @@ func (x *OutboxReply) ProtoReflect() protoreflect.Message {
 
 // Deprecated: Use OutboxReply.ProtoReflect.Descriptor instead.
 func (*OutboxReply) Descriptor() ([]byte, []int) {
-	return file_peer_proto_rawDescGZIP(), []int{23}
+	return file_peer_proto_rawDescGZIP(), []int{25}
 }
 
 // LogRequest asks for the entries in (after, upto].
@@ -1858,7 +1938,7 @@ type LogRequest struct {
 
 func (x *LogRequest) Reset() {
 	*x = LogRequest{}
-	mi := &file_peer_proto_msgTypes[24]
+	mi := &file_peer_proto_msgTypes[26]
 	ms := protoimpl.X.MessageStateOf(protoimpl.Pointer(x))
 	ms.StoreMessageInfo(mi)
 }
@@ -1870,7 +1950,7 @@ func (x *LogRequest) String() string {
 func (*LogRequest) ProtoMessage() {}
 
 func (x *LogRequest) ProtoReflect() protoreflect.Message {
-	mi := &file_peer_proto_msgTypes[24]
+	mi := &file_peer_proto_msgTypes[26]
 	if x != nil {
 		ms := protoimpl.X.MessageStateOf(protoimpl.Pointer(x))
 		if ms.LoadMessageInfo() == nil {
@@ -1883,7 +1963,7 @@ func (x *LogRequest) ProtoReflect() protoreflect.Message {
 
 // Deprecated: Use LogRequest.ProtoReflect.Descriptor instead.
 func (*LogRequest) Descriptor() ([]byte, []int) {
-	return file_peer_proto_rawDescGZIP(), []int{24}
+	return file_peer_proto_rawDescGZIP(), []int{26}
 }
 
 func (x *LogRequest) GetHello() *Hello {
@@ -1919,7 +1999,7 @@ type LogReply struct {
 
 func (x *LogReply) Reset() {
 	*x = LogReply{}
-	mi := &file_peer_proto_msgTypes[25]
+	mi := &file_peer_proto_msgTypes[27]
 	ms := protoimpl.X.MessageStateOf(protoimpl.Pointer(x))
 	ms.StoreMessageInfo(mi)
 }
@@ -1931,7 +2011,7 @@ func (x *LogReply) String() string {
 func (*LogReply) ProtoMessage() {}
 
 func (x *LogReply) ProtoReflect() protoreflect.Message {
-	mi := &file_peer_proto_msgTypes[25]
+	mi := &file_peer_proto_msgTypes[27]
 	if x != nil {
 		ms := protoimpl.X.MessageStateOf(protoimpl.Pointer(x))
 		if ms.LoadMessageInfo() == nil {
@@ -1944,7 +2024,7 @@ func (x *LogReply) ProtoReflect() protoreflect.Message {
 
 // Deprecated: Use LogReply.ProtoReflect.Descriptor instead.
 func (*LogReply) Descriptor() ([]byte, []int) {
-	return file_peer_proto_rawDescGZIP(), []int{25}
+	return file_peer_proto_rawDescGZIP(), []int{27}
 }
 
 func (x *LogReply) GetPrevTerm() uint64 {
@@ -1985,7 +2065,7 @@ type VoidRecord struct {
 
 func (x *VoidRecord) Reset() {
 	*x = VoidRecord{}
-	mi := &file_peer_proto_msgTypes[26]
+	mi := &file_peer_proto_msgTypes[28]
 	ms := protoimpl.X.MessageStateOf(protoimpl.Pointer(x))
 	ms.StoreMessageInfo(mi)
 }
@@ -1997,7 +2077,7 @@ func (x *VoidRecord) String() string {
 func (*VoidRecord) ProtoMessage() {}
 
 func (x *VoidRecord) ProtoReflect() protoreflect.Message {
-	mi := &file_peer_proto_msgTypes[26]
+	mi := &file_peer_proto_msgTypes[28]
 	if x != nil {
 		ms := protoimpl.X.MessageStateOf(protoimpl.Pointer(x))
 		if ms.LoadMessageInfo() == nil {
@@ -2010,7 +2090,7 @@ func (x *VoidRecord) ProtoReflect() protoreflect.Message {
 
 // Deprecated: Use VoidRecord.ProtoReflect.Descriptor instead.
 func (*VoidRecord) Descriptor() ([]byte, []int) {
-	return file_peer_proto_rawDescGZIP(), []int{26}
+	return file_peer_proto_rawDescGZIP(), []int{28}
 }
 
 func (x *VoidRecord) GetIndex() uint64 {
@@ -2101,7 +2181,11 @@ const file_peer_proto_rawDesc = "" +
 	"\x05group\x18\x01 \x01(\rR\x05group\x12!\n" +
 	"\fdurable_term\x18\x02 \x01(\x04R\vdurableTerm\x12#\n" +
 	"\rdurable_index\x18\x03 \x01(\x04R\fdurableIndex\x12\x12\n" +
-	"\x04term\x18\x04 \x01(\x04R\x04term\"m\n" +
+	"\x04term\x18\x04 \x01(\x04R\x04term\"(\n" +
+	"\fCheckRequest\x12\x18\n" +
+	"\apadding\x18\x01 \x01(\fR\apadding\"\f\n" +
+	"\n" +
+	"CheckReply\"m\n" +
 	"\fProbeRequest\x12\x12\n" +
 	"\x04name\x18\x01 \x01(\tR\x04name\x12 \n" +
 	"\vincarnation\x18\x02 \x01(\fR\vincarnation\x12'\n" +
@@ -2199,9 +2283,10 @@ const file_peer_proto_rawDesc = "" +
 	"\n" +
 	"VoidRecord\x12\x14\n" +
 	"\x05index\x18\x01 \x01(\x04R\x05index\x12\x16\n" +
-	"\x06record\x18\x02 \x01(\fR\x06record2\xae\x04\n" +
+	"\x06record\x18\x02 \x01(\fR\x06record2\xef\x04\n" +
 	"\x04Peer\x12?\n" +
-	"\x05Probe\x12\x1b.tidal.peer.v1.ProbeRequest\x1a\x19.tidal.peer.v1.ProbeReply\x128\n" +
+	"\x05Probe\x12\x1b.tidal.peer.v1.ProbeRequest\x1a\x19.tidal.peer.v1.ProbeReply\x12?\n" +
+	"\x05Check\x12\x1b.tidal.peer.v1.CheckRequest\x1a\x19.tidal.peer.v1.CheckReply\x128\n" +
 	"\x06Stream\x12\x14.tidal.peer.v1.Frame\x1a\x14.tidal.peer.v1.Frame(\x010\x01\x12O\n" +
 	"\rFetchSnapshot\x12\x1e.tidal.peer.v1.SnapshotRequest\x1a\x1c.tidal.peer.v1.SnapshotFrame0\x01\x12E\n" +
 	"\aBarrier\x12\x1d.tidal.peer.v1.BarrierRequest\x1a\x1b.tidal.peer.v1.BarrierReply\x12H\n" +
@@ -2223,7 +2308,7 @@ func file_peer_proto_rawDescGZIP() []byte {
 	return file_peer_proto_rawDescData
 }
 
-var file_peer_proto_msgTypes = make([]protoimpl.MessageInfo, 27)
+var file_peer_proto_msgTypes = make([]protoimpl.MessageInfo, 29)
 var file_peer_proto_goTypes = []any{
 	(*Frame)(nil),           // 0: tidal.peer.v1.Frame
 	(*CopyReport)(nil),      // 1: tidal.peer.v1.CopyReport
@@ -2234,26 +2319,28 @@ var file_peer_proto_goTypes = []any{
 	(*Hello)(nil),           // 6: tidal.peer.v1.Hello
 	(*History)(nil),         // 7: tidal.peer.v1.History
 	(*GroupPosition)(nil),   // 8: tidal.peer.v1.GroupPosition
-	(*ProbeRequest)(nil),    // 9: tidal.peer.v1.ProbeRequest
-	(*ProbeReply)(nil),      // 10: tidal.peer.v1.ProbeReply
-	(*SnapshotRequest)(nil), // 11: tidal.peer.v1.SnapshotRequest
-	(*SnapshotCursor)(nil),  // 12: tidal.peer.v1.SnapshotCursor
-	(*SnapshotFrame)(nil),   // 13: tidal.peer.v1.SnapshotFrame
-	(*SnapshotHeader)(nil),  // 14: tidal.peer.v1.SnapshotHeader
-	(*SnapshotChunk)(nil),   // 15: tidal.peer.v1.SnapshotChunk
-	(*BarrierRequest)(nil),  // 16: tidal.peer.v1.BarrierRequest
-	(*BarrierReply)(nil),    // 17: tidal.peer.v1.BarrierReply
-	(*FarewellRequest)(nil), // 18: tidal.peer.v1.FarewellRequest
-	(*FarewellReply)(nil),   // 19: tidal.peer.v1.FarewellReply
-	(*PermitRequest)(nil),   // 20: tidal.peer.v1.PermitRequest
-	(*PermitReply)(nil),     // 21: tidal.peer.v1.PermitReply
-	(*OutboxRequest)(nil),   // 22: tidal.peer.v1.OutboxRequest
-	(*OutboxReply)(nil),     // 23: tidal.peer.v1.OutboxReply
-	(*LogRequest)(nil),      // 24: tidal.peer.v1.LogRequest
-	(*LogReply)(nil),        // 25: tidal.peer.v1.LogReply
-	(*VoidRecord)(nil),      // 26: tidal.peer.v1.VoidRecord
-	(*raftpb.Message)(nil),  // 27: raftpb.Message
-	(*raftpb.Entry)(nil),    // 28: raftpb.Entry
+	(*CheckRequest)(nil),    // 9: tidal.peer.v1.CheckRequest
+	(*CheckReply)(nil),      // 10: tidal.peer.v1.CheckReply
+	(*ProbeRequest)(nil),    // 11: tidal.peer.v1.ProbeRequest
+	(*ProbeReply)(nil),      // 12: tidal.peer.v1.ProbeReply
+	(*SnapshotRequest)(nil), // 13: tidal.peer.v1.SnapshotRequest
+	(*SnapshotCursor)(nil),  // 14: tidal.peer.v1.SnapshotCursor
+	(*SnapshotFrame)(nil),   // 15: tidal.peer.v1.SnapshotFrame
+	(*SnapshotHeader)(nil),  // 16: tidal.peer.v1.SnapshotHeader
+	(*SnapshotChunk)(nil),   // 17: tidal.peer.v1.SnapshotChunk
+	(*BarrierRequest)(nil),  // 18: tidal.peer.v1.BarrierRequest
+	(*BarrierReply)(nil),    // 19: tidal.peer.v1.BarrierReply
+	(*FarewellRequest)(nil), // 20: tidal.peer.v1.FarewellRequest
+	(*FarewellReply)(nil),   // 21: tidal.peer.v1.FarewellReply
+	(*PermitRequest)(nil),   // 22: tidal.peer.v1.PermitRequest
+	(*PermitReply)(nil),     // 23: tidal.peer.v1.PermitReply
+	(*OutboxRequest)(nil),   // 24: tidal.peer.v1.OutboxRequest
+	(*OutboxReply)(nil),     // 25: tidal.peer.v1.OutboxReply
+	(*LogRequest)(nil),      // 26: tidal.peer.v1.LogRequest
+	(*LogReply)(nil),        // 27: tidal.peer.v1.LogReply
+	(*VoidRecord)(nil),      // 28: tidal.peer.v1.VoidRecord
+	(*raftpb.Message)(nil),  // 29: raftpb.Message
+	(*raftpb.Entry)(nil),    // 30: raftpb.Entry
 }
 var file_peer_proto_depIdxs = []int32{
 	6,  // 0: tidal.peer.v1.Frame.hello:type_name -> tidal.peer.v1.Hello
@@ -2264,40 +2351,42 @@ var file_peer_proto_depIdxs = []int32{
 	3,  // 5: tidal.peer.v1.Frame.digests:type_name -> tidal.peer.v1.DigestReport
 	8,  // 6: tidal.peer.v1.Frame.at:type_name -> tidal.peer.v1.GroupPosition
 	1,  // 7: tidal.peer.v1.Frame.copies:type_name -> tidal.peer.v1.CopyReport
-	27, // 8: tidal.peer.v1.Batch.messages:type_name -> raftpb.Message
+	29, // 8: tidal.peer.v1.Batch.messages:type_name -> raftpb.Message
 	8,  // 9: tidal.peer.v1.Hello.groups:type_name -> tidal.peer.v1.GroupPosition
 	7,  // 10: tidal.peer.v1.Hello.history:type_name -> tidal.peer.v1.History
 	8,  // 11: tidal.peer.v1.Hello.booted:type_name -> tidal.peer.v1.GroupPosition
 	6,  // 12: tidal.peer.v1.SnapshotRequest.hello:type_name -> tidal.peer.v1.Hello
-	12, // 13: tidal.peer.v1.SnapshotRequest.resume:type_name -> tidal.peer.v1.SnapshotCursor
-	14, // 14: tidal.peer.v1.SnapshotFrame.header:type_name -> tidal.peer.v1.SnapshotHeader
-	15, // 15: tidal.peer.v1.SnapshotFrame.chunk:type_name -> tidal.peer.v1.SnapshotChunk
-	12, // 16: tidal.peer.v1.SnapshotHeader.from:type_name -> tidal.peer.v1.SnapshotCursor
-	12, // 17: tidal.peer.v1.SnapshotChunk.at:type_name -> tidal.peer.v1.SnapshotCursor
+	14, // 13: tidal.peer.v1.SnapshotRequest.resume:type_name -> tidal.peer.v1.SnapshotCursor
+	16, // 14: tidal.peer.v1.SnapshotFrame.header:type_name -> tidal.peer.v1.SnapshotHeader
+	17, // 15: tidal.peer.v1.SnapshotFrame.chunk:type_name -> tidal.peer.v1.SnapshotChunk
+	14, // 16: tidal.peer.v1.SnapshotHeader.from:type_name -> tidal.peer.v1.SnapshotCursor
+	14, // 17: tidal.peer.v1.SnapshotChunk.at:type_name -> tidal.peer.v1.SnapshotCursor
 	6,  // 18: tidal.peer.v1.BarrierRequest.hello:type_name -> tidal.peer.v1.Hello
 	6,  // 19: tidal.peer.v1.PermitRequest.hello:type_name -> tidal.peer.v1.Hello
 	6,  // 20: tidal.peer.v1.OutboxRequest.hello:type_name -> tidal.peer.v1.Hello
 	6,  // 21: tidal.peer.v1.LogRequest.hello:type_name -> tidal.peer.v1.Hello
-	28, // 22: tidal.peer.v1.LogReply.entries:type_name -> raftpb.Entry
-	26, // 23: tidal.peer.v1.LogReply.voids:type_name -> tidal.peer.v1.VoidRecord
-	9,  // 24: tidal.peer.v1.Peer.Probe:input_type -> tidal.peer.v1.ProbeRequest
-	0,  // 25: tidal.peer.v1.Peer.Stream:input_type -> tidal.peer.v1.Frame
-	11, // 26: tidal.peer.v1.Peer.FetchSnapshot:input_type -> tidal.peer.v1.SnapshotRequest
-	16, // 27: tidal.peer.v1.Peer.Barrier:input_type -> tidal.peer.v1.BarrierRequest
-	18, // 28: tidal.peer.v1.Peer.Farewell:input_type -> tidal.peer.v1.FarewellRequest
-	20, // 29: tidal.peer.v1.Peer.Permit:input_type -> tidal.peer.v1.PermitRequest
-	22, // 30: tidal.peer.v1.Peer.TakeOutbox:input_type -> tidal.peer.v1.OutboxRequest
-	24, // 31: tidal.peer.v1.Peer.ReadLog:input_type -> tidal.peer.v1.LogRequest
-	10, // 32: tidal.peer.v1.Peer.Probe:output_type -> tidal.peer.v1.ProbeReply
-	0,  // 33: tidal.peer.v1.Peer.Stream:output_type -> tidal.peer.v1.Frame
-	13, // 34: tidal.peer.v1.Peer.FetchSnapshot:output_type -> tidal.peer.v1.SnapshotFrame
-	17, // 35: tidal.peer.v1.Peer.Barrier:output_type -> tidal.peer.v1.BarrierReply
-	19, // 36: tidal.peer.v1.Peer.Farewell:output_type -> tidal.peer.v1.FarewellReply
-	21, // 37: tidal.peer.v1.Peer.Permit:output_type -> tidal.peer.v1.PermitReply
-	23, // 38: tidal.peer.v1.Peer.TakeOutbox:output_type -> tidal.peer.v1.OutboxReply
-	25, // 39: tidal.peer.v1.Peer.ReadLog:output_type -> tidal.peer.v1.LogReply
-	32, // [32:40] is the sub-list for method output_type
-	24, // [24:32] is the sub-list for method input_type
+	30, // 22: tidal.peer.v1.LogReply.entries:type_name -> raftpb.Entry
+	28, // 23: tidal.peer.v1.LogReply.voids:type_name -> tidal.peer.v1.VoidRecord
+	11, // 24: tidal.peer.v1.Peer.Probe:input_type -> tidal.peer.v1.ProbeRequest
+	9,  // 25: tidal.peer.v1.Peer.Check:input_type -> tidal.peer.v1.CheckRequest
+	0,  // 26: tidal.peer.v1.Peer.Stream:input_type -> tidal.peer.v1.Frame
+	13, // 27: tidal.peer.v1.Peer.FetchSnapshot:input_type -> tidal.peer.v1.SnapshotRequest
+	18, // 28: tidal.peer.v1.Peer.Barrier:input_type -> tidal.peer.v1.BarrierRequest
+	20, // 29: tidal.peer.v1.Peer.Farewell:input_type -> tidal.peer.v1.FarewellRequest
+	22, // 30: tidal.peer.v1.Peer.Permit:input_type -> tidal.peer.v1.PermitRequest
+	24, // 31: tidal.peer.v1.Peer.TakeOutbox:input_type -> tidal.peer.v1.OutboxRequest
+	26, // 32: tidal.peer.v1.Peer.ReadLog:input_type -> tidal.peer.v1.LogRequest
+	12, // 33: tidal.peer.v1.Peer.Probe:output_type -> tidal.peer.v1.ProbeReply
+	10, // 34: tidal.peer.v1.Peer.Check:output_type -> tidal.peer.v1.CheckReply
+	0,  // 35: tidal.peer.v1.Peer.Stream:output_type -> tidal.peer.v1.Frame
+	15, // 36: tidal.peer.v1.Peer.FetchSnapshot:output_type -> tidal.peer.v1.SnapshotFrame
+	19, // 37: tidal.peer.v1.Peer.Barrier:output_type -> tidal.peer.v1.BarrierReply
+	21, // 38: tidal.peer.v1.Peer.Farewell:output_type -> tidal.peer.v1.FarewellReply
+	23, // 39: tidal.peer.v1.Peer.Permit:output_type -> tidal.peer.v1.PermitReply
+	25, // 40: tidal.peer.v1.Peer.TakeOutbox:output_type -> tidal.peer.v1.OutboxReply
+	27, // 41: tidal.peer.v1.Peer.ReadLog:output_type -> tidal.peer.v1.LogReply
+	33, // [33:42] is the sub-list for method output_type
+	24, // [24:33] is the sub-list for method input_type
 	24, // [24:24] is the sub-list for extension type_name
 	24, // [24:24] is the sub-list for extension extendee
 	0,  // [0:24] is the sub-list for field type_name
@@ -2314,7 +2403,7 @@ func file_peer_proto_init() {
 			GoPackagePath: reflect.TypeOf(x{}).PkgPath(),
 			RawDescriptor: unsafe.Slice(unsafe.StringData(file_peer_proto_rawDesc), len(file_peer_proto_rawDesc)),
 			NumEnums:      0,
-			NumMessages:   27,
+			NumMessages:   29,
 			NumExtensions: 0,
 			NumServices:   1,
 		},

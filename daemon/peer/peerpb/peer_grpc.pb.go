@@ -23,6 +23,7 @@ const _ = grpc.SupportPackageIsVersion9
 
 const (
 	Peer_Probe_FullMethodName         = "/tidal.peer.v1.Peer/Probe"
+	Peer_Check_FullMethodName         = "/tidal.peer.v1.Peer/Check"
 	Peer_Stream_FullMethodName        = "/tidal.peer.v1.Peer/Stream"
 	Peer_FetchSnapshot_FullMethodName = "/tidal.peer.v1.Peer/FetchSnapshot"
 	Peer_Barrier_FullMethodName       = "/tidal.peer.v1.Peer/Barrier"
@@ -38,6 +39,9 @@ const (
 type PeerClient interface {
 	// Probe returns the identity of a member. It precedes any stream, and works before the cluster is initialized.
 	Probe(ctx context.Context, in *ProbeRequest, opts ...grpc.CallOption) (*ProbeReply, error)
+	// Check does nothing. It shows that a new connection can be made, and how long a link takes for the
+	// padding. An older binary responds with UNIMPLEMENTED.
+	Check(ctx context.Context, in *CheckRequest, opts ...grpc.CallOption) (*CheckReply, error)
 	// Stream carries the messages of the caller. The first frame each way is a Hello, or the response is
 	// a refusal in the trailer tidal-refusal; then the caller sends batches and pings, the callee pongs.
 	// The callee sends a ping if another process with the caller's identity opens a stream.
@@ -74,6 +78,16 @@ func (c *peerClient) Probe(ctx context.Context, in *ProbeRequest, opts ...grpc.C
 	cOpts := append([]grpc.CallOption{grpc.StaticMethod()}, opts...)
 	out := new(ProbeReply)
 	err := c.cc.Invoke(ctx, Peer_Probe_FullMethodName, in, out, cOpts...)
+	if err != nil {
+		return nil, err
+	}
+	return out, nil
+}
+
+func (c *peerClient) Check(ctx context.Context, in *CheckRequest, opts ...grpc.CallOption) (*CheckReply, error) {
+	cOpts := append([]grpc.CallOption{grpc.StaticMethod()}, opts...)
+	out := new(CheckReply)
+	err := c.cc.Invoke(ctx, Peer_Check_FullMethodName, in, out, cOpts...)
 	if err != nil {
 		return nil, err
 	}
@@ -168,6 +182,9 @@ func (c *peerClient) ReadLog(ctx context.Context, in *LogRequest, opts ...grpc.C
 type PeerServer interface {
 	// Probe returns the identity of a member. It precedes any stream, and works before the cluster is initialized.
 	Probe(context.Context, *ProbeRequest) (*ProbeReply, error)
+	// Check does nothing. It shows that a new connection can be made, and how long a link takes for the
+	// padding. An older binary responds with UNIMPLEMENTED.
+	Check(context.Context, *CheckRequest) (*CheckReply, error)
 	// Stream carries the messages of the caller. The first frame each way is a Hello, or the response is
 	// a refusal in the trailer tidal-refusal; then the caller sends batches and pings, the callee pongs.
 	// The callee sends a ping if another process with the caller's identity opens a stream.
@@ -202,6 +219,9 @@ type UnimplementedPeerServer struct{}
 
 func (UnimplementedPeerServer) Probe(context.Context, *ProbeRequest) (*ProbeReply, error) {
 	return nil, status.Error(codes.Unimplemented, "method Probe not implemented")
+}
+func (UnimplementedPeerServer) Check(context.Context, *CheckRequest) (*CheckReply, error) {
+	return nil, status.Error(codes.Unimplemented, "method Check not implemented")
 }
 func (UnimplementedPeerServer) Stream(grpc.BidiStreamingServer[Frame, Frame]) error {
 	return status.Error(codes.Unimplemented, "method Stream not implemented")
@@ -259,6 +279,24 @@ func _Peer_Probe_Handler(srv interface{}, ctx context.Context, dec func(interfac
 	}
 	handler := func(ctx context.Context, req interface{}) (interface{}, error) {
 		return srv.(PeerServer).Probe(ctx, req.(*ProbeRequest))
+	}
+	return interceptor(ctx, in, info, handler)
+}
+
+func _Peer_Check_Handler(srv interface{}, ctx context.Context, dec func(interface{}) error, interceptor grpc.UnaryServerInterceptor) (interface{}, error) {
+	in := new(CheckRequest)
+	if err := dec(in); err != nil {
+		return nil, err
+	}
+	if interceptor == nil {
+		return srv.(PeerServer).Check(ctx, in)
+	}
+	info := &grpc.UnaryServerInfo{
+		Server:     srv,
+		FullMethod: Peer_Check_FullMethodName,
+	}
+	handler := func(ctx context.Context, req interface{}) (interface{}, error) {
+		return srv.(PeerServer).Check(ctx, req.(*CheckRequest))
 	}
 	return interceptor(ctx, in, info, handler)
 }
@@ -381,6 +419,10 @@ var Peer_ServiceDesc = grpc.ServiceDesc{
 		{
 			MethodName: "Probe",
 			Handler:    _Peer_Probe_Handler,
+		},
+		{
+			MethodName: "Check",
+			Handler:    _Peer_Check_Handler,
 		},
 		{
 			MethodName: "Barrier",
