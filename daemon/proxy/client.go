@@ -25,8 +25,9 @@ var errClosed = errors.New("this member is stopping")
 
 // Options configures New.
 type Options struct {
-	Dialer         *peer.Dialer  // required
-	ConnectTimeout time.Duration // 0: 1 s
+	Dialer *peer.Dialer // required
+	// ConnectTimeout is how long a call waits for a new connection. The attempt goes on, so that later calls find it open. 0: 1 s.
+	ConnectTimeout time.Duration
 	Web            WebOptions
 }
 
@@ -35,6 +36,9 @@ type Options struct {
 type Client struct {
 	opts Options
 	web  *http.Transport
+
+	life context.Context // of the attempts to connect
+	stop context.CancelFunc
 
 	mu struct {
 		sync.Mutex
@@ -50,6 +54,7 @@ func New(opts Options) *Client {
 	opts.ConnectTimeout = cmp.Or(opts.ConnectTimeout, time.Second)
 	c := &Client{opts: opts}
 	c.web = newTransport(opts)
+	c.life, c.stop = context.WithCancel(context.Background())
 	c.mu.conns, c.mu.replaced = map[string]*shared{}, map[*shared]bool{}
 	return c
 }
@@ -59,6 +64,7 @@ func (c *Client) Close() {
 	c.mu.Lock()
 	defer c.mu.Unlock()
 	c.mu.closed = true
+	c.stop()
 	c.mu.dialling.Wait()
 	for _, s := range c.mu.conns {
 		s.close()
@@ -119,18 +125,32 @@ func (c *Client) use(ctx context.Context, addr string) (*shared, *peer.ConnectEr
 	}
 	s.calls++
 	c.mu.Unlock()
-	var failed *peer.ConnectError
-	select {
-	case <-s.made:
-		failed = s.failed
-	case <-ctx.Done():
-		failed = &peer.ConnectError{Addr: addr, Failure: peer.FailureTimeout, Err: context.Cause(ctx)}
-	}
-	if failed != nil {
+
+	if failed := c.await(ctx, s, addr); failed != nil {
 		c.end(s)
 		return nil, failed
 	}
 	return s, nil
+}
+
+// await returns nil once a connection is open.
+func (c *Client) await(ctx context.Context, s *shared, addr string) *peer.ConnectError {
+	select {
+	case <-s.made: // Nearly every call finds it open, and needs no timer.
+		return s.failed
+	default:
+	}
+
+	patience := time.NewTimer(c.opts.ConnectTimeout)
+	defer patience.Stop()
+	select {
+	case <-s.made:
+		return s.failed
+	case <-patience.C:
+		return &peer.ConnectError{Addr: addr, Failure: peer.FailureTimeout, Err: reach.Worded(context.DeadlineExceeded)}
+	case <-ctx.Done():
+		return &peer.ConnectError{Addr: addr, Failure: peer.FailureTimeout, Err: context.Cause(ctx)}
+	}
 }
 
 // end ends the use of a connection by one call. After the last one, a connection that was replaced is closed.
@@ -146,16 +166,7 @@ func (c *Client) end(s *shared) {
 // dial sets what s is made of. It does not end with the call that needed it first: others wait for it, too.
 func (c *Client) dial(s *shared, addr string) {
 	defer close(s.made)
-	ctx, cancel := context.WithTimeout(context.Background(), c.opts.ConnectTimeout)
-	defer cancel()
-	conn, failed := c.opts.Dialer.Dial(ctx, addr)
-	if failed == nil {
-		if failed = conn.Ready(ctx); failed != nil {
-			conn.Close()
-			conn = nil
-		}
-	}
-	s.conn, s.failed = conn, failed
+	s.conn, s.failed = c.opts.Dialer.Open(c.life, addr)
 }
 
 // Do has the member at addr run r, and returns the whole response. Errors: *UnreachedError, if it did not run;
