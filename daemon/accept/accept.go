@@ -36,18 +36,24 @@ type Options struct {
 }
 
 // Listen returns a listener for a server whose ConnContext is Context, and whose ConnState is TrackIdle.
-func Listen(ln net.Listener, o Options) net.Listener {
-	return listener{Limit(ln, cmp.Or(o.Most, HalfOfFiles()), o.Metrics), o.TLS, o.Log}
+func Listen(ln net.Listener, o Options) *Listener {
+	bounded := newLimited(ln, cmp.Or(o.Most, HalfOfFiles()), o.Metrics)
+	return &Listener{Listener: bounded, bounded: bounded, tls: o.TLS, log: o.Log}
 }
 
-// listener accepts connections whose requests are followed.
-type listener struct {
+// Listener accepts connections whose requests are followed.
+type Listener struct {
 	net.Listener
-	tls *tls.Config
-	log *log.Logger
+	bounded *limited
+	tls     *tls.Config
+	log     *log.Logger
 }
 
-func (l listener) Accept() (net.Conn, error) {
+// Full reports whether a new client would be refused now, because all connections are open and none of them is idle.
+func (l *Listener) Full() bool { return l.bounded.full() }
+
+// Accept implements net.Listener.
+func (l *Listener) Accept() (net.Conn, error) {
 	c, err := l.Listener.Accept()
 	switch {
 	case err != nil:

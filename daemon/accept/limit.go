@@ -15,7 +15,9 @@ const evictAfter = time.Second
 // Limit returns ln with at most most connections at a time, so that the process keeps the descriptors that its log and its state need. At the
 // limit, a new connection takes the place of the one that has been idle for longest, as far as TrackIdle reports any. Otherwise it is closed at
 // once, so that its client learns of it.
-func Limit(ln net.Listener, most int, m Metrics) net.Listener {
+func Limit(ln net.Listener, most int, m Metrics) net.Listener { return newLimited(ln, most, m) }
+
+func newLimited(ln net.Listener, most int, m Metrics) *limited {
 	return &limited{Listener: ln, slots: make(chan struct{}, most), Metrics: m}
 }
 
@@ -52,19 +54,31 @@ func (l *limited) Accept() (net.Conn, error) {
 
 // evict closes the connection that has been idle for longest, if that is long enough.
 func (l *limited) evict() {
-	l.mu.Lock()
-	var oldest *limitedConn
-	if front := l.idle.Front(); front != nil {
-		oldest, _ = front.Value.(*limitedConn) // The list has nothing else.
-	}
-	due := oldest != nil && time.Since(oldest.idleSince) >= evictAfter
-	l.mu.Unlock()
-
-	if due {
+	if oldest := l.evictable(); oldest != nil {
 		l.Evicted.Inc()
 		_ = oldest.Close() // Its server notices, and closes it too.
 	}
 }
+
+// evictable returns the connection whose place a new one may take, or nil.
+func (l *limited) evictable() *limitedConn {
+	l.mu.Lock()
+	defer l.mu.Unlock()
+
+	front := l.idle.Front()
+	if front == nil {
+		return nil
+	}
+
+	oldest, _ := front.Value.(*limitedConn) // The list has nothing else.
+	if time.Since(oldest.idleSince) < evictAfter {
+		return nil
+	}
+	return oldest
+}
+
+// full reports whether a new connection would be refused.
+func (l *limited) full() bool { return len(l.slots) == cap(l.slots) && l.evictable() == nil }
 
 // limitedConn gives its slot back when it is closed.
 type limitedConn struct {

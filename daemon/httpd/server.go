@@ -25,6 +25,7 @@ import (
 	"strconv"
 	"strings"
 	"sync"
+	"sync/atomic"
 	"time"
 
 	"github.com/prometheus/client_golang/prometheus"
@@ -120,6 +121,7 @@ type Server struct {
 	relay    *memberRelay
 	mux      *http.ServeMux
 	http     *http.Server
+	listener atomic.Pointer[accept.Listener] // nil before Serve
 	document document
 	rates    rates
 
@@ -204,11 +206,18 @@ func New(opts Options) *Server {
 // Serve answers requests on ln until Stop, and returns nil then. Its owner runs it in a goroutine
 // and waits for it after Stop. It may be called for several listeners.
 func (s *Server) Serve(ln net.Listener) error {
-	ln = accept.Listen(ln, accept.Options{TLS: s.opts.TLS, Most: s.opts.MaxConnections, Log: s.http.ErrorLog, Metrics: s.metrics.connections})
-	if err := s.http.Serve(ln); !errors.Is(err, http.ErrServerClosed) {
+	listener := accept.Listen(ln, accept.Options{TLS: s.opts.TLS, Most: s.opts.MaxConnections, Log: s.http.ErrorLog, Metrics: s.metrics.connections})
+	s.listener.Store(listener)
+	if err := s.http.Serve(listener); !errors.Is(err, http.ErrServerClosed) {
 		return fmt.Errorf("serve HTTP on %s: %w", ln.Addr(), err)
 	}
 	return nil
+}
+
+// Full reports whether the listener that Serve has got last would refuse a new client now.
+func (s *Server) Full() bool {
+	listener := s.listener.Load()
+	return listener != nil && listener.Full()
 }
 
 // Stop refuses new requests and waits for those that run. When ctx ends first, it cuts them short
