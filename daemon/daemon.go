@@ -61,6 +61,11 @@ type Options struct {
 	// Listen and Dial are the network between members and to their clients.
 	Listen func(addr string) (net.Listener, error)
 	Dial   func(ctx context.Context, network, addr string) (net.Conn, error)
+	// LookupHost finds the addresses of other members.
+	LookupHost func(ctx context.Context, host string) ([]string, error)
+
+	// MaxConnections bounds the connections of clients. 0: half of the files that the process may open.
+	MaxConnections int
 }
 
 // Daemon is one member. New opens its data directory and its listeners, Start lets it serve, Stop

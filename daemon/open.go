@@ -231,7 +231,7 @@ func (d *Daemon) makeMember() error {
 			Seeds: c.Join.Seeds, Rejoin: c.Join.Rejoin, NonVoter: c.Join.NonVoter, HoldShards: c.Join.HoldShards, Remote: bootstrap.NewReportingRemote(d.proxy, d.foundSeed),
 		},
 		Tick: c.Election.Tick, Beat: d.beat, HeartbeatTicks: c.Election.HeartbeatTicks, ElectionTicks: c.Election.ElectionTicks,
-		StaysWhenSlow: c.Election.StaysWhenSlow, ProbeWrite: d.proxy.ProbeWrite,
+		StaysWhenSlow: c.Election.StaysWhenSlow, Probes: d.probes(),
 		OnFatal:      func(err error) { d.fail("member", err) },
 		OnRemoved:    func() { d.http.Dismiss(member.ErrRemoved) },
 		SegmentBytes: c.Replication.LogSegment, CacheBytes: c.State.Cache, DerivedBytes: c.State.Columns,
@@ -347,7 +347,7 @@ func (d *Daemon) disconnect(context.Context) error {
 
 // makeClient makes what sends requests to other members, and to the seeds of a member that joins.
 func (d *Daemon) makeClient() error {
-	d.resolver = peer.NewResolver(nil)
+	d.resolver = peer.NewResolver(d.opts.LookupHost)
 	d.onStop("look-ups", func(context.Context) error {
 		d.resolver.Close()
 		return nil
@@ -428,6 +428,7 @@ func (d *Daemon) makeSurface() error {
 		Request: c.Forward.Request, Feeds: feeds, Election: time.Duration(c.Election.ElectionTicks) * c.Election.Tick, Events: d.hub, Access: httpd.Access{PeerKeys: d.peerKeys, Origins: c.HTTP.CORSOrigins}, Ack: c.Replication.Ack, Logger: d.log, Metrics: d.registry,
 	}
 	h.KeepAlive = c.HTTP.IdleTimeout
+	h.MaxConnections = d.opts.MaxConnections
 	h.Rates, h.Slow, h.Logs = c.HTTP.Rates, c.Log.Slow, d.opts.Logs
 	h.Serves = func() bool { return d.member.Progress().Serves }
 	h.Setup = func(ctx context.Context, check bool) (r api.SetupReport, err error) {

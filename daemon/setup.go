@@ -3,9 +3,12 @@ package daemon
 import (
 	"context"
 	"encoding/json"
+	"net"
 	"path/filepath"
 	"slices"
 	"strings"
+	"sync"
+	"time"
 
 	"github.com/prometheus/client_golang/prometheus"
 
@@ -13,6 +16,7 @@ import (
 	"github.com/tidaldb/tidal/daemon/auth"
 	"github.com/tidaldb/tidal/daemon/auth/keyfile"
 	"github.com/tidaldb/tidal/daemon/membership"
+	"github.com/tidaldb/tidal/daemon/peer"
 	"github.com/tidaldb/tidal/daemon/proxy"
 	"github.com/tidaldb/tidal/daemon/status"
 )
@@ -82,13 +86,17 @@ func (d *Daemon) readFiles() (_ *Daemon, err error) {
 // connectAgain sends a request to each other member over a new connection. Those that are open outlast an expired
 // certificate, a lost name or a new firewall rule.
 func (d *Daemon) connectAgain(ctx context.Context, cluster *status.Cluster) map[string]string {
-	// A process that has just started remembers no address.
-	client := newClient(d, nil)
-	defer client.Close()
-
 	others := slices.DeleteFunc(slices.Clone(d.member.Roster().Members), func(m membership.Member) bool {
 		return m.Name == d.opts.Config.Name
 	})
+
+	// A process that has just started remembers no address.
+	resolver := peer.NewResolver(d.opts.LookupHost)
+	defer resolver.Close()
+	lookUp(ctx, resolver, others)
+
+	client := newClient(d, resolver.Resolve)
+	defer client.Close()
 	errs := cluster.Each(ctx, others, func(ctx context.Context, _ int, m membership.Member) error {
 		_, err := proxy.Ask[struct{}](ctx, client, m.GRPCAddr, proxy.Get("/cluster/status/local"))
 		return err
@@ -102,4 +110,23 @@ func (d *Daemon) connectAgain(ctx context.Context, cluster *status.Cluster) map[
 		}
 	}
 	return results
+}
+
+// lookUp lets a resolver find the addresses of members, so that a slow name server does not use up the time for connecting. It leaves
+// half of the time of ctx for that.
+func lookUp(ctx context.Context, resolver *peer.Resolver, members []membership.Member) {
+	if until, ends := ctx.Deadline(); ends {
+		var cancel context.CancelFunc
+		ctx, cancel = context.WithTimeout(ctx, time.Until(until)/2)
+		defer cancel()
+	}
+
+	var looking sync.WaitGroup
+	for _, m := range members {
+		host, _, err := net.SplitHostPort(m.GRPCAddr)
+		if err == nil && net.ParseIP(host) == nil {
+			looking.Go(func() { _, _ = resolver.Resolve(ctx, host) }) // The attempt to connect reports a failure.
+		}
+	}
+	looking.Wait()
 }

@@ -24,16 +24,24 @@ func campaignDelay(r membership.Roster, self, lost ident.MemberID, electionTicks
 
 // voters returns the other voters as they have last reported, without asking them.
 func voters(all []consensus.Progress, clock func(ident.MemberID) bool, judged *progress.Judgement) []candidate {
+	picture := judged.LeaderPicture(all)
 	var out []candidate
 	for _, p := range all {
 		if p.Learner {
 			continue
 		}
 
+		rank := 0
+		for _, other := range all {
+			if !other.Learner && picture.Compare(other.ID.String(), p.ID.String()) < 0 {
+				rank++
+			}
+		}
+
 		measured := judged.Measured(p.ID)
 		out = append(out, candidate{
 			id: p.ID, match: p.Match, active: p.Active, clock: clock(p.ID), room: !p.Full && !measured.Closed,
-			unwell: judged.Unwell(p.ID), recovering: measured.Recovering,
+			rank: rank, unwell: judged.Unwell(p.ID), recovering: measured.Recovering,
 			worstMS: max(measured.Tick.WorstMS(), measured.Sync.WorstMS(), measured.Apply.WorstMS()),
 		})
 	}

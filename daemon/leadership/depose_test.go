@@ -33,7 +33,13 @@ func secondsOfIgnoring(t *testing.T, otherWaitsMS int) (seconds []int) {
 	o.Monitor = progress.NewMonitor(progress.Options{
 		Self: o.Self, Roster: o.Roster, Beat: beat.New(),
 		Replica: func() (api.Measurements, ident.MemberID) { return api.Measurements{}, 1 },
-		Forward: func(context.Context, string) error { return errors.New("no response") },
+		Probes: progress.Probes{
+			Streams: func(ident.MemberID) progress.Streams { return progress.Streams{Open: true, LastReceived: time.Now()} },
+			Forward: func(context.Context, string) error { return errors.New("no response") },
+			Connect: func(context.Context, string, int) (float64, string) { return 0, "" },
+			Drilled: func() bool { return false },
+			Full:    func() bool { return false },
+		},
 	})
 	var running sync.WaitGroup
 	running.Go(func() { o.Monitor.Run(t.Context()) })

@@ -1,5 +1,5 @@
 // Package leadership moves the leadership where Raft would do it late, or never: away from a leader
-// that is slow or stuck, whose disk, clock or state is bad, or which is about to stop,
+// that is slow or stuck, whose links, disk, clock or state are bad, or which is about to stop,
 // and to a voter at once when the leader's process is gone,
 // or when there cannot be a leader yet. Raft alone decides who leads: this package only transfers and campaigns.
 //
@@ -68,6 +68,7 @@ type Leadership struct {
 
 	// spell is the time in which this member leads and is not well. Only Run and Check use it.
 	spell   spell
+	blame   blame
 	deposal deposal
 }
 
@@ -83,7 +84,7 @@ type spell struct {
 func New(o Options) *Leadership {
 	set := metric.Set{Registerer: o.Metrics}
 	l := &Leadership{opts: o, transfers: set.Counters("tidal_member_handovers_total", "Transfers of leadership that this member started automatically.", "reason")}
-	for _, reason := range []string{becauseQuarantined, becauseDiskFull, becauseDiskSlow, becauseClock, becauseReseed, becauseStuck, becauseSlow} {
+	for _, reason := range []string{becauseQuarantined, becauseDiskFull, becauseDiskSlow, becauseClock, becauseReseed, becauseStuck, becauseSlow, becauseLinks} {
 		l.transfers.WithLabelValues(reason)
 	}
 	return l
@@ -123,7 +124,9 @@ func (l *Leadership) Run(ctx context.Context) {
 			pulse.Every(pace)
 
 			// This repeats while it holds, because a replica that is opened again has forgotten it.
-			recovering := l.opts.Monitor.Judged().Measured(l.opts.Self()).Recovering
+			judged := l.opts.Monitor.Judged()
+			untrusted := judged.Own().Relapses > 0 && !judged.Own().InTime
+			recovering := judged.Measured(l.opts.Self()).Recovering || untrusted
 			var leader ident.MemberID
 			if o := l.opts.Participating(); o != nil {
 				leader = o.Replica.Status().Leader
@@ -160,6 +163,7 @@ func (l *Leadership) Check(ctx context.Context) bool {
 		d.unsynced = l.opts.Now().Sub(s.UnsyncedSince)
 	}
 	d.health = l.health(s)
+	d.relief = l.relief(s)
 	reason := d.reason()
 	if reason == "" || s.Transferee != 0 {
 		return false
@@ -204,13 +208,18 @@ func (l *Leadership) health(s replica.Status) health {
 	l.spell.last = time.Now()
 
 	h := health{progress: own, lasted: time.Since(l.spell.began), tried: l.spell.tried, staysWhenSlow: l.opts.StaysWhenSlow}
-	for _, m := range l.opts.Roster().Members {
-		h.transfersAgoMS = append(h.transfersAgoMS, judged.Measured(m.ID).TransfersAgoMS...)
-	}
-	if mine := judged.Measured(l.opts.Self()).TransfersAgoMS; len(mine) > 0 {
-		h.returned = slices.Min(mine) <= slices.Min(h.transfersAgoMS)
-	}
+	h.transfersAgoMS, h.returned = l.transfersAgoMS(judged)
 	return h
+}
+
+// transfersAgoMS returns the times since the recent handovers of all voters, and whether the last one was this member's own.
+func (l *Leadership) transfersAgoMS(judged *progress.Judgement) (all []int64, own bool) {
+	for _, m := range l.opts.Roster().Members {
+		all = append(all, judged.Measured(m.ID).TransfersAgoMS...)
+	}
+
+	mine := judged.Measured(l.opts.Self()).TransfersAgoMS
+	return all, len(mine) > 0 && slices.Min(mine) <= slices.Min(all)
 }
 
 // noteTransfer records that this member begins to transfer the leadership of a term.
@@ -218,6 +227,10 @@ func (l *Leadership) noteTransfer(reason string, term uint64) {
 	l.transfers.WithLabelValues(reason).Inc()
 	if reason == becauseStuck || reason == becauseSlow || reason == becauseDiskSlow {
 		l.spell.tried = true
+		l.opts.Monitor.HandedOver(term)
+	}
+	if reason == becauseLinks {
+		l.blame = blame{} // A transfer that does not arrive holds writes up, so the next attempt has to wait again.
 		l.opts.Monitor.HandedOver(term)
 	}
 }

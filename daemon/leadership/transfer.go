@@ -25,6 +25,7 @@ const (
 	becauseReseed   = "reseed"    // its replica needs a reseed, which a leader cannot get
 	becauseStuck    = "stuck"     // by the measure of progress
 	becauseSlow     = "slow"      // likewise
+	becauseLinks    = "links"     // it is to blame for bad links, and another voter has better ones
 )
 
 // decision has everything by which a leader decides whether another member should lead. Raft does not check this: a leader whose
@@ -38,6 +39,7 @@ type decision struct {
 	patience    time.Duration // how long one may
 	clockWrong  bool          // by the clocks of most voters
 	health      health
+	relief      ident.MemberID // the voter to hand over to because of the links; 0: that is not due
 
 	durable, commit uint64 // of this member
 	voters          []candidate
@@ -58,7 +60,10 @@ type candidate struct {
 	// that reason, perhaps back to this member, and so on.
 	reseeds bool
 
-	unwell     bool    // it is slow, stuck or in a crash loop
+	// rank is the number of voters that would lead better by the forecast, which considers the links first.
+	rank int
+
+	unwell     bool    // it is slow, stuck or keeps failing
 	recovering bool    // it has handed over itself, and has not been well for long since
 	worstMS    float64 // the longest time of its own stages
 }
@@ -76,6 +81,8 @@ func (h decision) reason() string {
 		return becauseDiskSlow
 	case h.health.reason() == becauseSlow:
 		return becauseSlow
+	case h.relief != 0:
+		return becauseLinks
 	case h.clockWrong:
 		return becauseClock
 	case h.reseeds:
@@ -85,13 +92,17 @@ func (h decision) reason() string {
 }
 
 // target returns the voter to transfer leadership to, or 0. It must be active, have room, and have everything that
-// is committed. Voters that are well go first, then those whose clock is right, and of them the one that has most of the log. If this
+// is committed. Voters with the best links go first, then those that are well, then those whose clock is right, and of them the one that has most of the log. If this
 // member's clock is wrong, the target's must be right. With a slow disk, the target must also have what this member
 // is still waiting for: that shows that its disk is faster, so leadership does not go round between slow disks.
 //
 // If all disks are full, only deletions help. So a leader that cannot even take those settles for a voter that can.
 func (h decision) target() ident.MemberID {
 	reason := h.reason()
+	if reason == becauseLinks {
+		return h.relief
+	}
+
 	var best candidate
 	for _, c := range h.voters {
 		fit := reason != "" && c.active && (c.room || c.deletes && (h.spent || h.quarantined)) && c.match >= h.commit &&
@@ -123,6 +134,8 @@ func (c candidate) compare(o candidate) int {
 		return -1
 	case o.room && !c.room:
 		return 1
+	case c.rank != o.rank:
+		return cmp.Compare(c.rank, o.rank)
 	case c.doubt() != o.doubt():
 		return cmp.Compare(c.doubt(), o.doubt())
 	case c.clock == o.clock:

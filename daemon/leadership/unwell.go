@@ -106,5 +106,5 @@ func (h decision) stepsDown() bool {
 func (h decision) overNetwork() bool {
 	reason, stage := h.reason(), h.health.progress.Stage
 	unwell := reason == becauseStuck || reason == becauseSlow
-	return unwell && (stage == api.StageReplicate || stage == api.StageForward)
+	return reason == becauseLinks || unwell && (stage == api.StageReplicate || stage == api.StageForward)
 }

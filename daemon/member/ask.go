@@ -16,6 +16,9 @@ const probeTimeout = time.Second
 
 // prober asks other members what they are.
 type prober struct {
+	// unaskable reports whether the link with a member is known to carry Raft, and no questions. The word of Raft then has to do.
+	unaskable func(ident.MemberID) bool
+
 	dir      *datadir.Dir
 	topology [32]byte
 	book     *AddressBook
@@ -69,6 +72,12 @@ func (p *prober) Followers(ctx context.Context, ids []ident.MemberID) map[ident.
 	follow := make(map[ident.MemberID]bool, len(ids))
 	for id, reply := range p.members(ctx, p.book.Roster(), ids) {
 		follow[id] = reply.Leader == self
+	}
+
+	for _, id := range ids {
+		if _, replied := follow[id]; !replied && p.unaskable(id) {
+			follow[id] = true
+		}
 	}
 	return follow
 }

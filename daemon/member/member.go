@@ -99,8 +99,8 @@ type Options struct {
 	ElectionTicks  int
 	// StaysWhenSlow keeps a leader that is slow, and not stuck, from handing over.
 	StaysWhenSlow bool
-	// ProbeWrite sends an empty write to the leader of a cluster at addr. nil: forwarding is not measured.
-	ProbeWrite func(ctx context.Context, cluster, addr string) error
+	// Probes measure the links to the other members. Zero: they are not measured.
+	Probes progress.Probes
 
 	// Sizes of the log's segments. 0: by the size of the disk, see segmentBytes, and the default of
 	// package wal.
@@ -231,6 +231,7 @@ func New(o Options) *Member {
 	m.clocks.mu.peers = map[ident.MemberID]clockNote{}
 	m.removal = &removal{dir: o.Dir, now: o.Now, journal: o.Journal, poke: func() { m.changes.Poke() }}
 	m.prober = &prober{dir: o.Dir, topology: o.Topology, book: m.AddressBook}
+	m.prober.unaskable = func(id ident.MemberID) bool { return m.monitor.Judged().Unaskable(id) }
 	m.space = space.New(space.Options{FS: o.FS, Path: o.DataDir, Logger: m.log, Metrics: o.Metrics})
 	m.data = lifecycle.NewMetrics(o.Metrics)
 	m.overdue.export(o.Metrics)

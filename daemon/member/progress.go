@@ -10,14 +10,10 @@ import (
 
 func (m *Member) newMonitor() *progress.Monitor {
 	dir := m.opts.Dir
-	o := progress.Options{
+	return progress.NewMonitor(progress.Options{
 		Self: func() ident.MemberID { return dir.Member().ID }, Boot: dir.Member().BootEpoch, Roster: m.Roster, Replica: m.measured,
-		Beat: m.opts.Beat, Metrics: m.opts.Metrics,
-	}
-	if probe := m.opts.ProbeWrite; probe != nil {
-		o.Forward = func(ctx context.Context, addr string) error { return probe(ctx, dir.Member().Cluster.String(), addr) }
-	}
-	return progress.NewMonitor(o)
+		Probes: m.opts.Probes, Beat: m.opts.Beat, Metrics: m.opts.Metrics,
+	})
 }
 
 // measured returns the measurements of the replica, and the leader that it knows.

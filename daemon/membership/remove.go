@@ -7,6 +7,7 @@ import (
 	"time"
 
 	"github.com/tidaldb/tidal/daemon/api"
+	"github.com/tidaldb/tidal/daemon/api/forecast"
 	"github.com/tidaldb/tidal/daemon/ident"
 )
 
@@ -51,6 +52,9 @@ func (e *UnsafeError) Problem() *api.Problem {
 		p.Measured, p.Threshold, p.Unit = p.Checks[i].Measured, p.Checks[i].Threshold, p.Checks[i].Unit
 	}
 	p.Try = "tidalctl why " + e.Name
+	if e.Failed.Code == api.CheckLinks {
+		p.Try = "tidalctl status"
+	}
 	return p
 }
 
@@ -132,21 +136,37 @@ func (v View) remainingMajority(when string, voters []uint64, leaving fitness) C
 	return c
 }
 
-// majority is the rule that a majority of voters is at least as fit as least.
+// majority is the rule that a majority of voters is at least as fit as least, and reaches this leader or, if that is none of them,
+// one of them.
 func (v View) majority(code, when string, voters []uint64, least fitness) Check {
-	out := v.below(least, voters)
-	count, needed := len(voters)-len(out), Majority(len(voters))
-	return Check{
-		Code: code, OK: count >= needed, Measured: uint64(count), Threshold: uint64(needed), Unit: "voters",
-		Detail: fmt.Sprintf("voters %s: %d; %d are up, and %d are needed%s", when, len(voters), count, needed, v.troubles(out)),
+	p := forecast.Picture{Links: v.Links}
+	for _, id := range voters {
+		fit := v.fitness(ident.MemberID(id)) >= least
+		p.Members = append(p.Members, forecast.Member{Name: v.name(ident.MemberID(id)), Voter: true, Runs: fit, Stores: fit})
 	}
+
+	pivot := p.Pivot()
+	if slices.Contains(voters, uint64(v.Self)) {
+		pivot = v.name(v.Self)
+	}
+
+	q, out := p.Side(pivot), v.below(least, voters)
+	detail := fmt.Sprintf("voters %s: %d; %d are up, and %d are needed%s", when, q.Voters, q.Up, q.Needed, v.troubles(out))
+	if q.Up < len(voters)-len(out) {
+		detail += "; " + v.Links.Of(pivot).Where(api.BadLink.Broken).Describe()
+	}
+	return Check{Code: code, OK: q.Up >= q.Needed, Measured: uint64(q.Up), Threshold: uint64(q.Needed), Unit: "voters", Detail: detail}
 }
 
 // troubles continues a sentence with the reason for which each of these voters is not up.
 func (v View) troubles(voters []uint64) (text string) {
 	reasons := [up]string{" is to be replaced", " does not respond", " waits for a snapshot", " has a full disk or needs a reseed"}
 	for _, id := range voters {
-		text += "; " + v.name(ident.MemberID(id)) + reasons[v.fitness(ident.MemberID(id))]
+		reason := reasons[v.fitness(ident.MemberID(id))]
+		if v.fitness(ident.MemberID(id)) == impaired && v.Seen[ident.MemberID(id)].Late {
+			reason = " is slow or keeps failing"
+		}
+		text += "; " + v.name(ident.MemberID(id)) + reason
 	}
 	return text
 }

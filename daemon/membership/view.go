@@ -7,6 +7,7 @@ import (
 
 	pb "go.etcd.io/raft/v3/raftpb"
 
+	"github.com/tidaldb/tidal/daemon/api/forecast"
 	"github.com/tidaldb/tidal/daemon/ident"
 )
 
@@ -31,6 +32,9 @@ type View struct {
 	// Approved are the names of members that an operator wants to replace.
 	Approved map[string]bool
 
+	// Links are the bad links between the members, by name. Seen shows only those of the leader.
+	Links forecast.Links
+
 	Policy Policy
 
 	wiped ident.MemberID // the member that a check assumes to have lost its disk; 0: none
@@ -52,6 +56,8 @@ type Seen struct {
 	Stalled time.Duration
 	// Impaired is set if its disk is full, or if its state is to be replaced. It is only known after the members were asked.
 	Impaired bool
+	// Late is set if it is impaired only because it is slow or keeps failing.
+	Late bool
 
 	// Applied and Committed are the positions that it reported last: applied to its state, and known to be committed
 	// on its disk.

@@ -12,6 +12,7 @@ import (
 	"time"
 
 	"github.com/tidaldb/tidal/daemon/api"
+	"github.com/tidaldb/tidal/daemon/api/forecast"
 	"github.com/tidaldb/tidal/daemon/auth"
 	"github.com/tidaldb/tidal/daemon/journal"
 	"github.com/tidaldb/tidal/daemon/membership"
@@ -84,18 +85,22 @@ func cutOf(req api.PartitionRequest, delay time.Duration, i, j int) (c cut, ok b
 	return cut{direction: peer.Both}, first || len(req.Split) > 0
 }
 
-// apartBy returns whether cuts separate two members.
-func apartBy(cuts []cut) func(a, b string) bool {
-	return func(a, b string) bool {
-		return slices.ContainsFunc(cuts, func(c cut) bool {
-			return c.delay == 0 && (c.holder == a && c.peer == b || c.holder == b && c.peer == a)
-		})
+// linksOf returns the links that cuts make bad.
+func linksOf(cuts []cut) (links forecast.Links) {
+	for _, c := range cuts {
+		if c.direction != peer.In {
+			links = append(links, forecast.CutLink(c.holder, c.peer, c.delay > 0))
+		}
+		if c.direction != peer.Out {
+			links = append(links, forecast.CutLink(c.peer, c.holder, c.delay > 0))
+		}
 	}
+	return links
 }
 
-// shardsCheck reports whether the largest side of the cuts keeps a copy of each shard; nil: there are no shards.
-func shardsCheck(reports []status.Report, cuts []cut, forbidden bool) []api.Check {
-	without, count := status.ShardsApart(reports, apartBy(cuts))
+// shardsCheck reports whether the side that goes on keeps a copy of each shard; nil: there are no shards.
+func shardsCheck(r forecast.Result, forbidden bool) []api.Check {
+	without, count := r.After.LostShards, r.Shards
 	if count == 0 {
 		return nil
 	}
@@ -110,16 +115,16 @@ func shardsCheck(reports []status.Report, cuts []cut, forbidden bool) []api.Chec
 	return []api.Check{c}
 }
 
-// quorumCheck reports whether a side of the cuts keeps a majority of the voters. reports are what the members responded
-// to this very check: a voter that is down, or that another fault cuts off, is on no side.
-func quorumCheck(reports []status.Report, cuts []cut, forbidden bool) api.Check {
-	q := status.LargestSide(reports, apartBy(cuts))
+// quorumCheck reports whether a side of the cuts keeps a majority of the voters. A voter that is down, or that another fault cuts
+// off, is on no side.
+func quorumCheck(r forecast.Result, forbidden bool) api.Check {
+	q := r.Largest
 	c := api.Check{
-		Code: api.CheckQuorum, OK: q.Reached() || !forbidden, Overridable: true,
+		Code: api.CheckQuorum, OK: q.Up >= q.Needed || !forbidden, Overridable: true,
 		Measured: new(float64(q.Up)), Threshold: new(float64(q.Needed)), Unit: "voters",
 		Detail: fmt.Sprintf("the largest side has %d of %d voters, and a majority is %d", q.Up, q.Voters, q.Needed),
 	}
-	if !q.Reached() {
+	if q.Up < q.Needed {
 		c.Detail += ", so no write succeeds until the faults end"
 	}
 	return c
@@ -186,8 +191,10 @@ func (o Drills) partitionCuts(req api.PartitionRequest) ([]cut, error) {
 func (o Drills) partition(ctx context.Context, req api.PartitionRequest, cuts []cut) (any, error) {
 	members := o.opts.Self.Known()
 	out := api.Partitioned{DryRun: req.DryRun, ID: req.OperationID, Op: req.OperationID}
-	reports, forbidden := o.opts.Cluster.Reports(ctx), req.QuorumLoss == api.QuorumLossForbid
-	out.Checks = append([]api.Check{quorumCheck(reports, cuts, forbidden)}, shardsCheck(reports, cuts, forbidden)...)
+	result := forecast.Of(o.picture(ctx), forecast.Change{Links: linksOf(cuts)})
+	forbidden := req.QuorumLoss == api.QuorumLossForbid
+	out.Forecast = &result.Forecast
+	out.Checks = append([]api.Check{quorumCheck(result, forbidden)}, shardsCheck(result, forbidden)...)
 	failed := slices.IndexFunc(out.Checks, func(c api.Check) bool { return !c.OK })
 	if failed >= 0 && !req.DryRun {
 		c := out.Checks[failed]

@@ -4,12 +4,11 @@ import (
 	"errors"
 	"fmt"
 	"slices"
-	"strconv"
 	"strings"
 	"testing"
 
 	"github.com/tidaldb/tidal/daemon/api"
-	"github.com/tidaldb/tidal/daemon/status"
+	"github.com/tidaldb/tidal/daemon/api/forecast"
 )
 
 // cutsText writes cuts as "holder direction peer", a delay behind it, sorted.
@@ -94,24 +93,23 @@ func TestQuorumCheck(t *testing.T) {
 		if err != nil {
 			t.Fatal(err)
 		}
-		var reports []status.Report
-		for i, name := range names {
-			r := status.Report{Member: api.Member{ID: strconv.Itoa(i + 1), Name: name, Role: api.RoleVoter}}
-			if !strings.Contains(tc.down, name) {
-				r.Local = &api.LocalStatus{Name: name, ID: r.Member.ID, Groups: []api.GroupStatus{{Group: api.LogGroup, Leader: new("1"), Term: 7, LeaderAgeMS: new(int64(0))}}}
-				if strings.Contains(tc.was, name) {
-					r.Local.Faults = []api.Fault{{ID: "f-1", Member: name, Peer: "a", Direction: api.DirectionBoth, Effect: api.FaultDrop}}
-				}
+		p := forecast.Picture{Leader: "a"}
+		for _, name := range names {
+			m := forecast.Sound(name, name != "learner")
+			if strings.Contains(tc.down, name) {
+				m = forecast.Member{Name: name, Voter: true}
 			}
-			if name == "learner" {
-				r.Member.Role = api.RoleLearner
+			if strings.Contains(tc.was, name) {
+				p.Links = append(p.Links, forecast.Cut([][]string{{name}, {"a"}}, false)...)
 			}
-			reports = append(reports, r)
+			p.Members = append(p.Members, m)
 		}
-		if c := quorumCheck(reports, cuts, true); *c.Measured != tc.best || *c.Threshold != 3 || c.OK != tc.ok || !c.Overridable {
+
+		r := forecast.Of(p, forecast.Change{Links: linksOf(cuts)})
+		if c := quorumCheck(r, true); *c.Measured != tc.best || *c.Threshold != 3 || c.OK != tc.ok || !c.Overridable {
 			t.Errorf("%s: %+v, %v voters, want %v, ok %t", tc.name, c, *c.Measured, tc.best, tc.ok)
 		}
-		if c := quorumCheck(reports, cuts, false); !c.OK {
+		if c := quorumCheck(r, false); !c.OK {
 			t.Errorf("%s: refused where the loss of the quorum is allowed", tc.name)
 		}
 	}
@@ -133,15 +131,14 @@ func TestShardsCheck(t *testing.T) {
 		if err != nil {
 			t.Fatal(err)
 		}
-		var reports []status.Report
-		for i, name := range names {
-			id := strconv.Itoa(i + 1)
-			reports = append(reports, status.Report{Member: api.Member{ID: id, Name: name, Role: api.RoleVoter}, Local: &api.LocalStatus{
-				Name: name, ID: id, Groups: []api.GroupStatus{{Group: api.LogGroup, Leader: new("1"), Term: 7, LeaderAgeMS: new(int64(0))}},
-				Placed: 1, Shards: []api.Shard{{Shard: 1, Copies: []api.ShardCopy{{Member: "a", State: api.CopyReady}, {Member: "b", State: tc.onB}}}},
-			}})
+		s := api.Status{Leader: new("a")}
+		s.Shards = []api.Shard{{Shard: 1, Copies: []api.ShardCopy{{Member: "a", State: api.CopyReady}, {Member: "b", State: tc.onB}}}}
+		for _, name := range names {
+			s.Regions = append(s.Regions, api.Region{Name: name, Role: api.RoleVoter, Reachable: true})
 		}
-		if c := shardsCheck(reports, cuts, true)[0]; c.OK != tc.ok || !shardsCheck(reports, cuts, false)[0].OK {
+
+		r := forecast.Of(forecast.PictureOf(s), forecast.Change{Links: linksOf(cuts)})
+		if c := shardsCheck(r, true)[0]; c.OK != tc.ok || !shardsCheck(r, false)[0].OK {
 			t.Errorf("%s isolated: %+v, want ok %t", tc.isolated, c, tc.ok)
 		}
 	}

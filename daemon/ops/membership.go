@@ -11,6 +11,7 @@ import (
 	"go.etcd.io/raft/v3"
 
 	"github.com/tidaldb/tidal/daemon/api"
+	"github.com/tidaldb/tidal/daemon/api/forecast"
 	"github.com/tidaldb/tidal/daemon/ident"
 	"github.com/tidaldb/tidal/daemon/membership"
 	"github.com/tidaldb/tidal/daemon/reconfig"
@@ -149,66 +150,107 @@ func chosenID(req api.MemberRequest) ident.MemberID {
 	return id
 }
 
+// changeOf returns what a request does to the cluster.
+func changeOf(verb string, req api.MemberRequest) forecast.Change {
+	switch verb {
+	case VerbPromote:
+		return forecast.Change{Promoted: req.Name}
+	case VerbDemote:
+		return forecast.Demotion(req.Name, req.HoldShards)
+	case VerbRemove:
+		return forecast.Removal(req.Name, req.ID)
+	}
+	return forecast.Stop(req.Name)
+}
+
+// ask hands a request to the coordinator. override lets it pass over the checks that can be overridden.
+func (o Membership) ask(ctx context.Context, verb string, req api.MemberRequest, plan reconfig.Plan, override bool) (reconfig.Change, error) {
+	switch verb {
+	case VerbPromote:
+		return o.opts.Changes.Promote(ctx, req.Name, req.DryRun)
+	case VerbDemote:
+		return o.opts.Changes.Demote(ctx, req.Name, reconfig.DemoteOptions{Plan: plan, DryRun: req.DryRun, Override: override, HoldShards: req.HoldShards})
+	case VerbRemove:
+		return o.opts.Changes.Remove(ctx, req.Name, reconfig.RemoveOptions{
+			Plan: plan, DryRun: req.DryRun, Override: override, LoseShards: slices.Contains(req.Override, reconfig.GateLastCopy), ID: chosenID(req),
+		})
+	}
+	return o.opts.Changes.Replace(ctx, req.Name, reconfig.ReplaceOptions{Plan: plan, DryRun: req.DryRun, Override: override})
+}
+
+// try is the dry run of ask.
+func (o Membership) try(ctx context.Context, verb string, req api.MemberRequest, plan reconfig.Plan) (reconfig.Change, error) {
+	req.DryRun, req.Override = true, nil
+	return o.ask(ctx, verb, req, plan, false)
+}
+
 func (o Membership) changeMember(ctx context.Context, verb, id string, req api.MemberRequest) (any, error) {
-	override, err := o.overridden(ctx, verb, req)
+	picture := o.picture(ctx)
+	result := forecast.Of(picture, changeOf(verb, req))
+	plan := reconfig.Plan{Links: picture.Links, Successor: result.Successor}
+
+	// The coordinator checks one step, and this the whole command: a leader would already have handed over when the next one refuses.
+	links := linksChecks(result)
+	blocked := firstFailure(links, req.Override) >= 0
+	if blocked && !req.DryRun {
+		return nil, o.refuseForLinks(ctx, verb, req, plan, links[0])
+	}
+
+	override, err := o.overridden(ctx, verb, req, plan)
 	if err != nil {
 		return nil, err
 	}
-	var c reconfig.Change
-	switch verb {
-	case VerbPromote:
-		c, err = o.opts.Changes.Promote(ctx, req.Name, req.DryRun)
-	case VerbDemote:
-		c, err = o.opts.Changes.Demote(ctx, req.Name, reconfig.DemoteOptions{DryRun: req.DryRun, Override: override, HoldShards: req.HoldShards})
-	case VerbRemove:
-		c, err = o.opts.Changes.Remove(ctx, req.Name, reconfig.RemoveOptions{
-			DryRun: req.DryRun, Override: override, LoseShards: slices.Contains(req.Override, reconfig.GateLastCopy), ID: chosenID(req),
-		})
-	default:
-		c, err = o.opts.Changes.Replace(ctx, req.Name, reconfig.ReplaceOptions{DryRun: req.DryRun, Override: override})
-	}
+
+	c, err := o.ask(ctx, verb, req, plan, override)
 	if err != nil {
 		return nil, o.changeProblem(ctx, verb, req, err)
 	}
 	out := api.MemberChanged{
 		OK: true, DryRun: req.DryRun, Op: id, Verb: verb, Name: req.Name, ID: status.IDText(c.Member.ID), Role: o.roleOf(c.Member.ID),
-		Index: c.Index, Term: o.opts.Self.Position().Term, Settled: c.Settled, Checks: membership.Checks(c.Checks),
+		Index: c.Index, Term: o.opts.Self.Position().Term, Settled: c.Settled, Checks: append(membership.Checks(c.Checks), links...),
+	}
+	if len(c.Checks) > 0 {
+		out.Forecast = &result.Forecast
 	}
 	for _, m := range c.Removed {
 		out.Removed = append(out.Removed, api.RemovedMember{ID: m.ID.String(), Role: m.Role.String()})
 	}
-	if _, failed := membership.Failed(c.Checks, override); req.DryRun && failed {
+	if _, failed := membership.Failed(c.Checks, override); req.DryRun && (failed || blocked) {
 		out.OK = false
 	}
 	return out, nil
 }
 
-// overridden reports whether checks that fail are to be passed over. Each must be named, and be one that
-// may be: what is not named refuses as it would without.
-func (o Membership) overridden(ctx context.Context, verb string, req api.MemberRequest) (bool, error) {
-	if len(req.Override) == 0 {
-		return false, nil
+// refuseForLinks returns the refusal of a change whose check of the links has failed, with all its other checks.
+func (o Membership) refuseForLinks(ctx context.Context, verb string, req api.MemberRequest, plan reconfig.Plan, links api.Check) error {
+	c, err := o.try(ctx, verb, req, plan)
+	if err != nil {
+		return err
 	}
 
-	var c reconfig.Change
-	var err error
-	switch verb {
-	case VerbPromote:
+	failed := membership.Check{Code: links.Code, Detail: links.Detail, Overridable: links.Overridable}
+	return &membership.UnsafeError{Verb: verb, Name: req.Name, Failed: failed, Checks: append(c.Checks, failed)}
+}
+
+// overridden reports whether checks that fail are to be passed over. Each must be named, and be one that
+// may be: what is not named refuses as it would without.
+func (o Membership) overridden(ctx context.Context, verb string, req api.MemberRequest, plan reconfig.Plan) (bool, error) {
+	named := slices.DeleteFunc(slices.Clone(req.Override), func(name string) bool { return name == api.CheckLinks })
+	if len(named) == 0 {
+		return false, nil
+	}
+	if verb == VerbPromote {
 		return false, api.BadField("override", "this command has no check that can be overridden")
-	case VerbDemote:
-		c, err = o.opts.Changes.Demote(ctx, req.Name, reconfig.DemoteOptions{DryRun: true, HoldShards: req.HoldShards})
-		if err == nil && c.Member.Role == membership.RoleNonVoter {
-			return false, nil // the request is repeated, and the checks of a voter no longer exist
-		}
-	case VerbReplace:
-		c, err = o.opts.Changes.Replace(ctx, req.Name, reconfig.ReplaceOptions{DryRun: true})
-	default:
-		c, err = o.opts.Changes.Remove(ctx, req.Name, reconfig.RemoveOptions{DryRun: true, ID: chosenID(req)})
+	}
+
+	c, err := o.try(ctx, verb, req, plan)
+	if verb == VerbDemote && err == nil && c.Member.Role == membership.RoleNonVoter {
+		return false, nil // the request is repeated, and the checks of a voter no longer exist
 	}
 	if err != nil || len(c.Checks) == 0 { // Without checks, the request is repeated and has had its effect.
 		return false, err
 	}
-	for _, name := range req.Override {
+	for _, name := range named {
 		i := slices.IndexFunc(c.Checks, func(c membership.Check) bool { return c.Code == name })
 		switch {
 		case i < 0:

@@ -6,11 +6,13 @@ import (
 	"errors"
 	"fmt"
 	"slices"
+	"sync"
 	"time"
 
 	"go.etcd.io/raft/v3"
 
 	"github.com/tidaldb/tidal/daemon/api"
+	"github.com/tidaldb/tidal/daemon/api/forecast"
 	"github.com/tidaldb/tidal/daemon/beat"
 	"github.com/tidaldb/tidal/daemon/consensus"
 	"github.com/tidaldb/tidal/daemon/ident"
@@ -32,6 +34,10 @@ type Leadership struct{ *shared }
 // itself, which then campaigns. It returns the operation: call Wait, or ask for it by its id. Errors: *api.NotFoundError,
 // *replica.NotLeaderError, those of Options.Replica, of an operation's id.
 func (o Leadership) Promote(ctx context.Context, req api.PromoteRequest) (*Started, error) {
+	if err := onlyLinks(req.Override); err != nil {
+		return nil, err
+	}
+
 	target, ok := o.opts.Member.Roster().Named(req.Region)
 	if !ok {
 		return nil, &api.NotFoundError{What: "member", Name: req.Region}
@@ -42,7 +48,9 @@ func (o Leadership) Promote(ctx context.Context, req api.PromoteRequest) (*Start
 	}
 	s := r.Status()
 	self := o.opts.Member.Status().ID
-	run := o.transfer
+	run := func(ctx context.Context, r Replica, target membership.Member, out api.Promoted) (any, error) {
+		return o.transfer(ctx, r, target, req.Override, out)
+	}
 	switch {
 	case s.State == raft.StateLeader:
 	case s.Leader == 0 && target.ID == self:
@@ -65,20 +73,33 @@ var ErrTimeout = errors.New("the request timed out")
 
 // transfer hands leadership to target. Errors are *api.Problem, or those of the replica that say that
 // nothing happened.
-func (o Leadership) transfer(ctx context.Context, r Replica, target membership.Member, out api.Promoted) (any, error) {
+func (o Leadership) transfer(ctx context.Context, r Replica, target membership.Member, override []string, out api.Promoted) (any, error) {
 	start := time.Now()
 	s := r.Status()
 	if s.Leader == target.ID {
 		return o.led(out, target, s.Term), nil // nothing to do
 	}
+
+	// Both wait for members that do not respond, so they run at the same time.
+	var picture forecast.Picture
+	var looking sync.WaitGroup
+	looking.Go(func() { picture = o.picture(ctx) })
 	out.Checks = o.opts.Cluster.TransferChecks(ctx, s, target)
-	i := slices.IndexFunc(out.Checks, func(c api.Check) bool { return !c.OK })
+	looking.Wait()
+
+	// There is no cluster after a transfer to a member that cannot lead.
+	if firstFailure(out.Checks, nil) < 0 {
+		result := forecast.Of(picture, forecast.Change{Leader: target.Name})
+		out.Forecast = &result.Forecast
+		out.Checks = append(out.Checks, linksChecks(result)...)
+	}
+	i := firstFailure(out.Checks, override)
 	switch {
 	case out.DryRun:
 		out.OK, out.Leader, out.Term = i < 0, new(o.name), s.Term
 		return out, nil
 	case i >= 0:
-		return nil, refusal(target.Name, out.Checks, i, o.alternative(s, target.ID))
+		return nil, refusal(target.Name, out.Checks, i, o.alternative(s, picture, target.ID))
 	}
 	h, err := r.TransferLeader(ctx, target.ID)
 	if err != nil {
@@ -97,16 +118,23 @@ func (o Leadership) led(out api.Promoted, target membership.Member, term uint64)
 }
 
 // alternative names another voter that could be promoted now, as far as the leader sees; empty: none.
-func (o Leadership) alternative(s replica.Status, not ident.MemberID) string {
+func (o Leadership) alternative(s replica.Status, picture forecast.Picture, not ident.MemberID) string {
+	name := func(p consensus.Progress) string {
+		m, _ := o.opts.Member.Roster().Member(p.ID)
+		return m.Name
+	}
+
 	fit := slices.DeleteFunc(slices.Clone(s.Progress), func(p consensus.Progress) bool {
-		return p.ID == not || p.Learner || !p.Active || s.Last-min(p.Match, s.Last) > api.MaxTransferLag
+		follows := !p.Learner && p.Active && s.Last-min(p.Match, s.Last) <= api.MaxTransferLag
+		return p.ID == not || !follows || !forecast.Of(picture, forecast.Change{Leader: name(p)}).LinksCheck().OK
 	})
 	if len(fit) == 0 {
 		return ""
 	}
-	best := slices.MaxFunc(fit, func(a, b consensus.Progress) int { return cmp.Compare(a.Match, b.Match) })
-	m, _ := o.opts.Member.Roster().Member(best.ID)
-	return m.Name
+
+	return name(slices.MinFunc(fit, func(a, b consensus.Progress) int {
+		return cmp.Or(picture.Compare(name(a), name(b)), cmp.Compare(b.Match, a.Match))
+	}))
 }
 
 // refusal makes the problem of the first check that failed.
@@ -115,6 +143,7 @@ func refusal(target string, checks []api.Check, failed int, alternative string) 
 		api.CheckVoter: api.CodeNotVoter, api.CheckReachable: api.CodeTargetUnreachable, api.CheckSound: api.CodeTargetQuarantined,
 		api.CheckClock: api.CodeTargetClock, api.CheckDisk: api.CodeTargetDiskFull,
 		api.CheckLag: api.CodeLagTooHigh, api.CheckIdle: api.CodeTransferInProgress,
+		api.CheckProgress: api.CodeTargetUnreachable, api.CheckLinks: api.CodeBadLinks,
 	}[checks[failed].Code]
 	c := checks[failed]
 	p := api.NewProblem(code, c.Detail)
@@ -122,6 +151,8 @@ func refusal(target string, checks []api.Check, failed int, alternative string) 
 	switch {
 	case alternative != "":
 		p.Try = "tidalctl promote " + alternative
+	case c.Code == api.CheckLinks:
+		p.Try = "tidalctl status"
 	case c.Code == api.CheckVoter:
 		p.Try = "tidalctl members list"
 	default:

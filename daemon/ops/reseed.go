@@ -4,10 +4,12 @@ import (
 	"cmp"
 	"context"
 	"fmt"
+	"log/slog"
 	"slices"
 	"time"
 
 	"github.com/tidaldb/tidal/daemon/api"
+	"github.com/tidaldb/tidal/daemon/api/forecast"
 	"github.com/tidaldb/tidal/daemon/auth"
 	"github.com/tidaldb/tidal/daemon/beat"
 	"github.com/tidaldb/tidal/daemon/ident"
@@ -31,6 +33,9 @@ type Repair struct{ *shared }
 // operation. The reseed stays pending whatever the outcome of the operation is. Errors: *api.NotFoundError,
 // *api.Problem, of an operation's id.
 func (o Repair) Reseed(ctx context.Context, req api.ReseedRequest) (*Started, error) {
+	if err := onlyLinks(req.Override); err != nil {
+		return nil, err
+	}
 	if req.Shard != 0 {
 		return o.reseedCopy(ctx, req)
 	}
@@ -53,7 +58,13 @@ func (o Repair) reseed(ctx context.Context, req api.ReseedRequest, from ident.Me
 		return nil, member.ErrNotInitialized
 	}
 	out.Checks = o.reseedChecks(ctx, before, req.From)
-	i := slices.IndexFunc(out.Checks, func(c api.Check) bool { return !c.OK })
+
+	result := forecast.Of(o.picture(ctx), forecast.Reseed(o.name))
+	if len(result.Now.Writers) > 0 { // Otherwise this member may be cut off, and would describe only its own side.
+		out.Forecast = &result.Forecast
+	}
+	out.Checks = append(out.Checks, linksChecks(result)...)
+	i := firstFailure(out.Checks, req.Override)
 	switch {
 	case req.DryRun:
 		out.OK = i < 0
@@ -61,10 +72,28 @@ func (o Repair) reseed(ctx context.Context, req api.ReseedRequest, from ident.Me
 	case i >= 0:
 		return nil, reseedRefusal(req.Region, out.Checks, i)
 	}
+
+	o.handOver(ctx, result.Successor)
 	if err := o.opts.Member.Reseed(from); err != nil {
 		return nil, err
 	}
 	return o.watchReseed(ctx, op, out, before.Reseeds, time.Duration(req.StallTimeoutMS)*time.Millisecond)
+}
+
+// handOver transfers the leadership, if this member has it, to the successor that the forecast has named. If that fails, the reseed
+// looks for a successor by itself, as it does when no operator has asked for it.
+func (o Repair) handOver(ctx context.Context, successor string) {
+	to, known := o.opts.Member.Roster().Named(successor)
+	r, err := o.opts.Replica()
+	if !known || err != nil {
+		return
+	}
+
+	ctx, cancel := context.WithTimeout(ctx, api.DefaultPromoteTimeoutMS*time.Millisecond)
+	defer cancel()
+	if _, err := r.TransferLeader(ctx, to.ID); err != nil {
+		o.opts.Logger.Warn("leadership not transferred", slog.Any("to", to.ID), slog.Any("err", err))
+	}
 }
 
 // resumeReseed continues a reseed that an earlier process of this member began. If none is pending, it is unknown whether
@@ -87,6 +116,7 @@ func (o Repair) resumeReseed(ctx context.Context, op *operation) (any, error) {
 // since there were before of them, or when nothing has moved for stall.
 func (o Repair) watchReseed(ctx context.Context, op *operation, out api.Reseeded, before uint64, stall time.Duration) (any, error) {
 	var last api.Progress
+	furthest := 0
 	for moved := time.Now(); ; {
 		s, _ := o.dataStatus()
 		if s.Reseeds > before && s.Reseed == nil && !s.Closed && s.Quarantine == nil {
@@ -97,10 +127,11 @@ func (o Repair) watchReseed(ctx context.Context, op *operation, out api.Reseeded
 		if now.Total == 0 {
 			now.Bytes, now.Total = last.Bytes, last.Total
 		}
-		if now.Phase != last.Phase || now.Bytes != last.Bytes {
+		// An attempt that fails begins again with the first phase, and that is no progress.
+		if now.Step > furthest || now.Bytes != last.Bytes {
 			moved = time.Now()
 		}
-		last = now
+		last, furthest = now, max(furthest, now.Step)
 		op.progress.Store(&now)
 		if time.Since(moved) >= stall {
 			if now.Detail == "" && s.Reseed == nil {
@@ -178,6 +209,8 @@ func reseedRefusal(region string, checks []api.Check, failed int) *api.Problem {
 	switch c.Code {
 	case api.CheckSource:
 		code = api.CodeNoSource
+	case api.CheckLinks:
+		code, try = api.CodeBadLinks, "tidalctl status"
 	case api.CheckDisk:
 		try = "tidalctl members replace " + region
 	}

@@ -10,6 +10,7 @@ import (
 	"go.etcd.io/raft/v3"
 
 	"github.com/tidaldb/tidal/daemon/api"
+	"github.com/tidaldb/tidal/daemon/api/forecast"
 	"github.com/tidaldb/tidal/daemon/ident"
 	"github.com/tidaldb/tidal/daemon/membership"
 	"github.com/tidaldb/tidal/daemon/replica"
@@ -45,8 +46,15 @@ type Change struct {
 	KeptAfter uint64
 }
 
+// Plan is what the forecast of a command has found. The zero value knows of no bad link.
+type Plan struct {
+	Links     forecast.Links // between names
+	Successor string         // of a leader that loses its vote; empty: the best one
+}
+
 // RemoveOptions varies Remove.
 type RemoveOptions struct {
+	Plan
 	DryRun   bool // check the rules and change nothing
 	Override bool // ignore the rules that may be overridden
 	// LoseShards lets Override include GateLastCopy. That check can begin to fail while a removal waits for copies to move.
@@ -59,6 +67,7 @@ type RemoveOptions struct {
 
 // DemoteOptions varies Demote.
 type DemoteOptions struct {
+	Plan
 	DryRun     bool // check the rules and change nothing
 	Override   bool // ignore the rules that may be overridden
 	HoldShards bool // the non-voter holds copies of shards
@@ -219,7 +228,8 @@ func (c *Coordinator) BeginPromote(name string, dryRun bool) (*Request, error) {
 
 // BeginDemote begins a Demote.
 func (c *Coordinator) BeginDemote(name string, o DemoteOptions) (*Request, error) {
-	return c.ask(&Request{unseats: name, decide: func(v membership.View, out *Change) (membership.Record, error) {
+	return c.ask(&Request{unseats: name, successor: o.Successor, decide: func(v membership.View, out *Change) (membership.Record, error) {
+		v.Links = o.Links
 		who, ok := v.Roster.Named(name)
 		if !ok {
 			return membership.Record{}, &membership.UnknownMemberError{Name: name}
@@ -248,7 +258,8 @@ func (c *Coordinator) BeginDemote(name string, o DemoteOptions) (*Request, error
 
 // BeginRemove begins a Remove.
 func (c *Coordinator) BeginRemove(name string, o RemoveOptions) (*Request, error) {
-	return c.ask(&Request{unseats: name, until: o.Until, decide: func(v membership.View, out *Change) (membership.Record, error) {
+	return c.ask(&Request{unseats: name, successor: o.Successor, until: o.Until, decide: func(v membership.View, out *Change) (membership.Record, error) {
+		v.Links = o.Links
 		var ids []ident.MemberID
 		leads, leaving := false, false
 		out.Removed = slices.DeleteFunc(v.Roster.AllNamed(name), func(x membership.Member) bool { return o.ID != 0 && x.ID != o.ID })
@@ -322,6 +333,7 @@ func (c *Coordinator) BeginReplace(name string, o ReplaceOptions) (*Request, err
 			return membership.Record{}, &membership.UnknownMemberError{Name: name}
 		}
 		v = c.confirmed(v)
+		v.Links = o.Links
 		out.Member = who
 		out.Checks = c.leader.shards.checks(v.Replacement(who), departure{last: c.leader.shards.onlyOn(v, who.ID)})
 		failed, bad := membership.Failed(out.Checks, o.Override)

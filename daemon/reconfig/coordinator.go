@@ -169,10 +169,19 @@ func (c *Coordinator) confirmed(v membership.View, also ...ident.MemberID) membe
 		follow[id] = reply.Leader == v.Self
 		impaired[id] = reply.DiskFull || reply.Quarantined || reply.Reseeds
 	}
-	v = v.Confirmed(follow, also...)
+
+	// A question needs a new connection and a few round trips. If the link is known not to give these, the word of Raft has to do.
 	judged := c.opts.Monitor.Judge()
+	for _, id := range v.InContact(also...) {
+		if _, replied := follow[id]; !replied && judged.Unaskable(id) {
+			follow[id] = true
+		}
+	}
+
+	v = v.Confirmed(follow, also...)
 	for id, seen := range v.Seen {
 		seen.Impaired = impaired[id] || judged.Late(id)
+		seen.Late = seen.Impaired && !impaired[id]
 		v.Seen[id] = seen
 	}
 	return v

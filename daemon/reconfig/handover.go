@@ -52,6 +52,10 @@ func (l *leader) handOver(o *lifecycle.Opening, x *Request, v membership.View) b
 	if len(successors) == 0 {
 		return false
 	}
+	if chosen, ok := v.Roster.Named(x.successor); ok && slices.Contains(successors, chosen.ID) {
+		successors = slices.Insert(successors, 0, chosen.ID)
+	}
+
 	waiting := l.requests.all()
 	stays := slices.IndexFunc(successors, func(id ident.MemberID) bool {
 		m, _ := v.Roster.Member(id)

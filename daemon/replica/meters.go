@@ -33,6 +33,11 @@ type ackMeter struct {
 	responded time.Duration // when the voter was last active
 }
 
+// away reports whether the member stores nothing for a reason that has its own report.
+func (a *ackMeter) away(now time.Duration, p consensus.Progress) bool {
+	return p.Full || now-a.responded > absentAfter
+}
+
 // absentAfter is how long a voter may not respond before it is away rather than slow. Its time starts anew when it returns.
 const absentAfter = progress.StuckMS * time.Millisecond
 
@@ -76,7 +81,7 @@ func (m *meters) followAcks(now time.Duration, p consensus.Progress, last uint64
 		ack.responded = now
 	}
 
-	if p.Full || now-ack.responded > absentAfter {
+	if ack.away(now, p) {
 		ack.Meter = progress.Meter{}
 	} else {
 		ack.Follow(now, p.Match, last)
@@ -117,7 +122,9 @@ func (m *meters) read(s *Status, period time.Duration, appliedBytes uint64) *rea
 			continue
 		}
 		m.followAcks(now, p, s.Last)
-		r.Acks[p.ID.String()] = m.acks[p.ID].Timing(now)
+		if ack := m.acks[p.ID]; !ack.away(now, p) {
+			r.Acks[p.ID.String()] = ack.Timing(now)
+		}
 	}
 	return r
 }

@@ -8,6 +8,7 @@ import (
 	"time"
 
 	"github.com/tidaldb/tidal/daemon/api"
+	"github.com/tidaldb/tidal/daemon/api/forecast"
 )
 
 const (
@@ -32,6 +33,8 @@ type Report struct {
 	Empty bool
 	// Former is set if that disk belongs to an earlier member of the name, which has been replaced.
 	Former bool
+	// Gossip are the measurements that a member which did not respond has sent to the observer by itself; nil: none arrive.
+	Gossip *api.Measurements
 }
 
 // Sound reports whether the replica of the member takes part and its data can be trusted.
@@ -108,6 +111,9 @@ type view struct {
 	electing *Report
 	// progress is that of the members that measure it.
 	progress map[*Report]api.MemberProgress
+	// heard are the members that do not respond because of their link with the observer.
+	heard map[*Report]bool
+	links forecast.Links // that are bad, between names
 }
 
 // seen returns the last contact of a member with any member that responds, itself included; nil: none.
@@ -140,17 +146,19 @@ func (v *view) leads() *api.LocalStatus {
 	return nil
 }
 
-// aggregate merges the responses of all members into one status, as observer returns it at now. Two observers with the
-// same responses differ only in Observer, At and TookMS.
+// aggregate merges the responses of all members into one status, as observer returns it at now. Two observers that get
+// all responses differ only in Observer, At and TookMS.
 func aggregate(observer string, rows []Report, now time.Time) api.Status {
 	v := newView(rows)
 	v.now = now.UTC()
+	v.assess(observer)
 	s := api.Status{
 		Term:        v.term,
 		RelayLogLen: v.last, RelayLogAgeMS: v.lastAge,
 		Observer: observer, Consistent: true, At: now.UTC(),
 		Tombstones: []api.Tombstone{},
-		Regions:    make([]api.Region, 0, len(rows)),
+		Regions:    v.regions(),
+		BadLinks:   v.links, Blamed: forecast.Blame(v.links, v.isVoter),
 	}
 	if v.leader != "" {
 		name := v.nameOf(v.leader)
@@ -160,23 +168,25 @@ func aggregate(observer string, rows []Report, now time.Time) api.Status {
 		if r := &rows[i]; r.Local != nil && s.ClusterID == "" {
 			s.ClusterID = r.Local.ClusterID
 		}
-		s.Regions = append(s.Regions, v.region(&rows[i]))
 	}
 	s.ClockLimitMS = v.clockLimit()
 	v.changes(&s)
 	addVitals(&s, rows)
 	s.Views, s.Consistent = v.views()
-	q, pivot := v.quorum()
-	for i := range rows {
-		if rows[i].Member.Role == api.RoleVoter {
-			s.Regions[i].Up = new(v.takesWrites(&rows[i], pivot))
+
+	picture := v.picture(s.Regions)
+	pivot := v.pivot(picture)
+	for i, r := range s.Regions {
+		if r.Role == api.RoleVoter {
+			s.Regions[i].Up = new(r.Takes.Entries && !v.links.Apart(r.Name, pivot))
 		}
 	}
+
+	s.Quorum = picture.Side(pivot)
 	s.Shards = v.shards()
-	lost, short := judgeShards(s.Shards, v.copiesWanted(q.Voters))
-	q.Spare = api.CanLose(q.Spare, s.ReliableCopies())
-	s.Quorum = api.Quorum{Voters: q.Voters, Up: q.Up, Needed: q.Needed, Spare: q.Spare}
-	s.Health = v.health(q, s.Consistent, s.Regions, lost, short)
+	lost, short := judgeShards(s.Shards, v.copiesWanted(s.Quorum.Voters))
+	s.Quorum.Spare = api.CanLose(s.Quorum.Spare, s.ReliableCopies())
+	s.Health = v.health(s.Quorum, s.Consistent, s.Regions, lost, short)
 	return s
 }
 
@@ -236,8 +246,6 @@ func newView(rows []Report) view {
 	if l := v.leading(); l != nil && l.group() != nil {
 		v.acked = l.group().AckedIndex
 	}
-	v.electing = v.majorityWithoutLeader()
-	v.progress = v.judge()
 	return v
 }
 
@@ -245,20 +253,6 @@ func newView(rows []Report) view {
 func (r *Report) resigned(term uint64) bool {
 	g := r.group()
 	return g != nil && !r.closed() && g.Term == term && g.Leader == nil && g.State != "candidate"
-}
-
-// majorityWithoutLeader returns the value of view.electing.
-func (v *view) majorityWithoutLeader() *Report {
-	l := v.leading()
-	if l == nil || v.side(l, together).Reached() {
-		return nil
-	}
-	if q, pivot := v.largestSide(together); pivot != nil && q.Reached() {
-		if _, apart := separation(l, pivot); apart {
-			return pivot
-		}
-	}
-	return nil
 }
 
 // relayLog returns the leader's last index. If the leader does not respond, it is the largest one that a responding
@@ -312,7 +306,8 @@ func (v *view) partitioned(r *Report) (why string, cut bool) {
 			return why, true
 		}
 	}
-	if l := v.leading(); l != nil && unlinked(r, l) && r.Local.UptimeMS > contactLost.Milliseconds() {
+	settled := r.Local != nil && r.Local.UptimeMS > contactLost.Milliseconds() && v.electing == nil
+	if l := v.leading(); l != nil && settled && v.present(r) && v.links.Apart(r.Member.Name, l.Member.Name) {
 		return "no connection to the leader", true
 	}
 	return "no contact with a leader for more than " + contactLost.String(), r.cutOff()
@@ -373,6 +368,15 @@ func (v *view) views() (_ []api.View, consistent bool) {
 	return out, consistent
 }
 
+// regions makes the rows of all members.
+func (v *view) regions() []api.Region {
+	regions := make([]api.Region, len(v.rows))
+	for i := range v.rows {
+		regions[i] = v.region(&v.rows[i])
+	}
+	return regions
+}
+
 // region makes the row of one member. What it does not know is null, but for the three legacy
 // numbers, which state the worst case.
 func (v *view) region(r *Report) api.Region {
@@ -384,6 +388,11 @@ func (v *view) region(r *Report) api.Region {
 		Partitioned: true,
 		Error:       r.Err,
 		LastSeen:    v.seen(r),
+		Heard:       v.heard[r],
+		Takes:       &api.Takes{Part: v.takesPart(r), Entries: v.takesEntries(r)},
+	}
+	if _, measured := v.progress[r]; measured {
+		out.Progress = new(v.progressOf(r))
 	}
 	if off, ok := v.skews[m.ID]; ok {
 		out.ClockSkewMS = &off
@@ -400,9 +409,6 @@ func (v *view) region(r *Report) api.Region {
 	out.Reachable, out.Faults, out.UnnamedKeyLines = true, a.Faults, a.UnnamedKeyLines
 	out.Upkeep, out.Identity, out.UnchangedMS = a.Upkeep, a.Identity, a.UnchangedMS
 	out.Warming = a.Warming
-	if _, measured := v.progress[r]; measured {
-		out.Progress = new(v.progressOf(r))
-	}
 	out.Ready, out.Version, out.BootEpoch = &a.Ready, &a.Version, &a.BootEpoch
 	out.Incarnation, out.UptimeMS, out.Capabilities = &a.Incarnation, &a.UptimeMS, a.Capabilities
 	out.TookMS, out.Disk, out.Outbox, out.Links = &took, a.Disk, &a.Outbox, a.Links

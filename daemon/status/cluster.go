@@ -10,6 +10,7 @@ import (
 	"time"
 
 	"github.com/tidaldb/tidal/daemon/api"
+	"github.com/tidaldb/tidal/daemon/api/forecast"
 	"github.com/tidaldb/tidal/daemon/ident"
 	"github.com/tidaldb/tidal/daemon/membership"
 	"github.com/tidaldb/tidal/daemon/proxy"
@@ -53,6 +54,48 @@ func NewCluster(self *Self, o ClusterOptions) *Cluster {
 // Status merges the reports of all members. It returns after StatusTimeout at the latest, with a row for every member.
 func (c *Cluster) Status(ctx context.Context) api.Status {
 	return aggregate(c.self.name, c.Reports(ctx), c.self.opts.Now())
+}
+
+// Picture returns the picture in the status. healing reports whether links are down that are likely to come up within seconds, because
+// a member has just started or a drill has just ended.
+func (c *Cluster) Picture(ctx context.Context) (_ forecast.Picture, healing bool) {
+	rows := c.Reports(ctx)
+	s := aggregate(c.self.name, rows, c.self.opts.Now())
+
+	broken := forecast.Links(s.BadLinks).Where(func(l api.BadLink) bool { return l.Broken() && !l.Drill })
+	healing = slices.ContainsFunc(rows, func(r Report) bool {
+		if r.Local == nil || len(broken.Of(r.Member.Name)) == 0 {
+			return false
+		}
+		drilled := r.Local.Measurements != nil && r.Local.Measurements.Drilled
+		return drilled || r.Local.UptimeMS < contactLost.Milliseconds()
+	})
+	return forecast.PictureOf(c.widened(ctx, s)), healing
+}
+
+// widened returns the status of the leader instead of s if that has more members. This one may be an end of a bad link.
+func (c *Cluster) widened(ctx context.Context, s api.Status) api.Status {
+	leader := slices.IndexFunc(s.Regions, func(r api.Region) bool { return r.IsLeader && r.Reachable && r.Name != s.Observer })
+	if leader < 0 || !slices.ContainsFunc(s.Regions, func(r api.Region) bool { return r.Heard }) {
+		return s
+	}
+
+	ctx, cancel := context.WithTimeout(ctx, 2*c.opts.StatusTimeout)
+	defer cancel()
+	led, err := proxy.Ask[api.Status](ctx, c.opts.Remote, s.Regions[leader].GRPCAddr, proxy.Get("/cluster/status"))
+	if err != nil || responding(led) <= responding(s) {
+		return s
+	}
+	return led
+}
+
+func responding(s api.Status) (n int) {
+	for _, r := range s.Regions {
+		if r.Reachable {
+			n++
+		}
+	}
+	return n
 }
 
 // Reports asks every member of the roster for its own view, all at once, for StatusTimeout at most.
@@ -101,8 +144,20 @@ func (c *Cluster) askAllAt(ctx context.Context, path string, local api.LocalStat
 		if r := &rows[i]; r.Local != nil && r.Local.ID == "" && r.Member.Incarnation != "" {
 			r.Empty = r.Local.Incarnation != r.Member.Incarnation
 		}
+		if r := &rows[i]; r.Local == nil {
+			r.Gossip = c.self.gossipOf(r.Member.ID)
+		}
 	}
 	return rows
+}
+
+// gossipOf returns the measurements that a member has sent to this one; nil if none arrive.
+func (s *Self) gossipOf(member string) *api.Measurements {
+	id, err := ident.ParseMemberID(member)
+	if err != nil || s.opts.Progress == nil {
+		return nil
+	}
+	return s.opts.Progress.Judged().Heard(id)
 }
 
 // rows returns the members to ask, with their addresses: from the roster or, until the cluster is initialized, from

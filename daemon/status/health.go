@@ -10,12 +10,11 @@ import (
 
 	"github.com/tidaldb/tidal/daemon/api"
 	"github.com/tidaldb/tidal/daemon/integrity"
-	"github.com/tidaldb/tidal/daemon/membership"
 )
 
 // health is the verdict: critical when nothing can be written, or some items cannot be read, degraded when something is lost that
 // redundancy still covers, unknown when no member responded.
-func (v *view) health(q membership.Quorum, consistent bool, regions []api.Region, lost, short string) api.Health {
+func (v *view) health(q api.Quorum, consistent bool, regions []api.Region, lost, short string) api.Health {
 	h := api.Health{Level: api.HealthOK, Reasons: []api.Reason{}}
 	if !slices.ContainsFunc(v.rows, func(r Report) bool { return r.Local != nil }) {
 		h.Level = api.HealthUnknown
@@ -34,7 +33,7 @@ func (v *view) health(q membership.Quorum, consistent bool, regions []api.Region
 		}
 		find(api.HealthCritical, api.Reason{Code: api.ReasonNoLeader, Detail: detail})
 	}
-	if !q.Reached() {
+	if q.Up < q.Needed {
 		find(api.HealthCritical, api.Reason{Code: api.ReasonNoQuorum, Detail: fmt.Sprintf("%d of %d voters are up, and %d are needed", q.Up, q.Voters, q.Needed)})
 	}
 	for _, r := range regions {
@@ -66,7 +65,7 @@ func (v *view) health(q membership.Quorum, consistent bool, regions []api.Region
 		h.Level = api.HealthCritical // it takes no writes
 	}
 	members(api.ReasonUnreachable, func(r *api.Region) (string, bool) {
-		if r.Reachable {
+		if r.Reachable || r.Heard {
 			return "", false
 		}
 		if r.Error == nil {
@@ -87,10 +86,9 @@ func (v *view) health(q membership.Quorum, consistent bool, regions []api.Region
 			find(api.HealthDegraded, api.Reason{Code: api.ReasonPartitioned, Member: regions[i].Name, Detail: why})
 		}
 	}
-	for i := range v.rows {
-		if names := v.unlinkedFrom(&v.rows[i]); len(names) > 0 {
-			find(api.HealthDegraded, api.Reason{Code: api.ReasonLinkDown, Member: regions[i].Name, Detail: "no connection to " + strings.Join(names, ", ")})
-		}
+	brokenLinks, unsteady := v.linkReasons()
+	for _, reason := range brokenLinks {
+		find(api.HealthDegraded, reason)
 	}
 	members(api.ReasonUnresolved, func(r *api.Region) (string, bool) {
 		return "the voters have different states, and none has a majority: tidalctl verify", r.Check != nil && r.Check.State == integrity.Unresolved
@@ -110,6 +108,9 @@ func (v *view) health(q membership.Quorum, consistent bool, regions []api.Region
 		if reason, found := v.unwell(&v.rows[i]); found {
 			find(api.HealthDegraded, reason)
 		}
+	}
+	for _, reason := range unsteady {
+		find(api.HealthDegraded, reason)
 	}
 	members(api.ReasonOutbox, func(r *api.Region) (string, bool) {
 		if r.Outbox == nil || r.Outbox.Error == nil {

@@ -56,7 +56,7 @@ func TestSpareVoters(t *testing.T) {
 		for _, id := range c.respond {
 			progress = append(progress, consensus.Progress{ID: id, Active: true})
 		}
-		if got := spareVoters(c.conf, 1, progress, judged{}); got != c.want {
+		if got := spareVoters(1, progress, judgedBy(c.conf, nil)); got != c.want {
 			t.Errorf("%s: %d can fail, want %d", c.name, got, c.want)
 		}
 	}

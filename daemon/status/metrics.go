@@ -24,7 +24,7 @@ func (s *Self) export() {
 				return 0
 			}
 			now, judged := r.Status(), s.opts.Progress.Judge()
-			voters := spareVoters(now.Conf, s.opts.Member.Status().ID, now.Progress, judged)
+			voters := spareVoters(s.opts.Member.Status().ID, now.Progress, judged)
 			return float64(api.CanLose(voters, s.reportedCopies(judged.Late)))
 		})
 	set.GaugeFunc("tidal_shard_unavailable", "Shards without a copy that responds, on the leader; 0 on the others.", func() float64 {

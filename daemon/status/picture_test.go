@@ -1,7 +1,6 @@
 package status
 
 import (
-	"cmp"
 	"fmt"
 	"math/rand/v2"
 	"slices"
@@ -65,13 +64,13 @@ func TestAggregate_TheConsoleShowsTheSame(t *testing.T) {
 		if !v.initialized {
 			continue
 		}
-		pivot := cmp.Or(v.electing, v.leading())
-		if pivot == nil {
-			_, pivot = v.largestSide(func(_, _ *Report) bool { return false })
-		}
+		v.assess("m1")
+		name := v.pivot(v.picture(st.Regions))
+		pivot := slices.IndexFunc(rows, func(r Report) bool { return r.Member.Name == name })
 		var counted, drawn []string
 		for i := range rows {
-			if r := &rows[i]; r.Member.Role == api.RoleVoter && pivot != nil && v.takesPart(r, pivot) {
+			r := &rows[i]
+			if r.Member.Role == api.RoleVoter && pivot >= 0 && v.takesPart(r) && !v.links.Apart(r.Member.Name, name) {
 				counted = append(counted, r.Member.Name)
 			}
 		}

@@ -16,35 +16,6 @@ func (s *Self) Progress() api.MemberProgress {
 	return s.opts.Progress.Judged().Own()
 }
 
-// judge returns the progress of the members that measure it. Those that are cut off from the leader are left out, because
-// their times say nothing about them or about the others.
-func (v *view) judge() map[*Report]api.MemberProgress {
-	leader := v.leading()
-	if v.electing != nil {
-		leader = nil
-	}
-
-	members := make([]progress.Member, len(v.rows))
-	for i := range v.rows {
-		r := &v.rows[i]
-		members[i] = progress.Member{ID: r.Member.ID, Voter: r.Member.Role == api.RoleVoter, Leader: r == leader}
-		if v.initialized && v.takesPart(r, leader) {
-			members[i].Measured = r.Local.Measurements
-		}
-		if r == leader && r.Local == nil { // The followers must not be blamed for what they cannot forward to it.
-			members[i].Measured, members[i].Silent = &api.Measurements{}, true
-		}
-	}
-
-	judged := map[*Report]api.MemberProgress{}
-	for i, p := range progress.Judge(members) {
-		if members[i].Measured != nil && !members[i].Silent {
-			judged[&v.rows[i]] = p
-		}
-	}
-	return judged
-}
-
 // progressOf returns the progress of r. A member of an earlier version reports only how long its disk has made it wait.
 func (v *view) progressOf(r *Report) api.MemberProgress {
 	p, ok := v.progress[r]
@@ -65,8 +36,8 @@ func (v *view) leaderOutOfReach() bool {
 		return false
 	}
 
-	for _, p := range v.progress {
-		if p.Forward.WaitingMS < progress.StuckMS {
+	for r, p := range v.progress {
+		if r != v.leading() && p.Forward.WaitingMS < progress.StuckMS {
 			return false
 		}
 	}
@@ -103,6 +74,10 @@ func (v *view) unwell(r *Report) (reason api.Reason, found bool) {
 		return reason, true
 	}
 
+	if r.Local == nil { // It is only heard.
+		return reason, true
+	}
+
 	full := r.Local.Disk != nil && r.Local.Disk.Full
 	catchesUp := !r.Local.Ready && (p.Stage == api.StageReplicate || p.Condition == api.ConditionSlow)
 	return reason, !full && !catchesUp && r.Sound() && !r.awaitsSnapshot()
@@ -120,13 +95,24 @@ func progressText(p api.MemberProgress) string {
 	return "well"
 }
 
+const fullOfClients = "all its connections for clients are in use, so it refuses new clients"
+
 // WritesCheck is the check of /readyz/writes that fails while clients should leave this member; found is false otherwise.
 func (s *Self) WritesCheck() (check api.ReadyCheck, found bool) {
 	p := s.Progress()
-	if p.Condition == api.ConditionWell { // The cause is at the leader.
+	var cause string
+	switch {
+	case p.Condition == api.ConditionStuck:
+		cause = "this member is " + progressText(p)
+	case p.Full:
+		cause = fullOfClients
+	case p.Relapses > 0 && !p.InTime:
+		cause = fmt.Sprintf("this member or its links have failed %d times within minutes", p.Relapses)
+	default: // The cause is at the leader.
 		p.Condition, p.Stage = api.ConditionStuck, api.StageForward
+		cause = "this member is " + progressText(p)
 	}
-	return api.ReadyCheck{Name: "progress", Detail: "this member is " + progressText(p) + "; see tidalctl status"}, !p.Serves
+	return api.ReadyCheck{Name: "progress", Detail: cause + "; see tidalctl status"}, !p.Serves
 }
 
 func timingText(t api.Timing) string {
@@ -155,6 +141,15 @@ func whyProgress(local api.LocalStatus) []api.Question {
 	if p.Restarts > 0 {
 		q.OK, q.Detail = false, "it is in a crash loop"
 		q.Checks = append(q.Checks, api.Check{Code: "restarts", Detail: fmt.Sprintf("it has crashed %d times within minutes", p.Restarts)})
+	}
+	if p.Relapses > 0 && p.Restarts == 0 {
+		q.OK, q.Detail = false, "it keeps failing"
+		detail := fmt.Sprintf("it has stalled, or its links have failed, %d times within minutes", p.Relapses)
+		q.Checks = append(q.Checks, api.Check{Code: "relapses", Detail: detail})
+	}
+	if p.Full {
+		q.OK, q.Detail = false, "it refuses new clients"
+		q.Checks = append(q.Checks, api.Check{Code: "connections", Detail: fullOfClients})
 	}
 	return []api.Question{q}
 }

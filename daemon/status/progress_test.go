@@ -1,6 +1,7 @@
 package status
 
 import (
+	"encoding/json"
 	"strconv"
 	"testing"
 	"time"
@@ -10,6 +11,8 @@ import (
 	"github.com/tidaldb/tidal/daemon/api"
 	"github.com/tidaldb/tidal/daemon/consensus"
 	"github.com/tidaldb/tidal/daemon/ident"
+	"github.com/tidaldb/tidal/daemon/membership"
+	"github.com/tidaldb/tidal/daemon/replica/progress"
 )
 
 func TestAggregate_ReadsTheMeasureOfProgress(t *testing.T) {
@@ -100,19 +103,43 @@ func TestAggregate_BlamesTheLeaderThatNoMemberReaches(t *testing.T) {
 	}
 }
 
-// judged is a judgement with one late member, and one pair that lacks a connection; 0: none.
-type judged struct{ late, a, b ident.MemberID }
+// judgedBy returns the judgement of the leader 1. The members that measured lacks are well.
+func judgedBy(conf *pb.ConfState, measured map[ident.MemberID]api.Measurements) *progress.Judgement {
+	var roster membership.Roster
+	for _, id := range conf.GetVoters() {
+		roster.Members = append(roster.Members, membership.Member{ID: ident.MemberID(id), Role: membership.RoleVoter})
+	}
+	for _, id := range conf.GetLearners() {
+		roster.Members = append(roster.Members, membership.Member{ID: ident.MemberID(id), Role: membership.RoleLearner})
+	}
 
-func (j judged) Late(id ident.MemberID) bool { return id == j.late }
-
-func (j judged) Apart(a, b ident.MemberID) bool { return a == j.a && b == j.b || a == j.b && b == j.a }
+	monitor := progress.NewMonitor(progress.Options{
+		Self: func() ident.MemberID { return 1 }, Roster: func() membership.Roster { return roster },
+		Replica: func() (api.Measurements, ident.MemberID) { return measured[1], 1 },
+	})
+	for _, m := range roster.Members[1:] {
+		report, _ := json.Marshal(measured[m.ID]) // All its numbers are finite.
+		monitor.Reported(m.ID, report, 0)
+	}
+	return monitor.Judge()
+}
 
 func TestSpareVoters_ReadsTheMeasureOfProgress(t *testing.T) {
 	conf := &pb.ConfState{Voters: []uint64{1, 2, 3}}
 	followers := []consensus.Progress{{ID: 2, Active: true}, {ID: 3, Active: true}}
-	for j, want := range map[judged]int{{}: 1, {late: 1}: 0, {late: 3}: 0, {a: 2, b: 3}: 0} {
-		if got := spareVoters(conf, 1, followers, j); got != want {
-			t.Errorf("%+v: %d voters are spare, want %d", j, got, want)
+	late := api.Measurements{Sync: api.Timing{UsualMS: 1500}}
+	for name, c := range map[string]struct {
+		measured map[ident.MemberID]api.Measurements
+		want     int
+	}{
+		"all are well":                    {nil, 1},
+		"the leader is late":              {map[ident.MemberID]api.Measurements{1: late}, 0},
+		"a follower is late":              {map[ident.MemberID]api.Measurements{3: late}, 0},
+		"the followers are apart":         {map[ident.MemberID]api.Measurements{2: {Unheard: []string{"3"}}}, 0},
+		"the link of the followers flaps": {map[ident.MemberID]api.Measurements{2: {Links: map[string]api.LinkMeasurements{"3": {Failures: 4}}}}, 0},
+	} {
+		if got := spareVoters(1, followers, judgedBy(conf, c.measured)); got != c.want {
+			t.Errorf("%s: %d voters are spare, want %d", name, got, c.want)
 		}
 	}
 }

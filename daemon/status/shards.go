@@ -168,25 +168,6 @@ func differing(all []api.Shard) string {
 	return strings.Join(numbers, ", ")
 }
 
-// ShardsApart returns the shards of which no copy is ready on the side that LargestSide counts, and the number of all shards.
-func ShardsApart(reports []Report, apart func(a, b string) bool) (without []int, count int) {
-	v := newView(reports)
-	_, pivot := v.largestSide(func(a, b *Report) bool { return apart(a.Member.Name, b.Member.Name) })
-	reached := map[string]bool{}
-	for i := range v.rows {
-		if r := &v.rows[i]; pivot != nil && v.takesPart(r, pivot) && !apart(r.Member.Name, pivot.Member.Name) {
-			reached[r.Member.Name] = true
-		}
-	}
-	all := v.shards()
-	for _, s := range all {
-		if !slices.ContainsFunc(s.Copies, func(c api.ShardCopy) bool { return c.State == api.CopyReady && reached[c.Member] }) {
-			without = append(without, s.Shard)
-		}
-	}
-	return without, len(all)
-}
-
 // whyCopies says which copies of a member are not in order; nil: it holds none.
 func whyCopies(local api.LocalStatus) []api.Question {
 	q := api.Question{Question: api.WhyShards, OK: true, Detail: "its copies are ready"}

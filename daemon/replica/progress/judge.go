@@ -4,6 +4,7 @@ import (
 	"slices"
 
 	"github.com/tidaldb/tidal/daemon/api"
+	"github.com/tidaldb/tidal/daemon/api/forecast"
 )
 
 // The limits of the judgement, in milliseconds.
@@ -11,15 +12,12 @@ const (
 	// StuckMS is how long work may wait. By then its writes have timed out.
 	StuckMS = 5000
 	// inTimeMS is the usual time of a stage from which on writes cannot rely on a member.
-	inTimeMS = 1000
+	inTimeMS = forecast.LateMS
 	// Below floorMS, no member is slow, however fast the others are. Over the network, the floor rises with the distance, up to
 	// farthestFloorMS, which allows for other continents.
 	floorMS         = 150
 	farthestFloorMS = 500
 )
-
-// busyBytes is the payload per second from which on the links of a member may be slow because the writes fill them.
-const busyBytes = 512 << 10
 
 // Ratio is how many times longer than on the other voters a stage takes on a slow member.
 const Ratio = 4
@@ -32,9 +30,15 @@ type Member struct {
 	Measured *api.Measurements
 	// Silent is set if the reports of the member have stopped.
 	Silent bool
+	// Absent is set if it is known not to run, or to have no open replica.
+	Absent bool
+	// CutOff is set if it has no contact with the leader. Its links count, but its times say nothing about it or about the others.
+	CutOff bool
+	// CatchesUp is set if it is late because it makes up for an absence.
+	CatchesUp bool
 }
 
-func (m Member) measures() bool { return m.Measured != nil && !m.Measured.Closed }
+func (m Member) measures() bool { return m.Measured != nil && !m.Measured.Closed && !m.CutOff }
 
 func (m Member) reports() bool { return m.measures() && !m.Silent }
 
@@ -43,31 +47,57 @@ func Well() api.MemberProgress {
 	return api.MemberProgress{Condition: api.ConditionWell, InTime: true, Serves: true}
 }
 
-// Judge returns the progress of each member, in the same order. At most one of them is the leader.
-func Judge(members []Member) []api.MemberProgress {
+// Assessment is the result of Judge.
+type Assessment struct {
+	Progress []api.MemberProgress // of each member, in the same order
+	Links    forecast.Links       // between ids
+
+	cluster *cluster
+}
+
+// Judge returns the progress of the members, of which at most one is the leader, and their bad links. known are bad links that
+// their measurements may not show.
+func Judge(members []Member, known ...api.BadLink) Assessment {
 	c := newCluster(members)
+	c.links = append(c.badLinks(members), known...)
+	c.blamed = forecast.Blame(c.links, c.isVoter)
+
 	all := make([]api.MemberProgress, len(members))
 	for i, m := range members {
 		all[i] = c.judge(m)
 	}
 
+	sendClientsAway(members, all, c.majority)
+	return Assessment{Progress: all, Links: c.links, cluster: c}
+}
+
+// sendClientsAway clears Serves for the members whose clients are better off elsewhere, and for all if writes have stopped.
+func sendClientsAway(members []Member, all []api.MemberProgress, majority int) {
+	// A balancer notices a crash by itself, but not a link that fails while the process runs.
+	unsteady := func(p api.MemberProgress) bool { return p.Relapses > 0 && p.Restarts == 0 && !p.InTime }
+	unfit := func(p api.MemberProgress) bool { return p.Condition == api.ConditionStuck || p.Full || unsteady(p) }
+
 	// If no voter is better off, the cause may be the load, and sending the clients away would only add an outage.
-	alternative := false
+	alternative, unheard := false, false
 	for i, m := range members {
 		closed := m.Measured != nil && m.Measured.Closed
-		if m.Voter && !closed && all[i].Serves && all[i].Condition != api.ConditionStuck {
+		if m.Voter && !closed && all[i].Serves && !unfit(all[i]) {
 			alternative = true
 		}
+		unheard = unheard || m.Voter && m.Silent
 	}
-	stopped := writesHaveStopped(members, c.majority)
+
+	stopped := writesHaveStopped(members, majority)
 	for i, m := range members {
 		takesWrites := m.Leader && all[i].Stage == api.StageForward
-		replaceable := all[i].Condition == api.ConditionStuck && alternative && !takesWrites
+
+		// While its links are down, a member cannot see that the others are better off.
+		interrupted := unsteady(all[i]) && m.Measured.Stalls == 0 && unheard
+		replaceable := (unfit(all[i]) && alternative || interrupted) && !takesWrites
 		if replaceable || stopped && m.measures() {
 			all[i].Serves = false
 		}
 	}
-	return all
 }
 
 // writesHaveStopped reports whether the leader stands still, or so many voters that the others are no majority.
@@ -101,20 +131,30 @@ type cluster struct {
 	restarts map[string]int        // the most that any member has seen
 	// behind are the members that lack old entries. A link that breaks again and again has no long times, and shows only here.
 	behind []string
-	// leaderDelays is set if the leader is the cause of what the followers measure over the network.
-	leaderDelays bool
+
+	voterIDs []string // of all voters
+	leader   *Member  // nil: none is known that measures
+	load     load
+	// leaderIsStarved is set if the timers of the leader are late, or if it is silent.
+	leaderIsStarved bool
+	// slowForMost are the stages over the network that are too slow for a majority, so that their followers are not the cause.
+	slowForMost []stage
+	// filled is set if these would be too slow, but the load explains that.
+	filled bool
+
+	flapping map[string]bool // the ends of the links that have failed too often
+	links    forecast.Links
+	blamed   []string
 }
 
 func newCluster(members []Member) *cluster {
-	c := &cluster{restarts: map[string]int{}}
-	var leader *Member
-	voters := 0
+	c := &cluster{restarts: map[string]int{}, flapping: flappingEnds(members)}
 	for i, m := range members {
 		if m.Voter {
-			voters++
+			c.voterIDs = append(c.voterIDs, m.ID)
 		}
-		if m.Leader {
-			leader = &members[i]
+		if m.Leader && m.measures() {
+			c.leader = &members[i]
 		}
 		if !m.Voter || !m.reports() {
 			continue
@@ -125,15 +165,26 @@ func newCluster(members []Member) *cluster {
 			c.restarts[id] = max(c.restarts[id], n)
 		}
 	}
-	c.majority = voters/2 + 1
+	c.majority = len(c.voterIDs)/2 + 1
+	c.load = c.measureLoad(len(members))
+	if c.leader == nil {
+		return c
+	}
 
-	if leader != nil && leader.measures() {
-		c.acks = leader.Measured.Acks
-		c.behind = leader.Measured.Behind
-		c.leaderDelays = c.judge(*leader).Stage == api.StageReplicate || len(c.leaderStages(*leader)) > 0
+	c.acks = c.leader.Measured.Acks
+	c.behind = c.leader.Measured.Behind
+
+	tick := c.localStages(*c.leader)[0]
+	c.leaderIsStarved = c.leader.Silent || tick.stuck() || tick.slow()
+
+	c.slowForMost = c.leaderStages(*c.leader)
+	if len(c.slowForMost) > 0 && c.load.saturates() {
+		c.slowForMost, c.filled = nil, true
 	}
 	return c
 }
+
+func (c *cluster) isVoter(id string) bool { return slices.Contains(c.voterIDs, id) }
 
 // stage is one timing of a member, with what it is compared to.
 type stage struct {
@@ -146,9 +197,9 @@ type stage struct {
 
 func (s stage) stuck() bool { return s.timing.WaitingMS >= StuckMS }
 
-func (s stage) slow() bool {
-	return s.othersMS >= 0 && s.timing.UsualMS > max(s.floorMS, Ratio*s.othersMS)
-}
+func (s stage) slow() bool { return s.othersMS >= 0 && s.timing.UsualMS > s.limitMS() }
+
+func (s stage) limitMS() float64 { return max(s.floorMS, Ratio*s.othersMS) }
 
 func (c *cluster) judge(m Member) api.MemberProgress {
 	p := Well()
@@ -159,27 +210,62 @@ func (c *cluster) judge(m Member) api.MemberProgress {
 		return api.MemberProgress{Condition: api.ConditionStuck, Stage: api.StageReplicate, Replicate: c.acks[m.ID]}
 	}
 
-	p.Sync, p.Apply, p.Restarts = m.Measured.Sync, m.Measured.Apply, c.restarts[m.ID]
+	p.Sync, p.Apply, p.Full = m.Measured.Sync, m.Measured.Apply, m.Measured.Full
 	stages := c.localStages(m)
 	if m.Leader {
 		p.Replicate = c.ofFollowers(m, c.majority-1, c.ack)
-		stages = append(stages, c.leaderStages(m)...)
+		stages = append(stages, c.slowForMost...)
 	} else {
 		p.Replicate, p.Forward = c.ack(m), m.Measured.Forward
 		p.Serves = p.Forward.WaitingMS < StuckMS
-		stages = append(stages, c.followerStages(m)...)
+		if !c.leaderIsToBlame(m) {
+			stages = append(stages, c.followerStages(m)...)
+		}
 	}
 
-	blame(&p, stages)
+	setCondition(&p, stages)
 
 	late := func(s stage) bool { return s.name != api.StageForward && (s.stuck() || s.timing.UsualMS >= inTimeMS) }
-	steady := p.Restarts == 0 && !slices.Contains(c.behind, m.ID)
-	p.InTime = steady && !slices.ContainsFunc(stages, late)
+	trusted := c.countRelapses(m, &p)
+	p.InTime = trusted && !slices.Contains(c.behind, m.ID) && !slices.ContainsFunc(stages, late)
 	return p
 }
 
-// blame sets the condition and the stage of p. The stages are in the order of causes: a starved process is late at all of them.
-func blame(p *api.MemberProgress, stages []stage) {
+// leaderIsToBlame reports whether the leader's side is the cause of what a follower measures over the network. Acknowledgements alone do
+// not show that, because a follower that catches up is late with them too.
+func (c *cluster) leaderIsToBlame(follower Member) bool {
+	if c.leader == nil || !slices.Equal(c.blamed, []string{c.leader.ID}) {
+		return false
+	}
+	return slices.ContainsFunc(c.links.Of(follower.ID), func(l api.BadLink) bool { return !l.Thin })
+}
+
+// countRelapses sets the recent failures of m in p, and reports whether m can be trusted. Both ends of a single link that keeps failing
+// can: it is the link that is not relied on.
+func (c *cluster) countRelapses(m Member, p *api.MemberProgress) (trusted bool) {
+	p.Restarts = c.restarts[m.ID]
+	p.Relapses = max(p.Restarts, m.Measured.Stalls)
+	trusted = p.Relapses == 0
+
+	failing := c.links.Where(func(l api.BadLink) bool { return l.Failures > 0 })
+	if blamed := forecast.Answerable(failing, c.isVoter); slices.Contains(blamed, m.ID) {
+		for _, l := range failing.Of(m.ID) {
+			p.Relapses = max(p.Relapses, l.Failures)
+		}
+		trusted = trusted && len(blamed) > 1
+	}
+	return trusted
+}
+
+// stalls reports whether the disk or the state of m has made work wait for a time that counts as a failure, and much longer than elsewhere.
+func (c *cluster) stalls(m Member, leastMS float64) bool {
+	return m.reports() && slices.ContainsFunc(c.localStages(m)[1:], func(s stage) bool {
+		return s.othersMS >= 0 && s.timing.WaitingMS >= max(leastMS, Ratio*s.othersMS)
+	})
+}
+
+// setCondition sets the condition and the stage of p. The stages are in the order of causes: a starved process is late at all of them.
+func setCondition(p *api.MemberProgress, stages []stage) {
 	stuck, slow := slices.IndexFunc(stages, stage.stuck), slices.IndexFunc(stages, stage.slow)
 
 	var s stage
@@ -200,7 +286,7 @@ func blame(p *api.MemberProgress, stages []stage) {
 	}
 }
 
-// localStages are the stages that depend on m alone.
+// localStages are the stages that depend on m alone: its timers, its disk and its state.
 func (c *cluster) localStages(m Member) []stage {
 	local := func(name string, of func(Member) api.Timing) stage {
 		return stage{name, of(m), floorMS, c.without(m, of)}
@@ -214,7 +300,7 @@ func (c *cluster) localStages(m Member) []stage {
 
 // followerStages are the stages between m and the leader. They count against m if the other followers are faster.
 func (c *cluster) followerStages(m Member) []stage {
-	if c.leaderDelays {
+	if c.leaderIsStarved || len(c.slowForMost) > 0 || c.filled {
 		return nil
 	}
 
@@ -225,11 +311,9 @@ func (c *cluster) followerStages(m Member) []stage {
 	}
 
 	// A probe queues behind the writes that its member forwards, and an import may all go through one member.
-	if m.Measured.BytesPerSecond >= busyBytes {
-		stages[1].floorMS = StuckMS
-	}
+	stages[1].floorMS = min(limitMS+c.load.allowanceMS(), StuckMS)
 
-	// An acknowledgement waits for up to two syncs, so a disk that takes a third of its time explains it.
+	// An acknowledgement waits for a sync, and for others in the loop of Raft, so a disk that takes a third of its time explains it.
 	if 3*m.Measured.Sync.WorstMS() >= c.ack(m).LongestMS() {
 		return stages[1:]
 	}
@@ -255,18 +339,13 @@ func (c *cluster) leaderStages(leader Member) []stage {
 	})
 	suffering := others - c.majority + 1 // The rank from which on a majority is at least as slow.
 	probes := c.ofFollowers(leader, suffering, forward)
-	limitMS := networkFloorMS(probes)
-
-	// Only the leader's links carry the writes, so no other member shows whether it would do better with as many.
-	if leader.Measured.BytesPerSecond >= busyBytes {
-		limitMS = StuckMS
-	}
+	limitMS := min(networkFloorMS(probes)+c.load.allowanceMS(), StuckMS)
 
 	stages := []stage{
 		{api.StageReplicate, c.ofFollowers(leader, suffering, c.ack), limitMS, explainedMS},
 		{api.StageForward, probes, limitMS, explainedMS},
 	}
-	return slices.DeleteFunc(stages, func(s stage) bool { return s.timing.LongestMS() <= max(s.floorMS, Ratio*explainedMS) })
+	return slices.DeleteFunc(stages, func(s stage) bool { return s.timing.LongestMS() <= s.limitMS() })
 }
 
 // ack returns the time until m has stored an entry of the leader.

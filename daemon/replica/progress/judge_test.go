@@ -157,7 +157,7 @@ func TestJudge(t *testing.T) {
 	} {
 		s := healthy(c.voters)
 		c.harm(s)
-		if got := summary(Judge(s)); got != c.want {
+		if got := summary(Judge(s).Progress); got != c.want {
 			t.Errorf("%s: %s, want %s", name, got, c.want)
 		}
 	}
@@ -166,7 +166,7 @@ func TestJudge(t *testing.T) {
 func TestJudge_LeaderReplicatesAsFastAsItsMajority(t *testing.T) {
 	s := healthy(3)
 	s.disk(api.Timing{WaitingMS: 20000}, 2)
-	if got := Judge(s)[0].Replicate; got.UsualMS != 3 || got.WaitingMS != 0 {
+	if got := Judge(s).Progress[0].Replicate; got.UsualMS != 3 || got.WaitingMS != 0 {
 		t.Errorf("beside a follower whose disk hangs, the leader has %+v, want the times of the other one", got)
 	}
 }
@@ -186,7 +186,7 @@ func TestJudge_BlamesNoMemberOfEqualOnes(t *testing.T) {
 			}
 		}
 
-		if got := summary(Judge(s)); strings.Contains(got, "/") || strings.Contains(got, "-out") {
+		if got := summary(Judge(s).Progress); strings.Contains(got, "/") || strings.Contains(got, "-out") {
 			t.Fatalf("syncs of %.0f ms, delays of %.0f ms and round trips of %.0f ms: %s", disk, processor, distance, got)
 		}
 	}
@@ -205,7 +205,7 @@ func TestJudge_LeavesAMemberThatServes(t *testing.T) {
 			}
 		}
 
-		if got := summary(Judge(s)); strings.Count(got, "-out") == len(s) {
+		if got := summary(Judge(s).Progress); strings.Count(got, "-out") == len(s) {
 			t.Fatal("no member serves:", got)
 		}
 	}
@@ -214,7 +214,7 @@ func TestJudge_LeavesAMemberThatServes(t *testing.T) {
 func ExampleJudge() {
 	s := healthy(3)
 	s.disk(usually(800), 0)
-	leader := Judge(s)[0]
+	leader := Judge(s).Progress[0]
 	fmt.Println(leader.Condition, leader.Stage, leader.Of(leader.Stage).UsualMS)
 	// Output: slow sync 800
 }
@@ -223,7 +223,7 @@ func TestJudge_LeaderServesWhileItsFollowersOnlyStore(t *testing.T) {
 	s := healthy(3)
 	s[1].Measured.Apply = waits(3 * StuckMS)
 	s[2].Measured.Apply = waits(3 * StuckMS)
-	if got, want := summary(Judge(s)), "well stuck/apply-late-out stuck/apply-late-out"; got != want {
+	if got, want := summary(Judge(s).Progress), "well stuck/apply-late-out stuck/apply-late-out"; got != want {
 		t.Errorf("the members are %q, want %q", got, want)
 	}
 }

@@ -20,11 +20,18 @@ const window = 10
 type Meter struct {
 	seconds [window]second
 
-	// The meter times one piece of work at once, as TCP does, so its cost does not depend on the load.
-	target uint64        // the position at which that work is done; 0: none waits
-	began  time.Duration // when that work was the newest
-	// before is the time of the previous work, if more was waiting at its end.
+	// The meter times only samples of the work, as TCP does, so its cost does not depend on the load. next is the first work that has
+	// queued behind the oldest sample. Without it, the wait for the work that is under way would be missed.
+	oldest, next sample
+	given        uint64 // at the last call of Follow
+	// before is the time of the previous sample, if more was waiting at its end.
 	before time.Duration
+}
+
+// sample is a piece of work that is timed.
+type sample struct {
+	target uint64        // the position at which it is done; 0: there is none
+	queued time.Duration // when it was handed to the stage
 }
 
 // second sums up the work that ended within one second, in milliseconds.
@@ -35,18 +42,27 @@ type second struct {
 
 // Follow takes the positions of a queue: the work up to given was handed to the stage, and that up to done is finished.
 func (m *Meter) Follow(now time.Duration, done, given uint64) {
-	// A log that a new leader has shortened never reaches the target.
-	m.target = min(m.target, given)
+	// A log that a new leader has shortened never reaches the targets.
+	m.oldest.target = min(m.oldest.target, given)
+	if m.next.target > given {
+		m.next = sample{}
+	}
 
 	var took time.Duration
-	if m.target != 0 && done >= m.target {
-		took, m.target = now-m.began, 0
+	for m.oldest.target != 0 && done >= m.oldest.target {
+		took = now - m.oldest.queued
 		m.Add(now, took)
+		m.oldest, m.next, m.before = m.next, sample{}, took
 	}
 
-	if m.target == 0 && done < given {
-		m.target, m.began, m.before = given, now, took
+	switch {
+	case done >= given:
+	case m.oldest.target == 0:
+		m.oldest, m.before = sample{given, now}, took
+	case m.next.target == 0 && given > m.given:
+		m.next = sample{given, now}
 	}
+	m.given = given
 }
 
 // Add records work that has ended now.
@@ -87,9 +103,9 @@ func (m *Meter) Timing(now time.Duration) api.Timing {
 	slices.Sort(times[:])
 
 	t := api.Timing{UsualMS: rounded(times[window-3]), HighMS: rounded(times[window-2]), LeastMS: rounded(least)}
-	if m.target != 0 {
+	if m.oldest.target != 0 {
 		// A queue that is permanently behind must not look fresh whenever the meter begins to time newer work.
-		t.WaitingMS = rounded(milliseconds(max(now-m.began, m.before)))
+		t.WaitingMS = rounded(milliseconds(max(now-m.oldest.queued, m.before)))
 	}
 	return t
 }

@@ -91,3 +91,21 @@ func BenchmarkMeter_Turn(b *testing.B) {
 		}
 	}
 }
+
+// A disk syncs one batch after the other, so work that arrives during a sync waits for two.
+func TestMeter_TimesWorkFromWhenItWasQueued(t *testing.T) {
+	var m Meter
+	var now time.Duration
+	var done, syncing, given uint64
+	for ; now < 20*time.Second; now += 10 * ms {
+		given++
+		if now%(400*ms) == 0 {
+			done, syncing = syncing, given
+		}
+		m.Follow(now, done, given)
+	}
+
+	if got := m.Timing(now).UsualMS; got < 550 || got > 800 {
+		t.Errorf("with syncs of 400 ms, work usually takes %g ms, want one and a half syncs or more", got)
+	}
+}

@@ -1,9 +1,12 @@
 package progress
 
 import (
+	"cmp"
 	"context"
 	"encoding/json"
 	"maps"
+	"math"
+	"math/bits"
 	"slices"
 	"sync"
 	"sync/atomic"
@@ -21,11 +24,8 @@ const (
 	judgeEvery = 500 * time.Millisecond
 	// silentAfter is when the reports of a member, which come every second, have stopped.
 	silentAfter = 3 * time.Second
-	// recoverAfter is how long a member must be well after a handover, or run after repeated crashes, to be relied on again.
-	recoverAfter = time.Minute
-	// A member is in a crash loop after loopCrashes within loopWindow.
-	loopCrashes = 4
-	loopWindow  = 5 * time.Minute
+	// drilledFor is how long after the fault of a drill the end of an interruption is still its doing.
+	drilledFor = 5 * time.Second
 	// transferWindow is how long a handover lengthens the pause before the next one.
 	transferWindow = time.Hour
 )
@@ -37,8 +37,7 @@ type Options struct {
 	Roster func() membership.Roster
 	// Replica returns what the replica has measured, and the leader that it knows, or zero values. It must not block.
 	Replica func() (api.Measurements, ident.MemberID)
-	// Forward sends an empty write to the leader at addr. nil: forwarding is not measured.
-	Forward func(ctx context.Context, addr string) error
+	Probes  Probes
 	Beat    beat.Beat
 	Metrics prometheus.Registerer // nil: none are exported
 }
@@ -53,11 +52,17 @@ type Monitor struct {
 
 	mu        sync.Mutex
 	peers     map[ident.MemberID]*peerRecord
-	forward   Meter
 	transfers []time.Time // of this member's handovers, oldest first
 	givenUp   uint64      // the term of the last one
 	// unwellAt is when this member was last not well since its last handover; zero: it has recovered.
 	unwellAt time.Time
+
+	watchedAt time.Time // when the last round of watch began
+	awakeAt   time.Time // since when these rounds have not been late
+	drilledAt time.Time // when this member last applied the fault of a drill
+	full      uint8     // has a bit for each of the last rounds in which a new client would have been refused
+	stalled   bool      // its disk or its state
+	stalls    relapses
 }
 
 // peerRecord is what a Monitor knows of another member.
@@ -66,61 +71,16 @@ type peerRecord struct {
 	boot       uint64            // the highest that it has reported
 	reportedAt time.Time
 	roundTrip  time.Duration
-	crashes    []time.Time // oldest first
-}
 
-// Judgement is the result of one round of a Monitor. It is never changed.
-type Judgement struct {
-	self     ident.MemberID
-	members  map[ident.MemberID]Member
-	progress map[ident.MemberID]api.MemberProgress
-}
+	failures    relapses
+	interrupted bool   // its messages have stopped since its last report
+	breaks      uint64 // of its streams, at its last report
 
-// Own returns the progress of the member that has judged.
-func (j *Judgement) Own() api.MemberProgress { return j.Of(j.self) }
-
-// Late reports whether writes would not continue in time with a member. If its reports have stopped, its acknowledgements decide,
-// because they show sooner whether it has returned.
-func (j *Judgement) Late(id ident.MemberID) bool {
-	if j.members[id].Silent {
-		return j.Of(id).Replicate.LongestMS() >= inTimeMS
-	}
-	return !j.Of(id).InTime
-}
-
-// Of returns the progress of a member, which is Well if nothing is known of it.
-func (j *Judgement) Of(id ident.MemberID) api.MemberProgress {
-	if p, ok := j.progress[id]; ok {
-		return p
-	}
-	return Well()
-}
-
-// Unwell reports whether a member reports, and is slow, stuck or in a crash loop. Its silence may be the fault of this member's link.
-func (j *Judgement) Unwell(id ident.MemberID) bool {
-	p := j.Of(id)
-	return !j.members[id].Silent && (p.Condition != api.ConditionWell || p.Restarts > 0)
-}
-
-// Apart reports whether the messages of one of two members do not reach the other one.
-func (j *Judgement) Apart(a, b ident.MemberID) bool {
-	misses := func(m api.Measurements, other ident.MemberID) bool {
-		return slices.Contains(m.Unheard, other.String()) || RosterLacks(m, other)
-	}
-	return misses(j.Measured(a), b) || misses(j.Measured(b), a)
-}
-
-// RosterLacks reports whether the member that has measured m has yet to apply the admission of another one.
-func RosterLacks(m api.Measurements, other ident.MemberID) bool {
-	return m.NextID != 0 && uint64(other) >= m.NextID
-}
-
-// Measured returns the last measurements of a member, which are zero if it reports none.
-func (j *Judgement) Measured(id ident.MemberID) api.Measurements {
-	if m := j.members[id].Measured; m != nil {
-		return *m
-	}
-	return api.Measurements{}
+	// The probes of a voter have found these.
+	forward    Meter
+	newFailure string
+	width      float64 // in bytes a second
+	widthAt    time.Time
 }
 
 // NewMonitor returns a monitor for which all members are well until it runs.
@@ -134,15 +94,65 @@ func NewMonitor(o Options) *Monitor {
 // Judged returns the newest judgement. It takes no lock.
 func (m *Monitor) Judged() *Judgement { return m.judged.Load() }
 
-// Run judges the members and measures the forwarding until ctx ends.
+// Run judges the members and probes the links until ctx ends.
 func (m *Monitor) Run(ctx context.Context) {
 	var probing sync.WaitGroup
 	defer probing.Wait()
-	if m.opts.Forward != nil {
-		probing.Go(func() { m.probeForwarding(ctx) })
+	if m.measuresLinks() {
+		probing.Go(func() { m.probeLinks(ctx) })
 	}
 
-	m.every(ctx, judgeEvery, func() { m.Judge() })
+	m.every(ctx, judgeEvery, func() {
+		if m.measuresLinks() {
+			m.watch()
+		}
+		m.Judge()
+	})
+}
+
+func (m *Monitor) measuresLinks() bool { return m.opts.Probes.Streams != nil }
+
+// record returns what is known of a peer. REQUIRES: m.mu held.
+func (m *Monitor) record(id ident.MemberID) *peerRecord {
+	p := m.peers[id]
+	if p == nil {
+		p = &peerRecord{}
+		m.peers[id] = p
+	}
+	return p
+}
+
+// watch notes what lasts too briefly for a report to show: voters whose messages have stopped, drills, and a full table of connections.
+func (m *Monitor) watch() {
+	roster, probes := m.opts.Roster(), m.opts.Probes
+	drilled, full := probes.Drilled(), probes.Full()
+
+	m.mu.Lock()
+	defer m.mu.Unlock()
+
+	// A member that has not run itself does not hold the silence against its peers, as in Lifeguard. They hold it against this one.
+	now := time.Now()
+	if now.Sub(m.watchedAt) > 2*judgeEvery {
+		m.awakeAt = now
+	}
+	m.watchedAt = now
+
+	if drilled {
+		m.drilledAt = now
+	}
+	m.full <<= 1
+	if full {
+		m.full |= 1
+	}
+
+	if now.Sub(m.awakeAt) < failAfter {
+		return
+	}
+	for _, x := range roster.Members {
+		if p := m.peers[x.ID]; p != nil && x.Role == membership.RoleVoter && now.Sub(probes.Streams(x.ID).LastReceived) >= failAfter {
+			p.interrupted = true
+		}
+	}
 }
 
 func (m *Monitor) every(ctx context.Context, period time.Duration, do func()) {
@@ -176,22 +186,37 @@ func (m *Monitor) Judge() *Judgement {
 	members := make([]Member, len(roster.Members))
 	for i, x := range roster.Members {
 		members[i] = Member{ID: x.ID.String(), Voter: x.Role == membership.RoleVoter, Leader: x.ID == leader}
-		if p := m.peers[x.ID]; p != nil {
+		if p := m.peers[x.ID]; p != nil && !p.reportedAt.IsZero() {
 			members[i].Measured, members[i].Silent = p.measured, time.Since(p.reportedAt) > silentAfter
 		}
 		if x.ID == self {
 			members[i].Measured = &own
 		}
 		j.members[x.ID] = members[i]
+		j.order = append(j.order, x.ID)
 	}
-	for i, p := range Judge(members) {
+
+	assessed := Judge(members)
+	for i, p := range assessed.Progress {
 		j.progress[roster.Members[i].ID] = p
 	}
+	j.links, j.saturated = assessed.Links, assessed.cluster.load.saturates()
 	m.judged.Store(j)
+
+	// A stall ends only when the wait is well below the limit, so that one that hovers around it counts once.
+	limitMS := milliseconds(failAfter)
+	if m.stalled {
+		limitMS /= 2
+	}
+	stalled := assessed.cluster.stalls(j.members[self], limitMS)
+	if m.stalled && !stalled {
+		m.stalls.add(false)
+	}
+	m.stalled = stalled
 
 	switch {
 	case m.unwellAt.IsZero():
-	case j.Own().Condition != api.ConditionWell:
+	case j.Unwell(self):
 		m.unwellAt = time.Now()
 	case time.Since(m.unwellAt) >= recoverAfter:
 		m.unwellAt = time.Time{}
@@ -201,47 +226,79 @@ func (m *Monitor) Judge() *Judgement {
 
 // Measure returns the present measurements of this member.
 func (m *Monitor) Measure() api.Measurements {
-	own, _ := m.opts.Replica()
+	own, leader := m.opts.Replica()
 	own.Boot, own.Stopping = m.opts.Boot, m.stopping.Load()
 	self, roster := m.opts.Self(), m.opts.Roster()
 	own.NextID = roster.NextID
 
 	m.mu.Lock()
 	defer m.mu.Unlock()
-	own.Forward = m.forward.Timing(time.Since(m.started))
+	own.Drilled = m.drilled()
+	own.Full = bits.OnesCount8(m.full) >= 4 // Under a load that fills the table, a place is free now and then.
+	own.Stalls = m.stalls.count()
 	own.Recovering = !m.unwellAt.IsZero()
 	m.transfers = within(m.transfers, transferWindow)
 	for _, at := range m.transfers {
 		own.TransfersAgoMS = append(own.TransfersAgoMS, time.Since(at).Milliseconds())
 	}
 
+	if m.measuresLinks() {
+		own.Links = map[string]api.LinkMeasurements{}
+	}
+
 	var roundTrips []time.Duration
 	voters := 0
 	own.Restarts = map[string]int{}
 	for _, x := range roster.Members {
-		p := m.peers[x.ID]
-		if x.Role == membership.RoleVoter {
-			voters++
-			if silent := p == nil || time.Since(p.reportedAt) > silentAfter; silent && x.ID != self {
-				own.Unheard = append(own.Unheard, x.ID.String())
-			}
+		p := cmp.Or(m.peers[x.ID], &peerRecord{})
+		if p.failures.count() > 0 && p.failures.crashes() > 0 {
+			own.Restarts[x.ID.String()] = p.failures.crashes()
 		}
-		if p == nil {
+		if x.Role != membership.RoleVoter {
 			continue
 		}
-		if x.Role == membership.RoleVoter && p.roundTrip > 0 {
+
+		voters++
+		if x.ID != self {
+			m.measureLink(&own, x.ID, p)
+		}
+		if p.roundTrip > 0 {
 			roundTrips = append(roundTrips, p.roundTrip)
 		}
-		if n := len(p.crashes); n >= loopCrashes && time.Since(p.crashes[n-1]) < recoverAfter {
-			own.Restarts[x.ID.String()] = n
-		}
 	}
+	own.Forward = own.Links[leader.String()].Forward
+
 	if n := min(voters/2, len(roundTrips)); n > 0 {
 		slices.Sort(roundTrips)
 		own.RoundTripMS = rounded(milliseconds(roundTrips[n-1]))
 	}
 	return own
 }
+
+// measureLink adds the link with a voter to the measurements of this member. REQUIRES: m.mu held.
+func (m *Monitor) measureLink(own *api.Measurements, id ident.MemberID, p *peerRecord) {
+	heardAt := p.reportedAt
+	if m.measuresLinks() {
+		streams := m.opts.Probes.Streams(id)
+		heardAt = streams.LastReceived // A report may queue behind entries.
+
+		link := api.LinkMeasurements{Closed: !streams.Open, Forward: p.forward.Timing(time.Since(m.started)), NewFailure: p.newFailure}
+		if time.Since(p.widthAt) < 2*testEvery {
+			link.BytesPerSecond = math.Round(p.width)
+		}
+		if p.failures.crashes() == 0 {
+			link.Failures = p.failures.recent()
+		}
+		own.Links[id.String()] = link
+	}
+
+	if time.Since(heardAt) > silentAfter {
+		own.Unheard = append(own.Unheard, id.String())
+	}
+}
+
+// drilled reports whether this member has lately applied the fault of a drill. REQUIRES: m.mu held.
+func (m *Monitor) drilled() bool { return time.Since(m.drilledAt) < drilledFor }
 
 // within drops the times that are older than age.
 func within(times []time.Time, age time.Duration) []time.Time {
@@ -261,22 +318,35 @@ func (m *Monitor) Reported(from ident.MemberID, report []byte, roundTrip time.Du
 		measured = nil
 	}
 
-	m.mu.Lock()
-	defer m.mu.Unlock()
-	p := m.peers[from]
-	if p == nil {
-		p = &peerRecord{}
-		m.peers[from] = p
+	var breaks uint64
+	if m.measuresLinks() {
+		breaks = m.opts.Probes.Streams(from).Breaks
 	}
 
+	m.mu.Lock()
+	defer m.mu.Unlock()
+	p := m.record(from)
+
 	// On a thin link, the last reports of a process can arrive between those of the next one.
-	if measured != nil && measured.Boot > p.boot {
-		if p.measured != nil && !p.measured.Stopping {
-			p.crashes = append(within(p.crashes, loopWindow), time.Now())
-		}
+	restarted := measured != nil && measured.Boot > p.boot
+	if restarted {
 		p.boot = measured.Boot
 	}
+
+	interrupted := (p.interrupted || breaks > p.breaks) && !m.excuses(measured)
+	announced := p.measured == nil || p.measured.Stopping
+	if (restarted || interrupted) && !announced {
+		p.failures.add(restarted)
+	}
+
+	p.interrupted, p.breaks = false, breaks
 	p.measured, p.reportedAt, p.roundTrip = measured, time.Now(), roundTrip
+}
+
+// excuses reports whether an interruption that a report ends is no failure: a drill or the load may be the cause, or the peer runs an
+// earlier version, which does not say. REQUIRES: m.mu held.
+func (m *Monitor) excuses(report *api.Measurements) bool {
+	return report == nil || report.Links == nil || report.Drilled || m.drilled() || m.Judged().saturated
 }
 
 // Stopping makes the reports announce the end of this process, so that the peers do not count it as a crash.

@@ -4,6 +4,7 @@ import (
 	"context"
 	"encoding/json"
 	"errors"
+	"slices"
 	"sync"
 	"sync/atomic"
 	"testing"
@@ -22,6 +23,12 @@ type watched struct {
 	leader     atomic.Uint64
 	hangs      atomic.Bool // its disk
 	refusedVia atomic.Pointer[string]
+
+	silentSince  atomic.Pointer[time.Time] // member 2; nil: its messages arrive
+	breaks       atomic.Uint64
+	failingDials atomic.Int64 // how many of the next new connections fail
+	drilled      atomic.Bool
+	crowded      atomic.Bool // clients hold all its connections
 }
 
 func watch(t *testing.T) *watched {
@@ -42,11 +49,28 @@ func watch(t *testing.T) *watched {
 			}
 			return m, ident.MemberID(w.leader.Load())
 		},
-		Forward: func(_ context.Context, addr string) error {
-			if addr == *w.refusedVia.Load() {
-				return errors.New("refused")
-			}
-			return nil
+		Probes: Probes{
+			Streams: func(id ident.MemberID) Streams {
+				last := time.Now()
+				if since := w.silentSince.Load(); since != nil && id == 2 {
+					last = *since
+				}
+				return Streams{Open: true, LastReceived: last, Breaks: w.breaks.Load()}
+			},
+			Forward: func(_ context.Context, addr string) error {
+				if addr == *w.refusedVia.Load() {
+					return errors.New("refused")
+				}
+				return nil
+			},
+			Connect: func(context.Context, string, int) (float64, string) {
+				if w.failingDials.Add(-1) >= 0 {
+					return 0, "timeout"
+				}
+				return 0, ""
+			},
+			Drilled: w.drilled.Load,
+			Full:    w.crowded.Load,
 		},
 	})
 
@@ -75,12 +99,13 @@ func TestMonitor_ReportsThatStop(t *testing.T) {
 		w := watch(t)
 		w.hear(t, 2, api.Measurements{})
 		w.Reported(3, nil, 0)
+		w.silentSince.Store(new(time.Now()))
 		pass(4 * time.Second)
 		if j := w.Judged(); j.Of(2).Condition != api.ConditionStuck || j.Of(3) != Well() {
 			t.Errorf("the silent member is %+v, and that of an earlier version %+v", j.Of(2), j.Of(3))
 		}
 
-		if j := w.Judged(); !j.Apart(2, 1) {
+		if j := w.Judged(); !slices.Equal(j.Measured(1).Unheard, []string{"2"}) {
 			t.Errorf("the reports that do not arrive are %q", j.Measured(1).Unheard)
 		}
 
@@ -96,8 +121,8 @@ func TestMonitor_MemberIsApartFromThoseThatItsRosterLacks(t *testing.T) {
 		w := watch(t)
 		w.hear(t, 2, api.Measurements{NextID: 3})
 		w.hear(t, 3, api.Measurements{NextID: 4})
-		if j := w.Judge(); !j.Apart(2, 3) || !j.Apart(3, 2) || j.Apart(1, 2) {
-			t.Errorf("member 2 is apart from 3: %t, and from 1: %t; want only the first", j.Apart(2, 3), j.Apart(1, 2))
+		if strangers := w.Judge().LeaderPicture(nil).Strangers; !strangers.Apart("3", "2") || strangers.Apart("1", "2") {
+			t.Errorf("the strangers are %+v, want only the members 2 and 3", strangers)
 		}
 	})
 }
@@ -143,7 +168,7 @@ func TestMonitor_JudgesASilentMemberByItsAcknowledgements(t *testing.T) {
 func TestMonitor_CountsNoCrashForALateReport(t *testing.T) {
 	synctest.Test(t, func(t *testing.T) {
 		w := watch(t)
-		for range loopCrashes {
+		for range relapseCount {
 			w.hear(t, 2, api.Measurements{Boot: 1})
 			w.hear(t, 2, api.Measurements{Boot: 2})
 		}
@@ -156,7 +181,7 @@ func TestMonitor_CountsNoCrashForALateReport(t *testing.T) {
 func TestMonitor_CountsCrashesAndNotStops(t *testing.T) {
 	synctest.Test(t, func(t *testing.T) {
 		w := watch(t)
-		for boot := range uint64(loopCrashes + 1) {
+		for boot := range uint64(relapseCount + 1) {
 			if w.Judge().Late(2) {
 				t.Fatalf("%d starts are a crash loop", boot)
 			}
@@ -169,7 +194,7 @@ func TestMonitor_CountsCrashesAndNotStops(t *testing.T) {
 		}
 
 		pass(recoverAfter)
-		w.hear(t, 2, api.Measurements{Boot: loopCrashes})
+		w.hear(t, 2, api.Measurements{Boot: relapseCount})
 		if got := w.Judge().Of(2); got != Well() {
 			t.Errorf("after it has run for a while, it is %+v", got)
 		}

@@ -1,0 +1,45 @@
+package leadership
+
+import (
+	"time"
+
+	"github.com/tidaldb/tidal/daemon/api"
+	"github.com/tidaldb/tidal/daemon/ident"
+	"github.com/tidaldb/tidal/daemon/replica"
+)
+
+// blame is a time in which another voter has better links than this leader.
+type blame struct {
+	term        uint64 // 0: there is none
+	began, last time.Time
+}
+
+// relief returns the voter to which this leader, whose status is s, has to hand over now because of its links; 0: there is none.
+//
+// It waits for slowFor. When a follower fails, the other members notice that a few seconds apart, and until then its link with the
+// leader looks like the only bad one.
+func (l *Leadership) relief(s replica.Status) ident.MemberID {
+	judged := l.opts.Monitor.Judged()
+	picture := judged.LeaderPicture(s.Progress)
+	if l.opts.StaysWhenSlow {
+		picture.Links = picture.Links.Where(func(l api.BadLink) bool { return l.Broken() || l.NewFailure != "" || l.Failures > 0 })
+	}
+
+	successor, err := ident.ParseMemberID(picture.Relief())
+	if err != nil {
+		return 0
+	}
+
+	// No transfer is possible while a link that flaps is down, so a short gap does not end the wait.
+	now := time.Now()
+	if l.blame.term != s.Term || now.Sub(l.blame.last) > relapseWithin {
+		l.blame = blame{term: s.Term, began: now}
+	}
+	l.blame.last = now
+
+	agoMS, returned := l.transfersAgoMS(judged)
+	if now.Sub(l.blame.began) < slowFor || paused(agoMS) && !returned {
+		return 0
+	}
+	return successor
+}

@@ -1,0 +1,63 @@
+package ops
+
+import (
+	"context"
+	"slices"
+	"time"
+
+	"github.com/tidaldb/tidal/daemon/api"
+	"github.com/tidaldb/tidal/daemon/api/forecast"
+	"github.com/tidaldb/tidal/daemon/beat"
+)
+
+const (
+	// healWait is how long a command waits for the links of a member that has just started, or of a drill that has just ended. They
+	// count as down until the next ping.
+	healWait = 2500 * time.Millisecond
+	healPoll = 200 * time.Millisecond
+)
+
+// picture returns the picture of the cluster. It takes a quarter of the time that ctx has left at most.
+func (s *shared) picture(ctx context.Context) forecast.Picture {
+	wait := 2 * healWait
+	if until, ends := ctx.Deadline(); ends {
+		wait = min(wait, time.Until(until)/4)
+	}
+	ctx, cancel := context.WithTimeout(ctx, wait)
+	defer cancel()
+
+	for began := time.Now(); ; {
+		p, healing := s.opts.Cluster.Picture(ctx)
+
+		// The last look must not be cut short, because members that respond too late would be missing from it.
+		if !healing || time.Since(began)+healPoll > wait/2 || !beat.Sleep(ctx, healPoll) {
+			return p
+		}
+	}
+}
+
+// linksChecks returns the check of the links if it fails, and otherwise nothing.
+func linksChecks(r forecast.Result) []api.Check {
+	if c := r.LinksCheck(); !c.OK {
+		return []api.Check{c}
+	}
+	return nil
+}
+
+// firstFailure returns the position of the first check that prevents a command, or -1. Only the check of the links can be overridden.
+func firstFailure(checks []api.Check, override []string) int {
+	return slices.IndexFunc(checks, func(c api.Check) bool {
+		overridden := c.Code == api.CheckLinks && c.Overridable && slices.Contains(override, c.Code)
+		return !c.OK && !overridden
+	})
+}
+
+// onlyLinks returns an error if override names another check than that of the links.
+func onlyLinks(override []string) error {
+	for _, name := range override {
+		if name != api.CheckLinks {
+			return api.BadField("override", "is %q; only the check %q can be overridden", name, api.CheckLinks)
+		}
+	}
+	return nil
+}

@@ -1,0 +1,287 @@
+package progress
+
+import (
+	"slices"
+
+	"github.com/tidaldb/tidal/daemon/api"
+	"github.com/tidaldb/tidal/daemon/api/forecast"
+	"github.com/tidaldb/tidal/daemon/ident"
+)
+
+// assumedWidth is how many bytes a second a link is taken to carry until a follower has tested it.
+const assumedWidth = 4 << 20
+
+// gaining is how many times the load of the leader a follower must apply to be catching up.
+const gaining = 1.25
+
+// load compares the writes with what the links can carry. Only the leader's links carry them, so their times cannot show whether another
+// leader would do better. The tests of the followers can.
+type load struct {
+	bytesPerSecond float64 // that one follower gets
+	sent           float64 // to all followers together, which may share the leader's port
+	// widest is what the links of the best connected voter to its majority carry in a second; 0: they have not been tested.
+	widest float64
+}
+
+// fills reports whether the writes would fill the links of any leader, or come near that.
+func (l load) fills() bool {
+	if l.widest == 0 {
+		return Ratio*l.sent >= assumedWidth
+	}
+	return Ratio*l.sent >= l.widest
+}
+
+// saturates is fills for links that have been tested, so that the load is known to be the cause even of long waits.
+func (l load) saturates() bool { return l.widest > 0 && l.fills() }
+
+// allowanceMS returns by how much the load may lengthen the usual time of a sound link.
+func (l load) allowanceMS() float64 {
+	switch {
+	case l.fills():
+		return StuckMS
+	case l.widest > 0:
+		return Ratio * 1000 * l.sent / l.widest
+	}
+	return 0
+}
+
+// measureLoad returns the load of a cluster with so many members.
+func (c *cluster) measureLoad(members int) (l load) {
+	for _, m := range c.voters {
+		l.bytesPerSecond = max(l.bytesPerSecond, m.Measured.BytesPerSecond)
+
+		var widths []float64
+		for _, other := range c.voters {
+			if width := widthBetween(m, other); width > 0 {
+				widths = append(widths, width)
+			}
+		}
+
+		slices.Sort(widths)
+		if needed := c.majority - 1; needed > 0 && len(widths) >= needed {
+			l.widest = max(l.widest, widths[len(widths)-needed])
+		}
+	}
+
+	l.sent = l.bytesPerSecond * float64(members-1)
+	return l
+}
+
+// widthBetween returns what the narrower direction of a link carries in a second; 0 if neither has been tested.
+func widthBetween(a, b Member) float64 {
+	there, back := a.link(b).BytesPerSecond, b.link(a).BytesPerSecond
+	if there == 0 || back == 0 {
+		return max(there, back)
+	}
+	return min(there, back)
+}
+
+// link returns what m reports of its link with a voter.
+func (m Member) link(voter Member) api.LinkMeasurements {
+	if !m.tells() {
+		return api.LinkMeasurements{}
+	}
+
+	link := m.Measured.Links[voter.ID]
+	if voter.Leader && m.Measured.Links == nil { // An earlier version measures only this one.
+		link.Forward = m.Measured.Forward
+	}
+	return link
+}
+
+// tells reports whether the reports of m about its links are current.
+func (m Member) tells() bool { return m.Measured != nil && !m.Measured.Closed && !m.Silent }
+
+func (m Member) misses(voter Member) bool {
+	return m.tells() && slices.Contains(m.Measured.Unheard, voter.ID)
+}
+
+func (m Member) lacks(other Member) bool {
+	id, err := ident.ParseMemberID(other.ID)
+	return err == nil && m.Measured != nil && RosterLacks(*m.Measured, id)
+}
+
+// running returns the members that have an open replica, and are heard by any member. What is wrong with the others is no fault of a link.
+func running(members []Member) []Member {
+	return slices.DeleteFunc(slices.Clone(members), func(m Member) bool {
+		if m.Absent || m.Measured != nil && m.Measured.Closed {
+			return true
+		}
+
+		hears := func(other Member) bool {
+			return other.ID != m.ID && other.tells() && !other.misses(m) && !other.lacks(m)
+		}
+		return !m.tells() && (!m.Voter || !slices.ContainsFunc(members, hears))
+	})
+}
+
+// badLinks returns the links that are broken, refuse new connections, keep failing, or are slow.
+func (c *cluster) badLinks(members []Member) (links forecast.Links) {
+	all := members
+	members = running(all)
+	add := func(from, to Member) {
+		if from.ID == to.ID {
+			return
+		}
+
+		link := c.direction(from, to)
+		if bad := link != (api.BadLink{From: from.ID, To: to.ID}); bad && !from.lacks(to) && !to.lacks(from) {
+			links = append(links, link)
+		}
+	}
+
+	// Only the links with a voter at one end are measured, because there may be hundreds of non-voters.
+	for _, voter := range members {
+		if !voter.Voter {
+			continue
+		}
+		for _, m := range members {
+			add(m, voter)
+			if !m.Voter {
+				add(voter, m)
+			}
+		}
+	}
+
+	// A voter whose links keep failing looks like one that has stopped while they are down.
+	for _, voter := range all {
+		if !voter.Voter || slices.ContainsFunc(members, func(m Member) bool { return m.ID == voter.ID }) {
+			continue
+		}
+		for _, m := range members {
+			if failures := c.failures(voter, m); failures > 0 {
+				links = append(links, api.BadLink{From: voter.ID, To: m.ID, Down: true, Failures: failures})
+			}
+		}
+	}
+	return links
+}
+
+// direction returns what is wrong with the link from one member to another.
+func (c *cluster) direction(from, to Member) api.BadLink {
+	out := from.link(to)
+	link := api.BadLink{From: from.ID, To: to.ID, Down: out.Closed || to.misses(from), Failures: c.failures(from, to)}
+	if link.Down {
+		return link
+	}
+
+	link.NoForwarding = out.Forward.WaitingMS >= StuckMS
+	if !c.load.saturates() { // A full link drops the packets that open a connection.
+		link.NewFailure = out.NewFailure
+	}
+
+	switch {
+	case from.Leader:
+		link.DelayMS = c.delayMS(to, api.StageReplicate)
+		link.Thin = link.DelayMS > 0 && !c.catchesUp(to) && c.delayMS(to, api.StageForward) == 0
+	case to.Leader:
+		link.DelayMS = c.delayMS(from, api.StageForward)
+		link.Slow = link.DelayMS > 0 && !link.NoForwarding
+	default:
+		link.Slow, link.Thin = c.idleLink(from, to)
+		link.DelayMS = out.Forward.UsualMS
+	}
+
+	if !link.Slow && !link.Thin {
+		link.DelayMS = 0
+	}
+	return link
+}
+
+// catchesUp reports whether a follower is late because it makes up for an absence, and not because of its link. It then applies more
+// than the leader does, or nothing while it fetches a snapshot.
+func (c *cluster) catchesUp(follower Member) bool {
+	if follower.CatchesUp || len(c.slowForMost) > 0 {
+		return follower.CatchesUp
+	}
+
+	applied := follower.Measured.BytesPerSecond
+	return applied == 0 || applied > gaining*c.leader.Measured.BytesPerSecond
+}
+
+// failures returns how often a link has failed lately, if that is too often. The links of one member do not all reach the limit at the
+// same moment, so half as many failures count if another link of one of its ends has reached it.
+func (c *cluster) failures(from, to Member) int {
+	failures := to.link(from).Failures
+	if failures >= relapseCount || 2*failures >= relapseCount && (c.flapping[from.ID] || c.flapping[to.ID]) {
+		return failures
+	}
+	return 0
+}
+
+// flappingEnds returns the ends of the links between voters that have failed too often.
+func flappingEnds(members []Member) map[string]bool {
+	ends := map[string]bool{}
+	for _, m := range members {
+		if !m.Voter || !m.tells() {
+			continue
+		}
+
+		for id, link := range m.Measured.Links {
+			if link.Failures >= relapseCount {
+				ends[id], ends[m.ID] = true, true
+			}
+		}
+	}
+	return ends
+}
+
+// delayMS returns the time of a stage between a follower and the leader if their link makes it too long, and otherwise 0.
+func (c *cluster) delayMS(follower Member, name string) float64 {
+	if c.leader == nil || !follower.reports() || c.leaderIsStarved {
+		return 0
+	}
+
+	timing := c.ack(follower)
+	if name == api.StageForward {
+		timing = forward(follower)
+	}
+	if timing.LongestMS() <= floorMS || c.lateByItself(follower) { // Nearly all links end here, before the costly comparisons.
+		return 0
+	}
+
+	stages := c.followerStages(follower)
+	late := func(s stage) bool { return s.name == name && (s.stuck() || s.slow()) }
+	if len(c.slowForMost) > 0 {
+		stages = c.slowForMost
+		late = func(s stage) bool { return s.name == name && timing.LongestMS() > s.limitMS() }
+	}
+
+	if !slices.ContainsFunc(stages, late) {
+		return 0
+	}
+	return timing.LongestMS()
+}
+
+// lateByItself reports whether a stage that depends on m alone is slow or stuck, and may be why others wait for m.
+func (c *cluster) lateByItself(m Member) bool {
+	return slices.ContainsFunc(c.localStages(m), func(s stage) bool { return s.stuck() || s.slow() })
+}
+
+// idleLink judges a link between two followers, which carries nothing but probes. It counts by itself only if it is very slow. If one
+// of its ends also has a slow link with the leader, less is enough to show that this end is the cause of both.
+func (c *cluster) idleLink(from, to Member) (slow, thin bool) {
+	out := from.link(to)
+	narrow := out.BytesPerSecond > 0 && out.BytesPerSecond < c.load.bytesPerSecond
+	if c.leader == nil || out.Forward.WorstMS() <= floorMS && !narrow {
+		return false, false
+	}
+	if !from.reports() || !to.reports() || c.lateByItself(from) || c.lateByItself(to) {
+		return false, false
+	}
+
+	quickerMS := min(forward(from).WorstMS(), forward(to).WorstMS())
+	limitMS := Ratio * max(quickerMS, from.Measured.Tick.WorstMS(), to.Measured.Tick.WorstMS())
+	if out.Forward.UsualMS > max(limitMS, farthestFloorMS+c.load.allowanceMS()) {
+		return true, false
+	}
+
+	suffers := func(m Member) bool { return c.delayMS(m, api.StageReplicate) > 0 || c.delayMS(m, api.StageForward) > 0 }
+	if len(c.slowForMost) > 0 || suffers(from) == suffers(to) {
+		return false, false
+	}
+
+	slow = out.Forward.HighMS > max(limitMS, networkFloorMS(out.Forward))
+	thin = narrow && Ratio*out.BytesPerSecond < c.load.widest
+	return slow, thin && !slow
+}

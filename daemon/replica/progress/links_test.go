@@ -1,0 +1,128 @@
+package progress
+
+import (
+	"fmt"
+	"strings"
+	"testing"
+
+	"github.com/tidaldb/tidal/daemon/api"
+)
+
+// measure changes what one member measures of its link with another.
+func (s site) measure(from, to int, change func(*api.LinkMeasurements)) {
+	m := s[from].Measured
+	if m.Links == nil {
+		m.Links = map[string]api.LinkMeasurements{s[0].ID: {Forward: m.Forward}}
+	}
+
+	link := m.Links[s[to].ID]
+	change(&link)
+	m.Links[s[to].ID] = link
+}
+
+// busy gives the cluster a load, and all links of the followers a width, both in bytes a second.
+func (s site) busy(load, width float64) {
+	for from, m := range s {
+		m.Measured.BytesPerSecond = load
+		for to := range s {
+			if from != 0 && from != to {
+				s.measure(from, to, func(l *api.LinkMeasurements) { l.BytesPerSecond = width })
+			}
+		}
+	}
+}
+
+func TestJudge_Links(t *testing.T) {
+	const megabyte = 1 << 20
+	fails := func(l *api.LinkMeasurements) { l.Failures = 5 }
+	refuses := func(l *api.LinkMeasurements) { l.NewFailure = "timeout" }
+	for name, c := range map[string]struct {
+		voters          int
+		harm            func(site)
+		members, blamed string
+	}{
+		"a busy leader with slow links": {3, func(s site) {
+			s.link(usually(900), 1, 2)
+			s.busy(megabyte, 200*megabyte)
+		}, "slow/replicate well well", "0"},
+		"an import that fills equal links": {3, func(s site) {
+			s.link(waits(7000), 1, 2)
+			s[1].Measured.Forward, s[2].Measured.Forward = usually(900), usually(900)
+			s.busy(200<<10, 400<<10)
+			s.measure(1, 0, refuses)
+		}, "well well well", ""},
+		"one slow link": {3, func(s site) { s.link(usually(900), 2) }, "well well slow/replicate", "0 2"},
+		"the slow links of a follower": {3, func(s site) {
+			s.link(often(250), 2)
+			s.measure(1, 2, func(l *api.LinkMeasurements) { l.Forward = api.Timing{HighMS: 210, LeastMS: 1} })
+		}, "well well slow/replicate", "2"},
+		"the thin links of a follower": {3, func(s site) {
+			s.ack(2, waits(12000))
+			s.busy(100<<10, 100*megabyte)
+			s.measure(1, 2, func(l *api.LinkMeasurements) { l.BytesPerSecond = 16 << 10 })
+		}, "well well stuck/replicate-late-out", "2"},
+		"two followers that catch up": {5, func(s site) {
+			s.busy(100<<10, 100*megabyte)
+			for _, i := range []int{3, 4} {
+				s.ack(i, waits(12000))
+				s[i].Measured.BytesPerSecond = 5 * megabyte
+			}
+		}, "well well well stuck/replicate-late-out stuck/replicate-late-out", ""},
+		"a narrow link that keeps up": {3, func(s site) {
+			s.busy(5*megabyte, 100*megabyte)
+			s.measure(1, 2, func(l *api.LinkMeasurements) { l.BytesPerSecond = megabyte })
+		}, "well well well", ""},
+		"a slow link between followers": {3, func(s site) {
+			s.measure(1, 2, func(l *api.LinkMeasurements) { l.Forward = usually(900) })
+		}, "well well well", "1 2"},
+		"a starved follower": {3, func(s site) {
+			s.link(usually(600), 2)
+			s[2].Measured.Tick = usually(600)
+		}, "well well slow/replicate", ""},
+		"a leader without new connections, and a follower that needs one": {3, func(s site) {
+			s[1].Measured.Forward = waits(6000)
+			s.measure(2, 0, refuses)
+		}, "well well-out well", "0"},
+		"the links to a follower flap": {3, func(s site) {
+			s.measure(2, 0, fails)
+			s.measure(2, 1, fails)
+		}, "well well well-late-out", "2"},
+		"one link of a follower reaches the limit first": {3, func(s site) {
+			s.measure(2, 0, fails)
+			s.measure(2, 1, func(l *api.LinkMeasurements) { l.Failures = 3 })
+		}, "well well well-late-out", "2"},
+		"a link has failed three times": {3, func(s site) { s.measure(2, 1, func(l *api.LinkMeasurements) { l.Failures = 3 }) }, "well well well", ""},
+		"a single link flaps":           {3, func(s site) { s.measure(2, 1, fails) }, "well well well", "1 2"},
+		"a dead follower": {3, func(s site) {
+			s[2].Silent = true
+			s[0].Measured.Unheard, s[1].Measured.Unheard = []string{"2"}, []string{"2"}
+		}, "well well stuck/replicate-late-out", ""},
+		"a disk that stalls again and again": {3, func(s site) { s[1].Measured.Stalls = 4 }, "well well-late-out well", ""},
+		"a full table of connections":        {3, func(s site) { s[0].Measured.Full = true }, "well-out well well", ""},
+		"full tables everywhere":             {2, func(s site) { s[0].Measured.Full, s[1].Measured.Full = true, true }, "well well", ""},
+	} {
+		s := healthy(c.voters)
+		c.harm(s)
+
+		assessed := Judge(s)
+		members, blamed := summary(assessed.Progress), strings.Join(assessed.Links.Blame(), " ")
+		if members != c.members || blamed != c.blamed {
+			t.Errorf("%s: %s with the blame on %q, want %s and %q; the links are %+v", name, members, blamed, c.members, c.blamed, assessed.Links)
+		}
+	}
+}
+
+func BenchmarkJudge(b *testing.B) {
+	for _, nonVoters := range []int{0, 300} {
+		b.Run(fmt.Sprint(nonVoters, " non-voters"), func(b *testing.B) {
+			s := healthy(5 + nonVoters)
+			for i := 5; i < len(s); i++ {
+				s[i].Voter = false
+			}
+
+			for b.Loop() {
+				Judge(s)
+			}
+		})
+	}
+}

@@ -1,0 +1,239 @@
+package status
+
+import (
+	"fmt"
+	"slices"
+	"strings"
+	"time"
+
+	"github.com/tidaldb/tidal/daemon/api"
+	"github.com/tidaldb/tidal/daemon/api/forecast"
+	"github.com/tidaldb/tidal/daemon/ident"
+	"github.com/tidaldb/tidal/daemon/replica/progress"
+)
+
+// heardWithin is how recent the contact with a member must be to show that it runs. It is well below linkLost, so a member that has
+// stopped is never heard by one peer while it has a bad link with another.
+const heardWithin = linkLost / 2
+
+// assess finds the bad links, the members that are only heard, and the progress of all.
+func (v *view) assess(observer string) {
+	if !v.initialized {
+		return
+	}
+
+	// The first round shows the links. They say whose times count in the second.
+	v.heard = map[*Report]bool{}
+	for i := range v.rows {
+		v.heard[&v.rows[i]] = v.witnessed(&v.rows[i])
+	}
+	v.judge()
+
+	hinders := func(l api.BadLink) bool { return l.Broken() || l.Slow || l.Thin || l.Failures > 0 }
+	for r := range v.heard {
+		v.heard[r] = v.heard[r] && slices.ContainsFunc(v.links.Of(observer).Of(r.Member.Name), hinders)
+	}
+	v.electing = v.majorityWithoutLeader()
+	v.judge()
+}
+
+// witnessed reports whether r has not responded, although another member is in contact with it.
+func (v *view) witnessed(r *Report) bool {
+	if r.Local != nil || r.Empty || r.Member.Role == api.RoleLearner || r.Gossip != nil && r.Gossip.Closed {
+		return false
+	}
+
+	return slices.ContainsFunc(v.rows, func(witness Report) bool {
+		// Members list only their links to voters. The end of a process shows there at once.
+		linked := func(l api.Link) bool { return l.Peer == r.Member.Name && l.Up }
+		return witness.hears(r, heardWithin) && (r.Member.Role != api.RoleVoter || slices.ContainsFunc(witness.Local.Links, linked))
+	})
+}
+
+// hears reports whether r has responded, and has had contact with another member within a time.
+func (r *Report) hears(other *Report, within time.Duration) bool {
+	if r.Local == nil {
+		return false
+	}
+
+	agoMS, known := r.Local.HeardMS[other.Member.ID]
+	return known && time.Duration(agoMS)*time.Millisecond < within
+}
+
+// present reports whether r has an open replica, by its own word or that of others.
+func (v *view) present(r *Report) bool { return r.group() != nil && !r.closed() || v.heard[r] }
+
+// measurements returns those of r; nil if they are not known.
+func (v *view) measurements(r *Report) *api.Measurements {
+	switch {
+	case r.Local != nil:
+		return r.Local.Measurements
+	case v.heard[r]:
+		return r.Gossip
+	}
+	return nil
+}
+
+// judge sets the links and the progress of the members.
+func (v *view) judge() {
+	leader := v.leading()
+	if v.electing != nil {
+		leader = nil
+	}
+
+	members := make([]progress.Member, len(v.rows))
+	ids, names := map[string]string{}, map[string]string{}
+	for i := range v.rows {
+		r := &v.rows[i]
+		m := progress.Member{ID: r.Member.ID, Voter: r.Member.Role == api.RoleVoter, Leader: r == leader, Absent: !v.present(r)}
+		if !m.Absent {
+			m.Measured = v.measurements(r)
+			m.CutOff = !v.takesPart(r) || leader != nil && v.links.Apart(r.Member.Name, leader.Member.Name)
+			m.CatchesUp = r.Local != nil && !r.Local.Ready || r.awaitsSnapshot()
+			ids[r.Member.Name] = m.ID
+		}
+		if r == leader && r.Local == nil && m.Measured == nil { // The followers must not be blamed for what they cannot forward to it.
+			m.Measured, m.Silent = &api.Measurements{}, true
+		}
+		members[i], names[m.ID] = m, r.Member.Name
+	}
+
+	assessed := progress.Judge(members, renamed(v.reportedLinks(), ids)...)
+	v.links = merged(renamed(assessed.Links, names))
+	v.progress = map[*Report]api.MemberProgress{}
+	for i, m := range members {
+		if m.Measured != nil && !m.Silent && !m.CutOff {
+			v.progress[&v.rows[i]] = assessed.Progress[i]
+		}
+	}
+}
+
+// reportedLinks returns the links that the members report beside their measurements: those that drills cut or delay, and the streams
+// that are down, which earlier versions report too.
+func (v *view) reportedLinks() (links forecast.Links) {
+	voters := slices.DeleteFunc(slices.Clone(v.rows), func(r Report) bool { return r.Member.Role != api.RoleVoter || r.closed() })
+	for i := range v.rows {
+		r := &v.rows[i]
+		if v.heard[r] && r.Member.Role != api.RoleVoter { // Usually a non-voter reports both directions of its links itself.
+			for _, to := range voters {
+				if to.Local != nil && to.Local.UptimeMS > contactLost.Milliseconds() && !to.hears(r, linkLost) {
+					links = append(links, api.BadLink{From: r.Member.Name, To: to.Member.Name, Down: true})
+				}
+			}
+		}
+		if r.Local == nil {
+			continue
+		}
+
+		links = append(links, forecast.DrillLinks(r.Member.Name, r.Local.Faults)...)
+
+		for _, to := range voters {
+			// A link has only a name, which a member shares with its replacement.
+			down := slices.ContainsFunc(r.Local.Links, func(l api.Link) bool { return l.Peer == to.Member.Name && !l.Up })
+			if down && !r.rosterLacks(&to) && (to.group() != nil || to.Local == nil && !to.Empty) {
+				links = append(links, api.BadLink{From: r.Member.Name, To: to.Member.Name, Down: true})
+			}
+		}
+	}
+	return links
+}
+
+// renamed returns the links with other names for their ends, without those of which an end has none.
+func renamed(links forecast.Links, names map[string]string) (all forecast.Links) {
+	for _, l := range links {
+		l.From, l.To = names[l.From], names[l.To]
+		if l.From != "" && l.To != "" {
+			all = append(all, l)
+		}
+	}
+	return all
+}
+
+// merged returns each direction once, in the order of the names. A drill explains all that is wrong between the two members.
+func merged(links forecast.Links) (all forecast.Links) {
+	index := map[[2]string]int{}
+	drilled := map[[2]string]bool{}
+	for _, l := range links {
+		if l.Drill {
+			drilled[[2]string{l.From, l.To}], drilled[[2]string{l.To, l.From}] = true, true
+		}
+
+		i, known := index[[2]string{l.From, l.To}]
+		if !known {
+			index[[2]string{l.From, l.To}] = len(all)
+			all = append(all, l)
+			continue
+		}
+
+		// Only the measurements have the other faults, and they come first.
+		all[i].Down = all[i].Down || l.Down
+		all[i].Slow = all[i].Slow || l.Slow
+		all[i].DelayMS = max(all[i].DelayMS, l.DelayMS)
+	}
+
+	for i, l := range all {
+		all[i].Drill = drilled[[2]string{l.From, l.To}]
+	}
+	slices.SortFunc(all, func(a, b api.BadLink) int {
+		return slices.Compare([]string{a.From, a.To}, []string{b.From, b.To})
+	})
+	return all
+}
+
+// rosterLacks reports whether r has yet to apply the admission of other.
+func (r *Report) rosterLacks(other *Report) bool {
+	id, err := ident.ParseMemberID(other.Member.ID)
+	return err == nil && r.Local != nil && r.Local.Measurements != nil && progress.RosterLacks(*r.Local.Measurements, id)
+}
+
+func (v *view) isVoter(name string) bool {
+	return slices.ContainsFunc(v.rows, func(r Report) bool { return r.Member.Name == name && r.Member.Role == api.RoleVoter })
+}
+
+// linkReasons returns the reasons of the members that are to blame for links that are broken, keep failing, or are slow. New connections
+// that fail do no harm yet, so they do not make a cluster degraded.
+func (v *view) linkReasons() (broken, others []api.Reason) {
+	links := v.links.Where(func(l api.BadLink) bool { return !l.Drill })
+	impeded := func(name string) bool {
+		for r, p := range v.progress {
+			if r.Member.Name == name && p.Condition != api.ConditionWell {
+				return true
+			}
+		}
+		return false
+	}
+
+	for _, name := range forecast.Answerable(links, v.isVoter) {
+		if peers := links.Where(api.BadLink.Broken).Peers(name); len(peers) > 0 {
+			broken = append(broken, api.Reason{Code: api.ReasonLinkDown, Member: name, Detail: "no connection to " + strings.Join(peers, ", ")})
+		}
+
+		// Otherwise the reason of the member that is slow says it.
+		slow := links.Of(name).Where(func(l api.BadLink) bool { return l.Slow && !impeded(l.From) && !impeded(l.To) })
+		if len(slow) > 0 {
+			others = append(others, api.Reason{Code: api.ReasonLinkSlow, Member: name, Detail: slow.Describe()})
+		}
+	}
+
+	failing := links.Where(func(l api.BadLink) bool { return l.Failures > 0 })
+	for _, name := range forecast.Answerable(failing, v.isVoter) {
+		others = append(others, api.Reason{Code: api.ReasonUnsteady, Member: name, Detail: failing.Of(name).Describe()})
+	}
+
+	for i := range v.rows {
+		r := &v.rows[i]
+		measured := v.measurements(r)
+		if measured == nil {
+			continue
+		}
+
+		if measured.Stalls > 0 {
+			detail := fmt.Sprintf("its disk or its state has stalled %d times within minutes", measured.Stalls)
+			others = append(others, api.Reason{Code: api.ReasonUnsteady, Member: r.Member.Name, Detail: detail})
+		}
+		if measured.Full {
+			others = append(others, api.Reason{Code: api.ReasonNoClients, Member: r.Member.Name, Detail: fullOfClients})
+		}
+	}
+	return broken, others
+}
