@@ -179,8 +179,14 @@ func addSide(s *api.Status, other api.Status) {
 		}
 		found := other.Regions[at]
 		found.ID, found.Role, found.IsLeader, found.Up, found.LagEvents, found.Partitioned = r.ID, r.Role, r.IsLeader, r.Up, r.LagEvents, true
+		found.Takes = r.Takes // The links of s say nothing about a member that it has not reached.
 		if s.RelayLogLen != nil && found.AppliedIndex != nil {
 			found.LagEvents = new(*s.RelayLogLen - min(*s.RelayLogLen, *found.AppliedIndex))
+		}
+		if r.Heard { // It is on the same side, and s has the link that is at fault.
+			found.Partitioned, found.Progress = s.Leader != nil && r.Up != nil && !*r.Up, r.Progress
+			s.Regions[i] = found
+			continue
 		}
 		s.Regions[i] = found
 		side.Members = append(side.Members, r.Name)

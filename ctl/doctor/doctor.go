@@ -54,8 +54,10 @@ type Symptom struct {
 	Least   bool   // the limit is the lowest good value, not the highest
 	Setting string // that configures the limit; Limit then applies only to members that do not report theirs
 
-	Reason          string               // the code with which the members report it in api.Health, if they do
-	measure         func(Input) measured // nil: it counts the reports of Reason
+	Reason  string               // the code with which the members report it in api.Health, if they do
+	measure func(Input) measured // nil: it counts the reports of Reason
+	// glimpse measures a symptom that needs Setups from the status alone. It can show that the check fails, but not that it passes.
+	glimpse         func(Input) measured
 	from            source
 	exceptNonVoters bool // their trouble concerns only their readers, and non_voter_reads reports it
 

@@ -47,12 +47,13 @@ func (f Finding) rank() int {
 	return slices.Index([]bool{f.Bad() && f.Severity == Page, f.Fails(), f.Bad(), f.OK == nil, true}, true)
 }
 
-// Examine checks for all symptoms, except those that need Setups if there are none.
+// Examine checks for all symptoms, except those that need Setups if there are none and the status does not show them.
 func Examine(in Input) []Finding {
 	var all []Finding
 	for _, s := range symptoms {
-		if s.from != setupOfMembers || in.Setups != nil {
-			all = append(all, s.Check(in))
+		f := s.Check(in)
+		if s.from != setupOfMembers || in.Setups != nil || f.Bad() {
+			all = append(all, f)
 		}
 	}
 	return all
@@ -63,6 +64,18 @@ func RequestErrors(s api.Status) Finding { return Named("request_errors").Check(
 
 // Check looks for the symptom. One member can make a check fail, but it passes only if all members that it needs have reported.
 func (s Symptom) Check(in Input) Finding {
+	f := s.check(in)
+	if s.glimpse == nil || f.Bad() {
+		return f
+	}
+
+	if glimpsed := s.judge(in, s.glimpse(in)); glimpsed.Bad() {
+		return glimpsed
+	}
+	return f
+}
+
+func (s Symptom) check(in Input) Finding {
 	if s.exceptNonVoters {
 		in = in.WithoutNonVoters()
 	}

@@ -177,6 +177,12 @@ var symptoms = []Symptom{
 			For:     "10m",
 			Summary: "No member of {{ $labels.job }} is connected to {peer}.",
 		}, {
+			Note:    "one alert for the member that all bad links share, or else one for each end",
+			Expr:    `tidal_member_links_blamed == 1`,
+			For:     "10m",
+			Label:   "cause: links",
+			Summary: "Links of {member} are down, are slow, or refuse new connections.",
+		}, {
 			Note: "of the StatefulSet in deploy/kubernetes: its replicas were lowered, and the members were not removed",
 			Expr: `count by (namespace) (group by (namespace, peer_name) (tidal_peer_info{peer_name=~"tidal-[0-9]+"}))
 				  - max by (namespace) (kube_statefulset_replicas{statefulset="tidal"}) > 0`,
@@ -236,6 +242,56 @@ var symptoms = []Symptom{
 			Note:    "sees only the starts that a scrape has met",
 			Expr:    `changes(process_start_time_seconds[10m]) >= 4 and on (namespace, job, instance) tidal_member_role`,
 			Summary: "{member} has restarted {{ $value }} times within ten minutes.",
+		}},
+	},
+	{
+		Name: "keeps_failing", Severity: Ticket,
+		Reason: api.ReasonUnsteady, exceptNonVoters: true,
+		Title:   "A member or a link keeps failing",
+		Means:   "It may work now, but has stalled or been interrupted four times within five minutes, so it does not count for the members that can fail. The check passes again once it has worked for a minute.",
+		holds:   "no member or link keeps failing",
+		asks:    "a member or a link keeps failing",
+		fails:   "{members} {keeps|keep} failing",
+		Command: "tidalctl why {member}",
+		Steps: []string{
+			"to see whether it is a link or the disk: tidalctl status",
+			"for links: look for lost packets and reset connections, and for pauses of the process or its virtual machine",
+			"for the disk: look for errors and for limits of its operations",
+		},
+		Alerts: []Alert{{
+			Note:    "a member that crashes is not scraped reliably, and has TidalRestartsOften",
+			Expr:    `max_over_time(tidal_member_relapses[1m]) > 0`,
+			For:     "2m",
+			Summary: "{member} or its links have failed {{ $value }} times within minutes.",
+		}},
+	},
+	{
+		Name: "slow_link", Severity: Ticket,
+		Reason: api.ReasonLinkSlow, exceptNonVoters: true,
+		Title:   "A link between members is slow",
+		Means:   "A request takes much longer between these members than between the others. Writes may be fast now, and slow under another leader.",
+		holds:   "no link is slow",
+		asks:    "a link is slow",
+		fails:   "Links of {members} are slow",
+		Command: "tidalctl status",
+		Steps:   []string{"to see the links: tidalctl status", "check the route and the loss of packets between their ends"},
+	},
+	{
+		Name: "connections_full", Severity: Ticket,
+		Reason: api.ReasonNoClients, exceptNonVoters: true,
+		Title:   "A member refuses new clients",
+		Means:   "All its connections for clients are in use, and none is idle. It fails /readyz/writes while another voter takes clients.",
+		holds:   "all voters take new clients",
+		fails:   "{members} {refuses|refuse} new clients",
+		Command: "tidalctl requests",
+		Steps: []string{
+			"find the clients that hold the connections, and bound their pools",
+			"or raise the limit of open files of tidald, half of which is for clients, and restart it",
+		},
+		Alerts: []Alert{{
+			Expr:    `tidal_member_connections_full == 1`,
+			For:     "2m",
+			Summary: "{member} refuses new clients, because all its connections are in use.",
 		}},
 	},
 	{
@@ -623,7 +679,7 @@ var symptoms = []Symptom{
 	},
 	{
 		Name: "connections_fail", Severity: Ticket,
-		measure: failingConnections, from: setupOfMembers,
+		measure: failingConnections, glimpse: closedLinks, from: setupOfMembers,
 		Title:   "New connections between members fail",
 		Means:   "Each member opens a new connection to each other one. Those that are open outlast an expired certificate, a lost host name and a new firewall rule, so the cluster works until a member restarts or the network fails for a moment.",
 		holds:   "new connections work",

@@ -103,6 +103,17 @@ groups:
             {{ label "peer_name" (first .) }}{{ else }}member {{ $labels.peer }}{{ end }}.
           command: tidalctl status
 
+      - alert: TidalUnreachable   # one alert for the member that all bad links share, or else one for each end
+        expr: |
+          tidal_member_links_blamed == 1
+        for: 10m
+        labels: {severity: ticket, cause: links}
+        annotations:
+          summary: >-
+            Links of {{ with printf "tidal_member_info{job=%q,instance=%q}" $labels.job $labels.instance | query -}}
+            {{ label "member" (first .) }} (version {{ label "version" (first .) }}){{ else }}{{ $labels.instance }}{{ end }} are down, are slow, or refuse new connections.
+          command: tidalctl status
+
       - alert: TidalUnreachable   # of the StatefulSet in deploy/kubernetes: its replicas were lowered, and the members were not removed
         expr: |
           count by (namespace) (group by (namespace, peer_name) (tidal_peer_info{peer_name=~"tidal-[0-9]+"}))
@@ -145,6 +156,28 @@ groups:
             {{ with printf "tidal_member_info{job=%q,instance=%q}" $labels.job $labels.instance | query -}}
             {{ label "member" (first .) }} (version {{ label "version" (first .) }}){{ else }}{{ $labels.instance }}{{ end }} has restarted {{ $value }} times within ten minutes.
           command: tidalctl events
+
+      - alert: TidalKeepsFailing   # a member that crashes is not scraped reliably, and has TidalRestartsOften
+        expr: |
+          max_over_time(tidal_member_relapses[1m]) > 0
+        for: 2m
+        labels: {severity: ticket}
+        annotations:
+          summary: >-
+            {{ with printf "tidal_member_info{job=%q,instance=%q}" $labels.job $labels.instance | query -}}
+            {{ label "member" (first .) }} (version {{ label "version" (first .) }}){{ else }}{{ $labels.instance }}{{ end }} or its links have failed {{ $value }} times within minutes.
+          command: tidalctl why {member}
+
+      - alert: TidalConnectionsFull
+        expr: |
+          tidal_member_connections_full == 1
+        for: 2m
+        labels: {severity: ticket}
+        annotations:
+          summary: >-
+            {{ with printf "tidal_member_info{job=%q,instance=%q}" $labels.job $labels.instance | query -}}
+            {{ label "member" (first .) }} (version {{ label "version" (first .) }}){{ else }}{{ $labels.instance }}{{ end }} refuses new clients, because all its connections are in use.
+          command: tidalctl requests
 
       - alert: TidalQuarantined
         expr: |

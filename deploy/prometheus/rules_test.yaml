@@ -491,6 +491,30 @@ tests:
           - exp_labels: {severity: ticket, job: j, instance: c, stage: replicate}
             exp_annotations: {summary: "c is much slower than the other members at the stage replicate of a write.", command: "tidalctl why {member}"}
 
+  - name: a member whose links flap, one that is blamed for links that are down, and one without free connections
+    interval: 1m
+    input_series:
+      - {series: 'tidal_member_relapses{job="j", instance="a"}', values: 0 0 5x18}
+      - {series: 'tidal_member_relapses{job="j", instance="b"}', values: 0x3 4 0x16}
+      - {series: 'tidal_member_links_blamed{job="j", instance="b"}', values: 1x20}
+      - {series: 'tidal_member_connections_full{job="j", instance="c"}', values: 1x20}
+    alert_rule_test:
+      - eval_time: 6m
+        alertname: TidalKeepsFailing
+        exp_alerts:
+          - exp_labels: {severity: ticket, job: j, instance: a}
+            exp_annotations: {summary: "a or its links have failed 5 times within minutes.", command: "tidalctl why {member}"}
+      - eval_time: 12m
+        alertname: TidalUnreachable
+        exp_alerts:
+          - exp_labels: {severity: ticket, cause: links, job: j, instance: b}
+            exp_annotations: {summary: "Links of b are down, are slow, or refuse new connections.", command: "tidalctl status"}
+      - eval_time: 6m
+        alertname: TidalConnectionsFull
+        exp_alerts:
+          - exp_labels: {severity: ticket, job: j, instance: c}
+            exp_annotations: {summary: "c refuses new clients, because all its connections are in use.", command: "tidalctl requests"}
+
   - name: a crash loop, beside one restart and another program
     interval: 1m
     input_series:

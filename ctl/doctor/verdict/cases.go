@@ -131,7 +131,9 @@ func wrongKey(s *situation) *found {
 	if len(names) == 0 {
 		return refusedLinks(s)
 	}
-	if s.Quorum.Up < max(s.Quorum.Needed, 2) {
+
+	accepting := s.voters(func(_ *situation, r api.Region) bool { return r.Reachable })
+	if min(s.Quorum.Up, len(accepting)) < max(s.Quorum.Needed, 2) {
 		names = append(names, s.Observer)
 	}
 	return &found{members: names}

@@ -25,7 +25,7 @@ func local(s *situation, r api.Region) bool {
 
 // remote reports whether a member is slow or stuck at a stage between members, and no other advice explains that.
 func remote(s *situation, r api.Region) bool {
-	if !doctor.Impeded(&s.Status, r) || s.Leader == nil || !s.row(*s.Leader).Reachable {
+	if !doctor.Impeded(&s.Status, r) || s.Leader == nil || silent(s, s.row(*s.Leader)) {
 		return false
 	}
 	return !disconnected(s, r) && !recovers(s, r)
@@ -58,7 +58,7 @@ func leads(_ *situation, r api.Region) bool { return r.IsLeader }
 // slowMember finds one member that is slow or stuck. If there are several, it is the one that most likely delays the others:
 // a member that is late on its own machine comes first, and then the leader.
 func slowMember(s *situation) *found {
-	for _, all := range [][]property{{local, leads}, {local}, {remote, leads}, {remote}} {
+	for _, all := range [][]property{{local, leads}, {local}, {remote, blamedAlone, leads}, {remote, blamedAlone}} {
 		names := s.members(all...)
 		if len(names) == 0 {
 			continue
@@ -66,20 +66,20 @@ func slowMember(s *situation) *found {
 
 		r := s.row(names[0])
 		f := &found{members: names[:1], value: doctor.Impediment(*r.Progress)}
-		next := slices.IndexFunc(s.Regions, doctor.CanTakeOver)
+		next := doctor.Successor(&s.Status)
 		parts, known := suspects[r.Progress.Stage]
 		switch {
-		case next < 0 && !r.IsLeader && !local(s, r): // No other follower shows which end of the link is at fault.
+		case next == "" && len(s.Blamed) == 0 && !r.IsLeader && !local(s, r): // No other follower shows which end of the link is at fault.
 			f.members = []string{r.Name, *s.Leader}
 			f.value += ". Check it and " + *s.Leader
 		case known:
 			f.value += ". Check its " + parts
 		}
 
-		if r.IsLeader && next >= 0 {
+		if r.IsLeader && next != "" {
 			f.kind = Run
 			f.lead = "First:"
-			f.command = "tidalctl promote " + words.Quote(s.Regions[next].Name)
+			f.command = "tidalctl promote " + words.Quote(next)
 		}
 		return f
 	}

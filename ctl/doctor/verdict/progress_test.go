@@ -120,7 +120,7 @@ func TestNext_NamesTheSlowMemberAndNoOther(t *testing.T) {
 				scenes.Because(s, api.HealthDegraded, api.ReasonLinkDown, "a", "no connection to c")
 				scenes.Because(s, api.HealthDegraded, api.ReasonPartitioned, "c", "")
 			},
-			"outside cut_off [c] tidalctl members show c",
+			"outside cut_off [a c] tidalctl members show a",
 		},
 		"a member in contact with the others is not restarting": {
 			func(s *api.Status) {

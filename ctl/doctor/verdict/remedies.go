@@ -155,6 +155,16 @@ func repairs() []Remedy {
 			find: crashLoop,
 		},
 		{
+			Code: "keeps_failing", Kind: Outside, Symptom: "A member stalls, or its links fail, again and again.", Example: "CAUSE",
+			Action: "Check {members}: {value}", Lead: "Details:", Command: "tidalctl why {member}",
+			find: relapsing,
+		},
+		{
+			Code: "connections_full", Kind: Outside, Symptom: "All connections of a member are in use, so it refuses new clients.",
+			Action: "Clients hold all connections of {members}. Bound their pools", Lead: "The steps:", Command: "tidalctl explain connections_full",
+			find: with(because(api.ReasonNoClients)),
+		},
+		{
 			Code: "slow_member", Kind: Outside, Example: "slow at STAGE (TIME). Check its PARTS",
 			Symptom: "A member is [slow or stuck](../reference/progress.md). While it leads, the advice is to run `tidalctl promote`.",
 			Action:  "{member} is {value}", Lead: "Details:", Command: "tidalctl why {member}",
@@ -163,7 +173,12 @@ func repairs() []Remedy {
 		{
 			Code: "cut_off", Kind: Outside, Symptom: "A member runs, but lacks a connection to other members.",
 			Action: "Repair the network to and from {members}", Lead: "To see the peer address:", Command: showMember,
-			find: func(s *situation) *found { return when(!s.starting(), among(s.members(disconnected))) },
+			find: cutOff,
+		},
+		{
+			Code: "slow_link", Kind: Outside, Symptom: "A link is slow, and no single member is.", Example: "CAUSE",
+			Action: "Check the network of {members}: {value}", Lead: "To see the peer address:", Command: showMember,
+			find: slowLink,
 		},
 		{
 			Code: "down_before_recovery", Kind: Outside, Runbook: recoverMajority, Symptom: "A majority has lost its data, and a member that may have it does not respond.",

@@ -141,7 +141,7 @@ func stopped(s *situation, r api.Region) bool { return failsWith(string(reach.Re
 
 // silent reports whether nothing is known of a member's process: it may have ended, hang, or be cut off.
 func silent(s *situation, r api.Region) bool {
-	return !r.Reachable && !refusesKey(s, r) && !s.row(r.Name).Reachable && !empty(s, r)
+	return !r.Reachable && !r.Heard && !refusesKey(s, r) && !s.row(r.Name).Reachable && !empty(s, r)
 }
 
 // empty reports whether a member of the roster runs with another disk.
@@ -182,11 +182,8 @@ func disconnected(s *situation, r api.Region) bool {
 	// Without a leader, no member has contact with one, which says nothing about its network.
 	onOtherSide := len(s.Views) > 1 && !slices.Contains(s.Views[0].Members, r.Name)
 	cutOff := because(api.ReasonPartitioned)(s, r) && (s.Leader != nil || onOtherSide)
-
-	// A link has two ends. While the leader has its majority, the member that it has lost is named instead.
-	explained := r.IsLeader && s.Quorum.Up >= s.Quorum.Needed && s.Health.Has(api.ReasonPartitioned)
-	lacksLink := because(api.ReasonLinkDown)(s, r) && !explained
-	return r.Reachable && r.Quarantine == nil && (cutOff || lacksLink)
+	lacksLink := because(api.ReasonLinkDown)(s, r)
+	return (r.Reachable || r.Heard) && r.Quarantine == nil && (cutOff || lacksLink)
 }
 
 // starting reports whether any member has started so recently that its connections may not be open yet.

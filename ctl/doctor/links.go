@@ -1,0 +1,41 @@
+package doctor
+
+import (
+	"slices"
+
+	"github.com/tidaldb/tidal/daemon/api"
+	"github.com/tidaldb/tidal/daemon/api/forecast"
+)
+
+// Successor returns the voter to which the leadership should go; empty if none would lead well.
+func Successor(s *api.Status) string {
+	p := forecast.PictureOf(*s)
+	for _, name := range p.Successors() {
+		r := forecast.Of(p, forecast.Change{Leader: name})
+		well := slices.ContainsFunc(p.Members, func(m forecast.Member) bool { return m.Name == name && m.Runs && !m.Doubtful })
+		if well && len(r.After.Writers) > 0 && r.LinksCheck().OK {
+			return name
+		}
+	}
+	return ""
+}
+
+// Culprits returns the members to look at for a symptom that these members have. If bad links explain it, they are the members that
+// are to blame for those.
+func Culprits(s *api.Status, members []string) []string {
+	links := forecast.Links(s.BadLinks)
+	unexplained := func(name string) bool {
+		return !slices.ContainsFunc(links.Of(name).Ends(), func(end string) bool { return slices.Contains(s.Blamed, end) })
+	}
+
+	if len(members) == 0 || slices.ContainsFunc(members, unexplained) {
+		return members
+	}
+	return s.Blamed
+}
+
+// closedLinks counts the links on which the members have found that new connections fail.
+func closedLinks(s Input) measured {
+	links := forecast.Links(s.BadLinks).Where(func(l api.BadLink) bool { return l.NewFailure != "" })
+	return measured{value: new(int64(len(links))), members: Culprits(&s.Status, links.Blame()), detail: links.Describe()}
+}
