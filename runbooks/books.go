@@ -39,7 +39,8 @@ func RollingRestart() Runbook {
 func rollingRestart(s api.Status, a Args) ([]Step, error) {
 	var steps []Step
 	order := leaderLast(s)
-	follower := slices.IndexFunc(order, doctor.CanTakeOver)
+	successor := doctor.Successor(&s)
+	follower := slices.IndexFunc(order, func(m api.Region) bool { return m.Name == successor })
 	if follower < 0 { // The restart begins only once the cluster is healthy.
 		follower = slices.IndexFunc(order, func(m api.Region) bool { return m.Role == api.RoleVoter && !m.IsLeader })
 	}

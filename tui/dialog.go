@@ -176,7 +176,7 @@ func (d dialog) draw(c console, screen string) string { return c.canvas().Dialog
 
 func (d dialog) shown(c console) viewmodel.Dialog {
 	shown := viewmodel.Dialog{
-		Title: d.action.Title, Danger: d.plan.Danger, Line: d.plan.Line, Waiting: -1, Checks: d.plan.Checks,
+		Title: d.action.Title, Danger: d.plan.Danger, Line: d.plan.Line, Waiting: -1, Checks: d.plan.Checks, Forecast: d.plan.Forecast,
 		Refusal: d.plan.Refusal, Try: d.plan.Try, Name: d.name(), Typed: string(d.typed), Hint: d.hint,
 	}
 	switch {

@@ -17,6 +17,8 @@ func (p Plan) Change(later Plan) string {
 		}
 	}
 	switch {
+	case p.Forecast != nil && later.Forecast != nil && p.Forecast.After.Text != later.Forecast.After.Text:
+		return "the forecast is now: " + later.Forecast.After.Text
 	case p.Job != nil && later.Job == nil:
 		return strings.Join(later.Refusal, " ")
 	case p.Job == nil && later.Job != nil:

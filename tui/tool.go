@@ -60,6 +60,8 @@ type Command struct {
 type Plan struct {
 	Line   string // with the flag that confirms it
 	Checks []api.Check
+	// Forecast is nil for a command that has none.
+	Forecast *api.Forecast
 	// Danger says in words that the command stops the cluster; empty: it does not.
 	Danger string
 	// Names must be typed, one after the other, before Job may run.

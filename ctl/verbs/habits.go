@@ -16,6 +16,7 @@ var foreignWords = map[string]string{
 	"doctor":             "check diagnose alarm alarms alerts lint",
 	"events":             "watch tail audit",
 	"members":            "node nodes pod pods peer peers servers replicas voters",
+	"members drain":      "stepdown step-down resign cordon maintenance",
 	"members remove":     "kick evict leave decommission",
 	"join":               "add scale",
 	"promote":            "failover switchover transfer move-leader elect",

@@ -248,6 +248,8 @@ func TestHabits_NeverMakeAMemberLeadThatIsToStepDown(t *testing.T) {
 	for _, line := range []string{"drain db2", "members drain db2", "stepdown db2", "step-down db2"} {
 		if _, out, errs := run(t, nil, strings.Fields(line)...); strings.Contains(out+errs, "tidalctl promote db2") {
 			t.Errorf("%s advises the opposite:\n%s%s", line, out, errs)
+		} else if line != "members drain db2" && !strings.Contains(errs, "tidalctl members drain db2") {
+			t.Errorf("%s does not advise the drain:\n%s%s", line, out, errs)
 		}
 	}
 }

@@ -98,9 +98,14 @@ func (c Canvas) Dialog(screen string, d viewmodel.Dialog) string {
 	if d.Waiting >= 0 {
 		body = append(body, "", f.OK.Render(f.spinner(d.Waiting))+" "+f.Dim.Render("asking the cluster for its checks"))
 	}
+	if d.Forecast != nil {
+		body = append(body, "")
+		body = append(body, f.styled(f.Dim, viewmodel.NowLabel, d.Forecast.Now.Text, w)...)
+		body = append(body, f.styled(f.Strong, viewmodel.AfterLabel, d.Forecast.After.Text, w)...)
+	}
 	if n := len(d.Checks); n > 0 {
 		checks := f.dialogChecks(d.Checks, w)
-		if len(checks) >= room { // The last check says what the command does, so it must not be the first to go.
+		if len(body)+len(checks) >= room { // The last check says what the command does, so it must not be the first to go.
 			checks = f.dialogChecks(slices.Concat(d.Checks[n-1:], d.Checks[:n-1]), w)
 		}
 		body = append(append(body, ""), checks...)

@@ -102,6 +102,10 @@ func Note(r api.Region) string {
 		return Faults(r.Faults)
 	case doctor.Crashes(r):
 		return fmt.Sprintf("crashed %d times", r.Progress.Restarts)
+	case r.Progress != nil && r.Progress.Relapses > 0:
+		return fmt.Sprintf("failed %d times within minutes", r.Progress.Relapses)
+	case r.Progress != nil && r.Progress.Full:
+		return "refuses new clients"
 	case Unwell(r) != "":
 		return impediment(&r)
 	case r.Outbox != nil && r.Outbox.Error != nil:

@@ -40,9 +40,10 @@ type Dialog struct {
 	Title, Line string
 	Waiting     time.Duration // for how long the dry run has been running; negative: it has ended, or there is none
 	Checks      []api.Check
-	Danger      string   // says that the command stops the cluster; empty: it does not
-	Refusal     []string // why the command cannot be run; empty: it can
-	Try         []string // commands that would help
+	Forecast    *api.Forecast // nil: the command has none
+	Danger      string        // says that the command stops the cluster; empty: it does not
+	Refusal     []string      // why the command cannot be run; empty: it can
+	Try         []string      // commands that would help
 
 	Name, Typed string // what must be typed, and what was; Name is empty if enter is enough
 	Hint        string // why the last key did nothing

@@ -57,7 +57,7 @@ non-voter already, the command only sets whether it holds shards.`,
   tidalctl members demote eu-west --yes
   tidalctl members demote eu-west --hold-shards --yes`,
 			impact: ctl.ImpactChange, notDone: "was not made a non-voter", effect: "It serves reads, and counts in no majority. To undo: tidalctl members promote %s", fits: demotable,
-			override: true, shards: true,
+			override: true, checks: []string{"rest_reachable", api.CheckLinks}, shards: true,
 		},
 		{
 			name: "remove", short: "Remove a member permanently", action: ctl.Action{On: "member", Rank: 90, Title: "Remove {}", Args: "{}"},
@@ -76,7 +76,7 @@ removes both, unless the voter responds. --id chooses one.`,
   tidalctl members remove eu-west --confirm=eu-west --override=rest_reachable
   tidalctl members remove eu-west --confirm=eu-west --id 7`,
 			impact: ctl.ImpactDestroy, notDone: "was not removed", effect: "%s leaves the cluster, and its data stays on its disk. This cannot be undone: it could only come back as a new member", fits: kit.AnyMember,
-			override: true, checks: []string{"rest_reachable", "last_copy"}, byID: true,
+			override: true, checks: []string{"rest_reachable", "last_copy", api.CheckLinks}, byID: true,
 		},
 		{
 			name: "replace", short: "Replace a member that has lost its data", action: ctl.Action{On: "member", Rank: 80, Title: "Replace {}", Args: "{}"},
@@ -130,6 +130,7 @@ Exit 0: done. 6: a check failed, and nothing changed. 9: the outcome is unknown.
 		ValidArgsFunction: f.CompleteFitting(v.fits),
 		RunE: func(cmd *cobra.Command, args []string) error {
 			name := args[0]
+			watch := handoverWatch{member: name, unseats: !o.DryRun && (v.name == "remove" || v.name == "demote")}
 			return kit.Perform(cmd, o, name+" "+v.notDone, func(c *client.Client, operation string) kit.Change[api.MemberChanged] {
 				req := api.MemberRequest{Name: name, OperationID: operation, Override: override, DryRun: o.DryRun, HoldShards: holdShards, ID: id, TimeoutMS: membersTimeout(f)}
 				plan := kit.Change[api.MemberChanged]{
@@ -140,14 +141,7 @@ Exit 0: done. 6: a check failed, and nothing changed. 9: the outcome is unknown.
 							if len(dry.Removed) > 1 || len(dry.Removed) == 1 && id != "" {
 								lines = append(lines, "This removes "+removedText(dry.Removed)+".")
 							}
-							for _, check := range dry.Checks {
-								switch {
-								case !check.OK:
-									lines = append(lines, "check "+check.Code+" fails: "+check.Detail)
-								case check.Warning:
-									lines = append(lines, "Warning: "+check.Detail+".")
-								}
-							}
+							lines = append(lines, kit.ForecastSummary(dry.Forecast, dry.Checks)...)
 						}
 						if after := votersAfter(s, v.name, name); after != "" {
 							lines = append(lines, "The majority changes"+after+".")
@@ -161,7 +155,9 @@ Exit 0: done. 6: a check failed, and nothing changed. 9: the outcome is unknown.
 						return append(lines, fmt.Sprintf(v.effect, name))
 					},
 					Do: func(ctx context.Context) (api.MemberChanged, client.Source, error) {
-						return c.ChangeMember(ctx, v.name, req)
+						watch.before(ctx, c)
+						done, source, err := c.ChangeMember(ctx, v.name, req)
+						return done, source, watch.after(ctx, c, name+" "+v.notDone, err)
 					},
 					Begin: func(ctx context.Context) (api.Operation, client.Source, error) {
 						return c.BeginChangeMember(ctx, v.name, req)
@@ -318,7 +314,7 @@ func memberChangeDocument(c api.MemberChanged, holdShards bool, source client.So
 		v := kit.Head(s)
 		switch {
 		case c.DryRun:
-			v.Notes = append(v.Notes, kit.DryRunNote("change", c.OK))
+			v.Notes = append(v.Notes, kit.DryRunNotes("change", c.OK, c.Forecast, c.Checks)...)
 		case c.Verb == "replace":
 			v.Notes = append(v.Notes,
 				fmt.Sprintf("now start tidald for %s with an empty data directory: for ten minutes, it can replace member %s", c.Name, words.Or(c.ID)),

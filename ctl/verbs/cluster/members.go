@@ -28,7 +28,7 @@ func NewMembersCmd(f *kit.Factory) *cobra.Command {
 		Example:     "  tidalctl members list\n  tidalctl members show us-east\n  tidalctl members remove us-east --dry-run",
 		Annotations: ctl.ImpactRead.Annotation(),
 	}
-	cmd.AddCommand(newMembersListCmd(f), newMembersShowCmd(f), newMembersScaleCmd(f))
+	cmd.AddCommand(newMembersListCmd(f), newMembersShowCmd(f), newMembersScaleCmd(f), newDrainCmd(f))
 	for _, v := range memberVerbs() {
 		cmd.AddCommand(newMemberChangeCmd(f, v))
 	}

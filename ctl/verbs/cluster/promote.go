@@ -44,20 +44,23 @@ func NewLeaderCmd(f *kit.Factory) *cobra.Command {
 func newTransferCmd(f *kit.Factory) *cobra.Command {
 	f.Prints("promote", "A transfer of leadership, or its checks: promote, leader transfer.", promotedAnswer{})
 	o := f.ChangeFlags(promoteTimeout)
+	var override []string
 	cmd := &cobra.Command{
 		Use:   "transfer NAME",
 		Short: "Transfer leadership to a member",
 		Long: `Transfer leadership to a member.
 
 The leader checks that the member is a voter, responds, is not quarantined and is not
-far behind. Writes wait during the transfer, for one election timeout at most. The
-command returns when the member is the leader. If there is no leader, the member
-campaigns. If it already is the leader, nothing changes.
+far behind, and that its links let as many members take writes as now. Writes wait during
+the transfer, for one election timeout at most. The command returns when the member is the
+leader. If there is no leader, the member campaigns. If it already is the leader, nothing
+changes.
 
 Exit 0: the member is the leader. 6: a check failed, and nothing changed. 1: it did not
 become the leader; the message names the current one. 9: the outcome is unknown.
 
-To make a learner or a non-voter a voter, use "tidalctl members promote".`,
+To make a learner or a non-voter a voter, use "tidalctl members promote". To move the
+leadership away from a member, use "tidalctl members drain".`,
 		Example: `  tidalctl leader transfer us-west
   tidalctl leader transfer us-west --dry-run
   tidalctl leader transfer us-west --yes -o json`,
@@ -67,15 +70,18 @@ To make a learner or a non-voter a voter, use "tidalctl members promote".`,
 		RunE: func(cmd *cobra.Command, args []string) error {
 			name := args[0]
 			return kit.Perform(cmd, o, name+" was not made leader", func(c *client.Client, operation string) kit.Change[api.Promoted] {
-				req := api.PromoteRequest{Region: name, OperationID: operation, DryRun: o.DryRun, TimeoutMS: membersTimeout(f)}
+				req := api.PromoteRequest{Region: name, OperationID: operation, DryRun: o.DryRun, TimeoutMS: membersTimeout(f), Override: override}
 				return kit.Change[api.Promoted]{
 					Doubt:    "it is unknown whether " + name + " leads",
 					Question: "Make " + name + " the leader?",
-					Summary: func(_ context.Context, s *api.Status) []string {
+					Summary: func(ctx context.Context, s *api.Status) (lines []string) {
 						if s == nil || s.Leader == nil || *s.Leader == name {
 							return nil
 						}
-						return []string{fmt.Sprintf("Leadership moves from %s to %s. Writes wait for less than an election timeout. To undo: tidalctl promote %[1]s", *s.Leader, name)}
+						if dry, _, err := c.Promote(ctx, api.PromoteRequest{Region: name, DryRun: true}); err == nil {
+							lines = kit.ForecastSummary(dry.Forecast, dry.Checks)
+						}
+						return append(lines, fmt.Sprintf("Leadership moves from %s to %s. Writes wait for less than an election timeout. To undo: tidalctl promote %[1]s", *s.Leader, name))
 					},
 					Do:    kit.Sending(c.Promote, req),
 					Begin: kit.Sending(c.BeginPromote, req),
@@ -98,7 +104,14 @@ To make a learner or a non-voter a voter, use "tidalctl members promote".`,
 		},
 	}
 	o.Flags(cmd)
+	overrideLinksFlag(cmd, &override)
 	return cmd
+}
+
+// overrideLinksFlag adds --override to a command of which only the check of the links can be overridden.
+func overrideLinksFlag(cmd *cobra.Command, override *[]string) {
+	cmd.Flags().StringArrayVar(override, "override", nil, "continue even if this `check` fails: "+api.CheckLinks)
+	kit.FlagWords(cmd, "override", api.CheckLinks)
 }
 
 // membersTimeout is how long the members may take, so that the answer comes within the time limit of the command.
@@ -118,7 +131,7 @@ func promotedDocument(p api.Promoted, source client.Source, s *api.Status) outpu
 		v := kit.HealthView(a.Health, a.Quorum, p.Leader, p.Term)
 		switch {
 		case p.DryRun:
-			v.Notes = append(v.Notes, kit.DryRunNote("transfer", p.OK))
+			v.Notes = append(v.Notes, kit.DryRunNotes("transfer", p.OK, p.Forecast, p.Checks)...)
 		case p.Transfer == nil:
 			v.Notes = append(v.Notes, kit.OrUnknown(p.Leader)+" is the leader already; nothing changed")
 		default:

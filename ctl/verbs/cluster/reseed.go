@@ -22,6 +22,7 @@ func NewReseedCmd(f *kit.Factory) *cobra.Command {
 	f.Prints("reseed", "A member whose data was replaced, or the checks for it: reseed.", reseedAnswer{})
 	o := f.ChangeFlags(0)
 	var from string
+	var override []string
 	var number int
 	var stall time.Duration
 	cmd := &cobra.Command{
@@ -61,16 +62,19 @@ the command ends with exit code 124, and the reseed remains pending.`,
 				}
 			}
 			return kit.Perform(cmd, o, name+" was not reseeded", func(c *client.Client, operation string) kit.Change[api.Reseeded] {
-				req := api.ReseedRequest{Region: name, From: from, Shard: number, DryRun: o.DryRun, OperationID: operation, StallTimeoutMS: stall.Milliseconds()}
+				req := api.ReseedRequest{Region: name, From: from, Shard: number, DryRun: o.DryRun, OperationID: operation, StallTimeoutMS: stall.Milliseconds(), Override: override}
 				return kit.Change[api.Reseeded]{
 					Doubt:   "it is unknown whether " + name + " was reseeded",
 					Timeout: promoteTimeout, // of the request; the transfer has no limit but stall and --timeout
 					Target:  name,
-					Summary: func(context.Context, *api.Status) []string {
+					Summary: func(ctx context.Context, _ *api.Status) (lines []string) {
 						if number != 0 {
 							return []string{fmt.Sprintf("The copy of shard %d on %s will be replaced with that of another member.", number, name)}
 						}
-						return []string{fmt.Sprintf("The data of %s will be replaced with a copy from %s. It keeps its identity and its votes.", name, cmp.Or(from, "the leader"))}
+						if dry, _, err := c.Reseed(ctx, api.ReseedRequest{Region: name, From: from, DryRun: true}); err == nil {
+							lines = kit.ForecastSummary(dry.Forecast, dry.Checks)
+						}
+						return append(lines, fmt.Sprintf("The data of %s will be replaced with a copy from %s. It keeps its identity and its votes.", name, cmp.Or(from, "the leader")))
 					},
 					Do:    kit.Sending(c.Reseed, req),
 					Begin: kit.Sending(c.BeginReseed, req),
@@ -86,6 +90,7 @@ the command ends with exit code 124, and the reseed remains pending.`,
 	cmd.Flags().StringVar(&from, "from", "", "the `member` to copy from (default: the leader)")
 	cmd.Flags().IntVar(&number, "shard", 0, "replace only its copy of the shard with this `number`")
 	o.Flags(cmd)
+	overrideLinksFlag(cmd, &override)
 	cmd.Flags().DurationVar(&stall, "stall-timeout", 5*time.Minute, "stop after this `duration` without progress")
 	f.OfferMembers().Complete(cmd, "confirm")
 	f.FromCluster(shardNames).Complete(cmd, "shard")
@@ -181,7 +186,7 @@ func reseedDocument(r api.Reseeded, source client.Source, s *api.Status) output.
 	return output.Document{Kind: "reseed", Value: reseedAnswer{r, kit.SeenBy(source, s)}, Names: []string{r.Region}, View: func(bool) output.View {
 		v := kit.Head(s)
 		if r.DryRun {
-			v.Notes = append(v.Notes, kit.DryRunNote("reseed", r.OK))
+			v.Notes = append(v.Notes, kit.DryRunNotes("reseed", r.OK, r.Forecast, r.Checks)...)
 		} else {
 			what := "new data"
 			if r.Shard != 0 {

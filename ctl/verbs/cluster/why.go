@@ -49,11 +49,15 @@ type whyAnswer struct {
 }
 
 func whyDocument(w api.Why, _ client.Source, s *api.Status) output.Document {
+	if s != nil {
+		w.Questions = withLinks(w, *s)
+	}
+
 	a := whyAnswer{w, kit.HealthOf(s)}
 	return output.Document{Kind: "why", Value: a, Names: []string{w.Member}, View: func(wide bool) output.View {
 		v := kit.HealthView(a.Health, a.Quorum, w.Leader, w.Term)
 		if s != nil {
-			v.Level = words.Or(doctor.Input{Status: *s}.Level())
+			v.Level = words.Or(verdict.OfStatus(*s).Level)
 		}
 		who := fmt.Sprintf("%s, member %s, %s", w.Member, words.Or(w.ID), viewmodel.RoleName(w.Role))
 		if w.Error != nil {

@@ -16,6 +16,7 @@ const (
 	makeLeader     = "promote"
 	makeVoter      = "members promote"
 	makeNonVoter   = "members demote"
+	drain          = "members drain"
 	verify         = "verify"
 	reconcile      = "reconcile"
 	isolate        = "partition"
@@ -27,7 +28,7 @@ const (
 
 // needsLeader are the commands of the menus that the members refuse without a leader and its majority.
 var needsLeader = []string{
-	makeLeader, makeVoter, makeNonVoter, verify, reconcile, isolate, reseed, replace, remove, runDrill,
+	makeLeader, makeVoter, makeNonVoter, drain, verify, reconcile, isolate, reseed, replace, remove, runDrill,
 	"feeds pause", "feeds resume", "feeds rewind", "feeds remove",
 }
 
@@ -50,9 +51,9 @@ func memberCommands(s *api.Status, r api.Region) []string {
 	case r.Partitioned:
 		return []string{why, makeNonVoter, remove}
 	}
-	commands := []string{makeLeader, why, verify, reconcile, makeNonVoter, isolate, reseed, replace, remove}
+	commands := []string{makeLeader, why, drain, verify, reconcile, makeNonVoter, isolate, reseed, replace, remove}
 	return slices.DeleteFunc(commands, func(c string) bool {
-		return c == makeLeader && r.IsLeader || c == isolate && s.Quorum.Up <= s.Quorum.Needed
+		return c == makeLeader && r.IsLeader || (c == isolate || c == drain) && s.Quorum.Up <= s.Quorum.Needed
 	})
 }
 

@@ -28,8 +28,8 @@ func TestActions_FitTheState(t *testing.T) {
 		change func(*api.Status)
 		want   []string
 	}{
-		"follower":        {"member", lose(), []string{makeLeader, why, verify, reconcile, makeNonVoter, isolate, reseed, replace, remove}},
-		"leader":          {"member", row(func(r *api.Region) { r.IsLeader = true }), []string{why, verify, reconcile, makeNonVoter, isolate, reseed, replace, remove}},
+		"follower":        {"member", lose(), []string{makeLeader, why, drain, verify, reconcile, makeNonVoter, isolate, reseed, replace, remove}},
+		"leader":          {"member", row(func(r *api.Region) { r.IsLeader = true }), []string{why, drain, verify, reconcile, makeNonVoter, isolate, reseed, replace, remove}},
 		"another is dead": {"member", lose("us-west"), []string{makeLeader, why, verify, reconcile, makeNonVoter, reseed, replace, remove}},
 		"dead":            {"member", lose(name), []string{why, replace, makeNonVoter, remove}},
 		"no majority":     {"member", lose(name, "us-west"), []string{why}},

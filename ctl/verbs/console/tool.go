@@ -219,12 +219,13 @@ func (t *consoleTool) rehearse(ctx context.Context, in invocation) tui.Plan {
 	}
 
 	var dry struct {
-		Checks []api.Check `json:"checks"`
+		Checks   []api.Check   `json:"checks"`
+		Forecast *api.Forecast `json:"forecast"`
 	}
 	var fault ctl.ErrorDocument
 	failed := json.NewDecoder(errs).Decode(&fault) == nil && fault.Exit != ctl.ExitOK
 	_ = json.NewDecoder(out).Decode(&dry) // A command line that was not understood prints nothing.
-	plan.Checks = dry.Checks
+	plan.Checks, plan.Forecast = dry.Checks, dry.Forecast
 	switch {
 	case exit == ctl.ExitOK, exit == ctl.ExitDiffers && !failed && kit.AllPass(dry.Checks): // What differs is the reason to reconcile.
 		if costsMajority(dry.Checks) {
@@ -239,6 +240,9 @@ func (t *consoleTool) rehearse(ctx context.Context, in invocation) tui.Plan {
 		plan.Refusal, plan.Try = []string{fault.Message + ": " + fault.Why}, fault.Try
 	default:
 		plan.Refusal, plan.Try = whyRefused(in, dry.Checks), fault.Try
+		if dry.Forecast != nil && dry.Forecast.Repair != "" {
+			plan.Refusal = slices.Insert(plan.Refusal, 1, "First "+dry.Forecast.Repair+".")
+		}
 	}
 	return plan
 }

@@ -115,6 +115,7 @@ func recovered(s api.Status) api.Status {
 		return s
 	}
 
+	s.BadLinks, s.Blamed = nil, nil
 	s.Regions = slices.Clone(s.Regions)
 	for i, m := range s.Regions {
 		s.Regions[i] = api.Region{Name: m.Name, Role: m.Role, IsLeader: m.IsLeader, HTTPAddr: m.HTTPAddr, Reachable: true, BootEpoch: new(uint64(1))}

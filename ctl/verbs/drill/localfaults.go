@@ -15,6 +15,7 @@ import (
 	"github.com/tidaldb/tidal/ctl/verbs/kit"
 	"github.com/tidaldb/tidal/ctl/verbs/kit/local"
 	"github.com/tidaldb/tidal/daemon/api"
+	"github.com/tidaldb/tidal/daemon/api/forecast"
 	"github.com/tidaldb/tidal/runbooks/faults"
 	"github.com/tidaldb/tidal/runbooks/harm"
 )
@@ -82,7 +83,7 @@ no local drill runs the command.`,
 		cmd.Use += " --for DURATION"
 		cmd.Flags().DurationVar(&o.For, "for", 0, "`duration` of the fault (required)")
 	}
-	return f.WithPreview(cmd, o.preview)
+	return f.WithForecast(cmd, o.preview)
 }
 
 func (x localFault) sickens() bool {
@@ -131,7 +132,7 @@ func (o *localFaultOptions) warn(ctx context.Context, args []string) {
 
 	ctx, cancel := context.WithTimeout(ctx, harmWithin)
 	defer cancel()
-	checks, _ := o.preview(ctx, args) // The request itself reports why it is refused.
+	checks, _, _ := o.preview(ctx, args) // The request itself reports why it is refused.
 	for _, line := range warnings(checks...) {
 		o.f.Note(line)
 	}
@@ -153,33 +154,33 @@ func (o *localFaultOptions) run(ctx context.Context, args []string) error {
 	return o.f.Finish(output.Document{Kind: "local-fault", Value: answer, Names: done.Members, View: func(bool) output.View { return view }})
 }
 
-func (o *localFaultOptions) preview(ctx context.Context, args []string) ([]api.Check, error) {
+func (o *localFaultOptions) preview(ctx context.Context, args []string) ([]api.Check, *api.Forecast, error) {
 	planned, err := o.send(ctx, args, true)
 	if err != nil {
-		return nil, err
+		return nil, nil, err
 	}
 
 	effect := kit.Effect("%s would be %s", listOrNone(planned.Members), o.done)
 	fault, harms := faults.ByCommand(string(o.action))
 	if !harms {
-		return []api.Check{effect}, nil
+		return []api.Check{effect}, nil, nil
 	}
 	if o.sickens() {
 		effect.Detail += fmt.Sprintf(" for %s: %s", o.For, fault.Severity)
 	}
 
-	checks, err := o.checkHarm(ctx, harm.Fault{Members: planned.Members, Slow: fault.Counts})
-	if err != nil {
-		checks = []api.Check{warning(api.CheckQuorum, unknownHarm)}
+	result, known := o.forecast(ctx, harm.Fault{Members: planned.Members, Slow: fault.Counts})
+	if !known {
+		return []api.Check{warning(api.CheckQuorum, unknownHarm), effect}, nil, nil
 	}
-	return append(checks, effect), nil
+	return append(harm.ChecksOf(result), effect), &result.Forecast, nil
 }
 
-// checkHarm predicts what a fault costs together with the present sicknesses, which the status may not show yet.
-func (o *localFaultOptions) checkHarm(ctx context.Context, next harm.Fault) ([]api.Check, error) {
+// forecast predicts what a fault costs together with the present sicknesses, which the status may not show yet.
+func (o *localFaultOptions) forecast(ctx context.Context, next harm.Fault) (result forecast.Result, known bool) {
 	sicknesses, err := listSicknesses(ctx, o.f)
 	if err != nil {
-		return nil, err
+		return result, false
 	}
 	var all []harm.Fault
 	for _, s := range sicknesses {
@@ -189,23 +190,23 @@ func (o *localFaultOptions) checkHarm(ctx context.Context, next harm.Fault) ([]a
 
 	c, err := o.f.Client(0)
 	if err != nil {
-		return nil, err
+		return result, false
 	}
 	status, _, err := c.Status(ctx)
 	if err != nil {
-		return nil, err
+		return result, false
 	}
-	if o.action != local.Restart {
-		return harm.Checks(status, append(all, next)...), nil
+	if o.action != local.Restart || len(next.Members) == 0 {
+		return harm.Of(status, append(all, next)...), true
 	}
 
-	var checks []api.Check
 	for _, name := range next.Members { // They restart one after the other.
-		if len(warnings(checks...)) == 0 {
-			checks = harm.Checks(status, append(all, harm.Fault{Members: []string{name}})...)
+		result = harm.Of(status, append(all, harm.Fault{Members: []string{name}})...)
+		if len(warnings(harm.ChecksOf(result)...)) > 0 {
+			break
 		}
 	}
-	return checks, nil
+	return result, true
 }
 
 func listOrNone(members []string) string { return cmp.Or(strings.Join(members, ", "), "no member") }

@@ -15,6 +15,7 @@ import (
 	"github.com/tidaldb/tidal/ctl/verbs/kit"
 	"github.com/tidaldb/tidal/daemon/api"
 	"github.com/tidaldb/tidal/runbooks/harm"
+	"github.com/tidaldb/tidal/tui/viewmodel"
 	"github.com/tidaldb/tidal/tui/words"
 )
 
@@ -71,8 +72,14 @@ may remain.`,
 					Operation: id,
 					Target:    k.target(),
 					Summary:   func(ctx context.Context, s *api.Status) []string { return k.summary(ctx, c, s, id) },
-					Do:        kit.Sending(c.Partition, k.request(id, o.DryRun)),
-					Unknown:   kit.FaultsRemain(id, k.For+f.Timeout(faultTimeout)),
+					Do: func(ctx context.Context) (api.Partitioned, client.Source, error) {
+						// A member that is cut off already would forecast from its own side. The status makes the client prefer the majority.
+						if o.DryRun || k.KeepQuorum {
+							kit.ReadHealth(ctx, c)
+						}
+						return c.Partition(ctx, k.request(id, o.DryRun))
+					},
+					Unknown: kit.FaultsRemain(id, k.For+f.Timeout(faultTimeout)),
 					Document: func(p api.Partitioned, source client.Source, s *api.Status) output.Document {
 						p.Checks = kit.WithEffect(k.withWarnings(p.Checks, s), p.DryRun && p.OK, "%s: the faults would last for %s", k.target(), k.For)
 						return partitionedDocument(p, source, s)
@@ -167,6 +174,7 @@ func (k *cut) summary(ctx context.Context, c *client.Client, s *api.Status, id s
 		lines = append(lines, *s.Leader+" is the leader: another member will be elected if a majority remains")
 	}
 	if p, _, err := c.Partition(ctx, k.request("", true)); err == nil { // or else the real one says why not
+		lines = append(lines, viewmodel.Forecast(p.Forecast)...)
 		lines = append(lines, checkLines(k.withWarnings(p.Checks, s))...)
 	}
 	return lines
@@ -211,7 +219,7 @@ func partitionedDocument(p api.Partitioned, source client.Source, s *api.Status)
 	return output.Document{Kind: "partition", Value: partitionedAnswer{p, kit.SeenBy(source, s)}, Names: []string{p.ID}, View: func(bool) output.View {
 		v := kit.Head(s)
 		if p.DryRun {
-			v.Notes = append(v.Notes, kit.DryRunNote("change", p.OK))
+			v.Notes = append(v.Notes, kit.DryRunNotes("change", p.OK, p.Forecast, p.Checks)...)
 		} else {
 			v.Notes = append(v.Notes, fmt.Sprintf("fault %s is active on %s until %s; to end it: tidalctl heal %s", p.ID, words.Or(strings.Join(p.Acked, ", ")), clock(p.ExpiresAt), p.ID))
 		}

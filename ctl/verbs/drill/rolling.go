@@ -1,6 +1,7 @@
 package drill
 
 import (
+	"cmp"
 	"context"
 	"errors"
 	"fmt"
@@ -18,7 +19,9 @@ import (
 	"github.com/tidaldb/tidal/ctl/output"
 	"github.com/tidaldb/tidal/ctl/verbs/kit"
 	"github.com/tidaldb/tidal/daemon/api"
+	"github.com/tidaldb/tidal/daemon/api/forecast"
 	"github.com/tidaldb/tidal/runbooks"
+	"github.com/tidaldb/tidal/tui/viewmodel"
 	"github.com/tidaldb/tidal/tui/words"
 )
 
@@ -195,16 +198,17 @@ func runRolling(ctx context.Context, o *rollingOptions) error {
 		return ctl.Failed(notDone, err)
 	}
 	checks := append([]api.Check{healthy}, survives...)
+	worst := worstRestart(s)
 	if o.DryRun {
 		checks = append(checks, kit.Effect("%s would be restarted, one after the other", words.Plural(len(s.Regions), "member")))
-		return o.f.Printer().Print(rollingDocument(runbooks.Planned(run.Book, steps), checks...))
+		return o.f.Printer().Print(rollingDocument(runbooks.Planned(run.Book, steps), worst, checks...))
 	}
 	if o.Yes { // Then there is no summary.
 		for _, line := range warnings(survives...) {
 			o.f.Note(line)
 		}
 	}
-	summary := append([]string{kit.HealthLine(s)}, warnings(checks...)...)
+	summary := slices.Concat([]string{kit.HealthLine(s)}, viewmodel.Forecast(worst), warnings(checks...))
 	for _, step := range steps {
 		summary = append(summary, step.Name+": "+step.Command)
 	}
@@ -215,14 +219,37 @@ func runRolling(ctx context.Context, o *rollingOptions) error {
 	last := report.Steps[report.Decisive()]
 	switch {
 	case report.Verdict == runbooks.Pass:
-		return o.f.Printer().Print(rollingDocument(report))
+		return o.f.Printer().Print(rollingDocument(report, nil))
 	case len(report.Steps) == 1 && ctx.Err() == nil:
 		return ctl.Failed(notDone, notHealthy(last.Name+": "+last.Detail))
 	}
-	if err := o.f.Printer().Print(rollingDocument(report)); err != nil {
+	if err := o.f.Printer().Print(rollingDocument(report, nil)); err != nil {
 		return err
 	}
 	return stopped(ctx, report)
+}
+
+// worstRestart returns the forecast for the member whose restart costs most. Of equal ones, it prefers the leader.
+func worstRestart(s api.Status) *api.Forecast {
+	picture := forecast.PictureOf(s)
+	var worst *api.Forecast
+	for _, m := range s.Regions {
+		f := forecast.Of(picture, forecast.Stop(m.Name)).Forecast
+		f.After.Text = "stopping " + m.Name + ": " + f.After.Text
+
+		if worst == nil || worse(f.After, worst.After) || m.IsLeader && !worse(worst.After, f.After) {
+			worst = &f
+		}
+	}
+	return worst
+}
+
+func worse(a, b api.Outlook) bool {
+	return cmp.Or(
+		cmp.Compare(len(a.Writers), len(b.Writers)),
+		cmp.Compare(len(b.LostShards), len(a.LostShards)),
+		cmp.Compare(a.Quorum.Spare, b.Quorum.Spare),
+	) < 0
 }
 
 // stopped is the error of a restart that began and did not reach the last member.
@@ -245,10 +272,12 @@ func stopped(ctx context.Context, r runbooks.Report) error {
 type rollingAnswer struct {
 	runbooks.Report
 	Checks []api.Check `json:"checks,omitempty"` // of a dry run
+	// Forecast is that of a dry run. Its "after" is the worst moment, at which one member is stopped.
+	Forecast *api.Forecast `json:"forecast,omitempty"`
 }
 
-func rollingDocument(r runbooks.Report, checks ...api.Check) output.Document {
-	return output.Document{Kind: "rolling-restart", Value: rollingAnswer{r, checks}, Names: []string{r.Name}, View: func(bool) output.View {
+func rollingDocument(r runbooks.Report, worst *api.Forecast, checks ...api.Check) output.Document {
+	return output.Document{Kind: "rolling-restart", Value: rollingAnswer{r, checks, worst}, Names: []string{r.Name}, View: func(bool) output.View {
 		switch r.Verdict {
 		case runbooks.Pass:
 			return output.View{Headline: "all members were restarted in " + kit.Age(r.TookMS)}
@@ -260,7 +289,7 @@ func rollingDocument(r runbooks.Report, checks ...api.Check) output.Document {
 		for _, s := range r.Steps {
 			kit.AddRow(&t, s.Name, s.Command)
 		}
-		return output.View{Notes: append(warnings(checks...), "dry run: nothing changed"), Sections: []output.Section{t}}
+		return output.View{Notes: slices.Concat(viewmodel.Forecast(worst), warnings(checks...), []string{"dry run: nothing changed"}), Sections: []output.Section{t}}
 	}}
 }
 

@@ -6,6 +6,7 @@ import (
 	"encoding/json"
 	"errors"
 	"fmt"
+	"slices"
 	"time"
 
 	"github.com/spf13/cobra"
@@ -111,9 +112,15 @@ func Perform[T any](cmd *cobra.Command, o *ChangeFlags, notDone string, plan fun
 		return ctl.Failed(notDone, err)
 	}
 	start, limit, noted := time.Now(), c.Timeout, ""
-	for {
+	for redirected := false; ; {
 		err := c.run(ctx, members, o.f.Printer())
 		busy, ok := errors.AsType[*client.ProblemError](err)
+		if ok && !redirected && knowsBetter(ctx, members, busy) {
+			redirected = true
+			c = attempt()
+			continue
+		}
+
 		// The second half of the time is left for the change itself.
 		if !ok || busy.Problem.Code != api.CodeChangeInProgress || time.Since(start)+busyPause > limit/2 {
 			return withNearest(cmd, members, err)
@@ -128,6 +135,17 @@ func Perform[T any](cmd *cobra.Command, o *ChangeFlags, notDone string, plan fun
 		c = attempt()
 		c.Timeout = limit - time.Since(start)
 	}
+}
+
+// knowsBetter reports whether a change was refused by a member that is cut off from the leader, while another endpoint has a leader
+// with a majority. The client then prefers that endpoint.
+func knowsBetter(ctx context.Context, members Cluster, refused *client.ProblemError) bool {
+	if !slices.Contains([]api.Code{api.CodeNotLeader, api.CodeNoLeader, api.CodeLeaderUnreached}, refused.Problem.Code) {
+		return false
+	}
+
+	s, source, err := members.Status(ctx)
+	return err == nil && s.Leader != nil && s.Quorum.Up >= s.Quorum.Needed && source.Endpoint != refused.Endpoint
 }
 
 // busyPause is the pause before a change is requested again that was refused because another one is in progress.

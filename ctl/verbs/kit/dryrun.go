@@ -13,6 +13,7 @@ import (
 	"github.com/tidaldb/tidal/ctl/client"
 	"github.com/tidaldb/tidal/ctl/output"
 	"github.com/tidaldb/tidal/daemon/api"
+	"github.com/tidaldb/tidal/tui/viewmodel"
 )
 
 // A Preview is the dry run of a command whose request has none on the members. It only reads. It returns the checks, of which
@@ -21,16 +22,24 @@ type Preview func(ctx context.Context, args []string) ([]api.Check, error)
 
 // WithPreview gives cmd the flag --dry-run, with which p runs instead of the command.
 func (f *Factory) WithPreview(cmd *cobra.Command, p Preview) *cobra.Command {
+	return f.WithForecast(cmd, func(ctx context.Context, args []string) ([]api.Check, *api.Forecast, error) {
+		checks, err := p(ctx, args)
+		return checks, nil, err
+	})
+}
+
+// WithForecast is WithPreview for a preview that also returns a forecast, or nil.
+func (f *Factory) WithForecast(cmd *cobra.Command, p func(context.Context, []string) ([]api.Check, *api.Forecast, error)) *cobra.Command {
 	dry, run := cmd.Flags().Bool("dry-run", false, UsageDryRun), cmd.RunE
 	cmd.RunE = func(cmd *cobra.Command, args []string) error {
 		if !*dry {
 			return run(cmd, args)
 		}
-		checks, err := p(cmd.Context(), args)
+		checks, forecast, err := p(cmd.Context(), args)
 		if err != nil {
 			return ctl.Failed("the dry run of \""+pathOf(cmd)+"\" did not pass", err)
 		}
-		return f.Finish(DryRunDocument(cmd, checks))
+		return f.Finish(forecastDocument(cmd, checks, forecast))
 	}
 	return cmd
 }
@@ -127,13 +136,19 @@ type dryRunAnswer struct {
 	DryRun  bool        `json:"dry_run"`
 	Command string      `json:"command"` // "feeds pause"
 	Checks  []api.Check `json:"checks"`
+	// Forecast is present for a fault.
+	Forecast *api.Forecast `json:"forecast,omitempty"`
 }
 
 // DryRunDocument returns the document of a dry run of cmd. Its exit code is ctl.ExitRefused if a check has failed.
 func DryRunDocument(cmd *cobra.Command, checks []api.Check) output.Document {
-	a := dryRunAnswer{OK: AllPass(checks), DryRun: true, Command: pathOf(cmd), Checks: checks}
+	return forecastDocument(cmd, checks, nil)
+}
+
+func forecastDocument(cmd *cobra.Command, checks []api.Check, f *api.Forecast) output.Document {
+	a := dryRunAnswer{OK: AllPass(checks), DryRun: true, Command: pathOf(cmd), Checks: checks, Forecast: f}
 	d := output.Document{Kind: "dry-run", Value: a, Names: NamesOf(checks, func(c api.Check) string { return c.Code }), View: func(bool) output.View {
-		return output.View{Headline: DryRunNote("command", a.OK), Sections: ChecksTable(checks)}
+		return output.View{Headline: DryRunNote("command", a.OK), Notes: viewmodel.Forecast(f), Sections: ChecksTable(checks)}
 	}}
 	if !a.OK {
 		d.Exit = ctl.ExitRefused

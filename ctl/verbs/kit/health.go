@@ -89,6 +89,8 @@ func StateOf(r api.Region, leader *string) string {
 	switch {
 	case r.Role == api.RoleRemoved:
 		return "removed"
+	case r.Heard:
+		return "unseen"
 	case !r.Reachable:
 		return "down"
 	case r.Quarantine != nil:
@@ -103,6 +105,8 @@ func StateOf(r api.Region, leader *string) string {
 		return "behind"
 	case doctor.Crashes(r):
 		return "crashing"
+	case r.Progress != nil && r.Progress.Relapses > 0:
+		return "unsteady"
 	case viewmodel.Unwell(r) != "":
 		return viewmodel.Unwell(r)
 	}

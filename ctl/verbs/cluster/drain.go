@@ -1,0 +1,310 @@
+package cluster
+
+import (
+	"context"
+	"fmt"
+	"slices"
+	"strings"
+	"time"
+
+	"github.com/spf13/cobra"
+
+	"github.com/tidaldb/tidal/ctl"
+	"github.com/tidaldb/tidal/ctl/client"
+	"github.com/tidaldb/tidal/ctl/output"
+	"github.com/tidaldb/tidal/ctl/verbs/kit"
+	"github.com/tidaldb/tidal/daemon/api"
+	"github.com/tidaldb/tidal/daemon/api/forecast"
+)
+
+const (
+	// drainTimeout bounds a drain where --timeout is not given.
+	drainTimeout = time.Minute
+	// drainPoll is how often a drain that has to wait looks at the cluster.
+	drainPoll = 500 * time.Millisecond
+	// mostTransfers bounds how often one drain takes the leadership from its member, to which an election may return it.
+	mostTransfers = 3
+)
+
+// drain is one run of "members drain".
+type drain struct {
+	f           *kit.Factory
+	name        string
+	dryRun, yes bool
+
+	client    *client.Client
+	transfers int
+	movedTo   string // the member to which this run has last transferred the leadership
+}
+
+func newDrainCmd(f *kit.Factory) *cobra.Command {
+	f.Prints("drain", "A member that can be stopped, or the checks for that: members drain.", drainAnswer{})
+	d := &drain{f: f}
+	cmd := &cobra.Command{
+		Use:   "drain NAME",
+		Short: "Prepare a member for being stopped",
+		Long: `Move the leadership away from a member, and return once the member can be stopped without
+stopping writes or losing a shard. Until the other members are fit for that, the command
+waits and moves nothing, for a minute or --timeout. If they never can be, as with two
+voters, it refuses at once.
+
+A drain stores nothing, so there is nothing to undo. The member goes on serving, and may be
+elected again: stop it right afterwards, and drain only one member at a time.
+
+Exit 0: the member can be stopped. 6: it cannot; the message says why, and whether the
+leadership has moved meanwhile.`,
+		Example: `  tidalctl members drain eu-west --dry-run
+  tidalctl members drain eu-west --yes && ssh eu-west sudo reboot`,
+		Annotations:       ctl.ImpactChange.Annotation(),
+		Args:              cobra.ExactArgs(1),
+		ValidArgsFunction: f.CompleteMembers(),
+		RunE: func(cmd *cobra.Command, args []string) error {
+			d.name = args[0]
+			return d.run(cmd.Context())
+		},
+	}
+	cmd.Flags().BoolVar(&d.dryRun, "dry-run", false, kit.UsageDryRun)
+	cmd.Flags().BoolVar(&d.yes, "yes", false, kit.UsageYes)
+	return ctl.Offer(cmd, ctl.Action{On: "member", Rank: 15, Title: "Prepare {} for being stopped", Args: "{}"})
+}
+
+func (d *drain) run(ctx context.Context) (err error) {
+	d.client, err = d.f.Client(client.ReadTimeout)
+	if err != nil {
+		return d.failed(err)
+	}
+
+	look, err := d.look(ctx)
+	if err != nil {
+		return d.failed(err)
+	}
+	if d.dryRun {
+		return d.f.Finish(d.document(look))
+	}
+
+	summary := slices.Concat([]string{kit.HealthLine(look.status)}, kit.ForecastSummary(&look.result.Forecast, look.checks))
+	if err := d.f.Confirm(ctx, d.yes, "Drain "+d.name+"?", ctl.Lines(summary...)); err != nil {
+		return d.failed(err)
+	}
+
+	look, err = d.await(ctx)
+	if err != nil {
+		return d.failed(err)
+	}
+	return d.f.Finish(d.document(look))
+}
+
+// await returns the first look in which the member does not lead and can be stopped.
+func (d *drain) await(ctx context.Context) (drainLook, error) {
+	progress := d.f.Progress("waiting until " + d.name + " can be stopped")
+	defer progress.End()
+
+	// A look that the end of the time has cut short would say nothing, so each has its own limit.
+	for end := time.Now().Add(d.f.Timeout(drainTimeout)); ; {
+		look, err := d.look(ctx)
+		if err != nil {
+			return look, err
+		}
+
+		obstacle, found := look.obstacle()
+		switch {
+		case !found && look.result.Successor == "":
+			return look, nil
+		case !found && d.transfers < mostTransfers:
+			if err := d.transfer(ctx, look); err != nil {
+				return look, err
+			}
+			continue
+		case !found:
+			return look, &ctl.RefusedError{Code: "leader", Detail: "the leadership keeps returning to " + d.name, Try: []string{"tidalctl status"}}
+		}
+
+		hopeless := look.hopeless()
+		if hopeless || time.Now().Add(drainPoll).After(end) {
+			if obstacle.Code == api.CheckLinks {
+				obstacle.Code = string(api.CodeBadLinks)
+			}
+			return look, &ctl.RefusedError{Code: obstacle.Code, Detail: obstacle.Detail, Try: []string{"tidalctl status"}, Retryable: !hopeless}
+		}
+
+		progress.Show(obstacle.Detail)
+		if err := client.Sleep(ctx, drainPoll); err != nil {
+			return look, err
+		}
+	}
+}
+
+func (d *drain) transfer(ctx context.Context, look drainLook) error {
+	ctx, cancel := context.WithTimeout(ctx, promoteTimeout)
+	defer cancel()
+
+	to := look.result.Successor
+	req := api.PromoteRequest{Region: to, OperationID: client.NewOperationID(), TimeoutMS: api.DefaultPromoteTimeoutMS}
+
+	// The leader judges a transfer as if it were to keep running, and may then be the better one. An earlier version has no such check.
+	if !forecast.Of(look.picture, forecast.Change{Leader: to}).LinksCheck().OK && len(look.status.BadLinks) > 0 {
+		req.Override = []string{api.CheckLinks}
+	}
+
+	d.transfers++
+	_, _, err := d.client.Promote(ctx, req)
+	if err == nil {
+		d.movedTo = to
+	}
+	return err
+}
+
+// failed returns the error of the command, which says so if the leadership has moved.
+func (d *drain) failed(err error) error {
+	what := d.name + " was not drained"
+	if d.movedTo != "" {
+		return kit.Halfway(what, err, "the leadership has moved to "+d.movedTo)
+	}
+	return ctl.Failed(what, err)
+}
+
+// drainLook is a status, with the forecast for stopping a member.
+type drainLook struct {
+	member  string
+	status  api.Status
+	source  client.Source
+	picture forecast.Picture
+	result  forecast.Result
+	checks  []api.Check
+}
+
+func (d *drain) look(ctx context.Context) (drainLook, error) {
+	s, source, err := d.client.Status(ctx)
+	if err != nil {
+		return drainLook{}, err
+	}
+
+	if names := kit.RegionNames(s.Regions); !slices.Contains(names, d.name) {
+		problem := (&api.NotFoundError{What: "member", Name: d.name}).Problem()
+		if near := api.Nearest(d.name, names); len(near) > 0 {
+			problem.Detail += "; did you mean: " + strings.Join(near, ", ")
+		}
+		return drainLook{}, kit.Refusal(source, problem)
+	}
+
+	look := drainLook{member: d.name, status: s, source: source, picture: forecast.PictureOf(s)}
+	look.result = forecast.Of(look.picture, forecast.Stop(d.name))
+	look.checks = stopChecks(d.name, look.result, sharesOf(d.name, s))
+	return look, nil
+}
+
+// obstacle returns the first check that fails.
+func (l drainLook) obstacle() (api.Check, bool) {
+	failed := slices.IndexFunc(l.checks, func(c api.Check) bool { return !c.OK })
+	if failed < 0 {
+		return api.Check{}, false
+	}
+	return l.checks[failed], true
+}
+
+// hopeless reports whether the member could not be stopped even if all members and links were well.
+func (l drainLook) hopeless() bool {
+	// A learner is about to become a voter.
+	if slices.ContainsFunc(l.picture.Members, func(m forecast.Member) bool { return m.Learner }) {
+		return false
+	}
+
+	well := forecast.Picture{Leader: l.picture.Leader}
+	for _, m := range l.picture.Members {
+		well.Members = append(well.Members, forecast.Sound(m.Name, m.Voter))
+	}
+	for _, shard := range l.status.Shards {
+		holders := kit.NamesOf(shard.Copies, func(c api.ShardCopy) string { return c.Member })
+		well.Shards = append(well.Shards, forecast.Shard{Number: shard.Shard, Holders: holders})
+	}
+	return !kit.AllPass(stopChecks(l.member, forecast.Of(well, forecast.Stop(l.member)), sharesOf(l.member, l.status)))
+}
+
+// sharesOf returns the numbers of the shards of which a member may have a copy that can be read. The observer may not see it.
+func sharesOf(member string, s api.Status) (shards []int) {
+	runs := slices.ContainsFunc(s.Regions, func(r api.Region) bool { return r.Name == member && (r.Reachable || r.Heard) })
+	for _, shard := range s.Shards {
+		if runs && slices.ContainsFunc(shard.Copies, func(c api.ShardCopy) bool { return c.Member == member }) {
+			shards = append(shards, shard.Shard)
+		}
+	}
+	return shards
+}
+
+// stopChecks returns the checks by which a member with copies of these shards may be stopped.
+func stopChecks(member string, r forecast.Result, held []int) []api.Check {
+	q := r.After.Quorum
+	majority := api.Check{
+		Code: api.CheckQuorum, OK: true, Measured: new(float64(q.Up)), Threshold: new(float64(q.Needed)), Unit: "voters",
+		Detail: fmt.Sprintf("without %s, %d of %d voters are up, and %d are needed", member, q.Up, q.Voters, q.Needed),
+	}
+	switch {
+	case len(r.After.Writers) == 0:
+		majority.OK = false
+		majority.Detail += ", so writes would stop"
+	case r.Risk != "":
+		majority = api.Check{Code: api.CheckQuorum, Detail: "without " + member + ", " + r.Risk}
+	}
+
+	checks := []api.Check{majority}
+	if links := r.LinksCheck(); !links.OK {
+		links.Overridable = false
+		checks = []api.Check{links, majority}
+	}
+	if r.Shards == 0 {
+		return checks
+	}
+
+	lost := slices.DeleteFunc(slices.Clone(r.After.LostShards), func(number int) bool { return !slices.Contains(held, number) })
+	shards := api.Check{
+		Code: api.CheckShards, OK: len(lost) == 0, Measured: new(float64(r.Shards - len(lost))), Threshold: new(float64(r.Shards)), Unit: "shards",
+		Detail: "no shard depends on " + member,
+	}
+	if !shards.OK {
+		shards.Detail = fmt.Sprintf("%s has the only copy that can be read of %d of %d shards", member, len(lost), r.Shards)
+	}
+	return append(checks, shards)
+}
+
+// drainAnswer is what a drain prints.
+type drainAnswer struct {
+	OK     bool   `json:"ok"` // the member can be stopped; in a dry run: once the leadership has moved
+	DryRun bool   `json:"dry_run,omitempty"`
+	Name   string `json:"name"`
+	// TransferredTo is the member to which the command has transferred the leadership; absent if it did not have to.
+	TransferredTo string       `json:"transferred_to,omitempty"`
+	Checks        []api.Check  `json:"checks"`
+	Forecast      api.Forecast `json:"forecast"` // its "after" is the cluster once the member has stopped
+	kit.Observed
+}
+
+func (d *drain) document(look drainLook) output.Document {
+	ok := kit.AllPass(look.checks)
+	effect := d.name + " does not lead, so nothing would change"
+	if look.result.Successor != "" {
+		effect = look.result.Successor + " would become the leader; " + d.name + " would keep running"
+	}
+
+	a := drainAnswer{
+		OK: ok, DryRun: d.dryRun, Name: d.name, TransferredTo: d.movedTo, Checks: kit.WithEffect(look.checks, d.dryRun && ok, "%s", effect),
+		Forecast: look.result.Forecast, Observed: kit.SeenBy(look.source, &look.status),
+	}
+	document := output.Document{Kind: "drain", Value: a, Names: []string{d.name}, View: func(bool) output.View {
+		v := kit.Head(&look.status)
+		if d.dryRun {
+			v.Notes = kit.DryRunNotes("drain", ok, &a.Forecast, a.Checks)
+			v.Sections = kit.ChecksTable(a.Checks)
+			return v
+		}
+
+		if d.movedTo != "" {
+			v.Notes = append(v.Notes, "the leadership has moved from "+d.name+" to "+d.movedTo)
+		}
+		v.Notes = append(v.Notes, d.name+" can be stopped now", "then   "+a.Forecast.After.Text)
+		return v
+	}}
+	if !ok {
+		document.Exit = ctl.ExitRefused
+	}
+	return document
+}

@@ -1,0 +1,115 @@
+package verbs_test
+
+import (
+	"encoding/json"
+	"fmt"
+	"net/http"
+	"slices"
+	"strings"
+	"sync"
+	"testing"
+	"time"
+
+	"github.com/tidaldb/tidal/ctl"
+	"github.com/tidaldb/tidal/daemon/api"
+)
+
+// drainable is a cluster of voters named db1, db2 and so on, which transfers its leadership as it is asked to.
+type drainable struct {
+	voters int
+	links  []api.BadLink
+	shards []api.Shard
+	down   string
+	// downFor is how long the member that is down stays away; 0: for good.
+	downFor time.Duration
+
+	mu       sync.Mutex
+	began    time.Time
+	leader   string
+	promoted []string
+}
+
+func (d *drainable) ServeHTTP(w http.ResponseWriter, r *http.Request) {
+	d.mu.Lock()
+	defer d.mu.Unlock()
+	if d.leader == "" {
+		d.leader, d.began = "db1", time.Now()
+	}
+
+	w.Header().Set(api.HeaderMember, "db1")
+	var response any
+	switch r.URL.Path {
+	case "/cluster/promote":
+		var req api.PromoteRequest
+		_ = json.NewDecoder(r.Body).Decode(&req) // The test notices an empty name.
+		d.leader, d.promoted = req.Region, append(d.promoted, req.Region)
+		response = api.Promoted{OK: true, Leader: &req.Region}
+	case "/cluster/members":
+		response = api.Members{Leader: new(d.leader)}
+	case "/cluster/members/remove": // A member fails between the two steps.
+		d.leader = "db2"
+		w.Header().Set("Content-Type", api.ProblemType)
+		w.WriteHeader(http.StatusConflict)
+		response = api.NewProblem(api.CodeUnsafeRemoval, "remove db1: db3 does not respond")
+	default:
+		response = d.status()
+	}
+	_ = json.NewEncoder(w).Encode(response) // The command reports a broken response.
+}
+
+func (d *drainable) status() api.Status {
+	s := api.Status{Leader: new(d.leader), Term: 2, Observer: "db1", BadLinks: d.links, Shards: d.shards, Health: api.Health{Level: api.HealthOK}}
+	for i := range d.voters {
+		name := fmt.Sprint("db", i+1)
+		runs := name != d.down || d.downFor > 0 && time.Since(d.began) > d.downFor
+		s.Regions = append(s.Regions, api.Region{
+			Name: name, ID: fmt.Sprint(i + 1), Role: api.RoleVoter, IsLeader: name == d.leader, Reachable: runs, AppliedIndex: new(uint64(9)),
+			Takes: &api.Takes{Part: runs, Entries: runs},
+		})
+	}
+	return s
+}
+
+func TestDrain(t *testing.T) {
+	onlyOnTwo := []api.Shard{{Shard: 1, Copies: []api.ShardCopy{{Member: "db2", State: api.CopyReady}}}}
+	apart := []api.BadLink{{From: "db2", To: "db3", Down: true}}
+	for name, c := range map[string]struct {
+		cluster  *drainable
+		args     string
+		exit     int
+		says     string
+		promoted []string
+		waits    bool
+	}{
+		"the leader":     {&drainable{voters: 3}, "db1 --yes", ctl.ExitOK, "has moved from db1 to db2", []string{"db2"}, false},
+		"a follower":     {&drainable{voters: 3}, "db3 --yes", ctl.ExitOK, "db3 can be stopped now", nil, false},
+		"a dry run":      {&drainable{voters: 3}, "db1 --dry-run", ctl.ExitOK, "after  db2 leads; 2 of 3 take writes, not db1", nil, false},
+		"a dead member":  {&drainable{voters: 3, down: "db3"}, "db3 --yes", ctl.ExitOK, "db3 can be stopped now", nil, false},
+		"the best links": {&drainable{voters: 5, links: apart}, "db1 --yes", ctl.ExitOK, "from db1 to db4", []string{"db4"}, false},
+
+		"beside a member that returns": {&drainable{voters: 3, down: "db3", downFor: 20 * time.Second}, "db1 --yes", ctl.ExitOK, "to db2", []string{"db2"}, true},
+		"beside a dead member":         {&drainable{voters: 3, down: "db3"}, "db1 --yes", ctl.ExitRefused, "writes would stop", nil, true},
+		"between followers that are apart": {
+			&drainable{voters: 3, links: apart}, "db1 --yes", ctl.ExitRefused, "repair the link between db2 and db3 first", nil, true,
+		},
+
+		"one of two voters":        {&drainable{voters: 2}, "db1 --yes", ctl.ExitRefused, "1 of 2 voters are up", nil, false},
+		"the only copy of a shard": {&drainable{voters: 3, shards: onlyOnTwo}, "db2 --yes", ctl.ExitRefused, "db2 has the only copy", nil, false},
+		"a typo":                   {&drainable{voters: 3}, "bd1 --yes", ctl.ExitNotFound, "did you mean: db1", nil, false},
+	} {
+		exit, out, errs, took := runInFakeTime(t, c.cluster, append([]string{"members", "drain"}, strings.Fields(c.args)...)...)
+		if exit != c.exit || !strings.Contains(out+errs, c.says) {
+			t.Errorf("%s: exit %d, want %d and %q:\n%s%s", name, exit, c.exit, c.says, out, errs)
+		}
+		if !slices.Equal(c.cluster.promoted, c.promoted) || took > 10*time.Second != c.waits {
+			t.Errorf("%s: it has promoted %v in %s, want %v, and a wait: %t", name, c.cluster.promoted, took, c.promoted, c.waits)
+		}
+	}
+}
+
+func TestMembersRemove_SaysThatTheLeadershipHasMovedBeforeARefusal(t *testing.T) {
+	exit, _, errs, _ := runInFakeTime(t, &drainable{voters: 3}, "members", "remove", "db1", "--confirm=db1")
+	if exit != ctl.ExitRefused || !strings.Contains(errs, "the leadership has moved from db1 to db2") || strings.Contains(errs, "nothing changed") {
+		t.Errorf("exit %d:\n%s", exit, errs)
+	}
+}

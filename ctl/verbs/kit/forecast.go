@@ -1,0 +1,39 @@
+package kit
+
+import (
+	"slices"
+
+	"github.com/tidaldb/tidal/daemon/api"
+	"github.com/tidaldb/tidal/tui/viewmodel"
+)
+
+// DryRunNotes returns the notes of a dry run: its forecast, which may be nil, why it would be refused, and whether it is possible.
+func DryRunNotes(what string, ok bool, f *api.Forecast, checks []api.Check) []string {
+	notes := viewmodel.Forecast(f)
+	failed := slices.IndexFunc(checks, func(c api.Check) bool { return !c.OK })
+	switch {
+	case ok || f == nil:
+	case f.Repair != "":
+		notes = append(notes, "refused: "+f.Repair+" first")
+		if slices.ContainsFunc(checks, func(c api.Check) bool { return c.Code == api.CheckLinks && c.Overridable }) {
+			notes[len(notes)-1] += ", or pass --override " + api.CheckLinks
+		}
+	case failed >= 0:
+		notes = append(notes, "refused: "+checks[failed].Detail)
+	}
+	return append(notes, DryRunNote(what, ok))
+}
+
+// ForecastSummary returns the lines of a confirmation that come from a dry run: its forecast, and the checks that fail.
+func ForecastSummary(f *api.Forecast, checks []api.Check) []string {
+	lines := viewmodel.Forecast(f)
+	for _, c := range checks {
+		switch {
+		case !c.OK:
+			lines = append(lines, "check "+c.Code+" fails: "+c.Detail)
+		case c.Warning:
+			lines = append(lines, "Warning: "+c.Detail+".")
+		}
+	}
+	return lines
+}
