@@ -300,6 +300,7 @@ stage_operator() {
     return
   fi
   release_programs
+  debian iproute2 iptables
   blocks=$(seq 0 4 | slice)
   for block in $blocks; do
     first=$((CI_SEED + 100 * block))

@@ -175,7 +175,7 @@ func (c *cluster) write(name, text string) string {
 
 // start starts the member of a machine. The error is its refusal.
 func (c *cluster) start(m *machine) error {
-	settings := c.file + "replication: {log_keep: 1MiB, log_segment: 1MiB}\nshards: {count: 4}\n"
+	settings := c.file + "replication: {log_keep: 1MiB, log_segment: 1MiB}\nshards: {count: 4}\ndrills: {enabled: true}\n"
 	settings += fmt.Sprintf("auth:\n  peer_key_file: %q\n", c.writeKey(m)) + c.credentials.settings
 	if m.clusterID != "" {
 		settings += fmt.Sprintf("cluster_id: %q\n", m.clusterID)

@@ -36,11 +36,13 @@ type credentials struct {
 func (c *cluster) createCredentials() credentials {
 	var hosts []string
 	for _, m := range c.machines {
-		host, _, err := net.SplitHostPort(m.HTTP)
-		if err != nil {
-			c.t.Fatal(err)
+		for _, addr := range []string{m.HTTP, m.GRPC} {
+			host, _, err := net.SplitHostPort(addr)
+			if err != nil {
+				c.t.Fatal(err)
+			}
+			hosts = append(hosts, host)
 		}
-		hosts = append(hosts, host)
 	}
 	authority := authtest.NewLastingCA(c.t, c.dir, "ca", certificateLifetime)
 	certFile, keyFile := filepath.Join(c.dir, "member.pem"), filepath.Join(c.dir, "member.key")

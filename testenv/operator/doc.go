@@ -21,14 +21,18 @@
 // Half of the drawn clusters have TLS and API keys. In fake time, every fifth is minutes old at its first fault, and every fiftieth
 // is hours old.
 //
+// PlayLinks draws a state for each direction of each link instead, with a light or a heavy load, slow look-ups of names, and idle
+// clients that hold all connections of a member. It checks whom the verdict blames. Then it gives a command, and compares the outcome
+// with the forecast of its dry run: who leads, and which members take writes. A command that is refused must have changed nothing.
+//
 // The operator works on a Site. Simulated runs whole daemons in the fake time of testing/synctest, on testenv/simnet and
 // testenv/simfs. Unlike testenv/sim it includes HTTP, gRPC and tidalctl, so status requests suffer the faults like all
 // others. In exchange, the seed determines the incident and not the order of goroutines. Processes runs tidald itself, needs
 // root for its small disks, and strace for hanging reads. Only it can block a log output, stop the timers of a starved member, and
-// make reads hang in a cluster with shards.
+// make reads hang in a cluster with shards. InNamespaces is Processes with the network of the kernel.
 //
 // Only one machine of an incident gets a thin or lossy link. If a majority has one, all links of any leader are bad, and no
 // measurement tells on which machines the cause is.
 //
-// When a new kind of failure is reported, add it to the table in faults.go, so that all its combinations are drawn.
+// When a new kind of failure is reported, add it to the table in faults.go or links.go, so that all its combinations are drawn.
 package operator

@@ -9,27 +9,38 @@ import (
 	"os"
 	"path/filepath"
 	"sync"
+	"testing"
 
 	"golang.org/x/sys/unix"
 
+	"github.com/tidaldb/tidal/testenv/ports"
 	"github.com/tidaldb/tidal/testenv/simnet"
 )
 
 // gates carry the connections between real members, stall those that are cut, and delay those on a long or lossy link. The members
 // cannot tell them from a network.
 type gates struct {
+	t *testing.T
+
 	mu      sync.Mutex
 	changed *sync.Cond
 	cuts    map[[2]string]bool        // by the member that dials and the one that is dialled
+	closed  map[[2]string]bool        // likewise; only new connections stall
 	links   map[[2]string]simnet.Link // by the member that sends and the one that receives
 	pids    map[string]int
 }
 
-func newGates() *gates {
-	g := &gates{cuts: map[[2]string]bool{}, links: map[[2]string]simnet.Link{}, pids: map[string]int{}}
+func newGates(t *testing.T) *gates {
+	g := &gates{t: t, cuts: map[[2]string]bool{}, closed: map[[2]string]bool{}, links: map[[2]string]simnet.Link{}, pids: map[string]int{}}
 	g.changed = sync.NewCond(&g.mu)
 	return g
 }
+
+func (g *gates) add(string) (_ Addresses, listens string) {
+	return Addresses{HTTP: ports.Addr(g.t), GRPC: ports.Addr(g.t), Metrics: ports.Addr(g.t)}, ports.Addr(g.t)
+}
+
+func (g *gates) launcher(string) []string { return nil }
 
 func (g *gates) change(do func()) {
 	g.mu.Lock()
@@ -40,6 +51,10 @@ func (g *gates) change(do func()) {
 
 func (g *gates) setCut(from, to string, cut bool) {
 	g.change(func() { g.cuts[[2]string{from, to}] = cut })
+}
+
+func (g *gates) setClosed(from, to string, closed bool) {
+	g.change(func() { g.closed[[2]string{from, to}] = closed })
 }
 
 func (g *gates) setLink(from, to string, link simnet.Link) {
@@ -80,6 +95,10 @@ func (g *gates) open(name string, pid int, front, behind string) (closeGate func
 func (g *gates) connect(near net.Conn, to, behind string) {
 	defer func() { _ = near.Close() }()
 	from := g.dialler(near)
+	if !g.pass(g.closed, from, to) {
+		return
+	}
+
 	far, err := net.Dial("tcp", behind)
 	if err != nil {
 		return
@@ -94,7 +113,7 @@ func (g *gates) connect(near net.Conn, to, behind string) {
 			if link := g.link(sender, receiver); link != (simnet.Link{}) {
 				pass(link.TravelTime(random))
 			}
-			if !g.pass(from, to) || err != nil {
+			if !g.pass(g.cuts, from, to) || err != nil {
 				return
 			}
 			if _, err := sink.Write(buffer[:n]); err != nil {
@@ -108,11 +127,11 @@ func (g *gates) connect(near net.Conn, to, behind string) {
 	back.Wait()
 }
 
-// pass waits while a direction is cut. It reports false if the member that was dialled has ended meanwhile, or the dialler is unknown.
-func (g *gates) pass(from, to string) bool {
+// pass waits while a direction is blocked. It reports false if the member that was dialled has ended meanwhile, or the dialler is unknown.
+func (g *gates) pass(blocked map[[2]string]bool, from, to string) bool {
 	g.mu.Lock()
 	defer g.mu.Unlock()
-	for g.cuts[[2]string{from, to}] && g.pids[to] != 0 {
+	for blocked[[2]string{from, to}] && g.pids[to] != 0 {
 		g.changed.Wait()
 	}
 	return from != "" && g.pids[to] != 0

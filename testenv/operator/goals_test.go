@@ -14,15 +14,6 @@ import (
 	"github.com/tidaldb/tidal/testenv/simnet"
 )
 
-// The goals for one sick member of three, from the beginning of its sickness.
-const (
-	recoveryGoal = 15 * time.Second // writes through the others have their usual latency again
-	namingGoal   = 30 * time.Second // next names that member and no other
-
-	// watchTime is how long the goals are checked. They have to keep holding after they were reached.
-	watchTime = 40 * time.Second
-)
-
 // fullTraffic leaves no member idle, even while each write takes a round trip or a slow sync.
 var fullTraffic = intensity{clients: 3, pause: 100 * time.Millisecond}
 

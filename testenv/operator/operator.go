@@ -76,7 +76,7 @@ func (c *cluster) hasWork(next *verdict.Advice) bool {
 		return false
 	}
 	switch next.Code {
-	case "reload_failed", "slow_member", "writes_slow", "restarts_often":
+	case "reload_failed", "slow_member", "writes_slow", "restarts_often", "connections_fail":
 		return true
 	case "given_up":
 		return !c.allGone(next.Members)

@@ -29,11 +29,15 @@ func (c *cluster) act(next verdict.Advice) (acted bool) {
 		"given_up":             c.rejoin,
 		"new_disk":             c.startEmpty,
 		"slow_member":          c.speedUp,
+		"slow_link":            c.speedUp,
+		"connections_fail":     c.allowConnections,
 		"overdue":              c.repairAnything,
 	}[next.Code]
 	switch next.Code {
 	case "restarts_often":
 		return c.endCrashLoops(next)
+	case "keeps_failing":
+		return c.endRelapses(next)
 	case "writes_slow": // No member is slower than the others, so the person looks at all.
 		for _, m := range c.machines {
 			acted = c.speedUp(m) || acted
@@ -127,6 +131,23 @@ func (c *cluster) endCrashLoops(next verdict.Advice) bool {
 	}
 	return true
 }
+
+// endRelapses repairs the members that keep failing, and waits until the verdict trusts them again.
+func (c *cluster) endRelapses(next verdict.Advice) (acted bool) {
+	for _, name := range next.Members {
+		m := c.named(name)
+		restarted := len(m.starts) > 1 // The operator's own restarts count too.
+		acted = c.speedUp(m) || restarted || acted
+	}
+
+	if acted && !within(2*time.Minute, 15*time.Second, func() bool { return !c.stillAdvises(next) }) {
+		c.fail("%v have been repaired, and the advice is the same: %s", next.Members, next.Text)
+	}
+	return acted
+}
+
+// allowConnections repairs whatever keeps new connections from a member, or from others.
+func (c *cluster) allowConnections(m *machine) bool { return c.correctKey(m) || c.reconnect(m) }
 
 // reconnect repairs the network of a machine.
 func (c *cluster) reconnect(m *machine) (repaired bool) {

@@ -18,7 +18,7 @@ import (
 	"github.com/tidaldb/tidal/daemon/api"
 	"github.com/tidaldb/tidal/daemon/config"
 	table "github.com/tidaldb/tidal/runbooks/faults"
-	"github.com/tidaldb/tidal/testenv/ports"
+	"github.com/tidaldb/tidal/testenv/simnet"
 )
 
 // Programs are the paths of two builds of tidald.
@@ -28,12 +28,27 @@ type Programs struct {
 	Skewed string
 }
 
-// Processes is a Site of real processes on this machine. Each has a tmpfs as its disk, and a gate in front of its peer port.
+// Processes is a Site of real processes on this machine. Each has a tmpfs as its disk, and a gate in front of its peer port
+// or a network namespace.
 type Processes struct {
 	t        *testing.T
 	programs Programs
-	gates    *gates
+	network  network
 	machines map[string]*realMachine
+}
+
+// network carries the connections between real members.
+type network interface {
+	// add makes a machine. listens is where its process has to listen for peers.
+	add(name string) (_ Addresses, listens string)
+	// launcher returns the command that runs a program on a machine; nothing if that needs none.
+	launcher(name string) []string
+	// open makes the process of a member reachable at front. Call the function that it returns after that has ended.
+	open(name string, pid int, front, behind string) (func(), error)
+
+	setCut(from, to string, cut bool)
+	setClosed(from, to string, closed bool)
+	setLink(from, to string, link simnet.Link)
 }
 
 type realMachine struct {
@@ -57,7 +72,7 @@ func NewProcesses(t *testing.T, programs Programs) *Processes {
 	if os.Geteuid() != 0 {
 		t.Skip("skipped: mounting small disks needs root")
 	}
-	return &Processes{t: t, programs: programs, gates: newGates(), machines: map[string]*realMachine{}}
+	return &Processes{t: t, programs: programs, network: newGates(t), machines: map[string]*realMachine{}}
 }
 
 func (p *Processes) check(err error) {
@@ -69,8 +84,8 @@ func (p *Processes) check(err error) {
 
 // Add implements Site.
 func (p *Processes) Add(name string) Addresses {
-	m := &realMachine{disk: p.t.TempDir(), behind: ports.Addr(p.t)}
-	m.Addresses = Addresses{HTTP: ports.Addr(p.t), GRPC: ports.Addr(p.t), Metrics: ports.Addr(p.t)}
+	m := &realMachine{disk: p.t.TempDir()}
+	m.Addresses, m.behind = p.network.add(name)
 	m.throttle.BytesPerSecond = map[string]int{}
 	m.throttleFile = filepath.Join(p.t.TempDir(), "throttle")
 	m.dir, p.machines[name] = filepath.Join(m.disk, "data"), m
@@ -92,12 +107,15 @@ func (p *Processes) Dial(ctx context.Context, network, addr string) (net.Conn, e
 // Start implements Site. It returns when the member responds, or its process has ended.
 func (p *Processes) Start(flags config.Flags, skew time.Duration) error {
 	m := p.machines[flags.Name]
-	cmd := exec.Command(p.programs.Tidald)
-	if skew != 0 {
-		cmd = exec.Command(p.programs.Skewed)
+	// A member gives half of its files to clients.
+	args := append(p.network.launcher(flags.Name), "prlimit", fmt.Sprint("--nofile=", 2*mostClients))
+	cmd := exec.Command(args[0], args[1:]...)
+	if skew == 0 {
+		cmd.Args = append(cmd.Args, p.programs.Tidald)
+	} else {
+		cmd.Args = append(cmd.Args, p.programs.Skewed)
 		cmd.Env = append(os.Environ(), "CLOCK_SKEW="+skew.String())
 	}
-	p.enableDrills(flags.Config)
 	cmd.Env = append(cmd.Environ(), api.EnvThrottleFile+"="+m.throttleFile)
 	cmd.Args = append(cmd.Args, "serve", "--config", flags.Config, "--name", flags.Name, "--data-dir", m.dir, "--grpc", m.behind, "--metrics", flags.Metrics)
 	if flags.NonVoter {
@@ -121,7 +139,7 @@ func (p *Processes) Start(flags config.Flags, skew time.Duration) error {
 		defer close(ended)
 		_ = cmd.Wait() // Its output says why.
 	}()
-	closeGate, err := p.gates.open(flags.Name, cmd.Process.Pid, m.GRPC, m.behind)
+	closeGate, err := p.network.open(flags.Name, cmd.Process.Pid, m.GRPC, m.behind)
 	m.process, m.ended, m.closeGate = cmd.Process, ended, closeGate
 	p.check(err)
 	for !strings.Contains(said.String(), "listening") {
@@ -199,7 +217,13 @@ func (p *Processes) SetLogBlocked(name string, blocked bool) {
 }
 
 // SetCut implements Site.
-func (p *Processes) SetCut(from, to string, cut bool) { p.gates.setCut(from, to, cut) }
+func (p *Processes) SetCut(from, to string, cut bool) { p.network.setCut(from, to, cut) }
+
+// SetClosed implements Site.
+func (p *Processes) SetClosed(from, to string, closed bool) { p.network.setClosed(from, to, closed) }
+
+// SetLookupTime implements Site. The members have IP addresses.
+func (p *Processes) SetLookupTime(time.Duration) {}
 
 // Wipe implements Site.
 func (p *Processes) Wipe(name string) {

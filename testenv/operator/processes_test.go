@@ -44,3 +44,21 @@ func TestSoak_SickProcessSlowsNoOther(t *testing.T) {
 		}
 	}
 }
+
+func TestSoak_LinksInNamespaces(t *testing.T) {
+	tidald := func() string { return processes.Binary(t) }
+	for seed := *firstSeed; seed < *firstSeed+*seeds; seed++ {
+		in := DrawLinks(seed)
+		in.Secure = true
+		for i, f := range in.Links {
+			if f.State == Slow {
+				in.Links[i].State = Closed
+			}
+		}
+
+		t.Run(fmt.Sprint(seed), func(t *testing.T) {
+			t.Parallel()
+			InNamespaces(t, tidald, func(site Site) { PlayLinks(t, site, in) })
+		})
+	}
+}

@@ -9,10 +9,12 @@ import (
 	"os"
 	"strings"
 	"sync"
+	"sync/atomic"
 	"testing"
 	"time"
 
 	"github.com/tidaldb/tidal/daemon"
+	"github.com/tidaldb/tidal/daemon/beat"
 	"github.com/tidaldb/tidal/daemon/config"
 	"github.com/tidaldb/tidal/daemon/datadir"
 	table "github.com/tidaldb/tidal/runbooks/faults"
@@ -28,9 +30,13 @@ type Simulated struct {
 	network  *simnet.Network
 	client   *simnet.Process
 	machines map[string]*simulatedMachine
+
+	hosts      sync.Map // the IP address of each host name
+	lookupTime atomic.Int64
 }
 
 type simulatedMachine struct {
+	listens string // for peers
 	disk    *disk
 	log     tail
 	process *simnet.Process
@@ -61,7 +67,25 @@ func (s *Simulated) Add(name string) Addresses {
 	s.machines[name] = &simulatedMachine{}
 	s.Wipe(name)
 	host := fmt.Sprint("127.0.0.", len(s.machines))
-	return Addresses{HTTP: host + ":9501", GRPC: host + ":9601", Metrics: host + ":9701"}
+	s.machines[name].listens = host + ":9601"
+	s.hosts.Store(name+".test", host)
+	return Addresses{HTTP: host + ":9501", GRPC: name + ".test:9601", Metrics: host + ":9701"}
+}
+
+// SetLookupTime implements Site.
+func (s *Simulated) SetLookupTime(d time.Duration) { s.lookupTime.Store(int64(d)) }
+
+// lookupHost is the name server of the members.
+func (s *Simulated) lookupHost(ctx context.Context, host string) ([]string, error) {
+	if wait := time.Duration(s.lookupTime.Load()); wait > 0 && !beat.Sleep(ctx, wait) {
+		return nil, &net.DNSError{Err: "no response", Name: host, IsTimeout: true}
+	}
+
+	address, known := s.hosts.Load(host)
+	if !known {
+		return nil, &net.DNSError{Err: "no such host", Name: host, IsNotFound: true}
+	}
+	return []string{fmt.Sprint(address)}, nil
 }
 
 // Dial implements Site.
@@ -73,6 +97,7 @@ func (s *Simulated) Dial(ctx context.Context, network, addr string) (net.Conn, e
 func (s *Simulated) Start(flags config.Flags, skew time.Duration) error {
 	m := s.machines[flags.Name]
 	flags.DataDir = simulatedDir
+	flags.GRPC = m.listens
 	settings, err := config.Load(flags, func(string) string { return "" })
 	if err != nil {
 		return err
@@ -82,6 +107,7 @@ func (s *Simulated) Start(flags config.Flags, skew time.Duration) error {
 	m.process = s.network.Process(flags.Name)
 	d, err := daemon.New(daemon.Options{
 		Config: settings, Version: "simulated", FS: m.disk, Listen: m.process.Listen, Dial: m.process.Dial,
+		LookupHost: s.lookupHost, MaxConnections: mostClients,
 		Now: func() time.Time { return time.Now().Add(skew) }, Logger: slog.New(slog.NewTextHandler(&m.log, nil)),
 	})
 	if _, moved := errors.AsType[*datadir.CopiedError](err); moved {
@@ -149,6 +175,9 @@ func (s *Simulated) SetLink(from, to string, link simnet.Link) { s.network.SetLi
 
 // SetCut implements Site.
 func (s *Simulated) SetCut(from, to string, cut bool) { s.network.SetCut(from, to, cut) }
+
+// SetClosed implements Site.
+func (s *Simulated) SetClosed(from, to string, closed bool) { s.network.SetClosed(from, to, closed) }
 
 // Wipe implements Site.
 func (s *Simulated) Wipe(name string) {

@@ -13,6 +13,9 @@ import (
 // diskBytes is the size of every disk. A member reserves an eighth of it.
 const diskBytes = 128 << 20
 
+// mostClients is how many connections of clients every member accepts.
+const mostClients = 200
+
 // errMoved is the refusal of a member whose data directory was moved.
 var errMoved = errors.New("the data directory was moved")
 
@@ -46,6 +49,10 @@ type Site interface {
 
 	// SetCut cuts or repairs the connections that one member dials to another.
 	SetCut(from, to string, cut bool)
+	// SetClosed leaves the new connections of one member to another without a response, or ends that. Open ones go on.
+	SetClosed(from, to string, closed bool)
+	// SetLookupTime sets how long members wait for the address of a name. It does nothing on a site without names.
+	SetLookupTime(time.Duration)
 	// SetLink sets the quality of the path on which one member sends to another.
 	SetLink(from, to string, link simnet.Link)
 

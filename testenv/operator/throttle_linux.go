@@ -1,20 +1,12 @@
 package operator
 
 import (
-	"os"
 	"time"
 
 	"github.com/tidaldb/tidal/daemon/api"
 	table "github.com/tidaldb/tidal/runbooks/faults"
 	"github.com/tidaldb/tidal/testenv/simnet"
 )
-
-// enableDrills extends a new configuration, so that its member obeys the throttle with which drills slow disks and links.
-func (p *Processes) enableDrills(config string) {
-	text, err := os.ReadFile(config)
-	p.check(err)
-	p.check(os.WriteFile(config, append(text, "drills: {enabled: true}\n"...), 0o600))
-}
 
 // SetDisk implements Site.
 func (p *Processes) SetDisk(name string, fault DiskFault) {
@@ -31,10 +23,12 @@ func (p *Processes) SetDisk(name string, fault DiskFault) {
 
 // SetLink implements Site. The bandwidth applies to both directions of the connections that from dials.
 func (p *Processes) SetLink(from, to string, link simnet.Link) {
-	m := p.machines[from]
-	m.throttle.BytesPerSecond[p.machines[to].GRPC] = link.BytesPerSecond
-	p.applyThrottle(m)
-	p.gates.setLink(from, to, link)
+	if _, gated := p.network.(*gates); gated { // Gates only delay.
+		m := p.machines[from]
+		m.throttle.BytesPerSecond[p.machines[to].GRPC] = link.BytesPerSecond
+		p.applyThrottle(m)
+	}
+	p.network.setLink(from, to, link)
 }
 
 func (p *Processes) applyThrottle(m *realMachine) {

@@ -18,11 +18,15 @@ type intensity struct {
 	clients int
 	pause   time.Duration // of a client between its writes
 	bytes   int           // of an item
+	// paced counts the time of a write as part of the pause, so that slow writes do not lower the load.
+	paced bool
 }
 
 var (
 	lightTraffic = intensity{clients: 1, pause: 250 * time.Millisecond}
 	heavyTraffic = intensity{clients: 1, pause: 250 * time.Millisecond, bytes: 10 << 10}
+	// bulkTraffic is about 240 kB a second through each member.
+	bulkTraffic = intensity{clients: 10, pause: 2 * time.Second, bytes: 36_000, paced: true}
 )
 
 // sample is the outcome of one write of the traffic.
@@ -79,7 +83,8 @@ func (tr *traffic) write(ctx context.Context, m *machine, client int, level inte
 
 	noise := rand.NewChaCha8([32]byte{byte(client)})
 	content := make([]byte, level.bytes)
-	for beat.Sleep(ctx, level.pause) {
+	pause := level.pause * time.Duration(client+1) / time.Duration(level.clients) // The clients do not write in step.
+	for beat.Sleep(ctx, pause) {
 		_, _ = noise.Read(content) // It never fails.
 		body := map[string]string{
 			"collection": bulky, "id": fmt.Sprint("traffic-", m.name, "-", client), "content": base64.StdEncoding.EncodeToString(content),
@@ -94,6 +99,11 @@ func (tr *traffic) write(ctx context.Context, m *machine, client int, level inte
 		tr.mu.Lock()
 		tr.samples = append(tr.samples, sample{m, began, time.Since(began), r.succeeded()})
 		tr.mu.Unlock()
+
+		pause = level.pause
+		if level.paced {
+			pause = max(pause-time.Since(began), time.Millisecond)
+		}
 	}
 }
 

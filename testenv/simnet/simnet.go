@@ -27,6 +27,7 @@ type Network struct {
 	listeners map[string]*listener
 	conns     map[*conn]bool
 	cuts      map[[2]string]bool // by the machine that dials and the one that is dialled
+	closed    map[[2]string]bool // likewise; only new connections get no response
 	links     map[[2]string]Link // by the machine that sends and the one that receives
 	random    *rand.Rand         // draws the losses
 	machines  map[string]string  // by address
@@ -37,13 +38,19 @@ type Network struct {
 func New() *Network {
 	return &Network{
 		listeners: map[string]*listener{}, conns: map[*conn]bool{}, cuts: map[[2]string]bool{}, machines: map[string]string{},
-		links: map[[2]string]Link{}, random: rand.New(rand.NewPCG(1, 1)), changed: make(chan struct{}),
+		closed: map[[2]string]bool{}, links: map[[2]string]Link{}, random: rand.New(rand.NewPCG(1, 1)), changed: make(chan struct{}),
 	}
 }
 
 // SetCut cuts or repairs the connections that the machine from dials to the machine to.
 func (n *Network) SetCut(from, to string, cut bool) {
 	n.change(func() { n.cuts[[2]string{from, to}] = cut })
+}
+
+// SetClosed leaves the dials of the machine from to the machine to without a response, or ends that. The connections that are open
+// go on, as they do behind a new rule of a firewall.
+func (n *Network) SetClosed(from, to string, closed bool) {
+	n.change(func() { n.closed[[2]string{from, to}] = closed })
 }
 
 // change applies do, and wakes everything that waits.
@@ -119,7 +126,8 @@ func (p *Process) Dial(ctx context.Context, _, addr string) (net.Conn, error) {
 	for first := true; ; first = false {
 		n.mu.Lock()
 		changed, dead := n.changed, p.dead
-		blocked := p.stopped() || n.cuts[[2]string{p.machine, n.machines[addr]}]
+		way := [2]string{p.machine, n.machines[addr]}
+		blocked := p.stopped() || n.cuts[way] || n.closed[way]
 		var c *conn
 		if l := n.listeners[addr]; l != nil && !first && !blocked && !dead {
 			c = l.connect(p)

@@ -1,0 +1,134 @@
+package operator
+
+import (
+	"fmt"
+	"math/rand/v2"
+	"slices"
+	"strings"
+)
+
+// LinkState is what is wrong with one direction of a link.
+type LinkState string
+
+// The states of a link that is not well.
+const (
+	Slow     LinkState = "slow"     // by slowLinkDelay
+	Lossy    LinkState = "lossy"    // a fifth of the packets is sent twice
+	Cut      LinkState = "cut"      // for good
+	Flapping LinkState = "flapping" // it is cut for flapDown, and then works for flapUp
+	Closed   LinkState = "closed"   // to new connections
+)
+
+// LinkFault is a direction of a link that is not well. From and To count as Fault.Machine does.
+type LinkFault struct {
+	From, To int
+	State    LinkState
+}
+
+// LinkIncident is a cluster whose network has faults, and a command that an operator then gives.
+type LinkIncident struct {
+	Incident // without faults
+	Links    []LinkFault
+	// Sick is the machine whose links all have one fault, if the others have none; otherwise -1.
+	Sick int
+
+	Heavy bool // the clients write 700 kB a second or more
+	// These must do no harm.
+	SlowLookups bool // of the names of members
+	IdleClients bool // hold all connections of the first leader
+	ThinLinks   bool // all alike, and an import fills them
+
+	// Command has {} for the member that it is about: the leader of that moment, or else Target.
+	Command     string
+	AboutLeader bool
+	Target      int
+}
+
+// linkCommands are the commands that have a forecast, with their confirmations.
+var linkCommands = []string{
+	"promote {} --yes",
+	"members remove {} --confirm={}",
+	"members demote {} --yes",
+	"members drain {} --yes",
+	"reseed {} --confirm={} --stall-timeout 30s",
+	"partition --isolate {} --for 5m --keep-quorum --confirm={}",
+}
+
+// DrawLinks returns the incident of a seed.
+func DrawLinks(seed uint64) LinkIncident {
+	r := rand.New(rand.NewPCG(seed, 3))
+	in := LinkIncident{Sick: -1, Heavy: r.IntN(4) == 0, SlowLookups: r.IntN(4) == 0, IdleClients: r.IntN(4) == 0}
+	in.Incident = Incident{Seed: seed, Voters: []int{3, 3, 5}[r.IntN(3)], NonVoters: r.IntN(4) / 3, Shards: r.IntN(3) == 0, Secure: r.IntN(3) == 0}
+
+	in.Command = linkCommands[r.IntN(len(linkCommands))]
+	in.AboutLeader = r.IntN(2) == 0 && !strings.HasPrefix(in.Command, "promote")
+	in.Target = r.IntN(in.Voters)
+
+	states := []LinkState{Slow, Lossy, Cut, Cut, Flapping, Closed}
+	switch kind := r.IntN(10); {
+	case kind == 0:
+		in.ThinLinks = r.IntN(2) == 0
+	case kind < 5:
+		in.Sick = r.IntN(2) // It is the leader or a follower.
+		in.Links = linksOf(in.Sick, in.Voters+in.NonVoters, states[r.IntN(len(states))], r.IntN(3))
+	default:
+		for range 1 + r.IntN(3) {
+			from := r.IntN(in.Voters + in.NonVoters)
+			to := (from + 1 + r.IntN(in.Voters+in.NonVoters-1)) % (in.Voters + in.NonVoters)
+			in.add(LinkFault{from, to, states[r.IntN(len(states))]}, r.IntN(2) == 0)
+		}
+	}
+	return in
+}
+
+// The directions of the links of a sick machine.
+const (
+	inward = iota
+	outward
+	bothWays
+)
+
+// linksOf returns the faults of all links of a machine.
+func linksOf(sick, machines int, state LinkState, direction int) (links []LinkFault) {
+	if state == Lossy { // In one direction, the losses are too rare to slow most writes.
+		direction = bothWays
+	}
+
+	for other := range machines {
+		if other != sick && direction != outward {
+			links = append(links, LinkFault{other, sick, state})
+		}
+		if other != sick && direction != inward {
+			links = append(links, LinkFault{sick, other, state})
+		}
+	}
+	return links
+}
+
+// add gives a link a fault, unless it has one already.
+func (in *LinkIncident) add(f LinkFault, alsoBack bool) {
+	if slices.ContainsFunc(in.Links, func(other LinkFault) bool { return other.joins(f.From, f.To) }) {
+		return
+	}
+
+	in.Links = append(in.Links, f)
+	if alsoBack {
+		in.Links = append(in.Links, LinkFault{f.To, f.From, f.State})
+	}
+}
+
+func (f LinkFault) joins(a, b int) bool { return f.From == a && f.To == b || f.From == b && f.To == a }
+
+// has reports whether any link is in one of these states.
+func (in LinkIncident) has(states ...LinkState) bool {
+	return slices.ContainsFunc(in.Links, func(f LinkFault) bool { return slices.Contains(states, f.State) })
+}
+
+func (in LinkIncident) String() string {
+	var text strings.Builder
+	fmt.Fprintf(&text, "%s, heavy %t, slow look-ups %t, idle clients %t, thin links %t", in.Incident, in.Heavy, in.SlowLookups, in.IdleClients, in.ThinLinks)
+	for _, f := range in.Links {
+		fmt.Fprintf(&text, "; %d to %d is %s", f.From, f.To, f.State)
+	}
+	return text.String()
+}

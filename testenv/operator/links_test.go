@@ -1,0 +1,82 @@
+package operator
+
+import (
+	"fmt"
+	"maps"
+	"net/http"
+	"slices"
+	"testing"
+	"time"
+
+	"github.com/tidaldb/tidal/testenv"
+)
+
+// reportedLinks are incidents in which the verdict or a command once overlooked the links.
+func reportedLinks() map[string]LinkIncident {
+	three := Incident{Voters: 3}
+	apart := func(command string, target int) LinkIncident {
+		return LinkIncident{Incident: three, Links: []LinkFault{{1, 2, Cut}, {2, 1, Cut}}, Sick: -1, Command: command, Target: target}
+	}
+	sick := func(machine int, state LinkState, direction int) LinkIncident {
+		return LinkIncident{Incident: three, Links: linksOf(machine, 3, state, direction), Sick: machine, Command: "members drain {} --yes", Target: 2}
+	}
+
+	busy := sick(0, Slow, inward)
+	busy.Heavy = true
+	narrowed := LinkIncident{Incident: Incident{Voters: 5}, Sick: -1, Heavy: true, ThinLinks: true, Command: "promote {} --yes", Target: 1}
+	return map[string]LinkIncident{
+		"RemovalOfTheLeaderBetweenCutFollowers": apart("members remove {} --confirm={}", 0),
+		"DemotionOfTheLeader":                   apart("members demote {} --yes", 0),
+		"ReseedOfTheLeader":                     apart("reseed {} --confirm={}", 0),
+		"PromotionOfACutFollower":               apart("promote {} --yes", 1),
+		"FlappingFollower":                      sick(1, Flapping, inward),
+		"BusyLeaderWithASlowLink":               busy,
+		"LeaderWithoutNewConnections":           sick(0, Closed, inward),
+		"ImportOverThinLinks":                   {Incident: three, Sick: -1, ThinLinks: true, Command: "promote {} --yes", Target: 1},
+		"ImportOverLinksThatWereWide":           narrowed,
+		"SlowLookupsAndIdleClients":             {Incident: three, Sick: -1, SlowLookups: true, IdleClients: true, Command: "members drain {} --yes"},
+	}
+}
+
+func TestLinks_ReportedIncidents(t *testing.T) {
+	testenv.Long(t)
+	all := reportedLinks()
+	for _, name := range slices.Sorted(maps.Keys(all)) {
+		t.Run(name, func(t *testing.T) {
+			inBubble(t, func(t *testing.T) { PlayLinks(t, NewSimulated(t), all[name]) })
+		})
+	}
+}
+
+// Unlike idle connections, those whose request has not arrived yet cannot be closed.
+func TestLinks_AMemberWhoseConnectionsAreAllBusyIsNamed(t *testing.T) {
+	testenv.Long(t)
+	inBubble(t, func(t *testing.T) {
+		c := newCluster(t, NewSimulated(t), Incident{Voters: 3})
+		full := c.machines[1]
+		for range mostClients {
+			conn, err := c.site.Dial(t.Context(), "tcp", full.HTTP)
+			if err != nil {
+				t.Fatal(err)
+			}
+			t.Cleanup(func() { _ = conn.Close() }) // The member may have closed it.
+		}
+		pass(3 * time.Second)
+
+		if r := c.request(http.MethodGet, "http://"+full.Metrics+"/readyz/writes", nil); r.status != http.StatusServiceUnavailable {
+			c.fail("/readyz/writes on the port of the probes gives %d: %s", r.status, r.body)
+		}
+		if s := c.status(); !namesOnly(s, full) || s.Next.Code != "connections_full" {
+			c.fail("the verdict is %s, and next is %+v", s.Verdict.Level, s.Next)
+		}
+	})
+}
+
+func TestLinks_DrawnIncidents(t *testing.T) {
+	testenv.Long(t)
+	for seed := *firstSeed; seed < *firstSeed+*seeds; seed++ {
+		t.Run(fmt.Sprint(seed), func(t *testing.T) {
+			inBubble(t, func(t *testing.T) { PlayLinks(t, NewSimulated(t), DrawLinks(seed)) })
+		})
+	}
+}

@@ -1,0 +1,279 @@
+package operator
+
+import (
+	"context"
+	"net/http"
+	"slices"
+	"sync"
+	"testing"
+	"time"
+
+	"github.com/tidaldb/tidal/ctl"
+	"github.com/tidaldb/tidal/ctl/doctor/verdict"
+	"github.com/tidaldb/tidal/ctl/verbs/kit"
+	"github.com/tidaldb/tidal/daemon/api"
+	"github.com/tidaldb/tidal/daemon/beat"
+	"github.com/tidaldb/tidal/testenv/simnet"
+)
+
+// The goals for one sick member, from the beginning of its sickness.
+const (
+	recoveryGoal = 15 * time.Second // writes through the others have their usual latency again
+	namingGoal   = 30 * time.Second // next names that member and no other
+
+	// watchTime is how long the goals are checked. They have to keep holding after they were reached.
+	watchTime = 40 * time.Second
+)
+
+// The severities of the faults of links.
+const (
+	slowLinkDelay  = 700 * time.Millisecond
+	flapDown       = 3 * time.Second
+	flapUp         = 5 * time.Second
+	slowLookupTime = 1500 * time.Millisecond
+	// importBytesPerSecond is what all links carry in an incident with ThinLinks.
+	importBytesPerSecond = 1 << 20
+)
+
+// linkPlay is the cluster of a LinkIncident.
+type linkPlay struct {
+	*cluster
+	in LinkIncident
+	// noise is how much longer than usual a write may take on this site.
+	noise time.Duration
+}
+
+// PlayLinks fails t unless the verdict names the members whose links are bad, and a command does what its forecast has said.
+func PlayLinks(t *testing.T, site Site, in LinkIncident) {
+	t.Log(in)
+	p := &linkPlay{cluster: newCluster(t, site, in.Incident), in: in}
+	if site.RealTime() {
+		p.noise = 500 * time.Millisecond // Other tests share the machine.
+	}
+
+	if in.SlowLookups {
+		site.SetLookupTime(slowLookupTime)
+	}
+	if in.IdleClients {
+		p.holdConnections(p.machines[0])
+	}
+
+	load := lightTraffic
+	if in.Heavy {
+		load = bulkTraffic
+	}
+	p.traffic.start(load)
+	pass(3 * time.Second)
+
+	before := p.status()
+	began := time.Now()
+	p.breakLinks()
+	switch {
+	case len(in.Links) == 0:
+		p.checkHealthy(before)
+	case in.Sick >= 0:
+		p.checkSick(p.machines[in.Sick], began)
+	default:
+		pass(watchTime)
+		p.checkBlame()
+	}
+
+	// What remains is about links that stay as they are, which a load changes.
+	p.traffic.start(lightTraffic)
+	p.checkForecast()
+	p.repair()
+	p.ledger.audit()
+}
+
+// repair ends the faults that may keep the members from a leader for good.
+func (p *linkPlay) repair() {
+	for _, f := range p.in.Links {
+		from, to := p.machines[f.From].name, p.machines[f.To].name
+		p.site.SetLink(from, to, simnet.Link{})
+		p.site.SetCut(from, to, false)
+	}
+
+	p.tidalctl("heal", "--all")
+	p.until("a write", func() bool { return p.ledger.write(replicated) })
+}
+
+// holdConnections opens more connections to a member than it accepts, and leaves them idle after one request each.
+func (c *cluster) holdConnections(m *machine) {
+	for range mostClients + 20 {
+		transport := c.transport(c.dial)
+		c.t.Cleanup(transport.CloseIdleConnections)
+		c.exchange(c.t.Context(), transport, http.MethodGet, c.url(m)+"/healthz", nil)
+	}
+	pass(2 * time.Second)
+}
+
+// breakLinks gives the links their faults until the test ends.
+func (p *linkPlay) breakLinks() {
+	var flapping [][2]string
+	for _, f := range p.in.Links {
+		from, to := p.machines[f.From].name, p.machines[f.To].name
+		p.note("%s to %s: %s", from, to, f.State)
+
+		switch f.State {
+		case Slow:
+			p.site.SetLink(from, to, simnet.Link{Delay: slowLinkDelay})
+		case Lossy:
+			p.site.SetLink(from, to, simnet.Link{Loss: lossyShare, LosesOnce: true})
+		case Cut:
+			p.site.SetCut(from, to, true)
+		case Closed:
+			p.site.SetClosed(from, to, true)
+		case Flapping:
+			flapping = append(flapping, [2]string{from, to})
+		}
+	}
+
+	ctx, cancel := context.WithCancel(context.Background())
+	var flapper sync.WaitGroup
+	flapper.Go(func() { p.flap(ctx, flapping) })
+	p.t.Cleanup(func() {
+		cancel()
+		flapper.Wait()
+	})
+}
+
+// flap cuts and repairs links in turns until ctx ends.
+func (p *linkPlay) flap(ctx context.Context, links [][2]string) {
+	for cut := true; ; cut = !cut {
+		for _, l := range links {
+			p.site.SetCut(l[0], l[1], cut)
+		}
+
+		lasts := flapUp
+		if cut {
+			lasts = flapDown
+		}
+		if !beat.Sleep(ctx, lasts) {
+			return
+		}
+	}
+}
+
+// checkHealthy checks that a cluster whose links are all alike keeps its leader, and blames no member.
+func (p *linkPlay) checkHealthy(before kit.Judged) {
+	if p.in.ThinLinks {
+		p.importOverThinLinks()
+	}
+
+	if exit, findings := p.tidalctl("doctor"); exit != ctl.ExitOK && !p.in.ThinLinks && !p.site.RealTime() {
+		p.fail("doctor exits with %d:\n%s", exit, findings)
+	}
+
+	for end := time.Now().Add(recoveryGoal); time.Now().Before(end); pass(3 * time.Second) {
+		s := p.status()
+		if s.Term != before.Term {
+			p.fail("the leadership has moved in term %d", s.Term)
+		}
+		if !p.in.ThinLinks && !p.site.RealTime() && s.Verdict.Level != api.HealthOK {
+			p.fail("the verdict is %s, and next is %+v", s.Verdict.Level, s.Next)
+		}
+	}
+}
+
+func (p *linkPlay) importOverThinLinks() {
+	p.traffic.start(lightTraffic)
+	for _, m := range p.machines {
+		p.setLinks(m, simnet.Link{Delay: time.Millisecond, BytesPerSecond: importBytesPerSecond})
+	}
+
+	p.ledger.only = p.machines[0]
+	if !p.ledger.load(16) {
+		p.fail("the import has failed")
+	}
+	p.ledger.only = nil
+}
+
+// checkSick checks the goals for one member whose links are bad.
+func (p *linkPlay) checkSick(sick *machine, began time.Time) {
+	for time.Since(began) < watchTime {
+		asked := time.Since(began)
+		if s := p.status(); asked > namingGoal && !p.names(s, sick) {
+			p.fail("%s after the fault, next does not name %s alone: %s, %+v", asked, sick.name, s.Verdict.Level, s.Next)
+		}
+		pass(2 * time.Second)
+	}
+
+	for _, w := range p.traffic.since(began.Add(recoveryGoal)) {
+		// A write that is too large for one packet also waits for the loop of the leader.
+		if late := w.took > 50*time.Millisecond+p.noise; w.through != sick && (late || !w.acknowledged) {
+			p.fail("%s after the fault, a write through %s took %s (acknowledged: %t)", w.began.Sub(began), w.through.name, w.took, w.acknowledged)
+		}
+	}
+
+	if p.in.has(Flapping) {
+		p.checkDistrusted(sick)
+	}
+}
+
+// names reports whether the advice is about one member. If nothing is heard of that, it may be restarting for the first minute.
+func (p *linkPlay) names(s kit.Judged, m *machine) bool {
+	if s.Next == nil || !slices.Equal(s.Next.Members, []string{m.name}) {
+		return false
+	}
+	return s.Next.Kind != verdict.Wait || p.in.has(Cut)
+}
+
+// checkDistrusted checks that nothing relies on a member between the failures of its links.
+func (p *linkPlay) checkDistrusted(sick *machine) {
+	for end := time.Now().Add(flapDown + flapUp); time.Now().Before(end); pass(time.Second) {
+		if s := p.status(); s.Verdict.Healthy || s.Verdict.CanLose >= p.Voters/2 {
+			p.fail("the verdict is %s, and can lose %d", s.Verdict.Level, s.Verdict.CanLose)
+		}
+		if spare := p.scrape()[spareVoters]; spare >= p.Voters/2 {
+			p.fail("%s is %d", spareVoters, spare)
+		}
+		if p.passes(sick, "/readyz/writes") {
+			p.fail("%s passes /readyz/writes", sick.name)
+		}
+	}
+}
+
+// checkBlame checks that the advice names no member whose links are well, and that it names the right ones if the faults are plain.
+func (p *linkPlay) checkBlame() {
+	s := p.status()
+	var named []string
+	if s.Next != nil {
+		named = slices.Sorted(slices.Values(s.Next.Members))
+	}
+
+	// These checks are about the whole cluster, and name the members on which they were measured.
+	general := s.Next != nil && slices.Contains([]string{"requests_fail", "requests_failed", "writes_slow"}, s.Next.Code)
+	for _, name := range named {
+		if !general && !slices.Contains(p.ends(p.in.Links), name) {
+			p.fail("next names %s, whose links are well: %+v", name, s.Next)
+		}
+	}
+
+	betweenVoters := !slices.ContainsFunc(p.in.Links, func(f LinkFault) bool { return max(f.From, f.To) >= p.Voters })
+	allRespond := !slices.ContainsFunc(s.Regions, func(r api.Region) bool { return !r.Reachable })
+	plain := betweenVoters && allRespond && s.Leader != nil && !p.in.has(Slow, Lossy)
+	if want := p.culprits(); plain && !slices.Equal(named, want) {
+		p.fail("next is %+v, and should name %v", s.Next, want)
+	}
+}
+
+// culprits returns the member that all bad links share if there are several of them, and otherwise all their ends.
+func (p *linkPlay) culprits() []string {
+	ends := p.ends(p.in.Links)
+	for i, m := range p.machines {
+		elsewhere := slices.ContainsFunc(p.in.Links, func(f LinkFault) bool { return f.From != i && f.To != i })
+		if !elsewhere && len(ends) > 2 {
+			return []string{m.name}
+		}
+	}
+	return ends
+}
+
+// ends returns the names of the members at the ends of links, in order.
+func (p *linkPlay) ends(links []LinkFault) (names []string) {
+	for _, f := range links {
+		names = append(names, p.machines[f.From].name, p.machines[f.To].name)
+	}
+	slices.Sort(names)
+	return slices.Compact(names)
+}
