@@ -51,6 +51,17 @@ func Of(p Picture, c Change) Result {
 	r.harm, causes = harmOf(c, now, after, best)
 	if r.harm != "" {
 		r.Repair = causes.repair()
+		return r
+	}
+
+	// The leader of a reseed keeps its vote, and gets the leadership back if its links are better than those of its successor.
+	if relief := after.Relief(); c.Reseeded != "" && successor != "" && relief != "" {
+		r.After = after.settle(relief, true).outlook()
+	}
+
+	// The leader lets a voter close its replica only while the others are a majority.
+	if q := r.After.Quorum; after.needs(c.Reseeded) && q.Up < q.Voters {
+		r.After.Text += "; the reseed waits until another voter is back"
 	}
 	return r
 }

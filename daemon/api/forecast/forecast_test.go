@@ -65,6 +65,8 @@ func TestOf(t *testing.T) {
 		"a reseed of the leader":             {apart, Reseed("a"), "b leads; 2 of 3 take writes, not c", "under b, c would take no writes"},
 		"a reseed without a connection":      {cluster(3, closed("b", "a"), closed("c", "b")), Reseed("b"), "a leads", "b could not connect to the leader a"},
 		"a reseed of a voter that is needed": {cluster(3, down("a", "c"), slow("b", "c")), Reseed("b"), "a leads", "a needs b for its majority"},
+		"a reseed beside a dead voter":       {withStopped(cluster(3), "c"), Reseed("b"), "the reseed waits until another voter is back", ""},
+		"a reseed of the best leader":        {cluster(3, closed("b", "c")), Reseed("a"), "a leads; 3 of 3 take writes", ""},
 		"a demotion of the leader":           {apart, Demotion("a", false), "b and c have no majority; writes stop", "b and c have no majority"},
 		"a removal of a follower":            {apart, Removal("c", ""), "a leads; 2 of 2 take writes; can lose 0", ""},
 		"the successor with best links":      {cluster(5, down("b", "c")), Removal("a", ""), "d leads; 4 of 4 take writes; can lose 0", ""},
