@@ -31,8 +31,9 @@ const (
 	flapDown       = 3 * time.Second
 	flapUp         = 5 * time.Second
 	slowLookupTime = 1500 * time.Millisecond
-	// importBytesPerSecond is what all links carry in an incident with ThinLinks.
-	importBytesPerSecond = 1 << 20
+	// importBytesPerSecond is what all links carry in an incident with ThinLinks. Heartbeats queue behind entries, so Raft itself
+	// keeps no leader on links that need an election timeout for the largest write.
+	importBytesPerSecond = 2 << 20
 )
 
 // linkPlay is the cluster of a LinkIncident.
@@ -182,7 +183,7 @@ func (p *linkPlay) importOverThinLinks() {
 	}
 
 	p.ledger.only = p.machines[0]
-	if !p.ledger.load(16) {
+	if !p.ledger.load(28) {
 		p.fail("the import has failed")
 	}
 	p.ledger.only = nil
