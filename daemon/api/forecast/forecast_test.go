@@ -146,6 +146,7 @@ func TestRelief(t *testing.T) {
 		"all links of the leader":   {cluster(3, closed("b", "a"), closed("c", "a")), "b"},
 		"one slow link":             {cluster(3, slow("b", "a")), ""},
 		"two thin links of five":    {cluster(5, api.BadLink{From: "a", To: "b", Thin: true}, api.BadLink{From: "a", To: "c", Thin: true}), "d"},
+		"a slow and a closed link":  {cluster(3, slow("b", "a"), closed("a", "c"), closed("c", "a")), "c"},
 		"two slow links of five":    {cluster(5, slow("b", "a"), slow("c", "a")), "d"},
 		"all links of all members":  {cluster(3, closed("a", "b"), closed("b", "c"), closed("c", "a")), ""},
 		"the links of a dead voter": {withStopped(cluster(3, down("a", "b")), "b"), ""},

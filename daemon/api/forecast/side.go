@@ -128,7 +128,15 @@ func (p Picture) Relief() string {
 		return l.Broken() || l.NewFailure != "" || l.Failures > 0 || (l.Slow || l.Thin) && len(blamed) == 1
 	})
 
-	for _, name := range p.Successors() {
+	// A voter behind a slow link lags as long as the others commit without it, so Raft would give up each transfer to it, after
+	// holding writes up for an election timeout.
+	lagging := links.Where(func(l api.BadLink) bool { return l.Slow }).Peers(p.Leader)
+	successors := slices.DeleteFunc(p.Successors(), func(name string) bool { return slices.Contains(lagging, name) })
+	if len(successors) == 0 {
+		successors = p.Successors()
+	}
+
+	for _, name := range successors {
 		successor := p.member(name)
 		better := len(pressing.Peers(name)) < len(pressing.Peers(p.Leader))
 		harmless := len(p.writers(successor)) >= max(len(p.writers(p.member(p.Leader))), 1)
