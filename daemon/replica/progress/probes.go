@@ -188,14 +188,18 @@ func (m *Monitor) probeConnecting(ctx context.Context, id ident.MemberID) {
 		}
 
 		m.change(id, func(p *peerRecord) {
-			if failure == "" || failed { // A single attempt may meet a lost packet.
+			// A single attempt may meet a lost packet. Two may each meet a partition of a drill that is too short to stop Raft.
+			drilled := m.drilled() || p.measured != nil && p.measured.Drilled
+			counts := failure != "" && !drilled
+			if failure == "" || counts && failed {
 				p.newFailure = failure
 			}
+			failed = counts
+
 			if width > 0 {
 				p.width, p.widthAt = width, time.Now()
 			}
 		})
-		failed = failure != ""
 	})
 }
 

@@ -95,6 +95,33 @@ func TestMonitor_ReportsNewConnectionsThatFailTwice(t *testing.T) {
 	}
 }
 
+func TestMonitor_DoesNotCountNewConnectionsThatADrillRefuses(t *testing.T) {
+	for _, ofPeer := range []bool{false, true} {
+		synctest.Test(t, func(t *testing.T) {
+			w := watch(t)
+			w.failingDials.Store(1000)
+			drill := func(lasts bool) (got string) {
+				report := current()
+				report.Drilled = lasts && ofPeer
+				w.drilled.Store(lasts && !ofPeer)
+				for range 20 {
+					w.hear(t, 2, report)
+					pass(time.Second)
+					got = max(got, w.Measure().Links["2"].NewFailure)
+				}
+				return got
+			}
+
+			if got := drill(true); got != "" {
+				t.Errorf("during a drill (of the peer: %t), it reports %q", ofPeer, got)
+			}
+			if got := drill(false); got != "timeout" {
+				t.Errorf("after a drill (of the peer: %t), it reports %q, want timeout", ofPeer, got)
+			}
+		})
+	}
+}
+
 func TestMonitor_ReportsAFullTableOfConnectionsThatLasts(t *testing.T) {
 	synctest.Test(t, func(t *testing.T) {
 		w := watch(t)
