@@ -55,8 +55,8 @@ type PromoteRequest struct {
 	// OperationID makes the verb safe to repeat: 1 to 64 letters, digits, dashes, dots and
 	// underscores, made by the caller. Default: one is made.
 	OperationID string `json:"operation_id,omitempty"`
-	// Override names checks that may fail. Only "links" can, and only if writes go on.
-	Override []string `json:"override,omitempty"`
+	// OverrideLinks lets the check "links" fail, if writes go on.
+	OverrideLinks bool `json:"override_links,omitempty"`
 }
 
 // Promoted is the answer of POST /cluster/promote.

@@ -71,8 +71,8 @@ type ReseedRequest struct {
 	DryRun         bool   `json:"dry_run,omitempty"`      // evaluate the checks and change nothing
 	NoWait         bool   `json:"no_wait,omitempty"`      // answer 202 with the operation once it has begun
 	OperationID    string `json:"operation_id,omitempty"` // as of promote
-	// Override names checks that may fail. Only "links" can, and only if writes go on.
-	Override []string `json:"override,omitempty"`
+	// OverrideLinks lets the check "links" fail, if writes go on.
+	OverrideLinks bool `json:"override_links,omitempty"`
 }
 
 // Reseeded is the answer of POST /cluster/reseed.

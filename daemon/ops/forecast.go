@@ -52,12 +52,10 @@ func firstFailure(checks []api.Check, override []string) int {
 	})
 }
 
-// onlyLinks returns an error if override names another check than that of the links.
-func onlyLinks(override []string) error {
-	for _, name := range override {
-		if name != api.CheckLinks {
-			return api.BadField("override", "is %q; only the check %q can be overridden", name, api.CheckLinks)
-		}
+// overridden returns the checks that may fail in a request that can override only that of the links.
+func overridden(links bool) []string {
+	if !links {
+		return nil
 	}
-	return nil
+	return []string{api.CheckLinks}
 }

@@ -34,10 +34,6 @@ type Leadership struct{ *shared }
 // itself, which then campaigns. It returns the operation: call Wait, or ask for it by its id. Errors: *api.NotFoundError,
 // *replica.NotLeaderError, those of Options.Replica, of an operation's id.
 func (o Leadership) Promote(ctx context.Context, req api.PromoteRequest) (*Started, error) {
-	if err := onlyLinks(req.Override); err != nil {
-		return nil, err
-	}
-
 	target, ok := o.opts.Member.Roster().Named(req.Region)
 	if !ok {
 		return nil, &api.NotFoundError{What: "member", Name: req.Region}
@@ -49,7 +45,7 @@ func (o Leadership) Promote(ctx context.Context, req api.PromoteRequest) (*Start
 	s := r.Status()
 	self := o.opts.Member.Status().ID
 	run := func(ctx context.Context, r Replica, target membership.Member, out api.Promoted) (any, error) {
-		return o.transfer(ctx, r, target, req.Override, out)
+		return o.transfer(ctx, r, target, overridden(req.OverrideLinks), out)
 	}
 	switch {
 	case s.State == raft.StateLeader:

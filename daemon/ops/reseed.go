@@ -33,9 +33,6 @@ type Repair struct{ *shared }
 // operation. The reseed stays pending whatever the outcome of the operation is. Errors: *api.NotFoundError,
 // *api.Problem, of an operation's id.
 func (o Repair) Reseed(ctx context.Context, req api.ReseedRequest) (*Started, error) {
-	if err := onlyLinks(req.Override); err != nil {
-		return nil, err
-	}
 	if req.Shard != 0 {
 		return o.reseedCopy(ctx, req)
 	}
@@ -64,7 +61,7 @@ func (o Repair) reseed(ctx context.Context, req api.ReseedRequest, from ident.Me
 		out.Forecast = &result.Forecast
 	}
 	out.Checks = append(out.Checks, linksChecks(result)...)
-	i := firstFailure(out.Checks, req.Override)
+	i := firstFailure(out.Checks, overridden(req.OverrideLinks))
 	switch {
 	case req.DryRun:
 		out.OK = i < 0

@@ -143,7 +143,7 @@ func (d *drain) transfer(ctx context.Context, look drainLook) error {
 
 	// The leader judges a transfer as if it were to keep running, and may then be the better one. An earlier version has no such check.
 	if !forecast.Of(look.picture, forecast.Change{Leader: to}).LinksCheck().OK && len(look.status.BadLinks) > 0 {
-		req.Override = []string{api.CheckLinks}
+		req.OverrideLinks = true
 	}
 
 	d.transfers++

@@ -70,7 +70,7 @@ leadership away from a member, use "tidalctl members drain".`,
 		RunE: func(cmd *cobra.Command, args []string) error {
 			name := args[0]
 			return kit.Perform(cmd, o, name+" was not made leader", func(c *client.Client, operation string) kit.Change[api.Promoted] {
-				req := api.PromoteRequest{Region: name, OperationID: operation, DryRun: o.DryRun, TimeoutMS: membersTimeout(f), Override: override}
+				req := api.PromoteRequest{Region: name, OperationID: operation, DryRun: o.DryRun, TimeoutMS: membersTimeout(f), OverrideLinks: len(override) > 0}
 				return kit.Change[api.Promoted]{
 					Doubt:    "it is unknown whether " + name + " leads",
 					Question: "Make " + name + " the leader?",
@@ -112,6 +112,15 @@ leadership away from a member, use "tidalctl members drain".`,
 func overrideLinksFlag(cmd *cobra.Command, override *[]string) {
 	cmd.Flags().StringArrayVar(override, "override", nil, "continue even if this `check` fails: "+api.CheckLinks)
 	kit.FlagWords(cmd, "override", api.CheckLinks)
+
+	cmd.PreRunE = func(*cobra.Command, []string) error {
+		for _, check := range *override {
+			if check != api.CheckLinks {
+				return kit.BadArgument(fmt.Sprintf("--override is %q; only the check %q can be overridden", check, api.CheckLinks))
+			}
+		}
+		return nil
+	}
 }
 
 // membersTimeout is how long the members may take, so that the answer comes within the time limit of the command.

@@ -62,7 +62,7 @@ the command ends with exit code 124, and the reseed remains pending.`,
 				}
 			}
 			return kit.Perform(cmd, o, name+" was not reseeded", func(c *client.Client, operation string) kit.Change[api.Reseeded] {
-				req := api.ReseedRequest{Region: name, From: from, Shard: number, DryRun: o.DryRun, OperationID: operation, StallTimeoutMS: stall.Milliseconds(), Override: override}
+				req := api.ReseedRequest{Region: name, From: from, Shard: number, DryRun: o.DryRun, OperationID: operation, StallTimeoutMS: stall.Milliseconds(), OverrideLinks: len(override) > 0}
 				return kit.Change[api.Reseeded]{
 					Doubt:   "it is unknown whether " + name + " was reseeded",
 					Timeout: promoteTimeout, // of the request; the transfer has no limit but stall and --timeout
