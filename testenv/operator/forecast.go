@@ -51,6 +51,10 @@ func (p *linkPlay) checkForecast() {
 		if exit != ctl.ExitTimeout {
 			p.fail("the forecast says %q, and the command exits with %d:\n%s", dry.Forecast.After.Text, exit, said)
 		}
+	case dryExit == ctl.ExitOK && dry.Forecast != nil && strings.Contains(dry.Forecast.After.Text, "the reseed may wait"):
+		if exit != ctl.ExitTimeout && exit != ctl.ExitOK {
+			p.fail("the forecast says %q, and the command exits with %d:\n%s", dry.Forecast.After.Text, exit, said)
+		}
 	case exit != dryExit:
 		p.fail("the dry run exits with %d, and the command with %d:\n%s\n%s", dryExit, exit, output, said)
 	case exit == ctl.ExitRefused:

@@ -61,7 +61,15 @@ func Of(p Picture, c Change) Result {
 
 	// The leader lets a voter close its replica only while the others are a majority.
 	if q := r.After.Quorum; after.needs(c.Reseeded) && q.Up < q.Voters {
-		r.After.Text += "; the reseed waits until another voter is back"
+		// A voter that runs and reaches the leader may only lag because of its link to the previous one.
+		lagging := after.having(func(m Member) bool {
+			return m.Voter && m.Runs && !m.Stores && !after.Links.Apart(m.Name, after.Leader)
+		})
+		if len(lagging) > 0 {
+			r.After.Text += "; the reseed may wait until " + lagging[0].Name + " has caught up"
+		} else {
+			r.After.Text += "; the reseed waits until another voter is back"
+		}
 	}
 	return r
 }

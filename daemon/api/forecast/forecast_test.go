@@ -36,6 +36,12 @@ func withShard(p Picture, holders ...string) Picture {
 	return p
 }
 
+// withLagging returns p with a member that runs, but stores no entries.
+func withLagging(p Picture, i int) Picture {
+	p.Members[i].Stores, p.Members[i].InTime = false, false
+	return p
+}
+
 func withStopped(p Picture, name string) Picture { return Change{Stopped: []string{name}}.apply(p) }
 
 func ExampleOf() {
@@ -65,6 +71,7 @@ func TestOf(t *testing.T) {
 		"a reseed of the leader":             {apart, Reseed("a"), "b leads; 2 of 3 take writes, not c", "under b, c would take no writes"},
 		"a reseed without a connection":      {cluster(3, closed("b", "a"), closed("c", "b")), Reseed("b"), "a leads", "b could not connect to the leader a"},
 		"a reseed of a voter that is needed": {cluster(3, down("a", "c"), slow("b", "c")), Reseed("b"), "a leads", "a needs b for its majority"},
+		"a reseed beside a voter that lags":  {withLagging(cluster(3), 2), Reseed("b"), "the reseed may wait until c has caught up", ""},
 		"a reseed beside a dead voter":       {withStopped(cluster(3), "c"), Reseed("b"), "the reseed waits until another voter is back", ""},
 		"a reseed of the best leader":        {cluster(3, closed("b", "c")), Reseed("a"), "a leads; 3 of 3 take writes", ""},
 		"a demotion of the leader":           {apart, Demotion("a", false), "b and c have no majority; writes stop", "b and c have no majority"},
