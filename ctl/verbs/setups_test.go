@@ -201,13 +201,14 @@ func TestDoctor_KnowsWhetherTheClusterSurvivesARestart(t *testing.T) {
 func TestDoctor_SeesItsOwnCertificateExpire(t *testing.T) {
 	m := startMachines(t, 2*year, func(m *machines) {
 		other := authtest.NewLastingCA(t, m.dir, "clients", year)
-		other.Issue(m.path("client.pem"), m.path("client.key"), 48*time.Hour, "127.0.0.1")
+		other.IssueAged(m.path("client.pem"), m.path("client.key"), year, 48*time.Hour, "127.0.0.1")
 		for _, name := range []string{"a", "b", "c"} {
 			m.write(name+"/tidal.yaml", strings.Replace(m.topology, "ca_file:", "client_ca_file: "+other.File+", ca_file:", 1))
 		}
 		m.env["TIDALCTL_CERT_FILE"] = m.path("client.pem")
 		m.env["TIDALCTL_KEY_FILE"] = m.path("client.key")
 	})
+	m.wantFindings(map[string]string{"certificate_expires": "in the client certificate of this command"})
 	m.want(ctl.ExitDegraded, "doctor", "in the client certificate of this command")
 }
 

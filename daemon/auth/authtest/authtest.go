@@ -57,10 +57,16 @@ func NewAgedCA(t testing.TB, dir, name string, age, valid time.Duration) *CA {
 // good from an hour ago for an hour and valid more.
 func (ca *CA) Issue(certFile, keyFile string, valid time.Duration, hosts ...string) {
 	ca.t.Helper()
+	ca.IssueAged(certFile, keyFile, time.Hour, valid, hosts...)
+}
+
+// IssueAged is Issue for a certificate that has already been valid for age.
+func (ca *CA) IssueAged(certFile, keyFile string, age, valid time.Duration, hosts ...string) {
+	ca.t.Helper()
 	template := &x509.Certificate{
 		SerialNumber: serial(ca.t), Subject: pkix.Name{CommonName: "member"}, KeyUsage: x509.KeyUsageDigitalSignature,
 		ExtKeyUsage: []x509.ExtKeyUsage{x509.ExtKeyUsageServerAuth, x509.ExtKeyUsageClientAuth},
-		NotBefore:   time.Now().Add(-time.Hour), NotAfter: time.Now().Add(valid),
+		NotBefore:   time.Now().Add(-age), NotAfter: time.Now().Add(valid),
 	}
 	for _, h := range hosts {
 		if ip := net.ParseIP(h); ip != nil {
