@@ -267,6 +267,8 @@ func TestCommands_ExitCodes(t *testing.T) {
 		{"another endpoint without http", dead, "status --endpoint db1:9500", 64, "try    tidalctl --endpoint http://db1:9500 status"},
 		{"no confirmation", dead, "promote us-west", 64, "try    tidalctl promote us-west --yes"},
 		{"no confirmation with a name", dead, "members remove us-west --override=rest_reachable", 64, "tidalctl members remove us-west --override=rest_reachable --confirm=us-west"},
+		{"a check that promote cannot pass", dead, "promote us-west --override=lag --yes", 64, `only the check "links" can be overridden`},
+		{"a check that reseed cannot pass", dead, "reseed us-west --override=source", 64, `only the check "links" can be overridden`},
 		{"no confirmation of a script", dead, "drill run -- ./pull.sh it's", 64, `tidalctl drill run --yes -- ./pull.sh 'it'\''s'`},
 		{"a name instead of --yes", dead, "members remove us-west --yes", 64, "--confirm=us-west"},
 		{"--yes instead of a name", dead, "promote us-west --force", 64, "this command takes --yes"},

@@ -55,6 +55,8 @@ type Measurements struct {
 	Drilled bool `json:"drilled,omitempty"`
 	// Stalls counts how often the member's disk or state has stalled lately, if that is too often to rely on it.
 	Stalls int `json:"stalls,omitempty"`
+	// Slow is set if the member was slow at its own last judgement.
+	Slow bool `json:"slow,omitempty"`
 	// Full is set while all connections for clients are in use, so that new clients are refused.
 	Full bool `json:"full,omitempty"`
 	// NextID is above the id of every member in the roster that this one has applied. It has no connection to a later member.

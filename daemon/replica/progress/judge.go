@@ -22,6 +22,10 @@ const (
 // Ratio is how many times longer than on the other voters a stage takes on a slow member.
 const Ratio = 4
 
+// recovered is the share of its limit that a slow link must get below. Without this hysteresis, a lossy link whose times hover around
+// the limit would be well at some readings.
+const recovered = 2.0 / 3
+
 // Member is what Judge knows of one member.
 type Member struct {
 	ID            string
@@ -305,6 +309,10 @@ func (c *cluster) followerStages(m Member) []stage {
 	}
 
 	limitMS := networkFloorMS(forward(m))
+	if m.Measured.Slow {
+		limitMS *= recovered
+	}
+
 	stages := []stage{
 		{api.StageReplicate, c.ack(m), limitMS, c.without(m, c.ack)},
 		{api.StageForward, forward(m), limitMS, c.without(m, forward)},

@@ -96,6 +96,15 @@ func TestJudge(t *testing.T) {
 			s.disk(usually(2500), 0, 1, 2)
 			s.ack(2, waits(5200))
 		}, "well-late well-late well-late"},
+		"a link just below the limit": {3, func(s site) { s.link(often(140), 1) }, "well well well"},
+		"a slow link that dips just below the limit": {3, func(s site) {
+			s.link(often(140), 1)
+			s[1].Measured.Slow = true
+		}, "well slow/replicate well"},
+		"a slow link that has recovered": {3, func(s site) {
+			s.link(often(90), 1)
+			s[1].Measured.Slow = true
+		}, "well well well"},
 		"a hanging disk": {3, func(s site) { s.disk(waits(5000), 1) }, "well stuck/sync-late-out well"},
 		"a busy disk":    {3, func(s site) { s.disk(waits(4000), 1) }, "well well well"},
 		"overloaded disks everywhere": {3, func(s site) {

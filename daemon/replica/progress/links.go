@@ -236,7 +236,7 @@ func (c *cluster) delayMS(follower Member, name string) float64 {
 	if name == api.StageForward {
 		timing = forward(follower)
 	}
-	if timing.LongestMS() <= floorMS || c.lateByItself(follower) { // Nearly all links end here, before the costly comparisons.
+	if timing.LongestMS() <= recovered*floorMS || c.lateByItself(follower) { // Nearly all links end here, before the costly comparisons.
 		return 0
 	}
 

@@ -230,6 +230,7 @@ func (m *Monitor) Measure() api.Measurements {
 	own.Boot, own.Stopping = m.opts.Boot, m.stopping.Load()
 	self, roster := m.opts.Self(), m.opts.Roster()
 	own.NextID = roster.NextID
+	own.Slow = m.Judged().Own().Condition == api.ConditionSlow
 
 	m.mu.Lock()
 	defer m.mu.Unlock()
