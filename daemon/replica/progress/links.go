@@ -34,6 +34,15 @@ func (l load) fills() bool {
 // saturates is fills for links that have been tested, so that the load is known to be the cause even of long waits.
 func (l load) saturates() bool { return l.widest > 0 && l.fills() }
 
+// crowds reports whether the writes may leave no room on a link for the packets that open a connection. The port of the leader carries
+// them for all followers, and that of a follower only its own.
+func (l load) crowds(from, to Member) bool {
+	if from.Leader || to.Leader {
+		return l.saturates()
+	}
+	return l.saturates() && Ratio*l.bytesPerSecond >= l.widest
+}
+
 // allowanceMS returns by how much the load may lengthen the usual time of a sound link.
 func (l load) allowanceMS() float64 {
 	switch {
@@ -166,7 +175,7 @@ func (c *cluster) direction(from, to Member) api.BadLink {
 	}
 
 	link.NoForwarding = out.Forward.WaitingMS >= StuckMS
-	if !c.load.saturates() { // A full link drops the packets that open a connection.
+	if !c.load.crowds(from, to) {
 		link.NewFailure = out.NewFailure
 	}
 

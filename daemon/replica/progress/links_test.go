@@ -51,6 +51,12 @@ func TestJudge_Links(t *testing.T) {
 			s.busy(200<<10, 400<<10)
 			s.measure(1, 0, refuses)
 		}, "well well well", ""},
+		"a follower without new connections, beside a load that fills the links of the leader": {5, func(s site) {
+			s.busy(megabyte, 10*megabyte)
+			for _, to := range []int{0, 2, 3, 4} {
+				s.measure(1, to, refuses)
+			}
+		}, "well well well well well", "1"},
 		"one slow link": {3, func(s site) { s.link(usually(900), 2) }, "well well slow/replicate", "0 2"},
 		"the slow links of a follower": {3, func(s site) {
 			s.link(often(250), 2)
