@@ -26,9 +26,17 @@ func Impeded(s *api.Status, r api.Region) bool {
 	})
 }
 
-// Impediment describes a member that is not well, such as "slow at sync (702ms)".
+// Hindrance says in which way a member is not well, such as "slow to sync" or "stuck at apply".
+func Hindrance(p api.MemberProgress) string {
+	if p.Condition == api.ConditionSlow {
+		return "slow to " + p.Stage
+	}
+	return p.Condition + " at " + p.Stage
+}
+
+// Impediment is Hindrance with the time, such as "slow to sync (702ms)".
 func Impediment(p api.MemberProgress) string {
-	text := p.Condition + " at " + p.Stage
+	text := Hindrance(p)
 	if ms := p.Of(p.Stage).LongestMS(); ms > 0 { // A member whose reports have stopped has no time.
 		text += " (" + words.Quantity(ms, MS) + ")"
 	}

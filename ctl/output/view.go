@@ -10,7 +10,7 @@ import (
 
 // View is a document for people: a line with the state, lines with the reasons, and tables.
 type View struct {
-	// Level is the health that the first line begins with: ok, attention, degraded, critical, unknown. Empty
+	// Level is the health that the first line begins with: ok, joining, attention, degraded, critical, unknown. Empty
 	// for a document that says nothing of health.
 	Level    string
 	Headline string
@@ -100,7 +100,7 @@ func (p *Printer) text(v View) ([]byte, error) {
 
 // level is the word for a level of health, coloured where that is wanted.
 func (p *Printer) level(level string) string {
-	color := map[string]string{"ok": "32", "attention": "33", "degraded": "33", "critical": "1;31", "unknown": "35"}[level]
+	color := map[string]string{"ok": "32", "joining": "32", "attention": "33", "degraded": "33", "critical": "1;31", "unknown": "35"}[level]
 	level = p.Clean(level)
 	if !p.Color || color == "" {
 		return level

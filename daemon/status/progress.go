@@ -83,14 +83,19 @@ func (v *view) unwell(r *Report) (reason api.Reason, found bool) {
 	return reason, !full && !catchesUp && r.Sound() && !r.awaitsSnapshot()
 }
 
-// progressText says how a member is: "slow at sync, which usually takes 812 ms".
+// progressText says how a member is: "slow: a sync of its disk takes 812 ms".
 func progressText(p api.MemberProgress) string {
+	work := map[string]string{
+		api.StageForward: "forwarding a write", api.StageSync: "a sync of its disk",
+		api.StageReplicate: "replicating a write", api.StageApply: "applying a write",
+	}[p.Stage]
+
 	timing := p.Of(p.Stage)
 	switch p.Condition {
 	case api.ConditionSlow:
-		return fmt.Sprintf("slow at %s, which usually takes %.0f ms", p.Stage, timing.UsualMS)
+		return fmt.Sprintf("slow: %s takes %.0f ms", work, timing.UsualMS)
 	case api.ConditionStuck:
-		return fmt.Sprintf("stuck at %s, where work has waited for %.0f s", p.Stage, timing.LongestMS()/1000)
+		return fmt.Sprintf("stuck: %s has taken %.0f s so far", work, timing.LongestMS()/1000)
 	}
 	return "well"
 }

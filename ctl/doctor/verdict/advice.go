@@ -57,7 +57,7 @@ type Remedy struct {
 	Lead    string // introduces Command, with a colon; empty: Action does
 	Command string
 	IfGone  string
-	// LaterAction and LaterLead apply once the members have been away for a minute. They introduce IfGone, which then is the command.
+	// LaterAction and LaterLead apply once the members have been away for long. They introduce IfGone, which then is the command.
 	LaterAction, LaterLead string
 
 	Runbook string
@@ -84,7 +84,7 @@ type found struct {
 	members []string
 	value   string
 	within  time.Duration
-	late    bool // the members have been away for a minute
+	late    bool // the members have been away for long
 
 	// These take the place of those of the remedy.
 	kind          Kind

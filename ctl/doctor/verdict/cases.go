@@ -110,6 +110,15 @@ func silentMajority(s *situation) *found {
 	return f
 }
 
+// absentees finds the members that have not responded for longer than a restart takes. It is late once the first has been away for goneTime.
+func absentees(s *situation) *found {
+	f := among(s.members(silent, not(restarting)))
+	if f != nil {
+		f.late = s.absence(s.row(f.members[0])) >= goneTime
+	}
+	return f
+}
+
 // givenUp finds the members that were removed in their absence, if the remaining voters can lose none. A recovery leaves that state.
 // The value is a seed for them.
 func givenUp(s *situation) *found {
@@ -249,7 +258,7 @@ func lostShard(s *situation) *found {
 		underWay := c.State == api.CopyFetching || c.State == api.CopyMissing && c.AppliedIndex > 0
 		// A member reports no sound copy while its replica is closed, or before it has applied the placement.
 		unsure := r.Quarantine != nil || r.ReseedRequired || because(api.ReasonBehind)(s, r)
-		return underWay || unsure || c.State == api.CopyUnreachable && r.Name != "" || r.Reachable && uptime(r) < restartTime
+		return underWay || unsure || c.State == api.CopyUnreachable && r.Name != "" || r.Reachable && doctor.Uptime(r) < restartTime
 	}
 	var f *found
 	for i, ready := range api.ReadyCopies(s.Shards) {

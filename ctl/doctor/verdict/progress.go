@@ -39,10 +39,10 @@ func recovers(s *situation, r api.Region) bool {
 
 	gains := r.Vitals != nil && s.Vitals != nil && r.Vitals.Writes > s.Vitals.Writes
 	if because(api.ReasonNotReady)(s, r) {
-		return gains || uptime(r) < restartTime
+		return gains || doctor.Uptime(r) < restartTime
 	}
 	// A member that is ready has caught up since its start, which therefore explains no lag.
-	return because(api.ReasonBehind)(s, r) && (gains || uptime(r) < connectTime)
+	return because(api.ReasonBehind)(s, r) && (gains || doctor.Uptime(r) < doctor.ConnectTime)
 }
 
 // tooSlowToReport reports whether the status of a member has timed out although its messages reach the observer. Such a member

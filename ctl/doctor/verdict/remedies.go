@@ -165,7 +165,7 @@ func repairs() []Remedy {
 			find: with(because(api.ReasonNoClients)),
 		},
 		{
-			Code: "slow_member", Kind: Outside, Example: "slow at STAGE (TIME). Check its PARTS",
+			Code: "slow_member", Kind: Outside, Example: "slow to STAGE (TIME). Check its PARTS",
 			Symptom: "A member is [slow or stuck](../reference/progress.md). While it leads, the advice is to run `tidalctl promote`.",
 			Action:  "{member} is {value}", Lead: "Details:", Command: "tidalctl why {member}",
 			find: slowMember,
@@ -193,16 +193,15 @@ func repairs() []Remedy {
 		},
 		{
 			Code: "down", Kind: Outside, Runbook: replaceMember, Symptom: "No process listens at the address of a member.",
-			Action: "Start tidald on {members}", Lead: "Only if the machine is gone for good:",
-			Command: removeMember, IfGone: removeMember,
-			find: func(s *situation) *found {
-				return when(len(s.members(silent, not(stopped))) == 0, among(s.members(silent, not(restarting))))
-			},
+			Action: "Start tidald on {members}", Lead: "To wait for it:", Command: waitForHealth, IfGone: removeMember,
+			LaterAction: "Start tidald on {members}", LaterLead: "Only if the machine is gone for good:",
+			find: func(s *situation) *found { return when(len(s.members(silent, not(stopped))) == 0, absentees(s)) },
 		},
 		{
 			Code: "no_response", Kind: Outside, Runbook: replaceMember, Symptom: "A member does not respond: it hangs, or its machine or network is down.",
-			Action: "Restart {members}, or repair the network", Lead: "If it is gone for good:", Command: removeMember, IfGone: removeMember,
-			find: with(silent, not(restarting)),
+			Action: "Restart {members}, or repair the network", Lead: "To wait for it:", Command: waitForHealth, IfGone: removeMember,
+			LaterAction: "Restart {members}, or repair the network", LaterLead: "If it is gone for good:",
+			find: absentees,
 		},
 		remedyOf(doctor.Named("clock_skew"), "wrong_clock", with(because(api.ReasonClockSkew), not(silent))),
 		{
@@ -253,7 +252,7 @@ func recoveries() []Remedy {
 			Code: "not_replaced", Kind: Run, Runbook: replaceMember, Symptom: "A member has run with an empty disk for a minute, and was not admitted.",
 			Action: "{member} has an empty disk, and was not admitted", Lead: "To admit it:", Command: "tidalctl members replace {member}",
 			find: with(empty, func(s *situation, r api.Region) bool {
-				return r.Reachable && r.AppliedIndex == nil && r.PromotionPending == nil && uptime(r) >= restartTime && s.Quorum.Up >= s.Quorum.Needed
+				return r.Reachable && r.AppliedIndex == nil && r.PromotionPending == nil && doctor.Uptime(r) >= restartTime && s.Quorum.Up >= s.Quorum.Needed
 			}),
 		},
 		remedyOf(doctor.Named("unresolved"), "states_differ", with(because(api.ReasonUnresolved))),
@@ -304,8 +303,7 @@ func recoveries() []Remedy {
 			Code: "stuck_learner", Kind: Outside, Symptom: "A learner cannot become a voter.",
 			Action: "{member} cannot become a voter at the moment", Lead: "To see the reason:", Command: "tidalctl why {member}",
 			find: with(func(_ *situation, r api.Region) bool {
-				progress := []string{api.PendingInstalling, api.PendingBehind, api.PendingChangeInFlight, api.PendingUnverified}
-				return r.PromotionPending != nil && !slices.Contains(progress, r.PromotionPending.Reason)
+				return r.PromotionPending != nil && !doctor.PromotionProgresses(r.PromotionPending.Reason)
 			}),
 		},
 	}

@@ -66,7 +66,11 @@ func TestNext_Quarantine(t *testing.T) {
 }
 
 func TestNext_FitsTheTime(t *testing.T) {
-	for look, want := range map[int]string{0: "tidalctl wait --for=healthy --timeout 2m", 11: "tidalctl wait --for=healthy --timeout 2m", 12: "tidalctl members remove ap-south"} {
+	for look, want := range map[int]string{
+		0: "tidalctl wait --for=healthy --timeout 2m", 11: "tidalctl wait --for=healthy --timeout 2m",
+		12: "tidalctl wait --for=healthy --timeout 5m", 719: "tidalctl wait --for=healthy --timeout 5m",
+		720: "tidalctl members remove ap-south",
+	} {
 		s := scenes.Status(scenes.Members(3), look)
 		scenes.Lose(&s, "ap-south", "refused", 0)
 		if got := verdict.OfStatus(s).Next.Command; got != want {

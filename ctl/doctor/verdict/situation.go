@@ -13,8 +13,8 @@ const (
 	// restartTime is how long a member may be gone, or run with an empty disk, before the advice is to do something about it.
 	restartTime = time.Minute
 
-	// connectTime is how long a member that has started may take to connect to the others.
-	connectTime = 10 * time.Second
+	// goneTime is how long a member must have been away before the advice leads with a command that cannot be undone.
+	goneTime = time.Hour
 )
 
 // situation is a status with the checks that fail on it.
@@ -98,16 +98,9 @@ func (s *situation) absence(member api.Region) time.Duration {
 	}
 	var longest time.Duration
 	for _, r := range s.Regions {
-		longest = max(longest, uptime(r))
+		longest = max(longest, doctor.Uptime(r))
 	}
 	return longest
-}
-
-func uptime(r api.Region) time.Duration {
-	if r.UptimeMS == nil {
-		return 0
-	}
-	return time.Duration(*r.UptimeMS) * time.Millisecond
 }
 
 // because returns the property of the members that a reason of the health names with one of these codes.
@@ -189,6 +182,6 @@ func disconnected(s *situation, r api.Region) bool {
 // starting reports whether any member has started so recently that its connections may not be open yet.
 func (s *situation) starting() bool {
 	return slices.ContainsFunc(s.Regions, func(r api.Region) bool {
-		return r.Role != api.RoleNonVoter && r.UptimeMS != nil && uptime(r) < connectTime
+		return r.Role != api.RoleNonVoter && r.UptimeMS != nil && doctor.Uptime(r) < doctor.ConnectTime
 	})
 }

@@ -15,6 +15,9 @@ import (
 // Attention is the level between api.HealthOK and api.HealthDegraded: all members work, and a check of doctor fails.
 const Attention = "attention"
 
+// Joining is the Word for a cluster that waits for nothing but its new members.
+const Joining = "joining"
+
 // Verdict is the state of a cluster.
 type Verdict struct {
 	// Level is the worst of all findings: Attention, or a level of api.Health.
@@ -26,6 +29,8 @@ type Verdict struct {
 	CanLose       int  `json:"can_lose"`
 	// MinorityView is set if the voters that do not respond are a majority, so that they may be working.
 	MinorityView bool `json:"minority_view"`
+	// Joining are the new members whose catching up is all that keeps the cluster from being healthy.
+	Joining []string `json:"joining,omitempty"`
 	// Failed are the checks of doctor that fail, the most urgent first.
 	Failed []doctor.Finding `json:"failed_checks"`
 	// Next is the zero Advice if there is nothing to do. In JSON, it stands beside the verdict.
@@ -50,7 +55,18 @@ func Of(in doctor.Input) Verdict {
 	if v.Healthy && len(v.Failed) > 0 {
 		v.Level = Attention
 	}
+	if v.Level == api.HealthDegraded && v.Next.Code != overdue.Code {
+		v.Joining = doctor.Joiners(&in.Status)
+	}
 	return v
+}
+
+// Word returns the level as people read it. A join takes nothing from the cluster, so it does not read as degraded.
+func (v Verdict) Word() string {
+	if len(v.Joining) > 0 {
+		return Joining
+	}
+	return v.Level
 }
 
 // OfStatus is Of for a caller that has not read the backups.

@@ -122,7 +122,7 @@ func doctorDocument(a doctorAnswer, s *api.Status) output.Document {
 			kit.AddRow(&t, f.Check, result, measured, bound+doctor.Quantity(&f.Limit, f.Unit), detail, try)
 		}
 		v := kit.Head(s, t)
-		v.Level = words.Or(a.Verdict.Level) // with the backups
+		v.Level = words.Or(a.Verdict.Word()) // with the backups
 		if next := a.Verdict.Next; next.Command != "" {
 			v.Notes = []string{"next: " + next.Text + " " + next.Command}
 		}

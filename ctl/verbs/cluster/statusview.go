@@ -26,7 +26,7 @@ func statusDocument(s kit.Judged) output.Document {
 func statusView(j kit.Judged, wide bool) output.View {
 	s := j.Status
 	v := output.View{
-		Level:    words.Or(j.Verdict.Level),
+		Level:    words.Or(j.Verdict.Word()),
 		Headline: kit.Headline(s.Quorum, s.Leader, s.Term),
 		Notes:    viewmodel.Reasons(s.Health.Reasons),
 	}
@@ -64,6 +64,9 @@ func statusView(j kit.Judged, wide bool) output.View {
 	}
 	if next := j.Verdict.Next; next.Command != "" {
 		v.Notes = append(v.Notes, "next: "+next.Text+" "+next.Command)
+		if next.Runbook != "" && next.IfGone != "" && next.IfGone != next.Command && j.Verdict.AcceptsWrites {
+			v.Notes = append(v.Notes, "only if it is gone for good: "+next.IfGone)
+		}
 	}
 	v.Notes = append(v.Notes, "seen from "+words.Or(s.Observer)+", cluster "+words.Or(s.ClusterID)+", last index "+words.CountOf(s.RelayLogLen))
 	if len(s.Views) == 0 {

@@ -57,7 +57,7 @@ func whyDocument(w api.Why, _ client.Source, s *api.Status) output.Document {
 	return output.Document{Kind: "why", Value: a, Names: []string{w.Member}, View: func(wide bool) output.View {
 		v := kit.HealthView(a.Health, a.Quorum, w.Leader, w.Term)
 		if s != nil {
-			v.Level = words.Or(verdict.OfStatus(*s).Level)
+			v.Level = words.Or(verdict.OfStatus(*s).Word())
 		}
 		who := fmt.Sprintf("%s, member %s, %s", w.Member, words.Or(w.ID), viewmodel.RoleName(w.Role))
 		if w.Error != nil {

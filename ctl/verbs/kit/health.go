@@ -52,7 +52,7 @@ func Head(s *api.Status, sections ...output.Section) output.View {
 	v := HealthView(nil, nil, nil, 0)
 	if s != nil {
 		v = HealthView(&s.Health, &s.Quorum, s.Leader, s.Term)
-		v.Level = words.Or(verdict.OfStatus(*s).Level)
+		v.Level = words.Or(verdict.OfStatus(*s).Word())
 	}
 	v.Sections = sections
 	return v
@@ -81,7 +81,7 @@ func Headline(q api.Quorum, leader *string, term uint64) string {
 
 // HealthLine describes the health of the cluster, for the first line above a question.
 func HealthLine(s api.Status) string {
-	return verdict.OfStatus(s).Level + ", " + Headline(s.Quorum, s.Leader, s.Term)
+	return verdict.OfStatus(s).Word() + ", " + Headline(s.Quorum, s.Leader, s.Term)
 }
 
 // StateOf is one word for what is wrong with a member, worst first. leader is that of the cluster.

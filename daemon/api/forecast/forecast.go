@@ -31,7 +31,7 @@ func Of(p Picture, c Change) Result {
 	r := Result{Successor: successor, Side: after.side(), Largest: after.Side(after.Pivot()), Shards: len(p.Shards)}
 	r.Now = now.outlook()
 	r.After = after.outlook()
-	if trouble := p.liveLinks().Describe(); trouble != "" {
+	if trouble := p.LiveLinks().Describe(); trouble != "" {
 		r.Now.Text += "; " + trouble
 	}
 
@@ -155,7 +155,7 @@ func (s settled) late() bool {
 
 // unreliableLinks returns the links between the voters on which writes could not rely.
 func (s settled) unreliableLinks() Links {
-	return s.liveLinks().Where(func(l api.BadLink) bool {
+	return s.LiveLinks().Where(func(l api.BadLink) bool {
 		return s.isVoter(l.From) && s.isVoter(l.To) && s.Links.unreliable(l.From, l.To)
 	})
 }
@@ -188,7 +188,7 @@ func (s settled) outlook() api.Outlook {
 // harmOf returns what the links make of a change, and which of them are the cause. best is the cluster after the change with good links.
 func harmOf(c Change, now, after, best settled) (harm string, causes Links) {
 	writers, possible := after.writing(), best.writing()
-	broken := after.liveLinks().Where(api.BadLink.Broken)
+	broken := after.LiveLinks().Where(api.BadLink.Broken)
 	if len(writers) == 0 && len(possible) > 0 && len(now.writing()) > 0 {
 		between := broken.Where(func(l api.BadLink) bool { return after.isVoter(l.From) && after.isVoter(l.To) })
 		return "afterwards, " + after.whyNoWrites(after.Side(after.Leader)) + ", and writes stop", between
@@ -206,10 +206,10 @@ func harmOf(c Change, now, after, best settled) (harm string, causes Links) {
 	}
 
 	if relief := after.Relief(); c.Leader != "" && relief != "" {
-		return c.Leader + " would hand over to " + relief + " because of its links", after.liveLinks().Of(c.Leader)
+		return c.Leader + " would hand over to " + relief + " because of its links", after.LiveLinks().Of(c.Leader)
 	}
 
-	toLeader := after.liveLinks().Of(c.Reseeded).Of(after.Leader)
+	toLeader := after.LiveLinks().Of(c.Reseeded).Of(after.Leader)
 	blocked := toLeader.Where(func(l api.BadLink) bool { return l.Down || l.From == c.Reseeded && l.NewFailure != "" })
 	if len(blocked) > 0 && c.Reseeded != after.Leader {
 		return c.Reseeded + " could not connect to the leader " + after.Leader, blocked

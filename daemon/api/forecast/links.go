@@ -82,12 +82,12 @@ func Answerable(links Links, isVoter func(member string) bool) []string {
 }
 
 // Blamed returns the members that are to blame for the bad links.
-func (p Picture) Blamed() []string { return Blame(p.liveLinks(), p.isVoter) }
+func (p Picture) Blamed() []string { return Blame(p.LiveLinks(), p.isVoter) }
 
 func (p Picture) isVoter(name string) bool { return p.member(name).Voter }
 
-// liveLinks returns the links between members that run. The absence of the others is no fault of a link.
-func (p Picture) liveLinks() Links {
+// LiveLinks returns the links between members that run. The absence of the others is no fault of a link.
+func (p Picture) LiveLinks() Links {
 	runs := map[string]bool{}
 	for _, m := range p.Members {
 		runs[m.Name] = runs[m.Name] || m.Runs

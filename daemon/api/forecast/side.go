@@ -78,7 +78,7 @@ func (p Picture) writers(leader Member) []string {
 // Compare orders two voters by how well they would lead, the better one first: by the members that would take writes, then by
 // their own condition, and then by their bad links. It returns 0 for equally good ones.
 func (p Picture) Compare(a, b string) int {
-	links := p.liveLinks()
+	links := p.LiveLinks()
 	doubt := func(name string) int {
 		if p.member(name).Doubtful {
 			return 1
@@ -117,7 +117,7 @@ func (p Picture) successorsIn(later Picture) []string {
 // Relief returns the voter to which the leader should hand over because it is to blame for bad links; empty if it should stay. That
 // voter has fewer bad links, so the leadership comes to rest even if the fault is on the other side.
 func (p Picture) Relief() string {
-	links := p.liveLinks().Where(func(l api.BadLink) bool { return p.isVoter(l.From) && p.isVoter(l.To) })
+	links := p.LiveLinks().Where(func(l api.BadLink) bool { return p.isVoter(l.From) && p.isVoter(l.To) })
 	blamed := links.Blame()
 	if !slices.Contains(blamed, p.Leader) {
 		return ""
