@@ -27,7 +27,8 @@ import (
 type machine struct {
 	Addresses
 	name     string
-	declared bool // in the topology file; otherwise it joins as a non-voter
+	declared bool // in the topology file; otherwise it joins
+	votes    bool // once it has joined; otherwise it joins as a non-voter
 
 	running, paused bool
 	gone            bool // it will never be back
@@ -182,7 +183,7 @@ func (c *cluster) start(m *machine) error {
 	}
 	flags := config.Flags{Config: c.write(m.name+".yaml", settings), Name: m.name, Metrics: m.Metrics, Rejoin: m.rejoin}
 	if !m.declared {
-		flags.NonVoter = true
+		flags.NonVoter = !m.votes
 		flags.AdvertiseHTTP = m.HTTP
 		flags.AdvertiseGRPC = m.GRPC
 	}

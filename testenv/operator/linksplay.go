@@ -79,6 +79,8 @@ func PlayLinks(t *testing.T, site Site, in LinkIncident) {
 		p.checkBlame()
 	}
 
+	p.checkConsole(p.status())
+
 	// What remains is about links that stay as they are, which a load changes.
 	p.traffic.start(lightTraffic)
 	p.checkForecast()

@@ -41,6 +41,7 @@ func Play(t *testing.T, site Site, in Incident) (codes []string) {
 			c.checkMembers()
 			c.checkMetrics()
 			c.checkFindings()
+			c.checkConsole(c.status())
 		}
 		s := c.checkWrites()
 		if s.Verdict.CanLose > 0 && spareChecks > 0 && (step == 0 || c.random.IntN(3) == 0) {

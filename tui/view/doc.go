@@ -5,7 +5,7 @@
 // elsewhere is made harmless where it becomes a cell (text.go).
 //
 // A screen has the same parts in the same order at every size: the answer in a sentence, the picture of
-// the quorum, rates, latencies and lag over time, the members with the worst one first, what happened, and the next
+// the quorum, the members with the worst one first, their links, what happened, the traffic in the room that is left, and the next
 // command. large.go gives each a panel, small.go a few lines. Plain is the same
 // screen for a file or a ticket.
 //

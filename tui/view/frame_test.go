@@ -6,6 +6,7 @@ import (
 	"os"
 	"path/filepath"
 	"regexp"
+	"strconv"
 	"strings"
 	"testing"
 	"time"
@@ -231,6 +232,50 @@ func TestFrame_AlwaysShowsWhatMatters(t *testing.T) {
 	}
 }
 
+// No member loses its row to the traffic, and those that have none are counted.
+func TestFrame_LeavesOutNoMemberInSilence(t *testing.T) {
+	others := regexp.MustCompile(`and (\d+) more, `)
+	for _, name := range []string{"seven", "non-voters", "crowd"} {
+		s := screen(scenes.Named(name), viewmodel.Choices{})
+		for height := 16; height < 60; height++ {
+			for _, width := range []int{80, 109, 110, 160} {
+				frame := view.Frame(s, width, height, theme.New(theme.Options{ASCII: true}))
+				rows := len(regexp.MustCompile(`(?m)^\W+\S+ +(leader|voter|learner|non-voter) `).FindAllString(frame, -1))
+
+				counted := 0
+				if match := others.FindStringSubmatch(frame); match != nil {
+					counted, _ = strconv.Atoi(match[1]) // It has only digits.
+				}
+				if roomy := height >= 23 && s.Known <= 9; rows+counted != s.Known || roomy && counted > 0 {
+					t.Fatalf("%s at %dx%d has %d rows, and counts %d more:\n%s", name, width, height, rows, counted, frame)
+				}
+			}
+		}
+	}
+}
+
+func TestTabBar_CutsNoTitle(t *testing.T) {
+	var tabs []viewmodel.TabLabel
+	whole := regexp.MustCompile(`^(Cluster|Shards|Feeds|Operations|Checks|Data|Requests|prod|from|us|west|Z)$`)
+	for i, title := range strings.Fields("Cluster Shards Feeds Operations Checks Data Requests") {
+		tabs = append(tabs, viewmodel.TabLabel{Title: title, Problem: viewmodel.Problem{Severity: viewmodel.Severity(i % 2)}})
+	}
+
+	s := screen(scenes.Named("calm"), viewmodel.Choices{})
+	s.Cluster = "prod"
+	for width := 40; width < 130; width++ {
+		bar := view.TabBar(s, tabs, 4, width, theme.New(theme.Options{}))
+		for _, word := range regexp.MustCompile(`[A-Za-z]+`).FindAllString(bar, -1) {
+			if !whole.MatchString(word) {
+				t.Errorf("%d columns have %q", width, bar)
+			}
+		}
+		if width >= 80 && !strings.Contains(bar, "Requests") {
+			t.Errorf("%d columns lack a title: %q", width, bar)
+		}
+	}
+}
+
 // Each broken member has a row of its own wherever there is room for all members, also beside the suggested command.
 func TestFrame_ShowsEveryBrokenMember(t *testing.T) {
 	s := scenes.Status(scenes.Members(5), 20)
@@ -240,7 +285,7 @@ func TestFrame_ShowsEveryBrokenMember(t *testing.T) {
 	for height := 23; height < 60; height++ {
 		for _, width := range []int{80, 109, 110, 120, 200} {
 			frame := view.Frame(two, width, height, theme.New(theme.Options{ASCII: true}))
-			if n := strings.Count(frame, " down "); n != 2 || !strings.Contains(frame, "members remove") {
+			if n := strings.Count(frame, " down "); n != 2 || !strings.Contains(frame, "tidalctl wait") {
 				t.Fatalf("%dx%d has the rows of %d of 2 broken members:\n%s", width, height, n, frame)
 			}
 		}

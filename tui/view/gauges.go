@@ -1,7 +1,6 @@
 package view
 
 import (
-	"cmp"
 	"fmt"
 	"slices"
 	"strings"
@@ -27,36 +26,50 @@ type gauge struct {
 
 // gauges returns the charts of the cluster in two rows of three. Each latency stands below its rate.
 func (f *frame) gauges() [2][3]gauge {
-	partial := ""
-	if f.Unreported > 0 {
-		partial = "without " + words.Quantity(float64(f.Unreported), "members")
-	}
+	partial := without(f.Unreported)
 	rate := func(name string, c viewmodel.Chart, colors []theme.Style, note string) gauge {
 		return gauge{title: name + " per second", short: name + "/s", now: f.value(c), note: note, chart: c, least: 10, label: perSecond, colors: colors}
 	}
 	latency := func(name string, l viewmodel.Latency) gauge {
 		tail := f.Dim.Render("p99 ") + f.value(l.P99)
 		return gauge{
-			title: name + " latency", short: name, now: f.Median.Render("p50 ") + f.value(l.P50) + " " + tail, brief: tail,
+			note: partial, title: name + " latency", short: name, now: f.Median.Render("p50 ") + f.value(l.P50) + " " + tail, brief: tail,
 			chart: l.P99, median: &l.P50, least: 1, label: milliseconds,
 		}
 	}
-	lag := gauge{title: "worst lag", short: "lag", now: f.value(f.Lag), chart: f.Lag, least: flatLag, noise: flatLag / 10, label: milliseconds, colors: f.Lags}
-	if f.Backlog.Now != "" {
-		lag.chart, lag.label = f.Backlog, perSecond
-		unit := " entries"
-		if f.Backlog.Now == "1" {
-			unit = " entry"
-		}
-		lag.now = f.value(f.Backlog) + f.Dim.Render(unit)
-	}
-	if lag.chart.Severity == viewmodel.Info { // A lag that needs no attention is not orange, however small the axis is.
-		lag.colors = f.Rates
-	}
 	return [2][3]gauge{
 		{rate("writes", f.Writes, f.Rates, ""), rate("reads", f.Screen.Reads, f.Theme.Reads, partial), rate("server errors", f.Screen.Errors, f.Theme.Errors, partial)},
-		{latency("write", f.WriteLatency), latency("read", f.ReadLatency), lag},
+		{latency("write", f.WriteLatency), latency("read", f.ReadLatency), f.lagGauge()},
 	}
+}
+
+// without returns the note of a figure that leaves out so many members; empty for none.
+func without(members int) string {
+	if members == 0 {
+		return ""
+	}
+	return "without " + words.Plural(members, "member")
+}
+
+// lagGauge returns the chart of the worst lag, which names its member if the lag is notable.
+func (f *frame) lagGauge() gauge {
+	unit := " entries"
+	if f.Lag.Now == "1" {
+		unit = " entry"
+	}
+
+	g := gauge{
+		title: "worst lag", short: "lag", brief: f.value(f.Lag.Chart) + f.Dim.Render(unit), note: without(f.Lag.Without),
+		chart: f.Lag.Chart, least: flatLag, noise: flatLag / 10, label: perSecond, colors: f.Lags,
+	}
+	g.now = g.brief
+	if f.Lag.Member != "" {
+		g.now += f.Dim.Render(" on ") + f.cut(f.Lag.Member, widestLink)
+	}
+	if f.Lag.Severity == viewmodel.Info { // A lag that needs no attention is not orange, however small the axis is.
+		g.colors = f.Rates
+	}
+	return g
 }
 
 // value is the present value of a chart.
@@ -120,39 +133,50 @@ func spanText(span time.Duration) string {
 	return fmt.Sprintf("%.0fm", span.Minutes())
 }
 
-// gaugePanels draws all gauges of the cluster in panels, in height lines. Errors and lag are flat lines most of the time, so
-// if links is not 0, they give up most of their column to the matrix, which is that wide.
-func (f *frame) gaugePanels(height, links int) []string {
-	g, upper := f.gauges(), height/2
-	third := cmp.Or(links, f.width/3)
-	second := (f.width - third) / 2
-	column := func(i, width, upper, lower int) []string {
-		return append(f.gaugePanel(g[0][i], width, upper), f.gaugePanel(g[1][i], width, lower)...)
+// gaugePanels draws all gauges of the cluster in panels, in height lines.
+func (f *frame) gaugePanels(height int) []string {
+	g, upper, third := f.gauges(), height/2, f.width/3
+	column := func(i, width int) []string {
+		return append(f.gaugePanel(g[0][i], width, upper), f.gaugePanel(g[1][i], width, height-upper)...)
 	}
-	var last []string
-	if links > 0 {
-		both := max(leastGauges, min(upper, height-len(f.Links.Rows)-3))
-		last = append(column(2, third, both/2, both-both/2), f.box(f.links(third-4, height-both-2), third, height-both)...)
-	} else {
-		last = column(2, third, upper, height-upper)
+	return beside(column(0, f.width-2*third), column(1, third), column(2, third))
+}
+
+// traffic returns the pane with all gauges in width columns and height lines. It has the numbers, then the stages of a write if
+// withStages is set, and charts in the lines that remain.
+func (f *frame) traffic(width, height int, withStages bool) pane {
+	const mostRows = 5
+	p := pane{title: "traffic"}
+	if left := max(f.Unreported, f.Lag.Without); left > 0 {
+		p.remark = f.Dim.Render("+ leaves out " + words.Plural(left, "member"))
 	}
-	return beside(column(0, f.width-second-third, upper, height-upper), column(1, second, upper, height-upper), last)
+
+	var stages []string
+	if withStages && len(f.Stages) > 0 && height > 2 {
+		stages = []string{f.stages()}
+	}
+	rows := min(max(0, (height-len(stages))/2-1), mostRows)
+	p.lines = append(f.gaugeStrips(width, rows), stages...)
+	return p
 }
 
 // gaugeStrips draws all gauges without borders and axes: each has a line of text and the given number of rows, possibly 0.
-func (f *frame) gaugeStrips(rows int) []string {
-	wide := (f.width - 2) / 3
-	widths := [3]int{wide, wide, f.width - 6 - 2*wide}
+func (f *frame) gaugeStrips(width, rows int) []string {
+	wide := width / 3
+	widths := [3]int{wide, wide, width - 4 - 2*wide}
 	var lines []string
 	for _, row := range f.gauges() {
 		var strips [][]string
 		for i, g := range row {
-			if len(g.short)+1+textWidth(g.now) > widths[i] && g.brief != "" {
+			partial := ""
+			if g.note != "" {
+				partial = "+"
+			}
+			if len(g.short)+1+textWidth(g.now+partial) > widths[i] && g.brief != "" {
 				g.now = g.brief
 			}
-			if g.note != "" {
-				g.now += "+"
-			}
+			g.now += partial
+
 			strip := []string{spread(f.Title.Render(g.short), g.now, widths[i])}
 			if rows > 0 {
 				strip = append(strip, f.plot(g, widths[i], rows, false)...)
@@ -160,7 +184,7 @@ func (f *frame) gaugeStrips(rows int) []string {
 			strips = append(strips, strip)
 		}
 		for i := range rows + 1 {
-			lines = append(lines, " "+strings.Join([]string{strips[0][i], strips[1][i], strips[2][i]}, "  ")+" ")
+			lines = append(lines, strings.Join([]string{strips[0][i], strips[1][i], strips[2][i]}, "  "))
 		}
 	}
 	return lines

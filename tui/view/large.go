@@ -11,8 +11,12 @@ import (
 const (
 	tripWidth   = 7  // columns for a link with its round trip time
 	widestLink  = 12 // columns for the name of a member
-	leastGauges = 8  // lines for both rows of charts
-	leastBottom = 7
+	leastGauges = 10 // lines for both rows of charts
+	leastStrips = 4  // lines for their numbers
+	leastLinks  = 8
+	mostLinks   = 15
+	eventsLines = 7 // if the events have a row of their own
+	nextPanels  = 4 // lines that "next" takes at most
 )
 
 // large draws each part in a panel. The charts take the lines that the other parts do not need.
@@ -21,11 +25,9 @@ func (f *frame) large() []string {
 	if f.Pane == viewmodel.PaneLinks { // The links have a panel of their own.
 		f.Pane = viewmodel.PaneEvents
 	}
+
 	lines, next := f.answer(), f.nextPanel()
 	room := f.height - 1 - len(lines) - len(next)
-	members := func(height int) []string {
-		return f.box(pane{"members", f.about(), f.members(w-4, height-2, graphWidth(w))}, w, height)
-	}
 	switch {
 	case len(f.Help) > 0:
 		lines = append(lines, f.box(f.help(), w, room)...)
@@ -33,25 +35,51 @@ func (f *frame) large() []string {
 		lines = append(lines, f.box(f.lower(w-4, room-2), w, room)...)
 	case f.opened() && len(f.Endpoints) == 0:
 		table := min(f.Known+3, room/3)
-		lines = slices.Concat(lines, members(table), f.memberPanels(room-table))
+		lines = slices.Concat(lines, f.membersPanel(table), f.memberPanels(room-table))
 	default:
-		table, gauges := f.divide(room)
-		// The matrix does not move when a problem brings up the panel "next".
-		_, inTrouble := f.divide(room + len(next) - 4)
-		links := f.linksWidth()
-		if inTrouble < leastGauges+len(f.Links.Rows)+3 || links > w*3/8 {
-			links = 0
-		}
-		lines = slices.Concat(lines, f.gaugePanels(gauges, links), members(table), f.bottom(room-table-gauges, links == 0))
+		lines = append(lines, f.largeCluster(room, nextPanels-len(next))...)
 	}
 	return slices.Concat(lines, next, []string{f.footer()})
 }
 
-// divide returns how many of room lines the members and the charts get. The rest is for the bottom row.
-func (f *frame) divide(room int) (table, gauges int) {
-	table = min(f.Known+3, max(8, room-leastBottom-leastGauges-room/8))
-	bottom := min(max(leastBottom, (room-table)*3/10, min(len(f.Links.Rows), 9)+3), room-table-leastGauges)
-	return table, (room - table - bottom) &^ 1
+func (f *frame) membersPanel(height int) []string {
+	return f.box(pane{"members", f.about(), f.members(f.width-4, height-2, graphWidth(f.width))}, f.width, height)
+}
+
+// largeCluster draws the members, the links, the events and the traffic in room lines. Of these, reserve are taken by "next" when
+// something goes wrong, and then only the traffic gets smaller.
+func (f *frame) largeCluster(room, reserve int) []string {
+	sure := room - reserve
+	table := f.Known + 3
+	if table > sure-leastLinks {
+		table = min(sure-leastLinks, max(sure/2, f.notable()+4))
+	}
+	links := min(max(leastLinks, len(f.Links.Rows)+3), mostLinks, sure-table)
+	if sure-table-links < leastStrips {
+		links = room - table
+	}
+
+	left := min(f.linksWidth(), f.width*5/8)
+	right := f.width - left
+	matrix := f.box(f.links(left-4, links-3), left, links)
+	lines := f.membersPanel(table)
+	room -= table + links
+
+	if room-reserve < eventsLines+leastGauges {
+		lines = append(lines, beside(matrix, f.box(f.lower(right-4, links-2), right, links))...)
+	} else {
+		events := f.box(f.lower(f.width-4, eventsLines-2), f.width, eventsLines)
+		lines = slices.Concat(lines, beside(matrix, f.box(f.detail(right-4), right, links)), events)
+		room -= eventsLines
+	}
+
+	switch {
+	case room >= leastGauges:
+		return append(lines, f.gaugePanels(room)...)
+	case room > 0:
+		return append(lines, f.box(f.traffic(f.width-4, room-2, false), f.width, room)...)
+	}
+	return lines
 }
 
 // linksWidth is the width of a panel in which the matrix has whole names and round trip times.
@@ -82,19 +110,6 @@ func (f *frame) nextPanel() []string {
 		lines = []string{lines[0] + lines[1]}
 	}
 	return f.box(pane{"next", f.nextKeys(), lines}, f.width, len(lines)+2)
-}
-
-// bottom is the row below the members: the events beside the matrix, or else beside the member at the cursor.
-func (f *frame) bottom(height int, links bool) []string {
-	right := f.width / 2
-	if links {
-		right = min(f.linksWidth(), right)
-	}
-	lines := f.box(f.lower(f.width-right-4, height-2), f.width-right, height)
-	if links {
-		return beside(lines, f.box(f.links(right-4, height-2), right, height))
-	}
-	return beside(lines, f.box(f.detail(right-4), right, height))
 }
 
 // box draws a pane in a border, width columns wide and height lines high. A remark that does not fit beside the title is

@@ -19,10 +19,10 @@ func (f *frame) memberColumns(width, graph int) []viewmodel.Column {
 	columns := []viewmodel.Column{
 		{Title: "MEMBER", Width: f.names(max(9, width/9)) + min(1, width/80), Names: true},
 		{Title: "ROLE", Width: role, Tight: 1, From: narrow},
-		{Title: "LINK", Width: 7, Tight: 1},
+		{Title: "LINKS", Width: max(7, f.names(max(8, width/12))+2), Tight: 1},
 		{Title: "BEHIND", Width: 8, Tight: 1, Right: true, From: narrow},
 		{Title: "TIME", Width: 6, Tight: 1, Right: true, From: 70},
-		{Title: "LAG " + spanText(f.Span), Width: graph},
+		{Title: f.lagTitle(graph), Width: graph},
 	}
 	memory := viewmodel.Column{Title: "MEMORY", Width: 8, Right: true}
 	switch {
@@ -37,6 +37,14 @@ func (f *frame) memberColumns(width, graph int) []viewmodel.Column {
 	return append(columns, viewmodel.Column{Title: "NOW", Width: 1, Flex: true})
 }
 
+// lagTitle names the column of the lag over time, which is graph columns wide.
+func (f *frame) lagTitle(graph int) string {
+	if title := "LAG " + spanText(f.Span); len(title) <= graph {
+		return title
+	}
+	return "LAG"
+}
+
 // memberCells returns a member's cells for the columns of memberColumns, of which the last has room columns.
 func (f *frame) memberCells(m *viewmodel.Member, width, graph, room int) []viewmodel.Cell {
 	tone := viewmodel.ToneOf(m.Severity)
@@ -46,7 +54,7 @@ func (f *frame) memberCells(m *viewmodel.Member, width, graph, room int) []viewm
 	}
 	switch m.Mark {
 	case viewmodel.MarkDown, viewmodel.MarkCut:
-		link.Tone = tone
+		link.Tone = max(tone, viewmodel.ToneWarn)
 	case viewmodel.MarkSlow:
 		link.Tone = viewmodel.ToneWarn
 	}
@@ -86,6 +94,8 @@ func graphWidth(width int) int {
 	switch {
 	case width < 76:
 		return 0
+	case width < 90:
+		return 6
 	case width < 120:
 		return 10
 	case width < 180:
@@ -122,18 +132,51 @@ func (f *frame) members(width, height, graph int) []string {
 	if width < narrow {
 		titles = 0
 	}
-	shown := visible(len(f.Members), f.Cursor, height-titles)
+	room := height - titles
+	if len(f.Members) > room && room > 1 { // The last line counts the others.
+		room--
+	}
+	shown := visible(len(f.Members), f.Cursor, room)
 	cursor := slices.Index(shown, f.Cursor)
 	t := viewmodel.Table{Columns: f.memberColumns(width, graph), Fixed: true}
-	room := f.widths(t, cursor, width)[len(t.Columns)-1]
+	last := f.widths(t, cursor, width)[len(t.Columns)-1]
 	for _, i := range shown {
-		t.AddRow(f.memberCells(&f.Members[i], width, graph, room))
+		t.AddRow(f.memberCells(&f.Members[i], width, graph, last))
 	}
 	lines := f.table(t, cursor, width, 1+len(shown))[1-titles:]
 	if len(f.Members) == 0 {
 		lines = append(lines, f.Dim.Render("  no member matches the filter; esc clears it"))
 	}
+	if len(shown) < len(f.Members) {
+		lines = append(lines, "  "+f.others(shown, width-2))
+	}
 	return lines
+}
+
+// others counts the members that have no row, and says whether they are well.
+func (f *frame) others(shown []int, width int) string {
+	var troubled []string
+	for i, m := range f.Members {
+		if m.Now != "" && !slices.Contains(shown, i) {
+			troubled = append(troubled, m.Name)
+		}
+	}
+
+	text := fmt.Sprintf("and %d more", len(f.Members)-len(shown))
+	if len(troubled) == 0 {
+		return f.Dim.Render(f.cut(text+", all well", width))
+	}
+	return f.Warn.Render(f.cut(fmt.Sprintf("%s, %d of them not well: %s", text, len(troubled), strings.Join(troubled, ", ")), width))
+}
+
+// notable counts the members that should not go without a row: the voters, and those of which there is something to say.
+func (f *frame) notable() (n int) {
+	for _, m := range f.Members {
+		if m.Now != "" || slices.Contains(f.Links.Peers, m.Name) {
+			n++
+		}
+	}
+	return n
 }
 
 // visible returns which of n rows are shown in room lines: all, or the first one, which is the worst, and those

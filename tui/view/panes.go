@@ -1,6 +1,8 @@
 package view
 
 import (
+	"fmt"
+
 	"github.com/tidaldb/tidal/tui/viewmodel"
 )
 
@@ -24,7 +26,7 @@ func (f *frame) lower(width, height int) pane {
 	case len(f.Endpoints) > 0:
 		return f.endpoints(width)
 	case f.Pane == viewmodel.PaneLinks:
-		return f.links(width, height)
+		return f.links(width, height-1)
 	}
 	p := pane{title: "events", lines: f.eventLines(f.Events, width, height)}
 	if more, w := f.clean("more: " + f.AllEvents); w < width-14 { // a part of a command is of no use
@@ -79,39 +81,54 @@ func (f *frame) names(most int) int {
 	return min(n, most)
 }
 
-// links draws which member reaches which other one: a row for each member and a column for each voter, in one order.
-// Round trip times are shown where the columns are wide enough, and the rows are spread over height lines.
-func (f *frame) links(width, height int) pane {
-	p := pane{title: "who reaches whom", remark: f.Dim.Render(f.Slow + " slow  " + f.Down + " lost  " + f.Glyphs.Cut + " cut")}
+// links draws which member reaches which other one: a row for each member and a column for each voter, in one order. It has room for
+// so many rows below the titles. The columns have words where they are wide enough.
+func (f *frame) links(width, rows int) pane {
+	p := pane{title: "who reaches whom", remark: f.Dim.Render("from a row to a column")}
 	name, peers := f.names(width/4), len(f.Links.Peers)
-	column := max(1, (width-name-1)/max(1, peers)-1)
+	column := min(max(1, (width-name-1)/max(1, peers)-1), max(name, tripWidth)+2)
+	if column < tripWidth {
+		p.remark = f.Dim.Render(f.Slow + " poor  " + f.Down + " lost  " + f.Glyphs.Cut + " cut")
+	}
+
 	head := blank(name + 1)
 	for _, peer := range f.Links.Peers {
 		head += " " + f.cell(peer, column)
 	}
 	p.lines = append(p.lines, f.Dim.Render(fill(head, width)))
-	for _, row := range f.Links.Rows[:min(len(f.Links.Rows), max(0, height))] {
+
+	shown := f.Links.Rows
+	if len(shown) > rows {
+		shown = shown[:max(0, rows-1)]
+	}
+	for _, row := range shown {
 		line := f.cell(row.Name, name) + " "
 		for i, m := range row.Marks {
-			style := f.OK
-			switch m {
-			case viewmodel.MarkNone, viewmodel.MarkUnknown:
-				style = f.Dim
-			case viewmodel.MarkSlow:
-				style = f.Warn
-			case viewmodel.MarkDown, viewmodel.MarkCut:
-				style = f.Crit
-			}
-			cell := style.Render(f.mark(m))
-			if column >= tripWidth {
-				cell += " " + f.Dim.Render(row.Trips[i])
-			}
-			line += " " + fill(cell, column)
-		}
-		if height > 2*len(f.Links.Rows) {
-			p.lines = append(p.lines, "")
+			line += " " + fill(f.linkCell(m, row.Trips[i], column), column)
 		}
 		p.lines = append(p.lines, line)
 	}
+
+	if more := len(f.Links.Rows) - len(shown); more > 0 {
+		p.lines = append(p.lines, f.Dim.Render(f.cut(fmt.Sprintf("and %d more", more), width)))
+	}
 	return p
+}
+
+// linkCell draws one direction of a link in at most width columns.
+func (f *frame) linkCell(m viewmodel.Mark, word string, width int) string {
+	shape, text := f.OK, f.Dim
+	switch m {
+	case viewmodel.MarkNone, viewmodel.MarkUnknown:
+		shape = f.Dim
+	case viewmodel.MarkSlow:
+		shape, text = f.Warn, f.Warn
+	case viewmodel.MarkDown, viewmodel.MarkCut:
+		shape, text = f.Crit, f.Crit
+	}
+
+	if width < tripWidth {
+		return shape.Render(f.mark(m))
+	}
+	return shape.Render(f.mark(m)) + " " + text.Render(f.cut(word, width-2))
 }

@@ -20,52 +20,71 @@ func (f *frame) small() []string {
 	case f.opened() && len(f.Endpoints) == 0:
 		lines, next = append(lines, f.memberSections(room+len(next))...), nil
 	default:
-		charts := f.smallCharts(room)
-		room -= len(charts)
-		members := f.share(room)
-		lines = slices.Concat(lines, charts, f.under(pane{"members", f.about(), f.members(f.width, members-1, graphWidth(f.width))}, members))
-		if room > members {
-			lines = append(lines, f.under(f.lower(f.width-2, room-members-1).indented(), room-members)...)
-		}
+		lines = append(lines, f.smallCluster(room, nextLines-len(next))...)
 	}
 	return append(append(lines, next...), f.footer())
 }
 
-// smallCharts draws the charts as high as room lines allow, after the members and the last events.
-func (f *frame) smallCharts(room int) []string {
-	const events, mostRows = 4, 5
-	spare := room - 2 - min(f.Known, 9)
-	if f.width < narrow || spare < 2 {
-		return nil
+// The lines that the parts of a small screen take, with their titles.
+const (
+	nextLines    = 3
+	leastEvents  = 2
+	usualEvents  = 4
+	leastTraffic = 3
+	mostTraffic  = 14
+)
+
+// smallCluster draws the members, the links, the events and the traffic in room lines. Each gets what those before it have left.
+// Of the lines, reserve are taken by "next" when something goes wrong, and the links must not vanish just then.
+func (f *frame) smallCluster(room, reserve int) []string {
+	members := f.share(room)
+	lines := f.under(pane{"members", f.about(), f.members(f.width, members-1, graphWidth(f.width))}, members)
+	room -= members
+	if f.hasChosenPane() {
+		return append(lines, f.under(f.lower(f.width-2, room-1).indented(), room)...)
 	}
 
-	var stages []string
-	if len(f.Stages) > 0 && spare > 2 {
-		stages = []string{fill(" "+f.stages(), f.width)}
+	links := len(f.Links.Rows) + 2
+	leavesEnough := room-reserve-links >= leastEvents
+	if f.width >= narrow && f.Known > 1 && (leavesEnough || f.Links.Bad && links <= room) {
+		if room-links < leastEvents {
+			links = room
+		}
+		lines = append(lines, f.under(f.links(f.width-2, len(f.Links.Rows)).indented(), links)...)
+		room -= links
 	}
-	rows := min(max(0, (spare-len(stages)-events)/2-1), mostRows)
-	if f.Pane != viewmodel.PaneEvents || len(f.Endpoints) > 0 {
-		rows = 0
+
+	traffic := 0
+	if f.width >= narrow && room >= leastEvents+leastTraffic {
+		traffic = min(max(leastTraffic, room-usualEvents), mostTraffic)
 	}
-	return append(f.gaugeStrips(rows), stages...)
+	drawn := f.traffic(f.width-2, traffic-1, true).indented()
+	traffic = min(traffic, len(drawn.lines)+1)
+
+	events := f.under(f.lower(f.width-2, room-traffic-1).indented(), room-traffic)
+	return slices.Concat(lines, events, f.under(drawn, traffic))
 }
 
-// share is how many of room lines the members get: what they need, but for a pane that was opened, and for the last
-// events where there is plenty.
+// hasChosenPane reports whether the user has asked for another pane than the events, or no member responds.
+func (f *frame) hasChosenPane() bool { return f.Pane != viewmodel.PaneEvents || len(f.Endpoints) > 0 }
+
+// share is how many of room lines the members get: a row for each, unless a pane was chosen. If they cannot all have one, those that are
+// well make room for the events and the traffic.
 func (f *frame) share(room int) int {
-	members, others := 2+max(1, f.Known), 0 // with their title and heads
+	heads := 2
 	if f.width < narrow {
-		members--
+		heads--
 	}
+
+	members := heads + max(1, f.Known)
 	switch {
-	case f.Pane != viewmodel.PaneEvents || len(f.Endpoints) > 0:
-		others = min(9, (room+1)/2)
-	case room-members == 3: // One more member is worth more than a third event.
-		others = 3
-	case room >= 13:
-		others = 4
+	case f.hasChosenPane():
+		members = min(members, room-min(9, (room+1)/2))
+	case members > room:
+		members = min(room, max(room-leastEvents-leastTraffic, heads+f.notable()+1))
 	}
-	if members = min(members, room-others); room-members < 2 { // too little for a pane
+
+	if room-members < leastEvents { // too little for a pane
 		return room
 	}
 	return members

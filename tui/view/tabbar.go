@@ -1,10 +1,9 @@
 package view
 
 import (
+	"slices"
 	"strconv"
 	"strings"
-
-	"github.com/charmbracelet/x/ansi"
 
 	"github.com/tidaldb/tidal/tui/theme"
 	"github.com/tidaldb/tidal/tui/viewmodel"
@@ -15,12 +14,26 @@ func HasTabBar(height int) bool { return height > 1 }
 
 // labelling is how much room the tabs take in the bar.
 type labelling struct {
-	letters int  // that the title of a hidden tab keeps at most
-	tight   bool // one blank is between two tabs
+	tight    bool  // one blank is between two tabs
+	packed   bool  // and none before a dot
+	untitled []int // the tabs that have only their number
 }
 
-// allLetters is more than any title has.
-const allLetters = 99
+// labellings returns the ways to draw the tabs, the widest first. A part of a title would be a riddle, so the tabs give up their whole
+// titles: from the right, and those with a problem last.
+func labellings(tabs []viewmodel.TabLabel, current int) []labelling {
+	all := []labelling{{}, {tight: true}, {tight: true, packed: true}}
+	var untitled []int
+	for _, troubled := range []bool{false, true} {
+		for i := len(tabs) - 1; i >= 0; i-- {
+			if i != current && (tabs[i].Severity != viewmodel.Info) == troubled {
+				untitled = append(slices.Clip(untitled), i)
+				all = append(all, labelling{tight: true, packed: true, untitled: untitled})
+			}
+		}
+	}
+	return all
+}
 
 // TabBar draws the first line of the console: the tabs, the name of the cluster and, as far as there is room, the member that
 // was asked and the time. The tabs give way to the name, which is only shortened if it is wider than the line.
@@ -28,10 +41,10 @@ func TabBar(s viewmodel.Screen, tabs []viewmodel.TabLabel, current, width int, t
 	f := newFrame(&s, t, width, 1)
 	cluster := f.context(width - 2)
 	clock := f.Dim.Render(f.Dot + s.Clock)
-	for _, l := range []labelling{{allLetters, false}, {allLetters, true}, {5, true}, {4, true}, {3, true}, {0, true}} {
+	for _, l := range labellings(tabs, current) {
 		left := f.tabLabels(tabs, current, l)
 		for _, right := range []string{cluster + f.Dim.Render(f.Dot) + f.source() + clock, cluster + clock, cluster} {
-			if textWidth(left)+textWidth(right)+1 < width {
+			if textWidth(left)+textWidth(right)+2 <= width {
 				return spread(left, right+" ", width)
 			}
 		}
@@ -53,8 +66,8 @@ func (f *frame) tabLabels(tabs []viewmodel.TabLabel, current int, l labelling) s
 	var b strings.Builder
 	for i, tab := range tabs {
 		number, title, dot, pad := strconv.Itoa(i+1), " "+tab.Title, "", " "
-		if i != current {
-			title = strings.TrimRight(ansi.Truncate(title, 1+l.letters, ""), " ")
+		if slices.Contains(l.untitled, i) {
+			title = ""
 		}
 		if tab.Severity != viewmodel.Info {
 			dot = f.Up
@@ -66,6 +79,8 @@ func (f *frame) tabLabels(tabs []viewmodel.TabLabel, current int, l labelling) s
 			pad = ""
 		}
 		switch {
+		case i != current && dot != "" && l.packed:
+			b.WriteString(" " + f.Title.Render(number) + f.Dim.Render(title))
 		case i != current && dot != "":
 			b.WriteString(" " + f.Title.Render(number) + f.Dim.Render(title) + " ")
 		case i != current:

@@ -6,8 +6,10 @@ import (
 	"strings"
 	"time"
 
+	"github.com/tidaldb/tidal/ctl/doctor"
 	"github.com/tidaldb/tidal/ctl/doctor/verdict"
 	"github.com/tidaldb/tidal/daemon/api"
+	"github.com/tidaldb/tidal/daemon/api/forecast"
 	"github.com/tidaldb/tidal/tui/words"
 )
 
@@ -21,6 +23,7 @@ type builder struct {
 	Setting
 	age     time.Duration   // of the good sample
 	verdict verdict.Verdict // on the good sample
+	bad     forecast.Links  // in the good sample
 	history history
 	out     Screen
 }
@@ -38,6 +41,7 @@ func Build(s State, c Choices, e Setting) Screen {
 		b.age = max(0, e.Now.Sub(s.good.At))
 		b.out.Old = s.failing > 0 && b.age > 2*e.Interval || b.age > max(maxAge, 3*e.Interval)
 		b.verdict = b.judged()
+		b.bad = doctor.BadLinks(s.good.Status)
 	}
 	b.charts()
 	if s.Known() {
@@ -110,9 +114,9 @@ func (b *builder) cluster() {
 	if b.out.Old {
 		return // what follows is about now
 	}
-	b.out.Level = strings.ToUpper(words.Or(b.verdict.Level))
-	switch b.verdict.Level {
-	case api.HealthOK, verdict.Attention:
+	b.out.Level = strings.ToUpper(words.Or(b.verdict.Word()))
+	switch b.verdict.Word() {
+	case api.HealthOK, verdict.Attention, verdict.Joining:
 		b.out.Severity = Info
 	case api.HealthCritical:
 		b.out.Severity = Crit

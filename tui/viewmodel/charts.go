@@ -10,13 +10,8 @@ import (
 	"github.com/tidaldb/tidal/tui/words"
 )
 
-const (
-	// rateWindow is how far back the present rate looks: long enough to be steady, short enough to be of now.
-	rateWindow = 5 * time.Second
-
-	// longLag is the lag from which the screen points at it.
-	longLag = 250 * time.Millisecond
-)
+// rateWindow is how far back the present rate looks: long enough to be steady, short enough to be of now.
+const rateWindow = 5 * time.Second
 
 // Chart is a value over time, to be drawn with as many columns as there is room for.
 type Chart struct {
@@ -37,6 +32,13 @@ func (c Chart) Last(span time.Duration) Chart {
 	return c
 }
 
+// WorstLag is the lag of the member that is furthest behind, in entries.
+type WorstLag struct {
+	Chart
+	Member  string // empty: the lag is small
+	Without int    // members whose lag is not known
+}
+
 // Latency is the time that requests take, in milliseconds. Now is "-" while there are no requests.
 type Latency struct{ P50, P99 Chart }
 
@@ -55,17 +57,7 @@ func (b *builder) charts() {
 		o.Unreported = v.Unreported
 	}
 
-	o.Lag = Chart{Now: words.Unknown, readings: b.worst, sum: highest}
-	if n := len(b.worst); n > 0 && b.worst[n-1].value >= 0 && !o.Old {
-		lag := time.Duration(b.worst[n-1].value) * time.Millisecond
-		o.Lag.Now = words.Age(lag)
-		if lag >= longLag {
-			o.Lag.Severity = Warn
-		}
-	}
-	if v := b.present("", lagOf); v != nil {
-		o.Backlog = Chart{Now: words.Count(*v.LagEvents), Severity: o.Lag.Severity, readings: b.series("", lagOf), sum: highest}
-	}
+	b.worstLag()
 
 	// The charts of a cluster that has just started would be almost empty if they covered five minutes.
 	o.Span = window

@@ -1,11 +1,9 @@
 package viewmodel
 
 import (
-	"cmp"
 	"fmt"
 	"strings"
 
-	"github.com/tidaldb/tidal/ctl/doctor/verdict"
 	"github.com/tidaldb/tidal/daemon/api"
 	"github.com/tidaldb/tidal/tui/words"
 )
@@ -23,7 +21,7 @@ func (b *builder) detail() {
 	if m.Now != "" {
 		b.out.Detail = append(b.out.Detail, Field{"now", m.Now, m.Severity})
 	}
-	field("means", "%s", meaning(judge(st)(r), r))
+	field("means", "%s", meaning(b.tracks[m.row].now, r))
 	if note := Note(*r); note != "" && note != m.Now {
 		field("reason", "%s", note)
 	}
@@ -33,7 +31,7 @@ func (b *builder) detail() {
 	}
 	field("address", "http %s, grpc %s", words.Or(r.HTTPAddr), words.Or(r.GRPCAddr))
 	if len(r.Links) > 0 {
-		field("links", "%s", linksText(r, verdict.Faults(b.good.Status)))
+		field("links", "%s", b.linksText(r))
 	}
 	if m.Copies > 0 {
 		field("copies", "%s", copiesText(st.Shards, r.Name))
@@ -54,16 +52,6 @@ func process(r *api.Region, field func(label, format string, args ...any)) {
 		field("disk", "%s", Disk(*r.Disk))
 	}
 	field("process", "up %s, boot %s, version %s", words.AgeOf(r.UptimeMS), words.CountOf(r.BootEpoch), orUnknown(r.Version))
-}
-
-// linksText says how a member reaches each voter.
-func linksText(r *api.Region, faults []api.Fault) string {
-	var parts []string
-	for _, l := range r.Links {
-		mark := linkMark(r, l.Peer, faults)
-		parts = append(parts, l.Peer+" "+cmp.Or(trip(r, l.Peer, mark), map[Mark]string{MarkCut: "cut", MarkDown: "lost"}[mark], "up"))
-	}
-	return strings.Join(parts, ", ")
 }
 
 // copiesText lists the shards of a member by the state of its copies: "shards 1, 3 ready; shard 2 fetching; 14 MiB".

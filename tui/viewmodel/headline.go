@@ -41,10 +41,11 @@ func (b *builder) headline() []string {
 	case st.Leader == nil:
 		return []string{"There is no leader.", "Writes wait for an election."}
 	}
-	if c, names := worst(st, true); c > leading && onlyNonVoters(st) {
-		if others, _ := worst(st, false); others <= max(leading, min(c, faulty)) {
-			return nonVoterHeadline(c, names, b.outlook())
-		}
+
+	c, names := b.worstOf(true)
+	others, _ := b.worstOf(false)
+	if c > doctor.Well && onlyNonVoters(st) && others <= max(doctor.Well, min(c, doctor.Drilled)) {
+		return b.nonVoterHeadline(c, names)
 	}
 	return []string{b.trouble(), b.outlook()}
 }
@@ -70,16 +71,15 @@ func (b *builder) successor() string {
 	return ""
 }
 
-// worst returns the worst condition of the non-voters, or of all other members, and the names of those that are in it.
-func worst(st *api.Status, nonVoters bool) (found condition, names []string) {
-	conditionOf := judge(st)
-	found = well
-	for i := range st.Regions {
-		r := &st.Regions[i]
+// worstOf returns the worst condition of the non-voters, or of all other members, and the names of those that are in it.
+func (b *builder) worstOf(nonVoters bool) (found doctor.Condition, names []string) {
+	found = doctor.Well
+	for i, r := range b.good.Status.Regions {
 		if (r.Role == api.RoleNonVoter) != nonVoters {
 			continue
 		}
-		c := conditionOf(r)
+
+		c := b.tracks[i].now
 		if c > found {
 			found, names = c, nil
 		}
@@ -91,9 +91,14 @@ func worst(st *api.Status, nonVoters bool) (found condition, names []string) {
 }
 
 // nonVoterHeadline is the headline of a cluster in which only the named non-voters have a problem, the condition c.
-func nonVoterHeadline(c condition, names []string, outlook string) []string {
-	if c >= behind {
+func (b *builder) nonVoterHeadline(c doctor.Condition, names []string) []string {
+	outlook := b.outlook()
+	if c >= doctor.Behind && c != doctor.Joining {
 		outlook = "Only reads there are affected."
+	}
+
+	if links := b.linksBehind(c, names); links != "" {
+		return []string{links, outlook}
 	}
 	if len(names) == 1 {
 		names = []string{"Non-voter " + names[0]}
@@ -103,25 +108,29 @@ func nonVoterHeadline(c condition, names []string, outlook string) []string {
 
 // trouble says what is most wrong, leaving out the non-voters.
 func (b *builder) trouble() string {
-	c, names := worst(b.good.Status, false)
-	if c <= leading {
+	c, names := b.worstOf(false)
+	if c <= doctor.Well {
 		return shardsTrouble(b.good.Status)
 	}
+	if links := b.linksBehind(c, names); links != "" {
+		return links
+	}
+
 	for _, r := range b.good.Status.Regions {
 		switch {
 		case len(names) > 1 || r.Name != names[0]:
 		case refusesPeers(r):
 			return r.Name + " fails authentication."
-		case r.Reachable && (c == slowStage || c == stuckStage):
+		case c == doctor.Slow || c == doctor.Stuck:
 			return r.Name + " is " + atStage(&r) + "."
 		}
 	}
 	return inCondition(c, names, "members")
 }
 
-// inCondition says that the named members are in a condition worse than leading. Of more than two, it has only the number
+// inCondition says that the named members are in a condition worse than Well. Of more than two, it has only the number
 // and the plural noun.
-func inCondition(c condition, names []string, noun string) string {
+func inCondition(c doctor.Condition, names []string, noun string) string {
 	w := conditionWords[c]
 	if w.headline != "" {
 		return w.headline

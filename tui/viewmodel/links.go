@@ -1,12 +1,101 @@
 package viewmodel
 
 import (
+	"cmp"
+	"fmt"
 	"slices"
+	"strings"
 
+	"github.com/tidaldb/tidal/ctl/doctor"
 	"github.com/tidaldb/tidal/ctl/doctor/verdict"
 	"github.com/tidaldb/tidal/daemon/api"
+	"github.com/tidaldb/tidal/daemon/api/forecast"
 	"github.com/tidaldb/tidal/tui/words"
 )
+
+// linkLook is how one way in which a link can be bad is shown.
+type linkLook struct {
+	has  func(api.BadLink) bool
+	mark Mark
+	word string // in the matrix
+	// one and many are for the row of a member, with its peer or with the number of its peers.
+	one, many string
+}
+
+// lookOf returns the look of the worst fault that any of the links has, of which there must be one.
+func lookOf(links forecast.Links) linkLook {
+	looks := []linkLook{
+		{func(l api.BadLink) bool { return l.Drill && l.Down }, MarkCut, "cut", "cut off from %s", "cut off from %d members"},
+		{func(l api.BadLink) bool { return l.Failures > 0 }, MarkSlow, "flaps", "keeps losing %s", "keeps losing %d links"},
+		{api.BadLink.Broken, MarkDown, "lost", "no link with %s", "no link with %d members"},
+		{func(l api.BadLink) bool { return l.Slow || l.Thin }, MarkSlow, "slow", "slow link with %s", "%d slow links"},
+		{func(api.BadLink) bool { return true }, MarkSlow, "closed", "new connections fail", "new connections fail"},
+	}
+	return looks[slices.IndexFunc(looks, func(look linkLook) bool { return slices.ContainsFunc(links, look.has) })]
+}
+
+// link is the state of the links of a member, as a shape and a word. A bad link shows at both of its ends, whichever is to blame.
+func (b *builder) link(r *api.Region, t *track) (Mark, string) {
+	bad := b.bad.Of(r.Name)
+	peers := bad.Peers(r.Name)
+	switch {
+	case t.now == doctor.Removed:
+		return MarkNone, "-"
+	case !r.Reachable && !r.Heard:
+		return MarkDown, "down"
+	case t.now == doctor.CutOff && len(peers) != 1:
+		return MarkCut, "cut"
+	case len(peers) == 1:
+		return lookOf(bad).mark, peers[0]
+	case len(peers) > 1:
+		return lookOf(bad).mark, words.Plural(len(peers), "link")
+	case t.rtt != nil && *t.rtt > 0 && !r.IsLeader:
+		return MarkUp, words.AgeOf(t.rtt)
+	}
+	return MarkUp, "ok"
+}
+
+// linkTrouble says what is most wrong with the links of a member; empty if nothing is.
+func (b *builder) linkTrouble(member string) string {
+	bad := b.bad.Of(member)
+	if len(bad) == 0 {
+		return ""
+	}
+
+	look := lookOf(bad)
+	peers := bad.Where(look.has).Peers(member)
+	switch {
+	case look.one == look.many:
+		return look.one
+	case len(peers) == 1:
+		return fmt.Sprintf(look.one, peers[0])
+	}
+	return fmt.Sprintf(look.many, len(peers))
+}
+
+// linksBehind returns the sentence about the bad links that explain why these members are in a condition. It is empty if the name of
+// a member says more: one that has lost all its links is cut off.
+func (b *builder) linksBehind(c doctor.Condition, members []string) string {
+	links := b.bad.Where(func(l api.BadLink) bool { return !l.Drill && slices.ContainsFunc(members, l.Touches) })
+	if len(links) == 0 {
+		return ""
+	}
+
+	aboutLinks := slices.Contains([]doctor.Condition{doctor.Unlinked, doctor.Unsteady, doctor.SlowLink, doctor.NoNewLinks}, c)
+	overNetwork := slices.ContainsFunc(b.good.Status.Regions, func(r api.Region) bool {
+		return r.Name == members[0] && r.Progress != nil && (r.Progress.Stage == api.StageReplicate || r.Progress.Stage == api.StageForward)
+	})
+	eitherEnd := len(links.Blame()) > 1 && (c == doctor.CutOff || overNetwork && (c == doctor.Slow || c == doctor.Stuck))
+	if !aboutLinks && !eitherEnd {
+		return ""
+	}
+
+	sentence := links.Describe() + "."
+	if beginsWithName := slices.Contains(links.Ends(), strings.TrimSuffix(strings.Fields(sentence)[0], ",")); !beginsWithName {
+		sentence = strings.ToUpper(sentence[:1]) + sentence[1:]
+	}
+	return sentence
+}
 
 // links shows which member reaches which other one. Rows and columns have one order, that of the table of members,
 // so the diagonal is where a member meets itself. Learners and non-voters have no column, and their rows come last.
@@ -20,46 +109,55 @@ func (b *builder) links() {
 			others = append(others, i)
 		}
 	}
-	faults := verdict.Faults(b.good.Status)
+
+	b.out.Links.Bad = len(b.bad) > 0
+	faults := verdict.Faults(st)
 	for _, i := range append(voters, others...) {
 		row := LinkRow{Name: st.Regions[i].Name}
 		for _, peer := range b.out.Links.Peers {
-			mark := linkMark(&st.Regions[i], peer, faults)
+			mark, trip := b.direction(&st.Regions[i], peer, faults)
 			if b.out.Old && mark != MarkNone {
-				mark = MarkUnknown
+				mark, trip = MarkUnknown, ""
 			}
-			row.Marks, row.Trips = append(row.Marks, mark), append(row.Trips, trip(&st.Regions[i], peer, mark))
+			row.Marks, row.Trips = append(row.Marks, mark), append(row.Trips, trip)
 		}
 		b.out.Links.Rows = append(b.out.Links.Rows, row)
 	}
 }
 
-// trip returns the round trip time of a link that works, or "".
-func trip(r *api.Region, peer string, mark Mark) string {
-	for _, l := range r.Links {
-		if l.Peer == peer && l.RTTMS != nil && (mark == MarkUp || mark == MarkSlow) {
-			return words.AgeOf(l.RTTMS)
-		}
+// direction returns how a member reaches a voter, with the round trip time or a word for what is wrong.
+func (b *builder) direction(r *api.Region, peer string, faults []api.Fault) (Mark, string) {
+	cuts := func(f api.Fault) bool {
+		return f.Effect == api.FaultDrop && (f.Member == r.Name && f.Peer == peer || f.Member == peer && f.Peer == r.Name)
 	}
-	return ""
-}
-
-// linkMark is how a member reaches a peer.
-func linkMark(r *api.Region, peer string, faults []api.Fault) Mark {
+	bad := b.bad.Where(func(l api.BadLink) bool { return l.From == r.Name && l.To == peer })
 	i := slices.IndexFunc(r.Links, func(l api.Link) bool { return l.Peer == peer })
+
 	switch {
 	case r.Name == peer:
-		return MarkNone
-	case slices.ContainsFunc(faults, func(f api.Fault) bool {
-		return f.Effect == api.FaultDrop && (f.Member == r.Name && f.Peer == peer || f.Member == peer && f.Peer == r.Name)
-	}):
-		return MarkCut
+		return MarkNone, ""
+	case slices.ContainsFunc(faults, cuts):
+		return MarkCut, "cut"
+	case len(bad) > 0:
+		look := lookOf(bad)
+		return look.mark, look.word
 	case !r.Reachable || i < 0:
-		return MarkUnknown
+		return MarkUnknown, ""
 	case !r.Links[i].Up:
-		return MarkDown
-	case r.Links[i].RTTMS != nil && *r.Links[i].RTTMS >= slowAnswer.Milliseconds():
-		return MarkSlow
+		return MarkDown, "lost"
+	case r.Links[i].RTTMS == nil:
+		return MarkUp, ""
 	}
-	return MarkUp
+	return MarkUp, words.AgeOf(r.Links[i].RTTMS)
+}
+
+// linksText says how a member reaches each voter.
+func (b *builder) linksText(r *api.Region) string {
+	faults := verdict.Faults(b.good.Status)
+	var parts []string
+	for _, l := range r.Links {
+		_, trip := b.direction(r, l.Peer, faults)
+		parts = append(parts, l.Peer+" "+cmp.Or(trip, "up"))
+	}
+	return strings.Join(parts, ", ")
 }

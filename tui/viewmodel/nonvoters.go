@@ -51,14 +51,6 @@ func isNonVoter(st *api.Status, name string) bool {
 	return roleOf(st, name) == api.RoleNonVoter
 }
 
-// rowSeverity returns how bad the condition of a member is. No majority depends on a non-voter, so it is never critical.
-func rowSeverity(r *api.Region, c condition) Severity {
-	if r.Role == api.RoleNonVoter {
-		return min(c.severity(), Warn)
-	}
-	return c.severity()
-}
-
 // onlyNonVoters reports whether every reason of the health, if there is any, is about a non-voter. A drill does not count:
 // the voters keep up their side of its fault.
 func onlyNonVoters(st *api.Status) bool {

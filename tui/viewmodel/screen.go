@@ -68,8 +68,7 @@ type Screen struct {
 
 	Writes, Reads, Errors     Chart // a second
 	WriteLatency, ReadLatency Latency
-	Lag                       Chart         // of the worst member, in milliseconds, since the first look
-	Backlog                   Chart         // the same in entries, from the vitals; Now is empty without them
+	Lag                       WorstLag
 	Unreported                int           // members that reads, errors and latencies do not include
 	Span                      time.Duration // that is worth drawing: five minutes, or less while less is known
 
@@ -145,7 +144,7 @@ type Member struct {
 	Name, Role string
 	Leads      bool
 	Mark       Mark
-	Link       string // how the leader reaches it
+	Link       string // the other end of a bad link, or else the round trip from the leader
 	Behind     string // entries
 	Delay      string // the same in time
 	Now        string // what it is doing, or what is wrong with it
@@ -165,13 +164,14 @@ type Member struct {
 type Links struct {
 	Peers []string // the voters
 	Rows  []LinkRow
+	Bad   bool // between two members that run
 }
 
 // LinkRow is how one member reaches each of the peers.
 type LinkRow struct {
 	Name  string
 	Marks []Mark
-	Trips []string // round trip times; empty where the link does not work
+	Trips []string // the round trip time, or what is wrong; empty where nothing is known
 }
 
 // Endpoint is what came of asking one endpoint.

@@ -52,7 +52,7 @@ func atStage(r *api.Region) string {
 	if r.Progress == nil {
 		return "stuck at " + api.StageSync
 	}
-	return r.Progress.Condition + " at " + r.Progress.Stage
+	return doctor.Hindrance(*r.Progress)
 }
 
 // impediment is atStage with the time of the stage.

@@ -19,11 +19,11 @@ func TestBuild_NamesTheMemberAndTheStage(t *testing.T) {
 		"all is well": {func(*api.Status) {}, "All is well. One member can fail.", "", ""},
 		"a slow leader": {
 			func(s *api.Status) { scenes.Impede(s, "a", api.ConditionSlow, api.StageSync, 300) },
-			"a is slow at sync. One failure can stall writes.", "", "sync",
+			"a is slow to sync. One failure can stall writes.", "", "sync",
 		},
 		"a slow follower": {
 			func(s *api.Status) { scenes.Impede(s, "c", api.ConditionSlow, api.StageApply, 1200) },
-			"c is slow at apply. One failure can stall writes.", "slow at apply (1.2s)", "",
+			"c is slow to apply. One failure can stall writes.", "slow to apply (1.2s)", "",
 		},
 		"a stuck follower is not cut off": {
 			func(s *api.Status) {

@@ -6,6 +6,7 @@ import (
 	"slices"
 	"time"
 
+	"github.com/tidaldb/tidal/ctl/doctor"
 	"github.com/tidaldb/tidal/daemon/api"
 )
 
@@ -25,7 +26,7 @@ type State struct {
 
 	ends   positions // the leader's last index, where the leader itself reported it
 	writes []reading // a second
-	worst  []reading // the worst lag of a voter that answers, in milliseconds
+	worst  []reading // the worst lag of any member, in entries
 	past   past
 	vitals vitals
 
@@ -42,7 +43,7 @@ type track struct {
 
 	// now is the present condition. shown is the one that the row is sorted by: it worsens at once and gets
 	// better only calm after it was last seen at shownAt, so that rows keep their places.
-	now, shown condition
+	now, shown doctor.Condition
 	shownAt    time.Time
 
 	applied  *uint64   // index, as it last reported itself or, before, as the leader knows its log
@@ -131,9 +132,9 @@ func withRemoved(st *api.Status) *api.Status {
 // remember keeps what is needed of the good sample's rows; took is the time since the good sample before it.
 func (s State) remember(took time.Duration) State {
 	at, st := s.good.At, s.good.Status
-	conditionOf := judge(st)
+	conditions := doctor.Conditions(st)
 	tracks, values := make([]track, len(st.Regions)), make([]int32, len(st.Regions))
-	written, worst := float64(unknown), float64(0)
+	written := float64(unknown)
 	if st.Leader == nil && s.newestTerm > 0 {
 		written = 0 // no leader, no writes
 	}
@@ -143,14 +144,11 @@ func (s State) remember(took time.Duration) State {
 		if r.IsLeader && r.AppliedWrites != nil && was.writes != nil && *r.AppliedWrites >= *was.writes && took > 0 {
 			written = float64(*r.AppliedWrites-*was.writes) / took.Seconds()
 		}
-		tracks[i] = was.add(r, conditionOf(r), at, known)
+		tracks[i] = was.add(r, conditions[i], at, known)
 		values[i] = unknown
 		if r.Reachable && r.AppliedIndex != nil {
 			d, _ := s.ends.delay(*r.AppliedIndex)
 			values[i] = int32(min(d.Milliseconds(), math.MaxInt32))
-			if r.Role == api.RoleVoter && !r.IsLeader { // a learner may have just begun, and no write waits for a non-voter
-				worst = max(worst, float64(values[i]))
-			}
 		} else if seen := tracks[i].seen; !seen.IsZero() {
 			values[i] = int32(min(max(0, at.Sub(seen).Milliseconds()), math.MaxInt32))
 		}
@@ -170,7 +168,7 @@ func (s State) remember(took time.Duration) State {
 		}
 	}
 	s.tracks, s.past = tracks, s.past.add(at, st.Regions, values)
-	s.writes, s.worst = add(s.writes, reading{at, written}), add(s.worst, reading{at, worst})
+	s.writes, s.worst = add(s.writes, reading{at, written}), add(s.worst, reading{at, worstLagOf(st, tracks).entries})
 	return s
 }
 
@@ -194,7 +192,7 @@ func (s State) track(name string, hint int) (track, bool) {
 	return track{}, false
 }
 
-func (t track) add(r *api.Region, c condition, at time.Time, known bool) track {
+func (t track) add(r *api.Region, c doctor.Condition, at time.Time, known bool) track {
 	t.name, t.writes, t.now = r.Name, r.AppliedWrites, c
 	if !known || c >= t.shown || at.Sub(t.shownAt) >= calm {
 		t.shown, t.shownAt = c, at
@@ -236,18 +234,19 @@ func (o Order) Next() Order { return (o + 1) % orders }
 func (o Order) String() string { return [...]string{"severity", "name", "lag"}[o] }
 
 // ordered returns the positions of the good sample's rows in order o, but those first that are broken now,
-// whatever o is. Of equals in severity, non-voters come last. Otherwise the roster's order decides between equals.
+// whatever o is. Of equals in severity, non-voters come last, and of those that are well the leader is first.
+// Otherwise the roster's order decides between equals.
 func (s State) ordered(o Order) []int {
 	regions := s.good.Status.Regions
 	at := make([]int, len(regions))
 	for i := range at {
 		at[i] = i
 	}
-	broken := func(i int) condition {
-		if c := s.tracks[i].now; rowSeverity(&regions[i], c) == Crit {
+	broken := func(i int) doctor.Condition {
+		if c := s.tracks[i].now; severityOf(&regions[i], c) == Crit {
 			return c
 		}
-		return well
+		return doctor.Well
 	}
 	lag := func(i int) uint64 {
 		if n := regions[i].LagEvents; n != nil {
@@ -256,8 +255,11 @@ func (s State) ordered(o Order) []int {
 		return math.MaxUint64
 	}
 	last := func(i int) int {
-		if regions[i].Role == api.RoleNonVoter {
+		switch {
+		case regions[i].Role == api.RoleNonVoter:
 			return 1
+		case regions[i].IsLeader && s.tracks[i].shown == doctor.Well:
+			return -1
 		}
 		return 0
 	}

@@ -66,6 +66,8 @@ func TestBuild_Headline(t *testing.T) {
 		{5, lose("eu-west"), "eu-west does not respond. One more member can fail."},
 		{5, lose("eu-west", "eu-north"), "eu-west and eu-north do not respond. One more failure stops writes."},
 		{5, lose("ap-south", "eu-west", "eu-north"), "Writes have stopped. 2 of 5 voters are up, 3 are needed."},
+		{3, func(s *api.Status) { scenes.Unlink(s, "us-west", "ap-south") }, "us-west and ap-south cannot reach each other. One failure stops writes."},
+		{4, func(s *api.Status) { scenes.Join(s, "eu-west", 10) }, "eu-west is joining. One member can fail."},
 		{3, func(s *api.Status) { s.Leader = nil }, "There is no leader. Writes wait for an election."},
 		{3, func(s *api.Status) { scenes.Because(s, api.HealthDegraded, "member_behind", "us-west", "") }, "us-west is behind. One member can fail."},
 		{3, func(s *api.Status) { scenes.Because(s, api.HealthCritical, "disk_full", "us-east", "") }, "us-east has a full disk. Writes have stopped."},
@@ -117,7 +119,21 @@ func TestBuild_Rows(t *testing.T) {
 		severity viewmodel.Severity
 	}{
 		{"well", func(*api.Status, *api.Region) {}, viewmodel.MarkUp, "24ms", "4", "", viewmodel.Info},
-		{"slow", func(_ *api.Status, r *api.Region) { r.TookMS = slow }, viewmodel.MarkSlow, "341ms", "4", "slow link", viewmodel.Warn},
+		{"a slow response to one observer", func(_ *api.Status, r *api.Region) { r.TookMS = slow }, viewmodel.MarkUp, "24ms", "4", "", viewmodel.Info},
+		{"slow link", func(s *api.Status, _ *api.Region) {
+			s.BadLinks = []api.BadLink{{From: "ap-south", To: "us-west", Slow: true}}
+			scenes.Because(s, "degraded", api.ReasonLinkSlow, "ap-south", "")
+		}, viewmodel.MarkSlow, "us-west", "4", "slow link with us-west", viewmodel.Warn},
+		{"broken link", func(s *api.Status, _ *api.Region) {
+			scenes.Unlink(s, "us-west", "ap-south")
+		}, viewmodel.MarkDown, "us-west", "4", "no link with us-west", viewmodel.Warn},
+		{"the sound end of a broken link", func(s *api.Status, _ *api.Region) {
+			s.BadLinks = []api.BadLink{{From: "eu-west", To: "ap-south", Down: true}, {From: "eu-west", To: "us-west", Down: true}}
+			scenes.Because(s, "degraded", api.ReasonLinkDown, "eu-west", "")
+		}, viewmodel.MarkDown, "eu-west", "4", "", viewmodel.Info},
+		{"a check before the promotion", func(_ *api.Status, r *api.Region) {
+			r.PromotionPending = &api.Pending{Reason: api.PendingUnverified}
+		}, viewmodel.MarkUp, "24ms", "4", "votes after a data check", viewmodel.Info},
 		{"behind", func(s *api.Status, _ *api.Region) { scenes.Because(s, "degraded", "member_behind", "ap-south", "") }, viewmodel.MarkUp, "24ms", "4", "behind", viewmodel.Warn},
 		{"full disk goes before not ready", func(s *api.Status, r *api.Region) {
 			r.Ready = new(false)
@@ -128,11 +144,11 @@ func TestBuild_Rows(t *testing.T) {
 			scenes.Because(s, "degraded", "clock_skew", "ap-south", "")
 		}, viewmodel.MarkUp, "24ms", "4", "clock 3.2s behind", viewmodel.Warn},
 		{"cut off", func(_ *api.Status, r *api.Region) { r.Partitioned = true }, viewmodel.MarkCut, "cut", "4", "no contact with leader", viewmodel.Crit},
-		{"silent", func(s *api.Status, _ *api.Region) { scenes.Lose(s, "ap-south", "timeout", 0) }, viewmodel.MarkDown, "down", "~0", "timeout, seen 14:17:10Z", viewmodel.Crit},
+		{"silent", func(s *api.Status, _ *api.Region) { scenes.Lose(s, "ap-south", "timeout", 0) }, viewmodel.MarkDown, "down", "~0", "no response for 0s", viewmodel.Crit},
 		{"silent learner", func(s *api.Status, r *api.Region) {
 			r.Role = api.RoleLearner
 			scenes.Lose(s, "ap-south", "refused", 0)
-		}, viewmodel.MarkDown, "down", "~0", "refused, seen 14:17:10Z", viewmodel.Warn},
+		}, viewmodel.MarkDown, "down", "~0", "not running for 0s", viewmodel.Warn},
 		{"quarantine", func(s *api.Status, r *api.Region) {
 			r.AppliedIndex, r.Quarantine = nil, &api.Quarantine{Cause: "log_corrupt", Since: scenes.Start()}
 		}, viewmodel.MarkUp, "24ms", "?", "quarantined: log corrupt", viewmodel.Crit},
@@ -141,10 +157,10 @@ func TestBuild_Rows(t *testing.T) {
 		}, viewmodel.MarkUp, "24ms", "-", "reseed 61%, 1m9s left", viewmodel.Info},
 		{"promotion that does not come", func(_ *api.Status, r *api.Region) {
 			r.PromotionPending = &api.Pending{Reason: api.PendingFallingBehind}
-		}, viewmodel.MarkUp, "24ms", "4", "promotion: falling behind", viewmodel.Warn},
+		}, viewmodel.MarkUp, "24ms", "4", "no vote: falls behind", viewmodel.Warn},
 		{"outbox", func(_ *api.Status, r *api.Region) {
 			r.Outbox = &api.Outbox{Pending: 12, OldestAgeMS: new(int64(2000))}
-		}, viewmodel.MarkUp, "24ms", "4", "12 writes wait for a leader", viewmodel.Warn},
+		}, viewmodel.MarkUp, "24ms", "4", "12 writes wait for a leader", viewmodel.Info},
 	} {
 		t.Run(tc.name, func(t *testing.T) {
 			s := scenes.Status(scenes.Members(6), 0)

@@ -32,7 +32,7 @@ func TestCharts_AreFullInTheFirstFrame(t *testing.T) {
 		x.At = x.At.Add(skew)
 		s := watch([]viewmodel.Sample{x}, 0, viewmodel.Choices{})
 		for name, c := range map[string]viewmodel.Chart{
-			"writes": s.Writes, "reads": s.Reads, "errors": s.Errors, "lag": s.Backlog, "p50": s.WriteLatency.P50, "p99": s.ReadLatency.P99, "cpu": s.Members[1].CPUChart(),
+			"writes": s.Writes, "reads": s.Reads, "errors": s.Errors, "lag": s.Lag.Chart, "p50": s.WriteLatency.P50, "p99": s.ReadLatency.P99, "cpu": s.Members[1].CPUChart(),
 		} {
 			if columns := c.Columns(50); slices.Min(columns) < 0 || c.Now == "?" {
 				t.Errorf("clocks %v apart, %s: now %s, columns %v", skew, name, c.Now, columns)

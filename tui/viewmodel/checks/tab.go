@@ -32,11 +32,21 @@ func (Tab) Problem(in viewmodel.TabInput) viewmodel.Problem {
 	for _, f := range examine(in) {
 		// The first tab tells a planned transfer of leadership from a failure.
 		planned := (f.Check == "no_leader" || f.Check == "leaders_disagree") && findingSeverity(f) > in.Cluster.Severity
-		if f.Fails() && !planned {
+		if f.Fails() && !planned && !isOfJoin(in.Status, f) {
 			return viewmodel.Problem{Severity: findingSeverity(f), Sentence: f.Claim()}
 		}
 	}
 	return viewmodel.Problem{}
+}
+
+// isOfJoin reports whether a finding only says that new members are still catching up.
+func isOfJoin(s *api.Status, f doctor.Finding) bool {
+	if !slices.Contains([]string{"not_ready", "behind", "unreachable", "non_voter_reads"}, f.Check) || len(f.Members) == 0 {
+		return false
+	}
+
+	joiners := doctor.Joiners(s)
+	return !slices.ContainsFunc(f.Members, func(name string) bool { return !slices.Contains(joiners, name) })
 }
 
 // examine returns the findings, worst first.
@@ -70,28 +80,53 @@ func (Tab) Page(in viewmodel.TabInput) viewmodel.Page {
 			"WARNING  a setting works but is unsafe",
 		},
 	}
-	bad, open := 0, 0
+
+	var passed, unknown []doctor.Finding
 	for _, f := range findings {
-		row := viewmodel.Row{Kind: "finding", Name: f.Check}
-		sentence := viewmodel.Cell{Text: f.Sentence()}
-		if f.Bad() {
-			bad++
-			row.Next = viewmodel.Advice{Text: sentence.Text, Command: f.Command}
-		} else if f.OK == nil {
-			open, sentence.Tone = open+1, viewmodel.ToneDim
+		switch {
+		case f.OK == nil:
+			unknown = append(unknown, f)
+		case !f.Bad():
+			passed = append(passed, f)
 		}
-		row.Cells, row.Words = []viewmodel.Cell{findingResult(f), sentence, viewmodel.Dim(f.Check)}, strings.Join(f.Members, " ")
-		p.Rows = append(p.Rows, row)
+
+		// A filter looks for single checks, so it unfolds them.
+		if f.Bad() || in.Filter != "" {
+			p.Rows = append(p.Rows, findingRow(f))
+		}
 	}
-	p.Remark = fmt.Sprintf("%d of %d pass", len(findings)-bad-open, len(findings))
-	if open > 0 {
-		p.Remark += fmt.Sprintf(", %d not known", open)
+	if in.Filter == "" {
+		p.Rows = slices.Concat(p.Rows, foldedRow(unknownRow, unknown), foldedRow(passedRow, passed))
 	}
+
+	p.Remark = fmt.Sprintf("%d of %d pass", len(passed), len(findings))
+	if len(unknown) > 0 {
+		p.Remark += fmt.Sprintf(", %d not known", len(unknown))
+	}
+
 	p.Detail = func(r viewmodel.Row) []viewmodel.Section {
+		if r.Kind == foldKind {
+			folded := map[string][]doctor.Finding{passedRow: passed, unknownRow: unknown}[r.Name]
+			return []viewmodel.Section{backupsSection(in), foldedSection(r.Name, folded), measuredSection(in.Status)}
+		}
+
 		f := findings[slices.IndexFunc(findings, func(f doctor.Finding) bool { return f.Check == r.Name })]
 		return []viewmodel.Section{findingSection(f), findingHistory(in, f), backupsSection(in), measuredSection(in.Status)}
 	}
 	return p
+}
+
+func findingRow(f doctor.Finding) viewmodel.Row {
+	row := viewmodel.Row{Kind: "finding", Name: f.Check, Words: strings.Join(f.Members, " ")}
+	sentence := viewmodel.Cell{Text: f.Sentence()}
+	if f.Bad() {
+		row.Next = viewmodel.Advice{Text: sentence.Text, Command: f.Command}
+	} else if f.OK == nil {
+		sentence.Tone = viewmodel.ToneDim
+	}
+
+	row.Cells = []viewmodel.Cell{findingResult(f), sentence, viewmodel.Dim(f.Check)}
+	return row
 }
 
 func findingResult(f doctor.Finding) viewmodel.Cell {

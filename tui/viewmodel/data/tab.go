@@ -184,17 +184,7 @@ func collectionsPage(r viewmodel.Report) viewmodel.Page {
 		if report.Schema == nil || report.Schema.Name != row.Name {
 			return []viewmodel.Section{unreadSection(row.Name, report.DetailError)}
 		}
-		sections := []viewmodel.Section{schemaSection(*report.Schema)}
-		if items := report.List.Items; len(items) > 1 {
-			plot := &viewmodel.Plot{Columns: func(n int) (scores []float64) {
-				for i := range n {
-					scores = append(scores, items[i*len(items)/n].Score)
-				}
-				return scores
-			}}
-			sections = append(sections, viewmodel.Section{Title: "score by rank", Remark: "top " + strconv.Itoa(len(items)), Plot: plot})
-		}
-		return sections
+		return []viewmodel.Section{schemaSection(*report.Schema)}
 	}
 	return p
 }

@@ -50,6 +50,9 @@ func All() []Scene {
 		{"non-voters", nonVoters()},
 		{"quarantine", play(Members(5), looks, quarantine)},
 		{"slow-disk", play(Members(3), looks, slowDisk)},
+		{"join", play(Members(4), looks, join)},
+		{"broken-link", play(Members(3), looks, brokenLink)},
+		{"seven", play(nil, looks, seven)},
 		{"silent", append(play(Members(5), looks, func(int, *api.Status) {}), silence(looks), silence(looks+1))},
 	}
 	for _, s := range all {

@@ -108,7 +108,7 @@ func (Tab) Page(in viewmodel.TabInput) viewmodel.Page {
 	if moves := movesSection(st); len(moves.Rows) > 0 {
 		p.Urgent = []viewmodel.Section{moves}
 	}
-	p.Below = []viewmodel.Section{holdersSection(st, holders), {Title: "all copies", Extra: true, Table: copiesTable(st, st.Shards, "")}}
+	p.Below = []viewmodel.Section{holdersSection(st, holders)}
 	return p
 }
 

@@ -1,0 +1,150 @@
+package viewmodel
+
+import (
+	"cmp"
+	"fmt"
+	"slices"
+	"strings"
+	"time"
+
+	"github.com/tidaldb/tidal/ctl/doctor"
+	"github.com/tidaldb/tidal/ctl/doctor/verdict"
+	"github.com/tidaldb/tidal/daemon/api"
+	"github.com/tidaldb/tidal/daemon/reach"
+	"github.com/tidaldb/tidal/tui/words"
+)
+
+// activity says what a member is doing, or what is most wrong with it. At 80 columns, there is room for about 25 characters.
+func (b *builder) activity(r *api.Region, t *track) string {
+	switch t.now {
+	case doctor.Quarantined:
+		return "quarantined: " + plainCode(r.Quarantine.Cause)
+	case doctor.Down, doctor.LearnerDown:
+		return b.absence(r, t)
+	case doctor.CutOff, doctor.Drilled:
+		if len(r.Faults) > 0 {
+			return "drill fault, " + b.left(verdict.Longest(r.Faults)) + " left"
+		}
+		return cmp.Or(b.linkTrouble(r.Name), "no contact with leader")
+	case doctor.Unlinked, doctor.SlowLink, doctor.NoNewLinks:
+		return cmp.Or(b.linkTrouble(r.Name), conditionWords[t.now].row)
+	case doctor.Unsteady:
+		return cmp.Or(b.linkTrouble(r.Name), "keeps stalling")
+	case doctor.Slow, doctor.Stuck:
+		return impediment(r)
+	case doctor.Crashing:
+		return fmt.Sprintf("crashed %d times", r.Progress.Restarts)
+	case doctor.Reseeding:
+		return reseed(r)
+	case doctor.Joining, doctor.NotPromoted:
+		return promotion(r)
+	case doctor.WrongClock:
+		return clock(r.ClockSkewMS)
+	case doctor.Removed:
+		return removal(b.good.Status, r.ID)
+	}
+
+	if s := b.good.Status.Settling; t.now == doctor.Well && s != nil && slices.Contains(s.Missing, r.Name) {
+		return "learns the new voters"
+	}
+	return cmp.Or(conditionWords[t.now].row, Waiting(*r))
+}
+
+// absence says in which way a member does not respond, and for how long it has not.
+func (b *builder) absence(r *api.Region, t *track) string {
+	var code string
+	if r.Error != nil {
+		code = r.Error.Code
+	}
+
+	text := "no response"
+	switch code {
+	case api.RowUnauthenticated:
+		return "refuses the peer key"
+	case string(reach.TLS):
+		return "TLS with it fails"
+	case string(reach.Unresolved):
+		return "its host name is unknown"
+	case string(reach.Refused):
+		text = "not running"
+	}
+
+	if !t.seen.IsZero() {
+		text += " for " + words.WholeSeconds(max(0, b.Now.Sub(t.seen)).Truncate(time.Second))
+	}
+	return text
+}
+
+// promotion says when a new member gets its vote, or why it does not.
+func promotion(r *api.Region) string {
+	p := r.PromotionPending
+	switch {
+	case r.Install != nil && r.Install.Total > 0:
+		return "snapshot " + installed(r.Install)
+	case p == nil:
+		return "new, and catching up"
+	case p.ETAMS != nil && doctor.PromotionProgresses(p.Reason):
+		return "promotion in " + words.AgeOf(p.ETAMS)
+	}
+
+	text, known := map[string]string{
+		api.PendingInstalling:     "votes after its snapshot",
+		api.PendingBehind:         "votes once caught up",
+		api.PendingUnverified:     "votes after a data check",
+		api.PendingChangeInFlight: "votes after other changes",
+		api.PendingNoContact:      "no vote: out of contact",
+		api.PendingTLS:            "no vote: TLS fails",
+		api.PendingFallingBehind:  "no vote: falls behind",
+		api.PendingCapability:     "no vote: needs an upgrade",
+		api.PendingQuorum:         "no vote: voters are down",
+	}[p.Reason]
+	if !known {
+		return "no vote: " + plainCode(p.Reason)
+	}
+	return text
+}
+
+// plainCode is a code as words.
+func plainCode(code string) string { return strings.ReplaceAll(code, "_", " ") }
+
+func reseed(r *api.Region) string {
+	if r.Install == nil || r.Install.Total == 0 {
+		return "reseed pending"
+	}
+	return "reseed " + installed(r.Install)
+}
+
+// installed says how much of a snapshot has arrived, which must have a size.
+func installed(i *api.Install) string {
+	text := fmt.Sprintf("%d%%", 100*min(i.Bytes, i.Total)/i.Total)
+	if i.ETAMS != nil {
+		text += ", " + words.AgeOf(i.ETAMS) + " left"
+	}
+	return text
+}
+
+func clock(skewMS *int64) string {
+	switch {
+	case skewMS == nil:
+		return "clock is wrong"
+	case *skewMS < 0:
+		return "clock " + words.Age(time.Duration(-*skewMS)*time.Millisecond) + " behind"
+	}
+	return "clock " + words.AgeOf(skewMS) + " ahead"
+}
+
+// removal describes how far the notification of a removed member got.
+func removal(s *api.Status, id string) string {
+	for _, t := range s.Tombstones {
+		if t.ID == id && !t.Notified && !t.Expired {
+			return "removed, not notified"
+		}
+	}
+	return "removed"
+}
+
+// left is how much longer a fault lasts, by the clock of the member that keeps it up and the age of the sample.
+func (b *builder) left(f api.Fault) string {
+	left := time.Duration(f.LeftMS)*time.Millisecond - b.age
+	return words.WholeSeconds(left.Truncate(time.Second))
+}
