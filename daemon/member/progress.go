@@ -22,7 +22,12 @@ func (l *Local) measured() (api.Measurements, ident.MemberID) {
 	if r == nil {
 		return api.Measurements{Closed: true}, 0
 	}
-	return r.Measured(), r.Status().Leader
+
+	measured := r.Measured()
+	if k := l.maintainer(); k != nil {
+		measured.Reseeds = k.ReseedPending()
+	}
+	return measured, r.Status().Leader
 }
 
 // Monitor judges the progress of this member and of its peers.

@@ -1,6 +1,7 @@
 package forecast
 
 import (
+	"fmt"
 	"slices"
 
 	"github.com/tidaldb/tidal/daemon/api"
@@ -51,27 +52,28 @@ func Of(p Picture, c Change) Result {
 	r.harm, causes = harmOf(c, now, after, best)
 	if r.harm != "" {
 		r.Repair = causes.repair()
-		return r
 	}
 
-	// The leader of a reseed keeps its vote, and gets the leadership back if its links are better than those of its successor.
-	if relief := after.Relief(); c.Reseeded != "" && successor != "" && relief != "" {
+	switch relief := after.Relief(); {
+	case after.needs(c.Reseeded) && r.After.Quorum.Up < r.After.Quorum.Voters:
+		r.After.Text += "; " + after.reseedWait()
+	case relief != "" && c.Reseeded != "" && successor != "" && r.harm == "":
+		// The leader of a reseed keeps its vote, and gets the leadership back if its links are better than those of its successor.
 		r.After = after.settle(relief, true).outlook()
-	}
-
-	// The leader lets a voter close its replica only while the others are a majority.
-	if q := r.After.Quorum; after.needs(c.Reseeded) && q.Up < q.Voters {
-		// A voter that runs and reaches the leader may only lag because of its link to the previous one.
-		lagging := after.having(func(m Member) bool {
-			return m.Voter && m.Runs && !m.Stores && !after.Links.Apart(m.Name, after.Leader)
-		})
-		if len(lagging) > 0 {
-			r.After.Text += "; the reseed may wait until " + lagging[0].Name + " has caught up"
-		} else {
-			r.After.Text += "; the reseed waits until another voter is back"
-		}
+	case relief != "" && c.Leader != "":
+		r.After.Text += "; then " + relief + " takes over, because of the links"
 	}
 	return r
+}
+
+// reseedWait says what a reseed waits for. The leader lets a voter close its replica only while the others are a majority.
+func (s settled) reseedWait() string {
+	// A voter that runs and reaches the leader may only lag because of its link to the previous one.
+	lagging := s.having(func(m Member) bool { return m.Voter && m.Runs && !m.Stores && !s.Links.Apart(m.Name, s.Leader) })
+	if len(lagging) > 0 {
+		return "the reseed may wait until " + lagging[0].Name + " has caught up"
+	}
+	return "the reseed waits until another voter is back"
 }
 
 // LinksCheck returns the check that the links permit the change. An operator may override it unless writes would stop.
@@ -104,8 +106,22 @@ func (p Picture) after(c Change) (_ settled, successor string) {
 	prompt := successor == "" && p.Relief() == "" && !p.Earlier
 	if relief := s.Relief(); relief != "" && len(s.candidates) == 0 && prompt {
 		s = later.settle(relief, true)
+
+		// A delay begins with a gap in the heartbeats, in which the voters may elect a leader before the present one hands over.
+		if slices.ContainsFunc(c.Links, func(l api.BadLink) bool { return l.Slow }) {
+			s.candidates = later.equalsOf(relief)
+		}
 	}
 	return s, successor
+}
+
+// equalsOf returns a voter and the others that would lead as well as it; none if there are no others.
+func (p Picture) equalsOf(voter string) []string {
+	others := names(p.having(func(m Member) bool { return m.Name != voter && p.canLead(m) && p.Compare(m.Name, voter) == 0 }))
+	if len(others) == 0 {
+		return nil
+	}
+	return append([]string{voter}, others...)
 }
 
 // settled is a picture whose leadership has come to rest. If Leader cannot lead, writes stop, and it is the pivot of the side that
@@ -151,6 +167,14 @@ func (s settled) late() bool {
 		return m.Stores && m.InTime && s.reliableWith(m.Name, s.Up(m.Name)) > len(s.voters())/2
 	}
 	return len(s.writing()) > 0 && !slices.ContainsFunc(s.voters(), timely)
+}
+
+// slowed reports whether the leader has a majority only with a voter behind a slow link.
+func (s settled) slowed() bool {
+	quick := count(s.Up(s.Leader), func(m Member) bool {
+		return !s.Links.between(m.Name, s.Leader, func(l api.BadLink) bool { return l.Slow })
+	})
+	return len(s.writing()) > 0 && quick <= len(s.voters())/2
 }
 
 // unreliableLinks returns the links between the voters on which writes could not rely.
@@ -217,6 +241,35 @@ func harmOf(c Change, now, after, best settled) (harm string, causes Links) {
 
 	if after.needs(c.Reseeded) && !best.needs(c.Reseeded) {
 		return after.Leader + " needs " + c.Reseeded + " for its majority, so the reseed would wait", broken.Of(after.Leader)
+	}
+	return strandedCopy(c, now, after)
+}
+
+// strandedCopy returns the harm if a member that leaves has a copy of a shard which a voter could not take over. The command waits for
+// that, and a copy is fetched over a new connection. Which voter gets it is not known in advance.
+func strandedCopy(c Change, now, after settled) (harm string, causes Links) {
+	leaving := c.Removed
+	if c.Demoted != "" && !c.HoldsShards {
+		leaving = c.Demoted
+	}
+	if !now.member(leaving).Runs || now.Links.Apart(leaving, now.Leader) { // The command does not wait for a member that is away.
+		return "", nil
+	}
+
+	for _, shard := range now.Shards {
+		if !slices.Contains(shard.Holders, leaving) {
+			continue
+		}
+
+		sources := slices.DeleteFunc(slices.Clone(shard.Holders), func(name string) bool { return !now.member(name).Runs })
+		for _, m := range after.Up(after.Leader) {
+			blocked := now.Links.Where(func(l api.BadLink) bool {
+				return l.From == m.Name && slices.Contains(sources, l.To) && (l.Down || l.NewFailure != "")
+			})
+			if !slices.Contains(shard.Holders, m.Name) && len(blocked.Peers(m.Name)) == len(sources) {
+				return fmt.Sprintf("%s could not fetch shard %d from %s", m.Name, shard.Number, list(sources)), blocked
+			}
+		}
 	}
 	return "", nil
 }

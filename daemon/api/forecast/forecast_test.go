@@ -68,6 +68,11 @@ func TestOf(t *testing.T) {
 		"a promotion that would not last": {
 			cluster(3, closed("a", "b"), closed("c", "b")), Change{Leader: "b"}, "b leads; 3 of 3 take writes; can lose 1", "b would hand over to a",
 		},
+		"a promotion that is undone":         {apart, Change{Leader: "b"}, "can lose 0; then a takes over", "would take no writes"},
+		"a reseed that would wait, too":      {apart, Reseed("a"), "the reseed waits until another voter is back", "would take no writes"},
+		"only a slow link remains":           {cluster(3, slow("b", "c")), Removal("a", ""), "can lose 0; each write waits for a slow link", ""},
+		"four voters that reach each other":  {cluster(5, down("b", "c"), down("b", "d")), Change{}, "5 of 5 take writes; can lose 1", ""},
+		"a delay that may cause an election": {cluster(3), Change{Links: Cut([][]string{{"a"}, {"b", "c"}}, true)}, "b or c is elected", ""},
 		"a reseed of the leader":             {apart, Reseed("a"), "b leads; 2 of 3 take writes, not c", "under b, c would take no writes"},
 		"a reseed without a connection":      {cluster(3, closed("b", "a"), closed("c", "b")), Reseed("b"), "a leads", "b could not connect to the leader a"},
 		"a reseed of a voter that is needed": {cluster(3, down("a", "c"), slow("b", "c")), Reseed("b"), "a leads", "a needs b for its majority"},
@@ -90,7 +95,14 @@ func TestOf(t *testing.T) {
 		"a cut at the leader":               {cluster(3), Change{Links: Links{down("a", "b")}}, "c leads; 3 of 3 take writes", ""},
 		"the only copy stops":               {withShard(cluster(3), "b"), Stop("b"), "can lose 0; shard 1 cannot be read", ""},
 		"the only copy moves":               {withShard(cluster(3), "b"), Removal("b", ""), "a leads; 2 of 2 take writes; can lose 0", ""},
-		"copies limit the spare":            {withShard(cluster(7), "b", "c"), Change{}, "can lose 1", ""},
+		"a copy that cannot move": {
+			withShard(cluster(3, closed("a", "b"), closed("a", "c")), "b", "c"), Removal("b", ""), "2 of 2 take writes", "a could not fetch shard 1 from b",
+		},
+		"a copy that has another source": {withShard(cluster(3, closed("a", "b")), "b", "c"), Removal("b", ""), "2 of 2 take writes", ""},
+		"a copy that stays with a non-voter": {
+			withShard(cluster(3, closed("a", "b"), closed("a", "c")), "b", "c"), Demotion("b", true), "3 of 3 take writes", "",
+		},
+		"copies limit the spare": {withShard(cluster(7), "b", "c"), Change{}, "can lose 1", ""},
 	} {
 		r := Of(c.picture, c.change)
 		check := r.LinksCheck()

@@ -21,7 +21,7 @@ func (p Picture) Side(pivot string) api.Quorum {
 	// A quarantined voter may vote, but it does not serve, so the last sound one never counts as spare.
 	sound := count(up, func(m Member) bool { return !m.Quarantined })
 	inTime := count(up, func(m Member) bool { return m.InTime })
-	spare := min(sound-1, inTime-q.Needed)
+	electable := len(up)
 
 	// After a failure, any of these voters may have the longest log, and must then win the election with the voters that it reaches.
 	for _, candidate := range up {
@@ -30,11 +30,36 @@ func (p Picture) Side(pivot string) api.Quorum {
 			reached = p.reliableWith(candidate.Name, up)
 		}
 		strangers := count(up, func(m Member) bool { return p.Strangers.Apart(m.Name, candidate.Name) })
-		spare = min(spare, reached-strangers-q.Needed)
+		electable = min(electable, reached-strangers)
 	}
 
-	q.Spare = max(spare, 0)
+	// Voters that all reach each other can also elect one of themselves, whatever the others have.
+	if electable < inTime {
+		electable = max(electable, len(p.clique(up)))
+	}
+
+	q.Spare = max(min(sound-1, inTime-q.Needed, electable-q.Needed), 0)
 	return q
+}
+
+// clique returns some of the voters that can all rely on each other. It drops the one with the most bad links until none is left, so
+// there may be a larger one.
+func (p Picture) clique(voters []Member) []Member {
+	clique := slices.DeleteFunc(slices.Clone(voters), func(m Member) bool { return !m.InTime })
+	badLinks := func(m Member) int {
+		return count(clique, func(other Member) bool {
+			return p.Links.unreliable(m.Name, other.Name) || p.Strangers.Apart(m.Name, other.Name)
+		})
+	}
+
+	for len(clique) > 0 {
+		worst := slices.MaxFunc(clique, func(a, b Member) int { return cmp.Compare(badLinks(a), badLinks(b)) })
+		if badLinks(worst) == 0 {
+			break
+		}
+		clique = slices.DeleteFunc(clique, func(m Member) bool { return m == worst })
+	}
+	return clique
 }
 
 // reliableWith counts the members on which the writes of pivot could rely.

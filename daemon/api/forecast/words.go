@@ -21,6 +21,8 @@ func (s settled) describe(o api.Outlook) string {
 
 	if o.Late {
 		parts = append(parts, s.risk())
+	} else if s.slowed() {
+		parts = append(parts, "each write waits for a slow link")
 	}
 
 	var lost []string

@@ -100,7 +100,7 @@ func (j *Judgement) LeaderPicture(followers []consensus.Progress) forecast.Pictu
 		runs := !measured.Closed && (stores(id) || !m.Silent && m.Measured != nil || len(j.links.Of(m.ID)) > 0)
 		p.Members = append(p.Members, forecast.Member{
 			Name: m.ID, ID: m.ID, Voter: m.Voter, Runs: runs, Serves: runs, Stores: stores(id), InTime: !j.Late(id),
-			Doubtful: j.Unwell(id) || j.Late(id) || measured.Recovering,
+			Doubtful: j.Unwell(id) || j.Late(id) || measured.Recovering || measured.Reseeds,
 		})
 
 		if !m.Voter {

@@ -268,14 +268,14 @@ func (c *cluster) lateByItself(m Member) bool {
 }
 
 // idleLink judges a link between two followers, which carries nothing but probes. It counts by itself only if it is very slow. If one
-// of its ends also has a slow link with the leader, less is enough to show that this end is the cause of both.
+// of its ends also has a bad link with the leader, less is enough to show that this end is the cause of both.
 func (c *cluster) idleLink(from, to Member) (slow, thin bool) {
 	out := from.link(to)
 	narrow := out.BytesPerSecond > 0 && out.BytesPerSecond < c.load.bytesPerSecond
 	if c.leader == nil || out.Forward.WorstMS() <= floorMS && !narrow {
 		return false, false
 	}
-	if !from.reports() || !to.reports() || c.lateByItself(from) || c.lateByItself(to) {
+	if !from.tells() || !to.tells() || c.lateByItself(from) || c.lateByItself(to) {
 		return false, false
 	}
 
@@ -285,7 +285,11 @@ func (c *cluster) idleLink(from, to Member) (slow, thin bool) {
 		return true, false
 	}
 
-	suffers := func(m Member) bool { return c.delayMS(m, api.StageReplicate) > 0 || c.delayMS(m, api.StageForward) > 0 }
+	// Under heavy losses, TCP gives up on the busy link with the leader, while the idle ones only get slow.
+	suffers := func(m Member) bool {
+		apart := m.misses(*c.leader) || c.leader.misses(m)
+		return apart || c.delayMS(m, api.StageReplicate) > 0 || c.delayMS(m, api.StageForward) > 0
+	}
 	if len(c.slowForMost) > 0 || suffers(from) == suffers(to) {
 		return false, false
 	}

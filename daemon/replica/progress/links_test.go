@@ -62,6 +62,10 @@ func TestJudge_Links(t *testing.T) {
 			s.link(often(250), 2)
 			s.measure(1, 2, func(l *api.LinkMeasurements) { l.Forward = api.Timing{HighMS: 210, LeastMS: 1} })
 		}, "well well slow/replicate", "2"},
+		"lossy links, of which the busy one has broken": {3, func(s site) {
+			s[2].CutOff, s[2].Measured.Unheard = true, []string{"0"}
+			s.measure(2, 1, func(l *api.LinkMeasurements) { l.Forward = api.Timing{HighMS: 410, LeastMS: 1} })
+		}, "well well well", "2"},
 		"the thin links of a follower": {3, func(s site) {
 			s.ack(2, waits(12000))
 			s.busy(100<<10, 100*megabyte)
