@@ -48,7 +48,14 @@ func (c *Client) Status(ctx context.Context) (api.Status, Source, error) {
 }
 
 // complete reports whether no other member can know more.
-func complete(s api.Status) bool { return hasRoster(s) && !slices.ContainsFunc(s.Regions, unreported) }
+func complete(s api.Status) bool {
+	return hasRoster(s) && !slices.ContainsFunc(s.Regions, unreported) && !missesLeader(s)
+}
+
+// missesLeader reports whether the observer has no contact with the leader that the others have. It could forward no change.
+func missesLeader(s api.Status) bool {
+	return s.Leader != nil && slices.ContainsFunc(s.Regions, func(r api.Region) bool { return r.Name == s.Observer && r.Reachable && r.Partitioned })
+}
 
 // unreported reports whether the row of a member says nothing about its connections: it does not respond, or has no open replica.
 func unreported(r api.Region) bool { return !r.Reachable || r.AppliedIndex == nil }
@@ -129,6 +136,7 @@ func decide(all []opinion) opinion {
 			cmp.Compare(rank(hasMajority(a.Status) && hasRoster(a.Status)), rank(hasMajority(b.Status) && hasRoster(b.Status))),
 			cmp.Compare(rank(hasRoster(a.Status)), rank(hasRoster(b.Status))),
 			cmp.Compare(a.Term, b.Term),
+			cmp.Compare(rank(!missesLeader(a.Status)), rank(!missesLeader(b.Status))),
 			cmp.Compare(a.Quorum.Up, b.Quorum.Up),
 			cmp.Compare(reached(a.Status), reached(b.Status)),
 		)

@@ -165,13 +165,14 @@ func joins(s *api.Status, r api.Region, named Condition) bool {
 		return unready || named == Behind
 	}
 
-	// The founders of a cluster have their first start too, but at the same time as their leader.
-	newer := slices.ContainsFunc(s.Regions, func(other api.Region) bool { return other.IsLeader && Uptime(other) > age+ConnectTime })
-	first := r.BootEpoch != nil && *r.BootEpoch == 1 && newer
+	first := r.BootEpoch != nil && *r.BootEpoch == 1
 	if r.Role == api.RoleNonVoter && unready {
 		return first && (r.Reseed == nil || r.Reseed.Reason == api.ReseedCompacted)
 	}
-	return first && age < settleTime && (unready || named == Behind)
+
+	// The founders of a cluster have their first start too, but at the same time as their leader.
+	newer := slices.ContainsFunc(s.Regions, func(other api.Region) bool { return other.IsLeader && Uptime(other) > age+ConnectTime })
+	return first && newer && age < settleTime && (unready || named == Behind)
 }
 
 // PromotionProgresses reports whether a learner that is pending for this reason becomes a voter without help.

@@ -47,7 +47,8 @@ func watchJoin(c *cluster, votes bool) {
 
 	headlines = slices.Compact(headlines)
 	c.note("the console has said: %q", headlines)
-	if !slices.Contains(headlines, "JOINING new is joining.") || !strings.HasPrefix(headlines[len(headlines)-1], "OK All is well") {
+	joining := func(h string) bool { return strings.HasPrefix(h, "JOINING") && strings.HasSuffix(h, "new is joining.") }
+	if !slices.ContainsFunc(headlines, joining) || !strings.HasPrefix(headlines[len(headlines)-1], "OK All is well") {
 		c.fail("the console has not shown a join that ends")
 	}
 }

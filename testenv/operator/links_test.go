@@ -29,12 +29,16 @@ func reportedLinks() map[string]LinkIncident {
 		"DemotionOfTheLeader":                   apart("members demote {} --yes", 0),
 		"ReseedOfTheLeader":                     apart("reseed {} --confirm={}", 0),
 		"PromotionOfACutFollower":               apart("promote {} --yes", 1),
-		"FlappingFollower":                      sick(1, Flapping, inward),
-		"BusyLeaderWithASlowLink":               busy,
-		"LeaderWithoutNewConnections":           sick(0, Closed, inward),
-		"ImportOverThinLinks":                   {Incident: three, Sick: -1, ThinLinks: true, Command: "promote {} --yes", Target: 1},
-		"ImportOverLinksThatWereWide":           narrowed,
-		"SlowLookupsAndIdleClients":             {Incident: three, Sick: -1, SlowLookups: true, IdleClients: true, Command: "members drain {} --yes"},
+		"RemovalOfACopyThatCannotMove": {
+			Incident: Incident{Voters: 3, Shards: true}, Links: linksOf(0, 3, Closed, bothWays), Sick: 0,
+			Command: "members remove {} --confirm={}", AboutLeader: true,
+		},
+		"FlappingFollower":            sick(1, Flapping, inward),
+		"BusyLeaderWithASlowLink":     busy,
+		"LeaderWithoutNewConnections": sick(0, Closed, inward),
+		"ImportOverThinLinks":         {Incident: three, Sick: -1, ThinLinks: true, Command: "promote {} --yes", Target: 1},
+		"ImportOverLinksThatWereWide": narrowed,
+		"SlowLookupsAndIdleClients":   {Incident: three, Sick: -1, SlowLookups: true, IdleClients: true, Command: "members drain {} --yes"},
 	}
 }
 
@@ -79,4 +83,22 @@ func TestLinks_DrawnIncidents(t *testing.T) {
 			inBubble(t, func(t *testing.T) { PlayLinks(t, NewSimulated(t), DrawLinks(seed)) })
 		})
 	}
+}
+
+// The successor of the leader has worse links, and the leader cannot take over again until its reseed has ended.
+func TestLinks_AReseedThatWaitsDoesNotMakeTheLeadershipFlap(t *testing.T) {
+	testenv.Long(t)
+	inBubble(t, func(t *testing.T) {
+		c := newCluster(t, NewSimulated(t), Incident{Voters: 3})
+		first := c.machines[0]
+		c.setCut(c.machines[1], c.machines[2], true)
+		c.setCut(c.machines[2], c.machines[1], true)
+		pass(settleTime)
+
+		c.mustRun("reseed", first.name, "--confirm="+first.name, "--override", "links", "--no-wait")
+		pass(3 * time.Second)
+		if got := leaders(c, time.Minute); len(got) > 0 {
+			c.fail("the leadership has moved on to %v", got)
+		}
+	})
 }

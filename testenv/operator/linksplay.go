@@ -21,6 +21,10 @@ const (
 	recoveryGoal = 15 * time.Second // writes through the others have their usual latency again
 	namingGoal   = 30 * time.Second // next names that member and no other
 
+	// flappingGoal is namingGoal for links that flap under a real TCP. That backs off, and may miss a time in which the link works,
+	// so it can take twice as long until the link has failed four times.
+	flappingGoal = time.Minute
+
 	// watchTime is how long the goals are checked. They have to keep holding after they were reached.
 	watchTime = 40 * time.Second
 )
@@ -193,9 +197,14 @@ func (p *linkPlay) importOverThinLinks() {
 
 // checkSick checks the goals for one member whose links are bad.
 func (p *linkPlay) checkSick(sick *machine, began time.Time) {
-	for time.Since(began) < watchTime {
+	goal := namingGoal
+	if p.site.RealTime() && p.in.has(Flapping) {
+		goal = flappingGoal
+	}
+
+	for time.Since(began) < goal+watchTime-namingGoal {
 		asked := time.Since(began)
-		if s := p.status(); asked > namingGoal && !p.names(s, sick) {
+		if s := p.status(); asked > goal && !p.names(s, sick) {
 			p.fail("%s after the fault, next does not name %s alone: %s, %+v", asked, sick.name, s.Verdict.Level, s.Next)
 		}
 		pass(2 * time.Second)

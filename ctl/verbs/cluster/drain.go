@@ -190,7 +190,19 @@ func (d *drain) look(ctx context.Context) (drainLook, error) {
 	look := drainLook{member: d.name, status: s, source: source, picture: forecast.PictureOf(s)}
 	look.result = forecast.Of(look.picture, forecast.Stop(d.name))
 	look.checks = stopChecks(d.name, look.result, sharesOf(d.name, s))
+	look.checks = append(look.checks, restartWarning(d.name, s)...)
 	return look, nil
+}
+
+// restartWarning returns a warning if a member would not get all its links back after a restart, which needs new connections.
+func restartWarning(member string, s api.Status) []api.Check {
+	closed := forecast.Links(s.BadLinks).Of(member).Where(func(l api.BadLink) bool { return l.NewFailure != "" })
+	if len(closed) == 0 {
+		return nil
+	}
+
+	detail := closed.Describe() + ", so " + member + " would not get all its links back after a restart"
+	return []api.Check{{Code: "connections_fail", OK: true, Warning: true, Detail: detail}}
 }
 
 // obstacle returns the first check that fails.
@@ -301,6 +313,7 @@ func (d *drain) document(look drainLook) output.Document {
 			v.Notes = append(v.Notes, "the leadership has moved from "+d.name+" to "+d.movedTo)
 		}
 		v.Notes = append(v.Notes, d.name+" can be stopped now", "then   "+a.Forecast.After.Text)
+		v.Notes = append(v.Notes, kit.ForecastSummary(nil, a.Checks)...)
 		return v
 	}}
 	if !ok {

@@ -83,7 +83,11 @@ leadership away from a member, use "tidalctl members drain".`,
 						}
 						return append(lines, fmt.Sprintf("Leadership moves from %s to %s. Writes wait for less than an election timeout. To undo: tidalctl promote %[1]s", *s.Leader, name))
 					},
-					Do:    kit.Sending(c.Promote, req),
+					Do: func(ctx context.Context) (api.Promoted, client.Source, error) {
+						// A member that is cut off knows no leader, and would campaign. The status makes the client prefer the majority.
+						kit.ReadHealth(ctx, c)
+						return c.Promote(ctx, req)
+					},
 					Begin: kit.Sending(c.BeginPromote, req),
 					Seen: func(ctx context.Context) (api.Promoted, client.Source, bool) {
 						s, source, err := c.Status(ctx)
@@ -138,6 +142,10 @@ func promotedDocument(p api.Promoted, source client.Source, s *api.Status) outpu
 	a := promotedAnswer{p, kit.SeenBy(source, s)}
 	return output.Document{Kind: "promote", Value: a, Names: []string{kit.OrUnknown(p.Leader)}, View: func(bool) output.View {
 		v := kit.HealthView(a.Health, a.Quorum, p.Leader, p.Term)
+		if s != nil {
+			v.Level = kit.Head(s).Level
+		}
+
 		switch {
 		case p.DryRun:
 			v.Notes = append(v.Notes, kit.DryRunNotes("transfer", p.OK, p.Forecast, p.Checks)...)
