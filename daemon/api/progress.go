@@ -55,6 +55,8 @@ type Measurements struct {
 	Drilled bool `json:"drilled,omitempty"`
 	// Stalls counts how often the member's disk or state has stalled lately, if that is too often to rely on it.
 	Stalls int `json:"stalls,omitempty"`
+	// Trouble is absent if the member has been well since its start.
+	Trouble *Trouble `json:"trouble,omitempty"`
 	// Reseeds is set while the member waits for new data. As the leader, it would hand over for that at once.
 	Reseeds bool `json:"reseeds,omitempty"`
 	// Slow is set if the member was slow at its own last judgement.

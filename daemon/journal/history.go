@@ -3,7 +3,7 @@ package journal
 // Historic reports whether GET /cluster/history has events of this kind: changes of leadership and membership.
 func Historic(k Kind) bool {
 	switch k {
-	case KindInitialized, KindJoined, KindRosterApplied, KindLeaderElected:
+	case KindInitialized, KindJoined, KindRosterApplied, KindLeaderElected, KindHandedOver:
 		return true
 	}
 	return false

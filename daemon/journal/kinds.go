@@ -93,11 +93,14 @@ func Kinds() []Spec {
 		{Joined{}, LevelInfo, "This member has joined an existing cluster and installed its data"},
 		{RosterApplied{}, LevelInfo, "The members, at the start and after each change"},
 		{LeaderElected{}, LevelInfo, "This member has contact with the leader of the term"},
-		{LeaderLost{}, LevelWarn, "This member has lost contact with the leader"},
+		{LeaderLost{}, LevelWarn, "This member no longer has a leader: it has lost contact, a new term has begun, or it was the leader itself"},
 		{TermRaised{}, LevelInfo, "A new term has begun, and its leader is not known yet"},
 		{StateChanged{}, LevelInfo, "This member has become leader, candidate or follower"},
 		{PeerConnected{}, LevelInfo, "The connection to another member is open"},
-		{PeerLost{}, LevelWarn, "The connection to another member was lost"},
+		{PeerLost{}, LevelWarn, "The connection to another member was lost. After 30 losses of one member within an hour, only those that last a minute are recorded"},
+		{TroubleBegun{}, LevelWarn, "A member runs and is not well: it is slow, stuck, behind or full, keeps failing, or is to blame for bad links"},
+		{TroubleEnded{}, LevelInfo, "That member is well again"},
+		{HandedOver{}, LevelInfo, "This member gives up its leadership by itself, because something is wrong with it"},
 		{Quarantined{}, LevelError, "A replica was quarantined, because its data cannot be trusted"},
 		{QuarantineEnded{}, LevelInfo, "A quarantine has ended"},
 		{ReseedRequired{}, LevelWarn, "A reseed is pending: the replica will get new data from another member. Until then it serves its own data, unless that is damaged"},
@@ -209,10 +212,15 @@ type LeaderElected struct {
 	Term  uint64         `json:"term"`
 	ID    ident.MemberID `json:"id,string"`
 	Name  string         `json:"name"` // empty: this member's roster does not know the id
+	// Earlier is set if this member finds a leader that was elected before, as it does after a start or a lost contact.
+	Earlier bool `json:"earlier"`
 }
 
 func (LeaderElected) Kind() Kind { return KindLeaderElected }
 func (f LeaderElected) Text() string {
+	if f.Earlier {
+		return fmt.Sprintf("follows %s, which already leads term %d%s", who(f.ID, f.Name), f.Term, ofGroup(f.Group))
+	}
 	return fmt.Sprintf("%s is the leader of term %d%s", who(f.ID, f.Name), f.Term, ofGroup(f.Group))
 }
 func (f LeaderElected) Same() string {
@@ -226,10 +234,19 @@ type LeaderLost struct {
 	Term  uint64         `json:"term"` // that it led
 	ID    ident.MemberID `json:"id,string"`
 	Name  string         `json:"name"`
+	// Own is set if this member was that leader, and Superseded if a later term has begun, as it does in a transfer.
+	Own        bool `json:"own"`
+	Superseded bool `json:"superseded"`
 }
 
 func (LeaderLost) Kind() Kind { return KindLeaderLost }
 func (f LeaderLost) Text() string {
+	switch {
+	case f.Own:
+		return fmt.Sprintf("no longer leads term %d%s", f.Term, ofGroup(f.Group))
+	case f.Superseded:
+		return fmt.Sprintf("no longer follows %s, because an election has ended term %d%s", who(f.ID, f.Name), f.Term, ofGroup(f.Group))
+	}
 	return fmt.Sprintf("lost contact with %s, the leader of term %d%s", who(f.ID, f.Name), f.Term, ofGroup(f.Group))
 }
 
@@ -263,10 +280,15 @@ type PeerConnected struct {
 	ID   ident.MemberID `json:"id,string"`
 	Name string         `json:"name"`
 	Addr string         `json:"addr"`
+	// DurationMS is how long the connection was lost; 0: it is the first one.
+	DurationMS int64 `json:"duration_ms"`
 }
 
 func (PeerConnected) Kind() Kind { return KindPeerConnected }
 func (f PeerConnected) Text() string {
+	if f.DurationMS > 0 {
+		return fmt.Sprintf("connected to %s at %s again, after %s", who(f.ID, f.Name), f.Addr, seconds(f.DurationMS))
+	}
 	return fmt.Sprintf("connected to %s at %s", who(f.ID, f.Name), f.Addr)
 }
 

@@ -21,6 +21,7 @@ import (
 	"github.com/tidaldb/tidal/daemon/api"
 	"github.com/tidaldb/tidal/daemon/beat"
 	"github.com/tidaldb/tidal/daemon/ident"
+	"github.com/tidaldb/tidal/daemon/journal"
 	"github.com/tidaldb/tidal/daemon/lifecycle"
 	"github.com/tidaldb/tidal/daemon/membership"
 	"github.com/tidaldb/tidal/daemon/metric"
@@ -57,6 +58,7 @@ type Options struct {
 	Beat          beat.Beat
 	Now           func() time.Time
 	Logger        *slog.Logger
+	Journal       *journal.Journal
 	Metrics       prometheus.Registerer // nil: kept, not exported
 }
 
@@ -70,6 +72,8 @@ type Leadership struct {
 	spell   spell
 	blame   blame
 	deposal deposal
+
+	handovers handovers
 }
 
 // spell is a time in which a leader is not well, or only for less than relapseWithin.
@@ -182,9 +186,11 @@ func (l *Leadership) Check(ctx context.Context) bool {
 		if !d.health.tried {
 			l.noteTransfer(reason, s.Term)
 		}
+		l.record(d, s.Term, 0)
 		o.Replica.Reluctant(true)
 		o.Replica.StepDown()
 	case to != 0:
+		l.record(d, s.Term, to)
 		l.noteTransfer(reason, s.Term)
 		o.Replica.Transfer(to)
 	}
@@ -238,7 +244,11 @@ func (l *Leadership) noteTransfer(reason string, term uint64) {
 // ForReseed returns the voter that has most of the log and does not need a reseed, as this leader does; 0: there is none.
 func (l *Leadership) ForReseed(ctx context.Context, s replica.Status) ident.MemberID {
 	d := decision{reseeds: true, commit: s.Commit, voters: l.candidates(ctx, s)}
-	return d.target()
+	to := d.target()
+	if to != 0 {
+		l.record(d, s.Term, to)
+	}
+	return to
 }
 
 // candidates asks the other voters whether they have room. One that does not say has none.

@@ -4,6 +4,7 @@ import (
 	"log/slog"
 	"slices"
 	"sync"
+	"sync/atomic"
 	"time"
 
 	"github.com/tidaldb/tidal/daemon/datadir"
@@ -26,6 +27,10 @@ type AddressBook struct {
 	now                func() time.Time
 	log                *slog.Logger
 	stored             uint64 // version of the roster on the disk, as far as this process wrote it; only store uses it
+
+	// The versions of the roster that was on the disk at the start, and of that of the first member to shake hands.
+	cachedAtStart uint64
+	firstHeard    atomic.Uint64
 
 	mu struct {
 		sync.RWMutex
@@ -62,8 +67,12 @@ func (b *AddressBook) apply(index uint64, r membership.Roster) (was membership.R
 	return was
 }
 
+// oldVersion returns the latest version of the roster that is known to be older than this process's first contact with its cluster.
+func (b *AddressBook) oldVersion() uint64 { return max(b.cachedAtStart, b.firstHeard.Load()) }
+
 // learn stores what a member reports in a handshake, whichever side began it, and returns whether any of it is new.
 func (b *AddressBook) learn(h peer.Hello) (news bool) {
+	b.firstHeard.CompareAndSwap(0, h.RosterVersion)
 	if h.Member == b.dir.Member().ID || !b.contacts.Hello(h, b.now(), b.Roster()) {
 		return false
 	}

@@ -1,41 +1,61 @@
 package member
 
 import (
+	"slices"
+
 	"go.etcd.io/raft/v3"
 
 	"github.com/tidaldb/tidal/daemon/consensus"
 	"github.com/tidaldb/tidal/daemon/ident"
 	"github.com/tidaldb/tidal/daemon/journal"
 	"github.com/tidaldb/tidal/daemon/membership"
+	"github.com/tidaldb/tidal/daemon/replica/progress"
 )
 
 // recordRoles returns an observer for the roles of the replica, which records what changes from each role to the next.
 func recordRoles(to *journal.Journal, book *AddressBook) func(consensus.Role) {
-	var was consensus.Role
+	var seen roles
 	return func(now consensus.Role) {
-		for _, f := range roleFacts(was, now, book.Roster().NameOf) {
+		for _, f := range seen.next(now, book.Roster().NameOf) {
 			to.Add(f)
 		}
-		was = now
 	}
 }
 
-// roleFacts returns the events for a change from was to now. During a pre-vote a replica still counts as a follower.
-func roleFacts(was, now consensus.Role, name func(ident.MemberID) string) []journal.Fact {
+// roles is what a member remembers of the roles that its replica has had since the start.
+type roles struct {
+	last     consensus.Role
+	led      uint64 // the last term in which it knew a leader
+	electing uint64 // the last term that it saw begin without one
+}
+
+// next returns the events for a change to the role now. During a pre-vote a replica still counts as a follower.
+func (r *roles) next(now consensus.Role, name func(ident.MemberID) string) []journal.Fact {
+	was := r.last
+	r.last = now
+
 	var facts []journal.Fact
 	if was.Leader != 0 && now.Leader == 0 {
-		facts = append(facts, journal.LeaderLost{Term: was.Term, ID: was.Leader, Name: name(was.Leader)})
+		facts = append(facts, journal.LeaderLost{
+			Term: was.Term, ID: was.Leader, Name: name(was.Leader), Own: was.State == raft.StateLeader, Superseded: now.Term > was.Term,
+		})
 	}
 	if was.Term != 0 && now.Term != was.Term && now.Leader == 0 {
+		r.electing = now.Term
 		facts = append(facts, journal.TermRaised{Term: now.Term, Was: was.Term})
 	}
 	if before, after := part(was.State), part(now.State); before != after {
 		facts = append(facts, journal.StateChanged{Term: now.Term, State: after, Was: before})
 	}
-	if now.Leader != 0 && (now.Leader != was.Leader || now.Term != was.Term) {
-		facts = append(facts, journal.LeaderElected{Term: now.Term, ID: now.Leader, Name: name(now.Leader)})
+	if now.Leader == 0 || now.Leader == was.Leader && now.Term == was.Term {
+		return facts
 	}
-	return facts
+
+	// A member that knew the leader of an older term has seen the change, even if no candidate has asked for its vote.
+	witnessed := now.State == raft.StateLeader || r.electing == now.Term || r.led != 0
+	earlier := now.Term == r.led || !witnessed
+	r.led = now.Term
+	return append(facts, journal.LeaderElected{Term: now.Term, ID: now.Leader, Name: name(now.Leader), Earlier: earlier})
 }
 
 // part is a replica's part in a term.
@@ -49,11 +69,14 @@ func part(s raft.StateType) string {
 	return "follower"
 }
 
-// recordRoster records a roster that differs from the one before, was.
-func recordRoster(to *journal.Journal, was, now membership.Roster) {
-	if was.Version == now.Version {
+// recordRoster records a roster that differs from the one before, was. The versions up to old are from before the start of this
+// process. A member applies those when it catches up, and their changes would look as if they happened now.
+func recordRoster(to *journal.Journal, was, now membership.Roster, old uint64) {
+	outdated := was.Version != 0 && now.Version < old
+	if was.Version == now.Version || outdated {
 		return
 	}
+
 	f := journal.RosterApplied{Version: now.Version, Members: make([]string, 0, len(now.Members)), NonVoters: []string{}}
 	for _, x := range now.Members {
 		f.Members = append(f.Members, x.Name)
@@ -62,6 +85,10 @@ func recordRoster(to *journal.Journal, was, now membership.Roster) {
 		}
 	}
 	to.Add(f)
+	if was.Version < old { // One step may span several versions.
+		return
+	}
+
 	for _, f := range rosterFacts(was, now) {
 		to.Add(f)
 	}
@@ -102,4 +129,25 @@ func rosterFacts(was, now membership.Roster) []journal.Fact {
 		}
 	}
 	return facts
+}
+
+// troubleFact returns the event for a change of the condition of a member.
+func troubleFact(r membership.Roster, c progress.Change) journal.Fact {
+	if c.Over {
+		return journal.TroubleEnded{
+			ID: c.Member, Name: r.NameOf(c.Member), Boot: c.Boot, Number: c.Number, ByLeader: c.ByLeader,
+			Condition: c.Condition, Stage: c.Stage, DurationMS: c.DurationMS, Times: c.Times,
+		}
+	}
+
+	peers := []string{}
+	for _, m := range r.Members {
+		if slices.Contains(c.Peers, m.ID.String()) {
+			peers = append(peers, m.Name)
+		}
+	}
+	return journal.TroubleBegun{
+		ID: c.Member, Name: r.NameOf(c.Member), Boot: c.Boot, Number: c.Number, ByLeader: c.ByLeader,
+		Condition: c.Condition, Stage: c.Stage, TookMS: int64(c.TookMS), Peers: peers,
+	}
 }

@@ -24,7 +24,11 @@ func TestRoleFacts(t *testing.T) {
 	}{
 		{"the first word after the start", consensus.Role{}, consensus.Role{Term: 5}, nil},
 		{"first contact with a leader", consensus.Role{Term: 5}, consensus.Role{Term: 5, Leader: 2},
-			[]journal.Fact{journal.LeaderElected{Term: 5, ID: 2, Name: "b"}}},
+			[]journal.Fact{journal.LeaderElected{Term: 5, ID: 2, Name: "b", Earlier: true}}},
+		{"a leader steps down", consensus.Role{Term: 5, Leader: 1, State: raft.StateLeader}, consensus.Role{Term: 5},
+			[]journal.Fact{journal.LeaderLost{Term: 5, ID: 1, Name: "a", Own: true}, journal.StateChanged{Term: 5, State: "follower", Was: "leader"}}},
+		{"a successor asks for votes", consensus.Role{Term: 5, Leader: 2}, consensus.Role{Term: 6},
+			[]journal.Fact{journal.LeaderLost{Term: 5, ID: 2, Name: "b", Superseded: true}, journal.TermRaised{Term: 6, Was: 5}}},
 		{"the same again", consensus.Role{Term: 5, Leader: 2}, consensus.Role{Term: 5, Leader: 2}, nil},
 		{"it is missed", consensus.Role{Term: 5, Leader: 2}, consensus.Role{Term: 5, State: raft.StatePreCandidate},
 			[]journal.Fact{journal.LeaderLost{Term: 5, ID: 2, Name: "b"}}},
@@ -37,7 +41,9 @@ func TestRoleFacts(t *testing.T) {
 		{"the same leads a later term", consensus.Role{Term: 6, Leader: 2}, consensus.Role{Term: 8, Leader: 2},
 			[]journal.Fact{journal.LeaderElected{Term: 8, ID: 2, Name: "b"}}},
 	} {
-		if got := roleFacts(c.was, c.now, name); !reflect.DeepEqual(got, c.want) {
+		var seen roles
+		seen.next(c.was, name)
+		if got := seen.next(c.now, name); !reflect.DeepEqual(got, c.want) {
 			t.Errorf("%s:\n%v\nwant\n%v", c.name, got, c.want)
 		}
 	}
@@ -49,8 +55,8 @@ func TestRecord_OnlyWhatChanged(t *testing.T) {
 	m := initialized(t, vfs.NewMem())
 	to := m.opts.Journal
 	roster := membership.Roster{Version: 1, Members: []membership.Member{{ID: 1, Name: "a"}, {ID: 2, Name: "b"}}}
-	recordRoster(to, membership.Roster{}, roster)
-	recordRoster(to, roster, roster)
+	recordRoster(to, membership.Roster{}, roster, 0)
+	recordRoster(to, roster, roster, 0)
 	m.AddressBook.mu.roster = roster
 	up := peer.PeerStatus{Peer: peer.Peer{ID: 2, Addr: "b:9600"}, Connected: true}
 	down := peer.PeerStatus{Peer: up.Peer, Failure: peer.FailureRefused, Detail: "connection refused"}

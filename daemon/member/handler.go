@@ -3,9 +3,6 @@ package member
 import (
 	"context"
 	"fmt"
-	"maps"
-	"slices"
-	"sync"
 	"time"
 
 	pb "go.etcd.io/raft/v3/raftpb"
@@ -65,9 +62,9 @@ func (s *Handler) follow(r membership.Roster) {
 	s.rollback.Follow(r)
 }
 
-// PeerChanged is called when a peer was connected or lost.
+// PeerChanged is called when a peer was connected or lost, and after each failed attempt to reach it.
 func (s *Handler) PeerChanged(p peer.PeerStatus) {
-	was := s.connected.set(p.ID, p.Connected)
+	news, away := s.connected.set(p.ID, p.Connected, s.now())
 	if p.Connected {
 		msgs := s.gate.Open(p.ID) // that it sent before it accepted the handshake of this process
 		if r := s.local.Participating(); r != nil && len(msgs) > 0 {
@@ -87,9 +84,9 @@ func (s *Handler) PeerChanged(p peer.PeerStatus) {
 	}
 	s.removal.heed(p.Refusal)
 	switch name := s.book.Roster().NameOf(p.ID); {
-	case p.Connected && !was:
-		s.journal.Add(journal.PeerConnected{ID: p.ID, Name: name, Addr: p.Addr})
-	case !p.Connected && was:
+	case news && p.Connected:
+		s.journal.Add(journal.PeerConnected{ID: p.ID, Name: name, Addr: p.Addr, DurationMS: away.Milliseconds()})
+	case news:
 		s.journal.Add(journal.PeerLost{ID: p.ID, Name: name, Addr: p.Addr, Failure: string(p.Failure), Detail: journal.Detail(p.Detail)})
 	}
 	if k := s.local.maintainer(); k != nil && p.Failure == peer.FailureRefusal && p.Refusal != nil {
@@ -258,39 +255,4 @@ func (s *Handler) NotifyRemoval(r peer.RemovalNotice) error {
 		return nil // nothing was opened under this id: it asks to be admitted again, and gets another one
 	}
 	return s.removal.store(datadir.Removed{ID: id.ID, RosterVersion: r.RosterVersion, Expired: r.Expired})
-}
-
-// connected are the peers whose stream is open.
-type connected struct {
-	mu    sync.Mutex
-	peers map[ident.MemberID]bool
-}
-
-// set records whether a peer is connected, and returns whether it was.
-func (c *connected) set(id ident.MemberID, now bool) (was bool) {
-	c.mu.Lock()
-	defer c.mu.Unlock()
-	was = c.peers[id]
-	if !now {
-		delete(c.peers, id)
-		return was
-	}
-	if c.peers == nil {
-		c.peers = map[ident.MemberID]bool{}
-	}
-	c.peers[id] = true
-	return was
-}
-
-// follow drops removed members.
-func (c *connected) follow(r membership.Roster) {
-	c.mu.Lock()
-	defer c.mu.Unlock()
-	maps.DeleteFunc(c.peers, func(id ident.MemberID, _ bool) bool { return r.Removed(id) })
-}
-
-func (c *connected) all() []ident.MemberID {
-	c.mu.Lock()
-	defer c.mu.Unlock()
-	return slices.Collect(maps.Keys(c.peers))
 }

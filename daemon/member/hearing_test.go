@@ -65,7 +65,7 @@ func TestApplyRoster_ForgetsWhoIsRemoved(t *testing.T) {
 	remembered := func() []bool {
 		m := leader.m
 		_, clock := m.clocks.mu.peers[id]
-		return []bool{m.handler.connected.peers[id], clock, m.handler.gate.Pass(id, nil)}
+		return []bool{m.handler.connected.peers[id] != nil, clock, m.handler.gate.Pass(id, nil)}
 	}
 	if got := remembered(); slices.Contains(got, false) {
 		t.Fatalf("a member is not remembered: %v", got)

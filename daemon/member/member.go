@@ -222,6 +222,9 @@ func New(o Options) *Member {
 		dir: o.Dir, grpcAddr: o.GRPCAddr, httpAddr: o.HTTPAddr, declared: o.Declared, contacts: reconfig.NewContacts(), now: o.Now, log: m.log,
 		capabilities: ident.Supported,
 	}
+	if cached, err := membership.DecodeRoster(o.Dir.RosterCache()); err == nil {
+		m.cachedAtStart = cached.Version
+	}
 	if o.HoldUpgrade {
 		m.capabilities |= ident.CapHold
 	}
@@ -240,7 +243,7 @@ func New(o Options) *Member {
 		Monitor: m.monitor, StaysWhenSlow: o.StaysWhenSlow,
 		Self: self, Roster: m.Roster, Participating: m.participating, Connected: func() []ident.MemberID { return m.handler.connected.all() },
 		Clocks: func() leadership.Clocks { return m.voters() }, Probe: m.prober.members, Space: m.space,
-		Tick: o.Tick, ElectionTicks: o.ElectionTicks, Beat: o.Beat, Now: o.Now, Logger: m.log, Metrics: o.Metrics,
+		Tick: o.Tick, ElectionTicks: o.ElectionTicks, Beat: o.Beat, Now: o.Now, Logger: m.log, Journal: o.Journal, Metrics: o.Metrics,
 	})
 	m.activation = &activation{local: m.Local, book: m.AddressBook, now: o.Now}
 	m.indexer = &indexer{leads: m.leadership.Leads, disk: m.space.Now, log: m.log}
@@ -512,7 +515,10 @@ func (m *Member) applyRoster(index uint64, r membership.Roster) {
 	was := m.AddressBook.apply(index, r)
 	m.clocks.follow(r)
 	m.handler.follow(r)
-	recordRoster(m.opts.Journal, was, r)
+	// The first data of a new member may be older than its admission.
+	if _, admitted := r.Member(m.opts.Dir.Member().ID); admitted || was.Version != 0 {
+		recordRoster(m.opts.Journal, was, r, m.AddressBook.oldVersion())
+	}
 	m.connect()
 	m.changes.Poke()
 }

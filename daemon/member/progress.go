@@ -13,6 +13,8 @@ func (m *Member) newMonitor() *progress.Monitor {
 	return progress.NewMonitor(progress.Options{
 		Self: func() ident.MemberID { return dir.Member().ID }, Boot: dir.Member().BootEpoch, Roster: m.Roster, Replica: m.measured,
 		Probes: m.opts.Probes, Beat: m.opts.Beat, Metrics: m.opts.Metrics,
+		DiskFull: func() bool { return m.space.Now().Full },
+		Record:   func(c progress.Change) { m.opts.Journal.Add(troubleFact(m.Roster(), c)) },
 	})
 }
 

@@ -85,17 +85,12 @@ func (v *view) unwell(r *Report) (reason api.Reason, found bool) {
 
 // progressText says how a member is: "slow: a sync of its disk takes 812 ms".
 func progressText(p api.MemberProgress) string {
-	work := map[string]string{
-		api.StageForward: "forwarding a write", api.StageSync: "a sync of its disk",
-		api.StageReplicate: "replicating a write", api.StageApply: "applying a write",
-	}[p.Stage]
-
 	timing := p.Of(p.Stage)
 	switch p.Condition {
 	case api.ConditionSlow:
-		return fmt.Sprintf("slow: %s takes %.0f ms", work, timing.UsualMS)
+		return api.StageText(p.Condition, p.Stage, timing.UsualMS)
 	case api.ConditionStuck:
-		return fmt.Sprintf("stuck: %s has taken %.0f s so far", work, timing.LongestMS()/1000)
+		return api.StageText(p.Condition, p.Stage, timing.LongestMS())
 	}
 	return "well"
 }

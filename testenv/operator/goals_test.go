@@ -100,6 +100,9 @@ func checkGoals(c *cluster, kind Kind, sick *machine, noise time.Duration) {
 	c.checkMembers()
 	c.checkMetrics()
 	checkWhy(c, sick)
+
+	c.Faults = []Fault{{Kind: kind, Machine: slices.Index(c.machines, sick)}}
+	c.checkEvents()
 }
 
 // checkWhy fails if why keeps calling a member well below the reason for which the status calls it stuck.

@@ -53,6 +53,7 @@ func Play(t *testing.T, site Site, in Incident) (codes []string) {
 			pass(3 * time.Second) // The write of the check becomes older than max_lag.
 			c.ledger.checkAge()
 			c.checkDeletions()
+			c.checkEvents()
 			s = c.checkOneVerdict()
 		}
 		if s.Verdict.Healthy && !c.hasWork(s.Next) {

@@ -46,7 +46,7 @@ const (
 
 // internal are the kinds of events that an operator does not need: they follow from others, or come after every start.
 var internal = []string{
-	"born", "roster_applied", "term_raised", "peer_connected", "kept_cleared", "log_pin_ended", "reconciled", "feature_activated",
+	"born", "roster_applied", "term_raised", "kept_cleared", "log_pin_ended", "reconciled", "feature_activated",
 	api.EventHeartbeat, api.EventsLost,
 }
 
@@ -67,6 +67,7 @@ type report struct {
 		Was      any      `json:"was"` // a state or a term, by the kind
 		Version  any      `json:"version"`
 		Lost     []string `json:"lost"`
+		Earlier  bool     `json:"earlier"`
 	}
 }
 
@@ -83,7 +84,8 @@ func (j journal) add(reported []api.Event) (_ journal, changed bool) {
 		}
 		r := report{Event: e}
 		_ = json.Unmarshal(e.Fields, &r.fields) // A field that cannot be decoded stays empty, and the event keeps its own text.
-		if e.Kind == "state_changed" && r.fields.Was != "leader" {
+		routine := e.Kind == "state_changed" && r.fields.Was != "leader" || e.Kind == "peer_connected" && r.fields.Duration == 0
+		if routine || r.fields.Earlier {
 			continue
 		}
 		j, changed = append(j, r), true
@@ -123,6 +125,28 @@ func (j journal) transferred(term uint64, at time.Time) bool {
 	return j.find("state_changed", func(r *report) bool { return r.fields.Term == term+1 && r.At.Sub(at).Abs() < clockSlack }) != nil
 }
 
+// handover returns the report of the leader of a term that it has handed over because of its own condition, or nil.
+func (j journal) handover(term uint64) *report {
+	return j.find("handed_over", func(r *report) bool { return r.fields.Term == term })
+}
+
+// endsAbsence reports whether r is the first report that a member is back, after an absence that has no other explanation.
+func (j journal) endsAbsence(r *report) bool {
+	name, since := r.fields.Name, r.At.Add(-time.Duration(r.fields.Duration)*time.Millisecond)
+
+	// A member that has restarted says so itself.
+	restarted := j.find("started", func(x *report) bool {
+		return x.Member == name && x.At.After(since.Add(-clockSlack)) && x.At.Before(r.At.Add(clockSlack))
+	})
+
+	// Both ends of each link report its return.
+	earlier := j.find("peer_connected", func(x *report) bool {
+		same := x.fields.Name == name || x.Member == r.Member || x.Member == name || x.fields.Name == r.Member
+		return same && x.At.Before(r.At) && r.At.Sub(x.At) < oneLoss
+	})
+	return restarted == nil && earlier == nil
+}
+
 // expected reports whether the loss that r reports is no failure.
 func (j journal) expected(r *report, st *api.Status) bool {
 	name := r.fields.Name
@@ -141,7 +165,7 @@ func (j journal) expected(r *report, st *api.Status) bool {
 	// The former leader's own events tell a transfer from a failure. If it runs, they are about to arrive.
 	awaited := st != nil && slices.ContainsFunc(st.Regions, func(m api.Region) bool { return m.Name == name && m.Reachable }) &&
 		!slices.ContainsFunc(j, func(x report) bool { return x.Member == name })
-	return r.Member == name || awaited || j.transferred(r.fields.Term, r.At)
+	return r.Member == name || awaited || j.handover(r.fields.Term) != nil || j.transferred(r.fields.Term, r.At)
 }
 
 // lines returns what an operator should read, newest first. st has the names of the members; it may be nil.

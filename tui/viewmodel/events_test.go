@@ -49,6 +49,26 @@ func TestEvents_AreForOperators(t *testing.T) {
 			append(slices.Clone(election), reported(15, "us-east", "state_changed", `{"term":42,"was":"leader"}`)),
 			[]string{"0 us-west elected leader of term 43", "2 us-east lost contact with us-west and ap-south"},
 		},
+		"a leader that flees its disk": {
+			append(slices.Clone(election), reported(1, "us-east", "handed_over", `{"name":"us-west","term":42,"reason":"slow"}`),
+				reported(9, "us-east", "state_changed", `{"term":43,"was":"leader"}`), reported(9, "us-east", "leader_lost", east),
+				reported(0, "us-west", "trouble_begun", `{"name":"us-east"}`)),
+			[]string{"0 us-west leads term 43 in place of us-east", "1 us-east handed_over", "0 us-east trouble_begun"},
+		},
+		"a link that returns": {
+			[]api.Event{
+				reported(0, "us-east", "peer_connected", `{"name":"us-west","duration_ms":15200}`),
+				reported(5, "us-west", "peer_connected", `{"name":"us-east","duration_ms":14900}`),
+			},
+			[]string{"0 us-east reaches us-west again, after 15s"},
+		},
+		"a member that has restarted": {
+			[]api.Event{
+				reported(0, "us-west", "started", `{}`), reported(5, "us-east", "peer_connected", `{"name":"us-west","duration_ms":3000}`),
+				reported(9, "us-west", "leader_elected", `{"name":"us-east","term":42,"earlier":true}`),
+			},
+			[]string{"0 us-west started"},
+		},
 		"names and sizes": {
 			[]api.Event{
 				reported(0, "ap-south", "installed", `{"index":9,"bytes":5242880,"from":"2"}`), reported(1, "us-east", "feature_activated", `{}`),

@@ -36,9 +36,18 @@ func (j journal) line(r *report, st *api.Status) (e Event, ok bool) {
 		return e.lostBy(r.Member), !j.expected(r, st)
 	case "leader_elected":
 		about(fmt.Sprintf("elected leader of term %d", f.Term))
-		if j.transferred(f.Term-1, r.At) {
+		if h := j.handover(f.Term - 1); h != nil {
+			e.Text = fmt.Sprintf("leads term %d in place of %s", f.Term, h.Member)
+		} else if j.transferred(f.Term-1, r.At) {
 			e.Text = fmt.Sprintf("leads term %d after a planned transfer", f.Term)
 		}
+	case "handed_over":
+		e.Severity = Warn
+	case "trouble_begun", "trouble_ended":
+		about(strings.TrimPrefix(r.Text, f.Name+" "))
+	case "peer_connected":
+		e.Text = fmt.Sprintf("reaches %s again, after %s", f.Name, max(time.Second, (time.Duration(f.Duration)*time.Millisecond).Round(time.Second)))
+		return e, j.endsAbsence(r)
 	case "started":
 		if f.Version != nil {
 			e.Text = fmt.Sprintf("started, version %v", f.Version)

@@ -38,8 +38,11 @@ type Options struct {
 	// Replica returns what the replica has measured, and the leader that it knows, or zero values. It must not block.
 	Replica func() (api.Measurements, ident.MemberID)
 	Probes  Probes
-	Beat    beat.Beat
-	Metrics prometheus.Registerer // nil: none are exported
+	// Record gets each change of a member's condition; nil: they are not recorded. DiskFull is needed for that. They must not block.
+	Record   func(Change)
+	DiskFull func() bool
+	Beat     beat.Beat
+	Metrics  prometheus.Registerer // nil: none are exported
 }
 
 // Monitor collects the measurements of all members, and judges them twice a second. Its lock is never held during I/O, or
@@ -63,6 +66,7 @@ type Monitor struct {
 	full      uint8     // has a bit for each of the last rounds in which a new client would have been refused
 	stalled   bool      // its disk or its state
 	stalls    relapses
+	troubles  troubles
 }
 
 // peerRecord is what a Monitor knows of another member.
@@ -75,6 +79,8 @@ type peerRecord struct {
 	failures    relapses
 	interrupted bool   // its messages have stopped since its last report
 	breaks      uint64 // of its streams, at its last report
+	// unnoticed are the troubles of a follower that only this leader has seen.
+	unnoticed troubles
 
 	// The probes of a voter have found these.
 	forward    Meter
@@ -106,7 +112,7 @@ func (m *Monitor) Run(ctx context.Context) {
 		if m.measuresLinks() {
 			m.watch()
 		}
-		m.Judge()
+		m.noteTrouble(m.Judge())
 	})
 }
 
@@ -237,6 +243,9 @@ func (m *Monitor) Measure() api.Measurements {
 	own.Drilled = m.drilled()
 	own.Full = bits.OnesCount8(m.full) >= 4 // Under a load that fills the table, a place is free now and then.
 	own.Stalls = m.stalls.count()
+	if latest := m.troubles.latest; latest.Number > 0 {
+		own.Trouble = &latest
+	}
 	own.Recovering = !m.unwellAt.IsZero()
 	m.transfers = within(m.transfers, transferWindow)
 	for _, at := range m.transfers {
@@ -319,6 +328,13 @@ func (m *Monitor) Reported(from ident.MemberID, report []byte, roundTrip time.Du
 		measured = nil
 	}
 
+	if before := m.take(from, measured, roundTrip); m.opts.Record != nil && newTrouble(before, measured) {
+		m.opts.Record(Change{Trouble: *measured.Trouble, Member: from, Boot: measured.Boot})
+	}
+}
+
+// take stores the measurements of a peer, and returns those before them.
+func (m *Monitor) take(from ident.MemberID, measured *api.Measurements, roundTrip time.Duration) (before *api.Measurements) {
 	var breaks uint64
 	if m.measuresLinks() {
 		breaks = m.opts.Probes.Streams(from).Breaks
@@ -341,7 +357,9 @@ func (m *Monitor) Reported(from ident.MemberID, report []byte, roundTrip time.Du
 	}
 
 	p.interrupted, p.breaks = false, breaks
+	before = p.measured
 	p.measured, p.reportedAt, p.roundTrip = measured, time.Now(), roundTrip
+	return before
 }
 
 // excuses reports whether an interruption that a report ends is no failure: a drill or the load may be the cause, or the peer runs an

@@ -1,0 +1,146 @@
+package journal
+
+import (
+	"fmt"
+	"strings"
+	"time"
+
+	"github.com/tidaldb/tidal/daemon/api"
+	"github.com/tidaldb/tidal/daemon/ident"
+)
+
+// The kinds for the condition of members.
+const (
+	KindTroubleBegun Kind = "trouble_begun"
+	KindTroubleEnded Kind = "trouble_ended"
+	KindHandedOver   Kind = "handed_over"
+)
+
+// TroubleBegun is a member that runs, and does not work well.
+type TroubleBegun struct {
+	ID        ident.MemberID `json:"id,string"`
+	Name      string         `json:"name"`
+	Boot      uint64         `json:"boot"`   // of that member
+	Number    uint64         `json:"number"` // of the change within that boot
+	Condition string         `json:"condition"`
+	Stage     string         `json:"stage"`   // at which it is slow or stuck
+	TookMS    int64          `json:"took_ms"` // of that stage
+	Peers     []string       `json:"peers"`   // the names at the other ends of its bad links
+	// ByLeader is set if only the leader has seen it. Number then counts what that leader has seen.
+	ByLeader bool `json:"by_leader"`
+}
+
+// Kind implements Fact.
+func (TroubleBegun) Kind() Kind { return KindTroubleBegun }
+
+// Text implements Fact.
+func (f TroubleBegun) Text() string {
+	text := map[string]string{
+		api.TroubleDiskFull: "has a full disk", api.TroubleUnsteady: "keeps failing", api.TroubleLinks: "has bad links",
+		api.TroubleBehind: "is more than 5 s behind the leader", api.TroubleNoClients: "refuses new clients, because all its connections are in use",
+	}[f.Condition]
+
+	switch {
+	case f.Stage != "":
+		text = "is " + api.StageText(f.Condition, f.Stage, float64(f.TookMS))
+	case len(f.Peers) > 0 && f.Condition == api.TroubleUnsteady:
+		text = "keeps losing " + strings.Join(f.Peers, ", ")
+	case len(f.Peers) > 0:
+		text = "has a bad link with " + strings.Join(f.Peers, ", ")
+	case text == "": // It runs a later version.
+		text = "is in the condition " + f.Condition
+	}
+	return who(f.ID, f.Name) + " " + text
+}
+
+// Same is equal on all members that record the change.
+func (f TroubleBegun) Same() string {
+	return sameTrouble(KindTroubleBegun, f.ID, f.Boot, f.Number, f.ByLeader)
+}
+
+// TroubleEnded is a member that is well again.
+type TroubleEnded struct {
+	ID         ident.MemberID `json:"id,string"`
+	Name       string         `json:"name"`
+	Boot       uint64         `json:"boot"`
+	Number     uint64         `json:"number"`
+	Condition  string         `json:"condition"` // the worst that it has had
+	Stage      string         `json:"stage"`
+	DurationMS int64          `json:"duration_ms"` // from the first sign of the trouble to the last
+	Times      int            `json:"times"`       // that the trouble has come in that time
+	ByLeader   bool           `json:"by_leader"`
+}
+
+// Kind implements Fact.
+func (TroubleEnded) Kind() Kind { return KindTroubleEnded }
+
+// Text implements Fact.
+func (f TroubleEnded) Text() string {
+	had := map[string]string{
+		api.TroubleDiskFull: "its disk was full", api.TroubleUnsteady: "it kept failing", api.TroubleLinks: "it had bad links",
+		api.TroubleBehind: "it was behind", api.TroubleNoClients: "it refused new clients",
+	}[f.Condition]
+
+	switch {
+	case f.Condition == api.ConditionSlow:
+		had = "it was slow to " + f.Stage
+	case f.Stage != "":
+		had = "it was " + f.Condition + " at " + f.Stage
+	case had == "":
+		had = "it was in the condition " + f.Condition
+	}
+
+	how := " for "
+	if f.Times > 1 {
+		how = fmt.Sprintf(" %d times within ", f.Times)
+	}
+	return who(f.ID, f.Name) + " is well again; " + had + how + seconds(f.DurationMS)
+}
+
+// Same is equal on all members that record the change.
+func (f TroubleEnded) Same() string {
+	return sameTrouble(KindTroubleEnded, f.ID, f.Boot, f.Number, f.ByLeader)
+}
+
+func sameTrouble(k Kind, id ident.MemberID, boot, number uint64, byLeader bool) string {
+	if byLeader {
+		return ""
+	}
+	return fmt.Sprintf("%s/%s/%d/%d", k, id, boot, number)
+}
+
+// HandedOver is a leader that gives up its leadership by itself, because something is wrong with it.
+type HandedOver struct {
+	Term       uint64         `json:"term"`
+	ID         ident.MemberID `json:"id,string"` // of the successor; 0: the leader steps down, and the others elect one
+	Name       string         `json:"name"`
+	Reason     string         `json:"reason"` // as in the metric tidal_member_handovers_total
+	Stage      string         `json:"stage"`  // at which it is slow or stuck
+	DurationMS int64          `json:"duration_ms"`
+}
+
+// Kind implements Fact.
+func (HandedOver) Kind() Kind { return KindHandedOver }
+
+// Text implements Fact.
+func (f HandedOver) Text() string {
+	text := "hands the leadership over to " + who(f.ID, f.Name)
+	if f.ID == 0 {
+		text = "steps down as the leader"
+	}
+
+	why := map[string]string{
+		"quarantined": "it is quarantined", "disk_full": "its disk is full", "disk_slow": "a sync of its disk has not ended",
+		"clock": "its clock is wrong", "reseed": "it needs new data", "links": "it has had bad links",
+		api.ConditionSlow: "it has been slow to " + f.Stage, api.ConditionStuck: "it has been stuck at " + f.Stage,
+	}[f.Reason]
+	if f.DurationMS > 0 {
+		why += " for " + seconds(f.DurationMS)
+	}
+	return text + ", because " + why
+}
+
+// seconds prints a time for people, in whole seconds and at least one.
+func seconds(ms int64) string {
+	return max(time.Second, (time.Duration(ms) * time.Millisecond).Round(time.Second)).String()
+}

@@ -1,0 +1,53 @@
+package leadership
+
+import (
+	"slices"
+	"sync"
+	"time"
+
+	"github.com/tidaldb/tidal/daemon/ident"
+	"github.com/tidaldb/tidal/daemon/journal"
+)
+
+// handovers remembers the handovers that were recorded in a term, because one that does not arrive is tried again every few seconds.
+// It is safe for concurrent use.
+type handovers struct {
+	mu   sync.Mutex
+	term uint64
+	to   []ident.MemberID
+}
+
+// first reports whether this is the first handover of a term to a member.
+func (h *handovers) first(term uint64, to ident.MemberID) bool {
+	h.mu.Lock()
+	defer h.mu.Unlock()
+
+	if h.term != term {
+		h.term, h.to = term, nil
+	}
+	if slices.Contains(h.to, to) {
+		return false
+	}
+	h.to = append(h.to, to)
+	return true
+}
+
+// record adds the event for a handover that d has decided. If to is 0, the leader steps down.
+func (l *Leadership) record(d decision, term uint64, to ident.MemberID) {
+	if !l.handovers.first(term, to) {
+		return
+	}
+
+	fact := journal.HandedOver{Term: term, ID: to, Name: l.opts.Roster().NameOf(to), Reason: d.reason()}
+	switch own := d.health.progress; fact.Reason {
+	case becauseSlow:
+		fact.Stage, fact.DurationMS = own.Stage, d.health.lasted.Milliseconds()
+	case becauseStuck:
+		fact.Stage, fact.DurationMS = own.Stage, int64(own.Of(own.Stage).LongestMS())
+	case becauseDiskSlow:
+		fact.DurationMS = d.unsynced.Milliseconds()
+	case becauseLinks:
+		fact.DurationMS = time.Since(l.blame.began).Milliseconds()
+	}
+	l.opts.Journal.Add(fact)
+}

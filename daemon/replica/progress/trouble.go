@@ -1,0 +1,215 @@
+package progress
+
+import (
+	"slices"
+	"time"
+
+	"github.com/tidaldb/tidal/daemon/api"
+	"github.com/tidaldb/tidal/daemon/api/forecast"
+	"github.com/tidaldb/tidal/daemon/ident"
+)
+
+const (
+	// A condition counts once it has lasted this long. When a peer fails, the members notice that a few seconds apart, and until then
+	// its links look like a fault of the others too.
+	troubleAfter = time.Second
+	linksAfter   = 5 * time.Second
+	// The leader leaves a follower this much more time to notice its trouble by itself.
+	leadersPatience = 5 * time.Second
+
+	// A trouble has ended once the member has been well for firstCalm. That time doubles with each trouble of the last hour, as in the
+	// flap damping of BGP, so the troubles of a member that flaps run together into a few events.
+	firstCalm     = 3 * time.Second
+	mostCalm      = 15 * time.Minute
+	dampingWindow = time.Hour
+
+	// mostPeers bounds the members that a trouble names.
+	mostPeers = 6
+)
+
+// Change is a change of the condition of a member, in one of its boots.
+type Change struct {
+	api.Trouble
+	Member ident.MemberID
+	Boot   uint64
+	// ByLeader is set if this member, as the leader, has seen what that follower has not. No other member records that.
+	ByLeader bool
+}
+
+// symptom returns what is most wrong with the member that has judged. Its Condition is empty if nothing is.
+func (j *Judgement) symptom(diskFull bool) api.Trouble {
+	self, own := j.members[j.self], j.Own()
+	atStage := api.Trouble{Condition: own.Condition, Stage: own.Stage, TookMS: own.Of(own.Stage).LongestMS()}
+	unwell := own.Condition != api.ConditionWell
+
+	// The fault of a drill has its own events.
+	var links forecast.Links
+	if j.Blamed() && !j.Measured(j.self).Drilled {
+		links = j.links.Of(self.ID)
+	}
+	peers := links.Peers(self.ID)
+	peers = peers[:min(len(peers), mostPeers)]
+
+	// Any member is late while it catches up, and no write waits for one that has no vote.
+	behind := slices.ContainsFunc(j.order, func(id ident.MemberID) bool { return slices.Contains(j.Measured(id).Behind, self.ID) })
+	switch {
+	case diskFull:
+		return api.Trouble{Condition: api.TroubleDiskFull}
+	case unwell && (own.Stage == api.StageSync || own.Stage == api.StageApply):
+		return atStage
+	case own.Relapses > 0:
+		return api.Trouble{Condition: api.TroubleUnsteady, Peers: peers}
+	case len(peers) > 0:
+		return api.Trouble{Condition: api.TroubleLinks, Peers: peers}
+	case behind && self.Voter:
+		return api.Trouble{Condition: api.TroubleBehind}
+	case unwell && self.Voter:
+		return atStage
+	case own.Full:
+		return api.Trouble{Condition: api.TroubleNoClients}
+	}
+	return api.Trouble{}
+}
+
+// symptomOfFollower returns what only the leader can see of a voter. On a link that is too thin, the reports that would tell a
+// follower how late it is wait behind the entries.
+func (j *Judgement) symptomOfFollower(id ident.MemberID) api.Trouble {
+	p := j.Of(id)
+	if p.Condition == api.ConditionWell || p.Stage != api.StageReplicate || j.Measured(id).Drilled {
+		return api.Trouble{}
+	}
+	return api.Trouble{Condition: p.Condition, Stage: p.Stage, TookMS: p.Replicate.LongestMS()}
+}
+
+// troubles turns the symptoms of a member into the few changes that are worth recording. It is not safe for concurrent use.
+type troubles struct {
+	latest   api.Trouble   // the last change
+	patience time.Duration // is added to the time that a symptom must last
+
+	// The symptom of the last round, and since when the member has had it.
+	symptom string
+	since   time.Time
+
+	// The present trouble. began is zero if there is none.
+	began, last time.Time
+	recorded    []api.Trouble
+	times       int
+	present     bool // in the last round
+
+	ended []time.Time // of the recent troubles
+}
+
+// observe takes the symptom of a round, and reports whether latest has changed.
+func (t *troubles) observe(now time.Time, s api.Trouble) (changed bool) {
+	if kind := s.Condition + s.Stage; kind != t.symptom {
+		t.symptom, t.since = kind, now
+	}
+
+	wait := troubleAfter
+	if s.Condition == api.TroubleLinks || s.Condition == api.TroubleBehind {
+		wait = linksAfter
+	}
+
+	// One symptom that gives way to another does not interrupt the trouble.
+	counts := s.Condition != "" && now.Sub(t.since) >= wait+t.patience
+	if !counts {
+		t.present = t.present && s.Condition != ""
+		return !t.present && t.end(now)
+	}
+
+	if t.began.IsZero() {
+		t.began = t.since
+		if s.Condition == api.ConditionStuck { // The work had waited for seconds by then.
+			t.began = now.Add(-time.Duration(s.TookMS) * time.Millisecond)
+		}
+	}
+	if !t.present {
+		t.times++
+	}
+	t.present, t.last = true, now
+
+	known := func(r api.Trouble) bool { return r.Condition == s.Condition && r.Stage == s.Stage }
+	if slices.ContainsFunc(t.recorded, known) {
+		return false
+	}
+
+	s.Number = t.latest.Number + 1
+	t.recorded, t.latest = append(t.recorded, s), s
+	return true
+}
+
+// end ends the present trouble if the member has been well for long enough, and reports whether it has done so.
+func (t *troubles) end(now time.Time) bool {
+	t.ended = slices.DeleteFunc(t.ended, func(at time.Time) bool { return now.Sub(at) > dampingWindow })
+	if t.began.IsZero() || now.Sub(t.last) < min(firstCalm<<len(t.ended), mostCalm) {
+		return false
+	}
+
+	worst := slices.MinFunc(t.recorded, func(a, b api.Trouble) int { return gravity(a) - gravity(b) })
+	t.latest = api.Trouble{
+		Number: t.latest.Number + 1, Condition: worst.Condition, Stage: worst.Stage,
+		Over: true, DurationMS: t.last.Sub(t.began).Milliseconds(), Times: t.times,
+	}
+	t.ended = append(t.ended, now)
+	t.began, t.recorded, t.times = time.Time{}, nil, 0
+	return true
+}
+
+// gravity orders the conditions, the worst first.
+func gravity(t api.Trouble) int {
+	return slices.Index([]string{
+		api.TroubleDiskFull, api.ConditionStuck, api.TroubleUnsteady, api.TroubleLinks, api.ConditionSlow, api.TroubleBehind, api.TroubleNoClients,
+	}, t.Condition)
+}
+
+// noteTrouble records the changes of conditions that a judgement shows.
+func (m *Monitor) noteTrouble(j *Judgement) {
+	if m.opts.Record == nil {
+		return
+	}
+
+	for _, c := range m.changes(j, m.opts.DiskFull()) {
+		m.opts.Record(c)
+	}
+}
+
+// changes returns the change of this member's condition and, on the leader, those that followers have not noticed.
+func (m *Monitor) changes(j *Judgement, diskFull bool) (changes []Change) {
+	m.mu.Lock()
+	defer m.mu.Unlock()
+
+	now := time.Now()
+	if m.troubles.observe(now, j.symptom(diskFull)) {
+		changes = append(changes, Change{Trouble: m.troubles.latest, Member: j.self, Boot: m.opts.Boot})
+	}
+
+	for _, id := range j.order {
+		p, follower := m.peers[id], j.members[id]
+		if p == nil || follower.Measured == nil {
+			continue
+		}
+
+		told := follower.Measured.Trouble != nil && !follower.Measured.Trouble.Over
+		switch {
+		case !j.members[j.self].Leader || !follower.Voter:
+			p.unnoticed = troubles{}
+		case told || follower.Absent: // It is not well, and other events say so.
+			p.unnoticed.since = now
+		default:
+			p.unnoticed.patience = leadersPatience
+			if p.unnoticed.observe(now, j.symptomOfFollower(id)) {
+				changes = append(changes, Change{Trouble: p.unnoticed.latest, Member: id, Boot: p.boot, ByLeader: true})
+			}
+		}
+	}
+	return changes
+}
+
+// newTrouble reports whether a report has a change that happened since the one before it. What a peer reports at the first contact
+// may be days old.
+func newTrouble(before, now *api.Measurements) bool {
+	if before == nil || now == nil || now.Trouble == nil || now.Boot < before.Boot {
+		return false
+	}
+	return now.Boot > before.Boot || before.Trouble == nil || now.Trouble.Number > before.Trouble.Number
+}

@@ -1,0 +1,105 @@
+package progress
+
+import (
+	"fmt"
+	"slices"
+	"testing"
+	"time"
+
+	"github.com/tidaldb/tidal/daemon/api"
+)
+
+// changesOf returns the changes that a member records which has the symptom of each moment.
+func changesOf(watch time.Duration, symptom func(at time.Duration) api.Trouble) (changes []string) {
+	var all troubles
+	start := time.Unix(1e9, 0)
+	for at := time.Duration(0); at < watch; at += judgeEvery {
+		if !all.observe(start.Add(at), symptom(at)) {
+			continue
+		}
+
+		c := all.latest
+		if c.Over {
+			changes = append(changes, fmt.Sprintf("%s ended after %s, %d times", c.Condition, time.Duration(c.DurationMS)*time.Millisecond, c.Times))
+		} else {
+			changes = append(changes, fmt.Sprintf("%s at %s", c.Condition, at))
+		}
+	}
+	return changes
+}
+
+func between(from, to time.Duration, t api.Trouble) func(time.Duration) api.Trouble {
+	return func(at time.Duration) api.Trouble {
+		if at < from || at > to {
+			return api.Trouble{}
+		}
+		return t
+	}
+}
+
+func TestTroubles(t *testing.T) {
+	const s = time.Second
+	slow := api.Trouble{Condition: api.ConditionSlow, Stage: api.StageSync}
+	hangs := func(at time.Duration) api.Trouble { // from the second 10 on
+		return between(15*s, 25*s, api.Trouble{Condition: api.ConditionStuck, Stage: api.StageSync, TookMS: milliseconds(at - 10*s)})(at)
+	}
+
+	for name, c := range map[string]struct {
+		symptom func(time.Duration) api.Trouble
+		want    []string
+	}{
+		"a disk that hangs":         {hangs, []string{"stuck at 16s", "stuck ended after 15s, 1 times"}},
+		"a moment":                  {between(10*s, 10*s, slow), nil},
+		"the links of a peer's end": {between(10*s, 13*s, api.Trouble{Condition: api.TroubleLinks}), nil},
+		"a trouble that goes on":    {between(10*s, time.Hour, slow), []string{"slow at 11s"}},
+		"a trouble that grows worse": {
+			func(at time.Duration) api.Trouble {
+				if at < 15*s {
+					return between(5*s, 15*s, slow)(at)
+				}
+				return hangs(at)
+			},
+			[]string{"slow at 6s", "stuck at 16s", "stuck ended after 20s, 1 times"},
+		},
+	} {
+		if got := changesOf(time.Minute, c.symptom); !slices.Equal(got, c.want) {
+			t.Errorf("%s: %q, want %q", name, got, c.want)
+		}
+	}
+}
+
+func TestTroubles_AreFewHoweverAMemberFlaps(t *testing.T) {
+	const mostInADay = 400
+	for _, period := range []time.Duration{8 * time.Second, time.Minute, 5 * time.Minute, 16 * time.Minute, 20 * time.Minute} {
+		changes := changesOf(24*time.Hour, func(at time.Duration) api.Trouble {
+			return between(0, 3*time.Second, api.Trouble{Condition: api.TroubleNoClients})(at % period)
+		})
+		if len(changes) == 0 || len(changes) > mostInADay {
+			t.Errorf("a trouble every %s makes %d events in a day", period, len(changes))
+		}
+	}
+}
+
+func TestNewTrouble(t *testing.T) {
+	report := func(boot, number uint64) *api.Measurements {
+		if number == 0 {
+			return &api.Measurements{Boot: boot}
+		}
+		return &api.Measurements{Boot: boot, Trouble: &api.Trouble{Number: number}}
+	}
+
+	for name, c := range map[string]struct {
+		before, now *api.Measurements
+		want        bool
+	}{
+		"the first contact":          {nil, report(1, 7), false},
+		"the first trouble":          {report(1, 0), report(1, 1), true},
+		"the same again":             {report(1, 1), report(1, 1), false},
+		"after a restart":            {report(1, 7), report(2, 1), true},
+		"a late report of a process": {report(2, 0), report(1, 7), false},
+	} {
+		if got := newTrouble(c.before, c.now); got != c.want {
+			t.Errorf("%s: %t", name, got)
+		}
+	}
+}
