@@ -97,8 +97,7 @@ func (r *Run) planBeside(s api.Status) (_ *beside, err error) {
 		return nil, fmt.Errorf("the load: %w", err)
 	}
 	for _, p := range r.Book.Probes {
-		x := &probing{Probe: p, name: p.title(), now: make(chan struct{}, 1)}
-		x.Every, x.Timeout = cmp.Or(p.Every, time.Second), cmp.Or(p.Timeout, max(p.MayFailFor, 2*time.Second))
+		x := &probing{Probe: p.withDefaults(), name: p.title(), now: make(chan struct{}, 1)}
 		x.Command, err = replace(p.Command, v.of)
 		if err != nil {
 			return nil, fmt.Errorf("%s: %w", x.name, err)
@@ -297,7 +296,9 @@ func (r *Run) endBeside(ctx context.Context) {
 		}
 		r.report.Probes = append(r.report.Probes, p.series())
 		c, why := p.found()
-		switch {
+		switch short := r.tooShort(p.Probe); {
+		case c.Verdict != Fail && short != "":
+			r.endCriterion(ctx, c, ", but "+short)
 		case c.Verdict != Fail:
 			r.endCriterion(ctx, c, "")
 		case p.passedSince(since):
@@ -320,5 +321,6 @@ func (r *Run) endBeside(ctx context.Context) {
 	case early:
 		result.Verdict, result.Detail = Fail, b.loadEnd()
 	}
+	r.excuseStep(&result)
 	r.end(result)
 }

@@ -65,7 +65,7 @@ func rollingRestart(s api.Status, a Args) ([]Step, error) {
 		if a.Version != "" {
 			until = slices.Insert(until, 1, fmt.Sprintf("member=%s:version=%s", m.Name, a.Version))
 		}
-		steps = append(steps, Step{Name: "restart " + m.Name, Command: a.Restart(m), Until: until, Writes: enough, Within: 2 * time.Minute})
+		steps = append(steps, Step{Name: "restart " + m.Name, Command: a.Restart(m), Until: until, Writes: enough, Within: 2*time.Minute + a.Down})
 	}
 	return steps, nil
 }

@@ -153,7 +153,8 @@ func (r *Run) pausedTooLong() bool {
 	return ok && r.Book.Limits.Pause > 0 && clients.Pause() > r.Book.Limits.Pause
 }
 
-// endCriterion adds a criterion to the report, and its Result. why is added to the detail.
+// endCriterion adds a criterion to the report, and its Result. why is added to the detail. For a criterion that has
+// passed, it says why that proves nothing.
 func (r *Run) endCriterion(ctx context.Context, c Criterion, why string) {
 	// A slow recovery can dilute a share, but a drill that has left out steps must not pass.
 	if r.breach != nil && c.Kind == KindLimit && c.Name == r.breach.name && c.Verdict == Pass {
@@ -172,6 +173,16 @@ func (r *Run) endCriterion(ctx context.Context, c Criterion, why string) {
 		c.Verdict, result.Detail = Inconclusive, result.Detail+"; tidalctl cannot reach "+strings.Join(l.unreached, ", ")
 	}
 	result.Verdict = c.Verdict
+	r.excuseCriterion(&result, c)
+
+	// A restart or a reseed lasts as long as it does in earnest, so it is no fault of the drill that it is short.
+	if unproven := c.Verdict == Pass && why != ""; unproven && r.Book.Fault == 0 {
+		result.Warning = true
+	} else if unproven {
+		result.Verdict = Inconclusive
+	}
+
+	c.Verdict = result.Verdict
 	r.report.Criteria = append(r.report.Criteria, c)
 	r.end(result)
 }

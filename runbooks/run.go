@@ -14,6 +14,7 @@ import (
 	"github.com/tidaldb/tidal/ctl/client"
 	"github.com/tidaldb/tidal/ctl/waits"
 	"github.com/tidaldb/tidal/daemon/api"
+	"github.com/tidaldb/tidal/runbooks/harm"
 )
 
 // Verdict is the outcome of a step or of a run.
@@ -123,6 +124,8 @@ type Report struct {
 	Changes []string `json:"changes,omitempty"`
 	// Evidence is the directory in which the caller has kept the logs of the run; absent: there is none.
 	Evidence string `json:"evidence,omitempty"`
+	// StalledMS is for how long the machine did not run the drill; absent: no delay reached 200 ms.
+	StalledMS int64 `json:"stalled_ms,omitempty"`
 }
 
 // Decisive is the index in Steps of the step that decided the verdict: of those with the worst one, the step that
@@ -131,7 +134,8 @@ func (r Report) Decisive() int {
 	worst := 0
 	for i, s := range r.Steps {
 		order := s.Verdict.Compare(r.Steps[worst].Verdict)
-		stopped := s.Verdict == Fail && r.StoppedBy != "" && s.Name == r.StoppedBy
+		judged := s.Verdict == Fail || s.Verdict == Inconclusive && (s.Kind == KindLimit || s.Kind == KindProbe)
+		stopped := judged && r.StoppedBy != "" && s.Name == r.StoppedBy
 		if order > 0 || order == 0 && stopped {
 			worst = i
 		}
@@ -180,6 +184,9 @@ type Run struct {
 	// Relieve ends partitions and local faults as soon as a drill stops. It runs at the same time as Command, and the drill
 	// verifies its effect later. nil: these faults end only after the undo commands.
 	Relieve func(context.Context)
+	// Effects returns what a command line does to a cluster with these members, which tells how long its faults last. nil: each
+	// fault is assumed to last until the end of the steps.
+	Effects func(line string, members []string) []harm.Effect
 	// Journal may be nil.
 	Journal Journal
 
@@ -198,6 +205,11 @@ type Run struct {
 	report  Report
 	// sawWarming is set when a step that waits sees a member that is warming its caches.
 	sawWarming bool
+
+	members     []string // their names
+	stalls      stalls
+	exposure    exposure
+	faultsEnded time.Time // with the last step
 
 	baseline    Baseline
 	undos       []Undo  // of the steps that have begun
@@ -223,7 +235,14 @@ const (
 func (r *Run) Do(ctx context.Context) Report {
 	start := time.Now()
 	r.report = Report{Name: r.Book.Name, Verdict: Pass, StartedAt: start.UTC(), Steps: []Result{}}
+	r.Args.Hold = r.Book.Hold(r.Args.Hold)
+	if r.Book.Drill {
+		stop := r.stalls.watch(ctx)
+		defer stop()
+	}
+
 	r.run(ctx)
+	r.report.StalledMS = r.stalls.sum().Milliseconds()
 	r.report.TookMS = time.Since(start).Milliseconds()
 	return r.report
 }
@@ -339,6 +358,9 @@ func (r *Run) plan(ctx context.Context) ([]Step, error) {
 		return nil, err
 	}
 	r.baseline = baselineOf(s)
+	for _, m := range s.Regions {
+		r.members = append(r.members, m.Name)
+	}
 	steps, err := r.Book.Plan(s, r.Args)
 	if err != nil || !r.Book.Drill {
 		return steps, err
@@ -390,12 +412,14 @@ func (r *Run) try(ctx context.Context, s Step) Result {
 		}
 	}
 	if result.Verdict == Pass {
+		r.expose(s, start)
 		result.Verdict, result.Detail = r.waitThroughWarming(ctx, limited, s)
 	}
 	if result.Verdict != Pass && ctx.Err() != nil {
 		result.Verdict = Aborted
 	}
 	result.TookMS, result.EndedAt = time.Since(start).Milliseconds(), time.Now().UTC()
+	r.excuseStep(&result)
 	return result
 }
 

@@ -120,6 +120,7 @@ func (r *Run) confirmHealed(ctx context.Context, healed Result, decisive bool) R
 	default:
 		healed.Verdict = Inconclusive
 	}
+	r.excuseStep(&healed)
 	return healed
 }
 

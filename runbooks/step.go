@@ -105,7 +105,9 @@ type Args struct {
 	// RestartWaits says that this command returns only after the old process has ended, as systemctl does. The steps then
 	// need no number of a start, which a page cannot know.
 	RestartWaits bool
-	Version      string // that members must run after it; empty: any
+	// Down is how long the command of Restart keeps a member down on purpose. It is added to the time limit of its step.
+	Down    time.Duration
+	Version string // that members must run after it; empty: any
 
 	// Hold is how long a drill goes on after its last step, before its faults are ended; 0: as its steps say.
 	Hold time.Duration

@@ -61,6 +61,7 @@ func (r *Run) doSteps(ctx context.Context, steps []Step) {
 		r.end(w.try(ctx, s))
 	}
 	w.stop(nil)
+	r.faultsEnded = time.Now()
 
 	r.aborted = r.report.Verdict == Aborted
 	r.breach = w.breach()

@@ -4,7 +4,8 @@
 #
 # As it is, the drills start a cluster on the runner. To run them on a cluster of yours, whose members have
 # drills.enabled: true, set the repository variable TIDAL_ENDPOINTS to the URLs of its members, separated by commas, and the
-# secret TIDAL_KEY to a key with the roles read, write and operate. The runner must be able to reach every member.
+# secret TIDAL_KEY to a key with the roles read, write and operate. If the cluster has an authority of its own, as one of
+# "tidalctl init" does, set the variable TIDAL_CA to the text of its ca.pem. The runner must be able to reach every member.
 name: Tidal drills
 
 on:
@@ -18,7 +19,7 @@ permissions:
 concurrency: tidal-drills # Two drills at once could cost a cluster its majority.
 
 env:
-  TIDAL_VERSION: 0.4.0 # 0.3.0 is the first version that runs drills from files
+  TIDAL_VERSION: 0.4.0
 
 jobs:
   drills:
@@ -50,9 +51,14 @@ jobs:
           TIDALCTL_ENDPOINTS: ${{ vars.TIDAL_ENDPOINTS }}
           TIDALCTL_TOKEN_FILE: ${{ runner.temp }}/tidal.key
           TIDAL_KEY: ${{ secrets.TIDAL_KEY }}
+          TIDAL_CA: ${{ vars.TIDAL_CA }}
         # To include rolling-restart, name the command that restarts a member with --exec.
         run: |
           (umask 077 && printenv TIDAL_KEY > "$TIDALCTL_TOKEN_FILE")
+          if [ -n "$TIDAL_CA" ]; then
+            export TIDALCTL_CA_FILE=$RUNNER_TEMP/tidal-ca.pem
+            printenv TIDAL_CA > "$TIDALCTL_CA_FILE"
+          fi
           tidalctl drill run leader-loss minority-cut one-way-cut slow-link reseed --yes --report reports
 
       - name: Run your own drill on a cluster on the runner

@@ -25,7 +25,7 @@ func memberNames(s api.Status) []string {
 // plan returns the steps that a drill would have on a cluster.
 func (o *drillOptions) plan(d runbooks.Runbook, s api.Status) ([]runbooks.Step, error) {
 	endpoints, _, _ := o.f.Target() // A drill that needs them has reported the error.
-	return d.Plan(s, runbooks.Args{Restart: fillIn(o.Restart), Hold: o.Hold, TLS: !o.Local && usesTLS(endpoints)})
+	return d.Plan(s, runbooks.Args{Restart: fillIn(o.Restart), Hold: d.Hold(o.Hold), TLS: !o.Local && usesTLS(endpoints)})
 }
 
 // forecast returns the checks that say whether the steps of a drill would cost the majority or a shard. harmful says for each

@@ -11,6 +11,7 @@ import (
 	"github.com/spf13/cobra"
 
 	"github.com/tidaldb/tidal/ctl"
+	"github.com/tidaldb/tidal/ctl/client"
 	"github.com/tidaldb/tidal/ctl/output"
 	"github.com/tidaldb/tidal/ctl/verbs/kit"
 	"github.com/tidaldb/tidal/ctl/verbs/kit/local"
@@ -31,7 +32,7 @@ func localFaults() []localFault {
 	return append([]localFault{
 		{local.Kill, "killed", "Kill members of a local drill", `They get SIGKILL, and stay down until "faults start" or the end of the steps.`},
 		{local.Revive, "started", "Start killed members of a local drill again", "They keep their data and their ports. The command returns when they listen."},
-		{local.Restart, "restarted", "Restart members of a local drill", "Each gets SIGTERM, and is started again when it has ended."},
+		{local.Restart, "restarted", "Restart members of a local drill", "Each gets SIGTERM, and is started again when it has ended, or after --for."},
 		{local.Pause, "paused", "Freeze members of a local drill", `They get SIGSTOP, and respond to nothing until "faults resume" or the end of the steps.`},
 		{local.Resume, "resumed", "Let paused members of a local drill continue", "They get SIGCONT."},
 		{local.Empty, "emptied", "Replace the disks of members of a local drill", "Each is killed, loses all its data, and is started again unless it had been killed before."},
@@ -55,7 +56,7 @@ type localFaultOptions struct {
 	f *kit.Factory
 
 	All bool
-	For time.Duration // of a sickness
+	For time.Duration // of a sickness, or of the absence in a restart
 }
 
 func newLocalFaultCmd(f *kit.Factory, x localFault) *cobra.Command {
@@ -83,6 +84,9 @@ no local drill runs the command.`,
 		cmd.Use += " --for DURATION"
 		cmd.Flags().DurationVar(&o.For, "for", 0, "`duration` of the fault (required)")
 	}
+	if x.action == local.Restart {
+		cmd.Flags().DurationVar(&o.For, "for", 0, "`duration` for which the members stay down")
+	}
 	return f.WithForecast(cmd, o.preview)
 }
 
@@ -106,14 +110,17 @@ func (o *localFaultOptions) check(args []string) error {
 	if o.sickens() {
 		return checkSickFor(o.For, o.example())
 	}
+	if o.For < 0 {
+		return kit.BadArgument(fmt.Sprintf("--for %s: expected a positive duration", o.For), o.example())
+	}
 	return nil
 }
 
-func (o *localFaultOptions) send(ctx context.Context, args []string, dryRun bool) (local.Result, error) {
+func (o *localFaultOptions) send(ctx context.Context, action local.Action, args []string, dryRun bool) (local.Result, error) {
 	ctx, cancel := o.f.Within(ctx, 0)
 	defer cancel()
 
-	req := local.Request{Action: o.action, Members: namesIn(args), All: o.All, For: o.For, DryRun: dryRun}
+	req := local.Request{Action: action, Members: namesIn(args), All: o.All, For: o.For, DryRun: dryRun}
 	done, err := local.Send(ctx, o.f.Env(local.EnvControl), req)
 	if errors.Is(err, local.ErrNoDrill) {
 		return done, &ctl.RefusedError{
@@ -138,9 +145,25 @@ func (o *localFaultOptions) warn(ctx context.Context, args []string) {
 	}
 }
 
+// carryOut causes the fault. The wait of a slow restart is here, so that the cluster takes other requests meanwhile.
+func (o *localFaultOptions) carryOut(ctx context.Context, args []string) (local.Result, error) {
+	if o.action != local.Restart || o.For == 0 {
+		return o.send(ctx, o.action, args, false)
+	}
+
+	stopped, err := o.send(ctx, local.Shutdown, args, false)
+	if err == nil {
+		err = client.Sleep(ctx, o.For)
+	}
+	if err == nil {
+		_, err = o.send(ctx, local.Revive, args, false)
+	}
+	return stopped, err
+}
+
 func (o *localFaultOptions) run(ctx context.Context, args []string) error {
 	o.warn(ctx, args)
-	done, err := o.send(ctx, args, false)
+	done, err := o.carryOut(ctx, args)
 	if err != nil {
 		return ctl.Failed("the members were not "+o.done, err)
 	}
@@ -155,7 +178,7 @@ func (o *localFaultOptions) run(ctx context.Context, args []string) error {
 }
 
 func (o *localFaultOptions) preview(ctx context.Context, args []string) ([]api.Check, *api.Forecast, error) {
-	planned, err := o.send(ctx, args, true)
+	planned, err := o.send(ctx, o.action, args, true)
 	if err != nil {
 		return nil, nil, err
 	}

@@ -9,6 +9,7 @@ import (
 	"github.com/tidaldb/tidal/ctl/client"
 	"github.com/tidaldb/tidal/ctl/verbs/kit/local"
 	"github.com/tidaldb/tidal/runbooks"
+	"github.com/tidaldb/tidal/runbooks/harm"
 )
 
 // localNodes is the number of voters of a local cluster whose drill names none.
@@ -20,7 +21,11 @@ type stage struct {
 	client  *client.Client
 	cluster *local.Cluster // nil: it is the operator's
 	args    runbooks.Args
+	// restarts is set if members are restarted with localRestart, and not with a command of the operator.
+	restarts bool
 }
+
+const localRestart = "tidalctl faults restart {name}"
 
 // connect returns the stage of the operator's cluster.
 func (o *drillOptions) connect() (*stage, error) {
@@ -56,7 +61,8 @@ func (o *drillOptions) startLocal(ctx context.Context, d runbooks.Runbook) (*sta
 		o.f.Note("The cluster has TLS and keys: $TIDALCTL_CA_FILE, $TIDALCTL_TOKEN_FILE")
 	}
 	s := &stage{shell: shell{f: localFactory(o.f, cluster), endpoints: cluster.Endpoints(), leftovers: new(leftovers)}, cluster: cluster}
-	s.args = runbooks.Args{Restart: fillIn(cmp.Or(o.Restart, "tidalctl faults restart {name}")), Hold: o.Hold, Disks: s}
+	s.args = runbooks.Args{Restart: fillIn(cmp.Or(o.Restart, localRestart)), Hold: o.Hold, Disks: s}
+	s.restarts = o.Restart == ""
 	s.control, err = cluster.Serve()
 	if err == nil && d.Runs == runbooks.Scale().Runs {
 		err = s.startSpares(ctx, "eu-west", "eu-north")
@@ -102,8 +108,14 @@ func (s *stage) newRun(book runbooks.Runbook) *runbooks.Run {
 	sh := s.shell
 	sh.dir = book.Dir
 	run.Command, run.Beside = sh.run, sh.beside
+	run.Effects = func(line string, members []string) []harm.Effect { return effectsOf(s.f, line, members) }
 	if s.cluster != nil {
 		run.Repair = s.cluster.Repair
+	}
+
+	// A local member is back within a second, which no probe with a tolerance would notice.
+	if down := book.FaultForProbes(); s.restarts && down > 0 {
+		run.Args.Restart, run.Args.Down = fillIn(localRestart+" --for "+down.String()), down
 	}
 	return run
 }

@@ -33,6 +33,8 @@ const (
 
 	// Heal ends sicknesses. Like the commands of the sicknesses, it is only for a Request.
 	Heal Action = "heal"
+	// Shutdown is the first half of a Restart, and has no command.
+	Shutdown Action = "shutdown"
 )
 
 // Sickness returns the sickness that an action begins, if any.
@@ -78,8 +80,10 @@ func (c *Cluster) do(ctx context.Context, a Action, m *clusterMember) error {
 		return m.end(ctx, os.Kill)
 	case Revive:
 		return c.start(ctx, m)
+	case Shutdown:
+		return errors.Join(m.resume(), m.end(ctx, syscall.SIGTERM))
 	case Restart:
-		if err := errors.Join(m.resume(), m.end(ctx, syscall.SIGTERM)); err != nil {
+		if err := c.do(ctx, Shutdown, m); err != nil {
 			return err
 		}
 		return c.start(ctx, m)
