@@ -193,7 +193,7 @@ func (m *Monitor) changes(j *Judgement, diskFull bool) (changes []Change) {
 		switch {
 		case !j.members[j.self].Leader || !follower.Voter:
 			p.unnoticed = troubles{}
-		case told || follower.Absent: // It is not well, and other events say so.
+		case told || follower.Silent || follower.Absent: // It is not well, and other events say so.
 			p.unnoticed.since = now
 		default:
 			p.unnoticed.patience = leadersPatience
