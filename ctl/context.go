@@ -97,7 +97,7 @@ func readContexts(path string) (file contextsFile, err error) {
 }
 
 // context returns the context that the command uses; nil: none. -c names it. Otherwise endpoints of a flag or of the
-// environment take precedence over every context, so that no key of one cluster is sent to another.
+// environment take precedence over every context, so that no key of one cluster is sent to another; contextOfAddresses has the exception.
 func (f *Factory) context() (*clusterContext, error) {
 	c := &f.chosen
 	c.once.Do(func() { c.context, c.err = f.chooseContext() })
@@ -107,11 +107,19 @@ func (f *Factory) context() (*clusterContext, error) {
 func (f *Factory) chooseContext() (*clusterContext, error) {
 	name := f.flags.context
 	if name == "" {
-		if len(f.flags.endpoints) > 0 || f.Env(EnvEndpoints) != "" {
+		if f.Env(EnvEndpoints) != "" {
 			return nil, nil
+		}
+		if len(f.flags.endpoints) > 0 {
+			return f.contextOfAddresses(), nil
 		}
 		name = f.Env(envContext)
 	}
+	return f.contextNamed(name)
+}
+
+// contextNamed returns the context of a name or, if that is empty, the one that applies by default; nil: there is none.
+func (f *Factory) contextNamed(name string) (*clusterContext, error) {
 	file, err := readContexts(f.contextsPath())
 	if err != nil {
 		return nil, err

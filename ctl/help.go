@@ -27,7 +27,7 @@ func helpText(cmd *cobra.Command) string {
 	}
 	text := strings.TrimRight(long, "\n") + "\n\n" + usageText(cmd) + "\n"
 	if !cmd.HasParent() {
-		return text + "\nTopics of \"tidalctl help\":\n  " + strings.Join(topicNames(), "|") + "\n"
+		return withoutDuplicates(cmd, text) + "\nTopics of \"tidalctl help\":\n  " + strings.Join(topicNames(), "|") + "\n"
 	}
 	if note := impactNote(cmd); note != "" {
 		text += "\n" + note + "\n"
@@ -188,7 +188,8 @@ func contextsText() string {
 
 The first of these decides: -c NAME, --endpoint, ` + EnvEndpoints + `, ` + envContext + `,
 current_context, the context of the member that "tidalctl start" has started on this machine.
-With -c, --endpoint replaces only the endpoints of the context.
+With -c, --endpoint replaces only the endpoints of the context. HOST:PORT gets its scheme from
+the context, and also its keys if it is one of the context's endpoints.
 
 "tidalctl context add NAME URL..." writes a context, and "tidalctl context remove NAME" removes
 it. "tidalctl context list" shows them, and "tidalctl context use NAME" sets current_context.`

@@ -22,42 +22,135 @@ func (f *Factory) noSuchCommand(cmd *cobra.Command, args []string) error {
 	if len(args) == 0 {
 		return nil
 	}
+
 	e := &UsageError{Code: "unknown_command", Detail: fmt.Sprintf("%s has no command %q", cmd.CommandPath(), args[0])}
 	guesses := guessCommands(cmd, args)
-	for _, row := range absentCommands {
-		if !cmd.HasParent() && slices.Contains(strings.Fields(row.names), args[0]) {
-			e.Detail += "; " + row.why
-		}
+
+	// A noun after the verb, as in "restart faults", says more than the verb alone.
+	explained := slices.ContainsFunc(guesses, func(g guess) bool { return g.used > 1 })
+	absent, isAbsent := absentCommand(cmd, args[0])
+	if isAbsent && !explained {
+		e.Detail += "; " + absent.why
+		guesses = absent.guesses(cmd.Root(), args)
 	}
+
 	var names []string
 	for _, g := range guesses {
-		line := g.cmd.CommandPath()
 		if g.used > 0 {
-			names = append(names, strings.TrimPrefix(strings.TrimPrefix(line, cmd.CommandPath()+" "), "tidalctl "))
+			names = append(names, strings.TrimPrefix(strings.TrimPrefix(g.cmd.CommandPath(), cmd.CommandPath()+" "), "tidalctl "))
 		}
-		rest := restOfLine(f.line, args, g.used)
-		if len(guesses) == 1 && g.cmd.ValidateArgs(args[g.used:]) == nil && hasFlags(g.cmd, rest) {
-			line += quoteWords(rest)
-		} else if g.cmd.Short != "" {
+
+		// With a single guess, the line can be copied. Otherwise the user must be able to tell the guesses apart.
+		line, complete := withArguments(g.cmd, args[g.used:], restOfLine(f.line, args, g.used))
+		if certain := len(guesses) == 1 && complete && (!isAbsent || explained); !certain && g.cmd.Short != "" {
 			line += "  # " + g.cmd.Short
 		}
 		e.Try = append(e.Try, line)
 	}
+
 	if len(names) > 0 {
 		e.Detail += "; did you mean: " + strings.Join(names, ", ")
 	}
-	if len(guesses) == 0 && cmd.HasParent() {
-		e.Try = firstExample(cmd)
+	if len(guesses) == 0 && cmd.HasParent() && !isAbsent {
+		e.Try = harmlessExample(cmd)
 	}
 	e.Try = append(e.Try, cmd.CommandPath()+" --help")
 	return e
 }
 
-// absentCommands say why tidalctl lacks commands that other tools have.
-var absentCommands = []struct{ names, why string }{
-	{"start stop kill up down serve dev shutdown", `a member is the process tidald, which your service manager starts and stops; "tidald dev" starts a cluster to try out`},
-	{"defrag compact compaction vacuum gc", "members compact their data automatically"},
-	{"exec ssh attach shell", `members run no commands; "tidalctl why MEMBER" shows the state of one`},
+// withArguments returns the line of a command with what the user has typed: these arguments, and rest, which also has the flags.
+// If the command does not take that, it returns the command alone, and complete is false.
+func withArguments(cmd *cobra.Command, args, rest []string) (line string, complete bool) {
+	if !hasFlags(cmd, rest) {
+		return cmd.CommandPath(), false
+	}
+
+	if flag := cmd.Annotations[argumentFlagKey]; flag != "" && len(args) == 1 && slices.Contains(rest, args[0]) {
+		line = cmd.CommandPath() + quoteWords(slices.Insert(slices.Clone(rest), slices.Index(rest, args[0]), "--"+flag))
+		required := cmd.Annotations[requiredFlagKey]
+		if name, _, _ := strings.Cut(required, " "); required != "" && !strings.Contains(line, " "+name) {
+			line += " " + required
+		}
+		return line, true
+	}
+
+	if cmd.ValidateArgs(args) == nil {
+		return cmd.CommandPath() + quoteWords(rest), true
+	}
+	return cmd.CommandPath(), false
+}
+
+const (
+	argumentFlagKey  = "argument-flag"
+	requiredFlagKey  = "required-flag"
+	verbsTakeFileKey = "verbs-take-file"
+)
+
+// VerbsTakeFile says that a file right after a noun was meant for one of its commands.
+func VerbsTakeFile(noun *cobra.Command) *cobra.Command {
+	noun.Annotations[verbsTakeFileKey] = "true"
+	return noun
+}
+
+// ArgumentMeans says that a stray argument of a command was meant as the value of a flag, so that the error can show that line.
+// required is another flag with a value that the line needs, such as "--for 20s"; it may be empty.
+func ArgumentMeans(cmd *cobra.Command, flag, required string) {
+	cmd.Annotations[argumentFlagKey], cmd.Annotations[requiredFlagKey] = flag, required
+}
+
+// absent says why tidalctl lacks a command that other tools have.
+type absent struct {
+	parent  string // the noun before it; empty: there is none
+	names   string
+	why     string
+	instead []string // the commands that do a part of its job; of these, only those are offered that take its arguments
+}
+
+var absentCommands = []absent{
+	{"", "up serve dev", `a member is the process tidald, which your service manager starts; "tidald dev" starts a cluster to try out`, nil},
+	{"", "stop kill down shutdown", "a member is the process tidald, which your service manager starts and stops", []string{"members drain"}},
+	{"", "restart reboot", "a member is the process tidald, which your service manager restarts", []string{"members drain", "rolling restart"}},
+	{"", "failover switchover", "one command names the new leader, and another the old one", []string{"promote", "members drain"}},
+	{"", "uncordon undrain", "a drain leaves nothing to undo", nil},
+	{"", "defrag compact compaction vacuum gc", "members compact their data automatically", nil},
+	{"", "rebalance", "the leader places the copies of shards automatically", []string{"shards list"}},
+	{"", "exec ssh attach shell", "members run no commands", []string{"why"}},
+	{"config", "set unset edit update apply reload", "each member reads its settings from tidal.yaml when it starts, so edit that file and restart the members", nil},
+}
+
+// absentCommand returns the row for a word after cmd.
+func absentCommand(cmd *cobra.Command, word string) (_ absent, found bool) {
+	parent := strings.TrimSpace(strings.TrimPrefix(cmd.CommandPath(), cmd.Root().Name()))
+	for _, row := range absentCommands {
+		if row.parent == parent && slices.Contains(strings.Fields(row.names), word) {
+			return row, true
+		}
+	}
+	return absent{}, false
+}
+
+func (a absent) guesses(root *cobra.Command, args []string) (guesses []guess) {
+	for _, path := range a.instead {
+		cmd, rest, err := root.Find(strings.Fields(path))
+		if exists := err == nil && len(rest) == 0; exists && (len(args) == 1 || cmd.ValidateArgs(args[1:]) == nil) {
+			guesses = append(guesses, guess{cmd, 1})
+		}
+	}
+	return guesses
+}
+
+// harmlessExample is firstExample for a user who has named something. An example that changes something else would mislead.
+func harmlessExample(cmd *cobra.Command) []string {
+	example := firstExample(cmd)
+	if example == nil {
+		return nil
+	}
+
+	shown, _, err := cmd.Root().Find(strings.Fields(example[0])[1:])
+	if impact, _ := ImpactOf(shown); err != nil || impact != ImpactRead {
+		return nil
+	}
+	return example
 }
 
 // firstExample returns the first example in the help of cmd, as a line to try; nil: there is none.
@@ -106,6 +199,14 @@ func restOfLine(line, args []string, used int) []string {
 	return rest
 }
 
+// afterCommand returns the words of line that follow the name of cmd. Those are args, and flags.
+func afterCommand(cmd *cobra.Command, line, args []string) []string {
+	if i := slices.Index(line, cmd.CalledAs()); i >= 0 {
+		return line[i+1:]
+	}
+	return args
+}
+
 // guessCommands returns what the words may stand for, of which the first is no command below cmd. The rules are ordered by how
 // much they explain: the right word in another place is a better guess than a word that only looks similar.
 func guessCommands(cmd *cobra.Command, args []string) []guess {
@@ -142,12 +243,24 @@ func guessCommands(cmd *cobra.Command, args []string) []guess {
 	if show := child(cmd, "show"); len(guesses) == 0 && show != nil && show.ValidateArgs(args) == nil {
 		return []guess{{show, 0}} // "members us-east"
 	}
+	if isFile := strings.ContainsAny(word, `./\`); len(guesses) == 0 && isFile && cmd.Annotations[verbsTakeFileKey] != "" {
+		for _, name := range subcommands(cmd) { // "import data.csv"
+			guesses = append(guesses, guess{child(cmd, name), 0})
+		}
+	}
+
 	// A guess that explains more words makes the others unlikely.
 	most := 0
 	for _, g := range guesses {
 		most = max(most, g.used)
 	}
-	return slices.DeleteFunc(guesses, func(g guess) bool { return g.used < most })
+	guesses = slices.DeleteFunc(guesses, func(g guess) bool { return g.used < most })
+
+	// A verb without a noun is most likely about a member.
+	if i := slices.IndexFunc(guesses, func(g guess) bool { return g.cmd.Parent().Name() == "members" }); i > 0 {
+		guesses = slices.Concat(guesses[i:i+1], guesses[:i], guesses[i+1:])
+	}
+	return guesses
 }
 
 // verbFirst reads words in the order of kubectl, such as "get members" and "delete collection films".
@@ -229,7 +342,7 @@ func descend(g guess, args []string) guess {
 }
 
 // usageArgs turns cobra's complaint about the number of arguments into a usage error.
-func usageArgs(check cobra.PositionalArgs) cobra.PositionalArgs {
+func (f *Factory) usageArgs(check cobra.PositionalArgs) cobra.PositionalArgs {
 	return func(cmd *cobra.Command, args []string) error {
 		err := check(cmd, args)
 		if err == nil {
@@ -248,12 +361,12 @@ func usageArgs(check cobra.PositionalArgs) cobra.PositionalArgs {
 		if len(args) > 0 {
 			detail += detachedValue(cmd, args[len(args)-1])
 		}
-		return &UsageError{Code: "bad_argument", Detail: detail, Try: append(insteadOf(cmd, args), cmd.CommandPath()+" --help")}
+		return &UsageError{Code: "bad_argument", Detail: detail, Try: append(f.insteadOf(cmd, args), cmd.CommandPath()+" --help")}
 	}
 }
 
 // insteadOf returns command lines for a command that has refused its arguments.
-func insteadOf(cmd *cobra.Command, args []string) []string {
+func (f *Factory) insteadOf(cmd *cobra.Command, args []string) []string {
 	if !cmd.HasParent() {
 		return nil
 	}
@@ -263,6 +376,11 @@ func insteadOf(cmd *cobra.Command, args []string) []string {
 		return []string{list.CommandPath()}
 	case len(args) == 1 && cmd == list && show != nil && show != cmd:
 		return []string{show.CommandPath() + quoteWords(args)}
+	case len(args) == 1 && cmd.Annotations[argumentFlagKey] != "":
+		line, _ := withArguments(cmd, args, afterCommand(cmd, f.line, args))
+		return []string{line}
+	case len(args) > 0:
+		return harmlessExample(cmd)
 	}
 	return firstExample(cmd)
 }

@@ -13,13 +13,16 @@ import (
 	"github.com/tidaldb/tidal/ctl/output"
 )
 
-// The groups of the help, by subject.
+// The groups of the help, by task.
 const (
 	GroupHealth   = "health"
+	GroupPast     = "past"
 	GroupMembers  = "members"
-	GroupData     = "data"
 	GroupRepair   = "repair"
 	GroupDrill    = "drill"
+	GroupSetup    = "setup"
+	GroupData     = "data"
+	GroupMove     = "move"
 	GroupClusters = "clusters"
 	GroupClient   = "client"
 )
@@ -50,13 +53,16 @@ this machine:
 	root.CompletionOptions.DisableDefaultCmd = true // ctl/verbs has it, with the rules of a verb
 	root.CompletionOptions.SetDefaultShellCompDirective(cobra.ShellCompDirectiveNoFileComp)
 	root.AddGroup(
-		&cobra.Group{ID: GroupHealth, Title: "Health and events:"},
-		&cobra.Group{ID: GroupMembers, Title: "Members and leadership:"},
-		&cobra.Group{ID: GroupData, Title: "Data:"},
-		&cobra.Group{ID: GroupRepair, Title: "Backup and repair:"},
-		&cobra.Group{ID: GroupDrill, Title: "Drills:"},
-		&cobra.Group{ID: GroupClusters, Title: "Several clusters:"},
-		&cobra.Group{ID: GroupClient, Title: "About tidalctl:"},
+		&cobra.Group{ID: GroupHealth, Title: "See how a cluster is:"},
+		&cobra.Group{ID: GroupPast, Title: "Find out what has happened:"},
+		&cobra.Group{ID: GroupMembers, Title: "Change its members, its leader and its version:"},
+		&cobra.Group{ID: GroupRepair, Title: "Back it up, and repair it:"},
+		&cobra.Group{ID: GroupDrill, Title: "Practise failures:"},
+		&cobra.Group{ID: GroupSetup, Title: "Set up hosts, certificates and keys:"},
+		&cobra.Group{ID: GroupData, Title: "Work with the data:"},
+		&cobra.Group{ID: GroupMove, Title: "Move data in and out:"},
+		&cobra.Group{ID: GroupClusters, Title: "Work with several clusters:"},
+		&cobra.Group{ID: GroupClient, Title: "Learn about tidalctl:"},
 	)
 	f.addFlags(root.PersistentFlags())
 	completeFlag(root, "output", output.Table, output.Wide, output.JSON, output.YAML, output.Name)
@@ -79,7 +85,8 @@ this machine:
 			_, err := fmt.Fprintln(f.IO.Out, "tidalctl version", f.Build.Version)
 			return err
 		}
-		return cmd.Help()
+		_, err := io.WriteString(f.IO.Out, frontPage(cmd))
+		return err
 	}
 	return root
 }
@@ -151,9 +158,9 @@ func (f *Factory) strict(cmd *cobra.Command) {
 			}
 		}
 	case cmd.Args == nil:
-		cmd.Args = usageArgs(cobra.NoArgs)
+		cmd.Args = f.usageArgs(cobra.NoArgs)
 	default:
-		cmd.Args = usageArgs(cmd.Args)
+		cmd.Args = f.usageArgs(cmd.Args)
 	}
 	for _, sub := range cmd.Commands() {
 		f.strict(sub)

@@ -11,15 +11,15 @@ import (
 // foreignWords has, for a command, the words that other tools and other people have for it. They do not run it, because they do
 // not mean quite the same, but the error suggests it. Plain synonyms, which do run a command, are a rule of package ctl.
 var foreignWords = map[string]string{
-	"status":             "health healthz ps ls info cluster cluster-info endpoint ping ready all",
+	"status":             "health healthz ps ls info cluster cluster-info endpoint ping ready all lag",
 	"top":                "console dashboard ui tui monitor stats metrics watch",
-	"doctor":             "check diagnose alarm alarms alerts lint",
+	"doctor":             "check diagnose alarm alarms alerts lint repair fix",
 	"events":             "watch tail audit",
 	"members":            "node nodes pod pods peer peers servers replicas voters",
-	"members drain":      "stepdown step-down resign cordon maintenance",
-	"members remove":     "kick evict leave decommission",
-	"join":               "add scale",
-	"promote":            "failover switchover transfer move-leader elect",
+	"members drain":      "stepdown step-down resign cordon maintenance evict",
+	"members remove":     "kick leave decommission",
+	"join":               "add",
+	"promote":            "transfer move-leader elect",
 	"rolling":            "rollout",
 	"rotate":             "renew rekey cert certs certificates",
 	"ops":                "operation operations job jobs task tasks",
@@ -44,16 +44,17 @@ var foreignWords = map[string]string{
 	"backup list":        "show get",
 	"verify":             "fsck hashkv",
 	"drill":              "chaos test",
+	"partition":          "isolate disconnect",
 	"heal":               "clear",
 	"context":            "config remote profile profiles clusters",
-	"context add":        "login connect init set set-context set-cluster",
+	"context add":        "login connect init set-context set-cluster",
 	"context use":        "use-context switch checkout select",
 	"context list":       "get-contexts",
 	"context show":       "current current-context whoami",
 	"context remove":     "delete-context logout",
 	"explain":            "errors codes",
 	"keys":               "auth token tokens apikey api-key",
-	"upgrade finalize":   "finish commit",
+	"upgrade finalize":   "finish",
 }
 
 // suggest sets the foreign words of commands and of all below them. path is that of their parent, with a space at its end.

@@ -247,9 +247,9 @@ func TestCommands_ExitCodes(t *testing.T) {
 		{"no such member", fixture("ok"), "members show us-eest", 5, "did you mean: us-east, us-west"},
 		{"typo", dead, "statsu", 64, "tidalctl status"},
 		{"typo in a group", dead, "members lst", 64, "tidalctl members list"},
-		{"a command of a group", dead, "remove us-west", 64, "did you mean: bundle remove, collections delete, context remove, feeds remove, items delete, members remove, users delete"},
+		{"a command of a group", dead, "remove us-west", 64, "did you mean: members remove, bundle remove, collections delete, context remove, feeds remove, items delete, users delete"},
 		{"another word", dead, "health", 64, "try    tidalctl status\n"},
-		{"another word for a change", dead, "failover us-west", 64, "try    tidalctl promote us-west\n"},
+		{"another word for a change", dead, "elect us-west", 64, "try    tidalctl promote us-west\n"},
 		{"a member as an argument", dead, "status us-west", 64, `tidalctl status takes no arguments; got "us-west"`},
 		{"where the endpoints are from", dead, "status", 7, "these are the endpoints in TIDALCTL_ENDPOINTS"},
 		{"group alone", dead, "recover", 64, "needs a command: apply, plan"},
@@ -261,10 +261,10 @@ func TestCommands_ExitCodes(t *testing.T) {
 		{"bad template field", fixture("ok"), "status -o template={{.laeder}}", 64, "laeder"},
 		{"bad colour", dead, "status --color=blue", 64, "auto, always or never"},
 		{"negative timeout", dead, "status --timeout=-1s", 64, "positive"},
-		{"bad endpoint", dead, "status --endpoint localhost:9501", 64, "expected a URL"},
+		{"bad endpoint", dead, "status --endpoint localhost", 64, "expected a URL"},
 		{"suggestions for the same cluster", problem(api.CodeNoLeader), "members list --endpoint http://127.0.0.1:1", 7, "try    tidalctl --endpoint http://HOST:1 status"},
 		{"argument too many", dead, "status now", 64, "bad_argument"},
-		{"another endpoint without http", dead, "status --endpoint db1:9500", 64, "try    tidalctl --endpoint http://db1:9500 status"},
+		{"an endpoint whose scheme nothing tells", func(*testing.T) string { return "" }, "status --endpoint db1:9500", 64, "try    tidalctl --endpoint http://db1:9500 status"},
 		{"no confirmation", dead, "promote us-west", 64, "try    tidalctl promote us-west --yes"},
 		{"no confirmation with a name", dead, "members remove us-west --override=rest_reachable", 64, "tidalctl members remove us-west --override=rest_reachable --confirm=us-west"},
 		{"a check that promote cannot pass", dead, "promote us-west --override=lag --yes", 64, `only the check "links" can be overridden`},
@@ -422,7 +422,7 @@ func TestHelp_Topics(t *testing.T) {
 	if _, out, _ := run(t, nil, "help", "members", "list"); !strings.Contains(out, "tidalctl members list [flags]") {
 		t.Errorf("help members list: %q", out)
 	}
-	if _, out, _ := run(t, nil); !strings.Contains(out, "127.0.0.1:9501") || !strings.Contains(out, "exit-codes|contexts|environment|formatting|safety|schemas") {
+	if _, out, _ := run(t, nil, "--help"); !strings.Contains(out, "127.0.0.1:9501") || !strings.Contains(out, "exit-codes|contexts|environment|formatting|safety|schemas") {
 		t.Errorf("help of the root: %q", out)
 	}
 }

@@ -25,7 +25,7 @@ func NewDoctorCmd(f *kit.Factory) *cobra.Command {
 	f.Prints("doctor", "The checks of a cluster, with limits: doctor.", doctorAnswer{})
 	return &cobra.Command{
 		Use:   "doctor",
-		Short: "Check everything that has a limit, and name the command that helps",
+		Short: "Check everything that has a limit, and say what helps",
 		Long: `Check everything that has a limit, and name the command that helps.
 
 PAGE: writes have stopped, or one more failure stops them. TICKET: it can wait until the

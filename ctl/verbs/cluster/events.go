@@ -38,8 +38,8 @@ func NewEventsCmd(f *kit.Factory) *cobra.Command {
 	cmd := &cobra.Command{
 		Use:   "events [MEMBER...]",
 		Short: "Show the events that the members have recorded",
-		Long: `Show the events that the members have recorded: elections, connections, changes of the
-membership, starts and stops, and damage. The events of all members are ordered by time,
+		Long: `Show the events that the members have recorded: members that were slow, stuck or gone,
+elections and handovers, changes of the membership, starts, and damage. The events of all members are ordered by time,
 according to the clock of each member. If several members have recorded the same event,
 it has one line: "us-east +2" stands for us-east and two others.
 

@@ -51,6 +51,7 @@ a table with the parts of each score.`,
 	flags.BoolVar(&seen, "seen", false, "keep the items that the user has seen")
 	flags.StringVar(&next, "next", "", "continue at this cursor, which -o json prints for the previous page")
 	kit.FlagWords(cmd, "order", api.OrderPersonal, api.OrderScore, api.OrderTrending, api.OrderNew)
+	ctl.ArgumentMeans(cmd, "user", "")
 	return showIn(f, cmd, "the feed was not read", func(ctx context.Context, s itemScope, _ []string) (_ output.Document, err error) {
 		r := recommendation{Collection: s.settings.Name, User: user, Filter: filter}
 		r.Like, err = s.namedItems(ctx, like)

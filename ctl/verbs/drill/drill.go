@@ -56,7 +56,7 @@ func newDrillRunCmd(f *kit.Factory) *cobra.Command {
 	}
 	cmd := &cobra.Command{
 		Use:   "run (NAME... | FILE... | all | -- COMMAND [ARG...])",
-		Short: "Run drills, or a file or a command of your own, while clients write",
+		Short: "Run built-in drills or your own, while clients write",
 		Long: `Run drills, or a file or a command of your own, while clients write. A drill
 stops at the first exceeded limit or probe, undoes its steps, and checks that no
 write is lost. See "tidalctl drill --help" and "tidalctl drill show --help".

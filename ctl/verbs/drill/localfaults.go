@@ -19,6 +19,7 @@ import (
 	"github.com/tidaldb/tidal/daemon/api/forecast"
 	"github.com/tidaldb/tidal/runbooks/faults"
 	"github.com/tidaldb/tidal/runbooks/harm"
+	"github.com/tidaldb/tidal/tui/words"
 )
 
 // localFault describes the command for an action on the members of a local drill.
@@ -95,8 +96,9 @@ func (x localFault) sickens() bool {
 	return sick
 }
 
-func (x localFault) example() string {
-	line := "tidalctl faults " + string(x.action) + " us-east"
+// example returns a command line for these members, or else for one that every local cluster has.
+func (x localFault) example(members ...string) string {
+	line := "tidalctl faults " + string(x.action) + " " + words.Quote(cmp.Or(strings.Join(members, ","), "us-east"))
 	if x.sickens() {
 		line += " --for 30s"
 	}
@@ -108,10 +110,10 @@ func (o *localFaultOptions) check(args []string) error {
 		return kit.BadArgument("the names of members or --all are required", o.example())
 	}
 	if o.sickens() {
-		return checkSickFor(o.For, o.example())
+		return checkSickFor(o.For, o.example(args...))
 	}
 	if o.For < 0 {
-		return kit.BadArgument(fmt.Sprintf("--for %s: expected a positive duration", o.For), o.example())
+		return kit.BadArgument(fmt.Sprintf("--for %s: expected a positive duration", o.For), o.example(args...))
 	}
 	return nil
 }

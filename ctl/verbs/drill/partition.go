@@ -107,12 +107,24 @@ may remain.`,
 	kit.FlagWords(cmd, "one-way", api.DirectionOut, api.DirectionIn)
 	f.OfferMembers().CompleteList(cmd, ",", "isolate")
 	f.OfferMembers().CompleteList(cmd, ",/", "split", "confirm")
+	ctl.ArgumentMeans(cmd, "isolate", "--for 20s")
 	return ctl.Offer(cmd, ctl.Action{On: "member", Rank: 60, Title: "Isolate {} for 30s", Args: "--isolate {} --for 30s"})
+}
+
+// example returns a valid command line for the members that were named.
+func (k *cut) example() string {
+	switch {
+	case len(k.Isolate) > 0:
+		return "tidalctl partition --isolate " + words.Quote(strings.Join(k.Isolate, ",")) + " --for 20s"
+	case strings.Contains(k.Split, "/"):
+		return "tidalctl partition --split " + words.Quote(k.Split) + " --for 20s"
+	}
+	return "tidalctl partition --isolate NAME --for 20s"
 }
 
 func (k *cut) check() error {
 	bad := func(format string, args ...any) error {
-		return kit.BadArgument(fmt.Sprintf(format, args...), "tidalctl partition --isolate us-west --for 20s")
+		return kit.BadArgument(fmt.Sprintf(format, args...), k.example())
 	}
 	switch {
 	case (len(k.Isolate) > 0) == (k.Split != ""):

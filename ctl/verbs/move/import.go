@@ -20,5 +20,5 @@ understood before it writes, and --dry-run stops there.`,
 	}
 	cmd.AddCommand(importCommands(f)...)
 	cmd.AddCommand(newImportExportCmd(f))
-	return cmd
+	return ctl.VerbsTakeFile(cmd)
 }

@@ -1,0 +1,64 @@
+package ctl
+
+import (
+	"fmt"
+	"regexp"
+	"strings"
+
+	"github.com/spf13/cobra"
+)
+
+// frontCommands are the commands that tidalctl shows if it is run alone. The page must fit a terminal of 24 lines.
+var frontCommands = []struct {
+	title string
+	paths []string
+}{
+	{"Watch and operate:", []string{"top", "status", "join", "promote", "members remove", "reseed", "reconcile", "partition", "heal", "drill run"}},
+	{"Also often needed:", []string{"doctor", "events", "init", "backup", "import"}},
+}
+
+// frontPage returns what tidalctl prints without arguments.
+func frontPage(root *cobra.Command) string {
+	var b strings.Builder
+	b.WriteString(root.Short + `. To try it, start one with "tidald dev".` + "\n")
+
+	for _, section := range frontCommands {
+		b.WriteString("\n" + section.title + "\n")
+		for _, path := range section.paths {
+			if cmd, rest, err := root.Find(strings.Fields(path)); err == nil && len(rest) == 0 {
+				fmt.Fprintf(&b, "  %-14s  %s\n", path, cmd.Short)
+			}
+		}
+	}
+
+	b.WriteString(`
+"tidalctl --help" has all commands, and "tidalctl help contexts" shows how to
+reach your cluster. Each command has its own --help.
+`)
+	return b.String()
+}
+
+const sameAsKey = "same-as"
+
+// ListedWith leaves a command below the root out of the list in the help, because the one with that name does the same job, and
+// mentions it. The command keeps its help, its completion and its page in the manual.
+func ListedWith(name string, cmd *cobra.Command) *cobra.Command {
+	cmd.Annotations[sameAsKey] = name
+	return cmd
+}
+
+// withoutDuplicates removes the commands of ListedWith from the usage of the root.
+func withoutDuplicates(root *cobra.Command, usage string) string {
+	for _, cmd := range root.Commands() {
+		other := cmd.Annotations[sameAsKey]
+		if other == "" {
+			continue
+		}
+
+		entry := func(name string) *regexp.Regexp { return regexp.MustCompile(`(?m)^  ` + name + ` .*$`) }
+		also := strings.Join(append([]string{cmd.Name()}, subcommands(cmd)...), " ")
+		usage = strings.Replace(usage, entry(cmd.Name()).FindString(usage)+"\n", "", 1)
+		usage = entry(other).ReplaceAllString(usage, `$0 (also "`+also+`")`)
+	}
+	return usage
+}
