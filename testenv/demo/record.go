@@ -66,7 +66,18 @@ func record(ctx context.Context, o options, steps []step) ([]frame, error) {
 		return nil, err
 	}
 	defer t.close()
-	r := recorder{terminal: t}
+
+	var joined sync.WaitGroup
+	defer joined.Wait()
+	ctx, cancel := context.WithCancel(ctx)
+	defer cancel()
+	r := recorder{terminal: t, join: func(name string) error {
+		member, err := startMember(ctx, filepath.Join(o.bin, "tidald"), env, filepath.Join(home, name), endpoints[0])
+		if err == nil {
+			joined.Go(func() { _ = member.Wait() }) // It is killed in the end.
+		}
+		return err
+	}}
 	for _, s := range steps {
 		if err := r.play(ctx, s); err != nil {
 			return nil, fmt.Errorf("%s %q: %w\n%s", s.verb, s.text, err, t.look())
@@ -108,6 +119,20 @@ func startCluster(ctx context.Context, tidald string, env []string) (endpoints [
 		endpoints = append(endpoints, fmt.Sprintf("http://127.0.0.1:%d", base+i))
 	}
 	return endpoints, stop, nil
+}
+
+// startMember starts a member that joins the cluster of seed, and runs until ctx ends. It has the name of its data directory.
+func startMember(ctx context.Context, tidald string, env []string, dir, seed string) (*exec.Cmd, error) {
+	base, err := freePorts(2)
+	if err != nil {
+		return nil, err
+	}
+
+	http, grpc := fmt.Sprintf("127.0.0.1:%d", base+1), fmt.Sprintf("127.0.0.1:%d", base+2)
+	member := exec.CommandContext(ctx, tidald, "serve", "--name", filepath.Base(dir), "--data-dir", dir, "--seed", seed,
+		"--http", http, "--advertise-http", http, "--grpc", grpc, "--advertise-grpc", grpc)
+	member.Env = env
+	return member, member.Start()
 }
 
 // freePorts returns a number after which n ports are free.
@@ -185,6 +210,7 @@ func (t *terminal) look() screen {
 // recorder plays steps, and keeps the screens that differ.
 type recorder struct {
 	*terminal
+	join   func(name string) error
 	frames []frame
 }
 
@@ -207,6 +233,8 @@ func (r *recorder) play(ctx context.Context, s step) error {
 				return err
 			}
 		}
+	case "join":
+		return r.join(s.text)
 	case "press":
 		_, err := r.pty.WriteString(s.text)
 		return err

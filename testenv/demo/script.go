@@ -14,6 +14,7 @@ import (
 //	press KEY    press a key: a character, enter, esc, tab, up or down
 //	type TEXT    press the keys of TEXT, one after the other
 //	confirm      type the name that a dialog asks for, if it asks for one
+//	join NAME    start another member, which joins the cluster
 //	hold 3s      keep the last frame on display for longer
 //
 // The animation begins with the first show.
@@ -46,13 +47,13 @@ func parseScript(text string) ([]step, error) {
 			} else if len([]rune(s.text)) != 1 {
 				return nil, fmt.Errorf("line %d: unknown key %q; use a character, enter, esc, tab, up or down", i+1, s.text)
 			}
-		case "wait", "type":
+		case "wait", "type", "join":
 			if s.text == "" {
 				return nil, fmt.Errorf("line %d: %s needs a text", i+1, s.verb)
 			}
 		case "confirm":
 		default:
-			return nil, fmt.Errorf("line %d: unknown step %q; use wait, skip, show, press, type, confirm or hold", i+1, s.verb)
+			return nil, fmt.Errorf("line %d: unknown step %q; use wait, skip, show, press, type, confirm, join or hold", i+1, s.verb)
 		}
 		steps = append(steps, s)
 	}
