@@ -77,7 +77,9 @@ func TestEvents_OfANewMemberAreNew(t *testing.T) {
 		}
 
 		all := c.events("late")
-		old := func(e event) bool { return e.about.Name == "early" && e.Kind != "peer_connected" || strings.Contains(e.Text, "is the leader") }
+		old := func(e event) bool {
+			return e.about.Name == "early" && e.Kind != "peer_connected" || strings.Contains(e.Text, "is the leader")
+		}
 		if slices.ContainsFunc(all, old) {
 			c.fail("the events of the new member have old ones:\n%s", describe(all))
 		}
