@@ -51,7 +51,7 @@ func schemeFor(address string, urls []string) string {
 		schemes = append(schemes, scheme)
 	}
 
-	if schemes = slices.Compact(schemes); len(schemes) == 1 {
+	if len(slices.Compact(schemes)) == 1 {
 		return schemes[0]
 	}
 	return ""
