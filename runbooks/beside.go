@@ -296,7 +296,7 @@ func (r *Run) endBeside(ctx context.Context) {
 		}
 		r.report.Probes = append(r.report.Probes, p.series())
 		c, why := p.found()
-		switch short := r.tooShort(p.Probe); {
+		switch short := r.tooShort(p); {
 		case c.Verdict != Fail && short != "":
 			r.endCriterion(ctx, c, ", but "+short)
 		case c.Verdict != Fail:

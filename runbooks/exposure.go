@@ -3,6 +3,8 @@ package runbooks
 import (
 	"cmp"
 	"fmt"
+	"slices"
+	"sync"
 	"time"
 
 	"github.com/tidaldb/tidal/runbooks/harm"
@@ -42,86 +44,157 @@ func (b Runbook) Hold(asked time.Duration) time.Duration {
 	return asked
 }
 
-// exposure has the times in which the faults of a drill may have been in effect.
-type exposure struct{ faults []faultSpan }
+// exposure has the times in which the faults of a drill may have been in effect. It is safe for concurrent use.
+type exposure struct {
+	mu     sync.Mutex
+	faults []*faultSpan
+}
 
 type faultSpan struct {
+	step     string
 	from, to time.Time // to is zero if the fault lasts until the drill ends it
 	cure     string
+	remedy   string // says how to make it longer, with %s for the time
+
 	// guessed is set for a command of unknown effect. It only counts if the drill has no other fault.
 	guessed bool
+	// natural is set for a restart or a reseed, which takes as long as it takes.
+	natural bool
+
+	// From sure on, the fault is in effect until its end, or until a command begins that cures it. Zero: that is not known, or over.
+	sure time.Time
+	// survived has the probes of which an attempt has begun and passed in that time.
+	survived []*probing
+}
+
+const (
+	longerHold = "let a fault last for %[1]s, as with --hold %[1]s"
+	longerFor  = "give that step --for %[1]s, and a hold of %[1]s"
+	laterCure  = "hold it for %s before the command that ends it"
+)
+
+// curing notes that a command with these effects begins.
+func (e *exposure) curing(effects []harm.Effect) {
+	e.mu.Lock()
+	defer e.mu.Unlock()
+	for _, f := range e.faults {
+		if slices.ContainsFunc(effects, func(effect harm.Effect) bool { return f.curedBy(effect) }) {
+			f.sure = time.Time{}
+		}
+	}
+}
+
+func (f *faultSpan) curedBy(effect harm.Effect) bool {
+	return effect.Ends != "" && f.cure == effect.Ends
 }
 
 // add takes the effects of the command of a step, which has run from began to ended.
 func (e *exposure) add(s Step, effects []harm.Effect, began, ended time.Time) {
+	e.mu.Lock()
+	defer e.mu.Unlock()
+
 	for _, effect := range effects {
-		for i, f := range e.faults {
-			if cured := effect.Ends != "" && f.cure == effect.Ends; cured && (f.to.IsZero() || f.to.After(ended)) {
-				e.faults[i].to = ended
+		for _, f := range e.faults {
+			if f.curedBy(effect) && (f.to.IsZero() || f.to.After(ended)) {
+				f.to, f.remedy, f.sure = ended, laterCure, time.Time{}
 			}
 		}
 
-		span := faultSpan{from: began, cure: effect.Cure, guessed: effect.Unknown && s.Undo == ""}
+		span := &faultSpan{step: s.Name, from: began, sure: ended, cure: effect.Cure, remedy: longerHold, guessed: effect.Unknown && s.Undo == ""}
 		switch harms := len(effect.Fault.Members) > 0 || len(effect.Fault.Sides) > 0; {
 		case !harms && !effect.Unknown:
 			continue
 		case effect.Brief:
-			span.to = ended
+			span.to, span.natural, span.remedy = ended, true, `keep a member down for %[1]s, as "faults restart --for %[1]s" does`
 		case effect.For > 0:
-			span.to = began.Add(effect.For)
+			span.to, span.remedy = began.Add(effect.For), longerFor
 		}
 		e.faults = append(e.faults, span)
 	}
 }
 
-// longest returns the length of the longest fault, if the drill has ended them all at end. The time in which the machine has stalled
-// does not count, because no probe ran then. found is false if there was no fault.
-func (e *exposure) longest(end time.Time, stalled func(from, to time.Time) time.Duration) (d time.Duration, found bool) {
-	var known, guessed time.Duration
-	anyKnown := false
+// witness notes which probes have passed during each fault that is in effect now.
+func (e *exposure) witness(probes []*probing) {
+	e.mu.Lock()
+	defer e.mu.Unlock()
+
 	for _, f := range e.faults {
-		if f.to.IsZero() || f.to.After(end) {
-			f.to = end
-		}
-
-		lasted := f.to.Sub(f.from) - stalled(f.from, f.to)
-		if f.guessed {
-			guessed = max(guessed, lasted)
-		} else {
-			known, anyKnown = max(known, lasted), true
+		for _, p := range probes {
+			passed := !f.sure.IsZero() && !slices.Contains(f.survived, p) && p.passedSince(f.sure)
+			if passed && (f.to.IsZero() || time.Now().Before(f.to)) {
+				f.survived = append(f.survived, p)
+			}
 		}
 	}
-
-	if anyKnown {
-		return known, true
-	}
-	return guessed, len(e.faults) > 0
 }
 
-// expose records the faults of a step whose command has run from began until now.
-func (r *Run) expose(s Step, began time.Time) {
-	if stepsRun := r.began && r.faultsEnded.IsZero(); r.beside == nil || s.kind() == "" || !stepsRun {
-		return
+// unproven says why a probe that has passed proves nothing, and how to change that; both are empty if it does. The drill has ended its
+// faults at end. The time in which the machine has stalled does not count, because no probe ran then.
+//
+// The longest fault must outlast the probe's interval and its tolerance. That does not show that the application survives the other
+// faults, nor that it did not just wait for the end. So each fault must also last for sureFault, or see an attempt pass.
+func (e *exposure) unproven(p *probing, end time.Time, stalled func(from, to time.Time) time.Duration) (why, remedy string) {
+	e.mu.Lock()
+	defer e.mu.Unlock()
+
+	faults := slices.DeleteFunc(slices.Clone(e.faults), func(f *faultSpan) bool { return f.guessed })
+	if len(faults) == 0 {
+		faults = e.faults[:min(1, len(e.faults))] // The first one is the longest.
+	}
+	if len(faults) == 0 {
+		return "", ""
 	}
 
-	effects := []harm.Effect{{Unknown: s.kind() == KindFault}}
-	if r.Effects != nil {
-		effects = r.Effects(s.Command, r.members)
+	endOf := func(f *faultSpan) time.Time {
+		if f.to.IsZero() || f.to.After(end) {
+			return end
+		}
+		return f.to
 	}
-	r.exposure.add(s, effects, began, time.Now())
+	lasted := func(f *faultSpan) time.Duration { return endOf(f).Sub(f.from) - stalled(f.from, endOf(f)) }
+
+	short := slices.MaxFunc(faults, func(a, b *faultSpan) int { return cmp.Compare(lasted(a), lasted(b)) })
+	why = "the probe can only fail after " + durationText(p.leastFault())
+	if lasted(short) > p.leastFault() {
+		i := slices.IndexFunc(faults, func(f *faultSpan) bool {
+			return !f.natural && lasted(f) < p.sureFault() && !slices.Contains(f.survived, p)
+		})
+		if i < 0 {
+			return "", ""
+		}
+		short, why = faults[i], "no attempt of the probe passed in that time"
+	}
+
+	why = fmt.Sprintf("the fault of %q lasted %s, and %s", short.step, tenths(lasted(short)), why)
+	switch still := stalled(short.from, endOf(short)); {
+	case still >= 2*leastStall:
+		return why, "this machine stalled for another " + tenths(still) + ", so repeat the drill"
+	case endOf(short).Equal(end):
+		return why, fmt.Sprintf(longerHold, durationText(p.sureFault()))
+	}
+	return why, fmt.Sprintf(short.remedy, durationText(p.sureFault()))
+}
+
+// tenths prints a duration in tenths of a second.
+func tenths(d time.Duration) string { return durationText(d.Round(100 * time.Millisecond)) }
+
+// effectsOf returns what the command of a step does, if that matters to a probe.
+func (r *Run) effectsOf(s Step) []harm.Effect {
+	stepsRun := r.began && r.faultsEnded.IsZero()
+	switch {
+	case r.beside == nil || s.kind() == "" || !stepsRun:
+		return nil
+	case r.Effects != nil:
+		return r.Effects(s.Command, r.members)
+	}
+	return []harm.Effect{{Unknown: s.kind() == KindFault}}
 }
 
 // tooShort says why the faults of the drill could not have made a probe fail; empty: they could.
-func (r *Run) tooShort(p Probe) string {
-	lasted, found := r.exposure.longest(r.faultsEnded, r.stalls.within)
-	if !found || lasted > p.leastFault() {
-		return ""
-	}
-
-	why := fmt.Sprintf("the longest fault lasted %s, and the probe can only fail after %s",
-		durationText(lasted.Round(100*time.Millisecond)), durationText(p.leastFault()))
-	if r.Book.Fault == 0 {
+func (r *Run) tooShort(p *probing) string {
+	why, remedy := r.exposure.unproven(p, r.faultsEnded, r.stalls.within)
+	if why == "" || r.Book.Fault == 0 {
 		return why
 	}
-	return why + "; let a fault last for " + durationText(p.sureFault()) + ", as with --hold " + durationText(p.sureFault())
+	return why + "; " + remedy
 }

@@ -25,12 +25,7 @@ func withApplication(t *testing.T, book Runbook, hold time.Duration, failover bo
 			return f.command(ctx, line)
 		},
 		Beside: func(ctx context.Context, _, _ string) error {
-			for began := time.Now(); cut.Load() && !failover; {
-				if time.Since(began) >= patience || client.Sleep(ctx, 10*time.Millisecond) != nil {
-					return &CommandError{Exit: 1, Why: "no response"}
-				}
-			}
-			return nil
+			return attempt(ctx, func() bool { return cut.Load() && !failover }, patience)
 		},
 	}
 	return r.Do(t.Context())
@@ -71,45 +66,68 @@ func TestDrills_AreInconclusiveIfTheirHoldIsTooShortForAProbe(t *testing.T) {
 	})
 }
 
-func TestExposure_IsTheLongestFault(t *testing.T) {
+// The application has no failover for the member a, and is not concerned by the faults of b. Each attempt waits for up to patience.
+func TestRun_PassesNoApplicationThatOnlyOutwaitsAFault(t *testing.T) {
 	const s = time.Second
-	one := harm.Fault{Members: []string{"a"}}
+	fault := func(name string) harm.Fault { return harm.Fault{Members: []string{name}} }
 	effects := map[string][]harm.Effect{
-		"cut":        {{Fault: one, For: time.Minute, Cure: "heal"}},
-		"cut for 2s": {{Fault: one, For: 2 * s, Cure: "heal"}},
-		"kill":       {{Fault: one, Cure: "start a"}},
-		"restart":    {{Fault: one, Brief: true}},
-		"heal":       {{Ends: "heal"}},
-		"start":      {{Ends: "start a"}},
-		"blip":       {{Fault: one, Cure: "start a"}, {Takes: 3 * s}, {Ends: "start a"}},
-		"script":     {{Unknown: true}},
-		"read":       nil,
+		"kill a": {{Fault: fault("a"), Cure: "start a"}}, "start a": {{Ends: "start a"}},
+		"kill b": {{Fault: fault("b"), Cure: "start b"}}, "start b": {{Ends: "start b"}},
+		"cut b for 2s": {{Fault: fault("b"), For: 2 * s, Cure: "heal"}},
+		"restart b":    {{Fault: fault("b"), Brief: true}},
+		"script":       {{Unknown: true}},
 	}
 
-	// Each command takes a second, and is followed by nine more.
-	for commands, want := range map[string]time.Duration{
-		"cut":                10 * s,
-		"cut, read":          20 * s,
-		"cut for 2s, read":   2 * s,
-		"cut, heal, read":    11 * s,
-		"kill, heal, read":   30 * s,
-		"kill, start, read":  11 * s,
-		"restart, read":      s,
-		"blip, read":         s,
-		"script, read":       20 * s,
-		"script, cut for 2s": 2 * s,
-		"read":               -1,
+	const tolerant = "probes: [{run: ping, may_fail_for: 3s}]\nsteps: "
+	for _, tc := range []struct {
+		file     string
+		patience time.Duration
+		want     Verdict
+		detail   string
+	}{
+		{tolerant + "[{run: kill a, hold: 7s}]", 0, Fail, ""},
+		{tolerant + "[{run: kill b, hold: 5s}]", 0, Pass, ""},
+		{tolerant + "[{run: kill b, hold: 3s}]", 0, Inconclusive, "can only fail after 4s; let a fault last for 7s, as with --hold 7s"},
+		{tolerant + "[{run: kill a, hold: 1s}, {run: start a}, {run: kill b, hold: 7s}]", 0, Inconclusive, `"kill a" lasted 1s, and no attempt`},
+		{tolerant + "[{run: kill a, hold: 2s}, {run: start a}, {run: kill b, hold: 7s}]", time.Hour, Inconclusive, "hold it for 7s before"},
+		{tolerant + "[{run: kill b, hold: 2s}, {run: start b}, {run: kill b, hold: 7s}]", 0, Pass, ""},
+		{tolerant + "[{run: restart b}, {run: kill b, hold: 7s}]", 0, Pass, ""},
+		{tolerant + "[{run: restart b, hold: 1m}]", 0, Inconclusive, "faults restart --for 7s"},
+		{tolerant + "[{run: cut b for 2s, hold: 1m}]", 0, Inconclusive, "give that step --for 7s"},
+		{tolerant + "[{run: script, hold: 1m}, {run: cut b for 2s, hold: 3s}]", 0, Inconclusive, "lasted 2s"},
+		{tolerant + "[{run: script, hold: 7s}, {run: script}]", 0, Pass, ""},
+		{tolerant + "[{hold: 1s}]", 0, Pass, ""},
+		{"probes: [{run: ping, every: 3s, timeout: 5s}]\nsteps: [{run: kill a, hold: 3500ms}]", time.Hour, Inconclusive, "no attempt"},
 	} {
-		var e exposure
-		now := time.Unix(1e9, 0)
-		for command := range strings.SplitSeq(commands, ", ") {
-			e.add(Step{Command: command}, effects[command], now, now.Add(s))
-			now = now.Add(10 * s)
-		}
+		synctest.Test(t, func(t *testing.T) {
+			var down atomic.Bool
+			f, clients := newFake(), &shop{}
+			r := Run{
+				Book: parsed(t, tc.file), Status: f.status, Write: clients.write, See: func(Step, string) {}, End: func(Result) {},
+				Effects: func(line string, _ []string) []harm.Effect { return effects[line] },
+				Command: func(_ context.Context, line string) error {
+					down.Store(line == "kill a" || down.Load() && line != "start a" && line != "tidalctl heal --all")
+					return nil
+				},
+				Beside: func(ctx context.Context, _, _ string) error { return attempt(ctx, down.Load, tc.patience) },
+			}
 
-		got, found := e.longest(now, func(_, _ time.Time) time.Duration { return 0 })
-		if found != (want >= 0) || found && got != want {
-			t.Errorf("%s: %s, %t; want %s", commands, got, found, want)
-		}
+			got := r.Do(t.Context())
+			if step := got.Steps[got.Decisive()]; got.Verdict != tc.want || !strings.Contains(step.Detail, tc.detail) {
+				t.Errorf("%s\nthe verdict is %s, want %s with %q: %+v", tc.file, got.Verdict, tc.want, tc.detail, step)
+			}
+		})
 	}
+}
+
+// attempt is a request of an application that waits for up to patience while it is down.
+func attempt(ctx context.Context, down func() bool, patience time.Duration) error {
+	err := client.Sleep(ctx, time.Millisecond)
+	for began := time.Now(); down() && err == nil; {
+		if time.Since(began) >= patience {
+			return &CommandError{Exit: 1, Why: "no response"}
+		}
+		err = client.Sleep(ctx, 10*time.Millisecond)
+	}
+	return err
 }

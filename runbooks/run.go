@@ -393,6 +393,9 @@ func (r *Run) try(ctx context.Context, s Step) Result {
 		r.owe(s)
 	}
 
+	effects := r.effectsOf(s)
+	r.exposure.curing(effects)
+
 	result := Result{Name: s.Name, Command: s.Command, Verdict: Pass, LimitMS: (s.Within + s.Hold).Milliseconds(), StartedAt: start.UTC()}
 	if r.Book.Drill {
 		result.Kind = s.kind()
@@ -412,7 +415,7 @@ func (r *Run) try(ctx context.Context, s Step) Result {
 		}
 	}
 	if result.Verdict == Pass {
-		r.expose(s, start)
+		r.exposure.add(s, effects, start, time.Now())
 		result.Verdict, result.Detail = r.waitThroughWarming(ctx, limited, s)
 	}
 	if result.Verdict != Pass && ctx.Err() != nil {

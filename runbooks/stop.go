@@ -60,6 +60,7 @@ func (r *Run) doSteps(ctx context.Context, steps []Step) {
 		}
 		r.end(w.try(ctx, s))
 	}
+	w.witness()
 	w.stop(nil)
 	r.faultsEnded = time.Now()
 
@@ -131,6 +132,8 @@ func (w *watchdog) check() {
 	if !w.run.began || w.steps.Err() != nil {
 		return
 	}
+	w.witness()
+
 	w.mu.Lock()
 	left := max(0, time.Until(w.stepEnds)) + w.later
 	w.mu.Unlock()
@@ -138,6 +141,13 @@ func (w *watchdog) check() {
 	if b := w.run.findBreach(left); b != nil {
 		b.at = time.Now()
 		w.stop(b)
+	}
+}
+
+// witness notes the probes that pass during a fault.
+func (w *watchdog) witness() {
+	if w.run.beside != nil {
+		w.run.exposure.witness(w.run.beside.probes)
 	}
 }
 

@@ -33,7 +33,7 @@ func TestSoak_DrillIsInconclusiveIfItsFaultExpiresTooSoon(t *testing.T) {
 probes: [{run: "true", may_fail_for: 3s}]
 steps:
   - {run: "tidalctl partition --isolate {follower} --for 1s --confirm={follower}", hold: 5s}
-`, 21, []string{"the longest fault lasted 1s, and the probe can only fail after 4s"})
+`, 21, []string{"lasted 1s, and the probe can only fail after 4s; give that step --for 7s"})
 }
 
 func TestSoak_DrillIsInconclusiveIfItStandsStill(t *testing.T) {
