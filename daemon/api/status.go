@@ -433,6 +433,9 @@ type GroupStatus struct {
 // ReseedCompacted is the Reason of a replica that takes no entries until it has a snapshot.
 const ReseedCompacted = "log_compacted"
 
+// ReseedOperator is the reason of a Reseed that an operator has asked for.
+const ReseedOperator = "operator"
+
 // Reseed says why a replica will be installed again from another member.
 type Reseed struct {
 	// Reason: log_compacted (the leader's log does not reach back far enough), operator, or the cause of a

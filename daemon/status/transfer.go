@@ -41,6 +41,9 @@ func (c *Cluster) TransferChecks(ctx context.Context, s replica.Status, target m
 			disk.OK, disk.Detail = false, target.Name+"'s disk is almost full, so as the leader it would accept no writes"
 		}
 		for _, g := range local.Groups {
+			if g.Group == "0" && g.Reseed != nil && g.Reseed.Reason == api.ReseedOperator {
+				sound.OK, sound.Detail = false, target.Name+" waits for a reseed, so it would hand the leadership back at once"
+			}
 			if g.Quarantine != nil {
 				sound.OK, sound.Detail = false, fmt.Sprintf("group %s on %s is quarantined (%s)", g.Group, target.Name, g.Quarantine.Cause)
 			}

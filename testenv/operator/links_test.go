@@ -5,6 +5,7 @@ import (
 	"maps"
 	"net/http"
 	"slices"
+	"strings"
 	"testing"
 	"time"
 
@@ -99,6 +100,10 @@ func TestLinks_AReseedThatWaitsDoesNotMakeTheLeadershipFlap(t *testing.T) {
 		pass(3 * time.Second)
 		if got := leaders(c, time.Minute); len(got) > 0 {
 			c.fail("the leadership has moved on to %v", got)
+		}
+
+		if exit, output := c.tidalctl("promote", first.name, "--dry-run"); exit == 0 || !strings.Contains(output, "waits for a reseed") {
+			c.fail("the promotion of a member that would hand back ends with %d:\n%s", exit, output)
 		}
 	})
 }

@@ -108,6 +108,9 @@ func promotion(r *api.Region) string {
 func plainCode(code string) string { return strings.ReplaceAll(code, "_", " ") }
 
 func reseed(r *api.Region) string {
+	if r.Reseed != nil && r.Reseed.Refused != nil {
+		return "reseed has to wait"
+	}
 	if r.Install == nil || r.Install.Total == 0 {
 		return "reseed pending"
 	}
@@ -117,7 +120,7 @@ func reseed(r *api.Region) string {
 // installed says how much of a snapshot has arrived, which must have a size.
 func installed(i *api.Install) string {
 	text := fmt.Sprintf("%d%%", 100*min(i.Bytes, i.Total)/i.Total)
-	if i.ETAMS != nil {
+	if i.ETAMS != nil && i.Bytes < i.Total {
 		text += ", " + words.AgeOf(i.ETAMS) + " left"
 	}
 	return text

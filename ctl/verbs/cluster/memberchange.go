@@ -257,6 +257,7 @@ func copiesAfter(s *api.Status, verb, name string, holdShards bool) string {
 		return ""
 	}
 	holders, members, copies := map[string]bool{}, map[string]bool{}, 0
+	var counts []int
 	for _, r := range s.Regions {
 		members[r.Name] = true
 		if r.Role == api.RoleVoter {
@@ -266,10 +267,13 @@ func copiesAfter(s *api.Status, verb, name string, holdShards bool) string {
 	for _, shard := range s.Shards {
 		// The placement names a removed member until its copies are replaced.
 		placed := slices.DeleteFunc(slices.Clone(shard.Copies), func(c api.ShardCopy) bool { return !members[c.Member] })
-		copies = max(copies, len(placed))
+		counts = append(counts, len(placed))
 		for _, c := range placed {
 			holders[c.Member] = true
 		}
+	}
+	if len(counts) > 0 {
+		copies = slices.Min(counts) // A shard has one more while a copy moves.
 	}
 	if delete(holders, name); len(holders) >= copies {
 		return ""

@@ -16,6 +16,9 @@ func TestCopiesAfter_WarnsOnlyIfCopiesAreLost(t *testing.T) {
 		}
 		return s
 	}
+	moving := cluster(api.RoleVoter, "b", "c")
+	moving.Shards[0].Copies = append(moving.Shards[0].Copies, api.ShardCopy{Member: "c", State: api.CopyFetching})
+
 	for name, c := range map[string]struct {
 		status      *api.Status
 		hold, warns bool
@@ -24,6 +27,7 @@ func TestCopiesAfter_WarnsOnlyIfCopiesAreLost(t *testing.T) {
 		"it keeps its copies":          {cluster(api.RoleNonVoter, "b"), true, false},
 		"a voter takes over":           {cluster(api.RoleVoter, "b"), false, false},
 		"a non-voter holds shards too": {cluster(api.RoleNonVoter, "b", "c"), false, false},
+		"a copy is moving already":     {moving, false, false},
 		"there are no shards":          {cluster(api.RoleNonVoter), false, false},
 		"the status is not known":      {nil, false, false},
 	} {
