@@ -98,7 +98,7 @@ func Kinds() []Spec {
 		{StateChanged{}, LevelInfo, "This member has become leader, candidate or follower"},
 		{PeerConnected{}, LevelInfo, "The connection to another member is open"},
 		{PeerLost{}, LevelWarn, "The connection to another member was lost. After 30 losses of one member within an hour, only those that last a minute are recorded"},
-		{TroubleBegun{}, LevelWarn, "A member runs and is not well: it is slow, stuck, behind or full, keeps failing, or is to blame for bad links"},
+		{TroubleBegun{}, LevelWarn, "A member runs and is not well: it is slow, stuck, silent, behind or full, keeps failing, or is to blame for bad links"},
 		{TroubleEnded{}, LevelInfo, "That member is well again"},
 		{HandedOver{}, LevelInfo, "This member gives up its leadership by itself, because something is wrong with it"},
 		{Quarantined{}, LevelError, "A replica was quarantined, because its data cannot be trusted"},

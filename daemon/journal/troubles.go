@@ -37,6 +37,7 @@ func (TroubleBegun) Kind() Kind { return KindTroubleBegun }
 func (f TroubleBegun) Text() string {
 	text := map[string]string{
 		api.TroubleDiskFull: "has a full disk", api.TroubleUnsteady: "keeps failing", api.TroubleLinks: "has bad links",
+		api.TroubleSilent: "does not respond to the leader, although it is connected",
 		api.TroubleBehind: "is more than 5 s behind the leader", api.TroubleNoClients: "refuses new clients, because all its connections are in use",
 	}[f.Condition]
 
@@ -78,6 +79,7 @@ func (TroubleEnded) Kind() Kind { return KindTroubleEnded }
 func (f TroubleEnded) Text() string {
 	had := map[string]string{
 		api.TroubleDiskFull: "its disk was full", api.TroubleUnsteady: "it kept failing", api.TroubleLinks: "it had bad links",
+		api.TroubleSilent: "it did not respond",
 		api.TroubleBehind: "it was behind", api.TroubleNoClients: "it refused new clients",
 	}[f.Condition]
 

@@ -31,8 +31,9 @@ type connection struct {
 	losses     []time.Time // that were recorded lately
 }
 
-// set stores whether a peer is connected. It returns whether that is worth an event and, if the peer is back, how long it was away.
-func (c *connected) set(id ident.MemberID, open bool, now time.Time) (news bool, away time.Duration) {
+// set stores whether a peer is connected, from which nothing has arrived for silence. It returns whether that is worth an event and,
+// if the peer is back, how long it was away.
+func (c *connected) set(id ident.MemberID, open bool, now time.Time, silence time.Duration) (news bool, away time.Duration) {
 	c.mu.Lock()
 	defer c.mu.Unlock()
 
@@ -49,7 +50,7 @@ func (c *connected) set(id ident.MemberID, open bool, now time.Time) (news bool,
 	}
 
 	if p.open && !open {
-		p.lostAt = now
+		p.lostAt = now.Add(-silence) // The stream to a member that is frozen breaks only after ten seconds.
 	}
 	p.open = open
 	if p.recordedUp == open {

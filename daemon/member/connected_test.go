@@ -13,7 +13,7 @@ func TestConnected_APeerThatFlapsLeavesRoomInTheJournal(t *testing.T) {
 	now, events := time.Unix(1e9, 0), 0
 	watch := func(open bool, seconds int) {
 		for range seconds {
-			if news, _ := c.set(2, open, now); news {
+			if news, _ := c.set(2, open, now, 0); news {
 				events++
 			}
 			now = now.Add(time.Second)
@@ -34,7 +34,7 @@ func TestConnected_APeerThatFlapsLeavesRoomInTheJournal(t *testing.T) {
 	if events != 1 || len(c.all()) != 0 {
 		t.Errorf("a lasting loss makes %d events, and %v are connected", events, c.all())
 	}
-	if news, away := c.set(2, true, now); !news || away != 90*time.Second {
+	if news, away := c.set(2, true, now, 0); !news || away != 90*time.Second {
 		t.Errorf("its return: an event %t, after %s", news, away)
 	}
 }

@@ -2,6 +2,7 @@ package member
 
 import (
 	"slices"
+	"sync"
 
 	"go.etcd.io/raft/v3"
 
@@ -69,13 +70,27 @@ func part(s raft.StateType) string {
 	return "follower"
 }
 
-// recordRoster records a roster that differs from the one before, was. The versions up to old are from before the start of this
-// process. A member applies those when it catches up, and their changes would look as if they happened now.
-func recordRoster(to *journal.Journal, was, now membership.Roster, old uint64) {
-	outdated := was.Version != 0 && now.Version < old
-	if was.Version == now.Version || outdated {
+// rosters remembers the last roster of which a member has recorded the events. It is safe for concurrent use.
+type rosters struct {
+	mu   sync.Mutex
+	last membership.Roster
+}
+
+// record records a roster that is newer than the last one. A snapshot takes a member back to an older one, from which it catches up again.
+//
+// The versions up to old are from before the start of this process. A member applies those when it catches up, and their changes would
+// look as if they happened now.
+func (r *rosters) record(to *journal.Journal, now membership.Roster, old uint64) {
+	r.mu.Lock()
+	defer r.mu.Unlock()
+
+	was := r.last
+	repeated := now.History == was.History && now.Version <= was.Version
+	outdated := now.History == was.History && was.Version != 0 && now.Version < old
+	if repeated || outdated {
 		return
 	}
+	r.last = now
 
 	f := journal.RosterApplied{Version: now.Version, Members: make([]string, 0, len(now.Members)), NonVoters: []string{}}
 	for _, x := range now.Members {

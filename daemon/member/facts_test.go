@@ -55,8 +55,9 @@ func TestRecord_OnlyWhatChanged(t *testing.T) {
 	m := initialized(t, vfs.NewMem())
 	to := m.opts.Journal
 	roster := membership.Roster{Version: 1, Members: []membership.Member{{ID: 1, Name: "a"}, {ID: 2, Name: "b"}}}
-	recordRoster(to, membership.Roster{}, roster, 0)
-	recordRoster(to, roster, roster, 0)
+	var recorded rosters
+	recorded.record(to, roster, 0)
+	recorded.record(to, roster, 0)
 	m.AddressBook.mu.roster = roster
 	up := peer.PeerStatus{Peer: peer.Peer{ID: 2, Addr: "b:9600"}, Connected: true}
 	down := peer.PeerStatus{Peer: up.Peer, Failure: peer.FailureRefused, Detail: "connection refused"}
@@ -78,5 +79,26 @@ func TestRecord_OnlyWhatChanged(t *testing.T) {
 	}
 	if !reflect.DeepEqual(got, want) {
 		t.Errorf("recorded\n%v\nwant\n%v", got, want)
+	}
+}
+
+func TestRecord_NothingWhenASnapshotGoesBack(t *testing.T) {
+	t.Parallel()
+	members := []membership.Member{{ID: 1, Name: "a"}, {ID: 2, Name: "b"}, {ID: 3, Name: "c"}}
+	to := journal.New(journal.Options{})
+
+	var recorded rosters
+	for _, version := range []uint64{1, 2, 1, 2, 1, 3} {
+		recorded.record(to, membership.Roster{Version: version, Members: members[:version]}, 0)
+	}
+
+	var got []string
+	for _, e := range to.All() {
+		if e.Fact.Kind() != journal.KindRosterApplied {
+			got = append(got, e.Fact.Text())
+		}
+	}
+	if want := []string{"b joined as member 2", "c joined as member 3"}; len(to.All()) != 5 || !reflect.DeepEqual(got, want) {
+		t.Errorf("of %d events, the changes are %q, want %q", len(to.All()), got, want)
 	}
 }

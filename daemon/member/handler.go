@@ -64,7 +64,12 @@ func (s *Handler) follow(r membership.Roster) {
 
 // PeerChanged is called when a peer was connected or lost, and after each failed attempt to reach it.
 func (s *Handler) PeerChanged(p peer.PeerStatus) {
-	news, away := s.connected.set(p.ID, p.Connected, s.now())
+	var silence time.Duration
+	if !p.LastContact.IsZero() {
+		silence = time.Since(p.LastContact)
+	}
+	news, away := s.connected.set(p.ID, p.Connected, s.now(), silence)
+
 	if p.Connected {
 		msgs := s.gate.Open(p.ID) // that it sent before it accepted the handshake of this process
 		if r := s.local.Participating(); r != nil && len(msgs) > 0 {

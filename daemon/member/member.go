@@ -181,6 +181,7 @@ type Member struct {
 	indexer    *indexer
 	warmer     *warmer
 	overdue    overdue
+	recorded   rosters
 	activation *activation
 	delivery   *delivery // set by Start, before any peer or client reaches this member
 	data       *lifecycle.Metrics
@@ -517,7 +518,7 @@ func (m *Member) applyRoster(index uint64, r membership.Roster) {
 	m.handler.follow(r)
 	// The first data of a new member may be older than its admission.
 	if _, admitted := r.Member(m.opts.Dir.Member().ID); admitted || was.Version != 0 {
-		recordRoster(m.opts.Journal, was, r, m.AddressBook.oldVersion())
+		m.recorded.record(m.opts.Journal, r, m.AddressBook.oldVersion())
 	}
 	m.connect()
 	m.changes.Poke()

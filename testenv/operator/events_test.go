@@ -86,3 +86,40 @@ func TestEvents_OfANewMemberAreNew(t *testing.T) {
 		only(c, all, "member_promoted")
 	})
 }
+
+// A member that is frozen, or whose packets vanish, keeps its connections for ten seconds.
+func TestEvents_TellForHowLongAMemberWasSilent(t *testing.T) {
+	testenv.Long(t)
+	for _, silence := range []time.Duration{8 * time.Second, 20 * time.Second} {
+		inBubble(t, func(t *testing.T) {
+			c := newCluster(t, NewSimulated(t), Incident{Voters: 3})
+			silent := c.machines[1]
+			cut := func(on bool) {
+				for _, other := range []*machine{c.machines[0], c.machines[2]} {
+					c.setCut(silent, other, on)
+					c.setCut(other, silent, on)
+				}
+			}
+			pass(settleTime)
+			cut(true)
+			pass(silence)
+			cut(false)
+			pass(settleTime)
+
+			all, found := c.events(c.machines[0].name), false
+			for _, e := range all {
+				if e.about.Name != silent.name || e.about.DurationMS == 0 || e.Kind == "trouble_ended" && e.about.Condition != api.TroubleSilent {
+					continue
+				}
+
+				found = found || e.Kind == "trouble_ended"
+				if off := time.Duration(e.about.DurationMS)*time.Millisecond - silence; off < -time.Second || off > 5*time.Second {
+					c.fail("%s was silent for %s:\n%s", silent.name, silence, describe(all))
+				}
+			}
+			if !found {
+				c.fail("no event tells that %s was silent:\n%s", silent.name, describe(all))
+			}
+		})
+	}
+}

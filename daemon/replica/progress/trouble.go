@@ -14,8 +14,8 @@ const (
 	// its links look like a fault of the others too.
 	troubleAfter = time.Second
 	linksAfter   = 5 * time.Second
-	// The leader leaves a follower this much more time to notice its trouble by itself.
-	leadersPatience = 5 * time.Second
+	// The leader leaves a late follower the time to find the cause by itself.
+	lateAfter = linksAfter + time.Second
 
 	// A trouble has ended once the member has been well for firstCalm. That time doubles with each trouble of the last hour, as in the
 	// flap damping of BGP, so the troubles of a member that flaps run together into a few events.
@@ -71,20 +71,31 @@ func (j *Judgement) symptom(diskFull bool) api.Trouble {
 	return api.Trouble{}
 }
 
-// symptomOfFollower returns what only the leader can see of a voter. On a link that is too thin, the reports that would tell a
-// follower how late it is wait behind the entries.
-func (j *Judgement) symptomOfFollower(id ident.MemberID) api.Trouble {
-	p := j.Of(id)
-	if p.Condition == api.ConditionWell || p.Stage != api.StageReplicate || j.Measured(id).Drilled {
-		return api.Trouble{}
+// symptomOf returns what only this leader can see of another member. known is false if that is not well, and other events say so.
+// REQUIRES: m.mu held.
+func (m *Monitor) symptomOf(j *Judgement, id ident.MemberID, p *peerRecord) (_ api.Trouble, known bool) {
+	follower, progress := j.members[id], j.Of(id)
+	connected := m.measuresLinks() && m.opts.Probes.Streams(id).Open
+	drilled := m.drilled() || follower.Measured.Drilled
+	told := follower.Measured.Trouble != nil && !follower.Measured.Trouble.Over
+
+	switch {
+	case follower.Silent && !drilled && (connected || p.unnoticed.present && p.unnoticed.symptom == api.TroubleSilent):
+		return api.Trouble{Condition: api.TroubleSilent, TookMS: milliseconds(time.Since(p.reportedAt))}, true
+	case follower.Silent || told:
+		return api.Trouble{}, false
+	case progress.Condition != api.ConditionWell && progress.Stage == api.StageReplicate && follower.Voter && !drilled:
+		// On a link that is too thin, the reports that would tell a follower how late it is wait behind the entries.
+		return api.Trouble{Condition: progress.Condition, Stage: progress.Stage, TookMS: progress.Replicate.LongestMS()}, true
 	}
-	return api.Trouble{Condition: p.Condition, Stage: p.Stage, TookMS: p.Replicate.LongestMS()}
+	return api.Trouble{}, true
 }
 
 // troubles turns the symptoms of a member into the few changes that are worth recording. It is not safe for concurrent use.
 type troubles struct {
-	latest   api.Trouble   // the last change
-	patience time.Duration // is added to the time that a symptom must last
+	latest api.Trouble // the last change
+
+	ofFollower bool // the leader observes another member
 
 	// The symptom of the last round, and since when the member has had it.
 	symptom string
@@ -109,9 +120,12 @@ func (t *troubles) observe(now time.Time, s api.Trouble) (changed bool) {
 	if s.Condition == api.TroubleLinks || s.Condition == api.TroubleBehind {
 		wait = linksAfter
 	}
+	if t.ofFollower && s.Stage == api.StageReplicate {
+		wait = lateAfter
+	}
 
 	// One symptom that gives way to another does not interrupt the trouble.
-	counts := s.Condition != "" && now.Sub(t.since) >= wait+t.patience
+	counts := s.Condition != "" && now.Sub(t.since) >= wait
 	if !counts {
 		t.present = t.present && s.Condition != ""
 		return !t.present && t.end(now)
@@ -119,7 +133,7 @@ func (t *troubles) observe(now time.Time, s api.Trouble) (changed bool) {
 
 	if t.began.IsZero() {
 		t.began = t.since
-		if s.Condition == api.ConditionStuck { // The work had waited for seconds by then.
+		if s.Condition == api.ConditionStuck || s.Condition == api.TroubleSilent { // That had lasted for seconds by then.
 			t.began = now.Add(-time.Duration(s.TookMS) * time.Millisecond)
 		}
 	}
@@ -158,7 +172,8 @@ func (t *troubles) end(now time.Time) bool {
 // gravity orders the conditions, the worst first.
 func gravity(t api.Trouble) int {
 	return slices.Index([]string{
-		api.TroubleDiskFull, api.ConditionStuck, api.TroubleUnsteady, api.TroubleLinks, api.ConditionSlow, api.TroubleBehind, api.TroubleNoClients,
+		api.TroubleDiskFull, api.ConditionStuck, api.TroubleSilent, api.TroubleUnsteady, api.TroubleLinks, api.ConditionSlow,
+		api.TroubleBehind, api.TroubleNoClients,
 	}, t.Condition)
 }
 
@@ -189,17 +204,17 @@ func (m *Monitor) changes(j *Judgement, diskFull bool) (changes []Change) {
 			continue
 		}
 
-		told := follower.Measured.Trouble != nil && !follower.Measured.Trouble.Over
-		switch {
-		case !j.members[j.self].Leader || !follower.Voter:
+		if !j.members[j.self].Leader {
 			p.unnoticed = troubles{}
-		case told || follower.Silent || follower.Absent: // It is not well, and other events say so.
+			continue
+		}
+
+		p.unnoticed.ofFollower = true
+		symptom, known := m.symptomOf(j, id, p)
+		if !known {
 			p.unnoticed.since = now
-		default:
-			p.unnoticed.patience = leadersPatience
-			if p.unnoticed.observe(now, j.symptomOfFollower(id)) {
-				changes = append(changes, Change{Trouble: p.unnoticed.latest, Member: id, Boot: p.boot, ByLeader: true})
-			}
+		} else if p.unnoticed.observe(now, symptom) {
+			changes = append(changes, Change{Trouble: p.unnoticed.latest, Member: id, Boot: p.boot, ByLeader: true})
 		}
 	}
 	return changes
