@@ -73,6 +73,7 @@ type probing struct {
 
 	mu       sync.Mutex
 	passed   time.Time // when the last attempt that passed began; zero: none has
+	passedAt time.Time // when that one ended
 	failing  time.Time // when the first of the failed attempts since then began; zero: there is none
 	longest  time.Duration
 	why      string // the last attempt failed
@@ -233,7 +234,7 @@ func (p *probing) record(began time.Time, err error) {
 			p.longest = max(p.longest, began.Sub(p.failing))
 			p.outages = withOutage(p.outages, Outage{From: p.failing.UTC(), To: began.UTC(), Why: p.why})
 		}
-		p.passed, p.failing = began, time.Time{}
+		p.passed, p.passedAt, p.failing = began, time.Now(), time.Time{}
 		return
 	}
 	p.why = reason(err)
@@ -250,6 +251,13 @@ func (p *probing) passedSince(t time.Time) bool {
 	p.mu.Lock()
 	defer p.mu.Unlock()
 	return !p.passed.IsZero() && !p.passed.Before(t)
+}
+
+// passedWithin reports whether the last attempt that has passed lies between two times.
+func (p *probing) passedWithin(from, to time.Time) bool {
+	p.mu.Lock()
+	defer p.mu.Unlock()
+	return p.passed.After(from) && p.passedAt.Before(to)
 }
 
 // found judges the attempts so far, and says why the last one failed that did.

@@ -2,11 +2,13 @@ package runbooks
 
 import (
 	"cmp"
+	"context"
 	"fmt"
 	"slices"
 	"sync"
 	"time"
 
+	"github.com/tidaldb/tidal/ctl/client"
 	"github.com/tidaldb/tidal/runbooks/harm"
 )
 
@@ -48,6 +50,10 @@ func (b Runbook) Hold(asked time.Duration) time.Duration {
 type exposure struct {
 	mu     sync.Mutex
 	faults []*faultSpan
+
+	// What a command of unknown effect does can only be seen in the status: episode is the present time in which the cluster is not
+	// well, and seen is the longest one. Both may be nil.
+	episode, seen *faultSpan
 }
 
 type faultSpan struct {
@@ -58,7 +64,7 @@ type faultSpan struct {
 
 	// guessed is set for a command of unknown effect. It only counts if the drill has no other fault.
 	guessed bool
-	// natural is set for a restart or a reseed, which takes as long as it takes.
+	// natural is set for a fault that the operator cannot make longer, such as a reseed.
 	natural bool
 
 	// From sure on, the fault is in effect until its end, or until a command begins that cures it. Zero: that is not known, or over.
@@ -68,9 +74,11 @@ type faultSpan struct {
 }
 
 const (
-	longerHold = "let a fault last for %[1]s, as with --hold %[1]s"
-	longerFor  = "give that step --for %[1]s, and a hold of %[1]s"
-	laterCure  = "hold it for %s before the command that ends it"
+	longerHold    = "let a fault last for %[1]s, as with --hold %[1]s"
+	longerFor     = "give that step --for %[1]s, and a hold of %[1]s"
+	laterCure     = "hold it for %s before the command that ends it"
+	longerScript  = "let the command itself keep up its fault for %s"
+	longerRestart = `keep the member down, as "faults restart --for %s" does`
 )
 
 // curing notes that a command with these effects begins.
@@ -105,7 +113,7 @@ func (e *exposure) add(s Step, effects []harm.Effect, began, ended time.Time) {
 		case !harms && !effect.Unknown:
 			continue
 		case effect.Brief:
-			span.to, span.natural, span.remedy = ended, true, `keep a member down for %[1]s, as "faults restart --for %[1]s" does`
+			span.to, span.natural, span.remedy = ended, !effect.Stops, longerRestart
 		case effect.For > 0:
 			span.to, span.remedy = began.Add(effect.For), longerFor
 		}
@@ -128,6 +136,53 @@ func (e *exposure) witness(probes []*probing) {
 	}
 }
 
+// observe takes a status that was asked for at a time, during the step of that name.
+func (e *exposure) observe(step string, at time.Time, well bool, probes []*probing) {
+	e.mu.Lock()
+	defer e.mu.Unlock()
+
+	if well {
+		if e.episode != nil {
+			e.episode.remedy, e.episode = longerScript, nil
+		}
+		return
+	}
+
+	if e.episode == nil {
+		e.episode = &faultSpan{step: step, from: at, sure: time.Now(), remedy: longerHold}
+	}
+	e.episode.to = at
+	for _, p := range probes {
+		if p.passedWithin(e.episode.sure, at) && !slices.Contains(e.episode.survived, p) {
+			e.episode.survived = append(e.episode.survived, p)
+		}
+	}
+	if e.seen == nil || at.Sub(e.episode.from) > e.seen.to.Sub(e.seen.from) {
+		e.seen = e.episode
+	}
+}
+
+// watchHealth observes the cluster until ctx ends, if the steps have probes and commands of unknown effect.
+func (r *Run) watchHealth(ctx context.Context, steps []Step) {
+	if r.beside == nil || len(r.beside.probes) == 0 || r.Effects == nil {
+		return
+	}
+
+	unknown := slices.IndexFunc(steps, func(s Step) bool {
+		return s.kind() == KindFault && slices.ContainsFunc(r.Effects(s.Command, r.members), func(e harm.Effect) bool { return e.Unknown })
+	})
+	for unknown >= 0 && client.Sleep(ctx, pollInterval) == nil {
+		at := time.Now()
+		s, err := r.Status(ctx)
+		if ctx.Err() != nil {
+			return
+		}
+
+		well, _ := healthy(s)
+		r.exposure.observe(steps[unknown].Name, at, err == nil && well, r.beside.probes)
+	}
+}
+
 // unproven says why a probe that has passed proves nothing, and how to change that; both are empty if it does. The drill has ended its
 // faults at end. The time in which the machine has stalled does not count, because no probe ran then.
 //
@@ -138,11 +193,16 @@ func (e *exposure) unproven(p *probing, end time.Time, stalled func(from, to tim
 	defer e.mu.Unlock()
 
 	faults := slices.DeleteFunc(slices.Clone(e.faults), func(f *faultSpan) bool { return f.guessed })
-	if len(faults) == 0 {
-		faults = e.faults[:min(1, len(e.faults))] // The first one is the longest.
-	}
-	if len(faults) == 0 {
+	switch {
+	case len(e.faults) == 0:
 		return "", ""
+	case len(faults) == 0 && e.seen != nil:
+		if e.seen == e.episode { // It has lasted to the end.
+			e.seen.to = end
+		}
+		faults = []*faultSpan{e.seen}
+	case len(faults) == 0:
+		faults = e.faults[:1] // The first one is the longest.
 	}
 
 	endOf := func(f *faultSpan) time.Time {
@@ -169,7 +229,7 @@ func (e *exposure) unproven(p *probing, end time.Time, stalled func(from, to tim
 	switch still := stalled(short.from, endOf(short)); {
 	case still >= 2*leastStall:
 		return why, "this machine stalled for another " + tenths(still) + ", so repeat the drill"
-	case endOf(short).Equal(end):
+	case endOf(short).Equal(end) && (short.to.IsZero() || short.to.Sub(short.from) >= p.sureFault()):
 		return why, fmt.Sprintf(longerHold, durationText(p.sureFault()))
 	}
 	return why, fmt.Sprintf(short.remedy, durationText(p.sureFault()))

@@ -9,6 +9,7 @@ import (
 	"time"
 
 	"github.com/tidaldb/tidal/ctl/client"
+	"github.com/tidaldb/tidal/daemon/api"
 	"github.com/tidaldb/tidal/runbooks/harm"
 )
 
@@ -74,8 +75,10 @@ func TestRun_PassesNoApplicationThatOnlyOutwaitsAFault(t *testing.T) {
 		"kill a": {{Fault: fault("a"), Cure: "start a"}}, "start a": {{Ends: "start a"}},
 		"kill b": {{Fault: fault("b"), Cure: "start b"}}, "start b": {{Ends: "start b"}},
 		"cut b for 2s": {{Fault: fault("b"), For: 2 * s, Cure: "heal"}},
-		"restart b":    {{Fault: fault("b"), Brief: true}},
-		"script":       {{Unknown: true}},
+		"restart b":    {{Fault: fault("b"), Brief: true, Stops: true}},
+		"reseed b":     {{Fault: fault("b"), Brief: true}},
+		"plug a":       {{Unknown: true}}, "unplug b": {{Unknown: true}},
+		"script": {{Unknown: true}},
 	}
 
 	const tolerant = "probes: [{run: ping, may_fail_for: 3s}]\nsteps: "
@@ -91,7 +94,12 @@ func TestRun_PassesNoApplicationThatOnlyOutwaitsAFault(t *testing.T) {
 		{tolerant + "[{run: kill a, hold: 1s}, {run: start a}, {run: kill b, hold: 7s}]", 0, Inconclusive, `"kill a" lasted 1s, and no attempt`},
 		{tolerant + "[{run: kill a, hold: 2s}, {run: start a}, {run: kill b, hold: 7s}]", time.Hour, Inconclusive, "hold it for 7s before"},
 		{tolerant + "[{run: kill b, hold: 2s}, {run: start b}, {run: kill b, hold: 7s}]", 0, Pass, ""},
-		{tolerant + "[{run: restart b}, {run: kill b, hold: 7s}]", 0, Pass, ""},
+		{tolerant + "[{run: reseed b}, {run: kill b, hold: 7s}]", 0, Pass, ""},
+		{tolerant + "[{run: restart b}, {run: kill b, hold: 7s}]", 0, Inconclusive, "faults restart --for 7s"},
+		{tolerant + "[{run: plug a, hold: 7s}]", 0, Inconclusive, "let the command itself keep up its fault for 7s"},
+		{tolerant + "[{run: unplug b, hold: 5s}]", 0, Pass, ""},
+		{tolerant + "[{run: unplug b, hold: 2s}]", 0, Inconclusive, "--hold 7s"},
+		{tolerant + "[{run: cut b for 2s}]", 0, Inconclusive, "give that step --for 7s"},
 		{tolerant + "[{run: restart b, hold: 1m}]", 0, Inconclusive, "faults restart --for 7s"},
 		{tolerant + "[{run: cut b for 2s, hold: 1m}]", 0, Inconclusive, "give that step --for 7s"},
 		{tolerant + "[{run: script, hold: 1m}, {run: cut b for 2s, hold: 3s}]", 0, Inconclusive, "lasted 2s"},
@@ -100,12 +108,26 @@ func TestRun_PassesNoApplicationThatOnlyOutwaitsAFault(t *testing.T) {
 		{"probes: [{run: ping, every: 3s, timeout: 5s}]\nsteps: [{run: kill a, hold: 3500ms}]", time.Hour, Inconclusive, "no attempt"},
 	} {
 		synctest.Test(t, func(t *testing.T) {
-			var down atomic.Bool
+			var down, degraded atomic.Bool
 			f, clients := newFake(), &shop{}
+			status := func(ctx context.Context) (api.Status, error) {
+				s, err := f.status(ctx)
+				if down.Load() || degraded.Load() {
+					s.Health.Level = api.HealthDegraded
+				}
+				return s, err
+			}
 			r := Run{
-				Book: parsed(t, tc.file), Status: f.status, Write: clients.write, See: func(Step, string) {}, End: func(Result) {},
+				Book: parsed(t, tc.file), Status: status, Write: clients.write, See: func(Step, string) {}, End: func(Result) {},
 				Effects: func(line string, _ []string) []harm.Effect { return effects[line] },
-				Command: func(_ context.Context, line string) error {
+				Command: func(ctx context.Context, line string) error {
+					if line == "plug a" { // A script that ends its own fault.
+						down.Store(true)
+						defer down.Store(false)
+						return client.Sleep(ctx, time.Second)
+					}
+
+					degraded.Store(line == "unplug b")
 					down.Store(line == "kill a" || down.Load() && line != "start a" && line != "tidalctl heal --all")
 					return nil
 				},

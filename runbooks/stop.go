@@ -42,6 +42,7 @@ func (r *Run) doSteps(ctx context.Context, steps []Step) {
 	// Relieve runs beside the last command and the undo commands, so that none of them can prolong a partition.
 	var background sync.WaitGroup
 	relieve := sync.OnceFunc(func() { r.relieve(ctx) })
+	background.Go(func() { r.watchHealth(w.steps, steps) })
 	background.Go(func() {
 		for client.Sleep(w.steps, pollInterval) == nil {
 			w.check()

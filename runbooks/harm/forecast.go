@@ -17,6 +17,8 @@ type Effect struct {
 	Cure string
 	// Brief means that the fault ends with its command.
 	Brief bool
+	// Stops means that the members do not run during a brief fault.
+	Stops bool
 	// Guarded means that the members refuse the fault if it costs the majority or a shard.
 	Guarded bool
 

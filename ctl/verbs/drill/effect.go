@@ -92,7 +92,7 @@ func effectsOnMembers(cmd *cobra.Command, members []string) (effects []harm.Effe
 			e.For = durationOf(cmd, "for")
 			e.Cure = "heal"
 		case row.Kind == faults.Restarted:
-			e.Brief = true
+			e.Brief, e.Stops = true, true
 		case row.Cure != "":
 			e.Cure = row.Cure + " " + name
 		}
