@@ -48,7 +48,7 @@ func record(ctx context.Context, o options, steps []step) ([]frame, error) {
 		}
 	}
 	// The programs get a home of their own, so that no context or key of the caller applies.
-	env := []string{"PATH=" + os.Getenv("PATH"), "HOME=" + home, "TERM=xterm-256color", "COLORTERM=truecolor", "LANG=C.UTF-8"}
+	env := []string{"PATH=" + os.Getenv("PATH"), "HOME=" + home, "TMPDIR=" + home, "TERM=xterm-256color", "COLORTERM=truecolor", "LANG=C.UTF-8"}
 	endpoints, stop, err := startCluster(ctx, filepath.Join(o.bin, "tidald"), env)
 	if err != nil {
 		return nil, err
@@ -72,7 +72,7 @@ func record(ctx context.Context, o options, steps []step) ([]frame, error) {
 	ctx, cancel := context.WithCancel(ctx)
 	defer cancel()
 	r := recorder{terminal: t, join: func(name string) error {
-		member, err := startMember(ctx, filepath.Join(o.bin, "tidald"), env, filepath.Join(home, name), endpoints[0])
+		member, err := startMember(ctx, filepath.Join(o.bin, "tidald"), env, home, name, endpoints[0])
 		if err == nil {
 			joined.Go(func() { _ = member.Wait() }) // It is killed in the end.
 		}
@@ -121,15 +121,20 @@ func startCluster(ctx context.Context, tidald string, env []string) (endpoints [
 	return endpoints, stop, nil
 }
 
-// startMember starts a member that joins the cluster of seed, and runs until ctx ends. It has the name of its data directory.
-func startMember(ctx context.Context, tidald string, env []string, dir, seed string) (*exec.Cmd, error) {
+// startMember starts a member that joins the cluster of seed, which has its files in home, and runs until ctx ends.
+func startMember(ctx context.Context, tidald string, env []string, home, name, seed string) (*exec.Cmd, error) {
+	config, _ := filepath.Glob(filepath.Join(home, "tidal-dev-*", "tidal.yaml")) // The pattern is valid.
+	if len(config) != 1 {
+		return nil, fmt.Errorf("the cluster has the settings %q, want one file", config)
+	}
+
 	base, err := freePorts(2)
 	if err != nil {
 		return nil, err
 	}
 
 	http, grpc := fmt.Sprintf("127.0.0.1:%d", base+1), fmt.Sprintf("127.0.0.1:%d", base+2)
-	member := exec.CommandContext(ctx, tidald, "serve", "--name", filepath.Base(dir), "--data-dir", dir, "--seed", seed,
+	member := exec.CommandContext(ctx, tidald, "serve", "--config", config[0], "--name", name, "--data-dir", filepath.Join(home, name), "--seed", seed,
 		"--http", http, "--advertise-http", http, "--grpc", grpc, "--advertise-grpc", grpc)
 	member.Env = env
 	return member, member.Start()
