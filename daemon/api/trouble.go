@@ -9,7 +9,7 @@ const (
 	TroubleLinks     = "links"    // it is to blame for bad links
 	TroubleBehind    = "behind"   // it lacks entries that are five seconds old
 	TroubleNoClients = "connections_full"
-	TroubleSilent    = "silent" // the leader hears nothing from it, although its connection is open
+	TroubleSilent    = "silent" // a peer hears nothing from it, although its connection is open
 )
 
 // Trouble is the latest change of a member's condition, by its own judgement. Its peers record it too, so that the event outlasts a

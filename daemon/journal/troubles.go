@@ -26,8 +26,8 @@ type TroubleBegun struct {
 	Stage     string         `json:"stage"`   // at which it is slow or stuck
 	TookMS    int64          `json:"took_ms"` // of that stage
 	Peers     []string       `json:"peers"`   // the names at the other ends of its bad links
-	// ByLeader is set if only the leader has seen it. Number then counts what that leader has seen.
-	ByLeader bool `json:"by_leader"`
+	// ByPeer is set if the member that records it has seen it from the outside. Number then counts what that member has seen.
+	ByPeer bool `json:"by_peer"`
 }
 
 // Kind implements Fact.
@@ -37,7 +37,7 @@ func (TroubleBegun) Kind() Kind { return KindTroubleBegun }
 func (f TroubleBegun) Text() string {
 	text := map[string]string{
 		api.TroubleDiskFull: "has a full disk", api.TroubleUnsteady: "keeps failing", api.TroubleLinks: "has bad links",
-		api.TroubleSilent: "does not respond to the leader, although it is connected",
+		api.TroubleSilent: "does not respond, although it is connected",
 		api.TroubleBehind: "is more than 5 s behind the leader", api.TroubleNoClients: "refuses new clients, because all its connections are in use",
 	}[f.Condition]
 
@@ -56,7 +56,7 @@ func (f TroubleBegun) Text() string {
 
 // Same is equal on all members that record the change.
 func (f TroubleBegun) Same() string {
-	return sameTrouble(KindTroubleBegun, f.ID, f.Boot, f.Number, f.ByLeader)
+	return sameTrouble(KindTroubleBegun, f.ID, f.Boot, f.Number, f.ByPeer)
 }
 
 // TroubleEnded is a member that is well again.
@@ -69,7 +69,7 @@ type TroubleEnded struct {
 	Stage      string         `json:"stage"`
 	DurationMS int64          `json:"duration_ms"` // from the first sign of the trouble to the last
 	Times      int            `json:"times"`       // that the trouble has come in that time
-	ByLeader   bool           `json:"by_leader"`
+	ByPeer     bool           `json:"by_peer"`
 }
 
 // Kind implements Fact.
@@ -77,10 +77,13 @@ func (TroubleEnded) Kind() Kind { return KindTroubleEnded }
 
 // Text implements Fact.
 func (f TroubleEnded) Text() string {
+	if f.Condition == api.TroubleSilent && f.Times <= 1 { // It may have other troubles.
+		return who(f.ID, f.Name) + " responds again, after " + seconds(f.DurationMS)
+	}
+
 	had := map[string]string{
 		api.TroubleDiskFull: "its disk was full", api.TroubleUnsteady: "it kept failing", api.TroubleLinks: "it had bad links",
-		api.TroubleSilent: "it did not respond",
-		api.TroubleBehind: "it was behind", api.TroubleNoClients: "it refused new clients",
+		api.TroubleSilent: "it was silent", api.TroubleBehind: "it was behind", api.TroubleNoClients: "it refused new clients",
 	}[f.Condition]
 
 	switch {
@@ -101,11 +104,11 @@ func (f TroubleEnded) Text() string {
 
 // Same is equal on all members that record the change.
 func (f TroubleEnded) Same() string {
-	return sameTrouble(KindTroubleEnded, f.ID, f.Boot, f.Number, f.ByLeader)
+	return sameTrouble(KindTroubleEnded, f.ID, f.Boot, f.Number, f.ByPeer)
 }
 
-func sameTrouble(k Kind, id ident.MemberID, boot, number uint64, byLeader bool) string {
-	if byLeader {
+func sameTrouble(k Kind, id ident.MemberID, boot, number uint64, byPeer bool) string {
+	if byPeer {
 		return ""
 	}
 	return fmt.Sprintf("%s/%s/%d/%d", k, id, boot, number)

@@ -150,7 +150,7 @@ func rosterFacts(was, now membership.Roster) []journal.Fact {
 func troubleFact(r membership.Roster, c progress.Change) journal.Fact {
 	if c.Over {
 		return journal.TroubleEnded{
-			ID: c.Member, Name: r.NameOf(c.Member), Boot: c.Boot, Number: c.Number, ByLeader: c.ByLeader,
+			ID: c.Member, Name: r.NameOf(c.Member), Boot: c.Boot, Number: c.Number, ByPeer: c.ByPeer,
 			Condition: c.Condition, Stage: c.Stage, DurationMS: c.DurationMS, Times: c.Times,
 		}
 	}
@@ -162,7 +162,7 @@ func troubleFact(r membership.Roster, c progress.Change) journal.Fact {
 		}
 	}
 	return journal.TroubleBegun{
-		ID: c.Member, Name: r.NameOf(c.Member), Boot: c.Boot, Number: c.Number, ByLeader: c.ByLeader,
+		ID: c.Member, Name: r.NameOf(c.Member), Boot: c.Boot, Number: c.Number, ByPeer: c.ByPeer,
 		Condition: c.Condition, Stage: c.Stage, TookMS: int64(c.TookMS), Peers: peers,
 	}
 }

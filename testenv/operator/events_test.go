@@ -123,3 +123,33 @@ func TestEvents_TellForHowLongAMemberWasSilent(t *testing.T) {
 		})
 	}
 }
+
+func TestEvents_NameTheSilentVotersOfALostMajority(t *testing.T) {
+	testenv.Long(t)
+	inBubble(t, func(t *testing.T) {
+		c := newCluster(t, NewSimulated(t), Incident{Voters: 3})
+		cut := func(on bool) {
+			for _, pair := range [][2]int{{0, 1}, {0, 2}, {1, 2}} {
+				c.setCut(c.machines[pair[0]], c.machines[pair[1]], on)
+				c.setCut(c.machines[pair[1]], c.machines[pair[0]], on)
+			}
+		}
+		pass(settleTime)
+		cut(true)
+		pass(8 * time.Second)
+		cut(false)
+		pass(settleTime)
+
+		all := c.events(c.machines[0].name)
+		for _, m := range c.machines[1:] {
+			for _, kind := range []string{"trouble_begun", "trouble_ended"} {
+				names := func(e event) bool {
+					return e.Kind == kind && e.about.Name == m.name && e.about.Condition == api.TroubleSilent
+				}
+				if !slices.ContainsFunc(all, names) {
+					c.fail("the former leader has no %s for %s:\n%s", kind, m.name, describe(all))
+				}
+			}
+		}
+	})
+}

@@ -54,20 +54,21 @@ var internal = []string{
 type report struct {
 	api.Event
 	fields struct {
-		ID       string   `json:"id"`
-		Name     string   `json:"name"`
-		Term     uint64   `json:"term"`
-		Duration int64    `json:"duration_ms"`
-		Bytes    int64    `json:"bytes"`
-		From     string   `json:"from"`
-		Replaces string   `json:"replaces"`
-		Role     string   `json:"role"`
-		Verb     string   `json:"verb"`
-		Reason   string   `json:"reason"`
-		Was      any      `json:"was"` // a state or a term, by the kind
-		Version  any      `json:"version"`
-		Lost     []string `json:"lost"`
-		Earlier  bool     `json:"earlier"`
+		ID        string   `json:"id"`
+		Name      string   `json:"name"`
+		Term      uint64   `json:"term"`
+		Duration  int64    `json:"duration_ms"`
+		Bytes     int64    `json:"bytes"`
+		From      string   `json:"from"`
+		Replaces  string   `json:"replaces"`
+		Role      string   `json:"role"`
+		Verb      string   `json:"verb"`
+		Reason    string   `json:"reason"`
+		Was       any      `json:"was"` // a state or a term, by the kind
+		Version   any      `json:"version"`
+		Lost      []string `json:"lost"`
+		Earlier   bool     `json:"earlier"`
+		Condition string   `json:"condition"`
 	}
 }
 
@@ -165,6 +166,16 @@ func (j journal) expected(r *report, st *api.Status) bool {
 	// The former leader's own events tell a transfer from a failure. If it runs, they are about to arrive.
 	awaited := st != nil && slices.ContainsFunc(st.Regions, func(m api.Region) bool { return m.Name == name && m.Reachable }) &&
 		!slices.ContainsFunc(j, func(x report) bool { return x.Member == name })
+
+	// A leader that has lost its majority steps down. The members that still hear it report which ones are silent.
+	silent := func(about func(string) bool) bool {
+		return j.find("trouble_begun", func(x *report) bool {
+			return x.Member == r.Member && x.fields.Condition == api.TroubleSilent && about(x.fields.Name) && x.At.Sub(r.At).Abs() < oneLoss
+		}) != nil
+	}
+	if silent(func(n string) bool { return n != name }) && !silent(func(n string) bool { return n == name }) {
+		return true
+	}
 	return r.Member == name || awaited || j.handover(r.fields.Term) != nil || j.transferred(r.fields.Term, r.At)
 }
 

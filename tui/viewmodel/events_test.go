@@ -55,6 +55,14 @@ func TestEvents_AreForOperators(t *testing.T) {
 				reported(0, "us-west", "trouble_begun", `{"name":"us-east"}`)),
 			[]string{"0 us-west leads term 43 in place of us-east", "1 us-east handed_over", "0 us-east trouble_begun"},
 		},
+		"a leader whose majority is frozen": {
+			[]api.Event{
+				reported(0, "us-east", "leader_lost", east), reported(1, "us-west", "leader_lost", east),
+				reported(2000, "us-east", "trouble_begun", `{"name":"ap-south","condition":"silent"}`),
+				reported(2001, "us-west", "trouble_begun", `{"name":"ap-south","condition":"silent"}`),
+			},
+			[]string{"2 ap-south lost contact with us-east and us-west"},
+		},
 		"a link that returns": {
 			[]api.Event{
 				reported(0, "us-east", "peer_connected", `{"name":"us-west","duration_ms":15200}`),

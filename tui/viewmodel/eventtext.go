@@ -42,9 +42,19 @@ func (j journal) line(r *report, st *api.Status) (e Event, ok bool) {
 			e.Text = fmt.Sprintf("leads term %d after a planned transfer", f.Term)
 		}
 	case "handed_over":
+		// The reason has to fit into 80 columns.
+		e.Text = strings.NewReplacer("hands the leadership over to", "hands over to", ", because it has been", ":", ", because", ":").Replace(r.Text)
 		e.Severity = Warn
 	case "trouble_begun", "trouble_ended":
 		about(strings.TrimPrefix(r.Text, f.Name+" "))
+		switch silent := f.Condition == api.TroubleSilent; { // Several members may report that, each for itself.
+		case silent && r.Kind == "trouble_begun":
+			return e.lostBy(r.Member), true
+		case silent:
+			return e, j.find(r.Kind, func(x *report) bool {
+				return x.fields.Name == f.Name && x.At.Before(r.At) && r.At.Sub(x.At) < oneLoss
+			}) == nil
+		}
 	case "peer_connected":
 		e.Text = fmt.Sprintf("reaches %s again, after %s", f.Name, max(time.Second, (time.Duration(f.Duration)*time.Millisecond).Round(time.Second)))
 		return e, j.endsAbsence(r)

@@ -79,7 +79,7 @@ type peerRecord struct {
 	failures    relapses
 	interrupted bool   // its messages have stopped since its last report
 	breaks      uint64 // of its streams, at its last report
-	// unnoticed are the troubles of a follower that only this leader has seen.
+	// unnoticed are the troubles of the peer that it cannot see itself.
 	unnoticed troubles
 
 	// The probes of a voter have found these.

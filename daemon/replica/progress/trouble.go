@@ -32,8 +32,8 @@ type Change struct {
 	api.Trouble
 	Member ident.MemberID
 	Boot   uint64
-	// ByLeader is set if this member, as the leader, has seen what that follower has not. No other member records that.
-	ByLeader bool
+	// ByPeer is set if this member has seen what that one has not, and does not report.
+	ByPeer bool
 }
 
 // symptom returns what is most wrong with the member that has judged. Its Condition is empty if nothing is.
@@ -71,7 +71,7 @@ func (j *Judgement) symptom(diskFull bool) api.Trouble {
 	return api.Trouble{}
 }
 
-// symptomOf returns what only this leader can see of another member. known is false if that is not well, and other events say so.
+// symptomOf returns what this member sees of another one, which cannot see it itself. known is false if that is not well, and other events say so.
 // REQUIRES: m.mu held.
 func (m *Monitor) symptomOf(j *Judgement, id ident.MemberID, p *peerRecord) (_ api.Trouble, known bool) {
 	follower, progress := j.members[id], j.Of(id)
@@ -79,12 +79,15 @@ func (m *Monitor) symptomOf(j *Judgement, id ident.MemberID, p *peerRecord) (_ a
 	drilled := m.drilled() || follower.Measured.Drilled
 	told := follower.Measured.Trouble != nil && !follower.Measured.Trouble.Over
 
+	late := follower.Voter && progress.Condition != api.ConditionWell && progress.Stage == api.StageReplicate
+	wasSilent := !p.unnoticed.began.IsZero() && p.unnoticed.latest.Condition == api.TroubleSilent
+
 	switch {
-	case follower.Silent && !drilled && (connected || p.unnoticed.present && p.unnoticed.symptom == api.TroubleSilent):
+	case follower.Silent && !drilled && (connected || wasSilent && p.unnoticed.present):
 		return api.Trouble{Condition: api.TroubleSilent, TookMS: milliseconds(time.Since(p.reportedAt))}, true
-	case follower.Silent || told:
+	case follower.Silent || told && !wasSilent:
 		return api.Trouble{}, false
-	case progress.Condition != api.ConditionWell && progress.Stage == api.StageReplicate && follower.Voter && !drilled:
+	case late && j.members[j.self].Leader && !drilled && !told:
 		// On a link that is too thin, the reports that would tell a follower how late it is wait behind the entries.
 		return api.Trouble{Condition: progress.Condition, Stage: progress.Stage, TookMS: progress.Replicate.LongestMS()}, true
 	}
@@ -95,7 +98,7 @@ func (m *Monitor) symptomOf(j *Judgement, id ident.MemberID, p *peerRecord) (_ a
 type troubles struct {
 	latest api.Trouble // the last change
 
-	ofFollower bool // the leader observes another member
+	ofFollower bool // the symptoms are those of another member
 
 	// The symptom of the last round, and since when the member has had it.
 	symptom string
@@ -188,7 +191,7 @@ func (m *Monitor) noteTrouble(j *Judgement) {
 	}
 }
 
-// changes returns the change of this member's condition and, on the leader, those that followers have not noticed.
+// changes returns the change of this member's condition and those that other members cannot notice themselves.
 func (m *Monitor) changes(j *Judgement, diskFull bool) (changes []Change) {
 	m.mu.Lock()
 	defer m.mu.Unlock()
@@ -198,14 +201,20 @@ func (m *Monitor) changes(j *Judgement, diskFull bool) (changes []Change) {
 		changes = append(changes, Change{Trouble: m.troubles.latest, Member: j.self, Boot: m.opts.Boot})
 	}
 
+	// Without a leader, nobody else would tell which voters have stopped the writes.
+	self := j.members[j.self]
+	leaderless := !slices.ContainsFunc(j.order, func(id ident.MemberID) bool { return j.members[id].Leader })
+
 	for _, id := range j.order {
-		p, follower := m.peers[id], j.members[id]
-		if p == nil || follower.Measured == nil {
+		p, other := m.peers[id], j.members[id]
+		if p == nil || other.Measured == nil {
 			continue
 		}
 
-		if !j.members[j.self].Leader {
-			p.unnoticed = troubles{}
+		// A trouble that has begun is followed to its end, whoever leads by then.
+		watches := self.Leader || leaderless && self.Voter && other.Voter
+		if !watches && p.unnoticed.began.IsZero() {
+			p.unnoticed.symptom = ""
 			continue
 		}
 
@@ -214,7 +223,7 @@ func (m *Monitor) changes(j *Judgement, diskFull bool) (changes []Change) {
 		if !known {
 			p.unnoticed.since = now
 		} else if p.unnoticed.observe(now, symptom) {
-			changes = append(changes, Change{Trouble: p.unnoticed.latest, Member: id, Boot: p.boot, ByLeader: true})
+			changes = append(changes, Change{Trouble: p.unnoticed.latest, Member: id, Boot: p.boot, ByPeer: true})
 		}
 	}
 	return changes
