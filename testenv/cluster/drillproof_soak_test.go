@@ -3,14 +3,9 @@
 package cluster
 
 import (
-	"bytes"
-	"os"
 	"os/exec"
-	"path/filepath"
 	"strings"
-	"syscall"
 	"testing"
-	"time"
 )
 
 func TestSoak_DrillFailsAnApplicationThatKnowsOneMember(t *testing.T) {
@@ -36,33 +31,11 @@ steps:
 `, 21, []string{"lasted 1s, and the probe can only fail after 4s; give that step --for 7s"})
 }
 
+// The step freezes the drill that runs it.
 func TestSoak_DrillIsInconclusiveIfItStandsStill(t *testing.T) {
-	dir := t.TempDir()
-	if err := os.WriteFile(filepath.Join(dir, "calm.yaml"), []byte("limits: {pause: 3s}\nsteps: [{run: touch begun, hold: 1m}]"), 0o600); err != nil {
-		t.Fatal(err)
-	}
-
-	var out bytes.Buffer
-	cmd := drillCommand(t, dir, "drill", "run", "calm.yaml", "--local")
-	cmd.Stdout, cmd.Stderr = &out, &out
-	if err := cmd.Start(); err != nil {
-		t.Fatal(err)
-	}
-	for range 600 {
-		if _, err := os.Stat(filepath.Join(dir, "begun")); err == nil {
-			break
-		}
-		time.Sleep(100 * time.Millisecond)
-	}
-
-	for _, signal := range []syscall.Signal{syscall.SIGSTOP, syscall.SIGCONT} {
-		if err := cmd.Process.Signal(signal); err != nil {
-			t.Fatal(err)
-		}
-		time.Sleep(4 * time.Second)
-	}
-	_ = cmd.Wait() // The exit code tells.
-	if cmd.ProcessState.ExitCode() != 21 || !strings.Contains(out.String(), "this machine stalled for") {
-		t.Errorf("the drill ended with %s: %s", cmd.ProcessState, &out)
-	}
+	runDrillFile(t, t.TempDir(), `
+limits: {pause: 3s}
+steps:
+  - {run: "kill -STOP $PPID; sleep 4; kill -CONT $PPID", hold: 1m}
+`, 21, []string{"this machine stalled for"})
 }
