@@ -51,7 +51,15 @@ func relapsing(s *situation) *found {
 
 // blamedAlone reports whether nothing speaks against the member itself being the cause of its slowness.
 func blamedAlone(s *situation, r api.Region) bool {
-	return slices.Equal(doctor.Culprits(&s.Status, []string{r.Name}), []string{r.Name})
+	if slices.Equal(doctor.Culprits(&s.Status, []string{r.Name}), []string{r.Name}) {
+		return true
+	}
+
+	// A link that loses packets is slow at some moments only. If a follower is late for the leader, and its link with another follower
+	// is slow, it is what two symptoms have in common.
+	elsewhere := func(l api.BadLink) bool { return !l.Slow || l.From != r.Name && l.To != r.Name }
+	withLeader := s.Leader == nil || slices.Contains(s.links().Ends(), *s.Leader)
+	return !withLeader && !slices.ContainsFunc(s.links(), elsewhere)
 }
 
 // slowLink finds the members that are to blame for slow links, if no single member is slow. The value describes the links.

@@ -59,6 +59,13 @@ func TestNext_NamesTheSlowMemberAndNoOther(t *testing.T) {
 			},
 			"outside slow_member [b a] tidalctl why b",
 		},
+		"a late follower has a slow link with another one too": {
+			func(s *api.Status) {
+				scenes.Impede(s, "b", slow, api.StageReplicate, 1400)
+				s.BadLinks, s.Blamed = []api.BadLink{{From: "b", To: "c", Slow: true}}, []string{"b", "c"}
+			},
+			"outside slow_member [b] tidalctl why b",
+		},
 		"a stuck leader leaves a follower without contact": {
 			func(s *api.Status) {
 				scenes.Impede(s, "a", stuck, api.StageReplicate, 9000)
