@@ -113,7 +113,7 @@ func (o Repair) resumeReseed(ctx context.Context, op *operation) (any, error) {
 // since there were before of them, or when nothing has moved for stall.
 func (o Repair) watchReseed(ctx context.Context, op *operation, out api.Reseeded, before uint64, stall time.Duration) (any, error) {
 	var last api.Progress
-	furthest := 0
+	var moves movement
 	for moved := time.Now(); ; {
 		s, _ := o.dataStatus()
 		if s.Reseeds > before && s.Reseed == nil && !s.Closed && s.Quarantine == nil {
@@ -124,11 +124,10 @@ func (o Repair) watchReseed(ctx context.Context, op *operation, out api.Reseeded
 		if now.Total == 0 {
 			now.Bytes, now.Total = last.Bytes, last.Total
 		}
-		// An attempt that fails begins again with the first phase, and that is no progress.
-		if now.Step > furthest || now.Bytes != last.Bytes {
+		if moves.advance(now) {
 			moved = time.Now()
 		}
-		last, furthest = now, max(furthest, now.Step)
+		last = now
 		op.progress.Store(&now)
 		if time.Since(moved) >= stall {
 			if now.Detail == "" && s.Reseed == nil {
@@ -144,6 +143,28 @@ func (o Repair) watchReseed(ctx context.Context, op *operation, out api.Reseeded
 			return nil, p
 		}
 	}
+}
+
+// mostRestarts is how often a reseed may fetch its data again, and still count as making progress.
+const mostRestarts = 3
+
+// movement tells the progress of a reseed from attempts that fail again and again.
+type movement struct {
+	step        int   // the furthest
+	bytes, most int64 // the last, and the furthest
+	restarts    int
+}
+
+// advance reports whether the reseed has come further. A new attempt begins with the first phase and with no bytes. Fetching them again
+// may take long, so that counts for the first few times.
+func (m *movement) advance(now api.Progress) bool {
+	if now.Bytes < m.bytes {
+		m.restarts++
+	}
+
+	moved := now.Step > m.step || now.Bytes > m.most || now.Bytes != m.bytes && m.restarts <= mostRestarts
+	m.step, m.bytes, m.most = max(m.step, now.Step), now.Bytes, max(m.most, now.Bytes)
+	return moved
 }
 
 // progress is how far a reseed is.
