@@ -51,6 +51,10 @@ type linkPlay struct {
 // PlayLinks fails t unless the verdict names the members whose links are bad, and a command does what its forecast has said.
 func PlayLinks(t *testing.T, site Site, in LinkIncident) {
 	t.Log(in)
+	if limited, ok := site.(interface{ LimitClients() }); ok && in.IdleClients {
+		limited.LimitClients()
+	}
+
 	p := &linkPlay{cluster: newCluster(t, site, in.Incident), in: in}
 	if site.RealTime() {
 		p.noise = 500 * time.Millisecond // Other tests share the machine.

@@ -35,6 +35,8 @@ type Processes struct {
 	programs Programs
 	network  network
 	machines map[string]*realMachine
+	// fewClients makes the members that start from now on accept only mostClients.
+	fewClients bool
 }
 
 // network carries the connections between real members.
@@ -104,11 +106,18 @@ func (p *Processes) Dial(ctx context.Context, network, addr string) (net.Conn, e
 	return new(net.Dialer).DialContext(ctx, network, addr)
 }
 
+// LimitClients makes the members that start from now on accept only as many clients as those of a simulated site.
+func (p *Processes) LimitClients() { p.fewClients = true }
+
 // Start implements Site. It returns when the member responds, or its process has ended.
 func (p *Processes) Start(flags config.Flags, skew time.Duration) error {
 	m := p.machines[flags.Name]
-	// A member gives half of its files to clients.
-	args := append(p.network.launcher(flags.Name), "prlimit", fmt.Sprint("--nofile=", 2*mostClients))
+	// A member gives half of its files to clients. The other half of so few is not enough for a snapshot of much data.
+	files := 4096
+	if p.fewClients {
+		files = 2 * mostClients
+	}
+	args := append(p.network.launcher(flags.Name), "prlimit", fmt.Sprint("--nofile=", files))
 	cmd := exec.Command(args[0], args[1:]...)
 	if skew == 0 {
 		cmd.Args = append(cmd.Args, p.programs.Tidald)

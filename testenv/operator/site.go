@@ -13,7 +13,7 @@ import (
 // diskBytes is the size of every disk. A member reserves an eighth of it.
 const diskBytes = 128 << 20
 
-// mostClients is how many connections of clients every member accepts.
+// mostClients is how many connections of clients a member accepts in the incidents that fill them.
 const mostClients = 200
 
 // errMoved is the refusal of a member whose data directory was moved.
