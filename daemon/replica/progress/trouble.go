@@ -71,8 +71,8 @@ func (j *Judgement) symptom(diskFull bool) api.Trouble {
 	return api.Trouble{}
 }
 
-// symptomOf returns what this member sees of another one, which cannot see it itself. known is false if that is not well, and other events say so.
-// REQUIRES: m.mu held.
+// symptomOf returns what this member sees of another one, which cannot see that itself. known is false if the other one is not well, and
+// other events say so. REQUIRES: m.mu held.
 func (m *Monitor) symptomOf(j *Judgement, id ident.MemberID, p *peerRecord) (_ api.Trouble, known bool) {
 	follower, progress := j.members[id], j.Of(id)
 	connected := m.measuresLinks() && m.opts.Probes.Streams(id).Open
