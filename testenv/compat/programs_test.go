@@ -128,7 +128,7 @@ func (s surface) addDocuments(t *testing.T, tidalctl string) {
 
 var (
 	flagLine    = regexp.MustCompile(`(?m)^ +(?:(-\w), )?(--[\w-]+)(?: \S+)?(?:  |$)`)
-	commandLine = regexp.MustCompile(`(?m)^  ([a-z][\w-]*) `)
+	commandLine = regexp.MustCompile(`(?m)(?:^  |\(also ")([a-z][\w-]*) `) // Two commands with one job share an entry.
 
 	// globalFlags matches the paragraph that only names the inherited flags, and namedFlag each of them.
 	globalFlags = regexp.MustCompile(`(?m)^Global Flags \(.*?\):((?:.+\n)+)`)
