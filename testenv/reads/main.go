@@ -41,6 +41,7 @@ type options struct {
 
 	kept, smallerKept string // data directories
 	memory            int    // MiB
+	reuse             string // a directory for the servers
 }
 
 func main() {
@@ -58,6 +59,7 @@ func main() {
 	flag.StringVar(&o.kept, "data", "", "a data directory of the large site with -items items, which is measured instead of a generated catalogue")
 	flag.StringVar(&o.smallerKept, "smaller-data", "", "with -data, the same for -smaller")
 	flag.IntVar(&o.memory, "memory", 0, "the MiB of a container, for which each Tidal gets the GOMEMLIMIT of the chart (default: no limit)")
+	flag.StringVar(&o.reuse, "reuse", "", "a directory in which Tidal and Meilisearch keep their data, so that the next run need not load it")
 	names := flag.String("rows", "", "rows, separated by commas (default: all): "+rowNames()+"; with -data, the reads of testenv/site/shop")
 	flag.Parse()
 	log.SetFlags(log.Ltime)
@@ -85,6 +87,8 @@ func (o options) check() error {
 		return fmt.Errorf("-smaller is %d, and must be from 1000 to %d", o.smaller, o.items)
 	case (o.smallerKept != "") != (o.kept != "" && o.smaller != 0):
 		return errors.New("-smaller-data goes with -data and -smaller, and they need it")
+	case o.reuse != "" && o.kept != "":
+		return errors.New("-reuse is for a generated catalogue, and -data has none")
 	case o.rate < 0 || o.rate > 10_000:
 		return fmt.Errorf("-rate is %d, and must be from 0 to 10000", o.rate)
 	case o.signals < 1 || o.rounds < 1 || o.turn <= 0:
@@ -177,7 +181,14 @@ func (b *bench) load(ctx context.Context) error {
 			return nil
 		})
 	}
+	reuse := func(p *process, name string) {
+		if b.reuse != "" {
+			p.keepIn(filepath.Join(b.reuse, fmt.Sprintf("%s-%d-%d", name, b.items, b.signals)))
+		}
+	}
+
 	b.tidal = b.newTidal()
+	reuse(&b.tidal.process, "tidal")
 	start("Tidal", b.tidald, b.tidal.load)
 	if b.small != nil {
 		start(peerSmaller, cmp.Or(b.before, b.tidald), func(ctx context.Context, program string, _ *catalogue) error {
@@ -191,6 +202,7 @@ func (b *bench) load(ctx context.Context) error {
 	if needs(peerMeilisearch) {
 		if program, ok := b.find("meilisearch"); ok {
 			b.meili = &meilisearch{}
+			reuse(&b.meili.process, "meilisearch")
 			start(peerMeilisearch, program, b.meili.load)
 		}
 	}

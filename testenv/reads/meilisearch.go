@@ -3,7 +3,6 @@ package main
 import (
 	"context"
 	"encoding/json"
-	"errors"
 	"fmt"
 	"net/http"
 	"strings"
@@ -19,13 +18,13 @@ type meilisearch struct {
 }
 
 func (m *meilisearch) load(ctx context.Context, program string, c *catalogue) error {
-	addrs, err := freeAddrs(1)
-	if err := errors.Join(err, m.makeDir()); err != nil {
+	addrs, loaded, err := m.prepare(1)
+	if err != nil {
 		return err
 	}
 	m.endpoint = endpoint(addrs[0])
 	ready := func() error { return m.send(ctx, request{path: "/health"}) }
-	if err := m.start(ctx, ready, program, "--no-analytics", "--http-addr", addrs[0], "--db-path", "db", "--log-level", "ERROR"); err != nil {
+	if err := m.start(ctx, ready, program, "--no-analytics", "--http-addr", addrs[0], "--db-path", "db", "--log-level", "ERROR"); err != nil || loaded {
 		return err
 	}
 	// Tidal does not rank by the proximity of words, so the peer does not pay for that either.
@@ -50,7 +49,7 @@ func (m *meilisearch) load(ctx context.Context, program string, c *catalogue) er
 			return err
 		}
 	}
-	return nil
+	return m.markLoaded(addrs)
 }
 
 // task sends a change, and waits until it was made.

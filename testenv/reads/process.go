@@ -4,26 +4,58 @@ import (
 	"context"
 	"errors"
 	"fmt"
+	"io/fs"
 	"net"
 	"os"
 	"os/exec"
 	"path/filepath"
+	"strings"
 	"syscall"
 	"time"
 
 	"golang.org/x/sys/unix"
 )
 
-// process is a server in a temporary directory of its own. Its zero value can be stopped.
+// process is a server in a directory of its own. Its zero value can be stopped.
 type process struct {
 	dir    string
+	stays  bool                // dir was given, and is not removed
 	user   *syscall.Credential // nil: that of this program
 	env    []string            // further variables
 	cmd    *exec.Cmd
 	exited chan struct{}
 }
 
+// keepIn makes the server use a directory that stays, so that a later run need not load it again.
+func (p *process) keepIn(dir string) { p.dir, p.stays = dir, true }
+
+// loadedFile is written into a directory that stays once the server has all data. It has the addresses of the server, because Tidal
+// stores them.
+const loadedFile = "loaded"
+
+// prepare makes the directory, and returns so many addresses for the server. loaded reports that an earlier run has left all data.
+func (p *process) prepare(n int) (addrs []string, loaded bool, err error) {
+	if p.stays {
+		former, err := os.ReadFile(filepath.Join(p.dir, loadedFile))
+		if !errors.Is(err, fs.ErrNotExist) {
+			return strings.Fields(string(former)), true, err
+		}
+	}
+
+	addrs, err = freeAddrs(n)
+	return addrs, false, errors.Join(err, p.makeDir())
+}
+
+// markLoaded tells later runs that the server with these addresses has all data.
+func (p *process) markLoaded(addrs []string) error {
+	return os.WriteFile(filepath.Join(p.dir, loadedFile), []byte(strings.Join(addrs, " ")), 0o600)
+}
+
 func (p *process) makeDir() (err error) {
+	if p.stays {
+		return os.Mkdir(p.dir, 0o700) // It fails for what an interrupted load has left.
+	}
+
 	p.dir, err = os.MkdirTemp("", "reads-")
 	if err != nil || p.user == nil {
 		return err
@@ -72,7 +104,7 @@ func (p *process) start(ctx context.Context, ready func() error, program string,
 	})
 }
 
-// stop ends the server and removes its directory. All three servers take an interrupt as the order to end now.
+// stop ends the server and removes a temporary directory. All three servers take an interrupt as the order to end now.
 func (p *process) stop() {
 	if p.cmd != nil {
 		_ = p.cmd.Process.Signal(os.Interrupt)
@@ -80,7 +112,7 @@ func (p *process) stop() {
 		<-p.exited
 		late.Stop()
 	}
-	if p.dir != "" {
+	if p.dir != "" && !p.stays {
 		_ = os.RemoveAll(p.dir)
 	}
 }

@@ -28,8 +28,8 @@ type tidal struct {
 }
 
 func (t *tidal) load(ctx context.Context, program string, c *catalogue) error {
-	addrs, err := freeAddrs(3)
-	if err := errors.Join(err, t.makeDir()); err != nil {
+	addrs, loaded, err := t.prepare(3)
+	if err != nil {
 		return err
 	}
 	t.endpoint, t.metrics, t.data = endpoint(addrs[0]), endpoint(addrs[2]), c
@@ -53,6 +53,9 @@ func (t *tidal) load(ctx context.Context, program string, c *catalogue) error {
 	if c.kept != "" {
 		return t.awaitKept(ctx)
 	}
+	if loaded {
+		return t.indexed(ctx)
+	}
 	// Like the peer, Tidal searches two attributes. An earlier release is ready a moment before it accepts that setting.
 	if err := until(ctx, time.Minute, func() error {
 		_, err := t.do(ctx, http.MethodPut, "/collections/default", "application/json", bytes.NewReader([]byte(
@@ -69,7 +72,10 @@ func (t *tidal) load(ctx context.Context, program string, c *catalogue) error {
 	}); err != nil {
 		return err
 	}
-	return t.indexed(ctx)
+	if err := t.indexed(ctx); err != nil {
+		return err
+	}
+	return t.markLoaded(addrs)
 }
 
 func (t *tidal) loadVectors(ctx context.Context, c *catalogue, s vectortest.Space) error {
