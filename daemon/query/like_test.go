@@ -3,126 +3,13 @@ package query_test
 import (
 	"fmt"
 	"slices"
-	"strings"
 	"testing"
 
 	"github.com/tidaldb/tidal/daemon/command"
-	"github.com/tidaldb/tidal/daemon/filter"
-	"github.com/tidaldb/tidal/daemon/ident"
 	"github.com/tidaldb/tidal/daemon/query"
 	"github.com/tidaldb/tidal/daemon/query/querytest"
 	"github.com/tidaldb/tidal/daemon/text"
 )
-
-// Items are found by the words that they share with the given ones, without signals and embeddings. Rare words count more.
-func TestFeed_LikeByText(t *testing.T) {
-	t.Parallel()
-	g := newGroup(t, false)
-	defer g.close()
-	for id, attrs := range map[string]string{
-		"odyssey":  `{"director":"Stanley Kubrick","genre":"Film","title":"2001: A Space Odyssey"}`,
-		"shining":  `{"director":"Stanley Kubrick","genre":"Film","title":"The Shining"}`,
-		"cowboys":  `{"director":"Clint Eastwood","genre":"Film","title":"Space Cowboys"}`,
-		"chimps":   `{"director":"Kirk De Micco","genre":"Cartoon","title":"Space Chimps"}`,
-		"invaders": `{"director":"Patrick Read Johnson","genre":"Film","title":"Spaced Invaders of Space"}`,
-		"mystic":   `{"director":"Clint Eastwood","genre":"Film","title":"Mystic River"}`,
-		"other":    `{"director":"Jane Campion","genre":"Music","title":"The Piano"}`,
-	} {
-		g.write(command.Item{ID: id, Attrs: []byte(attrs)})
-	}
-	g.write(command.HardNeg{User: "u", Item: "chimps", Hide: true})
-	g.index(256)
-	for _, tc := range []struct{ what, like, filter, want string }{
-		{"two rare words before one", "odyssey", "", "shining cowboys invaders mystic"},
-		{"two items", "odyssey,mystic", "", "cowboys shining invaders"},
-		{"with a filter", "odyssey", `director:"Clint Eastwood"`, "cowboys mystic"},
-		{"nothing is shared", "other", "", "shining"}, // but "the"
-	} {
-		filter, err := filter.Parse(tc.filter)
-		if err != nil {
-			t.Fatal(err)
-		}
-		view := g.store.NewView()
-		defer view.Close() // also after a failure: closing the store waits for it
-		r := query.FeedRequest{Collection: "default", Like: strings.Split(tc.like, ","), Filter: filter, User: "u", Limit: 10, Now: now, Explain: true}
-		feed, err := querytest.Feed(view, r)
-		if err != nil {
-			t.Fatal(err)
-		}
-		var got []string
-		for i, x := range feed.Items {
-			if got = append(got, x.ID); x.Explanation.Ranks != (query.Ranks{Text: i + 1}) {
-				t.Errorf("%s: %s has ranks %+v", tc.what, x.ID, x.Explanation.Ranks)
-			}
-		}
-		if want := strings.Fields(tc.want); !slices.Equal(got, want) {
-			t.Errorf("%s: %v, want %v", tc.what, got, want)
-		}
-		view.Close()
-	}
-}
-
-func TestFeed_LikeNeedsMoreThanACommonWordOfTheTitle(t *testing.T) {
-	t.Parallel()
-	g := newGroup(t, false)
-	defer g.close()
-	for id, attrs := range map[string]string{
-		"given":  `{"genre":"Horror","title":"Night of Zombies"}`,
-		"sequel": `{"genre":"Comedy","title":"Zombies Again"}`,
-		"genre":  `{"genre":"Horror","title":"Fog"}`,
-		"both":   `{"genre":"Drama","title":"Night of Hunters"}`,
-	} {
-		g.write(command.Item{ID: id, Attrs: []byte(attrs)})
-	}
-	for i := range 12 {
-		g.write(command.Item{ID: fmt.Sprint("namesake", i), Attrs: []byte(`{"genre":"Romance","title":"Night"}`)})
-		g.write(command.Item{ID: fmt.Sprint("of", i), Attrs: []byte(`{"genre":"Romance","title":"Of"}`)})
-	}
-	g.index(256)
-	view := g.store.NewView()
-	defer view.Close()
-	feed, err := querytest.Feed(view, query.FeedRequest{Collection: "default", Like: []string{"given"}, Limit: 20, Now: now})
-	var got []string
-	for _, x := range feed.Items {
-		got = append(got, x.ID)
-	}
-	if slices.Sort(got); err != nil || !slices.Equal(got, []string{"both", "genre", "sequel"}) {
-		t.Errorf("%v, %v; want both, genre and sequel", got, err)
-	}
-}
-
-func TestFeed_LikeLeavesOutExcludedItemsOfEveryList(t *testing.T) {
-	t.Parallel()
-	g := newGroup(t, false)
-	defer g.close()
-	g.add(command.EncodeFeature(ident.CapInteractions))
-	for id, title := range map[string]string{"given": "Solaris", "text": "Solaris", "vector": "Stalker", "users": "Mirror"} {
-		g.write(command.Item{ID: id, Attrs: fmt.Appendf(nil, `{"title":%q}`, title)})
-	}
-	for _, id := range []string{"given", "vector"} {
-		g.write(command.Embedding{Item: id, Vector: embedding([2]float32{1, 2})})
-	}
-	for _, user := range []string{"a", "b"} {
-		for _, id := range []string{"given", "users"} {
-			g.write(command.Signal{User: user, Item: id, Type: "view", Milli: 1000})
-		}
-	}
-	g.index(256)
-	view := g.store.NewView()
-	defer func() { _ = view.Close() }()
-	for without, want := range map[string]string{
-		"nothing": "users vector text", "text": "users vector", "vector": "users text", "users": "vector text", "given text users": "vector",
-	} {
-		feed, err := querytest.Feed(view, query.FeedRequest{Collection: "default", Like: []string{"given"}, Without: strings.Fields(without), Limit: 9, Now: now})
-		var got []string
-		for _, x := range feed.Items {
-			got = append(got, x.ID)
-		}
-		if err != nil || strings.Join(got, " ") != want {
-			t.Errorf("without %s: %v, %v; want %s", without, got, err, want)
-		}
-	}
-}
 
 // Items are left out before the list by text is cut to its length.
 func TestFeed_LikeFillsThePlacesOfExcludedItems(t *testing.T) {

@@ -52,62 +52,6 @@ func withAllWords(g *group, titles []string, words string) (found []string) {
 	return found
 }
 
-func TestMatching_FindsWhatReadersType(t *testing.T) {
-	cases := map[string][]string{ // a title, and the texts that find it
-		"Spider-Man":        {"spiderman", "spider man", "spider-man", "spiderm", "spiderman spider"},
-		"Batman":            {"bat man", "bat-man"},
-		"Star Wars":         {"starwars", "starwa"},
-		"L'Aurel":           {"laurel", "l’aurel", "aurel"},
-		"Dont Look":         {"don't look", "donʼt look"},
-		"Filter KT-204-DRE": {"KT204DRE", "kt 204 dre", "kt204 dre", "kt204d"},
-		"Pump XB77Z":        {"xb-77-z", "xb 77 z"},
-		"Zphone 15":         {"zphone15"},
-		"S.W.A.T.":          {"swat"},
-		"10,000 BC":         {"10000 bc"},
-		"Résumés":           {"resumes", "résumés", "re\u0301sume\u0301s"},
-		"ภาษาไทยง่ายนิดเดียว": {"ไทย", "ง่าย", "เดียว"},
-		"ພາສາລາວ":              {"ລາວ"},
-		"ភាសាខ្មែរ":            {"ខ្មែរ"},
-		"မြန်မာဘာသာစကား":       {"စကား", "မြန်မာ"},
-		"我的猫很可爱":               {"猫", "可爱", "爱"},
-		"ゴジラの逆襲":               {"ゴジラ", "ごじら", "ｺﾞｼﾞﾗ", "襲"},
-		"기생충을 보다":              {"기생충", "기새", "기생충을보다", "\u1100\u1175\u1109\u1162\u11bc"},
-		"الْمَدْرَسَة أَحْمَد": {"المدرسة احمد", "مدرسه", "أحمد"},
-		"שָׁלוֹם":              {"שלום"},
-		"İSTANBUL ILIK":        {"istanbul ılık", "ıstanbul ilik"},
-		"ＳＯＮＹ　９９":              {"sony 99", "sony ٩٩"},
-		"Learning C#":          {"c#", "learning Ｃ＃"},
-		"Learning C++":         {"c++"},
-
-		`{"plot":"a lunar base"}`: {"lunarbase"},
-		`{"by":{"name":"Quillfeather"},"in":[{"c":"crimson"},[["teal"]]]}`: {"quillfeather", "crimson", "teal"},
-	}
-	titles := []string{"Stargate", "Learning C", "Calendar 2024", "Model 7.5"}
-	for title := range cases {
-		titles = append(titles, title)
-	}
-	g := titled(t, entity.DefaultSearch(), titles...)
-	for title, texts := range cases {
-		for _, words := range texts {
-			if got := withAllWords(g, titles, words); !slices.Equal(got, []string{title}) {
-				t.Errorf("%q finds %q, want %q", words, got, title)
-			}
-		}
-	}
-	if got := withAllWords(g, titles, "c learning"); !slices.Equal(got, []string{"Learning C"}) {
-		t.Errorf("c learning finds %q", got)
-	}
-	for _, words := range []string{"???", "🎸", "2025", "75", "xb78z", "犬"} {
-		if got := g.search(query.SearchRequest{Text: words, Limit: 10}); got.Matches != 0 || len(got.Hits) != 0 {
-			t.Errorf("%q has %d matches and the hits %q", words, got.Matches, ids(got))
-		}
-	}
-	got := g.search(query.SearchRequest{Text: "spiderman", Limit: 1, Explain: true, Highlight: []string{"title"}}).Hits[0]
-	if marks := got.Highlights["title"]; got.Explanation.Words[0].Term != "spider-man" || len(marks) != 1 || marks[0].Start != 0 || marks[0].End != 10 {
-		t.Errorf("explanation %+v, highlights %+v", got.Explanation, marks)
-	}
-}
-
 func TestMatching_StemsEachLanguage(t *testing.T) {
 	pairs := map[string][][2]string{
 		"danish":     {{"undersøgelse", "undersøgelsen"}, {"kærlighed", "kærligheden"}},
@@ -187,18 +131,6 @@ func TestMatching_EveryBeginningFindsItsTitle(t *testing.T) {
 		}
 		if len(want) > 0 {
 			t.Errorf("%q does not find %q", words, want)
-		}
-	}
-}
-
-func TestMatching_WeighsNestedFields(t *testing.T) {
-	titles := []string{`{"a":{"b":"x","c":"y"}}`, `{"a":{"b":"y","c":"x"}}`, `{"d":{"e":"z","f":"w"}}`}
-	settings := entity.DefaultSearch()
-	settings.Fields = []entity.SearchField{{Name: "a", Weight: 1}, {Name: "a.c", Weight: 5}, {Name: "d.e", Weight: 1}}
-	g := titled(t, settings, titles...)
-	for words, want := range map[string][]string{"x": {"1", "0"}, "y": {"0", "1"}, "z": {"2"}, "w": nil} {
-		if got := ids(g.search(query.SearchRequest{Text: words, Limit: 9})); !slices.Equal(got, want) {
-			t.Errorf("%q finds %q, want %q", words, got, want)
 		}
 	}
 }

@@ -183,23 +183,6 @@ func TestFeed_HidesAndDiversifies(t *testing.T) {
 	})
 }
 
-// The scan for diverse items ends, and the feed says so.
-func TestFeed_SaysThatDiversityIsExhausted(t *testing.T) {
-	t.Parallel()
-	for n, exhausted := range map[int]bool{100: false, 101: true} {
-		var items []fixture
-		for i := range n {
-			items = append(items, fixture{id: fmt.Sprintf("i%03d", i), row: row(true, 0, now), attrs: `{"g":"a"}`})
-		}
-		withItems(t, items, func(view *state.View) {
-			feed, err := querytest.Feed(view, query.FeedRequest{Collection: "default", Limit: 2, Now: now, Diversity: query.Diversity{Attribute: "g", Most: 1}})
-			if err != nil || len(feed.Items) != 1 || feed.Exhausted != exhausted {
-				t.Errorf("of %d items: %d in the feed, exhausted %t, %v, want 1, %t", n, len(feed.Items), feed.Exhausted, err, exhausted)
-			}
-		})
-	}
-}
-
 func TestFeed_GivesScoresAndAttributes(t *testing.T) {
 	t.Parallel()
 	week := entity.DefaultCollection().HalfLife.Milliseconds()

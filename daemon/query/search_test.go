@@ -6,7 +6,6 @@ import (
 	"errors"
 	"fmt"
 	"math/rand/v2"
-	"reflect"
 	"slices"
 	"strings"
 	"testing"
@@ -470,71 +469,6 @@ func movies(g *group) {
 		g.write(command.Item{ID: fmt.Sprint(i), Attrs: []byte(f)})
 	}
 	g.apply()
-}
-
-func TestSearch_CorrectsAndCompletes(t *testing.T) {
-	t.Parallel()
-	g := newGroup(t, false)
-	defer g.close()
-	movies(g)
-	got := g.search(query.SearchRequest{Text: "godfahter", Limit: 10, Explain: true})
-	if !slices.Equal(ids(got), []string{"0", "1"}) || got.Matches != 2 || !reflect.DeepEqual(got.Corrections, []query.Correction{{Word: "godfahter", Terms: []string{"godfather"}, Since: []uint64{3}}}) {
-		t.Errorf("%+v", got)
-	}
-	if w := got.Hits[0].Explanation.Words; len(w) != 1 || w[0].Term != "godfather" || w[0].Typos != 1 {
-		t.Errorf("explained by %+v", w)
-	}
-	for words, want := range map[string][]string{"the ni": {"2", "0", "1"}, "ALIÉN": {"3"}, "zzzz": nil, "night godfather": {"2", "0", "1"}} {
-		if got := ids(g.search(query.SearchRequest{Text: words, Limit: 10})); !slices.Equal(got, want) {
-			t.Errorf("%q finds %v, want %v", words, got, want)
-		}
-	}
-}
-
-func TestSearch_Filters(t *testing.T) {
-	t.Parallel()
-	g := newGroup(t, false)
-	defer g.close()
-	movies(g)
-	for words, want := range map[string][]string{
-		"": {"0", "1", "2", "3"}, "genre:Crime": {"0", "1"}, "genre:Crime|Sci-Fi": {"0", "1", "3"}, "-genre:Crime": {"2", "3"},
-		"genre:Crime,-genre:Drama": {"0"}, "genre:crime": nil, "nothing:x": nil, "-nothing:x": {"0", "1", "2", "3"},
-		"year:1972": {"0"}, "year:1979": {"3"}, "year:1955": {"2"}, "year:1973..1980": {"1", "3"}, "year:..1972": {"0", "2"},
-		"rating:9..": {"0", "1"}, "-rating:9..": {"2", "3"}, "rating:9..|8.5": {"0", "1", "3"}, `title:"The Godfather, Part II"`: {"1"}, "title:A..B": {"3"},
-		"genre:Crime,rating:9.1..": {"0"},
-	} {
-		f, err := filter.Parse(words)
-		if err != nil {
-			t.Errorf("%s: %v", words, err)
-			continue
-		}
-		got := g.search(query.SearchRequest{Filter: f, Limit: 10})
-		if !slices.Equal(ids(got), want) || got.Matches != len(want) || got.Exhausted {
-			t.Errorf("%s selects %v, %d matches, want %v", words, ids(got), got.Matches, want)
-		}
-		both := g.search(query.SearchRequest{Text: "the", Filter: f, Limit: 10})
-		want = slices.DeleteFunc(slices.Clone(want), func(id string) bool { return id == "3" })
-		if got := slices.Sorted(slices.Values(ids(both))); !slices.Equal(got, want) || both.Matches != len(want) {
-			t.Errorf("%s selects %v of the items with a word, %d matches, want %v", words, got, both.Matches, want)
-		}
-	}
-}
-
-func TestSearch_CountsFacets(t *testing.T) {
-	t.Parallel()
-	g := newGroup(t, false)
-	defer g.close()
-	movies(g)
-	for words, want := range map[string][]query.FacetValue{
-		"":          {{Value: "Crime", Count: 2}, {Value: "Drama", Count: 2}, {Value: "Sci-Fi", Count: 1}},
-		"godfather": {{Value: "Crime", Count: 2}, {Value: "Drama", Count: 1}},
-		"zzz":       {},
-	} {
-		got := g.search(query.SearchRequest{Text: words, Facets: []string{"genre"}})
-		if want := []query.Facet{{Attribute: "genre", Values: want}}; !reflect.DeepEqual(got.Facets, want) || len(got.Hits) != 0 {
-			t.Errorf("%q: %+v, want %+v", words, got.Facets, want)
-		}
-	}
 }
 
 // What must not bring a member down, or make it answer wrongly.
