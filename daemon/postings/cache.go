@@ -30,6 +30,9 @@ type cache struct {
 	stamps  []uint64 // revisions, by the hash of a collection and a prefix; a collision only makes an entry be read again
 	floor   uint64   // the revision at which any term may have changed last
 	entries map[entryKey]*entry
+
+	revision     uint64 // of the last commit
+	dictionaries map[dictionaryKey]*dictionary
 }
 
 type entryKey struct {
@@ -45,30 +48,66 @@ type entry struct {
 
 func newCache(account *memory.Account, revision uint64) *cache {
 	stamps := 1 << bits.Len64(uint64(min(account.Share()/bytesPerStamp, maxStamps-1)))
-	return &cache{account: account, stamps: make([]uint64, stamps), floor: revision, entries: map[entryKey]*entry{}}
+	return &cache{
+		account: account, stamps: make([]uint64, stamps), floor: revision, entries: map[entryKey]*entry{},
+		revision: revision, dictionaries: map[dictionaryKey]*dictionary{},
+	}
 }
 
-// stamp returns the stamp of a prefix. REQUIRES: account held.
+// appendBlocksName appends the name under which the blocks of a term have a stamp of their own. No term begins with its first byte.
+func appendBlocksName(b, term []byte) []byte { return append(append(b, 0xff), term...) }
+
+// stamp returns the stamp of the prefix with a hash. REQUIRES: account held.
 func (c *cache) stamp(h uint64) *uint64 {
 	return &c.stamps[h*0x9e3779b97f4a7c15>>32&uint64(len(c.stamps)-1)]
+}
+
+// stampOf is stamp for a caller that has no hash. REQUIRES: account held.
+func (c *cache) stampOf(collection entity.CollectionID, prefix []byte) *uint64 {
+	return c.stamp(hashTerm(collection, prefix[:min(len(prefix), stampedBytes)]))
 }
 
 // Committing implements state.Derived.
 func (c *cache) Committing(revision uint64, writes iter.Seq[state.Write]) {
 	c.account.Lock()
 	defer c.account.Unlock()
+	c.revision = revision
+
+	var noted []*dictionary
+	var name [1 + stampedBytes]byte
 	for w := range writes {
 		if w.Op == state.OpDeleteRange {
-			if overlaps(w) {
-				c.floor = revision
-			}
+			c.dropWithin(revision, w)
 			continue
 		}
 		switch part, collection, term := entity.ParseIndexKey(w.Key); part {
-		case entity.PartPostings, entity.PartOlder:
+		case entity.PartPostings:
 			c.touch(revision, collection, term)
+			noted = c.noteRecord(collection, term, w.Op, noted)
+		case entity.PartOlder: // The record of the term is written too.
+			*c.stampOf(collection, appendBlocksName(name[:0], term)) = revision
 		case entity.PartRuns:
 			c.touchRun(revision, collection, w)
+		}
+	}
+
+	for _, d := range noted {
+		if d.entry.Bytes() > 0 { // Otherwise a deleted range has dropped it.
+			d.commit(revision)
+		}
+	}
+}
+
+// dropWithin outdates what depends on the keys in a deleted range. REQUIRES: account held.
+func (c *cache) dropWithin(revision uint64, w state.Write) {
+	if !overlaps(w) {
+		return
+	}
+
+	c.floor = revision
+	for key, d := range c.dictionaries {
+		if w.DeletesWithin(recordBounds(key.collection, []byte(key.prefix))) {
+			d.entry.Drop()
 		}
 	}
 }
@@ -113,7 +152,7 @@ func (c *cache) touch(revision uint64, collection entity.CollectionID, term []by
 
 // changed returns a revision after which no term with the prefix has changed. REQUIRES: account held.
 func (c *cache) changed(collection entity.CollectionID, prefix []byte) uint64 {
-	return max(c.floor, *c.stamp(hashTerm(collection, prefix[:min(len(prefix), stampedBytes)])))
+	return max(c.floor, *c.stampOf(collection, prefix))
 }
 
 // get returns the value of an entry for a view with this revision; nil: there is none.

@@ -9,10 +9,12 @@ import (
 
 // The kinds of the entries that this package makes.
 const (
-	kindRuns     = "runs"
-	kindHead     = "head"
-	kindPostings = "postings"
-	kindListing  = "listing"
+	kindRuns      = "runs"
+	kindRunEdits  = "edits of runs"
+	kindHead      = "head"
+	kindBlocks    = "blocks"
+	kindRemaining = "remaining blocks"
+	kindUnion     = "union"
 )
 
 // Cached gives the answers of a Reader, and shares what it has read with the other readers of the store. Callers must not change
@@ -67,9 +69,6 @@ func (r *Cached) Keep(kind string, prefix []byte, value any, size int) {
 	}
 }
 
-// largest returns the size of the largest value that is kept, in bytes.
-func (r *Cached) largest() int { return int(min(r.cache.account.Largest(), 1<<30)) - 2*entryBytes }
-
 // reader returns a Reader for the same view.
 func (r *Cached) reader() (*Reader, error) {
 	if r.plain != nil {
@@ -108,30 +107,6 @@ func (r *Cached) Head(term []byte) (text.Head, error) {
 		}
 		return h, h.Size(), err
 	})
-}
-
-// Each is Reader.Each. If h has blocks, it is the head that the term has in this view.
-func (r *Cached) Each(term []byte, h text.Head, do func([]byte) error) error {
-	stored := Reader{view: r.view, collection: r.collection} // the head has what runs change
-	const postingBytes = 3                                   // few take more
-	if h.Upto == 0 || int64(h.Items)*postingBytes > int64(r.largest()) {
-		if err := r.view.Err(); err != nil {
-			return err
-		}
-		return stored.Each(term, h, do)
-	}
-	all, err := Remember(r, kindPostings, term, func() ([]byte, int, error) {
-		all := make([]byte, 0, h.Items*postingBytes)
-		err := stored.Each(term, h, func(b []byte) error {
-			all = text.JoinPostings(all, b)
-			return nil
-		})
-		return all, cap(all), err
-	})
-	if err != nil {
-		return err
-	}
-	return do(all)
 }
 
 // Terms is Reader.Terms. It reads the store: callers Remember what they make of it.

@@ -68,21 +68,44 @@ func (s *shelf) open() (*state.View, *Cached) {
 	return view, cached
 }
 
+// usedBytes returns the memory of the entries of c, and what the budget has counted for them.
+func (s *shelf) usedBytes(c *cache) (used, counted int64) {
+	c.account.Lock()
+	defer c.account.Unlock()
+	for _, e := range c.entries {
+		used += e.Bytes()
+	}
+	for _, d := range c.dictionaries {
+		used += d.entry.Bytes()
+	}
+	return used, s.budget.Usage()[memory.Postings].Bytes
+}
+
 type source interface {
 	Head([]byte) (text.Head, error)
-	Each([]byte, text.Head, func([]byte) error) error
 	Walk([]byte, func([]byte, func() (text.Head, error)) (int, bool, error)) error
+}
+
+func postingsOf(t *testing.T, r source, term []byte, h text.Head) (all []text.Posting) {
+	if cached, ok := r.(*Cached); ok {
+		l, err := cached.List(term, h)
+		must(t, err)
+		l.Each(nil, func(number uint32, w text.Weight) { all = append(all, text.Posting{Number: number, Weight: w}) })
+		return all
+	}
+
+	must(t, r.(*Reader).Each(term, h, func(b []byte) (err error) {
+		all, err = text.DecodePostings(all, b)
+		return err
+	}))
+	return all
 }
 
 // describe returns the postings of a term, and a walk that skips terms with "c" as their second letter.
 func describe(t *testing.T, r source, term []byte) string {
 	h, err := r.Head(term)
 	must(t, err)
-	var all []text.Posting
-	must(t, r.Each(term, h, func(b []byte) (err error) {
-		all, err = text.DecodePostings(all, b)
-		return err
-	}))
+	all := postingsOf(t, r, term, h)
 	text.SortPostings(all)
 	out := fmt.Appendf(nil, "%d %x", h.Items, text.AppendPostings(nil, all))
 	must(t, r.Walk(term[:2], func(term []byte, head func() (text.Head, error)) (skip int, _ bool, _ error) {
@@ -138,11 +161,7 @@ func TestCached_AnswersAsAReader(t *testing.T) {
 					t.Fatalf("budget %d, step %d, term %q:\n%s\nwant\n%s", budget, step, term, got, want)
 				}
 			}
-			var used int64
-			for _, e := range cached.cache.entries {
-				used += e.Bytes()
-			}
-			if counted := s.budget.Usage()[memory.Postings].Bytes; used != counted || used > budget/2 {
+			if used, counted := s.usedBytes(cached.cache); used != counted || used > budget/2 {
 				t.Fatalf("the entries take %d bytes and count %d, of at most %d", used, counted, budget/2)
 			}
 		}

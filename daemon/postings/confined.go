@@ -1,11 +1,6 @@
 package postings
 
-import (
-	"cmp"
-	"slices"
-
-	"github.com/tidaldb/tidal/daemon/text"
-)
+import "github.com/tidaldb/tidal/daemon/text"
 
 // Confined returns a Cached for an index that has only the given items. It neither recalls nor keeps values, because they would
 // depend on the items. Walk alone visits the terms of other items too, because it passes most terms without reading their heads.
@@ -27,22 +22,14 @@ func (r *Cached) confine(term []byte) (text.Head, error) {
 
 // narrow is confine for a caller that has the head of the term in the whole index.
 func (r *Cached) narrow(term []byte, h text.Head) (text.Head, error) {
-	kept := r.scratch[:0]
-	ordered := true
-	err := r.whole.Each(term, h, func(b []byte) error {
-		return text.EachPosting(b, func(number uint32, w text.Weight) {
-			if r.items.Has(number) {
-				ordered = ordered && (len(kept) == 0 || kept[len(kept)-1].Number < number)
-				kept = append(kept, text.Posting{Number: number, Weight: w})
-			}
-		})
-	})
-	if !ordered {
-		slices.SortFunc(kept, func(a, b text.Posting) int { return cmp.Compare(a.Number, b.Number) })
-	}
+	all, err := r.whole.List(term, h)
 	if err != nil {
 		return text.Head{}, err
 	}
+
+	kept := r.scratch[:0]
+	all.Each(r.items, func(number uint32, w text.Weight) { kept = append(kept, text.Posting{Number: number, Weight: w}) })
+	text.SortPostings(kept)
 
 	h = text.Head{Items: uint32(len(kept)), Newest: text.AppendPostings(nil, kept)}
 	r.heads[string(term)], r.scratch = h, kept

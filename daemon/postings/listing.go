@@ -3,123 +3,102 @@ package postings
 import (
 	"math"
 	"slices"
-
-	"github.com/tidaldb/tidal/daemon/text"
 )
 
-const (
-	// listedPerStep is how many terms may be read into a listing for each one that walks have visited in the store. So a
-	// dictionary that changes between all searches is never listed, and listing costs at most a few times what the walks have.
-	listedPerStep = 8
-	// listedBytes is what a term takes in a listing besides its text.
-	listedBytes = 4 + 2 + 4
-	// checkedSteps is how many terms a walk in memory visits before it looks whether its view has ended.
-	checkedSteps = 1024
-)
+// listedPerBlock is how many terms of a listing can be skipped in one step.
+const listedPerBlock = 32
 
-// listing has the terms that begin with a prefix, in order, or says why it does not have them yet.
+// listing has terms in order, with front coding: of each term it keeps only what follows the part that it has in common with the one
+// before it. That takes about 9 bytes for a term, and is a trie in preorder, so a walk can skip a branch without looking at its terms.
+// It does not change once it is finished.
 type listing struct {
-	complete bool
-	walked   int // terms that were visited in the store
-	tried    int // there are more terms than these, or they are too large to be kept
+	shared   []uint8 // for each term, how many bytes it has in common with the one before it
+	lengths  []uint8 // of each suffix
+	suffixes []byte
+	blocks   []listedBlock
 
-	texts  []byte
-	ends   []uint32 // of each term in texts
-	shared []uint16 // how many bytes each term has in common with the one before it
-	// leaves has, for each term, the next one that has less in common with its predecessor. A walk skips a branch by them.
-	leaves []uint32
+	last []byte // the term that was added last
 }
 
-// Walk is Reader.Walk. The terms of a prefix that is walked often are kept in memory.
-func (r *Cached) Walk(prefix []byte, do func(term []byte, head func() (text.Head, error)) (skip int, more bool, err error)) error {
-	if r.whole != nil {
-		return r.whole.Walk(prefix, do)
-	}
-	l, _ := r.Recall(kindListing, prefix).(listing)
-	if most := l.walked * listedPerStep; !l.complete && most/2 > l.tried {
-		if err := l.read(r, prefix, most); err != nil {
-			return err
-		}
-		r.Keep(kindListing, prefix, l, l.size())
-	}
-	if l.complete {
-		return l.walk(r, do)
-	}
-	plain, err := r.reader()
-	if err != nil {
-		return err
-	}
-	err = plain.Walk(prefix, func(term []byte, head func() (text.Head, error)) (int, bool, error) {
-		l.walked++
-		return do(term, head)
-	})
-	l.walked++ // an empty range costs a step too
-	r.Keep(kindListing, prefix, l, 0)
-	return err
+// listedBlock describes listedPerBlock terms.
+type listedBlock struct {
+	end         uint32 // of their suffixes
+	leastShared uint8
 }
 
-func (l *listing) size() int { return cap(l.texts) + cap(l.ends)*listedBytes }
-
-// read completes l, unless there are more than most terms or they would not be kept.
-func (l *listing) read(r *Cached, prefix []byte, most int) error {
-	all := listing{complete: true}
-	var last []byte
-	err := r.Terms(prefix, func(term []byte, _ func() (text.Head, error)) (bool, error) {
-		shared := 0
-		for shared < min(len(term), len(last), math.MaxUint16) && term[shared] == last[shared] {
-			shared++
-		}
-		all.texts = append(all.texts, term...)
-		all.ends, all.shared = append(all.ends, uint32(len(all.texts))), append(all.shared, uint16(shared))
-		last = all.texts[len(all.texts)-len(term):]
-		if all.size() > r.largest() {
-			l.tried, all.complete = math.MaxInt, false
-		} else if len(all.ends) > most {
-			l.tried, all.complete = most, false
-		}
-		return all.complete, nil
-	})
-	if err == nil && all.complete {
-		all.link()
-		*l = all
+// add adds a term that follows all others. It reports false for one that is too long, which no word is.
+func (l *listing) add(term []byte) bool {
+	if len(term) > math.MaxUint8 {
+		return false
 	}
-	return err
+	if len(l.shared)%listedPerBlock == 0 {
+		l.blocks = append(l.blocks, listedBlock{leastShared: math.MaxUint8})
+	}
+
+	shared := commonLength(term, l.last)
+	l.shared = append(l.shared, uint8(shared))
+	l.lengths = append(l.lengths, uint8(len(term)-shared))
+	l.suffixes = append(l.suffixes, term[shared:]...)
+	l.last = append(l.last[:shared], term[shared:]...)
+
+	block := &l.blocks[len(l.blocks)-1]
+	block.end = uint32(len(l.suffixes))
+	block.leastShared = min(block.leastShared, uint8(shared))
+	return true
 }
 
-// link fills l.leaves.
-func (l *listing) link() {
-	l.leaves = make([]uint32, len(l.shared))
-	for i, shared := range slices.Backward(l.shared) {
-		next := uint32(i + 1)
-		for int(next) < len(l.shared) && l.shared[next] >= shared {
-			next = l.leaves[next]
-		}
-		l.leaves[i] = next
-	}
+// finished returns l without the spare capacity that it has from growing.
+func (l *listing) finished() *listing {
+	return &listing{shared: slices.Clone(l.shared), lengths: slices.Clone(l.lengths), suffixes: slices.Clone(l.suffixes), blocks: slices.Clone(l.blocks)}
 }
 
-func (l *listing) walk(r *Cached, do func(term []byte, head func() (text.Head, error)) (skip int, more bool, err error)) error {
-	var term []byte
-	head := func() (text.Head, error) { return r.Head(term) }
-	for i, steps := 0, 0; i < len(l.ends); steps++ {
-		if steps%checkedSteps == 0 {
-			if err := r.view.Err(); err != nil {
-				return err
-			}
-		}
-		start := uint32(0)
-		if i > 0 {
-			start = l.ends[i-1]
-		}
-		term = l.texts[start:l.ends[i]]
-		skip, more, err := do(term, head)
-		if err != nil || !more {
-			return err
-		}
-		i++
-		for skip > 0 && i < len(l.shared) && int(l.shared[i]) >= skip {
-			i = int(l.leaves[i])
-		}
+func (l *listing) terms() int { return len(l.shared) }
+
+func (l *listing) bytes() int { return 2*len(l.shared) + len(l.suffixes) + 8*len(l.blocks) }
+
+// listingCursor is a place in a listing.
+type listingCursor struct {
+	listing *listing
+	term    []byte // valid until the cursor moves
+	ended   bool
+
+	following, offset int // the next term, and where its suffix begins
+}
+
+// first returns a cursor at the first term.
+func (l *listing) first() *listingCursor {
+	c := &listingCursor{listing: l}
+	c.next()
+	return c
+}
+
+func (c *listingCursor) next() {
+	l := c.listing
+	if c.following >= l.terms() {
+		c.ended = true
+		return
 	}
-	return nil
+
+	end := c.offset + int(l.lengths[c.following])
+	c.term = append(c.term[:l.shared[c.following]], l.suffixes[c.offset:end]...)
+	c.following++
+	c.offset = end
+}
+
+// skip moves to the next term that does not begin with the first n bytes of this one. All terms on the way share at least those bytes, so
+// the term that it stops at can be completed from this one.
+func (c *listingCursor) skip(n int) {
+	l, at, offset := c.listing, c.following, c.offset
+	for at < len(l.shared) && int(l.shared[at]) >= n {
+		if block := l.blocks[at/listedPerBlock]; int(block.leastShared) >= n {
+			at = (at/listedPerBlock + 1) * listedPerBlock
+			offset = int(block.end)
+			continue
+		}
+		offset += int(l.lengths[at])
+		at++
+	}
+
+	c.following, c.offset = at, offset
+	c.next()
 }

@@ -8,7 +8,9 @@
 // but may store them differently: that depends on their batches. Both sides use a batch and a view of the caller, so postings are always those of
 // the position there.
 //
-// Callers: apply has a Writer for each collection; query reads.
+// DESIGN.md has the formats and the costs.
+//
+// Callers: apply has a Writer for each collection; query reads through a Cached.
 package postings
 
 import (
@@ -132,7 +134,7 @@ func (r *Reader) Head(term []byte) (h text.Head, err error) {
 }
 
 // Each calls do with all postings of a term with the head h, in parts.
-func (r *Reader) Each(term []byte, h text.Head, do func([]byte) error) (err error) {
+func (r *Reader) Each(term []byte, h text.Head, do func([]byte) error) error {
 	part := func(b []byte) error {
 		b, err := h.Remaining(b)
 		if err != nil {
@@ -141,15 +143,23 @@ func (r *Reader) Each(term []byte, h text.Head, do func([]byte) error) (err erro
 		return do(b)
 	}
 	if h.Upto > 0 {
-		it := r.view.Iter(entity.AppendOlderKey(nil, r.collection, term, 0), append(entity.AppendOlderKey(nil, r.collection, term, h.Upto), 0))
-		defer closing.Into(&err, it)
-		for ok := it.First(); ok; ok = it.Next() {
-			if err := part(it.Value()); err != nil {
-				return err
-			}
+		if err := eachBlock(r.view, r.collection, term, h.Upto, part); err != nil {
+			return err
 		}
 	}
 	return part(h.Newest)
+}
+
+// eachBlock calls do with each block of a term, of which the last one ends at upto.
+func eachBlock(view *state.View, c entity.CollectionID, term []byte, upto uint32, do func([]byte) error) error {
+	lower, upper := entity.AppendOlderKey(nil, c, term, 0), append(entity.AppendOlderKey(nil, c, term, upto), 0)
+	return view.Scan(lower, upper, func(_, block []byte) error { return do(block) })
+}
+
+// recordBounds returns the half-open range of the keys of the records of the terms that begin with prefix.
+func recordBounds(c entity.CollectionID, prefix []byte) (lower, upper []byte) {
+	lower = entity.AppendPostingKey(nil, c, prefix)
+	return lower, append(slices.Clone(lower), 0xff) // No UTF-8 has this byte.
 }
 
 // Terms calls do for each term that begins with prefix and that items have, in order, until do returns false. head reads its head. The term
@@ -168,8 +178,7 @@ func (r *Reader) Walk(prefix []byte, do func(term []byte, head func() (text.Head
 	if err != nil {
 		return err
 	}
-	lower := entity.AppendPostingKey(nil, r.collection, prefix)
-	it := r.view.Iter(lower, append(slices.Clone(lower), 0xff)) // no UTF-8 has this byte
+	it := r.view.Iter(recordBounds(r.collection, prefix))
 	defer closing.Into(&err, it)
 	stored := func() (text.Head, error) { return text.DecodeHead(it.Value()) }
 	var past []byte

@@ -1,15 +1,15 @@
 package query
 
 import (
-	"cmp"
 	"fmt"
-	"maps"
-	"slices"
 
-	"github.com/tidaldb/tidal/daemon/closing"
 	"github.com/tidaldb/tidal/daemon/entity"
 	"github.com/tidaldb/tidal/daemon/filter"
-	"github.com/tidaldb/tidal/daemon/query/columns"
+	"github.com/tidaldb/tidal/daemon/panel"
+	"github.com/tidaldb/tidal/daemon/query/corpus"
+	"github.com/tidaldb/tidal/daemon/query/present"
+	"github.com/tidaldb/tidal/daemon/query/rank"
+	"github.com/tidaldb/tidal/daemon/query/selection"
 	"github.com/tidaldb/tidal/daemon/state"
 )
 
@@ -58,22 +58,6 @@ const (
 	ByLikeness Order = "like"     // what users have interacted with besides the given items
 )
 
-// Ranked is one item of a feed.
-type Ranked struct {
-	ID      string  `json:"ID"`
-	Score   float64 `json:"Score"`
-	Version uint64  `json:"Version"` // index of the entry that wrote the item
-	Created uint64  `json:"Created"` // index of the entry that created it
-	Attrs   []byte  `json:"Attrs"`   // a JSON object
-	// Mass determines the order: merge feeds by it, not by Score.
-	Mass entity.Mass `json:"Mass"`
-	// Explanation says how the score of a personal feed came about; nil if the request does not ask for it.
-	Explanation *Explanation `json:"Explanation"`
-
-	rating uint64 // Score times recommend.One; 0 in a feed by score
-	number uint32 // 0: unknown, or the item has none
-}
-
 // Ranking is the result of FeedOf.
 type Ranking struct {
 	Items []Ranked `json:"Items"`
@@ -95,245 +79,153 @@ type Ranking struct {
 // Diversity excludes. Unless the request asks for another order, they are ordered by descending mass, then by ascending
 // id; items without signals come last. Errors: *NoItemError, *IndexBehindError, or those of the store.
 func FeedOf(view *state.View, c entity.Collection, r FeedRequest) (out Ranking, err error) {
-	table := columns.Open(view, &c)
-	defer table.Close(&err)
-	return feedOf(view, &c, table, r)
-}
+	items := corpus.Open(view, &c)
+	defer items.Close(&err)
+	if needsIndex := len(r.Filter) > 0 || len(r.Like) > 0; needsIndex {
+		out.Unindexed = items.Unindexed()
+	}
+	if out.Unindexed > 0 && r.Complete {
+		return Ranking{}, &IndexBehindError{out.Unindexed}
+	}
 
-// feedOf is FeedOf for a caller that closes the columns.
-func feedOf(view *state.View, c *entity.Collection, table *columns.Columns, r FeedRequest) (out Ranking, err error) {
-	f := feed{view: view, c: c.ID, schema: c, table: table, pending: r.Pending, skip: r.Skip, without: slices.Sorted(slices.Values(r.Without))}
-	if r.User != "" {
-		if err := f.hideFrom(r.User); err != nil {
-			return Ranking{}, err
-		}
+	selected, err := selection.Lazily(items, selection.Conditions{Filter: r.Filter, Without: r.Without, User: r.User, Pending: r.Pending.Hides})
+	if err != nil {
+		return Ranking{}, fmt.Errorf("filter collection %q: %w", c.Name, err)
 	}
-	unindexed := uint64(0)
-	if len(r.Filter) > 0 || len(r.Like) > 0 {
-		s := search{view: view, c: c, table: table, r: SearchRequest{Filter: r.Filter}}
-		err := s.readIndex()
-		if unindexed = s.index.Unindexed(); err == nil && unindexed > 0 && r.Complete {
-			return Ranking{}, &IndexBehindError{unindexed}
-		}
-		if err == nil {
-			err = s.filterFeed(&f, len(r.Like) == 0)
-		}
-		if err != nil {
-			return Ranking{}, fmt.Errorf("filter collection %q: %w", c.Name, err)
-		}
-	}
-	defer f.release()
-	if err := f.recommend(r); err != nil {
+
+	order, err := orderFeed(items, selected, &r)
+	defer order.affinity.Release()
+	if err != nil {
 		return Ranking{}, fmt.Errorf("find similar users in collection %q: %w", c.Name, err)
 	}
-	f.shown = r.Shown // Only now, because the lists that are fused must be the same for all pages.
-	out, err = f.rank(r.Limit, r.Diversity)
+
+	var explain func(*rank.Entry) *Explanation
+	if r.Explain && order.name != ByScore {
+		explain = order.affinity.Explain
+	}
+	page, err := fillPage(r.Limit, r.Diversity, order.first, func(ranking rank.Ranking, scan int) (present.Page[Ranked], error) {
+		return present.Feed(items, ranking, present.Request{Limit: r.Limit, Skip: r.Skip, Diversity: r.Diversity, Scan: scan}, explain)
+	})
 	if err != nil {
 		return Ranking{}, fmt.Errorf("rank collection %q: %w", c.Name, err)
 	}
-	out.Unindexed, out.Building = unindexed, f.building
-	if out.Order = f.order(); out.Order != ByScore {
-		f.explain(out.Items, r.Explain)
-		return out, nil
-	}
-	for i := range out.Items {
-		out.Items[i].Score = c.Score(out.Items[i].Mass, r.Now)
-	}
+
+	out.Items, out.Passed, out.Exhausted = page.Items, page.Passed, page.Exhausted
+	out.Order, out.Building = order.name, order.building
 	return out, nil
 }
 
-// feed is the state of one call of FeedOf.
-type feed struct {
-	view    *state.View
-	c       entity.CollectionID
-	schema  *entity.Collection
-	table   *columns.Columns
-	pending Pending
-	// hides is the key prefix of the user's hard negatives; empty: nothing is hidden.
-	hides []byte
-	// selects reports whether the item with a number may be in the feed; nil: all may.
-	selects func(number uint32) bool
-	members *members      // the items that selects selects; nil: they are not listed
-	filter  filter.Filter // decides about the items that have no number yet
-	// list finds the members, and makes selects cheaper; nil: there is nothing to find.
-	list func()
+// usualScan is how many items a diverse page usually needs, as a multiple of its limit.
+const usualScan = 4
 
-	personal *personal       // nil: the order is that of the signals
-	building bool            // see Ranking.Building
-	seen     map[uint32]bool // numbers of items to leave out
+// fillPage ranks and presents a page of an order whose cost grows with the number of its first items. A diverse page takes the usual
+// number first, and all that it may examine only if those are not enough.
+func fillPage[T any](
+	limit int, d Diversity, first func(limit int) (rank.Ranking, error), show func(ranking rank.Ranking, scan int) (present.Page[T], error),
+) (page present.Page[T], _ error) {
+	scans, beyond := []int{limit}, 0
+	if d != (Diversity{}) && limit > 0 {
+		scans, beyond = []int{usualScan * limit, d.Scan(limit)}, 1 // One item beyond the scan shows that there are more.
+	}
 
-	without []string // ids of items to leave out, sorted
-	shown   Shown    // further ones
-	skip    int      // see FeedRequest.Skip
-
-	key []byte // scratch
-}
-
-// rank returns the first items, at most limit.
-func (f *feed) rank(limit int, d Diversity) (out Ranking, err error) {
-	if d == (Diversity{}) || limit <= 0 {
-		out.Items, err = f.read(limit)
-		return out, err
-	}
-	return f.diverse(limit, d)
-}
-
-// hideFrom leaves out the items that the user hides. Most users hide none; for them the only cost is one
-// lookup.
-func (f *feed) hideFrom(user string) (err error) {
-	prefix := entity.AppendHardNegPrefix(nil, f.c, user)
-	it := f.view.Iter(entity.HardNegBounds(prefix))
-	defer closing.Into(&err, it)
-	if it.First() {
-		f.hides = prefix
-	}
-	return nil
-}
-
-// hidden reports whether the user hides an item.
-func (f *feed) hidden(id string) (bool, error) {
-	pending, isPending := f.pending.Hides[id]
-	if len(f.hides) == 0 {
-		return pending.Hidden, nil
-	}
-	f.key = append(append(f.key[:0], f.hides...), id...)
-	record, ok, err := f.view.Get(f.key)
-	if err != nil || !ok {
-		return pending.Hidden, err
-	}
-	h, err := entity.DecodeHardNeg(record)
-	if isPending {
-		h = h.Merge(pending)
-	}
-	return h.Hidden, err
-}
-
-// hiddenItems returns the ids of the items that the user hides.
-func (f *feed) hiddenItems() (ids []string, err error) {
-	for _, id := range slices.Sorted(maps.Keys(f.pending.Hides)) {
-		if hidden, err := f.hidden(id); err != nil {
-			return nil, err
-		} else if hidden {
-			ids = append(ids, id)
-		}
-	}
-	if len(f.hides) == 0 {
-		return ids, nil
-	}
-	it := f.view.Iter(entity.HardNegBounds(f.hides))
-	defer closing.Into(&err, it)
-	for ok := it.First(); ok; ok = it.Next() {
-		id := string(it.Key()[len(f.hides):])
-		if _, pending := f.pending.Hides[id]; pending {
-			continue
-		}
-		h, err := entity.DecodeHardNeg(it.Value())
+	for _, scan := range scans {
+		ranking, err := first(scan + beyond)
 		if err != nil {
-			return nil, err
+			return page, err
 		}
-		if h.Hidden {
-			ids = append(ids, id)
+		page, err = show(ranking, scan)
+		if err != nil || !page.Exhausted {
+			return page, err
 		}
 	}
-	return ids, it.Error()
+	return page, nil
 }
 
-// read returns the first limit items, with their documents.
-func (f *feed) read(limit int) ([]Ranked, error) {
-	top, err := f.best(limit)
+// feedOrder is the order of a feed.
+type feedOrder struct {
+	name     Order
+	first    func(limit int) (rank.Ranking, error)
+	affinity *rank.Affinity // nil: the panel was not asked
+	building bool           // see Ranking.Building
+}
+
+// orderFeed returns the order that a request asks for. Its affinity must be released, also after an error.
+func orderFeed(items *corpus.Corpus, selected *selection.Selection, r *FeedRequest) (order feedOrder, err error) {
+	requester := &panel.Requester{}
+	if len(r.Like) > 0 || r.User != "" && (r.Personal || r.Unseen) {
+		requester, err = panel.Read(items.View, items.Schema.ID, r.User)
+		if err != nil {
+			return order, err
+		}
+		if r.Unseen {
+			selected = selected.ExceptSeen(requester.Items)
+		}
+	}
+	if len(r.Like) > 0 {
+		return orderLike(items, selected.Decided(), requester, r)
+	}
+	selected = selected.ExceptShown(r.Shown)
+
+	// In a shard, the other shards may know the interests of the user.
+	hasTaste := r.Personal && len(requester.Interests)+len(requester.Dislikes) > 0
+	inPersonalShard := r.Common != nil && r.User != "" && (r.Personal || r.Unseen)
+	if hasTaste || inPersonalShard {
+		order, err = orderForUser(items, selected, requester, r)
+	}
+	if err == nil && order.first == nil {
+		order.name = ByScore
+		order.first = func(limit int) (rank.Ranking, error) { return rank.BySignals(items, selected, r.Pending, limit, r.Now) }
+	}
+	return order, err
+}
+
+// orderForUser returns the order of a personal feed. It has no first if the signals must decide, because the panel is being built.
+func orderForUser(items *corpus.Corpus, selected *selection.Selection, requester *panel.Requester, r *FeedRequest) (feedOrder, error) {
+	order, err := askPanel(items, rank.AskFor(requester, r.Shards), r)
+	if err != nil || order.building && r.Common == nil {
+		return order, err
+	}
+
+	var most entity.Mass
+	if r.Common != nil {
+		most = r.Common.Most
+	} else {
+		most, err = highestMass(items, r.Scope)
+	}
+	order.name = ByUser
+	order.first = func(limit int) (rank.Ranking, error) {
+		return rank.ForUser(items.Columns, selected, order.affinity, most, limit)
+	}
+	return order, err
+}
+
+// askPanel returns an order with the affinity for a question.
+func askPanel(items *corpus.Corpus, q rank.Question, r *FeedRequest) (order feedOrder, err error) {
+	var common *rank.Neighbours
+	switch {
+	case r.Common != nil && r.Shards == 0: // The member that asks has no panels.
+		return feedOrder{affinity: &rank.Affinity{}}, nil
+	case r.Common != nil:
+		common = &rank.Neighbours{Liked: &r.Common.Liked, Disliked: &r.Common.Disliked}
+	case r.Explain:
+		q.Name(items)
+	}
+
+	var ready bool
+	order.affinity, ready, err = rank.Ask(items, q, r.panelOptions(), common)
+	order.building = !ready
+	return order, err
+}
+
+func (r *FeedRequest) panelOptions() panel.Options {
+	return panel.Options{Shards: r.Shards, Exact: r.Exact, MinIndex: r.MinIndex}
+}
+
+// highestMass returns the mass of the most popular item in a scope.
+func highestMass(items *corpus.Corpus, scope Scope) (entity.Mass, error) {
+	inScope, err := selection.Lazily(items, selection.Conditions{Filter: scope.Filter})
 	if err != nil {
-		return nil, err
+		return entity.Mass{}, err
 	}
-	for i := min(f.skip, len(top)); i < len(top); i++ {
-		if err := f.result(&top[i]); err != nil {
-			return nil, err
-		}
-	}
-	return top, nil
-}
-
-// excluded reports whether an item must not be in the feed.
-func (f *feed) excluded(r Ranked) (bool, error) {
-	if _, found := slices.BinarySearch(f.without, r.ID); found || f.shown.Has(r.ID) {
-		return true, nil
-	}
-	if f.seen[r.number] || f.selects != nil && !f.selects(r.number) {
-		return true, nil
-	}
-	if r.number == 0 && len(f.filter) > 0 {
-		if err := f.document(&r); err != nil || !f.filter.Matches(r.ID, r.Attrs) {
-			return true, err
-		}
-	}
-	hidden, err := f.hidden(r.ID)
-	if err != nil {
-		return false, fmt.Errorf("read who hides item %q: %w", r.ID, err)
-	}
-	return hidden, nil
-}
-
-func (f *feed) document(r *Ranked) error {
-	doc, ok, err := document(f.view, f.c, r.ID)
-	if err == nil && !ok {
-		err = fmt.Errorf("rank of an item %q that is not there", r.ID)
-	}
-	r.Version, r.Created, r.Attrs = doc.Version, doc.Created, doc.Attrs
-	return err
-}
-
-// result is document for an item that the response will have.
-func (f *feed) result(r *Ranked) error {
-	if err := f.document(r); err != nil {
-		return err
-	}
-	return hold(f.view, r.Attrs)
-}
-
-// bestPending is bestByScore for the items with pending signals, whose masses differ from those in the state. It
-// returns a heap, if there are limit items.
-func (f *feed) bestPending(limit int) (top []Ranked, err error) {
-	var row entity.Row
-	for _, id := range f.pending.items() {
-		f.key = entity.AppendRowKey(f.key[:0], f.c, id)
-		ok, err := findRow(f.view, f.key, &row)
-		if err != nil {
-			return nil, err
-		}
-		if !ok || !row.Exists || f.selects != nil && !f.selects(row.Number) {
-			continue
-		}
-		f.pending.observe(f.schema, id, &row)
-		top, err = f.admit(top, limit, Ranked{ID: id, Mass: row.Mass(), number: row.Number})
-		if err != nil {
-			return nil, err
-		}
-	}
-	return top, nil
-}
-
-// push adds found to the heap. If the heap is full, found replaces the last item, which it must precede.
-func push(top []Ranked, found Ranked, limit int) []Ranked {
-	if top == nil {
-		const page = 128 // a larger limit may never be reached
-		top = make([]Ranked, 0, min(limit, page))
-	}
-	return keep(top, found, limit, Precedence)
-}
-
-// settled reports whether last precedes every item that was not examined yet, that is every item from the
-// given rank and id on. Rank keys with the same rank are ordered by ascending id.
-func settled(last Ranked, rank entity.Mass, id []byte) bool {
-	order := last.Mass.Compare(rank)
-	return order > 0 || order == 0 && last.ID < string(id)
-}
-
-// Precedence orders a feed whose order is that of the signals: by falling rating, then by falling mass, then by rising id.
-func Precedence(x, y Ranked) int {
-	if x.rating != y.rating {
-		return cmp.Compare(y.rating, x.rating)
-	}
-	if x.Mass != y.Mass {
-		return y.Mass.Compare(x.Mass)
-	}
-	return cmp.Compare(x.ID, y.ID)
+	return rank.HighestMass(items, inScope)
 }

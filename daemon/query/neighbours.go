@@ -3,45 +3,11 @@ package query
 import (
 	"github.com/tidaldb/tidal/daemon/entity"
 	"github.com/tidaldb/tidal/daemon/panel"
-	"github.com/tidaldb/tidal/daemon/query/columns"
+	"github.com/tidaldb/tidal/daemon/query/corpus"
+	"github.com/tidaldb/tidal/daemon/query/rank"
 	"github.com/tidaldb/tidal/daemon/recommend"
 	"github.com/tidaldb/tidal/daemon/state"
 )
-
-// question is what a feed asks of a panel.
-type question struct {
-	liked, disliked recommend.Request
-	numbers         []uint32 // of liked.Given
-}
-
-// question returns that for r.Like or, without it, for the requester.
-func (f *feed) question(r FeedRequest, requester *panel.Requester) (q question, err error) {
-	liked, disliked, most := requester.Interests, requester.Dislikes, recommend.Share(recommend.MaxGiven, r.Shards)
-	q.liked = recommend.Request{Requester: &requester.User, Own: requester.Items}
-	q.disliked = recommend.Request{Requester: &requester.User, Own: requester.Items, Like: true}
-	if len(r.Like) > 0 {
-		liked, err = f.rows(r.Like, f.schema.Sharded)
-		q.liked, disliked, most = recommend.Request{Own: numbersIn(liked), Like: true}, nil, recommend.MaxGiven
-	}
-	for _, x := range liked[:min(len(liked), most)] {
-		q.liked.Given, q.numbers = append(q.liked.Given, x.Given), append(q.numbers, x.Number)
-	}
-	for _, x := range disliked[:min(len(disliked), most)] {
-		q.disliked.Given = append(q.disliked.Given, x.Given)
-	}
-	return q, err
-}
-
-// name sets the ids of the liked items, if explanations are wanted.
-func (f *feed) name(q *question, wanted bool) {
-	for i := 0; wanted && i < len(q.numbers); i++ {
-		q.liked.Given[i].ID = f.table.ID(q.numbers[i])
-	}
-}
-
-func (f *feed) usePanel(r FeedRequest, read func(*recommend.Panel)) (ready bool, err error) {
-	return panel.Use(f.view, f.schema, panel.Options{Shards: r.Shards, Exact: r.Exact, MinIndex: r.MinIndex}, read)
-}
 
 // Common is what all shards rank a personal feed with, or one of items like others. It is made in recommend.Steps steps.
 type Common struct {
@@ -85,27 +51,41 @@ func OverlapOf(view *state.View, c entity.Collection, r FeedRequest) (out Overla
 	if r.Shards == 0 || r.Common == nil {
 		return out, nil
 	}
-	f, first := feed{view: view, c: c.ID, schema: &c, table: columns.Open(view, &c)}, r.Common.Liked.Step == 0
-	defer f.table.Close(&err)
-	var q question
+	items := corpus.Open(view, &c)
+	defer items.Close(&err)
+
+	var q rank.Question
+	isFirst := r.Common.Liked.Step == 0
 	if r.Common.Liked.Step != 1 { // The sizes of the neighbours do not depend on the request.
-		requester, err := panel.Read(view, c.ID, r.User)
-		if err == nil {
-			q, err = f.question(r, requester)
-		}
+		q, err = questionOf(items, &r)
 		if err != nil {
 			return out, err
 		}
-		f.name(&q, first && r.Explain)
 	}
-	ready, err := f.usePanel(r, func(users *recommend.Panel) {
-		out.Liked, out.Disliked = new(users.Step(q.liked, &r.Common.Liked)), users.Step(q.disliked, &r.Common.Disliked)
+	if isFirst && r.Explain {
+		q.Name(items)
+	}
+
+	ready, err := panel.Use(view, &c, r.panelOptions(), func(users *recommend.Panel) {
+		out.Liked, out.Disliked = new(users.Step(q.Liked, &r.Common.Liked)), users.Step(q.Disliked, &r.Common.Disliked)
 	})
 	out.Building = !ready
-	if err == nil && first && len(r.Like) == 0 {
-		out.Most, err = f.highestMass(r.Scope)
+	if err == nil && isFirst && len(r.Like) == 0 {
+		out.Most, err = highestMass(items, r.Scope)
 	}
 	return out, err
+}
+
+// questionOf returns the question for r.Like or, without it, for the requester.
+func questionOf(items *corpus.Corpus, r *FeedRequest) (rank.Question, error) {
+	requester, err := panel.Read(items.View, items.Schema.ID, r.User)
+	if err != nil {
+		return rank.Question{}, err
+	}
+	if len(r.Like) > 0 {
+		return askLike(items, requester, r.Like)
+	}
+	return rank.AskFor(requester, r.Shards), nil
 }
 
 // These are the fields with which versions without panels compare a sample of users. They are ignored, and their names stay reserved.

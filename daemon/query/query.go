@@ -1,12 +1,13 @@
 package query
 
 import (
-	"errors"
 	"fmt"
+	"slices"
 
 	"github.com/tidaldb/tidal/daemon/api"
 	"github.com/tidaldb/tidal/daemon/entity"
 	"github.com/tidaldb/tidal/daemon/query/columns"
+	"github.com/tidaldb/tidal/daemon/query/corpus"
 	"github.com/tidaldb/tidal/daemon/state"
 )
 
@@ -19,6 +20,31 @@ func (e *NoCollectionError) Error() string { return fmt.Sprintf("there is no col
 func (e *NoCollectionError) Problem() *api.Problem {
 	return api.NewProblem(api.CodeUnknownCollection, e.Error())
 }
+
+// NoItemError reports that a collection has no item with this id.
+type NoItemError struct {
+	ID     string
+	Others []string // further ids of the request that no item has
+}
+
+// CheckExist returns a *NoItemError with those of ids that do not exist, each once, or nil.
+func CheckExist(ids []string, exists func(id string) bool) error {
+	var absent []string
+	for _, id := range ids {
+		if !exists(id) && !slices.Contains(absent, id) {
+			absent = append(absent, id)
+		}
+	}
+	if len(absent) == 0 {
+		return nil
+	}
+	return &NoItemError{ID: absent[0], Others: absent[1:]}
+}
+
+func (e *NoItemError) Error() string { return fmt.Sprintf("there is no item %q", e.ID) }
+
+// Problem implements api.ClientError.
+func (e *NoItemError) Problem() *api.Problem { return api.NewProblem(api.CodeNotFound, e.Error()) }
 
 // Details is one item with the totals of its signals.
 type Details struct {
@@ -44,16 +70,17 @@ type Signal struct {
 // ItemOf returns an item with its scores at now, a Unix time in milliseconds, and with the pending operations included; false if
 // the item does not exist, even if it has signals. The view has the items of c. Errors: those of the store.
 func ItemOf(view *state.View, c entity.Collection, id string, now int64, pending Pending) (Details, bool, error) {
-	doc, ok, err := document(view, c.ID, id)
+	items := corpus.Items{View: view, Schema: &c}
+	doc, ok, err := items.Item(id)
 	if err != nil || !ok {
 		return Details{}, false, err
 	}
 	var row entity.Row
-	if err := readRow(view, entity.AppendRowKey(nil, c.ID, id), &row); err != nil {
+	if err := items.Row(id, &row); err != nil {
 		return Details{}, false, err
 	}
-	pending.observe(&c, id, &row)
-	embedding, err := (&feed{view: view, c: c.ID}).embedding(id)
+	pending.Observe(&c, id, &row)
+	embedding, err := items.Embedding(id)
 	if err != nil {
 		return Details{}, false, err
 	}
@@ -94,53 +121,4 @@ func Collection(view *state.View, name string) (entity.Collection, error) {
 		return entity.Collection{}, fmt.Errorf("read collection %q: %w", name, err)
 	}
 	return c, nil
-}
-
-// document reads an item. Its attributes outlive the view, and the caller must not change them.
-func document(view *state.View, c entity.CollectionID, id string) (entity.Item, bool, error) {
-	var key [64]byte // enough for most ids
-	record, ok, err := columns.Get(view, entity.AppendItemKey(key[:0], c, id))
-	if err != nil || !ok {
-		return entity.Item{}, false, err
-	}
-	doc, err := entity.DecodeItem(record)
-	if err != nil {
-		return entity.Item{}, false, fmt.Errorf("read item %q: %w", id, err)
-	}
-	return doc, true, nil
-}
-
-// resultBytes is about the memory of a result beside its attributes, or of a value of a facet.
-const resultBytes = 256
-
-// hold charges a result with these attributes to the request. Errors: those of budget.Turn.Hold.
-func hold(view *state.View, attrs []byte) error { return view.Turn().Hold(resultBytes + len(attrs)) }
-
-// findRow decodes the row under key into row; false: there is none, and row is unchanged.
-func findRow(view *state.View, key []byte, row *entity.Row) (bool, error) {
-	record, ok, err := view.Get(key)
-	if err == nil && ok {
-		err = row.Decode(record)
-	}
-	if err != nil {
-		return false, rowError(key, err)
-	}
-	return ok, nil
-}
-
-// errNoRow reports a corrupt state: every item must have a row.
-var errNoRow = errors.New("an item without a row")
-
-// readRow is findRow for an item that exists.
-func readRow(view *state.View, key []byte, row *entity.Row) error {
-	ok, err := findRow(view, key, row)
-	if err == nil && !ok {
-		return rowError(key, errNoRow)
-	}
-	return err
-}
-
-func rowError(key []byte, err error) error {
-	_, _, id, _ := entity.ParseDataKey(key)
-	return fmt.Errorf("read row of item %q: %w", id, err)
 }

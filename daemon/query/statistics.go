@@ -1,14 +1,11 @@
 package query
 
 import (
-	"cmp"
-	"errors"
-	"fmt"
-	"math"
-	"slices"
-
 	"github.com/tidaldb/tidal/daemon/entity"
 	"github.com/tidaldb/tidal/daemon/query/columns"
+	"github.com/tidaldb/tidal/daemon/query/corpus"
+	"github.com/tidaldb/tidal/daemon/query/interpret"
+	"github.com/tidaldb/tidal/daemon/query/rank"
 	"github.com/tidaldb/tidal/daemon/state"
 	"github.com/tidaldb/tidal/daemon/text"
 )
@@ -28,34 +25,32 @@ type Statistics struct {
 // StatisticsOf returns the statistics of a copy of a shard, which has the items of c, for a text. Errors: *TooManyWordsError,
 // or those of the store.
 func StatisticsOf(view *state.View, c entity.Collection, scope Scope, words string) (out Statistics, err error) {
-	s := search{view: view, c: &c, table: columns.Open(view, &c), r: SearchRequest{Text: words, Scope: scope}, analyzer: c.Analyzer()}
-	defer s.table.Close(&err)
-	if err := errors.Join(s.split(), s.readIndex()); err != nil {
+	items := corpus.Open(view, &c)
+	defer items.Close(&err)
+	index, err := openIndex(items, scope, nil)
+	if err != nil {
 		return out, err
 	}
-	out.Stats, out.Unindexed = s.stats(), s.index.Unindexed()
-	out.Most = s.mostPopular()
-	for i, w := range s.words {
-		all, err := s.possibleTerms(i, math.MaxInt)
-		if err != nil {
-			return out, fmt.Errorf("terms for %q: %w", w.word, err)
-		}
-		out.Words = append(out.Words, all)
-	}
-	out.Truncated = s.truncated
-	return out, nil
+
+	out = Statistics{Stats: index.Stats, Unindexed: items.Unindexed(), Most: rank.MostPopular(index)}
+	var truncated []string
+	out.Words, truncated, err = interpret.Candidates(index, words)
+	out.Truncated.Add(truncated...)
+	return out, err
 }
 
 // CountsOf returns the statistics of a copy of a shard for terms of the index.
 func CountsOf(view *state.View, c entity.Collection, scope Scope, terms []string) (out Statistics, err error) {
-	s := search{view: view, c: &c, table: columns.Open(view, &c), r: SearchRequest{Scope: scope}}
-	defer s.table.Close(&err)
-	if err := s.readIndex(); err != nil {
+	items := corpus.Open(view, &c)
+	defer items.Close(&err)
+	index, err := openIndex(items, scope, nil)
+	if err != nil {
 		return out, err
 	}
-	out.Stats, out.Unindexed, out.Counts = s.stats(), s.index.Unindexed(), make([]uint32, len(terms))
+
+	out = Statistics{Stats: index.Stats, Unindexed: items.Unindexed(), Counts: make([]uint32, len(terms))}
 	for i, t := range terms {
-		h, err := s.postings.Head([]byte(t))
+		h, err := index.Postings.Head([]byte(t))
 		if err != nil {
 			return out, err
 		}
@@ -64,12 +59,19 @@ func CountsOf(view *state.View, c entity.Collection, scope Scope, terms []string
 	return out, nil
 }
 
+// LatestOf returns the part of a shard in SortKey.Latest. Errors: those of the store.
+func LatestOf(view *state.View, c entity.Collection) (latest int64, err error) {
+	table := columns.Open(view, &c)
+	defer table.Close(&err)
+	return table.Trends().Latest(), nil
+}
+
 // Corrected returns the corrections among the Words that are terms of the index. A shard that has such a term only from words
 // with other endings has not reported it, so their Items must be counted again.
 func (s *Statistics) Corrected() (all []*DictionaryTerm) {
 	for _, terms := range s.Words {
 		for i := range terms {
-			if t := &terms[i]; t.Typos > 0 && t.Weight != dividedWeight {
+			if t := &terms[i]; t.IsWholeCorrection() {
 				all = append(all, t)
 			}
 		}
@@ -99,19 +101,9 @@ func Combine(shards []Statistics) (all Statistics) {
 		}
 	}
 	for i, terms := range all.Words {
-		slices.SortFunc(terms, func(x, y DictionaryTerm) int {
-			return cmp.Or(cmp.Compare(x.Term, y.Term), x.compare(y))
-		})
-		n := 0
-		for _, t := range terms {
-			if n > 0 && terms[n-1].Term == t.Term {
-				terms[n-1].Items += t.Items
-				continue
-			}
-			terms[n] = t
-			n++
-		}
-		all.Words[i] = chosen(terms[:n], &all.Truncated)
+		var truncated []string
+		all.Words[i], truncated = interpret.Choose(terms)
+		all.Truncated.Add(truncated...)
 	}
 	return all
 }

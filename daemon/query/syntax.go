@@ -6,15 +6,6 @@ import (
 	"unicode/utf8"
 )
 
-// Phrase is words that follow each other in one text of an item.
-type Phrase struct {
-	Text string `json:"Text"`
-	// Not says that items with the phrase are left out. Otherwise only they are found.
-	Not bool `json:"Not,omitempty"`
-	// Open says that the phrase is still being typed: its last word also matches the words that begin with it.
-	Open bool `json:"Open,omitempty"`
-}
-
 // Parse divides what a user has typed into the text by which items are ranked, and the phrases that they must have or lack. Every
 // input has a meaning, because it comes from a search box:
 //

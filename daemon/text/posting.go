@@ -30,17 +30,9 @@ func AppendPostings(b []byte, postings []Posting) []byte {
 	return b
 }
 
-// JoinPostings appends encoded postings to others.
-func JoinPostings(b, postings []byte) []byte {
-	if len(b) > 0 && len(postings) > 0 && postings[0] != 0 {
-		b = append(b, 0, 0)
-	}
-	return append(b, postings...)
-}
-
 // next decodes the posting at b[i], after the one with number last. weight is the place of its weight: len(b) if b is malformed.
 func next(b []byte, i int, last uint32) (number uint32, weight int) {
-	if step := uint32(b[i]); step-1 < 0x7f {
+	if step := uint32(b[i]); step-1 < 0x7f && last+step > last {
 		return last + step, i + 1
 	}
 	return nextLong(b, i, last)
@@ -120,6 +112,9 @@ func (h Head) With(c Changes) Head {
 	h.removed = c.Removed
 	return h
 }
+
+// Removed returns the postings that runs have removed, in order. The caller must not change them.
+func (h *Head) Removed() []Posting { return h.removed }
 
 // Remaining returns encoded postings without those that runs have removed.
 func (h *Head) Remaining(b []byte) ([]byte, error) {

@@ -36,6 +36,12 @@ func MakeWeight(frequency, length uint64) Weight {
 	return f<<5 | Weight(min(l, 31))
 }
 
+// Cover returns a weight with the higher frequency and the shorter length of w and o. No score of either is above its score.
+func (w Weight) Cover(o Weight) Weight {
+	const lengthBits = 31
+	return max(w, o)&^lengthBits | min(w&lengthBits, o&lengthBits)
+}
+
 // Length returns the length that w stands for, in 64ths of a word.
 func (w Weight) Length() uint64 {
 	halves := [2]uint64{76, 108} // 64 · 2^(1/4) and 64 · 2^(3/4)
@@ -68,13 +74,13 @@ func (s Stats) Scores(n, match uint64) (scores [256]uint32) {
 	return scores
 }
 
-// Adds returns Scores in the form for Sums: each is at least 1, and raised by plus.
-func (s Stats) Adds(n, match uint64, plus uint32) *[256]uint32 {
-	adds := s.Scores(n, match)
-	for i := range adds {
-		adds[i] = max(adds[i], 1) + plus
+// MatchScores returns Scores for an item that matches, so each is at least 1.
+func (s Stats) MatchScores(n, match uint64) *[256]uint32 {
+	scores := s.Scores(n, match)
+	for i := range scores {
+		scores[i] = max(scores[i], 1)
 	}
-	return &adds
+	return &scores
 }
 
 // Log2 returns the binary logarithm of v with 16 binary places, rounded down. v is not 0.

@@ -41,6 +41,7 @@ type cachedColumn struct {
 	blocks     []cachedBlock
 	selections map[string]*selection   // by condition
 	parts      map[uint32]*derivedPart // by partKey.index
+	ordinals   *ordinals               // nil: no facet has been counted
 }
 
 type cachedBlock struct {
@@ -157,6 +158,9 @@ func (x *cachedColumn) dropContent() {
 	}
 	for _, p := range x.parts {
 		p.entry.Drop()
+	}
+	if x.ordinals != nil {
+		x.ordinals.entry.Drop()
 	}
 }
 

@@ -1,0 +1,142 @@
+package list
+
+import (
+	"math/bits"
+	"slices"
+	"sync"
+
+	"github.com/tidaldb/tidal/daemon/text"
+)
+
+// searchSteps is about how many postings of an array can be passed in the time of one binary search.
+const searchSteps = 64
+
+// sums adds up scores term at a time, for the items of one set. It has a cell for each of them, so its memory and its time follow the
+// size of that set, and the postings of other items cost next to nothing.
+type sums struct {
+	among   text.Set
+	ranks   []uint32 // for each word of among that has items, how many items precede it
+	numbers []uint32 // the items, ascending
+	cells   []cell   // of each of numbers
+}
+
+// cell has the sum of an item.
+type cell struct {
+	sum uint32
+	// latest has the number of the last word that the item has, from 1, and below it scoreBits with the score for that word.
+	latest uint32
+}
+
+var idleSums = sync.Pool{New: func() any { return new(sums) }}
+
+// addUp returns the sums of at most MaxWords words for the items of a set. The caller must release them.
+func addUp(words []Word, among text.Set) *sums {
+	s := idleSums.Get().(*sums)
+	s.begin(among)
+	for i, word := range words {
+		for _, c := range word {
+			for _, segment := range c.List.segments {
+				s.add(segment, c.Scores, uint32(i+1)<<scoreBits)
+			}
+		}
+	}
+	return s
+}
+
+func (s *sums) release() {
+	s.among = nil
+	idleSums.Put(s)
+}
+
+func (s *sums) begin(among text.Set) {
+	ranks, numbers := slices.Grow(s.ranks[:0], len(among))[:len(among)], s.numbers[:0]
+	for i, word := range among {
+		if word == 0 {
+			continue
+		}
+		ranks[i] = uint32(len(numbers))
+		for ; word != 0; word &= word - 1 {
+			numbers = append(numbers, uint32(i*64+bits.TrailingZeros64(word)))
+		}
+	}
+
+	cells := slices.Grow(s.cells[:0], len(numbers))[:len(numbers)]
+	clear(cells)
+	*s = sums{among: among, ranks: ranks, numbers: numbers, cells: cells}
+}
+
+// add adds the scores of a segment for the word with a tag, see cell.latest. The shorter of the two lists leads.
+func (s *sums) add(from *segment, scores *[256]uint32, tag uint32) {
+	fewItems := len(s.numbers) < len(from.bitmap) || len(s.numbers)*searchSteps < len(from.numbers)
+	switch {
+	case fewItems:
+		for at, number := range s.numbers {
+			if w, ok := from.find(number); ok {
+				s.cells[at].raise(tag, scores[w])
+			}
+		}
+	case from.numbers != nil:
+		for at, number := range from.numbers {
+			if s.among.Has(number) {
+				s.cells[rankOf(s.among, s.ranks, number)].raise(tag, scores[from.weights[at]])
+			}
+		}
+	default:
+		s.addBitmap(from, scores, tag)
+	}
+}
+
+func (s *sums) addBitmap(from *segment, scores *[256]uint32, tag uint32) {
+	for i, own := range from.bitmap[:min(len(from.bitmap), len(s.among))] {
+		wanted := s.among[i]
+		for both := own & wanted; both != 0; both &= both - 1 {
+			below := both&-both - 1
+			weight := from.weights[int(from.ranks[i])+bits.OnesCount64(own&below)]
+			s.cells[int(s.ranks[i])+bits.OnesCount64(wanted&below)].raise(tag, scores[weight])
+		}
+	}
+}
+
+// raise gives the item a score for the word with a tag, unless another clause of that word has given it more. Words come with rising tags.
+func (c *cell) raise(tag, score uint32) {
+	before := max(c.latest, tag)
+	c.latest = max(before, tag|score)
+	c.sum += c.latest - before
+}
+
+// weightScores are scores from which a weight can be read again.
+var weightScores = func() (scores [256]uint32) {
+	for w := range scores {
+		scores[w] = uint32(w) + 1
+	}
+	return scores
+}()
+
+// idleSets has the scratch memory of Union.
+var idleSets = sync.Pool{New: func() any { return new(text.Set) }}
+
+// Union returns a list of the items that are in any of lists, each with its highest weight. The weights of the words of one item have
+// the same length, so that is also the weight with the highest score.
+func Union(lists []List) List {
+	word, last := make(Word, len(lists)), uint32(0)
+	for i, l := range lists {
+		word[i] = Clause{l, &weightScores}
+		last = max(last, l.bound())
+	}
+
+	items := idleSets.Get().(*text.Set)
+	defer idleSets.Put(items)
+	*items = append((*items)[:0], make(text.Set, last/64+1)...)
+	word.AddTo(*items)
+	s := addUp([]Word{word}, *items)
+	defer s.release()
+
+	union, _ := Build(func(d *text.Decoded) error { // It returns no error of its own.
+		d.Numbers = append(d.Numbers, s.numbers...)
+		for _, c := range s.cells {
+			d.Weights = append(d.Weights, text.Weight(c.sum-1))
+		}
+		return nil
+	})
+	return union
+}

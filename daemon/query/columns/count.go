@@ -1,0 +1,179 @@
+package columns
+
+import (
+	"math/bits"
+	"sync"
+
+	"github.com/tidaldb/tidal/daemon/entity"
+	"github.com/tidaldb/tidal/daemon/filter/column"
+	"github.com/tidaldb/tidal/daemon/text"
+)
+
+// translatedItems is the number of items of a block from which a count has the whole block translated to ordinals. For fewer, it would
+// take too many further counts until that has paid off.
+const translatedItems = 4
+
+// Counts says how many items of a set have each value of an attribute.
+type Counts struct {
+	Values []ValueCount // in no order
+	// Long reports that items have values of more than entity.MaxValueBytes, which are not counted.
+	Long bool
+}
+
+// ValueCount is a value as entity.Value returns it, and the number of items that have it.
+type ValueCount struct {
+	Value string
+	Items uint32
+}
+
+// Count counts the values of the items of a set of NewSet. It reports false if they have more than so many values.
+//
+// The blocks that have ordinals cost one addition for each item. The others are counted by the texts of their values.
+func (a *Attribute) Count(items text.Set, mostValues int) (_ Counts, ok bool) {
+	c := a.c
+	var shared *ordinals
+	var translated []*ordinalBlock
+	if c.Err() == nil && c.Converted() {
+		shared, translated = c.cache.ordinalsOf(a.inputs(), c.Blocks(), c.view.Revision())
+	}
+
+	byOrdinal, byText := idleCounts.Get().(*ordinalCounts), textCounts{places: map[string]int{}}
+	defer byOrdinal.release(shared)
+	mayTranslate := shared != nil
+	for block := range c.Blocks() {
+		offsets := BitsOf(items, block)
+		var b *ordinalBlock
+		if shared != nil {
+			b = translated[block]
+		}
+		if b == nil && mayTranslate && offsets.Len() >= translatedItems && a.isCheap(block) {
+			b = shared.translate(a, block)
+			mayTranslate = b != nil && c.err == nil && c.cache.keepOrdinals(a.inputs(), shared, block, b)
+		}
+
+		if b != nil {
+			byOrdinal.add(b, offsets)
+		} else if *offsets != (column.Bits{}) {
+			for values, some := range a.Blocks(block, offsets) {
+				byText.add(values, block, some)
+			}
+		}
+		if len(byText.all) > mostValues {
+			return Counts{}, false
+		}
+	}
+
+	counts := byOrdinal.merge(shared, &byText)
+	return counts, len(counts.Values) <= mostValues
+}
+
+// isCheap reports whether a block has all its values itself. Translating another one would read items that a count does not need.
+func (a *Attribute) isCheap(block uint32) bool {
+	return a.derivedIn(block, a.stored(block)) == column.Bits{}
+}
+
+// ordinalCounts has the number of items with each ordinal.
+type ordinalCounts [maxOrdinals]uint32
+
+var idleCounts = sync.Pool{New: func() any { return new(ordinalCounts) }}
+
+// release gives counts to later readers. They have only ordinals of shared, which may be nil.
+func (counts *ordinalCounts) release(shared *ordinals) {
+	if shared != nil {
+		shared.mu.Lock()
+		clear(counts[:len(shared.values)])
+		shared.mu.Unlock()
+	}
+	idleCounts.Put(counts)
+}
+
+func (counts *ordinalCounts) add(b *ordinalBlock, offsets *column.Bits) {
+	for i, word := range offsets {
+		for ; word != 0; word &= word - 1 {
+			counts[b.first[uint(i*64+bits.TrailingZeros64(word))%column.BlockItems]%maxOrdinals]++
+		}
+	}
+	if b.ends == nil {
+		return
+	}
+
+	for offset := range offsets.All {
+		for _, ordinal := range b.rest[b.ends[offset]:b.ends[offset+1]] {
+			counts[ordinal%maxOrdinals]++
+		}
+	}
+}
+
+// merge returns counts together with those by text.
+func (counts *ordinalCounts) merge(shared *ordinals, byText *textCounts) Counts {
+	all := Counts{Long: counts[longOrdinal] > 0 || byText.long}
+	if shared == nil {
+		shared = &ordinals{}
+	}
+
+	shared.mu.Lock()
+	defer shared.mu.Unlock()
+	for _, x := range byText.all {
+		if ordinal, known := shared.byValue[x.Value]; known {
+			counts[ordinal] += x.Items
+		} else {
+			all.Values = append(all.Values, x.ValueCount)
+		}
+	}
+	for ordinal := firstOrdinal; ordinal < len(shared.values); ordinal++ {
+		if counts[ordinal] > 0 {
+			all.Values = append(all.Values, ValueCount{shared.values[ordinal], counts[ordinal]})
+		}
+	}
+	return all
+}
+
+// textCounts counts values by their texts.
+type textCounts struct {
+	all    []textCount
+	places map[string]int // in all, by value
+	long   bool
+	byCode []int32 // scratch: the places of the codes of a block plus 1; 0: not known yet
+}
+
+type textCount struct {
+	ValueCount
+	last uint32 // the item that was counted last
+}
+
+// add adds the values that some items of a block have in b.
+func (t *textCounts) add(b *column.Block, block uint32, offsets *column.Bits) {
+	t.byCode = append(t.byCode[:0], make([]int32, b.Len())...)
+	for offset := range offsets.All {
+		n := block*column.BlockItems + offset
+		for _, code := range b.Codes(offset) {
+			if t.byCode[code] == 0 {
+				t.byCode[code] = int32(t.place(b.Value(code)) + 1)
+			}
+			if t.byCode[code] == 0 {
+				continue
+			}
+			if x := &t.all[t.byCode[code]-1]; x.last != n { // An item may have several spellings of one value.
+				x.Items++
+				x.last = n
+			}
+		}
+	}
+}
+
+// place returns the place of the count of a scalar; -1: it is too long.
+func (t *textCounts) place(raw []byte) int {
+	value, _, _ := entity.Value(raw)
+	if len(value) > entity.MaxValueBytes {
+		t.long = true
+		return -1
+	}
+
+	place, known := t.places[string(value)]
+	if !known {
+		place = len(t.all)
+		t.all = append(t.all, textCount{ValueCount: ValueCount{Value: string(value)}})
+		t.places[t.all[place].Value] = place
+	}
+	return place
+}

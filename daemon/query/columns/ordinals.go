@@ -1,0 +1,203 @@
+package columns
+
+import (
+	"slices"
+	"sync"
+
+	"github.com/tidaldb/tidal/daemon/entity"
+	"github.com/tidaldb/tidal/daemon/filter/column"
+	"github.com/tidaldb/tidal/daemon/state/memory"
+)
+
+const (
+	// maxOrdinals bounds the ordinals of a column. It is a power of two above the number of values that a facet may have.
+	maxOrdinals = 1 << 14
+	// ordinalBytes is about the memory of an ordinal besides its value.
+	ordinalBytes = 64
+)
+
+// The ordinals that stand for no value of their own.
+const (
+	noOrdinal   = iota // The item has no value.
+	longOrdinal        // Its value is longer than entity.MaxValueBytes.
+	firstOrdinal
+)
+
+// ordinals numbers the values of a column throughout a collection, like the global ordinals of Lucene. The codes of a block mean nothing
+// outside of it, so a facet would otherwise look up the text of nearly every match.
+type ordinals struct {
+	// The account of the cache guards these.
+	entry  memory.Entry
+	blocks []*ordinalBlock // nil: not made yet
+	size   int             // of the blocks, in bytes
+
+	mu        sync.Mutex // guards the rest
+	byValue   map[string]uint16
+	values    []string // by ordinal; elements never change
+	textBytes int
+	full      bool // A value got no ordinal, so no further blocks are made.
+}
+
+// ordinalBlock has the ordinals of the items of a block in the view with a revision. Like a result, it serves no earlier view. It does
+// not change.
+type ordinalBlock struct {
+	revision uint64
+	first    [column.BlockItems]uint16
+	// The further ordinals of the item at an offset are rest[ends[offset]:ends[offset+1]]. ends is nil if no item has several.
+	ends []uint32
+	rest []uint16
+}
+
+func (b *ordinalBlock) bytes() int { return 64 + 2*len(b.first) + 4*cap(b.ends) + 2*cap(b.rest) }
+
+// ordinalsOf returns the ordinals of a column, and the blocks that hold for the view with a revision; nil: they are not kept.
+func (c *cache) ordinalsOf(in inputs, blocks uint32, revision uint64) (_ *ordinals, current []*ordinalBlock) {
+	c.account.Lock()
+	defer c.account.Unlock()
+	x := in.own
+	if x.since == never {
+		return nil, nil
+	}
+	if x.ordinals == nil {
+		x.ordinals = &ordinals{byValue: map[string]uint16{}, values: make([]string, firstOrdinal)}
+		x.ordinals.entry = c.account.NewEntry(func() { x.ordinals = nil })
+		x.ordinals.entry.Resize(entryBytes)
+	}
+	o := x.ordinals
+	if o == nil {
+		return nil, nil
+	}
+
+	o.entry.Touch()
+	current = make([]*ordinalBlock, blocks)
+	for block, b := range o.blocks[:min(len(o.blocks), len(current))] {
+		if b != nil && b.revision <= revision && in.current(uint32(block), b.revision) {
+			current[block] = b
+		}
+	}
+	return o, current
+}
+
+// keepOrdinals offers a block to later readers. It reports whether there is room for more.
+func (c *cache) keepOrdinals(in inputs, o *ordinals, block uint32, b *ordinalBlock) bool {
+	valueBytes := o.valueBytes()
+	c.account.Lock()
+	defer c.account.Unlock()
+	if in.own.ordinals != o {
+		return false
+	}
+	if !in.current(block, b.revision) {
+		return true
+	}
+
+	o.blocks = append(o.blocks, make([]*ordinalBlock, max(len(in.own.blocks)-len(o.blocks), 0))...)
+	size := o.size + b.bytes()
+	if former := o.blocks[block]; former != nil {
+		size -= former.bytes()
+	}
+
+	// An entry that is too large would be evicted, and made again by every facet.
+	total := int64(entryBytes + 8*cap(o.blocks) + size + valueBytes)
+	if total > c.account.Largest() {
+		return false
+	}
+	o.blocks[block], o.size = b, size
+	o.entry.Resize(total)
+	return true
+}
+
+func (o *ordinals) valueBytes() int {
+	o.mu.Lock()
+	defer o.mu.Unlock()
+	return o.textBytes + ordinalBytes*len(o.values)
+}
+
+// translate returns the ordinals of all items of a block; nil: the column has too many values.
+func (o *ordinals) translate(a *Attribute, block uint32) *ordinalBlock {
+	if o.isFull() {
+		return nil
+	}
+
+	translated := &ordinalBlock{revision: a.c.view.Revision()}
+	var further [column.BlockItems][]uint16
+	all := new(column.Bits).Not()
+	for b, items := range a.Blocks(block, &all) {
+		byCode, ok := o.assign(b, items)
+		if !ok {
+			return nil
+		}
+		for offset := range items.All {
+			translated.first[offset], further[offset] = distinctOrdinals(b.Codes(offset), byCode)
+		}
+	}
+
+	if slices.ContainsFunc(further[:], func(rest []uint16) bool { return len(rest) > 0 }) {
+		translated.ends = make([]uint32, 1, column.BlockItems+1)
+		for _, rest := range further {
+			translated.rest = append(translated.rest, rest...)
+			translated.ends = append(translated.ends, uint32(len(translated.rest)))
+		}
+	}
+	return translated
+}
+
+// distinctOrdinals returns the ordinals of an item's codes, each once. It may have several spellings of one value.
+func distinctOrdinals(codes []uint32, byCode []uint16) (first uint16, rest []uint16) {
+	switch len(codes) {
+	case 0:
+		return noOrdinal, nil
+	case 1:
+		return byCode[codes[0]], nil
+	}
+
+	all := make([]uint16, len(codes))
+	for i, code := range codes {
+		all[i] = byCode[code]
+	}
+	slices.Sort(all)
+	all = slices.Compact(all)
+	return all[0], all[1:]
+}
+
+func (o *ordinals) isFull() bool {
+	o.mu.Lock()
+	defer o.mu.Unlock()
+	return o.full
+}
+
+// assign returns the ordinal of each code that some items of a block have, or false if there are not enough ordinals.
+func (o *ordinals) assign(b *column.Block, items *column.Bits) (byCode []uint16, ok bool) {
+	o.mu.Lock()
+	defer o.mu.Unlock()
+	byCode = make([]uint16, b.Len())
+	for offset := range items.All {
+		for _, code := range b.Codes(offset) {
+			if byCode[code] == noOrdinal {
+				byCode[code] = o.ordinalOf(b.Value(code))
+			}
+		}
+	}
+	return byCode, !o.full
+}
+
+// ordinalOf returns the ordinal of a scalar. The spellings that a filter takes for one value, such as 1 and "1", have the same one.
+// REQUIRES: mu held.
+func (o *ordinals) ordinalOf(raw []byte) uint16 {
+	value, _, _ := entity.Value(raw)
+	if len(value) > entity.MaxValueBytes {
+		return longOrdinal
+	}
+	if ordinal, known := o.byValue[string(value)]; known {
+		return ordinal
+	}
+	if len(o.values) == maxOrdinals {
+		o.full = true
+		return noOrdinal
+	}
+
+	ordinal, kept := uint16(len(o.values)), string(value)
+	o.byValue[kept] = ordinal
+	o.values = append(o.values, kept)
+	o.textBytes += len(kept)
+	return ordinal
+}

@@ -1,0 +1,206 @@
+package interpret
+
+import (
+	"fmt"
+	"slices"
+	"strings"
+	"unicode/utf8"
+
+	"github.com/tidaldb/tidal/daemon/api"
+	"github.com/tidaldb/tidal/daemon/postings"
+	"github.com/tidaldb/tidal/daemon/query/corpus"
+	"github.com/tidaldb/tidal/daemon/text"
+)
+
+// dictionary looks up terms in the index for one text. It also answers for the terms that the index does not have, whose postings it
+// derives: identifiers, and several terms together.
+type dictionary struct {
+	Lexer
+	index *corpus.Index
+
+	spaced    []spacing            // of all words of the text
+	derived   map[string]text.Head // by Term.Term
+	truncated []string
+}
+
+func (d *dictionary) truncate(parts ...string) {
+	for _, part := range parts {
+		if !slices.Contains(d.truncated, part) {
+			d.truncated = append(d.truncated, part)
+		}
+	}
+}
+
+// indexed returns the head of a term of the Analyzer.
+func (d *dictionary) indexed(term string) (text.Head, error) {
+	h, err := d.index.Postings.Head(text.AppendWordTerm(nil, term))
+	if err != nil {
+		return h, fmt.Errorf("read term %q: %w", term, err)
+	}
+	return h, nil
+}
+
+// head returns the head of a Term.Term. That of several terms holds the postings of the first one in the items that have all.
+func (d *dictionary) head(term string) (text.Head, error) {
+	if typed, ok := strings.CutPrefix(term, identifierMark); ok {
+		return d.identified(typed)
+	}
+	if firstTerm(term) == term {
+		return d.indexed(term)
+	}
+	if h, ok := d.derived[term]; ok {
+		return h, nil
+	}
+
+	items, err := d.having(term)
+	if err != nil {
+		return text.Head{}, err
+	}
+	first, err := d.index.Postings.ListOf(text.AppendWordTerm(nil, firstTerm(term)))
+	if err != nil {
+		return text.Head{}, err
+	}
+	var all []text.Posting
+	first.Each(items, func(number uint32, w text.Weight) { all = append(all, text.Posting{Number: number, Weight: w}) })
+	return d.derive(term, all), nil
+}
+
+// derive makes and keeps the head of a term that the index does not have.
+func (d *dictionary) derive(term string, all []text.Posting) text.Head {
+	if d.derived == nil {
+		d.derived = map[string]text.Head{}
+	}
+	text.SortPostings(all)
+	all = slices.Compact(all)
+	d.derived[term] = text.Head{Items: uint32(len(all)), Newest: text.AppendPostings(nil, all)}
+	return d.derived[term]
+}
+
+// having returns the items that have several terms, which are joined by termSeparator.
+func (d *dictionary) having(term string) (text.Set, error) {
+	if i := slices.IndexFunc(d.spaced, func(way spacing) bool { return way.term == term }); i >= 0 {
+		return d.havingSpaced(d.spaced[i])
+	}
+
+	var tokens []Token
+	for t := range strings.SplitSeq(term, termSeparator) {
+		tokens = append(tokens, Token{Term: t, Variant: t})
+	}
+	return d.havingAll(tokens)
+}
+
+// havingAll returns a new set of the items that have all tokens, of which there is at least one.
+func (d *dictionary) havingAll(tokens []Token) (text.Set, error) {
+	all := d.index.NewSet()
+	if err := d.addItems(all, tokens[0].Term, tokens[0].Variant); err != nil || len(tokens) == 1 {
+		return all, err
+	}
+
+	having := d.index.NewSet()
+	for _, t := range tokens[1:] {
+		clear(having)
+		if err := d.addItems(having, t.Term, t.Variant); err != nil {
+			return nil, err
+		}
+		all.Keep(having)
+	}
+	return all, nil
+}
+
+// addItems adds the items that have any of some terms of the Analyzer to a set.
+func (d *dictionary) addItems(set text.Set, terms ...string) error {
+	for _, term := range slices.Compact(terms) {
+		l, err := d.index.Postings.ListOf(text.AppendWordTerm(nil, term))
+		if err != nil {
+			return fmt.Errorf("postings of %q: %w", term, err)
+		}
+		l.AddTo(set)
+	}
+	return nil
+}
+
+// withBegun adds to all at most so many other terms that begin with prefix, those of more items first.
+func (d *dictionary) withBegun(all []Term, prefix string, most int) ([]Term, error) {
+	begun, err := d.scan("begun", prefix, func([]byte) uint64 { return beginsWeight })
+	known := len(all)
+	all = slices.Grow(all, min(len(begun), most))
+	for i := 0; i < len(begun) && len(all)-known < most; i++ {
+		if !hasTerm(all[:known], begun[i].Term) {
+			all = append(all, begun[i])
+		}
+	}
+	return all, err
+}
+
+// forms returns the terms of joined words that equal a folded word. For the last word it also returns at most so many forms that
+// begin with it: a stem may be shorter than what was typed so far.
+func (d *dictionary) forms(plain string, last bool, most int) ([]Term, error) {
+	if utf8.RuneCountInString(plain) == 1 { // Ordinary terms cover every first letter.
+		return nil, nil
+	}
+
+	kind, prefix := "joined", text.JoinedPrefix(plain)
+	if last {
+		kind, prefix = "forms", text.FormPrefix(plain)
+	}
+	all, err := d.scan(kind, prefix, func(t []byte) uint64 {
+		switch f, _ := text.ParseForm(t); {
+		case len(f.Text) == len(plain) && f.Joined:
+			return joinedWeight
+		case len(f.Text) == len(plain) || f.Covered >= len(plain): // The item has an ordinary term that matches.
+			return 0
+		}
+		return beginsWeight
+	})
+	return slices.Clone(all[:min(len(all), most)]), err
+}
+
+// scanned is the result of a scan, which searches share.
+type scanned struct {
+	terms []Term
+	cut   bool
+}
+
+// scan returns those of the first completionScan terms that begin with prefix to which weigh gives a weight above 0, in the order of
+// Term.compare. Searches share the result: kind and prefix determine weigh, and callers change nothing.
+func (d *dictionary) scan(kind, prefix string, weigh func(term []byte) uint64) ([]Term, error) {
+	key := text.AppendWordTerm(nil, prefix)
+	s, err := postings.Remember(d.index.Postings, kind, key, func() (s scanned, size int, err error) {
+		left := completionScan
+		err = d.index.Postings.Terms(key, func(indexed []byte, head func() (text.Head, error)) (more bool, _ error) {
+			s.cut = left == 0
+			left--
+			term, _ := text.Word(indexed)
+			weight := weigh(term)
+			if s.cut || weight == 0 {
+				return !s.cut, nil
+			}
+
+			h, err := head()
+			if err != nil {
+				return false, fmt.Errorf("read term %q: %w", term, err)
+			}
+			if h.Items > 0 { // The first release left records of terms that no item has.
+				h.Newest = slices.Clone(h.Newest)
+				s.terms = append(s.terms, found(string(term), h, weight))
+				size += len(term) + h.Size()
+			}
+			return true, nil
+		})
+		slices.SortFunc(s.terms, Term.compare)
+		return s, size + cap(s.terms)*termBytes, err
+	})
+	if s.cut {
+		d.truncate(api.TruncatedCompletions)
+	}
+	return s.terms, err
+}
+
+// hides reports whether no item in the scope has a term of the index.
+func (d *dictionary) hides(term []byte) (bool, error) {
+	if d.index.Visible == nil {
+		return false, nil
+	}
+	h, err := d.index.Postings.Head(term)
+	return h.Items == 0, err
+}

@@ -1,0 +1,255 @@
+package interpret
+
+import (
+	"slices"
+	"strings"
+	"unicode/utf8"
+
+	"github.com/tidaldb/tidal/daemon/query/corpus"
+	"github.com/tidaldb/tidal/daemon/text"
+)
+
+// maxDividedBytes bounds the words that are divided.
+const maxDividedBytes = 32
+
+// expander finds the terms that match each word of a text. The field calls that query expansion.
+type expander struct {
+	*dictionary
+	text     string
+	words    []typedWord
+	noTypos  bool
+	synonyms map[int][]string // by the place of a word
+}
+
+// newExpander divides a text into its words. Error: *TooManyWordsError.
+func newExpander(index *corpus.Index, typed string, noTypos bool) (*expander, error) {
+	lexer := NewLexer(index.Schema, index.Analyzer())
+	words, err := split(lexer, typed)
+	if err != nil {
+		return nil, err
+	}
+
+	e := &expander{dictionary: &dictionary{Lexer: lexer, index: index}, text: typed, words: words, noTypos: noTypos}
+	for _, w := range words {
+		e.spaced = append(e.spaced, w.spacings...)
+	}
+	return e, nil
+}
+
+// termsOf returns the terms that are searched for word i. In a shard, those are the chosen ones of all shards.
+func (e *expander) termsOf(i int, chosen [][]Term) (terms []Term, err error) {
+	if e.index.Shards == nil {
+		all, err := e.candidates(i, completions)
+		terms, truncated := choose(all)
+		e.truncate(truncated...)
+		return terms, err
+	}
+
+	terms = slices.Clone(chosen[i])
+	for at := range terms {
+		terms[at].head, err = e.head(terms[at].Term)
+		if err != nil {
+			return nil, err
+		}
+	}
+	return terms, nil
+}
+
+// candidates returns the terms of this store that match word i, with at most so many longer ones.
+func (e *expander) candidates(i, longer int) ([]Term, error) {
+	spellings := e.spellings
+	if !e.knowsForms() {
+		spellings = e.spellingsInVersion1
+	}
+
+	all, err := spellings(i, longer)
+	if err != nil {
+		return nil, err
+	}
+	all, err = e.withSynonyms(i, all)
+	if err != nil {
+		return nil, err
+	}
+	return e.withIdentifiers(i, all)
+}
+
+func (e *expander) isLast(i int) bool { return i == len(e.words)-1 }
+
+// withTerm adds a term to all if items have it.
+func (e *expander) withTerm(all []Term, term string, weight uint64) ([]Term, error) {
+	h, err := e.head(term)
+	if err != nil || h.Items == 0 {
+		return all, err
+	}
+	return append(all, found(term, h, weight)), nil
+}
+
+// spellingsInVersion1 returns the own term of word i; for the last word also longer ones that begin with it; and if there is none, those
+// that differ by few typos.
+func (e *expander) spellingsInVersion1(i, longer int) ([]Term, error) {
+	w, plain := e.words[i], text.Fold(e.words[i].word)
+	all, err := e.withTerm(nil, w.term, text.Full)
+	if err == nil && e.isLast(i) {
+		all, err = e.withBegun(all, plain, longer)
+	}
+	if err != nil || len(all) > 0 {
+		return all, err
+	}
+	return e.similar(w.term, w.term, text.Typos(utf8.RuneCountInString(plain)), false)
+}
+
+// spellings returns the ways in which items write word i, and its corrections if they hardly do.
+func (e *expander) spellings(i, longer int) ([]Term, error) {
+	w, plain := e.words[i], e.analyzer.Fold(e.words[i].word)
+	all, err := e.asTyped(i, plain, longer)
+	if err != nil || text.Unspaced(w.word) {
+		return all, err
+	}
+	if len(all) > 0 {
+		corrected, err := e.likelier(plain, all, e.isLast(i))
+		return append(all, corrected...), err
+	}
+	if text.HasDigit(plain) { // 2025 is not a misspelt 2024.
+		return nil, nil
+	}
+
+	all, err = e.divided(plain)
+	if err != nil {
+		return nil, err
+	}
+	corrected, err := e.similar(plain, w.term, text.Typos(utf8.RuneCountInString(plain)), e.isLast(i))
+	return append(all, corrected...), err
+}
+
+// asTyped returns the terms that match word i, which is plain if it is folded, without any correction.
+func (e *expander) asTyped(i int, plain string, longer int) (all []Term, err error) {
+	for term, weight := range e.equivalents(i) {
+		h, err := e.indexed(term)
+		if err != nil {
+			return nil, err
+		}
+		if h.Items > 0 {
+			all = append(all, found(term, h, weight))
+		}
+	}
+	if e.isLast(i) {
+		all, err = e.withBegun(all, plain, longer)
+	}
+	if err != nil || text.Unspaced(e.words[i].word) {
+		return all, err
+	}
+
+	forms, err := e.forms(plain, e.isLast(i), longer)
+	if err != nil {
+		return nil, err
+	}
+	all = append(all, forms...)
+	for _, spaced := range e.words[i].spacings {
+		all, err = e.withTerm(all, spaced.term, joinedWeight)
+		if err != nil {
+			return nil, err
+		}
+	}
+	return all, nil
+}
+
+// equivalents returns the terms that stand for word i, with their weights.
+func (e *expander) equivalents(i int) map[string]uint64 {
+	word, weights := e.words[i].word, map[string]uint64{}
+	for first := max(i-text.MaxJoined+1, 0); first <= i; first++ {
+		for end := max(i+1, first+2); end <= min(first+text.MaxJoined, len(e.words)); end++ {
+			joined, ok := e.joined(e.words[first:end])
+			if !ok {
+				continue
+			}
+			// The stem of "chair" and "red" joined is "chair", which says nothing of red.
+			if term := e.analyzer.Term(joined); term != e.analyzer.Term(e.words[first].word) {
+				weights[term] = joinedWeight
+			}
+		}
+	}
+
+	if e.index.Columns.Index().Left > 0 { // The walk may not have reached all items that version 1 has indexed.
+		for whole, term := range text.NewAnalyzer(e.schema.Searched().Language).Terms(e.text) {
+			if whole == word || text.Unspaced(word) && strings.Contains(whole, word) || whole == strings.TrimRight(word, "#+") {
+				weights[term] = text.Full
+			}
+		}
+	}
+	if variant := e.analyzer.Variant(word); variant != "" {
+		weights[variant] = text.Full
+	}
+	weights[e.words[i].term] = text.Full
+	return weights
+}
+
+// joined returns neighbours in the text as one word, if an item may have them so: any two, and more if they look like a part
+// number or an abbreviation, or have hyphens between them.
+func (e *expander) joined(words []typedWord) (joined string, ok bool) {
+	parts := make([]string, len(words))
+	hasDigit, onlyInitials, endsInDigit := false, true, false
+	for i, w := range words {
+		plain := e.analyzer.Fold(w.word)
+		parts[i] = w.word
+		if text.Unspaced(w.word) {
+			return "", false
+		}
+		if endsInDigit && text.HasDigit(plain[:1]) { // "20 25" and "2.5" are two numbers.
+			hyphenated := strings.Contains(e.text, parts[i-1]+"-"+w.word)
+			thousands := len(plain) == 3 && strings.Contains(e.text, parts[i-1]+","+w.word)
+			if !hyphenated && !thousands {
+				return "", false
+			}
+		}
+
+		hasDigit = hasDigit || text.HasDigit(plain)
+		onlyInitials = onlyInitials && len(plain) == 1
+		endsInDigit = text.HasDigit(plain[len(plain)-1:])
+	}
+	return strings.Join(parts, ""), len(parts) == 2 || hasDigit || onlyInitials || strings.Contains(e.text, strings.Join(parts, "-"))
+}
+
+// divided returns a correction for each way to cut a folded word without digits in two words that an item has. Only names are indexed
+// with their neighbouring words joined, so this is how "starwars" finds a description.
+func (e *expander) divided(plain string) (all []Term, err error) {
+	if len(plain) > maxDividedBytes {
+		return nil, nil
+	}
+
+	for at := range plain {
+		term, known, err := e.halves(plain[:at], plain[at:])
+		if err != nil {
+			return nil, err
+		}
+		if !known || hasTerm(all, term) {
+			continue
+		}
+
+		h, err := e.head(term)
+		if err != nil {
+			return nil, err
+		}
+		if h.Items > 0 {
+			all = append(all, Term{Term: term, Typos: 1, Weight: dividedWeight, Items: h.Items, head: h})
+		}
+	}
+	return all, nil
+}
+
+// halves returns the term for two words together, if items have each of them.
+func (e *expander) halves(left, right string) (term string, known bool, _ error) {
+	const leastLetters = 2
+	if min(utf8.RuneCountInString(left), utf8.RuneCountInString(right)) < leastLetters {
+		return "", false, nil
+	}
+
+	terms := []string{left, right}
+	for i, half := range terms {
+		terms[i] = e.analyzer.Term(half)
+		h, err := e.indexed(terms[i])
+		if err != nil || h.Items == 0 {
+			return "", false, err
+		}
+	}
+	return strings.Join(terms, termSeparator), true, nil
+}

@@ -1,0 +1,107 @@
+package interpret
+
+import (
+	"regexp"
+	"slices"
+	"strings"
+	"unicode"
+
+	"github.com/tidaldb/tidal/daemon/entity"
+	"github.com/tidaldb/tidal/daemon/filter"
+	"github.com/tidaldb/tidal/daemon/text"
+)
+
+// The index has no terms for ids, so a search looks its text up as an id and as a value of entity.SKUAttribute. To the rest of the
+// search, an identifier that it finds is one more term of each word that spells it.
+
+// maxWeights bounds the sum of the weights of all words, so that no score exceeds what a list.Clause may have.
+const maxWeights = 140 * text.Full
+
+// codeParts matches the letters and the digits of a code.
+var codeParts = regexp.MustCompile(`\pL+|[0-9]+`)
+
+// isCode reports whether typed is unlikely to be meant as ordinary words or as a short number.
+func isCode(typed string) bool {
+	return strings.ContainsAny(typed, "0123456789-_") && (len(typed) > 4 || strings.ContainsFunc(typed, unicode.IsLetter))
+}
+
+// identifierSpellings returns the identifiers that typed may stand for: in either case, and a code also with and without hyphens.
+func identifierSpellings(typed string) (all []string) {
+	forms := []string{typed}
+	if text.HasDigit(typed) && strings.ContainsFunc(typed, unicode.IsLetter) {
+		parts := codeParts.FindAllString(typed, -1)
+		forms = append(forms, strings.Join(parts, ""), strings.Join(parts, "-"), strings.ReplaceAll(typed, " ", "-"))
+	} else if strings.Contains(typed, " ") { // most searches are such words, and pay for one lookup
+		return forms
+	}
+	for _, form := range forms {
+		all = append(all, form, strings.ToUpper(form), strings.ToLower(form))
+	}
+	slices.Sort(all)
+	return slices.Compact(all)
+}
+
+// identified returns a head with the items whose id or SKU typed spells.
+func (d *dictionary) identified(typed string) (text.Head, error) {
+	if h, ok := d.derived[identifierMark+typed]; ok || len(typed) > entity.MaxIDBytes {
+		return h, nil
+	}
+
+	var all []text.Posting
+	add := func(number uint32, _ text.Weight) {
+		all = append(all, text.Posting{Number: number, Weight: identifierPosting})
+	}
+	for _, id := range identifierSpellings(typed) {
+		number, err := d.numberOf(id)
+		if err != nil {
+			return text.Head{}, err
+		}
+		if number != 0 && d.index.Shows(number) {
+			add(number, 0)
+		}
+
+		if !text.HasDigit(id) || d.index.Scope.NoSKU { // Without a digit it is a text, which is searched like any other.
+			continue
+		}
+		withSKU, err := d.index.Postings.ListOf(text.AppendValueTerm(nil, []byte(entity.SKUAttribute), filter.Key(id)))
+		if err != nil {
+			return text.Head{}, err
+		}
+		withSKU.Each(nil, add)
+	}
+	return d.derive(identifierMark+typed, all), nil
+}
+
+// numberOf returns the number of the item with an id; 0: there is none.
+func (d *dictionary) numberOf(id string) (uint32, error) {
+	// Few texts are ids. The absence of an item is remembered, which that of a row cannot be, because signals write rows.
+	if _, exists, err := d.index.Item(id); !exists {
+		return 0, err
+	}
+	var row entity.Row
+	_, err := d.index.FindRow(id, &row)
+	return row.Number, err
+}
+
+// identifierPosting is the weight with the highest score.
+var identifierPosting = text.MakeWeight(entity.MaxFieldWeight, 1)
+
+// withIdentifiers adds to the terms of word i the whole text, and the code that the word is part of, if they identify items.
+// An item that a code identifies precedes those that only mention the code, however popular they are.
+func (e *expander) withIdentifiers(i int, all []Term) (_ []Term, err error) {
+	for _, typed := range slices.Compact([]string{strings.TrimSpace(e.text), e.words[i].code}) {
+		if typed == "" {
+			continue
+		}
+
+		weight := plainWeight
+		if isCode(typed) {
+			weight = min(2*text.Full+e.schema.Searched().Popularity, maxWeights/len(e.words))
+		}
+		all, err = e.withTerm(all, identifierMark+typed, uint64(weight))
+		if err != nil {
+			return nil, err
+		}
+	}
+	return all, nil
+}

@@ -1,0 +1,124 @@
+// Package interpret is the first stage of a search. It turns what a user has typed into a Query: words with the terms of the index that
+// match them, and phrases.
+//
+// A word is matched by its own term, by the longer words that it begins if it is the last one, by its spellings together and apart, by
+// synonyms, by ids and SKUs, and by corrections. The result depends on the text and on the visible part of the index, and never on a
+// filter, so a filter cannot change what a word means.
+//
+// Callers: query, and its later stages for the Query.
+package interpret
+
+import (
+	"fmt"
+	"slices"
+	"strings"
+
+	"github.com/tidaldb/tidal/daemon/api"
+	"github.com/tidaldb/tidal/daemon/postings/list"
+	"github.com/tidaldb/tidal/daemon/query/corpus"
+	"github.com/tidaldb/tidal/daemon/text"
+)
+
+// MaxWords is the most words that a text may have, including those of negated phrases.
+const MaxWords = 64
+
+// TooManyWordsError refuses a text.
+type TooManyWordsError struct{ Words int }
+
+func (e *TooManyWordsError) Error() string {
+	return fmt.Sprintf("it has %d words, limit %d", e.Words, MaxWords)
+}
+
+// Problem implements api.ClientError.
+func (e *TooManyWordsError) Problem() *api.Problem {
+	return api.BadField("q", "%v", e).Exceeds(float64(e.Words), MaxWords, "words")
+}
+
+// Request is what a user has typed.
+type Request struct {
+	Text    string
+	Phrases []Phrase // The words of those that are not negated are in Text too.
+	NoTypos bool     // No word is corrected.
+	// Chosen has the terms of each word, if the index is that of a shard. See Choose.
+	Chosen [][]Term
+}
+
+// Query is the meaning of a text. Nothing in it changes after Text has returned it.
+type Query struct {
+	Words   []Word
+	Phrases []Constraint
+	// OnlySymbols reports that the text has no word although it is not blank.
+	OnlySymbols bool
+	// Truncated names what a limit has cut, see api.SearchAnswer.Truncated.
+	Truncated []string
+}
+
+// Word is a word of the text.
+type Word struct {
+	Typed    string
+	Matches  []Match   // the most similar one first
+	Postings list.Word // of all Matches together
+}
+
+// Postings returns those of each word.
+func (q *Query) Postings() []list.Word {
+	all := make([]list.Word, len(q.Words))
+	for i := range q.Words {
+		all[i] = q.Words[i].Postings
+	}
+	return all
+}
+
+// Text interprets a request. Errors: *TooManyWordsError, or those of the store.
+func Text(index *corpus.Index, r Request) (*Query, error) {
+	e, err := newExpander(index, r.Text, r.NoTypos)
+	if err != nil {
+		return nil, err
+	}
+	if index.Shards != nil && len(e.words) > 0 && len(r.Chosen) != len(e.words) {
+		return nil, fmt.Errorf("statistics of %d words for a text of %d", len(r.Chosen), len(e.words))
+	}
+
+	phrases, quoted, err := e.constraints(r.Phrases, len(e.words))
+	if err != nil {
+		return nil, err
+	}
+	q := &Query{Words: make([]Word, len(e.words)), Phrases: phrases}
+	q.OnlySymbols = index.Schema.Analysis >= text.Version2 && len(e.words) == 0 && strings.TrimSpace(r.Text) != ""
+
+	for i, w := range e.words {
+		terms, err := e.termsOf(i, r.Chosen)
+		if err != nil {
+			return nil, err
+		}
+		if r.NoTypos || quoted[w.word] {
+			terms = slices.DeleteFunc(terms, func(t Term) bool { return t.Typos > 0 })
+		}
+
+		matches := weigh(terms, index.Stats)
+		postings, err := postingsOf(index, matches)
+		if err != nil {
+			return nil, err
+		}
+		q.Words[i] = Word{Typed: w.word, Matches: matches, Postings: postings}
+	}
+	q.Truncated = e.truncated
+	return q, nil
+}
+
+// Candidates returns for each word of a text all terms of a shard that match it, and what a limit has cut. Errors: those of Text.
+func Candidates(index *corpus.Index, typed string) (words [][]Term, truncated []string, err error) {
+	e, err := newExpander(index, typed, false)
+	if err != nil {
+		return nil, nil, err
+	}
+
+	for i, w := range e.words {
+		terms, err := e.candidates(i, unlimited)
+		if err != nil {
+			return nil, nil, fmt.Errorf("terms for %q: %w", w.word, err)
+		}
+		words = append(words, terms)
+	}
+	return words, e.truncated, nil
+}

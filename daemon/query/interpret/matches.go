@@ -1,0 +1,133 @@
+package interpret
+
+import (
+	"fmt"
+	"strings"
+
+	"github.com/tidaldb/tidal/daemon/postings"
+	"github.com/tidaldb/tidal/daemon/postings/list"
+	"github.com/tidaldb/tidal/daemon/query/corpus"
+	"github.com/tidaldb/tidal/daemon/text"
+)
+
+// separateTerms is the most terms with the same scores that keep their own lists. The lists of more are united.
+const separateTerms = 4
+
+// Match is a term with the score that each of its weights gives an item.
+type Match struct {
+	Term
+	Scores *[256]uint32
+}
+
+// Postings returns the visible items that have the term. Errors: those of the store.
+func (m *Match) Postings(index *corpus.Index) (list.List, error) {
+	l, err := index.Postings.List(text.AppendWordTerm(nil, m.Term.Term), m.head)
+	if err != nil {
+		return list.List{}, fmt.Errorf("postings of %q: %w", m.Term.Term, err)
+	}
+	return l, nil
+}
+
+// Form returns the text of the term if that is a text.Form: a word as it is written, or joined words.
+func (m *Match) Form() (written string, ok bool) {
+	form, ok := text.ParseForm([]byte(m.Term.Term))
+	return string(form.Text), ok
+}
+
+// Parts returns the terms that an item has if it has m, which is no form. Most matches have one.
+func (m *Match) Parts() []string { return strings.Split(m.Term.Term, termSeparator) }
+
+// weigh gives the terms of a word their scores by BM25.
+//
+// All terms are as rare as the most frequent one, as in Lucene's blended term query: otherwise "warlock" would precede "war". But a
+// correction does not make a rare word common.
+func weigh(terms []Term, stats text.Stats) []Match {
+	var items, uncorrected uint32
+	for _, t := range terms {
+		items = max(items, t.Items)
+		if t.Typos == 0 {
+			uncorrected = items
+		}
+	}
+
+	matches := make([]Match, len(terms))
+	var scores *[256]uint32
+	for i, t := range terms {
+		if i == 0 || t.Weight != terms[i-1].Weight {
+			frequency := items
+			if t.Typos == 0 {
+				frequency = uncorrected
+			}
+			scores = stats.MatchScores(uint64(frequency), t.Weight)
+		}
+		matches[i] = Match{t, scores}
+	}
+	return matches
+}
+
+// postingsOf returns the postings of the matches of a word. However many they are, it has few clauses.
+func postingsOf(index *corpus.Index, matches []Match) (word list.Word, err error) {
+	for len(matches) > 0 {
+		alike := 1
+		for alike < len(matches) && matches[alike].Scores == matches[0].Scores {
+			alike++
+		}
+		word, err = appendClauses(word, index, matches[:alike])
+		if err != nil {
+			return nil, err
+		}
+		matches = matches[alike:]
+	}
+	return word, nil
+}
+
+// appendClauses appends the clauses for matches that have the same scores.
+func appendClauses(word list.Word, index *corpus.Index, matches []Match) (list.Word, error) {
+	// Stems and forms lie in different parts of the dictionary. Their own unions have longer common prefixes, which fewer writes outdate.
+	var stems, forms, separate []*Match
+	for i := range matches {
+		switch m := &matches[i]; {
+		case m.head.Items == 0: // Only other shards have it.
+		case !m.isIndexed():
+			separate = append(separate, m)
+		case isForm(m.Term.Term):
+			forms = append(forms, m)
+		default:
+			stems = append(stems, m)
+		}
+	}
+
+	for _, group := range [][]*Match{stems, forms} {
+		if len(group) <= separateTerms {
+			separate = append(separate, group...)
+			continue
+		}
+		union, err := unite(index, group)
+		if err != nil {
+			return nil, err
+		}
+		word = append(word, list.Clause{List: union, Scores: matches[0].Scores})
+	}
+
+	for _, m := range separate {
+		l, err := m.Postings(index)
+		if err != nil {
+			return nil, err
+		}
+		word = append(word, list.Clause{List: l, Scores: m.Scores})
+	}
+	return word, nil
+}
+
+func unite(index *corpus.Index, matches []*Match) (list.List, error) {
+	terms := make([]postings.Term, len(matches))
+	for i, m := range matches {
+		terms[i] = postings.Term{Word: m.Term.Term, Head: m.head}
+	}
+
+	union, err := index.Postings.Union(terms)
+	if err != nil {
+		return list.List{}, fmt.Errorf("postings of %q and %d more terms: %w", terms[0].Word, len(terms)-1, err)
+	}
+	return union, nil
+}

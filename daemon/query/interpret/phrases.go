@@ -1,0 +1,198 @@
+package interpret
+
+import (
+	"slices"
+	"strings"
+
+	"github.com/tidaldb/tidal/daemon/text"
+)
+
+// Phrase is words that follow each other in one text of an item. Members exchange it as JSON, so the names of its fields never change.
+type Phrase struct {
+	Text string `json:"Text"`
+	// Not says that items with the phrase are left out. Otherwise only they are found.
+	Not bool `json:"Not,omitempty"`
+	// Open says that the phrase is still being typed: its last word also matches the words that begin with it.
+	Open bool `json:"Open,omitempty"`
+}
+
+// Constraint is a Phrase with what the index knows about it. Callers must not change its sets.
+type Constraint struct {
+	Not bool
+	// Possible has the items with all its words. If NeedsItems, only their texts tell whether they have the phrase.
+	Possible text.Set
+	// Certain has the items that it identifies, and those that have it as one word, also divided as in "Spider-Man".
+	Certain text.Set
+
+	tokens []Token
+	last   Token  // the last word of an open phrase; it is not among tokens
+	begun  string // that word, folded
+}
+
+// NeedsItems reports whether the index alone cannot decide c.
+func (c *Constraint) NeedsItems() bool { return len(c.tokens) > 1 || c.begun != "" }
+
+// constraints returns the phrases that demand something, and the words in quotes. The text has so many words. Errors:
+// *TooManyWordsError, or those of the store.
+func (d *dictionary) constraints(phrases []Phrase, words int) (all []Constraint, quoted map[string]bool, err error) {
+	if len(phrases) == 0 {
+		return nil, nil, nil
+	}
+
+	quoted = map[string]bool{}
+	tokens := make([][]Token, len(phrases))
+	for i, p := range phrases {
+		tokens[i] = d.Append(nil, p.Text)
+		if p.Not {
+			words += len(tokens[i])
+			continue
+		}
+		for _, t := range tokens[i] { // They are part of the text, and counted there.
+			quoted[t.Word] = true
+		}
+	}
+	if words > MaxWords {
+		return nil, nil, &TooManyWordsError{words}
+	}
+
+	for i, p := range phrases {
+		c := Constraint{Not: p.Not, tokens: tokens[i]}
+		if n := len(c.tokens) - 1; p.Open && n >= 0 {
+			c.last, c.begun = c.tokens[n], d.analyzer.Fold(c.tokens[n].Word)
+			c.tokens = c.tokens[:n]
+		}
+		if len(c.tokens) == 0 {
+			continue
+		}
+
+		c.Possible, err = d.havingAll(c.tokens)
+		if err == nil {
+			c.Certain, err = d.havingOtherwise(p, c.tokens)
+		}
+		if err != nil {
+			return nil, nil, err
+		}
+		all = append(all, c)
+	}
+	return all, quoted, nil
+}
+
+// havingOtherwise returns Constraint.Certain for a phrase with its tokens.
+func (d *dictionary) havingOtherwise(p Phrase, tokens []Token) (text.Set, error) {
+	items := d.index.NewSet()
+	if typed := strings.TrimSpace(p.Text); isCode(typed) {
+		identified, err := d.identified(typed)
+		if err == nil {
+			err = d.addPostings(items, nil, identified)
+		}
+		if err != nil {
+			return nil, err
+		}
+	}
+
+	if word := d.asOneWord(p.Text, tokens); word != "" && !p.Open {
+		return items, d.addOneWord(items, word)
+	}
+	return items, nil
+}
+
+// addOneWord adds the items that have a folded word to a set, whether they write it together or apart.
+func (d *dictionary) addOneWord(items text.Set, word string) error {
+	if err := d.addItems(items, d.analyzer.Term(word)); err != nil {
+		return err
+	}
+	for _, way := range d.spacings("", word, "") {
+		spaced, err := d.havingSpaced(way)
+		if err != nil {
+			return err
+		}
+		items.AddAll(spaced)
+	}
+
+	joined := text.AppendWordTerm(nil, text.JoinedPrefix(word))
+	return d.index.Postings.Terms(joined, func(form []byte, head func() (text.Head, error)) (bool, error) {
+		h, err := head()
+		if err != nil {
+			return false, err
+		}
+		return true, d.addPostings(items, form, h)
+	})
+}
+
+func (d *dictionary) addPostings(items text.Set, term []byte, h text.Head) error {
+	l, err := d.index.Postings.List(term, h)
+	l.AddTo(items)
+	return err
+}
+
+// asOneWord returns the words of a phrase joined, as the index joins those of "Spider-Man"; "" if it would not.
+func (l Lexer) asOneWord(written string, tokens []Token) (joined string) {
+	if !l.knowsForms() || len(tokens) > text.MaxJoined || len(strings.Fields(written)) > 1 {
+		return ""
+	}
+
+	for i, t := range tokens {
+		plain := l.analyzer.Fold(t.Word)
+		if plain == "" || text.Unspaced(t.Word) {
+			return ""
+		}
+		betweenDigits := i > 0 && text.HasDigit(joined[len(joined)-1:]) && text.HasDigit(plain[:1])
+		if betweenDigits && !strings.Contains(written, tokens[i-1].Word+"-"+t.Word) {
+			return "" // 2.5 is not 25.
+		}
+		joined += plain
+	}
+	return joined
+}
+
+// PhraseFinder finds the phrases of constraints in the texts of items.
+type PhraseFinder struct {
+	lexer       Lexer
+	constraints []Constraint
+	initials    initials
+	tokens      []Token // scratch
+}
+
+// NewPhraseFinder returns a PhraseFinder for some constraints.
+func NewPhraseFinder(l Lexer, constraints []Constraint) *PhraseFinder {
+	f := &PhraseFinder{lexer: l, constraints: constraints}
+	for _, c := range constraints {
+		for _, t := range append(slices.Clip(c.tokens), c.last) {
+			for _, term := range []string{t.Term, t.Variant, c.begun} {
+				if term != "" {
+					f.initials[term[0]] = true
+				}
+			}
+		}
+	}
+	return f
+}
+
+// Find calls found with the place of each constraint whose phrase an item has, once or several times.
+func (f *PhraseFinder) Find(attrs []byte, found func(constraint int)) {
+	for value := range f.lexer.schema.Texts(attrs) {
+		f.tokens = f.lexer.appendPossible(f.tokens[:0], value, &f.initials)
+		for i := range f.constraints {
+			if f.constraints[i].isIn(f.tokens, f.lexer.analyzer) {
+				found(i)
+			}
+		}
+	}
+}
+
+// isIn reports whether the tokens of a text contain the phrase.
+func (c *Constraint) isIn(tokens []Token, a *text.Analyzer) bool {
+	n := len(c.tokens)
+	for ; len(tokens) >= n; tokens = tokens[1:] {
+		if !slices.EqualFunc(tokens[:n], c.tokens, Token.matches) {
+			continue
+		}
+		if c.begun == "" {
+			return true
+		}
+		if len(tokens) > n && (tokens[n].matches(c.last) || strings.HasPrefix(a.Fold(tokens[n].Word), c.begun)) {
+			return true
+		}
+	}
+	return false
+}

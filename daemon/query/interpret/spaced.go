@@ -1,0 +1,125 @@
+package interpret
+
+import (
+	"regexp"
+	"strings"
+
+	"github.com/tidaldb/tidal/daemon/text"
+)
+
+// A word of letters and digits, such as 12v or 2x4x8, also finds the items that write its parts apart: "12 V", "2 in. x 4 in. x 8 ft.".
+// The index has no positions, so the items that have all parts are read.
+const (
+	// maxSpacedParts bounds the parts of such a word.
+	maxSpacedParts = 8
+	// maxSpacedItems bounds the items that are read. Further ones count because they have the parts anywhere.
+	maxSpacedItems = 2000
+)
+
+// times is what stands between two measures: a unit, if any, and the sign.
+const times = `\s*(?:\pL{1,6}\.?|["'′″])?\s*[x×*]\s*`
+
+// The digits that make one number with the beginning or the end of a word, as in 1.5v and m8x1.25.
+var (
+	numberBefore = regexp.MustCompile(`\d+[./]$`)
+	numberAfter  = regexp.MustCompile(`^[./]\d+`)
+)
+
+// spacing is a way to write the parts of a word apart.
+type spacing struct {
+	term          string // as a Term.Term
+	parts         []string
+	before, after string // see numberBefore
+}
+
+// spacings returns the ways to write a word apart that stands between two texts without spaces: in all its parts and, as in "M8 x 40"
+// and "10mm x 20mm", only around the signs between measures.
+func (l Lexer) spacings(before, word, after string) (all []spacing) {
+	if !text.HasDigit(word) || !l.knowsForms() || text.Unspaced(word) {
+		return nil
+	}
+	parts := codeParts.FindAllString(l.analyzer.Fold(word), -1)
+	if len(parts) < 2 || len(parts) > maxSpacedParts {
+		return nil
+	}
+
+	ways := [][]string{parts}
+	if whole := measures(parts); len(whole) > 1 && len(whole) < len(parts) {
+		ways = append(ways, whole)
+	}
+	for _, way := range ways {
+		terms := make([]string, len(way))
+		for i, part := range way {
+			terms[i] = l.analyzer.Term(part)
+		}
+		all = append(all, spacing{strings.Join(terms, termSeparator), way, numberBefore.FindString(before), numberAfter.FindString(after)})
+	}
+	return all
+}
+
+// measures returns the parts of a word with those between two signs joined.
+func measures(parts []string) (all []string) {
+	measure := ""
+	for i, part := range parts {
+		if unit, isSign := strings.CutSuffix(part, "x"); isSign && i > 0 && i < len(parts)-1 {
+			all, measure = append(all, measure+unit, "x"), ""
+		} else {
+			measure += part
+		}
+	}
+	return append(all, measure)
+}
+
+// isTimes reports whether part number i of a word is the sign between two measures.
+func isTimes(parts []string, i int) bool { return parts[i] == "x" && i > 0 && i < len(parts)-1 }
+
+// pattern returns an expression for the texts in lower case that have the parts in order. The 2 of "1/2" or "1.2" is no 2.
+func (w spacing) pattern() *regexp.Regexp {
+	parts, pattern := w.parts, `(?:^|[^\pL\d./]|(?:^|\D)[./])`+regexp.QuoteMeta(w.before)
+	for i, part := range parts {
+		switch {
+		case isTimes(parts, i):
+			pattern += times
+		case i == 0 || isTimes(parts, i-1):
+			pattern += part
+		default:
+			pattern += `[\s.-]*` + part
+		}
+	}
+	return regexp.MustCompile(pattern + regexp.QuoteMeta(w.after) + `(?:$|[^\pL\d./]|[./](?:$|\D))`) // The parts are letters or digits.
+}
+
+// havingSpaced returns a new set of the items that have the parts of a word.
+func (d *dictionary) havingSpaced(w spacing) (text.Set, error) {
+	var needed []Token
+	for i, part := range w.parts {
+		if term := d.analyzer.Term(part); !isTimes(w.parts, i) { // The sign × is no word.
+			needed = append(needed, Token{Term: term, Variant: term})
+		}
+	}
+	items, err := d.havingAll(needed)
+	if err != nil || items.IsEmpty() {
+		return items, err
+	}
+
+	pattern, read := w.pattern(), 0
+	for n := range items.All() {
+		read++
+		if read > maxSpacedItems {
+			break
+		}
+		attrs, err := d.index.Attrs(n)
+		if err != nil {
+			return nil, err
+		}
+
+		inOrder := false
+		for value := range d.schema.Texts(attrs) {
+			inOrder = inOrder || pattern.MatchString(strings.ToLower(value))
+		}
+		if !inOrder {
+			items.Delete(n)
+		}
+	}
+	return items, nil
+}

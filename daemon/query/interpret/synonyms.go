@@ -1,0 +1,91 @@
+package interpret
+
+import (
+	"slices"
+	"strings"
+	"unicode/utf8"
+
+	"github.com/tidaldb/tidal/daemon/api"
+)
+
+// maxSynonymTerms bounds the terms of all synonyms that one search uses.
+const maxSynonymTerms = 128
+
+// withSynonyms adds the synonyms that items have to the terms that match word i. A synonym of several words of the text matches each
+// of them.
+func (e *expander) withSynonyms(i int, all []Term) ([]Term, error) {
+	if e.schema.Synonyms == "" {
+		return all, nil
+	}
+	if e.synonyms == nil {
+		e.synonyms = e.findSynonyms()
+	}
+
+	for _, term := range e.synonyms[i] {
+		h, err := e.head(term)
+		if err != nil {
+			return nil, err
+		}
+
+		switch at := slices.IndexFunc(all, func(t Term) bool { return t.Term == term }); {
+		case h.Items == 0:
+		case at < 0:
+			all = append(all, found(term, h, synonymWeight))
+		case all[at].Weight < synonymWeight:
+			all[at] = found(term, h, synonymWeight)
+		}
+	}
+	return all, nil
+}
+
+// findSynonyms returns the synonyms of the collection for each word of the text, by its place.
+func (e *expander) findSynonyms() map[int][]string {
+	typed := e.terms(e.text)
+	var begins [utf8.RuneSelf]bool
+	for _, t := range typed {
+		if t != "" && t[0] < utf8.RuneSelf {
+			begins[t[0]] = true
+		}
+	}
+
+	synonyms, room := map[int][]string{}, maxSynonymTerms
+	for words, others := range e.schema.Synonyms.All() {
+		if c := words[0] | 0x20; c >= 'a' && c <= 'z' && !begins[c] { // Most entries need no stemming.
+			continue
+		}
+		from := e.terms(words)
+		for at := 0; len(from) > 0 && at+len(from) <= len(typed); at++ {
+			if !slices.Equal(typed[at:at+len(from)], from) {
+				continue
+			}
+			for _, synonym := range e.fitting(others, &room) {
+				for i := range from {
+					synonyms[at+i] = append(synonyms[at+i], synonym)
+				}
+			}
+		}
+	}
+	return synonyms
+}
+
+// fitting returns a Term.Term for each of some synonyms, as long as there is room for their terms.
+func (e *expander) fitting(synonyms []string, room *int) (all []string) {
+	for _, synonym := range synonyms {
+		terms := e.terms(synonym)
+		if len(terms) > *room {
+			e.truncate(api.TruncatedSynonyms)
+		} else if len(terms) > 0 {
+			*room -= len(terms)
+			all = append(all, strings.Join(terms, termSeparator))
+		}
+	}
+	return all
+}
+
+// terms returns the terms of the words of a text.
+func (l Lexer) terms(words string) (terms []string) {
+	for _, term := range l.analyzer.Terms(words) {
+		terms = append(terms, term)
+	}
+	return terms
+}

@@ -1,0 +1,51 @@
+package query
+
+import (
+	"github.com/tidaldb/tidal/daemon/query/corpus"
+	"github.com/tidaldb/tidal/daemon/query/interpret"
+	"github.com/tidaldb/tidal/daemon/query/present"
+	"github.com/tidaldb/tidal/daemon/query/rank"
+	"github.com/tidaldb/tidal/daemon/query/selection"
+)
+
+// Requests and results contain these types of the stages, so callers need only this package. Each is described where it is defined.
+type (
+	Observation = corpus.Observation
+	Pending     = corpus.Pending
+	Scope       = corpus.Scope
+
+	DictionaryTerm    = interpret.Term
+	Phrase            = interpret.Phrase
+	TooManyWordsError = interpret.TooManyWordsError
+
+	Relaxation = selection.Relaxation
+	Shown      = selection.Shown
+
+	AlikeWord   = rank.AlikeWord
+	Explanation = rank.Explanation
+	Ranked      = rank.Item
+	Ranks       = rank.Ranks
+	Sort        = rank.Sort
+	SortKey     = rank.SortKey
+
+	Correction      = present.Correction
+	Diversity       = present.Diversity
+	Facet           = present.Facet
+	FacetValue      = present.FacetValue
+	Hit             = present.Hit
+	TextExplanation = present.TextExplanation
+	WordScore       = present.WordScore
+)
+
+// The limits and sizes of the stages that callers need.
+const (
+	MaxWords   = interpret.MaxWords
+	FusedItems = rank.FusedItems
+	PlaceBytes = present.PlaceBytes
+)
+
+// The keys of a Sort that are no attributes.
+var (
+	Newest   = rank.Newest
+	Trending = rank.Trending
+)

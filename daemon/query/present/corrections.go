@@ -1,0 +1,74 @@
+package present
+
+import (
+	"math"
+	"slices"
+
+	"github.com/tidaldb/tidal/daemon/query/corpus"
+	"github.com/tidaldb/tidal/daemon/query/interpret"
+)
+
+// Correction has the words that were found instead of a word that no item contains, the most similar ones first. Members exchange it as
+// JSON, so the names of its fields never change.
+type Correction struct {
+	Word  string   `json:"Word"`
+	Terms []string `json:"Terms"`
+	Since []uint64 `json:"Since"` // for each of Terms, the entry that created the first item with it
+}
+
+// Distinct leaves out terms that are there before.
+func (c *Correction) Distinct() {
+	n := 0
+	for i, t := range c.Terms {
+		if !slices.Contains(c.Terms[:n], t) {
+			c.Terms[n], c.Since[n] = t, c.Since[i]
+			n++
+		}
+	}
+	c.Terms, c.Since = c.Terms[:n], c.Since[:n]
+}
+
+// Corrections returns what was searched instead of the unknown words of a query. Errors: those of the store.
+func Corrections(index *corpus.Index, q *interpret.Query) (all []Correction, _ error) {
+	for _, w := range q.Words {
+		if len(w.Matches) == 0 || w.Matches[0].Typos == 0 {
+			continue
+		}
+		c, err := correction(index, w)
+		if err != nil {
+			return nil, err
+		}
+		if index.Shards == nil { // The terms of shards are merged by their places.
+			c.Distinct()
+		}
+		all = append(all, c)
+	}
+	return all, nil
+}
+
+// correction returns the words that were found instead of w, as the first item that has each writes it.
+func correction(index *corpus.Index, w interpret.Word) (Correction, error) {
+	c, lexer := Correction{Word: w.Typed}, interpret.NewLexer(index.Schema, index.Analyzer())
+	for i := range w.Matches[:min(len(w.Matches), interpret.MaxCorrections)] {
+		m := &w.Matches[i]
+		if m.CompletesCorrection() && !w.Matches[0].CompletesCorrection() { // What a corrected word begins is no further correction.
+			break
+		}
+		postings, err := m.Postings(index)
+		if err != nil {
+			return c, err
+		}
+
+		shown, since := m.Term.Term, uint64(math.MaxUint64)
+		if id := index.Columns.ID(postings.First()); id != "" {
+			item, _, err := index.Item(id)
+			if err != nil {
+				return c, err
+			}
+			shown, since = lexer.Written(item.Attrs, shown), item.Created
+		}
+		c.Terms = append(c.Terms, shown)
+		c.Since = append(c.Since, since)
+	}
+	return c, nil
+}

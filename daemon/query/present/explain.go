@@ -1,0 +1,74 @@
+package present
+
+import (
+	"github.com/tidaldb/tidal/daemon/query/corpus"
+	"github.com/tidaldb/tidal/daemon/query/interpret"
+	"github.com/tidaldb/tidal/daemon/query/rank"
+	"github.com/tidaldb/tidal/daemon/text"
+)
+
+// TextExplanation has the parts of a score, which add up to it. Members exchange it as JSON, so the names of its fields never change.
+type TextExplanation struct {
+	Words      []WordScore `json:"Words"` // in the order of the text, without words that the item does not contain
+	Popularity float64     `json:"Popularity"`
+	// Text and Vector are the item's ranks, from 1, in the orders from which the result is merged; 0: it is not in this one.
+	// Then the score follows from them, and the parts above add up to the score of the text.
+	Text   int `json:"Text"`
+	Vector int `json:"Vector"`
+}
+
+// WordScore is what a word of the text adds to a score.
+type WordScore struct {
+	Word  string  `json:"Word"` // as in the text
+	Term  string  `json:"Term"` // the word of the item that matches
+	Typos int     `json:"Typos"`
+	Score float64 `json:"Score"`
+}
+
+// explain returns the parts of the score of an entry whose item has these attributes. The lists of a word no longer tell its terms
+// apart, so it takes the weights from the terms of the item.
+func explain(index *corpus.Index, q *interpret.Query, x *rank.Entry, attrs []byte) (*TextExplanation, error) {
+	terms, err := index.Terms(x.Number)
+	if err != nil {
+		return nil, err
+	}
+	weights := make(map[string]text.Weight, len(terms))
+	for _, t := range terms {
+		if word, ok := text.Word(t.Text); ok {
+			weights[string(word)] = t.Weight
+		}
+	}
+
+	lexer := interpret.NewLexer(index.Schema, index.Analyzer())
+	e := &TextExplanation{Popularity: float64(x.Popularity) / text.ScoreUnit, Text: x.Ranks.Text, Vector: x.Ranks.Vector}
+	for _, w := range q.Words {
+		best, score, err := bestMatch(index, w.Matches, x.Number, weights)
+		if err != nil {
+			return nil, err
+		}
+		if best != nil {
+			written := lexer.Written(attrs, best.Scored())
+			e.Words = append(e.Words, WordScore{Word: w.Typed, Term: written, Typos: best.Typos, Score: float64(score) / text.ScoreUnit})
+		}
+	}
+	return e, nil
+}
+
+// bestMatch returns the first match that gives an item with these weights its highest score; nil: it has none.
+func bestMatch(index *corpus.Index, matches []interpret.Match, number uint32, weights map[string]text.Weight) (best *interpret.Match, score uint32, _ error) {
+	for i := range matches {
+		m := &matches[i]
+		weight, has := weights[m.Scored()]
+		if m.IsIdentifier() {
+			identified, err := m.Postings(index)
+			if err != nil {
+				return nil, 0, err
+			}
+			weight, has = identified.Find(number)
+		}
+		if has && m.Scores[weight] > score {
+			best, score = m, m.Scores[weight]
+		}
+	}
+	return best, score, nil
+}

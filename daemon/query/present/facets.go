@@ -1,0 +1,84 @@
+package present
+
+import (
+	"cmp"
+	"slices"
+
+	"github.com/tidaldb/tidal/daemon/api"
+	"github.com/tidaldb/tidal/daemon/entity"
+	"github.com/tidaldb/tidal/daemon/query/columns"
+	"github.com/tidaldb/tidal/daemon/query/corpus"
+	"github.com/tidaldb/tidal/daemon/text"
+)
+
+// Facet counts the values of an attribute among all matches, the most frequent ones first. Members exchange it as JSON, so the names of
+// its fields never change.
+type Facet struct {
+	Attribute string       `json:"Attribute"`
+	Values    []FacetValue `json:"Values"`
+}
+
+// FacetValue is a value and the number of matches that have it.
+type FacetValue struct {
+	Value string `json:"Value"` // without quotes
+	Count int    `json:"Count"`
+}
+
+// Sum adds up the counts of equal values.
+func (f *Facet) Sum() {
+	slices.SortFunc(f.Values, func(x, y FacetValue) int { return cmp.Compare(x.Value, y.Value) })
+	n := 0
+	for _, v := range f.Values {
+		if n > 0 && f.Values[n-1].Value == v.Value {
+			f.Values[n-1].Count += v.Count
+			continue
+		}
+		f.Values[n] = v
+		n++
+	}
+	f.Values = f.Values[:n]
+}
+
+// Cut orders the values by falling count and then by their texts, and keeps at most limit. It reports whether there were more.
+func (f *Facet) Cut(limit int) bool {
+	slices.SortFunc(f.Values, func(x, y FacetValue) int {
+		if x.Count != y.Count {
+			return cmp.Compare(y.Count, x.Count)
+		}
+		return cmp.Compare(x.Value, y.Value)
+	})
+	more := len(f.Values) > limit
+	f.Values = f.Values[:min(len(f.Values), limit)]
+	return more
+}
+
+// CountFacet counts the values of an attribute among items. The facet has the most frequent values, at least so many, in no order. long
+// reports that items have values that are too long to be counted. Errors: a *api.Problem for too many values, or that of the budget.
+func CountFacet(c *corpus.Corpus, attribute string, items text.Set, most int) (_ Facet, long bool, _ error) {
+	counts, ok := c.Columns.Attribute(attribute).Count(items, api.MaxFacetLimit)
+	if !ok {
+		return Facet{}, false, api.BadField("facets", "attribute %q has more than %d values among the matches", attribute, api.MaxFacetLimit)
+	}
+
+	least := leastCount(counts.Values, most)
+	f := Facet{Attribute: attribute, Values: make([]FacetValue, 0, min(len(counts.Values), most))}
+	for _, v := range counts.Values {
+		if v.Items >= least {
+			f.Values = append(f.Values, FacetValue{Value: entity.Unescaped([]byte(v.Value)), Count: int(v.Items)})
+		}
+	}
+	return f, counts.Long, c.View.Turn().Hold(resultBytes * min(len(f.Values), most))
+}
+
+// leastCount returns the count of the last of the most frequent values.
+func leastCount(values []columns.ValueCount, most int) uint32 {
+	if len(values) <= most {
+		return 0
+	}
+	counts := make([]uint32, len(values))
+	for i, v := range values {
+		counts[i] = v.Items
+	}
+	slices.Sort(counts)
+	return counts[len(counts)-most]
+}

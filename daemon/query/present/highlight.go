@@ -1,0 +1,178 @@
+package present
+
+import (
+	"cmp"
+	"math"
+	"slices"
+	"strings"
+	"unicode/utf16"
+	"unicode/utf8"
+
+	"github.com/tidaldb/tidal/daemon/api"
+	"github.com/tidaldb/tidal/daemon/entity"
+	"github.com/tidaldb/tidal/daemon/filter"
+	"github.com/tidaldb/tidal/daemon/query/corpus"
+	"github.com/tidaldb/tidal/daemon/query/interpret"
+	"github.com/tidaldb/tidal/daemon/text"
+)
+
+// PlaceBytes is the memory of an api.Highlight.
+const PlaceBytes = 40
+
+// highlighter finds in items what a query has matched in the index.
+type highlighter struct {
+	corpus *corpus.Corpus
+	lexer  interpret.Lexer
+	paths  []string
+	most   int // places in one attribute
+
+	terms      map[string]bool
+	forms      map[string]bool // the texts of forms: words as they are written, and joined ones
+	characters []string        // the terms of single characters of scripts without spaces
+
+	tokens []interpret.Token // scratch
+}
+
+// newHighlighter returns nil if there is nothing to highlight.
+func newHighlighter(c *corpus.Corpus, q *interpret.Query, details Details) *highlighter {
+	if len(details.Highlight) == 0 || len(q.Words) == 0 {
+		return nil
+	}
+
+	h := &highlighter{
+		corpus: c, lexer: interpret.NewLexer(c.Schema, c.Analyzer()), paths: details.Highlight, most: api.MaxHighlights,
+		terms: map[string]bool{}, forms: map[string]bool{},
+	}
+	if details.AllPlaces {
+		h.most = math.MaxInt
+	}
+	for _, w := range q.Words {
+		h.expect(w)
+	}
+	return h
+}
+
+// isCharacter reports whether a word or a term is one character of a script without spaces.
+func (h *highlighter) isCharacter(word string) bool {
+	return h.corpus.Schema.Analysis >= text.Version2 && text.Unspaced(word) && utf8.RuneCountInString(word) == 1
+}
+
+func (h *highlighter) expect(w interpret.Word) {
+	own := ""
+	if h.isCharacter(w.Typed) {
+		own = h.corpus.Analyzer().Term(w.Typed)
+		h.characters = append(h.characters, own)
+	}
+
+	for _, m := range w.Matches {
+		if written, isForm := m.Form(); isForm {
+			h.forms[written] = true
+			continue
+		}
+		for _, term := range m.Parts() {
+			switch {
+			case utf8.RuneCountInString(own) == 1 && strings.HasPrefix(term, own):
+				// The index has the character together with the next one, which was not asked for.
+			case h.isCharacter(term): // a synonym
+				h.characters = append(h.characters, term)
+			default:
+				h.terms[term] = true
+			}
+		}
+	}
+}
+
+// mark gives a hit the places of its words that match.
+func (h *highlighter) mark(hit *Hit) error {
+	for _, path := range h.paths {
+		if err := h.corpus.View.Err(); err != nil {
+			return err
+		}
+		all := h.placesAt(hit.Attrs, path)
+		if len(all) == 0 {
+			continue
+		}
+
+		if len(all) > h.most {
+			all, hit.MorePlaces = slices.Clone(all[:h.most]), true
+		}
+		if hit.Highlights == nil {
+			hit.Highlights = map[string][]api.Highlight{}
+		}
+		hit.Highlights[path] = all
+		if err := h.corpus.View.Turn().Hold(PlaceBytes * cap(all)); err != nil {
+			return err
+		}
+	}
+	return nil
+}
+
+// placesAt returns the places in the texts at a path. It reads no further text once it has more than h.most.
+func (h *highlighter) placesAt(attrs []byte, path string) (all []api.Highlight) {
+	element := 0
+	for v := range filter.Values(attrs, path) {
+		if part, isText, _ := entity.Value(v); isText && len(all) <= h.most {
+			value := entity.Unescaped(part)
+			all = appendHighlights(all, value, element, h.placesIn(value))
+		}
+		element++
+	}
+	return all
+}
+
+// placesIn returns where a text has what is expected, in bytes, in any order.
+func (h *highlighter) placesIn(value string) (all [][2]int) {
+	analyzer := h.corpus.Analyzer()
+	var starts []int // of the words so far, if there are forms
+	var folded []string
+	for start, end := range text.Places(value) {
+		word := value[start:end]
+		h.tokens = h.lexer.Append(h.tokens[:0], word)
+		for _, t := range h.tokens {
+			if h.terms[t.Term] || h.terms[t.Variant] {
+				all = append(all, [2]int{start, end})
+			}
+		}
+		if len(h.forms) == 0 {
+			continue
+		}
+
+		starts, folded = append(starts, start), append(folded, analyzer.Fold(word))
+		joined := ""
+		for i := len(folded) - 1; i >= max(0, len(folded)-text.MaxJoined); i-- {
+			joined = folded[i] + joined
+			if h.forms[joined] {
+				all = append(all, [2]int{starts[i], end})
+			}
+		}
+	}
+
+	for _, term := range h.characters {
+		all = append(all, analyzer.Find(value, term)...)
+	}
+	return all
+}
+
+// appendHighlights appends places in value, in order. Those that overlap become one.
+func appendHighlights(all []api.Highlight, value string, element int, places [][2]int) []api.Highlight {
+	at, units := 0, 0
+	unitsTo := func(end int) int {
+		for _, r := range value[at:end] {
+			units += utf16.RuneLen(r)
+		}
+		at = end
+		return units
+	}
+	slices.SortFunc(places, func(a, b [2]int) int { return cmp.Compare(a[0], b[0]) })
+	for _, p := range places {
+		if p[1] <= at {
+			continue
+		}
+		if p[0] >= at {
+			all = append(all, api.Highlight{Element: element, Start: unitsTo(p[0]), ByteStart: p[0]})
+		}
+		last := &all[len(all)-1]
+		last.End, last.ByteEnd = unitsTo(p[1]), p[1]
+	}
+	return all
+}

@@ -1,0 +1,162 @@
+package rank
+
+import (
+	"cmp"
+	"fmt"
+	"math"
+	"slices"
+	"sort"
+	"strings"
+
+	"github.com/tidaldb/tidal/daemon/closing"
+	"github.com/tidaldb/tidal/daemon/entity"
+	"github.com/tidaldb/tidal/daemon/query/codes"
+	"github.com/tidaldb/tidal/daemon/query/columns"
+	"github.com/tidaldb/tidal/daemon/query/corpus"
+	"github.com/tidaldb/tidal/daemon/query/selection"
+	"github.com/tidaldb/tidal/daemon/state"
+	"github.com/tidaldb/tidal/daemon/vector"
+)
+
+// Neighbourhood has the items whose codes give the highest estimates for a vector.
+type Neighbourhood struct {
+	corpus     *corpus.Corpus
+	vector     []byte
+	query      *vector.Query
+	candidates []vector.Estimated // the best one first
+	// More reports that there are further items.
+	More bool
+}
+
+// Around returns the neighbourhood of a vector among the selected items, at most limit. REQUIRES: the selection is not lazy. Errors:
+// those of the store.
+func Around(c *corpus.Corpus, selected *selection.Selection, v []byte, limit int) (Neighbourhood, error) {
+	q, ok := vector.NewQuery(v)
+	if !ok {
+		return Neighbourhood{}, nil
+	}
+
+	r := codes.Request{
+		Collection: c.Schema.ID, Dimension: len(v) / entity.FloatBytes, Query: q, Limit: limit + 1,
+		Only: selected.Members(), Admits: selected.AdmitsNumber,
+	}
+	if selected.Restricts() {
+		r.Selects = selected.Has
+	}
+	candidates, err := codes.Search(c.View, r)
+	if err != nil {
+		return Neighbourhood{}, fmt.Errorf("estimate embeddings: %w", err)
+	}
+	return Neighbourhood{c, v, q, candidates[:min(len(candidates), limit)], len(candidates) > limit}, nil
+}
+
+// Numbers returns those of the items.
+func (n Neighbourhood) Numbers() []uint32 {
+	numbers := make([]uint32, len(n.candidates))
+	for i, x := range n.candidates {
+		numbers[i] = x.Number
+	}
+	return numbers
+}
+
+// Nearest returns the first few items by their cosines, which are their scores; 0: all of them. Errors: those of the store.
+//
+// Reading embeddings is most of the cost of a search, so it stops where the ceilings of the estimates show that no further
+// candidate is among the first ones. The rare item whose cosine is above its ceiling is ordered by the ceiling. That makes the
+// result for any few the beginning of one and the same list, so pages neither repeat nor skip an item.
+func (n Neighbourhood) Nearest(few int) (_ Ranking, err error) {
+	candidates := slices.Clone(n.candidates)
+	if len(candidates) == 0 {
+		return Ranking{Cut: n.More}, nil
+	}
+	ceiling := func(x vector.Estimated) float64 { return n.query.Ceiling(x.Estimate, len(n.vector)/entity.FloatBytes) }
+	if few == 0 || !n.More {
+		few, ceiling = len(candidates), func(vector.Estimated) float64 { return math.Inf(1) }
+	}
+
+	c := comparer{corpus: n.corpus, angles: vector.NewAngles(n.vector), embeddings: n.corpus.View.Iter(nil, nil)}
+	defer closing.Into(&err, c.embeddings)
+	var top []near
+	for next := min(2*few, len(candidates)); next > 0; {
+		top, err = c.compare(top, candidates[:next], ceiling)
+		if err != nil {
+			return Ranking{}, err
+		}
+		slices.SortFunc(top, near.compare)
+		top, candidates = top[:min(len(top), few)], candidates[next:]
+		next = sort.Search(len(candidates), func(i int) bool { return ceiling(candidates[i]) < top[len(top)-1].rank })
+	}
+
+	entries := make([]Entry, len(top))
+	for i, x := range top {
+		entries[i] = Entry{Number: x.number, ID: x.id, Score: x.cosine}
+	}
+	return Ranking{Entries: entries, Total: len(entries), Cut: n.More}, nil
+}
+
+// near is an item whose embedding may be similar.
+type near struct {
+	id     string
+	number uint32
+	cosine float64
+	rank   float64 // what it is ordered by: its cosine, unless that is above the ceiling of its estimate
+}
+
+func (a near) compare(b near) int {
+	if order := cmp.Compare(b.rank, a.rank); order != 0 {
+		return order
+	}
+	return strings.Compare(a.id, b.id)
+}
+
+// comparer compares the embeddings of items with a vector exactly.
+type comparer struct {
+	corpus     *corpus.Corpus
+	angles     vector.Angles
+	embeddings *state.Iter
+	key        []byte // scratch
+}
+
+// compare appends the candidates to all, and reorders them. It reads the embeddings that are not in memory in the order of
+// their keys, which is much cheaper than a search of the store for each.
+func (c *comparer) compare(all []near, candidates []vector.Estimated, ceiling func(vector.Estimated) float64) ([]near, error) {
+	slices.SortFunc(candidates, func(a, b vector.Estimated) int { return cmp.Compare(a.Number, b.Number) })
+	all = slices.Grow(all, len(candidates))
+	for _, x := range candidates {
+		id := c.corpus.Columns.ID(x.Number)
+		if id == "" {
+			return nil, fmt.Errorf("an embedding of item %d, which does not exist", x.Number)
+		}
+		all = append(all, near{id: id, number: x.Number, rank: ceiling(x)})
+	}
+
+	added := all[len(all)-len(candidates):]
+	slices.SortFunc(added, func(a, b near) int { return strings.Compare(a.id, b.id) })
+	for i := range added {
+		x := &added[i]
+		embedding, err := c.embedding(x.id)
+		if err != nil {
+			return nil, err
+		}
+		x.cosine = c.angles.Cosine(embedding)
+		x.rank = min(x.rank, x.cosine)
+	}
+	return all, nil
+}
+
+func (c *comparer) embedding(id string) ([]byte, error) {
+	c.key = entity.AppendEmbeddingKey(c.key[:0], c.corpus.Schema.ID, id)
+	record, ok, err := columns.GetThrough(c.corpus.View, c.embeddings.Get, c.key)
+	if err == nil && !ok {
+		return nil, fmt.Errorf("a code of item %q, which has no embedding", id)
+	}
+
+	var e entity.Embedding
+	if err == nil {
+		e, err = entity.DecodeEmbedding(record)
+	}
+	if err != nil {
+		return nil, fmt.Errorf("read embedding of item %q: %w", id, err)
+	}
+	return e.Vector, nil
+}

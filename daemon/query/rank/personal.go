@@ -1,0 +1,113 @@
+package rank
+
+import (
+	"github.com/tidaldb/tidal/daemon/entity"
+	"github.com/tidaldb/tidal/daemon/query/columns"
+	"github.com/tidaldb/tidal/daemon/query/selection"
+	"github.com/tidaldb/tidal/daemon/recommend"
+	"github.com/tidaldb/tidal/daemon/text"
+)
+
+// ForUser returns the first selected items, at most limit, by what similar users and popularity give them. most is the mass of the most
+// popular item. Errors: those of the store.
+func ForUser(table *columns.Columns, selected *selection.Selection, affinity *Affinity, most entity.Mass, limit int) (Ranking, error) {
+	top, err := first(table, selected, limit, personalOrder{table, affinity, most})
+	entries := make([]Entry, len(top))
+	for i, x := range top {
+		entries[i] = Entry{Number: x.number, ID: x.id, Mass: x.mass, Score: float64(x.rating) / recommend.One, rating: x.rating}
+	}
+	return Ranking{Entries: entries, Total: len(entries)}, err
+}
+
+// personalOrder is the order of a personal feed.
+type personalOrder struct {
+	table    *columns.Columns
+	affinity *Affinity
+	most     entity.Mass
+}
+
+// popularity returns what an item's mass adds to its rating.
+func (o personalOrder) popularity(m entity.Mass) uint64 {
+	return m.Share(o.most) * (recommend.One / 100 * recommend.PopularityPercent) >> 32
+}
+
+// walk reads two lists in turn: the items of similar users, and all items by rank. It ends when the next items of both together cannot
+// have the rating of the last one found, or with the second list, which has all items. That is the threshold algorithm of R. Fagin et al.,
+// Optimal aggregation algorithms for middleware, 2003.
+func (o personalOrder) walk(l *leaders, patience int) error {
+	similar := o.affinity.liked
+	examined := make(map[uint32]bool, 256)
+	next := 0 // in similar
+	for place := range o.table.Ranking {
+		threshold, ended := o.popularity(place.Rank), next == similar.Len()
+		var number uint32 // 0 is the number of no item.
+		if !ended {
+			x := similar.At(next)
+			threshold += x.Score
+			number = x.Number
+			next++
+		}
+		if l.isFull() {
+			winsTies := ended && l.last().precedesAllFrom(place)
+			if l.last().rating > threshold || l.last().rating == threshold && winsTies {
+				break
+			}
+		}
+
+		var err error
+		if number != 0 && !examined[number] {
+			examined[number] = true
+			err = o.examine(l, number, nil)
+		}
+		if !l.selected.Has(place.Number) {
+			patience--
+		} else if err == nil && !examined[place.Number] {
+			examined[place.Number] = place.Number != 0
+			err = o.examine(l, place.Number, place)
+		}
+		if err != nil {
+			return err
+		}
+		if patience < 0 {
+			return errImpatient
+		}
+	}
+	return nil
+}
+
+func (o personalOrder) rate(l *leaders, members text.Set) error {
+	for n := range members.All() {
+		if err := o.examine(l, n, nil); err != nil {
+			return err
+		}
+	}
+	return nil
+}
+
+// examine offers the item with a number, if it still exists. place is nil if it is not known.
+func (o personalOrder) examine(l *leaders, number uint32, place *columns.Place) error {
+	if l.selected.IsSeen(number) {
+		return nil
+	}
+
+	x := rated{number: number}
+	if place != nil {
+		x.mass = o.table.MassAt(place)
+	} else {
+		x.mass = o.table.Mass(number)
+	}
+	x.rating = o.affinity.similarity(number) + o.affinity.disliked.Lower(number, o.popularity(x.mass))
+	if l.dismisses(x) || !l.selected.Has(number) { // Most items end here, before their ids are read.
+		return nil
+	}
+
+	if place != nil {
+		x.id = string(place.ID())
+	} else {
+		x.id = o.table.ID(number)
+	}
+	if x.id == "" {
+		return nil
+	}
+	return l.offer(x)
+}

@@ -1,0 +1,176 @@
+package rank
+
+import (
+	"iter"
+	"slices"
+
+	"github.com/tidaldb/tidal/daemon/entity"
+	"github.com/tidaldb/tidal/daemon/query/columns"
+	"github.com/tidaldb/tidal/daemon/query/corpus"
+)
+
+// Popularity applies to the popularText best items by text, and to the matches among the popularItems most popular items.
+const (
+	popularText  = 200
+	popularItems = columns.MaxPopular
+)
+
+// boost raises the score of a text by the popularity of its item. The zero boost raises nothing.
+type boost struct {
+	most        entity.Mass // the rank of the most popular item
+	thousandths int         // by how much the score of that item is raised
+}
+
+func boostOf(index *corpus.Index) boost {
+	if thousandths := index.Schema.Searched().Popularity; thousandths > 0 {
+		if most := MostPopular(index); most != (entity.Mass{}) {
+			return boost{most, thousandths}
+		}
+	}
+	return boost{}
+}
+
+// raise returns c with the score that it has at a rank.
+func (b boost) raise(c candidate, rank entity.Mass) candidate {
+	c.score = uint64(c.text) + uint64(c.text)*uint64(rank.Popularity(b.most))*uint64(b.thousandths)/(entity.MilliPerWeight<<16)
+	return c
+}
+
+// podium has the best candidates while popularity raises some of them.
+type podium struct {
+	boost
+	best []candidate // in order
+}
+
+func (p *podium) last() candidate { return p.best[len(p.best)-1] }
+
+// mayEnter reports whether c would have a place at a rank.
+func (p *podium) mayEnter(c candidate, rank entity.Mass) bool {
+	return p.raise(c, rank).compare(p.last()) <= 0
+}
+
+// promote moves c, which has not been raised yet, to the place that its rank gives it.
+func (p *podium) promote(c candidate, rank entity.Mass) {
+	raised := p.raise(c, rank)
+	if raised == c || raised.compare(p.last()) >= 0 {
+		return
+	}
+
+	from := len(p.best) - 1
+	if c.compare(p.last()) < 0 {
+		from, _ = slices.BinarySearchFunc(p.best, c, candidate.compare)
+	}
+	to, _ := slices.BinarySearchFunc(p.best[:from], raised, candidate.compare)
+	copy(p.best[to+1:], p.best[to:from])
+	p.best[to] = raised
+}
+
+// withPopularity returns the first candidates, at most so many places, once popularity has raised their scores. byText has the best ones
+// without it, in order: at least places and popularText of them, or all. It does not change byText.
+func (r *relevance) withPopularity(byText []candidate, places int) []candidate {
+	p := podium{boost: boostOf(r.index), best: slices.Clone(byText[:min(len(byText), places)])}
+	if p.boost == (boost{}) {
+		return p.best
+	}
+
+	first := byText[:min(len(byText), popularText)]
+	numbers := make([]uint32, 0, len(first))
+	for _, c := range first {
+		if !p.mayEnter(c, p.most) {
+			break
+		}
+		numbers = append(numbers, c.number)
+	}
+	for i, rank := range r.index.Columns.Ranks(numbers) {
+		p.promote(first[i], rank)
+	}
+
+	// No other match has a better text than cut, so the walk ends where even that would not be raised far enough.
+	cut := first[len(first)-1]
+	bound := cut
+	bound.number = 0
+	if len(first) < popularText || !p.mayEnter(bound, p.most) {
+		return p.best
+	}
+	for number, rank := range mostPopularItems(r.index) {
+		if !r.found.Any.Has(number) {
+			continue
+		}
+		// An item without all words never passes one that has them.
+		if mayPass := !p.last().full || r.found.All.Has(number); mayPass {
+			if c := r.candidate(number); c.compare(cut) > 0 {
+				p.promote(c, rank)
+			}
+		}
+		if !p.mayEnter(bound, rank) {
+			break
+		}
+	}
+	return p.best
+}
+
+// MostPopular returns the rank of the most popular item that an index shows, in any shard.
+func MostPopular(index *corpus.Index) entity.Mass {
+	if index.Shards != nil {
+		return index.Shards.MostPopular
+	}
+	for _, rank := range mostPopularItems(index) {
+		return rank
+	}
+	return entity.Mass{}
+}
+
+// mostPopularItems iterates over the numbers and the ranks of the popularItems that an index shows, in the order of the ranking.
+func mostPopularItems(index *corpus.Index) iter.Seq2[uint32, entity.Mass] {
+	return func(yield func(uint32, entity.Mass) bool) {
+		if index.Visible != nil {
+			visibleTop(index, yield)
+			return
+		}
+		top := index.Columns.Top()
+		for _, p := range top[:min(len(top), popularItems)] {
+			if !yield(p.Number, p.Rank) {
+				return
+			}
+		}
+	}
+}
+
+// visibleTop is mostPopularItems for a scope. It leaves out the items without signals.
+//
+// It walks along the ranking until that has cost as much as ranking all items of the scope, and takes the remaining ones from those.
+func visibleTop(index *corpus.Index, yield func(number uint32, rank entity.Mass) bool) {
+	left, yielded := max(patience(index.Columns, index.Visible.Len(), 1), 0), 0
+	for p := range index.Columns.Ranking {
+		switch {
+		case p.Rank == entity.Mass{} || yielded == popularItems:
+			return
+		case index.Visible.Has(p.Number):
+			yielded++
+			if !yield(p.Number, p.Rank) {
+				return
+			}
+			continue
+		}
+		left--
+		if left < 0 {
+			break
+		}
+	}
+	if left >= 0 {
+		return
+	}
+
+	var rated []*trending
+	for n := range index.Visible.All() {
+		if rank := index.Columns.Rank(n); rank != (entity.Mass{}) {
+			rated = append(rated, &trending{sortable: sortable{table: index.Columns, number: n}, mass: rank})
+		}
+	}
+	q := makeQueue(rated, func(a, b *trending) int { return b.compare(a) })
+	for place := range min(len(rated), popularItems) {
+		if x := q.pop(); place >= yielded && !yield(x.number, x.mass) {
+			return
+		}
+	}
+}

@@ -1,0 +1,138 @@
+package rank
+
+import (
+	"bytes"
+	"cmp"
+	"slices"
+	"strconv"
+	"strings"
+
+	"github.com/tidaldb/tidal/daemon/api"
+	"github.com/tidaldb/tidal/daemon/entity"
+	"github.com/tidaldb/tidal/daemon/filter"
+	"github.com/tidaldb/tidal/daemon/query/columns"
+)
+
+// Sort orders items by its first key, those that are equal in it by the second, and so on, and finally by rising id.
+type Sort []SortKey
+
+// SortKey orders items by the values of an attribute, as filter.CompareValues does. An item with several values is placed by the
+// one that comes first. Items without a value come last in both directions.
+type SortKey struct {
+	Attribute  string `json:"Attribute"` // a path, "id" or api.SortByScore; empty: the index of the entry that created the item
+	Descending bool   `json:"Descending"`
+	// Trend is set in the key Trending. In a shard, Latest is the time of the latest signal in all shards, Unix ms.
+	Trend  bool  `json:"Trend,omitempty"`
+	Latest int64 `json:"Latest,omitempty"`
+}
+
+// Newest puts the items that were created last first.
+var Newest = SortKey{Descending: true}
+
+const sortByID = "id"
+
+// HasScore reports whether a key of s is the score. That needs ident.CapLasting in a shard.
+func (s Sort) HasScore() bool {
+	return slices.ContainsFunc(s, func(k SortKey) bool { return k.Attribute == api.SortByScore })
+}
+
+// IsAttribute reports whether k orders by values that an item may lack.
+func (k SortKey) IsAttribute() bool {
+	return k.Attribute != "" && k.Attribute != sortByID && k.Attribute != api.SortByScore
+}
+
+// direct turns the result of an ascending comparison into that of k.
+func (k SortKey) direct(order int) int {
+	if k.Descending {
+		return -order
+	}
+	return order
+}
+
+// compare orders two raw scalars; an empty one stands for no value.
+func (k SortKey) compare(a, b []byte) int {
+	if len(a) == 0 || len(b) == 0 {
+		return cmp.Compare(len(b), len(a))
+	}
+	if bytes.Equal(a, b) {
+		return 0
+	}
+	return k.direct(filter.CompareValues(a, b))
+}
+
+// first returns the one of two raw scalars by which an item with both is placed. best is nil if there is none yet.
+func (k SortKey) first(best, value []byte) []byte {
+	if value[0] != 'n' && k.compare(value, best) < 0 {
+		return value
+	}
+	return best
+}
+
+// sortable is an item with what a Sort compares.
+type sortable struct {
+	id     string           // empty: not read yet, see name
+	table  *columns.Columns // has the id
+	values [][]byte         // for each key; empty: it has none
+	texts  *cutTexts        // nil: the values are whole
+	wholes [][]byte         // for each key, see cutTexts; empty: not read yet
+	number uint32
+	lead   filter.Abbreviation // of values[0]; 0: not known, or there is no value
+
+	// These decide the key api.SortByScore, in this order.
+	relevance float64
+	signals   entity.Mass
+}
+
+// name returns the id of the item. Most comparisons are decided without it.
+func (x *sortable) name() string {
+	if x.id == "" {
+		x.id = x.table.ID(x.number)
+	}
+	return x.id
+}
+
+func (s Sort) compare(a, b *sortable) int {
+	if a.lead != b.lead && a.lead != 0 && b.lead != 0 {
+		return s[0].direct(cmp.Compare(a.lead, b.lead))
+	}
+	for i, k := range s {
+		if k.Attribute == sortByID {
+			return k.direct(strings.Compare(a.name(), b.name()))
+		}
+		order := k.compare(a.values[i], b.values[i])
+		if order == 0 && a.texts.isCut(a, i) {
+			order = k.compare(a.texts.whole(a, i, k), b.texts.whole(b, i, k))
+		}
+		if k.Attribute == api.SortByScore {
+			order = k.direct(cmp.Or(cmp.Compare(a.relevance, b.relevance), a.signals.Compare(b.signals)))
+		}
+		if order != 0 {
+			return order
+		}
+	}
+	return strings.Compare(a.name(), b.name())
+}
+
+// Comparer returns a function that orders items with their documents, to merge the results of shards. It reads the values of each
+// item once, and is not safe for concurrent use.
+func (s Sort) Comparer() func(a, b Item) int {
+	known := map[string]*sortable{}
+	of := func(r Item) *sortable {
+		x := known[r.ID]
+		if x == nil {
+			x = &sortable{id: r.ID, values: make([][]byte, len(s)), relevance: r.Score, signals: r.Mass}
+			for i, k := range s {
+				if k.Attribute == "" {
+					x.values[i] = strconv.AppendUint(nil, r.Created, 10)
+					continue
+				}
+				for value := range filter.Values(r.Attrs, k.Attribute) {
+					x.values[i] = k.first(x.values[i], value)
+				}
+			}
+			known[r.ID] = x
+		}
+		return x
+	}
+	return func(a, b Item) int { return s.compare(of(a), of(b)) }
+}

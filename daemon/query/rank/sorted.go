@@ -1,0 +1,109 @@
+package rank
+
+import (
+	"slices"
+
+	"github.com/tidaldb/tidal/daemon/query/corpus"
+	"github.com/tidaldb/tidal/daemon/query/interpret"
+	"github.com/tidaldb/tidal/daemon/query/selection"
+	"github.com/tidaldb/tidal/daemon/text"
+)
+
+// scorer gives the items of a sorted list their scores, which a Sort may also have as a key.
+type scorer interface {
+	// key sets what the key api.SortByScore compares.
+	key(item *sortable)
+	entry(number uint32) Entry
+}
+
+// Sorted returns the first items of a set in the order of keys, without those that were shown. Their scores are those of their signals at
+// now, a Unix time in milliseconds. Errors: those of the store.
+func Sorted(c *corpus.Corpus, items text.Set, keys Sort, w Window, now int64) (Ranking, error) {
+	return sorted(c, items, keys, w, signalScorer{c, now})
+}
+
+// SortedMatches is Sorted for the matches of a text, with the scores of their relevance. These include popularity only if the score is a key.
+func SortedMatches(index *corpus.Index, q *interpret.Query, matches *selection.Matches, keys Sort, w Window) (Ranking, error) {
+	scores := textScorer{relevance: newRelevance(index, q, matches.Found), words: matches.Relaxed.Selected}
+	if keys.HasScore() {
+		scores.boost = boostOf(index)
+	}
+	ranking, err := sorted(index.Corpus, matches.Set, keys, w, scores)
+	ranking.ByText = true
+	return ranking, err
+}
+
+func sorted(c *corpus.Corpus, items text.Set, keys Sort, w Window, scores scorer) (_ Ranking, err error) {
+	if w.Places <= 0 {
+		return Ranking{}, nil
+	}
+
+	var top []*sortable
+	var trends *trendOrder
+	if keys.Trending() {
+		trends = newTrendOrder(c, keys[0])
+		top, err = trends.first(items, w.Places)
+	} else {
+		top, err = newSorter(c, keys, w.Places, scores.key).first(items)
+	}
+	if err != nil {
+		return Ranking{}, err
+	}
+	if w.Shown.Len() > 0 {
+		top = slices.DeleteFunc(top, func(x *sortable) bool { return w.Shown.Has(x.name()) })
+		top = top[:min(len(top), w.Places-w.Shown.Len())]
+	}
+
+	entries := make([]Entry, len(top))
+	for i, x := range top {
+		if i < w.Skip {
+			entries[i] = Entry{Number: x.number, ID: x.id}
+			continue
+		}
+		entries[i] = scores.entry(x.number)
+		entries[i].ID = x.name()
+		if trends == nil {
+			continue
+		}
+		if err := trends.score(&entries[i]); err != nil {
+			return Ranking{}, err
+		}
+	}
+	return Ranking{Entries: entries, Total: len(entries)}, nil
+}
+
+// signalScorer scores items by their signals.
+type signalScorer struct {
+	corpus *corpus.Corpus
+	now    int64
+}
+
+func (s signalScorer) key(item *sortable) { item.signals = s.corpus.Columns.Mass(item.number) }
+
+func (s signalScorer) entry(number uint32) Entry {
+	mass := s.corpus.Columns.Mass(number)
+	return Entry{Number: number, Mass: mass, Score: s.corpus.Schema.Score(mass, s.now)}
+}
+
+// textScorer scores items by their relevance.
+type textScorer struct {
+	relevance *relevance
+	boost     boost
+	words     int // see Entry.Words
+}
+
+func (s textScorer) candidate(number uint32) candidate {
+	c := s.relevance.candidate(number)
+	if s.boost == (boost{}) {
+		return c
+	}
+	return s.boost.raise(c, s.relevance.index.Columns.Rank(number))
+}
+
+func (s textScorer) key(item *sortable) { item.relevance = float64(s.candidate(item.number).score) }
+
+func (s textScorer) entry(number uint32) Entry {
+	x := s.candidate(number).entry()
+	x.Words = s.words
+	return x
+}

@@ -1,0 +1,230 @@
+package rank
+
+import (
+	"cmp"
+	"iter"
+	"math"
+	"slices"
+
+	"github.com/tidaldb/tidal/daemon/api"
+	"github.com/tidaldb/tidal/daemon/filter"
+	"github.com/tidaldb/tidal/daemon/filter/column"
+	"github.com/tidaldb/tidal/daemon/query/columns"
+	"github.com/tidaldb/tidal/daemon/query/corpus"
+	"github.com/tidaldb/tidal/daemon/text"
+)
+
+// sorter finds the first items in the order of a Sort.
+//
+// It collects items until it has twice the limit, and then keeps the better half. The last item of that half is a bar that later
+// items must pass. It visits the blocks by the bounds of the first key, so most blocks are never read.
+type sorter struct {
+	keys       Sort
+	limit      int
+	corpus     *corpus.Corpus
+	table      *columns.Columns
+	attributes []*columns.Attribute // of each key; nil: it is the id or the score
+	score      func(*sortable)      // sets the score of an item
+	texts      cutTexts
+
+	top, unused []*sortable
+	bar         *sortable // nil: there is none yet
+	hopeful     []promise // scratch
+}
+
+// newSorter returns a sorter for at most limit items, which is at least 1.
+func newSorter(c *corpus.Corpus, keys Sort, limit int, score func(*sortable)) *sorter {
+	x := &sorter{keys: keys, limit: limit, corpus: c, table: c.Columns, attributes: make([]*columns.Attribute, len(keys)), score: score}
+	for i, k := range keys {
+		if k.Attribute == "" {
+			x.attributes[i] = c.Columns.Created()
+		} else if k.IsAttribute() {
+			x.attributes[i] = c.Columns.Attribute(k.Attribute)
+		}
+	}
+	x.texts.columns = x.attributes
+	return x
+}
+
+// first returns the first items of a set. Errors: those of the store.
+func (x *sorter) first(items text.Set) ([]*sortable, error) {
+	promises := make([]promise, 0, x.table.Blocks())
+	for block := range x.corpus.Blocks(items) {
+		promises = append(promises, x.promise(block))
+	}
+
+	for block := range x.inOrder(promises) {
+		if err := x.table.Err(); err != nil {
+			return nil, err
+		}
+		x.visit(block, columns.BitsOf(items, block))
+	}
+	slices.SortFunc(x.top, x.keys.compare)
+	return x.top[:min(len(x.top), x.limit)], nil
+}
+
+// sortablesAtOnce is how many items a sorter allocates room for at a time.
+const sortablesAtOnce = 64
+
+// promise is a block or an item, with the best that its first key can be. See sorter.rising.
+type promise struct {
+	number uint32
+	best   filter.Abbreviation
+}
+
+// inOrder iterates over the numbers of promises from the best one on, until the bar dismisses the rest.
+func (x *sorter) inOrder(promises []promise) iter.Seq[uint32] {
+	return func(yield func(uint32) bool) {
+		q := makeQueue(promises, func(a, b promise) int {
+			if a.best != b.best {
+				return cmp.Compare(a.best, b.best)
+			}
+			return cmp.Compare(b.number, a.number)
+		})
+		for len(q.items) > 0 && !x.dismisses(q.items[0].best) {
+			if !yield(q.pop().number) {
+				return
+			}
+		}
+	}
+}
+
+// rising turns an abbreviation of the first key into a number that is higher for an earlier place.
+func (x *sorter) rising(short filter.Abbreviation) filter.Abbreviation {
+	if x.keys[0].Descending {
+		return short
+	}
+	return ^short
+}
+
+// promise returns that of a block.
+func (x *sorter) promise(block uint32) promise {
+	if x.attributes[0] == nil {
+		return promise{block, math.MaxUint64}
+	}
+	bounds := x.attributes[0].Bounds(block)
+	if bounds.Empty() {
+		return promise{number: block}
+	}
+	return promise{block, max(x.rising(bounds.Low), x.rising(bounds.High))}
+}
+
+// dismisses reports that an item whose first key is at best so high comes after the bar.
+func (x *sorter) dismisses(best filter.Abbreviation) bool {
+	return x.bar != nil && x.bar.lead != 0 && best < x.rising(x.bar.lead)
+}
+
+// visit offers some items of a block.
+func (x *sorter) visit(block uint32, items *column.Bits) {
+	if x.attributes[0] == nil {
+		x.visitIn(&column.Block{}, block, items)
+		return
+	}
+	for first, some := range x.attributes[0].Blocks(block, items) {
+		x.visitIn(first, block, some)
+	}
+}
+
+// visitIn offers some items of a block, whose values for the first key are in first.
+func (x *sorter) visitIn(first *column.Block, block uint32, items *column.Bits) {
+	x.hopeful = x.hopeful[:0]
+	tied := true
+	for offset := range items.All {
+		item := promise{number: block*column.BlockItems + offset}
+		for _, code := range first.Codes(offset) {
+			item.best = max(item.best, x.rising(first.Abbreviation(code)))
+		}
+		if !x.dismisses(item.best) {
+			x.hopeful = append(x.hopeful, item)
+			tied = tied && item.best == x.hopeful[0].best
+		}
+	}
+
+	if tied { // Ordering them would dismiss none.
+		for _, item := range x.hopeful {
+			x.offer(first, item.number)
+		}
+		return
+	}
+	for n := range x.inOrder(x.hopeful) {
+		x.offer(first, n)
+	}
+}
+
+func (x *sorter) offer(first *column.Block, n uint32) {
+	if len(x.unused) == 0 {
+		count := min(2*x.limit, sortablesAtOnce)
+		items, values := make([]sortable, count), make([][]byte, count*len(x.keys))
+		for i := range items {
+			items[i].values = values[i*len(x.keys) : (i+1)*len(x.keys)]
+			x.unused = append(x.unused, &items[i])
+		}
+	}
+
+	item := x.unused[len(x.unused)-1]
+	x.read(item, first, n)
+	if x.bar != nil && x.keys.compare(item, x.bar) > 0 {
+		return
+	}
+	x.top = append(x.top, item)
+	x.unused = x.unused[:len(x.unused)-1]
+	if x.bar == nil || len(x.top)-x.limit >= x.limit {
+		x.trim()
+	}
+}
+
+// trim keeps the first limit items, if there are so many, and makes the last of them the bar.
+func (x *sorter) trim() {
+	if len(x.top) >= x.limit {
+		slices.SortFunc(x.top, x.keys.compare)
+		x.unused = append(x.unused, x.top[x.limit:]...)
+		x.top = x.top[:x.limit]
+		x.bar = x.top[x.limit-1]
+	}
+}
+
+// read fills item with the item that has the number n, and its values for the first key in first.
+func (x *sorter) read(item *sortable, first *column.Block, n uint32) {
+	*item = sortable{table: x.table, texts: &x.texts, number: n, values: item.values, wholes: item.wholes}
+	for i := range item.wholes {
+		item.wholes[i] = item.wholes[i][:0]
+	}
+
+	for i, k := range x.keys {
+		if k.Attribute == api.SortByScore {
+			x.score(item)
+			continue
+		}
+		if x.attributes[i] == nil {
+			item.name() // now, while the ids are read in order
+			continue
+		}
+
+		b := first
+		if i > 0 {
+			b = x.attributes[i].BlockOf(n)
+		}
+		value, short := k.firstIn(b, n%column.BlockItems)
+		if i == 0 {
+			item.lead = short
+		}
+
+		// The value is copied, or the best items would keep all their blocks in memory.
+		room := cap(item.values[i])
+		item.values[i] = append(item.values[i][:0], value...)
+		x.table.Hold(cap(item.values[i]) - room)
+	}
+}
+
+// firstIn returns the value by which k places an item of a block, and its abbreviation. They are nil and 0 if the item has no value.
+func (k SortKey) firstIn(b *column.Block, offset uint32) (first []byte, short filter.Abbreviation) {
+	for _, code := range b.Codes(offset) {
+		// Abbreviations decide most comparisons within a long list.
+		order := k.direct(cmp.Compare(b.Abbreviation(code), short))
+		if first == nil || order < 0 || order == 0 && k.compare(b.Value(code), first) < 0 {
+			first = b.Value(code)
+			short = b.Abbreviation(code)
+		}
+	}
+	return first, short
+}

@@ -1,0 +1,110 @@
+package rank
+
+import (
+	"cmp"
+	"math"
+	"slices"
+
+	"github.com/tidaldb/tidal/daemon/entity"
+	"github.com/tidaldb/tidal/daemon/query/columns"
+	"github.com/tidaldb/tidal/daemon/query/corpus"
+	"github.com/tidaldb/tidal/daemon/query/selection"
+	"github.com/tidaldb/tidal/daemon/text"
+)
+
+// Trending orders items by the falling score of their entity.Trend, then by falling mass. It is the only key of its Sort.
+//
+// Unlike the order by signals, this one changes with time. It is evaluated at the time of the collection's latest signal, and not
+// by a clock, so that it is the same on every member, and from one page to the next while the data does not change.
+var Trending = SortKey{Trend: true, Descending: true}
+
+// Trending reports whether s is the order by trends.
+func (s Sort) Trending() bool { return len(s) == 1 && s[0].Trend }
+
+// trending is an item with what the order Trending compares.
+type trending struct {
+	sortable
+	score float64
+	mass  entity.Mass
+}
+
+func (a *trending) compare(b *trending) int {
+	if order := cmp.Or(cmp.Compare(b.score, a.score), b.mass.Compare(a.mass)); order != 0 {
+		return order
+	}
+	return cmp.Compare(a.name(), b.name())
+}
+
+// trendOrder is the order Trending at one moment.
+type trendOrder struct {
+	corpus *corpus.Corpus
+	trends columns.Trends
+	latest int64 // the time of the latest signal, Unix ms
+	moment entity.Moment
+}
+
+func newTrendOrder(c *corpus.Corpus, key SortKey) *trendOrder {
+	trends := c.Columns.Trends()
+	latest := max(trends.Latest(), key.Latest) // A shard may have applied later signals since it reported its latest one.
+	return &trendOrder{corpus: c, trends: trends, latest: latest, moment: c.Schema.TrendsAt(latest)}
+}
+
+// first returns the first items of a set, at most limit, which is at least 1.
+func (o *trendOrder) first(items text.Set, limit int) (best []*sortable, err error) {
+	for _, x := range o.rising(items, limit) {
+		best = append(best, &x.sortable)
+	}
+	if len(best) == limit {
+		return best, nil
+	}
+
+	// No other item has a trend, so their masses decide.
+	rest := o.corpus.CopySet(items)
+	for _, x := range best {
+		rest.Delete(x.number)
+	}
+	others, err := first(o.corpus.Columns, selection.Exactly(o.corpus, rest), limit-len(best), signalOrder{corpus: o.corpus})
+	for _, x := range others {
+		best = append(best, &sortable{id: x.id, number: x.number})
+	}
+	return best, err
+}
+
+// rising is first for the items whose score is above 0. It reads their rows by falling heat, until no other one can reach the last of them.
+func (o *trendOrder) rising(items text.Set, limit int) (top []*trending) {
+	table, least := o.corpus.Columns, math.Inf(-1)
+	var found []columns.Hot
+	hot := makeQueue(o.trends.Blocks(o.latest), func(a, b columns.Hot) int { return cmp.Compare(a.Heat, b.Heat) })
+	for len(hot.items) > 0 && hot.items[0].Heat >= least && table.Err() == nil {
+		next := hot.pop()
+		if next.IsBlock {
+			found = o.trends.AppendItems(found[:0], next.Number, columns.BitsOf(items, next.Number), o.latest, least)
+			for _, item := range found {
+				hot.push(item)
+			}
+			continue
+		}
+
+		trend, mass := o.trends.Of(next.Number, o.moment)
+		x := &trending{sortable{table: table, number: next.Number}, trend.Score(), mass}
+		if x.score > 0 && (len(top) < limit || x.compare(top[0]) < 0) {
+			top = keep(top, x, limit, (*trending).compare)
+		}
+		if len(top) == limit {
+			least = math.Log2(top[0].score)
+		}
+	}
+	slices.SortFunc(top, (*trending).compare)
+	return top
+}
+
+// score gives an entry the score of its trend, and the mass that breaks ties.
+func (o *trendOrder) score(x *Entry) error {
+	var row entity.Row
+	if err := o.corpus.Row(x.ID, &row); err != nil {
+		return err
+	}
+	trend := o.moment.Trend(row.Recent.Mass, row.Signals())
+	x.Score, x.Mass, x.Trend = trend.Score(), row.Mass(), &trend
+	return nil
+}

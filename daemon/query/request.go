@@ -1,0 +1,143 @@
+package query
+
+import (
+	"cmp"
+	"fmt"
+	"slices"
+
+	"github.com/tidaldb/tidal/daemon/api"
+	"github.com/tidaldb/tidal/daemon/filter"
+)
+
+// SearchRequest asks for the items of a collection that match a text and a filter.
+type SearchRequest struct {
+	Collection string `json:"Collection"`
+	Text       string `json:"Text"` // at most MaxWords words; empty: all items match, and are ordered by signal score
+	// Phrases are those that items must have or lack, see Parse. The words of the former are in Text too.
+	Phrases   []Phrase `json:"Phrases,omitempty"`
+	NoTypos   bool     `json:"NoTypos,omitempty"`   // no word is corrected
+	Highlight []string `json:"Highlight,omitempty"` // attributes in which the places of matches are returned
+	// Vector has 32-bit floats, like entity.Embedding; empty: none. Items are ordered by the similarity of their embeddings. If
+	// there is a text too, the best items of both orders are merged.
+	Vector    []byte        `json:"Vector"`
+	Filter    filter.Filter `json:"Filter"`
+	User      string        `json:"User"`  // items that this user hides are left out; empty: no user
+	Limit     int           `json:"Limit"` // maximum number of hits; 0 or less: none
+	Now       int64         `json:"Now"`   // Unix ms, for scores without a text
+	Diversity Diversity     `json:"Diversity"`
+	Facets    []string      `json:"Facets"` // attributes
+	Explain   bool          `json:"Explain"`
+	Complete  bool          `json:"Complete"` // fail with an *IndexBehindError if items are pending
+	Pending   Pending       `json:"Pending"`  // of the collection, and of User
+	// Common are the statistics of all shards, if the view is one of them; nil: it has all items. See Combine.
+	Common *Statistics `json:"Common"`
+	// In a shard, Alike are words by which items are found instead of a text, and Without are items to leave out.
+	Alike   []AlikeWord `json:"Alike"`
+	Without []string    `json:"Without"`
+	Unseen  bool        `json:"Unseen,omitempty"` // also leave out the items that User has interacted with
+
+	// Sort replaces the order by scores. With a text, only the items that Matches counts are hits. Not with Vector or Diversity.
+	Sort Sort `json:"Sort,omitempty"`
+	// AllWords admits only the items that contain every word, also to the list by Vector.
+	AllWords bool `json:"AllWords,omitempty"`
+	// Stepwise makes the matches the items with the most words if none has all, and not those with any. It needs ident.CapLasting in a shard.
+	Stepwise bool `json:"Stepwise,omitempty"`
+	// ByVector makes a shard return the list by Vector alone. The text then only serves AllWords.
+	ByVector bool `json:"ByVector,omitempty"`
+	// Depth is the length of the list by Vector, and of the list by text that is merged with it; 0: see ListDepth.
+	Depth int `json:"Depth,omitempty"`
+	// Bounds are attributes whose lowest and highest numbers among the matches are returned.
+	Bounds     []string `json:"Bounds,omitempty"`
+	FacetLimit int      `json:"-"`                   // values of each facet; 0: api.DefaultFacetLimit
+	AllPlaces  bool     `json:"AllPlaces,omitempty"` // highlights are not cut at api.MaxHighlights
+
+	// Shown are the items of earlier pages. They are no hits, and count for everything else. It needs ident.CapLasting in a shard.
+	Shown Shown `json:"Shown,omitzero"`
+
+	Scope Scope `json:"-"` // a shard gets it once for all queries
+
+	// Skip is the number of first hits that the caller discards. They count towards Limit, and may be empty. Not with Diversity.
+	Skip int `json:"-"`
+}
+
+// ListDepth returns Depth or its default.
+func (r *SearchRequest) ListDepth() int { return cmp.Or(r.Depth, max(FusedItems, r.Limit)) }
+
+func (r *SearchRequest) facetLimit() int { return cmp.Or(r.FacetLimit, api.DefaultFacetLimit) }
+
+// Truncated names the parts of a result that a limit has cut, in order and each once. See api.SearchAnswer.Truncated.
+type Truncated []string
+
+// Add adds parts.
+func (t *Truncated) Add(parts ...string) {
+	for _, part := range parts {
+		if at, known := slices.BinarySearch(*t, part); !known {
+			*t = slices.Insert(slices.Clip(*t), at, part)
+		}
+	}
+}
+
+// SearchResult is the result of SearchOf.
+type SearchResult struct {
+	Hits []Hit `json:"Hits"`
+	// Matches is the number of items that contain all words or, if there is none, the most; -1: not known, because a
+	// member without ident.CapFinding has searched a shard with a range. With a vector, it is the length of the list.
+	Matches int `json:"Matches"`
+	// Partial is the number of items with fewer words that the list has besides the Matches.
+	Partial int        `json:"Partial,omitempty"`
+	Words   int        `json:"-"` // of the text
+	Relaxed Relaxation `json:"Relaxed,omitzero"`
+	// Full reports that Matches counts the items that contain all words.
+	Full bool `json:"Full"`
+	// Exhausted reports that there are fewer hits than Limit because the scan for diverse items reached its bound,
+	// although there may be more.
+	Exhausted   bool         `json:"Exhausted"`
+	Passed      bool         `json:"-"` // Diversity has left out an item
+	Corrections []Correction `json:"Corrections"`
+	Facets      []Facet      `json:"Facets"` // in the order of the request
+	// Bounds lacks the attributes in which no match has a number.
+	Bounds    map[string]api.Bounds `json:"Bounds,omitempty"`
+	Truncated Truncated             `json:"Truncated,omitempty"`
+	// Unindexed is about how many items are not indexed yet, or with former settings.
+	Unindexed uint64 `json:"Unindexed"`
+}
+
+// Settle completes the result of a whole collection. If the filter has removed all items with the most words, the others are only
+// partial matches: otherwise adding a filter could raise the count.
+func (out *SearchResult) Settle() {
+	if out.Relaxed.Unfiltered <= out.Relaxed.Selected {
+		return
+	}
+
+	out.Matches, out.Partial, out.Bounds = 0, out.Partial+out.Matches, nil
+	for i := range out.Facets {
+		out.Facets[i].Values = []FacetValue{}
+	}
+}
+
+// IndexBehindError reports that items are not indexed yet.
+type IndexBehindError struct{ Unindexed uint64 }
+
+func (e *IndexBehindError) Error() string {
+	return fmt.Sprintf("about %d items are not indexed yet", e.Unindexed)
+}
+
+// Problem implements api.ClientError.
+func (e *IndexBehindError) Problem() *api.Problem {
+	return api.NewProblem(api.CodeIndexBehind, e.Error()).Exceeds(float64(e.Unindexed), 0, "items")
+}
+
+// DimensionError refuses a vector.
+type DimensionError struct {
+	Collection string
+	Have, Want int
+}
+
+func (e *DimensionError) Error() string {
+	return fmt.Sprintf("collection %q has embeddings of dimension %d, not %d", e.Collection, e.Want, e.Have)
+}
+
+// Problem implements api.ClientError.
+func (e *DimensionError) Problem() *api.Problem {
+	return api.NewProblem(api.CodeDimensionMismatch, e.Error())
+}

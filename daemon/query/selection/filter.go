@@ -1,0 +1,114 @@
+package selection
+
+import (
+	"github.com/tidaldb/tidal/daemon/filter"
+	"github.com/tidaldb/tidal/daemon/filter/column"
+	"github.com/tidaldb/tidal/daemon/query/corpus"
+	"github.com/tidaldb/tidal/daemon/text"
+)
+
+// A value that more than one of broadShare items have is broad, unless fewer than broadItems have it. Its column then decides a
+// condition faster than its postings, because the result is cached by block.
+const (
+	broadShare = 32
+	broadItems = 4096
+)
+
+// filterPosted applies the conditions of the filter that name few items, and leaves the others undecided.
+func (s *Selection) filterPosted() error {
+	for _, condition := range s.filter {
+		having, err := posted(s.corpus, condition)
+		if err != nil {
+			return err
+		}
+		if having == nil {
+			s.undecided = append(s.undecided, condition)
+		} else {
+			s.narrow(having, condition.Not)
+		}
+	}
+	return nil
+}
+
+// decide applies the undecided conditions, by their columns.
+func (s *Selection) decide() {
+	if s.only == nil && len(s.undecided) > 0 {
+		s.only = s.corpus.Columns.Exists()
+	}
+	for _, condition := range s.undecided {
+		s.corpus.Columns.Tested(condition).Keep(condition, s.only)
+	}
+	s.undecided, s.tests = nil, nil
+}
+
+// posted returns a new set of the items for which a condition holds, without regard to its Not; nil: the index cannot find them, or
+// its column is faster.
+func posted(c *corpus.Corpus, condition filter.Condition) (text.Set, error) {
+	if condition.Attribute == filter.ID && len(condition.Ranges) == 0 && !condition.Any {
+		return c.Numbered(condition.Values)
+	}
+	if !condition.Indexed() || c.Columns.Index().Left > 0 { // A walk may not have reached all items.
+		return nil, nil
+	}
+	postings, err := c.AllPostings()
+	if err != nil {
+		return nil, err
+	}
+
+	terms := make([][]byte, len(condition.Values))
+	heads := make([]text.Head, len(condition.Values))
+	items := 0
+	for i, value := range condition.Values {
+		terms[i] = text.AppendValueTerm(nil, filter.Key(condition.Attribute), filter.Key(value))
+		heads[i], err = postings.Head(terms[i])
+		if err != nil {
+			return nil, err
+		}
+		items += int(heads[i].Items)
+	}
+	outdated := c.Columns.Tested(condition).Outdated()
+	if isBroad := items+outdated.Len() > max(c.Columns.Items()/broadShare, broadItems); isBroad && c.Columns.Converted() {
+		return nil, nil
+	}
+
+	having := c.NewSet()
+	for i, term := range terms {
+		l, err := postings.List(term, heads[i])
+		if err != nil {
+			return nil, err
+		}
+		l.AddTo(having)
+	}
+	if outdated != nil {
+		correct(c, condition, having, outdated)
+	}
+	return having, nil
+}
+
+// correct lets the column decide a condition for the outdated items, of which the postings have the former values. It changes both sets.
+func correct(c *corpus.Corpus, condition filter.Condition, having, outdated text.Set) {
+	having.Remove(outdated)
+	outdated.Keep(c.Columns.Exists())
+	holds := c.Columns.Tested(condition).Test(condition)
+	for n := range outdated.All() {
+		if holds(n) {
+			having.Add(n)
+		}
+	}
+}
+
+// dropDeleted leaves out the items that are deleted and still in the postings, so that they are not counted.
+func (s *Selection) dropDeleted() {
+	if s.only != nil { // No filter selects a deleted item.
+		return
+	}
+	deleted := s.corpus.Columns.Outdated(column.IDs)
+	if deleted == nil {
+		return
+	}
+
+	deleted.Remove(s.corpus.Columns.Exists())
+	if !deleted.IsEmpty() {
+		s.narrow(deleted, true)
+	}
+}

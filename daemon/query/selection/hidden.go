@@ -1,0 +1,82 @@
+package selection
+
+import (
+	"slices"
+
+	"github.com/tidaldb/tidal/daemon/closing"
+	"github.com/tidaldb/tidal/daemon/entity"
+	"github.com/tidaldb/tidal/daemon/query/corpus"
+	"github.com/tidaldb/tidal/daemon/state"
+)
+
+// hiddenItems tells which items a user hides. The zero hiddenItems hides none.
+type hiddenItems struct {
+	view    *state.View
+	prefix  []byte // of the keys of the user's hard negatives; empty: the store has none
+	pending map[string]entity.HardNeg
+}
+
+// hiddenBy returns what a user hides, who may be empty. Most users hide nothing; for them the only cost is one lookup.
+func hiddenBy(items corpus.Items, user string, pending map[string]entity.HardNeg) (h hiddenItems, err error) {
+	h = hiddenItems{view: items.View, pending: pending}
+	if user == "" {
+		return h, nil
+	}
+
+	prefix := entity.AppendHardNegPrefix(nil, items.Schema.ID, user)
+	it := items.View.Iter(entity.HardNegBounds(prefix))
+	defer closing.Into(&err, it)
+	if it.First() {
+		h.prefix = prefix
+	}
+	return h, nil
+}
+
+func (h hiddenItems) isEmpty() bool { return len(h.prefix) == 0 && len(h.pending) == 0 }
+
+func (h hiddenItems) has(id string) (bool, error) {
+	pending, isPending := h.pending[id]
+	if len(h.prefix) == 0 {
+		return pending.Hidden, nil
+	}
+	record, isStored, err := h.view.Get(append(slices.Clip(h.prefix), id...))
+	if err != nil || !isStored {
+		return pending.Hidden, err
+	}
+
+	stored, err := entity.DecodeHardNeg(record)
+	if isPending {
+		stored = stored.Merge(pending)
+	}
+	return stored.Hidden, err
+}
+
+// all returns the ids of the hidden items, in no order.
+func (h hiddenItems) all() (ids []string, err error) {
+	for id := range h.pending {
+		hidden, err := h.has(id)
+		if err != nil {
+			return nil, err
+		}
+		if hidden {
+			ids = append(ids, id)
+		}
+	}
+	if len(h.prefix) == 0 {
+		return ids, nil
+	}
+
+	lower, upper := entity.HardNegBounds(h.prefix)
+	err = h.view.Scan(lower, upper, func(key, record []byte) error {
+		id := string(key[len(h.prefix):])
+		if _, isPending := h.pending[id]; isPending {
+			return nil
+		}
+		stored, err := entity.DecodeHardNeg(record)
+		if stored.Hidden {
+			ids = append(ids, id)
+		}
+		return err
+	})
+	return ids, err
+}

@@ -1,0 +1,74 @@
+package selection
+
+import (
+	"github.com/tidaldb/tidal/daemon/api"
+	"github.com/tidaldb/tidal/daemon/query/interpret"
+	"github.com/tidaldb/tidal/daemon/text"
+)
+
+// Bounds on what a search reads to check its phrases, in each shard. The index has no positions, so it reads the items that have
+// all words of a phrase and satisfy the rest of the request.
+const (
+	maxPhraseItems = 100_000
+	maxPhraseBytes = 64 << 20
+)
+
+// tooCommon refuses phrases for which too many items or bytes would have to be read.
+func tooCommon(have, limit int, unit string) error {
+	const detail = "the words of its phrases are too common: at least %d %s would have to be read, limit %d; add a rarer word to the phrase, or a filter"
+	return api.BadField("q", detail, have, unit, limit).Exceeds(float64(have), float64(limit), unit)
+}
+
+// keepPhrases narrows s to the items that have the phrases, and lack the negated ones. Errors: that of tooCommon, or those of the store.
+func (s *Selection) keepPhrases(phrases []interpret.Constraint) error {
+	var open []interpret.Constraint
+	for _, p := range phrases {
+		if p.NeedsItems() {
+			open = append(open, p)
+		}
+		if !p.Not || !p.NeedsItems() {
+			having := s.corpus.CopySet(p.Possible)
+			having.AddAll(p.Certain)
+			s.narrow(having, p.Not)
+		}
+	}
+	if len(open) == 0 {
+		return nil
+	}
+
+	found, err := s.findPhrases(open)
+	if err != nil {
+		return err
+	}
+	for i, p := range open {
+		found[i].AddAll(p.Certain)
+		s.narrow(found[i], p.Not)
+	}
+	return nil
+}
+
+// findPhrases returns for each phrase a new set of the items in whose texts it is. It reads an item once, and only if it may be found.
+func (s *Selection) findPhrases(phrases []interpret.Constraint) ([]text.Set, error) {
+	c := s.corpus
+	read, found := c.NewSet(), make([]text.Set, len(phrases))
+	for i, p := range phrases {
+		read.AddAll(p.Possible)
+		found[i] = c.NewSet()
+	}
+	s.settle()
+	s.keepListed(read)
+	if n := read.Len(); n > maxPhraseItems {
+		return nil, tooCommon(n, maxPhraseItems, "items")
+	}
+
+	finder := interpret.NewPhraseFinder(interpret.NewLexer(c.Schema, c.Analyzer()), phrases)
+	size := 0
+	return found, c.Each(read, func(number uint32, attrs []byte) error {
+		size += len(attrs)
+		if size > maxPhraseBytes {
+			return tooCommon(size, maxPhraseBytes, "bytes")
+		}
+		finder.Find(attrs, func(phrase int) { found[phrase].Add(number) })
+		return nil
+	})
+}

@@ -1,0 +1,94 @@
+package text
+
+import (
+	"encoding/binary"
+	"math"
+	"slices"
+)
+
+// Decoded has postings as two columns of equal length. The zero Decoded is empty.
+type Decoded struct {
+	Numbers []uint32
+	Weights []Weight
+	// Unordered reports that a number is not above the one before it, as in an added head.
+	Unordered bool
+}
+
+// Reset empties d, and keeps its memory.
+func (d *Decoded) Reset() { *d = Decoded{Numbers: d.Numbers[:0], Weights: d.Weights[:0]} }
+
+// Add appends a posting.
+func (d *Decoded) Add(number uint32, w Weight) {
+	if n := len(d.Numbers); n > 0 && number <= d.Numbers[n-1] {
+		d.Unordered = true
+	}
+	d.Numbers = append(d.Numbers, number)
+	d.Weights = append(d.Weights, w)
+}
+
+// Append appends encoded postings. It is DecodePostings for long lists, and several times as fast. Error: ErrPostings.
+func (d *Decoded) Append(b []byte) error {
+	const leastBytes = 2 // of a posting
+	d.Numbers = slices.Grow(d.Numbers, len(b)/leastBytes)
+	d.Weights = slices.Grow(d.Weights, len(b)/leastBytes)
+
+	for at, last := 0, uint32(0); at < len(b); {
+		number, weightAt := next(b, at, last)
+		if weightAt >= len(b) || number == 0 {
+			return ErrPostings
+		}
+		d.Add(number, Weight(b[weightAt]))
+
+		read, reached := d.appendShortSteps(b[weightAt+1:], number)
+		if reached > math.MaxUint32 {
+			return ErrPostings
+		}
+		at, last = weightAt+1+read, uint32(reached)
+	}
+	return nil
+}
+
+// appendShortSteps appends the first postings of b as long as their differences have one or two bytes. They follow the item last. It
+// returns their bytes and the last number, which may overflow if b is malformed. REQUIRES: both columns have room.
+func (d *Decoded) appendShortSteps(b []byte, last uint32) (read int, reached uint64) {
+	numbers := d.Numbers[len(d.Numbers):cap(d.Numbers)]
+	weights := d.Weights[len(d.Weights):cap(d.Weights)]
+	room := min(len(numbers), len(weights))
+
+	// Both lengths come in any order, so a branch on the length would often be mispredicted.
+	n, reached := 0, uint64(last)
+	for ; n < room && read+4 <= len(b); n++ {
+		x := binary.LittleEndian.Uint32(b[read : read+4])
+		long := x >> 7 & 1
+		step := x&0x7f | x>>1&0x3f80&-long
+		if step == 0 || x&0x8080 == 0x8080 {
+			break
+		}
+		reached += uint64(step)
+		numbers[n] = uint32(reached)
+		weights[n] = Weight(x >> 8 >> (8 * long))
+		read += 2 + int(long)
+	}
+
+	d.Numbers = d.Numbers[:len(d.Numbers)+n]
+	d.Weights = d.Weights[:len(d.Weights)+n]
+	return read, reached
+}
+
+// Sort orders the postings by number, if they are Unordered.
+func (d *Decoded) Sort() {
+	if !d.Unordered {
+		return
+	}
+
+	keys := make([]uint64, len(d.Numbers))
+	for i, number := range d.Numbers {
+		keys[i] = uint64(number)<<8 | uint64(d.Weights[i])
+	}
+	slices.Sort(keys)
+	for i, key := range keys {
+		d.Numbers[i] = uint32(key >> 8)
+		d.Weights[i] = Weight(key)
+	}
+	d.Unordered = false
+}
