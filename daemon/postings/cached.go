@@ -108,15 +108,3 @@ func (r *Cached) Head(term []byte) (text.Head, error) {
 		return h, h.Size(), err
 	})
 }
-
-// Terms is Reader.Terms. It reads the store: callers Remember what they make of it.
-func (r *Cached) Terms(prefix []byte, do func(term []byte, head func() (text.Head, error)) (bool, error)) error {
-	if r.whole != nil {
-		return r.confinedTerms(prefix, do)
-	}
-	plain, err := r.reader()
-	if err != nil {
-		return err
-	}
-	return plain.Terms(prefix, do)
-}

@@ -8,6 +8,7 @@ import (
 	"github.com/tidaldb/tidal/daemon/entity"
 	"github.com/tidaldb/tidal/daemon/state"
 	"github.com/tidaldb/tidal/daemon/state/memory"
+	"github.com/tidaldb/tidal/daemon/text"
 )
 
 const (
@@ -18,11 +19,13 @@ const (
 	editShare  = 16
 	// editBytes is about the memory of an edit.
 	editBytes = 64
-	// longestListedPrefix is the length of the longest prefix that gets a dictionary: a kind, the mark of a form, and a letter.
-	longestListedPrefix = 6
+	// warmedBytes is the size in the store from which the terms with an initial are listed before any search needs them. Those take at
+	// most one of warmedShare parts of the budget.
+	warmedBytes = 256 << 10
+	warmedShare = 4
 )
 
-// dictionary has the terms that begin with one prefix and have a record in the store. A task lists them once, and commits then note the
+// dictionary has the terms with one text.Initial that have a record in the store. A task lists them once, and commits then note the
 // records that they write. No read waits for that task: it walks the store meanwhile.
 //
 // The account of the cache guards its fields.
@@ -41,7 +44,7 @@ type dictionary struct {
 
 type dictionaryKey struct {
 	collection entity.CollectionID
-	prefix     string
+	prefix     string // see text.Initial
 }
 
 // edit says what has become of a term since it was listed.
@@ -53,9 +56,10 @@ type edit struct {
 type termState uint8
 
 const (
-	termPresent termState = iota
+	termPresent termState = iota // It has a record, and no changes in runs.
 	termAbsent
-	termDoubtful // Runs have removed postings, which may have been the last ones.
+	termGaining // Runs add postings.
+	termLosing  // Runs only remove postings, which may be the last ones.
 )
 
 func compareEdits(a, b edit) int { return bytes.Compare(a.term, b.term) }
@@ -78,28 +82,25 @@ func mergeEdits(earlier, later []edit) []edit {
 	return append(merged, earlier...)
 }
 
-// noteRecord gives the write of the record of a term to the dictionaries that have the term, and appends those to noted that had no write
-// of this commit yet. REQUIRES: account held.
+// noteRecord gives the write of the record of a term to its dictionary, and appends that to noted if it had no write of this commit yet.
+// REQUIRES: account held.
 func (c *cache) noteRecord(collection entity.CollectionID, term []byte, op state.Op, noted []*dictionary) []*dictionary {
 	if len(c.dictionaries) == 0 {
 		return noted
 	}
-
-	for length := range min(len(term), longestListedPrefix) + 1 {
-		d := c.dictionaries[dictionaryKey{collection, string(term[:length])}]
-		if d == nil || !d.started {
-			continue
-		}
-		if len(d.committing) == 0 {
-			noted = append(noted, d)
-		}
-
-		e := edit{term: bytes.Clone(term), state: termPresent}
-		if op == state.OpDelete {
-			e.state = termAbsent
-		}
-		d.committing = append(d.committing, e)
+	d := c.dictionaries[dictionaryKey{collection, string(text.Initial(term))}]
+	if d == nil || !d.started {
+		return noted
 	}
+
+	if len(d.committing) == 0 {
+		noted = append(noted, d)
+	}
+	e := edit{term: bytes.Clone(term), state: termPresent}
+	if op == state.OpDelete {
+		e.state = termAbsent
+	}
+	d.committing = append(d.committing, e)
 	return noted
 }
 
@@ -143,10 +144,9 @@ func (c *cache) listed(key dictionaryKey, revision uint64) (*listing, []edit) {
 	return d.listing, d.edits
 }
 
-// noteWalk counts the steps of a walk in the store. It returns those of all such walks, or 0 if no task is needed.
-func (c *cache) noteWalk(key dictionaryKey, steps int) (walked int) {
-	c.account.Lock()
-	defer c.account.Unlock()
+// unstarted returns a dictionary, and makes it if there is none; nil: its task has been started, or there is no room for it.
+// REQUIRES: account held.
+func (c *cache) unstarted(key dictionaryKey) *dictionary {
 	d := c.dictionaries[key]
 	if d == nil {
 		d = &dictionary{entry: c.account.NewEntry(func() { delete(c.dictionaries, key) })}
@@ -154,32 +154,48 @@ func (c *cache) noteWalk(key dictionaryKey, steps int) (walked int) {
 		d.resize()
 	}
 	if d.started || c.dictionaries[key] != d {
+		return nil
+	}
+	return d
+}
+
+// noteWalk counts the steps of a walk in the store. It returns those of all such walks, or 0 if no task is needed.
+func (c *cache) noteWalk(key dictionaryKey, steps int) (walked int) {
+	c.account.Lock()
+	defer c.account.Unlock()
+	d := c.unstarted(key)
+	if d == nil {
 		return 0
 	}
 	d.walked += steps
 	return d.walked
 }
 
-// startListing starts the task of a dictionary, unless another reader has done so.
-func (c *cache) startListing(key dictionaryKey, tasks state.Tasks) {
+// startListing starts a task that lists some dictionaries one after the other, but for those that have one.
+func (c *cache) startListing(keys []dictionaryKey, tasks state.Tasks) {
 	c.account.Lock()
 	defer c.account.Unlock()
-	d := c.dictionaries[key]
-	if d == nil || d.started {
+	began, started := c.revision, map[dictionaryKey]*dictionary{}
+	for _, key := range keys {
+		if d := c.unstarted(key); d != nil {
+			d.started, d.since = true, began
+			started[key] = d
+		}
+	}
+	if len(started) == 0 {
 		return
 	}
 
-	d.started = true
-	d.since = c.revision
-	began := c.revision
 	tasks.Start(0, func(view *state.View) {
-		// A commit is announced before a view can show it, so the view may be a moment too old.
-		if view.Revision() < began {
-			c.finishListing(key, d, nil, false)
-			return
+		for key, d := range started {
+			// A commit is announced before a view can show it, so the view may be a moment too old.
+			if view.Revision() < began {
+				c.finishListing(key, d, nil, false)
+				continue
+			}
+			l, err := readListing(view, key, int(c.account.Largest()/2)) // The rest is for the edits.
+			c.finishListing(key, d, l, err == nil)
 		}
-		l, err := readListing(view, key, int(c.account.Largest()/2)) // The rest is for the edits.
-		c.finishListing(key, d, l, err == nil)
 	})
 }
 
@@ -210,4 +226,31 @@ func readListing(view *state.View, key dictionaryKey, mostBytes int) (_ *listing
 		}
 	}
 	return l.finished(), nil
+}
+
+// Warm has the large dictionaries listed in the background, as far as they fit. Errors: those of the view.
+func (r *Cached) Warm() error {
+	plain, err := r.reader()
+	if err != nil {
+		return err
+	}
+
+	var keys []dictionaryKey
+	room := uint64(r.cache.account.Share() / warmedShare)
+	err = plain.Walk(text.AppendWordTerm(nil, ""), func(term []byte, _ func() (text.Head, error)) (skip int, more bool, _ error) {
+		initial := text.Initial(term)
+		if initial == nil {
+			return 0, true, nil
+		}
+		size, err := r.view.Size(recordBounds(r.collection, initial))
+		if listed := size / 2; size >= warmedBytes && listed <= room { // A listing has no postings.
+			keys = append(keys, dictionaryKey{r.collection, string(initial)})
+			room -= listed
+		}
+		return len(initial), true, err
+	})
+	if err == nil {
+		r.cache.startListing(keys, r.view.Tasks())
+	}
+	return err
 }

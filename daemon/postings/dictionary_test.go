@@ -12,13 +12,14 @@ import (
 
 // walked returns the terms that begin with prefix, in a walk that skips a branch at about every third of them.
 func walked(t *testing.T, r source, prefix []byte, salt uint64) (terms []string) {
-	must(t, r.Walk(prefix, func(term []byte, _ func() (text.Head, error)) (skip int, _ bool, _ error) {
-		terms = append(terms, string(term))
+	must(t, r.Walk(prefix, func(term []byte, head func() (text.Head, error)) (skip int, _ bool, _ error) {
+		h, err := head()
+		terms = append(terms, fmt.Sprint(string(term), ":", h.Items))
 		draw := occurrence(hashTerm(collection, term), uint32(salt), 0)
 		if length := len(prefix) + 1 + int(draw>>8%4); draw%3 == 0 && length <= len(term) {
 			skip = length
 		}
-		return skip, true, nil
+		return skip, true, err
 	}))
 	return terms
 }
@@ -62,8 +63,10 @@ func TestDictionary_FollowsTheCommits(t *testing.T) {
 			view, cached := s.open()
 			plain, err := NewReader(view, collection)
 			must(t, err)
-			if got, want := walked(t, cached, prefix, step), walked(t, plain, prefix, step); !slices.Equal(got, want) {
-				t.Fatalf("step %d: the walk visits %q, want %q", step, got, want)
+			for _, from := range [][]byte{prefix, fmt.Appendf(slices.Clone(prefix), "%o", r.IntN(100))} {
+				if got, want := walked(t, cached, from, step), walked(t, plain, from, step); !slices.Equal(got, want) {
+					t.Fatalf("step %d: the walk from %q visits %q, want %q", step, from, got, want)
+				}
 			}
 			if now, _ := cached.cache.listed(key, view.Revision()); now != first {
 				t.Fatalf("step %d: the first listing is no longer used", step)

@@ -1,6 +1,7 @@
 package postings
 
 import (
+	"bytes"
 	"math"
 	"slices"
 )
@@ -65,10 +66,16 @@ type listingCursor struct {
 	following, offset int // the next term, and where its suffix begins
 }
 
-// first returns a cursor at the first term.
-func (l *listing) first() *listingCursor {
+// seek returns a cursor at the first term that is not below a prefix. It descends the trie, and skips each branch that comes earlier.
+func (l *listing) seek(prefix []byte) *listingCursor {
 	c := &listingCursor{listing: l}
-	c.next()
+	for c.next(); !c.ended && bytes.Compare(c.term, prefix) < 0; {
+		if common := commonLength(c.term, prefix); common < len(c.term) {
+			c.skip(common + 1)
+		} else {
+			c.next()
+		}
+	}
 	return c
 }
 

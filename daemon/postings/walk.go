@@ -2,76 +2,102 @@ package postings
 
 import (
 	"bytes"
+	"math/bits"
+	"slices"
 	"sort"
 
+	"github.com/tidaldb/tidal/daemon/closing"
+	"github.com/tidaldb/tidal/daemon/entity"
+	"github.com/tidaldb/tidal/daemon/state"
 	"github.com/tidaldb/tidal/daemon/text"
 )
 
-// checkedSteps is how many terms a walk in memory visits before it looks whether its view has ended.
-const checkedSteps = 1024
+const (
+	// checkedSteps is how many terms a walk in memory visits before it looks whether its view has ended.
+	checkedSteps = 1024
+	// termsPerStep is how many neighbouring terms of the store cost as much as one skip.
+	termsPerStep = 64
+)
 
 // Visitor is called for the terms of a walk, see Reader.Walk.
 type Visitor = func(term []byte, head func() (text.Head, error)) (skip int, more bool, err error)
 
-// Walk is Reader.Walk, and visits exactly the same terms. Those of a short prefix that is walked often are kept in memory, see dictionary.
-func (r *Cached) Walk(prefix []byte, visit Visitor) error {
+// Terms is Reader.Terms. It reads the heads from the store, so callers Remember what they make of them.
+func (r *Cached) Terms(prefix []byte, do func(term []byte, head func() (text.Head, error)) (bool, error)) error {
+	if r.whole != nil {
+		return r.confinedTerms(prefix, do)
+	}
+	return r.Walk(prefix, func(term []byte, head func() (text.Head, error)) (int, bool, error) {
+		more, err := do(term, head)
+		return 0, more, err
+	})
+}
+
+// Walk is Reader.Walk, and visits exactly the same terms. It takes them from memory if their dictionary is there.
+func (r *Cached) Walk(prefix []byte, visit Visitor) (err error) {
 	if r.whole != nil {
 		return r.whole.Walk(prefix, visit)
 	}
 
-	key := dictionaryKey{r.collection, string(prefix)}
+	key := dictionaryKey{r.collection, string(text.Initial(prefix))}
 	stored, edits := r.cache.listed(key, r.view.Revision())
 	if stored == nil {
-		return r.walkStore(key, visit)
+		return r.walkStore(key, prefix, visit)
 	}
 
-	inRuns, err := r.editsOfRuns(prefix)
+	inRuns, err := r.editsOfRuns([]byte(key.prefix))
 	if err != nil {
 		return err
 	}
-	return r.walkListing(stored.first(), mergeEdits(edits, inRuns), visit)
+	w := memoryWalk{reader: r, prefix: prefix, listed: stored.seek(prefix), edits: mergeEdits(withPrefix(edits, prefix), withPrefix(inRuns, prefix))}
+	defer closing.Into(&err, &w)
+	return w.run(visit)
 }
 
 // walkStore is Walk without a dictionary. It has one made once the walks have cost as much as that will, so that a dictionary which is
 // evicted or outdated again and again never costs much more than it saves.
-func (r *Cached) walkStore(key dictionaryKey, visit Visitor) error {
+func (r *Cached) walkStore(key dictionaryKey, prefix []byte, visit Visitor) error {
 	plain, err := r.reader()
 	if err != nil {
 		return err
 	}
-	steps := 1 // An empty range costs a step too.
-	err = plain.Walk([]byte(key.prefix), func(term []byte, head func() (text.Head, error)) (int, bool, error) {
-		steps++
-		return visit(term, head)
+	terms, skips := 0, 1 // The first term must be sought too.
+	err = plain.Walk(prefix, func(term []byte, head func() (text.Head, error)) (int, bool, error) {
+		skip, more, err := visit(term, head)
+		terms++
+		skips += min(skip, 1)
+		return skip, more, err
 	})
-	if err != nil || len(key.prefix) > longestListedPrefix {
+	if err != nil || key.prefix == "" {
 		return err
 	}
 
+	// The size is a read too, so it is looked up only when the walks have doubled.
+	steps := skips + terms/termsPerStep
 	walked := r.cache.noteWalk(key, steps)
-	if walked == 0 {
+	if walked == 0 || bits.Len(uint(walked)) == bits.Len(uint(walked-steps)) {
 		return nil
 	}
 	size, err := r.view.Size(recordBounds(r.collection, []byte(key.prefix)))
 	if err == nil && uint64(walked)*stepBytes >= size {
-		r.cache.startListing(key, r.view.Tasks())
+		r.cache.startListing([]dictionaryKey{key}, r.view.Tasks())
 	}
 	return err
 }
 
-// editsOfRuns returns what the runs do to the terms that begin with prefix.
-func (r *Cached) editsOfRuns(prefix []byte) ([]edit, error) {
-	return Remember(r, kindRunEdits, prefix, func() (edits []edit, size int, err error) {
+// editsOfRuns returns what the runs do to the terms with an initial.
+func (r *Cached) editsOfRuns(initial []byte) ([]edit, error) {
+	return Remember(r, kindRunEdits, initial, func() (edits []edit, size int, err error) {
 		plain, err := r.reader()
 		if err != nil {
 			return nil, 0, err
 		}
 
-		changed, err := plain.changed(prefix)
+		changed, err := plain.changed(initial)
 		for _, c := range changed {
-			e := edit{term: bytes.Clone(c.Term), state: termDoubtful}
+			e := edit{term: bytes.Clone(c.Term), state: termLosing}
 			if len(c.Added) > 0 {
-				e.state = termPresent
+				e.state = termGaining
 			}
 			edits = append(edits, e)
 		}
@@ -79,58 +105,116 @@ func (r *Cached) editsOfRuns(prefix []byte) ([]edit, error) {
 	})
 }
 
-// walkListing visits the terms from a cursor on, as edits have changed them.
-func (r *Cached) walkListing(listed *listingCursor, edits []edit, visit Visitor) error {
-	var term []byte
-	head := func() (text.Head, error) { return r.Head(term) }
-	for steps := 0; !listed.ended || len(edits) > 0; steps++ {
-		if steps%checkedSteps == 0 && r.view.Err() != nil {
-			return r.view.Err()
-		}
+// withPrefix returns the edits of the terms that begin with prefix.
+func withPrefix(edits []edit, prefix []byte) []edit {
+	first, _ := slices.BinarySearchFunc(edits, edit{term: prefix}, compareEdits)
+	edits = edits[first:]
+	return edits[:leading(edits, prefix)]
+}
 
-		term = listed.term
-		state := termPresent
-		if len(edits) > 0 && (listed.ended || bytes.Compare(edits[0].term, term) <= 0) {
-			term, state = edits[0].term, edits[0].state
-			edits = edits[1:]
-		}
+// leading returns how many of the first edits are of terms that begin with prefix.
+func leading(edits []edit, prefix []byte) int {
+	if len(edits) == 0 || !bytes.HasPrefix(edits[0].term, prefix) {
+		return 0
+	}
+	return sort.Search(len(edits), func(i int) bool { return !bytes.HasPrefix(edits[i].term, prefix) })
+}
 
-		skip, more, err := visitIfPresent(term, state, head, visit)
-		if err != nil || !more {
+// memoryWalk visits the terms of a listing that begin with a prefix, as edits have changed them.
+type memoryWalk struct {
+	reader *Cached
+	prefix []byte
+	listed *listingCursor
+	edits  []edit // those that follow the present term
+
+	present edit
+	records *state.Iter // nil: no head has been read
+	key     []byte      // scratch
+}
+
+func (w *memoryWalk) run(visit Visitor) error {
+	head := w.head
+	for steps := 0; w.next(); steps++ {
+		if steps%checkedSteps == 0 && w.reader.view.Err() != nil {
+			return w.reader.view.Err()
+		}
+		exists, err := w.exists()
+		if err != nil {
 			return err
 		}
 
-		if skip > 0 {
-			edits = afterPrefix(edits, term[:skip])
+		skip, more := 0, true
+		if exists {
+			skip, more, err = visit(w.present.term, head)
 		}
-		switch {
-		case listed.ended:
-		case skip > 0 && bytes.HasPrefix(listed.term, term[:skip]):
-			listed.skip(skip)
-		case bytes.Equal(listed.term, term):
-			listed.next()
+		if err != nil || !more {
+			return err
 		}
+		w.pass(skip)
 	}
 	return nil
 }
 
-func visitIfPresent(term []byte, state termState, head func() (text.Head, error), visit Visitor) (skip int, more bool, err error) {
-	if state == termDoubtful {
-		h, err := head()
-		if err != nil || h.Items == 0 {
-			return 0, true, err
-		}
+// next makes the lowest of the remaining terms the present one, and reports whether there is one.
+func (w *memoryWalk) next() bool {
+	hasListed := !w.listed.ended && bytes.HasPrefix(w.listed.term, w.prefix)
+	if len(w.edits) > 0 && (!hasListed || bytes.Compare(w.edits[0].term, w.listed.term) <= 0) {
+		w.present, w.edits = w.edits[0], w.edits[1:]
+		return true
 	}
-	if state == termAbsent {
-		return 0, true, nil
-	}
-	return visit(term, head)
+	w.present = edit{term: w.listed.term, state: termPresent}
+	return hasListed
 }
 
-// afterPrefix returns edits without the first ones, whose terms begin with prefix.
-func afterPrefix(edits []edit, prefix []byte) []edit {
-	if len(edits) == 0 || !bytes.HasPrefix(edits[0].term, prefix) {
-		return edits
+// pass moves beyond the present term and, if skip is above 0, beyond those that begin with so many of its bytes.
+func (w *memoryWalk) pass(skip int) {
+	term := w.present.term
+	if skip > 0 {
+		w.edits = w.edits[leading(w.edits, term[:skip]):]
 	}
-	return edits[sort.Search(len(edits), func(i int) bool { return !bytes.HasPrefix(edits[i].term, prefix) }):]
+	switch {
+	case w.listed.ended:
+	case skip > 0 && bytes.HasPrefix(w.listed.term, term[:skip]):
+		w.listed.skip(skip)
+	case bytes.Equal(w.listed.term, term):
+		w.listed.next()
+	}
+}
+
+// exists reports whether items have the present term.
+func (w *memoryWalk) exists() (bool, error) {
+	if w.present.state != termLosing {
+		return w.present.state != termAbsent, nil
+	}
+	h, err := w.head()
+	return h.Items > 0, err
+}
+
+// head returns the head of the present term. That of a term without changes in runs is its record, and records are read in order.
+func (w *memoryWalk) head() (text.Head, error) {
+	r, term := w.reader, w.present.term
+	if w.present.state != termPresent {
+		return r.Head(term)
+	}
+	if h, known := r.Recall(kindHead, term).(text.Head); known { // Most words begin only their own term, which was just looked up.
+		return h, nil
+	}
+
+	if w.records == nil {
+		w.records = r.view.Iter(recordBounds(r.collection, w.prefix))
+	}
+	w.key = entity.AppendPostingKey(w.key[:0], r.collection, term)
+	record, _, err := w.records.Get(w.key)
+	if err != nil {
+		return text.Head{}, err
+	}
+	return text.DecodeHead(record)
+}
+
+// Close ends the walk.
+func (w *memoryWalk) Close() error {
+	if w.records == nil {
+		return nil
+	}
+	return w.records.Close()
 }

@@ -3,6 +3,7 @@ package query
 import (
 	"github.com/tidaldb/tidal/daemon/entity"
 	"github.com/tidaldb/tidal/daemon/panel"
+	"github.com/tidaldb/tidal/daemon/postings"
 	"github.com/tidaldb/tidal/daemon/query/codes"
 	"github.com/tidaldb/tidal/daemon/query/columns"
 	"github.com/tidaldb/tidal/daemon/state"
@@ -15,7 +16,7 @@ const (
 )
 
 // Warm loads what the reads of a large collection keep in memory and cannot load in small parts: the signals of its items, the codes of
-// their embeddings, and the panel of its users.
+// their embeddings, and the panel of its users. It also has the dictionary listed, for which it does not wait.
 // The view has the items of c, or those of one of so many shards. Call it with a new view until it is done, which
 // includes that the columns of an earlier release are converted. Errors: those of the store.
 func Warm(view *state.View, c entity.Collection, shards int) (done bool, err error) {
@@ -39,5 +40,10 @@ func Warm(view *state.View, c entity.Collection, shards int) (done bool, err err
 	table.ReadMasses()
 	table.Exists()
 	table.Top()
-	return true, nil
+
+	dictionary, err := postings.NewCached(view, c.ID)
+	if err != nil {
+		return false, err
+	}
+	return true, dictionary.Warm()
 }

@@ -3,6 +3,7 @@ package text
 import (
 	"bytes"
 	"strings"
+	"unicode/utf8"
 )
 
 const (
@@ -42,6 +43,20 @@ func ParseForm(term []byte) (Form, bool) {
 
 // IsForm reports whether a term of the index is that of a Form.
 func IsForm(term []byte) bool { return len(term) > 1 && term[0] == kindWord && term[1] == formMark }
+
+// Initial returns the beginning of a term of the index, or of a prefix of terms, up to the first letter of its word or its Form; nil: it
+// has none.
+func Initial(term []byte) []byte {
+	marks := 1
+	if IsForm(term) {
+		marks++
+	}
+	if len(term) <= marks || term[0] != kindWord || !utf8.FullRune(term[marks:]) {
+		return nil
+	}
+	_, letter := utf8.DecodeRune(term[marks:])
+	return term[:marks+letter]
+}
 
 func (f Form) appendTerm(b []byte) []byte {
 	kind := byte('w')

@@ -66,6 +66,9 @@ func (s Set) SetDifference(a, b Set) {
 
 // Len returns the number of items in s.
 func (s Set) Len() (n int) {
+	for ; len(s) >= 4; s = s[4:] { // Four at a time take half as long.
+		n += bits.OnesCount64(s[0]) + bits.OnesCount64(s[1]) + bits.OnesCount64(s[2]) + bits.OnesCount64(s[3])
+	}
 	for _, word := range s {
 		n += bits.OnesCount64(word)
 	}

@@ -4,6 +4,7 @@ import (
 	"fmt"
 	"math"
 	"slices"
+	"sync/atomic"
 
 	"github.com/tidaldb/tidal/daemon/fields"
 	"github.com/tidaldb/tidal/daemon/filter"
@@ -29,6 +30,8 @@ type Block struct {
 	short []filter.Abbreviation
 
 	referring Bits // the items whose cell is a reference
+
+	tails atomic.Pointer[tails] // nil: no sort has needed them yet
 
 	segments int
 	removed  int // how many times a segment has taken all values from an item
@@ -93,7 +96,7 @@ func (b *Block) Select(holds func(code uint32) bool) (items Bits) {
 
 // Bytes returns about the memory of b.
 func (b *Block) Bytes() int {
-	return 8*len(b.referring) + 4*(cap(b.cells)+cap(b.lists)+cap(b.ends)) + 8*cap(b.short) + cap(b.text)
+	return 8*len(b.referring) + tailsBytes + 4*(cap(b.cells)+cap(b.lists)+cap(b.ends)) + 8*cap(b.short) + cap(b.text)
 }
 
 // reset empties b, and keeps its memory.

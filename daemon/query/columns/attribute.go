@@ -142,6 +142,15 @@ func (a *Attribute) BlockOf(n uint32) *column.Block {
 	return h.parts[part]
 }
 
+// InMemory returns, for each block, what the store has of it if that is in memory, and otherwise nil. It reads nothing. A block lacks the
+// values of its Referring items, and those of any item if its Bounds are column.Unbounded. The caller must not change them.
+func (a *Attribute) InMemory() []*column.Block {
+	if a.c.Err() != nil {
+		return make([]*column.Block, a.c.Blocks())
+	}
+	return a.c.cache.blocks(a.shared(), a.c.Blocks(), a.c.view.Revision())
+}
+
 // stored returns a block as the store has it, which is empty if it is not converted.
 func (a *Attribute) stored(block uint32) *column.Block {
 	c := a.c

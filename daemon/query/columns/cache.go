@@ -193,6 +193,20 @@ func (c *cache) block(x *cachedColumn, block uint32, revision uint64) *column.Bl
 	return loaded.block
 }
 
+// blocks is block for the first so many blocks at once.
+func (c *cache) blocks(x *cachedColumn, count uint32, revision uint64) []*column.Block {
+	all := make([]*column.Block, count)
+	c.account.Lock()
+	defer c.account.Unlock()
+	for block := range count {
+		if loaded := x.blocks[block].loaded; loaded != nil && x.current(block, revision) {
+			loaded.entry.Touch()
+			all[block] = loaded.block
+		}
+	}
+	return all
+}
+
 // keepBlock offers a block from the view with a revision to later readers.
 func (c *cache) keepBlock(x *cachedColumn, block uint32, revision uint64, b *column.Block) {
 	c.account.Lock()

@@ -211,17 +211,28 @@ func (c *Columns) Rank(n uint32) entity.Mass {
 	return x.mass.Rank(x.rounded)
 }
 
-// Ranks returns the Rank of each item. It takes one lock for all of them, so that the processor can load their slots at once.
-func (c *Columns) Ranks(numbers []uint32) []entity.Mass {
-	ranks := make([]entity.Mass, len(numbers))
-	if c.HasMasses() && c.signals.ranks(ranks, numbers, c.view.Revision()) {
-		return ranks
-	}
+// Masses returns the Mass of each item. It is several times as fast as asking for each.
+func (c *Columns) Masses(numbers []uint32) []entity.Mass {
+	return c.ofSlots(numbers, func(x *slot) entity.Mass { return x.mass })
+}
 
-	for i, n := range numbers {
-		ranks[i] = c.Rank(n)
+// Ranks is Masses for the Rank of each item.
+func (c *Columns) Ranks(numbers []uint32) []entity.Mass {
+	return c.ofSlots(numbers, func(x *slot) entity.Mass { return x.mass.Rank(x.rounded) })
+}
+
+func (c *Columns) ofSlots(numbers []uint32, of func(*slot) entity.Mass) []entity.Mass {
+	masses := make([]entity.Mass, len(numbers))
+	for from := 0; from < len(numbers); from += slotsAtOnce {
+		some := numbers[from:min(from+slotsAtOnce, len(numbers))]
+		if c.HasMasses() && c.signals.gather(masses[from:], some, of, c.view.Revision()) {
+			continue
+		}
+		for i, n := range some {
+			masses[from+i] = of(new(c.slot(n, nil)))
+		}
 	}
-	return ranks
+	return masses
 }
 
 // MassAt returns entity.Row.Mass of the item at a place of the ranking, which may have no number.

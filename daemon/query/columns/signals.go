@@ -233,14 +233,27 @@ func (s *signals) get(n uint32, revision uint64) (x slot, ok bool) {
 	return x, s.since+uint64(x.tick) <= revision
 }
 
-// ranks sets the ranks of items in the view with a revision; false: one of them has changed since. REQUIRES: s is complete.
-func (s *signals) ranks(ranks []entity.Mass, numbers []uint32, revision uint64) bool {
+// slotsAtOnce is the most items for which a reader holds the lock that commits need.
+const slotsAtOnce = 128
+
+// gather sets masses to what of returns for the slots of at most slotsAtOnce items, in the view with a revision; false: one of them has
+// changed since. REQUIRES: s is complete, and masses has zeros.
+func (s *signals) gather(masses []entity.Mass, numbers []uint32, of func(*slot) entity.Mass, revision uint64) bool {
 	s.mu.RLock()
 	defer s.mu.RUnlock()
+
+	// Nearly every place and every slot misses the processor's cache. In loops without branches on them, these loads overlap.
+	var places [slotsAtOnce]uint16
+	for i, n := range numbers {
+		if block := int(n / column.BlockItems); block < len(s.pages) && s.pages[block].places != nil {
+			places[i] = s.pages[block].places[n%column.BlockItems]
+		}
+	}
 	latest := uint32(0)
 	for i, n := range numbers {
-		if x := s.find(n); x != nil {
-			ranks[i] = x.mass.Rank(x.rounded)
+		if places[i] > 0 {
+			x := &s.pages[n/column.BlockItems].slots[places[i]-1]
+			masses[i] = of(x)
 			latest = max(latest, x.tick)
 		}
 	}

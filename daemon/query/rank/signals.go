@@ -208,12 +208,13 @@ func (o signalOrder) rate(l *leaders, members text.Set) error {
 	}
 	table := o.corpus.Columns
 	var withSignals []member
-	var others []uint32
-	for n := range members.All() {
-		if mass := table.Mass(n); mass != (entity.Mass{}) {
-			withSignals = append(withSignals, member{mass, n})
+	numbers := slices.Collect(members.All())
+	others := numbers[:0]
+	for i, mass := range table.Masses(numbers) {
+		if mass != (entity.Mass{}) {
+			withSignals = append(withSignals, member{mass, numbers[i]})
 		} else {
-			others = append(others, n)
+			others = append(others, numbers[i])
 		}
 	}
 

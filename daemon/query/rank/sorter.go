@@ -27,6 +27,7 @@ type sorter struct {
 	score      func(*sortable)      // sets the score of an item
 	texts      cutTexts
 
+	inMemory    []*column.Block // of the first key, while the promises are made
 	top, unused []*sortable
 	bar         *sortable // nil: there is none yet
 	hopeful     []promise // scratch
@@ -49,9 +50,13 @@ func newSorter(c *corpus.Corpus, keys Sort, limit int, score func(*sortable)) *s
 // first returns the first items of a set. Errors: those of the store.
 func (x *sorter) first(items text.Set) ([]*sortable, error) {
 	promises := make([]promise, 0, x.table.Blocks())
-	for block := range x.corpus.Blocks(items) {
-		promises = append(promises, x.promise(block))
+	if x.attributes[0] != nil {
+		x.inMemory = x.attributes[0].InMemory()
 	}
+	for block, offsets := range x.corpus.Blocks(items) {
+		promises = append(promises, x.promise(block, offsets))
+	}
+	x.inMemory = nil // The cache may evict them from now on.
 
 	for block := range x.inOrder(promises) {
 		if err := x.table.Err(); err != nil {
@@ -97,8 +102,8 @@ func (x *sorter) rising(short filter.Abbreviation) filter.Abbreviation {
 	return ^short
 }
 
-// promise returns that of a block.
-func (x *sorter) promise(block uint32) promise {
+// promise returns that of some items of a block.
+func (x *sorter) promise(block uint32, items *column.Bits) promise {
 	if x.attributes[0] == nil {
 		return promise{block, math.MaxUint64}
 	}
@@ -106,7 +111,15 @@ func (x *sorter) promise(block uint32) promise {
 	if bounds.Empty() {
 		return promise{number: block}
 	}
-	return promise{block, max(x.rising(bounds.Low), x.rising(bounds.High))}
+	best := max(x.rising(bounds.Low), x.rising(bounds.High))
+
+	b := x.inMemory[block]
+	if hasAllValues := b != nil && bounds != column.Unbounded && *b.Referring() == (column.Bits{}); hasAllValues {
+		if tail := b.Tail(x.keys[0].Descending); items.And(&tail.Items) == (column.Bits{}) {
+			best = min(best, x.rising(tail.Others))
+		}
+	}
+	return promise{block, best}
 }
 
 // dismisses reports that an item whose first key is at best so high comes after the bar.
@@ -127,6 +140,13 @@ func (x *sorter) visit(block uint32, items *column.Bits) {
 
 // visitIn offers some items of a block, whose values for the first key are in first.
 func (x *sorter) visitIn(first *column.Block, block uint32, items *column.Bits) {
+	// Once the bar is high, it dismisses all items of a block but those at its end, and their values need not be loaded.
+	if x.bar != nil {
+		if tail := first.Tail(x.keys[0].Descending); x.dismisses(x.rising(tail.Others)) {
+			items = new(items.And(&tail.Items))
+		}
+	}
+
 	x.hopeful = x.hopeful[:0]
 	tied := true
 	for offset := range items.All {
