@@ -66,6 +66,9 @@ func (r *reseeder) makeRoom(ctx context.Context, leader source, need uint64) err
 		own = 0
 	}
 	if own == 0 || disk.FreeBytes+own < need {
+		if o == nil {
+			r.reportLack(ctx, leader)
+		}
 		return &snapshot.NoRoomError{Need: need - own, Free: disk.FreeBytes}
 	}
 	if err := r.permit(ctx, leader, true); err != nil {
@@ -83,6 +86,14 @@ func (r *reseeder) makeRoom(ctx context.Context, leader source, need uint64) err
 		opts.Network.Opened(leader.ID, now)
 	}
 	return err
+}
+
+// reportLack tells the leader that this member waits for a smaller snapshot, so that it gives back the space of deleted data. An open
+// replica reports its full disk in its responses. A closed one can only ask for a snapshot that does not fit.
+func (r *reseeder) reportLack(ctx context.Context, leader source) {
+	if _, err := snapshot.Needed(ctx, leader, snapshot.Request{Always: true, Room: r.room()}); err != nil {
+		r.m.log.Debug("lack of room not reported", slog.Any("err", err)) // The next attempt reports it again.
+	}
 }
 
 // unblock is makeRoom for a quarantined replica whose disk does not even take the file of its reseed. Nothing else would ever free

@@ -231,8 +231,15 @@ func TestRoom_AStandInTakesNoSnapshotFromBeforeItsDiskFilled(t *testing.T) {
 	l.bulk("", bulkItems)
 	l.flushAll()
 	x := l.other(leader)
+
+	// A snapshot from the middle of the deletions would be a third one.
+	for _, n := range l.nodes {
+		n.noSnapshots = true
+	}
 	x.exhaust()
 	l.deleteBulk("", bulkItems)
+	l.until("the state to be given up", x.gaveUp)
+	leader.noSnapshots = false
 
 	l.catchesUp(x)
 	if staged := l.staged(); staged != 2 {
@@ -347,6 +354,32 @@ func TestRoom_AMemberWithoutAFreeByteRecoversAfterDeletions(t *testing.T) {
 	l.run(5 * time.Second)
 
 	l.deleteBulk("", 2*bulkItems)
+	l.until("the state to be given up", func() bool {
+		x.drive.MeasureDisk()
+		return !x.m.Disk().Exhausted
+	})
+	l.catchesUp(x)
+}
+
+// The member's log has failed too, so it sends no responses that could report its disk. The deleted items are still in the tables of the
+// leader, and no snapshot fits until that gives their space back.
+func TestRoom_AMemberWithoutAFreeByteMakesItsLeaderGiveBackSpace(t *testing.T) {
+	t.Parallel()
+	l := newLab(t, "n1", "n2", "n3")
+	l.barriers = true
+	l.run(time.Second)
+	l.bulk("", bulkItems)
+	l.flushAll()
+	l.bulk("", bulkItems/2)
+	x := l.other(l.leader())
+	x.broken = true
+	x.leave(0)
+	if _, err := x.m.sound().Store.Flush(); err == nil {
+		t.Fatal("the flush has fitted")
+	}
+	l.bulk("", 3*bulkItems)
+	l.flushAll()
+	l.deleteBulk("", 3*bulkItems)
 	l.until("the state to be given up", func() bool {
 		x.drive.MeasureDisk()
 		return !x.m.Disk().Exhausted
