@@ -98,6 +98,8 @@ type Options struct {
 	Rate  int64
 	Load  func() snapshot.Load
 	Scrub integrity.Pace // may be zero
+	// Scrubbed has the time of the last scrub of the copies; nil: it is not kept.
+	Scrubbed integrity.Stamp
 	// Budget is shared by all copies, see state.Options. It may be nil.
 	Budget *memory.Budget
 	// OnOpen receives the store of each copy that was opened, and Cold reports without blocking whether its caches of reads are

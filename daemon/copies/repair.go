@@ -10,7 +10,6 @@ import (
 	"syscall"
 
 	"github.com/tidaldb/tidal/daemon/apply"
-	"github.com/tidaldb/tidal/daemon/beat"
 	"github.com/tidaldb/tidal/daemon/closing"
 	"github.com/tidaldb/tidal/daemon/ident"
 	"github.com/tidaldb/tidal/daemon/integrity"
@@ -25,16 +24,13 @@ type repairs struct{ m *Manager }
 
 // scrubAgain scrubs the copies again and again, until ctx ends.
 func (r repairs) scrubAgain(ctx context.Context) {
-	pace := r.m.opts.Scrub.WithDefaults()
-	if pace.Every < 0 {
-		return
-	}
 	const turns = 7 // members that start together do not scrub together
-	wait := pace.First(int(r.m.opts.Self()%turns), turns)
-	for beat.Sleep(ctx, wait) {
-		r.Scrub(ctx, pace.Rate)
-		wait = pace.Every
-	}
+	o, pace := &r.m.opts, r.m.opts.Scrub.WithDefaults()
+	schedule := integrity.Schedule{Pace: pace, Nth: int(o.Self() % turns), Members: turns, Last: o.Scrubbed, Now: o.Now, Logger: o.Logger}
+	schedule.Run(ctx, func() bool {
+		r.Scrub(ctx, pace.Rate) // A damaged copy is replaced, and its replacement is verified.
+		return ctx.Err() == nil && len(r.m.all()) > 0
+	})
 }
 
 // Scrub reads the copies back from the disk, one after the other, at most rate bytes per second; below 1: no limit. A

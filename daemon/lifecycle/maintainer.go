@@ -167,7 +167,7 @@ func New(opts Options) *Maintainer {
 	m.quarantines = quarantines{opts: &m.opts, current: &m.current, decision: &m.decision, poke: m.poke}
 	m.comparison = comparison{opts: &m.opts, current: &m.current, look: m.look, verified: m.reseeder.verified, quarantine: m.Quarantine}
 	m.supplier = supplier{opts: &m.opts, current: &m.current, decision: &m.decision}
-	m.scrubber = scrubber{opts: &m.opts, damaged: m.onStateFatal}
+	m.scrubber = scrubber{opts: &m.opts, last: m.files.StateScrubbed(), damaged: m.onStateFatal}
 	m.life, m.stop = context.WithCancel(context.Background())
 	return m
 }

@@ -8,7 +8,6 @@ import (
 	"slices"
 	"sync"
 
-	"github.com/tidaldb/tidal/daemon/beat"
 	"github.com/tidaldb/tidal/daemon/integrity"
 	"github.com/tidaldb/tidal/daemon/membership"
 	"github.com/tidaldb/tidal/daemon/state"
@@ -18,6 +17,7 @@ import (
 type scrubber struct {
 	integrity.Scrubber
 	opts    *Options
+	last    integrity.Stamp
 	damaged func(*Opening, error)
 }
 
@@ -31,13 +31,8 @@ func (s *scrubber) start(o *Opening) (end func()) {
 	nth := max(0, slices.IndexFunc(members, func(x membership.Member) bool { return x.ID == s.opts.Self }))
 	ctx, stop := context.WithCancel(context.Background())
 	var done sync.WaitGroup
-	done.Go(func() {
-		wait := pace.First(nth, len(members))
-		for beat.Sleep(ctx, wait) {
-			s.scrub(ctx, o, pace.Rate)
-			wait = pace.Every
-		}
-	})
+	schedule := integrity.Schedule{Pace: pace, Nth: nth, Members: len(members), Last: s.last, Now: s.opts.Now, Logger: s.opts.Logger}
+	done.Go(func() { schedule.Run(ctx, func() bool { return s.scrub(ctx, o, pace.Rate) }) })
 	return func() {
 		stop()
 		done.Wait()
@@ -45,8 +40,8 @@ func (s *scrubber) start(o *Opening) (end func()) {
 }
 
 // scrub is one pass over the state of o, at most rate bytes per second; 0: no limit. If it finds damage, it
-// quarantines the replica.
-func (s *scrubber) scrub(ctx context.Context, o *Opening, rate int64) {
+// quarantines the replica. It reports whether the whole state is sound.
+func (s *scrubber) scrub(ctx context.Context, o *Opening, rate int64) bool {
 	err := s.Scrub(ctx, o.Store, rate, s.opts.Now, func(bytes int) { s.opts.Metrics.scrubbed.Add(float64(bytes)) })
 	switch {
 	case err == nil:
@@ -58,4 +53,5 @@ func (s *scrubber) scrub(ctx context.Context, o *Opening, rate int64) {
 		s.opts.Metrics.scrubs.WithLabelValues("rot").Inc()
 		s.damaged(o, fmt.Errorf("scrub: %w", err))
 	}
+	return err == nil
 }

@@ -21,7 +21,8 @@ func (m *Member) newCopies() *copies.Manager {
 		Cluster: func() ident.ClusterID { return o.Dir.Member().Cluster },
 		Replica: func() (copies.Replica, error) { return m.Replica() },
 		Fetch:   m.fetchCopy, Members: m.inContact, ReadLog: m.readLog,
-		Reserve: m.space.FollowingRoom, Rate: o.Retention.Rate, Load: m.writeLoad(), Scrub: o.Scrub, Now: o.Now,
+		Reserve: m.space.FollowingRoom, Rate: o.Retention.Rate, Load: m.writeLoad(), Now: o.Now,
+		Scrub: o.Scrub, Scrubbed: o.Dir.Group(0).CopiesScrubbed(),
 		OnOpen: m.warmer.add, Cold: m.warmer.isCold,
 		Budget: m.budget, Beat: o.Beat, Foreground: o.Foreground, Logger: m.log,
 	})

@@ -1,0 +1,57 @@
+package integrity
+
+import (
+	"context"
+	"log/slog"
+	"time"
+
+	"github.com/tidaldb/tidal/daemon/beat"
+)
+
+// Stamp keeps a time across restarts.
+type Stamp interface {
+	// Load returns the zero time if none was stored, or if it cannot be read.
+	Load() time.Time
+	Store(time.Time) error
+}
+
+// Schedule says when the passes of a scrub begin.
+type Schedule struct {
+	Pace Pace // with its defaults
+	// Nth is the position of the member among Members, see Pace.First.
+	Nth, Members int
+	// Last has the end of the last complete pass. A scrub takes half a core for minutes, which a member that has just started needs for
+	// its reads. nil: every start begins with a pass.
+	Last   Stamp
+	Now    func() time.Time
+	Logger *slog.Logger
+}
+
+// Run calls pass whenever a scrub is due, until ctx ends. pass reports whether it has read everything and found it sound.
+func (s Schedule) Run(ctx context.Context, pass func() (complete bool)) {
+	if s.Pace.Every < 0 {
+		return
+	}
+
+	for wait := s.firstWait(); beat.Sleep(ctx, wait); wait = s.Pace.Every {
+		if !pass() || s.Last == nil {
+			continue
+		}
+		if err := s.Last.Store(s.Now()); err != nil {
+			s.Logger.Warn("time of the scrub not stored; a restart will repeat it", slog.Any("err", err))
+		}
+	}
+}
+
+func (s Schedule) firstWait() time.Duration {
+	first := s.Pace.First(s.Nth, s.Members)
+	if s.Last == nil {
+		return first
+	}
+
+	age := s.Now().Sub(s.Last.Load())
+	if age < 0 { // A clock was wrong, so the age is unknown.
+		return first
+	}
+	return max(first, s.Pace.Every-age)
+}
