@@ -247,25 +247,42 @@ func (s *step) pendingItems(c *entity.Collection) (err error) {
 	_, upper := entity.PendingBounds(c.ID)
 	it := s.view.Iter(entity.AppendPendingKey(nil, c.ID, x.lowest), upper) // the store still has traces of those before it
 	defer closing.Into(&err, it)
-	for ok := it.First(); ok && !s.left.ended(); ok = it.Next() {
+	ok := it.First()
+	if ok {
+		s.m.lookahead.advance(s.m.store, s.view.Tasks(), c, x, entity.NumberIn(it.Key()))
+	}
+	for ; ok && !s.left.ended(); ok = it.Next() {
 		item := numbered{c.ID, entity.NumberIn(it.Key())}
-		s.key = entity.AppendNumberKey(s.key[:0], c.ID, item.number)
-		var stored entity.Item
-		id, exists, err := s.numbers.Get(s.key)
-		if err == nil && exists {
-			stored, err = s.item(c.ID, string(id))
-		}
+		present, err := s.analyse(c, item)
 		if err != nil {
 			return err
 		}
 		s.setPending(item, storedPending(it.Value()), nil)
-		if err := s.replaceTerms(c, item.number, stored.Attrs); err != nil {
+		if err := s.replaceTerms(c, item.number, present.terms); err != nil {
 			return err
 		}
-		s.left.took(len(stored.Attrs))
+		s.left.took(int(present.attrsBytes))
 		x.lowest = item.number + 1
 	}
 	return nil
+}
+
+// analyse returns the terms of a pending item, which has none if it is deleted.
+func (s *step) analyse(c *entity.Collection, item numbered) (analysed, error) {
+	if ahead, found := s.m.lookahead.find(item); found {
+		return ahead, nil
+	}
+
+	s.key = entity.AppendNumberKey(s.key[:0], c.ID, item.number)
+	var stored entity.Item
+	id, exists, err := s.numbers.Get(s.key)
+	if err == nil && exists {
+		stored, err = s.item(c.ID, string(id))
+	}
+	if err != nil {
+		return analysed{}, err
+	}
+	return analysed{item.number, uint32(len(stored.Attrs)), s.termsOf(c, stored.Attrs)}, nil
 }
 
 // item returns an item that exists. Its attributes are valid until the next call.
@@ -336,11 +353,11 @@ func (s *step) visit(c *entity.Collection, id string, number uint32, item entity
 			return err
 		}
 	}
-	return s.replaceTerms(c, number, item.Attrs)
+	return s.replaceTerms(c, number, s.termsOf(c, item.Attrs))
 }
 
-// replaceTerms is setTerms with a faster way to read the former terms.
-func (s *step) replaceTerms(c *entity.Collection, number uint32, attrs []byte) error {
+// replaceTerms is setEncodedTerms with a faster way to read the former terms.
+func (s *step) replaceTerms(c *entity.Collection, number uint32, terms []byte) error {
 	if item := (numbered{c.ID, number}); !s.terms.has(item) {
 		s.key = entity.AppendTermsKey(s.key[:0], c.ID, number)
 		record, _, err := s.indexed.Get(s.key)
@@ -350,7 +367,7 @@ func (s *step) replaceTerms(c *entity.Collection, number uint32, attrs []byte) e
 		record = bytes.Clone(record)
 		s.terms.set(item, indexed{was: record, is: record})
 	}
-	err := s.setTerms(c, number, attrs, false)
+	err := s.setEncodedTerms(c, number, terms, false)
 	if !s.mayShrink() {
 		s.left.bytes = 0
 	}

@@ -15,7 +15,6 @@ import (
 	"github.com/tidaldb/tidal/daemon/membership"
 	"github.com/tidaldb/tidal/daemon/shard"
 	"github.com/tidaldb/tidal/daemon/state"
-	"github.com/tidaldb/tidal/daemon/text"
 )
 
 // rowCacheBytes bounds the decoded rows kept between two calls: about 150,000 rows. A signal for an item that
@@ -90,6 +89,7 @@ type Machine struct {
 	outboxes    outboxes
 	indexes     map[entity.CollectionID]*index
 	documents   documents
+	lookahead   lookahead
 	// allowance is what one entry may index. Only tests change it.
 	allowance allowance
 
@@ -128,7 +128,7 @@ func New(store *state.Store) (*Machine, error) {
 		store:     store,
 		rows:      newRowCache(rowCacheBytes),
 		pos:       store.Position(),
-		documents: documents{analyzers: map[analyzerKey]*text.Analyzer{}},
+		documents: newDocuments(),
 		allowance: allowance{entryItems, entryBytes},
 
 		receiptFilters: map[uint32]*hashFilter{},
@@ -273,6 +273,7 @@ func (m *Machine) batch(runs []*Run) (more bool, err error) {
 	}
 	m.pos = t.pos
 	m.rows.evict()
+	m.lookahead.release(m.indexes)
 	if t.check != nil {
 		t.check.Digest = m.pos.Digest
 	}
@@ -288,6 +289,8 @@ type txn struct {
 
 	// storedItems has what the items that were read from the store add to the digest, so that replacing one reads it only once.
 	storedItems map[*cachedRow]state.Sum
+	// itemsAhead has records of items that the last bulk write has read, see readAhead.
+	itemsAhead map[*cachedRow][]byte
 
 	// featured reports that Machine.features changed.
 	featured bool

@@ -23,6 +23,7 @@ func (t *txn) reindex(c *entity.Collection, r *cachedRow, before, after *entity.
 	if updated && (precise || t.m.isCopy) && bytes.Equal(before.Attrs, after.Attrs) {
 		return nil
 	}
+	t.m.lookahead.noteWrite(numbered{c.ID, r.row.Number})
 	changed, err := t.changeColumns(r, before, after)
 	if err != nil {
 		return err

@@ -26,6 +26,8 @@ type analyzerKey struct {
 	version  text.Version
 }
 
+func newDocuments() documents { return documents{analyzers: map[analyzerKey]*text.Analyzer{}} }
+
 // of returns the encoded terms of an item with these attributes.
 func (d *documents) of(c *entity.Collection, attrs []byte) []byte {
 	key := analyzerKey{c.Searched().Language, c.Analysis}
@@ -73,6 +75,19 @@ type indexed struct{ was, is []byte }
 // setTerms replaces the terms of an item by those of attrs; nil removes the item from the index. created says that the item
 // has never been in the index.
 func (t *txn) setTerms(c *entity.Collection, number uint32, attrs []byte, created bool) error {
+	return t.setEncodedTerms(c, number, t.termsOf(c, attrs), created)
+}
+
+// termsOf returns the encoded terms of an item; nil for nil attributes.
+func (t *txn) termsOf(c *entity.Collection, attrs []byte) []byte {
+	if attrs == nil {
+		return nil
+	}
+	return t.m.documents.of(c, attrs)
+}
+
+// setEncodedTerms is setTerms for a caller that has the terms.
+func (t *txn) setEncodedTerms(c *entity.Collection, number uint32, terms []byte, created bool) error {
 	item := numbered{c.ID, number}
 	e, ok := t.terms.get(item)
 	if !ok && !created {
@@ -89,8 +104,8 @@ func (t *txn) setTerms(c *entity.Collection, number uint32, attrs []byte, create
 		x.Items--
 		x.Length -= text.LengthOf(e.is)
 	}
-	if e.is = nil; attrs != nil {
-		e.is = t.m.documents.of(c, attrs)
+	e.is = terms
+	if len(e.is) > 0 {
 		x.Items++
 		x.Length += text.LengthOf(e.is)
 	}

@@ -76,6 +76,12 @@ func (w *writer) write(records command.Records) (out command.Outcome, err error)
 	for n := 0; records.Next(); n++ {
 		if !decided && records.Kind() == command.RecordItem {
 			w.bulk, decided = !w.allowance.covers(records, w.m.collections), true
+			if w.bulk {
+				err = w.readAhead(records)
+			}
+			if err != nil {
+				return command.Outcome{}, fmt.Errorf("read ahead from record %d: %w", n, err)
+			}
 		}
 		done, err := w.nextRecord(n, &records)
 		if err != nil {
@@ -353,8 +359,7 @@ func (t *txn) itemOf(r *cachedRow) (*entity.Item, error) {
 	if r.item != nil {
 		return r.item, nil
 	}
-	t.key = entity.AppendItemKey(t.key[:0], r.key.collection, r.key.id)
-	record, ok, err := t.m.store.Get(t.key)
+	record, ok, err := t.storedItem(r)
 	if err == nil && !ok {
 		err = fmt.Errorf("its row says that it exists")
 	}
@@ -597,30 +602,37 @@ func (t *txn) changed(c *entity.Collection) {
 
 // row returns the row of an item for a change: the existing one, or an empty one.
 func (t *txn) row(c entity.CollectionID, id string) (*cachedRow, error) {
-	r, ok := t.m.rows.get(rowKey{c, id})
-	if !ok {
-		t.key = entity.AppendRowKey(t.key[:0], c, id)
-		record, found, err := t.m.store.Get(t.key)
-		if err != nil {
-			return nil, fmt.Errorf("read row of item %q: %w", id, err)
-		}
-		r = newCachedRow(c, id)
-		if found {
-			if err := r.row.Decode(record); err != nil {
-				return nil, fmt.Errorf("read row of item %q: %w", id, err)
-			}
-		}
-		if r.stored = found; found {
-			r.sum = t.pair(t.key, record)
-		}
-		r.rank, r.ranked, r.number = r.row.Rank(), r.row.Exists, r.row.Number
-		r.alias = r.row.Alias
-		t.m.rows.add(r)
+	r, err := t.cachedRow(rowKey{c, id}, t.m.store.Get)
+	if err != nil {
+		return nil, err
 	}
 	if !r.dirty {
 		r.dirty = true
 		t.dirty = append(t.dirty, r)
 	}
+	return r, nil
+}
+
+// cachedRow returns the row of an item from the cache, to which it first adds what read finds in the store.
+func (t *txn) cachedRow(key rowKey, read func(key []byte) ([]byte, bool, error)) (*cachedRow, error) {
+	if r, ok := t.m.rows.get(key); ok {
+		return r, nil
+	}
+
+	t.key = entity.AppendRowKey(t.key[:0], key.collection, key.id)
+	record, found, err := read(t.key)
+	r := newCachedRow(key.collection, key.id)
+	if err == nil && found {
+		err = r.row.Decode(record)
+		r.stored, r.sum = true, t.pair(t.key, record)
+	}
+	if err != nil {
+		return nil, fmt.Errorf("read row of item %q: %w", key.id, err)
+	}
+
+	r.rank, r.ranked, r.number = r.row.Rank(), r.row.Exists, r.row.Number
+	r.alias = r.row.Alias
+	t.m.rows.add(r)
 	return r, nil
 }
 

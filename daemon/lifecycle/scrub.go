@@ -13,6 +13,10 @@ import (
 	"github.com/tidaldb/tidal/daemon/state"
 )
 
+// newStateBytes is the size below which a state that was never scrubbed counts as just written. Its first pass would otherwise meet the
+// first load of a new cluster.
+const newStateBytes = 64 << 10
+
 // scrubber reads the whole state of the replica again and again, to find what is no longer as it was written.
 type scrubber struct {
 	integrity.Scrubber
@@ -27,6 +31,10 @@ func (s *scrubber) start(o *Opening) (end func()) {
 	if s.opts.Foreground || pace.Every < 0 {
 		return func() {}
 	}
+	if s.last.Load().IsZero() && o.Store.Bytes() < newStateBytes {
+		_ = s.last.Store(s.opts.Now()) // Without the stamp, the first pass only comes sooner.
+	}
+
 	members := s.opts.Cluster.Roster().Members
 	nth := max(0, slices.IndexFunc(members, func(x membership.Member) bool { return x.ID == s.opts.Self }))
 	ctx, stop := context.WithCancel(context.Background())

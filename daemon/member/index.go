@@ -3,6 +3,7 @@ package member
 import (
 	"context"
 	"log/slog"
+	"runtime"
 	"time"
 
 	"github.com/tidaldb/tidal/daemon/apply"
@@ -83,11 +84,21 @@ func (x *indexer) run(ctx context.Context, b beat.Beat) {
 			commit := time.Since(start)
 			pace.applied(start, commit, left)
 			// Half of the time is for other writes, and for members that are behind.
+			if x.hasNoRival() {
+				commit = 0
+			}
 			if !beat.Sleep(ctx, commit) {
 				return
 			}
 		}
 	}
+}
+
+// hasNoRival reports whether no client writes, no other member has to keep up, and reads have another core.
+func (x *indexer) hasNoRival() bool {
+	o := x.leads()
+	isAlone := o != nil && o.Quarantine == nil && len(o.Replica.Status().Progress) == 0
+	return isAlone && runtime.GOMAXPROCS(0) > 1 && x.quiet() >= indexQuiet
 }
 
 // quiet returns for how long no client has written at this member as the leader.

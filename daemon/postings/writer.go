@@ -141,7 +141,8 @@ type merger struct {
 	batch      *state.Batch
 	collection entity.CollectionID
 
-	view *state.View // of the store before the batch; nil: no block was needed yet
+	view    *state.View // of the store before the batch; nil: nothing has been read yet
+	records *state.Iter // Terms are merged in order, so one iterator reads their records faster than a lookup for each.
 
 	// Scratch.
 	key, value         []byte
@@ -153,7 +154,16 @@ func (m *merger) close() error {
 	if m.view == nil {
 		return nil
 	}
-	return m.view.Close()
+	return errors.Join(m.records.Close(), m.view.Close())
+}
+
+// record returns the record under m.key, which is valid until the next call.
+func (m *merger) record() ([]byte, bool, error) {
+	if m.view == nil {
+		m.view = m.store.NewView()
+		m.records = m.view.Iter(recordBounds(m.collection, nil))
+	}
+	return m.records.Get(m.key)
 }
 
 // appends reports whether changes can be appended to the record under key.
@@ -175,7 +185,7 @@ func (m *merger) change(c text.Changes) error {
 	}
 	m.changes = c.ByItem(m.changes[:0])
 	changes := m.changes
-	record, ok, err := m.store.Get(m.key)
+	record, ok, err := m.record()
 	if err != nil {
 		return err
 	}
@@ -231,9 +241,6 @@ func (m *merger) change(c text.Changes) error {
 // blocks applies changes to the blocks of older postings of a term, and returns by how many postings they grew. upto is the end of the last
 // block.
 func (m *merger) blocks(term []byte, upto uint32, changes []text.Change) (added int64, err error) {
-	if m.view == nil {
-		m.view = m.store.NewView()
-	}
 	c := m.collection
 	lower, upper := entity.AppendOlderKey(nil, c, term, 0), append(entity.AppendOlderKey(nil, c, term, upto), 0)
 	it := m.view.Iter(lower, upper)

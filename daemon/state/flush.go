@@ -23,6 +23,9 @@ func layerLimit(cacheBytes int64, diskBytes uint64) int64 {
 	return max(min(cacheBytes, int64(diskBytes>>7), mostFlushBytes), flushBytes)
 }
 
+// LayerBytes returns how much memory the commits may take before they are flushed. Work in the background sizes its own memory by it.
+func (s *Store) LayerBytes() int { return int(s.background.limit) }
+
 // writeOut gives a layer that ends at m to Pebble as one batch, and returns when that is durable or the fuse has blown.
 func (s *Store) writeOut(l *layer.Layer, m moment) {
 	defer s.headroom.lend()()
