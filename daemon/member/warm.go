@@ -27,6 +27,9 @@ const (
 	// warmEvery is how often the warmer looks for cold stores, and warmPoll how often it checks the builds that it has started.
 	warmEvery = time.Second
 	warmPoll  = 50 * time.Millisecond
+	// A store is warmed again once it has grown by one of growthShare parts, because a load brings collections that no read has met. What
+	// is in memory already stays current, so that costs little, and the parts form a geometric series.
+	growthShare = 16
 )
 
 // warmer has the caches of reads built before requests need them. It only reads, and gives up a view when its store is being
@@ -37,7 +40,11 @@ type warmer struct {
 	stores   func() []*state.Store // that are open
 	// step advances the warming of a store, and reports whether it is complete. It skips the collections in warm, and adds to them.
 	step func(ctx context.Context, store *state.Store, warm map[entity.CollectionID]bool) (bool, error)
+	size func(*state.Store) uint64
 	log  *slog.Logger
+
+	// warmedAt has the size of each open store when its last warming began. Only run uses it.
+	warmedAt map[*state.Store]uint64
 
 	mu struct {
 		sync.Mutex
@@ -48,12 +55,12 @@ type warmer struct {
 }
 
 func (m *Member) newWarmer() *warmer {
-	return &warmer{disabled: m.opts.Foreground, caughtUp: m.ready.Load, stores: m.stores, step: m.warmStep, log: m.log}
+	return &warmer{disabled: m.opts.Foreground, caughtUp: m.ready.Load, stores: m.stores, step: m.warmStep, size: (*state.Store).Bytes, log: m.log}
 }
 
 // add queues a store that was opened, unless it is small.
 func (w *warmer) add(store *state.Store) {
-	if w.disabled || store.Bytes() < warmFromBytes {
+	if w.disabled || w.size(store) < warmFromBytes {
 		return
 	}
 
@@ -116,8 +123,38 @@ func (w *warmer) run(ctx context.Context, b beat.Beat) {
 			}
 		} else if w.first() != nil {
 			w.warmAll(ctx)
+		} else {
+			w.warmGrown(ctx)
 		}
 	}
+}
+
+// warmGrown warms the stores that have grown since they were warmed, or were first seen. They do not count as cold: the member stays ready.
+func (w *warmer) warmGrown(ctx context.Context) {
+	if w.disabled {
+		return
+	}
+
+	sizes := map[*state.Store]uint64{}
+	for _, store := range w.stores() {
+		size := w.size(store)
+		before, seen := w.warmedAt[store]
+		if seen && (size < warmFromBytes || size < before+before/growthShare) {
+			sizes[store] = min(before, size)
+			continue
+		}
+
+		sizes[store] = size
+		if !seen { // It was small or has been warmed.
+			continue
+		}
+		limited, cancel := context.WithTimeout(ctx, api.MaxWarming)
+		if err := w.warm(limited, store); err != nil {
+			w.log.Debug("grown store not warmed", slog.Any("err", err)) // Reads build what they lack.
+		}
+		cancel()
+	}
+	w.warmedAt = sizes
 }
 
 // warmAll warms one store after the other, until none is cold or the replica is opened again. It gives up a store after an error,

@@ -22,12 +22,21 @@ type fakeWarming struct {
 	ready   atomic.Bool
 	results sync.Map // has the error, or nil, of each store whose warming has ended
 	stepped sync.Map // has the stores whose warming has begun
+
+	served atomic.Pointer[state.Store] // the only open store; nil: there is none
+	bytes  atomic.Uint64               // its size
 }
 
 func startWarming(t *testing.T) *fakeWarming {
 	f := &fakeWarming{}
 	f.caughtUp = f.ready.Load
-	f.stores = func() []*state.Store { return nil }
+	f.stores = func() []*state.Store {
+		if store := f.served.Load(); store != nil {
+			return []*state.Store{store}
+		}
+		return nil
+	}
+	f.size = func(*state.Store) uint64 { return f.bytes.Load() }
 	f.log = slog.New(slog.DiscardHandler)
 	f.step = func(_ context.Context, store *state.Store, _ map[entity.CollectionID]bool) (bool, error) {
 		f.stepped.Store(store, true)
@@ -59,6 +68,26 @@ func (f *fakeWarming) begunAfter(d time.Duration, store *state.Store) bool {
 	synctest.Wait()
 	_, begun := f.stepped.Load(store)
 	return begun
+}
+
+// The first reads after a load would otherwise build what a start has built for them.
+func TestWarmer_WarmsAStoreAgainAsItGrows(t *testing.T) {
+	synctest.Test(t, func(t *testing.T) {
+		f, store := startWarming(t), new(state.Store)
+		f.served.Store(store)
+		f.results.Store(store, nil)
+		f.ready.Store(true)
+		for _, step := range []struct {
+			bytes  uint64
+			warmed bool
+		}{{1 << 20, false}, {3 << 20, false}, {64 << 20, true}, {66 << 20, false}, {70 << 20, true}, {20 << 20, false}, {22 << 20, true}} {
+			f.stepped.Clear()
+			f.bytes.Store(step.bytes)
+			if warmed := f.begunAfter(time.Minute, store); warmed != step.warmed || f.isCold(store) || f.delaysReadiness() {
+				t.Errorf("at %d MiB, the store is warmed: %t, want %t, and the member stays ready", step.bytes>>20, warmed, step.warmed)
+			}
+		}
+	})
 }
 
 func TestWarmer_WarmsOneStoreAfterTheOther(t *testing.T) {

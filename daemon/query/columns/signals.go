@@ -271,6 +271,11 @@ func (s *signals) scan(view *state.View) error {
 	if err := view.Turn().Lock(s.scanning); err != nil {
 		return err
 	}
+	return s.scanLocked(view)
+}
+
+// scanLocked is scan for the holder of s.scanning, which it releases.
+func (s *signals) scanLocked(view *state.View) error {
 	defer func() { <-s.scanning }()
 	if complete, _ := s.state(); complete {
 		return nil
@@ -314,8 +319,7 @@ func (c *signalCache) open(reader *Columns) *signals {
 
 	s.entry.Touch()
 	if !s.started {
-		s.started = true
-		reader.view.Tasks().Start(0, func(view *state.View) { c.complete(s, view) })
+		s.started = c.startScan(s, reader.view.Tasks())
 	}
 	if revision < s.since {
 		return nil
@@ -345,10 +349,31 @@ func (c *signalCache) begin(schema *entity.Collection, items int) *signals {
 	return s
 }
 
-// complete is the task that scans the rows.
+// startScan starts the task that scans the rows, and reports whether it runs. The task holds s.scanning from this moment on, so a read
+// that needs all masses waits for it without a core, and never does its work. REQUIRES: account held.
+func (c *signalCache) startScan(s *signals, tasks state.Tasks) bool {
+	select {
+	case s.scanning <- struct{}{}:
+	default: // A read scans, because an earlier task has failed.
+		return false
+	}
+
+	started := tasks.Go(func(view *state.View) { c.complete(s, view) })
+	if !started {
+		<-s.scanning
+	}
+	return started
+}
+
+// complete is the task that scans the rows. It holds s.scanning.
 func (c *signalCache) complete(s *signals, view *state.View) {
 	// A commit is announced before a view can show it, so the view may be a moment too old.
-	ok := view.Revision() >= s.since && s.scan(view) == nil
+	ok := view.Revision() >= s.since
+	if ok {
+		ok = s.scanLocked(view) == nil
+	} else {
+		<-s.scanning
+	}
 
 	c.account.Lock()
 	defer c.account.Unlock()
