@@ -36,7 +36,7 @@ import (
 //	embed ID X,Y
 //	view ID [TIMES [USER [DAYS AGO]]]
 //	hide ID USER
-//	filler                    an item as large as all that an entry indexes, so that the following ones become pending
+//	filler [SUFFIX]           an item as large as all that an entry indexes, so that the following ones become pending
 //
 // Each read is made twice, and once more in a store without memory for caches. All three must give the same result.
 func TestScripts(t *testing.T) {
@@ -92,7 +92,7 @@ func (s *script) begin(currentAnalysis bool) {
 		s.t.Cleanup(g.close)
 		g.add(command.EncodeFeature(ident.CapInteractions))
 		if currentAnalysis {
-			g.add(command.EncodeFeature(ident.CapFinding))
+			g.add(command.EncodeFeature(ident.CapFinding | ident.CapChanges))
 		}
 	})
 }
@@ -194,7 +194,7 @@ func parseRecord(t *testing.T, kind, id, rest string) command.Record {
 		}
 		return command.Item{ID: id, Attrs: []byte(rest)}
 	case "filler":
-		return command.Item{ID: "filler", Attrs: fmt.Appendf(nil, `{"text":%q}`, strings.Repeat("zzzz ", 4000))}
+		return command.Item{ID: "filler" + id, Attrs: fmt.Appendf(nil, `{"text":%q}`, strings.Repeat("zzzz ", 4000))}
 	case "delete":
 		return command.Delete{ID: id}
 	case "embed":

@@ -107,6 +107,17 @@ func (c *Columns) Exists() text.Set {
 // Outdated returns a new set of the pending items whose values in a column may differ from those that the search index has. Items
 // that were created or deleted differ in all columns. It returns nil if there is none.
 func (c *Columns) Outdated(id column.ID) text.Set {
+	s := c.outdated(id)
+	if s == nil {
+		return nil
+	}
+	return c.copySet(s)
+}
+
+// AnyOutdated reports whether Outdated has an item.
+func (c *Columns) AnyOutdated(id column.ID) bool { return c.outdated(id) != nil }
+
+func (c *Columns) outdated(id column.ID) *itemSet {
 	if c.index.Pending == 0 {
 		return nil
 	}
@@ -118,5 +129,5 @@ func (c *Columns) Outdated(id column.ID) text.Set {
 	if s == nil || !slices.ContainsFunc(s.blocks, func(b *column.Bits) bool { return b != nil && *b != column.Bits{} }) {
 		return nil
 	}
-	return c.copySet(s)
+	return s
 }

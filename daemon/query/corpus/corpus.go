@@ -58,9 +58,16 @@ func (c *Corpus) Blocks(set text.Set) iter.Seq2[uint32, *column.Bits] {
 	}
 }
 
-// Unindexed returns about how many items are not indexed yet, or with former settings.
+// checkedPending is the most pending items of which Unindexed looks at the changes. More are a load, which brings new words anyway.
+const checkedPending = 200_000
+
+// Unindexed returns about how many items are not indexed yet, or with former settings. It is 0 if no result depends on that: an item
+// whose words have stayed the same is found and scored as ever, and its columns have its new values.
 func (c *Corpus) Unindexed() uint64 {
 	stored := c.Columns.Index()
+	if stored.Left == 0 && stored.Pending <= checkedPending && !c.Columns.AnyOutdated(column.Words) {
+		return 0
+	}
 	return stored.Unindexed()
 }
 
