@@ -39,6 +39,7 @@ import (
 	"github.com/tidaldb/tidal/daemon/ops"
 	"github.com/tidaldb/tidal/daemon/peer"
 	"github.com/tidaldb/tidal/daemon/proxy"
+	"github.com/tidaldb/tidal/daemon/state/budget"
 	"github.com/tidaldb/tidal/daemon/status"
 	"github.com/tidaldb/tidal/daemon/status/upkeep"
 )
@@ -75,6 +76,8 @@ type Daemon struct {
 	log      *slog.Logger
 	registry *prometheus.Registry
 	beat     beat.Beat // of everything that is done again and again
+
+	reads *budget.Pool // the cores that reads share, and that work in the background leaves to them
 
 	feeds      *feed.Source
 	feedRounds *round.Monitor

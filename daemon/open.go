@@ -222,8 +222,9 @@ func (d *Daemon) makeMember() error {
 	}
 	d.journal = journal.New(journal.Options{Boot: d.dir.Member().BootEpoch, Now: d.opts.Now, Logger: d.log, Metrics: d.registry})
 	self := c.Self()
+	d.reads = data.NewPool()
 	d.member = member.New(member.Options{
-		Dir: d.dir, DataDir: c.DataDir, FS: d.opts.FS, Connect: d.connect,
+		Reads: d.reads, Dir: d.dir, DataDir: c.DataDir, FS: d.opts.FS, Connect: d.connect,
 		Name: c.Name, GRPCAddr: self.GRPCAddr, HTTPAddr: self.HTTPAddr,
 		Declared: declared(c), Topology: topology, Restore: from, Cluster: c.ClusterID, AwaitCalls: d.awaitCalls,
 		ManualBootstrap: c.Membership.Bootstrap == "manual",
@@ -396,6 +397,7 @@ func (d *Daemon) makeSurface() error {
 		Shards:        data.ShardOptions{Count: c.Shards.Count, Deadline: c.Shards.Deadline, Copies: d.member.Copies(), Place: d.member.Changes().Place, Remote: d.proxy, Progress: d.member.ProgressOf},
 		Backups:       copies.Backups{Of: d.member.Copies()},
 		Disk:          d.member.Disk,
+		Reads:         d.reads,
 		KeepLog:       d.member.KeepLog,
 		QuorumTimeout: c.Replication.QuorumTimeout, MaxDrift: c.Clock.MaxDrift, AwaitCapabilities: d.member.AwaitCapabilities,
 		Now: d.opts.Now, LogTime: func() time.Time { return d.member.LogTime(0) }, TimeReached: d.member.TimeReached, Metrics: d.registry,

@@ -42,6 +42,7 @@ import (
 	"github.com/tidaldb/tidal/daemon/shard"
 	"github.com/tidaldb/tidal/daemon/snapshot"
 	"github.com/tidaldb/tidal/daemon/state"
+	"github.com/tidaldb/tidal/daemon/state/budget"
 	"github.com/tidaldb/tidal/daemon/state/memory"
 )
 
@@ -100,8 +101,9 @@ type Options struct {
 	Scrub integrity.Pace // may be zero
 	// Scrubbed has the time of the last scrub of the copies; nil: it is not kept.
 	Scrubbed integrity.Stamp
-	// Budget is shared by all copies, see state.Options. It may be nil.
+	// Budget and Reads are shared by all copies, see state.Options. They may be nil.
 	Budget *memory.Budget
+	Reads  *budget.Pool
 	// OnOpen receives the store of each copy that was opened, and Cold reports without blocking whether its caches of reads are
 	// not warm yet. They may be nil.
 	OnOpen func(*state.Store)

@@ -221,7 +221,7 @@ func (o *Options) linkAll(from, to string) error {
 
 func (o *Options) store(dir string) state.Options {
 	return state.Options{
-		FS: o.FS, Dir: dir, Logger: o.Logger, CacheBytes: cacheBytes, Budget: o.Budget, Bulky: entity.BulkyTables(),
+		FS: o.FS, Dir: dir, Logger: o.Logger, CacheBytes: cacheBytes, Budget: o.Budget, Reads: o.Reads, Bulky: entity.BulkyTables(),
 		SharesDisk: true, Foreground: o.Foreground,
 	}
 }

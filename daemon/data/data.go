@@ -9,6 +9,7 @@
 package data
 
 import (
+	"cmp"
 	"context"
 	"errors"
 	"maps"
@@ -66,6 +67,9 @@ type Member interface {
 
 // Options configures New. A duration of 0 means its default.
 type Options struct {
+	// Reads is a result of NewPool; nil: the Data has its own.
+	Reads *budget.Pool
+
 	Member  Member                  // required
 	Replica func() (Replica, error) // required; the error says why none is open
 	// Shards is what sharded collections need. Zero: there are none.
@@ -125,7 +129,7 @@ func New(opts Options) *Data {
 	if opts.TimeReached == nil {
 		opts.TimeReached = opts.LogTime
 	}
-	d := &Data{opts: opts, name: opts.Member.Status().Name, pool: budget.NewPool(runtime.GOMAXPROCS(0), responseBytes), turns: newTurns()}
+	d := &Data{opts: opts, name: opts.Member.Status().Name, pool: cmp.Or(opts.Reads, NewPool()), turns: newTurns()}
 	d.freshness.wanted = make(chan struct{}, 1)
 	d.metrics = newMetrics(opts.Metrics, d.pool)
 	d.Shards = &Shards{ShardOptions: opts.Shards, data: d}
@@ -537,3 +541,6 @@ func collectionAnswer(c entity.Collection) api.CollectionAnswer {
 	}
 	return out
 }
+
+// NewPool returns the cores and the memory that the reads of a member share.
+func NewPool() *budget.Pool { return budget.NewPool(runtime.GOMAXPROCS(0), responseBytes) }

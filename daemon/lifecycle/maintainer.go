@@ -33,6 +33,7 @@ import (
 	"github.com/tidaldb/tidal/daemon/replica"
 	"github.com/tidaldb/tidal/daemon/space"
 	"github.com/tidaldb/tidal/daemon/state"
+	"github.com/tidaldb/tidal/daemon/state/budget"
 	"github.com/tidaldb/tidal/daemon/state/memory"
 	"github.com/tidaldb/tidal/daemon/wal"
 )
@@ -93,6 +94,7 @@ type Options struct {
 	SegmentBytes, FirstSegmentBytes int64
 	CacheBytes                      int64          // see state.Options
 	Budget                          *memory.Budget // see state.Options
+	Reads                           *budget.Pool   // likewise
 	Retention                       Retention      // may be zero
 	Scrub                           integrity.Pace // may be zero
 

@@ -38,6 +38,7 @@ import (
 	"github.com/tidaldb/tidal/daemon/rollback"
 	"github.com/tidaldb/tidal/daemon/space"
 	"github.com/tidaldb/tidal/daemon/state"
+	"github.com/tidaldb/tidal/daemon/state/budget"
 	"github.com/tidaldb/tidal/daemon/state/memory"
 )
 
@@ -105,8 +106,9 @@ type Options struct {
 	// Sizes of the log's segments. 0: by the size of the disk, see segmentBytes, and the default of
 	// package wal.
 	SegmentBytes, FirstSegmentBytes int64
-	CacheBytes                      int64 // see state.Options
-	DerivedBytes                    int64 // for the caches of reads of all stores, see memory.NewBudget
+	CacheBytes                      int64        // see state.Options
+	DerivedBytes                    int64        // for the caches of reads of all stores, see memory.NewBudget
+	Reads                           *budget.Pool // to which work in the background gives way; it may be nil
 
 	Retention lifecycle.Retention // may be zero
 	Scrub     integrity.Pace      // may be zero
@@ -340,7 +342,7 @@ func (m *Member) newMaintainer() *lifecycle.Maintainer {
 	k := lifecycle.New(lifecycle.Options{
 		Dir: o.Dir, FS: o.FS, Network: m.net, Cluster: others{m.AddressBook, m.prober, m}, Name: o.Name, GRPCAddr: o.GRPCAddr, Self: id.ID, ClusterID: id.Cluster,
 		Tick: o.Tick, Beat: o.Beat, HeartbeatTicks: o.HeartbeatTicks, ElectionTicks: o.ElectionTicks, Limits: o.Limits,
-		Space: m.space, SegmentBytes: o.SegmentBytes, FirstSegmentBytes: o.FirstSegmentBytes, CacheBytes: o.CacheBytes, Budget: m.budget,
+		Space: m.space, SegmentBytes: o.SegmentBytes, FirstSegmentBytes: o.FirstSegmentBytes, CacheBytes: o.CacheBytes, Budget: m.budget, Reads: o.Reads,
 		Retention: o.Retention, Scrub: o.Scrub,
 		ManualReseed: o.ManualReseed, ReseedWindow: o.ReseedWindow,
 		OnOpen: m.opened, Copies: m.copies, ShardCopies: o.Policy.ShardCopies,

@@ -24,7 +24,7 @@ func (m *Member) newCopies() *copies.Manager {
 		Reserve: m.space.FollowingRoom, Rate: o.Retention.Rate, Load: m.writeLoad(), Now: o.Now,
 		Scrub: o.Scrub, Scrubbed: o.Dir.Group(0).CopiesScrubbed(),
 		OnOpen: m.warmer.add, Cold: m.warmer.isCold,
-		Budget: m.budget, Beat: o.Beat, Foreground: o.Foreground, Logger: m.log,
+		Budget: m.budget, Reads: o.Reads, Beat: o.Beat, Foreground: o.Foreground, Logger: m.log,
 	})
 }
 

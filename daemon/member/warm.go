@@ -221,7 +221,7 @@ func (m *Member) warmStep(ctx context.Context, store *state.Store, warm map[enti
 	defer stop()
 	view := store.NewView()
 	defer closing.Into(&err, view)
-	view.Until(ctx)
+	view.Charge(m.opts.Reads.Background(ctx))
 
 	for _, name := range slices.Sorted(maps.Keys(schemas)) {
 		c := schemas[name]

@@ -32,6 +32,7 @@ import (
 	"github.com/tidaldb/tidal/daemon/api"
 	"github.com/tidaldb/tidal/daemon/closing"
 	"github.com/tidaldb/tidal/daemon/durable"
+	"github.com/tidaldb/tidal/daemon/state/budget"
 	"github.com/tidaldb/tidal/daemon/state/layer"
 	"github.com/tidaldb/tidal/daemon/state/memory"
 )
@@ -73,6 +74,8 @@ type Options struct {
 	CacheBytes int64
 	// Budget is the memory for the caches of reads, which the store shares with others; see CacheOf. nil: the store has its own.
 	Budget *memory.Budget
+	// Reads are the requests to which the Tasks of the store give way; nil: there are none.
+	Reads *budget.Pool
 	// DerivedBytes is the size of the store's own budget. 0: 512 MiB.
 	DerivedBytes int64
 	// Bulky are the tables with large values that rarely change, ascending. See background.span.
@@ -156,6 +159,7 @@ type Store struct {
 
 	tasks    context.Context // ends with Close; nil: the store has no Tasks
 	endTasks context.CancelCauseFunc
+	reads    *budget.Pool // see Options
 
 	// users counts calls and views under way; Close waits for them.
 	users struct {
@@ -272,6 +276,7 @@ func open(o Options, fresh bool) (*Store, error) {
 	}
 	s := &Store{fs: o.FS, log: o.Logger, dir: o.Dir, positionKey: positionKey, fuse: newFuse(), compacted: make(chan struct{}, 1)}
 	s.background.bulky = o.Bulky
+	s.reads = o.Reads
 	s.erasure.turn = make(chan struct{}, 1)
 	s.room = newRoom(o)
 	s.derived.budget = o.Budget

@@ -27,7 +27,7 @@ func (t Tasks) start(delay time.Duration, task func(*View)) bool {
 		}
 		view := t.s.NewView()
 		defer func() { _ = view.Close() }() // The fuse keeps the errors of the store.
-		view.Until(t.s.tasks)
+		view.Charge(t.s.reads.Background(t.s.tasks))
 		task(view)
 	}()
 	return true

@@ -184,3 +184,28 @@ func TestSend_WaitsForASlowClientWhileThereIsRoom(t *testing.T) {
 		}
 	})
 }
+
+func TestTurn_WorkInTheBackgroundRestsOnlyWhileRequestsWait(t *testing.T) {
+	t.Parallel()
+	for requests, want := range map[int]time.Duration{0: 0, 1: 0, 3: 10 * slice} {
+		synctest.Test(t, func(t *testing.T) {
+			p := NewPool(1, 1<<20)
+			var all sync.WaitGroup
+			for range requests {
+				all.Go(func() { _, _ = compute(t.Context(), p, "key", time.Second) })
+			}
+			synctest.Wait()
+
+			turn, began := p.Background(t.Context()), time.Now()
+			for range 10 * yieldSteps {
+				if err := turn.Step(); err != nil {
+					t.Fatal(err)
+				}
+			}
+			if rested := time.Since(began); rested != want {
+				t.Errorf("beside %d requests for one core, the work rests for %v, want %v", requests, rested, want)
+			}
+			all.Wait()
+		})
+	}
+}

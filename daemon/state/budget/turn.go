@@ -3,6 +3,7 @@ package budget
 import (
 	"context"
 	"slices"
+	"sync/atomic"
 	"time"
 )
 
@@ -17,6 +18,9 @@ const (
 	begunPerCore = 4
 	// sharedFor is how long a key leaves a core free after another key has had a turn.
 	sharedFor = 10 * time.Second
+	// Work in the background looks after every yieldSteps whether requests wait for a core, and then rests for a slice. The steps of a scan
+	// take about a quarter of one.
+	yieldSteps = 1024
 )
 
 // Turn is the use of a core by a request. Whenever a core is free, the key that has used the least time gets it, and the requests of
@@ -30,10 +34,17 @@ type Turn struct {
 	since          time.Time // when it began to run or to wait
 	steps          int
 	held           int // the bytes that it has charged to the budget
+
+	yieldsTo   *Pool // nil: the turn is not that of work in the background
+	yieldSteps atomic.Uint32
 }
 
 // Until returns a turn that needs no core, has no limit of memory, and ends with ctx. It is safe for concurrent use.
 func Until(ctx context.Context) *Turn { return &Turn{ctx: ctx} }
+
+// Background is Until for work that no request has asked for, such as building a cache. It rests most of the time while requests wait
+// for a core of p, which may be nil. Go's scheduler knows no priorities, and would give each such task as much time as all requests get.
+func (p *Pool) Background(ctx context.Context) *Turn { return &Turn{ctx: ctx, yieldsTo: p} }
 
 // Turn returns a turn that ends with ctx, and has not begun. The caller must call End.
 func (b *Budget) Turn(ctx context.Context) *Turn {
@@ -90,6 +101,9 @@ func (t *Turn) Step() error {
 	case t.ctx.Err() != nil:
 		return context.Cause(t.ctx)
 	case t.budget == nil:
+		if t.yieldsTo != nil && t.yieldSteps.Add(1)%yieldSteps == 0 && t.yieldsTo.Usage().Waiting > 0 {
+			<-time.After(slice)
+		}
 		return nil
 	}
 	t.steps++
