@@ -8,6 +8,7 @@ import (
 	"flag"
 	"fmt"
 	"io"
+	"maps"
 	"math/rand/v2"
 	"net/http"
 	"net/url"
@@ -27,52 +28,95 @@ var (
 // comparedCollections says of each collection whether it is sharded.
 var comparedCollections = map[string]bool{"whole": false, "parts": true}
 
-// Searches and feeds give what the latest release gives for the same writes: the same items, scores, counts, facets, corrections,
-// explanations and highlights, also on the following page.
+// Searches and feeds give what the latest release gives: the same items, scores, counts, facets, corrections, explanations and highlights,
+// also on the following page.
+//
+// The two programs take turns on the same directories, and each writes once. Two clusters could not be compared, because ties between
+// shards depend on how a stream was divided into entries, and personal feeds on the salt of a cluster.
 func TestSoak_ReadsGiveTheResultsOfTheRelease(t *testing.T) {
-	release := cluster.Start(t, Program(t, Latest, "tidald"), cluster.Options{})
-	present := cluster.Start(t, cluster.Binary(t), cluster.Options{})
+	programs := []string{Program(t, Latest, "tidald"), cluster.Binary(t)}
+	options := cluster.Options{Dir: t.TempDir(), Env: []string{"TIDAL_HOLD_UPGRADE=true"}}
 	random := rand.New(rand.NewPCG(1, 2))
 	stock := readStock(t)
 
+	c := cluster.Start(t, programs[0], options)
 	for phase, records := range [][]document{stock.firstWrites(random), stock.laterWrites(random)} {
-		for _, c := range []*cluster.Cluster{release, present} {
-			load(t, c, records)
-		}
-		for _, name := range []string{"whole", "parts"} {
-			t.Run(fmt.Sprint(name, " in phase ", phase+1), func(t *testing.T) {
-				compareReads(t, release, present, name, func() (string, url.Values) { return stock.drawRead(random) })
-			})
+		load(t, c, records)
+		reads := drawReads(stock, random)
+		writers := readAll(t, c, reads)
+
+		c.Stop()
+		c = cluster.Start(t, programs[1-phase], options)
+		others := readAll(t, c, reads)
+
+		if phase == 0 {
+			compareReads(t, reads, others, writers)
+		} else {
+			compareReads(t, reads, writers, others)
 		}
 	}
 }
 
-func compareReads(t *testing.T, release, present *cluster.Cluster, collection string, draw func() (route string, query url.Values)) {
+type drawnRead struct {
+	route string
+	query url.Values
+}
+
+func drawReads(from *stock, random *rand.Rand) (reads []drawnRead) {
+	for _, collection := range slices.Sorted(maps.Keys(comparedCollections)) {
+		for range *drawnReads {
+			route, query := from.drawRead(random)
+			query.Set("collection", collection)
+			reads = append(reads, drawnRead{route, query})
+		}
+	}
+	return reads
+}
+
+// readAll returns the pages of each read, once all items are indexed.
+func readAll(t *testing.T, c *cluster.Cluster, reads []drawnRead) (pages [][]document) {
+	// Any holder of a shard may respond, and each indexes its own copy.
+	for name := range comparedCollections {
+		for _, m := range c.Members {
+			c.Until("the index of "+name, func() error {
+				return c.Get(m, "/search?q=a&limit=0&require=complete&consistency=linearizable&collection="+name, nil)
+			})
+		}
+	}
+
+	for _, read := range reads {
+		pages = append(pages, readPages(t, c, read.route, read.query))
+	}
+	return pages
+}
+
+func compareReads(t *testing.T, reads []drawnRead, present, release [][]document) {
 	const mostReported = 10
-	var withResults, differing int
-	for range *drawnReads {
-		route, query := draw()
-		query.Set("collection", collection)
-		want, got := readPages(t, release, route, query), readPages(t, present, route, query)
+	var withResults, personal, differing int
+	for i, read := range reads {
+		got, want := present[i], release[i]
 		if results, _ := want[0]["results"].([]any); len(results) > 0 {
 			withResults++
+		}
+		if want[0]["order"] == "personal" {
+			personal++
 		}
 		if reflect.DeepEqual(got, want) {
 			continue
 		}
 
-		t.Errorf("%s?%s\n%s", route, query.Encode(), firstDifference(got, want))
+		t.Errorf("%s?%s\n%s", read.route, read.query.Encode(), firstDifference(got, want))
 		differing++
 		if differing == mostReported {
 			t.FailNow()
 		}
 	}
-	if withResults < *drawnReads/2 {
-		t.Errorf("only %d of %d requests have results", withResults, *drawnReads)
+	if withResults < len(reads)/2 || personal == 0 {
+		t.Errorf("of %d requests, only %d have results, and %d are personal", len(reads), withResults, personal)
 	}
 }
 
-// readPages returns the first page of a request, and the second one if there is one, without what differs between two clusters.
+// readPages returns the first page of a request, and the second one if there is one, without what differs from one moment to the next.
 func readPages(t *testing.T, c *cluster.Cluster, route string, query url.Values) []document {
 	first := readPage(t, c, route, query)
 	pages := []document{first}
@@ -88,32 +132,35 @@ func readPages(t *testing.T, c *cluster.Cluster, route string, query url.Values)
 	return pages
 }
 
+// readPage repeats a request that a shard has responded to too late, as on a busy machine.
 func readPage(t *testing.T, c *cluster.Cluster, route string, query url.Values) (page document) {
-	status, body := send(t, http.MethodGet, c.Members[0].HTTP+route+"?"+query.Encode(), nil)
-	if err := json.Unmarshal(body, &page); err != nil || status >= http.StatusTooManyRequests {
-		t.Fatalf("%s?%s: status %d, %v: %.300s", route, query.Encode(), status, err, body)
-	}
+	path := route + "?" + query.Encode()
+	c.Until(path, func() error {
+		page = nil
+		status, body := send(t, http.MethodGet, c.Members[0].HTTP+path, nil)
+		if err := json.Unmarshal(body, &page); err != nil {
+			t.Fatalf("%s: status %d, %v: %.300s", path, status, err, body)
+		}
+		if status >= http.StatusTooManyRequests || page["degraded"] == true {
+			return fmt.Errorf("status %d: %.300s", status, body)
+		}
+		return nil
+	})
 	return page
 }
 
 func normalize(page document, query url.Values) {
 	page["next"] = page["next"] != nil
-	for _, field := range []string{"applied_index", "lag_events", "served_by", "request_id", "member", "term"} {
+	for _, field := range []string{"age_ms", "applied_index", "lag_events", "served_by", "request_id", "member", "term"} {
 		delete(page, field)
 	}
 
 	// Without words, a score decays with the clock.
-	if decays := !strings.ContainsFunc(query.Get("q"), isNotSpace) || strings.HasPrefix(query.Get("q"), "-"); decays && !query.Has("like") {
+	hasWords := strings.ContainsFunc(query.Get("q"), isNotSpace) && !strings.HasPrefix(query.Get("q"), "-")
+	if !hasWords && page["order"] != "like" && page["order"] != "personal" {
 		results, _ := page["results"].([]any)
 		for _, result := range results {
 			delete(result.(document), "score")
-		}
-	}
-
-	// Shards spell a correction as the item of the earliest entry does, and two clusters divide a stream into entries differently.
-	if corrections, ok := page["corrections"].(document); ok && comparedCollections[query.Get("collection")] {
-		for word := range corrections {
-			corrections[word] = true
 		}
 	}
 }
@@ -136,7 +183,7 @@ func firstDifference(got, want []document) string {
 	return fmt.Sprintf("this version has\n%s\nand the release\n%s", around(ours), around(theirs))
 }
 
-// load writes records to both collections, and waits until they are indexed.
+// load writes records to both collections.
 func load(t *testing.T, c *cluster.Cluster, records []document) {
 	base := c.Members[0].HTTP
 	for name, sharded := range comparedCollections {
@@ -158,15 +205,6 @@ func load(t *testing.T, c *cluster.Cluster, records []document) {
 			if !bytes.Contains(body, []byte(`"done":true`)) || !bytes.Contains(body, []byte(`"refused":0`)) {
 				t.Fatalf("ingest: %.1000s", body)
 			}
-		}
-	}
-
-	// Any holder of a shard may respond, and each indexes its own copy.
-	for name := range comparedCollections {
-		for _, m := range c.Members {
-			c.Until("the index of "+name, func() error {
-				return c.Get(m, "/search?q=a&limit=0&require=complete&consistency=linearizable&collection="+name, nil)
-			})
 		}
 	}
 }

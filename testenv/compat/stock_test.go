@@ -53,6 +53,8 @@ func readStock(t *testing.T) *stock {
 
 func (s *stock) anyID(r *rand.Rand) string { return fmt.Sprint("i-", r.IntN(len(s.items))) }
 
+func anyUser(r *rand.Rand) string { return fmt.Sprint("u-", r.IntN(300)) }
+
 // itemRecord returns the write of item n with the attributes of an item of the stock, and with some that any stock then has.
 func (s *stock) itemRecord(r *rand.Rand, n int, attrs document) document {
 	record := maps.Clone(attrs)
@@ -67,7 +69,9 @@ func (s *stock) signals(r *rand.Rand, n int) (records []document) {
 	for range n {
 		popular := fmt.Sprint("i-", r.IntN(1+r.IntN(len(s.items))))
 		at := s.began.Add(-time.Duration(r.Int64N(int64(10 * 24 * time.Hour))))
-		records = append(records, document{"kind": "signal", "signal": "view", "item": popular, "weight": 1 + r.IntN(9), "ts": at.UnixMilli()})
+		records = append(records, document{
+			"kind": "signal", "signal": "view", "item": popular, "user": anyUser(r), "weight": 1 + r.IntN(9), "ts": at.UnixMilli(),
+		})
 	}
 	return records
 }
@@ -112,7 +116,7 @@ func (s *stock) drawRead(r *rand.Rand) (route string, query url.Values) {
 	}
 
 	maybe(35, "filter", "shelf:1", "shelf:1|2|3", "-shelf:2", "price:10..30", "price>99", "tags:3,price<50", "tags:200", "-tags:1,shelf:2..6")
-	maybe(15, "user", "ann")
+	maybe(15, "user", "ann", "ann", anyUser(r))
 	maybe(10, "exclude", s.anyID(r)+",i-0,i-1,i-2")
 	maybe(30, "explain", "true")
 	maybe(15, "sort", "price:asc", "price:desc", "shelf:asc,_score:desc", "title:asc", "tags:desc,price:asc")
@@ -122,9 +126,15 @@ func (s *stock) drawRead(r *rand.Rand) (route string, query url.Values) {
 	if !query.Has("diversity") {
 		maybe(10, "offset", "3", "190")
 	}
-	if r.IntN(100) < 12 {
-		if !query.Has("sort") {
-			maybe(60, "like", s.anyID(r), s.anyID(r)+","+s.anyID(r))
+	if r.IntN(100) < 20 {
+		switch draw := r.IntN(10); {
+		case query.Has("sort"):
+		case draw < 3:
+			query.Set("like", pick(r, s.anyID(r), s.anyID(r)+","+s.anyID(r)))
+		case draw < 7:
+			query.Set("user", anyUser(r))
+		case draw < 9:
+			query.Set("order", pick(r, "new", "trending"))
 		}
 		return "/feed", query
 	}
@@ -161,7 +171,7 @@ func (s *stock) drawText(r *rand.Rand) string {
 	text := strings.Join(words, " ")
 	switch letters := []rune(text); r.IntN(20) {
 	case 0, 1, 2, 3:
-		return string(letters[:1+r.IntN(len(letters))])
+		return string(letters[:r.IntN(len(letters)+1)])
 	case 4:
 		return `"` + text + `"`
 	case 5:
