@@ -89,8 +89,8 @@ func TestSearch_RaisesPopularMatchesWhateverTheLimit(t *testing.T) {
 	}
 }
 
-// A group without memory has no shortlists. Items become popular from far behind, and others come and go.
-func TestSearch_IsTheSameWithAndWithoutShortlists(t *testing.T) {
+// A group without memory keeps no unions of the words that a prefix begins. Items become popular from far behind, and others come and go.
+func TestSearch_IsTheSameWithAndWithoutKeptUnions(t *testing.T) {
 	t.Parallel()
 	const items = 4000
 	with, without := newGroup(t, false), newGroupWithin(t, false, 1)

@@ -156,7 +156,7 @@ func compareAttribute(c *Columns, path string, items map[uint32]entity.Item) err
 			return fmt.Errorf("%.20v selects %x, want %x", condition, got, selected)
 		}
 	}
-	return nil
+	return compareCounts(c, a, wanted)
 }
 
 func comparePopular(c *Columns) error {
@@ -255,6 +255,9 @@ func checkBudget(t *testing.T, budget *memory.Budget, view *state.View) {
 		}
 		for _, s := range x.selections {
 			sum += s.entry.Bytes()
+		}
+		if x.ordinals != nil {
+			sum += x.ordinals.entry.Bytes()
 		}
 		for _, p := range x.parts {
 			sum += int64(entryBytes + p.values.Bytes())

@@ -1,0 +1,55 @@
+package column
+
+import (
+	"fmt"
+	"math/rand/v2"
+	"testing"
+)
+
+// A sort passes over the items outside of a tail, so none of them may have a value beyond its end.
+func TestTail_HasAllItemsWithAValueBeyondItsEnd(t *testing.T) {
+	t.Parallel()
+	for seed := range uint64(40) {
+		rng := rand.New(rand.NewPCG(seed, 0))
+		b := anyBlock(t, rng, 1+rng.IntN(BlockItems), []int{1, 3, 1_000_000}[rng.IntN(3)])
+
+		low, high := b.Tail(false), b.Tail(true)
+		for offset := range uint32(BlockItems) {
+			for _, code := range b.Codes(offset) {
+				short := b.Abbreviation(code)
+				if short < low.Others && !low.Items.Has(offset) || short > high.Others && !high.Items.Has(offset) {
+					t.Fatalf("seed %d: item %d has %s, and is not in the tail", seed, offset, b.Value(code))
+				}
+			}
+		}
+	}
+}
+
+func TestTail_IsASmallPartOfABlock(t *testing.T) {
+	t.Parallel()
+	b := anyBlock(t, rand.New(rand.NewPCG(1, 0)), BlockItems, 1_000_000)
+	for _, high := range []bool{false, true} {
+		if n := b.Tail(high).Items.Len(); n == 0 || n > BlockItems/8 {
+			t.Errorf("high=%t: the tail has %d of %d items", high, n, BlockItems)
+		}
+	}
+}
+
+// anyBlock returns a block whose first items have up to two of so many numbers each.
+func anyBlock(t *testing.T, rng *rand.Rand, items, numbers int) *Block {
+	var e encoder
+	for offset := range uint32(items) {
+		var cell [][]byte
+		for range rng.IntN(3) {
+			cell = append(cell, fmt.Append(nil, rng.IntN(numbers)))
+		}
+		e.add(Of("price"), offset, cell)
+	}
+
+	segment, _ := e.finish(nil)
+	b := &Block{}
+	if err := b.extend(segment); err != nil {
+		t.Fatal(err)
+	}
+	return b
+}
