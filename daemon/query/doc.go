@@ -1,4 +1,6 @@
-// Package query reads one group's state: the feed of a collection, and single items.
+// Package query reads one group's state: searches, feeds and single items.
+//
+// A search has four stages, each in a package of its own: interpret, selection, rank and present. DESIGN.md has their invariants and costs.
 //
 // Collection reads a schema from the replicated state. A query takes that schema and a view of one part of the collection: the
 // replicated state again, or a copy of a shard.

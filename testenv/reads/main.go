@@ -4,6 +4,7 @@
 //
 //	go run ./testenv/reads -peers DIRECTORY
 //	go run ./testenv/reads -items 1000000 -smaller 100000
+//	go run ./testenv/reads -items 1000000 -reuse DIRECTORY
 //	go run ./testenv/reads -smaller 100000 -before EARLIER_TIDALD
 //	go run ./testenv/reads -items 3000000 -data DIRECTORY -smaller 300000 -smaller-data DIRECTORY -memory 2048
 //
