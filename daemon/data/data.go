@@ -458,7 +458,8 @@ func readFeed(out *api.FeedAnswer, p partSet, req FeedRequest) error {
 	if req.Explain && len(feed.Items) > 0 && !slices.ContainsFunc(feed.Items, func(r query.Ranked) bool { return r.Explanation != nil }) {
 		out.Ignored = append(out.Ignored, "explain")
 	}
-	out.Order, out.DiversityExhausted, out.Degraded = string(feed.Order), feed.Exhausted, feed.Unindexed > 0 || feed.Building
+	mayLackItems := feed.Unindexed > 0 && !feed.Whole
+	out.Order, out.DiversityExhausted, out.Degraded = string(feed.Order), feed.Exhausted, mayLackItems || feed.Building
 	out.Results = make([]api.FeedItem, len(feed.Items))
 	for i, r := range feed.Items {
 		out.Results[i] = api.FeedItem{ID: r.ID, Score: r.Score, Attrs: r.Attrs}

@@ -238,7 +238,7 @@ func ignored(sort query.Sort, d query.Diversity, items []query.Ranked) (paramete
 
 // sortedFeed is Feed for a request with Sort. Such a feed is a search without words.
 func (d *Data) sortedFeed(ctx context.Context, req FeedRequest) (api.FeedAnswer, Reflected, error) {
-	found, ref, err := d.search(ctx, SearchRequest{Read: req.Read, Page: req.Page, SearchRequest: query.SearchRequest{
+	found, ref, err := d.search(ctx, SearchRequest{Read: req.Read, Page: req.Page, isFeed: true, SearchRequest: query.SearchRequest{
 		Collection: req.Collection, Filter: req.Filter, User: req.User, Unseen: req.User != "" && !req.Seen, Limit: req.Limit,
 		Sort: req.Sort, Without: req.Without, Complete: req.Complete, Explain: req.Explain,
 	}})

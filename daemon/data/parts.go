@@ -158,7 +158,7 @@ func (p *partSet) feed(req FeedRequest, skip int) (query.Ranking, error) {
 		})
 	}
 	out, err := feedShards(x, p.c, req)
-	out.Unindexed = x.unindexed()
+	out.Unindexed, out.Whole = x.unindexed(), false
 	for _, id := range req.Like {
 		if x.missing[x.shardOf(id)] {
 			x.partial = false // without the given items nothing is like them

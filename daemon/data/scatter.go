@@ -234,7 +234,7 @@ func searchShards(x *scatter, r query.SearchRequest) query.SearchResult {
 	default:
 		out = vectorList(x, r)
 	}
-	out.Unindexed, out.Words = common.Unindexed, len(common.Words)
+	out.Unindexed, out.Whole, out.Words = common.Unindexed, false, len(common.Words)
 	out.Truncated.Add(common.Truncated...)
 	return out
 }

@@ -22,6 +22,10 @@ type SearchRequest struct {
 	Page Page
 	// Selectable computes each facet and bound without the filter's choices for its own attribute.
 	Selectable bool
+
+	// isFeed leaves the response undegraded by pending items that it does not lack. A search always reports them, because programs wait
+	// for the index with a search without words.
+	isFeed bool
 }
 
 // Search returns the items that match. Errors: *budget.BusyError, *ShardUnavailableError, those of query.SearchOf and of a read.
@@ -60,6 +64,9 @@ func (d *Data) search(ctx context.Context, req SearchRequest) (out api.SearchAns
 		}
 		out.Next, out.Degraded, out.Ignored = next, literal, append(p.ignored, req.ignored(&p.c, found.Hits)...)
 		out.DroppedWords = found.Relaxed.Words(&p.c, r.Text)
+		if req.isFeed && found.Whole {
+			found.Unindexed = 0
+		}
 		fill(&out, found)
 		if p.view == nil {
 			return nil

@@ -69,6 +69,8 @@ type Ranking struct {
 	Passed bool `json:"-"`
 	// Unindexed is about how many items a Filter or Like may miss because they are not indexed yet.
 	Unindexed uint64 `json:"Unindexed"`
+	// Whole reports that there are such items, and that the feed lacks none of them, because the columns have decided its Filter.
+	Whole bool `json:"-"`
 	// Building reports that the order lacks what other users have done, because their panel is being built.
 	Building bool `json:"Building,omitempty"`
 	// Best is what the shards of versions without panels return.
@@ -83,6 +85,7 @@ func FeedOf(view *state.View, c entity.Collection, r FeedRequest) (out Ranking, 
 	defer items.Close(&err)
 	if needsIndex := len(r.Filter) > 0 || len(r.Like) > 0; needsIndex {
 		out.Unindexed = items.Unindexed()
+		out.Whole = out.Unindexed > 0 && len(r.Like) == 0 && items.Columns.Numbered()
 	}
 	if out.Unindexed > 0 && r.Complete {
 		return Ranking{}, &IndexBehindError{out.Unindexed}

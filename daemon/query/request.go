@@ -100,6 +100,8 @@ type SearchResult struct {
 	Truncated Truncated             `json:"Truncated,omitempty"`
 	// Unindexed is about how many items are not indexed yet, or with former settings.
 	Unindexed uint64 `json:"Unindexed"`
+	// Whole reports that there are such items, and that the result lacks none of them, because it was found in the columns.
+	Whole bool `json:"-"`
 }
 
 // Settle completes the result of a whole collection. If the filter has removed all items with the most words, the others are only

@@ -136,6 +136,9 @@ func (s search) withoutText() (out SearchResult, _ error) {
 		selected = selected.Narrowed(s.index.NewSet())
 	}
 
+	onlyColumns := len(s.query.Phrases) == 0 && s.index.Columns.Numbered()
+	out.Whole = onlyColumns && s.index.Unindexed() > 0
+
 	// The plain list of all items needs no set of them.
 	var items text.Set
 	out.Matches = int(s.index.Columns.Index().Items)
