@@ -63,7 +63,7 @@ func CountsOf(view *state.View, c entity.Collection, scope Scope, terms []string
 func LatestOf(view *state.View, c entity.Collection) (latest int64, err error) {
 	table := columns.Open(view, &c)
 	defer table.Close(&err)
-	return table.Trends().Latest(), nil
+	return table.Scores.Trends().Latest(), nil
 }
 
 // Corrected returns the corrections among the Words that are terms of the index. A shard that has such a term only from words

@@ -32,14 +32,14 @@ func Warm(view *state.View, c entity.Collection, shards int) (done bool, err err
 		return done, err
 	}
 
-	table.HasMasses() // This starts their task.
+	table.Scores.HasMasses() // This starts their task.
 	ordered, err := codes.Warm(view, c.ID, c.Dimension)
 	if !done || !ordered || !table.Converted() {
 		return false, err
 	}
-	table.ReadMasses()
+	table.Scores.ReadMasses()
 	table.Exists()
-	table.Top()
+	table.Scores.Top()
 
 	dictionary, err := postings.NewCached(view, c.ID)
 	if err != nil {

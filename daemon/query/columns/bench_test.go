@@ -29,8 +29,8 @@ func BenchmarkApply(b *testing.B) {
 				if name == "signals/read" || name == "items/read" {
 					view := g.store.NewView()
 					c := g.columns(view)
-					c.ReadMasses()
-					c.Top()
+					c.Scores.ReadMasses()
+					c.Scores.Top()
 					c.Attribute("price").Keep(cheap, c.Exists())
 					check(b, c.Err())
 					check(b, view.Close())

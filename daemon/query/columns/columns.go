@@ -18,7 +18,6 @@
 package columns
 
 import (
-	"errors"
 	"fmt"
 	"math"
 	"sync"
@@ -35,6 +34,8 @@ import (
 // Their methods are called in inner loops, and return no errors. After an error of the store they return empty results, and Err and
 // Close report it.
 type Columns struct {
+	Scores Scores
+
 	view   *state.View
 	schema *entity.Collection
 	cache  *cache
@@ -46,21 +47,17 @@ type Columns struct {
 
 	attributes map[column.ID]*Attribute // those used so far
 	sets       []*text.Set              // see NewSet
-	top        *top                     // nil: not used yet
 
 	held, charged int // bytes, see Hold
 
-	signals      *signals // nil: masses are read from the rows
-	signalsKnown bool
-
 	lastLookup uint32 // the block of the last id that was looked up in the store, plus 1
 	key        []byte // scratch
-	row        entity.Row
 }
 
 // Open returns the columns of a collection, which must be closed before the view. It reads only the collection's entity.Index.
 func Open(view *state.View, schema *entity.Collection) *Columns {
 	c := &Columns{view: view, schema: schema, attributes: map[column.ID]*Attribute{}}
+	c.Scores.columns = c
 	var err error
 	c.cache, err = state.CacheOf(view, memory.Columns, newCache)
 	if c.fail(err) {
@@ -200,81 +197,6 @@ func (c *Columns) ID(n uint32) string {
 	id, _, err := Get(c.view, c.key)
 	c.fail(err)
 	return string(id)
-}
-
-// Mass returns entity.Row.Mass of item n; zero if there is no such item.
-func (c *Columns) Mass(n uint32) entity.Mass { return c.slot(n, nil).mass }
-
-// Rank returns entity.Row.Rank of item n; zero if there is no such item.
-func (c *Columns) Rank(n uint32) entity.Mass {
-	x := c.slot(n, nil)
-	return x.mass.Rank(x.rounded)
-}
-
-// Masses returns the Mass of each item. It is several times as fast as asking for each.
-func (c *Columns) Masses(numbers []uint32) []entity.Mass {
-	return c.ofSlots(numbers, func(x *slot) entity.Mass { return x.mass })
-}
-
-// Ranks is Masses for the Rank of each item.
-func (c *Columns) Ranks(numbers []uint32) []entity.Mass {
-	return c.ofSlots(numbers, func(x *slot) entity.Mass { return x.mass.Rank(x.rounded) })
-}
-
-func (c *Columns) ofSlots(numbers []uint32, of func(*slot) entity.Mass) []entity.Mass {
-	masses := make([]entity.Mass, len(numbers))
-	for from := 0; from < len(numbers); from += slotsAtOnce {
-		some := numbers[from:min(from+slotsAtOnce, len(numbers))]
-		if c.HasMasses() && c.signals.gather(masses[from:], some, of, c.view.Revision()) {
-			continue
-		}
-		for i, n := range some {
-			masses[from+i] = of(new(c.slot(n, nil)))
-		}
-	}
-	return masses
-}
-
-// MassAt returns entity.Row.Mass of the item at a place of the ranking, which may have no number.
-func (c *Columns) MassAt(p *Place) entity.Mass {
-	if p.Rank == (entity.Mass{}) {
-		return p.Rank
-	}
-	return c.slot(p.Number, p.ID()).mass
-}
-
-// slot returns the mass of item n, whose id may be unknown.
-func (c *Columns) slot(n uint32, id []byte) slot {
-	if n != 0 && c.HasMasses() {
-		if x, ok := c.signals.get(n, c.view.Revision()); ok {
-			return x
-		}
-	}
-	row := c.rowOf(n, id)
-	return slot{mass: row.Mass(), rounded: row.Rounded()}
-}
-
-// rowOf returns the row of item n, whose id may be unknown; an empty one if there is no such item. It is valid until the next call.
-func (c *Columns) rowOf(n uint32, id []byte) *entity.Row {
-	if id == nil {
-		id = []byte(c.ID(n))
-	}
-	if len(id) == 0 || c.err != nil {
-		return &entity.Row{}
-	}
-
-	c.key = entity.AppendRowKey(c.key[:0], c.schema.ID, id)
-	record, ok, err := c.view.Get(c.key)
-	if ok {
-		err = c.row.Decode(record)
-	} else if err == nil {
-		err = errors.New("an item without a row")
-	}
-	if err != nil {
-		c.fail(fmt.Errorf("read row of item %q: %w", id, err))
-		return &entity.Row{}
-	}
-	return &c.row
 }
 
 // never is the revision of something that is in no view.

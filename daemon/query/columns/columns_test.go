@@ -29,7 +29,7 @@ func compare(view *state.View, collection entity.CollectionID, paths ...string) 
 	c := Open(view, &schema)
 	defer c.Close(&err)
 	if len(paths)%2 == 0 {
-		c.ReadMasses()
+		c.Scores.ReadMasses()
 	}
 	var index entity.Index
 	if record, ok, err := view.Get(entity.IndexKey(collection)); err != nil {
@@ -68,8 +68,8 @@ func compare(view *state.View, collection entity.CollectionID, paths ...string) 
 	}
 	for n := range index.Next + 2 {
 		row := rowOf[n]
-		if c.ID(n) != ids[n] || c.Mass(n) != row.Mass() || c.Rank(n) != row.Rank() {
-			return fmt.Errorf("item %d is %q with mass %v, want %q with %v", n, c.ID(n), c.Mass(n), ids[n], row.Mass())
+		if c.ID(n) != ids[n] || c.Scores.Mass(n) != row.Mass() || c.Scores.Rank(n) != row.Rank() {
+			return fmt.Errorf("item %d is %q with mass %v, want %q with %v", n, c.ID(n), c.Scores.Mass(n), ids[n], row.Mass())
 		}
 		if len(paths) == 0 {
 			continue
@@ -161,7 +161,7 @@ func compareAttribute(c *Columns, path string, items map[uint32]entity.Item) err
 
 func comparePopular(c *Columns) error {
 	var got, want []string
-	for p := range c.Ranking {
+	for p := range c.Scores.Ranking {
 		got = append(got, fmt.Sprintf("%x %x", entity.AppendRankKey(nil, c.schema.ID, p.Rank, p.ID()), entity.AppendRankValue(nil, p.Number)))
 	}
 	lower, upper := entity.RankBounds(c.schema.ID)
@@ -169,8 +169,8 @@ func comparePopular(c *Columns) error {
 		want = append(want, fmt.Sprintf("%x %x", key, value))
 		return nil
 	})
-	if err == nil && (!slices.Equal(got, want) || len(c.Top()) < min(len(want), MaxPopular)) {
-		err = fmt.Errorf("the ranking of %d items, with %d in memory, differs from the %d rank keys", len(got), len(c.Top()), len(want))
+	if err == nil && (!slices.Equal(got, want) || len(c.Scores.Top()) < min(len(want), MaxPopular)) {
+		err = fmt.Errorf("the ranking of %d items, with %d in memory, differs from the %d rank keys", len(got), len(c.Scores.Top()), len(want))
 	}
 	return err
 }
@@ -449,7 +449,7 @@ func TestTop_OutlastsTheItemsThatItKnew(t *testing.T) {
 		c := g.columns(g.view())
 		check(t, comparePopular(c))
 		var deletes []command.Record
-		for _, p := range c.Top()[:200] {
+		for _, p := range c.Scores.Top()[:200] {
 			deletes = append(deletes, command.Delete{ID: string(p.ID())})
 		}
 		g.write(deletes...)
@@ -460,7 +460,7 @@ func TestTracker_CostsNothingOnceItIsNotRead(t *testing.T) {
 	t.Parallel()
 	g := loaded(t, 0, 1000)
 	c := g.columns(g.view())
-	c.Top()
+	c.Scores.Top()
 	for range 3 {
 		var records []command.Record
 		for i := range 1000 {
@@ -517,7 +517,7 @@ func TestScan_IsFinishedByReadersWithShortDeadlinesWhileItemsChange(t *testing.T
 	t.Parallel()
 	g, rng := withSignals(t, 0), rand.New(rand.NewPCG(1, 2))
 	schema := entity.DefaultCollection()
-	cache := g.columns(g.view()).signalCache()
+	cache := g.columns(g.view()).Scores.signalCache()
 	cache.account.Lock()
 	s := cache.begin(&schema, 1000)
 	s.started = true // No task helps.

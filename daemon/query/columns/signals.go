@@ -388,46 +388,46 @@ func (c *signalCache) resize(s *signals) {
 	}
 }
 
-func (c *Columns) signalCache() *signalCache {
-	cache, err := state.CacheOf(c.view, memory.Signals, newSignalCache)
-	c.fail(err)
+func (sc *Scores) signalCache() *signalCache {
+	cache, err := state.CacheOf(sc.columns.view, memory.Signals, newSignalCache)
+	sc.columns.fail(err)
 	return cache
 }
 
 // HasMasses reports whether Mass and Rank take their results from memory. Otherwise each reads a row, and a task reads all rows for
 // later readers if there is room.
-func (c *Columns) HasMasses() bool {
-	if !c.signalsKnown {
-		c.signalsKnown = true
-		if s := c.sharedSignals(); s != nil {
+func (sc *Scores) HasMasses() bool {
+	if !sc.signalsKnown {
+		sc.signalsKnown = true
+		if s := sc.sharedSignals(); s != nil {
 			if complete, _ := s.state(); complete {
-				c.signals = s
+				sc.signals = s
 			}
 		}
 	}
-	return c.signals != nil
+	return sc.signals != nil
 }
 
-func (c *Columns) sharedSignals() *signals {
-	if cache := c.signalCache(); c.err == nil && c.index.Next != 0 {
-		return cache.open(c)
+func (sc *Scores) sharedSignals() *signals {
+	if cache := sc.signalCache(); sc.columns.err == nil && sc.columns.index.Next != 0 {
+		return cache.open(sc.columns)
 	}
 	return nil
 }
 
 // ReadMasses makes HasMasses true, and reads all rows if that is necessary. Without room in the cache, it does so for c alone.
-func (c *Columns) ReadMasses() {
-	if c.HasMasses() || c.err != nil {
+func (sc *Scores) ReadMasses() {
+	if sc.HasMasses() || sc.columns.err != nil {
 		return
 	}
 
-	cache, s := c.signalCache(), c.sharedSignals()
+	cache, s := sc.signalCache(), sc.sharedSignals()
 	if s == nil {
-		s = newSignals(c.schema, c.view.Revision())
+		s = newSignals(sc.columns.schema, sc.columns.view.Revision())
 		cache.account.CountBuild()
 	}
-	if !c.fail(s.scan(c.view)) {
-		c.signals = s
+	if !sc.columns.fail(s.scan(sc.columns.view)) {
+		sc.signals = s
 	}
 
 	cache.account.Lock()

@@ -12,7 +12,7 @@ import (
 const (
 	// MaxPopular is the number of items that count as popular in a search.
 	MaxPopular = 2000
-	// TopItems is the most that Columns.Top returns. It leaves room for items that are deleted, so that the ranking is rarely read again.
+	// TopItems is the most that Scores.Top returns. It leaves room for items that are deleted, so that the ranking is rarely read again.
 	TopItems = MaxPopular + MaxPopular/4
 	// placeBytes is about the memory of a Place.
 	placeBytes = 112
@@ -85,15 +85,15 @@ func (t *top) with(edits []edit) (*top, bool, error) {
 }
 
 // Top returns the first items by falling rank and then by rising id: at least MaxPopular, or all. The caller must not change them.
-func (c *Columns) Top() []*Place {
-	if c.top != nil {
-		return c.top.places
+func (sc *Scores) Top() []*Place {
+	if sc.top != nil {
+		return sc.top.places
 	}
 
-	lower, upper := entity.RankBounds(c.schema.ID)
-	c.top = follow(c, keyRange{lower, upper, 2 * TopItems}, "", func() (*top, error) {
+	lower, upper := entity.RankBounds(sc.columns.schema.ID)
+	sc.top = follow(sc.columns, keyRange{lower, upper, 2 * TopItems}, "", func() (*top, error) {
 		t := &top{upper: upper, all: true}
-		err := c.eachPlace(lower, func(p *Place) bool {
+		err := sc.eachPlace(lower, func(p *Place) bool {
 			kept := *p
 			kept.key = bytes.Clone(p.key)
 			t.places = append(t.places, &kept)
@@ -102,28 +102,28 @@ func (c *Columns) Top() []*Place {
 		t.trim()
 		return t, err
 	})
-	if c.top == nil {
-		c.top = &top{all: true}
+	if sc.top == nil {
+		sc.top = &top{all: true}
 	}
-	return c.top.places
+	return sc.top.places
 }
 
 // Ranking iterates over all items in the order of Top. A Place is valid until the next one.
-func (c *Columns) Ranking(yield func(*Place) bool) {
-	for _, p := range c.Top() {
+func (sc *Scores) Ranking(yield func(*Place) bool) {
+	for _, p := range sc.Top() {
 		if !yield(p) {
 			return
 		}
 	}
-	if !c.top.all {
-		c.fail(c.eachPlace(c.top.upper, yield))
+	if !sc.top.all {
+		sc.columns.fail(sc.eachPlace(sc.top.upper, yield))
 	}
 }
 
 // eachPlace reads the rank keys from a key on, until do returns false.
-func (c *Columns) eachPlace(from []byte, do func(*Place) bool) (err error) {
-	_, upper := entity.RankBounds(c.schema.ID)
-	it := c.view.Iter(from, upper)
+func (sc *Scores) eachPlace(from []byte, do func(*Place) bool) (err error) {
+	_, upper := entity.RankBounds(sc.columns.schema.ID)
+	it := sc.columns.view.Iter(from, upper)
 	defer closing.Into(&err, it)
 	var p Place
 	for ok := it.First(); ok; ok = it.Next() {

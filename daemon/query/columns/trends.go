@@ -68,12 +68,12 @@ type Trends struct {
 }
 
 // Trends returns the trends of the collection. It calls ReadMasses.
-func (c *Columns) Trends() Trends {
-	c.ReadMasses()
-	if c.signals == nil {
-		return Trends{c: c, s: &signals{schema: *c.schema}}
+func (sc *Scores) Trends() Trends {
+	sc.ReadMasses()
+	if sc.signals == nil {
+		return Trends{c: sc.columns, s: &signals{schema: *sc.columns.schema}}
 	}
-	return Trends{c, c.signals, uint32(min(c.view.Revision()-c.signals.since, math.MaxUint32))}
+	return Trends{sc.columns, sc.signals, uint32(min(sc.columns.view.Revision()-sc.signals.since, math.MaxUint32))}
 }
 
 // Latest returns the time of the latest signal for any item in Unix milliseconds, and at least 0.
@@ -96,7 +96,7 @@ func (t Trends) Latest() (latest int64) {
 	t.s.mu.RUnlock()
 
 	for _, n := range newer {
-		latest = max(latest, t.c.rowOf(n, nil).Recent.Latest)
+		latest = max(latest, t.c.Scores.rowOf(n, nil).Recent.Latest)
 	}
 	return latest
 }
@@ -152,6 +152,6 @@ func (t Trends) AppendItems(hot []Hot, block uint32, items *column.Bits, latest 
 
 // Of returns the trend of item n at a moment, and its mass.
 func (t Trends) Of(n uint32, at entity.Moment) (entity.Trend, entity.Mass) {
-	row := t.c.rowOf(n, nil)
+	row := t.c.Scores.rowOf(n, nil)
 	return at.Trend(row.Recent.Mass, row.Signals()), row.Mass()
 }

@@ -38,7 +38,7 @@ func (o personalOrder) walk(l *leaders, patience int) error {
 	similar := o.affinity.liked
 	examined := make(map[uint32]bool, 256)
 	next := 0 // in similar
-	for place := range o.table.Ranking {
+	for place := range o.table.Scores.Ranking {
 		threshold, ended := o.popularity(place.Rank), next == similar.Len()
 		var number uint32 // 0 is the number of no item.
 		if !ended {
@@ -92,9 +92,9 @@ func (o personalOrder) examine(l *leaders, number uint32, place *columns.Place) 
 
 	x := rated{number: number}
 	if place != nil {
-		x.mass = o.table.MassAt(place)
+		x.mass = o.table.Scores.MassAt(place)
 	} else {
-		x.mass = o.table.Mass(number)
+		x.mass = o.table.Scores.Mass(number)
 	}
 	x.rating = o.affinity.similarity(number) + o.affinity.disliked.Lower(number, o.popularity(x.mass))
 	if l.dismisses(x) || !l.selected.Has(number) { // Most items end here, before their ids are read.

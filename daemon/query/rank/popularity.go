@@ -81,7 +81,7 @@ func (r *relevance) withPopularity(byText []candidate, places int) []candidate {
 		}
 		numbers = append(numbers, c.number)
 	}
-	for i, rank := range r.index.Columns.Ranks(numbers) {
+	for i, rank := range r.index.Columns.Scores.Ranks(numbers) {
 		p.promote(first[i], rank)
 	}
 
@@ -127,7 +127,7 @@ func mostPopularItems(index *corpus.Index) iter.Seq2[uint32, entity.Mass] {
 			visibleTop(index, yield)
 			return
 		}
-		top := index.Columns.Top()
+		top := index.Columns.Scores.Top()
 		for _, p := range top[:min(len(top), popularItems)] {
 			if !yield(p.Number, p.Rank) {
 				return
@@ -141,7 +141,7 @@ func mostPopularItems(index *corpus.Index) iter.Seq2[uint32, entity.Mass] {
 // It walks along the ranking until that has cost as much as ranking all items of the scope, and takes the remaining ones from those.
 func visibleTop(index *corpus.Index, yield func(number uint32, rank entity.Mass) bool) {
 	left, yielded := max(patience(index.Columns, index.Visible.Len(), 1), 0), 0
-	for p := range index.Columns.Ranking {
+	for p := range index.Columns.Scores.Ranking {
 		switch {
 		case p.Rank == entity.Mass{} || yielded == popularItems:
 			return
@@ -163,7 +163,7 @@ func visibleTop(index *corpus.Index, yield func(number uint32, rank entity.Mass)
 
 	var rated []*trending
 	for n := range index.Visible.All() {
-		if rank := index.Columns.Rank(n); rank != (entity.Mass{}) {
+		if rank := index.Columns.Scores.Rank(n); rank != (entity.Mass{}) {
 			rated = append(rated, &trending{sortable: sortable{table: index.Columns, number: n}, mass: rank})
 		}
 	}

@@ -130,7 +130,7 @@ func patience(table *columns.Columns, members, limit int) int {
 	}
 
 	cost := members
-	if !table.HasMasses() {
+	if !table.Scores.HasMasses() {
 		cost *= rowCost
 	}
 	steps := min(cost, columns.TopItems) + cost/stepCost
@@ -172,7 +172,7 @@ func (o signalOrder) walk(l *leaders, patience int) error {
 	}
 
 	table := o.corpus.Columns
-	for p := range table.Ranking {
+	for p := range table.Scores.Ranking {
 		if l.isFull() && l.last().precedesAllFrom(p) {
 			break
 		}
@@ -184,7 +184,7 @@ func (o signalOrder) walk(l *leaders, patience int) error {
 			continue
 		}
 
-		x := rated{number: p.Number, mass: table.MassAt(p)}
+		x := rated{number: p.Number, mass: table.Scores.MassAt(p)}
 		if l.dismisses(x) {
 			continue
 		}
@@ -210,7 +210,7 @@ func (o signalOrder) rate(l *leaders, members text.Set) error {
 	var withSignals []member
 	numbers := slices.Collect(members.All())
 	others := numbers[:0]
-	for i, mass := range table.Masses(numbers) {
+	for i, mass := range table.Scores.Masses(numbers) {
 		if mass != (entity.Mass{}) {
 			withSignals = append(withSignals, member{mass, numbers[i]})
 		} else {

@@ -78,10 +78,10 @@ type signalScorer struct {
 	now    int64
 }
 
-func (s signalScorer) key(item *sortable) { item.signals = s.corpus.Columns.Mass(item.number) }
+func (s signalScorer) key(item *sortable) { item.signals = s.corpus.Columns.Scores.Mass(item.number) }
 
 func (s signalScorer) entry(number uint32) Entry {
-	mass := s.corpus.Columns.Mass(number)
+	mass := s.corpus.Columns.Scores.Mass(number)
 	return Entry{Number: number, Mass: mass, Score: s.corpus.Schema.Score(mass, s.now)}
 }
 
@@ -97,7 +97,7 @@ func (s textScorer) candidate(number uint32) candidate {
 	if s.boost == (boost{}) {
 		return c
 	}
-	return s.boost.raise(c, s.relevance.index.Columns.Rank(number))
+	return s.boost.raise(c, s.relevance.index.Columns.Scores.Rank(number))
 }
 
 func (s textScorer) key(item *sortable) { item.relevance = float64(s.candidate(item.number).score) }

@@ -44,7 +44,7 @@ type trendOrder struct {
 }
 
 func newTrendOrder(c *corpus.Corpus, key SortKey) *trendOrder {
-	trends := c.Columns.Trends()
+	trends := c.Columns.Scores.Trends()
 	latest := max(trends.Latest(), key.Latest) // A shard may have applied later signals since it reported its latest one.
 	return &trendOrder{corpus: c, trends: trends, latest: latest, moment: c.Schema.TrendsAt(latest)}
 }
