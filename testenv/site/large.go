@@ -130,6 +130,7 @@ func (l *large) setUp(kept string) {
 	l.createCredentials()
 	l.balancer.add(l.members[0])
 	l.startCluster()
+	l.awaitIndex() // The loader was killed, so the member applies the end of the load again.
 	l.checkSize()
 
 	l.ctl("collections", "set", shop.Collection, "--signal", click+"=1", "--signal", "shown=seen")
