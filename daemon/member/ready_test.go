@@ -3,6 +3,9 @@ package member
 import (
 	"testing"
 	"time"
+
+	"github.com/tidaldb/tidal/daemon/lifecycle"
+	"github.com/tidaldb/tidal/daemon/membership"
 )
 
 // Kubernetes restarts the next member when this one is ready. So a member that cannot reach the others after its restart is
@@ -50,4 +53,29 @@ func TestStatus_ReadyOnceANewDiskVotes(t *testing.T) {
 	l.idle = false
 	l.until("the member to be ready", func() bool { return n.m.Status().Ready })
 	l.voters("n1", "n2", "n3")
+}
+
+// After a crash, the state lacks the writes that were not flushed. A few entries of a load can take seconds, in which reads would miss
+// writes that this very member has acknowledged.
+func TestNotReady_UntilTheOwnLogIsAppliedAgain(t *testing.T) {
+	t.Parallel()
+	for _, tc := range []struct {
+		name                string
+		applied, leaderLast uint64
+		full, wantReady     bool
+	}{
+		{name: "the log is being applied", applied: 2148, leaderLast: 2186},
+		{name: "the log is applied, and writes go on", applied: 2185, leaderLast: 2300, wantReady: true},
+		{name: "the leader has dropped the end of the log", applied: 2170, leaderLast: 2170, wantReady: true},
+		{name: "a full disk may keep the log from being applied", applied: 2148, leaderLast: 2186, full: true, wantReady: true},
+	} {
+		s := Status{ID: 1, Phase: PhaseServing, Data: &lifecycle.Status{}, Roster: membership.Roster{Members: []membership.Member{{ID: 1, Name: "n1"}}}}
+		s.Disk.Full = tc.full
+		r := &s.Data.Replica
+		r.Leader, r.LastAtOpen, r.Applied, r.LeaderLast = 1, 2185, tc.applied, tc.leaderLast
+
+		if why := notReady(s); (len(why) == 0) != tc.wantReady {
+			t.Errorf("%s: the reasons not to be ready are %q, want ready: %t", tc.name, why, tc.wantReady)
+		}
+	}
 }

@@ -131,7 +131,7 @@ func notReady(s Status) []string {
 	case s.Ready:
 	case r.Leader == 0:
 		why = append(why, "no contact with a leader yet")
-	case r.Applied <= bootstrap.FirstEntry.Index || r.LeaderLast == 0 || r.LeaderLast > r.Applied+readyLag:
+	case catchesUp(s):
 		why = append(why, fmt.Sprintf("the replica is catching up: it has applied %d of %d entries", r.Applied, r.LeaderLast))
 	case s.Activating:
 		why = append(why, "the cluster is activating its capabilities")
@@ -141,6 +141,16 @@ func notReady(s Status) []string {
 		why = append(why, "this member does not vote in place of its former disk yet; see tidalctl why "+s.Name)
 	}
 	return why
+}
+
+// catchesUp reports whether the replica of s, which has a leader, is too far behind to become ready.
+func catchesUp(s Status) bool {
+	r := &s.Data.Replica
+	hasNothing := r.Applied <= bootstrap.FirstEntry.Index || r.LeaderLast == 0
+	// The member may have served these entries before it crashed, and a few of them can take seconds. With a full disk it may never get
+	// there, and still serves what it has.
+	replays := r.Applied < min(r.LastAtOpen, r.LeaderLast) && !s.Disk.Full
+	return hasNothing || replays || r.LeaderLast > r.Applied+readyLag
 }
 
 // replacing reports whether a member is a learner whose predecessor is still a voter. If another disk were taken away now, two

@@ -308,6 +308,7 @@ func (l *loop) publish() {
 	s := &Status{
 		Status:        l.machine.Status(),
 		DurableTerm:   l.Durable().Term,
+		LastAtOpen:    l.opts.Recovered.Last.Index,
 		LeaderLast:    l.leaderLast,
 		LeaderContact: l.leaderContact,
 

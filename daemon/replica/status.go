@@ -41,6 +41,9 @@ type Status struct {
 	// Rooms has, on the leader, the last report of each other member whose disk is full; nil: there is none. Read-only.
 	Rooms map[ident.MemberID]space.Room
 
+	// LastAtOpen is the last index that the log had when the replica was opened.
+	LastAtOpen uint64
+
 	// LeaderLast is the highest index that the newest leader has, as far as this replica has received: on the leader
 	// its last index, elsewhere at least the commit index of the last append. 0: not known yet.
 	LeaderLast uint64
