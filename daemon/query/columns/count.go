@@ -9,9 +9,13 @@ import (
 	"github.com/tidaldb/tidal/daemon/text"
 )
 
-// translatedItems is the number of items of a block from which a count has the whole block translated to ordinals. For fewer, it would
-// take too many further counts until that has paid off.
-const translatedItems = 4
+const (
+	// translatedItems is the number of items of a block from which a count has the whole block translated to ordinals. For fewer, it would
+	// take too many further counts until that has paid off.
+	translatedItems = 4
+	// translatedBlocks is how many blocks one count translates at most. That takes some milliseconds, so no read pays for a whole column.
+	translatedBlocks = 64
+)
 
 // Counts says how many items of a set have each value of an attribute.
 type Counts struct {
@@ -39,7 +43,7 @@ func (a *Attribute) Count(items text.Set, mostValues int) (_ Counts, ok bool) {
 
 	byOrdinal, byText := idleCounts.Get().(*ordinalCounts), textCounts{places: map[string]int{}}
 	defer byOrdinal.release(shared)
-	mayTranslate := shared != nil
+	mayTranslate, made := shared != nil, 0
 	for block := range c.Blocks() {
 		offsets := BitsOf(items, block)
 		var b *ordinalBlock
@@ -48,7 +52,9 @@ func (a *Attribute) Count(items text.Set, mostValues int) (_ Counts, ok bool) {
 		}
 		if b == nil && mayTranslate && offsets.Len() >= translatedItems && a.isCheap(block) {
 			b = shared.translate(a, block)
-			mayTranslate = b != nil && c.err == nil && c.cache.keepOrdinals(a.inputs(), shared, block, b)
+			made++
+			hasRoom := b != nil && c.err == nil && c.cache.keepOrdinals(a.inputs(), shared, block, b)
+			mayTranslate = hasRoom && made < translatedBlocks
 		}
 
 		if b != nil {
