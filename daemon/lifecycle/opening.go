@@ -133,7 +133,7 @@ func (m *Maintainer) tryOpen(o *Opening, verify func(*state.Store) error) error 
 	store, err := state.Open(state.Options{
 		FS: m.opts.FS, Dir: m.files.StateDir(gen), Logger: m.log, Metrics: m.opts.Registry, Foreground: m.opts.Foreground,
 		CacheBytes: m.opts.CacheBytes, Budget: m.opts.Budget, Reads: m.opts.Reads, Bulky: entity.BulkyTables(),
-		OnFatal: func(err error) { m.onStateFatal(o, err) },
+		OnFatal:       func(err error) { m.onStateFatal(o, err) },
 		KeepFreeBytes: m.opts.Space.StateRoom(), OnWait: m.opts.Space.Await,
 	})
 	if err != nil {

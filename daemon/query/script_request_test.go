@@ -106,7 +106,9 @@ func parseSort(list string) (sort query.Sort) {
 // report collects the indented lines of a result.
 type report struct{ strings.Builder }
 
-func (p *report) line(format string, args ...any) { fmt.Fprintf(p, "  "+format+"\n", args...) }
+func (p *report) line(format string, args ...any) {
+	fmt.Fprintf(&p.Builder, "  "+format+"\n", args...)
+}
 
 // printWith returns what print writes about a view of g, or its error.
 func printWith(g *group, write func(*state.View, *report) error) string {

@@ -179,7 +179,9 @@ func firstDifference(got, want []document) string {
 	for at < min(len(ours), len(theirs)) && ours[at] == theirs[at] {
 		at++
 	}
-	around := func(all []string) string { return strings.Join(all[max(at-context, 0):min(at+context, len(all))], "\n") }
+	around := func(all []string) string {
+		return strings.Join(all[max(at-context, 0):min(at+context, len(all))], "\n")
+	}
 	return fmt.Sprintf("this version has\n%s\nand the release\n%s", around(ours), around(theirs))
 }
 
