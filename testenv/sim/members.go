@@ -345,7 +345,7 @@ func (c *cluster) mayLose(m *member, removed bool) bool {
 			n--
 		}
 		for _, id := range set {
-			if o := c.byID(ident.MemberID(id)); o != nil && !o.damaged && !o.gone && o != m {
+			if o := c.byID(ident.MemberID(id)); o != nil && !o.damaged && !o.emptied && !o.gone && o != m {
 				sound++
 			}
 		}

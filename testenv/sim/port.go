@@ -200,6 +200,9 @@ func (p port) Permit(ctx context.Context, addr string, r peer.PermitRequest) (pe
 	}
 	reply, err := o.process.Handler().Permit(ctx, r)
 	p.m.c.note(o.id, "permits", p.m.id)
+	if err == nil && reply.Granted && r.GiveUp && p.m.process.Participating() == nil {
+		p.m.emptied = true
+	}
 	return reply, err
 }
 

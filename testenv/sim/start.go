@@ -175,6 +175,7 @@ func (m *member) serve() {
 	if err != nil {
 		m.excuse(err)
 	}
+	m.emptied = false
 	m.noteGeneration(r)
 	m.replica, m.driver = r, r.Drive()
 	m.greeted, m.dialling = map[uint64]greeting{}, map[uint64]bool{}
@@ -212,6 +213,7 @@ func (m *member) closed(err error) {
 		}
 	case ok && m.tainted && q.Quarantine.Cause == lifecycle.CauseStateError:
 		c.sometimes("artifact of a damaged state refused")
+	case ok && m.emptied && q.Quarantine.Cause == lifecycle.CauseStateError: // It was restarted before the snapshot came.
 	case errors.Is(err, lifecycle.ErrInstalling):
 		c.sometimes("closed for an install")
 	case ok && m.logGivenUp():
