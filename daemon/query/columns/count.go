@@ -2,6 +2,7 @@ package columns
 
 import (
 	"math/bits"
+	"slices"
 	"sync"
 
 	"github.com/tidaldb/tidal/daemon/entity"
@@ -41,8 +42,9 @@ func (a *Attribute) Count(items text.Set, mostValues int) (_ Counts, ok bool) {
 		shared, translated = c.cache.ordinalsOf(a.inputs(), c.Blocks(), c.view.Revision())
 	}
 
-	byOrdinal, byText := idleCounts.Get().(*ordinalCounts), textCounts{places: map[string]int{}}
+	byOrdinal, byText := idleCounts.Get().(*ordinalCounts), newTextCounts(mostValues)
 	defer byOrdinal.release(shared)
+	defer byText.release()
 	mayTranslate, made := shared != nil, 0
 	for block := range c.Blocks() {
 		offsets := BitsOf(items, block)
@@ -62,20 +64,22 @@ func (a *Attribute) Count(items text.Set, mostValues int) (_ Counts, ok bool) {
 		} else if *offsets != (column.Bits{}) {
 			for values, some := range a.Blocks(block, offsets) {
 				byText.add(values, block, some)
+				if len(byText.all) > mostValues {
+					return Counts{}, false
+				}
 			}
-		}
-		if len(byText.all) > mostValues {
-			return Counts{}, false
 		}
 	}
 
-	counts := byOrdinal.merge(shared, &byText)
+	counts := byOrdinal.merge(shared, byText)
 	return counts, len(counts.Values) <= mostValues
 }
 
-// isCheap reports whether a block has all its values itself. Translating another one would read items that a count does not need.
+// isCheap reports whether a block has all its values itself, and not more than could get ordinals. Translating another one would read
+// items that a count does not need, or be in vain.
 func (a *Attribute) isCheap(block uint32) bool {
-	return a.derivedIn(block, a.stored(block)) == column.Bits{}
+	b := a.stored(block)
+	return b.Len() <= maxOrdinals && a.derivedIn(block, b) == column.Bits{}
 }
 
 // ordinalCounts has the number of items with each ordinal.
@@ -119,6 +123,7 @@ func (counts *ordinalCounts) merge(shared *ordinals, byText *textCounts) Counts 
 
 	shared.mu.Lock()
 	defer shared.mu.Unlock()
+	all.Values = make([]ValueCount, 0, len(byText.all))
 	for _, x := range byText.all {
 		if ordinal, known := shared.byValue[x.Value]; known {
 			counts[ordinal] += x.Items
@@ -138,8 +143,25 @@ func (counts *ordinalCounts) merge(shared *ordinals, byText *textCounts) Counts 
 type textCounts struct {
 	all    []textCount
 	places map[string]int // in all, by value
+	most   int            // Once there are more values, further ones are ignored.
 	long   bool
 	byCode []int32 // scratch: the places of the codes of a block plus 1; 0: not known yet
+}
+
+// idleTexts has the textCounts of finished readers. Growing one to thousands of values leaves megabytes of garbage.
+var idleTexts = sync.Pool{New: func() any { return &textCounts{places: map[string]int{}} }}
+
+func newTextCounts(most int) *textCounts {
+	t := idleTexts.Get().(*textCounts)
+	t.most, t.long = most, false
+	return t
+}
+
+func (t *textCounts) release() {
+	clear(t.all)
+	clear(t.places)
+	t.all = t.all[:0]
+	idleTexts.Put(t)
 }
 
 type textCount struct {
@@ -167,7 +189,7 @@ func (t *textCounts) add(b *column.Block, block uint32, offsets *column.Bits) {
 	}
 }
 
-// place returns the place of the count of a scalar; -1: it is too long.
+// place returns the place of the count of a scalar; -1: it is too long, or one too many.
 func (t *textCounts) place(raw []byte) int {
 	value, _, _ := entity.Value(raw)
 	if len(value) > entity.MaxValueBytes {
@@ -176,8 +198,14 @@ func (t *textCounts) place(raw []byte) int {
 	}
 
 	place, known := t.places[string(value)]
+	if !known && len(t.all) > t.most {
+		return -1
+	}
 	if !known {
 		place = len(t.all)
+		if place == cap(t.all) {
+			t.all = slices.Grow(t.all, place) // append grows a large slice by only a quarter.
+		}
 		t.all = append(t.all, textCount{ValueCount: ValueCount{Value: string(value)}})
 		t.places[t.all[place].Value] = place
 	}
