@@ -285,11 +285,23 @@ func TestSoak_FlippedByteInATable(t *testing.T) {
 	l.During(func() { l.WaitAcked(100) })
 	name := follower(c)
 	id := c.idOf(name)
+	var seen int64
+	var grew time.Time
 	c.Until("a large table on "+name, func() error {
 		path, bytes := largest(t, c.Member(name).Dir)
 		if bytes < 256<<10 {
 			return fmt.Errorf("the largest is %s with %d bytes", path, bytes)
 		}
+
+		// A kill at the first sight of a table would interrupt every flush.
+		if bytes != seen {
+			seen, grew = bytes, time.Now()
+		}
+		if time.Since(grew) < 2*time.Second {
+			return errors.New("it may still grow")
+		}
+
+		seen = 0
 		c.offline(name, func(dir datadir.Contents) {
 			if err := c.openState(dir).Close(); err != nil { // removes one that was not finished
 				t.Fatal(err)
