@@ -22,6 +22,7 @@ func normalized(declared entity.Schema) (*entity.Schema, error) {
 // differences returns the sorted names of the settings that a declaration of want changes. Both schemas are normalized.
 func differences(have, want *entity.Schema) []string {
 	same := map[string]bool{
+		"analysis":          want.Analysis <= have.Analysis,
 		"attributes":        slices.Equal(have.Attributes, want.Attributes),
 		"dimension":         want.Dimension == 0 || have.Dimension == want.Dimension,
 		"half_life":         have.HalfLife == want.HalfLife,
@@ -31,6 +32,7 @@ func differences(have, want *entity.Schema) []string {
 		"panel_entries":     have.PanelEntries == want.PanelEntries,
 		"personal_feeds":    have.NoInteractions == want.NoInteractions,
 		"search":            reflect.DeepEqual(have.Search, want.Search),
+		"search.links":      have.Links == want.Links,
 		"search.synonyms":   have.Synonyms == want.Synonyms,
 		"signals":           slices.Equal(have.Types, want.Types),
 		"signals.means":     maps.Equal(have.Meanings, want.Meanings),

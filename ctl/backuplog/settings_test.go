@@ -8,6 +8,7 @@ import (
 	"pgregory.net/rapid"
 
 	"github.com/tidaldb/tidal/daemon/entity"
+	"github.com/tidaldb/tidal/daemon/text"
 )
 
 // drawSchema draws from few values, so that two schemas are often equal in some settings.
@@ -35,13 +36,17 @@ func drawSchema(t *rapid.T) entity.Schema {
 	if yes("extras") {
 		s.NewItemMilli, s.PanelEntries, s.LikeMinUsers = 7, entity.MinPanelEntries, 3
 	}
+	if yes("analysis") {
+		s.Analysis = text.Latest
+	}
+	s.Links = yes("links")
 	s.Retention = rapid.SampledFrom([]time.Duration{0, time.Hour, 24 * time.Hour}).Draw(t, "retention")
 	s.Dimension, s.NoInteractions = rapid.SampledFrom([]int{0, 0, 4, 4096}).Draw(t, "dimension"), yes("no interactions")
 	return s
 }
 
 func TestDifferences_NamesEverySetting(t *testing.T) {
-	if n := reflect.TypeFor[entity.Schema]().NumField(); n != 12 {
+	if n := reflect.TypeFor[entity.Schema]().NumField(); n != 14 {
 		t.Errorf("a schema has %d fields: name the new setting in settings.go, and add it to drawSchema", n)
 	}
 }

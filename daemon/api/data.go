@@ -104,6 +104,9 @@ type Schema struct {
 	Attributes map[string]string     `json:"attributes,omitempty"` // string, number, bool or strings; at most 64
 	Dimension  int                   `json:"dimension,omitempty"`  // of embeddings; default: that of the first one
 	Search     *SearchSettings       `json:"search,omitempty"`
+	// Analysis moves a collection of an earlier release to the latest analysis of texts, which is 3, and indexes its items again.
+	// Default: the present one.
+	Analysis int `json:"analysis,omitempty"`
 	// PersonalFeeds says whether the last items that each user interacted with are stored; default: true.
 	PersonalFeeds *bool `json:"personal_feeds,omitempty"`
 	// HistoryRetention is a duration for which those items are kept at least; they go within twice that. Default: the present one,
@@ -148,6 +151,8 @@ type CollectionAnswer struct {
 	// PanelEntries and LikeMinUsers are as in Schema; left out: not set.
 	PanelEntries int `json:"panel_entries,omitempty"`
 	LikeMinUsers int `json:"like_min_users,omitempty"`
+	// Analysis is the version of the analysis of texts, from 1. Older members leave it out.
+	Analysis int `json:"analysis,omitempty"`
 	// ID differs between collections that have had the same name. Older members leave it out.
 	ID uint32 `json:"id,omitempty"`
 	// ResetIndex is the log index of the last reset of a shard that may have given up writes to the collection; left out: there was none.

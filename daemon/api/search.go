@@ -26,6 +26,7 @@ const (
 	TruncatedCompletions = "completions" // more words begin with the last one than are searched: type on
 	TruncatedCorrections = "corrections" // more words may be similar to an unknown one: correct it, or search for fewer words
 	TruncatedSynonyms    = "synonyms"    // more synonyms apply than are searched: search for fewer words
+	TruncatedWords       = "words"       // q has more words than are searched: type fewer
 	TruncatedHighlights  = "highlights"  // a result has more places: request it with limit=1
 )
 
@@ -67,19 +68,19 @@ type SearchRequest struct {
 // SearchAnswer is the body of GET and POST /search.
 type SearchAnswer struct {
 	Results []SearchItem `json:"results"`
-	// Matches is how many items contain every word or, if there is none, the most words; null: not known, which happens only with a
-	// range on a sharded collection while a member lacks the capability finding. With a vector, it is the length of the list.
+	// Matches is how many items contain every word but the small ones or, if there is none, those of the best item; null: not known,
+	// which happens only with a range on a sharded collection while a member lacks the capability finding. With a vector, it is the length of the list.
 	Matches *int `json:"matches"`
 	// PartialMatches is how many items with fewer words the list has besides the matches.
 	PartialMatches int `json:"partial_matches,omitempty"`
 	// Relaxed says that a result on this page, or an item that Matches counts, lacks a word. match=all prevents that.
 	Relaxed bool `json:"relaxed,omitempty"`
-	// DroppedWords are the words of q that a match lacks or, without matches, one of the results with the most words.
+	// DroppedWords are the words of q that a match lacks or, without matches, one of the first results.
 	DroppedWords []string `json:"dropped_words,omitempty"`
 	// Ignored names the parameters that had no effect on this page: sort.ATTRIBUTE and diversity if no result has the attribute,
 	// highlight and explain if no result has one, vector without embeddings, and depth, facet_limit and selectable without what they refine.
 	Ignored []string `json:"ignored,omitempty"`
-	// Truncated names the parts that a limit has cut: results, facets.ATTRIBUTE, completions, corrections, synonyms, highlights.
+	// Truncated names the parts that a limit has cut: results, facets.ATTRIBUTE, completions, corrections, synonyms, highlights, words.
 	Truncated []string `json:"truncated,omitempty"`
 	// Exhausted says that results are few because diversity has passed over too many items.
 	Exhausted bool `json:"exhausted"`
@@ -115,6 +116,8 @@ type SearchItem struct {
 	Score       float64            `json:"score"`
 	Attrs       json.RawMessage    `json:"attrs"`
 	Explanation *SearchExplanation `json:"explanation,omitempty"`
+	// Partial says that the item lacks a word of q, other than a small one such as "for".
+	Partial bool `json:"partial,omitempty"`
 	// Highlights has the places of matching words, in order, for those attributes of the parameter highlight that have some.
 	Highlights map[string][]Highlight `json:"highlights,omitempty"`
 }
@@ -146,11 +149,13 @@ type WordScore struct {
 
 // SearchSettings say how the items of a collection are searched.
 type SearchSettings struct {
-	// Fields are the searched attributes, and how often each of their words counts: 1 to 100. Default: all, title and name
+	// Fields are the searched attributes, and how often each of their words counts: 1 to 100. Default: all, and titles
 	// with 3.
 	Fields     map[string]int `json:"fields,omitempty"`
 	Language   string         `json:"language,omitempty"`   // of the stemmer, or none; default: english
 	Popularity *float64       `json:"popularity,omitempty"` // how much more the most popular item scores: 0 to 10; default: 1
 	// Synonyms has, for words of a search, other words that it also finds: {"nyc": ["new york"]}. An entry works in one direction.
 	Synonyms map[string][]string `json:"synonyms,omitempty"`
+	// Links says that links are searched like other words. Default: only those in titles, and in Fields whose whole text is one.
+	Links bool `json:"links,omitempty"`
 }

@@ -171,14 +171,6 @@ func (t *txn) beginIndexes() error {
 	})
 }
 
-// walkAgain begins a walk through a collection whose settings have changed, if it has items.
-func (t *txn) walkAgain(c entity.CollectionID) {
-	if x := t.m.indexes[c]; x != nil && uint64(x.Items)+x.Unindexed() > 0 {
-		x = t.index(c)
-		x.Left, x.After = max(x.Left, x.Items+x.Pending), ""
-	}
-}
-
 // step is one step of indexing pending items.
 type step struct {
 	*txn
@@ -334,7 +326,7 @@ func (s *step) walk(c *entity.Collection) (err error) {
 		}
 		s.left.took(size)
 	}
-	x.Left, x.After = 0, ""
+	x.Left, x.After, x.Former = 0, "", ""
 	return it.Error()
 }
 

@@ -3,7 +3,6 @@ package apply
 import (
 	"cmp"
 	"errors"
-	"reflect"
 	"slices"
 	"strings"
 	"sync/atomic"
@@ -59,7 +58,7 @@ func (l *lookahead) advance(store *state.Store, tasks state.Tasks, c *entity.Col
 	if len(l.lots) > 0 && l.schema.ID != c.ID {
 		return
 	}
-	if len(l.lots) > 0 && !analysesAlike(&l.schema, c) {
+	if len(l.lots) > 0 && !l.schema.AnalysesAlike(&c.Schema) {
 		l.drop(len(l.lots))
 	}
 	for len(l.lots) > 0 && l.lots[0].to <= next {
@@ -86,11 +85,6 @@ func (l *lookahead) advance(store *state.Store, tasks state.Tasks, c *entity.Col
 	l.schema, l.lots = *c, append(l.lots, added)
 	schema := l.schema
 	tasks.Start(0, func(view *state.View) { nice.Do(func() { added.analyse(view, &schema, memory) }) })
-}
-
-// analysesAlike reports whether an item has the same terms in two versions of a collection.
-func analysesAlike(a, b *entity.Collection) bool {
-	return a.Analysis == b.Analysis && reflect.DeepEqual(a.Searched(), b.Searched())
 }
 
 // drop drops the first n lots.

@@ -410,7 +410,7 @@ func (m *model) record(r command.Record, now at) (created bool, code string) {
 		case !ok:
 			c = entity.Collection{Name: r.Name}
 		}
-		settings := c.Searched()
+		before := c.Schema
 		changed, err := c.Declare(r.Schema)
 		if _, used := errors.AsType[*entity.InUseError](err); used {
 			return false, "schema_in_use"
@@ -421,7 +421,7 @@ func (m *model) record(r command.Record, now at) (created bool, code string) {
 		if changed {
 			c.Version = now.id.Index
 		}
-		if x := m.indexes[c.ID]; x != nil && settings.Reindexes(c.Searched()) {
+		if x := m.indexes[c.ID]; x != nil && !before.SearchesAlike(&c.Schema) {
 			items := uint32(0)
 			for k := range m.terms {
 				if k.collection == c.ID {

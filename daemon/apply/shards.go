@@ -276,11 +276,8 @@ func (t *txn) adopt(now *entity.Collection) {
 	if now.InteractionsFrom != 0 {
 		t.m.interactions.salt, t.salted = now.Salt, true
 	}
-	if was == nil {
-		return
-	}
-	if settings := was.Searched(); settings.Reindexes(now.Searched()) || was.Analysis != now.Analysis {
-		t.walkAgain(now.ID)
+	if was != nil {
+		t.analyseAgain(&was.Schema, now)
 	}
 }
 

@@ -36,9 +36,7 @@ func (d *documents) of(c *entity.Collection, attrs []byte) []byte {
 		a = c.Analyzer()
 		d.analyzers[key] = a
 	}
-	for s, weight := range c.Texts(attrs) {
-		d.document.AddText(a, s, weight)
-	}
+	c.AddTexts(&d.document, a, attrs)
 	for name, value := range entity.Members(attrs) {
 		d.addValues(name, value, c.Analysis >= text.Version2)
 	}

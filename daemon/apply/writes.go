@@ -541,7 +541,8 @@ func (w *writer) declareWith(d command.Collection, declare func(*entity.Collecti
 		if d.Sharded && w.m.placement.Version == 0 {
 			return refuse(command.CodeBadRequest, "there are no shards yet"), nil
 		}
-		c = &entity.Collection{Name: strings.Clone(d.Name), Sharded: d.Sharded, Analysis: w.m.analysis(), Created: w.creation()}
+		c = &entity.Collection{Name: strings.Clone(d.Name), Sharded: d.Sharded, Created: w.creation()}
+		c.Analysis = w.m.analysis()
 	}
 	if d.Sharded && !c.Sharded {
 		return refuse(command.CodeSchemaInUse, "collection %q is replicated, which cannot change", d.Name), nil
@@ -550,7 +551,11 @@ func (w *writer) declareWith(d command.Collection, declare func(*entity.Collecti
 		own.Retention = w.m.retention(own.HalfLife)
 	}
 
-	before, settings, off := *c, c.Searched(), c.NoInteractions
+	if !c.SearchesAlike(&own) { // All items are indexed again anyway.
+		own.Analysis = w.m.analysis()
+	}
+
+	before, off := *c, c.NoInteractions
 	changed, err := declare(c, own)
 	if used, ok := errors.AsType[*entity.InUseError](err); ok {
 		return refuse(command.CodeSchemaInUse, "collection %q: %v", d.Name, used), nil
@@ -565,9 +570,7 @@ func (w *writer) declareWith(d command.Collection, declare func(*entity.Collecti
 	if changed {
 		c.Version = w.id.Index
 		w.changed(c)
-		if settings.Reindexes(c.Searched()) {
-			w.walkAgain(c.ID)
-		}
+		w.analyseAgain(&before.Schema, c)
 		if c.InUse && c.Retention != before.Retention {
 			now := w.pos.Stamp.Millis()
 			c.BeginGeneration(before.Generation(now), now)

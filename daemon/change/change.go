@@ -226,20 +226,29 @@ func schema(s entity.Schema) *api.Schema {
 	for _, t := range s.Types {
 		out.Signals[t.Name] = api.SignalType{Weight: float64(t.Milli) / entity.MilliPerWeight, Means: s.Meanings[t.Name].Name()}
 	}
-	if x := s.Searched(); s.Search != nil || s.Synonyms != "" {
-		out.Search = &api.SearchSettings{Language: x.Language, Popularity: new(float64(x.Popularity) / entity.MilliPerWeight), Synonyms: s.Synonyms.Map()}
-		for _, f := range x.Fields {
-			if out.Search.Fields == nil {
-				out.Search.Fields = map[string]int{}
-			}
-			out.Search.Fields[f.Name] = f.Weight
-		}
+	if s.Search != nil || s.Synonyms != "" || s.Links {
+		out.Search = SearchSettings(&s)
 	}
 	for _, a := range s.Attributes {
 		if out.Attributes == nil {
 			out.Attributes = map[string]string{}
 		}
 		out.Attributes[a.Name] = a.Type.String()
+	}
+	return out
+}
+
+// SearchSettings returns the settings for the search that are in force with s.
+func SearchSettings(s *entity.Schema) *api.SearchSettings {
+	x := s.Searched()
+	out := &api.SearchSettings{
+		Language: x.Language, Popularity: new(float64(x.Popularity) / entity.MilliPerWeight), Synonyms: s.Synonyms.Map(), Links: s.Links,
+	}
+	for _, f := range x.Fields {
+		if out.Fields == nil {
+			out.Fields = map[string]int{}
+		}
+		out.Fields[f.Name] = f.Weight
 	}
 	return out
 }

@@ -416,6 +416,9 @@ func settingsNeed(s entity.Schema) (needs ident.Capabilities) {
 	if s.Retention != 0 {
 		needs |= ident.CapLasting
 	}
+	if s.NeedsTitles() {
+		needs |= ident.CapTitles
+	}
 	return needs
 }
 

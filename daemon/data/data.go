@@ -23,7 +23,7 @@ import (
 
 	"github.com/tidaldb/tidal/daemon/api"
 	"github.com/tidaldb/tidal/daemon/apply"
-	"github.com/tidaldb/tidal/daemon/beat"
+	"github.com/tidaldb/tidal/daemon/change"
 	"github.com/tidaldb/tidal/daemon/command"
 	"github.com/tidaldb/tidal/daemon/consensus"
 	"github.com/tidaldb/tidal/daemon/entity"
@@ -331,11 +331,6 @@ type FeedRequest struct {
 // exact reports whether the feed must reflect what other users have done up to the index that it is read at.
 func (r *FeedRequest) exact() bool { return r.Complete || r.Linearizable || r.MinIndex > 0 }
 
-// errBuilding ends the read of an exact feed while a panel of users is being built. It is repeated after buildingPoll.
-var errBuilding = errors.New("the panel of users is being built")
-
-const buildingPoll = 50 * time.Millisecond
-
 // Feed returns the best ranked items. Errors: those of package query, those of a read.
 func (d *Data) Feed(ctx context.Context, req FeedRequest) (out api.FeedAnswer, ref Reflected, err error) {
 	if len(req.Sort) > 0 {
@@ -343,14 +338,7 @@ func (d *Data) Feed(ctx context.Context, req FeedRequest) (out api.FeedAnswer, r
 	}
 	how := plan{collection: req.Collection, Read: req.Read, partial: !req.Complete, current: req.Complete, queued: true}
 	how.waiting = d.waiting(req.Read, func(b *outbox.Box) outbox.Pending { return b.OfFeed(req.Collection, req.User) })
-	read := func(p partSet) error { return readFeed(&out, p, req) }
-	ref, missing, err := d.readParts(ctx, how, read)
-	for errors.Is(err, errBuilding) { // The read waits without a view, and without using up the time of the shards.
-		if !beat.Sleep(ctx, buildingPoll) {
-			return out, ref, context.Cause(ctx)
-		}
-		ref, missing, err = d.readParts(ctx, how, read)
-	}
+	ref, missing, err := d.readWaiting(ctx, how, func(p partSet) error { return readFeed(&out, p, req) })
 	out.Reflects, out.UnavailableShards = ref.Reflects, missing
 	out.Degraded = out.Degraded || len(missing) > 0 || ref.stale
 	return out, ref, overdue(ctx, err)
@@ -526,7 +514,8 @@ func collectionAnswer(c entity.Collection) api.CollectionAnswer {
 		LikeMinUsers:  c.LikeMinUsers,
 		Signals:       make(map[string]api.SignalType, len(c.Types)),
 		Attributes:    make(map[string]string, len(c.Attributes)),
-		Search:        searchSettings(c.Searched(), c.Synonyms),
+		Search:        *change.SearchSettings(&c.Schema),
+		Analysis:      c.Analysis.Number(),
 	}
 	for _, t := range c.Types {
 		out.Signals[t.Name] = api.SignalType{Weight: float64(t.Milli) / entity.MilliPerWeight, Means: c.Meanings[t.Name].Name()}

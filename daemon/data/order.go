@@ -36,7 +36,7 @@ func appendHit(list []hit, h query.Hit) []hit {
 	t := tie{words: h.Order, created: h.Created, id: h.ID}
 	if len(list) > 0 {
 		last := list[len(list)-1]
-		tied := last.Score == h.Score && last.Full == h.Full
+		tied := last.Score == h.Score && leads(last.Hit) == leads(h)
 		if tied && t.compare(last.tie) < 0 {
 			t = last.tie
 		}
@@ -46,11 +46,14 @@ func appendHit(list []hit, h query.Hit) []hit {
 	return append(list, hit{Hit: h, tie: t})
 }
 
+// leads reports whether a hit is one of the best matches.
+func leads(h query.Hit) bool { return h.Full || h.Leads }
+
 // The following functions are the orders in which the hits of several shards are merged.
 
 func byText(a, b hit) int {
-	if a.Full != b.Full {
-		if a.Full {
+	if leads(a.Hit) != leads(b.Hit) {
+		if leads(a.Hit) {
 			return -1
 		}
 		return 1

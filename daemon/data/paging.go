@@ -260,8 +260,8 @@ func (d *Data) sortedFeed(ctx context.Context, req FeedRequest) (api.FeedAnswer,
 	return out, ref, err
 }
 
-// sortedList is searchList for a search with Sort. The items of a shard are not in the list if those of another shard have more
-// words.
+// sortedList is searchList for a search with Sort. The items of a shard are not in the list if those of another shard are better
+// matches.
 func sortedList(x *scatter, r query.SearchRequest) query.SearchResult {
 	compare := r.Sort.Comparer()
 	if r.Sort.Trending() {
@@ -269,7 +269,10 @@ func sortedList(x *scatter, r query.SearchRequest) query.SearchResult {
 	}
 	out := searchList(x, r, func(a, b hit) int {
 		if a.Full != b.Full {
-			return byText(a, b)
+			if a.Full {
+				return -1
+			}
+			return 1
 		}
 		if a.Words != b.Words {
 			return b.Words - a.Words

@@ -39,8 +39,12 @@ type partSet struct {
 	scope Scope
 	// lasting reports that the log uses ident.CapLasting, so all members understand its cursors and its queries of shards.
 	lasting bool
+	// weighted reports that the log uses ident.CapTitles, so all members weigh the words of a search alike.
+	weighted bool
 	// ignored has the parameters that had no effect on the last page, see api.SearchAnswer.Ignored.
 	ignored []string
+	// hasWaited reports that all pending items were written after the read had arrived, so its result is complete without them.
+	hasWaited bool
 
 	view    *state.View // nil: the collection is sharded
 	pending query.Pending
@@ -70,7 +74,7 @@ func (d *Data) readParts(ctx context.Context, how plan, run func(partSet) error)
 		if err != nil {
 			return err
 		}
-		p.now, p.lasting = now, used.Has(ident.CapLasting)
+		p.now, p.lasting, p.weighted = now, used.Has(ident.CapLasting), used.Has(ident.CapTitles)
 		p.c, err = query.Collection(view, how.collection)
 		if err != nil {
 			return err
@@ -150,12 +154,16 @@ func (p *partSet) item(id string) (api.ItemAnswer, error) {
 func (p *partSet) feed(req FeedRequest, skip int) (query.Ranking, error) {
 	x := p.shards
 	if x == nil {
-		return query.FeedOf(p.view, p.c, query.FeedRequest{
+		out, err := query.FeedOf(p.view, p.c, query.FeedRequest{
 			Limit: req.Limit, Now: p.now, User: req.User, Diversity: req.Diversity, Pending: p.pending,
 			Personal: !req.ByScore, Unseen: !req.Seen, Like: req.Like, Filter: req.Filter, Explain: req.Explain,
 			Exact: req.Complete || req.Linearizable, MinIndex: req.MinIndex,
-			Complete: req.Complete, Without: req.Without, Shown: req.shown, Skip: skip, Scope: p.scope.ofIndex(),
+			Complete: req.Complete && !p.hasWaited, Without: req.Without, Shown: req.shown, Skip: skip, Scope: p.scope.ofIndex(),
 		})
+		if p.hasWaited {
+			out.Unindexed = 0
+		}
+		return out, err
 	}
 	out, err := feedShards(x, p.c, req)
 	out.Unindexed, out.Whole = x.unindexed(), false
@@ -176,8 +184,11 @@ func (p *partSet) search(r query.SearchRequest) (found query.SearchResult, err e
 	}
 	r.Filter, r.Scope = slices.Concat(p.scope.Items, r.Filter), p.scope.ofIndex()
 	if p.shards == nil {
-		r.Now, r.Pending, r.Stepwise = p.now, p.pending, true
+		r.Now, r.Pending, r.Stepwise, r.Complete = p.now, p.pending, true, r.Complete && !p.hasWaited
 		found, err = query.SearchOf(p.view, p.c, r)
+		if p.hasWaited {
+			found.Unindexed = 0
+		}
 	} else {
 		r.Now, r.Stepwise = p.shards.common.Now, p.lasting
 		r.Complete = false // A shard cannot know whether the others are complete.

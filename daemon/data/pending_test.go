@@ -1,9 +1,11 @@
 package data_test
 
 import (
+	"context"
 	"errors"
 	"fmt"
 	"testing"
+	"time"
 
 	"github.com/tidaldb/tidal/daemon/command"
 	"github.com/tidaldb/tidal/daemon/data"
@@ -42,7 +44,9 @@ func TestFeed_IsDegradedByPendingItemsOnlyIfItNeedsTheirWords(t *testing.T) {
 		}
 
 		r.Complete = true
-		if _, _, err := d.Feed(ctx, r); !errors.As(err, new(*query.IndexBehindError)) {
+		brief, cancel := context.WithTimeout(ctx, 2500*time.Millisecond) // This member appends no index records.
+		defer cancel()
+		if _, _, err := d.Feed(brief, r); !errors.As(err, new(*query.IndexBehindError)) {
 			t.Errorf("the complete %s feed has the error %v, want that the index is behind", name, err)
 		}
 	}

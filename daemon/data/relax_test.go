@@ -5,6 +5,7 @@ import (
 	"context"
 	"fmt"
 	"maps"
+	"math"
 	"math/rand/v2"
 	"slices"
 	"strings"
@@ -17,6 +18,7 @@ import (
 	"github.com/tidaldb/tidal/daemon/filter"
 	"github.com/tidaldb/tidal/daemon/ident"
 	"github.com/tidaldb/tidal/daemon/query"
+	"github.com/tidaldb/tidal/daemon/text"
 )
 
 func (p *pair) search(t rapid.TB, r query.SearchRequest) api.SearchAnswer {
@@ -29,10 +31,12 @@ func (p *pair) search(t rapid.TB, r query.SearchRequest) api.SearchAnswer {
 	return out
 }
 
-func drawStock(t *rapid.T) (*pair, []product) {
+func drawStock(t *rapid.T) (*pair, []product) { return drawStockWith(t, ident.Eager) }
+
+func drawStockWith(t *rapid.T, features ident.Capabilities) (*pair, []product) {
 	x := newTwins(t, rapid.IntRange(1, 3).Draw(t, "shards"))
 	t.Cleanup(x.close)
-	x.entry(command.EncodeFeature(ident.Eager))
+	x.entry(command.EncodeFeature(features))
 	return pairOf(x), stock(x, rapid.SampledFrom([]int{6, 15, 30}).Draw(t, "items"), rand.New(rand.NewPCG(rapid.Uint64().Draw(t, "seed"), 0)))
 }
 
@@ -50,10 +54,11 @@ func withMostWords(all []product, words []string) (best []product, most int) {
 	return best, most
 }
 
-func TestSearch_DescribesTheItemsWithTheMostWords(t *testing.T) {
+// Members of earlier releases choose the matches so, and may hold shards until the capability is active.
+func TestSearch_DescribesTheItemsWithTheMostWordsInShardsOfEarlierReleases(t *testing.T) {
 	t.Parallel()
 	rapid.Check(t, func(t *rapid.T) {
-		p, all := drawStock(t)
+		p, all := drawStockWith(t, ident.Eager&^ident.CapTitles)
 		for range 5 {
 			words := rapid.Permutation([]string{"red", "oak", "chair", "arms", "lamp", "zzz"}).Draw(t, "words")[:rapid.IntRange(2, 5).Draw(t, "length")]
 			minYear := rapid.SampledFrom([]int{0, 2002, 2003}).Draw(t, "year")
@@ -78,19 +83,101 @@ func TestSearch_DescribesTheItemsWithTheMostWords(t *testing.T) {
 
 			r := query.SearchRequest{Text: strings.Join(words, " "), Limit: 100, Facets: []string{"year"}}
 			r.Filter, _ = filter.Parse(fmt.Sprintf("year:%d..", minYear))
-			for _, r.Collection = range []string{"whole", "parts"} {
-				for _, r.Sort = range []query.Sort{nil, {{Attribute: "year"}}} {
-					got := p.search(t, r)
-					var ids []string
-					for _, item := range got.Results {
-						ids = append(ids, item.ID)
-					}
-					counted := *got.Matches == matches && *got.Matches+got.PartialMatches == len(ids) && maps.Equal(got.Facets["year"], years)
-					if !counted || !slices.Equal(got.DroppedWords, dropped) || r.Sort != nil && !slices.Equal(ids, sorted) {
-						t.Fatalf("%s by %v: %d and %d matches %v, facet %v, dropped %q\nwant %d of %v, %v, %q",
-							r.Collection, r.Sort, *got.Matches, got.PartialMatches, ids, got.Facets, got.DroppedWords, matches, sorted, years, dropped)
-					}
+			r.Collection = "parts"
+			p.checkDescription(t, r, description{matches, sorted, dropped, years})
+		}
+	})
+}
+
+// description is what a response should say about its matches.
+type description struct {
+	matches         int
+	sorted, dropped []string
+	years           map[string]int
+}
+
+// checkDescription searches by relevance and by year. Both must describe the same items.
+func (p *pair) checkDescription(t *rapid.T, r query.SearchRequest, want description) {
+	for _, r.Sort = range []query.Sort{nil, {{Attribute: "year"}}} {
+		got := p.search(t, r)
+		var ids []string
+		for _, item := range got.Results {
+			ids = append(ids, item.ID)
+		}
+
+		counted := *got.Matches == want.matches && *got.Matches+got.PartialMatches == len(ids) && maps.Equal(got.Facets["year"], want.years)
+		if !counted || !slices.Equal(got.DroppedWords, want.dropped) || r.Sort != nil && !slices.Equal(ids, want.sorted) {
+			t.Fatalf("%s by %v: %d and %d matches %v, facet %v, dropped %q\nwant %+v", r.Collection, r.Sort, *got.Matches, got.PartialMatches, ids, got.Facets, got.DroppedWords, want)
+		}
+		if r.Weighted && slices.ContainsFunc(ids[:want.matches], func(id string) bool { return !slices.Contains(want.sorted, id) }) {
+			t.Fatalf("%s by %v: the results %v do not begin with the matches %v", r.Collection, r.Sort, ids, want.sorted)
+		}
+	}
+}
+
+// withWordsOfTheBest returns those of some products that have all words of one of the best products: of those with every word, or else
+// with the highest score.
+func withWordsOfTheBest(some, all []product, words []string, scores map[string]int) []product {
+	own := func(p product) []string {
+		return slices.DeleteFunc(slices.Clone(words), func(w string) bool { return !strings.Contains(p.title, w) })
+	}
+	worth := func(p product) int {
+		if len(own(p)) == len(words) {
+			return math.MaxInt
+		}
+		return scores[p.id]
+	}
+
+	highest := 1
+	for _, p := range all {
+		highest = max(highest, worth(p))
+	}
+	return slices.DeleteFunc(slices.Clone(some), func(p product) bool {
+		return !slices.ContainsFunc(all, func(best product) bool {
+			return worth(best) == highest && !slices.ContainsFunc(own(best), func(w string) bool { return !strings.Contains(p.title, w) })
+		})
+	})
+}
+
+func TestSearch_DescribesTheItemsWithTheWordsOfTheBest(t *testing.T) {
+	t.Parallel()
+	rapid.Check(t, func(t *rapid.T) {
+		p, all := drawStock(t)
+		for range 5 {
+			words := rapid.Permutation([]string{"red", "oak", "chair", "arms", "lamp", "zzz"}).Draw(t, "words")[:rapid.IntRange(2, 5).Draw(t, "length")]
+			scores := map[string]int{}
+			for _, item := range p.search(t, query.SearchRequest{Collection: "whole", Text: strings.Join(words, " "), Limit: 100, Explain: true}).Results {
+				for _, w := range item.Explanation.Words {
+					scores[item.ID] += int(math.Round(w.Score * text.ScoreUnit))
 				}
+			}
+
+			minYear := rapid.SampledFrom([]int{0, 2002, 2003}).Draw(t, "year")
+			selected := slices.DeleteFunc(slices.Clone(all), func(p product) bool { return p.year < minYear })
+			best := withWordsOfTheBest(selected, all, words, scores)
+			want := description{matches: len(best), years: map[string]int{}}
+			for _, x := range best {
+				want.years[fmt.Sprint(x.year)]++
+			}
+			if len(best) == 0 { // These are not counted, or the filter would raise the count.
+				best = withWordsOfTheBest(selected, selected, words, scores)
+			}
+			slices.SortFunc(best, func(a, b product) int { return cmp.Or(a.year-b.year, cmp.Compare(a.id, b.id)) })
+			for _, x := range best {
+				want.sorted = append(want.sorted, x.id)
+			}
+
+			typed := slices.Insert(words, rapid.IntRange(0, len(words)-1).Draw(t, "place"), "with") // It must change none of this.
+			for _, w := range typed {
+				if slices.ContainsFunc(best, func(x product) bool { return !strings.Contains(x.title, w) }) {
+					want.dropped = append(want.dropped, w)
+				}
+			}
+
+			r := query.SearchRequest{Text: strings.Join(typed, " "), Limit: 100, Facets: []string{"year"}, Weighted: true}
+			r.Filter, _ = filter.Parse(fmt.Sprintf("year:%d..", minYear))
+			for _, r.Collection = range []string{"whole", "parts"} {
+				p.checkDescription(t, r, want)
 			}
 		}
 	})

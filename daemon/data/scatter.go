@@ -134,14 +134,33 @@ func (s *scatter) unindexed() (n uint64) {
 	return n
 }
 
+// askForHits is ask for the first round of a list. If no shard has an item with all words of a search, none can know whether its items are
+// the best. The round shows that, so it notes them in q.Search and asks again.
+func (s *scatter) askForHits(q ShardQuery, tops []ShardTop) map[int]ShardPart {
+	got := s.ask(q, tops)
+	if q.Search == nil {
+		return got
+	}
+
+	var results []*query.SearchResult
+	for _, part := range got {
+		results = append(results, part.Found)
+	}
+	q.Search.Bests = query.BestsOf(results)
+	if q.Search.Bests == nil {
+		return got
+	}
+	return s.ask(q, tops)
+}
+
 // front finds the front of a list that is divided among the shards. q asks for its items in a shard, which items finds in the
 // response. enough gets the front, in order, until it is long enough: it returns how many items it needs in total, or 0. ended
 // says that there are no others.
 func front(s *scatter, q ShardQuery, want int, order func(a, b hit) int, items func(ShardPart) []query.Hit, enough func(items []query.Hit, ended bool) (need int)) {
 	parts := make([]shard.Part[hit], s.shards)
 	known := map[string]bool{}
-	for tops := s.shares(want); ; {
-		got := s.ask(q, tops)
+	for tops, ask := s.shares(want), s.askForHits; ; ask = s.ask {
+		got := ask(q, tops)
 		for _, top := range tops {
 			x := &parts[top.Shard-1]
 			part, ok := got[top.Shard]
@@ -220,7 +239,10 @@ func (s *scatter) statistics(q ShardQuery) query.Statistics {
 // of all shards. The best items by text and by vector are merged last. It finds what a replicated collection with the items of
 // the responding shards finds.
 func searchShards(x *scatter, r query.SearchRequest) query.SearchResult {
-	common := x.statistics(ShardQuery{Words: &r.Text})
+	common := x.statistics(ShardQuery{Words: &r.Text, Whole: r.Whole, Weighted: r.Weighted})
+	if !x.partial && x.unindexed() > 0 { // The read will wait, and search again.
+		return query.SearchResult{}
+	}
 	recount(x, common.Corrected())
 	r.Common, r.Depth = &common, r.ListDepth()
 	var out query.SearchResult
@@ -342,7 +364,7 @@ func total(shards []query.SearchResult) (all query.SearchResult) {
 		all.Relaxed.Add(s.Relaxed)
 	}
 	for _, s := range shards {
-		hasMatches := s.Full == all.Full && s.Relaxed.Selected == all.Relaxed.Selected // otherwise other shards have items with more words
+		hasMatches := s.Full == all.Full && s.Relaxed.Selected == all.Relaxed.Selected // otherwise other shards have better matches
 		for i, c := range s.Corrections {
 			if i == len(all.Corrections) {
 				all.Corrections = append(all.Corrections, c)

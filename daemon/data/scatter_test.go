@@ -187,7 +187,8 @@ func floats(all ...float32) (b []byte) {
 // the same scores, explanations, matches, corrections and facets, for any number of shards.
 func TestSearchShards_FindsWhatAReplicatedCollectionFinds(t *testing.T) {
 	t.Parallel()
-	vocabulary := []string{"alien", "aliens", "godfather", "godmother", "the", "night", "nights", "dark", "running", "run", "runaway", "x", "heatwave", "heat", "wave", "god-father", "résumé", "c#", "猫"}
+	vocabulary := []string{"alien", "aliens", "godfather", "godmother", "the", "night", "nights", "dark", "running", "run", "runaway", "x", "heatwave", "heat", "wave", "god-father", "résumé", "c#", "猫",
+		"for", "night's", "<b>resume</b>", "-dark"}
 	rapid.Check(t, func(t *rapid.T) {
 		x := newTwins(t, rapid.IntRange(1, 4).Draw(t, "shards"))
 		defer x.close()
@@ -204,9 +205,10 @@ func TestSearchShards_FindsWhatAReplicatedCollectionFinds(t *testing.T) {
 			return floats(f("x"), f("y"), 1)
 		}
 		upgrade := rapid.IntRange(0, 40).Draw(t, "upgrade") // of the analysis, before this write
+		features := ident.CapFinding | rapid.SampledFrom([]ident.Capabilities{ident.CapTitles, 0}).Draw(t, "titles")
 		for n := range rapid.IntRange(1, 60).Draw(t, "writes") {
 			if n == upgrade {
-				x.entry(command.EncodeFeature(ident.CapFinding))
+				x.entry(command.EncodeFeature(features))
 			}
 			id := fmt.Sprint("m", rapid.IntRange(0, 25).Draw(t, "id"))
 			switch rapid.IntRange(0, 11).Draw(t, "write") {
@@ -246,10 +248,12 @@ func TestSearchShards_FindsWhatAReplicatedCollectionFinds(t *testing.T) {
 			r := query.SearchRequest{
 				Collection: "whole", Now: noon, Text: words("text", 3), Explain: rapid.Bool().Draw(t, "explain"),
 				Limit: rapid.SampledFrom([]int{0, 1, 3, 100}).Draw(t, "limit"), User: rapid.SampledFrom([]string{"", "u"}).Draw(t, "user"),
+				Stepwise: rapid.Bool().Draw(t, "stepwise"), Weighted: true,
 			}
 			if typo := rapid.SampledFrom([]string{"", "", "godfahter", "alein", "hea", "zzz", "runni", "darknight", "?"}).Draw(t, "typo"); typo != "" {
 				r.Text = strings.TrimSpace(r.Text + " " + typo)
 			}
+			r.SetInput(r.Text)
 			if rapid.IntRange(0, 3).Draw(t, "vector") == 0 {
 				r.Vector = vector()
 			}
@@ -293,7 +297,7 @@ func TestSearchShards_FindsWhatAReplicatedCollectionFinds(t *testing.T) {
 // shown returns what users see of a result.
 func shown(t *rapid.T, r query.SearchResult) string {
 	for i := range r.Hits {
-		r.Hits[i].Created, r.Hits[i].Full, r.Hits[i].Order = 0, false, 0
+		r.Hits[i].Created, r.Hits[i].Full, r.Hits[i].Leads, r.Hits[i].Order = 0, false, false, 0
 	}
 	for i := range r.Corrections {
 		r.Corrections[i].Since = nil

@@ -48,8 +48,10 @@ func (d *Data) search(ctx context.Context, req SearchRequest) (out api.SearchAns
 	if req.Sort.HasScore() {
 		how.shardsNeed |= ident.CapLasting
 	}
-	ref, missing, err := d.readParts(ctx, how, func(p partSet) error {
+	ref, missing, err := d.readWaiting(ctx, how, func(p partSet) error {
+		out = api.SearchAnswer{}
 		r := req.SearchRequest
+		r.Weighted = p.weighted
 		literal, err := parseText(&r, p.older)
 		if err != nil {
 			return err
@@ -63,7 +65,7 @@ func (d *Data) search(ctx context.Context, req SearchRequest) (out api.SearchAns
 			return err
 		}
 		out.Next, out.Degraded, out.Ignored = next, literal, append(p.ignored, req.ignored(&p.c, found.Hits)...)
-		out.DroppedWords = found.Relaxed.Words(&p.c, r.Text)
+		out.DroppedWords = found.Relaxed.Words(&p.c, r.Input(&p.c))
 		if req.isFeed && found.Whole {
 			found.Unindexed = 0
 		}
@@ -122,7 +124,7 @@ func (d *Data) readInTurn(ctx context.Context, how Read, from func(view *state.V
 func fill(out *api.SearchAnswer, found query.SearchResult) {
 	out.Results = make([]api.SearchItem, len(found.Hits))
 	for i, h := range found.Hits {
-		out.Results[i] = api.SearchItem{ID: h.ID, Score: h.Score, Attrs: h.Attrs, Highlights: h.Highlights}
+		out.Results[i] = api.SearchItem{ID: h.ID, Score: h.Score, Attrs: h.Attrs, Highlights: h.Highlights, Partial: found.Words > 0 && !h.Full}
 		if e := h.Explanation; e != nil {
 			x := &api.SearchExplanation{Words: make([]api.WordScore, len(e.Words)), Popularity: e.Popularity}
 			for j, w := range e.Words {
@@ -139,7 +141,7 @@ func fill(out *api.SearchAnswer, found query.SearchResult) {
 			found.Truncated.Add(api.TruncatedHighlights)
 		}
 	}
-	out.Relaxed = out.Relaxed || found.Words > 0 && found.Matches > 0 && !found.Full
+	out.Relaxed = out.Relaxed || found.Words > 0 && found.Matches > 0 && (!found.Full || len(found.Relaxed.Dropped) > 0)
 	out.PartialMatches, out.Bounds, out.Truncated = found.Partial, found.Bounds, found.Truncated
 	if out.Exhausted = found.Exhausted; found.Matches >= 0 {
 		out.Matches = &found.Matches
@@ -163,15 +165,4 @@ func fill(out *api.SearchAnswer, found query.SearchResult) {
 	if found.Unindexed > 0 {
 		out.Degraded, out.Indexing = true, &api.Indexing{Pending: found.Unindexed}
 	}
-}
-
-func searchSettings(s entity.Search, synonyms entity.Synonyms) api.SearchSettings {
-	out := api.SearchSettings{Language: s.Language, Popularity: new(float64(s.Popularity) / entity.MilliPerWeight), Synonyms: synonyms.Map()}
-	for _, f := range s.Fields {
-		if out.Fields == nil {
-			out.Fields = map[string]int{}
-		}
-		out.Fields[f.Name] = f.Weight
-	}
-	return out
 }

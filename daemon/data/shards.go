@@ -110,6 +110,10 @@ type ShardQuery struct {
 	Traits []string             `json:"traits,omitempty"` // items that others are to be like
 	Search *query.SearchRequest `json:"search,omitempty"`
 
+	// Whole and Weighted belong to Words, and are as in a query.SearchRequest.
+	Whole    string `json:"whole,omitempty"`
+	Weighted bool   `json:"weighted,omitempty"`
+
 	Overlap *query.FeedRequest `json:"overlap,omitempty"` // a feed, for which the shard compares its users
 
 	Latest bool `json:"latest,omitempty"` // asks for the time of the latest signal
@@ -426,7 +430,8 @@ func readShard(view *state.View, c entity.Collection, q ShardQuery, top ShardTop
 	case q.Latest:
 		out.Latest, err = pointerTo(query.LatestOf(view, c))
 	case q.Words != nil:
-		out.Statistics, err = pointerTo(query.StatisticsOf(view, c, q.Scope, *q.Words))
+		r := query.SearchRequest{Text: *q.Words, Whole: q.Whole, Weighted: q.Weighted}
+		out.Statistics, err = pointerTo(query.StatisticsOf(view, c, q.Scope, r.Input(&c)))
 	case q.Terms != nil:
 		out.Statistics, err = pointerTo(query.CountsOf(view, c, q.Scope, q.Terms))
 	case q.Traits != nil:

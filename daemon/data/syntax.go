@@ -13,11 +13,12 @@ import (
 // literal reports that: what users type into a search box must not fail during an upgrade. A request with anything else that such
 // a member would misread gets the error older.
 func parseText(r *query.SearchRequest, older error) (literal bool, err error) {
-	text, phrases := query.Parse(r.Text)
 	if older == nil {
-		r.Text, r.Phrases = text, phrases
+		r.SetInput(r.Text)
 		return false, nil
 	}
+
+	_, phrases := query.Parse(r.Text)
 	// Such a member counts no facet of a path, and none beside a range.
 	facets := slices.ContainsFunc(r.Facets, func(path string) bool { return r.Filter.Ranged() || strings.Contains(path, ".") })
 	literal = len(phrases) > 0

@@ -45,8 +45,6 @@ type Collection struct {
 	// with Salt, which is that of the replicated state.
 	InteractionsFrom uint64
 	Salt             Salt
-	// Analysis is the version of the analysis by which texts are indexed. It follows the capabilities of the log.
-	Analysis text.Version
 	// TimedFrom is the index of the first entry whose interactions the shards keep with times, meanings and aliases, and whose
 	// signals they add to Row.Recent; 0: there was none yet. Copies do not know the features of the log, and must all begin at
 	// the same entry.
@@ -80,6 +78,11 @@ type Schema struct {
 	Dimension int
 	// Search says how items are searched; nil: as DefaultSearch. A Collection has nil instead of the defaults.
 	Search *Search
+	// Analysis is the version of the analysis by which texts are indexed. It never falls, and a declaration has either none or
+	// text.Latest.
+	Analysis text.Version
+	// Links reports that links are searched like other words, as they always are before version 3 of the analysis.
+	Links bool
 	// Synonyms apply to the text of a search, so they do not concern the index.
 	Synonyms Synonyms
 	// NoInteractions reports that the collection stores no interactions of users, so it has no personal feeds.
@@ -253,7 +256,7 @@ func CheckID(id string) error {
 //	| interactions from uvarint | salt 16 bytes |
 //
 // With flag 16, which needs the capability finding, optional settings end the record; see extra. Flag 32 needs it too, and says
-// that texts are indexed by version 2 of the analysis.
+// that texts are indexed by version 2 of the analysis, or by a later one that is among those settings.
 //
 // With flag 64, which needs it too, | timed from uvarint | precedes the count of types. With flag 128, which needs the capability
 // manage, the fields of Decay follow it.
@@ -309,7 +312,7 @@ func (c Collection) Encode() []byte {
 	if c.InteractionsFrom != 0 {
 		flags |= collectionSalted
 	}
-	if c.Analysis == text.Version2 {
+	if c.Analysis >= text.Version2 {
 		flags |= collectionAnalysis2
 	}
 	if c.TimedFrom != 0 {

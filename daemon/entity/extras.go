@@ -28,6 +28,8 @@ var extras = []extra{
 	countExtra(5, MinPanelEntries, MaxPanelEntries, func(s *Schema) *int { return &s.PanelEntries }),
 	countExtra(6, 1, MaxLikeMinUsers, func(s *Schema) *int { return &s.LikeMinUsers }),
 	retentionExtra,
+	analysisExtra,
+	linksExtra,
 }
 
 // Extras returns the encoding of the optional settings of s; nil: all have their defaults.

@@ -22,6 +22,9 @@ type Index struct {
 	// that an older binary has created. After is the last item that it has visited; empty: none.
 	Left  uint32
 	After string
+	// Former has the languages, other than the present one, by which the items that the walk has not visited may be indexed. They are
+	// separated by spaces.
+	Former string
 }
 
 // Unindexed returns about how many items are not indexed yet, or not with the settings in force.
@@ -30,23 +33,43 @@ func (x *Index) Unindexed() uint64 { return uint64(x.Pending) + uint64(x.Left) }
 // The record of an index.
 //
 //	| 1 u8 | next uvarint | items uvarint | length uvarint | pending uvarint | left uvarint | after |
-const indexVersion = 1
+//
+// Version 2, which needs the capability titles, is written if there are former languages. They follow as a text.
+const (
+	indexVersion       = 1
+	indexVersionFormer = 2
+)
 
 // Append appends the record of x to b.
 func (x *Index) Append(b []byte) []byte {
-	b = binary.AppendUvarint(append(b, indexVersion), uint64(x.Next))
+	version := byte(indexVersion)
+	if x.Former != "" {
+		version = indexVersionFormer
+	}
+
+	b = binary.AppendUvarint(append(b, version), uint64(x.Next))
 	b = binary.AppendUvarint(b, uint64(x.Items))
 	b = binary.AppendUvarint(b, x.Length)
 	b = binary.AppendUvarint(b, uint64(x.Pending))
 	b = binary.AppendUvarint(b, uint64(x.Left))
-	return appendText(b, x.After)
+	b = appendText(b, x.After)
+	if version == indexVersionFormer {
+		b = appendText(b, x.Former)
+	}
+	return b
 }
 
 // DecodeIndex reads what Append wrote. Other bytes give a *FormatError.
 func DecodeIndex(b []byte) (Index, error) {
 	d := fields.MakeReader(b)
-	d.Version(indexVersion, indexVersion)
+	version := d.Version(indexVersion, indexVersionFormer)
 	x := Index{Next: readUvarint32(&d), Items: readUvarint32(&d), Length: d.Uvarint(), Pending: readUvarint32(&d), Left: readUvarint32(&d), After: d.Text()}
+	if version == indexVersionFormer {
+		x.Former = d.Text()
+		if x.Former == "" {
+			d.Failf("no former language")
+		}
+	}
 	return x, finish(&d, "index")
 }
 

@@ -19,7 +19,7 @@ const (
 
 // Search says how the items of a collection are searched.
 type Search struct {
-	// Fields are the attributes whose texts are searched, sorted by name; none: all, see Weight.
+	// Fields are the attributes whose texts are searched, sorted by name; none: all, see Collection.Texts.
 	Fields   []SearchField
 	Language string // one of text.Languages
 	// Popularity is how much a text score grows for the most popular item, in thousandths.
@@ -45,29 +45,77 @@ func (s *Schema) Searched() Search {
 	return *s.Search
 }
 
-// Weight returns how often the words of an attribute count; 0: it is not searched.
-func (s *Search) Weight(attribute []byte) int {
-	if len(s.Fields) > 0 {
-		for _, f := range s.Fields {
-			if f.Name == string(attribute) {
-				return f.Weight
-			}
+// weight returns how often the words of the field with a name count; 0: s has no such field.
+func (s *Search) weight(name []byte) int {
+	for _, f := range s.Fields {
+		if f.Name == string(name) {
+			return f.Weight
 		}
-		return 0
 	}
-	if a := string(attribute); a == "title" || a == "name" {
-		return 3
-	}
-	return 1
+	return 0
 }
 
-// Reindexes reports whether items must be indexed again when s becomes next.
-func (s *Search) Reindexes(next Search) bool {
+// AnalysesAlike reports whether an item has the same terms with both schemas.
+func (s *Schema) AnalysesAlike(o *Schema) bool { return s.Analysis == o.Analysis && s.SearchesAlike(o) }
+
+// SearchesAlike is AnalysesAlike without regard to the versions of the analysis.
+func (s *Schema) SearchesAlike(o *Schema) bool {
+	settings := s.Searched()
+	return s.Links == o.Links && !settings.reindexes(o.Searched())
+}
+
+// NeedsTitles reports whether s has settings that the log may only have if it uses the capability titles.
+func (s *Schema) NeedsTitles() bool { return s.Analysis >= text.Version3 || s.Links }
+
+// analysisExtra stores Schema.Analysis from version 3 on.
+//
+//	| number of the version u8 |
+var analysisExtra = extra{
+	tag: 8,
+	encode: func(s *Schema) []byte {
+		if s.Analysis < text.Version3 {
+			return nil
+		}
+		return []byte{byte(s.Analysis.Number())}
+	},
+	decode: func(s *Schema, value []byte) error {
+		if len(value) == 0 { // A declaration without a version keeps the present one.
+			return nil
+		}
+		if len(value) > 1 || int(value[0]) != text.Version3.Number() {
+			return fmt.Errorf("%x is no version of the analysis", value)
+		}
+		s.Analysis = text.Version3
+		return nil
+	},
+}
+
+// linksExtra stores Schema.Links.
+//
+//	| 1 u8 |
+var linksExtra = extra{
+	tag: 9,
+	encode: func(s *Schema) []byte {
+		if !s.Links {
+			return nil
+		}
+		return []byte{1}
+	},
+	decode: func(s *Schema, value []byte) error {
+		s.Links = len(value) > 0
+		if s.Links && string(value) != "\x01" {
+			return fmt.Errorf("%x is not 1", value)
+		}
+		return nil
+	},
+}
+
+func (s *Search) reindexes(next Search) bool {
 	return s.Language != next.Language || !slices.Equal(s.Fields, next.Fields)
 }
 
 func (s *Search) equal(o *Search) bool {
-	return s == o || s != nil && o != nil && !s.Reindexes(*o) && s.Popularity == o.Popularity
+	return s == o || s != nil && o != nil && !s.reindexes(*o) && s.Popularity == o.Popularity
 }
 
 // normal returns s with sorted fields, or nil if it has only defaults. It shares no memory with s.

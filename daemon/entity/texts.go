@@ -2,63 +2,175 @@ package entity
 
 import (
 	"iter"
+	"strings"
 
 	"github.com/tidaldb/tidal/daemon/text"
 )
 
-// maxTextDepth is how deep in objects and arrays a text may be to be searched. It is part of version 2 of the analysis.
-const maxTextDepth = 32
+// These are part of the analysis, and never change.
+const (
+	// maxTextDepth is how deep in objects and arrays a text may be to be searched.
+	maxTextDepth = 32
+	// titleWeight is the weight of a title, unless the settings name the fields.
+	titleWeight = 3
+	// Of an item without a title, so many texts of at most so many bytes stand in for it.
+	maxStandIns, maxStandInBytes = 8, 200
+)
 
 // Analyzer returns a new Analyzer for the texts of c.
 func (c *Collection) Analyzer() *text.Analyzer {
 	return text.NewAnalyzerOf(c.Searched().Language, c.Analysis)
 }
 
-// Texts returns the texts in the attributes of an item that are searched, each with its weight. From version 2 of the analysis
-// on, these include texts in objects and nested arrays. Such a text has the weight of the longest path to it that is a
-// searched field, like "author.name" or "author".
-func (c *Collection) Texts(attrs []byte) iter.Seq2[string, int] {
-	return func(yield func(string, int) bool) {
-		w := textWalk{settings: c.Searched(), nested: c.Analysis >= text.Version2, yield: yield}
+// TextSource says where a text of an item is from.
+type TextSource struct {
+	Weight int  // how often each of its words counts
+	Title  bool // from version 3 of the analysis on
+
+	attribute []byte
+	name      []byte // of the attribute, or of the member of an object
+	isField   bool   // The settings name its path, and not only the object that has it.
+}
+
+// IsIn reports whether the text is in the attribute with a name.
+func (s *TextSource) IsIn(attribute string) bool { return string(s.attribute) == attribute }
+
+// Texts returns the texts in the attributes of an item that are searched. From version 2 of the analysis on, these include texts in
+// objects and nested arrays. Such a text has the weight of the longest path to it that is a searched field, like "author.name" or
+// "author". From version 3 on, they are what a reader sees: they have no markup, and only the links that the settings ask for.
+func (c *Collection) Texts(attrs []byte) iter.Seq2[string, TextSource] {
+	return func(yield func(string, TextSource) bool) {
+		w := textWalk{collection: c, settings: c.Searched(), yield: yield}
 		for name, value := range Members(attrs) {
-			if !w.walk(name[:len(name):len(name)], value, w.settings.Weight(name), 0) {
+			if value[0] != '"' && value[0] != '[' && value[0] != '{' {
+				continue
+			}
+			if !w.walk(name[:len(name):len(name)], value, w.sourceOf(name), 0) {
 				return
 			}
 		}
 	}
 }
 
+// AddTexts adds the Texts of an item to a document. a is an Analyzer of c.
+func (c *Collection) AddTexts(d *text.Document, a *text.Analyzer, attrs []byte) {
+	// Nobody has said what the title of an item without one is, so each text that looks like one is found as a whole.
+	var standIns [maxStandIns]struct {
+		text   string
+		weight int
+	}
+	held, hasTitle := 0, false
+	for s, from := range c.Texts(attrs) {
+		switch {
+		case from.Title:
+			d.AddTitle(a, s, from.Weight)
+			hasTitle = hasTitle || s != ""
+		case c.Analysis >= text.Version3 && !hasTitle && held < maxStandIns && mayStandIn(s, from.name):
+			standIns[held].text, standIns[held].weight = s, from.Weight
+			held++
+		default:
+			d.AddText(a, s, from.Weight)
+		}
+	}
+
+	for _, s := range standIns[:held] {
+		if hasTitle {
+			d.AddText(a, s.text, s.weight)
+		} else {
+			d.AddName(a, s.text, s.weight)
+		}
+	}
+}
+
+// mayStandIn reports whether a text is short, and either has several words or is some kind of name.
+func mayStandIn(s string, name []byte) bool {
+	if len(s) > maxStandInBytes {
+		return false
+	}
+	isWords := strings.Contains(strings.Trim(s, " "), " ") && strings.ContainsFunc(s, func(r rune) bool { return r > '@' })
+	_, isName := titleQualifier(name)
+	return isWords || isName
+}
+
+// Shown returns what a search sees of a text at a path, and where in the text that is. A text that is a link stays whole, because the
+// caller has asked for that path.
+func (c *Collection) Shown(path, stored string) (string, text.Origins) {
+	if c.Analysis < text.Version3 {
+		return stored, nil
+	}
+
+	visible, origins := text.VisibleFrom(stored)
+	attribute, _, _ := strings.Cut(path, ".")
+	w := textWalk{collection: c, settings: c.Searched()}
+	return w.withoutLinks(visible, TextSource{Title: w.sourceOf([]byte(attribute)).Title, isField: true}), origins
+}
+
 type textWalk struct {
-	settings Search
-	nested   bool
-	yield    func(string, int) bool
+	collection *Collection
+	settings   Search
+	yield      func(string, TextSource) bool
+}
+
+// sourceOf returns the source of the texts in an attribute, or at a path that is a searched field.
+func (w *textWalk) sourceOf(path []byte) TextSource {
+	from, knowsTitles := TextSource{Weight: 1, attribute: path, name: path}, w.collection.Analysis >= text.Version3
+	if len(w.settings.Fields) > 0 {
+		from.Weight = w.settings.weight(path)
+		from.isField = from.Weight > 0
+		from.Title = knowsTitles && from.isField && w.settings.isTitle(path, from.Weight)
+		return from
+	}
+
+	from.Title = knowsTitles && namesTitle(path)
+	if from.Title || string(path) == "title" || string(path) == "name" {
+		from.Weight = titleWeight
+	}
+	return from
 }
 
 // walk yields the texts in value, which is at path. false: the caller wants no more.
-func (w *textWalk) walk(path, value []byte, weight, depth int) bool {
+func (w *textWalk) walk(path, value []byte, from TextSource, depth int) bool {
+	nested := w.collection.Analysis >= text.Version2
 	switch {
 	case value[0] == '"':
-		return weight == 0 || w.yield(Unescaped(value[1:len(value)-1]), weight)
+		return from.Weight == 0 || w.yield(w.visible(Unescaped(value[1:len(value)-1]), from), from)
 	case depth == maxTextDepth:
-	case value[0] == '[' && (w.nested || depth == 0):
+	case value[0] == '[' && (nested || depth == 0):
 		for element := range Elements(value) {
-			if !w.walk(path, element, weight, depth+1) {
+			if !w.walk(path, element, from, depth+1) {
 				return false
 			}
 		}
-	case value[0] == '{' && w.nested:
+	case value[0] == '{' && nested:
 		for name, member := range Members(value) {
-			path, weight := path, weight
+			path, from := path, from
+			from.isField = false
 			if len(w.settings.Fields) > 0 && len(path) <= MaxIDBytes { // no field has a longer name
 				path = append(append(path, '.'), name...)
-				if own := w.settings.Weight(path); own > 0 {
-					weight = own
+				if own := w.sourceOf(path); own.isField {
+					from.Weight, from.Title, from.isField = own.Weight, own.Title || from.Title, true
 				}
 			}
-			if !w.walk(path, member, weight, depth+1) {
+			from.name = name
+			if !w.walk(path, member, from, depth+1) {
 				return false
 			}
 		}
 	}
 	return true
+}
+
+func (w *textWalk) visible(stored string, from TextSource) string {
+	if w.collection.Analysis < text.Version3 {
+		return stored
+	}
+	return w.withoutLinks(text.Visible(stored), from)
+}
+
+// withoutLinks keeps the links that a user wants to find: all if the settings say so, those in a title, and a field that is one.
+func (w *textWalk) withoutLinks(visible string, from TextSource) string {
+	if w.collection.Links || from.Title || from.isField && text.IsLink(visible) {
+		return visible
+	}
+	return text.WithoutLinks(visible)
 }

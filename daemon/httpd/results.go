@@ -43,7 +43,14 @@ func writeFound(w http.ResponseWriter, found api.SearchAnswer) error {
 	results := found.Results
 	found.Results = nil
 	return writeResults(w, &found, results, func(a *answer, r *api.SearchItem) bool {
-		return r.Explanation == nil && len(r.Highlights) == 0 && a.result(r.ID, r.Score, r.Attrs)
+		if r.Explanation != nil || len(r.Highlights) > 0 || !a.result(r.ID, r.Score, r.Attrs) {
+			return false
+		}
+		if r.Partial {
+			a.Truncate(a.Len() - len("}"))
+			a.WriteString(`,"partial":true}`)
+		}
+		return true
 	})
 }
 

@@ -12,7 +12,7 @@ import (
 	"github.com/tidaldb/tidal/daemon/api"
 )
 
-// sometimes sets a few fields of a struct that are pointers or maps, so that one that writeResults does not know is noticed.
+// sometimes sets a few fields of a struct that are pointers, maps or flags, so that one that writeResults does not know is noticed.
 func sometimes(t *rapid.T, result any) {
 	v := reflect.ValueOf(result).Elem()
 	for i := 3; i < v.NumField(); i++ { // after the id, the score and the attributes
@@ -22,6 +22,8 @@ func sometimes(t *rapid.T, result any) {
 		switch f := v.Field(i); f.Kind() {
 		case reflect.Pointer:
 			f.Set(reflect.New(f.Type().Elem()))
+		case reflect.Bool:
+			f.SetBool(true)
 		case reflect.Map:
 			f.Set(reflect.MakeMap(f.Type()))
 			f.SetMapIndex(reflect.ValueOf("title"), reflect.Zero(f.Type().Elem()))

@@ -44,7 +44,11 @@ func TestServer_Search(t *testing.T) {
 		t.Errorf("POST finds %+v, GET %+v", posted, a)
 	}
 
-	wantProblem(t, n.do("POST", "/search", `{"q":"`+strings.Repeat("word ", 10_000)+`"}`), api.CodeBadRequest)
+	wantProblem(t, n.do("POST", "/search", `{"q":"`+strings.Repeat("-word ", 10_000)+`"}`), api.CodeBadRequest)
+	long := decode[api.SearchAnswer](t, n.do("POST", "/search", `{"q":"`+strings.Repeat("godfather ", 5_000)+`"}`))
+	if len(long.Results) == 0 || !slices.Equal(long.Truncated, []string{api.TruncatedWords}) {
+		t.Errorf("a text of 5,000 words: %+v, want results for its first ones", long)
+	}
 	for query, code := range map[string]api.Code{
 		"vector=1,0,0": api.CodeDimensionMismatch, "q=the&vector=1": api.CodeDimensionMismatch, "vector=NaN,1": api.CodeBadRequest,
 		"filter=genre": api.CodeBadRequest, "collection=nope": api.CodeUnknownCollection,
@@ -57,5 +61,5 @@ func TestServer_Search(t *testing.T) {
 	if a := decode[api.SearchAnswer](t, n.get("/search?q=the")); !a.Degraded || a.Indexing == nil || a.Indexing.Pending != 2 || len(a.Results) != 2 {
 		t.Errorf("after a change of the settings: %+v", a)
 	}
-	wantProblem(t, n.get("/search?q=the&require=complete"), api.CodeIndexBehind)
+	wantProblem(t, n.get("/search?q=the&require=complete", api.HeaderTimeout, "2500"), api.CodeIndexBehind)
 }

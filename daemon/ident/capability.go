@@ -88,13 +88,17 @@ const CapOnce Capabilities = 1 << 20
 // CapWork is that an entry takes a bounded number of terms out of the search index, and leaves further deleted or replaced items pending.
 const CapWork Capabilities = 1 << 21
 
+// CapTitles is version 3 of the analysis of texts, the former languages in the record of an index, and that shards weigh the words of a
+// search by their rarity.
+const CapTitles Capabilities = 1 << 22
+
 // Supported is what this binary understands.
-const Supported = release040 | CapOnce | CapWork
+const Supported = release040 | CapOnce | CapWork | CapTitles
 
 // Eager are the capabilities that the leader activates as soon as every member supports them, because no request asks
 // for them. From then on no older binary can take part.
 const Eager = CapSearch | CapInteractions | CapBulk | CapErasure | CapFinding | CapNotes | CapCatalog | CapApplied | CapChanges | CapLasting |
-	CapOnce | CapWork
+	CapOnce | CapWork | CapTitles
 
 // What the releases support. A release that adds capabilities is added here, and must have an eager one among them: its
 // activation is what finalizes an upgrade.
@@ -128,7 +132,7 @@ func (c Capabilities) Has(want Capabilities) bool { return c&want == want }
 // capabilityNames has the name of each bit, from the lowest on.
 var capabilityNames = [...]string{
 	"base", "search", "events", "shards", "interactions", "bulk", "consumers", "erasure", "reset", "fence", "copies", "finding", "manage",
-	"non_voters", "notes", "hold", "catalog", "applied", "changes", "lasting", "once", "work",
+	"non_voters", "notes", "hold", "catalog", "applied", "changes", "lasting", "once", "work", "titles",
 }
 
 // Names lists the bits that are set, in order of their value; unknown bits as "bit<n>".

@@ -150,7 +150,7 @@ func parameters() map[string]object {
 		"bounds":      anyText("attributes whose lowest and highest numbers among all matches are returned, separated by commas"),
 		"selectable":  flag("whether facets and bounds ignore the filter's choices for their own attribute"),
 		"depth":       number("the length of the list by vector; default: 200, or limit if that is more", 1, api.MaxDepth),
-		"require":     choice("fail unless all items could be considered: they are indexed, and no shard is missing", api.RequireComplete),
+		"require":     choice("wait until the items that were written before are indexed, and fail if the time runs out or a shard is missing", api.RequireComplete),
 		"sort":        anyText("order by attributes instead of scores: price:asc,year:desc"),
 		"offset":      number("how many results precede the page", 0, api.MaxOffset),
 		"next":        anyText("the cursor from the response with the previous page of the same query"),

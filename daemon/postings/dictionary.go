@@ -242,6 +242,9 @@ func (r *Cached) Warm() error {
 		if initial == nil {
 			return 0, true, nil
 		}
+		if text.IsSpelling(term) { // They are only ever looked up.
+			return len(initial), true, nil
+		}
 		size, err := r.view.Size(recordBounds(r.collection, initial))
 		if listed := size / 2; size >= warmedBytes && listed <= room { // A listing has no postings.
 			keys = append(keys, dictionaryKey{r.collection, string(initial)})

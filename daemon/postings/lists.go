@@ -61,19 +61,19 @@ type Term struct {
 
 // Union returns list.Union for some terms, of which there is at least one. A few letters begin much of a dictionary, and are what all
 // users type first, so searches share the result. Errors: those of List.
-func (r *Cached) Union(terms []Term) (list.List, error) {
+func (r *Cached) Union(terms []Term) (list.United, error) {
 	kind, prefix := []byte(kindUnion), terms[0].Word
 	for _, t := range terms {
 		kind = text.AppendWordTerm(kind, t.Word) // Each begins with a byte that no word has.
 		prefix = prefix[:commonLength(prefix, t.Word)]
 	}
 
-	return Remember(r, string(kind), text.AppendWordTerm(nil, prefix), func() (_ list.List, size int, err error) {
+	return Remember(r, string(kind), text.AppendWordTerm(nil, prefix), func() (_ list.United, size int, err error) {
 		lists := make([]list.List, len(terms))
 		for i, t := range terms {
 			lists[i], err = r.List(text.AppendWordTerm(nil, t.Word), t.Head)
 			if err != nil {
-				return list.List{}, 0, err
+				return list.United{}, 0, err
 			}
 		}
 		union := list.Union(lists)

@@ -15,9 +15,11 @@ type (
 	Scope       = corpus.Scope
 
 	DictionaryTerm    = interpret.Term
+	Input             = interpret.Input
 	Phrase            = interpret.Phrase
 	TooManyWordsError = interpret.TooManyWordsError
 
+	Bests      = selection.Bests
 	Relaxation = selection.Relaxation
 	Shown      = selection.Shown
 

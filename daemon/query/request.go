@@ -6,13 +6,16 @@ import (
 	"slices"
 
 	"github.com/tidaldb/tidal/daemon/api"
+	"github.com/tidaldb/tidal/daemon/entity"
 	"github.com/tidaldb/tidal/daemon/filter"
 )
 
 // SearchRequest asks for the items of a collection that match a text and a filter.
 type SearchRequest struct {
 	Collection string `json:"Collection"`
-	Text       string `json:"Text"` // at most MaxWords words; empty: all items match, and are ordered by signal score
+	Text       string `json:"Text"` // empty: all items match, and are ordered by signal score
+	// Whole is what the user has typed, if that differs from Text. See SetInput.
+	Whole string `json:"Whole,omitempty"`
 	// Phrases are those that items must have or lack, see Parse. The words of the former are in Text too.
 	Phrases   []Phrase `json:"Phrases,omitempty"`
 	NoTypos   bool     `json:"NoTypos,omitempty"`   // no word is corrected
@@ -40,8 +43,12 @@ type SearchRequest struct {
 	Sort Sort `json:"Sort,omitempty"`
 	// AllWords admits only the items that contain every word, also to the list by Vector.
 	AllWords bool `json:"AllWords,omitempty"`
-	// Stepwise makes the matches the items with the most words if none has all, and not those with any. It needs ident.CapLasting in a shard.
+	// Stepwise makes the matches the best items if none has all words, and not those with any. It needs ident.CapLasting in a shard.
 	Stepwise bool `json:"Stepwise,omitempty"`
+	// Weighted makes a shard choose its matches by their scores, as a replicated collection always does. It needs ident.CapTitles.
+	Weighted bool `json:"Weighted,omitempty"`
+	// Bests describes the best items of all shards, if none has all words; nil: not known. See BestsOf.
+	Bests *Bests `json:"Bests,omitempty"`
 	// ByVector makes a shard return the list by Vector alone. The text then only serves AllWords.
 	ByVector bool `json:"ByVector,omitempty"`
 	// Depth is the length of the list by Vector, and of the list by text that is merged with it; 0: see ListDepth.
@@ -58,6 +65,20 @@ type SearchRequest struct {
 
 	// Skip is the number of first hits that the caller discards. They count towards Limit, and may be empty. Not with Diversity.
 	Skip int `json:"-"`
+}
+
+// SetInput sets the fields of r that follow from what a user has typed.
+func (r *SearchRequest) SetInput(typed string) {
+	r.Text, r.Phrases = Parse(typed)
+	r.Whole = ""
+	if r.Text != typed {
+		r.Whole = typed
+	}
+}
+
+// Input returns the part of r that decides which terms of a collection match its words.
+func (r *SearchRequest) Input(c *entity.Collection) Input {
+	return Input{Text: r.Text, Whole: r.Whole, Unweighted: c.Sharded && !r.Weighted}
 }
 
 // ListDepth returns Depth or its default.
@@ -80,14 +101,16 @@ func (t *Truncated) Add(parts ...string) {
 // SearchResult is the result of SearchOf.
 type SearchResult struct {
 	Hits []Hit `json:"Hits"`
-	// Matches is the number of items that contain all words or, if there is none, the most; -1: not known, because a
-	// member without ident.CapFinding has searched a shard with a range. With a vector, it is the length of the list.
+	// Matches is the number of items that contain all words but the small ones or, if there is none, the words of the best item; -1:
+	// not known, because a member without ident.CapFinding has searched a shard with a range. With a vector, it is the length of the list.
 	Matches int `json:"Matches"`
-	// Partial is the number of items with fewer words that the list has besides the Matches.
+	// Partial is the number of other items that the list has besides the Matches.
 	Partial int        `json:"Partial,omitempty"`
 	Words   int        `json:"-"` // of the text
 	Relaxed Relaxation `json:"Relaxed,omitzero"`
-	// Full reports that Matches counts the items that contain all words.
+	// Bests describes the best items of a shard that has none with all words, and was not told about the others. It then has no Matches.
+	Bests *Bests `json:"Bests,omitempty"`
+	// Full reports that Matches counts the items that contain all words but the small ones.
 	Full bool `json:"Full"`
 	// Exhausted reports that there are fewer hits than Limit because the scan for diverse items reached its bound,
 	// although there may be more.
@@ -104,7 +127,7 @@ type SearchResult struct {
 	Whole bool `json:"-"`
 }
 
-// Settle completes the result of a whole collection. If the filter has removed all items with the most words, the others are only
+// Settle completes the result of a whole collection. If the filter has removed all of the best matches, the others are only
 // partial matches: otherwise adding a filter could raise the count.
 func (out *SearchResult) Settle() {
 	if out.Relaxed.Unfiltered <= out.Relaxed.Selected {

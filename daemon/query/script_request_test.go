@@ -17,10 +17,11 @@ import (
 type scriptRequest struct {
 	query.SearchRequest
 
-	like      []string
-	byScore   bool
-	asShard   bool
-	showTerms bool
+	like       []string
+	byScore    bool
+	asShard    bool
+	unweighted bool
+	showTerms  bool
 }
 
 // parseRequest reads a line of a script: what a user types, and after each " | " an option such as limit=3. The text "-" is empty.
@@ -30,13 +31,14 @@ type scriptRequest struct {
 //	shown=IDS      the items of earlier pages
 //	skip=N         the number of first hits that the caller discards
 //	any            counts the items with any word as matches, as releases without steps do
-//	shard          searches as the only shard of a collection would: with the statistics of a first round
+//	shard          searches as the only shard of a collection would: with the statistics and the best items of earlier rounds
+//	unweighted     counts the items with the most words as matches, as shards do beside members of earlier releases
 //	quiet          does not print the terms
 func parseRequest(t *testing.T, defaults []string, line string) *scriptRequest {
 	parts := strings.Split(line, " | ")
 	r := &scriptRequest{SearchRequest: query.SearchRequest{Limit: 20, Now: now, Stepwise: true}, showTerms: true}
 	if parts[0] != "-" {
-		r.Text, r.Phrases = query.Parse(parts[0])
+		r.SetInput(parts[0])
 	}
 
 	for _, option := range slices.Concat(defaults, parts[1:]) {
@@ -50,7 +52,7 @@ func parseRequest(t *testing.T, defaults []string, line string) *scriptRequest {
 func (r *scriptRequest) set(t *testing.T, name, value string) {
 	switches := map[string]*bool{
 		"explain": &r.Explain, "complete": &r.Complete, "all": &r.AllWords, "notypos": &r.NoTypos, "unseen": &r.Unseen,
-		"byscore": &r.byScore, "shard": &r.asShard,
+		"byscore": &r.byScore, "shard": &r.asShard, "unweighted": &r.unweighted,
 	}
 	numbers := map[string]*int{"limit": &r.Limit, "skip": &r.Skip, "depth": &r.Depth, "facet_limit": &r.FacetLimit}
 	lists := map[string]*[]string{"facets": &r.Facets, "bounds": &r.Bounds, "highlight": &r.Highlight, "exclude": &r.Without, "like": &r.like}
@@ -128,7 +130,8 @@ func (r *scriptRequest) printSearch(g *group) string {
 		if err != nil {
 			return err
 		}
-		own, err := query.StatisticsOf(view, c, r.Scope, r.Text)
+		c.Sharded = r.unweighted
+		own, err := query.StatisticsOf(view, c, r.Scope, r.Input(&c))
 		if err != nil {
 			return err
 		}
@@ -138,6 +141,10 @@ func (r *scriptRequest) printSearch(g *group) string {
 			request.Common = &common
 		}
 		found, err := query.SearchOf(view, c, request)
+		request.Bests = query.BestsOf([]*query.SearchResult{&found})
+		if err == nil && request.Bests != nil {
+			found, err = query.SearchOf(view, c, request)
+		}
 		if err != nil {
 			return err
 		}
@@ -146,7 +153,7 @@ func (r *scriptRequest) printSearch(g *group) string {
 		if r.showTerms {
 			p.terms(common.Words)
 		}
-		p.counts(&found, found.Relaxed.Words(&c, r.Text))
+		p.counts(&found, found.Relaxed.Words(&c, r.Input(&c)))
 		p.description(&found)
 		for _, hit := range found.Hits[min(r.Skip, len(found.Hits)):] {
 			p.hit(hit, found.Words > 0)
@@ -166,6 +173,9 @@ func (p *report) terms(words [][]query.DictionaryTerm) {
 			described := fmt.Sprintf("%q in %d", t.Term, t.Items)
 			if t.Weight != text.Full {
 				described += fmt.Sprintf(" at %.2f", float64(t.Weight)/text.Full)
+			}
+			if t.Guess {
+				described += " guessed"
 			}
 			all = append(all, described+strings.Repeat(" ~", t.Typos))
 		}

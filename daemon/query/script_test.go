@@ -15,17 +15,18 @@ import (
 	"github.com/tidaldb/tidal/daemon/command"
 	"github.com/tidaldb/tidal/daemon/entity"
 	"github.com/tidaldb/tidal/daemon/ident"
+	"github.com/tidaldb/tidal/daemon/text"
 )
 
 // TestScripts runs the scripts in testdata/scripts. They record what searches and feeds return, so a change of any result is a line
 // in their diff. After an intended change, run the test with -rewrite. The commands:
 //
-//	new [analysis=1]          begins with an empty collection
-//	settings [language=L] [popularity=THOUSANDTHS] [fields=(NAME:WEIGHT,…)]
-//	                          changes the settings of the search; each line is "WORDS = SYNONYM, SYNONYM"
+//	new [analysis=N]          begins with an empty collection, in a log that knows that version of the analysis
+//	settings [language=L] [popularity=THOUSANDTHS] [fields=(NAME:WEIGHT,…)] [links] [latest]
+//	                          changes the settings of the search, or the analysis; each line is "WORDS = SYNONYM, SYNONYM"
 //	write [pending]           applies the lines in one entry, and then indexes everything, unless it is to stay pending
 //	index [items=N]           indexes all pending items, or one step of so many
-//	analysis                  moves a collection of version 1 of the analysis to the current one
+//	analysis [to=N]           activates the capability for that version of the analysis
 //	search [OPTION …]         searches for each line; see parseRequest
 //	feed [OPTION …]           reads a feed for each line, which has only options
 //
@@ -57,13 +58,13 @@ type script struct {
 func (s *script) run(t *testing.T, d *datadriven.TestData) string {
 	switch d.Cmd {
 	case "new":
-		s.begin(!d.HasArg("analysis"))
+		s.begin(featuresOf(t, d, "analysis"))
 	case "settings":
 		s.write(command.Collection{Name: "default", Schema: parseSchema(t, d)})
 	case "write":
 		s.write(parseRecords(t, d.Input)...)
 	case "analysis":
-		s.each(func(g *group) { g.add(command.EncodeFeature(ident.CapFinding)) })
+		s.each(func(g *group) { g.add(command.EncodeFeature(featuresOf(t, d, "to"))) })
 	case "index":
 		if d.HasArg("items") {
 			var items uint64
@@ -86,14 +87,22 @@ func (s *script) run(t *testing.T, d *datadriven.TestData) string {
 	return ""
 }
 
-func (s *script) begin(currentAnalysis bool) {
+// featuresOf returns the capabilities for the version of the analysis that an argument names, or for the latest one.
+func featuresOf(t *testing.T, d *datadriven.TestData, argument string) ident.Capabilities {
+	version := text.Latest.Number()
+	d.MaybeScanArgs(t, argument, &version)
+	return map[int]ident.Capabilities{
+		1: ident.CapInteractions,
+		2: ident.CapInteractions | ident.CapFinding | ident.CapChanges,
+		3: ident.CapInteractions | ident.CapFinding | ident.CapChanges | ident.CapTitles,
+	}[version]
+}
+
+func (s *script) begin(features ident.Capabilities) {
 	s.cached, s.starved = newGroup(s.t, false), newGroupWithin(s.t, false, 1)
 	s.each(func(g *group) {
 		s.t.Cleanup(g.close)
-		g.add(command.EncodeFeature(ident.CapInteractions))
-		if currentAnalysis {
-			g.add(command.EncodeFeature(ident.CapFinding | ident.CapChanges))
-		}
+		g.add(command.EncodeFeature(features))
 	})
 }
 
@@ -151,7 +160,10 @@ func parseSchema(t *testing.T, d *datadriven.TestData) entity.Schema {
 	}
 
 	schema := entity.DefaultCollection().Schema
-	schema.Search = &search
+	schema.Search, schema.Links = &search, d.HasArg("links")
+	if d.HasArg("latest") {
+		schema.Analysis = text.Latest
+	}
 	var err error
 	schema.Synonyms, err = entity.MakeSynonyms(synonyms)
 	if err != nil {

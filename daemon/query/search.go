@@ -15,8 +15,8 @@ import (
 	"github.com/tidaldb/tidal/daemon/text"
 )
 
-// SearchOf returns the items of c in a view that match a text and a filter, and that the user does not hide. Items that contain
-// all words precede the others; otherwise they are ordered by score, by the order of their words, and by age. Errors:
+// SearchOf returns the items of c in a view that match a text and a filter, and that the user does not hide. The best matches
+// precede the others; otherwise they are ordered by score, by the order of their words, and by age. Errors:
 // *TooManyWordsError, *DimensionError, *api.Problem, *IndexBehindError, or those of the store.
 func SearchOf(view *state.View, c entity.Collection, r SearchRequest) (out SearchResult, err error) {
 	items := corpus.Open(view, &c)
@@ -73,7 +73,7 @@ type search struct {
 }
 
 func runSearch(index *corpus.Index, r *SearchRequest) (out SearchResult, err error) {
-	typed := interpret.Request{Text: r.Text, Phrases: r.Phrases, NoTypos: r.NoTypos}
+	typed := interpret.Request{Input: r.Input(index.Schema), Phrases: r.Phrases, NoTypos: r.NoTypos, AllWords: r.AllWords}
 	if r.Common != nil {
 		typed.Chosen = r.Common.Words
 	}
@@ -102,18 +102,22 @@ func runSearch(index *corpus.Index, r *SearchRequest) (out SearchResult, err err
 
 // byText returns the matches of the words, by relevance or in the order of Sort.
 func (s search) byText() (SearchResult, error) {
-	matches, err := selection.ByText(s.index, s.query, selection.TextRequest{Conditions: s.conditions(), AllWords: s.AllWords, Stepwise: s.Stepwise})
+	found, err := selection.ByText(s.index, s.query, s.conditions(), s.AllWords)
 	if err != nil {
 		return SearchResult{}, err
 	}
-	out := SearchResult{Matches: matches.Count, Full: matches.Complete > 0, Relaxed: matches.Relaxed}
+	matches, err := s.choose(found, s.window())
+	if err != nil {
+		return SearchResult{}, err
+	}
+	out := SearchResult{Matches: matches.Count, Full: matches.Complete > 0, Relaxed: matches.Relaxed, Bests: matches.proposed}
 
 	var ranking rank.Ranking
 	if len(s.Sort) > 0 {
-		ranking, err = rank.SortedMatches(s.index, s.query, matches, s.Sort, s.window())
+		ranking, err = rank.SortedMatches(s.index, s.query, matches.Matches, s.Sort, s.window())
 	} else {
 		out.Partial = matches.Items - matches.Count
-		ranking, err = rank.ByRelevance(s.index, s.query, matches.Found, s.window())
+		ranking, err = rank.ByRelevance(s.index, s.query, matches.Matches, matches.scores, s.window())
 	}
 	if err != nil {
 		return out, err
@@ -205,7 +209,12 @@ func (s search) byTextAndVector() (SearchResult, error) {
 	}
 
 	depth := s.ListDepth()
-	byText, err := rank.ByRelevance(s.index, s.query, found, rank.Window{Places: depth, Skip: s.Skip, Shown: s.Shown})
+	window := rank.Window{Places: depth, Skip: s.Skip, Shown: s.Shown}
+	matches, err := s.choose(found, window)
+	if err != nil {
+		return SearchResult{}, err
+	}
+	byText, err := rank.ByRelevance(s.index, s.query, matches.Matches, matches.scores, window)
 	if err != nil {
 		return SearchResult{}, err
 	}
@@ -231,13 +240,13 @@ func (s search) byTextAndVector() (SearchResult, error) {
 }
 
 // selectForVector returns the items among which a vector is compared, and those of them that have words of the text.
-func (s search) selectForVector() (*selection.Selection, selection.Found, error) {
+func (s search) selectForVector() (*selection.Selection, *selection.Matches, error) {
 	selected, err := selection.Of(s.index.Corpus, s.conditions())
 	if err != nil || len(s.query.Words) == 0 {
-		return selected, selection.Found{}, err
+		return selected, nil, err
 	}
 
-	found := selection.Find(s.query, selected, s.AllWords)
+	found := selection.Find(s.index, s.query, s.conditions(), selected, s.AllWords)
 	if s.AllWords {
 		selected = selected.Narrowed(found.All)
 	}

@@ -134,6 +134,17 @@ type film struct {
 	hidden bool
 }
 
+// fieldWeight returns how often the words of an attribute of a film count.
+func fieldWeight(s entity.Search, name string) int {
+	if len(s.Fields) == 0 {
+		return cmp.Or(map[string]int{"title": 3}[name], 1)
+	}
+	if at := slices.IndexFunc(s.Fields, func(f entity.SearchField) bool { return f.Name == name }); at >= 0 {
+		return s.Fields[at].Weight
+	}
+	return 0
+}
+
 // weights returns the terms of a film, and their weights.
 func (f *film) weights(s entity.Search) (map[string]text.Weight, text.Weight) {
 	counts, length := map[string]uint64{}, uint64(0)
@@ -145,8 +156,8 @@ func (f *film) weights(s entity.Search) (map[string]text.Weight, text.Weight) {
 		for _, v := range values {
 			words, _ := v.(string)
 			for _, term := range text.NewAnalyzer(s.Language).Terms(words) {
-				counts[term] += uint64(s.Weight([]byte(name)))
-				length += uint64(s.Weight([]byte(name)))
+				counts[term] += uint64(fieldWeight(s, name))
+				length += uint64(fieldWeight(s, name))
 			}
 		}
 	}
@@ -165,7 +176,7 @@ func (f *film) orderPoints(s entity.Search, matched []map[string]uint64) (points
 	for i := 1; i < len(matched); i++ {
 		best := 0
 		for _, name := range []string{"title", "plot"} {
-			if s.Weight([]byte(name)) == 0 {
+			if fieldWeight(s, name) == 0 {
 				continue
 			}
 			follows := 0 // the points of word i at the next place
@@ -497,9 +508,9 @@ func TestSearch_InTrouble(t *testing.T) {
 	if _, err := querytest.Search(view, query.SearchRequest{Collection: "default", Text: "common", Complete: true}); !errors.As(err, new(*query.IndexBehindError)) {
 		t.Errorf("a complete index is required: %v", err)
 	}
-	_, err := querytest.Search(view, query.SearchRequest{Collection: "default", Text: strings.Repeat("word ", 10_000)})
+	_, err := querytest.Search(view, query.SearchRequest{Collection: "default", Phrases: []query.Phrase{{Text: strings.Repeat("word ", 10_000)}}})
 	if e, ok := errors.AsType[*query.TooManyWordsError](err); !ok || e.Words != 10_000 {
-		t.Errorf("a text of 10,000 words: %v", err)
+		t.Errorf("a phrase of 10,000 words: %v", err)
 	}
 	view.Close()
 	g.index(256)

@@ -22,9 +22,8 @@ type Statistics struct {
 	Truncated Truncated          `json:"Truncated,omitempty"`
 }
 
-// StatisticsOf returns the statistics of a copy of a shard, which has the items of c, for a text. Errors: *TooManyWordsError,
-// or those of the store.
-func StatisticsOf(view *state.View, c entity.Collection, scope Scope, words string) (out Statistics, err error) {
+// StatisticsOf returns the statistics of a copy of a shard, which has the items of c, for an input. Errors: those of the store.
+func StatisticsOf(view *state.View, c entity.Collection, scope Scope, in Input) (out Statistics, err error) {
 	items := corpus.Open(view, &c)
 	defer items.Close(&err)
 	index, err := openIndex(items, scope, nil)
@@ -34,7 +33,7 @@ func StatisticsOf(view *state.View, c entity.Collection, scope Scope, words stri
 
 	out = Statistics{Stats: index.Stats, Unindexed: items.Unindexed(), Most: rank.MostPopular(index)}
 	var truncated []string
-	out.Words, truncated, err = interpret.Candidates(index, words)
+	out.Words, truncated, err = interpret.Candidates(index, in)
 	out.Truncated.Add(truncated...)
 	return out, err
 }

@@ -1,6 +1,8 @@
 package query
 
 import (
+	"regexp"
+	"slices"
 	"strings"
 	"unicode"
 	"unicode/utf8"
@@ -11,11 +13,14 @@ import (
 //
 //   - A quote opens a phrase unless it follows a letter or digit, as in 12" vinyl. The phrase ends at the next quote of any kind, or
 //     with the input.
-//   - A hyphen negates if it follows a space or begins the input, and a letter or a quote follows it. So spider-man, a - b, --force
-//     and -5 are ordinary text. It negates everything up to the next space, as a phrase.
+//   - A hyphen negates if it follows a space or begins the input, and a quote or a word with letters follows it. So spider-man, a - b,
+//     --force, -5 and -20C are ordinary text. It negates everything up to the next space, as a phrase.
+//   - The signs × and * between two measures stand for the x of 2x4.
 //
-// Without phrases, the text is the input.
+// Without any of these, the text is the input.
 func Parse(input string) (ranked string, phrases []Phrase) {
+	input = withPlainTimes(input)
+
 	var b strings.Builder
 	before := ' '
 	for rest := input; rest != ""; {
@@ -27,7 +32,7 @@ func Parse(input string) (ranked string, phrases []Phrase) {
 		case negates && isQuote(next):
 			p, rest = quoted(rest[n+m:])
 			p.Not, p.Open = true, false
-		case negates && unicode.IsLetter(next):
+		case negates && (unicode.IsLetter(next) || beginsWithMeasure(rest[n:])):
 			end := strings.IndexFunc(rest, unicode.IsSpace)
 			if end < 0 {
 				end = len(rest)
@@ -50,6 +55,40 @@ func Parse(input string) (ranked string, phrases []Phrase) {
 		return input, nil
 	}
 	return strings.TrimSpace(b.String()), phrases
+}
+
+var (
+	// times matches a sign between two measures. The digit after it is not part of the match, because it may begin the next one.
+	times = regexp.MustCompile(`(\d\pL{0,3})(?:\s*×\s*|\*)`)
+	// measure matches a number with the letters that follow it.
+	measure = regexp.MustCompile(`^\d+(?:[.,/]\d+)?(\pL+)`)
+	// signedUnits are those of quantities that are often negative, such as the temperature for which a sleeping bag is made.
+	signedUnits = []string{"c", "f", "º", "ºc", "ºf", "deg", "db", "dba", "dbi", "dbm", "dpt"}
+)
+
+// withPlainTimes replaces the signs between measures by an x, also the one at the end of an input that is still being typed.
+func withPlainTimes(input string) string {
+	if !strings.ContainsAny(input, "×*") {
+		return input
+	}
+
+	var b strings.Builder
+	copied := 0
+	for _, match := range times.FindAllStringSubmatchIndex(input, -1) {
+		endOfMeasure, end := match[3], match[1]
+		isUnfinished := end == len(input) && input[end-1] != '*'
+		if isUnfinished || end < len(input) && input[end] >= '0' && input[end] <= '9' {
+			b.WriteString(input[copied:endOfMeasure] + "x")
+			copied = end
+		}
+	}
+	return b.String() + input[copied:]
+}
+
+// beginsWithMeasure reports whether s begins with a word such as 2x4 or 18V, which a hyphen excludes and does not make negative.
+func beginsWithMeasure(s string) bool {
+	parts := measure.FindStringSubmatch(s)
+	return parts != nil && !slices.Contains(signedUnits, strings.ToLower(parts[1]))
 }
 
 // quoted returns the phrase at the beginning of s, which follows a quote, and what follows the phrase.

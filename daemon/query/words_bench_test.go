@@ -103,8 +103,7 @@ func openCatalogue(b *testing.B, words lexicon, items int) *group {
 	if missing == nil {
 		return g
 	}
-	g.add(command.EncodeFeature(ident.CapSearch))
-	g.add(command.EncodeFeature(ident.CapFinding))
+	g.add(command.EncodeFeature(ident.Eager))
 	schema := entity.DefaultCollection().Schema
 	schema.Search = new(entity.DefaultSearch())
 	schema.Search.Fields = []entity.SearchField{{Name: "about", Weight: 1}, {Name: "title", Weight: 3}}
@@ -152,6 +151,7 @@ func BenchmarkSearch_Words(b *testing.B) {
 		{"words", func() string { return words.text(r, 1+r.IntN(2)) }},
 		{"prefix", func() string { return words.text(r, 1)[:3] }},
 		{"typos", func() string { return words.misspelt(r) + " " + words.text(r, 1) }},
+		{"ten words", func() string { return words.text(r, 10) }},
 		{"letter", func() string { return words.text(r, 1)[:1] }},
 		{"64 common", func() string { return strings.Join(words[:64], " ") }},
 		{"common phrase", func() string { return `"` + words[0] + " " + words[1] + `"` }},
@@ -165,7 +165,7 @@ func BenchmarkSearch_Words(b *testing.B) {
 					g.apply()
 				}
 				request := typedIn(kind.text())
-				request.Limit = 20
+				request.Limit, request.Stepwise = 20, true
 				g.search(request)
 			}
 			b.ReportMetric((processorMicros()-before)/float64(b.N), "cpu-µs/op")

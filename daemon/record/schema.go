@@ -38,6 +38,11 @@ func Schema(body []byte) (s entity.Schema, sharded bool, err error) {
 			s.Dimension, err = wholeNumber(f, 1, api.MaxDimension)
 		case "search":
 			s.Search, err = search(f, &s)
+		case "analysis":
+			s.Analysis = text.Latest
+			if string(f.value) != strconv.Itoa(text.Latest.Number()) {
+				err = api.BadField(f.name, "%s is not %d; only the latest version can be chosen", api.Shortened(f.value), text.Latest.Number())
+			}
 		case "personal_feeds":
 			if k := f.value.Kind(); k != 't' && k != 'f' {
 				err = wants(f.name, "true or false", f.value)
@@ -112,8 +117,8 @@ func wholeNumber(f field, least, most uint64) (int, error) {
 	return int(n), nil
 }
 
-// search reads {"fields": {name: weight, …}, "language": text, "popularity": number, "synonyms": …}. All are optional.
-// The synonyms go to schema.
+// search reads {"fields": {name: weight, …}, "language": text, "popularity": number, "synonyms": …, "links": bool}. All are
+// optional. The last two go to schema.
 func search(f field, schema *entity.Schema) (*entity.Search, error) {
 	settings, err := within(f.name, f)
 	if err != nil {
@@ -130,6 +135,11 @@ func search(f field, schema *entity.Schema) (*entity.Search, error) {
 			}
 		case "synonyms":
 			schema.Synonyms, err = synonyms(path, o)
+		case "links":
+			schema.Links = o.value.Kind() == 't'
+			if !schema.Links && o.value.Kind() != 'f' {
+				err = wants(path, "true or false", o.value)
+			}
 		case "popularity":
 			var n uint64
 			if n, err = milli(path, o.value, 0); err == nil && n > entity.MaxPopularity {

@@ -15,7 +15,16 @@ const (
 	Version1 Version = iota
 	// Version2 stems first, indexes forms (see Form), and knows more scripts. It needs the capability finding.
 	Version2
+	// Version3 leaves out markup, links and possessives, and indexes titles as a whole and as they are written. It needs the capability
+	// titles.
+	Version3
+
+	// Latest is the version of new collections.
+	Latest = Version3
 )
+
+// Number returns the number by which users know v, from 1.
+func (v Version) Number() int { return int(v) + 1 }
 
 // NewAnalyzerOf returns an Analyzer for a language, one of Languages, in a version of the analysis.
 func NewAnalyzerOf(language string, v Version) *Analyzer {

@@ -18,7 +18,9 @@ const (
 // Form is a term of version 2 beside those of words: a word as it was written, if its stem is another text, or several
 // words that were joined. Forms add nothing to the length of an item.
 //
-//	| "=" | text | ":" | "j" if joined, else "w" | "0" + Covered |
+//	| "=" | text | ":" | kind | "0" + Covered |
+//
+// The kind is "j" for joined words, and otherwise "w" or, from version 3 on, a result of accentsOf.
 type Form struct {
 	Text   []byte // folded
 	Joined bool
@@ -58,11 +60,7 @@ func Initial(term []byte) []byte {
 	return term[:marks+letter]
 }
 
-func (f Form) appendTerm(b []byte) []byte {
-	kind := byte('w')
-	if f.Joined {
-		kind = 'j'
-	}
+func (f Form) appendTerm(b []byte, kind byte) []byte {
 	return append(append(append(b, kindWord, formMark), f.Text...), ':', kind, '0'+byte(f.Covered))
 }
 
@@ -72,7 +70,7 @@ func (d *Document) addBeside(texts []byte, count int) {
 	d.length -= uint64(count)
 }
 
-// addText2 is AddText in version 2. A text with a weight above 1 is taken for a name, which users also type without its spaces.
+// addText2 is AddText from version 2 on. A text with a weight above 1 is taken for a name, which users also type without its spaces.
 func (d *Document) addText2(a *Analyzer, s string, weight int) {
 	var (
 		before   token
@@ -103,7 +101,9 @@ func (d *Document) addText2(a *Analyzer, s string, weight int) {
 			continue
 		}
 		plain = appendPlain(plain[:0], word)
-		d.addWord(a, word, plain, weight)
+		if !a.Omits(s, t.start, t.end) {
+			d.addWord(a, word, plain, weight)
+		}
 		connected := gap != " " && connects(gap)
 		joins := connected || weight > 1 && count <= nameWords && len(gap) <= 3
 		if len(previous) == 0 || len(plain) == 0 {
@@ -132,12 +132,10 @@ func (d *Document) addWord(a *Analyzer, word string, plain []byte, weight int) {
 		return
 	}
 	d.add(AppendWordTerm(d.texts, term), weight)
-	if !bytes.HasPrefix(term, plain) {
-		covered := 0
-		for covered < len(term) && term[covered] == plain[covered] {
-			covered++
+	if d.inName || !bytes.HasPrefix(term, plain) {
+		if spelled := a.appendSpelling(d.texts, word, plain, d.inName); len(spelled) > len(d.texts) {
+			d.addBeside(spelled, weight)
 		}
-		d.addBeside(Form{Text: plain, Covered: covered}.appendTerm(d.texts), weight)
 	}
 	if variant := a.Variant(word); variant != "" {
 		d.addBeside(AppendWordTerm(d.texts, variant), weight)
@@ -147,7 +145,7 @@ func (d *Document) addWord(a *Analyzer, word string, plain []byte, weight int) {
 // addJoined adds words that were joined, of which the first has so many bytes.
 func (d *Document) addJoined(joined []byte, first, weight int) {
 	if len(joined) <= maxWordBytes {
-		d.addBeside(Form{Text: joined, Joined: true, Covered: first}.appendTerm(d.texts), weight)
+		d.addBeside(Form{Text: joined, Covered: first}.appendTerm(d.texts, 'j'), weight)
 	}
 }
 

@@ -251,6 +251,7 @@ const (
 	kindItem  = 1 // a single term, which all items have
 	kindWord  = 2 // followed by a term of an Analyzer
 	kindValue = 3 // followed by the name of an attribute, 0, and a value
+	kindTitle = 4 // followed by a Title.Key
 )
 
 // ItemTerm is a term that all items have.

@@ -98,11 +98,19 @@ func (a *Analyzer) Terms(s string) iter.Seq2[string, string] {
 	}
 }
 
+// Omits reports whether a word that Places has found in s has no term.
+func (a *Analyzer) Omits(s string, start, end int) bool {
+	return a.version >= Version3 && IsPossessive(s, start, end)
+}
+
 // terms is Terms with terms that are valid until the next one.
 func (a *Analyzer) terms(s string) iter.Seq2[string, []byte] {
 	return func(yield func(word string, term []byte) bool) {
 		if a.version >= Version2 {
 			for start, end := range Places(s) {
+				if a.Omits(s, start, end) {
+					continue
+				}
 				if term := a.stemmed(s[start:end]); len(term) > 0 && !yield(s[start:end], term) {
 					return
 				}

@@ -67,6 +67,13 @@ func drawReads(from *stock, random *rand.Rand) (reads []drawnRead) {
 		for range *drawnReads {
 			route, query := from.drawRead(random)
 			query.Set("collection", collection)
+			if isSharded := comparedCollections[collection]; !isSharded && query.Get("q") != "" {
+				// Small words, possessives, corrections and the choice among partial matches have changed since the release. Shards keep
+				// its rules while the upgrade is held, so they compare all of these.
+				query.Set("q", strings.ReplaceAll(query.Get("q"), "'", " "))
+				query.Set("match", "all")
+				query.Set("typos", "false")
+			}
 			reads = append(reads, drawnRead{route, query})
 		}
 	}
@@ -128,6 +135,10 @@ func readPages(t *testing.T, c *cluster.Cluster, route string, query url.Values)
 
 	for _, page := range pages {
 		normalize(page, query)
+		results, _ := page["results"].([]any)
+		for _, result := range results {
+			delete(result.(document), "partial") // The release lacks this field.
+		}
 	}
 	return pages
 }

@@ -37,10 +37,10 @@ func Title(raw json.RawMessage) string {
 }
 
 // TitleAttribute returns the name of the attribute that has the title of an item. That is "title" or else "name", in any letter
-// case, and preferably in lower case. If neither has a value, it returns "title".
+// case, and preferably in lower case; or else the same for a product, such as "product_name". If none has a value, it returns "title".
 func TitleAttribute(attrs map[string]string) string {
 	names := slices.Sorted(maps.Keys(attrs))
-	for _, wanted := range []string{"title", "name"} {
+	for _, wanted := range []string{"title", "name", "product_title", "product_name", "product name", "productName"} {
 		for _, name := range slices.Backward(names) {
 			if strings.EqualFold(name, wanted) && attrs[name] != "" {
 				return name

@@ -17,6 +17,7 @@ import (
 	"github.com/tidaldb/tidal/ctl/output"
 	"github.com/tidaldb/tidal/ctl/verbs/kit"
 	"github.com/tidaldb/tidal/daemon/api"
+	"github.com/tidaldb/tidal/daemon/text"
 	"github.com/tidaldb/tidal/tui/words"
 )
 
@@ -140,7 +141,7 @@ type collectionAnswer struct {
 
 func collectionDocument(c sizedCollection, _ client.Source, s *api.Status) output.Document {
 	return output.Document{Kind: "collection", Value: collectionAnswer{c, kit.HealthOf(s)}, Names: []string{c.Name}, View: func(bool) output.View {
-		var items, disk, note, dimension, start, synonyms string
+		var items, disk, note, dimension, start, synonyms, links string
 		if c.Size != nil {
 			items, disk, note = words.Count(c.Size.Items), diskOfCollection(*c.Size), noteOfCollection(*c.Size)
 		}
@@ -153,6 +154,9 @@ func collectionDocument(c sizedCollection, _ client.Source, s *api.Status) outpu
 		if n := len(c.Search.Synonyms); n > 0 {
 			synonyms = strconv.Itoa(n)
 		}
+		if c.Search.Links {
+			links = "searched"
+		}
 		retention := "8 half-lives"
 		if d, err := api.ParseDuration(c.HistoryRetention); err == nil {
 			retention = halfLifeText(d.Milliseconds())
@@ -164,11 +168,21 @@ func collectionDocument(c sizedCollection, _ client.Source, s *api.Status) outpu
 			"collection", c.Name, "items", items, "disk", disk, "note", note, "half-life", halfLifeText(c.HalfLifeMS), "signals", signals,
 			"new item score", start, "attributes", settingPairs(c.Attributes, func(t string) string { return t }), "dimension", dimension,
 			"language", c.Search.Language, "searched fields", settingPairs(c.Search.Fields, strconv.Itoa), "synonyms", synonyms,
+			"links", links, "analysis", analysisOf(c.CollectionAnswer),
 			"personal feeds", kit.YesOrDash(c.PersonalFeeds), "history retention", retention,
 			"panel entries", countIfSet(c.PanelEntries), "like min users", countIfSet(c.LikeMinUsers),
 			"sharded", kit.YesOrDash(c.Sharded),
 		))
 	}}
+}
+
+// analysisOf returns the version of the analysis of a collection, if that is not the latest.
+func analysisOf(c api.CollectionAnswer) string {
+	latest := text.Latest.Number()
+	if c.Analysis == 0 || c.Analysis >= latest {
+		return ""
+	}
+	return fmt.Sprintf("%d; \"collections set %s --analysis %d\" indexes it again with the latest", c.Analysis, words.Quote(c.Name), latest)
 }
 
 // countIfSet returns the text of a setting, which is empty if it has its default.

@@ -26,6 +26,7 @@ type collectionSettings struct {
 	signals, attributes     []string
 	dimension               int
 	panelEntries, likeUsers int
+	analysis                int
 	newItemScore            float64
 	personalFeeds, sharded  bool
 }
@@ -42,6 +43,7 @@ func (o *collectionSettings) addFlags(cmd *cobra.Command) {
 	flags.IntVar(&o.panelEntries, "panel-entries", 0, "the `number` of interests of users from which personal feeds are made")
 	flags.IntVar(&o.likeUsers, "like-min-users", 0, "the `number` of users that an item must share with others to be like them")
 	flags.StringVar(&o.language, "language", "", "the `language` of the stemmer, or none")
+	flags.IntVar(&o.analysis, "analysis", 0, "index the items again with this `version` of the analysis of texts, which must be the latest: 3")
 	flags.StringVar(&o.raw, "settings", "", "further settings as a `JSON` object; the other flags take precedence")
 }
 
@@ -92,7 +94,7 @@ func (o *collectionSettings) patch(cmd *cobra.Command) (json.RawMessage, error) 
 	}
 	for flag, value := range map[string]any{
 		"dimension": o.dimension, "new-item-score": o.newItemScore, "personal-feeds": o.personalFeeds, "sharded": o.sharded,
-		"panel-entries": o.panelEntries, "like-min-users": o.likeUsers, "history-retention": o.retention,
+		"panel-entries": o.panelEntries, "like-min-users": o.likeUsers, "history-retention": o.retention, "analysis": o.analysis,
 	} {
 		if given(flag) {
 			patch[strings.ReplaceAll(flag, "-", "_")] = value

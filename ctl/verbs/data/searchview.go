@@ -97,6 +97,8 @@ func truncatedNote(part string) string {
 	switch part {
 	case api.TruncatedCompletions:
 		return "more words begin with the last one than were searched; type more of it"
+	case api.TruncatedWords:
+		return "only the first 64 words were searched"
 	case api.TruncatedHighlights:
 		return "some matching words are not marked; --limit 1 marks all"
 	}

@@ -100,20 +100,38 @@ func TestList_EqualsAMap(t *testing.T) {
 	}
 }
 
-func TestUnion_HasTheHighestWeights(t *testing.T) {
+// A term of the title has a shorter length than one of the description, which may have the higher frequency.
+func TestUnion_GivesEachItemItsHighestScore(t *testing.T) {
 	t.Parallel()
 	r := rand.New(rand.NewPCG(3, 4))
 	for range 10 {
+		stats := text.Stats{Items: items, Length: items * 64 * (1 + r.Uint64N(500))}
+		scores := stats.MatchScores(100, text.Full)
 		var lists []List
-		want := model{}
+		want := map[uint32]uint32{}
 		for range r.IntN(6) {
-			l, weights := drawList(t, r)
+			_, drawn := drawList(t, r)
+			l, _ := Build(func(d *text.Decoded) error {
+				for _, number := range slices.Sorted(maps.Keys(drawn)) {
+					lengths := [2]uint64{1 + uint64(number%7), 10 + uint64(number%500)}
+					w := text.MakeWeight(1+r.Uint64N(16), lengths[r.IntN(2)])
+					d.Add(number, w)
+					want[number] = max(want[number], scores[w])
+				}
+				return nil
+			})
 			lists = append(lists, l)
-			for number, w := range weights {
-				want[number] = max(want[number], w)
-			}
 		}
-		checkList(t, Union(lists), want)
+
+		word, got := Union(lists).Clauses(scores), map[uint32]uint32{}
+		all := text.NewSet(items + 1)
+		word.AddTo(all)
+		for number := range all.All() {
+			got[number] = word.Score(number)
+		}
+		if !maps.Equal(got, want) {
+			t.Fatalf("the union of %d lists scores %d items, not all as the best list does; want %d", len(lists), len(got), len(want))
+		}
 	}
 }
 
@@ -123,7 +141,7 @@ func drawWord(t *testing.T, r *rand.Rand) (word Word, want map[uint32]uint32) {
 	stats := text.Stats{Items: items, Length: items * 64 * (1 + r.Uint64N(500))}
 	for range 1 + r.IntN(3) {
 		l, weights := drawList(t, r)
-		c := Clause{l, stats.MatchScores(100, []uint64{text.Full, 800}[r.IntN(2)])}
+		c := Clause{List: l, Scores: stats.MatchScores(100, []uint64{text.Full, 800}[r.IntN(2)])}
 		word = append(word, c)
 		for number, w := range weights {
 			want[number] = max(want[number], c.Scores[w])

@@ -14,6 +14,8 @@ const MaxWords = 1<<(32-scoreBits) - 1
 type Clause struct {
 	List   List
 	Scores *[256]uint32
+	// AddsNoItem reports that other clauses of the word have all its items.
+	AddsNoItem bool
 }
 
 // Word is the clauses that match one word of a text. An item gets the highest of their scores, as in Lucene's disjunction-max query.
@@ -22,7 +24,9 @@ type Word []Clause
 // AddTo adds the items that have the word to a set.
 func (w Word) AddTo(set text.Set) {
 	for _, c := range w {
-		c.List.AddTo(set)
+		if !c.AddsNoItem {
+			c.List.AddTo(set)
+		}
 	}
 }
 

@@ -76,7 +76,8 @@ func (e *expander) similar(plain, term string, typos int, last bool) ([]Term, er
 // likelier returns the corrections of a folded word that the terms in exact match, if so few items have those that it may be
 // mistyped there too. choose compares their frequencies, because a shard knows only its own.
 func (e *expander) likelier(plain string, exact []Term, last bool) ([]Term, error) {
-	if e.noTypos || text.HasDigit(plain) || utf8.RuneCountInString(plain) < begunWords || itemsOf(exact) > doubtfulItems {
+	isDoubtful := itemsOf(exact) <= doubtfulItems || last && !e.unweighted && mayBeMistyped(exact)
+	if e.noTypos || text.HasDigit(plain) || utf8.RuneCountInString(plain) < begunWords || !isDoubtful {
 		return nil, nil
 	}
 
@@ -188,7 +189,7 @@ func (c *corrector) addIndexed(indexed []byte, typos int, weight uint64) error {
 	case !isForm:
 		return c.add(string(term), typos, weight)
 	case !form.Joined: // The correction finds what the right word finds.
-		return c.add(c.analyzer.Term(string(form.Text)), typos, weight)
+		return c.addWord(string(form.Text), typos, weight)
 	case typos == 1:
 		return c.add(string(term), typos, dividedWeight)
 	}
@@ -213,14 +214,24 @@ func (c *corrector) firstLetter(word []rune) error {
 	}
 
 	for _, guess := range guesses {
-		for _, term := range c.analyzer.Terms(guess) {
-			if err := c.add(term, 1, firstLetterWeight); err != nil {
-				return err
-			}
+		if err := c.addWord(guess, 1, firstLetterWeight); err != nil {
+			return err
 		}
 	}
 	if c.unfinished && len(c.found) == 0 {
 		c.guesses = guesses
+	}
+	return nil
+}
+
+// addWord adds the terms of a word.
+func (c *corrector) addWord(word string, typos int, weight uint64) error {
+	for _, a := range c.analyzers {
+		for _, term := range a.Terms(word) {
+			if err := c.add(term, typos, weight); err != nil {
+				return err
+			}
+		}
 	}
 	return nil
 }

@@ -17,10 +17,32 @@ import (
 type dictionary struct {
 	Lexer
 	index *corpus.Index
+	// analyzers has that of the Lexer and, while a change of the language is under way, those by which some items are still indexed.
+	analyzers []*text.Analyzer
 
+	titles    titles
 	spaced    []spacing            // of all words of the text
 	derived   map[string]text.Head // by Term.Term
 	truncated []string
+}
+
+func newDictionary(index *corpus.Index) *dictionary {
+	d := &dictionary{Lexer: NewLexer(index.Schema, index.Analyzer()), index: index, analyzers: []*text.Analyzer{index.Analyzer()}}
+	for language := range strings.FieldsSeq(index.Columns.Index().Former) {
+		d.analyzers = append(d.analyzers, text.NewAnalyzerOf(language, index.Schema.Analysis))
+	}
+	return d
+}
+
+// stems returns the terms that the index may have for a word, from version 2 of the analysis on. One may be there twice.
+func (d *dictionary) stems(word string) (terms []string) {
+	for _, a := range d.analyzers {
+		terms = append(terms, a.Term(word))
+		if variant := a.Variant(word); variant != "" {
+			terms = append(terms, variant)
+		}
+	}
+	return terms
 }
 
 func (d *dictionary) truncate(parts ...string) {
@@ -44,6 +66,9 @@ func (d *dictionary) indexed(term string) (text.Head, error) {
 func (d *dictionary) head(term string) (text.Head, error) {
 	if typed, ok := strings.CutPrefix(term, identifierMark); ok {
 		return d.identified(typed)
+	}
+	if term == sameTitle || term == similarTitle {
+		return d.titled(term), nil
 	}
 	if firstTerm(term) == term {
 		return d.indexed(term)
@@ -92,19 +117,26 @@ func (d *dictionary) having(term string) (text.Set, error) {
 // havingAll returns a new set of the items that have all tokens, of which there is at least one.
 func (d *dictionary) havingAll(tokens []Token) (text.Set, error) {
 	all := d.index.NewSet()
-	if err := d.addItems(all, tokens[0].Term, tokens[0].Variant); err != nil || len(tokens) == 1 {
+	if err := d.addItems(all, d.termsOfToken(tokens[0])...); err != nil || len(tokens) == 1 {
 		return all, err
 	}
 
 	having := d.index.NewSet()
 	for _, t := range tokens[1:] {
 		clear(having)
-		if err := d.addItems(having, t.Term, t.Variant); err != nil {
+		if err := d.addItems(having, d.termsOfToken(t)...); err != nil {
 			return nil, err
 		}
 		all.Keep(having)
 	}
 	return all, nil
+}
+
+func (d *dictionary) termsOfToken(t Token) []string {
+	if t.Word == "" || len(d.analyzers) == 1 {
+		return []string{t.Term, t.Variant}
+	}
+	return d.stems(t.Word)
 }
 
 // addItems adds the items that have any of some terms of the Analyzer to a set.

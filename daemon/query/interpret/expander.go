@@ -1,10 +1,12 @@
 package interpret
 
 import (
+	"cmp"
 	"slices"
 	"strings"
 	"unicode/utf8"
 
+	"github.com/tidaldb/tidal/daemon/api"
 	"github.com/tidaldb/tidal/daemon/query/corpus"
 	"github.com/tidaldb/tidal/daemon/text"
 )
@@ -15,25 +17,31 @@ const maxDividedBytes = 32
 // expander finds the terms that match each word of a text. The field calls that query expansion.
 type expander struct {
 	*dictionary
-	text     string
-	words    []typedWord
-	noTypos  bool
-	synonyms map[int][]string // by the place of a word
+	text       string
+	words      []typedWord
+	noTypos    bool
+	unweighted bool             // see Input.Unweighted
+	synonyms   map[int][]string // by the place of a word
 }
 
-// newExpander divides a text into its words. Error: *TooManyWordsError.
-func newExpander(index *corpus.Index, typed string, noTypos bool) (*expander, error) {
-	lexer := NewLexer(index.Schema, index.Analyzer())
-	words, err := split(lexer, typed)
-	if err != nil {
-		return nil, err
+// newExpander divides a text into its words. Errors: those of the store.
+func newExpander(index *corpus.Index, in Input, noTypos bool) (*expander, error) {
+	e := &expander{dictionary: newDictionary(index), noTypos: noTypos, unweighted: in.Unweighted}
+	var cut bool
+	e.words, e.text, cut = split(e.Lexer, in)
+	if cut {
+		e.truncate(api.TruncatedWords)
+	}
+	if len(e.words) == 0 {
+		return e, nil
 	}
 
-	e := &expander{dictionary: &dictionary{Lexer: lexer, index: index}, text: typed, words: words, noTypos: noTypos}
-	for _, w := range words {
+	last := &e.words[len(e.words)-1]
+	last.spacings = append(last.spacings, unfinished(last.spacings)...)
+	for _, w := range e.words {
 		e.spaced = append(e.spaced, w.spacings...)
 	}
-	return e, nil
+	return e, e.findTitles(cmp.Or(in.Whole, in.Text))
 }
 
 // termsOf returns the terms that are searched for word i. In a shard, those are the chosen ones of all shards.
@@ -66,7 +74,19 @@ func (e *expander) candidates(i, longer int) ([]Term, error) {
 	if err != nil {
 		return nil, err
 	}
+	for at := range all {
+		all[at].Guess = all[at].Rival && e.isLast(i) && !e.unweighted
+	}
+
 	all, err = e.withSynonyms(i, all)
+	if err != nil {
+		return nil, err
+	}
+	all, err = e.withSpellings(i, all)
+	if err != nil {
+		return nil, err
+	}
+	all, err = e.withTitles(all)
 	if err != nil {
 		return nil, err
 	}
@@ -102,7 +122,7 @@ func (e *expander) spellingsInVersion1(i, longer int) ([]Term, error) {
 func (e *expander) spellings(i, longer int) ([]Term, error) {
 	w, plain := e.words[i], e.analyzer.Fold(e.words[i].word)
 	all, err := e.asTyped(i, plain, longer)
-	if err != nil || text.Unspaced(w.word) {
+	if err != nil || text.Unspaced(w.word) || w.small {
 		return all, err
 	}
 	if len(all) > 0 {
@@ -132,6 +152,9 @@ func (e *expander) asTyped(i int, plain string, longer int) (all []Term, err err
 			all = append(all, found(term, h, weight))
 		}
 	}
+	if e.words[i].possessive { // "men's" does not begin "mentor".
+		plain += "s"
+	}
 	if e.isLast(i) {
 		all, err = e.withBegun(all, plain, longer)
 	}
@@ -145,7 +168,7 @@ func (e *expander) asTyped(i int, plain string, longer int) (all []Term, err err
 	}
 	all = append(all, forms...)
 	for _, spaced := range e.words[i].spacings {
-		all, err = e.withTerm(all, spaced.term, joinedWeight)
+		all, err = e.withTerm(all, spaced.term, spaced.weight())
 		if err != nil {
 			return nil, err
 		}
@@ -162,10 +185,17 @@ func (e *expander) equivalents(i int) map[string]uint64 {
 			if !ok {
 				continue
 			}
-			// The stem of "chair" and "red" joined is "chair", which says nothing of red.
-			if term := e.analyzer.Term(joined); term != e.analyzer.Term(e.words[first].word) {
-				weights[term] = joinedWeight
+			for _, a := range e.analyzers {
+				// The stem of "chair" and "red" joined is "chair", which says nothing of red.
+				if term := a.Term(joined); term != a.Term(e.words[first].word) {
+					weights[term] = joinedWeight
+				}
 			}
+		}
+	}
+	if e.words[i].possessive {
+		for _, term := range e.stems(word + "s") {
+			weights[term] = joinedWeight
 		}
 	}
 
@@ -176,10 +206,9 @@ func (e *expander) equivalents(i int) map[string]uint64 {
 			}
 		}
 	}
-	if variant := e.analyzer.Variant(word); variant != "" {
-		weights[variant] = text.Full
+	for _, term := range e.stems(word) {
+		weights[term] = text.Full
 	}
-	weights[e.words[i].term] = text.Full
 	return weights
 }
 
@@ -217,27 +246,29 @@ func (e *expander) divided(plain string) (all []Term, err error) {
 	}
 
 	for at := range plain {
-		term, known, err := e.halves(plain[:at], plain[at:])
-		if err != nil {
-			return nil, err
-		}
-		if !known || hasTerm(all, term) {
-			continue
-		}
+		for _, a := range e.analyzers {
+			term, known, err := e.halves(a, plain[:at], plain[at:])
+			if err != nil {
+				return nil, err
+			}
+			if !known || hasTerm(all, term) {
+				continue
+			}
 
-		h, err := e.head(term)
-		if err != nil {
-			return nil, err
-		}
-		if h.Items > 0 {
-			all = append(all, Term{Term: term, Typos: 1, Weight: dividedWeight, Items: h.Items, head: h})
+			h, err := e.head(term)
+			if err != nil {
+				return nil, err
+			}
+			if h.Items > 0 {
+				all = append(all, Term{Term: term, Typos: 1, Weight: dividedWeight, Items: h.Items, head: h})
+			}
 		}
 	}
 	return all, nil
 }
 
 // halves returns the term for two words together, if items have each of them.
-func (e *expander) halves(left, right string) (term string, known bool, _ error) {
+func (e *expander) halves(a *text.Analyzer, left, right string) (term string, known bool, _ error) {
 	const leastLetters = 2
 	if min(utf8.RuneCountInString(left), utf8.RuneCountInString(right)) < leastLetters {
 		return "", false, nil
@@ -245,7 +276,7 @@ func (e *expander) halves(left, right string) (term string, known bool, _ error)
 
 	terms := []string{left, right}
 	for i, half := range terms {
-		terms[i] = e.analyzer.Term(half)
+		terms[i] = a.Term(half)
 		h, err := e.indexed(terms[i])
 		if err != nil || h.Items == 0 {
 			return "", false, err

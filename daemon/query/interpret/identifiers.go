@@ -96,7 +96,7 @@ func (e *expander) withIdentifiers(i int, all []Term) (_ []Term, err error) {
 
 		weight := plainWeight
 		if isCode(typed) {
-			weight = min(2*text.Full+e.schema.Searched().Popularity, maxWeights/len(e.words))
+			weight = min(int(e.highestWeight())*(2*text.Full+e.schema.Searched().Popularity)/text.Full, maxWeights/len(e.words))
 		}
 		all, err = e.withTerm(all, identifierMark+typed, uint64(weight))
 		if err != nil {

@@ -2,7 +2,7 @@
 // match them, and phrases.
 //
 // A word is matched by its own term, by the longer words that it begins if it is the last one, by its spellings together and apart, by
-// synonyms, by ids and SKUs, and by corrections. The result depends on the text and on the visible part of the index, and never on a
+// synonyms, by ids, SKUs and whole titles, and by corrections. The result depends on the text and on the visible part of the index, and never on a
 // filter, so a filter cannot change what a word means.
 //
 // Callers: query, and its later stages for the Query.
@@ -19,14 +19,14 @@ import (
 	"github.com/tidaldb/tidal/daemon/text"
 )
 
-// MaxWords is the most words that a text may have, including those of negated phrases.
+// MaxWords is how many words of a text are searched. It is also the most words that its phrases may have together.
 const MaxWords = 64
 
-// TooManyWordsError refuses a text.
+// TooManyWordsError refuses the phrases of a text.
 type TooManyWordsError struct{ Words int }
 
 func (e *TooManyWordsError) Error() string {
-	return fmt.Sprintf("it has %d words, limit %d", e.Words, MaxWords)
+	return fmt.Sprintf("its phrases and excluded words have %d words, limit %d", e.Words, MaxWords)
 }
 
 // Problem implements api.ClientError.
@@ -34,11 +34,22 @@ func (e *TooManyWordsError) Problem() *api.Problem {
 	return api.BadField("q", "%v", e).Exceeds(float64(e.Words), MaxWords, "words")
 }
 
+// Input is the part of a request that decides which terms match its words.
+type Input struct {
+	Text string
+	// Whole is all that the user has typed, with its quotes and excluded words; empty: Text.
+	Whole string
+	// Unweighted makes all words count the same, small ones and the "s" of possessives too. Members without ident.CapTitles do that,
+	// and all shards of a collection must agree.
+	Unweighted bool
+}
+
 // Request is what a user has typed.
 type Request struct {
-	Text    string
-	Phrases []Phrase // The words of those that are not negated are in Text too.
-	NoTypos bool     // No word is corrected.
+	Input
+	Phrases  []Phrase // The words of those that are not negated are in Text too.
+	NoTypos  bool     // No word is corrected.
+	AllWords bool     // No word is small.
 	// Chosen has the terms of each word, if the index is that of a shard. See Choose.
 	Chosen [][]Term
 }
@@ -56,8 +67,13 @@ type Query struct {
 // Word is a word of the text.
 type Word struct {
 	Typed    string
+	Stem     string    // its own term, whether or not items have it
 	Matches  []Match   // the most similar one first
 	Postings list.Word // of all Matches together
+	// Sure is nil, or the part of Postings without guesses. An item needs one of these to have all words. See Term.Guess.
+	Sure list.Word
+	// Small reports that the word adds to scores, but does not decide which items match. Some word of each text is not small.
+	Small bool
 }
 
 // Postings returns those of each word.
@@ -71,7 +87,7 @@ func (q *Query) Postings() []list.Word {
 
 // Text interprets a request. Errors: *TooManyWordsError, or those of the store.
 func Text(index *corpus.Index, r Request) (*Query, error) {
-	e, err := newExpander(index, r.Text, r.NoTypos)
+	e, err := newExpander(index, r.Input, r.NoTypos)
 	if err != nil {
 		return nil, err
 	}
@@ -79,7 +95,7 @@ func Text(index *corpus.Index, r Request) (*Query, error) {
 		return nil, fmt.Errorf("statistics of %d words for a text of %d", len(r.Chosen), len(e.words))
 	}
 
-	phrases, quoted, err := e.constraints(r.Phrases, len(e.words))
+	phrases, quoted, err := e.constraints(r.Phrases)
 	if err != nil {
 		return nil, err
 	}
@@ -93,22 +109,34 @@ func Text(index *corpus.Index, r Request) (*Query, error) {
 		}
 		if r.NoTypos || quoted[w.word] {
 			terms = slices.DeleteFunc(terms, func(t Term) bool { return t.Typos > 0 })
+		} else if r.AllWords {
+			terms = slices.DeleteFunc(terms, func(t Term) bool { return t.Guess })
 		}
 
-		matches := weigh(terms, index.Stats)
+		plain := e.analyzer.Fold(w.word)
+		matches := weigh(terms, index.Stats, func(t *Term) uint64 {
+			if r.Unweighted {
+				return t.Weight
+			}
+			return shareOf(t, plain)
+		})
 		postings, err := postingsOf(index, matches)
 		if err != nil {
 			return nil, err
 		}
-		q.Words[i] = Word{Typed: w.word, Matches: matches, Postings: postings}
+		q.Words[i] = Word{Typed: w.word, Stem: w.term, Matches: matches, Postings: postings, Small: w.small && !r.AllWords}
+		q.Words[i].Sure, err = surePostings(index, matches)
+		if err != nil {
+			return nil, err
+		}
 	}
 	q.Truncated = e.truncated
 	return q, nil
 }
 
-// Candidates returns for each word of a text all terms of a shard that match it, and what a limit has cut. Errors: those of Text.
-func Candidates(index *corpus.Index, typed string) (words [][]Term, truncated []string, err error) {
-	e, err := newExpander(index, typed, false)
+// Candidates returns for each word of a text all terms of a shard that match it, and what a limit has cut. Errors: those of the store.
+func Candidates(index *corpus.Index, in Input) (words [][]Term, truncated []string, err error) {
+	e, err := newExpander(index, in, false)
 	if err != nil {
 		return nil, nil, err
 	}

@@ -1,7 +1,9 @@
 package interpret
 
 import (
+	"cmp"
 	"fmt"
+	"slices"
 	"strings"
 
 	"github.com/tidaldb/tidal/daemon/postings"
@@ -17,6 +19,7 @@ const separateTerms = 4
 type Match struct {
 	Term
 	Scores *[256]uint32
+	share  uint64 // of the score, in text.Full
 }
 
 // Postings returns the visible items that have the term. Errors: those of the store.
@@ -37,32 +40,47 @@ func (m *Match) Form() (written string, ok bool) {
 // Parts returns the terms that an item has if it has m, which is no form. Most matches have one.
 func (m *Match) Parts() []string { return strings.Split(m.Term.Term, termSeparator) }
 
-// weigh gives the terms of a word their scores by BM25.
+// weigh gives the terms of a word their scores by BM25, and orders them by those.
 //
 // All terms are as rare as the most frequent one, as in Lucene's blended term query: otherwise "warlock" would precede "war". But a
 // correction does not make a rare word common.
-func weigh(terms []Term, stats text.Stats) []Match {
+func weigh(terms []Term, stats text.Stats, shareOf func(*Term) uint64) []Match {
 	var items, uncorrected uint32
-	for _, t := range terms {
+	matches := make([]Match, len(terms))
+	for i, t := range terms {
 		items = max(items, t.Items)
 		if t.Typos == 0 {
 			uncorrected = items
 		}
+		matches[i] = Match{Term: t, share: shareOf(&terms[i])}
+	}
+	if len(terms) > 0 && terms[len(terms)-1].Typos > 0 { // Only the shares of corrections differ from their weights.
+		slices.SortStableFunc(matches, func(a, b Match) int { return cmp.Or(cmp.Compare(a.Typos, b.Typos), cmp.Compare(b.share, a.share)) })
 	}
 
-	matches := make([]Match, len(terms))
 	var scores *[256]uint32
-	for i, t := range terms {
-		if i == 0 || t.Weight != terms[i-1].Weight {
+	for i := range matches {
+		m := &matches[i]
+		if i == 0 || m.share != matches[i-1].share || m.Typos != matches[i-1].Typos {
 			frequency := items
-			if t.Typos == 0 {
+			if m.Typos == 0 {
 				frequency = uncorrected
 			}
-			scores = stats.MatchScores(uint64(frequency), t.Weight)
+			scores = stats.MatchScores(uint64(frequency), m.share)
 		}
-		matches[i] = Match{t, scores}
+		m.Scores = scores
 	}
 	return matches
+}
+
+// surePostings returns Word.Sure.
+func surePostings(index *corpus.Index, matches []Match) (list.Word, error) {
+	isGuess := func(m Match) bool { return m.Guess }
+	if !slices.ContainsFunc(matches, isGuess) {
+		return nil, nil
+	}
+	sure, err := postingsOf(index, slices.DeleteFunc(slices.Clone(matches), isGuess))
+	return append(list.Word{}, sure...), err // It is not nil even if only other shards have these terms.
 }
 
 // postingsOf returns the postings of the matches of a word. However many they are, it has few clauses.
@@ -106,7 +124,7 @@ func appendClauses(word list.Word, index *corpus.Index, matches []Match) (list.W
 		if err != nil {
 			return nil, err
 		}
-		word = append(word, list.Clause{List: union, Scores: matches[0].Scores})
+		word = append(word, union.Clauses(matches[0].Scores)...)
 	}
 
 	for _, m := range separate {
@@ -114,12 +132,12 @@ func appendClauses(word list.Word, index *corpus.Index, matches []Match) (list.W
 		if err != nil {
 			return nil, err
 		}
-		word = append(word, list.Clause{List: l, Scores: m.Scores})
+		word = append(word, list.Clause{List: l, Scores: m.Scores, AddsNoItem: m.Spelled})
 	}
 	return word, nil
 }
 
-func unite(index *corpus.Index, matches []*Match) (list.List, error) {
+func unite(index *corpus.Index, matches []*Match) (list.United, error) {
 	terms := make([]postings.Term, len(matches))
 	for i, m := range matches {
 		terms[i] = postings.Term{Word: m.Term.Term, Head: m.head}
@@ -127,7 +145,7 @@ func unite(index *corpus.Index, matches []*Match) (list.List, error) {
 
 	union, err := index.Postings.Union(terms)
 	if err != nil {
-		return list.List{}, fmt.Errorf("postings of %q and %d more terms: %w", terms[0].Word, len(terms)-1, err)
+		return list.United{}, fmt.Errorf("postings of %q and %d more terms: %w", terms[0].Word, len(terms)-1, err)
 	}
 	return union, nil
 }

@@ -23,6 +23,8 @@ type Constraint struct {
 	Possible text.Set
 	// Certain has the items that it identifies, and those that have it as one word, also divided as in "Spider-Man".
 	Certain text.Set
+	// Spared has the items that satisfy it anyway, because the whole input is their title.
+	Spared []uint32
 
 	tokens []Token
 	last   Token  // the last word of an open phrase; it is not among tokens
@@ -32,23 +34,20 @@ type Constraint struct {
 // NeedsItems reports whether the index alone cannot decide c.
 func (c *Constraint) NeedsItems() bool { return len(c.tokens) > 1 || c.begun != "" }
 
-// constraints returns the phrases that demand something, and the words in quotes. The text has so many words. Errors:
-// *TooManyWordsError, or those of the store.
-func (d *dictionary) constraints(phrases []Phrase, words int) (all []Constraint, quoted map[string]bool, err error) {
+// constraints returns the phrases that demand something, and the words in quotes. Errors: *TooManyWordsError, or those of the
+// store.
+func (d *dictionary) constraints(phrases []Phrase) (all []Constraint, quoted map[string]bool, err error) {
 	if len(phrases) == 0 {
 		return nil, nil, nil
 	}
 
 	quoted = map[string]bool{}
-	tokens := make([][]Token, len(phrases))
+	tokens, words := make([][]Token, len(phrases)), 0
 	for i, p := range phrases {
-		tokens[i] = d.Append(nil, p.Text)
-		if p.Not {
-			words += len(tokens[i])
-			continue
-		}
-		for _, t := range tokens[i] { // They are part of the text, and counted there.
-			quoted[t.Word] = true
+		tokens[i] = d.Append(nil, d.decoded(p.Text))
+		words += len(tokens[i])
+		for _, t := range tokens[i] {
+			quoted[t.Word] = quoted[t.Word] || !p.Not
 		}
 	}
 	if words > MaxWords {
@@ -56,7 +55,7 @@ func (d *dictionary) constraints(phrases []Phrase, words int) (all []Constraint,
 	}
 
 	for i, p := range phrases {
-		c := Constraint{Not: p.Not, tokens: tokens[i]}
+		c := Constraint{Not: p.Not, Spared: d.titles.literal, tokens: tokens[i]}
 		if n := len(c.tokens) - 1; p.Open && n >= 0 {
 			c.last, c.begun = c.tokens[n], d.analyzer.Fold(c.tokens[n].Word)
 			c.tokens = c.tokens[:n]
@@ -98,7 +97,7 @@ func (d *dictionary) havingOtherwise(p Phrase, tokens []Token) (text.Set, error)
 
 // addOneWord adds the items that have a folded word to a set, whether they write it together or apart.
 func (d *dictionary) addOneWord(items text.Set, word string) error {
-	if err := d.addItems(items, d.analyzer.Term(word)); err != nil {
+	if err := d.addItems(items, d.stems(word)...); err != nil {
 		return err
 	}
 	for _, way := range d.spacings("", word, "") {

@@ -4,6 +4,7 @@ import (
 	"regexp"
 	"strings"
 
+	"github.com/tidaldb/tidal/daemon/api"
 	"github.com/tidaldb/tidal/daemon/text"
 )
 
@@ -30,6 +31,28 @@ type spacing struct {
 	term          string // as a Term.Term
 	parts         []string
 	before, after string // see numberBefore
+	open          bool   // The word is still being typed, so its last part may go on.
+}
+
+// openMark ends the term of an open spacing.
+const openMark = termSeparator + "…"
+
+func (w spacing) weight() uint64 {
+	if w.open {
+		return beginsWeight
+	}
+	return joinedWeight
+}
+
+// unfinished returns the ways to write a word apart that begins like one with these spacings: "2x4x1" begins "2 in. x 4 in. x 12 ft.".
+func unfinished(ways []spacing) (all []spacing) {
+	for _, w := range ways {
+		if w.after == "" {
+			w.term, w.open = w.term+openMark, true
+			all = append(all, w)
+		}
+	}
+	return all
 }
 
 // spacings returns the ways to write a word apart that stands between two texts without spaces: in all its parts and, as in "M8 x 40"
@@ -52,7 +75,9 @@ func (l Lexer) spacings(before, word, after string) (all []spacing) {
 		for i, part := range way {
 			terms[i] = l.analyzer.Term(part)
 		}
-		all = append(all, spacing{strings.Join(terms, termSeparator), way, numberBefore.FindString(before), numberAfter.FindString(after)})
+		all = append(all, spacing{
+			term: strings.Join(terms, termSeparator), parts: way, before: numberBefore.FindString(before), after: numberAfter.FindString(after),
+		})
 	}
 	return all
 }
@@ -71,33 +96,32 @@ func measures(parts []string) (all []string) {
 }
 
 // isTimes reports whether part number i of a word is the sign between two measures.
-func isTimes(parts []string, i int) bool { return parts[i] == "x" && i > 0 && i < len(parts)-1 }
+func (w spacing) isTimes(i int) bool {
+	return w.parts[i] == "x" && i > 0 && (i < len(w.parts)-1 || w.open)
+}
 
 // pattern returns an expression for the texts in lower case that have the parts in order. The 2 of "1/2" or "1.2" is no 2.
 func (w spacing) pattern() *regexp.Regexp {
 	parts, pattern := w.parts, `(?:^|[^\pL\d./]|(?:^|\D)[./])`+regexp.QuoteMeta(w.before)
 	for i, part := range parts {
 		switch {
-		case isTimes(parts, i):
+		case w.isTimes(i):
 			pattern += times
-		case i == 0 || isTimes(parts, i-1):
+		case i == 0 || w.isTimes(i-1):
 			pattern += part
 		default:
 			pattern += `[\s.-]*` + part
 		}
 	}
-	return regexp.MustCompile(pattern + regexp.QuoteMeta(w.after) + `(?:$|[^\pL\d./]|[./](?:$|\D))`) // The parts are letters or digits.
+	if !w.open {
+		pattern += regexp.QuoteMeta(w.after) + `(?:$|[^\pL\d./]|[./](?:$|\D))`
+	}
+	return regexp.MustCompile(pattern) // The parts are letters or digits.
 }
 
 // havingSpaced returns a new set of the items that have the parts of a word.
 func (d *dictionary) havingSpaced(w spacing) (text.Set, error) {
-	var needed []Token
-	for i, part := range w.parts {
-		if term := d.analyzer.Term(part); !isTimes(w.parts, i) { // The sign × is no word.
-			needed = append(needed, Token{Term: term, Variant: term})
-		}
-	}
-	items, err := d.havingAll(needed)
+	items, err := d.havingParts(w)
 	if err != nil || items.IsEmpty() {
 		return items, err
 	}
@@ -105,6 +129,11 @@ func (d *dictionary) havingSpaced(w spacing) (text.Set, error) {
 	pattern, read := w.pattern(), 0
 	for n := range items.All() {
 		read++
+		if read > maxSpacedItems && w.open { // A beginning says too little for that.
+			items.Delete(n)
+			d.truncate(api.TruncatedCompletions)
+			continue
+		}
 		if read > maxSpacedItems {
 			break
 		}
@@ -121,5 +150,39 @@ func (d *dictionary) havingSpaced(w spacing) (text.Set, error) {
 			items.Delete(n)
 		}
 	}
+	return items, nil
+}
+
+// havingParts returns a new set of the items that have the parts of a word anywhere.
+func (d *dictionary) havingParts(w spacing) (text.Set, error) {
+	var needed []Token
+	for i, part := range w.parts {
+		if term := d.analyzer.Term(part); !w.isTimes(i) { // The sign × is no word.
+			needed = append(needed, Token{Word: part, Term: term, Variant: term})
+		}
+	}
+	last := len(needed) - 1
+	if !w.open || w.isTimes(len(w.parts)-1) {
+		return d.havingAll(needed)
+	}
+
+	items, err := d.havingAll(needed[:last])
+	if err != nil || items.IsEmpty() {
+		return items, err
+	}
+	longer, err := d.withBegun(nil, needed[last].Word, completions)
+	if err != nil {
+		return nil, err
+	}
+	begun := d.index.NewSet()
+	for _, t := range longer {
+		if t.Term == needed[last].Term { // The closed spacing finds those items.
+			continue
+		}
+		if err := d.addPostings(begun, text.AppendWordTerm(nil, t.Term), t.head); err != nil {
+			return nil, err
+		}
+	}
+	items.Keep(begun)
 	return items, nil
 }

@@ -6,6 +6,7 @@ import (
 	"unicode/utf8"
 
 	"github.com/tidaldb/tidal/daemon/api"
+	"github.com/tidaldb/tidal/daemon/text"
 )
 
 // maxSynonymTerms bounds the terms of all synonyms that one search uses.
@@ -40,7 +41,10 @@ func (e *expander) withSynonyms(i int, all []Term) ([]Term, error) {
 
 // findSynonyms returns the synonyms of the collection for each word of the text, by its place.
 func (e *expander) findSynonyms() map[int][]string {
-	typed := e.terms(e.text)
+	typed := make([]string, len(e.words))
+	for i, w := range e.words {
+		typed[i] = w.term
+	}
 	var begins [utf8.RuneSelf]bool
 	for _, t := range typed {
 		if t != "" && t[0] < utf8.RuneSelf {
@@ -53,7 +57,7 @@ func (e *expander) findSynonyms() map[int][]string {
 		if c := words[0] | 0x20; c >= 'a' && c <= 'z' && !begins[c] { // Most entries need no stemming.
 			continue
 		}
-		from := e.terms(words)
+		from := e.terms(e.analyzer, words)
 		for at := 0; len(from) > 0 && at+len(from) <= len(typed); at++ {
 			if !slices.Equal(typed[at:at+len(from)], from) {
 				continue
@@ -71,21 +75,24 @@ func (e *expander) findSynonyms() map[int][]string {
 // fitting returns a Term.Term for each of some synonyms, as long as there is room for their terms.
 func (e *expander) fitting(synonyms []string, room *int) (all []string) {
 	for _, synonym := range synonyms {
-		terms := e.terms(synonym)
+		terms := e.terms(e.analyzer, synonym)
 		if len(terms) > *room {
 			e.truncate(api.TruncatedSynonyms)
 		} else if len(terms) > 0 {
 			*room -= len(terms)
 			all = append(all, strings.Join(terms, termSeparator))
+			for _, former := range e.analyzers[1:] {
+				all = append(all, strings.Join(e.terms(former, synonym), termSeparator))
+			}
 		}
 	}
 	return all
 }
 
 // terms returns the terms of the words of a text.
-func (l Lexer) terms(words string) (terms []string) {
-	for _, term := range l.analyzer.Terms(words) {
-		terms = append(terms, term)
+func (e *expander) terms(a *text.Analyzer, words string) (terms []string) {
+	for w := range NewLexer(e.schema, a).wordsIn(words, e.unweighted) {
+		terms = append(terms, w.term)
 	}
 	return terms
 }

@@ -45,6 +45,8 @@ const (
 	// A word that at most doubtfulItems have may be mistyped in these too. A correction counts if likelierFactor times as many have it.
 	doubtfulItems  = 3
 	likelierFactor = 20
+	// A beginning that at most guessedItems have, which is a page, may be the mistyped one of other words. See Term.Guess.
+	guessedItems = 20
 )
 
 const (
@@ -63,6 +65,11 @@ type Term struct {
 	// Rival marks the kinds of corrections that may be searched although a few items have the word. A shard that lacks the word also
 	// reports other kinds.
 	Rival bool `json:"Rival,omitempty"`
+	// Guess marks a correction of an unfinished word that begins some words as it is. Its items follow the matches as partial ones, so
+	// a user who has mistyped finds the item, and one who has not gets the right count. Among candidates, it marks those that may be one.
+	Guess bool `json:"Guess,omitempty"`
+	// Spelled marks a term that only raises the score of some of the items that have another term of the word.
+	Spelled bool `json:"Spelled,omitempty"`
 
 	head text.Head // in this store
 }
@@ -81,8 +88,11 @@ func (t *Term) IsWholeCorrection() bool { return t.Typos > 0 && t.Weight != divi
 // CompletesCorrection reports whether t is a longer word that a correction begins.
 func (t *Term) CompletesCorrection() bool { return t.Weight == begunTypoWeight }
 
-// IsIdentifier reports whether t stands for the items with an id or an SKU.
-func (t *Term) IsIdentifier() bool { return strings.HasPrefix(t.Term, identifierMark) }
+// IsIdentifier reports whether t stands for the items with an id, an SKU or a title.
+func (t *Term) IsIdentifier() bool { return strings.HasPrefix(t.Term, identifierMark) || t.IsTitle() }
+
+// IsTitle reports whether t stands for the items whose title is the whole input.
+func (t *Term) IsTitle() bool { return t.Term == sameTitle || t.Term == similarTitle }
 
 // Scored returns the term by whose weight an item is scored. It is t.Term, or the first of several.
 func (t *Term) Scored() string { return firstTerm(t.Term) }
@@ -115,10 +125,12 @@ func hasTerm(terms []Term, term string) bool {
 	return slices.ContainsFunc(terms, func(t Term) bool { return t.Term == term })
 }
 
-// itemsOf returns how many postings terms have together.
+// itemsOf returns how many postings terms have together, without those that only say how an item writes the word.
 func itemsOf(terms []Term) (postings int) {
 	for i := range terms {
-		postings += int(terms[i].Items)
+		if t := &terms[i]; !t.Spelled && !t.IsTitle() {
+			postings += int(t.Items)
+		}
 	}
 	return postings
 }
@@ -156,16 +168,30 @@ func choose(all []Term) (terms []Term, truncated []string) {
 		return terms, truncated
 	}
 	exact, others := all[:corrected], all[corrected:]
-	if items := itemsOf(exact); items > 0 {
-		others = slices.DeleteFunc(others, func(t Term) bool {
-			return !t.Rival || items > doubtfulItems || int(t.Items) < likelierFactor*items
-		})
-	}
-
-	whole, begun := likeliest(others)
+	whole, begun := likeliest(besides(exact, others))
 	terms = slices.Concat(first(exact, completions+1, api.TruncatedCompletions), first(whole, MaxCorrections, api.TruncatedCorrections),
 		first(begun, begunCorrections, api.TruncatedCorrections))
 	return terms, truncated
+}
+
+// besides returns those of some corrections that are searched together with the terms of the word itself. It changes the slice.
+func besides(exact, corrections []Term) []Term {
+	items, kept := itemsOf(exact), corrections[:0]
+	for _, t := range corrections {
+		isLikelier := t.Rival && items <= doubtfulItems && int(t.Items) >= likelierFactor*items
+		if items == 0 || isLikelier {
+			t.Guess = false
+			kept = append(kept, t)
+		} else if t.Guess && mayBeMistyped(exact) {
+			kept = append(kept, t)
+		}
+	}
+	return kept
+}
+
+// mayBeMistyped reports whether a word with these terms is only the beginning of other words, and those do not fill a page.
+func mayBeMistyped(exact []Term) bool {
+	return itemsOf(exact) <= guessedItems && !slices.ContainsFunc(exact, func(t Term) bool { return t.Weight != beginsWeight })
 }
 
 // likeliest returns the corrections of the likeliest kind, and the longer words that corrections begin. Each shard has stopped at its

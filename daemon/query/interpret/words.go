@@ -1,7 +1,10 @@
 package interpret
 
 import (
+	"iter"
 	"strings"
+	"unicode"
+	"unicode/utf8"
 
 	"github.com/tidaldb/tidal/daemon/entity"
 	"github.com/tidaldb/tidal/daemon/text"
@@ -12,38 +15,88 @@ type typedWord struct {
 	word, term string
 	code       string // the part of the text between spaces that has the word, if that is a code
 	spacings   []spacing
+
+	possessive  bool // "'s" follows it.
+	standsAlone bool // It is not connected to another word, but for the apostrophe of "l'eau".
+	small       bool // see smallWords
 }
 
-// split finds the words of a text. Error: *TooManyWordsError, with the first MaxWords words.
-func split(l Lexer, typed string) (words []typedWord, _ error) {
-	count := 0
-	for field := range strings.FieldsSeq(typed) {
-		code := ""
-		if isCode(field) {
-			code = field
-		}
+// placedWord is a word in a part of a text between spaces.
+type placedWord struct{ before, word, after, term string }
 
+// wordsIn iterates over the words in a part of a text between spaces. It leaves out the "s" of possessives, unless they are kept.
+func (l Lexer) wordsIn(field string, keepsPossessives bool) iter.Seq[placedWord] {
+	return func(yield func(placedWord) bool) {
 		rest := field
 		for word, term := range l.analyzer.Terms(field) {
-			count++
-			if count > MaxWords {
-				continue
-			}
 			before := field[:len(field)-len(rest)+max(strings.Index(rest, word), 0)]
 			_, rest, _ = strings.Cut(rest, word)
-			words = append(words, typedWord{word: word, term: term, code: code, spacings: l.spacings(before, word, rest)})
+			isOmitted := !keepsPossessives && len(before) < len(field) && text.IsPossessive(field, len(before), len(before)+len(word))
+			if !isOmitted && !yield(placedWord{before, word, rest, term}) {
+				return
+			}
+		}
+	}
+}
+
+// split finds the first MaxWords words of an input, and returns the part of its text that has them. cut reports that there are more.
+func split(l Lexer, in Input) (words []typedWord, typed string, cut bool) {
+	typed = l.decoded(in.Text)
+	for rest := typed; !cut; {
+		rest = strings.TrimLeftFunc(rest, unicode.IsSpace)
+		if rest == "" {
+			break
+		}
+		field := rest
+		if end := strings.IndexFunc(rest, unicode.IsSpace); end >= 0 {
+			field = rest[:end]
+		}
+		rest = rest[len(field):]
+
+		for w := range l.wordsIn(field, in.Unweighted) {
+			cut = len(words) == MaxWords
+			if cut {
+				typed = typed[:len(typed)-len(rest)]
+				break
+			}
+			words = append(words, l.typedWord(field, w, in))
 		}
 	}
 
-	if count > MaxWords {
-		return words, &TooManyWordsError{count}
+	if !in.Unweighted {
+		l.markSmall(words)
 	}
-	return words, nil
+	return words, typed, cut
 }
 
-// Words returns the first MaxWords words of a text in a collection, as they were typed.
-func Words(c *entity.Collection, typed string) (all []string) {
-	words, _ := split(Lexer{c, c.Analyzer()}, typed) // A search reports too many words.
+func (l Lexer) typedWord(field string, w placedWord, in Input) typedWord {
+	typed := typedWord{word: w.word, term: w.term, spacings: l.spacings(w.before, w.word, w.after)}
+	if isCode(field) {
+		typed.code = field
+	}
+
+	sign, size := utf8.DecodeRuneInString(w.after)
+	if end := len(field) - len(w.after) + size + 1; !in.Unweighted && end <= len(field) && !strings.ContainsFunc(field[end:], isWordly) {
+		typed.possessive = text.IsPossessive(field, end-1, end)
+	}
+	isElided := (sign == '\'' || sign == '’') && !strings.ContainsFunc(w.before, isWordly) && l.schema.Searched().Language != text.DefaultLanguage
+	typed.standsAlone = isElided || !strings.ContainsFunc(w.before, isWordly) && !strings.ContainsFunc(w.after, isWordly)
+	return typed
+}
+
+func isWordly(r rune) bool { return unicode.IsLetter(r) || unicode.IsDigit(r) }
+
+// decoded returns what a user has typed as the index would see it. A title that is pasted from an export may have entities.
+func (l Lexer) decoded(typed string) string {
+	if l.schema.Analysis < text.Version3 {
+		return typed
+	}
+	return text.WithoutEntities(typed)
+}
+
+// Words returns the words of an input in a collection, as they were typed.
+func Words(c *entity.Collection, in Input) (all []string) {
+	words, _, _ := split(Lexer{c, c.Analyzer()}, in)
 	for _, w := range words {
 		all = append(all, w.word)
 	}
@@ -100,6 +153,9 @@ func (l Lexer) appendPossible(tokens []Token, value string, first *initials) []T
 	}
 
 	for start, end := range text.Places(value) {
+		if l.analyzer.Omits(value, start, end) {
+			continue
+		}
 		word := value[start:end]
 		if c := word[0] | 0x20; c >= 'a' && c <= 'z' && !first[c] {
 			tokens = append(tokens, Token{})
@@ -114,6 +170,9 @@ func (l Lexer) appendPossible(tokens []Token, value string, first *initials) []T
 func (l Lexer) Written(attrs []byte, term string) string {
 	if typed, ok := strings.CutPrefix(term, identifierMark); ok {
 		return typed
+	}
+	if spelled, ok := text.SpelledWord(term); ok {
+		return spelled
 	}
 	if first, rest, several := strings.Cut(term, termSeparator); several {
 		return l.Written(attrs, first) + " " + l.Written(attrs, rest)

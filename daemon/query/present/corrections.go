@@ -49,10 +49,10 @@ func Corrections(index *corpus.Index, q *interpret.Query) (all []Correction, _ e
 // correction returns the words that were found instead of w, as the first item that has each writes it.
 func correction(index *corpus.Index, w interpret.Word) (Correction, error) {
 	c, lexer := Correction{Word: w.Typed}, interpret.NewLexer(index.Schema, index.Analyzer())
-	for i := range w.Matches[:min(len(w.Matches), interpret.MaxCorrections)] {
+	for i := 0; i < len(w.Matches) && len(c.Terms) < interpret.MaxCorrections; i++ {
 		m := &w.Matches[i]
 		if m.CompletesCorrection() && !w.Matches[0].CompletesCorrection() { // What a corrected word begins is no further correction.
-			break
+			continue
 		}
 		postings, err := m.Postings(index)
 		if err != nil {

@@ -47,7 +47,10 @@ func explain(index *corpus.Index, q *interpret.Query, x *rank.Entry, attrs []byt
 			return nil, err
 		}
 		if best != nil {
-			written := lexer.Written(attrs, best.Scored())
+			written := text.Fold(w.Typed)
+			if !best.IsTitle() {
+				written = lexer.Written(attrs, best.Scored())
+			}
 			e.Words = append(e.Words, WordScore{Word: w.Typed, Term: written, Typos: best.Typos, Score: float64(score) / text.ScoreUnit})
 		}
 	}

@@ -64,7 +64,13 @@ func (h *highlighter) expect(w interpret.Word) {
 		h.characters = append(h.characters, own)
 	}
 
+	if own == "" { // The index may still have the word by another language.
+		h.terms[w.Stem] = true
+	}
 	for _, m := range w.Matches {
+		if m.Spelled || m.IsTitle() {
+			continue
+		}
 		if written, isForm := m.Form(); isForm {
 			h.forms[written] = true
 			continue
@@ -112,8 +118,13 @@ func (h *highlighter) placesAt(attrs []byte, path string) (all []api.Highlight) 
 	element := 0
 	for v := range filter.Values(attrs, path) {
 		if part, isText, _ := entity.Value(v); isText && len(all) <= h.most {
-			value := entity.Unescaped(part)
-			all = appendHighlights(all, value, element, h.placesIn(value))
+			stored := entity.Unescaped(part)
+			visible, origins := h.corpus.Schema.Shown(path, stored)
+			var places [][2]int
+			for _, place := range h.placesIn(visible) {
+				places = append(places, origins.Of(place[0], place[1])...)
+			}
+			all = appendHighlights(all, stored, element, places)
 		}
 		element++
 	}

@@ -118,9 +118,11 @@ type Hit struct {
 	MorePlaces bool                       `json:"MorePlaces,omitempty"` // Highlights is cut
 	// Order ranks hits of shards that have equal scores, the highest first. See rank.Entry.
 	Order uint8 `json:"Order,omitempty"`
-	// In a search by text, Full reports that the item contains all words.
+	// In a search by text, Full reports that the item contains all words that are not small.
 	Full bool `json:"Full"`
-	// Words is how many it contains, in a stepwise search with a sort.
+	// Leads reports that it precedes other items although it does not, because no item is a better match.
+	Leads bool `json:"Leads,omitempty"`
+	// Words is its grade, see selection.Relaxation, in a stepwise search with a sort.
 	Words int `json:"Words,omitempty"`
 	// Trend explains the score in the order rank.Trending; nil: not requested.
 	Trend *entity.Trend `json:"Trend,omitempty"`
@@ -137,7 +139,7 @@ type Details struct {
 func Hits(index *corpus.Index, q *interpret.Query, ranking rank.Ranking, r Request, details Details) (Page[Hit], error) {
 	highlighter := newHighlighter(index.Corpus, q, details)
 	return fill(index.Corpus, ranking, r, func(x *rank.Entry, item rank.Item) (_ Hit, err error) {
-		hit := Hit{Ranked: item, Full: x.Full, Words: x.Words, Order: x.Order}
+		hit := Hit{Ranked: item, Full: x.Full, Leads: x.Leads && !x.Full, Words: x.Words, Order: x.Order}
 		if item.Attrs == nil {
 			return hit, nil
 		}

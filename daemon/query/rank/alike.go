@@ -5,7 +5,6 @@ import (
 	"fmt"
 	"slices"
 
-	"github.com/tidaldb/tidal/daemon/entity"
 	"github.com/tidaldb/tidal/daemon/postings/list"
 	"github.com/tidaldb/tidal/daemon/query/corpus"
 	"github.com/tidaldb/tidal/daemon/query/selection"
@@ -69,15 +68,19 @@ func ByLikeWords(index *corpus.Index, selected *selection.Selection, words []Ali
 
 	top := list.NewTop(limit)
 	top.OfferSums(postings, alike)
-	best := appendCandidates(nil, top, true)
+	best := appendCandidates(nil, top.Best(), true)
 	if index.Unindexed() > 0 {
 		exists := index.Columns.Exists()
 		best = slices.DeleteFunc(best, func(c candidate) bool { return !exists.Has(c.number) })
 	}
-	return Ranking{Entries: entriesOf(best), Total: len(best), ByText: true}, nil
+	entries := entriesOf(best)
+	for i := range entries {
+		entries[i].Full = true // Members without ident.CapTitles merge the lists of shards by that.
+	}
+	return Ranking{Entries: entries, Total: len(best), ByText: true}, nil
 }
 
-// TitleWords returns the terms of the attribute "title" of items. Errors: those of the store.
+// TitleWords returns the terms of the titles of items. Errors: those of the store.
 func TitleWords(c *corpus.Corpus, ids []string) (words []string, err error) {
 	var titles text.Document
 	for _, id := range ids {
@@ -85,9 +88,9 @@ func TitleWords(c *corpus.Corpus, ids []string) (words []string, err error) {
 		if err != nil {
 			return nil, err
 		}
-		if title, ok := entity.AttributeOf(item.Attrs, []byte(`"title"`)); ok {
-			for s, weight := range c.Schema.Texts(fmt.Appendf(nil, `{"title":%s}`, title)) {
-				titles.AddText(c.Analyzer(), s, weight)
+		for s, from := range c.Schema.Texts(item.Attrs) {
+			if from.Title || from.IsIn("title") {
+				titles.AddText(c.Analyzer(), s, from.Weight)
 			}
 		}
 	}
@@ -114,7 +117,7 @@ func WordsOf(index *corpus.Index, numbers []uint32) (map[string]text.Weight, err
 			return nil, err
 		}
 		for _, t := range terms {
-			if _, isWord := text.Word(t.Text); isWord && !text.IsForm(t.Text) {
+			if text.IsStem(t.Text) {
 				most[string(t.Text)] = max(most[string(t.Text)], t.Weight)
 			}
 		}

@@ -96,8 +96,8 @@ func (r *relevance) withPopularity(byText []candidate, places int) []candidate {
 		if !r.found.Any.Has(number) {
 			continue
 		}
-		// An item without all words never passes one that has them.
-		if mayPass := !p.last().full || r.found.All.Has(number); mayPass {
+		// No other item passes one of the best matches.
+		if mayPass := !p.last().leads || r.found.Leading.Has(number); mayPass {
 			if c := r.candidate(number); c.compare(cut) > 0 {
 				p.promote(c, rank)
 			}

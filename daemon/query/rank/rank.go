@@ -50,8 +50,9 @@ type Entry struct {
 	Score  float64
 	Mass   entity.Mass // in the orders that depend on it
 
-	Full  bool  // The item has all words of the text.
-	Words int   // how many it has, in a sorted list
+	Full  bool  // The item has all words of the text that are not small.
+	Leads bool  // It is among the best matches, which precede the others.
+	Words int   // its grade, in a sorted list; see selection.Relaxation
 	Order uint8 // see orderMeter; 0 also if it was not measured
 	// Text is the score of the item's text and Popularity what its signals add, both in text.ScoreUnit.
 	Text, Popularity uint64

@@ -2,6 +2,7 @@ package rank
 
 import (
 	"cmp"
+	"slices"
 
 	"github.com/tidaldb/tidal/daemon/postings/list"
 	"github.com/tidaldb/tidal/daemon/query/corpus"
@@ -13,16 +14,16 @@ import (
 // candidate is an item with its relevance.
 type candidate struct {
 	number uint32
-	full   bool  // It has all words.
+	leads  bool  // see Entry.Leads
 	order  uint8 // see Entry.Order
 	text   uint32
 	score  uint64 // with popularity
 }
 
-// compare orders candidates: those with all words first, then by falling score, then by rising number.
+// compare orders candidates: the best matches first, then by falling score, then by rising number.
 func (c candidate) compare(o candidate) int {
-	if c.full != o.full {
-		if c.full {
+	if c.leads != o.leads {
+		if c.leads {
 			return -1
 		}
 		return 1
@@ -35,7 +36,7 @@ func (c candidate) compare(o candidate) int {
 
 func (c candidate) entry() Entry {
 	return Entry{
-		Number: c.number, Score: float64(c.score) / text.ScoreUnit, Full: c.full, Order: c.order,
+		Number: c.number, Score: float64(c.score) / text.ScoreUnit, Leads: c.leads, Order: c.order,
 		Text: uint64(c.text), Popularity: c.score - uint64(c.text),
 	}
 }
@@ -52,17 +53,18 @@ func entriesOf(candidates []candidate) []Entry {
 type relevance struct {
 	index *corpus.Index
 	query *interpret.Query
-	found selection.Found
+	found *selection.Matches
 	words []list.Word
 }
 
-func newRelevance(index *corpus.Index, q *interpret.Query, found selection.Found) *relevance {
+func newRelevance(index *corpus.Index, q *interpret.Query, found *selection.Matches) *relevance {
 	return &relevance{index: index, query: q, found: found, words: q.Postings()}
 }
 
-// ByRelevance returns the best of the items that a search has found. Those with all words precede the others. Within both, items are
-// ordered by their score with popularity, then by the order of their words, then by age. Errors: those of the store.
-func ByRelevance(index *corpus.Index, q *interpret.Query, found selection.Found, w Window) (Ranking, error) {
+// ByRelevance returns the best of the items that a search has found. The matches precede the others. Within both, items are
+// ordered by their score with popularity, then by the order of their words, then by age. scores is zero, or what Score
+// has returned for these items and this window. Errors: those of the store.
+func ByRelevance(index *corpus.Index, q *interpret.Query, found *selection.Matches, scores Scores, w Window) (Ranking, error) {
 	ranking := Ranking{Total: found.Items, ByText: true}
 	if w.Places <= 0 || found.Items == 0 {
 		return ranking, nil
@@ -70,7 +72,7 @@ func ByRelevance(index *corpus.Index, q *interpret.Query, found selection.Found,
 
 	// A tie that crosses the last place needs the items after it. It is rare, and raising them costs more than finding them.
 	r := newRelevance(index, q, found)
-	byText := r.bestByText(w.Places + maxTied)
+	byText := r.bestByText(w.Places+maxTied, scores.first)
 	best := r.withPopularity(byText, w.Places+1)
 	if len(best) > w.Places && r.tied(best[w.Places-1], best[w.Places]) {
 		best = r.withPopularity(byText, w.Places+maxTied)
@@ -80,48 +82,70 @@ func ByRelevance(index *corpus.Index, q *interpret.Query, found selection.Found,
 		return Ranking{}, err
 	}
 	ranking.Entries = entriesOf(best[:min(len(best), w.Places)])
+	for i := range ranking.Entries {
+		ranking.Entries[i].Full = found.All.Has(ranking.Entries[i].Number)
+	}
 	return ranking, nil
 }
 
-// bestByText returns the best items without regard to popularity, at most limit, in order.
-//
-// It scores no item of a later tier while the earlier ones fill the list. Items with several words are few, and get their sums. Those with
-// one word are many, but the ceilings of the postings rule out most of them unread.
-func (r *relevance) bestByText(limit int) (best []candidate) {
-	found, top := r.found, list.NewTop(limit)
-	if len(r.words) == 1 {
-		top.OfferWord(r.words[0], found.All)
-	} else if found.Complete > 0 {
-		top.OfferSums(r.words, found.All)
-	}
-	best = appendCandidates(make([]candidate, 0, min(limit, found.Items)), top, true)
+// bestByText returns the best items without regard to popularity, at most limit, in order. It scores no other item while the matches fill
+// the list. scored is nil, or has at least limit of the best items, or all.
+func (r *relevance) bestByText(limit int, scored []list.Scored) []candidate {
+	found := r.found
+	best := make([]candidate, 0, min(limit, found.Items))
+	best = appendCandidates(best, topOf(r.index, r.query, found.Tiers, found.Leading, limit), true)
 	if len(best) == min(limit, found.Items) {
 		return best
 	}
 
-	top = list.NewTop(limit - len(best))
-	tier := r.index.NewSet()
-	if len(r.words) > 2 { // Otherwise several words are all words.
-		tier.SetDifference(found.Several, found.All)
-		top.OfferSums(r.words, tier)
+	if scored == nil {
+		rest := r.index.NewSet()
+		rest.SetDifference(found.Any, found.Leading)
+		scored = topOf(r.index, r.query, found.Tiers, rest, limit-len(best))
 	}
-	tier.SetDifference(found.Any, found.Several)
-	for _, word := range r.words {
-		top.OfferWord(word, tier)
-	}
-	return appendCandidates(best, top, false)
+	others := slices.DeleteFunc(slices.Clone(scored), func(x list.Scored) bool { return found.Leading.Has(x.Number) })
+	return appendCandidates(best, others[:min(len(others), limit-len(best))], false)
 }
 
-func appendCandidates(all []candidate, top *list.Top, full bool) []candidate {
-	for _, x := range top.Best() {
-		all = append(all, candidate{number: x.Number, full: full, text: x.Score, score: uint64(x.Score)})
+// topOf returns the best of some items of the tiers. Those with several words are few, and get their sums. Those with one word are many,
+// but the ceilings of the postings rule out most of them unread.
+func topOf(index *corpus.Index, q *interpret.Query, t selection.Tiers, items text.Set, limit int) []list.Scored {
+	top := list.NewTop(limit)
+	switch {
+	case t.Several == nil:
+		top.OfferWord(q.Words[0].Postings, items)
+		return top.Best()
+	case items.IsEmpty():
+		return nil
+	case items.Within(t.Several):
+		top.OfferSums(q.Postings(), items)
+		return top.Best()
+	}
+
+	part := index.CopySet(items)
+	part.Keep(t.Several)
+	if !part.IsEmpty() {
+		top.OfferSums(q.Postings(), part)
+	}
+	part.SetDifference(items, t.Several)
+	for _, w := range q.Words {
+		if !w.Small {
+			top.OfferWord(w.Postings, part)
+		}
+	}
+	return top.Best()
+}
+
+func appendCandidates(all []candidate, scored []list.Scored, leads bool) []candidate {
+	for _, x := range scored {
+		all = append(all, candidate{number: x.Number, leads: leads, text: x.Score, score: uint64(x.Score)})
 	}
 	return all
 }
 
 // candidate returns an item that was found, with the score of its text.
 func (r *relevance) candidate(number uint32) candidate {
-	c := candidate{number: number, full: r.found.All.Has(number)}
+	c := candidate{number: number, leads: r.found.Leading.Has(number)}
 	for _, word := range r.words {
 		c.text += word.Score(number)
 	}

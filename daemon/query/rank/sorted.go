@@ -24,7 +24,7 @@ func Sorted(c *corpus.Corpus, items text.Set, keys Sort, w Window, now int64) (R
 
 // SortedMatches is Sorted for the matches of a text, with the scores of their relevance. These include popularity only if the score is a key.
 func SortedMatches(index *corpus.Index, q *interpret.Query, matches *selection.Matches, keys Sort, w Window) (Ranking, error) {
-	scores := textScorer{relevance: newRelevance(index, q, matches.Found), words: matches.Relaxed.Selected}
+	scores := textScorer{relevance: newRelevance(index, q, matches), words: matches.Relaxed.Selected}
 	if keys.HasScore() {
 		scores.boost = boostOf(index)
 	}
@@ -104,6 +104,6 @@ func (s textScorer) key(item *sortable) { item.relevance = float64(s.candidate(i
 
 func (s textScorer) entry(number uint32) Entry {
 	x := s.candidate(number).entry()
-	x.Words = s.words
+	x.Full, x.Words = s.relevance.found.All.Has(number), s.words
 	return x
 }

@@ -18,7 +18,7 @@ const maxTied = 200
 
 // tied reports whether only the order of their words can tell two candidates apart.
 func (r *relevance) tied(a, b candidate) bool {
-	return a.full == b.full && a.score == b.score && r.found.Several.Has(a.number) && r.found.Several.Has(b.number)
+	return a.leads == b.leads && a.score == b.score && r.found.Several.Has(a.number) && r.found.Several.Has(b.number)
 }
 
 // breakTies orders tied candidates by falling candidate.order, as far as that decides the window. A shard also measures the candidates
@@ -68,9 +68,10 @@ func (r *relevance) orderGroup(group []candidate, places int, meter *orderMeter)
 
 // orderMeter compares the order of the words in items with that in the text of a search.
 type orderMeter struct {
-	schema *entity.Collection
-	lexer  interpret.Lexer
-	places map[string]uint64 // by term, a bit for each word of the text that it matches
+	schema   *entity.Collection
+	analyzer *text.Analyzer
+	lexer    interpret.Lexer
+	places   map[string]uint64 // by term, a bit for each word of the text that it matches
 	// seconds has, for the first letter of each term, a bit for its second letter. Words that begin otherwise are not stemmed,
 	// which would be most of the cost.
 	seconds [256]uint32
@@ -78,10 +79,14 @@ type orderMeter struct {
 }
 
 func newOrderMeter(schema *entity.Collection, analyzer *text.Analyzer, q *interpret.Query) *orderMeter {
-	m := &orderMeter{schema: schema, lexer: interpret.NewLexer(schema, analyzer), places: map[string]uint64{}}
+	m := &orderMeter{schema: schema, analyzer: analyzer, lexer: interpret.NewLexer(schema, analyzer), places: map[string]uint64{}}
 	for i, w := range q.Words {
 		m.expect(strings.ToLower(w.Typed))
+		m.places[w.Stem] |= 1 << i
 		for _, match := range w.Matches {
+			if match.Spelled || match.IsTitle() {
+				continue
+			}
 			terms := match.Term.Term
 			if written, isForm := match.Form(); isForm {
 				terms = analyzer.Term(written)
@@ -123,6 +128,9 @@ func (m *orderMeter) measure(attrs []byte) uint8 {
 	for value := range m.schema.Texts(attrs) {
 		var seen, last uint64
 		for start, end := range text.Places(value) {
+			if m.analyzer.Omits(value, start, end) {
+				continue
+			}
 			here := m.placesOf(value[start:end])
 			later |= here & (seen << 1)
 			next |= here & (last << 1)

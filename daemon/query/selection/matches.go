@@ -1,42 +1,76 @@
 package selection
 
 import (
+	"github.com/tidaldb/tidal/daemon/postings/list"
 	"github.com/tidaldb/tidal/daemon/query/corpus"
 	"github.com/tidaldb/tidal/daemon/query/interpret"
 	"github.com/tidaldb/tidal/daemon/text"
 )
 
-// Tiers has items by how many words of a text they have. Each set contains the ones after it, and two may be the same. Callers must not
-// change them.
+// Tiers has items by how many words of a text they have. Any contains the other sets, and two may be the same. Callers must not change
+// them.
 type Tiers struct {
-	Any     text.Set // at least one word
-	Several text.Set // at least two; nil for a text of one word
-	All     text.Set
+	Any     text.Set // at least one word that is not small
+	Several text.Set // such a word and any other one; nil for a text of one word
+	All     text.Set // all words that are not small
 }
 
 // tiersOf returns the tiers of all visible items for a query with words. It needs only the numbers in the postings, and combines 64
 // items in one step.
 func tiersOf(c *corpus.Corpus, q *interpret.Query) Tiers {
+	var counting, small []list.Word
+	for _, w := range q.Words {
+		if w.Small {
+			small = append(small, w.Postings)
+		} else {
+			counting = append(counting, w.Postings)
+		}
+	}
+	t := countingTiers(c, counting)
+	if guessed := q.Words[len(q.Words)-1].Sure; guessed != nil {
+		sure := c.NewSet()
+		guessed.AddTo(sure)
+		sure.Keep(t.All)
+		t.All = sure
+	}
+	if len(small) == 0 {
+		return t
+	}
+
+	several := c.NewSet()
+	for _, w := range small {
+		w.AddTo(several)
+	}
+	several.Keep(t.Any)
+	if t.Several != nil {
+		several.AddAll(t.Several)
+	}
+	t.Several = several
+	return t
+}
+
+// countingTiers is tiersOf for words that are not small.
+func countingTiers(c *corpus.Corpus, words []list.Word) Tiers {
 	first := c.NewSet()
-	q.Words[0].Postings.AddTo(first)
-	if len(q.Words) == 1 {
+	words[0].AddTo(first)
+	if len(words) == 1 {
 		return Tiers{Any: first, All: first}
 	}
 
 	second := c.NewSet()
-	q.Words[1].Postings.AddTo(second)
+	words[1].AddTo(second)
 	for i, a := range first {
 		first[i], second[i] = a|second[i], a&second[i]
 	}
 	t := Tiers{Any: first, Several: second, All: second}
-	if len(q.Words) == 2 {
+	if len(words) == 2 {
 		return t
 	}
 
 	t.All = c.CopySet(second)
 	having := c.NewSet()
-	for _, w := range q.Words[2:] {
-		w.Postings.AddTo(having)
+	for _, w := range words[2:] {
+		w.AddTo(having)
 		for i, word := range having {
 			t.Several[i] |= t.Any[i] & word
 			t.Any[i] |= word
@@ -58,14 +92,21 @@ func (t Tiers) among(s *Selection) Tiers {
 		return set
 	}
 
-	if t.Several == nil {
-		all := selected(t.All)
-		return Tiers{Any: all, All: all}
+	among := Tiers{Any: selected(t.Any)}
+	among.All = among.Any
+	if !t.isOne() {
+		among.All = selected(t.All)
 	}
-	return Tiers{Any: selected(t.Any), Several: selected(t.Several), All: selected(t.All)}
+	if t.Several != nil {
+		among.Several = selected(t.Several)
+	}
+	return among
 }
 
-// complete returns the tiers of only the items with all words.
+// isOne reports whether Any and All are the same set, as they are for most texts of one word.
+func (t Tiers) isOne() bool { return &t.Any[0] == &t.All[0] }
+
+// complete returns the tiers of only the items with all words, of which none is small or guessed.
 func (t Tiers) complete() Tiers {
 	if t.Several == nil {
 		return t
@@ -73,94 +114,87 @@ func (t Tiers) complete() Tiers {
 	return Tiers{Any: t.All, Several: t.All, All: t.All}
 }
 
-// Found is the selected items that have words of a text.
-type Found struct {
+// Matches is the selected items that have words of a text. Callers must not change its sets.
+type Matches struct {
 	Tiers
 	// Items is the size of Any, and Complete that of All.
 	Items, Complete int
+
+	// Set has the items that counts, facets and sorted lists describe. It is All, unless that is empty and the matches have been relaxed.
+	Set   text.Set
+	Count int // of Set
+	// Leading has the items that precede all others by relevance. It is Set or All.
+	Leading text.Set
+	Relaxed Relaxation
+
+	index      *corpus.Index
+	query      *interpret.Query
+	visible    Tiers
+	conditions Conditions
 }
 
-func count(t Tiers, allWords bool) Found {
+func newMatches(index *corpus.Index, q *interpret.Query, visible Tiers, s *Selection, allWords bool) *Matches {
+	t := visible.among(s)
 	if allWords {
 		t = t.complete()
 	}
-	found := Found{Tiers: t, Complete: t.All.Len()}
-	found.Items = found.Complete
-	if t.Several != nil && !allWords {
-		found.Items = t.Any.Len()
+
+	m := &Matches{Tiers: t, Complete: t.All.Len(), Set: t.All, Leading: t.All, index: index, query: q, visible: visible}
+	m.Items, m.Count = m.Complete, m.Complete
+	if !t.isOne() {
+		m.Items = t.Any.Len()
 	}
-	return found
+	return m
 }
 
-// Find returns the items of a selection that have any word of a query or, with allWords, all of them. REQUIRES: the query has words, and
-// s is not lazy.
-func Find(q *interpret.Query, s *Selection, allWords bool) Found {
+// ByText returns the items that satisfy conditions and have any word of a query or, with allWords, all of them. REQUIRES: the query has
+// words. Errors: those of Of.
+func ByText(index *corpus.Index, q *interpret.Query, conditions Conditions, allWords bool) (*Matches, error) {
+	visible := tiersOf(index.Corpus, q)
+	s, err := within(index.Corpus, visible.Any, conditions)
+	if err != nil {
+		return nil, err
+	}
+
+	m := newMatches(index, q, visible, s, allWords)
+	m.conditions = conditions
+	return m, nil
+}
+
+// Find is ByText for a caller that has the Selection of its conditions, which is not lazy.
+func Find(index *corpus.Index, q *interpret.Query, conditions Conditions, s *Selection, allWords bool) *Matches {
 	existing := *s
 	if s.only == nil && s.without != nil {
 		existing.without = s.corpus.CopySet(s.without)
 	}
 	existing.dropDeleted()
-	return count(tiersOf(s.corpus, q).among(&existing), allWords)
+
+	m := newMatches(index, q, tiersOf(s.corpus, q), &existing, allWords)
+	m.conditions = conditions
+	return m
 }
 
-// TextRequest says how the matches of a text are chosen.
-type TextRequest struct {
-	Conditions
-	// AllWords admits only the items that contain every word.
-	AllWords bool
-	// Stepwise makes the matches the items with the most words if none has all, and not those with any.
-	Stepwise bool
-}
+// IsFiltered reports whether the request has a filter besides that of its scope.
+func (m *Matches) IsFiltered() bool { return len(m.conditions.Filter) > len(m.index.Scope.Filter) }
 
-// Matches is the result of ByText.
-type Matches struct {
-	Found
-	// Set has the items that counts, facets and sorted lists describe: those with all words or, if there is none, with the most. Callers
-	// must not change it.
-	Set     text.Set
-	Count   int // of Set
-	Relaxed Relaxation
-}
-
-// ByText returns the matches of a query with words. Errors: those of Of.
-func ByText(index *corpus.Index, q *interpret.Query, r TextRequest) (*Matches, error) {
-	c, words := index.Corpus, len(q.Words)
-	visible := tiersOf(c, q)
-	s, err := within(c, visible.Any, r.Conditions)
+// Unfiltered returns the tiers as they would be without that filter. Errors: those of Of.
+func (m *Matches) Unfiltered() (Tiers, error) {
+	conditions := m.conditions
+	conditions.Filter = m.index.Scope.Filter
+	s, err := within(m.index.Corpus, m.visible.Any, conditions)
 	if err != nil {
-		return nil, err
+		return Tiers{}, err
 	}
+	return m.visible.among(s), nil
+}
 
-	m := &Matches{Found: count(visible.among(s), r.AllWords)}
-	switch {
-	case m.Complete > 0:
-		m.Set, m.Count = m.All, m.Complete
-		if r.Stepwise {
-			m.Relaxed = Relaxation{Selected: words, Unfiltered: words}
-		}
-		return m, nil
-	case !r.Stepwise || r.AllWords || words == 1:
-		m.Set, m.Count = m.Any, m.Items
-		return m, nil
+// with returns m with another Set, whose items have a grade. See Relaxation.
+func (m *Matches) with(items text.Set, grade, unfiltered int) *Matches {
+	relaxed := *m
+	relaxed.Set, relaxed.Count = items, items.Len()
+	relaxed.Relaxed = Relaxation{Selected: grade, Unfiltered: unfiltered}
+	if relaxed.Count > 0 {
+		relaxed.Relaxed.Dropped = lacking(m.index.Corpus, m.query, items, false)
 	}
-
-	var most int
-	m.Set, most = mostWords(c, q, m.Tiers)
-	m.Count = m.Items
-	if most > 1 {
-		m.Count = m.Set.Len()
-	}
-	m.Relaxed = Relaxation{Selected: most, Unfiltered: most, Dropped: lacking(c, q, m.Set)}
-
-	// If the filter has removed all items with the most words, the others are only partial matches. See query.SearchResult.Settle.
-	if isFiltered := len(r.Filter) > len(index.Scope.Filter); !isFiltered || most == knownWords(q) {
-		return m, nil
-	}
-	r.Filter = index.Scope.Filter
-	unfiltered, err := within(c, visible.Any, r.Conditions)
-	if err != nil {
-		return nil, err
-	}
-	_, m.Relaxed.Unfiltered = mostWords(c, q, visible.among(unfiltered))
-	return m, nil
+	return &relaxed
 }

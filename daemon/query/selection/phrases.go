@@ -28,8 +28,7 @@ func (s *Selection) keepPhrases(phrases []interpret.Constraint) error {
 		}
 		if !p.Not || !p.NeedsItems() {
 			having := s.corpus.CopySet(p.Possible)
-			having.AddAll(p.Certain)
-			s.narrow(having, p.Not)
+			s.demand(p, having)
 		}
 	}
 	if len(open) == 0 {
@@ -41,10 +40,22 @@ func (s *Selection) keepPhrases(phrases []interpret.Constraint) error {
 		return err
 	}
 	for i, p := range open {
-		found[i].AddAll(p.Certain)
-		s.narrow(found[i], p.Not)
+		s.demand(p, found[i])
 	}
 	return nil
+}
+
+// demand narrows s by a phrase. having is a set of the items whose texts have it, which s may keep and change.
+func (s *Selection) demand(p interpret.Constraint, having text.Set) {
+	having.AddAll(p.Certain)
+	for _, number := range p.Spared {
+		if p.Not {
+			having.Delete(number)
+		} else {
+			having.Add(number)
+		}
+	}
+	s.narrow(having, p.Not)
 }
 
 // findPhrases returns for each phrase a new set of the items in whose texts it is. It reads an item once, and only if it may be found.

@@ -1,6 +1,7 @@
 package selection
 
 import (
+	"math"
 	"math/bits"
 	"slices"
 
@@ -10,10 +11,20 @@ import (
 	"github.com/tidaldb/tidal/daemon/text"
 )
 
-// Relaxation says how many words of a text the items have. It is zero without TextRequest.Stepwise. Members exchange it as JSON, so the
-// names of its fields never change.
+// If no item has all words of a text, the matches are the items with the words of the best one. The best item is that with the highest
+// score, so matching and ranking have one definition of it, and a word weighs in both by its rarity.
+
+// The grades of matches. Those of the shards with the highest one are the matches of a collection.
+const (
+	// gradeLeft is that of the items with the words of the best one that the filter has left, if it has removed all matches.
+	gradeLeft = 1 + iota
+	gradeBest
+	gradeComplete
+)
+
+// Relaxation says how good the matches are. Members exchange it as JSON, so the names of its fields never change.
 type Relaxation struct {
-	// Selected is the most words that an item has which the filter selects. The matches are the items with so many.
+	// Selected is the grade of the matches; 0: there are none.
 	Selected int `json:"Selected"`
 	// Unfiltered is the same without the filter of the request.
 	Unfiltered int `json:"Unfiltered"`
@@ -32,13 +43,13 @@ func (x *Relaxation) Add(shard Relaxation) {
 	}
 }
 
-// Words returns those of a text in a collection that were dropped, each once.
-func (x *Relaxation) Words(c *entity.Collection, typed string) (dropped []string) {
+// Words returns those of an input in a collection that were dropped, each once.
+func (x *Relaxation) Words(c *entity.Collection, in interpret.Input) (dropped []string) {
 	if len(x.Dropped) == 0 {
 		return nil
 	}
 
-	for i, word := range interpret.Words(c, typed) {
+	for i, word := range interpret.Words(c, in) {
 		if slices.Contains(x.Dropped, i) && !slices.Contains(dropped, word) {
 			dropped = append(dropped, word)
 		}
@@ -46,66 +57,100 @@ func (x *Relaxation) Words(c *entity.Collection, typed string) (dropped []string
 	return dropped
 }
 
-// knownWords returns how many words of a query have any term.
-func knownWords(q *interpret.Query) (known int) {
-	for _, w := range q.Words {
-		if len(w.Matches) > 0 {
-			known++
-		}
-	}
-	return known
+// WordSet has a bit for some of the words of a text, by their places. Small words are never among them.
+type WordSet uint64
+
+// MaxWordSets bounds Best.Words.
+const MaxWordSets = interpret.MaxWords
+
+// Best describes the items with the highest score for a text. Members exchange it as JSON, so the names of its fields never change.
+type Best struct {
+	Score uint32    `json:"Score"` // without popularity and small words; 0: no item has a word
+	Words []WordSet `json:"Words"` // that each of them has, ascending and each once
 }
 
-// mostWords returns the most words that an item of the tiers has, and the items with so many. REQUIRES: the query has several words.
-func mostWords(c *corpus.Corpus, q *interpret.Query, t Tiers) (items text.Set, words int) {
-	switch {
-	case !t.All.IsEmpty():
-		return t.All, len(q.Words)
-	case t.Any.IsEmpty():
-		return t.Any, 0
-	case t.Several.IsEmpty():
-		return t.Any, 1
-	}
-
-	// The highest count has each bit, from the top one down, that any of the remaining items has.
-	items = c.CopySet(t.Several)
-	for bit, digit := range slices.Backward(countWords(c, q)) {
-		if items.Meets(digit) {
-			items.Keep(digit)
-			words |= 1 << bit
-		}
-	}
-	return items, words
-}
-
-// countWords returns how many words each item has, as a bit-sliced index (P. O'Neil and D. Quass, 1997): set i has the items whose count
-// has bit i.
-func countWords(c *corpus.Corpus, q *interpret.Query) []text.Set {
-	digits := make([]text.Set, bits.Len(uint(len(q.Words))))
-	for i := range digits {
-		digits[i] = c.NewSet()
-	}
-
-	carries := c.NewSet() // No count overflows, so the last digit leaves it empty.
-	for n, w := range q.Words {
-		w.Postings.AddTo(carries)
-		for _, digit := range digits[:bits.Len(uint(n+1))] {
-			for i, carry := range carries {
-				carries[i] = digit[i] & carry
-				digit[i] ^= carry
-			}
-		}
-	}
-	return digits
-}
-
-// lacking returns the places of the words that any of some items lacks.
-func lacking(c *corpus.Corpus, q *interpret.Query, items text.Set) (places []int) {
-	having := c.NewSet()
+// BestOfComplete returns the Best of items with all words, which is better than any score.
+func BestOfComplete(q *interpret.Query) Best {
+	var all WordSet
 	for i, w := range q.Words {
-		if i > 0 {
+		if !w.Small {
+			all |= 1 << i
+		}
+	}
+	return Best{Score: math.MaxUint32, Words: []WordSet{all}}
+}
+
+// Add merges further items into b.
+func (b *Best) Add(other Best) {
+	switch {
+	case other.Score > b.Score:
+		*b = other
+	case other.Score == b.Score:
+		words := slices.Compact(slices.Sorted(slices.Values(slices.Concat(b.Words, other.Words))))
+		b.Words = words[:min(len(words), MaxWordSets)]
+	}
+}
+
+// Having returns a new set of those of some items that have the words of any of the best ones.
+func (b *Best) Having(c *corpus.Corpus, q *interpret.Query, among text.Set) text.Set {
+	all, having, word := c.NewSet(), c.NewSet(), c.NewSet()
+	for _, words := range b.Words {
+		copy(having, among)
+		for ; words != 0; words &= words - 1 {
+			clear(word)
+			if place := bits.TrailingZeros64(uint64(words)); place < len(q.Words) {
+				q.Words[place].Postings.AddTo(word)
+			}
+			having.Keep(word)
+		}
+		all.AddAll(having)
+	}
+	return all
+}
+
+// Bests has the best items of a collection with and without the filter of a request. Members exchange it as JSON, so the names of its
+// fields never change.
+type Bests struct {
+	Selected   Best `json:"Selected"`
+	Unfiltered Best `json:"Unfiltered"`
+}
+
+// WithAllWords returns m as a result that needs no relaxing. REQUIRES: it has items with all words.
+func (m *Matches) WithAllWords() *Matches { return m.graded(gradeComplete) }
+
+func (m *Matches) graded(grade int) *Matches {
+	complete := *m
+	complete.Relaxed = Relaxation{Selected: grade, Unfiltered: grade, Dropped: lacking(m.index.Corpus, m.query, m.All, true)}
+	return &complete
+}
+
+// WithWordsOf returns m with the items that have the words of the best ones. Those without the filter decide, or adding a filter could
+// raise the count. If it has removed them all, the others are only partial matches; see query.SearchResult.Settle.
+func (m *Matches) WithWordsOf(best Bests) *Matches {
+	if items := best.Unfiltered.Having(m.index.Corpus, m.query, m.Any); !items.IsEmpty() {
+		relaxed := m.with(items, gradeBest, gradeBest)
+		relaxed.Leading = items
+		return relaxed
+	}
+	if items := best.Selected.Having(m.index.Corpus, m.query, m.Any); !items.IsEmpty() {
+		return m.with(items, gradeLeft, gradeBest)
+	}
+	return m
+}
+
+// lacking returns the places of the words that any of some items lacks. areComplete says that only small words can be.
+func lacking(c *corpus.Corpus, q *interpret.Query, items text.Set, areComplete bool) (places []int) {
+	var having text.Set
+	for i, w := range q.Words {
+		if areComplete && !w.Small {
+			continue
+		}
+		if having == nil {
+			having = c.NewSet()
+		} else {
 			clear(having)
 		}
+
 		w.Postings.AddTo(having)
 		if !items.Within(having) {
 			places = append(places, i)

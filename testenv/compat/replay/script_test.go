@@ -88,6 +88,9 @@ func writeScript(t *testing.T) []Step {
 	s.activate("work", ident.CapWork)
 	s.write("a deletion within the bound of its terms", command.Delete{Collection: "plain", ID: "i0"})
 
+	s.activate("titles", ident.CapTitles)
+	s.latestAnalysis()
+
 	return s.steps
 }
 
@@ -211,6 +214,21 @@ func (s *script) retention() {
 	s.write("another retention", c, seen)
 	c.Schema.Retention, c.Schema.HalfLife = 0, time.Minute
 	s.write("another half-life keeps the retention", command.Amend{Collection: c, Reweigh: true}, seen)
+}
+
+// latestAnalysis moves collections to version 3 of the analysis in each way, and changes a language while a walk is under way.
+func (s *script) latestAnalysis() {
+	const attrs = `{"note":"<p>&bull; See https://example.com</p>","product_name":"Women's Résumé Tee -XL"}`
+	s.write("a collection that begins with it", command.Collection{Name: "shop", Schema: films()})
+	for _, name := range []string{"shop", "plain", "parts"} {
+		s.write("an item with markup in "+name, command.Item{Collection: name, ID: "tee", Attrs: []byte(attrs)})
+	}
+
+	latest := filmsWith(func(x *entity.Schema) { x.Analysis = text.Latest })
+	german := filmsWith(func(x *entity.Schema) { x.Search, x.Links = &entity.Search{Language: "german"}, true })
+	s.write("the latest analysis", command.Collection{Name: "plain", Schema: latest})
+	s.write("another language and links", command.Collection{Name: "plain", Schema: german}, command.Collection{Name: "parts", Schema: german, Sharded: true})
+	s.index("the walks")
 }
 
 // tokenSignals repeats the signals of a token, deletes their user, and sends the signals again.

@@ -1,0 +1,119 @@
+package data
+
+import (
+	"context"
+	"errors"
+	"fmt"
+	"math/rand/v2"
+	"strings"
+	"testing"
+	"testing/synctest"
+	"time"
+
+	"github.com/tidaldb/tidal/daemon/api"
+	"github.com/tidaldb/tidal/daemon/command"
+	"github.com/tidaldb/tidal/daemon/entity"
+	"github.com/tidaldb/tidal/daemon/ident"
+	"github.com/tidaldb/tidal/daemon/query"
+)
+
+func (pairReplica) WaitApplied(context.Context, uint64) error { return nil }
+
+// loadBatch writes more items with a word than an entry indexes.
+func (x *twins) loadBatch(word string, items int) {
+	var w command.Write
+	for i := range items {
+		attrs := fmt.Appendf(nil, `{"text":%q,"title":%q}`, strings.Repeat("filler ", 100), word)
+		for _, c := range []string{"whole", "parts"} {
+			w.Records = append(w.Records, command.Item{Collection: c, ID: fmt.Sprint(word, i), Attrs: attrs})
+		}
+	}
+	x.entry(command.EncodeWrites(ident.MakeStamp(noon)+ident.Stamp(x.next), [][]byte{command.EncodeWrite(w)}))
+}
+
+// indexStep indexes some items in each store.
+func (x *twins) indexStep() {
+	x.entry(command.EncodeWrites(ident.MakeStamp(noon)+ident.Stamp(x.next), [][]byte{command.EncodeWrite(command.Write{Records: []command.Record{command.Index{Most: 256}}})}))
+	view := x.store.NewView()
+	defer view.Close()
+	for _, part := range x.parts {
+		if _, err := part.Index(x.schemas(view)); err != nil {
+			x.t.Fatal(err)
+		}
+	}
+}
+
+// searchWhile searches with require=complete, and calls step each time that the search waits.
+func (p *pair) searchWhile(t *testing.T, collection string, limit time.Duration, step func(round int)) (found api.SearchAnswer, err error) {
+	ctx, cancel := context.WithTimeout(t.Context(), limit)
+	defer cancel()
+	ended := make(chan struct{})
+	go func() {
+		defer close(ended)
+		found, _, err = p.entry.Search(ctx, SearchRequest{SearchRequest: query.SearchRequest{Collection: collection, Text: "mug", Complete: true}})
+	}()
+
+	for round := 0; ; round++ {
+		synctest.Wait()
+		step(round)
+		select {
+		case <-ended:
+			return found, err
+		case <-time.After(lastIndexPoll):
+		}
+	}
+}
+
+const mugs = 1000
+
+func newPairWithMugs(t *testing.T) *pair {
+	x := newTwins(t, 2)
+	t.Cleanup(x.close)
+	x.entry(command.EncodeFeature(ident.Eager))
+	stock(x, 0, rand.New(rand.NewPCG(1, 0)))
+	x.loadBatch("mug", mugs)
+	return pairOf(x)
+}
+
+// Other clients write faster than the index follows, so it never catches up. The search must not wait for their items.
+func TestSearch_WaitsOnlyForTheItemsThatArePendingWhenItArrives(t *testing.T) {
+	t.Parallel()
+	synctest.Test(t, func(t *testing.T) {
+		p := newPairWithMugs(t)
+		found, err := p.searchWhile(t, "whole", time.Second, func(round int) {
+			p.x.loadBatch(fmt.Sprint("other", round, "x"), 400)
+			p.x.indexStep()
+		})
+		if err != nil || *found.Matches != mugs || found.Degraded {
+			t.Fatalf("%+v, %v; want all %d items, and not degraded", found, err, mugs)
+		}
+		if now := p.search(t, query.SearchRequest{Collection: "whole", Text: "mug"}); now.Indexing == nil {
+			t.Fatal("no items were pending any more, so the test has shown nothing")
+		}
+	})
+}
+
+func TestSearch_WaitsForAChangeOfTheSettingsUntilItsDeadline(t *testing.T) {
+	t.Parallel()
+	for _, collection := range []string{"whole", "parts"} {
+		synctest.Test(t, func(t *testing.T) {
+			p := newPairWithMugs(t)
+			p.x.write(func(c string) command.Record {
+				schema := entity.DefaultCollection().Schema
+				schema.Search = &entity.Search{Language: "german"}
+				return command.Collection{Name: c, Schema: schema, Sharded: c == "parts"}
+			})
+
+			began := time.Now()
+			_, err := p.searchWhile(t, collection, time.Second, func(int) {})
+			if waited := time.Since(began); !errors.As(err, new(*query.IndexBehindError)) || waited != 900*time.Millisecond {
+				t.Fatalf("%s: while nothing is indexed, the search ends after %v with %v; want index_behind just before its deadline", collection, waited, err)
+			}
+
+			found, err := p.searchWhile(t, collection, time.Minute, func(int) { p.x.indexStep() })
+			if err != nil || *found.Matches != mugs || found.Degraded {
+				t.Fatalf("%s: %+v, %v; want all %d items, and not degraded", collection, found, err, mugs)
+			}
+		})
+	}
+}

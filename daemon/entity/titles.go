@@ -1,0 +1,79 @@
+package entity
+
+import (
+	"slices"
+	"strings"
+	"unicode/utf8"
+
+	"github.com/tidaldb/tidal/daemon/text"
+)
+
+// This file says which attributes are titles. It is part of version 3 of the analysis, and never changes.
+
+var (
+	// titleWords end the name of a title, in the languages of the stemmers.
+	titleWords = strings.Split("title name headline titel titre titulo titolo otsikko nom nombre nome naam namn navn nimi bezeichnung", " ")
+	// titledThings may precede any of them. Other names, such as "brand_name", are those of something else than the item.
+	titledThings = strings.Split("album app article artikel book business course display event film full game hotel item listing movie "+
+		"package place product produkt recipe restaurant song track video", " ")
+	// otherTitles precede "title" in the names of texts that a reader does not take for the title. Any other word may.
+	otherTitles = strings.Split("category image meta og option seo sub variant", " ")
+)
+
+// namesTitle reports whether the name of an attribute is that of a title: "title", "Product Name", "movieTitle" or "name_de".
+func namesTitle(name []byte) bool {
+	qualifier, ok := titleQualifier(name)
+	if !ok || qualifier.of == "" {
+		return ok
+	}
+	if qualifier.word == "title" {
+		return !slices.Contains(otherTitles, qualifier.of)
+	}
+	return slices.Contains(titledThings, qualifier.of)
+}
+
+// qualified is a name that ends with one of titleWords.
+type qualified struct{ of, word string }
+
+// titleQualifier divides a name that ends with one of titleWords. It ignores case, accents, all but the letters from a to z, and the code of a
+// language at the end.
+func titleQualifier(name []byte) (_ qualified, ok bool) {
+	if n := len(name); n > 3 && (name[n-3] == '_' || name[n-3] == '-') && (name[n-2]|0x20 != 'i' || name[n-1]|0x20 != 'd') {
+		name = name[:n-3]
+	}
+
+	if slices.ContainsFunc(name, func(c byte) bool { return c >= utf8.RuneSelf }) {
+		name = []byte(text.Fold(string(name)))
+	}
+
+	var room [32]byte
+	letters := room[:0]
+	for _, c := range name[max(len(name)-len(room), 0):] {
+		if lower := c | 0x20; lower >= 'a' && lower <= 'z' {
+			letters = append(letters, lower)
+		}
+	}
+	for _, word := range titleWords {
+		if at := len(letters) - len(word); at >= 0 && string(letters[at:]) == word {
+			return qualified{string(letters[:at]), word}, true
+		}
+	}
+	return qualified{}, false
+}
+
+// isTitle reports whether a field of s with a weight is a title. It is if its name says so or, if that of no field does, if it has the
+// highest of several weights.
+func (s *Search) isTitle(path []byte, weight int) bool {
+	if namesTitle(path) {
+		return true
+	}
+
+	hasLower := false
+	for _, f := range s.Fields {
+		if f.Weight > weight || namesTitle([]byte(f.Name)) {
+			return false
+		}
+		hasLower = hasLower || f.Weight < weight
+	}
+	return hasLower
+}

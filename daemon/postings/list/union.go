@@ -1,0 +1,82 @@
+package list
+
+import (
+	"sync"
+
+	"github.com/tidaldb/tidal/daemon/text"
+)
+
+// United has the items that are in any of several lists, and gives each the highest score that any of those would.
+//
+// The weights of one item have at most two lengths: that of its title, and that of all its texts. Which weight scores highest depends on
+// the statistics, which change with every write. So it keeps the best one of each length, unless one of them is better in every way.
+type United struct {
+	frequent List // all items, each with its highest frequency
+	short    List // the items that also have a weight with a shorter length
+}
+
+// Clauses returns the clauses that give the items these scores.
+func (u United) Clauses(scores *[256]uint32) Word {
+	word := Word{{List: u.frequent, Scores: scores}}
+	if u.short.Len() > 0 {
+		word = append(word, Clause{List: u.short, Scores: scores, AddsNoItem: true})
+	}
+	return word
+}
+
+// Bytes returns about the memory of u.
+func (u United) Bytes() int { return u.frequent.Bytes() + u.short.Bytes() }
+
+// byFrequency and byLength are scores from which a weight can be read again, in the lowest byte. Each prefers what its name says.
+var byFrequency, byLength = func() (byFrequency, byLength [256]uint32) {
+	const lengthBits, longest = 5, 31
+	for w := range uint32(len(byLength)) {
+		frequency, shortness := w>>lengthBits, longest-w&longest
+		byFrequency[w] = 1<<16 | frequency<<13 | shortness<<8 | w
+		byLength[w] = 1<<16 | shortness<<11 | frequency<<8 | w
+	}
+	return byFrequency, byLength
+}()
+
+// idleSets has the scratch memory of Union.
+var idleSets = sync.Pool{New: func() any { return new(text.Set) }}
+
+// Union unites lists.
+func Union(lists []List) (u United) {
+	frequent, short, last := make(Word, len(lists)), make(Word, len(lists)), uint32(0)
+	for i, l := range lists {
+		frequent[i], short[i] = Clause{List: l, Scores: &byFrequency}, Clause{List: l, Scores: &byLength}
+		last = max(last, l.bound())
+	}
+
+	items := idleSets.Get().(*text.Set)
+	defer idleSets.Put(items)
+	*items = append((*items)[:0], make(text.Set, last/64+1)...)
+	frequent.AddTo(*items)
+
+	// A cell has the sum of both scores, and the second one by itself.
+	s := addUp([]Word{frequent, short}, *items)
+	defer s.release()
+	weights := func(c cell) (frequent, short text.Weight) {
+		return text.Weight(c.sum - c.latest), text.Weight(c.latest)
+	}
+
+	// Build returns no error of its own.
+	u.frequent, _ = Build(func(d *text.Decoded) error {
+		d.Numbers = append(d.Numbers, s.numbers...)
+		for _, c := range s.cells {
+			w, _ := weights(c)
+			d.Weights = append(d.Weights, w)
+		}
+		return nil
+	})
+	u.short, _ = Build(func(d *text.Decoded) error {
+		for at, c := range s.cells {
+			if frequent, short := weights(c); frequent != short {
+				d.Add(s.numbers[at], short)
+			}
+		}
+		return nil
+	})
+	return u
+}

@@ -1,0 +1,70 @@
+package query
+
+import (
+	"github.com/tidaldb/tidal/daemon/query/rank"
+	"github.com/tidaldb/tidal/daemon/query/selection"
+)
+
+// chosen is the matches of a text, with what choosing them has yielded.
+type chosen struct {
+	*selection.Matches
+	scores   rank.Scores
+	proposed *Bests // see SearchResult.Bests
+}
+
+// choose decides which of the items that were found are the matches. It is the one place at which a selection depends on scores: if no
+// item has all words, the best item says which words count. The window is that of the order by relevance.
+func (s search) choose(found *selection.Matches, w rank.Window) (out chosen, err error) {
+	switch {
+	case !s.Stepwise:
+		return chosen{Matches: found.WithAnyWord()}, nil
+	case s.Input(s.index.Schema).Unweighted:
+		out.Matches, err = found.WithMostWords(s.AllWords)
+		return out, err
+	case found.Complete > 0:
+		return chosen{Matches: found.WithAllWords()}, nil
+	case s.AllWords || len(s.query.Words) == 1:
+		return chosen{Matches: found}, nil
+	case s.Bests != nil:
+		return chosen{Matches: found.WithWordsOf(*s.Bests)}, nil
+	}
+
+	if len(s.Sort) > 0 {
+		w = rank.Window{}
+	}
+	out.scores = rank.Score(s.index, s.query, found.Tiers, w)
+	bests := Bests{Selected: out.scores.Best, Unfiltered: out.scores.Best}
+	if found.IsFiltered() {
+		unfiltered, err := found.Unfiltered()
+		if err != nil {
+			return out, err
+		}
+		bests.Unfiltered = rank.Score(s.index, s.query, unfiltered, rank.Window{}).Best
+	}
+
+	if s.Common != nil { // Another shard may have better items.
+		out.Matches, out.proposed = found, &bests
+		return out, nil
+	}
+	out.Matches = found.WithWordsOf(bests)
+	return out, nil
+}
+
+// BestsOf returns what all shards must be told to find the matches of a search, given the result of each without that; nil: the results
+// are final, because an item has all words or none has any.
+func BestsOf(shards []*SearchResult) *Bests {
+	var all Bests
+	for _, result := range shards {
+		if result.Full {
+			return nil
+		}
+		if result.Bests != nil {
+			all.Selected.Add(result.Bests.Selected)
+			all.Unfiltered.Add(result.Bests.Unfiltered)
+		}
+	}
+	if all.Selected.Score == 0 {
+		return nil
+	}
+	return &all
+}

@@ -1,0 +1,284 @@
+package text
+
+import (
+	"html"
+	"slices"
+	"strings"
+	"unicode/utf8"
+)
+
+// This file finds what a reader sees of a text with HTML. It is part of version 3 of the analysis, and frozen like it. The HTML standard
+// has declared its table of entities final, so package html may decode them.
+//
+// A parser of HTML would not do: most texts are no HTML, and it would take "List<String>" and "a<b" for tags.
+
+// joiner stands for an inline tag between two letters. Like a hyphen, it makes them two words and also one: a reader sees one word in
+// "<b>W</b>ool", and two in "<span>soft</span><span>warm</span>" if a style sheet says so.
+const joiner = "\u200c"
+
+// The elements of HTML that texts usually have. A browser continues the line at the inline ones.
+var (
+	inlineElements = strings.Split("a abbr b bdi bdo big cite code del dfn em font i ins kbd mark q s samp small span strike strong sub sup "+
+		"time tt u var wbr", " ")
+	blockElements = strings.Split("article aside blockquote body br caption center col dd details div dl dt figcaption figure footer h1 h2 h3 "+
+		"h4 h5 h6 head header hr html iframe img input li link meta ol p pre section source summary table tbody td th thead tr ul video", " ")
+	// hiddenElements have content that is no text.
+	hiddenElements = []string{"script", "style"}
+)
+
+// Origins has for each byte of a visible text the range of bytes in the stored text from which it comes. nil: the texts are aligned.
+type Origins [][2]int32
+
+// Of returns the ranges of the stored text that have a range of the visible one. They leave out the tags within it.
+func (o Origins) Of(start, end int) (ranges [][2]int) {
+	if o == nil {
+		return [][2]int{{start, end}}
+	}
+
+	for _, from := range o[start:end] {
+		switch last := len(ranges) - 1; {
+		case from[0] == from[1]: // It stands for a tag.
+		case last >= 0 && int(from[0]) <= ranges[last][1]:
+			ranges[last][1] = int(from[1])
+		default:
+			ranges = append(ranges, [2]int{int(from[0]), int(from[1])})
+		}
+	}
+	return ranges
+}
+
+// Visible returns s without its tags, and with characters instead of its entities. It takes time in proportion to the length of s.
+func Visible(s string) string {
+	visible, _ := read(s, false)
+	return visible
+}
+
+// VisibleFrom is Visible for a caller that must find the words in s again.
+func VisibleFrom(s string) (string, Origins) { return read(s, true) }
+
+// WithoutEntities returns s with characters instead of its entities. It keeps the tags.
+func WithoutEntities(s string) string {
+	if strings.IndexByte(s, '&') < 0 {
+		return s
+	}
+	r := markupReader{source: s, keepsTags: true}
+	r.run()
+	return string(r.visible)
+}
+
+func read(s string, traces bool) (string, Origins) {
+	if strings.IndexByte(s, '<') < 0 && strings.IndexByte(s, '&') < 0 {
+		return s, nil
+	}
+	first := markupReader{source: s, traces: traces}
+	first.run()
+	if first.hasTags || !first.hasEscapedTags {
+		return string(first.visible), first.origins
+	}
+
+	// Feeds of products often escape their HTML as a whole.
+	second := markupReader{source: string(first.visible), traces: traces, earlier: first.origins}
+	second.run()
+	return string(second.visible), second.origins
+}
+
+// markupReader makes one pass over a text.
+type markupReader struct {
+	source    string
+	keepsTags bool
+	traces    bool    // origins are wanted
+	earlier   Origins // of source, if that is the result of an earlier pass
+
+	visible        []byte
+	origins        Origins
+	hasTags        bool
+	hasEscapedTags bool
+	afterInline    bool // Only inline tags have come since the last visible character.
+}
+
+func (r *markupReader) run() {
+	s := r.source
+	r.visible = make([]byte, 0, len(s))
+	hasEndTags := strings.Contains(s, "</")
+
+	for at := 0; at < len(s); {
+		plain := strings.IndexAny(s[at:], "<&")
+		if plain < 0 {
+			plain = len(s) - at
+		}
+		if plain > 0 {
+			r.show(s[at:at+plain], at, at+plain)
+			at += plain
+			continue
+		}
+
+		if characters, n := entityAt(s[at:]); n > 0 {
+			r.hasEscapedTags = r.hasEscapedTags || characters == "<"
+			r.show(characters, at, at+n)
+			at += n
+		} else if name, n := tagAt(s[at:], hasEndTags); n > 0 && !r.keepsTags {
+			r.hide(name)
+			at += n + hiddenContent(s[at:at+n], name, s[at+n:])
+		} else {
+			r.show(s[at:at+1], at, at+1)
+			at++
+		}
+	}
+}
+
+// show appends characters that come from a range of the source.
+func (r *markupReader) show(characters string, from, to int) {
+	if r.afterInline && len(r.visible) > 0 {
+		_, size := utf8.DecodeLastRune(r.visible)
+		before, _ := roleAt(string(r.visible[len(r.visible)-size:]))
+		if after, _ := roleAt(characters); before == letter && after == letter {
+			r.standIn(joiner)
+		}
+	}
+	r.afterInline = false
+	r.visible = append(r.visible, characters...)
+	if !r.traces {
+		return
+	}
+
+	isCopy := characters == r.source[from:to]
+	for i := range len(characters) {
+		origin := [2]int32{int32(from), int32(to)}
+		if isCopy {
+			origin = [2]int32{int32(from + i), int32(from + i + 1)}
+		}
+		if r.earlier != nil {
+			origin = [2]int32{r.earlier[origin[0]][0], r.earlier[origin[1]-1][1]}
+		}
+		r.origins = append(r.origins, origin)
+	}
+}
+
+// hide passes a tag of the element with a name.
+func (r *markupReader) hide(name string) {
+	r.hasTags = true
+	r.afterInline = slices.Contains(inlineElements, name)
+	if !r.afterInline {
+		r.standIn("\n")
+	}
+}
+
+// standIn appends characters that the source does not have.
+func (r *markupReader) standIn(characters string) {
+	r.visible = append(r.visible, characters...)
+	if r.traces {
+		r.origins = append(r.origins, make(Origins, len(characters))...)
+	}
+}
+
+// entityAt returns the characters for the entity at the beginning of s, and its length; 0: there is none.
+func entityAt(s string) (characters string, length int) {
+	const longestEntity, escapedAmpersand, space = 34, "&amp;", "&nbsp"
+	if s[0] != '&' {
+		return "", 0
+	}
+	// Text that was escaped twice has "&amp;bull;".
+	if rest, twice := strings.CutPrefix(s, escapedAmpersand); twice && !strings.HasPrefix(rest, escapedAmpersand[1:]) {
+		if characters, n := entityAt("&" + rest[:min(len(rest), longestEntity)]); n > 0 {
+			return characters, len(escapedAmpersand) + n - 1
+		}
+	}
+
+	end := 1
+	for end < min(len(s), longestEntity) && (isASCIILetter(s[end]) || end == 1 && s[end] == '#') {
+		end++
+	}
+	switch {
+	case end < len(s) && s[end] == ';':
+		end++
+	case s[:end] != space: // Other entities without their semicolon are more likely text, as in "this&not that".
+		return "", 0
+	}
+
+	// The function also decodes a known beginning of an unknown name, and leaves the rest.
+	characters = html.UnescapeString(s[:end])
+	if characters == s[:end] || len(characters) > 1 && strings.HasSuffix(characters, ";") {
+		return "", 0
+	}
+	return characters, end
+}
+
+// tagAt returns the length of the tag or the comment at the beginning of s, and the name of its element in lower case; 0: there is none.
+// hasEndTags says that the text is surely markup. Otherwise a tag needs a known name, or attributes with values.
+func tagAt(s string, hasEndTags bool) (name string, length int) {
+	if strings.HasPrefix(s, "<!--") {
+		if end := strings.Index(s, "-->"); end >= 0 {
+			return "", end + len("-->")
+		}
+		return "", len(s)
+	}
+	if len(s) < 3 || s[0] != '<' {
+		return "", 0
+	}
+
+	start := 1
+	if strings.IndexByte("/!?", s[1]) >= 0 {
+		start++
+	}
+	end := start
+	for end < len(s) && (isASCIILetter(s[end]) || s[end] == '-' || s[end] == ':') {
+		end++
+	}
+	if end == start || !isASCIILetter(s[start]) || isDigit(s[start]) || end < len(s) && strings.IndexByte(" \t\r\n/>", s[end]) < 0 {
+		return "", 0
+	}
+
+	name = Fold(s[start:end])
+	attributes, isClosed := attributesAt(s[end:])
+	isKnown := slices.Contains(inlineElements, name) || slices.Contains(blockElements, name)
+	hasValues, isBare := strings.Contains(attributes, `="`) || strings.Contains(attributes, "='"), strings.Trim(attributes, " /") == ""
+	switch length = end + len(attributes); {
+	case isClosed && (hasEndTags || hasValues || isKnown && (isBare || strings.Contains(attributes, "="))):
+		return name, length + 1
+	case length == len(s) && isKnown && hasValues: // An export has cut the text off within the tag.
+		return name, length
+	}
+	return "", 0
+}
+
+// attributesAt returns what precedes the bracket that closes a tag. It gives up at the next opening one, so no byte is read twice.
+func attributesAt(s string) (attributes string, isClosed bool) {
+	if next := strings.IndexByte(s, '<'); next >= 0 {
+		s = s[:next]
+	}
+
+	var quote byte
+	for i := range len(s) {
+		switch c := s[i]; {
+		case c == quote:
+			quote = 0
+		case quote != 0:
+		case c == '>':
+			return s[:i], true
+		case (c == '"' || c == '\'') && i > 0 && s[i-1] == '=':
+			quote = c
+		}
+	}
+	attributes, _, isClosed = strings.Cut(s, ">") // A quote was not closed.
+	return attributes, isClosed
+}
+
+// hiddenContent returns how many bytes of rest, which follows a tag, are a script or a style sheet.
+func hiddenContent(tag, name, rest string) int {
+	if !slices.Contains(hiddenElements, name) || tag[1] == '/' || strings.HasSuffix(tag, "/>") {
+		return 0
+	}
+	for at := 0; ; at += len("</") {
+		next := strings.Index(rest[at:], "</")
+		if next < 0 {
+			return len(rest)
+		}
+		at += next
+		if after := rest[at+len("</"):]; isWord(after[:min(len(after), len(name))], name) {
+			return at
+		}
+	}
+}
+
+// isWord reports whether s is a word of ASCII in lower case, apart from its case.
+func isWord(s, word string) bool { return len(s) == len(word) && isASCII(s) && Fold(s) == word }

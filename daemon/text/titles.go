@@ -1,0 +1,185 @@
+package text
+
+import (
+	"strconv"
+	"unicode/utf8"
+)
+
+// This file has the terms by which version 3 of the analysis knows how an item writes its title and its words. It is frozen.
+
+// spellingMark begins the term for a word of a name that is its own stem, and so has no Form. No other term of an Analyzer does.
+const spellingMark = '!'
+
+// hash64 is the hash FNV-1a.
+type hash64 uint64
+
+const emptyHash hash64 = 14695981039346656037
+
+func (h hash64) with(b byte) hash64 { return (h ^ hash64(b)) * 1099511628211 }
+
+// Title is a whole text, as the index has it for titles. The zero Title is that of a text without words.
+type Title struct {
+	// Key is the same for texts with the same letters and digits, whatever their case, accents, spaces and punctuation are.
+	Key string
+	// Writing is the weight of the posting. Texts with the same Key have different ones if their accents or their punctuation differ, but
+	// for one pair in 128.
+	Writing Weight
+}
+
+// hyphenBit is set in the Writing of a text in which a hyphen begins a word, as in "Tee -XL".
+const hyphenBit Weight = 1 << 7
+
+// Hyphenates reports whether a hyphen begins a word of a title with this Title.Writing.
+func Hyphenates(writing Weight) bool { return writing&hyphenBit != 0 }
+
+// AppendTitleTerm appends the term of the index for a Title.Key.
+func AppendTitleTerm(b []byte, key string) []byte { return append(append(b, kindTitle), key...) }
+
+// TitleOf returns the Title of a visible text.
+func TitleOf(s string) (t Title) {
+	letters, writing := emptyHash, emptyHash
+	var plain []byte
+	var last byte
+	end := 0
+	for word := range tokens(s) {
+		plain = appendPlain(plain[:0], s[word.start:word.end])
+		if len(plain) == 0 {
+			continue
+		}
+		if isDigit(last) && isDigit(plain[0]) { // 2.5 is not 25.
+			letters = letters.with(' ')
+		}
+		for _, b := range plain {
+			letters = letters.with(b)
+		}
+
+		gap := s[end:word.start]
+		if n := len(gap); n > 0 && gap[n-1] == '-' && (word.start == 1 || n > 1 && gap[n-2] == ' ') {
+			t.Writing = hyphenBit
+		}
+		writing = withSigns(writing, gap).with(accentsOf(s[word.start:word.end]))
+		last, end = plain[len(plain)-1], word.end
+	}
+	if end == 0 {
+		return Title{}
+	}
+
+	const base = 36
+	t.Key = strconv.FormatUint(uint64(letters), base)
+	t.Writing |= Weight(withSigns(writing, s[end:]) % 127)
+	return t
+}
+
+// withSigns adds the signs between two words to a hash. It leaves out spaces, and the typographic signs that few people type.
+func withSigns(h hash64, gap string) hash64 {
+	for _, r := range gap {
+		switch {
+		case r == '’':
+			h = h.with('\'')
+		case r > ' ' && r < utf8.RuneSelf:
+			h = h.with(byte(r))
+		}
+	}
+	return h
+}
+
+// unaccented is the kind of the Form of a word without accents.
+const unaccented = 'w'
+
+// accentsOf returns unaccented or, if Latin letters of a word have accents, a capital letter that depends on which of them do.
+func accentsOf(word string) byte {
+	if isASCII(word) {
+		return unaccented
+	}
+
+	places, letters, afterLatin := 0, 0, false
+	var folded [4 * utf8.UTFMax]byte
+	for _, r := range word {
+		plain := appendFolded(folded[:0], string(r))
+		isCombining := r >= 0x300 && r < 0x370
+		if !isCombining {
+			letters++
+			afterLatin = len(plain) > 0 && plain[0] < utf8.RuneSelf
+		}
+		if r >= utf8.RuneSelf && r < 0x2000 && afterLatin && !optional(r) {
+			places |= 1 << (letters % 24)
+		}
+	}
+	if places == 0 {
+		return unaccented
+	}
+	return 'A' + byte(places%23) // No two of the first eleven powers of two leave the same remainder.
+}
+
+// Spelling returns the term that items have for a word if they write it exactly so, apart from its case; empty: there is none. If the
+// word is its own stem, only names have that term, because it would otherwise double the index.
+func (a *Analyzer) Spelling(word string) string {
+	if a.version < Version3 || Unspaced(word) {
+		return ""
+	}
+	term, _ := Word(a.appendSpelling(nil, word, appendPlain(nil, word), true))
+	return string(term)
+}
+
+// appendSpelling appends the term of the index for how a word is written, if it has one. The word is plain if it is folded.
+func (a *Analyzer) appendSpelling(b []byte, word string, plain []byte, inName bool) []byte {
+	kind := byte(unaccented)
+	if a.version >= Version3 {
+		kind = accentsOf(word)
+	}
+
+	covered, stem := 0, a.stemmed(word)
+	for covered < min(len(stem), len(plain)) && stem[covered] == plain[covered] {
+		covered++
+	}
+	if covered < len(plain) {
+		return Form{Text: plain, Covered: covered}.appendTerm(b, kind)
+	}
+	if !inName || len(plain) == 0 || HasDigit(string(plain)) { // A word with digits has no other spellings.
+		return b
+	}
+	return append(append(append(b, kindWord, spellingMark), plain...), kind)
+}
+
+// SpelledWord returns the folded word in a result of Spelling that is no Form.
+func SpelledWord(term string) (word string, ok bool) {
+	if len(term) < 3 || term[0] != spellingMark {
+		return "", false
+	}
+	return term[1 : len(term)-1], true
+}
+
+// IsSpelling reports whether a term of the index is a result of Spelling that is no Form.
+func IsSpelling(term []byte) bool {
+	return len(term) > 1 && term[0] == kindWord && term[1] == spellingMark
+}
+
+// IsStem reports whether a term of the index is the ordinary term of a word.
+func IsStem(term []byte) bool {
+	return len(term) > 1 && term[0] == kindWord && term[1] != formMark && term[1] != spellingMark
+}
+
+// IsPossessive reports whether the word of s in a range of bytes is the "s" of "women's". After a single letter it is none, because it
+// may begin "O'Sullivan".
+func IsPossessive(s string, start, end int) bool {
+	if end-start != 1 || s[start]|0x20 != 's' {
+		return false
+	}
+	apostrophe, size := utf8.DecodeLastRuneInString(s[:start])
+	if apostrophe != '\'' && apostrophe != '’' && apostrophe != 'ʼ' && apostrophe != '´' && apostrophe != '`' {
+		return false
+	}
+
+	owner := s[:start-size]
+	for range 2 {
+		_, size := utf8.DecodeLastRuneInString(owner)
+		if size == 0 {
+			return false
+		}
+		if kind, _ := roleAt(owner[len(owner)-size:]); kind != letter && kind != mark {
+			return false
+		}
+		owner = owner[:len(owner)-size]
+	}
+	return true
+}
