@@ -255,23 +255,26 @@ func misspelt(films []document) (questions []question) {
 		if len(words) == 0 || len(words[i]) < 5 || strings.ContainsFunc(words[i], func(c rune) bool { return c > 'z' || c < 'A' }) {
 			continue
 		}
-		b := []byte(words[i])
-		at := 1 + r.IntN(len(b)-2)
-		other := byte('a' + r.IntN(26))
-		switch r.IntN(4) {
-		case 0:
-			b[at], b[at+1] = b[at+1], b[at]
-		case 1:
-			b = append(b[:at], b[at+1:]...)
-		case 2:
-			b[at] = other
-		default:
-			b = append(b[:at], append([]byte{other}, b[at:]...)...)
-		}
-		words[i] = string(b)
+		words[i] = withTypo(r, words[i], 1+r.IntN(len(words[i])-2))
 		questions = append(questions, question{strings.Join(words, " "), ids[f.Title]})
 	}
 	return questions
+}
+
+// withTypo returns a word in which the letter at a place is exchanged with the next one, missing or wrong, or has another one before it.
+func withTypo(r *rand.Rand, word string, at int) string {
+	b, other := []byte(word), byte('a'+r.IntN(26))
+	switch r.IntN(4) {
+	case 0:
+		b[at], b[at+1] = b[at+1], b[at]
+	case 1:
+		b = slices.Delete(b, at, at+1)
+	case 2:
+		b[at] = other
+	default:
+		b = slices.Insert(b, at, other)
+	}
+	return string(b)
 }
 
 // begun returns the beginnings of titles.

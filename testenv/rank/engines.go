@@ -14,6 +14,7 @@ import (
 	"github.com/cockroachdb/pebble/v2/vfs"
 	pb "go.etcd.io/raft/v3/raftpb"
 
+	"github.com/tidaldb/tidal/daemon/api"
 	"github.com/tidaldb/tidal/daemon/apply"
 	"github.com/tidaldb/tidal/daemon/command"
 	"github.com/tidaldb/tidal/daemon/entity"
@@ -109,6 +110,19 @@ func (t *tidal) add(documents []document) error {
 	return t.writeAll(records)
 }
 
+// stock adds the products of a shop.
+func (t *tidal) stock(products []product) error {
+	var records []command.Record
+	for _, p := range products {
+		attrs, err := json.Marshal(p) // The fields are in the order of their names.
+		if err != nil {
+			return err
+		}
+		records = append(records, command.Item{ID: p.ID, Attrs: attrs})
+	}
+	return t.writeAll(records)
+}
+
 // watch adds the films that people know, and a signal for each time that one of them has seen one.
 func (t *tidal) watch(people []person) error {
 	films := map[string]bool{}
@@ -135,21 +149,43 @@ func (t *tidal) embed(vectors [][]byte) error {
 }
 
 func (t *tidal) search(text string, _ bool) ([]string, error) {
-	return t.ask(query.SearchRequest{Text: text})
+	ids, _, err := t.ask(query.SearchRequest{Text: text, Limit: 10, Stepwise: true})
+	return ids, err
+}
+
+// passing returns the share of checks that hold, for pages of the default size. A search that is refused does not hold.
+func (t *tidal) passing(checks []check) (share float64, _ error) {
+	const pageSize = 20
+	passed := 0
+	for _, c := range checks {
+		r := query.SearchRequest{Limit: pageSize, Stepwise: true}
+		r.SetInput(c.text)
+		page, matches, err := t.ask(r)
+		if _, refused := errors.AsType[api.ClientError](err); err != nil && !refused {
+			return 0, fmt.Errorf("search for %q: %w", c.text, err)
+		}
+		if err == nil && c.holds(page, matches) {
+			passed++
+		}
+	}
+	return float64(passed) / float64(len(checks)), nil
 }
 
 // near returns the ids of the items with the embeddings that are most similar to v.
-func (t *tidal) near(v []byte) ([]string, error) { return t.ask(query.SearchRequest{Vector: v}) }
+func (t *tidal) near(v []byte) ([]string, error) {
+	ids, _, err := t.ask(query.SearchRequest{Vector: v, Limit: 10})
+	return ids, err
+}
 
-func (t *tidal) ask(r query.SearchRequest) (ids []string, err error) {
+func (t *tidal) ask(r query.SearchRequest) (ids []string, matches int, err error) {
 	view := t.store.NewView()
 	defer func() { err = errors.Join(err, view.Close()) }()
-	r.Collection, r.Limit = command.DefaultCollection, 10
+	r.Collection = command.DefaultCollection
 	found, err := querytest.Search(view, r)
 	for _, h := range found.Hits {
 		ids = append(ids, h.ID)
 	}
-	return ids, err
+	return ids, found.Matches, err
 }
 
 // feed returns the ids of the first ten items that a user has not seen: by their feed, or by signals alone.

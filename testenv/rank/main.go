@@ -28,11 +28,13 @@ import (
 
 // Each floor is just below the figure in docs/reference/performance.md. A change that improves a figure should raise its floor.
 const (
-	textFloor   = 0.695
-	typoFloor   = 0.952
-	prefixFloor = 0.883
-	feedFloor   = 0.155
-	vectorFloor = 0.995
+	textFloor      = 0.695
+	typoFloor      = 0.952
+	prefixFloor    = 0.883
+	titleFloor     = 0.99
+	keystrokeFloor = 0.99
+	feedFloor      = 0.155
+	vectorFloor    = 0.995
 
 	retailFeedFloor   = 0.135
 	retailLikeFloor   = 0.10
@@ -64,6 +66,8 @@ func run(dir string, compare bool) error {
 		t.search("text search, SciFact, nDCG@10", textFloor, data.abstracts, data.claims, false, gain),
 		t.search("film by a title with one typo, MRR@10", typoFloor, data.films, misspelt(data.films), true, reciprocal),
 		t.search("film by the first 60 % of its title, MRR@10", prefixFloor, data.films, begun(data.films), false, reciprocal),
+		t.keystrokes("film by an unfinished word with a typo, on the first page", keystrokeFloor, data.films),
+		t.shop(),
 		t.feeds(feedFloor, data.people),
 		t.traffic(data.retail, retailFeedFloor, retailLikeFloor),
 		t.traffic(data.deskDrop, deskDropFeedFloor, deskDropLikeFloor),
@@ -202,8 +206,8 @@ func (t *table) vectors(floor float64) error {
 // speed measures processor time of all threads: with others at work on the machine, elapsed time says little.
 func (t *table) speed(abstracts []document, claims []question) error {
 	const documents, loads, rounds = 100_000, 3, 10
-	catalogue := synthetic(abstracts, documents)
-	searches := [2][]string{titles(catalogue, 400), long(claims)}
+	items := synthetic(abstracts, documents)
+	searches := [2][]string{titles(items, 400), long(claims)}
 	var engines [2]engine
 	var indexed [2][]float64
 	for load := range loads {
@@ -213,7 +217,7 @@ func (t *table) speed(abstracts []document, claims []question) error {
 				return err
 			}
 			start := cpuWhenIdle()
-			err = e.add(catalogue)
+			err = e.add(items)
 			indexed[which] = append(indexed[which], documents/(cpuWhenIdle()-start).Seconds())
 			if load == loads-1 {
 				engines[which] = e

@@ -1,0 +1,75 @@
+package main
+
+import (
+	"math/rand/v2"
+	"regexp"
+	"slices"
+	"strings"
+)
+
+// longWord matches the words that a user has often not finished when the results appear.
+var longWord = regexp.MustCompile(`[a-z]{7,}`)
+
+// keystrokes measures how often an unfinished word with a typo has an item with the intended word on its first page.
+func (t *table) keystrokes(what string, floor float64, documents []document) error {
+	e, err := openTidal()
+	if err != nil {
+		return err
+	}
+	defer e.close()
+	if err := e.add(documents); err != nil {
+		return err
+	}
+
+	// Among the many words that some beginnings have, the intended one is not on the first page even without a typo.
+	var checks []check
+	for _, k := range unfinished(documents) {
+		found, err := e.passing([]check{{k.intended, k.holds}})
+		if err != nil {
+			return err
+		}
+		if found == 1 {
+			checks = append(checks, k.check)
+		}
+	}
+
+	share, err := e.passing(checks)
+	if err == nil {
+		t.quality(what, floor, share, "")
+	}
+	return err
+}
+
+// keystroke is a check of a beginning with a typo.
+type keystroke struct {
+	check
+	intended string // the beginning without it
+}
+
+// unfinished returns the keystrokes of words of titles, from the fifth letter on and once the typo is made.
+func unfinished(documents []document) (all []keystroke) {
+	const words, leastLetters = 1500, 5
+	titles := map[string]string{}
+	for _, d := range documents {
+		titles[d.ID] = strings.ToLower(d.Title)
+	}
+
+	r := rand.New(rand.NewPCG(9, 10))
+	for drawn := 0; drawn < words; {
+		candidates := longWord.FindAllString(titles[pick(r, documents).ID], -1)
+		if len(candidates) == 0 {
+			continue
+		}
+		drawn++
+
+		word := pick(r, candidates)
+		at := 1 + r.IntN(len(word)-2)
+		typed := withTypo(r, word, at)
+		hasWord := func(id string) bool { return strings.Contains(titles[id], word) }
+		holds := func(page []string, _ int) bool { return slices.ContainsFunc(page, hasWord) }
+		for end := max(at+2, leastLetters); end < len(typed); end++ {
+			all = append(all, keystroke{check{typed[:end], holds}, word[:min(end, len(word))]})
+		}
+	}
+	return all
+}
