@@ -76,6 +76,14 @@ test("the page works while the catalogue is imported", { timeout: 600_000 }, asy
     assert.match((await page.locator("#films strong").first().textContent())!, /Star Wars/);
     await picture(page, "search");
 
+    await page.getByLabel("Search titles").fill("dark knihgt");
+    await heading(page, "“dark knihgt”");
+    assert.equal(await page.locator("#corrections").textContent(), "Showing “knight” for “knihgt”");
+    assert.deepEqual(await page.locator("#films li").first().locator("mark").allTextContents(), ["Dark", "Knight"]);
+    assert.equal(await page.locator("#films li").first().getAttribute("class"), null);
+    assert.ok((await page.locator("#films li.partial").count()) > 0);
+    await picture(page, "corrected");
+
     await page.getByLabel("Search titles").fill("man");
     await heading(page, "“man”");
     const comedy = page.locator("#genres button", { hasText: /^Comedy/ });

@@ -4,6 +4,7 @@ import { type Film, type Page, genreFilter, hide, read, report, session } from "
 
 const pageSize = 12;
 const newPlace = 3; // on each page of the feed
+const mostCorrections = 3; // of one word
 const mostSignals = 100; // in one request
 
 const element = (id: string): HTMLElement => document.getElementById(id)!;
@@ -35,8 +36,21 @@ const impressions = new IntersectionObserver(
   { threshold: 0.5 },
 );
 
+/** Returns the title of a film, with marks on the words that a search has matched. */
+function markedTitle(film: Film): HTMLElement {
+  const title = String(film.attrs.title ?? film.id);
+  const marked = make("strong", "");
+  let shown = 0;
+  for (const { start, end } of film.highlights?.title ?? []) {
+    marked.append(title.slice(shown, start), make("mark", title.slice(start, end)));
+    shown = end;
+  }
+  marked.append(title.slice(shown));
+  return marked;
+}
+
 function card(film: Film): HTMLElement {
-  const { title, genre, released, rating } = film.attrs;
+  const { genre, released, rating } = film.attrs;
   const item = make("li", "");
   const actions = make("div", "");
   actions.append(
@@ -51,7 +65,8 @@ function card(film: Film): HTMLElement {
     }),
   );
   item.dataset.id = film.id;
-  item.append(make("strong", title ?? film.id), make("small", [genre, released, rating && `★ ${rating}`].filter(Boolean).join(" · ")), actions);
+  item.classList.toggle("partial", film.partial === true);
+  item.append(markedTitle(film), make("small", [genre, released, rating && `★ ${rating}`].filter(Boolean).join(" · ")), actions);
   return item;
 }
 
@@ -107,7 +122,7 @@ class List {
 
   #readPage(next: string): Promise<Page> {
     return this.#text
-      ? this.#read("/search", { q: this.#text, limit: String(pageSize), next })
+      ? this.#read("/search", { q: this.#text, limit: String(pageSize), highlight: "title", next })
       : this.#read("/feed", { limit: String(pageSize - 1), next });
   }
 
@@ -125,6 +140,8 @@ class List {
   #begin(page: Page, counted: Page): void {
     const feed = page.order === "personal" ? "For you" : "Popular";
     element("heading").textContent = this.#text ? `${page.matches} for “${this.#text}”` : feed;
+    const corrected = Object.entries(page.corrections ?? {}).map(([typed, found]) => `“${found.slice(0, mostCorrections).join("”, “")}” for “${typed}”`);
+    element("corrections").textContent = corrected.length > 0 ? `Showing ${corrected.join("; ")}` : "";
     impressions.disconnect();
     element("films").replaceChildren();
     showGenres(counted);

@@ -11,6 +11,10 @@ export interface Session {
 export interface Film {
   id: string;
   attrs: { title?: string; genre?: string; released?: string; rating?: number };
+  /** In a search: the film lacks a word of the text. */
+  partial?: boolean;
+  /** In a search: where the title has words of the text. */
+  highlights?: { title?: { start: number; end: number }[] };
 }
 
 /** A page of a feed or a search. */
@@ -19,6 +23,8 @@ export interface Page {
   next?: string;
   order?: string;
   matches?: number;
+  /** For each word that no film has, the words that were found instead. */
+  corrections?: Record<string, string[]>;
   facets?: Record<string, Record<string, number>>;
 }
 
