@@ -22,6 +22,10 @@ var (
 		"time tt u var wbr", " ")
 	blockElements = strings.Split("article aside blockquote body br caption center col dd details div dl dt figcaption figure footer h1 h2 h3 "+
 		"h4 h5 h6 head header hr html iframe img input li link meta ol p pre section source summary table tbody td th thead tr ul video", " ")
+	// wordElements have names that are also words. Such a name in brackets is the subject of a text that has no end tag, as in "The
+	// <table> Element".
+	wordElements = strings.Split("article aside body caption cite code details figure footer head header html iframe input link mark meta "+
+		"section source span summary table time video", " ")
 	// hiddenElements have content that is no text.
 	hiddenElements = []string{"script", "style"}
 )
@@ -99,7 +103,7 @@ type markupReader struct {
 func (r *markupReader) run() {
 	s := r.source
 	r.visible = make([]byte, 0, len(s))
-	hasEndTags := strings.Contains(s, "</")
+	hasEndTags, lastCommentEnd := strings.Contains(s, "</"), strings.LastIndex(s, "-->")
 
 	for at := 0; at < len(s); {
 		plain := strings.IndexAny(s[at:], "<&")
@@ -116,6 +120,10 @@ func (r *markupReader) run() {
 			r.hasEscapedTags = r.hasEscapedTags || characters == "<"
 			r.show(characters, at, at+n)
 			at += n
+		} else if at > lastCommentEnd && !r.hasTags && strings.HasPrefix(s[at:], "<!--") {
+			// A comment that does not end is one only in markup, which an export has cut off.
+			r.show(s[at:at+1], at, at+1)
+			at++
 		} else if name, n := tagAt(s[at:], hasEndTags); n > 0 && !r.keepsTags {
 			r.hide(name)
 			at += n + hiddenContent(s[at:at+n], name, s[at+n:])
@@ -233,6 +241,7 @@ func tagAt(s string, hasEndTags bool) (name string, length int) {
 	isKnown := slices.Contains(inlineElements, name) || slices.Contains(blockElements, name)
 	hasValues, isBare := strings.Contains(attributes, `="`) || strings.Contains(attributes, "='"), strings.Trim(attributes, " /") == ""
 	switch length = end + len(attributes); {
+	case isBare && !hasEndTags && slices.Contains(wordElements, name):
 	case isClosed && (hasEndTags || hasValues || isKnown && (isBare || strings.Contains(attributes, "="))):
 		return name, length + 1
 	case length == len(s) && isKnown && hasValues: // An export has cut the text off within the tag.

@@ -16,6 +16,8 @@ func TestVisible_IsWhatAReaderSees(t *testing.T) {
 		"<b>W</b>ool 東<b>京</b>":                                    "W" + joiner + "ool 東京",
 		"<style>p{color:red}</STYLE>x<script>a<b</script>y":        "\n\nx\n\ny",
 		"a<!-- note <b> -->b<!-- cut":                              "a\nb\n",
+		"The <table> Element, Using <video><br>":                   "The <table> Element, Using <video>\n",
+		"Arrow <!-- never closed":                                  "Arrow <!-- never closed",
 		`cut <a href="https://example.com/x`:                       "cut ",
 		`<img alt="it's src=x>after`:                               "\nafter",
 		"List<String> a<b and c>d <3 x < y <10cm <me@example.org>": "List<String> a<b and c>d <3 x < y <10cm <me@example.org>",

@@ -3,6 +3,7 @@ package interpret
 import (
 	"slices"
 	"strings"
+	"unicode"
 )
 
 // A small word is indexed, scored and highlighted like any other. It only does not decide which items match, as long as the text has
@@ -11,28 +12,35 @@ import (
 // Rarity weighs all other words, but it cannot find these. In a shop for clothes, about as many items have "for" as have "men", and a
 // search for "jacket for men" must ignore the one and insist on the other. What tells them apart is grammar, so this file lists the
 // articles, prepositions and conjunctions that only connect the words around them. Those that change the meaning, such as "without",
-// are not among them.
+// are not among them. They are listed with and without their accents, because "thé" is not "the".
 var smallWords = map[string][]string{
-	"danish":     strings.Fields("af at de den det eller en er et for fra i med og om pa som til"),
+	"danish":     strings.Fields("af at de den det eller en er et for fra i med og om pa på som til"),
 	"dutch":      strings.Fields("aan bij de een en het in is met naar of om op te uit van voor"),
 	"english":    strings.Fields("a about an and are as at by for from in into is my of on or our that the this to with your"),
-	"finnish":    strings.Fields("ja kanssa on seka tai varten"),
-	"french":     strings.Fields("a au aux avec d dans de des du en et l la le les ou par pour sur un une"),
-	"german":     strings.Fields("am an auf aus bei das dem den der des die ein eine einem einen einer fuer fur im in mit oder und vom von zu zum zur"),
+	"finnish":    strings.Fields("ja kanssa on seka sekä tai varten"),
+	"french":     strings.Fields("a à au aux avec d dans de des du en et l la le les ou par pour sur un une"),
+	"german":     strings.Fields("am an auf aus bei das dem den der des die ein eine einem einen einer fuer fur für im in mit oder und vom von zu zum zur"),
 	"italian":    strings.Fields("a al alla con d da dal dei del dell della delle di e gli i il in l la le lo nel o per su un una uno"),
-	"norwegian":  strings.Fields("av de den det ei eller en er et for fra i med og om pa som til"),
-	"portuguese": strings.Fields("a ao as com da das de do dos e em na no o os ou para por um uma"),
+	"norwegian":  strings.Fields("av de den det ei eller en er et for fra i med og om pa på som til"),
+	"portuguese": strings.Fields("a à ao as às com da das de do dos e em na no o os ou para por um uma"),
 	"spanish":    strings.Fields("a al con de del el en la las los o para por un una y"),
-	"swedish":    strings.Fields("ar av de den det eller en ett for fran i med och om pa som till"),
+	"swedish":    strings.Fields("ar är av de den det eller en ett for för fran från i med och om pa på som till"),
 }
 
 // markSmall marks the small words of a text in a language, unless it has no others.
 func (l Lexer) markSmall(words []typedWord) {
-	listed, others := smallWords[l.schema.Searched().Language], 0
+	language, others := l.schema.Searched().Language, 0
+	hasLowerCase := slices.ContainsFunc(words, func(w typedWord) bool { return strings.ContainsFunc(w.word, unicode.IsLower) })
 	for i := range words {
 		w := &words[i]
-		namesKind := len(w.word) == 1 && i == len(words)-1 // as in "vitamin a"
-		w.small = w.standsAlone && !namesKind && slices.Contains(listed, l.analyzer.Fold(w.word))
+		lower := strings.ToLower(w.word)
+
+		// Such a word can also name a kind of thing, as in "OR gate", "vitamin a" and "usb a cable".
+		isStressed := hasLowerCase && len(w.word) > 1 && w.word == strings.ToUpper(w.word)
+		followsNoun := language == "english" && i > 0 && !words[i-1].small
+		isLetter := len(w.word) == 1 && (i == len(words)-1 || followsNoun)
+
+		w.small = w.standsAlone && !isStressed && !isLetter && slices.Contains(smallWords[language], lower)
 		if !w.small {
 			others++
 		}
