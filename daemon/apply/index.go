@@ -2,9 +2,11 @@ package apply
 
 import (
 	"bytes"
+	"cmp"
 	"errors"
 	"fmt"
 	"maps"
+	"math"
 	"math/bits"
 	"slices"
 
@@ -233,17 +235,26 @@ func (t *txn) indexingOrder() []entity.CollectionID {
 	return slices.Concat(behind[first:], behind[:first])
 }
 
-// pendingItems indexes items that are pending, by ascending number.
+// pendingItems indexes items that are pending, by ascending number. It ends with the round, because its view lacks what it has done.
 func (s *step) pendingItems(c *entity.Collection) (err error) {
 	x := s.index(c.ID)
-	_, upper := entity.PendingBounds(c.ID)
-	it := s.view.Iter(entity.AppendPendingKey(nil, c.ID, x.lowest), upper) // the store still has traces of those before it
+	it := s.view.Iter(entity.PendingBounds(c.ID))
 	defer closing.Into(&err, it)
-	ok := it.First()
+	round := x.Round
+	isInRound := func(ok bool) bool { return ok && (round.End == 0 || entity.NumberIn(it.Key()) < round.End) }
+
+	// The store still has traces of the items before the lowest one.
+	ok := round.Next < round.End && isInRound(it.SeekGE(entity.AppendPendingKey(nil, c.ID, max(round.Next, x.lowest))))
+	if !ok {
+		round = s.nextRound(x)
+		ok = it.SeekGE(entity.AppendPendingKey(nil, c.ID, x.lowest))
+	}
 	if ok {
 		s.m.lookahead.advance(s.m.store, s.view.Tasks(), c, x, entity.NumberIn(it.Key()))
 	}
-	for ; ok && !s.left.ended(); ok = it.Next() {
+
+	isFromLowest := round.Next <= x.lowest
+	for ; isInRound(ok) && !s.left.ended(); ok = it.Next() {
 		item := numbered{c.ID, entity.NumberIn(it.Key())}
 		present, err := s.analyse(c, item)
 		if err != nil {
@@ -254,9 +265,26 @@ func (s *step) pendingItems(c *entity.Collection) (err error) {
 			return err
 		}
 		s.left.took(int(present.attrsBytes))
-		x.lowest = item.number + 1
+
+		round.Next = item.number + 1
+		if isFromLowest {
+			x.lowest = round.Next
+		}
+	}
+
+	if x.Pending > 0 && round.Count > 0 {
+		x.Round = round
 	}
 	return nil
+}
+
+// nextRound returns the round that follows that of x. Earlier releases have none, and begin each step with the lowest number. So do the
+// copies of shards, whose backlog is short.
+func (s *step) nextRound(x *index) entity.Round {
+	if !s.m.features.Has(ident.CapTitles) || s.m.isCopy {
+		return entity.Round{}
+	}
+	return entity.Round{Count: x.Round.Count + 1, End: cmp.Or(x.Next, math.MaxUint32)}
 }
 
 // analyse returns the terms of a pending item, which has none if it is deleted.

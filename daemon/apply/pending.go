@@ -120,7 +120,11 @@ func (t *txn) setPending(item numbered, p pending, changes column.Changes) {
 		x.Pending++
 		x.lowest = min(x.lowest, item.number)
 	case changes == nil:
-		t.index(item.collection).Pending--
+		x := t.index(item.collection)
+		x.Pending--
+		if x.Pending == 0 {
+			x.Round = entity.Round{}
+		}
 	}
 	p.is = changes
 	t.pending.set(item, p)

@@ -20,12 +20,15 @@ import (
 func (pairReplica) WaitApplied(context.Context, uint64) error { return nil }
 
 // loadBatch writes more items with a word than an entry indexes.
-func (x *twins) loadBatch(word string, items int) {
+func (x *twins) loadBatch(word string, items int) { x.loadTitled(word, word, items) }
+
+// loadTitled is loadBatch for items whose ids begin with prefix.
+func (x *twins) loadTitled(prefix, word string, items int) {
 	var w command.Write
 	for i := range items {
 		attrs := fmt.Appendf(nil, `{"text":%q,"title":%q}`, strings.Repeat("filler ", 100), word)
 		for _, c := range []string{"whole", "parts"} {
-			w.Records = append(w.Records, command.Item{Collection: c, ID: fmt.Sprint(word, i), Attrs: attrs})
+			w.Records = append(w.Records, command.Item{Collection: c, ID: fmt.Sprint(prefix, i), Attrs: attrs})
 		}
 	}
 	x.entry(command.EncodeWrites(ident.MakeStamp(noon)+ident.Stamp(x.next), [][]byte{command.EncodeWrite(w)}))
@@ -89,6 +92,22 @@ func TestSearch_WaitsOnlyForTheItemsThatArePendingWhenItArrives(t *testing.T) {
 		}
 		if now := p.search(t, query.SearchRequest{Collection: "whole", Text: "mug"}); now.Indexing == nil {
 			t.Fatal("no items were pending any more, so the test has shown nothing")
+		}
+	})
+}
+
+// Another client rewrites older items faster than the index follows, and those have the lower numbers.
+func TestSearch_IsNotStarvedByItemsThatAreRewritten(t *testing.T) {
+	t.Parallel()
+	synctest.Test(t, func(t *testing.T) {
+		p := newPairWithMugs(t)
+		p.x.loadTitled("later", "mug", mugs)
+		found, err := p.searchWhile(t, "whole", 5*time.Second, func(round int) {
+			p.x.loadTitled("mug", fmt.Sprint("mug version", round), mugs)
+			p.x.indexStep()
+		})
+		if err != nil || *found.Matches != 2*mugs {
+			t.Fatalf("%+v, %v; want all %d items", found, err, 2*mugs)
 		}
 	})
 }

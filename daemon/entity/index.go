@@ -25,6 +25,16 @@ type Index struct {
 	// Former has the languages, other than the present one, by which the items that the walk has not visited may be indexed. They are
 	// separated by spaces.
 	Former string
+	// Round is the zero Round while no item is pending, and until the log uses the capability titles.
+	Round Round
+}
+
+// Round is one pass over the pending items, by ascending number. Items that become pending behind it or beyond its end wait for the next
+// one, as with an elevator. So a writer that is faster than the index cannot keep the items of others waiting for ever.
+type Round struct {
+	Count uint32 // of the rounds that have begun since no item was pending
+	// The round still has the items from Next on, without End.
+	Next, End uint32
 }
 
 // Unindexed returns about how many items are not indexed yet, or not with the settings in force.
@@ -34,17 +44,19 @@ func (x *Index) Unindexed() uint64 { return uint64(x.Pending) + uint64(x.Left) }
 //
 //	| 1 u8 | next uvarint | items uvarint | length uvarint | pending uvarint | left uvarint | after |
 //
-// Version 2, which needs the capability titles, is written if there are former languages. They follow as a text.
+// Version 2, which needs the capability titles, is written if there are former languages or a round. It continues:
+//
+//	| former | count uvarint | next uvarint | end uvarint |
 const (
 	indexVersion       = 1
-	indexVersionFormer = 2
+	indexVersionTitles = 2
 )
 
 // Append appends the record of x to b.
 func (x *Index) Append(b []byte) []byte {
 	version := byte(indexVersion)
-	if x.Former != "" {
-		version = indexVersionFormer
+	if x.Former != "" || x.Round != (Round{}) {
+		version = indexVersionTitles
 	}
 
 	b = binary.AppendUvarint(append(b, version), uint64(x.Next))
@@ -53,8 +65,11 @@ func (x *Index) Append(b []byte) []byte {
 	b = binary.AppendUvarint(b, uint64(x.Pending))
 	b = binary.AppendUvarint(b, uint64(x.Left))
 	b = appendText(b, x.After)
-	if version == indexVersionFormer {
+	if version == indexVersionTitles {
 		b = appendText(b, x.Former)
+		for _, n := range []uint32{x.Round.Count, x.Round.Next, x.Round.End} {
+			b = binary.AppendUvarint(b, uint64(n))
+		}
 	}
 	return b
 }
@@ -62,12 +77,13 @@ func (x *Index) Append(b []byte) []byte {
 // DecodeIndex reads what Append wrote. Other bytes give a *FormatError.
 func DecodeIndex(b []byte) (Index, error) {
 	d := fields.MakeReader(b)
-	version := d.Version(indexVersion, indexVersionFormer)
+	version := d.Version(indexVersion, indexVersionTitles)
 	x := Index{Next: readUvarint32(&d), Items: readUvarint32(&d), Length: d.Uvarint(), Pending: readUvarint32(&d), Left: readUvarint32(&d), After: d.Text()}
-	if version == indexVersionFormer {
+	if version == indexVersionTitles {
 		x.Former = d.Text()
-		if x.Former == "" {
-			d.Failf("no former language")
+		x.Round = Round{Count: readUvarint32(&d), Next: readUvarint32(&d), End: readUvarint32(&d)}
+		if x.Former == "" && x.Round == (Round{}) {
+			d.Failf("neither a former language nor a round")
 		}
 	}
 	return x, finish(&d, "index")
