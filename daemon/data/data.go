@@ -336,7 +336,7 @@ func (d *Data) Feed(ctx context.Context, req FeedRequest) (out api.FeedAnswer, r
 	if len(req.Sort) > 0 {
 		return d.sortedFeed(ctx, req)
 	}
-	how := plan{collection: req.Collection, Read: req.Read, partial: !req.Complete, current: req.Complete, queued: true}
+	how := plan{collection: req.Collection, Read: req.Read, filter: req.Filter, partial: !req.Complete, current: req.Complete, queued: true}
 	how.waiting = d.waiting(req.Read, func(b *outbox.Box) outbox.Pending { return b.OfFeed(req.Collection, req.User) })
 	ref, missing, err := d.readWaiting(ctx, how, func(p partSet) error { return readFeed(&out, p, req) })
 	out.Reflects, out.UnavailableShards = ref.Reflects, missing

@@ -101,7 +101,8 @@ type ListRequest struct {
 // Items returns a page of items. Its cursor holds an id, so a walk returns each item that exists all the time exactly once. With
 // IDs, a page is only short if the list ends. Errors: *ShardUnavailableError, *api.Problem, those of package query and of a read.
 func (d *Data) Items(ctx context.Context, req ListRequest) (out api.ItemList, ref Reflected, err error) {
-	ref, _, err = d.readParts(ctx, plan{collection: req.Collection, Read: req.Read, queued: len(req.IDs) == 0}, func(p partSet) (err error) {
+	how := plan{collection: req.Collection, Read: req.Read, filter: req.Filter, queued: len(req.IDs) == 0}
+	ref, _, err = d.readParts(ctx, how, func(p partSet) (err error) {
 		out, err = listItems(p.c.ID, req, func(keys change.Range, limit int) ([]change.Page, error) {
 			return p.pages(req.Selection, keys, limit)
 		})

@@ -10,6 +10,7 @@ import (
 	"github.com/tidaldb/tidal/daemon/apply"
 	"github.com/tidaldb/tidal/daemon/change"
 	"github.com/tidaldb/tidal/daemon/entity"
+	"github.com/tidaldb/tidal/daemon/filter"
 	"github.com/tidaldb/tidal/daemon/ident"
 	"github.com/tidaldb/tidal/daemon/membership"
 	"github.com/tidaldb/tidal/daemon/outbox"
@@ -22,6 +23,7 @@ import (
 type plan struct {
 	collection string
 	Read
+	filter     filter.Filter      // of the request
 	waiting    outbox.Pending     // the writes with ack=local that the read includes, see Data.waiting
 	needs      ident.Capabilities // that the log must use, whichever collection is read
 	shardsNeed ident.Capabilities // that the log must use if the collection is sharded
@@ -41,6 +43,8 @@ type partSet struct {
 	lasting bool
 	// weighted reports that the log uses ident.CapTitles, so all members weigh the words of a search alike.
 	weighted bool
+	// grouped reports that the log uses ident.CapGroups, so all members know rank.SortKey.HighestFirst.
+	grouped bool
 	// ignored has the parameters that had no effect on the last page, see api.SearchAnswer.Ignored.
 	ignored []string
 	// hasWaited reports that all pending items were written after the read had arrived, so its result is complete without them.
@@ -64,6 +68,10 @@ func (d *Data) readParts(ctx context.Context, how plan, run func(partSet) error)
 		p.scope = *how.Scope
 	}
 	var placement shard.Placement
+	if how.filter.HasGroups() || p.scope.Items.HasGroups() {
+		// Any member may get the next request, and an earlier release takes some groups for the name of an attribute.
+		how.needs |= ident.CapGroups
+	}
 	open := func(view *state.View, now int64) (err error) {
 		if how.needs != 0 {
 			if err := d.checkFeatures(view, how.needs); err != nil {
@@ -75,6 +83,7 @@ func (d *Data) readParts(ctx context.Context, how plan, run func(partSet) error)
 			return err
 		}
 		p.now, p.lasting, p.weighted = now, used.Has(ident.CapLasting), used.Has(ident.CapTitles)
+		p.grouped = used.Has(ident.CapGroups)
 		p.c, err = query.Collection(view, how.collection)
 		if err != nil {
 			return err
@@ -183,6 +192,9 @@ func (p *partSet) search(r query.SearchRequest) (found query.SearchResult, err e
 		}
 	}
 	r.Filter, r.Scope = slices.Concat(p.scope.Items, r.Filter), p.scope.ofIndex()
+	if p.shards == nil || p.grouped {
+		r.Sort = r.Sort.In(&p.c)
+	}
 	if p.shards == nil {
 		r.Now, r.Pending, r.Stepwise, r.Complete = p.now, p.pending, true, r.Complete && !p.hasWaited
 		found, err = query.SearchOf(p.view, p.c, r)

@@ -37,7 +37,7 @@ func (d *Data) Search(ctx context.Context, req SearchRequest) (api.SearchAnswer,
 }
 
 func (d *Data) search(ctx context.Context, req SearchRequest) (out api.SearchAnswer, ref Reflected, err error) {
-	how := plan{collection: req.Collection, Read: req.Read, partial: !req.Complete, current: req.Complete, queued: true}
+	how := plan{collection: req.Collection, Read: req.Read, filter: req.Filter, partial: !req.Complete, current: req.Complete, queued: true}
 	how.waiting = d.waiting(req.Read, func(b *outbox.Box) outbox.Pending { return b.OfFeed(req.Collection, req.User) })
 	if req.Sort.Trending() {
 		how.needs = ident.CapFinding // before that, rows keep no recent signals

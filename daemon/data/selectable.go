@@ -19,19 +19,17 @@ func selectable(search searcher) searcher {
 			return out, err
 		}
 		for _, attribute := range slices.Compact(slices.Sorted(slices.Values(slices.Concat(r.Facets, r.Bounds)))) {
-			open := r
-			open.Filter, open.Limit, open.Skip, open.Sort, open.Depth = nil, 0, 0, nil, r.ListDepth()
-			var chosen []string
-			for _, c := range r.Filter {
-				if c.Attribute == attribute && !c.Not {
-					chosen = append(chosen, c.Values...)
-				} else {
-					open.Filter = append(open.Filter, c)
-				}
-			}
-			if len(open.Filter) == len(r.Filter) {
+			rest, choices := r.Filter.WithoutChoices(attribute)
+			if len(choices) == 0 {
 				continue
 			}
+			var chosen []string
+			for _, c := range choices {
+				chosen = append(chosen, c.Values...)
+			}
+
+			open := r
+			open.Filter, open.Limit, open.Skip, open.Sort, open.Depth = rest, 0, 0, nil, r.ListDepth()
 			other := func(name string) bool { return name != attribute }
 			open.Facets, open.Bounds = slices.DeleteFunc(slices.Clone(r.Facets), other), slices.DeleteFunc(slices.Clone(r.Bounds), other)
 			wide, err := search(open)

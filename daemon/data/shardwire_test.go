@@ -12,6 +12,7 @@ import (
 	"testing"
 
 	"github.com/tidaldb/tidal/daemon/api"
+	"github.com/tidaldb/tidal/daemon/filter"
 )
 
 // shardMessages maps the fixtures of each message of a shard read to its type. A fixture is a message as a release encodes
@@ -73,6 +74,9 @@ func fieldPaths(t *testing.T, typ reflect.Type, path string) (paths []string) {
 	case reflect.Struct:
 	default:
 		return []string{path}
+	}
+	if typ == reflect.TypeFor[filter.Condition]() && (strings.HasSuffix(path, ".Either") || strings.HasSuffix(path, ".Element")) {
+		return []string{path + ".Attribute"} // The type contains itself, and its other fields are covered outside of groups.
 	}
 	if typ.PkgPath() == reflect.TypeFor[api.Problem]().PkgPath() {
 		return nil // testenv/compat holds the types of the HTTP interface

@@ -77,3 +77,8 @@ func (s *Search) isTitle(path []byte, weight int) bool {
 	}
 	return hasLower
 }
+
+// HasWordsAt reports whether an attribute is known to hold texts, because its name is that of a title or c names it as searched.
+func (c *Collection) HasWordsAt(path string) bool {
+	return namesTitle([]byte(path)) || slices.ContainsFunc(c.Searched().Fields, func(f SearchField) bool { return f.Name == path })
+}

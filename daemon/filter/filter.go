@@ -10,9 +10,10 @@ import (
 	"strings"
 
 	"github.com/tidaldb/tidal/daemon/entity"
+	"github.com/tidaldb/tidal/daemon/filter/value"
 )
 
-// MaxConditions bounds a Filter.
+// MaxConditions bounds a Filter. Those in groups count one by one.
 const MaxConditions = 16
 
 // ID is the Attribute of a condition on the id of an item.
@@ -22,23 +23,18 @@ const ID = "id"
 type Filter []Condition
 
 // Condition holds for an item if one of the Values of its attribute is among the values or in one of the ranges; with
-// Not, if that is not so.
+// Not, if that is not so. A group has Either or Element instead of values and ranges.
 type Condition struct {
 	Attribute string   `json:"Attribute"` // a path, or ID
 	Not       bool     `json:"Not"`
 	Values    []string `json:"Values"`
 	Ranges    []Range  `json:"Ranges"`
 	Any       bool     `json:"Any,omitempty"` // every value satisfies the condition
-}
 
-// Range is the values between two bounds; an empty bound is none. If the bounds are numbers, they are compared with numbers and
-// with texts that are numbers. RFC 3339 times are compared as times, and other texts by their bytes.
-type Range struct {
-	From string `json:"From"`
-	To   string `json:"To"`
-	// Above leaves out From itself, and Below leaves out To.
-	Above bool `json:"Above,omitempty"`
-	Below bool `json:"Below,omitempty"`
+	// Either has alternatives, one of which must hold. They have no Either themselves, and the group has no other field.
+	Either Filter `json:"Either,omitempty"`
+	// Element has conditions that must all hold for one of the objects at Attribute. Their paths begin in that object. They are no groups.
+	Element Filter `json:"Element,omitempty"`
 }
 
 // Key returns the name of an attribute or a value as it is in the canonical form of JSON, without quotes.
@@ -89,8 +85,8 @@ func (c Condition) Indexed() bool {
 // plain reports whether c only lists values that every release looks up in the index.
 func (c Condition) plain() bool {
 	return len(c.Ranges) == 0 && !c.extended() && !slices.ContainsFunc(c.Values, func(v string) bool {
-		_, isTime := parseTime(v) // it has many spellings
-		return isTime
+		x := value.Read(v)
+		return x.IsInstant() // It has many spellings.
 	})
 }
 
@@ -103,7 +99,7 @@ func (f Filter) Ranged() bool {
 func (f Filter) Extended() bool { return slices.ContainsFunc(f, Condition.extended) }
 
 func (c Condition) extended() bool {
-	return c.Any || c.Attribute == ID || strings.Contains(c.Attribute, ".") || len(Key(c.Attribute)) > entity.MaxIDBytes ||
+	return c.Any || c.IsGroup() || c.Attribute == ID || strings.Contains(c.Attribute, ".") || len(Key(c.Attribute)) > entity.MaxIDBytes ||
 		slices.ContainsFunc(c.Values, func(v string) bool { return len(Key(v)) > entity.MaxValueBytes }) ||
 		slices.ContainsFunc(c.Ranges, func(r Range) bool { return r.Above || r.Below })
 }

@@ -1,7 +1,6 @@
 package filter_test
 
 import (
-	"cmp"
 	"encoding/json"
 	"errors"
 	"reflect"
@@ -53,12 +52,16 @@ func TestFilter_Selects(t *testing.T) {
 // refusals has a ^ where each error points.
 var refusals = []string{
 	"genre:^", "genre^", "a:b,^,", "a:b,^", "a:b|^", "a:^..", `a:^"b`, `a:"b"^c`, "a:^\xff", strings.Repeat("a:b,", 16) + "^a:b",
-	"genre:Drama ^AND rating:7..", "genre:Drama ^OR Comedy", "genre:Drama ^and rating > 7", "genre:Drama ^rating:7..", "a:b;^c:d", "a:b ^&& c:d",
+	"genre:Drama ^AND rating:7..", "genre:Drama OR Comedy^", "genre:Drama ^and rating > 7", "genre:Drama ^rating:7..", "a:b;^c:d", "a:b ^&& c:d",
 	"a:b |^| c:d", "genre:Drama|^year:1994", "rating:7..9 ^AND a:b", "rating>7 ^year<2000", `a:"b" ^AND c:d`, "genre:Drama,Comedy^",
-	"genre^=Drama", "genre ^!= Drama", "a^<>1", "a:^=b", "a:^!=b", "a:^!b", "^!a:b", "^NOT a:b", "^(a:b)", "a:^(b|c)", "a:^[1,2]", "a:^[1 TO 5]",
+	"genre^=Drama", "genre ^!= Drama", "a^<>1", "a:^=b", "a:^!=b", "a:^!b", "^!a:b", "^NOT a:b", "a:^(b|c)", "a:^[1,2]", "a:^[1 TO 5]",
 	"a ^IN [b]", "a ^EXISTS", "a:1 ^TO 5", "price^[gte]:5", "a:^gte:5", `^{"a":1}`, "a:^'b'", "a:^null", "title:Star^*", "^_exists_:a",
 	"a:7^...9", "a:1..2^..3", "a:^9..7", "a:^10..9", "a:^b..a", "a:7..^<9", "a:7..^*", "a>^", "a>1^|2", "1<a^<5", `a>^""`, "a>^now-1d",
 	"a>2024-01-01T00:00:00^ 02:00", "a:^2024-01-01T00:00:00Z..2024-01-01T01:00:00+02:00",
+	"a>2024-01-01 00:00:00^ 00", `a:"^\x41"`, `a:"b^\,c"`, `a:"^\u00f"`, `a:"^\ud83d"`, `a:"^\ude00\ud83d"`, `"^\'":a`,
+	"^a:1 OR b:2, c:3", "c:3, ^a:1 OR b:2", "(a:1^, b:2)", "^(a:1 OR b:2", "(^(a:1 OR b:2) OR c:3)", "(a:1 OR b:2) ^OR c:3", "a:1 OR ^(b:2)",
+	"(a:1)^b", "(^)", "(a:1 ^or b:2)", "a^{b:1", "a{}^", "a{b:1,^}", "a{b^{c:1}}", "a{b:1 ^OR c:2}", "a{b:1}^c", "id^{a:1}", "a{^(b:1 OR c:2)}",
+	"a{" + strings.Repeat("b:1,", 16) + "^b:1}", strings.Repeat("a:1 OR ", 16) + "^a:1",
 }
 
 func TestParse_SaysWhatIsWrong(t *testing.T) {
@@ -95,25 +98,11 @@ func TestFilter_SaysWhatPostingsAndOlderMembersCannotDecide(t *testing.T) {
 	}
 }
 
-func TestCompareValues_IsATotalOrder(t *testing.T) {
-	t.Parallel()
-	sorted := [][]string{
-		{"-1e999"}, {"-9007199254740993"}, {"-9007199254740992"}, {"0", "-0"}, {`"9.50"`, "9.5"}, {"10", "1e1"}, {"9007199254740992"},
-		{"9007199254740993", "9.007199254740993e15"}, {"1e999"}, {"2e999"}, {`"2024-01-01T01:00:00+02:00"`, `"2023-12-31T23:00:00Z"`},
-		{`"2024-01-01T00:00:00Z"`}, {`""`}, {`"\n"`}, {`"1a"`}, {`"A"`}, {`"inf"`}, {"false"}, {"true"},
-	}
-	for i, some := range sorted {
-		for j, others := range sorted {
-			a, b := some[0], others[len(others)-1]
-			if got := filter.CompareValues([]byte(a), []byte(b)); got != cmp.Compare(i, j) {
-				t.Errorf("%s compared with %s is %d", a, b, got)
-			}
-		}
-	}
-}
-
 func FuzzParse(f *testing.F) {
 	for text := range selections {
+		f.Add(text)
+	}
+	for text := range groupSelections {
 		f.Add(text)
 	}
 	for _, marked := range refusals {
@@ -134,6 +123,9 @@ func FuzzParse(f *testing.F) {
 			t.Fatalf("%q arrives as %v, not %v: %v", text, sent, parsed, err)
 		}
 		for _, c := range parsed {
+			if len(c.Either) > 0 { // Only its alternatives can be negated.
+				c = c.Either[0]
+			}
 			not := c
 			not.Not = !c.Not
 			for _, item := range items {

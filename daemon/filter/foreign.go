@@ -12,7 +12,8 @@ import (
 // are ordinary values.
 
 const (
-	joinHint   = "separate conditions that must all hold by commas, and alternative values by |, as in genre:Drama|Crime,rating:7.."
+	joinHint = "separate conditions that must all hold by commas, and alternative values by |, as in genre:Drama|Crime,rating:7..; " +
+		"join alternative conditions by OR"
 	negateHint = "negate a condition with a minus, as in -genre:Drama"
 	rangeHint  = "write a range as 7..9, 7.. or ..9, and a comparison as rating>7"
 	orQuote    = "; if it is meant as text, put it in double quotes"
@@ -55,9 +56,10 @@ var (
 		{regexp.MustCompile(`([<>=])`), rangeHint},
 		{regexp.MustCompile(`^(\*)$`), rangeHint},
 		{regexp.MustCompile(`^(now)(?:$|\s*[-+/ ]\s*\d)`), "write a time as 2026-01-31T12:00:00Z"},
-		{regexp.MustCompile(`^\d{4}-\d\d-\d\dT[\d:.]+( \d\d:\d\d)$`), "write the + of a time zone as %2B in a URL"},
+		{regexp.MustCompile(`^\d{4}-\d\d-\d\d[T ]\d\d:[\d:.]+( +\d\d(?::?\d\d)?)$`), "write the + of a time zone as %2B in a URL"},
 		{regexp.MustCompile(`^-?\d+(?:\.\d+)?\s*([)\]};]|\s(?:and|or)\s)`), joinHint},
 	}
+	orCondition    = regexp.MustCompile(`^OR[^,|]*[:<>]`)
 	plainName      = regexp.MustCompile(`^[\pL_][\pL\pN_.-]*$`)
 	otherCondition = regexp.MustCompile(`^(` + namePattern + `)(?::[^\s/]|[<>]=?-?\d)`)
 )
@@ -89,7 +91,7 @@ func foreignValue(t token, c *Condition) error {
 	if m := otherCondition.FindStringSubmatch(t.text); m != nil && !t.quoted && len(c.Values)+len(c.Ranges) > 0 &&
 		!slices.ContainsFunc(c.Values, func(v string) bool { return strings.Contains(v, ":") }) {
 		return &Error{t.at, fmt.Sprintf("a condition on %q among the values of %q", m[1], c.Attribute),
-			"| separates values of one attribute, as in genre:Drama|Crime" + orQuote}
+			"| separates values of one attribute, and OR conditions, as in genre:Drama|Crime OR year:1994" + orQuote}
 	}
 	return nil
 }

@@ -4,34 +4,66 @@ import (
 	"bytes"
 	"iter"
 	"slices"
-	"time"
 
 	"github.com/tidaldb/tidal/daemon/entity"
+	"github.com/tidaldb/tidal/daemon/filter/value"
 )
 
 // Matches reports whether an item satisfies all conditions. attrs is an object in canonical form. For many items, use Matcher.
 func (f Filter) Matches(id string, attrs []byte) bool { return f.Matcher()(id, attrs) }
 
 // Matcher returns Matches as a function that has read the conditions once. It is safe for concurrent use.
-func (f Filter) Matcher() func(id string, attrs []byte) bool {
-	tests := make([]func(raw []byte) bool, len(f))
-	paths := make([][]byte, len(f))
+func (f Filter) Matcher() func(id string, attrs []byte) bool { return allOf(f.matchers()) }
+
+type matcher = func(id string, attrs []byte) bool
+
+func (f Filter) matchers() []matcher {
+	all := make([]matcher, len(f))
 	for i, c := range f {
-		tests[i], paths[i] = c.Test(), Key(c.Attribute)
+		all[i] = negated(c.matcher(), c.Not)
 	}
+	return all
+}
+
+func allOf(conditions []matcher) matcher {
 	return func(id string, attrs []byte) bool {
-		for i, c := range f {
-			var holds bool
-			if c.Attribute == ID {
-				holds = tests[i](entity.AppendString(nil, id))
-			} else {
-				holds = !walk(attrs, paths[i], func(raw []byte) bool { return !tests[i](raw) })
-			}
-			if holds == c.Not {
+		for _, holds := range conditions {
+			if !holds(id, attrs) {
 				return false
 			}
 		}
 		return true
+	}
+}
+
+func negated(holds matcher, not bool) matcher {
+	if !not {
+		return holds
+	}
+	return func(id string, attrs []byte) bool { return !holds(id, attrs) }
+}
+
+// matcher returns a function that reports whether an item satisfies c, without regard to c.Not.
+func (c Condition) matcher() matcher {
+	switch {
+	case len(c.Either) > 0:
+		return c.eitherMatcher()
+	case len(c.Element) > 0:
+		return c.elementMatcher()
+	case c.Attribute == ID:
+		test := c.Test()
+		return func(id string, _ []byte) bool { return test(entity.AppendString(nil, id)) }
+	}
+	return c.attributeMatcher()
+}
+
+// attributeMatcher is matcher for a condition on the values at a path, whatever its name.
+func (c Condition) attributeMatcher() matcher {
+	path := Key(c.Attribute)
+	c.Attribute = ""
+	test := c.Test()
+	return func(_ string, attrs []byte) bool {
+		return !walk(attrs, path, func(raw []byte) bool { return !test(raw) })
 	}
 }
 
@@ -94,11 +126,11 @@ func scalars(value []byte, yield func([]byte) bool) bool {
 	return yield(value)
 }
 
-// Test returns a function that reports whether a scalar in canonical JSON satisfies c, without regard to c.Not. That function has
-// read the values and bounds of c once, and is safe for concurrent use.
+// Test returns a function that reports whether a scalar in canonical JSON satisfies c, which is no group, without regard to c.Not. That
+// function has read the values and bounds of c once, and is safe for concurrent use.
 func (c Condition) Test() func(raw []byte) bool {
 	forms := make(map[string]bool, len(c.Values)) // true: also as a text; false: only as a number
-	var times []time.Time
+	var instants []*value.Value
 	for _, v := range c.Values {
 		if c.Attribute == ID { // 1.0 and 1 are different ids
 			forms[string(Key(v))] = true
@@ -107,11 +139,11 @@ func (c Condition) Test() func(raw []byte) bool {
 		for i, form := range Forms(v) {
 			forms[string(form)] = forms[string(form)] || i == 0
 		}
-		if t, ok := parseTime(v); ok {
-			times = append(times, t)
+		if x := value.Read(v); x.IsInstant() {
+			instants = append(instants, new(x))
 		}
 	}
-	slices.SortFunc(times, time.Time.Compare)
+	slices.SortFunc(instants, (*value.Value).Compare)
 	ranges := make([]interval, len(c.Ranges))
 	for i, r := range c.Ranges {
 		ranges[i] = r.interval()
@@ -129,12 +161,12 @@ func (c Condition) Test() func(raw []byte) bool {
 				return true
 			}
 		}
-		if len(times)+len(ranges) == 0 {
+		if len(instants)+len(ranges) == 0 {
 			return false
 		}
-		v := scalarOf(raw)
-		if v.kind == kindTime {
-			if _, found := slices.BinarySearchFunc(times, v.time, time.Time.Compare); found {
+		v := value.Of(raw)
+		if v.Kind == value.KindTime {
+			if _, found := slices.BinarySearchFunc(instants, v, compareInstant); found {
 				return true
 			}
 		}
@@ -147,35 +179,5 @@ func (c Condition) Test() func(raw []byte) bool {
 	}
 }
 
-// interval is a Range whose bounds have been read.
-type interval struct {
-	Range
-	from, to scalar
-	numeric  bool // every bound is a number
-}
-
-func (r Range) interval() interval {
-	x := interval{Range: r, from: boundOf(r.From), to: boundOf(r.To)}
-	x.numeric = (r.From == "" || x.from.kind == kindNumber) && (r.To == "" || x.to.kind == kindNumber)
-	return x
-}
-
-func (x *interval) has(v *scalar) bool {
-	switch {
-	case v.kind == kindBool, !v.quoted && !x.numeric:
-		return false
-	case x.numeric && v.kind != kindNumber && (v.text == "" || !isDigit(v.text[0])):
-		return false // "unknown" is not above 10, but "2021-05-01" is above 2020
-	}
-	if x.From != "" {
-		if order := x.compare(v, &x.from); order < 0 || order == 0 && x.Above {
-			return false
-		}
-	}
-	if x.To != "" {
-		if order := x.compare(v, &x.to); order > 0 || order == 0 && x.Below {
-			return false
-		}
-	}
-	return true
-}
+// compareInstant takes a copy of v, which would otherwise move to the heap for each value that is tested.
+func compareInstant(instant *value.Value, v value.Value) int { return instant.Compare(&v) }

@@ -35,9 +35,13 @@ func (e *Error) Problem() *api.Problem { return api.BadField("filter", "%v", e) 
 //	genre:Drama|Comedy, rating:7.., year<2000, brand.name:*, -distributor:"Paramount, Inc."
 //
 // Conditions are separated by commas and alternatives by |; .. makes a range, * is any value and - negates. Spaces around
-// names, values and bounds are ignored. A text in quotes, with \ before a quote or a \, is never taken for an operator.
+// names, values and bounds are ignored. A text in quotes has the escapes of JSON, and is never taken for an operator. There are two
+// kinds of groups:
+//
+//	(owner:ann OR public:true), variants{size:L, stock>0}
+//
 // Errors: *Error.
-func Parse(s string) (f Filter, err error) {
+func Parse(s string) (Filter, error) {
 	for i, r := range s {
 		if r == utf8.RuneError && !strings.HasPrefix(s[i:], string(utf8.RuneError)) {
 			return nil, &Error{i, "a byte that is not UTF-8", "encode the filter as UTF-8"}
@@ -47,25 +51,15 @@ func Parse(s string) (f Filter, err error) {
 	if p.skipSpaces(); p.at == len(s) {
 		return nil, nil
 	}
-	for {
-		start := p.at
-		c, err := p.condition()
-		if err != nil {
-			return nil, err
-		}
-		f = append(f, c)
-		if len(f) > MaxConditions {
-			return nil, &Error{start, fmt.Sprintf("more than %d conditions", MaxConditions), "join the values of one attribute, as in -id:a|b|c"}
-		}
-		if !p.take(",") { // nothing but a comma or the end follows a condition
-			return f, nil
-		}
-	}
+	return p.filter()
 }
 
 type parser struct {
 	s  string
 	at int
+
+	within     string // the brackets or braces of the innermost open group; empty: there is none
+	conditions int    // so far
 }
 
 // token is a name, a value or a bound.
@@ -99,8 +93,9 @@ func (p *parser) sees(prefixes ...string) bool {
 }
 
 func (p *parser) condition() (c Condition, err error) {
+	start := p.at
 	c.Not = p.take("-")
-	name, err := p.token(":", ",", "|", "<", ">", "=", "!=")
+	name, err := p.token(func() bool { return p.sees(":", ",", "|", "<", ">", "=", "!=") || p.seesElement() })
 	if err != nil {
 		return c, err
 	}
@@ -114,7 +109,15 @@ func (p *parser) condition() (c Condition, err error) {
 		return c, err
 	}
 	c.Attribute = name.text
+	if p.sees("{") {
+		err := p.element(&c)
+		return c, err
+	}
+
+	p.conditions++
 	switch {
+	case p.conditions > MaxConditions:
+		return c, &Error{start, fmt.Sprintf("more than %d conditions", MaxConditions), "join the values of one attribute, as in -id:a|b|c"}
 	case p.sees("!=", "<>"):
 		return c, &Error{p.at, fmt.Sprintf("%s is no operator", p.s[p.at:p.at+2]), negateHint}
 	case p.sees("="):
@@ -162,7 +165,7 @@ func (p *parser) alternative(c *Condition) error {
 		}
 		return c.addRange(start, Range{To: bound.text, Below: operator == "<"})
 	}
-	first, err := p.token(",", "|", "..")
+	first, err := p.token(p.seesEndOfValue)
 	if err != nil {
 		return err
 	}
@@ -193,7 +196,11 @@ func (p *parser) alternative(c *Condition) error {
 
 // bound reads the bound that ends a range or a comparison.
 func (p *parser) bound(c *Condition) (token, error) {
-	t, err := p.token(",", "|", "..")
+	if p.seesOr() && orCondition.MatchString(p.s[p.at:]) { // as in price:20.. OR free:true
+		return token{at: p.at}, nil
+	}
+
+	t, err := p.token(p.seesEndOfValue)
 	if err == nil {
 		err = foreignValue(t, c)
 	}
@@ -210,7 +217,7 @@ func (c *Condition) addRange(at int, r Range) error {
 	switch x := r.interval(); {
 	case r.From == "" && r.To == "":
 		return &Error{at, "a range without bounds", "write * for any value"}
-	case r.From != "" && r.To != "" && x.compare(&x.from, &x.to) > 0:
+	case x.isReversed():
 		return &Error{at, fmt.Sprintf("the range is empty, because %q is above %q", r.From, r.To), "write the lower bound first" + orQuote}
 	case len(c.Ranges) == maxRanges:
 		return &Error{at, fmt.Sprintf("more than %d ranges in a condition", maxRanges), "join those that touch"}
@@ -219,29 +226,36 @@ func (c *Condition) addRange(at int, r Range) error {
 	return nil
 }
 
-// token reads a text up to one of ends, or a quoted one that is followed by one of them.
-func (p *parser) token(ends ...string) (token, error) {
-	t := token{at: p.at, quoted: p.sees(`"`)}
-	if !t.quoted {
-		for p.at < len(p.s) && !p.sees(ends...) {
-			p.at++
+func (p *parser) seesEndOfValue() bool { return p.sees(",", "|", "..") }
+
+// token reads a text, with or without quotes, up to where seesEnd is true, up to OR, or up to the end of its group.
+func (p *parser) token(seesEnd func() bool) (t token, err error) {
+	t = token{at: p.at, quoted: p.sees(`"`)}
+	depth := 0 // of the brackets in the text itself, as in Alien (1979)
+	ends := func() bool {
+		if p.at == len(p.s) || seesEnd() {
+			return true
 		}
-		t.text = strings.TrimRight(p.s[t.at:p.at], spaces)
-		return t, nil
+		closesGroup := p.within != "" && p.s[p.at] == p.within[1] && depth == 0
+		return closesGroup || p.at > t.at && p.seesOr()
 	}
-	var b strings.Builder
-	for p.at++; p.at < len(p.s) && p.s[p.at] != '"'; p.at++ {
-		if p.s[p.at] == '\\' && p.at+1 < len(p.s) {
-			p.at++
+
+	if t.quoted {
+		t.text, err = p.quotedText()
+		if err == nil && !ends() {
+			err = &Error{p.at, "text after a quote", joinHint}
 		}
-		b.WriteByte(p.s[p.at])
+		return t, err
 	}
-	if !p.take(`"`) {
-		return t, &Error{t.at, "a quote that does not end", `close it, and write \" for a quote within quotes`}
+
+	for ; !ends(); p.at++ {
+		switch strings.IndexByte(p.within, p.s[p.at]) {
+		case 0:
+			depth++
+		case 1:
+			depth--
+		}
 	}
-	if p.at < len(p.s) && !p.sees(ends...) {
-		return t, &Error{p.at, "text after a quote", joinHint}
-	}
-	t.text = b.String()
+	t.text = strings.TrimRight(p.s[t.at:p.at], spaces)
 	return t, nil
 }

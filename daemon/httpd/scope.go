@@ -61,7 +61,7 @@ func (r *request) confine(asked *query.SearchRequest, read *data.Read, page *dat
 	if d := asked.Diversity; d.Most > 0 {
 		paths = append(paths, d.Attribute)
 	}
-	for _, c := range asked.Filter {
+	for _, c := range asked.Filter.Simple() {
 		if c.Attribute != filter.ID {
 			paths = append(paths, c.Attribute)
 		}

@@ -92,13 +92,16 @@ const CapWork Capabilities = 1 << 21
 // search by their rarity.
 const CapTitles Capabilities = 1 << 22
 
+// CapGroups is that filters have groups, and that a descending sort of a shard can begin with its numbers.
+const CapGroups Capabilities = 1 << 23
+
 // Supported is what this binary understands.
-const Supported = release040 | CapOnce | CapWork | CapTitles
+const Supported = release040 | CapOnce | CapWork | CapTitles | CapGroups
 
 // Eager are the capabilities that the leader activates as soon as every member supports them, because no request asks
 // for them. From then on no older binary can take part.
 const Eager = CapSearch | CapInteractions | CapBulk | CapErasure | CapFinding | CapNotes | CapCatalog | CapApplied | CapChanges | CapLasting |
-	CapOnce | CapWork | CapTitles
+	CapOnce | CapWork | CapTitles | CapGroups
 
 // What the releases support. A release that adds capabilities is added here, and must have an eager one among them: its
 // activation is what finalizes an upgrade.
@@ -132,7 +135,7 @@ func (c Capabilities) Has(want Capabilities) bool { return c&want == want }
 // capabilityNames has the name of each bit, from the lowest on.
 var capabilityNames = [...]string{
 	"base", "search", "events", "shards", "interactions", "bulk", "consumers", "erasure", "reset", "fence", "copies", "finding", "manage",
-	"non_voters", "notes", "hold", "catalog", "applied", "changes", "lasting", "once", "work", "titles",
+	"non_voters", "notes", "hold", "catalog", "applied", "changes", "lasting", "once", "work", "titles", "groups",
 }
 
 // Names lists the bits that are set, in order of their value; unknown bits as "bit<n>".

@@ -58,7 +58,7 @@ func TestHold_KeepsTheWayBackOpen(t *testing.T) {
 
 func TestHold_EndsOnlyWhenTheUpgradeIsFinalized(t *testing.T) {
 	t.Parallel()
-	v := View{Activated: ident.Eager &^ (ident.CapOnce | ident.CapWork | ident.CapTitles), Eager: ident.Eager, Roster: Roster{Version: 1}, Seen: map[ident.MemberID]Seen{}}
+	v := View{Activated: ident.Eager &^ (ident.CapOnce | ident.CapWork | ident.CapTitles | ident.CapGroups), Eager: ident.Eager, Roster: Roster{Version: 1}, Seen: map[ident.MemberID]Seen{}}
 	for id := ident.MemberID(1); id <= 3; id++ {
 		v.Roster.Members = append(v.Roster.Members, Member{ID: id, Role: RoleVoter, BootEpoch: 1, Capabilities: ident.CapBase})
 		v.Seen[id] = Seen{Said: &Said{BootEpoch: 2, Capabilities: ident.Supported}}

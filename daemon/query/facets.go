@@ -4,6 +4,7 @@ import (
 	"github.com/tidaldb/tidal/daemon/api"
 	"github.com/tidaldb/tidal/daemon/entity"
 	"github.com/tidaldb/tidal/daemon/filter"
+	"github.com/tidaldb/tidal/daemon/filter/value"
 	"github.com/tidaldb/tidal/daemon/query/corpus"
 	"github.com/tidaldb/tidal/daemon/query/present"
 	"github.com/tidaldb/tidal/daemon/state/budget"
@@ -71,7 +72,7 @@ func (out *SearchResult) DescribeHits(turn *budget.Turn, r *SearchRequest, hits 
 				return err
 			}
 			for raw := range filter.ValuesAt(h.Attrs, key) {
-				if n, ok := filter.Number(raw); ok {
+				if n, ok := value.Number(raw); ok {
 					out.Widen(attribute, api.Bounds{Min: n, Max: n})
 				}
 			}

@@ -7,7 +7,7 @@ import (
 	"sync/atomic"
 
 	"github.com/tidaldb/tidal/daemon/fields"
-	"github.com/tidaldb/tidal/daemon/filter"
+	"github.com/tidaldb/tidal/daemon/filter/value"
 )
 
 // BlockItems is how many consecutive item numbers a block has. Item n is at the offset n % BlockItems of block n / BlockItems.
@@ -27,11 +27,11 @@ type Block struct {
 
 	text  []byte   // the values, one after the other
 	ends  []uint32 // of each value in text
-	short []filter.Abbreviation
+	short []value.Abbreviation
 
 	referring Bits // the items whose cell is a reference
 
-	tails atomic.Pointer[tails] // nil: no sort has needed them yet
+	tails [value.Orders]atomic.Pointer[Tail] // nil: no sort has needed it yet
 
 	segments int
 	removed  int // how many times a segment has taken all values from an item
@@ -50,7 +50,7 @@ func (b *Block) Value(code uint32) []byte {
 }
 
 // Abbreviation returns that of the value with a code.
-func (b *Block) Abbreviation(code uint32) filter.Abbreviation { return b.short[code] }
+func (b *Block) Abbreviation(code uint32) value.Abbreviation { return b.short[code] }
 
 // Codes returns the codes of an item's values, which are distinct as bytes. The caller must not change them.
 func (b *Block) Codes(offset uint32) []uint32 {
@@ -99,6 +99,16 @@ func (b *Block) Bytes() int {
 	return 8*len(b.referring) + tailsBytes + 4*(cap(b.cells)+cap(b.lists)+cap(b.ends)) + 8*cap(b.short) + cap(b.text)
 }
 
+// FindTimes corrects the abbreviations of a block that Status.Current does not cover. Earlier releases took dates, and times that are
+// not in the form of RFC 3339, for texts.
+func (b *Block) FindTimes() {
+	for code, short := range b.short {
+		if textsLikeTimes.Low <= short && short <= textsLikeTimes.High {
+			b.short[code] = value.Abbreviate(b.Value(uint32(code)))
+		}
+	}
+}
+
 // reset empties b, and keeps its memory.
 func (b *Block) reset() {
 	*b = Block{cells: b.cells[:0], lists: b.lists[:0], text: b.text[:0], ends: b.ends[:0], short: b.short[:0]}
@@ -138,7 +148,7 @@ func (b *Block) readValues(d *fields.Reader, values, textBytes int) {
 			d.Failf("a value of %d bytes has the abbreviation %#x", length, short)
 		}
 		end += length
-		b.short = append(b.short, filter.Abbreviation(short))
+		b.short = append(b.short, value.Abbreviation(short))
 		b.ends = append(b.ends, uint32(end))
 	}
 

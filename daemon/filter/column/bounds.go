@@ -7,11 +7,11 @@ import (
 
 	"github.com/tidaldb/tidal/daemon/entity"
 	"github.com/tidaldb/tidal/daemon/fields"
-	"github.com/tidaldb/tidal/daemon/filter"
+	"github.com/tidaldb/tidal/daemon/filter/value"
 )
 
 // Bounds enclose the abbreviations of the values in a block. They may be wider than necessary. The zero Bounds has no values.
-type Bounds struct{ Low, High filter.Abbreviation }
+type Bounds struct{ Low, High value.Abbreviation }
 
 // Unbounded encloses all values.
 var Unbounded = Bounds{1, math.MaxUint64}
@@ -29,6 +29,17 @@ func (b Bounds) union(other Bounds) Bounds {
 	return Bounds{min(b.Low, other.Low), max(b.High, other.High)}
 }
 
+// textsLikeTimes encloses the texts that begin with a digit.
+var textsLikeTimes = Bounds{value.AbbreviateText("0"), value.AbbreviateText(":")}
+
+// WithTimes widens the bounds of a block by the times that Block.FindTimes may find in it.
+func (b Bounds) WithTimes() Bounds {
+	if b.High < textsLikeTimes.Low || textsLikeTimes.High < b.Low {
+		return b
+	}
+	return b.union(Bounds{value.KindTime.Lowest(), value.KindTime.Highest()})
+}
+
 // GroupBlocks is how many consecutive blocks of a column have their bounds in one record. The bounds of a block are the union of its
 // entries, so a write widens them without reading the record.
 //
@@ -44,7 +55,7 @@ func (g *Group) Widen(record []byte) error {
 	d := fields.MakeReader(record)
 	for d.Len() > 0 {
 		block := d.U8()
-		bounds := Bounds{filter.Abbreviation(d.U64()), filter.Abbreviation(d.U64())}
+		bounds := Bounds{value.Abbreviation(d.U64()), value.Abbreviation(d.U64())}
 		if block >= GroupBlocks {
 			d.Failf("block %d, limit %d", block, GroupBlocks-1)
 			break

@@ -1,6 +1,7 @@
 package column
 
 import (
+	"bytes"
 	"slices"
 	"strconv"
 
@@ -19,6 +20,7 @@ type changedPlace struct {
 
 	deletions int
 	full      bool // it has got its last item
+	replaces  bool // the changes have all its items, so what is stored is void
 }
 
 // changedColumn has the new cells of a block, in the order of the changes.
@@ -52,11 +54,16 @@ type builder struct {
 	offset  uint32
 	updated bool   // it has had cells before
 	version uint64 // entity.Item.Version
+	layouts [versions]layout
+	// rearranged reports that a condition on one element may now hold where it did not, even if no set of values has changed.
+	rearranged bool
 
 	// Scratch.
 	maker   cellMaker
 	text    []byte
 	changed []int32
+	// reordered has the paths whose sets of values are the same, and whose cells must be written in the order of the new layout.
+	reordered []int32
 }
 
 // begin names the item to which the next calls refer.
@@ -98,6 +105,9 @@ func (b *builder) create(to *changedPlace, number uint32, id string, item *entit
 
 	b.paths.split(nil, item.Attrs)
 	b.setAll()
+	if cell := b.layouts[present].of(&b.paths, present); len(cell) > 0 {
+		b.set(Layouts, cell...)
+	}
 	b.paths.release()
 }
 
@@ -170,6 +180,9 @@ func (b *builder) compare(before, after *entity.Item) (lost bool) {
 			lost = lost || !b.paths.has(at, present)
 		}
 	}
+
+	b.compareLayouts()
+	b.rearranged = b.rearranged && !bytes.Equal(before.Attrs, after.Attrs)
 	return lost
 }
 
@@ -191,6 +204,9 @@ func (b *builder) changedColumns() (columns []ID) {
 func (b *builder) update(to *changedPlace, number uint32) {
 	b.begin(to, number, true)
 	wasSpilled := to.spilled.Has(b.offset)
+	if b.rearranged {
+		b.set(Layouts, b.layouts[present].cell...)
+	}
 
 	// The work is bounded by the smaller of two numbers: the changed paths, and the columns in which the item can have cells.
 	if len(b.changed) > max(to.directory.len(), crowdedMembers) {
@@ -225,5 +241,33 @@ func (b *builder) update(to *changedPlace, number uint32) {
 			b.set(column)
 		}
 	}
+
+	for _, at := range b.reordered {
+		if column := b.paths.column(at); to.has(column) {
+			b.setValues(column, at, &needs)
+		}
+	}
 	b.sign(nodes, needs)
+}
+
+// compareLayouts finds what a change of the item means for its layout. REQUIRES: b.changed is complete.
+func (b *builder) compareLayouts() {
+	was, is := &b.layouts[former], &b.layouts[present]
+	b.rearranged = !slices.EqualFunc(was.of(&b.paths, former), is.of(&b.paths, present), bytes.Equal)
+
+	// Readers cache what they have learnt from an item whose layout lacks something, until that is written again.
+	b.rearranged = b.rearranged || is.partial
+
+	b.reordered = b.reordered[:0]
+	for _, at := range is.described {
+		_, changed := slices.BinarySearch(b.changed, at)
+		_, wasDescribed := slices.BinarySearch(was.described, at)
+		isSame := b.paths.hasSameSequence(at)
+		if !changed && (!wasDescribed || !isSame) {
+			b.reordered = append(b.reordered, at)
+		}
+
+		// Likewise if the cell is a reference, or if the path has none.
+		b.rearranged = b.rearranged || !changed && !isSame
+	}
 }

@@ -3,7 +3,7 @@ package column
 import (
 	"bytes"
 
-	"github.com/tidaldb/tidal/daemon/filter"
+	"github.com/tidaldb/tidal/daemon/filter/value"
 )
 
 // The cell of an item is its values in one column. Whole descriptions and long lists would double the size of the state, and are rarely
@@ -24,7 +24,7 @@ func isReference(cell [][]byte) bool { return len(cell) == 1 && len(cell[0]) == 
 //
 // Such a value compares with every different value of a column as the whole text would, and so it does with the values and bounds of
 // a filter, unless Beginning makes them equal to it. In these two cases readers need the item.
-func MayBeCut(value []byte) bool { return len(value) > maxValueBytes }
+func MayBeCut(raw []byte) bool { return len(raw) > maxValueBytes }
 
 // Beginning returns the shortest beginning of a text in canonical JSON that has more than maxValueBytes, again as JSON. A text without
 // such a beginning is returned as it is.
@@ -55,13 +55,13 @@ func cut(raw []byte) ([]byte, bool) {
 		return nil, false
 	}
 
-	// Numbers and times are not compared by their bytes. Only a text that consists of their characters can be one.
+	// Numbers and times are not compared by their bytes. So long a text can be one only if it consists of their characters.
 	beginning := Beginning(raw)
 	mayBeNumberOrTime := len(bytes.Trim(beginning, `"0123456789+-.,:eEtTzZ`)) == 0
 	if !mayBeNumberOrTime {
 		return beginning, true
 	}
-	return beginning, filter.Abbreviate(beginning).IsText() && filter.Abbreviate(raw).IsText()
+	return beginning, value.Of(beginning).Kind == value.KindText && value.Of(raw).Kind == value.KindText
 }
 
 // cellMaker turns the values of items into cells. The zero cellMaker is ready.
@@ -78,12 +78,12 @@ func (m *cellMaker) cellAt(p *paths, at int32) (cell [][]byte, size int) {
 		if _, added := m.distinct.add(p.leaves[i].raw); !added {
 			continue
 		}
-		value, ok := cut(p.leaves[i].raw)
-		size += len(value)
+		short, ok := cut(p.leaves[i].raw)
+		size += len(short)
 		if !ok || size > maxCellBytes {
 			return reference, 0
 		}
-		m.values = append(m.values, value)
+		m.values = append(m.values, short)
 	}
 	return m.values, size
 }

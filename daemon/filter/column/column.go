@@ -11,6 +11,8 @@
 //     values at other paths is spilled. It has a signature of its paths, by which readers find it (signature.go).
 //   - A long text is cut, and a long list is replaced by a reference to the item (cell.go).
 //
+// A cell has the set of an item's values. Which of them are in the same element of an array is in a column of its own (layout.go).
+//
 // Invariant: for each path at which an item has values, its cell in that column is current, or it has no cell there, is spilled, and its
 // signature has the path. Which of the two holds depends on the history of the member, and no result depends on it. A deleted item
 // loses only its cells in IDs and Created at once, so the values of other columns mean nothing for an item that does not exist.
@@ -48,6 +50,8 @@ var (
 	Words = ID{15: 3}
 	// Spilled has the value true for each spilled item. Its cell is written again whenever the item changes at a path without a cell.
 	Spilled = ID{15: 5}
+	// Layouts says which values of an item belong to which of its objects. Its values are no JSON.
+	Layouts = ID{15: 7}
 )
 
 // lastID sorts after every other ID.

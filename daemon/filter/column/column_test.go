@@ -14,6 +14,7 @@ import (
 
 	"github.com/tidaldb/tidal/daemon/entity"
 	"github.com/tidaldb/tidal/daemon/filter"
+	"github.com/tidaldb/tidal/daemon/filter/value"
 )
 
 // keys are few and have dots, so that different members often have the same path.
@@ -174,7 +175,7 @@ func TestCut_KeepsTheOrderOfValuesUnlessItMakesThemEqual(t *testing.T) {
 			if !ok {
 				short = raw // as in a derived block
 			}
-			if !json.Valid(bytes.ToValidUTF8(short, nil)) || filter.Abbreviate(short) != filter.Abbreviate(raw) {
+			if !json.Valid(bytes.ToValidUTF8(short, nil)) || value.Abbreviate(short) != value.Abbreviate(raw) {
 				t.Fatalf("%s is cut to %s", raw, short)
 			}
 			whole = append(whole, raw)
@@ -184,7 +185,7 @@ func TestCut_KeepsTheOrderOfValuesUnlessItMakesThemEqual(t *testing.T) {
 		for i := range whole {
 			for j := range whole {
 				undecided := MayBeCut(stored[i]) && bytes.Equal(stored[i], stored[j])
-				if !undecided && filter.CompareValues(stored[i], stored[j]) != filter.CompareValues(whole[i], whole[j]) {
+				if !undecided && value.Compare(stored[i], stored[j]) != value.Compare(whole[i], whole[j]) {
 					t.Fatalf("%s and %s compare differently when they are cut", whole[i], whole[j])
 				}
 			}

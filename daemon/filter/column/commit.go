@@ -56,11 +56,17 @@ type changedGroup struct {
 }
 
 func (c *commit) writePlace(p *changedPlace) error {
-	if p.full || p.deletions > 0 {
-		if err := c.maybeRewritePlace(p); err != nil {
-			return err
-		}
+	var err error
+	switch {
+	case p.replaces:
+		err = c.rewritePlace(p, Bits{})
+	case p.full || p.deletions > 0:
+		err = c.maybeRewritePlace(p)
 	}
+	if err != nil {
+		return err
+	}
+
 	for _, column := range slices.SortedFunc(maps.Keys(p.columns), ID.compare) {
 		if err := c.writeBlock(p, column); err != nil {
 			return err
@@ -137,7 +143,7 @@ func (c *commit) rewritePlace(p *changedPlace, absent Bits) error {
 		if k.Column == directoryID {
 			return nil
 		}
-		if absent.Len() == BlockItems { // Nothing of the block is left, so it need not be decoded.
+		if p.replaces || absent.Len() == BlockItems { // Nothing of the block is left, so it need not be decoded.
 			record = nil
 		}
 		if err := c.decode(record); err != nil {

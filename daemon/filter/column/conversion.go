@@ -8,12 +8,12 @@ import (
 	"github.com/tidaldb/tidal/daemon/state"
 )
 
-// Unconverted returns the next block that an earlier release has left without columns; false: there is none.
+// Unconverted returns the next block that an earlier release has left without current columns; false: there is none.
 func (w *Writer) Unconverted() (c entity.CollectionID, block uint32, ok bool) {
-	for id, stored := range w.status.unconverted {
+	for id, p := range w.status.unconverted {
 		// The block with the lowest number comes first, so small collections do not wait for large ones.
-		if !ok || stored < block || stored == block && id < c {
-			c, block, ok = id, stored, true
+		if !ok || p.current < block || p.current == block && id < c {
+			c, block, ok = id, p.current, true
 		}
 	}
 	return c, block, ok
@@ -25,14 +25,14 @@ type missedChanges struct {
 	later bool // an item of a later block has changed
 }
 
-// noteMissed records the change of an item in a collection of which so many blocks are stored.
-func (w *Writer) noteMissed(c entity.CollectionID, number, stored uint32) {
+// noteMissed records the change of an item in a collection of which so many blocks are current.
+func (w *Writer) noteMissed(c entity.CollectionID, number, current uint32) {
 	missed := w.missed[c]
 	if missed == nil {
 		missed = &missedChanges{}
 		w.missed[c] = missed
 	}
-	if number/BlockItems == stored {
+	if number/BlockItems == current {
 		missed.items.Add(number % BlockItems)
 	} else {
 		missed.later = true
@@ -53,7 +53,8 @@ type Conversion struct {
 // Errors: those of the store.
 func (x *Converter) Read(view *state.View, c entity.CollectionID, block uint32) (*Conversion, error) {
 	changes := newChangedPlace(place{c, block})
-	changes.directory = &directory{}
+	changes.directory = &directory{changed: true}
+	changes.replaces = true
 	all := new(Bits).Not()
 	if err := x.builder.createAll(view, changes, &all); err != nil {
 		return nil, err
@@ -76,7 +77,7 @@ func (b *builder) createAll(view *state.View, to *changedPlace, items *Bits) err
 // longer needs the block, because it was deleted. REQUIRES: the Writer has no other changes. Errors: those of the store.
 func (w *Writer) Convert(x *Conversion) error {
 	changes, c := x.changes, x.changes.collection
-	if w.status.Stored(c) != changes.block {
+	if w.status.Current(c) != changes.block {
 		return nil
 	}
 	var missed missedChanges
@@ -95,15 +96,12 @@ func (w *Writer) Convert(x *Conversion) error {
 		}
 	}
 
-	stored := changes.block + 1
+	current := changes.block + 1
 	if x.last && !missed.later {
-		stored = AllBlocks
+		current = AllBlocks
 	}
-	w.status.convert(c, stored)
+	w.status.set(c, progress{max(w.status.Stored(c), current), current})
 	w.moved = true
-
-	// Some columns may have lost all their cells. A rewrite leaves those out.
-	changes.full = len(changes.columns) > 0
 	w.addPlace(changes)
 	return nil
 }

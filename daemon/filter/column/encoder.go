@@ -3,7 +3,7 @@ package column
 import (
 	"encoding/binary"
 
-	"github.com/tidaldb/tidal/daemon/filter"
+	"github.com/tidaldb/tidal/daemon/filter/value"
 )
 
 // encoder makes the segments of blocks. The values that it is given must stay valid until finish. The zero encoder is empty.
@@ -20,12 +20,12 @@ type encoder struct {
 }
 
 // opaque is the abbreviation of values that are no JSON.
-const opaque filter.Abbreviation = 1
+const opaque value.Abbreviation = 1
 
 // add adds an item with its cell in a column, which may be empty.
 func (e *encoder) add(column ID, offset uint32, cell [][]byte) {
-	var short filter.Abbreviation
-	if column.hasSignatures() {
+	var short value.Abbreviation
+	if column.hasSignatures() || column == Layouts {
 		short = opaque
 	}
 
@@ -58,7 +58,7 @@ func (e *encoder) addBlock(b *Block, dropped *Bits) {
 }
 
 // code returns the code of a value. short is its abbreviation; 0: it is not known yet.
-func (e *encoder) code(raw []byte, short filter.Abbreviation) uint32 {
+func (e *encoder) code(raw []byte, short value.Abbreviation) uint32 {
 	code, added := e.dictionary.add(raw)
 	if !added {
 		return code
@@ -67,7 +67,7 @@ func (e *encoder) code(raw []byte, short filter.Abbreviation) uint32 {
 	if len(raw) == 0 {
 		e.bounds = Unbounded
 	} else if short == 0 {
-		short = filter.Abbreviate(raw)
+		short = value.Abbreviate(raw)
 	}
 	e.bounds = e.bounds.union(Bounds{short, short})
 	e.values = binary.AppendUvarint(binary.LittleEndian.AppendUint64(e.values, uint64(short)), uint64(len(raw)))

@@ -103,6 +103,15 @@ func (s Source) Derive(view *state.View, c entity.CollectionID, block uint32, it
 	return b, b.extend(segment)
 }
 
+// Matching returns those of some items of a block for which matches is true, by reading them. Errors: those of the store.
+func Matching(view *state.View, c entity.CollectionID, block uint32, items *Bits, matches func(id string, attrs []byte) bool) (found Bits, err error) {
+	err = eachItem(view, place{c, block}, items, func(number uint32, id string, item *entity.Item) error {
+		found.Set(number%BlockItems, matches(id, item.Attrs))
+		return nil
+	})
+	return found, err
+}
+
 // eachItem calls do with those of some items of a place that exist, in no order. The attributes are valid until do returns.
 func eachItem(view *state.View, at place, wanted *Bits, do func(number uint32, id string, item *entity.Item) error) (err error) {
 	items, err := idsOf(view, at, wanted)

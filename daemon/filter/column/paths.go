@@ -24,6 +24,9 @@ type paths struct {
 	nodes  []node // each after its parent; the first one is the root
 	leaves []leaf // the first one is unused
 
+	objects []object       // the first one is unused
+	dotted  [versions]bool // a key has a dot
+
 	// table finds a node by its hash, with linear probing. It has the indexes of nodes, and is at most half full.
 	table []int32
 
@@ -42,6 +45,7 @@ type node struct {
 	length  int32 // of the whole path
 
 	newest   [versions]int32 // the last of its leaves in each version; 0: it has no value
+	object   [versions]int32 // the last of its objects in each version; 0: there is none
 	children int32
 	crowded  bool // see inOrderOfAdmission
 }
@@ -50,6 +54,13 @@ type node struct {
 type leaf struct {
 	raw     []byte
 	earlier int32 // the previous leaf with the same path and version; 0: there is none
+}
+
+// object is an object below the top level. Its leaves are those from first up to end.
+type object struct {
+	first, end int32
+	earlier    int32 // the previous object with the same path and version; 0: there is none
+	index      int32 // among those, from 0
 }
 
 // extendHash returns the hash of a path from that of its parent, which is 0 for the root. Stored signatures depend on it.
@@ -68,6 +79,8 @@ func (p *paths) split(formerAttrs, presentAttrs []byte) {
 	p.resizeTable(max(leastSlots, 2<<bits.Len(uint(len(p.nodes)))))
 	p.nodes = append(p.nodes[:0], node{length: -1})
 	p.leaves = append(p.leaves[:0], leaf{})
+	p.objects = append(p.objects[:0], object{index: -1})
+	p.dotted = [versions]bool{}
 
 	p.value(formerAttrs, 0, former)
 	p.value(presentAttrs, 0, present)
@@ -87,7 +100,14 @@ func (p *paths) value(text []byte, at int32, version int) (rest []byte) {
 	}
 	switch text[0] {
 	case '{':
-		return p.object(text, at, version)
+		first := int32(len(p.leaves))
+		rest = p.object(text, at, version)
+		if at != 0 {
+			last := &p.nodes[at].object[version]
+			p.objects = append(p.objects, object{first, int32(len(p.leaves)), *last, p.objects[*last].index + 1})
+			*last = int32(len(p.objects) - 1)
+		}
+		return rest
 	case '[':
 		return p.array(text, at, version)
 	}
@@ -125,6 +145,7 @@ func (p *paths) object(text []byte, at int32, version int) (rest []byte) {
 			return nil
 		}
 		member := p.descend(at, text[2:end-1])
+		p.dotted[version] = p.dotted[version] || p.nodes[member].parent != at
 
 		// A key with dots hides the values that have the same path through the other members of this object. Their keys are prefixes
 		// of this one, so the canonical order has put them first.
@@ -226,11 +247,7 @@ func (p *paths) differs(at int32, set *valueSet) bool {
 		return newest[former] != newest[present]
 	}
 
-	was, is := newest[former], newest[present]
-	for was != 0 && is != 0 && bytes.Equal(p.leaves[was].raw, p.leaves[is].raw) {
-		was = p.leaves[was].earlier
-		is = p.leaves[is].earlier
-	}
+	was, is := p.skipCommon(at)
 	if was == 0 && is == 0 {
 		return false
 	}
@@ -240,6 +257,22 @@ func (p *paths) differs(at int32, set *valueSet) bool {
 
 	// The lists differ, but they may only have another order, or other repetitions.
 	return !p.includes(newest[former], is, set) || !p.includes(newest[present], was, set)
+}
+
+// hasSameSequence reports whether the two versions have the same scalars at a node, in the same order.
+func (p *paths) hasSameSequence(at int32) bool {
+	was, is := p.skipCommon(at)
+	return was == 0 && is == 0
+}
+
+// skipCommon returns the last leaves of a node in the former and the present version, without those that both lists end with.
+func (p *paths) skipCommon(at int32) (was, is int32) {
+	was, is = p.nodes[at].newest[former], p.nodes[at].newest[present]
+	for was != 0 && is != 0 && bytes.Equal(p.leaves[was].raw, p.leaves[is].raw) {
+		was = p.leaves[was].earlier
+		is = p.leaves[is].earlier
+	}
+	return was, is
 }
 
 // includes reports whether the list of leaves that ends with all has every scalar of the list that ends with some.

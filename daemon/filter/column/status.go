@@ -19,21 +19,36 @@ const AllBlocks = math.MaxUint32
 // Status says which blocks of a state are stored. Each batch that changes items writes it with the sum of their digests. An earlier
 // release changes the digests without it, which voids all columns.
 //
-// Release 0.4.0 has a column for every path, and would miss the values of spilled items. So the sum is written with an offset, which
-// voids the columns for that release. Its own columns satisfy the invariant of this package, and are kept unless they are too many.
+// Release 0.4.0 has a column for every path, would miss the values of spilled items, and would not keep the layouts current. So the sum
+// is written with an offset, which voids the columns for that release. Its own columns satisfy the invariant of this package, and are
+// kept unless they are too many. But they are not current: they have no layouts, and abbreviate most times as texts. They serve reads
+// while they are converted.
 //
 //	| 1 u8 | sum, 32 | collection u32, blocks u32 … |
+//
+// The blocks are those that are stored or, with currentBit, those that are current if these are fewer.
 type Status struct {
 	void      bool
 	unbounded bool // release 0.4.0 has written the columns
-	// unconverted has the collections that an earlier release has written, with the number of blocks that are converted.
-	unconverted map[entity.CollectionID]uint32
+	outdated  bool // no block is current, in any collection
+	// unconverted has the collections that an earlier release has written, until all their blocks are current.
+	unconverted map[entity.CollectionID]progress
 }
 
-const statusVersion = 1
+// progress has numbers of blocks, from the first one on.
+type progress struct{ stored, current uint32 }
 
-// sumOffset is added to the sum in a Status.
-var sumOffset = state.DecodeSum([]byte("a bounded number of paths has columns")[:32])
+const (
+	statusVersion = 1
+	currentBit    = 1 << 31
+)
+
+var (
+	// sumOffset is added to the sum in a Status.
+	sumOffset = state.DecodeSum([]byte("columns have layouts and all times")[:32])
+	// boundedOffset is added instead by the builds that bound the columns, and have no layouts.
+	boundedOffset = state.DecodeSum([]byte("a bounded number of paths has columns")[:32])
+)
 
 // sumOf returns the part of a digest that changes whenever an item or its number does.
 func sumOf(d state.Digest) state.Sum { return d.Sums[entity.SumItems].Plus(d.Sums[entity.SumIndexes]) }
@@ -48,7 +63,12 @@ func DecodeStatus(record []byte, d state.Digest) (Status, error) {
 		written := r.Array32()
 		sum = state.DecodeSum(written[:])
 		for r.Len() > 0 {
-			s.convert(entity.CollectionID(r.U32()), r.U32())
+			c, blocks := entity.CollectionID(r.U32()), r.U32()
+			if blocks&currentBit == 0 {
+				s.set(c, progress{blocks, blocks})
+			} else {
+				s.set(c, progress{s.Stored(c), blocks &^ currentBit})
+			}
 		}
 		if err := r.End(); err != nil {
 			return Status{}, fmt.Errorf("status of the columns: %w", err)
@@ -59,7 +79,8 @@ func DecodeStatus(record []byte, d state.Digest) (Status, error) {
 		return Status{void: true}, nil
 	}
 	s.unbounded = sum == sumOf(d)
-	if !s.unbounded && sum != sumOf(d).Plus(sumOffset) {
+	s.outdated = s.unbounded || sum == sumOf(d).Plus(boundedOffset)
+	if !s.outdated && sum != sumOf(d).Plus(sumOffset) {
 		return Status{void: true}, nil
 	}
 	return s, nil
@@ -79,7 +100,7 @@ func loadStatus(view *state.View, d state.Digest) (s Status, excessive []entity.
 
 	excessive, err = findExcessive(view)
 	for _, c := range excessive {
-		s.convert(c, 0)
+		s.set(c, progress{})
 	}
 	return s, excessive, err
 }
@@ -113,29 +134,51 @@ func findExcessive(view *state.View) (excessive []entity.CollectionID, err error
 
 func (s *Status) append(b []byte, sum state.Sum) []byte {
 	b = sum.Plus(sumOffset).Append(append(b, statusVersion))
-	for _, c := range slices.Sorted(maps.Keys(s.unconverted)) {
+	appendBlocks := func(c entity.CollectionID, blocks uint32) {
 		b = binary.LittleEndian.AppendUint32(b, uint32(c))
-		b = binary.LittleEndian.AppendUint32(b, s.unconverted[c])
+		b = binary.LittleEndian.AppendUint32(b, blocks)
+	}
+
+	for _, c := range slices.Sorted(maps.Keys(s.unconverted)) {
+		p := s.unconverted[c]
+		if p.stored != AllBlocks {
+			appendBlocks(c, p.stored)
+		}
+		if p.current != p.stored {
+			appendBlocks(c, p.current|currentBit)
+		}
 	}
 	return b
 }
 
 // Stored returns how many blocks of a collection are stored, from the first one on.
 func (s *Status) Stored(c entity.CollectionID) uint32 {
-	if blocks, ok := s.unconverted[c]; ok || s.void {
-		return blocks
+	if p, ok := s.unconverted[c]; ok || s.void {
+		return p.stored
 	}
 	return AllBlocks
 }
 
-// convert sets the result of Stored.
-func (s *Status) convert(c entity.CollectionID, blocks uint32) {
-	if blocks == AllBlocks {
+// Current returns how many blocks of a collection are stored as this release writes them, from the first one on. The layouts of the
+// others mean nothing, and readers correct their abbreviations with Block.FindTimes and Bounds.WithTimes.
+func (s *Status) Current(c entity.CollectionID) uint32 {
+	if s.void || s.outdated {
+		return 0
+	}
+	if p, ok := s.unconverted[c]; ok {
+		return p.current
+	}
+	return AllBlocks
+}
+
+// set sets the results of Stored and Current.
+func (s *Status) set(c entity.CollectionID, p progress) {
+	if p.current == AllBlocks {
 		delete(s.unconverted, c)
 		return
 	}
 	if s.unconverted == nil {
-		s.unconverted = map[entity.CollectionID]uint32{}
+		s.unconverted = map[entity.CollectionID]progress{}
 	}
-	s.unconverted[c] = blocks
+	s.unconverted[c] = p
 }

@@ -28,8 +28,9 @@ type Sums struct {
 	current *summedPlace // nil: the last pair was no block
 
 	// Scratch.
-	paths paths
-	maker cellMaker
+	paths  paths
+	maker  cellMaker
+	layout layout
 }
 
 // countedPaths spares the keys of a map from being hashed twice, only to cancel each other.
@@ -149,6 +150,9 @@ func (s *Sums) addItem(key, record []byte) error {
 			sum += s.hashAt(idHash, s.paths.column(at), at)
 		}
 	}
+	if cell := s.layout.of(&s.paths, present); len(cell) > 0 && s.status.Current(c) == AllBlocks {
+		sum += s.hashCell(idHash, Layouts, cell)
+	}
 	s.differences[c] += sum
 	return nil
 }
@@ -189,7 +193,7 @@ func (s *Sums) addBlock(k BlockKey, record, bounds []byte) error {
 		switch deleted := p.ids[offset] == 0; {
 		case deleted && k.Column == Created:
 			return fmt.Errorf("item number %d exists and has no id", number)
-		case deleted:
+		case deleted, k.Column == Layouts && s.status.Current(k.Collection) != AllBlocks:
 		case k.Column == Spilled:
 			p.spilled.Add(offset)
 		case k.Column.hasSignatures():

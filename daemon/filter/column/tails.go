@@ -1,10 +1,9 @@
 package column
 
 import (
-	"math"
 	"slices"
 
-	"github.com/tidaldb/tidal/daemon/filter"
+	"github.com/tidaldb/tidal/daemon/filter/value"
 )
 
 const (
@@ -12,53 +11,45 @@ const (
 	tailShare = 32
 	// tailSample is how many items decide where the tails end. Any end is correct, and a sort of all values would cost more than it saves.
 	tailSample = 128
-	// tailsBytes is the memory of tails.
-	tailsBytes = 2 * (BlockItems/8 + 8)
+	// tailsBytes is the memory of the tails of a block.
+	tailsBytes = value.Orders * (BlockItems/8 + 8)
 )
 
 // Tail has the items of a block that come first in a sort. The bounds of a block say little if its values are in no order, because nearly
 // every block then has a value that is low enough. But few of the items that a search has found are in a tail.
 type Tail struct {
 	Items Bits
-	// Others is the abbreviation before which no value of the other items comes.
-	Others filter.Abbreviation
+	// Others is the rank that no value of the other items is above.
+	Others value.Rank
 }
 
-type tails struct{ low, high Tail }
-
-// Tail returns the tail of the lowest values or, with high, of the highest ones. It is safe for concurrent use once b no longer changes.
-func (b *Block) Tail(high bool) *Tail {
-	t := b.tails.Load()
+// Tail returns the tail for an order. It is safe for concurrent use once b no longer changes.
+func (b *Block) Tail(order value.Order) *Tail {
+	t := b.tails[order].Load()
 	if t == nil {
-		t = b.findTails()
-		b.tails.Store(t)
+		t = b.findTail(order)
+		b.tails[order].Store(t)
 	}
-	if high {
-		return &t.high
-	}
-	return &t.low
+	return t
 }
 
-func (b *Block) findTails() *tails {
-	sample := make([]filter.Abbreviation, 0, tailSample)
+func (b *Block) findTail(order value.Order) *Tail {
+	sample := make([]value.Rank, 0, tailSample)
 	for offset := uint32(0); offset < BlockItems; offset += BlockItems / tailSample {
 		if codes := b.Codes(offset); len(codes) > 0 {
-			sample = append(sample, b.short[codes[0]])
+			sample = append(sample, order.Rank(b.short[codes[0]]))
 		}
 	}
-	t := &tails{low: Tail{Others: math.MaxUint64}}
+	t := &Tail{}
 	slices.Sort(sample)
 	if len(sample) > 0 {
-		t.low.Others, t.high.Others = sample[len(sample)/tailShare], sample[len(sample)-1-len(sample)/tailShare]
+		t.Others = sample[len(sample)-1-len(sample)/tailShare]
 	}
 
 	for offset := range uint32(len(b.cells)) {
 		for _, code := range b.Codes(offset) {
-			if b.short[code] < t.low.Others {
-				t.low.Items.Add(offset)
-			}
-			if b.short[code] > t.high.Others {
-				t.high.Items.Add(offset)
+			if order.Rank(b.short[code]) > t.Others {
+				t.Items.Add(offset)
 			}
 		}
 	}

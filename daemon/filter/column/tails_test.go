@@ -4,20 +4,22 @@ import (
 	"fmt"
 	"math/rand/v2"
 	"testing"
+
+	"github.com/tidaldb/tidal/daemon/filter/value"
 )
 
 // A sort passes over the items outside of a tail, so none of them may have a value beyond its end.
 func TestTail_HasAllItemsWithAValueBeyondItsEnd(t *testing.T) {
 	t.Parallel()
-	for seed := range uint64(40) {
+	for seed := range uint64(90) {
 		rng := rand.New(rand.NewPCG(seed, 0))
 		b := anyBlock(t, rng, 1+rng.IntN(BlockItems), []int{1, 3, 1_000_000}[rng.IntN(3)])
 
-		low, high := b.Tail(false), b.Tail(true)
+		order := value.Order(seed % value.Orders)
+		tail := b.Tail(order)
 		for offset := range uint32(BlockItems) {
 			for _, code := range b.Codes(offset) {
-				short := b.Abbreviation(code)
-				if short < low.Others && !low.Items.Has(offset) || short > high.Others && !high.Items.Has(offset) {
+				if order.Rank(b.Abbreviation(code)) > tail.Others && !tail.Items.Has(offset) {
 					t.Fatalf("seed %d: item %d has %s, and is not in the tail", seed, offset, b.Value(code))
 				}
 			}
@@ -28,9 +30,9 @@ func TestTail_HasAllItemsWithAValueBeyondItsEnd(t *testing.T) {
 func TestTail_IsASmallPartOfABlock(t *testing.T) {
 	t.Parallel()
 	b := anyBlock(t, rand.New(rand.NewPCG(1, 0)), BlockItems, 1_000_000)
-	for _, high := range []bool{false, true} {
-		if n := b.Tail(high).Items.Len(); n == 0 || n > BlockItems/8 {
-			t.Errorf("high=%t: the tail has %d of %d items", high, n, BlockItems)
+	for order := range value.Order(value.Orders) {
+		if n := b.Tail(order).Items.Len(); n == 0 || n > BlockItems/8 {
+			t.Errorf("order %d: the tail has %d of %d items", order, n, BlockItems)
 		}
 	}
 }

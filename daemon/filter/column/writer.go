@@ -39,15 +39,16 @@ func LoadWriter(store *state.Store, pos state.Position, indexes map[entity.Colle
 	for _, c := range excessive {
 		unusable = append(unusable, entity.ColumnRanges(c)...)
 	}
-	if status.void {
+	if status.void || status.outdated {
 		w.status = Status{}
 		w.moved = true
 		for c, index := range indexes {
 			if index.Next != 1 { // Otherwise no item has had a number.
-				w.status.convert(c, 0)
+				w.status.set(c, progress{stored: status.Stored(c)})
 			}
 		}
-
+	}
+	if status.void {
 		lower, upper := entity.AllColumnBounds()
 		it := view.Iter(lower, upper)
 		if it.First() {
@@ -97,7 +98,7 @@ func (w *Writer) Update(c entity.CollectionID, number uint32, before, after *ent
 	defer w.builder.paths.release()
 	lost := w.builder.compare(before, after)
 	changed = w.builder.changedColumns()
-	if len(changed) == 0 {
+	if len(changed) == 0 && !w.builder.rearranged {
 		return nil, nil
 	}
 
@@ -123,11 +124,13 @@ func (w *Writer) Delete(c entity.CollectionID, number uint32) {
 	}
 }
 
-// placeOf returns the changes of the place of an item that changes; nil: the place is not converted, and its conversion will find the item.
+// placeOf returns the changes of the place of an item that changes; nil: the place is not stored, and its conversion will find the item.
 func (w *Writer) placeOf(c entity.CollectionID, number uint32) *changedPlace {
 	at := place{c, number / BlockItems}
-	if stored := w.status.Stored(c); at.block >= stored {
-		w.noteMissed(c, number, stored)
+	if current := w.status.Current(c); at.block >= current {
+		w.noteMissed(c, number, current)
+	}
+	if at.block >= w.status.Stored(c) {
 		return nil
 	}
 
@@ -174,7 +177,7 @@ func (p *changedPlace) loadSpilled(store *state.Store) error {
 
 // Forget ends the conversion of a collection whose derived keys are deleted.
 func (w *Writer) Forget(c entity.CollectionID) {
-	w.status.convert(c, AllBlocks)
+	w.status.set(c, progress{AllBlocks, AllBlocks})
 	delete(w.missed, c)
 	w.moved = true
 }

@@ -40,7 +40,7 @@ var noValues = &column.Block{}
 // Attribute returns the column of the values at a path, as filter.Values finds them. It reads nothing.
 func (c *Columns) Attribute(path string) *Attribute { return c.attribute(column.SourceOf(path)) }
 
-// Tested returns the column that a condition is about.
+// Tested returns the column that a condition is about, which is no group.
 func (c *Columns) Tested(condition filter.Condition) *Attribute {
 	if condition.Attribute == filter.ID {
 		return c.IDs()
@@ -165,6 +165,9 @@ func (a *Attribute) stored(block uint32) *column.Block {
 	b, err := column.Read(c.view, column.BlockKey{Collection: c.schema.ID, Block: block, Column: a.source.Column})
 	if c.fail(err) {
 		return noValues
+	}
+	if !c.isCurrent(block) {
+		b.FindTimes()
 	}
 	c.cache.keepBlock(a.shared(), block, c.view.Revision(), b)
 	return b

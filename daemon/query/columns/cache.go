@@ -220,11 +220,19 @@ func (c *cache) keepBlock(x *cachedColumn, block uint32, revision uint64, b *col
 	loaded.entry.Resize(int64(entryBytes + b.Bytes()))
 }
 
-// inputs are the columns from which the values of an attribute follow. Results are kept in the attribute's own.
-type inputs struct{ own, spilled *cachedColumn }
+// inputs are the columns from which the result of a condition follows. It is kept in the column own.
+type inputs struct {
+	own, spilled *cachedColumn
+	others       []*cachedColumn // of a group
+}
 
-// current reports whether a block of both columns is now as it was at a revision. REQUIRES: account held.
+// current reports whether a block of all columns is now as it was at a revision. REQUIRES: account held.
 func (in inputs) current(block uint32, revision uint64) bool {
+	for _, x := range in.others {
+		if !x.current(block, revision) {
+			return false
+		}
+	}
 	return in.own.current(block, revision) && in.spilled.current(block, revision)
 }
 

@@ -2,7 +2,7 @@
 // on what is in memory, so less memory only makes reads slower.
 //
 //   - Ids and the values of attributes are stored by package filter/column. Their blocks are cached and evicted one by one (attribute.go),
-//     and so is what a condition selects in them (condition.go).
+//     and so is what a condition selects in them (condition.go), also one on the elements of an array (element.go).
 //   - The values that a block lacks are derived from the items, and cached in smaller parts (derived.go).
 //   - The bounds of blocks, the sets of existing and of pending items (sets.go), and the most popular items (top.go) are small summaries.
 //     They are read once, and then follow the commits (tracker.go).
@@ -42,8 +42,8 @@ type Columns struct {
 	index  entity.Index
 	err    error
 
-	stored      uint32 // see column.Status.Stored
-	storedKnown bool
+	stored, current uint32 // see column.Status
+	storedKnown     bool
 
 	attributes map[column.ID]*Attribute // those used so far
 	sets       []*text.Set              // see NewSet
@@ -138,11 +138,14 @@ func (c *Columns) storedBlocks() uint32 {
 		c.fail(err)
 		status, err := column.DecodeStatus(record, c.view.Position().Digest)
 		c.fail(err)
-		c.stored = status.Stored(c.schema.ID)
+		c.stored, c.current = status.Stored(c.schema.ID), status.Current(c.schema.ID)
 		c.storedKnown = true
 	}
 	return c.stored
 }
+
+// isCurrent reports whether a block is stored as this release writes it.
+func (c *Columns) isCurrent(block uint32) bool { return block < c.storedBlocks() && block < c.current }
 
 // idleSets has the sets of closed Columns. A set of ten million items takes a megabyte, which the collector would otherwise pay for.
 var idleSets = sync.Pool{New: func() any { return new(text.Set) }}

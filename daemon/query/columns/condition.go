@@ -106,51 +106,17 @@ func (a *Attribute) Test(condition filter.Condition) func(n uint32) bool {
 // Keep removes the items that do not satisfy a condition from a set of NewSet. It reads only the blocks in which the set has items, whose
 // bounds allow a match, and which have changed since a reader has decided the same condition.
 func (a *Attribute) Keep(condition filter.Condition, items text.Set) {
-	c, t := a.c, a.testOf(condition)
-	keep := func(block uint32, having *column.Bits) {
-		bits := BitsOf(items, block)
-		if condition.Not {
-			*bits = bits.Without(having)
-		} else {
-			*bits = bits.And(having)
-		}
+	t := a.testOf(condition)
+	s := selector{
+		name:     fmt.Sprintf("%q %#v %t", condition.Values, condition.Ranges, condition.Any),
+		inputs:   a.inputs,
+		excludes: func(block uint32) bool { return t.excludes(a.Bounds(block)) },
+		selectIn: t.selectIn,
 	}
-
-	blocks := make([]uint32, 0, min(c.Blocks(), column.GroupBlocks))
-	for block := range c.Blocks() {
-		switch {
-		case *BitsOf(items, block) == column.Bits{}:
-		case t.excludes(a.Bounds(block)):
-			keep(block, &column.Bits{})
-		default:
-			blocks = append(blocks, block)
-		}
+	if condition.Any {
+		s.selectIn = a.having
 	}
-	if c.Err() != nil || len(blocks) == 0 {
-		return
-	}
-
-	name := fmt.Sprintf("%q %#v %t", condition.Values, condition.Ranges, condition.Any)
-	if c.Converted() {
-		blocks = c.cache.recall(a.inputs(), name, blocks, c.view.Revision(), keep)
-	}
-	var results []*result
-	for _, block := range blocks {
-		r := &result{revision: c.view.Revision()}
-		if condition.Any {
-			r.items = a.having(block)
-		} else {
-			r.items = t.selectIn(block)
-		}
-		if c.err != nil {
-			break // The next reader continues from here.
-		}
-		keep(block, &r.items)
-		results = append(results, r)
-	}
-	if c.Converted() {
-		c.cache.remember(a.inputs(), name, blocks, results)
-	}
+	a.c.keep(&s, condition.Not, items)
 }
 
 // having returns the items of a block that have any value. A reference shows that, so its item need not be read.

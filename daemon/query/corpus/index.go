@@ -4,6 +4,7 @@ import (
 	"fmt"
 	"iter"
 	"math/bits"
+	"slices"
 
 	"github.com/tidaldb/tidal/daemon/closing"
 	"github.com/tidaldb/tidal/daemon/entity"
@@ -99,8 +100,11 @@ func (c *Corpus) dropOutdated(scope Scope, visible text.Set) {
 		return
 	}
 	tested := []*columns.Attribute{c.Columns.IDs()}
-	for _, condition := range scope.Filter {
+	for _, condition := range scope.Filter.Simple() {
 		tested = append(tested, c.Columns.Tested(condition))
+	}
+	if slices.ContainsFunc(scope.Filter, filter.Condition.HasElement) { // Values can move between elements and remain the same set.
+		visible.Remove(reworded)
 	}
 	for _, attribute := range tested {
 		if moved := attribute.Outdated(); moved != nil {

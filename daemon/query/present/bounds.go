@@ -4,8 +4,8 @@ import (
 	"bytes"
 
 	"github.com/tidaldb/tidal/daemon/api"
-	"github.com/tidaldb/tidal/daemon/filter"
 	"github.com/tidaldb/tidal/daemon/filter/column"
+	"github.com/tidaldb/tidal/daemon/filter/value"
 	"github.com/tidaldb/tidal/daemon/query/corpus"
 	"github.com/tidaldb/tidal/daemon/text"
 )
@@ -15,13 +15,13 @@ type extremes struct {
 	bounds api.Bounds
 	found  bool
 
-	low, high       filter.Abbreviation
+	low, high       value.Abbreviation
 	lowest, highest []byte // values with these abbreviations
 }
 
 // Bounds returns the lowest and the highest number of an attribute among items, or false if none of them has a number.
 func Bounds(c *corpus.Corpus, path string, items text.Set) (api.Bounds, bool) {
-	attribute, e := c.Columns.Attribute(path), extremes{low: ^filter.Abbreviation(0)}
+	attribute, e := c.Columns.Attribute(path), extremes{low: ^value.Abbreviation(0)}
 	for block, offsets := range c.Blocks(items) {
 		if bounds := attribute.Bounds(block); bounds.Empty() || e.low < bounds.Low && bounds.High < e.high {
 			continue
@@ -41,14 +41,14 @@ func Bounds(c *corpus.Corpus, path string, items text.Set) (api.Bounds, bool) {
 // equal ones only the first.
 func (e *extremes) widen(b *column.Block, code uint32) {
 	short := b.Abbreviation(code)
-	if !short.IsNumber() || e.low < short && short < e.high {
+	if short.Kind() != value.KindNumber || e.low < short && short < e.high {
 		return
 	}
-	value := b.Value(code)
-	if bytes.Equal(value, e.lowest) || bytes.Equal(value, e.highest) {
+	raw := b.Value(code)
+	if bytes.Equal(raw, e.lowest) || bytes.Equal(raw, e.highest) {
 		return
 	}
-	n, ok := filter.Number(value)
+	n, ok := value.Number(raw)
 	if !ok {
 		return
 	}
@@ -58,9 +58,9 @@ func (e *extremes) widen(b *column.Block, code uint32) {
 	}
 	e.bounds = api.Bounds{Min: min(e.bounds.Min, n), Max: max(e.bounds.Max, n)}
 	if short <= e.low {
-		e.low, e.lowest = short, value
+		e.low, e.lowest = short, raw
 	}
 	if short >= e.high {
-		e.high, e.highest = short, value
+		e.high, e.highest = short, raw
 	}
 }

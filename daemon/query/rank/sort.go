@@ -10,17 +10,20 @@ import (
 	"github.com/tidaldb/tidal/daemon/api"
 	"github.com/tidaldb/tidal/daemon/entity"
 	"github.com/tidaldb/tidal/daemon/filter"
+	"github.com/tidaldb/tidal/daemon/filter/value"
 	"github.com/tidaldb/tidal/daemon/query/columns"
 )
 
 // Sort orders items by its first key, those that are equal in it by the second, and so on, and finally by rising id.
 type Sort []SortKey
 
-// SortKey orders items by the values of an attribute, as filter.CompareValues does. An item with several values is placed by the
+// SortKey orders items by the values of an attribute, in a value.Order. An item with several values is placed by the
 // one that comes first. Items without a value come last in both directions.
 type SortKey struct {
 	Attribute  string `json:"Attribute"` // a path, "id" or api.SortByScore; empty: the index of the entry that created the item
 	Descending bool   `json:"Descending"`
+	// HighestFirst makes a descending key begin with times and numbers, see value.HighestFirst. That needs ident.CapGroups in a shard.
+	HighestFirst bool `json:"HighestFirst,omitempty"`
 	// Trend is set in the key Trending. In a shard, Latest is the time of the latest signal in all shards, Unix ms.
 	Trend  bool  `json:"Trend,omitempty"`
 	Latest int64 `json:"Latest,omitempty"`
@@ -41,6 +44,32 @@ func (k SortKey) IsAttribute() bool {
 	return k.Attribute != "" && k.Attribute != sortByID && k.Attribute != api.SortByScore
 }
 
+// In returns s as it applies to a collection. Only its titles and the attributes that it names as searched are known to be texts. In any
+// other attribute, a text among numbers stands for one that is missing.
+func (s Sort) In(c *entity.Collection) Sort {
+	s = slices.Clone(s)
+	for i, k := range s {
+		s[i].HighestFirst = k.Descending && k.IsAttribute() && !c.HasWordsAt(k.Attribute)
+	}
+	return s
+}
+
+func (k SortKey) order() value.Order {
+	switch {
+	case !k.Descending:
+		return value.Ascending
+	case k.HighestFirst:
+		return value.HighestFirst
+	}
+	return value.Descending
+}
+
+// compareShort orders two abbreviations, and returns 0 if they decide nothing.
+func (k SortKey) compareShort(a, b value.Abbreviation) int {
+	order := k.order()
+	return cmp.Compare(order.Rank(b), order.Rank(a))
+}
+
 // direct turns the result of an ascending comparison into that of k.
 func (k SortKey) direct(order int) int {
 	if k.Descending {
@@ -57,13 +86,13 @@ func (k SortKey) compare(a, b []byte) int {
 	if bytes.Equal(a, b) {
 		return 0
 	}
-	return k.direct(filter.CompareValues(a, b))
+	return k.order().Compare(a, b)
 }
 
 // first returns the one of two raw scalars by which an item with both is placed. best is nil if there is none yet.
-func (k SortKey) first(best, value []byte) []byte {
-	if value[0] != 'n' && k.compare(value, best) < 0 {
-		return value
+func (k SortKey) first(best, raw []byte) []byte {
+	if raw[0] != 'n' && k.compare(raw, best) < 0 {
+		return raw
 	}
 	return best
 }
@@ -76,7 +105,7 @@ type sortable struct {
 	texts  *cutTexts        // nil: the values are whole
 	wholes [][]byte         // for each key, see cutTexts; empty: not read yet
 	number uint32
-	lead   filter.Abbreviation // of values[0]; 0: not known, or there is no value
+	lead   value.Abbreviation // of values[0]; 0: not known, or there is no value
 
 	// These decide the key api.SortByScore, in this order.
 	relevance float64
@@ -93,7 +122,7 @@ func (x *sortable) name() string {
 
 func (s Sort) compare(a, b *sortable) int {
 	if a.lead != b.lead && a.lead != 0 && b.lead != 0 {
-		return s[0].direct(cmp.Compare(a.lead, b.lead))
+		return s[0].compareShort(a.lead, b.lead)
 	}
 	for i, k := range s {
 		if k.Attribute == sortByID {
@@ -126,8 +155,8 @@ func (s Sort) Comparer() func(a, b Item) int {
 					x.values[i] = strconv.AppendUint(nil, r.Created, 10)
 					continue
 				}
-				for value := range filter.Values(r.Attrs, k.Attribute) {
-					x.values[i] = k.first(x.values[i], value)
+				for raw := range filter.Values(r.Attrs, k.Attribute) {
+					x.values[i] = k.first(x.values[i], raw)
 				}
 			}
 			known[r.ID] = x

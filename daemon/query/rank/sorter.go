@@ -7,8 +7,8 @@ import (
 	"slices"
 
 	"github.com/tidaldb/tidal/daemon/api"
-	"github.com/tidaldb/tidal/daemon/filter"
 	"github.com/tidaldb/tidal/daemon/filter/column"
+	"github.com/tidaldb/tidal/daemon/filter/value"
 	"github.com/tidaldb/tidal/daemon/query/columns"
 	"github.com/tidaldb/tidal/daemon/query/corpus"
 	"github.com/tidaldb/tidal/daemon/text"
@@ -20,6 +20,7 @@ import (
 // items must pass. It visits the blocks by the bounds of the first key, so most blocks are never read.
 type sorter struct {
 	keys       Sort
+	order      value.Order // of the first key
 	limit      int
 	corpus     *corpus.Corpus
 	table      *columns.Columns
@@ -35,7 +36,7 @@ type sorter struct {
 
 // newSorter returns a sorter for at most limit items, which is at least 1.
 func newSorter(c *corpus.Corpus, keys Sort, limit int, score func(*sortable)) *sorter {
-	x := &sorter{keys: keys, limit: limit, corpus: c, table: c.Columns, attributes: make([]*columns.Attribute, len(keys)), score: score}
+	x := &sorter{keys: keys, order: keys[0].order(), limit: limit, corpus: c, table: c.Columns, attributes: make([]*columns.Attribute, len(keys)), score: score}
 	for i, k := range keys {
 		if k.Attribute == "" {
 			x.attributes[i] = c.Columns.Created()
@@ -71,10 +72,10 @@ func (x *sorter) first(items text.Set) ([]*sortable, error) {
 // sortablesAtOnce is how many items a sorter allocates room for at a time.
 const sortablesAtOnce = 64
 
-// promise is a block or an item, with the best that its first key can be. See sorter.rising.
+// promise is a block or an item, with the best that its first key can be.
 type promise struct {
 	number uint32
-	best   filter.Abbreviation
+	best   value.Rank
 }
 
 // inOrder iterates over the numbers of promises from the best one on, until the bar dismisses the rest.
@@ -94,14 +95,6 @@ func (x *sorter) inOrder(promises []promise) iter.Seq[uint32] {
 	}
 }
 
-// rising turns an abbreviation of the first key into a number that is higher for an earlier place.
-func (x *sorter) rising(short filter.Abbreviation) filter.Abbreviation {
-	if x.keys[0].Descending {
-		return short
-	}
-	return ^short
-}
-
 // promise returns that of some items of a block.
 func (x *sorter) promise(block uint32, items *column.Bits) promise {
 	if x.attributes[0] == nil {
@@ -111,20 +104,20 @@ func (x *sorter) promise(block uint32, items *column.Bits) promise {
 	if bounds.Empty() {
 		return promise{number: block}
 	}
-	best := max(x.rising(bounds.Low), x.rising(bounds.High))
+	best := x.order.Best(bounds.Low, bounds.High)
 
 	b := x.inMemory[block]
 	if hasAllValues := b != nil && bounds != column.Unbounded && *b.Referring() == (column.Bits{}); hasAllValues {
-		if tail := b.Tail(x.keys[0].Descending); items.And(&tail.Items) == (column.Bits{}) {
-			best = min(best, x.rising(tail.Others))
+		if tail := b.Tail(x.order); items.And(&tail.Items) == (column.Bits{}) {
+			best = min(best, tail.Others)
 		}
 	}
 	return promise{block, best}
 }
 
 // dismisses reports that an item whose first key is at best so high comes after the bar.
-func (x *sorter) dismisses(best filter.Abbreviation) bool {
-	return x.bar != nil && x.bar.lead != 0 && best < x.rising(x.bar.lead)
+func (x *sorter) dismisses(best value.Rank) bool {
+	return x.bar != nil && x.bar.lead != 0 && best < x.order.Rank(x.bar.lead)
 }
 
 // visit offers some items of a block.
@@ -142,7 +135,7 @@ func (x *sorter) visit(block uint32, items *column.Bits) {
 func (x *sorter) visitIn(first *column.Block, block uint32, items *column.Bits) {
 	// Once the bar is high, it dismisses all items of a block but those at its end, and their values need not be loaded.
 	if x.bar != nil {
-		if tail := first.Tail(x.keys[0].Descending); x.dismisses(x.rising(tail.Others)) {
+		if tail := first.Tail(x.order); x.dismisses(tail.Others) {
 			items = new(items.And(&tail.Items))
 		}
 	}
@@ -152,7 +145,7 @@ func (x *sorter) visitIn(first *column.Block, block uint32, items *column.Bits) 
 	for offset := range items.All {
 		item := promise{number: block*column.BlockItems + offset}
 		for _, code := range first.Codes(offset) {
-			item.best = max(item.best, x.rising(first.Abbreviation(code)))
+			item.best = max(item.best, x.order.Rank(first.Abbreviation(code)))
 		}
 		if !x.dismisses(item.best) {
 			x.hopeful = append(x.hopeful, item)
@@ -224,23 +217,23 @@ func (x *sorter) read(item *sortable, first *column.Block, n uint32) {
 		if i > 0 {
 			b = x.attributes[i].BlockOf(n)
 		}
-		value, short := k.firstIn(b, n%column.BlockItems)
+		raw, short := k.firstIn(b, n%column.BlockItems)
 		if i == 0 {
 			item.lead = short
 		}
 
 		// The value is copied, or the best items would keep all their blocks in memory.
 		room := cap(item.values[i])
-		item.values[i] = append(item.values[i][:0], value...)
+		item.values[i] = append(item.values[i][:0], raw...)
 		x.table.Hold(cap(item.values[i]) - room)
 	}
 }
 
 // firstIn returns the value by which k places an item of a block, and its abbreviation. They are nil and 0 if the item has no value.
-func (k SortKey) firstIn(b *column.Block, offset uint32) (first []byte, short filter.Abbreviation) {
+func (k SortKey) firstIn(b *column.Block, offset uint32) (first []byte, short value.Abbreviation) {
 	for _, code := range b.Codes(offset) {
 		// Abbreviations decide most comparisons within a long list.
-		order := k.direct(cmp.Compare(b.Abbreviation(code), short))
+		order := k.compareShort(b.Abbreviation(code), short)
 		if first == nil || order < 0 || order == 0 && k.compare(b.Value(code), first) < 0 {
 			first = b.Value(code)
 			short = b.Abbreviation(code)

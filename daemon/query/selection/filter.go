@@ -14,18 +14,64 @@ const (
 	broadItems = 4096
 )
 
+// undecided is a condition that the sets of a Selection do not reflect.
+type undecided struct {
+	filter.Condition
+	// granted has the items that satisfy those alternatives that were taken out of the condition; nil: there are none.
+	granted text.Set
+}
+
 // filterPosted applies the conditions of the filter that name few items, and leaves the others undecided.
 func (s *Selection) filterPosted() error {
 	for _, condition := range s.filter {
+		if len(condition.Either) > 0 {
+			if err := s.filterEither(condition.Either); err != nil {
+				return err
+			}
+			continue
+		}
+
 		having, err := posted(s.corpus, condition)
 		if err != nil {
 			return err
 		}
 		if having == nil {
-			s.undecided = append(s.undecided, condition)
+			s.undecided = append(s.undecided, undecided{Condition: condition})
 		} else {
 			s.narrow(having, condition.Not)
 		}
+	}
+	return nil
+}
+
+// filterEither is filterPosted for alternatives.
+func (s *Selection) filterEither(alternatives filter.Filter) error {
+	var rest undecided
+	for _, condition := range alternatives {
+		having, err := posted(s.corpus, condition)
+		if err != nil {
+			return err
+		}
+		if having == nil {
+			rest.Either = append(rest.Either, condition)
+			continue
+		}
+
+		if condition.Not {
+			others := s.corpus.Columns.Exists()
+			others.Remove(having)
+			having = others
+		}
+		if rest.granted != nil {
+			having.AddAll(rest.granted)
+		}
+		rest.granted = having
+	}
+
+	if len(rest.Either) == 0 {
+		s.narrow(rest.granted, false)
+	} else {
+		s.undecided = append(s.undecided, rest)
 	}
 	return nil
 }
@@ -35,10 +81,26 @@ func (s *Selection) decide() {
 	if s.only == nil && len(s.undecided) > 0 {
 		s.only = s.corpus.Columns.Exists()
 	}
-	for _, condition := range s.undecided {
-		s.corpus.Columns.Tested(condition).Keep(condition, s.only)
+	for _, u := range s.undecided {
+		if u.granted == nil {
+			s.corpus.Columns.Keep(u.Condition, s.only)
+			continue
+		}
+		kept := s.corpus.CopySet(s.only)
+		kept.Keep(u.granted)
+		s.corpus.Columns.Keep(u.Condition, s.only)
+		s.only.AddAll(kept)
 	}
 	s.undecided, s.tests = nil, nil
+}
+
+// test returns a function that reports whether an item satisfies u.
+func (u undecided) test(c *corpus.Corpus) func(number uint32) bool {
+	holds := c.Columns.Test(u.Condition)
+	if u.granted == nil {
+		return holds
+	}
+	return func(number uint32) bool { return u.granted.Has(number) || holds(number) }
 }
 
 // posted returns a new set of the items for which a condition holds, without regard to its Not; nil: the index cannot find them, or

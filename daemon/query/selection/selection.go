@@ -43,7 +43,7 @@ type Selection struct {
 	closed  bool     // only also decides about the items without a number
 
 	filter    filter.Filter // All of it decides about the items without a number.
-	undecided filter.Filter // the conditions that the sets do not reflect
+	undecided []undecided
 	tests     []func(number uint32) bool
 
 	// These are tested for each item that is about to be admitted, unless the sets reflect them.
@@ -95,8 +95,8 @@ func Lazily(c *corpus.Corpus, conditions Conditions) (*Selection, error) {
 	if s.only != nil && len(s.undecided) > 0 && s.only.Len() <= columns.MaxPopular {
 		s.decide()
 	}
-	for _, condition := range s.undecided {
-		s.tests = append(s.tests, c.Columns.Tested(condition).Test(condition))
+	for _, u := range s.undecided {
+		s.tests = append(s.tests, u.test(c))
 	}
 	s.settle()
 	return s, nil
@@ -217,8 +217,8 @@ func (s *Selection) Has(number uint32) bool {
 	if s.only != nil && !s.only.Has(number) || s.without.Has(number) {
 		return false
 	}
-	for i, holds := range s.tests {
-		if holds(number) == s.undecided[i].Not {
+	for _, holds := range s.tests {
+		if !holds(number) {
 			return false
 		}
 	}

@@ -88,7 +88,7 @@ func writeScript(t *testing.T) []Step {
 	s.activate("work", ident.CapWork)
 	s.write("a deletion within the bound of its terms", command.Delete{Collection: "plain", ID: "i0"})
 
-	s.activate("titles", ident.CapTitles)
+	s.activate("titles", ident.CapTitles|ident.CapGroups)
 	s.latestAnalysis()
 
 	return s.steps

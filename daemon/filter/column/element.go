@@ -1,0 +1,147 @@
+package column
+
+import (
+	"bytes"
+	"slices"
+
+	"github.com/tidaldb/tidal/daemon/filter"
+)
+
+// ElementTest is one condition on an element, with the block that has the values of its path.
+type ElementTest struct {
+	Path  string // from the top of the item
+	Not   bool
+	Block *Block
+	Held  []bool // by code: the value satisfies the condition, without regard to Not
+}
+
+// What the entry of a layout is about, unless it is the index of an ElementTest.
+const (
+	aboutNothing = -1 - iota
+	aboutObjects
+	aboutPartial
+)
+
+// SelectElements returns those of some items in which one object at a path satisfies all parts, and those for which a block of Layouts
+// cannot tell. The blocks of the parts must have all values of these items.
+func (b *Block) SelectElements(path string, parts []ElementTest, items *Bits) (selected, undecided Bits) {
+	s := elementSelection{layouts: b, parts: parts, pairs: make([][]byte, len(parts))}
+	s.readEntries(path)
+	for offset := range items.All {
+		switch holds, sure := s.decide(offset); {
+		case !sure:
+			undecided.Add(offset)
+		case holds:
+			selected.Add(offset)
+		}
+	}
+	return selected, undecided
+}
+
+// elementSelection is the state of one call of SelectElements.
+type elementSelection struct {
+	layouts *Block
+	parts   []ElementTest
+
+	about       []int8 // by code of layouts
+	first       []int  // by part: the first one with the same path
+	onlyNegated bool
+
+	pairs [][]byte // of the present item, by first part
+}
+
+func (s *elementSelection) readEntries(path string) {
+	length := len(filter.Key(path))
+	objectsKey := appendLayoutKey(nil, Of(path), length)
+	keys := make([][]byte, len(s.parts))
+	indexOf := func(key []byte) int {
+		return slices.IndexFunc(keys, func(other []byte) bool { return bytes.Equal(key, other) })
+	}
+
+	s.onlyNegated = true
+	for i, part := range s.parts {
+		keys[i] = appendLayoutKey(nil, Of(part.Path), length)
+		s.first = append(s.first, indexOf(keys[i]))
+		s.onlyNegated = s.onlyNegated && part.Not
+	}
+
+	s.about = make([]int8, s.layouts.Len())
+	for code := range s.about {
+		switch entry := s.layouts.Value(uint32(code)); {
+		case len(entry) <= layoutKeyBytes:
+			s.about[code] = aboutPartial
+		case bytes.HasPrefix(entry, objectsKey):
+			s.about[code] = aboutObjects
+		default:
+			s.about[code] = int8(indexOf(entry[:layoutKeyBytes])) // aboutNothing if there is none
+		}
+	}
+}
+
+// objectSet is a set of the objects at a path.
+type objectSet [(maxObjects + 63) / 64]uint64
+
+func (s *elementSelection) decide(offset uint32) (holds, sure bool) {
+	objects, partial := 0, false
+	clear(s.pairs)
+	for _, code := range s.layouts.Codes(offset) {
+		switch about := s.about[code]; about {
+		case aboutNothing:
+		case aboutPartial:
+			partial = true
+		case aboutObjects:
+			objects = int(s.layouts.Value(code)[layoutKeyBytes])
+		default:
+			s.pairs[about] = s.layouts.Value(code)[layoutKeyBytes:]
+		}
+	}
+	if objects <= 1 {
+		holds = (objects == 1 || !s.onlyNegated) && s.holdForItem(offset)
+		return holds, objects == 1 || !partial
+	}
+
+	var failed objectSet
+	words := (objects + 63) / 64
+	for i := range s.parts {
+		part := &s.parts[i]
+		codes, pairs := part.Block.Codes(offset), s.pairs[s.first[i]]
+		if len(codes) > 0 && len(pairs) == 0 {
+			return false, false
+		}
+
+		var having objectSet
+		for ; len(pairs) >= 2; pairs = pairs[2:] {
+			object, index := pairs[0], int(pairs[1])
+			if index >= len(codes) {
+				return false, false
+			}
+			if part.Held[codes[index]] {
+				having[object/64] |= 1 << (object % 64)
+			}
+		}
+		for word := range words {
+			if part.Not {
+				failed[word] |= having[word]
+			} else {
+				failed[word] |= ^having[word]
+			}
+		}
+	}
+
+	for word := range words {
+		existing := ^uint64(0) >> max(64*(word+1)-objects, 0)
+		holds = holds || existing&^failed[word] != 0
+	}
+	return holds, true
+}
+
+// holdForItem reports whether all parts hold for an item, each for any of its values.
+func (s *elementSelection) holdForItem(offset uint32) bool {
+	for i := range s.parts {
+		part := &s.parts[i]
+		if slices.ContainsFunc(part.Block.Codes(offset), func(code uint32) bool { return part.Held[code] }) == part.Not {
+			return false
+		}
+	}
+	return true
+}

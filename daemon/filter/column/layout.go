@@ -1,0 +1,160 @@
+package column
+
+import (
+	"encoding/binary"
+	"slices"
+)
+
+// The layout of an item is its cell in Layouts. It lets readers decide variants{size:L, stock>0} without the item, much as the
+// repetition levels of Dremel do. Its values are entries:
+//
+//	objects | key | their number u8 |           for a path with objects; the key is that of the path and itself
+//	pairs   | key | (object u8, value u8) … |   for a path with values below a path with several objects
+//	partial | 0 u8 |                            if entries are missing
+//
+//	key     | beginning of the ID of the path, 8 | length of the path of the objects u16 |
+//
+// A pair says that an object has the value with this index in the item's cell. So such a cell is written again if the order of its
+// values changes. Most items have the same entries as others, and take about a byte for each.
+const (
+	layoutKeyBytes = 8 + 2
+
+	// maxObjects bounds the objects at a path, and the values of a path in them. It is what a byte can count.
+	maxObjects = 255
+	// maxLayoutEntries and maxLayoutBytes bound the entries for arrays, and maxLoneObjects the others, of which a map may have thousands.
+	// Beyond a limit, all entries of that kind are left out. So a layout does not depend on the order in which its paths were met.
+	maxLayoutEntries = 128
+	maxLayoutBytes   = 8 << 10
+	maxLoneObjects   = 32
+)
+
+var partialEntry = []byte{0}
+
+// layout makes the layouts of items. The zero layout is ready.
+type layout struct {
+	cell      [][]byte
+	described []int32 // the nodes that have pairs, ascending
+	partial   bool
+
+	// Scratch.
+	text     []byte
+	above    []int32 // for each node, the nearest one above it that has several objects; 0: there is none
+	distinct valueSet
+}
+
+// of returns the layout of a version of an item, which is empty if that has no objects. It is valid until the next call.
+func (l *layout) of(p *paths, version int) [][]byte {
+	l.cell, l.described, l.text = l.cell[:0], l.described[:0], l.text[:0]
+	l.partial = false
+	if len(p.objects) == 1 {
+		return nil
+	}
+
+	// A key with dots can put a value below a path without putting it into one of the objects there.
+	if p.dotted[version] {
+		l.partial = slices.ContainsFunc(p.nodes, func(n node) bool { return n.object[version] != 0 })
+	} else {
+		l.describeArrays(p, version)
+		l.describeLoneObjects(p, version)
+	}
+	if l.partial {
+		l.cell = append(l.cell, partialEntry)
+	}
+	return l.cell
+}
+
+// objectsAt returns the number of objects that a version has at a node.
+func (p *paths) objectsAt(at int32, version int) int32 {
+	return p.objects[p.nodes[at].object[version]].index + 1
+}
+
+func (l *layout) describeArrays(p *paths, version int) {
+	l.above = append(l.above[:0], 0)
+	for at := int32(1); at < int32(len(p.nodes)); at++ {
+		parent := p.nodes[at].parent
+		if p.objectsAt(parent, version) > 1 {
+			l.above = append(l.above, parent)
+		} else {
+			l.above = append(l.above, l.above[parent])
+		}
+
+		if p.objectsAt(at, version) > 1 {
+			l.addObjects(p, at, version)
+		}
+		for group := l.above[at]; group != 0 && p.has(at, version) && l.fits(); group = l.above[group] {
+			if !l.addPairs(p, at, group, version) {
+				l.partial = true
+				break // The objects above have as many pairs.
+			}
+		}
+
+		if !l.fits() {
+			l.cell, l.described = l.cell[:0], l.described[:0]
+			l.partial = true
+			return
+		}
+	}
+	l.described = slices.Compact(l.described)
+}
+
+func (l *layout) describeLoneObjects(p *paths, version int) {
+	before := len(l.cell)
+	for at := range int32(len(p.nodes)) {
+		if p.objectsAt(at, version) != 1 {
+			continue
+		}
+		l.addObjects(p, at, version)
+		if len(l.cell)-before > maxLoneObjects {
+			l.cell = l.cell[:before]
+			l.partial = true
+			return
+		}
+	}
+}
+
+func (l *layout) fits() bool { return len(l.cell) <= maxLayoutEntries && len(l.text) <= maxLayoutBytes }
+
+func (l *layout) addObjects(p *paths, at int32, version int) {
+	objects := p.objectsAt(at, version)
+	if objects > maxObjects || p.nodes[at].length > maxPathBytes {
+		l.partial = true
+		return
+	}
+
+	start := len(l.text)
+	l.text = appendLayoutKey(l.text, p.column(at), int(p.nodes[at].length))
+	l.text = append(l.text, byte(objects))
+	l.cell = append(l.cell, l.text[start:])
+}
+
+// addPairs adds the entry for the values of a node in the objects of the node group. It returns false if either are too many.
+func (l *layout) addPairs(p *paths, at, group int32, version int) bool {
+	if p.objectsAt(group, version) > maxObjects || p.nodes[at].length > maxPathBytes {
+		return false
+	}
+	start := len(l.text)
+	l.text = appendLayoutKey(l.text, p.column(at), int(p.nodes[group].length))
+
+	// Both lists go backwards through the item, and so does cellMaker when it numbers the values.
+	l.distinct.reset()
+	object := &p.objects[p.nodes[group].object[version]]
+	for i, pairs := p.nodes[at].newest[version], 0; i != 0; i, pairs = p.leaves[i].earlier, pairs+1 {
+		for i < object.first {
+			object = &p.objects[object.earlier]
+		}
+		index, _ := l.distinct.add(p.leaves[i].raw)
+		if index >= maxObjects || pairs >= 4*maxObjects {
+			l.text = l.text[:start]
+			return false
+		}
+		l.text = append(l.text, byte(object.index), byte(index))
+	}
+
+	l.cell = append(l.cell, l.text[start:])
+	l.described = append(l.described, at)
+	return true
+}
+
+func appendLayoutKey(b []byte, column ID, objectsLength int) []byte {
+	return binary.LittleEndian.AppendUint16(append(b, column[:8]...), uint16(objectsLength))
+}

@@ -1,0 +1,131 @@
+package filter
+
+import (
+	"bytes"
+	"slices"
+
+	"github.com/tidaldb/tidal/daemon/entity"
+)
+
+// IsGroup reports whether c consists of other conditions.
+func (c Condition) IsGroup() bool { return len(c.Either)+len(c.Element) > 0 }
+
+// HasElement reports whether c or one of its alternatives is about one element.
+func (c Condition) HasElement() bool {
+	return len(c.Element) > 0 || slices.ContainsFunc(c.Either, Condition.HasElement)
+}
+
+// HasGroups reports whether a member without ident.CapGroups would take f for another filter.
+func (f Filter) HasGroups() bool { return slices.ContainsFunc(f, Condition.IsGroup) }
+
+// Flat returns the conditions in c.Element as conditions on the whole item, such as variants.size:L for variants{size:L}.
+func (c Condition) Flat() Filter {
+	flat := slices.Clone(c.Element)
+	for i := range flat {
+		flat[i].Attribute = c.Attribute + "." + flat[i].Attribute
+	}
+	return flat
+}
+
+// Simple returns the conditions of f and of its groups that are no groups themselves, with the whole paths of their attributes.
+func (f Filter) Simple() (simple Filter) {
+	for _, c := range f {
+		switch {
+		case len(c.Either) > 0:
+			simple = append(simple, c.Either.Simple()...)
+		case len(c.Element) > 0:
+			simple = append(simple, c.Flat()...)
+		default:
+			simple = append(simple, c)
+		}
+	}
+	return simple
+}
+
+// WithoutChoices returns f without the conditions that choose values of an attribute, and those conditions. Negated conditions are no
+// choices. Alternatives are only if all of them are about the attribute.
+func (f Filter) WithoutChoices(path string) (rest, choices Filter) {
+	isChoice := func(c Condition) bool { return c.Attribute == path && !c.Not && !c.IsGroup() }
+	for _, c := range f {
+		switch {
+		case isChoice(c):
+			choices = append(choices, c)
+		case len(c.Either) > 0 && !slices.ContainsFunc(c.Either, func(c Condition) bool { return !isChoice(c) }):
+			choices = append(choices, c.Either...)
+		case len(c.Element) > 0 && !c.Not:
+			others := Condition{Attribute: c.Attribute}
+			for i, flat := range c.Flat() {
+				if isChoice(flat) {
+					choices = append(choices, flat)
+				} else {
+					others.Element = append(others.Element, c.Element[i])
+				}
+			}
+			if others.IsGroup() {
+				rest = append(rest, others)
+			}
+		default:
+			rest = append(rest, c)
+		}
+	}
+	return rest, choices
+}
+
+// eitherMatcher is Condition.matcher for alternatives.
+func (c Condition) eitherMatcher() matcher {
+	alternatives := c.Either.matchers()
+	return func(id string, attrs []byte) bool {
+		return slices.ContainsFunc(alternatives, func(holds matcher) bool { return holds(id, attrs) })
+	}
+}
+
+// elementMatcher is Condition.matcher for conditions on one element.
+func (c Condition) elementMatcher() matcher {
+	path, flat := Key(c.Attribute), c.Flat().Matcher()
+	onlyNegated := !slices.ContainsFunc(c.Element, func(c Condition) bool { return !c.Not })
+	inner := make([]matcher, len(c.Element))
+	for i, condition := range c.Element {
+		inner[i] = negated(condition.attributeMatcher(), condition.Not) // The id of an element is an attribute like any other.
+	}
+	holdsForElement := allOf(inner)
+
+	return func(id string, attrs []byte) bool {
+		elements, found := 0, false
+		eachObject(attrs, path, func(element []byte) {
+			elements++
+			found = found || holdsForElement(id, element)
+		})
+		if elements > 1 {
+			return found
+		}
+
+		// Nothing can be mixed up. The whole paths also reach keys such as "brand.name", which a table has instead of an object.
+		return (elements == 1 || !onlyNegated) && flat(id, attrs)
+	}
+}
+
+// eachObject calls do with the objects at path, which is a Key, below value. Arrays stand for their elements.
+func eachObject(value, path []byte, do func(object []byte)) {
+	if value[0] == '[' {
+		for v := range entity.Elements(value) {
+			eachObject(v, path, do)
+		}
+		return
+	}
+	if value[0] != '{' {
+		return
+	}
+	if path == nil {
+		do(value)
+		return
+	}
+
+	for key, v := range entity.Members(value) {
+		switch rest, ok := bytes.CutPrefix(path, key); {
+		case ok && len(rest) == 0:
+			eachObject(v, nil, do)
+		case ok && rest[0] == '.':
+			eachObject(v, rest[1:], do)
+		}
+	}
+}

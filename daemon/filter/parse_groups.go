@@ -1,0 +1,163 @@
+package filter
+
+import (
+	"fmt"
+	"regexp"
+	"strings"
+)
+
+const (
+	bracketsHint = "put the alternatives in brackets, as in (owner:ann OR public:true), price<20"
+	elementHint  = "conditions on one element look like variants{size:L|M, stock>0}"
+)
+
+// filter reads the whole text: clauses that are separated by commas, or alternatives without brackets.
+func (p *parser) filter() (f Filter, err error) {
+	for {
+		bracketed := opensBracket.MatchString(p.s[p.at:])
+		var clause Filter
+		if bracketed {
+			clause, err = p.bracketed()
+		} else {
+			clause, err = p.unbracketed(len(f) == 0)
+		}
+		if err != nil {
+			return nil, err
+		}
+		f = append(f, clause...)
+
+		switch {
+		case p.at == len(p.s):
+			return f, nil
+		case p.seesOr():
+			return nil, &Error{p.at, "OR after a bracket", "list all alternatives in one pair of brackets, as in (a:1 OR b:2 OR c:3)"}
+		case !p.take(","):
+			return nil, &Error{p.at, "text after a bracket", joinHint}
+		}
+	}
+}
+
+var opensBracket = regexp.MustCompile(`^(?:-[ \t\r\n]*)?\(`)
+
+// unbracketed reads a clause without brackets. It may have alternatives only if it is the whole filter, because nobody should have to
+// know whether a comma binds more tightly than OR.
+func (p *parser) unbracketed(isFirst bool) (Filter, error) {
+	start := p.at
+	alternatives, err := p.alternatives()
+	if err != nil {
+		return nil, err
+	}
+	if len(alternatives) > 1 && (!isFirst || p.sees(",")) {
+		return nil, &Error{start, "OR beside a comma", bracketsHint}
+	}
+	return either(alternatives), nil
+}
+
+// bracketed reads alternatives in brackets, which may be negated.
+func (p *parser) bracketed() (Filter, error) {
+	not := p.take("-")
+	start := p.at
+	p.take("(")
+	p.within = "()"
+	alternatives, err := p.alternatives()
+	p.within = ""
+
+	switch {
+	case err != nil:
+		return nil, err
+	case p.sees(","):
+		return nil, &Error{p.at, "a comma in brackets", "brackets hold conditions that are joined by OR" + orQuote}
+	case !p.take(")"):
+		return nil, &Error{start, "a bracket that does not end", bracketsHint}
+	case !not:
+		return either(alternatives), nil
+	}
+
+	for i := range alternatives { // By De Morgan's law, that is a list of conditions.
+		alternatives[i].Not = !alternatives[i].Not
+	}
+	return alternatives, nil
+}
+
+// either returns the filter that holds if one of the alternatives does.
+func either(alternatives Filter) Filter {
+	if len(alternatives) == 1 {
+		return alternatives
+	}
+	return Filter{{Either: alternatives}}
+}
+
+// alternatives reads one or more conditions that are joined by OR.
+func (p *parser) alternatives() (all Filter, err error) {
+	for {
+		if opensBracket.MatchString(p.s[p.at:]) {
+			return nil, &Error{p.at, "brackets among alternatives", "list all alternatives in one pair of brackets, as in (a:1 OR b:2 OR c:3)"}
+		}
+		c, err := p.condition()
+		if err != nil {
+			return nil, err
+		}
+		all = append(all, c)
+
+		if !p.seesOr() {
+			return all, nil
+		}
+		p.take("OR")
+	}
+}
+
+// seesOr reports whether the operator OR is next. It stands between spaces, and a condition follows it, so city:Portland OR has none.
+func (p *parser) seesOr() bool {
+	rest, ok := strings.CutPrefix(p.s[p.at:], "OR")
+	if !ok || p.at == 0 || !strings.Contains(spaces, p.s[p.at-1:p.at]) {
+		return false
+	}
+
+	next := strings.TrimLeft(rest, spaces)
+	if len(next) == len(rest) || next == "" {
+		return false
+	}
+	endsValue := next[0] == ',' || next[0] == '|' || strings.HasPrefix(next, "..") || p.within != "" && next[0] == p.within[1]
+	return !endsValue
+}
+
+// seesElement reports whether the brace that opens conditions on one element is next. Braces that close before any operator are part
+// of a name, as in price{eur}>5.
+func (p *parser) seesElement() bool {
+	if !p.sees("{") {
+		return false
+	}
+	rest := p.s[p.at+1:]
+	next := strings.IndexAny(rest[:min(len(rest), maxAttributeBytes)], `}:<>=,"`)
+	return next < 0 || rest[next] != '}'
+}
+
+// element reads the conditions in braces that follow the attribute of c.
+func (p *parser) element(c *Condition) error {
+	start, outer := p.at, p.within
+	if outer == "{}" {
+		return &Error{start, "braces in braces", "name the whole path before the braces, as in variants.options{name:Size, value:L}"}
+	}
+	if c.Attribute == ID {
+		return &Error{start, "the id of an item has no elements", elementHint}
+	}
+
+	p.take("{")
+	p.within = "{}"
+	for more := true; more; more = p.take(",") {
+		inner, err := p.condition()
+		if err != nil {
+			return err
+		}
+		c.Element = append(c.Element, inner)
+	}
+	p.within = outer
+
+	switch {
+	case p.seesOr():
+		return &Error{p.at, "OR in braces", "separate values by |, or join two groups, as in variants{size:L} OR variants{colour:red}"}
+	case !p.take("}"):
+		return &Error{start, fmt.Sprintf("the brace after %q does not end", c.Attribute), elementHint}
+	}
+	return nil
+}

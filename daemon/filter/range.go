@@ -1,0 +1,80 @@
+package filter
+
+import (
+	"strings"
+
+	"github.com/tidaldb/tidal/daemon/filter/value"
+)
+
+// Range is the values between two bounds; an empty bound is none.
+//
+// If the bounds are numbers, they are compared with numbers and with texts that are numbers. A bound with a time of day is compared
+// with times and dates as an instant. All else is compared by its bytes. So a date bounds the days as they are written, each in the
+// zone of its own time.
+type Range struct {
+	From string `json:"From"`
+	To   string `json:"To"`
+	// Above leaves out From itself, and Below leaves out To.
+	Above bool `json:"Above,omitempty"`
+	Below bool `json:"Below,omitempty"`
+}
+
+// interval is a Range whose bounds have been read.
+type interval struct {
+	Range
+	from, to value.Value
+	numeric  bool // every bound is a number
+	timely   bool // a bound is a time or a date
+}
+
+func (r Range) interval() interval {
+	x := interval{Range: r, from: value.ReadBound(r.From), to: value.ReadBound(r.To)}
+	x.numeric = (r.From == "" || x.from.Kind == value.KindNumber) && (r.To == "" || x.to.Kind == value.KindNumber)
+	x.timely = x.from.Kind == value.KindTime || x.to.Kind == value.KindTime
+	return x
+}
+
+// isReversed reports that the lower bound of x is above the upper one.
+func (x *interval) isReversed() bool {
+	if x.From == "" || x.To == "" {
+		return false
+	}
+	if x.from.IsDate() {
+		return x.From > x.To
+	}
+	return x.compare(&x.from, &x.to) > 0
+}
+
+// compare orders a value and a bound of x.
+func (x *interval) compare(v, bound *value.Value) int {
+	asNumbers := x.numeric && v.Kind == value.KindNumber
+	asInstants := v.Kind == value.KindTime && bound.IsInstant()
+	if asNumbers || asInstants {
+		return v.Compare(bound)
+	}
+	return strings.Compare(v.Text, bound.Text)
+}
+
+func (x *interval) has(v *value.Value) bool {
+	beginsWithDigit := v.Text != "" && '0' <= v.Text[0] && v.Text[0] <= '9'
+	switch {
+	case v.Kind == value.KindBool, !v.Quoted && !x.numeric:
+		return false
+	case x.numeric && v.Kind != value.KindNumber && !beginsWithDigit:
+		return false // "unknown" is not above 10, but "2021-05-01" is above 2020
+	case x.timely && v.Text == "":
+		return false // A time that is missing has not passed.
+	}
+
+	if x.From != "" {
+		if order := x.compare(v, &x.from); order < 0 || order == 0 && x.Above {
+			return false
+		}
+	}
+	if x.To != "" {
+		if order := x.compare(v, &x.to); order > 0 || order == 0 && x.Below {
+			return false
+		}
+	}
+	return true
+}

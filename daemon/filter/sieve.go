@@ -1,0 +1,99 @@
+package filter
+
+import (
+	"time"
+
+	"github.com/tidaldb/tidal/daemon/filter/value"
+)
+
+// Sieve decides most values of a condition with ranges by their abbreviations.
+type Sieve struct {
+	spans [value.Kinds][]span
+	whole bool // the spans are all of the condition
+}
+
+// span is what a Range selects among the scalars of one kind.
+type span struct{ from, to edge }
+
+// edge is where a bound lies among abbreviations. Those below low surely precede it, and those above high surely follow it.
+type edge struct{ low, high value.Abbreviation }
+
+func edgeAt(a value.Abbreviation) edge { return edge{a, a} }
+
+// anywhereIn returns the edge of a bound about which the abbreviations of a kind say nothing.
+func anywhereIn(k value.Kind) edge { return edge{k.Lowest(), k.Highest()} }
+
+// Sieve returns the Sieve of c, which is no group.
+func (c Condition) Sieve() Sieve {
+	s := Sieve{whole: !c.Any && len(c.Values) == 0}
+	for _, r := range c.Ranges {
+		x := r.interval()
+		for _, k := range []value.Kind{value.KindNumber, value.KindTime, value.KindText} { // No range has a boolean.
+			s.spans[k] = append(s.spans[k], x.spanIn(k))
+		}
+	}
+	return s
+}
+
+func (x *interval) spanIn(k value.Kind) span {
+	switch {
+	case k == value.KindNumber && !x.numeric: // Only those in quotes are in the range, by their bytes.
+		return span{anywhereIn(k), anywhereIn(k)}
+	case k == value.KindText && x.numeric: // Only those that begin with a digit can be.
+		digits := edge{value.AbbreviateText("0"), value.AbbreviateText(":")}
+		return span{digits, digits}
+	}
+
+	s := span{edgeAt(k.Lowest()), edgeAt(k.Highest())}
+	if x.From != "" {
+		s.from = edgeOf(&x.from, k)
+	}
+	if x.To != "" {
+		s.to = edgeOf(&x.to, k)
+	}
+	return s
+}
+
+// edgeOf returns where a bound lies among the scalars of a kind.
+func edgeOf(bound *value.Value, k value.Kind) edge {
+	switch {
+	case k == value.KindText:
+		return edgeAt(value.AbbreviateText(bound.Text))
+	case k == value.KindNumber, bound.IsInstant():
+		return edgeAt(bound.Abbreviation())
+	}
+
+	// The bound is compared with the bytes of a time. If it names a day, a month or a year, it is near the beginning of that.
+	const firstDay = "0000-01-01"
+	n := min(len(bound.Text), len(firstDay))
+	day := value.Read(bound.Text[:n] + firstDay[n:])
+	hasWholeParts := n == len("2006") || n == len("2006-01") || n == len(firstDay)
+	if !hasWholeParts || !day.IsDate() {
+		return anywhereIn(k)
+	}
+	return edge{day.Shifted(-value.MaxOffset), day.Shifted(24*time.Hour + value.MaxOffset)}
+}
+
+// Decide returns what the function of Condition.Test would for a value with this abbreviation, if it is sure.
+func (s *Sieve) Decide(a value.Abbreviation) (holds, sure bool) {
+	sure = s.whole
+	for _, x := range s.spans[a.Kind()] {
+		if x.from.high < a && a < x.to.low {
+			return true, true
+		}
+		sure = sure && (a < x.from.low || x.to.high < a)
+	}
+	return false, sure
+}
+
+// Excludes reports that no value with an abbreviation from low to high satisfies the condition. It may miss that.
+func (s *Sieve) Excludes(low, high value.Abbreviation) bool {
+	for _, spans := range s.spans[low.Kind() : high.Kind()+1] {
+		for _, x := range spans {
+			if low <= x.to.high && x.from.low <= high {
+				return false
+			}
+		}
+	}
+	return s.whole
+}

@@ -1,0 +1,52 @@
+package value
+
+import (
+	"cmp"
+	"math"
+	"strconv"
+	"strings"
+)
+
+func isDigit(c byte) bool { return '0' <= c && c <= '9' }
+
+// parseNumber reads a decimal number. One that is too large for a float64 is infinite.
+func parseNumber(s string) (float64, bool) {
+	for i := range len(s) {
+		c := s[i]
+		if !isDigit(c) && c != '.' && c != '-' && c != '+' && c != 'e' && c != 'E' {
+			return 0, false
+		}
+		if c == '-' && i > 0 && isDigit(s[i-1]) {
+			return 0, false // ParseFloat would allocate an error for every date.
+		}
+	}
+	f, err := strconv.ParseFloat(s, 64)
+	return f, err == nil || math.IsInf(f, 0)
+}
+
+// compareNumbers uses the digits where a float64 cannot tell integers apart.
+func compareNumbers(a, b *Value) int {
+	if order := cmp.Compare(a.number, b.number); order != 0 || math.Abs(a.number) < 1<<53 {
+		return order
+	}
+	aDigits, aPoint := decimal(a.Text)
+	bDigits, bPoint := decimal(b.Text)
+	order := cmp.Or(cmp.Compare(aPoint, bPoint), strings.Compare(aDigits, bDigits))
+	if a.number < 0 {
+		return -order
+	}
+	return order
+}
+
+// decimal returns the significant digits of a number other than 0, and how many places precede its point.
+func decimal(s string) (digits string, point int64) {
+	s = strings.ToLower(strings.TrimLeft(s, "+-"))
+	if strings.HasPrefix(s, "inf") {
+		return "", math.MaxInt64
+	}
+	mantissa, exponent, _ := strings.Cut(s, "e")
+	point, _ = strconv.ParseInt(exponent, 10, 32) // 0 if there is none, and the nearest if it is out of range
+	whole, fraction, _ := strings.Cut(mantissa, ".")
+	digits = strings.TrimLeft(whole+fraction, "0")
+	return strings.TrimRight(digits, "0"), point + int64(len(digits)-len(fraction))
+}

@@ -1,0 +1,67 @@
+package value
+
+import (
+	"bytes"
+	"cmp"
+	"math"
+)
+
+// Order is a way to sort scalars.
+type Order uint8
+
+const (
+	// Ascending is the order of Compare.
+	Ascending Order = iota
+	// Descending is its reverse, so texts precede numbers. It suits titles, among which "1917" is at the end.
+	Descending
+	// HighestFirst is Descending with times and numbers before the other kinds. So "", "Not yet rated" and false, which stand for a
+	// number that is missing, lead the numbers in neither direction.
+	HighestFirst
+
+	// Orders is the number of orders.
+	Orders = 3
+)
+
+// wordsBit is set in the Abbreviation of a text or a boolean, and in no other.
+const wordsBit = 1 << 63
+
+// Rank is the place of an Abbreviation in an Order. A higher one comes earlier; equal ones decide nothing.
+type Rank uint64
+
+// Rank returns that of an abbreviation.
+func (o Order) Rank(a Abbreviation) Rank {
+	switch o {
+	case Ascending:
+		return Rank(^a)
+	case HighestFirst:
+		return Rank(a ^ wordsBit)
+	}
+	return Rank(a)
+}
+
+// Best returns a Rank that no abbreviation from low to high is above.
+func (o Order) Best(low, high Abbreviation) Rank {
+	if o == HighestFirst && low&wordsBit != high&wordsBit {
+		return math.MaxUint64
+	}
+	return max(o.Rank(low), o.Rank(high))
+}
+
+// Compare returns a negative number if the scalar a comes before b, and 0 for two spellings of one value. Both are canonical JSON.
+func (o Order) Compare(a, b []byte) int {
+	var order int
+	if isPlainText(a) && isPlainText(b) {
+		order = bytes.Compare(a[1:len(a)-1], b[1:len(b)-1])
+	} else {
+		x, y := Of(a), Of(b)
+		if x.Kind != y.Kind {
+			return cmp.Compare(o.Rank(y.Kind.Lowest()), o.Rank(x.Kind.Lowest()))
+		}
+		order = x.Compare(&y)
+	}
+
+	if o == Ascending {
+		return order
+	}
+	return -order
+}

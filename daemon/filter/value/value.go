@@ -1,0 +1,107 @@
+// Package value says what a scalar of an item is, and how two compare. A text can be a number or a time, because files and databases
+// write those as texts. The stored bytes never change for that.
+//
+// Callers: filter and its columns, the sorts and bounds of package query, and the importer, which so sees a cell as a filter will.
+package value
+
+import (
+	"bytes"
+	"cmp"
+	"math"
+	"strconv"
+	"strings"
+	"time"
+
+	"github.com/tidaldb/tidal/daemon/entity"
+)
+
+// Kind is how a scalar is compared. Scalars of different kinds ascend in the order of these constants. Columns store them.
+type Kind uint8
+
+// The kinds of scalars.
+const (
+	KindNumber Kind = iota // also a text that is a number
+	KindTime               // also a date
+	KindText
+	KindBool
+
+	// Kinds is the number of kinds.
+	Kinds = 4
+)
+
+// Value is a scalar or a bound of a filter, read for comparisons.
+type Value struct {
+	Kind   Kind
+	Quoted bool   // it is a JSON string
+	Text   string // without quotes and escapes
+
+	number float64
+	time   time.Time
+}
+
+// Of reads a scalar in canonical JSON.
+func Of(raw []byte) Value {
+	switch {
+	case len(raw) >= 2 && raw[0] == '"':
+		v := Read(entity.Unescaped(raw[1 : len(raw)-1]))
+		v.Quoted = true
+		return v
+	case len(raw) > 0 && (raw[0] == 't' || raw[0] == 'f'):
+		return Value{Kind: KindBool, Text: string(raw)}
+	}
+	return Read(string(raw))
+}
+
+// Read reads a text, which may be a number or a time.
+func Read(text string) Value {
+	if f, ok := parseNumber(text); ok {
+		return Value{Kind: KindNumber, Text: text, number: f}
+	}
+	if t, ok := parseTime(text); ok {
+		return Value{Kind: KindTime, Text: text, time: t}
+	}
+	return Value{Kind: KindText, Text: text}
+}
+
+// ReadBound is Read for the bound of a range, which may also be an infinity such as -Inf.
+func ReadBound(text string) Value {
+	if f, err := strconv.ParseFloat(text, 64); err == nil && math.IsInf(f, 0) {
+		return Value{Kind: KindNumber, Text: text, number: f}
+	}
+	return Read(text)
+}
+
+// Number returns the value of a scalar in canonical JSON that is a finite number, or a text that is one.
+func Number(raw []byte) (float64, bool) {
+	v := Of(raw)
+	return v.number, v.Kind == KindNumber && !math.IsInf(v.number, 0)
+}
+
+// IsDate reports whether v is a day without a time of day. It is compared as the beginning of that day in UTC.
+func (v *Value) IsDate() bool { return v.Kind == KindTime && len(v.Text) == len(time.DateOnly) }
+
+// IsInstant reports whether v is a time with a time of day.
+func (v *Value) IsInstant() bool { return v.Kind == KindTime && !v.IsDate() }
+
+// Compare orders values: first numbers, then times, then other texts by their bytes, then false and true. It returns 0 for two
+// spellings of one number or time.
+func (v *Value) Compare(other *Value) int {
+	switch {
+	case v.Kind != other.Kind:
+		return cmp.Compare(v.Kind, other.Kind)
+	case v.Kind == KindNumber:
+		return compareNumbers(v, other)
+	case v.Kind == KindTime:
+		return v.time.Compare(other.time)
+	}
+	return strings.Compare(v.Text, other.Text)
+}
+
+// Compare is Value.Compare for scalars in canonical JSON.
+func Compare(a, b []byte) int { return Ascending.Compare(a, b) }
+
+// isPlainText reports that a scalar is a text without escapes that is neither a number nor a time, so that it need not be copied to be
+// compared. It may miss that.
+func isPlainText(raw []byte) bool {
+	return len(raw) > 2 && raw[0] == '"' && raw[1] > '9' && bytes.IndexByte(raw, '\\') < 0
+}

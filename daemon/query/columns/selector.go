@@ -1,0 +1,110 @@
+package columns
+
+import (
+	"slices"
+
+	"github.com/tidaldb/tidal/daemon/filter"
+	"github.com/tidaldb/tidal/daemon/filter/column"
+	"github.com/tidaldb/tidal/daemon/text"
+)
+
+// Keep is Attribute.Keep for any condition, also a group.
+func (c *Columns) Keep(condition filter.Condition, items text.Set) {
+	switch {
+	case len(condition.Either) > 0:
+		c.keepEither(condition.Either, items)
+	case len(condition.Element) > 0:
+		c.keep(c.elementSelector(condition), condition.Not, items)
+	default:
+		c.Tested(condition).Keep(condition, items)
+	}
+}
+
+func (c *Columns) keepEither(alternatives filter.Filter, items text.Set) {
+	left, found := c.NewSet(), c.NewSet()
+	copy(left, items)
+	for _, condition := range alternatives {
+		copy(found, left)
+		c.Keep(condition, found)
+		left.Remove(found)
+	}
+	items.Remove(left)
+}
+
+// Test returns a function that reports whether an item satisfies a condition, which may be negated or a group. It is for a few items in
+// any order.
+func (c *Columns) Test(condition filter.Condition) func(n uint32) bool {
+	if len(condition.Either) > 0 {
+		var alternatives []func(uint32) bool
+		for _, alternative := range condition.Either {
+			alternatives = append(alternatives, c.Test(alternative))
+		}
+		return func(n uint32) bool {
+			return slices.ContainsFunc(alternatives, func(holds func(uint32) bool) bool { return holds(n) })
+		}
+	}
+
+	var holds func(uint32) bool
+	if len(condition.Element) > 0 {
+		holds = c.elementTest(condition)
+	} else {
+		holds = c.Tested(condition).Test(condition)
+	}
+	return func(n uint32) bool { return holds(n) != condition.Not }
+}
+
+// selector finds the items for which a condition holds, without regard to its Not, a block at a time.
+type selector struct {
+	name   string // tells the condition from the others in its own column
+	inputs func() inputs
+
+	excludes func(block uint32) bool // cheaply: no item of the block is selected
+	selectIn func(block uint32) column.Bits
+}
+
+// keep removes the items that s does not select from a set or, with not, those that it does.
+func (c *Columns) keep(s *selector, not bool, items text.Set) {
+	keep := func(block uint32, having *column.Bits) {
+		bits := BitsOf(items, block)
+		if not {
+			*bits = bits.Without(having)
+		} else {
+			*bits = bits.And(having)
+		}
+	}
+
+	blocks := make([]uint32, 0, min(c.Blocks(), column.GroupBlocks))
+	for block := range c.Blocks() {
+		switch {
+		case *BitsOf(items, block) == column.Bits{}:
+		case s.excludes(block):
+			keep(block, &column.Bits{})
+		default:
+			blocks = append(blocks, block)
+		}
+	}
+	c.selectEach(s, blocks, keep)
+}
+
+// selectEach calls do with what s selects in each of some blocks, from the cache if possible. It changes blocks.
+func (c *Columns) selectEach(s *selector, blocks []uint32, do func(block uint32, selected *column.Bits)) {
+	if c.Err() != nil || len(blocks) == 0 {
+		return
+	}
+	if c.Converted() {
+		blocks = c.cache.recall(s.inputs(), s.name, blocks, c.view.Revision(), do)
+	}
+
+	var results []*result
+	for _, block := range blocks {
+		r := &result{revision: c.view.Revision(), items: s.selectIn(block)}
+		if c.err != nil {
+			break // The next reader continues from here.
+		}
+		do(block, &r.items)
+		results = append(results, r)
+	}
+	if c.Converted() && len(results) > 0 {
+		c.cache.remember(s.inputs(), s.name, blocks, results)
+	}
+}
