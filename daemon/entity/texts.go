@@ -99,10 +99,11 @@ func (c *Collection) Shown(path, stored string) (string, text.Origins) {
 		return stored, nil
 	}
 
-	visible, origins := text.VisibleFrom(stored)
 	attribute, _, _ := strings.Cut(path, ".")
 	w := textWalk{collection: c, settings: c.Searched()}
-	return w.withoutLinks(visible, TextSource{Title: w.sourceOf([]byte(attribute)).Title, isField: true}), origins
+	from := TextSource{Title: w.sourceOf([]byte(attribute)).Title, isField: true}
+	visible, origins := text.Reading{Title: from.Title, Traces: true}.Visible(stored)
+	return w.withoutLinks(visible, from), origins
 }
 
 type textWalk struct {
@@ -164,7 +165,8 @@ func (w *textWalk) visible(stored string, from TextSource) string {
 	if w.collection.Analysis < text.Version3 {
 		return stored
 	}
-	return w.withoutLinks(text.Visible(stored), from)
+	visible, _ := text.Reading{Title: from.Title}.Visible(stored)
+	return w.withoutLinks(visible, from)
 }
 
 // withoutLinks keeps the links that a user wants to find: all if the settings say so, those in a title, and a field that is one.

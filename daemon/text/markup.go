@@ -1,6 +1,7 @@
 package text
 
 import (
+	"bytes"
 	"html"
 	"slices"
 	"strings"
@@ -26,6 +27,8 @@ var (
 	// <table> Element".
 	wordElements = strings.Split("article aside body caption cite code details figure footer head header html iframe input link mark meta "+
 		"section source span summary table time video", " ")
+	// titleElements style a title, beside the inline ones.
+	titleElements = strings.Split("br h1 h2 h3 h4 h5 h6 p", " ")
 	// hiddenElements have content that is no text.
 	hiddenElements = []string{"script", "style"}
 )
@@ -53,12 +56,39 @@ func (o Origins) Of(start, end int) (ranges [][2]int) {
 
 // Visible returns s without its tags, and with characters instead of its entities. It takes time in proportion to the length of s.
 func Visible(s string) string {
-	visible, _ := read(s, false)
+	visible, _ := Reading{}.Visible(s)
 	return visible
 }
 
-// VisibleFrom is Visible for a caller that must find the words in s again.
-func VisibleFrom(s string) (string, Origins) { return read(s, true) }
+// Reading is a way to find what a reader sees of a text.
+type Reading struct {
+	// Title says that the text is one. Its tags then count only if they style its words. Others are what it is about, as in
+	// "Understanding <div> and </div>".
+	Title bool
+	// Traces is for a caller that must find the words in the stored text again.
+	Traces bool
+}
+
+// Visible is the function of that name, read in this way.
+func (how Reading) Visible(s string) (string, Origins) {
+	if strings.IndexByte(s, '<') < 0 && strings.IndexByte(s, '&') < 0 {
+		return s, nil
+	}
+	r := markupReader{source: s, Reading: how}
+	r.run()
+
+	// Feeds of products often escape their HTML as a whole.
+	if !r.hasTags && r.hasEscapedTags {
+		r = markupReader{source: string(r.visible), Reading: how, earlier: r.origins}
+		r.run()
+	}
+
+	if how.Title && len(bytes.Trim(r.visible, " \n")) == 0 {
+		r = markupReader{source: s, Reading: how, keepsTags: true}
+		r.run()
+	}
+	return string(r.visible), r.origins
+}
 
 // WithoutEntities returns s with characters instead of its entities. It keeps the tags.
 func WithoutEntities(s string) string {
@@ -70,28 +100,12 @@ func WithoutEntities(s string) string {
 	return string(r.visible)
 }
 
-func read(s string, traces bool) (string, Origins) {
-	if strings.IndexByte(s, '<') < 0 && strings.IndexByte(s, '&') < 0 {
-		return s, nil
-	}
-	first := markupReader{source: s, traces: traces}
-	first.run()
-	if first.hasTags || !first.hasEscapedTags {
-		return string(first.visible), first.origins
-	}
-
-	// Feeds of products often escape their HTML as a whole.
-	second := markupReader{source: string(first.visible), traces: traces, earlier: first.origins}
-	second.run()
-	return string(second.visible), second.origins
-}
-
 // markupReader makes one pass over a text.
 type markupReader struct {
 	source    string
 	keepsTags bool
-	traces    bool    // origins are wanted
-	earlier   Origins // of source, if that is the result of an earlier pass
+	Reading
+	earlier Origins // of source, if that is the result of an earlier pass
 
 	visible        []byte
 	origins        Origins
@@ -124,7 +138,7 @@ func (r *markupReader) run() {
 			// A comment that does not end is one only in markup, which an export has cut off.
 			r.show(s[at:at+1], at, at+1)
 			at++
-		} else if name, n := tagAt(s[at:], hasEndTags); n > 0 && !r.keepsTags {
+		} else if name, n := tagAt(s[at:], hasEndTags); n > 0 && r.isMarkup(s[at:at+n], name) {
 			r.hide(name)
 			at += n + hiddenContent(s[at:at+n], name, s[at+n:])
 		} else {
@@ -132,6 +146,14 @@ func (r *markupReader) run() {
 			at++
 		}
 	}
+}
+
+// isMarkup reports whether a tag or a comment is no part of the text.
+func (r *markupReader) isMarkup(tag, name string) bool {
+	if r.keepsTags || !r.Title {
+		return !r.keepsTags
+	}
+	return slices.Contains(inlineElements, name) || slices.Contains(titleElements, name) || name != "" && strings.Contains(tag, "=")
 }
 
 // show appends characters that come from a range of the source.
@@ -145,7 +167,7 @@ func (r *markupReader) show(characters string, from, to int) {
 	}
 	r.afterInline = false
 	r.visible = append(r.visible, characters...)
-	if !r.traces {
+	if !r.Traces {
 		return
 	}
 
@@ -174,7 +196,7 @@ func (r *markupReader) hide(name string) {
 // standIn appends characters that the source does not have.
 func (r *markupReader) standIn(characters string) {
 	r.visible = append(r.visible, characters...)
-	if r.traces {
+	if r.Traces {
 		r.origins = append(r.origins, make(Origins, len(characters))...)
 	}
 }

@@ -54,6 +54,20 @@ func TestWithoutLinks_KeepsWhatPeopleSearchFor(t *testing.T) {
 	}
 }
 
+func TestVisible_OfATitleKeepsTheTagsThatItIsAbout(t *testing.T) {
+	for stored, want := range map[string]string{
+		"<b>Bold</b> <span class=x>Tee</span>": "Bold Tee",
+		"<h1>Tee</h1>":                         "\nTee\n",
+		"<br>":                                 "<br>",
+		"The <script> and </script> tags":      "The <script> and </script> tags",
+		"Why <!-- comments --> matter":         "Why <!-- comments --> matter",
+	} {
+		if got, _ := (Reading{Title: true}).Visible(stored); got != want {
+			t.Errorf("%q shows %q, want %q", stored, got, want)
+		}
+	}
+}
+
 func FuzzVisible(f *testing.F) {
 	for _, seed := range []string{`<p a="b">x&amp;<b>é</b>y</p>`, "&lt;b&gt;x&lt;/b&gt;&amp;eacute;", "<style>a</style><!--", "[a](www.b) 猫http://c猫"} {
 		f.Add(seed)
@@ -62,7 +76,7 @@ func FuzzVisible(f *testing.F) {
 		if !utf8.ValidString(stored) {
 			t.Skip("attributes are valid UTF-8")
 		}
-		visible, origins := VisibleFrom(stored)
+		visible, origins := Reading{Traces: true}.Visible(stored)
 		searched := WithoutLinks(visible)
 		if visible != Visible(stored) || !utf8.ValidString(searched) || len(searched) != len(visible) {
 			t.Fatalf("%q is seen as %q and as %q, and searched as %q", stored, visible, Visible(stored), searched)

@@ -137,7 +137,8 @@ func (d *dictionary) findTitles(input string) error {
 	if d.schema.Analysis < text.Version3 {
 		return nil
 	}
-	title := text.TitleOf(text.Visible(input))
+	visible, _ := text.Reading{Title: true}.Visible(input)
+	title := text.TitleOf(visible)
 	if title.Key == "" {
 		return nil
 	}

@@ -4,6 +4,7 @@ import (
 	"slices"
 	"strings"
 	"unicode"
+	"unicode/utf8"
 )
 
 // A small word is indexed, scored and highlighted like any other. It only does not decide which items match, as long as the text has
@@ -36,7 +37,8 @@ func (l Lexer) markSmall(words []typedWord) {
 		lower := strings.ToLower(w.word)
 
 		// Such a word can also name a kind of thing, as in "OR gate", "vitamin a" and "usb a cable".
-		isStressed := hasLowerCase && len(w.word) > 1 && w.word == strings.ToUpper(w.word)
+		isAtEdge, letters := i == 0 || i == len(words)-1, utf8.RuneCountInString(w.word)
+		isStressed := isAtEdge && hasLowerCase && letters > 1 && w.word == strings.ToUpper(w.word)
 		followsNoun := language == "english" && i > 0 && !words[i-1].small
 		isLetter := len(w.word) == 1 && (i == len(words)-1 || followsNoun)
 
