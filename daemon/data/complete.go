@@ -26,11 +26,30 @@ const (
 // errBuilding ends the read of an exact feed while a panel of users is being built.
 var errBuilding = errors.New("the panel of users is being built")
 
+// copiesBehindError wraps the *ShardUnavailableError of shards whose holders seem to be well, so that they may yet reach an index.
+type copiesBehindError struct {
+	error
+	index uint64
+}
+
+func (e *copiesBehindError) Unwrap() error { return e.error }
+
+// areOnlyBehind reports whether each shard that has not responded has a holder that is neither silent nor stuck.
+func (s *scatter) areOnlyBehind() bool {
+	for _, number := range s.unavailable() {
+		if holders := s.owner.holders(s.placement, number, 0); len(holders) == 0 || holders[0].doubtful() {
+			return false
+		}
+	}
+	return true
+}
+
 // readWaiting is readParts, but waits for the panel of users and for the items that are pending when the read arrives, if it needs them.
+// A client that names the index of its write also waits for copies of shards that are behind.
 // Errors: those of readParts. That is a *query.IndexBehindError if the deadline of ctx comes first.
 func (d *Data) readWaiting(ctx context.Context, how plan, run func(partSet) error) (Reflected, []api.UnavailableShard, error) {
 	var backlog query.Backlog
-	isWaiting := false
+	isWaiting, namesWrite := false, how.MinIndex > 0
 	attempt := func(p partSet) (err error) {
 		// Copies of shards index the items of a write when they apply it. They fall behind only for a change of the settings and for the
 		// removal of long texts, so a read of shards waits until they have caught up.
@@ -58,7 +77,13 @@ func (d *Data) readWaiting(ctx context.Context, how plan, run func(partSet) erro
 			}
 			continue
 		}
-		if _, isBehind := errors.AsType[*query.IndexBehindError](err); !isBehind {
+
+		_, isBehind := errors.AsType[*query.IndexBehindError](err)
+		if copies, ok := errors.AsType[*copiesBehindError](err); ok {
+			// The target stays, or a copy with a steady lag would never reach it.
+			err, isBehind, how.awaited = copies.error, namesWrite, copies.index
+		}
+		if !isBehind {
 			return ref, missing, err
 		}
 

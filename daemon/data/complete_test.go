@@ -6,15 +6,19 @@ import (
 	"fmt"
 	"math/rand/v2"
 	"strings"
+	"sync/atomic"
 	"testing"
 	"testing/synctest"
 	"time"
 
 	"github.com/tidaldb/tidal/daemon/api"
 	"github.com/tidaldb/tidal/daemon/command"
+	"github.com/tidaldb/tidal/daemon/copies"
 	"github.com/tidaldb/tidal/daemon/entity"
 	"github.com/tidaldb/tidal/daemon/ident"
 	"github.com/tidaldb/tidal/daemon/query"
+	"github.com/tidaldb/tidal/daemon/shard"
+	"github.com/tidaldb/tidal/daemon/state"
 )
 
 func (pairReplica) WaitApplied(context.Context, uint64) error { return nil }
@@ -110,6 +114,42 @@ func TestSearch_IsNotStarvedByItemsThatAreRewritten(t *testing.T) {
 			t.Fatalf("%+v, %v; want all %d items", found, err, 2*mugs)
 		}
 	})
+}
+
+// lateCopies are those of a pair, but refuse reads while they are behind.
+type lateCopies struct {
+	*pair
+	behind atomic.Bool
+	report copies.Holder
+}
+
+func (c *lateCopies) Holders(shard.Placement, int) []copies.Holder { return []copies.Holder{c.report} }
+
+func (c *lateCopies) Read(ctx context.Context, number int, least, hope uint64, from func(*state.View) error) error {
+	if c.behind.Load() {
+		return errors.New("the copy is behind")
+	}
+	return c.pair.Read(ctx, number, least, hope, from)
+}
+
+func TestSearch_WaitsForCopiesThatLackTheClientsWrite(t *testing.T) {
+	t.Parallel()
+	for _, isSilent := range []bool{false, true} {
+		synctest.Test(t, func(t *testing.T) {
+			p := newPairWithMugs(t)
+			p.x.index()
+			late := &lateCopies{pair: p, report: copies.Holder{Member: 1, Late: isSilent}}
+			late.behind.Store(true)
+			p.entry.Shards.Copies, p.holder.Shards.Copies = late, late
+			defer time.AfterFunc(5*time.Second, func() { late.behind.Store(false) }).Stop()
+
+			req := SearchRequest{Read: Read{MinIndex: 1}, SearchRequest: query.SearchRequest{Collection: "parts", Text: "mug", Complete: true}}
+			found, _, err := p.entry.Search(t.Context(), req)
+			if _, failed := errors.AsType[*ShardUnavailableError](err); failed != isSilent || !failed && (err != nil || *found.Matches != mugs) {
+				t.Fatalf("with a holder that is silent: %t, the result is %+v, %v", isSilent, found.Matches, err)
+			}
+		})
+	}
 }
 
 func TestSearch_WaitsForAChangeOfTheSettingsUntilItsDeadline(t *testing.T) {

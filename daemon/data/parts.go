@@ -1,6 +1,7 @@
 package data
 
 import (
+	"cmp"
 	"context"
 	"errors"
 	"slices"
@@ -29,6 +30,7 @@ type plan struct {
 	shardsNeed ident.Capabilities // that the log must use if the collection is sharded
 	partial    bool               // the result may lack shards, and items that are not indexed yet
 	current    bool               // a shard without a current copy counts as missing
+	awaited    uint64             // with current: the index that makes a copy current; 0: the one that this member has applied
 	queued     bool               // the read is charged to the budget of its request, see Data.inTurn
 }
 
@@ -119,6 +121,7 @@ func (d *Data) readParts(ctx context.Context, how plan, run func(partSet) error)
 
 	common := d.Shards.query(p.c, how.Read, ref)
 	if how.current {
+		common.Hope = cmp.Or(how.awaited, common.Hope)
 		common.Least = max(common.Least, common.Hope)
 	}
 	p.shards = d.Shards.over(ctx, placement, common)
@@ -133,6 +136,9 @@ func (d *Data) readParts(ctx context.Context, how plan, run func(partSet) error)
 	}
 
 	missing, err = p.shards.end(&ref)
+	if _, lacks := errors.AsType[*ShardUnavailableError](err); lacks && how.current && p.shards.areOnlyBehind() {
+		err = &copiesBehindError{err, common.Least}
+	}
 	return ref, missing, err
 }
 
