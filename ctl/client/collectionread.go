@@ -151,7 +151,7 @@ func (q RankQuery) encode() (url.Values, error) {
 //
 //	filter := "studio:" + client.Quote(studio) + ",year>=1990"
 //
-// strconv.Quote is no substitute, because a filter has no escapes such as \n.
+// strconv.Quote is no substitute, because a filter has only the escapes of JSON, and earlier releases have fewer.
 func Quote(value string) string {
 	return `"` + strings.ReplaceAll(strings.ReplaceAll(value, `\`, `\\`), `"`, `\"`) + `"`
 }

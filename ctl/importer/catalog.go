@@ -89,7 +89,7 @@ func (f *File) Catalog() (*Catalog, error) {
 	for {
 		row, err := f.next()
 		if errors.Is(err, io.EOF) {
-			return c, nil
+			return c, f.finish()
 		}
 		c.Rows++
 		if err == nil {

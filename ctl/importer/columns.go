@@ -62,7 +62,8 @@ func usualNames(k Kind, role Role) [][]string {
 		listingid contentid documentid docid asin isbn stockcode productcode itemcode itemno itemnumber`)
 	switch role {
 	case ID:
-		return [][]string{{"id"}, item, product, {"uuid", "objectid"}, {"handle", "urlhandle"}}
+		// Beside Shopify's "URL handle", a SKU is that of a variant.
+		return [][]string{{"id"}, item, {"urlhandle"}, product, {"uuid", "objectid"}, {"handle"}}
 	case Item:
 		if k == Embeddings {
 			return usualNames(k, ID)
@@ -111,6 +112,9 @@ type Choices struct {
 	// ClearEmpty are the columns whose empty cells remove the attribute in a merge.
 	ClearEmpty []string
 
+	// NotSetIsID reads "(not set)" as an id, as earlier releases did. Only then does a file continue their import of it.
+	NotSetIsID bool
+
 	// Earlier are the decisions about earlier files. They hold where no flag says otherwise.
 	Earlier Guesses
 }
@@ -137,6 +141,8 @@ type Mapping struct {
 	Warnings []string
 
 	choices Choices
+	present []string // the columns of the look-ahead, and the paths of its first row
+	listing string   // present, for messages
 	columns []string // of a delimited file, in which a row without a value has an empty cell
 	cleared []string // Choices.ClearEmpty, as the file names them
 }
@@ -145,15 +151,17 @@ type Mapping struct {
 // fits a role, the error is a *ColumnError.
 func Map(r *table.Reader, kind Kind, choices Choices) (*Mapping, error) {
 	m := &Mapping{Kind: kind, Columns: map[Role]string{}, choices: choices}
-	columns := slices.Clone(r.Describe().Columns)
 	var free []string
-	for _, c := range columns {
-		free = append(free, c.Name)
+	for _, c := range r.Describe().Columns {
+		if !slices.Contains(r.Absent(), c.Name) {
+			free = append(free, c.Name)
+		}
 	}
 	all := quoted(free)
 	if paths := r.Paths(); paths != nil && kind != Embeddings {
 		all += ", and within them " + quoted(paths)
 	}
+	m.present, m.listing = slices.Concat(free, r.Paths()), all
 	take := func(role Role, name string) {
 		m.Columns[role] = name
 		free = slices.DeleteFunc(free, func(s string) bool { return s == name })
@@ -162,9 +170,9 @@ func Map(r *table.Reader, kind Kind, choices Choices) (*Mapping, error) {
 	// Flags come first, so that a column is not also taken for the role of its name.
 	for _, role := range kind.Roles() {
 		if given := choices.Columns[role]; given != "" {
-			name, ok := r.Find(given)
+			name, ok := r.Expect(given)
 			if !ok {
-				return nil, columnError("--%s-column: there is no column %q; the file has %s", role, firstMissing(r, given), all)
+				return nil, m.noColumn(role, firstMissing(r, given))
 			}
 			take(role, name)
 		}
@@ -178,6 +186,10 @@ func Map(r *table.Reader, kind Kind, choices Choices) (*Mapping, error) {
 			continue
 		}
 		name, ok := r.Find(earlier)
+		mayComeLate := role == User && !r.SawAll() && fitting(free, usualNames(kind, role)) == nil
+		if !ok && (mayComeLate || hasAny(r, earlier)) {
+			name, ok = r.Expect(earlier)
+		}
 		if !ok || slices.Contains(slices.Collect(maps.Values(m.Columns)), name) {
 			continue
 		}
@@ -191,6 +203,9 @@ func Map(r *table.Reader, kind Kind, choices Choices) (*Mapping, error) {
 			continue
 		}
 		fit := fitting(free, usualNames(kind, role))
+		if role == ID && hasRowsOfVariants(r) {
+			fit = fitting(free, slices.Concat([][]string{{"id"}, {"handle"}}, usualNames(kind, role)))
+		}
 		if role == Signal && len(fit) > 0 && bare(fit[0]) == "type" && m.mayHaveRating(free) {
 			// Beside a rating, "type" is more often that of the item than that of the event.
 			m.Warnings = append(m.Warnings, fmt.Sprintf("the rating decides the signal type, and the column %q is not imported; --signal-column %s takes it instead",
@@ -229,8 +244,24 @@ func Map(r *table.Reader, kind Kind, choices Choices) (*Mapping, error) {
 		m.Unused = slices.DeleteFunc(m.Unused, func(unused string) bool { return slices.Contains(sources, unused) })
 	}
 
+	if r.SawAll() {
+		if _, err := m.checkAbsent(r); err != nil {
+			return nil, err
+		}
+	}
 	m.checkFirstElement(r)
 	return m, m.findCleared(r, all)
+}
+
+// hasRowsOfVariants reports whether a file has a handle in rows without a title, as shops write the further variants of a product.
+func hasRowsOfVariants(r *table.Reader) bool {
+	titles := r.Filled("title")
+	return titles > 0 && r.Filled("handle") > titles
+}
+
+// hasAny reports whether the look-ahead has one of the names in a list of fallback columns.
+func hasAny(r *table.Reader, list string) bool {
+	return slices.ContainsFunc(alternativesIn(list), func(name string) bool { return r.Filled(name) > 0 || r.HasPath(name) })
 }
 
 // checkFirstElement warns of a path to the first product of events that have several.
@@ -391,9 +422,9 @@ func quoted(names []string) string {
 
 // firstMissing returns the first name of a list of fallback columns that r lacks, or else the whole list.
 func firstMissing(r *table.Reader, list string) string {
-	for name := range strings.SplitSeq(list, ",") {
-		if _, ok := r.Find(strings.TrimSpace(name)); !ok {
-			return strings.TrimSpace(name)
+	for _, name := range alternativesIn(list) {
+		if _, ok := r.Find(name); !ok {
+			return name
 		}
 	}
 	return list

@@ -21,7 +21,8 @@ type File struct {
 	ahead  []readRow // Sample has read these rows, and next has not returned them yet.
 	cells  []string  // Those of the last row, if it came from ahead.
 
-	itemless uint64 // The events that read has left out.
+	itemless  uint64 // The events that read has left out.
+	hasNotSet bool   // A row has notSet for its item or its user.
 
 	catalog        *Catalog    // Nil: each row stands for itself.
 	group          []table.Row // The rows of an item so far, if it has several.
@@ -68,6 +69,15 @@ func (f *File) KeepTypes(types map[string]table.Type) {
 	}
 }
 
+// SawWrappers reports whether the first rows have values of MongoDB's Extended JSON.
+func (f *File) SawWrappers() bool { return f.reader.SawWrappers() }
+
+// KeepWrappers is table.Reader.KeepWrappers. Call it before the first row is read.
+func (f *File) KeepWrappers() { f.reader.KeepWrappers() }
+
+// HasNotSet reports whether Choices.NotSetIsID would change a row that was read so far.
+func (f *File) HasNotSet() bool { return f.hasNotSet }
+
 func (f *File) next() (table.Row, error) {
 	if len(f.ahead) == 0 {
 		f.cells = nil
@@ -82,6 +92,9 @@ func (f *File) next() (table.Row, error) {
 func (f *File) read() (table.Row, error) {
 	for {
 		row, err := f.reader.Next()
+		if f.Kind == Signals && !f.hasNotSet {
+			f.hasNotSet = f.isNotSet(row.Field(f.Columns[Item]), Item) || f.isNotSet(row.Field(f.Columns[User]), User)
+		}
 		if err != nil || f.Kind != Signals || !table.Repeats(f.Columns[Item]) || f.filled(row, Item) {
 			return row, err
 		}
@@ -181,8 +194,8 @@ func (f *File) Signals(types Types) iter.Seq2[client.Signal, error] {
 	}
 }
 
-// listCell matches a cell such as Drama|Crime, and a list of JSON or Python. A bar between spaces is usual in titles.
-var listCell = regexp.MustCompile(`[^\s|]\|[^\s|]|^\[\s*(["'].*["']|[-\d][-\d.,\s]*,[-\d.,\s]*)\s*\]$`)
+// listCell matches a cell such as Drama|Crime, and a list of JSON, Python or PostgreSQL. A bar between spaces is usual in titles.
+var listCell = regexp.MustCompile(`[^\s|]\|[^\s|]|^\[\s*(["'].*["']|[-\d][-\d.,\s]*,[-\d.,\s]*)\s*\]$|^\{(?:[^{}:]*,[^{}:]*|"[^"]*")\}$`)
 
 // LikelyLists returns the attributes that stay text although one of these rows has a list in them, or most have a bar.
 func (f *File) LikelyLists(rows []table.Row) (columns []string) {

@@ -33,6 +33,9 @@ func (m *Mapping) required(row table.Row, role Role) (*table.Field, error) {
 	if f == nil || len(f.Text) == 0 {
 		return nil, refuseRow(row, "the %s (column %s) is empty", role, m.Columns[role])
 	}
+	if m.isNotSet(f, role) {
+		return nil, refuseRow(row, "the %s (column %s) is %s, which is no id", role, f.Name, notSet)
+	}
 	return f, nil
 }
 
@@ -67,7 +70,15 @@ func (m *Mapping) filled(row table.Row, role Role) bool {
 		return false
 	}
 	f := row.Field(m.Columns[role])
-	return f != nil && len(f.Text) > 0
+	return f != nil && len(f.Text) > 0 && !m.isNotSet(f, role)
+}
+
+// notSet is what Google Analytics writes for an id that an event lacks. Other placeholders, such as NA, can be real ids.
+const notSet = "(not set)"
+
+func (m *Mapping) isNotSet(f *table.Field, role Role) bool {
+	isID := role == ID || role == Item || role == User
+	return isID && f != nil && string(f.Text) == notSet && !m.choices.NotSetIsID
 }
 
 // event reads a row of signals. The error is a *table.RowError.

@@ -1,12 +1,12 @@
 package importer
 
 import (
-	"bytes"
 	"encoding/json"
 	"maps"
 	"slices"
 
 	"github.com/tidaldb/tidal/ctl/importer/table"
+	"github.com/tidaldb/tidal/daemon/filter/value"
 )
 
 // objectKind is the kind of a JSON object, which no column of a delimited file has.
@@ -54,7 +54,7 @@ func (s *Stock) addValue(name string, v []byte) {
 	switch v[0] {
 	case '"':
 		kind = table.Text
-		if len(v) >= len(`"2025-04-03"`) && v[5] == '-' && v[8] == '-' && len(bytes.Trim(v[1:11], "-0123456789")) == 0 {
+		if len(v) >= len(`"2025-04-03"`) && v[5] == '-' && value.Of(v).Kind == value.KindTime {
 			kind = table.Date
 		}
 	case 't', 'f':

@@ -1,6 +1,7 @@
 package importer
 
 import (
+	"cmp"
 	"errors"
 	"fmt"
 	"io"
@@ -91,7 +92,7 @@ func (f *File) Survey(now time.Time) (*Survey, error) {
 			if f.itemless > 0 {
 				s.Warnings = append(s.Warnings, fmt.Sprintf("the import leaves out %s without an item in %q", words.Plural(f.itemless, "event"), f.Columns[Item]))
 			}
-			return s, s.settleRatings(f.Mapping)
+			return s, cmp.Or(f.finish(), s.settleRatings(f.Mapping))
 		} else if err != nil {
 			bad, ok := errors.AsType[*table.RowError](err)
 			if !ok {

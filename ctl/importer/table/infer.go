@@ -6,6 +6,8 @@ import (
 	"errors"
 	"fmt"
 	"strings"
+
+	"github.com/tidaldb/tidal/daemon/filter/value"
 )
 
 // column is a Column with the state that converting its cells needs.
@@ -14,6 +16,7 @@ type column struct {
 	written string // The name in the header.
 	renamed bool   // The header has no name for it, or has its name twice.
 	listed  bool   // It is in Reader.columns.
+	occurs  bool   // Next has met it in a row.
 	chosen  bool   // The type was set, not inferred.
 	mark    byte   // The decimal mark, or 0 while it is unknown.
 	order   string // The order of dates, or empty while it is unknown.
@@ -57,7 +60,7 @@ type evidence struct {
 	point, comma int // Quantities under that mark.
 	codes        int
 	dates        int // Dates that a Date column would take.
-	isoDates     int
+	isoDates     int // Dates that filters and sorts take for times as they are written.
 	times        int // Times, under one order of dates at least.
 
 	notNumber, byPoint, byComma example
@@ -70,11 +73,13 @@ type evidence struct {
 	dayFirst, monthFirst        example
 	eitherOrder                 example
 	notTime, noOffset           example
-	separator                   byte // That of the dates whose spelling does not show their order, or 0.
+	localClock                  example // A time of day without an offset.
+	separator                   byte    // That of the dates whose spelling does not show their order, or 0.
 
 	code                codeEvidence
 	singles             int // Cells in single quotes.
 	single, escaped     example
+	bracketed           example // A cell such as [Sale], which may be an array of one element.
 	bareQuote, inQuotes example // A cell with a quote as text, and a quoted cell.
 }
 
@@ -87,6 +92,9 @@ func (e *evidence) add(line int, c *cell, opts *Options) {
 	}
 	e.values++
 	e.addQuoting(line, c)
+	if isBareInBrackets(text) {
+		e.bracketed.keep(line, text)
+	}
 	amount, currency := withoutCurrency(text)
 	switch {
 	case c.guarded || len(text) > maxTimeLength || !e.addNumber(line, c, amount):
@@ -172,7 +180,7 @@ func (e *evidence) addTime(line int, text []byte, opts *Options) {
 	if !d.shortYear || d.order != "" || opts.DateOrder != "" { // 1.2.10 is more often a version.
 		e.dates++
 	}
-	if d.order == "ymd" && d.separator == '-' {
+	if d.order == "ymd" && d.separator == '-' && value.Read(string(text)).Kind == value.KindTime {
 		e.isoDates++
 	}
 	if d.order == "" {
@@ -181,6 +189,9 @@ func (e *evidence) addTime(line int, text []byte, opts *Options) {
 	if !d.hasOffset {
 		e.noOffset.keep(line, text)
 	}
+	if !d.hasOffset && d.hasClock {
+		e.localClock.keep(line, text)
+	}
 	switch d.evidentOrder() {
 	case "dmy":
 		e.dayFirst.keep(line, text)
@@ -188,6 +199,9 @@ func (e *evidence) addTime(line int, text []byte, opts *Options) {
 		e.monthFirst.keep(line, text)
 	}
 }
+
+// areTimes reports whether a column that stays text has only times. Its placeholders are then no words.
+func (e *evidence) areTimes() bool { return e.values > 0 && e.isoDates == e.values }
 
 // mark returns the decimal mark that the column's own numbers show, or 0.
 func (e *evidence) mark() byte {
@@ -326,6 +340,12 @@ func (c *column) notes(opts *Options) []string {
 	if c.inherited != "" && (c.Type == Number || c.Type == Time || c.Type == Date) {
 		add("Column %q is read with %s, like earlier files.", c.Name, c.inherited)
 	}
+	if c.Type == List && e.bracketed.line > 0 {
+		add("Column %q has cells such as %s, which are no arrays of JSON, Python or PostgreSQL, so their brackets are kept as text.", c.Name, e.bracketed)
+	}
+	if c.hasLocalTimes() && opts.zoneGiven && opts.keepsLocalTimes() {
+		add("Column %q gets no offset from --time-zone, like earlier files, so its times count as UTC. A new collection gets the offsets.", c.Name)
+	}
 	inferredText := c.Type == Text && !c.chosen
 	switch {
 	case c.kept && c.Type == Text && e.numbers == e.values && e.priced.line > 0:
@@ -354,7 +374,7 @@ func (c *column) notes(opts *Options) []string {
 		add("Column %q keeps %s as it is written; check that no program has reformatted it as a number.", c.Name, e.fractional)
 	case c.Type == Time && e.noOffset.line > 0 && !opts.zoneGiven:
 		add("Times without an offset, such as %s, are read as UTC; --time-zone chooses another zone.", e.noOffset)
-	case e.placeholders > 0 && (c.Type == Number || c.Type == Boolean || c.Type == Date || c.Type == Empty):
+	case e.placeholders > 0 && (c.Type == Number || c.Type == Boolean || c.Type == Date || c.Type == Empty || inferredText && e.areTimes()):
 		add("Placeholders such as N/A in column %q are read as empty cells; --text %s keeps them.", c.Name, name)
 	}
 	return notes

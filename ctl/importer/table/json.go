@@ -33,6 +33,8 @@ type objects struct {
 	array   string // The path of a wrapped array that was detected, not named by the user.
 	columns map[string]*column
 
+	keepsWrappers bool // See Reader.KeepWrappers.
+
 	input    *bytes.Buffer
 	decoder  *jsontext.Decoder
 	cells    []cell
@@ -320,14 +322,7 @@ func (o *objects) members(raw []byte) error {
 		if len(o.cells) == maxColumns {
 			return fmt.Errorf("it has more than the limit of %d members", maxColumns)
 		}
-		c := cell{column: o.column(o.unquote(name)), text: v, json: v}
-		switch v[0] {
-		case '"':
-			c.text = o.unquote(v)
-		case 'n':
-			c.text, c.json = nil, nil
-		}
-		o.cells = append(o.cells, c)
+		o.cells = append(o.cells, o.cell(o.column(o.unquote(name)), v))
 	}
 	if _, err := d.ReadToken(); err != nil {
 		return err
@@ -336,6 +331,27 @@ func (o *objects) members(raw []byte) error {
 		return fmt.Errorf("%s follows it", excerpt(rest))
 	}
 	return nil
+}
+
+// cell returns the cell for the value of a member.
+func (o *objects) cell(of *column, v []byte) cell {
+	c := cell{column: of}
+	if !o.keepsWrappers || of.chosen {
+		start := len(o.unquoted)
+		o.unquoted, c.unwrapped = appendUnwrapped(o.unquoted, v)
+		if c.unwrapped {
+			v = slices.Clip(o.unquoted[start:])
+		}
+	}
+
+	switch v[0] {
+	case '"':
+		c.text, c.json = o.unquote(v), v
+	case 'n':
+	default:
+		c.text, c.json = v, v
+	}
+	return c
 }
 
 func (o *objects) unquote(valid []byte) []byte {

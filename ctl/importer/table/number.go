@@ -71,10 +71,17 @@ func appendNumber(dst, b []byte, mark byte) ([]byte, numberKind) {
 }
 
 // maxCurrencyBytes bounds the spelling of a currency.
-const maxCurrencyBytes = 8
+const maxCurrencyBytes = 16
 
 // currencySign matches the sign of a currency, which may follow the letters of a country as in R$, and the common abbreviations.
-var currencySign = regexp.MustCompile(`^(?:[A-Z]{0,3}\p{Sc}|(?:[Kk]r|zł|Kč|lei|лв|руб|грн|Rs|Rp|Fr)\.?|円|元|원)$`)
+// The older encodings lack most signs, so their files have the abbreviations.
+var currencySign = regexp.MustCompile(`^(?:` + strings.Join([]string{
+	`[A-Z]{0,3}\p{Sc}`,
+	`\\`, // Shift JIS and the code page 949 show this byte as the sign of the yen and of the won.
+	`(?:[Kk]r|zł|Kč|Ft|lei|[Dd]in|TL|Rs|Rp|RM|Fr)\.?`,
+	`(?:лв|р|руб|грн|дин|ден|тг)\.?`,
+	`円|元|圓|圆|원|đ|บาท|ש["״]ח|ر\.س|د\.إ|ج\.م|ريال`,
+}, "|") + `)$`)
 
 // withoutCurrency returns b without the currency at one of its ends, and that currency, if any.
 func withoutCurrency(b []byte) (amount []byte, currency string) {
@@ -105,7 +112,7 @@ func withoutCurrency(b []byte) (amount []byte, currency string) {
 
 	// Without a decimal mark, "PEN12" may be a SKU, and "12 AWG" is a wire.
 	isAttached := len(amount)+len(unit) == len(b)
-	inLetters := unit[0] < utf8.RuneSelf && !bytes.ContainsFunc(unit, unicode.IsSymbol)
+	inLetters := unit[0] < utf8.RuneSelf && unit[0] != '\\' && !bytes.ContainsFunc(unit, unicode.IsSymbol)
 	if !bytes.ContainsAny(amount, ".,") && (isAttached && inLetters || isOneOf(unit, "ALL", "AWG", "CUP", "GEL", "MOP", "PEN", "TOP")) {
 		return b, ""
 	}
@@ -189,7 +196,8 @@ func isOneOf(b []byte, words ...string) bool {
 
 // IsMissing recognizes the placeholders that databases, R, pandas, spreadsheets and analytics write for a missing value.
 func IsMissing(b []byte) bool {
-	return len(b) == 0 || !isDigit(b[0]) && isOneOf(b, "-", "na", "n/a", "nan", "nat", "null", "none", `\n`, "<na>",
+	isZeroDate := bytes.HasPrefix(b, []byte("0000-00-00")) && len(bytes.Trim(b, "0-: .")) == 0 // of MySQL
+	return len(b) == 0 || isZeroDate || !isDigit(b[0]) && isOneOf(b, "-", "na", "n/a", "nan", "nat", "null", "none", `\n`, "<na>",
 		"#n/a", "#div/0!", "#value!", "#ref!", "#num!", "#name?", "undefined", "(not set)")
 }
 

@@ -33,13 +33,22 @@ func (r *Reader) findDerived(name string) *column {
 	}
 	c := r.pathColumn(name)
 	if c == nil {
-		c = r.fallbackColumn(name)
+		c = r.fallbackColumn(name, func(string) *column { return nil })
 	}
 	if c != nil {
-		r.columns, r.derived = append(r.columns, c), append(r.derived, c)
-		r.settle()
+		r.addDerived(c)
 	}
 	return c
+}
+
+func (r *Reader) addDerived(c *column) {
+	r.columns, r.derived = append(r.columns, c), append(r.derived, c)
+	r.settle()
+}
+
+// dotted returns a path with dots in place of its brackets.
+func dotted(name string) string {
+	return strings.NewReplacer("[]", each, "[", ".", "]", "").Replace(name)
 }
 
 // HasPath reports whether a row of the look-ahead has a value at a path. Call it before the first Next.
@@ -47,7 +56,7 @@ func (r *Reader) HasPath(name string) bool { return r.pathColumn(name) != nil }
 
 // pathColumn returns the column of a path if a row of the look-ahead has a value there, and otherwise nil.
 func (r *Reader) pathColumn(name string) *column {
-	path := strings.NewReplacer("[]", each, "[", ".", "]", "").Replace(name)
+	path := dotted(name)
 	for i := range path {
 		if path[i] != '.' {
 			continue
@@ -64,8 +73,8 @@ func (r *Reader) pathColumn(name string) *column {
 	return nil
 }
 
-// fallbackColumn returns the column of a list of columns and paths, or nil.
-func (r *Reader) fallbackColumn(name string) *column {
+// fallbackColumn returns the column of a list of columns and paths, or nil. absent is asked for those that the look-ahead lacks.
+func (r *Reader) fallbackColumn(name string, absent func(part string) *column) *column {
 	if !strings.Contains(name, ",") {
 		return nil
 	}
@@ -76,6 +85,9 @@ func (r *Reader) fallbackColumn(name string) *column {
 		source := r.findNamed(part)
 		if source == nil {
 			source = r.pathColumn(part)
+		}
+		if source == nil {
+			source = absent(part)
 		}
 		if source == nil {
 			return nil
@@ -115,6 +127,7 @@ func (r *Reader) cellOf(c *column, cells []cell, element int) (_ cell, ok, more 
 	for _, source := range c.sources {
 		found, ok, further := r.cellOf(source, cells, element)
 		more = more || further
+		source.occurs = source.occurs || ok
 		if ok && !IsMissing(bytes.TrimSpace(found.text)) {
 			found.column = c
 			return found, true, more
@@ -135,6 +148,13 @@ func (r *Reader) cellOf(c *column, cells []cell, element int) (_ cell, ok, more 
 		more = r.valueAt(cells[i].text, fmt.Sprint(array, ".", element+1)[1:]) != nil
 	}
 	v := r.valueAt(cells[i].text, path[1:])
+	if v == nil && cells[i].unwrapped { // A path such as _id.$oid still names its value.
+		v = cells[i].json
+		path = wrapperPath.ReplaceAllString(path, "")
+		if path != "" {
+			v = r.valueAt(v, path[1:])
+		}
+	}
 	nested := cell{column: c, text: v, json: v}
 	if len(v) > 0 && v[0] == '"' {
 		nested.text, _ = jsontext.AppendUnquote(nil, v) // The decoder has validated the string.

@@ -12,6 +12,7 @@ func TestColumns_ArePathsIntoJSON(t *testing.T) {
 		{name: "a column wins", file: `{"p":{"a":1},"p.a":2}`, types: only("p.a", Number), want: rows("p.a=2")},
 		{name: "in a cell", file: "n,p\n1,\"{\"\"id\"\":\"\"a\"\"}\"\n2,{broken\n", types: only("p.id", Text), want: rows(`n=1 p.id="a"`, "n=2")},
 		{name: "ambiguous dates", file: `{"p":{"at":"03/04/2025"}}`, types: only("p.at", Time), want: rows(`failed f: line 1: column "p.at": …--date-order…`)},
-		{name: "no such path", file: `{"p":{"a":1}}`, opts: Options{Text: rows("p.b")}, want: rows(`failed f: --text: there is no column "p.b"…`)},
+		{name: "no such path", file: "n,p\n1,{}\n", opts: Options{Text: rows("p.b")}, want: rows(`failed f: --text: there is no column "p.b"…`)},
+		{name: "a path that rows of JSON may lack", file: `{"p":{"a":1}}`, opts: Options{Text: rows("p.b")}, want: rows(`p={"a":1}`)},
 	})
 }

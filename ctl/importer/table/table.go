@@ -50,6 +50,8 @@ type cell struct {
 	quoted  bool
 	padded  bool // Space precedes the cell.
 	guarded bool // The cell is text, because it was protected from being run as a formula.
+
+	unwrapped bool // It had values of Extended JSON.
 }
 
 func (c cell) filled() bool { return len(bytes.TrimSpace(c.text)) > 0 }
@@ -67,6 +69,9 @@ type Reader struct {
 	source    source
 	columns   []*column
 	derived   []*column // See findDerived.
+	absent    []*column // See Expect.
+
+	sawAll, sawWrappers bool // in the look-ahead
 
 	nested      jsontext.Decoder // Reads the cells in which paths lie.
 	nestedInput bytes.Buffer
@@ -144,7 +149,8 @@ func (r *Reader) sample() error {
 	ahead := r.source.lookAhead()
 	for range lookAheadRows {
 		rec, err := ahead.next()
-		if errors.Is(err, io.EOF) || errors.Is(err, errLookAheadEnds) {
+		r.sawAll = errors.Is(err, io.EOF)
+		if r.sawAll || errors.Is(err, errLookAheadEnds) {
 			break
 		} else if _, refused := errors.AsType[*RowError](err); err != nil && !refused {
 			return err
@@ -155,6 +161,7 @@ func (r *Reader) sample() error {
 				r.columns, c.column.listed = append(r.columns, c.column), true
 			}
 			c.column.seen.add(rec.line, c, &r.opts)
+			r.sawWrappers = r.sawWrappers || c.unwrapped
 		}
 	}
 	return nil
@@ -168,6 +175,7 @@ func (r *Reader) applyTypes() error {
 		to    Type
 	}{{"--text", r.opts.Text, Text}, {"--number", r.opts.Numbers, Number}, {"--list", r.opts.Lists, List}} {
 		for _, name := range o.names {
+			r.Expect(name) // SetType reports a name that cannot be a column.
 			if c := r.find(name); c != nil && c.chosen && c.Type != o.to {
 				return fmt.Errorf("%s: another flag gives column %q the type %s", o.flag, c.Name, c.Type)
 			}
@@ -293,6 +301,7 @@ func (r *Reader) Next() (Row, error) {
 	var refusal error
 	for i := range rec.cells {
 		c := &rec.cells[i]
+		c.column.occurs = true
 		f := Field{Name: c.column.Name, Text: c.text}
 		if err := r.convert(&f, c); err != nil && refusal == nil {
 			refusal = refuse(rec.line, rec.raw, c.column.explain(c.text, err))

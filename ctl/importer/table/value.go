@@ -33,9 +33,10 @@ func (r *Reader) convert(f *Field, c *cell) error {
 		e.add(1, c, &r.opts)
 		col.Type = e.infer(col.Name, col.mark)
 	}
-	out := r.values
+	out, zoned := r.appendZoned(r.values, col, text)
 	var err error
 	switch t := col.Type; {
+	case zoned:
 	case t == Skip, c.json == nil && (len(text) == 0 || string(text) == `\N`):
 		return nil
 	case c.isJSON() && (c.json[0] == '{' || c.json[0] == '[') && (t == Any || t == List || t == Vector):
@@ -45,6 +46,8 @@ func (r *Reader) convert(f *Field, c *cell) error {
 		return nil
 	case t == Text && c.isJSON() && (c.json[0] == '{' || c.json[0] == '['):
 		return errNotScalar
+	case t == Text && !col.chosen && !col.kept && col.seen.areTimes() && IsMissing(text):
+		return nil
 	case t == Text:
 		if whole, ok := bytes.CutSuffix(text, []byte(".0")); ok && col.id && c.isJSON() && len(whole) <= exactFloatDigits {
 			f.Text = whole
@@ -125,52 +128,6 @@ func (r *Reader) appendQuantity(dst []byte, c *column, text []byte) ([]byte, err
 		return dst, errCode
 	}
 	return out, nil
-}
-
-// appendList appends an array of the parts of text, or nothing if it has none. It also reads arrays as JSON and Python
-// write them.
-func appendList(dst, text []byte, separator string) ([]byte, error) {
-	if len(text) > 0 && text[0] == '[' && jsontext.Value(text).IsValid() {
-		return jsontext.AppendFormat(dst, text)
-	}
-	python := bytes.HasPrefix(text, []byte("[")) && bytes.HasSuffix(text, []byte("]")) && bytes.Contains(text, []byte("'")) && bytes.ContainsAny(text[1:2], `'"`)
-	if python {
-		return appendPythonList(dst, text[1:len(text)-1])
-	}
-	out, next := dst, byte('[')
-	for part := range bytes.SplitSeq(text, []byte(separator)) {
-		part = bytes.TrimSpace(part)
-		if len(part) > 0 {
-			var err error
-			out, err = jsontext.AppendQuote(append(out, next), part)
-			if err != nil {
-				return dst, err
-			}
-			next = ','
-		}
-	}
-	if next == '[' {
-		return dst, nil
-	}
-	return append(out, ']'), nil
-}
-
-// appendPythonList reads the elements of a list such as ['Drama', "Children's"], which pandas writes into cells.
-func appendPythonList(dst, elements []byte) ([]byte, error) {
-	out, next := dst, byte('[')
-	for len(elements) > 0 {
-		part, rest, closed := bytes.Cut(elements[1:], elements[:1])
-		if !closed || elements[0] != '\'' && elements[0] != '"' || bytes.IndexByte(part, '\\') >= 0 {
-			return dst, errors.New("is not a list of plain strings; write it as a JSON array")
-		}
-		var err error
-		out, err = jsontext.AppendQuote(append(out, next), part)
-		if err != nil {
-			return dst, err
-		}
-		next, elements = ',', bytes.TrimLeft(rest, ", ")
-	}
-	return append(out, ']'), nil
 }
 
 // appendVector appends an array of numbers. Commas separate them, unless semicolons or bars do, or spaces do in a file

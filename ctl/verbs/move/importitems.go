@@ -52,6 +52,21 @@ func (r *importRun) earlierTypes(ctx context.Context, have *api.CollectionAnswer
 	return stock.Types(columns, have.Attributes), err
 }
 
+// hasWrappers reports whether the items of the collection have values of MongoDB's Extended JSON, as earlier releases have imported them.
+// Their filters name paths into those objects.
+func (r *importRun) hasWrappers(ctx context.Context) (bool, error) {
+	page, err := r.collection.List(ctx, client.ListQuery{Limit: api.MaxListLimit})
+	if cannotList(err) {
+		return true, nil // Only an earlier release can have imported its items.
+	}
+	for _, item := range page.Items {
+		if tabular.HasWrappers(item.Attrs) {
+			return true, nil
+		}
+	}
+	return false, err
+}
+
 // cannotList reports that a member is of a release that does not list items.
 func cannotList(err error) bool {
 	return client.HasCode(err, api.CodeNoRoute, api.CodeMethodNotAllowed)

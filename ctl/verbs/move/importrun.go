@@ -50,6 +50,7 @@ type importRun struct {
 	comparison *importer.Comparison // nil unless the file has items that were compared with the collection
 	sample     importer.Stock       // of the collection, for a delimited file of items
 	kept       map[string]tabular.Type
+	wrapped    bool             // values of Extended JSON stay objects
 	guesses    importer.Guesses // those of earlier files and of this one
 }
 
@@ -136,20 +137,7 @@ func (r *importRun) understand(ctx context.Context) error {
 			return err
 		}
 	}
-	// The plan replaces all settings, so it must not start from those before a long survey.
-	have, err := r.settings(ctx)
-	if err != nil {
-		return err
-	}
-	if r.survey != nil {
-		var declared map[string]api.SignalType
-		if have != nil {
-			declared = have.Signals
-		}
-		r.types = r.file.Types(r.survey, declared)
-	}
-	r.plan, err = importer.MakePlan(have, r.survey, r.types, r.halfLife)
-	if err != nil {
+	if err := r.makePlan(ctx); err != nil {
 		return err
 	}
 	if r.survey != nil && !r.plan.Create && !r.again {
@@ -198,6 +186,24 @@ func (r *importRun) checkUntimedUsers(ctx context.Context) error {
 	return err
 }
 
+// makePlan decides the signal types and the settings, after the first pass.
+func (r *importRun) makePlan(ctx context.Context) error {
+	// The plan replaces all settings, so it must not start from those before a long survey.
+	have, err := r.settings(ctx)
+	if err != nil {
+		return err
+	}
+	if r.survey != nil {
+		var declared map[string]api.SignalType
+		if have != nil {
+			declared = have.Signals
+		}
+		r.types = r.file.Types(r.survey, declared)
+	}
+	r.plan, err = importer.MakePlan(have, r.survey, r.types, r.halfLife)
+	return err
+}
+
 // open begins the first pass. The file is read as the earlier files of the collection were.
 func (r *importRun) open(ctx context.Context) error {
 	have, err := r.settings(ctx)
@@ -215,9 +221,20 @@ func (r *importRun) open(ctx context.Context) error {
 	}
 	if have != nil && r.kind == importer.Items && r.file.Form().Delimiter != "" {
 		r.kept, err = r.earlierTypes(ctx, have)
-		r.file.KeepTypes(r.kept)
 	}
+	if have != nil && r.kind == importer.Items && r.file.SawWrappers() {
+		r.wrapped, err = r.hasWrappers(ctx)
+	}
+	r.keepForms(r.file)
 	return err
+}
+
+// keepForms makes a file give its values the forms that those of the collection have.
+func (r *importRun) keepForms(file *importer.File) {
+	file.KeepTypes(r.kept)
+	if r.wrapped {
+		file.KeepWrappers()
+	}
 }
 
 // openFile begins the first pass with the choices as they are.
@@ -243,7 +260,7 @@ func (r *importRun) reopen(ctx context.Context) (*importer.File, error) {
 	r.meter = &tableMeter{ctx: ctx, r: bytes, size: r.in.size}
 	file, err := importer.Open(r.meter, r.in.name, r.form, r.kind, r.choices)
 	if err == nil {
-		file.KeepTypes(r.kept)
+		r.keepForms(file)
 		file.Follow(r.catalog)
 	}
 	return file, err
@@ -282,7 +299,11 @@ func (r *importRun) findPosition(ctx context.Context) error {
 	if err := r.cluster().CheckSettled(ctx, r.choices.Collection); err != nil {
 		return transferError(err)
 	}
-	if err := r.findEarlier(ctx); err != nil {
+	err := r.findEarlier(ctx)
+	if r.file.HasNotSet() && r.earlier.Lines == 0 {
+		err = r.findEarlierWithNotSet(ctx, err)
+	}
+	if err != nil {
 		return err
 	}
 
@@ -312,6 +333,35 @@ func (r *importRun) findEarlier(ctx context.Context) error {
 		return err
 	}
 	return r.checkAppended(ctx)
+}
+
+// findEarlierWithNotSet reads the file as releases did that took "(not set)" for an id, if one of them has imported it. All its events
+// would otherwise count twice. It returns plain, the error of findEarlier, if there is no such import.
+func (r *importRun) findEarlierWithNotSet(ctx context.Context, plain error) error {
+	r.choices.NotSetIsID = true
+	file, err := r.reopen(ctx)
+	if err != nil {
+		return err
+	}
+	job := load.Job{Collection: r.choices.Collection, Source: cmp.Or(r.source, load.ByContent)}
+	earlier, err := load.Earlier(ctx, r.client, job, nil, file.Lines(r.types, func(importer.Refusal) error { return nil }))
+	if err != nil || earlier.Lines == 0 {
+		r.choices.NotSetIsID = false
+		return cmp.Or(plain, err)
+	}
+
+	r.file, err = r.reopen(ctx)
+	if err != nil {
+		return err
+	}
+	r.survey, err = r.file.Survey(time.Now())
+	if err == nil {
+		err = r.makePlan(ctx)
+	}
+	if err != nil {
+		return err
+	}
+	return r.findEarlier(ctx)
 }
 
 // checkAppended refuses a file whose further events are in the place of rows that the earlier import has refused.

@@ -1,0 +1,91 @@
+package table
+
+import (
+	"slices"
+	"strings"
+)
+
+// A row of JSON has only the fields that it needs, and BigQuery leaves out those that are null. So the look-ahead, or the whole file, may
+// lack a field that the user has named. Only the end of the file shows whether that was a typo.
+
+// Expect is Find for a name that the user has given. In a JSON file it also accepts a column or a path that the look-ahead lacks.
+func (r *Reader) Expect(name string) (string, bool) {
+	c := r.find(name)
+	if c == nil && r.delimiter == 0 && !r.started {
+		c = r.expected(name)
+	}
+	if c == nil {
+		return "", false
+	}
+	return c.Name, true
+}
+
+// expected adds the column for a name that find does not know.
+func (r *Reader) expected(name string) *column {
+	var c *column
+	if strings.Contains(name, ",") {
+		c = r.fallbackColumn(name, r.absentColumn)
+	} else {
+		c = r.absentColumn(name)
+	}
+
+	if c != nil && !c.listed {
+		r.addDerived(c)
+	}
+	return c
+}
+
+// absentColumn returns the column of a member or a path that no row of the look-ahead has.
+func (r *Reader) absentColumn(name string) *column {
+	path := dotted(name)
+	member, _, isPath := strings.Cut(path, ".")
+	if member == "" {
+		return nil
+	}
+
+	c := r.findNamed(member)
+	if c == nil {
+		c = r.source.(*objects).column([]byte(member))
+		c.listed = true
+		r.columns = append(r.columns, c)
+	}
+	if isPath {
+		c = &column{Column: Column{Name: name, Type: Any}, within: c, path: path[len(member):]}
+	}
+	r.absent = append(r.absent, c)
+	return c
+}
+
+// Absent returns the names that Expect has accepted, and that no row has had so far. They may be parts of a list.
+func (r *Reader) Absent() (names []string) {
+	for _, c := range r.absent {
+		if !c.occurs && !slices.Contains(names, c.Name) {
+			names = append(names, c.Name)
+		}
+	}
+	return names
+}
+
+// SawAll reports whether the look-ahead has the whole file.
+func (r *Reader) SawAll() bool { return r.sawAll }
+
+// Late returns the names of the members of JSON rows that have occurred only after the look-ahead, and that nobody has expected.
+func (r *Reader) Late() (names []string) {
+	if o, ok := r.source.(*objects); ok {
+		for name, c := range o.columns {
+			if !c.listed && c.occurs {
+				names = append(names, name)
+			}
+		}
+	}
+	slices.Sort(names)
+	return names
+}
+
+// Filled returns in how many rows of the look-ahead a column has a value.
+func (r *Reader) Filled(name string) int {
+	if c := r.findNamed(name); c != nil {
+		return c.seen.values + c.seen.placeholders
+	}
+	return 0
+}

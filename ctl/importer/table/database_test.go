@@ -1,0 +1,122 @@
+package table
+
+import (
+	"strings"
+	"testing"
+	"time"
+
+	"github.com/go-json-experiment/json/jsontext"
+)
+
+func TestExtendedJSON_BecomesPlain(t *testing.T) {
+	check(t, []fileCase{
+		{
+			name: "relaxed",
+			file: `{"_id":{"$oid":"65aa"},"at":{"$date":"2026-02-01T00:00:00.5Z"},"price":{"$numberDecimal":"9.50"},"n":{"$numberDouble":"NaN"}}`,
+			want: rows(`_id="65aa" at="2026-02-01T00:00:00.5Z" price=9.50`),
+		},
+		{
+			name: "canonical and indented",
+			file: "[{\"at\": {\n \"$date\": {\"$numberLong\": \"-1000\"}\n},\n\"v\": [{\"n\": {\"$numberInt\": \"3\"}, \"id\": { \"$numberLong\" : \"9007199254740993\" }}]}]",
+			want: rows(`at="1969-12-31T23:59:59Z" v=[{"n":3,"id":9007199254740993}]`),
+		},
+		{
+			name: "a UUID",
+			file: `{"_id":{"$binary":{"base64":"c//SZESzTGmQ6OfR38A11A==","subType":"04"}}}`,
+			want: rows(`_id="73ffd264-44b3-4c69-90e8-e7d1dfc035d4"`),
+		},
+		{
+			name: "no wrappers",
+			file: `{"a":{"$oid":"1","b":2},"c":["{\"$oid\":\"1\"}","$5"],"d":{"$numberInt":"x"},"e":{"$ref":"p","$id":{"$oid":"1"}},"f":{"$date":[]}}`,
+			want: rows(`a={"$oid":"1","b":2} c=["{\"$oid\":\"1\"}","$5"] d={"$numberInt":"x"} e={"$ref":"p","$id":"1"} f={"$date":[]}`),
+		},
+		{
+			name: "paths into wrappers", file: `{"_id":{"$oid":"65aa"},"e":{"at":{"$date":{"$numberLong":"1743690600250"}}}}`,
+			types: map[string]Type{"_id": Skip, "e": Skip, "_id.$oid": ID}, want: rows(`_id.$oid="65aa"`),
+		},
+		{
+			name: "a path to milliseconds", file: `{"e":{"at":{"$date":{"$numberLong":"1743690600250"}}}}`,
+			types: map[string]Type{"e": Skip, "e.at.$date.$numberLong": Time}, want: rows(`e.at.$date.$numberLong="2025-04-03T14:30:00.25Z"`),
+		},
+	})
+}
+
+func FuzzUnwrap(f *testing.F) {
+	f.Add(`[{"$date":{"$numberLong":"1"}},{"a":"\\","b":{"$oid":"x"}},{"$undefined":true},{"$a:b":1}]`)
+	f.Fuzz(func(t *testing.T, text string) {
+		text = strings.Trim(text, jsonSpace)
+		if !jsontext.Value(text).IsValid() {
+			return
+		}
+		if plain, found := appendUnwrapped(nil, []byte(text)); found && !jsontext.Value(plain).IsValid() {
+			t.Fatalf("%s becomes %s", text, plain)
+		}
+	})
+}
+
+var listCells = map[string]string{
+	`{red,"dark blue"}`: `["red","dark blue"]`, `{}`: `[]`, `{1,NULL,"NULL",""}`: `["1","NULL",""]`, `{NULL}`: `[]`,
+	`{"a \"b\", \\c"}`: `["a \"b\", \\c"]`, `{{a,b},{c,d}}`: `[["a","b"],["c","d"]]`, `[0:1]={a,b}`: `["a","b"]`, `{a|b}`: `["a|b"]`,
+	`{'a', 'b'}`: `["a","b"]`, `('a',)`: `["a"]`, `["it's", 'b']`: `["it's","b"]`, `null`: ``, `NULL`: ``, `None`: `["None"]`,
+	`[REC]|[REC] 2, the sequel`: `["[REC]","[REC] 2, the sequel"]`, `(500) Days|a`: `["(500) Days","a"]`, `{a}|b`: `["{a}","b"]`,
+
+	`[red, blue]`: "refused", `{"a":1}`: "refused", `{red,"dark`: "refused", `["red","da`: "refused", `{a,,b}`: "refused",
+}
+
+func TestList_ReadsArraysOrRefusesThem(t *testing.T) {
+	for cell, want := range listCells {
+		out, err := appendList(nil, []byte(cell), "|")
+		got := string(out)
+		if err != nil {
+			got = "refused"
+		}
+		if got != want {
+			t.Errorf("%s gives %s, want %s", cell, got, want)
+		}
+	}
+}
+
+func FuzzList(f *testing.F) {
+	for cell := range listCells {
+		f.Add(cell)
+	}
+	f.Fuzz(func(t *testing.T, cell string) {
+		out, err := appendList(nil, []byte(cell), "|")
+		if err == nil && len(out) > 0 && (out[0] != '[' || !jsontext.Value(out).IsValid()) {
+			t.Fatalf("%q gives %s", cell, out)
+		}
+	})
+}
+
+func TestTimes_OfAttributesAreWhatFiltersRead(t *testing.T) {
+	berlin := time.FixedZone("Berlin", 3600)
+	const local = "n,at\n1,2026-03-01 08:00:00\n2,2026-03-01 08:00:00+05\n3,2026-03-02\n"
+	asWritten := rows(`n=1 at="2026-03-01 08:00:00"`, `n=2 at="2026-03-01 08:00:00+05"`, `n=3 at="2026-03-02"`)
+	check(t, []fileCase{
+		{name: "as written", file: local, want: asWritten},
+		{name: "in a zone", file: local, opts: Options{Location: berlin}, want: rows(`n=1 at="2026-03-01T08:00:00+01:00"`, asWritten[1], asWritten[2])},
+		{name: "like those of a release", file: local, opts: Options{Location: berlin, Earlier: map[string]string{"id-column": "n"}}, want: asWritten},
+		{name: "missing", file: "n,at\n1,2026-03-01 08:00:00\n2,NULL\n3,0000-00-00 00:00:00\n", want: rows(asWritten[0], "n=2", "n=3")},
+		{name: "saved by a spreadsheet", file: "n,at\n1,2026-03-01 8:00\n2,2026-3-1 2:30 PM\n", want: rows(`n=1 at="2026-03-01T08:00:00"`, `n=2 at="2026-03-01T14:30:00"`)},
+	})
+}
+
+func TestPrices_AreNumbersInEveryEncoding(t *testing.T) {
+	for name, prices := range map[string][]string{
+		"shift_jis": {`\1200`, "￥1200", "1200円", "１２００円"}, "euc-jp": {`\1200`, "￥1200"}, "euc-kr": {`\1200`, "￦1200", "1200원"},
+		"gbk": {"￥1200", "1200元", "€1200"}, "gb18030": {"¥1200"}, "big5": {"NT$1200", "1200元", "＄1200"},
+		"windows-1250": {"1200 zł", "1 200 Kč", "1200 Ft"}, "windows-1251": {"1200 руб.", "1200 р.", "1200 грн"}, "koi8-r": {"1200 руб"},
+		"windows-1252": {"£1200", "1200 €", "¥1200"}, "windows-1253": {"1200€"}, "windows-1254": {"1200 TL"},
+		"windows-1255": {"₪1200", "1200 ש״ח"}, "windows-1256": {"1200 ر.س"}, "windows-1257": {"1200 €"}, "windows-1258": {"1200₫", "1200đ"},
+		"iso-8859-15": {"1200 €"}, "cp850": {"£1200"}, "macintosh": {"€1200"},
+	} {
+		e, err := encodingNamed(name)
+		if err != nil {
+			t.Fatal(err)
+		}
+		for _, price := range prices {
+			file := encoded(t, e, "n,price\n1,"+price+"\n")
+			check(t, []fileCase{{name: name + " " + price, file: file, opts: Options{Encoding: name}, want: rows("n=1 price=1200")}})
+		}
+	}
+}

@@ -1,0 +1,152 @@
+package table
+
+import (
+	"bytes"
+	"encoding/base64"
+	"encoding/json"
+	"fmt"
+	"regexp"
+	"strconv"
+	"time"
+
+	"github.com/go-json-experiment/json/jsontext"
+)
+
+// This file reads MongoDB's Extended JSON, in its canonical and its relaxed mode. That wraps each value for which JSON has no type in
+// an object with one member, such as {"$oid":"65aa…"}. The other types, such as regular expressions, have no plain form and stay objects.
+
+// wrapperPath matches the end of a path that leads into a wrapper.
+var wrapperPath = regexp.MustCompile(`(?:\.\$(?:oid|uuid|date|number(?:Int|Long|Double|Decimal)))+$`)
+
+// mayHaveWrappers is cheap, and true for all JSON that has any.
+func mayHaveWrappers(text []byte) bool { return bytes.Contains(text, []byte(`"$`)) }
+
+// HasWrappers reports whether a valid JSON value contains values of Extended JSON that a Reader unwraps.
+func HasWrappers(valid []byte) bool {
+	_, found := appendUnwrapped(nil, valid)
+	return found
+}
+
+// appendUnwrapped appends a valid JSON value with plain values in place of its wrappers. If it has none, it appends nothing.
+func appendUnwrapped(dst, valid []byte) (_ []byte, found bool) {
+	if valid[0] != '{' && valid[0] != '[' || !mayHaveWrappers(valid) {
+		return dst, false
+	}
+
+	copied, inString := 0, false
+	for i := 0; i < len(valid); i++ {
+		switch c := valid[i]; {
+		case c == '\\':
+			i++
+		case c == '"':
+			inString = !inString
+		case c == '{' && !inString:
+			if plain, length := unwrap(valid[i:]); length > 0 {
+				dst = append(append(dst, valid[copied:i]...), plain...)
+				i += length - 1
+				copied = i + 1
+			}
+		}
+	}
+
+	if copied == 0 {
+		return dst, false
+	}
+	return append(dst, valid[copied:]...), true
+}
+
+// maxWrapperBytes bounds a wrapper, with the spaces of a file that is indented.
+const maxWrapperBytes = 512
+
+// unwrap returns the plain JSON for the object at the beginning of valid JSON, and the length of that object; 0: it is no wrapper.
+func unwrap(text []byte) (plain []byte, length int) {
+	if !bytes.HasPrefix(bytes.TrimLeft(text[1:], jsonSpace), []byte(`"$`)) {
+		return nil, 0
+	}
+	length, closed := new(nesting).scan(text[:min(len(text), maxWrapperBytes)])
+	if !closed {
+		return nil, 0
+	}
+
+	name, content, _ := bytes.Cut(text[1:length-1], []byte(":"))
+	content = bytes.Trim(content, jsonSpace)
+	if !jsontext.Value(content).IsValid() { // The object has further members.
+		return nil, 0
+	}
+	plain = plainValue(string(bytes.Trim(name, jsonSpace+`"`)), content)
+	if plain == nil {
+		return nil, 0
+	}
+	return plain, length
+}
+
+// plainValue returns the JSON for the only member of a wrapper, or nil if it has none.
+func plainValue(name string, content []byte) []byte {
+	isString := content[0] == '"'
+	switch name {
+	case "$oid", "$uuid", "$symbol":
+		if isString {
+			return content
+		}
+	case "$numberInt", "$numberLong", "$numberDouble", "$numberDecimal":
+		return plainNumber(bytes.Trim(content, `"`))
+	case "$date":
+		if isString {
+			return content
+		}
+		return plainTime(content)
+	case "$binary":
+		return plainUUID(content)
+	case "$undefined":
+		return []byte("null")
+	}
+	return nil
+}
+
+func plainNumber(digits []byte) []byte {
+	if isOneOf(digits, "nan", "infinity", "-infinity") {
+		return []byte("null")
+	}
+	if v := jsontext.Value(digits); v.Kind() != '0' || !v.IsValid() {
+		return nil
+	}
+	return digits
+}
+
+// plainTime reads Unix milliseconds, which may be wrapped themselves.
+func plainTime(content []byte) []byte {
+	if content[0] == '{' {
+		content, _ = unwrap(content)
+	}
+	ms, err := strconv.ParseInt(string(content), 10, 64)
+	if err != nil {
+		return nil
+	}
+	return append(time.UnixMilli(ms).UTC().AppendFormat([]byte(`"`), time.RFC3339Nano), '"')
+}
+
+// plainUUID reads binary data of the subtype for UUIDs, which are often ids.
+func plainUUID(content []byte) []byte {
+	var binary struct{ Base64, SubType string }
+	if json.Unmarshal(content, &binary) != nil || binary.SubType != "04" {
+		return nil
+	}
+	b, err := base64.StdEncoding.DecodeString(binary.Base64)
+	if err != nil || len(b) != 16 {
+		return nil
+	}
+	return fmt.Appendf(nil, `"%x-%x-%x-%x-%x"`, b[:4], b[4:6], b[6:8], b[8:10], b[10:])
+}
+
+// SawWrappers reports whether the look-ahead has values of Extended JSON.
+func (r *Reader) SawWrappers() bool { return r.sawWrappers }
+
+// KeepWrappers leaves the values of Extended JSON as the objects that they are, except in columns whose type was set. Call it before the
+// first Next.
+func (r *Reader) KeepWrappers() {
+	if o, ok := r.source.(*objects); ok && r.sawWrappers {
+		o.keepsWrappers = true
+		r.note("Values such as {\"$oid\":…} stay objects, like those of the collection's items, so filters name paths such as price.$numberDecimal. " +
+			"A new collection gets plain values.")
+	}
+}

@@ -1,0 +1,149 @@
+package table
+
+import (
+	"bytes"
+	"errors"
+	"regexp"
+
+	"github.com/go-json-experiment/json/jsontext"
+)
+
+var errNotList = errors.New("begins like an array, but is none of JSON, Python or PostgreSQL; write it as a JSON array, or without the brackets")
+
+var (
+	// pythonList matches a list, a tuple or a set of strings.
+	pythonList = regexp.MustCompile(`(?s)^(?:\[(?:'.*|".*'.*)\]|\('.*['",]\)|\{'.*['"]\})$`)
+	// arrayBounds precede an array of PostgreSQL that does not begin with the index 1.
+	arrayBounds = regexp.MustCompile(`^(?:\[-?\d+:-?\d+\])+=`)
+)
+
+// appendList appends an array of the parts of text, or nothing if it has none. It also reads arrays as JSON, Python and PostgreSQL
+// write them.
+func appendList(dst, text []byte, separator string) ([]byte, error) {
+	switch {
+	case len(text) == 0, isOneOf(text, "null", "nan"): // Other placeholders can be values, as None is among allergens.
+		return dst, nil
+	case text[0] != '[' && text[0] != '{' && text[0] != '(':
+		return appendSeparated(dst, text, separator)
+	case text[0] == '[' && jsontext.Value(text).IsValid():
+		return jsontext.AppendFormat(dst, text)
+	case pythonList.Match(text):
+		return appendPythonList(dst, text[1:len(text)-1])
+	}
+
+	array := text[len(arrayBounds.Find(text)):]
+	if out, rest, ok := appendPostgresArray(dst, array, 0); ok && len(rest) == 0 {
+		return out, nil
+	}
+	if isUnknownArray(text) {
+		return dst, errNotList
+	}
+	return appendSeparated(dst, text, separator)
+}
+
+// isUnknownArray reports whether the bracket that begins a cell seems to enclose a list. That of "[REC]|Alien" is part of a value.
+func isUnknownArray(text []byte) bool {
+	if text[0] == '(' {
+		return false
+	}
+	end, closed := new(nesting).scan(text)
+	enclosesAll := !closed || end == len(text)
+	return enclosesAll && bytes.ContainsAny(text, `,"`)
+}
+
+// isBareInBrackets reports whether a cell is like [Sale], which can be a value, or an array as Java writes it.
+func isBareInBrackets(text []byte) bool {
+	return text[0] == '[' && bytes.IndexByte(text, ']') == len(text)-1 && !bytes.ContainsAny(text, `,"'`) && !jsontext.Value(text).IsValid()
+}
+
+func appendSeparated(dst, text []byte, separator string) ([]byte, error) {
+	out, next := dst, byte('[')
+	for part := range bytes.SplitSeq(text, []byte(separator)) {
+		part = bytes.TrimSpace(part)
+		if len(part) > 0 {
+			var err error
+			out, err = jsontext.AppendQuote(append(out, next), part)
+			if err != nil {
+				return dst, err
+			}
+			next = ','
+		}
+	}
+	if next == '[' {
+		return dst, nil
+	}
+	return append(out, ']'), nil
+}
+
+// appendPythonList reads the elements of a list such as ['Drama', "Children's"], which pandas writes into cells.
+func appendPythonList(dst, elements []byte) ([]byte, error) {
+	out, next := dst, byte('[')
+	for len(elements) > 0 {
+		part, rest, closed := bytes.Cut(elements[1:], elements[:1])
+		if !closed || elements[0] != '\'' && elements[0] != '"' || bytes.IndexByte(part, '\\') >= 0 {
+			return dst, errors.New("is not a list of plain strings; write it as a JSON array")
+		}
+		var err error
+		out, err = jsontext.AppendQuote(append(out, next), part)
+		if err != nil {
+			return dst, err
+		}
+		next, elements = ',', bytes.TrimLeft(rest, ", ")
+	}
+	return append(out, ']'), nil
+}
+
+// maxDimensions is that of an array in PostgreSQL.
+const maxDimensions = 6
+
+// appendPostgresArray reads the array at the beginning of text, such as {red,"dark blue",NULL}, and returns what follows it. The elements
+// become texts, as those between bars do. NULL is left out.
+func appendPostgresArray(dst, text []byte, depth int) (out, rest []byte, ok bool) {
+	rest, ok = bytes.CutPrefix(text, []byte("{"))
+	if !ok || depth == maxDimensions {
+		return dst, nil, false
+	}
+
+	out = append(dst, '[')
+	for more := !bytes.HasPrefix(rest, []byte("}")); more; rest, more = bytes.CutPrefix(rest, []byte(",")) {
+		before := len(out)
+		rest = bytes.TrimLeft(rest, " ")
+		if bytes.HasPrefix(rest, []byte("{")) {
+			out, rest, ok = appendPostgresArray(out, rest, depth+1)
+		} else {
+			out, rest, ok = appendPostgresElement(out, rest)
+		}
+		if !ok {
+			return dst, nil, false
+		}
+		if len(out) > before {
+			out = append(out, ',')
+		}
+	}
+
+	rest, ok = bytes.CutPrefix(rest, []byte("}"))
+	return append(bytes.TrimSuffix(out, []byte(",")), ']'), rest, ok
+}
+
+func appendPostgresElement(dst, text []byte) (out, rest []byte, ok bool) {
+	var element []byte
+	if len(text) > 0 && text[0] == '"' {
+		for rest = text[1:]; len(rest) > 0 && rest[0] != '"'; rest = rest[1:] {
+			if rest[0] == '\\' && len(rest) > 1 {
+				rest = rest[1:]
+			}
+			element = append(element, rest[0])
+		}
+		rest, ok = bytes.CutPrefix(rest, []byte(`"`))
+	} else {
+		end := max(bytes.IndexAny(text, `,{}"\`), 0)
+		element, rest = bytes.TrimSpace(text[:end]), text[end:]
+		if isOneOf(element, "null") {
+			return dst, rest, true
+		}
+		ok = len(element) > 0
+	}
+
+	out, err := jsontext.AppendQuote(dst, element)
+	return out, rest, ok && err == nil
+}
