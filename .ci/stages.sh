@@ -329,6 +329,12 @@ stage_shapes() {
   fi
 }
 
+stage_files() {
+  debian postgresql mariadb-server-core mariadb-client-core
+  release_programs
+  soak ./testenv/files
+}
+
 stage_mysql() {
   TIDAL_TEST_MYSQLD="" soak -skip "$(by_form FleetFigures '^$')" ./daemon/events/mysql # The tests install MariaDB.
   mysql_server
