@@ -39,6 +39,7 @@ func (s *shop) product(i int) []byte {
 		fmt.Sprintf(`"shop":"s%d",`, s.rng.IntN(60)),
 		oneOf(s.rng, ``, `"tags":[],`, `"tags":["a","b"],`, `"tags":[["a"],[["b"]]],`, `"tags":["b","b","say \"c\""],`),
 		fmt.Sprintf(`"title":%q`, oneOf(s.rng, "chair", "table")),
+		fmt.Sprintf(`,"variants":[{"size":%d,"stock":%d},{"size":%d}]`, i%3, s.rng.IntN(2), s.rng.IntN(3)),
 	}
 	return []byte("{" + strings.Join(members, "") + "}")
 }
@@ -48,7 +49,9 @@ func (s *shop) someFilter() string {
 	for range oneOf(s.rng, 0, 1, 1, 1, 2, 2, 3) {
 		all = append(all, oneOf(s.rng, "", "", "-")+oneOf(s.rng,
 			"new:true", "new:true", "shop:s7", "shop:s1|s2|s3", "tags:b", "tags:*", "nothing:x", "nothing:1..", "price:7", "price:..20", "price>7",
-			"price:250..|7", "price:*", "brand.name:Acme", "brand.name:*", "id:p001|p499|gone", "id:p100..p140", "id:*"))
+			"price:250..|7", "price:*", "brand.name:Acme", "brand.name:*", "id:p001|p499|gone", "id:p100..p140", "id:*",
+			"variants{size:1, stock>0}", "variants{size:0|2, -stock:*}", "(shop:s7 OR id:p001)", "(shop:s7 OR price>7 OR -tags:b)",
+			"(-shop:s1 OR id:p001)", "(shop:s7 OR variants{size:1, stock:0})"))
 	}
 	return strings.Join(all, ",")
 }

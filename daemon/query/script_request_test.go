@@ -7,6 +7,7 @@ import (
 	"strings"
 	"testing"
 
+	"github.com/tidaldb/tidal/daemon/entity"
 	"github.com/tidaldb/tidal/daemon/filter"
 	"github.com/tidaldb/tidal/daemon/query"
 	"github.com/tidaldb/tidal/daemon/state"
@@ -81,7 +82,7 @@ func (r *scriptRequest) set(t *testing.T, name, value string) {
 		attribute, most, _ := strings.Cut(value, ":")
 		r.Diversity = query.Diversity{Attribute: attribute, Most: parseInt(t, most)}
 	case name == "sort":
-		r.Sort = parseSort(value)
+		r.Sort = parseSort(value).In(new(entity.DefaultCollection()))
 	case name == "any":
 		r.Stepwise = false
 	case name == "quiet":
