@@ -45,6 +45,7 @@ var (
 		{regexp.MustCompile(`^([(\[{])(?:[^)\]}]*|.*[)\]}])$`), joinHint},
 		{regexp.MustCompile(`\s(AND|OR|NOT)\s`), joinHint},
 		{regexp.MustCompile(`(&&)`), joinHint},
+		{regexp.MustCompile(`\pZ(OR)\pZ+` + namePattern + `[:<>{]`), "write ordinary spaces around OR, and no no-break spaces"},
 		{regexp.MustCompile(`\s(and|or)\s+` + namePattern + `\s*(?:[:<>=]|!=)`), joinHint},
 		{regexp.MustCompile(`[\s;&](` + namePattern + `:)[^\s/]`), joinHint},
 		{regexp.MustCompile(`[\s;&](` + namePattern + `\s*[<>]=?)\s*-?\d`), joinHint},
@@ -52,6 +53,8 @@ var (
 		{regexp.MustCompile(`^[^*]*\pL[^*]{2,}(\*)$`), "values are compared whole; search for words with q"},
 		{regexp.MustCompile(`^(\*)\pL[^*]{2,}\*?$`), "values are compared whole; search for words with q"},
 	}
+	// Groups are newer than any stored filter, so more is refused in them.
+	groupMistakes = []mistake{{regexp.MustCompile(`\S\s+(OR$|or\s)`), "join whole conditions by OR in capitals, and values by |"}}
 	boundMistakes = []mistake{
 		{regexp.MustCompile(`([<>=])`), rangeHint},
 		{regexp.MustCompile(`^(\*)$`), rangeHint},

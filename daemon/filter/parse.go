@@ -51,7 +51,11 @@ func Parse(s string) (Filter, error) {
 	if p.skipSpaces(); p.at == len(s) {
 		return nil, nil
 	}
-	return p.filter()
+	f, err := p.filter()
+	if err == nil && p.stray != nil && (p.hasGroup || p.hasOddName) {
+		return nil, p.stray
+	}
+	return f, err
 }
 
 type parser struct {
@@ -60,6 +64,11 @@ type parser struct {
 
 	within     string // the brackets or braces of the innermost open group; empty: there is none
 	conditions int    // so far
+
+	// A value may end with a bracket that it has not opened, as ":-)" does. Beside a group, or after a name such as variants(size, that
+	// is rather the rest of a mistyped group.
+	stray                *Error
+	hasGroup, hasOddName bool
 }
 
 // token is a name, a value or a bound.
@@ -109,6 +118,7 @@ func (p *parser) condition() (c Condition, err error) {
 		return c, err
 	}
 	c.Attribute = name.text
+	p.hasOddName = p.hasOddName || !name.quoted && strings.ContainsAny(name.text, " (")
 	if p.sees("{") {
 		err := p.element(&c)
 		return c, err
@@ -257,5 +267,9 @@ func (p *parser) token(seesEnd func() bool) (t token, err error) {
 		}
 	}
 	t.text = strings.TrimRight(p.s[t.at:p.at], spaces)
-	return t, nil
+	p.noteStray(t)
+	if p.within != "" {
+		err = find(groupMistakes, t)
+	}
+	return t, err
 }

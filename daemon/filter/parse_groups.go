@@ -58,6 +58,7 @@ func (p *parser) bracketed() (Filter, error) {
 	not := p.take("-")
 	start := p.at
 	p.take("(")
+	p.hasGroup = true
 	p.within = "()"
 	alternatives, err := p.alternatives()
 	p.within = ""
@@ -103,6 +104,7 @@ func (p *parser) alternatives() (all Filter, err error) {
 			return all, nil
 		}
 		p.take("OR")
+		p.hasGroup = true
 	}
 }
 
@@ -119,6 +121,16 @@ func (p *parser) seesOr() bool {
 	}
 	endsValue := next[0] == ',' || next[0] == '|' || strings.HasPrefix(next, "..") || p.within != "" && next[0] == p.within[1]
 	return !endsValue
+}
+
+// noteStray notes a text without quotes that ends with a bracket which it has not opened.
+func (p *parser) noteStray(t token) {
+	for _, pair := range []string{"()", "{}"} {
+		opening, closing := pair[:1], pair[1:]
+		if p.stray == nil && strings.HasSuffix(t.text, closing) && strings.Count(t.text, closing) > strings.Count(t.text, opening) {
+			p.stray = &Error{t.at + len(t.text) - 1, closing + " closes no group", "groups look like (a:1 OR b:2) and variants{size:L, stock>0}" + orQuote}
+		}
+	}
 }
 
 // seesElement reports whether the brace that opens conditions on one element is next. Braces that close before any operator are part
@@ -142,7 +154,12 @@ func (p *parser) element(c *Condition) error {
 		return &Error{start, "the id of an item has no elements", elementHint}
 	}
 
+	if strings.HasSuffix(c.Attribute, ".") || strings.HasSuffix(c.Attribute, "*") {
+		return &Error{start, fmt.Sprintf("the path %q does not end with a name", c.Attribute), elementHint}
+	}
+
 	p.take("{")
+	p.hasGroup = true
 	p.within = "{}"
 	for more := true; more; more = p.take(",") {
 		inner, err := p.condition()
