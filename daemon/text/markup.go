@@ -138,7 +138,7 @@ func (r *markupReader) run() {
 			// A comment that does not end is one only in markup, which an export has cut off.
 			r.show(s[at:at+1], at, at+1)
 			at++
-		} else if name, n := tagAt(s[at:], hasEndTags); n > 0 && r.isMarkup(s[at:at+n], name) {
+		} else if name, n := tagAt(s[at:], hasEndTags); n > 0 && r.isMarkup(at, at+n, name) {
 			r.hide(name)
 			at += n + hiddenContent(s[at:at+n], name, s[at+n:])
 		} else {
@@ -148,12 +148,18 @@ func (r *markupReader) run() {
 	}
 }
 
-// isMarkup reports whether a tag or a comment is no part of the text.
-func (r *markupReader) isMarkup(tag, name string) bool {
+// isMarkup reports whether the tag or the comment in a range of the source is no part of the text.
+func (r *markupReader) isMarkup(from, to int, name string) bool {
 	if r.keepsTags || !r.Title {
 		return !r.keepsTags
 	}
-	return slices.Contains(inlineElements, name) || slices.Contains(titleElements, name) || name != "" && strings.Contains(tag, "=")
+	if name != "" && strings.Contains(r.source[from:to], "=") {
+		return true
+	}
+
+	// A tag that styles words touches them.
+	standsAlone := (from == 0 || r.source[from-1] == ' ') && (to == len(r.source) || r.source[to] == ' ')
+	return !standsAlone && (slices.Contains(inlineElements, name) || slices.Contains(titleElements, name))
 }
 
 // show appends characters that come from a range of the source.

@@ -60,6 +60,7 @@ func TestVisible_OfATitleKeepsTheTagsThatItIsAbout(t *testing.T) {
 		"<h1>Tee</h1>":                         "\nTee\n",
 		"<br>":                                 "<br>",
 		"The <script> and </script> tags":      "The <script> and </script> tags",
+		"<b> vs <strong> and </strong>":        "<b> vs <strong> and </strong>",
 		"Why <!-- comments --> matter":         "Why <!-- comments --> matter",
 	} {
 		if got, _ := (Reading{Title: true}).Visible(stored); got != want {
