@@ -62,8 +62,7 @@ func usualNames(k Kind, role Role) [][]string {
 		listingid contentid documentid docid asin isbn stockcode productcode itemcode itemno itemnumber`)
 	switch role {
 	case ID:
-		// Beside Shopify's "URL handle", a SKU is that of a variant.
-		return [][]string{{"id"}, item, {"urlhandle"}, product, {"uuid", "objectid"}, {"handle"}}
+		return [][]string{{"id"}, item, product, {"uuid", "objectid"}, {"handle", "urlhandle"}}
 	case Item:
 		if k == Embeddings {
 			return usualNames(k, ID)
@@ -193,7 +192,7 @@ func Map(r *table.Reader, kind Kind, choices Choices) (*Mapping, error) {
 		if !ok || slices.Contains(slices.Collect(maps.Values(m.Columns)), name) {
 			continue
 		}
-		if fit := fitting(free, usualNames(kind, role)); len(fit) == 1 && fit[0] != name {
+		if fit := usualColumns(r, free, kind, role); len(fit) == 1 && fit[0] != name {
 			m.Warnings = append(m.Warnings, fmt.Sprintf("the %s is the column %q, as in earlier files, and not %q (--%s)", role, name, fit[0], role.flag()))
 		}
 		take(role, name)
@@ -202,10 +201,7 @@ func Map(r *table.Reader, kind Kind, choices Choices) (*Mapping, error) {
 		if m.decided(role) {
 			continue
 		}
-		fit := fitting(free, usualNames(kind, role))
-		if role == ID && hasRowsOfVariants(r) {
-			fit = fitting(free, slices.Concat([][]string{{"id"}, {"handle"}}, usualNames(kind, role)))
-		}
+		fit := usualColumns(r, free, kind, role)
 		if role == Signal && len(fit) > 0 && bare(fit[0]) == "type" && m.mayHaveRating(free) {
 			// Beside a rating, "type" is more often that of the item than that of the event.
 			m.Warnings = append(m.Warnings, fmt.Sprintf("the rating decides the signal type, and the column %q is not imported; --signal-column %s takes it instead",
@@ -253,10 +249,21 @@ func Map(r *table.Reader, kind Kind, choices Choices) (*Mapping, error) {
 	return m, m.findCleared(r, all)
 }
 
+// usualColumns returns those of the free columns that could have a role, by their names.
+func usualColumns(r *table.Reader, free []string, kind Kind, role Role) []string {
+	names := usualNames(kind, role)
+	if role == ID && hasRowsOfVariants(r) { // A SKU is then that of a variant.
+		names = slices.Concat([][]string{{"id"}, {"handle", "urlhandle"}}, names)
+	}
+	return fitting(free, names)
+}
+
 // hasRowsOfVariants reports whether a file has a handle in rows without a title, as shops write the further variants of a product.
+// Shopify's export of products counts even if each of its first products has only one.
 func hasRowsOfVariants(r *table.Reader) bool {
-	titles := r.Filled("title")
-	return titles > 0 && r.Filled("handle") > titles
+	titles, handles := r.Filled("title"), max(r.Filled("handle"), r.Filled("url handle"))
+	_, hasOptions := r.Find("option1 name")
+	return titles > 0 && (handles > titles || hasOptions && r.Filled("url handle") > 0)
 }
 
 // hasAny reports whether the look-ahead has one of the names in a list of fallback columns.

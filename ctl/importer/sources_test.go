@@ -29,6 +29,7 @@ func TestMap_FindsTheIDOfEachShop(t *testing.T) {
 		shopifyHeader + "\nScarf,scarf,,,,,,,,SC-S\n":                 "url handle",
 		formerShopifyHeader + "\nscarf,Scarf,,,,,,,,,,,,,SC-S\n":      "handle",
 		wooCommerceHeader + "\n29,simple,SC-S,,Scarf\n":               "id",
+		"URL handle,SKU,Price\nscarf,SC-S,30\nscarf,SC-L,32\n":        "sku",
 		"Handle,Title,SKU\nscarf,Scarf,SC-S\nscarf,,SC-L\n":           "handle",
 		"Handle,Title,SKU\nscarf,Scarf,SC-S\nscarf,Scarf,SC-L\n":      "sku",
 		`{"_id":{"$oid":"65aa"},"sku":"SC-S","title":"Scarf"}` + "\n": "_id",

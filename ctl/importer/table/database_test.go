@@ -95,6 +95,10 @@ func TestTimes_OfAttributesAreWhatFiltersRead(t *testing.T) {
 	check(t, []fileCase{
 		{name: "as written", file: local, want: asWritten},
 		{name: "in a zone", file: local, opts: Options{Location: berlin}, want: rows(`n=1 at="2026-03-01T08:00:00+01:00"`, asWritten[1], asWritten[2])},
+		{
+			name: "nested", file: `{"id":1,"o":{"at":["2026-03-01 08:00","2026-03-01 09:00"],"2026-03-01 08:00":"2026-03-01"}}`, opts: Options{Location: berlin},
+			want: rows(`id=1 o={"at":["2026-03-01T08:00:00+01:00","2026-03-01T09:00:00+01:00"],"2026-03-01 08:00":"2026-03-01"}`),
+		},
 		{name: "like those of a release", file: local, opts: Options{Location: berlin, Earlier: map[string]string{"id-column": "n"}}, want: asWritten},
 		{name: "missing", file: "n,at\n1,2026-03-01 08:00:00\n2,NULL\n3,0000-00-00 00:00:00\n", want: rows(asWritten[0], "n=2", "n=3")},
 		{name: "saved by a spreadsheet", file: "n,at\n1,2026-03-01 8:00\n2,2026-3-1 2:30 PM\n", want: rows(`n=1 at="2026-03-01T08:00:00"`, `n=2 at="2026-03-01T14:30:00"`)},

@@ -42,7 +42,8 @@ func (r *Reader) Guesses() (guesses []Guess) {
 		if g := r.orderGuess(c); (c.Type == Time || c.Type == Date) && e.separator != 0 && g.Value != "" {
 			guesses = append(guesses, g)
 		}
-		if c.Type == Time && e.noOffset.line > 0 || c.hasLocalTimes() && !r.opts.keepsLocalTimes() {
+		mayHaveLocalTimes := c.hasLocalTimes() || c.Type == Any && r.opts.zoneGiven
+		if c.Type == Time && e.noOffset.line > 0 || mayHaveLocalTimes && !r.opts.keepsLocalTimes() {
 			guesses = append(guesses, Guess{"time-zone", "", r.opts.Location.String(), r.opts.zoneGiven})
 		}
 		if c.Type == List && !c.kept {

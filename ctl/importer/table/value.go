@@ -33,14 +33,17 @@ func (r *Reader) convert(f *Field, c *cell) error {
 		e.add(1, c, &r.opts)
 		col.Type = e.infer(col.Name, col.mark)
 	}
-	out, zoned := r.appendZoned(r.values, col, text)
+	out, zoned := r.values, false
+	if r.opts.addsZone() && col.hasLocalTimes() {
+		out, zoned = r.appendZoned(out, col, text)
+	}
 	var err error
 	switch t := col.Type; {
 	case zoned:
 	case t == Skip, c.json == nil && (len(text) == 0 || string(text) == `\N`):
 		return nil
 	case c.isJSON() && (c.json[0] == '{' || c.json[0] == '[') && (t == Any || t == List || t == Vector):
-		out, err = jsontext.AppendFormat(out, c.json, jsontext.PreserveRawStrings(true))
+		out, err = jsontext.AppendFormat(out, r.withZones(col, c.json), jsontext.PreserveRawStrings(true))
 	case t == Any && c.json != nil, t == Text && c.json != nil && !c.isJSON(), t == Number && c.isJSON() && isDigit(text[len(text)-1]):
 		f.JSON = c.json
 		return nil
