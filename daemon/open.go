@@ -322,7 +322,7 @@ func (d *Daemon) connect(m *member.Member) member.Network {
 	})
 	h := m.Handler()
 	o := peer.Options{
-		Beat: d.beat, Dial: d.opts.Dial, Resolve: d.resolver.Resolve,
+		Beat: d.beat, Dial: d.opts.Dial, Resolve: d.resolver.Resolve, OnMoved: d.resolver.Move,
 		Self: h.SelfHello, Handler: h, Keys: d.peerKeys,
 		Snapshots: h, Pins: h.Pins, Digests: h.Digests, Copies: m.Copies().Reports, Members: h, Faults: d.faults,
 		Outboxes: h, Progress: m.Monitor(), Services: d.requests.Register,

@@ -77,6 +77,8 @@ type ConnectError struct {
 	// cluster.
 	Answered *Hello
 	Err      error
+
+	tried []string // the IP addresses that have not accepted the connection
 }
 
 func (e *ConnectError) Error() string {
@@ -109,6 +111,16 @@ func NewDialer(opts DialOptions) *Dialer {
 	if opts.Dial == nil {
 		opts.Dial = new(net.Dialer).DialContext
 	}
+	return &Dialer{opts: opts}
+}
+
+// at returns a dialer that finds ip for every name, or d if ip is empty.
+func (d *Dialer) at(ip string) *Dialer {
+	if ip == "" {
+		return d
+	}
+	opts := d.opts
+	opts.Resolve = func(context.Context, string) ([]string, error) { return []string{ip}, nil }
 	return &Dialer{opts: opts}
 }
 
@@ -251,6 +263,7 @@ func (d *Dialer) dial(ctx context.Context, addr string) (net.Conn, *ConnectError
 			worst = &ConnectError{Addr: addr, Failure: f, Err: reach.Worded(err)}
 		}
 	}
+	worst.tried = ips
 	return nil, worst
 }
 

@@ -93,6 +93,9 @@ type link struct {
 	pinged     atomic.Int64  // when the last ping left, likewise; also its number
 	asked      atomic.Uint64 // the peer's own ping that is not answered; 0: none
 
+	// These are IP addresses, or nil. See leads.go.
+	lead, reached atomic.Pointer[string]
+
 	lost limiter // of log lines about losing or not reaching the peer
 
 	mu struct {
@@ -170,7 +173,10 @@ func (l *link) run() {
 	var pause pause
 	reached := false // since the port last refused, a session was open
 	for {
-		up, err := l.session(l.life)
+		up, err := l.session(l.life, "")
+		if up == 0 {
+			up, err = l.followLead(err)
+		}
 		if l.life.Err() != nil {
 			l.down(nil)
 			return
@@ -221,13 +227,31 @@ func (p *pause) next() time.Duration {
 	return d/2 + rand.N(d/2+1)
 }
 
+// followLead is session at the lead of l, after the peer's name has failed. Unless it reaches the peer, it returns that failure.
+func (l *link) followLead(failed *ConnectError) (up time.Duration, _ *ConnectError) {
+	hasResponded := failed.Refusal != nil && failed.Refusal.Reason != ReasonWrongCluster && failed.Refusal.Reason != ReasonNotInitialized
+	if hasResponded || failed.Failure == FailureFault || l.addr() != l.peer.Addr {
+		return 0, failed
+	}
+	ip := l.takeLead()
+	if ip == "" || slices.Contains(failed.tried, ip) {
+		return 0, failed
+	}
+
+	up, err := l.session(l.life, ip)
+	if up == 0 {
+		return 0, failed
+	}
+	return up, err
+}
+
 // session makes one attempt: connect, handshake, then write until the stream ends. It returns how
-// long the stream was open.
-func (l *link) session(ctx context.Context) (up time.Duration, _ *ConnectError) {
+// long the stream was open. lead replaces the IP addresses of the peer's name, unless it is empty.
+func (l *link) session(ctx context.Context, lead string) (up time.Duration, _ *ConnectError) {
 	if failed := l.net.dialer.Pass(ctx, l.party()); failed != nil { // whatever address it is dialled at
 		return 0, failed
 	}
-	c, failed := l.net.dialer.connect(ctx, l.addr())
+	c, failed := l.net.dialer.at(lead).connect(ctx, l.addr())
 	if failed != nil {
 		return 0, failed
 	}
@@ -246,6 +270,7 @@ func (l *link) session(ctx context.Context) (up time.Duration, _ *ConnectError) 
 	}
 
 	opened := time.Now()
+	defer l.noteReached(c, lead != "")()
 	l.up(hello)
 	var reader sync.WaitGroup
 	reader.Go(func() { cancel(l.read(stream)) })
@@ -296,6 +321,9 @@ func (l *link) handshake(ctx context.Context, c *Conn) (grpc.BidiStreamingClient
 		}
 		return nil, Hello{}, failed
 	}
+
+	header, _ := stream.Header() // It has arrived before the hello.
+	l.net.takeLeads(header)
 	return stream, hello, nil
 }
 

@@ -73,6 +73,9 @@ type Options struct {
 	// another cluster that responds at the address of a peer. Both may be nil and must not block.
 	Introduce      func(ident.MemberID, *Hello)
 	OnOtherCluster func(ident.MemberID, ProbeReply)
+	// OnMoved gets the IP address at which the peer with a host name has responded after that name had failed, and an empty one when
+	// that session ends. It may be nil and must not block.
+	OnMoved func(host, ip string)
 	// OnClock gets the clock of a peer after each ping. It may be nil and must not block.
 	OnClock func(ident.MemberID, Clock)
 
@@ -129,6 +132,9 @@ func (o Options) withDefaults() Options {
 	}
 	if o.OnDuplicate == nil {
 		o.OnDuplicate = func(Hello) {}
+	}
+	if o.OnMoved == nil {
+		o.OnMoved = func(string, string) {}
 	}
 	if o.OnClock == nil {
 		o.OnClock = func(ident.MemberID, Clock) {}

@@ -30,6 +30,7 @@ type Resolver struct {
 
 	mu    sync.Mutex
 	names map[string]*name
+	moved map[string]string // see Move
 }
 
 // name is what a Resolver knows of a host name. Its fields are guarded by Resolver.mu.
@@ -52,7 +53,7 @@ func NewResolver(lookup LookupFunc) *Resolver {
 	}
 
 	ctx, cancel := context.WithCancel(context.Background())
-	return &Resolver{lookup: lookup, ctx: ctx, cancel: cancel, names: map[string]*name{}}
+	return &Resolver{lookup: lookup, ctx: ctx, cancel: cancel, names: map[string]*name{}, moved: map[string]string{}}
 }
 
 // Close ends the look-ups that are running, and waits for them.
@@ -63,8 +64,26 @@ func (r *Resolver) Close() {
 	r.running.Wait()
 }
 
+// Move makes ip the address of host, whatever the name server says. An empty one ends that. It suits Options.OnMoved.
+func (r *Resolver) Move(host, ip string) {
+	r.mu.Lock()
+	defer r.mu.Unlock()
+	if ip == "" {
+		delete(r.moved, host)
+	} else {
+		r.moved[host] = ip
+	}
+}
+
 // Resolve returns the IP addresses of host. The caller must not modify them.
 func (r *Resolver) Resolve(ctx context.Context, host string) ([]string, error) {
+	r.mu.Lock()
+	ip, hasMoved := r.moved[host]
+	r.mu.Unlock()
+	if hasMoved {
+		return []string{ip}, nil
+	}
+
 	pending, last, err := r.begin(host)
 	if err != nil {
 		return nil, err

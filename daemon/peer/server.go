@@ -127,10 +127,15 @@ func (s *server) Stream(stream grpc.BidiStreamingServer[peerpb.Frame, peerpb.Fra
 		return status.Error(codes.Unavailable, "another process of this identity connected first: try again")
 	}
 	defer s.net.sessions.end(here)
+	if err := stream.SetHeader(s.net.reachedPeers()); err != nil {
+		return err
+	}
 	if err := here.send(&peerpb.Frame{Hello: encodeHello(reply)}); err != nil {
 		return err
 	}
+	source := callerIP(stream.Context())
 	if l := s.net.link(hello.Member); l != nil {
+		l.offerLead(source)
 		beat.Wake(l.hint) // it is up: our own stream to it need not wait for its pause to end
 	}
 	deliver := func(g ident.GroupID, msgs []*pb.Message) { s.net.opts.Handler.Deliver(hello.Member, g, msgs) }
@@ -161,6 +166,9 @@ func (s *server) Stream(stream grpc.BidiStreamingServer[peerpb.Frame, peerpb.Fra
 		}
 		if l := s.net.link(hello.Member); l != nil {
 			l.noteReceived()
+			if f.GetPing() != 0 { // A lead lasts for one attempt, and this one is still good.
+				l.offerLead(source)
+			}
 		}
 		if refusal := s.standing(hello); refusal != nil {
 			return s.refuse(stream, hello, refusal)
