@@ -60,6 +60,9 @@ func (s *reports) readyzWrites(w http.ResponseWriter, _ *request) error {
 	if check, failed := s.self.WritesCheck(); failed {
 		ready.Ready, ready.Checks = false, append(ready.Checks, check)
 	}
+	if check, failed := s.self.SpareCheck(); failed && ready.Ready {
+		ready.Ready, ready.Checks = false, append(ready.Checks, check)
+	}
 	return writeReady(w, ready)
 }
 

@@ -1,6 +1,7 @@
 package status
 
 import (
+	"cmp"
 	"fmt"
 	"slices"
 
@@ -113,6 +114,27 @@ func (s *Self) WritesCheck() (check api.ReadyCheck, found bool) {
 		cause = "this member is " + progressText(p)
 	}
 	return api.ReadyCheck{Name: "progress", Detail: cause + "; see tidalctl status"}, !p.Serves
+}
+
+// SpareCheck is the check of /readyz/writes that fails on one follower while links that are down leave the cluster no voter to lose. A
+// disruption budget counts ready members, and would otherwise let a drain take the majority. found is false on all others.
+func (s *Self) SpareCheck() (check api.ReadyCheck, found bool) {
+	if s.opts.Progress == nil {
+		return check, false
+	}
+	followers := s.opts.Progress.Judge().CostSpare()
+
+	// All choose the last name. A StatefulSet rolls from its last pod down, and waits only for those that it has passed.
+	last := ""
+	for _, m := range s.opts.Member.Roster().Members {
+		isLater := cmp.Or(cmp.Compare(len(m.Name), len(last)), cmp.Compare(m.Name, last)) > 0
+		if isLater && slices.Contains(followers, m.ID.String()) {
+			last = m.Name
+		}
+	}
+
+	const detail = "a link between this member and another voter is down, so the cluster cannot lose a voter; see tidalctl status"
+	return api.ReadyCheck{Name: "links", Detail: detail}, last != "" && last == s.name
 }
 
 func timingText(t api.Timing) string {
