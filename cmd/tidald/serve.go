@@ -5,7 +5,9 @@ import (
 	"errors"
 	"io/fs"
 	"os"
+	"os/signal"
 	"sync"
+	"syscall"
 	"time"
 
 	"github.com/spf13/cobra"
@@ -77,6 +79,16 @@ func addFlags(f *pflag.FlagSet, flags *config.Flags) {
 	f.StringVar(&flags.LogSlow, "log-slow", "", "log requests that take this `DURATION` or longer (TIDAL_LOG_SLOW; default 1s)")
 }
 
+// drain lets the clients leave, for at most limit or until a second signal.
+func drain(d *daemon.Daemon, limit time.Duration) {
+	if limit == 0 {
+		return
+	}
+	ctx, stop := signal.NotifyContext(context.Background(), os.Interrupt, syscall.SIGTERM)
+	defer stop()
+	d.Drain(ctx, limit)
+}
+
 func serve(cmd *cobra.Command, flags config.Flags) error {
 	ctx := cmd.Context()
 	limit, limitErr := limitMemory()
@@ -119,6 +131,7 @@ func serve(cmd *cobra.Command, flags config.Flags) error {
 		select {
 		case err = <-d.Failed():
 		case <-ctx.Done():
+			drain(d, c.HTTP.Drain)
 		}
 	}
 	stopCtx, cancel := context.WithTimeout(context.Background(), stopWithin)

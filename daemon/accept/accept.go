@@ -52,6 +52,13 @@ type Listener struct {
 // Full reports whether a new client would be refused now, because all connections are open and none of them is idle.
 func (l *Listener) Full() bool { return l.bounded.full() }
 
+// HasIdle reports whether a connection waits for its next request.
+func (l *Listener) HasIdle() bool {
+	l.bounded.mu.Lock()
+	defer l.bounded.mu.Unlock()
+	return l.bounded.idle.Len() > 0
+}
+
 // Accept implements net.Listener.
 func (l *Listener) Accept() (net.Conn, error) {
 	c, err := l.Listener.Accept()

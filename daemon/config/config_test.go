@@ -98,7 +98,7 @@ drills: {enabled: true, max_duration: 1m}
 auth: {peer_key_file: peer.key, key_file: /etc/tidal/keys}
 tls: {cert_file: c.pem, key_file: k.pem, ca_file: ca.pem, client_ca_file: /etc/clients.pem, require_client_cert: true}
 metrics: {bind: "127.0.0.1:5"}
-http: {idle_timeout: 11m}
+http: {idle_timeout: 11m, drain: 20s}
 `
 	c, err := Parse("/etc/tidal/t.yaml", []byte(text), Flags{}, none)
 	if err != nil {
@@ -126,7 +126,7 @@ http: {idle_timeout: 11m}
 		Events:     Events{Retain: 7 * 24 * time.Hour, RetainBytes: 4 << 30, MySQL: MySQL{Poll: time.Second, Scan: 30 * time.Second}},
 		Outbox:     Outbox{MaxBytes: 2 << 20, Retention: 3 * time.Hour},
 		Drills:     Drills{Enabled: true, MaxDuration: time.Minute},
-		HTTP:       HTTP{IdleTimeout: 11 * time.Minute},
+		HTTP:       HTTP{IdleTimeout: 11 * time.Minute, Drain: 20 * time.Second},
 		Auth:       Auth{PeerKeyFile: "/etc/tidal/peer.key", KeyFile: "/etc/tidal/keys"},
 		TLS:        TLS{CertFile: "/etc/tidal/c.pem", KeyFile: "/etc/tidal/k.pem", CAFile: "/etc/tidal/ca.pem", ClientCAFile: "/etc/clients.pem", RequireClientCert: true},
 	}

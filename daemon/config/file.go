@@ -112,6 +112,7 @@ type document struct {
 	HTTP struct {
 		CORSOrigins setting[[]string]      `yaml:"cors_origins"`
 		IdleTimeout setting[time.Duration] `yaml:"idle_timeout"`
+		Drain       setting[time.Duration] `yaml:"drain"`
 	} `yaml:"http"`
 	Auth struct {
 		PeerKeyFile setting[string]                  `yaml:"peer_key_file"`

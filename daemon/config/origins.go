@@ -22,6 +22,8 @@ type HTTP struct {
 	CORSOrigins []string
 	// IdleTimeout is how long a connection may wait for its next request: 1 s to 24 h.
 	IdleTimeout time.Duration
+	// Drain is how long a member that is told to stop lets its clients leave first, at most: 0 to 10 minutes.
+	Drain time.Duration
 	// Rates are the requests per second that API keys may send to this member, by their names: 1 to 1,000,000.
 	Rates map[string]int
 }
@@ -34,6 +36,7 @@ func (doc *document) http(getenv func(string) string, hasKeys bool, ps *problems
 		origins, where = strings.Fields(strings.ReplaceAll(list, ",", " ")), Problem{Key: EnvCORSOrigins}
 	}
 	h := HTTP{IdleTimeout: doc.HTTP.IdleTimeout.within(ps, "http.idle_timeout", 2*time.Minute, time.Second, 24*time.Hour)}
+	h.Drain = doc.HTTP.Drain.within(ps, "http.drain", 0, 0, 10*time.Minute)
 	for _, name := range slices.Sorted(maps.Keys(doc.Auth.Rates.value)) {
 		if h.Rates == nil {
 			h.Rates = map[string]int{}

@@ -44,7 +44,7 @@ func (c *Config) Settings() map[string]string {
 		},
 		"outbox.": {"max_bytes": size(c.Outbox.MaxBytes), "retention": c.Outbox.Retention},
 		"drills.": {"enabled": c.Drills.Enabled, "max_duration": c.Drills.MaxDuration},
-		"http.":   {"cors_origins": c.HTTP.CORSOrigins, "idle_timeout": c.HTTP.IdleTimeout},
+		"http.":   {"cors_origins": c.HTTP.CORSOrigins, "idle_timeout": c.HTTP.IdleTimeout, "drain": c.HTTP.Drain},
 		"auth.":   {"peer_key_file": c.Auth.PeerKeyFile, "key_file": c.Auth.KeyFile, "rates": c.HTTP.Rates},
 		"tls.": {
 			"cert_file": c.TLS.CertFile, "key_file": c.TLS.KeyFile, "ca_file": c.TLS.CAFile, "client_ca_file": c.TLS.ClientCAFile,

@@ -21,7 +21,7 @@ func (s *Server) unlessStopping(ready handler) http.HandlerFunc {
 		s.mu.Lock()
 		draining := s.mu.draining
 		s.mu.Unlock()
-		if !draining {
+		if !draining && !s.leaving.Load() {
 			_ = ready(w, nil)
 			return
 		}

@@ -137,6 +137,8 @@ type Server struct {
 	// base is the context of every request; end ends it with errStopping.
 	base context.Context
 	end  context.CancelCauseFunc
+	// leaving is set once Drain has begun.
+	leaving atomic.Bool
 	// draining ends when the server begins to stop.
 	draining context.Context
 	// removed ends with Dismiss.
