@@ -15,6 +15,7 @@ import (
 
 	"github.com/tidaldb/tidal/ctl/importer/table"
 	"github.com/tidaldb/tidal/daemon/api"
+	"github.com/tidaldb/tidal/testenv"
 )
 
 var now = time.Date(2026, 6, 1, 0, 0, 0, 0, time.UTC)
@@ -283,5 +284,16 @@ func TestRefusedFile_IsMarkedAsUTF8IfTheInputIsNot(t *testing.T) {
 	}
 	if text, err := os.ReadFile(f.Path); string(text) != "\ufeffline,reason,row\n2,why,大阪\n" {
 		t.Errorf("the file has %q: %v", text, err)
+	}
+}
+
+func TestRefusedFile_MovesOutOfADirectoryThatCannotBeWritten(t *testing.T) {
+	testenv.NeedsLinux(t, "/sys, where not even root can make a file")
+	dir := t.TempDir()
+	t.Setenv("TMPDIR", dir)
+
+	f := &RefusedFile{Path: "/sys/a.refused.csv"}
+	if err := errors.Join(f.Add(Refusal{Line: 2, Reason: "why", Row: "a"}), f.Close()); err != nil || f.Path != filepath.Join(dir, "a.refused.csv") {
+		t.Errorf("the file is %s: %v", f.Path, err)
 	}
 }

@@ -5,11 +5,13 @@ import (
 	"encoding/csv"
 	"errors"
 	"os"
+	"path/filepath"
 	"regexp"
 	"slices"
 	"strconv"
 	"strings"
 	"sync"
+	"syscall"
 
 	"github.com/tidaldb/tidal/ctl/importer/table"
 	"github.com/tidaldb/tidal/ctl/importer/table/formula"
@@ -29,7 +31,8 @@ const firstRefusals = 5
 // corrected and imported from there; an object of a JSON file is one cell. The file is created at the first refusal, so a
 // clean import leaves none.
 type RefusedFile struct {
-	// Path is the name of the file. Unless Replace is set, an existing file is kept, and Path gets a number.
+	// Path is the name of the file. Unless Replace is set, an existing file is kept, and Path gets a number; and if
+	// its directory cannot be written, Path moves to the temporary one.
 	Path    string
 	Replace bool
 	// Form is that of the imported file.
@@ -97,18 +100,29 @@ func (f *RefusedFile) write(cells []string) error {
 	return f.csv.WriteAll([][]string{cells})
 }
 
+// open opens the file, and gives its path a number if the flags refuse one that exists.
+func (f *RefusedFile) open(flags int) (err error) {
+	stem := strings.TrimSuffix(f.Path, ".csv")
+	for n := 2; ; n++ {
+		f.file, err = os.OpenFile(f.Path, flags, 0o600)
+		if !errors.Is(err, os.ErrExist) {
+			return err
+		}
+		f.Path = stem + "-" + strconv.Itoa(n) + ".csv"
+	}
+}
+
 func (f *RefusedFile) create() (err error) {
 	flags := os.O_WRONLY | os.O_CREATE | os.O_EXCL
 	if f.Replace {
 		flags = os.O_WRONLY | os.O_CREATE | os.O_TRUNC
 	}
-	stem := strings.TrimSuffix(f.Path, ".csv")
-	for n := 2; ; n++ {
-		f.file, err = os.OpenFile(f.Path, flags, 0o600)
-		if !errors.Is(err, os.ErrExist) {
-			break
-		}
-		f.Path = stem + "-" + strconv.Itoa(n) + ".csv"
+	err = f.open(flags)
+
+	// The working directory of a container is often one that its user cannot write.
+	if isForbidden := errors.Is(err, os.ErrPermission) || errors.Is(err, syscall.EROFS); isForbidden && !f.Replace {
+		f.Path = filepath.Join(os.TempDir(), filepath.Base(f.Path))
+		err = f.open(flags)
 	}
 	if err != nil {
 		return err

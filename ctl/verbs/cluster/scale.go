@@ -6,6 +6,7 @@ import (
 	"fmt"
 	"net"
 	"slices"
+	"strings"
 	"time"
 
 	"github.com/spf13/cobra"
@@ -253,6 +254,9 @@ func (o *scaleOptions) reach(ctx context.Context, c *client.Client, goal scaleGo
 	}
 	if ctx.Err() != nil {
 		return nil, scaleFailed(began, context.Cause(ctx))
+	}
+	if strings.Contains(seen, notJoined) { // In an ordinary growth that passes, so the advice comes only now.
+		seen += "; if it was removed earlier, it needs an empty volume"
 	}
 	return nil, scaleFailed(began, &ctl.TimeoutError{After: within, Last: seen, Try: []string{"tidalctl status"}})
 }
