@@ -66,8 +66,6 @@ spec:
             - {name: http, containerPort: 9500}
             - {name: grpc, containerPort: 9600}
             - {name: metrics, containerPort: 9090}
-          lifecycle:   # until no node sends new connections to this pod
-            preStop: {sleep: {seconds: 5}}
           # The probes use the metrics port, which is plain HTTP whatever TLS the API has: the kubelet has no client certificate.
           readinessProbe:   # a voter that cannot serve writes leaves the Service, and uses up the disruption budget
             httpGet: {path: /readyz/writes, port: metrics}

@@ -9,3 +9,5 @@ auth:
   key_file: /run/tidal/keys/api.keys
 metrics:   # The probes need this listener, too.
   bind: ":9090"
+http:
+  drain: 20s   # A pod that stops lets its clients leave first.

@@ -20,11 +20,10 @@ probe() {
 watch_pod() { probe "$1" & echo $! > "/run/probe-$1"; }
 create_pod() { start "$1"; watch_pod "$1"; }
 
-# delete_pod NAME takes a pod out of the Service, runs its preStop hook, and stops it.
+# delete_pod NAME takes a pod out of the Service, and stops it.
 delete_pod() {
   kill "$(< "/run/probe-$1")"
   rm -f "/run/probe-$1" "/run/ready/$1"
-  sleep 5
   ip netns pids "$1" | xargs -r kill -TERM
   while [ -n "$(ip netns pids "$1")" ]; do sleep 0.1; done
   take_away "$1"

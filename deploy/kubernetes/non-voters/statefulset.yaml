@@ -73,8 +73,6 @@ spec:
             - {name: http, containerPort: 9500}
             - {name: grpc, containerPort: 9600}
             - {name: metrics, containerPort: 9090}
-          lifecycle:   # until no node sends new connections to this pod
-            preStop: {sleep: {seconds: 5}}
           # The probes use the metrics port, which is plain HTTP whatever TLS the API has: the kubelet has no client certificate.
           readinessProbe:   # a non-voter is there for reads, which need no majority
             httpGet: {path: /readyz, port: metrics}

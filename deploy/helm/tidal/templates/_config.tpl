@@ -22,7 +22,10 @@ tls:
   require_client_cert: true
   {{- end }}
 {{- end }}
-{{- with omit .Values.config "auth" }}
+http:
+  drain: {{ include "tidal.drain" . }}   # A pod that stops lets its clients leave first.
+  {{- with omit (.Values.config.http | default dict) "drain" }}{{ toYaml . | nindent 2 }}{{ end }}
+{{- with omit .Values.config "auth" "http" }}
 {{ toYaml . }}
 {{- end }}
 {{- end }}

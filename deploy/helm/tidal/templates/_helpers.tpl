@@ -14,6 +14,12 @@
 {{- define "tidal.tlsSecret" }}{{ .Values.tls.secretName | default (printf "%s-tls" (include "tidal.name" .)) }}{{ end }}
 {{- define "tidal.backupSecret" }}{{ .Values.backup.credentialsSecret | default (printf "%s-backup" (include "tidal.name" .)) }}{{ end }}
 
+{{- define "tidal.drain" }}{{ (.Values.config.http).drain | default "20s" }}{{ end }}
+{{- define "tidal.startTimeout" }}{{ .Values.hooks.startTimeout | default "2m" }}{{ end }}
+
+{{/* The seconds of a duration such as 1m30s. */}}
+{{- define "tidal.seconds" }}{{ toDate "2006-01-02Z07" "1970-01-01Z" | mustDateModify . | unixEpoch }}{{ end }}
+
 {{/* A string in a command or a variable of a container, in which Kubernetes expands no $(VARIABLE). */}}
 {{- define "tidal.literal" }}{{ replace "$" "$$" . | quote }}{{ end }}
 

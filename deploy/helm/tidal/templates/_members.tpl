@@ -58,7 +58,7 @@ spec:
     spec:
       {{- include "tidal.pod" .root | nindent 6 }}
       {{- with include "tidal.nodes" (ternary $values $values.nonVoters .voters) }}{{ trim . | nindent 6 }}{{ end }}
-      terminationGracePeriodSeconds: 60
+      terminationGracePeriodSeconds: {{ include "tidal.seconds" (include "tidal.drain" .root) | add 40 }}
       {{- $affinity := (ternary $values $values.nonVoters .voters).affinity }}
       {{- if $affinity }}
       affinity: {{- toYaml $affinity | nindent 8 }}
@@ -129,8 +129,6 @@ spec:
             - {name: http, containerPort: 9500}
             - {name: grpc, containerPort: 9600}
             - {name: metrics, containerPort: 9090}
-          lifecycle:   # until no node sends new connections to this pod
-            preStop: {sleep: {seconds: 5}}
           # The probes use the metrics port, which is plain HTTP whatever TLS the API has: the kubelet has no client certificate.
           {{- if .voters }}
           readinessProbe:   # a voter that cannot serve writes leaves the Service, and uses up the disruption budget

@@ -60,3 +60,18 @@ root, key, path, and optional for a pod that must start before the Secrets exist
   volumeMounts:
     {{- include "tidal.secretMounts" .root | nindent 4 }}
 {{- end }}
+
+{{/*
+The values for TLS and keys, as JSON, with which tidalctl reaches the members that run. They are those of the first pod, which a rollout
+changes last. The argument is the root. Without a cluster to look into, they are the new ones.
+*/}}
+{{- define "tidal.runningAccess" -}}
+{{- $access := dict "keysSecret" .Values.keysSecret "tls" .Values.tls }}
+{{- with lookup "v1" "Pod" .Release.Namespace (printf "%s-0" (include "tidal.name" .)) }}
+{{- $secrets := dict }}
+{{- range .spec.volumes }}{{ $_ := set $secrets .name (dig "secret" "secretName" "" .) }}{{ end }}
+{{- $tls := dict "enabled" (not (empty $secrets.tls)) "secretName" (get $secrets "tls") "clientSecretName" (get $secrets "client") }}
+{{- $access = dict "keysSecret" (get $secrets "keys") "tls" $tls }}
+{{- end }}
+{{- toJson $access }}
+{{- end }}

@@ -2,23 +2,29 @@
 The steps around a change, for Helm, Flux and Argo CD. Argo CD runs the hook of an upgrade before the first installation too,
 so that hook starts without its Secrets, and does nothing unless a member has an address. If Helm sees a ready member, a
 failure of DNS must not skip that hook. A rollback is the way out of a broken rollout, so its first hook does not wait for health.
+
+The hook before an upgrade connects as the running members demand, which need not be as the new values say.
 */ -}}
 {{- if .Values.hooks.enabled }}
 {{- $name := include "tidal.name" . }}
-{{- $endpoints := list }}
-{{- range until (int .Values.initialMembers) }}
-{{- $endpoints = append $endpoints (printf "%s://%s-%d.%s-peers:9500" (include "tidal.scheme" $) $name . $name) }}
-{{- end }}
+{{- $access := include "tidal.runningAccess" . | fromJson | merge (pick .Values "fullnameOverride") }}
+{{- $running := dict "Release" .Release "Values" $access }}
 {{- $ifResolves := printf "--if-resolves=%s-peers" $name }}
 {{- $isReady := lookup "apps/v1" "StatefulSet" .Release.Namespace $name | dig "status" "readyReplicas" 0 | int | lt 0 }}
 {{- range list
-  (dict "job" "before-upgrade" "events" "pre-upgrade" "flags" ($isReady | ternary (list "--prepare") (list "--prepare" $ifResolves)))
+  (dict "job" "before-upgrade" "events" "pre-upgrade" "access" $running "flags" ($isReady | ternary (list "--prepare") (list "--prepare" $ifResolves)))
   (dict "job" "before-rollback" "events" "pre-rollback" "flags" (list "--prepare" $ifResolves "--override=healthy"))
   (dict "job" "after" "events" "post-install,post-upgrade,post-rollback" "flags" list) }}
+{{- $root := .access | default $ }}
+{{- $endpoints := list }}
+{{- range until (int $.Values.initialMembers) }}
+{{- $endpoints = append $endpoints (printf "%s://%s-%d.%s-peers:9500" (include "tidal.scheme" $root) $name . $name) }}
+{{- end }}
 ---
-{{ include "tidal.hook" (merge (dict "root" $) .) }}
+{{ include "tidal.hook" (dict "root" $ "job" .job "events" .events) }}
 spec:
   backoffLimit: 0   # the command itself tries again until its time runs out
+  activeDeadlineSeconds: {{ add (include "tidal.seconds" $.Values.hooks.timeout) (include "tidal.seconds" (include "tidal.startTimeout" $)) }}
   template:
     metadata:
       labels: {app.kubernetes.io/name: {{ $name }}-hook}
@@ -42,15 +48,15 @@ spec:
             - {{ . }}
             {{- end }}
           env:
-            {{- include "tidal.ctlEnv" (dict "root" $ "key" "operator.key" "endpoints" (join "," $endpoints)) | nindent 12 }}
+            {{- include "tidal.ctlEnv" (dict "root" $root "key" "operator.key" "endpoints" (join "," $endpoints)) | nindent 12 }}
           terminationMessagePolicy: FallbackToLogsOnError
           resources:
             requests: {cpu: 10m, memory: 32Mi}
             limits: {memory: 128Mi}
           {{- include "tidal.containerSecurity" $ | nindent 10 }}
           volumeMounts:
-            {{- include "tidal.secretMounts" $ | nindent 12 }}
+            {{- include "tidal.secretMounts" $root | nindent 12 }}
       volumes:
-        {{- include "tidal.ctlVolumes" (dict "root" $ "key" "operator.key" "path" "operator.key" "optional" true) | nindent 8 }}
+        {{- include "tidal.ctlVolumes" (dict "root" $root "key" "operator.key" "path" "operator.key" "optional" true) | nindent 8 }}
 {{- end }}
 {{- end }}

@@ -3,6 +3,7 @@
 {{ include "tidal.hook" (dict "root" . "job" "check-settings" "events" "pre-install,pre-upgrade" "weight" -1) }}
 spec:
   backoffLimit: 0
+  activeDeadlineSeconds: {{ include "tidal.seconds" (include "tidal.startTimeout" .) }}
   template:
     metadata:
       labels: {app.kubernetes.io/name: {{ include "tidal.name" . }}-hook}
