@@ -151,6 +151,15 @@ stage_kubernetes() {
   go_test -C deploy/kubernetes/check ./...
 }
 
+stage_kubelet() {
+  if ! deep; then
+    skip 'it takes ten minutes, so only the deep form has it'
+    return
+  fi
+  debian iproute2 openssl
+  soak -timeout 30m ./testenv/kubelet
+}
+
 stage_ranking() {
   local data=${TIDAL_RANKING:-../shared/data/ranking}
   if [ -z "${TIDAL_RANKING:-}" ] && [ ! -d "$data" ]; then
