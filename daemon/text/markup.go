@@ -268,7 +268,8 @@ func tagAt(s string, hasEndTags bool) (name string, length int) {
 	attributes, isClosed := attributesAt(s[end:])
 	isKnown := slices.Contains(inlineElements, name) || slices.Contains(blockElements, name)
 	hasValues, isBare := strings.Contains(attributes, `="`) || strings.Contains(attributes, "='"), strings.Trim(attributes, " /") == ""
-	switch length = end + len(attributes); {
+	length = end + len(attributes)
+	switch {
 	case isBare && !hasEndTags && slices.Contains(wordElements, name):
 	case isClosed && (hasEndTags || hasValues || isKnown && (isBare || strings.Contains(attributes, "="))):
 		return name, length + 1
