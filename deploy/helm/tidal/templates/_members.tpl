@@ -59,6 +59,10 @@ spec:
       {{- include "tidal.pod" .root | nindent 6 }}
       {{- with include "tidal.nodes" (ternary $values $values.nonVoters .voters) }}{{ trim . | nindent 6 }}{{ end }}
       terminationGracePeriodSeconds: {{ include "tidal.seconds" (include "tidal.drain" .root) | add 40 }}
+      {{- if $values.tls.enabled }}
+      hostAliases:   # a name that the certificate has, for the time in which DNS has the former address of this pod
+        - {ip: 127.0.0.1, hostnames: [localhost.{{ $set }}-peers]}
+      {{- end }}
       {{- $affinity := (ternary $values $values.nonVoters .voters).affinity }}
       {{- if $affinity }}
       affinity: {{- toYaml $affinity | nindent 8 }}
@@ -121,7 +125,8 @@ spec:
             - {name: GOMEMLIMIT, value: {{ div (mul $mebibytes 9) 10 }}MiB}   # nine tenths of the limit below
             {{- end }}
             # For kubectl exec {{ $set }}-0 -- tidalctl status
-            {{- $self := ternary (printf "https://$(POD_NAME).%s-peers:9500" $set) "http://127.0.0.1:9500" $values.tls.enabled }}
+            {{- $secure := printf "https://$(POD_NAME).%s-peers:9500,https://localhost.%s-peers:9500" $set $set }}
+            {{- $self := ternary $secure "http://127.0.0.1:9500" $values.tls.enabled }}
             {{- include "tidal.ctlEnv" (dict "root" .root "key" "operator.key" "endpoints" $self) | nindent 12 }}
             {{- if $restores }}{{ include "tidal.restoreEnv" .root | nindent 12 }}{{ end }}
             {{- with $values.env }}{{ toYaml . | nindent 12 }}{{ end }}
