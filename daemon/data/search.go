@@ -48,6 +48,9 @@ func (d *Data) search(ctx context.Context, req SearchRequest) (out api.SearchAns
 	if req.Sort.HasScore() {
 		how.shardsNeed |= ident.CapLasting
 	}
+	if slices.ContainsFunc(req.Sort, func(k query.SortKey) bool { return k.Literal }) {
+		how.shardsNeed |= ident.CapGroups
+	}
 	ref, missing, err := d.readWaiting(ctx, how, func(p partSet) error {
 		out = api.SearchAnswer{}
 		r := req.SearchRequest

@@ -141,7 +141,7 @@ func (p params) sort() (keys query.Sort, err error) {
 	return keys, nil
 }
 
-// parseSort parses a list such as price:asc,year:desc.
+// parseSort parses a list such as price:asc,year:desc. In double quotes, "_score" is an attribute and not the score.
 func parseSort(list string) (keys query.Sort, err error) {
 	if n := strings.Count(list, ",") + 1; n > api.MaxSortKeys {
 		return nil, api.BadField("sort", "has %d attributes, limit %d", n, api.MaxSortKeys).Exceeds(float64(n), api.MaxSortKeys, "attributes")
@@ -156,7 +156,12 @@ func parseSort(list string) (keys query.Sort, err error) {
 		if err := api.CheckID("sort", key[:colon]); err != nil {
 			return nil, err
 		}
-		keys = append(keys, query.SortKey{Attribute: key[:colon], Descending: direction == "desc"})
+
+		parsed := query.SortKey{Attribute: key[:colon], Descending: direction == "desc"}
+		if parsed.Attribute == strconv.Quote(api.SortByScore) {
+			parsed.Attribute, parsed.Literal = api.SortByScore, true
+		}
+		keys = append(keys, parsed)
 	}
 	return keys, nil
 }

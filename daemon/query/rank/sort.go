@@ -24,6 +24,8 @@ type SortKey struct {
 	Descending bool   `json:"Descending"`
 	// HighestFirst makes a descending key begin with times and numbers, see value.HighestFirst. That needs ident.CapGroups in a shard.
 	HighestFirst bool `json:"HighestFirst,omitempty"`
+	// Literal makes api.SortByScore the name of an attribute. That needs ident.CapGroups in a shard.
+	Literal bool `json:"Literal,omitempty"`
 	// Trend is set in the key Trending. In a shard, Latest is the time of the latest signal in all shards, Unix ms.
 	Trend  bool  `json:"Trend,omitempty"`
 	Latest int64 `json:"Latest,omitempty"`
@@ -36,12 +38,14 @@ const sortByID = "id"
 
 // HasScore reports whether a key of s is the score. That needs ident.CapLasting in a shard.
 func (s Sort) HasScore() bool {
-	return slices.ContainsFunc(s, func(k SortKey) bool { return k.Attribute == api.SortByScore })
+	return slices.ContainsFunc(s, SortKey.isScore)
 }
+
+func (k SortKey) isScore() bool { return k.Attribute == api.SortByScore && !k.Literal }
 
 // IsAttribute reports whether k orders by values that an item may lack.
 func (k SortKey) IsAttribute() bool {
-	return k.Attribute != "" && k.Attribute != sortByID && k.Attribute != api.SortByScore
+	return k.Attribute != "" && k.Attribute != sortByID && !k.isScore()
 }
 
 // In returns s as it applies to a collection. Only its titles and the attributes that it names as searched are known to be texts. In any
@@ -132,7 +136,7 @@ func (s Sort) compare(a, b *sortable) int {
 		if order == 0 && a.texts.isCut(a, i) {
 			order = k.compare(a.texts.whole(a, i, k), b.texts.whole(b, i, k))
 		}
-		if k.Attribute == api.SortByScore {
+		if k.isScore() {
 			order = k.direct(cmp.Or(cmp.Compare(a.relevance, b.relevance), a.signals.Compare(b.signals)))
 		}
 		if order != 0 {

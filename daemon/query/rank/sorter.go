@@ -6,7 +6,6 @@ import (
 	"math"
 	"slices"
 
-	"github.com/tidaldb/tidal/daemon/api"
 	"github.com/tidaldb/tidal/daemon/filter/column"
 	"github.com/tidaldb/tidal/daemon/filter/value"
 	"github.com/tidaldb/tidal/daemon/query/columns"
@@ -204,7 +203,7 @@ func (x *sorter) read(item *sortable, first *column.Block, n uint32) {
 	}
 
 	for i, k := range x.keys {
-		if k.Attribute == api.SortByScore {
+		if k.isScore() {
 			x.score(item)
 			continue
 		}

@@ -1,0 +1,78 @@
+package httpd
+
+import (
+	"net/http"
+	"net/url"
+	"testing"
+
+	"github.com/tidaldb/tidal/daemon/api"
+	"github.com/tidaldb/tidal/daemon/data"
+	"github.com/tidaldb/tidal/daemon/filter"
+	"github.com/tidaldb/tidal/daemon/ident"
+	"github.com/tidaldb/tidal/daemon/query"
+)
+
+func foundIDs(t *testing.T, n *node, parameters url.Values) (ids string) {
+	t.Helper()
+	parameters.Set("consistency", "linearizable")
+	for _, r := range decode[api.SearchAnswer](t, wantStatus(t, n.get("/search?"+parameters.Encode()), http.StatusOK)).Results {
+		ids += r.ID
+	}
+	return ids
+}
+
+func TestGroups_WaitForTheCapabilityAndThenAlsoDelete(t *testing.T) {
+	t.Parallel()
+	n := start(t, options{}, "a")[0]
+	n.member.Activate(t, ident.Eager&^ident.CapGroups)
+	wantStatus(t, n.do("POST", "/items", `[
+		{"id":"a","variants":[{"size":"L","stock":0},{"size":"M","stock":3}]},
+		{"id":"b","variants":[{"size":"L","stock":2},{"size":"M","stock":0}]},
+		{"id":"c","sale":true}]`), http.StatusOK)
+
+	const group = "variants{size:L, stock>0} OR sale:true"
+	for _, route := range []string{"/search", "/feed", "/items"} {
+		wantCapabilityMissing(t, n.get(route+"?filter="+url.QueryEscape(group)))
+	}
+	wantCapabilityMissing(t, n.do("POST", "/deletions", `{"filter":"`+group+`"}`))
+
+	n.member.Activate(t, ident.Eager)
+	wantStatus(t, n.do("POST", "/deletions", `{"filter":"`+group+`"}`), http.StatusOK)
+	if left := foundIDs(t, n, url.Values{}); left != "a" {
+		t.Errorf("the items %q are left, want a", left)
+	}
+}
+
+func TestConfine_RefusesAHiddenAttributeInAGroup(t *testing.T) {
+	t.Parallel()
+	r := request{scope: &data.Scope{Scope: api.Scope{Collections: []string{"shop"}, Attributes: []string{"sale", "variants.size"}}}}
+	for text, isAllowed := range map[string]bool{
+		"variants{size:L} OR sale:true": true,
+		"variants{size:L, cost>5}":      false,
+		"sale:true OR cost>5":           false,
+		"sale:true OR variants{cost>5}": false,
+	} {
+		f, err := filter.Parse(text)
+		if err != nil {
+			t.Fatal(err)
+		}
+		err = r.confine(&query.SearchRequest{Collection: "shop", Filter: f}, &data.Read{}, &data.Page{})
+		if (err == nil) != isAllowed {
+			t.Errorf("%s: %v", text, err)
+		}
+	}
+}
+
+func TestSort_NamesAnAttributeLikeTheScoreInQuotes(t *testing.T) {
+	t.Parallel()
+	n := start(t, options{}, "a")[0]
+	n.member.Activate(t, ident.Eager)
+	wantStatus(t, n.do("POST", "/items", `[{"id":"a","_score":1},{"id":"b","_score":3},{"id":"c","_score":2}]`), http.StatusOK)
+	wantStatus(t, n.do("POST", "/signals", `{"item":"c","signal":"view"}`), http.StatusOK)
+
+	for sort, want := range map[string]string{`_score:desc`: "cab", `"_score":desc`: "bca"} {
+		if got := foundIDs(t, n, url.Values{"sort": {sort}}); got != want {
+			t.Errorf("sort=%s gives %s, want %s", sort, got, want)
+		}
+	}
+}
