@@ -1,4 +1,4 @@
-package httpd
+package httpd_test
 
 import (
 	"net/http"
@@ -6,10 +6,7 @@ import (
 	"testing"
 
 	"github.com/tidaldb/tidal/daemon/api"
-	"github.com/tidaldb/tidal/daemon/data"
-	"github.com/tidaldb/tidal/daemon/filter"
 	"github.com/tidaldb/tidal/daemon/ident"
-	"github.com/tidaldb/tidal/daemon/query"
 )
 
 func foundIDs(t *testing.T, n *node, parameters url.Values) (ids string) {
@@ -40,26 +37,6 @@ func TestGroups_WaitForTheCapabilityAndThenAlsoDelete(t *testing.T) {
 	wantStatus(t, n.do("POST", "/deletions", `{"filter":"`+group+`"}`), http.StatusOK)
 	if left := foundIDs(t, n, url.Values{}); left != "a" {
 		t.Errorf("the items %q are left, want a", left)
-	}
-}
-
-func TestConfine_RefusesAHiddenAttributeInAGroup(t *testing.T) {
-	t.Parallel()
-	r := request{scope: &data.Scope{Scope: api.Scope{Collections: []string{"shop"}, Attributes: []string{"sale", "variants.size"}}}}
-	for text, isAllowed := range map[string]bool{
-		"variants{size:L} OR sale:true": true,
-		"variants{size:L, cost>5}":      false,
-		"sale:true OR cost>5":           false,
-		"sale:true OR variants{cost>5}": false,
-	} {
-		f, err := filter.Parse(text)
-		if err != nil {
-			t.Fatal(err)
-		}
-		err = r.confine(&query.SearchRequest{Collection: "shop", Filter: f}, &data.Read{}, &data.Page{})
-		if (err == nil) != isAllowed {
-			t.Errorf("%s: %v", text, err)
-		}
 	}
 }
 

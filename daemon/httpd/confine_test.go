@@ -1,0 +1,30 @@
+package httpd
+
+import (
+	"testing"
+
+	"github.com/tidaldb/tidal/daemon/api"
+	"github.com/tidaldb/tidal/daemon/data"
+	"github.com/tidaldb/tidal/daemon/filter"
+	"github.com/tidaldb/tidal/daemon/query"
+)
+
+func TestConfine_RefusesAHiddenAttributeInAGroup(t *testing.T) {
+	t.Parallel()
+	r := request{scope: &data.Scope{Scope: api.Scope{Collections: []string{"shop"}, Attributes: []string{"sale", "variants.size"}}}}
+	for text, isAllowed := range map[string]bool{
+		"variants{size:L} OR sale:true": true,
+		"variants{size:L, cost>5}":      false,
+		"sale:true OR cost>5":           false,
+		"sale:true OR variants{cost>5}": false,
+	} {
+		f, err := filter.Parse(text)
+		if err != nil {
+			t.Fatal(err)
+		}
+		err = r.confine(&query.SearchRequest{Collection: "shop", Filter: f}, &data.Read{}, &data.Page{})
+		if (err == nil) != isAllowed {
+			t.Errorf("%s: %v", text, err)
+		}
+	}
+}
