@@ -45,7 +45,7 @@ func TestSort_NamesAnAttributeLikeTheScoreInQuotes(t *testing.T) {
 	n := start(t, options{}, "a")[0]
 	n.member.Activate(t, ident.Eager)
 	wantStatus(t, n.do("POST", "/items", `[{"id":"a","_score":1},{"id":"b","_score":3},{"id":"c","_score":2}]`), http.StatusOK)
-	wantStatus(t, n.do("POST", "/signals", `{"item":"c","signal":"view"}`), http.StatusOK)
+	wantStatus(t, n.do("POST", "/signals", `{"item":"c","signal":"view"}`), http.StatusNoContent)
 
 	for sort, want := range map[string]string{`_score:desc`: "cab", `"_score":desc`: "bca"} {
 		if got := foundIDs(t, n, url.Values{"sort": {sort}}); got != want {
