@@ -42,7 +42,7 @@ func (x *twins) loadTitled(prefix, word string, items int) {
 func (x *twins) indexStep() {
 	x.entry(command.EncodeWrites(ident.MakeStamp(noon)+ident.Stamp(x.next), [][]byte{command.EncodeWrite(command.Write{Records: []command.Record{command.Index{Most: 256}}})}))
 	view := x.store.NewView()
-	defer view.Close()
+	defer func() { _ = view.Close() }() // It was only read.
 	for _, part := range x.parts {
 		if _, err := part.Index(x.schemas(view)); err != nil {
 			x.t.Fatal(err)
