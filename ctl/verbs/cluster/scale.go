@@ -6,7 +6,6 @@ import (
 	"fmt"
 	"net"
 	"slices"
-	"strings"
 	"time"
 
 	"github.com/spf13/cobra"
@@ -216,7 +215,7 @@ func (o *scaleOptions) reach(ctx context.Context, c *client.Client, goal scaleGo
 	defer cancel()
 	progress := o.f.Progress("scaling " + answer.Name)
 	defer progress.End()
-	seen, began := runbooks.NoResponse, false
+	seen, began, awaitsNewMember := runbooks.NoResponse, false, false
 	// A rollback may be what brings the members back.
 	maySkip, skipAt := goal.prepare && goal.anyHealth, time.Now().Add(o.patience())
 	for deadline.Err() == nil {
@@ -228,6 +227,7 @@ func (o *scaleOptions) reach(ctx context.Context, c *client.Client, goal scaleGo
 				return &s.Status, nil
 			}
 			seen = progressOf(steps)
+			awaitsNewMember = slices.ContainsFunc(steps, func(step scaleStep) bool { return step == awaitJoin(step.Member) })
 			progress.Show(seen)
 			if step := steps[0]; step.Action != scaleWait {
 				var done api.MemberChanged
@@ -255,7 +255,7 @@ func (o *scaleOptions) reach(ctx context.Context, c *client.Client, goal scaleGo
 	if ctx.Err() != nil {
 		return nil, scaleFailed(began, context.Cause(ctx))
 	}
-	if strings.Contains(seen, notJoined) { // In an ordinary growth that passes, so the advice comes only now.
+	if awaitsNewMember { // In an ordinary growth that passes, so the advice comes only now.
 		seen += "; if it was removed earlier, it needs an empty volume"
 	}
 	return nil, scaleFailed(began, &ctl.TimeoutError{After: within, Last: seen, Try: []string{"tidalctl status"}})

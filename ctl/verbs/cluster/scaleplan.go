@@ -95,8 +95,7 @@ func (g scaleGoal) steps(state scaleState) []scaleStep {
 		}
 		for n := 0; n < set.count && !g.prepare; n++ {
 			if !present[n] {
-				name := set.name + "-" + strconv.Itoa(n)
-				waits = append(waits, scaleStep{scaleWait, name, name + notJoined})
+				waits = append(waits, awaitJoin(set.name+"-"+strconv.Itoa(n)))
 			}
 		}
 	}
@@ -109,8 +108,10 @@ func (g scaleGoal) steps(state scaleState) []scaleStep {
 	return slices.Concat(steps, roles, waits)
 }
 
-// notJoined ends the detail of a step that waits for a new member.
-const notJoined = " has not joined yet"
+// awaitJoin returns the step that waits for a new member.
+func awaitJoin(name string) scaleStep {
+	return scaleStep{scaleWait, name, name + " has not joined yet"}
+}
 
 // hasSurplus reports whether a member's number is beyond the size of its set.
 func (g scaleGoal) hasSurplus(s api.Status) bool {
