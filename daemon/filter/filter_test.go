@@ -61,7 +61,7 @@ var refusals = []string{
 	"a>2024-01-01 00:00:00^ 00", `a:"^\x41"`, `a:"b^\,c"`, `a:"^\u00f"`, `a:"^\ud83d"`, `a:"^\ude00\ud83d"`, `"^\'":a`,
 	"^a:1 OR b:2, c:3", "c:3, ^a:1 OR b:2", "(a:1^, b:2)", "^(a:1 OR b:2", "(^(a:1 OR b:2) OR c:3)", "(a:1 OR b:2) ^OR c:3", "a:1 OR ^(b:2)",
 	"(a:1)^b", "(^)", "(a:1 ^or b:2)", "a^{b:1", "a{}^", "a{b:1,^}", "a{b^{c:1}}", "a{b:1 ^OR c:2}", "a{b:1}^c", "id^{a:1}", "a{^(b:1 OR c:2)}",
-	"-a(b:1^)", "a b:1^}", "a.^{b:1}", "a.*^{b:1}", "a{b:c^)}", "a:1 OR b:c^)", "(a:1 ^OR)", "(a:b ^or c)", "a{b:c ^or d}", "a:b\u00a0^OR\u00a0c:d",
+	"-a(b:1^)", "a b:1^}", "a.^{b:1}", "a.*^{b:1}", "a{b:c^)}", "a:1 OR b:c^)", "(a:1 ^OR)", "a:1 OR b:c ^OR", "(a:b ^or c)", "a{b:c ^or d}", "a:b\u00a0^OR\u00a0c:d",
 	"a{" + strings.Repeat("b:1,", 16) + "^b:1}", strings.Repeat("a:1 OR ", 16) + "^a:1",
 }
 

@@ -29,7 +29,7 @@ var groupSelections = map[string]string{
 
 	// These have no groups.
 	"city:Portland OR": "a", "city:Portland OR , price:30": "a", "state:CA|OR": "c", "state: OR": "c", "owner: OR Tambo": "d",
-	"state:OR OR city:Portland OR": "ac", "owner::-)": "", "price{eur}>4": "c", `owner:"ann OR id:b"`: "",
+	`state:OR OR city:"Portland OR"`: "ac", "owner::-)": "", "price{eur}>4": "c", `owner:"ann OR id:b"`: "",
 }
 
 func selectedProducts(f filter.Filter) (ids string) {

@@ -55,6 +55,9 @@ func Parse(s string) (Filter, error) {
 	if err == nil && p.stray != nil && (p.hasGroup || p.hasOddName) {
 		return nil, p.stray
 	}
+	if err == nil && p.trailingOr != nil && p.hasGroup {
+		return nil, p.trailingOr
+	}
 	return f, err
 }
 
@@ -69,6 +72,8 @@ type parser struct {
 	// is rather the rest of a mistyped group.
 	stray                *Error
 	hasGroup, hasOddName bool
+	// Likewise, a value may end with OR, as "Portland OR" does.
+	trailingOr *Error
 }
 
 // token is a name, a value or a bound.

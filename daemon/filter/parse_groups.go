@@ -123,8 +123,11 @@ func (p *parser) seesOr() bool {
 	return !endsValue
 }
 
-// noteStray notes a text without quotes that ends with a bracket which it has not opened.
+// noteStray notes a text without quotes that ends with OR, or with a bracket which it has not opened.
 func (p *parser) noteStray(t token) {
+	if strings.HasSuffix(t.text, " OR") {
+		p.trailingOr = &Error{t.at + len(t.text) - len("OR"), "no condition follows OR", "remove it" + orQuote}
+	}
 	for _, pair := range []string{"()", "{}"} {
 		opening, closing := pair[:1], pair[1:]
 		if p.stray == nil && strings.HasSuffix(t.text, closing) && strings.Count(t.text, closing) > strings.Count(t.text, opening) {
