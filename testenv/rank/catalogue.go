@@ -112,7 +112,7 @@ func (t *table) shop() error {
 	if err != nil {
 		return err
 	}
-	defer e.close()
+	defer func() { _ = e.close() }() // Its data is thrown away.
 
 	products := catalogue()
 	if err := e.stock(products); err != nil {

@@ -16,7 +16,7 @@ func (t *table) keystrokes(what string, floor float64, documents []document) err
 	if err != nil {
 		return err
 	}
-	defer e.close()
+	defer func() { _ = e.close() }() // Its data is thrown away.
 	if err := e.add(documents); err != nil {
 		return err
 	}
