@@ -177,9 +177,12 @@ func (d *Daemon) Failed() <-chan error { return d.failed }
 // HTTPAddr is where the surface listens.
 func (d *Daemon) HTTPAddr() net.Addr { return d.httpListener.Addr() }
 
-// Drain lets the clients leave before Stop, for at most limit: the probes fail, and each response closes its connection. REQUIRES: Start
-// has succeeded.
-func (d *Daemon) Drain(ctx context.Context, limit time.Duration) { d.http.Drain(ctx, limit) }
+// Drain lets the clients leave before Stop, for at most limit: the probes fail, each response closes its connection, and the cluster
+// no longer counts on the member. REQUIRES: Start has succeeded.
+func (d *Daemon) Drain(ctx context.Context, limit time.Duration) {
+	d.member.Monitor().Draining()
+	d.http.Drain(ctx, limit)
+}
 
 // Stop runs the teardowns, last in first out, and joins their errors. When it returns, nothing the
 // Daemon started is left. It is idempotent.

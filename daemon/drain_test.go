@@ -6,6 +6,7 @@ import (
 	"io"
 	"net"
 	"net/http"
+	"strings"
 	"testing"
 	"time"
 
@@ -43,5 +44,13 @@ func TestDrain_TellsAnIdleClientBeforeItsConnectionEnds(t *testing.T) {
 	d.Drain(ended, time.Minute)
 	if !isToldToLeave() {
 		t.Error("a member that drains keeps the connection")
+	}
+	for _, probe := range []string{"/readyz", "/readyz/writes"} {
+		if status, body := request(t, http.MethodGet, "http://"+d.HTTPAddr().String()+probe, ""); !strings.Contains(body, "stopping") {
+			t.Errorf("%s gives %d: %s", probe, status, body)
+		}
+	}
+	if monitor := d.member.Monitor(); monitor.Judge().Own().InTime {
+		t.Error("the cluster still counts on the member")
 	}
 }

@@ -74,11 +74,15 @@ type Measurements struct {
 	// Behind are, on the leader, the ids of the members that lack an entry which was committed five seconds ago. Unlike Acks, it
 	// covers the time in which a member did not respond.
 	Behind []string `json:"behind,omitempty"`
+	// Withdrawn is, on the leader, the id of the follower that fails /readyz/writes because bad links leave no voter to lose.
+	Withdrawn string `json:"withdrawn,omitempty"`
 	// Restarts count the recent crashes of other members that are in a crash loop, by id.
 	Restarts map[string]int `json:"restarts,omitempty"`
 	// Boot is the boot epoch of the process. Stopping is set once that has been asked to end.
 	Boot     uint64 `json:"boot"`
 	Stopping bool   `json:"stopping,omitempty"`
+	// Draining is set while it lets its clients leave before that.
+	Draining bool `json:"draining,omitempty"`
 	// Closed is set while the member has no open replica. Its times are 0 then.
 	Closed bool `json:"closed,omitempty"`
 

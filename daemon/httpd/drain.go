@@ -17,7 +17,7 @@ const (
 // open, because a client that does not retry would fail on one that was closed unannounced. It returns after limit, or earlier once
 // balancers have noticed and no connection is idle.
 func (s *Server) Drain(ctx context.Context, limit time.Duration) {
-	s.leaving.Store(true)
+	s.reports.leaving.Store(true)
 	ctx, cancel := context.WithTimeout(ctx, limit)
 	defer cancel()
 

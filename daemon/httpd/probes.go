@@ -21,14 +21,18 @@ func (s *Server) unlessStopping(ready handler) http.HandlerFunc {
 		s.mu.Lock()
 		draining := s.mu.draining
 		s.mu.Unlock()
-		if !draining && !s.leaving.Load() {
+		if !draining {
 			_ = ready(w, nil)
 			return
 		}
 		// The other listener stays open while the API already refuses connections.
-		_ = writeReady(w, api.Ready{
-			Checks:   []api.ReadyCheck{{Name: "serving", Detail: "the member is stopping"}},
-			Warnings: []api.ReadyCheck{},
-		})
+		_ = writeStopping(w)
 	}
+}
+
+func writeStopping(w http.ResponseWriter) error {
+	return writeReady(w, api.Ready{
+		Checks:   []api.ReadyCheck{{Name: "serving", Detail: "the member is stopping"}},
+		Warnings: []api.ReadyCheck{},
+	})
 }

@@ -18,7 +18,7 @@ func (s *Server) releaseClient(w http.ResponseWriter, r *request, refusal error)
 	}
 
 	serves := s.opts.Serves == nil || s.opts.Serves()
-	if !serves || s.leaving.Load() || refusal != nil && dependsOnMember(refusal) {
+	if !serves || s.reports.leaving.Load() || refusal != nil && dependsOnMember(refusal) {
 		w.Header().Set("Connection", "close")
 	}
 }

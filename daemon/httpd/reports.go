@@ -2,6 +2,7 @@ package httpd
 
 import (
 	"net/http"
+	"sync/atomic"
 	"time"
 
 	"github.com/tidaldb/tidal/daemon/api"
@@ -14,6 +15,7 @@ type reports struct {
 	cluster   *status.Cluster
 	heartbeat time.Duration // how long a stream of events is silent at most
 	majority  *majority
+	leaving   atomic.Bool // Server.Drain has begun
 }
 
 // ofCluster is h for a response that describes the cluster by this member's roster. A removed member refuses it,
@@ -44,11 +46,18 @@ func (s *reports) healthz(w http.ResponseWriter, _ *request) error {
 }
 
 func (s *reports) readyz(w http.ResponseWriter, _ *request) error {
+	if s.leaving.Load() {
+		return writeStopping(w)
+	}
 	return writeReady(w, s.self.Ready())
 }
 
 // readyzWrites also needs a majority, and a member that is not stuck. It ignores full disks, because the deletions that free them are writes.
 func (s *reports) readyzWrites(w http.ResponseWriter, _ *request) error {
+	if s.leaving.Load() {
+		return writeStopping(w)
+	}
+
 	ready := s.self.ReadyForWrites()
 	if ready.Ready {
 		check := api.ReadyCheck{Name: "majority", OK: !s.majority.watch()}

@@ -137,8 +137,6 @@ type Server struct {
 	// base is the context of every request; end ends it with errStopping.
 	base context.Context
 	end  context.CancelCauseFunc
-	// leaving is set once Drain has begun.
-	leaving atomic.Bool
 	// draining ends when the server begins to stop.
 	draining context.Context
 	// removed ends with Dismiss.
@@ -182,7 +180,7 @@ func New(opts Options) *Server {
 	s.writes = &writes{s.forward, opts.Data, opts.Ack, opts.StreamIdle, draining, s.metrics, opts.Activate, opts.Access}
 	s.reads = &reads{opts.Data, opts.Audit}
 	s.sources = &sources{writes: s.writes}
-	s.reports = &reports{opts.Self, opts.Cluster, opts.Heartbeat, newMajority(draining, opts.Data.Confirm, opts.Election)}
+	s.reports = &reports{self: opts.Self, cluster: opts.Cluster, heartbeat: opts.Heartbeat, majority: newMajority(draining, opts.Data.Confirm, opts.Election)}
 	s.commands = &commands{s.forward, opts.Ops}
 	s.changeFeeds = &changeFeeds{s.forward, following, opts.Feeds, opts.Data, opts.Client, opts.Request, opts.Activate, opts.Audit,
 		newMajority(draining, opts.Data.CatchUp, opts.Election), &feedLocks{}}

@@ -1,7 +1,6 @@
 package status
 
 import (
-	"cmp"
 	"fmt"
 	"slices"
 
@@ -116,25 +115,11 @@ func (s *Self) WritesCheck() (check api.ReadyCheck, found bool) {
 	return api.ReadyCheck{Name: "progress", Detail: cause + "; see tidalctl status"}, !p.Serves
 }
 
-// SpareCheck is the check of /readyz/writes that fails on one follower while links that are down leave the cluster no voter to lose. A
-// disruption budget counts ready members, and would otherwise let a drain take the majority. found is false on all others.
+// SpareCheck is the check of /readyz/writes that fails on one follower while bad links leave the cluster no voter to lose; found is false
+// on all others.
 func (s *Self) SpareCheck() (check api.ReadyCheck, found bool) {
-	if s.opts.Progress == nil {
-		return check, false
-	}
-	followers := s.opts.Progress.Judge().CostSpare()
-
-	// All choose the last name. A StatefulSet rolls from its last pod down, and waits only for those that it has passed.
-	last := ""
-	for _, m := range s.opts.Member.Roster().Members {
-		isLater := cmp.Or(cmp.Compare(len(m.Name), len(last)), cmp.Compare(m.Name, last)) > 0
-		if isLater && slices.Contains(followers, m.ID.String()) {
-			last = m.Name
-		}
-	}
-
-	const detail = "a link between this member and another voter is down, so the cluster cannot lose a voter; see tidalctl status"
-	return api.ReadyCheck{Name: "links", Detail: detail}, last != "" && last == s.name
+	const detail = "bad links between this member and other voters leave the cluster no voter to lose; see tidalctl status"
+	return api.ReadyCheck{Name: "links", Detail: detail}, s.opts.Progress != nil && s.opts.Progress.Judge().IsWithdrawn()
 }
 
 func timingText(t api.Timing) string {

@@ -18,6 +18,7 @@ type Judgement struct {
 	links    forecast.Links // between ids
 	// saturated is set while the writes fill all links.
 	saturated bool
+	withdrawn string // see chooseWithdrawn
 }
 
 // Own returns the progress of the member that has judged.

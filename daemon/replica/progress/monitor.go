@@ -52,6 +52,7 @@ type Monitor struct {
 	started  time.Time
 	judged   atomic.Pointer[Judgement]
 	stopping atomic.Bool
+	draining atomic.Bool
 
 	mu        sync.Mutex
 	peers     map[ident.MemberID]*peerRecord
@@ -189,8 +190,9 @@ func (m *Monitor) Judge() *Judgement {
 	defer m.mu.Unlock()
 	maps.DeleteFunc(m.peers, func(id ident.MemberID, _ *peerRecord) bool { return roster.Removed(id) })
 
-	members := make([]Member, len(roster.Members))
+	members, names := make([]Member, len(roster.Members)), map[string]string{}
 	for i, x := range roster.Members {
+		names[x.ID.String()] = x.Name
 		members[i] = Member{ID: x.ID.String(), Voter: x.Role == membership.RoleVoter, Leader: x.ID == leader}
 		if p := m.peers[x.ID]; p != nil && !p.reportedAt.IsZero() {
 			members[i].Measured, members[i].Silent = p.measured, time.Since(p.reportedAt) > silentAfter
@@ -207,6 +209,7 @@ func (m *Monitor) Judge() *Judgement {
 		j.progress[roster.Members[i].ID] = p
 	}
 	j.links, j.saturated = assessed.Links, assessed.cluster.load.saturates()
+	j.withdrawn = j.chooseWithdrawn(names)
 	m.judged.Store(j)
 
 	// A stall ends only when the wait is well below the limit, so that one that hovers around it counts once.
@@ -234,9 +237,13 @@ func (m *Monitor) Judge() *Judgement {
 func (m *Monitor) Measure() api.Measurements {
 	own, leader := m.opts.Replica()
 	own.Boot, own.Stopping = m.opts.Boot, m.stopping.Load()
+	own.Draining = m.draining.Load()
 	self, roster := m.opts.Self(), m.opts.Roster()
 	own.NextID = roster.NextID
 	own.Slow = m.Judged().Own().Condition == api.ConditionSlow
+	if leader == self {
+		own.Withdrawn = m.Judged().withdrawn
+	}
 
 	m.mu.Lock()
 	defer m.mu.Unlock()
@@ -370,6 +377,9 @@ func (m *Monitor) excuses(report *api.Measurements) bool {
 
 // Stopping makes the reports announce the end of this process, so that the peers do not count it as a crash.
 func (m *Monitor) Stopping() { m.stopping.Store(true) }
+
+// Draining makes the reports say that this process will end soon, so that nobody counts on it.
+func (m *Monitor) Draining() { m.draining.Store(true) }
 
 // HandedOver records that this member has given up the leadership of a term because it is not well. A term counts once.
 func (m *Monitor) HandedOver(term uint64) {

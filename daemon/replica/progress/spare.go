@@ -1,15 +1,37 @@
 package progress
 
 import (
+	"cmp"
 	"slices"
 
 	"github.com/tidaldb/tidal/daemon/api"
 	"github.com/tidaldb/tidal/daemon/api/forecast"
+	"github.com/tidaldb/tidal/daemon/ident"
 )
 
-// CostSpare returns the ids of the followers whose links are down, if these links are why the cluster cannot lose a voter. With the link
-// between the two followers of three voters down, all take writes, but they could not elect a successor of the leader.
-func (j *Judgement) CostSpare() (followers []string) {
+// With the link between the two followers of three voters down, all take writes, but they could not elect a successor of the leader. A
+// disruption budget only counts ready members, and would let a drain take that leader. So one follower is withdrawn: it says that it is not
+// ready. The leader never is, because a budget permits the eviction of a member that is not ready.
+
+// IsWithdrawn reports whether the member that has judged is that follower. It knows at once of its own links, and learns from the leader
+// of those between members that it does not hear.
+func (j *Judgement) IsWithdrawn() bool {
+	self := j.self.String()
+	namesSelf := func(id ident.MemberID) bool {
+		heard := j.Heard(id)
+		return j.members[id].Leader && heard != nil && heard.Withdrawn == self
+	}
+	return j.withdrawn == self || slices.ContainsFunc(j.order, namesSelf)
+}
+
+// chooseWithdrawn returns the id of a follower with bad links, if these are why the cluster cannot lose a voter; otherwise it is empty.
+// names has the names of the members by id.
+func (j *Judgement) chooseWithdrawn(names map[string]string) string {
+	links := j.links.Where(func(l api.BadLink) bool { return j.isVoter(l.From) && j.isVoter(l.To) })
+	if len(links) == 0 {
+		return ""
+	}
+
 	var sound forecast.Picture
 	for _, id := range j.order {
 		m := j.members[id]
@@ -18,11 +40,20 @@ func (j *Judgement) CostSpare() (followers []string) {
 			sound.Leader = m.ID
 		}
 	}
-
 	actual := sound
-	actual.Links = j.links.Where(func(l api.BadLink) bool { return l.Down && j.isVoter(l.From) && j.isVoter(l.To) })
+	actual.Links = links
 	if sound.Leader == "" || sound.Side(sound.Leader).Spare == 0 || actual.Side(sound.Leader).Spare > 0 {
-		return nil
+		return ""
 	}
-	return slices.DeleteFunc(actual.Links.Blame(), func(id string) bool { return id == sound.Leader })
+
+	// A leader that alone is to blame hands over, and its followers need not leave for that.
+	followers := slices.DeleteFunc(links.Blame(), func(id string) bool { return id == sound.Leader })
+	if len(followers) == 0 {
+		return ""
+	}
+
+	// All choose the last name. A StatefulSet rolls from its last pod down, and waits only for those that it has passed.
+	return slices.MaxFunc(followers, func(a, b string) int {
+		return cmp.Or(cmp.Compare(len(names[a]), len(names[b])), cmp.Compare(names[a], names[b]))
+	})
 }

@@ -1,36 +1,59 @@
 package progress
 
 import (
-	"slices"
+	"fmt"
 	"testing"
 
 	"github.com/tidaldb/tidal/daemon/api"
 	"github.com/tidaldb/tidal/daemon/ident"
 )
 
-func TestCostSpare_NamesFollowersOnlyIfNoVoterCanBeLost(t *testing.T) {
+// judgementOf returns that of the last of some voters, of which the first leads, and their names.
+func judgementOf(voters ident.MemberID) (*Judgement, map[string]string) {
+	j, names := &Judgement{self: voters, members: map[ident.MemberID]Member{}}, map[string]string{}
+	for id := ident.MemberID(1); id <= voters; id++ {
+		j.order = append(j.order, id)
+		j.members[id] = Member{ID: id.String(), Voter: true, Leader: id == 1, Measured: &api.Measurements{}}
+		names[id.String()] = fmt.Sprint("db", uint64(id))
+	}
+	return j, names
+}
+
+func TestWithdrawn_IsOneFollowerIfNoVoterCanBeLost(t *testing.T) {
+	down, slow := api.BadLink{Down: true}, api.BadLink{Slow: true, DelayMS: 2000}
 	for name, c := range map[string]struct {
-		voters ident.MemberID // The first one leads.
-		down   [][2]ident.MemberID
-		want   []ident.MemberID
+		voters ident.MemberID
+		fault  api.BadLink
+		links  [][2]ident.MemberID
+		want   string
 	}{
-		"all links work":              {3, nil, nil},
-		"between two followers":       {3, [][2]ident.MemberID{{2, 3}}, []ident.MemberID{2, 3}},
-		"from the leader":             {3, [][2]ident.MemberID{{1, 3}}, []ident.MemberID{3}},
-		"one link among five voters":  {5, [][2]ident.MemberID{{2, 3}}, nil},
-		"two voters have none to use": {2, [][2]ident.MemberID{{2, 1}}, nil},
+		"all links work":                {3, down, nil, ""},
+		"between two followers":         {3, down, [][2]ident.MemberID{{3, 2}}, "db3"},
+		"too slow for an election":      {3, slow, [][2]ident.MemberID{{2, 3}}, "db3"},
+		"from the leader":               {3, down, [][2]ident.MemberID{{1, 2}}, "db2"},
+		"one link among five voters":    {5, down, [][2]ident.MemberID{{2, 3}}, ""},
+		"all between four followers":    {5, down, [][2]ident.MemberID{{2, 3}, {2, 4}, {2, 5}, {3, 4}, {3, 5}, {4, 5}}, "db5"},
+		"two voters have none to spare": {2, down, [][2]ident.MemberID{{2, 1}}, ""},
 	} {
-		j := Judgement{members: map[ident.MemberID]Member{}}
-		for id := ident.MemberID(1); id <= c.voters; id++ {
-			j.order = append(j.order, id)
-			j.members[id] = Member{ID: id.String(), Voter: true, Leader: id == 1}
-		}
-		for _, link := range c.down {
-			j.links = append(j.links, api.BadLink{From: link[0].String(), To: link[1].String(), Down: true})
+		j, names := judgementOf(c.voters)
+		for _, ends := range c.links {
+			link := c.fault
+			link.From, link.To = ends[0].String(), ends[1].String()
+			j.links = append(j.links, link)
 		}
 
-		if got := j.CostSpare(); !slices.EqualFunc(got, c.want, func(a string, b ident.MemberID) bool { return a == b.String() }) {
-			t.Errorf("%s: got %v, want %v", name, got, c.want)
+		if got := names[j.chooseWithdrawn(names)]; got != c.want {
+			t.Errorf("%s: got %q, want %q", name, got, c.want)
+		}
+	}
+}
+
+func TestWithdrawn_IsLearntFromTheLeaderAlone(t *testing.T) {
+	for _, reporter := range []ident.MemberID{1, 2} {
+		j, _ := judgementOf(5)
+		j.members[reporter].Measured.Withdrawn = j.self.String()
+		if got := j.IsWithdrawn(); got != (reporter == 1) {
+			t.Errorf("after the report of member %d, it is withdrawn: %t", reporter, got)
 		}
 	}
 }
