@@ -25,5 +25,5 @@ func thisVersion(t testing.TB) Build {
 
 func release(t testing.TB, commit string) Build {
 	t.Helper()
-	return Build{Name: commit, Daemon: compat.Program(t, commit, "tidald"), Ctl: compat.Program(t, commit, "tidalctl")}
+	return Build{Name: commit, IsRelease: true, Daemon: compat.Program(t, commit, "tidald"), Ctl: compat.Program(t, commit, "tidalctl")}
 }

@@ -32,7 +32,18 @@ forward: {request: 60s}
 `
 
 // Build is the programs of one version.
-type Build struct{ Name, Daemon, Ctl string }
+type Build struct {
+	Name, Daemon, Ctl string
+	IsRelease         bool
+}
+
+// descending returns the order of a descending sort by an attribute that is no title.
+func (b Build) descending() order {
+	if b.IsRelease {
+		return reversed
+	}
+	return highestFirst
+}
 
 // member is the only member of a cluster. Its methods fail the test after an error, unless they return it.
 type member struct {
@@ -43,6 +54,7 @@ type member struct {
 	addr, metricsAddr string
 	env               []string  // further variables of its processes
 	process           *exec.Cmd // nil: it does not run
+	running           Build     // of the last process
 }
 
 func newMember(t testing.TB) *member {
@@ -78,7 +90,7 @@ func (m *member) start(b Build, flags ...string) {
 	process.Stderr = output
 	process.SysProcAttr = local.Attr()
 	m.must(process.Start())
-	m.process = process
+	m.process, m.running = process, b
 
 	m.until("/readyz")
 	m.awaitIndex()

@@ -31,8 +31,8 @@ type read struct {
 	limit  int // 0: pageSize
 }
 
-// readsOf returns one read of each kind for the items in a table.
-func readsOf(t table, path string) []read {
+// readsOf returns one read of each kind for the items in a table, with the results that a build must give.
+func readsOf(b Build, t table, path string) []read {
 	bound := t.middle()
 	bound.text = bound.text[:min(len(bound.text), longestBound)]
 	inRange := fmt.Sprintf("%s<=%q", path, bound.text)
@@ -42,10 +42,10 @@ func readsOf(t table, path string) []read {
 	lacking := t.where(func(r row) bool { return len(r.values) == 0 })
 
 	ascending := t.where(anyRow)
-	sortByValue(ascending, false)
+	sortByValue(ascending, value.compare)
 
 	descending := t.where(anyRow)
-	sortByValue(descending, true)
+	sortByValue(descending, b.descending())
 
 	byBatch := slices.Clone(descending)
 	slices.SortStableFunc(byBatch, func(a, b row) int { return cmp.Compare(a.batch, b.batch) })

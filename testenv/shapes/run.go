@@ -203,7 +203,7 @@ func (r *run) index() {
 func (r *run) read() {
 	r.t.Helper()
 	r.perform("first_reads", r.checkReads)
-	for _, x := range readsOf(r.table, r.Shape.Path) {
+	for _, x := range readsOf(r.running, r.table, r.Shape.Path) {
 		r.add(x.kind, func() {
 			for range repeats {
 				r.must(x.check(r.member, r.Shape.Path))
@@ -223,7 +223,7 @@ func (r *run) readBetweenWrites() {
 
 func (r *run) checkReads() {
 	r.t.Helper()
-	for _, x := range readsOf(r.table, r.Shape.Path) {
+	for _, x := range readsOf(r.running, r.table, r.Shape.Path) {
 		r.must(x.check(r.member, r.Shape.Path))
 	}
 }

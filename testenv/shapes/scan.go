@@ -110,16 +110,24 @@ func (r row) atMost(bound value) bool {
 	})
 }
 
-// sortByValue orders rows by their first value in a direction. Rows without a value come last, and ties keep their order.
-func sortByValue(rows []row, descending bool) {
+// order returns a negative number if a comes before b.
+type order = func(a, b value) int
+
+// reversed is the descending order of the releases.
+func reversed(a, b value) int { return b.compare(a) }
+
+// highestFirst is reversed, but with the numbers before all other values.
+func highestFirst(a, b value) int {
+	return cmp.Or(cmp.Compare(min(a.rank, rankText), min(b.rank, rankText)), reversed(a, b))
+}
+
+// sortByValue orders rows by their first value in an order. Rows without a value come last, and ties keep their order.
+func sortByValue(rows []row, by order) {
 	slices.SortStableFunc(rows, func(a, b row) int {
-		switch {
-		case len(a.values) == 0 || len(b.values) == 0:
+		if len(a.values) == 0 || len(b.values) == 0 {
 			return cmp.Compare(min(len(b.values), 1), min(len(a.values), 1))
-		case descending:
-			return b.values[len(b.values)-1].compare(a.values[len(a.values)-1])
 		}
-		return a.values[0].compare(b.values[0])
+		return by(slices.MinFunc(a.values, by), slices.MinFunc(b.values, by))
 	})
 }
 
