@@ -1,6 +1,6 @@
 {{- /* For "helm test". The image has no shell, so each step is a container. The import also reuses a collection that a failed test has left. */ -}}
 {{- $name := include "tidal.name" . }}
-{{- $collection := "tidal-helm-test" }}
+{{- $collection := printf "%s-helm-test" $name }}
 {{- $endpoint := printf "%s://%s:9500" (include "tidal.scheme" .) $name }}
 {{- $steps := dict
   "initContainers" (list
@@ -16,7 +16,7 @@ metadata:
   annotations:
     helm.sh/hook: test
     helm.sh/hook-delete-policy: before-hook-creation,hook-succeeded
-    tidal/items: "id,title\nprobe,Probe\n"
+    {{ $name }}/items: "id,title\nprobe,Probe\n"
 spec:
   restartPolicy: Never
   activeDeadlineSeconds: {{ include "tidal.seconds" (include "tidal.startTimeout" .) | add 60 }}
@@ -43,5 +43,5 @@ spec:
   volumes:
     - name: items
       downwardAPI:
-        items: [{path: items.csv, fieldRef: {fieldPath: "metadata.annotations['tidal/items']"}}]
+        items: [{path: items.csv, fieldRef: {fieldPath: "metadata.annotations['{{ $name }}/items']"}}]
     {{- include "tidal.ctlVolumes" (dict "root" . "key" "operator.key" "path" "operator.key") | nindent 4 }}
