@@ -9,6 +9,7 @@ import (
 	grpcpeer "google.golang.org/grpc/peer"
 
 	"github.com/tidaldb/tidal/daemon/ident"
+	"github.com/tidaldb/tidal/daemon/peer/peerpb"
 )
 
 // A member that moves to another IP address keeps its name, for which name servers have the former address for a while. A lead is an
@@ -43,6 +44,18 @@ func (l *link) takeLead() string {
 		return *ip
 	}
 	return ""
+}
+
+// isAt reports whether the peer responds at a lead. It asks with a probe, because a handshake would replace the session that this member
+// has with whoever else is there.
+func (l *link) isAt(ip string) bool {
+	reply, err := call(l.life, l.net.dialer.at(ip), l.peer.Addr, openTimeout, peerpb.PeerClient.Probe, encodeProbeRequest(ProbeRequest{}))
+	if err != nil {
+		return false
+	}
+
+	found, err := decodeProbeReply(reply)
+	return err == nil && found.ID == l.peer.ID && found.Cluster == l.net.opts.Self().Cluster
 }
 
 // noteReached records the address of an open session, until the returned function is called.

@@ -53,3 +53,26 @@ func TestLeads_ReachMembersWhoseNamesAreStale(t *testing.T) {
 		t.Errorf("after the member has stopped, its name has %v, %v", ips, err)
 	}
 }
+
+// Behind NAT, a call seems to come from the address of another member.
+func TestLeads_OpenNoSessionWithAnotherMember(t *testing.T) {
+	testenv.NeedsLinux(t, "loopback addresses beside 127.0.0.1")
+	_, port, _ := net.SplitHostPort(ports.Addr(t))
+	first, _ := startMoved(t, 1, "127.0.0.1", port)
+	second, _ := startMoved(t, 2, "127.0.0.2", port)
+	second.awaitConnected(t, 1)
+	for len(first.hellos) > 0 {
+		<-first.hellos
+	}
+
+	// A link of its own, so that no other goroutine takes the lead.
+	toThird := &link{net: second.Network, peer: Peer{ID: 3, Addr: "three:" + port}, life: t.Context()}
+	toThird.offerLead("127.0.0.1")
+	refused := &ConnectError{Failure: FailureRefused}
+	if up, err := toThird.followLead(refused); up != 0 || err.Failure != FailureRefused {
+		t.Errorf("the session lasted for %v, and ended with %v", up, err)
+	}
+	if n := len(first.hellos); n != 0 {
+		t.Errorf("member 1 has got %d handshakes that were meant for member 3", n)
+	}
+}

@@ -234,7 +234,7 @@ func (l *link) followLead(failed *ConnectError) (up time.Duration, _ *ConnectErr
 		return 0, failed
 	}
 	ip := l.takeLead()
-	if ip == "" || slices.Contains(failed.tried, ip) {
+	if ip == "" || slices.Contains(failed.tried, ip) || !l.isAt(ip) {
 		return 0, failed
 	}
 
