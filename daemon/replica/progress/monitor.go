@@ -56,6 +56,7 @@ type Monitor struct {
 
 	mu        sync.Mutex
 	peers     map[ident.MemberID]*peerRecord
+	chosenAt  time.Time   // the last judgement that has not chosen this member to withdraw
 	transfers []time.Time // of this member's handovers, oldest first
 	givenUp   uint64      // the term of the last one
 	// unwellAt is when this member was last not well since its last handover; zero: it has recovered.
@@ -209,7 +210,12 @@ func (m *Monitor) Judge() *Judgement {
 		j.progress[roster.Members[i].ID] = p
 	}
 	j.links, j.saturated = assessed.Links, assessed.cluster.load.saturates()
+
 	j.withdrawn = j.chooseWithdrawn(names)
+	if !j.isChosen() || m.chosenAt.IsZero() {
+		m.chosenAt = time.Now()
+	}
+	j.isHearsay = isHearsay(own, time.Since(m.chosenAt))
 	m.judged.Store(j)
 
 	// A stall ends only when the wait is well below the limit, so that one that hovers around it counts once.

@@ -3,6 +3,7 @@ package progress
 import (
 	"cmp"
 	"slices"
+	"time"
 
 	"github.com/tidaldb/tidal/daemon/api"
 	"github.com/tidaldb/tidal/daemon/api/forecast"
@@ -15,13 +16,28 @@ import (
 
 // IsWithdrawn reports whether the member that has judged is that follower. It knows at once of its own links, and learns from the leader
 // of those between members that it does not hear.
-func (j *Judgement) IsWithdrawn() bool {
+func (j *Judgement) IsWithdrawn() bool { return j.isChosen() && !j.isHearsay }
+
+// isChosen reports whether the member that has judged, or the leader, has chosen that member to withdraw.
+func (j *Judgement) isChosen() bool {
 	self := j.self.String()
 	namesSelf := func(id ident.MemberID) bool {
 		heard := j.Heard(id)
 		return j.members[id].Leader && heard != nil && heard.Withdrawn == self
 	}
 	return j.withdrawn == self || slices.ContainsFunc(j.order, namesSelf)
+}
+
+// isHearsay reports whether a member that has been chosen for some time should not withdraw yet. Reports describe a link as closed for
+// up to two seconds after it has opened, so each start of a member would otherwise take a healthy one out. What the member measures
+// itself is current, and counts at once.
+func isHearsay(own api.Measurements, chosenFor time.Duration) bool {
+	for _, link := range own.Links {
+		if link.Closed {
+			return false
+		}
+	}
+	return len(own.Unheard) == 0 && chosenFor < silentAfter
 }
 
 // chooseWithdrawn returns the id of a follower with bad links, if these are why the cluster cannot lose a voter; otherwise it is empty.

@@ -3,6 +3,7 @@ package progress
 import (
 	"fmt"
 	"testing"
+	"time"
 
 	"github.com/tidaldb/tidal/daemon/api"
 	"github.com/tidaldb/tidal/daemon/ident"
@@ -54,6 +55,25 @@ func TestWithdrawn_IsLearntFromTheLeaderAlone(t *testing.T) {
 		j.members[reporter].Measured.Withdrawn = j.self.String()
 		if got := j.IsWithdrawn(); got != (reporter == 1) {
 			t.Errorf("after the report of member %d, it is withdrawn: %t", reporter, got)
+		}
+	}
+}
+
+func TestWithdrawn_WaitsForCurrentReportsUnlessItSeesTheFaultItself(t *testing.T) {
+	open := map[string]api.LinkMeasurements{"2": {}}
+	closed := map[string]api.LinkMeasurements{"2": {Closed: true}}
+	for name, c := range map[string]struct {
+		own       api.Measurements
+		chosenFor time.Duration
+		want      bool
+	}{
+		"only a report says so":  {api.Measurements{Links: open}, time.Second, true},
+		"the reports go on":      {api.Measurements{Links: open}, silentAfter, false},
+		"its own stream is down": {api.Measurements{Links: closed}, 0, false},
+		"it hears nothing":       {api.Measurements{Links: open, Unheard: []string{"2"}}, 0, false},
+	} {
+		if got := isHearsay(c.own, c.chosenFor); got != c.want {
+			t.Errorf("%s: got %t", name, got)
 		}
 	}
 }
