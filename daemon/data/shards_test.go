@@ -79,7 +79,7 @@ func readAll(t rapid.TB, views []*state.View, c entity.Collection, q ShardQuery)
 // newScatter returns a scatter at noon over the shards of a collection, which read reads.
 func newScatter(p shard.Placement, c entity.Collection, read func(ShardQuery) map[int]ShardPart) *scatter {
 	x := new(Shards).over(context.Background(), p, ShardQuery{Collection: c.Name, Now: noon})
-	x.read = read
+	x.read, x.partial = read, true // As by default, a read does not wait for the index.
 	return x
 }
 
