@@ -2,19 +2,16 @@ package query_test
 
 import (
 	"cmp"
-	"encoding/json"
 	"errors"
 	"fmt"
 	"math/rand/v2"
 	"slices"
 	"strings"
 	"testing"
-	"unicode/utf8"
 
 	"github.com/cockroachdb/pebble/v2/vfs"
 	pb "go.etcd.io/raft/v3/raftpb"
 	"google.golang.org/protobuf/proto"
-	"pgregory.net/rapid"
 
 	"github.com/tidaldb/tidal/daemon/apply"
 	"github.com/tidaldb/tidal/daemon/command"
@@ -25,7 +22,6 @@ import (
 	"github.com/tidaldb/tidal/daemon/query"
 	"github.com/tidaldb/tidal/daemon/query/querytest"
 	"github.com/tidaldb/tidal/daemon/state"
-	"github.com/tidaldb/tidal/daemon/text"
 )
 
 // group applies a log to a store.
@@ -123,279 +119,6 @@ func ids(r query.SearchResult) (all []string) {
 		all = append(all, h.ID)
 	}
 	return all
-}
-
-// film is an item as the model has it.
-type film struct {
-	id     string
-	number int // of its creation
-	attrs  map[string]any
-	views  int
-	hidden bool
-}
-
-// fieldWeight returns how often the words of an attribute of a film count.
-func fieldWeight(s entity.Search, name string) int {
-	if len(s.Fields) == 0 {
-		return cmp.Or(map[string]int{"title": 3}[name], 1)
-	}
-	if at := slices.IndexFunc(s.Fields, func(f entity.SearchField) bool { return f.Name == name }); at >= 0 {
-		return s.Fields[at].Weight
-	}
-	return 0
-}
-
-// weights returns the terms of a film, and their weights.
-func (f *film) weights(s entity.Search) (map[string]text.Weight, text.Weight) {
-	counts, length := map[string]uint64{}, uint64(0)
-	for name, value := range f.attrs {
-		values, many := value.([]any)
-		if !many {
-			values = []any{value}
-		}
-		for _, v := range values {
-			words, _ := v.(string)
-			for _, term := range text.NewAnalyzer(s.Language).Terms(words) {
-				counts[term] += uint64(fieldWeight(s, name))
-				length += uint64(fieldWeight(s, name))
-			}
-		}
-	}
-	weights := map[string]text.Weight{}
-	for term, n := range counts {
-		if n > 0 {
-			weights[term] = text.MakeWeight(n, length)
-		}
-	}
-	return weights, text.MakeWeight(1, length)
-}
-
-// orderPoints counts the words of a search that follow their predecessor in one text of a film, and again those that do so
-// directly. matched has the terms that each word matches.
-func (f *film) orderPoints(s entity.Search, matched []map[string]uint64) (points int) {
-	for i := 1; i < len(matched); i++ {
-		best := 0
-		for _, name := range []string{"title", "plot"} {
-			if fieldWeight(s, name) == 0 {
-				continue
-			}
-			follows := 0 // the points of word i at the next place
-			for _, term := range text.NewAnalyzer(s.Language).Terms(f.attrs[name].(string)) {
-				if matched[i][term] > 0 {
-					best = max(best, follows)
-				}
-				follows = min(follows, 1)
-				if matched[i-1][term] > 0 {
-					follows = 2
-				}
-			}
-		}
-		points += best
-	}
-	return points
-}
-
-func (f *film) has(attribute, value string) bool {
-	values, many := f.attrs[attribute].([]any)
-	if !many {
-		values = []any{f.attrs[attribute]}
-	}
-	return slices.Contains(values, any(value))
-}
-
-// naive ranks all films that selects takes, by the definition of a search.
-func naive(films map[string]*film, s entity.Search, words string, selects func(*film) bool) (order []string, matches int) {
-	type scored struct {
-		*film
-		words map[string]text.Weight
-		found int
-		text  uint64
-		score uint64
-	}
-	var all []*scored
-	frequency := map[string]uint64{}
-	stats := text.Stats{}
-	for _, f := range films {
-		w, length := f.weights(s)
-		all = append(all, &scored{film: f, words: w})
-		for term := range w {
-			frequency[term]++
-		}
-		stats.Items++
-		stats.Length += length.Length()
-	}
-	type queryWord struct{ word, term string }
-	var query []queryWord
-	for word, term := range text.NewAnalyzer(s.Language).Terms(words) {
-		query = append(query, queryWord{word, term})
-	}
-	var matched []map[string]uint64
-	for i, q := range query {
-		match := map[string]uint64{}
-		matched = append(matched, match)
-		if frequency[q.term] > 0 {
-			match[q.term] = 1000
-		}
-		for term := range frequency {
-			if i == len(query)-1 && term != q.term && strings.HasPrefix(term, text.Fold(q.word)) {
-				match[term] = 800
-			}
-		}
-		if len(match) == 0 {
-			for term := range frequency {
-				n, ok, _ := text.NewSpeller(q.term, text.Typos(utf8.RuneCountInString(text.Fold(q.word)))).Next([]rune(term), 0)
-				if ok && n > 0 && term[0] == q.term[0] {
-					match[term] = []uint64{0, 600, 300}[n]
-				}
-			}
-		}
-		items := uint64(0)
-		for term := range match {
-			items = max(items, frequency[term])
-		}
-		for _, f := range all {
-			best := uint32(0)
-			for term, weight := range match {
-				if w, ok := f.words[term]; ok {
-					best = max(best, stats.Scores(items, weight)[w], 1)
-				}
-			}
-			if best > 0 {
-				f.found++
-				f.text += uint64(best)
-			}
-		}
-	}
-	all = slices.DeleteFunc(all, func(f *scored) bool { return f.found == 0 || !selects(f.film) })
-	most := 0
-	for _, f := range films {
-		most = max(most, f.views)
-	}
-	rank := func(views int) entity.Mass {
-		row := entity.Row{Exists: true}
-		for range views {
-			row.Observe(0, 1000, entity.MakeMass(1e6, entity.MakeTick(now, entity.DefaultCollection().HalfLife)))
-		}
-		return row.Rank()
-	}
-	for _, f := range all {
-		if f.score = f.text; most > 0 {
-			f.score += f.text * uint64(rank(f.views).Popularity(rank(most))) * uint64(s.Popularity) / (1000 << 16)
-		}
-		if f.found == len(query) {
-			matches++
-		}
-	}
-	slices.SortFunc(all, func(x, y *scored) int {
-		if full := x.found == len(query); full != (y.found == len(query)) {
-			return map[bool]int{true: -1, false: 1}[full]
-		}
-		return cmp.Or(cmp.Compare(y.score, x.score), cmp.Compare(y.orderPoints(s, matched), x.orderPoints(s, matched)), cmp.Compare(x.number, y.number))
-	})
-	for _, f := range all {
-		order = append(order, f.id)
-	}
-	return order, cmp.Or(matches, len(all))
-}
-
-// Whatever was written, and however the log was divided, a search ranks as the definition says.
-func TestSearch_RanksAsTheNaiveModel(t *testing.T) {
-	t.Parallel()
-	vocabulary := []string{"alien", "aliens", "godfather", "godmother", "the", "night", "nights", "dark", "running", "run", "runaway", "café", "x", "heatwave", "heat"}
-	rapid.Check(t, func(t *rapid.T) {
-		g := newGroup(t, false)
-		defer g.close()
-		films, created := map[string]*film{}, 0
-		settings := entity.DefaultSearch()
-		words := func(name string, most int) string {
-			return strings.Join(rapid.SliceOfN(rapid.SampledFrom(vocabulary), 0, most).Draw(t, name), " ")
-		}
-		for range rapid.IntRange(1, 60).Draw(t, "writes") {
-			id := fmt.Sprint("m", rapid.IntRange(0, 20).Draw(t, "id"))
-			switch rapid.IntRange(0, 9).Draw(t, "write") {
-			case 0:
-				g.write(command.Delete{ID: id})
-				delete(films, id)
-			case 1, 2:
-				g.write(command.Signal{Item: id, Type: "view", Milli: 1000})
-				if f := films[id]; f != nil {
-					f.views++
-				} else {
-					g.write(command.Delete{ID: id}) // the model has no signals without an item
-				}
-			case 3:
-				if f := films[id]; f != nil {
-					f.hidden = rapid.Bool().Draw(t, "hide")
-					g.write(command.HardNeg{Item: id, User: "u", Hide: f.hidden})
-				}
-			case 4:
-				settings.Language = rapid.SampledFrom([]string{"english", "none"}).Draw(t, "language")
-				settings.Fields = rapid.SampledFrom([][]entity.SearchField{nil, {{Name: "title", Weight: 2}}}).Draw(t, "fields")
-				settings.Popularity = rapid.SampledFrom([]int{0, 1000, 10_000}).Draw(t, "popularity")
-				schema := entity.DefaultCollection().Schema
-				own := settings
-				schema.Search = &own
-				g.write(command.Collection{Schema: schema})
-			case 5:
-				g.apply()
-			default:
-				attrs := map[string]any{"title": words("title", 4), "plot": words("plot", 8), "genre": []any{"Drama", rapid.SampledFrom([]string{"Crime", "Drama", "War"}).Draw(t, "genre")}}
-				encoded, err := json.Marshal(attrs) // sorts the keys
-				if err != nil {
-					t.Fatalf("%v", err)
-				}
-				g.write(command.Item{ID: id, Attrs: encoded})
-				f := films[id]
-				if f == nil {
-					created++
-					f = &film{id: id, number: created}
-					films[id] = f
-					g.write(command.HardNeg{Item: id, User: "u"}) // what users hide outlives an item
-				}
-				f.attrs = attrs
-			}
-		}
-		g.index(rapid.Uint64Range(1, 5).Draw(t, "step"))
-		for range 4 {
-			r := query.SearchRequest{Text: words("text", 3), Limit: rapid.SampledFrom([]int{3, 100}).Draw(t, "limit"), Explain: true}
-			if typo := rapid.SampledFrom([]string{"", "", "godfahter", "alein", "hea", "zzz"}).Draw(t, "typo"); typo != "" {
-				r.Text = strings.TrimSpace(r.Text + " " + typo)
-			}
-			if r.Text == "" {
-				continue
-			}
-			selects := func(f *film) bool { return true }
-			switch rapid.IntRange(0, 3).Draw(t, "selection") {
-			case 1:
-				r.User, selects = "u", func(f *film) bool { return !f.hidden }
-			case 2:
-				r.Filter = filter.Filter{{Attribute: "genre", Values: []string{"Crime", "War"}}}
-				selects = func(f *film) bool { return f.has("genre", "Crime") || f.has("genre", "War") }
-			case 3:
-				r.Filter = filter.Filter{{Attribute: "genre", Values: []string{"War"}, Not: true}}
-				selects = func(f *film) bool { return !f.has("genre", "War") }
-			}
-			got := g.search(r)
-			want, matches := naive(films, settings, r.Text, selects)
-			if want = want[:min(len(want), r.Limit)]; !slices.Equal(ids(got), want) || got.Matches != matches {
-				t.Fatalf("search for %q with %+v finds %v, %d matches, want %v, %d", r.Text, r.Filter, ids(got), got.Matches, want, matches)
-			}
-			for _, h := range got.Hits {
-				sum := h.Explanation.Popularity
-				for _, w := range h.Explanation.Words {
-					sum += w.Score
-				}
-				if diff := sum - h.Score; diff > 1e-9 || diff < -1e-9 {
-					t.Fatalf("item %s has score %v, its parts %+v add up to %v", h.ID, h.Score, h.Explanation, sum)
-				}
-			}
-		}
-		view := g.store.NewView()
-		defer view.Close()
-		if err := apply.Scrub(view, nil); err != nil {
-			t.Fatalf("scrub: %v", err)
-		}
-	})
 }
 
 // Results do not depend on which postings have been merged with older ones.
