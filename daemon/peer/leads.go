@@ -46,8 +46,8 @@ func (l *link) takeLead() string {
 	return ""
 }
 
-// isAt reports whether the peer responds at a lead. It asks with a probe, because a handshake would replace the session that this member
-// has with whoever else is there.
+// isAt reports whether the peer responds at a lead. It asks with a probe, because a member of an earlier release that is there instead
+// would take a handshake for a new session, and drop the one that it has with this member.
 func (l *link) isAt(ip string) bool {
 	reply, err := call(l.life, l.net.dialer.at(ip), l.peer.Addr, openTimeout, peerpb.PeerClient.Probe, encodeProbeRequest(ProbeRequest{}))
 	if err != nil {

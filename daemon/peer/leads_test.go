@@ -76,3 +76,27 @@ func TestLeads_OpenNoSessionWithAnotherMember(t *testing.T) {
 		t.Errorf("member 1 has got %d handshakes that were meant for member 3", n)
 	}
 }
+
+// A name server may have the former address of one member, which another member has got since.
+func TestStream_MeantForAnotherMemberReplacesNoSession(t *testing.T) {
+	testenv.NeedsLinux(t, "loopback addresses beside 127.0.0.1")
+	_, port, _ := net.SplitHostPort(ports.Addr(t))
+	first, _ := startMoved(t, 1, "127.0.0.1", port)
+	second, _ := startMoved(t, 2, "127.0.0.2", port)
+	second.awaitConnected(t, 1)
+	sessionOfSecond := func() *session {
+		first.sessions.Lock()
+		defer first.sessions.Unlock()
+		return first.sessions.newest[2]
+	}
+	healthy := sessionOfSecond()
+
+	toThird := &link{net: second.Network, peer: Peer{ID: 3, Addr: "stays:" + port}, life: t.Context()}
+	_, failed := toThird.session(t.Context(), "")
+	if failed.Failure != FailureWrongMember || failed.Answered == nil || failed.Answered.Member != 1 {
+		t.Errorf("the caller does not learn who has responded: %+v", failed)
+	}
+	if healthy == nil || sessionOfSecond() != healthy {
+		t.Error("the call for member 3 has replaced the session of member 2 with member 1")
+	}
+}

@@ -15,6 +15,7 @@ import (
 
 	pb "go.etcd.io/raft/v3/raftpb"
 	"google.golang.org/grpc"
+	"google.golang.org/grpc/metadata"
 
 	"github.com/tidaldb/tidal/daemon/beat"
 	"github.com/tidaldb/tidal/daemon/ident"
@@ -297,7 +298,8 @@ func (l *link) handshake(ctx context.Context, c *Conn) (grpc.BidiStreamingClient
 	if l.net.opts.Introduce != nil {
 		l.net.opts.Introduce(l.peer.ID, &self)
 	}
-	stream, err := peerpb.NewPeerClient(c).Stream(l.net.dialer.Outgoing(ctx))
+	addressed := metadata.AppendToOutgoingContext(l.net.dialer.Outgoing(ctx), calleeHeader, l.peer.ID.String())
+	stream, err := peerpb.NewPeerClient(c).Stream(addressed)
 	if err != nil {
 		return nil, Hello{}, c.Explain(ctx, err, nil)
 	}

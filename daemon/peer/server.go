@@ -122,6 +122,11 @@ func (s *server) Stream(stream grpc.BidiStreamingServer[peerpb.Frame, peerpb.Fra
 	if refusal != nil {
 		return s.refuse(stream, hello, refusal)
 	}
+	if isForAnother(stream.Context(), reply.Member) {
+		// The reply tells the caller whom it has reached. A session would replace the one that it has with this member.
+		return stream.Send(&peerpb.Frame{Hello: encodeHello(reply)})
+	}
+
 	here, ok := s.net.sessions.open(hello, stream)
 	if !ok {
 		return status.Error(codes.Unavailable, "another process of this identity connected first: try again")

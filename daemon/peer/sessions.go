@@ -1,12 +1,15 @@
 package peer
 
 import (
+	"context"
 	"fmt"
 	"log/slog"
 	"slices"
 	"sync"
 	"sync/atomic"
 	"time"
+
+	"google.golang.org/grpc/metadata"
 
 	"github.com/tidaldb/tidal/daemon/beat"
 	"github.com/tidaldb/tidal/daemon/ident"
@@ -20,6 +23,16 @@ const (
 	// maxFenced bounds how many refused processes are kept, the newest ones.
 	maxFenced = 64
 )
+
+// calleeHeader is in the request for a stream, and has the id of the member that the caller wants to reach.
+const calleeHeader = "tidal-callee"
+
+// isForAnother reports whether the caller wants to reach another member than self, as it does if a name server has a former address
+// of that one. Earlier releases do not say whom they call.
+func isForAnother(ctx context.Context, self ident.MemberID) bool {
+	callees := metadata.ValueFromIncomingContext(ctx, calleeHeader)
+	return len(callees) > 0 && callees[0] != self.String()
+}
 
 // sender is the sending half of a stream.
 type sender interface{ Send(*peerpb.Frame) error }
