@@ -77,7 +77,13 @@ func neededCertificates(s Input) (all []expiring, unknown []string) {
 		switch end := r.Upkeep.CertificateExpiresAt; {
 		case end == nil:
 		case s.Setups.has(r.Name):
-			for _, c := range drift.Needed(drift.Member{Name: r.Name, Setup: s.Setups.Reports[r.Name].Setup}, s.Setups.members()) {
+			m := drift.Member{Name: r.Name, Setup: s.Setups.Reports[r.Name].Setup}
+			for i, c := range drift.Needed(m, s.Setups.members()) {
+				// The chain comes first. No renewal of the member's certificate comes in time for an issuer that ends before it, so
+				// that one gets the full notice, however short its life is.
+				if i < len(m.Chain) && c.ExpiresAt.Before(m.Chain[0].ExpiresAt) {
+					c.ValidFrom = time.Time{}
+				}
 				all = append(all, expiring{r.Name, c})
 			}
 		default:

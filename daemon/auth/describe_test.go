@@ -55,4 +55,7 @@ func wantEndOf(t *testing.T, files auth.TLSFiles, authority *x509.Certificate) {
 	if !secure.Expiry().Equal(authority.NotAfter) || len(chain) != 2 || chain[1].Fingerprint != auth.CertificateFingerprint(authority) {
 		t.Errorf("at %v: expiry %v and chain %+v, want the end of the authority, %v", time.Now(), secure.Expiry(), chain, authority.NotAfter)
 	}
+	if from := secure.ValidFrom(); !from.IsZero() {
+		t.Errorf("the authority is reported as valid from %v, so its short life would shorten the notice", from)
+	}
 }

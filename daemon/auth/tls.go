@@ -63,7 +63,7 @@ func (r *Reloader) TLS(files TLSFiles) (*TLS, error) {
 		t.now.Store(m)
 		r.expiry.Set(float64(m.cert.Leaf.NotAfter.Unix()))
 		r.chainExpiry.Set(float64(expiry(m.chain).Unix()))
-		r.chainStart.Set(float64(firstToExpire(m.chain).NotBefore.Unix()))
+		r.chainStart.Set(float64(max(validFrom(m.chain).Unix(), 0)))
 		return nil
 	})
 	if err != nil {
@@ -75,8 +75,17 @@ func (r *Reloader) TLS(files TLSFiles) (*TLS, error) {
 // Expiry returns when the certificate in use expires, or one of its issuers if that is earlier.
 func (t *TLS) Expiry() time.Time { return expiry(t.now.Load().chain) }
 
-// ValidFrom returns when the certificate that Expiry is about became valid.
-func (t *TLS) ValidFrom() time.Time { return firstToExpire(t.now.Load().chain).NotBefore }
+// ValidFrom returns when the certificate that Expiry is about became valid. It is zero if that is an authority which ends before the
+// member's own certificate. No renewal of the latter comes in time then, so a short lifetime is no reason for a late warning.
+func (t *TLS) ValidFrom() time.Time { return validFrom(t.now.Load().chain) }
+
+func validFrom(chain []*x509.Certificate) time.Time {
+	first := firstToExpire(chain)
+	if first.NotAfter.Before(chain[0].NotAfter) {
+		return time.Time{}
+	}
+	return first.NotBefore
+}
 
 func expiry(chain []*x509.Certificate) time.Time { return firstToExpire(chain).NotAfter }
 
