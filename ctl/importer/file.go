@@ -72,6 +72,9 @@ func (f *File) KeepTypes(types map[string]table.Type) {
 // SawWrappers reports whether the first rows have values of MongoDB's Extended JSON.
 func (f *File) SawWrappers() bool { return f.reader.SawWrappers() }
 
+// WrapperPaths is table.Reader.WrapperPaths.
+func (f *File) WrapperPaths() []string { return f.reader.WrapperPaths() }
+
 // KeepWrappers is table.Reader.KeepWrappers. Call it before the first row is read.
 func (f *File) KeepWrappers() { f.reader.KeepWrappers() }
 

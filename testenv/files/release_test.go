@@ -3,12 +3,14 @@
 package files
 
 import (
+	"fmt"
 	"net/url"
 	"slices"
 	"strings"
 	"testing"
 	"time"
 
+	"github.com/tidaldb/tidal/daemon/api"
 	"github.com/tidaldb/tidal/testenv/compat"
 )
 
@@ -29,6 +31,12 @@ func TestSoak_WhatAReleaseHasImported(t *testing.T) {
 	}
 	m.load(t, "items", "plain", products.String())
 	m.load(t, "items", "wrapped", extendedJSON(table, false), "--id-column", "_id.$oid")
+	var sales strings.Builder
+	for i := range api.MaxListLimit {
+		fmt.Fprintf(&sales, `{"id":"p%04d","name":"plain"}`+"\n", i)
+	}
+	sales.WriteString(`{"id":"z","sale":[{"until":{"$date":{"$numberLong":"1803859200000"}}}]}` + "\n")
+	m.load(t, "items", "rare", sales.String())
 	events := "user,item,event\nann,p001,view\nann,(not set),view\nbob,p001,view\n"
 	m.load(t, "signals", "plain", events)
 
@@ -45,6 +53,11 @@ func TestSoak_WhatAReleaseHasImported(t *testing.T) {
 		m.load(t, "items", "wrapped", extendedJSON(table, false))
 		dear := slices.DeleteFunc(slices.Clone(table), func(p product) bool { return p.cents <= 50_000 })
 		m.expect(t, "wrapped", url.Values{"filter": {"price.$numberDecimal>500"}, "sort": {"id:asc"}}, dear)
+	})
+
+	t.Run("it also does if only the last item has such a path", func(t *testing.T) {
+		m.load(t, "items", "rare", sales.String())
+		m.expect(t, "rare", url.Values{"filter": {"sale.until.$date.$numberLong:*"}}, []product{{id: "z"}})
 	})
 
 	t.Run("its events do not count twice", func(t *testing.T) {

@@ -1,6 +1,7 @@
 package table
 
 import (
+	"slices"
 	"strings"
 	"testing"
 	"time"
@@ -99,10 +100,62 @@ func TestTimes_OfAttributesAreWhatFiltersRead(t *testing.T) {
 			name: "nested", file: `{"id":1,"o":{"at":["2026-03-01 08:00","2026-03-01 09:00"],"2026-03-01 08:00":"2026-03-01"}}`, opts: Options{Location: berlin},
 			want: rows(`id=1 o={"at":["2026-03-01T08:00:00+01:00","2026-03-01T09:00:00+01:00"],"2026-03-01 08:00":"2026-03-01"}`),
 		},
+		{
+			name: "beside another text", file: "n,at\n1,2026-03-01 08:00:00\n2,infinity\n3,3 Apr 2025 14:30\n", opts: Options{Location: berlin},
+			want: rows(`n=1 at="2026-03-01T08:00:00+01:00"`, `n=2 at="infinity"`, `n=3 at="3 Apr 2025 14:30"`),
+		},
+		{
+			name: "named as UTC", opts: Options{Location: berlin},
+			file: `{"date_gmt":"2026-03-01T07:00:00","o":{"createdUtc": "2026-03-01T07:00:00","shutcase":"2026-03-01T07:00:00"}}`,
+			want: rows(`date_gmt="2026-03-01T07:00:00" o={"createdUtc":"2026-03-01T07:00:00","shutcase":"2026-03-01T07:00:00+01:00"}`),
+		},
 		{name: "like those of a release", file: local, opts: Options{Location: berlin, Earlier: map[string]string{"id-column": "n"}}, want: asWritten},
 		{name: "missing", file: "n,at\n1,2026-03-01 08:00:00\n2,NULL\n3,0000-00-00 00:00:00\n", want: rows(asWritten[0], "n=2", "n=3")},
 		{name: "saved by a spreadsheet", file: "n,at\n1,2026-03-01 8:00\n2,2026-3-1 2:30 PM\n", want: rows(`n=1 at="2026-03-01T08:00:00"`, `n=2 at="2026-03-01T14:30:00"`)},
 	})
+}
+
+func TestReader_NamesAPathToTheWrappersOfEachColumn(t *testing.T) {
+	file := `{"n":1,"at":{"$date":"2026-03-01T08:00:00Z"}}` + "\n" + `{"n":2,"v":[{"size":"L","price":{"$numberDecimal":"9.5"}}],"t":{"$date":{"$numberLong":"1"}}}`
+	r, err := Open(strings.NewReader(file), "f", Options{})
+	if err != nil {
+		t.Fatal(err)
+	}
+	if got, want := r.WrapperPaths(), rows("at.$date", "v.price.$numberDecimal", "t.$date.$numberLong"); !slices.Equal(got, want) {
+		t.Errorf("got %q, want %q", got, want)
+	}
+}
+
+func TestTimes_GetTheirZoneAfterTheLookAhead(t *testing.T) {
+	checkEnds(t, []fileCase{{
+		name: "the first of its column", opts: Options{Location: time.FixedZone("", 3600)},
+		file: "n,at\n" + strings.Repeat("1,\n", lookAheadRows) + "2,2026-03-01 08:00:00\n",
+		want: rows(`n=2 at="2026-03-01T08:00:00+01:00"`),
+	}})
+}
+
+// A filter for what these cells mean would find nothing.
+func TestDescribe_NotesValuesThatAreNotWhatTheySeem(t *testing.T) {
+	for _, c := range []struct {
+		file string
+		opts Options
+		want []string
+	}{
+		{file: "id,at\n1,\"3/14/26, 1:05 PM\"\n2,4/13/25\n", want: rows(`Column "at" is text…--date-order…`)},
+		{file: "id,version\n1,1.2.10\n2,1.3.11\n"},
+		{file: "id;ean\n1;4,00638E+12\n", want: rows(`Column "ean" has "4,00638E+12"…rounded…`)},
+		{file: "id,active\n1,t\n2,f\n", want: rows(`Column "active" has only t and f…active:t…`)},
+		{file: "id,stock\n1,5\n2,'-3\n", opts: Options{Unguard: true}, want: rows(`Column "stock" is text because an apostrophe…--number stock…`)},
+		{file: "id,tags\n1,\"{\"\"12\\\"\" pizza\"\"}\"\n", opts: Options{Lists: rows("tags")}},
+	} {
+		r, err := Open(strings.NewReader(c.file), "f", c.opts)
+		if err != nil {
+			t.Fatal(err)
+		}
+		if got := r.Describe().Notes; !slices.EqualFunc(got, c.want, matches) {
+			t.Errorf("%q: got the notes %q, want %q", c.file, got, c.want)
+		}
+	}
 }
 
 func TestPrices_AreNumbersInEveryEncoding(t *testing.T) {

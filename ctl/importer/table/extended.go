@@ -7,6 +7,7 @@ import (
 	"fmt"
 	"regexp"
 	"strconv"
+	"strings"
 	"time"
 
 	"github.com/go-json-experiment/json/jsontext"
@@ -138,8 +139,48 @@ func plainUUID(content []byte) []byte {
 	return fmt.Appendf(nil, `"%x-%x-%x-%x-%x"`, b[:4], b[4:6], b[6:8], b[8:10], b[10:])
 }
 
+// firstWrapperPath returns the path by which a filter names a wrapped value within valid JSON, from a dot on. REQUIRES: HasWrappers.
+func firstWrapperPath(valid []byte) string {
+	d := jsontext.NewDecoder(bytes.NewReader(valid))
+	for {
+		token, err := d.ReadToken()
+		if err != nil {
+			return ""
+		}
+
+		within, read := d.StackIndex(d.StackDepth())
+		isMemberValue := within == '{' && read > 0 && read%2 == 0 && token.Kind() != '}' && token.Kind() != ']'
+		if path := pathOf(d); isMemberValue && wrapperPath.MatchString(path) {
+			return path
+		}
+	}
+}
+
+// pathOf returns the names of the members in which a decoder is, each after a dot. Filters name no indexes of arrays.
+func pathOf(d *jsontext.Decoder) string {
+	var path strings.Builder
+	depth := 0
+	for step := range d.StackPointer().Tokens() {
+		depth++
+		if kind, _ := d.StackIndex(depth); kind == '{' {
+			path.WriteString("." + step)
+		}
+	}
+	return path.String()
+}
+
 // SawWrappers reports whether the look-ahead has values of Extended JSON.
 func (r *Reader) SawWrappers() bool { return r.sawWrappers }
+
+// WrapperPaths returns one path for each column in which the look-ahead has such values, as in "sale_until.$date".
+func (r *Reader) WrapperPaths() (paths []string) {
+	for _, c := range r.columns {
+		if c.wrapperPath != "" {
+			paths = append(paths, c.Name+c.wrapperPath)
+		}
+	}
+	return paths
+}
 
 // KeepWrappers leaves the values of Extended JSON as the objects that they are, except in columns whose type was set. Call it before the
 // first Next.

@@ -25,6 +25,9 @@ type column struct {
 	kept      bool   // The type is that of earlier values.
 	inherited string // The flag and the value that the column has from earlier files, if any.
 
+	hasWrappers bool   // It has values of Extended JSON.
+	wrapperPath string // The path from the column to the first of them, such as ".$date"; empty if a filter cannot name it.
+
 	within  *column   // The column whose JSON has this one, or nil.
 	path    string    // The place in that JSON, from a dot on.
 	sources []*column // The columns of which this one is the first with a value.
@@ -58,12 +61,16 @@ type evidence struct {
 	booleans     int
 	numbers      int // Quantities under either mark.
 	point, comma int // Quantities under that mark.
+	letters      int // Cells that are t or f, as PostgreSQL writes booleans.
 	codes        int
 	dates        int // Dates that a Date column would take.
 	isoDates     int // Dates that filters and sorts take for times as they are written.
 	times        int // Times, under one order of dates at least.
 
 	notNumber, byPoint, byComma example
+	guarded                     example // A cell that an apostrophe marks as text.
+	rounded                     example // A number as a spreadsheet shows one that has too many digits.
+	shortYear                   example // A date such as 4/13/25, which is none unless the order of dates is given.
 	eitherMark                  example // A number whose value depends on the mark.
 	fractional                  example // A number that is not spelled as an integer.
 	priced                      example // A number with a currency.
@@ -111,6 +118,12 @@ func (e *evidence) add(line int, c *cell, opts *Options) {
 	if _, ok := parseBoolean(text); ok {
 		e.booleans++
 	}
+	if string(text) == "t" || string(text) == "f" {
+		e.letters++
+	}
+	if c.guarded {
+		e.guarded.keep(line, text)
+	}
 	e.addTime(line, text, opts)
 }
 
@@ -144,6 +157,9 @@ func (e *evidence) addNumber(line int, c *cell, text []byte) bool {
 	e.code.add(line, text)
 	if bytes.HasSuffix(text, []byte(".0")) && !c.isJSON() || bytes.Contains(text, []byte("E+")) {
 		e.fractional.keep(line, text)
+	}
+	if bytes.Contains(text, []byte("E+")) {
+		e.rounded.keep(line, text)
 	}
 	switch {
 	case c.isJSON(): // It has no bearing on the strings of its column.
@@ -179,6 +195,8 @@ func (e *evidence) addTime(line int, text []byte, opts *Options) {
 	}
 	if !d.shortYear || d.order != "" || opts.DateOrder != "" { // 1.2.10 is more often a version.
 		e.dates++
+	} else if d.separator != '.' || d.hasClock {
+		e.shortYear.keep(line, text)
 	}
 	if d.order == "ymd" && d.separator == '-' && value.Read(string(text)).Kind == value.KindTime {
 		e.isoDates++
@@ -346,6 +364,9 @@ func (c *column) notes(opts *Options) []string {
 	if c.hasLocalTimes() && opts.zoneGiven && opts.keepsLocalTimes() {
 		add("Column %q gets no offset from --time-zone, like earlier files, so its times count as UTC. A new collection gets the offsets.", c.Name)
 	}
+	if e.rounded.line > 0 && !c.chosen && codeName.MatchString(c.Name) {
+		add("Column %q has %s, which a spreadsheet has rounded, so its last digits are lost; save that column as text.", c.Name, e.rounded)
+	}
 	inferredText := c.Type == Text && !c.chosen
 	switch {
 	case c.kept && c.Type == Text && e.numbers == e.values && e.priced.line > 0:
@@ -356,6 +377,12 @@ func (c *column) notes(opts *Options) []string {
 		add("Column %q is text because %s looks like a code; --number %s reads numbers.", c.Name, e.code.first, name)
 	case c.Type == Number && !c.chosen && e.code.first.line > 0 && !e.code.measured:
 		add("Column %q has numbers such as %s; --text %s keeps them as codes.", c.Name, e.code.first, name)
+	case inferredText && e.times == e.values && e.shortYear.line > 0:
+		add("Column %q is text because %s need not be a date; --date-order mdy or dmy reads dates.", c.Name, e.shortYear)
+	case inferredText && e.letters == e.values && e.values > 0:
+		add("Column %q has only t and f, which stay text, so a filter names them, as in %s:t.", c.Name, name)
+	case inferredText && e.codes == 0 && 2*e.numbers >= e.values && e.guarded.line > 0 && e.guarded == e.notNumber:
+		add("Column %q is text because an apostrophe marks %s as text; --number %s reads numbers.", c.Name, e.guarded, name)
 	case inferredText && e.codes == 0 && 2*e.numbers >= e.values && e.notNumber.line > 0:
 		add("Column %q is text because %s is not a number; --number %s reads numbers and refuses such rows.", c.Name, e.notNumber, name)
 	case inferredText && e.numbers == e.values && e.otherCurrency.line > 0:

@@ -339,6 +339,9 @@ func (o *objects) cell(of *column, v []byte) cell {
 	if !o.keepsWrappers || of.chosen {
 		start := len(o.unquoted)
 		o.unquoted, c.unwrapped = appendUnwrapped(o.unquoted, v)
+		if c.unwrapped && !of.hasWrappers {
+			of.hasWrappers, of.wrapperPath = true, firstWrapperPath(v)
+		}
 		if c.unwrapped {
 			v = slices.Clip(o.unquoted[start:])
 		}

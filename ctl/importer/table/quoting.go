@@ -90,7 +90,8 @@ func (c cell) inSingleQuotes() bool {
 // hasEscape reports whether a cell of a delimited file has a backslash where a database would have written one.
 func (c cell) hasEscape() bool {
 	_, after, found := bytes.Cut(c.text, []byte(`\`))
-	return found && c.json == nil && (len(after) == 0 || bytes.ContainsAny(after[:1], `\"'ntr,;`))
+	isArray := c.quoted && len(c.text) > 0 && (c.text[0] == '{' || c.text[0] == '[') // Its backslashes are escapes of its own.
+	return found && c.json == nil && !isArray && (len(after) == 0 || bytes.ContainsAny(after[:1], `\"'ntr,;`))
 }
 
 // quotingNotes returns remarks on cells of the look-ahead that another dialect would read differently.

@@ -34,7 +34,7 @@ func (r *Reader) convert(f *Field, c *cell) error {
 		col.Type = e.infer(col.Name, col.mark)
 	}
 	out, zoned := r.values, false
-	if r.opts.addsZone() && col.hasLocalTimes() {
+	if r.opts.addsZone() && col.isLocalTime(text) {
 		out, zoned = r.appendZoned(out, col, text)
 	}
 	var err error

@@ -1,16 +1,33 @@
 package table
 
 import (
+	"bytes"
 	"regexp"
 	"time"
+
+	"github.com/tidaldb/tidal/daemon/filter/value"
 )
 
 // Filters and sorts take a time without an offset for one in UTC. So --time-zone gives such an attribute its offset.
 
-// hasLocalTimes reports whether a column of attributes has times of day without an offset.
-func (c *column) hasLocalTimes() bool {
-	keepsSpelling := (c.Type == Text || c.Type == Any) && !c.chosen && !c.kept && c.seen.areTimes()
-	return c.seen.localClock.line > 0 && (keepsSpelling || c.Type == Date)
+// utcName matches the name of an attribute that says itself that its times are in UTC, as WooCommerce's date_created_gmt does.
+var utcName = regexp.MustCompile(`(?:^|[ _.(-])(?i:gmt|utc)\)?$|[a-z](?:Gmt|GMT|Utc|UTC)$`)
+
+// takesZone reports whether the times of a column of attributes may get an offset. A column that is text by a flag, or like its earlier
+// values, stays as it is written.
+func (c *column) takesZone() bool {
+	isInferredText := (c.Type == Text || c.Type == Any) && !c.chosen && !c.kept
+	return (isInferredText || c.Type == Date) && !utcName.MatchString(c.Name)
+}
+
+// hasLocalTimes reports whether the look-ahead has times of day without an offset in such a column.
+func (c *column) hasLocalTimes() bool { return c.seen.localClock.line > 0 && c.takesZone() }
+
+// isLocalTime reports whether a cell may be a time that needs an offset. Among other texts, only one that filters take for a time does,
+// so that a cell such as "infinity" changes nothing for the rest of its column.
+func (c *column) isLocalTime(text []byte) bool {
+	isTime := len(text) <= maxTimeLength && (c.Type == Date || value.Read(string(text)).Kind == value.KindTime)
+	return isTime && c.takesZone()
 }
 
 // keepsLocalTimes reports that earlier files were imported without regard to --time-zone. Filters on their times mean the local ones.
@@ -34,7 +51,7 @@ func (r *Reader) withZones(c *column, valid []byte) (out []byte) {
 		}
 		start, end := at[2]-len(`"`), at[3]+len(`"`)
 		zoned, ok := r.appendZoned(nil, c, valid[at[2]:at[3]])
-		if !ok {
+		if !ok || endsInUTCName(valid[:at[0]]) {
 			zoned = valid[start:end]
 		}
 		out = append(append(out, valid[:start]...), zoned...)
@@ -45,6 +62,12 @@ func (r *Reader) withZones(c *column, valid []byte) (out []byte) {
 		return valid
 	}
 	return append(out, valid...)
+}
+
+// endsInUTCName reports whether JSON ends with the name of a member that utcName matches.
+func endsInUTCName(text []byte) bool {
+	text, isName := bytes.CutSuffix(bytes.TrimRight(text, jsonSpace), []byte(`"`))
+	return isName && utcName.Match(text[bytes.LastIndexByte(text, '"')+1:])
 }
 
 // appendZoned appends a time of day without an offset as a JSON string with that of --time-zone. It returns false for any other text.

@@ -55,16 +55,27 @@ func (r *importRun) earlierTypes(ctx context.Context, have *api.CollectionAnswer
 // hasWrappers reports whether the items of the collection have values of MongoDB's Extended JSON, as earlier releases have imported them.
 // Their filters name paths into those objects.
 func (r *importRun) hasWrappers(ctx context.Context) (bool, error) {
-	page, err := r.collection.List(ctx, client.ListQuery{Limit: api.MaxListLimit})
-	if cannotList(err) {
-		return true, nil // Only an earlier release can have imported its items.
+	// The first items need not have any, so the paths at which the file has such values are asked for too.
+	queries := []client.ListQuery{{Limit: api.MaxListLimit}}
+	for _, path := range r.file.WrapperPaths() {
+		queries = append(queries, client.ListQuery{Filter: client.Quote(path) + ":*", Limit: 1})
 	}
-	for _, item := range page.Items {
-		if tabular.HasWrappers(item.Attrs) {
-			return true, nil
+
+	for _, q := range queries {
+		page, err := r.collection.List(ctx, q)
+		switch {
+		case cannotList(err):
+			return true, nil // Only an earlier release can have imported its items.
+		case err != nil:
+			return false, err
+		}
+		for _, item := range page.Items {
+			if tabular.HasWrappers(item.Attrs) {
+				return true, nil
+			}
 		}
 	}
-	return false, err
+	return false, nil
 }
 
 // cannotList reports that a member is of a release that does not list items.
