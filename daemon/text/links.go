@@ -41,6 +41,10 @@ func WithoutLinks(s string) string {
 			if start == end {
 				break
 			}
+			if !isWhole {
+				end = start + len(withoutNextWord(field[from+start:from+end]))
+			}
+
 			if blanked == nil {
 				blanked = []byte(s)
 			}
@@ -97,6 +101,36 @@ func endOfLink(field string, start int) int {
 		}
 	}
 	return len(field)
+}
+
+// minNextWordLetters is more than the letters of the usual endings of hosts and files.
+const minNextWordLetters = 4
+
+// withoutNextWord cuts off a word that follows a link in prose without a space: one after a comma, or one that begins a sentence, as in
+// "www.example.com.Durable nylon". The result is not empty.
+func withoutNextWord(link string) string {
+	trimmed := strings.TrimRight(link, ".,;:!?)")
+	before := strings.TrimRightFunc(trimmed, isLetterOfWord)
+	word := []rune(trimmed[len(before):])
+	if len(word) < minNextWordLetters || len(before) < 2 {
+		return link
+	}
+
+	rest, separator := before[:len(before)-1], before[len(before)-1]
+	isCapital := func(r rune) bool { return 'A' <= r && r <= 'Z' }
+	beginsSentence := separator == '.' && isCapital(word[0]) && !isCapital(word[1])
+	hasHost := strings.Contains(strings.Replace(rest, "www.", "", 1), ".")
+	if hasHost && (separator == ',' || beginsSentence) {
+		return before
+	}
+	return link
+}
+
+func isLetterOfWord(r rune) bool {
+	if r < utf8.RuneSelf {
+		return isASCIILetter(byte(r))
+	}
+	return role(r) == letter
 }
 
 func isPathOfFile(link string) bool {

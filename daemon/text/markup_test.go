@@ -36,10 +36,14 @@ func TestVisible_IsWhatAReaderSees(t *testing.T) {
 func TestWithoutLinks_KeepsWhatPeopleSearchFor(t *testing.T) {
 	t.Parallel()
 	for stored, want := range map[string]string{
-		"https://shop.example.com/a,https://shop.example.com/b": "",
-		"see https://example.com/a?b=c, or www.example.org.":    "see or",
-		"[manual](https://example.com/m), ![x](img/a.PNG)":      "[manual]( ), ![x](",
-		"詳細はhttps://example.comをご覧ください":                         "詳細は をご覧ください",
+		"https://shop.example.com/a,https://shop.example.com/b":                                 "",
+		"see https://example.com/a?b=c, or www.example.org.":                                    "see or",
+		"[manual](https://example.com/m), ![x](img/a.PNG)":                                      "[manual]( ), ![x](",
+		"詳細はhttps://example.comをご覧ください":                                                         "詳細は をご覧ください",
+		"Visit www.acme.com.Durable nylon":                                                      "Visit Durable nylon",
+		"Care: https://acme.com/care,washable.":                                                 "Care: washable.",
+		"(see https://acme.com/care.Größe) www.acme.Com":                                        "(see Größe)",
+		"https://acme.com/w_300,h_200/a.jpg https://acme.com/@52.1,13.4 www.acme.shop www.Acme": "",
 		"/m/b/mb01-blue.jpg":                                   "",
 		"/products/red-shoe":                                   "",
 		"//cdn.example.com/a":                                  "",
