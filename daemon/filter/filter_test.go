@@ -56,6 +56,7 @@ var refusals = []string{
 	"a:b |^| c:d", "genre:Drama|^year:1994", "rating:7..9 ^AND a:b", "rating>7 ^year<2000", `a:"b" ^AND c:d`, "genre:Drama,Comedy^",
 	"genre^=Drama", "genre ^!= Drama", "a^<>1", "a:^=b", "a:^!=b", "a:^!b", "^!a:b", "^NOT a:b", "a:^(b|c)", "a:^[1,2]", "a:^[1 TO 5]",
 	"a ^IN [b]", "a ^EXISTS", "a:1 ^TO 5", "price^[gte]:5", "a:^gte:5", `^{"a":1}`, "a:^'b'", "a:^null", "title:Star^*", "^_exists_:a",
+	`ratings.^"ann@example.com":4`, `a.^"b c".d>1`,
 	"a:7^...9", "a:1..2^..3", "a:^9..7", "a:^10..9", "a:^b..a", "a:7..^<9", "a:7..^*", "a>^", "a>1^|2", "1<a^<5", `a>^""`, "a>^now-1d",
 	"a>2024-01-01T00:00:00^ 02:00", "a:^2024-01-01T00:00:00Z..2024-01-01T01:00:00+02:00",
 	"a>2024-01-01 00:00:00^ 00", `a:"^\x41"`, `a:"b^\,c"`, `a:"^\u00f"`, `a:"^\ud83d"`, `a:"^\ude00\ud83d"`, `"^\'":a`,

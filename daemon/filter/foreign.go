@@ -33,6 +33,7 @@ var (
 		{regexp.MustCompile(`^([({+']|AND\s|OR\s|&&)`), joinHint},
 		{regexp.MustCompile(`\s(AND|OR|NOT|IN|TO|EXISTS|IS|LIKE|BETWEEN|CONTAINS)(?:\s|$)`), joinHint},
 		{regexp.MustCompile(`([\[\]])`), "name an attribute or a path, as in tags:new or brand.name:Acme"},
+		{regexp.MustCompile(`\.(")[^"]+"(?:\.|$)`), `quote the whole path, as in "ratings.ann@example.com":4`},
 		{regexp.MustCompile(`^(_exists_|_missing_)$`), "write genre:* for items with a value, and -genre:* for the others"},
 	}
 	valueMistakes = []mistake{
