@@ -114,7 +114,7 @@ const (
 
 // Withheld returns the capabilities that a log must not use if members are to return to the release that they came from. That
 // release is the oldest one that supports the capabilities active, which the log uses already. A new cluster, whose log uses
-// none, counts as one of the last release.
+// none, counts as one of the last release. A cluster that comes from a build between two releases keeps to what it uses.
 func Withheld(active Capabilities) Capabilities {
 	switch {
 	case active != 0 && release010.Has(active):
@@ -126,7 +126,7 @@ func Withheld(active Capabilities) Capabilities {
 	case release040.Has(active):
 		return Supported &^ release040
 	}
-	return 0
+	return Eager &^ active
 }
 
 // Has reports whether c holds every bit of want.

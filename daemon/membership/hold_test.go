@@ -28,6 +28,7 @@ func TestHold_KeepsTheWayBackOpen(t *testing.T) {
 		{name: "a new cluster", other: holds, due: from040},
 		{name: "from 0.3.0", active: from030, other: holds},
 		{name: "from 0.4.0", active: from040, other: holds},
+		{name: "from a build between two releases", active: from040 | ident.CapOnce | ident.CapWork, other: holds},
 		{name: "finalized", active: ident.Eager, other: holds},
 	} {
 		t.Run(tc.name, func(t *testing.T) {
