@@ -170,6 +170,15 @@ func (r *Refresh) IsBehindFormer() bool {
 	return r.Former != nil && slices.Contains(r.Former.record.Replaces, r.record.Edition)
 }
 
+// Unrevoked returns the credentials that the former directory has revoked in bundles which the hosts have not got, and which it
+// therefore has again.
+func (r *Refresh) Unrevoked() []credential.Grant {
+	if r.Former == nil || r.record.Knows(r.Former.record.Edition) {
+		return nil
+	}
+	return r.Former.Returning(r.inFiles())
+}
+
 // FollowRoster makes the members of the directory those of the cluster, and returns a sentence for each difference.
 func (r *Refresh) FollowRoster(roster survey.Members, now time.Time) (notes []string, err error) {
 	r.NoteCreated(now)

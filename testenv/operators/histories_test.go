@@ -57,6 +57,31 @@ func TestOperators_NoCopyUndoesARevocation(t *testing.T) {
 	}
 }
 
+func TestOperators_ARefreshNamesARevocationThatItUndoes(t *testing.T) {
+	testenv.NeedsLinux(t, "modes of files")
+	t.Parallel()
+
+	base := scratch(t)
+	rapid.Check(t, func(t *rapid.T) {
+		rapid.SyncTest(t, func(t *rapid.T) {
+			w := newWorld(t, base, map[string]int{})
+			alice, a := w.homes[0], w.cluster["a"]
+			kept, _, _ := strings.Cut(w.read(keysOf(alice)), "contractor")
+			w.write(keysOf(alice), kept)
+			w.writeBundles(alice)
+
+			isInstalled := rapid.Bool().Draw(t, "installed")
+			if isInstalled {
+				w.install(a, bundleOf(alice, a.name), "", "")
+			}
+			said := w.must(alice, "init prod --dir ~/prod --from "+a.dir)
+			if warns := strings.Contains(said, "the API key contractor is back"); warns == isInstalled {
+				t.Fatalf("with the revocation installed: %t, the refresh warns: %t", isInstalled, warns)
+			}
+		})
+	})
+}
+
 // scratch returns a directory in memory if the machine has one, because every file of a bundle is synced.
 func scratch(t *testing.T) string {
 	dir, err := os.MkdirTemp("/dev/shm", "operators")

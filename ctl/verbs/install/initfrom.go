@@ -102,6 +102,10 @@ func (o *initOptions) planRefresh(ctx context.Context) (*refresh, error) {
 		return nil, badFile(notRefreshed, "--from", err, "tidalctl init --help")
 	}
 	r.compared.changes = r.Compare(members)
+	for _, grant := range r.Unrevoked() {
+		r.notes = append(r.notes, "warning: "+grant.What+" is back: the former bundles have revoked it, but the host of --from has not got them; "+
+			"revoke it again, and install the bundles")
+	}
 
 	_, _, err = o.contextOf(r)
 	return r, err
