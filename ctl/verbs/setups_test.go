@@ -168,6 +168,7 @@ func TestDoctor_KnowsWhetherTheClusterSurvivesARestart(t *testing.T) {
 	m.write("b/tidal.yaml", m.topology+"shards: {copeis: 1}\n")
 	m.wantFindings(map[string]string{"restart_fails": `b would not come back after a restart: ` + m.path("b/tidal.yaml") + `:10: unknown key "copeis"`})
 	m.want(0, "config show shards", "b would not start")
+	m.want(0, "members drain b --dry-run", "b would not come back", "copeis")
 	m.want(ctl.ExitRefused, rollingDryRun, "restart_fails", "copeis")
 	m.want(ctl.ExitRefused, "rolling restart --exec false --yes", "restart_fails", "nothing changed")
 	m.want(0, rollingDryRun+" --override restart_fails", "warning: b would not come back")

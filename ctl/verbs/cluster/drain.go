@@ -11,6 +11,7 @@ import (
 
 	"github.com/tidaldb/tidal/ctl"
 	"github.com/tidaldb/tidal/ctl/client"
+	"github.com/tidaldb/tidal/ctl/doctor"
 	"github.com/tidaldb/tidal/ctl/output"
 	"github.com/tidaldb/tidal/ctl/verbs/kit"
 	"github.com/tidaldb/tidal/daemon/api"
@@ -33,6 +34,7 @@ type drain struct {
 	dryRun, yes bool
 
 	client    *client.Client
+	restart   []api.Check // a warning if the member would not start again; its files are read once
 	transfers int
 	movedTo   string // the member to which this run has last transferred the leadership
 }
@@ -78,6 +80,8 @@ func (d *drain) run(ctx context.Context) (err error) {
 	if err != nil {
 		return d.failed(err)
 	}
+	d.restart = startWarning(d.name, doctor.Input{Status: look.status, Setups: d.f.ReadSetups(ctx, d.client, look.status)})
+	look.checks = append(look.checks, d.restart...)
 	if d.dryRun {
 		return d.f.Finish(d.document(look))
 	}
@@ -190,8 +194,18 @@ func (d *drain) look(ctx context.Context) (drainLook, error) {
 	look := drainLook{member: d.name, status: s, source: source, picture: forecast.PictureOf(s)}
 	look.result = forecast.Of(look.picture, forecast.Stop(d.name))
 	look.checks = stopChecks(d.name, look.result, sharesOf(d.name, s))
-	look.checks = append(look.checks, restartWarning(d.name, s)...)
+	look.checks = slices.Concat(look.checks, restartWarning(d.name, s), d.restart)
 	return look, nil
+}
+
+// startWarning returns a warning if a member would not start with its present files. It is no refusal, because a member may be stopped
+// in order to repair them, or for good.
+func startWarning(member string, in doctor.Input) []api.Check {
+	found := doctor.Named("restart_fails").Check(in)
+	if !found.Bad() || !slices.Contains(found.Members, member) {
+		return nil
+	}
+	return []api.Check{{Code: found.Check, OK: true, Warning: true, Detail: found.Sentence()}}
 }
 
 // restartWarning returns a warning if a member would not get all its links back after a restart, which needs new connections.
