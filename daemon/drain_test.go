@@ -53,4 +53,7 @@ func TestDrain_TellsAnIdleClientBeforeItsConnectionEnds(t *testing.T) {
 	if monitor := d.member.Monitor(); monitor.Judge().Own().InTime {
 		t.Error("the cluster still counts on the member")
 	}
+	if _, body := request(t, http.MethodGet, "http://"+d.HTTPAddr().String()+"/cluster/status", ""); !strings.Contains(body, `"draining":true`) {
+		t.Errorf("the status does not say why: %s", body)
+	}
 }

@@ -97,7 +97,8 @@ type Client struct {
 
 	credentials func() Credentials
 	advertised  *advertised
-	joiner      *joiner // nil: calls are not joined
+	joiner      *joiner              // nil: calls are not joined
+	pools       []*renewingTransport // empty with Options.Transport
 
 	mu struct {
 		sync.Mutex
@@ -130,8 +131,8 @@ func New(o Options) (*Client, error) {
 	}
 	transport, patient := o.Transport, o.Transport
 	if transport == nil {
-		transport = &renewingTransport{credentials: c.credentials, headerTimeout: EndpointTimeout}
-		patient = &renewingTransport{credentials: c.credentials}
+		c.pools = []*renewingTransport{{credentials: c.credentials, headerTimeout: EndpointTimeout}, {credentials: c.credentials}}
+		transport, patient = c.pools[0], c.pools[1]
 	}
 	if o.Wrap != nil {
 		transport, patient = o.Wrap(transport), o.Wrap(patient)
@@ -151,6 +152,14 @@ func New(o Options) (*Client, error) {
 		ErrorHandler: retryablehttp.PassthroughErrorHandler,
 	}
 	return c, nil
+}
+
+// CloseIdleConnections closes the connections that no call is using. The client stays usable, and connects again when it has to. It
+// leaves the connections of an Options.Transport alone.
+func (c *Client) CloseIdleConnections() {
+	for _, pool := range c.pools {
+		pool.transport().CloseIdleConnections()
+	}
 }
 
 // at returns c for other endpoints.

@@ -46,6 +46,9 @@ func Impediment(p api.MemberProgress) string {
 // Crashes reports whether a member is in a crash loop.
 func Crashes(r api.Region) bool { return r.Progress != nil && r.Progress.Restarts > 0 }
 
+// IsStopping reports whether a member lets its clients leave before it stops.
+func IsStopping(r api.Region) bool { return r.Reachable && r.Progress != nil && r.Progress.Draining }
+
 // CanTakeOver reports whether the leadership may be transferred to a member. A member of an earlier version only has to be up.
 func CanTakeOver(r api.Region) bool {
 	follows := r.Role == api.RoleVoter && !r.IsLeader && r.Reachable && !r.Partitioned

@@ -112,6 +112,8 @@ type MemberProgress struct {
 	Relapses int `json:"relapses,omitempty"`
 	// Full is that of Measurements.
 	Full bool `json:"full,omitempty"`
+	// Draining is set while the member lets its clients leave before it stops. It is not InTime then.
+	Draining bool `json:"draining,omitempty"`
 	// InTime is set if writes would continue in time if they depended on this member. Only then it counts in Quorum.Spare.
 	InTime bool `json:"in_time"`
 	// Serves is set unless clients should send their writes to another member.

@@ -164,7 +164,7 @@ func (v View) troubles(voters []uint64) (text string) {
 	for _, id := range voters {
 		reason := reasons[v.fitness(ident.MemberID(id))]
 		if v.fitness(ident.MemberID(id)) == impaired && v.Seen[ident.MemberID(id)].Late {
-			reason = " is slow or keeps failing"
+			reason = " is slow, keeps failing or is stopping"
 		}
 		text += "; " + v.name(ident.MemberID(id)) + reason
 	}

@@ -56,7 +56,7 @@ type Seen struct {
 	Stalled time.Duration
 	// Impaired is set if its disk is full, or if its state is to be replaced. It is only known after the members were asked.
 	Impaired bool
-	// Late is set if it is impaired only because it is slow or keeps failing.
+	// Late is set if it is impaired only because it is slow, keeps failing or is stopping.
 	Late bool
 
 	// Applied and Committed are the positions that it reported last: applied to its state, and known to be committed

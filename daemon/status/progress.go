@@ -158,5 +158,9 @@ func whyProgress(local api.LocalStatus) []api.Question {
 		q.OK, q.Detail = false, "it refuses new clients"
 		q.Checks = append(q.Checks, api.Check{Code: "connections", Detail: fullOfClients})
 	}
+	if p.Draining {
+		q.OK, q.Detail = false, "it is stopping"
+		q.Checks = append(q.Checks, api.Check{Code: "draining", Detail: "it lets its clients leave, for at most http.drain"})
+	}
 	return []api.Question{q}
 }

@@ -68,6 +68,8 @@ func (c *Cluster) TransferChecks(ctx context.Context, s replica.Status, target m
 	// The other stages depend on the present leader too, and a transfer may be their cure.
 	if p := local.Progress; p != nil && p.Condition == api.ConditionStuck && (p.Stage == api.StageSync || p.Stage == api.StageApply) {
 		checks = append(checks, api.Check{Code: api.CheckProgress, Detail: target.Name + " is " + progressText(*p)})
+	} else if p != nil && p.Draining {
+		checks = append(checks, api.Check{Code: api.CheckProgress, Detail: target.Name + " is stopping"})
 	}
 	return checks
 }

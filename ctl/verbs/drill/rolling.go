@@ -45,7 +45,12 @@ func newRun(f *kit.Factory, endpoints []string, c *client.Client, book runbooks.
 	sh := shell{f: f, endpoints: endpoints}
 	args.TLS = usesTLS(endpoints)
 	return &runbooks.Run{
-		Book: book, Args: args, Limit: f.Timeout(0), Command: sh.run, Beside: sh.beside,
+		Book: book, Args: args, Limit: f.Timeout(0), Beside: sh.beside,
+		Command: func(ctx context.Context, line string) error {
+			// The step may stop a member, which would wait for these connections until the end of its http.drain.
+			c.CloseIdleConnections()
+			return sh.run(ctx, line)
+		},
 		Status: kit.StatusOf(c),
 		Write:  func(ctx context.Context) (runbooks.Writes, error) { return runbooks.StartWritesOf(ctx, c, book) },
 		See: func(s runbooks.Step, seen string) {
@@ -297,8 +302,12 @@ func rollingDocument(r runbooks.Report, worst *api.Forecast, checks ...api.Check
 func healthCheck(s api.Status) api.Check {
 	v := verdict.OfStatus(s)
 	check := api.Check{Code: "healthy", OK: v.Healthy, Detail: strings.ReplaceAll(kit.HealthLine(s), "  ", ", ")}
+	stopping := slices.IndexFunc(s.Regions, doctor.IsStopping)
 	switch late := doctor.LateVoters(&s); {
 	case !v.Healthy:
+	case stopping >= 0:
+		check.OK = false
+		check.Detail += "; " + s.Regions[stopping].Name + " is stopping"
 	case len(late) > 0:
 		check.OK = false
 		check.Detail += "; writes would be late with " + strings.Join(late, ", ")

@@ -97,6 +97,8 @@ func StateOf(r api.Region, leader *string) string {
 		return "quarantined"
 	case viewmodel.CutOff(&r, leader):
 		return "partitioned"
+	case doctor.IsStopping(r):
+		return "stopping"
 	case r.Ready != nil && !*r.Ready:
 		return "not-ready"
 	case r.Disk != nil && r.Disk.Full:

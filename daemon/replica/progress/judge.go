@@ -231,7 +231,8 @@ func (c *cluster) judge(m Member) api.MemberProgress {
 
 	late := func(s stage) bool { return s.name != api.StageForward && (s.stuck() || s.timing.UsualMS >= inTimeMS) }
 	trusted := c.countRelapses(m, &p)
-	p.InTime = trusted && !m.Measured.Draining && !slices.Contains(c.behind, m.ID) && !slices.ContainsFunc(stages, late)
+	p.Draining = m.Measured.Draining
+	p.InTime = trusted && !p.Draining && !slices.Contains(c.behind, m.ID) && !slices.ContainsFunc(stages, late)
 	return p
 }
 
