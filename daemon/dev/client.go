@@ -19,6 +19,7 @@ import (
 const (
 	pollEvery      = 20 * time.Millisecond
 	requestTimeout = 10 * time.Second
+	linkedWithin   = 3 * time.Second
 )
 
 // client sends HTTP requests to the members, as an application would.
@@ -51,6 +52,21 @@ func (c *client) waitReady(ctx context.Context, within time.Duration) error {
 		}
 	}
 	return nil
+}
+
+// waitLinked returns once all members reach each other, or after linkedWithin. A member is ready as soon as it reaches the leader, so the
+// first status would otherwise call a new cluster degraded for a link between followers that opens a moment later.
+func (c *client) waitLinked(ctx context.Context) {
+	ctx, cancel := context.WithTimeout(ctx, linkedWithin)
+	defer cancel()
+
+	for {
+		var status api.Status
+		err := c.do(ctx, http.MethodGet, c.members[0].HTTP+"/cluster/status", nil, &status)
+		if err != nil || len(status.BadLinks) == 0 || !beat.Sleep(ctx, pollEvery) {
+			return // The cluster serves in any case.
+		}
+	}
 }
 
 // waitWarm is waitReady, but waits longer if a member has so much data that it is still warming its caches.

@@ -157,6 +157,7 @@ func Run(ctx context.Context, o Options) (err error) {
 		}
 		return fmt.Errorf("wait for the members: %w%s", err, family.lastWords())
 	}
+	c.waitLinked(ctx)
 	family.ready.Store(true)
 	repeatRestoreWarnings(newLogs(), o.Err)
 	if metrics != nil {
