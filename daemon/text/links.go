@@ -31,8 +31,9 @@ func WithoutLinks(s string) string {
 
 	var blanked []byte // nil: s has no link so far
 	for at := 0; at < len(s); {
-		field := s[at:]
-		if end := strings.IndexAny(field, " \t\r\n\"<>"); end >= 0 {
+		field, separatorBytes := s[at:], 0
+		if end := strings.IndexFunc(field, endsLinks); end >= 0 {
+			_, separatorBytes = utf8.DecodeRuneInString(field[end:])
 			field = field[:end]
 		}
 
@@ -41,9 +42,7 @@ func WithoutLinks(s string) string {
 			if start == end {
 				break
 			}
-			if !isWhole {
-				end = start + len(withoutNextWord(field[from+start:from+end]))
-			}
+			end = start + len(withoutNextWord(field[from+start:from+end]))
 
 			if blanked == nil {
 				blanked = []byte(s)
@@ -53,13 +52,21 @@ func WithoutLinks(s string) string {
 			}
 			from += end
 		}
-		at += len(field) + 1
+		at += len(field) + separatorBytes
 	}
 
 	if blanked == nil {
 		return s
 	}
 	return string(blanked)
+}
+
+// endsLinks reports whether no link contains r. Beyond ASCII, that holds for all spaces, punctuation and symbols.
+func endsLinks(r rune) bool {
+	if r < utf8.RuneSelf {
+		return strings.ContainsRune(" \t\r\n\"<>|", r)
+	}
+	return role(r) == none
 }
 
 // linkIn returns the range of the first link in a part of a text without spaces; an empty one if it has none. isWhole says that the
@@ -87,50 +94,60 @@ func linkIn(field string, isWhole bool) (start, end int) {
 	return 0, 0
 }
 
-// endOfLink returns where the link ends that begins at start. That is the end of the field, unless a bracket encloses the link or it
-// stands within a script without spaces.
+// endOfLink returns where the link ends that begins at start. That is the end of the field, unless a bracket encloses the link or a
+// script without spaces follows it.
 func endOfLink(field string, start int) int {
-	if start == 0 {
-		return len(field)
-	}
-
-	isEnclosed := field[start-1] == '(' || field[start-1] == '['
+	isEnclosed := start > 0 && (field[start-1] == '(' || field[start-1] == '[')
+	var before rune
 	for i, r := range field[start:] {
-		if isEnclosed && (r == ')' || r == ']') || r >= utf8.RuneSelf && role(r) != letter && role(r) != mark {
+		// Such a script is also found in paths, but there it follows a slash or another sign.
+		followsWord := isASCIILetter(byte(before)) || '0' <= before && before <= '9'
+		isProse := r >= utf8.RuneSelf && role(r) == ideograph && (start > 0 || before < utf8.RuneSelf && followsWord)
+		if isEnclosed && (r == ')' || r == ']') || isProse {
 			return start + i
 		}
+		before = r
 	}
 	return len(field)
 }
 
-// minNextWordLetters is more than the letters of the usual endings of hosts and files.
-const minNextWordLetters = 4
+// hostEndings are the endings of hosts after which a further word is rarely a part of the host.
+var hostEndings = strings.Split("com edu gov info net org", " ")
 
-// withoutNextWord cuts off a word that follows a link in prose without a space: one after a comma, or one that begins a sentence, as in
-// "www.example.com.Durable nylon". The result is not empty.
+// withoutNextWord cuts off a word that follows a link in prose without a space, as in "www.example.com.Durable nylon". To search the end of
+// a link by mistake does less harm than to lose a word. The result is not empty.
 func withoutNextWord(link string) string {
 	trimmed := strings.TrimRight(link, ".,;:!?)")
-	before := strings.TrimRightFunc(trimmed, isLetterOfWord)
-	word := []rune(trimmed[len(before):])
-	if len(word) < minNextWordLetters || len(before) < 2 {
+	before := strings.TrimRightFunc(trimmed, isPartOfWord)
+	word := trimmed[len(before):]
+	if len(word) < len("USB") || len(before) < 2 {
 		return link
 	}
 
 	rest, separator := before[:len(before)-1], before[len(before)-1]
-	isCapital := func(r rune) bool { return 'A' <= r && r <= 'Z' }
-	beginsSentence := separator == '.' && isCapital(word[0]) && !isCapital(word[1])
 	hasHost := strings.Contains(strings.Replace(rest, "www.", "", 1), ".")
-	if hasHost && (separator == ',' || beginsSentence) {
+	if !hasHost || strings.Contains(rest, "?") { // The values of a query are separated by anything.
+		return link
+	}
+
+	isOneOf := func(endings []string, s string) bool {
+		return slices.ContainsFunc(endings, func(ending string) bool { return isWord(s, ending) })
+	}
+	isEnding := isOneOf(hostEndings, word) || isOneOf(linkedFiles, word)
+	isSpelledAsProse := strings.ContainsFunc(word, func(r rune) bool { return 'A' <= r && r <= 'Z' || r >= utf8.RuneSelf })
+	followsHost := isOneOf(hostEndings, rest[strings.LastIndexByte(rest, '.')+1:])
+	beginsSentence := separator == '.' && !isEnding && (isSpelledAsProse || followsHost)
+	if beginsSentence || separator == ',' || separator == ';' || separator == '!' {
 		return before
 	}
 	return link
 }
 
-func isLetterOfWord(r rune) bool {
+func isPartOfWord(r rune) bool {
 	if r < utf8.RuneSelf {
-		return isASCIILetter(byte(r))
+		return isASCIILetter(byte(r)) || r == '-' || r == '\''
 	}
-	return role(r) == letter
+	return role(r) == letter || role(r) == mark
 }
 
 func isPathOfFile(link string) bool {
