@@ -109,6 +109,10 @@ func TestTimes_OfAttributesAreWhatFiltersRead(t *testing.T) {
 			file: `{"date_gmt":"2026-03-01T07:00:00","o":{"createdUtc": "2026-03-01T07:00:00","shutcase":"2026-03-01T07:00:00"}}`,
 			want: rows(`date_gmt="2026-03-01T07:00:00" o={"createdUtc":"2026-03-01T07:00:00","shutcase":"2026-03-01T07:00:00+01:00"}`),
 		},
+		{
+			name: "in a list", file: "n,at\n1,2026-03-01 08:00|soon\n", opts: Options{Location: berlin, Lists: rows("at")},
+			want: rows(`n=1 at=["2026-03-01T08:00:00+01:00","soon"]`),
+		},
 		{name: "like those of a release", file: local, opts: Options{Location: berlin, Earlier: map[string]string{"id-column": "n"}}, want: asWritten},
 		{name: "missing", file: "n,at\n1,2026-03-01 08:00:00\n2,NULL\n3,0000-00-00 00:00:00\n", want: rows(asWritten[0], "n=2", "n=3")},
 		{name: "saved by a spreadsheet", file: "n,at\n1,2026-03-01 8:00\n2,2026-3-1 2:30 PM\n", want: rows(`n=1 at="2026-03-01T08:00:00"`, `n=2 at="2026-03-01T14:30:00"`)},
@@ -142,6 +146,10 @@ func TestDescribe_NotesValuesThatAreNotWhatTheySeem(t *testing.T) {
 		want []string
 	}{
 		{file: "id,at\n1,\"3/14/26, 1:05 PM\"\n2,4/13/25\n", want: rows(`Column "at" is text…--date-order…`)},
+		{
+			file: "id,utc_time\n1,2026-03-01 08:00\n", opts: Options{Location: time.FixedZone("CET", 3600), Earlier: map[string]string{"time-zone": "UTC"}},
+			want: rows(`Column "utc_time" gets the offset…--text utc_time…`, "The times of earlier files were read as UTC…"),
+		},
 		{file: "id,version\n1,1.2.10\n2,1.3.11\n"},
 		{file: "id;ean\n1;4,00638E+12\n", want: rows(`Column "ean" has "4,00638E+12"…rounded…`)},
 		{file: "id,active\n1,t\n2,f\n", want: rows(`Column "active" has only t and f…active:t…`)},

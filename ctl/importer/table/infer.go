@@ -364,6 +364,12 @@ func (c *column) notes(opts *Options) []string {
 	if c.hasLocalTimes() && opts.zoneGiven && opts.keepsLocalTimes() {
 		add("Column %q gets no offset from --time-zone, like earlier files, so its times count as UTC. A new collection gets the offsets.", c.Name)
 	}
+	if c.hasLocalTimes() && opts.addsZone() {
+		add("Column %q gets the offset of --time-zone, as for %s; --text %s keeps it as it is written.", c.Name, e.localClock, name)
+		if earlier := opts.Earlier["time-zone"]; earlier != "" && earlier != opts.Location.String() {
+			add("The times of earlier files were read as %s, so they do not sort with those of this file; import those files again.", earlier)
+		}
+	}
 	if e.rounded.line > 0 && !c.chosen && codeName.MatchString(c.Name) {
 		add("Column %q has %s, which a spreadsheet has rounded, so its last digits are lost; save that column as text.", c.Name, e.rounded)
 	}

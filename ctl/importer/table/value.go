@@ -58,6 +58,9 @@ func (r *Reader) convert(f *Field, c *cell) error {
 		out, err = jsontext.AppendQuote(out, f.Text)
 	case t == List:
 		out, err = appendList(out, text, r.opts.ListSeparator)
+		if err == nil && r.opts.addsZone() {
+			out = append(out[:len(r.values)], r.withZones(col, out[len(r.values):])...)
+		}
 	case t == Any:
 		out, err = r.appendQuantity(out, col, text)
 		if errors.Is(err, errNotNumber) || errors.Is(err, errCode) {

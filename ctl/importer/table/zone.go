@@ -44,7 +44,7 @@ func (o *Options) addsZone() bool { return o.zoneGiven && !o.keepsLocalTimes() }
 
 // withZones returns an object or an array whose times of day have offsets.
 func (r *Reader) withZones(c *column, valid []byte) (out []byte) {
-	for r.opts.addsZone() {
+	for r.opts.addsZone() && !utcName.MatchString(c.Name) {
 		at := nestedLocalTime.FindSubmatchIndex(valid)
 		if at == nil {
 			break
