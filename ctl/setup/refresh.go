@@ -79,6 +79,7 @@ func (r *Refresh) openFormer(path string) error {
 	if former.loadRecord() != nil { // This is how such a directory is mended.
 		former.record = record{}
 	}
+	former.before = former.inFiles()
 	r.Former = former
 	return nil
 }
@@ -170,13 +171,20 @@ func (r *Refresh) IsBehindFormer() bool {
 	return r.Former != nil && slices.Contains(r.Former.record.Replaces, r.record.Edition)
 }
 
-// Unrevoked returns the credentials that the former directory has revoked in bundles which the hosts have not got, and which it
-// therefore has again.
+// DropsBundles reports whether the former directory has written bundles that the files of the hosts do not know.
+func (r *Refresh) DropsBundles() bool {
+	return r.Former != nil && r.Former.record.Edition != "" && !r.record.Knows(r.Former.record.Edition)
+}
+
+// Unrevoked returns the credentials and roles that those bundles have revoked, and that the directory therefore has again.
 func (r *Refresh) Unrevoked() []credential.Grant {
-	if r.Former == nil || r.record.Knows(r.Former.record.Edition) {
+	switch {
+	case !r.DropsBundles():
 		return nil
+	case r.IsBehindFormer():
+		return r.inFiles().CredentialsBeyond(r.Former.before)
 	}
-	return r.Former.Returning(r.inFiles())
+	return r.Former.Returning(r.inFiles()) // The hosts may have further keys from another operator.
 }
 
 // FollowRoster makes the members of the directory those of the cluster, and returns a sentence for each difference.

@@ -57,7 +57,7 @@ func TestOperators_NoCopyUndoesARevocation(t *testing.T) {
 	}
 }
 
-func TestOperators_ARefreshNamesARevocationThatItUndoes(t *testing.T) {
+func TestOperators_ARefreshNamesWhatItUndoes(t *testing.T) {
 	testenv.NeedsLinux(t, "modes of files")
 	t.Parallel()
 
@@ -66,17 +66,30 @@ func TestOperators_ARefreshNamesARevocationThatItUndoes(t *testing.T) {
 		rapid.SyncTest(t, func(t *rapid.T) {
 			w := newWorld(t, base, map[string]int{})
 			alice, a := w.homes[0], w.cluster["a"]
-			kept, _, _ := strings.Cut(w.read(keysOf(alice)), "contractor")
-			w.write(keysOf(alice), kept)
-			w.writeBundles(alice)
+			warning := "were not installed"
+			keys := w.read(keysOf(alice))
+			switch rapid.SampledFrom([]string{"key", "role", "rotation"}).Draw(t, "change") {
+			case "key":
+				kept, _, _ := strings.Cut(keys, "contractor")
+				w.write(keysOf(alice), kept)
+				w.writeBundles(alice)
+				warning = "the API key contractor is back"
+			case "role":
+				kept, rest, _ := strings.Cut(keys, "contractor")
+				w.write(keysOf(alice), kept+"contractor search "+strings.Fields(rest)[1]+"\n")
+				w.writeBundles(alice)
+				warning = "of the API key contractor is back"
+			case "rotation":
+				w.run(alice, "rotate api-key gateway --now --yes")
+			}
 
 			isInstalled := rapid.Bool().Draw(t, "installed")
 			if isInstalled {
 				w.install(a, bundleOf(alice, a.name), "", "")
 			}
 			said := w.must(alice, "init prod --dir ~/prod --from "+a.dir)
-			if warns := strings.Contains(said, "the API key contractor is back"); warns == isInstalled {
-				t.Fatalf("with the revocation installed: %t, the refresh warns: %t", isInstalled, warns)
+			if warns := strings.Contains(said, warning); warns == isInstalled {
+				t.Fatalf("with the bundles installed: %t, the refresh warns: %t", isInstalled, warns)
 			}
 		})
 	})

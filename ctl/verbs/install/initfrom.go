@@ -102,9 +102,12 @@ func (o *initOptions) planRefresh(ctx context.Context) (*refresh, error) {
 		return nil, badFile(notRefreshed, "--from", err, "tidalctl init --help")
 	}
 	r.compared.changes = r.Compare(members)
+	if r.DropsBundles() {
+		r.notes = append(r.notes, "warning: the last bundles of "+r.Path+" were not installed on the host of --from, so their change is dropped; "+
+			"repeat it if you still want it, also if it was a step of a rotation")
+	}
 	for _, grant := range r.Unrevoked() {
-		r.notes = append(r.notes, "warning: "+grant.What+" is back: the former bundles have revoked it, but the host of --from has not got them; "+
-			"revoke it again, and install the bundles")
+		r.notes = append(r.notes, "warning: "+grant.What+" is back; revoke it again, and install the bundles")
 	}
 
 	_, _, err = o.contextOf(r)
