@@ -199,6 +199,11 @@ func TestDoctor_KnowsWhetherTheClusterSurvivesARestart(t *testing.T) {
 	m.want(ctl.ExitRefused, rollingDryRun, "connections_fail")
 }
 
+func TestRollingRestart_AllowsForTheDrain(t *testing.T) {
+	m := startMachines(t, 2*year, func(m *machines) { m.write("b/tidal.yaml", m.topology+"http: {drain: 3m}\n") })
+	m.want(0, rollingDryRun+" -o json", `"limit_ms": 300000`)
+}
+
 func TestDoctor_SeesItsOwnCertificateExpire(t *testing.T) {
 	m := startMachines(t, 2*year, func(m *machines) {
 		other := authtest.NewLastingCA(t, m.dir, "clients", year)

@@ -189,7 +189,9 @@ func runRolling(ctx context.Context, o *rollingOptions) error {
 	if err != nil {
 		return ctl.Failed(notDone, err)
 	}
-	run := newRun(o.f, endpoints, c, runbooks.RollingRestart(), runbooks.Args{Restart: fillIn(o.Exec), Version: o.Version})
+	setups := o.f.ReadSetups(ctx, c, s)
+	args := runbooks.Args{Restart: fillIn(o.Exec), Version: o.Version, Down: longestDrain(setups)}
+	run := newRun(o.f, endpoints, c, runbooks.RollingRestart(), args)
 	steps, err := run.Book.Plan(s, run.Args)
 	if err != nil {
 		return ctl.Failed(notDone, notHealthy(err.Error()))
@@ -198,7 +200,7 @@ func runRolling(ctx context.Context, o *rollingOptions) error {
 	if o.DryRun && !healthy.OK {
 		return ctl.Failed(notDone, notHealthy("the cluster is "+healthy.Detail))
 	}
-	survives, err := restartChecks(doctor.Input{Status: s, Setups: o.f.ReadSetups(ctx, c, s)}, o.Override)
+	survives, err := restartChecks(doctor.Input{Status: s, Setups: setups}, o.Override)
 	if err != nil {
 		return ctl.Failed(notDone, err)
 	}
@@ -232,6 +234,15 @@ func runRolling(ctx context.Context, o *rollingOptions) error {
 		return err
 	}
 	return stopped(ctx, report)
+}
+
+// longestDrain returns the highest http.drain of the members. A step that ended during a drain would leave its member down.
+func longestDrain(setups *doctor.Setups) (longest time.Duration) {
+	for _, report := range setups.Reports {
+		drain, _ := time.ParseDuration(report.Settings["http.drain"]) // An earlier release has none.
+		longest = max(longest, drain)
+	}
+	return longest
 }
 
 // worstRestart returns the forecast for the member whose restart costs most. Of equal ones, it prefers the leader.

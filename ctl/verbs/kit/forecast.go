@@ -2,6 +2,7 @@ package kit
 
 import (
 	"slices"
+	"strings"
 
 	"github.com/tidaldb/tidal/daemon/api"
 	"github.com/tidaldb/tidal/tui/viewmodel"
@@ -32,7 +33,7 @@ func ForecastSummary(f *api.Forecast, checks []api.Check) []string {
 		case !c.OK:
 			lines = append(lines, "check "+c.Code+" fails: "+c.Detail)
 		case c.Warning:
-			lines = append(lines, "Warning: "+c.Detail+".")
+			lines = append(lines, "Warning: "+strings.TrimSuffix(c.Detail, ".")+".")
 		}
 	}
 	return lines
