@@ -79,9 +79,9 @@ func neededCertificates(s Input) (all []expiring, unknown []string) {
 		case s.Setups.has(r.Name):
 			m := drift.Member{Name: r.Name, Setup: s.Setups.Reports[r.Name].Setup}
 			for i, c := range drift.Needed(m, s.Setups.members()) {
-				// The chain comes first. No renewal of the member's certificate comes in time for an issuer that ends before it, so
+				// The chain comes first. No renewal of the member's certificate helps if an issuer ends no later than it does, so
 				// that one gets the full notice, however short its life is.
-				if i < len(m.Chain) && c.ExpiresAt.Before(m.Chain[0].ExpiresAt) {
+				if isIssuer := i > 0 && i < len(m.Chain); isIssuer && !c.ExpiresAt.After(m.Chain[0].ExpiresAt) {
 					c.ValidFrom = time.Time{}
 				}
 				all = append(all, expiring{r.Name, c})

@@ -88,6 +88,7 @@ func TestExamine_WarnsOfAnExpiryByTheLifetime(t *testing.T) {
 		{[]api.Certificate{certificate("new", 0, 7*day), certificate("authority", 3000*day, 10*day)}, "authority"},
 		{[]api.Certificate{certificate("cut short", 0, 7*day), certificate("authority", 3000*day, 7*day)}, "authority"},
 		{[]api.Certificate{certificate("yearly", 0, 365*day), certificate("new authority", 0, 2*day)}, "new authority"},
+		{[]api.Certificate{certificate("cut short", 0, 10*day), certificate("new authority", 0, 10*day)}, "new authority"},
 		{[]api.Certificate{certificate("daily", 0, day), certificate("weekly authority", 0, 7*day)}, ""},
 	} {
 		got := notPassing(onAll(func(r *api.SetupReport) { r.Chain = c.chain }))

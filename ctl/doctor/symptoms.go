@@ -730,7 +730,7 @@ var symptoms = []Symptom{
 		Name: "certificate_expires", Severity: Ticket, Unit: MS, Limit: certificateNotice, Least: true,
 		measure: certificates, from: upkeepOfMembers,
 		Title:   "A certificate or an authority expires soon",
-		Means:   "Measures the earliest expiry in the chain of each member, and for doctor also among the authorities of clients and in its own client certificate. After that time, new connections fail and the member does not start. For a certificate that is valid for less than eight weeks, the limit is a quarter of its lifetime, unless it is an authority that ends before the certificate of the member.",
+		Means:   "Measures the earliest expiry in the chain of each member, and for doctor also among the authorities of clients and in its own client certificate. After that time, new connections fail and the member does not start. For a certificate that is valid for less than eight weeks, the limit is a quarter of its lifetime, unless it is an authority that ends no later than the certificate of the member.",
 		holds:   "the certificates last",
 		passes:  "The certificates last for {value}",
 		fails:   "The certificate of {members} has {value} left",

@@ -12,7 +12,7 @@ type Upkeep struct {
 	SnapshotFailure string `json:"snapshot_failure,omitempty"`
 	// CertificateExpiresAt is the earliest expiry in the chain of the certificate in use; absent: the member does not use TLS.
 	CertificateExpiresAt *time.Time `json:"certificate_expires_at,omitempty"`
-	// CertificateValidFrom is when the certificate with that expiry became valid. It is absent for an authority that ends before the
+	// CertificateValidFrom is when the certificate with that expiry became valid. It is absent for an authority that ends no later than the
 	// member's own certificate, and an earlier release does not report it.
 	CertificateValidFrom time.Time `json:"certificate_valid_from,omitzero"`
 	// DiskBytesPerHour is how fast the free space of the disk has shrunk in up to six hours; negative: it has grown.

@@ -75,7 +75,7 @@ func NewReloader(logger *slog.Logger, reg prometheus.Registerer) *Reloader {
 		expiry:  set.Gauge("tidal_auth_certificate_expiry_timestamp_seconds", "When the certificate in use expires; 0 without one."),
 
 		chainExpiry: set.Gauge("tidal_auth_chain_expiry_timestamp_seconds", "When the certificate in use or the first of its issuers expires; 0 without one."),
-		chainStart:  set.Gauge("tidal_auth_chain_start_timestamp_seconds", "When the certificate of the chain that expires first became valid; 0 without one, and for an authority that ends before the member's certificate."),
+		chainStart:  set.Gauge("tidal_auth_chain_start_timestamp_seconds", "When the certificate of the chain that expires first became valid; 0 without one, and for an authority that ends no later than the member's certificate."),
 	}
 }
 

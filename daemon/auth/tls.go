@@ -75,16 +75,16 @@ func (r *Reloader) TLS(files TLSFiles) (*TLS, error) {
 // Expiry returns when the certificate in use expires, or one of its issuers if that is earlier.
 func (t *TLS) Expiry() time.Time { return expiry(t.now.Load().chain) }
 
-// ValidFrom returns when the certificate that Expiry is about became valid. It is zero if that is an authority which ends before the
-// member's own certificate. No renewal of the latter comes in time then, so a short lifetime is no reason for a late warning.
+// ValidFrom returns when the certificate that Expiry is about became valid. It is zero if that is an authority which ends no later than the
+// member's own certificate. No renewal of the latter helps then, so a short lifetime is no reason for a late warning.
 func (t *TLS) ValidFrom() time.Time { return validFrom(t.now.Load().chain) }
 
 func validFrom(chain []*x509.Certificate) time.Time {
-	first := firstToExpire(chain)
-	if first.NotAfter.Before(chain[0].NotAfter) {
+	endsFirst := func(issuer *x509.Certificate) bool { return !issuer.NotAfter.After(chain[0].NotAfter) }
+	if slices.ContainsFunc(chain[1:], endsFirst) {
 		return time.Time{}
 	}
-	return first.NotBefore
+	return chain[0].NotBefore
 }
 
 func expiry(chain []*x509.Certificate) time.Time { return firstToExpire(chain).NotAfter }
