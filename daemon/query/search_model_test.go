@@ -366,7 +366,7 @@ func TestSearch_RanksAsTheNaiveModel(t *testing.T) {
 			}
 		}
 		view := g.store.NewView()
-		defer view.Close()
+		defer func() { _ = view.Close() }() // A view that has only read has nothing to report.
 		if err := apply.Scrub(view, nil); err != nil {
 			t.Fatalf("scrub: %v", err)
 		}
