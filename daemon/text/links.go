@@ -25,7 +25,7 @@ func IsLink(s string) bool {
 // A link has a scheme, begins with "www.", or is the path of a picture or a page. A text that is one path from the root is a link too.
 // Names of hosts, addresses of e-mail and names of files stay, because people search for those.
 func WithoutLinks(s string) string {
-	if strings.IndexByte(s, '/') < 0 && !strings.Contains(s, "www.") {
+	if strings.IndexByte(s, '/') < 0 && !strings.Contains(s, "ww.") && !strings.Contains(s, "WW.") {
 		return s
 	}
 
@@ -72,44 +72,67 @@ func endsLinks(r rune) bool {
 // linkIn returns the range of the first link in a part of a text without spaces; an empty one if it has none. isWhole says that the
 // text has no other part.
 func linkIn(field string, isWhole bool) (start, end int) {
-	if before, _, hasScheme := strings.Cut(field, "://"); hasScheme {
-		start = len(before)
-		for start > 0 && isASCIILetter(field[start-1]) {
-			start--
-		}
+	if start, found := firstAddress(field); found {
+		return start, endOfLink(field, start)
+	}
+	if target := strings.Index(field, "]("); target >= 0 { // as in Markdown
+		start = target + len("](")
 		return start, endOfLink(field, start)
 	}
 
-	// Without a scheme, a link takes the rest of the field, so that no byte is read again and again.
-	start = len(field) - len(strings.TrimLeft(field, "(["))
-	if target := strings.LastIndex(field, "]("); target >= 0 { // as in Markdown
-		start = target + len("](")
-	}
-	link := field[start:]
+	// Any other link takes the rest of the field, so that no byte is read again and again.
+	link := strings.TrimLeft(field, "([")
 	isRooted := isWhole && len(field) > 1 && field[0] == '/' && (field[1] == '/' || isASCIILetter(field[1]))
 	isInline := strings.HasPrefix(link, "data:") && strings.Contains(link, "/")
-	if isRooted || isInline || strings.HasPrefix(link, "www.") || isPathOfFile(link) {
-		return start, len(field)
+	if isRooted || isInline || isPathOfFile(link) {
+		return len(field) - len(link), len(field)
 	}
 	return 0, 0
 }
 
-// endOfLink returns where the link ends that begins at start. That is the end of the field, unless a bracket encloses the link or a
-// script without spaces follows it.
+// firstAddress returns where the first link begins that has a scheme or "www.". It looks no further than the first link of Markdown.
+func firstAddress(field string) (start int, found bool) {
+	for i := range len(field) {
+		rest := field[i:]
+		switch {
+		case strings.HasPrefix(rest, "]("):
+			return 0, false
+		case strings.HasPrefix(rest, "://"):
+			for i > 0 && isASCIILetter(field[i-1]) {
+				i--
+			}
+			return i, true
+		case len(rest) > len("www.") && rest[3] == '.' && isWord(rest[:3], "www") && (i == 0 || !isASCIILetter(field[i-1])):
+			return i, true
+		}
+	}
+	return 0, false
+}
+
+// endOfLink returns where the link ends that begins at start. That is the end of the field, unless a bracket or other markup encloses the
+// link, or a script without spaces follows it.
 func endOfLink(field string, start int) int {
+	link := field[start:]
 	isEnclosed := start > 0 && (field[start-1] == '(' || field[start-1] == '[')
+	isFile := start == 0 && isPathOfFile(link)
+	hasBracket := false
 	var before rune
-	for i, r := range field[start:] {
-		// Such a script is also found in paths, but there it follows a slash or another sign.
-		followsWord := isASCIILetter(byte(before)) || '0' <= before && before <= '9'
-		isProse := r >= utf8.RuneSelf && role(r) == ideograph && (start > 0 || before < utf8.RuneSelf && followsWord)
-		if isEnclosed && (r == ')' || r == ']') || isProse {
+	for i, r := range link {
+		hasBracket = hasBracket || r == '['
+		isMarkup := isEnclosed && r == ')' || r == ']' && !hasBracket || strings.HasPrefix(link[i:], "[/") || strings.HasPrefix(link[i:], "**")
+
+		// Such a script is also found in paths, but there it follows a slash or another sign, or is in the name of a file.
+		followsWord := before < utf8.RuneSelf && (isASCIILetter(byte(before)) || '0' <= before && before <= '9')
+		isProse := isIdeograph(r) && (start > 0 || followsWord && !isFile)
+		if isMarkup || isProse {
 			return start + i
 		}
 		before = r
 	}
 	return len(field)
 }
+
+func isIdeograph(r rune) bool { return r >= utf8.RuneSelf && role(r) == ideograph }
 
 // hostEndings are the endings of hosts after which a further word is rarely a part of the host.
 var hostEndings = strings.Split("com edu gov info net org", " ")
@@ -156,5 +179,7 @@ func isPathOfFile(link string) bool {
 	dot := strings.LastIndexByte(path, '.')
 	slash := strings.LastIndexByte(path, '/')
 	isPath := slash >= 0 && slash+1 < dot // ".jpg/.png" lists formats.
-	return isPath && slices.ContainsFunc(linkedFiles, func(ending string) bool { return isWord(path[dot+1:], ending) })
+	first, _, _ := strings.Cut(path, "/")
+	isSentence := strings.ContainsFunc(first, isIdeograph) // It has no spaces, and may have a slash and end in the name of a file.
+	return isPath && !isSentence && slices.ContainsFunc(linkedFiles, func(ending string) bool { return isWord(path[dot+1:], ending) })
 }
