@@ -47,7 +47,7 @@ func (g Guesses) With(file []table.Guess) (next Guesses, warnings []string) {
 		key := guess.Key()
 		switch earlier, known := next[key]; {
 		case len(guess.Value) > maxGuessBytes:
-		case guess.Given || !known:
+		case guess.Given || !known || earlier == "" && guess.Scope == "":
 			next[key] = guess.Value
 		case earlier == "" || earlier == guess.Value || bare(earlier) == bare(guess.Value) && guess.Flag != "decimal":
 		default:

@@ -130,6 +130,25 @@ func TestReader_NamesAPathToTheWrappersOfEachColumn(t *testing.T) {
 	}
 }
 
+func TestTimes_GetTheirZoneThoughTheFirstFileHadNone(t *testing.T) {
+	zone := time.FixedZone("CET", 3600)
+	for _, first := range []Options{{}, {Location: zone}} {
+		r, err := Open(strings.NewReader("id,at\na,\n"), "f", first)
+		if err != nil {
+			t.Fatal(err)
+		}
+		earlier := map[string]string{"id-column": "id"}
+		for _, g := range r.Guesses() {
+			earlier[g.Key()] = g.Value
+		}
+
+		check(t, []fileCase{{
+			name: "the second file", file: "id,at\na,2026-03-01 08:00\n", opts: Options{Location: zone, Earlier: earlier},
+			want: rows(`id="a" at="2026-03-01T08:00:00+01:00"`),
+		}})
+	}
+}
+
 func TestTimes_GetTheirZoneAfterTheLookAhead(t *testing.T) {
 	checkEnds(t, []fileCase{{
 		name: "the first of its column", opts: Options{Location: time.FixedZone("", 3600)},
@@ -150,6 +169,8 @@ func TestDescribe_NotesValuesThatAreNotWhatTheySeem(t *testing.T) {
 			file: "id,utc_time\n1,2026-03-01 08:00\n", opts: Options{Location: time.FixedZone("CET", 3600), Earlier: map[string]string{"time-zone": "UTC"}},
 			want: rows(`Column "utc_time" gets the offset…--text utc_time…`, "The times of earlier files were read as UTC…"),
 		},
+		{file: `{"id":1,"sale":{"from":"2026-03-01 08:00"}}`, opts: Options{Location: time.UTC}, want: rows(`Column "sale" gets the offset…`)},
+		{file: `{"id":1,"ends":"13.04.2026 10:00"}`, opts: Options{Location: time.UTC}},
 		{file: "id,version\n1,1.2.10\n2,1.3.11\n"},
 		{file: "id;ean\n1;4,00638E+12\n", want: rows(`Column "ean" has "4,00638E+12"…rounded…`)},
 		{file: "id,active\n1,t\n2,f\n", want: rows(`Column "active" has only t and f…active:t…`)},

@@ -2,6 +2,7 @@ package table
 
 import (
 	"cmp"
+	"slices"
 	"strings"
 )
 
@@ -42,13 +43,22 @@ func (r *Reader) Guesses() (guesses []Guess) {
 		if g := r.orderGuess(c); (c.Type == Time || c.Type == Date) && e.separator != 0 && g.Value != "" {
 			guesses = append(guesses, g)
 		}
-		mayHaveLocalTimes := c.hasLocalTimes() || c.Type == Any && r.opts.zoneGiven
-		if c.Type == Time && e.noOffset.line > 0 || mayHaveLocalTimes && !r.opts.keepsLocalTimes() {
+		if c.Type == Time && e.noOffset.line > 0 || c.hasLocalTimes() && !r.opts.keepsLocalTimes() {
 			guesses = append(guesses, Guess{"time-zone", "", r.opts.Location.String(), r.opts.zoneGiven})
 		}
 		if c.Type == List && !c.kept {
 			guesses = append(guesses, Guess{"list-separator", "", r.opts.ListSeparator, true})
 		}
+	}
+
+	// Times may also come after the look-ahead, or in a later file, which must know that no release has imported this one.
+	hasZone := slices.ContainsFunc(guesses, func(g Guess) bool { return g.Flag == "time-zone" })
+	switch {
+	case hasZone:
+	case r.opts.addsZone():
+		guesses = append(guesses, Guess{"time-zone", "", r.opts.Location.String(), true})
+	case len(r.opts.Earlier) == 0:
+		guesses = append(guesses, Guess{"time-zone", "", "", false})
 	}
 	return guesses
 }

@@ -81,6 +81,7 @@ type evidence struct {
 	eitherOrder                 example
 	notTime, noOffset           example
 	localClock                  example // A time of day without an offset.
+	localISO                    example // One that filters read as it is written, or an object or an array that has one.
 	separator                   byte    // That of the dates whose spelling does not show their order, or 0.
 
 	code                codeEvidence
@@ -125,6 +126,9 @@ func (e *evidence) add(line int, c *cell, opts *Options) {
 		e.guarded.keep(line, text)
 	}
 	e.addTime(line, text, opts)
+	if c.isJSON() && e.localISO.line == 0 && nestedLocalTime.Match(c.json) {
+		e.localISO.keep(line, c.json)
+	}
 }
 
 func (e *evidence) addQuoting(line int, c *cell) {
@@ -209,6 +213,9 @@ func (e *evidence) addTime(line int, text []byte, opts *Options) {
 	}
 	if !d.hasOffset && d.hasClock {
 		e.localClock.keep(line, text)
+	}
+	if !d.hasOffset && d.hasClock && value.Read(string(text)).Kind == value.KindTime {
+		e.localISO.keep(line, text)
 	}
 	switch d.evidentOrder() {
 	case "dmy":
@@ -365,7 +372,7 @@ func (c *column) notes(opts *Options) []string {
 		add("Column %q gets no offset from --time-zone, like earlier files, so its times count as UTC. A new collection gets the offsets.", c.Name)
 	}
 	if c.hasLocalTimes() && opts.addsZone() {
-		add("Column %q gets the offset of --time-zone, as for %s; --text %s keeps it as it is written.", c.Name, e.localClock, name)
+		add("Column %q gets the offset of --time-zone, as for %s; --text %s keeps it as it is written.", c.Name, c.localTime(), name)
 		if earlier := opts.Earlier["time-zone"]; earlier != "" && earlier != opts.Location.String() {
 			add("The times of earlier files were read as %s, so they do not sort with those of this file; import those files again.", earlier)
 		}

@@ -21,7 +21,18 @@ func (c *column) takesZone() bool {
 }
 
 // hasLocalTimes reports whether the look-ahead has times of day without an offset in such a column.
-func (c *column) hasLocalTimes() bool { return c.seen.localClock.line > 0 && c.takesZone() }
+func (c *column) hasLocalTimes() bool { return c.localTime().line > 0 }
+
+// localTime returns the first cell of the look-ahead that has a time which takes an offset, or none.
+func (c *column) localTime() example {
+	switch {
+	case !c.takesZone():
+		return example{}
+	case c.Type == Date:
+		return c.seen.localClock
+	}
+	return c.seen.localISO
+}
 
 // isLocalTime reports whether a cell may be a time that needs an offset. Among other texts, only one that filters take for a time does,
 // so that a cell such as "infinity" changes nothing for the rest of its column.
@@ -30,7 +41,8 @@ func (c *column) isLocalTime(text []byte) bool {
 	return isTime && c.takesZone()
 }
 
-// keepsLocalTimes reports that earlier files were imported without regard to --time-zone. Filters on their times mean the local ones.
+// keepsLocalTimes reports that a release has imported earlier files, without regard to --time-zone. Filters on their times mean the local
+// ones. This version leaves a guess about the zone with every first file.
 func (o *Options) keepsLocalTimes() bool {
 	_, hasZone := o.Earlier["time-zone"]
 	return len(o.Earlier) > 0 && !hasZone
