@@ -171,9 +171,13 @@ func (r *Refresh) IsBehindFormer() bool {
 	return r.Former != nil && slices.Contains(r.Former.record.Replaces, r.record.Edition)
 }
 
-// DropsBundles reports whether the former directory has written bundles that the files of the hosts do not know.
+// DropsBundles reports whether the former directory has bundles with other keys or settings, which the files of the hosts do not know.
+// Unless IsBehindFormer, those may also be outdated bundles of a version without editions.
 func (r *Refresh) DropsBundles() bool {
-	return r.Former != nil && r.Former.record.Edition != "" && !r.record.Knows(r.Former.record.Edition)
+	if r.Former == nil || r.Former.record.Edition == "" || r.record.Knows(r.Former.record.Edition) {
+		return false
+	}
+	return slices.ContainsFunc(bundle.SharedFiles(), func(name string) bool { return !bytes.Equal(r.Written(name), r.Former.Written(name)) })
 }
 
 // Unrevoked returns the credentials and roles that those bundles have revoked, and that the directory therefore has again.

@@ -87,7 +87,7 @@ func TestOperators_ARefreshNamesWhatItUndoes(t *testing.T) {
 			if isInstalled {
 				w.install(a, bundleOf(alice, a.name), "", "")
 			}
-			said := w.must(alice, "init prod --dir ~/prod --from "+a.dir)
+			said := w.must(alice, "init prod --dir ~/prod --from "+a.dir+rapid.SampledFrom([]string{"", " -o json"}).Draw(t, "output"))
 			if warns := strings.Contains(said, warning); warns == isInstalled {
 				t.Fatalf("with the bundles installed: %t, the refresh warns: %t", isInstalled, warns)
 			}

@@ -98,6 +98,8 @@ type bundlesAnswer struct {
 	// ClientFile has the authorities for applications, and Warnings say what common clients would refuse.
 	ClientFile string   `json:"client_file"`
 	Warnings   []string `json:"warnings,omitempty"`
+	// Notes say what a refresh has found, such as a revocation that it has undone.
+	Notes []string `json:"notes,omitempty"`
 }
 
 type bundleInfo struct {
@@ -109,9 +111,10 @@ type bundleInfo struct {
 }
 
 // printBundles prints the bundles of some members. compared is nil for a new cluster.
-func printBundles(f *kit.Factory, d *setup.Dir, members []bundle.Member, compared *comparison) error {
+func printBundles(f *kit.Factory, d *setup.Dir, members []bundle.Member, compared *comparison, notes ...string) error {
 	a := bundlesAnswer{
 		Cluster: d.Name, Dir: d.Path, Serial: d.Serial, Bundles: []bundleInfo{}, ClientFile: d.File(setup.ClientTrust), Warnings: d.ClientWarnings(),
+		Notes: notes,
 	}
 	if compared != nil {
 		a.Changes = compared.changes

@@ -103,11 +103,11 @@ func (o *initOptions) planRefresh(ctx context.Context) (*refresh, error) {
 	}
 	r.compared.changes = r.Compare(members)
 	if r.DropsBundles() {
-		r.notes = append(r.notes, "warning: the last bundles of "+r.Path+" were not installed on the host of --from, so their change is dropped; "+
-			"repeat it if you still want it, also if it was a step of a rotation")
+		r.notes = append(r.notes, "warning: the host of --from does not know the last bundles of "+r.Path+"; if they were not installed, "+
+			"their change is dropped, also a step of a rotation, and you have to repeat it")
 	}
 	for _, grant := range r.Unrevoked() {
-		r.notes = append(r.notes, "warning: "+grant.What+" is back; revoke it again, and install the bundles")
+		r.notes = append(r.notes, "warning: "+grant.What+" is back; revoke it again or continue its rotation, and install the bundles")
 	}
 
 	_, _, err = o.contextOf(r)
@@ -249,7 +249,7 @@ func (o *initOptions) runRefresh(ctx context.Context) error {
 	}
 
 	o.reportRefresh(r, continuing)
-	return printBundles(o.f, r.Dir, r.Members, r.compared)
+	return printBundles(o.f, r.Dir, r.Members, r.compared, r.notes...)
 }
 
 func (o *initOptions) reportRefresh(r *refresh, continuing []rotation.Request) {
