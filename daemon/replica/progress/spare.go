@@ -14,7 +14,7 @@ import (
 // disruption budget only counts ready members, and would let a drain take that leader. So one follower is withdrawn: it says that it is not
 // ready. The leader never is, because a budget permits the eviction of a member that is not ready.
 
-// IsWithdrawn reports whether the member that has judged is that follower. It knows at once of its own links, and learns from the leader
+// IsWithdrawn reports whether the member that has judged is that follower. It judges its own links, and learns from the leader
 // of those between members that it does not hear.
 func (j *Judgement) IsWithdrawn() bool { return j.isChosen() && !j.isHearsay }
 
@@ -28,16 +28,23 @@ func (j *Judgement) isChosen() bool {
 	return j.withdrawn == self || slices.ContainsFunc(j.order, namesSelf)
 }
 
-// isHearsay reports whether a member that has been chosen for some time should not withdraw yet. Reports describe a link as closed for
-// up to two seconds after it has opened, so each start of a member would otherwise take a healthy one out. What the member measures
-// itself is current, and counts at once.
-func isHearsay(own api.Measurements, chosenFor time.Duration) bool {
+// isHearsay reports whether a member that has been chosen for some time should not withdraw yet. The reports of the others lag by up to two
+// seconds. Meanwhile a link that has opened still looks closed, and a member that has gone looks as if only the link to it were down, so
+// that each start and each crash would take a healthy member out.
+//
+// A member that has not reached all others since its start does not wait, or it would be ready for a moment and permit an eviction.
+func isHearsay(wasLinked bool, chosenFor time.Duration) bool {
+	return wasLinked && chosenFor < silentAfter
+}
+
+// isLinked reports whether a member has an open stream to each of its peers.
+func isLinked(own api.Measurements) bool {
 	for _, link := range own.Links {
 		if link.Closed {
 			return false
 		}
 	}
-	return len(own.Unheard) == 0 && chosenFor < silentAfter
+	return len(own.Links) > 0
 }
 
 // chooseWithdrawn returns the id of a follower with bad links, if these are why the cluster cannot lose a voter; otherwise it is empty.

@@ -2,6 +2,7 @@ package progress
 
 import (
 	"fmt"
+	"slices"
 	"testing"
 	"time"
 
@@ -59,20 +60,21 @@ func TestWithdrawn_IsLearntFromTheLeaderAlone(t *testing.T) {
 	}
 }
 
-func TestWithdrawn_WaitsForCurrentReportsUnlessItSeesTheFaultItself(t *testing.T) {
-	open := map[string]api.LinkMeasurements{"2": {}}
-	closed := map[string]api.LinkMeasurements{"2": {Closed: true}}
+func TestWithdrawn_WaitsForCurrentReportsUnlessItHasJustStarted(t *testing.T) {
+	open := api.Measurements{Links: map[string]api.LinkMeasurements{"2": {}}}
+	closed := api.Measurements{Links: map[string]api.LinkMeasurements{"2": {Closed: true}}}
 	for name, c := range map[string]struct {
-		own       api.Measurements
-		chosenFor time.Duration
-		want      bool
+		sinceStart []api.Measurements
+		chosenFor  time.Duration
+		want       bool
 	}{
-		"only a report says so":  {api.Measurements{Links: open}, time.Second, true},
-		"the reports go on":      {api.Measurements{Links: open}, silentAfter, false},
-		"its own stream is down": {api.Measurements{Links: closed}, 0, false},
-		"it hears nothing":       {api.Measurements{Links: open, Unheard: []string{"2"}}, 0, false},
+		"only a report says so":        {[]api.Measurements{open}, time.Second, true},
+		"the reports go on":            {[]api.Measurements{open}, silentAfter, false},
+		"the peer may have crashed":    {[]api.Measurements{open, closed}, 0, true},
+		"the others still reach it":    {[]api.Measurements{open, closed}, silentAfter, false},
+		"its stream has never been up": {[]api.Measurements{{}, closed}, 0, false},
 	} {
-		if got := isHearsay(c.own, c.chosenFor); got != c.want {
+		if got := isHearsay(slices.ContainsFunc(c.sinceStart, isLinked), c.chosenFor); got != c.want {
 			t.Errorf("%s: got %t", name, got)
 		}
 	}
