@@ -65,6 +65,9 @@ func (m *Meter) Follow(now time.Duration, done, given uint64) {
 	m.given = given
 }
 
+// Abandon forgets the work that is under way, so that its time is not recorded when it ends.
+func (m *Meter) Abandon() { m.oldest, m.next, m.before = sample{}, sample{}, 0 }
+
 // Add records work that has ended now.
 func (m *Meter) Add(now, took time.Duration) {
 	number := int64(now / time.Second)

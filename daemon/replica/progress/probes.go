@@ -91,6 +91,12 @@ func (m *Monitor) carries(id ident.MemberID) bool {
 	return streams.Open && time.Since(streams.LastReceived) < failAfter
 }
 
+// isCut reports whether the stream to a voter is closed, or this member applies the fault of a drill.
+func (m *Monitor) isCut(id ident.MemberID) bool {
+	isDrilled := m.opts.Probes.Drilled != nil && m.opts.Probes.Drilled()
+	return isDrilled || m.measuresLinks() && !m.opts.Probes.Streams(id).Open
+}
+
 func (m *Monitor) address(id ident.MemberID) string {
 	x, _ := m.opts.Roster().Member(id)
 	return x.GRPCAddr
@@ -108,6 +114,7 @@ func (m *Monitor) change(id ident.MemberID, do func(*peerRecord)) {
 func (m *Monitor) probeForwarding(ctx context.Context, id ident.MemberID) {
 	var done uint64    // probes that have succeeded
 	var next time.Time // when one is due, if nothing is wrong
+	var wasCut bool    // a probe has failed since the last success, while the link was down
 	follow := func(given uint64) {
 		m.change(id, func(p *peerRecord) { p.forward.Follow(time.Since(m.started), done, given) })
 	}
@@ -119,9 +126,15 @@ func (m *Monitor) probeForwarding(ctx context.Context, id ident.MemberID) {
 		follow(done + 1)
 		next = time.Time{}
 		if m.opts.Probes.Forward(ctx, m.address(id)) != nil {
+			wasCut = wasCut || m.isCut(id)
 			return
 		}
 
+		// The length of an outage says nothing about the speed of the link. Two of them would make it slow just after its repair.
+		if wasCut {
+			m.change(id, func(p *peerRecord) { p.forward.Abandon() })
+			wasCut = false
+		}
 		done++
 		follow(done)
 		if time.Since(began) < floorMS*time.Millisecond {
