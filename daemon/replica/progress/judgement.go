@@ -19,7 +19,7 @@ type Judgement struct {
 	// saturated is set while the writes fill all links.
 	saturated bool
 	withdrawn string // see chooseWithdrawn
-	isHearsay bool   // see the function of that name
+	isHearsay bool   // see the type hearsay
 }
 
 // Own returns the progress of the member that has judged.

@@ -56,8 +56,7 @@ type Monitor struct {
 
 	mu        sync.Mutex
 	peers     map[ident.MemberID]*peerRecord
-	chosenAt  time.Time   // the last judgement that has not chosen this member to withdraw
-	wasLinked bool        // at some time since the start, see isLinked
+	hearsay   hearsay
 	transfers []time.Time // of this member's handovers, oldest first
 	givenUp   uint64      // the term of the last one
 	// unwellAt is when this member was last not well since its last handover; zero: it has recovered.
@@ -213,11 +212,7 @@ func (m *Monitor) Judge() *Judgement {
 	j.links, j.saturated = assessed.Links, assessed.cluster.load.saturates()
 
 	j.withdrawn = j.chooseWithdrawn(names)
-	if !j.isChosen() || m.chosenAt.IsZero() {
-		m.chosenAt = time.Now()
-	}
-	m.wasLinked = m.wasLinked || isLinked(own)
-	j.isHearsay = isHearsay(m.wasLinked, time.Since(m.chosenAt))
+	j.isHearsay = m.hearsay.follow(time.Now(), own, j.isChosen())
 	m.judged.Store(j)
 
 	// A stall ends only when the wait is well below the limit, so that one that hovers around it counts once.

@@ -2,6 +2,7 @@ package progress
 
 import (
 	"cmp"
+	"maps"
 	"slices"
 	"time"
 
@@ -28,23 +29,26 @@ func (j *Judgement) isChosen() bool {
 	return j.withdrawn == self || slices.ContainsFunc(j.order, namesSelf)
 }
 
-// isHearsay reports whether a member that has been chosen for some time should not withdraw yet. The reports of the others lag by up to two
-// seconds. Meanwhile a link that has opened still looks closed, and a member that has gone looks as if only the link to it were down, so
-// that each start and each crash would take a healthy member out.
-//
-// A member that has not reached all others since its start does not wait, or it would be ready for a moment and permit an eviction.
-func isHearsay(wasLinked bool, chosenFor time.Duration) bool {
-	return wasLinked && chosenFor < silentAfter
+// hearsay delays the withdrawal of a member. The reports of the others lag by up to two seconds. Meanwhile a link that has opened still
+// looks closed, and a member that has gone looks as if only the link to it were down. So each start, each crash and each repair would
+// take a healthy member out.
+type hearsay struct {
+	since     time.Time // from when the member has been chosen, with no repair of its links in between
+	linked    bool      // it has reached and heard all voters at the last judgement
+	wasLinked bool      // at any judgement
 }
 
-// isLinked reports whether a member has an open stream to each of its peers.
-func isLinked(own api.Measurements) bool {
-	for _, link := range own.Links {
-		if link.Closed {
-			return false
-		}
+// follow takes a judgement, and reports whether a member that is chosen should not withdraw yet.
+func (h *hearsay) follow(now time.Time, own api.Measurements, isChosen bool) bool {
+	hasClosed := slices.ContainsFunc(slices.Collect(maps.Values(own.Links)), func(l api.LinkMeasurements) bool { return l.Closed })
+	linked := len(own.Links) > 0 && !hasClosed && len(own.Unheard) == 0
+	if isRepaired := linked && !h.linked; isRepaired || !isChosen {
+		h.since = now
 	}
-	return len(own.Links) > 0
+	h.linked, h.wasLinked = linked, h.wasLinked || linked
+
+	// A member that has not reached all others since its start does not wait, or it would be ready for a moment and permit an eviction.
+	return h.wasLinked && now.Sub(h.since) < silentAfter
 }
 
 // chooseWithdrawn returns the id of a follower with bad links, if these are why the cluster cannot lose a voter; otherwise it is empty.

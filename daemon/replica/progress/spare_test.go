@@ -2,7 +2,7 @@ package progress
 
 import (
 	"fmt"
-	"slices"
+	"strings"
 	"testing"
 	"time"
 
@@ -61,21 +61,31 @@ func TestWithdrawn_IsLearntFromTheLeaderAlone(t *testing.T) {
 }
 
 func TestWithdrawn_WaitsForCurrentReportsUnlessItHasJustStarted(t *testing.T) {
-	open := api.Measurements{Links: map[string]api.LinkMeasurements{"2": {}}}
-	closed := api.Measurements{Links: map[string]api.LinkMeasurements{"2": {Closed: true}}}
-	for name, c := range map[string]struct {
-		sinceStart []api.Measurements
-		chosenFor  time.Duration
-		want       bool
-	}{
-		"only a report says so":        {[]api.Measurements{open}, time.Second, true},
-		"the reports go on":            {[]api.Measurements{open}, silentAfter, false},
-		"the peer may have crashed":    {[]api.Measurements{open, closed}, 0, true},
-		"the others still reach it":    {[]api.Measurements{open, closed}, silentAfter, false},
-		"its stream has never been up": {[]api.Measurements{{}, closed}, 0, false},
+	links := map[byte]api.Measurements{
+		'o': {Links: map[string]api.LinkMeasurements{"2": {}}},
+		'c': {Links: map[string]api.LinkMeasurements{"2": {Closed: true}}},
+		'u': {Links: map[string]api.LinkMeasurements{"2": {}}, Unheard: []string{"2"}},
+	}
+
+	// Each letter is a second, in which the member's own link is open, closed or unheard. An x marks one in which it is chosen, or withdraws.
+	for name, c := range map[string]struct{ own, chosen, withdraws string }{
+		"only a report says so":        {"oooo", ".xx.", "...."},
+		"the reports go on":            {"ooooo", ".xxxx", "...xx"},
+		"the peer has crashed":         {"occc", ".xx.", "...."},
+		"the others still reach it":    {"ouuuu", ".xxxx", "...xx"},
+		"the reports outlast a repair": {"occooo", ".xxxx.", "......"},
+		"its stream has never been up": {"ccoo", "xxx.", "xx.."},
 	} {
-		if got := isHearsay(slices.ContainsFunc(c.sinceStart, isLinked), c.chosenFor); got != c.want {
-			t.Errorf("%s: got %t", name, got)
+		var h hearsay
+		got := []byte(strings.Repeat(".", len(c.own)))
+		for i := range got {
+			isChosen := c.chosen[i] == 'x'
+			if waits := h.follow(time.Unix(int64(i), 0), links[c.own[i]], isChosen); isChosen && !waits {
+				got[i] = 'x'
+			}
+		}
+		if string(got) != c.withdraws {
+			t.Errorf("%s: it withdraws in %q, want %q", name, got, c.withdraws)
 		}
 	}
 }
