@@ -84,7 +84,9 @@ func TestSoak_ReadyForWrites(t *testing.T) {
 		c.Until(cut.Name+" to stop being ready for writes", func() error {
 			for _, m := range all {
 				if err := c.readyForWrites(m); err != nil && m.Name != cut.Name {
-					t.Fatalf("%+v: %s has the majority: %v", tc, m.Name, err)
+					var status api.Status
+					unread := c.Get(m, "/cluster/status", &status)
+					t.Fatalf("%+v: %s has the majority: %v; the leader is %s, and the bad links are %+v (%v)", tc, m.Name, err, leader, status.BadLinks, unread)
 				}
 			}
 			if c.readyForWrites(cut) == nil {

@@ -40,8 +40,9 @@ type hearsay struct {
 
 // follow takes a judgement, and reports whether a member that is chosen should not withdraw yet.
 func (h *hearsay) follow(now time.Time, own api.Measurements, isChosen bool) bool {
-	hasClosed := slices.ContainsFunc(slices.Collect(maps.Values(own.Links)), func(l api.LinkMeasurements) bool { return l.Closed })
-	linked := len(own.Links) > 0 && !hasClosed && len(own.Unheard) == 0
+	// If only what it sends is lost, its streams stay open, and nothing but its empty writes shows the fault and the repair.
+	fails := func(l api.LinkMeasurements) bool { return l.Closed || l.Forward.WaitingMS >= milliseconds(silentAfter) }
+	linked := len(own.Links) > 0 && len(own.Unheard) == 0 && !slices.ContainsFunc(slices.Collect(maps.Values(own.Links)), fails)
 	if isRepaired := linked && !h.linked; isRepaired || !isChosen {
 		h.since = now
 	}

@@ -64,16 +64,19 @@ func TestWithdrawn_WaitsForCurrentReportsUnlessItHasJustStarted(t *testing.T) {
 	links := map[byte]api.Measurements{
 		'o': {Links: map[string]api.LinkMeasurements{"2": {}}},
 		'c': {Links: map[string]api.LinkMeasurements{"2": {Closed: true}}},
+		'w': {Links: map[string]api.LinkMeasurements{"2": {Forward: api.Timing{WaitingMS: 4000}}}},
 		'u': {Links: map[string]api.LinkMeasurements{"2": {}}, Unheard: []string{"2"}},
 	}
 
-	// Each letter is a second, in which the member's own link is open, closed or unheard. An x marks one in which it is chosen, or withdraws.
+	// Each letter is a second, in which the member's own link is open, closed, unheard, or has an empty write waiting.
+	// An x marks one in which it is chosen, or withdraws.
 	for name, c := range map[string]struct{ own, chosen, withdraws string }{
 		"only a report says so":        {"oooo", ".xx.", "...."},
 		"the reports go on":            {"ooooo", ".xxxx", "...xx"},
 		"the peer has crashed":         {"occc", ".xx.", "...."},
 		"the others still reach it":    {"ouuuu", ".xxxx", "...xx"},
 		"the reports outlast a repair": {"occooo", ".xxxx.", "......"},
+		"only its messages were lost":  {"owwooo", ".xxxx.", "......"},
 		"its stream has never been up": {"ccoo", "xxx.", "xx.."},
 	} {
 		var h hearsay
