@@ -95,11 +95,12 @@ func Upgrade(t testing.TB, release, b Build, p Plan) Work {
 func (r *run) perform(operation string, do func()) {
 	r.t.Helper()
 	r.awaitQuiet()
-	r.add(operation, func() {
+	before, after := r.measure(func() {
 		do()
 		r.awaitIndex()
 		r.awaitQuiet()
 	})
+	r.record(operation, before, r.awaitMerges(after))
 }
 
 // add adds the work of do to an operation.
@@ -217,6 +218,7 @@ func (r *run) readBetweenWrites() {
 	r.t.Helper()
 	for i := range repeats {
 		r.must(r.send(http.MethodPost, "/items", r.encode(i*r.Items/repeats+3, 2), nil))
+		r.awaitMerges(r.work())
 		r.add("reads_between_writes", r.checkReads)
 	}
 }

@@ -73,8 +73,8 @@ func TestSoak_WorkFollowsTheBytesOfTheItems(t *testing.T) {
 			}
 			smallByKind, largeByKind := byKind(small), byKind(large)
 			for kind, work := range largeByKind {
-				// Only the large run of this shape has so many terms that the index merges them. The small one leaves that work
-				// undone, so the reference is a release that merges too.
+				// This shape has so many terms that merging them is most of the work, which grows a little faster than their number.
+				// So the reference is a release that has to merge as many.
 				if s.Name == "different_names" && kind == "writing" {
 					merging := Run(t, cheapest, planOf(s, s.Largest))
 					atMost(t, kind, work, 2, byKind(merging)[kind], "of "+cheapest.Name)

@@ -8,6 +8,8 @@ import (
 	"strconv"
 	"strings"
 	"time"
+
+	"github.com/tidaldb/tidal/ctl/client"
 )
 
 // Work is what a process has done for an operation.
@@ -90,6 +92,27 @@ func (m *member) processorTime() time.Duration {
 		total += running
 	}
 	return total
+}
+
+// awaitMerges waits until the member has merged the postings that are due. It takes the latest reading of the member's work, and
+// returns the reading after the last merge, so that the wait at the end counts for nothing.
+//
+// The leader looks for such work only twice a second, and is idle in between. So awaitQuiet alone would leave a merge to whichever
+// operation happens to run at that moment.
+func (m *member) awaitMerges(latest Work) Work {
+	m.t.Helper()
+	const longerThanATurn = 600 * time.Millisecond
+
+	for {
+		m.must(client.Sleep(m.t.Context(), longerThanATurn))
+		m.awaitQuiet()
+
+		next := m.work()
+		if next.Committed == latest.Committed {
+			return latest
+		}
+		latest = next
+	}
 }
 
 // awaitQuiet waits until the process no longer works in the background, so that the next operation is not charged for that.
