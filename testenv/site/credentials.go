@@ -18,8 +18,13 @@ import (
 const (
 	keyFile = clusterName + "/api.keys"
 
-	certificateDays = 90
-	// Doctor must name a certificate that expires within leastNotice, and none that lasts beyond mostNotice.
+	// The first certificates expire before the first rotation of the authority would replace them, so that an ageing site has to
+	// renew them.
+	firstCertificateDays = 7
+	certificateDays      = 90
+
+	// Doctor must name a certificate that expires within leastNotice, or a short-lived one in the last fifth of its life. It must
+	// name none that lasts beyond mostNotice.
 	leastNotice = 7 * oneDay
 	mostNotice  = 31 * oneDay
 )
@@ -28,7 +33,8 @@ type apiKey struct{ name, secret string }
 
 // credentials has the keys and certificates of the site, and the clients that use them.
 type credentials struct {
-	certificateExpiry time.Time
+	certificateExpiry   time.Time
+	certificateLifetime time.Duration
 
 	operatorKey, eventsKey, pageKey apiKey
 	backendKey, formerBackendKey    apiKey
@@ -120,7 +126,7 @@ func (s *site) rotateAuthority() {
 	s.rotate("awaiting_clients", "authority", "--valid-days", fmt.Sprint(certificateDays))
 	s.trustAuthorities()
 
-	s.certificateExpiry = s.clock.now().Add(certificateDays * oneDay)
+	s.noteCertificates(certificateDays)
 	s.rotate("finished", "authority", "--clients-ready")
 	s.trustAuthorities()
 }
@@ -154,14 +160,31 @@ func (s *site) renewCertificateIfAdvised() {
 			return err
 		}
 		advised = report.fails(certificateExpires)
-		if !advised && left < leastNotice {
+		if !advised && left < min(leastNotice, s.certificateLifetime/5) {
 			return fmt.Errorf("doctor does not name the certificate, which expires in %s", left)
 		}
 		return nil
 	})
 
 	if advised {
-		s.certificateExpiry = s.clock.now().Add(certificateDays * oneDay)
-		s.rotate("finished", "certificates", "--valid-days", fmt.Sprint(certificateDays))
+		s.renewCertificate()
 	}
+}
+
+// renewCertificateEarly gives a renewal to a site that does not age, in which no certificate ever comes close to its expiry.
+func (s *site) renewCertificateEarly() {
+	if !s.plan.Ages {
+		s.renewCertificate()
+	}
+}
+
+func (s *site) renewCertificate() {
+	s.noteCertificates(certificateDays)
+	s.rotate("finished", "certificates", "--valid-days", fmt.Sprint(certificateDays))
+}
+
+// noteCertificates remembers that the members get certificates which last for so many days from now.
+func (s *site) noteCertificates(days int) {
+	s.certificateLifetime = time.Duration(days) * oneDay
+	s.certificateExpiry = s.clock.now().Add(s.certificateLifetime)
 }

@@ -85,6 +85,7 @@ func features() []feature {
 		name: "credentials",
 		chores: []task{
 			monthly(2, (*site).addKey), monthly(4, (*site).switchKey), monthly(5, (*site).revokeKey),
+			monthly(1, (*site).renewCertificateEarly),
 			{first: 3, every: 90, do: (*site).rotatePeerKey},
 			{first: 8, every: 180, do: (*site).rotateAuthority},
 		},

@@ -30,14 +30,9 @@ func (m *member) bundle() string { return filepath.Join(clusterName, m.name+".bu
 
 // initCluster follows docs/operate/start-a-cluster.md, as startCluster does.
 func (s *site) initCluster(names ...string) {
-	// The first certificates are due for renewal within the run.
-	lifetime := leastNotice
-	if s.plan.Ages {
-		lifetime = 20 * oneDay
-	}
-	s.certificateExpiry = s.clock.now().Add(lifetime)
+	s.noteCertificates(firstCertificateDays)
 
-	args := []string{"init", clusterName, "--backup", s.path(store), "--valid-days", fmt.Sprint(int(lifetime / oneDay))}
+	args := []string{"init", clusterName, "--backup", s.path(store), "--valid-days", fmt.Sprint(firstCertificateDays)}
 	for _, name := range names {
 		m := s.newMember(name)
 		args = append(args, m.host)
