@@ -3,13 +3,16 @@ package daemon
 import (
 	"bufio"
 	"context"
+	"fmt"
 	"io"
 	"net"
 	"net/http"
+	"slices"
 	"strings"
 	"testing"
 	"time"
 
+	"github.com/tidaldb/tidal/daemon/api"
 	"github.com/tidaldb/tidal/testenv"
 )
 
@@ -56,4 +59,42 @@ func TestDrain_TellsAnIdleClientBeforeItsConnectionEnds(t *testing.T) {
 	if _, body := request(t, http.MethodGet, "http://"+d.HTTPAddr().String()+"/cluster/status", ""); !strings.Contains(body, `"draining":true`) {
 		t.Errorf("the status does not say why: %s", body)
 	}
+}
+
+func TestDrain_AMemberThatIsStoppingIsNotPromoted(t *testing.T) {
+	testenv.Slow(t)
+	t.Parallel()
+	r := startRegions(t, "a", "b", "c")
+	_, followers := r.leader()
+	stopping, other := followers[0], followers[1]
+
+	ended, end := context.WithCancel(t.Context())
+	end()
+	r.running[stopping].Drain(ended, time.Minute)
+
+	// A busy machine can delay a response, and another check then fails first.
+	r.until("the refusal to promote "+stopping, func() error {
+		_, err := r.do(other, http.MethodPost, "/cluster/promote", `{"region":"`+stopping+`"}`, nil)
+		if err == nil {
+			t.Fatalf("%s was promoted while it is stopping", stopping)
+		}
+		if !strings.Contains(err.Error(), stopping+" is stopping") {
+			return err
+		}
+		return nil
+	})
+
+	r.until("why to name the cause", func() error {
+		var why api.Why
+		if _, err := r.do(other, http.MethodGet, "/cluster/why/"+stopping, "", &why); err != nil {
+			return err
+		}
+		namesTheCause := func(q api.Question) bool {
+			return q.Question == api.WhyProgress && !q.OK && q.Detail == "it is stopping"
+		}
+		if !slices.ContainsFunc(why.Questions, namesTheCause) {
+			return fmt.Errorf("the answers are %+v", why.Questions)
+		}
+		return nil
+	})
 }
