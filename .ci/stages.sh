@@ -301,20 +301,34 @@ stage_scenarios() {
   return $failed
 }
 
-# The deep form has five blocks of seeds, because one test plays its incidents one after the other.
+# first_seeds_of_blocks prints where each block of incidents in this slice begins. The deep form has five blocks, because one test
+# plays its incidents one after the other.
+first_seeds_of_blocks() { seq "$CI_SEED" 100 $((CI_SEED + 400)) | slice; }
+
 stage_operator() {
-  local blocks block first failed=0
+  local blocks first failed=0
   if ! deep; then
     soak -skip Soak ./testenv/operator
     return
   fi
+  blocks=$(first_seeds_of_blocks)
+  for first in $blocks; do
+    soak -skip Soak ./testenv/operator -seed "$first" -seeds 100 || failed=1
+  done
+  return $failed
+}
+
+stage_incidents() {
+  local blocks first failed=0
+  if ! deep; then
+    skip 'they take minutes of real time each, so only the deep form has them'
+    return
+  fi
   release_programs
   debian iproute2 iptables
-  blocks=$(seq 0 4 | slice)
-  for block in $blocks; do
-    first=$((CI_SEED + 100 * block))
-    soak -skip Soak ./testenv/operator -seed $first -seeds 100 || failed=1
-    soak -run Soak -parallel 6 ./testenv/operator -seed $first -seeds 6 || failed=1
+  blocks=$(first_seeds_of_blocks)
+  for first in $blocks; do
+    soak -run Soak -parallel 6 ./testenv/operator -seed "$first" -seeds 6 || failed=1
   done
   return $failed
 }
@@ -329,12 +343,12 @@ stage_site() {
   soak -run "$(exactly <<< "$runs")" ./testenv/site -days 400
 }
 
-stage_shapes() {
+stage_shapes() { # A run mostly waits for the merges of its member, and the work that it counts does not depend on the load.
   release_programs
   if deep; then
-    soak ./testenv/shapes -items 400
+    soak -parallel 3 ./testenv/shapes -items 400
   else
-    soak -skip NoSizeIsACliff ./testenv/shapes
+    soak -parallel 7 -skip NoSizeIsACliff ./testenv/shapes
   fi
 }
 

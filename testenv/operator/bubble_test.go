@@ -13,8 +13,8 @@ import (
 	"github.com/tidaldb/tidal/daemon/beat"
 )
 
-// standstillLimit is how much real time one second of fake time may take on a busy machine.
-const standstillLimit = time.Minute
+// standstillLimit is how much real time one second of fake time may take on a busy machine, at the lowest priority.
+const standstillLimit = 5 * time.Minute
 
 // inBubble runs a test in fake time.
 func inBubble(t *testing.T, test func(*testing.T)) {
