@@ -395,7 +395,7 @@ stage_release() {
 stage_sweeps() { soak -run "$(by_form 'TestLog_|TestState_|TestTail_Crash|TestCopies_Crash' .)" ./testenv/sweep; }
 
 # The race detector makes the tests of these packages take minutes, so the short form runs a sample of them.
-readonly slow_with_race='^\./(ctl/verbs|ctl/verbs/console|daemon|daemon/(apply|data|httpd|member|snapshot)|tui)$'
+readonly slow_with_race='^\./(ctl/verbs|ctl/verbs/console|daemon|daemon/(apply|data|httpd|member|query/columns|snapshot)|tui)$'
 
 # raced_packages prints the code of the product that starts goroutines. The tests of ctl/verbs run the commands of its children.
 raced_packages() { { concurrent_packages ':!*_test.go' ':!testenv' && echo ./ctl/verbs; } | sort -u; }
