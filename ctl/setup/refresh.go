@@ -191,6 +191,19 @@ func (r *Refresh) Unrevoked() []credential.Grant {
 	return r.Former.Returning(r.inFiles()) // The hosts may have further keys from another operator.
 }
 
+// Unexplained returns the other credentials and roles that the directory gains while it drops bundles. Another operator may have
+// added them. But they may also have been revoked by an earlier version, which has kept no record of that.
+func (r *Refresh) Unexplained() []credential.Grant {
+	if !r.DropsBundles() {
+		return nil
+	}
+
+	unrevoked := r.Unrevoked()
+	return slices.DeleteFunc(r.inFiles().CredentialsBeyond(r.Former.before), func(gained credential.Grant) bool {
+		return slices.ContainsFunc(unrevoked, func(g credential.Grant) bool { return g.ID == gained.ID })
+	})
+}
+
 // FollowRoster makes the members of the directory those of the cluster, and returns a sentence for each difference.
 func (r *Refresh) FollowRoster(roster survey.Members, now time.Time) (notes []string, err error) {
 	r.NoteCreated(now)

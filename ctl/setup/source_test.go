@@ -145,6 +145,24 @@ func TestCombine_KeepsARevocationByHand(t *testing.T) {
 	}
 }
 
+// The earlier version has recorded neither the revocation, nor from which files the bundle on the host descends.
+func TestRefresh_NamesAKeyFromTheBundleOfAnEarlierVersion(t *testing.T) {
+	t.Parallel()
+	d := create(t, nil, "a")
+	host := t.TempDir()
+	installOn(t, d, "a", host)
+
+	source := must(ReadSource(host, nil))
+	source.Lineage = bundle.Lineage{}
+	source.Serial = 9
+	source.Files[bundle.APIKeys] = append(source.Files[bundle.APIKeys], "temp read 0123456789abcdef0001\n"...)
+
+	r := must(PlanRefresh(Options{Path: d.Path, Name: "prod"}, must(Combine("prod", []Source{source}, time.Now()))))
+	if named := r.Unexplained(); len(named) != 1 || named[0].What != "the API key temp" {
+		t.Errorf("the refresh names %+v", named)
+	}
+}
+
 // An operator who copies a backup over the directory must not have its revoked keys taken for edits.
 func TestOpen_RefusesTheFilesOfTwoCopies(t *testing.T) {
 	t.Parallel()

@@ -199,7 +199,10 @@ func (in *Installation) weigh(previous Manifest, current map[string][]byte) erro
 	if slices.Contains(in.Changed, Certificate) && (previous.Member.Name == "" || previous.Member == in.Bundle.Member) {
 		in.LostNames = in.lostNames(current[Certificate])
 	}
-	return in.checkRevocations(previous, before, after)
+	if err := in.checkRevocations(previous, before, after); err != nil {
+		return err
+	}
+	return in.checkWithoutEdition(previous, before, after)
 }
 
 // reconfigures leaves out the list of members if the member has data, because its roster has taken the place of that list.

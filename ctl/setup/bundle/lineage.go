@@ -18,7 +18,8 @@ type Lineage struct {
 	// Edition is the same for all bundles of a cluster, until its keys, its certificates or its settings change. The list of members
 	// does not count, because a new member gets a bundle that the others do not need. Empty: an earlier version has written the bundle.
 	Edition string `json:"edition,omitempty"`
-	// Replaces has the editions from which this one descends, the oldest first.
+	// Replaces has the editions from which this one descends, the oldest first. On a host whose last bundle has no edition, it has
+	// those that were installed before.
 	Replaces []string `json:"replaces,omitempty"`
 	// Earlier is the serial number of the last bundles without an edition from which this one descends.
 	Earlier uint64 `json:"earlier_serial,omitempty"`
@@ -129,6 +130,24 @@ func (m Manifest) mayFollow(installed Manifest, dir string) error {
 	case relation == precedes:
 		return &ConflictError{CodeOlderBundle, dir + " has a later bundle than this one"}
 	}
+	return nil
+}
+
+// checkWithoutEdition refuses a credential from a bundle without an edition, once the host has had an edition. An earlier version has
+// recorded none of its revocations, and raises the serial number of any copy each time it writes, so nothing tells such a
+// credential from one that it has revoked. The manifest keeps the former editions, so that a harmless bundle does not end this guard.
+func (in *Installation) checkWithoutEdition(previous Manifest, before, after credential.Set) error {
+	hadEdition := previous.Edition != "" || len(previous.Replaces) > 0
+	if in.Bundle.Edition != "" || !hadEdition {
+		return nil
+	}
+
+	if gained := after.Beyond(before); len(gained) > 0 {
+		return &ConflictError{CodeStaleBundle, "this bundle would add " + gained[0].What + ", which may have been revoked: " +
+			"tidalctl 0.4.0 has written it, and " + in.Dir + " has had bundles of a later version"}
+	}
+
+	in.Bundle.Replaces = Lineage{}.After(previous.Lineage).Replaces
 	return nil
 }
 

@@ -54,7 +54,8 @@ func TestPlan_BringsNoRevokedKeyBack(t *testing.T) {
 		"changed in the old copy":     {edition(t, 9, added.Next(), withKey), CodeStaleBundle, CodeStaleBundle},
 		"harmless, from the old copy": {edition(t, 9, first.Next(), withoutKey), CodeStaleBundle, ""},
 		"by an earlier version":       {edition(t, 9, Lineage{}, withKey), CodeStaleBundle, CodeStaleBundle},
-		"a new key by that version":   {edition(t, 4, Lineage{}, withoutKey+"new read 3\n"), "", ""},
+		"a new key by that version":   {edition(t, 4, Lineage{}, withoutKey+"new read 3\n"), CodeStaleBundle, CodeStaleBundle},
+		"no new key by that version":  {edition(t, 4, Lineage{}, withoutKey), "", ""},
 		"on purpose":                  {edition(t, 4, revoked.Next(), withKey), "", ""},
 		"from a host with less":       {edition(t, 1, revoked.Next(), withoutKey), "", ""},
 	} {
@@ -64,6 +65,33 @@ func TestPlan_BringsNoRevokedKeyBack(t *testing.T) {
 		if got := codeOf(t, dir, c.bundle, true); got != c.overwrite {
 			t.Errorf("%s, with overwrite: %q, want %q", name, got, c.overwrite)
 		}
+	}
+}
+
+// An earlier version has revoked the key, so the host has no record of that.
+func TestPlan_BringsNoKeyBackThatWasRevokedBeforeTheEditions(t *testing.T) {
+	dir := t.TempDir()
+	revoked := edition(t, 3, Lineage{}, withoutKey)
+	install(t, dir, revoked, NoGroup)
+	current := revoked.Descent().Next()
+	install(t, dir, edition(t, 4, current, withoutKey), NoGroup)
+
+	checkOldCopy := func(when string) {
+		for _, overwrite := range []bool{false, true} {
+			if got := codeOf(t, dir, edition(t, 99, Lineage{}, withKey), overwrite); got != CodeStaleBundle {
+				t.Errorf("%s, with overwrite %t: %q, want %q", when, overwrite, got, CodeStaleBundle)
+			}
+		}
+	}
+	checkOldCopy("with an edition")
+
+	for serial := uint64(5); serial <= 6; serial++ {
+		install(t, dir, edition(t, serial, Lineage{}, withoutKey), NoGroup)
+		checkOldCopy("after a harmless bundle of the earlier version")
+	}
+
+	if got := codeOf(t, dir, edition(t, 7, current.Next(), withKey), false); got != "" {
+		t.Errorf("a key that is added on purpose: %q", got)
 	}
 }
 
@@ -82,6 +110,7 @@ func TestPlan_OnAHostOfAnEarlierVersion(t *testing.T) {
 		"from a host with the same files":  {edition(t, 2, after(1, withoutKey), withKey), ""},
 		"a copy that is one change old":    {edition(t, 9, after(2, withKey), withKey), CodeStaleBundle},
 		"a copy that has written as often": {edition(t, 4, after(3, withKey), withKey), CodeStaleBundle},
+		"a new key by the earlier version": {edition(t, 4, Lineage{}, withKey), ""},
 		"that copy's own bundle":           {edition(t, 3, Lineage{}, withKey), CodeStaleBundle},
 	} {
 		if got := codeOf(t, dir, c.bundle, false); got != c.want {

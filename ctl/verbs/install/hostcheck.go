@@ -42,7 +42,11 @@ func (o *hostOptions) checkWithOthers(ctx context.Context, in *bundle.Installati
 	}
 
 	others := members.Where(func(m survey.Member) bool { return m.Name != b.Member.Name })
-	if ahead := others.Ahead(b.Lineage); len(ahead) > 0 && b.Edition != "" {
+	ahead := others.Ahead(b.Lineage)
+
+	// A bundle without an edition knows none, so it only counts as outdated if it has a credential that those members lack.
+	isSuspect := b.Edition != "" || len(ahead.Unproven(b.Lineage, b.Credentials())) > 0
+	if len(ahead) > 0 && isSuspect {
 		stale := &survey.StaleError{Subject: "this bundle", Ahead: ahead, Changes: ahead.Compare(b.Credentials())}
 		return outdatedBundle(b, stale.Error(), ahead[0].Host())
 	}

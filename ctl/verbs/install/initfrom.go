@@ -109,6 +109,9 @@ func (o *initOptions) planRefresh(ctx context.Context) (*refresh, error) {
 	for _, grant := range r.Unrevoked() {
 		r.notes = append(r.notes, "warning: "+grant.What+" is back; revoke it again or continue its rotation, and install the bundles")
 	}
+	for _, grant := range r.Unexplained() {
+		r.notes = append(r.notes, "warning: the host has "+grant.What+", which this directory lacked; if it was revoked, revoke it again")
+	}
 
 	_, _, err = o.contextOf(r)
 	return r, err
