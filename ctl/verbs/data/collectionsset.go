@@ -5,6 +5,7 @@ import (
 	"context"
 	"encoding/json"
 	"fmt"
+	"maps"
 	"slices"
 	"strconv"
 	"strings"
@@ -16,6 +17,7 @@ import (
 	"github.com/tidaldb/tidal/ctl/verbs/kit"
 	"github.com/tidaldb/tidal/daemon/api"
 	"github.com/tidaldb/tidal/daemon/entity"
+	"github.com/tidaldb/tidal/daemon/text"
 	"github.com/tidaldb/tidal/tui/words"
 )
 
@@ -283,8 +285,37 @@ on. A new weight counts for later signals. A sharded collection with signals ref
 		default:
 			does += "; earlier signals would keep their present value"
 		}
+
+		reindexes, problem := patchReindexes(now, patch)
+		if problem != nil {
+			return api.Check{}, kit.Refusal(source, problem)
+		}
+		if reindexes {
+			does += "; its items would be indexed again"
+		}
 		return kit.Effect("%s", does), nil
 	}))
+}
+
+// patchReindexes reports whether a patch changes the terms of a collection. It returns the problem with which a member would refuse
+// the version of the analysis.
+func patchReindexes(now api.CollectionAnswer, patch json.RawMessage) (bool, *api.Problem) {
+	var want struct {
+		Analysis *int
+		Search   api.SearchSettings
+	}
+	want.Search = api.SearchSettings{Fields: maps.Clone(now.Search.Fields), Language: now.Search.Language, Links: now.Search.Links}
+	_ = json.Unmarshal(patch, &want) // The member refuses values of other types.
+
+	latest := text.Latest.Number()
+	if want.Analysis != nil && *want.Analysis != latest {
+		detail := fmt.Sprintf("analysis: %d is not %d; only the latest version can be chosen", *want.Analysis, latest)
+		return false, api.NewProblem(api.CodeBadRequest, detail)
+	}
+
+	moves := want.Analysis != nil && now.Analysis != latest
+	readsOtherTexts := !maps.Equal(want.Search.Fields, now.Search.Fields) || want.Search.Links != now.Search.Links
+	return moves || readsOtherTexts || want.Search.Language != now.Search.Language, nil
 }
 
 // patchReweighs reports whether a patch gives a collection another half-life, or another weight for a signal type that it has.
