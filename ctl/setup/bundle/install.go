@@ -199,10 +199,12 @@ func (in *Installation) weigh(previous Manifest, current map[string][]byte) erro
 	if slices.Contains(in.Changed, Certificate) && (previous.Member.Name == "" || previous.Member == in.Bundle.Member) {
 		in.LostNames = in.lostNames(current[Certificate])
 	}
-	if err := in.checkRevocations(previous, before, after); err != nil {
+	if err := in.checkGains(previous, before, after); err != nil {
 		return err
 	}
-	return in.checkWithoutEdition(previous, before, after)
+
+	in.remember(previous, before, after)
+	return nil
 }
 
 // reconfigures leaves out the list of members if the member has data, because its roster has taken the place of that list.

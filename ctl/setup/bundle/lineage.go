@@ -4,6 +4,7 @@ import (
 	"crypto/rand"
 	"fmt"
 	"slices"
+	"strings"
 
 	"github.com/tidaldb/tidal/ctl/setup/credential"
 )
@@ -133,36 +134,56 @@ func (m Manifest) mayFollow(installed Manifest, dir string) error {
 	return nil
 }
 
-// checkWithoutEdition refuses a credential from a bundle without an edition, once the host has had an edition. An earlier version has
-// recorded none of its revocations, and raises the serial number of any copy each time it writes, so nothing tells such a
-// credential from one that it has revoked. The manifest keeps the former editions, so that a harmless bundle does not end this guard.
-func (in *Installation) checkWithoutEdition(previous Manifest, before, after credential.Set) error {
-	hadEdition := previous.Edition != "" || len(previous.Replaces) > 0
-	if in.Bundle.Edition != "" || !hadEdition {
+// lastEdition returns the last edition that a host has installed; empty: it has had only bundles of an earlier version.
+func (l Lineage) lastEdition() string {
+	if l.Edition == "" && len(l.Replaces) > 0 {
+		return l.Replaces[len(l.Replaces)-1]
+	}
+	return l.Edition
+}
+
+// checkGains refuses the credentials that a bundle would add, unless its author knew the files of the host. This is the guard for
+// bundles without an edition, and for those that overwrite.
+//
+// The list of revoked grants is not enough for that, because an earlier version has recorded none of its revocations. So once
+// the host has had an edition, every gain needs a bundle that knows it.
+func (in *Installation) checkGains(previous Manifest, before, after credential.Set) error {
+	b := in.Bundle
+	gains := after.Beyond(before)
+	if len(gains) == 0 || b.ancestryOf(previous) == descends {
 		return nil
 	}
 
-	if gained := after.Beyond(before); len(gained) > 0 {
-		return &ConflictError{CodeStaleBundle, "this bundle would add " + gained[0].What + ", which may have been revoked: " +
-			"tidalctl 0.4.0 has written it, and " + in.Dir + " has had bundles of a later version"}
+	var all []string
+	for _, gained := range gains {
+		if slices.Contains(previous.Revoked, gained.ID) {
+			return &ConflictError{CodeStaleBundle, "this bundle would bring back " + gained.What + ", which was revoked in " + in.Dir}
+		}
+		all = append(all, gained.What)
 	}
 
-	in.Bundle.Replaces = Lineage{}.After(previous.Lineage).Replaces
+	last := previous.lastEdition()
+	danger := "this bundle would add what may have been revoked (" + strings.Join(all, ", ") + "): "
+	switch {
+	case last == "":
+		return nil
+	case b.Edition == "":
+		return &ConflictError{CodeStaleBundle, danger + "tidalctl 0.4.0 has written it, and " + in.Dir +
+			" takes new credentials only from later versions; upgrade tidalctl where you write bundles"}
+	case !b.Knows(last):
+		return &ConflictError{CodeStaleBundle, danger + "it was made without knowing the files in " + in.Dir}
+	}
 	return nil
 }
 
-// checkRevocations refuses to bring back what the host has revoked, unless the author of the bundle knew of that. This is the guard
-// for bundles without an edition, and for those that overwrite. It also notes in the manifest what the installation revokes.
-func (in *Installation) checkRevocations(previous Manifest, before, after credential.Set) error {
-	knew := in.Bundle.ancestryOf(previous) == descends
-	for _, gained := range after.Beyond(before) {
-		if !knew && slices.Contains(previous.Revoked, gained.ID) {
-			return &ConflictError{CodeStaleBundle, "this bundle would bring back " + gained.What + ", which was revoked in " + in.Dir}
-		}
+// remember notes in the manifest what the host must know for checkGains: what the installation revokes, and the former editions if
+// the bundle has none. Otherwise a harmless bundle of an earlier version would end the guard.
+func (in *Installation) remember(previous Manifest, before, after credential.Set) {
+	b := in.Bundle
+	b.Revoked = Revoke(slices.Concat(previous.Revoked, b.Revoked), before, after)
+	if b.Edition == "" {
+		b.Replaces = Lineage{}.After(previous.Lineage).Replaces
 	}
-
-	in.Bundle.Revoked = Revoke(slices.Concat(previous.Revoked, in.Bundle.Revoked), before, after)
-	return nil
 }
 
 // Revoke returns the ids of revoked grants after a change of the credentials, each once. One that is granted again no longer counts.

@@ -76,10 +76,17 @@ func TestPlan_BringsNoKeyBackThatWasRevokedBeforeTheEditions(t *testing.T) {
 	current := revoked.Descent().Next()
 	install(t, dir, edition(t, 4, current, withoutKey), NoGroup)
 
+	oldCopy := func(serial uint64) Lineage { return edition(t, serial, Lineage{}, withKey).Descent() }
 	checkOldCopy := func(when string) {
-		for _, overwrite := range []bool{false, true} {
-			if got := codeOf(t, dir, edition(t, 99, Lineage{}, withKey), overwrite); got != CodeStaleBundle {
-				t.Errorf("%s, with overwrite %t: %q, want %q", when, overwrite, got, CodeStaleBundle)
+		for name, b := range map[string]*Bundle{
+			"written by the earlier version": edition(t, 99, Lineage{}, withKey),
+			"written by this version":        edition(t, 3, oldCopy(2).Next(), withKey),
+			"written often, and by both":     edition(t, 99, oldCopy(98).Next(), withKey),
+		} {
+			for _, overwrite := range []bool{false, true} {
+				if got := codeOf(t, dir, b, overwrite); got != CodeStaleBundle {
+					t.Errorf("%s, %s, with overwrite %t: %q, want %q", name, when, overwrite, got, CodeStaleBundle)
+				}
 			}
 		}
 	}
@@ -92,6 +99,10 @@ func TestPlan_BringsNoKeyBackThatWasRevokedBeforeTheEditions(t *testing.T) {
 
 	if got := codeOf(t, dir, edition(t, 7, current.Next(), withKey), false); got != "" {
 		t.Errorf("a key that is added on purpose: %q", got)
+	}
+	refreshed := edition(t, 6, Lineage{}, withoutKey).Descent()
+	if got := codeOf(t, dir, edition(t, 7, refreshed.Next(), withKey), false); got != "" {
+		t.Errorf("a key from a directory that was made from this host: %q", got)
 	}
 }
 

@@ -110,7 +110,7 @@ func (o *initOptions) planRefresh(ctx context.Context) (*refresh, error) {
 		r.notes = append(r.notes, "warning: "+grant.What+" is back; revoke it again or continue its rotation, and install the bundles")
 	}
 	for _, grant := range r.Unexplained() {
-		r.notes = append(r.notes, "warning: the host has "+grant.What+", which this directory lacked; if it was revoked, revoke it again")
+		r.notes = append(r.notes, "warning: the host has "+grant.What+", which this directory lacked; check that a colleague has added it, and that it is not one that was revoked")
 	}
 
 	_, _, err = o.contextOf(r)
