@@ -293,6 +293,9 @@ on. A new weight counts for later signals. A sharded collection with signals ref
 		if reindexes {
 			does += "; its items would be indexed again"
 		}
+		if latest := text.Latest.Number(); reindexes && now.Analysis != 0 && now.Analysis < latest {
+			does += fmt.Sprintf(", with analysis %d, which cannot be undone", latest)
+		}
 		return kit.Effect("%s", does), nil
 	}))
 }
