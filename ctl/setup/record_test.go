@@ -65,16 +65,13 @@ func TestOpen_TakesTheDirectoryOfAnEarlierVersion(t *testing.T) {
 		t.Errorf("the directory lists %q, and the host %q", own, onHost)
 	}
 
-	// The operator goes back to the earlier version for a while. That ships the edit, whose key the host cannot tell from a revoked one.
+	// The operator goes back to the earlier version for a while, whose bundles the host no longer takes.
 	writeAsReleased(t, d)
 	_, err := bundle.Plan(host, d.readBundle("b"), false)
 	if conflict, ok := errors.AsType[*bundle.ConflictError](err); !ok || conflict.Code != bundle.CodeStaleBundle {
-		t.Errorf("a new key from the earlier version: %v", err)
+		t.Errorf("a bundle of the earlier version: %v", err)
 	}
 
-	check(t, d.Write(bundle.APIKeys, d.Written(bundle.APIKeys)))
-	writeAsReleased(t, d)
-	installOn(t, d, "b", host)
 	d = must(Open(d.Path))
 	d.Put(bundle.PeerKeys, NewPeerKey())
 	check(t, d.Publish())

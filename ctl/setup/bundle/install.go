@@ -39,12 +39,14 @@ type Installation struct {
 	Changed []string // the files that get another content
 	Kept    []string // the files that were edited on the host, and that the bundle does not change
 
-	// Fresh is set if the directory has no files of this cluster, and so knows nothing of its revocations.
+	// Fresh is set if the directory has no files of this cluster, and so may know nothing of its revocations.
 	Fresh bool
 	// Gains is set if the member would accept a credential that it does not accept now.
 	Gains bool
 	// Regained are the credentials that the member accepts again, because an edit on this host is overwritten.
 	Regained []credential.Grant
+	// Revived are the credentials of another cluster's bundle that were revoked on this host before.
+	Revived []credential.Grant
 	// LostNames are those for which the member's certificate would no longer be valid.
 	LostNames []string
 	// Reconfigures is set if the settings change in a way that a running member takes only at a restart.
@@ -80,6 +82,9 @@ func Plan(dir string, b *Bundle, overwrite bool) (*Installation, error) {
 		if err := b.mayFollow(previous, dir); err != nil {
 			return nil, err
 		}
+	}
+	if err := b.mayReplaceEdition(previous, dir); err != nil {
+		return nil, err
 	}
 	if adopts && !overwrite && !b.Member.Plain && !b.Member.IsNamedIn(current[Certificate]) {
 		return nil, &ConflictError{CodeOtherMember, fmt.Sprintf("%s is not a certificate for %s, and this is the bundle of %s", in.path(Certificate), b.Member.Host(), b.Member.Name)}
@@ -190,6 +195,7 @@ func (in *Installation) weigh(previous Manifest, current map[string][]byte) erro
 	in.Gains = len(after.Beyond(before)) > 0
 	in.Reconfigures = in.reconfigures(current[Settings], next[Settings])
 	if in.Fresh {
+		in.inheritRevocations(previous, before, after)
 		return nil
 	}
 
@@ -199,12 +205,7 @@ func (in *Installation) weigh(previous Manifest, current map[string][]byte) erro
 	if slices.Contains(in.Changed, Certificate) && (previous.Member.Name == "" || previous.Member == in.Bundle.Member) {
 		in.LostNames = in.lostNames(current[Certificate])
 	}
-	if err := in.checkGains(previous, before, after); err != nil {
-		return err
-	}
-
-	in.remember(previous, before, after)
-	return nil
+	return in.checkGains(previous, before, after)
 }
 
 // reconfigures leaves out the list of members if the member has data, because its roster has taken the place of that list.

@@ -19,8 +19,7 @@ type Lineage struct {
 	// Edition is the same for all bundles of a cluster, until its keys, its certificates or its settings change. The list of members
 	// does not count, because a new member gets a bundle that the others do not need. Empty: an earlier version has written the bundle.
 	Edition string `json:"edition,omitempty"`
-	// Replaces has the editions from which this one descends, the oldest first. On a host whose last bundle has no edition, it has
-	// those that were installed before.
+	// Replaces has the editions from which this one descends, the oldest first.
 	Replaces []string `json:"replaces,omitempty"`
 	// Earlier is the serial number of the last bundles without an edition from which this one descends.
 	Earlier uint64 `json:"earlier_serial,omitempty"`
@@ -134,23 +133,24 @@ func (m Manifest) mayFollow(installed Manifest, dir string) error {
 	return nil
 }
 
-// lastEdition returns the last edition that a host has installed; empty: it has had only bundles of an earlier version.
-func (l Lineage) lastEdition() string {
-	if l.Edition == "" && len(l.Replaces) > 0 {
-		return l.Replaces[len(l.Replaces)-1]
+// mayReplaceEdition refuses the bundle of an earlier version on a host that has an edition. That version raises the serial number
+// of any copy each time it writes, so nothing shows whether the bundle would undo a revocation, a new key or a step of a rotation.
+// The host would also lose its edition, and with it the protection against the next bundle.
+func (m Manifest) mayReplaceEdition(installed Manifest, dir string) error {
+	if m.Edition != "" || installed.Edition == "" {
+		return nil
 	}
-	return l.Edition
+	return &ConflictError{CodeStaleBundle, "tidalctl 0.4.0 or earlier has written this bundle, so it could undo a change in " + dir +
+		", which has the bundle of a later version; upgrade tidalctl where you write bundles"}
 }
 
 // checkGains refuses the credentials that a bundle would add, unless its author knew the files of the host. This is the guard for
-// bundles without an edition, and for those that overwrite.
-//
-// The list of revoked grants is not enough for that, because an earlier version has recorded none of its revocations. So once
-// the host has had an edition, every gain needs a bundle that knows it.
+// bundles that overwrite, and for hosts without an edition. It also notes in the manifest what the installation revokes.
 func (in *Installation) checkGains(previous Manifest, before, after credential.Set) error {
-	b := in.Bundle
+	in.Bundle.Revoked = Revoke(slices.Concat(previous.Revoked, in.Bundle.Revoked), before, after)
+
 	gains := after.Beyond(before)
-	if len(gains) == 0 || b.ancestryOf(previous) == descends {
+	if len(gains) == 0 || in.Bundle.ancestryOf(previous) == descends {
 		return nil
 	}
 
@@ -162,28 +162,21 @@ func (in *Installation) checkGains(previous Manifest, before, after credential.S
 		all = append(all, gained.What)
 	}
 
-	last := previous.lastEdition()
-	danger := "this bundle would add what may have been revoked (" + strings.Join(all, ", ") + "): "
-	switch {
-	case last == "":
-		return nil
-	case b.Edition == "":
-		return &ConflictError{CodeStaleBundle, danger + "tidalctl 0.4.0 has written it, and " + in.Dir +
-			" takes new credentials only from later versions; upgrade tidalctl where you write bundles"}
-	case !b.Knows(last):
-		return &ConflictError{CodeStaleBundle, danger + "it was made without knowing the files in " + in.Dir}
+	// The list of revoked grants is not enough, because an earlier version has recorded none of its revocations.
+	if previous.Edition != "" && !in.Bundle.Knows(previous.Edition) {
+		return &ConflictError{CodeStaleBundle, "this bundle was made without knowing the files in " + in.Dir +
+			", and would add what may have been revoked: " + strings.Join(all, ", ")}
 	}
 	return nil
 }
 
-// remember notes in the manifest what the host must know for checkGains: what the installation revokes, and the former editions if
-// the bundle has none. Otherwise a harmless bundle of an earlier version would end the guard.
-func (in *Installation) remember(previous Manifest, before, after credential.Set) {
-	b := in.Bundle
-	b.Revoked = Revoke(slices.Concat(previous.Revoked, b.Revoked), before, after)
-	if b.Edition == "" {
-		b.Replaces = Lineage{}.After(previous.Lineage).Replaces
-	}
+// inheritRevocations keeps the revocations of another cluster that had this host, and sets Revived. The credentials which that
+// cluster still had do not count as revoked, so that its bundle can be installed again after a mistake.
+func (in *Installation) inheritRevocations(previous Manifest, before, after credential.Set) {
+	in.Revived = slices.DeleteFunc(after.CredentialsBeyond(before), func(g credential.Grant) bool {
+		return !slices.Contains(previous.Revoked, g.ID)
+	})
+	in.Bundle.Revoked = Revoke(slices.Concat(previous.Revoked, in.Bundle.Revoked), after, after)
 }
 
 // Revoke returns the ids of revoked grants after a change of the credentials, each once. One that is granted again no longer counts.

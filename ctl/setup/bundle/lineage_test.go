@@ -55,7 +55,7 @@ func TestPlan_BringsNoRevokedKeyBack(t *testing.T) {
 		"harmless, from the old copy": {edition(t, 9, first.Next(), withoutKey), CodeStaleBundle, ""},
 		"by an earlier version":       {edition(t, 9, Lineage{}, withKey), CodeStaleBundle, CodeStaleBundle},
 		"a new key by that version":   {edition(t, 4, Lineage{}, withoutKey+"new read 3\n"), CodeStaleBundle, CodeStaleBundle},
-		"no new key by that version":  {edition(t, 4, Lineage{}, withoutKey), "", ""},
+		"no new key by that version":  {edition(t, 4, Lineage{}, withoutKey), CodeStaleBundle, CodeStaleBundle},
 		"on purpose":                  {edition(t, 4, revoked.Next(), withKey), "", ""},
 		"from a host with less":       {edition(t, 1, revoked.Next(), withoutKey), "", ""},
 	} {
@@ -77,32 +77,48 @@ func TestPlan_BringsNoKeyBackThatWasRevokedBeforeTheEditions(t *testing.T) {
 	install(t, dir, edition(t, 4, current, withoutKey), NoGroup)
 
 	oldCopy := func(serial uint64) Lineage { return edition(t, serial, Lineage{}, withKey).Descent() }
-	checkOldCopy := func(when string) {
-		for name, b := range map[string]*Bundle{
-			"written by the earlier version": edition(t, 99, Lineage{}, withKey),
-			"written by this version":        edition(t, 3, oldCopy(2).Next(), withKey),
-			"written often, and by both":     edition(t, 99, oldCopy(98).Next(), withKey),
-		} {
-			for _, overwrite := range []bool{false, true} {
-				if got := codeOf(t, dir, b, overwrite); got != CodeStaleBundle {
-					t.Errorf("%s, %s, with overwrite %t: %q, want %q", name, when, overwrite, got, CodeStaleBundle)
-				}
+	for name, b := range map[string]*Bundle{
+		"written by the earlier version": edition(t, 99, Lineage{}, withKey),
+		"written by this version":        edition(t, 3, oldCopy(2).Next(), withKey),
+		"written often, and by both":     edition(t, 99, oldCopy(98).Next(), withKey),
+	} {
+		for _, overwrite := range []bool{false, true} {
+			if got := codeOf(t, dir, b, overwrite); got != CodeStaleBundle {
+				t.Errorf("%s, with overwrite %t: %q, want %q", name, overwrite, got, CodeStaleBundle)
 			}
 		}
 	}
-	checkOldCopy("with an edition")
 
-	for serial := uint64(5); serial <= 6; serial++ {
-		install(t, dir, edition(t, serial, Lineage{}, withoutKey), NoGroup)
-		checkOldCopy("after a harmless bundle of the earlier version")
-	}
-
-	if got := codeOf(t, dir, edition(t, 7, current.Next(), withKey), false); got != "" {
+	if got := codeOf(t, dir, edition(t, 5, current.Next(), withKey), false); got != "" {
 		t.Errorf("a key that is added on purpose: %q", got)
 	}
-	refreshed := edition(t, 6, Lineage{}, withoutKey).Descent()
-	if got := codeOf(t, dir, edition(t, 7, refreshed.Next(), withKey), false); got != "" {
-		t.Errorf("a key from a directory that was made from this host: %q", got)
+}
+
+// A new cluster on the same hosts may be meant to have the key, so it is not refused.
+func TestPlan_NamesARevokedKeyInTheBundleOfAnotherCluster(t *testing.T) {
+	dir := t.TempDir()
+	added := Lineage{}.Next()
+	install(t, dir, edition(t, 1, added, withKey), NoGroup)
+	install(t, dir, edition(t, 2, added.Next(), withoutKey), NoGroup)
+
+	overwriteWith := func(origin, keys string) *Installation {
+		b := edition(t, 1, Lineage{}.Next(), keys)
+		b.Origin = origin
+		in, err := Plan(dir, b, true)
+		if err != nil {
+			t.Fatal(err)
+		}
+		if err := in.Apply(NoGroup); err != nil {
+			t.Fatal(err)
+		}
+		return in
+	}
+
+	if in := overwriteWith("second", "staging operate 3\n"); len(in.Revived) > 0 {
+		t.Errorf("a cluster with other keys revives %v", in.Revived)
+	}
+	if in := overwriteWith("third", withKey); len(in.Revived) != 1 || in.Revived[0].What != "the API key contractor" {
+		t.Errorf("a cluster with the revoked key revives %v", in.Revived)
 	}
 }
 

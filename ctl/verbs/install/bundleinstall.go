@@ -34,7 +34,7 @@ type hostOptions struct {
 
 func (o *hostOptions) addFlags(cmd *cobra.Command) {
 	cmd.Flags().StringVar(&o.Dir, "dir", "", "the `directory` of the member's files; default: that of TIDAL_CONFIG, or /etc/tidal for root, or ~/.config/tidal")
-	cmd.Flags().BoolVar(&o.Overwrite, "overwrite", false, "also replace files that were edited here, or are from another bundle or member; what a bundle has revoked stays revoked")
+	cmd.Flags().BoolVar(&o.Overwrite, "overwrite", false, "also replace files that were edited here, or are from another bundle or member; what the same cluster has revoked stays revoked")
 	kit.FlagFiles(cmd, "dir")
 }
 
@@ -167,6 +167,9 @@ func (o *hostOptions) apply(in *bundle.Installation, group int) error {
 	}
 	for _, grant := range in.Regained {
 		o.f.Note("warning: with the edit on this host discarded, the member accepts " + grant.What)
+	}
+	for _, grant := range in.Revived {
+		o.f.Note("warning: this bundle of another cluster brings back " + grant.What + ", which was revoked on this host")
 	}
 	if len(in.LostNames) > 0 {
 		o.f.Note("warning: the certificate of " + in.Bundle.Member.Name + " is no longer valid for " + strings.Join(in.LostNames, ", "))
