@@ -163,6 +163,23 @@ func TestRefresh_NamesAKeyFromTheBundleOfAnEarlierVersion(t *testing.T) {
 	}
 }
 
+func TestPlan_NoticesThatARenewalIsUndone(t *testing.T) {
+	t.Parallel()
+	d := create(t, nil, "a")
+	host := t.TempDir()
+	installOn(t, d, "a", host)
+
+	first := d.Written(CertificateFile("a"))
+	renewed := must(d.NewCertificate(d.Members[0], "", nil, time.Now().Add(time.Minute)))
+	for i, certificate := range [][]byte{renewed, first} {
+		d.PutCertificate("a", certificate)
+		check(t, d.Publish())
+		if got, want := installOn(t, d, "a", host).UndoesRenewal, i == 1; got != want {
+			t.Errorf("certificate %d undoes a renewal: %t, want %t", i, got, want)
+		}
+	}
+}
+
 // An operator who copies a backup over the directory must not have its revoked keys taken for edits.
 func TestOpen_RefusesTheFilesOfTwoCopies(t *testing.T) {
 	t.Parallel()

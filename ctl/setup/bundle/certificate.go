@@ -74,3 +74,13 @@ func (in *Installation) lostNames(current []byte) []string {
 	next := NamesIn(in.Bundle.Files[Certificate])
 	return slices.DeleteFunc(NamesIn(current), func(name string) bool { return slices.Contains(next, name) })
 }
+
+// undoesRenewal reports whether the certificate of the bundle was issued before the one in use, and also expires before it.
+func (in *Installation) undoesRenewal(current []byte) bool {
+	own, ownErr := credential.ParseCertificates(keyfile.Text(current))
+	next, nextErr := credential.ParseCertificates(keyfile.Text(in.Bundle.Files[Certificate]))
+	if ownErr != nil || nextErr != nil {
+		return false
+	}
+	return next[0].NotBefore.Before(own[0].NotBefore) && next[0].NotAfter.Before(own[0].NotAfter)
+}

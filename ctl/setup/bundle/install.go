@@ -49,6 +49,8 @@ type Installation struct {
 	Revived []credential.Grant
 	// LostNames are those for which the member's certificate would no longer be valid.
 	LostNames []string
+	// UndoesRenewal is set if the member gets an older certificate than it has. No edition shows a renewal by an earlier version.
+	UndoesRenewal bool
 	// Reconfigures is set if the settings change in a way that a running member takes only at a restart.
 	Reconfigures bool
 
@@ -78,13 +80,16 @@ func Plan(dir string, b *Bundle, overwrite bool) (*Installation, error) {
 		previous = b.beforeAdoption(current)
 	}
 
+	// This comes first, because the advice of the other refusals needs a later tidalctl.
+	if ours || overwrite {
+		if err := b.mayReplaceEdition(previous, dir); err != nil {
+			return nil, err
+		}
+	}
 	if installed && !overwrite {
 		if err := b.mayFollow(previous, dir); err != nil {
 			return nil, err
 		}
-	}
-	if err := b.mayReplaceEdition(previous, dir); err != nil {
-		return nil, err
 	}
 	if adopts && !overwrite && !b.Member.Plain && !b.Member.IsNamedIn(current[Certificate]) {
 		return nil, &ConflictError{CodeOtherMember, fmt.Sprintf("%s is not a certificate for %s, and this is the bundle of %s", in.path(Certificate), b.Member.Host(), b.Member.Name)}
@@ -204,6 +209,7 @@ func (in *Installation) weigh(previous Manifest, current map[string][]byte) erro
 	}
 	if slices.Contains(in.Changed, Certificate) && (previous.Member.Name == "" || previous.Member == in.Bundle.Member) {
 		in.LostNames = in.lostNames(current[Certificate])
+		in.UndoesRenewal = in.undoesRenewal(current[Certificate])
 	}
 	return in.checkGains(previous, before, after)
 }

@@ -171,6 +171,9 @@ func (o *hostOptions) apply(in *bundle.Installation, group int) error {
 	for _, grant := range in.Revived {
 		o.f.Note("warning: this bundle of another cluster brings back " + grant.What + ", which was revoked on this host")
 	}
+	if in.UndoesRenewal {
+		o.f.Note("warning: this bundle has an older certificate than " + in.Bundle.Member.Name + " has; if it was renewed on purpose, run tidalctl rotate certificates again")
+	}
 	if len(in.LostNames) > 0 {
 		o.f.Note("warning: the certificate of " + in.Bundle.Member.Name + " is no longer valid for " + strings.Join(in.LostNames, ", "))
 	}

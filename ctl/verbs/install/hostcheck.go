@@ -66,5 +66,5 @@ func outdatedBundle(b *bundle.Bundle, detail, host string) error {
 }
 
 func refreshAdvice(b *bundle.Bundle, host string) []string {
-	return []string{kit.RefreshFrom(host, b.Cluster) + "  # where the bundle was written, unless that has a newer one; then repeat your change"}
+	return []string{kit.RefreshFrom(host, b.Cluster) + "  # where the bundle was written, unless that has a newer one; if the hosts differ, give a --from for each; then repeat your change"}
 }
