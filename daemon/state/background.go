@@ -9,7 +9,6 @@ import (
 	"sync/atomic"
 	"time"
 
-	"github.com/cockroachdb/pebble/v2"
 	"github.com/cockroachdb/pebble/v2/vfs"
 )
 
@@ -44,25 +43,26 @@ type background struct {
 	pieces atomic.Pointer[[]piece] // of the running Reclaim: no new file spans two of them; nil: none runs
 }
 
-// span returns how to write a file that begins at the key first, and the key before which the file must end; nil: anywhere.
+// span returns whether a file that begins at the key first gets the faster compression, and the key before which the file must end; nil: anywhere.
 //
 // A compaction rewrites everything between the first and the last key of a new file, and every flush has keys in low and in high
 // tables. So a file ends before each bulky table: the next file begins at the first key that has changed, and the values before
 // that key stay where they are.
-func (bg *background) span(first []byte) (policy pebble.SpanPolicy, end []byte, err error) {
+func (bg *background) span(first []byte) (fast bool, end []byte) {
 	if pieces := bg.pieces.Load(); pieces != nil {
-		return policy, nextPiece(*pieces, first), nil
+		return false, nextPiece(*pieces, first)
 	}
 	if !bg.large.Load() {
-		return policy, nil, nil
+		return false, nil
 	}
-	policy.PreferFastCompression = true // MinLZ instead of Snappy, except on arm64; every version of Tidal reads both
+
+	// The faster compression is MinLZ instead of Snappy, except on arm64. Every version of Tidal reads both.
 	for _, table := range bg.bulky {
 		if end := []byte{table}; bytes.Compare(first, end) < 0 {
-			return policy, end, nil
+			return true, end
 		}
 	}
-	return policy, nil, nil
+	return true, nil
 }
 
 // hurry makes all background work urgent until done is called.

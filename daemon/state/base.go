@@ -27,57 +27,85 @@ type base struct {
 	// roomWanted is set once the disk needs the space of the tables that the detached base keeps.
 	roomWanted atomic.Bool
 
-	// mu guards the two ways to read the base, of which exactly one is set. detach also holds heads.mu.
-	mu       sync.RWMutex
-	snapshot *pebble.Snapshot
-	tables   *pebble.Iterator // is only cloned, and never moves
+	// mu guards source, which detach replaces. detach also holds heads.mu.
+	mu     sync.RWMutex
+	source source
 }
 
 // detach stops the base from holding back compactions. It does nothing if the base is detached already.
 func (b *base) detach() error {
 	b.mu.Lock()
 	defer b.mu.Unlock()
-	if b.tables != nil {
+	snapshot, attached := b.source.(snapshotSource)
+	if !attached {
 		return nil
 	}
 
 	// An iterator keeps its tables and its sequence number although the snapshot is closed, and passes both on to its clones.
-	tables, err := b.snapshot.NewIter(nil)
+	tables, err := snapshot.NewIter(nil)
 	if err != nil {
 		return err
 	}
-	err = b.snapshot.Close()
-	b.snapshot = nil
-	b.tables = tables
-	return err
+	b.source = tablesSource{tables}
+	return snapshot.Close()
 }
 
-// newIter returns an unpositioned iterator over the keys in [lower, upper). nil means no bound.
-func (b *base) newIter(lower, upper []byte) (*pebble.Iterator, error) {
+// detached reports whether detach has succeeded. REQUIRES: mu or heads.mu held.
+func (b *base) detached() bool {
+	_, detached := b.source.(tablesSource)
+	return detached
+}
+
+// newIter is source.newIter.
+func (b *base) newIter(lower, upper []byte) (diskIter, error) {
 	b.mu.RLock()
 	defer b.mu.RUnlock()
-
-	bounds := &pebble.IterOptions{LowerBound: lower, UpperBound: upper}
-	if b.tables != nil {
-		return b.tables.Clone(pebble.CloneOptions{IterOptions: bounds})
-	}
-	return b.snapshot.NewIter(bounds)
+	return b.source.newIter(lower, upper)
 }
 
-// get returns the value under key, which is valid until the closer is closed. The closer is nil if the key does not exist.
+// get is source.get.
 func (b *base) get(key []byte) ([]byte, io.Closer, error) {
 	b.mu.RLock()
 	defer b.mu.RUnlock()
-
-	if b.tables != nil {
-		return getFromClone(b.tables, key)
-	}
-	return get(b.snapshot, key)
+	return b.source.get(key)
 }
 
-// getFromClone is get for the content of an iterator, which it does not move.
-func getFromClone(tables *pebble.Iterator, key []byte) ([]byte, io.Closer, error) {
-	it, err := tables.Clone(pebble.CloneOptions{})
+// close releases the snapshot or the tables. REQUIRES: the base has no users.
+func (b *base) close() error { return b.source.Close() }
+
+// source is one of the two ways to read a base.
+type source interface {
+	// newIter returns an unpositioned iterator over the keys in [lower, upper). nil means no bound.
+	newIter(lower, upper []byte) (diskIter, error)
+	// get returns the value under key, which is valid until the closer is closed. The closer is nil if the key does not exist.
+	get(key []byte) ([]byte, io.Closer, error)
+	io.Closer
+}
+
+// snapshotSource reads a base that is not detached.
+type snapshotSource struct{ *pebble.Snapshot }
+
+// snapshotOf returns the present content of db.
+func snapshotOf(db *pebble.DB) source { return snapshotSource{db.NewSnapshot()} }
+
+func (s snapshotSource) newIter(lower, upper []byte) (diskIter, error) {
+	return s.NewIter(&pebble.IterOptions{LowerBound: lower, UpperBound: upper})
+}
+
+func (s snapshotSource) get(key []byte) ([]byte, io.Closer, error) { return get(s.Snapshot, key) }
+
+// tablesSource reads a detached base.
+type tablesSource struct {
+	tables *pebble.Iterator // is only cloned, and never moves
+}
+
+func (s tablesSource) newIter(lower, upper []byte) (diskIter, error) {
+	bounds := &pebble.IterOptions{LowerBound: lower, UpperBound: upper}
+	return s.tables.Clone(pebble.CloneOptions{IterOptions: bounds})
+}
+
+func (s tablesSource) get(key []byte) ([]byte, io.Closer, error) {
+	it, err := s.tables.Clone(pebble.CloneOptions{})
 	if err != nil {
 		return nil, nil, fmt.Errorf("get key %x: %w", key, err)
 	}
@@ -96,10 +124,4 @@ func getFromClone(tables *pebble.Iterator, key []byte) ([]byte, io.Closer, error
 	return nil, nil, nil
 }
 
-// close releases the snapshot or the tables. REQUIRES: the base has no users.
-func (b *base) close() error {
-	if b.tables != nil {
-		return b.tables.Close()
-	}
-	return b.snapshot.Close()
-}
+func (s tablesSource) Close() error { return s.tables.Close() }

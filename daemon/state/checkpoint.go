@@ -87,7 +87,7 @@ func (s *Store) copyTo(dir string) (err error) {
 	s.copies.Store(&root)
 	s.erasure.copying.Lock()
 	defer s.erasure.copying.Unlock()
-	err = s.db.Checkpoint(dir)
+	err = pebbleOf(s).Checkpoint(dir)
 	return cmp.Or(s.fuse.error(), err) // the manifest of a failed store may name other tables than Pebble has linked
 }
 
@@ -108,9 +108,9 @@ func (s *Store) readCopy(dir string, read func(*View) error) (err error) {
 	}
 	defer closing.Into(&err, db)
 	// The copy is read once, so its caches keep nothing.
-	copied := &Store{db: db, fs: s.fs, dir: dir, derived: derived{budget: memory.NewBudget(1)}}
+	copied := &Store{engine: db, fs: s.fs, dir: dir, derived: derived{budget: memory.NewBudget(1)}}
 	defer func() { err = errors.Join(err, copied.heads.close()) }()
-	if err := copied.heads.begin(db); err != nil {
+	if err := copied.beginHeads(); err != nil {
 		return err
 	}
 	view := copied.NewView()

@@ -43,7 +43,7 @@ func (s *Store) RequestRoom() {
 	s.heads.mu.Lock()
 	defer s.heads.mu.Unlock()
 	for _, b := range s.heads.earlier {
-		if b.tables != nil {
+		if b.detached() {
 			b.roomWanted.Store(true)
 		}
 	}

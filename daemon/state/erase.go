@@ -45,7 +45,7 @@ type erasure struct {
 
 	turn     chan struct{} // has an element while a call erases or reclaims, and guards the rest of this group
 	left     []piece       // those that are still to be compacted
-	flushed  pebble.SeqNum // Older snapshots keep the keys in left alive.
+	flushed  uint64        // Snapshots below this sequence number keep the keys in left alive.
 	rewrites int
 	tainted  string // the path of a manifest that may contain erased keys
 
@@ -135,7 +135,7 @@ func (s *Store) erase(ctx context.Context) error {
 		if err != nil {
 			return err
 		}
-		if s.db.Metrics().Snapshots.EarliestSeqNum < e.flushed { // Another flush is about to replace the newest base.
+		if uint64(pebbleOf(s).Metrics().Snapshots.EarliestSeqNum) < e.flushed { // Another flush is about to replace the newest base.
 			return nil
 		}
 
@@ -179,7 +179,7 @@ func (s *Store) erase(ctx context.Context) error {
 func (s *Store) compactLeft(ctx context.Context) (complete bool, err error) {
 	e := &s.erasure
 	s.removeObsolete(ctx) // A view that was just closed may have kept the room that the compactions need.
-	levels, err := s.db.SSTables()
+	levels, err := pebbleOf(s).SSTables()
 	if err != nil {
 		return false, err
 	}
@@ -189,14 +189,14 @@ func (s *Store) compactLeft(ctx context.Context) (complete bool, err error) {
 	if err != nil || !complete {
 		return false, err
 	}
-	levels, err = s.db.SSTables(pebble.WithProperties())
+	levels, err = pebbleOf(s).SSTables(pebble.WithProperties())
 	if err != nil {
 		return false, err
 	}
 	var keys [][]byte
 	e.left = nil
 	for _, t := range levels[len(levels)-1] {
-		p := piece{t.Smallest.UserKey, t.Largest.UserKey}
+		p := rangeOf(t)
 		if e.rewrites < maxRewrites && t.Properties.NumDeletions > 0 && slices.ContainsFunc(e.running.ranges, p.meets) {
 			keys, e.left = append(keys, p.first), append(e.left, p)
 		}
@@ -230,9 +230,9 @@ func (s *Store) flushErased(keys [][]byte) error {
 	if err := s.flush(); err != nil {
 		return err
 	}
-	levels, err := s.db.SSTables()
+	levels, err := pebbleOf(s).SSTables()
 	for _, t := range slices.Concat(levels...) {
-		s.erasure.flushed = max(s.erasure.flushed, t.LargestSeqNum+1)
+		s.erasure.flushed = max(s.erasure.flushed, uint64(t.LargestSeqNum)+1)
 	}
 	return err
 }

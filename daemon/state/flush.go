@@ -31,11 +31,11 @@ func (s *Store) writeOut(l *layer.Layer, m moment) {
 	defer s.headroom.lend()()
 	err := s.hand(l)
 	if err == nil && s.fuse.error() == nil { // Apply may call Fatalf and then return nil.
-		err = s.heads.rebase(s.db, l.Version(), m)
+		err = s.heads.rebase(snapshotOf(pebbleOf(s)), l.Version(), m)
 	}
 	var done <-chan struct{}
 	if err == nil && s.fuse.error() == nil {
-		done, err = s.db.AsyncFlush()
+		done, err = pebbleOf(s).AsyncFlush()
 	}
 	if err != nil {
 		s.fuse.blow(err)
@@ -48,7 +48,7 @@ func (s *Store) writeOut(l *layer.Layer, m moment) {
 
 // hand applies the net writes of a layer to Pebble. They are sorted, which makes both a memtable and a large batch cheap.
 func (s *Store) hand(l *layer.Layer) (err error) {
-	b := s.db.NewBatchWithSize(l.Bytes() / 4)
+	b := pebbleOf(s).NewBatchWithSize(l.Bytes() / 4)
 	for w := range l.Net() {
 		switch w.Op {
 		case layer.Set:
@@ -64,7 +64,7 @@ func (s *Store) hand(l *layer.Layer) (err error) {
 			return errors.Join(err, b.Close())
 		}
 	}
-	return errors.Join(s.db.Apply(b, pebble.NoSync), b.Close())
+	return errors.Join(pebbleOf(s).Apply(b, pebble.NoSync), b.Close())
 }
 
 // flush is the way of one layer to the disk.
@@ -134,12 +134,12 @@ func (s *Store) startFlushLocked() error {
 	if err := s.awaitFlushLocked(); err != nil {
 		return err
 	}
-	m, err := s.awaitCompactionsLocked()
+	sublevels, tableBytes, err := s.awaitCompactionsLocked()
 	if err != nil {
 		return err
 	}
-	s.background.sublevels.Store(m.Levels[0].Sublevels)
-	s.background.large.Store(m.Total().TablesSize+s.background.unflushed.Load() >= flushBytes)
+	s.background.sublevels.Store(sublevels)
+	s.background.large.Store(tableBytes+s.background.unflushed.Load() >= flushBytes)
 	full, at := s.write.layer, s.write.moment
 	begun := &flush{done: make(chan struct{}), index: s.Position().Applied.Index}
 	s.write.layer, s.write.flush = layer.New(), begun
@@ -154,26 +154,26 @@ func (s *Store) startFlushLocked() error {
 	return nil
 }
 
-// awaitCompactionsLocked waits as long as throttle says, and returns the metrics after that.
-// REQUIRES: write held.
-func (s *Store) awaitCompactionsLocked() (*pebble.Metrics, error) {
+// awaitCompactionsLocked waits as long as throttle says, and returns the number of overlapping layers of new tables and the size
+// of all tables after that. REQUIRES: write held.
+func (s *Store) awaitCompactionsLocked() (sublevels int32, tableBytes int64, err error) {
 	for began := time.Now(); ; {
-		m := s.db.Metrics()
+		m := pebbleOf(s).Metrics()
 		left := throttle(m.Levels[0].Sublevels) - time.Since(began)
 		if left <= 0 {
-			return m, nil
+			return m.Levels[0].Sublevels, m.Total().TablesSize, nil
 		}
 		select {
 		case <-s.compacted:
 		case <-time.After(left):
 		case <-s.fuse.blown:
-			return nil, s.fuse.error()
+			return 0, 0, s.fuse.error()
 		}
 	}
 }
 
 // sublevels returns the number of overlapping layers of new tables.
-func (s *Store) sublevels() int { return int(s.db.Metrics().Levels[0].Sublevels) }
+func (s *Store) sublevels() int { return int(pebbleOf(s).Metrics().Levels[0].Sublevels) }
 
 // awaitFlushLocked waits for the flush that began last. REQUIRES: write held.
 func (s *Store) awaitFlushLocked() error {

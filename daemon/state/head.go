@@ -88,9 +88,9 @@ func (h *heads) publish(v layer.Version, m moment) {
 	h.now = &head{layers: append(layer.Stack{v}, below...), base: h.now.base, moment: m}
 }
 
-// rebase puts a snapshot of db in the place of the base and of the layer that db has got since, which ends at m.
-func (h *heads) rebase(db *pebble.DB, written layer.Version, m moment) error {
-	next := &base{snapshot: db.NewSnapshot(), moment: m, users: 1}
+// rebase puts a new snapshot of Pebble in the place of the base and of the layer that Pebble has got since, which ends at m.
+func (h *heads) rebase(now source, written layer.Version, m moment) error {
+	next := &base{source: now, moment: m, users: 1}
 	h.mu.Lock()
 	was := h.now
 	h.now = &head{layers: slices.DeleteFunc(slices.Clone(was.layers), written.SameLayer), base: next, moment: was.moment}
@@ -99,13 +99,14 @@ func (h *heads) rebase(db *pebble.DB, written layer.Version, m moment) error {
 	return h.release(was.base, nil)
 }
 
-// begin makes the content of db the first head. Its position is zero if db has none under positionKey. Close must follow, also after
-// an error.
-func (h *heads) begin(db *pebble.DB) (err error) {
-	b := &base{snapshot: db.NewSnapshot(), users: 1}
+// beginHeads makes the content of Pebble the first head. Its position is zero if Pebble has none under positionKey. heads.close must
+// follow, also after an error.
+func (s *Store) beginHeads() (err error) {
+	db := pebbleOf(s)
+	b := &base{source: snapshotOf(db), users: 1}
 	b.position, _, err = positionIn(db, positionKey)
 	b.revision = b.position.Applied.Index
-	h.now = &head{base: b, moment: b.moment}
+	s.heads.now = &head{base: b, moment: b.moment}
 	return err
 }
 

@@ -7,21 +7,25 @@ import "github.com/cockroachdb/pebble/v2"
 // Pebble takes the size of a large batch out of its cache until that batch is flushed. A layer can be as large as the cache. Without any
 // cache, each lookup would read the Bloom filter of a whole table again, and a merge of postings makes thousands of lookups.
 type headroom struct {
-	cache   *pebble.Cache
+	cache interface {
+		Reserve(bytes int) (release func())
+	}
 	bytes   int
 	release func() // ends the reservation that keeps blocks out of it; nil: there is no headroom
 }
 
-// newCache returns the block cache of a store whose layers have up to layerBytes. The caller owns its reference.
-func (h *headroom) newCache(o Options, layerBytes int64) *pebble.Cache {
+// newBlockCache returns the block cache of a store whose layers have up to layerBytes, and makes h its headroom.
+// The caller owns its reference.
+func newBlockCache(h *headroom, o Options, layerBytes int64) *pebble.Cache {
 	if o.Foreground { // Nothing reads during a flush.
 		return pebble.NewCache(o.CacheBytes)
 	}
 
 	h.bytes = int(layerBytes / 2)
-	h.cache = pebble.NewCache(o.CacheBytes + int64(h.bytes))
-	h.release = h.cache.Reserve(h.bytes)
-	return h.cache
+	cache := pebble.NewCache(o.CacheBytes + int64(h.bytes))
+	h.cache = cache
+	h.release = cache.Reserve(h.bytes)
+	return cache
 }
 
 // lend adds the headroom to the cache until end is called. REQUIRES: the store is open, and no other flush runs.

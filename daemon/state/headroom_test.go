@@ -29,13 +29,13 @@ func TestHeadroom_KeepsBlocksCachedDuringALargeFlush(t *testing.T) {
 
 	endLoan := s.headroom.lend()
 	endFlush := s.headroom.cache.Reserve(cacheBytes)
-	before := s.db.Metrics().BlockCache.Misses
+	before := pebbleOf(s).Metrics().BlockCache.Misses
 	for n := range uint64(1000) {
 		if _, ok, err := s.Get(key(n)); !ok || err != nil {
 			t.Errorf("key %d: found %t, %v", n, ok, err)
 		}
 	}
-	misses := s.db.Metrics().BlockCache.Misses - before
+	misses := pebbleOf(s).Metrics().BlockCache.Misses - before
 	endFlush()
 	endLoan()
 

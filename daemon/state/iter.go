@@ -6,8 +6,6 @@ import (
 	"fmt"
 	"slices"
 
-	"github.com/cockroachdb/pebble/v2"
-
 	"github.com/tidaldb/tidal/daemon/state/budget"
 	"github.com/tidaldb/tidal/daemon/state/layer"
 )
@@ -95,7 +93,7 @@ func (i *Iter) Close() error {
 
 // merged moves over the keys of Pebble and of the layers above it.
 type merged struct {
-	disk         *pebble.Iterator
+	disk         diskIter
 	layers       layer.Stack
 	cursor       layer.Cursor
 	lower, upper []byte

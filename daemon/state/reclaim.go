@@ -13,9 +13,8 @@ import (
 // piece is a range of keys, both bounds included.
 type piece struct{ first, last []byte }
 
-func (p piece) overlaps(t pebble.SSTableInfo) bool {
-	return p.meets(piece{t.Smallest.UserKey, t.Largest.UserKey})
-}
+// rangeOf returns the keys that a table spans.
+func rangeOf(t pebble.SSTableInfo) piece { return piece{t.Smallest.UserKey, t.Largest.UserKey} }
 
 func (p piece) meets(o piece) bool {
 	return bytes.Compare(o.first, p.last) <= 0 && bytes.Compare(p.first, o.last) <= 0
@@ -60,7 +59,7 @@ func (s *Store) Reclaiming() bool { return s.background.pieces.Load() != nil }
 
 func (s *Store) reclaim(ctx context.Context, detach bool) (complete bool, err error) {
 	defer s.background.hurry()()
-	levels, err := s.db.SSTables()
+	levels, err := pebbleOf(s).SSTables()
 	if err != nil {
 		return false, err
 	}
@@ -78,14 +77,17 @@ func (s *Store) reclaim(ctx context.Context, detach bool) (complete bool, err er
 			return false, err
 		}
 	}
-	levels, err = s.db.SSTables()
+	levels, err = pebbleOf(s).SSTables()
 	if err != nil {
 		return false, err
 	}
 
 	// Any table above the lowest level may delete or replace what lies below it.
-	newer := slices.Concat(levels[:lowest]...)
-	return s.compactPieces(ctx, pieces, func(p piece) bool { return slices.ContainsFunc(newer, p.overlaps) })
+	var newer []piece
+	for _, t := range slices.Concat(levels[:lowest]...) {
+		newer = append(newer, rangeOf(t))
+	}
+	return s.compactPieces(ctx, pieces, func(p piece) bool { return slices.ContainsFunc(newer, p.meets) })
 }
 
 // compactPieces compacts the wanted pieces for which the disk has room, and reports whether these were all.
@@ -98,7 +100,7 @@ func (s *Store) compactPieces(ctx context.Context, pieces []piece, wanted func(p
 		if ctx.Err() != nil || s.closing() {
 			return false, nil
 		}
-		levels, err := s.db.SSTables()
+		levels, err := pebbleOf(s).SSTables()
 		if err != nil {
 			return false, err
 		}
@@ -127,13 +129,16 @@ func (s *Store) AwaitCompactions(limit time.Duration) {
 	defer s.background.hurry()()
 	ctx, cancel := context.WithTimeout(s.fuse.intact, limit)
 	defer cancel()
-	s.await(ctx, func(m *pebble.Metrics) int64 { return m.Compact.NumInProgress + m.Table.ObsoleteCount })
+	s.await(ctx, func() int64 {
+		m := pebbleOf(s).Metrics()
+		return m.Compact.NumInProgress + m.Table.ObsoleteCount
+	})
 }
 
 // removeObsolete returns when the tables that Pebble no longer needs are removed, or early as await does. It does not wait for
 // tables that a view still reads.
 func (s *Store) removeObsolete(ctx context.Context) {
-	s.await(ctx, func(m *pebble.Metrics) int64 { return m.Table.ObsoleteCount })
+	s.await(ctx, func() int64 { return pebbleOf(s).Metrics().Table.ObsoleteCount })
 	if s.obsolete != nil {
 		s.obsolete.remove(s.fs)
 	}
@@ -141,8 +146,8 @@ func (s *Store) removeObsolete(ctx context.Context) {
 
 // await returns when pending returns 0, or early if ctx ends, the store fails or is being closed. It polls, because Pebble updates
 // its metrics only after it has called the listener. The first pauses are short, because most deletions take microseconds.
-func (s *Store) await(ctx context.Context, pending func(*pebble.Metrics) int64) {
-	for pause := time.Microsecond; pending(s.db.Metrics()) > 0; pause = min(2*pause, 2*time.Millisecond) {
+func (s *Store) await(ctx context.Context, pending func() int64) {
+	for pause := time.Microsecond; pending() > 0; pause = min(2*pause, 2*time.Millisecond) {
 		select {
 		case <-ctx.Done():
 			return
@@ -204,7 +209,7 @@ func largestStep(levels [][]pebble.SSTableInfo, p piece) (most uint64) {
 func cover(level []pebble.SSTableInfo, p piece) (all piece, size uint64) {
 	all = p
 	for _, t := range level {
-		if !p.overlaps(t) {
+		if !p.meets(rangeOf(t)) {
 			continue
 		}
 		size += t.Size
@@ -221,7 +226,7 @@ func cover(level []pebble.SSTableInfo, p piece) (all piece, size uint64) {
 // compact brings p down to the lowest level. An error blows the fuse.
 func (s *Store) compact(p piece) {
 	// If the store fails meanwhile, the compactions that are left never begin.
-	err := s.db.Compact(s.fuse.intact, p.first, p.last, false)
+	err := pebbleOf(s).Compact(s.fuse.intact, p.first, p.last, false)
 	if err != nil {
 		s.fuse.blow(err)
 	}

@@ -82,7 +82,7 @@ func (s *Store) Bytes() uint64 {
 		return 0
 	}
 	defer s.leave()
-	return uint64(s.db.Metrics().Total().TablesSize + s.background.unflushed.Load() + 1)
+	return uint64(pebbleOf(s).Metrics().Total().TablesSize + s.background.unflushed.Load() + 1)
 }
 
 // TableBytes returns the size of the tables that a checkpoint would have without a flush; 0 if the store is closed.
@@ -91,7 +91,7 @@ func (s *Store) TableBytes() uint64 {
 		return 0
 	}
 	defer s.leave()
-	return uint64(s.db.Metrics().Total().TablesSize)
+	return uint64(pebbleOf(s).Metrics().Total().TablesSize)
 }
 
 // UnflushedBytes returns the size in memory of what was committed since the last flush began.
@@ -115,7 +115,7 @@ func (s *Store) awaitRoom(b []byte) error {
 		return nil
 	}
 	need := func() int64 {
-		m := s.db.Metrics()
+		m := pebbleOf(s).Metrics()
 		newest, below := compactionInput(m)
 		// What a running compaction has written is missing from the free space already.
 		input := max(min(newest, newTableBytes)+min(below, r.baseBytes)-m.Compact.InProgressBytes, 0)

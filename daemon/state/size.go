@@ -13,6 +13,6 @@ func (v *View) Size(lower, upper []byte) (bytes uint64, err error) {
 	if err := it.Close(); err != nil || bytes < smallRange {
 		return bytes, err
 	}
-	stored, err := v.s.db.EstimateDiskUsage(lower, upper)
+	stored, err := pebbleOf(v.s).EstimateDiskUsage(lower, upper)
 	return max(bytes, stored), err
 }

@@ -19,6 +19,7 @@ import (
 	"context"
 	"errors"
 	"fmt"
+	"io"
 	"log/slog"
 	"slices"
 	"sync"
@@ -122,7 +123,7 @@ func (o Options) withDefaults() (Options, error) {
 // Store is an open store. Position, FlushedIndex, Get and NewView may be called from any goroutine; only
 // one goroutine at a time may commit batches; any may call Flush.
 type Store struct {
-	db       *pebble.DB
+	engine   io.Closer // Pebble, see pebbleOf; nil: it could not be opened
 	fs       vfs.FS
 	log      *slog.Logger
 	dir      string
@@ -180,7 +181,7 @@ func Create(o Options, pos Position, fill func(*Batch) error) (err error) {
 		return err
 	}
 	defer closing.Into(&err, s)
-	if err := s.heads.begin(s.db); err != nil {
+	if err := s.beginHeads(); err != nil {
 		return err
 	}
 	b := s.NewBatch()
@@ -217,13 +218,13 @@ func (s *Store) findPosition() error {
 	if err := s.checkManifest(); err != nil {
 		return err
 	}
-	err := s.heads.begin(s.db)
+	err := s.beginHeads()
 	s.write.moment = s.heads.now.moment
 	pos := s.write.moment.position
 	found := pos.Conf != nil
 	if err == nil && !found {
 		s.positionKey = standInKey
-		pos, found, err = positionIn(s.db, standInKey)
+		pos, found, err = positionIn(pebbleOf(s), standInKey)
 	}
 	if err != nil {
 		return err
@@ -244,12 +245,13 @@ func (s *Store) findPosition() error {
 // record of its manifest for the end of the file. If that record has the newest sequence number, the tables stay, and
 // all pairs above an earlier number are invisible.
 func (s *Store) checkManifest() error {
-	b := s.db.NewBatch()
+	db := pebbleOf(s)
+	b := db.NewBatch()
 	defer b.Close()
-	if err := errors.Join(b.LogData(nil, nil), s.db.Apply(b, pebble.NoSync)); err != nil { // changes nothing, and gets a number
+	if err := errors.Join(b.LogData(nil, nil), db.Apply(b, pebble.NoSync)); err != nil { // changes nothing, and gets a number
 		return err
 	}
-	levels, err := s.db.SSTables()
+	levels, err := db.SSTables()
 	if err != nil {
 		return err
 	}
@@ -290,7 +292,7 @@ func open(o Options, fresh bool) (*Store, error) {
 	}
 	usage, _ := o.FS.GetDiskUsage(o.Dir) // Without it the size is 0, which means unknown.
 	s.background.limit, s.write.layer = layerLimit(o.CacheBytes, usage.TotalBytes), layer.New()
-	cache := s.headroom.newCache(o, s.background.limit)
+	cache := newBlockCache(&s.headroom, o, s.background.limit)
 	defer cache.Unref()
 	filter := bloom.FilterPolicy(10)
 	opts := &pebble.Options{
@@ -298,7 +300,7 @@ func open(o Options, fresh bool) (*Store, error) {
 		DisableWAL:         true,
 		ErrorIfExists:      fresh,
 		ErrorIfNotExists:   !fresh,
-		EventListener:      s.listener(),
+		EventListener:      listenerOf(s),
 		FormatMajorVersion: formatMajorVersion,
 		FS:                 &fusedFS{FS: o.FS, fuse: s.fuse, dir: o.Dir, copies: &s.copies, obsolete: s.obsolete, background: &s.background},
 		Logger:             logger{log: o.Logger, fuse: s.fuse},
@@ -318,13 +320,19 @@ func open(o Options, fresh bool) (*Store, error) {
 		opts.MaxManifestFileSize = 1 // A manifest is replaced as often as Pebble allows, because it keeps erased keys.
 	}
 	opts.Experimental.CompactionScheduler = &scheduler{fuse: s.fuse}
-	opts.Experimental.SpanPolicyFunc = s.background.span
+	opts.Experimental.SpanPolicyFunc = func(first []byte) (pebble.SpanPolicy, []byte, error) {
+		fast, end := s.background.span(first)
+		return pebble.SpanPolicy{PreferFastCompression: fast}, end, nil
+	}
 	fitToDisk(opts, usage.TotalBytes, o.SharesDisk)
 	s.room.baseBytes = cmp.Or(opts.LBaseMaxBytes, defaultBaseBytes)
 	for i := range opts.Levels {
 		opts.Levels[i].FilterPolicy = filter
 	}
-	s.db, err = pebble.Open(o.Dir, opts)
+	db, err := pebble.Open(o.Dir, opts)
+	if db != nil {
+		s.engine = db
+	}
 	if err := errors.Join(s.fuse.error(), err); err != nil {
 		return nil, errors.Join(fmt.Errorf("open pebble in %s: %w", o.Dir, err), s.abandon())
 	}
@@ -356,7 +364,7 @@ func fitToDisk(opts *pebble.Options, diskBytes uint64, shared bool) {
 func (s *Store) abandon() error {
 	s.metrics.unregister()
 	s.fuse.release()
-	if s.db == nil {
+	if s.engine == nil {
 		return nil
 	}
 	return s.closePebble()
@@ -366,11 +374,11 @@ func (s *Store) abandon() error {
 func (s *Store) closePebble() error {
 	s.write.running.Wait()
 	s.write.layer = nil // Others may keep a pointer to a closed store.
-	return errors.Join(s.heads.close(), s.db.Close())
+	return errors.Join(s.heads.close(), s.engine.Close())
 }
 
-// listener returns the callbacks by which Pebble reports background work to the store.
-func (s *Store) listener() *pebble.EventListener {
+// listenerOf returns the callbacks by which Pebble reports background work to the store.
+func listenerOf(s *Store) *pebble.EventListener {
 	signal := func() {
 		select {
 		case s.compacted <- struct{}{}:

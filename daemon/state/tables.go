@@ -67,7 +67,7 @@ func (s *Store) verifyTables(pace func(bytes int) error) error {
 
 // tables returns the file names of the current tables.
 func (s *Store) tables() ([]string, error) {
-	levels, err := s.db.SSTables()
+	levels, err := pebbleOf(s).SSTables()
 	if err != nil {
 		return nil, fmt.Errorf("list tables: %w", err)
 	}

@@ -162,7 +162,7 @@ func (v *View) Split(n int) ([][]byte, error) {
 	if v.err != nil || n < 2 {
 		return nil, v.err
 	}
-	levels, err := v.s.db.SSTables()
+	levels, err := pebbleOf(v.s).SSTables()
 	if err != nil {
 		return nil, fmt.Errorf("list tables: %w", err)
 	}
