@@ -96,7 +96,7 @@ const CapTitles Capabilities = 1 << 22
 const CapGroups Capabilities = 1 << 23
 
 // Supported is what this binary understands.
-const Supported = release040 | CapOnce | CapWork | CapTitles | CapGroups
+const Supported = release050
 
 // Eager are the capabilities that the leader activates as soon as every member supports them, because no request asks
 // for them. From then on no older binary can take part.
@@ -110,6 +110,7 @@ const (
 	release020 = release010 | CapConsumers | CapErasure | CapReset | CapFence | CapCopies | CapFinding | CapManage | CapNonVoters
 	release030 = release020 | CapNotes | CapCatalog
 	release040 = release030 | CapApplied | CapChanges | CapLasting
+	release050 = release040 | CapOnce | CapWork | CapTitles | CapGroups
 )
 
 // Withheld returns the capabilities that a log must not use if members are to return to the release that they came from. That
@@ -123,8 +124,10 @@ func Withheld(active Capabilities) Capabilities {
 		return Supported &^ release020
 	case active != 0 && release030.Has(active):
 		return Supported &^ release030
-	case release040.Has(active):
+	case active != 0 && release040.Has(active):
 		return Supported &^ release040
+	case active == 0 || release050.Has(active) && active.Has(release050&Eager):
+		return Supported &^ release050
 	}
 	return Eager &^ active
 }

@@ -14,8 +14,8 @@ import (
 	"github.com/tidaldb/tidal/testenv/compat"
 )
 
-// The releases with tokens treat their repeated signals differently from this version and from each other. Members must have equal
-// states at each step of an upgrade, and afterwards the last opinion holds.
+// The releases 0.3.0 and 0.4.0 treat the repeated signals of tokens differently from later versions and from each other. Members must
+// have equal states at each step of an upgrade, and afterwards the last opinion holds.
 func TestSoak_UpgradeWithRepeatedSignals(t *testing.T) {
 	releases := []string{compat.Release040}
 	if *middleReleases {

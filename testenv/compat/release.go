@@ -15,8 +15,10 @@ const (
 	Release020 = "51ffe8d4"
 	Release030 = "40c2b654"
 	Release040 = "67a8da56"
+	Release050 = "fa140e58"
 
-	Latest = Release040
+	Previous = Release040
+	Latest   = Release050
 )
 
 // Source returns a directory with the files of a commit. The directory is in the user's cache and keeps its path, because Go's

@@ -62,4 +62,5 @@ var releases = []release{
 	},
 	{commit: Release030, phase: "catalog", offered: offered},
 	{commit: Release040, phase: "lasting", offered: offered},
+	{commit: Release050, phase: "titles", offered: offered},
 }

@@ -35,11 +35,14 @@ var comparedCollections = map[string]bool{"whole": false, "parts": true}
 // shards depend on how a stream was divided into entries, and personal feeds on the salt of a cluster.
 func TestSoak_ReadsGiveTheResultsOfTheRelease(t *testing.T) {
 	programs := []string{Program(t, Latest, "tidald"), cluster.Binary(t)}
-	options := cluster.Options{Dir: t.TempDir(), Env: []string{"TIDAL_HOLD_UPGRADE=true"}}
+	options := cluster.Options{Dir: t.TempDir()}
 	random := rand.New(rand.NewPCG(1, 2))
 	stock := readStock(t)
 
+	// The release activates all its capabilities, and this version must then activate no further ones.
 	c := cluster.Start(t, programs[0], options)
+	options.Env = []string{"TIDAL_HOLD_UPGRADE=true"}
+
 	for phase, records := range [][]document{stock.firstWrites(random), stock.laterWrites(random)} {
 		load(t, c, records)
 		reads := drawReads(stock, random)
@@ -67,13 +70,6 @@ func drawReads(from *stock, random *rand.Rand) (reads []drawnRead) {
 		for range *drawnReads {
 			route, query := from.drawRead(random)
 			query.Set("collection", collection)
-			if isSharded := comparedCollections[collection]; !isSharded && query.Get("q") != "" {
-				// Small words, possessives, corrections and the choice among partial matches have changed since the release. Shards keep
-				// its rules while the upgrade is held, so they compare all of these.
-				query.Set("q", strings.ReplaceAll(query.Get("q"), "'", " "))
-				query.Set("match", "all")
-				query.Set("typos", "false")
-			}
 			reads = append(reads, drawnRead{route, query})
 		}
 	}
@@ -135,10 +131,6 @@ func readPages(t *testing.T, c *cluster.Cluster, route string, query url.Values)
 
 	for _, page := range pages {
 		normalize(page, query)
-		results, _ := page["results"].([]any)
-		for _, result := range results {
-			delete(result.(document), "partial") // The release lacks this field.
-		}
 	}
 	return pages
 }

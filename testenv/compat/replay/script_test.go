@@ -90,6 +90,7 @@ func writeScript(t *testing.T) []Step {
 
 	s.activate("titles", ident.CapTitles|ident.CapGroups)
 	s.latestAnalysis()
+	s.wordsOfAnalysis3()
 
 	return s.steps
 }
