@@ -9,7 +9,6 @@ import (
 	"path/filepath"
 	"strings"
 	"testing"
-	"time"
 
 	"github.com/tidaldb/tidal/testenv/postgres"
 )
@@ -120,27 +119,6 @@ func TestSoak_ExportsOfMariaDB(t *testing.T) {
 		"outfile-csv": {outfile("commas", `FIELDS TERMINATED BY ',' OPTIONALLY ENCLOSED BY '"'`), headless},
 		"json":        {query(objects, "--raw", "--skip-column-names"), nil},
 	})
-}
-
-// extendedJSON writes a table as mongoexport does, by the specification of Extended JSON.
-func extendedJSON(table []product, canonical bool) string {
-	type object = map[string]any
-	var file strings.Builder
-	for _, p := range table {
-		document := object{"_id": object{"$oid": p.id}, "brand": p.brand, "colours": p.colours}
-		if p.cents != 0 {
-			document["price"] = object{"$numberDecimal": p.price()}
-		}
-		switch {
-		case p.added.IsZero():
-		case canonical:
-			document["added"] = object{"$date": object{"$numberLong": fmt.Sprint(p.added.UnixMilli())}}
-		default:
-			document["added"] = object{"$date": p.added.Format(time.RFC3339Nano)}
-		}
-		file.WriteString(toJSON(document) + "\n")
-	}
-	return file.String()
 }
 
 func TestSoak_ExportsOfMongoDB(t *testing.T) {

@@ -4,56 +4,13 @@ package files
 
 import (
 	"cmp"
-	"encoding/json"
-	"fmt"
 	"maps"
-	"math/rand/v2"
 	"net/url"
 	"slices"
 	"strconv"
 	"testing"
 	"time"
 )
-
-// product is a row of the table. A zero price or time is NULL.
-type product struct {
-	id, brand string
-	cents     int
-	added     time.Time
-	colours   []string // nil: NULL
-}
-
-var (
-	brands  = []string{"Müller", "Salt & Stone", `The "Best", Ltd.`, "In/Out", "O'Neill"}
-	colours = []string{"red", "dark blue", `12" green`, "black, matt"}
-	// The clocks change on this day in America, so the offsets of an export differ.
-	firstDay = time.Date(2025, 3, 9, 0, 0, 0, 0, time.UTC)
-)
-
-func drawTable() (table []product) {
-	rng := rand.New(rand.NewPCG(1, 0))
-	for i := range 200 {
-		p := product{id: fmt.Sprintf("p%03d", i), brand: brands[rng.IntN(len(brands))]}
-		if rng.IntN(8) > 0 {
-			p.cents = 1 + rng.IntN(200_000)
-		}
-		if rng.IntN(8) > 0 {
-			p.added = firstDay.Add(time.Duration(rng.IntN(4*72)) * (15*time.Minute + 250*time.Millisecond))
-		}
-		if rng.IntN(8) > 0 {
-			p.colours = slices.DeleteFunc(slices.Clone(colours), func(string) bool { return rng.IntN(2) == 0 })
-		}
-		table = append(table, p)
-	}
-	return table
-}
-
-func (p product) price() string { return fmt.Sprintf("%d.%02d", p.cents/100, p.cents%100) }
-
-func toJSON(v any) string {
-	text, _ := json.Marshal(v) // The tests have only plain values.
-	return string(text)
-}
 
 // checkAgainst asks a collection what an application would, and compares the results with the table.
 func (m *member) checkAgainst(t *testing.T, collection string, table []product) {
