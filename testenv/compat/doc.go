@@ -10,7 +10,27 @@
 // Package replay has the log from which every version must compute the same state, and testdata/COMMIT.tar.gz a data directory
 // and backups that the release wrote.
 //
-// After a release, add it to release.go, to releases_test.go, to ident.Withheld, and to the lists of releases in testenv/cluster
+// # Drawn programs
+//
+// The files bed_*_test.go play a drawn program against each of the last two releases, twice. In one run, the cluster and tidalctl are
+// upgraded to this tree at a drawn step. The test fails if, in that run:
+//
+//   - a request or a command no longer succeeds, or is refused with another code;
+//   - an item no longer matches a search, a filter selects other items, or a sort has another order;
+//   - a title no longer puts its item first;
+//   - an item or a setting has another value, also after a restore, a copy or an import.
+//
+// Only the rows of bed_permitted_test.go permit a difference, and the fixed seeds must meet each of them. A new kind of step is a row of
+// kinds in bed_program_test.go, and a function that draws it. To play other seeds, or only some kinds:
+//
+//	go test -tags soak -timeout 0 -run ProgramsOfTheReleases ./testenv/compat -seed 100 -seeds 50
+//	go test -tags soak -run ProgramsOfTheReleases ./testenv/compat -kinds settings
+//
+// The programs use one member. Package cluster tests members of two versions side by side, and package shapes compares their work.
+//
+// # After a release
+//
+// Add the release to release.go, to releases_test.go, to ident.Withheld with its test, and to the lists of releases in testenv/cluster
 // and deploy/kubernetes/check. Copy replay/version.go to replay/testdata/version-COMMIT.txt, and record its surface and its data:
 //
 //	go test -tags soak -run Soak_Surface ./testenv/compat -record COMMIT
