@@ -56,13 +56,12 @@ var refusals = []string{
 	"a:b |^| c:d", "genre:Drama|^year:1994", "rating:7..9 ^AND a:b", "rating>7 ^year<2000", `a:"b" ^AND c:d`, "genre:Drama,Comedy^",
 	"genre^=Drama", "genre ^!= Drama", "a^<>1", "a:^=b", "a:^!=b", "a:^!b", "^!a:b", "^NOT a:b", "a:^(b|c)", "a:^[1,2]", "a:^[1 TO 5]",
 	"a ^IN [b]", "a ^EXISTS", "a:1 ^TO 5", "price^[gte]:5", "a:^gte:5", `^{"a":1}`, "a:^'b'", "a:^null", "title:Star^*", "^_exists_:a",
-	`ratings.^"ann@example.com":4`, `a.^"b c".d>1`,
 	"a:7^...9", "a:1..2^..3", "a:^9..7", "a:^10..9", "a:^b..a", "a:7..^<9", "a:7..^*", "a>^", "a>1^|2", "1<a^<5", `a>^""`, "a>^now-1d",
 	"a>2024-01-01T00:00:00^ 02:00", "a:^2024-01-01T00:00:00Z..2024-01-01T01:00:00+02:00",
-	"a>2024-01-01 00:00:00^ 00", `a:"^\x41"`, `a:"b^\,c"`, `a:"^\u00f"`, `a:"^\ud83d"`, `a:"^\ude00\ud83d"`, `"^\'":a`,
+	"a:^2024-01-02 00:00..2024-01-01 00:00",
 	"^a:1 OR b:2, c:3", "c:3, ^a:1 OR b:2", "(a:1^, b:2)", "^(a:1 OR b:2", "(^(a:1 OR b:2) OR c:3)", "(a:1 OR b:2) ^OR c:3", "a:1 OR ^(b:2)",
-	"(a:1)^b", "(^)", "(a:1 ^or b:2)", "a^{b:1", "a{}^", "a{b:1,^}", "a{b^{c:1}}", "a{b:1 ^OR c:2}", "a{b:1}^c", "id^{a:1}", "a{^(b:1 OR c:2)}",
-	"-a(b:1^)", "a b:1^}", "a.^{b:1}", "a.*^{b:1}", "a{b:c^)}", "a:1 OR b:c^)", "(a:1 ^OR)", "a:1 OR b:c ^OR", "(a:b ^or c)", "a{b:c ^or d}", "a:b\u00a0^OR\u00a0c:d",
+	"(a:1)^b", "(^)", "(a:1 ^or b:2)", "(c:1), a^{b:1", "a{}^", "a{b:1,^}", "a{b^{c>1}}", "a{b:1 ^OR c:2}", "a{b>1}^c", "id^{a>1}", "a{^(b:1 OR c:2)}",
+	"a.^{b>1}", "a.*^{b>1}", "(a{b:c^)})", "a:1 OR b:c^)", "(a:1 ^OR)", "a:1 OR b:c ^OR", "(a:b ^or c)", "a{b:c ^or d, e>1}", "(a:b\u00a0^OR\u00a0c:d)",
 	"a{" + strings.Repeat("b:1,", 16) + "^b:1}", strings.Repeat("a:1 OR ", 16) + "^a:1",
 }
 
@@ -105,6 +104,9 @@ func FuzzParse(f *testing.F) {
 		f.Add(text)
 	}
 	for text := range groupSelections {
+		f.Add(text)
+	}
+	for text := range readBy040 {
 		f.Add(text)
 	}
 	for _, marked := range refusals {

@@ -9,7 +9,7 @@ import (
 
 // A text without quotes may contain nearly anything, so the syntax of another engine would be read as a name or a value that no
 // item has. The patterns in this file recognize such syntax. They are narrow, because "Alien (1979)", "Law and Order" and "A*"
-// are ordinary values.
+// are ordinary values. A text that a release has accepted must stay valid, so a further pattern can only apply within groups.
 
 const (
 	joinHint = "separate conditions that must all hold by commas, and alternative values by |, as in genre:Drama|Crime,rating:7..; " +
@@ -33,7 +33,6 @@ var (
 		{regexp.MustCompile(`^([({+']|AND\s|OR\s|&&)`), joinHint},
 		{regexp.MustCompile(`\s(AND|OR|NOT|IN|TO|EXISTS|IS|LIKE|BETWEEN|CONTAINS)(?:\s|$)`), joinHint},
 		{regexp.MustCompile(`([\[\]])`), "name an attribute or a path, as in tags:new or brand.name:Acme"},
-		{regexp.MustCompile(`\.(")[^"]+"(?:\.|$)`), `quote the whole path, as in "ratings.ann@example.com":4`},
 		{regexp.MustCompile(`^(_exists_|_missing_)$`), "write genre:* for items with a value, and -genre:* for the others"},
 	}
 	valueMistakes = []mistake{
@@ -46,7 +45,6 @@ var (
 		{regexp.MustCompile(`^([(\[{])(?:[^)\]}]*|.*[)\]}])$`), joinHint},
 		{regexp.MustCompile(`\s(AND|OR|NOT)\s`), joinHint},
 		{regexp.MustCompile(`(&&)`), joinHint},
-		{regexp.MustCompile(`\pZ(OR)\pZ+` + namePattern + `[:<>{]`), "write ordinary spaces around OR, and no no-break spaces"},
 		{regexp.MustCompile(`\s(and|or)\s+` + namePattern + `\s*(?:[:<>=]|!=)`), joinHint},
 		{regexp.MustCompile(`[\s;&](` + namePattern + `:)[^\s/]`), joinHint},
 		{regexp.MustCompile(`[\s;&](` + namePattern + `\s*[<>]=?)\s*-?\d`), joinHint},
@@ -55,12 +53,15 @@ var (
 		{regexp.MustCompile(`^(\*)\pL[^*]{2,}\*?$`), "values are compared whole; search for words with q"},
 	}
 	// Groups are newer than any stored filter, so more is refused in them.
-	groupMistakes = []mistake{{regexp.MustCompile(`\S\s+(OR$|or\s)`), "join whole conditions by OR in capitals, and values by |"}}
+	groupMistakes = []mistake{
+		{regexp.MustCompile(`\S\s+(OR$|or\s)`), "join whole conditions by OR in capitals, and values by |"},
+		{regexp.MustCompile(`\pZ(OR)\pZ+` + namePattern + `[:<>]`), "write ordinary spaces around OR, and no no-break spaces"},
+	}
 	boundMistakes = []mistake{
 		{regexp.MustCompile(`([<>=])`), rangeHint},
 		{regexp.MustCompile(`^(\*)$`), rangeHint},
 		{regexp.MustCompile(`^(now)(?:$|\s*[-+/ ]\s*\d)`), "write a time as 2026-01-31T12:00:00Z"},
-		{regexp.MustCompile(`^\d{4}-\d\d-\d\d[T ]\d\d:[\d:.]+( +\d\d(?::?\d\d)?)$`), "write the + of a time zone as %2B in a URL"},
+		{regexp.MustCompile(`^\d{4}-\d\d-\d\dT\d\d:[\d:.]+( \d\d:\d\d)$`), "write the + of a time zone as %2B in a URL"},
 		{regexp.MustCompile(`^-?\d+(?:\.\d+)?\s*([)\]};]|\s(?:and|or)\s)`), joinHint},
 	}
 	orCondition    = regexp.MustCompile(`^OR[^,|]*[:<>]`)

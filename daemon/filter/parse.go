@@ -40,6 +40,9 @@ func (e *Error) Problem() *api.Problem { return api.BadField("filter", "%v", e) 
 //
 //	(owner:ann OR public:true), variants{size:L, stock>0}
 //
+// Groups are newer than the rest, and their signs used to be ordinary characters. So a text that is wrong if it is read with groups is read
+// without them, as in size{cm:5.
+//
 // Errors: *Error.
 func Parse(s string) (Filter, error) {
 	for i, r := range s {
@@ -47,12 +50,24 @@ func Parse(s string) (Filter, error) {
 			return nil, &Error{i, "a byte that is not UTF-8", "encode the filter as UTF-8"}
 		}
 	}
-	p := parser{s: s}
-	if p.skipSpaces(); p.at == len(s) {
+
+	f, errWithGroups := parse(&parser{s: s, readsGroups: true})
+	if errWithGroups == nil {
+		return f, nil
+	}
+	if f, err := parse(&parser{s: s}); err == nil {
+		return f, nil
+	}
+	return nil, errWithGroups
+}
+
+func parse(p *parser) (Filter, error) {
+	if p.skipSpaces(); p.at == len(p.s) {
 		return nil, nil
 	}
+
 	f, err := p.filter()
-	if err == nil && p.stray != nil && (p.hasGroup || p.hasOddName) {
+	if err == nil && p.stray != nil && p.hasGroup {
 		return nil, p.stray
 	}
 	if err == nil && p.trailingOr != nil && p.hasGroup {
@@ -62,16 +77,16 @@ func Parse(s string) (Filter, error) {
 }
 
 type parser struct {
-	s  string
-	at int
+	s           string
+	at          int
+	readsGroups bool // otherwise brackets, braces and OR are ordinary text
 
 	within     string // the brackets or braces of the innermost open group; empty: there is none
 	conditions int    // so far
 
-	// A value may end with a bracket that it has not opened, as ":-)" does. Beside a group, or after a name such as variants(size, that
-	// is rather the rest of a mistyped group.
-	stray                *Error
-	hasGroup, hasOddName bool
+	// A value may end with a bracket that it has not opened, as ":-)" does. Beside a group, that is rather the rest of a mistyped one.
+	stray    *Error
+	hasGroup bool
 	// Likewise, a value may end with OR, as "Portland OR" does.
 	trailingOr *Error
 }
@@ -123,7 +138,6 @@ func (p *parser) condition() (c Condition, err error) {
 		return c, err
 	}
 	c.Attribute = name.text
-	p.hasOddName = p.hasOddName || !name.quoted && strings.ContainsAny(name.text, " (")
 	if p.sees("{") {
 		err := p.element(&c)
 		return c, err
@@ -232,7 +246,7 @@ func (c *Condition) addRange(at int, r Range) error {
 	switch x := r.interval(); {
 	case r.From == "" && r.To == "":
 		return &Error{at, "a range without bounds", "write * for any value"}
-	case x.isReversed():
+	case x.isReversed() && !r.isOrderedAsText():
 		return &Error{at, fmt.Sprintf("the range is empty, because %q is above %q", r.From, r.To), "write the lower bound first" + orQuote}
 	case len(c.Ranges) == maxRanges:
 		return &Error{at, fmt.Sprintf("more than %d ranges in a condition", maxRanges), "join those that touch"}

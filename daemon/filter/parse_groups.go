@@ -14,9 +14,8 @@ const (
 // filter reads the whole text: clauses that are separated by commas, or alternatives without brackets.
 func (p *parser) filter() (f Filter, err error) {
 	for {
-		bracketed := opensBracket.MatchString(p.s[p.at:])
 		var clause Filter
-		if bracketed {
+		if p.seesBracket() {
 			clause, err = p.bracketed()
 		} else {
 			clause, err = p.unbracketed(len(f) == 0)
@@ -38,6 +37,9 @@ func (p *parser) filter() (f Filter, err error) {
 }
 
 var opensBracket = regexp.MustCompile(`^(?:-[ \t\r\n]*)?\(`)
+
+// seesBracket reports whether the bracket that opens alternatives is next, or the minus before it.
+func (p *parser) seesBracket() bool { return p.readsGroups && opensBracket.MatchString(p.s[p.at:]) }
 
 // unbracketed reads a clause without brackets. It may have alternatives only if it is the whole filter, because nobody should have to
 // know whether a comma binds more tightly than OR.
@@ -91,7 +93,7 @@ func either(alternatives Filter) Filter {
 // alternatives reads one or more conditions that are joined by OR.
 func (p *parser) alternatives() (all Filter, err error) {
 	for {
-		if opensBracket.MatchString(p.s[p.at:]) {
+		if p.seesBracket() {
 			return nil, &Error{p.at, "brackets among alternatives", "list all alternatives in one pair of brackets, as in (a:1 OR b:2 OR c:3)"}
 		}
 		c, err := p.condition()
@@ -111,7 +113,7 @@ func (p *parser) alternatives() (all Filter, err error) {
 // seesOr reports whether the operator OR is next. It stands between spaces, and a condition follows it, so city:Portland OR has none.
 func (p *parser) seesOr() bool {
 	rest, ok := strings.CutPrefix(p.s[p.at:], "OR")
-	if !ok || p.at == 0 || !strings.Contains(spaces, p.s[p.at-1:p.at]) {
+	if !ok || !p.readsGroups || p.at == 0 || !strings.Contains(spaces, p.s[p.at-1:p.at]) {
 		return false
 	}
 
@@ -139,7 +141,7 @@ func (p *parser) noteStray(t token) {
 // seesElement reports whether the brace that opens conditions on one element is next. Braces that close before any operator are part
 // of a name, as in price{eur}>5.
 func (p *parser) seesElement() bool {
-	if !p.sees("{") {
+	if !p.readsGroups || !p.sees("{") {
 		return false
 	}
 	rest := p.s[p.at+1:]

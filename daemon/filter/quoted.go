@@ -1,7 +1,6 @@
 package filter
 
 import (
-	"fmt"
 	"strconv"
 	"strings"
 	"unicode/utf16"
@@ -14,7 +13,7 @@ const (
 	escapedBytes  = "\"\\/\b\f\n\r\t"
 )
 
-// quotedText reads a text in double quotes and the spaces after it. Its escapes are those of JSON. Control characters need none.
+// quotedText reads a text in double quotes and the spaces after it. Control characters need no escape.
 func (p *parser) quotedText() (string, error) {
 	start := p.at
 	var b strings.Builder
@@ -24,12 +23,7 @@ func (p *parser) quotedText() (string, error) {
 			p.at++
 			continue
 		}
-
-		r, err := p.escape()
-		if err != nil {
-			return "", err
-		}
-		b.WriteRune(r)
+		b.WriteRune(p.escape())
 	}
 
 	if !p.take(`"`) {
@@ -38,30 +32,34 @@ func (p *parser) quotedText() (string, error) {
 	return b.String(), nil
 }
 
-// escape reads a backslash and what belongs to it. REQUIRES: a byte follows.
-func (p *parser) escape() (rune, error) {
+// escape reads a backslash and what belongs to it. If that is no escape of JSON, it stands for the character after the backslash, so a
+// program may escape whatever it takes for an operator. REQUIRES: a byte follows.
+func (p *parser) escape() rune {
 	start := p.at
 	if i := strings.IndexByte(escapeLetters, p.s[start+1]); i >= 0 {
 		p.at += len(`\n`)
-		return rune(escapedBytes[i]), nil
+		return rune(escapedBytes[i])
+	}
+	if r, ok := p.codePoint(); ok {
+		return r
 	}
 
-	r, ok := p.codeUnit()
-	if !ok {
-		letter, _ := utf8.DecodeRuneInString(p.s[start+1:])
-		return 0, &Error{start, fmt.Sprintf("a backslash before %q is no escape", letter),
-			`write \\ for a backslash; the escapes are those of JSON, such as \", \n and \u00fc`}
-	}
-	if !utf16.IsSurrogate(r) {
-		return r, nil
+	r, size := utf8.DecodeRuneInString(p.s[start+1:])
+	p.at = start + 1 + size
+	return r
+}
+
+// codePoint reads a character that is written as one code unit of UTF-16, or as a pair of surrogates. If it returns false, it may have read a
+// part of the text.
+func (p *parser) codePoint() (rune, bool) {
+	first, ok := p.codeUnit()
+	if !ok || !utf16.IsSurrogate(first) {
+		return first, ok
 	}
 
 	second, _ := p.codeUnit()
-	r = utf16.DecodeRune(r, second)
-	if r == utf8.RuneError {
-		return 0, &Error{start, p.s[start:start+len(`\u0000`)] + " is half of a character", `write both halves, as in \ud83d\ude00`}
-	}
-	return r, nil
+	r := utf16.DecodeRune(first, second)
+	return r, r != utf8.RuneError
 }
 
 // codeUnit reads an escape such as \u00fc, if one is next.

@@ -2,6 +2,7 @@ package filter
 
 import (
 	"strings"
+	"time"
 
 	"github.com/tidaldb/tidal/daemon/filter/value"
 )
@@ -43,6 +44,18 @@ func (x *interval) isReversed() bool {
 		return x.From > x.To
 	}
 	return x.compare(&x.from, &x.to) > 0
+}
+
+// isOrderedAsText reports that the bounds of r ascend by their bytes, and that one of them is a time in another form than that of RFC 3339.
+// Earlier releases compared such bounds as texts, so the range is valid even if it is empty.
+func (r Range) isOrderedAsText() bool {
+	return r.From <= r.To && (isTimeOfDatabase(r.From) || isTimeOfDatabase(r.To))
+}
+
+func isTimeOfDatabase(bound string) bool {
+	_, err := time.Parse(time.RFC3339, strings.ToUpper(bound))
+	isRFC3339 := err == nil && len(bound) >= len("2006-01-02T15:04:05Z")
+	return !isRFC3339 && value.Read(bound).Kind == value.KindTime
 }
 
 // compare orders a value and a bound of x.
