@@ -20,7 +20,7 @@ func TestAbbreviate_KeepsTheOrder(t *testing.T) {
 	for _, a := range edgeValues {
 		for _, b := range edgeValues {
 			x, y := value.Abbreviate([]byte(a)), value.Abbreviate([]byte(b))
-			if x == 0 || x < y && value.Compare([]byte(a), []byte(b)) >= 0 {
+			if v, w := value.Of([]byte(a)), value.Of([]byte(b)); x == 0 || x < y && v.Compare(&w) >= 0 {
 				t.Errorf("%s is abbreviated as %#x, and %s as %#x", a, x, b, y)
 			}
 		}

@@ -29,6 +29,8 @@ type Block struct {
 	ends  []uint32 // of each value in text
 	short []value.Abbreviation
 
+	sorted []value.Abbreviation // see SortAbbreviation; nil: they equal short
+
 	referring Bits // the items whose cell is a reference
 
 	tails [value.Orders]atomic.Pointer[Tail] // nil: no sort has needed it yet
@@ -51,6 +53,14 @@ func (b *Block) Value(code uint32) []byte {
 
 // Abbreviation returns that of the value with a code.
 func (b *Block) Abbreviation(code uint32) value.Abbreviation { return b.short[code] }
+
+// SortAbbreviation returns the result of value.AbbreviateForSort for the value with a code.
+func (b *Block) SortAbbreviation(code uint32) value.Abbreviation {
+	if b.sorted != nil {
+		return b.sorted[code]
+	}
+	return b.short[code]
+}
 
 // Codes returns the codes of an item's values, which are distinct as bytes. The caller must not change them.
 func (b *Block) Codes(offset uint32) []uint32 {
@@ -96,7 +106,7 @@ func (b *Block) Select(holds func(code uint32) bool) (items Bits) {
 
 // Bytes returns about the memory of b.
 func (b *Block) Bytes() int {
-	return 8*len(b.referring) + tailsBytes + 4*(cap(b.cells)+cap(b.lists)+cap(b.ends)) + 8*cap(b.short) + cap(b.text)
+	return 8*len(b.referring) + tailsBytes + 4*(cap(b.cells)+cap(b.lists)+cap(b.ends)) + 8*(cap(b.short)+cap(b.sorted)) + cap(b.text)
 }
 
 // FindTimes corrects the abbreviations of a block that Status.Current does not cover. Earlier releases took dates, and times that are
@@ -106,6 +116,30 @@ func (b *Block) FindTimes() {
 		if textsLikeTimes.Low <= short && short <= textsLikeTimes.High {
 			b.short[code] = value.Abbreviate(b.Value(uint32(code)))
 		}
+	}
+}
+
+// decodeBlock returns the block in a record, for readers.
+func decodeBlock(record []byte) (*Block, error) {
+	b := &Block{}
+	if err := b.extend(record); err != nil {
+		return b, err
+	}
+	b.placeVagueDates()
+	return b, nil
+}
+
+// placeVagueDates fills b.sorted if b has vague dates. Their stored abbreviations are those of texts, which every release can read. It also
+// finds the times that FindTimes does.
+func (b *Block) placeVagueDates() {
+	for code, short := range b.short {
+		if !short.MayBeVagueDate() {
+			continue
+		}
+		if b.sorted == nil {
+			b.sorted = slices.Clone(b.short)
+		}
+		b.sorted[code] = value.AbbreviateForSort(b.Value(uint32(code)))
 	}
 }
 

@@ -27,8 +27,7 @@ func Read(from Getter, k BlockKey) (*Block, error) {
 	if err != nil {
 		return nil, err
 	}
-	b := &Block{}
-	return b, b.extend(record)
+	return decodeBlock(record)
 }
 
 // Source says where items have the values of a column. Source{Column: IDs} and Source{Column: Created} are valid too.
@@ -99,8 +98,7 @@ func (s Source) Derive(view *state.View, c entity.CollectionID, block uint32, it
 	}
 
 	segment, _ := e.finish(nil)
-	b := &Block{}
-	return b, b.extend(segment)
+	return decodeBlock(segment)
 }
 
 // Matching returns those of some items of a block for which matches is true, by reading them. Errors: those of the store.

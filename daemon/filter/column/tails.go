@@ -12,15 +12,15 @@ const (
 	// tailSample is how many items decide where the tails end. Any end is correct, and a sort of all values would cost more than it saves.
 	tailSample = 128
 	// tailsBytes is the memory of the tails of a block.
-	tailsBytes = value.Orders * (BlockItems/8 + 8)
+	tailsBytes = value.Orders * (BlockItems/8 + 16)
 )
 
 // Tail has the items of a block that come first in a sort. The bounds of a block say little if its values are in no order, because nearly
 // every block then has a value that is low enough. But few of the items that a search has found are in a tail.
 type Tail struct {
 	Items Bits
-	// Others is the rank that no value of the other items is above.
-	Others value.Rank
+	// Best is the highest rank in the block, and Others is the rank that no value of the other items is above.
+	Best, Others value.Rank
 }
 
 // Tail returns the tail for an order. It is safe for concurrent use once b no longer changes.
@@ -37,7 +37,7 @@ func (b *Block) findTail(order value.Order) *Tail {
 	sample := make([]value.Rank, 0, tailSample)
 	for offset := uint32(0); offset < BlockItems; offset += BlockItems / tailSample {
 		if codes := b.Codes(offset); len(codes) > 0 {
-			sample = append(sample, order.Rank(b.short[codes[0]]))
+			sample = append(sample, order.Rank(b.SortAbbreviation(codes[0])))
 		}
 	}
 	t := &Tail{}
@@ -48,7 +48,9 @@ func (b *Block) findTail(order value.Order) *Tail {
 
 	for offset := range uint32(len(b.cells)) {
 		for _, code := range b.Codes(offset) {
-			if order.Rank(b.short[code]) > t.Others {
+			rank := order.Rank(b.SortAbbreviation(code))
+			t.Best = max(t.Best, rank)
+			if rank > t.Others {
 				t.Items.Add(offset)
 			}
 		}

@@ -6,8 +6,8 @@ import (
 	"time"
 )
 
-// Abbreviation is the beginning of a scalar in 64 bits. If that of one scalar is below that of another, Compare puts it first too;
-// equal ones decide nothing. So most comparisons of stored values need not parse them. It is never 0.
+// Abbreviation is the beginning of a scalar in 64 bits. If that of one scalar is below that of another, Value.Compare puts it
+// first too; equal ones decide nothing. So most comparisons of stored values need not parse them. It is never 0.
 type Abbreviation uint64
 
 // kindShift leaves the top bits of an Abbreviation to the kind of its scalar.
@@ -49,9 +49,9 @@ func (v *Value) Abbreviation() Abbreviation {
 }
 
 // Shifted returns the Abbreviation of the time that is so much later than v. REQUIRES: v is a time.
-func (v *Value) Shifted(by time.Duration) Abbreviation {
-	return KindTime.with(uint64(v.time.Add(by).UnixMicro()) ^ 1<<63)
-}
+func (v *Value) Shifted(by time.Duration) Abbreviation { return abbreviateTime(v.time.Add(by)) }
+
+func abbreviateTime(t time.Time) Abbreviation { return KindTime.with(uint64(t.UnixMicro()) ^ 1<<63) }
 
 // AbbreviateText returns the place of a text among those of KindText, even if it is a number or a time.
 func AbbreviateText(text string) Abbreviation { return KindText.with(firstBytes(text)) }

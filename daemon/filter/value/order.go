@@ -6,11 +6,11 @@ import (
 	"math"
 )
 
-// Order is a way to sort scalars.
+// Order is a way to sort scalars. Every Order places vague dates, such as 2005-07, among the times.
 type Order uint8
 
 const (
-	// Ascending is the order of Compare.
+	// Ascending is the order of Value.Compare.
 	Ascending Order = iota
 	// Descending is its reverse, so texts precede numbers. It suits titles, among which "1917" is at the end.
 	Descending
@@ -28,7 +28,7 @@ const wordsBit = 1 << 63
 // Rank is the place of an Abbreviation in an Order. A higher one comes earlier; equal ones decide nothing.
 type Rank uint64
 
-// Rank returns that of an abbreviation.
+// Rank returns that of a result of AbbreviateForSort.
 func (o Order) Rank(a Abbreviation) Rank {
 	switch o {
 	case Ascending:
@@ -39,8 +39,16 @@ func (o Order) Rank(a Abbreviation) Rank {
 	return Rank(a)
 }
 
-// Best returns a Rank that no abbreviation from low to high is above.
+// Best returns a Rank that no scalar is above whose result of Abbreviate is from low to high.
 func (o Order) Best(low, high Abbreviation) Rank {
+	best := o.bestWithin(low, high)
+	if earliest, latest, ok := vagueDatesWithin(low, high); ok {
+		best = max(best, o.bestWithin(earliest, latest))
+	}
+	return best
+}
+
+func (o Order) bestWithin(low, high Abbreviation) Rank {
 	if o == HighestFirst && low&wordsBit != high&wordsBit {
 		return math.MaxUint64
 	}
@@ -53,7 +61,7 @@ func (o Order) Compare(a, b []byte) int {
 	if isPlainText(a) && isPlainText(b) {
 		order = bytes.Compare(a[1:len(a)-1], b[1:len(b)-1])
 	} else {
-		x, y := Of(a), Of(b)
+		x, y := ofSort(a), ofSort(b)
 		if x.Kind != y.Kind {
 			return cmp.Compare(o.Rank(y.Kind.Lowest()), o.Rank(x.Kind.Lowest()))
 		}

@@ -37,6 +37,7 @@ type Value struct {
 
 	number float64
 	time   time.Time
+	vague  bool // it precedes its time, see ofSort
 }
 
 // Of reads a scalar in canonical JSON.
@@ -92,12 +93,27 @@ func (v *Value) Compare(other *Value) int {
 	case v.Kind == KindNumber:
 		return compareNumbers(v, other)
 	case v.Kind == KindTime:
-		return v.time.Compare(other.time)
+		return compareTimes(v, other)
 	}
 	return strings.Compare(v.Text, other.Text)
 }
 
-// Compare is Value.Compare for scalars in canonical JSON.
+func compareTimes(a, b *Value) int {
+	order := a.time.Compare(b.time)
+	switch {
+	case order != 0:
+		return order
+	case a.vague && b.vague:
+		return strings.Compare(a.Text, b.Text)
+	case a.vague:
+		return -1
+	case b.vague:
+		return 1
+	}
+	return 0
+}
+
+// Compare orders scalars in canonical JSON as an ascending sort does.
 func Compare(a, b []byte) int { return Ascending.Compare(a, b) }
 
 // isPlainText reports that a scalar is a text without escapes that is neither a number nor a time, so that it need not be copied to be

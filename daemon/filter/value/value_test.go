@@ -4,9 +4,11 @@ import (
 	"cmp"
 	"slices"
 	"strconv"
+	"strings"
 	"testing"
 	"time"
 
+	"github.com/tidaldb/tidal/daemon/entity"
 	"github.com/tidaldb/tidal/daemon/filter/value"
 )
 
@@ -17,10 +19,17 @@ var (
 		{"9007199254740993", "9.007199254740993e15"}, {"1e999"}, {"2e999"},
 	}
 	times = [][]string{
-		{`"2024-01-01T01:00:00+02:00"`, `"2023-12-31T23:00:00Z"`}, {`"2024-01-01"`, `"2024-01-01T00:00:00Z"`},
-		{`"2023-12-31 20:00:00-08"`, `"2024-01-01 04:00:00"`}, {`"2024-01-02"`},
+		{`"1998-99"`}, {`"1999-00"`}, {`"2011-12"`}, {`"2011-12-31"`}, {`"2012-13"`},
+		{`"2024-01-01T01:00:00+02:00"`, `"2023-12-31T23:00:00Z"`}, {`"2024-00-00"`}, {`"2024-01"`}, {`"2024-01-00"`},
+		{`"2024-01-01"`, `"2024-01-01T00:00:00Z"`}, {`"2023-12-31 20:00:00-08"`, `"2024-01-01 04:00:00"`}, {`"2024-01-02"`},
+		{`"2024-01-02T08:59Z"`}, {`"2024-01-02T09"`}, {`"2024-01-02 09:00"`}, {`"2024-01-02 09:00:01 CST"`}, {`"2024-01-02 9:30"`},
+		{`"2024-01-02 10:00"`}, {`"2024-01-31 23:00 CST"`}, {`"2024-02"`}, {`"2024-02-29"`}, {`"2024-02-30"`}, {`"2024-02-99"`},
+		{`"2024-03"`}, {`"2024-03-01"`},
 	}
-	texts    = [][]string{{`""`}, {`"\n"`}, {`"1a"`}, {`"A"`}, {`"Not yet rated"`}, {`"inf"`}}
+	texts = [][]string{
+		{`""`}, {`"\n"`}, {`"0000-00-00"`}, {`"1234-5678"`}, {`"1a"`}, {`"2024-01-02 10 tips"`}, {`"2024-01-02-notes"`}, {`"A"`},
+		{`"Not yet rated"`}, {`"inf"`},
+	}
 	booleans = [][]string{{"false"}, {"true"}}
 )
 
@@ -45,12 +54,54 @@ func TestOrder_IsTotal(t *testing.T) {
 				}
 
 				x, y := value.Abbreviate(a), value.Abbreviate(b)
-				if i <= j && order.Rank(x) < order.Rank(y) || order.Best(min(x, y), max(x, y)) < order.Rank(x) {
+				first, second := order.Rank(value.AbbreviateForSort(a)), order.Rank(value.AbbreviateForSort(b))
+				if i <= j && first < second || order.Best(min(x, y), max(x, y)) < first {
 					t.Errorf("order %d: the ranks of %s and %s contradict it", order, a, b)
 				}
 			}
 		}
 	}
+}
+
+func TestBest_RulesOutBlocksOfTextsThatBeginWithDigits(t *testing.T) {
+	t.Parallel()
+	for _, test := range []struct {
+		order          value.Order
+		bar, low, high string
+	}{
+		{value.Ascending, `"2020-05"`, `"2020-06"`, `"2021-01"`},
+		{value.HighestFirst, `"2021-03"`, `"2020-06"`, `"2021-01"`},
+		{value.Ascending, `"12A100"`, `"12A200"`, `"12A300"`},
+		{value.HighestFirst, `"2021/04/01"`, `"2021/01/01"`, `"2021/03/01"`},
+	} {
+		best := test.order.Best(value.Abbreviate([]byte(test.low)), value.Abbreviate([]byte(test.high)))
+		if best >= test.order.Rank(value.AbbreviateForSort([]byte(test.bar))) {
+			t.Errorf("order %d: a block from %s to %s could precede %s", test.order, test.low, test.high, test.bar)
+		}
+	}
+}
+
+func FuzzAbbreviateForSort(f *testing.F) {
+	for _, some := range slices.Concat(times, texts) {
+		f.Add(strings.Trim(some[0], `"`), "2024-01")
+	}
+	f.Fuzz(func(t *testing.T, one, other string) {
+		a, b := entity.AppendString(nil, one), entity.AppendString(nil, other)
+		stored, storedOther := value.Abbreviate(a), value.Abbreviate(b)
+		sorted := value.AbbreviateForSort(a)
+		if sorted != stored && !stored.MayBeVagueDate() {
+			t.Fatalf("a column would not see that %s is a vague date", a)
+		}
+		if sorted < value.AbbreviateForSort(b) && value.Compare(a, b) >= 0 {
+			t.Fatalf("the abbreviations of %s and %s contradict their order", a, b)
+		}
+
+		for order := range value.Order(value.Orders) {
+			if order.Best(min(stored, storedOther), max(stored, storedOther)) < order.Rank(sorted) {
+				t.Fatalf("order %d: %s is beyond the bounds that it has with %s", order, a, b)
+			}
+		}
+	})
 }
 
 var spellings = []string{

@@ -107,7 +107,9 @@ func (x *sorter) promise(block uint32, items *column.Bits) promise {
 
 	b := x.inMemory[block]
 	if hasAllValues := b != nil && bounds != column.Unbounded && *b.Referring() == (column.Bits{}); hasAllValues {
-		if tail := b.Tail(x.order); items.And(&tail.Items) == (column.Bits{}) {
+		tail := b.Tail(x.order)
+		best = min(best, tail.Best)
+		if items.And(&tail.Items) == (column.Bits{}) {
 			best = min(best, tail.Others)
 		}
 	}
@@ -144,7 +146,7 @@ func (x *sorter) visitIn(first *column.Block, block uint32, items *column.Bits) 
 	for offset := range items.All {
 		item := promise{number: block*column.BlockItems + offset}
 		for _, code := range first.Codes(offset) {
-			item.best = max(item.best, x.order.Rank(first.Abbreviation(code)))
+			item.best = max(item.best, x.order.Rank(first.SortAbbreviation(code)))
 		}
 		if !x.dismisses(item.best) {
 			x.hopeful = append(x.hopeful, item)
@@ -232,10 +234,10 @@ func (x *sorter) read(item *sortable, first *column.Block, n uint32) {
 func (k SortKey) firstIn(b *column.Block, offset uint32) (first []byte, short value.Abbreviation) {
 	for _, code := range b.Codes(offset) {
 		// Abbreviations decide most comparisons within a long list.
-		order := k.compareShort(b.Abbreviation(code), short)
+		order := k.compareShort(b.SortAbbreviation(code), short)
 		if first == nil || order < 0 || order == 0 && k.compare(b.Value(code), first) < 0 {
 			first = b.Value(code)
-			short = b.Abbreviation(code)
+			short = b.SortAbbreviation(code)
 		}
 	}
 	return first, short
