@@ -21,7 +21,7 @@ type File struct {
 	ahead  []readRow // Sample has read these rows, and next has not returned them yet.
 	cells  []string  // Those of the last row, if it came from ahead.
 
-	itemless  uint64 // The events that read has left out.
+	itemless  uint64 // The events that read and Survey have left out.
 	hasNotSet bool   // A row has notSet for its item or its user.
 
 	catalog        *Catalog    // Nil: each row stands for itself.
@@ -142,6 +142,11 @@ func (f *File) Sample(n int) (rows []table.Row, _ error) {
 // Lines returns the rows as lines of POST /ingest?attrs=nested, and passes those that cannot be imported to refuse. A line
 // depends on the values of its row and not on their spelling, so every saved form of a file has the same lines.
 func (f *File) Lines(types Types, refuse func(Refusal) error) iter.Seq2[load.Line, error] {
+	return f.lines(types, refuse, func() {})
+}
+
+// lines is Lines, and calls skipped for each row that is refused or left out.
+func (f *File) lines(types Types, refuse func(Refusal) error, skipped func()) iter.Seq2[load.Line, error] {
 	return func(yield func(load.Line, error) bool) {
 		e := newEncoder(f.Mapping, types)
 		for {
@@ -157,6 +162,10 @@ func (f *File) Lines(types Types, refuse func(Refusal) error) iter.Seq2[load.Lin
 				continue
 			}
 			if bad, ok := errors.AsType[*table.RowError](err); ok {
+				skipped()
+				if bad.LeftOut {
+					continue
+				}
 				err = refuse(Refusal{Line: bad.Line, Reason: bad.Reason, Row: bad.Raw})
 			}
 			if err != nil {

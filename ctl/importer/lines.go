@@ -83,6 +83,10 @@ func (m *Mapping) isNotSet(f *table.Field, role Role) bool {
 
 // event reads a row of signals. The error is a *table.RowError.
 func (m *Mapping) event(row table.Row) (e event, err error) {
+	if m.isNotSet(row.Field(m.Columns[Item]), Item) {
+		return e, &table.RowError{Line: row.Line, Raw: string(row.Raw), Reason: "the event has no item", LeftOut: true}
+	}
+
 	e.item, err = m.name(row, Item)
 	if err == nil && m.filled(row, User) {
 		e.user, err = m.name(row, User)

@@ -80,6 +80,23 @@ func TestLines_OfAnalyticsThatLeaveOutFields(t *testing.T) {
 	}
 }
 
+func TestLines_LeaveOutAnEventWhoseItemIsNotSet(t *testing.T) {
+	const events = "item,event\nmug,view\n(not set),view\n"
+	if got, want := convert(t, events, Signals, Choices{}), []string{`"item":"mug","signal":"view"`}; !slices.Equal(got, want) {
+		t.Errorf("got %q, want %q", got, want)
+	}
+	s, types := survey(t, events, Choices{}, nil)
+	if s.Refused != 0 || len(s.Warnings) != 1 || !strings.Contains(s.Warnings[0], "leaves out 1 event") {
+		t.Errorf("%d rows are refused, with the warnings %q", s.Refused, s.Warnings)
+	}
+
+	// Release 0.5.0 has refused that row, and stored this tail.
+	tail := Tail{Events: 1, Refused: 1}
+	if line, err := tail.Corrected(open(t, events+"pan,view\n", Signals, Choices{}), types); line != 0 || err != nil {
+		t.Errorf("the appended event in line %d is taken for a correction; error %v", line, err)
+	}
+}
+
 func TestSurvey_ReportsFieldsThatAreAbsentOrLate(t *testing.T) {
 	const event = `{"event":"view","item":"mug","user_id":"ann","tags":"a"}` + "\n"
 	anonymous := strings.Repeat(`{"event":"view","item":"mug"}`+"\n", 10_001)

@@ -98,6 +98,10 @@ func (f *File) Survey(now time.Time) (*Survey, error) {
 			if !ok {
 				return nil, err
 			}
+			if bad.LeftOut {
+				f.itemless++
+				continue
+			}
 			s.Refused++
 			if s.FirstRefused == nil {
 				s.FirstRefused = bad

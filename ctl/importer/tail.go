@@ -27,7 +27,7 @@ func tailJob(collection, source string) load.Job {
 // Lines is f.Lines, and keeps t up to date.
 func (t *Tail) Lines(f *File, types Types, refuse func(Refusal) error) iter.Seq2[load.Line, error] {
 	return func(yield func(load.Line, error) bool) {
-		for l, err := range f.Lines(types, func(r Refusal) error { t.Refused++; return refuse(r) }) {
+		for l, err := range f.lines(types, refuse, func() { t.Refused++ }) {
 			if err == nil {
 				*t = Tail{Events: t.Events + 1}
 			}
@@ -60,7 +60,7 @@ func StoredTail(ctx context.Context, c *client.Client, s api.Source) (t Tail, er
 // Corrected returns the line of f that has an event in the place of a refused row of t; 0 if there is none.
 func (t Tail) Corrected(f *File, types Types) (line uint64, _ error) {
 	var events, refused uint64
-	for l, err := range f.Lines(types, func(Refusal) error { refused++; return nil }) {
+	for l, err := range f.lines(types, func(Refusal) error { return nil }, func() { refused++ }) {
 		events++
 		switch {
 		case err != nil:

@@ -61,7 +61,11 @@ var listCells = map[string]string{
 	`{'a', 'b'}`: `["a","b"]`, `('a',)`: `["a"]`, `["it's", 'b']`: `["it's","b"]`, `null`: ``, `NULL`: ``, `None`: `["None"]`,
 	`[REC]|[REC] 2, the sequel`: `["[REC]","[REC] 2, the sequel"]`, `(500) Days|a`: `["(500) Days","a"]`, `{a}|b`: `["{a}","b"]`,
 
-	`[red, blue]`: "refused", `{"a":1}`: "refused", `{red,"dark`: "refused", `["red","da`: "refused", `{a,,b}`: "refused",
+	// Earlier releases have imported these as texts.
+	`[red, blue]`: `["[red, blue]"]`, `{"a":1}`: `["{\"a\":1}"]`, `{red,"dark`: `["{red,\"dark"]`, `[Live, 1968|Rock`: `["[Live, 1968","Rock"]`,
+	`{a,,b}`: `["{a,,b}"]`, `('68, 'live')`: `["('68, 'live')"]`,
+
+	`['a\n']`: "refused",
 }
 
 func TestList_ReadsArraysOrRefusesThem(t *testing.T) {
@@ -176,6 +180,7 @@ func TestDescribe_NotesValuesThatAreNotWhatTheySeem(t *testing.T) {
 		{file: "id,active\n1,t\n2,f\n", want: rows(`Column "active" has only t and f…active:t…`)},
 		{file: "id,stock\n1,5\n2,'-3\n", opts: Options{Unguard: true}, want: rows(`Column "stock" is text because an apostrophe…--number stock…`)},
 		{file: "id,tags\n1,\"{\"\"12\\\"\" pizza\"\"}\"\n", opts: Options{Lists: rows("tags")}},
+		{file: "id,tags\n1,\"[red, blue]\"\n", opts: Options{Lists: rows("tags")}, want: rows(`Column "tags" has cells such as…kept as text…`)},
 	} {
 		r, err := Open(strings.NewReader(c.file), "f", c.opts)
 		if err != nil {

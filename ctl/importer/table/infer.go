@@ -87,7 +87,7 @@ type evidence struct {
 	code                codeEvidence
 	singles             int // Cells in single quotes.
 	single, escaped     example
-	bracketed           example // A cell such as [Sale], which may be an array of one element.
+	bracketed           example // A cell such as [red, blue], which may be an array in an unknown form.
 	bareQuote, inQuotes example // A cell with a quote as text, and a quoted cell.
 }
 
@@ -100,7 +100,7 @@ func (e *evidence) add(line int, c *cell, opts *Options) {
 	}
 	e.values++
 	e.addQuoting(line, c)
-	if isBareInBrackets(text) {
+	if !c.isJSON() && e.bracketed.line == 0 && isUnknownArray(text) {
 		e.bracketed.keep(line, text)
 	}
 	amount, currency := withoutCurrency(text)

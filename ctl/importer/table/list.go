@@ -8,8 +8,6 @@ import (
 	"github.com/go-json-experiment/json/jsontext"
 )
 
-var errNotList = errors.New("begins like an array, but is none of JSON, Python or PostgreSQL; write it as a JSON array, or without the brackets")
-
 var (
 	// pythonList matches a list, a tuple or a set of strings.
 	pythonList = regexp.MustCompile(`(?s)^(?:\[(?:'.*|".*'.*)\]|\('.*['",]\)|\{'.*['"]\})$`)
@@ -20,40 +18,44 @@ var (
 // appendList appends an array of the parts of text, or nothing if it has none. It also reads arrays as JSON, Python and PostgreSQL
 // write them.
 func appendList(dst, text []byte, separator string) ([]byte, error) {
-	switch {
-	case len(text) == 0, isOneOf(text, "null", "nan"): // Other placeholders can be values, as None is among allergens.
+	if len(text) == 0 || isOneOf(text, "null", "nan") { // Other placeholders can be values, as None is among allergens.
 		return dst, nil
-	case text[0] != '[' && text[0] != '{' && text[0] != '(':
-		return appendSeparated(dst, text, separator)
-	case text[0] == '[' && jsontext.Value(text).IsValid():
-		return jsontext.AppendFormat(dst, text)
-	case pythonList.Match(text):
-		return appendPythonList(dst, text[1:len(text)-1])
 	}
-
-	array := text[len(arrayBounds.Find(text)):]
-	if out, rest, ok := appendPostgresArray(dst, array, 0); ok && len(rest) == 0 {
-		return out, nil
-	}
-	if isUnknownArray(text) {
-		return dst, errNotList
+	if out, isArray, err := appendArray(dst, text); isArray {
+		return out, err
 	}
 	return appendSeparated(dst, text, separator)
 }
 
-// isUnknownArray reports whether the bracket that begins a cell seems to enclose a list. That of "[REC]|Alien" is part of a value.
-func isUnknownArray(text []byte) bool {
-	if text[0] == '(' {
-		return false
+// appendArray appends an array of JSON, Python or PostgreSQL, or returns false if text is none. REQUIRES: text is not empty.
+func appendArray(dst, text []byte) (out []byte, isArray bool, err error) {
+	switch {
+	case text[0] != '[' && text[0] != '{' && text[0] != '(':
+		return dst, false, nil
+	case text[0] == '[' && jsontext.Value(text).IsValid():
+		out, err = jsontext.AppendFormat(dst, text)
+		return out, true, err
+	case pythonList.Match(text):
+		out, err = appendPythonList(dst, text[1:len(text)-1])
+		return out, err == nil || text[0] == '[', err // A text such as ('68, 'live') only looks like a tuple.
 	}
-	end, closed := new(nesting).scan(text)
-	enclosesAll := !closed || end == len(text)
-	return enclosesAll && bytes.ContainsAny(text, `,"`)
+
+	array := text[len(arrayBounds.Find(text)):]
+	out, rest, ok := appendPostgresArray(dst, array, 0)
+	return out, ok && len(rest) == 0, nil
 }
 
-// isBareInBrackets reports whether a cell is like [Sale], which can be a value, or an array as Java writes it.
-func isBareInBrackets(text []byte) bool {
-	return text[0] == '[' && bytes.IndexByte(text, ']') == len(text)-1 && !bytes.ContainsAny(text, `,"'`) && !jsontext.Value(text).IsValid()
+// isUnknownArray reports whether a cell is like [Sale] or [red, blue], which can be a value, or an array as Java writes it. The bracket
+// of "[REC]|Alien" is clearly part of a value.
+func isUnknownArray(text []byte) bool {
+	if text[0] != '[' && text[0] != '{' {
+		return false
+	}
+	if end, closed := new(nesting).scan(text); closed && end < len(text) {
+		return false
+	}
+	_, isArray, _ := appendArray(nil, text)
+	return !isArray
 }
 
 func appendSeparated(dst, text []byte, separator string) ([]byte, error) {

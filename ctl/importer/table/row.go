@@ -86,6 +86,8 @@ type RowError struct {
 	Line   int
 	Raw    string // As Row.Raw. Of a row over MaxRow, only the beginning.
 	Reason string
+	// LeftOut reports that the row is not wrong, but has nothing to import.
+	LeftOut bool
 }
 
 func (e *RowError) Error() string { return fmt.Sprintf("line %d: %s", e.Line, e.Reason) }
