@@ -3,8 +3,8 @@ package column
 // These limits decide which paths of an item get cells. The aim is that ordinary attributes always do, also beside a map with thousands
 // of keys, and that the keys of such a map only do if many items have them.
 const (
-	// maxColumns bounds the attributes that have columns in a place. It has room for a catalogue in which each of a hundred
-	// categories has its own attributes.
+	// maxColumns bounds the attributes that have columns in a place, unless that is dense. It has room for a catalogue in which each of a
+	// hundred categories has its own attributes.
 	maxColumns = 2048
 	// Paths that may be the keys of a map get no new column beyond these numbers. So there is room for an attribute that is added later.
 	maxNestedColumns  = maxColumns - 128
@@ -12,14 +12,23 @@ const (
 	// freeColumns is how many columns go to ordinary paths as they come. The others are for frequent paths.
 	freeColumns = 128
 
-	// maxItemCells and maxItemBytes bound the cells of an item and their values, and so the work of writing it and of rewriting its place.
-	maxItemCells = 512
-	maxItemBytes = 8 << 10
+	// A place is dense for an item that has values in at least one of denseShare of its columns. That is so if the items share the keys of
+	// a map, such as the stock of each store. Each column then serves many items, so the work still follows their bytes, and the limits
+	// above rise by denseColumns.
+	denseShare   = 3
+	denseColumns = 3072
+
+	// maxItemBytes bounds the values in the cells of an item, and so the work of writing it and of rewriting its place. The first
+	// smallCellBytes of each cell do not count, because the columns of the place bound those.
+	maxItemBytes   = 8 << 10
+	smallCellBytes = 24
 	// maxPathBytes is the length above which a path is not worth hashing. No filter names a longer one, apart from its escapes.
 	maxPathBytes = 1024
 
 	// crowdedMembers is the number of keys above which an object is taken for a map. The paths below it are crowded.
 	crowdedMembers = 64
+	// maxOrdinaryPaths is the number of paths of an item from which on the others are crowded too.
+	maxOrdinaryPaths = 512
 )
 
 // inOrderOfAdmission returns the nodes at which the present version has values, with the crowded ones last. The result is valid until
@@ -28,7 +37,7 @@ func (p *paths) inOrderOfAdmission() []int32 {
 	p.order = p.order[:0]
 	for i := 1; i < len(p.nodes); i++ {
 		n, parent := &p.nodes[i], &p.nodes[p.nodes[i].parent]
-		n.crowded = parent.crowded || parent.children > crowdedMembers || len(p.order) >= maxItemCells
+		n.crowded = parent.crowded || parent.children > crowdedMembers || len(p.order) >= maxOrdinaryPaths
 		if n.newest[present] != 0 && !n.crowded {
 			p.order = append(p.order, int32(i))
 		}
@@ -42,7 +51,7 @@ func (p *paths) inOrderOfAdmission() []int32 {
 }
 
 // admit returns the column of a path that is new in an item, or false if the path gets no cell.
-func (b *builder) admit(at int32) (ID, bool) {
+func (b *builder) admit(at int32, needs *itemNeeds) (ID, bool) {
 	n, d := &b.paths.nodes[at], b.to.directory
 	if n.length > maxPathBytes {
 		return ID{}, false
@@ -57,17 +66,37 @@ func (b *builder) admit(at int32) (ID, bool) {
 		return column, true
 	}
 
-	if d.len() >= n.columnLimit() {
+	if d.len() >= n.columnLimit()+denseColumns {
 		return ID{}, false
 	}
 	if !n.crowded && d.len() >= freeColumns && !b.frequent.note(n.hash) {
+		return ID{}, false
+	}
+	if d.len() >= n.columnLimit() && !b.isDense(needs) {
 		return ID{}, false
 	}
 	d.add(column)
 	return column, true
 }
 
-// columnLimit returns the number of columns in a place from which on the path gets no new one.
+// isDense reports whether the place is dense for the item. It decides that once for each item, because it may compute the columns of all
+// its paths. REQUIRES: inOrderOfAdmission has been called for the item.
+func (b *builder) isDense(needs *itemNeeds) bool {
+	if needs.densityKnown {
+		return needs.dense
+	}
+
+	missing := b.to.directory.len() / denseShare
+	for left := b.paths.order; missing > 0 && missing <= len(left); left = left[1:] {
+		if b.paths.nodes[left[0]].length <= maxPathBytes && b.to.has(b.paths.column(left[0])) {
+			missing--
+		}
+	}
+	needs.densityKnown, needs.dense = true, missing == 0
+	return needs.dense
+}
+
+// columnLimit returns the number of columns in a place from which on the path gets no new one, unless the place is dense.
 func (n *node) columnLimit() int {
 	switch {
 	case n.crowded:
@@ -82,8 +111,8 @@ const (
 	// frequentCount is in how many recent items a path must have been to count as frequent.
 	frequentCount = 8
 	// The buckets have room for several times the keys of the largest item, so its other keys do not displace a recurring one.
-	frequentBuckets = 4096
-	bucketPaths     = 4
+	frequentBuckets = 2048
+	bucketPaths     = 8
 )
 
 // frequentPaths finds the paths that recur in a stream of paths, in constant memory. Each bucket is a summary of Misra and Gries. It

@@ -132,15 +132,17 @@ func (b *builder) setAll() {
 
 // itemNeeds collects what the cells of an item have used, and what they have left out.
 type itemNeeds struct {
-	cells, bytes int
-	spills       bool // a changed path has no cell
-	refers       bool // a changed path has a reference
+	bytes  int  // that count towards maxItemBytes
+	spills bool // a changed path has no cell
+	refers bool // a changed path has a reference
+
+	dense, densityKnown bool // see isDense
 }
 
 // setAdmitted sets the cell for a path at which the item has none, if it is admitted.
 func (b *builder) setAdmitted(at int32, needs *itemNeeds) {
-	if needs.cells < maxItemCells && needs.bytes < maxItemBytes {
-		if column, ok := b.admit(at); ok {
+	if needs.bytes < maxItemBytes {
+		if column, ok := b.admit(at, needs); ok {
 			b.setValues(column, at, needs)
 			return
 		}
@@ -152,8 +154,7 @@ func (b *builder) setAdmitted(at int32, needs *itemNeeds) {
 func (b *builder) setValues(column ID, at int32, needs *itemNeeds) {
 	cell, size := b.maker.cellAt(&b.paths, at)
 	b.set(column, cell...)
-	needs.cells++
-	needs.bytes += size
+	needs.bytes += max(size-smallCellBytes, 0)
 	needs.refers = needs.refers || isReference(cell)
 }
 

@@ -7,8 +7,9 @@
 // The work must follow the bytes of the items, whatever their shape. A stored value costs far more than its bytes if it has a block to
 // itself, as each key of a map keyed by user would. So columns have only a bounded part of an item:
 //
-//   - The blocks with the same items, which are called a place, belong to a bounded number of paths (admission.go). An item with
-//     values at other paths is spilled. It has a signature of its paths, by which readers find it (signature.go).
+//   - The blocks with the same items, which are called a place, belong to a bounded number of paths (admission.go). That number is
+//     higher if the items share their paths. An item with values at other paths is spilled. It has a signature of its paths, by which
+//     readers find it (signature.go).
 //   - A long text is cut, and a long list is replaced by a reference to the item (cell.go).
 //
 // A cell has the set of an item's values. Which of them are in the same element of an array is in a column of its own (layout.go).

@@ -47,7 +47,7 @@ type scratch struct {
 }
 
 // maxEnclosed is the size at which scratch.enclosed begins again.
-const maxEnclosed = 2 * maxColumns
+const maxEnclosed = 2 * (maxColumns + denseColumns)
 
 // changedGroup has the changes of one record of bounds.
 type changedGroup struct {

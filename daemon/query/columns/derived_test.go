@@ -13,6 +13,7 @@ import (
 	"github.com/tidaldb/tidal/daemon/filter/column"
 	"github.com/tidaldb/tidal/daemon/state"
 	"github.com/tidaldb/tidal/daemon/state/budget"
+	"github.com/tidaldb/tidal/testenv"
 )
 
 // rated returns an item with a price, and with a map of 200 users whom no other item has. The map comes first among its attributes.
@@ -72,6 +73,103 @@ func TestAttribute_ThatIsAddedToAFullPlaceGetsAColumn(t *testing.T) {
 		if derived := sale.derivedIn(0, sale.stored(0)); derived.Len() > 10 {
 			t.Errorf("beside %s, the attribute is derived for %d of %d items", name, derived.Len(), items)
 		}
+	}
+}
+
+// stocked returns an item with a map of the stores for which has is true.
+func stocked(i, stores int, has func(store int) bool, value any) command.Item {
+	byStore := map[string]any{}
+	for store := range stores {
+		if has(store) {
+			byStore[fmt.Sprint("s", store)] = value
+		}
+	}
+	attrs, _ := json.Marshal(map[string]any{"stock": byStore}) // It has only numbers and texts.
+	return command.Item{ID: fmt.Sprint("i", i), Attrs: attrs}
+}
+
+func inAllStores(int) bool { return true }
+
+// derivedAmong returns for how many keys of the map the value of the item with a number would be read from the item.
+func derivedAmong(c *Columns, stores int, number uint32) (derived int) {
+	for store := range stores {
+		key := c.Attribute(fmt.Sprint("stock.s", store))
+		if items := key.derivedIn(0, key.stored(0)); items.Has(number) {
+			derived++
+		}
+	}
+	return derived
+}
+
+func TestKeyOfAMap_HasAColumnIfTheItemsShareIt(t *testing.T) {
+	testenv.Slow(t)
+	t.Parallel()
+	const items = 40
+	rng := rand.New(rand.NewPCG(1, 1))
+	for name, test := range map[string]struct {
+		stores int
+		has    func(int) bool
+		value  any
+	}{
+		"all stores":  {800, inAllStores, 3},
+		"most stores": {800, func(int) bool { return rng.IntN(4) > 0 }, 3},
+		"times":       {800, inAllStores, "2026-01-31T12:00:00Z"},
+		"a chain":     {2500, inAllStores, 3},
+	} {
+		g := newGroup(t, 0)
+		g.number()
+		var records []command.Record
+		for i := range items {
+			records = append(records, stocked(i, test.stores, test.has, test.value))
+		}
+		g.write(records...)
+
+		if derived := derivedAmong(g.columns(g.view()), test.stores, items); derived > 0 {
+			t.Errorf("%s: %d keys are read from the last item", name, derived)
+		}
+		check(t, compare(g.view(), entity.DefaultCollection().ID, "stock.s7", "stock.s799"))
+	}
+}
+
+func TestKeyOfAMap_ThatAllItemsGainGetsAColumn(t *testing.T) {
+	t.Parallel()
+	const items, stores = 20, 800
+	g := newGroup(t, 0)
+	g.number()
+	for _, opened := range []int{stores - 1, stores} {
+		var records []command.Record
+		for i := range items {
+			records = append(records, stocked(i, opened, inAllStores, 3))
+		}
+		g.write(records...)
+	}
+
+	if derived := derivedAmong(g.columns(g.view()), stores, items); derived > 0 {
+		t.Errorf("%d keys are read from the last item", derived)
+	}
+	check(t, apply.Scrub(g.view(), nil))
+}
+
+func TestKeysOfAMap_ThatFewItemsShareGetFewColumns(t *testing.T) {
+	testenv.Slow(t)
+	t.Parallel()
+	const items, users, mostColumns = 100, 3000, 512
+	g, rng := newGroup(t, 0), rand.New(rand.NewPCG(1, 1))
+	g.number()
+	var records []command.Record
+	for i := range items {
+		records = append(records, stocked(i, users, func(int) bool { return rng.IntN(6) == 0 }, 3))
+	}
+	g.write(records...)
+
+	c, columns := g.columns(g.view()), 0
+	for user := range users {
+		if !c.Attribute(fmt.Sprint("stock.s", user)).storedBounds(0).Empty() {
+			columns++
+		}
+	}
+	if columns != mostColumns {
+		t.Errorf("%d keys have columns, want %d", columns, mostColumns)
 	}
 }
 
