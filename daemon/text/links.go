@@ -37,8 +37,9 @@ func WithoutLinks(s string) string {
 			field = field[:end]
 		}
 
+		var paths pathFinder
 		for from, isWhole := 0, len(field) == len(s); from < len(field); isWhole = false {
-			start, end := linkIn(field[from:], isWhole)
+			start, end := linkIn(field[from:], isWhole, &paths)
 			if start == end {
 				break
 			}
@@ -71,20 +72,20 @@ func endsLinks(r rune) bool {
 
 // linkIn returns the range of the first link in a part of a text without spaces; an empty one if it has none. isWhole says that the
 // text has no other part.
-func linkIn(field string, isWhole bool) (start, end int) {
+func linkIn(field string, isWhole bool, paths *pathFinder) (start, end int) {
 	if start, found := firstAddress(field); found {
-		return start, endOfLink(field, start)
+		return start, endOfLink(field, start, paths)
 	}
 	if target := strings.Index(field, "]("); target >= 0 { // as in Markdown
 		start = target + len("](")
-		return start, endOfLink(field, start)
+		return start, endOfLink(field, start, paths)
 	}
 
 	// Any other link takes the rest of the field, so that no byte is read again and again.
 	link := strings.TrimLeft(field, "([")
 	isRooted := isWhole && len(field) > 1 && field[0] == '/' && (field[1] == '/' || isASCIILetter(field[1]))
 	isInline := strings.HasPrefix(link, "data:") && strings.Contains(link, "/")
-	if isRooted || isInline || isPathOfFile(link) {
+	if isRooted || isInline || paths.isPathOfFile(link) {
 		return len(field) - len(link), len(field)
 	}
 	return 0, 0
@@ -111,15 +112,19 @@ func firstAddress(field string) (start int, found bool) {
 
 // endOfLink returns where the link ends that begins at start. That is the end of the field, unless a bracket or other markup encloses the
 // link, or a script without spaces follows it.
-func endOfLink(field string, start int) int {
+func endOfLink(field string, start int, paths *pathFinder) int {
 	link := field[start:]
 	isEnclosed := start > 0 && (field[start-1] == '(' || field[start-1] == '[')
-	isFile := start == 0 && isPathOfFile(link)
-	hasBracket := false
+	isFile := start == 0 && paths.endsInFile(link)
+	hasBracket, hasSlash := false, false
 	var before rune
 	for i, r := range link {
 		hasBracket = hasBracket || r == '['
 		isMarkup := isEnclosed && r == ')' || r == ']' && !hasBracket || strings.HasPrefix(link[i:], "[/") || strings.HasPrefix(link[i:], "**")
+
+		// A sentence has no spaces either, and may have a slash and end in the name of a file.
+		hasSlash = hasSlash || r == '/'
+		isFile = isFile && (hasSlash || !isIdeograph(r))
 
 		// Such a script is also found in paths, but there it follows a slash or another sign, or is in the name of a file.
 		followsWord := before < utf8.RuneSelf && (isASCIILetter(byte(before)) || '0' <= before && before <= '9')
@@ -173,13 +178,37 @@ func isPartOfWord(r rune) bool {
 	return role(r) == letter || role(r) == mark
 }
 
-func isPathOfFile(link string) bool {
+// pathFinder finds the paths of files in the rest of one field, which gets shorter from call to call. All links before a question mark
+// share the end of their path, so pathFinder reads it only once. Its lengths count from the end of the field.
+type pathFinder struct {
+	hasRead bool
+	query   int // the length of the question mark and of what follows it
+	name    int // the length from the slash before the name of the file; 0: the path has no such name
+}
+
+// endsInFile reports whether link has a slash and then the name of a file, before any question mark.
+func (f *pathFinder) endsInFile(link string) bool {
+	if !f.hasRead || len(link) < f.query {
+		f.read(link)
+	}
+	return f.name > 0 && f.name <= len(link)
+}
+
+func (f *pathFinder) read(link string) {
 	path, _, _ := strings.Cut(link, "?")
+	*f = pathFinder{hasRead: true, query: len(link) - len(path)}
+
 	path = strings.TrimRight(path, ".,;|)]")
 	dot := strings.LastIndexByte(path, '.')
 	slash := strings.LastIndexByte(path, '/')
 	isPath := slash >= 0 && slash+1 < dot // ".jpg/.png" lists formats.
-	first, _, _ := strings.Cut(path, "/")
-	isSentence := strings.ContainsFunc(first, isIdeograph) // It has no spaces, and may have a slash and end in the name of a file.
-	return isPath && !isSentence && slices.ContainsFunc(linkedFiles, func(ending string) bool { return isWord(path[dot+1:], ending) })
+	if isPath && slices.ContainsFunc(linkedFiles, func(ending string) bool { return isWord(path[dot+1:], ending) }) {
+		f.name = len(link) - slash
+	}
+}
+
+// isPathOfFile is endsInFile, but reports false for a sentence in a script without spaces.
+func (f *pathFinder) isPathOfFile(link string) bool {
+	first, _, _ := strings.Cut(link, "/")
+	return f.endsInFile(link) && !strings.ContainsFunc(first, isIdeograph)
 }

@@ -134,8 +134,8 @@ func (r *markupReader) run() {
 			r.hasEscapedTags = r.hasEscapedTags || characters == "<"
 			r.show(characters, at, at+n)
 			at += n
-		} else if at > lastCommentEnd && !r.hasTags && strings.HasPrefix(s[at:], "<!--") {
-			// A comment that does not end is one only in markup, which an export has cut off.
+		} else if strings.HasPrefix(s[at:], "<!--") && !r.hidesComment(at <= lastCommentEnd) {
+			// This is decided before tagAt looks for the end, or the rest of the text would be read for each comment.
 			r.show(s[at:at+1], at, at+1)
 			at++
 		} else if name, n := tagAt(s[at:], hasEndTags); n > 0 && r.isMarkup(at, at+n, name) {
@@ -146,6 +146,12 @@ func (r *markupReader) run() {
 			at++
 		}
 	}
+}
+
+// hidesComment reports whether a comment is no part of the text. A comment that does not end is one only in markup, which an export
+// has cut off.
+func (r *markupReader) hidesComment(ends bool) bool {
+	return !r.keepsTags && !r.Title && (ends || r.hasTags)
 }
 
 // isMarkup reports whether the tag or the comment in a range of the source is no part of the text.
