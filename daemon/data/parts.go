@@ -5,7 +5,6 @@ import (
 	"context"
 	"errors"
 	"slices"
-	"strings"
 
 	"github.com/tidaldb/tidal/daemon/api"
 	"github.com/tidaldb/tidal/daemon/apply"
@@ -49,7 +48,7 @@ type partSet struct {
 	grouped bool
 	// ignored has the parameters that had no effect on the last page, see api.SearchAnswer.Ignored.
 	ignored []string
-	// hasWaited reports that all pending items were written after the read had arrived, so its result is complete without them.
+	// hasWaited reports that all pending items were written after the read had arrived.
 	hasWaited bool
 
 	view    *state.View // nil: the collection is sharded
@@ -169,16 +168,12 @@ func (p *partSet) item(id string) (api.ItemAnswer, error) {
 func (p *partSet) feed(req FeedRequest, skip int) (query.Ranking, error) {
 	x := p.shards
 	if x == nil {
-		out, err := query.FeedOf(p.view, p.c, query.FeedRequest{
+		return query.FeedOf(p.view, p.c, query.FeedRequest{
 			Limit: req.Limit, Now: p.now, User: req.User, Diversity: req.Diversity, Pending: p.pending,
 			Personal: !req.ByScore, Unseen: !req.Seen, Like: req.Like, Filter: req.Filter, Explain: req.Explain,
 			Exact: req.Complete || req.Linearizable, MinIndex: req.MinIndex,
-			Complete: req.Complete && !p.hasWaited, Without: req.Without, Shown: req.shown, Skip: skip, Scope: p.scope.ofIndex(),
+			Complete: req.Complete, HasWaited: p.hasWaited, Without: req.Without, Shown: req.shown, Skip: skip, Scope: p.scope.ofIndex(),
 		})
-		if p.hasWaited {
-			out.Unindexed = 0
-		}
-		return out, err
 	}
 	out, err := feedShards(x, p.c, req)
 	out.Unindexed, out.Whole = x.unindexed(), false
@@ -192,7 +187,7 @@ func (p *partSet) feed(req FeedRequest, skip int) (query.Ranking, error) {
 
 // search returns the first hits of a search.
 func (p *partSet) search(r query.SearchRequest) (found query.SearchResult, err error) {
-	if strings.TrimSpace(r.Text) != "" || len(r.Phrases) > 0 {
+	if r.HasWords() {
 		if err := p.scope.checkTexts(&p.c); err != nil {
 			return query.SearchResult{}, err
 		}
@@ -202,11 +197,9 @@ func (p *partSet) search(r query.SearchRequest) (found query.SearchResult, err e
 		r.Sort = r.Sort.In(&p.c)
 	}
 	if p.shards == nil {
-		r.Now, r.Pending, r.Stepwise, r.Complete = p.now, p.pending, true, r.Complete && !p.hasWaited
+		r.Now, r.Pending, r.Stepwise = p.now, p.pending, true
+		r.HasWaited = p.hasWaited
 		found, err = query.SearchOf(p.view, p.c, r)
-		if p.hasWaited {
-			found.Unindexed = 0
-		}
 	} else {
 		r.Now, r.Stepwise = p.shards.common.Now, p.lasting
 		r.Complete = false // A shard cannot know whether the others are complete.

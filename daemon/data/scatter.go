@@ -92,12 +92,7 @@ func (s *scatter) ask(q ShardQuery, tops []ShardTop) map[int]ShardPart {
 	got := s.read(q)
 	for _, top := range q.Tops {
 		part, ok := got[top.Shard]
-		switch {
-		case part.Feed != nil:
-			s.behind[top.Shard] = part.Feed.Unindexed
-		case part.Statistics != nil:
-			s.behind[top.Shard] = part.Statistics.Unindexed
-		}
+		s.behind[top.Shard] = max(s.behind[top.Shard], part.unindexed()) // Each round reads another view, and all are in the result.
 		switch {
 		case !ok:
 			s.missing[top.Shard] = true
@@ -109,6 +104,21 @@ func (s *scatter) ask(q ShardQuery, tops []ShardTop) map[int]ShardPart {
 		}
 	}
 	return got
+}
+
+// unindexed returns about how many items a part may lack because they are not indexed yet.
+func (p *ShardPart) unindexed() uint64 {
+	switch {
+	case p.Feed != nil:
+		return p.Feed.Unindexed
+	case p.Statistics != nil:
+		return p.Statistics.Unindexed
+	case p.Found != nil:
+		return p.Found.Unindexed
+	case p.Traits != nil:
+		return p.Traits.Unindexed
+	}
+	return 0
 }
 
 // all returns a ShardTop for each shard.
@@ -132,6 +142,14 @@ func (s *scatter) unindexed() (n uint64) {
 		n += items
 	}
 	return n
+}
+
+// checkIndexed returns a *query.IndexBehindError if the result must be complete, and a round so far may have lacked items.
+func (s *scatter) checkIndexed() error {
+	if n := s.unindexed(); !s.partial && n > 0 {
+		return &query.IndexBehindError{Unindexed: n}
+	}
+	return nil
 }
 
 // askForHits is ask for the first round of a list. If no shard has an item with all words of a search, none can know whether its items are
@@ -217,13 +235,10 @@ func (s *scatter) end(ref *Reflected) ([]api.UnavailableShard, error) {
 		ref.AppliedIndex = s.applied
 	}
 	missing := s.owner.unavailable(s.placement, s.unavailable())
-	switch n := s.unindexed(); {
-	case !s.partial && len(missing) > 0:
+	if !s.partial && len(missing) > 0 {
 		return missing, &ShardUnavailableError{missing}
-	case !s.partial && n > 0:
-		return missing, &query.IndexBehindError{Unindexed: n}
 	}
-	return missing, nil
+	return missing, s.checkIndexed()
 }
 
 // statistics returns those of all shards together.
@@ -240,7 +255,7 @@ func (s *scatter) statistics(q ShardQuery) query.Statistics {
 // the responding shards finds.
 func searchShards(x *scatter, r query.SearchRequest) query.SearchResult {
 	common := x.statistics(ShardQuery{Words: &r.Text, Whole: r.Whole, Weighted: r.Weighted})
-	if !x.partial && x.unindexed() > 0 { // The read will wait, and search again.
+	if x.checkIndexed() != nil { // The read will wait, and search again.
 		return query.SearchResult{}
 	}
 	recount(x, common.Corrected())
@@ -256,7 +271,7 @@ func searchShards(x *scatter, r query.SearchRequest) query.SearchResult {
 	default:
 		out = vectorList(x, r)
 	}
-	out.Unindexed, out.Whole, out.Words = common.Unindexed, false, len(common.Words)
+	out.Unindexed, out.Whole, out.Words = x.unindexed(), false, len(common.Words)
 	out.Truncated.Add(common.Truncated...)
 	return out
 }

@@ -58,6 +58,11 @@ func (p *partSet) checkLike(ids []string) error {
 	if err != nil || p.shards != nil && len(p.shards.missing) > 0 { // such a feed is empty
 		return err
 	}
+	if p.shards != nil {
+		if err := p.shards.checkIndexed(); err != nil { // The shards were not searched, so the items may well exist.
+			return err
+		}
+	}
 	return query.CheckExist(ids, func(id string) bool { return have[id] })
 }
 

@@ -32,6 +32,8 @@ type FeedRequest struct {
 	Explain bool          `json:"Explain"` // set Ranked.Explanation, if the order is not that of the signals
 	// Complete makes a feed with a Filter or Like fail with an *IndexBehindError if items are not indexed yet.
 	Complete bool `json:"Complete"`
+	// HasWaited is as in a SearchRequest.
+	HasWaited bool `json:"-"`
 	// Exact makes the panel of users reflect every write that the view does. Otherwise it may be seconds behind.
 	Exact bool `json:"Exact,omitempty"`
 	// MinIndex makes the panel of a replicated collection reflect the log up to this index.
@@ -83,12 +85,20 @@ type Ranking struct {
 func FeedOf(view *state.View, c entity.Collection, r FeedRequest) (out Ranking, err error) {
 	items := corpus.Open(view, &c)
 	defer items.Close(&err)
-	if needsIndex := len(r.Filter) > 0 || len(r.Like) > 0; needsIndex {
-		out.Unindexed = items.Unindexed()
-		out.Whole = out.Unindexed > 0 && len(r.Like) == 0 && items.Columns.Numbered()
+
+	var words *corpus.Index // Shards compare the words of items in a search of their own.
+	if len(r.Like) > 0 && r.Common == nil {
+		words, err = openIndex(items, r.Scope, nil)
+		if err != nil {
+			return Ranking{}, err
+		}
 	}
-	if out.Unindexed > 0 && r.Complete {
-		return Ranking{}, &IndexBehindError{out.Unindexed}
+	if needsIndex := len(r.Filter) > 0 || len(r.Like) > 0; needsIndex {
+		out.Unindexed, err = completeness{r.Complete, r.HasWaited}.check(items, words)
+		if err != nil {
+			return Ranking{}, err
+		}
+		out.Whole = out.Unindexed > 0 && len(r.Like) == 0 && items.Columns.Numbered()
 	}
 
 	selected, err := selection.Lazily(items, selection.Conditions{Filter: r.Filter, Without: r.Without, User: r.User, Pending: r.Pending.Hides})
@@ -96,7 +106,7 @@ func FeedOf(view *state.View, c entity.Collection, r FeedRequest) (out Ranking, 
 		return Ranking{}, fmt.Errorf("filter collection %q: %w", c.Name, err)
 	}
 
-	order, err := orderFeed(items, selected, &r)
+	order, err := orderFeed(items, words, selected, &r)
 	defer order.affinity.Release()
 	if err != nil {
 		return Ranking{}, fmt.Errorf("find similar users in collection %q: %w", c.Name, err)
@@ -152,8 +162,9 @@ type feedOrder struct {
 	building bool           // see Ranking.Building
 }
 
-// orderFeed returns the order that a request asks for. Its affinity must be released, also after an error.
-func orderFeed(items *corpus.Corpus, selected *selection.Selection, r *FeedRequest) (order feedOrder, err error) {
+// orderFeed returns the order that a request asks for. Its affinity must be released, also after an error. words is the index
+// for a request with Like, unless the corpus is a shard.
+func orderFeed(items *corpus.Corpus, words *corpus.Index, selected *selection.Selection, r *FeedRequest) (order feedOrder, err error) {
 	requester := &panel.Requester{}
 	if len(r.Like) > 0 || r.User != "" && (r.Personal || r.Unseen) {
 		requester, err = panel.Read(items.View, items.Schema.ID, r.User)
@@ -165,7 +176,7 @@ func orderFeed(items *corpus.Corpus, selected *selection.Selection, r *FeedReque
 		}
 	}
 	if len(r.Like) > 0 {
-		return orderLike(items, selected.Decided(), requester, r)
+		return orderLike(items, words, selected.Decided(), requester, r)
 	}
 	selected = selected.ExceptShown(r.Shown)
 

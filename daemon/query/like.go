@@ -16,7 +16,9 @@ import (
 
 // orderLike returns the order of a feed of items like others. Its lists are the same for all pages, so the items that were shown are
 // left out only after they are fused.
-func orderLike(items *corpus.Corpus, selected *selection.Selection, requester *panel.Requester, r *FeedRequest) (feedOrder, error) {
+func orderLike(
+	items *corpus.Corpus, words *corpus.Index, selected *selection.Selection, requester *panel.Requester, r *FeedRequest,
+) (feedOrder, error) {
 	q, err := askLike(items, requester, r.Like)
 	if err != nil {
 		return feedOrder{}, err
@@ -33,22 +35,15 @@ func orderLike(items *corpus.Corpus, selected *selection.Selection, requester *p
 	}
 	selected = selected.ExceptSeen(slices.Concat(q.Liked.Own, numbersOf(without)))
 
-	ranking, err := rankLike(items, selected, order.affinity, rank.Given{IDs: r.Like, Numbers: q.Liked.Own}, r)
+	var ranking rank.Ranking
+	if r.Common != nil { // The lists of all shards are merged before they are fused.
+		ranking, err = rank.ByUsers(items, selected, order.affinity, min(r.Limit, FusedItems))
+	} else {
+		ranking, err = rank.Like(words, selected, order.affinity, rank.Given{IDs: r.Like, Numbers: q.Liked.Own})
+	}
 	order.name = ByLikeness
 	order.first = func(limit int) (rank.Ranking, error) { return ranking.Unshown(items, r.Shown, limit), nil }
 	return order, err
-}
-
-func rankLike(items *corpus.Corpus, selected *selection.Selection, affinity *rank.Affinity, given rank.Given, r *FeedRequest) (rank.Ranking, error) {
-	if r.Common != nil { // The lists of all shards are merged before they are fused.
-		return rank.ByUsers(items, selected, affinity, min(r.Limit, FusedItems))
-	}
-
-	index, err := openIndex(items, r.Scope, nil)
-	if err != nil {
-		return rank.Ranking{}, err
-	}
-	return rank.Like(index, selected, affinity, given)
 }
 
 // askLike returns the question for items with these ids. Error: *NoItemError, unless another shard may have them.
@@ -94,6 +89,8 @@ type Traits struct {
 	Words   map[string]text.Weight `json:"Words"`
 	Vectors map[string][]byte      `json:"Vectors"`          // by item
 	Titles  []string               `json:"Titles,omitempty"` // the Words that titles have
+	// Unindexed is about how many items of the shard are not indexed yet. The given ones may be among them.
+	Unindexed uint64 `json:"Unindexed,omitempty"`
 }
 
 // TraitsOf returns the traits of those of the given items that are in a copy of a shard.
@@ -109,6 +106,7 @@ func TraitsOf(view *state.View, c entity.Collection, scope Scope, ids []string) 
 		return out, err
 	}
 
+	out.Unindexed = items.Unindexed()
 	for _, id := range ids {
 		if absent[id] {
 			continue

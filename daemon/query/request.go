@@ -4,6 +4,7 @@ import (
 	"cmp"
 	"fmt"
 	"slices"
+	"strings"
 
 	"github.com/tidaldb/tidal/daemon/api"
 	"github.com/tidaldb/tidal/daemon/entity"
@@ -32,6 +33,8 @@ type SearchRequest struct {
 	Explain   bool          `json:"Explain"`
 	Complete  bool          `json:"Complete"` // fail with an *IndexBehindError if items are pending
 	Pending   Pending       `json:"Pending"`  // of the collection, and of User
+	// HasWaited reports that the read has waited for its Backlog, so its result is complete without later writes.
+	HasWaited bool `json:"-"`
 	// Common are the statistics of all shards, if the view is one of them; nil: it has all items. See Combine.
 	Common *Statistics `json:"Common"`
 	// In a shard, Alike are words by which items are found instead of a text, and Without are items to leave out.
@@ -79,6 +82,11 @@ func (r *SearchRequest) SetInput(typed string) {
 // Input returns the part of r that decides which terms of a collection match its words.
 func (r *SearchRequest) Input(c *entity.Collection) Input {
 	return Input{Text: r.Text, Whole: r.Whole, Unweighted: c.Sharded && !r.Weighted}
+}
+
+// HasWords reports whether r may find or exclude items by their words.
+func (r *SearchRequest) HasWords() bool {
+	return strings.TrimSpace(r.Text) != "" || len(r.Phrases) > 0 || len(r.Alike) > 0
 }
 
 // ListDepth returns Depth or its default.

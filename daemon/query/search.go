@@ -24,19 +24,25 @@ func SearchOf(view *state.View, c entity.Collection, r SearchRequest) (out Searc
 	if n := len(r.Vector) / entity.FloatBytes; n > 0 && c.Dimension > 0 && n != c.Dimension {
 		return SearchResult{}, &DimensionError{Collection: c.Name, Have: n, Want: c.Dimension}
 	}
-	if behind := items.Unindexed(); behind > 0 && r.Complete {
-		return SearchResult{}, &IndexBehindError{behind}
-	}
 
 	index, err := openIndex(items, r.Scope, r.Common)
 	if err != nil {
 		return SearchResult{}, err
 	}
+	var words *corpus.Index
+	if r.HasWords() {
+		words = index
+	}
+	lacking, err := completeness{r.Complete, r.HasWaited}.check(items, words)
+	if err != nil {
+		return SearchResult{}, err
+	}
+
 	out, err = runSearch(index, &r)
 	if err != nil {
 		return SearchResult{}, fmt.Errorf("search collection %q: %w", c.Name, err)
 	}
-	out.Unindexed = items.Unindexed()
+	out.Unindexed = lacking
 	return out, nil
 }
 

@@ -44,6 +44,8 @@ type Index struct {
 	Stats text.Stats
 	// Shards is nil if the view has all items of the collection.
 	Shards *Shards
+
+	dropped text.Set // the items of the scope that are not Visible
 }
 
 // Shards is what all shards of a collection have together.
@@ -63,7 +65,7 @@ func (c *Corpus) Index(scope Scope, inScope text.Set, shards *Shards) (*Index, e
 	stored := c.Columns.Index()
 	x := &Index{Corpus: c, Scope: scope, Postings: all, Stats: text.Stats{Items: uint64(stored.Items), Length: stored.Length}, Shards: shards}
 	if inScope != nil {
-		c.dropOutdated(scope, inScope)
+		x.dropped = c.dropOutdated(scope, inScope)
 		x.Visible = inScope
 		x.Postings = all.Confined(inScope)
 	}
@@ -83,8 +85,40 @@ func (c *Corpus) Index(scope Scope, inScope text.Set, shards *Shards) (*Index, e
 // Shows reports whether the scope shows the words of an item.
 func (x *Index) Shows(number uint32) bool { return x.Visible == nil || x.Visible.Has(number) }
 
-// dropOutdated removes the items from visible whose words in the index the scope may hide.
-func (c *Corpus) dropOutdated(scope Scope, visible text.Set) {
+// Withheld returns how many items of the scope are in the index with words that the scope does not show. No text finds these items until
+// they are indexed again. Errors: those of the store.
+func (x *Index) Withheld() (uint64, error) {
+	if x.dropped.IsEmpty() {
+		return 0, nil
+	}
+	all, err := x.AllPostings()
+	if err != nil {
+		return 0, err
+	}
+	indexed, err := all.ListOf(text.ItemTerm()) // A new item has no words to withhold.
+	if err != nil {
+		return 0, err
+	}
+
+	withheld := x.NewSet()
+	indexed.AddTo(withheld)
+	withheld.Keep(x.dropped)
+	return uint64(withheld.Len()), nil
+}
+
+// dropOutdated removes the items from visible whose words in the index the scope may hide, and returns them; nil: there are none.
+func (c *Corpus) dropOutdated(scope Scope, visible text.Set) (dropped text.Set) {
+	if c.Unindexed() == 0 {
+		return nil
+	}
+	dropped = c.CopySet(visible)
+	c.keepCurrent(scope, visible)
+	dropped.Remove(visible)
+	return dropped
+}
+
+// keepCurrent leaves the items in visible whose words in the index the scope surely shows.
+func (c *Corpus) keepCurrent(scope Scope, visible text.Set) {
 	if stored := c.Columns.Index(); stored.Left > 0 && scope.SomeAttributes { // The walk has not replaced the words of former settings yet.
 		for n := range visible.All() {
 			if c.Columns.ID(n) > stored.After {
