@@ -34,6 +34,12 @@ func FormPrefix(folded string) string { return string(formMark) + folded }
 // JoinedPrefix returns what the terms of all joined Forms with this text begin with.
 func JoinedPrefix(folded string) string { return FormPrefix(folded) + ":j" }
 
+// JoinedTerm returns the term of the Form that joins two folded words.
+func JoinedTerm(first, second string) string {
+	term, _ := Word(Form{Text: []byte(first + second), Covered: len(first)}.appendTerm(nil, 'j'))
+	return string(term)
+}
+
 // ParseForm returns the Form in a term of an Analyzer, and aliases it; false: it is the term of a word.
 func ParseForm(term []byte) (Form, bool) {
 	n := len(term)

@@ -190,6 +190,9 @@ func (e *expander) equivalents(i int) map[string]uint64 {
 				if term := a.Term(joined); term != a.Term(e.words[first].word) {
 					weights[term] = joinedWeight
 				}
+				if e.words[end-1].possessive && text.HasDigit(joined) { // No stemmer cuts the "s" off "B52s".
+					weights[a.Term(joined+"s")] = joinedWeight
+				}
 			}
 		}
 	}

@@ -131,7 +131,7 @@ func Text(index *corpus.Index, r Request) (*Query, error) {
 		}
 	}
 	q.Truncated = e.truncated
-	return q, nil
+	return q, e.preferApostrophes(q)
 }
 
 // Candidates returns for each word of a text all terms of a shard that match it, and what a limit has cut. Errors: those of the store.

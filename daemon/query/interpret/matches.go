@@ -19,7 +19,9 @@ const separateTerms = 4
 type Match struct {
 	Term
 	Scores *[256]uint32
-	share  uint64 // of the score, in text.Full
+
+	share     uint64 // of the score, in text.Full
+	frequency uint64 // the number of items by which the term counts as rare
 }
 
 // Postings returns the visible items that have the term. Errors: those of the store.
@@ -61,12 +63,12 @@ func weigh(terms []Term, stats text.Stats, shareOf func(*Term) uint64) []Match {
 	var scores *[256]uint32
 	for i := range matches {
 		m := &matches[i]
+		m.frequency = uint64(items)
+		if m.Typos == 0 {
+			m.frequency = uint64(uncorrected)
+		}
 		if i == 0 || m.share != matches[i-1].share || m.Typos != matches[i-1].Typos {
-			frequency := items
-			if m.Typos == 0 {
-				frequency = uncorrected
-			}
-			scores = stats.MatchScores(uint64(frequency), m.share)
+			scores = stats.MatchScores(m.frequency, m.share)
 		}
 		m.Scores = scores
 	}

@@ -17,6 +17,7 @@ type typedWord struct {
 	spacings   []spacing
 
 	possessive  bool // "'s" follows it.
+	elided      bool // It is the "l" of "l'eau".
 	standsAlone bool // It is not connected to another word, but for the apostrophe of "l'eau".
 	small       bool // see smallWords
 }
@@ -79,8 +80,8 @@ func (l Lexer) typedWord(field string, w placedWord, in Input) typedWord {
 	if end := len(field) - len(w.after) + size + 1; !in.Unweighted && end <= len(field) && !strings.ContainsFunc(field[end:], isWordly) {
 		typed.possessive = text.IsPossessive(field, end-1, end)
 	}
-	isElided := (sign == '\'' || sign == '’') && !strings.ContainsFunc(w.before, isWordly) && l.schema.Searched().Language != text.DefaultLanguage
-	typed.standsAlone = isElided || !strings.ContainsFunc(w.before, isWordly) && !strings.ContainsFunc(w.after, isWordly)
+	typed.elided = (sign == '\'' || sign == '’') && !strings.ContainsFunc(w.before, isWordly) && l.schema.Searched().Language != text.DefaultLanguage
+	typed.standsAlone = typed.elided || !strings.ContainsFunc(w.before, isWordly) && !strings.ContainsFunc(w.after, isWordly)
 	return typed
 }
 

@@ -62,7 +62,7 @@ func bestMatch(index *corpus.Index, matches []interpret.Match, number uint32, we
 	for i := range matches {
 		m := &matches[i]
 		weight, has := weights[m.Scored()]
-		if m.IsIdentifier() {
+		if m.IsIdentifier() || m.Scored() != m.Term.Term { // The terms of the item do not show whether it has such a match.
 			identified, err := m.Postings(index)
 			if err != nil {
 				return nil, 0, err
