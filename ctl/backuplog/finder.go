@@ -252,6 +252,10 @@ func (f *finder) declare(kind command.RecordKind, r command.Amend) {
 		if want.Dimension == 0 {
 			want.Dimension = c.settings.Dimension
 		}
+		_, namesAnalysis := want.NamedAnalysis()
+		if former, named := c.settings.NamedAnalysis(); named && !namesAnalysis {
+			want.NameAnalysis(former)
+		}
 	}
 	c.absent, c.settings, c.declared, c.refused = false, want, change, nil
 	f.found(change)

@@ -16,13 +16,15 @@ var restricted = []string{"half_life", "signals", "signals.means", "dimension", 
 func normalized(declared entity.Schema) (*entity.Schema, error) {
 	var c entity.Collection
 	_, err := c.Declare(declared)
+	c.NamesEarlyAnalysis = declared.NamesEarlyAnalysis
 	return &c.Schema, err
 }
 
 // differences returns the sorted names of the settings that a declaration of want changes. Both schemas are normalized.
 func differences(have, want *entity.Schema) []string {
+	_, namesAnalysis := want.NamedAnalysis()
 	same := map[string]bool{
-		"analysis":          want.Analysis <= have.Analysis,
+		"analysis":          !namesAnalysis || want.Analysis == have.Analysis,
 		"attributes":        slices.Equal(have.Attributes, want.Attributes),
 		"dimension":         want.Dimension == 0 || have.Dimension == want.Dimension,
 		"half_life":         have.HalfLife == want.HalfLife,

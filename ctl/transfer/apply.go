@@ -282,10 +282,7 @@ func (a *applier) changeCollection(ctx context.Context, l Line) error {
 	}
 	var err error
 	if c.Schema != nil && !c.Reweigh {
-		err = a.target.retry(ctx, func() error {
-			_, err := client.NewCollection[struct{}](a.target.Client, c.Collection).Declare(ctx, *c.Schema)
-			return err
-		})
+		err = a.declare(ctx, c.Collection, *c.Schema)
 	} else {
 		_, err = load.Run(ctx, a.target.Client, load.Job{Feed: true, Patience: a.target.Patience, Refused: func(r load.Refusal) error {
 			if c.Kind == api.KindDeleteCollection && r.Code == api.CodeUnknownCollection {

@@ -173,12 +173,15 @@ func (d *Destination) declare(ctx context.Context, schema api.Schema, wanted fun
 		if settings != nil {
 			condition = client.IfMatch(settings.ETag())
 		}
-		_, err = collection.DeclareIf(ctx, schema, condition)
-		switch {
-		case client.HasCode(err, api.CodePreconditionFailed):
+		err = declareWithAnalysis(schema, func(s api.Schema) error {
+			_, err := collection.DeclareIf(ctx, s, condition)
+			if client.HasCode(err, api.CodeBadRequest, api.CodeNoRoute, api.CodeCapabilityMissing) { // Earlier releases take no condition.
+				_, err = collection.Declare(ctx, s)
+			}
+			return err
+		})
+		if client.HasCode(err, api.CodePreconditionFailed) {
 			return errBehind
-		case client.HasCode(err, api.CodeBadRequest, api.CodeNoRoute, api.CodeCapabilityMissing): // Earlier releases take no condition.
-			_, err = collection.Declare(ctx, schema)
 		}
 		return err
 	})

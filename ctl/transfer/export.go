@@ -34,6 +34,8 @@ type header struct {
 	Version int       `json:"version"`
 	At      time.Time `json:"at"`
 	Applied bool      `json:"applied,omitempty"` // the source could send facts
+	// Analyses has the number of the analysis of each collection. Earlier releases neither write nor read it.
+	Analyses map[string]int `json:"analyses,omitempty"`
 }
 
 type end struct {
@@ -48,8 +50,12 @@ func (s *Source) Export(ctx context.Context, w io.Writer, progress func(uint64))
 	if err != nil {
 		return 0, err
 	}
+	analyses, err := s.analyses(ctx)
+	if err != nil {
+		return 0, err
+	}
 	out := bufio.NewWriterSize(cancelableWriter{ctx, w}, 64<<10)
-	if err := json.NewEncoder(out).Encode(header{kindHeader, exportVersion, time.Now().UTC().Truncate(time.Millisecond), s.facts}); err != nil {
+	if err := json.NewEncoder(out).Encode(header{kindHeader, exportVersion, time.Now().UTC().Truncate(time.Millisecond), s.facts, analyses}); err != nil {
 		return 0, err
 	}
 	for l, err := range s.lines(ctx, "", true) {
@@ -88,6 +94,8 @@ func malformed(format string, args ...any) error { return &FormatError{fmt.Sprin
 // of file.
 func ReadExport(ctx context.Context, file io.ReadSeeker) (in Input, lines uint64, err error) {
 	in.sharded, in.deletes = map[string]bool{}, map[string]bool{}
+	analyses := newExportAnalyses()
+	in.analysis = analyses.of
 	sum := sha256.New()
 	for l, err := range exportLines(ctx, file) {
 		if err != nil {
@@ -96,6 +104,7 @@ func ReadExport(ctx context.Context, file io.ReadSeeker) (in Input, lines uint64
 		lines++
 		in.facts = l.header.Applied
 		in.taken = l.header.At
+		analyses.add(l)
 		_, _ = sum.Write(l.text) // a hash does not fail
 		if _, known := in.sharded[l.Collection]; !known && l.Schema != nil {
 			in.sharded[l.Collection] = l.Schema.Sharded
@@ -147,6 +156,7 @@ type exportLine struct {
 	Collection string          `json:"collection"`
 	Salt       string          `json:"salt"`
 	Schema     *api.Schema     `json:"schema"`
+	Attrs      json.RawMessage `json:"attrs"`
 	At         json.RawMessage `json:"at"`
 	Applied    json.RawMessage `json:"applied"`
 

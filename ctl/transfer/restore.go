@@ -57,6 +57,10 @@ func NewRestore(ctx context.Context, source *Cluster, from Origin, target *Clust
 	if !ok {
 		return nil, &UnknownCollectionError{Name: from.Collection, Known: slices.Sorted(maps.Keys(all.schemas))}
 	}
+	schema.Analysis, err = source.analysis(ctx, from.Collection)
+	if err != nil {
+		return nil, err
+	}
 	r := &Restore{Schema: schema, source: backup, log: all.begin, from: from, noInteractions: noInteractions}
 	salt := ""
 	err = r.visit(ctx, "", func(row api.Change) error {
@@ -294,6 +298,9 @@ func (r *Restore) Run(ctx context.Context, o Observer) (Result, error) {
 	}
 	if err == nil {
 		err = r.finish(ctx)
+	}
+	if err == nil {
+		err = r.to.cluster.checkAnalysis(ctx, r.to.Name, r.Schema.Analysis, o.Warn)
 	}
 	return result, err
 }

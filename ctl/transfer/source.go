@@ -45,6 +45,8 @@ type Input struct {
 	taken   time.Time       // when an export began; zero for a cluster
 	// deletes has the collections that a file deletes, and whether they are gone at its end. It is nil for a cluster.
 	deletes map[string]bool
+	// analysis returns the number of the analysis that a collection has in the input; 0: it is not known.
+	analysis func(ctx context.Context, collection string) (number int, isGuess bool, err error)
 	// lines returns the lines after a cursor. needsSalt says that the target has no salt yet.
 	lines func(ctx context.Context, after string, needsSalt bool) iter.Seq2[Line, error]
 }
@@ -87,6 +89,10 @@ func (s *Source) Input(ctx context.Context, clusterID string) (Input, error) {
 	}
 	sum := sha256.Sum256(fmt.Appendf(nil, "%q %q", clusterID, slices.Compact(slices.Sorted(slices.Values(s.Collections)))))
 	in := Input{name: fmt.Sprintf("copy-%x", sum[:16]), sharded: map[string]bool{}, facts: s.facts, lines: s.lines}
+	in.analysis = func(ctx context.Context, collection string) (int, bool, error) {
+		number, err := s.analysis(ctx, collection)
+		return number, false, err
+	}
 	for name, schema := range all.schemas {
 		if s.selects(name) {
 			in.sharded[name] = schema.Sharded

@@ -53,6 +53,8 @@ type Declared struct {
 	Name string `json:"name"`
 	// Version is the index of the entry that changed the schema last; null with ack=leader.
 	Version *uint64 `json:"version"`
+	// AnalysisIgnored reports that the collection does not have the analysis that the request names, because an upgrade is not final.
+	AnalysisIgnored bool `json:"analysis_ignored,omitempty"`
 	Written
 }
 
@@ -104,8 +106,8 @@ type Schema struct {
 	Attributes map[string]string     `json:"attributes,omitempty"` // string, number, bool or strings; at most 64
 	Dimension  int                   `json:"dimension,omitempty"`  // of embeddings; default: that of the first one
 	Search     *SearchSettings       `json:"search,omitempty"`
-	// Analysis moves a collection of an earlier release to the latest analysis of texts, which is 3, and indexes its items again.
-	// Default: the present one.
+	// Analysis is the version of the analysis of texts, from 1 to 3. Another one than the present indexes the items again.
+	// Default: the present one, and the latest for a new collection.
 	Analysis int `json:"analysis,omitempty"`
 	// PersonalFeeds says whether the last items that each user interacted with are stored; default: true.
 	PersonalFeeds *bool `json:"personal_feeds,omitempty"`

@@ -8,6 +8,7 @@ import (
 
 	"github.com/tidaldb/tidal/daemon/command"
 	"github.com/tidaldb/tidal/daemon/entity"
+	"github.com/tidaldb/tidal/daemon/ident"
 	"github.com/tidaldb/tidal/daemon/state"
 )
 
@@ -199,6 +200,10 @@ func LoadShardSchemas(view *state.View) (Schemas, error) {
 	if err != nil {
 		return nil, err
 	}
+	features, err := Features(view)
+	if err != nil {
+		return nil, err
+	}
 	all := Schemas{}
 	add := func(c *entity.Collection) { c.Former, all[c.Name] = all[c.Name], c }
 	lower, upper := entity.TombstoneBounds()
@@ -211,6 +216,7 @@ func LoadShardSchemas(view *state.View) (Schemas, error) {
 		return nil, fmt.Errorf("load the deleted collections: %w", err)
 	}
 	for _, c := range live {
+		c.LogUsesTitles = features.Has(ident.CapTitles)
 		add(c)
 	}
 	return all, nil

@@ -46,7 +46,7 @@ func (t *txn) feature(c ident.Capabilities) error {
 			t.changed(first)
 		}
 	}
-	t.upgradeAnalysis()
+	t.upgradeAnalysis(before)
 	return nil
 }
 

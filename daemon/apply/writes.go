@@ -551,7 +551,7 @@ func (w *writer) declareWith(d command.Collection, declare func(*entity.Collecti
 		own.Retention = w.m.retention(own.HalfLife)
 	}
 
-	if !c.SearchesAlike(&own) { // All items are indexed again anyway.
+	if !w.m.features.Has(ident.CapAnalyses) && !c.SearchesAlike(&own) { // Members of earlier releases move the collection.
 		own.Analysis = w.m.analysis()
 	}
 

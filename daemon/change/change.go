@@ -173,11 +173,11 @@ func convert(records *command.Records, stamp ident.Stamp) (api.Change, bool) {
 		}
 	case command.RecordCollection, command.RecordSharded:
 		r := records.Collection()
-		c.Kind, c.Collection, c.Schema = api.KindSchema, r.Name, schema(r.Schema)
+		c.Kind, c.Collection, c.Schema = api.KindSchema, r.Name, declared(r.Schema)
 		c.Schema.Sharded = r.Sharded
 	case command.RecordAmend:
 		r := records.Amend()
-		c.Kind, c.Collection, c.Schema, c.Reweigh = api.KindSchema, r.Collection.Name, schema(r.Collection.Schema), r.Reweigh
+		c.Kind, c.Collection, c.Schema, c.Reweigh = api.KindSchema, r.Collection.Name, declared(r.Collection.Schema), r.Reweigh
 		setTime(&c, r.At)
 	case command.RecordDeleteCollection:
 		c.Kind, c.Collection = api.KindDeleteCollection, records.DeleteCollection().Name
@@ -212,7 +212,16 @@ func Settings(c *entity.Collection) *api.Schema {
 	return s
 }
 
-// schema returns s as PUT /collections/{name} takes it.
+// declared returns a declaration as PUT /collections/{name} takes it.
+func declared(s entity.Schema) *api.Schema {
+	out := schema(s)
+	if v, named := s.NamedAnalysis(); named {
+		out.Analysis = v.Number()
+	}
+	return out
+}
+
+// schema returns s as PUT /collections/{name} takes it. It leaves out the analysis, which clusters of earlier releases would refuse.
 func schema(s entity.Schema) *api.Schema {
 	out := &api.Schema{HalfLife: s.HalfLife.String(), Signals: map[string]api.SignalType{}, Dimension: s.Dimension}
 	out.NewItemScore = float64(s.NewItemMilli) / entity.MilliPerWeight

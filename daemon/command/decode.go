@@ -419,6 +419,9 @@ func settingsNeed(s entity.Schema) (needs ident.Capabilities) {
 	if s.NeedsTitles() {
 		needs |= ident.CapTitles
 	}
+	if s.NamesEarlyAnalysis {
+		needs |= ident.CapAnalyses
+	}
 	return needs
 }
 

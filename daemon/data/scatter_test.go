@@ -125,7 +125,7 @@ func (x *twins) entry(data []byte) {
 }
 
 func (x *twins) schemas(view *state.View) apply.Schemas {
-	all, err := apply.LoadSchemas(view)
+	all, err := apply.LoadShardSchemas(view)
 	if err != nil {
 		x.t.Fatal(err)
 	}

@@ -61,6 +61,8 @@ type Collection struct {
 	// the name before. Neither is in the record of a collection: both come from tombstones.
 	Deleted Place
 	Former  *Collection
+	// LogUsesTitles reports that the log uses the capability titles. It is in no record either, and is set only for the copies of shards.
+	LogUsesTitles bool
 }
 
 // Schema is the declared part of a collection.
@@ -78,9 +80,10 @@ type Schema struct {
 	Dimension int
 	// Search says how items are searched; nil: as DefaultSearch. A Collection has nil instead of the defaults.
 	Search *Search
-	// Analysis is the version of the analysis by which texts are indexed. It never falls, and a declaration has either none or
-	// text.Latest.
+	// Analysis is the version of the analysis by which texts are indexed. A declaration need not name one; see NamedAnalysis.
 	Analysis text.Version
+	// NamesEarlyAnalysis reports that a declaration names its Analysis although that is before version 3. It is never set in a Collection.
+	NamesEarlyAnalysis bool
 	// Links reports that links are searched like other words, as they always are before version 3 of the analysis.
 	Links bool
 	// Synonyms apply to the text of a search, so they do not concern the index.
@@ -144,12 +147,13 @@ func (c *Collection) Declare(want Schema) (changed bool, err error) {
 		}
 	}
 	next.copyExtras(&want)
+	next.NamesEarlyAnalysis = false
 	if err := c.mayBecome(next, want); err != nil {
 		return false, err
 	}
 	changed = c.ID == 0 || next.HalfLife != c.HalfLife || next.Dimension != c.Dimension || next.NoInteractions != c.NoInteractions ||
 		!slices.Equal(next.Types, c.Types) || !slices.Equal(next.Attributes, c.Attributes) || !next.Search.equal(c.Search) ||
-		!bytes.Equal(next.Extras(), c.Extras())
+		!bytes.Equal(next.Extras(), c.Extras()) || next.Analysis != c.Analysis
 	*c = next
 	return changed, nil
 }
@@ -427,6 +431,9 @@ func (c *Collection) validate() error {
 	}
 	if !slices.IsSortedFunc(c.Attributes, func(a, b Attribute) int { return strings.Compare(a.Name, b.Name) }) {
 		return fmt.Errorf("attributes are not sorted")
+	}
+	if c.NamesEarlyAnalysis {
+		return fmt.Errorf("analysis %d is among the optional settings", c.Analysis.Number())
 	}
 	if !c.Search.equal(c.Search.normal()) {
 		return fmt.Errorf("the settings for the search are the defaults, or not sorted")

@@ -56,9 +56,13 @@ func (s *Search) weight(name []byte) int {
 }
 
 // AnalysesAlike reports whether an item has the same terms with both schemas.
-func (s *Schema) AnalysesAlike(o *Schema) bool { return s.Analysis == o.Analysis && s.SearchesAlike(o) }
+func (s *Schema) AnalysesAlike(o *Schema) bool {
+	settings := s.Searched()
+	linksAlike := s.Links == o.Links || s.Analysis < text.Version3 // Earlier versions search all links.
+	return s.Analysis == o.Analysis && linksAlike && !settings.reindexes(o.Searched())
+}
 
-// SearchesAlike is AnalysesAlike without regard to the versions of the analysis.
+// SearchesAlike reports whether both schemas have the same fields, language and setting for links.
 func (s *Schema) SearchesAlike(o *Schema) bool {
 	settings := s.Searched()
 	return s.Links == o.Links && !settings.reindexes(o.Searched())
@@ -67,25 +71,46 @@ func (s *Schema) SearchesAlike(o *Schema) bool {
 // NeedsTitles reports whether s has settings that the log may only have if it uses the capability titles.
 func (s *Schema) NeedsTitles() bool { return s.Analysis >= text.Version3 || s.Links }
 
-// analysisExtra stores Schema.Analysis from version 3 on.
+// NamedAnalysis returns the version of the analysis that a declaration names. If it names none, a collection keeps its version, and a
+// new one gets the latest.
+func (s *Schema) NamedAnalysis() (v text.Version, named bool) {
+	return s.Analysis, s.Analysis >= text.Version3 || s.NamesEarlyAnalysis
+}
+
+// NameAnalysis makes a declaration name a version of the analysis.
+func (s *Schema) NameAnalysis(v text.Version) {
+	s.Analysis = v
+	s.NamesEarlyAnalysis = v < text.Version3
+}
+
+// OmitAnalysis makes a declaration name no version of the analysis.
+func (s *Schema) OmitAnalysis() {
+	s.Analysis = text.Version1
+	s.NamesEarlyAnalysis = false
+}
+
+// analysisExtra stores Schema.Analysis from version 3 on. An earlier version is stored only in a declaration that names it, which needs
+// the capability analyses.
 //
 //	| number of the version u8 |
 var analysisExtra = extra{
 	tag: 8,
 	encode: func(s *Schema) []byte {
-		if s.Analysis < text.Version3 {
+		v, named := s.NamedAnalysis()
+		if !named {
 			return nil
 		}
-		return []byte{byte(s.Analysis.Number())}
+		return []byte{byte(v.Number())}
 	},
 	decode: func(s *Schema, value []byte) error {
 		if len(value) == 0 { // A declaration without a version keeps the present one.
 			return nil
 		}
-		if len(value) > 1 || int(value[0]) != text.Version3.Number() {
+		v, known := text.VersionOf(int(value[0]))
+		if len(value) > 1 || !known {
 			return fmt.Errorf("%x is no version of the analysis", value)
 		}
-		s.Analysis = text.Version3
+		s.NameAnalysis(v)
 		return nil
 	},
 }

@@ -94,6 +94,9 @@ func amendment(c *entity.Collection, patch []byte) (command.Amend, error) {
 	if sharded != c.Sharded {
 		return command.Amend{}, api.NewProblem(api.CodeSchemaInUse, fmt.Sprintf("collection %q: whether it is sharded cannot change", c.Name))
 	}
+	if v, named := want.NamedAnalysis(); named && v == c.Analysis { // The record has a condition, and then needs no capability for the name.
+		want.OmitAnalysis()
+	}
 	return command.Amend{Collection: command.Collection{Name: c.Name, Schema: want}, Version: c.Version, Reweigh: c.Reweighs(&want)}, nil
 }
 

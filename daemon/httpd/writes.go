@@ -314,7 +314,7 @@ func (s *writes) putCollection(w http.ResponseWriter, r *request) error {
 	if r.Header.Get("Idempotency-Key") != "" {
 		return api.BadField("Idempotency-Key", "declaring a collection takes none: to repeat it changes nothing")
 	}
-	schema, sharded, err := record.Schema(r.body)
+	schema, sharded, err := record.Declaration(r.body)
 	if err != nil {
 		return err
 	}
@@ -331,6 +331,12 @@ func (s *writes) putCollection(w http.ResponseWriter, r *request) error {
 }
 
 func (s *writes) declare(w http.ResponseWriter, r *request, c command.Collection) error {
+	analysis := c.Schema.Analysis
+	omitted, err := s.omitEarlyAnalysis(r.Context(), &c.Schema)
+	if err != nil {
+		return err
+	}
+
 	var d record.Decoder
 	d.Out.Add(c)
 	res, err := s.writeOne(w, r, &d)
@@ -340,6 +346,7 @@ func (s *writes) declare(w http.ResponseWriter, r *request, c command.Collection
 	body := api.Declared{Name: c.Name, Written: writtenBody(res.Written, 1)}
 	if res.Version != 0 {
 		body.Version = new(res.Version)
+		body.AnalysisIgnored = omitted && s.hasOtherAnalysis(r.Context(), c.Name, res.ID.Index, analysis)
 	}
 	return writeJSON(w, replacedStatus(res.Written), body)
 }

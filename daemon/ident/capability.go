@@ -95,13 +95,16 @@ const CapTitles Capabilities = 1 << 22
 // CapGroups is that filters have groups, and that a descending sort of a shard can begin with its numbers.
 const CapGroups Capabilities = 1 << 23
 
+// CapAnalyses is that a declaration can name any version of the analysis of texts, and that nothing else moves a collection to another one.
+const CapAnalyses Capabilities = 1 << 24
+
 // Supported is what this binary understands.
-const Supported = release040 | CapOnce | CapWork | CapTitles | CapGroups
+const Supported = release050 | CapAnalyses
 
 // Eager are the capabilities that the leader activates as soon as every member supports them, because no request asks
 // for them. From then on no older binary can take part.
 const Eager = CapSearch | CapInteractions | CapBulk | CapErasure | CapFinding | CapNotes | CapCatalog | CapApplied | CapChanges | CapLasting |
-	CapOnce | CapWork | CapTitles | CapGroups
+	CapOnce | CapWork | CapTitles | CapGroups | CapAnalyses
 
 // What the releases support. A release that adds capabilities is added here, and must have an eager one among them: its
 // activation is what finalizes an upgrade.
@@ -110,6 +113,7 @@ const (
 	release020 = release010 | CapConsumers | CapErasure | CapReset | CapFence | CapCopies | CapFinding | CapManage | CapNonVoters
 	release030 = release020 | CapNotes | CapCatalog
 	release040 = release030 | CapApplied | CapChanges | CapLasting
+	release050 = release040 | CapOnce | CapWork | CapTitles | CapGroups
 )
 
 // Withheld returns the capabilities that a log must not use if members are to return to the release that they came from. That
@@ -123,8 +127,10 @@ func Withheld(active Capabilities) Capabilities {
 		return Supported &^ release020
 	case active != 0 && release030.Has(active):
 		return Supported &^ release030
-	case release040.Has(active):
+	case active != 0 && release040.Has(active):
 		return Supported &^ release040
+	case active == 0:
+		return Supported &^ release050
 	}
 	return Eager &^ active
 }
@@ -135,7 +141,7 @@ func (c Capabilities) Has(want Capabilities) bool { return c&want == want }
 // capabilityNames has the name of each bit, from the lowest on.
 var capabilityNames = [...]string{
 	"base", "search", "events", "shards", "interactions", "bulk", "consumers", "erasure", "reset", "fence", "copies", "finding", "manage",
-	"non_voters", "notes", "hold", "catalog", "applied", "changes", "lasting", "once", "work", "titles", "groups",
+	"non_voters", "notes", "hold", "catalog", "applied", "changes", "lasting", "once", "work", "titles", "groups", "analyses",
 }
 
 // Names lists the bits that are set, in order of their value; unknown bits as "bit<n>".

@@ -14,6 +14,7 @@ func TestHold_KeepsTheWayBackOpen(t *testing.T) {
 		from020 = from010 | ident.CapErasure | ident.CapFinding
 		from030 = from020 | ident.CapNotes | ident.CapCatalog
 		from040 = from030 | ident.CapApplied | ident.CapChanges | ident.CapLasting
+		from050 = from040 | ident.CapOnce | ident.CapWork | ident.CapTitles | ident.CapGroups
 		holds   = ident.Supported | ident.CapHold
 	)
 	for _, tc := range []struct {
@@ -25,9 +26,10 @@ func TestHold_KeepsTheWayBackOpen(t *testing.T) {
 		{name: "no member holds", active: from020, other: ident.Supported, due: ident.Eager &^ from020},
 		{name: "from 0.2.0", active: from020, other: holds},
 		{name: "from 0.1.0", active: from010 | ident.CapShards, other: holds, manageHeld: true},
-		{name: "a new cluster", other: holds, due: from040},
+		{name: "a new cluster", other: holds, due: from050},
 		{name: "from 0.3.0", active: from030, other: holds},
 		{name: "from 0.4.0", active: from040, other: holds},
+		{name: "from 0.5.0", active: from050, other: holds},
 		{name: "from a build between two releases", active: from040 | ident.CapOnce | ident.CapWork, other: holds},
 		{name: "finalized", active: ident.Eager, other: holds},
 	} {
@@ -59,7 +61,7 @@ func TestHold_KeepsTheWayBackOpen(t *testing.T) {
 
 func TestHold_EndsOnlyWhenTheUpgradeIsFinalized(t *testing.T) {
 	t.Parallel()
-	v := View{Activated: ident.Eager &^ (ident.CapOnce | ident.CapWork | ident.CapTitles | ident.CapGroups), Eager: ident.Eager, Roster: Roster{Version: 1}, Seen: map[ident.MemberID]Seen{}}
+	v := View{Activated: ident.Eager &^ ident.CapAnalyses, Eager: ident.Eager, Roster: Roster{Version: 1}, Seen: map[ident.MemberID]Seen{}}
 	for id := ident.MemberID(1); id <= 3; id++ {
 		v.Roster.Members = append(v.Roster.Members, Member{ID: id, Role: RoleVoter, BootEpoch: 1, Capabilities: ident.CapBase})
 		v.Seen[id] = Seen{Said: &Said{BootEpoch: 2, Capabilities: ident.Supported}}

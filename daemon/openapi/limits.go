@@ -66,7 +66,7 @@ func rules() map[string]rule {
 		"Schema.new_item_score":     between(0, api.MaxWeight),
 		"SignalType.weight":         between(0, api.MaxWeight),
 		"SignalType.means":          words("seen", "dislike"),
-		"Schema.analysis":           between(3, 3),
+		"Schema.analysis":           between(1, float64(text.Latest.Number())),
 		"SearchSettings.fields":     values(between(1, 100)),
 		"SearchSettings.language":   words(text.Languages()...),
 		"SearchSettings.popularity": between(0, 10),

@@ -14,7 +14,31 @@ import (
 // Schema reads the schema of a collection, and whether it is to be sharded. Signal types and attributes keep the order of
 // the text. A collection without half-life and signals gets those of the default collection.
 func Schema(body []byte) (s entity.Schema, sharded bool, err error) {
-	var halfLife, signals bool
+	fields, err := schemaFields(body)
+	if err != nil {
+		return s, false, err
+	}
+	return schemaOf(fields)
+}
+
+// reportedFields are those of an api.CollectionAnswer that are no settings.
+var reportedFields = []string{"name", "version", "half_life_ms", "in_use", "id", "reset_index", "applied_index", "lag_events", "age_ms"}
+
+// Declaration is Schema for the body of a PUT, which may be a whole api.CollectionAnswer.
+func Declaration(body []byte) (s entity.Schema, sharded bool, err error) {
+	fields, err := schemaFields(body)
+	if err != nil {
+		return s, false, err
+	}
+
+	// Each response has the half-life. In another body, a field such as half_life_ms is a mistake that must not reset the settings.
+	if has(fields, "half_life") {
+		fields = slices.DeleteFunc(fields, func(f field) bool { return slices.Contains(reportedFields, f.name) })
+	}
+	return schemaOf(fields)
+}
+
+func schemaFields(body []byte) ([]field, error) {
 	var r reader
 	r.reset(body)
 	fields, err := r.fields(nil)
@@ -22,8 +46,13 @@ func Schema(body []byte) (s entity.Schema, sharded bool, err error) {
 		err = r.end()
 	}
 	if err != nil {
-		return s, false, bodyRefusal(body, err)
+		return nil, bodyRefusal(body, err)
 	}
+	return fields, nil
+}
+
+func schemaOf(fields []field) (s entity.Schema, sharded bool, err error) {
+	var halfLife, signals bool
 	for _, f := range slices.DeleteFunc(fields, field.null) {
 		switch f.name {
 		case "half_life":
@@ -39,10 +68,7 @@ func Schema(body []byte) (s entity.Schema, sharded bool, err error) {
 		case "search":
 			s.Search, err = search(f, &s)
 		case "analysis":
-			s.Analysis = text.Latest
-			if string(f.value) != strconv.Itoa(text.Latest.Number()) {
-				err = api.BadField(f.name, "%s is not %d; only the latest version can be chosen", api.Shortened(f.value), text.Latest.Number())
-			}
+			err = analysis(f, &s)
 		case "personal_feeds":
 			if k := f.value.Kind(); k != 't' && k != 'f' {
 				err = wants(f.name, "true or false", f.value)
@@ -80,6 +106,15 @@ func Schema(body []byte) (s entity.Schema, sharded bool, err error) {
 		return s, false, api.BadField("", "%v", err)
 	}
 	return s, sharded, nil
+}
+
+// analysis reads the number of a version of the analysis into a declaration.
+func analysis(f field, s *entity.Schema) error {
+	number, err := wholeNumber(f, uint64(text.Version1.Number()), uint64(text.Latest.Number()))
+	if v, known := text.VersionOf(number); known {
+		s.NameAnalysis(v)
+	}
+	return err
 }
 
 func duration(f field) (time.Duration, error) {

@@ -26,6 +26,14 @@ const (
 // Number returns the number by which users know v, from 1.
 func (v Version) Number() int { return int(v) + 1 }
 
+// VersionOf returns the version that users know by a number; false: there is none.
+func VersionOf(number int) (Version, bool) {
+	if number < Version1.Number() || number > Latest.Number() {
+		return 0, false
+	}
+	return Version(number - 1), true
+}
+
 // NewAnalyzerOf returns an Analyzer for a language, one of Languages, in a version of the analysis.
 func NewAnalyzerOf(language string, v Version) *Analyzer {
 	a := NewAnalyzer(language)

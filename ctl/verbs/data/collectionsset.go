@@ -45,7 +45,7 @@ func (o *collectionSettings) addFlags(cmd *cobra.Command) {
 	flags.IntVar(&o.panelEntries, "panel-entries", 0, "the `number` of interests of users from which personal feeds are made")
 	flags.IntVar(&o.likeUsers, "like-min-users", 0, "the `number` of users that an item must share with others to be like them")
 	flags.StringVar(&o.language, "language", "", "the `language` of the stemmer, or none")
-	flags.IntVar(&o.analysis, "analysis", 0, "index the items again with this `version` of the analysis of texts, which must be the latest: 3")
+	flags.IntVar(&o.analysis, "analysis", 0, fmt.Sprintf("the `version` of the analysis of texts, from 1 to %d; a change indexes the items again", text.Latest.Number()))
 	flags.StringVar(&o.raw, "settings", "", "further settings as a `JSON` object; the other flags take precedence")
 }
 
@@ -293,9 +293,6 @@ on. A new weight counts for later signals. A sharded collection with signals ref
 		if reindexes {
 			does += "; its items would be indexed again"
 		}
-		if latest := text.Latest.Number(); reindexes && now.Analysis != 0 && now.Analysis < latest {
-			does += fmt.Sprintf(", with analysis %d, which cannot be undone", latest)
-		}
 		return kit.Effect("%s", does), nil
 	}))
 }
@@ -310,14 +307,17 @@ func patchReindexes(now api.CollectionAnswer, patch json.RawMessage) (bool, *api
 	want.Search = api.SearchSettings{Fields: maps.Clone(now.Search.Fields), Language: now.Search.Language, Links: now.Search.Links}
 	_ = json.Unmarshal(patch, &want) // The member refuses values of other types.
 
-	latest := text.Latest.Number()
-	if want.Analysis != nil && *want.Analysis != latest {
-		detail := fmt.Sprintf("analysis: %d is not %d; only the latest version can be chosen", *want.Analysis, latest)
-		return false, api.NewProblem(api.CodeBadRequest, detail)
+	moves := false
+	if want.Analysis != nil {
+		if _, known := text.VersionOf(*want.Analysis); !known {
+			detail := fmt.Sprintf("analysis: %d is not a whole number from 1 to %d", *want.Analysis, text.Latest.Number())
+			return false, api.NewProblem(api.CodeBadRequest, detail)
+		}
+		moves = *want.Analysis != now.Analysis
 	}
 
-	moves := want.Analysis != nil && now.Analysis != latest
-	readsOtherTexts := !maps.Equal(want.Search.Fields, now.Search.Fields) || want.Search.Links != now.Search.Links
+	hidesLinks := now.Analysis >= text.Version3.Number() // Earlier versions search all links.
+	readsOtherTexts := !maps.Equal(want.Search.Fields, now.Search.Fields) || hidesLinks && want.Search.Links != now.Search.Links
 	return moves || readsOtherTexts || want.Search.Language != now.Search.Language, nil
 }
 

@@ -15,7 +15,10 @@ func TestPatchReindexes(t *testing.T) {
 	}{
 		{analysis: 2, patch: `{"analysis":3}`, want: true},
 		{analysis: 3, patch: `{"analysis":3}`},
-		{analysis: 2, patch: `{"analysis":2}`, wantRefusal: true},
+		{analysis: 2, patch: `{"analysis":2}`},
+		{analysis: 3, patch: `{"analysis":2}`, want: true},
+		{analysis: 3, patch: `{"analysis":99}`, wantRefusal: true},
+		{analysis: 2, patch: `{"search":{"links":true}}`},
 		{analysis: 2, patch: `{"half_life":"30d"}`},
 		{analysis: 3, patch: `{"search":{"language":"german"}}`, want: true},
 		{analysis: 3, patch: `{"search":{"language":"english"}}`},

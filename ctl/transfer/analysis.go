@@ -1,0 +1,178 @@
+package transfer
+
+import (
+	"bytes"
+	"cmp"
+	"context"
+	"encoding/json"
+	"fmt"
+	"slices"
+
+	"github.com/tidaldb/tidal/ctl/client"
+	"github.com/tidaldb/tidal/daemon/api"
+	"github.com/tidaldb/tidal/daemon/entity"
+	"github.com/tidaldb/tidal/daemon/text"
+)
+
+// A transfer carries the analysis of a collection beside its lines. Clusters of earlier releases do not put it into the rows of a
+// snapshot, and would refuse a line that has it.
+
+// analysis returns the number of the analysis that a collection has; 0: the collection no longer exists.
+func (c *Cluster) analysis(ctx context.Context, name string) (number int, err error) {
+	err = c.retry(ctx, func() error {
+		settings, err := readSettings(ctx, c.Client, name)
+		if err == nil && settings != nil {
+			number = cmp.Or(settings.Analysis, text.Version2.Number()) // Releases that do not report it have no later one.
+		}
+		return err
+	})
+	return number, err
+}
+
+// analyses returns the numbers of the analyses of the selected collections.
+func (s *Source) analyses(ctx context.Context) (map[string]int, error) {
+	_, all, err := s.open(ctx)
+	if err != nil {
+		return nil, err
+	}
+
+	numbers := map[string]int{}
+	for name := range all.schemas {
+		if !s.selects(name) {
+			continue
+		}
+		numbers[name], err = s.analysis(ctx, name)
+		if err != nil {
+			return nil, err
+		}
+	}
+	return numbers, nil
+}
+
+// declareWithAnalysis calls declare with a schema. If the cluster refuses that, it repeats the call without the analysis, which a cluster
+// of an earlier release may not know.
+func declareWithAnalysis(schema api.Schema, declare func(api.Schema) error) error {
+	err := declare(schema)
+	if schema.Analysis == 0 || !client.HasCode(err, api.CodeBadRequest, api.CodeCapabilityMissing) {
+		return err
+	}
+	schema.Analysis = 0
+	return declare(schema)
+}
+
+// checkAnalysis warns if a collection has not got the analysis with a number, unless that is 0.
+func (c *Cluster) checkAnalysis(ctx context.Context, name string, wanted int, warn func(string)) error {
+	if wanted == 0 {
+		return nil
+	}
+	have, err := c.analysis(ctx, name)
+	if err == nil && have != 0 && have != wanted {
+		warn(fmt.Sprintf("the collection %q has analysis %d instead of %d, so searches may find other items; once the upgrade of the "+
+			"cluster is final, \"tidalctl collections set\" with --analysis %d corrects that", name, have, wanted, wanted))
+	}
+	return err
+}
+
+// analysisFor returns the analysis for a collection of the target whose line names none; 0: it keeps its own. Only a collection without
+// data gets that of the input, so a merge or a later change of the settings moves none.
+func (a *applier) analysisFor(ctx context.Context, name string) (int, error) {
+	least, err := a.target.committed(ctx)
+	if err != nil {
+		return 0, err
+	}
+	filled, err := a.target.hasData(ctx, name, least)
+	if err != nil || filled {
+		return 0, err
+	}
+
+	number, isGuess, err := a.in.analysis(ctx, name)
+	if isGuess {
+		a.Warn(fmt.Sprintf("the export does not say which analysis the collection %q had; it gets analysis %d, with which the links and the "+
+			"markup in its items are searched, and \"tidalctl collections set\" with --analysis changes that", name, number))
+	}
+	return number, err
+}
+
+// declare gives a collection of the target the settings in a line.
+func (a *applier) declare(ctx context.Context, name string, schema api.Schema) (err error) {
+	if schema.Analysis == 0 {
+		schema.Analysis, err = a.analysisFor(ctx, name)
+		if err != nil {
+			return err
+		}
+	}
+
+	collection := client.NewCollection[struct{}](a.target.Client, name)
+	err = a.target.retry(ctx, func() error {
+		return declareWithAnalysis(schema, func(s api.Schema) error {
+			_, err := collection.Declare(ctx, s)
+			return err
+		})
+	})
+	if err != nil {
+		return err
+	}
+	return a.target.checkAnalysis(ctx, name, schema.Analysis, a.Warn)
+}
+
+// exportAnalyses finds the analyses of the collections in an export.
+//
+// The exports of earlier releases do not state them, and look alike whether a collection had version 2 or 3. Such a collection gets
+// version 2 if an item would otherwise lose words, and else the version of a new collection.
+type exportAnalyses struct {
+	stated     map[string]int
+	settings   map[string]*api.SearchSettings // the last ones of each collection; nil: the defaults
+	losesWords map[string]bool
+}
+
+func newExportAnalyses() *exportAnalyses {
+	return &exportAnalyses{settings: map[string]*api.SearchSettings{}, losesWords: map[string]bool{}}
+}
+
+// add examines the next line.
+func (x *exportAnalyses) add(l exportLine) {
+	x.stated = l.header.Analyses
+	isDecided := x.stated[l.Collection] != 0 || x.losesWords[l.Collection]
+	switch {
+	case isDecided:
+	case l.Schema != nil:
+		x.settings[l.Collection] = l.Schema.Search
+	case l.Kind == api.KindItem:
+		x.losesWords[l.Collection] = losesWords(x.settings[l.Collection], l.Attrs)
+	}
+}
+
+// of is Input.analysis.
+func (x *exportAnalyses) of(_ context.Context, collection string) (number int, isGuess bool, _ error) {
+	if x.losesWords[collection] {
+		return text.Version2.Number(), true, nil
+	}
+	return x.stated[collection], false, nil
+}
+
+// losesWords reports whether version 3 of the analysis leaves out links or markup of an item that version 2 searches. settings may be nil.
+func losesWords(settings *api.SearchSettings, attrs json.RawMessage) bool {
+	settings = cmp.Or(settings, &api.SearchSettings{})
+	isObject := len(attrs) > 0 && attrs[0] == '{'
+	if settings.Links || !isObject { // The releases with that setting moved a collection to version 3 when it was set.
+		return false
+	}
+	var compact bytes.Buffer // The texts of an item are read from JSON without spaces.
+	if json.Compact(&compact, attrs) != nil {
+		return false
+	}
+
+	c := entity.Collection{Schema: entity.Schema{Search: &entity.Search{}}}
+	for name, weight := range settings.Fields {
+		c.Search.Fields = append(c.Search.Fields, entity.SearchField{Name: name, Weight: weight})
+	}
+	textsWith := func(v text.Version) (all []string) {
+		c.Analysis = v
+		for s := range c.Texts(compact.Bytes()) {
+			all = append(all, s)
+		}
+		return all
+	}
+	isKept := func(stored, visible string) bool { return visible == stored || visible == text.WithoutEntities(stored) }
+	return !slices.EqualFunc(textsWith(text.Version2), textsWith(text.Version3), isKept)
+}

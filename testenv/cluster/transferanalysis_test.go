@@ -1,0 +1,52 @@
+package cluster
+
+import (
+	"fmt"
+	"testing"
+
+	"github.com/tidaldb/tidal/ctl"
+	"github.com/tidaldb/tidal/daemon/api"
+	"github.com/tidaldb/tidal/testenv"
+)
+
+func wantAnalysis(c *Cluster, collection string, want int) {
+	c.Until(fmt.Sprintf("analysis %d in %s", want, collection), func() error {
+		var settings api.CollectionAnswer
+		err := c.Get(c.Members[0], "/collections/"+collection+"?consistency=linearizable", &settings)
+		if err == nil && settings.Analysis != want {
+			return fmt.Errorf("it is %d", settings.Analysis)
+		}
+		return err
+	})
+}
+
+func TestTransfer_KeepsTheAnalysis(t *testing.T) {
+	testenv.Long(t)
+	p := startTwoClusters(t, 1)
+	for _, name := range []string{"default", "exported", "copied", "merged"} {
+		p.must(p.old, "PUT", "/collections/"+name, fmt.Sprintf(`{"analysis":2,"sharded":%t}`, name == "copied"))
+		p.must(p.old, "POST", "/items", fmt.Sprintf(`{"collection":%q,"id":"b1","title":"Glazes"}`, name))
+	}
+
+	p.exits(ctl.ExitOK, "-c old export DIR/some.ndjson --collection default --collection exported", "exported")
+	p.exits(ctl.ExitOK, "-c new import export DIR/some.ndjson", "")
+	wantAnalysis(p.new, "default", 2)
+	wantAnalysis(p.new, "exported", 2)
+
+	p.exits(ctl.ExitOK, "-c old copy --to new --collection copied", "is complete")
+	wantAnalysis(p.new, "copied", 2)
+	p.must(p.old, "PATCH", "/collections/copied", `{"analysis":3}`)
+	p.exits(ctl.ExitOK, "-c old copy --to new --collection copied", "")
+	wantAnalysis(p.new, "copied", 3)
+
+	// The target's own items must keep their words.
+	p.must(p.new, "PUT", "/collections/merged", `{"analysis":3}`)
+	p.must(p.new, "POST", "/items", `{"collection":"merged","id":"own"}`)
+	p.exits(ctl.ExitOK, "-c old copy --to new --collection merged --merge --yes", "is complete")
+	wantAnalysis(p.new, "merged", 3)
+
+	healthy(p.old)
+	p.exits(ctl.ExitOK, "-c old backup save DIR/store", "")
+	collectionRestorer{p, t.TempDir()}.restores(ctl.ExitOK, "DIR/store --collection exported --as restored --yes")
+	wantAnalysis(p.old, "restored", 2)
+}
