@@ -37,7 +37,7 @@ func drawSchema(t *rapid.T) entity.Schema {
 		s.NewItemMilli, s.PanelEntries, s.LikeMinUsers = 7, entity.MinPanelEntries, 3
 	}
 	if yes("analysis") {
-		s.Analysis = text.Latest
+		s.NameAnalysis(rapid.SampledFrom([]text.Version{text.Version2, text.Latest}).Draw(t, "version"))
 	}
 	s.Links = yes("links")
 	s.Retention = rapid.SampledFrom([]time.Duration{0, time.Hour, 24 * time.Hour}).Draw(t, "retention")
@@ -46,7 +46,7 @@ func drawSchema(t *rapid.T) entity.Schema {
 }
 
 func TestDifferences_NamesEverySetting(t *testing.T) {
-	if n := reflect.TypeFor[entity.Schema]().NumField(); n != 14 {
+	if n := reflect.TypeFor[entity.Schema]().NumField(); n != 15 {
 		t.Errorf("a schema has %d fields: name the new setting in settings.go, and add it to drawSchema", n)
 	}
 }
