@@ -224,6 +224,7 @@ func (a *author) drawCondition(l *listing) string {
 	if a.chance(15) {
 		attr = maker
 	}
+	var texts []string // of the values so far
 	value := func() string {
 		text := a.anyValue(l.about, attr.path)
 		if _, err := time.Parse(time.RFC3339, text); err == nil && a.chance(40) {
@@ -232,6 +233,7 @@ func (a *author) drawCondition(l *listing) string {
 		if hasNoZone(text) {
 			l.traits = append(l.traits, boundWithoutZone)
 		}
+		texts = append(texts, text)
 		return a.quote(l, text)
 	}
 
@@ -243,7 +245,13 @@ func (a *author) drawCondition(l *listing) string {
 	case 1:
 		return name + ":" + value() + "|" + value()
 	case 2:
-		return name + ":" + value() + ".." + value()
+		low, high := value(), value()
+
+		// A reversed range is refused, unless a release misreads its escapes. No program means such a range.
+		if slices.Contains(l.traits, escapeOfJSON) && texts[0] > texts[1] {
+			low, high = high, low
+		}
+		return name + ":" + low + ".." + high
 	case 3, 4:
 		return name + pick(a.Rand, "<", "<=", ">", ">=") + value()
 	}

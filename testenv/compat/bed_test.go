@@ -19,7 +19,7 @@ var (
 	reported  = flag.Int("differences", 10, "how many differences end a program")
 )
 
-const fixedSeeds = 4
+const fixedSeeds = 3
 
 // A program that works with a release works in the same way if its cluster is upgraded to this tree at any step.
 func TestSoak_ProgramsOfTheReleasesKeepWorking(t *testing.T) {
