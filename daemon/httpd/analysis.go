@@ -2,10 +2,16 @@ package httpd
 
 import (
 	"context"
+	"encoding/json"
+	"net/http"
 
+	"github.com/tidaldb/tidal/daemon/api"
+	"github.com/tidaldb/tidal/daemon/command"
 	"github.com/tidaldb/tidal/daemon/data"
 	"github.com/tidaldb/tidal/daemon/entity"
 	"github.com/tidaldb/tidal/daemon/ident"
+	"github.com/tidaldb/tidal/daemon/proxy"
+	"github.com/tidaldb/tidal/daemon/record"
 	"github.com/tidaldb/tidal/daemon/text"
 )
 
@@ -25,6 +31,26 @@ func (s *writes) omitEarlyAnalysis(ctx context.Context, declared *entity.Schema)
 
 	declared.OmitAnalysis()
 	return true, nil
+}
+
+// declareAtEarlierLeader repeats a declaration that the leader has refused, without the fields that an earlier release does not take.
+func (s *writes) declareAtEarlierLeader(r *request, c command.Collection, send sendToLeader) (*proxy.Response, error) {
+	body, err := record.DeclarationForEarlier(r.body)
+	if err != nil {
+		return nil, err
+	}
+	response, err := send(body)
+	if err != nil || !c.Schema.NamesEarlyAnalysis {
+		return response, err
+	}
+
+	var declared api.Declared
+	isApplied := response.Status < http.StatusMultipleChoices && json.Unmarshal(response.Body, &declared) == nil && declared.Version != nil
+	if isApplied && s.hasOtherAnalysis(r.Context(), c.Name, *declared.Version, c.Schema.Analysis) {
+		declared.AnalysisIgnored = true
+		response.Body, err = json.Marshal(declared)
+	}
+	return response, err
 }
 
 // hasOtherAnalysis reports whether a collection is known to have another analysis than wanted after the entry with an index. A failed read

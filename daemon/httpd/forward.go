@@ -18,10 +18,21 @@ type forwarder struct {
 	router  *proxy.Router
 }
 
+// sendToLeader forwards a request to the leader with some body.
+type sendToLeader func(body []byte) (*proxy.Response, error)
+
 // onLeader runs a request on the leader: here, or by forwarding it whole.
 func (s *forwarder) onLeader(w http.ResponseWriter, r *request, h handler) error {
 	return s.router.OnLeader(r.Context(), r.marked, func() error { return h(w, r) }, func(l proxy.Leader) error {
-		a, err := s.router.ToLeader(r.forwarding(), l, s.forwarded(r), r.patience())
+		send := func(body []byte) (*proxy.Response, error) {
+			forwarded := s.forwarded(r)
+			forwarded.Body = body
+			return s.router.ToLeader(r.forwarding(), l, forwarded, r.patience())
+		}
+		a, err := send(r.body)
+		if err == nil && a.Status == http.StatusBadRequest && r.resend != nil {
+			a, err = r.resend(send)
+		}
 		if err != nil {
 			return err
 		}

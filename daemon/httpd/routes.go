@@ -25,6 +25,7 @@ const (
 	// uses these classes.
 
 	writeOnLeader   // the handler sends the decoded write to the leader, together with others
+	declareOnLeader // likewise, but it also forwards a request with a condition itself
 	commandOnLeader // on the leader; it may take long
 	leaderOrNamed   // on the leader or, if there is none, on the member that the body names
 	onNamed         // on the member that the body names
@@ -142,7 +143,7 @@ func (s *Server) routes() []route {
 		{"GET", "/sources", inRegion, append([]string{"collection", "after", "limit"}, readParams...), 0, auth.Read, "200", s.sources.list},
 		{"GET", "/sources/{name}", inRegion, append([]string{"collection"}, readParams...), 0, auth.Read, "200", s.sources.get},
 		{"DELETE", "/sources/{name}", writeOnLeader, []string{"collection", "index"}, 0, auth.Write, "204, also if there was none", s.sources.forget},
-		{"PUT", "/collections/{name}", writeOnLeader, conditional(writeParams...), 64 << 10, auth.Write, "201 made, 200 the same or changed, 202 with ack=leader", s.writes.putCollection},
+		{"PUT", "/collections/{name}", declareOnLeader, conditional(writeParams...), 64 << 10, auth.Write, "201 made, 200 the same or changed, 202 with ack=leader", s.writes.putCollection},
 		{"PATCH", "/collections/{name}", onLeader, conditional(), 64 << 10, auth.Write, "200, the settings", s.writes.patchCollection},
 		{"DELETE", "/collections/{name}", onLeader, conditional(), 0, auth.Operate, "200, the settings as they were", s.writes.deleteCollection},
 		{"GET", "/collections", inRegion, readParams, 0, auth.Read, "200", s.reads.getCollections},

@@ -344,6 +344,9 @@ type request struct {
 	// caller only when the caller is gone; nil: the two are the same.
 	until  time.Time
 	caller context.Context
+
+	// resend, unless it is nil, repeats a forwarded request that the leader has refused as malformed, in the form of an earlier release.
+	resend func(sendToLeader) (*proxy.Response, error)
 }
 
 // newMux registers every route; a known path with another method and an unknown path are problems.

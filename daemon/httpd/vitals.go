@@ -15,7 +15,7 @@ func recordVitals(to *vitals.Recorder, rt *route, response *recorder, took time.
 	switch {
 	case response.request.marked:
 	case rt.path == pathIngest && o == vitals.Succeeded: // A stream records each of its parts.
-	case rt.class == writeOnLeader:
+	case rt.class == writeOnLeader, rt.class == declareOnLeader:
 		to.Write(o, took)
 	case rt.class == inRegion:
 		to.Read(o, took)

@@ -319,15 +319,24 @@ func (s *writes) putCollection(w http.ResponseWriter, r *request) error {
 		return err
 	}
 	declaration := command.Collection{Name: name, Schema: schema, Sharded: sharded}
-	if sharded { // the leader makes the shards first, if there are none
-		return s.onLeader(w, r, func(w http.ResponseWriter, r *request) error {
+	if !sharded && !r.condition.given() {
+		return s.declare(w, r, declaration)
+	}
+
+	// The leader compares the version, and makes the shards first if there are none.
+	if !s.data.Uses(r.Context(), ident.CapAnalyses) {
+		r.resend = func(send sendToLeader) (*proxy.Response, error) {
+			return s.declareAtEarlierLeader(r, declaration, send)
+		}
+	}
+	return s.writeOnLeader(w, r, func(w http.ResponseWriter, r *request) error {
+		if sharded {
 			if err := s.data.Shards.Make(r.Context()); err != nil {
 				return err
 			}
-			return s.declare(w, r, declaration)
-		})
-	}
-	return s.declare(w, r, declaration)
+		}
+		return s.declare(w, r, declaration)
+	})
 }
 
 func (s *writes) declare(w http.ResponseWriter, r *request, c command.Collection) error {
