@@ -45,7 +45,6 @@ func TestTransfer_KeepsTheAnalysis(t *testing.T) {
 	p.exits(ctl.ExitOK, "-c old copy --to new --collection merged --merge --yes", "is complete")
 	wantAnalysis(p.new, "merged", 3)
 
-	healthy(p.old)
 	p.exits(ctl.ExitOK, "-c old backup save DIR/store", "")
 	collectionRestorer{p, t.TempDir()}.restores(ctl.ExitOK, "DIR/store --collection exported --as restored --yes")
 	wantAnalysis(p.old, "restored", 2)
