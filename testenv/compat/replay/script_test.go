@@ -92,6 +92,9 @@ func writeScript(t *testing.T) []Step {
 	s.latestAnalysis()
 	s.wordsOfAnalysis3()
 
+	s.activate("analyses", ident.CapAnalyses)
+	s.namedAnalyses()
+
 	return s.steps
 }
 
@@ -230,6 +233,22 @@ func (s *script) latestAnalysis() {
 	s.write("the latest analysis", command.Collection{Name: "plain", Schema: latest})
 	s.write("another language and links", command.Collection{Name: "plain", Schema: german}, command.Collection{Name: "parts", Schema: german, Sharded: true})
 	s.index("the walks")
+}
+
+// namedAnalyses gives collections each early version of the analysis, and then changes their language, which moves none.
+func (s *script) namedAnalyses() {
+	const attrs = `{"note":"<p>Knitted socks, see https://example.com</p>"}`
+	for _, v := range []text.Version{text.Version1, text.Version2} {
+		named := filmsWith(func(x *entity.Schema) { x.NameAnalysis(v) })
+		name := fmt.Sprint("analysis ", v.Number())
+		s.write("a collection that begins with "+name, command.Collection{Name: name, Schema: named})
+		s.write("an item in "+name, command.Item{Collection: name, ID: "socks", Attrs: []byte(attrs)})
+		s.write("a move back to "+name, command.Collection{Name: "shop", Schema: named}, command.Collection{Name: "parts", Schema: named, Sharded: true})
+
+		german := filmsWith(func(x *entity.Schema) { x.Search = &entity.Search{Language: "german"} })
+		s.write("another language in "+name, command.Collection{Name: name, Schema: german})
+		s.index("the walks of " + name)
+	}
 }
 
 // tokenSignals repeats the signals of a token, deletes their user, and sends the signals again.

@@ -4,6 +4,7 @@ import (
 	"fmt"
 	"math/rand/v2"
 	"strings"
+	"testing"
 
 	"github.com/tidaldb/tidal/daemon/command"
 	"github.com/tidaldb/tidal/daemon/entity"
@@ -41,6 +42,11 @@ var textsOfAnalysis3 = []struct {
 // wordsOfAnalysis3 indexes texts in each place that analysis 3 tells apart, so that the recorded states have their terms. The collection
 // shop has the default settings, and plain searches links.
 func (s *script) wordsOfAnalysis3() {
+	// The log has reached the limit of collections.
+	s.write("room for more collections",
+		command.DeleteCollection{Name: "danish"}, command.DeleteCollection{Name: "dutch"}, command.DeleteCollection{Name: "finnish"})
+	s.write("a collection for analysis 3", command.Collection{Name: "shop", Schema: films()})
+
 	var all []string
 	for _, group := range textsOfAnalysis3 {
 		s.indexTexts("analysis 3 of "+group.rule, group.texts)
@@ -77,4 +83,15 @@ func (s *script) indexTexts(name string, texts []string) {
 
 	s.write(name, records...)
 	s.index("index for " + name)
+}
+
+// A refused record would leave no terms in the recorded states.
+func TestLog_IndexesTheTextsOfEachAnalysis(t *testing.T) {
+	t.Parallel()
+	for step, refusals := range playedLog(t).Refusals {
+		isAboutAnalysis := strings.Contains(step, "analysis 3") || strings.HasPrefix(step, "analyses ")
+		if isAboutAnalysis && len(refusals) > 0 {
+			t.Errorf("%s: %v", step, refusals[0])
+		}
+	}
 }
