@@ -112,7 +112,7 @@ var itemFiles = []struct {
 	name, flags, content string
 	trait                trait
 }{
-	{name: "table.csv", flags: "--list colours", content: tableAsCSV(time.RFC3339, func(colours []string) string { return strings.Join(colours, "|") })},
+	{name: "table.csv", flags: "--list colours", content: tableAsCSV(time.RFC3339, listWithBars)},
 	{name: "json-lists.csv", flags: "--list colours", content: tableAsCSV(time.DateTime, listAsJSON)},
 	{name: "arrays.csv", flags: "--list colours", trait: importsDatabaseSyntax, content: "id,colours\np1,\"{red,\"\"dark blue\"\"}\"\np2,{}\np4,null\np3,red|blue\n"},
 	{name: "brackets.csv", flags: "--list colours", content: "id,colours\np1,\"[red, blue]\"\np2,[sale]|red\np3,red|blue\n"},
@@ -125,8 +125,13 @@ var itemFiles = []struct {
 		name: "shopify.csv", trait: importsVariants,
 		content: "Title,URL handle,SKU,Option1 name,Option1 value,Price\nScarf,scarf,SC-S,Size,S,30\n,scarf,SC-L,,L,32\nCap,cap,CA-1,Size,M,9\n",
 	},
-	{name: "placeholders.csv", trait: importsDatabaseSyntax, content: "id,cost,added,zip\np1,12.50,2025-03-09,01234\np2,N/A,0000-00-00,10115\np3,NULL,NULL,(not set)\n"},
+	{
+		name: "placeholders.csv", trait: importsDatabaseSyntax,
+		content: "id,cost,added,zip\np1,12.50,2025-03-09,01234\np2,N/A,0000-00-00,10115\np3,NULL,NULL,(not set)\n",
+	},
 }
+
+func listWithBars(values []string) string { return strings.Join(values, "|") }
 
 func listAsJSON(values []string) string { return toJSON(append([]string{}, values...)) }
 

@@ -36,7 +36,10 @@ var (
 	}
 
 	// oddNames have the characters that a filter must quote or escape.
-	oddNames = []string{"O'Dell", "Pine, Ltd", "Tri-Fold", `C:\new\table`, `12" (30 cm)`, "a|b", "1..2", "50%", "Trick or Treat", "x{y}", "*", " padded ", "two\nlines"}
+	oddNames = []string{
+		"O'Dell", "Pine, Ltd", "Tri-Fold", `C:\new\table`, `12" (30 cm)`, "a|b", "1..2", "50%",
+		"Trick or Treat", "x{y}", "*", " padded ", "two\nlines",
+	}
 
 	tableRows = files.Rows()
 )

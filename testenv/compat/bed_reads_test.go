@@ -333,7 +333,8 @@ func (a *author) searchWithToken() {
 
 // continueAtCursor reads the second page of a sorted list with a cursor that an earlier step has got.
 func (a *author) continueAtCursor() {
-	query := url.Values{"collection": {a.anyCollection().name}, "sort": {"cost:" + pick(a.Rand, "asc", "desc")}, "limit": {"15"}, "require": {"complete"}}
+	name := a.anyCollection().name
+	query := url.Values{"collection": {name}, "sort": {"cost:" + pick(a.Rand, "asc", "desc")}, "limit": {"15"}, "require": {"complete"}}
 	path := pick(a.Rand, "/search?", "/feed?") + query.Encode()
 
 	a.add(step{text: "GET " + path, do: func(s *side) outcome {
