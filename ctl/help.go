@@ -150,9 +150,10 @@ failure. The class of the code is also part of each error message.
 		fmt.Fprintf(&b, "  %4d  %-18s  %s\n", c.Code, c.Class, c.Means)
 	}
 	b.WriteString("\nThe error codes of members, by exit code:\n\n")
+	specs := api.Codes()
 	for _, c := range ExitClasses() {
 		line := fmt.Sprintf("  %4d ", c.Code)
-		for _, spec := range api.Codes() {
+		for _, spec := range specs {
 			if spec.Exit != c.Code {
 				continue
 			}

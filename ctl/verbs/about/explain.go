@@ -22,11 +22,6 @@ type explanationsAnswer struct {
 func NewExplainCmd(f *kit.Factory) *cobra.Command {
 	f.Prints("explanation", "The explanation of a code: explain CODE.", api.Explanation{})
 	f.Prints("explanations", "The list of codes: explain.", explanationsAnswer{})
-	all := explanations()
-	var codes, names []string
-	for _, x := range all {
-		codes, names = append(codes, cobra.CompletionWithDesc(x.Code, x.Title)), append(names, x.Code)
-	}
 	return &cobra.Command{
 		Use:   "explain [CODE]",
 		Short: "Explain a code, or list all codes",
@@ -37,8 +32,15 @@ works without a cluster.`,
 		Example:           "  tidalctl explain amnesia\n  tidalctl explain",
 		Annotations:       ctl.ImpactRead.Annotation(),
 		Args:              cobra.MaximumNArgs(1),
-		ValidArgsFunction: cobra.FixedCompletions(codes, cobra.ShellCompDirectiveNoFileComp),
+		ValidArgsFunction: completeCodes,
 		RunE: func(_ *cobra.Command, args []string) error {
+			// Every start of tidalctl makes all commands, so the explanations are collected only here.
+			all := explanations()
+			var names []string
+			for _, x := range all {
+				names = append(names, x.Code)
+			}
+
 			if len(args) == 0 {
 				return f.Printer().Print(explanationsDocument(all, names))
 			}
@@ -49,6 +51,14 @@ works without a cluster.`,
 			return f.Printer().Print(explanationDocument(all[i]))
 		},
 	}
+}
+
+func completeCodes(*cobra.Command, []string, string) ([]cobra.Completion, cobra.ShellCompDirective) {
+	var codes []cobra.Completion
+	for _, x := range explanations() {
+		codes = append(codes, cobra.CompletionWithDesc(x.Code, x.Title))
+	}
+	return codes, cobra.ShellCompDirectiveNoFileComp
 }
 
 func explanationsDocument(all []api.Explanation, names []string) output.Document {
