@@ -307,7 +307,13 @@ func TestOpenAPI_BodiesAreAccepted(t *testing.T) {
 			if err != nil {
 				t.Fatal(err)
 			}
-			p.check(t, op.method+" "+op.path, n.head(op.method, op.path, string(raw)))
+
+			// Nothing indexes the items of this member, so a search that requires a complete result waits until its deadline.
+			var header []string
+			if body["require"] == "complete" {
+				header = []string{api.HeaderTimeout, "100"}
+			}
+			p.check(t, op.method+" "+op.path, n.head(op.method, op.path, string(raw), header...))
 		}
 		if op.maxRecords > 0 {
 			for records, allowed := range map[int]bool{op.maxRecords: true, op.maxRecords + 1: false} {
