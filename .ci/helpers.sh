@@ -30,12 +30,23 @@ slice() {
 # results reads the output of `go test -json`, whose other arguments it takes. testenv/ci says what it does.
 results() { go run ./testenv/ci "$@"; }
 
+# tuned_go_test is `go test` with a compiler, a linker and a vet that collect garbage less often, which saves about a tenth of their
+# time. The tests themselves keep Go's default.
+tuned_go_test() {
+  local module=()
+  if [ "$1" = -C ]; then # The go command takes this flag only in the first place.
+    module=(-C "$2")
+    shift 2
+  fi
+  GOGC=400 go "${module[@]}" test -exec 'env -u GOGC' "$@"
+}
+
 # go_test is `go test`, with its results in the summary. It times out before the stage does, so that a test that hangs prints
-# its goroutines. In the main module it sets the tag full, which a later -tags soak replaces, and leaves vet to the stage "vet".
+# its goroutines. In the main module it sets the tag full, which a later -tags soak replaces, and leaves vet to the stage "lint".
 go_test() {
   local command
   [ "$1" = -C ] || set -- -tags full -vet=off "$@"
-  go test "$@" -count=1 -timeout "$((CI_LIMIT - 2))m" -json | results "$@" && return 0
+  tuned_go_test "$@" -count=1 -timeout "$((CI_LIMIT - 2))m" -json | results "$@" && return 0
   command=$(printf ' %q' "$@")
   echo "failed command: go test$command"
   # A long list of tests would bury the summary.

@@ -11,8 +11,8 @@ set -euo pipefail
 source .ci/helpers.sh
 source .ci/install.sh
 
-# The compiler and the linters are about a tenth faster if they collect garbage less often. Tests keep Go's default.
-case $1 in binaries | lint | vet | platforms) export GOGC=400 GOMEMLIMIT=4GiB ;; esac
+# The compiler and the linters are about a tenth faster if they collect garbage less often. Tests keep Go's default, see tuned_go_test.
+case $1 in binaries | generated | instrumented | lint | platforms) export GOGC=400 GOMEMLIMIT=4GiB ;; esac
 
 # soak runs tests with the tag soak, and prints what they log.
 soak() { go_test -tags soak -v "$@"; }
@@ -55,9 +55,15 @@ stage_format() {
 stage_test() {
   debian bash-completion zsh fish tmux prometheus man-db mandoc e2fsprogs systemd qemu-user # the last one for "platforms"
   go mod download
-  go test ./... -json | CI_RECORD=/dev/null results # The next run has the tests that this one skips.
-  # Go's cache has the results of the packages that the tag does not change.
-  go test -tags full -vet=off ./... -json | results
+  if deep; then go test ./... -json | CI_RECORD=/dev/null results; fi
+
+  # This is the README's command. The tag full would compile, link and run most packages a second time, so two settings take its
+  # place: a slow test runs if -run selects it, and the variable asks for all cases of each property.
+  RAPID_CHECKS=100 tuned_go_test ./... -run . -json | results
+
+  # These packages have no tests without the tag.
+  # shellcheck disable=SC2046 # The paths of packages are single words.
+  go_test $(packages_with '^//go:build full' '*_test.go')
 }
 
 stage_generated() {
@@ -70,18 +76,16 @@ stage_generated() {
 
 stage_binaries() { release_programs; }
 
-stage_workflows() {
+stage_lint() {
   tool actionlint
   actionlint -verbose .github/workflows/*.yaml deploy/github/*.yaml
-}
 
-stage_lint() {
+  go vet -tags soak ./...
+
   tool golangci-lint
   source .ci/lint.sh
   lint_new_files
 }
-
-stage_vet() { go vet -tags soak ./...; }
 
 # side_by_side calls two functions at the same time, because the simulator has one thread.
 side_by_side() {
@@ -100,14 +104,14 @@ kept_seeds() { soak -run Sim_Kept ./testenv/sim; }
 # first_seeds runs every test of the simulator that has no other place.
 first_seeds() { soak -skip 'Sim_Kept|Sim_Soak|Sim_Catalogue|Model_' ./testenv/sim; }
 
-stage_simulation() {
+fixed_seeds() {
   side_by_side kept_seeds first_seeds
   deep || return 0
   soak -run 'Sim_Shards|Sim_NonVoters|Sim_Restores' ./testenv/sim -first "$CI_SEED" -sharded 40 -non-voters 40 -restored 40
 }
 
 # The short form checks the rates of faults and of allocations. Only hundreds of seeds reach every marker.
-stage_floors() { soak -run Sim_Soak ./testenv/sim -first $((CI_SEED + 1000)) -fresh "$(by_form 48 600)" -floors="$(by_form false true)"; }
+floors() { soak -run Sim_Soak ./testenv/sim -first $((CI_SEED + 1000)) -fresh "$(by_form 48 600)" -floors="$(by_form false true)"; }
 
 repeated_seeds() { soak -run 'Sim_Repeats|Model_' ./testenv/sim -first "$CI_SEED" -repeat "$(by_form 4 64)"; }
 
@@ -116,7 +120,13 @@ catalogue_seeds() {
   if deep; then soak -run Sim_Catalogue ./testenv/sim -first "$CI_SEED" -catalogues 36; fi
 }
 
-stage_replays() { side_by_side repeated_seeds catalogue_seeds; }
+replays() { side_by_side repeated_seeds catalogue_seeds; }
+
+stage_simulation() {
+  local parts part
+  parts=$(printf '%s\n' fixed_seeds floors replays | slice)
+  for part in $parts; do "$part"; done
+}
 
 stage_platforms() { # the targets of goreleaser.yaml
   local platform programs platforms=(linux/amd64 linux/arm64 darwin/amd64 darwin/arm64 windows/amd64)
@@ -152,10 +162,6 @@ stage_kubernetes() {
 }
 
 stage_kubelet() {
-  if ! deep; then
-    skip 'it takes ten minutes, so only the deep form has it'
-    return
-  fi
   debian iproute2 openssl
   soak -timeout 30m ./testenv/kubelet
 }
@@ -186,7 +192,7 @@ stage_properties() { # the tests whose body calls rapid, also those that call te
   packages=$(packages_with 'seeded\.Properties\(\)' '*_test.go' | slice)
   for package in $packages; do
     tests=$(tests_with 'rapid[.](Make)?Check[(]' "$package" | exactly)
-    go_test -tags soak -run "$tests" "$package" -rapid.seed "$CI_SEED" -rapid.checks "$(by_form 30 1000)"
+    go_test -tags soak -run "$tests" "$package" -rapid.seed "$CI_SEED" -rapid.checks 1000
   done
 }
 
@@ -196,26 +202,17 @@ cluster_tests() {
   soak "$@" ./testenv/cluster
 }
 
-readonly membership_tests='Soak_Gate|Soak_Join|Soak_Remove|Soak_Change'
 readonly drill_tests='Soak_Runbook|Soak_Drill|Soak_RestoreABackup'
 
 stage_processes() { # The deep form has every soak test of testenv/cluster that no other stage selects.
   debian strace e2fsprogs iproute2 nginx-light
   if deep; then
-    cluster_tests -run Soak -skip "$membership_tests|$drill_tests|Soak_Upgrade"
+    cluster_tests -run Soak -skip "$drill_tests|Soak_Upgrade"
   else
     cluster_tests -run "$(any_of Soak_{AllKilledAgainAndAgain,AllCopiesOfAShardAreKilled,PartitionOfTheLeader,SplitAndReconcile} \
       Soak_{ReadyForWrites,HealthCheck,MountedSecrets,DiskFullOnTheLeader,FailedSync,FlippedByteInASealedSegment,RestoredOldDisk,RecoverFromOneOfThree} \
-      Soak_{DocumentedRequests,SurfaceForwardedWriteLands,BehindNginx,StarvedMembersRecover,FullMemberRecoversAfterADeletion})"
-  fi
-}
-
-stage_membership() {
-  debian iproute2
-  if deep; then
-    cluster_tests -run "$membership_tests"
-  else
-    cluster_tests -run "$(any_of Soak_{GateScale,GateHostNames,GateDivergentMember,JoinFiveAtOnce,RemoveWhileDown})"
+      Soak_{DocumentedRequests,SurfaceForwardedWriteLands,BehindNginx,StarvedMembersRecover,FullMemberRecoversAfterADeletion} \
+      Soak_{GateScale,GateHostNames,GateDivergentMember,JoinFiveAtOnce,RemoveWhileDown})"
   fi
 }
 
@@ -240,9 +237,10 @@ stage_containers() {
   kubernetes_tools
   release_programs
   soak -run "$(by_form 'Soak_MembersStart|Soak_Kubernetes' Soak)" ./testenv/deploy
+  with_docker
 }
 
-stage_docker() { # Without an engine, the stage "containers" runs the same script on hosts in network namespaces.
+with_docker() { # Without an engine, testenv/deploy has run the same script on hosts in network namespaces.
   local volumes image refusal
   docker info > /dev/null 2>&1 || { skip 'no Docker engine is running'; return; }
   export COMPOSE_FILE=deploy/container/compose.yaml
@@ -266,14 +264,11 @@ stage_docker() { # Without an engine, the stage "containers" runs the same scrip
   tidalctl drill run --yes -- deploy/container/move.sh tidal-2
 }
 
-stage_upgrades() { # The short form upgrades clusters of the first and the latest release, and opens the stored data of all.
-  release_programs
-  soak -run Soak_Upgrade ./testenv/cluster -middle-releases="$(by_form false true)"
-}
-
 stage_compatibility() {
   release_programs
   soak ./testenv/compat
+  # The short form upgrades clusters of the first and the latest release, and opens the stored data of all.
+  soak -run Soak_Upgrade ./testenv/cluster -middle-releases="$(by_form false true)"
 }
 
 # The short form runs the tests that call testenv.Long. The deep form runs all tests of each package that the tag soak changes,
@@ -320,10 +315,6 @@ stage_operator() {
 
 stage_incidents() {
   local blocks first failed=0
-  if ! deep; then
-    skip 'they take minutes of real time each, so only the deep form has them'
-    return
-  fi
   release_programs
   debian iproute2 iptables
   blocks=$(first_seeds_of_blocks)
@@ -370,15 +361,16 @@ stage_mysql() {
 
 stage_s3() { go_test -C testenv/s3 ./...; }
 
-stage_openapi() { # the test installs the packages of testenv/openapi/typescript
+stage_clients() {
   command -v python3 > /dev/null || debian python3
-  nodejs
-  go_test -C testenv/openapi . # The package below it compiles only beside a client that the test generates.
-}
-
-stage_example() { # The build checks the types.
   command -v chromium > /dev/null || debian chromium
   nodejs
+
+  # The test installs the packages of testenv/openapi/typescript. The package below it compiles only beside a client that the
+  # test generates.
+  go_test -C testenv/openapi .
+
+  # The build of the example checks its types.
   release_programs
   TIDAL_BIN=$(dirname "$TIDALD") npm --prefix docs/example test
 }
@@ -451,15 +443,11 @@ fuzz() {
   return 1
 }
 
-# Go's fuzzer takes no seed, so the short form only runs the inputs that each target has in its code and in testdata/fuzz.
+# Go's fuzzer takes no seed, so this stage has no short form. The stage "test" runs the inputs that each target has in its code and
+# in testdata/fuzz.
 stage_fuzz() {
   local targets package target failed=0
   targets=$(fuzz_targets | slice)
-  if ! deep; then
-    # shellcheck disable=SC2046 # The paths of packages are single words.
-    go_test -run '^Fuzz' $(cut -d' ' -f1 <<< "$targets" | uniq)
-    return
-  fi
   while read -r package target; do
     fuzz "$package" "$target" < /dev/null || failed=1
   done <<< "$targets"

@@ -23,7 +23,7 @@ func read(t *testing.T, name string) string {
 type runner string
 
 // row matches a row of the table of stages.
-var row = regexp.MustCompile(`(?m)^(\w+) +(first|front|back) .*\n`)
+var row = regexp.MustCompile(`(?m)^(\w+) +(first|front|back|deep) .*\n`)
 
 // newRunner takes the branches of a case statement over the name of the stage. Every other stage passes. To be quick, the copy
 // has only a few stages of each lane, and runs them all at the usual priority.
@@ -37,7 +37,7 @@ func newRunner(t *testing.T, stages string) runner {
 	}
 	r := runner(t.TempDir())
 	script := row.ReplaceAllStringFunc(read(t, "run"), func(row string) string {
-		if slices.Contains([]string{"format", "vet", "docker", "mysql", "race", "mutants", "fuzz"}, strings.Fields(row)[0]) {
+		if slices.Contains([]string{"format", "lint", "containers", "mysql", "race", "mutants", "fuzz"}, strings.Fields(row)[0]) {
 			return row
 		}
 		return ""
@@ -77,20 +77,20 @@ func (r runner) run(t *testing.T, line string, code int, patterns ...string) str
 }
 
 func TestRun_SummaryHasTheSkips(t *testing.T) {
-	r := newRunner(t, `docker) skip 'no engine' ;;
+	r := newRunner(t, `containers) skip 'no engine' ;;
 		mysql) echo 'passed 3' >> "$CI_RECORD"; skip 'no MySQL' ;;`)
-	r.run(t, ".ci/run format docker mysql", 0,
+	r.run(t, ".ci/run format containers mysql", 0,
 		`format +passed +0m\d\ds`,
-		`docker +SKIPPED +0m\d\ds\n +SKIPPED: no engine`,
+		`containers +SKIPPED +0m\d\ds\n +SKIPPED: no engine`,
 		`mysql +partly SKIPPED +0m\d\ds +3 tests passed\n +SKIPPED: no MySQL`,
 		`1 of 3 stages passed in \w+; 2 SKIPPED, wholly or partly`)
 }
 
 func TestRun_FailsWithAStageOfAnyLane(t *testing.T) {
 	r := newRunner(t, `"$(< failing)") echo "output of $1"; skip 'a part'; false; echo 'passed 1' >> "$CI_RECORD" ;;`)
-	for stage, last := range map[string]string{"format": "NOT RUN", "vet": "passed .*", "race": "passed .*"} {
+	for stage, last := range map[string]string{"format": "NOT RUN", "lint": "passed .*", "race": "passed .*"} {
 		r.run(t, "echo "+stage+" > failing; .ci/run", 1, "output of "+stage,
-			stage+` +FAILED +0m\d\ds`, ` +to repeat the stage: .ci/run `+stage, `fuzz +`+last)
+			stage+` +FAILED +0m\d\ds`, ` +to repeat the stage: .ci/run `+stage, `mutants +`+last)
 	}
 }
 
@@ -102,6 +102,18 @@ func TestRun_OnlyTheDeepRunHasFreshSeeds(t *testing.T) {
 	if first := played.FindString(r.run(t, ".ci/run deep mutants", 1)); first == played.FindString(r.run(t, ".ci/run all mutants", 1)) {
 		t.Errorf("two deep runs printed %q", first)
 	}
+}
+
+func TestRun_OnlyTheDeepRunHasTheDeepLane(t *testing.T) {
+	r := newRunner(t, `fuzz) echo fuzzed ;;`)
+	for _, line := range []string{".ci/run", ".ci/run list"} {
+		if out := r.run(t, line, 0, "race .*"); strings.Contains(out, "fuzz") {
+			t.Errorf("%s has the stage fuzz:\n%s", line, out)
+		}
+	}
+	r.run(t, ".ci/run fuzz", 64, "the stage fuzz has no short form; use: .ci/run deep fuzz")
+	r.run(t, ".ci/run deep", 0, "fuzzed", "fuzz +passed .*")
+	r.run(t, ".ci/run parts", 0, "fuzz 1/3")
 }
 
 func TestRun_SlicesCoverAStageOnce(t *testing.T) {
@@ -151,5 +163,5 @@ func TestHelpers_FindGoroutinesAndFuzzTargets(t *testing.T) {
 	} {
 		r.write(t, name, text)
 	}
-	r.run(t, "git init -q; .ci/run race fuzz", 0, "found ./a ./b ./c ./d", "found ./d FuzzD")
+	r.run(t, "git init -q; .ci/run deep race fuzz", 0, "found ./a ./b ./c ./d", "found ./d FuzzD")
 }
