@@ -38,11 +38,8 @@ var tidalctl = sync.OnceValues(func() (string, error) {
 	if err != nil {
 		return dir, err
 	}
-	out, err := exec.Command("go", "build", "-ldflags=-w", "-overlay", overlay, "-o", filepath.Join(dir, "tidalctl"), "../cmd/tidalctl").CombinedOutput()
-	if err != nil {
-		return dir, fmt.Errorf("go build: %w\n%s", err, out)
-	}
-	return dir, testenv.DependOnSources("..")
+	_, err = testenv.Build("..", dir, "tidalctl", "-overlay", overlay)
+	return dir, err
 })
 
 // patient writes an overlay for the go command, with which a completion may take a minute.

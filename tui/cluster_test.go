@@ -14,7 +14,6 @@ import (
 // The real program operates real members, without leaving the console.
 func TestConsole_OperatesACluster(t *testing.T) {
 	testenv.Long(t)
-	t.Chdir("../testenv/cluster") // That package finds the sources from its own directory.
 	c := cluster.Start(t, cluster.Binary(t), cluster.Options{})
 	leader, other, third := c.Leader(), "", ""
 	for _, m := range c.Members {

@@ -19,7 +19,6 @@ import (
 // Two of three real members are lost. Only the start of their successors happens outside of the console.
 func TestConsole_RecoversALostMajority(t *testing.T) {
 	testenv.Long(t)
-	t.Chdir("../testenv/cluster") // That package finds the sources from its own directory.
 	tidald, tidalctl := cluster.Binary(t), cluster.Ctl(t)
 	c := cluster.Start(t, tidald, cluster.Options{Args: []string{"--restart", "off"}})
 	survivor, lost := c.Members[0], c.Members[1:]

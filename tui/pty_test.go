@@ -5,14 +5,12 @@ package tui
 import (
 	"bytes"
 	"encoding/json"
-	"fmt"
 	"io"
 	"net"
 	"net/http"
 	"net/http/httptest"
 	"os"
 	"os/exec"
-	"path/filepath"
 	"reflect"
 	"slices"
 	"strings"
@@ -38,12 +36,7 @@ const patience = 20 * time.Second
 
 // tidalctl builds the real program once.
 var tidalctl = sync.OnceValues(func() (string, error) {
-	path := filepath.Join(os.Getenv(binEnv), "tidalctl")
-	out, err := exec.Command("go", "build", "-ldflags=-w", "-o", path, "github.com/tidaldb/tidal/cmd/tidalctl").CombinedOutput()
-	if err != nil {
-		return "", fmt.Errorf("build tidalctl: %w\n%s", err, out)
-	}
-	return path, testenv.DependOnSources("..")
+	return testenv.Program(os.Getenv(binEnv), "tidalctl")
 })
 
 // terminal is a program under a pty, and an emulator of what its user sees.

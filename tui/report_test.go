@@ -19,7 +19,6 @@ import (
 // Real members get secrets and the data of users on every way that leads into a report. Each of those has "planted" in it.
 func TestReport_HasTheIncidentAndNoData(t *testing.T) {
 	testenv.Long(t)
-	t.Chdir("../testenv/cluster") // That package finds the sources from its own directory.
 	tidalctl := cluster.Ctl(t)
 	c := cluster.Start(t, cluster.Binary(t), cluster.Options{Args: []string{"--restart", "off"}})
 	first := c.Members[0]

@@ -18,9 +18,7 @@ import (
 	"os"
 	"os/exec"
 	"path/filepath"
-	"slices"
 	"strconv"
-	"strings"
 	"sync"
 	"syscall"
 	"testing"
@@ -46,37 +44,11 @@ func Budget() time.Duration {
 // pollEvery is the pace of every wait.
 const pollEvery = 20 * time.Millisecond
 
-// Binary returns the path of tidald. It builds the program, unless TIDALD names it.
-func Binary(t testing.TB) string { return program(t, "tidald") }
+// Binary is [testenv.Tidald].
+func Binary(t testing.TB) string { return testenv.Tidald(t) }
 
-// Ctl returns the path of tidalctl. It builds the program, unless TIDALCTL names it.
-func Ctl(t testing.TB) string { return program(t, "tidalctl") }
-
-func program(t testing.TB, name string) string {
-	t.Helper()
-	if err := testenv.DependOnSources("../.."); err != nil {
-		t.Fatal(err)
-	}
-	if path := os.Getenv(strings.ToUpper(name)); path != "" {
-		return path
-	}
-	path, err := build(t.TempDir(), name)
-	if err != nil {
-		t.Fatal(err)
-	}
-	return path
-}
-
-// build builds a program in dir, with flags of `go build`. CGO_ENABLED stays as the test has it: with another value, nearly
-// all packages would be compiled a second time.
-func build(dir, name string, flags ...string) (path string, err error) {
-	path = filepath.Join(dir, name)
-	args := slices.Concat([]string{"build", "-ldflags=-w", "-o", path}, flags, []string{"github.com/tidaldb/tidal/cmd/" + name})
-	if out, err := exec.Command("go", args...).CombinedOutput(); err != nil {
-		return "", fmt.Errorf("build %s: %w\n%s", name, err, out)
-	}
-	return path, nil
-}
+// Ctl is [testenv.Tidalctl].
+func Ctl(t testing.TB) string { return testenv.Tidalctl(t) }
 
 // Options configures Start. The zero value is three members in a fresh directory.
 type Options struct {

@@ -6,6 +6,8 @@ import (
 	"os"
 	"strings"
 	"testing"
+
+	"github.com/tidaldb/tidal/testenv"
 )
 
 // TestMain builds both programs once for all tests of the package.
@@ -23,12 +25,8 @@ func run(m *testing.M) int {
 		return 1
 	}
 	for _, name := range []string{"tidald", "tidalctl"} {
-		variable := strings.ToUpper(name)
-		if os.Getenv(variable) != "" {
-			continue
-		}
-		path, err := build(dir, name)
-		if err := errors.Join(err, os.Setenv(variable, path)); err != nil {
+		path, err := testenv.Program(dir, name)
+		if err := errors.Join(err, os.Setenv(strings.ToUpper(name), path)); err != nil {
 			fmt.Fprintln(os.Stderr, err)
 			return 1
 		}

@@ -5,6 +5,7 @@ package cluster
 import (
 	"testing"
 
+	"github.com/tidaldb/tidal/testenv"
 	"github.com/tidaldb/tidal/testenv/mutants"
 )
 
@@ -15,7 +16,7 @@ func patchedBinary(t testing.TB, name string) string {
 	if err != nil {
 		t.Fatal(err)
 	}
-	path, err := build(t.TempDir(), "tidald", "-overlay", overlay)
+	path, err := testenv.Build("../..", t.TempDir(), "tidald", "-overlay", overlay)
 	if err != nil {
 		t.Fatal(err)
 	}

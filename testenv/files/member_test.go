@@ -16,14 +16,14 @@ import (
 	"testing"
 	"time"
 
-	"github.com/tidaldb/tidal/testenv/cluster"
+	"github.com/tidaldb/tidal/testenv"
 	"github.com/tidaldb/tidal/testenv/ports"
 )
 
 // programs are those of one version.
 type programs struct{ daemon, ctl string }
 
-func thisVersion(t *testing.T) programs { return programs{cluster.Binary(t), cluster.Ctl(t)} }
+func thisVersion(t *testing.T) programs { return programs{testenv.Tidald(t), testenv.Tidalctl(t)} }
 
 // member is the only member of a cluster.
 type member struct {

@@ -15,7 +15,7 @@ import (
 func member(t *testing.T) string {
 	t.Helper()
 	tidald := filepath.Join(t.TempDir(), "tidald")
-	run(t, "go", "-C", "../..", "build", "-o", tidald, "./cmd/tidald")
+	run(t, "go", "-C", "../..", "build", "-ldflags=-w", "-o", tidald, "./cmd/tidald")
 	cmd := exec.CommandContext(t.Context(), tidald, "dev", "--empty", "--nodes", "1", "--http-base", "27500", "--grpc-base", "27600", "-o", "json")
 	cmd.Cancel = func() error { return cmd.Process.Signal(os.Interrupt) }
 	cmd.Stderr = os.Stderr

@@ -32,7 +32,7 @@ func must(t *testing.T, err error) {
 
 func startCluster(t *testing.T) *cluster {
 	dir := t.TempDir()
-	run(t, "go", "-C", root(t), "build", "-o", dir, "./cmd/...")
+	run(t, "go", "-C", root(t), "build", "-ldflags=-w", "-o", dir, "./cmd/...")
 	t.Setenv("XDG_CONFIG_HOME", t.TempDir())
 	prod := filepath.Join(dir, "prod")
 	c := &cluster{ctl: filepath.Join(dir, "tidalctl"), authority: filepath.Join(prod, "clients.pem")}

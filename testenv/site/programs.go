@@ -19,18 +19,17 @@ import (
 // chartMemory is the limit of a member in the chart, in MiB. The chart sets GOMEMLIMIT to nine tenths of the limit.
 const chartMemory = 2048
 
+// buildPrograms ignores TIDALD and TIDALCTL, because the plan names the source tree and may need programs with another clock.
 func (s *site) buildPrograms() {
-	s.must(testenv.DependOnSources(s.plan.Source))
 	s.programs = s.t.TempDir()
 
-	build := exec.Command("go", "build", "-ldflags=-w", "-o", s.programs)
-	build.Dir = s.plan.Source
+	var flags []string
 	if s.plan.Ages {
-		build.Args = append(build.Args, s.shareClock()...)
+		flags = s.shareClock()
 	}
-	build.Args = append(build.Args, "./cmd/tidald", "./cmd/tidalctl")
-	if out, err := build.CombinedOutput(); err != nil {
-		s.fatalf("build the programs: %v\n%s", err, out)
+	for _, name := range []string{"tidald", "tidalctl"} {
+		_, err := testenv.Build(s.plan.Source, s.programs, name, flags...)
+		s.must(err)
 	}
 }
 
