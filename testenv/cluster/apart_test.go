@@ -14,12 +14,12 @@ import (
 	"sync"
 	"syscall"
 	"testing"
-	"time"
 
 	"github.com/cockroachdb/pebble/v2/vfs"
 	"golang.org/x/sys/unix"
 
 	"github.com/tidaldb/tidal/daemon/api"
+	"github.com/tidaldb/tidal/testenv"
 	"github.com/tidaldb/tidal/testenv/audit"
 )
 
@@ -301,15 +301,15 @@ func (d *diskImage) detach() {
 	if out, err := exec.Command("umount", d.at).CombinedOutput(); err != nil {
 		d.t.Fatalf("umount %s: %v: %s", d.at, err, out)
 	}
-	deadline := time.Now().Add(Budget())
-	for { // the loop device lets go of the file a moment later
+	err := testenv.Poll(Budget(), pollEvery, func() error { // the loop device lets go of the file a moment later
 		out, err := exec.Command("losetup", "-j", d.file).CombinedOutput()
-		if err == nil && len(bytes.TrimSpace(out)) == 0 {
-			return
+		if err != nil || len(bytes.TrimSpace(out)) > 0 {
+			return fmt.Errorf("%s is still in use: %s", d.file, out)
 		}
-		if time.Now().After(deadline) {
-			d.t.Fatalf("%s is still in use: %s", d.file, out)
-		}
+		return nil
+	})
+	if err != nil {
+		d.t.Fatal(err)
 	}
 }
 

@@ -32,14 +32,8 @@ import (
 	"github.com/tidaldb/tidal/testenv/ports"
 )
 
-// Budget is how long a wait for convergence may take. TIDAL_TEST_BUDGET sets another one on a slow
-// machine.
-func Budget() time.Duration {
-	if d, err := time.ParseDuration(os.Getenv("TIDAL_TEST_BUDGET")); err == nil && d > 0 {
-		return d
-	}
-	return time.Minute
-}
+// Budget is [testenv.Budget].
+func Budget() time.Duration { return testenv.Budget() }
 
 // pollEvery is the pace of every wait.
 const pollEvery = 20 * time.Millisecond
@@ -257,21 +251,9 @@ func (c *Cluster) Leader() string {
 // Until polls f until it returns nil. It fails the test when the budget is used up.
 func (c *Cluster) Until(what string, f func() error) {
 	c.t.Helper()
-	deadline := time.NewTimer(Budget())
-	defer deadline.Stop()
-	tick := time.NewTicker(pollEvery)
-	defer tick.Stop()
-	for {
-		err := f()
-		if err == nil {
-			return
-		}
-		select {
-		case <-deadline.C:
-			c.t.Log(c.words) // The reason comes last, because a shortened log keeps only the lines before the verdict.
-			c.t.Fatalf("waited %s for %s: %v", Budget(), what, err)
-		case <-tick.C:
-		}
+	if err := testenv.Poll(Budget(), pollEvery, f); err != nil {
+		c.t.Log(c.words) // The reason comes last, because a shortened log keeps only the lines before the verdict.
+		c.t.Fatalf("waited %s for %s: %v", Budget(), what, err)
 	}
 }
 

@@ -55,15 +55,7 @@ func serve(t *testing.T, name string, args ...string) (stop func()) {
 // until repeats try until it succeeds, for at most a minute.
 func until(t *testing.T, try func() error) {
 	t.Helper()
-	for deadline := time.Now().Add(time.Minute); ; <-time.After(20 * time.Millisecond) {
-		err := try()
-		if err == nil {
-			return
-		}
-		if time.Now().After(deadline) {
-			t.Fatal(err)
-		}
-	}
+	must(t, testenv.Poll(time.Minute, 20*time.Millisecond, try))
 }
 
 func newMember(t *testing.T, p programs) *member {

@@ -14,7 +14,7 @@ import (
 	"time"
 
 	"github.com/tidaldb/tidal/ctl/client"
-	"github.com/tidaldb/tidal/testenv/cluster"
+	"github.com/tidaldb/tidal/testenv"
 )
 
 // load is an application and a console. It repeats no request, and makes a new connection for each, so that it notices every moment
@@ -64,7 +64,7 @@ func (l *load) useCredentials(key, authorities string) {
 	l.mu.Lock()
 	defer l.mu.Unlock()
 	l.key = key
-	l.http = &http.Client{Timeout: cluster.Budget(), Transport: &http.Transport{TLSClientConfig: &tls.Config{RootCAs: roots}, DisableKeepAlives: true}}
+	l.http = &http.Client{Timeout: testenv.Budget(), Transport: &http.Transport{TLSClientConfig: &tls.Config{RootCAs: roots}, DisableKeepAlives: true}}
 }
 
 func (l *load) useMembers(members ...string) {

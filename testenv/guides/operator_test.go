@@ -1,15 +1,14 @@
 package guides
 
 import (
-	"context"
 	"errors"
+	"fmt"
 	"os/exec"
 	"strings"
 	"testing"
 	"time"
 
-	"github.com/tidaldb/tidal/ctl/client"
-	"github.com/tidaldb/tidal/testenv/cluster"
+	"github.com/tidaldb/tidal/testenv"
 	"github.com/tidaldb/tidal/testenv/hosts"
 )
 
@@ -73,22 +72,21 @@ func (o *operator) expect(command, want string) {
 // until repeats a command until its output contains want.
 func (o *operator) until(command, want string) {
 	o.t.Helper()
-	ctx, cancel := context.WithTimeout(o.t.Context(), cluster.Budget())
-	defer cancel()
-	for {
+	err := testenv.Poll(testenv.Budget(), 200*time.Millisecond, func() error {
 		out, _ := o.Try(command) // Only the output counts.
-		if strings.Contains(out, want) {
-			return
+		if !strings.Contains(out, want) {
+			return fmt.Errorf("%s does not print %q:\n%s", command, want, out)
 		}
-		if client.Sleep(ctx, 200*time.Millisecond) != nil {
-			o.t.Fatalf("%s does not print %q:\n%s", command, want, out)
-		}
+		return nil
+	})
+	if err != nil {
+		o.t.Fatal(err)
 	}
 }
 
 func (o *operator) waitHealthy() {
 	o.t.Helper()
-	o.run("tidalctl wait --for=healthy --timeout " + cluster.Budget().String())
+	o.run("tidalctl wait --for=healthy --timeout " + testenv.Budget().String())
 }
 
 func (o *operator) clusterID() string {

@@ -1,7 +1,6 @@
 package hosts
 
 import (
-	"context"
 	"flag"
 	"os"
 	"os/exec"
@@ -9,11 +8,8 @@ import (
 	"regexp"
 	"strings"
 	"testing"
-	"time"
 
-	"github.com/tidaldb/tidal/daemon/beat"
 	"github.com/tidaldb/tidal/testenv"
-	"github.com/tidaldb/tidal/testenv/cluster"
 )
 
 // These variables are set only inside the namespaces.
@@ -78,7 +74,7 @@ func runInside(t *testing.T, deb string) {
 		envPackage + "=" + deb,
 		"PATH=" + os.Getenv("PATH"),
 		"TMPDIR=" + t.TempDir(),
-		"TIDAL_TEST_BUDGET=" + cluster.Budget().String(),
+		"TIDAL_TEST_BUDGET=" + testenv.Budget().String(),
 	}
 
 	out, err := inner.CombinedOutput()
@@ -108,15 +104,8 @@ func newCgroup(t *testing.T) string {
 	}
 
 	t.Cleanup(func() {
-		ctx, cancel := context.WithTimeout(context.Background(), cluster.Budget())
-		defer cancel()
-
 		// The kernel needs a moment to end the processes of the hosts.
-		err := removeCgroup(dir)
-		for ; err != nil && ctx.Err() == nil; err = removeCgroup(dir) {
-			beat.Sleep(ctx, 50*time.Millisecond)
-		}
-		must(t, err)
+		must(t, testenv.Poll(testenv.Budget(), pollEvery, func() error { return removeCgroup(dir) }))
 	})
 	return dir
 }

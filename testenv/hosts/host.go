@@ -11,12 +11,14 @@ import (
 	"strings"
 	"time"
 
-	"github.com/tidaldb/tidal/daemon/beat"
-	"github.com/tidaldb/tidal/testenv/cluster"
+	"github.com/tidaldb/tidal/testenv"
 )
 
 // firstID is the user and the group of this machine that are root on a host. So a host's root has no power over this machine.
 const firstID = 1_000_000_000
+
+// pollEvery is the pace of every wait.
+const pollEvery = 50 * time.Millisecond
 
 //go:embed scripts/boot.sh
 var bootScript string
@@ -97,19 +99,19 @@ func (l *Lab) powerOn(h *host) {
 // awaitBoot returns when a host has started all its units.
 func (l *Lab) awaitBoot(h *host) {
 	l.t.Helper()
-	ctx, cancel := context.WithTimeout(l.t.Context(), cluster.Budget())
-	defer cancel()
 
 	// Until its first process has become systemd, a host still has the file system of this machine.
 	program := fmt.Sprintf("/proc/%d/comm", h.init.Process.Pid)
-	for state := ""; state != "running\n"; beat.Sleep(ctx, 50*time.Millisecond) {
-		if ctx.Err() != nil {
-			l.t.Fatalf("%s has not booted: %s", h.name, state)
-		}
+	state := ""
+	must(l.t, testenv.Poll(testenv.Budget(), pollEvery, func() error {
 		if name, _ := os.ReadFile(program); string(name) == "systemd\n" { // A process that has ended has no name.
 			state, _ = h.try("root", "systemctl is-system-running --wait") // The state says more than the exit code.
 		}
-	}
+		if state != "running\n" {
+			return fmt.Errorf("%s has not booted: %s", h.name, state)
+		}
+		return nil
+	}))
 }
 
 // powerOff ends all processes of a host at once.
@@ -121,7 +123,7 @@ func (l *Lab) powerOff(h *host) {
 
 // try runs a script on the console of a host up to its first failing command, and returns all its output.
 func (h *host) try(user, script string) (string, error) {
-	ctx, cancel := context.WithTimeout(context.Background(), 5*cluster.Budget())
+	ctx, cancel := context.WithTimeout(context.Background(), 5*testenv.Budget())
 	defer cancel()
 
 	home, path := "/root", "/usr/sbin:/usr/bin"

@@ -17,6 +17,8 @@ import (
 	"time"
 
 	"golang.org/x/sys/unix"
+
+	"github.com/tidaldb/tidal/testenv"
 )
 
 var revision = flag.String("revision", "", "the commit whose image and chart are tested; default: the work tree")
@@ -123,13 +125,5 @@ func (n *node) dial(ctx context.Context, network, addr string) (conn net.Conn, e
 // until repeats try until it succeeds. Its patience is no goal, and only ends a test that would hang.
 func until(t *testing.T, try func() error) {
 	t.Helper()
-	for deadline := time.Now().Add(2 * time.Minute); ; <-time.After(500 * time.Millisecond) {
-		err := try()
-		if err == nil {
-			return
-		}
-		if time.Now().After(deadline) {
-			t.Fatal(err)
-		}
-	}
+	must(t, testenv.Poll(2*time.Minute, 500*time.Millisecond, try))
 }

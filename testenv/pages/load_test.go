@@ -13,7 +13,7 @@ import (
 
 	"github.com/tidaldb/tidal/ctl"
 	"github.com/tidaldb/tidal/ctl/client"
-	"github.com/tidaldb/tidal/testenv/cluster"
+	"github.com/tidaldb/tidal/testenv"
 )
 
 const writeEvery = 20 * time.Millisecond
@@ -117,7 +117,7 @@ func (o *operator) during(writers []writer, do func()) {
 func (o *operator) write(running context.Context, w writer) (ids []string) {
 	for n := 0; n == 0 || client.Sleep(running, writeEvery) == nil; n++ {
 		id := fmt.Sprint(w.prefix, n)
-		ctx, cancel := context.WithTimeout(o.t.Context(), cluster.Budget())
+		ctx, cancel := context.WithTimeout(o.t.Context(), testenv.Budget())
 		err := w.put(ctx, id)
 		cancel()
 		if err != nil {

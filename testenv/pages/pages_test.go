@@ -10,7 +10,7 @@ import (
 	"strings"
 	"testing"
 
-	"github.com/tidaldb/tidal/testenv/cluster"
+	"github.com/tidaldb/tidal/testenv"
 	"github.com/tidaldb/tidal/testenv/hosts"
 )
 
@@ -103,7 +103,7 @@ func (o *operator) restoreLeader() {
 
 func (o *operator) wait(conditions ...string) {
 	o.t.Helper()
-	o.Run(fmt.Sprintf("tidalctl wait %s --timeout %s", strings.Join(conditions, " "), cluster.Budget()))
+	o.Run(fmt.Sprintf("tidalctl wait %s --timeout %s", strings.Join(conditions, " "), testenv.Budget()))
 }
 
 var codeBlock = regexp.MustCompile("(?s)```\n(.*?)```")

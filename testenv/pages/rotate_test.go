@@ -3,14 +3,13 @@
 package pages
 
 import (
-	"context"
 	"crypto/rand"
 	"fmt"
 	"strings"
 	"time"
 
 	"github.com/tidaldb/tidal/ctl/client"
-	"github.com/tidaldb/tidal/testenv/cluster"
+	"github.com/tidaldb/tidal/testenv"
 )
 
 func rotateTheCertificates(o *operator) { o.rotate("member.pem", nil) }
@@ -113,16 +112,13 @@ func (o *operator) writeMarker() (id string, index uint64) {
 // until repeats a script until it succeeds.
 func (o *operator) until(script string) {
 	o.t.Helper()
-	ctx, cancel := context.WithTimeout(o.t.Context(), cluster.Budget())
-	defer cancel()
 
-	for {
-		out, err := o.Try(script)
-		if err == nil {
-			return
-		}
-		if client.Sleep(ctx, 500*time.Millisecond) != nil {
-			o.t.Fatalf("%s keeps failing: %v\n%s", script, err, out)
-		}
+	var out string
+	err := testenv.Poll(testenv.Budget(), 500*time.Millisecond, func() (err error) {
+		out, err = o.Try(script)
+		return err
+	})
+	if err != nil {
+		o.t.Fatalf("%s keeps failing: %v\n%s", script, err, out)
 	}
 }

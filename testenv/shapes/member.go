@@ -14,7 +14,9 @@ import (
 	"time"
 
 	"github.com/tidaldb/tidal/ctl/verbs/kit/local"
+	"github.com/tidaldb/tidal/testenv"
 	"github.com/tidaldb/tidal/testenv/ports"
+	"github.com/tidaldb/tidal/testenv/process"
 )
 
 const (
@@ -120,14 +122,7 @@ func (m *member) until(path string) {
 
 func (m *member) poll(try func() error) {
 	m.t.Helper()
-	ticker := time.NewTicker(pollEvery)
-	defer ticker.Stop()
-	deadline := time.Now().Add(patience)
-	for err := try(); err != nil; err = try() {
-		if now := <-ticker.C; now.After(deadline) {
-			m.must(err)
-		}
-	}
+	m.must(testenv.Poll(patience, pollEvery, try))
 }
 
 // send sends a request, and decodes the JSON of a successful response into result, which may be nil.

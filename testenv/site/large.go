@@ -16,7 +16,7 @@ import (
 
 	"github.com/tidaldb/tidal/ctl/client"
 	"github.com/tidaldb/tidal/daemon/api"
-	"github.com/tidaldb/tidal/testenv/cluster"
+	"github.com/tidaldb/tidal/testenv"
 	"github.com/tidaldb/tidal/testenv/site/shop"
 )
 
@@ -57,7 +57,7 @@ func RunLarge(t testing.TB, plan LargePlan) {
 	}
 
 	const itemsInBudget, idleConnections = 100_000, 64
-	patience := cluster.Budget() * time.Duration(2+plan.Items/itemsInBudget)
+	patience := testenv.Budget() * time.Duration(2+plan.Items/itemsInBudget)
 	l := &large{
 		site: newSite(t, Plan{Source: plan.Source, Items: plan.Items, Memory: plan.Memory, Clients: idleConnections, Patience: patience}),
 		shop: shop.Shop{Items: plan.Items, Leaving: plan.Items / 100},

@@ -10,9 +10,7 @@ import (
 	"testing"
 	"time"
 
-	"github.com/tidaldb/tidal/ctl/client"
 	"github.com/tidaldb/tidal/testenv"
-	"github.com/tidaldb/tidal/testenv/cluster"
 )
 
 // MinDays is the length of the shortest run that has every task.
@@ -175,7 +173,7 @@ func (s *site) fatalf(format string, args ...any) {
 func (s *site) patience() time.Duration {
 	const rowsInBudget = 1_000_000
 	rows := s.plan.Items + s.day*s.plan.Signals
-	return cmp.Or(s.plan.Patience, cluster.Budget()*time.Duration(1+rows/rowsInBudget))
+	return cmp.Or(s.plan.Patience, testenv.Budget()*time.Duration(1+rows/rowsInBudget))
 }
 
 // until polls a condition until it returns nil.
@@ -184,18 +182,17 @@ func (s *site) until(what string, condition func(context.Context) error) {
 	ctx, cancel := context.WithTimeout(s.t.Context(), s.patience())
 	defer cancel()
 
+	// An attempt that the end of the context has interrupted says less than the attempt before it.
 	var cause error
-	for {
+	err := testenv.Poll(s.patience(), pollEvery, func() error {
 		err := condition(ctx)
-		if err == nil {
-			return
-		}
 		if cause == nil || ctx.Err() == nil {
 			cause = err
 		}
-		if client.Sleep(ctx, pollEvery) != nil {
-			s.fatalf("waited %s for %s: %v", s.patience(), what, cause)
-		}
+		return err
+	})
+	if err != nil {
+		s.fatalf("waited %s for %s: %v", s.patience(), what, cause)
 	}
 }
 
