@@ -7,11 +7,12 @@ import (
 	"encoding/json"
 	"errors"
 	"fmt"
+	"maps"
 	"os"
 	"os/exec"
 	"path/filepath"
+	"slices"
 	"strings"
-	"sync"
 	"syscall"
 	"testing"
 
@@ -21,6 +22,7 @@ import (
 	"github.com/tidaldb/tidal/daemon/api"
 	"github.com/tidaldb/tidal/testenv"
 	"github.com/tidaldb/tidal/testenv/audit"
+	"github.com/tidaldb/tidal/testenv/process"
 )
 
 // apart is a cluster that dev created and whose members then run as separate processes. If one ends, it is not
@@ -30,26 +32,16 @@ type apart struct {
 	t         *testing.T
 	tidald    string
 	tidalctl  string
-	processes map[string]*process
+	processes map[string]*process.Process
 	made      []api.DevMember // all members that dev created
-}
-
-type process struct {
-	cmd   *exec.Cmd
-	said  *lockedBuffer
-	ended chan struct{}
 }
 
 // takeApart stops dev and its members. None runs when it returns.
 func takeApart(t *testing.T, c *Cluster, tidald string) *apart {
 	t.Helper()
 	c.Stop()
-	a := &apart{Cluster: c, t: t, tidald: tidald, tidalctl: Ctl(t), processes: map[string]*process{}, made: c.Members}
-	t.Cleanup(func() {
-		for name := range a.processes {
-			a.end(name, syscall.SIGKILL)
-		}
-	})
+	a := &apart{Cluster: c, t: t, tidald: tidald, tidalctl: Ctl(t), processes: map[string]*process.Process{}, made: c.Members}
+	t.Cleanup(a.powerLoss)
 	return a
 }
 
@@ -62,55 +54,31 @@ func (a *apart) start(names ...string) {
 }
 
 // run starts a process of the member called name, and stores it under key.
-func (a *apart) run(key, name string, args ...string) *process {
+func (a *apart) run(key, name string, args ...string) {
 	a.t.Helper()
-	p := &process{said: &lockedBuffer{}, ended: make(chan struct{})}
-	p.cmd = exec.Command(a.tidald, append([]string{"serve", "--config", filepath.Join(a.Dir, "tidal.yaml"), "--name", name}, args...)...)
-	p.cmd.Stderr, p.cmd.Stdout = p.said, p.said
-	p.cmd.SysProcAttr = &syscall.SysProcAttr{Pdeathsig: syscall.SIGKILL}
-	if err := p.cmd.Start(); err != nil {
+	cmd := exec.Command(a.tidald, append([]string{"serve", "--config", filepath.Join(a.Dir, "tidal.yaml"), "--name", name}, args...)...)
+	cmd.SysProcAttr = &syscall.SysProcAttr{Pdeathsig: syscall.SIGKILL}
+	p, err := process.Start(cmd)
+	if err != nil {
 		a.t.Fatalf("start %s: %v", key, err)
 	}
 	a.processes[key] = p
-	go func() { // ends with the process
-		_ = p.cmd.Wait()
-		close(p.ended)
-	}()
-	return p
 }
 
 // end ends a process and waits for it.
 func (a *apart) end(key string, sig syscall.Signal) {
-	p := a.processes[key]
-	if p == nil {
-		return
-	}
-	_ = p.cmd.Process.Signal(sig)
-	<-p.ended
+	a.processes[key].End(sig)
 	delete(a.processes, key)
 }
 
 // powerLoss kills all running members at the same moment.
-func (a *apart) powerLoss() {
-	for _, p := range a.processes {
-		_ = p.cmd.Process.Kill()
-	}
-	for name, p := range a.processes {
-		<-p.ended
-		delete(a.processes, name)
-	}
-}
+func (a *apart) powerLoss() { a.endAll(syscall.SIGKILL) }
 
 // stopAll stops all members gracefully.
-func (a *apart) stopAll() {
-	var ending sync.WaitGroup
-	for _, p := range a.processes {
-		ending.Go(func() {
-			_ = p.cmd.Process.Signal(syscall.SIGTERM)
-			<-p.ended
-		})
-	}
-	ending.Wait()
+func (a *apart) stopAll() { a.endAll(syscall.SIGTERM) }
+
+func (a *apart) endAll(sig syscall.Signal) {
+	process.EndAll(sig, slices.Collect(maps.Values(a.processes))...)
 	clear(a.processes)
 }
 

@@ -30,6 +30,7 @@ import (
 	"github.com/tidaldb/tidal/testenv"
 	"github.com/tidaldb/tidal/testenv/audit"
 	"github.com/tidaldb/tidal/testenv/ports"
+	"github.com/tidaldb/tidal/testenv/process"
 )
 
 // Budget is [testenv.Budget].
@@ -58,9 +59,8 @@ type Cluster struct {
 	Members []api.DevMember // pids as of the start; Pid asks for the newest
 
 	t     testing.TB
-	cmd   *exec.Cmd
+	dev   *process.Process
 	words *lockedBuffer
-	ended chan struct{}
 	http  *http.Client
 }
 
@@ -76,29 +76,29 @@ func Start(t testing.TB, binary string, o Options) *Cluster {
 	base := ports.Reserve(t, 2*(o.Nodes+1))
 	args := append([]string{"dev", "--nodes", strconv.Itoa(o.Nodes), "--http-base", strconv.Itoa(base), "--grpc-base", strconv.Itoa(base + o.Nodes + 1),
 		"--dir", o.Dir, "--empty", "-o", "json"}, o.Args...)
-	c := &Cluster{Dir: o.Dir, t: t, cmd: exec.Command(binary, args...), words: &lockedBuffer{}, ended: make(chan struct{}),
+	c := &Cluster{Dir: o.Dir, t: t, words: &lockedBuffer{},
 		http: &http.Client{Timeout: 10 * time.Second, Transport: &http.Transport{MaxIdleConnsPerHost: 64}}}
-	c.cmd.Stderr, c.cmd.Env = c.words, append(os.Environ(), o.Env...)
-	out, err := c.cmd.StdoutPipe()
+	cmd := exec.Command(binary, args...)
+	cmd.Stderr, cmd.Env = c.words, append(os.Environ(), o.Env...)
+	out, stdout, err := os.Pipe() // The pipe of cmd.StdoutPipe would be closed, perhaps unread, as soon as dev has ended.
 	if err != nil {
 		t.Fatalf("pipe of tidald dev: %v", err)
 	}
-	if err := c.cmd.Start(); err != nil {
+	t.Cleanup(func() { _ = out.Close() })
+	cmd.Stdout = stdout
+	c.dev, err = process.Start(cmd)
+	_ = stdout.Close() // The process has its own descriptor.
+	if err != nil {
 		t.Fatalf("start tidald dev: %v", err)
 	}
 	t.Cleanup(c.Stop)
 	r := bufio.NewReader(out)
 	line, err := r.ReadBytes('\n')
 	if err != nil {
-		_ = c.cmd.Wait()
-		close(c.ended) // or Stop waits forever
+		<-c.dev.Ended()
 		t.Fatalf("tidald dev ended before it was ready: %v\n%s", err, c.words)
 	}
-	go func() { // ends with the process
-		_, _ = io.Copy(io.Discard, r)
-		_ = c.cmd.Wait()
-		close(c.ended)
-	}()
+	go func() { _, _ = io.Copy(io.Discard, r) }() // ends with the process
 	var ready api.DevReady
 	if err := json.Unmarshal(line, &ready); err != nil || !ready.Ready {
 		t.Fatalf("first line of tidald dev: %q, %v", line, err)
@@ -109,8 +109,7 @@ func Start(t testing.TB, binary string, o Options) *Cluster {
 
 // Stop ends the cluster kindly and waits for it. It is idempotent.
 func (c *Cluster) Stop() {
-	_ = c.cmd.Process.Signal(syscall.SIGTERM)
-	<-c.ended
+	c.dev.End(syscall.SIGTERM)
 	c.http.CloseIdleConnections()
 }
 

@@ -13,18 +13,18 @@ import (
 
 	"github.com/tidaldb/tidal/daemon/api"
 	"github.com/tidaldb/tidal/testenv/ports"
+	"github.com/tidaldb/tidal/testenv/process"
 )
 
 // Extra is a member beside those of dev: a process that the test starts, and ends, itself.
 type Extra struct {
 	api.DevMember // PID is of the newest process; 0: none runs
 
-	c      *Cluster
-	binary string
-	args   []string // further flags of serve
-	within []string // what the command is run by; nil: directly
-	cmd    *exec.Cmd
-	ended  chan struct{}
+	c       *Cluster
+	binary  string
+	args    []string         // further flags of serve
+	within  []string         // what the command is run by; nil: directly
+	process *process.Process // the newest one; nil: none was started
 }
 
 // Extra prepares a member that is not declared, with its own ports, without starting it. It ends with the test. args
@@ -65,15 +65,11 @@ func (e *Extra) Start(args ...string) {
 	all = append(append(slices.Clone(e.within), e.binary), all...)
 	cmd := exec.Command(all[0], all[1:]...)
 	cmd.Stdout, cmd.Stderr = log, log
-	if err := cmd.Start(); err != nil {
+	e.process, err = process.Start(cmd)
+	if err != nil {
 		e.c.t.Fatalf("start %s: %v", e.Name, err)
 	}
-	ended := make(chan struct{})
-	go func() { // ends with the process
-		_ = cmd.Wait()
-		close(ended)
-	}()
-	e.cmd, e.ended, e.PID = cmd, ended, cmd.Process.Pid
+	e.PID = e.process.PID()
 }
 
 func (e *Extra) logPath() string { return filepath.Join(e.c.Dir, e.Name+".log") }
@@ -94,23 +90,12 @@ func (e *Extra) Kill() { e.end(syscall.SIGKILL) }
 func (e *Extra) Stop() { e.end(syscall.SIGTERM) }
 
 func (e *Extra) end(sig syscall.Signal) {
-	if e.cmd == nil {
-		return
-	}
-	_ = e.cmd.Process.Signal(sig)
-	<-e.ended
-	e.cmd, e.PID = nil, 0
+	e.process.End(sig)
+	e.PID = 0
 }
 
 // Exited reports whether the process has ended, and its exit code.
-func (e *Extra) Exited() (code int, ended bool) {
-	select {
-	case <-e.ended:
-		return e.cmd.ProcessState.ExitCode(), true
-	default:
-		return 0, false
-	}
-}
+func (e *Extra) Exited() (code int, ended bool) { return e.process.Exited() }
 
 // WaitRole waits until the leader of the cluster knows the member in a role, and it is reachable.
 func (c *Cluster) WaitRole(name, role string) (row api.Region) {

@@ -13,13 +13,13 @@ import (
 	"path/filepath"
 	"strconv"
 	"strings"
-	"sync"
 	"sync/atomic"
 	"testing"
 	"time"
 
 	"github.com/tidaldb/tidal/daemon/api"
 	"github.com/tidaldb/tidal/testenv/ports"
+	"github.com/tidaldb/tidal/testenv/process"
 )
 
 // hidden is a cluster of the members a, b and c, whose advertised HTTP addresses are of no use to clients: that of a refuses
@@ -117,21 +117,14 @@ func (h *hidden) write(name, text string) {
 // service manager does. stop[name] kills it for good.
 func (h *hidden) serve(name string, args ...string) {
 	binary := Binary(h.t)
-	ctx, cancel := context.WithCancel(context.Background())
-	var running sync.WaitGroup
-	running.Go(func() {
-		for ctx.Err() == nil {
-			cmd := exec.CommandContext(ctx, "sh", append([]string{"-c", `echo $$ > ` + name + `.pid; exec "$@"`, "sh", binary, "serve", "--data-dir", name}, args...)...)
+	h.stop[name] = process.Supervise(context.Background(), process.Service{
+		PIDFile: name + ".pid",
+		Command: func(ctx context.Context) *exec.Cmd {
+			cmd := exec.CommandContext(ctx, binary, append([]string{"serve", "--data-dir", name}, args...)...)
 			cmd.Dir, cmd.Stderr = h.Dir, h.words
-			if cmd.Run() != nil {
-				return
-			}
-		}
+			return cmd
+		},
 	})
-	h.stop[name] = func() {
-		cancel()
-		running.Wait()
-	}
 	h.t.Cleanup(h.stop[name])
 }
 

@@ -33,7 +33,7 @@ import (
 func (c *Cluster) offline(name string, do func(dir datadir.Contents)) {
 	c.t.Helper()
 	pid := c.pid(name)
-	family := c.cmd.Process
+	family := c.dev
 	if err := family.Signal(syscall.SIGSTOP); err != nil { // it starts what died again
 		c.t.Fatal(err)
 	}

@@ -21,6 +21,7 @@ import (
 	"github.com/tidaldb/tidal/daemon/datadir"
 	"github.com/tidaldb/tidal/runbooks"
 	"github.com/tidaldb/tidal/testenv/ports"
+	"github.com/tidaldb/tidal/testenv/process"
 )
 
 const tlsSetting = "tls: {cert_file: member.pem, key_file: member.key, ca_file: ca.pem}\n"
@@ -138,11 +139,12 @@ func TestSoak_HealthCheck(t *testing.T) {
 			said := &lockedBuffer{}
 			member := exec.Command(binary, append([]string{"serve"}, tc.args...)...)
 			member.Dir, member.Env, member.Stderr = dir, append([]string{"TIDAL_DATA_DIR=data"}, tc.env...), said
-			if err := member.Start(); err != nil {
+			running, err := process.Start(member)
+			if err != nil {
 				t.Fatal(err)
 			}
-			defer func() { _, _ = member.Process.Kill(), member.Wait() }()
-			args := append(slices.Clone(check[1:len(check)-1]), strconv.Itoa(member.Process.Pid))
+			defer running.End(os.Kill)
+			args := append(slices.Clone(check[1:len(check)-1]), strconv.Itoa(running.PID()))
 			(&Cluster{t: t, words: said}).Until("the health check to say "+tc.want, func() error {
 				out, err := exec.CommandContext(t.Context(), binary, args...).CombinedOutput()
 				if !strings.Contains(string(out), tc.want) {

@@ -18,6 +18,7 @@ import (
 
 	"github.com/tidaldb/tidal/testenv"
 	"github.com/tidaldb/tidal/testenv/ports"
+	"github.com/tidaldb/tidal/testenv/process"
 )
 
 // programs are those of one version.
@@ -41,13 +42,12 @@ func must(t *testing.T, err error) {
 
 // serve starts a server, and returns a function that ends it. The end of the test does too.
 func serve(t *testing.T, name string, args ...string) (stop func()) {
-	server := exec.Command(name, args...)
-	server.SysProcAttr = &syscall.SysProcAttr{Pdeathsig: syscall.SIGKILL}
-	must(t, server.Start())
-	stop = func() {
-		_ = server.Process.Signal(syscall.SIGTERM) // It may have ended.
-		_ = server.Wait()
-	}
+	cmd := exec.Command(name, args...)
+	cmd.SysProcAttr = &syscall.SysProcAttr{Pdeathsig: syscall.SIGKILL}
+	server, err := process.Start(cmd)
+	must(t, err)
+
+	stop = func() { server.End(syscall.SIGTERM) }
 	t.Cleanup(stop)
 	return stop
 }

@@ -18,6 +18,7 @@ import (
 	"github.com/tidaldb/tidal/daemon/api"
 	"github.com/tidaldb/tidal/daemon/config"
 	table "github.com/tidaldb/tidal/runbooks/faults"
+	"github.com/tidaldb/tidal/testenv/process"
 	"github.com/tidaldb/tidal/testenv/simnet"
 )
 
@@ -58,8 +59,7 @@ type realMachine struct {
 	Addresses
 	behind    string // where the process listens for peers
 	log       tail
-	process   *os.Process // nil: none runs
-	ended     chan struct{}
+	process   *process.Process // nil: none runs
 	closeGate func()
 	stderr    *logPipe
 	tracer    *exec.Cmd // delays its reads; nil: none does
@@ -142,19 +142,14 @@ func (p *Processes) Start(flags config.Flags, skew time.Duration) error {
 	m.stderr = stderr
 	cmd.Stderr = stderr.writer
 	cmd.SysProcAttr = &syscall.SysProcAttr{Pdeathsig: syscall.SIGKILL}
-	p.check(cmd.Start())
-	ended := make(chan struct{})
-	go func() { // ends with the process, for which Kill waits
-		defer close(ended)
-		_ = cmd.Wait() // Its output says why.
-	}()
-	closeGate, err := p.network.open(flags.Name, cmd.Process.Pid, m.GRPC, m.behind)
-	m.process, m.ended, m.closeGate = cmd.Process, ended, closeGate
+	m.process, err = process.Start(cmd)
+	p.check(err)
+	m.closeGate, err = p.network.open(flags.Name, m.process.PID(), m.GRPC, m.behind)
 	p.check(err)
 	for !strings.Contains(said.String(), "listening") {
 		select {
 		case <-time.After(20 * time.Millisecond):
-		case <-ended:
+		case <-m.process.Ended():
 			p.Kill(flags.Name)
 			if strings.Contains(said.String(), "tidald adopt") {
 				return fmt.Errorf("%w: %s", errMoved, &said)
@@ -169,9 +164,9 @@ func (p *Processes) Start(flags config.Flags, skew time.Duration) error {
 func (p *Processes) Kill(name string) {
 	if m := p.machines[name]; m.process != nil {
 		m.starver.Stop()
-		_ = m.process.Kill() // It may have ended.
+		_ = m.process.Signal(syscall.SIGKILL) // It may have ended.
 		p.SetDisk(name, DiskFault{})
-		<-m.ended
+		<-m.process.Ended()
 		m.closeGate()
 		m.process = nil
 		p.check(m.stderr.close())
@@ -185,7 +180,7 @@ func (p *Processes) Ended(name string) error {
 		return nil
 	}
 	select {
-	case <-m.ended:
+	case <-m.process.Ended():
 		return errors.New("its log says why")
 	default:
 		return nil

@@ -30,18 +30,18 @@ func (p *Processes) setReadsHang(m *realMachine, hang bool) {
 		p.t.Skip("skipped: hanging reads need strace")
 	}
 
-	m.tracer = exec.Command("strace", "-f", "-qq", "-o", os.DevNull, "-p", strconv.Itoa(m.process.Pid),
+	m.tracer = exec.Command("strace", "-f", "-qq", "-o", os.DevNull, "-p", strconv.Itoa(m.process.PID()),
 		"-e", "trace=pread64", "-e", fmt.Sprintf("inject=pread64:delay_enter=%d", hangTime.Microseconds()))
 	m.tracer.SysProcAttr = &syscall.SysProcAttr{Pdeathsig: syscall.SIGKILL}
 	p.check(m.tracer.Start())
-	if !within(10*time.Second, 20*time.Millisecond, func() bool { return isTraced(m.process.Pid) }) {
+	if !within(10*time.Second, 20*time.Millisecond, func() bool { return isTraced(m.process.PID()) }) {
 		p.t.Skip("skipped: strace may not attach to a member")
 	}
 }
 
 // ReadsWait implements Site.
 func (p *Processes) ReadsWait(name string) bool {
-	threads, _ := filepath.Glob(fmt.Sprintf("/proc/%d/task/*/syscall", p.machines[name].process.Pid)) // The pattern is valid.
+	threads, _ := filepath.Glob(fmt.Sprintf("/proc/%d/task/*/syscall", p.machines[name].process.PID())) // The pattern is valid.
 	return slices.ContainsFunc(threads, func(thread string) bool {
 		call, err := os.ReadFile(thread)
 		return err == nil && strings.HasPrefix(string(call), fmt.Sprint(syscall.SYS_PREAD64, " "))

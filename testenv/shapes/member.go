@@ -54,9 +54,9 @@ type member struct {
 	client *http.Client
 
 	addr, metricsAddr string
-	env               []string  // further variables of its processes
-	process           *exec.Cmd // nil: it does not run
-	running           Build     // of the last process
+	env               []string         // further variables of its processes
+	process           *process.Process // nil: it does not run
+	running           Build            // of the last process
 }
 
 func newMember(t testing.TB) *member {
@@ -85,14 +85,15 @@ func (m *member) start(b Build, flags ...string) {
 	m.must(err)
 	defer func() { _ = output.Close() }() // The process has its own descriptor.
 
-	process := exec.Command(b.Daemon, "serve", "--config", m.file("tidal.yaml"), "--name", "a", "--data-dir", m.file("data"), "--metrics", m.metricsAddr)
-	process.Args = append(process.Args, flags...)
-	process.Env = append([]string{"HOME=" + m.dir}, m.env...)
-	process.Stdout = output
-	process.Stderr = output
-	process.SysProcAttr = local.Attr()
-	m.must(process.Start())
-	m.process, m.running = process, b
+	cmd := exec.Command(b.Daemon, "serve", "--config", m.file("tidal.yaml"), "--name", "a", "--data-dir", m.file("data"), "--metrics", m.metricsAddr)
+	cmd.Args = append(cmd.Args, flags...)
+	cmd.Env = append([]string{"HOME=" + m.dir}, m.env...)
+	cmd.Stdout = output
+	cmd.Stderr = output
+	cmd.SysProcAttr = local.Attr()
+	m.process, err = process.Start(cmd)
+	m.must(err)
+	m.running = b
 
 	m.until("/readyz")
 	m.awaitIndex()
@@ -100,12 +101,8 @@ func (m *member) start(b Build, flags ...string) {
 
 // end sends a signal to the process, if there is one, and waits for its exit.
 func (m *member) end(signal syscall.Signal) {
-	if m.process == nil {
-		return
-	}
 	m.client.CloseIdleConnections()
-	_ = m.process.Process.Signal(signal) // An error means that it has exited.
-	_ = m.process.Wait()
+	m.process.End(signal)
 	m.process = nil
 }
 

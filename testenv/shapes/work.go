@@ -49,7 +49,7 @@ func (m *member) work() Work {
 	processor := m.processorTime()
 	metrics, err := m.fetch(http.MethodGet, "http://"+m.metricsAddr+"/metrics", nil)
 	m.must(err)
-	status, err := os.ReadFile(fmt.Sprintf("/proc/%d/status", m.process.Process.Pid))
+	status, err := os.ReadFile(fmt.Sprintf("/proc/%d/status", m.process.PID()))
 	m.must(err)
 
 	return Work{
@@ -77,7 +77,7 @@ func (m *member) figure(text []byte, name string) float64 {
 // processorTime adds up the nanoseconds that the scheduler counts for each thread. /proc/PID/stat has only ticks of 10 ms.
 func (m *member) processorTime() time.Duration {
 	m.t.Helper()
-	threads, err := filepath.Glob(fmt.Sprintf("/proc/%d/task/*/schedstat", m.process.Process.Pid))
+	threads, err := filepath.Glob(fmt.Sprintf("/proc/%d/task/*/schedstat", m.process.PID()))
 	m.must(err)
 
 	var total time.Duration

@@ -7,13 +7,12 @@ import (
 	"os"
 	"os/exec"
 	"path/filepath"
-	"strconv"
 	"strings"
-	"sync"
 
 	"github.com/tidaldb/tidal/ctl"
 	"github.com/tidaldb/tidal/ctl/verbs/kit/local"
 	"github.com/tidaldb/tidal/testenv"
+	"github.com/tidaldb/tidal/testenv/process"
 )
 
 // chartMemory is the limit of a member in the chart, in MiB. The chart sets GOMEMLIMIT to nine tenths of the limit.
@@ -86,37 +85,18 @@ func (s *site) ctl(args ...string) (out string) {
 func (s *site) startService(name, program string, args ...string) (kill func()) {
 	log, err := os.OpenFile(filepath.Join(s.logs, name+".log"), os.O_CREATE|os.O_WRONLY|os.O_APPEND, 0o600)
 	s.must(err)
+	s.t.Cleanup(func() { _ = log.Close() }) // Only the program has written to it.
 
-	ctx, cancel := context.WithCancel(s.t.Context())
-	runOnce := func() error {
-		cmd := s.command(ctx, program, args...)
-		cmd.Stdout = log
-		cmd.Stderr = log
-		if err := cmd.Start(); err != nil {
-			return err
-		}
-		if err := os.WriteFile(s.path(name+".pid"), []byte(strconv.Itoa(cmd.Process.Pid)), 0o600); err != nil {
-			s.t.Error(err)
-		}
-		return cmd.Wait()
-	}
-
-	var supervisor sync.WaitGroup
-	supervisor.Go(func() {
-		var err error
-		for err == nil {
-			err = runOnce()
-		}
-		if ctx.Err() == nil {
-			s.t.Errorf("%s has ended: %v", name, err)
-		}
-		_ = log.Close() // Only the program has written to it.
+	kill = process.Supervise(s.t.Context(), process.Service{
+		PIDFile: s.path(name + ".pid"),
+		Command: func(ctx context.Context) *exec.Cmd {
+			cmd := s.command(ctx, program, args...)
+			cmd.Stdout = log
+			cmd.Stderr = log
+			return cmd
+		},
+		Failed: func(err error) { s.t.Errorf("%s has ended: %v", name, err) },
 	})
-
-	kill = func() {
-		cancel()
-		supervisor.Wait()
-	}
 	s.t.Cleanup(kill)
 	return kill
 }
