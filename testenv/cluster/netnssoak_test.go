@@ -9,7 +9,6 @@ import (
 	"os"
 	"os/exec"
 	"path/filepath"
-	"runtime"
 	"slices"
 	"strings"
 	"sync/atomic"
@@ -19,14 +18,16 @@ import (
 	"golang.org/x/net/dns/dnsmessage"
 
 	"github.com/tidaldb/tidal/daemon/api"
+	"github.com/tidaldb/tidal/testenv/netns"
 )
 
-// The addresses of the test: a bridge in this namespace, where the names are served, and two namespaces
-// behind it.
+// The test serves the names on a bridge with two machines. The three first members run on one, and the other one moves.
 const (
-	bridgeIP  = "10.211.77.1"
-	homeIP    = "10.211.77.2" // of the three first members
-	firstIP   = "10.211.77.10"
+	homeMachine   = "home"
+	homeNumber    = 2
+	movingMachine = "away"
+	firstNumber   = 10
+
 	movedName = "moved.tidal.test"
 	apiKey    = "soak-soak-soak-soak"
 )
@@ -34,73 +35,26 @@ const (
 // A member runs in a network namespace that is deleted and created again with another address but the same host name.
 // The others reconnect without a restart. Then the member is removed while it is cut off.
 func TestSoak_GateHostNames(t *testing.T) {
-	if runtime.GOOS != "linux" || os.Getuid() != 0 {
-		t.Skip("network namespaces need Linux and root")
+	binary := Binary(t)
+	if !netns.Inside() {
+		netns.Require(t, "touch resolv.conf; mount --no-mtab --bind resolv.conf /etc/resolv.conf")
+		netns.Rerun(t, os.Environ())
+		return
 	}
-	run := func(args ...string) error {
-		if out, err := exec.Command(args[0], args[1:]...).CombinedOutput(); err != nil {
-			return fmt.Errorf("%s: %v: %s", strings.Join(args, " "), err, out)
-		}
-		return nil
-	}
-	must := func(args ...string) {
-		t.Helper()
-		if err := run(args...); err != nil {
-			t.Skipf("network namespaces do not work here: %v", err)
-		}
-	}
-	// The names are fixed, so that a run finds and deletes what a killed one left behind: two bridges with
-	// the same address would answer for each other.
-	const bridge, home, away = "tidalbridge", "tidalhome", "tidalaway"
-	clean := func() {
-		for _, name := range []string{home, away} {
-			if out, err := exec.Command("ip", "netns", "pids", name).Output(); err == nil {
-				for _, pid := range strings.Fields(string(out)) {
-					_ = run("kill", "-9", pid)
-				}
-			}
-			_ = run("ip", "netns", "del", name)
-			_ = run("ip", "link", "del", "v"+name)
-			_ = os.RemoveAll(filepath.Join("/etc/netns", name))
-		}
-		_ = run("ip", "link", "del", bridge)
-	}
-	clean()
-	t.Cleanup(clean)
-	must("ip", "link", "add", bridge, "type", "bridge")
-	must("ip", "addr", "add", bridgeIP+"/24", "dev", bridge)
-	must("ip", "link", "set", bridge, "up")
-	space := func(name, ip string) {
-		t.Helper()
-		must("ip", "netns", "add", name)
-		must("ip", "link", "add", "v"+name, "type", "veth", "peer", "name", "eth0", "netns", name)
-		must("ip", "link", "set", "v"+name, "master", bridge, "up")
-		must("ip", "netns", "exec", name, "ip", "addr", "add", ip+"/24", "dev", "eth0")
-		must("ip", "netns", "exec", name, "ip", "link", "set", "eth0", "up")
-		must("ip", "netns", "exec", name, "ip", "link", "set", "lo", "up")
-	}
-	for _, name := range []string{home, away} {
-		etc := filepath.Join("/etc/netns", name)
-		if err := os.MkdirAll(etc, 0o755); err != nil {
-			t.Skipf("network namespaces do not work here: %v", err)
-		}
-		if err := os.WriteFile(filepath.Join(etc, "resolv.conf"), []byte("nameserver "+bridgeIP+"\n"), 0o644); err != nil {
-			t.Fatal(err)
-		}
-	}
-	space(home, homeIP)
-	space(away, firstIP)
+
+	bridge := netns.NewBridge(t)
+	bridge.Add(homeMachine, homeNumber)
+	bridge.Add(movingMachine, firstNumber)
+	firstIP := netns.Address(firstNumber)
 	names := serveNames(t)
 	names.set(firstIP)
 
-	binary := Binary(t)
 	c := &Cluster{Dir: t.TempDir(), t: t, words: &lockedBuffer{}, http: &http.Client{Timeout: 10 * time.Second, Transport: bearer{}}}
-	c.writeTopology(home, binary)
+	c.writeTopology(binary)
 	c.item("i")
-	in := func(space string) []string { return []string{"ip", "netns", "exec", space} }
 	e := c.extraAt(binary, "moved", filepath.Join(c.Dir, "moved"), 9501, 9601, "--seed", c.Members[1].HTTP,
 		"--advertise-http", movedName+":9501", "--advertise-grpc", movedName+":9601")
-	e.within, e.HTTP, e.GRPC = in(away), "http://"+firstIP+":9501", movedName+":9601"
+	e.within, e.HTTP, e.GRPC = netns.Launcher(movingMachine), "http://"+firstIP+":9501", movedName+":9601"
 	e.Start()
 	c.WaitRole("moved", api.RoleVoter)
 	pids := map[string]int{}
@@ -109,11 +63,11 @@ func TestSoak_GateHostNames(t *testing.T) {
 	}
 	var took []time.Duration
 	// Each time another address: one that is used again waits for the neighbour entries of its old owner.
-	for i, ip := range []string{"10.211.77.11", "10.211.77.12", "10.211.77.13"} {
+	for i, number := range []int{firstNumber + 1, firstNumber + 2, firstNumber + 3} {
 		e.Kill()
-		must("ip", "link", "del", "v"+away) // the namespace itself may linger
-		must("ip", "netns", "del", away)
-		space(away, ip)
+		bridge.Remove(movingMachine)
+		bridge.Add(movingMachine, number)
+		ip := netns.Address(number)
 		names.set(ip)
 		e.HTTP = "http://" + ip + ":9501"
 		e.Start()
@@ -138,12 +92,12 @@ func TestSoak_GateHostNames(t *testing.T) {
 	// While it is cut off, the member is removed and keeps looking for a majority. When it is back, it is notified,
 	// and the term of the others does not change.
 	term := termOf(c)
-	must("ip", "link", "set", "v"+away, "down")
+	bridge.SetConnected(movingMachine, false)
 	c.MustRemove("moved")
 	for end := time.Now().Add(2 * time.Second); time.Now().Before(end); { // six election timeouts
 		c.view(c.Members[1])
 	}
-	must("ip", "link", "set", "v"+away, "up")
+	bridge.SetConnected(movingMachine, true)
 	c.waitTold(e.DevMember)
 	for range 100 {
 		c.view(c.Members[2])
@@ -158,9 +112,10 @@ func TestSoak_GateHostNames(t *testing.T) {
 	}
 }
 
-// writeTopology starts three members in a namespace, with keys.
-func (c *Cluster) writeTopology(space, binary string) {
+// writeTopology starts three members on homeMachine, with keys.
+func (c *Cluster) writeTopology(binary string) {
 	c.t.Helper()
+	homeIP := netns.Address(homeNumber)
 	text := "members:\n"
 	for i := range 3 {
 		text += fmt.Sprintf("  - {name: home-%d, grpc_addr: \"%s:%d\", http_addr: \"%[2]s:%[4]d\"}\n", i, homeIP, 9601+i, 9501+i)
@@ -174,7 +129,7 @@ func (c *Cluster) writeTopology(space, binary string) {
 	for i := range 3 {
 		name := fmt.Sprintf("home-%d", i)
 		e := c.extraAt(binary, name, filepath.Join(c.Dir, name), 9501+i, 9601+i)
-		e.within = []string{"ip", "netns", "exec", space}
+		e.within = netns.Launcher(homeMachine)
 		e.HTTP, e.GRPC = fmt.Sprintf("http://%s:%d", homeIP, 9501+i), fmt.Sprintf("%s:%d", homeIP, 9601+i)
 		e.Start()
 		c.Members = append(c.Members, e.DevMember)
@@ -194,11 +149,21 @@ type nameServer struct{ ip atomic.Value }
 
 func (n *nameServer) set(ip string) { n.ip.Store(ip) }
 
+// serveNames starts a name server, and makes it the only one for all processes in the namespaces of the test.
 func serveNames(t *testing.T) *nameServer {
+	ip := netns.Address(netns.TestNumber)
+	settings := filepath.Join(t.TempDir(), "resolv.conf")
+	if err := os.WriteFile(settings, []byte("nameserver "+ip+"\n"), 0o644); err != nil {
+		t.Fatal(err)
+	}
+	if out, err := exec.Command("mount", "--no-mtab", "--bind", settings, "/etc/resolv.conf").CombinedOutput(); err != nil {
+		t.Fatalf("mount %s: %v: %s", settings, err, out)
+	}
+
 	n := &nameServer{}
-	conn, err := net.ListenPacket("udp", bridgeIP+":53")
+	conn, err := net.ListenPacket("udp", ip+":53")
 	if err != nil {
-		t.Skipf("names cannot be served here: %v", err)
+		t.Fatal(err)
 	}
 	done := make(chan struct{})
 	t.Cleanup(func() {

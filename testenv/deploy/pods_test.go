@@ -15,6 +15,8 @@ import (
 	"strings"
 	"testing"
 	"time"
+
+	"github.com/tidaldb/tidal/testenv/netns"
 )
 
 // user runs the programs of the image.
@@ -39,9 +41,7 @@ func buildImage(t *testing.T) image {
 			t.Skipf("%s is not installed", tool)
 		}
 	}
-	if out, err := exec.CommandContext(t.Context(), "unshare", "--mount", "--net", "--pid", "--fork", "ip", "link", "add", "pods", "type", "bridge").CombinedOutput(); err != nil {
-		t.Skipf("this machine allows no namespaces: %v %s", err, out)
-	}
+	netns.Require(t, "")
 	text := strings.ReplaceAll(read(t, files+"container/Dockerfile"), "\\\n", " ")
 	build := regexp.MustCompile(`(?m)^RUN (.*go build .*)$`).FindStringSubmatch(text)
 	if build == nil {
@@ -154,7 +154,7 @@ func (i image) run(t *testing.T, script string, pods ...pod) string {
 	if err != nil {
 		t.Fatal(err)
 	}
-	cmd := exec.CommandContext(t.Context(), "unshare", "--mount", "--net", "--pid", "--fork", "--kill-child", "--mount-proc", "bash", launcher, dir, script)
+	cmd := netns.Command(t.Context(), "bash", launcher, dir, script)
 	cmd.WaitDelay = 10 * time.Second
 	var log strings.Builder
 	cmd.Stderr = &log

@@ -1,15 +1,13 @@
 package hosts
 
 import (
-	"flag"
 	"os"
 	"os/exec"
 	"path/filepath"
-	"regexp"
-	"strings"
 	"testing"
 
 	"github.com/tidaldb/tidal/testenv"
+	"github.com/tidaldb/tidal/testenv/netns"
 )
 
 // These variables are set only inside the namespaces.
@@ -20,7 +18,7 @@ const (
 )
 
 // Inside reports whether this is the second run of a test, in the namespaces. What needs the real machine belongs in the first one.
-func Inside() bool { return os.Getenv(envLab) != "" }
+func Inside() bool { return netns.Inside() }
 
 // Require skips the test with the reason if this machine cannot have a lab.
 func Require(t *testing.T) {
@@ -36,17 +34,12 @@ func Require(t *testing.T) {
 		t.Skip("the hosts need root")
 	}
 
-	dir, cgroup := labDir(t), newCgroup(t)
-	const needs = `ip link add lab type bridge; ip link add port type veth peer name eth0
-		mkdir lower upper work root; mount -t overlay -o lowerdir=lower,upperdir=upper,workdir=work overlay root`
-	outer := exec.CommandContext(t.Context(), "unshare", "--mount", "--net", "sh", "-ec", needs)
-	outer.Dir = dir
-	inner := exec.CommandContext(t.Context(), "mount", "--no-mtab", "-t", "proc", "proc", "/proc")
-	inner.SysProcAttr = isolation(openCgroup(t, cgroup))
-	for _, probe := range []*exec.Cmd{outer, inner} {
-		if out, err := probe.CombinedOutput(); err != nil {
-			t.Skipf("the hosts need unshare, ip, overlays and namespaces of all kinds: %v %s", err, out)
-		}
+	netns.Require(t, "mkdir lower upper work root; mount -t overlay -o lowerdir=lower,upperdir=upper,workdir=work overlay root")
+
+	probe := exec.CommandContext(t.Context(), "mount", "--no-mtab", "-t", "proc", "proc", "/proc")
+	probe.SysProcAttr = isolation(openCgroup(t, newCgroup(t)))
+	if out, err := probe.CombinedOutput(); err != nil {
+		t.Skipf("the hosts need namespaces of all kinds: %v %s", err, out)
 	}
 	systemTree(t)
 }
@@ -61,13 +54,7 @@ func runInside(t *testing.T, deb string) {
 	if deb == "" {
 		deb = debianPackage(t)
 	}
-	only := "^" + strings.ReplaceAll(regexp.QuoteMeta(t.Name()), "/", "$/^") + "$"
-	timeout := flag.Lookup("test.timeout").Value.String()
-
-	// The shell stays as process 1, and reaps orphans.
-	inner := exec.CommandContext(t.Context(), "unshare", "--mount", "--net", "--pid", "--fork", "--kill-child", "--mount-proc",
-		"sh", "-c", `"$@"; exit $?`, "init", os.Args[0], "-test.v", "-test.run", only, "-test.timeout", timeout)
-	inner.Env = []string{
+	netns.Rerun(t, []string{
 		envLab + "=" + labDir(t),
 		envTree + "=" + systemTree(t),
 		envCgroup + "=" + newCgroup(t),
@@ -75,13 +62,7 @@ func runInside(t *testing.T, deb string) {
 		"PATH=" + os.Getenv("PATH"),
 		"TMPDIR=" + t.TempDir(),
 		"TIDAL_TEST_BUDGET=" + testenv.Budget().String(),
-	}
-
-	out, err := inner.CombinedOutput()
-	t.Logf("in the namespaces:\n%s", out)
-	if err != nil || !strings.Contains(string(out), "--- PASS: "+t.Name()) {
-		t.Fatalf("the test has not passed in the namespaces: %v", err)
-	}
+	})
 }
 
 // labDir is t.TempDir for a directory that the root of a host can enter.

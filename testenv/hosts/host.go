@@ -12,6 +12,7 @@ import (
 	"time"
 
 	"github.com/tidaldb/tidal/testenv"
+	"github.com/tidaldb/tidal/testenv/netns"
 )
 
 // firstID is the user and the group of this machine that are root on a host. So a host's root has no power over this machine.
@@ -31,7 +32,7 @@ type host struct {
 	init   *exec.Cmd
 }
 
-func (h *host) address() string { return fmt.Sprint("10.0.0.", h.number) }
+func (h *host) address() string { return netns.Address(h.number) }
 
 func (h *host) shortName() string {
 	short, _, _ := strings.Cut(h.name, ".")
@@ -88,12 +89,7 @@ func (l *Lab) powerOn(h *host) {
 	h.init.Stderr = os.Stderr
 	h.init.SysProcAttr = isolation(openCgroup(l.t, cgroup))
 	must(l.t, h.init.Start())
-
-	// The hardware address stays when the machine is replaced, because the others have cached it.
-	const connect = `
-		ip link add port$1 master lab up type veth peer name eth0 address 02:00:00:00:00:$3 netns $1
-		nsenter --target $1 --net sh -ec "ip address add $2/24 dev eth0; ip link set eth0 up; ip link set lo up"`
-	run(l.t, "sh", "-ec", connect, "connect", strconv.Itoa(h.init.Process.Pid), h.address(), fmt.Sprintf("%02x", h.number))
+	l.bridge.Attach(h.init.Process.Pid, h.number)
 }
 
 // awaitBoot returns when a host has started all its units.

@@ -13,6 +13,8 @@ import (
 	"path/filepath"
 	"slices"
 	"testing"
+
+	"github.com/tidaldb/tidal/testenv/netns"
 )
 
 const (
@@ -23,9 +25,10 @@ const (
 
 // Lab is a set of hosts, seen from the operator's workstation. The test itself can connect to the hosts by name.
 type Lab struct {
-	t     *testing.T
-	dir   string
-	hosts []*host // the first one is the workstation
+	t      *testing.T
+	dir    string
+	bridge *netns.Bridge
+	hosts  []*host // the first one is the workstation
 }
 
 // Enter runs the test again in new namespaces, and returns nil when that has ended. In the second run it returns a lab with the
@@ -74,11 +77,8 @@ func (l *Lab) createNetwork() {
 	l.t.Helper()
 	names := filepath.Join(l.dir, "hosts")
 	must(l.t, os.WriteFile(names, []byte(l.names()), 0o644))
-	run(l.t, "sh", "-ec", `
-		mount --no-mtab --bind "$0" /etc/hosts
-		ip link set lo up
-		ip link add lab address 02:00:00:00:00:01 up type bridge
-		ip address add 10.0.0.1/24 dev lab`, names)
+	run(l.t, "mount", "--no-mtab", "--bind", names, "/etc/hosts")
+	l.bridge = netns.NewBridge(l.t)
 }
 
 // names returns the content of /etc/hosts.

@@ -1,21 +1,17 @@
 package operator
 
 import (
-	"flag"
 	"fmt"
 	"os"
 	"os/exec"
-	"regexp"
-	"strconv"
 	"strings"
 	"sync"
 	"testing"
 
+	"github.com/tidaldb/tidal/testenv"
+	"github.com/tidaldb/tidal/testenv/netns"
 	"github.com/tidaldb/tidal/testenv/simnet"
 )
-
-// envInside has the path of tidald, and is set only for the run of a test that has a network of its own.
-const envInside = "TIDAL_OPERATOR_INSIDE"
 
 // peerPort is where every member in a namespace listens for its peers.
 const peerPort = "9601"
@@ -23,37 +19,23 @@ const peerPort = "9601"
 // InNamespaces gives a test a site whose members each have a network namespace, so that the kernel causes the faults of their links and
 // TCP reacts to them. It runs the test again in a network of its own, and changes nothing of the machine. The kernel cannot delay
 // packets everywhere, so this site has no slow links. Its clusters must be Secure.
-func InNamespaces(t *testing.T, tidald func() string, test func(Site)) {
-	if program := os.Getenv(envInside); program != "" {
-		p := NewProcesses(t, Programs{Tidald: program})
-		p.network = newNamespaces(t)
-		test(p)
+func InNamespaces(t *testing.T, test func(Site)) {
+	if !netns.Inside() {
+		netns.Require(t, `iptables -A INPUT -m statistic --mode random --probability 0.5 -j DROP
+			tc qdisc add dev port root tbf rate 1mbit burst 32k latency 1s`)
+		netns.Rerun(t, append(os.Environ(), "TIDALD="+testenv.Tidald(t)), "seed", "seeds")
 		return
 	}
 
-	const needs = `ip link add lab type bridge; ip link add port type veth peer name eth0
-		iptables -A INPUT -m statistic --mode random --probability 0.5 -j DROP; tc qdisc add dev port root tbf rate 1mbit burst 32k latency 1s`
-	if out, err := exec.Command("unshare", "--net", "sh", "-ec", needs).CombinedOutput(); err != nil {
-		t.Skipf("skipped: namespaces need root, unshare, ip, tc and iptables: %v %s", err, out)
-	}
-
-	only := "^" + strings.ReplaceAll(regexp.QuoteMeta(t.Name()), "/", "$/^") + "$"
-	inner := exec.CommandContext(t.Context(), "unshare", "--net", "--mount", os.Args[0], "-test.v", "-test.run", only)
-	for _, name := range []string{"seed", "seeds", "test.timeout"} {
-		inner.Args = append(inner.Args, "-"+name, flag.Lookup(name).Value.String())
-	}
-	inner.Env = append(os.Environ(), envInside+"="+tidald())
-
-	out, err := inner.CombinedOutput()
-	t.Logf("in the namespaces:\n%s", out)
-	if err != nil || !strings.Contains(string(out), "--- PASS: "+t.Name()) {
-		t.Fatalf("the test has not passed in the namespaces: %v", err)
-	}
+	p := NewProcesses(t, Programs{Tidald: testenv.Tidald(t)})
+	p.network = newNamespaces(t)
+	test(p)
 }
 
 // namespaces is a network of machines on a bridge, whose faults are rules of iptables and tc.
 type namespaces struct {
-	t *testing.T
+	t      *testing.T
+	bridge *netns.Bridge
 
 	mu    sync.Mutex
 	hosts map[string]string // the IP address of each machine
@@ -61,10 +43,7 @@ type namespaces struct {
 }
 
 func newNamespaces(t *testing.T) *namespaces {
-	n := &namespaces{t: t, hosts: map[string]string{}, rules: map[string]bool{}}
-	n.run(`mkdir -p /run/netns; mount -t tmpfs netns /run/netns
-		ip link set lo up; ip link add lab up type bridge; ip address add 10.0.0.1/24 dev lab`)
-	return n
+	return &namespaces{t: t, bridge: netns.NewBridge(t), hosts: map[string]string{}, rules: map[string]bool{}}
 }
 
 func (n *namespaces) run(script string) {
@@ -77,18 +56,16 @@ func (n *namespaces) add(name string) (_ Addresses, listens string) {
 	n.mu.Lock()
 	defer n.mu.Unlock()
 
-	host := "10.0.0." + strconv.Itoa(len(n.hosts)+2)
+	number := netns.TestNumber + 1 + len(n.hosts)
+	n.bridge.Add(name, number)
+	host := netns.Address(number)
 	n.hosts[name] = host
-	n.run(fmt.Sprintf(`ip netns add %[1]s; ip link add port-%[1]s master lab up type veth peer name eth0 netns %[1]s
-		ip -n %[1]s link set lo up; ip -n %[1]s link set eth0 up; ip -n %[1]s address add %[2]s/24 dev eth0`, name, host))
 
 	addresses := Addresses{HTTP: host + ":9501", GRPC: host + ":" + peerPort, Metrics: host + ":9701"}
 	return addresses, addresses.GRPC
 }
 
-func (n *namespaces) launcher(name string) []string {
-	return []string{"nsenter", "--net=/run/netns/" + name}
-}
+func (n *namespaces) launcher(name string) []string { return netns.Launcher(name) }
 
 func (n *namespaces) open(string, int, string, string) (func(), error) { return func() {}, nil }
 
@@ -107,7 +84,7 @@ func (n *namespaces) drop(receiver, sender, match string, set bool) {
 	if set {
 		action = "-A"
 	}
-	n.run(fmt.Sprintf("nsenter --net=/run/netns/%s iptables %s %s", receiver, action, rule))
+	n.run(fmt.Sprintf("%s iptables %s %s", strings.Join(netns.Launcher(receiver), " "), action, rule))
 }
 
 func (n *namespaces) setCut(from, to string, cut bool) {

@@ -46,7 +46,6 @@ func TestSoak_SickProcessSlowsNoOther(t *testing.T) {
 }
 
 func TestSoak_LinksInNamespaces(t *testing.T) {
-	tidald := func() string { return testenv.Tidald(t) }
 	for seed := *firstSeed; seed < *firstSeed+*seeds; seed++ {
 		in := DrawLinks(seed)
 		in.Secure = true
@@ -58,7 +57,7 @@ func TestSoak_LinksInNamespaces(t *testing.T) {
 
 		t.Run(fmt.Sprint(seed), func(t *testing.T) {
 			t.Parallel()
-			InNamespaces(t, tidald, func(site Site) { PlayLinks(t, site, in) })
+			InNamespaces(t, func(site Site) { PlayLinks(t, site, in) })
 		})
 	}
 }

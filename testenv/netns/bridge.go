@@ -1,0 +1,92 @@
+package netns
+
+import (
+	"fmt"
+	"os/exec"
+	"strconv"
+	"testing"
+)
+
+// TestNumber is the number of the test's own address on the bridge. Machines have the numbers from 2 to 254.
+const TestNumber = 1
+
+// Address returns the IP address that belongs to a number.
+func Address(number int) string { return "10.0.0." + strconv.Itoa(number) }
+
+// hardwareAddress depends only on the number, so that the caches of other machines stay valid if a machine is replaced.
+func hardwareAddress(number int) string { return fmt.Sprintf("02:00:00:00:00:%02x", number) }
+
+// Launcher returns the beginning of a command line that runs a program on a machine of [Bridge.Add].
+func Launcher(name string) []string { return []string{"nsenter", "--net=" + namespaceFile(name)} }
+
+func namespaceFile(name string) string { return "/run/netns/" + name }
+
+// Bridge connects the test and its machines. The device of each machine is eth0. Its methods fail the test after an error.
+type Bridge struct{ t testing.TB }
+
+// NewBridge creates the bridge. Only the second run of a test may call it, and only once.
+func NewBridge(t testing.TB) *Bridge {
+	t.Helper()
+	if !Inside() {
+		t.Fatal("a bridge outside of netns.Rerun would change the network of this machine")
+	}
+
+	// The tmpfs keeps the names of the namespaces apart from those of other tests.
+	const create = `
+		mkdir -p /run/netns
+		mount --no-mtab -t tmpfs netns /run/netns
+		ip link set lo up
+		ip link add lab address "$1" up type bridge
+		ip address add "$2/24" dev lab`
+	b := &Bridge{t: t}
+	b.run(create, hardwareAddress(TestNumber), Address(TestNumber))
+	return b
+}
+
+// Add creates a machine with the address of a number. Its name has at most 10 characters, because it is part of the name of a device.
+func (b *Bridge) Add(name string, number int) {
+	b.t.Helper()
+	b.run(`ip netns add "$1"`, name)
+	b.attach(name, namespaceFile(name), number)
+}
+
+// Attach connects a process that already has a network namespace of its own, and gives it the address of a number.
+func (b *Bridge) Attach(pid, number int) {
+	b.t.Helper()
+	b.attach(strconv.Itoa(pid), fmt.Sprintf("/proc/%d/ns/net", pid), number)
+}
+
+// attach connects the namespace in a file, which the command ip finds by id: a name or a process id.
+func (b *Bridge) attach(id, file string, number int) {
+	b.t.Helper()
+	const connect = `
+		ip link add "port-$1" master lab up type veth peer name eth0 address "$3" netns "$1"
+		nsenter --net="$2" sh -ec "ip address add $4/24 dev eth0; ip link set eth0 up; ip link set lo up"`
+	b.run(connect, id, file, hardwareAddress(number), Address(number))
+}
+
+// Remove deletes a machine of Add. Its name can be used again at once.
+func (b *Bridge) Remove(name string) {
+	b.t.Helper()
+
+	// The kernel deletes a namespace and its devices in the background, so the port is deleted first.
+	b.run(`ip link delete "port-$1"; ip netns delete "$1"`, name)
+}
+
+// SetConnected cuts a machine of Add off from the bridge, or connects it again.
+func (b *Bridge) SetConnected(name string, connected bool) {
+	b.t.Helper()
+	state := "down"
+	if connected {
+		state = "up"
+	}
+	b.run(`ip link set "port-$1" "$2"`, name, state)
+}
+
+func (b *Bridge) run(script string, args ...string) {
+	b.t.Helper()
+	cmd := exec.Command("sh", append([]string{"-ec", script, "sh"}, args...)...)
+	if out, err := cmd.CombinedOutput(); err != nil {
+		b.t.Fatalf("%s\nwith %q: %v\n%s", script, args, err, out)
+	}
+}

@@ -1,0 +1,71 @@
+// Package netns gives a test a network of its own, with a network namespace for each of its machines.
+//
+// The test runs a second time in new namespaces for the network, mounts and processes. So it can use fixed addresses beside other
+// tests, it cannot reach the real machine's network, and its processes and mounts end with it, however it ends:
+//
+//	if !netns.Inside() {
+//		netns.Require(t, "")
+//		netns.Rerun(t, os.Environ())
+//		return
+//	}
+//	bridge := netns.NewBridge(t)
+//	bridge.Add("db1", 2) // The machine has netns.Address(2), and netns.Launcher("db1") runs programs on it.
+//
+// This needs Linux, root, util-linux and iproute2.
+package netns
+
+import (
+	"context"
+	"flag"
+	"os"
+	"os/exec"
+	"regexp"
+	"slices"
+	"strings"
+	"testing"
+)
+
+// envInside is set only for the second run of a test.
+const envInside = "TIDAL_TEST_IN_NAMESPACES"
+
+// Inside reports whether this is the second run of a test, in the namespaces. What needs the real machine belongs in the first one.
+func Inside() bool { return os.Getenv(envInside) != "" }
+
+// Command returns a command that runs as process 1 of new namespaces for the network, mounts and processes.
+func Command(ctx context.Context, args ...string) *exec.Cmd {
+	flags := []string{"--mount", "--net", "--pid", "--fork", "--kill-child", "--mount-proc"}
+	return exec.CommandContext(ctx, "unshare", slices.Concat(flags, args)...)
+}
+
+// Require skips the test with the reason unless this machine can create namespaces with a bridge. probe is a shell script for further
+// needs of the test, and may be empty. It runs in an empty directory, in namespaces that have a device named port.
+func Require(t testing.TB, probe string) {
+	t.Helper()
+	const devices = "ip link add lab type bridge; ip link add port type veth peer name eth0\n"
+
+	cmd := Command(t.Context(), "sh", "-ec", devices+probe)
+	cmd.Dir = t.TempDir()
+	if out, err := cmd.CombinedOutput(); err != nil {
+		t.Skipf("the test needs Linux, root and tools for network namespaces: %v %s", err, out)
+	}
+}
+
+// Rerun runs the test or subtest t again in new namespaces, and fails it unless it passes there. A skip is a failure too, so check
+// all needs before. env is the whole environment of that run. It gets the timeout of this run, and the values of the named flags.
+func Rerun(t *testing.T, env []string, flags ...string) {
+	t.Helper()
+	only := "^" + strings.ReplaceAll(regexp.QuoteMeta(t.Name()), "/", "$/^") + "$"
+
+	// The shell stays as process 1, and reaps orphans.
+	inner := Command(t.Context(), "sh", "-c", `"$@"; exit $?`, "init", os.Args[0], "-test.v", "-test.run", only)
+	for _, name := range slices.Concat([]string{"test.timeout"}, flags) {
+		inner.Args = append(inner.Args, "-"+name+"="+flag.Lookup(name).Value.String())
+	}
+	inner.Env = slices.Concat(env, []string{envInside + "=1"})
+
+	out, err := inner.CombinedOutput()
+	t.Logf("in the namespaces:\n%s", out)
+	if err != nil || !strings.Contains(string(out), "--- PASS: "+t.Name()) {
+		t.Fatalf("the test has not passed in the namespaces: %v", err)
+	}
+}
