@@ -11,6 +11,11 @@
 //   - site: one workload with all features, on a cluster that grows old or has a busy day
 //   - audit: compares the disks of a stopped cluster with the results that its clients got
 //   - ports: loopback ports that tests reserve against each other
+//   - process: members and other servers that run in the background of a test
+//   - netns: a network of its own for a test, with a namespace for each machine
+//
+// The package itself has small tools for any test, and imports only the standard library. [Tidald] and [Tidalctl] build the
+// programs, [Build] builds a variant of one, and [Poll] waits for a condition.
 //
 // `go test ./...` runs the quick tests, without root, and with no network but loopback. The build tag full adds the tests that
 // call [Slow], and all hundred cases of each property.
