@@ -16,14 +16,15 @@ import (
 	"testing"
 	"time"
 
-	"github.com/tidaldb/tidal/testenv/cluster"
+	"github.com/tidaldb/tidal/testenv"
 	"github.com/tidaldb/tidal/testenv/ports"
+	"github.com/tidaldb/tidal/testenv/process"
 )
 
 // programs are those of one version.
 type programs struct{ daemon, ctl string }
 
-func thisVersion(t *testing.T) programs { return programs{cluster.Binary(t), cluster.Ctl(t)} }
+func thisVersion(t *testing.T) programs { return programs{testenv.Tidald(t), testenv.Tidalctl(t)} }
 
 // member is the only member of a cluster.
 type member struct {
@@ -41,13 +42,12 @@ func must(t *testing.T, err error) {
 
 // serve starts a server, and returns a function that ends it. The end of the test does too.
 func serve(t *testing.T, name string, args ...string) (stop func()) {
-	server := exec.Command(name, args...)
-	server.SysProcAttr = &syscall.SysProcAttr{Pdeathsig: syscall.SIGKILL}
-	must(t, server.Start())
-	stop = func() {
-		_ = server.Process.Signal(syscall.SIGTERM) // It may have ended.
-		_ = server.Wait()
-	}
+	cmd := exec.Command(name, args...)
+	cmd.SysProcAttr = &syscall.SysProcAttr{Pdeathsig: syscall.SIGKILL}
+	server, err := process.Start(cmd)
+	must(t, err)
+
+	stop = func() { server.End(syscall.SIGTERM) }
 	t.Cleanup(stop)
 	return stop
 }
@@ -55,15 +55,7 @@ func serve(t *testing.T, name string, args ...string) (stop func()) {
 // until repeats try until it succeeds, for at most a minute.
 func until(t *testing.T, try func() error) {
 	t.Helper()
-	for deadline := time.Now().Add(time.Minute); ; <-time.After(20 * time.Millisecond) {
-		err := try()
-		if err == nil {
-			return
-		}
-		if time.Now().After(deadline) {
-			t.Fatal(err)
-		}
-	}
+	must(t, testenv.Poll(time.Minute, 20*time.Millisecond, try))
 }
 
 func newMember(t *testing.T, p programs) *member {
