@@ -63,7 +63,7 @@ stage_test() {
 
   # These packages have no tests without the tag.
   # shellcheck disable=SC2046 # The paths of packages are single words.
-  go_test $(packages_with '^//go:build full' '*_test.go')
+  go_test $(packages_with '^//go:build [(]?full' '*_test.go')
 }
 
 stage_generated() {

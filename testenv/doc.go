@@ -18,7 +18,7 @@
 // programs, [Build] builds a variant of one, and [Poll] waits for a condition.
 //
 // `go test ./...` runs the quick tests, without root, and with no network but loopback. The build tag full adds the tests that
-// call [Slow], and all hundred cases of each property.
+// call [Slow], all hundred cases of each property, all [Cases] of other tests, the sweeps, and the tests of the harnesses themselves.
 //
 // The build tag soak includes full, and adds the scenarios that call [Long], and more seeds of the simulator.
 //

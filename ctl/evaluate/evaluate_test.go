@@ -10,6 +10,7 @@ import (
 	"time"
 
 	"github.com/tidaldb/tidal/ctl/client"
+	"github.com/tidaldb/tidal/testenv"
 )
 
 func view(user, item string, ms int64) Event {
@@ -62,6 +63,7 @@ func draw(p *Plan, random *rand.Rand, probability float64) (o Outcome) {
 }
 
 func TestMargins_HoldWhenTheTrialsOfAUserAreAlike(t *testing.T) {
+	testenv.Slow(t)
 	const runs = 400
 	random := rand.New(rand.NewPCG(1, 2))
 	for _, p := range []*Plan{planOf(500, 1), planOf(50, 10)} {

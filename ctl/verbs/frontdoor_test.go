@@ -15,6 +15,7 @@ import (
 	"github.com/tidaldb/tidal/ctl"
 	"github.com/tidaldb/tidal/ctl/iostreams"
 	"github.com/tidaldb/tidal/ctl/verbs"
+	"github.com/tidaldb/tidal/testenv"
 )
 
 func TestFrontPage_FitsATerminal(t *testing.T) {
@@ -50,6 +51,7 @@ func TestHelp_HasOneEntryForEachJob(t *testing.T) {
 
 // Whatever command gets a name that it does not take, no hint changes something that has another name.
 func TestHints_NeverChangeWhatWasNotNamed(t *testing.T) {
+	testenv.Slow(t)
 	t.Parallel()
 	root, nowhere := newTree(t), []string{dead(t)}
 	hint := regexp.MustCompile(`(?m)^ +(?:try +)?tidalctl ([^#\n]*)`)

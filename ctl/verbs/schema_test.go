@@ -42,6 +42,7 @@ func schemas(t *testing.T) map[string]map[string]any {
 
 // Published schemas must stay compatible: the golden files may be extended, but not changed.
 func TestSchema_EveryKind(t *testing.T) {
+	testenv.Slow(t)
 	t.Parallel()
 	for id := range schemas(t) {
 		kind := strings.TrimSuffix(strings.TrimPrefix(id, "tidalctl."), "/v1")

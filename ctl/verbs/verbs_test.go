@@ -383,6 +383,7 @@ func walk(cmd *cobra.Command, visit func(path []string, cmd *cobra.Command)) {
 }
 
 func TestTree_EveryCommandKeepsTheRules(t *testing.T) {
+	testenv.Slow(t)
 	t.Parallel()
 	io, _, _ := iostreams.Test()
 	root := ctl.NewRoot(newFactory(t, io, nil), verbs.All)
@@ -443,6 +444,7 @@ func TestExamples_CanBeTyped(t *testing.T) {
 
 // So can the commands in the code blocks of the documents.
 func TestDocuments_HaveCommandsThatCanBeTyped(t *testing.T) {
+	testenv.Slow(t)
 	t.Parallel()
 	pages := testenv.Manual(t, "../..")
 	runbooks, err := filepath.Glob("../../runbooks/*.md")

@@ -12,10 +12,12 @@ import (
 	"github.com/tidaldb/tidal/daemon/entity"
 	"github.com/tidaldb/tidal/daemon/ident"
 	"github.com/tidaldb/tidal/daemon/state"
+	"github.com/tidaldb/tidal/testenv"
 )
 
 // A member that analyses items ahead reaches the state of one that does not, although items and settings change after it has read them.
 func TestLookahead_ChangesNoState(t *testing.T) {
+	testenv.Slow(t)
 	t.Parallel()
 	synctest.Test(t, func(t *testing.T) {
 		const items = lookaheadItems + 5000

@@ -10,6 +10,7 @@ import (
 	"github.com/tidaldb/tidal/daemon/command"
 	"github.com/tidaldb/tidal/daemon/entity"
 	"github.com/tidaldb/tidal/daemon/ident"
+	"github.com/tidaldb/tidal/testenv"
 )
 
 // withArticles writes and indexes items of 49 KB, each with 7,000 different words. It returns the records that delete them.
@@ -29,6 +30,7 @@ func (g *group) withArticles(count int) (deletions []command.Record) {
 func (g *group) defaultIndex() entity.Index { return g.m.indexes[entity.DefaultCollection().ID].Index }
 
 func TestEntry_TakesABoundedNumberOfTermsOutOfTheIndex(t *testing.T) {
+	testenv.Slow(t)
 	t.Parallel()
 	const articles = 100
 	g := newCurrentGroup(t)
@@ -51,6 +53,7 @@ func TestEntry_TakesABoundedNumberOfTermsOutOfTheIndex(t *testing.T) {
 
 // Members of release 0.4.0 may still take part, and must reach the same state.
 func TestEntry_TakesAllTermsOutOfTheIndexUntilTheLogAllowsTheBound(t *testing.T) {
+	testenv.Slow(t)
 	t.Parallel()
 	g := newGroup(t)
 	defer g.close()

@@ -19,6 +19,7 @@ import (
 	"github.com/tidaldb/tidal/daemon/query"
 	"github.com/tidaldb/tidal/daemon/shard"
 	"github.com/tidaldb/tidal/daemon/state"
+	"github.com/tidaldb/tidal/testenv"
 )
 
 func (pairReplica) WaitApplied(context.Context, uint64) error { return nil }
@@ -102,6 +103,7 @@ func TestSearch_WaitsOnlyForTheItemsThatArePendingWhenItArrives(t *testing.T) {
 
 // Another client rewrites older items faster than the index follows, and those have the lower numbers.
 func TestSearch_IsNotStarvedByItemsThatAreRewritten(t *testing.T) {
+	testenv.Slow(t)
 	t.Parallel()
 	synctest.Test(t, func(t *testing.T) {
 		p := newPairWithMugs(t)

@@ -13,11 +13,13 @@ import (
 	"github.com/tidaldb/tidal/daemon/ident"
 	"github.com/tidaldb/tidal/daemon/ops/opstest"
 	"github.com/tidaldb/tidal/daemon/query"
+	"github.com/tidaldb/tidal/testenv"
 )
 
 // Filters and sorts have the pending items. Programs wait for the index with a search without words, or with require=complete, so those
 // still report it.
 func TestFeed_IsDegradedByPendingItemsOnlyIfItNeedsTheirWords(t *testing.T) {
+	testenv.Slow(t)
 	t.Parallel()
 	m := opstest.New(t, opstest.Genesis("a"), "a")
 	d, ctx := newData(t, m), t.Context()

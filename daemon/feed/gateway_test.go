@@ -18,6 +18,7 @@ import (
 	"github.com/tidaldb/tidal/daemon/change"
 	"github.com/tidaldb/tidal/daemon/command"
 	"github.com/tidaldb/tidal/daemon/feed"
+	"github.com/tidaldb/tidal/testenv"
 )
 
 // client is the other end of a Gateway.
@@ -194,6 +195,7 @@ func TestGateway_SendsWhatEachSelects(t *testing.T) {
 
 // A subscription needs little memory.
 func TestGateway_Memory(t *testing.T) {
+	testenv.Slow(t)
 	r := newReplica(t)
 	defer r.store.Close()
 	g, err := r.source().Gateway(t.Context(), feed.Query{Feed: api.DefaultFeed}, func([]byte) error { return nil })

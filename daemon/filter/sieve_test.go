@@ -6,6 +6,7 @@ import (
 
 	"github.com/tidaldb/tidal/daemon/filter"
 	"github.com/tidaldb/tidal/daemon/filter/value"
+	"github.com/tidaldb/tidal/testenv"
 )
 
 // edgeValues are scalars at the edges of each kind, and neighbours that have one abbreviation.
@@ -28,6 +29,7 @@ func TestAbbreviate_KeepsTheOrder(t *testing.T) {
 }
 
 func TestSieve_AgreesWithTheCondition(t *testing.T) {
+	testenv.Slow(t)
 	bounds := []string{"-Inf"}
 	for _, v := range edgeValues {
 		bounds = append(bounds, strings.Trim(v, `"`))

@@ -114,6 +114,7 @@ func TestRoom_DeletionsMakeASnapshotFit(t *testing.T) {
 }
 
 func TestRoom_AWaitingMemberCostsItsSourcesNoSnapshot(t *testing.T) {
+	testenv.Slow(t)
 	t.Parallel()
 	l, x := leftBehind(t, "n1", "n2", "n3")
 	l.bulk("", 3*bulkItems)
@@ -196,6 +197,7 @@ func standInThatFollows(t *testing.T) (*lab, *node) {
 }
 
 func TestRoom_TheBacklogLeavesRoomForTheSnapshot(t *testing.T) {
+	testenv.Slow(t)
 	t.Parallel()
 	l, x := standInWithBacklog(t)
 	l.leader().noSnapshots = false
@@ -298,6 +300,7 @@ func TestRoom_AnExhaustedHolderKeepsACopyThatItsShardNeeds(t *testing.T) {
 
 // The log that the copy has missed is larger than the disk, and deletions do not shorten it.
 func TestRoom_AnExhaustedHolderRecoversOnceItsCopiesHaveMoved(t *testing.T) {
+	testenv.Slow(t)
 	t.Parallel()
 	l, x := exhaustedHolder(t, 15*time.Second)
 	l.bulk("clips", 6*bulkItems)
@@ -364,6 +367,7 @@ func TestRoom_AMemberWithoutAFreeByteRecoversAfterDeletions(t *testing.T) {
 // The member's log has failed too, so it sends no responses that could report its disk. The deleted items are still in the tables of the
 // leader, and no snapshot fits until that gives their space back.
 func TestRoom_AMemberWithoutAFreeByteMakesItsLeaderGiveBackSpace(t *testing.T) {
+	testenv.Slow(t)
 	t.Parallel()
 	l := newLab(t, "n1", "n2", "n3")
 	l.barriers = true

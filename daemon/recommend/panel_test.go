@@ -6,6 +6,8 @@ import (
 	"math/rand/v2"
 	"slices"
 	"testing"
+
+	"github.com/tidaldb/tidal/testenv"
 )
 
 // listed is a user of an item.
@@ -61,6 +63,7 @@ func (p *Panel) lists(t *testing.T) map[uint32][]listed {
 
 // Whatever the order of the changes, a panel has the first users that fit, or says that it may not.
 func TestPanel_DependsOnlyOnTheHistories(t *testing.T) {
+	testenv.Slow(t)
 	t.Parallel()
 	exhausted := 0
 	for seed := range uint64(24) {

@@ -6,11 +6,14 @@ import (
 	"math/rand/v2"
 	"slices"
 	"testing"
+
+	"github.com/tidaldb/tidal/testenv"
 )
 
 // TestQuality holds out the last quarter of what each of some made-up people has seen, and measures how well the rest
 // predicts it: nDCG@10 over all films that a person has not seen before. testenv/rank does the same with judged data.
 func TestQuality(t *testing.T) {
+	testenv.Slow(t)
 	t.Parallel()
 	people := drawPeople()
 	count := map[uint32]float64{}

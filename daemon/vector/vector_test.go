@@ -12,6 +12,8 @@ import (
 	"testing"
 
 	"pgregory.net/rapid"
+
+	"github.com/tidaldb/tidal/testenv"
 )
 
 func encoded(v []float32) []byte {
@@ -58,6 +60,9 @@ func TestEstimate_FindsTheBest(t *testing.T) {
 	t.Parallel()
 	for _, tc := range []struct{ dimension, vectors int }{{32, 10_000}, {128, 10_000}, {768, 3000}} {
 		t.Run(fmt.Sprint(tc.dimension), func(t *testing.T) {
+			if tc.dimension > 32 {
+				testenv.Slow(t)
+			}
 			t.Parallel()
 			const queries = 20
 			all := clustered(tc.vectors+queries, tc.dimension)

@@ -6,10 +6,13 @@ import (
 	"slices"
 	"strings"
 	"testing"
+
+	"github.com/tidaldb/tidal/testenv"
 )
 
 // tidalctl shares formats with members, but it stores no state, takes no part in consensus and has no peers.
 func TestImports_TidalctlHasNoPebbleRaftOrGRPC(t *testing.T) {
+	testenv.Slow(t)
 	t.Parallel()
 	forbidden := []string{"github.com/cockroachdb/pebble", "go.etcd.io/raft", "google.golang.org/grpc"}
 	// This package has only the types of messages. The format of the log refers to them through the roster.

@@ -16,6 +16,8 @@ import (
 	"strconv"
 	"strings"
 	"testing"
+
+	"github.com/tidaldb/tidal/testenv"
 )
 
 const pebbleModule = "github.com/cockroachdb/pebble/v2"
@@ -32,6 +34,7 @@ var (
 
 // Pebble may change or remove in any release what it provides for tests, and does not support it in production.
 func TestPebble_ProductionUsesNothingThatIsForTests(t *testing.T) {
+	testenv.Slow(t)
 	t.Parallel()
 	c := newPebbleChecker(t)
 

@@ -1,4 +1,4 @@
-//go:build unix
+//go:build (full || soak) && unix
 
 package process
 

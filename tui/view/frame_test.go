@@ -234,6 +234,7 @@ func TestFrame_AlwaysShowsWhatMatters(t *testing.T) {
 
 // No member loses its row to the traffic, and those that have none are counted.
 func TestFrame_LeavesOutNoMemberInSilence(t *testing.T) {
+	testenv.Slow(t)
 	others := regexp.MustCompile(`and (\d+) more, `)
 	for _, name := range []string{"seven", "non-voters", "crowd"} {
 		s := screen(scenes.Named(name), viewmodel.Choices{})

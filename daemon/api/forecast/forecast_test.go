@@ -8,6 +8,7 @@ import (
 	"testing"
 
 	"github.com/tidaldb/tidal/daemon/api"
+	"github.com/tidaldb/tidal/testenv"
 )
 
 // cluster returns voters named a, b and so on, of which a leads.
@@ -202,7 +203,7 @@ func TestRelief_ComesToRest(t *testing.T) {
 
 func TestSide_WritesOutlastTheSpareVoters(t *testing.T) {
 	r := rand.New(rand.NewPCG(2, 1))
-	for range 3000 {
+	for range testenv.Cases(3000) {
 		p := drawPicture(r)
 		now := Of(p, Change{}).Now
 

@@ -20,6 +20,7 @@ import (
 	"github.com/tidaldb/tidal/daemon/state"
 	"github.com/tidaldb/tidal/daemon/state/memory"
 	"github.com/tidaldb/tidal/daemon/text"
+	"github.com/tidaldb/tidal/testenv"
 )
 
 // compare returns an error unless the columns of a view are what plain reads of the view give.
@@ -294,6 +295,9 @@ func TestColumns_AreThoseOfTheView(t *testing.T) {
 		{0, 4000, 25}, {1 << 20, 4000, 20},
 	} {
 		t.Run(fmt.Sprintf("seed=%d", seed), func(t *testing.T) {
+			if size.items > 1000 {
+				testenv.Slow(t)
+			}
 			t.Parallel()
 			rng := rand.New(rand.NewPCG(uint64(seed), 0))
 			g := newGroup(t, size.budget)

@@ -13,6 +13,7 @@ import (
 	"github.com/tidaldb/tidal/daemon/filter/column"
 	"github.com/tidaldb/tidal/daemon/state"
 	"github.com/tidaldb/tidal/daemon/state/budget"
+	"github.com/tidaldb/tidal/testenv"
 )
 
 // rated returns an item with a price, and with a map of 200 users whom no other item has. The map comes first among its attributes.
@@ -141,6 +142,7 @@ func TestPart_IsDerivedAgainOnlyAfterOneOfItsItemsHasChanged(t *testing.T) {
 }
 
 func TestParts_AreChargedToTheReadOneAtATime(t *testing.T) {
+	testenv.Slow(t)
 	t.Parallel()
 	const items, elements = 3 * column.PartItems, 1500
 	g := newGroup(t, 0)
@@ -179,6 +181,7 @@ func TestParts_AreChargedToTheReadOneAtATime(t *testing.T) {
 
 // The path gets a column once it is frequent, so its values move between the items and their cells. Caches see every step.
 func TestKeyOfAMap_FollowsPatches(t *testing.T) {
+	testenv.Slow(t)
 	t.Parallel()
 	const items = 70
 	g, rng := withRatings(t, items), rand.New(rand.NewPCG(1, 2))

@@ -12,6 +12,7 @@ import (
 	"github.com/tidaldb/tidal/daemon/command"
 	"github.com/tidaldb/tidal/daemon/filter"
 	"github.com/tidaldb/tidal/daemon/filter/column"
+	"github.com/tidaldb/tidal/testenv"
 )
 
 type object = map[string]any
@@ -196,6 +197,9 @@ func TestGroups_SelectWhatAPlainScanDoes(t *testing.T) {
 	t.Parallel()
 	for seed, size := range []struct{ items, steps int }{{8, 150}, {60, 60}, {60, 60}, {1500, 8}} {
 		t.Run(fmt.Sprint("seed=", seed), func(t *testing.T) {
+			if size.items > 1000 {
+				testenv.Slow(t)
+			}
 			t.Parallel()
 			s := shop{rng: rand.New(rand.NewPCG(uint64(seed), 0)), products: map[string]object{}, isOdd: seed > 1}
 			g := newGroup(t, 0)

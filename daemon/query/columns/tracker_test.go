@@ -5,6 +5,7 @@ import (
 	"testing"
 
 	"github.com/tidaldb/tidal/daemon/command"
+	"github.com/tidaldb/tidal/testenv"
 )
 
 func newItems(prefix string, count int) (records []command.Record) {
@@ -51,6 +52,7 @@ func TestCommit_NotesAWriteOnceHoweverManyAttributesWereRead(t *testing.T) {
 
 // A reader that comes after the tracker has dropped the edits since its summary must read the keys again.
 func TestOutdated_OfARarelyReadColumnOutlastsTheEdits(t *testing.T) {
+	testenv.Slow(t)
 	t.Parallel()
 	g := withPending(t)
 	g.columns(g.view()).Attribute("rarely").Outdated()
