@@ -314,23 +314,38 @@ func (s *writes) putCollection(w http.ResponseWriter, r *request) error {
 	if r.Header.Get("Idempotency-Key") != "" {
 		return api.BadField("Idempotency-Key", "declaring a collection takes none: to repeat it changes nothing")
 	}
-	schema, sharded, err := record.Schema(r.body)
+	schema, sharded, err := record.Declaration(r.body)
 	if err != nil {
 		return err
 	}
 	declaration := command.Collection{Name: name, Schema: schema, Sharded: sharded}
-	if sharded { // the leader makes the shards first, if there are none
-		return s.onLeader(w, r, func(w http.ResponseWriter, r *request) error {
+	if !sharded && !r.condition.given() {
+		return s.declare(w, r, declaration)
+	}
+
+	// The leader compares the version, and makes the shards first if there are none.
+	if !s.data.Uses(r.Context(), ident.CapAnalyses) {
+		r.resend = func(send sendToLeader) (*proxy.Response, error) {
+			return s.declareAtEarlierLeader(r, declaration, send)
+		}
+	}
+	return s.writeOnLeader(w, r, func(w http.ResponseWriter, r *request) error {
+		if sharded {
 			if err := s.data.Shards.Make(r.Context()); err != nil {
 				return err
 			}
-			return s.declare(w, r, declaration)
-		})
-	}
-	return s.declare(w, r, declaration)
+		}
+		return s.declare(w, r, declaration)
+	})
 }
 
 func (s *writes) declare(w http.ResponseWriter, r *request, c command.Collection) error {
+	analysis := c.Schema.Analysis
+	omitted, err := s.omitEarlyAnalysis(r.Context(), &c.Schema)
+	if err != nil {
+		return err
+	}
+
 	var d record.Decoder
 	d.Out.Add(c)
 	res, err := s.writeOne(w, r, &d)
@@ -340,6 +355,7 @@ func (s *writes) declare(w http.ResponseWriter, r *request, c command.Collection
 	body := api.Declared{Name: c.Name, Written: writtenBody(res.Written, 1)}
 	if res.Version != 0 {
 		body.Version = new(res.Version)
+		body.AnalysisIgnored = omitted && s.hasOtherAnalysis(r.Context(), c.Name, res.ID.Index, analysis)
 	}
 	return writeJSON(w, replacedStatus(res.Written), body)
 }
