@@ -18,9 +18,7 @@ import (
 	"os"
 	"os/exec"
 	"path/filepath"
-	"slices"
 	"strconv"
-	"strings"
 	"sync"
 	"syscall"
 	"testing"
@@ -32,51 +30,20 @@ import (
 	"github.com/tidaldb/tidal/testenv"
 	"github.com/tidaldb/tidal/testenv/audit"
 	"github.com/tidaldb/tidal/testenv/ports"
+	"github.com/tidaldb/tidal/testenv/process"
 )
 
-// Budget is how long a wait for convergence may take. TIDAL_TEST_BUDGET sets another one on a slow
-// machine.
-func Budget() time.Duration {
-	if d, err := time.ParseDuration(os.Getenv("TIDAL_TEST_BUDGET")); err == nil && d > 0 {
-		return d
-	}
-	return time.Minute
-}
+// Budget is [testenv.Budget].
+func Budget() time.Duration { return testenv.Budget() }
 
 // pollEvery is the pace of every wait.
 const pollEvery = 20 * time.Millisecond
 
-// Binary returns the path of tidald. It builds the program, unless TIDALD names it.
-func Binary(t testing.TB) string { return program(t, "tidald") }
+// Binary is [testenv.Tidald].
+func Binary(t testing.TB) string { return testenv.Tidald(t) }
 
-// Ctl returns the path of tidalctl. It builds the program, unless TIDALCTL names it.
-func Ctl(t testing.TB) string { return program(t, "tidalctl") }
-
-func program(t testing.TB, name string) string {
-	t.Helper()
-	if err := testenv.DependOnSources("../.."); err != nil {
-		t.Fatal(err)
-	}
-	if path := os.Getenv(strings.ToUpper(name)); path != "" {
-		return path
-	}
-	path, err := build(t.TempDir(), name)
-	if err != nil {
-		t.Fatal(err)
-	}
-	return path
-}
-
-// build builds a program in dir, with flags of `go build`. CGO_ENABLED stays as the test has it: with another value, nearly
-// all packages would be compiled a second time.
-func build(dir, name string, flags ...string) (path string, err error) {
-	path = filepath.Join(dir, name)
-	args := slices.Concat([]string{"build", "-ldflags=-w", "-o", path}, flags, []string{"github.com/tidaldb/tidal/cmd/" + name})
-	if out, err := exec.Command("go", args...).CombinedOutput(); err != nil {
-		return "", fmt.Errorf("build %s: %w\n%s", name, err, out)
-	}
-	return path, nil
-}
+// Ctl is [testenv.Tidalctl].
+func Ctl(t testing.TB) string { return testenv.Tidalctl(t) }
 
 // Options configures Start. The zero value is three members in a fresh directory.
 type Options struct {
@@ -92,9 +59,8 @@ type Cluster struct {
 	Members []api.DevMember // pids as of the start; Pid asks for the newest
 
 	t     testing.TB
-	cmd   *exec.Cmd
+	dev   *process.Process
 	words *lockedBuffer
-	ended chan struct{}
 	http  *http.Client
 }
 
@@ -110,29 +76,29 @@ func Start(t testing.TB, binary string, o Options) *Cluster {
 	base := ports.Reserve(t, 2*(o.Nodes+1))
 	args := append([]string{"dev", "--nodes", strconv.Itoa(o.Nodes), "--http-base", strconv.Itoa(base), "--grpc-base", strconv.Itoa(base + o.Nodes + 1),
 		"--dir", o.Dir, "--empty", "-o", "json"}, o.Args...)
-	c := &Cluster{Dir: o.Dir, t: t, cmd: exec.Command(binary, args...), words: &lockedBuffer{}, ended: make(chan struct{}),
+	c := &Cluster{Dir: o.Dir, t: t, words: &lockedBuffer{},
 		http: &http.Client{Timeout: 10 * time.Second, Transport: &http.Transport{MaxIdleConnsPerHost: 64}}}
-	c.cmd.Stderr, c.cmd.Env = c.words, append(os.Environ(), o.Env...)
-	out, err := c.cmd.StdoutPipe()
+	cmd := exec.Command(binary, args...)
+	cmd.Stderr, cmd.Env = c.words, append(os.Environ(), o.Env...)
+	out, stdout, err := os.Pipe() // The pipe of cmd.StdoutPipe would be closed, perhaps unread, as soon as dev has ended.
 	if err != nil {
 		t.Fatalf("pipe of tidald dev: %v", err)
 	}
-	if err := c.cmd.Start(); err != nil {
+	t.Cleanup(func() { _ = out.Close() })
+	cmd.Stdout = stdout
+	c.dev, err = process.Start(cmd)
+	_ = stdout.Close() // The process has its own descriptor.
+	if err != nil {
 		t.Fatalf("start tidald dev: %v", err)
 	}
 	t.Cleanup(c.Stop)
 	r := bufio.NewReader(out)
 	line, err := r.ReadBytes('\n')
 	if err != nil {
-		_ = c.cmd.Wait()
-		close(c.ended) // or Stop waits forever
+		<-c.dev.Ended()
 		t.Fatalf("tidald dev ended before it was ready: %v\n%s", err, c.words)
 	}
-	go func() { // ends with the process
-		_, _ = io.Copy(io.Discard, r)
-		_ = c.cmd.Wait()
-		close(c.ended)
-	}()
+	go func() { _, _ = io.Copy(io.Discard, r) }() // ends with the process
 	var ready api.DevReady
 	if err := json.Unmarshal(line, &ready); err != nil || !ready.Ready {
 		t.Fatalf("first line of tidald dev: %q, %v", line, err)
@@ -143,8 +109,7 @@ func Start(t testing.TB, binary string, o Options) *Cluster {
 
 // Stop ends the cluster kindly and waits for it. It is idempotent.
 func (c *Cluster) Stop() {
-	_ = c.cmd.Process.Signal(syscall.SIGTERM)
-	<-c.ended
+	c.dev.End(syscall.SIGTERM)
 	c.http.CloseIdleConnections()
 }
 
@@ -285,21 +250,9 @@ func (c *Cluster) Leader() string {
 // Until polls f until it returns nil. It fails the test when the budget is used up.
 func (c *Cluster) Until(what string, f func() error) {
 	c.t.Helper()
-	deadline := time.NewTimer(Budget())
-	defer deadline.Stop()
-	tick := time.NewTicker(pollEvery)
-	defer tick.Stop()
-	for {
-		err := f()
-		if err == nil {
-			return
-		}
-		select {
-		case <-deadline.C:
-			c.t.Log(c.words) // The reason comes last, because a shortened log keeps only the lines before the verdict.
-			c.t.Fatalf("waited %s for %s: %v", Budget(), what, err)
-		case <-tick.C:
-		}
+	if err := testenv.Poll(Budget(), pollEvery, f); err != nil {
+		c.t.Log(c.words) // The reason comes last, because a shortened log keeps only the lines before the verdict.
+		c.t.Fatalf("waited %s for %s: %v", Budget(), what, err)
 	}
 }
 

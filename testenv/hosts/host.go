@@ -11,12 +11,15 @@ import (
 	"strings"
 	"time"
 
-	"github.com/tidaldb/tidal/daemon/beat"
-	"github.com/tidaldb/tidal/testenv/cluster"
+	"github.com/tidaldb/tidal/testenv"
+	"github.com/tidaldb/tidal/testenv/netns"
 )
 
 // firstID is the user and the group of this machine that are root on a host. So a host's root has no power over this machine.
 const firstID = 1_000_000_000
+
+// pollEvery is the pace of every wait.
+const pollEvery = 50 * time.Millisecond
 
 //go:embed scripts/boot.sh
 var bootScript string
@@ -29,7 +32,7 @@ type host struct {
 	init   *exec.Cmd
 }
 
-func (h *host) address() string { return fmt.Sprint("10.0.0.", h.number) }
+func (h *host) address() string { return netns.Address(h.number) }
 
 func (h *host) shortName() string {
 	short, _, _ := strings.Cut(h.name, ".")
@@ -86,30 +89,25 @@ func (l *Lab) powerOn(h *host) {
 	h.init.Stderr = os.Stderr
 	h.init.SysProcAttr = isolation(openCgroup(l.t, cgroup))
 	must(l.t, h.init.Start())
-
-	// The hardware address stays when the machine is replaced, because the others have cached it.
-	const connect = `
-		ip link add port$1 master lab up type veth peer name eth0 address 02:00:00:00:00:$3 netns $1
-		nsenter --target $1 --net sh -ec "ip address add $2/24 dev eth0; ip link set eth0 up; ip link set lo up"`
-	run(l.t, "sh", "-ec", connect, "connect", strconv.Itoa(h.init.Process.Pid), h.address(), fmt.Sprintf("%02x", h.number))
+	l.bridge.Attach(h.init.Process.Pid, h.number)
 }
 
 // awaitBoot returns when a host has started all its units.
 func (l *Lab) awaitBoot(h *host) {
 	l.t.Helper()
-	ctx, cancel := context.WithTimeout(l.t.Context(), cluster.Budget())
-	defer cancel()
 
 	// Until its first process has become systemd, a host still has the file system of this machine.
 	program := fmt.Sprintf("/proc/%d/comm", h.init.Process.Pid)
-	for state := ""; state != "running\n"; beat.Sleep(ctx, 50*time.Millisecond) {
-		if ctx.Err() != nil {
-			l.t.Fatalf("%s has not booted: %s", h.name, state)
-		}
+	state := ""
+	must(l.t, testenv.Poll(testenv.Budget(), pollEvery, func() error {
 		if name, _ := os.ReadFile(program); string(name) == "systemd\n" { // A process that has ended has no name.
 			state, _ = h.try("root", "systemctl is-system-running --wait") // The state says more than the exit code.
 		}
-	}
+		if state != "running\n" {
+			return fmt.Errorf("%s has not booted: %s", h.name, state)
+		}
+		return nil
+	}))
 }
 
 // powerOff ends all processes of a host at once.
@@ -121,7 +119,7 @@ func (l *Lab) powerOff(h *host) {
 
 // try runs a script on the console of a host up to its first failing command, and returns all its output.
 func (h *host) try(user, script string) (string, error) {
-	ctx, cancel := context.WithTimeout(context.Background(), 5*cluster.Budget())
+	ctx, cancel := context.WithTimeout(context.Background(), 5*testenv.Budget())
 	defer cancel()
 
 	home, path := "/root", "/usr/sbin:/usr/bin"

@@ -239,6 +239,7 @@ func TestPart_IsDerivedAgainOnlyAfterOneOfItsItemsHasChanged(t *testing.T) {
 }
 
 func TestParts_AreChargedToTheReadOneAtATime(t *testing.T) {
+	testenv.Slow(t)
 	t.Parallel()
 	const items, elements = 3 * column.PartItems, 1500
 	g := newGroup(t, 0)
@@ -277,6 +278,7 @@ func TestParts_AreChargedToTheReadOneAtATime(t *testing.T) {
 
 // The path gets a column once it is frequent, so its values move between the items and their cells. Caches see every step.
 func TestKeyOfAMap_FollowsPatches(t *testing.T) {
+	testenv.Slow(t)
 	t.Parallel()
 	const items = 70
 	g, rng := withRatings(t, items), rand.New(rand.NewPCG(1, 2))
