@@ -41,7 +41,8 @@ func (e *Error) Problem() *api.Problem { return api.BadField("filter", "%v", e) 
 //	(owner:ann OR public:true), variants{size:L, stock>0}
 //
 // Groups are newer than the rest, and their signs used to be ordinary characters. So a text that is wrong if it is read with groups is read
-// without them, as in size{cm:5.
+// without them, as in size{"cm"}:5, unless it looks like a mistyped group. Read as a name, variants{size:L would select nothing, and
+// its negation everything, also in a deletion.
 //
 // Errors: *Error.
 func Parse(s string) (Filter, error) {
@@ -55,7 +56,9 @@ func Parse(s string) (Filter, error) {
 	if errWithGroups == nil {
 		return f, nil
 	}
-	if f, err := parse(&parser{s: s}); err == nil {
+
+	withoutGroups := &parser{s: s}
+	if f, err := parse(withoutGroups); err == nil && !withoutGroups.hasOpenBrace {
 		return f, nil
 	}
 	return nil, errWithGroups
@@ -67,7 +70,7 @@ func parse(p *parser) (Filter, error) {
 	}
 
 	f, err := p.filter()
-	if err == nil && p.stray != nil && p.hasGroup {
+	if err == nil && p.closesMistypedGroup() {
 		return nil, p.stray
 	}
 	if err == nil && p.trailingOr != nil && p.hasGroup {
@@ -84,9 +87,11 @@ type parser struct {
 	within     string // the brackets or braces of the innermost open group; empty: there is none
 	conditions int    // so far
 
-	// A value may end with a bracket that it has not opened, as ":-)" does. Beside a group, that is rather the rest of a mistyped one.
+	// A value may end with a bracket that it has not opened, as ":-)" does. See closesMistypedGroup.
 	stray    *Error
 	hasGroup bool
+	// These describe the names without quotes so far: variants{size, variants(size and variants size.
+	hasOpenBrace, hasOpenBracket, hasSpacedName bool
 	// Likewise, a value may end with OR, as "Portland OR" does.
 	trailingOr *Error
 }
@@ -138,6 +143,7 @@ func (p *parser) condition() (c Condition, err error) {
 		return c, err
 	}
 	c.Attribute = name.text
+	p.noteName(name)
 	if p.sees("{") {
 		err := p.element(&c)
 		return c, err

@@ -138,6 +138,30 @@ func (p *parser) noteStray(t token) {
 	}
 }
 
+// noteName notes what makes a name look like the beginning of a mistyped group.
+func (p *parser) noteName(name token) {
+	if name.quoted {
+		return
+	}
+
+	leavesOpen := func(opening, closing string) bool {
+		return strings.Count(name.text, opening) > strings.Count(name.text, closing)
+	}
+	p.hasOpenBrace = p.hasOpenBrace || leavesOpen("{", "}")
+	p.hasOpenBracket = p.hasOpenBracket || leavesOpen("(", ")")
+	p.hasSpacedName = p.hasSpacedName || strings.Contains(name.text, " ")
+}
+
+// closesMistypedGroup reports whether a value ends with a bracket that is rather the rest of a group, as in variants(size:L) and
+// variants size:L}. That of full name:Ann :-) is not.
+func (p *parser) closesMistypedGroup() bool {
+	if p.stray == nil {
+		return false
+	}
+	lacksOpeningBrace := p.hasSpacedName && p.s[p.stray.Position] == '}'
+	return p.hasGroup || p.hasOpenBracket || lacksOpeningBrace
+}
+
 // seesElement reports whether the brace that opens conditions on one element is next. Braces that close before any operator are part
 // of a name, as in price{eur}>5.
 func (p *parser) seesElement() bool {

@@ -27,9 +27,7 @@ var readBy040 = map[string]filter.Filter{
 	`ratings."ann":4`:       equals(`ratings."ann"`, "4"),
 	`full name:Ann :-)`:     equals("full name", "Ann :-)"),
 	`weight(kg):1)`:         equals("weight(kg)", "1)"),
-	`size{cm:5`:             equals("size{cm", "5"),
 	`size{"cm"}:5`:          equals(`size{"cm"}`, "5"),
-	`a{b:1}c`:               equals("a{b", "1}c"),
 	"a:b\u00a0OR\u00a0c:d":  equals("a", "b\u00a0OR\u00a0c:d"),
 	`airport: OR Tambo: T1`: equals("airport", "OR Tambo: T1"),
 
