@@ -93,4 +93,4 @@ networkPolicy:
 hooks:                 # check the health, and change the membership with the replicas
   enabled: true
   timeout: 4m          # keep it below the --timeout of Helm
-  startTimeout: 2m     # for the pod of a hook to get a node and its image
+  startTimeout: 4m     # for the pod of a hook to get a node and its image

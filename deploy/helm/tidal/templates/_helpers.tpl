@@ -15,7 +15,7 @@
 {{- define "tidal.backupSecret" }}{{ .Values.backup.credentialsSecret | default (printf "%s-backup" (include "tidal.name" .)) }}{{ end }}
 
 {{- define "tidal.drain" }}{{ (.Values.config.http).drain | default "20s" }}{{ end }}
-{{- define "tidal.startTimeout" }}{{ .Values.hooks.startTimeout | default "2m" }}{{ end }}
+{{- define "tidal.startTimeout" }}{{ .Values.hooks.startTimeout | default "4m" }}{{ end }}
 
 {{/* The seconds of a duration such as 1m30s. */}}
 {{- define "tidal.seconds" }}{{ toDate "2006-01-02Z07" "1970-01-01Z" | mustDateModify . | unixEpoch }}{{ end }}
