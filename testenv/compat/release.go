@@ -2,9 +2,11 @@ package compat
 
 import (
 	"bytes"
+	"crypto/rand"
 	"os"
 	"os/exec"
 	"path/filepath"
+	"runtime"
 	"strings"
 	"testing"
 )
@@ -57,12 +59,23 @@ func Source(t testing.TB, commit string) string {
 }
 
 // Program returns the path of tidald or tidalctl as it was at a commit. The program reports the commit as its version. It is
-// kept beside its source, so the go command links it only once.
+// kept beside its source, and is built only once for each version of Go: after Go's cache has been emptied, the go command would take
+// minutes to find that a commit still gives the same program.
 func Program(t testing.TB, commit, name string) string {
 	t.Helper()
 	source := Source(t, commit)
-	path := filepath.Join(filepath.Dir(source), name)
-	run(t, source, "go", "build", "-buildvcs=false", "-ldflags", "-w -X main.version="+commit, "-o", path, "./cmd/"+name)
+	dir := filepath.Join(filepath.Dir(source), runtime.Version())
+	path := filepath.Join(dir, name)
+	if exists(path) {
+		return path
+	}
+
+	// The program gets its name only when it is whole, because the build may be interrupted, or run beside another one.
+	partial := filepath.Join(dir, "partial-"+rand.Text())
+	run(t, source, "go", "build", "-buildvcs=false", "-ldflags", "-w -X main.version="+commit, "-o", partial, "./cmd/"+name)
+	if err := os.Rename(partial, path); err != nil {
+		t.Fatal(err)
+	}
 	return path
 }
 
