@@ -132,6 +132,7 @@ func TestSources_NamePagesThatExist(t *testing.T) {
 	// The examples in these tests are broken on purpose.
 	delete(sources, "testenv/lint/documents_test.go")
 	delete(sources, "testenv/lint/manual_test.go")
+	delete(sources, "testenv/compat/replay/texts_test.go") // Its links are the texts of items.
 	for name, text := range sources {
 		for _, dir := range []string{"docs/", "runbooks/"} {
 			// Splitting is much faster than a regular expression over the whole module.
