@@ -105,6 +105,23 @@ func TestAnalysis_SaysWhatAnUpgradeThatIsNotFinalCannotDo(t *testing.T) {
 	wantCapabilityMissing(t, n.do("PATCH", "/collections/new", `{"analysis":2}`))
 }
 
+// While the log is that of 0.5.0, a change of the language moves a collection to analysis 3.
+func TestAnalysis_APatchThatAsksToKeepItNeverMovesIt(t *testing.T) {
+	t.Parallel()
+	n := startWithALink(t)
+	wantStatus(t, n.do("PATCH", "/collections/default", `{"analysis":2,"search":{"language":"french"}}`), http.StatusOK)
+	wantAnalysis(t, n, "default", 2)
+
+	const toGerman = `{"analysis":2,"search":{"language":"german"}}`
+	n.member.Activate(t, features050)
+	wantCapabilityMissing(t, n.do("PATCH", "/collections/default", toGerman))
+	wantAnalysis(t, n, "default", 2)
+
+	n.member.Activate(t, ident.Eager)
+	wantStatus(t, n.do("PATCH", "/collections/default", toGerman), http.StatusOK)
+	wantAnalysis(t, n, "default", 2)
+}
+
 // drawSettings returns settings that a log with some features takes.
 func drawSettings(t *rapid.T, features ident.Capabilities) map[string]any {
 	name := rapid.SampledFrom([]string{"title", "a.b", "größe", `<"&>`, "with space"})
@@ -158,31 +175,30 @@ func onlySettings(c api.CollectionAnswer) api.CollectionAnswer {
 // Collections are created with the features of each release, and written back with those of that release and of each later one.
 func TestSettings_PutAcceptsWhatGetReturns(t *testing.T) {
 	t.Parallel()
-	n := start(t, options{}, "a")[0]
-	var names []string
-	for stage, features := range []ident.Capabilities{features010, features030, features040, features050, ident.Eager} {
-		n.member.Activate(t, features)
-		created := 0
-		rapid.Check(t, func(rt *rapid.T) {
-			body, err := json.Marshal(drawSettings(rt, features))
-			if err != nil {
-				rt.Fatal(err)
-			}
-			created++
-			name := fmt.Sprint("c", stage, "-", created)
-			wantStatus(t, n.do("PUT", "/collections/"+name, string(body)), http.StatusCreated)
-			checkWrittenBack(t, n, name, features)
+	releases := []ident.Capabilities{features010, features030, features040, features050, ident.Eager}
+	rapid.Check(t, func(rt *rapid.T) {
+		first := rapid.IntRange(0, len(releases)-1).Draw(rt, "release")
+		body, err := json.Marshal(drawSettings(rt, releases[first]))
+		if err != nil {
+			rt.Fatal(err)
+		}
 
-			// The first few stay for the later stages. An item keeps earlier releases from moving them.
-			if created <= 3 {
-				wantStatus(t, n.do("POST", "/items", fmt.Sprintf(`[{"collection":%q,"id":"a"}]`, name)), http.StatusOK)
-				names = append(names, name)
+		// Each case has a member of its own, because features cannot be taken back.
+		passed := t.Run("case", func(t *testing.T) {
+			n := start(t, options{}, "a")[0]
+			n.member.Activate(t, releases[first])
+			wantStatus(t, n.do("PUT", "/collections/c", string(body)), http.StatusCreated)
+			wantStatus(t, n.do("POST", "/items", `[{"collection":"c","id":"a"}]`), http.StatusOK) // Earlier releases move an empty collection.
+
+			for _, features := range releases[first:] {
+				n.member.Activate(t, features)
+				checkWrittenBack(t, n, "c", features)
 			}
 		})
-		for _, name := range names {
-			checkWrittenBack(t, n, name, features)
+		if !passed {
+			rt.Fatalf("the settings %s were not written back", body)
 		}
-	}
+	})
 }
 
 // checkWrittenBack writes the response to a GET back to its collection, and to a new one.

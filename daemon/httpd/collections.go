@@ -63,7 +63,7 @@ func (s *writes) patchCollection(w http.ResponseWriter, r *request) error {
 		if err != nil {
 			return err
 		}
-		amend, err := amendment(&have, r.body)
+		amend, err := amendment(&have, r.body, s.data.Uses(r.Context(), ident.CapTitles))
 		if err != nil {
 			return err
 		}
@@ -85,8 +85,8 @@ func (s *writes) patchCollection(w http.ResponseWriter, r *request) error {
 	return api.NewProblem(api.CodeOverloaded, fmt.Sprintf("other requests changed collection %q %d times while this one was merged", name, patchAttempts))
 }
 
-// amendment returns the record that applies a patch to a collection.
-func amendment(c *entity.Collection, patch []byte) (command.Amend, error) {
+// amendment returns the record that applies a patch to a collection. usesTitles says that the log uses ident.CapTitles.
+func amendment(c *entity.Collection, patch []byte, usesTitles bool) (command.Amend, error) {
 	want, sharded, err := record.PatchSchema(change.Settings(c), patch)
 	if err != nil {
 		return command.Amend{}, err
@@ -94,7 +94,11 @@ func amendment(c *entity.Collection, patch []byte) (command.Amend, error) {
 	if sharded != c.Sharded {
 		return command.Amend{}, api.NewProblem(api.CodeSchemaInUse, fmt.Sprintf("collection %q: whether it is sharded cannot change", c.Name))
 	}
-	if v, named := want.NamedAnalysis(); named && v == c.Analysis { // The record has a condition, and then needs no capability for the name.
+
+	// The record has a condition, so it need not name the present analysis, which takes a capability. But without that capability, the
+	// log of release 0.5.0 moves a collection whose texts are indexed again. Such a record keeps the name, and is refused instead.
+	mayMove := usesTitles && !c.SearchesAlike(&want)
+	if v, named := want.NamedAnalysis(); named && v == c.Analysis && !mayMove {
 		want.OmitAnalysis()
 	}
 	return command.Amend{Collection: command.Collection{Name: c.Name, Schema: want}, Version: c.Version, Reweigh: c.Reweighs(&want)}, nil
