@@ -88,7 +88,8 @@ func (a *applier) analysisFor(ctx context.Context, name string) (int, error) {
 	number, isGuess, err := a.in.analysis(ctx, name)
 	if isGuess {
 		a.Warn(fmt.Sprintf("the export does not say which analysis the collection %q had; it gets analysis %d, with which the links and the "+
-			"markup in its items are searched, and \"tidalctl collections set\" with --analysis changes that", name, number))
+			"markup in its items are searched and exact titles do not come first; if it had analysis 3, run \"tidalctl collections set\" "+
+			"with --analysis 3", name, number))
 	}
 	return number, err
 }

@@ -202,6 +202,10 @@ settings are not replaced by mistake: change them with "collections set".`,
 						Effect: api.EffectApplied, State: "changed: the collection exists", Try: []string{"tidalctl collections show " + words.Quote(args[0])},
 					}
 				}
+				if err == nil && schema.Analysis != 0 && created.Analysis != schema.Analysis {
+					f.Note(fmt.Sprintf("warning: the collection has analysis %d, because the upgrade of the cluster is not final; afterwards, "+
+						"\"tidalctl collections set\" with --analysis %d moves it", created.Analysis, schema.Analysis))
+				}
 				return created, source, err
 			})
 		},
