@@ -227,7 +227,7 @@ stage_hosts() {
   debian debootstrap iproute2
   go -C deploy/release run ./pack -arch "$(go env GOHOSTARCH)" -out "$CI_TMP/packages"
   export TIDAL_DEB=$CI_TMP/packages/tidal.deb
-  soak ./testenv/guides
+  soak -run "$(by_form "$(any_of TestReadme_ TestMistakes_ TestHints_ TestGuides_TwoOperators)" .)" ./testenv/guides
   # The test of the README follows the page of a restore.
   soak -run "$(by_form 'Soak_Pages/(rolling-restart|rotate-the-certificates)' .)" ./testenv/pages
 }
@@ -268,7 +268,11 @@ stage_compatibility() {
   release_programs
   soak ./testenv/compat
   # The short form upgrades clusters of the first and the latest release, and opens the stored data of all.
-  soak -run Soak_Upgrade ./testenv/cluster -middle-releases="$(by_form false true)"
+  if deep; then
+    soak -run Soak_Upgrade ./testenv/cluster -middle-releases=true
+  else
+    soak -run "$(any_of Soak_Upgrade{FromTheRelease,IsTakenBack,OpensStored})" ./testenv/cluster -middle-releases=false
+  fi
 }
 
 # The short form runs the tests that call testenv.Long. The deep form runs all tests of each package that the tag soak changes,
@@ -387,10 +391,10 @@ stage_release() {
 stage_sweeps() { soak -run "$(by_form 'TestLog_|TestState_|TestTail_Crash|TestCopies_Crash' .)" ./testenv/sweep; }
 
 # The race detector makes the tests of these packages take minutes, so the short form runs a sample of them.
-readonly slow_with_race='^\./(ctl/verbs|ctl/verbs/console|daemon|daemon/(apply|data|httpd|member|query/columns|snapshot)|tui)$'
+readonly slow_with_race='^\./(daemon|daemon/(apply|data|httpd|member|query/columns|snapshot))$'
 
-# raced_packages prints the code of the product that starts goroutines. The tests of ctl/verbs run the commands of its children.
-raced_packages() { { concurrent_packages ':!*_test.go' ':!testenv' && echo ./ctl/verbs; } | sort -u; }
+# raced_packages prints the packages of the short form: those that start goroutines in a member or in an application.
+raced_packages() { concurrent_packages ':!*_test.go' | grep -E '^\./(daemon|ctl/client|ctl/forward)(/|$)'; }
 
 # This fills Go's cache for the stage "race", which would otherwise compile for minutes while nothing else runs.
 # shellcheck disable=SC2046 # The paths of packages are single words.
@@ -401,7 +405,8 @@ stage_race() { # -race also turns on the invariants of Pebble, which the tests o
   local packages quick slow package omitted failed=0
   export CGO_ENABLED=1
   if deep; then
-    packages=$({ concurrent_packages && echo ./daemon/state; } | slice)
+    # The tests of ctl/verbs run the commands of its children.
+    packages=$({ concurrent_packages && printf '%s\n' ./daemon/state ./ctl/verbs; } | slice)
     # Members that run in real time miss their deadlines if they share the processors with another package.
     go_test -race -p 1 $packages
     return
