@@ -307,7 +307,7 @@ first_seeds_of_blocks() { seq "$CI_SEED" 100 $((CI_SEED + 400)) | slice; }
 stage_operator() {
   local blocks first failed=0
   if ! deep; then
-    soak -skip Soak ./testenv/operator
+    soak -skip Soak ./testenv/operator -seeds 3
     return
   fi
   blocks=$(first_seeds_of_blocks)
