@@ -48,7 +48,7 @@ func Program(dir, name string) (path string, err error) {
 // Build builds tidald or tidalctl from the source tree at root into dir, and returns its path. It ignores TIDALD and TIDALCTL, because
 // it is meant for variants: flags are further flags of `go build`, such as -overlay. A relative path among them begins at root.
 //
-// Build sets nothing that concerns the compiler, so it shares the build cache with `go test`. With -trimpath or another value of
+// Build sets nothing that concerns the compiler, so it shares the build cache with `go test`. With another value of -trimpath or of
 // CGO_ENABLED, nearly all packages would be compiled a second time. The linker omits DWARF, which only a debugger needs.
 func Build(root, dir, name string, flags ...string) (path string, err error) {
 	if err := DependOnSources(root); err != nil {

@@ -1,6 +1,0 @@
-//go:build !soak
-
-package testenv
-
-// Soak reports whether the tests were built with the tag soak.
-const Soak = false
