@@ -71,9 +71,9 @@ lint_new_files() {
   # Nearly every file belongs to the first build. The others run only for the files that build constraints have left out.
   lint_build soak
   lint_build ''
-  # The stage "platforms" shares the compiled packages. The first three are those of its short form. The last one has the
+  # The stage "platforms" shares the compiled packages. The first two are those of its short form. The last one has the
   # portable code in place of assembly.
-  for platform in linux/amd64 darwin/arm64 windows/amd64 linux/arm64 darwin/amd64 linux/riscv64; do
+  for platform in darwin/arm64 windows/amd64 linux/amd64 linux/arm64 darwin/amd64 linux/riscv64; do
     for_platform "$platform" lint_build soak,grpcnotrace
   done
   while read -r file; do # programs with the constraint "ignore"

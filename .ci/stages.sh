@@ -4,12 +4,19 @@
 #
 # A short form selects fewer seeds or tests than the deep form, and demands the same of them. Where a stage selects tests by
 # name, the deep form of one stage takes all that no other stage takes, so that a new test always runs.
-#
-# Each combination of GOOS, GOARCH, CGO_ENABLED, -trimpath, -race and -fuzz compiles every dependency again, which takes
-# minutes. Stages therefore use Go's defaults or release_build where they can.
 set -euo pipefail
 source .ci/helpers.sh
 source .ci/install.sh
+
+# Each combination of GOOS, GOARCH, CGO_ENABLED, -trimpath, -race and -fuzz compiles every dependency again, which takes
+# minutes. All stages therefore compile as a release does. That also tests the code that is shipped, links the tests without the
+# C toolchain, and lets clones in different directories share the build cache.
+readonly default_cgo=${CGO_ENABLED:-} default_flags=${GOFLAGS:-}
+GOFLAGS="$(go env GOFLAGS) -trimpath"
+export GOFLAGS CGO_ENABLED=0
+
+# with_go_defaults runs a command with the settings of a developer's own `go` command.
+with_go_defaults() { CGO_ENABLED=$default_cgo GOFLAGS=$default_flags "$@"; }
 
 # The compiler and the linters are about a tenth faster if they collect garbage less often. Tests keep Go's default, see tuned_go_test.
 case $1 in binaries | generated | instrumented | lint | platforms) export GOGC=400 GOMEMLIMIT=4GiB ;; esac
@@ -19,16 +26,15 @@ soak() { go_test -tags soak -v "$@"; }
 
 # release_build is `go build` as a release calls it. Without grpcnotrace, gRPC brings the pages of golang.org/x/net/trace,
 # 4 MB that nothing here serves.
-release_build() { CGO_ENABLED=0 go build -trimpath -tags grpcnotrace -ldflags '-s -w' "$@"; }
+release_build() { go build -tags grpcnotrace -ldflags '-s -w' "$@"; }
 
 # for_platform runs a command with the environment of a release for a platform such as darwin/arm64. Programs for another
 # system never run here, so the short form compiles them without optimization, which takes two fifths less time.
 for_platform() {
-  local platform=$1 flags
+  local platform=$1 flags=$GOFLAGS
   shift
-  flags="$(go env GOFLAGS) -trimpath"
   if ! deep && [ "${platform%/*}" != linux ]; then flags+=" '-gcflags=all=-N -l -dwarf=false'"; fi
-  GOOS=${platform%/*} GOARCH=${platform#*/} CGO_ENABLED=0 GOFLAGS=$flags "$@"
+  GOOS=${platform%/*} GOARCH=${platform#*/} GOFLAGS=$flags "$@"
 }
 
 # release_programs builds both programs once in a run, and makes the tests of real processes use them.
@@ -55,11 +61,11 @@ stage_format() {
 stage_test() {
   debian bash-completion zsh fish tmux prometheus man-db mandoc e2fsprogs systemd qemu-user # the last one for "platforms"
   go mod download
-  if deep; then go test ./... -json | CI_RECORD=/dev/null results; fi
+  if deep; then with_go_defaults go test ./... -json | CI_RECORD=/dev/null results; fi
 
-  # This is the README's command. The tag full would compile, link and run most packages a second time, so two settings take its
-  # place: a slow test runs if -run selects it, and the variable asks for all cases of each property.
-  RAPID_CHECKS=100 tuned_go_test ./... -run . -json | results
+  # This is the README's command. The tag full would link and run most packages a second time, so two settings take its place:
+  # a slow test runs if -run selects it, and the variable asks for all cases of each property. The stage "lint" runs vet.
+  RAPID_CHECKS=100 tuned_go_test ./... -run . -count=1 -vet=off -json | results
 
   # These packages have no tests without the tag.
   # shellcheck disable=SC2046 # The paths of packages are single words.
@@ -152,7 +158,7 @@ arm64_kernel() {
   fi
   deep || tests=$(any_of TestAbove_ TestEstimates_ TestAngles_ TestSetCode_ TestEncode_IsFrozen TestCentres_MatchTheirFixture)
   # Only the test is built for arm64, and not the program that reads its results.
-  GOOS=linux GOARCH=arm64 CGO_ENABLED=0 go test -tags full -exec qemu-aarch64 -count=1 -run "$tests" -json ./daemon/vector |
+  GOOS=linux GOARCH=arm64 go test -tags full -exec qemu-aarch64 -count=1 -run "$tests" -json ./daemon/vector |
     results -run "$tests"
 }
 
