@@ -5,6 +5,7 @@ import (
 
 	"github.com/tidaldb/tidal/ctl/setup/bundle"
 	"github.com/tidaldb/tidal/ctl/setup/credential"
+	"github.com/tidaldb/tidal/ctl/setup/judge"
 	"github.com/tidaldb/tidal/ctl/setup/survey"
 	"github.com/tidaldb/tidal/daemon/auth"
 )
@@ -41,22 +42,20 @@ func (d *Dir) Uninstalled(members survey.Members) survey.Changes {
 	return slices.DeleteFunc(d.Compare(behind), func(c credential.Change) bool { return c.Kind == credential.Certificate })
 }
 
-// CheckCurrent returns a *survey.StaleError if the members show that the directory is an old copy.
+// CheckCurrent returns a *judge.Refusal if the members show that the directory is an old copy.
 func (d *Dir) CheckCurrent(members survey.Members) error {
-	if ahead := members.Ahead(d.record.Lineage); len(ahead) > 0 {
-		return &survey.StaleError{Subject: d.Path, Ahead: ahead, Changes: d.Compare(ahead)}
+	return d.Judge(judge.Write, members, nil)
+}
+
+// Judge returns a *judge.Refusal if the result of a survey shows that the directory is too old for a purpose.
+func (d *Dir) Judge(purpose judge.Purpose, members survey.Members, surveyErr error) error {
+	c := judge.Case{Purpose: purpose, Bundle: d.Shared().ToJudge(d.Path), Members: members, SurveyErr: surveyErr}
+	c.Bundle.Imported = d.record.Imported
+	if refusal := judge.Judge(c); refusal != nil {
+		return refusal
 	}
 
-	// Until the hosts have editions, a credential in bundles of an earlier version that no member accepts may have been revoked.
-	reporting := members.Reporting()
-	unaccepted := reporting.Compare(d.Shared().Credentials()).Where(func(c credential.Change) bool {
-		return c.Action == credential.Add && len(c.Members) == len(reporting) && slices.Contains(d.record.Imported, c.Grant)
-	})
-	if len(unaccepted) > 0 {
-		return &survey.StaleError{Subject: d.Path, Ahead: reporting, Changes: unaccepted, Presumed: true}
-	}
-
-	if len(reporting) > 0 {
+	if len(members.Reporting()) > 0 {
 		d.record.Imported = nil
 	}
 	return nil

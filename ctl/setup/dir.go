@@ -13,6 +13,8 @@
 // The directory is only a copy: the hosts have the truth, and all of it but the key of the authority can be made again from their files.
 // A command changes a Dir in memory, and Publish stores the result. Each file is replaced atomically.
 //
+// DESIGN.md says how the directory, the bundles and the hosts keep a revoked credential from returning.
+//
 // Callers: the commands "init", "bundle", "rotate" and "doctor".
 package setup
 

@@ -15,6 +15,7 @@ import (
 
 	"github.com/tidaldb/tidal/ctl/setup/bundle"
 	"github.com/tidaldb/tidal/ctl/setup/credential"
+	"github.com/tidaldb/tidal/ctl/setup/edition"
 	"github.com/tidaldb/tidal/daemon/auth"
 	"github.com/tidaldb/tidal/daemon/auth/keyfile"
 )
@@ -54,14 +55,12 @@ func Combine(name string, sources []Source, now time.Time) (*Truth, error) {
 		return t, t.adopt(name, now)
 	}
 
-	var others []bundle.Lineage
+	var others []edition.Lineage
 	for _, s := range sources {
-		others = append(others, s.Descent())
+		others = append(others, s.Lineage)
 	}
-	t.Lineage = first.Descent().After(others...)
-	if first.Edition == "" {
-		t.FormerSettings = first.Sums[bundle.Settings]
-	}
+	t.Lineage = first.After(others...)
+	t.Inferred = false
 
 	for _, s := range latest {
 		t.Absorbed = union(t.Absorbed, s.Absorbed, s.Edits())
@@ -93,13 +92,11 @@ func latestOf(sources []Source) (latest []Source) {
 	}
 
 	for _, s := range sorted {
-		own := s.Descent()
 		replaced := slices.ContainsFunc(sorted, func(other Source) bool {
-			theirs := other.Descent()
-			earlier := s.Edition == "" && s.Serial < theirs.Earlier
-			return theirs.Edition != own.Edition && (theirs.Knows(own.Edition) || earlier)
+			earlier := s.Inferred && s.Serial < other.Earlier
+			return other.Edition != s.Edition && (other.Knows(s.Edition) || earlier)
 		})
-		listed := slices.ContainsFunc(latest, func(other Source) bool { return other.Descent().Edition == own.Edition && len(other.Edited()) == 0 })
+		listed := slices.ContainsFunc(latest, func(other Source) bool { return other.Edition == s.Edition && len(other.Edited()) == 0 })
 
 		// An edit of the credentials on a host may be a revocation too, of which no edition knows.
 		edited := slices.ContainsFunc(s.Edited(), func(name string) bool { return name != bundle.Settings })
@@ -145,7 +142,6 @@ func (t *Truth) intersect(others []Source) error {
 // the settings name them.
 func (t *Truth) adopt(name string, now time.Time) (err error) {
 	t.Adopted = maps.Clone(t.Sums)
-	t.FormerSettings = t.Sums[bundle.Settings]
 	t.CreateUntil = time.Unix(0, 0).UTC()
 
 	// Two operators who adopt the same cluster get the same origin, so that the hosts can compare their editions.
@@ -168,7 +164,9 @@ func (t *Truth) adopt(name string, now time.Time) (err error) {
 		t.Files[bundle.Authorities] = EncodeCertificates(certificatesIn(t.Files[bundle.Authorities])...)
 	}
 
+	// For the same reason, the files name the first edition, which the bundles then carry as their own.
 	t.Seal()
-	t.Lineage = bundle.Lineage{Edition: t.Descent().Edition}
+	t.Convert()
+	t.Inferred = false
 	return nil
 }

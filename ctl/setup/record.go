@@ -12,6 +12,7 @@ import (
 
 	"github.com/tidaldb/tidal/ctl/setup/bundle"
 	"github.com/tidaldb/tidal/ctl/setup/credential"
+	"github.com/tidaldb/tidal/ctl/setup/edition"
 	"github.com/tidaldb/tidal/ctl/setup/memberlist"
 )
 
@@ -23,7 +24,7 @@ const recordVersion = 1
 type record struct {
 	Version int    `json:"version"`
 	Serial  uint64 `json:"serial"`
-	bundle.Lineage
+	edition.Lineage
 	bundle.Traits
 
 	// Files are by their names in the directory.
@@ -99,7 +100,7 @@ func (d *Dir) importRecord() error {
 		}
 	}
 
-	if newest != nil && newest.Edition == "" {
+	if newest != nil && newest.Inferred {
 		for _, grant := range newest.Credentials().Beyond(credential.Set{}) {
 			d.record.Imported = append(d.record.Imported, grant.ID)
 		}
@@ -115,13 +116,14 @@ func (d *Dir) importRecord() error {
 			newest.Files[name] = content
 		}
 		newest.Seal()
+		newest.Convert()
 	}
 
 	if err := d.record.take(newest); err != nil {
 		return fmt.Errorf("%s: %w", d.File(bundle.Settings), err)
 	}
 	d.record.Lineage = d.record.After(former.Lineage)
-	if newest.Edition == "" {
+	if newest.Inferred {
 		d.followMembers()
 	}
 	return nil
@@ -143,12 +145,12 @@ func (d *Dir) readBundle(member string) *bundle.Bundle {
 
 // take gives r the shared files and the lineage of a bundle.
 func (r *record) take(b *bundle.Bundle) (err error) {
-	r.Lineage = b.Descent()
+	r.Lineage = b.Lineage
 	for _, name := range bundle.SharedFiles() {
 		r.Files[name] = b.Files[name]
 	}
-	if b.Edition == "" {
-		r.FormerSettings = b.Sums[bundle.Settings]
+	if b.Inferred { // It has no other traits, so those of the record stay.
+		r.FormerSettings = b.FormerSettings
 		return nil
 	}
 
@@ -169,7 +171,7 @@ func (d *Dir) saveRecord() error {
 }
 
 // Lineage returns the edition of the last bundles, and those that it replaces.
-func (d *Dir) Lineage() bundle.Lineage { return d.record.Lineage }
+func (d *Dir) Lineage() edition.Lineage { return d.record.Lineage }
 
 // Written returns a file as the bundles have it, with the changes that were made since Open; nil: they have no such file.
 func (d *Dir) Written(name string) []byte { return d.record.Files[name] }
@@ -277,12 +279,12 @@ func (d *Dir) TakeEdits() error {
 }
 
 // Reconfigures reports whether the next bundles change the settings for a member that has the bundle of an edition, which may be empty.
-func (d *Dir) Reconfigures(edition string) bool {
+func (d *Dir) Reconfigures(installed string) bool {
 	if d.reconfigured {
 		return true
 	}
 
 	editions := append(slices.Clip(d.record.Replaces), d.record.Edition)
-	at := slices.Index(editions, edition)
+	at := slices.Index(editions, installed)
 	return at >= 0 && at < slices.Index(editions, d.record.SettingsSince)
 }

@@ -13,6 +13,7 @@ import (
 
 	"github.com/tidaldb/tidal/ctl/setup/bundle"
 	"github.com/tidaldb/tidal/ctl/setup/credential"
+	"github.com/tidaldb/tidal/ctl/setup/edition"
 	"github.com/tidaldb/tidal/daemon/auth"
 )
 
@@ -153,8 +154,9 @@ func TestRefresh_NamesAKeyFromTheBundleOfAnEarlierVersion(t *testing.T) {
 	installOn(t, d, "a", host)
 
 	source := must(ReadSource(host, nil))
-	source.Lineage = bundle.Lineage{}
+	source.Lineage = edition.Lineage{}
 	source.Serial = 9
+	source.Convert()
 	source.Files[bundle.APIKeys] = append(source.Files[bundle.APIKeys], "temp read 0123456789abcdef0001\n"...)
 
 	r := must(PlanRefresh(Options{Path: d.Path, Name: "prod"}, must(Combine("prod", []Source{source}, time.Now()))))

@@ -21,6 +21,7 @@ import (
 	"slices"
 	"time"
 
+	"github.com/tidaldb/tidal/ctl/setup/edition"
 	"github.com/tidaldb/tidal/ctl/setup/memberlist"
 	"github.com/tidaldb/tidal/daemon/api"
 )
@@ -66,7 +67,9 @@ type Manifest struct {
 	Origin string `json:"origin"`
 	// Serial grows each time that the bundles of the cluster are written.
 	Serial uint64 `json:"serial"`
-	Lineage
+	edition.Lineage
+	// Inferred is set if the manifest had no edition, and Convert has given it one.
+	Inferred bool `json:"-"`
 
 	Member Member `json:"member"`
 	// Joins is set if tidal.yaml does not declare the member, so that it waits for "tidalctl join".
@@ -150,7 +153,7 @@ func (b *Bundle) Edits() (edits []string) {
 }
 
 // editOf names the edit of a file. It has the edition, because the same edit may be made again later, for another reason.
-func (m Manifest) editOf(content []byte) string { return m.Descent().Edition + ":" + sum(content)[:16] }
+func (m Manifest) editOf(content []byte) string { return m.Edition + ":" + sum(content)[:16] }
 
 func (b *Bundle) clone() *Bundle {
 	c := &Bundle{Manifest: b.Manifest, Files: maps.Clone(b.Files)}
@@ -242,11 +245,11 @@ func unpack(r io.Reader) (map[string][]byte, error) {
 }
 
 func (m Manifest) encode() ([]byte, error) {
-	text, err := json.MarshalIndent(m, "", "  ")
+	text, err := json.MarshalIndent(m.asWritten(), "", "  ")
 	return append(text, '\n'), err
 }
 
-// DecodeManifest reads the file api.ManifestFile of a bundle or a host.
+// DecodeManifest reads the file api.ManifestFile of a bundle or a host, and converts that of an earlier release.
 func DecodeManifest(text []byte) (m Manifest, err error) {
 	if err := json.Unmarshal(text, &m); err != nil {
 		return m, fmt.Errorf("%s is missing or damaged: %w", manifestFile, err)
@@ -257,6 +260,8 @@ func DecodeManifest(text []byte) (m Manifest, err error) {
 	if err := errors.Join(CheckName("cluster", m.Cluster), m.Member.Check()); err != nil {
 		return m, fmt.Errorf("%s: %w", manifestFile, err)
 	}
+
+	m.Convert()
 	return m, nil
 }
 

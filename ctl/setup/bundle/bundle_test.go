@@ -25,6 +25,8 @@ func example(t testing.TB, serial uint64, changes ...string) (*Bundle, []byte) {
 	if err != nil {
 		t.Fatal(err)
 	}
+
+	b.Convert()
 	return b, archive
 }
 

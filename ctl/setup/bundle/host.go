@@ -4,7 +4,6 @@ import (
 	"fmt"
 	"os"
 	"path/filepath"
-	"slices"
 	"strings"
 
 	"github.com/tidaldb/tidal/ctl/setup/memberlist"
@@ -86,15 +85,7 @@ func InstalledSeeds(dir string) []string {
 		return strings.Fields(string(text))
 	}
 	m, _ := Installed(dir) // An earlier version may have unpacked the bundle.
-	return m.AllSeeds()
-}
-
-// AllSeeds returns a copy of Seeds, also for a bundle of an earlier version.
-func (m Manifest) AllSeeds() []string {
-	if len(m.Seeds) > 0 {
-		return slices.Clone(m.Seeds)
-	}
-	return strings.Fields(m.Seed)
+	return m.Seeds
 }
 
 // derived returns the contents of the files that the host derives. moreTLS has further keys for the block tls of the context.
@@ -105,7 +96,7 @@ func (m Manifest) derived(moreTLS string) map[string][]byte {
 	)
 	return map[string][]byte{
 		ContextFile: fmt.Appendf(nil, heading+context, m.Cluster, m.Member.URL(), OperatorKey, Authorities, moreTLS),
-		seedsFile:   []byte(strings.Join(m.AllSeeds(), "\n") + "\n"),
+		seedsFile:   []byte(strings.Join(m.Seeds, "\n") + "\n"),
 		EnvFile:     []byte(heading + strings.Join(m.Env(), "\n") + "\n"),
 	}
 }

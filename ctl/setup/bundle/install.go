@@ -8,13 +8,11 @@ import (
 	"io/fs"
 	"maps"
 	"os"
-	"path/filepath"
 	"slices"
-	"time"
 
 	"github.com/tidaldb/tidal/ctl/setup/credential"
+	"github.com/tidaldb/tidal/ctl/setup/judge"
 	"github.com/tidaldb/tidal/ctl/setup/memberlist"
-	"github.com/tidaldb/tidal/daemon/durable/owner"
 )
 
 // The codes of a ConflictError.
@@ -56,52 +54,68 @@ type Installation struct {
 
 	paths    map[string]string // see followLayout
 	discards bool              // an edit is overwritten
+	hearing  judge.Case        // without the members
+}
+
+// host is a directory before an installation.
+type host struct {
+	Manifest
+	files map[string][]byte // see readCurrent
+
+	installed bool // it has a manifest
+	byHand    bool // it has none, but the files of a cluster that the bundle has adopted
 }
 
 // Plan compares a bundle with a directory, and changes nothing. The error may be a *ConflictError. With overwrite, the bundle replaces
 // whatever is there, unless that would undo a revocation.
 func Plan(dir string, b *Bundle, overwrite bool) (*Installation, error) {
-	previous, err := Installed(dir)
-	installed := err == nil
-	if !installed && !overwrite && !errors.Is(err, fs.ErrNotExist) {
-		return nil, err
-	}
-
 	in := &Installation{Dir: dir, Bundle: b.clone()}
-	current, err := in.readCurrent()
+	h, err := in.readHost(overwrite)
 	if err != nil {
 		return nil, err
 	}
 
-	ours := installed && previous.Origin == b.Origin
-	adopts := !installed && b.Adopted != nil && current[Settings] != nil
-	in.Fresh = !ours && !adopts
-	if adopts {
-		previous = b.beforeAdoption(current)
+	ours := h.installed && h.Origin == b.Origin
+	in.Fresh = !ours && !h.byHand
+	fileConflict := in.chooseFiles(h, overwrite)
+	in.weigh(h, overwrite)
+
+	var ownerConflict error
+	if !overwrite {
+		ownerConflict = in.checkOwner(h)
 	}
 
-	// This comes first, because the advice of the other refusals needs a later tidalctl.
-	if ours || overwrite {
-		if err := b.mayReplaceEdition(previous, dir); err != nil {
-			return nil, err
-		}
+	// The other conflicts advise --overwrite, which would not help a stale bundle. But "start" goes on after an older bundle, which
+	// must therefore be of this member.
+	if refusal := in.Judge(nil, nil); refusal != nil && (refusal.Reason != judge.Older || ownerConflict == nil) {
+		return nil, &ConflictError{CodeOf(refusal), refusal.Detail}
 	}
-	if installed && !overwrite {
-		if err := b.mayFollow(previous, dir); err != nil {
-			return nil, err
-		}
+	if err := cmp.Or(ownerConflict, fileConflict, in.checkPaths()); err != nil {
+		return nil, err
 	}
-	if adopts && !overwrite && !b.Member.Plain && !b.Member.IsNamedIn(current[Certificate]) {
-		return nil, &ConflictError{CodeOtherMember, fmt.Sprintf("%s is not a certificate for %s, and this is the bundle of %s", in.path(Certificate), b.Member.Host(), b.Member.Name)}
+	return in, nil
+}
+
+// readHost reads the directory. With overwrite, a damaged manifest counts as none.
+func (in *Installation) readHost(overwrite bool) (host, error) {
+	manifest, err := Installed(in.Dir)
+	if err != nil && !overwrite && !errors.Is(err, fs.ErrNotExist) {
+		return host{}, err
 	}
 
-	if err := in.chooseFiles(previous, current, overwrite); err != nil {
-		return nil, err
+	h := host{Manifest: manifest, installed: err == nil}
+	h.files, err = in.readCurrent()
+	if err != nil {
+		return host{}, err
 	}
-	if err := in.weigh(previous, current); err != nil {
-		return nil, err
+
+	// Such a host counts as if its files had come from a bundle. Every host has its own certificate.
+	h.byHand = !h.installed && in.Bundle.Adopted != nil && h.files[Settings] != nil
+	if h.byHand {
+		h.Manifest = Manifest{Sums: maps.Clone(in.Bundle.Adopted)}
+		h.Sums[Certificate] = sum(h.files[Certificate])
 	}
-	return in, in.checkPaths()
+	return h, nil
 }
 
 // InUse returns the manifest of a host, with the files as its member has them now. The error wraps fs.ErrNotExist if it has no bundle.
@@ -139,45 +153,40 @@ func (in *Installation) readCurrent() (map[string][]byte, error) {
 	return current, nil
 }
 
-// beforeAdoption returns the manifest that a host which was set up by hand would have, if its files had come from a bundle.
-func (m Manifest) beforeAdoption(current map[string][]byte) Manifest {
-	previous := Manifest{Sums: maps.Clone(m.Adopted)}
-	previous.Sums[Certificate] = sum(current[Certificate]) // Every host has its own.
-	return previous
-}
-
-// chooseFiles sets Changed and Kept.
-func (in *Installation) chooseFiles(previous Manifest, current map[string][]byte, overwrite bool) error {
+// chooseFiles sets Changed and Kept. It returns the first conflict, and leaves the file of a conflict out of both.
+func (in *Installation) chooseFiles(h host, overwrite bool) (conflict error) {
 	b := in.Bundle
 	for _, name := range Files() {
 		replaces := overwrite
 		if name == Certificate && b.Spare {
-			keeps, err := in.keepsCertificate(current)
+			keeps, err := in.keepsCertificate(h.files)
 			if err != nil {
-				return err
+				conflict = cmp.Or(conflict, err)
+				continue
 			}
 			if keeps {
-				b.Sums[name] = cmp.Or(previous.Sums[name], sum(current[name]))
+				b.Sums[name] = cmp.Or(h.Sums[name], sum(h.files[name]))
 				continue
 			}
 			replaces = true
 		}
 
-		content, exists := current[name]
+		content, exists := h.files[name]
 		switch has := sum(content); {
 		case exists && has == b.Sums[name]:
-		case !exists, has == previous.Sums[name], slices.Contains(b.Absorbed, previous.editOf(content)):
+		case !exists, has == h.Sums[name], slices.Contains(b.Absorbed, h.editOf(content)):
 			in.Changed = append(in.Changed, name)
 		case replaces:
 			in.Changed = append(in.Changed, name)
 			in.discards = in.discards || name != Certificate
-		case b.Sums[name] == previous.Sums[name], name == Settings && b.sameSettingsAs(previous):
+		case b.Sums[name] == h.Sums[name], name == Settings && b.sameSettingsAs(h.Manifest):
 			in.Kept = append(in.Kept, name)
 		default:
-			return &ConflictError{CodeEditedFile, in.path(name) + " was written or edited on this host, and the bundle has another version of it"}
+			var edited error = &ConflictError{CodeEditedFile, in.path(name) + " was written or edited on this host, and the bundle has another version of it"}
+			conflict = cmp.Or(conflict, edited)
 		}
 	}
-	return nil
+	return conflict
 }
 
 // sameSettingsAs reports whether the settings of two bundles differ at most in their comments and in the list of members.
@@ -188,30 +197,42 @@ func (m Manifest) sameSettingsAs(previous Manifest) bool {
 	return m.FormerSettings != "" && m.FormerSettings == previous.Sums[Settings]
 }
 
-// weigh finds out what the changed files mean for the member.
-func (in *Installation) weigh(previous Manifest, current map[string][]byte) error {
-	next := maps.Clone(current)
+// weigh finds out what the changed files mean for the member, and puts that into the case for the judge.
+func (in *Installation) weigh(h host, overwrite bool) {
+	next := maps.Clone(h.files)
 	for _, name := range in.Changed {
 		next[name] = in.Bundle.Files[name]
 	}
-	before := credential.Parse(current[Authorities], current[PeerKeys], current[APIKeys])
+	before := credential.Parse(h.files[Authorities], h.files[PeerKeys], h.files[APIKeys])
 	after := credential.Parse(next[Authorities], next[PeerKeys], next[APIKeys])
+	gains := after.Beyond(before)
 
-	in.Gains = len(after.Beyond(before)) > 0
-	in.Reconfigures = in.reconfigures(current[Settings], next[Settings])
+	in.Gains = len(gains) > 0
+	in.Reconfigures = in.reconfigures(h.files[Settings], next[Settings])
+	in.noteRevocations(h, before, after)
+
+	in.hearing = judge.Case{Purpose: judge.Update, Overwrite: overwrite, Bundle: in.Bundle.ToJudge("this bundle")}
 	if in.Fresh {
-		in.inheritRevocations(previous, before, after)
-		return nil
+		in.hearing.Purpose = judge.NewHost
+		in.Revived = slices.DeleteFunc(after.CredentialsBeyond(before), func(g credential.Grant) bool { return !slices.Contains(h.Revoked, g.ID) })
+
+		// The edition of another cluster counts only against a bundle without one.
+		if h.installed && overwrite && in.Bundle.Inferred && !h.Inferred {
+			in.hearing.Host = &judge.Host{Dir: in.Dir, Version: h.place()}
+		}
+		return
 	}
 
+	if h.installed {
+		in.hearing.Host = &judge.Host{Dir: in.Dir, Version: h.place(), Revoked: h.Revoked, Gains: gains}
+	}
 	if in.discards {
 		in.Regained = after.CredentialsBeyond(before)
 	}
-	if slices.Contains(in.Changed, Certificate) && (previous.Member.Name == "" || previous.Member == in.Bundle.Member) {
-		in.LostNames = in.lostNames(current[Certificate])
-		in.UndoesRenewal = in.undoesRenewal(current[Certificate])
+	if slices.Contains(in.Changed, Certificate) && (h.byHand || h.Member == in.Bundle.Member) {
+		in.LostNames = in.lostNames(h.files[Certificate])
+		in.UndoesRenewal = in.undoesRenewal(h.files[Certificate])
 	}
-	return in.checkGains(previous, before, after)
 }
 
 // reconfigures leaves out the list of members if the member has data, because its roster has taken the place of that list.
@@ -265,86 +286,4 @@ func (in *Installation) Declare() error {
 	}
 	in.Reconfigures = in.reconfigures(current, declared)
 	return nil
-}
-
-// Apply writes the files. The members of group may read those that tidald needs; with NoGroup, only the owner may. A member that
-// runs takes the credentials within seconds. After an error, Plan and Apply can be repeated.
-func (in *Installation) Apply(group int) error {
-	if err := makeDir(in.Dir); err != nil {
-		return err
-	}
-
-	// Only an archive can lack its certificate, so every version of tidalctl can read the manifest of a host.
-	in.Bundle.Version = versionWhole
-	manifest, err := in.Bundle.encode()
-	if err != nil {
-		return err
-	}
-
-	files := in.Bundle.derived(in.clientCertificate())
-	names := slices.Concat(in.Changed, slices.Sorted(maps.Keys(files)), []string{manifestFile})
-	maps.Copy(files, in.Bundle.Files)
-	files[manifestFile] = manifest
-	settings, settingsErr := os.Stat(in.path(Settings))
-
-	// The context of the host names the authorities by their usual path, which a host that was set up by hand may lack.
-	usual := filepath.Join(in.Dir, Authorities)
-	if _, err := os.Stat(usual); err != nil && files[Authorities] != nil {
-		if err := WriteFile(usual, files[Authorities], modeOf(Authorities, group), group); err != nil {
-			return err
-		}
-	}
-
-	// The manifest is last, because it says which versions of the other files the host has.
-	for _, name := range names {
-		for _, path := range in.targets(name) {
-			if err := errors.Join(makeDir(filepath.Dir(path)), WriteFile(path, files[name], modeOf(name, group), group)); err != nil {
-				return err
-			}
-		}
-	}
-
-	// A later start tells by the time of the settings whether the member has to restart.
-	if settingsErr == nil && slices.Contains(in.Changed, Settings) && !in.Reconfigures {
-		return os.Chtimes(in.path(Settings), time.Time{}, settings.ModTime())
-	}
-	return nil
-}
-
-// clientCertificate returns the keys with which the context of the host shows the member's certificate, if the settings ask every client
-// for one. Otherwise it is empty.
-func (in *Installation) clientCertificate() string {
-	settings := in.Bundle.Files[Settings]
-	if !slices.Contains(in.Changed, Settings) {
-		settings, _ = os.ReadFile(in.path(Settings)) // Without settings, the member does not start.
-	}
-
-	if !RequiresClientCertificates(settings) {
-		return ""
-	}
-	return fmt.Sprintf(", cert_file: %q, key_file: %q", in.path(Certificate), in.path(PrivateKey))
-}
-
-// makeDir creates a directory that the service can enter, whatever the umask is. It leaves one that exists as it is.
-func makeDir(path string) error {
-	if _, err := os.Stat(path); !errors.Is(err, fs.ErrNotExist) {
-		return err
-	}
-	if err := makeDir(filepath.Dir(path)); err != nil {
-		return err
-	}
-	if err := owner.MkdirAll(path, 0o755); err != nil {
-		return err
-	}
-	return os.Chmod(path, 0o755)
-}
-
-func modeOf(name string, group int) fs.FileMode {
-	switch {
-	case name == Authorities, name == seedsFile:
-		return 0o644
-	case group == NoGroup, name == OperatorKey, name == ContextFile:
-		return 0o600
-	}
-	return 0o640
 }

@@ -1,6 +1,6 @@
 // Package credential reads what the files of a bundle make a member accept, and compares that with what a member reports. It is pure.
 //
-// Callers: packages setup, bundle, survey and rotation.
+// Callers: packages setup, bundle, judge, survey and rotation.
 package credential
 
 import (
@@ -52,6 +52,15 @@ type Grant struct {
 	What string // as in "the API key shop"
 
 	key string // for a role, the ID of its API key
+}
+
+// Describe returns the descriptions of some grants, with commas.
+func Describe(grants []Grant) string {
+	var all []string
+	for _, g := range grants {
+		all = append(all, g.What)
+	}
+	return strings.Join(all, ", ")
 }
 
 // Beyond returns the grants of s that other lacks. A credential comes before its roles.

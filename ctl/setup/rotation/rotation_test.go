@@ -17,7 +17,7 @@ import (
 	"github.com/tidaldb/tidal/ctl/client"
 	"github.com/tidaldb/tidal/ctl/setup"
 	"github.com/tidaldb/tidal/ctl/setup/bundle"
-	"github.com/tidaldb/tidal/ctl/setup/survey"
+	"github.com/tidaldb/tidal/ctl/setup/judge"
 	"github.com/tidaldb/tidal/daemon/auth"
 	"github.com/tidaldb/tidal/daemon/auth/authtest"
 	"github.com/tidaldb/tidal/testenv"
@@ -183,7 +183,7 @@ func TestRun_RefusesTheDirectoryOfAnotherCluster(t *testing.T) {
 	eachRequest(t, func(t *testing.T, c *fakeCluster, q Request) {
 		c.path = newCluster(t).path
 		_, _, err := c.run(q, Options{Install: c.install})
-		if stale, ok := errors.AsType[*survey.StaleError](err); !ok || len(stale.Ahead) != 3 {
+		if stale, ok := errors.AsType[*judge.Refusal](err); !ok || len(stale.Ahead) != 3 {
 			t.Errorf("got %v, want that all three members are ahead", err)
 		}
 

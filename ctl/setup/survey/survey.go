@@ -1,19 +1,20 @@
 // Package survey asks the members of a cluster which credentials they have, and compares bundles with their answers. The cluster is
 // the truth: any copy of the operator's directory may be older.
 //
-// Callers: package rotation, and the commands that write or install bundles.
+// Callers: packages judge and rotation, and the commands that write or install bundles.
 package survey
 
 import (
 	"context"
 	"errors"
 	"fmt"
+	"net"
 	"slices"
 	"strings"
 
 	"github.com/tidaldb/tidal/ctl/client"
-	"github.com/tidaldb/tidal/ctl/setup/bundle"
 	"github.com/tidaldb/tidal/ctl/setup/credential"
+	"github.com/tidaldb/tidal/ctl/setup/edition"
 	"github.com/tidaldb/tidal/daemon/api"
 )
 
@@ -37,7 +38,10 @@ type Member struct {
 }
 
 // Host returns the host name or the IP address of the member.
-func (m Member) Host() string { return bundle.Member{HTTPAddr: m.HTTPAddr}.Host() }
+func (m Member) Host() string {
+	host, _, _ := net.SplitHostPort(m.HTTPAddr) // A member that has not reported may have no address.
+	return host
+}
 
 // Members is the roster. It lacks the processes that respond at an endpoint but are no members, because one that was removed must
 // get no new secrets.
@@ -98,7 +102,8 @@ func membersOf(status api.Status, reports []client.MemberSetup) (members Members
 }
 
 // nextSetup returns the setup in the files of a member if it has reported them, with the last uses of the keys that it has now.
-func nextSetup(report api.SetupReport) (_ api.Setup, edition string) {
+// It also returns the edition of those files.
+func nextSetup(report api.SetupReport) (api.Setup, string) {
 	check := report.Restart
 	if check == nil {
 		return report.Setup, ""
@@ -162,7 +167,7 @@ func (members Members) Named(name string) (Member, bool) {
 }
 
 // Ahead returns the members that have a bundle which the author of l did not know.
-func (members Members) Ahead(l bundle.Lineage) Members {
+func (members Members) Ahead(l edition.Lineage) Members {
 	return members.Where(func(m Member) bool { return m.Edition != "" && !l.Knows(m.Edition) })
 }
 
@@ -182,13 +187,6 @@ func (members Members) Compare(set credential.Set) (changes Changes) {
 	return changes.Where(func(c credential.Change) bool {
 		return c.Action != credential.Add || c.Kind != credential.APIKey || slices.ContainsFunc(c.Members, votes)
 	})
-}
-
-// Unproven returns what set would add for members that do not report the edition of their bundle. Those credentials may be new, or
-// may have been revoked.
-func (members Members) Unproven(l bundle.Lineage, set credential.Set) Changes {
-	unknown := members.Where(func(m Member) bool { return m.Edition == "" || l.Edition == "" })
-	return unknown.Compare(set).Where(func(c credential.Change) bool { return c.Action == credential.Add })
 }
 
 // Silence says which members have not reported, and why; empty: all have.

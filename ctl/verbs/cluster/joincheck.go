@@ -15,7 +15,7 @@ import (
 	"github.com/tidaldb/tidal/ctl"
 	"github.com/tidaldb/tidal/ctl/client"
 	"github.com/tidaldb/tidal/ctl/setup/bundle"
-	"github.com/tidaldb/tidal/ctl/setup/credential"
+	"github.com/tidaldb/tidal/ctl/setup/judge"
 	"github.com/tidaldb/tidal/ctl/setup/survey"
 	"github.com/tidaldb/tidal/ctl/verbs/kit"
 	"github.com/tidaldb/tidal/daemon/api"
@@ -252,13 +252,6 @@ func (o *joinOptions) checkBundle(ctx context.Context, s api.LocalStatus) error 
 	if hasBundle := err == nil && b.Member.Name == s.Name; !hasBundle || !joins(s) || admitted(s) {
 		return nil
 	}
-	refuse := func(detail string) error {
-		return &ctl.RefusedError{
-			Code: bundle.CodeStaleBundle, Detail: "the bundle of " + s.Name + " is outdated: " + detail,
-			Try: []string{fmt.Sprintf("ssh %s sudo tidalctl bundle install - < %s/%s.bundle  # from a current directory; if that has none, after tidalctl bundle add",
-				b.Member.Host(), b.Cluster, s.Name)},
-		}
-	}
 
 	for _, seed := range o.Seeds {
 		c, err := o.f.AtHost(o.f.HostDir()).At(seed, client.ReadTimeout)
@@ -266,18 +259,17 @@ func (o *joinOptions) checkBundle(ctx context.Context, s api.LocalStatus) error 
 			continue
 		}
 		members, err := survey.InFiles(ctx, c)
-		if survey.RefusesKey(err) {
-			return refuse("the members refuse its " + bundle.OperatorKey)
+		refusal := judge.Judge(judge.Case{Purpose: judge.Join, Bundle: b.ToJudge("the bundle of " + s.Name), Members: members, SurveyErr: err})
+		if refusal != nil {
+			return &ctl.RefusedError{
+				Code: bundle.CodeOf(refusal), Detail: refusal.Detail,
+				Try: []string{fmt.Sprintf("ssh %s sudo tidalctl bundle install - < %s/%s.bundle  # from a current directory; if that has none, after tidalctl bundle add",
+					b.Member.Host(), b.Cluster, s.Name)},
+			}
 		}
-		if err != nil { // The dry run reports a seed that does not respond.
-			continue
+		if err == nil { // The dry run reports a seed that does not respond.
+			break
 		}
-
-		revoked := members.Ahead(b.Descent()).Compare(b.Credentials()).Where(func(c credential.Change) bool { return c.Action == credential.Add })
-		if len(revoked) > 0 {
-			return refuse("it still has " + revoked[0].What + ", which " + strings.Join(revoked[0].Members, ", ") + " no longer accept")
-		}
-		break
 	}
 	return nil
 }

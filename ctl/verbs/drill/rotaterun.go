@@ -12,6 +12,7 @@ import (
 	"github.com/tidaldb/tidal/ctl"
 	"github.com/tidaldb/tidal/ctl/client"
 	"github.com/tidaldb/tidal/ctl/setup"
+	"github.com/tidaldb/tidal/ctl/setup/judge"
 	"github.com/tidaldb/tidal/ctl/setup/rotation"
 	"github.com/tidaldb/tidal/ctl/setup/survey"
 	"github.com/tidaldb/tidal/ctl/verbs/kit"
@@ -178,7 +179,7 @@ func (o *rotateOptions) runAgain(ctx context.Context, c *client.Client, earlier 
 // notBegun is the error of a command that has changed nothing.
 func notBegun(dir *setup.Dir, err error) error {
 	e := &ctl.ActionError{What: notRotated, Err: kit.RotationRefusal(err), Effect: api.EffectNone}
-	if stale, ok := errors.AsType[*survey.StaleError](err); ok {
+	if stale, ok := errors.AsType[*judge.Refusal](err); ok {
 		e.Err = kit.Outdated(dir, stale)
 	}
 	if survey.RefusesKey(err) || survey.HasOtherAuthority(err) {

@@ -14,6 +14,7 @@ import (
 	"github.com/tidaldb/tidal/ctl"
 	"github.com/tidaldb/tidal/ctl/setup"
 	"github.com/tidaldb/tidal/ctl/setup/bundle"
+	"github.com/tidaldb/tidal/ctl/setup/judge"
 	"github.com/tidaldb/tidal/ctl/verbs/kit"
 	"github.com/tidaldb/tidal/daemon/api"
 )
@@ -98,10 +99,7 @@ func (o *addOptions) plan(ctx context.Context, host string) (*addition, error) {
 	}
 
 	a.compared = askAbout(ctx, o.f, d)
-	if err := a.compared.judge(ctx, d); err != nil {
-		return nil, err
-	}
-	if err := a.compared.checkNewMember(d); err != nil {
+	if err := a.compared.check(ctx, d, judge.AddMember); err != nil {
 		return nil, err
 	}
 	return a, unusable(d, o.add(a, former))

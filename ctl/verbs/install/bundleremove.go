@@ -10,6 +10,7 @@ import (
 	"github.com/tidaldb/tidal/ctl"
 	"github.com/tidaldb/tidal/ctl/setup"
 	"github.com/tidaldb/tidal/ctl/setup/bundle"
+	"github.com/tidaldb/tidal/ctl/setup/judge"
 	"github.com/tidaldb/tidal/ctl/verbs/kit"
 	"github.com/tidaldb/tidal/daemon/api"
 )
@@ -78,7 +79,7 @@ func (o *removeOptions) plan(ctx context.Context, name string) (*removal, error)
 	if err := d.Remove(name); err != nil {
 		return nil, unusable(d, err)
 	}
-	return r, r.compared.judge(ctx, d)
+	return r, r.compared.check(ctx, d, judge.Write)
 }
 
 func (o *removeOptions) run(ctx context.Context, name string) error {

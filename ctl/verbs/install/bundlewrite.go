@@ -10,6 +10,7 @@ import (
 	"github.com/tidaldb/tidal/ctl/setup"
 	"github.com/tidaldb/tidal/ctl/setup/bundle"
 	"github.com/tidaldb/tidal/ctl/setup/credential"
+	"github.com/tidaldb/tidal/ctl/setup/judge"
 	"github.com/tidaldb/tidal/ctl/verbs/kit"
 	"github.com/tidaldb/tidal/daemon/api"
 	"github.com/tidaldb/tidal/daemon/auth"
@@ -73,7 +74,7 @@ func (o *writeOptions) plan(ctx context.Context) (*setup.Dir, *comparison, error
 	}
 
 	// An old copy may also have certificates that have expired, and to renew those is not the cure.
-	if err := compared.judge(ctx, d); err != nil {
+	if err := compared.check(ctx, d, judge.Write); err != nil {
 		return nil, nil, err
 	}
 	if err := d.Check(time.Now()); err != nil {

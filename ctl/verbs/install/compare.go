@@ -14,6 +14,7 @@ import (
 	"github.com/tidaldb/tidal/ctl/client"
 	"github.com/tidaldb/tidal/ctl/setup"
 	"github.com/tidaldb/tidal/ctl/setup/bundle"
+	"github.com/tidaldb/tidal/ctl/setup/judge"
 	"github.com/tidaldb/tidal/ctl/setup/survey"
 	"github.com/tidaldb/tidal/ctl/verbs/kit"
 	"github.com/tidaldb/tidal/daemon/api"
@@ -45,24 +46,6 @@ func askMembers(ctx context.Context, f *kit.Factory, endpoints []string, files m
 	return survey.InFiles(ctx, c)
 }
 
-// whyUncompared says in few words why a survey has failed.
-func whyUncompared(err error) string {
-	silent, unreachable := errors.AsType[*client.UnreachableError](err)
-	switch {
-	case survey.RefusesKey(err):
-		return "they refuse " + bundle.OperatorKey
-	case survey.HasOtherAuthority(err):
-		return "their certificates are of another authority than those in " + bundle.Authorities
-	case unreachable && silent.Expired():
-		return "their certificates have expired"
-	case unreachable:
-		return "none responds"
-	case errors.Is(err, survey.ErrNoCluster):
-		return "they have not created the cluster yet"
-	}
-	return err.Error()
-}
-
 // comparison is what the members have said about an operator's directory.
 type comparison struct {
 	members survey.Members
@@ -92,13 +75,22 @@ func askAbout(ctx context.Context, f *kit.Factory, d *setup.Dir) *comparison {
 	return &comparison{members: members, err: err}
 }
 
-// judge finds what the next bundles of d would change, and refuses them if d is outdated. It also takes over the roles of the members.
-func (c *comparison) judge(ctx context.Context, d *setup.Dir) error {
+// check finds what the next bundles of d would change, and refuses them if d is too old for a purpose. It also takes over the roles of
+// the members.
+func (c *comparison) check(ctx context.Context, d *setup.Dir, purpose judge.Purpose) error {
 	if err := context.Cause(ctx); err != nil {
 		return err
 	}
-	if stale, ok := errors.AsType[*survey.StaleError](d.CheckCurrent(c.members)); ok {
-		return kit.Outdated(d, stale)
+
+	refusal, refused := errors.AsType[*judge.Refusal](d.Judge(purpose, c.members, c.err))
+	if refused && refusal.Reason == judge.Outdated {
+		return kit.Outdated(d, refusal)
+	}
+	if refused {
+		return &ctl.RefusedError{
+			Code: codeMembersDiffer, Detail: refusal.Detail,
+			Try: []string{kit.RefreshCommand(d, "") + "  # if the directory is an old copy; otherwise install its last bundles on the members first"},
+		}
 	}
 
 	c.changes = d.Compare(c.members)
@@ -108,7 +100,7 @@ func (c *comparison) judge(ctx context.Context, d *setup.Dir) error {
 // uncompared says with which members the directory was not compared, and why; empty: it was with all.
 func (c *comparison) uncompared() string {
 	if c.err != nil {
-		return "could not compare with the members: " + whyUncompared(c.err)
+		return "could not compare with the members: " + survey.WhyFailed(c.err)
 	}
 	if silence := c.members.Silence(); silence != "" {
 		return "could not compare with all members: " + silence
@@ -146,21 +138,4 @@ func (c *comparison) checks(d *setup.Dir) (checks []api.Check) {
 		checks = append(checks, kit.Passed("members", "%s", line))
 	}
 	return checks
-}
-
-// checkNewMember refuses to give a new machine credentials that the cluster may have revoked. That machine cannot know.
-func (c *comparison) checkNewMember(d *setup.Dir) error {
-	refuse := func(detail string) error {
-		return &ctl.RefusedError{
-			Code: codeMembersDiffer, Detail: detail + "; install the last bundles on the members first or, if the directory is an old copy, refresh it",
-			Try: []string{kit.RefreshCommand(d, "")},
-		}
-	}
-	if survey.RefusesKey(c.err) {
-		return refuse("the members refuse " + d.File(bundle.OperatorKey))
-	}
-	if unproven := c.members.Unproven(d.Lineage(), d.Shared().Credentials()); len(unproven) > 0 {
-		return refuse("the new member would accept more than the others, for which the bundles would " + unproven.String())
-	}
-	return nil
 }

@@ -26,7 +26,7 @@ const (
 )
 
 // chooseEnvironment sets the variables and the data directory of l.
-func (o *startOptions) chooseEnvironment(l *launch) (err error) {
+func (o *hostOptions) chooseEnvironment(l *launch) (err error) {
 	l.env, err = l.Bundle.Environment(l.Dir)
 	if err != nil {
 		return &ctl.ConfigError{Where: filepath.Join(l.Dir, bundle.OwnEnvFile), Err: err}
@@ -40,7 +40,7 @@ func (o *startOptions) chooseEnvironment(l *launch) (err error) {
 	return err
 }
 
-func (o *startOptions) defaultDataDir(dir string) string {
+func (o *hostOptions) defaultDataDir(dir string) string {
 	inside := filepath.Join(dir, "data")
 	switch dir {
 	case bundle.SystemDir:
@@ -53,7 +53,7 @@ func (o *startOptions) defaultDataDir(dir string) string {
 
 // takeEnvironmentOfUnit gives l the variables that the service will have once the files are unpacked, and refuses a service that would
 // run another member.
-func (o *startOptions) takeEnvironmentOfUnit(l *launch) error {
+func (o *hostOptions) takeEnvironmentOfUnit(l *launch) error {
 	if reported := len(l.unit.EnvironmentFiles)+len(l.unit.Environment) > 0; reported {
 		l.env = maps.Clone(l.unit.Environment)
 	} else {

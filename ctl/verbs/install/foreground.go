@@ -35,7 +35,7 @@ func (o *startOptions) startInForeground(l *launch) error {
 		return l.halfway(err)
 	}
 	if l.waiting != nil { // It needs only the permission.
-		return o.f.Finish(hostDocument(l.Installation, l.waiting.Phase))
+		return o.f.Finish(hostDocument(l, l.waiting.Phase))
 	}
 
 	o.f.Note(fmt.Sprintf("%s runs in the foreground, with its files in %s and its data in %s", l.Bundle.Member.Name, l.Dir, l.dataDir))

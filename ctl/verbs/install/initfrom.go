@@ -4,7 +4,6 @@ import (
 	"cmp"
 	"context"
 	"errors"
-	"fmt"
 	"net/url"
 	"path/filepath"
 	"slices"
@@ -14,6 +13,7 @@ import (
 	"github.com/tidaldb/tidal/ctl"
 	"github.com/tidaldb/tidal/ctl/setup"
 	"github.com/tidaldb/tidal/ctl/setup/bundle"
+	"github.com/tidaldb/tidal/ctl/setup/judge"
 	"github.com/tidaldb/tidal/ctl/setup/rotation"
 	"github.com/tidaldb/tidal/ctl/setup/survey"
 	"github.com/tidaldb/tidal/ctl/verbs/kit"
@@ -21,7 +21,11 @@ import (
 	"github.com/tidaldb/tidal/runbooks"
 )
 
-const notRefreshed = "the directory was not written"
+const (
+	notRefreshed = "the directory was not written"
+	// theCopy is the subject of a refusal of --from.
+	theCopy = "the copy in --from"
+)
 
 // refresh is "init --from" for the cluster of the hosts, checked and not yet written.
 type refresh struct {
@@ -83,7 +87,7 @@ func (o *initOptions) planRefresh(ctx context.Context) (*refresh, error) {
 	r := &refresh{Refresh: planned, notes: truth.Notes}
 	files := r.Shared().Files
 	files[bundle.Certificate] = truth.Files[bundle.Certificate]
-	members, err := askMembers(ctx, o.f, append(kit.NamesOf(r.Members, bundle.Member.URL), truth.AllSeeds()...), files)
+	members, err := askMembers(ctx, o.f, append(kit.NamesOf(r.Members, bundle.Member.URL), truth.Seeds...), files)
 	r.compared = &comparison{members: members, err: err}
 	if err := errors.Join(context.Cause(ctx), r.checkCopy(truth)); err != nil {
 		return nil, err
@@ -129,38 +133,26 @@ func (o *initOptions) dirOfContext() string {
 
 // checkCopy refuses the copy of a host that is itself outdated, because it would take the place of better files.
 func (r *refresh) checkCopy(truth *setup.Truth) error {
-	refuse := func(detail string, hosts ...string) error {
-		return &ctl.RefusedError{Code: kit.CodeStaleDirectory, Detail: detail, Try: kit.RefreshFromAll(hosts, r.Name)}
+	c := judge.Case{Purpose: judge.Refresh, Bundle: r.Shared().ToJudge(theCopy), Members: r.compared.members, SurveyErr: r.compared.err}
+	c.Bundle.Merged = truth.Merged
+	if r.IsBehindFormer() {
+		c.NewerDirectory = r.Path
 	}
-	const subject = "the copy in --from"
-	c := r.compared
 
-	switch {
-	case survey.RefusesKey(c.err), survey.HasOtherAuthority(c.err):
-		return refuse(subject + " is outdated, or not of the members that run: " + whyUncompared(c.err))
-	case len(c.members.Reporting()) == 0 && r.IsBehindFormer():
-		return refuse(fmt.Sprintf("%s is older than %s, and no member responds to confirm it; to use it nevertheless, name another directory with --dir", subject, r.Path))
+	refusal := judge.Judge(c)
+	if refusal == nil {
+		return nil
 	}
 
 	// Members that are ahead may also have gone another way than those that the copy knows, and then both count.
-	if ahead := c.members.Ahead(r.Lineage()); len(ahead) > 0 {
-		stale := &survey.StaleError{Subject: subject, Ahead: ahead, Changes: r.Compare(ahead)}
-		hosts := c.members.OnePerEdition().Hosts()
+	var hosts []string
+	if len(refusal.Ahead) > 0 {
+		hosts = c.Members.OnePerEdition().Hosts()
 		if own := truth.Member.Host(); len(truth.Absorbed) > 0 && !slices.Contains(hosts, own) { // Its edit must not get lost.
 			hosts = append(hosts, own)
 		}
-		return refuse(stale.Error(), hosts...)
 	}
-
-	// Without editions, only the credentials show whether the copy is that of a member as it is now.
-	reporting := c.members.Reporting()
-	agree := reporting.Where(func(m survey.Member) bool {
-		return m.Edition != "" || len(r.Shared().Credentials().Compare(m.Setup)) == 0
-	})
-	if len(reporting) == len(c.members) && len(reporting) > 0 && len(agree) == 0 && !truth.Merged {
-		return refuse(subject + " has other credentials than every member, and would " + r.Compare(reporting).String())
-	}
-	return nil
+	return &ctl.RefusedError{Code: kit.CodeStaleDirectory, Detail: refusal.Detail, Try: kit.RefreshFromAll(hosts, r.Name)}
 }
 
 // contextOf returns the context for the directory, and whether it takes the place of one that has this name.
@@ -293,20 +285,16 @@ func (o *initOptions) inherit(ctx context.Context) (err error) {
 	}
 
 	// The former cluster is usually gone. If it still runs, it knows which keys it has revoked.
-	endpoints := o.Former.AllSeeds()
+	endpoints := slices.Clone(o.Former.Seeds)
 	if o.Former.Member.Name != "" {
 		endpoints = append(endpoints, o.Former.Member.URL())
 	}
 	members, err := askMembers(ctx, o.f, endpoints, o.Former.Files)
-	if survey.RefusesKey(err) || survey.HasOtherAuthority(err) {
-		return &ctl.RefusedError{Code: kit.CodeStaleDirectory, Detail: "the copy in --from is outdated, or not of the members that run: " + whyUncompared(err)}
+	if refusal := judge.Judge(judge.Case{Purpose: judge.Inherit, Bundle: o.Former.ToJudge(theCopy), Members: members, SurveyErr: err}); refusal != nil {
+		return &ctl.RefusedError{Code: kit.CodeStaleDirectory, Detail: refusal.Detail + "; copy the files of " + cmp.Or(refusal.Source(), "a member that runs")}
 	}
 	if err != nil {
-		o.f.Note("could not compare the copy with the former members: " + whyUncompared(err) + "; check that " + bundle.APIKeys + " has no key that you have revoked")
-	}
-	if ahead := members.Ahead(o.Former.Lineage); len(ahead) > 0 {
-		stale := &survey.StaleError{Subject: "the copy in --from", Ahead: ahead, Changes: ahead.Compare(o.Former.Credentials())}
-		return &ctl.RefusedError{Code: kit.CodeStaleDirectory, Detail: stale.Error() + "; copy the files of " + ahead[0].Host()}
+		o.f.Note("could not compare the copy with the former members: " + survey.WhyFailed(err) + "; check that " + bundle.APIKeys + " has no key that you have revoked")
 	}
 	return context.Cause(ctx)
 }

@@ -1,6 +1,7 @@
 package install
 
 import (
+	"cmp"
 	"context"
 	"errors"
 	"fmt"
@@ -74,11 +75,17 @@ func (o *startOptions) chooseService(ctx context.Context, l *launch) error {
 		return &ctl.RefusedError{Code: codeOtherService, Detail: serviceUnit + " is masked", Try: []string{"sudo systemctl unmask tidald"}}
 	}
 
-	if len(unit.Command) > 0 && filepath.Base(unit.Command[0]) == "tidald" {
-		l.tidald = unit.Command[0]
-	}
 	l.unit = &unit
+	l.tidald = cmp.Or(programOf(l.unit), l.tidald)
 	return nil
+}
+
+// programOf returns the path of the tidald that a unit runs; empty: there is no unit, or it runs a script.
+func programOf(unit *systemd.Unit) string {
+	if unit == nil || len(unit.Command) == 0 || filepath.Base(unit.Command[0]) != "tidald" {
+		return ""
+	}
+	return unit.Command[0]
 }
 
 // checkService decides whether the service has to restart, and refuses if it cannot run now.
@@ -170,7 +177,7 @@ func (o *startOptions) startService(ctx context.Context, l *launch) error {
 	} else if s.Phase != api.PhaseServing {
 		defer o.adviseNext(l)
 	}
-	return o.f.Finish(hostDocument(l.Installation, s.Phase))
+	return o.f.Finish(hostDocument(l, s.Phase))
 }
 
 // giveData makes sure that the data directory exists, and belongs to the user of the service with all that is in it.

@@ -28,7 +28,6 @@ const (
 type startOptions struct {
 	hostOptions
 
-	DataDir    string
 	Foreground bool
 	NewCluster bool
 	Restart    bool
@@ -36,7 +35,7 @@ type startOptions struct {
 	previewing bool // nothing may change
 }
 
-// launch is a start that was checked.
+// launch is a start that was checked. For "bundle install", it is the next start, which that command leaves to others.
 type launch struct {
 	*bundle.Installation
 	unpack bool // false: the files in Dir stay as they are
@@ -48,6 +47,9 @@ type launch struct {
 	hadData bool
 	// permit is set if the member may create the cluster together with the others.
 	permit bool
+
+	unfit    error    // why tidald refuses the installed files; nil: it accepts them, or was not asked
+	warnings []string // for the document
 
 	restarts bool             // the service runs, and is stopped first
 	waiting  *api.LocalStatus // of a member that runs in the foreground, and needs only the permission; nil: there is none
@@ -119,20 +121,13 @@ func (o *startOptions) run(ctx context.Context, args []string) error {
 	}
 
 	former := l.Former()
-	group := groupOf(l.Dir, l.unit)
-	if l.unpack {
-		if err := o.apply(l.Installation, group); err != nil {
-			return err
-		}
+	if err := o.install(ctx, l); err != nil {
+		return err
+	}
+	if l.unfit != nil {
+		return o.unusable(l, former)
 	}
 
-	if err := o.mend(l.Dir, group); err != nil {
-		return l.halfway(err)
-	}
-
-	if err := l.checkWithTidald(ctx); err != nil {
-		return o.unusable(l, former, group, err)
-	}
 	if l.unit != nil {
 		return o.startService(ctx, l)
 	}
@@ -146,14 +141,15 @@ func (l *launch) halfway(err error) error {
 
 // unusable is the error of a start whose files tidald refuses. It puts the former files back, if there are any, because the member would
 // not survive its next restart with the new ones.
-func (o *startOptions) unusable(l *launch, former *bundle.Former, group int, err error) error {
+func (o *startOptions) unusable(l *launch, former *bundle.Former) error {
+	err := l.unfit
 	again := l.commandPrefix(o.f) + "tidalctl start"
 	if former == nil || len(l.Changed) == 0 {
 		return &ctl.ActionError{
 			What: notStarted, Err: err, Effect: api.EffectApplied, State: "its files are in " + l.Dir, Try: []string{again + "  # once that is corrected"},
 		}
 	}
-	if failed := former.Restore(group); failed != nil {
+	if failed := former.Restore(groupOf(l.Dir, l.unit)); failed != nil {
 		return l.halfway(errors.Join(err, failed))
 	}
 

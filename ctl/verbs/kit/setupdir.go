@@ -12,8 +12,8 @@ import (
 	"github.com/tidaldb/tidal/ctl"
 	"github.com/tidaldb/tidal/ctl/setup"
 	"github.com/tidaldb/tidal/ctl/setup/bundle"
+	"github.com/tidaldb/tidal/ctl/setup/judge"
 	"github.com/tidaldb/tidal/ctl/setup/rotation"
-	"github.com/tidaldb/tidal/ctl/setup/survey"
 	"github.com/tidaldb/tidal/tui/words"
 )
 
@@ -84,10 +84,10 @@ func RefreshCommand(d *setup.Dir, host string) string {
 }
 
 // Outdated is the refusal of a command that would write bundles from an old copy of the directory.
-func Outdated(d *setup.Dir, stale *survey.StaleError) error {
+func Outdated(d *setup.Dir, stale *judge.Refusal) error {
 	return &ctl.RefusedError{
 		Code: CodeStaleDirectory, Detail: stale.Error(),
-		Try: []string{RefreshCommand(d, stale.Ahead[0].Host()) + "  # then repeat your change"},
+		Try: []string{RefreshCommand(d, stale.Source()) + "  # then repeat your change"},
 	}
 }
 

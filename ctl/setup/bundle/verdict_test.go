@@ -6,7 +6,8 @@ import (
 	"path/filepath"
 	"slices"
 	"testing"
-	"time"
+
+	"github.com/tidaldb/tidal/ctl/setup/edition"
 )
 
 const (
@@ -14,11 +15,15 @@ const (
 	withKey    = withoutKey + "contractor operate 2\n"
 )
 
-// edition returns a bundle with a lineage and API keys.
-func edition(t *testing.T, serial uint64, l Lineage, keys string) *Bundle {
+// versioned returns a bundle with a lineage and API keys. Without a lineage, 0.4.0 has written it.
+func versioned(t *testing.T, serial uint64, l edition.Lineage, keys string) *Bundle {
 	t.Helper()
 	b, _ := example(t, serial, APIKeys, keys)
-	b.Lineage = l
+	if l.Edition != "" {
+		b.Lineage = l
+		b.Inferred = false
+		b.FormerSettings = ""
+	}
 	return b
 }
 
@@ -36,28 +41,28 @@ func codeOf(t *testing.T, dir string, b *Bundle, overwrite bool) string {
 
 // The files after the revocation are the same as before the key was added, so only the editions tell them apart.
 func TestPlan_BringsNoRevokedKeyBack(t *testing.T) {
-	first := Lineage{}.Next()
+	first := edition.Lineage{}.Next()
 	added := first.Next()
 	revoked := added.Next()
 
 	dir := t.TempDir()
-	install(t, dir, edition(t, 1, first, withoutKey), NoGroup)
-	install(t, dir, edition(t, 2, added, withKey), NoGroup)
-	install(t, dir, edition(t, 3, revoked, withoutKey), NoGroup)
+	install(t, dir, versioned(t, 1, first, withoutKey), NoGroup)
+	install(t, dir, versioned(t, 2, added, withKey), NoGroup)
+	install(t, dir, versioned(t, 3, revoked, withoutKey), NoGroup)
 
 	for name, c := range map[string]struct {
 		bundle          *Bundle
 		want, overwrite string
 	}{
-		"the old bundle":              {edition(t, 2, added, withKey), CodeOlderBundle, CodeStaleBundle},
-		"written again, often":        {edition(t, 9, added, withKey), CodeOlderBundle, CodeStaleBundle},
-		"changed in the old copy":     {edition(t, 9, added.Next(), withKey), CodeStaleBundle, CodeStaleBundle},
-		"harmless, from the old copy": {edition(t, 9, first.Next(), withoutKey), CodeStaleBundle, ""},
-		"by an earlier version":       {edition(t, 9, Lineage{}, withKey), CodeStaleBundle, CodeStaleBundle},
-		"a new key by that version":   {edition(t, 4, Lineage{}, withoutKey+"new read 3\n"), CodeStaleBundle, CodeStaleBundle},
-		"no new key by that version":  {edition(t, 4, Lineage{}, withoutKey), CodeStaleBundle, CodeStaleBundle},
-		"on purpose":                  {edition(t, 4, revoked.Next(), withKey), "", ""},
-		"from a host with less":       {edition(t, 1, revoked.Next(), withoutKey), "", ""},
+		"the old bundle":              {versioned(t, 2, added, withKey), CodeOlderBundle, CodeStaleBundle},
+		"written again, often":        {versioned(t, 9, added, withKey), CodeOlderBundle, CodeStaleBundle},
+		"changed in the old copy":     {versioned(t, 9, added.Next(), withKey), CodeStaleBundle, CodeStaleBundle},
+		"harmless, from the old copy": {versioned(t, 9, first.Next(), withoutKey), CodeStaleBundle, ""},
+		"by an earlier version":       {versioned(t, 9, edition.Lineage{}, withKey), CodeStaleBundle, CodeStaleBundle},
+		"a new key by that version":   {versioned(t, 4, edition.Lineage{}, withoutKey+"new read 3\n"), CodeStaleBundle, CodeStaleBundle},
+		"no new key by that version":  {versioned(t, 4, edition.Lineage{}, withoutKey), CodeStaleBundle, CodeStaleBundle},
+		"on purpose":                  {versioned(t, 4, revoked.Next(), withKey), "", ""},
+		"from a host with less":       {versioned(t, 1, revoked.Next(), withoutKey), "", ""},
 	} {
 		if got := codeOf(t, dir, c.bundle, false); got != c.want {
 			t.Errorf("%s: %q, want %q", name, got, c.want)
@@ -71,16 +76,16 @@ func TestPlan_BringsNoRevokedKeyBack(t *testing.T) {
 // An earlier version has revoked the key, so the host has no record of that.
 func TestPlan_BringsNoKeyBackThatWasRevokedBeforeTheEditions(t *testing.T) {
 	dir := t.TempDir()
-	revoked := edition(t, 3, Lineage{}, withoutKey)
+	revoked := versioned(t, 3, edition.Lineage{}, withoutKey)
 	install(t, dir, revoked, NoGroup)
-	current := revoked.Descent().Next()
-	install(t, dir, edition(t, 4, current, withoutKey), NoGroup)
+	current := revoked.Lineage.Next()
+	install(t, dir, versioned(t, 4, current, withoutKey), NoGroup)
 
-	oldCopy := func(serial uint64) Lineage { return edition(t, serial, Lineage{}, withKey).Descent() }
+	oldCopy := func(serial uint64) edition.Lineage { return versioned(t, serial, edition.Lineage{}, withKey).Lineage }
 	for name, b := range map[string]*Bundle{
-		"written by the earlier version": edition(t, 99, Lineage{}, withKey),
-		"written by this version":        edition(t, 3, oldCopy(2).Next(), withKey),
-		"written often, and by both":     edition(t, 99, oldCopy(98).Next(), withKey),
+		"written by the earlier version": versioned(t, 99, edition.Lineage{}, withKey),
+		"written by this version":        versioned(t, 3, oldCopy(2).Next(), withKey),
+		"written often, and by both":     versioned(t, 99, oldCopy(98).Next(), withKey),
 	} {
 		for _, overwrite := range []bool{false, true} {
 			if got := codeOf(t, dir, b, overwrite); got != CodeStaleBundle {
@@ -89,7 +94,7 @@ func TestPlan_BringsNoKeyBackThatWasRevokedBeforeTheEditions(t *testing.T) {
 		}
 	}
 
-	if got := codeOf(t, dir, edition(t, 5, current.Next(), withKey), false); got != "" {
+	if got := codeOf(t, dir, versioned(t, 5, current.Next(), withKey), false); got != "" {
 		t.Errorf("a key that is added on purpose: %q", got)
 	}
 }
@@ -97,12 +102,12 @@ func TestPlan_BringsNoKeyBackThatWasRevokedBeforeTheEditions(t *testing.T) {
 // A new cluster on the same hosts may be meant to have the key, so it is not refused.
 func TestPlan_NamesARevokedKeyInTheBundleOfAnotherCluster(t *testing.T) {
 	dir := t.TempDir()
-	added := Lineage{}.Next()
-	install(t, dir, edition(t, 1, added, withKey), NoGroup)
-	install(t, dir, edition(t, 2, added.Next(), withoutKey), NoGroup)
+	added := edition.Lineage{}.Next()
+	install(t, dir, versioned(t, 1, added, withKey), NoGroup)
+	install(t, dir, versioned(t, 2, added.Next(), withoutKey), NoGroup)
 
 	overwriteWith := func(origin, keys string) *Installation {
-		b := edition(t, 1, Lineage{}.Next(), keys)
+		b := versioned(t, 1, edition.Lineage{}.Next(), keys)
 		b.Origin = origin
 		in, err := Plan(dir, b, true)
 		if err != nil {
@@ -124,37 +129,27 @@ func TestPlan_NamesARevokedKeyInTheBundleOfAnotherCluster(t *testing.T) {
 
 func TestPlan_OnAHostOfAnEarlierVersion(t *testing.T) {
 	dir := t.TempDir()
-	installed := edition(t, 3, Lineage{}, withoutKey)
+	installed := versioned(t, 3, edition.Lineage{}, withoutKey)
 	install(t, dir, installed, NoGroup)
 
-	after := func(serial uint64, keys string) Lineage { return edition(t, serial, Lineage{}, keys).Descent().Next() }
+	after := func(serial uint64, keys string) edition.Lineage {
+		return versioned(t, serial, edition.Lineage{}, keys).Lineage.Next()
+	}
 	for name, c := range map[string]struct {
 		bundle *Bundle
 		want   string
 	}{
-		"the same directory":               {edition(t, 4, after(3, withoutKey), withKey), ""},
-		"with bundles that nobody took":    {edition(t, 6, after(5, withKey), withKey), ""},
-		"from a host with the same files":  {edition(t, 2, after(1, withoutKey), withKey), ""},
-		"a copy that is one change old":    {edition(t, 9, after(2, withKey), withKey), CodeStaleBundle},
-		"a copy that has written as often": {edition(t, 4, after(3, withKey), withKey), CodeStaleBundle},
-		"a new key by the earlier version": {edition(t, 4, Lineage{}, withKey), ""},
-		"that copy's own bundle":           {edition(t, 3, Lineage{}, withKey), CodeStaleBundle},
+		"the same directory":               {versioned(t, 4, after(3, withoutKey), withKey), ""},
+		"with bundles that nobody took":    {versioned(t, 6, after(5, withKey), withKey), ""},
+		"from a host with the same files":  {versioned(t, 2, after(1, withoutKey), withKey), ""},
+		"a copy that is one change old":    {versioned(t, 9, after(2, withKey), withKey), CodeStaleBundle},
+		"a copy that has written as often": {versioned(t, 4, after(3, withKey), withKey), CodeStaleBundle},
+		"a new key by the earlier version": {versioned(t, 4, edition.Lineage{}, withKey), ""},
+		"that copy's own bundle":           {versioned(t, 3, edition.Lineage{}, withKey), CodeStaleBundle},
 	} {
 		if got := codeOf(t, dir, c.bundle, false); got != c.want {
 			t.Errorf("%s: %q, want %q", name, got, c.want)
 		}
-	}
-}
-
-func TestNext_ForgetsTheOldestEditions(t *testing.T) {
-	l := Lineage{Edition: "last"}
-	for i := range maxRemembered {
-		l.Replaces = append(l.Replaces, time.Duration(i).String())
-	}
-
-	next := l.Next()
-	if len(next.Replaces) != maxRemembered || !next.Knows("last") || next.Knows(l.Replaces[0]) || !next.Knows(l.Replaces[1]) {
-		t.Errorf("it replaces %d editions, from %s to %s", len(next.Replaces), next.Replaces[0], next.Replaces[len(next.Replaces)-1])
 	}
 }
 

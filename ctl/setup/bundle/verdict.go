@@ -1,0 +1,51 @@
+package bundle
+
+import (
+	"fmt"
+
+	"github.com/tidaldb/tidal/ctl/setup/edition"
+	"github.com/tidaldb/tidal/ctl/setup/judge"
+	"github.com/tidaldb/tidal/ctl/setup/survey"
+)
+
+// ToJudge returns b as package judge takes it. name is the subject of a refusal.
+func (b *Bundle) ToJudge(name string) judge.Bundle {
+	return judge.Bundle{Name: name, Version: b.place(), Credentials: b.Credentials()}
+}
+
+// place returns the place of the bundle in the history of its cluster.
+func (m Manifest) place() edition.Version {
+	return edition.Version{Lineage: m.Lineage, Serial: m.Serial, Inferred: m.Inferred}
+}
+
+// Judge returns the verdict on the installation, with the result of a survey of the cluster. Plan has asked for one without members.
+func (in *Installation) Judge(members survey.Members, surveyErr error) *judge.Refusal {
+	c := in.hearing
+	c.Members = members.Where(func(m survey.Member) bool { return m.Name != in.Bundle.Member.Name })
+	c.SurveyErr = surveyErr
+	return judge.Judge(c)
+}
+
+// CodeOf returns the code with which a host reports a refusal.
+func CodeOf(refusal *judge.Refusal) string {
+	if refusal.Reason == judge.Older {
+		return CodeOlderBundle
+	}
+	return CodeStaleBundle
+}
+
+// checkOwner refuses a bundle for the directory of another member, or of another cluster.
+func (in *Installation) checkOwner(h host) error {
+	b := in.Bundle
+	switch {
+	case h.installed && h.Origin != b.Origin:
+		return &ConflictError{CodeOtherMember, fmt.Sprintf("%s belongs to %s of the cluster %s, and this bundle is from another run of init, for %s of %s",
+			in.Dir, h.Member.Name, h.Cluster, b.Member.Name, b.Cluster)}
+	case h.installed && h.Member.Name != b.Member.Name:
+		return &ConflictError{CodeOtherMember, fmt.Sprintf("%s belongs to %s, and this is the bundle of %s", in.Dir, h.Member.Name, b.Member.Name)}
+	case h.byHand && !b.Member.Plain && !b.Member.IsNamedIn(h.files[Certificate]):
+		return &ConflictError{CodeOtherMember, fmt.Sprintf("%s is not a certificate for %s, and this is the bundle of %s",
+			in.path(Certificate), b.Member.Host(), b.Member.Name)}
+	}
+	return nil
+}

@@ -1,0 +1,155 @@
+package judge
+
+import (
+	"fmt"
+	"slices"
+	"strings"
+
+	"github.com/tidaldb/tidal/ctl/setup/credential"
+	"github.com/tidaldb/tidal/ctl/setup/edition"
+	"github.com/tidaldb/tidal/ctl/setup/survey"
+)
+
+// witness is a holder of the cluster's files with which the bundle is compared: a host, some members, or a directory. The zero value has
+// nothing against the bundle.
+type witness struct {
+	relation edition.Relation // of the bundle to the files of the witness
+	// excuses is set if the bundle may precede those files or diverge from them.
+	excuses bool
+
+	// behind is the refusal for those two relations.
+	behind *Refusal
+	// revives is the refusal for a credential that the bundle would add, and that counts as revoked; nil: there is none.
+	revives *Refusal
+}
+
+// witnesses returns those that the purpose calls for. Hosts and members with editions always count. The others stand in for editions
+// that are missing.
+func (c Case) witnesses() []witness {
+	all := []witness{c.host(), c.membersAhead()}
+	switch c.Purpose {
+	case NewHost:
+		return append(all, c.membersWithoutEdition())
+	case Write:
+		return append(all, c.membersAgainstImport())
+	case AddMember:
+		return append(all, c.membersAgainstImport(), c.membersWithoutEdition())
+	case Refresh:
+		return append(all, c.membersAgainstCopy(), c.newerDirectory())
+	}
+	return all
+}
+
+// host is the host that would install the bundle.
+func (c Case) host() witness {
+	h := c.Host
+	if h == nil {
+		return witness{}
+	}
+
+	w := witness{relation: c.Bundle.RelationTo(h.Version), excuses: c.Overwrite}
+	unaware := c.Bundle.Name + " was made without knowing the files in " + h.Dir
+	w.behind = outdated(unaware + ", so it could undo a change")
+	if w.relation == edition.Precedes {
+		w.behind = &Refusal{Reason: Older, Detail: h.Dir + " has a later bundle than this one"}
+	}
+
+	// With such a bundle the host would lose its edition, and so its protection against the next one.
+	if c.Bundle.Inferred && !h.Inferred {
+		w.excuses = false
+		w.behind = outdated("tidalctl 0.4.0 or earlier has written " + c.Bundle.Name + ", so it could undo a change in " + h.Dir +
+			", which has the bundle of a later version; upgrade tidalctl where you write bundles")
+	}
+
+	remembered := slices.DeleteFunc(slices.Clone(h.Gains), func(g credential.Grant) bool { return !slices.Contains(h.Revoked, g.ID) })
+	isAhead := !h.Inferred && !c.Bundle.Knows(h.Edition)
+	switch {
+	case len(remembered) > 0:
+		w.revives = outdated(c.Bundle.Name + " would bring back " + remembered[0].What + ", which was revoked in " + h.Dir)
+	case isAhead && len(h.Gains) > 0: // The list of the host lacks what 0.4.0 has revoked.
+		w.revives = outdated(unaware + ", and would add what may have been revoked: " + credential.Describe(h.Gains))
+	}
+	return w
+}
+
+// membersAhead are the members with an edition that the bundle does not know. Whatever they lack counts as revoked.
+func (c Case) membersAhead() witness {
+	ahead := c.Members.Ahead(c.Bundle.Lineage)
+	if len(ahead) == 0 {
+		return witness{}
+	}
+
+	changes := ahead.Compare(c.Bundle.Credentials)
+	detail := c.Bundle.Name + " is outdated: it does not know the last change on " + strings.Join(ahead.Names(), ", ")
+	if len(changes) > 0 {
+		detail += ", and would " + changes.String()
+	}
+
+	// A member gets no bundles until it has joined, and a bundle of 0.4.0 knows no edition, so neither can be expected to be current.
+	w := witness{relation: edition.Diverges, excuses: c.Purpose == Join || c.Bundle.Inferred, behind: outdated(detail, ahead...)}
+	if added := additions(changes); len(added) > 0 {
+		detail = fmt.Sprintf("%s is outdated: it still has %s, which %s no longer accept", c.Bundle.Name, added[0].What, strings.Join(added[0].Members, ", "))
+		w.revives = outdated(detail, ahead...)
+	}
+	return w
+}
+
+// membersWithoutEdition are the members whose edition cannot be compared with the bundle. For a new member, whatever they lack counts as
+// revoked, because its host has no files that could tell.
+func (c Case) membersWithoutEdition() witness {
+	members := c.Members.Where(func(m survey.Member) bool { return m.Edition == "" || c.Bundle.Inferred })
+	added := additions(members.Compare(c.Bundle.Credentials))
+	if len(added) == 0 {
+		return witness{}
+	}
+
+	detail := c.Bundle.Name + " may be outdated, because the new member would accept more than the others: it would " + added.String() +
+		"; if that is wanted, install the bundles there first"
+	return witness{relation: edition.Possible, revives: &Refusal{Reason: Unproven, Detail: detail}}
+}
+
+// membersAgainstImport are all members. A credential from bundles of 0.4.0 that none of them accepts counts as revoked.
+func (c Case) membersAgainstImport() witness {
+	members := c.Members.Reporting()
+	unaccepted := additions(members.Compare(c.Bundle.Credentials)).Where(func(added credential.Change) bool {
+		return len(added.Members) == len(members) && slices.Contains(c.Bundle.Imported, added.Grant)
+	})
+	if len(unaccepted) == 0 {
+		return witness{}
+	}
+
+	detail := c.Bundle.Name + " is outdated, or its last bundles were never installed: an earlier version has written them, and they would " + unaccepted.String()
+	return witness{relation: edition.Possible, revives: outdated(detail, members...)}
+}
+
+// membersAgainstCopy are all members, if none has an edition. The copy of a host's files must then have the credentials of one of them.
+func (c Case) membersAgainstCopy() witness {
+	differing := c.Members.Where(func(m survey.Member) bool {
+		return m.Edition == "" && len(c.Bundle.Credentials.Compare(m.Setup)) > 0
+	})
+	allDiffer := len(differing) > 0 && len(differing) == len(c.Members)
+	if !allDiffer || c.Bundle.Merged {
+		return witness{}
+	}
+
+	detail := c.Bundle.Name + " has other credentials than every member, and would " + differing.Compare(c.Bundle.Credentials).String()
+	return witness{relation: edition.Diverges, behind: outdated(detail)}
+}
+
+// newerDirectory is the directory that a refresh would replace. It counts only if no member can say whether its bundles were installed.
+func (c Case) newerDirectory() witness {
+	if c.NewerDirectory == "" || len(c.Members.Reporting()) > 0 {
+		return witness{}
+	}
+
+	detail := c.Bundle.Name + " is older than " + c.NewerDirectory + ", and no member responds to confirm it; to use it nevertheless, name another directory with --dir"
+	return witness{relation: edition.Precedes, behind: outdated(detail)}
+}
+
+func additions(changes survey.Changes) survey.Changes {
+	return changes.Where(func(c credential.Change) bool { return c.Action == credential.Add })
+}
+
+func outdated(detail string, ahead ...survey.Member) *Refusal {
+	return &Refusal{Reason: Outdated, Detail: detail, Ahead: ahead}
+}

@@ -1,0 +1,198 @@
+package install
+
+import (
+	"cmp"
+	"context"
+	"errors"
+	"maps"
+	"os"
+	"path/filepath"
+	"strings"
+
+	"github.com/spf13/cobra"
+
+	"github.com/tidaldb/tidal/ctl"
+	"github.com/tidaldb/tidal/ctl/setup/bundle"
+	"github.com/tidaldb/tidal/ctl/setup/survey"
+	"github.com/tidaldb/tidal/ctl/verbs/kit"
+)
+
+// hostOptions are the flags of the commands that unpack a bundle.
+type hostOptions struct {
+	f *kit.Factory
+
+	Dir       string
+	Overwrite bool
+	DataDir   string // only start has this flag
+}
+
+func (o *hostOptions) addFlags(cmd *cobra.Command) {
+	cmd.Flags().StringVar(&o.Dir, "dir", "", "the `directory` of the member's files; default: that of TIDAL_CONFIG, or /etc/tidal for root, or ~/.config/tidal")
+	cmd.Flags().BoolVar(&o.Overwrite, "overwrite", false, "also replace files that were edited here, or are from another bundle or member; what the same cluster has revoked stays revoked")
+	kit.FlagFiles(cmd, "dir")
+}
+
+// hostDir returns the absolute path of the member's directory.
+func (o *hostOptions) hostDir() (string, error) {
+	dir := cmp.Or(o.Dir, o.f.HostDir())
+	if dir == "" {
+		return "", kit.BadArgument("--dir is required, because there is no home directory")
+	}
+	return filepath.Abs(dir)
+}
+
+// plan reads a bundle, and compares it with the member's directory and with the other members.
+func (o *hostOptions) plan(ctx context.Context, path string) (*bundle.Installation, error) {
+	dir, err := o.hostDir()
+	if err != nil {
+		return nil, err
+	}
+	if err := o.checkUser(dir); err != nil {
+		return nil, err
+	}
+
+	b, err := o.read(path)
+	if err != nil {
+		return nil, badFile("the bundle was not read", path, err, "tidalctl bundle install --help")
+	}
+
+	in, err := bundle.Plan(dir, b, o.Overwrite)
+	if err != nil {
+		return nil, refusal(err, b)
+	}
+	return in, o.checkWithOthers(ctx, in)
+}
+
+// checkUser keeps a user who forgot sudo from making a second installation that the service would never read.
+func (o *hostOptions) checkUser(dir string) error {
+	chosen := o.Dir != "" || o.f.Env("TIDAL_CONFIG") != ""
+	if chosen || dir == bundle.SystemDir || exists(dir) || !exists(filepath.Join(bundle.SystemDir, bundle.EnvFile)) {
+		return nil
+	}
+	return kit.BadArgument("the member on this machine is in " + bundle.SystemDir + "; run the command with sudo, or name another directory with --dir")
+}
+
+func (o *hostOptions) read(path string) (*bundle.Bundle, error) {
+	source := o.f.IO.In
+	if path != "-" {
+		file, err := os.Open(path)
+		if err != nil {
+			return nil, errors.Unwrap(err) // The caller names the path.
+		}
+		defer func() { _ = file.Close() }()
+		source = file
+	}
+	return bundle.Read(source)
+}
+
+// checkWithOthers has a bundle judged again with the reports of the other members, if it adds a credential. A new machine has never seen
+// that credential revoked, and neither has a host that was down for its whole life. If no member responds, the bundle passes.
+func (o *hostOptions) checkWithOthers(ctx context.Context, in *bundle.Installation) error {
+	b := in.Bundle
+	if !in.Gains || len(b.Seeds) == 0 {
+		return nil
+	}
+
+	members, err := askMembers(ctx, o.f, b.Seeds, b.Files)
+	if former, unread := os.ReadFile(filepath.Join(in.Dir, bundle.OperatorKey)); survey.RefusesKey(err) && unread == nil && !in.Fresh {
+		// This host may be the first one to get a new key for the operator.
+		files := maps.Clone(b.Files)
+		files[bundle.OperatorKey] = former
+		members, err = askMembers(ctx, o.f, b.Seeds, files)
+	}
+	if interrupted := context.Cause(ctx); interrupted != nil {
+		return interrupted
+	}
+
+	if refused := in.Judge(members, err); refused != nil {
+		return &ctl.RefusedError{Code: bundle.CodeOf(refused), Detail: refused.Detail, Try: refreshAdvice(b, refused.Source())}
+	}
+	if in.Fresh && b.Joins && err != nil {
+		o.f.Note("could not compare the bundle with the other members: " + survey.WhyFailed(err))
+	}
+	return nil
+}
+
+// install is the one way in which start and bundle install change a host. It writes the files, gives them their group and their modes,
+// and has tidald check them, which sets l.unfit.
+func (o *hostOptions) install(ctx context.Context, l *launch) error {
+	group := groupOf(l.Dir, l.unit)
+	if l.unpack {
+		if err := l.Apply(group); err != nil {
+			return kit.Halfway("the bundle was not installed completely", err, "some files may be new; the command can be repeated")
+		}
+	}
+
+	for _, name := range l.Kept {
+		o.f.Note(filepath.Join(l.Dir, name) + " was edited on this host, and stays as it is; --overwrite replaces it")
+	}
+	for _, warning := range warningsOf(l.Installation) {
+		o.warn(l, warning)
+	}
+
+	mended, err := bundle.Mend(l.Dir, group)
+	if len(mended) > 0 {
+		o.f.Note("the group or the mode was wrong, and is now mended: " + strings.Join(mended, ", "))
+	}
+	if err != nil {
+		return kit.Halfway("the service cannot read all its files", err, "the files are in "+l.Dir+"; the command can be repeated")
+	}
+
+	if l.tidald != "" {
+		l.unfit = l.checkWithTidald(ctx)
+	}
+	return nil
+}
+
+// warn shows a warning, and keeps it for the document of the command.
+func (o *hostOptions) warn(l *launch, text string) {
+	o.f.Note("warning: " + text)
+	l.warnings = append(l.warnings, text)
+}
+
+// warningsOf returns the effects of an installation that the operator may not expect.
+func warningsOf(in *bundle.Installation) (warnings []string) {
+	name := in.Bundle.Member.Name
+	for _, grant := range in.Regained {
+		warnings = append(warnings, "with the edit on this host discarded, the member accepts "+grant.What)
+	}
+	for _, grant := range in.Revived {
+		warnings = append(warnings, "this bundle of another cluster brings back "+grant.What+", which was revoked on this host")
+	}
+	if in.UndoesRenewal {
+		warnings = append(warnings, "this bundle has an older certificate than "+name+" has; if it was renewed on purpose, run tidalctl rotate certificates again")
+	}
+	if len(in.LostNames) > 0 {
+		warnings = append(warnings, "the certificate of "+name+" is no longer valid for "+strings.Join(in.LostNames, ", "))
+	}
+	return warnings
+}
+
+// refusal gives a conflict the exit code of a refusal, and returns other errors as they are.
+func refusal(err error, b *bundle.Bundle) error {
+	conflict, ok := errors.AsType[*bundle.ConflictError](err)
+	if !ok {
+		return err
+	}
+
+	refused := &ctl.RefusedError{Code: conflict.Code, Detail: conflict.Detail}
+	switch conflict.Code {
+	case bundle.CodeOlderBundle, bundle.CodeStaleBundle:
+		refused.Try = refreshAdvice(b, b.Member.Host())
+	case bundle.CodeEditedFile:
+		refused.Detail += "; to keep the edit, refresh the directory of init from this host; --overwrite discards it"
+		refused.Try = []string{kit.RefreshFrom(b.Member.Host(), b.Cluster) + "  # where the bundle was written; then repeat your change"}
+	case bundle.CodeOtherMember:
+		refused.Detail += "; --overwrite replaces the files nevertheless"
+	case bundle.CodeNoCertificate:
+		refused.Try = []string{"tidalctl bundle add " + b.Member.Name + "=" + b.Member.Spec() + " --move  # where the bundle was written; it issues one"}
+	case bundle.CodeFileElsewhere:
+		refused.Detail += "; move the file there, correct its path in " + bundle.Settings + ", and restart the member"
+	}
+	return refused
+}
+
+// refreshAdvice returns the advice for an outdated bundle. host has the files from which its directory can be refreshed; empty: any host has.
+func refreshAdvice(b *bundle.Bundle, host string) []string {
+	return []string{kit.RefreshFrom(host, b.Cluster) + "  # where the bundle was written, unless that has a newer one; if the hosts differ, give a --from for each; then repeat your change"}
+}
