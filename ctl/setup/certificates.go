@@ -14,6 +14,7 @@ import (
 
 	"github.com/tidaldb/tidal/ctl/setup/bundle"
 	"github.com/tidaldb/tidal/ctl/setup/credential"
+	"github.com/tidaldb/tidal/daemon/auth"
 )
 
 // ErrNoAuthority is returned for a directory whose certificates are issued elsewhere, or that was made without the key of the authority.
@@ -96,8 +97,19 @@ func (d *Dir) RestoreAuthority(a *StoredAuthority) error {
 
 // PutCertificate replaces the chain and the private key of a member. Publish stores them.
 func (d *Dir) PutCertificate(member string, text []byte) {
+	if former, err := d.Certificate(member); err == nil {
+		d.NoteReplaced(auth.CertificateFingerprint(former))
+	}
+
 	d.Put(CertificateFile(member), text)
 	d.record.Spare = slices.DeleteFunc(d.record.Spare, func(name string) bool { return name == member })
+}
+
+// NoteReplaced tells the hosts that a certificate is replaced on purpose, even if its successor ends sooner. Publish stores that.
+func (d *Dir) NoteReplaced(fingerprint string) {
+	const most = 64 // A host that has missed that many keeps the certificate which lasts longer, and says so.
+	all := union(d.record.ReplacedCertificates, []string{fingerprint})
+	d.record.ReplacedCertificates = all[max(len(all)-most, 0):]
 }
 
 // IsSpare reports whether the directory lacks the certificate that a member uses, because it was made from the files of another host.

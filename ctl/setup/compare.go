@@ -1,12 +1,14 @@
 package setup
 
 import (
+	"crypto/x509"
 	"slices"
 
 	"github.com/tidaldb/tidal/ctl/setup/bundle"
 	"github.com/tidaldb/tidal/ctl/setup/credential"
 	"github.com/tidaldb/tidal/ctl/setup/judge"
 	"github.com/tidaldb/tidal/ctl/setup/survey"
+	"github.com/tidaldb/tidal/daemon/api"
 	"github.com/tidaldb/tidal/daemon/auth"
 )
 
@@ -14,7 +16,7 @@ import (
 func (d *Dir) Compare(members survey.Members) survey.Changes {
 	changes := members.Compare(d.Shared().Credentials())
 	for _, m := range members.Reporting() {
-		if d.replacesCertificate(m) {
+		if d.ReplacesCertificate(m.Name, m.Setup) {
 			changes = changes.With(credential.Change{Action: credential.Replace, Kind: credential.Certificate, What: "the certificate"}, m.Name)
 		}
 		if d.Reconfigures(m.Edition) {
@@ -27,12 +29,18 @@ func (d *Dir) Compare(members survey.Members) survey.Changes {
 // KindSettings is the kind of a change of the settings.
 const KindSettings = "settings"
 
-func (d *Dir) replacesCertificate(m survey.Member) bool {
-	own, err := d.Certificate(m.Name)
-	if err != nil || d.IsSpare(m.Name) || len(m.Setup.Chain) == 0 {
+// ReplacesCertificate reports whether the next bundle gives another certificate to a member that reports s.
+func (d *Dir) ReplacesCertificate(member string, s api.Setup) bool {
+	own, err := d.Certificate(member)
+	if err != nil || d.IsSpare(member) || len(s.Chain) == 0 {
 		return false
 	}
-	return m.Setup.Chain[0].Fingerprint != auth.CertificateFingerprint(own)
+
+	has := s.Chain[0]
+	offered := auth.DescribeCertificates([]*x509.Certificate{own})[0]
+	sameIssuer := len(s.Chain) > 1 && s.Chain[1].Subject == own.Issuer.String()
+	hostKeeps := sameIssuer && credential.UndoesRenewal(has, offered, d.record.ReplacedCertificates)
+	return has.Fingerprint != offered.Fingerprint && !hostKeeps
 }
 
 // Uninstalled returns the changes that bundles which were written earlier would make, and that the next ones would therefore make

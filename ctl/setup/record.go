@@ -20,7 +20,8 @@ import (
 const recordVersion = 1
 
 // record is the content of RecordFile: all that the bundles were last written from. The files beside it are for the operator to edit,
-// and an edit reaches no bundle until TakeEdits. It has a file of its own because an earlier version would drop it from StateFile.
+// and an edit reaches no bundle until TakeEdits or TakeRevocations. It has a file of its own because an earlier version would drop it
+// from StateFile.
 type record struct {
 	Version int    `json:"version"`
 	Serial  uint64 `json:"serial"`
@@ -122,10 +123,17 @@ func (d *Dir) importRecord() error {
 	if err := d.record.take(newest); err != nil {
 		return fmt.Errorf("%s: %w", d.File(bundle.Settings), err)
 	}
-	d.record.Lineage = d.record.After(former.Lineage)
-	if newest.Inferred {
-		d.followMembers()
+	if !newest.Inferred {
+		d.record.Lineage = d.record.After(former.Lineage)
+		return nil
 	}
+
+	// The files may have returned to an earlier content. If their hash became the edition of the hosts again, every copy that knows
+	// that hash could undo the revocations since.
+	if former.Edition != "" {
+		d.record.Lineage = former.Next(d.record.Lineage)
+	}
+	d.followMembers()
 	return nil
 }
 

@@ -65,7 +65,7 @@ func TestOpen_TakesTheDirectoryOfAnEarlierVersion(t *testing.T) {
 		t.Errorf("the directory lists %q, and the host %q", own, onHost)
 	}
 
-	// The operator goes back to the earlier version for a while, whose bundles the host no longer takes.
+	// The operator goes back to the earlier version for a while, whose changes the host no longer takes.
 	writeAsReleased(t, d)
 	_, err := bundle.Plan(host, d.readBundle("b"), false)
 	if conflict, ok := errors.AsType[*bundle.ConflictError](err); !ok || conflict.Code != bundle.CodeStaleBundle {

@@ -165,7 +165,7 @@ func TestRefresh_NamesAKeyFromTheBundleOfAnEarlierVersion(t *testing.T) {
 	}
 }
 
-func TestPlan_NoticesThatARenewalIsUndone(t *testing.T) {
+func TestPlan_NoticesACertificateThatEndsSooner(t *testing.T) {
 	t.Parallel()
 	d := create(t, nil, "a")
 	host := t.TempDir()
@@ -176,8 +176,8 @@ func TestPlan_NoticesThatARenewalIsUndone(t *testing.T) {
 	for i, certificate := range [][]byte{renewed, first} {
 		d.PutCertificate("a", certificate)
 		check(t, d.Publish())
-		if got, want := installOn(t, d, "a", host).UndoesRenewal, i == 1; got != want {
-			t.Errorf("certificate %d undoes a renewal: %t, want %t", i, got, want)
+		if got, want := installOn(t, d, "a", host).Shortens, i == 1; got != want {
+			t.Errorf("certificate %d ends sooner: %t, want %t", i, got, want)
 		}
 	}
 }

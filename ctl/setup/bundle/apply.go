@@ -8,7 +8,6 @@ import (
 	"os"
 	"path/filepath"
 	"slices"
-	"time"
 
 	"github.com/tidaldb/tidal/daemon/durable/owner"
 )
@@ -31,7 +30,6 @@ func (in *Installation) Apply(group int) error {
 	names := slices.Concat(in.Changed, slices.Sorted(maps.Keys(files)), []string{manifestFile})
 	maps.Copy(files, in.Bundle.Files)
 	files[manifestFile] = manifest
-	settings, settingsErr := os.Stat(in.path(Settings))
 
 	// The context of the host names the authorities by their usual path, which a host that was set up by hand may lack.
 	usual := filepath.Join(in.Dir, Authorities)
@@ -48,11 +46,6 @@ func (in *Installation) Apply(group int) error {
 				return err
 			}
 		}
-	}
-
-	// A later start tells by the time of the settings whether the member has to restart.
-	if settingsErr == nil && slices.Contains(in.Changed, Settings) && !in.Reconfigures {
-		return os.Chtimes(in.path(Settings), time.Time{}, settings.ModTime())
 	}
 	return nil
 }

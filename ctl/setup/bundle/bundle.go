@@ -111,6 +111,9 @@ type Traits struct {
 	FormerSettings string `json:"former_settings,omitempty"`
 	// Absorbed names the files that were edited on a host, and from which the directory was then refreshed. That host may give them up.
 	Absorbed []string `json:"absorbed,omitempty"`
+	// ReplacedCertificates has the fingerprints of the last certificates that were replaced on purpose. A host gives up one of those even
+	// for a certificate that is older and ends sooner.
+	ReplacedCertificates []string `json:"replaced_certificates,omitempty"`
 }
 
 // Bundle is the content of a bundle.

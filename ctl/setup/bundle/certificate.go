@@ -1,6 +1,7 @@
 package bundle
 
 import (
+	"bytes"
 	"crypto/tls"
 	"crypto/x509"
 	"errors"
@@ -36,25 +37,45 @@ func (m Member) Verify(text, authorities []byte, now time.Time) error {
 
 // IsNamedIn reports whether the first certificate in text is for the host of m.
 func (m Member) IsNamedIn(text []byte) bool {
-	chain, err := credential.ParseCertificates(keyfile.Text(text))
-	return err == nil && chain[0].VerifyHostname(m.Host()) == nil
+	leaf := leafIn(text)
+	return leaf != nil && leaf.VerifyHostname(m.Host()) == nil
 }
 
 // NamesIn returns the host names and the IP addresses of the first certificate in text, if there is one.
 func NamesIn(text []byte) []string {
+	leaf := leafIn(text)
+	if leaf == nil {
+		return nil
+	}
+	return auth.CertificateNames(leaf)
+}
+
+// leafIn returns the first certificate in text; nil: there is none.
+func leafIn(text []byte) *x509.Certificate {
 	chain, err := credential.ParseCertificates(keyfile.Text(text))
 	if err != nil {
 		return nil
 	}
-	return auth.CertificateNames(chain[0])
+	return chain[0]
 }
 
-// keepsCertificate decides for a bundle with a Spare certificate whether the host keeps its own, which is in current.
-func (in *Installation) keepsCertificate(current map[string][]byte) (bool, error) {
+// namesBeyond returns the names of the first certificate in text that the first one in other lacks.
+func namesBeyond(text, other []byte) []string {
+	has := NamesIn(other)
+	return slices.DeleteFunc(NamesIn(text), func(name string) bool { return slices.Contains(has, name) })
+}
+
+// keepsCertificate decides whether the host keeps its own certificate, which is in current.
+func (in *Installation) keepsCertificate(current map[string][]byte, overwrite bool) (bool, error) {
 	b := in.Bundle
 	own := current[Certificate]
 	pair := slices.Concat(keyfile.Text(own), []byte("\n"), keyfile.Text(current[PrivateKey]))
 	valid := func(text []byte) bool { return b.Member.Verify(text, b.Files[Authorities], time.Now()) == nil }
+
+	if !b.Spare {
+		in.KeepsRenewal = !overwrite && b.undoesRenewal(own) && valid(pair)
+		return in.KeepsRenewal, nil
+	}
 
 	switch {
 	case valid(pair):
@@ -69,18 +90,32 @@ func (in *Installation) keepsCertificate(current map[string][]byte) (bool, error
 	return false, &ConflictError{CodeNoCertificate, fmt.Sprintf("neither %s nor the bundle has a valid certificate for %s", in.Dir, b.Member.Host())}
 }
 
-// lostNames returns the names of the certificate in use that the one of the bundle lacks.
-func (in *Installation) lostNames(current []byte) []string {
-	next := NamesIn(in.Bundle.Files[Certificate])
-	return slices.DeleteFunc(NamesIn(current), func(name string) bool { return slices.Contains(next, name) })
-}
-
-// undoesRenewal reports whether the certificate of the bundle was issued before the one in use, and also expires before it.
-func (in *Installation) undoesRenewal(current []byte) bool {
-	own, ownErr := credential.ParseCertificates(keyfile.Text(current))
-	next, nextErr := credential.ParseCertificates(keyfile.Text(in.Bundle.Files[Certificate]))
-	if ownErr != nil || nextErr != nil {
+// undoesRenewal reports whether own is a renewal of the certificate of b: it has the same issuer and all the names, and lasts longer.
+func (b *Bundle) undoesRenewal(own []byte) bool {
+	has, offered := leafIn(own), leafIn(b.Files[Certificate])
+	if has == nil || offered == nil {
 		return false
 	}
-	return next[0].NotBefore.Before(own[0].NotBefore) && next[0].NotAfter.Before(own[0].NotAfter)
+
+	servesAsWell := bytes.Equal(has.RawIssuer, offered.RawIssuer) && len(namesBeyond(b.Files[Certificate], own)) == 0
+	described := auth.DescribeCertificates([]*x509.Certificate{has, offered})
+	return servesAsWell && credential.UndoesRenewal(described[0], described[1], b.ReplacedCertificates)
+}
+
+// weighCertificate notes what the member loses with the certificate of the bundle.
+func (in *Installation) weighCertificate(h host) {
+	has, offered := leafIn(h.files[Certificate]), leafIn(in.Bundle.Files[Certificate])
+	if has == nil || offered == nil {
+		return
+	}
+	in.OwnExpiry = has.NotAfter
+	in.OfferedExpiry = offered.NotAfter
+
+	if !slices.Contains(in.Changed, Certificate) {
+		return
+	}
+	in.Shortens = offered.NotAfter.Before(has.NotAfter)
+	if sameMember := h.byHand || !in.Fresh && h.Member == in.Bundle.Member; sameMember {
+		in.LostNames = namesBeyond(h.files[Certificate], in.Bundle.Files[Certificate])
+	}
 }

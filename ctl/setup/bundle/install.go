@@ -9,6 +9,7 @@ import (
 	"maps"
 	"os"
 	"slices"
+	"time"
 
 	"github.com/tidaldb/tidal/ctl/setup/credential"
 	"github.com/tidaldb/tidal/ctl/setup/judge"
@@ -41,14 +42,18 @@ type Installation struct {
 	Fresh bool
 	// Gains is set if the member would accept a credential that it does not accept now.
 	Gains bool
+	// Revokes is set if it would stop accepting a credential or a role.
+	Revokes bool
 	// Regained are the credentials that the member accepts again, because an edit on this host is overwritten.
 	Regained []credential.Grant
 	// Revived are the credentials of another cluster's bundle that were revoked on this host before.
 	Revived []credential.Grant
 	// LostNames are those for which the member's certificate would no longer be valid.
 	LostNames []string
-	// UndoesRenewal is set if the member gets an older certificate than it has. No edition shows a renewal by an earlier version.
-	UndoesRenewal bool
+	// KeepsRenewal is set if the member keeps its certificate, because that of the bundle is from before its last renewal. Shortens is
+	// set if it gets a certificate that ends sooner than its own. The two expiries are those of the host and of the bundle.
+	KeepsRenewal, Shortens   bool
+	OwnExpiry, OfferedExpiry time.Time
 	// Reconfigures is set if the settings change in a way that a running member takes only at a restart.
 	Reconfigures bool
 
@@ -69,6 +74,10 @@ type host struct {
 // Plan compares a bundle with a directory, and changes nothing. The error may be a *ConflictError. With overwrite, the bundle replaces
 // whatever is there, unless that would undo a revocation.
 func Plan(dir string, b *Bundle, overwrite bool) (*Installation, error) {
+	if inUse, err := InUse(dir); err == nil { // readHost reports a directory that cannot be read.
+		b = b.inEditionOf(inUse)
+	}
+
 	in := &Installation{Dir: dir, Bundle: b.clone()}
 	h, err := in.readHost(overwrite)
 	if err != nil {
@@ -158,8 +167,8 @@ func (in *Installation) chooseFiles(h host, overwrite bool) (conflict error) {
 	b := in.Bundle
 	for _, name := range Files() {
 		replaces := overwrite
-		if name == Certificate && b.Spare {
-			keeps, err := in.keepsCertificate(h.files)
+		if name == Certificate {
+			keeps, err := in.keepsCertificate(h.files, overwrite)
 			if err != nil {
 				conflict = cmp.Or(conflict, err)
 				continue
@@ -168,7 +177,7 @@ func (in *Installation) chooseFiles(h host, overwrite bool) (conflict error) {
 				b.Sums[name] = cmp.Or(h.Sums[name], sum(h.files[name]))
 				continue
 			}
-			replaces = true
+			replaces = overwrite || b.Spare
 		}
 
 		content, exists := h.files[name]
@@ -208,18 +217,15 @@ func (in *Installation) weigh(h host, overwrite bool) {
 	gains := after.Beyond(before)
 
 	in.Gains = len(gains) > 0
+	in.Revokes = !in.Fresh && len(before.Beyond(after)) > 0
 	in.Reconfigures = in.reconfigures(h.files[Settings], next[Settings])
+	in.weighCertificate(h)
 	in.noteRevocations(h, before, after)
 
 	in.hearing = judge.Case{Purpose: judge.Update, Overwrite: overwrite, Bundle: in.Bundle.ToJudge("this bundle")}
 	if in.Fresh {
 		in.hearing.Purpose = judge.NewHost
 		in.Revived = slices.DeleteFunc(after.CredentialsBeyond(before), func(g credential.Grant) bool { return !slices.Contains(h.Revoked, g.ID) })
-
-		// The edition of another cluster counts only against a bundle without one.
-		if h.installed && overwrite && in.Bundle.Inferred && !h.Inferred {
-			in.hearing.Host = &judge.Host{Dir: in.Dir, Version: h.place()}
-		}
 		return
 	}
 
@@ -228,10 +234,6 @@ func (in *Installation) weigh(h host, overwrite bool) {
 	}
 	if in.discards {
 		in.Regained = after.CredentialsBeyond(before)
-	}
-	if slices.Contains(in.Changed, Certificate) && (h.byHand || h.Member == in.Bundle.Member) {
-		in.LostNames = in.lostNames(h.files[Certificate])
-		in.UndoesRenewal = in.undoesRenewal(h.files[Certificate])
 	}
 }
 

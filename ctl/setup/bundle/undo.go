@@ -2,24 +2,14 @@ package bundle
 
 import (
 	"bytes"
-	"errors"
 	"os"
-	"path/filepath"
 	"slices"
-	"time"
 )
 
-// Former is a directory as it was before an Installation.
-type Former struct {
-	Installation
-	modified time.Time // of the settings
-}
-
-// Former returns what Apply would replace, or nil if the directory has no whole installation to return to.
-func (in *Installation) Former() *Former {
+// Former returns the installation that puts back what Apply would replace, or nil if the directory has no whole one to return to.
+func (in *Installation) Former() *Installation {
 	manifest, err := Installed(in.Dir)
-	info, statErr := os.Stat(filepath.Join(in.Dir, Settings))
-	if errors.Join(err, statErr) != nil {
+	if err != nil {
 		return nil
 	}
 
@@ -40,13 +30,5 @@ func (in *Installation) Former() *Former {
 		b.Files[Certificate] = slices.Concat(b.Files[Certificate], []byte("\n"), text)
 		b.Sums[Certificate] = sum(b.Files[Certificate])
 	}
-	return &Former{Installation{Dir: in.Dir, Bundle: b, Changed: in.Changed, paths: in.paths}, info.ModTime()}
-}
-
-// Restore puts the files back. The settings get their former time too, by which a later start sees that they have not changed.
-func (f *Former) Restore(group int) error {
-	if err := f.Apply(group); err != nil {
-		return err
-	}
-	return os.Chtimes(filepath.Join(f.Dir, Settings), time.Time{}, f.modified)
+	return &Installation{Dir: in.Dir, Bundle: b, Changed: in.Changed, paths: in.paths}
 }

@@ -26,8 +26,10 @@ func (v Version) RelationTo(installed Version) Relation {
 	switch {
 	case v.Inferred && installed.Inferred:
 		return v.relationBySerial(installed)
+	case v.Inferred && v.Serial < installed.Serial:
+		return Precedes
 	case v.Inferred:
-		// 0.4.0 raises the serial number of any copy each time it writes, so that number shows nothing against an edition.
+		// 0.4.0 raises the serial number of any copy each time it writes, so a high number shows nothing against an edition.
 		return Diverges
 	case installed.Inferred:
 		return v.relationToInferred(installed)

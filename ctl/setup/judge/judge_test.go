@@ -138,6 +138,7 @@ func TestJudge_Cases(t *testing.T) {
 		{"a revoked key with --overwrite", overwriting(onHost(bundle(added, withKey), revoked, contractor())), Outdated},
 		{"a key that 0.4.0 may have revoked, with --overwrite", overwriting(onHost(bundle(forked, withKey), revoked, nil)), Outdated},
 		{"a change by 0.4.0", onHost(bundle(released(9, withKey), withKey), revoked, nil), Outdated},
+		{"the first bundle of 0.4.0", onHost(bundle(released(1, withKey), withKey), revoked, nil), Older},
 		{"a harmless change by 0.4.0, with --overwrite", overwriting(onHost(bundle(released(9, withoutKey), withoutKey), revoked, nil)), Outdated},
 
 		// A host that has had only bundles of 0.4.0.

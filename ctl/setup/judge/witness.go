@@ -50,15 +50,15 @@ func (c Case) host() witness {
 	w := witness{relation: c.Bundle.RelationTo(h.Version), excuses: c.Overwrite}
 	unaware := c.Bundle.Name + " was made without knowing the files in " + h.Dir
 	w.behind = outdated(unaware + ", so it could undo a change")
-	if w.relation == edition.Precedes {
-		w.behind = &Refusal{Reason: Older, Detail: h.Dir + " has a later bundle than this one"}
-	}
 
 	// With such a bundle the host would lose its edition, and so its protection against the next one.
 	if c.Bundle.Inferred && !h.Inferred {
 		w.excuses = false
-		w.behind = outdated("tidalctl 0.4.0 or earlier has written " + c.Bundle.Name + ", so it could undo a change in " + h.Dir +
-			", which has the bundle of a later version; upgrade tidalctl where you write bundles")
+		w.behind = outdated("tidalctl 0.4.0 or earlier has written " + c.Bundle.Name + ", and it does more than renew the certificate with all its names, " +
+			"so it could undo a change in " + h.Dir + "; upgrade tidalctl where you write bundles")
+	}
+	if w.relation == edition.Precedes {
+		w.behind = &Refusal{Reason: Older, Detail: h.Dir + " has a later bundle than this one"}
 	}
 
 	remembered := slices.DeleteFunc(slices.Clone(h.Gains), func(g credential.Grant) bool { return !slices.Contains(h.Revoked, g.ID) })

@@ -36,7 +36,7 @@ func dirFlag(cmd *cobra.Command, path *string) {
 	kit.FlagFiles(cmd, "dir")
 }
 
-// report says what the next bundles change, for a command that takes no edits.
+// report says what the next bundles change, for a command that takes only the revocations among the edits.
 func report(f *kit.Factory, d *setup.Dir, compared *comparison) {
 	for _, line := range compared.lines(d) {
 		f.Note(line)
@@ -98,7 +98,7 @@ type bundlesAnswer struct {
 	// ClientFile has the authorities for applications, and Warnings say what common clients would refuse.
 	ClientFile string   `json:"client_file"`
 	Warnings   []string `json:"warnings,omitempty"`
-	// Notes say what a refresh has found, such as a revocation that it has undone.
+	// Notes say what a refresh has found, such as a revocation that it has undone, and which edits the bundles have taken unasked.
 	Notes []string `json:"notes,omitempty"`
 }
 
@@ -119,6 +119,7 @@ func printBundles(f *kit.Factory, d *setup.Dir, members []bundle.Member, compare
 	if compared != nil {
 		a.Changes = compared.changes
 		a.Uncompared = compared.uncompared()
+		a.Notes = append(a.Notes, compared.warnings...)
 	}
 
 	t := kit.Table("member", "endpoint", "peers", "bundle")

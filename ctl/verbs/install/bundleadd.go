@@ -99,6 +99,7 @@ func (o *addOptions) plan(ctx context.Context, host string) (*addition, error) {
 	}
 
 	a.compared = askAbout(ctx, o.f, d)
+	a.compared.takeRevocations(d)
 	if err := a.compared.check(ctx, d, judge.AddMember); err != nil {
 		return nil, err
 	}

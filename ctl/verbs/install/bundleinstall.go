@@ -44,7 +44,7 @@ and for one that was made without knowing the files of this host or of the other
 		if err != nil {
 			return nil, err
 		}
-		return []api.Check{kit.Effect("%s", effectOf(in))}, nil
+		return append(checksOf(in), kit.Effect("%s", effectOf(in))), nil
 	})
 }
 
@@ -88,6 +88,14 @@ func (o *hostOptions) nextStart(ctx context.Context, in *bundle.Installation) *l
 		l.tidald = cmp.Or(programOf(l.unit), found)
 	}
 	return l
+}
+
+// checksOf returns the warnings of an installation for a dry run.
+func checksOf(in *bundle.Installation) (checks []api.Check) {
+	for _, warning := range warningsOf(in) {
+		checks = append(checks, api.Check{Code: "files", OK: true, Warning: true, Detail: warning})
+	}
+	return checks
 }
 
 func effectOf(in *bundle.Installation) string {

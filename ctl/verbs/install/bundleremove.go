@@ -79,6 +79,8 @@ func (o *removeOptions) plan(ctx context.Context, name string) (*removal, error)
 	if err := d.Remove(name); err != nil {
 		return nil, unusable(d, err)
 	}
+
+	r.compared.takeRevocations(d)
 	return r, r.compared.check(ctx, d, judge.Write)
 }
 

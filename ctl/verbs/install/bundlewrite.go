@@ -29,7 +29,8 @@ func newBundleWriteCmd(f *kit.Factory) *cobra.Command {
 		Use:   "write",
 		Short: "Write all bundles again, after you have edited the settings or the keys",
 		Long: `Check tidal.yaml and api.keys in the directory of init, and write the bundle of every member
-again. Then run "tidalctl bundle install" on each host. No other command takes your edits.
+again. Then run "tidalctl bundle install" on each host. Other commands take only those of
+your edits that revoke an API key or a role.
 
 It compares the directory with the members first, and says what the bundles add and remove.
 If no member responds, it says so and goes on. At a terminal, it asks before it takes

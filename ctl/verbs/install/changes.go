@@ -1,7 +1,7 @@
 package install
 
 import (
-	"os"
+	"context"
 	"path/filepath"
 	"slices"
 	"strings"
@@ -11,37 +11,58 @@ import (
 	"github.com/tidaldb/tidal/ctl/setup/systemd"
 )
 
-// changedSince returns what has changed since a process of the member was started; empty: nothing that counts only at a start.
-func (l *launch) changedSince(pid int, started time.Time) string {
-	if l.Reconfigures {
-		return bundle.Settings
-	}
+func (l *launch) settingsPath() string { return filepath.Join(l.Dir, bundle.Settings) }
 
-	// The unit of the package is left out: after an upgrade, the operator decides when each member restarts.
-	files := []string{filepath.Join(l.Dir, bundle.Settings)}
+// isScripted reports whether the unit runs a script. That can start tidald in any way, so its process says nothing about the unit.
+func (l *launch) isScripted() bool {
+	return l.unit != nil && len(l.unit.Command) > 0 && l.unit.Command[0] != l.tidald
+}
+
+// filesOfStart returns the files whose changes the process of the member does not show. The unit of the package is left out: after an
+// upgrade, the operator decides when each member restarts.
+func (l *launch) filesOfStart() []string {
+	files := []string{l.settingsPath()}
 	if l.unit != nil {
 		files = append(files, l.unit.DropIns...)
 	}
-
-	// A script can start tidald in any way, so its process says nothing about the unit. Only the times of the files do.
-	scripted := l.unit != nil && len(l.unit.Command) > 0 && l.unit.Command[0] != l.tidald
-	if scripted {
+	if l.isScripted() {
 		files = append(files, slices.DeleteFunc(slices.Clone(l.unit.EnvironmentFiles), func(path string) bool { return filepath.Base(path) == bundle.EnvFile })...)
 	}
-	for _, path := range files {
-		if info, err := os.Stat(path); err == nil && info.ModTime().After(started) {
-			return path
+	return files
+}
+
+// changedSince returns what has changed since a process of the member was started; empty: nothing that counts only at a start.
+// shown is false if that is a file which was written since, and whose former content is unknown.
+func (o *startOptions) changedSince(ctx context.Context, l *launch, pid int, started time.Time) (what string, shown bool) {
+	if l.Reconfigures {
+		return bundle.Settings, true
+	}
+
+	written := ""
+	for _, path := range l.filesOfStart() {
+		switch l.compareFile(path, started, func() finding { return o.askAboutSettings(ctx, l) }) {
+		case different:
+			return path, true
+		case unknown:
+			written = path
 		}
 	}
 
-	// A file that was removed has no time, so the process itself is compared too.
+	if changed := l.changedInProcess(pid); changed != "" {
+		return changed, true
+	}
+	return written, false
+}
+
+// changedInProcess returns in what a process of the member differs from one that would be started now; empty: in nothing that is visible.
+func (l *launch) changedInProcess(pid int) string {
 	p, visible := systemd.ProcessOf(pid)
 	if l.hadData { // They are ignored then. A restore ends by removing the first, and the next bundle after it brings back the second.
 		p.Environment[envRestore] = l.env[envRestore]
 		p.Environment[envAwaitJoin] = l.env[envAwaitJoin]
 	}
 	switch {
-	case !visible, scripted:
+	case !visible, l.isScripted():
 		return ""
 	case l.unit != nil:
 		return l.differsFromUnit(p)

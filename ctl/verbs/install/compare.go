@@ -14,6 +14,7 @@ import (
 	"github.com/tidaldb/tidal/ctl/client"
 	"github.com/tidaldb/tidal/ctl/setup"
 	"github.com/tidaldb/tidal/ctl/setup/bundle"
+	"github.com/tidaldb/tidal/ctl/setup/credential"
 	"github.com/tidaldb/tidal/ctl/setup/judge"
 	"github.com/tidaldb/tidal/ctl/setup/survey"
 	"github.com/tidaldb/tidal/ctl/verbs/kit"
@@ -51,6 +52,8 @@ type comparison struct {
 	members survey.Members
 	err     error // why none has said anything
 	changes survey.Changes
+	// warnings are about the keys that the operator has deleted. See takeRevocations.
+	warnings []string
 }
 
 // askAbout asks the members of a directory. It must come before the changes of the command, which may replace the credentials.
@@ -73,6 +76,17 @@ func askAbout(ctx context.Context, f *kit.Factory, d *setup.Dir) *comparison {
 
 	members, err := askMembers(ctx, f, endpoints, files)
 	return &comparison{members: members, err: err}
+}
+
+// takeRevocations keeps the keys that the operator has deleted out of the next bundles. If it cannot, the command still does its own job.
+func (c *comparison) takeRevocations(d *setup.Dir) {
+	revoked, err := d.TakeRevocations("")
+	if err != nil {
+		c.warnings = append(c.warnings, err.Error())
+	}
+	if len(revoked) > 0 {
+		c.warnings = append(c.warnings, "the bundles also revoke "+credential.Describe(revoked)+", as your edit asks; install them on all hosts")
+	}
 }
 
 // check finds what the next bundles of d would change, and refuses them if d is too old for a purpose. It also takes over the roles of
@@ -115,6 +129,9 @@ func (c *comparison) lines(d *setup.Dir) (lines []string) {
 	}
 	for _, line := range c.changes.Lines() {
 		lines = append(lines, "the bundles "+line)
+	}
+	for _, warning := range c.warnings {
+		lines = append(lines, "warning: "+warning)
 	}
 
 	if why := c.uncompared(); why != "" {

@@ -19,7 +19,7 @@ func (o *startOptions) checkForeground(ctx context.Context, l *launch) error {
 		return nil
 	}
 
-	if changed := l.changedSince(s.PID, s.StartedAt); changed != "" {
+	if changed, _ := o.changedSince(ctx, l, s.PID, s.StartedAt); changed != "" {
 		return &ctl.RefusedError{
 			Code:   codeOtherProcess,
 			Detail: fmt.Sprintf("%s runs as process %d, and %s has changed since it was started; stop it, and repeat the command", s.Name, s.PID, changed),
@@ -34,6 +34,8 @@ func (o *startOptions) startInForeground(l *launch) error {
 	if err := l.permitNewCluster(); err != nil {
 		return l.halfway(err)
 	}
+
+	l.recordContents()
 	if l.waiting != nil { // It needs only the permission.
 		return o.f.Finish(hostDocument(l, l.waiting.Phase))
 	}

@@ -8,6 +8,7 @@ import (
 	"os"
 	"path/filepath"
 	"strings"
+	"time"
 
 	"github.com/spf13/cobra"
 
@@ -159,8 +160,15 @@ func warningsOf(in *bundle.Installation) (warnings []string) {
 	for _, grant := range in.Revived {
 		warnings = append(warnings, "this bundle of another cluster brings back "+grant.What+", which was revoked on this host")
 	}
-	if in.UndoesRenewal {
-		warnings = append(warnings, "this bundle has an older certificate than "+name+" has; if it was renewed on purpose, run tidalctl rotate certificates again")
+
+	own := in.OwnExpiry.UTC().Format(time.RFC3339)
+	offered := in.OfferedExpiry.UTC().Format(time.RFC3339)
+	if in.KeepsRenewal {
+		warnings = append(warnings, name+" keeps its certificate, which is valid until "+own+", because that of the bundle is older and ends at "+offered+
+			"; refresh the directory of init from this host")
+	}
+	if in.Shortens {
+		warnings = append(warnings, "the new certificate of "+name+" ends at "+offered+", sooner than the one that it replaces, at "+own)
 	}
 	if len(in.LostNames) > 0 {
 		warnings = append(warnings, "the certificate of "+name+" is no longer valid for "+strings.Join(in.LostNames, ", "))

@@ -112,25 +112,38 @@ func (o *startOptions) checkService(ctx context.Context, l *launch) error {
 	if !known {
 		started = time.Now()
 	}
-	changed := l.changedSince(l.unit.PID, started)
-	l.restarts = o.Restart || changed != ""
+	changed, shown := o.changedSince(ctx, l, l.unit.PID, started)
+	l.restarts = o.Restart
 	if changed == "" || o.Restart {
 		return nil
 	}
 
-	// Tools run this command on all hosts at once, so no check of the others could make a restart safe.
-	if running && o.isNeeded(ctx, l) {
-		return &ctl.RefusedError{
-			Code:   codeRestartNeeded,
-			Detail: fmt.Sprintf("%s has changed since %s was started, and a member that serves restarts only with --restart, one after the other", changed, s.Name),
-			Try: []string{
-				"tidalctl rolling restart --exec 'ssh {host} sudo tidalctl start --restart - < " + l.Bundle.Cluster + "/{name}.bundle'  # where you ran init",
-				"sudo tidalctl start --restart  # only here; name the bundle if it is new",
-			},
-		}
+	if !running || !o.isNeeded(ctx, l) {
+		l.restarts = true
+		o.f.Note(changed + " has changed since " + l.Bundle.Member.Name + " was started, which takes a restart")
+		return nil
 	}
-	o.f.Note(changed + " has changed since " + l.Bundle.Member.Name + " was started, which takes a restart")
-	return nil
+	if !shown {
+		o.warn(l, changed+" was written since "+s.Name+" was started; if its content has changed, repeat the command with --restart")
+		return nil
+	}
+
+	// Tools run this command on all hosts at once, so no check of the others could make a restart safe.
+	refusal := &ctl.RefusedError{
+		Code:   codeRestartNeeded,
+		Detail: fmt.Sprintf("%s has changed since %s was started, and a member that serves restarts only with --restart, one after the other", changed, s.Name),
+		Try: []string{
+			"tidalctl rolling restart --exec 'ssh {host} sudo tidalctl start --restart - < " + l.Bundle.Cluster + "/{name}.bundle'  # where you ran init",
+			"sudo tidalctl start --restart  # only here; name the bundle if it is new",
+		},
+	}
+
+	// A revocation needs no restart, and must not wait for one.
+	if l.Revokes && !o.previewing {
+		l.restartRefusal = refusal
+		return nil
+	}
+	return refusal
 }
 
 // isNeeded reports whether the member serves in a cluster that a rolling restart would keep available.
@@ -172,6 +185,8 @@ func (o *startOptions) startService(ctx context.Context, l *launch) error {
 	if err != nil {
 		return err
 	}
+
+	l.recordContents()
 	if s.Phase == api.RoleRemoved {
 		defer o.f.Note("warning: " + s.Name + " was removed from its cluster, and takes no part with the data in " + l.dataDir + "; see tidalctl explain removed or, if an empty disk has replaced it, tidalctl explain former_disk")
 	} else if s.Phase != api.PhaseServing {

@@ -51,6 +51,9 @@ type launch struct {
 	unfit    error    // why tidald refuses the installed files; nil: it accepts them, or was not asked
 	warnings []string // for the document
 
+	// restartRefusal ends the command once the files are installed; nil: the command goes on.
+	restartRefusal error
+
 	restarts bool             // the service runs, and is stopped first
 	waiting  *api.LocalStatus // of a member that runs in the foreground, and needs only the permission; nil: there is none
 }
@@ -68,8 +71,9 @@ For root on a machine with the package, it enables and starts tidald.service, an
 only when that runs with these files. It mends their owners and modes, and those of the data.
 If the settings, the variables or the unit have changed, it restarts a member that is waiting
 or cut off. One that serves among three or more voters needs --restart (exit 6), which is for
-"tidalctl rolling restart --exec". Without the service the command becomes "tidald serve",
-and runs until it is stopped. More variables go into tidald.env in the member's directory.
+"tidalctl rolling restart --exec"; a bundle that revokes a credential is installed even so.
+Without the service the command becomes "tidald serve", and runs until it is stopped. More
+variables go into tidald.env in the member's directory.
 
 The members create the cluster only at the first start on each host, within a day of init.
 Later, a member with an empty disk joins the others or waits, so that the same bundle safely
@@ -111,7 +115,7 @@ func (o *startOptions) preview(ctx context.Context, args []string) ([]api.Check,
 	if l.permit {
 		effect += ", and may create the cluster"
 	}
-	return []api.Check{kit.Passed("files", "%s", effectOf(l.Installation)), kit.Effect("%s", effect)}, nil
+	return append(checksOf(l.Installation), kit.Passed("files", "%s", effectOf(l.Installation)), kit.Effect("%s", effect)), nil
 }
 
 func (o *startOptions) run(ctx context.Context, args []string) error {
@@ -127,6 +131,12 @@ func (o *startOptions) run(ctx context.Context, args []string) error {
 	if l.unfit != nil {
 		return o.unusable(l, former)
 	}
+	if l.restartRefusal != nil {
+		return &ctl.ActionError{
+			What: "the member was not restarted", Err: l.restartRefusal, Effect: api.EffectApplied,
+			State: "the bundle is installed, because it revokes a credential; the member takes its keys within seconds",
+		}
+	}
 
 	if l.unit != nil {
 		return o.startService(ctx, l)
@@ -141,7 +151,7 @@ func (l *launch) halfway(err error) error {
 
 // unusable is the error of a start whose files tidald refuses. It puts the former files back, if there are any, because the member would
 // not survive its next restart with the new ones.
-func (o *startOptions) unusable(l *launch, former *bundle.Former) error {
+func (o *startOptions) unusable(l *launch, former *bundle.Installation) error {
 	err := l.unfit
 	again := l.commandPrefix(o.f) + "tidalctl start"
 	if former == nil || len(l.Changed) == 0 {
@@ -149,7 +159,7 @@ func (o *startOptions) unusable(l *launch, former *bundle.Former) error {
 			What: notStarted, Err: err, Effect: api.EffectApplied, State: "its files are in " + l.Dir, Try: []string{again + "  # once that is corrected"},
 		}
 	}
-	if failed := former.Restore(groupOf(l.Dir, l.unit)); failed != nil {
+	if failed := former.Apply(groupOf(l.Dir, l.unit)); failed != nil {
 		return l.halfway(errors.Join(err, failed))
 	}
 

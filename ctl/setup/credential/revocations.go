@@ -1,0 +1,65 @@
+package credential
+
+import (
+	"slices"
+	"strings"
+
+	"github.com/tidaldb/tidal/daemon/auth"
+)
+
+// WithRevocationsOf returns f with those edits of a draft that take a secret or a role from a key. Such a key gets all the lines that
+// the draft has for it, so that a secret which was replaced has its successor. Every other line stays, and so does the key named except.
+func (f KeyFile) WithRevocationsOf(draft KeyFile, except string) KeyFile {
+	reduced := map[string]bool{}
+	for _, line := range f.lines() {
+		if line.name != except && draft.takesFrom(line) {
+			reduced[line.name] = true
+		}
+	}
+
+	var out strings.Builder
+	dropped := map[string]bool{}
+	for text := range strings.Lines(string(f)) {
+		if line, ok := parseKeyLine(text); ok && reduced[line.name] {
+			dropped[line.secret] = true
+			continue
+		}
+		out.WriteString(withLineFeed(text))
+	}
+	if len(dropped) == 0 {
+		return f
+	}
+
+	for text := range strings.Lines(string(draft)) {
+		if line, ok := parseKeyLine(text); ok && (reduced[line.name] || dropped[line.secret]) {
+			out.WriteString(withLineFeed(text))
+		}
+	}
+	return KeyFile(out.String())
+}
+
+// takesFrom reports whether f lacks the secret of a line, or one of its roles. A line that only has a typo takes nothing.
+func (f KeyFile) takesFrom(before keyLine) bool {
+	for text := range strings.Lines(string(f)) {
+		fields := strings.Fields(text)
+		if !slices.Contains(fields, before.secret) || strings.HasPrefix(fields[0], "#") {
+			continue
+		}
+
+		after, _ := parseKeyLine(text) // ParseKeys decides whether the line is valid.
+		if _, err := auth.ParseKeys([]byte(text)); err != nil {
+			return false
+		}
+		roles := strings.Split(after.roles, ",")
+		return slices.ContainsFunc(strings.Split(before.roles, ","), func(role string) bool { return !slices.Contains(roles, role) })
+	}
+	return true
+}
+
+// HasSameKeys reports whether two files differ at most in their comments, and in the order and the layout of their lines.
+func (f KeyFile) HasSameKeys(other KeyFile) bool {
+	own, theirs := f.lines(), other.lines()
+	return len(own) == len(theirs) && !slices.ContainsFunc(own, func(line keyLine) bool { return !slices.Contains(theirs, line) })
+}
+
+func withLineFeed(line string) string { return strings.TrimSuffix(line, "\n") + "\n" }

@@ -1,0 +1,123 @@
+package setup
+
+import (
+	"bytes"
+	"errors"
+	"os"
+	"path/filepath"
+	"slices"
+	"testing"
+	"time"
+
+	"github.com/tidaldb/tidal/ctl/setup/bundle"
+)
+
+// renewAsReleased renews the certificate of a as 0.4.0 does, and returns it.
+func renewAsReleased(t *testing.T, d *Dir, now time.Time, names ...string) []byte {
+	t.Helper()
+	text := must(must(d.Authority()).Issue(d.Members[0], now, DefaultLifetime, names...))
+	check(t, d.Write(CertificateFile("a"), text))
+	writeAsReleased(t, d)
+	return text
+}
+
+func copyOf(t *testing.T, d *Dir) *Dir {
+	t.Helper()
+	path := filepath.Join(t.TempDir(), "copy")
+	check(t, os.CopyFS(path, os.DirFS(d.Path)))
+	return must(Open(path))
+}
+
+func expectConflict(t *testing.T, host string, b *bundle.Bundle, want string) {
+	t.Helper()
+	_, err := bundle.Plan(host, b, false)
+	if conflict, ok := errors.AsType[*bundle.ConflictError](err); !ok || conflict.Code != want {
+		t.Errorf("got %v, want %s", err, want)
+	}
+}
+
+func TestPlan_TakesOnlyARenewalFromAnEarlierVersion(t *testing.T) {
+	t.Parallel()
+	d := create(t, nil, "a")
+	firstDay := copyOf(t, d)
+	writeAsReleased(t, firstDay)
+
+	// The operator's tidal.yaml lists the later member, and that of the host does not.
+	later := must(bundle.ParseMember("b"))
+	check(t, errors.Join(d.Add(later, must(d.NewCertificate(later, "", nil, time.Now()))), d.Publish(), d.Publish()))
+	host := t.TempDir()
+	installOn(t, d, "a", host)
+
+	renewAsReleased(t, d, time.Now().Add(time.Minute), "lb.example")
+	in := installOn(t, d, "a", host)
+	if installed := must(bundle.Installed(host)); !slices.Equal(in.Changed, []string{bundle.Certificate}) || installed.Edition != d.Lineage().Edition {
+		t.Errorf("the renewal changes %q, and leaves the edition %q", in.Changed, installed.Edition)
+	}
+
+	// "start" goes on after this one, as it did in that version.
+	expectConflict(t, host, firstDay.readBundle("a"), bundle.CodeOlderBundle)
+
+	renewAsReleased(t, d, time.Now().Add(time.Hour))
+	expectConflict(t, host, d.readBundle("a"), bundle.CodeStaleBundle)
+
+	check(t, d.Write(bundle.PeerKeys, NewPeerKey()))
+	renewAsReleased(t, d, time.Now().Add(time.Hour), "lb.example")
+	expectConflict(t, host, d.readBundle("a"), bundle.CodeStaleBundle)
+}
+
+func TestPlan_KeepsARenewalThatNoEditionShows(t *testing.T) {
+	t.Parallel()
+	d := create(t, nil, "a")
+	check(t, d.Delete(RecordFile))
+	writeAsReleased(t, d)
+	host := t.TempDir()
+	installOn(t, d, "a", host)
+
+	timer := copyOf(t, d)
+	renewed := renewAsReleased(t, timer, time.Now().Add(time.Minute))
+	installOn(t, timer, "a", host)
+	hasRenewal := func() bool { return bytes.Equal(must(os.ReadFile(filepath.Join(host, bundle.Certificate))), renewed) }
+
+	d = must(Open(d.Path))
+	for i := range 2 {
+		d.Put(bundle.PeerKeys, NewPeerKey())
+		check(t, d.Publish())
+		if in := installOn(t, d, "a", host); !hasRenewal() || !slices.Equal(in.Changed, []string{bundle.PeerKeys}) {
+			t.Errorf("bundle %d changes %q", i, in.Changed)
+		}
+	}
+
+	// A new certificate with a short life is meant.
+	d.LifetimeHours = 24
+	d.PutCertificate("a", must(d.NewCertificate(d.Members[0], "", nil, time.Now().Add(time.Hour))))
+	check(t, d.Publish())
+	if installOn(t, d, "a", host); hasRenewal() {
+		t.Error("the host refuses a later certificate")
+	}
+}
+
+// After the revocation, the files are the same as those that have named the first edition.
+func TestOpen_ReusesNoEditionAfterAnEarlierVersion(t *testing.T) {
+	t.Parallel()
+	d := create(t, nil, "a")
+	keys := d.Written(bundle.APIKeys)
+	check(t, d.Delete(RecordFile))
+	writeAsReleased(t, d)
+
+	d = must(Open(d.Path))
+	d.Put(bundle.APIKeys, append(slices.Clone(keys), "contractor read 0123456789abcdef0001\n"...))
+	check(t, d.Publish())
+	withKey := d.readBundle("a")
+	host := t.TempDir()
+	installOn(t, d, "a", host)
+
+	d.Put(bundle.APIKeys, keys)
+	check(t, d.Publish())
+	installOn(t, d, "a", host)
+
+	writeAsReleased(t, d)
+	d = must(Open(d.Path))
+	check(t, d.Publish())
+	installOn(t, d, "a", host)
+	expectConflict(t, host, withKey, bundle.CodeOlderBundle)
+}
