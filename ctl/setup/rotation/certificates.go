@@ -143,7 +143,7 @@ func prepareCertificates(r *Rotation, _ time.Time) error {
 	return err
 }
 
-// checkCertificates refuses a renewal that would not do what it is asked for. It needs the reports of the members.
+// checkCertificates refuses a renewal that cannot do what it is asked for. It needs the reports of the members.
 func (r *Rotation) checkCertificates(now time.Time) error {
 	known := r.dir.Names()
 	for _, m := range r.dir.Members {
@@ -165,7 +165,7 @@ func (r *Rotation) checkCertificates(now time.Time) error {
 		return err == nil && len(m.Setup.Chain) > 0 && m.Setup.Chain[0].Fingerprint == auth.CertificateFingerprint(chain[0])
 	})
 	if len(unchanged) > 0 && len(unchanged) == len(r.members) {
-		return &RefusedError{CodeNotRenewed, r.state.Certs + " has the certificates that the members use already; have new ones issued first"}
+		r.warn(r.state.Certs + " has the certificates that the members use already, so this renews nothing; have new ones issued")
 	}
 	return nil
 }
@@ -180,6 +180,11 @@ func issueCertificates(r *Rotation, certs string, now time.Time) error {
 	for member, text := range all {
 		r.dir.PutCertificate(member, text)
 	}
+
+	// A member may have a certificate that the directory never had.
+	for _, m := range r.members.Where(func(m survey.Member) bool { return len(m.Setup.Chain) > 0 }) {
+		r.dir.NoteReplaced(m.Setup.Chain[0].Fingerprint)
+	}
 	return err
 }
 
@@ -187,12 +192,11 @@ func certificateDiffers(r *Rotation, member string, s api.Setup) (string, error)
 	if r.dir.IsSpare(member) {
 		return "", nil
 	}
-	want, err := r.dir.Certificate(member)
-	if err != nil {
+	if _, err := r.dir.Certificate(member); err != nil {
 		return "", err
 	}
 
-	if len(s.Chain) == 0 || s.Chain[0].Fingerprint != auth.CertificateFingerprint(want) {
+	if len(s.Chain) == 0 || r.dir.ReplacesCertificate(member, s) {
 		return "its certificate is not that of its bundle", nil
 	}
 	return "", nil

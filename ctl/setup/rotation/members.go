@@ -113,14 +113,19 @@ func (r *Rotation) Lagging(ctx context.Context, c Cluster) (Lags, error) {
 	if err != nil {
 		return nil, err
 	}
-	return r.lagging(members, r.state.procedure().differs)
+
+	lags, err := r.lagging(members, r.state.procedure().differs)
+	if err != nil || len(lags) > 0 {
+		return lags, err
+	}
+	return r.unrevoked(ctx, c)
 }
 
 // Members returns the members as CheckStart has found them.
 func (r *Rotation) Members() survey.Members { return r.members }
 
-// CheckStart compares the directory with the members. It returns a *RefusedError if the directory is outdated, if its bundles would
-// change more than the credential of the rotation, or if the members are not where a new rotation begins.
+// CheckStart compares the directory with the members. It returns a *judge.Refusal if the directory is outdated. It returns a
+// *RefusedError if the bundles have a change that the rotation must not carry, or if the members are not where a new rotation begins.
 func (r *Rotation) CheckStart(ctx context.Context, c Cluster) (err error) {
 	now := time.Now()
 	r.members, err = survey.InFiles(ctx, c)
@@ -144,11 +149,8 @@ func (r *Rotation) CheckStart(ctx context.Context, c Cluster) (err error) {
 	}
 	r.warnOfLimits()
 
-	others := r.dir.Uninstalled(r.members).Where(func(c credential.Change) bool { return !r.begun || !r.concerns(c) })
-	if len(others) > 0 {
-		detail := fmt.Sprintf("a rotation ships no other change, and the bundles of %s would also %s; if that is wanted, install them first, and "+
-			"otherwise refresh the directory with tidalctl init --from", r.dir.Path, others)
-		return &RefusedError{CodeMembersDiffer, detail}
+	if err := r.checkOthers(); err != nil {
+		return err
 	}
 	if r.begun {
 		return nil

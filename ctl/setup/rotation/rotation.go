@@ -1,8 +1,8 @@
 // Package rotation replaces a credential of a running cluster in steps, of which none makes a request fail.
 //
-// A step changes one credential in the operator's directory, and writes the bundles with no other change. The next step begins only when
-// every member reports the credential as the directory has it. The new secrets and the position are stored before any other file changes,
-// and every step can be repeated, so a rotation continues after a crash at any moment.
+// A step changes one credential in the operator's directory, and writes the bundles. Of the operator's edits, they get only revocations.
+// The next step begins only when every member reports the credential as the directory has it. The new secrets and the position are stored
+// before any other file changes, and every step can be repeated, so a rotation continues after a crash at any moment.
 //
 // Each credential has its own state file. A rotation that waits for clients therefore does not hold up another one.
 //
@@ -106,6 +106,7 @@ type Rotation struct {
 	// generated is the new authority until begin has stored it.
 	generated *setup.Authority
 	members   survey.Members // see CheckStart
+	others    others
 	warnings  []string
 }
 
@@ -122,7 +123,7 @@ const (
 	CodeUnknownKey    = "unknown_key"
 	CodeUnknownName   = "unknown_name"
 	CodeUnwritten     = "unwritten_edit"
-	CodeNotRenewed    = "not_renewed"
+	CodeNotRenewed    = "not_renewed" // Only 0.5.0 refuses with it.
 	CodeNotUsed       = "not_used"
 	CodeNoRotation    = "no_rotation"
 	CodeTooLate       = "rotation_too_far"

@@ -314,8 +314,15 @@ func TestRun_ToAnAuthorityOfOnesOwn(t *testing.T) {
 	if _, _, err := c.run(Request{Kind: Certificates}, Options{}); !errors.Is(err, setup.ErrNoAuthority) {
 		t.Errorf("without --certs: %v", err)
 	}
-	_, _, err := c.run(Request{Kind: Certificates, Certs: certs}, Options{})
-	expectRefusal(t, err, CodeNotRenewed, certs)
+
+	// A timer may run more often than the certificates are issued.
+	again := must(Open(c.dir(), Request{Kind: Certificates, Certs: certs}, time.Now()))
+	check(t, again.CheckStart(t.Context(), c))
+	if warnings := again.Warnings(); len(warnings) != 1 || !strings.Contains(warnings[0], "renews nothing") {
+		t.Errorf("with the certificates that are in use, it warns: %q", warnings)
+	}
+	c.rotate(again.Request(), c.install)
+
 	issue("a", "b", "c")
 	rotate(Request{Kind: Certificates, Certs: certs})
 

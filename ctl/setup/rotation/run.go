@@ -83,6 +83,9 @@ func (r *Rotation) Run(ctx context.Context, o Options) (Outcome, Lags, error) {
 	if err := r.start(ctx, o); err != nil {
 		return "", nil, err
 	}
+	if err := r.publishRevocations(); err != nil {
+		return "", nil, err
+	}
 
 	for {
 		lags, err := r.runStep(ctx, o)
@@ -175,7 +178,7 @@ func (r *Rotation) runStep(ctx context.Context, o Options) (Lags, error) {
 		if err := install(ctx, lags, o); err != nil {
 			return nil, err
 		}
-	case fresh:
+	case fresh, len(r.others.deleted) > 0:
 		return lags, nil
 	}
 	return nil, r.await(ctx, o)

@@ -24,8 +24,9 @@ const maxValidDays = 3650
 const rotateHelp = `
 
 Each step changes the directory of "tidalctl init" and writes new bundles. The next step
-begins when every member reports that it uses them. No member is restarted. The bundles
-have no other change, and the command refuses if the directory is an old copy.
+begins when every member reports that it uses them. No member is restarted. Of your edits,
+the bundles get only the keys and roles that you have deleted from api.keys. The command names
+every other change that they carry, and refuses if the directory is an old copy.
 
 --exec runs on this machine, in a shell, for each member that needs its bundle. In it,
 {name} is the member, {host} its host, and {bundle} the quoted path of its bundle. Without
@@ -68,7 +69,7 @@ it again with --clients-ready.`,
 			Long: `Replace the secret of an API key, which keeps its name and its roles. The command stops once
 the members accept both secrets: give keys/NAME.key to the clients, and run it again with
 --clients-ready, which revokes the old secret. If that secret was used in the last five
-minutes, the command says so and asks first.`,
+minutes, the command says so, and at a terminal it asks first.`,
 		}),
 	)
 }
@@ -88,6 +89,7 @@ type rotateOptions struct {
 
 	continues           bool // an earlier command has begun the rotation
 	revocationConfirmed bool // the operator knows that the secret is in use
+	revokedInUse        bool // see rotationAnswer
 }
 
 // newRotateKindCmd completes cmd, which has the texts of one kind.

@@ -210,7 +210,11 @@ func (o *rotateOptions) summary(r *rotation.Rotation) []string {
 // remarks returns what the comparison with the members has shown, and what the rotation leaves out.
 func (o *rotateOptions) remarks(r *rotation.Rotation) (lines []string) {
 	reporting := r.Members().Reporting()
-	if len(reporting) > 0 && !r.Begun() {
+	others := r.OtherChanges()
+	for _, change := range others {
+		lines = append(lines, "warning: the bundles also "+change)
+	}
+	if len(reporting) > 0 && !r.Begun() && len(others) == 0 {
 		lines = append(lines, "compared with "+strings.Join(reporting.Names(), ", ")+": the bundles change nothing but the credential of the rotation")
 	}
 	if silence := r.Members().Silence(); silence != "" {
@@ -287,6 +291,7 @@ func (o *rotateOptions) run(ctx context.Context, c *client.Client, r *rotation.R
 	}
 
 	a := newRotationAnswer(r, string(outcome))
+	a.RevokedInUse = o.revokedInUse
 	a.Lagging = append(a.Lagging, lags...)
 	return a, nil
 }
@@ -310,10 +315,12 @@ func (o *rotateOptions) describeUse(used survey.Changes) string {
 		o.Key, words.AgeOf(used[0].IdleMS), strings.Join(used[0].Members, ", "))
 }
 
-// confirmRevocation asks before a secret is revoked that clients have just used. The flag --now says itself that clients may fail.
+// confirmRevocation asks a person before a secret is revoked that clients have just used. A script only gets a warning: a use before it has
+// switched its clients shows no harm, and it has said that they are ready. The flag --now says itself that clients may fail.
 func (o *rotateOptions) confirmRevocation(ctx context.Context, used survey.Changes) error {
-	if o.Yes || o.Now || o.revocationConfirmed {
+	if o.Yes || o.Now || o.revocationConfirmed || !o.f.CanAsk() {
 		o.f.Note("warning: " + o.describeUse(used))
+		o.revokedInUse = true
 		return nil
 	}
 

@@ -31,6 +31,10 @@ type rotationAnswer struct {
 	ExpiresAt *time.Time `json:"expires_at,omitempty"`
 	// Warnings say what clients would notice of the new certificates.
 	Warnings []string `json:"warnings,omitempty"`
+	// OtherChanges say what the bundles change beside the credential of the rotation.
+	OtherChanges []string `json:"other_changes,omitempty"`
+	// RevokedInUse is set if the command has revoked a secret that was used in the five minutes before.
+	RevokedInUse bool `json:"revoked_in_use,omitempty"`
 
 	DryRun bool        `json:"dry_run"`
 	Checks []api.Check `json:"checks,omitempty"` // of a dry run
@@ -43,7 +47,7 @@ type rotationStep struct {
 
 func newRotationAnswer(r *rotation.Rotation, state string) rotationAnswer {
 	q := r.Request()
-	a := rotationAnswer{Kind: string(q.Kind), Key: q.Key, State: state, Lagging: []rotation.Lag{}}
+	a := rotationAnswer{Kind: string(q.Kind), Key: q.Key, State: state, Lagging: []rotation.Lag{}, OtherChanges: r.OtherChanges()}
 
 	finished := state == string(rotation.Finished)
 	done := r.Step()
