@@ -62,7 +62,7 @@ func TestPlan_BringsNoRevokedKeyBack(t *testing.T) {
 		"a new key by that version":   {versioned(t, 4, edition.Lineage{}, withoutKey+"new read 3\n"), CodeStaleBundle, CodeStaleBundle},
 		"no change by that version":   {versioned(t, 4, edition.Lineage{}, withoutKey), "", ""},
 		"fewer roles by that version": {versioned(t, 4, edition.Lineage{}, "operator read 1\n"), CodeStaleBundle, CodeStaleBundle},
-		"an old one of that version":  {versioned(t, 2, edition.Lineage{}, withKey), CodeOlderBundle, CodeOlderBundle},
+		"an old one of that version":  {versioned(t, 2, edition.Lineage{}, withKey), CodeOlderBundle, CodeStaleBundle},
 		"on purpose":                  {versioned(t, 4, revoked.Next(), withKey), "", ""},
 		"from a host with less":       {versioned(t, 1, revoked.Next(), withoutKey), "", ""},
 	} {

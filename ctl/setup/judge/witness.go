@@ -57,7 +57,9 @@ func (c Case) host() witness {
 		w.behind = outdated("tidalctl 0.4.0 or earlier has written " + c.Bundle.Name + ", and it does more than renew the certificate with all its names, " +
 			"so it could undo a change in " + h.Dir + "; upgrade tidalctl where you write bundles")
 	}
-	if w.relation == edition.Precedes {
+
+	// "start" goes on with the installed files after this refusal, which --overwrite has not asked for.
+	if w.relation == edition.Precedes && !c.Overwrite {
 		w.behind = &Refusal{Reason: Older, Detail: h.Dir + " has a later bundle than this one"}
 	}
 
