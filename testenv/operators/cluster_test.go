@@ -28,9 +28,10 @@ type host struct {
 	down      bool
 
 	// These are what the member has read from its files.
-	setup   api.Setup
-	keys    *auth.KeySet
-	edition string
+	setup    api.Setup
+	keys     *auth.KeySet
+	peerKeys *auth.PeerKeys
+	edition  string
 	// accepts has a name for each credential that the member accepts, by its secret or its fingerprint.
 	accepts map[string]string
 
@@ -65,6 +66,7 @@ func (h *host) load() error {
 		return err
 	}
 
+	h.peerKeys = peerKeys
 	h.edition = manifest.Edition
 	h.setup = auth.Describe(nil, peerKeys, h.keys)
 	h.setup.Chain = auth.DescribeCertificates(chain)
@@ -84,6 +86,12 @@ func (h *host) load() error {
 		h.accepts[fields[2]] = "api-key " + name
 	}
 	return err
+}
+
+// use is a request of a client.
+func (h *host) use(secret string) {
+	h.keys.Find(secret)
+	h.setup.APIKeys = auth.Describe(nil, h.peerKeys, h.keys).APIKeys
 }
 
 // cluster is the roster, and the network between the operators and its members.

@@ -159,6 +159,11 @@ func (w *world) steps() map[string]func(home string) {
 		"rotate once more": w.rotate,
 		"abandon":          w.abandon,
 
+		"delete a key and rotate": w.deleteAndRotate,
+		"rotate in a script":      w.rotateInAScript,
+		"a timer of 0.4.0 renews": w.renewWithRelease,
+		"write after that timer":  w.writeAfterTimer,
+
 		"add a member":          w.addMember,
 		"remove a member":       w.removeMember,
 		"replace a machine":     w.replaceMachine,
@@ -225,14 +230,22 @@ func (w *world) appendKey(home, name string) {
 }
 
 func (w *world) revokeKey(home string) {
+	if w.deleteKey(home) != "" {
+		w.ship(home)
+	}
+}
+
+// deleteKey deletes a line from the file of an operator, and returns its secret; empty: there is none to delete.
+func (w *world) deleteKey(home string) (secret string) {
 	lines := slices.Collect(strings.Lines(w.read(keysOf(home))))
 	i := slices.IndexFunc(lines, func(line string) bool {
 		return !strings.HasPrefix(line, "operator") && !strings.HasPrefix(line, "gateway")
 	})
 	if i >= 0 {
+		secret = strings.Fields(lines[i])[2]
 		w.write(keysOf(home), strings.Join(slices.Delete(lines, i, i+1), ""))
-		w.ship(home)
 	}
+	return secret
 }
 
 func (w *world) changeSetting(home string) {
@@ -258,12 +271,17 @@ func (w *world) writeBundles(home string) bool {
 		return false
 	}
 
+	w.takeDrafts(home)
+	return true
+}
+
+// takeDrafts notes that the edits of an operator are in bundles.
+func (w *world) takeDrafts(home string) {
 	for _, file := range []string{bundle.APIKeys, bundle.Settings} {
 		for word := range strings.FieldsSeq(w.read(filepath.Join(home, "prod", file))) {
 			delete(w.drafts, word)
 		}
 	}
-	return true
 }
 
 func (w *world) ship(home string) {
@@ -402,7 +420,7 @@ func (w *world) someOldBundle(name string) (path string, ok bool) {
 
 func (w *world) replaceMachine(string) {
 	h := w.someHost()
-	if path, ok := w.someOldBundle(h.name); ok {
+	if path, ok := w.someOldBundle(h.name); ok && !w.isOfRelease(path) {
 		wasDown := h.down
 		h.down = true
 		w.newHost(h.name, path)

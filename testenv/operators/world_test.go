@@ -9,6 +9,7 @@ import (
 	"maps"
 	"os"
 	"path/filepath"
+	"regexp"
 	"slices"
 	"strings"
 
@@ -21,6 +22,7 @@ import (
 	"github.com/tidaldb/tidal/ctl/verbs/drill"
 	"github.com/tidaldb/tidal/ctl/verbs/install"
 	"github.com/tidaldb/tidal/ctl/verbs/kit"
+	"github.com/tidaldb/tidal/daemon/api"
 )
 
 // world is a cluster with its operators, and what the bed knows about their wishes.
@@ -45,6 +47,8 @@ type world struct {
 	rotatedIn map[string]int
 	// last is what the last command has said.
 	last string
+	// announced is what the last rotation has said, which names the other changes that its bundles carry.
+	announced string
 	// seen counts the kinds of events, which shows that the histories reach them.
 	seen map[string]int
 }
@@ -74,6 +78,9 @@ func (w *world) run(home, line string) (exit int, said string) {
 	exit = ctl.Run(context.Background(), f, commands, strings.Fields(strings.ReplaceAll(line, "~", home)))
 	said = strings.ReplaceAll(out.String()+errs.String(), w.root, "")
 	w.last = said
+	if strings.HasPrefix(line, "rotate ") {
+		w.announced = said
+	}
 	w.t.Logf("%s$ tidalctl %s\n%sexit %d", filepath.Base(home), strings.ReplaceAll(line, w.root, ""), said, exit)
 	return exit, said
 }
@@ -123,9 +130,10 @@ func (w *world) takeCopy(home string, copied files) {
 
 func bundleOf(home, member string) string { return filepath.Join(home, "prod", member+".bundle") }
 
-// install runs "bundle install" on a host, and checks what has come of it. Unless asked is empty, no other credential may change.
+// install runs "bundle install" on a host, and checks what has come of it. Unless asked is empty, no other credential may change than
+// those that the rotation has announced.
 func (w *world) install(h *host, path, flags, asked string) (installed bool) {
-	before := h.accepts
+	before, formerChain := h.accepts, h.setup.Chain
 	exit, said := w.run(filepath.Join(w.root, "root"), "bundle install "+path+" --dir "+h.dir+" "+flags)
 	if exit != 0 {
 		w.seen["a host refuses a bundle"]++
@@ -135,6 +143,7 @@ func (w *world) install(h *host, path, flags, asked string) (installed bool) {
 		return false
 	}
 	w.check(h.load())
+	w.checkCertificate(h, formerChain, said)
 
 	for credential, name := range h.accepts {
 		switch {
@@ -143,7 +152,7 @@ func (w *world) install(h *host, path, flags, asked string) (installed bool) {
 			w.t.Fatalf("%s accepts the revoked %s again", h.name, name)
 		case w.drafts[credential]:
 			w.t.Fatalf("%s accepts %s, which is an unfinished edit", h.name, name)
-		case asked != "" && name != asked:
+		case !w.mayChange(asked, name):
 			w.t.Fatalf("the rotation of %s has given %s to %s", asked, name, h.name)
 		}
 	}
@@ -151,7 +160,7 @@ func (w *world) install(h *host, path, flags, asked string) (installed bool) {
 		if h.accepts[credential] != "" {
 			continue
 		}
-		if asked != "" && name != asked {
+		if !w.mayChange(asked, name) {
 			w.t.Fatalf("the rotation of %s has taken %s from %s", asked, name, h.name)
 		}
 
@@ -159,6 +168,33 @@ func (w *world) install(h *host, path, flags, asked string) (installed bool) {
 		w.revoked[credential] = w.cluster.accepting(credential) == 0
 	}
 	return true
+}
+
+// mayChange reports whether the bundles of a rotation may change a credential. Without a rotation, asked is empty.
+func (w *world) mayChange(asked, name string) bool {
+	key, isAPIKey := strings.CutPrefix(name, "api-key ")
+	isAnnounced := isAPIKey && regexp.MustCompile(`the bundles also .*the API key `+key+`\b`).MatchString(w.announced)
+	return asked == "" || name == asked || isAnnounced
+}
+
+// checkCertificate fails the test if an installation has undone a renewal, or has silently shortened the life of a certificate.
+func (w *world) checkCertificate(h *host, former []api.Certificate, said string) {
+	if strings.Contains(said, "keeps its certificate") {
+		w.seen["a host keeps its renewed certificate"]++
+	}
+
+	now := h.setup.Chain
+	if len(former) == 0 || !now[0].ExpiresAt.Before(former[0].ExpiresAt) {
+		return
+	}
+
+	w.seen["a certificate ends sooner"]++
+	if now[1].Fingerprint == former[1].Fingerprint && now[0].ValidFrom.Before(former[0].ValidFrom) {
+		w.t.Fatalf("%s has lost its renewed certificate", h.name)
+	}
+	if !strings.Contains(said, "sooner") {
+		w.t.Fatalf("the certificate of %s ends sooner, without a warning", h.name)
+	}
 }
 
 // newHost installs a bundle on an empty machine, which then takes the place of the member of its name, if there is one.
