@@ -1,11 +1,14 @@
 package setup
 
 import (
+	"crypto/x509"
 	"slices"
 
 	"github.com/tidaldb/tidal/ctl/setup/bundle"
 	"github.com/tidaldb/tidal/ctl/setup/credential"
+	"github.com/tidaldb/tidal/ctl/setup/judge"
 	"github.com/tidaldb/tidal/ctl/setup/survey"
+	"github.com/tidaldb/tidal/daemon/api"
 	"github.com/tidaldb/tidal/daemon/auth"
 )
 
@@ -13,7 +16,7 @@ import (
 func (d *Dir) Compare(members survey.Members) survey.Changes {
 	changes := members.Compare(d.Shared().Credentials())
 	for _, m := range members.Reporting() {
-		if d.replacesCertificate(m) {
+		if d.ReplacesCertificate(m.Name, m.Setup) {
 			changes = changes.With(credential.Change{Action: credential.Replace, Kind: credential.Certificate, What: "the certificate"}, m.Name)
 		}
 		if d.Reconfigures(m.Edition) {
@@ -26,12 +29,18 @@ func (d *Dir) Compare(members survey.Members) survey.Changes {
 // KindSettings is the kind of a change of the settings.
 const KindSettings = "settings"
 
-func (d *Dir) replacesCertificate(m survey.Member) bool {
-	own, err := d.Certificate(m.Name)
-	if err != nil || d.IsSpare(m.Name) || len(m.Setup.Chain) == 0 {
+// ReplacesCertificate reports whether the next bundle gives another certificate to a member that reports s.
+func (d *Dir) ReplacesCertificate(member string, s api.Setup) bool {
+	own, err := d.Certificate(member)
+	if err != nil || d.IsSpare(member) || len(s.Chain) == 0 {
 		return false
 	}
-	return m.Setup.Chain[0].Fingerprint != auth.CertificateFingerprint(own)
+
+	has := s.Chain[0]
+	offered := auth.DescribeCertificates([]*x509.Certificate{own})[0]
+	sameIssuer := len(s.Chain) > 1 && s.Chain[1].Subject == own.Issuer.String()
+	hostKeeps := sameIssuer && credential.UndoesRenewal(has, offered, d.record.ReplacedCertificates)
+	return has.Fingerprint != offered.Fingerprint && !hostKeeps
 }
 
 // Uninstalled returns the changes that bundles which were written earlier would make, and that the next ones would therefore make
@@ -41,22 +50,20 @@ func (d *Dir) Uninstalled(members survey.Members) survey.Changes {
 	return slices.DeleteFunc(d.Compare(behind), func(c credential.Change) bool { return c.Kind == credential.Certificate })
 }
 
-// CheckCurrent returns a *survey.StaleError if the members show that the directory is an old copy.
+// CheckCurrent returns a *judge.Refusal if the members show that the directory is an old copy.
 func (d *Dir) CheckCurrent(members survey.Members) error {
-	if ahead := members.Ahead(d.record.Lineage); len(ahead) > 0 {
-		return &survey.StaleError{Subject: d.Path, Ahead: ahead, Changes: d.Compare(ahead)}
+	return d.Judge(judge.Write, members, nil)
+}
+
+// Judge returns a *judge.Refusal if the result of a survey shows that the directory is too old for a purpose.
+func (d *Dir) Judge(purpose judge.Purpose, members survey.Members, surveyErr error) error {
+	c := judge.Case{Purpose: purpose, Bundle: d.Shared().ToJudge(d.Path), Members: members, SurveyErr: surveyErr}
+	c.Bundle.Imported = d.record.Imported
+	if refusal := judge.Judge(c); refusal != nil {
+		return refusal
 	}
 
-	// Until the hosts have editions, a credential in bundles of an earlier version that no member accepts may have been revoked.
-	reporting := members.Reporting()
-	unaccepted := reporting.Compare(d.Shared().Credentials()).Where(func(c credential.Change) bool {
-		return c.Action == credential.Add && len(c.Members) == len(reporting) && slices.Contains(d.record.Imported, c.Grant)
-	})
-	if len(unaccepted) > 0 {
-		return &survey.StaleError{Subject: d.Path, Ahead: reporting, Changes: unaccepted, Presumed: true}
-	}
-
-	if len(reporting) > 0 {
+	if len(members.Reporting()) > 0 {
 		d.record.Imported = nil
 	}
 	return nil

@@ -13,6 +13,7 @@ import (
 
 	"github.com/tidaldb/tidal/ctl/setup/bundle"
 	"github.com/tidaldb/tidal/ctl/setup/credential"
+	"github.com/tidaldb/tidal/ctl/setup/edition"
 	"github.com/tidaldb/tidal/daemon/auth"
 )
 
@@ -153,8 +154,9 @@ func TestRefresh_NamesAKeyFromTheBundleOfAnEarlierVersion(t *testing.T) {
 	installOn(t, d, "a", host)
 
 	source := must(ReadSource(host, nil))
-	source.Lineage = bundle.Lineage{}
+	source.Lineage = edition.Lineage{}
 	source.Serial = 9
+	source.Convert()
 	source.Files[bundle.APIKeys] = append(source.Files[bundle.APIKeys], "temp read 0123456789abcdef0001\n"...)
 
 	r := must(PlanRefresh(Options{Path: d.Path, Name: "prod"}, must(Combine("prod", []Source{source}, time.Now()))))
@@ -163,7 +165,7 @@ func TestRefresh_NamesAKeyFromTheBundleOfAnEarlierVersion(t *testing.T) {
 	}
 }
 
-func TestPlan_NoticesThatARenewalIsUndone(t *testing.T) {
+func TestPlan_NoticesACertificateThatEndsSooner(t *testing.T) {
 	t.Parallel()
 	d := create(t, nil, "a")
 	host := t.TempDir()
@@ -174,8 +176,8 @@ func TestPlan_NoticesThatARenewalIsUndone(t *testing.T) {
 	for i, certificate := range [][]byte{renewed, first} {
 		d.PutCertificate("a", certificate)
 		check(t, d.Publish())
-		if got, want := installOn(t, d, "a", host).UndoesRenewal, i == 1; got != want {
-			t.Errorf("certificate %d undoes a renewal: %t, want %t", i, got, want)
+		if got, want := installOn(t, d, "a", host).Shortens, i == 1; got != want {
+			t.Errorf("certificate %d ends sooner: %t, want %t", i, got, want)
 		}
 	}
 }

@@ -10,6 +10,7 @@ import (
 	"github.com/tidaldb/tidal/ctl/setup"
 	"github.com/tidaldb/tidal/ctl/setup/bundle"
 	"github.com/tidaldb/tidal/ctl/setup/credential"
+	"github.com/tidaldb/tidal/ctl/setup/judge"
 	"github.com/tidaldb/tidal/ctl/verbs/kit"
 	"github.com/tidaldb/tidal/daemon/api"
 	"github.com/tidaldb/tidal/daemon/auth"
@@ -28,7 +29,8 @@ func newBundleWriteCmd(f *kit.Factory) *cobra.Command {
 		Use:   "write",
 		Short: "Write all bundles again, after you have edited the settings or the keys",
 		Long: `Check tidal.yaml and api.keys in the directory of init, and write the bundle of every member
-again. Then run "tidalctl bundle install" on each host. No other command takes your edits.
+again. Then run "tidalctl bundle install" on each host. Other commands take only those of
+your edits that revoke an API key or a role.
 
 It compares the directory with the members first, and says what the bundles add and remove.
 If no member responds, it says so and goes on. At a terminal, it asks before it takes
@@ -73,7 +75,7 @@ func (o *writeOptions) plan(ctx context.Context) (*setup.Dir, *comparison, error
 	}
 
 	// An old copy may also have certificates that have expired, and to renew those is not the cure.
-	if err := compared.judge(ctx, d); err != nil {
+	if err := compared.check(ctx, d, judge.Write); err != nil {
 		return nil, nil, err
 	}
 	if err := d.Check(time.Now()); err != nil {
