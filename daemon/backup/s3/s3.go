@@ -20,10 +20,11 @@ import (
 	"github.com/minio/minio-go/v7/pkg/credentials"
 
 	"github.com/tidaldb/tidal/daemon/backup"
+	"github.com/tidaldb/tidal/daemon/backup/place"
 )
 
 // Scheme begins the URL of a bucket.
-const Scheme = "s3://"
+const Scheme = place.BucketScheme
 
 // The region of a bucket is asked for up to regionAttempts times, regionPause apart.
 const (

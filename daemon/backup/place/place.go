@@ -1,0 +1,175 @@
+// Package place decides where a backup store is, from the text that an operator has written.
+//
+// A store is a bucket or a directory. Almost any text is a valid name of a directory, so the package refuses those that other tools
+// read as a remote place, such as nas:/orders, and finds the directories whose file system is not mounted.
+//
+// Callers: every command, flag and file that names a store.
+package place
+
+import (
+	"errors"
+	"fmt"
+	"os"
+	"path/filepath"
+	"regexp"
+	"strings"
+)
+
+// BucketScheme begins the name of a bucket.
+const BucketScheme = "s3://"
+
+// Place is where a store is. Exactly one field is set.
+type Place struct {
+	Bucket string // s3://BUCKET/PREFIX
+	Dir    string // an absolute path
+}
+
+// String returns the place in a form that means the same in any working directory.
+func (p Place) String() string { return p.Bucket + p.Dir }
+
+// Origin is what the meaning of a text depends on.
+type Origin struct {
+	Base   string                 // the directory in which a relative path begins; empty: the working directory
+	Home   string                 // for ~ and $HOME; empty: there is none
+	Exists func(path string) bool // reports whether there is a directory at an absolute path
+}
+
+// Here returns the origin of a text that this process has read in the directory base, or on its command line if base is empty.
+func Here(base string) Origin {
+	home, _ := os.UserHomeDir() // A service may have none.
+	return Origin{Base: base, Home: home, Exists: isDir}
+}
+
+func isDir(path string) bool {
+	info, err := os.Stat(path)
+	return err == nil && info.IsDir()
+}
+
+// MistakeError refuses a text that would become a directory on this machine, although it was meant as something else.
+type MistakeError struct {
+	Text   string
+	Reason string // what the text looks like, and what to write instead
+}
+
+func (e *MistakeError) Error() string {
+	return fmt.Sprintf("the store %q %s; for a directory of that name, begin the path with ./", e.Text, e.Reason)
+}
+
+// SchemeError refuses a URL that is not that of a bucket.
+type SchemeError struct{ Scheme string }
+
+func (e *SchemeError) Error() string {
+	// The rest of the URL may have a password.
+	return fmt.Sprintf("the store begins with %q; expected a directory or %sBUCKET/PREFIX. Mount any other storage, and name its directory", e.Scheme+"://", BucketScheme)
+}
+
+// Parse returns the place that a text names. A directory that exists keeps its meaning, however it is spelled, because earlier releases
+// have put stores there. Errors: *MistakeError, *SchemeError, and one for an empty text.
+func (o Origin) Parse(text string) (Place, error) {
+	if text == "" {
+		return Place{}, errors.New("the directory of the backups is missing")
+	}
+	if IsBucket(text) {
+		return Place{Bucket: text}, nil
+	}
+	if scheme, _, isURL := strings.Cut(text, "://"); isURL {
+		return Place{}, &SchemeError{Scheme: scheme}
+	}
+
+	literal, err := o.absolute(text)
+	if err != nil {
+		return Place{}, err
+	}
+	rest, inHome := cutHome(text)
+	reason := o.mistakeIn(text)
+	switch {
+	case reason == "" && !inHome, o.Exists(literal):
+		return Place{Dir: literal}, nil
+	case inHome && filepath.IsAbs(o.Home):
+		return Place{Dir: filepath.Join(o.Home, rest)}, nil
+	case inHome:
+		reason = "begins in the home directory, and this process has none; write the whole path"
+	}
+	return Place{}, &MistakeError{Text: text, Reason: reason}
+}
+
+// Resolve is Parse for a file that has other uses too. It returns a text that Parse refuses as it is, so that only the commands that
+// open the store fail.
+func (o Origin) Resolve(text string) string {
+	p, err := o.Parse(text)
+	if err != nil {
+		return text
+	}
+	return p.String()
+}
+
+// IsBucket reports whether a text names a bucket.
+func IsBucket(text string) bool { return strings.HasPrefix(text, BucketScheme) }
+
+func (o Origin) absolute(path string) (string, error) {
+	if o.Base != "" && !filepath.IsAbs(path) {
+		path = filepath.Join(o.Base, path)
+	}
+	return filepath.Abs(path)
+}
+
+// cutHome returns the rest of a path that begins with a name of the home directory.
+func cutHome(text string) (rest string, found bool) {
+	first, rest, _ := strings.Cut(filepath.ToSlash(text), "/")
+	return rest, first == "~" || first == "$HOME" || first == "${HOME}"
+}
+
+// These match the first element of a relative path.
+var (
+	bucketTypo = regexp.MustCompile(`(?i)^\s*(s3[an]?|arn):|\.amazonaws\.com$`)
+	drive      = regexp.MustCompile(`^([A-Za-z]:($|\\)|\\\\)`)
+	// A variable of a shell, of Kubernetes or of Windows, or the home directory of another user.
+	unexpanded = regexp.MustCompile(`^(\$[A-Za-z_{(]|%\w+%|~)`)
+	// The colon of a time of day, as in backup-2026-12-25T14:02, does not follow the name of a host.
+	timeOfDay = regexp.MustCompile(`^[^:]*\d\d:\d\d($|\D)`)
+)
+
+// mistakeIn says why a text is probably not meant as a directory on this machine; empty: it is.
+func (o Origin) mistakeIn(text string) string {
+	const mountIt = "; mount the share, and name its directory"
+	if filepath.VolumeName(text) != "" { // Only on Windows.
+		return ""
+	}
+
+	if share, found := strings.CutPrefix(text, "//"); found {
+		if host, _, _ := strings.Cut(share, "/"); !o.Exists("/" + host) {
+			return "looks like a share on another machine" + mountIt
+		}
+	}
+
+	first, rest, _ := strings.Cut(filepath.ToSlash(text), "/")
+	lacksColon := strings.EqualFold(first, "s3") && strings.HasPrefix(rest, "/")
+	switch {
+	case bucketTypo.MatchString(first), lacksColon:
+		return "looks like a bucket; write " + BucketScheme + "BUCKET/PREFIX"
+	case drive.MatchString(first):
+		return "is a path of Windows" + mountIt
+	case unexpanded.MatchString(first):
+		return "begins with " + first + ", which only a shell would replace; write the whole path"
+	case strings.Contains(first, ":") && !timeOfDay.MatchString(first):
+		return "looks like a place on another machine" + mountIt
+	case rest != "" && strings.Trim(first, ` "'`) == "" && first != "":
+		return "begins with a space or a quotation mark"
+	}
+	return ""
+}
+
+// Doubt returns the element of a directory's path that suggests a mistake which an earlier release has accepted, as nas: does in
+// /home/ann/nas:/orders. It is empty if there is none.
+func (p Place) Doubt() string {
+	path := strings.TrimPrefix(p.Dir, filepath.VolumeName(p.Dir))
+	for element := range strings.SplitSeq(filepath.ToSlash(path), "/") {
+		if strings.HasSuffix(element, ":") || bucketTypo.MatchString(element) || drive.MatchString(element) || unexpanded.MatchString(element) {
+			return element
+		}
+	}
+	return ""
+}
+
+// HasStore reports whether a directory has the descriptions of backups. An encrypted store has its recipients in their place.
+func HasStore(dir string) bool { return isDir(filepath.Join(dir, "backups")) }
