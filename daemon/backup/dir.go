@@ -12,6 +12,7 @@ import (
 	"strings"
 	"syscall"
 
+	"github.com/tidaldb/tidal/daemon/backup/place"
 	"github.com/tidaldb/tidal/daemon/durable/owner"
 )
 
@@ -19,19 +20,16 @@ import (
 // returns, its name after Sync. What root puts there belongs to the owner of its directory.
 type Dir struct{ Path string }
 
-// Open returns the store at place: a directory.
-func Open(place string) (Store, error) {
-	if scheme, _, ok := strings.Cut(place, "://"); ok {
-		return nil, fmt.Errorf("%s: expected a directory; copy the backup from %s with tidalctl backup copy", place, scheme)
-	}
-	if place == "" {
-		return nil, errors.New("the directory of the backups is missing")
-	}
-	abs, err := filepath.Abs(place)
-	if err != nil {
+// Open returns the store in the directory that a text names, as package place reads it.
+func Open(text string) (Store, error) {
+	p, err := place.Here("").Parse(text)
+	switch {
+	case err != nil:
 		return nil, err
+	case p.Bucket != "":
+		return nil, fmt.Errorf("%s: expected a directory; copy the backup from s3 with tidalctl backup copy", text)
 	}
-	return Dir{Path: abs}, nil
+	return Dir{Path: p.Dir}, nil
 }
 
 // Split splits STORE@ID. Without an id it is the newest backup.
@@ -48,7 +46,7 @@ func (d Dir) file(name string) string { return filepath.Join(d.Path, filepath.Fr
 func (d Dir) Put(ctx context.Context, name string, r io.Reader, size int64) (err error) {
 	to := d.file(name)
 	dir := filepath.Dir(to)
-	if err := owner.MkdirAll(dir, 0o750); err != nil {
+	if err := owner.MkdirAllWith(dir, 0o750, d.admitOwner); err != nil {
 		return err
 	}
 	f, err := os.CreateTemp(dir, ".new-*")
@@ -60,7 +58,7 @@ func (d Dir) Put(ctx context.Context, name string, r io.Reader, size int64) (err
 			err = errors.Join(err, os.Remove(f.Name()))
 		}
 	}()
-	if err := owner.Inherit(f); err != nil {
+	if err := d.admitOwner(f, owner.Inherit(f)); err != nil {
 		return errors.Join(err, f.Close())
 	}
 	n, err := copyAll(f, contextReader{ctx, r})

@@ -82,11 +82,17 @@ func Inherit(file *os.File) error {
 // MkdirAll is os.MkdirAll whose new directories Inherit. Those that others share get their mode whatever the umask is, and if the group
 // of the parent may write and mode lets it read, it may write in them too.
 func MkdirAll(path string, mode fs.FileMode) error {
+	return MkdirAllWith(path, mode, func(_ *os.File, inherited error) error { return inherited })
+}
+
+// MkdirAllWith is MkdirAll for a caller that has further ways to admit the owner. It calls admit for each new directory, with the
+// result of Inherit, and removes the directory if admit returns an error.
+func MkdirAllWith(path string, mode fs.FileMode, admit func(dir *os.File, inherited error) error) error {
 	if info, err := os.Stat(path); err == nil && info.IsDir() {
 		return nil
 	}
 	if parent := filepath.Dir(path); parent != path {
-		if err := MkdirAll(parent, mode); err != nil {
+		if err := MkdirAllWith(parent, mode, admit); err != nil {
 			return err
 		}
 	}
@@ -94,23 +100,29 @@ func MkdirAll(path string, mode fs.FileMode) error {
 	if err := os.Mkdir(path, mode); err != nil {
 		return os.MkdirAll(path, mode) // Another goroutine may have been faster.
 	}
-	if err := inheritDir(path, mode); err != nil {
+	if err := inheritDir(path, mode, admit); err != nil {
 		return errors.Join(err, os.Remove(path))
 	}
 	return nil
 }
 
-func inheritDir(path string, mode fs.FileMode) (err error) {
+func inheritDir(path string, mode fs.FileMode, admit func(*os.File, error) error) (err error) {
 	dir, err := openNew(path)
 	if err != nil {
 		return err
 	}
 	defer func() { err = errors.Join(err, dir.Close()) }()
-	if err := Inherit(dir); err != nil {
-		return err
-	}
 
-	parent, parentErr := os.Stat(filepath.Dir(path))
+	inherited := Inherit(dir)
+	if inherited == nil {
+		inherited = shareDir(dir, mode)
+	}
+	return admit(dir, inherited)
+}
+
+// shareDir sets the mode of a new directory that others share.
+func shareDir(dir *os.File, mode fs.FileMode) error {
+	parent, parentErr := os.Stat(filepath.Dir(dir.Name()))
 	own, err := dir.Stat()
 	if err := errors.Join(parentErr, err); err != nil {
 		return err

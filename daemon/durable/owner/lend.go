@@ -1,0 +1,57 @@
+package owner
+
+import (
+	"io/fs"
+	"os"
+	"os/user"
+	"slices"
+	"strconv"
+)
+
+// Lend lets the owner of the directory top use a new file or directory below it that root could not give away. It tries an access control
+// list, and then the group of top. Neither admits anybody who cannot use top. The result is false if that owner remains locked out.
+func Lend(file *os.File, top fs.FileInfo) bool {
+	info, err := file.Stat()
+	if err != nil {
+		return false
+	}
+	has, _ := idsOf(info)
+	want, _ := idsOf(top)
+	if has.user == want.user || grant(file, want.user, info.IsDir()) == nil {
+		return true
+	}
+
+	mode := fs.FileMode(0o640)
+	if info.IsDir() {
+		mode = 0o770 | info.Mode()&fs.ModeSetgid
+	}
+	groupWrites := top.Mode()&0o020 != 0
+	if !groupWrites || !isMember(want) {
+		return false
+	}
+	inGroup := has.group == want.group || file.Chown(unchanged, want.group) == nil
+	return inGroup && file.Chmod(mode) == nil
+}
+
+// isMember reports whether a user is in a group. A user of another machine counts as a member only of the group with its own id.
+func isMember(of ids) bool {
+	account, err := user.LookupId(strconv.Itoa(of.user))
+	if err != nil {
+		return of.user == of.group
+	}
+	groups, _ := account.GroupIds() // The primary group is known without them.
+	return slices.Contains(append(groups, account.Gid), strconv.Itoa(of.group))
+}
+
+// Foreign reports whether this process is root, and a directory belongs to another user, to whom root's new files in it are due.
+func Foreign(dir fs.FileInfo) bool {
+	has, known := idsOf(dir)
+	return known && heir(os.Geteuid(), has, dir.Mode()).user > 0
+}
+
+// Same reports whether two files belong to the same user.
+func Same(a, b fs.FileInfo) bool {
+	first, _ := idsOf(a)
+	second, _ := idsOf(b)
+	return first.user == second.user
+}
