@@ -86,6 +86,9 @@ func (c *Client) dress(ctx context.Context, h http.Header, accept string) {
 		h.Set(api.HeaderTimeout, strconv.FormatInt(min(max(time.Until(until), time.Millisecond), longestWait).Milliseconds(), 10))
 	}
 	h.Set("Accept", accept+", "+api.ProblemType)
+	if reportsBackups(ctx) {
+		h.Set(api.HeaderBackupReports, "true")
+	}
 	if c.agent != "" {
 		h.Set("User-Agent", c.agent)
 	}

@@ -40,6 +40,8 @@ type Upkeep struct {
 	Feeds *FeedSummary `json:"feeds,omitempty"`
 	// ReadMemory is absent on members of earlier versions.
 	ReadMemory *ReadMemory `json:"read_memory,omitempty"`
+	// Backups is absent on members of earlier versions.
+	Backups *BackupRecord `json:"backups,omitempty"`
 }
 
 // ReadMemory says whether the caches of reads on a member have enough memory.

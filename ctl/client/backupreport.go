@@ -1,0 +1,87 @@
+package client
+
+import (
+	"context"
+	"encoding/json"
+	"errors"
+	"fmt"
+	"net/http"
+	"slices"
+	"sync"
+
+	"github.com/tidaldb/tidal/daemon/api"
+)
+
+// ErrNoBackupRecord reports that no member that responds keeps a record of backups, as those of 0.5.0 and earlier do not.
+var ErrNoBackupRecord = errors.New("no member that responds keeps a record of backups")
+
+type reportsBackupsKey struct{}
+
+// WithBackupReports returns a context for a caller that calls ReportBackup once its store has the data. Members then do not record
+// the snapshots and the log that are read with this context as backed up.
+func WithBackupReports(ctx context.Context) context.Context {
+	return context.WithValue(ctx, reportsBackupsKey{}, true)
+}
+
+func reportsBackups(ctx context.Context) bool { return ctx.Value(reportsBackupsKey{}) != nil }
+
+// ReportBackup sends a report to all members that respond, so that it outlives any of them. It returns nil if at least one has accepted
+// the report; the others fetch it from there. Errors: ErrNoBackupRecord, and those of a read.
+func (c *Client) ReportBackup(ctx context.Context, report api.BackupReport) error {
+	body, err := json.Marshal(report)
+	if err != nil {
+		return fmt.Errorf("encode the report: %w", err)
+	}
+	places, err := c.membersWithBackupRecords(ctx)
+	if err != nil {
+		return err
+	}
+
+	failures := make([]error, len(places))
+	var sending sync.WaitGroup
+	for i, p := range places {
+		sending.Go(func() { failures[i] = c.reportBackupAt(ctx, p, body) })
+	}
+	sending.Wait()
+
+	if slices.Contains(failures, nil) {
+		return nil
+	}
+	return failures[0]
+}
+
+// membersWithBackupRecords returns at least one member. It leaves out those of earlier versions, which would count a failed request.
+func (c *Client) membersWithBackupRecords(ctx context.Context) ([]Place, error) {
+	s, _, err := c.Status(ctx)
+	if err != nil {
+		return nil, err
+	}
+	places, err := c.Places(ctx)
+	if err != nil {
+		return nil, err
+	}
+
+	keeps := map[string]bool{}
+	for _, r := range s.Regions {
+		if r.Upkeep != nil && r.Upkeep.Backups != nil {
+			keeps[r.Name] = true
+		}
+	}
+	places = slices.DeleteFunc(places, func(p Place) bool { return !keeps[p.Member] })
+	if len(places) == 0 {
+		return nil, ErrNoBackupRecord
+	}
+	return places, nil
+}
+
+func (c *Client) reportBackupAt(ctx context.Context, p Place, body []byte) error {
+	route, err := c.logRoute(ctx, p)
+	if err != nil {
+		return err
+	}
+
+	ctx, cancel := context.WithTimeout(ctx, EndpointTimeout)
+	defer cancel()
+	_, err = c.roundTrip(ctx, http.MethodPost, route.JoinPath("cluster", "backups"), body, nil)
+	return err
+}
