@@ -98,6 +98,8 @@ type Daemon struct {
 	requests *proxy.Server // of other members
 	self     *status.Self
 	upkeep   upkeep.Monitor
+	backups  *upkeep.Backups
+	cluster  *status.Cluster
 	data     *data.Data
 	ops      *ops.Ops
 	hub      *events.Hub

@@ -46,6 +46,7 @@ import (
 	"github.com/tidaldb/tidal/daemon/restore"
 	"github.com/tidaldb/tidal/daemon/shard"
 	"github.com/tidaldb/tidal/daemon/status"
+	"github.com/tidaldb/tidal/daemon/status/upkeep"
 )
 
 // New opens a member. When it returns nil, the data directory is locked and the ports are taken, but the member does
@@ -97,6 +98,7 @@ func (d *Daemon) Start() error {
 	d.runUntilStopped("event hub", d.runHub)
 	d.runUntilStopped("vitals", d.self.SampleVitals)
 	d.sampleUpkeep()
+	d.keepBackupRecord()
 	d.advanceIdleFeeds()
 	d.runUntilStopped("freshness", d.data.KeepFresh)
 	d.runFeedRounds()
@@ -385,6 +387,7 @@ func (d *Daemon) httpAddr(addr string) string {
 
 func (d *Daemon) makeSurface() error {
 	c := d.opts.Config
+	d.backups = upkeep.NewBackups(d.dir, d.opts.Now, d.log)
 	d.self = status.NewSelf(status.Options{
 		Member: d.member, Replica: func() (status.Replica, error) { return d.member.Replica() }, Changes: d.member.Changes(), Copies: d.member.Copies(),
 		Placement: func() (shard.Placement, error) { return d.data.Shards.Placement() }, UnnamedKeys: d.apiKeys.Bare, Upkeep: d.reportUpkeep,
@@ -392,6 +395,7 @@ func (d *Daemon) makeSurface() error {
 		Upgrade:  d.member.Upgrade, ShardCopies: c.Shards.Copies, Peers: d.network.Peers, Faults: d.faults, Journal: d.journal, Now: d.opts.Now, Metrics: d.registry,
 	})
 	cluster := status.NewCluster(d.self, status.ClusterOptions{Remote: d.proxy, StatusTimeout: c.Status.Member, FanOut: c.Forward.FanOut})
+	d.cluster = cluster
 	d.data = data.New(data.Options{
 		Member: d.member, Replica: func() (data.Replica, error) { return d.member.Replica() },
 		Shards:        data.ShardOptions{Count: c.Shards.Count, Deadline: c.Shards.Deadline, Copies: d.member.Copies(), Place: d.member.Changes().Place, Remote: d.proxy, Progress: d.member.ProgressOf},
@@ -429,6 +433,7 @@ func (d *Daemon) makeSurface() error {
 		Self: d.self, Cluster: cluster, Data: d.data, Ops: d.ops, Client: d.proxy,
 		Request: c.Forward.Request, Feeds: feeds, Election: time.Duration(c.Election.ElectionTicks) * c.Election.Tick, Events: d.hub, Access: httpd.Access{PeerKeys: d.peerKeys, Origins: c.HTTP.CORSOrigins}, Ack: c.Replication.Ack, Logger: d.log, Metrics: d.registry,
 	}
+	h.Backups = d.backups
 	h.KeepAlive = c.HTTP.IdleTimeout
 	h.MaxConnections = d.opts.MaxConnections
 	h.Rates, h.Slow, h.Logs = c.HTTP.Rates, c.Log.Slow, d.opts.Logs

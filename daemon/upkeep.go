@@ -27,6 +27,7 @@ func (d *Daemon) reportUpkeep() *api.Upkeep {
 	u.EraseWithinMS = d.opts.Config.Replication.EraseWithin.Milliseconds()
 	u.OverdueErasures = d.member.OverdueErasures()
 	u.Feeds = d.feedRounds.Summary()
+	u.Backups = new(d.backups.Record())
 	u.Failing, u.Succeeded = d.self.Vitals().Failing()
 	return &u
 }

@@ -34,6 +34,7 @@ func (s *reads) getSnapshot(w http.ResponseWriter, r *request) error {
 		return err
 	}
 	s.auditBackup(r, out.ID, out.Files[0].Name)
+	recordServed(s.backups, r, out)
 	return writeJSON(w, http.StatusOK, out)
 }
 

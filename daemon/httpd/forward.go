@@ -88,7 +88,7 @@ func withoutResponse(name string, err error, reads bool) error {
 func (s *forwarder) forwarded(r *request) *proxy.Request {
 	h := http.Header{api.HeaderCluster: {s.self.Cluster().String()}} // another member may use an outdated address
 	h.Set(api.HeaderRequestID, r.seen.ID)
-	for _, name := range []string{"Authorization", "Content-Type", "Accept", "Last-Event-ID", "Idempotency-Key", "If-Match", "If-None-Match"} {
+	for _, name := range []string{"Authorization", "Content-Type", "Accept", "Last-Event-ID", "Idempotency-Key", "If-Match", "If-None-Match", api.HeaderBackupReports} {
 		if v := r.Header.Values(name); len(v) > 0 {
 			h[name] = v
 		}

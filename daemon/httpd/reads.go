@@ -10,12 +10,14 @@ import (
 	"github.com/tidaldb/tidal/daemon/filter"
 	"github.com/tidaldb/tidal/daemon/journal"
 	"github.com/tidaldb/tidal/daemon/query"
+	"github.com/tidaldb/tidal/daemon/status/upkeep"
 )
 
 // reads serves what reads data.
 type reads struct {
-	data  *data.Data
-	audit *journal.Audit
+	data    *data.Data
+	audit   *journal.Audit
+	backups *upkeep.Backups
 }
 
 // writeRead responds with the result of a read and the state that it reflects, unless the read has failed with err.

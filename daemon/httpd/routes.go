@@ -66,8 +66,11 @@ func (rt route) forCandidates() bool {
 }
 
 // forBackups reports whether the role backup permits a route, too. A backup reads snapshots and the log, and needs the status
-// and the roster to choose the members that they come from.
+// and the roster to choose the members that they come from. It reports its result.
 func (rt route) forBackups() bool {
+	if rt.path == pathBackups {
+		return true
+	}
 	return rt.method == "GET" && (rt.path == "/cluster/status" || rt.path == "/cluster/members" || strings.HasPrefix(rt.path, "/cluster/snapshot"))
 }
 
@@ -197,6 +200,7 @@ func (s *Server) routes() []route {
 		{"POST", "/cluster/recover", here, nil, api.MaxRecoverPlanBytes, auth.Operate, "200", s.commands.postRecover},
 		{"GET", "/cluster/snapshot", here, []string{"of", "max_bytes"}, 0, auth.Operate, "200, the files of a new snapshot", s.reads.getSnapshot},
 		{"GET", "/cluster/snapshot/{id}/{file}", here, nil, 0, auth.Operate, "200, one of them", s.reads.getSnapshotFile},
+		{"POST", pathBackups, here, nil, api.MaxVerbBytes, auth.Operate, "200, the member's record of backups", s.postBackups},
 		{"GET", "/cluster/events", here, []string{"after", "limit", "follow"}, 0, auth.Read, "200, one event a line", s.reports.events},
 		{"GET", "/feeds", here, nil, 0, auth.Read, "200", s.changeFeeds.getFeeds},
 		{"GET", "/feeds/{name}", here, nil, 0, auth.Read, "200", s.changeFeeds.getFeedState},

@@ -42,6 +42,7 @@ import (
 	"github.com/tidaldb/tidal/daemon/proxy"
 	"github.com/tidaldb/tidal/daemon/state/budget"
 	"github.com/tidaldb/tidal/daemon/status"
+	"github.com/tidaldb/tidal/daemon/status/upkeep"
 )
 
 const (
@@ -71,6 +72,9 @@ type Options struct {
 
 	// Serves reports whether clients should stay with this member. It is called for each request. nil: they should.
 	Serves func() bool
+
+	// Backups is the member's record of backups. nil: it keeps none.
+	Backups *upkeep.Backups
 
 	// Events is the event hub. Required.
 	Events *events.Hub
@@ -178,7 +182,7 @@ func New(opts Options) *Server {
 	following := &followers{draining: draining, metrics: s.metrics}
 	s.relay = &memberRelay{forwarder: s.forward, client: opts.Client, followers: following}
 	s.writes = &writes{s.forward, opts.Data, opts.Ack, opts.StreamIdle, draining, s.metrics, opts.Activate, opts.Access}
-	s.reads = &reads{opts.Data, opts.Audit}
+	s.reads = &reads{opts.Data, opts.Audit, opts.Backups}
 	s.sources = &sources{writes: s.writes}
 	s.reports = &reports{self: opts.Self, cluster: opts.Cluster, heartbeat: opts.Heartbeat, majority: newMajority(draining, opts.Data.Confirm, opts.Election)}
 	s.commands = &commands{s.forward, opts.Ops}

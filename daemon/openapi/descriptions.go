@@ -109,6 +109,7 @@ func descriptions() map[string]described {
 		"GET /feeds/{name}/events":          {"Read the changes of the data, in order", nil, false, map[int]any{200: api.Change{}}, true},
 		"GET /cluster/snapshot":             {"Make a snapshot of this member's state for a backup, and list its files", nil, false, map[int]any{200: api.Snapshot{}}, false},
 		"GET /cluster/snapshot/{id}/{file}": {"Read one file of a snapshot", nil, false, map[int]any{200: aFile{}}, false},
+		"POST /cluster/backups":             {"Report to this member what a backup store has accepted", api.BackupReport{}, false, map[int]any{200: api.BackupRecord{}}, false},
 		"GET /cluster/events":               {"See what this member saw happen", nil, false, map[int]any{200: api.Event{}}, true},
 		"POST /api/v1/events":               {"Publish events of the clusters of a fleet, one or one a line", api.PublishedEvent{}, false, map[int]any{200: api.Published{}}, false},
 		"GET /api/v1/events":                {"Read the latest event of every cluster", nil, false, map[int]any{200: api.ClusterEvents{}, 304: nil}, false},

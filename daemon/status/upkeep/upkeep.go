@@ -1,6 +1,6 @@
 // Package upkeep measures what the alerts see and a single status cannot: the trend of the disk, the share of failed
 // requests, the use of fixed limits, the turnover of the caches of reads, and whether Prometheus still scrapes the member. The measurements are kept in memory, and begin again
-// with every start.
+// with every start. Only the record of backups is stored on the disk.
 //
 // Callers: package daemon, which adds them to the member's status for `tidalctl doctor`.
 package upkeep

@@ -1,0 +1,46 @@
+package datadir
+
+import (
+	"encoding/json"
+	"fmt"
+
+	"github.com/tidaldb/tidal/daemon/api"
+	"github.com/tidaldb/tidal/daemon/durable"
+)
+
+const (
+	// backupRecordName names the file with the member's api.BackupRecord. Earlier releases ignore it.
+	backupRecordName     = "backup-record"
+	maxBackupRecordBytes = durable.EnvelopeBytes + 1<<20
+)
+
+// backupRecordFormat is the envelope around the record in JSON.
+func backupRecordFormat() durable.Format { return durable.Format{Magic: "tidalBKR", Version: 1} }
+
+// BackupRecord returns the record that was saved last, or the zero record if there is none. The file may be lost, because the other
+// members have the record too.
+func (d *Dir) BackupRecord() (api.BackupRecord, error) {
+	content, found, err := maybeRead(d.path, backupRecordName, maxBackupRecordBytes)
+	if err != nil || !found {
+		return api.BackupRecord{}, err
+	}
+	text, err := backupRecordFormat().Decode(backupRecordName, content)
+	if err != nil {
+		return api.BackupRecord{}, err
+	}
+
+	var r api.BackupRecord
+	if err := json.Unmarshal(text, &r); err != nil {
+		return api.BackupRecord{}, fmt.Errorf("%s: %w", backupRecordName, err)
+	}
+	return r, nil
+}
+
+// SaveBackupRecord replaces the record. After an error it may be tried again.
+func (d *Dir) SaveBackupRecord(r api.BackupRecord) error {
+	text, err := json.Marshal(r)
+	if err != nil {
+		return err
+	}
+	return d.replace(backupRecordName, backupRecordFormat().Encode(text))
+}
