@@ -6,11 +6,9 @@ import (
 	"strings"
 	"time"
 
+	"github.com/tidaldb/tidal/daemon/api"
 	"github.com/tidaldb/tidal/tui/words"
 )
-
-// followerRetired is how long after the end of the log a full backup shows that the cluster is backed up without a follower now.
-const followerRetired = 24 * time.Hour
 
 // Backups is what is known of the cluster's backups.
 type Backups struct {
@@ -76,7 +74,7 @@ func recoveryPoint(s Input) measured {
 	}
 	m := measured{
 		value:  new(max((s.At.Sub(b.LogEnd) - b.ReadAgo).Milliseconds(), 0)),
-		minor:  b.Newest.Sub(b.LogEnd) > followerRetired,
+		minor:  b.Newest.Sub(b.LogEnd) > api.BackupFollowerRetired,
 		detail: point + ", the end of the copied log",
 	}
 	if b.RecoveryPoint().After(b.LogEnd) {

@@ -14,15 +14,16 @@ import (
 
 // sound is the status of a cluster with nothing to find.
 func sound() doctor.Input {
+	now := time.Date(2026, 3, 4, 5, 6, 7, 0, time.UTC)
+	backups := &api.BackupRecord{SavedAt: now.Add(-26 * time.Hour)}
 	region := func(name string) api.Region {
 		return api.Region{
 			Name: name, Role: api.RoleVoter, Reachable: true, Version: new("1.4.2"), ClockSkewMS: new(int64(0)),
 			AppliedIndex: new(uint64(9)), LagEvents: new(uint64(0)), Disk: &api.Disk{TotalBytes: 100, FreeBytes: 71},
-			Upkeep:   &api.Upkeep{ReadMemory: &api.ReadMemory{ShortMinutes: 2}, Feeds: &api.FeedSummary{}, DiskBytesPerHour: new(int64(0)), Limits: []api.Limit{{Name: api.LimitKeys, Used: 80, Limit: 100}}},
+			Upkeep:   &api.Upkeep{Backups: backups, ReadMemory: &api.ReadMemory{ShortMinutes: 2}, Feeds: &api.FeedSummary{}, DiskBytesPerHour: new(int64(0)), Limits: []api.Limit{{Name: api.LimitKeys, Used: 80, Limit: 100}}},
 			IsLeader: name == "a", Progress: &api.MemberProgress{Condition: api.ConditionWell, InTime: true, Serves: true},
 		}
 	}
-	now := time.Date(2026, 3, 4, 5, 6, 7, 0, time.UTC)
 	return doctor.Input{Backups: doctor.Backups{Store: "/b", Newest: now.Add(-26 * time.Hour)}, Status: api.Status{
 		At: now, Leader: new("a"), Consistent: true, Health: api.Health{Level: api.HealthOK}, Quorum: api.Quorum{Voters: 3, Up: 3, Needed: 2, Spare: 1},
 		Regions: []api.Region{region("a"), region("b"), region("c")},

@@ -845,6 +845,33 @@ var symptoms = []Symptom{
 		}},
 	},
 	{
+		Name: "backups_stopped", Severity: Ticket,
+		measure: stoppedBackups, from: wholeCluster,
+		Title:   "Backups have stopped",
+		Means:   "The members record each backup, so this check needs no access to the store. It fails if a job that has announced its period has missed a backup, or if the log that \"backup follow\" copies is more than a minute behind. Any other backup that is older than 26 hours is only a warning.",
+		holds:   "backups continue",
+		Action:  "Start the backups again",
+		Lead:    "The steps:",
+		Command: "tidalctl explain backups_stopped",
+		Steps: []string{
+			"on the host that saves them, see why they fail: sudo journalctl --unit 'tidal-backup-*'",
+			"if that host was replaced, or its package was installed again: sudo tidalctl backup enable STORE",
+			"if they were stopped on purpose: tidalctl backup disable",
+		},
+		Alerts: []Alert{{
+			Note:    "a member that has missed a report fetches it from the others within 5 minutes",
+			Expr:    `time() - (max by (namespace, job) (tidal_member_backup_due_timestamp_seconds) > 0) > 0`,
+			For:     "10m",
+			Label:   "kind: full",
+			Summary: "The job that saves the backups of {{ $labels.job }} has missed one.",
+		}, {
+			Expr:    `time() - (max by (namespace, job) (tidal_member_backup_log_due_timestamp_seconds) > 0) > 60`,
+			For:     "10m",
+			Label:   "kind: log",
+			Summary: "The backup follower of {{ $labels.job }} has stopped, or cannot copy the log.",
+		}},
+	},
+	{
 		Name: "unsettled", Severity: Ticket,
 		measure: settling, from: wholeCluster,
 		Title:   "A change of the voters is stuck",

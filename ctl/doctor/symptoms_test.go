@@ -33,8 +33,8 @@ func TestExamine_ClaimsNothingOfSilentMembers(t *testing.T) {
 		s.Health.Reasons = append(s.Health.Reasons, api.Reason{Code: api.ReasonUnreachable, Member: name})
 	}
 
-	// The cluster has no shards, non-voters or feeds, and its backups are not on the members.
-	independent := []string{"shard_", "non_voter_", "feed_", "backup_", "recovery_point"}
+	// The cluster has no shards, non-voters or feeds, and its backups are not on the members. Each member has the record of those.
+	independent := []string{"shard_", "non_voter_", "feed_", "backup_", "backups_", "recovery_point"}
 	for _, f := range doctor.Examine(s) {
 		mayPass := slices.ContainsFunc(independent, func(prefix string) bool { return strings.HasPrefix(f.Check, prefix) })
 		if passes := f.OK != nil && *f.OK; passes != mayPass {

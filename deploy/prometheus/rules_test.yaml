@@ -111,6 +111,27 @@ tests:
               summary: The log of the cluster in namespace stuck is not being copied. The log of the Deployment that runs backup follow says why.
               command: tidalctl backup follow {store}
 
+  - name: backups go on, were never announced, stop, or are known to one member only
+    interval: 1m
+    input_series:
+      - {series: 'tidal_member_backup_due_timestamp_seconds{job="well", instance="a"}', values: '93600x20'}
+      - {series: 'tidal_member_backup_due_timestamp_seconds{job="well", instance="missed a report"}', values: '60x20'}
+      - {series: 'tidal_member_backup_log_due_timestamp_seconds{job="well"}', values: '45+60x20'}
+      - {series: 'tidal_member_backup_due_timestamp_seconds{job="never"}', values: '0x20'}
+      - {series: 'tidal_member_backup_log_due_timestamp_seconds{job="never"}', values: '0x20'}
+      - {series: 'tidal_member_backup_due_timestamp_seconds{job="stopped", instance="a"}', values: '120x20'}
+      - {series: 'tidal_member_backup_due_timestamp_seconds{job="stopped", instance="new"}', values: '0x20'}
+      - {series: 'tidal_member_backup_log_due_timestamp_seconds{job="stopped"}', values: '120x20'}
+    alert_rule_test:
+      - {eval_time: 10m, alertname: TidalBackupsStopped}
+      - eval_time: 20m
+        alertname: TidalBackupsStopped
+        exp_alerts:
+          - exp_labels: {severity: ticket, kind: full, job: stopped}
+            exp_annotations: {summary: "The job that saves the backups of stopped has missed one.", command: "tidalctl explain backups_stopped"}
+          - exp_labels: {severity: ticket, kind: log, job: stopped}
+            exp_annotations: {summary: "The backup follower of stopped has stopped, or cannot copy the log.", command: "tidalctl explain backups_stopped"}
+
   - name: without Kubernetes, followers work, restart, die, cannot write, have an empty store, or never started
     interval: 1m
     input_series:

@@ -36,8 +36,8 @@ unknown, for example because a member did not report. "tidalctl explain CHECK" h
 Each member also reads its files as a restart would, and connects to the others again. The
 keys and the settings of the members are compared. "status" does not make these checks.
 
-If the context names a backup store, recovery_point shows the latest moment that can be
-restored, and fails if the log that "backup follow" copies is more than a minute behind.
+backups_stopped uses the members' own record of backups. If the context names a backup
+store, doctor also reads that, and recovery_point shows the latest moment it can restore.
 
 Exit 0: nothing was found. 10: a check failed, or the health is degraded. 11: the health
 is critical or unknown.`,

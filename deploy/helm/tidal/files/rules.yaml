@@ -429,3 +429,23 @@ groups:
           summary: >-
             The backup store of {{ $labels.job }} lacks the latest writes: the backup follower is down, or cannot copy the log. Its log says why.
           command: tidalctl backup follow {store}
+
+      - alert: TidalBackupsStopped   # a member that has missed a report fetches it from the others within 5 minutes
+        expr: |
+          time() - (max by (namespace, job) (tidal_member_backup_due_timestamp_seconds) > 0) > 0
+        for: 10m
+        labels: {severity: ticket, kind: full}
+        annotations:
+          summary: >-
+            The job that saves the backups of {{ $labels.job }} has missed one.
+          command: tidalctl explain backups_stopped
+
+      - alert: TidalBackupsStopped
+        expr: |
+          time() - (max by (namespace, job) (tidal_member_backup_log_due_timestamp_seconds) > 0) > 60
+        for: 10m
+        labels: {severity: ticket, kind: log}
+        annotations:
+          summary: >-
+            The backup follower of {{ $labels.job }} has stopped, or cannot copy the log.
+          command: tidalctl explain backups_stopped

@@ -1,0 +1,87 @@
+package doctor
+
+import (
+	"strings"
+	"time"
+
+	"github.com/tidaldb/tidal/daemon/api"
+	"github.com/tidaldb/tidal/tui/words"
+)
+
+// stoppedBackups counts the kinds of backups, full and continuous, that have stopped according to the members' own records.
+//
+// Only a job or a follower that has announced itself can make the check fail. A backup that is merely old may have been the only one that
+// the operator wanted, so it is a warning.
+func stoppedBackups(s Input) measured {
+	record, kept := s.BackupRecord()
+	if !kept {
+		return measured{detail: "no member reports it"}
+	}
+
+	var found tally
+	var running []string
+	missed := false
+	for _, kind := range []backupKind{fullBackups(record, s.At), copiedLog(record, s.At)} {
+		switch {
+		case kind.missed || kind.old:
+			found.add("", kind.detail)
+		case kind.detail != "":
+			running = append(running, kind.detail)
+		}
+		missed = missed || kind.missed
+	}
+
+	m := found.measured()
+	m.minor = !missed
+	switch {
+	case found.count > 0:
+		return m
+	case len(running) == 0:
+		return measured{detail: "the members have no record of a backup"}
+	}
+	m.detail = strings.Join(running, "; ")
+	return m
+}
+
+// backupKind is the condition of the full backups, or that of the copied log.
+type backupKind struct {
+	missed bool   // a backup that was announced has not come
+	old    bool   // there is no recent one, but none is overdue
+	detail string // empty: there is no such backup
+}
+
+func fullBackups(r api.BackupRecord, now time.Time) backupKind {
+	due := r.FullDue()
+	kind := backupKind{missed: !due.IsZero() && now.After(due)}
+
+	switch {
+	case !r.SavedAt.IsZero():
+		kind.detail = "the last full backup is " + ageOf(r.SavedAt, now) + " old"
+		turnedOff := due.IsZero() && r.Job.At.After(r.SavedAt)
+		kind.old = due.IsZero() && !turnedOff && now.Sub(r.SavedAt) > api.BackupAgeLimit
+	case !due.IsZero():
+		kind.detail = "the job has saved no backup in " + ageOf(r.Job.At, now)
+	}
+	return kind
+}
+
+func copiedLog(r api.BackupRecord, now time.Time) backupKind {
+	turnedOff := !r.Follower.Following && !r.Follower.At.Before(r.LogUntil)
+	if turnedOff {
+		return backupKind{}
+	}
+
+	due := r.LogDue()
+	kind := backupKind{missed: !due.IsZero() && now.After(due)}
+	if r.LogUntil.IsZero() {
+		kind.detail = "the backup follower had no full backup when it last reported, " + ageOf(r.Follower.At, now) + " ago"
+		kind.old = true
+		return kind
+	}
+
+	kind.detail = "the copied log is " + ageOf(r.LogUntil, now) + " behind"
+	kind.old = due.IsZero() && now.Sub(r.LogUntil) > api.BackupLogLimit
+	return kind
+}
+
+func ageOf(t, now time.Time) string { return words.WholeSeconds(max(now.Sub(t), 0)) }
