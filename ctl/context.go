@@ -14,6 +14,7 @@ import (
 	"go.yaml.in/yaml/v3"
 
 	"github.com/tidaldb/tidal/daemon/api"
+	"github.com/tidaldb/tidal/daemon/backup/place"
 )
 
 // contextsVersion is the newest version of the file that this program reads.
@@ -87,11 +88,12 @@ func readContexts(path string) (file contextsFile, err error) {
 		if c.Name == "" || len(c.Endpoints) == 0 {
 			return file, &ConfigError{path, fmt.Errorf("context %d (%q) needs a name and endpoints", i+1, c.Name)}
 		}
-		for _, p := range []*string{&c.TokenFile, &c.TLS.CAFile, &c.TLS.CertFile, &c.TLS.KeyFile, &c.Backup, &c.BackupRecipientsFile} {
+		for _, p := range []*string{&c.TokenFile, &c.TLS.CAFile, &c.TLS.CertFile, &c.TLS.KeyFile, &c.BackupRecipientsFile} {
 			if *p != "" && !filepath.IsAbs(*p) && !strings.Contains(*p, "://") {
 				*p = filepath.Join(filepath.Dir(path), *p)
 			}
 		}
+		c.Backup = place.Here(filepath.Dir(path)).Resolve(c.Backup)
 	}
 	return file, nil
 }

@@ -14,6 +14,7 @@ import (
 	"go.yaml.in/yaml/v3"
 
 	"github.com/tidaldb/tidal/ctl/client"
+	"github.com/tidaldb/tidal/daemon/backup/place"
 )
 
 // EndpointFlags returns the values of --endpoint.
@@ -61,12 +62,13 @@ func (c Contexts) Prepare(one ContextInfo) (ContextInfo, error) {
 		}
 		*file.path = path
 	}
-	if one.Backup != "" && !strings.Contains(one.Backup, "://") {
-		path, err := filepath.Abs(one.Backup)
-		if err != nil {
+	if one.Backup != "" {
+		// A URL of another kind never becomes a directory, so the commands that open it can refuse it.
+		_, err := place.Here("").Parse(one.Backup)
+		if _, isURL := errors.AsType[*place.SchemeError](err); err != nil && !isURL {
 			return refuse("--backup: %v", err)
 		}
-		one.Backup = path
+		one.Backup = place.Here("").Resolve(one.Backup)
 	}
 	if _, err := c.Named(one.Name); err == nil {
 		return one, contextExists(one.Name)

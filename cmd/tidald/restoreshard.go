@@ -13,6 +13,7 @@ import (
 
 	"github.com/tidaldb/tidal/daemon"
 	"github.com/tidaldb/tidal/daemon/backup"
+	"github.com/tidaldb/tidal/daemon/backup/place"
 	"github.com/tidaldb/tidal/daemon/copies"
 	"github.com/tidaldb/tidal/daemon/restore"
 )
@@ -39,7 +40,7 @@ another cluster or history, or it ends before the logs begin. 12: a file of the 
 			if err != nil || o.Shard < 1 {
 				return usage(fmt.Errorf("%q is not the number of a shard; see tidalctl shards", args[0]))
 			}
-			if _, err := os.Stat(args[1]); errors.Is(err, fs.ErrNotExist) && !strings.Contains(args[1], "://") {
+			if _, err := os.Stat(place.Here("").Resolve(args[1])); errors.Is(err, fs.ErrNotExist) && !strings.Contains(args[1], "://") {
 				return usage(fmt.Errorf("there is no directory %q; expected a store, without a target after @", args[1]))
 			}
 			o.DataDir = cmp.Or(o.DataDir, os.Getenv("TIDAL_DATA_DIR"), "tidal-data")

@@ -16,6 +16,8 @@ import (
 	"github.com/tidaldb/tidal/ctl/iostreams"
 	"github.com/tidaldb/tidal/ctl/verbs/kit"
 	"github.com/tidaldb/tidal/ctl/verbs/kit/local"
+	"github.com/tidaldb/tidal/daemon/backup"
+	"github.com/tidaldb/tidal/daemon/backup/place"
 	"github.com/tidaldb/tidal/runbooks"
 )
 
@@ -49,8 +51,9 @@ func (o *drillOptions) readFile(path string) (runbooks.File, error) {
 	}
 	file.Name = cmp.Or(file.Name, "drill")
 	file.Dir, err = filepath.Abs(dir)
-	if b := file.Local.Backup; b != "" && !strings.Contains(b, "://") && !filepath.IsAbs(b) {
-		file.Local.Backup = file.Dir + string(filepath.Separator) + b
+	if b := file.Local.Backup; b != "" {
+		store, _ := backup.Split(b)
+		file.Local.Backup = place.Here(file.Dir).Resolve(cmp.Or(store, ".")) + b[len(store):]
 	}
 	return file, err
 }
