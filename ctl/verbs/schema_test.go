@@ -107,6 +107,8 @@ func TestSchema_OfWhatEveryVerbPrints(t *testing.T) {
 		"tidalctl drill run":        {"drill run leader-loss --yes --timeout 10ms", "drill run nothing"},
 		"tidalctl rolling restart":  {"rolling restart --exec true --yes --timeout 10ms", "rolling restart --exec true --dry-run"},
 		"tidalctl reconcile":        {"reconcile us-west --timeout 1s", "reconcile us-west --dry-run --timeout 1s"},
+		"tidalctl backup enable":    {"backup enable nas:/orders"},
+		"tidalctl backup disable":   {"backup disable --yes", "backup disable --dry-run"},
 		"tidalctl upgrade status":   {"upgrade status"},
 		"tidalctl upgrade finalize": {"upgrade finalize --yes", "upgrade finalize --dry-run"},
 		"tidalctl version":          {"version"},

@@ -32,6 +32,7 @@ type backupOptions struct {
 
 	Keys    stores.Keys
 	Partial bool
+	Every   string // the period of the job that runs the command
 
 	Override []string // checks
 
@@ -58,6 +59,7 @@ With the log in the store, any moment between the backups can be restored too.
 		Example:     "  tidalctl backup save /backups/orders\n  tidalctl backup list /backups/orders",
 		Annotations: ctl.ImpactRead.Annotation(),
 	}
+	cmd.AddCommand(newBackupEnableCmd(f), newBackupDisableCmd(f))
 	cmd.AddCommand(newBackupSaveCmd(f), newBackupFollowCmd(f), newBackupListCmd(f), newBackupLogCmd(f), newBackupVerifyCmd(f), newBackupCopyCmd(f), newBackupPruneCmd(f), newBackupRestoreCmd(f))
 	for _, sub := range cmd.Commands() {
 		defaultToContextStore(f, sub)

@@ -5,6 +5,7 @@ import (
 	"errors"
 	"fmt"
 	"net"
+	"sync"
 	"time"
 
 	"github.com/spf13/cobra"
@@ -38,6 +39,9 @@ ends. It saves a full backup if the store has none that the log continues, and i
 newest one is older than --full-every. It prunes no backups. If the store is emptied or
 replaced, it saves a full backup there or ends with an error. The exit code is 0 only if
 the store can be restored up to its end.
+
+Once it has run, doctor and the alert TidalBackupsStopped expect it to continue, unless you
+end it with Ctrl-C or --timeout, or run "backup disable".
 
 A store is for one cluster. A restored cluster is a new one: --override=other_cluster lets
 it continue in the store of the old one.`,
@@ -105,6 +109,10 @@ func (o *backupFollowOptions) follow(ctx context.Context) error {
 	if err != nil {
 		return err
 	}
+	destination, err := o.checkDestination(ctx, c)
+	if err != nil {
+		return err
+	}
 	if err := o.checkRecipients(ctx, store); err != nil {
 		return err
 	}
@@ -116,15 +124,40 @@ func (o *backupFollowOptions) follow(ctx context.Context) error {
 		}
 		defer point.serve(l)()
 	}
-	err = follow.Run(ctx, follow.Options{
-		Cluster: &followedCluster{o: o, c: c, log: c.LogReader(), store: store, saver: &backup.Saver{To: store}}, Store: store, FullEvery: o.FullEvery,
-		Accept: o.acceptsCluster, Watch: stores.NewWatch(o.Store, store, point.set),
-		Log: func(line string) { o.f.Note(time.Now().UTC().Format(time.RFC3339) + " " + line) },
+
+	reports, stopReports := o.startReports(ctx, c)
+	defer stopReports()
+	reached := func(until time.Time) {
+		point.set(until)
+		reports.reach(until)
+	}
+
+	cluster := &followedCluster{o: o, c: c, log: c.LogReader(), store: store, saver: &backup.Saver{To: store}, saved: savedIn(destination)}
+	err = follow.Run(client.WithBackupReports(ctx), follow.Options{
+		Cluster: cluster, Store: store, FullEvery: o.FullEvery,
+		Accept: o.acceptsCluster, Watch: stores.NewWatch(o.Store, store, reached),
+		Log: func(line string) { o.note(time.Now().UTC().Format(time.RFC3339) + " " + line) },
 	})
 	if err != nil { // It may have run for a long time.
 		return &ctl.ActionError{What: "the log is not being copied", Err: err, State: "nothing changed in the cluster; the store keeps what was copied"}
 	}
 	return err
+}
+
+// startReports reports the follower's progress to the members until stop is called, which sends a last report.
+func (o *backupFollowOptions) startReports(ctx context.Context, c *client.Client) (_ *followerReports, stop func()) {
+	reports := newFollowerReports(c.ReportBackup)
+	reporting, cancel := context.WithCancel(ctx)
+	var running sync.WaitGroup
+	running.Go(func() { reports.run(reporting) })
+
+	return reports, func() {
+		cancel()
+		running.Wait()
+		if last, began := reports.latest(!stoppedOnPurpose(context.Cause(ctx))); began {
+			o.report(ctx, c, last)
+		}
+	}
 }
 
 // checkRecipients returns an error if the store responds and is not for the recipients that were named. A store that does not
@@ -156,6 +189,7 @@ type followedCluster struct {
 	log   *client.LogReader
 	store backup.Store
 	saver *backup.Saver
+	saved api.BackupReport // of each full backup
 
 	responded bool // a member has served a request for the log
 }
@@ -183,6 +217,9 @@ func (c *followedCluster) Save(ctx context.Context) (backup.Backup, error) {
 		return backup.Backup{}, err
 	}
 	saved, err := c.saver.Save(ctx, s.Snapshot, s, time.Now())
+	if err == nil {
+		c.o.report(ctx, c.c, c.saved)
+	}
 	return saved.Backup, err
 }
 

@@ -5,9 +5,7 @@ import (
 	"context"
 	"errors"
 	"fmt"
-	"path/filepath"
 	"slices"
-	"strings"
 	"time"
 
 	"github.com/spf13/cobra"
@@ -19,7 +17,6 @@ import (
 	"github.com/tidaldb/tidal/daemon/api"
 	"github.com/tidaldb/tidal/daemon/backup"
 	"github.com/tidaldb/tidal/daemon/backup/archive"
-	"github.com/tidaldb/tidal/daemon/backup/s3"
 	"github.com/tidaldb/tidal/tui/words"
 )
 
@@ -105,12 +102,11 @@ func runBackupRestore(ctx context.Context, o *backupOptions, read bool) (output.
 	if err != nil {
 		return output.Document{}, err
 	}
-	if !strings.HasPrefix(place, s3.Scheme) { // Members have another working directory.
-		place, err = filepath.Abs(place)
-		if err != nil {
-			return output.Document{}, err
-		}
+	parsed, err := stores.Parse(place)
+	if err != nil {
+		return output.Document{}, err
 	}
+	place = parsed.String() // Members have another working directory.
 	damaged, err := o.checkRestore(ctx, store, p, t, read)
 	warnings := []string{}
 	for other := newDetour(store, p, t); err == nil && len(damaged) > 0; {

@@ -44,7 +44,10 @@ never takes the place of a whole one, and is restored only by its id.
 
 A store is for one cluster. The command refuses a store whose newest backup is of another
 one. A restored cluster is a new cluster: --override=other_cluster lets it continue in the
-store of the old one.`,
+store of the old one.
+
+In a job, pass --every with its period. doctor and the alert TidalBackupsStopped then
+report a backup that is missed.`,
 		Example:           "  tidalctl backup save /backups/orders",
 		Annotations:       ctl.ImpactRead.Annotation(),
 		Args:              cobra.ExactArgs(1),
@@ -53,12 +56,17 @@ store of the old one.`,
 	}
 	cmd.Flags().StringArrayVar(&o.Override, "override", nil, "continue even if this `check` fails: "+otherCluster)
 	cmd.Flags().BoolVar(&o.Partial, "partial", false, "leave out shards that are unavailable, and exit with 3 if there are any")
+	cmd.Flags().StringVar(&o.Every, "every", "", "a job repeats the command with this `period`, such as 24h or 7d; 0: none does")
 	kit.FlagWords(cmd, "override", otherCluster)
 	ctl.Offer(cmd, ctl.Action{On: "finding", Rank: 10, Title: "Save a backup", Args: " "})
 	return f.WithPreview(o.Keys.AddRecipients(cmd), o.previewSave)
 }
 
 func runBackupSave(ctx context.Context, o *backupOptions) (output.Document, error) {
+	every, err := parseEvery(o.Every)
+	if err != nil {
+		return output.Document{}, err
+	}
 	store, err := o.Keys.OpenTarget(o.f, o.Store)
 	if err != nil {
 		return output.Document{}, err
@@ -70,6 +78,11 @@ func runBackupSave(ctx context.Context, o *backupOptions) (output.Document, erro
 	if err != nil {
 		return output.Document{}, err
 	}
+	destination, err := o.checkDestination(ctx, c)
+	if err != nil {
+		return output.Document{}, err
+	}
+	ctx = client.WithBackupReports(ctx)
 	start := time.Now()
 	var b backup.Saved
 	var done int64
@@ -94,10 +107,32 @@ func runBackupSave(ctx context.Context, o *backupOptions) (output.Document, erro
 		copied = done
 	}
 	d := backupDocument(b, time.Since(start))
+	if destination.IsNew() && destination.Mount().MountPoint == "" {
+		o.f.Note("began a new store in " + destination.Dir + ", a directory of this machine")
+	}
 	if len(b.MissingShards) > 0 {
 		d.Exit = ctl.ExitPartial
+		return d, nil
 	}
+
+	report := savedIn(destination)
+	if every > 0 {
+		report.EveryMS = new(every.Milliseconds())
+	}
+	o.report(ctx, c, report)
 	return d, nil
+}
+
+// parseEvery returns the value of --every; 0: the command is not run by a job.
+func parseEvery(text string) (time.Duration, error) {
+	if text == "" || text == "0" {
+		return 0, nil
+	}
+	every := parsePeriod(text)
+	if every <= 0 || every > api.MaxBackupPeriod {
+		return 0, kit.BadArgument(fmt.Sprintf("--every is %q; expected 0, or a period such as 24h or 7d, from a second to 366 days", text), "tidalctl backup save --help")
+	}
+	return every, nil
 }
 
 // snapshot has the members make the snapshot that is saved. It retries until the cluster serves the request, but does not wait for a
@@ -220,6 +255,9 @@ func backupDocument(saved backup.Saved, took time.Duration) output.Document {
 
 // previewSave has no snapshot made, which would read all data of a member.
 func (o *backupOptions) previewSave(ctx context.Context, args []string) ([]api.Check, error) {
+	if _, err := parseEvery(o.Every); err != nil {
+		return nil, err
+	}
 	return o.previewWrite(ctx, args, stores.WriteBackups)
 }
 
@@ -240,6 +278,9 @@ func (o *backupOptions) previewWrite(ctx context.Context, args []string, access 
 	}
 	s, leader, err := kit.RequireLeader(ctx, c)
 	if err != nil {
+		return nil, err
+	}
+	if _, err := o.checkDestination(ctx, c); err != nil {
 		return nil, err
 	}
 	if err := c.MaySnapshot(ctx); err != nil {

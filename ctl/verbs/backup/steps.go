@@ -4,7 +4,7 @@ import (
 	"encoding/json"
 	"strings"
 
-	"github.com/tidaldb/tidal/daemon/backup/s3"
+	"github.com/tidaldb/tidal/daemon/backup/place"
 	"github.com/tidaldb/tidal/tui/words"
 )
 
@@ -37,7 +37,7 @@ func restoreSteps(r restorePlan, identity string, connect func(string) string) [
 	if len(r.Members) > 0 {
 		each += " (" + strings.Join(r.Members, ", ") + ")"
 	}
-	source, bucket := r.Store+"@"+r.Target, strings.HasPrefix(r.Store, s3.Scheme)
+	source, bucket := r.Store+"@"+r.Target, place.IsBucket(r.Store)
 	quiet := "Stop tidalctl backup follow, and suspend the jobs that save and prune. These steps restore " + r.Target +
 		" and no later write; to lose the least, stop your applications first, and then print the steps again."
 	healthy := connect("tidalctl wait --for=healthy")

@@ -4,14 +4,12 @@ import (
 	"context"
 	"path"
 	"slices"
-	"strings"
 
 	"github.com/spf13/cobra"
 
 	"github.com/tidaldb/tidal/ctl/verbs/kit"
 	"github.com/tidaldb/tidal/daemon/backup"
 	"github.com/tidaldb/tidal/daemon/backup/crypt"
-	"github.com/tidaldb/tidal/daemon/backup/s3"
 )
 
 // Keys has the flags for encrypted stores.
@@ -72,6 +70,12 @@ func (k *Keys) recipients(f *kit.Factory, inherit bool) (*crypt.Recipients, erro
 	return r, nil
 }
 
+// NamedRecipients returns the public keys that the flags or the context name for the data of a cluster.
+func (k *Keys) NamedRecipients(f *kit.Factory) ([]string, error) {
+	r, err := k.recipients(f, true)
+	return r.Names(), err
+}
+
 func badKeys(detail string) error { return kit.BadArgument(detail, "tidalctl backup --help") }
 
 // Open opens a directory or a bucket, for a command that needs no keys.
@@ -114,6 +118,9 @@ func (k *Keys) OpenTarget(f *kit.Factory, place string) (backup.Store, error) {
 // OpenCopy opens the store that a copy goes to. The recipients of the context count only for its own store, since a copy is
 // also how a backup is decrypted. Without an identity, an empty store gets the recipients of the source.
 func (k *Keys) OpenCopy(ctx context.Context, f *kit.Factory, from backup.Store, place string) (backup.Store, error) {
+	if _, err := CheckDestination(f, place, nil); err != nil {
+		return nil, err
+	}
 	r, err := k.recipients(f, sameStore(place, f.Backups()))
 	if err != nil {
 		return nil, err
@@ -141,8 +148,8 @@ func (k *Keys) OpenCopy(ctx context.Context, f *kit.Factory, from backup.Store, 
 // sameStore reports whether two places are one, however a directory or the end of a prefix is written.
 func sameStore(a, b string) bool {
 	clean := func(place string) string {
-		if dir, err := backup.Open(place); err == nil {
-			return dir.(backup.Dir).Path
+		if p, err := Parse(place); err == nil && p.Dir != "" {
+			return p.Dir
 		}
 		return path.Clean(place)
 	}
@@ -174,12 +181,4 @@ func (k *Keys) MustDecrypt(ctx context.Context, store backup.Store) error {
 		return &crypt.NoIdentityError{Recipients: r}
 	}
 	return err
-}
-
-// OpenRoot opens a directory or a bucket, with its files as they are kept.
-func OpenRoot(place string) (backup.Store, error) {
-	if strings.HasPrefix(place, s3.Scheme) {
-		return openBucket(place)
-	}
-	return backup.Open(place)
 }

@@ -36,11 +36,12 @@ type Watch struct {
 	store   backup.Store
 	reached func(time.Time)
 
-	root    backup.Store // nil until the first look
-	looked  time.Time    // zero: the place has never been listed
-	markers []string     // the files that named the recipients of an encrypted store at the last look
-	last    string       // the segment that the store has accepted last; empty: none is known
-	changed bool         // a file has vanished, and Changed has not reported that yet
+	mount   api.BackupDirectory // where a directory was at the first look
+	root    backup.Store        // nil until the first look
+	looked  time.Time           // zero: the place has never been listed
+	markers []string            // the files that named the recipients of an encrypted store at the last look
+	last    string              // the segment that the store has accepted last; empty: none is known
+	changed bool                // a file has vanished, and Changed has not reported that yet
 }
 
 // NewWatch returns a Watch of a store that was opened at place. reached gets the latest moment that can be restored, or the zero
@@ -140,6 +141,9 @@ func (w *Watch) lacks(ctx context.Context, open func(kept backup.Store) (io.Read
 // directory can no longer exist, or if an encrypted store has lost its recipients: the open store has read them only once, and
 // would go on writing files that no command finds. A plain store notices by itself that it has become encrypted.
 func (w *Watch) look(ctx context.Context) ([]string, error) {
+	if err := w.checkMount(); err != nil {
+		return nil, &follow.FatalError{Err: err}
+	}
 	names, err := w.list(ctx)
 	if code, _ := refusal(err); !w.looked.IsZero() && (code == minio.NoSuchBucket || errors.Is(err, syscall.ENOTDIR)) {
 		return nil, &follow.FatalError{Err: fmt.Errorf("%w: %w", errReplaced, err)}
@@ -155,6 +159,19 @@ func (w *Watch) look(ctx context.Context) ([]string, error) {
 	}
 	w.looked, w.markers = time.Now(), markers
 	return names, nil
+}
+
+// checkMount returns an error if the file system of a directory was unmounted, so that the follower would begin a store on the disk below it.
+func (w *Watch) checkMount() error {
+	d, err := Locate(w.place)
+	if err != nil {
+		return err
+	}
+	if w.looked.IsZero() {
+		w.mount = d.Mount()
+	}
+	_, err = d.Check(w.mount) // The command has printed the warnings at its start.
+	return err
 }
 
 func (w *Watch) list(ctx context.Context) (names []string, err error) {

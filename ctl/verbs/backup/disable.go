@@ -1,0 +1,131 @@
+package backup
+
+import (
+	"context"
+	"errors"
+	"os"
+	"strings"
+
+	"github.com/spf13/cobra"
+
+	"github.com/tidaldb/tidal/ctl"
+	"github.com/tidaldb/tidal/ctl/client"
+	"github.com/tidaldb/tidal/ctl/output"
+	"github.com/tidaldb/tidal/ctl/setup/systemd"
+	"github.com/tidaldb/tidal/ctl/verbs/kit"
+	"github.com/tidaldb/tidal/daemon/api"
+)
+
+func newBackupDisableCmd(f *kit.Factory) *cobra.Command {
+	var yes bool
+	cmd := &cobra.Command{
+		Use:   "disable",
+		Short: "Turn backups off on purpose, so that none is expected",
+		Long: `Record on the members that backups were turned off on purpose. The check backups_stopped
+of doctor and its alert then expect none, until a job or a follower reports again.
+
+With sudo on the host on which "backup enable" ran, the command also stops and disables the
+backup units. It never changes the store.`,
+		Example:     "  sudo tidalctl backup disable",
+		Annotations: ctl.ImpactChange.Annotation(),
+		Args:        cobra.NoArgs,
+		RunE: func(cmd *cobra.Command, _ []string) error {
+			units, err := disableBackups(cmd.Context(), f, yes)
+			if err != nil {
+				return ctl.Failed("backups were not turned off", err)
+			}
+			return f.Finish(jobsDocument(backupJobs{Units: units}))
+		},
+	}
+	cmd.Flags().BoolVar(&yes, "yes", false, kit.UsageYes)
+
+	return f.WithPreview(cmd, func(ctx context.Context, _ []string) ([]api.Check, error) {
+		c, err := f.Connect()
+		if err != nil {
+			return nil, err
+		}
+		s, _, err := c.Status(ctx)
+		if err != nil {
+			return nil, err
+		}
+		return []api.Check{kit.Effect("%s", strings.Join(effectsOfDisabling(ownUnits(ctx, f, s)), ", and "))}, nil
+	})
+}
+
+func effectsOfDisabling(units []string) []string {
+	effects := []string{"doctor and the alerts would expect no further backup"}
+	if len(units) > 0 {
+		effects = append(effects, "this host would disable "+strings.Join(units, ", "))
+	}
+	return effects
+}
+
+// ownUnits returns the backup units that root can disable on this host. It returns none if the command is about another cluster than
+// that of the host.
+func ownUnits(ctx context.Context, f *kit.Factory, s api.Status) []string {
+	if _, err := os.Stat(settingsFile); err != nil || os.Geteuid() != 0 || !systemd.Runs() {
+		return []string{}
+	}
+
+	c, err := f.AtHost(hostDir).Client(client.ReadTimeout)
+	if err != nil {
+		return []string{}
+	}
+	if own, _, err := c.Status(ctx); err == nil && own.ClusterID != s.ClusterID {
+		return []string{}
+	}
+	return enabledUnits()
+}
+
+// disableBackups returns the units that it has disabled.
+func disableBackups(ctx context.Context, f *kit.Factory, yes bool) ([]string, error) {
+	c, err := f.Connect()
+	if err != nil {
+		return nil, err
+	}
+	s, _, err := c.Status(ctx)
+	if err != nil {
+		return nil, err
+	}
+
+	units := ownUnits(ctx, f, s)
+	if err := f.Confirm(ctx, yes, "Turn backups off?", ctl.Lines("Then "+strings.Join(effectsOfDisabling(units), ", and ")+".")); err != nil {
+		return nil, err
+	}
+
+	// The follower sends a last report when it stops, so it has to stop first.
+	for _, unit := range units {
+		if err := systemd.Do(ctx, unit, "disable", "--now"); err != nil {
+			return nil, err
+		}
+	}
+
+	err = c.ReportBackup(ctx, api.BackupReport{EveryMS: new(int64(0)), Following: new(false)})
+	switch {
+	case err == nil, errors.Is(err, client.ErrNoBackupRecord):
+		return units, nil
+	case len(units) > 0:
+		return nil, kit.Halfway("the members still expect backups", err, "the units of this host are disabled; the command can be repeated")
+	}
+	return nil, err
+}
+
+// backupJobs is what backup enable and backup disable print.
+type backupJobs struct {
+	Enabled bool     `json:"enabled"`
+	Store   string   `json:"store,omitempty"`
+	Units   []string `json:"units"` // of this host, which the command has enabled or disabled
+}
+
+func jobsDocument(j backupJobs) output.Document {
+	return output.Document{Kind: "backup-jobs", Value: j, Names: j.Units, View: func(bool) output.View {
+		units := strings.Join(j.Units, ", ")
+		switch {
+		case j.Enabled:
+			return output.View{Headline: "backups are on, and " + j.Store + " has a new one", Notes: []string{"enabled: " + units}}
+		case units != "":
+			return output.View{Headline: "backups are off", Notes: []string{"disabled: " + units}}
+		}
+		return output.View{Headline: "no further backup is expected", Notes: []string{"a job that still runs on another machine makes the members expect them again"}}
+	}}
+}

@@ -1,0 +1,153 @@
+package backup
+
+import (
+	"context"
+	"errors"
+	"fmt"
+	"strings"
+	"time"
+
+	"github.com/spf13/cobra"
+
+	"github.com/tidaldb/tidal/ctl"
+	"github.com/tidaldb/tidal/ctl/client"
+	"github.com/tidaldb/tidal/ctl/setup/bundle"
+	"github.com/tidaldb/tidal/ctl/setup/systemd"
+	"github.com/tidaldb/tidal/ctl/verbs/kit"
+	"github.com/tidaldb/tidal/ctl/verbs/kit/stores"
+	"github.com/tidaldb/tidal/daemon/api"
+)
+
+const (
+	notEnabled = "backups were not turned on"
+	// keyWithin is how long the members may take to read a key that was added just before the command.
+	keyWithin = 15 * time.Second
+)
+
+func newBackupEnableCmd(f *kit.Factory) *cobra.Command {
+	f.Prints("backup-jobs", "Whether backups are turned on: backup enable, backup disable.", backupJobs{})
+	o := &enableOptions{backupOptions: backupOptions{f: f}}
+	cmd := &cobra.Command{
+		Use:   "enable STORE",
+		Short: "Turn on continuous and nightly backups on this host",
+		Long: `Turn on continuous and nightly backups, with sudo on the host of one member. The cluster
+needs a key with the role backup.
+
+The command gives the store to the user tidal, writes /etc/tidal/backup.env and backup.key,
+saves a backup as that user, and then enables the backup follower and the timers that save
+and prune. It keeps the other lines of backup.env, such as the credentials of a bucket.
+
+Repeat it on a new host, and after you have installed the package again, rotated the key or
+replaced members.`,
+		Example:           "  sudo tidalctl backup enable /backups/orders",
+		Annotations:       ctl.ImpactChange.Annotation(),
+		Args:              cobra.ExactArgs(1),
+		ValidArgsFunction: kit.FirstArgument(stores.CompleteStore(f)),
+		RunE: func(cmd *cobra.Command, args []string) error {
+			p, err := o.plan(cmd.Context(), args[0])
+			if err == nil {
+				err = f.MayChange()
+			}
+			if err != nil {
+				return ctl.Failed(notEnabled, err)
+			}
+
+			if err := o.apply(cmd.Context(), p); err != nil {
+				return err
+			}
+			return f.Finish(jobsDocument(backupJobs{Enabled: true, Store: p.store.String(), Units: enabledUnits()}))
+		},
+	}
+
+	return f.WithPreview(o.Keys.AddRecipients(cmd), func(ctx context.Context, args []string) ([]api.Check, error) {
+		p, err := o.plan(ctx, args[0])
+		if err != nil {
+			return nil, err
+		}
+		return []api.Check{
+			kit.Passed("key", "the jobs would use the key %s", p.keyName),
+			kit.Effect("a backup would be saved in %s, and this host would enable %s", p.store, strings.Join(enabledUnits(), ", ")),
+		}, nil
+	})
+}
+
+type enableOptions struct{ backupOptions }
+
+// apply carries out a plan. The first backup is saved by the unit itself, so it proves that the user, the sandbox, the key and the store fit.
+func (o *enableOptions) apply(ctx context.Context, p enablePlan) error {
+	if err := o.awaitKey(ctx, p); err != nil {
+		return ctl.Failed(notEnabled, err)
+	}
+
+	if p.store.Dir != "" {
+		// A share may deny root everything, and admit the user. The first backup shows that.
+		if err := giveStore(p.store.Dir, p.user, p.group); err != nil {
+			o.f.Note(fmt.Sprintf("warning: root cannot give the store to the user %s, whose id is %d: %v", serviceUser, p.user, err))
+		}
+	}
+
+	const written = "the backup units have the new settings, and the command can be repeated"
+	if err := errors.Join(p.writeFiles(), systemd.Reload(ctx)); err != nil {
+		return kit.Halfway(notEnabled, err, "some files in "+hostDir+" may be new; the command can be repeated")
+	}
+
+	began := time.Now()
+	if err := systemd.Do(ctx, saveUnit, "restart"); err != nil {
+		if said := systemd.LastWords(ctx, saveUnit, began); said != "" {
+			err = fmt.Errorf("%s has failed: %s", saveUnit, said)
+		}
+		return kit.Halfway(notEnabled, err, written)
+	}
+
+	for _, unit := range enabledUnits() {
+		// A follower that is running still has the former settings.
+		if err := errors.Join(systemd.Do(ctx, unit, "enable"), systemd.Do(ctx, unit, "restart")); err != nil {
+			return kit.Halfway(notEnabled, err, "a backup was saved; "+written)
+		}
+	}
+	return nil
+}
+
+// awaitKey waits until every member that responds accepts the key of the jobs. A backup may come from any of them.
+func (o *enableOptions) awaitKey(ctx context.Context, p enablePlan) error {
+	credentials, err := p.host.Credentials()
+	if err != nil {
+		return err
+	}
+
+	for _, endpoint := range p.endpoints {
+		c, err := client.New(client.Options{Endpoints: []string{endpoint}, Token: p.key, TLS: credentials.TLS})
+		if err != nil {
+			return err
+		}
+
+		for deadline := time.Now().Add(keyWithin); ; {
+			_, _, err := c.Status(ctx)
+			if !client.HasCode(err, api.CodeUnauthorized) {
+				break
+			}
+			if time.Now().After(deadline) {
+				return &ctl.RefusedError{Code: "key", Detail: endpoint + " does not accept the key " + p.keyName + "; install it on every host", Try: []string{"tidalctl keys list"}}
+			}
+			if err := client.Sleep(ctx, time.Second); err != nil {
+				return err
+			}
+		}
+	}
+	return nil
+}
+
+func (p enablePlan) writeFiles() error {
+	if p.recipients != "" {
+		if err := bundle.WriteFile(recipientsFile, []byte(p.recipients), 0o644, p.group); err != nil {
+			return err
+		}
+	}
+	if err := bundle.WriteFile(keyFile, []byte(p.key+"\n"), 0o640, p.group); err != nil {
+		return err
+	}
+	if err := writeDropIns(p.store.Dir); err != nil {
+		return err
+	}
+	return bundle.WriteFile(settingsFile, []byte(p.settings), 0o600, bundle.NoGroup)
+}

@@ -1,0 +1,109 @@
+package stores
+
+import (
+	"fmt"
+	"path/filepath"
+
+	"github.com/tidaldb/tidal/ctl"
+	"github.com/tidaldb/tidal/ctl/verbs/kit"
+	"github.com/tidaldb/tidal/daemon/api"
+	"github.com/tidaldb/tidal/daemon/backup/place"
+	"github.com/tidaldb/tidal/tui/words"
+)
+
+// codeNotMounted refuses to begin a store on the wrong file system.
+const codeNotMounted = "not_mounted"
+
+// Destination is a store that a command is about to write to, and the file system that it is on.
+type Destination struct {
+	place.Place
+	realDir  string // Dir without symbolic links
+	hasStore bool
+	mounts   place.Mounts
+}
+
+// Locate looks at the place that a text names.
+func Locate(text string) (Destination, error) {
+	p, err := Parse(text)
+	if err != nil || p.Dir == "" {
+		return Destination{Place: p}, err
+	}
+
+	// The directory is looked at first, which makes an automounter mount it.
+	d := Destination{Place: p, realDir: place.RealPath(p.Dir), hasStore: place.HasStore(p.Dir)}
+	d.mounts = place.ReadMounts()
+	return d, nil
+}
+
+// IsNew reports whether the destination is a directory without a store.
+func (d Destination) IsNew() bool { return d.Dir != "" && !d.hasStore }
+
+// Mount returns the directory with the mount point of its file system. It is zero for a bucket, and for the root file system.
+func (d Destination) Mount() api.BackupDirectory {
+	point := d.mounts.PointOf(d.realDir)
+	if point == "" {
+		return api.BackupDirectory{}
+	}
+	return api.BackupDirectory{Directory: d.realDir, MountPoint: point}
+}
+
+// Check refuses to begin a store on the disk of this machine in the place of a file system that is not mounted. former is where an earlier
+// backup went, or zero. A store that exists keeps working, so there the findings are only warnings.
+func (d Destination) Check(former api.BackupDirectory) (warnings []string, _ error) {
+	if d.Dir == "" {
+		return nil, nil
+	}
+	if element := d.Doubt(); element != "" {
+		warnings = append(warnings, fmt.Sprintf("warning: the store %s is a directory on this machine, although its path has %s", d.Dir, element))
+	}
+
+	problem := d.mountProblem(former)
+	switch {
+	case problem == "":
+		return warnings, nil
+	case d.hasStore:
+		return append(warnings, "warning: "+problem), nil
+	}
+	return warnings, &ctl.RefusedError{
+		Code:   codeNotMounted,
+		Detail: problem + "; if you do want the store there, first run mkdir -p " + words.Quote(filepath.Join(d.Dir, "backups")),
+		Try:    []string{"findmnt --target " + words.Quote(filepath.Dir(d.Dir))},
+	}
+}
+
+func (d Destination) mountProblem(former api.BackupDirectory) string {
+	if d.mounts.IsPrivate(d.realDir) {
+		return d.Dir + " is in a temporary directory that systemd removes when this service ends"
+	}
+
+	if former.Directory != d.realDir {
+		former.MountPoint = ""
+	}
+	point := d.mounts.Missing(d.realDir, former.MountPoint)
+	switch point {
+	case "":
+		return ""
+	case former.MountPoint:
+		return fmt.Sprintf("earlier backups in %s went to a file system at %s, which is not mounted, so this one goes to the disk below it", d.Dir, point)
+	}
+	return fmt.Sprintf("this machine is configured to mount a file system at %s, which is not mounted, so a backup in %s goes to the disk below it", point, d.Dir)
+}
+
+// CheckDestination is Locate and Check for a command, which prints the warnings. former is called only for a directory without a store,
+// and may be nil.
+func CheckDestination(f *kit.Factory, text string, former func() api.BackupDirectory) (Destination, error) {
+	d, err := Locate(text)
+	if err != nil {
+		return d, err
+	}
+
+	var earlier api.BackupDirectory
+	if d.IsNew() && former != nil {
+		earlier = former()
+	}
+	warnings, err := d.Check(earlier)
+	for _, warning := range warnings {
+		f.Note(warning)
+	}
+	return d, err
+}

@@ -1,0 +1,30 @@
+package stores
+
+import (
+	"errors"
+
+	"github.com/tidaldb/tidal/ctl/verbs/kit"
+	"github.com/tidaldb/tidal/daemon/backup"
+	"github.com/tidaldb/tidal/daemon/backup/place"
+)
+
+// Parse returns the place that a command line names.
+func Parse(text string) (place.Place, error) {
+	p, err := place.Here("").Parse(text)
+	if mistake, ok := errors.AsType[*place.MistakeError](err); ok {
+		return p, kit.BadArgument(mistake.Error(), "tidalctl backup --help")
+	}
+	return p, err
+}
+
+// OpenRoot opens a directory or a bucket, with its files as they are kept.
+func OpenRoot(text string) (backup.Store, error) {
+	p, err := Parse(text)
+	switch {
+	case err != nil:
+		return nil, err
+	case p.Bucket != "":
+		return openBucket(p.Bucket)
+	}
+	return backup.Dir{Path: p.Dir}, nil
+}
