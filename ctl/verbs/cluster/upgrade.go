@@ -35,7 +35,7 @@ func newUpgradeStatusCmd(f *kit.Factory) *cobra.Command {
 	f.Prints("upgrade", "The versions of the members, and the capabilities that wait: upgrade status, upgrade finalize.", upgradeAnswer{})
 	return &cobra.Command{
 		Use:   "status",
-		Short: "Show the version of each member, and the capabilities that wait",
+		Short: "Show the version of each member, and what remains to do",
 		Long: `Show the version of each member, the capabilities that wait, and whether members can
 still return to the version before. The state is one of:
 
@@ -45,12 +45,18 @@ still return to the version before. The state is one of:
   finalized   no capability waits
   unknown     no member that responded reports it, as 0.2.0 and earlier do not
 
+The steps that remain follow, in their order: restarts, the end of a hold, a tidalctl or
+bundles of an earlier version. In JSON they are "remaining", which is absent if none does.
+
 Exit 0 in every state.`,
 		Example:     "  tidalctl upgrade status\n  tidalctl upgrade status -o 'template={{.state}}'",
 		Annotations: ctl.ImpactRead.Annotation(),
 		Args:        cobra.NoArgs,
 		RunE: func(cmd *cobra.Command, _ []string) error {
-			return kit.Read(cmd, f, "the state of the upgrade was not read", readUpgrade, upgradeDocument)
+			read := func(c *client.Client, ctx context.Context) (upgradeAnswer, client.Source, error) {
+				return readRemaining(ctx, f, c)
+			}
+			return kit.Read(cmd, f, "the state of the upgrade was not read", read, upgradeDocument)
 		},
 	}
 }
@@ -70,9 +76,12 @@ type upgradeAnswer struct {
 	Held  bool   `json:"held"` // capabilities wait for upgrade finalize, whatever versions the members run
 	api.Upgrade
 	Members []upgradeMember `json:"members"`
+	// Remaining are the steps that remain to do, in their order. Only upgrade status looks for them.
+	Remaining []upgradeStep `json:"remaining,omitempty"`
 	kit.Observed
 
 	leader bool // the cluster has one
+	status api.Status
 }
 
 // upgradeMember describes one member.
@@ -98,7 +107,7 @@ func readUpgrade(c *client.Client, ctx context.Context) (upgradeAnswer, client.S
 
 // upgradeOf judges an upgrade. best is the result of client.UpgradeStatus.
 func upgradeOf(s api.Status, best api.LocalStatus) upgradeAnswer {
-	a := upgradeAnswer{Upgrade: api.Upgrade{Active: []string{}, Waiting: []string{}}, Members: []upgradeMember{}, leader: s.Leader != nil}
+	a := upgradeAnswer{Upgrade: api.Upgrade{Active: []string{}, Waiting: []string{}}, Members: []upgradeMember{}, leader: s.Leader != nil, status: s}
 	known := best.Upgrade != nil
 	recorded := map[string][]string{} // capabilities, by id
 	if known {
@@ -209,6 +218,9 @@ func upgradeDocument(a upgradeAnswer, source client.Source, s *api.Status) outpu
 		}
 		v := kit.Head(s, t)
 		v.Notes = a.notes()
+		if a.Remaining != nil {
+			v.Notes = append(v.Notes, stepNotes(a.Remaining)...)
+		}
 		return v
 	}}
 }

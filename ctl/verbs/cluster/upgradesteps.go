@@ -1,0 +1,182 @@
+package cluster
+
+import (
+	"fmt"
+	"slices"
+	"strings"
+	"time"
+
+	"github.com/tidaldb/tidal/daemon/api"
+	"github.com/tidaldb/tidal/tui/words"
+)
+
+// restartCommand restarts the members of the packages.
+const restartCommand = "tidalctl rolling restart --exec 'ssh {host} sudo systemctl restart tidald'"
+
+// upgradeStep is something that remains to do after, or for, an upgrade.
+type upgradeStep struct {
+	Code    string `json:"code"`
+	Detail  string `json:"detail"`
+	Command string `json:"command,omitempty"`
+	// Optional says that the upgrade is complete without the step.
+	Optional bool `json:"optional"`
+}
+
+// upgradeFacts are what the steps depend on, besides the capabilities.
+type upgradeFacts struct {
+	status api.Status
+	// version and capabilities are those of this tidalctl.
+	version      string
+	capabilities []string
+
+	oldBundles  []string // the members whose hosts have a bundle of 0.4.0
+	oldAnalysis []string // the collections with an analysis before the latest
+}
+
+// remainingSteps returns all that remains to do, in the order in which to do it. The result is not nil.
+func remainingSteps(a upgradeAnswer, facts upgradeFacts) []upgradeStep {
+	steps := []upgradeStep{}
+	add := func(code, command, format string, args ...any) {
+		steps = append(steps, upgradeStep{Code: code, Detail: fmt.Sprintf(format, args...), Command: command})
+	}
+
+	if silent := a.named(func(m upgradeMember) bool { return !m.Reachable }); silent != "" {
+		add("respond", "tidalctl status", "start or remove %s, whose version cannot be checked without a response", silent)
+	}
+
+	newest := newestVersion(a.Members)
+	behind := a.named(func(m upgradeMember) bool { return isBehind(m, newest, facts) })
+	switch {
+	case behind != "":
+		add("restart", restartCommand, "install the new version on the hosts of %s, and restart the members", behind)
+	case len(versionsOf(a.Members)) > 1:
+		add("restart", restartCommand, "install one version on all hosts, and restart the members, which run %s", strings.Join(versionsOf(a.Members), " and "))
+	}
+
+	if loading := loadingMembers(facts.status); len(loading) > 0 {
+		add("ready", "tidalctl wait --for=healthy", "wait for %s to become ready", strings.Join(loading, ", "))
+	}
+
+	switch {
+	case a.Held:
+		add("finalize", "tidalctl upgrade finalize", "end the hold once all members run the new version; that closes the way back")
+	case a.State == upgradeActivating:
+		add("activate", "tidalctl upgrade status", "wait for the leader to activate %s", strings.Join(a.Waiting, ", "))
+	}
+
+	lacksActive := len(lackedOf(a.Active, facts.capabilities)) > 0
+	if lacksActive || isOlder(facts.version, newest) {
+		add("tidalctl", "", "install the members' version of tidalctl on this machine, which has %s", facts.version)
+	}
+	if len(facts.oldBundles) > 0 {
+		add("bundles", "tidalctl bundle write", "write the bundles and install them on the hosts of %s, which cannot recognize an outdated bundle yet", strings.Join(facts.oldBundles, ", "))
+	}
+	if behind == "" && hasSilentFollower(facts.status) {
+		add("backup_follower", "", "restart backup follow with the new tidalctl, so that doctor fails if it stops")
+		steps[len(steps)-1].Optional = true
+	}
+	if len(facts.oldAnalysis) > 0 {
+		command := fmt.Sprintf("tidalctl collections set %s --analysis %d", words.Quote(facts.oldAnalysis[0]), latestAnalysis)
+		add("analysis", command, "give the latest analysis of texts to %s", fewOf(facts.oldAnalysis))
+		steps[len(steps)-1].Optional = true
+	}
+	return steps
+}
+
+// isBehind reports whether a member is known to run an earlier version than another member, or than this tidalctl.
+func isBehind(m upgradeMember, newest string, facts upgradeFacts) bool {
+	if m.TooOld || len(m.Lacks) > 0 {
+		return true
+	}
+	if !m.Reachable || m.Version == nil {
+		return false
+	}
+	if isOlder(*m.Version, newest) || isOlder(*m.Version, facts.version) {
+		return true
+	}
+
+	// A build without a version number is recognized by its capabilities.
+	return slices.ContainsFunc(facts.status.Regions, func(r api.Region) bool {
+		return r.Name == m.Name && r.Capabilities != nil && len(lackedOf(facts.capabilities, r.Capabilities)) > 0
+	})
+}
+
+// versionsOf returns the different versions of the members that respond.
+func versionsOf(members []upgradeMember) (versions []string) {
+	for _, m := range members {
+		if m.Reachable && m.Version != nil {
+			versions = append(versions, *m.Version)
+		}
+	}
+	slices.Sort(versions)
+	return slices.Compact(versions)
+}
+
+// newestVersion returns the highest version number of a member; empty: none has a number.
+func newestVersion(members []upgradeMember) (newest string) {
+	for _, version := range versionsOf(members) {
+		if slices.Compare(releaseOf(version), releaseOf(newest)) > 0 {
+			newest = version
+		}
+	}
+	return newest
+}
+
+// isOlder reports whether both versions have numbers, and those of the first are lower.
+func isOlder(version, other string) bool {
+	return releaseOf(version) != nil && slices.Compare(releaseOf(version), releaseOf(other)) < 0
+}
+
+// releaseOf returns the three numbers of a version; nil: it is a build without a release, such as dev or 0.0.0-20261225-abcdef.
+func releaseOf(version string) []int {
+	numbers := make([]int, 3)
+	_, err := fmt.Sscanf(strings.TrimPrefix(version, "v"), "%d.%d.%d", &numbers[0], &numbers[1], &numbers[2])
+	if err != nil || slices.Max(numbers) == 0 {
+		return nil
+	}
+	return numbers
+}
+
+// loadingMembers returns the members that respond and are not ready, as one is while it converts its data.
+func loadingMembers(s api.Status) (names []string) {
+	for _, r := range s.Regions {
+		if r.Reachable && r.Role != api.RoleRemoved && r.Quarantine == nil && r.Ready != nil && !*r.Ready {
+			names = append(names, r.Name)
+		}
+	}
+	return names
+}
+
+// hasSilentFollower reports whether the members serve the log to a backup follower that sends no reports.
+func hasSilentFollower(s api.Status) bool {
+	record, _ := s.BackupRecord()
+	isRecent := func(t time.Time) bool { return s.At.Sub(t) <= api.BackupLogLimit }
+	return !record.LogUntil.IsZero() && isRecent(record.LogUntil) && !isRecent(record.Follower.At)
+}
+
+// fewOf lists the first names, and counts the others.
+func fewOf(names []string) string {
+	const shown = 5
+	if len(names) <= shown {
+		return strings.Join(names, ", ")
+	}
+	return fmt.Sprintf("%s and %d more", strings.Join(names[:shown], ", "), len(names)-shown)
+}
+
+// stepNotes returns the steps as people read them.
+func stepNotes(steps []upgradeStep) (notes []string) {
+	required := 0
+	for _, step := range steps {
+		label := "optional: "
+		if !step.Optional {
+			required++
+			label = fmt.Sprintf("step %d: ", required)
+		}
+		notes = append(notes, strings.TrimSuffix(label+step.Detail+": "+step.Command, ": "))
+	}
+
+	if required == 0 {
+		return append([]string{"nothing remains to do"}, notes...)
+	}
+	return notes
+}
