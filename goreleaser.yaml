@@ -93,6 +93,7 @@ nfpms:
     scripts:
       postinstall: deploy/systemd/postinstall.sh
       preremove: deploy/systemd/preremove.sh
+      postremove: deploy/systemd/postremove.sh
 
 sboms:
   - artifacts: binary
