@@ -42,10 +42,8 @@ func TestReadme_FromThePackageToARestore(t *testing.T) {
 	o.run(withShortNames(section(t, membersPage, "Remove a member"))...)
 
 	o.run("tidalctl items set kept n=1 --replace --yes")
-	o.run(withShortNames(section(t, systemdPage, "Turn on backups"))...)
-	for _, member := range []string{"db1", "db2", "db3"} { // The night comes later than the few seconds in which they read the new key.
-		o.until("tidalctl logs "+member, "changed file is in use")
-	}
+	o.run(withShortNames(addBackupKey(t))...)
+	o.run(withShortNames(section(t, backupPage, "Turn on backups"))...)
 	o.expectFollowing()
 	o.run(withShortNames(section(t, systemdPage, "Save a backup by hand"))...)
 	o.run("tidalctl items set also-kept n=2 --replace --yes")
