@@ -218,6 +218,8 @@ func TestProtected_EveryCommandThatChanges(t *testing.T) {
 	defer s.Close()
 	contexts := "current_context: prod\ncontexts: [{name: prod, endpoints: ['" + s.URL + "'], protected: true}]"
 	line["backup restore"] = "store --collection songs --yes"
+	line["backup enable"] = "/backups/orders"
+	line["backup disable"] = "--yes"
 	io, _, _ := iostreams.Test()
 	walk(ctl.NewRoot(newFactory(t, io, nil), verbs.All), func(_ []string, cmd *cobra.Command) {
 		impact, _ := ctl.ImpactOf(cmd)

@@ -44,10 +44,10 @@ replaced members.`,
 		Args:              cobra.ExactArgs(1),
 		ValidArgsFunction: kit.FirstArgument(stores.CompleteStore(f)),
 		RunE: func(cmd *cobra.Command, args []string) error {
-			p, err := o.plan(cmd.Context(), args[0])
-			if err == nil {
-				err = f.MayChange()
+			if err := f.MayChange(); err != nil {
+				return ctl.Failed(notEnabled, err)
 			}
+			p, err := o.plan(cmd.Context(), args[0])
 			if err != nil {
 				return ctl.Failed(notEnabled, err)
 			}
