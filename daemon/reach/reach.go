@@ -4,6 +4,8 @@
 // 10.0.0.2:9501: connect: no process is listening there". Everything that tidald and tidalctl show of such an error,
 // in a response, a table or a log, goes through here, so each reason has the same name and text everywhere.
 //
+// Race connects to a name with several addresses, and WithLimit bounds a request by a limit that grows with the distance.
+//
 // Listen covers the other side: its error says which setting has the address, and which process uses the port.
 //
 // Callers: the packages that connect (peer, httpd, ops and ctl/client) and those that listen (daemon and dev).
