@@ -9,7 +9,6 @@ import (
 	"net"
 	"slices"
 	"strings"
-	"syscall"
 	"time"
 
 	"google.golang.org/grpc"
@@ -34,6 +33,8 @@ const (
 	resolveTimeout = 12 * time.Second
 	// openTimeout bounds what follows on a TCP connection: TLS, HTTP/2, handshake or probe.
 	openTimeout = 3 * time.Second
+	// OpenTimeout is openTimeout for a caller of DialTCP, which makes the handshakes itself.
+	OpenTimeout = openTimeout
 
 	// keepaliveTime and keepaliveTimeout find a peer that is gone without a word. The timeout is
 	// also TCP's for data that is not acknowledged, so a link in use is found dead sooner.
@@ -95,6 +96,8 @@ type DialOptions struct {
 	Faults *Faults            // nil: there are no drills
 	// Idle is how long a connection stays open without a call. 0: forever.
 	Idle time.Duration
+	// Paths is shared by the dialers of a member. nil: this one has its own.
+	Paths *Paths
 
 	Resolve func(ctx context.Context, host string) ([]string, error)          // as in Options
 	Dial    func(ctx context.Context, network, addr string) (net.Conn, error) // as in Options
@@ -110,6 +113,9 @@ func NewDialer(opts DialOptions) *Dialer {
 	}
 	if opts.Dial == nil {
 		opts.Dial = new(net.Dialer).DialContext
+	}
+	if opts.Paths == nil {
+		opts.Paths = &Paths{}
 	}
 	return &Dialer{opts: opts}
 }
@@ -230,52 +236,6 @@ func (d *Dialer) Cut(p Party) error { return d.opts.Faults.Cut(p) }
 func (c *Conn) Close() {
 	c.ClientConn.Close()
 	c.tcp.Close()
-}
-
-// dial resolves the host of addr now and connects to the first of its addresses that answers. The
-// failure is "refused" only if all of them refuse.
-func (d *Dialer) dial(ctx context.Context, addr string) (net.Conn, *ConnectError) {
-	fail := func(f Failure, err error) (net.Conn, *ConnectError) {
-		return nil, &ConnectError{Addr: addr, Failure: f, Err: reach.Worded(err)}
-	}
-	host, port, err := net.SplitHostPort(addr)
-	if err != nil {
-		return fail(FailureUnresolved, err)
-	}
-	ips := []string{host}
-	if net.ParseIP(host) == nil {
-		ctx, cancel := context.WithTimeout(ctx, resolveTimeout)
-		ips, err = d.opts.Resolve(ctx, host)
-		cancel()
-		if err != nil {
-			return fail(FailureUnresolved, err)
-		}
-	}
-	worst := &ConnectError{Addr: addr, Failure: FailureUnresolved, Err: errors.New("the name has no address")}
-	for i, ip := range ips {
-		ctx, cancel := context.WithTimeout(ctx, tcpTimeout)
-		tcp, err := d.opts.Dial(ctx, "tcp", net.JoinHostPort(ip, port))
-		cancel()
-		if err == nil {
-			return tcp, nil
-		}
-		if f := dialFailure(err); i == 0 || f != FailureRefused {
-			worst = &ConnectError{Addr: addr, Failure: f, Err: reach.Worded(err)}
-		}
-	}
-	worst.tried = ips
-	return nil, worst
-}
-
-func dialFailure(err error) Failure {
-	timeout, ok := errors.AsType[net.Error](err)
-	switch {
-	case errors.Is(err, syscall.ECONNREFUSED):
-		return FailureRefused
-	case ok && timeout.Timeout():
-		return FailureTimeout
-	}
-	return FailureError
 }
 
 // Ready returns once calls can be made. Otherwise the connection failed, or ctx is over.

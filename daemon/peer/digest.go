@@ -11,6 +11,9 @@ import (
 	"github.com/tidaldb/tidal/daemon/peer/peerpb"
 )
 
+// permitTimeout lets the leader ask the other voters before it responds, one after the other and each over a new connection.
+const permitTimeout = 5 * openTimeout
+
 const (
 	// digestBytes is the size of a digest.
 	digestBytes = 32
@@ -55,7 +58,7 @@ func decodeDigests(p []*peerpb.DigestReport) []DigestReport {
 // Permit asks the member at addr for a permit. Errors are *ConnectError; a refused permit is not an error.
 func (n *Network) Permit(ctx context.Context, addr string, r PermitRequest) (PermitReply, error) {
 	request := &peerpb.PermitRequest{Hello: encodeHello(r.Hello), Group: uint32(r.Group), GiveUp: r.GiveUp}
-	p, err := call(ctx, n.dialer, addr, openTimeout, peerpb.PeerClient.Permit, request)
+	p, err := call(ctx, n.dialer, addr, permitTimeout, peerpb.PeerClient.Permit, request)
 	if err != nil {
 		return PermitReply{}, err
 	}

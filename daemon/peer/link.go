@@ -264,6 +264,9 @@ func (l *link) session(ctx context.Context, lead string) (up time.Duration, _ *C
 	defer limit.Stop()
 	stream, hello, failed := l.handshake(ctx, c)
 	if failed != nil {
+		if failed.Refusal == nil || failed.Refusal.Reason == ReasonWrongCluster {
+			l.net.dialer.opts.Paths.misled(c.addr)
+		}
 		return 0, failed
 	}
 	if !limit.Stop() {

@@ -103,6 +103,9 @@ type Options struct {
 	// Services are what else members ask of each other. It adds them to the server; nil: there are none.
 	Services func(grpc.ServiceRegistrar)
 
+	// Paths is shared with the other dialers of this member. May be nil.
+	Paths *Paths
+
 	// The seams; nil means the real thing.
 	Resolve func(ctx context.Context, host string) ([]string, error) // to IP addresses, at every dial
 	Dial    func(ctx context.Context, network, addr string) (net.Conn, error)
@@ -224,6 +227,7 @@ type Network struct {
 func New(opts Options) *Network {
 	n := &Network{opts: opts.withDefaults(), metrics: newMetrics(opts.Metrics), start: time.Now()}
 	dial := DialOptions{Name: func() string { return n.opts.Self().Name }, Keys: opts.Keys, TLS: opts.DialTLS, Faults: opts.Faults, Resolve: opts.Resolve, Dial: opts.Dial}
+	dial.Paths = opts.Paths
 	if opts.DialTLS == nil && opts.TLS != nil {
 		dial.TLS = func() *tls.Config { return opts.TLS }
 	}

@@ -27,7 +27,10 @@ type Outboxes interface {
 // SendOutbox hands a delivery to the member at addr. Errors are *ConnectError.
 func (n *Network) SendOutbox(ctx context.Context, addr string, r OutboxRequest) error {
 	request := &peerpb.OutboxRequest{Hello: encodeHello(r.Hello), Group: uint32(r.Group), Write: r.Write}
-	_, err := call(ctx, n.dialer, addr, openTimeout, peerpb.PeerClient.TakeOutbox, request)
+
+	// A new connection needs several round trips until it carries a large delivery.
+	timeout := openTimeout + n.Distance(addr).Patience()
+	_, err := call(ctx, n.dialer, addr, timeout, peerpb.PeerClient.TakeOutbox, request)
 	return err
 }
 

@@ -1,0 +1,65 @@
+package peer
+
+import (
+	"slices"
+	"sync"
+	"time"
+)
+
+// Paths remembers how the latest connection to each member came about, so that an IP address that drops packets delays only the first
+// one. The zero value is ready for use. It is safe for concurrent use.
+type Paths struct {
+	mu sync.Mutex
+	to map[string]path // by host:port
+}
+
+// path is the latest connection to a member.
+type path struct {
+	ip        string
+	roundTrip time.Duration // of the handshake of TCP
+	at        time.Time
+	misleads  bool // the member was not at this IP address, although something has accepted the connection
+}
+
+// order returns the IP addresses of a name in the order in which they are tried.
+func (p path) order(ips []string) []string {
+	i := slices.Index(ips, p.ip)
+	if i < 0 {
+		return ips
+	}
+
+	if p.misleads {
+		return slices.Concat(ips[i+1:], ips[:i+1])
+	}
+	return slices.Concat(ips[i:i+1], ips[:i], ips[i+1:])
+}
+
+// latest returns the path to addr; zero if there has been no connection.
+func (p *Paths) latest(addr string) path {
+	p.mu.Lock()
+	defer p.mu.Unlock()
+	return p.to[addr]
+}
+
+// connected records a new connection to addr.
+func (p *Paths) connected(addr, ip string, roundTrip time.Duration) {
+	p.mu.Lock()
+	defer p.mu.Unlock()
+
+	_, known := p.to[addr]
+	if p.to == nil || !known && len(p.to) >= maxNames {
+		p.to = map[string]path{}
+	}
+	p.to[addr] = path{ip: ip, roundTrip: roundTrip, at: time.Now()}
+}
+
+// misled records that the latest connection to addr has not led to the member.
+func (p *Paths) misled(addr string) {
+	p.mu.Lock()
+	defer p.mu.Unlock()
+
+	if latest, known := p.to[addr]; known {
+		latest.misleads = true
+		p.to[addr] = latest
+	}
+}

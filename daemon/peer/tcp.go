@@ -1,0 +1,107 @@
+package peer
+
+import (
+	"context"
+	"errors"
+	"net"
+	"slices"
+	"sync"
+	"syscall"
+	"time"
+
+	"github.com/tidaldb/tidal/daemon/reach"
+)
+
+// lastChance is how long IP addresses are still tried once the member is most likely gone. The rest of tcpTimeout would only delay the
+// election, and turn a clear reason into a timeout of the caller.
+const lastChance = MaxRoundTrip + 100*time.Millisecond
+
+// dial resolves the host of addr now, and connects to the first of its IP addresses that accepts.
+func (d *Dialer) dial(ctx context.Context, addr string) (net.Conn, *ConnectError) {
+	unresolved := func(err error) *ConnectError {
+		return &ConnectError{Addr: addr, Failure: FailureUnresolved, Err: reach.Worded(err)}
+	}
+
+	host, port, err := net.SplitHostPort(addr)
+	if err != nil {
+		return nil, unresolved(err)
+	}
+	ips, denial := d.resolve(ctx, host)
+	if len(ips) == 0 {
+		return nil, unresolved(denial)
+	}
+
+	tcp, failed := d.race(ctx, addr, port, ips, denial != nil)
+	if denial != nil && failed != nil && failed.Failure != FailureRefused {
+		failed.Failure, failed.Err = FailureUnresolved, reach.Worded(denial)
+	}
+	return tcp, failed
+}
+
+// resolve returns the IP addresses of host, an error, or both as Resolver.Resolve does.
+func (d *Dialer) resolve(ctx context.Context, host string) ([]string, error) {
+	if net.ParseIP(host) != nil {
+		return []string{host}, nil
+	}
+
+	ctx, cancel := context.WithTimeout(ctx, resolveTimeout)
+	defer cancel()
+	ips, err := d.opts.Resolve(ctx, host)
+	if len(ips) == 0 && err == nil {
+		err = errors.New("the name has no address")
+	}
+	return ips, err
+}
+
+// race connects to one of the IP addresses of addr. denied is set if the name server no longer has them.
+func (d *Dialer) race(ctx context.Context, addr, port string, ips []string, denied bool) (net.Conn, *ConnectError) {
+	latest := d.opts.Paths.latest(addr)
+	ips = latest.order(ips)
+
+	ctx, cancel := context.WithCancel(ctx)
+	defer cancel()
+	giveUp := time.AfterFunc(resolveTimeout, cancel) // It also bounds a name with very many addresses.
+	defer giveUp.Stop()
+	hurry := sync.OnceFunc(func() { giveUp.Reset(lastChance + latest.roundTrip) })
+	if denied {
+		hurry()
+	}
+
+	var roundTrips sync.Map // by IP address
+	tcp, winner, errs := reach.Race(ctx, ips, func(ctx context.Context, ip string) (net.Conn, error) {
+		ctx, cancel := context.WithTimeout(ctx, tcpTimeout)
+		defer cancel()
+
+		began := time.Now()
+		tcp, err := d.opts.Dial(ctx, "tcp", net.JoinHostPort(ip, port))
+		roundTrips.Store(ip, time.Since(began))
+		if ip == latest.ip && dialFailure(err) == FailureRefused {
+			hurry()
+		}
+		return tcp, err
+	})
+	if tcp != nil {
+		roundTrip, _ := roundTrips.Load(ips[winner])
+		d.opts.Paths.connected(addr, ips[winner], roundTrip.(time.Duration))
+		return tcp, nil
+	}
+
+	// A refusal shows that the process is gone only if it comes from where the member was, or from all addresses.
+	decisive := slices.Index(ips, latest.ip)
+	if decisive < 0 {
+		decisive = slices.IndexFunc(errs, func(err error) bool { return dialFailure(err) != FailureRefused })
+	}
+	cause := errs[max(decisive, 0)]
+	return nil, &ConnectError{Addr: addr, Failure: dialFailure(cause), Err: reach.Worded(cause), tried: ips}
+}
+
+func dialFailure(err error) Failure {
+	timeout, ok := errors.AsType[net.Error](err)
+	switch {
+	case errors.Is(err, syscall.ECONNREFUSED):
+		return FailureRefused
+	case ok && timeout.Timeout():
+		return FailureTimeout
+	}
+	return FailureError
+}
