@@ -94,6 +94,7 @@ type Daemon struct {
 	throttle *throttle.Throttle // nil: no local drill has started the member
 	network  *peer.Network
 	resolver *peer.Resolver // for all connections to other members
+	paths    peer.Paths
 	proxy    *proxy.Client
 	requests *proxy.Server // of other members
 	self     *status.Self

@@ -233,6 +233,7 @@ func (d *Daemon) makeMember() error {
 		},
 		Tick: c.Election.Tick, Beat: d.beat, HeartbeatTicks: c.Election.HeartbeatTicks, ElectionTicks: c.Election.ElectionTicks,
 		StaysWhenSlow: c.Election.StaysWhenSlow, Probes: d.probes(),
+		Distance:     d.distance,
 		OnFatal:      func(err error) { d.fail("member", err) },
 		OnRemoved:    func() { d.http.Dismiss(member.ErrRemoved) },
 		SegmentBytes: c.Replication.LogSegment, CacheBytes: c.State.Cache, DerivedBytes: c.State.Columns,
@@ -322,7 +323,7 @@ func (d *Daemon) connect(m *member.Member) member.Network {
 	})
 	h := m.Handler()
 	o := peer.Options{
-		Beat: d.beat, Dial: d.opts.Dial, Resolve: d.resolver.Resolve, OnMoved: d.resolver.Move,
+		Beat: d.beat, Dial: d.opts.Dial, Resolve: d.resolver.Resolve, OnMoved: d.resolver.Move, Paths: &d.paths,
 		Self: h.SelfHello, Handler: h, Keys: d.peerKeys,
 		Snapshots: h, Pins: h.Pins, Digests: h.Digests, Copies: m.Copies().Reports, Members: h, Faults: d.faults,
 		Outboxes: h, Progress: m.Monitor(), Services: d.requests.Register,
@@ -366,12 +367,16 @@ func (d *Daemon) makeClient() error {
 func newClient(d *Daemon, resolve peer.LookupFunc) *proxy.Client {
 	c := d.opts.Config
 	dial := peer.DialOptions{Name: func() string { return c.Name }, Keys: d.peerKeys, Faults: d.faults, Idle: time.Minute, Resolve: resolve, Dial: d.opts.Dial}
+	dial.Paths = &d.paths
 	web := proxy.WebOptions{Name: c.Name, Keys: d.peerKeys, HTTPAddr: d.httpAddr}
 	if d.tls != nil {
 		dial.TLS, web.TLS = d.tls.Dial, d.tls.Dial
 	}
-	return proxy.New(proxy.Options{Dialer: peer.NewDialer(dial), ConnectTimeout: c.Forward.Connect, Web: web})
+	return proxy.New(proxy.Options{Dialer: peer.NewDialer(dial), ConnectTimeout: c.Forward.Connect, Distance: d.distance, Web: web})
 }
+
+// distance returns that of the member at addr. It can be passed on before the network exists.
+func (d *Daemon) distance(addr string) peer.Distance { return d.network.Distance(addr) }
 
 // httpAddr returns the HTTP address of the member whose peers reach it at addr; empty: it is not known.
 func (d *Daemon) httpAddr(addr string) string {
@@ -391,10 +396,10 @@ func (d *Daemon) makeSurface() error {
 		Progress: d.member.Monitor(),
 		Upgrade:  d.member.Upgrade, ShardCopies: c.Shards.Copies, Peers: d.network.Peers, Faults: d.faults, Journal: d.journal, Now: d.opts.Now, Metrics: d.registry,
 	})
-	cluster := status.NewCluster(d.self, status.ClusterOptions{Remote: d.proxy, StatusTimeout: c.Status.Member, FanOut: c.Forward.FanOut})
+	cluster := status.NewCluster(d.self, status.ClusterOptions{Remote: d.proxy, StatusTimeout: c.Status.Member, FanOut: c.Forward.FanOut, Distance: d.distance})
 	d.data = data.New(data.Options{
 		Member: d.member, Replica: func() (data.Replica, error) { return d.member.Replica() },
-		Shards:        data.ShardOptions{Count: c.Shards.Count, Deadline: c.Shards.Deadline, Copies: d.member.Copies(), Place: d.member.Changes().Place, Remote: d.proxy, Progress: d.member.ProgressOf},
+		Shards:        data.ShardOptions{Count: c.Shards.Count, Deadline: c.Shards.Deadline, Copies: d.member.Copies(), Place: d.member.Changes().Place, Remote: d.proxy, Progress: d.member.ProgressOf, Distance: d.network.DistanceOf},
 		Backups:       copies.Backups{Of: d.member.Copies()},
 		Disk:          d.member.Disk,
 		Reads:         d.reads,

@@ -20,7 +20,8 @@ import (
 	"github.com/tidaldb/tidal/daemon/wal"
 )
 
-const probeTimeout = time.Second
+// othersWithin is how long the other declared members are waited for once one of them has shown that the cluster exists.
+const othersWithin = time.Second
 
 // FirstMember is the id of the member declared first, which makes the cluster.
 const FirstMember ident.MemberID = 1
@@ -28,11 +29,16 @@ const FirstMember ident.MemberID = 1
 // FirstEntry is the position at which every replica begins.
 var FirstEntry = ident.EntryID{Term: 1, Index: 1}
 
-// askAll probes every other declared member at once. One that does not respond delays the others by at most
-// probeTimeout.
+// askAll probes every other declared member at once. A new cluster needs all of them, so only the dialer limits the time for a
+// response. An existing one must not wait that long for a member that is down.
 func (s *Seeker) askAll(ctx context.Context) map[string]membership.Answer {
-	ctx, cancel := context.WithTimeout(ctx, probeTimeout)
-	defer cancel()
+	ctx, cancel := context.WithCancelCause(ctx)
+	defer cancel(nil)
+	giveUp := time.AfterFunc(othersWithin, func() { cancel(context.DeadlineExceeded) })
+	giveUp.Stop()
+	defer giveUp.Stop()
+	hurry := sync.OnceFunc(func() { giveUp.Reset(othersWithin) })
+
 	var (
 		mu      sync.Mutex
 		answers = map[string]membership.Answer{}
@@ -43,10 +49,14 @@ func (s *Seeker) askAll(ctx context.Context) map[string]membership.Answer {
 			continue
 		}
 		wg.Go(func() {
-			reply, err := s.opts.Probe(ctx, d.GRPCAddr)
+			answer := answerOf(s.opts.Probe(ctx, d.GRPCAddr))
+			if answer.Kind == membership.AnswerInitialised {
+				hurry()
+			}
+
 			mu.Lock()
 			defer mu.Unlock()
-			answers[d.Name] = answerOf(reply, err)
+			answers[d.Name] = answer
 		})
 	}
 	wg.Wait()

@@ -150,11 +150,9 @@ func (s *Seeker) declaredSeeds() (addrs []string) {
 func (s *Seeker) askSeeds(ctx context.Context) []membership.Answer {
 	var answers []membership.Answer
 	for _, seed := range slices.Concat(s.invitation().Seeds, s.Caller()) {
-		ctx, cancel := context.WithTimeout(ctx, 2*probeTimeout)
 		if l, err := s.opts.Remote.Locate(ctx, seed); err == nil && l.GRPCAddr != "" {
 			answers = append(answers, answerOf(s.opts.Probe(ctx, l.GRPCAddr)))
 		}
-		cancel()
 	}
 	return answers
 }
@@ -260,8 +258,6 @@ func (s *Seeker) requestJoin(ctx context.Context, known []string) (JoinResponse,
 
 // neighbours are the members that the member at seed knows; none if it does not answer.
 func (s *Seeker) neighbours(ctx context.Context, seed string) []string {
-	ctx, cancel := context.WithTimeout(ctx, probeTimeout)
-	defer cancel()
 	l, err := s.opts.Remote.Locate(ctx, seed)
 	if err != nil {
 		return nil

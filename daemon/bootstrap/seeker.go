@@ -71,7 +71,7 @@ type Options struct {
 	NonVoter, HoldShards bool
 	Remote               Remote // nil: this member can make a cluster, and not join one
 
-	// Probe asks the member at addr what it is.
+	// Probe asks the member at addr what it is, with the patience of the dialer.
 	Probe func(ctx context.Context, addr string) (peer.ProbeReply, error)
 	// Others lists the other members, of one that was admitted before.
 	Others func() []membership.Member

@@ -6,10 +6,11 @@ import (
 	"fmt"
 
 	"github.com/tidaldb/tidal/daemon/api"
+	"github.com/tidaldb/tidal/daemon/peer"
 )
 
 // TryWithin bounds the time that Try takes for one seed.
-const TryWithin = joinWithin + probeTimeout
+const TryWithin = joinWithin + peer.OpenTimeout
 
 // Try is the dry run of Invite and of the join that follows it. It returns a check for each seed, and changes nothing.
 func (s *Seeker) Try(ctx context.Context, req api.SeedRequest) (checks []api.Check) {
@@ -34,6 +35,9 @@ func (s *Seeker) try(ctx context.Context, seed string, req api.SeedRequest) (str
 	if err := s.checkRole(req); err != nil {
 		return "", err
 	}
+
+	ctx, cancel := context.WithTimeout(ctx, TryWithin)
+	defer cancel()
 	in, err := s.ask(ctx, seed, req)
 	if err != nil {
 		return "", err

@@ -22,7 +22,7 @@ type scatter struct {
 	shards    int
 	common    ShardQuery                         // has what all queries have in common, see Shards.query
 	read      func(ShardQuery) map[int]ShardPart // of the shards in ShardQuery.Tops; those that do not respond are missing
-	began     time.Time                          // all rounds end within ShardOptions.Deadline from then
+	began     time.Time                          // all rounds end within Shards.deadline from then
 	turn      *budget.Turn                       // for long work between the rounds
 	partial   bool                               // the result may lack shards, and items that are not indexed yet
 
@@ -40,8 +40,9 @@ func (s *Shards) over(ctx context.Context, p shard.Placement, common ShardQuery)
 	x := &scatter{owner: s, placement: p, shards: len(p.Shards), common: common, began: time.Now(), missing: map[int]bool{}, behind: map[int]uint64{}}
 	x.turn = budget.Of(ctx).Turn(ctx)
 	servedBy := map[int]ident.MemberID{} // by shard; later rounds do not search for a current copy again
+	until := x.began.Add(s.deadline(p))
 	x.read = func(q ShardQuery) map[int]ShardPart {
-		round, cancel := context.WithDeadline(ctx, x.began.Add(s.Deadline))
+		round, cancel := context.WithDeadline(ctx, until)
 		defer cancel()
 		q.Collection, q.Least, q.Hope, q.Now = common.Collection, common.Least, common.Hope, common.Now
 		q.Scope = x.common.Scope

@@ -18,6 +18,7 @@ import (
 	"github.com/tidaldb/tidal/daemon/copies"
 	"github.com/tidaldb/tidal/daemon/entity"
 	"github.com/tidaldb/tidal/daemon/ident"
+	"github.com/tidaldb/tidal/daemon/peer"
 	"github.com/tidaldb/tidal/daemon/proxy"
 	"github.com/tidaldb/tidal/daemon/query"
 	"github.com/tidaldb/tidal/daemon/reconfig"
@@ -53,6 +54,8 @@ type ShardOptions struct {
 	Count int // of the shards that Make makes
 	// Deadline limits a read. After a quarter of it, other copies are asked, too; after three quarters, a shard is missing.
 	Deadline time.Duration
+	// Distance returns that of a member. The default Deadline grows if all holders of a shard are far away. nil: all are near.
+	Distance func(ident.MemberID) peer.Distance
 	Copies   Copies
 	// Place makes the shards of the cluster, on the leader, unless there are some.
 	Place  func(context.Context, reconfig.ShardOptions) error

@@ -9,15 +9,18 @@ import (
 	"github.com/tidaldb/tidal/daemon/ident"
 	"github.com/tidaldb/tidal/daemon/membership"
 	"github.com/tidaldb/tidal/daemon/peer"
+	"github.com/tidaldb/tidal/daemon/reach"
 )
 
-// probeTimeout bounds a question to another member.
+// probeTimeout bounds a question to a member nearby, where other work waits for the response.
 const probeTimeout = time.Second
 
 // prober asks other members what they are.
 type prober struct {
 	// unaskable reports whether the link with a member is known to carry Raft, and no questions. The word of Raft then has to do.
 	unaskable func(ident.MemberID) bool
+	// distance is Options.Distance.
+	distance func(addr string) peer.Distance
 
 	dir      *datadir.Dir
 	topology [32]byte
@@ -25,17 +28,35 @@ type prober struct {
 	net      Network // set by New, before any question
 }
 
-// Probe asks the member at addr what it is.
-func (p *prober) Probe(ctx context.Context, addr string) (peer.ProbeReply, error) {
-	ctx, cancel := context.WithTimeout(ctx, probeTimeout)
-	defer cancel()
+// probeFunc asks the member at addr what it is.
+type probeFunc func(ctx context.Context, addr string) (peer.ProbeReply, error)
+
+// probePatiently is a probeFunc with all the patience of the dialer.
+func (p *prober) probePatiently(ctx context.Context, addr string) (peer.ProbeReply, error) {
 	self := p.dir.Member()
 	return p.net.Probe(ctx, addr, peer.ProbeRequest{Name: self.Name, Incarnation: self.Incarnation, TopologyDigest: p.topology})
 }
 
-// members asks members of roster what they are, all at once. A member that does not respond within
-// probeTimeout is absent, as is one at whose address another member responds.
+// Probe is a probeFunc that waits for probeTimeout, or as long as the distance of the member needs.
+func (p *prober) Probe(ctx context.Context, addr string) (peer.ProbeReply, error) {
+	ctx, cancel := reach.WithLimit(ctx, probeTimeout, func() time.Duration { return p.distance(addr).Patience() })
+	defer cancel()
+	return p.probePatiently(ctx, addr)
+}
+
+// members asks members of roster with Probe.
 func (p *prober) members(ctx context.Context, roster membership.Roster, ids []ident.MemberID) map[ident.MemberID]peer.ProbeReply {
+	return p.probeAll(ctx, roster, ids, p.Probe)
+}
+
+// membersPatiently is members for a caller that takes silence as proof that a member is gone.
+func (p *prober) membersPatiently(ctx context.Context, roster membership.Roster, ids []ident.MemberID) map[ident.MemberID]peer.ProbeReply {
+	return p.probeAll(ctx, roster, ids, p.probePatiently)
+}
+
+// probeAll asks members of roster what they are, all at once. A member that does not respond is absent, as is one at whose address
+// another member responds.
+func (p *prober) probeAll(ctx context.Context, roster membership.Roster, ids []ident.MemberID, probe probeFunc) map[ident.MemberID]peer.ProbeReply {
 	var (
 		cluster = p.dir.Member().Cluster
 		mu      sync.Mutex
@@ -48,7 +69,7 @@ func (p *prober) members(ctx context.Context, roster membership.Roster, ids []id
 			continue
 		}
 		asked.Go(func() {
-			reply, err := p.Probe(ctx, x.GRPCAddr)
+			reply, err := probe(ctx, x.GRPCAddr)
 			if err != nil || reply.Cluster != cluster || reply.ID != id {
 				return
 			}

@@ -102,6 +102,8 @@ type Options struct {
 	StaysWhenSlow bool
 	// Probes measure the links to the other members. Zero: they are not measured.
 	Probes progress.Probes
+	// Distance returns that of the member at addr. nil: all are near.
+	Distance func(addr string) peer.Distance
 
 	// Sizes of the log's segments. 0: by the size of the disk, see segmentBytes, and the default of
 	// package wal.
@@ -213,6 +215,9 @@ func New(o Options) *Member {
 		o.OnRemoved = func() {}
 	}
 	o.MaxDrift = cmp.Or(o.MaxDrift, 500*time.Millisecond)
+	if o.Distance == nil {
+		o.Distance = func(string) peer.Distance { return peer.Distance{} }
+	}
 	if started := o.Now(); o.Clocks == nil {
 		o.Clocks = func() (time.Duration, time.Time) {
 			now := o.Now()
@@ -236,7 +241,7 @@ func New(o Options) *Member {
 	m.clocks = &clocks{read: o.Clocks, maxDrift: o.MaxDrift, book: m.AddressBook, self: self, journal: o.Journal}
 	m.clocks.mu.peers = map[ident.MemberID]clockNote{}
 	m.removal = &removal{dir: o.Dir, now: o.Now, journal: o.Journal, poke: func() { m.changes.Poke() }}
-	m.prober = &prober{dir: o.Dir, topology: o.Topology, book: m.AddressBook}
+	m.prober = &prober{dir: o.Dir, topology: o.Topology, book: m.AddressBook, distance: o.Distance}
 	m.prober.unaskable = func(id ident.MemberID) bool { return m.monitor.Judged().Unaskable(id) }
 	m.space = space.New(space.Options{FS: o.FS, Path: o.DataDir, Logger: m.log, Metrics: o.Metrics})
 	m.data = lifecycle.NewMetrics(o.Metrics)
@@ -258,7 +263,7 @@ func New(o Options) *Member {
 	}
 	m.Recoverer = recovery.New(recovery.Options{
 		Dir: o.Dir, DataDir: o.DataDir, FS: o.FS, Replica: m.Replica, Maintainer: m.maintainer, Copies: m.copies,
-		Located: func(r membership.Roster) membership.Roster { return r.AsSaid(m.contacts.Seen()) }, Probe: m.prober.members,
+		Located: func(r membership.Roster) membership.Roster { return r.AsSaid(m.contacts.Seen()) }, Probe: m.prober.membersPatiently,
 		Now: o.Now, Journal: o.Journal,
 	})
 	m.changes = m.newCoordinator()
@@ -292,7 +297,7 @@ func (m *Member) newSeeker() *bootstrap.Seeker {
 		Declared: o.Declared, Topology: o.Topology, Restore: o.Restore, Capabilities: m.capabilities, Cluster: o.Cluster, AwaitCalls: o.AwaitCalls,
 		Manual: o.ManualBootstrap,
 		Seeds:  o.Join.Seeds, Rejoin: o.Join.Rejoin, NonVoter: o.Join.NonVoter, HoldShards: o.Join.HoldShards, Remote: o.Join.Remote,
-		Probe: m.prober.Probe, Others: m.Others, Opened: m.net.Opened, Maintainer: m.newMaintainer, Serve: m.serve,
+		Probe: m.prober.probePatiently, Others: m.Others, Opened: m.net.Opened, Maintainer: m.newMaintainer, Serve: m.serve,
 		Leave: m.removal.store, Gone: func() bool { return m.removal.gone() != nil },
 		Fatal: func(err error) {
 			if o.OnFatal != nil {
@@ -465,7 +470,7 @@ func (m *Member) TrySeeds(ctx context.Context, req api.SeedRequest) []api.Check 
 
 // Reach returns an error unless this member can connect to a candidate at the address that it advertises.
 func (m *Member) Reach(ctx context.Context, c membership.Candidate) error {
-	reply, err := m.prober.Probe(ctx, c.GRPCAddr)
+	reply, err := m.prober.probePatiently(ctx, c.GRPCAddr)
 	if err == nil && reply.Incarnation != c.Incarnation {
 		return fmt.Errorf("another process responds there, as %s", reply.Name)
 	}

@@ -8,6 +8,7 @@ import (
 	"github.com/tidaldb/tidal/daemon/api"
 	"github.com/tidaldb/tidal/daemon/api/forecast"
 	"github.com/tidaldb/tidal/daemon/beat"
+	"github.com/tidaldb/tidal/daemon/status"
 )
 
 const (
@@ -17,20 +18,20 @@ const (
 	healPoll = 200 * time.Millisecond
 )
 
-// picture returns the picture of the cluster. It takes a quarter of the time that ctx has left at most.
+// picture returns the picture of the cluster. It takes half of the time that ctx has left at most.
 func (s *shared) picture(ctx context.Context) forecast.Picture {
-	wait := 2 * healWait
+	wait := healWait
 	if until, ends := ctx.Deadline(); ends {
-		wait = min(wait, time.Until(until)/4)
+		wait = min(wait, time.Until(until)/8)
 	}
-	ctx, cancel := context.WithTimeout(ctx, wait)
+	ctx, cancel := status.Half(ctx)
 	defer cancel()
 
 	for began := time.Now(); ; {
 		p, healing := s.opts.Cluster.Picture(ctx)
 
 		// The last look must not be cut short, because members that respond too late would be missing from it.
-		if !healing || time.Since(began)+healPoll > wait/2 || !beat.Sleep(ctx, healPoll) {
+		if !healing || time.Since(began)+healPoll > wait || !beat.Sleep(ctx, healPoll) {
 			return p
 		}
 	}

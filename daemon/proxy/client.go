@@ -28,7 +28,9 @@ type Options struct {
 	Dialer *peer.Dialer // required
 	// ConnectTimeout is how long a call waits for a new connection. The attempt goes on, so that later calls find it open. 0: 1 s.
 	ConnectTimeout time.Duration
-	Web            WebOptions
+	// Distance returns that of the member at addr. A call waits longer than ConnectTimeout if that needs it. nil: all are near.
+	Distance func(addr string) peer.Distance
+	Web      WebOptions
 }
 
 // Client sends requests to other members. It is safe for concurrent use. Its owner closes it; then no call reaches
@@ -52,6 +54,10 @@ type Client struct {
 // New returns a client without connections.
 func New(opts Options) *Client {
 	opts.ConnectTimeout = cmp.Or(opts.ConnectTimeout, time.Second)
+	if opts.Distance == nil {
+		opts.Distance = func(string) peer.Distance { return peer.Distance{} }
+	}
+
 	c := &Client{opts: opts}
 	c.web = newTransport(opts)
 	c.life, c.stop = context.WithCancel(context.Background())
@@ -141,12 +147,12 @@ func (c *Client) await(ctx context.Context, s *shared, addr string) *peer.Connec
 	default:
 	}
 
-	patience := time.NewTimer(c.opts.ConnectTimeout)
-	defer patience.Stop()
+	patience, cancel := reach.WithLimit(context.Background(), c.opts.ConnectTimeout, func() time.Duration { return c.opts.Distance(addr).Patience() })
+	defer cancel()
 	select {
 	case <-s.made:
 		return s.failed
-	case <-patience.C:
+	case <-patience.Done():
 		return &peer.ConnectError{Addr: addr, Failure: peer.FailureTimeout, Err: reach.Worded(context.DeadlineExceeded)}
 	case <-ctx.Done():
 		return &peer.ConnectError{Addr: addr, Failure: peer.FailureTimeout, Err: context.Cause(ctx)}

@@ -9,12 +9,14 @@ import (
 	"io"
 	"net"
 	"net/http"
+	"net/http/httptrace"
 	"net/url"
 	"strings"
 	"time"
 
 	"github.com/tidaldb/tidal/daemon/api"
 	"github.com/tidaldb/tidal/daemon/auth"
+	"github.com/tidaldb/tidal/daemon/peer"
 	"github.com/tidaldb/tidal/daemon/reach"
 )
 
@@ -56,7 +58,7 @@ func newTransport(opts Options) *http.Transport {
 				return nil, err
 			}
 
-			ctx, cancel := context.WithTimeout(ctx, opts.ConnectTimeout)
+			ctx, cancel := context.WithTimeout(ctx, max(opts.ConnectTimeout, peer.OpenTimeout))
 			defer cancel()
 			conn := tls.Client(plain, config)
 			if err := conn.HandshakeContext(ctx); err != nil {
@@ -71,7 +73,7 @@ func newTransport(opts Options) *http.Transport {
 }
 
 // Locate asks the member at seed, a URL or an HTTP address, about itself: this is how a member that joins finds the
-// address for everything else. An error says what is wrong with the seed.
+// address for everything else. It has the patience of the dialer. An error says what is wrong with the seed.
 func (c *Client) Locate(ctx context.Context, seed string) (s api.LocalStatus, err error) {
 	if !strings.Contains(seed, "://") {
 		seed = c.opts.Web.scheme() + "://" + seed
@@ -83,6 +85,9 @@ func (c *Client) Locate(ctx context.Context, seed string) (s api.LocalStatus, er
 	if u.Scheme == "https" && c.opts.Web.TLS == nil {
 		return s, errors.New("its URL says https, and this member has no TLS configured (tls.cert_file)")
 	}
+
+	ctx, cancel := onceConnected(ctx, peer.OpenTimeout)
+	defer cancel()
 	req, err := http.NewRequestWithContext(ctx, http.MethodGet, u.JoinPath("/cluster/status/local").String(), nil)
 	if err != nil {
 		return s, err
@@ -104,6 +109,19 @@ func (c *Client) Locate(ctx context.Context, seed string) (s api.LocalStatus, er
 		return s, fmt.Errorf("the response is not that of a member: %s", api.Shortened(string(a.Body)))
 	}
 	return s, nil
+}
+
+// onceConnected returns a context that ends when an HTTP request has had a connection for timeout.
+func onceConnected(ctx context.Context, timeout time.Duration) (context.Context, context.CancelFunc) {
+	ctx, cancel := context.WithCancelCause(ctx)
+	timer := time.AfterFunc(timeout, func() { cancel(context.DeadlineExceeded) })
+	timer.Stop()
+
+	trace := &httptrace.ClientTrace{GotConn: func(httptrace.GotConnInfo) { timer.Reset(timeout) }}
+	return httptrace.WithClientTrace(ctx, trace), func() {
+		timer.Stop()
+		cancel(nil)
+	}
 }
 
 // roundTrip sends one HTTP request and reads the whole response.

@@ -14,8 +14,6 @@ import (
 const (
 	// notifyEvery is how often a removed member is notified, until it has acknowledged.
 	notifyEvery = time.Second
-	// notifyTimeout bounds each attempt.
-	notifyTimeout = time.Second
 )
 
 // Contacts holds the last reports of every member. Each member keeps its own, so a new leader has them at once. It

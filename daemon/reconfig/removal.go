@@ -103,9 +103,7 @@ func (r *removals) notify(v membership.View, led time.Time) {
 
 // notifyOne notifies the removed member t at addr, once.
 func (r *removals) notifyOne(addr string, t membership.Tombstone, version uint64) {
-	ctx, cancel := context.WithTimeout(r.life, notifyTimeout)
-	defer cancel()
-	err := r.opts.NotifyRemoval(ctx, addr, peer.RemovalNotice{
+	err := r.opts.NotifyRemoval(r.life, addr, peer.RemovalNotice{
 		Cluster: r.opts.Self().Cluster, Member: t.ID, Incarnation: t.Incarnation, Expired: t.Expired, RosterVersion: version,
 	})
 	r.opts.Contacts.change(t.ID, func(c *contact) {

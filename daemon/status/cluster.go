@@ -13,13 +13,11 @@ import (
 	"github.com/tidaldb/tidal/daemon/api/forecast"
 	"github.com/tidaldb/tidal/daemon/ident"
 	"github.com/tidaldb/tidal/daemon/membership"
+	"github.com/tidaldb/tidal/daemon/peer"
 	"github.com/tidaldb/tidal/daemon/proxy"
 	"github.com/tidaldb/tidal/daemon/reach"
 	"github.com/tidaldb/tidal/daemon/status/vitals"
 )
-
-// responseReserve is what a request to other members leaves, at most, of the caller's time for the response to travel.
-const responseReserve = 500 * time.Millisecond
 
 // pathLocal is where a member reports its own view.
 const pathLocal = "/cluster/status/local"
@@ -27,10 +25,12 @@ const pathLocal = "/cluster/status/local"
 // ClusterOptions configures NewCluster. A duration of 0 means its default.
 type ClusterOptions struct {
 	Remote proxy.Doer // runs requests on other members; required
-	// StatusTimeout is how long Status waits for the other members, all at once. 500 ms.
+	// StatusTimeout is how long Status waits for a member that is near or silent. 500 ms.
 	StatusTimeout time.Duration
 	// FanOut is how long other requests wait for the other members. 2 s.
 	FanOut time.Duration
+	// Distance returns that of the member at addr. nil: all are near.
+	Distance func(addr string) peer.Distance
 }
 
 // Cluster asks the members about themselves. It works on any member, with or without a leader, and is safe for concurrent
@@ -43,17 +43,20 @@ type Cluster struct {
 // NewCluster makes what asks the members of the cluster of self.
 func NewCluster(self *Self, o ClusterOptions) *Cluster {
 	if o.StatusTimeout == 0 {
-		o.StatusTimeout = 500 * time.Millisecond
+		o.StatusTimeout = defaultStatusTimeout
 	}
 	if o.FanOut == 0 {
 		o.FanOut = 2 * time.Second
 	}
+	if o.Distance == nil {
+		o.Distance = func(string) peer.Distance { return peer.Distance{} }
+	}
 	return &Cluster{self: self, opts: o}
 }
 
-// Status merges the reports of all members. It returns after StatusTimeout at the latest, with a row for every member.
+// Status merges the reports of all members. It has a row for every member, also for those that have not responded in time.
 func (c *Cluster) Status(ctx context.Context) api.Status {
-	return aggregate(c.self.name, c.Reports(ctx), c.self.opts.Now())
+	return aggregate(c.self.name, c.askAll(ctx, c.toShow), c.self.opts.Now())
 }
 
 // Picture returns the picture in the status. healing reports whether links are down that are likely to come up within seconds, because
@@ -80,9 +83,11 @@ func (c *Cluster) widened(ctx context.Context, s api.Status) api.Status {
 		return s
 	}
 
-	ctx, cancel := context.WithTimeout(ctx, 2*c.opts.StatusTimeout)
+	// The leader asks the other members first.
+	addr := s.Regions[leader].GRPCAddr
+	ctx, cancel := reach.WithLimit(ctx, 2*c.opts.StatusTimeout, func() time.Duration { return c.opts.FanOut + c.opts.Distance(addr).Patience() })
 	defer cancel()
-	led, err := proxy.Ask[api.Status](ctx, c.opts.Remote, s.Regions[leader].GRPCAddr, proxy.Get("/cluster/status"))
+	led, err := proxy.Ask[api.Status](ctx, c.opts.Remote, addr, proxy.Get("/cluster/status"))
 	if err != nil || responding(led) <= responding(s) {
 		return s
 	}
@@ -98,12 +103,8 @@ func responding(s api.Status) (n int) {
 	return n
 }
 
-// Reports asks every member of the roster for its own view, all at once, for StatusTimeout at most.
-func (c *Cluster) Reports(ctx context.Context) []Report {
-	ctx, cancel := context.WithTimeout(ctx, c.opts.StatusTimeout)
-	defer cancel()
-	return c.askAll(ctx)
-}
+// Reports asks every member of the roster for its own view, all at once, and with the patience that a change needs.
+func (c *Cluster) Reports(ctx context.Context) []Report { return c.askAll(ctx, c.toDecide) }
 
 // Ask asks the member that its peers reach at addr for its own view.
 func (c *Cluster) Ask(ctx context.Context, addr string) (api.LocalStatus, error) {
@@ -120,13 +121,13 @@ func (c *Cluster) askAt(ctx context.Context, addr, path string) (api.LocalStatus
 	return local, err
 }
 
-// askAll asks every member, this one included, all at once, until ctx ends.
-func (c *Cluster) askAll(ctx context.Context) []Report {
-	return c.askAllAt(ctx, pathLocal, c.self.Local())
+// askAll asks every member, this one included, all at once, and each within a limit.
+func (c *Cluster) askAll(ctx context.Context, within limit) []Report {
+	return c.askAllAt(ctx, within, pathLocal, c.self.Local())
 }
 
 // askAllAt is askAll for any path that responds with a local status. local is the response of this member.
-func (c *Cluster) askAllAt(ctx context.Context, path string, local api.LocalStatus) []Report {
+func (c *Cluster) askAllAt(ctx context.Context, within limit, path string, local api.LocalStatus) []Report {
 	now := c.self.opts.Now()
 	vitals.Align(local.Samples, now, now)
 	rows := c.self.rows()
@@ -137,7 +138,11 @@ func (c *Cluster) askAllAt(ctx context.Context, path string, local api.LocalStat
 			r.Local = &local
 			continue
 		}
-		asked.Go(func() { c.ask(ctx, path, local.ClusterID, r) })
+		asked.Go(func() {
+			ctx, cancel := within(ctx, r.Member.GRPCAddr)
+			defer cancel()
+			c.ask(ctx, path, local.ClusterID, r)
+		})
 	}
 	asked.Wait()
 	for i := range rows {
@@ -218,10 +223,10 @@ func rowError(err error) *api.RowError {
 	return &api.RowError{Code: string(reach.Other), Detail: err.Error()}
 }
 
-// Awake asks the member called name whether it responds, for StatusTimeout at most, and whether a fault of a drill separates the two: a long request
+// Awake asks the member called name whether it responds, and whether a fault of a drill separates the two: a long request
 // is not begun with a member that cannot answer it. The error is an *api.Problem.
 func (c *Cluster) Awake(ctx context.Context, name, addr string) error {
-	ctx, cancel := context.WithTimeout(ctx, c.opts.StatusTimeout)
+	ctx, cancel := c.toDecide(ctx, addr)
 	defer cancel()
 	local, err := c.Ask(ctx, addr)
 	if err != nil {
@@ -238,9 +243,7 @@ func (c *Cluster) Awake(ctx context.Context, name, addr string) error {
 
 // Faults asks every member for the faults that it applies. It works across faults.
 func (c *Cluster) Faults(ctx context.Context) api.Faults {
-	ctx, cancel := c.Within(ctx)
-	defer cancel()
-	rows := c.askAll(ctx)
+	rows := c.askAll(ctx, func(ctx context.Context, _ string) (context.Context, context.CancelFunc) { return c.Within(ctx) })
 	out := api.Faults{Faults: []api.Fault{}, Acked: []string{}, Failed: []string{}, Errors: []api.MemberError{}}
 	for i := range rows {
 		r := &rows[i]
@@ -256,17 +259,6 @@ func (c *Cluster) Faults(ctx context.Context) api.Faults {
 		return cmp.Or(cmp.Compare(a.LeftMS, b.LeftMS), cmp.Compare(a.ID, b.ID))
 	})
 	return out
-}
-
-// Within bounds requests to other members by FanOut, and by a part of the time that the caller gave where that is less: a
-// member that is silent must not cost the caller what all the others report.
-func (c *Cluster) Within(ctx context.Context) (context.Context, context.CancelFunc) {
-	wait := c.opts.FanOut
-	if until, ends := ctx.Deadline(); ends {
-		left := time.Until(until)
-		wait = min(wait, left-min(left/4, responseReserve))
-	}
-	return context.WithTimeout(ctx, wait)
 }
 
 // Each runs do for every one of members, all at once, for FanOut at most.

@@ -33,8 +33,6 @@ func (f Feeds) Report() (round.Report, error) {
 // Reports implements round.Cluster. A member of an earlier version has no report.
 func (f Feeds) Reports(ctx context.Context) (members []string, reports []round.Report) {
 	c := f.Cluster
-	ctx, cancel := context.WithTimeout(ctx, c.opts.StatusTimeout)
-	defer cancel()
 	rows := c.self.rows()
 	answers, errs := make([]round.Report, len(rows)), make([]error, len(rows))
 	var asked sync.WaitGroup
@@ -42,9 +40,12 @@ func (f Feeds) Reports(ctx context.Context) (members []string, reports []round.R
 		asked.Go(func() {
 			if r.Member.Name == c.self.name {
 				answers[i], errs[i] = f.Report()
-			} else {
-				answers[i], errs[i] = proxy.Ask[round.Report](ctx, c.opts.Remote, r.Member.GRPCAddr, proxy.Get(PathFeedReport))
+				return
 			}
+
+			ctx, cancel := c.toDecide(ctx, r.Member.GRPCAddr)
+			defer cancel()
+			answers[i], errs[i] = proxy.Ask[round.Report](ctx, c.opts.Remote, r.Member.GRPCAddr, proxy.Get(PathFeedReport))
 		})
 	}
 	asked.Wait()

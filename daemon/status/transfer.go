@@ -28,7 +28,7 @@ func (c *Cluster) TransferChecks(ctx context.Context, s replica.Status, target m
 	if !p.Active {
 		reachable.Detail = fmt.Sprintf("%s has not responded to %s for an election timeout", target.Name, c.self.name)
 	}
-	ctx, cancel := context.WithTimeout(ctx, c.opts.StatusTimeout)
+	ctx, cancel := c.toDecide(ctx, target.GRPCAddr)
 	defer cancel()
 	local, err := c.Ask(ctx, target.GRPCAddr)
 	switch {

@@ -6,6 +6,7 @@ import (
 	"time"
 
 	"github.com/tidaldb/tidal/daemon/api"
+	"github.com/tidaldb/tidal/daemon/reach"
 	"github.com/tidaldb/tidal/daemon/status/vitals"
 )
 
@@ -51,9 +52,12 @@ func (s *Self) LocalWithSamples(seconds int) api.LocalStatus {
 func (c *Cluster) Vitals(ctx context.Context, seconds int) api.VitalsSeries {
 	ctx, cancel := c.Within(ctx)
 	defer cancel()
-	ctx, cancel = context.WithTimeout(ctx, c.opts.StatusTimeout*time.Duration(1+seconds/100))
-	defer cancel()
-	rows := c.askAllAt(ctx, PathSamples+"?seconds="+strconv.Itoa(seconds), c.self.LocalWithSamples(seconds))
+
+	within := func(ctx context.Context, addr string) (context.Context, context.CancelFunc) {
+		least := c.opts.StatusTimeout * time.Duration(1+seconds/100)
+		return reach.WithLimit(ctx, least, func() time.Duration { return c.opts.Distance(addr).Patience() })
+	}
+	rows := c.askAllAt(ctx, within, PathSamples+"?seconds="+strconv.Itoa(seconds), c.self.LocalWithSamples(seconds))
 	return mergeVitals(rows, seconds, c.self.opts.Now())
 }
 

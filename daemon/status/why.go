@@ -19,7 +19,7 @@ import (
 )
 
 // Why returns the checks that keep the member called name from serving, which it knows itself, and from voting, leading
-// and being removed, which the leader knows. Both are asked at once, for FanOut; if no leader is known here, all
+// and being removed, which the leader knows. Both are asked at once; if no leader is known here, all
 // members are. With ownPart, none is asked. The error is a *api.NotFoundError.
 func (c *Cluster) Why(ctx context.Context, name string, ownPart bool) (api.Why, error) {
 	r := c.self.opts.Member.Roster()
@@ -45,7 +45,7 @@ func (c *Cluster) Why(ctx context.Context, name string, ownPart bool) (api.Why, 
 	default: // a member that is in no roster yet
 		out.Role = ""
 	}
-	ctx, cancel := c.Within(ctx)
+	ctx, cancel := c.withinRelayed(ctx)
 	defer cancel()
 	l, err := c.self.Leader()
 	if err == nil && l.ID != 0 {
@@ -58,7 +58,7 @@ func (c *Cluster) Why(ctx context.Context, name string, ownPart bool) (api.Why, 
 	asking.Go(func() { led = c.whyLed(ctx, name, m, ok, l, ownPart) })
 	var reports []Report
 	if !ownPart {
-		reports = c.Reports(ctx)
+		reports = c.askAll(ctx, c.toShow)
 	}
 	asking.Wait()
 	judged := c.progressOf(out.ID, local, reports)
@@ -120,6 +120,9 @@ func (c *Cluster) whyReady(ctx context.Context, name string, id ident.MemberID, 
 	case addr == "" || ownPart:
 		return api.Why{}, nil
 	default:
+		ctx, cancel := c.toDecide(ctx, addr)
+		defer cancel()
+
 		var err error
 		if local, err = c.Ask(ctx, addr); err != nil {
 			return api.Why{Error: rowError(err), Unknown: []api.Reason{{Code: api.WhyReady, Member: name, Detail: err.Error()}}}, nil

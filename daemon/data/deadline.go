@@ -1,0 +1,48 @@
+package data
+
+import (
+	"slices"
+	"time"
+
+	"github.com/tidaldb/tidal/daemon/ident"
+	"github.com/tidaldb/tidal/daemon/peer"
+	"github.com/tidaldb/tidal/daemon/shard"
+)
+
+const (
+	// defaultDeadline is the default of ShardOptions.Deadline.
+	defaultDeadline = time.Second
+
+	// readRoundTrips is how many round trips a read may take: three for a new connection, and one for each of its rounds. A round
+	// gets only a part of the time that is left, so there are some to spare.
+	readRoundTrips = 12
+)
+
+// deadline returns the limit of a read of the shards of p. A limit that the operator has chosen is a guarantee to clients, and stays.
+func (s *Shards) deadline(p shard.Placement) time.Duration {
+	if s.Deadline != defaultDeadline || s.Distance == nil {
+		return s.Deadline
+	}
+
+	self, _ := s.data.opts.Member.Roster().Named(s.data.name)
+	var farthest time.Duration
+	for number := 1; number <= len(p.Shards); number++ {
+		farthest = max(farthest, nearest(p.Members(number), self.ID, s.Distance))
+	}
+	return max(s.Deadline, readRoundTrips*min(farthest, peer.MaxRoundTrip))
+}
+
+// nearest returns the round trip to the nearest of the holders that run; 0 if none does, or if self is one.
+func nearest(holders []ident.MemberID, self ident.MemberID, distance func(ident.MemberID) peer.Distance) (roundTrip time.Duration) {
+	if slices.Contains(holders, self) {
+		return 0
+	}
+
+	for _, id := range holders {
+		d := distance(id)
+		if d.Heard && (roundTrip == 0 || d.RoundTrip < roundTrip) {
+			roundTrip = d.RoundTrip
+		}
+	}
+	return roundTrip
+}
