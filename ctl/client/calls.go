@@ -21,7 +21,7 @@ func (c *Client) Members(ctx context.Context) (api.Members, Source, error) {
 		return first, source, err
 	}
 
-	ctx, cancel := context.WithTimeout(ctx, min(EndpointTimeout, c.timeout))
+	ctx, cancel := c.forEndpoint(ctx)
 	defer cancel()
 	other, otherSource, err := race(ctx, c, func(ctx context.Context, endpoint *url.URL) (api.Members, Source, error) {
 		roster, source, err := getAt[api.Members](ctx, c, endpoint, path, nil)

@@ -134,7 +134,7 @@ func (c *Client) preferAwake(ctx context.Context) error {
 
 // awake returns why nothing answers at an endpoint. Whatever answers, and be it a refusal, is awake.
 func (c *Client) awake(ctx context.Context, endpoint *url.URL) error {
-	ctx, cancel := context.WithTimeout(ctx, hedgeAfter)
+	ctx, cancel := forMember(ctx, hedgeAfter)
 	defer cancel()
 	err := c.ping(ctx, "", endpoint)
 	_, refuses := errors.AsType[*ProblemError](err)

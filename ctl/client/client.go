@@ -238,7 +238,7 @@ func getAll[T any](ctx context.Context, c *Client, path string) []outcome[T] {
 				a.failure = failure{address: p.endpoints[0].String(), err: err}
 				return
 			}
-			ctx, cancel := context.WithTimeout(ctx, EndpointTimeout)
+			ctx, cancel := forMember(ctx, EndpointTimeout)
 			defer cancel()
 			for _, endpoint := range routes {
 				start := time.Now()

@@ -2,7 +2,6 @@ package client
 
 import (
 	"crypto/tls"
-	"net"
 	"net/http"
 	"sync"
 	"time"
@@ -56,7 +55,7 @@ func (t *renewingTransport) transport() *http.Transport {
 	t.config = config
 	t.current = &http.Transport{
 		Proxy:                 http.ProxyFromEnvironment,
-		DialContext:           (&net.Dialer{Timeout: EndpointTimeout}).DialContext,
+		DialContext:           systemDialer().dial,
 		TLSHandshakeTimeout:   EndpointTimeout,
 		TLSClientConfig:       config.Clone(), // The transport adds its protocols to it.
 		ForceAttemptHTTP2:     true,

@@ -41,26 +41,25 @@ const placesGrace = 500 * time.Millisecond
 // after EndpointTimeout without one; the error is that of a read.
 func (c *Client) Places(ctx context.Context) ([]Place, error) {
 	caller := ctx
-	ctx, cancel := context.WithTimeout(ctx, min(EndpointTimeout, c.timeout))
+	ctx, cancel := c.forEndpoint(ctx)
 	defer cancel()
+	ctx, opened := watchOpening(ctx)
 	answers := make([]outcome[api.Members], len(c.endpoints))
 	var asked sync.WaitGroup
 	var first sync.Once
-	var grace *time.Timer // set by first
+	stopGrace := func() {} // set by first
 	for i, endpoint := range c.endpoints {
 		asked.Go(func() {
 			a, start := &answers[i], time.Now()
 			a.value, a.source, a.err = getAt[api.Members](ctx, c, endpoint, "/cluster/members", nil)
 			a.endpoint, a.address, a.took = i, endpoint.String(), time.Since(start)
 			if a.err == nil {
-				first.Do(func() { grace = time.AfterFunc(placesGrace, cancel) })
+				first.Do(func() { stopGrace = opened.after(placesGrace, cancel) })
 			}
 		})
 	}
 	asked.Wait()
-	if grace != nil {
-		grace.Stop()
-	}
+	stopGrace()
 	if err := context.Cause(caller); err != nil && !errors.Is(err, context.DeadlineExceeded) {
 		return nil, err
 	}
@@ -168,7 +167,7 @@ func (c *Client) Events(ctx context.Context, p Place, q EventQuery) ([]api.Event
 }
 
 func (c *Client) eventsAt(ctx context.Context, endpoint *url.URL, member string, q EventQuery) ([]api.Event, error) {
-	ctx, cancel := context.WithTimeout(ctx, min(EndpointTimeout, c.timeout))
+	ctx, cancel := c.forEndpoint(ctx)
 	defer cancel()
 	_, body, err := c.fetchFrom(ctx, member, resolve(endpoint, "/cluster/events", q.values()))
 	if err != nil {

@@ -78,12 +78,12 @@ func (c *Client) healAt(ctx context.Context, req api.HealRequest, p Place) *api.
 // in any case, so that a paused process receives it when it continues, but not to an advertised address at which the cluster
 // has not responded yet: that gets no key.
 func (c *Client) healThere(ctx context.Context, raw []byte, endpoint *url.URL) *api.Healed {
-	ctx, cancel := context.WithTimeout(ctx, 2*EndpointTimeout) // it waits for the others as long as they did for it
+	ctx, cancel := forMember(ctx, 2*EndpointTimeout) // it waits for the others as long as they did for it
 	var probing sync.WaitGroup
 	defer probing.Wait()
 	defer cancel()
 	probing.Go(func() {
-		ctx, stop := context.WithTimeout(ctx, hedgeAfter)
+		ctx, stop := forMember(ctx, hedgeAfter)
 		defer stop()
 		if errors.Is(c.ping(ctx, "", endpoint), context.DeadlineExceeded) {
 			cancel()

@@ -82,7 +82,7 @@ const longestWait = 24 * time.Hour
 
 // dress puts on what every request carries: how long it is waited for, if that has an end, among it.
 func (c *Client) dress(ctx context.Context, h http.Header, accept string) {
-	if until, ends := ctx.Deadline(); ends {
+	if until, ends := memberDeadline(ctx); ends {
 		h.Set(api.HeaderTimeout, strconv.FormatInt(min(max(time.Until(until), time.Millisecond), longestWait).Milliseconds(), 10))
 	}
 	h.Set("Accept", accept+", "+api.ProblemType)

@@ -53,7 +53,7 @@ func later(a, b *api.FleetStale) bool {
 
 // ofMembers returns a client whose endpoints are the members that can be reached; nil: there are none.
 func (c *Client) ofMembers(ctx context.Context) *Client {
-	ctx, cancel := context.WithTimeout(ctx, min(c.timeout, EndpointTimeout))
+	ctx, cancel := c.forEndpoint(ctx)
 	defer cancel()
 	places, _ := c.Places(ctx) // without them, the caller uses what it has
 	routes := make([]*url.URL, len(places))

@@ -45,7 +45,7 @@ func race[T any](ctx context.Context, c *Client, ask func(context.Context, *url.
 	results := make(chan outcome[T], len(c.endpoints))
 	launch := func(endpoint int, delay time.Duration) {
 		running.Go(func() {
-			ctx, cancel := context.WithTimeout(ctx, EndpointTimeout)
+			ctx, cancel := forMember(ctx, EndpointTimeout)
 			defer cancel()
 			start := time.Now()
 			_ = Sleep(ctx, delay) // if ctx has ended, ask reports that

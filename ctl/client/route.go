@@ -100,7 +100,7 @@ func (c *Client) besides(ctx context.Context, name string) *Client {
 // so that an address that hangs costs little. When it returns, none of its requests is still running.
 func (c *Client) findRoute(ctx context.Context, p Place) (*url.URL, error) {
 	caller := ctx
-	ctx, cancel := context.WithTimeout(ctx, min(EndpointTimeout, c.timeout))
+	ctx, cancel := c.forEndpoint(ctx)
 	var running sync.WaitGroup
 	defer running.Wait()
 	defer cancel()

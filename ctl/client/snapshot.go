@@ -177,7 +177,7 @@ func (r *SnapshotReader) describe(ctx context.Context, query url.Values) error {
 
 // responds returns why the member does not respond at the address; nil: it does.
 func (r *SnapshotReader) responds(ctx context.Context) error {
-	ctx, cancel := context.WithTimeout(ctx, EndpointTimeout)
+	ctx, cancel := forMember(ctx, EndpointTimeout)
 	defer cancel()
 	return r.c.ping(ctx, r.member, r.at)
 }

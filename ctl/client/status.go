@@ -88,11 +88,12 @@ func (c *Client) opinions(ctx context.Context, first opinion) []opinion {
 			addresses = with(addresses, c.advertisedURL(c.endpoints[first.endpoint].Scheme, r.HTTPAddr, first.ClusterID))
 		}
 	}
-	ctx, cancel := context.WithTimeout(ctx, EndpointTimeout)
+	ctx, cancel := forMember(ctx, EndpointTimeout)
 	defer cancel()
-	grace := time.AfterFunc(EndpointTimeout, cancel)
-	defer grace.Stop()
-	hurry := sync.OnceFunc(func() { grace.Reset(opinionGrace) })
+	ctx, opened := watchOpening(ctx)
+	stopGrace := func() {}
+	defer func() { stopGrace() }()
+	hurry := sync.OnceFunc(func() { stopGrace = opened.after(opinionGrace, cancel) })
 	if hasMajority(first.Status) {
 		hurry()
 	}
