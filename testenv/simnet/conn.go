@@ -86,7 +86,11 @@ func (c *conn) Write(p []byte) (int, error) {
 	case c.owner.paused: // It would not have run, and it is killed before it runs again.
 		return len(p), nil
 	}
-	c.peer.wake.Broadcast()
+
+	// A reader that waits for an earlier packet has its timer, and need not wake for this one.
+	if len(c.peer.underWay) == 0 {
+		c.peer.wake.Broadcast()
+	}
 
 	link := c.owner.net.links[[2]string{c.owner.machine, c.peer.owner.machine}]
 	if link == (Link{}) && len(c.peer.underWay) == 0 {
@@ -104,6 +108,9 @@ func (c *conn) send(link Link, data []byte) {
 	for part := range slices.Chunk(data, PacketBytes) {
 		c.sentUntil = c.sentUntil.Add(link.SendTime(len(part)))
 		arrival := c.sentUntil.Add(link.TravelTime(c.owner.net.random))
+		if link.Drops(len(part)) {
+			arrival = c.sentUntil.Add(never)
+		}
 		c.peer.underWay = append(c.peer.underWay, packet{part, arrival})
 	}
 }

@@ -9,8 +9,12 @@ const (
 	// PacketBytes is the most that one packet carries.
 	PacketBytes = 1448
 
-	// retransmitTime is the shortest retransmission timeout of Linux. It doubles with each further loss of the same packet.
+	// retransmitTime is what Linux adds to the round trip for its retransmission timeout, which doubles with each further loss of the
+	// same packet.
 	retransmitTime = 200 * time.Millisecond
+
+	// never is the time of travel of a packet that is too large for its link.
+	never = 1000 * time.Hour
 )
 
 // Link is the quality of the path from one machine to another. The zero Link delivers everything at once.
@@ -23,7 +27,13 @@ type Link struct {
 	Loss float64
 	// LosesOnce makes every retransmission arrive, so that the delay of a packet is bounded.
 	LosesOnce bool
+	// LargestPacket is the size above which packets are dropped without a notice, as on a path with a wrong MTU. Such a packet
+	// holds back the rest of its stream until the link is repaired. 0 is no limit.
+	LargestPacket int
 }
+
+// Drops reports whether a packet of a size never arrives.
+func (l Link) Drops(bytes int) bool { return l.LargestPacket > 0 && bytes > l.LargestPacket }
 
 // SendTime returns how long a packet occupies its connection.
 func (l Link) SendTime(bytes int) time.Duration {
@@ -36,7 +46,7 @@ func (l Link) SendTime(bytes int) time.Duration {
 // TravelTime draws how long a packet takes after it was sent, including its retransmissions.
 func (l Link) TravelTime(random *rand.Rand) time.Duration {
 	travel := l.Delay
-	for timeout := retransmitTime; random.Float64() < l.Loss; timeout *= 2 {
+	for timeout := retransmitTime + 2*l.Delay; random.Float64() < l.Loss; timeout *= 2 {
 		travel += timeout
 		if l.LosesOnce {
 			break

@@ -2,6 +2,8 @@ package simnet
 
 import (
 	"bytes"
+	"context"
+	"errors"
 	"io"
 	"net"
 	"testing"
@@ -93,6 +95,48 @@ func TestProcess_LosesNothingWhileSuspended(t *testing.T) {
 		time.AfterFunc(time.Second, func() { a.SetSuspended(false) })
 		if took := transferTime(t, near, far, 100); took != time.Second {
 			t.Errorf("the transfer took %s, want 1s", took)
+		}
+	})
+}
+
+func TestLink_ALargePacketHoldsItsStreamUntilTheRepair(t *testing.T) {
+	for size, want := range map[int]time.Duration{1400: 0, 1401: time.Minute} {
+		synctest.Test(t, func(t *testing.T) {
+			n := New()
+			n.SetLink("a", "b", Link{LargestPacket: 1400})
+			_, near, far := connect(t, n)
+
+			repair := time.AfterFunc(time.Minute, func() { n.SetLink("a", "b", Link{}) })
+			defer repair.Stop()
+			if took := transferTime(t, near, far, size); took != want {
+				t.Errorf("%d bytes took %s, want %s", size, took, want)
+			}
+		})
+	}
+}
+
+func TestDial_TakesARoundTrip(t *testing.T) {
+	synctest.Test(t, func(t *testing.T) {
+		n := New()
+		n.SetLink("a", "b", Link{Delay: 100 * time.Millisecond})
+		n.SetLink("b", "a", Link{Delay: 200 * time.Millisecond})
+
+		began := time.Now()
+		connect(t, n)
+		if took, want := time.Since(began), 300*time.Millisecond+dialTime; took != want {
+			t.Errorf("the dial took %s, want %s", took, want)
+		}
+	})
+}
+
+func TestDial_GetsNoResponseFromTheDeadHost(t *testing.T) {
+	synctest.Test(t, func(t *testing.T) {
+		ctx, cancel := context.WithTimeout(t.Context(), time.Minute)
+		defer cancel()
+
+		_, err := New().Process("a").Dial(ctx, "tcp", net.JoinHostPort(DeadHost, "1"))
+		if !errors.Is(err, context.DeadlineExceeded) {
+			t.Errorf("the dial ends with %v, want a timeout", err)
 		}
 	})
 }

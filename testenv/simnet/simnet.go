@@ -2,7 +2,7 @@
 //
 // A connection belongs to the direction in which it was dialled, as it does for a firewall. While that direction is cut, dials
 // get no response and nothing arrives at either end. What was sent meanwhile arrives after the cut, as TCP sends it again.
-// A Link makes the path between two machines long, thin or lossy.
+// A Link makes the path between two machines long, thin or lossy, or lets it drop large packets.
 //
 // Callers: testenv/operator. No binary links this package.
 package simnet
@@ -18,7 +18,10 @@ import (
 	"time"
 )
 
-// dialTime is how long a dial takes. A loop that dials again at once must let fake time pass.
+// DeadHost is an IP address from which no dial gets a response.
+const DeadHost = "2001:db8::dead"
+
+// dialTime is how long a dial takes beside the round trip of its link. A loop that dials again at once must let fake time pass.
 const dialTime = time.Millisecond
 
 // Network connects processes. Its methods are safe for concurrent use.
@@ -123,33 +126,50 @@ func (p *Process) Listen(addr string) (net.Listener, error) {
 func (p *Process) Dial(ctx context.Context, _, addr string) (net.Conn, error) {
 	n := p.net
 	fail := func(err error) (net.Conn, error) { return nil, &net.OpError{Op: "dial", Net: "tcp", Err: err} }
-	for first := true; ; first = false {
+	if !p.travel(ctx, addr) {
+		return fail(ctx.Err())
+	}
+
+	host, _, _ := net.SplitHostPort(addr) // No listener has an invalid address.
+	for {
 		n.mu.Lock()
 		changed, dead := n.changed, p.dead
 		way := [2]string{p.machine, n.machines[addr]}
-		blocked := p.stopped() || n.cuts[way] || n.closed[way]
+		blocked := p.stopped() || n.cuts[way] || n.closed[way] || host == DeadHost
 		var c *conn
-		if l := n.listeners[addr]; l != nil && !first && !blocked && !dead {
+		if l := n.listeners[addr]; l != nil && !blocked && !dead {
 			c = l.connect(p)
 		}
 		n.mu.Unlock()
-		var travelled <-chan time.Time
 		switch {
 		case c != nil:
 			return c, nil
 		case dead:
 			return fail(net.ErrClosed)
-		case first:
-			travelled = time.After(dialTime)
 		case !blocked:
 			return fail(os.NewSyscallError("connect", syscall.ECONNREFUSED))
 		}
 		select {
-		case <-travelled:
 		case <-changed:
 		case <-ctx.Done():
 			return fail(ctx.Err())
 		}
+	}
+}
+
+// travel waits for the round trip of the handshake of TCP. It reports false if ctx ends first.
+func (p *Process) travel(ctx context.Context, addr string) bool {
+	n := p.net
+	n.mu.Lock()
+	other := n.machines[addr]
+	roundTrip := n.links[[2]string{p.machine, other}].Delay + n.links[[2]string{other, p.machine}].Delay
+	n.mu.Unlock()
+
+	select {
+	case <-time.After(dialTime + roundTrip):
+		return true
+	case <-ctx.Done():
+		return false
 	}
 }
 
