@@ -35,7 +35,7 @@ type Resolver struct {
 
 // name is what a Resolver knows of a host name. Its fields are guarded by Resolver.mu.
 type name struct {
-	last    []string // nil: it was never resolved, or the name server has denied it since
+	last    []string // nil: it was never resolved
 	pending *lookup  // nil: none is running
 }
 
@@ -76,6 +76,10 @@ func (r *Resolver) Move(host, ip string) {
 }
 
 // Resolve returns the IP addresses of host. The caller must not modify them.
+//
+// If the name server denies a name that it has had, Resolve returns the last addresses together with that error, which is the reason to
+// report if none of them works. A denial proves little: while the server fails for the search domain, the system goes on to the bare
+// name, and reports that this does not exist.
 func (r *Resolver) Resolve(ctx context.Context, host string) ([]string, error) {
 	r.mu.Lock()
 	ip, hasMoved := r.moved[host]
@@ -98,10 +102,13 @@ func (r *Resolver) Resolve(ctx context.Context, host string) ([]string, error) {
 
 	select {
 	case <-pending.done:
-		if last != nil && pending.err != nil && !isDenial(pending.err) {
-			return last, nil
+		switch {
+		case last == nil || pending.err == nil:
+			return pending.ips, pending.err
+		case isDenial(pending.err):
+			return last, pending.err
 		}
-		return pending.ips, pending.err
+		return last, nil
 	case <-impatient:
 		return last, nil
 	case <-ctx.Done():
@@ -155,7 +162,7 @@ func (r *Resolver) ask(host string, n *name, l *lookup) {
 
 	r.mu.Lock()
 	defer r.mu.Unlock()
-	if l.err == nil || isDenial(l.err) {
+	if l.err == nil {
 		n.last = l.ips
 	}
 	n.pending = nil

@@ -74,9 +74,37 @@ func TestResolver_OutlastsItsCallers(t *testing.T) {
 		expect("with a failure", "10.0.0.3")
 
 		server.set(time.Millisecond, &net.DNSError{IsNotFound: true})
-		expect("with a denial")
+		if _, err := r.Resolve(t.Context(), "db1"); !isDenial(err) {
+			t.Errorf("with a denial, the error is %v", err)
+		}
 		server.set(time.Hour, nil)
-		expect("after a denial")
+		expect("after a denial", "10.0.0.3")
+	})
+}
+
+// A short name is denied while the name server fails for the search domain.
+func TestResolver_ADeniedNameKeepsItsAddress(t *testing.T) {
+	synctest.Test(t, func(t *testing.T) {
+		server := &nameServer{ips: []string{"10.0.0.1"}}
+		r := NewResolver(server.lookup)
+		defer r.Close()
+
+		h := &hosts{roundTrip: time.Millisecond}
+		d := NewDialer(DialOptions{Dial: h.dial, Resolve: r.Resolve})
+		expect := func(when string, responses map[string]error, want string) {
+			t.Helper()
+			h.responses = responses
+			if got := dialOutcome(t.Context(), d); got != want {
+				t.Errorf("%s: %s, want %s", when, got, want)
+			}
+		}
+
+		accepts := map[string]error{"10.0.0.1": nil}
+		expect("before the outage", accepts, "10.0.0.1 after 1ms")
+		server.set(0, &net.DNSError{IsNotFound: true})
+		expect("in the outage", accepts, "10.0.0.1 after 1ms")
+		expect("during a cut", nil, "unresolved after 401ms")
+		expect("after the cut", accepts, "10.0.0.1 after 1ms")
 	})
 }
 
