@@ -111,10 +111,12 @@ func silentMajority(s *situation) *found {
 }
 
 // absentees finds the members that have not responded for longer than a restart takes. It is late once the first has been away for goneTime.
+// Members that went away later follow them, so that the advice does not hide how many are missing.
 func absentees(s *situation) *found {
 	f := among(s.members(silent, not(restarting)))
 	if f != nil {
 		f.late = s.absence(s.row(f.members[0])) >= goneTime
+		f.members = append(f.members, s.members(restarting)...)
 	}
 	return f
 }

@@ -217,7 +217,7 @@ func recoveries() []Remedy {
 	return []Remedy{
 		{
 			Code: "restarting", Kind: Wait, Symptom: "A member went away less than a minute ago.", Within: restartTime,
-			Action: "{member} went away moments ago, and may be restarting", Lead: "To wait for it:", Command: "tidalctl wait --for=healthy --timeout 2m",
+			Action: "{members} went away moments ago, and may be restarting", Lead: "To wait for it:", Command: "tidalctl wait --for=healthy --timeout 2m",
 			find: with(restarting), timed: true,
 		},
 		{

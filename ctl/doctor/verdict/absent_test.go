@@ -1,0 +1,34 @@
+package verdict_test
+
+import (
+	"strings"
+	"testing"
+	"time"
+
+	"github.com/tidaldb/tidal/ctl/doctor/verdict"
+	"github.com/tidaldb/tidal/tui/viewmodel/scenes"
+)
+
+func TestNext_NamesEveryVoterThatIsAway(t *testing.T) {
+	t.Parallel()
+	for name, tc := range map[string]struct {
+		cause    string
+		d, e     time.Duration // how long ago they went away
+		wantText string
+	}{
+		"both at once":           {"timeout", 10 * time.Second, 10 * time.Second, "d, e went away"},
+		"one after the other":    {"timeout", 10 * time.Second, 70 * time.Second, "Restart e, d,"},
+		"both for long":          {"timeout", 70 * time.Second, 70 * time.Second, "Restart d, e,"},
+		"processes, one earlier": {"refused", 10 * time.Second, 70 * time.Second, "Start tidald on e, d."},
+	} {
+		s := scenes.Status([]string{"a", "b", "c", "d", "e"}, 0)
+		for member, ago := range map[string]time.Duration{"d": tc.d, "e": tc.e} {
+			scenes.Lose(&s, member, tc.cause, 0)
+			scenes.Row(&s, member).LastSeen = new(s.At.Add(-ago))
+		}
+
+		if next := verdict.OfStatus(s).Next; !strings.Contains(next.Text, tc.wantText) || len(next.Members) != 2 {
+			t.Errorf("%s: the advice for %v is %q, want %q in it", name, next.Members, next.Text, tc.wantText)
+		}
+	}
+}
