@@ -2,6 +2,7 @@ package client
 
 import (
 	"context"
+	"encoding/json"
 	"net/http"
 	"net/url"
 	"strconv"
@@ -83,7 +84,24 @@ func (c *Client) LocalStatus(ctx context.Context) (api.LocalStatus, Source, erro
 
 // Why reads which gates hold a member back.
 func (c *Client) Why(ctx context.Context, name string) (api.Why, Source, error) {
-	return get[api.Why](ctx, c, "/cluster/why/"+segment(name), nil)
+	ctx, cancel := context.WithTimeout(ctx, c.timeout)
+	defer cancel()
+
+	// The member asks the leader, and that asks the voters, which can outlast EndpointTimeout. An endpoint that hangs must not.
+	if err := c.preferAwake(ctx); err != nil {
+		return api.Why{}, Source{}, err
+	}
+	return raceWithin(ctx, c, c.timeout, func(ctx context.Context, endpoint *url.URL) (why api.Why, _ Source, _ error) {
+		path := "/cluster/why/" + segment(name)
+		r, err := c.roundTrip(ctx, http.MethodGet, resolve(endpoint, path, nil), nil, nil)
+		if err != nil {
+			return why, Source{}, err
+		}
+		if err := json.Unmarshal(r.body, &why); err != nil {
+			return api.Why{}, Source{}, foreignErrorf("the response is not a valid response of %s: %v", path, err)
+		}
+		return why, sourceOf(endpoint, r.header), nil
+	})
 }
 
 // History reads the changes of leadership and membership that the members remember.

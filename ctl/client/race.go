@@ -36,6 +36,11 @@ func (e *panicError) Stack() []byte { return e.stack }
 // It returns the first response; without any, the most informative error, where the refusal of a member comes before
 // silence. When race returns, none of its requests is still running.
 func race[T any](ctx context.Context, c *Client, ask func(context.Context, *url.URL) (T, Source, error)) (T, Source, error) {
+	return raceWithin(ctx, c, EndpointTimeout, ask)
+}
+
+// raceWithin is race with another limit for each endpoint.
+func raceWithin[T any](ctx context.Context, c *Client, limit time.Duration, ask func(context.Context, *url.URL) (T, Source, error)) (T, Source, error) {
 	caller := ctx
 	ctx, cancel := context.WithTimeout(ctx, c.timeout)
 	var running sync.WaitGroup
@@ -45,7 +50,7 @@ func race[T any](ctx context.Context, c *Client, ask func(context.Context, *url.
 	results := make(chan outcome[T], len(c.endpoints))
 	launch := func(endpoint int, delay time.Duration) {
 		running.Go(func() {
-			ctx, cancel := forMember(ctx, EndpointTimeout)
+			ctx, cancel := forMember(ctx, limit)
 			defer cancel()
 			start := time.Now()
 			_ = Sleep(ctx, delay) // if ctx has ended, ask reports that

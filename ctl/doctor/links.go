@@ -9,13 +9,8 @@ import (
 
 // Successor returns the voter to which the leadership should go; empty if none would lead well.
 func Successor(s *api.Status) string {
-	p := forecast.PictureOf(*s)
-	for _, name := range p.Successors() {
-		r := forecast.Of(p, forecast.Change{Leader: name})
-		well := slices.ContainsFunc(p.Members, func(m forecast.Member) bool { return m.Name == name && m.Runs && !m.Doubtful })
-		if well && len(r.After.Writers) > 0 && r.LinksCheck().OK {
-			return name
-		}
+	if fit := forecast.PictureOf(*s).FitLeaders(); len(fit) > 0 {
+		return fit[0]
 	}
 	return ""
 }

@@ -197,7 +197,12 @@ type Why struct {
 	Questions []Question `json:"questions"`
 	// Unknown names the questions that no member could answer, with the reason.
 	Unknown []Reason `json:"unknown,omitempty"`
+	// Forecasted is set if the answers include the forecast, as the dry runs of the commands do. Earlier releases leave it out.
+	Forecasted bool `json:"forecasted,omitempty"`
 }
+
+// WhyLinks is the question that a member with bad links has. It is never OK.
+const WhyLinks = "links"
 
 // Question is one thing that a member may do, and the gates before it.
 type Question struct {

@@ -37,14 +37,6 @@ func (s *shared) picture(ctx context.Context) forecast.Picture {
 	}
 }
 
-// linksChecks returns the check of the links if it fails, and otherwise nothing.
-func linksChecks(r forecast.Result) []api.Check {
-	if c := r.LinksCheck(); !c.OK {
-		return []api.Check{c}
-	}
-	return nil
-}
-
 // firstFailure returns the position of the first check that prevents a command, or -1. Only the check of the links can be overridden.
 func firstFailure(checks []api.Check, override []string) int {
 	return slices.IndexFunc(checks, func(c api.Check) bool {

@@ -190,7 +190,7 @@ func (o Membership) changeMember(ctx context.Context, verb, id string, req api.M
 	plan := reconfig.Plan{Links: picture.Links, Successor: result.Successor}
 
 	// The coordinator checks one step, and this the whole command: a leader would already have handed over when the next one refuses.
-	links := linksChecks(result)
+	links := result.Objections()
 	blocked := firstFailure(links, req.Override) >= 0
 	if blocked && !req.DryRun {
 		return nil, o.refuseForLinks(ctx, verb, req, plan, links[0])

@@ -14,7 +14,6 @@ import (
 	"github.com/tidaldb/tidal/daemon/api"
 	"github.com/tidaldb/tidal/daemon/api/forecast"
 	"github.com/tidaldb/tidal/daemon/beat"
-	"github.com/tidaldb/tidal/daemon/consensus"
 	"github.com/tidaldb/tidal/daemon/ident"
 	"github.com/tidaldb/tidal/daemon/membership"
 	"github.com/tidaldb/tidal/daemon/replica"
@@ -76,26 +75,17 @@ func (o Leadership) transfer(ctx context.Context, r Replica, target membership.M
 		return o.led(out, target, s.Term), nil // nothing to do
 	}
 
-	// Both wait for members that do not respond, so they run at the same time.
-	var picture forecast.Picture
-	var looking sync.WaitGroup
-	looking.Go(func() { picture = o.picture(ctx) })
-	out.Checks = o.opts.Cluster.TransferChecks(ctx, s, target)
-	looking.Wait()
+	picture := sync.OnceValue(func() forecast.Picture { return o.picture(ctx) })
+	judged := o.opts.Cluster.JudgeTransfer(ctx, s, target, picture)
+	out.Checks, out.Forecast = judged.Checks, judged.Forecast
 
-	// There is no cluster after a transfer to a member that cannot lead.
-	if firstFailure(out.Checks, nil) < 0 {
-		result := forecast.Of(picture, forecast.Change{Leader: target.Name})
-		out.Forecast = &result.Forecast
-		out.Checks = append(out.Checks, linksChecks(result)...)
-	}
 	i := firstFailure(out.Checks, override)
 	switch {
 	case out.DryRun:
 		out.OK, out.Leader, out.Term = i < 0, new(o.name), s.Term
 		return out, nil
 	case i >= 0:
-		return nil, refusal(target.Name, out.Checks, i, o.alternative(s, picture, target.ID))
+		return nil, refusal(target.Name, out.Checks, i, o.alternative(s, picture(), target.ID))
 	}
 	h, err := r.TransferLeader(ctx, target.ID)
 	if err != nil {
@@ -115,22 +105,15 @@ func (o Leadership) led(out api.Promoted, target membership.Member, term uint64)
 
 // alternative names another voter that could be promoted now, as far as the leader sees; empty: none.
 func (o Leadership) alternative(s replica.Status, picture forecast.Picture, not ident.MemberID) string {
-	name := func(p consensus.Progress) string {
-		m, _ := o.opts.Member.Roster().Member(p.ID)
-		return m.Name
+	for _, name := range picture.FitLeaders() {
+		m, _ := o.opts.Member.Roster().Named(name)
+		p := s.ProgressOf(m.ID)
+		follows := p.Active && s.Last-min(p.Match, s.Last) <= api.MaxTransferLag
+		if m.ID != not && follows {
+			return name
+		}
 	}
-
-	fit := slices.DeleteFunc(slices.Clone(s.Progress), func(p consensus.Progress) bool {
-		follows := !p.Learner && p.Active && s.Last-min(p.Match, s.Last) <= api.MaxTransferLag
-		return p.ID == not || !follows || !forecast.Of(picture, forecast.Change{Leader: name(p)}).LinksCheck().OK
-	})
-	if len(fit) == 0 {
-		return ""
-	}
-
-	return name(slices.MinFunc(fit, func(a, b consensus.Progress) int {
-		return cmp.Or(picture.Compare(name(a), name(b)), cmp.Compare(b.Match, a.Match))
-	}))
+	return ""
 }
 
 // refusal makes the problem of the first check that failed.

@@ -60,7 +60,7 @@ func (o Repair) reseed(ctx context.Context, req api.ReseedRequest, from ident.Me
 	if len(result.Now.Writers) > 0 { // Otherwise this member may be cut off, and would describe only its own side.
 		out.Forecast = &result.Forecast
 	}
-	out.Checks = append(out.Checks, linksChecks(result)...)
+	out.Checks = append(out.Checks, result.Objections()...)
 	i := firstFailure(out.Checks, overridden(req.OverrideLinks))
 	switch {
 	case req.DryRun:

@@ -3,17 +3,48 @@ package status
 import (
 	"context"
 	"fmt"
+	"slices"
+	"sync"
 	"time"
 
 	"github.com/tidaldb/tidal/daemon/api"
+	"github.com/tidaldb/tidal/daemon/api/forecast"
 	"github.com/tidaldb/tidal/daemon/consensus"
 	"github.com/tidaldb/tidal/daemon/ident"
 	"github.com/tidaldb/tidal/daemon/membership"
 	"github.com/tidaldb/tidal/daemon/replica"
 )
 
-// TransferChecks measures everything that a transfer to target needs.
-func (c *Cluster) TransferChecks(ctx context.Context, s replica.Status, target membership.Member) []api.Check {
+// Transfer says whether a member may lead.
+type Transfer struct {
+	// Checks must all pass.
+	Checks []api.Check
+	// Forecast is the cluster afterwards; nil if the member cannot lead, whatever the links are.
+	Forecast *api.Forecast
+}
+
+// JudgeTransfer decides on the leader, whose status is s, whether target may take its place. The command, its dry run and Why all ask
+// here. picture may block; the member is asked meanwhile, because both wait for members that do not respond.
+func (c *Cluster) JudgeTransfer(ctx context.Context, s replica.Status, target membership.Member, picture func() forecast.Picture) Transfer {
+	ctx, cancel := Half(ctx)
+	defer cancel()
+
+	var t Transfer
+	var asking sync.WaitGroup
+	asking.Go(func() { t.Checks = c.transferChecks(ctx, s, target) })
+	now := picture()
+	asking.Wait()
+
+	if !slices.ContainsFunc(t.Checks, func(c api.Check) bool { return !c.OK }) {
+		result := forecast.Of(now, forecast.Change{Leader: target.Name})
+		t.Forecast = &result.Forecast
+		t.Checks = append(t.Checks, result.Objections()...)
+	}
+	return t
+}
+
+// transferChecks measures what a transfer needs of target itself.
+func (c *Cluster) transferChecks(ctx context.Context, s replica.Status, target membership.Member) []api.Check {
 	p, isVoter := progressOf(s, target.ID)
 	voter := api.Check{Code: api.CheckVoter, OK: isVoter, Detail: target.Name + " is a voter"}
 	switch {

@@ -11,6 +11,7 @@ import (
 	"time"
 
 	"github.com/tidaldb/tidal/daemon/api"
+	"github.com/tidaldb/tidal/daemon/api/forecast"
 	"github.com/tidaldb/tidal/daemon/ident"
 	"github.com/tidaldb/tidal/daemon/membership"
 	"github.com/tidaldb/tidal/daemon/proxy"
@@ -61,7 +62,12 @@ func (c *Cluster) Why(ctx context.Context, name string, ownPart bool) (api.Why, 
 		reports = c.askAll(ctx, c.toShow)
 	}
 	asking.Wait()
-	judged := c.progressOf(out.ID, local, reports)
+
+	var s api.Status
+	var judged *api.MemberProgress
+	if !ownPart {
+		s, judged = c.statusWith(out.ID, local, reports)
+	}
 
 	// On a thin link, a member lacks the reports by which it would judge itself, so the judgement of the status replaces its own.
 	if i := slices.IndexFunc(own.Questions, func(q api.Question) bool { return q.Question == api.WhyProgress }); i >= 0 && judged != nil {
@@ -74,24 +80,27 @@ func (c *Cluster) Why(ctx context.Context, name string, ownPart bool) (api.Why, 
 	out.Pending = led.Pending
 	out.Questions = slices.Concat(out.Questions, own.Questions, led.Questions)
 	out.Unknown = slices.Concat(own.Unknown, led.Unknown)
-	return out, nil
+	out.Forecasted = led.Forecasted
+	if ownPart {
+		return out, nil
+	}
+	return forecast.Explain(out, s), nil
 }
 
-// progressOf returns the progress of a member in the status that the reports give, or nil. Its own response may have come too late
-// for the reports.
-func (c *Cluster) progressOf(id string, own *api.LocalStatus, reports []Report) *api.MemberProgress {
+// statusWith returns the status that the reports give, and the progress of a member in it, or nil. Its own response may have come too
+// late for the reports.
+func (c *Cluster) statusWith(id string, own *api.LocalStatus, reports []Report) (api.Status, *api.MemberProgress) {
 	i := slices.IndexFunc(reports, func(r Report) bool { return r.Member.ID == id })
-	if i < 0 || own == nil {
-		return nil
+	responded := i >= 0 && own != nil
+	if responded {
+		reports[i].Local, reports[i].Err = own, nil
 	}
-	reports[i].Local, reports[i].Err = own, nil
 
-	for _, r := range aggregate(c.self.name, reports, c.self.opts.Now()).Regions {
-		if r.ID == id {
-			return r.Progress
-		}
+	s := aggregate(c.self.name, reports, c.self.opts.Now())
+	if !responded {
+		return s, nil
 	}
-	return nil
+	return s, s.Regions[i].Progress
 }
 
 func removedQuestion(t membership.Tombstone) api.Question {
@@ -247,8 +256,16 @@ func (c *Cluster) askWhy(ctx context.Context, addr, name string) (api.Why, error
 	return proxy.Ask[api.Why](ctx, c.opts.Remote, addr, proxy.Get("/cluster/why/"+url.PathEscape(name)))
 }
 
-// gates checks, on the leader, the rules for the next change of a member.
+// gates checks, on the leader, the rules for the next change of a member. Each answer is that of the dry run of its command.
 func (c *Cluster) gates(ctx context.Context, name string, m membership.Member) (w api.Why) {
+	w.Forecasted = true
+	picture := sync.OnceValue(func() forecast.Picture {
+		ctx, cancel := Half(ctx)
+		defer cancel()
+		p, _ := c.Picture(ctx)
+		return p
+	})
+
 	question := func(what, yes, no string, checks []api.Check) {
 		q := api.Question{Question: what, OK: true, Detail: yes, Checks: checks}
 		if slices.ContainsFunc(checks, func(c api.Check) bool { return !c.OK }) {
@@ -265,8 +282,9 @@ func (c *Cluster) gates(ctx context.Context, name string, m membership.Member) (
 	case membership.RoleLearner:
 		question(api.WhyVoter, "it may vote, and will in a moment", "it may not vote yet", membership.Checks(c.self.opts.Changes.Gates(name)))
 	case membership.RoleNonVoter:
+		objections := forecast.Of(picture(), forecast.Change{Promoted: name}).Objections()
 		question(api.WhyVoter, "it is a non-voter; tidalctl members promote "+name+" would make it a voter", "it is a non-voter, and could not be promoted now",
-			membership.Checks(c.self.opts.Changes.Gates(name)))
+			append(membership.Checks(c.self.opts.Changes.Gates(name)), objections...))
 	}
 	if r, err := c.self.opts.Replica(); err == nil {
 		s := r.Status()
@@ -276,14 +294,17 @@ func (c *Cluster) gates(ctx context.Context, name string, m membership.Member) (
 		if s.Leader == m.ID {
 			question(api.WhyLeader, "it leads", "", []api.Check{})
 		} else {
-			question(api.WhyLeader, "it could lead", "it could not lead", c.TransferChecks(ctx, s, m))
+			question(api.WhyLeader, "it could lead", "it could not lead", c.JudgeTransfer(ctx, s, m, picture).Checks)
 		}
 	}
-	removal, err := c.self.opts.Changes.Remove(ctx, name, reconfig.RemoveOptions{DryRun: true})
+
+	after := forecast.Of(picture(), forecast.Removal(name, ""))
+	plan := reconfig.Plan{Links: picture().Links, Successor: after.Successor}
+	removal, err := c.self.opts.Changes.Remove(ctx, name, reconfig.RemoveOptions{Plan: plan, DryRun: true})
 	if err != nil {
 		w.Unknown = append(w.Unknown, api.Reason{Code: api.WhyRemove, Member: name, Detail: err.Error()})
 	} else {
-		question(api.WhyRemove, "it could be removed", "it could not be removed", membership.Checks(removal.Checks))
+		question(api.WhyRemove, "it could be removed", "it could not be removed", append(membership.Checks(removal.Checks), after.Objections()...))
 	}
 	return w
 }

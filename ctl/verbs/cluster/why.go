@@ -15,6 +15,7 @@ import (
 	"github.com/tidaldb/tidal/ctl/output"
 	"github.com/tidaldb/tidal/ctl/verbs/kit"
 	"github.com/tidaldb/tidal/daemon/api"
+	"github.com/tidaldb/tidal/daemon/api/forecast"
 	"github.com/tidaldb/tidal/tui/viewmodel"
 	"github.com/tidaldb/tidal/tui/words"
 )
@@ -50,7 +51,7 @@ type whyAnswer struct {
 
 func whyDocument(w api.Why, _ client.Source, s *api.Status) output.Document {
 	if s != nil {
-		w.Questions = withLinks(w, *s)
+		w = forecast.Upgrade(w, *s)
 	}
 
 	a := whyAnswer{w, kit.HealthOf(s)}

@@ -9,6 +9,7 @@ import (
 
 	"github.com/tidaldb/tidal/ctl/client"
 	"github.com/tidaldb/tidal/daemon/api"
+	"github.com/tidaldb/tidal/daemon/api/forecast"
 	"github.com/tidaldb/tidal/tui"
 	"github.com/tidaldb/tidal/tui/viewmodel"
 )
@@ -42,6 +43,9 @@ const (
 	// extrasGrace is how long a status is held back for the vitals and the checks.
 	extrasGrace = time.Second
 
+	// checksRoundTrips is how many round trips the checks of a member take, most of them for the leader's new connections to the voters.
+	checksRoundTrips = 8
+
 	// vitalsOverlap is how many seconds are requested again, because a member may not have reported them in time.
 	vitalsOverlap = 3
 
@@ -65,12 +69,15 @@ func (l *looker) Look(ctx context.Context) (viewmodel.Sample, error) {
 	if err != nil {
 		cancel()
 	}
-	defer time.AfterFunc(extrasGrace, cancel).Stop()
+	defer time.AfterFunc(graceAfter(status), cancel).Stop()
 	sample.At, sample.Err = time.Now(), err
 	extras.Wait()
 	if err == nil {
 		sample.Status, sample.Endpoint = &status, source.Endpoint
 		l.follow(status.Regions)
+		if sample.Why != nil {
+			sample.Why = new(forecast.Upgrade(*sample.Why, status))
+		}
 	} else {
 		sample.Failures = failures(err)
 	}
@@ -78,6 +85,19 @@ func (l *looker) Look(ctx context.Context) (viewmodel.Sample, error) {
 	defer l.mu.Unlock()
 	sample.Events, l.mu.events = l.mu.events, nil
 	return sample, nil
+}
+
+// graceAfter returns how long a status is held back. The checks take longer than extrasGrace if the members are far apart.
+func graceAfter(s api.Status) time.Duration {
+	grace := extrasGrace
+	for _, r := range s.Regions {
+		for _, link := range r.Links {
+			if link.Up && link.RTTMS != nil {
+				grace = max(grace, checksRoundTrips*time.Duration(*link.RTTMS)*time.Millisecond)
+			}
+		}
+	}
+	return min(grace, client.ReadTimeout)
 }
 
 // vitals returns the seconds since the last vitals that were received, or all that the members keep; nil if that fails.
