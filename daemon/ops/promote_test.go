@@ -104,6 +104,16 @@ func TestPromote_RefusesAWrongClock(t *testing.T) {
 	}
 }
 
+// The voter that a refusal suggests would not be refused itself.
+func TestPromote_SuggestsNoVoterThatDoesNotRespond(t *testing.T) {
+	t.Parallel()
+	_, o := promoter(t, "a", opstest.Statuses{})
+	_, err := promote(t, o, api.PromoteRequest{Region: "b"})
+	if p := wantCode(t, err, api.CodeTargetUnreachable); p.Try != "tidalctl wait --for=healthy && tidalctl promote b" {
+		t.Errorf("the suggestion is %q", p.Try)
+	}
+}
+
 // Every refusal says what was measured, against what, and what to do; nothing was begun.
 func TestPromote_Refuses(t *testing.T) {
 	t.Parallel()
@@ -136,6 +146,7 @@ func TestPromote_Refuses(t *testing.T) {
 	} {
 		t.Run(tc.name, func(t *testing.T) {
 			t.Parallel()
+			tc.ask["c:9600"] = follows("c", 2, "1")
 			m, o := promoter(t, "a", tc.ask)
 			m.Adjust(func(s *replica.Status) {
 				if tc.adjust != nil {
