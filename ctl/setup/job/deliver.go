@@ -1,0 +1,264 @@
+package job
+
+import (
+	"context"
+	"errors"
+	"slices"
+	"strings"
+	"time"
+
+	"github.com/tidaldb/tidal/ctl/client"
+	"github.com/tidaldb/tidal/ctl/setup/bundle"
+	"github.com/tidaldb/tidal/ctl/setup/reach"
+	"github.com/tidaldb/tidal/ctl/setup/survey"
+	"github.com/tidaldb/tidal/daemon/auth"
+)
+
+const pollInterval = 250 * time.Millisecond
+
+// State says how far a member has come.
+type State string
+
+// The states of a member.
+const (
+	Current   State = "current"    // it uses the files of the directory
+	Installed State = "installed"  // its host has them, but the member does not respond
+	Started   State = "started"    // its service runs
+	Behind    State = "behind"     // its host has earlier files
+	Ahead     State = "ahead"      // its host has a change that the directory lacks
+	NotInUse  State = "not_in_use" // its host has the files, but the member was not seen to use them
+	Empty     State = "empty"      // its host has no member
+	Unreached State = "unreached"  // no command could be run on its host
+	Failed    State = "failed"     // its host was reached, but has the files of another member, or has refused a command
+)
+
+// Outcome is the state of one member.
+type Outcome struct {
+	Member string `json:"member"`
+	Host   string `json:"host"`
+	Via    string `json:"via"`
+	State  State  `json:"state"`
+	// Changed is set if this run has changed the host.
+	Changed bool   `json:"changed"`
+	Detail  string `json:"detail,omitempty"`
+	// Edited has the files that were edited on the host.
+	Edited []string `json:"edited,omitempty"`
+}
+
+// Done reports whether nothing is left to do for the member. One that does not run reads its files when it starts.
+func (o Outcome) Done() bool { return o.State == Current || o.State == Installed || o.State == Started }
+
+func (o *Outcome) fail(err error) {
+	o.State = Failed
+	if reach.IsUnreached(err) {
+		o.State = Unreached
+	}
+	if errors.Is(err, errEmpty) {
+		o.State = Empty
+	}
+	o.Detail = err.Error()
+}
+
+func (j *Job) outcomeOf(m bundle.Member) Outcome {
+	return Outcome{Member: m.Name, Host: m.Host(), Via: j.Runner.Ways.To(m.Name).Via}
+}
+
+// States compares the files of each host, as they were read, with the directory.
+func (j *Job) States() (all []Outcome) {
+	for _, h := range j.targets {
+		o := j.outcomeOf(h.Member)
+		o.Edited = j.edits(h)
+		switch {
+		case h.err != nil:
+			o.fail(h.err)
+		case h.files.Origin != "" && !j.Dir.Lineage().Knows(h.files.Descent().Edition):
+			o.State = Ahead
+		case j.changed, h.files.Edition != j.Dir.Lineage().Edition, j.Overwrite && len(o.Edited) > 0:
+			o.State = Behind
+		default:
+			o.State = Current
+		}
+		all = append(all, o)
+	}
+	return all
+}
+
+// Deliver stores the change, installs a bundle on each host that is behind, and waits until the members use their files. A host that
+// fails does not keep the change from the others, and is among the outcomes. They are also valid after an interruption.
+// It may be called again after a further change.
+func (j *Job) Deliver(ctx context.Context) ([]Outcome, error) {
+	outcomes := j.States()
+	var behind []bundle.Member
+	for i, o := range outcomes {
+		if o.State == Behind {
+			m, _ := j.Dir.Member(j.targets[i].Name) // FollowRoster has entered it.
+			behind = append(behind, m)
+		}
+	}
+
+	// The directory comes first, so that it has the change for the next run, whatever becomes of this one.
+	if j.changed || len(behind) > 0 {
+		if err := j.Dir.Publish(); err != nil {
+			return nil, err
+		}
+		j.changed = false
+	}
+
+	warnings := make([][]string, len(behind))
+	j.Runner.Each(behind, func(i int, m bundle.Member) {
+		o := &outcomes[slices.IndexFunc(j.targets, func(h *host) bool { return h.Name == m.Name })]
+		archive, err := j.archive(m)
+		if err == nil {
+			warnings[i], err = j.Runner.Install(ctx, m, archive, j.Overwrite)
+		}
+		if err != nil {
+			o.fail(err)
+			return
+		}
+
+		o.State = Current
+		o.Changed = true
+		if j.Overwrite {
+			o.Edited = nil
+		}
+	})
+	j.relay(behind, warnings)
+
+	if err := context.Cause(ctx); err != nil {
+		return outcomes, err
+	}
+	return outcomes, j.await(ctx, outcomes)
+}
+
+// Start starts the members with their bundles.
+func (j *Job) Start(ctx context.Context, members []bundle.Member) ([]Outcome, error) {
+	outcomes := make([]Outcome, len(members))
+	warnings := make([][]string, len(members))
+	j.Runner.Each(members, func(i int, m bundle.Member) {
+		o := &outcomes[i]
+		*o = j.outcomeOf(m)
+		archive, err := j.archive(m)
+		if err == nil {
+			warnings[i], err = j.Runner.Start(ctx, m, archive)
+		}
+		if err != nil {
+			o.fail(err)
+			return
+		}
+
+		o.State = Started
+		o.Changed = true
+	})
+
+	j.relay(members, warnings)
+	return outcomes, context.Cause(ctx)
+}
+
+func (j *Job) archive(m bundle.Member) ([]byte, error) {
+	b, err := j.Dir.Bundle(m)
+	if err != nil {
+		return nil, err
+	}
+	return b.Encode()
+}
+
+// relay shows the warnings of the hosts.
+func (j *Job) relay(members []bundle.Member, warnings [][]string) {
+	for i, m := range members {
+		for _, warning := range warnings[i] {
+			j.Note("warning: " + m.Name + ": " + warning)
+		}
+	}
+}
+
+// await waits until the members whose hosts have the files use them, and corrects the outcomes of those that do not.
+func (j *Job) await(ctx context.Context, outcomes []Outcome) error {
+	cluster, err := j.Connect(j.Dir)
+	if err != nil {
+		return err
+	}
+
+	var awaited []*Outcome
+	for i := range outcomes {
+		if outcomes[i].State == Current {
+			awaited = append(awaited, &outcomes[i])
+		}
+	}
+
+	deadline := time.Now().Add(j.Timeout)
+	for len(awaited) > 0 {
+		members, err := survey.InUse(ctx, cluster)
+		var lagging []string
+		for _, o := range awaited {
+			o.State, o.Detail = j.judge(*o, members, err)
+			if !o.Done() {
+				lagging = append(lagging, o.Member)
+			}
+		}
+		if len(lagging) == 0 || time.Now().After(deadline) {
+			break
+		}
+
+		if j.Waiting != nil {
+			j.Waiting(lagging)
+		}
+		if client.Sleep(ctx, pollInterval) != nil {
+			break
+		}
+	}
+	return context.Cause(ctx)
+}
+
+// judge returns the state of a member whose host has the files of the directory. err is that of the survey.
+func (j *Job) judge(o Outcome, members survey.Members, err error) (State, string) {
+	if _, silent := errors.AsType[*client.UnreachableError](err); silent {
+		return NotInUse, "its host has the files, but no member responds to this machine"
+	}
+	if err != nil {
+		return NotInUse, "its host has the files, but the members could not be asked: " + err.Error()
+	}
+
+	m, belongs := members.Reporting().Named(o.Member)
+	if !belongs {
+		// A member that has responded a moment ago is expected to do so again.
+		_, responded := j.Roster.Reporting().Named(o.Member)
+		if responded || j.needsAll {
+			return NotInUse, "its host has the files, but the member does not respond"
+		}
+		return Installed, "the member does not respond, and takes the files when it starts"
+	}
+
+	if lacking := j.lacking(o, m); lacking != "" {
+		return NotInUse, lacking
+	}
+	return Current, ""
+}
+
+// lacking says what a member does not use yet; empty: nothing.
+func (j *Job) lacking(o Outcome, m survey.Member) string {
+	if j.lacks != nil {
+		if lacking := j.lacks(m); lacking != "" {
+			return lacking
+		}
+	}
+
+	// A certificate that was put on the host by hand stays there, so only one that the bundle has brought is waited for.
+	own, err := j.Dir.Certificate(m.Name)
+	brought := o.Changed && err == nil && !j.Dir.IsSpare(m.Name) && len(m.Setup.Chain) > 0 && own.NotBefore.After(m.Setup.Chain[0].ValidFrom)
+	if brought && m.Setup.Chain[0].Fingerprint != auth.CertificateFingerprint(own) {
+		return "it still shows its former certificate"
+	}
+
+	// A host with edited credentials differs from the directory for good.
+	if slices.ContainsFunc(o.Edited, func(name string) bool { return name != bundle.Settings }) {
+		return ""
+	}
+	var differences []string
+	for _, c := range j.Dir.Shared().Credentials().Compare(m.Setup) {
+		differences = append(differences, c.Action+" "+c.What)
+	}
+	if len(differences) > 0 {
+		return "it has yet to " + strings.Join(differences, ", and ")
+	}
+	return ""
+}

@@ -1,0 +1,257 @@
+// Package job makes one change on all hosts of a cluster.
+//
+// Every job has the same three steps. Open reads the files of the hosts, and refreshes the operator's directory if they have a change that
+// it lacks. One of the methods IssueKey, RevokeKey, Configure and Renew then changes the directory in memory. Deliver stores the change,
+// installs a bundle on each host that is behind, and waits until the members use it.
+//
+// A job has no state of its own. The directory has what is wanted, the hosts have what was done, and each change can be made twice. So a
+// job that was interrupted is completed by running it again.
+//
+// The hosts still judge each bundle as they do for "tidalctl bundle install", so a mistake here cannot bring a revoked key back.
+//
+// Callers: the commands "hosts", "keys issue", "keys revoke", "config set", "certificates renew" and "rotate".
+package job
+
+import (
+	"archive/tar"
+	"bytes"
+	"context"
+	"errors"
+	"fmt"
+	"io"
+	"path"
+	"slices"
+	"time"
+
+	"github.com/tidaldb/tidal/ctl/setup"
+	"github.com/tidaldb/tidal/ctl/setup/bundle"
+	"github.com/tidaldb/tidal/ctl/setup/reach"
+	"github.com/tidaldb/tidal/ctl/setup/survey"
+)
+
+// maxRefreshes bounds the rounds of Open. A refresh can lead to further members, whose hosts are read in the next round.
+const maxRefreshes = 4
+
+// Options configures a job. Runner, Connect, Timeout and Note are required.
+type Options struct {
+	Runner *reach.Runner
+	// Connect returns a client of the members of a directory, with the credentials that the directory has on its disk.
+	Connect func(*setup.Dir) (survey.Cluster, error)
+	// Timeout bounds the wait for the members, which read their files every five seconds.
+	Timeout time.Duration
+
+	// DryRun keeps a refresh in memory. Deliver must not be called then.
+	DryRun bool
+	// TakeEdits names a member whose edited files become those of the directory. Any other edit stays on its host.
+	TakeEdits string
+	// Overwrite makes the bundles replace the files that were edited on a host.
+	Overwrite bool
+
+	// Note shows a remark, and Waiting the members that Deliver waits for. Waiting may be nil.
+	Note    func(string)
+	Waiting func(members []string)
+}
+
+// Job is one run of a command. It is not safe for concurrent use. The caller holds the lock of package rotation, unless it is a dry run.
+type Job struct {
+	Options
+	// Dir is the directory. A refresh replaces it.
+	Dir *setup.Dir
+
+	// Roster has the members of the cluster. It is empty if RosterErr says why none has responded.
+	Roster    survey.Members
+	RosterErr error
+
+	// hosts has those that were read, by their members.
+	hosts map[bundle.Member]*host
+	// targets are the hosts of the present members.
+	targets []*host
+	// changed is set if Dir has a change that Deliver has to store.
+	changed bool
+	// lacks says what a member does not use yet of the change of this job; empty: nothing. It may be nil.
+	lacks func(survey.Member) string
+	// needsAll is set if a member that does not respond leaves the job unfinished.
+	needsAll bool
+}
+
+// host is what was read from the host of a member.
+type host struct {
+	bundle.Member
+	files setup.Source
+	err   error // why files is empty
+}
+
+// RefusedError says why a job cannot be done. No host was changed.
+type RefusedError struct{ Code, Detail string }
+
+func (e *RefusedError) Error() string { return e.Detail }
+
+// The codes of a RefusedError, beside those of the packages bundle and rotation.
+const (
+	CodeKeyExists     = "key_exists"
+	CodeOperatorKey   = "operator_key"
+	CodeNotRolling    = "not_rolling"
+	CodeAuthorityEnds = "authority_ends"
+)
+
+// Look reads the hosts and the roster, and changes nothing.
+func Look(ctx context.Context, d *setup.Dir, o Options) (*Job, error) {
+	j := &Job{Options: o, Dir: d, hosts: map[bundle.Member]*host{}}
+	return j, j.read(ctx)
+}
+
+// Open is Look, and then brings the directory up to date. The error is a *survey.StaleError if a member has a change that none of the
+// hosts which were read has.
+func Open(ctx context.Context, d *setup.Dir, o Options) (*Job, error) {
+	j, err := Look(ctx, d, o)
+	if err != nil {
+		return nil, err
+	}
+
+	for range maxRefreshes {
+		sources := j.nextSources()
+		if sources == nil {
+			break
+		}
+		if err := j.refresh(sources, time.Now()); err != nil {
+			return nil, fmt.Errorf("the directory was not refreshed from the hosts: %w", err)
+		}
+		if err := j.read(ctx); err != nil {
+			return nil, err
+		}
+	}
+
+	if err := j.checkEditedHosts(); err != nil {
+		return nil, err
+	}
+	return j, j.Dir.CheckCurrent(j.Roster)
+}
+
+// read asks for the roster, and reads the hosts of its members that were not read before.
+func (j *Job) read(ctx context.Context) error {
+	cluster, err := j.Connect(j.Dir)
+	if err != nil {
+		return err
+	}
+	j.Roster, j.RosterErr = survey.InFiles(ctx, cluster)
+
+	var unread []bundle.Member
+	j.targets = nil
+	for _, m := range j.members() {
+		if j.hosts[m] == nil {
+			unread = append(unread, m)
+			j.hosts[m] = &host{Member: m}
+		}
+		j.targets = append(j.targets, j.hosts[m])
+	}
+	j.Runner.Each(unread, func(_ int, m bundle.Member) {
+		h := j.hosts[m]
+		h.files, h.err = j.readHost(ctx, m)
+	})
+	return context.Cause(ctx)
+}
+
+// members returns those whose hosts take part. A host that has left the cluster must get no new secrets, and its files do not count.
+// Only if no member responds, as after the certificates have expired, does the list of the directory have to do.
+func (j *Job) members() (all []bundle.Member) {
+	if j.RosterErr != nil {
+		return slices.Clone(j.Dir.Members)
+	}
+
+	for _, s := range j.Roster {
+		m := bundle.Member{Name: s.Name, HTTPAddr: s.HTTPAddr, GRPCAddr: s.GRPCAddr, Plain: j.Dir.Plain()}
+
+		// The directory may have the next address of a member that is gone.
+		if listed, ok := j.Dir.Member(s.Name); ok && s.Err != nil {
+			m = listed
+		}
+		all = append(all, m)
+	}
+	return all
+}
+
+// readHost returns the files of a member, after it has checked that the way leads to that member.
+func (j *Job) readHost(ctx context.Context, m bundle.Member) (setup.Source, error) {
+	archive, runErr := j.Runner.Archive(ctx, m)
+	if reach.IsUnreached(runErr) {
+		return setup.Source{}, runErr
+	}
+
+	dir := j.Runner.Ways.To(m.Name).Dir
+	s, err := setup.ReadSource("-", bytes.NewReader(archive))
+	if err != nil && runErr != nil {
+		return setup.Source{}, runErr
+	}
+	if err != nil && lacksSettings(archive) {
+		return setup.Source{}, errEmpty
+	}
+	if err != nil {
+		return setup.Source{}, fmt.Errorf("%s: %w", dir, err)
+	}
+	s.Path = m.Name
+
+	awaitsAdoption := s.Origin == "" && j.Dir.Shared().Adopted != nil
+	switch {
+	case awaitsAdoption:
+	case s.Origin != j.Dir.Origin:
+		return setup.Source{}, errors.New(dir + " there belongs to another cluster")
+	case s.Member.Name != m.Name:
+		return setup.Source{}, errors.New(dir + " there belongs to " + s.Member.Name)
+	}
+	return s, nil
+}
+
+// errEmpty is the error of a host that was reached, and is new.
+var errEmpty = errors.New("no member was started on this host")
+
+// lacksSettings reports whether a tar archive is whole, and has no topology file.
+func lacksSettings(archive []byte) bool {
+	files := tar.NewReader(bytes.NewReader(archive))
+	for {
+		header, err := files.Next()
+		if err != nil || path.Base(header.Name) == bundle.Settings {
+			return len(archive) > 0 && errors.Is(err, io.EOF)
+		}
+	}
+}
+
+// Reached reports whether the files of any host were read.
+func (j *Job) Reached() bool {
+	return slices.ContainsFunc(j.targets, func(h *host) bool { return h.err == nil })
+}
+
+// Changed reports whether the job has changed the directory, and not only found its change there.
+func (j *Job) Changed() bool { return j.changed }
+
+// FollowRoster gives a bundle to each member that another operator has added or moved. That makes no new edition, so no refresh has
+// done it. It must come before the change of the job.
+func (j *Job) FollowRoster() error {
+	differs := false
+	for _, h := range j.targets {
+		if listed, ok := j.Dir.Member(h.Name); ok && listed.HTTPAddr == h.HTTPAddr && listed.GRPCAddr == h.GRPCAddr {
+			continue
+		}
+		if err := h.Check(); err != nil {
+			return fmt.Errorf("the member %q: %w", h.Name, err)
+		}
+
+		var certificate []byte
+		if h.err == nil && h.Verify(h.files.Files[bundle.Certificate], j.Dir.Written(bundle.Authorities), time.Now()) == nil {
+			certificate = h.files.Files[bundle.Certificate]
+		}
+		if err := j.Dir.Add(h.Member, certificate); err != nil {
+			return err
+		}
+		j.Note(j.Dir.Path + " now has " + h.Name + " at " + h.HTTPAddr + ", as the cluster does")
+		differs = true
+	}
+	if j.RosterErr != nil {
+		return nil
+	}
+
+	j.Dir.NoteCreated(time.Now())
+	if err := j.Dir.FollowRoles(j.Roster); err != nil || j.DryRun || !differs {
+		return err
+	}
+	return j.Dir.Publish()
+}

@@ -1,0 +1,191 @@
+package job
+
+import (
+	"context"
+	"fmt"
+	"maps"
+	"slices"
+	"strings"
+	"time"
+
+	"github.com/tidaldb/tidal/ctl/setup"
+	"github.com/tidaldb/tidal/ctl/setup/bundle"
+	"github.com/tidaldb/tidal/ctl/setup/credential"
+	"github.com/tidaldb/tidal/ctl/setup/rotation"
+	"github.com/tidaldb/tidal/ctl/setup/survey"
+	"github.com/tidaldb/tidal/daemon/api"
+	"github.com/tidaldb/tidal/daemon/auth"
+)
+
+const (
+	// revokedPrefix begins the comment that a revoked key leaves in the key file. It reaches every host and operator with that file, and
+	// tells the repetition of a revocation from a mistyped name.
+	revokedPrefix = "# revoked: "
+	// maxRevokedComments bounds those comments. The oldest ones go.
+	maxRevokedComments = 100
+)
+
+// UnknownKeyError says that no host has, or is known to have had, a key of this name.
+type UnknownKeyError struct {
+	Name  string
+	Known []string
+}
+
+func (e *UnknownKeyError) Error() string { return fmt.Sprintf("there is no API key %q", e.Name) }
+
+func (j *Job) keys() credential.KeyFile { return credential.KeyFileOf(j.Dir.Written(bundle.APIKeys)) }
+
+// editKeys changes the key file of the bundles, and in the same way that of the operator.
+func (j *Job) editKeys(change func(credential.KeyFile) credential.KeyFile) error {
+	j.changed = true
+	return j.Dir.Edit(bundle.APIKeys, func(text []byte) ([]byte, error) { return []byte(change(credential.KeyFileOf(text))), nil })
+}
+
+// IssueKey adds a key with a new secret, which also goes into rotation.KeyFile. If the key exists with these roles, it keeps its secret.
+// The roles are sorted.
+func (j *Job) IssueKey(name string, roles []string) error {
+	j.lacks = func(m survey.Member) string {
+		if !accepts(m, name) {
+			return "it does not accept the key " + name
+		}
+		return ""
+	}
+
+	if secrets := j.keys().Secrets(name); len(secrets) > 0 {
+		return j.handOut(name, roles, secrets)
+	}
+
+	draft, err := j.Dir.Draft(bundle.APIKeys)
+	if err != nil {
+		return err
+	}
+	if len(credential.KeyFileOf(draft).Secrets(name)) > 0 {
+		detail := j.Dir.File(bundle.APIKeys) + " has a line for " + name + " that is in no bundle; delete it, or run tidalctl bundle write and tidalctl hosts sync"
+		return &RefusedError{rotation.CodeUnwritten, detail}
+	}
+
+	secret := setup.NewAPIKey()
+	j.Dir.PutOwn(rotation.KeyFile(name), []byte(secret+"\n"))
+	err = j.editKeys(func(keys credential.KeyFile) credential.KeyFile {
+		return appendLine(forgetRevocations(keys, name), name+" "+strings.Join(roles, ",")+" "+secret)
+	})
+	if err != nil {
+		return err
+	}
+	_, err = auth.ParseKeys(j.Dir.Written(bundle.APIKeys))
+	return err
+}
+
+// handOut is IssueKey for a key that exists.
+func (j *Job) handOut(name string, roles []string, secrets map[string]string) error {
+	if has := rolesOf(j.keys(), name); !slices.Equal(has, roles) {
+		detail := fmt.Sprintf("the key %s exists with the roles %s; choose another name, or revoke that key first", name, strings.Join(has, ","))
+		return &RefusedError{CodeKeyExists, detail}
+	}
+	if len(secrets) > 1 || secrets[""] == "" {
+		return &RefusedError{CodeKeyExists, "the key " + name + " exists, and is being rotated; tidalctl rotate api-key " + name + " continues that"}
+	}
+
+	j.Note("the key " + name + " exists already, and keeps its secret")
+	if j.DryRun {
+		return nil
+	}
+	j.Dir.PutOwn(rotation.KeyFile(name), []byte(secrets[""]+"\n"))
+	return j.Dir.Publish()
+}
+
+// rolesOf returns the sorted roles of a key.
+func rolesOf(keys credential.KeyFile, name string) []string {
+	for line := range strings.Lines(string(keys)) {
+		if slices.Contains(credential.KeyFile(line).Names(), name) {
+			return slices.Compact(slices.Sorted(strings.SplitSeq(strings.Fields(line)[1], ",")))
+		}
+	}
+	return nil
+}
+
+// RevokeKey removes all secrets of a key. token is the key that this tidalctl sends.
+func (j *Job) RevokeKey(name, token string, now time.Time) error {
+	j.lacks = func(m survey.Member) string {
+		if accepts(m, name) {
+			return "it still accepts the key " + name
+		}
+		return ""
+	}
+
+	secrets := slices.Collect(maps.Values(j.keys().Secrets(name)))
+	switch {
+	case slices.Contains(secrets, j.Dir.OperatorKey()), slices.Contains(secrets, token):
+		return &RefusedError{CodeOperatorKey, "tidalctl itself sends the key " + name + ", and could no longer operate the cluster without it"}
+	case len(secrets) == 0 && !j.hasHad(name):
+		return &UnknownKeyError{Name: name, Known: j.keys().Names()}
+	case len(secrets) == 0:
+		return nil
+	}
+
+	return j.editKeys(func(keys credential.KeyFile) credential.KeyFile {
+		return appendLine(forgetRevocations(keys.With(name, nil), name), revokedPrefix+name+" on "+now.UTC().Format(time.DateOnly))
+	})
+}
+
+// hasHad reports whether a key that the directory lacks was revoked, or is still on a host.
+func (j *Job) hasHad(name string) bool {
+	if strings.Contains("\n"+string(j.keys()), "\n"+revokedPrefix+name+" ") {
+		return true
+	}
+	return slices.ContainsFunc(j.targets, func(h *host) bool {
+		return h.err == nil && len(credential.KeyFileOf(h.files.Files[bundle.APIKeys]).Secrets(name)) > 0
+	})
+}
+
+// DiscardKey deletes the files that a revoked key has left in the directory: its secret, and the state of its rotation.
+func (j *Job) DiscardKey(ctx context.Context, name string) error {
+	if err := j.Dir.Delete(rotation.KeyFile(name)); err != nil {
+		return err
+	}
+
+	r, err := rotation.Open(j.Dir, rotation.Request{Kind: rotation.APIKey, Key: name}, time.Now())
+	if unfinished := err == nil && r.Void(); !unfinished {
+		return nil
+	}
+	_, _, err = r.Run(ctx, rotation.Options{})
+	return err
+}
+
+// LastUse returns the time in milliseconds since a member of the roster has seen a key; nil: none has.
+func (j *Job) LastUse(name string) (idleMS *int64) {
+	for _, m := range j.Roster.Reporting() {
+		for _, key := range m.Setup.APIKeys {
+			if isNamed(key, name) && key.IdleMS != nil && (idleMS == nil || *key.IdleMS < *idleMS) {
+				idleMS = key.IdleMS
+			}
+		}
+	}
+	return idleMS
+}
+
+func accepts(m survey.Member, name string) bool {
+	return slices.ContainsFunc(m.Setup.APIKeys, func(key api.APIKey) bool { return isNamed(key, name) })
+}
+
+func isNamed(key api.APIKey, name string) bool {
+	base, _ := auth.CutKeySuffix(key.Name)
+	return base == name
+}
+
+// forgetRevocations removes the comment on one key, and leaves room for one more comment.
+func forgetRevocations(keys credential.KeyFile, name string) credential.KeyFile {
+	excess := strings.Count("\n"+string(keys), "\n"+revokedPrefix) - maxRevokedComments + 1
+
+	var rest strings.Builder
+	for line := range strings.Lines(string(keys)) {
+		switch {
+		case strings.HasPrefix(line, revokedPrefix+name+" "):
+		case strings.HasPrefix(line, revokedPrefix) && excess > 0:
+			excess--
+		default:
+			rest.WriteString(line)
+		}
+	}
+	return credential.KeyFile(rest.String())
+}

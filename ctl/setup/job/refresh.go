@@ -1,0 +1,128 @@
+package job
+
+import (
+	"errors"
+	"fmt"
+	"slices"
+	"strings"
+	"time"
+
+	"github.com/tidaldb/tidal/ctl/setup"
+	"github.com/tidaldb/tidal/ctl/setup/rotation"
+)
+
+// edits returns the files that were edited on a host, and that the directory has not taken.
+func (j *Job) edits(h *host) []string {
+	if h.err != nil || h.files.Origin == "" {
+		return nil
+	}
+
+	absorbed := j.Dir.Shared().Absorbed
+	if !slices.ContainsFunc(h.files.Edits(), func(edit string) bool { return !slices.Contains(absorbed, edit) }) {
+		return nil
+	}
+	return h.files.Edited()
+}
+
+// nextSources returns the files from which the directory has to be refreshed; nil: it is up to date. A needless refresh would cost the
+// operator's drafts, and the bundles of a job that was interrupted.
+func (j *Job) nextSources() []setup.Source {
+	// An edit may be meant for its host alone, such as fewer keys on a non-voter, so it goes to the others only on request.
+	var unedited []setup.Source
+	for _, h := range j.targets {
+		if h.err == nil && h.files.Origin != "" && len(h.files.Edited()) == 0 {
+			unedited = append(unedited, h.files)
+		}
+	}
+	if slices.ContainsFunc(unedited, func(s setup.Source) bool { return !j.Dir.Lineage().Knows(s.Descent().Edition) }) {
+		return unedited
+	}
+
+	// The edit comes last, when the directory has all revocations against which it is checked.
+	at := slices.IndexFunc(j.targets, func(h *host) bool { return h.Name == j.TakeEdits && len(j.edits(h)) > 0 })
+	if at < 0 {
+		return nil
+	}
+	edited := j.targets[at].files
+	j.TakeEdits = ""
+
+	// The edit replaces the files from which it was made.
+	others := slices.DeleteFunc(unedited, func(s setup.Source) bool { return s.Descent().Edition == edited.Descent().Edition })
+	return append([]setup.Source{edited}, others...)
+}
+
+// EditedError says that a host has a change which the directory lacks, and that its files cannot be taken without their edits.
+type EditedError struct {
+	Member string
+	Files  []string
+}
+
+func (e *EditedError) Error() string {
+	return fmt.Sprintf("%s has a change that the directory lacks, but %s was also edited on that host", e.Member, strings.Join(e.Files, " and "))
+}
+
+// checkEditedHosts refuses to go on if the last change of the cluster is only on hosts that also have an edit.
+func (j *Job) checkEditedHosts() error {
+	for _, h := range j.targets {
+		if edits := j.edits(h); len(edits) > 0 && !j.Dir.Lineage().Knows(h.files.Descent().Edition) {
+			return &EditedError{Member: h.Name, Files: edits}
+		}
+	}
+	return nil
+}
+
+// refresh makes the directory again from the files of some hosts.
+func (j *Job) refresh(sources []setup.Source, now time.Time) error {
+	truth, err := setup.Combine(j.Dir.Name, sources, now)
+	if err != nil {
+		return err
+	}
+	mergeKeys(truth, sources, j.Dir.Shared().Manifest)
+
+	r, err := setup.PlanRefresh(setup.Options{Path: j.Dir.Path, Name: j.Dir.Name}, truth)
+	if err != nil {
+		return err
+	}
+	var notes []string
+	if j.RosterErr == nil {
+		notes, err = r.FollowRoster(j.Roster, now)
+	}
+	if err := errors.Join(err, r.Complete(now)); err != nil {
+		return err
+	}
+	notes = slices.Concat([]string{j.Dir.Path + " was outdated, and takes the files of the hosts"}, remarksOn(r, truth), notes)
+
+	j.Dir = r.Dir
+	if !j.DryRun {
+		if err := r.Write(); err != nil {
+			return err
+		}
+		if _, err := rotation.Reconcile(r.Dir); err != nil {
+			return err
+		}
+	}
+
+	if aside := r.Aside(); aside != "" {
+		notes = append(notes, "its former files are in "+aside+"; copy none of them back, because it may have revoked keys")
+	}
+	for _, note := range notes {
+		j.Note(note)
+	}
+	return nil
+}
+
+// remarksOn returns what the operator may not expect of a refresh.
+func remarksOn(r *setup.Refresh, truth *setup.Truth) (notes []string) {
+	if truth.Merged {
+		notes = append(notes, "warning: the hosts have changes that were made without knowing of each other; every revocation counts, "+
+			"and the settings are those of "+truth.Member.Name)
+	}
+	if r.DropsBundles() {
+		notes = append(notes, "warning: the last bundles of "+r.Path+" are on none of the hosts that were read; their revocations of API keys "+
+			"count, and you have to repeat any other change of theirs")
+	}
+	for _, grant := range r.Unrevoked() {
+		notes = append(notes, "warning: the hosts still have "+grant.What+"; continue its rotation")
+	}
+	return notes
+}

@@ -1,0 +1,58 @@
+package reach
+
+import (
+	"context"
+	"strings"
+
+	"github.com/tidaldb/tidal/ctl/setup/bundle"
+)
+
+// This file has all commands that run on the hosts. They are released ones, so a host may have an earlier tidalctl.
+
+// Archive returns a tar archive of the member's files. If tar fails for one file, such as a broken link, the result has the others.
+func (r *Runner) Archive(ctx context.Context, m bundle.Member) ([]byte, error) {
+	result, err := r.Run(ctx, m, nil, "tar", "-chf", "-", "-C", r.Ways.To(m.Name).Dir, ".")
+	return result.Stdout, err
+}
+
+// Install unpacks a bundle, and returns the warnings of the host. With overwrite, the bundle also replaces files that were edited there.
+func (r *Runner) Install(ctx context.Context, m bundle.Member, archive []byte, overwrite bool) (warnings []string, _ error) {
+	args := []string{"bundle", "install", "-"}
+	if overwrite {
+		args = append(args, "--overwrite")
+	}
+
+	result, err := r.Run(ctx, m, archive, r.Ways.To(m.Name).Tidalctl(args...)...)
+	return warningsIn(result), err
+}
+
+// Start unpacks a bundle, starts the service, and returns the warnings of the host.
+func (r *Runner) Start(ctx context.Context, m bundle.Member, archive []byte) (warnings []string, _ error) {
+	result, err := r.Run(ctx, m, archive, r.Ways.To(m.Name).Tidalctl("start", "-")...)
+	return warningsIn(result), err
+}
+
+// Restart restarts the service. The host first checks that the member would start with its files.
+func (r *Runner) Restart(ctx context.Context, m bundle.Member) error {
+	_, err := r.Run(ctx, m, nil, r.restartCommand(m)...)
+	return err
+}
+
+// RestartLine returns the command of Restart, for a person to read.
+func (r *Runner) RestartLine(m bundle.Member) string {
+	via := strings.NewReplacer("{name}", m.Name, "{host}", m.Host()).Replace(r.Ways.To(m.Name).Via)
+	return via + " " + strings.Join(r.restartCommand(m), " ")
+}
+
+func (r *Runner) restartCommand(m bundle.Member) []string {
+	return r.Ways.To(m.Name).Tidalctl("start", "--restart")
+}
+
+func warningsIn(result Result) (warnings []string) {
+	for line := range strings.Lines(result.Stderr) {
+		if warning, ok := strings.CutPrefix(line, "warning: "); ok {
+			warnings = append(warnings, strings.TrimSpace(warning))
+		}
+	}
+	return warnings
+}
