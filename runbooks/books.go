@@ -31,7 +31,7 @@ func RollingRestart() Runbook {
 		Name: "rolling-restart",
 		Goal: "Restart every member, one after the other, while clients write.",
 		When: "After a change of the configuration, and for upgrades. A member with millions of items [warms its caches](../docs/reference/health.md#warming) for minutes; by hand, raise `--timeout` for that. In Kubernetes, use `kubectl -n tidal exec tidal-0 -- tidalctl wait --for=healthy && kubectl -n tidal rollout restart statefulset tidal`.",
-		Runs: "tidalctl rolling restart --exec 'ssh {host} sudo systemctl restart tidald'",
+		Runs: "tidalctl rolling restart",
 		Plan: rollingRestart,
 	}
 }
@@ -50,6 +50,9 @@ func rollingRestart(s api.Status, a Args) ([]Step, error) {
 		}
 		if err := errors.Join(plainText(m.Name), plainText(hostOf(m))); err != nil {
 			return nil, err
+		}
+		if a.Only != nil && !slices.Contains(a.Only, m.Name) {
+			continue
 		}
 		if m.IsLeader && follower >= 0 {
 			next := order[follower].Name

@@ -58,13 +58,13 @@ func rotations() []Runbook {
 // rotationBook completes b with the commands of a rotation.
 func rotationBook(q rotation.Request, b Runbook) Runbook {
 	command := RotateCommand(q)
-	exec := " --exec '" + InstallOverSSH + "'"
-	b.Runs = command + exec
+	const install = " --install"
+	b.Runs = command + install
 
 	// The peer key waits for clients only in an event hub.
 	waits := slices.IndexFunc(q.Steps(), func(s rotation.Step) bool { return s.Clients != "" })
 	if waits >= 0 && q.Kind != rotation.PeerKey {
-		b.Runs += "\n# " + q.Steps()[waits].Clients + "\n" + command + " --clients-ready" + exec
+		b.Runs += "\n# " + q.Steps()[waits].Clients + "\n" + command + " --clients-ready" + install
 	}
 
 	b.Plan = func(s api.Status, _ Args) ([]Step, error) { return rotateByHand(q, s), nil }

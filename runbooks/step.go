@@ -108,6 +108,8 @@ type Args struct {
 	// Down is how long the command of Restart keeps a member down on purpose. It is added to the time limit of its step.
 	Down    time.Duration
 	Version string // that members must run after it; empty: any
+	// Only has the members that a rolling restart restarts; nil: all.
+	Only []string
 
 	// Hold is how long a drill goes on after its last step, before its faults are ended; 0: as its steps say.
 	Hold time.Duration
