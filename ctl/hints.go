@@ -115,7 +115,7 @@ var absentCommands = []absent{
 	{"", "defrag compact compaction vacuum gc", "members compact their data automatically", nil},
 	{"", "rebalance", "the leader places the copies of shards automatically", []string{"shards list"}},
 	{"", "exec ssh attach shell", "members run no commands", []string{"why"}},
-	{"config", "set unset edit update apply reload", "each member reads its settings from tidal.yaml when it starts, so edit that file and restart the members", nil},
+	{"config", "edit apply reload", `each member reads its settings from tidal.yaml when it starts; "tidalctl config set" changes that file and restarts the members`, nil},
 }
 
 // absentCommand returns the row for a word after cmd.

@@ -23,6 +23,7 @@ import (
 	"github.com/tidaldb/tidal/ctl/verbs/data"
 	"github.com/tidaldb/tidal/ctl/verbs/drill"
 	"github.com/tidaldb/tidal/ctl/verbs/feeds"
+	"github.com/tidaldb/tidal/ctl/verbs/hosts"
 	"github.com/tidaldb/tidal/ctl/verbs/install"
 	"github.com/tidaldb/tidal/ctl/verbs/kit"
 	"github.com/tidaldb/tidal/ctl/verbs/move"
@@ -35,7 +36,7 @@ func All(base *ctl.Factory) []*cobra.Command {
 	all := slices.Concat(
 		group(ctl.GroupHealth,
 			cluster.NewStatusCmd(f), fullScreen(f, console.NewTopCmd(f)), cluster.NewDoctorCmd(f), cluster.NewWhyCmd(f), cluster.NewWaitCmd(f),
-			cluster.NewShardsCmd(f), about.NewConfigCmd(f),
+			cluster.NewShardsCmd(f), about.NewConfigCmd(f, hosts.NewConfigCmds(f, drill.RestartMembers)...),
 		),
 		group(ctl.GroupPast,
 			cluster.NewEventsCmd(f), cluster.NewHistoryCmd(f), cluster.NewOpsCmd(f), requests.NewRequestsCmd(f), requests.NewLogsCmd(f),
@@ -50,7 +51,10 @@ func All(base *ctl.Factory) []*cobra.Command {
 			cluster.NewQuarantineCmd(f), cluster.NewRecoverCmd(f),
 		),
 		group(ctl.GroupDrill, drill.NewDrillCmd(f), drill.NewPartitionCmd(f), drill.NewFaultsCmd(f), drill.NewHealCmd(f)),
-		group(ctl.GroupSetup, install.NewInitCmd(f), install.NewStartCmd(f), install.NewBundleCmd(f), drill.NewRotateCmd(f), about.NewKeysCmd(f)),
+		group(ctl.GroupSetup,
+			install.NewInitCmd(f), hosts.NewHostsCmd(f), install.NewStartCmd(f), install.NewBundleCmd(f),
+			about.NewKeysCmd(f, hosts.NewKeysCmds(f)...), hosts.NewCertificatesCmd(f), drill.NewRotateCmd(f),
+		),
 		group(ctl.GroupData,
 			data.NewItemsCmd(f), data.NewUsersCmd(f), data.NewRecommendCmd(f), data.NewSearchCmd(f), data.NewCollectionsCmd(f),
 			move.NewEvaluateCmd(f), data.NewBenchCmd(f),

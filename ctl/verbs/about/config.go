@@ -17,14 +17,14 @@ import (
 	"github.com/tidaldb/tidal/tui/words"
 )
 
-// NewConfigCmd makes "tidalctl config".
-func NewConfigCmd(f *kit.Factory) *cobra.Command {
+// NewConfigCmd makes "tidalctl config". changes are its commands that reach the hosts.
+func NewConfigCmd(f *kit.Factory, changes ...*cobra.Command) *cobra.Command {
 	return kit.Noun(&cobra.Command{
 		Use:     "config",
-		Short:   "Show the settings that the members run with",
-		Long:    `Show the settings that the members run with. The settings of tidalctl itself are in "tidalctl context".`,
-		Example: "  tidalctl config show\n  tidalctl config show --differences",
-	}, newConfigShowCmd(f))
+		Short:   "Show and change the settings that the members run with",
+		Long:    `Show and change the settings that the members run with. The settings of tidalctl itself are in "tidalctl context".`,
+		Example: "  tidalctl config show\n  tidalctl config show --differences\n  tidalctl config set drills.enabled=true",
+	}, append(changes, newConfigShowCmd(f))...)
 }
 
 // configAnswer is what config show prints.

@@ -21,15 +21,15 @@ import (
 	"github.com/tidaldb/tidal/daemon/auth/keyfile"
 )
 
-// NewKeysCmd makes "tidalctl keys".
-func NewKeysCmd(f *kit.Factory) *cobra.Command {
+// NewKeysCmd makes "tidalctl keys". changes are its commands that reach the hosts.
+func NewKeysCmd(f *kit.Factory, changes ...*cobra.Command) *cobra.Command {
 	return kit.Noun(&cobra.Command{
 		Use:   "keys",
-		Short: "List the members' keys, make API keys, and sign tokens for web pages",
-		Long: `List the keys that the members use, make an API key for their key file, or sign a scoped
-token with one. Only the list needs a cluster.`,
-		Example: "  tidalctl keys list\n  tidalctl keys new shop --roles search,signal\n  tidalctl keys scope --from shop.key --collection films --user ann",
-	}, newKeysListCmd(f), newKeysNewCmd(f), newKeysScopeCmd(f))
+		Short: "List, issue and revoke API keys, and sign tokens for web pages",
+		Long: `List the keys that the members use, issue or revoke an API key on all hosts, or sign a scoped
+token with one. "new" only prints a line for a key file, and like "scope" needs no cluster.`,
+		Example: "  tidalctl keys list\n  tidalctl keys issue shop --roles search,signal\n  tidalctl keys scope --from shop.key --collection films --user ann",
+	}, append(changes, newKeysListCmd(f), newKeysNewCmd(f), newKeysScopeCmd(f))...)
 }
 
 // newKey is a line of the key file.
@@ -41,29 +41,20 @@ type newKey struct {
 
 func newKeysNewCmd(f *kit.Factory) *cobra.Command {
 	f.Prints("key", "A new API key: keys new.", newKey{})
-	keyRoles := kit.NamesOf(auth.Roles(), func(r auth.Role) string { return string(r) })
 	var roles []string
 	cmd := &cobra.Command{
 		Use:   "new NAME --roles LIST",
 		Short: "Print a line with a new key for the key file",
-		Long: `Print a line with a name, roles and a new random key. Append it to api.keys in the directory
-of init, and run "tidalctl bundle write". Without bundles, append it to auth.key_file on every
-member. A file with that line also serves as a --token-file. The command stores nothing.`,
+		Long: `Print a line with a name, roles and a new random key. Append it to auth.key_file on every
+member. A file with that line also serves as a --token-file. The command stores nothing.
+In a cluster of "tidalctl init", "tidalctl keys issue" makes a key and installs it.`,
 		Example:           "  (umask 077; tidalctl keys new shop --roles search,signal > shop.key)\n  tidalctl keys new gateway --roles read,write",
 		Annotations:       ctl.ImpactRead.Annotation(),
 		Args:              cobra.ExactArgs(1),
 		ValidArgsFunction: cobra.NoFileCompletions,
 		RunE: func(_ *cobra.Command, args []string) error {
-			if !auth.IsKeyName(args[0]) {
-				return kit.BadArgument(fmt.Sprintf("%q is no name for a key; use up to 63 letters, digits, dashes, dots and underscores", args[0]))
-			}
-			if len(roles) == 0 {
-				return kit.BadArgument("--roles is missing; expected some of " + strings.Join(keyRoles, ", "))
-			}
-			for _, role := range roles {
-				if !slices.Contains(keyRoles, role) {
-					return kit.BadArgument(fmt.Sprintf("--roles: %q is not one of %s", role, strings.Join(keyRoles, ", ")))
-				}
+			if err := kit.CheckNewKey(args[0], roles); err != nil {
+				return err
 			}
 			slices.Sort(roles)
 			secret := make([]byte, api.MinSigningKeyBytes)
@@ -72,8 +63,7 @@ member. A file with that line also serves as a --token-file. The command stores 
 			return printSecret(f, "key", k, k.Name+" "+strings.Join(k.Roles, ",")+" "+k.Key)
 		},
 	}
-	cmd.Flags().StringSliceVar(&roles, "roles", nil, "the `LIST` of what the key permits: "+strings.Join(keyRoles, ", "))
-	kit.Fixed(keyRoles...).CompleteList(cmd, ",", "roles")
+	kit.FlagRoles(cmd, &roles)
 	return cmd
 }
 

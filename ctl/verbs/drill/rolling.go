@@ -17,6 +17,7 @@ import (
 	"github.com/tidaldb/tidal/ctl/doctor"
 	"github.com/tidaldb/tidal/ctl/doctor/verdict"
 	"github.com/tidaldb/tidal/ctl/output"
+	"github.com/tidaldb/tidal/ctl/setup/reach"
 	"github.com/tidaldb/tidal/ctl/verbs/kit"
 	"github.com/tidaldb/tidal/daemon/api"
 	"github.com/tidaldb/tidal/daemon/api/forecast"
@@ -115,6 +116,8 @@ type rollingOptions struct {
 	Yes     bool
 	// Override has the checks that may fail.
 	Override []string
+
+	hosts *reach.Runner // nil: Exec restarts the members
 }
 
 // NewRollingCmd makes "tidalctl rolling".
@@ -122,7 +125,7 @@ func NewRollingCmd(f *kit.Factory) *cobra.Command {
 	return kit.Noun(&cobra.Command{
 		Use:     "rolling",
 		Short:   "Change all members, one after the other",
-		Example: "  tidalctl rolling restart --exec 'ssh {host} systemctl restart tidald'",
+		Example: "  tidalctl rolling restart",
 	}, newRollingRestartCmd(f))
 }
 
@@ -130,14 +133,15 @@ func newRollingRestartCmd(f *kit.Factory) *cobra.Command {
 	f.Prints("rolling-restart", "The steps of a rolling restart: rolling restart.", rollingAnswer{})
 	o := &rollingOptions{f: f}
 	cmd := &cobra.Command{
-		Use:        "restart --exec COMMAND",
+		Use:        "restart",
 		SuggestFor: []string{"upgrade"},
 		Short:      "Restart all members, one after the other",
 		Long: `Restart all members, one after the other: the non-voters first, then the followers, then
 the former leader, after another voter has taken over.
 
-The command runs on this machine, in a shell, once for each member. In it, {name} is the
-name of the member, and {host} the host of its HTTP address. The next member follows when
+In a cluster of "tidalctl init", it reaches the hosts as "tidalctl hosts set" says. Otherwise
+it needs --exec, which runs on this machine, in a shell, once for each member. In it, {name} is
+the name of the member, and {host} the host of its HTTP address. The next member follows when
 this one responds from a new start, runs the expected version, and the cluster is healthy.
 A member with much data first warms its caches of reads, for up to 15 minutes. That extends
 the wait, unless --timeout is given. The first failure ends the restart, and the other
@@ -151,11 +155,15 @@ itself corrects that, name the check with --override.
 Exit 0: all members were restarted. 1: one was not, or did not come back in time (2m, or
 --timeout); the message names it. 6: the cluster is not healthy or a check fails, and nothing
 changed.`,
-		Example: `  tidalctl rolling restart --exec 'ssh {host} systemctl restart tidald'
+		Example: `  tidalctl rolling restart
+  tidalctl rolling restart --exec 'ssh {host} systemctl restart tidald'
   tidalctl rolling restart --exec './upgrade.sh {name}' --expect-version 1.4.3 --dry-run`,
 		Annotations: ctl.ImpactChange.Annotation(),
 		RunE: func(cmd *cobra.Command, _ []string) error {
-			if strings.TrimSpace(o.Exec) == "" {
+			if err := o.chooseHosts(cmd.Flags().Changed("exec")); err != nil {
+				return err
+			}
+			if strings.TrimSpace(o.Exec) == "" && o.hosts == nil {
 				return kit.BadArgument("--exec is required: the command that restarts a member", "tidalctl rolling restart --exec 'ssh {host} systemctl restart tidald'")
 			}
 			for _, check := range o.Override {
@@ -166,7 +174,7 @@ changed.`,
 			return runRolling(cmd.Context(), o)
 		},
 	}
-	cmd.Flags().StringVar(&o.Exec, "exec", "", "`command` that restarts a member; {name} and {host} are replaced (required)")
+	cmd.Flags().StringVar(&o.Exec, "exec", "", "`command` that restarts a member; {name} and {host} are replaced")
 	cmd.Flags().StringVar(&o.Version, "expect-version", "", "`version` that each member must run after its restart")
 	cmd.Flags().BoolVar(&o.DryRun, "dry-run", false, "show the steps and change nothing")
 	cmd.Flags().BoolVar(&o.Yes, "yes", false, "do not ask for a confirmation")
@@ -192,6 +200,9 @@ func runRolling(ctx context.Context, o *rollingOptions) error {
 	setups := o.f.ReadSetups(ctx, c, s)
 	args := runbooks.Args{Restart: fillIn(o.Exec), Version: o.Version, Down: longestDrain(setups)}
 	run := newRun(o.f, endpoints, c, runbooks.RollingRestart(), args)
+	if o.hosts != nil {
+		restartOnHosts(run, c, o.hosts)
+	}
 	steps, err := run.Book.Plan(s, run.Args)
 	if err != nil {
 		return ctl.Failed(notDone, notHealthy(err.Error()))

@@ -12,6 +12,7 @@ import (
 	"github.com/tidaldb/tidal/ctl"
 	"github.com/tidaldb/tidal/ctl/setup/bundle"
 	"github.com/tidaldb/tidal/ctl/setup/credential"
+	"github.com/tidaldb/tidal/ctl/setup/reach"
 	"github.com/tidaldb/tidal/ctl/setup/rotation"
 	"github.com/tidaldb/tidal/ctl/verbs/kit"
 	"github.com/tidaldb/tidal/daemon/auth"
@@ -27,12 +28,13 @@ Each step changes the directory of "tidalctl init" and writes new bundles. The n
 begins when every member reports that it uses them. No member is restarted. The bundles
 have no other change, and the command refuses if the directory is an old copy.
 
---exec runs on this machine, in a shell, for each member that needs its bundle. In it,
-{name} is the member, {host} its host, and {bundle} the quoted path of its bundle. Without
---exec, the command ends when it has written bundles: install them, and run it again.
-After an error or an interruption, the same command continues.
+--install reaches the hosts as "tidalctl hosts set" says. It first refreshes an old copy,
+and then installs the bundles. In its place, --exec runs on this machine, in a shell, for
+each member that needs its bundle. In it, {name} is the member, {host} its host, and {bundle}
+the quoted path of its bundle. Without either, the command ends when it has written bundles:
+install them, and run it again. After an error or an interruption, the same command continues.
 
-Exit 0: the rotation is finished, or waits for you; -o json has the "state". 1: --exec
+Exit 0: the rotation is finished, or waits for you; -o json has the "state". 1: a host
 failed. 6: it cannot begin, and nothing changed. 124: a member has not taken a step in
 time (30s, or --timeout).`
 
@@ -43,7 +45,7 @@ func NewRotateCmd(f *kit.Factory) *cobra.Command {
 		Use:     "rotate",
 		Short:   "Replace certificates and keys while clients work",
 		Long:    "Replace a credential of a cluster that has bundles, without a failing request." + rotateHelp,
-		Example: "  tidalctl rotate certificates --exec '" + runbooks.InstallOverSSH + "'",
+		Example: "  tidalctl rotate certificates --install",
 	},
 		newRotateKindCmd(f, rotation.Certificates, &cobra.Command{
 			Short: "Give every member a new certificate",
@@ -79,6 +81,7 @@ type rotateOptions struct {
 	rotation.Request
 	Dir                    string
 	Exec                   string // the command that installs a bundle; empty: the operator does
+	Install                bool   // the bundles are installed in the way of "hosts set"
 	ClientsReady           bool
 	Now                    bool
 	Abandon                bool
@@ -86,8 +89,9 @@ type rotateOptions struct {
 	DryRun                 bool
 	Yes                    bool
 
-	continues           bool // an earlier command has begun the rotation
-	revocationConfirmed bool // the operator knows that the secret is in use
+	hosts               *reach.Runner // nil without Install
+	continues           bool          // an earlier command has begun the rotation
+	revocationConfirmed bool          // the operator knows that the secret is in use
 }
 
 // newRotateKindCmd completes cmd, which has the texts of one kind.
@@ -96,7 +100,7 @@ func newRotateKindCmd(f *kit.Factory, kind rotation.Kind, cmd *cobra.Command) *c
 	example := "  " + runbooks.RotateCommand(rotation.Request{Kind: kind, Key: "gateway"})
 	cmd.Use = string(kind)
 	cmd.Long += rotateHelp
-	cmd.Example = example + " --exec '" + runbooks.InstallOverSSH + "'\n" + example + " --dry-run"
+	cmd.Example = example + " --install\n" + example + " --exec '" + runbooks.InstallOverSSH + "'\n" + example + " --dry-run"
 	cmd.Annotations = ctl.ImpactChange.Annotation()
 	cmd.RunE = func(cmd *cobra.Command, args []string) error {
 		if err := o.complete(args); err != nil {
@@ -106,6 +110,7 @@ func newRotateKindCmd(f *kit.Factory, kind rotation.Kind, cmd *cobra.Command) *c
 	}
 
 	flags := cmd.Flags()
+	flags.BoolVar(&o.Install, "install", false, "refresh the directory from the hosts, and install the bundles there")
 	flags.StringVar(&o.Exec, "exec", "", "`command` that installs a bundle on its host; {name}, {host} and {bundle} are replaced")
 	flags.StringVar(&o.Dir, "dir", "", kit.UsageSetupDir)
 	flags.BoolVar(&o.DryRun, "dry-run", false, "show the steps and the state of an unfinished rotation, and change nothing")
@@ -155,6 +160,9 @@ func (o *rotateOptions) complete(args []string) error {
 		}
 	}
 
+	if o.Install && o.Exec != "" {
+		return kit.BadArgument("--install and --exec both install the bundles; choose one")
+	}
 	if o.ValidDays < 0 || o.ValidDays > maxValidDays {
 		return kit.BadArgument(fmt.Sprintf("--valid-days is %d; expected 1 to %d", o.ValidDays, maxValidDays))
 	}

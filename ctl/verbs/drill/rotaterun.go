@@ -53,6 +53,13 @@ func runRotate(ctx context.Context, o *rotateOptions) error {
 		defer func() { _ = lock.Close() }() // The file has no content.
 	}
 
+	if o.Install {
+		dir, err = o.refresh(ctx, dir)
+		if err != nil {
+			return ctl.Failed(notRotated, err)
+		}
+	}
+
 	r, err := o.open(ctx, c, dir)
 	if err != nil {
 		return err
@@ -278,6 +285,9 @@ func (o *rotateOptions) run(ctx context.Context, c *client.Client, r *rotation.R
 	if strings.TrimSpace(o.Exec) != "" {
 		options.Install = o.installer(c.Endpoints())
 	}
+	if o.Install {
+		options.Install = func(ctx context.Context, lag rotation.Lag) error { return o.install(ctx, r.Dir(), lag) }
+	}
 
 	outcome, lags, err := r.Run(ctx, options)
 	progress.End()
@@ -363,7 +373,7 @@ func (o *rotateOptions) interrupted(r *rotation.Rotation, step string, err error
 	if late, ok := errors.AsType[*rotation.TimeoutError](err); ok {
 		e.Err = &ctl.TimeoutError{After: o.f.Timeout(stepTimeout), Last: late.Error()}
 		e.Try = append([]string{"tidalctl doctor"}, e.Try...)
-		if o.Exec == "" {
+		if o.Exec == "" && !o.Install {
 			e.Try = append(installCommands(late.Lags), e.Try...)
 		}
 	}
@@ -390,6 +400,9 @@ func (o *rotateOptions) again(clientsReady bool) string {
 				line += " " + flag[0] + " " + words.Quote(flag[1])
 			}
 		}
+	}
+	if o.Install {
+		line += " --install"
 	}
 	if o.Exec != "" {
 		line += " --exec " + words.Quote(o.Exec)

@@ -1,0 +1,124 @@
+package drill
+
+import (
+	"context"
+	"os"
+
+	"github.com/tidaldb/tidal/ctl"
+	"github.com/tidaldb/tidal/ctl/client"
+	"github.com/tidaldb/tidal/ctl/doctor"
+	"github.com/tidaldb/tidal/ctl/setup"
+	"github.com/tidaldb/tidal/ctl/setup/bundle"
+	"github.com/tidaldb/tidal/ctl/setup/reach"
+	"github.com/tidaldb/tidal/ctl/setup/rotation"
+	"github.com/tidaldb/tidal/ctl/verbs/kit"
+	"github.com/tidaldb/tidal/daemon/api"
+	"github.com/tidaldb/tidal/runbooks"
+)
+
+// This file lets a rolling restart and a rotation reach the hosts as "tidalctl hosts set" has said, in the place of --exec.
+
+// restartOnHosts makes a rolling restart run its restarts on the hosts. Its other commands run as before.
+func restartOnHosts(run *runbooks.Run, c *client.Client, hosts *reach.Runner) {
+	hosts.Timeout += run.Args.Down
+
+	// The line of a step is only shown, and no shell runs it.
+	members := map[string]bundle.Member{}
+	run.Args.Restart = func(region api.Region) string {
+		m := kit.MemberOf(region)
+		line := hosts.RestartLine(m)
+		members[line] = m
+		return line
+	}
+
+	other := run.Command
+	run.Command = func(ctx context.Context, line string) error {
+		m, restarts := members[line]
+		if !restarts {
+			return other(ctx, line)
+		}
+
+		c.CloseIdleConnections() // The member would wait for them until the end of its http.drain.
+		if err := hosts.Restart(ctx, m); err != nil {
+			return &runbooks.CommandError{Exit: ctl.ExitFailed, Why: err.Error()}
+		}
+		return nil
+	}
+}
+
+// chooseHosts uses the way to the hosts if the command line has no --exec, and the context has a directory of init.
+func (o *rollingOptions) chooseHosts(hasExec bool) error {
+	d, err := o.f.SetupDir("")
+	if hasExec || err != nil {
+		return nil
+	}
+
+	o.hosts, err = o.f.Hosts(d)
+	return err
+}
+
+// RestartMembers is a rolling restart of some members, for a command that has asked for its confirmation already.
+func RestartMembers(ctx context.Context, f *kit.Factory, c *client.Client, hosts *reach.Runner, members []string) error {
+	s, _, err := c.Status(ctx)
+	if err != nil {
+		return err
+	}
+	setups := f.ReadSetups(ctx, c, s)
+	checks, err := restartChecks(doctor.Input{Status: s, Setups: setups}, nil)
+	if err != nil {
+		return err
+	}
+	if healthy := healthCheck(s); healthy.Warning {
+		f.Note("warning: " + healthy.Detail)
+	}
+	for _, line := range warnings(checks...) {
+		f.Note(line)
+	}
+
+	run := newRun(f, c.Endpoints(), c, runbooks.RollingRestart(), runbooks.Args{Only: members, Down: longestDrain(setups)})
+	restartOnHosts(run, c, hosts)
+	report := run.Do(ctx)
+	if report.Verdict == runbooks.Pass {
+		return nil
+	}
+
+	if last := report.Steps[report.Decisive()]; len(report.Steps) == 1 && ctx.Err() == nil {
+		return notHealthy(last.Name + ": " + last.Detail)
+	}
+	return stopped(ctx, report)
+}
+
+// refresh returns the directory once it has the last change of the hosts.
+func (o *rotateOptions) refresh(ctx context.Context, dir *setup.Dir) (_ *setup.Dir, err error) {
+	o.hosts, err = o.f.Hosts(dir)
+	if err != nil {
+		return nil, err
+	}
+	j, err := o.f.OpenJob(ctx, dir, o.f.JobOptions(o.hosts, o.DryRun))
+	if err != nil {
+		return nil, err
+	}
+	if err := j.FollowRoster(); err != nil {
+		return nil, err
+	}
+
+	if !o.DryRun {
+		o.f.FollowDir(j.Dir, dir.Members)
+	}
+	return j.Dir, nil
+}
+
+// install installs the bundle of a member that a step of a rotation waits for.
+func (o *rotateOptions) install(ctx context.Context, dir *setup.Dir, lag rotation.Lag) error {
+	archive, err := os.ReadFile(lag.Bundle)
+	if err != nil {
+		return err
+	}
+
+	m, _ := dir.Member(lag.Member) // Only a member of the directory has a bundle.
+	warnings, err := o.hosts.Install(ctx, m, archive, false)
+	for _, warning := range warnings {
+		o.f.Note("warning: " + m.Name + ": " + warning)
+	}
+	return err
+}

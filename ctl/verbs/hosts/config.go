@@ -1,0 +1,251 @@
+package hosts
+
+import (
+	"context"
+	"errors"
+	"fmt"
+	"slices"
+	"strings"
+
+	"github.com/spf13/cobra"
+
+	"github.com/tidaldb/tidal/ctl"
+	"github.com/tidaldb/tidal/ctl/client"
+	"github.com/tidaldb/tidal/ctl/doctor/drift"
+	"github.com/tidaldb/tidal/ctl/setup/job"
+	"github.com/tidaldb/tidal/ctl/setup/reach"
+	"github.com/tidaldb/tidal/ctl/verbs/kit"
+	"github.com/tidaldb/tidal/daemon/api"
+)
+
+const restartHelp = `
+
+Once all hosts have the new file, each member checks that it would start with it. If one would
+not, the hosts get the former file back. Then the members whose settings have changed restart
+as in "tidalctl rolling restart": one after the other, and only while the cluster is healthy.`
+
+// Restart restarts some members, one after the other.
+type Restart func(ctx context.Context, f *kit.Factory, c *client.Client, hosts *reach.Runner, members []string) error
+
+type configOptions struct {
+	f       *kit.Factory
+	restart Restart
+
+	NoRestart bool
+	Yes       bool
+
+	settings []job.Setting
+	// undo takes the change back; nil: this run has not made it.
+	undo func()
+	// before is what the members have reported before the change.
+	before restarts
+}
+
+// NewConfigCmds makes "tidalctl config set" and "tidalctl config unset".
+func NewConfigCmds(f *kit.Factory, restart Restart) []*cobra.Command {
+	set := &cobra.Command{
+		Use:   "set SETTING=VALUE...",
+		Short: "Change settings on all hosts, with a rolling restart",
+		Long: `Change settings in tidal.yaml on all hosts. SETTING is a key of "tidalctl config show", and
+VALUE is in YAML, as in that file.` + restartHelp + jobHelp,
+		Example: "  tidalctl config set drills.enabled=true\n  tidalctl config set 'http.cors_origins=[https://shop.example.com]' auth.rates.shop=100",
+	}
+	unset := &cobra.Command{
+		Use:     "unset SETTING...",
+		Short:   "Give settings their defaults on all hosts, with a rolling restart",
+		Long:    "Remove settings from tidal.yaml on all hosts, so that they have their defaults." + restartHelp + jobHelp,
+		Example: "  tidalctl config unset drills.enabled",
+	}
+	return []*cobra.Command{newConfigCmd(f, restart, set, parseAssignment), newConfigCmd(f, restart, unset, parseKey)}
+}
+
+func newConfigCmd(f *kit.Factory, restart Restart, cmd *cobra.Command, parse func(string) (job.Setting, error)) *cobra.Command {
+	o := &configOptions{f: f, restart: restart}
+	cmd.Args = cobra.MinimumNArgs(1)
+	cmd.ValidArgsFunction = func(cmd *cobra.Command, _ []string, _ string) ([]cobra.Completion, cobra.ShellCompDirective) {
+		offered, directive := kit.Fixed(job.SettingKeys()...).Suggest(cmd, "")
+		return offered, directive | cobra.ShellCompDirectiveNoSpace
+	}
+	cmd.Flags().BoolVar(&o.NoRestart, "no-restart", false, "only install the file; the members take it at their next restart")
+	cmd.Flags().BoolVar(&o.Yes, "yes", false, "do not ask for a confirmation")
+
+	return newTaskCmd(f, cmd, func(args []string) (*task, error) {
+		for _, arg := range args {
+			s, err := parse(arg)
+			if err != nil {
+				return nil, err
+			}
+			o.settings = append(o.settings, s)
+		}
+
+		t := &task{
+			f: f, notDone: "no setting was changed", unfinished: "not all members run with the settings",
+			again: append([]string{"config", cmd.Name()}, args...), change: o.change,
+		}
+		if o.NoRestart {
+			t.again = append(t.again, "--no-restart")
+		}
+		t.deliver = func(ctx context.Context, j *job.Job, a *answer) error { return o.deliver(ctx, t, j, a) }
+		return t, nil
+	})
+}
+
+func parseAssignment(arg string) (job.Setting, error) {
+	key, value, _ := strings.Cut(arg, "=")
+	if strings.TrimSpace(value) == "" {
+		return job.Setting{}, kit.BadArgument(fmt.Sprintf("%q has no value; expected SETTING=VALUE, such as drills.enabled=true", arg), "tidalctl config unset SETTING  # for its default")
+	}
+	return job.Setting{Key: key, Value: value}, checkKey(key)
+}
+
+func parseKey(arg string) (job.Setting, error) {
+	if strings.Contains(arg, "=") {
+		return job.Setting{}, kit.BadArgument(fmt.Sprintf("%q has a value; expected only a setting, such as drills.enabled", arg))
+	}
+	return job.Setting{Key: arg}, checkKey(arg)
+}
+
+func checkKey(key string) error {
+	if job.IsSetting(key) {
+		return nil
+	}
+	return &ctl.NotFoundError{Kind: "setting", Name: key, Nearest: api.Nearest(key, job.SettingKeys()), Try: []string{"tidalctl config show"}}
+}
+
+func (o *configOptions) change(ctx context.Context, j *job.Job) (_ string, err error) {
+	credentials, _ := o.f.Credentials() // The job has connected with them.
+	o.undo, err = j.Configure(o.settings, credentials.TLS != nil && len(credentials.TLS.Certificates) > 0)
+	if refused, ok := errors.AsType[*job.SettingError](err); ok {
+		return "", kit.BadArgument(refused.Error())
+	}
+	if err != nil {
+		return "", err
+	}
+
+	o.before, _ = readRestarts(ctx, o.f, j) // The job goes on without the members, and then reports them.
+	behind := slices.ContainsFunc(j.States(), func(state job.Outcome) bool { return state.State == job.Behind })
+	if !behind && (o.NoRestart || len(o.before.members) == 0) {
+		return "the hosts have these settings already", nil
+	}
+
+	lines := o.describe()
+	effect := "the hosts would get the settings, and each member whose settings change would restart, one after the other"
+	if o.NoRestart {
+		effect = "the hosts would get the settings, and no member would restart"
+	} else if len(j.Roster) > 0 && len(j.Roster) < 3 {
+		effect += "; with fewer than three members, writes stop meanwhile"
+	}
+	if j.DryRun {
+		return strings.Join(append(lines, effect), "; "), nil
+	}
+	return effect, o.f.Confirm(ctx, o.Yes, "Change the settings?", ctl.Lines(append(lines, effect)...))
+}
+
+// describe returns the present value of each setting, and the other changes that a restart would apply too.
+func (o *configOptions) describe() (lines []string) {
+	for _, s := range drift.Settings(o.before.running) {
+		if o.concerns(s.Key) {
+			lines = append(lines, "now, "+s.String())
+		}
+	}
+	for _, c := range o.before.changes {
+		if !o.concerns(c.Key) && !o.NoRestart {
+			lines = append(lines, fmt.Sprintf("the restart of %s also changes %s from %s to %s", c.Member, c.Key, drift.Shown(c.From), drift.Shown(c.To)))
+		}
+	}
+	return lines
+}
+
+func (o *configOptions) concerns(key string) bool {
+	return slices.ContainsFunc(o.settings, func(s job.Setting) bool { return s.Concerns(key) })
+}
+
+func (o *configOptions) deliver(ctx context.Context, t *task, j *job.Job, a *answer) error {
+	if err := t.install(ctx, j, a); err != nil {
+		return err
+	}
+
+	// A file with which a member would not start must not wait on the hosts for the next reboot, even if one host is left.
+	after, err := readRestarts(ctx, o.f, j)
+	if problems := after.problemsBeyond(o.before); o.undo != nil && len(problems) > 0 {
+		return o.takeBack(ctx, t, j, a, problems)
+	}
+	if problems := after.problemsBeyond(restarts{}); len(problems) > 0 {
+		return &ctl.ActionError{
+			What: t.unfinished, Err: errors.New(strings.Join(problems, "; ")), Effect: api.EffectApplied,
+			State: "the hosts have the settings, and no member was restarted", Try: []string{"tidalctl config set SETTING=VALUE  # if a setting is the cause", "tidalctl doctor"},
+		}
+	}
+
+	a.RestartPending = after.members
+	if len(a.left()) > 0 {
+		o.f.Note("no member restarts until all hosts have the settings, and all members respond")
+		return nil
+	}
+	if err != nil {
+		return err
+	}
+
+	for _, warning := range j.Overridden(o.settings, after.next) {
+		o.f.Note("warning: " + warning)
+	}
+	a.headline = "the hosts have the settings"
+	if o.NoRestart || len(after.members) == 0 {
+		return nil
+	}
+	return o.restartPending(ctx, j, a)
+}
+
+// restartPending restarts the members in a.RestartPending, and leaves there those that it has not reached.
+func (o *configOptions) restartPending(ctx context.Context, j *job.Job, a *answer) error {
+	c, err := o.f.ConnectTo(j.Dir)
+	if err != nil {
+		return err
+	}
+	err = o.restart(ctx, o.f, c, j.Runner, a.RestartPending)
+	if err == nil {
+		a.headline = "the members run with the settings"
+		a.Restarted = a.RestartPending
+		a.RestartPending = nil
+		return nil
+	}
+
+	// The members show how far the restart has come. One that does not report counts as left.
+	rest, _ := readRestarts(ctx, o.f, j)
+	isDone := func(member string) bool { return rest.next[member] != nil && !slices.Contains(rest.members, member) }
+	for _, member := range a.RestartPending {
+		if isDone(member) {
+			a.Restarted = append(a.Restarted, member)
+		}
+	}
+	a.RestartPending = slices.DeleteFunc(a.RestartPending, isDone)
+	if len(a.RestartPending) > 0 {
+		o.f.Note("left to restart: " + strings.Join(a.RestartPending, ", "))
+	}
+	return err
+}
+
+// takeBack gives the hosts their former settings again.
+func (o *configOptions) takeBack(ctx context.Context, t *task, j *job.Job, a *answer, problems []string) error {
+	o.undo()
+	refused := &ctl.ActionError{
+		What: t.notDone, Err: &ctl.RefusedError{Code: job.CodeNotRolling, Detail: strings.Join(problems, "; ")}, Effect: api.EffectNone,
+		State: "nothing changed: the hosts have their former settings again",
+	}
+
+	received := slices.DeleteFunc(slices.Clone(a.Members), func(state job.Outcome) bool { return !state.Changed })
+	err := t.install(ctx, j, a)
+	stuck := slices.ContainsFunc(a.Members, func(state job.Outcome) bool {
+		return !state.Changed && slices.Contains(namesOf(received), state.Member)
+	})
+	if err != nil || stuck {
+		refused.Effect = api.EffectApplied
+		refused.Exit = ctl.ExitPartial
+		refused.State = "changed, but not completely: a host still has the settings with which its member would not start"
+		refused.Try = []string{"tidalctl hosts sync  # gives it the former ones"}
+		return refused
+	}
+
+	a.Members = nil
+	return refused
+}

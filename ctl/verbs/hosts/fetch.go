@@ -1,0 +1,158 @@
+package hosts
+
+import (
+	"bytes"
+	"cmp"
+	"context"
+	"errors"
+	"io"
+	"strings"
+
+	"github.com/spf13/cobra"
+
+	"github.com/tidaldb/tidal/ctl"
+	"github.com/tidaldb/tidal/ctl/setup"
+	"github.com/tidaldb/tidal/ctl/setup/bundle"
+	"github.com/tidaldb/tidal/ctl/setup/reach"
+	"github.com/tidaldb/tidal/ctl/verbs/kit"
+	"github.com/tidaldb/tidal/daemon/api"
+)
+
+const notFetched = "the directory was not written"
+
+type fetchOptions struct {
+	f *kit.Factory
+
+	reach.Way
+	Path, CAFile, CAKeyFile string
+}
+
+func newFetchCmd(f *kit.Factory) *cobra.Command {
+	o := &fetchOptions{f: f}
+	cmd := &cobra.Command{
+		Use:   "fetch NAME HOST...",
+		Short: "Make the directory and the context of a cluster from one of its hosts",
+		Long: `Make the directory of init and the context NAME from the files of the first HOST that responds.
+That is for a second operator, a lost directory, or a cluster that was set up by hand. HOST has
+the form [MEMBER=]HOST. The hosts are not changed, and --via is stored as by "tidalctl hosts set".
+
+No host has the key of the authority. Without --ca-file and --ca-key-file, the directory can
+change keys and settings, but can neither renew certificates nor add members.`,
+		Example: `  tidalctl hosts fetch prod db1.example db2.example
+  tidalctl hosts fetch prod db1.example --via 'ssh bob@{host} sudo' --ca-file authority.pem --ca-key-file authority.key`,
+		Annotations:       ctl.ImpactChange.Annotation(),
+		ValidArgsFunction: cobra.NoFileCompletions,
+		Args: func(_ *cobra.Command, args []string) error {
+			if len(args) < 2 {
+				return errors.New("name the cluster and one of its hosts, as in: tidalctl hosts fetch prod db1.example")
+			}
+			return nil
+		},
+		RunE: func(cmd *cobra.Command, args []string) error {
+			if err := o.run(cmd.Context(), args[0], args[1:]); err != nil {
+				return ctl.Failed(notFetched, err)
+			}
+			return nil
+		},
+	}
+	addWayFlags(cmd, &o.Way)
+	cmd.Flags().StringVar(&o.Path, "dir", "", "write into this `directory`; default: that of the context NAME, or else NAME")
+	cmd.Flags().StringVar(&o.CAFile, "ca-file", "", "the `file` with the certificate of the cluster's authority")
+	cmd.Flags().StringVar(&o.CAKeyFile, "ca-key-file", "", "the `file` with its private key")
+	kit.FlagFiles(cmd, "dir", "ca-file", "ca-key-file")
+
+	return f.WithPreview(cmd, func(ctx context.Context, args []string) ([]api.Check, error) {
+		if _, err := o.fetch(ctx, args[0], args[1:], "--dry-run"); err != nil {
+			return nil, err
+		}
+		return []api.Check{kit.Effect("the directory and the context %s would get the files of a host", args[0])}, nil
+	})
+}
+
+func (o *fetchOptions) run(ctx context.Context, name string, hosts []string) error {
+	runner, err := o.fetch(ctx, name, hosts)
+	if err != nil {
+		return err
+	}
+
+	// The context has only just been written.
+	f := o.f.InContext(name)
+	d, err := f.SetupDir("")
+	if err != nil {
+		return err
+	}
+	if err := runner.Ways.Save(d); err != nil {
+		return kit.Halfway(notStored, err, "the directory is written; the command can be repeated")
+	}
+	return list(ctx, o.f, d, f.JobOptions(runner, true))
+}
+
+// fetch gives the files of a host to "tidalctl init --from", and returns the runner that has reached it.
+func (o *fetchOptions) fetch(ctx context.Context, name string, hosts []string, flags ...string) (*reach.Runner, error) {
+	if err := errors.Join(bundle.CheckName("cluster", name), o.Check()); err != nil {
+		return nil, kit.BadArgument(err.Error())
+	}
+	var members []bundle.Member
+	for _, host := range hosts {
+		m, err := bundle.ParseMember(host)
+		if err != nil {
+			return nil, kit.BadArgument(err.Error() + "; a user goes into --via")
+		}
+		members = append(members, m)
+	}
+
+	runner := o.f.HostsBy(o.waysOf(name, members))
+	archive, err := firstArchive(ctx, runner, members)
+	if err != nil {
+		return nil, err
+	}
+
+	streams := *o.f.IO
+	streams.In = bytes.NewReader(archive)
+	streams.InTTY = false
+	streams.Out = io.Discard
+	root := ctl.NewRoot(o.f.Fork(&streams), o.f.Tree)
+	root.SetArgs(append([]string{"init", name, "--from=-", "--dir=" + o.Path, "--ca-file=" + o.CAFile, "--ca-key-file=" + o.CAKeyFile}, flags...))
+	return runner, root.ExecuteContext(ctx)
+}
+
+// waysOf returns the ways of the flags. A directory that exists keeps those that the flags do not replace.
+func (o *fetchOptions) waysOf(name string, members []bundle.Member) (ways reach.Ways) {
+	if former, err := o.f.InContext(name).SetupDir(o.Path); err == nil {
+		if stored, err := reach.Load(former); err == nil {
+			ways = stored
+		}
+	}
+
+	ways.Dir = cmp.Or(o.Dir, ways.Dir)
+	if o.Via == "" || o.NamesHost() {
+		ways.Via = cmp.Or(o.Via, ways.Via)
+		return ways
+	}
+
+	// A command such as sudo leads to one host, and says nothing about the others.
+	if ways.Members == nil {
+		ways.Members = map[string]reach.Way{}
+	}
+	ways.Members[members[0].Name] = reach.Way{Via: o.Via}
+	return ways
+}
+
+// firstArchive returns the files of the first host that has those of a member.
+func firstArchive(ctx context.Context, runner *reach.Runner, members []bundle.Member) ([]byte, error) {
+	var reasons []string
+	for _, m := range members {
+		archive, runErr := runner.Archive(ctx, m)
+		if err := context.Cause(ctx); err != nil {
+			return nil, err
+		}
+
+		_, err := setup.ReadSource("-", bytes.NewReader(archive))
+		if err == nil && !reach.IsUnreached(runErr) {
+			return archive, nil
+		}
+		reasons = append(reasons, m.Host()+": "+cmp.Or(runErr, err).Error())
+	}
+
+	return nil, noHost(notFetched, strings.Join(reasons, "; "), "tidalctl hosts fetch --help")
+}

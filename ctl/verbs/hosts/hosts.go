@@ -1,0 +1,70 @@
+package hosts
+
+import (
+	"context"
+
+	"github.com/spf13/cobra"
+
+	"github.com/tidaldb/tidal/ctl"
+	"github.com/tidaldb/tidal/ctl/setup"
+	"github.com/tidaldb/tidal/ctl/setup/job"
+	"github.com/tidaldb/tidal/ctl/setup/reach"
+	"github.com/tidaldb/tidal/ctl/verbs/kit"
+)
+
+// NewHostsCmd makes "tidalctl hosts".
+func NewHostsCmd(f *kit.Factory) *cobra.Command {
+	f.Prints("hosts", "The state of each host: hosts, keys issue, keys revoke, config set, config unset, certificates renew.", answer{})
+	return kit.Noun(&cobra.Command{
+		Use:   "hosts",
+		Short: "Say how the hosts are reached, and start or update their members",
+		Long: `In a cluster of "tidalctl init", one command makes a change on all hosts: "keys issue",
+"keys revoke", "config set", "certificates renew", "rolling restart" and "rotate --install".
+They reach a host with "` + reach.DefaultVia + `", unless "tidalctl hosts set" names another way.`,
+		Example: "  tidalctl hosts set --via 'ssh -J bastion admin@{host} sudo'\n  tidalctl hosts start\n  tidalctl hosts list",
+	}, newListCmd(f), newSetCmd(f), newStartCmd(f), newSyncCmd(f), newFetchCmd(f))
+}
+
+func newListCmd(f *kit.Factory) *cobra.Command {
+	return &cobra.Command{
+		Use:   "list",
+		Short: "Reach each host, and compare its files with the directory of init",
+		Long: `Reach the host of each member, and compare its files with the directory of init:
+
+  current    the host has the files of the directory
+  behind     it has missed a change, which "tidalctl hosts sync" installs
+  ahead      it has a change of another operator, which the next change takes in
+  empty      it has no member yet, which "tidalctl hosts start" starts
+  failed     it was reached, but its files are unreadable or of another member
+  unreached  no command could be run there`,
+		Example:     "  tidalctl hosts list\n  tidalctl hosts list -o json",
+		Annotations: ctl.ImpactRead.Annotation(),
+		RunE: func(cmd *cobra.Command, _ []string) error {
+			const notRead = "the hosts were not read"
+			d, err := f.SetupDir("")
+			if err != nil {
+				return ctl.Failed(notRead, err)
+			}
+			hosts, err := f.Hosts(d)
+			if err == nil {
+				err = list(cmd.Context(), f, d, f.JobOptions(hosts, true))
+			}
+			if err != nil {
+				return ctl.Failed(notRead, err)
+			}
+			return nil
+		},
+	}
+}
+
+// list prints the state of each host.
+func list(ctx context.Context, f *kit.Factory, d *setup.Dir, options job.Options) error {
+	j, err := job.Look(ctx, d, options)
+	if err != nil {
+		return err
+	}
+
+	a := answer{Members: j.States(), showsWays: true}
+	a.Done = len(a.left()) == 0
+	return f.Finish(a.document())
+}

@@ -1,0 +1,139 @@
+package hosts
+
+import (
+	"context"
+	"errors"
+	"fmt"
+	"slices"
+	"strings"
+	"time"
+
+	"github.com/spf13/cobra"
+
+	"github.com/tidaldb/tidal/ctl"
+	"github.com/tidaldb/tidal/ctl/setup/bundle"
+	"github.com/tidaldb/tidal/ctl/setup/credential"
+	"github.com/tidaldb/tidal/ctl/setup/job"
+	"github.com/tidaldb/tidal/ctl/setup/rotation"
+	"github.com/tidaldb/tidal/ctl/verbs/kit"
+	"github.com/tidaldb/tidal/daemon/api"
+	"github.com/tidaldb/tidal/daemon/auth"
+	"github.com/tidaldb/tidal/tui/words"
+)
+
+// NewKeysCmds makes "tidalctl keys issue" and "tidalctl keys revoke".
+func NewKeysCmds(f *kit.Factory) []*cobra.Command {
+	return []*cobra.Command{newIssueCmd(f), newRevokeCmd(f)}
+}
+
+func newIssueCmd(f *kit.Factory) *cobra.Command {
+	var roles []string
+	cmd := &cobra.Command{
+		Use:   "issue NAME --roles LIST",
+		Short: "Add an API key on all hosts",
+		Long: `Add an API key on all hosts. Its secret is written to keys/NAME.key in the directory of init,
+and is not printed. A key that exists with these roles keeps its secret. No member is restarted.` + jobHelp,
+		Example:           "  tidalctl keys issue gateway --roles read,write",
+		Args:              cobra.ExactArgs(1),
+		ValidArgsFunction: cobra.NoFileCompletions,
+	}
+	kit.FlagRoles(cmd, &roles)
+
+	return newTaskCmd(f, cmd, func(args []string) (*task, error) {
+		if err := kit.CheckNewKey(args[0], roles); err != nil {
+			return nil, err
+		}
+		return issueTask(f, args[0], slices.Compact(slices.Sorted(slices.Values(roles)))), nil
+	})
+}
+
+func issueTask(f *kit.Factory, name string, roles []string) *task {
+	t := &task{
+		f: f, notDone: "the key " + name + " was not issued", unfinished: "not all members accept the key " + name,
+		again: []string{"keys", "issue", name, "--roles", strings.Join(roles, ",")},
+	}
+	t.change = func(_ context.Context, j *job.Job) (string, error) {
+		return "all members would accept the key " + name, j.IssueKey(name, roles)
+	}
+	t.deliver = func(ctx context.Context, j *job.Job, a *answer) error {
+		a.KeyFile = j.Dir.File(rotation.KeyFile(name))
+		a.headline = "the members accept the key " + name + ", which is in " + a.KeyFile
+		return t.install(ctx, j, a)
+	}
+	return t
+}
+
+func newRevokeCmd(f *kit.Factory) *cobra.Command {
+	var yes bool
+	cmd := &cobra.Command{
+		Use:   "revoke NAME",
+		Short: "Remove an API key from all hosts",
+		Long: `Remove an API key from all hosts, with both of its secrets if it is being rotated. Its scoped
+tokens end with it. The question says when the key was last used. No member is restarted.` + jobHelp,
+		Example:           "  tidalctl keys revoke contractor\n  tidalctl keys revoke contractor --yes",
+		Args:              cobra.ExactArgs(1),
+		ValidArgsFunction: offerKeys(f).First,
+	}
+	cmd.Flags().BoolVar(&yes, "yes", false, "do not ask for a confirmation")
+
+	return newTaskCmd(f, cmd, func(args []string) (*task, error) {
+		if !auth.IsKeyName(args[0]) {
+			return nil, kit.BadArgument(fmt.Sprintf("%q is no name of a key; expected up to 63 letters, digits, dashes, dots and underscores", args[0]), "tidalctl keys list")
+		}
+		return revokeTask(f, args[0], yes), nil
+	})
+}
+
+func revokeTask(f *kit.Factory, name string, yes bool) *task {
+	t := &task{
+		f: f, notDone: "the key " + name + " was not revoked", unfinished: "the key " + name + " is not revoked on all hosts",
+		again: []string{"keys", "revoke", name},
+	}
+	t.change = func(ctx context.Context, j *job.Job) (string, error) {
+		credentials, _ := f.Credentials() // The job has connected with them.
+		if err := j.RevokeKey(name, credentials.Token, time.Now()); err != nil {
+			return "", revocationError(name, err)
+		}
+
+		use := "no member has seen it since its own start"
+		if idle := j.LastUse(name); idle != nil {
+			use = "it was last used " + words.AgeOf(idle) + " ago"
+		} else if j.RosterErr != nil {
+			use = "its last use is unknown"
+		}
+		effect := "the key " + name + " would be revoked on all hosts; " + use
+		if j.DryRun || !j.Changed() {
+			return effect, nil
+		}
+		return effect, f.Confirm(ctx, yes, "Revoke it?", ctl.Lines(effect))
+	}
+	t.deliver = func(ctx context.Context, j *job.Job, a *answer) error {
+		a.headline = "the key " + name + " is revoked"
+		if err := t.install(ctx, j, a); err != nil {
+			return err
+		}
+		return j.DiscardKey(ctx, name)
+	}
+	return t
+}
+
+func revocationError(name string, err error) error {
+	if unknown, ok := errors.AsType[*job.UnknownKeyError](err); ok {
+		return &ctl.NotFoundError{Kind: "key", Name: name, Nearest: api.Nearest(name, unknown.Known), Try: []string{"tidalctl keys list"}}
+	}
+	if refused, ok := errors.AsType[*job.RefusedError](err); ok && refused.Code == job.CodeOperatorKey {
+		return &ctl.RefusedError{Code: refused.Code, Detail: refused.Detail, Try: []string{"tidalctl rotate api-key " + name + " --now --install  # replaces its secret"}}
+	}
+	return err
+}
+
+// offerKeys completes the keys of the directory.
+func offerKeys(f *kit.Factory) kit.Names {
+	return func(ctx context.Context) []kit.Offer {
+		d, err := f.SetupDir("")
+		if err != nil {
+			return nil
+		}
+		return kit.Fixed(credential.KeyFileOf(d.Written(bundle.APIKeys)).Names()...)(ctx)
+	}
+}

@@ -1,0 +1,116 @@
+//go:build full || soak
+
+package hosts_test
+
+import (
+	"os"
+	"strings"
+	"testing"
+
+	"github.com/tidaldb/tidal/ctl"
+)
+
+func TestKeys_AreIssuedAndRevokedEverywhere(t *testing.T) {
+	l := newLab(t, "")
+	l.check(l.append("ann/prod/api.keys", "draft read "+strings.Repeat("d", 32)))
+
+	l.want(0, "a would get new files", "ann", "keys issue shop --roles write,read --dry-run")
+	l.expectKeys("operator", "a", "b", "c")
+	l.want(0, l.path("ann/prod/keys/shop.key"), "ann", "keys issue shop --roles write,read")
+	l.expectKeys("operator shop", "a", "b", "c")
+	secret := l.read("ann/prod/keys/shop.key")
+	if !strings.Contains(l.read("b/api.keys"), "shop read,write "+secret) {
+		t.Error("the file for the clients does not have the secret of the hosts")
+	}
+
+	l.want(0, "keeps its secret", "ann", "keys issue shop --roles read,write")
+	l.want(ctl.ExitRefused, "exists with the roles read,write", "ann", "keys issue shop --roles operate")
+	l.want(ctl.ExitRefused, "is in no bundle", "ann", "keys issue draft --roles read")
+	l.want(ctl.ExitNotFound, "did you mean: shop", "ann", "keys revoke shpo --yes")
+	l.want(ctl.ExitRefused, "rotate api-key operator --now --install", "ann", "keys revoke operator --yes")
+	l.want(ctl.ExitUsage, "pass --yes", "ann", "keys revoke shop")
+	l.want(0, "", "ann", "hosts sync")
+	l.expectKeys("operator shop", "a", "b", "c")
+
+	// A revocation ends a rotation of that key.
+	l.want(0, "waits for you", "ann", "rotate api-key shop --yes --install")
+	l.want(0, "the key shop is revoked", "ann", "keys revoke shop --yes")
+	l.expectKeys("operator", "a", "b", "c")
+	if l.exists("ann/prod/keys/shop.key") || l.exists("ann/prod/rotation-api-key-shop.json") || !strings.Contains(l.read("ann/prod/api.keys"), "draft") {
+		t.Error("the directory still has a secret of the key, or has lost the operator's draft")
+	}
+
+	l.want(0, "", "ann", "keys issue shop --roles read")
+	if l.read("ann/prod/keys/shop.key") == secret {
+		t.Error("a key of the same name has the revoked secret")
+	}
+
+	// "keys add" has been another name of "keys new" since the first release.
+	l.want(0, "other read ", "ann", "keys add other --roles read")
+	l.expectKeys("operator shop", "a")
+}
+
+func TestRevoke_SaysWhatIsLeftAndIsCompletedByAnyOperator(t *testing.T) {
+	l := newLab(t, "")
+	l.want(0, "", "ann", "keys issue shop --roles read")
+	l.addOperator("bob")
+
+	l.during("a.down b.down c.down", func() { l.want(ctl.ExitUnreachable, "nothing changed", "ann", "keys revoke shop --yes") })
+	l.during("a.down", func() {
+		l.want(ctl.ExitPartial, "not done on a;", "ann", "keys revoke shop --yes")
+		l.want(ctl.ExitPartial, "try    tidalctl -c prod keys revoke shop\n", "ann", "keys revoke shop")
+	})
+	l.expectKeys("operator", "b", "c")
+	l.want(0, "behind", "ann", "hosts list")
+
+	// Bob's directory has the key, and so has the only host that he reaches.
+	l.during("b.no-login c.no-login", func() { l.want(ctl.ExitRefused, "stale_directory", "bob", "keys issue other --roles read") })
+	l.want(0, "the key shop is revoked", "bob", "keys revoke shop")
+	l.expectKeys("operator", "a", "b", "c")
+	l.want(0, "the key shop is revoked", "ann", "keys revoke shop")
+}
+
+func TestKeys_ChangesThatDidNotKnowOfEachOtherAllCount(t *testing.T) {
+	l := newLab(t, "")
+	l.want(0, "", "ann", "keys issue old1 --roles read")
+	l.want(0, "", "ann", "keys issue old2 --roles read")
+	l.addOperator("bob")
+
+	l.during("b.down c.down", func() {
+		l.want(ctl.ExitPartial, "", "ann", "keys revoke old1 --yes")
+		l.want(ctl.ExitPartial, "", "ann", "keys issue new1 --roles read")
+	})
+	l.during("a.down", func() {
+		l.want(ctl.ExitPartial, "", "bob", "keys revoke old2 --yes")
+		l.want(ctl.ExitPartial, "", "bob", "keys issue new2 --roles read")
+	})
+
+	l.want(0, "every revocation counts", "bob", "certificates renew")
+	l.expectKeys("new1 new2 operator", "a", "b", "c")
+}
+
+func TestRevoke_ThatReachedNoHostSurvivesARefresh(t *testing.T) {
+	l := newLab(t, "")
+	l.want(0, "", "ann", "keys issue stolen --roles read")
+	l.addOperator("bob")
+
+	l.during("a.read-only b.read-only c.read-only", func() { l.want(ctl.ExitPartial, "Connection closed", "ann", "keys revoke stolen --yes") })
+	l.want(0, "", "bob", "keys issue shop --roles read")
+	l.want(0, "was outdated", "ann", "hosts sync")
+	l.expectKeys("operator shop", "a", "b", "c")
+}
+
+func TestRevoke_WaitsUntilTheMembersRefuseTheKey(t *testing.T) {
+	l := newLab(t, "")
+	l.want(0, "", "ann", "keys issue shop --roles read")
+
+	l.check(os.CopyFS(l.path("b.frozen"), os.DirFS(l.path("b"))))
+	for _, name := range []string{"api.keys", "peer.key"} {
+		l.check(os.Chmod(l.path("b.frozen", name), 0o600))
+	}
+	l.want(ctl.ExitTimeout, "b: it still accepts the key shop", "ann", "keys revoke shop --yes --timeout 1ns")
+	l.want(ctl.ExitTimeout, "b: it still accepts the key shop", "ann", "keys revoke shop --timeout 1ns")
+
+	// A member that does not run reads the files when it starts.
+	l.during("b.stopped", func() { l.want(0, "takes the files when it starts", "ann", "keys revoke shop") })
+}

@@ -1,0 +1,88 @@
+package hosts
+
+import (
+	"context"
+	"slices"
+	"strings"
+
+	"github.com/spf13/cobra"
+
+	"github.com/tidaldb/tidal/ctl/setup/bundle"
+	"github.com/tidaldb/tidal/ctl/setup/job"
+	"github.com/tidaldb/tidal/ctl/verbs/kit"
+)
+
+func newStartCmd(f *kit.Factory) *cobra.Command {
+	return newTaskCmd(f, &cobra.Command{
+		Use:   "start [MEMBER...]",
+		Short: "Take the bundles to their hosts, and start the members",
+		Long: `Run "tidalctl start" on the host of each member, with its bundle. The hosts need the package.
+Name a member that is new, or whose machine was replaced. The command can be repeated, and
+restarts no member that serves.
+
+Exit 0: the service runs on each host. 3: it does not on some, which the message names.`,
+		Example: "  tidalctl hosts start\n  tidalctl hosts start db4",
+		Args:    cobra.ArbitraryArgs,
+		ValidArgsFunction: func(cmd *cobra.Command, args []string, _ string) ([]cobra.Completion, cobra.ShellCompDirective) {
+			return offerMembers(f).Suggest(cmd, "", args...)
+		},
+	}, func(names []string) (*task, error) { return startTask(f, names), nil })
+}
+
+func startTask(f *kit.Factory, names []string) *task {
+	t := &task{
+		f: f, notDone: "no member was started", unfinished: "not all members were started", first: true,
+		again: append([]string{"hosts", "start"}, names...),
+	}
+
+	var members []bundle.Member
+	t.change = func(_ context.Context, j *job.Job) (_ string, err error) {
+		members, err = membersToStart(j, names)
+		started := kit.NamesOf(members, func(m bundle.Member) string { return m.Name })
+		return strings.Join(started, ", ") + " would be started", err
+	}
+	t.deliver = func(ctx context.Context, j *job.Job, a *answer) (err error) {
+		a.Members, err = j.Start(ctx, members)
+		for i, m := range members {
+			if a.Members[i].Done() {
+				a.Members[i].Detail = nextStepOf(j, m)
+			}
+		}
+		return err
+	}
+	return t
+}
+
+// membersToStart returns the named members. Without names, it leaves out those that are not in the roster, because they may have left.
+func membersToStart(j *job.Job, names []string) (members []bundle.Member, _ error) {
+	if len(names) == 0 {
+		return slices.DeleteFunc(slices.Clone(j.Dir.Members), func(m bundle.Member) bool {
+			_, belongs := j.Roster.Named(m.Name)
+			return j.RosterErr == nil && !belongs
+		}), nil
+	}
+
+	for _, name := range names {
+		m, err := memberNamed(j.Dir, name)
+		if err != nil {
+			return nil, err
+		}
+		if !slices.Contains(members, m) {
+			members = append(members, m)
+		}
+	}
+	return members, nil
+}
+
+// nextStepOf says what a member that was added later waits for; empty: nothing.
+func nextStepOf(j *job.Job, m bundle.Member) string {
+	b, err := j.Dir.Bundle(m)
+	if _, serves := j.Roster.Reporting().Named(m.Name); err != nil || serves || !b.Joins {
+		return ""
+	}
+
+	if b.JoinsAsNonVoter() {
+		return "with an empty disk, it waits for join --non-voter on its host"
+	}
+	return "with an empty disk, it waits for join on its host"
+}

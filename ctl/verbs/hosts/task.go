@@ -1,0 +1,306 @@
+package hosts
+
+import (
+	"context"
+	"errors"
+	"slices"
+	"strings"
+
+	"github.com/spf13/cobra"
+
+	"github.com/tidaldb/tidal/ctl"
+	"github.com/tidaldb/tidal/ctl/setup"
+	"github.com/tidaldb/tidal/ctl/setup/bundle"
+	"github.com/tidaldb/tidal/ctl/setup/job"
+	"github.com/tidaldb/tidal/ctl/setup/reach"
+	"github.com/tidaldb/tidal/ctl/setup/rotation"
+	"github.com/tidaldb/tidal/ctl/verbs/kit"
+	"github.com/tidaldb/tidal/daemon/api"
+	"github.com/tidaldb/tidal/tui/words"
+)
+
+const jobHelp = `
+
+The command reaches the hosts as "tidalctl hosts set" says. It refreshes the directory of
+init from them, makes the change, installs it on each host, and waits until the members use
+it. After an error or an interruption, the same command completes the change.
+
+Exit 0: done on all hosts. 3: a host is left, and the others have the change. 6: refused, or
+7: no host was reached; nothing changed. 124: a member does not use its new files in time
+(30s, or --timeout).`
+
+// The codes of the errors with the exit codes 3 and 7.
+const (
+	codeHostsLeft = "hosts_left"
+	codeNoHost    = "no_host"
+)
+
+// task is one command that changes the hosts.
+type task struct {
+	f *kit.Factory
+
+	// notDone is the first line of an error after which nothing has changed, and unfinished that of any other one.
+	notDone, unfinished string
+	// again is the command line that completes the task, without the name of the program.
+	again []string
+
+	// configure may adjust the options of the job. It may be nil.
+	configure func(*job.Options)
+	// confirm is called with a dry run of the job, before even the directory changes. It may be nil.
+	confirm func(context.Context, *job.Job) error
+	// change makes the change in memory, and says what it would do.
+	change func(context.Context, *job.Job) (effect string, _ error)
+	// deliver takes the change to the hosts, and fills in the answer.
+	deliver func(context.Context, *job.Job, *answer) error
+	// first is set if the hosts may have no member yet.
+	first bool
+}
+
+// newTaskCmd completes cmd, whose arguments make a task.
+func newTaskCmd(f *kit.Factory, cmd *cobra.Command, plan func(args []string) (*task, error)) *cobra.Command {
+	cmd.Annotations = ctl.ImpactChange.Annotation()
+	cmd.RunE = func(cmd *cobra.Command, args []string) error {
+		t, err := plan(args)
+		if err != nil {
+			return err
+		}
+		if err := t.run(cmd.Context()); err != nil {
+			return ctl.Failed(t.notDone, explained(err))
+		}
+		return nil
+	}
+
+	return f.WithPreview(cmd, func(ctx context.Context, args []string) ([]api.Check, error) {
+		t, err := plan(args)
+		if err != nil {
+			return nil, err
+		}
+		checks, err := t.preview(ctx)
+		return checks, explained(err)
+	})
+}
+
+func (t *task) run(ctx context.Context) error {
+	if err := t.f.MayChange(); err != nil {
+		return err
+	}
+	d, err := t.f.SetupDir("")
+	if err != nil {
+		return err
+	}
+
+	lock, err := rotation.Lock(d)
+	if busy, ok := errors.AsType[*rotation.RefusedError](err); ok {
+		return &ctl.RefusedError{Code: busy.Code, Detail: "another command is changing the hosts from " + d.Path, Retryable: true}
+	}
+	if err != nil {
+		return err
+	}
+	defer func() { _ = lock.Close() }() // The file has no content.
+
+	hosts, err := t.f.Hosts(d)
+	if err != nil {
+		return err
+	}
+	if t.confirm != nil {
+		options := t.options(hosts, true)
+		options.Note = func(string) {}
+		planned, err := t.f.OpenJob(ctx, d, options)
+		if err != nil {
+			return err
+		}
+		if err := t.confirm(ctx, planned); err != nil {
+			return err
+		}
+	}
+
+	j, err := t.open(ctx, d, t.options(hosts, false))
+	if err != nil {
+		return err
+	}
+	t.f.FollowDir(j.Dir, d.Members)
+	if _, err := t.change(ctx, j); err != nil {
+		return err
+	}
+
+	var a answer
+	err = t.deliver(ctx, j, &a)
+	return t.finish(a, err)
+}
+
+func (t *task) options(hosts *reach.Runner, dryRun bool) job.Options {
+	options := t.f.JobOptions(hosts, dryRun)
+	if t.configure != nil {
+		t.configure(&options)
+	}
+	return options
+}
+
+// open returns the job, with a directory that is up to date.
+func (t *task) open(ctx context.Context, d *setup.Dir, options job.Options) (*job.Job, error) {
+	j, err := t.f.OpenJob(ctx, d, options)
+	if err != nil || t.first {
+		return j, err
+	}
+	if !j.Reached() {
+		return nil, noHost(t.notDone, describe(j.States()), "tidalctl hosts set --help  # says how the hosts are reached")
+	}
+	if err := j.FollowRoster(); err != nil {
+		return nil, err
+	}
+
+	for _, line := range j.Dir.Uninstalled(j.Roster).Lines() {
+		t.f.Note("still to be installed: " + line)
+	}
+	if edits := j.Dir.Edits(); len(edits) > 0 {
+		t.f.Note("your edit of " + strings.Join(edits, " and ") + " stays out of the bundles until you run tidalctl bundle write")
+	}
+	return j, nil
+}
+
+func (t *task) preview(ctx context.Context) ([]api.Check, error) {
+	d, err := t.f.SetupDir("")
+	if err != nil {
+		return nil, err
+	}
+	hosts, err := t.f.Hosts(d)
+	if err != nil {
+		return nil, err
+	}
+	j, err := t.open(ctx, d, t.options(hosts, true))
+	if err != nil {
+		return nil, err
+	}
+	effect, err := t.change(ctx, j)
+	if err != nil {
+		return nil, err
+	}
+
+	var checks []api.Check
+	for _, o := range j.States() {
+		check := kit.Passed("host", "%s has the files already", o.Member)
+		if o.State == job.Behind {
+			check = kit.Passed("host", "%s would get new files", o.Member)
+		}
+		if o.Detail != "" {
+			check = api.Check{Code: "host", OK: true, Warning: true, Detail: o.Member + ": " + o.Detail}
+		}
+		checks = append(checks, check)
+	}
+	return append(checks, kit.Effect("%s", effect)), nil
+}
+
+// install is Job.Deliver with a display of its wait.
+func (t *task) install(ctx context.Context, j *job.Job, a *answer) error {
+	progress := t.f.Progress("waiting for the members")
+	defer progress.Clear()
+	j.Waiting = func(members []string) { progress.Show(strings.Join(members, ", ")) }
+
+	outcomes, err := j.Deliver(ctx)
+	a.Members = outcomes
+	return err
+}
+
+// finish prints the answer, and returns the error that says what is left. err is that of deliver.
+func (t *task) finish(a answer, err error) error {
+	if a.Members == nil {
+		return err
+	}
+
+	left := a.left()
+	a.Done = err == nil && len(left) == 0
+	if unwritten := t.f.Finish(a.document()); unwritten != nil || a.Done {
+		return unwritten
+	}
+
+	if said, ok := errors.AsType[*ctl.ActionError](err); ok && said.State != "" {
+		return err
+	}
+	e := &ctl.ActionError{
+		What: t.unfinished, Err: err, Effect: api.EffectApplied, Try: []string{commandLine(t.again)},
+		State: "changed, but not completely: the same command completes it",
+	}
+	if err != nil {
+		e.Try = append(ctl.Explain(err, ctl.ImpactChange).Try, e.Try...)
+		if inner, ok := errors.AsType[*ctl.ActionError](err); ok {
+			e.Err = inner.Err
+		}
+		return e
+	}
+
+	e.Err = &ctl.RefusedError{Code: codeHostsLeft, Detail: describe(left), Retryable: true}
+	e.Exit = ctl.ExitPartial
+	e.State = "not done on " + strings.Join(namesOf(left), ", ") + "; the same command completes it"
+	if !slices.ContainsFunc(left, func(o job.Outcome) bool { return o.State != job.NotInUse }) {
+		e.Err = &ctl.TimeoutError{After: t.f.Timeout(kit.MembersTimeout), Last: describe(left)}
+		e.Exit = 0
+	}
+	e.Try = append(e.Try, advise(left)...)
+	return e
+}
+
+// advise returns the commands that remove what keeps some members from a change.
+func advise(left []job.Outcome) (try []string) {
+	for _, o := range left {
+		switch {
+		case len(o.Edited) > 0 && o.State != job.Unreached:
+			try = append(try,
+				"tidalctl hosts sync --take-edits "+o.Member+"  # gives the edit of "+strings.Join(o.Edited, " and ")+" to all hosts",
+				"tidalctl hosts sync --overwrite  # or discards it")
+		case o.State == job.Unreached:
+			try = append(try, "tidalctl members remove "+words.Quote(o.Member)+"  # only if its host is gone for good")
+		case o.State == job.Empty:
+			try = append(try, "tidalctl hosts start "+words.Quote(o.Member))
+		case o.State == job.NotInUse && !slices.Contains(try, "tidalctl doctor"):
+			try = append(try, "tidalctl doctor")
+		}
+	}
+	return try
+}
+
+// noHost is the error of a command that has read the files of no host.
+func noHost(what, reasons, try string) error {
+	unread := &ctl.RefusedError{Code: codeNoHost, Detail: "no host was read: " + reasons, Try: []string{try}, Retryable: true}
+	return &ctl.ActionError{What: what, Err: unread, Exit: ctl.ExitUnreachable}
+}
+
+// explained gives the errors of package job their exit codes, and returns other errors as they are.
+func explained(err error) error {
+	if refused, ok := errors.AsType[*job.RefusedError](err); ok {
+		return &ctl.RefusedError{Code: refused.Code, Detail: refused.Detail}
+	}
+	return err
+}
+
+func commandLine(args []string) string {
+	line := "tidalctl"
+	for _, arg := range args {
+		if strings.HasPrefix(arg, "--") { // The flags are constants of this package.
+			line += " " + arg
+		} else {
+			line += " " + words.Quote(arg)
+		}
+	}
+	return line
+}
+
+// memberNamed returns a member of the directory.
+func memberNamed(d *setup.Dir, name string) (bundle.Member, error) {
+	m, listed := d.Member(name)
+	if !listed {
+		names := kit.NamesOf(d.Members, func(m bundle.Member) string { return m.Name })
+		return m, &ctl.NotFoundError{Kind: "member", Name: name, Nearest: api.Nearest(name, names), Try: []string{"tidalctl hosts list", "tidalctl bundle add HOST  # for a new one"}}
+	}
+	return m, nil
+}
+
+// offerMembers completes the members of the directory, which need not run.
+func offerMembers(f *kit.Factory) kit.Names {
+	return func(ctx context.Context) []kit.Offer {
+		d, err := f.SetupDir("")
+		if err != nil {
+			return nil
+		}
+		return kit.Fixed(kit.NamesOf(d.Members, func(m bundle.Member) string { return m.Name })...)(ctx)
+	}
+}

@@ -1,0 +1,166 @@
+package kit
+
+import (
+	"context"
+	"errors"
+	"fmt"
+	"os"
+	"slices"
+	"time"
+
+	"github.com/charmbracelet/x/term"
+
+	"github.com/tidaldb/tidal/ctl"
+	"github.com/tidaldb/tidal/ctl/client"
+	"github.com/tidaldb/tidal/ctl/setup"
+	"github.com/tidaldb/tidal/ctl/setup/bundle"
+	"github.com/tidaldb/tidal/ctl/setup/job"
+	"github.com/tidaldb/tidal/ctl/setup/reach"
+	"github.com/tidaldb/tidal/ctl/setup/survey"
+	"github.com/tidaldb/tidal/ctl/waits"
+	"github.com/tidaldb/tidal/daemon/api"
+)
+
+const (
+	// hostTimeout bounds one command on a host, unless --timeout is longer. It leaves time to answer a question of ssh.
+	hostTimeout = 2 * time.Minute
+	// MembersTimeout bounds the wait for the members to read their files, where --timeout is not given.
+	MembersTimeout = 30 * time.Second
+)
+
+// Hosts returns the runner that reaches the hosts as "tidalctl hosts set" has said for a directory.
+func (f *Factory) Hosts(d *setup.Dir) (*reach.Runner, error) {
+	ways, err := reach.Load(d)
+	if err != nil {
+		unreadable := &ctl.ConfigError{Where: d.File(reach.File), Err: err}
+		return nil, &ctl.ActionError{What: "the hosts were not reached", Err: unreadable, Try: []string{"tidalctl hosts set --help  # delete the file, and say it again"}}
+	}
+	return f.HostsBy(ways), nil
+}
+
+// HostsBy returns the runner for some ways.
+func (f *Factory) HostsBy(ways reach.Ways) *reach.Runner {
+	r := &reach.Runner{Ways: ways, Timeout: max(hostTimeout, f.Timeout(0))}
+	if f.CanAsk() {
+		r.AskPassword = f.askPassword
+	}
+	return r
+}
+
+// askPassword reads a line from the terminal without showing it.
+func (f *Factory) askPassword(ctx context.Context, m bundle.Member) (string, error) {
+	terminal, ok := f.IO.In.(*os.File)
+	if !ok {
+		return "", errors.New("sudo needs a password, and there is no terminal")
+	}
+	state, err := term.GetState(terminal.Fd())
+	if err != nil {
+		return "", err
+	}
+
+	resume := waits.Mute(ctx)
+	defer resume()
+	_, _ = fmt.Fprintf(f.IO.Err, "password for sudo on %s: ", m.Name) // There is no other place to report a failure.
+	defer func() { _, _ = fmt.Fprintln(f.IO.Err) }()
+
+	type answer struct {
+		password []byte
+		err      error
+	}
+	typed := make(chan answer, 1)
+	go func() { // It ends with its line, or with the process.
+		password, err := term.ReadPassword(terminal.Fd())
+		typed <- answer{password, err}
+	}()
+
+	select {
+	case a := <-typed:
+		return string(a.password), a.err
+	case <-ctx.Done():
+		return "", errors.Join(context.Cause(ctx), term.Restore(terminal.Fd(), state))
+	}
+}
+
+// ConnectTo returns a client with the keys of the context, which also asks the members that the directory has gained since.
+func (f *Factory) ConnectTo(d *setup.Dir) (*client.Client, error) {
+	endpoints, _, err := f.Target()
+	if err != nil {
+		return nil, err
+	}
+
+	endpoints = slices.Clone(endpoints)
+	for _, m := range d.Members {
+		if !slices.Contains(endpoints, m.URL()) {
+			endpoints = append(endpoints, m.URL())
+		}
+	}
+	return f.On(endpoints, f.IO).Client(0)
+}
+
+// JobOptions returns the options of a job that reaches the hosts with a runner.
+func (f *Factory) JobOptions(hosts *reach.Runner, dryRun bool) job.Options {
+	return job.Options{
+		Runner: hosts, DryRun: dryRun, Timeout: f.Timeout(MembersTimeout), Note: f.Note,
+		Connect: func(d *setup.Dir) (survey.Cluster, error) { return f.ConnectTo(d) },
+	}
+}
+
+// OpenJob is job.Open with the errors of a command. It reads the directory again, because the caller has taken the lock since.
+func (f *Factory) OpenJob(ctx context.Context, d *setup.Dir, o job.Options) (*job.Job, error) {
+	current, err := setup.Open(d.Path)
+	if err != nil {
+		return nil, &ctl.ConfigError{Where: d.Path, Err: err}
+	}
+
+	// On a terminal, a line about the wait would cover a question of ssh.
+	if !f.CanAsk() {
+		end := waits.Begin(ctx, "the hosts")
+		defer end()
+	}
+
+	j, err := job.Open(ctx, current, o)
+	if stale, ok := errors.AsType[*survey.StaleError](err); ok {
+		return nil, &ctl.RefusedError{
+			Code: CodeStaleDirectory, Detail: stale.Error() + "; no host with that change was reached", Try: []string{"tidalctl hosts list"}, Retryable: true,
+		}
+	}
+	if edited, ok := errors.AsType[*job.EditedError](err); ok {
+		return nil, &ctl.RefusedError{Code: bundle.CodeEditedFile, Detail: edited.Error(), Try: []string{"tidalctl hosts sync --take-edits " + edited.Member}}
+	}
+	return j, err
+}
+
+// FollowDir gives the contexts of a directory the endpoints of its members, after a job has refreshed it. former are the members that
+// it had before. The directory is written by then, so a failure is only noted.
+func (f *Factory) FollowDir(d *setup.Dir, former []bundle.Member) {
+	before := NamesOf(former, bundle.Member.URL)
+	after := NamesOf(d.Members, bundle.Member.URL)
+
+	contexts, err := f.Contexts()
+	for _, c := range contexts.Contexts {
+		if c.CAFile != d.File(bundle.Authorities) {
+			continue
+		}
+
+		hasLeft := func(endpoint string) bool {
+			return slices.Contains(before, endpoint) && !slices.Contains(after, endpoint)
+		}
+		endpoints := slices.DeleteFunc(slices.Clone(c.Endpoints), hasLeft)
+		for _, endpoint := range after {
+			if !slices.Contains(before, endpoint) && !slices.Contains(endpoints, endpoint) {
+				endpoints = append(endpoints, endpoint)
+			}
+		}
+		if len(endpoints) > 0 && !slices.Equal(endpoints, c.Endpoints) {
+			err = errors.Join(err, contexts.SetEndpoints(c.Name, endpoints))
+		}
+	}
+	if err != nil {
+		f.Note(fmt.Sprintf("the endpoints of the context were not updated: %v", err))
+	}
+}
+
+// MemberOf returns a member of the roster as a directory would have it.
+func MemberOf(r api.Region) bundle.Member {
+	return bundle.Member{Name: r.Name, HTTPAddr: r.HTTPAddr, GRPCAddr: r.GRPCAddr}
+}

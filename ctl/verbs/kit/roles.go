@@ -1,0 +1,39 @@
+package kit
+
+import (
+	"fmt"
+	"slices"
+	"strings"
+
+	"github.com/spf13/cobra"
+
+	"github.com/tidaldb/tidal/daemon/auth"
+)
+
+func keyRoles() []string {
+	return NamesOf(auth.Roles(), func(r auth.Role) string { return string(r) })
+}
+
+// FlagRoles gives cmd the flag --roles for a new API key.
+func FlagRoles(cmd *cobra.Command, roles *[]string) {
+	cmd.Flags().StringSliceVar(roles, "roles", nil, "the `LIST` of what the key permits: "+strings.Join(keyRoles(), ", "))
+	Fixed(keyRoles()...).CompleteList(cmd, ",", "roles")
+}
+
+// CheckNewKey refuses a name or the value of FlagRoles that no API key can have.
+func CheckNewKey(name string, roles []string) error {
+	if !auth.IsKeyName(name) {
+		return BadArgument(fmt.Sprintf("%q is no name for a key; use up to 63 letters, digits, dashes, dots and underscores", name))
+	}
+
+	known := keyRoles()
+	if len(roles) == 0 {
+		return BadArgument("--roles is missing; expected some of " + strings.Join(known, ", "))
+	}
+	for _, role := range roles {
+		if !slices.Contains(known, role) {
+			return BadArgument(fmt.Sprintf("--roles: %q is not one of %s", role, strings.Join(known, ", ")))
+		}
+	}
+	return nil
+}
