@@ -196,6 +196,17 @@ func TestProtected_EveryCommandThatChanges(t *testing.T) {
 	for _, kind := range []string{"certificates", "authority", "peer-key"} {
 		line["rotate "+kind] = "--yes"
 	}
+	maps.Copy(line, map[string]string{
+		"hosts set":          "", // These two change only files on this machine.
+		"hosts fetch":        "",
+		"hosts start":        "a",
+		"hosts sync":         "--yes",
+		"keys issue":         "shop --roles read",
+		"keys revoke":        "shop --yes",
+		"config set":         "drills.enabled=true --yes",
+		"config unset":       "drills.enabled --yes",
+		"certificates renew": "--yes",
+	})
 	line["rotate api-key"] = "gateway --yes"
 	for _, kind := range []string{"items", "signals", "embeddings"} {
 		line["import "+kind] = "testdata/import.csv --yes"

@@ -175,6 +175,13 @@ func TestSchema_OfWhatEveryVerbPrints(t *testing.T) {
 	for _, line := range []string{"certificates", "authority", "peer-key", "api-key operator"} {
 		lines["tidalctl rotate "+strings.Fields(line)[0]] = []string{"rotate " + line + " --dry-run"} // TestRotate_… checks the documents of a directory.
 	}
+	for _, line := range []string{
+		"hosts list", "hosts set --reset", "hosts start", "hosts sync", "hosts fetch prod", "keys issue shop --roles read", "keys revoke shop",
+		"config set drills.enabled=true", "config unset drills.enabled", "certificates renew",
+	} {
+		// Without a directory of init, these reach no host. Package hosts tests their results.
+		lines["tidalctl "+strings.Join(strings.Fields(line)[:2], " ")] = []string{line}
+	}
 	lines["tidalctl drill show"] = []string{"drill show leader-loss", "drill show restore"}
 	for _, action := range []string{"kill", "start", "restart", "pause", "resume", "empty", "slow-disk", "hang-disk", "thin-link", "starve", "crash-loop"} {
 		lines["tidalctl faults "+action] = []string{"faults " + action + " us-east"}

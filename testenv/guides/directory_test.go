@@ -12,8 +12,6 @@ import (
 const (
 	directoryPage    = "directory.md"
 	certificatesPage = "certificates.md"
-
-	installAll = "for m in db1 db2 db3; do ssh $m.example sudo tidalctl bundle install - < prod/$m.bundle; done"
 )
 
 // atDesk returns a script that runs commands as the colleague, who works on db4 and has contexts and a directory of their own.
@@ -40,18 +38,18 @@ func TestGuides_TwoOperatorsATimerAndALostDirectory(t *testing.T) {
 	// The colleague gets a directory, which is outdated once the key is revoked.
 	o.run("ssh db4.example mkdir authority", "scp -q prod/authority.pem prod/authority.key db4.example:authority/")
 	o.run(atDesk(section(t, directoryPage, "A second operator")...))
-	o.run("tidalctl bundle add db4.example", "ssh db4.example sudo tidalctl start - < prod/db4.bundle")
-	o.run("cp prod/db2.bundle old.bundle", "sed -i /^contractor/d prod/api.keys")
-	o.expect("tidalctl bundle write", "remove the API key contractor on db1, db2, db3 (last used")
-	o.run(installAll)
-	o.until(statusOf("db2", "contractor.key"), "401")
+	o.run("tidalctl bundle add db4.example", "tidalctl hosts start db4")
+	o.run("cp prod/db2.bundle old.bundle")
+	o.expect("tidalctl keys revoke contractor --dry-run", "it was last used")
+	o.run("tidalctl keys revoke contractor --yes")
+	o.expectStatus("401", "contractor.key", "db1", "db2", "db3")
 
-	o.refused(atDesk(section(t, directoryPage, "An outdated copy")...), ctl.ExitRefused, "would add the API key contractor on db1, db2, db3")
+	o.refused(atDesk(section(t, manualPage, "Refresh an outdated copy")...), ctl.ExitRefused, "would add the API key contractor on db1, db2, db3")
 	o.refused(atDesk("tidalctl rotate certificates --yes"), ctl.ExitRefused, "stale_directory")
 	o.refused(atDesk("ssh db2.example sudo tidalctl bundle install --overwrite - < prod/db2.bundle"), ctl.ExitRefused, "bring back the API key contractor")
 	o.refused("ssh db5.example sudo tidalctl start - < old.bundle", ctl.ExitRefused, "would add the API key contractor")
 	o.refused("ssh db4.example sudo tidalctl join --yes", ctl.ExitRefused, "it still has the API key contractor")
-	o.run("ssh db4.example sudo tidalctl bundle install - < prod/db4.bundle", "ssh db4.example sudo tidalctl join --dry-run")
+	o.run("tidalctl hosts start db4", "ssh db4.example sudo tidalctl join --dry-run")
 	o.run("ssh db4.example sudo systemctl disable --now tidald", "tidalctl bundle remove db4")
 
 	// The timer renews from that outdated directory, and keeps a name that was added since.
@@ -66,11 +64,22 @@ func TestGuides_TwoOperatorsATimerAndALostDirectory(t *testing.T) {
 	o.expect(atDesk("systemctl is-active tidal-renew.timer"), "active")
 	o.expect(shared, "alive")
 
+	// The next night, nothing is due. A host without a login fails the job.
+	const job = "sudo systemctl start tidal-renew.service"
+	before = o.Run(certificate)
+	o.run(atDesk(job, "tidalctl hosts set db1 --via 'ssh nobody@{host} sudo'"))
+	o.refused(atDesk(job), 1, "tidal-renew.service failed")
+	o.expect(atDesk("systemctl --failed"), "tidal-renew.service")
+	if o.Run(certificate) != before {
+		t.Error("the job has renewed a certificate that was not due")
+	}
+	o.follow(directoryPage, "An outdated copy")
+
 	o.run("rm -r prod")
 	lost := section(t, directoryPage, "A lost directory")
-	o.expect(lost[1], "the next step is: tidalctl -c prod rotate authority")
-	for _, command := range lost[2:] {
-		o.run(lost[0] + "; " + command + " --yes")
+	o.expect(lost[0], "the next step is: tidalctl -c prod rotate authority")
+	for _, command := range lost[1:] {
+		o.run(command + " --yes")
 		o.load.useCredentials(o.applicationKey(), o.Path("prod/clients.pem"))
 	}
 	o.expect(shared, "alive")

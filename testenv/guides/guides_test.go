@@ -42,17 +42,15 @@ func TestGuides_FromInitToRotation(t *testing.T) {
 func (o *operator) rotate() {
 	o.t.Helper()
 	const credentials = "sha256sum prod/members/db5.pem prod/ca.pem prod/peer.key prod/api.keys"
-	first := section(o.t, rotatePage, "")
-	variable := first[0]
 
-	steps := [][]string{first[1:]}
-	for _, heading := range []string{"The authority", "The peer key", "An API key"} {
+	var steps [][]string
+	for _, heading := range []string{"", "The authority", "The peer key", "An API key"} {
 		steps = append(steps, section(o.t, rotatePage, heading))
 	}
 	for i, commands := range steps {
 		before := strings.Split(o.Run(credentials), "\n")[i]
 		for _, command := range commands {
-			o.run(variable + "; " + command + " --yes")
+			o.run(command + " --yes")
 			o.load.useCredentials(o.applicationKey(), o.Path("prod/clients.pem"))
 		}
 		if strings.Contains(o.Run(credentials), before) {

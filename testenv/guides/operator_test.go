@@ -110,11 +110,6 @@ status: {member: 20s}`
 	o.follow(startPage, "Start the members")
 	o.follow(startPage, "Connect")
 	o.follow(startPage, "Give your application a key")
-
-	// A request with a key that a member has not read yet would be a security event.
-	for _, member := range []string{"db1", "db2", "db3"} {
-		o.until("tidalctl logs "+member, "changed file is in use")
-	}
 	o.load = startLoad(o.t, o.applicationKey(), o.Path("prod/clients.pem"), "db1", "db2", "db3")
 }
 

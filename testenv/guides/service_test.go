@@ -134,6 +134,7 @@ func TestStart_Converges(t *testing.T) {
 		t.Errorf("the processes %s have become %s", before, now)
 	}
 
+	o.expect("tidalctl hosts sync", "new settings wait for a restart of")
 	o.follow(systemdPage, "Repeat the start")
 	o.follow(startPage, "Start the members")
 	o.expect("tidalctl config show | grep drills.enabled", "true")

@@ -84,7 +84,7 @@ func (o *operator) startCluster() {
 		tidalctl keys new backup --roles backup >> prod/api.keys
 		echo 'drills: {enabled: true}' >> prod/tidal.yaml
 		tidalctl bundle write
-		for name in us-east us-west ap-south; do ssh $name.example sudo tidalctl start - < prod/$name.bundle; done
+		tidalctl hosts start
 
 		ssh us-east.example sudo install -d -o tidal -g tidal /backups/orders
 
@@ -133,11 +133,14 @@ func (o *operator) byHand() {
 	o.typeIn(steps)
 }
 
+// asking matches a command that asks before it begins.
+var asking = regexp.MustCompile(`(?m)^tidalctl (rotate|rolling) .*$`)
+
 // byCommand runs the commands above the numbered steps, and answers their question with yes.
 func (o *operator) byCommand() {
 	o.t.Helper()
 	intro, _, _ := strings.Cut(o.page, "\n1. ")
-	o.typeIn(strings.ReplaceAll(intro, " --exec ", " --yes --exec "))
+	o.typeIn(asking.ReplaceAllString(intro, "$0 --yes"))
 }
 
 // expectMembers checks the roster, and that the cluster is healthy.
