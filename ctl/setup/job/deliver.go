@@ -71,9 +71,9 @@ func (j *Job) States() (all []Outcome) {
 		switch {
 		case h.err != nil:
 			o.fail(h.err)
-		case h.files.Origin != "" && !j.Dir.Lineage().Knows(h.files.Descent().Edition):
+		case h.files.Origin != "" && !j.Dir.Lineage().Knows(h.files.Edition):
 			o.State = Ahead
-		case j.changed, h.files.Edition != j.Dir.Lineage().Edition, j.Overwrite && len(o.Edited) > 0:
+		case j.changed, h.files.Inferred, h.files.Edition != j.Dir.Lineage().Edition, j.Overwrite && len(o.Edited) > 0:
 			o.State = Behind
 		default:
 			o.State = Current

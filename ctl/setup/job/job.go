@@ -100,7 +100,7 @@ func Look(ctx context.Context, d *setup.Dir, o Options) (*Job, error) {
 	return j, j.read(ctx)
 }
 
-// Open is Look, and then brings the directory up to date. The error is a *survey.StaleError if a member has a change that none of the
+// Open is Look, and then brings the directory up to date. The error is a *judge.Refusal if a member has a change that none of the
 // hosts which were read has.
 func Open(ctx context.Context, d *setup.Dir, o Options) (*Job, error) {
 	j, err := Look(ctx, d, o)

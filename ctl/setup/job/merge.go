@@ -57,7 +57,7 @@ func mergeKeys(truth *setup.Truth, sources []setup.Source, own bundle.Manifest) 
 // headsOf returns the sources whose edition no other source replaces.
 func headsOf(sources []setup.Source) []setup.Source {
 	return slices.DeleteFunc(slices.Clone(sources), func(s setup.Source) bool {
-		return slices.ContainsFunc(sources, func(other setup.Source) bool { return slices.Contains(other.Replaces, s.Descent().Edition) })
+		return slices.ContainsFunc(sources, func(other setup.Source) bool { return slices.Contains(other.Replaces, s.Edition) })
 	})
 }
 
@@ -65,7 +65,7 @@ func headsOf(sources []setup.Source) []setup.Source {
 // an edit on a host nor a version without editions keeps such a list.
 func recordAllRevocations(heads, sources []setup.Source) bool {
 	edited := slices.ContainsFunc(sources, func(s setup.Source) bool { return slices.Contains(s.Edited(), bundle.APIKeys) })
-	unlisted := slices.ContainsFunc(heads, func(s setup.Source) bool { return s.Edition == "" || s.Earlier != heads[0].Earlier })
+	unlisted := slices.ContainsFunc(heads, func(s setup.Source) bool { return s.Inferred || s.Earlier != heads[0].Earlier })
 	return !edited && !unlisted
 }
 

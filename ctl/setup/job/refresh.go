@@ -34,7 +34,7 @@ func (j *Job) nextSources() []setup.Source {
 			unedited = append(unedited, h.files)
 		}
 	}
-	if slices.ContainsFunc(unedited, func(s setup.Source) bool { return !j.Dir.Lineage().Knows(s.Descent().Edition) }) {
+	if slices.ContainsFunc(unedited, func(s setup.Source) bool { return !j.Dir.Lineage().Knows(s.Edition) }) {
 		return unedited
 	}
 
@@ -47,7 +47,7 @@ func (j *Job) nextSources() []setup.Source {
 	j.TakeEdits = ""
 
 	// The edit replaces the files from which it was made.
-	others := slices.DeleteFunc(unedited, func(s setup.Source) bool { return s.Descent().Edition == edited.Descent().Edition })
+	others := slices.DeleteFunc(unedited, func(s setup.Source) bool { return s.Edition == edited.Edition })
 	return append([]setup.Source{edited}, others...)
 }
 
@@ -64,7 +64,7 @@ func (e *EditedError) Error() string {
 // checkEditedHosts refuses to go on if the last change of the cluster is only on hosts that also have an edit.
 func (j *Job) checkEditedHosts() error {
 	for _, h := range j.targets {
-		if edits := j.edits(h); len(edits) > 0 && !j.Dir.Lineage().Knows(h.files.Descent().Edition) {
+		if edits := j.edits(h); len(edits) > 0 && !j.Dir.Lineage().Knows(h.files.Edition) {
 			return &EditedError{Member: h.Name, Files: edits}
 		}
 	}

@@ -3,6 +3,7 @@ package drill
 import (
 	"context"
 	"os"
+	"slices"
 
 	"github.com/tidaldb/tidal/ctl"
 	"github.com/tidaldb/tidal/ctl/client"
@@ -71,7 +72,9 @@ func RestartMembers(ctx context.Context, f *kit.Factory, c *client.Client, hosts
 	if healthy := healthCheck(s); healthy.Warning {
 		f.Note("warning: " + healthy.Detail)
 	}
-	for _, line := range warnings(checks...) {
+
+	// That the restart changes settings is its purpose here.
+	for _, line := range warnings(slices.DeleteFunc(checks, func(c api.Check) bool { return c.Code == "restart_pending" })...) {
 		f.Note(line)
 	}
 

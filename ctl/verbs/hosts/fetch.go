@@ -13,6 +13,7 @@ import (
 	"github.com/tidaldb/tidal/ctl"
 	"github.com/tidaldb/tidal/ctl/setup"
 	"github.com/tidaldb/tidal/ctl/setup/bundle"
+	"github.com/tidaldb/tidal/ctl/setup/job"
 	"github.com/tidaldb/tidal/ctl/setup/reach"
 	"github.com/tidaldb/tidal/ctl/verbs/kit"
 	"github.com/tidaldb/tidal/daemon/api"
@@ -32,9 +33,10 @@ func newFetchCmd(f *kit.Factory) *cobra.Command {
 	cmd := &cobra.Command{
 		Use:   "fetch NAME HOST...",
 		Short: "Make the directory and the context of a cluster from one of its hosts",
-		Long: `Make the directory of init and the context NAME from the files of the first HOST that responds.
-That is for a second operator, a lost directory, or a cluster that was set up by hand. HOST has
-the form [MEMBER=]HOST. The hosts are not changed, and --via is stored as by "tidalctl hosts set".
+		Long: `Make the directory of init and the context NAME from the files of the hosts. The first HOST that
+responds names the others. That is for a second operator, a lost directory, or a cluster that
+was set up by hand. HOST has the form [MEMBER=]HOST. The hosts are not changed, and --via is
+stored as by "tidalctl hosts set".
 
 No host has the key of the authority. Without --ca-file and --ca-key-file, the directory can
 change keys and settings, but can neither renew certificates nor add members.`,
@@ -103,6 +105,11 @@ func (o *fetchOptions) fetch(ctx context.Context, name string, hosts []string, f
 
 	runner := o.f.HostsBy(o.waysOf(name, members))
 	archive, err := firstArchive(ctx, runner, members)
+	if err != nil {
+		return nil, err
+	}
+
+	archive, err = job.Latest(ctx, runner, archive)
 	if err != nil {
 		return nil, err
 	}

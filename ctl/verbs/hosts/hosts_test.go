@@ -86,6 +86,12 @@ func TestFetch_TakesTheFirstHostThatResponds(t *testing.T) {
 		l.want(0, "unreached", "bob", "hosts fetch prod a b --via VIA --dir ~/prod")
 	})
 
+	// The host that is named has missed a change.
+	l.during("a.down", func() { l.want(ctl.ExitPartial, "", "ann", "keys issue missed --roles read") })
+	l.want(0, "behind", "eve", "hosts fetch prod a --via VIA --dir ~/prod")
+	l.want(0, "", "eve", "hosts sync")
+	l.expectKeys("missed operator", "a")
+
 	l.want(0, "", "bob", "keys issue shop --roles read")
 	l.want(ctl.ExitConfig, "lacks the key of the authority", "bob", "certificates renew")
 	l.want(0, "current", "bob", "hosts fetch prod c --ca-file "+l.path("ann/prod/authority.pem")+" --ca-key-file "+l.path("ann/prod/authority.key"))

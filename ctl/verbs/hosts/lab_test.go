@@ -81,9 +81,10 @@ type lab struct {
 }
 
 // newLab starts the members a, b and c for the operator ann. flags are those of init.
+//
+// The tests do not run in parallel, because a process that one of them forks would hold the lock of another one until it has started.
 func newLab(t *testing.T, flags string) *lab {
 	testenv.NeedsLinux(t, "tar")
-	t.Parallel()
 	l := &lab{t: t, root: t.TempDir()}
 	l.write("login", login)
 	l.want(0, "", "ann", "init prod a b c --dir ~/prod "+flags)

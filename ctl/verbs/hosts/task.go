@@ -3,18 +3,22 @@ package hosts
 import (
 	"context"
 	"errors"
+	"io"
 	"slices"
 	"strings"
+	"time"
 
 	"github.com/spf13/cobra"
 
 	"github.com/tidaldb/tidal/ctl"
+	"github.com/tidaldb/tidal/ctl/client"
 	"github.com/tidaldb/tidal/ctl/setup"
 	"github.com/tidaldb/tidal/ctl/setup/bundle"
 	"github.com/tidaldb/tidal/ctl/setup/job"
 	"github.com/tidaldb/tidal/ctl/setup/reach"
 	"github.com/tidaldb/tidal/ctl/setup/rotation"
 	"github.com/tidaldb/tidal/ctl/verbs/kit"
+	"github.com/tidaldb/tidal/ctl/waits"
 	"github.com/tidaldb/tidal/daemon/api"
 	"github.com/tidaldb/tidal/tui/words"
 )
@@ -34,6 +38,8 @@ const (
 	codeHostsLeft = "hosts_left"
 	codeNoHost    = "no_host"
 )
+
+const lockInterval = 250 * time.Millisecond
 
 // task is one command that changes the hosts.
 type task struct {
@@ -89,10 +95,7 @@ func (t *task) run(ctx context.Context) error {
 		return err
 	}
 
-	lock, err := rotation.Lock(d)
-	if busy, ok := errors.AsType[*rotation.RefusedError](err); ok {
-		return &ctl.RefusedError{Code: busy.Code, Detail: "another command is changing the hosts from " + d.Path, Retryable: true}
-	}
+	lock, err := t.lock(ctx, d)
 	if err != nil {
 		return err
 	}
@@ -126,6 +129,27 @@ func (t *task) run(ctx context.Context) error {
 	var a answer
 	err = t.deliver(ctx, j, &a)
 	return t.finish(a, err)
+}
+
+// lock waits for a while if another command uses the directory, because that may be the timer.
+func (t *task) lock(ctx context.Context, d *setup.Dir) (io.Closer, error) {
+	end := waits.Begin(ctx, "another command in "+d.Path)
+	defer end()
+
+	deadline := time.Now().Add(t.f.Timeout(kit.MembersTimeout))
+	for {
+		lock, err := rotation.Lock(d)
+		busy, held := errors.AsType[*rotation.RefusedError](err)
+		if !held {
+			return lock, err
+		}
+		if time.Now().After(deadline) {
+			return nil, &ctl.RefusedError{Code: busy.Code, Detail: "another command is changing the hosts from " + d.Path, Retryable: true}
+		}
+		if client.Sleep(ctx, lockInterval) != nil {
+			return nil, context.Cause(ctx)
+		}
+	}
 }
 
 func (t *task) options(hosts *reach.Runner, dryRun bool) job.Options {

@@ -15,6 +15,7 @@ import (
 	"github.com/tidaldb/tidal/ctl/setup"
 	"github.com/tidaldb/tidal/ctl/setup/bundle"
 	"github.com/tidaldb/tidal/ctl/setup/job"
+	"github.com/tidaldb/tidal/ctl/setup/judge"
 	"github.com/tidaldb/tidal/ctl/setup/reach"
 	"github.com/tidaldb/tidal/ctl/setup/survey"
 	"github.com/tidaldb/tidal/ctl/waits"
@@ -119,7 +120,7 @@ func (f *Factory) OpenJob(ctx context.Context, d *setup.Dir, o job.Options) (*jo
 	}
 
 	j, err := job.Open(ctx, current, o)
-	if stale, ok := errors.AsType[*survey.StaleError](err); ok {
+	if stale, ok := errors.AsType[*judge.Refusal](err); ok {
 		return nil, &ctl.RefusedError{
 			Code: CodeStaleDirectory, Detail: stale.Error() + "; no host with that change was reached", Try: []string{"tidalctl hosts list"}, Retryable: true,
 		}

@@ -87,7 +87,7 @@ func RefreshCommand(d *setup.Dir, host string) string {
 func Outdated(d *setup.Dir, stale *judge.Refusal) error {
 	return &ctl.RefusedError{
 		Code: CodeStaleDirectory, Detail: stale.Error(),
-		Try: []string{RefreshCommand(d, stale.Source()) + "  # then repeat your change"},
+		Try: []string{"tidalctl hosts sync  # then repeat your change", RefreshCommand(d, stale.Source()) + "  # or by hand"},
 	}
 }
 

@@ -1,0 +1,57 @@
+package job
+
+import (
+	"bytes"
+	"context"
+	"slices"
+	"time"
+
+	"github.com/tidaldb/tidal/ctl/setup"
+	"github.com/tidaldb/tidal/ctl/setup/bundle"
+	"github.com/tidaldb/tidal/ctl/setup/memberlist"
+	"github.com/tidaldb/tidal/ctl/setup/reach"
+)
+
+// Latest returns an archive from which a directory can be made. It begins with the archive of one host, which may have missed a change,
+// and so also reads the other hosts that this one lists.
+func Latest(ctx context.Context, runner *reach.Runner, archive []byte) ([]byte, error) {
+	first, err := setup.ReadSource("-", bytes.NewReader(archive))
+	if err != nil || first.Origin == "" {
+		return archive, err
+	}
+
+	var others []bundle.Member
+	entries, _ := memberlist.Entries([]byte(first.List)) // A host of an earlier version has no list.
+	for _, e := range entries {
+		if e.Name != first.Member.Name {
+			others = append(others, bundle.Member{Name: e.Name, HTTPAddr: e.HTTPAddr, GRPCAddr: e.GRPCAddr})
+		}
+	}
+
+	read := make([]setup.Source, len(others))
+	runner.Each(others, func(i int, m bundle.Member) {
+		if files, err := runner.Archive(ctx, m); !reach.IsUnreached(err) {
+			read[i], _ = setup.ReadSource("-", bytes.NewReader(files)) // A host without files has nothing to add.
+		}
+	})
+	if err := context.Cause(ctx); err != nil {
+		return nil, err
+	}
+
+	// As in a refresh, an edit stays on its host, unless there are no other files.
+	sources := slices.DeleteFunc(append(read, first), func(s setup.Source) bool {
+		return s.Bundle == nil || s.Origin != first.Origin || len(s.Edited()) > 0
+	})
+	isKnown := !slices.ContainsFunc(sources, func(s setup.Source) bool { return !first.Knows(s.Edition) })
+	hasTwin := slices.ContainsFunc(sources, func(s setup.Source) bool { return s.Edition == first.Edition })
+	if isKnown && (len(first.Edited()) == 0 || !hasTwin) {
+		return archive, nil
+	}
+
+	truth, err := setup.Combine(first.Cluster, sources, time.Now())
+	if err != nil {
+		return nil, err
+	}
+	mergeKeys(truth, sources, bundle.Manifest{})
+	return truth.Encode()
+}
