@@ -25,8 +25,9 @@ const maxValidDays = 3650
 const rotateHelp = `
 
 Each step changes the directory of "tidalctl init" and writes new bundles. The next step
-begins when every member reports that it uses them. No member is restarted. The bundles
-have no other change, and the command refuses if the directory is an old copy.
+begins when every member reports that it uses them. No member is restarted. Of your edits,
+the bundles get only the keys and roles that you have deleted from api.keys. The command names
+every other change that they carry, and refuses if the directory is an old copy.
 
 --install reaches the hosts as "tidalctl hosts set" says. It first refreshes an old copy,
 and then installs the bundles. In its place, --exec runs on this machine, in a shell, for
@@ -70,7 +71,7 @@ it again with --clients-ready.`,
 			Long: `Replace the secret of an API key, which keeps its name and its roles. The command stops once
 the members accept both secrets: give keys/NAME.key to the clients, and run it again with
 --clients-ready, which revokes the old secret. If that secret was used in the last five
-minutes, the command says so and asks first.`,
+minutes, the command says so, and at a terminal it asks first.`,
 		}),
 	)
 }
@@ -89,9 +90,11 @@ type rotateOptions struct {
 	DryRun                 bool
 	Yes                    bool
 
-	hosts               *reach.Runner // nil without Install
-	continues           bool          // an earlier command has begun the rotation
-	revocationConfirmed bool          // the operator knows that the secret is in use
+	hosts *reach.Runner // nil without Install
+
+	continues           bool // an earlier command has begun the rotation
+	revocationConfirmed bool // the operator knows that the secret is in use
+	revokedInUse        bool // see rotationAnswer
 }
 
 // newRotateKindCmd completes cmd, which has the texts of one kind.
