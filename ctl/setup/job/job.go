@@ -25,6 +25,7 @@ import (
 
 	"github.com/tidaldb/tidal/ctl/setup"
 	"github.com/tidaldb/tidal/ctl/setup/bundle"
+	"github.com/tidaldb/tidal/ctl/setup/credential"
 	"github.com/tidaldb/tidal/ctl/setup/reach"
 	"github.com/tidaldb/tidal/ctl/setup/survey"
 )
@@ -46,6 +47,8 @@ type Options struct {
 	TakeEdits string
 	// Overwrite makes the bundles replace the files that were edited on a host.
 	Overwrite bool
+	// Rotating names an API key whose edits are left to its rotation.
+	Rotating string
 
 	// Note shows a remark, and Waiting the members that Deliver waits for. Waiting may be nil.
 	Note    func(string)
@@ -108,6 +111,10 @@ func Open(ctx context.Context, d *setup.Dir, o Options) (*Job, error) {
 		return nil, err
 	}
 
+	if err := j.takeRevocations(); err != nil {
+		return nil, err
+	}
+
 	for range maxRefreshes {
 		sources := j.nextSources()
 		if sources == nil {
@@ -125,6 +132,24 @@ func Open(ctx context.Context, d *setup.Dir, o Options) (*Job, error) {
 		return nil, err
 	}
 	return j, j.Dir.CheckCurrent(j.Roster)
+}
+
+// takeRevocations revokes the keys that the operator has deleted from the key file, as every command does that writes bundles. They are
+// stored before a refresh, which would set that file aside.
+func (j *Job) takeRevocations() error {
+	revoked, err := j.Dir.TakeRevocations(j.Rotating)
+	if err != nil {
+		j.Note("warning: " + err.Error())
+	}
+	if len(revoked) == 0 {
+		return nil
+	}
+
+	j.Note("warning: the bundles also revoke " + credential.Describe(revoked) + ", as your edit asks")
+	if j.DryRun {
+		return nil
+	}
+	return j.Dir.Publish()
 }
 
 // read asks for the roster, and reads the hosts of its members that were not read before.

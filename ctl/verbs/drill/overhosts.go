@@ -97,7 +97,9 @@ func (o *rotateOptions) refresh(ctx context.Context, dir *setup.Dir) (_ *setup.D
 	if err != nil {
 		return nil, err
 	}
-	j, err := o.f.OpenJob(ctx, dir, o.f.JobOptions(o.hosts, o.DryRun))
+	options := o.f.JobOptions(o.hosts, o.DryRun)
+	options.Rotating = o.Key
+	j, err := o.f.OpenJob(ctx, dir, options)
 	if err != nil {
 		return nil, err
 	}

@@ -8,6 +8,7 @@ import (
 	"testing"
 
 	"github.com/tidaldb/tidal/ctl"
+	"github.com/tidaldb/tidal/ctl/setup/credential"
 )
 
 func TestKeys_AreIssuedAndRevokedEverywhere(t *testing.T) {
@@ -98,6 +99,12 @@ func TestRevoke_ThatReachedNoHostSurvivesARefresh(t *testing.T) {
 	l.want(0, "", "bob", "keys issue shop --roles read")
 	l.want(0, "was outdated", "ann", "hosts sync")
 	l.expectKeys("operator shop", "a", "b", "c")
+
+	// So does a line that was only deleted from the file.
+	l.write("ann/prod/api.keys", string(credential.KeyFile(l.read("ann/prod/api.keys")).With("shop", nil)))
+	l.want(0, "", "bob", "keys issue other --roles read")
+	l.want(0, "also revoke the API key shop", "ann", "certificates renew")
+	l.expectKeys("operator other", "a", "b", "c")
 }
 
 func TestRevoke_WaitsUntilTheMembersRefuseTheKey(t *testing.T) {
