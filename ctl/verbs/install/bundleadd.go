@@ -155,7 +155,7 @@ func (o *addOptions) run(ctx context.Context, host string) error {
 }
 
 func (o *addOptions) advise(a *addition) {
-	next := "next, copy the bundle to " + a.member.Host() + ", and run there: sudo tidalctl start " + filepath.Base(a.dir.BundlePath(a.member.Name))
+	next := "next, run tidalctl hosts start " + a.member.Name + ", or copy the bundle to " + a.member.Host() + ", and run there: sudo tidalctl start " + filepath.Base(a.dir.BundlePath(a.member.Name))
 	b, err := a.dir.Bundle(a.member)
 	switch {
 	case err != nil || !b.Joins || a.formerURL != "":

@@ -308,5 +308,5 @@ func (o *initOptions) advise(d *setup.Dir) {
 	}
 
 	example := words.Quote(filepath.Base(d.BundlePath(d.Members[0].Name)))
-	o.f.Note("next, copy each bundle to its host, and run there, for example: sudo tidalctl start " + example)
+	o.f.Note("next, run tidalctl hosts start; or copy each bundle to its host, and run there, for example: sudo tidalctl start " + example)
 }
