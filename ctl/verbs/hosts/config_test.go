@@ -23,7 +23,7 @@ func TestConfig_RestartsEachMemberOnceAndOnlyWhenAllHaveTheFile(t *testing.T) {
 	l.during("c.down", func() { l.want(ctl.ExitPartial, "no member restarts until", "ann", set) })
 	l.during("c.stopped", func() { l.want(ctl.ExitTimeout, "does not respond", "ann", set+" --timeout 1ns") })
 	l.expectRestarts("")
-	l.during("b.no-restart", func() { l.want(ctl.ExitFailed, "left to restart: b, c", "ann", set) })
+	l.during("b.no-restart", func() { l.want(ctl.ExitPartial, "left to restart: b, c", "ann", set) })
 	l.want(0, "the members run with the settings", "ann", set)
 	l.want(0, "the hosts have the settings", "ann", "config set drills.enabled=true")
 	l.expectRestarts("a b c")

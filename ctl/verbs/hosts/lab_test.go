@@ -120,7 +120,7 @@ func (l *lab) commands(base *ctl.Factory) []*cobra.Command {
 func (l *lab) restart(_ context.Context, _ *kit.Factory, _ *client.Client, _ *reach.Runner, members []string) error {
 	for _, name := range members {
 		if l.exists(name + ".no-restart") {
-			return errors.New(name + " does not restart")
+			return &ctl.RefusedError{Code: "not_healthy", Detail: name + " does not restart"}
 		}
 		l.write(name+".running", l.read(name, bundle.Settings))
 		l.check(l.append("restarts", name))

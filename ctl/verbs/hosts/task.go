@@ -245,7 +245,13 @@ func (t *task) finish(a answer, err error) error {
 		State: "changed, but not completely: the same command completes it",
 	}
 	if err != nil {
-		e.Try = append(ctl.Explain(err, ctl.ImpactChange).Try, e.Try...)
+		cause := ctl.Explain(err, ctl.ImpactChange)
+		e.Try = append(cause.Try, e.Try...)
+
+		// A later step, such as the restart, was refused. That exit code would say that nothing has changed.
+		if cause.Exit == ctl.ExitRefused {
+			e.Exit = ctl.ExitPartial
+		}
 		if inner, ok := errors.AsType[*ctl.ActionError](err); ok {
 			e.Err = inner.Err
 		}
