@@ -52,7 +52,7 @@ purge)
 
 	if [ -d "$dir" ] && irreplaceable "$dir/."; then
 		# The directory itself has data, so only the files of a bundle and of the backup units are known to be safe to delete.
-		(cd "$dir" && rm -f member.pem member.key peer.key api.keys operator.key backup.key backup.env tidald.env)
+		(cd "$dir" && rm -f member.pem member.key peer.key api.keys operator.key backup.key backup.env tidald.env started.json)
 		echo "tidal: the other files in $dir were kept; delete them yourself if you no longer need them"
 	elif [ -d "$dir" ]; then
 		purge "$dir"

@@ -12,13 +12,6 @@ import (
 
 const backupPage = "backup.md"
 
-// addBackupKey returns the commands of the guide to keys, for the key that the guide to backups asks for.
-func addBackupKey(t *testing.T) []string {
-	t.Helper()
-	commands := section(t, startPage, "Give your application a key")
-	return renamed(renamed(commands, "gateway", "backup"), "read,write", "backup")
-}
-
 // stoppedBackups prints the result of the check backups_stopped, whatever the other checks have found.
 const stoppedBackups = `tidalctl doctor | awk '$1 == "backups_stopped" {print "result:", $2}'`
 
@@ -35,9 +28,10 @@ func TestBackups_GoOnAfterTheirHostIsLost(t *testing.T) {
 	o.follow(startPage, "Start the members")
 	o.follow(startPage, "Connect")
 
-	enable := section(t, backupPage, "Turn on backups")
+	turnOn := section(t, backupPage, "Turn on backups")
+	issueKey, enable := turnOn[0], turnOn[1:]
 	o.refused(enable[0], ctl.ExitRefused, "no key with the role backup")
-	o.run(addBackupKey(t)...)
+	o.run(issueKey)
 	o.refused("ssh db1.example sudo tidalctl backup enable /etc", ctl.ExitUsage, "name an empty directory or a store")
 	o.run(enable...)
 	o.until(stoppedBackups, "result: ok")

@@ -42,7 +42,6 @@ func TestReadme_FromThePackageToARestore(t *testing.T) {
 	o.run(withShortNames(section(t, membersPage, "Remove a member"))...)
 
 	o.run("tidalctl items set kept n=1 --replace --yes")
-	o.run(withShortNames(addBackupKey(t))...)
 	o.run(withShortNames(section(t, backupPage, "Turn on backups"))...)
 	o.expectFollowing()
 	o.run(withShortNames(section(t, systemdPage, "Save a backup by hand"))...)

@@ -133,7 +133,7 @@ func readBackupKey(topology []byte) (name, secret string, err error) {
 		return "", "", &ctl.RefusedError{
 			Code:   "key",
 			Detail: file + " has no key with the role backup and without the roles write and operate; add one to the cluster, and repeat the command",
-			Try:    []string{"tidalctl keys --help"},
+			Try:    []string{"tidalctl keys issue backup --roles backup  # where you ran init"},
 		}
 	}
 	return name, secret, nil

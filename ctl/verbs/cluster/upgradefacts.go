@@ -28,8 +28,9 @@ func readRemaining(ctx context.Context, f *kit.Factory, c *client.Client) (upgra
 		return a, source, err
 	}
 
-	facts := upgradeFacts{status: a.status, version: f.Build.Version, capabilities: ident.Supported.Names()}
-	if usesBundles(f) {
+	_, noDirectory := f.SetupDir("")
+	facts := upgradeFacts{status: a.status, version: f.Build.Version, capabilities: ident.Supported.Names(), hasDirectory: noDirectory == nil}
+	if facts.hasDirectory || isHostWithBundle(f) {
 		facts.oldBundles = membersWithOldBundles(ctx, c, a.status)
 	}
 	if a.leader && slices.Contains(a.Active, ident.CapTitles.String()) {
@@ -40,11 +41,8 @@ func readRemaining(ctx context.Context, f *kit.Factory, c *client.Client) (upgra
 	return a, source, nil
 }
 
-// usesBundles reports whether the context is that of a directory of init, or of a host with a bundle.
-func usesBundles(f *kit.Factory) bool {
-	if _, err := f.SetupDir(""); err == nil {
-		return true
-	}
+// isHostWithBundle reports whether the context is that of this host, and its files come from a bundle.
+func isHostWithBundle(f *kit.Factory) bool {
 	installed, err := bundle.Installed(f.HostDir())
 	return err == nil && installed.Cluster == f.Context()
 }

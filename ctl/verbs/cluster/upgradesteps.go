@@ -10,8 +10,13 @@ import (
 	"github.com/tidaldb/tidal/tui/words"
 )
 
-// restartCommand restarts the members of the packages.
-const restartCommand = "tidalctl rolling restart --exec 'ssh {host} sudo systemctl restart tidald'"
+// restartCommand returns the command that restarts the members of the packages. The directory of init says how their hosts are reached.
+func restartCommand(hasDirectory bool) string {
+	if hasDirectory {
+		return "tidalctl rolling restart"
+	}
+	return "tidalctl rolling restart --exec 'ssh {host} sudo systemctl restart tidald'"
+}
 
 // upgradeStep is something that remains to do after, or for, an upgrade.
 type upgradeStep struct {
@@ -28,6 +33,8 @@ type upgradeFacts struct {
 	// version and capabilities are those of this tidalctl.
 	version      string
 	capabilities []string
+	// hasDirectory is set if the context has a directory of init.
+	hasDirectory bool
 
 	oldBundles  []string // the members whose hosts have a bundle of 0.4.0
 	oldAnalysis []string // the collections with an analysis before the latest
@@ -48,9 +55,9 @@ func remainingSteps(a upgradeAnswer, facts upgradeFacts) []upgradeStep {
 	behind := a.named(func(m upgradeMember) bool { return isBehind(m, newest, facts) })
 	switch {
 	case behind != "":
-		add("restart", restartCommand, "install the new version on the hosts of %s, and restart the members", behind)
+		add("restart", restartCommand(facts.hasDirectory), "install the new version on the hosts of %s, and restart the members", behind)
 	case len(versionsOf(a.Members)) > 1:
-		add("restart", restartCommand, "install one version on all hosts, and restart the members, which run %s", strings.Join(versionsOf(a.Members), " and "))
+		add("restart", restartCommand(facts.hasDirectory), "install one version on all hosts, and restart the members, which run %s", strings.Join(versionsOf(a.Members), " and "))
 	}
 
 	if loading := loadingMembers(facts.status); len(loading) > 0 {
@@ -69,7 +76,7 @@ func remainingSteps(a upgradeAnswer, facts upgradeFacts) []upgradeStep {
 		add("tidalctl", "", "install the members' version of tidalctl on this machine, which has %s", facts.version)
 	}
 	if len(facts.oldBundles) > 0 {
-		add("bundles", "tidalctl bundle write", "write the bundles and install them on the hosts of %s, which cannot recognize an outdated bundle yet", strings.Join(facts.oldBundles, ", "))
+		add("bundles", "tidalctl hosts sync", "from the directory of init, give new bundles to the hosts of %s, which cannot recognize an outdated bundle yet", strings.Join(facts.oldBundles, ", "))
 	}
 	if behind == "" && hasSilentFollower(facts.status) {
 		add("backup_follower", "", "restart backup follow with the new tidalctl, so that doctor fails if it stops")
