@@ -27,6 +27,7 @@ import (
 type machine struct {
 	Addresses
 	name     string
+	number   int  // in the order of the names, from 0
 	declared bool // in the topology file; otherwise it joins
 	votes    bool // once it has joined; otherwise it joins as a non-voter
 
@@ -79,13 +80,14 @@ func newCluster(t *testing.T, site Site, in Incident) *cluster {
 	}
 	c.traffic.c = c
 	for i := range in.Voters + in.NonVoters {
-		m := &machine{name: fmt.Sprintf("m%d", i+1), declared: i < in.Voters}
+		m := &machine{name: fmt.Sprintf("m%d", i+1), number: i, declared: i < in.Voters}
 		m.Addresses = site.Add(m.name)
 		if m.declared {
 			c.file += fmt.Sprintf("  - {name: %s, grpc_addr: %q, http_addr: %q}\n", m.name, m.GRPC, m.HTTP)
 		}
 		c.machines = append(c.machines, m)
 	}
+	c.buildWorld()
 	t.Cleanup(c.traffic.stop)
 	if in.Secure {
 		c.credentials = c.createCredentials()

@@ -21,9 +21,10 @@
 // Half of the drawn clusters have TLS and API keys. In fake time, every fifth is minutes old at its first fault, and every fiftieth
 // is hours old.
 //
-// PlayLinks draws a state for each direction of each link instead, with a light or a heavy load, slow look-ups of names, and idle
-// clients that hold all connections of a member. It checks whom the verdict blames. Then it gives a command, and compares the outcome
-// with the forecast of its dry run: who leads, and which members take writes. A command that is refused must have changed nothing.
+// PlayLinks draws a World first: round trips of up to 300 ms, and names with a dead second address. Then it draws a state for each
+// direction of each link, a load, slow look-ups of names, and idle clients that hold all connections of a member. It checks whom the
+// verdict blames, and counts the alarms and the transfers of leadership if no link has a fault. Then it gives a command, and compares the
+// outcome with the forecast of its dry run: who leads, and which members take writes. A command that is refused must have changed nothing.
 //
 // The operator works on a Site. Simulated runs whole daemons in the fake time of testing/synctest, on testenv/simnet and
 // testenv/simfs. Unlike testenv/sim it includes HTTP, gRPC and tidalctl, so status requests suffer the faults like all

@@ -1,6 +1,7 @@
 package operator
 
 import (
+	"bytes"
 	"encoding/binary"
 	"fmt"
 	"maps"
@@ -10,6 +11,7 @@ import (
 	"path/filepath"
 	"sync"
 	"testing"
+	"time"
 
 	"golang.org/x/sys/unix"
 
@@ -104,27 +106,62 @@ func (g *gates) connect(near net.Conn, to, behind string) {
 		return
 	}
 	defer func() { _ = far.Close() }()
-	carry := func(source, sink net.Conn, sender, receiver string) {
-		defer func() { _, _ = source.Close(), sink.Close() }()
-		buffer := make([]byte, 32<<10)
-		random := rand.New(rand.NewPCG(rand.Uint64(), 0))
-		for {
-			n, err := source.Read(buffer)
-			if link := g.link(sender, receiver); link != (simnet.Link{}) {
-				pass(link.TravelTime(random))
+	var back sync.WaitGroup
+	back.Go(func() { g.carry(far, near, [2]string{to, from}, [2]string{from, to}) })
+	g.carry(near, far, [2]string{from, to}, [2]string{from, to})
+	back.Wait()
+}
+
+// chunk is a part of a stream that is under way. One without data is the end of the stream.
+type chunk struct {
+	data    []byte
+	arrival time.Time
+}
+
+// carry copies one direction of a connection, and then closes both ends. way has the member that sends and the one that receives, and
+// dialled the member that has dialled and the other one.
+func (g *gates) carry(source, sink net.Conn, way, dialled [2]string) {
+	underWay := make(chan chunk, 1024)
+	go g.read(source, way, underWay)
+
+	for c := range underWay {
+		pass(time.Until(c.arrival))
+		if !g.pass(g.cuts, dialled[0], dialled[1]) || c.data == nil {
+			break
+		}
+
+		// The rest of the stream is lost behind a packet that is too large, until an end gives the connection up.
+		if g.link(way[0], way[1]).Drops(len(c.data)) {
+			for range underWay {
 			}
-			if !g.pass(g.cuts, from, to) || err != nil {
-				return
-			}
-			if _, err := sink.Write(buffer[:n]); err != nil {
-				return
-			}
+			break
+		}
+		if _, err := sink.Write(c.data); err != nil {
+			break
 		}
 	}
-	var back sync.WaitGroup
-	back.Go(func() { carry(far, near, to, from) })
-	carry(near, far, from, to)
-	back.Wait()
+
+	_ = source.Close()
+	_ = sink.Close()
+	for range underWay { // The reader ends with its source.
+	}
+}
+
+// read puts a stream on its way. It does not wait for a chunk to arrive, so the distance does not limit the bandwidth.
+func (g *gates) read(source net.Conn, way [2]string, underWay chan<- chunk) {
+	defer close(underWay)
+
+	buffer := make([]byte, 32<<10)
+	random := rand.New(rand.NewPCG(rand.Uint64(), 0))
+	for {
+		n, err := source.Read(buffer)
+		arrival := time.Now().Add(g.link(way[0], way[1]).TravelTime(random))
+		if err != nil {
+			underWay <- chunk{arrival: arrival}
+			return
+		}
+		underWay <- chunk{bytes.Clone(buffer[:n]), arrival}
+	}
 }
 
 // pass waits while a direction is blocked. It reports false if the member that was dialled has ended meanwhile, or the dialler is unknown.

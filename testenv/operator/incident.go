@@ -15,6 +15,7 @@ type Incident struct {
 	Shards    bool
 	Secure    bool          // the cluster has TLS and API keys
 	Age       time.Duration // how long the members have run before the first fault; only in fake time
+	World     World
 	Faults    []Fault
 }
 

@@ -37,6 +37,7 @@ func (it item) path() string { return "/items/" + it.id + "?collection=" + it.co
 type ledger struct {
 	c           *cluster
 	only        *machine // the one member that gets writes; nil: any does
+	content     string   // of each item of write
 	written     int
 	loadedBytes int // by load
 	items       []item
@@ -80,7 +81,12 @@ func (l *ledger) send(method, path string, body any) http.Header {
 func (l *ledger) write(collection string) bool {
 	l.written++
 	id := fmt.Sprint("item-", l.written)
-	header := l.send(http.MethodPost, "/items", map[string]string{"collection": collection, "id": id})
+	body := map[string]string{"collection": collection, "id": id}
+	if l.content != "" {
+		body["content"] = l.content
+	}
+
+	header := l.send(http.MethodPost, "/items", body)
 	if header == nil {
 		return false
 	}

@@ -17,6 +17,7 @@ const (
 	Cut      LinkState = "cut"      // for good
 	Flapping LinkState = "flapping" // it is cut for flapDown, and then works for flapUp
 	Closed   LinkState = "closed"   // to new connections
+	Narrow   LinkState = "narrow"   // it drops the packets above largestPacket
 )
 
 // LinkFault is a direction of a link that is not well. From and To count as Fault.Machine does.
@@ -32,7 +33,8 @@ type LinkIncident struct {
 	// Sick is the machine whose links all have one fault, if the others have none; otherwise -1.
 	Sick int
 
-	Heavy bool // the clients write 700 kB a second or more
+	Heavy  bool // the clients write 700 kB a second or more
+	Steady bool // otherwise, they write 60 kB a second or more
 	// These must do no harm.
 	SlowLookups bool // of the names of members
 	IdleClients bool // hold all connections of the first leader
@@ -60,22 +62,29 @@ func DrawLinks(seed uint64) LinkIncident {
 	in := LinkIncident{Sick: -1, Heavy: r.IntN(4) == 0, SlowLookups: r.IntN(4) == 0, IdleClients: r.IntN(4) == 0}
 	in.Incident = Incident{Seed: seed, Voters: []int{3, 3, 5}[r.IntN(3)], NonVoters: r.IntN(4) / 3, Shards: r.IntN(3) == 0, Secure: r.IntN(3) == 0}
 
+	in.World = drawWorld(r, in.Voters+in.NonVoters)
+	in.Steady = r.IntN(2) == 0 && !in.Heavy
+
 	in.Command = linkCommands[r.IntN(len(linkCommands))]
 	in.AboutLeader = r.IntN(2) == 0 && !strings.HasPrefix(in.Command, "promote")
 	in.Target = r.IntN(in.Voters)
 
-	states := []LinkState{Slow, Lossy, Cut, Cut, Flapping, Closed}
+	states := []LinkState{Slow, Lossy, Cut, Cut, Flapping, Closed, Narrow}
 	switch kind := r.IntN(10); {
-	case kind == 0:
-		in.ThinLinks = r.IntN(2) == 0
-	case kind < 5:
+	case kind < 2:
+		in.ThinLinks = r.IntN(4) == 0
+	case kind < 6:
 		in.Sick = r.IntN(2) // It is the leader or a follower.
 		in.Links = linksOf(in.Sick, in.Voters+in.NonVoters, states[r.IntN(len(states))], r.IntN(3))
 	default:
 		for range 1 + r.IntN(3) {
 			from := r.IntN(in.Voters + in.NonVoters)
 			to := (from + 1 + r.IntN(in.Voters+in.NonVoters-1)) % (in.Voters + in.NonVoters)
-			in.add(LinkFault{from, to, states[r.IntN(len(states))]}, r.IntN(2) == 0)
+			state := states[r.IntN(len(states))]
+
+			// No probe shows that only the large packets to a non-voter are dropped, until their sender leads.
+			unseen := state == Narrow && to >= in.Voters
+			in.add(LinkFault{from, to, state}, r.IntN(2) == 0 || unseen)
 		}
 	}
 	return in
@@ -126,7 +135,8 @@ func (in LinkIncident) has(states ...LinkState) bool {
 
 func (in LinkIncident) String() string {
 	var text strings.Builder
-	fmt.Fprintf(&text, "%s, heavy %t, slow look-ups %t, idle clients %t, thin links %t", in.Incident, in.Heavy, in.SlowLookups, in.IdleClients, in.ThinLinks)
+	fmt.Fprintf(&text, "%s, %s, heavy %t, steady %t", in.Incident, in.World, in.Heavy, in.Steady)
+	fmt.Fprintf(&text, ", slow look-ups %t, idle clients %t, thin links %t", in.SlowLookups, in.IdleClients, in.ThinLinks)
 	for _, f := range in.Links {
 		fmt.Fprintf(&text, "; %d to %d is %s", f.From, f.To, f.State)
 	}

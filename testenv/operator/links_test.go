@@ -26,6 +26,10 @@ func reportedLinks() map[string]LinkIncident {
 
 	busy := sick(0, Slow, inward)
 	busy.Heavy = true
+	betweenRegions := sick(0, Slow, inward)
+	betweenRegions.World = Apart(3, 80*time.Millisecond)
+	betweenRegions.Steady = true
+
 	narrowed := LinkIncident{Incident: Incident{Voters: 5}, Sick: -1, Heavy: true, ThinLinks: true, Command: "promote {} --yes", Target: 1}
 	return map[string]LinkIncident{
 		"RemovalOfTheLeaderBetweenCutFollowers": apart("members remove {} --confirm={}", 0),
@@ -35,6 +39,13 @@ func reportedLinks() map[string]LinkIncident {
 		"RemovalOfACopyThatCannotMove": {
 			Incident: Incident{Voters: 3, Shards: true}, Links: linksOf(0, 3, Closed, bothWays), Sick: 0,
 			Command: "members remove {} --confirm={}", AboutLeader: true,
+		},
+		"RemovalOfTheLeaderBetweenNarrowFollowers": {
+			Incident: three, Links: []LinkFault{{1, 2, Narrow}, {2, 1, Narrow}}, Sick: -1, Command: "members remove {} --confirm={}",
+		},
+		"SlowLeaderBetweenRegions": betweenRegions,
+		"QuietAtTheGreatestDistance": {
+			Incident: Incident{Voters: 3, World: Apart(3, greatestRoundTrip)}, Sick: -1, Steady: true, Command: "promote {} --yes", Target: 1,
 		},
 		"FlappingFollower":            sick(1, Flapping, inward),
 		"BusyLeaderWithASlowLink":     busy,
@@ -50,7 +61,7 @@ func TestLinks_ReportedIncidents(t *testing.T) {
 	all := reportedLinks()
 	for _, name := range slices.Sorted(maps.Keys(all)) {
 		t.Run(name, func(t *testing.T) {
-			inBubble(t, func(t *testing.T) { PlayLinks(t, NewSimulated(t), all[name]) })
+			inBubble(t, func(t *testing.T) { PlayLinks(t, NewSimulated(t), all[name], &QuietRuns{}) })
 		})
 	}
 }
@@ -81,11 +92,13 @@ func TestLinks_AMemberWhoseConnectionsAreAllBusyIsNamed(t *testing.T) {
 
 func TestLinks_DrawnIncidents(t *testing.T) {
 	testenv.Long(t)
+	var quiet QuietRuns
 	for seed := *firstSeed; seed < *firstSeed+*seeds; seed++ {
 		t.Run(fmt.Sprint(seed), func(t *testing.T) {
-			inBubble(t, func(t *testing.T) { PlayLinks(t, NewSimulated(t), DrawLinks(seed)) })
+			inBubble(t, func(t *testing.T) { PlayLinks(t, NewSimulated(t), DrawLinks(seed), &quiet) })
 		})
 	}
+	t.Log(&quiet)
 }
 
 // The successor of the leader has worse links, and the leader cannot take over again until its reseed has ended.

@@ -4,11 +4,11 @@ import (
 	"context"
 	"net/http"
 	"slices"
+	"strings"
 	"sync"
 	"testing"
 	"time"
 
-	"github.com/tidaldb/tidal/ctl"
 	"github.com/tidaldb/tidal/ctl/doctor/verdict"
 	"github.com/tidaldb/tidal/ctl/verbs/kit"
 	"github.com/tidaldb/tidal/daemon/api"
@@ -35,6 +35,7 @@ const (
 	flapDown       = 3 * time.Second
 	flapUp         = 5 * time.Second
 	slowLookupTime = 1500 * time.Millisecond
+	largestPacket  = 1400
 	// importBytesPerSecond is what all links carry in an incident with ThinLinks. Heartbeats queue behind entries, so Raft itself
 	// keeps no leader on links that need an election timeout for the largest write.
 	importBytesPerSecond = 2 << 20
@@ -49,7 +50,8 @@ type linkPlay struct {
 }
 
 // PlayLinks fails t unless the verdict names the members whose links are bad, and a command does what its forecast has said.
-func PlayLinks(t *testing.T, site Site, in LinkIncident) {
+// It adds a run without a fault to quiet.
+func PlayLinks(t *testing.T, site Site, in LinkIncident, quiet *QuietRuns) {
 	t.Log(in)
 	if limited, ok := site.(interface{ LimitClients() }); ok && in.IdleClients {
 		limited.LimitClients()
@@ -68,8 +70,11 @@ func PlayLinks(t *testing.T, site Site, in LinkIncident) {
 	}
 
 	load := lightTraffic
-	if in.Heavy {
+	switch {
+	case in.Heavy:
 		load = bulkTraffic
+	case in.Steady:
+		load = steadyTraffic
 	}
 	p.traffic.start(load)
 	pass(3 * time.Second)
@@ -79,7 +84,7 @@ func PlayLinks(t *testing.T, site Site, in LinkIncident) {
 	p.breakLinks()
 	switch {
 	case len(in.Links) == 0:
-		p.checkHealthy(before)
+		p.checkQuiet(before, quiet)
 	case in.Sick >= 0:
 		p.checkSick(p.machines[in.Sick], began)
 	default:
@@ -91,6 +96,9 @@ func PlayLinks(t *testing.T, site Site, in LinkIncident) {
 
 	// What remains is about links that stay as they are, which a load changes.
 	p.traffic.start(lightTraffic)
+	if in.has(Narrow) {
+		p.ledger.content = strings.Repeat(".", 3*largestPacket)
+	}
 	p.checkForecast()
 	p.repair()
 	p.ledger.audit()
@@ -99,9 +107,9 @@ func PlayLinks(t *testing.T, site Site, in LinkIncident) {
 // repair ends the faults that may keep the members from a leader for good.
 func (p *linkPlay) repair() {
 	for _, f := range p.in.Links {
-		from, to := p.machines[f.From].name, p.machines[f.To].name
-		p.site.SetLink(from, to, simnet.Link{})
-		p.site.SetCut(from, to, false)
+		from, to := p.machines[f.From], p.machines[f.To]
+		p.setLink(from, to, simnet.Link{})
+		p.site.SetCut(from.name, to.name, false)
 	}
 
 	p.tidalctl("heal", "--all")
@@ -122,20 +130,22 @@ func (c *cluster) holdConnections(m *machine) {
 func (p *linkPlay) breakLinks() {
 	var flapping [][2]string
 	for _, f := range p.in.Links {
-		from, to := p.machines[f.From].name, p.machines[f.To].name
-		p.note("%s to %s: %s", from, to, f.State)
+		from, to := p.machines[f.From], p.machines[f.To]
+		p.note("%s to %s: %s", from.name, to.name, f.State)
 
 		switch f.State {
 		case Slow:
-			p.site.SetLink(from, to, simnet.Link{Delay: slowLinkDelay})
+			p.setLink(from, to, simnet.Link{Delay: slowLinkDelay})
 		case Lossy:
-			p.site.SetLink(from, to, simnet.Link{Loss: lossyShare, LosesOnce: true})
+			p.setLink(from, to, simnet.Link{Loss: lossyShare, LosesOnce: true})
+		case Narrow:
+			p.setLink(from, to, simnet.Link{LargestPacket: largestPacket})
 		case Cut:
-			p.site.SetCut(from, to, true)
+			p.site.SetCut(from.name, to.name, true)
 		case Closed:
-			p.site.SetClosed(from, to, true)
+			p.site.SetClosed(from.name, to.name, true)
 		case Flapping:
-			flapping = append(flapping, [2]string{from, to})
+			flapping = append(flapping, [2]string{from.name, to.name})
 		}
 	}
 
@@ -165,40 +175,6 @@ func (p *linkPlay) flap(ctx context.Context, links [][2]string) {
 	}
 }
 
-// checkHealthy checks that a cluster whose links are all alike keeps its leader, and blames no member.
-func (p *linkPlay) checkHealthy(before kit.Judged) {
-	if p.in.ThinLinks {
-		p.importOverThinLinks()
-	}
-
-	if exit, findings := p.tidalctl("doctor"); exit != ctl.ExitOK && !p.in.ThinLinks && !p.site.RealTime() {
-		p.fail("doctor exits with %d:\n%s", exit, findings)
-	}
-
-	for end := time.Now().Add(recoveryGoal); time.Now().Before(end); pass(3 * time.Second) {
-		s := p.status()
-		if s.Term != before.Term {
-			p.fail("the leadership has moved in term %d", s.Term)
-		}
-		if !p.in.ThinLinks && !p.site.RealTime() && s.Verdict.Level != api.HealthOK {
-			p.fail("the verdict is %s, and next is %+v", s.Verdict.Level, s.Next)
-		}
-	}
-}
-
-func (p *linkPlay) importOverThinLinks() {
-	p.traffic.start(lightTraffic)
-	for _, m := range p.machines {
-		p.setLinks(m, simnet.Link{Delay: time.Millisecond, BytesPerSecond: importBytesPerSecond})
-	}
-
-	p.ledger.only = p.machines[0]
-	if !p.ledger.load(28) {
-		p.fail("the import has failed")
-	}
-	p.ledger.only = nil
-}
-
 // checkSick checks the goals for one member whose links are bad.
 func (p *linkPlay) checkSick(sick *machine, began time.Time) {
 	goal := namingGoal
@@ -216,7 +192,7 @@ func (p *linkPlay) checkSick(sick *machine, began time.Time) {
 
 	for _, w := range p.traffic.since(began.Add(recoveryGoal)) {
 		// A write that is too large for one packet also waits for the loop of the leader.
-		if late := w.took > 50*time.Millisecond+p.noise; w.through != sick && (late || !w.acknowledged) {
+		if late := w.took > p.normalWriteTime(); w.through != sick && (late || !w.acknowledged) {
 			p.fail("%s after the fault, a write through %s took %s (acknowledged: %t)", w.began.Sub(began), w.through.name, w.took, w.acknowledged)
 		}
 	}
@@ -226,12 +202,18 @@ func (p *linkPlay) checkSick(sick *machine, began time.Time) {
 	}
 }
 
+// normalWriteTime returns how long a write may take under any leader that is well. It travels to the leader and from there to a majority,
+// and may wait for a part of a round trip until the leader has room for another entry.
+func (p *linkPlay) normalWriteTime() time.Duration {
+	return 5*p.World.farthest()/2 + 50*time.Millisecond + p.noise
+}
+
 // names reports whether the advice is about one member. If nothing is heard of that, it may be restarting for the first minute.
 func (p *linkPlay) names(s kit.Judged, m *machine) bool {
 	if s.Next == nil || !slices.Equal(s.Next.Members, []string{m.name}) {
 		return false
 	}
-	return s.Next.Kind != verdict.Wait || p.in.has(Cut)
+	return s.Next.Kind != verdict.Wait || p.in.has(Cut, Narrow)
 }
 
 // checkDistrusted checks that nothing relies on a member between the failures of its links.

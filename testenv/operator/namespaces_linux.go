@@ -18,7 +18,7 @@ const peerPort = "9601"
 
 // InNamespaces gives a test a site whose members each have a network namespace, so that the kernel causes the faults of their links and
 // TCP reacts to them. It runs the test again in a network of its own, and changes nothing of the machine. The kernel cannot delay
-// packets everywhere, so this site has no slow links. Its clusters must be Secure.
+// packets everywhere, so this site has neither slow links nor distances. Its clusters must be Secure.
 func InNamespaces(t *testing.T, test func(Site)) {
 	if !netns.Inside() {
 		netns.Require(t, `iptables -A INPUT -m statistic --mode random --probability 0.5 -j DROP
@@ -99,6 +99,7 @@ func (n *namespaces) setClosed(from, to string, closed bool) {
 // setLink loses packets, and limits the port of the sender, which all its links share.
 func (n *namespaces) setLink(from, to string, link simnet.Link) {
 	n.drop(to, from, fmt.Sprint("-m statistic --mode random --probability ", lossyShare), link.Loss > 0)
+	n.drop(to, from, fmt.Sprintf("-m length --length %d:65535", largestPacket+1), link.LargestPacket > 0)
 	if link.BytesPerSecond == 0 {
 		return
 	}

@@ -229,6 +229,9 @@ func (p *Processes) SetClosed(from, to string, closed bool) { p.network.setClose
 // SetLookupTime implements Site. The members have IP addresses.
 func (p *Processes) SetLookupTime(time.Duration) {}
 
+// SetDeadAddress implements Site. The members have IP addresses.
+func (p *Processes) SetDeadAddress(DeadAddress) {}
+
 // Wipe implements Site.
 func (p *Processes) Wipe(name string) {
 	p.Fill(name, 0)

@@ -49,6 +49,7 @@ func TestSoak_LinksInNamespaces(t *testing.T) {
 	for seed := *firstSeed; seed < *firstSeed+*seeds; seed++ {
 		in := DrawLinks(seed)
 		in.Secure = true
+		in.World = World{}
 		for i, f := range in.Links {
 			if f.State == Slow {
 				in.Links[i].State = Closed
@@ -57,7 +58,21 @@ func TestSoak_LinksInNamespaces(t *testing.T) {
 
 		t.Run(fmt.Sprint(seed), func(t *testing.T) {
 			t.Parallel()
-			InNamespaces(t, func(site Site) { PlayLinks(t, site, in) })
+			InNamespaces(t, func(site Site) { PlayLinks(t, site, in, &QuietRuns{}) })
+		})
+	}
+}
+
+// The gates of this site delay what the kernel cannot delay everywhere.
+func TestSoak_LinksOverDistances(t *testing.T) {
+	var quiet QuietRuns
+	t.Cleanup(func() { t.Log(&quiet) })
+
+	programs := Programs{Tidald: testenv.Tidald(t)}
+	for seed := *firstSeed; seed < *firstSeed+*seeds; seed++ {
+		t.Run(fmt.Sprint(seed), func(t *testing.T) {
+			t.Parallel()
+			PlayLinks(t, NewProcesses(t, programs), DrawLinks(seed), &quiet)
 		})
 	}
 }

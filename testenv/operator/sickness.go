@@ -102,8 +102,8 @@ func (c *cluster) applySickness(m *machine, sick bool) {
 func (c *cluster) setLinks(m *machine, link simnet.Link) {
 	for _, other := range c.machines {
 		if other != m {
-			c.site.SetLink(m.name, other.name, link)
-			c.site.SetLink(other.name, m.name, link)
+			c.setLink(m, other, link)
+			c.setLink(other, m, link)
 		}
 	}
 }

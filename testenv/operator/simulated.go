@@ -33,6 +33,7 @@ type Simulated struct {
 
 	hosts      sync.Map // the IP address of each host name
 	lookupTime atomic.Int64
+	dead       DeadAddress // set before any member starts
 }
 
 type simulatedMachine struct {
@@ -75,6 +76,9 @@ func (s *Simulated) Add(name string) Addresses {
 // SetLookupTime implements Site.
 func (s *Simulated) SetLookupTime(d time.Duration) { s.lookupTime.Store(int64(d)) }
 
+// SetDeadAddress implements Site.
+func (s *Simulated) SetDeadAddress(place DeadAddress) { s.dead = place }
+
 // lookupHost is the name server of the members.
 func (s *Simulated) lookupHost(ctx context.Context, host string) ([]string, error) {
 	if wait := time.Duration(s.lookupTime.Load()); wait > 0 && !beat.Sleep(ctx, wait) {
@@ -84,6 +88,13 @@ func (s *Simulated) lookupHost(ctx context.Context, host string) ([]string, erro
 	address, known := s.hosts.Load(host)
 	if !known {
 		return nil, &net.DNSError{Err: "no such host", Name: host, IsNotFound: true}
+	}
+
+	switch s.dead {
+	case DeadFirst:
+		return []string{simnet.DeadHost, fmt.Sprint(address)}, nil
+	case DeadLast:
+		return []string{fmt.Sprint(address), simnet.DeadHost}, nil
 	}
 	return []string{fmt.Sprint(address)}, nil
 }

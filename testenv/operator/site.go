@@ -53,6 +53,8 @@ type Site interface {
 	SetClosed(from, to string, closed bool)
 	// SetLookupTime sets how long members wait for the address of a name. It does nothing on a site without names.
 	SetLookupTime(time.Duration)
+	// SetDeadAddress gives the name of each member a second address. It does nothing on a site without names.
+	SetDeadAddress(DeadAddress)
 	// SetLink sets the quality of the path on which one member sends to another.
 	SetLink(from, to string, link simnet.Link)
 

@@ -23,9 +23,10 @@ func (p *Processes) SetDisk(name string, fault DiskFault) {
 
 // SetLink implements Site. The bandwidth applies to both directions of the connections that from dials.
 func (p *Processes) SetLink(from, to string, link simnet.Link) {
-	if _, gated := p.network.(*gates); gated { // Gates only delay.
-		m := p.machines[from]
-		m.throttle.BytesPerSecond[p.machines[to].GRPC] = link.BytesPerSecond
+	m, addr := p.machines[from], p.machines[to].GRPC
+	_, gated := p.network.(*gates)
+	if gated && m.throttle.BytesPerSecond[addr] != link.BytesPerSecond { // Gates do not limit the bandwidth.
+		m.throttle.BytesPerSecond[addr] = link.BytesPerSecond
 		p.applyThrottle(m)
 	}
 	p.network.setLink(from, to, link)

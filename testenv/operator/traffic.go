@@ -25,6 +25,8 @@ type intensity struct {
 var (
 	lightTraffic = intensity{clients: 1, pause: 250 * time.Millisecond}
 	heavyTraffic = intensity{clients: 1, pause: 250 * time.Millisecond, bytes: 10 << 10}
+	// steadyTraffic is about 20 kB a second through each member.
+	steadyTraffic = intensity{clients: 2, pause: 2 * time.Second, bytes: 15_000, paced: true}
 	// bulkTraffic is about 240 kB a second through each member.
 	bulkTraffic = intensity{clients: 10, pause: 2 * time.Second, bytes: 36_000, paced: true}
 )
