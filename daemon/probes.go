@@ -16,8 +16,8 @@ func (d *Daemon) probes() progress.Probes {
 			p := d.network.Peer(id)
 			return progress.Streams{Open: p.Connected, LastReceived: p.LastReceived, Breaks: p.Breaks}
 		},
-		Forward: func(ctx context.Context, addr string) error {
-			return d.proxy.ProbeWrite(ctx, d.dir.Member().Cluster.String(), addr)
+		Forward: func(ctx context.Context, addr string, padding int) error {
+			return d.proxy.ProbeWrite(ctx, d.dir.Member().Cluster.String(), addr, padding)
 		},
 		Connect: func(ctx context.Context, addr string, bytes int) (float64, string) {
 			width, err := d.network.Check(ctx, addr, bytes)

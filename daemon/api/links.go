@@ -8,6 +8,8 @@ type LinkMeasurements struct {
 	Forward Timing `json:"forward,omitzero"`
 	// NewFailure says why new connections to the voter fail although the stream is open, mostly with a code of RowError.
 	NewFailure string `json:"new_failure,omitempty"`
+	// DropsLarge is set from when an empty write with padding has got no response, just after one without it had, until one arrives.
+	DropsLarge bool `json:"drops_large,omitempty"`
 	// BytesPerSecond is what the link to the voter has carried in a test, at least. Followers test it while there are many
 	// writes. 0: not known.
 	BytesPerSecond float64 `json:"bytes_per_second,omitempty"`
@@ -22,6 +24,8 @@ type BadLink struct {
 
 	// Down is set if it does not carry the messages of Raft.
 	Down bool `json:"down,omitempty"`
+	// DropsLarge is set beside Down if small packets arrive and large ones do not, as on a path with a wrong MTU.
+	DropsLarge bool `json:"drops_large,omitempty"`
 	// NoForwarding is set if forwarded writes do not arrive.
 	NoForwarding bool `json:"no_forwarding,omitempty"`
 	// NewFailure says why new connections fail while the present ones work, mostly with a code of RowError.

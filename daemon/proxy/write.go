@@ -3,6 +3,7 @@ package proxy
 import (
 	"cmp"
 	"context"
+	"crypto/rand"
 	"encoding/json"
 	"errors"
 	"fmt"
@@ -53,14 +54,21 @@ type Result struct {
 // write has the member at addr, which must lead cluster, put writes into its log, within the time that given says.
 // Errors as of Do. Its owner ends ctx afterwards.
 func (c *Client) write(ctx context.Context, cluster, addr string, writes []Write, given time.Duration) ([]Result, error) {
-	if failed := c.opts.Dialer.Pass(ctx, peer.Party{Addr: addr}); failed != nil {
-		return nil, &UnreachedError{Addr: addr, Err: failed.Err}
-	}
 	in := &proxypb.Writes{Cluster: cluster, TimeoutMs: uint64(max(given.Milliseconds(), 1)), Writes: make([]*proxypb.Write, len(writes))}
 	in.MaxResultsBytes = peer.MaxMessageBytes
 	for i, w := range writes {
 		in.Writes[i] = &proxypb.Write{Data: w.Data, LeaderAck: w.Ack == api.AckLeader}
 	}
+	return c.sendWrites(ctx, addr, in)
+}
+
+// sendWrites is write for a request that is encoded.
+func (c *Client) sendWrites(ctx context.Context, addr string, in *proxypb.Writes) ([]Result, error) {
+	if failed := c.opts.Dialer.Pass(ctx, peer.Party{Addr: addr}); failed != nil {
+		return nil, &UnreachedError{Addr: addr, Err: failed.Err}
+	}
+
+	writes := in.GetWrites()
 	call, used, err := begin(ctx, c, addr, func(ctx context.Context, to proxypb.RequestsClient) (grpc.ServerStreamingClient[proxypb.Results], error) {
 		return to.Write(ctx, in)
 	})
@@ -83,12 +91,16 @@ func (c *Client) write(ctx context.Context, cluster, addr string, writes []Write
 }
 
 // ProbeWrite sends no writes to the member at addr, on the path that forwarded writes take, and so finds out whether they
-// would arrive. Errors as of Do. A member of a version without that path counts as reached.
-func (c *Client) ProbeWrite(ctx context.Context, cluster, addr string) error {
+// would arrive. The request is longer by padding bytes. Errors as of Do. A member of a version without that path counts as reached.
+func (c *Client) ProbeWrite(ctx context.Context, cluster, addr string, padding int) error {
 	ctx, cancel := context.WithCancel(ctx)
 	defer cancel()
 
-	if _, err := c.write(ctx, cluster, addr, nil, time.Second); !errors.Is(err, ErrEarlier) {
+	// Random bytes stay as long as they are in a tunnel that compresses.
+	in := &proxypb.Writes{Cluster: cluster, TimeoutMs: uint64(time.Second.Milliseconds()), Padding: make([]byte, padding)}
+	_, _ = rand.Read(in.Padding) // It never fails.
+
+	if _, err := c.sendWrites(ctx, addr, in); !errors.Is(err, ErrEarlier) {
 		return err
 	}
 	return nil

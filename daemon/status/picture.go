@@ -205,7 +205,11 @@ func (v *view) linkReasons() (broken, others []api.Reason) {
 
 	for _, name := range forecast.Answerable(links, v.isVoter) {
 		if peers := links.Where(api.BadLink.Broken).Peers(name); len(peers) > 0 {
-			broken = append(broken, api.Reason{Code: api.ReasonLinkDown, Member: name, Detail: "no connection to " + strings.Join(peers, ", ")})
+			detail := "no connection to " + strings.Join(peers, ", ")
+			if narrow := links.Of(name).Where(func(l api.BadLink) bool { return l.DropsLarge }); len(narrow.Peers(name)) == len(peers) {
+				detail = narrow.Describe()
+			}
+			broken = append(broken, api.Reason{Code: api.ReasonLinkDown, Member: name, Detail: detail})
 		}
 
 		// Otherwise the reason of the member that is slow says it.

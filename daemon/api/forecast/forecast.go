@@ -177,6 +177,19 @@ func (s settled) slowed() bool {
 	return len(s.writing()) > 0 && quick <= len(s.voters())/2
 }
 
+// closedLinksInUse returns the links of the leader on which new connections fail, if it has no majority without them. Writes then stop
+// when a connection that is open ends.
+func (s settled) closedLinksInUse() Links {
+	closed := s.LiveLinks().Of(s.Leader).Where(func(l api.BadLink) bool {
+		return l.NewFailure != "" && s.isVoter(l.From) && s.isVoter(l.To)
+	})
+	others := count(s.Up(s.Leader), func(m Member) bool { return !slices.Contains(closed.Peers(s.Leader), m.Name) })
+	if len(s.writing()) == 0 || others > len(s.voters())/2 {
+		return nil
+	}
+	return closed
+}
+
 // unreliableLinks returns the links between the voters on which writes could not rely.
 func (s settled) unreliableLinks() Links {
 	return s.LiveLinks().Where(func(l api.BadLink) bool {

@@ -105,9 +105,10 @@ func (links Links) Apart(a, b string) bool {
 	return links.between(a, b, func(l api.BadLink) bool { return l.Down })
 }
 
-// unreliable reports whether writes could not rely on the link between two members.
+// unreliable reports whether writes could not rely on the link between two members. A path on which forwarded writes fail may not carry
+// entries either, even if the small messages of an idle link arrive.
 func (links Links) unreliable(a, b string) bool {
-	return links.between(a, b, func(l api.BadLink) bool { return l.Down || l.Failures > 0 || l.DelayMS >= LateMS })
+	return links.between(a, b, func(l api.BadLink) bool { return l.Broken() || l.Failures > 0 || l.DelayMS >= LateMS })
 }
 
 // forwards reports whether the writes of a member get to the leader, and the member gets their entries.

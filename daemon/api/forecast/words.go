@@ -23,6 +23,8 @@ func (s settled) describe(o api.Outlook) string {
 		parts = append(parts, s.risk())
 	} else if s.slowed() {
 		parts = append(parts, "each write waits for a slow link")
+	} else if closed := s.closedLinksInUse(); len(closed) > 0 {
+		parts = append(parts, "writes depend on "+closed.Named()+", where new connections fail")
 	}
 
 	var lost []string
@@ -121,8 +123,10 @@ func linkFaults() []linkFault {
 	const (
 		fails = "the link between %s and %s keeps failing"
 		slow  = "the link between %s and %s is slow"
+		drops = "the link between %s and %s drops large packets, so its MTU may be wrong"
 	)
 	return []linkFault{
+		{func(l api.BadLink) bool { return l.DropsLarge }, drops, drops, drops},
 		{func(l api.BadLink) bool { return l.Failures > 0 }, fails, fails, fails},
 		{func(l api.BadLink) bool { return l.Down }, "%s and %s cannot reach each other", "%s cannot reach %s", "%[2]s cannot reach %[1]s"},
 		{
@@ -163,7 +167,7 @@ func (links Links) describeFor(member string) string {
 	}
 
 	// To its peers, a process that pauses looks just like one whose links fail.
-	if len(peers) > 1 && links[0].Failures > 0 {
+	if len(peers) > 1 && links[0].Failures > 0 && !links[0].DropsLarge {
 		return member + " keeps pausing or losing its links"
 	}
 	if len(peers) > 1 && sentence == fault.both {

@@ -166,6 +166,7 @@ type Writes struct {
 	TimeoutMs       uint64                 `protobuf:"varint,2,opt,name=timeout_ms,json=timeoutMs,proto3" json:"timeout_ms,omitempty"` // how long the callee may take
 	Writes          []*Write               `protobuf:"bytes,3,rep,name=writes,proto3" json:"writes,omitempty"`
 	MaxResultsBytes uint64                 `protobuf:"varint,4,opt,name=max_results_bytes,json=maxResultsBytes,proto3" json:"max_results_bytes,omitempty"` // of the reply, as the caller receives it; 0: an older binary, which receives 4 MiB
+	Padding         []byte                 `protobuf:"bytes,5,opt,name=padding,proto3" json:"padding,omitempty"`                                           // gives a probe the size of a real write; the callee ignores it
 	unknownFields   protoimpl.UnknownFields
 	sizeCache       protoimpl.SizeCache
 }
@@ -226,6 +227,13 @@ func (x *Writes) GetMaxResultsBytes() uint64 {
 		return x.MaxResultsBytes
 	}
 	return 0
+}
+
+func (x *Writes) GetPadding() []byte {
+	if x != nil {
+		return x.Padding
+	}
+	return nil
 }
 
 type Write struct {
@@ -576,13 +584,14 @@ const file_proxy_proto_rawDesc = "" +
 	"\x05first\x18\x06 \x01(\bR\x05first\"1\n" +
 	"\x05Field\x12\x12\n" +
 	"\x04name\x18\x01 \x01(\tR\x04name\x12\x14\n" +
-	"\x05value\x18\x02 \x01(\tR\x05value\"\x9c\x01\n" +
+	"\x05value\x18\x02 \x01(\tR\x05value\"\xb6\x01\n" +
 	"\x06Writes\x12\x18\n" +
 	"\acluster\x18\x01 \x01(\tR\acluster\x12\x1d\n" +
 	"\n" +
 	"timeout_ms\x18\x02 \x01(\x04R\ttimeoutMs\x12-\n" +
 	"\x06writes\x18\x03 \x03(\v2\x15.tidal.proxy.v1.WriteR\x06writes\x12*\n" +
-	"\x11max_results_bytes\x18\x04 \x01(\x04R\x0fmaxResultsBytes\":\n" +
+	"\x11max_results_bytes\x18\x04 \x01(\x04R\x0fmaxResultsBytes\x12\x18\n" +
+	"\apadding\x18\x05 \x01(\fR\apadding\":\n" +
 	"\x05Write\x12\x12\n" +
 	"\x04data\x18\x01 \x01(\fR\x04data\x12\x1d\n" +
 	"\n" +

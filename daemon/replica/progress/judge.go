@@ -1,6 +1,7 @@
 package progress
 
 import (
+	"cmp"
 	"slices"
 
 	"github.com/tidaldb/tidal/daemon/api"
@@ -17,6 +18,9 @@ const (
 	// farthestFloorMS, which allows for other continents.
 	floorMS         = 150
 	farthestFloorMS = 500
+	// So much of a round trip may be distance, which is not multiplied by Ratio. A leader at 700 ms is slow beside members that are
+	// 300 ms apart.
+	mostDistanceMS = 250
 )
 
 // Ratio is how many times longer than on the other voters a stage takes on a slow member.
@@ -197,13 +201,18 @@ type stage struct {
 	floorMS float64
 	// othersMS is what the same work takes elsewhere; negative: there is nothing to compare with.
 	othersMS float64
+	// distanceMS is the part of the time that the distance explains. othersMS does not include that of the others.
+	distanceMS float64
 }
 
 func (s stage) stuck() bool { return s.timing.WaitingMS >= StuckMS }
 
 func (s stage) slow() bool { return s.othersMS >= 0 && s.timing.UsualMS > s.limitMS() }
 
-func (s stage) limitMS() float64 { return max(s.floorMS, Ratio*s.othersMS) }
+func (s stage) limitMS() float64 { return max(s.floorMS, s.distanceMS+Ratio*s.othersMS) }
+
+// excess returns how many times its limit the stage takes.
+func (s stage) excess() float64 { return s.timing.LongestMS() / s.limitMS() }
 
 func (c *cluster) judge(m Member) api.MemberProgress {
 	p := Well()
@@ -294,7 +303,7 @@ func setCondition(p *api.MemberProgress, stages []stage) {
 // localStages are the stages that depend on m alone: its timers, its disk and its state.
 func (c *cluster) localStages(m Member) []stage {
 	local := func(name string, of func(Member) api.Timing) stage {
-		return stage{name, of(m), floorMS, c.without(m, of)}
+		return stage{name: name, timing: of(m), floorMS: floorMS, othersMS: c.without(m, of)}
 	}
 	return []stage{
 		local(api.StageReplicate, func(m Member) api.Timing { return m.Measured.Tick }),
@@ -309,18 +318,23 @@ func (c *cluster) followerStages(m Member) []stage {
 		return nil
 	}
 
-	limitMS := networkFloorMS(forward(m))
+	// When all links become longer at once, the quickest probe of another follower may show that a moment earlier.
+	othersLeastMS := c.ranked(m, c.majority, func(other Member) float64 { return forward(other).LeastMS })
+	leastMS := max(forward(m).LeastMS, min(m.Measured.RoundTripMS, othersLeastMS))
+
+	limitMS := networkFloorMS(leastMS)
 	if m.Measured.Slow {
 		limitMS *= recovered
 	}
 
-	stages := []stage{
-		{api.StageReplicate, c.ack(m), limitMS, c.without(m, c.ack)},
-		{api.StageForward, forward(m), limitMS, c.without(m, forward)},
+	compared := func(name string, of func(Member) api.Timing) stage {
+		othersMS := c.ranked(m, c.majority, func(other Member) float64 { return beyondDistanceMS(other, of) })
+		return stage{name: name, timing: of(m), floorMS: limitMS, othersMS: othersMS, distanceMS: min(leastMS, mostDistanceMS)}
 	}
+	stages := []stage{compared(api.StageReplicate, c.ack), compared(api.StageForward, forward)}
 
 	// A probe queues behind the writes that its member forwards, and an import may all go through one member.
-	stages[1].floorMS = min(limitMS+c.load.allowanceMS(), StuckMS)
+	stages[1].floorMS = min(limitMS+c.load.allowanceMS()+c.load.slowStartMS(leastMS), StuckMS)
 
 	// An acknowledgement waits for a sync, and for others in the loop of Raft, so a disk that takes a third of its time explains it.
 	if 3*m.Measured.Sync.WorstMS() >= c.ack(m).LongestMS() {
@@ -331,8 +345,14 @@ func (c *cluster) followerStages(m Member) []stage {
 
 // networkFloorMS returns the floor of a link. The quickest probe shows the distance: a long link delays all probes alike, while
 // a lossy one lets some pass quickly.
-func networkFloorMS(probes api.Timing) float64 {
-	return min(floorMS+2*probes.LeastMS, farthestFloorMS)
+func networkFloorMS(leastMS float64) float64 { return min(floorMS+2*leastMS, farthestFloorMS) }
+
+// distanceMS returns the part of the time of probes that the distance explains.
+func distanceMS(probes api.Timing) float64 { return min(probes.LeastMS, mostDistanceMS) }
+
+// beyondDistanceMS returns how long a stage between m and the leader takes at worst, without their distance.
+func beyondDistanceMS(m Member, of func(Member) api.Timing) float64 {
+	return max(of(m).WorstMS()-distanceMS(forward(m)), 0)
 }
 
 // leaderStages are the stages between the leader and its followers. They count against the leader if a majority suffers from
@@ -343,18 +363,52 @@ func (c *cluster) leaderStages(leader Member) []stage {
 		return nil
 	}
 
-	explainedMS := c.without(leader, func(m Member) api.Timing {
-		return api.Timing{UsualMS: max(m.Measured.RoundTripMS, m.Measured.Sync.WorstMS(), m.Measured.Tick.WorstMS())}
-	})
-	suffering := others - c.majority + 1 // The rank from which on a majority is at least as slow.
-	probes := c.ofFollowers(leader, suffering, forward)
-	limitMS := min(networkFloorMS(probes)+c.load.allowanceMS(), StuckMS)
-
-	stages := []stage{
-		{api.StageReplicate, c.ofFollowers(leader, suffering, c.ack), limitMS, explainedMS},
-		{api.StageForward, probes, limitMS, explainedMS},
+	var replicating, forwarding []stage
+	for _, m := range c.voters {
+		if m.ID != leader.ID {
+			stages := c.stagesWithLeader(m)
+			replicating = append(replicating, stages[0])
+			forwarding = append(forwarding, stages[1])
+		}
 	}
-	return slices.DeleteFunc(stages, func(s stage) bool { return s.timing.LongestMS() <= s.limitMS() })
+
+	// Each link has its own limit, because the followers may be at different distances.
+	var stages []stage
+	for _, all := range [][]stage{replicating, forwarding} {
+		slices.SortFunc(all, func(a, b stage) int { return cmp.Compare(b.excess(), a.excess()) })
+		if s := all[c.majority-1]; s.excess() > 1 {
+			stages = append(stages, s)
+		}
+	}
+	return stages
+}
+
+// stagesWithLeader returns the stages replicate and forward of a follower, compared with what a majority would take without the leader.
+func (c *cluster) stagesWithLeader(follower Member) []stage {
+	explainedMS := c.ranked(*c.leader, c.majority, func(m Member) float64 {
+		roundTripMS := max(m.Measured.RoundTripMS-distanceMS(forward(m)), 0)
+		return roundTripMS + max(m.Measured.Sync.WorstMS(), m.Measured.Tick.WorstMS())
+	})
+
+	probes := forward(follower)
+	compared := func(name string, timing api.Timing, allowanceMS float64) stage {
+		if timing.WaitingMS >= StuckMS { // It finishes nothing, and so has no usual time.
+			timing.UsualMS = timing.LongestMS()
+		}
+
+		limitMS := min(networkFloorMS(probes.LeastMS)+allowanceMS, StuckMS)
+		return stage{name: name, timing: timing, floorMS: limitMS, othersMS: explainedMS, distanceMS: distanceMS(probes)}
+	}
+
+	// The probes do not queue behind the entries, so a light load that leaves room on the links does not delay them.
+	probeAllowanceMS := c.load.allowanceMS()
+	if c.load.isLight() && !c.load.fills() {
+		probeAllowanceMS = 0
+	}
+	return []stage{
+		compared(api.StageReplicate, c.ack(follower), c.load.allowanceMS()+c.load.slowStartMS(probes.LeastMS)),
+		compared(api.StageForward, probes, probeAllowanceMS),
+	}
 }
 
 // ack returns the time until m has stored an entry of the leader.

@@ -8,82 +8,8 @@ import (
 	"github.com/tidaldb/tidal/daemon/ident"
 )
 
-// assumedWidth is how many bytes a second a link is taken to carry until a follower has tested it.
-const assumedWidth = 4 << 20
-
 // gaining is how many times the load of the leader a follower must apply to be catching up.
 const gaining = 1.25
-
-// load compares the writes with what the links can carry. Only the leader's links carry them, so their times cannot show whether another
-// leader would do better. The tests of the followers can.
-type load struct {
-	bytesPerSecond float64 // that one follower gets
-	sent           float64 // to all followers together, which may share the leader's port
-	// widest is what the links of the best connected voter to its majority carry in a second; 0: they have not been tested.
-	widest float64
-}
-
-// fills reports whether the writes would fill the links of any leader, or come near that.
-func (l load) fills() bool {
-	if l.widest == 0 {
-		return Ratio*l.sent >= assumedWidth
-	}
-	return Ratio*l.sent >= l.widest
-}
-
-// saturates is fills for links that have been tested, so that the load is known to be the cause even of long waits.
-func (l load) saturates() bool { return l.widest > 0 && l.fills() }
-
-// crowds reports whether the writes may leave no room on a link for the packets that open a connection. The port of the leader carries
-// them for all followers, and that of a follower only its own.
-func (l load) crowds(from, to Member) bool {
-	if from.Leader || to.Leader {
-		return l.saturates()
-	}
-	return l.saturates() && Ratio*l.bytesPerSecond >= l.widest
-}
-
-// allowanceMS returns by how much the load may lengthen the usual time of a sound link.
-func (l load) allowanceMS() float64 {
-	switch {
-	case l.fills():
-		return StuckMS
-	case l.widest > 0:
-		return Ratio * 1000 * l.sent / l.widest
-	}
-	return 0
-}
-
-// measureLoad returns the load of a cluster with so many members.
-func (c *cluster) measureLoad(members int) (l load) {
-	for _, m := range c.voters {
-		l.bytesPerSecond = max(l.bytesPerSecond, m.Measured.BytesPerSecond)
-
-		var widths []float64
-		for _, other := range c.voters {
-			if width := widthBetween(m, other); width > 0 {
-				widths = append(widths, width)
-			}
-		}
-
-		slices.Sort(widths)
-		if needed := c.majority - 1; needed > 0 && len(widths) >= needed {
-			l.widest = max(l.widest, widths[len(widths)-needed])
-		}
-	}
-
-	l.sent = l.bytesPerSecond * float64(members-1)
-	return l
-}
-
-// widthBetween returns what the narrower direction of a link carries in a second; 0 if neither has been tested.
-func widthBetween(a, b Member) float64 {
-	there, back := a.link(b).BytesPerSecond, b.link(a).BytesPerSecond
-	if there == 0 || back == 0 {
-		return max(there, back)
-	}
-	return min(there, back)
-}
 
 // link returns what m reports of its link with a voter.
 func (m Member) link(voter Member) api.LinkMeasurements {
@@ -174,6 +100,13 @@ func (c *cluster) direction(from, to Member) api.BadLink {
 		return link
 	}
 
+	// The pings of an idle link arrive, but the first entry would not.
+	if out.DropsLarge {
+		link.Down = true
+		link.DropsLarge = true
+		return link
+	}
+
 	link.NoForwarding = out.Forward.WaitingMS >= StuckMS
 	if !c.load.crowds(from, to) {
 		link.NewFailure = out.NewFailure
@@ -252,8 +185,11 @@ func (c *cluster) delayMS(follower Member, name string) float64 {
 	stages := c.followerStages(follower)
 	late := func(s stage) bool { return s.name == name && (s.stuck() || s.slow()) }
 	if len(c.slowForMost) > 0 {
-		stages = c.slowForMost
-		late = func(s stage) bool { return s.name == name && timing.LongestMS() > s.limitMS() }
+		stages = c.stagesWithLeader(follower)
+		late = func(s stage) bool {
+			forMost := slices.ContainsFunc(c.slowForMost, func(most stage) bool { return most.name == name })
+			return s.name == name && forMost && s.excess() > 1
+		}
 	}
 
 	if !slices.ContainsFunc(stages, late) {
@@ -279,8 +215,8 @@ func (c *cluster) idleLink(from, to Member) (slow, thin bool) {
 		return false, false
 	}
 
-	quickerMS := min(forward(from).WorstMS(), forward(to).WorstMS())
-	limitMS := Ratio * max(quickerMS, from.Measured.Tick.WorstMS(), to.Measured.Tick.WorstMS())
+	quickerMS := min(beyondDistanceMS(from, forward), beyondDistanceMS(to, forward))
+	limitMS := distanceMS(out.Forward) + Ratio*max(quickerMS, from.Measured.Tick.WorstMS(), to.Measured.Tick.WorstMS())
 	if out.Forward.UsualMS > max(limitMS, farthestFloorMS+c.load.allowanceMS()) {
 		return true, false
 	}
@@ -294,7 +230,7 @@ func (c *cluster) idleLink(from, to Member) (slow, thin bool) {
 		return false, false
 	}
 
-	slow = out.Forward.HighMS > max(limitMS, networkFloorMS(out.Forward))
+	slow = out.Forward.HighMS > max(limitMS, networkFloorMS(out.Forward.LeastMS))
 	thin = narrow && Ratio*out.BytesPerSecond < c.load.widest
 	return slow, thin && !slow
 }

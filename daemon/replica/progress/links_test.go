@@ -32,6 +32,16 @@ func (s site) busy(load, width float64) {
 	}
 }
 
+// apart puts all members at one distance from each other.
+func (s site) apart(ms float64) {
+	for i, m := range s {
+		m.Measured.RoundTripMS = ms
+		if i > 0 {
+			s.link(usually(ms), i)
+		}
+	}
+}
+
 func TestJudge_Links(t *testing.T) {
 	const megabyte = 1 << 20
 	fails := func(l *api.LinkMeasurements) { l.Failures = 5 }
@@ -45,6 +55,37 @@ func TestJudge_Links(t *testing.T) {
 			s.link(usually(900), 1, 2)
 			s.busy(megabyte, 200*megabyte)
 		}, "slow/replicate well well", "0"},
+		"a slow leader between regions, under a light load": {3, func(s site) {
+			s.apart(80)
+			s.link(usually(700), 1, 2)
+			s.busy(60<<10, 400<<10)
+		}, "slow/replicate well well", "0"},
+		"a lossy leader between regions, under a light load": {3, func(s site) {
+			s.apart(80)
+			s.link(api.Timing{UsualMS: 360, HighMS: 640, LeastMS: 80}, 1, 2)
+			s.busy(60<<10, 60*megabyte)
+		}, "slow/forward well well", "0"},
+		"a slow leader between continents": {3, func(s site) {
+			s.apart(300)
+			s.link(usually(700), 1, 2)
+		}, "slow/replicate well well", "0"},
+		"a slow follower between continents": {3, func(s site) {
+			s.apart(300)
+			s.link(usually(700), 2)
+		}, "well well slow/replicate", "0 2"},
+		"a slow link between followers on different continents": {3, func(s site) {
+			s.apart(300)
+			s.measure(1, 2, func(l *api.LinkMeasurements) { l.Forward = usually(1000) })
+		}, "well well well", "1 2"},
+		"batches that wait for the slow start of TCP": {3, func(s site) {
+			s.apart(300)
+			s.ack(1, usually(900))
+			s.ack(2, usually(900))
+			s.busy(200<<10, 60*megabyte)
+		}, "well well well", ""},
+		"large packets are dropped between the followers": {3, func(s site) {
+			s.measure(1, 2, func(l *api.LinkMeasurements) { l.DropsLarge = true })
+		}, "well well well", "1 2"},
 		"an import that fills equal links": {3, func(s site) {
 			s.link(waits(7000), 1, 2)
 			s[1].Measured.Forward, s[2].Measured.Forward = usually(900), usually(900)

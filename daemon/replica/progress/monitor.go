@@ -86,6 +86,7 @@ type peerRecord struct {
 
 	// The probes of a voter have found these.
 	forward    Meter
+	dropsLarge bool
 	newFailure string
 	width      float64 // in bytes a second
 	widthAt    time.Time
@@ -303,6 +304,7 @@ func (m *Monitor) measureLink(own *api.Measurements, id ident.MemberID, p *peerR
 		heardAt = streams.LastReceived // A report may queue behind entries.
 
 		link := api.LinkMeasurements{Closed: !streams.Open, Forward: p.forward.Timing(time.Since(m.started)), NewFailure: p.newFailure}
+		link.DropsLarge = p.dropsLarge
 		if time.Since(p.widthAt) < 2*testEvery {
 			link.BytesPerSecond = math.Round(p.width)
 		}

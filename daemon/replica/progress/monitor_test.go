@@ -24,6 +24,9 @@ type watched struct {
 	hangs      atomic.Bool // its disk
 	refusedVia atomic.Pointer[string]
 
+	dropsLarge  atomic.Bool // all its links
+	paddingSent atomic.Int64
+
 	silentSince  atomic.Pointer[time.Time] // member 2; nil: its messages arrive
 	breaks       atomic.Uint64
 	failingDials atomic.Int64 // how many of the next new connections fail
@@ -57,7 +60,12 @@ func watch(t *testing.T) *watched {
 				}
 				return Streams{Open: true, LastReceived: last, Breaks: w.breaks.Load()}
 			},
-			Forward: func(_ context.Context, addr string) error {
+			Forward: func(ctx context.Context, addr string, padding int) error {
+				w.paddingSent.Add(int64(padding))
+				if padding > 0 && w.dropsLarge.Load() {
+					<-ctx.Done()
+					return ctx.Err()
+				}
 				if addr == *w.refusedVia.Load() {
 					return errors.New("refused")
 				}

@@ -5,22 +5,14 @@ import (
 	"sync"
 	"time"
 
-	"github.com/tidaldb/tidal/daemon/beat"
 	"github.com/tidaldb/tidal/daemon/ident"
 	"github.com/tidaldb/tidal/daemon/membership"
 )
 
 const (
-	// A member sends an empty write to the leader every second, and to each other voter this often. That also keeps the connection
-	// open which its writes will need if that voter becomes the leader.
-	forwardEvery = 5 * time.Second
 	// A voter makes a new connection to each other one this often.
 	connectEvery = 10 * time.Second
-
-	// An idle link shows little. So while one of its ends has a bad link, it gets burstProbes empty writes a second, and a new connection
-	// each connectAgain. That gives the second opinion which tells the two ends apart, as the indirect probes of SWIM do.
-	burstProbes  = 4
-	burstPause   = 150 * time.Millisecond
+	// While one of the two has a bad link, it does so this often.
 	connectAgain = 2 * time.Second
 
 	// A follower tests how much a link carries while the writes have leastLoad bytes a second or more. It sends a second's worth of
@@ -37,8 +29,8 @@ const (
 type Probes struct {
 	// Streams returns the state of the streams of Raft to and from a peer. It must not block.
 	Streams func(ident.MemberID) Streams
-	// Forward sends an empty write to the member at addr.
-	Forward func(ctx context.Context, addr string) error
+	// Forward sends an empty write with so many bytes of padding to the member at addr.
+	Forward func(ctx context.Context, addr string, padding int) error
 	// Connect makes a new connection to the member at addr, and sends so many bytes. It returns how many it has carried in a second, or
 	// else a code for its failure.
 	Connect func(ctx context.Context, addr string, bytes int) (bytesPerSecond float64, failure string)
@@ -107,58 +99,6 @@ func (m *Monitor) change(id ident.MemberID, do func(*peerRecord)) {
 	m.mu.Lock()
 	defer m.mu.Unlock()
 	do(m.record(id))
-}
-
-// probeForwarding sends empty writes to a voter, so that an idle member knows too whether it could forward. A probe that fails stays
-// unfinished until a later one succeeds.
-func (m *Monitor) probeForwarding(ctx context.Context, id ident.MemberID) {
-	var done uint64    // probes that have succeeded
-	var next time.Time // when one is due, if nothing is wrong
-	var wasCut bool    // a probe has failed since the last success, while the link was down
-	follow := func(given uint64) {
-		m.change(id, func(p *peerRecord) { p.forward.Follow(time.Since(m.started), done, given) })
-	}
-	probe := func() {
-		ctx, cancel := context.WithTimeout(ctx, StuckMS*time.Millisecond)
-		defer cancel()
-
-		began := time.Now()
-		follow(done + 1)
-		next = time.Time{}
-		if m.opts.Probes.Forward(ctx, m.address(id)) != nil {
-			wasCut = wasCut || m.isCut(id)
-			return
-		}
-
-		// The length of an outage says nothing about the speed of the link. Two of them would make it slow just after its repair.
-		if wasCut {
-			m.change(id, func(p *peerRecord) { p.forward.Abandon() })
-			wasCut = false
-		}
-		done++
-		follow(done)
-		if time.Since(began) < floorMS*time.Millisecond {
-			next = began.Add(forwardEvery - judgeEvery)
-		}
-	}
-
-	m.every(ctx, time.Second, func() {
-		_, leader := m.opts.Replica()
-		switch {
-		case id == leader:
-			probe()
-		case !m.carries(id):
-			m.change(id, func(p *peerRecord) { p.forward = Meter{} })
-			next = time.Time{}
-		case m.Judged().suspects(id):
-			probe()
-			for i := 1; i < burstProbes && beat.Sleep(ctx, burstPause); i++ {
-				probe()
-			}
-		case !time.Now().Before(next):
-			probe()
-		}
-	})
 }
 
 // probeConnecting makes new connections to a voter. The open ones outlast a new rule of a firewall, a full table of connections, an expired

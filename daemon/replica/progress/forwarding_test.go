@@ -1,0 +1,66 @@
+package progress
+
+import (
+	"testing"
+	"testing/synctest"
+	"time"
+)
+
+func TestProbes_TakeNoOutageForTheSpeedOfALink(t *testing.T) {
+	synctest.Test(t, func(t *testing.T) {
+		w := watch(t)
+		for range 2 {
+			w.drilled.Store(true)
+			w.refusedVia.Store(new("b"))
+			pass(2500 * time.Millisecond)
+			if got := w.Judge().Own().Forward; got.WaitingMS < 1000 {
+				t.Errorf("during the outage, forwarding has %+v", got)
+			}
+
+			w.drilled.Store(false)
+			w.refusedVia.Store(new(""))
+			pass(1500 * time.Millisecond)
+		}
+
+		if got := w.Judge().Own().Forward; got.WorstMS() > floorMS || got.WaitingMS > 0 {
+			t.Errorf("after the repair, forwarding has %+v", got)
+		}
+	})
+}
+
+func TestProbes_FindLinksThatDropLargePackets(t *testing.T) {
+	synctest.Test(t, func(t *testing.T) {
+		w := watch(t)
+		pass(time.Second)
+		w.dropsLarge.Store(true)
+		pass(largeEvery + StuckMS*time.Millisecond + time.Second)
+
+		// The small probes that arrive meanwhile must not clear the finding.
+		for range 20 {
+			for id, link := range w.Measure().Links {
+				if !link.DropsLarge || link.Forward.WaitingMS < StuckMS {
+					t.Fatalf("the link with member %s is %+v", id, link)
+				}
+			}
+			pass(time.Second)
+		}
+
+		w.dropsLarge.Store(false)
+		pass(StuckMS*time.Millisecond + time.Second)
+		for id, link := range w.Measure().Links {
+			if link.DropsLarge || link.Forward.WorstMS() > floorMS {
+				t.Errorf("after the repair, the link with member %s is %+v", id, link)
+			}
+		}
+	})
+}
+
+func TestProbes_CostFewBytes(t *testing.T) {
+	synctest.Test(t, func(t *testing.T) {
+		w := watch(t)
+		pass(100 * time.Second)
+		if perSecond := w.paddingSent.Load() / 100; perSecond > 3000 {
+			t.Errorf("a follower sends %d bytes of padding a second to two voters, want 3000 at most", perSecond)
+		}
+	})
+}
