@@ -3,6 +3,7 @@ package peer
 import (
 	"errors"
 	"testing"
+	"time"
 )
 
 func TestNetwork_Check(t *testing.T) {
@@ -18,5 +19,17 @@ func TestNetwork_Check(t *testing.T) {
 	_, err := a.Check(testContext(t), b.addr, 0)
 	if failed, ok := errors.AsType[*ConnectError](err); !ok || failed.Failure != FailureRefused {
 		t.Errorf("of a member that has stopped: %v", err)
+	}
+}
+
+func TestBandwidth_DoesNotMeasureTheDistance(t *testing.T) {
+	const padding = 60_000
+	for _, roundTrip := range []time.Duration{time.Millisecond, 80 * time.Millisecond, 300 * time.Millisecond} {
+		if wide := bandwidth(padding, roundTrip+time.Millisecond, roundTrip); wide < 100*padding {
+			t.Errorf("at a distance of %s, a wide link carries %.0f bytes a second", roundTrip, wide)
+		}
+		if thin := bandwidth(padding, roundTrip+time.Second, roundTrip); thin < padding || thin > 1.2*padding {
+			t.Errorf("at a distance of %s, a link of %d bytes a second carries %.0f", roundTrip, padding, thin)
+		}
 	}
 }
