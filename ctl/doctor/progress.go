@@ -10,8 +10,13 @@ import (
 	"github.com/tidaldb/tidal/tui/words"
 )
 
-// slowWriteMS is the limit for the time of a write.
-const slowWriteMS = 500
+const (
+	// slowWriteMS is the limit for the time of a write. Between distant members, it is raised so that workMS remain beside the two round
+	// trips of a write, which count up to farthestMS each.
+	slowWriteMS = 500
+	workMS      = 300
+	farthestMS  = 300
+)
 
 // Impeded reports whether the health names a member as slow or stuck. The condition in its row is not enough: the members
 // leave out the reason if another one explains the delay, such as a full disk.
@@ -84,6 +89,8 @@ func (s Input) Level() string {
 type StageTime struct {
 	Stage string
 	MS    float64
+	// DistanceMS is the shortest round trip in which a majority reaches the leader. Only the stage forward has it.
+	DistanceMS float64
 }
 
 // WritePath is the time of a write in each of its four stages, in their order.
@@ -98,20 +105,23 @@ func WritePathOf(s *api.Status) WritePath {
 	}
 	leader := s.Regions[i].Progress
 
-	var forwards []float64
+	var forwards, distances []float64
 	for _, r := range s.Regions {
 		if r.Role == api.RoleVoter && r.Progress != nil {
 			forwards = append(forwards, stageMS(r.Progress, api.StageForward))
+			distances = append(distances, r.Progress.Forward.LeastMS)
 		}
 	}
 	slices.Sort(forwards)
+	slices.Sort(distances)
 
 	path := WritePath{{Stage: api.StageForward}}
 	if len(forwards) > 0 {
 		path[0].MS = forwards[len(forwards)/2]
+		path[0].DistanceMS = distances[len(distances)/2]
 	}
 	for _, stage := range []string{api.StageSync, api.StageReplicate, api.StageApply} {
-		path = append(path, StageTime{stage, stageMS(leader, stage)})
+		path = append(path, StageTime{Stage: stage, MS: stageMS(leader, stage)})
 	}
 	return path
 }
@@ -133,7 +143,12 @@ func (w WritePath) TotalMS() float64 {
 }
 
 // Slow reports whether a write takes longer than the check writes_slow allows.
-func (w WritePath) Slow() bool { return int64(w.TotalMS()) > slowWriteMS }
+func (w WritePath) Slow() bool { return int64(w.TotalMS()) > w.limitMS() }
+
+// limitMS returns how long a write may take at the distance of its members.
+func (w WritePath) limitMS() int64 {
+	return max(slowWriteMS, workMS+2*int64(min(w[0].DistanceMS, farthestMS)))
+}
 
 // Longest returns the stage that holds a write up most. Replication includes the sync of a follower, so it counts only with the
 // time that it takes beyond a sync.
@@ -174,7 +189,7 @@ func writeTime(s Input) measured {
 	if path.TotalMS() == 0 {
 		return measured{passes: true, detail: "there were too few writes to measure"}
 	}
-	return measured{value: new(int64(path.TotalMS())), detail: path.String(), brief: true}
+	return measured{value: new(int64(path.TotalMS())), limit: path.limitMS(), detail: path.String(), brief: true}
 }
 
 // frequentRestarts counts the members that restart too often to be relied on.

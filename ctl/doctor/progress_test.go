@@ -54,6 +54,22 @@ func TestWritePath_AddsTheStagesThatFollowEachOther(t *testing.T) {
 	}
 }
 
+func TestWritesSlow_AllowsForTheDistance(t *testing.T) {
+	t.Parallel()
+	for roundTripMS, want := range map[float64]bool{300: false, 700: true} {
+		s := scenes.Status(scenes.Members(3), 0)
+		scenes.Measure(&s)
+		s.Regions[0].Progress.Replicate.UsualMS = roundTripMS
+		for _, r := range s.Regions[1:] {
+			r.Progress.Forward = api.Timing{UsualMS: roundTripMS, LeastMS: roundTripMS}
+		}
+
+		if f := doctor.Named("writes_slow").Check(doctor.Input{Status: s}); f.Bad() != want {
+			t.Errorf("with round trips of %.0f ms: %s", roundTripMS, f.Sentence())
+		}
+	}
+}
+
 func TestClockSkew_NamesOnlyTheClocksThatAreWrong(t *testing.T) {
 	t.Parallel()
 	s := sound()
