@@ -8,8 +8,9 @@ import (
 )
 
 func TestMain(m *testing.M) {
-	// Whole members with their disks live in this process. At its usual pace, the collector takes a quarter of the processor time.
+	// At its usual pace, the collector takes a quarter of the processor time. The limit is twice what five members and their disks
+	// hold after an import.
 	debug.SetGCPercent(400)
-	debug.SetMemoryLimit(2 << 30)
+	debug.SetMemoryLimit(3 << 30)
 	m.Run()
 }
