@@ -27,6 +27,7 @@ import (
 type machine struct {
 	Addresses
 	name     string
+	number   int  // in the order of the names, from 0
 	declared bool // in the topology file; otherwise it joins
 	votes    bool // once it has joined; otherwise it joins as a non-voter
 
@@ -66,6 +67,7 @@ type cluster struct {
 	traffic     traffic
 	ledger      ledger
 	id          string
+	endpoint    *machine // the only one that tidalctl is given; nil: it gets all
 
 	twoClusters bool // the incident has created a second one
 	rotated     bool // the incident has begun a rotation of the peer key
@@ -79,13 +81,14 @@ func newCluster(t *testing.T, site Site, in Incident) *cluster {
 	}
 	c.traffic.c = c
 	for i := range in.Voters + in.NonVoters {
-		m := &machine{name: fmt.Sprintf("m%d", i+1), declared: i < in.Voters}
+		m := &machine{name: fmt.Sprintf("m%d", i+1), number: i, declared: i < in.Voters}
 		m.Addresses = site.Add(m.name)
 		if m.declared {
 			c.file += fmt.Sprintf("  - {name: %s, grpc_addr: %q, http_addr: %q}\n", m.name, m.GRPC, m.HTTP)
 		}
 		c.machines = append(c.machines, m)
 	}
+	c.buildWorld()
 	t.Cleanup(c.traffic.stop)
 	if in.Secure {
 		c.credentials = c.createCredentials()
@@ -266,6 +269,9 @@ func (c *cluster) endpoints() (urls []string) {
 func (c *cluster) tidalctl(args ...string) (exit int, output string) {
 	streams, out, errs := iostreams.Test()
 	env := map[string]string{ctl.EnvEndpoints: strings.Join(c.endpoints(), ","), "TIDALCTL_TOKEN_FILE": c.credentials.tokenFile}
+	if c.endpoint != nil {
+		env[ctl.EnvEndpoints] = c.url(c.endpoint)
+	}
 	f := &ctl.Factory{IO: streams, Env: func(name string) string { return env[name] }, Transport: c.web}
 	exit = ctl.Run(c.t.Context(), f, verbs.All, args)
 	if exit != ctl.ExitOK {
