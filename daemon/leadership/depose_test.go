@@ -35,7 +35,7 @@ func secondsOfIgnoring(t *testing.T, otherWaitsMS int) (seconds []int) {
 		Replica: func() (api.Measurements, ident.MemberID) { return api.Measurements{}, 1 },
 		Probes: progress.Probes{
 			Streams: func(ident.MemberID) progress.Streams { return progress.Streams{Open: true, LastReceived: time.Now()} },
-			Forward: func(context.Context, string) error { return errors.New("no response") },
+			Forward: func(context.Context, string, int) error { return errors.New("no response") },
 			Connect: func(context.Context, string, int) (float64, string) { return 0, "" },
 			Drilled: func() bool { return false },
 			Full:    func() bool { return false },

@@ -405,8 +405,15 @@ func (c *cluster) stagesWithLeader(follower Member) []stage {
 	if c.load.isLight() && !c.load.fills() {
 		probeAllowanceMS = 0
 	}
+
+	// The slow start of TCP delays only the entries. If probes are late too, the link loses packets.
+	ackAllowanceMS := c.load.allowanceMS()
+	if probes.HighMS <= networkFloorMS(probes.LeastMS) {
+		ackAllowanceMS += c.load.slowStartMS(probes.LeastMS)
+	}
+
 	return []stage{
-		compared(api.StageReplicate, c.ack(follower), c.load.allowanceMS()+c.load.slowStartMS(probes.LeastMS)),
+		compared(api.StageReplicate, c.ack(follower), ackAllowanceMS),
 		compared(api.StageForward, probes, probeAllowanceMS),
 	}
 }

@@ -59,12 +59,12 @@ func TestJudge_Links(t *testing.T) {
 			s.apart(80)
 			s.link(usually(700), 1, 2)
 			s.busy(60<<10, 400<<10)
-		}, "slow/replicate well well", "0"},
+		}, "slow/forward well well", "0"},
 		"a lossy leader between regions, under a light load": {3, func(s site) {
 			s.apart(80)
 			s.link(api.Timing{UsualMS: 360, HighMS: 640, LeastMS: 80}, 1, 2)
 			s.busy(60<<10, 60*megabyte)
-		}, "slow/forward well well", "0"},
+		}, "slow/replicate well well", "0"},
 		"a slow leader between continents": {3, func(s site) {
 			s.apart(300)
 			s.link(usually(700), 1, 2)
