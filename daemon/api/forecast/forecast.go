@@ -87,6 +87,7 @@ func (r Result) LinksCheck() api.Check {
 // after returns the cluster after a change, and the successor of a leader that resigns.
 func (p Picture) after(c Change) (_ settled, successor string) {
 	later := c.apply(p)
+	later.Links = later.Links.distrusting(p.Leader)
 	if c.Leader != "" {
 		return later.settle(c.Leader, true), ""
 	}

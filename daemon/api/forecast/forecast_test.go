@@ -168,17 +168,18 @@ func TestRelief(t *testing.T) {
 		picture Picture
 		want    string
 	}{
-		"no bad link":               {cluster(3), ""},
-		"between the followers":     {cluster(3, down("b", "c")), ""},
-		"all links of a follower":   {cluster(3, down("a", "b"), down("c", "b")), ""},
-		"one link of the leader":    {cluster(3, down("b", "a")), "c"},
-		"all links of the leader":   {cluster(3, closed("b", "a"), closed("c", "a")), "b"},
-		"one slow link":             {cluster(3, slow("b", "a")), ""},
-		"two thin links of five":    {cluster(5, api.BadLink{From: "a", To: "b", Thin: true}, api.BadLink{From: "a", To: "c", Thin: true}), "d"},
-		"a slow and a closed link":  {cluster(3, slow("b", "a"), closed("a", "c"), closed("c", "a")), "c"},
-		"two slow links of five":    {cluster(5, slow("b", "a"), slow("c", "a")), "d"},
-		"all links of all members":  {cluster(3, closed("a", "b"), closed("b", "c"), closed("c", "a")), ""},
-		"the links of a dead voter": {withStopped(cluster(3, down("a", "b")), "b"), ""},
+		"no bad link":                 {cluster(3), ""},
+		"between the followers":       {cluster(3, down("b", "c")), ""},
+		"all links of a follower":     {cluster(3, down("a", "b"), down("c", "b")), ""},
+		"one link of the leader":      {cluster(3, down("b", "a")), "c"},
+		"all links of the leader":     {cluster(3, closed("b", "a"), closed("c", "a")), "b"},
+		"one slow link":               {cluster(3, slow("b", "a")), ""},
+		"two thin links of five":      {cluster(5, api.BadLink{From: "a", To: "b", Thin: true}, api.BadLink{From: "a", To: "c", Thin: true}), "d"},
+		"a slow and a closed link":    {cluster(3, slow("b", "a"), closed("a", "c"), closed("c", "a")), "c"},
+		"slow links at two distances": {cluster(3, api.BadLink{From: "b", To: "a", Slow: true, DelayMS: 950}, slow("c", "a")), "c"},
+		"two slow links of five":      {cluster(5, slow("b", "a"), slow("c", "a")), "d"},
+		"all links of all members":    {cluster(3, closed("a", "b"), closed("b", "c"), closed("c", "a")), ""},
+		"the links of a dead voter":   {withStopped(cluster(3, down("a", "b")), "b"), ""},
 	} {
 		if got := c.picture.Relief(); got != c.want {
 			t.Errorf("%s: the leader hands over to %q, want %q", name, got, c.want)

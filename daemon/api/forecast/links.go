@@ -105,10 +105,29 @@ func (links Links) Apart(a, b string) bool {
 	return links.between(a, b, func(l api.BadLink) bool { return l.Down })
 }
 
-// unreliable reports whether writes could not rely on the link between two members. A path on which forwarded writes fail may not carry
-// entries either, even if the small messages of an idle link arrive.
+// unreliable reports whether writes could not rely on the link between two members.
 func (links Links) unreliable(a, b string) bool {
-	return links.between(a, b, func(l api.BadLink) bool { return l.Broken() || l.Failures > 0 || l.DelayMS >= LateMS })
+	return links.between(a, b, func(l api.BadLink) bool { return l.Down || l.Failures > 0 || l.DelayMS >= LateMS })
+}
+
+// distrusting returns the links with those made unreliable that lose forwarded writes and do not touch the leader. Only the small
+// messages of an idle link show that they carry Raft, so entries may not pass either.
+func (links Links) distrusting(leader string) Links {
+	links = slices.Clone(links)
+	for i, l := range links {
+		if l.NoForwarding && !l.Touches(leader) {
+			links[i].DelayMS = max(l.DelayMS, LateMS)
+		}
+	}
+	return links
+}
+
+// longestDelayMS returns the delay of the slowest of the links; 0 if none is known.
+func (links Links) longestDelayMS() (longest float64) {
+	for _, l := range links {
+		longest = max(longest, l.DelayMS)
+	}
+	return longest
 }
 
 // forwards reports whether the writes of a member get to the leader, and the member gets their entries.

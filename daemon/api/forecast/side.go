@@ -158,7 +158,11 @@ func (p Picture) Relief() string {
 	lagging := links.Where(func(l api.BadLink) bool { return l.Slow }).Peers(p.Leader)
 	successors := slices.DeleteFunc(p.Successors(), func(name string) bool { return slices.Contains(lagging, name) })
 	if len(successors) == 0 {
+		// The voter with the least delay has the best chance to catch up in time.
 		successors = p.Successors()
+		slices.SortStableFunc(successors, func(a, b string) int {
+			return cmp.Compare(links.Of(a).Of(p.Leader).longestDelayMS(), links.Of(b).Of(p.Leader).longestDelayMS())
+		})
 	}
 
 	for _, name := range successors {
