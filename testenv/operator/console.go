@@ -47,7 +47,11 @@ func (c *cluster) checkRow(s kit.Judged, row viewmodel.Member) {
 		c.fail("the status names %s, and its row in the console says nothing", row.Name)
 	}
 
-	hasBadLink := slices.ContainsFunc(s.BadLinks, func(l api.BadLink) bool { return l.Touches(row.Name) })
+	// While its links are down, a voter that keeps losing them counts as stopped. That is no fault of the links of the others.
+	stopped := func(l api.BadLink) bool {
+		return slices.ContainsFunc(s.Regions, func(r api.Region) bool { return l.Touches(r.Name) && r.Name != row.Name && !r.Takes.Part })
+	}
+	hasBadLink := slices.ContainsFunc(s.BadLinks, func(l api.BadLink) bool { return l.Touches(row.Name) && !stopped(l) })
 	if hasBadLink && row.Mark == viewmodel.MarkUp {
 		c.fail("%s is an end of a bad link, and the console shows its links as %q", row.Name, row.Link)
 	}
