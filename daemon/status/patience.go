@@ -24,8 +24,13 @@ func (c *Cluster) toShow(ctx context.Context, addr string) (context.Context, con
 		return context.WithTimeout(ctx, c.opts.StatusTimeout)
 	}
 
-	most := spare(ctx, c.opts.FanOut)
-	return reach.WithLimit(ctx, c.opts.StatusTimeout, func() time.Duration { return min(c.opts.Distance(addr).Patience(), most) })
+	// The upper bound is a deadline, so that the request tells the other member how long it is waited for.
+	ctx, cancelBound := context.WithTimeout(ctx, max(c.opts.StatusTimeout, spare(ctx, c.opts.FanOut)))
+	ctx, cancel := reach.WithLimit(ctx, c.opts.StatusTimeout, func() time.Duration { return c.opts.Distance(addr).Patience() })
+	return ctx, func() {
+		cancel()
+		cancelBound()
+	}
 }
 
 // toDecide is the limit for a report on which a change depends. A member whose messages arrive is not down, however slow its link is.
