@@ -158,7 +158,18 @@ func TestCluster_DryRunsChangeNothing(t *testing.T) {
 		"bundle install": {"DIR/prod/a.bundle --dir DIR/host": 0, "DIR/plan.json --dir DIR/host": 78},
 		"bundle remove":  {"a --dir DIR/prod": 0, "none --dir DIR/prod": 5},
 		"bundle write":   {"--dir DIR/prod": 0},
-		// The cluster is not one of init.
+		"backup disable": {"": 0},
+		"backup enable":  {"nas:/orders": 64}, // testenv/guides has hosts with its units.
+		"hosts fetch":    {"other a --via false --dir DIR/other": 7},
+		// The cluster is not one of init. The tests of ctl/verbs/hosts have such a cluster.
+		"certificates renew":  {"": 64},
+		"config set":          {"drills.enabled=true": 64},
+		"config unset":        {"drills.enabled": 64},
+		"hosts set":           {"--via false": 64},
+		"hosts start":         {"": 64},
+		"hosts sync":          {"": 64},
+		"keys issue":          {"shop --roles read": 64},
+		"keys revoke":         {"shop": 64},
 		"rotate api-key":      {"operator": 64},
 		"rotate authority":    {"": 64},
 		"rotate certificates": {"": 64},
