@@ -286,6 +286,13 @@ func (d *Dir) TakeEdits() error {
 	return d.followScheme()
 }
 
+// Absorb lets the next bundles replace files that were edited on a host, because the directory has taken those edits. Their names are
+// those of bundle.Bundle.Edits. Publish stores them.
+func (d *Dir) Absorb(edits []string) {
+	d.record.Absorbed = union(d.record.Absorbed, edits)
+	d.changed = true
+}
+
 // Reconfigures reports whether the next bundles change the settings for a member that has the bundle of an edition, which may be empty.
 func (d *Dir) Reconfigures(installed string) bool {
 	if d.reconfigured {

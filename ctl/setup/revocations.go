@@ -3,6 +3,7 @@ package setup
 import (
 	"errors"
 	"fmt"
+	"slices"
 
 	"github.com/tidaldb/tidal/ctl/setup/bundle"
 	"github.com/tidaldb/tidal/ctl/setup/credential"
@@ -39,6 +40,21 @@ func (d *Dir) TakeRevocations(except string) ([]credential.Grant, error) {
 	}
 	d.setWritten(bundle.APIKeys, text)
 	return revoked, nil
+}
+
+// NoteRevoked records grants as revoked that no bundle has had, such as a key that was added on one host. It ignores those that the next
+// bundles have, and reports whether any of the others is new. Publish stores them.
+func (d *Dir) NoteRevoked(grants []credential.Grant) (isNew bool) {
+	granted := d.inFiles().Beyond(credential.Set{})
+	for _, g := range grants {
+		isGranted := slices.ContainsFunc(granted, func(own credential.Grant) bool { return own.ID == g.ID })
+		if !isGranted && !slices.Contains(d.record.Revoked, g.ID) {
+			d.record.Revoked = append(d.record.Revoked, g.ID)
+			d.changed = true
+			isNew = true
+		}
+	}
+	return isNew
 }
 
 // checkRemaining returns an error if the API keys that would remain after a revocation must not reach the members unasked.

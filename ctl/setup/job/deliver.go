@@ -123,6 +123,7 @@ func (j *Job) Deliver(ctx context.Context) ([]Outcome, error) {
 		}
 	})
 	j.relay(behind, warnings)
+	j.failRevivingHosts(outcomes)
 
 	if err := context.Cause(ctx); err != nil {
 		return outcomes, err

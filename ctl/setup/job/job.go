@@ -131,7 +131,10 @@ func Open(ctx context.Context, d *setup.Dir, o Options) (*Job, error) {
 	if err := j.checkEditedHosts(); err != nil {
 		return nil, err
 	}
-	return j, j.Dir.CheckCurrent(j.Roster)
+	if err := j.Dir.CheckCurrent(j.Roster); err != nil {
+		return j, err
+	}
+	return j, j.takeEdits(time.Now())
 }
 
 // takeRevocations revokes the keys that the operator has deleted from the key file, as every command does that writes bundles. They are

@@ -119,13 +119,31 @@ func (j *Job) RevokeKey(name, token string, now time.Time) error {
 		return &RefusedError{CodeOperatorKey, "tidalctl itself sends the key " + name + ", and could no longer operate the cluster without it"}
 	case len(secrets) == 0 && !j.hasHad(name):
 		return &UnknownKeyError{Name: name, Known: j.keys().Names()}
-	case len(secrets) == 0:
+	}
+
+	// A secret that only an edit on a host has is revoked too, so that no command takes it to the other hosts.
+	onlyEdited := j.revokeEdited(name)
+	if len(secrets) == 0 && !onlyEdited {
 		return nil
 	}
 
 	return j.editKeys(func(keys credential.KeyFile) credential.KeyFile {
 		return appendLine(forgetRevocations(keys.With(name, nil), name), revokedPrefix+name+" on "+now.UTC().Format(time.DateOnly))
 	})
+}
+
+// revokeEdited records the secrets of a key that are on a host and not in the directory as revoked. It reports whether any of them is new.
+func (j *Job) revokeEdited(name string) (found bool) {
+	for _, h := range j.targets {
+		if h.err != nil {
+			continue
+		}
+
+		keys := credential.KeyFileOf(h.files.Files[bundle.APIKeys])
+		ofName := apiKeysIn(keys).Beyond(apiKeysIn(keys.With(name, nil)))
+		found = j.Dir.NoteRevoked(ofName) || found
+	}
+	return found
 }
 
 // hasHad reports whether a key that the directory lacks was revoked, or is still on a host.

@@ -11,19 +11,6 @@ import (
 	"github.com/tidaldb/tidal/ctl/setup/rotation"
 )
 
-// edits returns the files that were edited on a host, and that the directory has not taken.
-func (j *Job) edits(h *host) []string {
-	if h.err != nil || h.files.Origin == "" {
-		return nil
-	}
-
-	absorbed := j.Dir.Shared().Absorbed
-	if !slices.ContainsFunc(h.files.Edits(), func(edit string) bool { return !slices.Contains(absorbed, edit) }) {
-		return nil
-	}
-	return h.files.Edited()
-}
-
 // nextSources returns the files from which the directory has to be refreshed; nil: it is up to date. A needless refresh would cost the
 // operator's drafts, and the bundles of a job that was interrupted.
 func (j *Job) nextSources() []setup.Source {
@@ -38,12 +25,12 @@ func (j *Job) nextSources() []setup.Source {
 		return unedited
 	}
 
-	// The edit comes last, when the directory has all revocations against which it is checked.
-	at := slices.IndexFunc(j.targets, func(h *host) bool { return h.Name == j.TakeEdits && len(j.edits(h)) > 0 })
-	if at < 0 {
+	// If only a host with an edit has the last change, the directory takes both at once. Otherwise the edit is left to takeEdits.
+	h := j.hostToTake()
+	if h == nil || j.Dir.Lineage().Knows(h.files.Edition) {
 		return nil
 	}
-	edited := j.targets[at].files
+	edited := h.files
 	j.TakeEdits = ""
 
 	// The edit replaces the files from which it was made.

@@ -59,12 +59,12 @@ func TestSync_LeavesAnEditOnItsHostUnlessAsked(t *testing.T) {
 	l.want(0, "", "ann", "keys revoke stolen --yes")
 	l.check(l.append("b/api.keys", "local read "+strings.Repeat("1", 32)+"\n"+stolen))
 
-	l.want(0, "api.keys was edited on this host", "ann", "certificates renew --valid-days 400")
+	l.want(ctl.ExitPartial, "the API key stolen, which was revoked", "ann", "certificates renew --valid-days 400")
 	l.expectKeys("operator", "a", "c")
-	l.want(ctl.ExitTimeout, "hosts sync --overwrite", "ann", "keys revoke stolen --timeout 1ns")
+	l.want(ctl.ExitPartial, "hosts sync --overwrite", "ann", "keys revoke stolen")
 
 	l.want(ctl.ExitUsage, "pass --yes", "ann", "hosts sync --take-edits b")
-	l.want(0, "", "ann", "hosts sync")
+	l.want(ctl.ExitPartial, "not done on b", "ann", "hosts sync")
 	l.expectKeys("operator", "a", "c")
 	l.want(0, "", "ann", "hosts sync --take-edits b --yes")
 	l.expectKeys("local operator", "a", "b", "c")

@@ -261,6 +261,9 @@ func (t *task) finish(a answer, err error) error {
 	e.Err = &ctl.RefusedError{Code: codeHostsLeft, Detail: describe(left), Retryable: true}
 	e.Exit = ctl.ExitPartial
 	e.State = "not done on " + strings.Join(namesOf(left), ", ") + "; the same command completes it"
+	if slices.ContainsFunc(left, func(o job.Outcome) bool { return len(o.Edited) > 0 }) {
+		e.State += " once the edit is taken or discarded"
+	}
 	if !slices.ContainsFunc(left, func(o job.Outcome) bool { return o.State != job.NotInUse }) {
 		e.Err = &ctl.TimeoutError{After: t.f.Timeout(kit.MembersTimeout), Last: describe(left)}
 		e.Exit = 0
@@ -275,7 +278,7 @@ func advise(left []job.Outcome) (try []string) {
 		switch {
 		case len(o.Edited) > 0 && o.State != job.Unreached:
 			try = append(try,
-				"tidalctl hosts sync --take-edits "+o.Member+"  # gives the edit of "+strings.Join(o.Edited, " and ")+" to all hosts",
+				"tidalctl hosts sync --take-edits "+o.Member+"  # gives the edit of "+strings.Join(o.Edited, " and ")+" to all hosts, but no revoked key",
 				"tidalctl hosts sync --overwrite  # or discards it")
 		case o.State == job.Unreached:
 			try = append(try, "tidalctl members remove "+words.Quote(o.Member)+"  # only if its host is gone for good")

@@ -34,7 +34,7 @@ func (f *Factory) SetupDir(path string) (*setup.Dir, error) {
 	if err != nil {
 		return nil, err
 	}
-	const hint = "run the command where init was run, or name its directory with --dir"
+	const hint = "run the command where init was run, with the context that init has made; bundle and rotate also take its directory as --dir"
 	const lost = "  # if it is lost, or the cluster was set up by hand"
 	if authorities == "" {
 		return nil, BadArgument("no context of tidalctl init is in use; "+hint, "tidalctl context list", RefreshFrom("", f.Context())+lost)

@@ -1,0 +1,144 @@
+package job
+
+import (
+	"fmt"
+	"slices"
+	"strings"
+	"time"
+
+	"github.com/tidaldb/tidal/ctl/setup/bundle"
+	"github.com/tidaldb/tidal/ctl/setup/credential"
+	"github.com/tidaldb/tidal/ctl/setup/memberlist"
+	"github.com/tidaldb/tidal/ctl/setup/rotation"
+	"github.com/tidaldb/tidal/ctl/setup/settingsfile"
+)
+
+// edits returns the files that were edited on a host, and that the directory has not taken.
+func (j *Job) edits(h *host) []string {
+	if h.err != nil || h.files.Origin == "" {
+		return nil
+	}
+
+	absorbed := j.Dir.Shared().Absorbed
+	if !slices.ContainsFunc(h.files.Edits(), func(edit string) bool { return !slices.Contains(absorbed, edit) }) {
+		return nil
+	}
+	return h.files.Edited()
+}
+
+// hostToTake returns the host that TakeEdits names; nil: there is none, or it has no edits.
+func (j *Job) hostToTake() *host {
+	at := slices.IndexFunc(j.targets, func(h *host) bool { return h.Name == j.TakeEdits && len(j.edits(h)) > 0 })
+	if at < 0 {
+		return nil
+	}
+	return j.targets[at]
+}
+
+// takeEdits changes the directory as the files on one host were edited. The directory must be up to date.
+func (j *Job) takeEdits(now time.Time) error {
+	h := j.hostToTake()
+	if h == nil {
+		return nil
+	}
+	if drafts := j.Dir.Edits(); len(drafts) > 0 {
+		detail := "your own edit of " + strings.Join(drafts, " and ") + " in " + j.Dir.Path + " is in no bundle; undo it, or run tidalctl bundle write first"
+		return &RefusedError{rotation.CodeUnwritten, detail}
+	}
+
+	for _, name := range j.edits(h) {
+		content, err := j.withEdit(h, name)
+		if err != nil {
+			return &RefusedError{bundle.CodeEditedFile, fmt.Sprintf("the edit of %s on %s cannot be taken: %v; --overwrite discards it", name, h.Name, err)}
+		}
+		j.Dir.PutOwn(name, content)
+	}
+	if err := j.Dir.TakeEdits(); err != nil {
+		return err
+	}
+
+	if returning := j.Dir.Returning(credentialsOf(j.Dir.Shared())); len(returning) > 0 {
+		detail := "the edit on " + h.Name + " brings back " + credential.Describe(returning) + ", which was revoked; --overwrite discards it"
+		return &RefusedError{bundle.CodeEditedFile, detail}
+	}
+	if err := j.Dir.Check(now); err != nil {
+		return &RefusedError{bundle.CodeEditedFile, fmt.Sprintf("with the edit on %s, a member would not start: %v", h.Name, err)}
+	}
+
+	j.Dir.Absorb(h.files.Edits())
+	j.changed = true
+	return nil
+}
+
+// withEdit returns a file of the directory with the edit on a host.
+//
+// A host keeps only a hash of the file from before the edit. If it has also missed a change of that file, what it lacks may therefore be
+// either missed or deleted. That stays, because the applications on the other hosts may depend on it.
+func (j *Job) withEdit(h *host, name string) ([]byte, error) {
+	own := j.Dir.Shared()
+	own.Seal()
+	edited := h.files.Files[name]
+	hasMissed := h.files.Sums[name] != own.Sums[name]
+
+	switch {
+	case name == bundle.APIKeys:
+		return j.withEditedKeys(h, hasMissed), nil
+	case name == bundle.Settings:
+		return j.withEditedSettings(h, h.files.SettingsSum != own.SettingsSum)
+	case hasMissed:
+		return nil, fmt.Errorf("%s has also missed a change of that file", h.Name)
+	}
+	return edited, nil
+}
+
+func (j *Job) withEditedKeys(h *host, hasMissed bool) []byte {
+	edited := without(credential.KeyFileOf(h.files.Files[bundle.APIKeys]), j.Dir.Shared().Revoked)
+	if !hasMissed {
+		return []byte(edited)
+	}
+
+	joined := withMissing(j.keys(), edited)
+	if kept := apiKeysIn(joined).CredentialsBeyond(apiKeysIn(edited)); len(kept) > 0 {
+		j.Note("warning: " + h.Name + " has missed a change of the keys, so only the keys that its edit adds are taken; all hosts keep " + credential.Describe(kept))
+	}
+	return []byte(joined)
+}
+
+func (j *Job) withEditedSettings(h *host, hasMissed bool) ([]byte, error) {
+	// The list on a host lacks the members that were added later.
+	own := j.Dir.Written(bundle.Settings)
+	edited, err := memberlist.Paste(h.files.Files[bundle.Settings], own)
+	if err != nil || !hasMissed {
+		return edited, err
+	}
+
+	joined, taken, err := settingsfile.Overlay(own, edited)
+	if len(taken) > 0 {
+		j.Note("warning: " + h.Name + " has missed a change of the settings; all hosts get its values of " + strings.Join(taken, ", ") + ", and keep the others")
+	}
+	return joined, err
+}
+
+// failRevivingHosts marks the hosts on which an edit grants something that was revoked. Their members need not run to show that.
+func (j *Job) failRevivingHosts(outcomes []Outcome) {
+	for i, h := range j.targets {
+		o := &outcomes[i]
+		if len(o.Edited) == 0 || !o.Done() {
+			continue
+		}
+
+		if returning := j.Dir.Returning(credentialsOf(h.files.Bundle)); len(returning) > 0 {
+			o.State = Failed
+			o.Detail = "an edit on this host has " + credential.Describe(returning) + ", which was revoked"
+		}
+	}
+}
+
+// credentialsOf returns the credentials in the files of a bundle, also those that its settings do not use.
+func credentialsOf(b *bundle.Bundle) credential.Set {
+	return credential.Parse(b.Files[bundle.Authorities], b.Files[bundle.PeerKeys], b.Files[bundle.APIKeys])
+}
+
+func apiKeysIn(keys credential.KeyFile) credential.Set {
+	return credential.Parse(nil, nil, []byte(keys))
+}

@@ -1,0 +1,105 @@
+//go:build full || soak
+
+package hosts_test
+
+import (
+	"strings"
+	"testing"
+
+	"github.com/tidaldb/tidal/ctl"
+)
+
+// addByHand appends a key to the file of one host.
+func (l *lab) addByHand(host, name string) {
+	l.t.Helper()
+	l.check(l.append(host+"/api.keys", name+" read "+strings.Repeat(name[:1], 32)))
+}
+
+func TestRevoke_IsUnfinishedWhileAnEditHasTheKey(t *testing.T) {
+	for name, faults := range map[string]string{"the member runs": "", "the member is stopped": "b.stopped"} {
+		t.Run(name, func(t *testing.T) {
+			l := newLab(t, "")
+			l.addByHand("b", "intruder")
+			l.addByHand("b", "local")
+
+			l.during(faults, func() {
+				l.want(ctl.ExitPartial, "hosts sync --take-edits b", "ann", "keys revoke intruder --yes --timeout 1s")
+				l.want(ctl.ExitPartial, "not done on b", "ann", "keys revoke intruder --yes --timeout 1s")
+			})
+
+			// The advice must not give the key to the other hosts.
+			l.want(0, "", "ann", "hosts sync --take-edits b --yes")
+			l.expectKeys("local operator", "a", "b", "c")
+		})
+	}
+}
+
+func TestJobs_AreUnfinishedWhileAnEditRevivesAKey(t *testing.T) {
+	l := newLab(t, "")
+	l.want(0, "", "ann", "keys issue stolen --roles read")
+	former := l.read("b/api.keys")
+	l.want(0, "", "ann", "keys revoke stolen --yes")
+	l.write("b/api.keys", former)
+
+	l.during("b.stopped", func() {
+		l.want(ctl.ExitPartial, "the API key stolen, which was revoked", "ann", "keys revoke stolen --yes")
+		l.want(ctl.ExitPartial, "the API key stolen, which was revoked", "ann", "hosts sync")
+	})
+	l.want(0, "", "ann", "hosts sync --take-edits b --yes")
+	l.expectKeys("operator", "a", "b", "c")
+}
+
+func TestTakeEdits_KeepsTheKeysThatTheHostHasMissed(t *testing.T) {
+	l := newLab(t, "")
+	l.want(0, "", "ann", "keys issue retired --roles read")
+	l.during("b.down", func() {
+		l.want(ctl.ExitPartial, "", "ann", "keys issue early --roles read")
+		l.want(ctl.ExitPartial, "", "ann", "keys revoke retired --yes")
+	})
+	l.addByHand("b", "local")
+	l.want(ctl.ExitPartial, "hosts sync --take-edits b", "ann", "keys issue shop --roles read")
+
+	l.want(0, "the API key early, the API key shop", "ann", "hosts sync --take-edits b --yes")
+	l.expectKeys("early local operator shop", "a", "b", "c")
+}
+
+func TestTakeEdits_RevokesWhatAnUpToDateHostHasDeleted(t *testing.T) {
+	l := newLab(t, "")
+	without := l.read("b/api.keys")
+	l.want(0, "", "ann", "keys issue shop --roles read")
+	l.write("b/api.keys", without)
+
+	l.want(0, "", "ann", "hosts sync --take-edits b --yes")
+	l.expectKeys("operator", "a", "b", "c")
+}
+
+func TestTakeEdits_KeepsTheSettingsThatTheHostHasMissed(t *testing.T) {
+	l := newLab(t, "")
+	l.check(l.append("c/tidal.yaml", "http: {cors_origins: [https://edit.example]}"))
+	l.want(ctl.ExitPartial, "hosts sync --take-edits c", "ann", "config set drills.enabled=true --yes")
+
+	l.want(0, "http.cors_origins", "ann", "hosts sync --take-edits c --yes")
+	l.want(0, "the members run with the settings", "ann", "config set drills.enabled=true --yes")
+	for _, host := range []string{"a", "b", "c"} {
+		setup, _, err := l.setupOf(host, l.path(host+".running"))
+		l.check(err)
+		if setup.Settings["drills.enabled"] != "true" || !strings.Contains(setup.Settings["http.cors_origins"], "edit.example") {
+			t.Errorf("%s runs with\n%s", host, l.read(host+".running"))
+		}
+	}
+}
+
+func TestTakeEdits_RefusesWhatItCannotJoin(t *testing.T) {
+	l := newLab(t, "")
+	retired := l.read("b/peer.key")
+	l.want(0, "", "ann", "rotate peer-key --yes --install")
+
+	l.write("b/peer.key", l.read("b/peer.key")+retired)
+	l.want(ctl.ExitRefused, "which was revoked", "ann", "hosts sync --take-edits b --yes")
+	l.want(0, "", "ann", "hosts sync --overwrite --yes")
+
+	l.addByHand("b", "local")
+	l.check(l.append("ann/prod/api.keys", "draft read "+strings.Repeat("d", 32)))
+	l.want(ctl.ExitRefused, "your own edit", "ann", "hosts sync --take-edits b --yes")
+	l.expectKeys("operator", "a", "c")
+}
