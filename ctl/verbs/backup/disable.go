@@ -5,6 +5,7 @@ import (
 	"errors"
 	"os"
 	"strings"
+	"time"
 
 	"github.com/spf13/cobra"
 
@@ -13,8 +14,12 @@ import (
 	"github.com/tidaldb/tidal/ctl/output"
 	"github.com/tidaldb/tidal/ctl/setup/systemd"
 	"github.com/tidaldb/tidal/ctl/verbs/kit"
+	"github.com/tidaldb/tidal/ctl/waits"
 	"github.com/tidaldb/tidal/daemon/api"
 )
+
+// takeoverWithin is the longest time between two reports of a follower that works.
+const takeoverWithin = 20 * time.Second
 
 func newBackupDisableCmd(f *kit.Factory) *cobra.Command {
 	var yes bool
@@ -25,16 +30,17 @@ func newBackupDisableCmd(f *kit.Factory) *cobra.Command {
 of doctor and its alert then expect none, until a job or a follower reports again.
 
 With sudo on the host on which "backup enable" ran, the command also stops and disables the
-backup units. It never changes the store.`,
+backup units. If the follower of another host then reports within 20s, the members go on
+expecting backups. The command never changes the store.`,
 		Example:     "  sudo tidalctl backup disable",
 		Annotations: ctl.ImpactChange.Annotation(),
 		Args:        cobra.NoArgs,
 		RunE: func(cmd *cobra.Command, _ []string) error {
-			units, err := disableBackups(cmd.Context(), f, yes)
+			jobs, err := disableBackups(cmd.Context(), f, yes)
 			if err != nil {
 				return ctl.Failed("backups were not turned off", err)
 			}
-			return f.Finish(jobsDocument(backupJobs{Units: units}))
+			return f.Finish(jobsDocument(jobs))
 		},
 	}
 	cmd.Flags().BoolVar(&yes, "yes", false, kit.UsageYes)
@@ -77,37 +83,71 @@ func ownUnits(ctx context.Context, f *kit.Factory, s api.Status) []string {
 	return enabledUnits()
 }
 
-// disableBackups returns the units that it has disabled.
-func disableBackups(ctx context.Context, f *kit.Factory, yes bool) ([]string, error) {
+func disableBackups(ctx context.Context, f *kit.Factory, yes bool) (jobs backupJobs, _ error) {
 	c, err := f.Connect()
 	if err != nil {
-		return nil, err
+		return jobs, err
 	}
 	s, _, err := c.Status(ctx)
 	if err != nil {
-		return nil, err
+		return jobs, err
 	}
 
 	units := ownUnits(ctx, f, s)
+	jobs.Units = units
 	if err := f.Confirm(ctx, yes, "Turn backups off?", ctl.Lines("Then "+strings.Join(effectsOfDisabling(units), ", and ")+".")); err != nil {
-		return nil, err
+		return jobs, err
 	}
 
 	// The follower sends a last report when it stops, so it has to stop first.
 	for _, unit := range units {
 		if err := systemd.Do(ctx, unit, "disable", "--now"); err != nil {
-			return nil, err
+			return jobs, err
 		}
+	}
+
+	// The backups may have moved to another host, whose jobs must stay under watch.
+	if len(units) > 0 {
+		end := waits.Begin(ctx, "a report of another follower")
+		jobs.Enabled = anotherFollowerReports(ctx, c.Status)
+		end()
+	}
+	if jobs.Enabled {
+		return jobs, nil
 	}
 
 	err = c.ReportBackup(ctx, api.BackupReport{EveryMS: new(int64(0)), Following: new(false)})
 	switch {
 	case err == nil, errors.Is(err, client.ErrNoBackupRecord):
-		return units, nil
+		return jobs, nil
 	case len(units) > 0:
-		return nil, kit.Halfway("the members still expect backups", err, "the units of this host are disabled; the command can be repeated")
+		return jobs, kit.Halfway("the members still expect backups", err, "the units of this host are disabled; the command can be repeated")
 	}
-	return nil, err
+	return jobs, err
+}
+
+// anotherFollowerReports reports whether the members get a report of a running follower within takeoverWithin.
+func anotherFollowerReports(ctx context.Context, status func(context.Context) (api.Status, client.Source, error)) bool {
+	ctx, cancel := context.WithTimeout(ctx, takeoverWithin)
+	defer cancel()
+
+	var first *api.BackupFollower
+	for {
+		if s, _, err := status(ctx); err == nil {
+			record, kept := s.BackupRecord()
+			switch {
+			case !kept, !record.Follower.Following:
+				return false
+			case first == nil:
+				first = &record.Follower
+			case record.Follower.At.After(first.At):
+				return true
+			}
+		}
+		if client.Sleep(ctx, time.Second) != nil {
+			return false
+		}
+	}
 }
 
 // backupJobs is what backup enable and backup disable print.
@@ -121,6 +161,8 @@ func jobsDocument(j backupJobs) output.Document {
 	return output.Document{Kind: "backup-jobs", Value: j, Names: j.Units, View: func(bool) output.View {
 		units := strings.Join(j.Units, ", ")
 		switch {
+		case j.Enabled && j.Store == "":
+			return output.View{Headline: "backups are off on this host, and another one continues them", Notes: []string{"disabled: " + units}}
 		case j.Enabled:
 			return output.View{Headline: "backups are on, and " + j.Store + " has a new one", Notes: []string{"enabled: " + units}}
 		case units != "":

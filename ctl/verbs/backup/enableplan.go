@@ -177,6 +177,10 @@ func (o *enableOptions) checkDirectory(ctx context.Context, dir, cluster string)
 		return kit.BadArgument("the store is " + dir + ", and the backup units cannot use " + hidden + "; choose a directory such as /backups/orders")
 	}
 
+	if place.ReadMounts().InMemory(place.RealPath(dir)) {
+		o.f.Note("warning: " + dir + " is in memory, so its backups are lost when this host restarts")
+	}
+
 	var catalog backup.Catalog
 	if store, err := stores.Open(dir); err == nil {
 		catalog, _ = backup.Scan(ctx, store) // If root cannot read the store, it cannot give it away either.

@@ -146,7 +146,13 @@ func (o *backupFollowOptions) follow(ctx context.Context) error {
 
 // startReports reports the follower's progress to the members until stop is called, which sends a last report.
 func (o *backupFollowOptions) startReports(ctx context.Context, c *client.Client) (_ *followerReports, stop func()) {
-	reports := newFollowerReports(c.ReportBackup)
+	var earlier earlierFollower
+	reports := newFollowerReports(func(ctx context.Context, r api.BackupReport) error {
+		if err := earlier.look(ctx, c); err != nil {
+			return err
+		}
+		return c.ReportBackup(ctx, r)
+	})
 	reporting, cancel := context.WithCancel(ctx)
 	var running sync.WaitGroup
 	running.Go(func() { reports.run(reporting) })
@@ -154,7 +160,13 @@ func (o *backupFollowOptions) startReports(ctx context.Context, c *client.Client
 	return reports, func() {
 		cancel()
 		running.Wait()
-		if last, began := reports.latest(!stoppedOnPurpose(context.Cause(ctx))); began {
+
+		last, began := reports.latest()
+		if stoppedOnPurpose(context.Cause(ctx)) {
+			last.Following = earlier.afterDeparture()
+			began = earlier.known
+		}
+		if began {
 			o.report(ctx, c, last)
 		}
 	}

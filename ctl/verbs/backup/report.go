@@ -56,6 +56,33 @@ func stoppedOnPurpose(cause error) bool {
 	return errors.Is(cause, context.DeadlineExceeded)
 }
 
+// earlierFollower is what the members have expected before the first report of this follower.
+type earlierFollower struct{ known, expected bool }
+
+// look asks the members, unless it has succeeded before.
+func (e *earlierFollower) look(ctx context.Context, c *client.Client) error {
+	if e.known {
+		return nil
+	}
+	s, _, err := c.Status(ctx)
+	if err != nil {
+		return err
+	}
+
+	record, _ := s.BackupRecord()
+	*e = earlierFollower{known: true, expected: !record.LogDue().IsZero()}
+	return nil
+}
+
+// afterDeparture returns api.BackupReport.Following for a follower that is ended on purpose. That withdraws only its own announcement,
+// and not that of a service which has stopped.
+func (e earlierFollower) afterDeparture() *bool {
+	if e.expected {
+		return nil
+	}
+	return new(false)
+}
+
 // followerReports sends the progress of a follower to the members, beside the copying, which a slow member must not delay.
 type followerReports struct {
 	send    func(context.Context, api.BackupReport) error
@@ -85,10 +112,10 @@ func (r *followerReports) reach(until time.Time) {
 }
 
 // latest returns the report of the present state. The result is false if the store has accepted nothing yet.
-func (r *followerReports) latest(following bool) (api.BackupReport, bool) {
+func (r *followerReports) latest() (api.BackupReport, bool) {
 	r.mu.Lock()
 	defer r.mu.Unlock()
-	return api.BackupReport{LogUntil: r.until, Following: &following}, r.reported
+	return api.BackupReport{LogUntil: r.until, Following: new(true)}, r.reported
 }
 
 // run sends reports until ctx ends. It sends none while the store accepts nothing, which is how the members learn of that.
@@ -100,7 +127,7 @@ func (r *followerReports) run(ctx context.Context) {
 		case <-r.reached:
 		}
 
-		report, _ := r.latest(true)
+		report, _ := r.latest()
 		attempt, cancel := context.WithTimeout(ctx, reportWithin)
 		err := r.send(attempt, report)
 		cancel()

@@ -69,3 +69,17 @@ func TestFollowerReports_FollowTheStore(t *testing.T) {
 		expect("the segment after a failure", time.Now(), nil, true)
 	})
 }
+
+func TestEarlierFollower_IsStillExpectedAfterARunByHand(t *testing.T) {
+	t.Parallel()
+	began := time.Date(2027, 1, 1, 0, 0, 0, 0, time.UTC)
+	for _, expected := range []bool{true, false} {
+		record := api.BackupRecord{}.With(api.BackupReport{LogUntil: began, Following: new(true)}, began)
+
+		ended := began.Add(5 * time.Second)
+		last := api.BackupReport{LogUntil: ended, Following: earlierFollower{known: true, expected: expected}.afterDeparture()}
+		if due := record.With(last, ended).LogDue(); due.IsZero() == expected {
+			t.Errorf("a follower was expected before: %t; the next report is due at %s", expected, due)
+		}
+	}
+}

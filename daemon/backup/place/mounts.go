@@ -15,6 +15,7 @@ type Mounts struct {
 	mounted    []string // mount points
 	configured []string // mount points
 	private    []string // the temporary directories that systemd removes when the service of this process ends
+	volatile   []string // the mount points of file systems in memory
 }
 
 // ReadMounts returns the mounts of this machine, as far as this process may read them.
@@ -45,6 +46,9 @@ func ParseMounts(mountinfo, fstab string, units []string) Mounts {
 		if strings.Contains(e.root, "/systemd-private-") {
 			m.private = append(m.private, e.point)
 		}
+		if e.inMemory {
+			m.volatile = append(m.volatile, e.point)
+		}
 		if !e.bindsItself(entries) {
 			m.mounted = append(m.mounted, e.point)
 		}
@@ -74,12 +78,18 @@ type mountEntry struct {
 	id, parent, device string
 	root               string // the directory of the file system that is mounted
 	point              string
+	inMemory           bool
 }
+
+// inMemoryType matches the type of a file system, which follows a field with a single dash.
+var inMemoryType = regexp.MustCompile(` - (tmpfs|ramfs|devtmpfs) `)
 
 func parseMountinfo(text string) (entries []mountEntry) {
 	for line := range strings.Lines(text) {
 		if f := strings.Fields(line); len(f) >= 5 {
-			entries = append(entries, mountEntry{id: f[0], parent: f[1], device: f[2], root: unescape(f[3]), point: unescape(f[4])})
+			e := mountEntry{id: f[0], parent: f[1], device: f[2], root: unescape(f[3]), point: unescape(f[4])}
+			e.inMemory = inMemoryType.MatchString(line)
+			entries = append(entries, e)
 		}
 	}
 	return entries
@@ -128,6 +138,12 @@ func (m Mounts) Missing(dir, former string) string {
 func (m Mounts) IsPrivate(dir string) bool {
 	point := innermost(m.private, dir)
 	return point != "" && point == m.PointOf(dir)
+}
+
+// InMemory reports whether a directory is on a file system that ends with the next boot.
+func (m Mounts) InMemory(dir string) bool {
+	point := innermost(m.volatile, dir)
+	return point != "" && len(point) >= len(m.PointOf(dir))
 }
 
 // innermost returns the longest of the mount points that is dir or is above it. It ignores the root directory.

@@ -57,3 +57,13 @@ func FuzzParseMounts(f *testing.F) {
 		}
 	})
 }
+
+func TestMounts_InMemory(t *testing.T) {
+	t.Parallel()
+	m := ParseMounts(rootMount+"21 20 0:20 / /run rw - tmpfs tmpfs rw\n22 21 8:17 / /run/media/disk rw - ext4 /dev/sdb1 rw\n", "", nil)
+	for dir, want := range map[string]bool{"/run/orders": true, "/run/media/disk/orders": false, "/running": false, "/backups": false} {
+		if got := m.InMemory(dir); got != want {
+			t.Errorf("InMemory(%s) = %t", dir, got)
+		}
+	}
+}
