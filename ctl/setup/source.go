@@ -36,6 +36,15 @@ type Source struct {
 	*bundle.Bundle
 }
 
+// IncompleteError says that a copy has the manifest of a bundle, and lacks one of its files.
+type IncompleteError struct {
+	Err  error
+	Rest *bundle.Bundle // with the other files
+}
+
+func (e *IncompleteError) Error() string { return e.Err.Error() }
+func (e *IncompleteError) Unwrap() error { return e.Err }
+
 // hostFiles reads a file of a copy, by a path with slashes.
 type hostFiles func(name string) ([]byte, error)
 
@@ -175,11 +184,15 @@ func (read hostFiles) bundle() (*bundle.Bundle, error) {
 		return b, read.byHand(b, layout)
 	}
 
+	var firstErr error
 	for _, name := range bundle.Files() {
 		b.Files[name], err = read.named(cmp.Or(layout[name], name))
-		if unused := name == bundle.Certificate && b.Member.Plain; err != nil && !unused {
-			return nil, err
+		if unused := name == bundle.Certificate && b.Member.Plain; !unused {
+			firstErr = cmp.Or(firstErr, err)
 		}
+	}
+	if firstErr != nil {
+		return nil, &IncompleteError{Err: firstErr, Rest: b}
 	}
 	return b, read.joinKey(b, layout)
 }

@@ -80,7 +80,7 @@ func TestPlan_BringsNoKeyBackThatWasRevokedBeforeTheEditions(t *testing.T) {
 	dir := t.TempDir()
 	revoked := versioned(t, 3, edition.Lineage{}, withoutKey)
 	install(t, dir, revoked, NoGroup)
-	current := revoked.Lineage.Next()
+	current := revoked.Next()
 	install(t, dir, versioned(t, 4, current, withoutKey), NoGroup)
 
 	oldCopy := func(serial uint64) edition.Lineage { return versioned(t, serial, edition.Lineage{}, withKey).Lineage }
@@ -135,7 +135,7 @@ func TestPlan_OnAHostOfAnEarlierVersion(t *testing.T) {
 	install(t, dir, installed, NoGroup)
 
 	after := func(serial uint64, keys string) edition.Lineage {
-		return versioned(t, serial, edition.Lineage{}, keys).Lineage.Next()
+		return versioned(t, serial, edition.Lineage{}, keys).Next()
 	}
 	for name, c := range map[string]struct {
 		bundle *Bundle

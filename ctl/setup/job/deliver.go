@@ -73,7 +73,7 @@ func (j *Job) States() (all []Outcome) {
 			o.fail(h.err)
 		case h.files.Origin != "" && !j.Dir.Lineage().Knows(h.files.Edition):
 			o.State = Ahead
-		case j.changed, h.files.Inferred, h.files.Edition != j.Dir.Lineage().Edition, j.Overwrite && len(o.Edited) > 0:
+		case j.changed, h.incomplete, h.files.Inferred, h.files.Edition != j.Dir.Lineage().Edition, j.Overwrite && len(o.Edited) > 0:
 			o.State = Behind
 		default:
 			o.State = Current
@@ -123,7 +123,7 @@ func (j *Job) Deliver(ctx context.Context) ([]Outcome, error) {
 		}
 	})
 	j.relay(behind, warnings)
-	j.failRevivingHosts(outcomes)
+	j.failHarmfulEdits(outcomes)
 
 	if err := context.Cause(ctx); err != nil {
 		return outcomes, err
@@ -217,6 +217,11 @@ func (j *Job) judge(o Outcome, members survey.Members, err error) (State, string
 	}
 	if err != nil {
 		return NotInUse, "its host has the files, but the members could not be asked: " + err.Error()
+	}
+
+	// Such a member runs with other keys than those of its files.
+	if m, _ := members.Named(o.Member); survey.RefusesKey(m.Err) {
+		return NotInUse, "its host has the files, but the member refuses the key of this tidalctl"
 	}
 
 	m, belongs := members.Reporting().Named(o.Member)

@@ -1,7 +1,10 @@
 package job
 
 import (
+	"cmp"
+	"errors"
 	"fmt"
+	"maps"
 	"slices"
 	"strings"
 	"time"
@@ -23,7 +26,7 @@ func (j *Job) edits(h *host) []string {
 	if !slices.ContainsFunc(h.files.Edits(), func(edit string) bool { return !slices.Contains(absorbed, edit) }) {
 		return nil
 	}
-	return h.files.Edited()
+	return slices.DeleteFunc(h.files.Edited(), func(name string) bool { return h.files.Files[name] == nil })
 }
 
 // hostToTake returns the host that TakeEdits names; nil: there is none, or it has no edits.
@@ -92,19 +95,30 @@ func (j *Job) withEdit(h *host, name string) ([]byte, error) {
 }
 
 func (j *Job) withEditedKeys(h *host, hasMissed bool) []byte {
-	edited := without(credential.KeyFileOf(h.files.Files[bundle.APIKeys]), j.Dir.Shared().Revoked)
-	if !hasMissed {
+	onHost := credential.KeyFileOf(h.files.Files[bundle.APIKeys])
+	edited := without(onHost, j.Dir.Shared().Revoked)
+
+	// A file with a revoked key may be an old copy, which lacks all that came later.
+	mayBeOld := hasMissed || edited != onHost
+	if !mayBeOld {
+		if deleted := apiKeysIn(j.keys()).CredentialsBeyond(apiKeysIn(edited)); len(deleted) > 0 {
+			j.Note("warning: the edit on " + h.Name + " revokes " + credential.Describe(deleted) + " on all hosts")
+		}
 		return []byte(edited)
 	}
 
 	joined := withMissing(j.keys(), edited)
 	if kept := apiKeysIn(joined).CredentialsBeyond(apiKeysIn(edited)); len(kept) > 0 {
-		j.Note("warning: " + h.Name + " has missed a change of the keys, so only the keys that its edit adds are taken; all hosts keep " + credential.Describe(kept))
+		j.Note("warning: " + h.Name + " lacks a change of the keys, so only the keys that its edit adds are taken; all hosts keep " + credential.Describe(kept))
 	}
 	return []byte(joined)
 }
 
 func (j *Job) withEditedSettings(h *host, hasMissed bool) ([]byte, error) {
+	if j.divertsFiles(h) {
+		return nil, errors.New("it " + diversion)
+	}
+
 	// The list on a host lacks the members that were added later.
 	own := j.Dir.Written(bundle.Settings)
 	edited, err := memberlist.Paste(h.files.Files[bundle.Settings], own)
@@ -119,19 +133,61 @@ func (j *Job) withEditedSettings(h *host, hasMissed bool) ([]byte, error) {
 	return joined, err
 }
 
-// failRevivingHosts marks the hosts on which an edit grants something that was revoked. Their members need not run to show that.
-func (j *Job) failRevivingHosts(outcomes []Outcome) {
+const diversion = "names other files of keys or certificates than the bundles do"
+
+// divertsFiles reports whether the settings on a host name files that no bundle changes. The hosts of an adopted cluster have their own paths,
+// which the bundles follow.
+func (j *Job) divertsFiles(h *host) bool {
+	own := bundle.LayoutOf(j.Dir.Written(bundle.Settings))
+	return j.Dir.Shared().Adopted == nil && !maps.Equal(own, bundle.LayoutOf(h.files.Files[bundle.Settings]))
+}
+
+// harmOfEdits says how the edits on a host undo a revocation; empty: they do not. A member that runs reports which keys it accepts, but
+// for one that is stopped only its files can tell.
+func (j *Job) harmOfEdits(h *host) string {
+	// A bundle replaces the other files.
+	kept := &bundle.Bundle{Files: map[string][]byte{}}
+	for _, name := range j.edits(h) {
+		kept.Files[name] = h.files.Files[name]
+	}
+	if returning := j.Dir.Returning(credentialsOf(kept)); len(returning) > 0 {
+		return "an edit on this host has " + credential.Describe(returning) + ", which was revoked"
+	}
+
+	_, runs := j.Roster.Reporting().Named(h.Name)
+	if !runs && slices.Contains(j.edits(h), bundle.Settings) && j.divertsFiles(h) {
+		return "its member does not respond, and its " + bundle.Settings + " " + diversion
+	}
+	return ""
+}
+
+// failHarmfulEdits corrects the outcomes of the hosts that have kept such an edit.
+func (j *Job) failHarmfulEdits(outcomes []Outcome) {
 	for i, h := range j.targets {
 		o := &outcomes[i]
 		if len(o.Edited) == 0 || !o.Done() {
 			continue
 		}
 
-		if returning := j.Dir.Returning(credentialsOf(h.files.Bundle)); len(returning) > 0 {
+		if harm := j.harmOfEdits(h); harm != "" {
 			o.State = Failed
-			o.Detail = "an edit on this host has " + credential.Describe(returning) + ", which was revoked"
+			o.Detail = harm
 		}
 	}
+}
+
+// EditWarnings returns a sentence for each host with an edit, for a command that installs the bundles itself.
+func (j *Job) EditWarnings() (warnings []string) {
+	for _, h := range j.targets {
+		edited := j.edits(h)
+		if len(edited) == 0 {
+			continue
+		}
+
+		what := cmp.Or(j.harmOfEdits(h), strings.Join(edited, " and ")+" was edited on this host, which refuses a change of that file")
+		warnings = append(warnings, fmt.Sprintf("%s: %s; tidalctl hosts sync --take-edits %[1]s or --overwrite settles that", h.Name, what))
+	}
+	return warnings
 }
 
 // credentialsOf returns the credentials in the files of a bundle, also those that its settings do not use.

@@ -82,6 +82,8 @@ type host struct {
 	bundle.Member
 	files setup.Source
 	err   error // why files is empty
+	// incomplete is set if a file was deleted there. Any bundle replaces it.
+	incomplete bool
 }
 
 // RefusedError says why a job cannot be done. No host was changed.
@@ -174,7 +176,7 @@ func (j *Job) read(ctx context.Context) error {
 	}
 	j.Runner.Each(unread, func(_ int, m bundle.Member) {
 		h := j.hosts[m]
-		h.files, h.err = j.readHost(ctx, m)
+		h.err = j.readHost(ctx, h)
 	})
 	return context.Cause(ctx)
 }
@@ -198,23 +200,29 @@ func (j *Job) members() (all []bundle.Member) {
 	return all
 }
 
-// readHost returns the files of a member, after it has checked that the way leads to that member.
-func (j *Job) readHost(ctx context.Context, m bundle.Member) (setup.Source, error) {
+// readHost reads the files of a host, and checks that the way leads to its member.
+func (j *Job) readHost(ctx context.Context, h *host) error {
+	m := h.Member
 	archive, runErr := j.Runner.Archive(ctx, m)
 	if reach.IsUnreached(runErr) {
-		return setup.Source{}, runErr
+		return runErr
 	}
 
 	dir := j.Runner.Ways.To(m.Name).Dir
 	s, err := setup.ReadSource("-", bytes.NewReader(archive))
 	if err != nil && runErr != nil {
-		return setup.Source{}, runErr
+		return runErr
+	}
+	if incomplete, ok := errors.AsType[*setup.IncompleteError](err); ok {
+		s.Bundle = incomplete.Rest
+		h.incomplete = true
+		err = nil
 	}
 	if err != nil && lacksSettings(archive) {
-		return setup.Source{}, errEmpty
+		return errEmpty
 	}
 	if err != nil {
-		return setup.Source{}, fmt.Errorf("%s: %w", dir, err)
+		return fmt.Errorf("%s: %w", dir, err)
 	}
 	s.Path = m.Name
 
@@ -222,11 +230,12 @@ func (j *Job) readHost(ctx context.Context, m bundle.Member) (setup.Source, erro
 	switch {
 	case awaitsAdoption:
 	case s.Origin != j.Dir.Origin:
-		return setup.Source{}, errors.New(dir + " there belongs to another cluster")
+		return errors.New(dir + " there belongs to another cluster")
 	case s.Member.Name != m.Name:
-		return setup.Source{}, errors.New(dir + " there belongs to " + s.Member.Name)
+		return errors.New(dir + " there belongs to " + s.Member.Name)
 	}
-	return s, nil
+	h.files = s
+	return nil
 }
 
 // errEmpty is the error of a host that was reached, and is new.

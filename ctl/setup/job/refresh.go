@@ -17,7 +17,7 @@ func (j *Job) nextSources() []setup.Source {
 	// An edit may be meant for its host alone, such as fewer keys on a non-voter, so it goes to the others only on request.
 	var unedited []setup.Source
 	for _, h := range j.targets {
-		if h.err == nil && h.files.Origin != "" && len(h.files.Edited()) == 0 {
+		if h.err == nil && h.files.Origin != "" && !h.incomplete && len(h.files.Edited()) == 0 {
 			unedited = append(unedited, h.files)
 		}
 	}

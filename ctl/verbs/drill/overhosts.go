@@ -106,6 +106,9 @@ func (o *rotateOptions) refresh(ctx context.Context, dir *setup.Dir) (_ *setup.D
 	if err := j.FollowRoster(); err != nil {
 		return nil, err
 	}
+	for _, warning := range j.EditWarnings() {
+		o.f.Note("warning: " + warning)
+	}
 
 	if !o.DryRun {
 		o.f.FollowDir(j.Dir, dir.Members)

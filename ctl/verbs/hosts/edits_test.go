@@ -3,6 +3,8 @@
 package hosts_test
 
 import (
+	"os"
+	"os/exec"
 	"strings"
 	"testing"
 
@@ -102,4 +104,72 @@ func TestTakeEdits_RefusesWhatItCannotJoin(t *testing.T) {
 	l.check(l.append("ann/prod/api.keys", "draft read "+strings.Repeat("d", 32)))
 	l.want(ctl.ExitRefused, "your own edit", "ann", "hosts sync --take-edits b --yes")
 	l.expectKeys("operator", "a", "c")
+}
+
+// divert makes the settings of a host name a copy of its API keys, which no bundle changes.
+func (l *lab) divert(host string) {
+	l.t.Helper()
+	l.write(host+"/my.keys", l.read(host, "api.keys"))
+	l.write(host+"/tidal.yaml", strings.Replace(l.read(host, "tidal.yaml"), "key_file: api.keys", "key_file: my.keys", 1))
+}
+
+func TestJobs_DoNotVouchForOtherFilesOfKeys(t *testing.T) {
+	l := newLab(t, "")
+	l.want(0, "", "ann", "keys issue shop --roles read")
+	l.divert("c")
+
+	l.during("c.stopped", func() {
+		for range 2 {
+			l.want(ctl.ExitPartial, "names other files", "ann", "keys revoke shop --yes")
+		}
+		l.want(ctl.ExitRefused, "names other files", "ann", "hosts sync --take-edits c --yes")
+		l.want(0, "", "ann", "hosts sync --overwrite --yes")
+	})
+}
+
+func TestTakeEdits_OfAnOldCopyDeletesNothing(t *testing.T) {
+	l := newLab(t, "")
+	l.want(0, "", "ann", "keys issue shop --roles read")
+	former := l.read("c/api.keys")
+	l.want(0, "", "ann", "rotate api-key shop --now --install --yes")
+	l.want(0, "", "ann", "keys issue later --roles read")
+	l.write("c/api.keys", former)
+	l.addByHand("c", "own")
+
+	l.want(0, "", "ann", "hosts sync --take-edits c --yes")
+	l.expectKeys("later operator own shop", "a", "b", "c")
+	if !strings.Contains(l.read("c/api.keys"), l.read("ann/prod/keys/shop.key")) {
+		t.Error("the key has lost its new secret")
+	}
+}
+
+func TestJobs_ReplaceAFileThatWasDeleted(t *testing.T) {
+	l := newLab(t, "")
+	l.want(0, "", "ann", "keys issue shop --roles read")
+	for _, line := range []string{"hosts sync", "keys revoke shop --yes"} {
+		l.check(os.Remove(l.path("b/api.keys")))
+		l.want(0, "", "ann", line)
+	}
+	l.expectKeys("operator", "a", "b", "c")
+}
+
+func TestJobs_WaitForAMemberThatRefusesTheOperator(t *testing.T) {
+	l := newLab(t, "")
+	l.check(exec.CommandContext(t.Context(), "cp", "-a", l.path("c"), l.path("c.frozen")).Run())
+	l.write("c.frozen/api.keys", "former operate,read "+strings.Repeat("f", 32)+"\n")
+
+	l.want(ctl.ExitTimeout, "refuses the key of this tidalctl", "ann", "hosts sync --timeout 1s")
+}
+
+func TestRotations_NameTheEditsOnHosts(t *testing.T) {
+	l := newLab(t, "")
+	l.want(0, "", "ann", "keys issue stolen --roles read")
+	former := l.read("b/api.keys")
+	l.want(0, "", "ann", "keys revoke stolen --yes")
+	l.write("b/api.keys", former)
+
+	said := l.want(0, "the API key stolen, which was revoked", "ann", "rotate certificates --install --yes")
+	if !strings.Contains(said, "hosts sync --take-edits b") {
+		t.Error("the rotation does not say how to settle the edit")
+	}
 }

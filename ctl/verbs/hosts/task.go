@@ -277,16 +277,26 @@ func advise(left []job.Outcome) (try []string) {
 	for _, o := range left {
 		switch {
 		case len(o.Edited) > 0 && o.State != job.Unreached:
-			try = append(try,
-				"tidalctl hosts sync --take-edits "+o.Member+"  # gives the edit of "+strings.Join(o.Edited, " and ")+" to all hosts, but no revoked key",
-				"tidalctl hosts sync --overwrite  # or discards it")
+			try = append(try, adviseOnEdit(o)...)
 		case o.State == job.Unreached:
 			try = append(try, "tidalctl members remove "+words.Quote(o.Member)+"  # only if its host is gone for good")
 		case o.State == job.Empty:
 			try = append(try, "tidalctl hosts start "+words.Quote(o.Member))
 		case o.State == job.NotInUse && !slices.Contains(try, "tidalctl doctor"):
-			try = append(try, "tidalctl doctor")
+			try = append(try, "tidalctl doctor", "tidalctl rolling restart  # if doctor says that a restart would change the files of a member")
 		}
+	}
+	return try
+}
+
+// adviseOnEdit offers to take an edit only for the files that an operator writes. The others have secrets that rotations replace.
+func adviseOnEdit(o job.Outcome) []string {
+	files := strings.Join(o.Edited, " and ")
+	try := []string{"tidalctl hosts sync --overwrite  # discards the edit of " + files}
+
+	isGenerated := func(name string) bool { return name != bundle.APIKeys && name != bundle.Settings }
+	if !slices.ContainsFunc(o.Edited, isGenerated) {
+		try = append(try, "tidalctl hosts sync --take-edits "+o.Member+"  # or gives it to all hosts, but no revoked key")
 	}
 	return try
 }
