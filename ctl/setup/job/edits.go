@@ -4,7 +4,6 @@ import (
 	"cmp"
 	"errors"
 	"fmt"
-	"maps"
 	"slices"
 	"strings"
 	"time"
@@ -14,6 +13,7 @@ import (
 	"github.com/tidaldb/tidal/ctl/setup/memberlist"
 	"github.com/tidaldb/tidal/ctl/setup/rotation"
 	"github.com/tidaldb/tidal/ctl/setup/settingsfile"
+	"github.com/tidaldb/tidal/daemon/auth"
 )
 
 // edits returns the files that were edited on a host, and that the directory has not taken.
@@ -85,7 +85,7 @@ func (j *Job) withEdit(h *host, name string) ([]byte, error) {
 
 	switch {
 	case name == bundle.APIKeys:
-		return j.withEditedKeys(h, hasMissed), nil
+		return j.withEditedKeys(h, hasMissed)
 	case name == bundle.Settings:
 		return j.withEditedSettings(h, h.files.SettingsSum != own.SettingsSum)
 	case hasMissed:
@@ -94,9 +94,20 @@ func (j *Job) withEdit(h *host, name string) ([]byte, error) {
 	return edited, nil
 }
 
-func (j *Job) withEditedKeys(h *host, hasMissed bool) []byte {
+func (j *Job) withEditedKeys(h *host, hasMissed bool) ([]byte, error) {
 	onHost := credential.KeyFileOf(h.files.Files[bundle.APIKeys])
+	if _, err := auth.ParseKeys([]byte(onHost)); err != nil {
+		return nil, err
+	}
+
+	// The host may have been out of reach when a key was revoked, with a secret of its own under that name.
 	edited := without(onHost, j.Dir.Shared().Revoked)
+	for _, name := range edited.Names() {
+		if j.wasRevoked(name) {
+			j.Note("warning: the edit on " + h.Name + " is taken, but that leaves out the key " + name + ", which was revoked")
+			edited = edited.With(name, nil)
+		}
+	}
 
 	// A file with a revoked key may be an old copy, which lacks all that came later.
 	mayBeOld := hasMissed || edited != onHost
@@ -104,18 +115,18 @@ func (j *Job) withEditedKeys(h *host, hasMissed bool) []byte {
 		if deleted := apiKeysIn(j.keys()).CredentialsBeyond(apiKeysIn(edited)); len(deleted) > 0 {
 			j.Note("warning: the edit on " + h.Name + " revokes " + credential.Describe(deleted) + " on all hosts")
 		}
-		return []byte(edited)
+		return []byte(edited), nil
 	}
 
 	joined := withMissing(j.keys(), edited)
 	if kept := apiKeysIn(joined).CredentialsBeyond(apiKeysIn(edited)); len(kept) > 0 {
 		j.Note("warning: " + h.Name + " lacks a change of the keys, so only the keys that its edit adds are taken; all hosts keep " + credential.Describe(kept))
 	}
-	return []byte(joined)
+	return []byte(joined), nil
 }
 
 func (j *Job) withEditedSettings(h *host, hasMissed bool) ([]byte, error) {
-	if j.divertsFiles(h) {
+	if j.divertsFiles(h, append(credentialFiles(), bundle.Certificate, bundle.PrivateKey)) {
 		return nil, errors.New("it " + diversion)
 	}
 
@@ -135,28 +146,36 @@ func (j *Job) withEditedSettings(h *host, hasMissed bool) ([]byte, error) {
 
 const diversion = "names other files of keys or certificates than the bundles do"
 
-// divertsFiles reports whether the settings on a host name files that no bundle changes. The hosts of an adopted cluster have their own paths,
-// which the bundles follow.
-func (j *Job) divertsFiles(h *host) bool {
+// credentialFiles returns the files that say what a member accepts.
+func credentialFiles() []string { return []string{bundle.Authorities, bundle.PeerKeys, bundle.APIKeys} }
+
+// divertsFiles reports whether the settings on a host have another path for one of some files, which no bundle then changes. The hosts of
+// an adopted cluster have their own paths, which the bundles follow.
+func (j *Job) divertsFiles(h *host, names []string) bool {
 	own := bundle.LayoutOf(j.Dir.Written(bundle.Settings))
-	return j.Dir.Shared().Adopted == nil && !maps.Equal(own, bundle.LayoutOf(h.files.Files[bundle.Settings]))
+	theirs := bundle.LayoutOf(h.files.Files[bundle.Settings])
+	return j.Dir.Shared().Adopted == nil && slices.ContainsFunc(names, func(name string) bool { return own[name] != theirs[name] })
 }
 
-// harmOfEdits says how the edits on a host undo a revocation; empty: they do not. A member that runs reports which keys it accepts, but
-// for one that is stopped only its files can tell.
+// harmOfEdits says how the edits on a host can undo a revocation; empty: they cannot. It judges the files, because a member that is
+// stopped reports nothing, and one that runs may accept other keys after its next start.
 func (j *Job) harmOfEdits(h *host) string {
 	// A bundle replaces the other files.
 	kept := &bundle.Bundle{Files: map[string][]byte{}}
 	for _, name := range j.edits(h) {
 		kept.Files[name] = h.files.Files[name]
 	}
+
 	if returning := j.Dir.Returning(credentialsOf(kept)); len(returning) > 0 {
 		return "an edit on this host has " + credential.Describe(returning) + ", which was revoked"
 	}
-
-	_, runs := j.Roster.Reporting().Named(h.Name)
-	if !runs && slices.Contains(j.edits(h), bundle.Settings) && j.divertsFiles(h) {
-		return "its member does not respond, and its " + bundle.Settings + " " + diversion
+	if keys := kept.Files[bundle.APIKeys]; keys != nil {
+		if _, err := auth.ParseKeys(keys); err != nil {
+			return "its " + bundle.APIKeys + " has a mistake, so its member keeps whichever keys it had before"
+		}
+	}
+	if kept.Files[bundle.Settings] != nil && j.divertsFiles(h, credentialFiles()) {
+		return "its " + bundle.Settings + " " + diversion
 	}
 	return ""
 }

@@ -118,6 +118,11 @@ func (j *Job) RevokeKey(name, token string, now time.Time) error {
 	case slices.Contains(secrets, j.Dir.OperatorKey()), slices.Contains(secrets, token):
 		return &RefusedError{CodeOperatorKey, "tidalctl itself sends the key " + name + ", and could no longer operate the cluster without it"}
 	case len(secrets) == 0 && !j.hasHad(name):
+		for _, h := range j.targets {
+			if h.err != nil {
+				j.Note("warning: the keys of " + h.Name + " were not read, and an edit there may have this one: " + h.err.Error())
+			}
+		}
 		return &UnknownKeyError{Name: name, Known: j.keys().Names()}
 	}
 
@@ -146,9 +151,15 @@ func (j *Job) revokeEdited(name string) (found bool) {
 	return found
 }
 
+// wasRevoked reports whether RevokeKey has removed the key of a name, and no key has got that name since.
+func (j *Job) wasRevoked(name string) bool {
+	hasComment := strings.Contains("\n"+string(j.keys()), "\n"+revokedPrefix+name+" ")
+	return hasComment && len(j.keys().Secrets(name)) == 0
+}
+
 // hasHad reports whether a key that the directory lacks was revoked, or is still on a host.
 func (j *Job) hasHad(name string) bool {
-	if strings.Contains("\n"+string(j.keys()), "\n"+revokedPrefix+name+" ") {
+	if j.wasRevoked(name) {
 		return true
 	}
 	return slices.ContainsFunc(j.targets, func(h *host) bool {

@@ -118,6 +118,7 @@ func TestJobs_DoNotVouchForOtherFilesOfKeys(t *testing.T) {
 	l.want(0, "", "ann", "keys issue shop --roles read")
 	l.divert("c")
 
+	l.want(ctl.ExitPartial, "names other files", "ann", "hosts sync")
 	l.during("c.stopped", func() {
 		for range 2 {
 			l.want(ctl.ExitPartial, "names other files", "ann", "keys revoke shop --yes")
@@ -172,4 +173,30 @@ func TestRotations_NameTheEditsOnHosts(t *testing.T) {
 	if !strings.Contains(said, "hosts sync --take-edits b") {
 		t.Error("the rotation does not say how to settle the edit")
 	}
+}
+
+// A member keeps the keys that it had before such a file.
+func TestJobs_DoNotVouchForKeysWithAMistake(t *testing.T) {
+	l := newLab(t, "")
+	l.check(exec.CommandContext(t.Context(), "cp", "-a", l.path("b"), l.path("b.frozen")).Run())
+	l.check(l.append("b/api.keys", "app read"))
+
+	l.want(ctl.ExitPartial, "has a mistake", "ann", "hosts sync")
+	l.want(ctl.ExitRefused, "api.keys on b cannot be taken", "ann", "hosts sync --take-edits b --yes")
+}
+
+func TestRevoke_HoldsForASecretThatItCouldNotRead(t *testing.T) {
+	l := newLab(t, "")
+	former := l.read("c/api.keys")
+	l.want(0, "", "ann", "keys issue shop --roles read")
+	l.write("c/api.keys", former)
+	l.addByHand("c", "shop")
+	l.addByHand("c", "local")
+
+	l.during("c.no-login", func() {
+		l.want(ctl.ExitNotFound, "the keys of c were not read", "ann", "keys revoke local --yes")
+		l.want(ctl.ExitPartial, "not done on c", "ann", "keys revoke shop --yes")
+	})
+	l.want(0, "leaves out the key shop", "ann", "hosts sync --take-edits c --yes")
+	l.expectKeys("local operator", "a", "b", "c")
 }
