@@ -155,6 +155,15 @@ func (b *Bundle) Edits() (edits []string) {
 	return edits
 }
 
+// EditOfComments returns the name under which Absorbed has the settings of a host, if an edit has changed none of their values;
+// otherwise it is empty. Edited leaves such a file out, but the host refuses to replace it.
+func (b *Bundle) EditOfComments() string {
+	if b.Sums[Settings] == sum(b.Files[Settings]) || slices.Contains(b.Edited(), Settings) {
+		return ""
+	}
+	return b.editOf(b.Files[Settings])
+}
+
 // editOf names the edit of a file. It has the edition, because the same edit may be made again later, for another reason.
 func (m Manifest) editOf(content []byte) string { return m.Edition + ":" + sum(content)[:16] }
 

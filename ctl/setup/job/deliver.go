@@ -87,6 +87,8 @@ func (j *Job) States() (all []Outcome) {
 // fails does not keep the change from the others, and is among the outcomes. They are also valid after an interruption.
 // It may be called again after a further change.
 func (j *Job) Deliver(ctx context.Context) ([]Outcome, error) {
+	j.absorbComments()
+
 	outcomes := j.States()
 	var behind []bundle.Member
 	for i, o := range outcomes {

@@ -4,6 +4,7 @@ import (
 	"cmp"
 	"errors"
 	"fmt"
+	"path"
 	"slices"
 	"strings"
 	"time"
@@ -27,6 +28,22 @@ func (j *Job) edits(h *host) []string {
 		return nil
 	}
 	return slices.DeleteFunc(h.files.Edited(), func(name string) bool { return h.files.Files[name] == nil })
+}
+
+// absorbComments lets the bundles replace settings in which only comments were edited, on the hosts that have to get other values.
+func (j *Job) absorbComments() {
+	own := j.Dir.Shared()
+	own.Seal()
+
+	for _, h := range j.targets {
+		if h.err != nil || h.files.Origin == "" || h.files.SettingsSum == own.SettingsSum {
+			continue
+		}
+		if edit := h.files.EditOfComments(); edit != "" && !slices.Contains(own.Absorbed, edit) {
+			j.Dir.Absorb([]string{edit})
+			j.changed = true
+		}
+	}
 }
 
 // hostToTake returns the host that TakeEdits names; nil: there is none, or it has no edits.
@@ -154,7 +171,15 @@ func credentialFiles() []string { return []string{bundle.Authorities, bundle.Pee
 func (j *Job) divertsFiles(h *host, names []string) bool {
 	own := bundle.LayoutOf(j.Dir.Written(bundle.Settings))
 	theirs := bundle.LayoutOf(h.files.Files[bundle.Settings])
-	return j.Dir.Shared().Adopted == nil && slices.ContainsFunc(names, func(name string) bool { return own[name] != theirs[name] })
+	absolute := func(file string) string {
+		if path.IsAbs(file) {
+			return path.Clean(file)
+		}
+		return path.Join(j.Runner.Ways.To(h.Name).Dir, file)
+	}
+
+	differs := func(name string) bool { return absolute(own[name]) != absolute(theirs[name]) }
+	return j.Dir.Shared().Adopted == nil && slices.ContainsFunc(names, differs)
 }
 
 // harmOfEdits says how the edits on a host can undo a revocation; empty: they cannot. It judges the files, because a member that is

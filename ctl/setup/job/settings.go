@@ -102,7 +102,7 @@ func (j *Job) Overridden(settings []Setting, inFiles map[string]map[string]strin
 		for _, s := range settings {
 			has, reported := inFiles[m.Name][s.Key]
 			if reported && s.Value != "" && !strings.HasSuffix(s.Key, "_file") && has != wanted[s.Key] {
-				warnings = append(warnings, fmt.Sprintf("%s is %q on %s, because a variable or a flag on its host takes precedence", s.Key, has, m.Name))
+				warnings = append(warnings, fmt.Sprintf("%s is %q on %s, because a variable, a flag or an edit on its host takes precedence", s.Key, has, m.Name))
 			}
 		}
 	}

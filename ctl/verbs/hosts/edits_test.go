@@ -200,3 +200,17 @@ func TestRevoke_HoldsForASecretThatItCouldNotRead(t *testing.T) {
 	l.want(0, "leaves out the key shop", "ann", "hosts sync --take-edits c --yes")
 	l.expectKeys("local operator", "a", "b", "c")
 }
+
+func TestJobs_AreNotHeldUpByHarmlessEdits(t *testing.T) {
+	l := newLab(t, "")
+	l.check(l.append("c/tidal.yaml", "# a remark"))
+	l.want(0, "", "ann", "keys issue shop --roles read")
+	if !strings.Contains(l.read("c/tidal.yaml"), "a remark") {
+		t.Error("the comment is gone, although the settings have not changed")
+	}
+	l.want(0, "", "ann", "config set drills.enabled=true --no-restart --yes")
+
+	l.write("b/tidal.yaml", strings.Replace(l.read("b/tidal.yaml"), "key_file: api.keys", "key_file: ./api.keys", 1))
+	l.want(0, "", "ann", "keys revoke shop --yes")
+	l.expectKeys("operator", "a", "b", "c")
+}
