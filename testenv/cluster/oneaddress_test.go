@@ -71,6 +71,13 @@ func (s *session) operate() {
 	for _, credential := range []string{"certificates", "authority", "peer-key", "api-key gateway"} {
 		s.exits(ctl.ExitUsage, "rotate "+credential, "tidalctl init") // It reads what keys list reads, and needs a cluster of init.
 	}
+	for _, job := range []string{
+		"keys issue shop --roles read", "keys revoke shop", "config set drills.enabled=true", "config unset drills.enabled",
+		"certificates renew", "hosts list", "hosts set --via false", "hosts start", "hosts sync",
+	} {
+		s.exits(ctl.ExitUsage, job, "tidalctl init") // So do these.
+	}
+	s.exits(ctl.ExitUnreachable, "hosts fetch other a --via false --dir other", "no host was read")
 	s.run("top --once", "3 of 3 voters up")
 	s.run("report --out report.ndjson", "wrote")
 	s.run("members list")
@@ -111,6 +118,8 @@ func (s *session) operate() {
 	s.run("backup verify store")
 	s.run("backup copy store copy")
 	s.run("backup prune copy --keep 1 --dry-run")
+	s.run("backup disable --yes", "no further backup is expected")
+	s.exits(ctl.ExitUsage, "backup enable nas:/orders", "another machine") // It runs on the host of a member.
 
 	s.run("collections create songs --half-life 30d", "30d")
 	s.run("collections set songs --signal like=5", "like=5")
