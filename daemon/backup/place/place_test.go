@@ -11,7 +11,7 @@ import (
 )
 
 func originWith(existing ...string) Origin {
-	return Origin{Base: "/work", Home: "/home/ann", Exists: func(path string) bool { return slices.Contains(existing, path) }}
+	return Origin{Base: "/jobs", Home: "/home/ann", Exists: func(path string) bool { return slices.Contains(existing, path) }}
 }
 
 func TestParse_Accepts(t *testing.T) {
@@ -20,22 +20,22 @@ func TestParse_Accepts(t *testing.T) {
 		"s3://backups/orders":           "s3://backups/orders",
 		"/backups/orders/":              "/backups/orders",
 		"//backups/orders":              "/backups/orders",
-		"orders":                        "/work/orders",
-		"s3/orders":                     "/work/s3/orders",
+		"orders":                        "/jobs/orders",
+		"s3/orders":                     "/jobs/s3/orders",
 		"../orders":                     "/orders",
-		"./nas:/orders":                 "/work/nas:/orders",
+		"./nas:/orders":                 "/jobs/nas:/orders",
 		"/mnt/nas:orders":               "/mnt/nas:orders",
-		"old/a:b":                       "/work/old/a:b",
-		"backup-2026-12-25T14:02:59Z":   "/work/backup-2026-12-25T14:02:59Z",
-		"2026-12-25 14:02/orders":       "/work/2026-12-25 14:02/orders",
+		"old/a:b":                       "/jobs/old/a:b",
+		"backup-2026-12-25T14:02:59Z":   "/jobs/backup-2026-12-25T14:02:59Z",
+		"2026-12-25 14:02/orders":       "/jobs/2026-12-25 14:02/orders",
 		"~":                             "/home/ann",
 		"~/backups":                     "/home/ann/backups",
 		"$HOME/backups":                 "/home/ann/backups",
 		"${HOME}/backups":               "/home/ann/backups",
-		"s3:made/by-an-earlier-release": "/work/s3:made/by-an-earlier-release",
-		"~/made-by-an-earlier-release":  "/work/~/made-by-an-earlier-release",
+		"s3:made/by-an-earlier-release": "/jobs/s3:made/by-an-earlier-release",
+		"~/made-by-an-earlier-release":  "/jobs/~/made-by-an-earlier-release",
 	} {
-		o := originWith("/backups", "/work/s3:made/by-an-earlier-release", "/work/~/made-by-an-earlier-release")
+		o := originWith("/backups", "/jobs/s3:made/by-an-earlier-release", "/jobs/~/made-by-an-earlier-release")
 		if p, err := o.Parse(text); err != nil || p.String() != want {
 			t.Errorf("%s is %s, want %s: %v", text, p, want, err)
 		}
