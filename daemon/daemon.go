@@ -96,6 +96,7 @@ type Daemon struct {
 	resolver *peer.Resolver // for all connections to other members
 	paths    peer.Paths
 	proxy    *proxy.Client
+	padded   *proxy.Client // for large probes
 	requests *proxy.Server // of other members
 	self     *status.Self
 	upkeep   upkeep.Monitor

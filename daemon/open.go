@@ -358,8 +358,10 @@ func (d *Daemon) makeClient() error {
 	})
 
 	d.proxy = newClient(d, d.resolver.Resolve)
+	d.padded = newClient(d, d.resolver.Resolve)
 	d.onStop("requests to members", func(context.Context) error {
 		d.proxy.Close()
+		d.padded.Close()
 		return nil
 	})
 	return nil

@@ -11,7 +11,9 @@ import (
 	"testing"
 	"time"
 
+	"github.com/tidaldb/tidal/daemon/api"
 	"github.com/tidaldb/tidal/testenv"
+	"github.com/tidaldb/tidal/testenv/simnet"
 )
 
 // reportedLinks are incidents in which the verdict or a command once overlooked the links.
@@ -86,6 +88,26 @@ func TestLinks_AMemberWhoseConnectionsAreAllBusyIsNamed(t *testing.T) {
 		}
 		if s := c.status(); !namesOnly(s, full) || s.Next.Code != "connections_full" {
 			c.fail("the verdict is %s, and next is %+v", s.Verdict.Level, s.Next)
+		}
+	})
+}
+
+// A large probe blocks its connection on such a link, so it must not share one with the writes of clients.
+func TestLinks_SmallWritesPassALinkThatDropsLargePackets(t *testing.T) {
+	testenv.Long(t)
+	inBubble(t, func(t *testing.T) {
+		c := newCluster(t, NewSimulated(t), Incident{Voters: 3, NonVoters: 1})
+		leader, nonVoter := c.machines[0], c.machines[3]
+		c.setLink(nonVoter, leader, simnet.Link{LargestPacket: largestPacket})
+
+		for began := time.Now(); time.Since(began) < 20*time.Second; pass(time.Second) {
+			if !c.ledger.writeThrough(nonVoter, replicated) {
+				c.fail("a small write has failed %s after the fault", time.Since(began))
+			}
+		}
+
+		if s := c.status(); !slices.ContainsFunc(s.BadLinks, func(l api.BadLink) bool { return l.DropsLarge }) {
+			c.fail("no link drops large packets: %+v", s.BadLinks)
 		}
 	})
 }

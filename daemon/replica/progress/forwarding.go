@@ -2,6 +2,7 @@ package progress
 
 import (
 	"context"
+	"errors"
 	"time"
 
 	"github.com/tidaldb/tidal/daemon/beat"
@@ -80,7 +81,7 @@ func (p *forwardProber) probe(ctx context.Context, largePeriod time.Duration) {
 	began := time.Now()
 	p.next = time.Time{}
 	p.begin(began)
-	if !p.send(ctx, 0) {
+	if p.send(ctx, 0) != nil {
 		return
 	}
 
@@ -102,7 +103,13 @@ func (p *forwardProber) probe(ctx context.Context, largePeriod time.Duration) {
 // because the time depends on the bandwidth.
 func (p *forwardProber) probeLarge(ctx context.Context, smallTook time.Duration) {
 	began := time.Now()
-	if p.send(ctx, largePadding) {
+	err := p.send(ctx, largePadding)
+	if errors.Is(err, ErrNotSent) { // That says nothing about large packets, and probeConnecting reports it.
+		p.largeAt = began
+		return
+	}
+
+	if err == nil {
 		p.m.change(p.id, func(r *peerRecord) {
 			r.forward.Abandon()
 			r.dropsLarge = false
@@ -123,16 +130,16 @@ func (p *forwardProber) probeLarge(ctx context.Context, smallTook time.Duration)
 	}
 }
 
-// send reports whether an empty write has arrived in time.
-func (p *forwardProber) send(ctx context.Context, padding int) bool {
+// send returns nil if an empty write has arrived in time.
+func (p *forwardProber) send(ctx context.Context, padding int) error {
 	ctx, cancel := context.WithTimeout(ctx, StuckMS*time.Millisecond)
 	defer cancel()
 
-	if p.m.opts.Probes.Forward(ctx, p.m.address(p.id), padding) != nil {
+	err := p.m.opts.Probes.Forward(ctx, p.m.address(p.id), padding)
+	if err != nil {
 		p.wasCut = p.wasCut || p.m.isCut(p.id)
-		return false
 	}
-	return true
+	return err
 }
 
 // begin makes the meter wait for a probe since a time, unless it waits for an earlier one.

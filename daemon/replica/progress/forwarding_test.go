@@ -55,6 +55,20 @@ func TestProbes_FindLinksThatDropLargePackets(t *testing.T) {
 	})
 }
 
+func TestProbes_TakeNoFailedConnectionForAWrongMTU(t *testing.T) {
+	synctest.Test(t, func(t *testing.T) {
+		w := watch(t)
+		w.unconnected.Store(true)
+		pass(3 * largeEvery)
+
+		for id, link := range w.Measure().Links {
+			if link.DropsLarge || link.Forward.WaitingMS > 0 {
+				t.Errorf("the link with member %s is %+v", id, link)
+			}
+		}
+	})
+}
+
 func TestProbes_CostFewBytes(t *testing.T) {
 	synctest.Test(t, func(t *testing.T) {
 		w := watch(t)

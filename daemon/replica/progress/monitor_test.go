@@ -25,6 +25,7 @@ type watched struct {
 	refusedVia atomic.Pointer[string]
 
 	dropsLarge  atomic.Bool // all its links
+	unconnected atomic.Bool // its large probes get no connection
 	paddingSent atomic.Int64
 
 	silentSince  atomic.Pointer[time.Time] // member 2; nil: its messages arrive
@@ -62,6 +63,10 @@ func watch(t *testing.T) *watched {
 			},
 			Forward: func(ctx context.Context, addr string, padding int) error {
 				w.paddingSent.Add(int64(padding))
+				if padding > 0 && w.unconnected.Load() {
+					time.Sleep(time.Second)
+					return ErrNotSent
+				}
 				if padding > 0 && w.dropsLarge.Load() {
 					<-ctx.Done()
 					return ctx.Err()

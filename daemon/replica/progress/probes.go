@@ -2,6 +2,7 @@ package progress
 
 import (
 	"context"
+	"errors"
 	"sync"
 	"time"
 
@@ -25,11 +26,14 @@ const (
 	testAgain = 10 * time.Second
 )
 
+// ErrNotSent is the error of an empty write that has not left this member, mostly because no connection could be opened.
+var ErrNotSent = errors.New("the probe was not sent")
+
 // Probes show a Monitor the network of its member. With the zero value, it measures no links.
 type Probes struct {
 	// Streams returns the state of the streams of Raft to and from a peer. It must not block.
 	Streams func(ident.MemberID) Streams
-	// Forward sends an empty write with so many bytes of padding to the member at addr.
+	// Forward sends an empty write with so many bytes of padding to the member at addr. Its error may be ErrNotSent.
 	Forward func(ctx context.Context, addr string, padding int) error
 	// Connect makes a new connection to the member at addr, and sends so many bytes. It returns how many it has carried in a second, or
 	// else a code for its failure.
