@@ -52,9 +52,16 @@ func complete(s api.Status) bool {
 	return hasRoster(s) && !slices.ContainsFunc(s.Regions, unreported) && !missesLeader(s)
 }
 
-// missesLeader reports whether the observer has no contact with the leader that the others have. It could forward no change.
+// missesLeader reports whether the observer has no contact with the leader that the others have, or a broken link with it. It could
+// forward no change.
 func missesLeader(s api.Status) bool {
-	return s.Leader != nil && slices.ContainsFunc(s.Regions, func(r api.Region) bool { return r.Name == s.Observer && r.Reachable && r.Partitioned })
+	if s.Leader == nil || *s.Leader == s.Observer {
+		return false
+	}
+
+	isCutOff := func(r api.Region) bool { return r.Name == s.Observer && r.Reachable && r.Partitioned }
+	isBetween := func(l api.BadLink) bool { return l.Broken() && l.Touches(s.Observer) && l.Touches(*s.Leader) }
+	return slices.ContainsFunc(s.Regions, isCutOff) || slices.ContainsFunc(s.BadLinks, isBetween)
 }
 
 // unreported reports whether the row of a member says nothing about its connections: it does not respond, or has no open replica.

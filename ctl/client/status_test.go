@@ -56,6 +56,8 @@ func TestStatus_AsksForASecondOpinion(t *testing.T) {
 	partly.Quorum.Up = 3
 	deaf := seenBy("a", "b", 3, "a", "b", "c") // It reaches the others, and the leader does not reach it.
 	deaf.Regions[0].Partitioned = true
+	narrow := seenBy("a", "b", 3, "a", "b", "c") // Its heartbeats pass, and a request to the leader may not.
+	narrow.BadLinks = []api.BadLink{{From: "a", To: "b", Down: true, DropsLarge: true}}
 	for name, c := range map[string]struct {
 		endpoints []string
 		members   statuses
@@ -70,6 +72,7 @@ func TestStatus_AsksForASecondOpinion(t *testing.T) {
 		"a deposed leader":               {[]string{"http://a"}, statuses{"a": seenBy("a", "a", 2, "a", "c"), "b": majority}, "b", 2, 0},
 		"another reaches more":           {[]string{"http://a"}, statuses{"a": partly, "b": seenBy("b", "b", 3, "a", "b", "c")}, "b", 0, opinionGrace},
 		"the first hears no leader":      {[]string{"http://a", "http://b"}, statuses{"a": deaf, "b": seenBy("b", "b", 3, "a", "b", "c")}, "b", 0, opinionGrace},
+		"the first cannot forward":       {[]string{"http://a", "http://b"}, statuses{"a": narrow, "b": seenBy("b", "b", 3, "a", "b", "c")}, "b", 0, opinionGrace},
 		"another is silent":              {[]string{"http://b"}, statuses{"b": majority}, "b", 0, opinionGrace},
 		"only the minority responds":     {[]string{"http://a", "http://b"}, statuses{"a": cutOff}, "a", 0, EndpointTimeout},
 		"another cluster is an endpoint": {[]string{"http://a", "http://b"}, statuses{"a": cutOff, "b": foreign}, "a", 0, EndpointTimeout},

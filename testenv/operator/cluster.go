@@ -67,7 +67,6 @@ type cluster struct {
 	traffic     traffic
 	ledger      ledger
 	id          string
-	endpoint    *machine // the only one that tidalctl is given; nil: it gets all
 
 	twoClusters bool // the incident has created a second one
 	rotated     bool // the incident has begun a rotation of the peer key
@@ -269,9 +268,6 @@ func (c *cluster) endpoints() (urls []string) {
 func (c *cluster) tidalctl(args ...string) (exit int, output string) {
 	streams, out, errs := iostreams.Test()
 	env := map[string]string{ctl.EnvEndpoints: strings.Join(c.endpoints(), ","), "TIDALCTL_TOKEN_FILE": c.credentials.tokenFile}
-	if c.endpoint != nil {
-		env[ctl.EnvEndpoints] = c.url(c.endpoint)
-	}
 	f := &ctl.Factory{IO: streams, Env: func(name string) string { return env[name] }, Transport: c.web}
 	exit = ctl.Run(c.t.Context(), f, verbs.All, args)
 	if exit != ctl.ExitOK {

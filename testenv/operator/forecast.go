@@ -31,11 +31,6 @@ func (p *linkPlay) checkForecast() {
 	}
 	args := strings.Fields(strings.ReplaceAll(p.in.Command, "{}", target.name))
 
-	// A member whose connection to the leader is blocked by a large packet can only report that the outcome is unknown.
-	if p.in.has(Narrow) {
-		p.endpoint = p.named(*before.Leader)
-	}
-
 	dryExit, output := p.tidalctl(append(args, "--dry-run", "-o", "json")...)
 	var dry struct {
 		Forecast *api.Forecast `json:"forecast"`
@@ -43,7 +38,6 @@ func (p *linkPlay) checkForecast() {
 	_ = json.NewDecoder(strings.NewReader(output)).Decode(&dry) // A dry run that has failed prints no forecast.
 
 	exit, said := p.tidalctl(args...)
-	p.endpoint = nil
 	p.note("tidalctl %s exits with %d, and its dry run with %d: %q", strings.Join(args, " "), exit, dryExit, viewmodel.Forecast(dry.Forecast))
 	if exit == ctl.ExitRefused {
 		p.checkUnchanged(before, said)

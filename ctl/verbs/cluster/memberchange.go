@@ -154,6 +154,7 @@ Exit 0: done. 6: a check failed, and nothing changed. 9: the outcome is unknown.
 						}
 						return append(lines, fmt.Sprintf(v.effect, name))
 					},
+					NeedsLeader: true,
 					Do: func(ctx context.Context) (api.MemberChanged, client.Source, error) {
 						watch.before(ctx, c)
 						done, source, err := c.ChangeMember(ctx, v.name, req)

@@ -83,12 +83,10 @@ leadership away from a member, use "tidalctl members drain".`,
 						}
 						return append(lines, fmt.Sprintf("Leadership moves from %s to %s. Writes wait for less than an election timeout. To undo: tidalctl promote %[1]s", *s.Leader, name))
 					},
-					Do: func(ctx context.Context) (api.Promoted, client.Source, error) {
-						// A member that is cut off knows no leader, and would campaign. The status makes the client prefer the majority.
-						kit.ReadHealth(ctx, c)
-						return c.Promote(ctx, req)
-					},
-					Begin: kit.Sending(c.BeginPromote, req),
+					// A member that is cut off knows no leader, and would campaign.
+					NeedsLeader: true,
+					Do:          kit.Sending(c.Promote, req),
+					Begin:       kit.Sending(c.BeginPromote, req),
 					Seen: func(ctx context.Context) (api.Promoted, client.Source, bool) {
 						s, source, err := c.Status(ctx)
 						done := api.Promoted{OK: true, Leader: s.Leader, Term: s.Term, Op: operation, Checks: []api.Check{}, Acked: []string{}, Failed: []string{}}

@@ -69,6 +69,9 @@ type Change[T any] struct {
 	Dry, NoWait    bool
 	Note           func(string) // progress
 
+	// NeedsLeader is set if the member that gets the request passes it on to the leader.
+	NeedsLeader bool
+
 	// Question is to be answered with yes, or Target to be typed. Both empty: the command does not ask.
 	Question, Target string
 	// Summary says above the question what happens, and how to undo it. The status is nil if no member responded.
@@ -177,6 +180,10 @@ func notAnswered(err error) string { return "The cluster did not respond: " + er
 func (c Change[T]) run(ctx context.Context, members Cluster, out *output.Printer) error {
 	deadline, cancel := context.WithTimeout(ctx, c.Timeout)
 	defer cancel()
+	if c.NeedsLeader {
+		preferForwarder(deadline, members, c.Timeout/4)
+	}
+
 	var done T
 	var source client.Source
 	var err error
@@ -204,6 +211,14 @@ func (c Change[T]) run(ctx context.Context, members Cluster, out *output.Printer
 		return nil
 	}
 	return c.Exit(done)
+}
+
+// preferForwarder reads the status for at most limit, because that makes the client prefer an endpoint which reaches the leader.
+// A member whose link with the leader loses the request could only report an unknown outcome.
+func preferForwarder(ctx context.Context, members Cluster, limit time.Duration) {
+	ctx, cancel := context.WithTimeout(ctx, limit)
+	defer cancel()
+	ReadHealth(ctx, members)
 }
 
 // failed says what did not happen, or what is not known where it was sent.
