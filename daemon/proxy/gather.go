@@ -8,14 +8,23 @@ import (
 	"time"
 
 	"github.com/tidaldb/tidal/daemon/api"
+	"github.com/tidaldb/tidal/daemon/beat"
 	"github.com/tidaldb/tidal/daemon/replica"
 )
 
 // Bounds of gathered writes. What is under way and what waits is bounded together.
 const (
 	gatherBytes    = 1 << 20 // of one request, unless one write is larger
-	gatherRequests = 4       // under way to the leader
+	gatherRequests = 4       // under way to a leader that is near
 	gatherQueue    = 16 << 20
+
+	// A request to a distant leader holds up the next one only for one of so many parts of the round trip. Otherwise a write that
+	// finds gatherRequests under way would take up to twice as long as the distance demands.
+	partsOfRoundTrip = 8
+	// farRoundTrip is the round trip from which that is worth the smaller requests.
+	farRoundTrip = 20 * time.Millisecond
+	// farRequests bounds the requests that are under way to a distant leader. A write takes two round trips.
+	farRequests = 2 * partsOfRoundTrip * gatherRequests
 
 	// MaxWritesBytes bounds a request of gathered writes: a single write may be a whole entry.
 	MaxWritesBytes = 2 << 20
@@ -39,12 +48,14 @@ type gatherer struct {
 	// base ends when requests are cut short; end does that.
 	base context.Context
 	end  context.CancelCauseFunc
+	// far has an element for each request that is under way to a distant leader. Its capacity is farRequests.
+	far chan struct{}
 
 	mu struct {
 		sync.Mutex
 		waiting []*forwardedWrite // oldest first
 		bytes   int64             // of those that wait or are under way; see gatherQueue
-		sending int               // requests under way; at most gatherRequests
+		sending int               // goroutines in send; at most gatherRequests
 		done    sync.WaitGroup
 	}
 }
@@ -120,23 +131,44 @@ func (g *gatherer) abandon(h *forwardedWrite) {
 
 // send makes requests of what waits until nothing does.
 func (g *gatherer) send() {
-	for ctx, batch := g.next(nil); len(batch) > 0; ctx, batch = g.next(batch) {
-		g.exchange(ctx, batch)
-		batch[0].request.cancel()
-		for _, h := range batch {
-			close(h.done)
+	for ctx, batch := g.next(); len(batch) > 0; ctx, batch = g.next() {
+		roundTrip := g.router.opts.Client.opts.Distance(batch[0].leader.Addr).RoundTrip
+		if roundTrip < farRoundTrip {
+			g.deliver(ctx, batch)
+			continue
 		}
+
+		g.far <- struct{}{}
+		g.mu.done.Go(func() {
+			defer func() { <-g.far }()
+			g.deliver(ctx, batch)
+		})
+
+		// The context ends with the request.
+		beat.Sleep(ctx, roundTrip/partsOfRoundTrip)
+	}
+}
+
+// deliver makes one request, and ends the waits of its callers.
+func (g *gatherer) deliver(ctx context.Context, batch []*forwardedWrite) {
+	g.exchange(ctx, batch)
+	batch[0].request.cancel()
+
+	g.mu.Lock()
+	for _, h := range batch {
+		g.mu.bytes -= h.size()
+	}
+	g.mu.Unlock()
+
+	for _, h := range batch {
+		close(h.done)
 	}
 }
 
 // next returns the context and the writes of the next request, all to one leader; none: this sender has ended.
-// batch is the last one, which is over.
-func (g *gatherer) next(batch []*forwardedWrite) (context.Context, []*forwardedWrite) {
+func (g *gatherer) next() (context.Context, []*forwardedWrite) {
 	g.mu.Lock()
 	defer g.mu.Unlock()
-	for _, h := range batch {
-		g.mu.bytes -= h.size()
-	}
 	n, bytes := 0, 0
 	for ; n < len(g.mu.waiting); n++ {
 		h := g.mu.waiting[n]

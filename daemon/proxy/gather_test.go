@@ -81,3 +81,39 @@ func TestRouter_DropsWritesWithoutCallers(t *testing.T) {
 		t.Errorf("the leader got the write %q, want next", got)
 	}
 }
+
+// A write to a distant leader does not wait for the responses to earlier ones, up to a bound.
+func TestRouter_KeepsMoreRequestsUnderWayToADistantLeader(t *testing.T) {
+	t.Parallel()
+	arrived, respond := make(chan struct{}, farRequests), make(chan struct{})
+	leader := Leader{ID: 2, Term: 2, Name: "b"}
+	leader.Addr = serveWrites(t, func(_ context.Context, _ string, writes []Write) ([]Result, error) {
+		arrived <- struct{}{}
+		<-respond
+		return make([]Result, len(writes)), nil
+	})
+
+	dialer := peer.NewDialer(peer.DialOptions{Name: func() string { return "a" }, Idle: time.Minute})
+	distant := func(string) peer.Distance { return peer.Distance{RoundTrip: farRoundTrip} }
+	c := New(Options{Dialer: dialer, ConnectTimeout: time.Minute, Distance: distant})
+	defer c.Close()
+	r := NewRouter(RouterOptions{Client: c, Request: time.Hour, Leader: func() (Leader, error) { return leader, nil }, Cluster: func() string { return "c" }})
+	defer r.Stop(context.Canceled)
+
+	var callers sync.WaitGroup
+	defer callers.Wait()
+	defer close(respond)
+	for i := range farRequests {
+		callers.Go(func() {
+			if _, err := r.WriteTo(t.Context(), leader, Write{Data: []byte("held")}); err != nil {
+				t.Error(err)
+			}
+		})
+
+		select {
+		case <-arrived:
+		case <-time.After(time.Minute):
+			t.Fatalf("write %d waits for the response to an earlier one", i+1)
+		}
+	}
+}

@@ -56,6 +56,7 @@ func NewRouter(opts RouterOptions) *Router {
 	opts.Wait, opts.Request = cmp.Or(opts.Wait, 2*time.Second), cmp.Or(opts.Request, 5*time.Second)
 	r := &Router{opts: opts}
 	r.gather.router = r
+	r.gather.far = make(chan struct{}, farRequests)
 	r.gather.base, r.gather.end = context.WithCancelCause(context.Background())
 	r.metrics = newMetrics(opts.Metrics, r.gather.waiting)
 	return r
