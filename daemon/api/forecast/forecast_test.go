@@ -163,6 +163,17 @@ func TestBlame_NonVotersHideNoVoter(t *testing.T) {
 	}
 }
 
+func TestBlame_ANonVoterShowsWhichEndIsAtFault(t *testing.T) {
+	isVoter := func(name string) bool { return name != "reader" }
+	links := Links{slow("a", "c"), slow("reader", "c")}
+	if got := Blame(links, isVoter); !slices.Equal(got, []string{"c"}) {
+		t.Errorf("the blame is on %v, want c", got)
+	}
+	if got := Answerable(links, isVoter); !slices.Equal(got, []string{"c"}) {
+		t.Errorf("the links count against %v, want c", got)
+	}
+}
+
 func TestRelief(t *testing.T) {
 	for name, c := range map[string]struct {
 		picture Picture

@@ -55,8 +55,12 @@ func (links Links) Blame() []string {
 }
 
 // Blame is Links.Blame for the links between voters or, if those work, for the others. A cluster may have many distant non-voters,
-// and their links must not hide a voter that is at fault.
+// and their links must not hide a voter that is at fault. They can still show which end of a single link that is.
 func Blame(links Links, isVoter func(member string) bool) []string {
+	if shared := links.Blame(); len(shared) == 1 {
+		return shared
+	}
+
 	between := links.Where(func(l api.BadLink) bool { return isVoter(l.From) && isVoter(l.To) })
 	if len(between) > 0 {
 		return between.Blame()
@@ -67,17 +71,18 @@ func Blame(links Links, isVoter func(member string) bool) []string {
 // Answerable returns the members whose condition the links count against. It blames the links between voters and the others apart from
 // each other. A voter does not answer for its link with a single non-voter, because writes do not depend on that link.
 func Answerable(links Links, isVoter func(member string) bool) []string {
+	// The non-voters see a voter that is at fault too, and are no further cause then.
+	if shared := links.Blame(); len(shared) == 1 {
+		return shared
+	}
+
 	between := func(l api.BadLink) bool { return isVoter(l.From) && isVoter(l.To) }
 	others := links.Where(func(l api.BadLink) bool { return !between(l) }).Blame()
 	if len(others) > 1 {
 		others = slices.DeleteFunc(others, isVoter)
 	}
 
-	// The non-voters see a voter that is at fault too, and are no further cause then.
 	voters := links.Where(between).Blame()
-	if len(voters) == 1 && len(links.Of(voters[0])) == len(links) {
-		return voters
-	}
 	return slices.Compact(slices.Sorted(slices.Values(slices.Concat(voters, others))))
 }
 
