@@ -190,9 +190,14 @@ func (p *linkPlay) checkSick(sick *machine, began time.Time) {
 		pass(2 * time.Second)
 	}
 
+	// A leader that only takes no new connections slows no write. It hands over as a precaution, which may be after the goal.
+	var handover time.Duration
+	if p.in.has(Closed) && p.in.Sick == 0 {
+		handover = 3 * p.World.farthest() // A write is refused by it, and waits for the election.
+	}
+
 	for _, w := range p.traffic.since(began.Add(recoveryGoal)) {
-		// A write that is too large for one packet also waits for the loop of the leader.
-		if late := w.took > p.normalWriteTime(); w.through != sick && (late || !w.acknowledged) {
+		if late := w.took > p.normalWriteTime()+handover; w.through != sick && (late || !w.acknowledged) {
 			p.fail("%s after the fault, a write through %s took %s (acknowledged: %t)", w.began.Sub(began), w.through.name, w.took, w.acknowledged)
 		}
 	}
@@ -250,16 +255,30 @@ func (p *linkPlay) checkBlame() {
 	betweenVoters := !slices.ContainsFunc(p.in.Links, func(f LinkFault) bool { return max(f.From, f.To) >= p.Voters })
 	allRespond := !slices.ContainsFunc(s.Regions, func(r api.Region) bool { return !r.Reachable })
 	plain := betweenVoters && allRespond && s.Leader != nil && !p.in.has(Slow, Lossy)
-	if want := p.culprits(); plain && !slices.Equal(named, want) {
+	if want := p.culprits(p.in.Links); plain && !slices.Equal(named, want) && !p.repairsFlappingFirst(s, named) {
 		p.fail("next is %+v, and should name %v", s.Next, want)
 	}
 }
 
-// culprits returns the member that all bad links share if there are several of them, and otherwise all their ends.
-func (p *linkPlay) culprits() []string {
-	ends := p.ends(p.in.Links)
+// repairsFlappingFirst reports whether next names those who are to blame for the links that flap, while the reasons of the status name
+// the other culprits. The advice is a single step, and a member that is cut off can wait until the majority is steady.
+func (p *linkPlay) repairsFlappingFirst(s kit.Judged, named []string) bool {
+	flapping := slices.DeleteFunc(slices.Clone(p.in.Links), func(f LinkFault) bool { return f.State != Flapping })
+	if s.Next == nil || s.Next.Code != "keeps_failing" || !slices.Equal(named, p.culprits(flapping)) {
+		return false
+	}
+
+	unmentioned := func(name string) bool {
+		return !slices.ContainsFunc(s.Health.Reasons, func(r api.Reason) bool { return r.Member == name })
+	}
+	return !slices.ContainsFunc(p.culprits(p.in.Links), unmentioned)
+}
+
+// culprits returns the member that all these links share if there are several of them, and otherwise all their ends.
+func (p *linkPlay) culprits(links []LinkFault) []string {
+	ends := p.ends(links)
 	for i, m := range p.machines {
-		elsewhere := slices.ContainsFunc(p.in.Links, func(f LinkFault) bool { return f.From != i && f.To != i })
+		elsewhere := slices.ContainsFunc(links, func(f LinkFault) bool { return f.From != i && f.To != i })
 		if !elsewhere && len(ends) > 2 {
 			return []string{m.name}
 		}
