@@ -32,6 +32,8 @@ type loop struct {
 	pending  map[consensus.Token]*batch
 	inflight int
 	backlog  backlog // of the present term
+	// stampAtOpen is Status.StampAtOpen.
+	stampAtOpen ident.Stamp
 	// rooms is Status.Rooms.
 	rooms map[ident.MemberID]space.Room
 	// entryBytes counts the entries that leaders have sent while there was room, for Options.MaxEntryBytes.
@@ -309,6 +311,7 @@ func (l *loop) publish() {
 		Status:        l.machine.Status(),
 		DurableTerm:   l.Durable().Term,
 		LastAtOpen:    l.opts.Recovered.Last.Index,
+		StampAtOpen:   l.stampAtOpen,
 		LeaderLast:    l.leaderLast,
 		LeaderContact: l.leaderContact,
 

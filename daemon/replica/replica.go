@@ -243,6 +243,7 @@ func Open(opts Options) (*Replica, error) {
 	if err := r.loop.clock.recover(opts.Log, pos); err != nil {
 		return nil, fmt.Errorf("open replica of group %s: %w", opts.Group, err)
 	}
+	r.loop.stampAtOpen = r.loop.clock.Last()
 	r.metrics = newMetrics(opts.Metrics, opts.Group, r)
 	r.loop.publish()
 	return r, nil

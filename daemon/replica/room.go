@@ -87,6 +87,9 @@ func (x *shared) full(deletes bool) error {
 	return s.refusal(deletes, x.opts.Name, func(p consensus.Progress) bool { return !p.Learner })
 }
 
+// LacksRoom reports whether this replica, as the leader, refuses the writes of clients because disks are full.
+func (r *Replica) LacksRoom() bool { return r.full(false) != nil }
+
 // ShardRefusal returns a *space.FullError if more of the holders of a shard are full than can store a write, or nil. The others
 // count as absent, for which the logs keep the entries. REQUIRES: this replica leads and has room.
 func (s *Status) ShardRefusal(holders []ident.MemberID, name func(ident.MemberID) string) error {

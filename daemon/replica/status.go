@@ -43,6 +43,8 @@ type Status struct {
 
 	// LastAtOpen is the last index that the log had when the replica was opened.
 	LastAtOpen uint64
+	// StampAtOpen is the newest stamp that the log or the state had then; 0: none had one.
+	StampAtOpen ident.Stamp
 
 	// LeaderLast is the highest index that the newest leader has, as far as this replica has received: on the leader
 	// its last index, elsewhere at least the commit index of the last append. 0: not known yet.
