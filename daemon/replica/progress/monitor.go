@@ -41,8 +41,10 @@ type Options struct {
 	// Record gets each change of a member's condition; nil: they are not recorded. DiskFull is needed for that. They must not block.
 	Record   func(Change)
 	DiskFull func() bool
-	Beat     beat.Beat
-	Metrics  prometheus.Registerer // nil: none are exported
+	// OnStopping is called when a peer first announces the end of its process. It may be nil, and must not block.
+	OnStopping func(peer ident.MemberID, boot uint64)
+	Beat       beat.Beat
+	Metrics    prometheus.Registerer // nil: none are exported
 }
 
 // Monitor collects the measurements of all members, and judges them twice a second. Its lock is never held during I/O, or
@@ -340,8 +342,15 @@ func (m *Monitor) Reported(from ident.MemberID, report []byte, roundTrip time.Du
 		measured = nil
 	}
 
-	if before := m.take(from, measured, roundTrip); m.opts.Record != nil && newTrouble(before, measured) {
+	before := m.take(from, measured, roundTrip)
+	if m.opts.Record != nil && newTrouble(before, measured) {
 		m.opts.Record(Change{Trouble: *measured.Trouble, Member: from, Boot: measured.Boot})
+	}
+
+	stopping := measured != nil && measured.Stopping
+	repeated := stopping && before != nil && before.Stopping && before.Boot == measured.Boot
+	if m.opts.OnStopping != nil && stopping && !repeated {
+		m.opts.OnStopping(from, measured.Boot)
 	}
 }
 
