@@ -3,6 +3,7 @@ package member
 import (
 	"slices"
 	"sync"
+	"sync/atomic"
 
 	"go.etcd.io/raft/v3"
 
@@ -14,10 +15,14 @@ import (
 )
 
 // recordRoles returns an observer for the roles of the replica, which records what changes from each role to the next.
-func recordRoles(to *journal.Journal, book *AddressBook) func(consensus.Role) {
+// It stores in sawElection whether the member has seen the election of its latest leader.
+func recordRoles(to *journal.Journal, book *AddressBook, sawElection *atomic.Bool) func(consensus.Role) {
 	var seen roles
 	return func(now consensus.Role) {
 		for _, f := range seen.next(now, book.Roster().NameOf) {
+			if elected, ok := f.(journal.LeaderElected); ok {
+				sawElection.Store(!elected.Earlier)
+			}
 			to.Add(f)
 		}
 	}

@@ -186,6 +186,7 @@ type Member struct {
 	warmer     *warmer
 	overdue    overdue
 	recorded   rosters
+	outages    outages
 	activation *activation
 	delivery   *delivery // set by Start, before any peer or client reaches this member
 	data       *lifecycle.Metrics
@@ -232,6 +233,9 @@ func New(o Options) *Member {
 	}
 	if cached, err := membership.DecodeRoster(o.Dir.RosterCache()); err == nil {
 		m.cachedAtStart = cached.Version
+	}
+	if self() != 0 {
+		m.outages.restartedAt = m.started
 	}
 	if o.HoldUpgrade {
 		m.capabilities |= ident.CapHold
@@ -343,7 +347,7 @@ func (m *Member) newMaintainer() *lifecycle.Maintainer {
 			m.log.Warn("replica not closed cleanly", slog.Any("err", err))
 		}
 	}
-	o, roles := m.opts, recordRoles(m.opts.Journal, m.AddressBook)
+	o, roles := m.opts, recordRoles(m.opts.Journal, m.AddressBook, &m.outages.sawElection)
 	k := lifecycle.New(lifecycle.Options{
 		Dir: o.Dir, FS: o.FS, Network: m.net, Cluster: others{m.AddressBook, m.prober, m}, Name: o.Name, GRPCAddr: o.GRPCAddr, Self: id.ID, ClusterID: id.Cluster,
 		Tick: o.Tick, Beat: o.Beat, HeartbeatTicks: o.HeartbeatTicks, ElectionTicks: o.ElectionTicks, Limits: o.Limits,
@@ -404,6 +408,7 @@ func (m *Member) Start() error {
 	m.done.Go(func() { (&trainer{leads: m.leadership.Leads, log: m.log}).run(ctx, b) })
 	m.done.Go(func() { m.warmer.run(ctx, b) })
 	m.done.Go(func() { m.monitor.Run(ctx) })
+	m.done.Go(func() { m.watchOutages(ctx) })
 	m.done.Go(func() { m.leadership.Run(ctx) })
 	m.done.Go(func() { m.changes.Run(ctx) })
 	m.done.Go(func() { m.handler.rollback.Run(ctx) })

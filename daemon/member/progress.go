@@ -2,11 +2,17 @@ package member
 
 import (
 	"context"
+	"time"
 
 	"github.com/tidaldb/tidal/daemon/api"
+	"github.com/tidaldb/tidal/daemon/beat"
 	"github.com/tidaldb/tidal/daemon/ident"
+	"github.com/tidaldb/tidal/daemon/journal"
 	"github.com/tidaldb/tidal/daemon/replica/progress"
 )
+
+// announceTime is the most time for which a member keeps its streams open after it has announced its end.
+const announceTime = 50 * time.Millisecond
 
 func (m *Member) newMonitor() *progress.Monitor {
 	dir := m.opts.Dir
@@ -15,6 +21,9 @@ func (m *Member) newMonitor() *progress.Monitor {
 		Probes: m.opts.Probes, Beat: m.opts.Beat, Metrics: m.opts.Metrics,
 		DiskFull: func() bool { return m.space.Now().Full },
 		Record:   func(c progress.Change) { m.opts.Journal.Add(troubleFact(m.Roster(), c)) },
+		OnStopping: func(id ident.MemberID, boot uint64) {
+			m.opts.Journal.Add(journal.PeerStopping{ID: id, Name: m.Roster().NameOf(id), Boot: boot})
+		},
 	})
 }
 
@@ -45,5 +54,12 @@ func (m *Member) ProgressOf(id ident.MemberID) api.MemberProgress { return m.mon
 func (m *Member) Resign(ctx context.Context) {
 	m.monitor.Stopping()
 	m.net.Report()
+	announced := time.Now()
+
 	m.leadership.Resign(ctx)
+
+	// A stream that is closed right away can lose its last frame at either end, and the peers would then record a crash.
+	if !m.opts.Foreground && len(m.handler.connected.all()) > 0 {
+		beat.Sleep(ctx, min(m.opts.Tick, announceTime)-time.Since(announced))
+	}
 }

@@ -328,10 +328,8 @@ func (o *shared) describe(op *operation) (api.Operation, error) {
 		out.State, out.Result = api.OperationDone, result
 		return out, nil
 	}
-	out.State, out.Problem = api.OperationFailed, api.ProblemOf(op.err)
-	if out.Problem.Effect == api.EffectUnknown {
-		out.State = api.OperationUnknown
-	}
+	out.Problem = api.ProblemOf(op.err)
+	out.State = stateAfter(out.Problem)
 	return out, nil
 }
 
@@ -342,10 +340,15 @@ func (o *shared) begin(ctx context.Context, in purpose, run func(ctx context.Con
 		o.settle(old)
 	}
 	op, err := o.operations.begin(in, func(ctx context.Context, op *operation) (any, error) {
-		if !op.dry {
-			o.opts.Journal.AddFor(op.keyName, journal.OperationStarted{Op: op.id, Verb: op.verb, Name: op.about})
+		ctx = auth.WithKeyName(ctx, op.keyName)
+		if op.dry {
+			return run(ctx, op)
 		}
-		return run(auth.WithKeyName(ctx, op.keyName), op)
+
+		ended := o.record(ctx, journal.OperationStarted{Op: op.id, Verb: op.verb, Name: op.about})
+		result, err := run(ctx, op)
+		ended(err)
+		return result, err
 	})
 	if err != nil {
 		return nil, err

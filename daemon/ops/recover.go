@@ -6,7 +6,6 @@ import (
 	"slices"
 
 	"github.com/tidaldb/tidal/daemon/api"
-	"github.com/tidaldb/tidal/daemon/auth"
 	"github.com/tidaldb/tidal/daemon/ident"
 	"github.com/tidaldb/tidal/daemon/journal"
 	"github.com/tidaldb/tidal/daemon/lifecycle"
@@ -43,8 +42,9 @@ func (o Repair) Recover(ctx context.Context, p api.RecoverPlan) (api.RecoverAnsw
 	if err != nil {
 		return api.RecoverAnswer{}, err
 	}
-	o.opts.Journal.AddFor(auth.KeyName(ctx), journal.OperationStarted{Verb: "recover", Name: o.name})
+	ended := o.record(ctx, journal.OperationStarted{Verb: "recover", Name: o.name})
 	r, err := o.opts.Member.Recover(ctx, plan)
+	ended(err)
 	if err != nil {
 		return api.RecoverAnswer{}, err
 	}

@@ -10,7 +10,6 @@ import (
 
 	"github.com/tidaldb/tidal/daemon/api"
 	"github.com/tidaldb/tidal/daemon/api/forecast"
-	"github.com/tidaldb/tidal/daemon/auth"
 	"github.com/tidaldb/tidal/daemon/beat"
 	"github.com/tidaldb/tidal/daemon/ident"
 	"github.com/tidaldb/tidal/daemon/integrity"
@@ -243,17 +242,19 @@ func (o Repair) Verify(ctx context.Context, req api.VerifyRequest) (api.Verified
 	out := api.Verified{Trust: req.Trust, Members: []api.VerifiedRow{}}
 	roster := o.opts.Member.Roster()
 	var trusted ident.MemberID
+	ended := func(error) {} // Without --trust, a check changes nothing.
 	if req.Trust != "" {
 		m, ok := roster.Named(req.Trust)
 		if !ok {
 			return out, &api.NotFoundError{What: "member", Name: req.Trust}
 		}
 		trusted = m.ID
-		o.opts.Journal.AddFor(auth.KeyName(ctx), journal.OperationStarted{Verb: "verify --trust", Name: m.Name})
+		ended = o.record(ctx, journal.OperationStarted{Verb: "verify --trust", Name: m.Name})
 	}
 	ctx, cancel := context.WithTimeoutCause(ctx, time.Duration(req.TimeoutMS)*time.Millisecond, ErrTimeout)
 	defer cancel()
 	index, err := o.opts.Member.Check(ctx, trusted)
+	ended(err)
 	if err != nil {
 		return out, err
 	}

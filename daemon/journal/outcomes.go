@@ -1,0 +1,42 @@
+package journal
+
+import (
+	"strings"
+
+	"github.com/tidaldb/tidal/daemon/api"
+)
+
+// KindOperationEnded is the kind of OperationEnded.
+const KindOperationEnded Kind = "operation_ended"
+
+// OperationEnded is the outcome of an OperationStarted, whose first fields it repeats.
+type OperationEnded struct {
+	Op         string `json:"op"`
+	Verb       string `json:"verb"`
+	Name       string `json:"name"`
+	State      string `json:"state"` // done, failed or unknown, as in GET /cluster/ops
+	Code       string `json:"code"`  // of the problem; empty: it is done
+	Detail     string `json:"detail"`
+	DurationMS int64  `json:"duration_ms"`
+}
+
+// Kind implements Fact.
+func (OperationEnded) Kind() Kind { return KindOperationEnded }
+
+// Text implements Fact.
+func (f OperationEnded) Text() string {
+	text := strings.TrimSpace(f.Verb + " " + f.Name)
+	switch f.State {
+	case api.OperationDone:
+		text += " is done"
+	case api.OperationFailed:
+		text += " has failed (" + f.Code + ")"
+	default:
+		text += " has an unknown outcome (" + f.Code + ")"
+	}
+
+	if f.Op != "" {
+		text += ", operation " + f.Op
+	}
+	return text
+}
