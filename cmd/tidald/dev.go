@@ -59,7 +59,12 @@ func newDev() *cobra.Command {
 				return err
 			}
 			o.Exe, o.APIKey = exe, os.Getenv(auth.EnvKey)
-			err = dev.Run(cmd.Context(), o)
+
+			// A member outlives its terminal, but a forgotten cluster for trying things out would only hold its ports.
+			ctx, stop := endAtHangup(cmd.Context())
+			defer stop()
+
+			err = dev.Run(ctx, o)
 			if _, ok := errors.AsType[*dev.UsageError](err); ok {
 				return usage(err)
 			}

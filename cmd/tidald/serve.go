@@ -44,6 +44,8 @@ otherwise.
 
 Every flag has a twin in the environment; a flag goes before it, and it goes before the file.
 
+SIGTERM or Ctrl-C stops the member. SIGHUP does not, so it outlives its terminal.
+
 Exit code 78: something has to be set right first, the configuration, an address, a key or the data
 directory. 1: it failed, or another process has the port or the directory.`,
 		Example: `  tidald serve    # alone, on 127.0.0.1:9501
@@ -91,6 +93,7 @@ func drain(d *daemon.Daemon, limit time.Duration) {
 
 func serve(cmd *cobra.Command, flags config.Flags) error {
 	ctx := cmd.Context()
+	hangups := catchHangups()
 	limit, limitErr := limitMemory()
 	flags.MemoryLimit = limit
 	c, err := config.Load(flags, os.Getenv)
@@ -110,6 +113,12 @@ func serve(cmd *cobra.Command, flags config.Flags) error {
 	for _, warning := range c.Warnings {
 		log.Warn(warning)
 	}
+
+	logging, stopLogging := context.WithCancel(ctx)
+	var logger sync.WaitGroup
+	logger.Go(func() { logHangups(logging, hangups, log) })
+	defer logger.Wait()
+	defer stopLogging()
 
 	load := reloader(flags, c.File, os.Getenv)
 	d, err := daemon.New(daemon.Options{

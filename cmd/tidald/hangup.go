@@ -1,0 +1,38 @@
+package main
+
+import (
+	"context"
+	"log/slog"
+	"os"
+	"os/signal"
+	"syscall"
+)
+
+// catchHangups keeps SIGHUP from ending the process, and returns the channel that gets it instead. It is never undone, so a member
+// that is stopping is not killed either.
+func catchHangups() <-chan os.Signal {
+	hangups := make(chan os.Signal, 1)
+	signal.Notify(hangups, syscall.SIGHUP)
+	return hangups
+}
+
+// logHangups writes a line for each hangup until ctx ends. The sender usually expects a reload, so the line says how changes take effect.
+func logHangups(ctx context.Context, hangups <-chan os.Signal, log *slog.Logger) {
+	for {
+		select {
+		case <-ctx.Done():
+			return
+		case <-hangups:
+			log.Warn("received SIGHUP, and keeps running: changed keys and certificates are used within 5s, other settings need a restart, " +
+				"and SIGTERM stops the member")
+		}
+	}
+}
+
+// endAtHangup returns a context that also ends when the terminal is closed, unless the process was started with nohup.
+func endAtHangup(ctx context.Context) (context.Context, context.CancelFunc) {
+	if signal.Ignored(syscall.SIGHUP) {
+		return context.WithCancel(ctx)
+	}
+	return signal.NotifyContext(ctx, syscall.SIGHUP)
+}
