@@ -10,6 +10,8 @@ import (
 	"time"
 
 	"github.com/tidaldb/tidal/daemon/api"
+
+	"github.com/tidaldb/tidal/ctl/client"
 )
 
 // ActionError says what did not happen, in the user's words; the cause says why. A verb wraps the
@@ -106,6 +108,7 @@ func (e *UnknownError) Unwrap() error { return e.Err }
 type FaultsRemainError struct {
 	Until time.Time
 	Why   []string
+	Lost  *client.LostError // the request whose response was lost; nil: there was a response
 }
 
 func (e *FaultsRemainError) Error() string {

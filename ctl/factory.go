@@ -323,9 +323,10 @@ func (f *Factory) Report(err error, impact Impact) {
 			fault.Try = []string{"sudo tidalctl" + quoteWords(f.line) + "  # the member on this machine belongs to root"}
 		}
 	}
+	commands := f.commandsAfter(err)
 	for _, lines := range [][]string{fault.Why, fault.Try} {
 		for i, line := range lines {
-			lines[i] = f.Commands(line)
+			lines[i] = commands(line)
 		}
 	}
 	if f.format.Name == output.JSON {

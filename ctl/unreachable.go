@@ -1,6 +1,8 @@
 package ctl
 
 import (
+	"cmp"
+	"errors"
 	"net/url"
 	"slices"
 	"strings"
@@ -15,11 +17,9 @@ func explainUnreachable(f *Fault, e *client.UnreachableError) (why []string) {
 	f.Exit, f.Code, f.Retryable = ExitUnreachable, "no_endpoint", client.Retryable(e)
 	f.Details = map[string]any{"endpoints": e.Tried}
 
-	askAnother := "tidalctl --endpoint URL status"
-	if len(e.Tried) > 0 {
-		askAnother = "tidalctl --endpoint " + words.OtherEndpoint(e.Tried[0].Endpoint) + " status"
-	}
-	why, f.Try = []string{"no endpoint responded:"}, []string{askAnother}
+	endpoint, remark := otherEndpoint(e)
+	askAnother := "tidalctl --endpoint " + endpoint + " status"
+	why, f.Try = []string{"no endpoint responded:"}, []string{askAnother + remark}
 	if e.At(defaultEndpoints()) { // None was named.
 		f.Try = append(f.Try, "tidald dev  # starts a cluster on this machine, to try it out")
 	}
@@ -43,6 +43,45 @@ func explainUnreachable(f *Fault, e *client.UnreachableError) (why []string) {
 		why = append(why, a.String())
 	}
 	return why
+}
+
+// otherEndpoint returns the endpoint for a hint, and a comment for its command. It keeps the scheme and the port that were tried,
+// unless a response has shown them to be wrong.
+func otherEndpoint(e *client.UnreachableError) (endpoint, remark string) {
+	switch corrected := e.Corrected(); {
+	case strings.HasSuffix(corrected, "://HOST:PORT"):
+		return corrected, "  # with the address of a member for clients"
+	case corrected != "":
+		return words.Quote(corrected), ""
+	case len(e.Tried) > 0:
+		return words.OtherEndpoint(e.Tried[0].Endpoint), ""
+	}
+	return "URL", ""
+}
+
+// commandsAfter returns Commands for the hints of an error. If that error shows a mistake in the endpoints of this command line, the
+// hints get the corrected endpoint instead.
+func (f *Factory) commandsAfter(err error) func(string) string {
+	endpoints, _ := f.endpoints()
+
+	lost, _ := errors.AsType[*client.LostError](err)
+	if remain, ok := errors.AsType[*FaultsRemainError](err); ok {
+		lost = remain.Lost
+	}
+
+	corrected := ""
+	if lost != nil && slices.Contains(endpoints, lost.Endpoint) {
+		corrected = lost.Corrected()
+	} else if silent, ok := errors.AsType[*client.UnreachableError](err); ok && silent.At(endpoints) {
+		corrected = silent.Corrected()
+	}
+
+	if corrected == "" || f.detached {
+		return f.Commands
+	}
+	return func(text string) string {
+		return f.connect(text, cmp.Or(f.Context(), f.flags.context), []string{corrected})
+	}
 }
 
 // proxiedHosts returns the hosts of the attempts that have failed on their way through a proxy.

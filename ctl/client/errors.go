@@ -52,6 +52,8 @@ type UnreachableError struct {
 	mayPass   bool // an attempt may succeed later although its code says otherwise, such as one through a busy proxy
 	expired   bool // see Expired
 	untrusted bool // see UnknownAuthority
+
+	corrected string // see Corrected
 }
 
 // Expired reports whether an attempt has failed because the certificate of a member, or its authority, has expired.
@@ -154,6 +156,9 @@ func unreachable(member string, failed ...failure) *UnreachableError {
 		e.untrusted = e.untrusted || untrusted
 
 		a := classify(f.address, f.err, f.took)
+		if e.corrected == "" {
+			e.corrected = correct(a, f.err)
+		}
 		if proxy := a.Proxy(); proxy != "" {
 			a.Detail = "through the proxy " + proxy + ": " + a.Detail
 		}

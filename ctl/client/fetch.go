@@ -115,7 +115,7 @@ func checkAnswer(resp *http.Response, target *url.URL) error {
 	media, _, _ := mime.ParseMediaType(resp.Header.Get("Content-Type"))
 	if media != api.ProblemType || json.Unmarshal(body, &p) != nil || p.Code == "" {
 		if resp.StatusCode == http.StatusBadRequest && target.Scheme == "http" && bytes.Contains(body, []byte("HTTPS")) {
-			return reach.As(reach.TLS, "this port expects TLS: use https://"+target.Host, nil)
+			return reach.As(reach.TLS, "this port expects TLS: use https://"+target.Host, errExpectsTLS)
 		}
 		return &foreignError{
 			detail: "the response is not from tidald: HTTP " + resp.Status,

@@ -306,7 +306,7 @@ func (c Change[T]) unknown(lost *client.LostError, asked error) error {
 // FaultsRemain is the error of a change of faults whose outcome no member knows.
 func FaultsRemain(operation string, longest time.Duration) func(*client.LostError, error) error {
 	return func(lost *client.LostError, asked error) error {
-		return &ctl.FaultsRemainError{Until: time.Now().Add(longest), Why: []string{lost.Error(), fmt.Sprintf("looking up operation %s failed: %v", operation, asked)}}
+		return &ctl.FaultsRemainError{Lost: lost, Until: time.Now().Add(longest), Why: []string{lost.Error(), fmt.Sprintf("looking up operation %s failed: %v", operation, asked)}}
 	}
 }
 
