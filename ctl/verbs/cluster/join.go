@@ -129,7 +129,7 @@ func (o *joinOptions) inspect(ctx context.Context) (c *client.Client, s api.Loca
 		return nil, s, ctl.Failed(notDone, err)
 	}
 	c, s, err = o.find(ctx, candidates)
-	if silent, ok := errors.AsType[*client.UnreachableError](err); ok && silent.Tried[0].Proxy() == "" && !silent.Expired() {
+	if silent, ok := errors.AsType[*client.UnreachableError](err); ok && silent.Tried[0].Proxy() == "" && !silent.Expired() && silent.Corrected() == "" {
 		seed, other := "URL", words.OtherEndpoint(candidates[0].Endpoints()[0])
 		if len(o.Seeds) > 0 {
 			seed, other = words.Quote(o.Seeds[0]), words.OtherEndpoint(o.Seeds[0])
