@@ -5,6 +5,7 @@ import (
 	"encoding/json"
 	"fmt"
 	"slices"
+	"sort"
 	"strings"
 	"time"
 
@@ -18,8 +19,13 @@ type Event struct {
 	Member   string
 	Text     string
 
-	fact string   // equal events are shown once; empty: there is no other
-	lost []string // the members that lost contact with Member; empty: the event is another one
+	Kind  string // of the event of a member from which the line comes
+	Key   string // identifies the line while more events arrive
+	Lasts bool   // It tells the beginning of an outage that has not ended.
+
+	topic string   // see topicOf
+	fact  string   // equal events are shown once; empty: there is no other
+	lost  []string // the members that lost contact with Member; empty: the event is another one
 }
 
 // Concerns reports whether the event is about a member, or says that another one lost contact with it.
@@ -40,6 +46,12 @@ const (
 	// transferTime is how long after its request a transfer of leadership explains that there is no leader.
 	transferTime = 3 * time.Second
 
+	// stopTime is how long after the announcement of its end the others may still be losing a member.
+	stopTime = time.Minute
+
+	// longestSilence is how long the report of a silent member explains later events.
+	longestSilence = 15 * time.Minute
+
 	// clockSlack allows for the difference between the clocks of two members.
 	clockSlack = time.Second
 )
@@ -54,31 +66,52 @@ var internal = []string{
 type report struct {
 	api.Event
 	fields struct {
-		ID        string   `json:"id"`
-		Name      string   `json:"name"`
-		Term      uint64   `json:"term"`
-		Duration  int64    `json:"duration_ms"`
-		Bytes     int64    `json:"bytes"`
-		From      string   `json:"from"`
-		Replaces  string   `json:"replaces"`
-		Role      string   `json:"role"`
-		Verb      string   `json:"verb"`
-		Reason    string   `json:"reason"`
-		Was       any      `json:"was"` // a state or a term, by the kind
-		Version   any      `json:"version"`
-		Lost      []string `json:"lost"`
-		Earlier   bool     `json:"earlier"`
-		Condition string   `json:"condition"`
+		ID         string   `json:"id"`
+		Name       string   `json:"name"`
+		Term       uint64   `json:"term"`
+		Duration   int64    `json:"duration_ms"`
+		Bytes      int64    `json:"bytes"`
+		From       string   `json:"from"`
+		Replaces   string   `json:"replaces"`
+		Role       string   `json:"role"`
+		Verb       string   `json:"verb"`
+		Reason     string   `json:"reason"`
+		Was        any      `json:"was"` // a state or a term, by the kind
+		Version    any      `json:"version"`
+		Lost       []string `json:"lost"`
+		Earlier    bool     `json:"earlier"`
+		Condition  string   `json:"condition"`
+		Boot       uint64   `json:"boot"`
+		Own        bool     `json:"own"`
+		Superseded bool     `json:"superseded"`
+		Cause      string   `json:"cause"`
+		Away       []string `json:"away"`
+		AtMost     int64    `json:"at_most_ms"`
+		Op         string   `json:"op"`
+		State      string   `json:"state"`
+		Code       string   `json:"code"`
+		Detail     string   `json:"detail"`
 	}
 }
+
+// key identifies the report.
+func (r *report) key() string { return r.Member + "/" + r.ID }
+
+func (r *report) duration() time.Duration { return time.Duration(r.fields.Duration) * time.Millisecond }
 
 // journal holds the recent events of all members, oldest first. The lines of the screen are derived from all of them
 // together, because the streams of members arrive in any order, and one member's event can explain another one's.
 type journal []report
 
-// add returns j with the reported events as a new value, and whether any of them was of use.
+// add returns the newest reports of j and the reported events as a new value, and whether any of the events was of use.
 func (j journal) add(reported []api.Event) (_ journal, changed bool) {
-	j = slices.Clip(j)
+	all := j.with(reported)
+	return all[max(0, len(all)-maxReports):], len(all) > len(j)
+}
+
+// with returns j with those of the reported events that are of use, as a new value.
+func (j journal) with(reported []api.Event) journal {
+	all := slices.Clip(j)
 	for _, e := range reported {
 		if slices.Contains(internal, e.Kind) {
 			continue
@@ -86,15 +119,30 @@ func (j journal) add(reported []api.Event) (_ journal, changed bool) {
 		r := report{Event: e}
 		_ = json.Unmarshal(e.Fields, &r.fields) // A field that cannot be decoded stays empty, and the event keeps its own text.
 		routine := e.Kind == "state_changed" && r.fields.Was != "leader" || e.Kind == "peer_connected" && r.fields.Duration == 0
-		if routine || r.fields.Earlier {
-			continue
+		if !routine {
+			all = append(all, r)
 		}
-		j, changed = append(j, r), true
 	}
-	if changed {
-		slices.SortStableFunc(j, func(a, b report) int { return a.At.Compare(b.At) })
+	if len(all) > len(j) {
+		slices.SortStableFunc(all, func(a, b report) int { return a.At.Compare(b.At) })
 	}
-	return j[max(0, len(j)-maxReports):], changed
+	return all
+}
+
+// between returns the reports from one time up to and including another. A zero time is no limit. Each search for an explanation is
+// limited by it, so that a night of thousands of events does not take quadratic time.
+func (j journal) between(from, to time.Time) journal {
+	first := sort.Search(len(j), func(i int) bool { return !j[i].At.Before(from) })
+	j = j[first:]
+	if to.IsZero() {
+		return j
+	}
+	return j[:sort.Search(len(j), func(i int) bool { return j[i].At.After(to) })]
+}
+
+// around returns the reports that are at most d before or after a time.
+func (j journal) around(at time.Time, d time.Duration) journal {
+	return j.between(at.Add(-d), at.Add(d))
 }
 
 // find returns the newest report of a kind that matches, or nil.
@@ -109,7 +157,7 @@ func (j journal) find(kind string, match func(*report) bool) *report {
 
 // transferRequest returns the request for a transfer of leadership that was made just before at, or nil.
 func (j journal) transferRequest(at time.Time) *report {
-	return j.find("operation_started", func(r *report) bool {
+	return j.around(at, transferTime).find("operation_started", func(r *report) bool {
 		since := at.Sub(r.At)
 		return r.fields.Verb == "promote" && since > -clockSlack && since < transferTime
 	})
@@ -119,16 +167,50 @@ func (j journal) transferRequest(at time.Time) *report {
 // operator asked for it, or the leader went straight into the next term before its successor was elected, as it does
 // when it shuts down or is removed. A leader that is cut off steps down within its own term.
 func (j journal) transferred(term uint64, at time.Time) bool {
-	next := j.find("leader_elected", func(r *report) bool { return r.fields.Term == term+1 })
+	near := j.around(at, oneLoss)
+	next := near.find("leader_elected", func(r *report) bool { return r.fields.Term == term+1 })
 	if request := j.transferRequest(at); request != nil && (next == nil || next.fields.Name == request.fields.Name) {
 		return true
 	}
-	return j.find("state_changed", func(r *report) bool { return r.fields.Term == term+1 && r.At.Sub(at).Abs() < clockSlack }) != nil
+
+	// The events of the former leader end with its process. But only in a transfer does the successor campaign while it has a leader.
+	if next != nil && near.find("leader_lost", func(r *report) bool {
+		return r.Member == next.fields.Name && r.fields.Term == term && r.fields.Superseded && !r.fields.Own
+	}) != nil {
+		return true
+	}
+	return near.find("state_changed", func(r *report) bool { return r.fields.Term == term+1 && r.At.Sub(at).Abs() < clockSlack }) != nil
 }
 
-// handover returns the report of the leader of a term that it has handed over because of its own condition, or nil.
-func (j journal) handover(term uint64) *report {
-	return j.find("handed_over", func(r *report) bool { return r.fields.Term == term })
+// handover returns the report of the leader of a term that it has handed over, shortly before at, because of its own condition, or nil.
+func (j journal) handover(term uint64, at time.Time) *report {
+	return j.around(at, stopTime).find("handed_over", func(r *report) bool { return r.fields.Term == term })
+}
+
+// shutDown reports whether a member had announced its end shortly before at, and has not come back since.
+func (j journal) shutDown(member string, at time.Time) bool {
+	for _, r := range slices.Backward(j.between(at.Add(-stopTime), at.Add(clockSlack))) {
+		own, reported := r.Member == member, r.fields.Name == member
+		switch {
+		case own && r.Kind == "stopping", reported && r.Kind == "peer_stopping":
+			return true
+		case !r.At.Before(at):
+		case own && r.Kind == "started", reported && r.Kind == "peer_connected":
+			return false
+		}
+	}
+	return false
+}
+
+// findsSilent reports whether an observer has reported a member as silent before at, and not yet that it responds again. Those
+// reports tell the whole trouble. A frozen member that runs again also loses and finds its connections, which is no news.
+func (j journal) findsSilent(observer, member string, at time.Time) bool {
+	for _, r := range slices.Backward(j.between(at.Add(-longestSilence), at)) {
+		if r.Member == observer && r.fields.Name == member && r.fields.Condition == api.TroubleSilent {
+			return r.Kind == "trouble_begun"
+		}
+	}
+	return false
 }
 
 // endsAbsence reports whether r is the first report that a member is back, after an absence that has no other explanation.
@@ -136,26 +218,28 @@ func (j journal) endsAbsence(r *report) bool {
 	name, since := r.fields.Name, r.At.Add(-time.Duration(r.fields.Duration)*time.Millisecond)
 
 	// A member that has restarted says so itself.
-	restarted := j.find("started", func(x *report) bool {
+	restarted := j.between(since.Add(-clockSlack), r.At.Add(clockSlack)).find("started", func(x *report) bool {
 		return x.Member == name && x.At.After(since.Add(-clockSlack)) && x.At.Before(r.At.Add(clockSlack))
 	})
 
 	// Both ends of each link report its return.
-	earlier := j.find("peer_connected", func(x *report) bool {
+	earlier := j.around(r.At, oneLoss).find("peer_connected", func(x *report) bool {
 		same := x.fields.Name == name || x.Member == r.Member || x.Member == name || x.fields.Name == r.Member
 		return same && x.At.Before(r.At) && r.At.Sub(x.At) < oneLoss
 	})
-	return restarted == nil && earlier == nil
+	thawed := j.findsSilent(r.Member, name, r.At) || j.findsSilent(name, r.Member, r.At)
+	return restarted == nil && earlier == nil && !thawed
 }
 
 // expected reports whether the loss that r reports is no failure.
 func (j journal) expected(r *report, st *api.Status) bool {
 	name := r.fields.Name
 	recent := func(x *report) bool { since := r.At.Sub(x.At); return since > -clockSlack && since < oneLoss }
-	if stop := j.find("stopping", func(x *report) bool { return x.Member == name && recent(x) }); stop != nil {
-		return j.find("started", func(x *report) bool { return x.Member == name && x.At.After(stop.At) && x.At.Before(r.At) }) == nil
+	if j.shutDown(name, r.At) || j.findsSilent(name, r.Member, r.At) {
+		return true
 	}
-	if j.find("member_removed", func(x *report) bool {
+	near := j.around(r.At, oneLoss)
+	if near.find("member_removed", func(x *report) bool {
 		return (x.fields.Name == name || x.fields.Name == r.Member || name == "" && x.fields.ID == r.fields.ID) && recent(x)
 	}) != nil {
 		return true
@@ -169,38 +253,31 @@ func (j journal) expected(r *report, st *api.Status) bool {
 
 	// A leader that has lost its majority steps down. The members that still hear it report which ones are silent.
 	silent := func(about func(string) bool) bool {
-		return j.find("trouble_begun", func(x *report) bool {
+		return near.find("trouble_begun", func(x *report) bool {
 			return x.Member == r.Member && x.fields.Condition == api.TroubleSilent && about(x.fields.Name) && x.At.Sub(r.At).Abs() < oneLoss
 		}) != nil
 	}
 	if silent(func(n string) bool { return n != name }) && !silent(func(n string) bool { return n == name }) {
 		return true
 	}
-	return r.Member == name || awaited || j.handover(r.fields.Term) != nil || j.transferred(r.fields.Term, r.At)
+	return r.Member == name || awaited || j.handover(r.fields.Term, r.At) != nil || j.transferred(r.fields.Term, r.At)
 }
 
-// lines returns what an operator should read, newest first. st has the names of the members; it may be nil.
+// lines returns the end of the story, newest first. st has the names of the members; it may be nil.
 func (j journal) lines(st *api.Status) []Event {
-	var events []Event
-	for i := range j {
-		e, ok := j.line(&j[i], st)
-		if !ok || slices.ContainsFunc(events, func(old Event) bool { return e.fact != "" && e.fact == old.fact }) {
-			continue
-		}
-		if i := slices.IndexFunc(events, func(old Event) bool { return sameLoss(old, e) }); i >= 0 {
-			events[i] = events[i].lostBy(e.lost[0])
-		} else {
-			events = append(events, e)
-		}
-	}
-	// A link has two ends. The member that more of the others have lost is the one in trouble.
+	all := j.story(st, time.Time{})
+	slices.Reverse(all)
+	return all[:min(len(all), maxEvents)]
+}
+
+// story returns what an operator should read, oldest first. st may be nil, and now may be zero.
+func (j journal) story(st *api.Status, now time.Time) []Event {
+	events, sources := j.distinctLines(st)
+
 	var out []Event
-	for i := len(events) - 1; i >= 0 && len(out) < maxEvents; i-- {
-		e, mirrored := events[i], false
-		for k, other := range events {
-			if len(e.lost) == 1 && e.lost[0] == other.Member && slices.Contains(other.lost, e.Member) && other.At.Sub(e.At).Abs() < oneLoss {
-				mirrored = mirrored || len(other.lost) > 1 || k < i
-			}
+	for i, e := range events {
+		if isMirrored(events, i) {
+			continue
 		}
 		if len(e.lost) > 0 && st != nil && len(e.lost) >= len(st.Regions)-1 { // no other member is left to confirm it
 			e.Severity = Crit
@@ -208,11 +285,60 @@ func (j journal) lines(st *api.Status) []Event {
 		if len(e.lost) > 0 && st != nil && isNonVoter(st, e.Member) {
 			e.Severity = Warn
 		}
-		if !mirrored {
-			out = append(out, e)
+		e.topic = topicOf(e, sources[i])
+		out = append(out, e)
+	}
+
+	out = append(out, j.outageLines(st, now)...)
+	slices.SortStableFunc(out, func(a, b Event) int { return a.At.Compare(b.At) })
+	return out
+}
+
+// distinctLines returns one line for each thing that any members have reported, and the first report of each.
+func (j journal) distinctLines(st *api.Status) (events []Event, sources []*report) {
+	facts := map[string]bool{}
+	for i := range j {
+		e, ok := j.line(&j[i], st)
+		if !ok || facts[e.fact] {
+			continue
+		}
+		if e.fact != "" {
+			facts[e.fact] = true
+			e.Key = e.fact
+		}
+
+		recent := firstSince(events, e.At.Add(-oneLoss))
+		if k := slices.IndexFunc(events[recent:], func(old Event) bool { return sameLoss(old, e) }); k >= 0 {
+			events[recent+k] = events[recent+k].lostBy(e.lost[0])
+			continue
+		}
+		events = append(events, e)
+		sources = append(sources, &j[i])
+	}
+	return events, sources
+}
+
+// firstSince returns the index of the first of the ordered events that is not before a time.
+func firstSince(events []Event, at time.Time) int {
+	return sort.Search(len(events), func(i int) bool { return !events[i].At.Before(at) })
+}
+
+// isMirrored reports whether another line tells the loss of events[i] from the other end of the link. The member that more of the
+// others have lost is the one in trouble.
+func isMirrored(events []Event, i int) bool {
+	e := events[i]
+	if len(e.lost) != 1 {
+		return false
+	}
+
+	for k := firstSince(events, e.At.Add(-oneLoss)); k < len(events) && events[k].At.Sub(e.At) < oneLoss; k++ {
+		other := events[k]
+		opposite := e.lost[0] == other.Member && slices.Contains(other.lost, e.Member)
+		if opposite && (len(other.lost) > 1 || k < i) {
+			return true
 		}
 	}
-	return out
+	return false
 }
 
 // lostBy returns e with one member more that lost contact. One may have a bad link; where there are several,
@@ -252,6 +378,9 @@ func (j journal) nameOf(id string, st *api.Status) string {
 	}
 	return cmp.Or(name, "a former member")
 }
+
+// List names n of names, or one more, and counts the others.
+func List(names []string, n int) string { return list(names, n) }
 
 // list names n of names, or one more.
 func list(names []string, n int) string {

@@ -75,7 +75,7 @@ func TestEvents_AreForOperators(t *testing.T) {
 				reported(0, "us-west", "started", `{}`), reported(5, "us-east", "peer_connected", `{"name":"us-west","duration_ms":3000}`),
 				reported(9, "us-west", "leader_elected", `{"name":"us-east","term":42,"earlier":true}`),
 			},
-			[]string{"0 us-west started"},
+			[]string{"0 us-west started, after 3s away"},
 		},
 		"names and sizes": {
 			[]api.Event{

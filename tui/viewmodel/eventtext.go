@@ -14,7 +14,7 @@ import (
 // line returns a report in an operator's words: it stands under the member that it is about, with names instead of
 // member ids and sizes in binary units. ok is false if an operator needs no line. Unknown kinds keep their text.
 func (j journal) line(r *report, st *api.Status) (e Event, ok bool) {
-	e = Event{At: r.At, Member: r.Member, Text: r.Text, fact: r.Fact}
+	e = Event{At: r.At, Member: r.Member, Text: r.Text, Kind: r.Kind, Key: r.key(), fact: r.Fact}
 	switch r.Level {
 	case "warn":
 		e.Severity = Warn
@@ -29,14 +29,17 @@ func (j journal) line(r *report, st *api.Status) (e Event, ok bool) {
 		}
 	}
 	switch r.Kind {
-	case "state_changed":
+	case "state_changed", "outage_begun", "outage_ended": // outageLines tells the outages.
 		return e, false
 	case "leader_lost", "peer_lost":
 		about("")
 		return e.lostBy(r.Member), !j.expected(r, st)
 	case "leader_elected":
+		if f.Earlier {
+			return e, false
+		}
 		about(fmt.Sprintf("elected leader of term %d", f.Term))
-		if h := j.handover(f.Term - 1); h != nil {
+		if h := j.handover(f.Term-1, r.At); h != nil {
 			e.Text = fmt.Sprintf("leads term %d in place of %s", f.Term, h.Member)
 		} else if j.transferred(f.Term-1, r.At) {
 			e.Text = fmt.Sprintf("leads term %d after a planned transfer", f.Term)
@@ -51,19 +54,29 @@ func (j journal) line(r *report, st *api.Status) (e Event, ok bool) {
 		case silent && r.Kind == "trouble_begun":
 			return e.lostBy(r.Member), true
 		case silent:
-			return e, j.find(r.Kind, func(x *report) bool {
+			return e, j.around(r.At, oneLoss).find(r.Kind, func(x *report) bool {
 				return x.fields.Name == f.Name && x.At.Before(r.At) && r.At.Sub(x.At) < oneLoss
 			}) == nil
 		}
 	case "peer_connected":
-		e.Text = fmt.Sprintf("reaches %s again, after %s", f.Name, max(time.Second, (time.Duration(f.Duration)*time.Millisecond).Round(time.Second)))
+		e.Text = fmt.Sprintf("reaches %s again, after %s", f.Name, lasted(r.duration()))
 		return e, j.endsAbsence(r)
 	case "started":
 		if f.Version != nil {
 			e.Text = fmt.Sprintf("started, version %v", f.Version)
 		}
+		if back := j.around(r.At, stopTime).firstReturn(r); back != nil {
+			e.Text += ", after " + lasted(back.duration()) + " away"
+		}
 	case "stopping":
+		boot, _, _ := strings.Cut(r.ID, "-")
 		e.Text = "was shut down"
+		if boot != "" {
+			e.fact = shutdownFact(r.Member, boot)
+		}
+	case "peer_stopping":
+		about("was shut down")
+		e.fact = shutdownFact(e.Member, fmt.Sprint(f.Boot))
 	case "fault_begun":
 		e.Text = fmt.Sprintf("drill fault %s began, for %s at most", f.ID, time.Duration(f.Duration)*time.Millisecond)
 	case "fault_ended":
@@ -98,17 +111,74 @@ func (j journal) line(r *report, st *api.Status) (e Event, ok bool) {
 	case "recovered":
 		e.Text = "the cluster was recovered from its disk, without " + list(f.Lost, 3)
 	case "operation_started":
-		what := strings.TrimSpace(f.Verb + " " + f.Name)
-		if st != nil && slices.ContainsFunc(st.Regions, func(m api.Region) bool { return m.Name == f.Name }) {
-			e.Member, what = f.Name, f.Verb
-		}
-		if what == "promote" {
-			what = "transfer of leadership"
-		}
-		e.Text = what + " requested"
-		if r.KeyName != "" {
-			e.Text += " by " + r.KeyName
+		var what string
+		e.Member, what = operationOf(r, st)
+		e.Text = what + " requested" + byKey(r)
+		return e, !j.endsAtOnce(r)
+	case "operation_ended":
+		var what string
+		e.Member, what = operationOf(r, st)
+		e.Text = what + byKey(r) + " " + outcomeOf(r)
+		if f.State != api.OperationDone {
+			e.Severity = Warn
 		}
 	}
 	return e, true
+}
+
+// shutdownFact is the same for a member's own report of its end, and for those of the others.
+func shutdownFact(member, boot string) string { return "shutdown/" + member + "/" + boot }
+
+// firstReturn returns the first report of another member that it has reached the member of a start again, or nil.
+func (j journal) firstReturn(start *report) *report {
+	after := j.between(start.At.Add(-clockSlack), time.Time{})
+	for i := range after {
+		r := &after[i]
+		if r.Kind == "peer_connected" && r.fields.Name == start.Member && r.At.Add(-r.duration()).Before(start.At.Add(clockSlack)) {
+			return r
+		}
+	}
+	return nil
+}
+
+// endsAtOnce reports whether the outcome of an operation follows its start so closely that one line tells both.
+func (j journal) endsAtOnce(start *report) bool {
+	return j.between(start.At, start.At.Add(transferTime)).find("operation_ended", func(r *report) bool {
+		return r.Member == start.Member && r.fields.Op == start.fields.Op && r.fields.Verb == start.fields.Verb
+	}) != nil
+}
+
+// operationOf returns the member under which an operation is told, and its name there.
+func operationOf(r *report, st *api.Status) (member, what string) {
+	f := &r.fields
+	isMember := st != nil && slices.ContainsFunc(st.Regions, func(m api.Region) bool { return m.Name == f.Name })
+	switch {
+	case f.Verb == "promote":
+		return f.Name, "transfer of leadership"
+	case isMember || strings.HasPrefix(f.Verb, "members "): // The status no longer has a member that was removed.
+		return f.Name, f.Verb
+	}
+	return r.Member, strings.TrimSpace(f.Verb + " " + f.Name)
+}
+
+// byKey names the API key that has caused a report, if there is one.
+func byKey(r *report) string {
+	if r.KeyName == "" {
+		return ""
+	}
+	return " by " + r.KeyName
+}
+
+// outcomeOf says how an operation has ended.
+func outcomeOf(r *report) string {
+	why := cmp.Or(r.fields.Detail, plainCode(r.fields.Code))
+	switch {
+	case r.fields.State == api.OperationFailed:
+		return "failed: " + why
+	case r.fields.State != api.OperationDone:
+		return "has an unknown outcome: " + why
+	case r.duration() < time.Second:
+		return "is done"
+	}
+	return "is done, after " + lasted(r.duration())
 }

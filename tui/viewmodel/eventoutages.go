@@ -1,0 +1,261 @@
+package viewmodel
+
+import (
+	"slices"
+	"time"
+
+	"github.com/tidaldb/tidal/daemon/api"
+)
+
+// WholeCluster is the Member of an Event that is about all members.
+const WholeCluster = "cluster"
+
+// outageLines returns the lines for the times without writes.
+//
+// A member that is cut off and one that has outlived its majority report the same gap. So a gap counts for the whole cluster only if
+// it ends as an outage does, and if no report shows that there was a leader meanwhile. Any other gap is told as that of its member.
+func (j journal) outageLines(st *api.Status, now time.Time) []Event {
+	gaps := j.gaps(now)
+	if len(gaps) == 0 {
+		return nil
+	}
+
+	var lines []Event
+	told := map[*gap]bool{}
+	led := j.timesWithLeader()
+
+	var resumed time.Time
+	for _, end := range endsOf(gaps) {
+		ledAt := latestBefore(led, end)
+		if end.IsZero() && st != nil && st.Leader != nil {
+			ledAt = later(ledAt, st.At.Add(-clockSlack))
+		}
+
+		sharing := gapsUntil(gaps, end)
+		since := later(resumed, ledAt.Add(-clockSlack))
+		candidates := slices.DeleteFunc(slices.Clone(sharing), func(g *gap) bool { return g.start.Before(since) })
+		if len(candidates) == 0 {
+			continue
+		}
+
+		first := j.firstOfOutage(candidates, end)
+		if !end.IsZero() && !j.endsOutage(first, sharing, end) {
+			continue
+		}
+
+		lines = append(lines, clusterLines(first, sharing, end)...)
+		resumed = end
+		for _, g := range sharing {
+			told[g] = true
+		}
+	}
+
+	for _, g := range gaps {
+		switch {
+		case g.diskFull():
+			lines = append(lines, clusterLines(g, nil, g.end)...)
+		case !told[g]:
+			lines = append(lines, memberLines(g)...)
+		}
+	}
+	return lines
+}
+
+// endsOf returns the ends of the gaps in order, and then a zero time for those that last.
+func endsOf(gaps []*gap) []time.Time {
+	var ends []time.Time
+	for _, g := range gaps {
+		if !g.lasts() {
+			ends = append(ends, g.end)
+		}
+	}
+	slices.SortFunc(ends, time.Time.Compare)
+	return append(ends, time.Time{})
+}
+
+// gapsUntil returns the gaps without a leader that are open just before end, or that still last if end is zero.
+func gapsUntil(gaps []*gap, end time.Time) (found []*gap) {
+	for _, g := range gaps {
+		open := g.lasts()
+		if !end.IsZero() {
+			open = g.start.Before(end) && (g.lasts() || !g.end.Before(end))
+		}
+		if open && !g.diskFull() {
+			found = append(found, g)
+		}
+	}
+	return found
+}
+
+// timesWithLeader returns, in order, the times at which the reports show that the cluster had a leader: a member has found one, or has
+// noticed the trouble of another member and kept its leader.
+func (j journal) timesWithLeader() (times []time.Time) {
+	leaderless := map[string]bool{}
+	for i := range j {
+		r := &j[i]
+		switch r.Kind {
+		case "leader_elected":
+			leaderless[r.Member] = false
+			times = append(times, r.At)
+		case "started", "leader_lost", "outage_begun", "quarantined", "removed":
+			leaderless[r.Member] = true
+		case "peer_lost", "trouble_begun":
+			sameMember := func(x *report) bool { return x.Member == r.Member }
+			if !leaderless[r.Member] && j.between(r.At, r.At.Add(noticeTime)).find("leader_lost", sameMember) == nil {
+				times = append(times, r.At)
+			}
+		}
+	}
+	return times
+}
+
+// latestBefore returns the last of the ordered times that is not a part of the election at end, or a zero time. A zero end is no limit.
+func latestBefore(times []time.Time, end time.Time) time.Time {
+	n := len(times)
+	if !end.IsZero() {
+		n, _ = slices.BinarySearchFunc(times, end.Add(-shortestOutage), time.Time.Compare)
+	}
+	if n == 0 {
+		return time.Time{}
+	}
+	return times[n-1]
+}
+
+func later(a, b time.Time) time.Time {
+	if b.After(a) {
+		return b
+	}
+	return a
+}
+
+// firstOfOutage returns the gap with which an outage has begun. That is the gap of the last member to lose its leader, because an
+// earlier one was cut off. A member that was frozen has noticed its loss late, and one that was restarted does not have its time.
+func (j journal) firstOfOutage(gaps []*gap, end time.Time) *gap {
+	during := j.between(gaps[0].start.Add(-oneLoss), end)
+	for _, g := range slices.Backward(gaps) {
+		if !g.restart && !during.wasSilent(g.member) {
+			return g
+		}
+	}
+
+	return gaps[max(0, slices.IndexFunc(gaps, func(g *gap) bool { return !g.restart }))]
+}
+
+// wasSilent reports whether another member has found a member connected and silent, as a frozen process is.
+func (j journal) wasSilent(member string) bool {
+	return j.find("trouble_begun", func(r *report) bool {
+		return r.fields.Name == member && r.fields.Condition == api.TroubleSilent
+	}) != nil
+}
+
+// endsOutage reports whether the gaps that are open before end, of which first is the beginning, were those of the whole cluster.
+func (j journal) endsOutage(first *gap, sharing []*gap, end time.Time) bool {
+	if !first.restart && end.Sub(first.start) < shortestOutage {
+		return false
+	}
+
+	during := j.between(first.start.Add(-oneLoss), end.Add(shortestOutage))
+	election := j.around(end, shortestOutage)
+	won := election.find("leader_elected", func(r *report) bool { return r.Member == r.fields.Name && !r.fields.Earlier })
+	if won == nil {
+		return j.thawed(first, during)
+	}
+
+	// A member that took part in the election without a gap has had a leader until just before it.
+	witness := election.find("leader_elected", func(r *report) bool {
+		hadGap := slices.ContainsFunc(sharing, func(g *gap) bool { return g.member == r.Member })
+		return !hadGap && !during.wasSilent(r.Member) && !j.isFirstLeader(r)
+	})
+	return witness == nil
+}
+
+// thawed reports whether a gap has ended because members were frozen and run again, which needs no election. Such a member has
+// reports from before the gap, and timesWithLeader has found none from within it.
+func (j journal) thawed(g *gap, during journal) bool {
+	before := j.between(time.Time{}, g.start)
+	return during.find("trouble_begun", func(r *report) bool {
+		silent := r.Member == g.member && r.fields.Condition == api.TroubleSilent
+		return silent && slices.ContainsFunc(before, func(x report) bool { return x.Member == r.fields.Name })
+	}) != nil
+}
+
+// isFirstLeader reports whether the leader that r reports is the first one since the start of its member.
+func (j journal) isFirstLeader(r *report) bool {
+	for _, x := range slices.Backward(j.between(time.Time{}, r.At.Add(-time.Nanosecond))) {
+		if x.Member == r.Member && slices.Contains([]string{"started", "leader_elected", "leader_lost"}, x.Kind) {
+			return x.Kind == "started"
+		}
+	}
+	return false
+}
+
+// clusterLines tells an outage that has begun with the gap first. end is zero while it lasts.
+func clusterLines(first *gap, sharing []*gap, end time.Time) []Event {
+	why := "there is no leader"
+	switch first.cause {
+	case "no_majority":
+		why = "no majority without " + List(first.away, 3)
+	case "disk_full":
+		why = "the disks have no room for them"
+	}
+
+	stopped := Event{
+		At: first.start, Severity: Crit, Member: WholeCluster, Text: "writes stopped: " + why,
+		Kind: "outage_begun", Key: first.key + "/stopped", Lasts: end.IsZero(),
+	}
+	if first.restart {
+		stopped.Text = "writes had stopped before the start of " + first.member + ": " + why
+	}
+	if end.IsZero() {
+		return []Event{stopped}
+	}
+
+	resumed := Event{
+		At: end, Member: WholeCluster, Text: "writes resumed, after " + lasted(end.Sub(first.start)),
+		Kind: "outage_ended", Key: first.key + "/resumed",
+	}
+	if !first.restart {
+		return []Event{stopped, resumed}
+	}
+
+	resumed.Severity = Warn
+	resumed.Text = "writes resumed; they had stopped while the members were down"
+	if bound := shortestBound(sharing); bound > 0 {
+		resumed.Text += ", for at most " + lasted(bound)
+	}
+	return []Event{resumed}
+}
+
+// shortestBound returns the best upper bound that restarted members have for the duration of an outage; 0: they have none.
+func shortestBound(gaps []*gap) (bound time.Duration) {
+	for _, g := range gaps {
+		if g.atMost > 0 && (bound == 0 || g.atMost < bound) {
+			bound = g.atMost
+		}
+	}
+	return bound
+}
+
+// memberLines tells a gap of one member, during which the others may have worked.
+func memberLines(g *gap) []Event {
+	e := Event{Severity: Warn, Member: g.member, topic: "gap/" + g.member}
+	switch {
+	case !g.recorded && (g.restart || g.lasts()): // It may only be replaying its log, or have died since.
+		return nil
+	case g.lasts():
+		e.At = g.start
+		e.Text = "has no leader, and takes no writes"
+		e.Kind = "outage_begun"
+		e.Lasts = true
+	default:
+		e.At = g.end
+		e.Text = "has a leader again; it took no writes for " + lasted(g.end.Sub(g.start))
+		e.Kind = "outage_ended"
+	}
+
+	e.Key = g.key + "/" + e.Kind
+	return []Event{e}
+}
+
+// lasted prints a duration in whole seconds, and at least one.
+func lasted(d time.Duration) string { return max(time.Second, d.Round(time.Second)).String() }

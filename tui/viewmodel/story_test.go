@@ -1,0 +1,191 @@
+package viewmodel_test
+
+import (
+	"encoding/json"
+	"fmt"
+	"slices"
+	"strconv"
+	"strings"
+	"testing"
+	"time"
+
+	"github.com/tidaldb/tidal/daemon/api"
+	"github.com/tidaldb/tidal/tui/viewmodel"
+	"github.com/tidaldb/tidal/tui/viewmodel/scenes"
+)
+
+// night reads events from lines of the form "SECOND MEMBER,… KIND FIELDS".
+func night(t testing.TB, script string) (events []api.Event) {
+	t.Helper()
+	for line := range strings.Lines(strings.TrimSpace(script)) {
+		parts := strings.SplitN(strings.TrimSpace(line), " ", 4)
+		second, err := strconv.ParseFloat(parts[0], 64)
+		if err != nil || len(parts) < 4 || !json.Valid([]byte(parts[3])) {
+			t.Fatalf("bad line %q", line)
+		}
+
+		for member := range strings.SplitSeq(parts[1], ",") {
+			e := reported(int(second*1000), member, parts[2], parts[3])
+			e.ID = fmt.Sprintf("1-%d", len(events)+1)
+			events = append(events, e)
+		}
+	}
+	return events
+}
+
+func tell(events []api.Event, st *api.Status) (lines []string) {
+	for _, e := range viewmodel.Condense(viewmodel.Story(events, st, scenes.Start().Add(time.Hour))) {
+		lines = append(lines, fmt.Sprintf("%d %s: %s", int(e.At.Sub(scenes.Start()).Seconds()), e.Member, e.Text))
+	}
+	return lines
+}
+
+func TestStory(t *testing.T) {
+	const lonely = `
+		0 c leader_lost {"name":"a","term":1}
+		3 c outage_begun {"cause":"no_majority","away":["a","b"],"duration_ms":3000}`
+	led := &api.Status{Leader: new("a"), At: scenes.Start().Add(time.Minute)}
+
+	for name, tc := range map[string]struct {
+		script string
+		status *api.Status
+		want   []string
+	}{
+		"a lost majority": {script: lonely + `
+			49 a,b started {"boot":2,"version":"1"}
+			50 c,a,b leader_elected {"name":"c","term":2}
+			50.4 c outage_ended {"cause":"no_majority","duration_ms":50000}
+			50.4 a,b outage_ended {"cause":"restart","duration_ms":1400,"at_most_ms":90000}`,
+			want: []string{
+				"0 a: lost contact with c", "0 cluster: writes stopped: no majority without a, b", "49 a, b: started, version 1",
+				"50 c: elected leader of term 2", "50 cluster: writes resumed, after 50s",
+			},
+		},
+		"a lost majority of members that record no outages": {script: `
+			0 c leader_lost {"name":"a","term":1}
+			49 a started {"boot":2,"version":"1"}
+			50 c,a leader_elected {"name":"c","term":2}`,
+			want: []string{
+				"0 a: lost contact with c", "0 cluster: writes stopped: there is no leader", "49 a: started, version 1",
+				"50 c: elected leader of term 2", "50 cluster: writes resumed, after 50s",
+			},
+		},
+		"a majority that is still lost": {
+			script: lonely,
+			want:   []string{"0 a: lost contact with c", "0 cluster: writes stopped: no majority without a, b"},
+		},
+		"a member that is still cut off": {
+			script: lonely, status: led,
+			want: []string{"0 a: lost contact with c", "0 c: has no leader, and takes no writes"},
+		},
+		"a member that was cut off": {script: lonely + `
+			50 c leader_elected {"name":"a","term":1,"earlier":true}`,
+			want: []string{"0 a: lost contact with c", "50 c: has a leader again; it took no writes for 50s"},
+		},
+		"a member that returns during an election": {script: lonely + `
+			49 b leader_lost {"name":"a","term":1}
+			50 b,c leader_elected {"name":"b","term":2}`,
+			want: []string{
+				"0 a: lost contact with c", "49 a: lost contact with b", "50 b: elected leader of term 2",
+				"50 c: has a leader again; it took no writes for 50s",
+			},
+		},
+		"a member that was cut off before the majority was lost": {script: lonely + `
+			30 b leader_lost {"name":"a","term":1}
+			50 b,c leader_elected {"name":"b","term":2}`,
+			want: []string{
+				"0 a: lost contact with c", "30 a: lost contact with b", "30 cluster: writes stopped: there is no leader",
+				"50 b: elected leader of term 2", "50 cluster: writes resumed, after 20s",
+			},
+		},
+		"a frozen majority that goes on in its term": {script: `
+			-60 a,b,c leader_elected {"name":"a","term":1}` + lonely + `
+			3 c trouble_begun {"name":"a","condition":"silent"}
+			50 a peer_lost {"name":"c"}
+			50 c leader_elected {"name":"a","term":1,"earlier":true}`,
+			want: []string{
+				"-60 a: elected leader of term 1", "0 a: lost contact with c", "0 cluster: writes stopped: no majority without a, b",
+				"50 cluster: writes resumed, after 50s",
+			},
+		},
+		"all members were killed": {script: `
+			0 a,b,c started {"boot":2,"version":"1"}
+			1 a,b,c leader_elected {"name":"a","term":2}
+			1.3 a outage_ended {"cause":"restart","duration_ms":1300,"at_most_ms":600000}
+			1.3 b outage_ended {"cause":"restart","duration_ms":1300,"at_most_ms":420000}`,
+			want: []string{
+				"0 a, b, c: started, version 1", "1 a: elected leader of term 2",
+				"1 cluster: writes resumed; they had stopped while the members were down, for at most 7m0s",
+			},
+		},
+		"a leader that restarts within the election": {script: `
+			0 a started {"boot":2,"version":"1"}
+			0.5 b,c leader_lost {"name":"a","term":1}
+			1 b,a,c leader_elected {"name":"b","term":2}
+			1.3 a outage_ended {"cause":"restart","duration_ms":1300}`,
+			want: []string{"0 a: started, version 1", "0 a: lost contact with b and c", "1 b: elected leader of term 2"},
+		},
+		"a drain and a restart": {script: `
+			0 b,c leader_lost {"name":"a","term":1,"superseded":true}
+			0.1 b,c leader_elected {"name":"b","term":2}
+			20 b,c peer_stopping {"name":"a","boot":1}
+			20.1 b,c peer_lost {"name":"a"}
+			25 a started {"boot":2,"version":"1"}
+			25.1 b,c peer_connected {"name":"a","duration_ms":5000}
+			25.2 a leader_elected {"name":"b","term":2,"earlier":true}
+			40 b,c peer_lost {"name":"a"}`,
+			want: []string{
+				"0 b: leads term 2 after a planned transfer", "20 a: was shut down", "25 a: started, version 1, after 5s away",
+				"40 a: lost contact with b and c",
+			},
+		},
+		"full disks": {script: `
+			3 a outage_begun {"cause":"disk_full","duration_ms":3000}
+			600 a outage_ended {"cause":"disk_full","duration_ms":600000}`,
+			status: led,
+			want:   []string{"0 cluster: writes stopped: the disks have no room for them", "600 cluster: writes resumed, after 10m0s"},
+		},
+		"operations": {script: `
+			0 a operation_started {"op":"1","verb":"members remove","name":"d"}
+			0.1 a operation_ended {"op":"1","verb":"members remove","name":"d","state":"failed","detail":"no majority would be left"}
+			9 b operation_started {"op":"2","verb":"reseed","name":"b"}
+			99 b operation_ended {"op":"2","verb":"reseed","name":"b","state":"done","duration_ms":90000}`,
+			want: []string{"0 d: members remove failed: no majority would be left", "9 b: reseed b requested", "99 b: reseed b is done, after 1m30s"},
+		},
+	} {
+		if got := tell(night(t, tc.script), tc.status); !slices.Equal(got, tc.want) {
+			t.Errorf("%s:\n  %s\nwant\n  %s", name, strings.Join(got, "\n  "), strings.Join(tc.want, "\n  "))
+		}
+	}
+}
+
+// flapping returns the events of a link that fails every 30 s, and whose ends take turns in noticing that first.
+func flapping(t testing.TB, times int) []api.Event {
+	var script strings.Builder
+	for i := range times {
+		ends := []string{"a", "b", "a"}[i%2:]
+		for k := range 2 {
+			fmt.Fprintf(&script, "%d.%d %s peer_lost {\"name\":%q}\n", 30*i, k, ends[k], ends[1-k])
+			fmt.Fprintf(&script, "%d.%d %s peer_connected {\"name\":%q,\"duration_ms\":2000}\n", 30*i+2, k, ends[k], ends[1-k])
+		}
+	}
+	return night(t, script.String())
+}
+
+func TestStory_OfALinkThatFlaps(t *testing.T) {
+	want := []string{
+		"0 b: lost contact with a (21 times within 10m0s)", "2 a: reaches b again, after 2s (21 times within 10m0s)",
+		"600 b: lost contact with a", "602 a: reaches b again, after 2s",
+	}
+	if got := tell(flapping(t, 21), nil); !slices.Equal(got, want) {
+		t.Errorf("got\n  %s", strings.Join(got, "\n  "))
+	}
+}
+
+// BenchmarkStory tells three full journals.
+func BenchmarkStory(b *testing.B) {
+	events := flapping(b, 3*api.MaxEventsLimit/4)
+	for b.Loop() {
+		tell(events, nil)
+	}
+}
