@@ -75,7 +75,12 @@ this machine:
 	root.SetHelpCommand(f.newHelpCmd())
 	root.AddCommand(verbs(f)...)
 	root.InitDefaultHelpCmd()
-	f.asking = slices.DeleteFunc(subcommands(root), func(name string) bool { return slices.Contains(withoutCluster, name) })
+	f.asking = nil
+	for _, cmd := range root.Commands() { // A command that the help does not list can still be suggested.
+		if !slices.Contains(withoutCluster, cmd.Name()) {
+			f.asking = append(f.asking, cmd.Name())
+		}
+	}
 	acceptHabits(root)
 	f.strict(root)
 	// The version flag of cobra would write to the standard output of the process instead of f.IO.

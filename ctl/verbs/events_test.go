@@ -19,6 +19,7 @@ import (
 	"github.com/tidaldb/tidal/ctl/iostreams"
 	"github.com/tidaldb/tidal/ctl/verbs"
 	"github.com/tidaldb/tidal/daemon/api"
+	"github.com/tidaldb/tidal/testenv"
 )
 
 // eventCluster is a set of members that serve their events.
@@ -52,10 +53,15 @@ func newEventCluster(t *testing.T, names ...string) *eventCluster {
 
 // saw adds an event; a fact that is not empty is shared.
 func (m *eventMember) saw(at time.Time, kind, text, fact string) {
+	m.record(at, kind, text, fact, `{}`)
+}
+
+// record adds an event with fields.
+func (m *eventMember) record(at time.Time, kind, text, fact, fields string) {
 	m.mu.Lock()
 	defer m.mu.Unlock()
 	m.events = append(m.events, api.Event{
-		ID: fmt.Sprintf("3-%d", m.floor+len(m.events)+1), At: at, Member: m.name, Kind: kind, Level: "info", Text: text, Fact: fact, Fields: json.RawMessage(`{}`),
+		ID: fmt.Sprintf("3-%d", m.floor+len(m.events)+1), At: at, Member: m.name, Kind: kind, Level: "info", Text: text, Fact: fact, Fields: json.RawMessage(fields),
 	})
 	close(m.more)
 	m.more = make(chan struct{})
@@ -129,10 +135,11 @@ func threeWithEvents(t *testing.T, start time.Time) *eventCluster {
 	south.floor = 7
 	east.saw(at(0), "started", "started, boot 3, version 0.1.0", "")
 	west.saw(at(2), "started", "started, boot 3, version 0.1.0", "")
-	south.saw(at(40), "leader_elected", "us-east leads term 7", "leader_elected/0/7/1")
-	east.saw(at(30), "leader_elected", "us-east leads term 7", "leader_elected/0/7/1")
-	west.saw(at(41), "leader_elected", "us-east leads term 7", "leader_elected/0/7/1")
-	east.saw(at(5000), "peer_lost", "has lost ap-south at ap-south:9600: refused", "")
+	const elected = `{"name":"us-east","term":7}`
+	south.record(at(40), "leader_elected", "us-east leads term 7", "leader_elected/0/7/1", elected)
+	east.record(at(30), "leader_elected", "us-east leads term 7", "leader_elected/0/7/1", elected)
+	west.record(at(41), "leader_elected", "us-east leads term 7", "leader_elected/0/7/1", elected)
+	east.record(at(5000), "peer_lost", "has lost ap-south at ap-south:9600: refused", "", `{"name":"ap-south"}`)
 	return c
 }
 
@@ -259,7 +266,7 @@ func TestEvents_Follow(t *testing.T) {
 	ctx, cancel := context.WithCancelCause(t.Context())
 	done := make(chan int)
 	go func() {
-		done <- ctl.Run(ctx, newFactory(t, io, []string{c.members[0].url}), verbs.All, []string{"events", "--follow", "--limit", "2"})
+		done <- ctl.Run(ctx, newFactory(t, io, []string{c.members[0].url}), verbs.All, []string{"events", "--follow", "--limit", "2", "-o", "wide"})
 	}()
 	out.await(t, "peer_lost")
 	now := time.Now()
@@ -283,5 +290,80 @@ func TestEvents_Follow(t *testing.T) {
 	cancel(errors.New("enough"))
 	if exit := <-done; exit != 1 {
 		t.Errorf("exit %d", exit)
+	}
+}
+
+// afterAnOutage is a cluster whose members us-east and us-west were killed, and were started again 50 s later.
+func afterAnOutage(t *testing.T) *eventCluster {
+	c := newEventCluster(t, "us-east", "us-west", "ap-south")
+	at := func(s int) time.Time { return eventStart.Add(time.Duration(s) * time.Second) }
+	survivor := c.members[2]
+	for _, name := range []string{"us-east", "us-west"} {
+		survivor.record(at(0), "peer_lost", "", "", `{"name":"`+name+`"}`)
+	}
+	survivor.record(at(1), "leader_lost", "", "", `{"name":"us-east","term":7}`)
+	survivor.record(at(4), "outage_begun", "", "", `{"cause":"no_majority","away":["us-east","us-west"],"duration_ms":3000}`)
+	for range 150 { // The beginning is not among the newest 100 events.
+		survivor.record(at(20), "term_raised", "is in term 8, was in 7", "", `{}`)
+	}
+
+	for _, m := range c.members[:2] {
+		m.record(at(50), "started", "", "", `{"boot":3,"version":"0.6.0"}`)
+	}
+	for _, m := range c.members {
+		m.record(at(51), "leader_elected", "", "leader_elected/0/8/3", `{"name":"ap-south","term":8}`)
+	}
+	return c
+}
+
+func TestEvents_TellTheStory(t *testing.T) {
+	t.Parallel()
+	url := afterAnOutage(t).members[0].url
+	_, out, _ := run(t, []string{url}, "events")
+	golden(t, "events.story.golden", out)
+
+	if _, out, _ := run(t, []string{url}, "events", "--limit", "1", "--no-headers"); strings.Count(out, "\n") != 1 || !strings.Contains(out, "writes resumed, after 50s") {
+		t.Errorf("the last line is\n%s", out)
+	}
+	if _, out, _ := run(t, []string{url}, "events", "--since", "1h", "--no-headers"); out != "" {
+		t.Errorf("the last hour has\n%s", out)
+	}
+	for _, format := range []string{"wide", "json"} {
+		if _, out, _ := run(t, []string{url}, "events", "--limit", "1000", "-o", format); strings.Count(out, "term_raised") != 150 {
+			t.Errorf("-o %s lacks single events:\n%s", format, out)
+		}
+	}
+}
+
+func TestEvents_FollowTheStory(t *testing.T) {
+	testenv.Slow(t)
+	t.Parallel()
+	c := afterAnOutage(t)
+	io, _, _ := iostreams.Test()
+	out := &awaited{ch: make(chan struct{}, 1)}
+	io.Out = out
+	ctx, cancel := context.WithCancelCause(t.Context())
+	done := make(chan int)
+	go func() {
+		done <- ctl.Run(ctx, newFactory(t, io, []string{c.members[0].url}), verbs.All, []string{"events", "--follow", "--limit", "1"})
+	}()
+	out.await(t, "writes resumed")
+
+	for _, m := range c.members[1:] {
+		m.record(time.Now(), "peer_stopping", "", "peer_stopping/1/3", `{"name":"us-east","boot":3}`)
+		m.record(time.Now(), "peer_lost", "", "", `{"name":"us-east"}`)
+	}
+	out.await(t, "was shut down")
+	cancel(errors.New("enough"))
+	<-done
+	if got := out.await(t, ""); strings.Count(got, "\n") != 3 {
+		t.Errorf("want the header and two lines, got\n%s", got)
+	}
+}
+
+func TestHistory_IsNotInTheHelp(t *testing.T) {
+	t.Parallel()
+	if _, out, _ := run(t, nil, "--help"); strings.Contains(out, "  history ") {
+		t.Errorf("the help lists it:\n%s", out)
 	}
 }

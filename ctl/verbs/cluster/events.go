@@ -16,6 +16,7 @@ import (
 	"github.com/tidaldb/tidal/ctl/output"
 	"github.com/tidaldb/tidal/ctl/verbs/kit"
 	"github.com/tidaldb/tidal/daemon/api"
+	"github.com/tidaldb/tidal/tui/viewmodel"
 	"github.com/tidaldb/tidal/tui/words"
 )
 
@@ -37,11 +38,15 @@ func NewEventsCmd(f *kit.Factory) *cobra.Command {
 	var after []string
 	cmd := &cobra.Command{
 		Use:   "events [MEMBER...]",
-		Short: "Show the events that the members have recorded",
-		Long: `Show the events that the members have recorded: members that were slow, stuck or gone,
-elections and handovers, changes of the membership, starts, and damage. The events of all members are ordered by time,
-according to the clock of each member. If several members have recorded the same event,
-it has one line: "us-east +2" stands for us-east and two others.
+		Short: "Show what has happened, and for how long",
+		Long: `Show what has happened: when writes stopped and for how long, members that were slow, lost
+or shut down, new leaders, changes of the membership, operations, and damage. The
+sentences are those of the console, and each stands under the member that it is about.
+Of something that keeps happening, the first and the last time are shown.
+
+-o wide, the formats for programs and --after list the single events that the members have
+recorded, ordered by the clock of each member. If several members have recorded the same
+event, it has one line: "us-east +2" stands for us-east and two others.
 
 The name of an event is MEMBER/ID, as -o name prints it. --after starts after that
 event, and shows only events of its member. Each member keeps its newest 4,096 events
@@ -51,7 +56,7 @@ missing.
 --follow continues with new events. If a connection is lost, it is resumed after the
 last event, through any endpoint of that member. Members that join later are not
 followed. With -o json, each line is an event.`,
-		Example: `  tidalctl events
+		Example: `  tidalctl events --since 12h
   tidalctl events us-east --since 15m -o wide
   tidalctl events --follow -o json
   tidalctl events --after us-east/3-17`,
@@ -133,13 +138,22 @@ func runEvents(ctx context.Context, o *eventsOptions) error {
 	if places, err = o.choose(places); err != nil {
 		return ctl.Failed(eventsNotRead, err)
 	}
+
+	// The status tells an outage that still lasts from a member that is cut off.
+	var status *api.Status
+	var asking sync.WaitGroup
+	if o.tellsStory() {
+		asking.Go(func() { status = kit.ReadHealth(ctx, c) })
+	}
 	pages := o.read(ctx, c, places)
+	asking.Wait()
 	if ctx.Err() != nil {
 		return ctl.Failed(eventsNotRead, context.Cause(ctx))
 	}
 	began := time.Now()
 	var events []api.Event
 	var missing []seenEvent
+	var missingLines []viewmodel.Event
 	failed := 0
 	for i, p := range pages {
 		events = append(events, p.events...)
@@ -151,15 +165,29 @@ func runEvents(ctx context.Context, o *eventsOptions) error {
 		}
 		lost := notRead(places[i].Member, p.err, began)
 		missing = append(missing, lost)
+		missingLines = append(missingLines, missingLine(lost.Event, p.err))
 		o.f.Incomplete(lost.Member + ": " + lost.Text)
 	}
-	shown := append(o.cut(events, began), missing...)
-	if err := o.print(shown, places, began, true); err != nil {
-		return err
+
+	var consume func(context.Context, streams) error
+	if o.tellsStory() {
+		story := viewmodel.Story(events, status, began)
+		lines := append(o.selectLines(story, began), missingLines...)
+		err = o.printLines(lines, places, began, true)
+		consume = func(ctx context.Context, s streams) error {
+			return o.tell(ctx, c, places, newNarrator(events, status, story, began), s)
+		}
+	} else {
+		shown := append(o.cut(events, began), missing...)
+		err = o.print(shown, places, began, true)
+		consume = func(ctx context.Context, s streams) error { return o.list(ctx, places, shown, s) }
 	}
+
 	switch {
+	case err != nil:
+		return err
 	case o.Follow:
-		return o.follow(ctx, c, places, pages, shown, began)
+		return o.follow(ctx, c, places, pages, began, consume)
 	case failed > 0 && o.named():
 		return kit.ExitWith(ctl.ExitPartial)
 	}
@@ -217,6 +245,15 @@ func (o *eventsOptions) read(ctx context.Context, c *client.Client, places []cli
 				q.Limit = api.MaxEventsLimit
 			}
 			events, err := c.Events(ctx, p, q)
+
+			// A sentence needs the events around it. On a slow link, the larger request may fail where the first one has worked.
+			hasMore := len(events) == q.Limit && q.Limit < api.MaxEventsLimit
+			if o.tellsStory() && hasMore {
+				if all, err := c.Events(ctx, p, client.EventQuery{Limit: api.MaxEventsLimit}); err == nil {
+					events = all
+				}
+			}
+
 			pages[i] = page{events: events, last: q.After, err: err}
 			if len(events) > 0 {
 				pages[i].last = events[len(events)-1].ID
@@ -320,8 +357,16 @@ func eventTime(at, now time.Time) string {
 // fact within seconds of each other.
 const rememberedFacts = 1024
 
-// follow shows new events until ctx ends. If several members report the same fact, it is shown once.
-func (o *eventsOptions) follow(ctx context.Context, c *client.Client, places []client.Place, pages []page, shown []seenEvent, began time.Time) error {
+// streams has what arrives from the members that are followed.
+type streams struct {
+	came <-chan api.Event
+	lost <-chan error // why a member cannot be followed at the moment
+}
+
+// follow passes the new events of all members to consume, which returns nil when its context ends.
+func (o *eventsOptions) follow(
+	ctx context.Context, c *client.Client, places []client.Place, pages []page, began time.Time, consume func(context.Context, streams) error,
+) error {
 	ctx, cancel := context.WithCancelCause(ctx)
 	defer cancel(nil)
 	var following sync.WaitGroup
@@ -362,6 +407,15 @@ func (o *eventsOptions) follow(ctx context.Context, c *client.Client, places []c
 			}
 		})
 	}
+
+	if err := consume(ctx, streams{came: came, lost: lost}); err != nil {
+		return err
+	}
+	return ctl.Failed("stopped following the events", context.Cause(ctx))
+}
+
+// list prints new events until ctx ends. If several members report the same fact, it is shown once.
+func (o *eventsOptions) list(ctx context.Context, places []client.Place, shown []seenEvent, s streams) error {
 	var facts []string
 	for _, e := range shown {
 		facts = append(facts, e.Fact)
@@ -369,10 +423,10 @@ func (o *eventsOptions) follow(ctx context.Context, c *client.Client, places []c
 	for {
 		select {
 		case <-ctx.Done():
-			return ctl.Failed("stopped following the events", context.Cause(ctx))
-		case err := <-lost:
+			return nil
+		case err := <-s.lost:
 			o.f.Report(err, ctl.ImpactRead)
-		case e := <-came:
+		case e := <-s.came:
 			if e.Fact != "" {
 				if slices.Contains(facts, e.Fact) {
 					continue

@@ -21,6 +21,7 @@ func NewHistoryCmd(f *kit.Factory) *cobra.Command {
 		Long: `Show the changes of leadership and membership since the members were started, oldest
 first. If several members have recorded the same change, it has one line. Members that
 did not respond are named.`,
+		Hidden:      true, // "events" tells more. Scripts still use this command.
 		Example:     "  tidalctl history\n  tidalctl history -o json",
 		Annotations: ctl.ImpactRead.Annotation(),
 		RunE: func(cmd *cobra.Command, _ []string) error {

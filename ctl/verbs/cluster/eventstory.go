@@ -1,0 +1,217 @@
+package cluster
+
+import (
+	"context"
+	"errors"
+	"slices"
+	"strings"
+	"time"
+
+	"github.com/tidaldb/tidal/ctl"
+	"github.com/tidaldb/tidal/ctl/client"
+	"github.com/tidaldb/tidal/ctl/output"
+	"github.com/tidaldb/tidal/ctl/verbs/kit"
+	"github.com/tidaldb/tidal/daemon/api"
+	"github.com/tidaldb/tidal/tui/viewmodel"
+	"github.com/tidaldb/tidal/tui/words"
+)
+
+const (
+	// tellEvery is how long a new line waits for the events of other members that may explain it.
+	tellEvery = time.Second
+
+	// settleTime is how long after the last event the mere passing of time can add a line.
+	settleTime = 10 * time.Second
+
+	// contextTime is how far back the events reach that explain a line.
+	contextTime = time.Minute
+
+	// sameOutage is how far the time of an outage can move when the events of another member arrive.
+	sameOutage = 3 * time.Second
+
+	// mostFollowed bounds the events that are kept while following.
+	mostFollowed = 2 * api.MaxEventsLimit
+)
+
+// tellsStory reports whether the command prints sentences instead of single events. --after continues a list of single events.
+func (o *eventsOptions) tellsStory() bool {
+	return o.Out.Format.Name == output.Table && len(o.After) == 0
+}
+
+// selectLines returns the newest lines that --since and --limit allow. An outage that still lasts is always recent.
+func (o *eventsOptions) selectLines(lines []viewmodel.Event, now time.Time) []viewmodel.Event {
+	if o.Since > 0 {
+		lines = slices.DeleteFunc(slices.Clone(lines), func(e viewmodel.Event) bool { return !e.Lasts && e.At.Before(now.Add(-o.Since)) })
+	}
+
+	lines = viewmodel.Condense(lines)
+	return lines[max(0, len(lines)-o.Limit):]
+}
+
+// lineOf returns the line for an event that stands for missing ones.
+func lineOf(e api.Event) viewmodel.Event {
+	return viewmodel.Event{At: e.At, Member: e.Member, Kind: e.Kind, Text: e.Text}
+}
+
+// missingLine returns the line for a member whose events were not read. The warning on stderr has the failure of each address.
+func missingLine(e api.Event, err error) viewmodel.Event {
+	line := lineOf(e)
+	if silent, ok := errors.AsType[*client.UnreachableError](err); ok && len(silent.Tried) > 0 {
+		line.Text = "its events were not read: " + silent.Tried[0].Detail
+	}
+	return line
+}
+
+// isRestart reports whether events are missing only because a new process has begun its own, whose first event says so. The id of
+// such an event is that before the first one of a boot.
+func isRestart(lost api.Event) bool { return strings.HasSuffix(lost.ID, "-0") }
+
+// printLines prints a table with fixed columns, so that rows can be added later.
+func (o *eventsOptions) printLines(lines []viewmodel.Event, places []client.Place, now time.Time, heads bool) error {
+	if len(lines) == 0 && !heads {
+		return nil
+	}
+
+	member := len(viewmodel.WholeCluster)
+	for _, p := range places {
+		member = max(member, len(p.Member))
+	}
+
+	table := output.Section{Uncut: true, Columns: []output.Column{
+		{Title: "time", Min: len("15:04:05Z")}, {Title: "member", Min: member}, {Title: "kind", Min: len("operation_ended")}, {Title: "text"},
+	}}
+	for _, e := range lines {
+		kit.AddRow(&table, eventTime(e.At, now), words.Or(e.Member), words.Or(e.Kind), e.Text)
+	}
+
+	p := *o.Out
+	p.NoHeaders = p.NoHeaders || !heads
+	return p.Print(output.Document{View: func(bool) output.View { return output.View{Sections: []output.Section{table}} }})
+}
+
+// narrator decides which lines of a growing story to print. The streams of the members arrive in any order, and a printed line cannot
+// be taken back. So a line is only told if it is still there in the round after its first.
+type narrator struct {
+	events []api.Event
+	status *api.Status
+
+	newsAt  time.Time // when the last event arrived
+	hasNews bool      // since the last round
+	horizon time.Time // earlier lines may lack their explanation, because old events were dropped
+
+	told    map[string]viewmodel.Event // by key
+	waiting map[string]bool            // the keys of the lines that were new in the last round
+}
+
+// newNarrator returns a narrator that goes on after the lines that the events have so far.
+func newNarrator(events []api.Event, status *api.Status, lines []viewmodel.Event, now time.Time) *narrator {
+	n := &narrator{events: events, status: status, newsAt: now, told: map[string]viewmodel.Event{}}
+	for _, e := range lines {
+		n.told[e.Key] = e
+	}
+	return n
+}
+
+func (n *narrator) add(e api.Event, now time.Time) {
+	n.events = append(n.events, e)
+	n.newsAt = now
+	n.hasNews = true
+}
+
+// round returns the lines to print now. In the last round, no line waits.
+func (n *narrator) round(now time.Time, last bool) (due []viewmodel.Event) {
+	idle := !n.hasNews && len(n.waiting) == 0 && now.Sub(n.newsAt) > settleTime
+	if idle {
+		return nil
+	}
+	n.hasNews = false
+	n.forget()
+
+	waited := n.waiting
+	n.waiting = map[string]bool{}
+	for _, e := range viewmodel.Story(n.events, n.status, now) {
+		switch {
+		case e.At.Before(n.horizon) || n.hasTold(e):
+		case waited[e.Key] || last:
+			n.told[e.Key] = e
+			due = append(due, e)
+		default:
+			n.waiting[e.Key] = true
+		}
+	}
+	return due
+}
+
+// hasTold reports whether a line was printed. An outage can get another key, from the member that has noticed it last.
+func (n *narrator) hasTold(e viewmodel.Event) bool {
+	if _, told := n.told[e.Key]; told || e.Member != viewmodel.WholeCluster {
+		return told
+	}
+
+	for _, old := range n.told {
+		if old.Member == e.Member && old.Kind == e.Kind && old.At.Sub(e.At).Abs() < sameOutage {
+			return true
+		}
+	}
+	return false
+}
+
+// forget drops the oldest events if there are too many.
+func (n *narrator) forget() {
+	if len(n.events) <= mostFollowed {
+		return
+	}
+
+	slices.SortStableFunc(n.events, func(a, b api.Event) int { return a.At.Compare(b.At) })
+	n.events = slices.Clone(n.events[len(n.events)-mostFollowed/2:])
+
+	// Even in a flood of events, the newer half must be told.
+	n.horizon = n.events[0].At.Add(contextTime)
+	if middle := n.events[len(n.events)/2].At; middle.Before(n.horizon) {
+		n.horizon = middle
+	}
+	for key, e := range n.told {
+		if e.At.Before(n.horizon) {
+			delete(n.told, key)
+		}
+	}
+}
+
+// needsStatus reports whether the next round depends on whether the cluster has a leader now.
+func (n *narrator) needsStatus(now time.Time) bool {
+	if now.Sub(n.newsAt) > settleTime && len(n.waiting) == 0 {
+		return false
+	}
+	return slices.ContainsFunc(viewmodel.Story(n.events, nil, now), func(e viewmodel.Event) bool { return e.Lasts })
+}
+
+// tell prints the lines for new events until ctx ends.
+func (o *eventsOptions) tell(ctx context.Context, c *client.Client, places []client.Place, n *narrator, s streams) error {
+	rounds := time.NewTimer(tellEvery)
+	defer rounds.Stop()
+
+	for {
+		var lines []viewmodel.Event
+		select {
+		case <-ctx.Done():
+			return o.printLines(n.round(time.Now(), true), places, time.Now(), false)
+		case err := <-s.lost:
+			o.f.Report(err, ctl.ImpactRead)
+		case e := <-s.came:
+			if e.Kind == api.EventsLost && !isRestart(e) {
+				lines = append(lines, lineOf(e))
+			}
+			n.add(e, time.Now())
+		case <-rounds.C:
+			if n.needsStatus(time.Now()) {
+				n.status = kit.ReadHealth(ctx, c)
+			}
+			lines = n.round(time.Now(), false)
+			rounds.Reset(tellEvery)
+		}
+
+		if err := o.printLines(lines, places, time.Now(), false); err != nil {
+			return err
+		}
+	}
+}

@@ -1,0 +1,84 @@
+package cluster
+
+import (
+	"encoding/json"
+	"fmt"
+	"slices"
+	"testing"
+	"time"
+
+	"github.com/tidaldb/tidal/daemon/api"
+)
+
+// listener feeds a narrator, and has its own clock.
+type listener struct {
+	*narrator
+	now    time.Time
+	number int
+}
+
+func newListener() *listener {
+	now := time.Date(2026, 3, 1, 3, 0, 0, 0, time.UTC)
+	return &listener{narrator: newNarrator(nil, nil, nil, now), now: now}
+}
+
+func (l *listener) receive(member, kind, fields string) {
+	l.number++
+	l.add(api.Event{ID: fmt.Sprintf("1-%d", l.number), At: l.now, Member: member, Kind: kind, Text: kind, Fields: json.RawMessage(fields)}, l.now)
+}
+
+// listen returns what is told in some rounds.
+func (l *listener) listen(rounds int) (texts []string) {
+	for range rounds {
+		l.now = l.now.Add(tellEvery)
+		for _, e := range l.round(l.now, false) {
+			texts = append(texts, e.Member+": "+e.Text)
+		}
+	}
+	return texts
+}
+
+func TestNarrator_WaitsForTheExplanation(t *testing.T) {
+	t.Parallel()
+	l := newListener()
+	l.receive("b", "peer_lost", `{"name":"a"}`)
+	got := l.listen(1)
+	l.receive("a", "stopping", `{}`)
+	got = append(got, l.listen(20)...)
+
+	if want := []string{"a: was shut down"}; !slices.Equal(got, want) {
+		t.Errorf("told %q, want %q", got, want)
+	}
+}
+
+// Members of earlier versions record no outage, so only the time shows it.
+func TestNarrator_TellsAnOutageOnce(t *testing.T) {
+	t.Parallel()
+	l := newListener()
+	l.receive("b", "leader_lost", `{"name":"a"}`)
+	got := l.listen(2)
+	l.receive("c", "leader_lost", `{"name":"a"}`)
+	got = append(got, l.listen(20)...)
+
+	if want := []string{"a: lost contact with b", "cluster: writes stopped: there is no leader"}; !slices.Equal(got, want) {
+		t.Errorf("told %q, want %q", got, want)
+	}
+}
+
+func TestNarrator_RepeatsNothingWhenItDropsOldEvents(t *testing.T) {
+	t.Parallel()
+	l := newListener()
+	told := 0
+	for range 3 {
+		for range mostFollowed / 2 {
+			l.now = l.now.Add(time.Second)
+			l.receive("a", "term_raised", `{}`)
+		}
+		l.receive("a", "quarantined", `{}`)
+		told += len(l.listen(2))
+	}
+
+	if told != 3 || len(l.events) > mostFollowed {
+		t.Errorf("told %d lines, want 3; keeps %d events", told, len(l.events))
+	}
+}
