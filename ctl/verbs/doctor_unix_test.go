@@ -32,7 +32,7 @@ func TestDoctor_WhileTheBackupStoreHangs(t *testing.T) {
 	}()
 	io, out, errs := iostreams.Test()
 	f := withContexts(t, io, "contexts: [{name: prod, endpoints: ['"+member(t, "ok")+"'], backup: "+store+"}]")
-	ctl.Run(t.Context(), f, verbs.All, strings.Fields("-c prod doctor --timeout 1s"))
+	ctl.Run(t.Context(), f, verbs.All, strings.Fields("-c prod doctor --timeout 1s -o wide"))
 	if !strings.Contains(out.String(), "has not responded for 1s") || !strings.Contains(out.String(), "no_leader") {
 		t.Errorf("%s%s", out, errs)
 	}

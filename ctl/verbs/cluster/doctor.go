@@ -17,6 +17,7 @@ import (
 	"github.com/tidaldb/tidal/ctl/verbs/kit"
 	"github.com/tidaldb/tidal/ctl/verbs/kit/stores"
 	"github.com/tidaldb/tidal/daemon/api"
+	"github.com/tidaldb/tidal/tui/viewmodel"
 	"github.com/tidaldb/tidal/tui/words"
 )
 
@@ -26,7 +27,8 @@ func NewDoctorCmd(f *kit.Factory) *cobra.Command {
 	return &cobra.Command{
 		Use:   "doctor",
 		Short: "Check everything that has a limit, and say what helps",
-		Long: `Check everything that has a limit, and name the command that helps.
+		Long: `Check everything that has a limit, and name the command that helps. Only the findings
+have rows; -o wide and --no-headers also list the checks that pass or have no result.
 
 PAGE: writes have stopped, or one more failure stops them. TICKET: it can wait until the
 morning. Each alert for Prometheus has a check of the same name: no_leader is TidalNoLeader.
@@ -41,7 +43,7 @@ store, doctor also reads that, and recovery_point shows the latest moment it can
 
 Exit 0: nothing was found. 10: a check failed, or the health is degraded. 11: the health
 is critical or unknown.`,
-		Example:     "  tidalctl doctor\n  tidalctl doctor -o json",
+		Example:     "  tidalctl doctor\n  tidalctl doctor -o wide\n  tidalctl doctor -o json",
 		Annotations: ctl.ImpactRead.Annotation(),
 		RunE: func(cmd *cobra.Command, _ []string) error {
 			ctx, cancel := context.WithCancel(cmd.Context())
@@ -69,7 +71,7 @@ is critical or unknown.`,
 			for i := range a.Checks {
 				a.Checks[i].Command = f.Commands(a.Checks[i].Command) // in JSON, too
 			}
-			d := doctorDocument(a, &s)
+			d := doctorDocument(a, &s, f.Printer().RowsOnly)
 			d.Exit = healthExit(a.Verdict.Level)
 			if a.Verdict.Level == verdict.Attention {
 				d.Exit = ctl.ExitDegraded
@@ -88,18 +90,24 @@ type doctorAnswer struct {
 	kit.Judgement
 }
 
-func doctorDocument(a doctorAnswer, s *api.Status) output.Document {
+// doctorDocument folds the checks without a finding, unless the table is wide or rowsOnly says that a script reads its rows.
+func doctorDocument(a doctorAnswer, s *api.Status, rowsOnly bool) output.Document {
 	var bad []string
 	for _, f := range a.Checks {
 		if f.Bad() {
 			bad = append(bad, f.Check)
 		}
 	}
-	return output.Document{Kind: "doctor", Value: a, Names: bad, View: func(bool) output.View {
+	return output.Document{Kind: "doctor", Value: a, Names: bad, View: func(wide bool) output.View {
+		folded := !wide && !rowsOnly
 		t := kit.Table("check", "result", "measured>", "limit>", "detail", "try")
 		findings := slices.Clone(a.Checks)
 		slices.SortStableFunc(findings, doctor.ByUrgency)
 		for _, f := range findings {
+			if folded && !f.Bad() {
+				continue
+			}
+
 			result, try := "ok", ""
 			switch {
 			case f.OK == nil:
@@ -121,11 +129,41 @@ func doctorDocument(a doctorAnswer, s *api.Status) output.Document {
 			}
 			kit.AddRow(&t, f.Check, result, measured, bound+doctor.Quantity(&f.Limit, f.Unit), detail, try)
 		}
-		v := kit.Head(s, t)
+
+		v := kit.Head(s)
+		if len(t.Rows) > 0 {
+			v.Sections = append(v.Sections, t)
+		}
+		if folded {
+			v.Sections = append(v.Sections, foldedChecks(a.Checks))
+		}
 		v.Level = words.Or(a.Verdict.Word()) // with the backups
 		if next := a.Verdict.Next; next.Command != "" {
 			v.Notes = []string{"next: " + next.Text + " " + next.Command}
 		}
 		return v
 	}}
+}
+
+// mostUnknown bounds how many checks without a result are named.
+const mostUnknown = 4
+
+// foldedChecks counts the checks that have no finding.
+func foldedChecks(checks []doctor.Finding) output.Section {
+	passed := 0
+	var unknown []string
+	for _, f := range checks {
+		switch {
+		case f.OK == nil:
+			unknown = append(unknown, f.Check)
+		case !f.Bad():
+			passed++
+		}
+	}
+
+	s := output.Section{Title: fmt.Sprintf("%d of %d checks pass; -o wide lists all", passed, len(checks))}
+	if len(unknown) > 0 {
+		s.Lines = []string{"not known: " + viewmodel.List(unknown, mostUnknown)}
+	}
+	return s
 }

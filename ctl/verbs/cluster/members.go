@@ -63,16 +63,18 @@ received the notice of its removal, and "acked" that it has confirmed it.`,
 func newMembersShowCmd(f *kit.Factory) *cobra.Command {
 	f.Prints("member", "One member with its status: members show.", memberAnswer{})
 	return &cobra.Command{
-		Use:               "show NAME",
-		Short:             "Show the details of one member",
+		Use:   "show NAME",
+		Short: "Show the details of one member",
+		Long: `Show one member: what is wrong with it, what it cannot do and why, its links to the other
+members, and its addresses and versions. "tidalctl why" prints the same page, but has the
+checks in its JSON, where this command has the member and its status.`,
 		Example:           "  tidalctl members show us-east\n  tidalctl members show us-east -o 'template={{.status.applied_index}}'",
 		Annotations:       ctl.ImpactRead.Annotation(),
 		Args:              cobra.ExactArgs(1),
 		ValidArgsFunction: f.CompleteMembers(),
 		RunE: func(cmd *cobra.Command, args []string) error {
 			return f.Show(cmd, "the member was not shown", func(c *client.Client, ctx context.Context) (output.Document, error) {
-				a, err := readMember(ctx, c, args[0])
-				return memberDocument(a), err
+				return showMember(ctx, c, args[0], f.Printer())
 			})
 		},
 	}
@@ -124,25 +126,38 @@ func readCluster(ctx context.Context, c *client.Client) (membersAnswer, *api.Sta
 	return a, status, nil
 }
 
-func readMember(ctx context.Context, c *client.Client, name string) (memberAnswer, error) {
+// showMember returns the document of "members show".
+func showMember(ctx context.Context, c *client.Client, name string, out *output.Printer) (output.Document, error) {
+	page := memberPage{name: name, rowsOnly: out.RowsOnly}
+
+	// The checks only add to the page, so it is printed without them if they cannot be read.
+	var asking sync.WaitGroup
+	if printsPage(out) {
+		asking.Go(func() {
+			if w, _, err := c.Why(ctx, name); err == nil {
+				page.why = &w
+			}
+		})
+	}
 	roster, status, err := readCluster(ctx, c)
+	asking.Wait()
 	if err != nil {
-		return memberAnswer{}, err
+		return output.Document{}, err
 	}
-	i := slices.IndexFunc(roster.Roster.Members, func(m api.Member) bool { return m.Name == name })
-	if i < 0 {
-		return memberAnswer{}, noSuchMember(name, memberNames(roster))
+
+	page.status = status
+	page.roster = roster.Roster.Members
+	member, found := page.member(name)
+	if !found {
+		return output.Document{}, noSuchMember(name, memberNames(roster))
 	}
+
 	a := memberAnswer{
 		Observer: roster.Observer, Leader: roster.Leader, Term: roster.Term, Health: roster.Health, Quorum: roster.Quorum,
-		Member: roster.Roster.Members[i],
+		Member: member, Status: page.row(name),
 	}
-	if status != nil {
-		if i := slices.IndexFunc(status.Regions, func(r api.Region) bool { return r.Name == name }); i >= 0 {
-			a.Status = &status.Regions[i]
-		}
-	}
-	return a, nil
+	page.leader, page.term = roster.Leader, roster.Term
+	return output.Document{Kind: "member", Value: a, Names: []string{name}, View: page.view}, nil
 }
 
 // noSuchMember refuses the name of a member, and suggests others.
@@ -220,51 +235,4 @@ func tombstonesTable(tombstones []api.Tombstone) output.Section {
 		kit.AddRow(&t, x.ID, words.Or(x.Name), x.RemovedAt.Format(time.RFC3339), yes(x.Notified), yes(x.Acked), note)
 	}
 	return t
-}
-
-func memberDocument(a memberAnswer) output.Document {
-	return output.Document{Kind: "member", Value: a, Names: []string{a.Member.Name}, View: func(bool) output.View {
-		v := kit.HealthView(a.Health, a.Quorum, a.Leader, a.Term)
-		t := kit.Table("what", "value")
-		add := func(what, value string) { kit.AddRow(&t, what, value) }
-		m := a.Member
-		add("member", m.Name)
-		add("id", words.Or(m.ID))
-		r := api.Region{Role: m.Role}
-		state, applied, lag, contact, note := words.Unknown, words.Unknown, words.Unknown, words.Unknown, "the status was not read"
-		if a.Status != nil {
-			r = *a.Status
-			state, applied, lag, contact, note = kit.StateOf(r, a.Leader), viewmodel.Applied(r), viewmodel.Lag(r), viewmodel.LastContact(r), viewmodel.Note(r)
-		}
-		add("role", viewmodel.Role(r))
-		if m.Role == api.RoleNonVoter {
-			add("holds shards", yes(m.HoldShards))
-		}
-		add("state", state)
-		if note != "" {
-			add("note", note)
-		}
-		if r.PromotionPending != nil {
-			add("promotion_pending", pendingText(*r.PromotionPending))
-		}
-		add("applied", applied)
-		add("lag", lag)
-		add("last contact with the leader", contact)
-		add("term", words.CountOf(r.Term))
-		add("last index", words.CountOf(r.LastIndex))
-		add("durable index", words.CountOf(r.DurableIndex))
-		add("commit index", words.CountOf(r.CommitIndex))
-		if r.Disk != nil {
-			add("disk", viewmodel.Disk(*r.Disk))
-		}
-		add("version", kit.OrUnknown(r.Version))
-		add("uptime", words.AgeOf(r.UptimeMS))
-		add("http", words.Or(m.HTTPAddr))
-		add("grpc", words.Or(m.GRPCAddr))
-		add("boot", words.Count(m.BootEpoch))
-		add("incarnation", words.Or(m.Incarnation))
-		add("capabilities", words.Or(strings.Join(m.Capabilities, ",")))
-		v.Sections = []output.Section{t}
-		return v
-	}}
 }

@@ -5,7 +5,6 @@ import (
 	"strings"
 	"testing"
 
-	"github.com/tidaldb/tidal/ctl/client"
 	"github.com/tidaldb/tidal/ctl/verbs/kit"
 	"github.com/tidaldb/tidal/daemon/api"
 	"github.com/tidaldb/tidal/tui/viewmodel"
@@ -55,7 +54,7 @@ func TestWhy_IsNotOKBetweenTwoCrashes(t *testing.T) {
 	t.Parallel()
 	s := unwell()
 	s.Health = api.Health{Level: api.HealthOK}
-	if got := whyDocument(api.Why{Member: "c"}, client.Source{}, &s).View(false).Level; got != api.HealthDegraded {
+	if got := whyDocument(api.Why{Member: "c"}, memberPage{status: &s}).View(false).Level; got != api.HealthDegraded {
 		t.Errorf("the level is %s", got)
 	}
 }

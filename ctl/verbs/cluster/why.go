@@ -5,6 +5,7 @@ import (
 	"fmt"
 	"slices"
 	"strings"
+	"sync"
 
 	"github.com/spf13/cobra"
 
@@ -29,18 +30,46 @@ func NewWhyCmd(f *kit.Factory) *cobra.Command {
 		Long: `Show why a member is not ready for requests, is not a voter, cannot become the leader,
 or cannot be removed, and at which stage of a write it is slow or stuck. What it cannot do
 has a list of checks with the measured values and the limits; -o wide shows all checks.
-It works without a leader; values that only the leader has are "?" then.`,
+It works without a leader; values that only the leader has are "?" then.
+
+The page also has the links and the details of the member, and is the same as that of
+"tidalctl members show".`,
 		Example: `  tidalctl why eu-west
   tidalctl why eu-west -o 'template={{json .promotion_pending}}'`,
 		Annotations:       ctl.ImpactRead.Annotation(),
 		Args:              cobra.ExactArgs(1),
 		ValidArgsFunction: f.CompleteMembers(),
 		RunE: func(cmd *cobra.Command, args []string) error {
-			return kit.Read(cmd, f, "no information about "+args[0], func(c *client.Client, ctx context.Context) (api.Why, client.Source, error) {
-				return c.Why(ctx, args[0])
-			}, whyDocument)
+			return f.Show(cmd, "no information about "+args[0], func(c *client.Client, ctx context.Context) (output.Document, error) {
+				return explainMember(ctx, c, args[0], f.Printer())
+			})
 		},
 	}
+}
+
+// explainMember returns the document of "why".
+func explainMember(ctx context.Context, c *client.Client, name string, out *output.Printer) (output.Document, error) {
+	w, _, err := c.Why(ctx, name)
+	if err != nil {
+		return output.Document{}, err
+	}
+
+	page := memberPage{rowsOnly: out.RowsOnly}
+
+	// The roster only adds to the page, so that is printed without it if it cannot be read.
+	var asking sync.WaitGroup
+	if printsPage(out) {
+		asking.Go(func() {
+			if m, _, err := c.Members(ctx); err == nil {
+				page.roster = m.Roster.Members
+			}
+		})
+	}
+	status := kit.ReadHealth(ctx, c)
+	asking.Wait()
+
+	page.status = status
+	return whyDocument(w, page), nil
 }
 
 // whyAnswer is what why prints, with the health of the cluster.
@@ -49,41 +78,15 @@ type whyAnswer struct {
 	kit.ClusterHealth
 }
 
-func whyDocument(w api.Why, _ client.Source, s *api.Status) output.Document {
-	if s != nil {
-		w = forecast.Upgrade(w, *s)
+func whyDocument(w api.Why, page memberPage) output.Document {
+	if page.status != nil {
+		w = forecast.Upgrade(w, *page.status)
 	}
 
-	a := whyAnswer{w, kit.HealthOf(s)}
-	return output.Document{Kind: "why", Value: a, Names: []string{w.Member}, View: func(wide bool) output.View {
-		v := kit.HealthView(a.Health, a.Quorum, w.Leader, w.Term)
-		if s != nil {
-			v.Level = words.Or(verdict.OfStatus(*s).Word())
-		}
-		who := fmt.Sprintf("%s, member %s, %s", w.Member, words.Or(w.ID), viewmodel.RoleName(w.Role))
-		if w.Error != nil {
-			who += ", does not respond: " + w.Error.Detail
-		}
-		v.Notes = append(v.Notes, who)
-		if w.Pending != nil {
-			v.Notes = append(v.Notes, "promotion_pending  "+pendingText(*w.Pending))
-		}
-		for _, u := range w.Unknown {
-			v.Notes = append(v.Notes, u.Code+": unknown, "+u.Detail)
-		}
-		for _, q := range w.Questions {
-			answer := q.Question + ": " + q.Detail
-			if len(q.Checks) == 0 || q.OK && !wide {
-				v.Notes = append(v.Notes, answer)
-				continue
-			}
-			section := kit.ChecksTable(q.Checks)
-			section[0].Title = answer
-			v.Sections = append(v.Sections, section...)
-		}
-		v.Notes = append(v.Notes, nextFor(s, w.Member)...)
-		return v
-	}}
+	page.name = w.Member
+	page.why = &w
+	page.leader, page.term = w.Leader, w.Term
+	return output.Document{Kind: "why", Value: whyAnswer{w, kit.HealthOf(page.status)}, Names: []string{w.Member}, View: page.view}
 }
 
 // nextFor says what to do about the reasons for the cluster's health that concern one member, or all of them.
@@ -117,7 +120,8 @@ func nextFor(s *api.Status, member string) []string {
 		return nil
 	}
 	advice := next.Text + " " + next.Command
-	if next.Command == "tidalctl why "+words.Quote(member) { // The operator has just run it.
+	thisPage := []string{"tidalctl why " + words.Quote(member), "tidalctl members show " + words.Quote(member)}
+	if slices.Contains(thisPage, next.Command) {
 		advice = next.Action + "."
 	}
 	return append(viewmodel.Reasons(about.Health.Reasons), "next: "+advice)
