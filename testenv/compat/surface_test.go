@@ -56,6 +56,9 @@ func surfaceOf(t *testing.T, tree, tidald, tidalctl string) []string {
 	for _, program := range []string{tidald, tidalctl} {
 		s.addCommand(t, program, nil, help(t, program, nil))
 	}
+	if text := help(t, tidalctl, []string{"history"}); text != "" { // The help does not list it.
+		s.addCommand(t, tidalctl, []string{"history"}, text)
+	}
 	s.addExit(t, tidald, "--no-such-flag")
 	s.addExit(t, tidald, "config", "check", "no-such-file.yaml")
 	s.addExit(t, tidalctl, "--no-such-flag")

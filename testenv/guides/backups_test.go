@@ -13,7 +13,7 @@ import (
 const backupPage = "backup.md"
 
 // stoppedBackups prints the result of the check backups_stopped, whatever the other checks have found.
-const stoppedBackups = `tidalctl doctor | awk '$1 == "backups_stopped" {print "result:", $2}'`
+const stoppedBackups = `tidalctl doctor -o wide | awk '$1 == "backups_stopped" {print "result:", $2}'`
 
 func TestBackups_GoOnAfterTheirHostIsLost(t *testing.T) {
 	o := operate(t, hosts.EnterBare(t, "", "db1.example", "db2.example", "db3.example"))
