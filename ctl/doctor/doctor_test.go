@@ -113,7 +113,7 @@ func TestExamine_FindsWhatIsWrong(t *testing.T) {
 		{"a change of the voters that waits", func(s *doctor.Input) {
 			s.Settling = &api.Settling{Missing: []string{"b", "c"}}
 			s.Regions[2].Reachable = false
-		}, "unsettled ticket 1 tidalctl history\n"},
+		}, "unsettled ticket 1 tidalctl events\n"},
 		{"a quarantine that waits for an operator", func(s *doctor.Input) {
 			reason("member_quarantined")(s)
 			s.Regions[1].Quarantine = &api.Quarantine{EndsWith: api.EndsWithManualReseed}

@@ -879,7 +879,7 @@ var symptoms = []Symptom{
 		holds:   "no reconfiguration waits",
 		asks:    "a reconfiguration waits",
 		fails:   "A change of the voters waits for {members}",
-		Command: "tidalctl history",
+		Command: "tidalctl events",
 	},
 	{
 		Name: "versions_differ", Severity: Ticket, Limit: 1,
