@@ -30,6 +30,8 @@ type Probe struct {
 	Timeout time.Duration
 	// MayFailFor bounds the time from the beginning of an attempt that fails to the beginning of the next one that passes.
 	MayFailFor time.Duration
+	// NeedsWrites says that the probe cannot pass while the cluster takes no writes, so its failures do not count then.
+	NeedsWrites bool
 }
 
 // The names of the steps of a drill with a load or probes.
@@ -81,6 +83,10 @@ type probing struct {
 	current  time.Time // when the attempt began that is running; zero: none is
 	first    time.Time // when the first attempt began that passed or, until one has, the very first
 	outages  []Outage  // those that have ended
+
+	quickest time.Duration // of the attempts that have passed
+	waits    []Outage      // the attempts that have passed, but took much longer than that
+	excused  time.Time     // the failure of an attempt that began before it does not count
 }
 
 // planBeside fills in the placeholders of the load and the probes. It returns nil if the drill has neither.
@@ -234,17 +240,47 @@ func (p *probing) record(began time.Time, err error) {
 			p.longest = max(p.longest, began.Sub(p.failing))
 			p.outages = withOutage(p.outages, Outage{From: p.failing.UTC(), To: began.UTC(), Why: p.why})
 		}
+		p.recordWaitLocked(began)
 		p.passed, p.passedAt, p.failing = began, time.Now(), time.Time{}
 		return
 	}
 	p.why = reason(err)
-	if p.passed.IsZero() {
+	if p.passed.IsZero() || began.Before(p.excused) {
 		return
 	}
 	if p.failing.IsZero() {
 		p.failing = began
 	}
 	p.longest = max(p.longest, time.Since(p.failing), time.Microsecond)
+}
+
+// excuse ends the present failure, and ignores that of an attempt that is running.
+func (p *probing) excuse() {
+	p.mu.Lock()
+	defer p.mu.Unlock()
+
+	p.excused = time.Now()
+	if !p.failing.IsZero() {
+		p.outages = withOutage(p.outages, Outage{From: p.failing.UTC(), To: p.excused.UTC(), Why: p.why})
+		p.failing = time.Time{}
+	}
+}
+
+// countsFrom returns the first time from t on at which a failure counts.
+func (p *probing) countsFrom(t time.Time) time.Time {
+	p.mu.Lock()
+	defer p.mu.Unlock()
+	if p.excused.After(t) {
+		return p.excused
+	}
+	return t
+}
+
+// fails reports whether the last attempt has failed.
+func (p *probing) fails() bool {
+	p.mu.Lock()
+	defer p.mu.Unlock()
+	return !p.failing.IsZero()
 }
 
 func (p *probing) passedSince(t time.Time) bool {
@@ -304,15 +340,13 @@ func (r *Run) endBeside(ctx context.Context) {
 		}
 		r.report.Probes = append(r.report.Probes, p.series())
 		c, why := p.found()
-		switch short := r.tooShort(p); {
-		case c.Verdict != Fail && short != "":
-			r.endCriterion(ctx, c, ", but "+short)
+		switch {
 		case c.Verdict != Fail:
-			r.endCriterion(ctx, c, "")
+			r.endCriterion(ctx, c, r.doubtAbout(p))
 		case p.passedSince(since):
-			r.endCriterion(ctx, c, ": "+why)
+			r.endCriterion(ctx, c, remark{text: ": " + why})
 		default:
-			r.endCriterion(ctx, c, ", and it has not recovered: "+why)
+			r.endCriterion(ctx, c, remark{text: ", and it has not recovered: " + why})
 		}
 	}
 	early := b.loadHasEnded()

@@ -13,6 +13,9 @@ import (
 // deleteCollections deletes the collections of drills, unless they have items: those may belong to another drill that is still running.
 // A collection that stays does no harm, because no application reads it.
 func deleteCollections(ctx context.Context, c *client.Client) {
+	ctx, cancel := context.WithTimeout(ctx, requestWithin)
+	defer cancel()
+
 	for _, name := range []string{collection, shardedCollection} {
 		query := url.Values{"collection": {name}, "limit": {"1"}, "consistency": {api.ConsistencyLinearizable}, "require": {"complete"}}
 		if items, _, err := c.Ranking(ctx, query); err == nil && len(items.Results) == 0 {

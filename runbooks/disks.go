@@ -50,5 +50,5 @@ func replaceDisks(s api.Status, a Args) ([]Step, error) {
 			Do: func(ctx context.Context) error { return a.Disks.Replace(ctx, m.Name) },
 		})
 	}
-	return append(steps, Step{Name: "clients write to the new disks", Writes: 5 * enough, Within: 30 * time.Second}), nil
+	return append(steps, Step{Name: "clients write to the new disks", Writes: 5 * enough, AnyRate: true, Within: 30 * time.Second}), nil
 }

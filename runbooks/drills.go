@@ -4,7 +4,6 @@ import (
 	"errors"
 	"fmt"
 	"slices"
-	"strings"
 	"time"
 
 	"github.com/tidaldb/tidal/daemon/api"
@@ -26,10 +25,11 @@ func Drills() (all []Runbook) {
 	for _, f := range Files() {
 		b := f.Runbook()
 		b.Runs, b.Fault = "tidalctl drill run "+f.Name, 0
-		if strings.HasPrefix(f.Steps[0].Command, "tidalctl partition ") {
-			b.Fault = faultFor
-		}
 		b.Plan = f.planWithSpare
+		if c, cuts := partitions()[f.Name]; cuts {
+			b.Fault = faultFor
+			b.rounds = c.rounds
+		}
 		if f.Name == RollingRestart().Name { // It has a step for each member, with the operator's command.
 			b.Plan = rollingRestart
 		}
@@ -43,22 +43,21 @@ func Files() []File {
 	file := func(name, goal string, steps ...Step) File {
 		return File{Name: name, Goal: goal, Limits: Limits{Pause: DefaultPause}, Steps: steps}
 	}
-	cut := func(name, members, how, until string, writes uint64) Step {
-		command := fmt.Sprintf("tidalctl partition --isolate %s%s --for {duration} --keep-quorum --confirm=%[1]s", members, how)
-		return Step{Name: name, Command: command, Until: []string{until}, Writes: writes, Within: cutWithin}
+	cut := func(drill, goal, step string) File {
+		return file(drill, goal, partitions()[drill].step(step))
 	}
 	restart := func(name, member string) Step {
 		return Step{Name: name, Command: "tidalctl faults restart " + member, Until: []string{"member=" + member + ":ready", "healthy"}, Writes: enough, Within: 2 * time.Minute}
 	}
 	return []File{
-		file("leader-loss", "Show that another member leads and takes writes within 5s after the leader is cut off",
-			cut("cut the leader off; another member leads", "{leader}", "", "leader!={leader}", enough)),
-		file("minority-cut", "Show that writes go on while as many followers are cut off as the cluster can lose",
-			cut("cut followers off; the leader stays", "{minority}", "", "leader={leader}", 5*enough)),
-		file("one-way-cut", "Show that a leader is replaced if it can send and does not receive",
-			cut("the leader receives nothing; another one leads", "{leader}", " --one-way=in", "leader!={leader}", enough)),
-		file("slow-link", "Show that a follower with a slow network does not delay the others",
-			cut("slow a follower down; the leader stays", "{follower}", " --delay 200ms", "leader={leader}", 5*enough)),
+		cut("leader-loss", "Show that another member leads and takes writes within 5s after the leader is cut off",
+			"cut the leader off; another member leads"),
+		cut("minority-cut", "Show that writes go on while as many followers are cut off as the cluster can lose",
+			"cut followers off; the leader stays"),
+		cut("one-way-cut", "Show that a leader is replaced if it can send and does not receive",
+			"the leader receives nothing; another one leads"),
+		cut("slow-link", "Show that a follower with a slow network does not delay the others",
+			"slow a follower down; the leader stays"),
 		file("reseed", "Show that the data of a follower is replaced while clients write",
 			Step{Name: "replace the data of a follower", Command: "tidalctl reseed {follower} --confirm={follower}", Until: []string{"healthy"}, Writes: enough, Within: 5 * time.Minute}),
 		file("rolling-restart", "Show that clients can write while every member is restarted",
@@ -80,8 +79,7 @@ func SlowLeaderFile() File {
 				Name: "slow the leader's disk; another member leads", Command: "tidalctl faults slow-disk {leader} --for {duration}",
 				Until: []string{"leader!={leader}"}, Within: handoverWithin,
 			},
-			// Writes that still waited for the slow disk would take several times as long.
-			{Name: "writes are fast again", Writes: 5 * enough, Within: 5 * time.Second},
+			{Name: "the new leader takes writes", Writes: 5 * enough, AnyRate: true, Within: 5 * time.Second},
 		},
 	}
 }

@@ -3,17 +3,17 @@ package runbooks
 import (
 	"cmp"
 	"context"
-	"fmt"
 	"slices"
 	"sync"
 	"time"
 
 	"github.com/tidaldb/tidal/ctl/client"
+	"github.com/tidaldb/tidal/daemon/api"
 	"github.com/tidaldb/tidal/runbooks/harm"
 )
 
-// A probe proves nothing about a fault that ends before the probe could have failed. So the built-in drills hold their faults for long
-// enough, and any drill whose faults were too short is inconclusive.
+// A probe proves nothing about a fault that ends before the probe could have failed. This file records how long the faults of a
+// drill last, and what each probe does meanwhile. prolong.go makes them long enough, and doubts.go judges those that remain too short.
 
 // withDefaults returns the probe with its Every and Timeout as they apply.
 func (p Probe) withDefaults() Probe {
@@ -38,7 +38,7 @@ func (b Runbook) FaultForProbes() (d time.Duration) {
 }
 
 // Hold returns the Args.Hold with which the drill runs if the operator has asked for this one. Unless that is given, a built-in drill
-// holds its fault for FaultForProbes. A file says itself how long its faults last.
+// holds its fault for FaultForProbes. Other faults are prolonged only if they turn out to be too short.
 func (b Runbook) Hold(asked time.Duration) time.Duration {
 	if builtIn := b.Runs != ""; asked == 0 && builtIn && b.Fault > 0 {
 		return b.FaultForProbes()
@@ -48,22 +48,35 @@ func (b Runbook) Hold(asked time.Duration) time.Duration {
 
 // exposure has the times in which the faults of a drill may have been in effect. It is safe for concurrent use.
 type exposure struct {
+	cluster api.Status // before the first step
+
 	mu     sync.Mutex
 	faults []*faultSpan
 
 	// What a command of unknown effect does can only be seen in the status: episode is the present time in which the cluster is not
 	// well, and seen is the longest one. Both may be nil.
 	episode, seen *faultSpan
+
+	// added is the time by which the last command has lengthened a fault that ends at addedUntil.
+	added      time.Duration
+	addedUntil time.Time
 }
 
 type faultSpan struct {
 	step     string
+	fault    harm.Fault
 	from, to time.Time // to is zero if the fault lasts until the drill ends it
 	cure     string
 	remedy   string // says how to make it longer, with %s for the time
 
-	// guessed is set for a command of unknown effect. It only counts if the drill has no other fault.
-	guessed bool
+	// unknown is set for a command of unknown effect. Without an undo it is also guessed, and only counts if the drill has no other fault.
+	unknown, guessed bool
+	// observed is set for an episode, which any command of unknown effect may end.
+	observed bool
+	// fatal is set if the cluster has lacked its majority or a shard during the fault, which no application can make up for.
+	fatal bool
+	// recovered is set once the cluster has been healthy again. That is the only sign of the end of a fault such as a lost disk.
+	recovered bool
 	// natural is set for a fault that the operator cannot make longer, such as a reseed.
 	natural bool
 
@@ -96,8 +109,8 @@ func (f *faultSpan) curedBy(effect harm.Effect) bool {
 	return effect.Ends != "" && f.cure == effect.Ends
 }
 
-// add takes the effects of the command of a step, which has run from began to ended.
-func (e *exposure) add(s Step, effects []harm.Effect, began, ended time.Time) {
+// add takes the effects of the command of a step, which has run from began to ended. The drill has lengthened its fault by added.
+func (e *exposure) add(s Step, effects []harm.Effect, began, ended time.Time, added time.Duration) {
 	e.mu.Lock()
 	defer e.mu.Unlock()
 
@@ -108,17 +121,98 @@ func (e *exposure) add(s Step, effects []harm.Effect, began, ended time.Time) {
 			}
 		}
 
-		span := &faultSpan{step: s.Name, from: began, sure: ended, cure: effect.Cure, remedy: longerHold, guessed: effect.Unknown && s.Undo == ""}
-		switch harms := len(effect.Fault.Members) > 0 || len(effect.Fault.Sides) > 0; {
-		case !harms && !effect.Unknown:
+		span := &faultSpan{
+			step: s.Name, fault: effect.Fault, from: began, sure: ended, cure: effect.Cure, remedy: longerHold,
+			unknown: effect.Unknown, guessed: effect.Unknown && s.Undo == "",
+		}
+		switch {
+		case !harms(effect) && !effect.Unknown:
 			continue
 		case effect.Brief:
 			span.to, span.natural, span.remedy = ended, !effect.Stops, longerRestart
 		case effect.For > 0:
 			span.to, span.remedy = began.Add(effect.For), longerFor
+			e.added = added
+			e.addedUntil = span.to
+		}
+
+		together := append(e.activeLocked(ended), span)
+		if e.costly(together) {
+			for _, f := range together {
+				f.fatal = true
+			}
 		}
 		e.faults = append(e.faults, span)
 	}
+}
+
+func harms(e harm.Effect) bool { return len(e.Fault.Members) > 0 || len(e.Fault.Sides) > 0 }
+
+// lastsBeyond reports whether the fault has not ended by t.
+func (f *faultSpan) lastsBeyond(t time.Time) bool { return f.to.IsZero() || f.to.After(t) }
+
+// activeLocked returns the faults that harm the cluster at a time.
+func (e *exposure) activeLocked(at time.Time) (active []*faultSpan) {
+	for _, f := range e.faults {
+		if f.lastsBeyond(at) && !f.recovered {
+			active = append(active, f)
+		}
+	}
+	return active
+}
+
+// costly reports whether these faults together cost the majority or a shard, or make the majority depend on a slow member.
+func (e *exposure) costly(spans []*faultSpan) bool {
+	var faults []harm.Fault
+	for _, f := range spans {
+		faults = append(faults, f.fault)
+	}
+	return len(faults) > 0 && slices.ContainsFunc(harm.Checks(e.cluster, faults...), func(c api.Check) bool { return c.Warning })
+}
+
+// costlyWith is costly for the faults that are active now, and some more.
+func (e *exposure) costlyWith(more ...harm.Effect) bool {
+	e.mu.Lock()
+	defer e.mu.Unlock()
+
+	spans := e.activeLocked(time.Now())
+	for _, effect := range more {
+		spans = append(spans, &faultSpan{fault: effect.Fault})
+	}
+	return e.costly(spans)
+}
+
+// recovered notes that the cluster is healthy.
+func (e *exposure) recovered() {
+	e.mu.Lock()
+	defer e.mu.Unlock()
+
+	for _, f := range e.faults {
+		if !f.fault.Slow && !f.unknown {
+			f.recovered = true
+		}
+	}
+}
+
+// judgedLocked returns the faults by which the probes are judged.
+func (e *exposure) judgedLocked() []*faultSpan {
+	faults := slices.DeleteFunc(slices.Clone(e.faults), func(f *faultSpan) bool { return f.guessed })
+	switch {
+	case len(faults) > 0 || len(e.faults) == 0:
+		return faults
+	case e.seen == nil:
+		return []*faultSpan{e.faults[0]} // The first one is the longest.
+	}
+
+	if e.seen != e.episode {
+		faults = append(faults, e.seen)
+	}
+	if e.episode != nil {
+		ongoing := *e.episode
+		ongoing.to = time.Time{}
+		faults = append(faults, &ongoing)
+	}
+	return faults
 }
 
 // witness notes which probes have passed during each fault that is in effect now.
@@ -149,7 +243,7 @@ func (e *exposure) observe(step string, at time.Time, well bool, probes []*probi
 	}
 
 	if e.episode == nil {
-		e.episode = &faultSpan{step: step, from: at, sure: time.Now(), remedy: longerHold}
+		e.episode = &faultSpan{step: step, from: at, sure: time.Now(), remedy: longerHold, observed: true}
 	}
 	e.episode.to = at
 	for _, p := range probes {
@@ -183,58 +277,6 @@ func (r *Run) watchHealth(ctx context.Context, steps []Step) {
 	}
 }
 
-// unproven says why a probe that has passed proves nothing, and how to change that; both are empty if it does. The drill has ended its
-// faults at end. The time in which the machine has stalled does not count, because no probe ran then.
-//
-// The longest fault must outlast the probe's interval and its tolerance. That does not show that the application survives the other
-// faults, nor that it did not just wait for the end. So each fault must also last for sureFault, or see an attempt pass.
-func (e *exposure) unproven(p *probing, end time.Time, stalled func(from, to time.Time) time.Duration) (why, remedy string) {
-	e.mu.Lock()
-	defer e.mu.Unlock()
-
-	faults := slices.DeleteFunc(slices.Clone(e.faults), func(f *faultSpan) bool { return f.guessed })
-	switch {
-	case len(e.faults) == 0:
-		return "", ""
-	case len(faults) == 0 && e.seen != nil:
-		if e.seen == e.episode { // It has lasted to the end.
-			e.seen.to = end
-		}
-		faults = []*faultSpan{e.seen}
-	case len(faults) == 0:
-		faults = e.faults[:1] // The first one is the longest.
-	}
-
-	endOf := func(f *faultSpan) time.Time {
-		if f.to.IsZero() || f.to.After(end) {
-			return end
-		}
-		return f.to
-	}
-	lasted := func(f *faultSpan) time.Duration { return endOf(f).Sub(f.from) - stalled(f.from, endOf(f)) }
-
-	short := slices.MaxFunc(faults, func(a, b *faultSpan) int { return cmp.Compare(lasted(a), lasted(b)) })
-	why = "the probe can only fail after " + durationText(p.leastFault())
-	if lasted(short) > p.leastFault() {
-		i := slices.IndexFunc(faults, func(f *faultSpan) bool {
-			return !f.natural && lasted(f) < p.sureFault() && !slices.Contains(f.survived, p)
-		})
-		if i < 0 {
-			return "", ""
-		}
-		short, why = faults[i], "no attempt of the probe passed in that time"
-	}
-
-	why = fmt.Sprintf("the fault of %q lasted %s, and %s", short.step, tenths(lasted(short)), why)
-	switch still := stalled(short.from, endOf(short)); {
-	case still >= 2*leastStall:
-		return why, "this machine stalled for another " + tenths(still) + ", so repeat the drill"
-	case endOf(short).Equal(end) && (short.to.IsZero() || short.to.Sub(short.from) >= p.sureFault()):
-		return why, fmt.Sprintf(longerHold, durationText(p.sureFault()))
-	}
-	return why, fmt.Sprintf(short.remedy, durationText(p.sureFault()))
-}
-
 // tenths prints a duration in tenths of a second.
 func tenths(d time.Duration) string { return durationText(d.Round(100 * time.Millisecond)) }
 
@@ -248,13 +290,4 @@ func (r *Run) effectsOf(s Step) []harm.Effect {
 		return r.Effects(s.Command, r.members)
 	}
 	return []harm.Effect{{Unknown: s.kind() == KindFault}}
-}
-
-// tooShort says why the faults of the drill could not have made a probe fail; empty: they could.
-func (r *Run) tooShort(p *probing) string {
-	why, remedy := r.exposure.unproven(p, r.faultsEnded, r.stalls.within)
-	if why == "" || r.Book.Fault == 0 {
-		return why
-	}
-	return why + "; " + remedy
 }

@@ -28,7 +28,7 @@ type File struct {
 	Limits Limits
 	// Linearizable asks for the check of Runbook.Linearizable.
 	Linearizable bool
-	// Steps use Name, Command, Undo, Retry, Until, Writes, Within and Hold. An empty Name is made of the rest, and a Within of 0 is DefaultWithin.
+	// Steps use Name, Command, Undo, Retry, Until, Writes, AnyRate, Within and Hold. An empty Name is made of the rest, and a Within of 0 is DefaultWithin.
 	Steps []Step
 
 	// Dir is the working directory of its commands; empty: that of the process. It is not part of the text.
@@ -110,7 +110,8 @@ func (f File) plan(s api.Status, a Args) ([]Step, error) {
 			left += step.Within
 		}
 		left += step.Hold
-		v := values{began: s, now: s, duration: left, tls: a.TLS}
+		duration := max(left, a.forProbes+faultMargin) // The drill may prolong the fault.
+		v := values{began: s, now: s, duration: duration, tls: a.TLS}
 		filled, err := v.step(step)
 		if err != nil {
 			return nil, fmt.Errorf("the step %q: %w", step.Name, err)
@@ -195,6 +196,7 @@ func (f File) Marshal() []byte {
 		b.duration("every", p.Every)
 		b.duration("timeout", p.Timeout)
 		b.duration("may_fail_for", p.MayFailFor)
+		b.flag("needs_writes", p.NeedsWrites)
 	}
 	if f.Limits != (Limits{}) {
 		b.begin("limits:\n", "  ")
@@ -219,6 +221,7 @@ func (f File) Marshal() []byte {
 			b.pair("until", "["+strings.Join(quoted, ", ")+"]")
 		}
 		b.number("writes", s.Writes)
+		b.flag("any_rate", s.AnyRate)
 		b.duration("within", s.Within)
 		b.duration("hold", s.Hold)
 	}

@@ -140,7 +140,7 @@ func (r *Run) endLimits(ctx context.Context) {
 	m := clients.Measure()
 	r.report.Series = m.Series
 	for _, c := range r.Book.Limits.judge(m) {
-		r.endCriterion(ctx, c, "")
+		r.endCriterion(ctx, c, remark{})
 	}
 }
 
@@ -153,16 +153,22 @@ func (r *Run) pausedTooLong() bool {
 	return ok && r.Book.Limits.Pause > 0 && clients.Pause() > r.Book.Limits.Pause
 }
 
-// endCriterion adds a criterion to the report, and its Result. why is added to the detail. For a criterion that has
-// passed, it says why that proves nothing.
-func (r *Run) endCriterion(ctx context.Context, c Criterion, why string) {
+// remark is added to the detail of a criterion. For a criterion that has passed, it is a warning.
+type remark struct {
+	text string
+	// inconclusive is set if a warning is not enough.
+	inconclusive bool
+}
+
+// endCriterion adds a criterion to the report, and its Result.
+func (r *Run) endCriterion(ctx context.Context, c Criterion, note remark) {
 	// A slow recovery can dilute a share, but a drill that has left out steps must not pass.
 	if r.breach != nil && c.Kind == KindLimit && c.Name == r.breach.name && c.Verdict == Pass {
 		c = r.breach.criterion
 	}
 
 	now := time.Now().UTC()
-	result := Result{Name: c.Name, Kind: c.Kind, Detail: c.String() + why, StartedAt: now, EndedAt: now}
+	result := Result{Name: c.Name, Kind: c.Kind, Detail: c.String() + note.text, StartedAt: now, EndedAt: now}
 	l, own := r.clients.(*ledger)
 	switch {
 	case !r.judgeable():
@@ -175,11 +181,12 @@ func (r *Run) endCriterion(ctx context.Context, c Criterion, why string) {
 	result.Verdict = c.Verdict
 	r.excuseCriterion(&result, c)
 
-	// A restart or a reseed lasts as long as it does in earnest, so it is no fault of the drill that it is short.
-	if unproven := c.Verdict == Pass && why != ""; unproven && r.Book.Fault == 0 {
-		result.Warning = true
-	} else if unproven {
+	switch {
+	case c.Verdict != Pass:
+	case note.inconclusive:
 		result.Verdict = Inconclusive
+	case note.text != "":
+		result.Warning = true
 	}
 
 	c.Verdict = result.Verdict

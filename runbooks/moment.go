@@ -180,6 +180,9 @@ func (m *Mistake) Audit(ctx context.Context) (Count, error) {
 
 // has reports whether a restored member has item n.
 func (m *Mistake) has(ctx context.Context, member string, n int) (bool, error) {
+	ctx, cancel := context.WithTimeout(ctx, requestWithin)
+	defer cancel()
+
 	in, id := entryOf(n)
 	err := client.Retry(ctx, func(ctx context.Context) error {
 		_, _, err := m.restored.Item(ctx, in, id, member, 0)

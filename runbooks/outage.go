@@ -53,3 +53,32 @@ func (p *probing) series() ProbeSeries {
 	}
 	return s
 }
+
+// recordWaitLocked keeps an attempt that has passed now, if it took much longer than usual. It may have waited for the end of a fault.
+func (p *probing) recordWaitLocked(began time.Time) {
+	took := time.Since(began)
+	if p.passed.IsZero() || took < p.quickest {
+		p.quickest = took
+	}
+
+	if took > 2*p.quickest+leastStall {
+		recent := p.waits[max(0, len(p.waits)+1-MaxIntervals):]
+		p.waits = append(recent, Outage{From: began, To: time.Now()})
+	}
+}
+
+// downDuring reports whether the application looks as if a fault between two times had taken it down: the probe failed until the
+// end of that time, or one outage or one attempt took up most of it.
+func (p *probing) downDuring(from, to time.Time) bool {
+	outages := p.series().Outages
+	atTheEnd := func(o Outage) bool { return o.From.Before(to) && !o.To.Before(to) }
+	mostly := func(o Outage) bool {
+		before := max(0, o.From.Sub(from))
+		after := max(0, to.Sub(o.To))
+		return before+after < to.Sub(from)/2
+	}
+
+	p.mu.Lock()
+	defer p.mu.Unlock()
+	return slices.ContainsFunc(outages, atTheEnd) || slices.ContainsFunc(outages, mostly) || slices.ContainsFunc(p.waits, mostly)
+}

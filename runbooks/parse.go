@@ -392,7 +392,7 @@ func (p *parser) probe(n *yaml.Node) (probe Probe) {
 	if n.Kind == yaml.ScalarNode && !isNull(n) {
 		return Probe{Command: p.besideCommand(n, "probe")}
 	}
-	p.pairs(n, "a probe", []string{"name", "run", "every", "timeout", "may_fail_for"}, func(key string, v *yaml.Node) {
+	p.pairs(n, "a probe", []string{"name", "run", "every", "timeout", "may_fail_for", "needs_writes"}, func(key string, v *yaml.Node) {
 		switch key {
 		case "name":
 			probe.Name = p.text(v, key)
@@ -404,6 +404,8 @@ func (p *parser) probe(n *yaml.Node) (probe Probe) {
 			probe.Timeout = p.duration(v, key, time.Millisecond)
 		case "may_fail_for":
 			probe.MayFailFor = p.duration(v, key, 0)
+		case "needs_writes":
+			probe.NeedsWrites = p.flag(v, key)
 		}
 	})
 	if probe.Command == "" {
@@ -413,7 +415,7 @@ func (p *parser) probe(n *yaml.Node) (probe Probe) {
 }
 
 func (p *parser) step(n *yaml.Node) (s Step) {
-	p.pairs(n, "a step", []string{"name", "run", "undo", "until", "writes", "within", "hold", "retry"}, func(key string, v *yaml.Node) {
+	p.pairs(n, "a step", []string{"name", "run", "undo", "until", "writes", "any_rate", "within", "hold", "retry"}, func(key string, v *yaml.Node) {
 		switch key {
 		case "name":
 			s.Name = p.text(v, key)
@@ -429,6 +431,8 @@ func (p *parser) step(n *yaml.Node) (s Step) {
 			}
 		case "writes":
 			s.Writes = uint64(p.number(v, key, 0, 1e9))
+		case "any_rate":
+			s.AnyRate = p.flag(v, key)
 		case "within":
 			s.Within = p.duration(v, key, time.Millisecond)
 		case "hold":
@@ -438,6 +442,8 @@ func (p *parser) step(n *yaml.Node) (s Step) {
 	switch {
 	case s.Undo != "" && s.Command == "":
 		p.fail(n, "undo reverses run, and the step has no run")
+	case s.AnyRate && s.Writes == 0:
+		p.fail(n, "any_rate applies to writes, and the step has no writes")
 	case s.acts():
 	case s.Hold == 0:
 		p.fail(n, "the step does nothing; it needs run, until, writes or hold")

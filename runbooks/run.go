@@ -7,7 +7,6 @@ import (
 	"fmt"
 	"slices"
 	"strconv"
-	"strings"
 	"time"
 
 	"github.com/tidaldb/tidal/ctl"
@@ -97,6 +96,14 @@ type Result struct {
 func (r *Result) finish() {
 	r.EndedAt = time.Now().UTC()
 	r.TookMS = r.EndedAt.Sub(r.StartedAt).Milliseconds()
+}
+
+// addDetail appends a clause to the detail. The clause may be empty.
+func (r *Result) addDetail(clause string) {
+	if r.Detail != "" && clause != "" {
+		r.Detail += "; "
+	}
+	r.Detail += clause
 }
 
 // Report is what came of a run.
@@ -225,7 +232,10 @@ const (
 	// one and does not fail it.
 	steadyWithin = 45 * time.Second
 	cleanWithin  = 15 * time.Second
-	auditWithin  = 15 * time.Second
+	// requestWithin is how long a request may take that prepares or audits the clients, with its repetitions.
+	requestWithin = 15 * time.Second
+	// clientsWithin bounds all those requests together. There are hundreds of them in a large cluster, whose members may be far apart.
+	clientsWithin = 5 * time.Minute
 	// perItem is the additional time to write, or to audit, each of Runbook.Items.
 	perItem = 250 * time.Millisecond
 )
@@ -351,17 +361,18 @@ func (r *Run) limited(s Step) Step {
 
 // plan reads the status, makes the steps of it and starts the clients.
 func (r *Run) plan(ctx context.Context) ([]Step, error) {
-	ctx, cancel := context.WithTimeout(ctx, cleanWithin+time.Duration(r.Book.Items)*perItem)
+	reading, cancel := context.WithTimeout(ctx, requestWithin)
 	defer cancel()
-	s, err := r.Status(ctx)
+	s, err := r.Status(reading)
 	if err != nil {
 		return nil, err
 	}
 	r.baseline = baselineOf(s)
+	r.exposure.cluster = s
 	for _, m := range s.Regions {
 		r.members = append(r.members, m.Name)
 	}
-	steps, err := r.Book.Plan(s, r.Args)
+	steps, err := r.Book.Steps(s, r.Args)
 	if err != nil || !r.Book.Drill {
 		return steps, err
 	}
@@ -369,8 +380,16 @@ func (r *Run) plan(ctx context.Context) ([]Step, error) {
 	if err != nil {
 		return nil, err
 	}
-	r.clients, err = r.Write(ctx)
-	return withHold(steps, r.Args.Hold), err
+
+	starting, cancel := context.WithTimeout(ctx, r.clientsLimit())
+	defer cancel()
+	r.clients, err = r.Write(starting)
+	return steps, err
+}
+
+// clientsLimit is the time limit for the start of the clients, and that for their audit.
+func (r *Run) clientsLimit() time.Duration {
+	return clientsWithin + time.Duration(r.Book.Items)*perItem
 }
 
 func healthyWithin(name string, limit time.Duration) Step {
@@ -391,6 +410,14 @@ func (r *Run) try(ctx context.Context, s Step) Result {
 	}
 	if err == nil {
 		r.owe(s)
+	}
+
+	command, added := r.lengthened(s)
+	if added > 0 { // The conditions of the step may wait for the end of its fault.
+		s.Command = command
+		s.Within += added
+		limited, cancel = context.WithDeadline(ctx, start.Add(s.Within))
+		defer cancel()
 	}
 
 	effects := r.effectsOf(s)
@@ -415,8 +442,13 @@ func (r *Run) try(ctx context.Context, s Step) Result {
 		}
 	}
 	if result.Verdict == Pass {
-		r.exposure.add(s, effects, start, time.Now())
+		r.exposure.add(s, effects, start, time.Now(), added)
 		result.Verdict, result.Detail = r.waitThroughWarming(ctx, limited, s)
+	}
+	if result.Verdict == Pass && s.Writes > 0 && r.clients != nil {
+		verdict, counted := r.awaitWrites(ctx, limited, s)
+		result.Verdict = verdict
+		result.addDetail(counted)
 	}
 	if result.Verdict != Pass && ctx.Err() != nil {
 		result.Verdict = Aborted
@@ -481,7 +513,7 @@ func (r *Run) waitThroughWarming(ctx, limited context.Context, s Step) (Verdict,
 	return verdict, detail
 }
 
-// wait waits for the conditions of a step and then for its writes.
+// wait waits for the conditions of a step.
 func (r *Run) wait(ctx context.Context, s Step) (Verdict, string) {
 	var conditions []Condition
 	for _, text := range s.Until {
@@ -514,24 +546,7 @@ func (r *Run) wait(ctx context.Context, s Step) (Verdict, string) {
 			return Fail, seen
 		}
 	}
-	if s.Writes == 0 || r.clients == nil {
-		return Pass, seen
-	}
-	for from := r.clients.Acknowledged(); ; {
-		acknowledged := r.clients.Acknowledged() - from
-		if acknowledged >= s.Writes {
-			return Pass, seen
-		}
-		// After a pause above the limit the verdict is certain. The watchdog does not end the step of a drill without faults.
-		hopeless := r.Book.Fault == 0 && r.pausedTooLong()
-		if hopeless || client.Sleep(ctx, pollInterval/10) != nil {
-			seen = strings.TrimPrefix(fmt.Sprintf("%s; clients got %d of %d writes acknowledged", seen, acknowledged, s.Writes), "; ")
-			if l, ok := r.clients.(*ledger); ok && len(l.unreached) > 0 { // these may have taken writes
-				return Inconclusive, seen + "; tidalctl cannot reach " + strings.Join(l.unreached, ", ")
-			}
-			return Fail, seen
-		}
-	}
+	return Pass, seen
 }
 
 // end adds what came of a step.

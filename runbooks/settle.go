@@ -30,7 +30,7 @@ func (r *Run) settle(interruptible context.Context) {
 	r.end(r.compare(ctx))
 
 	start := time.Now()
-	within := auditWithin + time.Duration(r.Book.Items)*perItem
+	within := r.clientsLimit()
 	ctx, cancel := context.WithTimeout(ctx, within)
 	defer cancel()
 	count, err := r.clients.Audit(ctx)

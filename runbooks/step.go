@@ -16,6 +16,8 @@ type Step struct {
 	Until   []string // conditions, which must hold at the same time
 	Writes  uint64   // so many more writes of clients must then be acknowledged
 	Within  time.Duration
+	// AnyRate makes Writes a test that writes go on, and not of their rate. If Within is over after fewer of them, one more is enough.
+	AnyRate bool
 	// Hold is how long the drill goes on unchanged after all that. It does not count towards Within.
 	Hold time.Duration
 	// Undo is a command that reverses the step. If the step has begun, it runs after the last step, however the run ends.
@@ -30,6 +32,11 @@ type Step struct {
 
 	// Do is an action that has no command line; nil: there is none. Its errors are those of Run.Command.
 	Do func(context.Context) error
+
+	// optional is set for a step that a drill has added for its probes, and that the cluster may refuse. The drill then goes on.
+	optional bool
+	// spreads is set for a step after which the clients write through all members again.
+	spreads bool
 }
 
 // Kind is the part that a step has in a drill. Steps that only wait or check have none.
@@ -96,6 +103,26 @@ type Runbook struct {
 
 	// Plan returns the steps for a cluster. It changes nothing: pages and dry runs show its result.
 	Plan func(api.Status, Args) ([]Step, error)
+
+	// rounds returns the steps that bring the fault of Plan to the other members; nil: there are none.
+	rounds func(api.Status, Args) ([]Step, error)
+}
+
+// Steps returns the steps that a run carries out: those of Plan and, for a drill, its hold and the rounds for its probes.
+func (b Runbook) Steps(s api.Status, a Args) ([]Step, error) {
+	a.Hold = b.Hold(a.Hold)
+	a.forProbes = b.FaultForProbes()
+	steps, err := b.Plan(s, a)
+	if err != nil || !b.Drill {
+		return steps, err
+	}
+
+	steps = withHold(steps, a.Hold)
+	if b.rounds == nil || len(b.Probes) == 0 {
+		return steps, nil
+	}
+	rounds, err := b.rounds(s, a)
+	return append(steps, rounds...), err
 }
 
 // Args are what the operator adds.
@@ -113,6 +140,8 @@ type Args struct {
 
 	// Hold is how long a drill goes on after its last step, before its faults are ended; 0: as its steps say.
 	Hold time.Duration
+	// forProbes is Runbook.FaultForProbes.
+	forProbes time.Duration
 
 	// TLS says that the members serve HTTPS, for the placeholders of their URLs.
 	TLS bool

@@ -2,6 +2,7 @@ package runbooks
 
 import (
 	"context"
+	"slices"
 	"sync"
 	"time"
 
@@ -35,7 +36,7 @@ func (r *Run) doSteps(ctx context.Context, steps []Step) {
 	w := &watchdog{run: r, stepEnds: time.Now()}
 	w.steps, w.stop = context.WithCancelCause(ctx)
 	for _, s := range steps {
-		w.later += r.limited(s).Within + s.Hold
+		w.later += r.limited(s).Within + s.Hold + r.mostProlongation()
 	}
 	r.began = r.report.Verdict == Pass
 
@@ -52,14 +53,14 @@ func (r *Run) doSteps(ctx context.Context, steps []Step) {
 		}
 	})
 
-	for _, s := range steps {
+	for i, s := range steps {
 		s = r.limited(s)
 		w.check()
 		if r.report.Verdict != Pass || w.breach() != nil {
 			r.end(s.skipped())
 			continue
 		}
-		r.end(w.try(ctx, s))
+		r.end(w.try(ctx, s, steps[i+1:]))
 	}
 	w.witness()
 	w.stop(nil)
@@ -87,23 +88,23 @@ func (r *Run) relieve(ctx context.Context) {
 	r.Relieve(ctx)
 }
 
-// try runs a step with its hold. ctx ends only with an interruption.
-func (w *watchdog) try(ctx context.Context, s Step) Result {
+// try runs a step with its hold, and prolongs the faults that the rest of the steps would end too soon. ctx ends only with an
+// interruption.
+func (w *watchdog) try(ctx context.Context, s Step, rest []Step) Result {
 	// A drill without faults restarts or reseeds members. Stopping such a step halfway would leave a member down.
 	acting := w.steps
 	if w.run.Book.Fault == 0 {
 		acting = ctx
 	}
 
-	w.begin(s.Within)
+	w.begin(s.Within + s.Hold + w.run.mostProlongation())
 	result := w.run.try(acting, s)
-	if result.Verdict == Pass && s.Hold > 0 {
-		w.begin(s.Hold)
-		if err := client.Sleep(w.steps, s.Hold); err != nil {
-			result.Verdict = Aborted
-			result.Detail = err.Error()
-		}
-		result.finish()
+	switch {
+	case s.optional && acting.Err() == nil && wasRefused(s, result):
+		result.Verdict = Pass
+		result.Warning = true
+	case result.Verdict == Pass:
+		w.hold(s, rest, &result)
 	}
 
 	if result.Verdict == Fail && interruptedSoon(ctx) {
@@ -116,16 +117,61 @@ func (w *watchdog) try(ctx context.Context, s Step) Result {
 	return result
 }
 
+// wasRefused reports whether a step has not had its effect. A step that waits for writes has failed if the cluster took none.
+func wasRefused(s Step, result Result) bool {
+	return result.Verdict == Inconclusive || result.Verdict == Fail && s.Writes == 0
+}
+
+// hold lets time pass after a step that has passed: as much as the step says, and then as much as the probes need.
+func (w *watchdog) hold(s Step, rest []Step, result *Result) {
+	if slices.Contains(s.Until, "healthy") {
+		w.run.exposure.recovered()
+	}
+	if l, own := w.run.clients.(*ledger); own && s.spreads {
+		l.spread()
+	}
+	if s.Hold == 0 && w.run.mostProlongation() == 0 {
+		return
+	}
+
+	w.shorten(s.Hold + w.run.mostProlongation())
+	var err error
+	if pause := w.run.exposure.takeAdded() + s.Hold; pause > 0 {
+		err = client.Sleep(w.steps, pause)
+	}
+
+	if err == nil {
+		var prolonged time.Duration
+		prolonged, err = w.run.prolong(w.steps, rest)
+		if prolonged > 0 {
+			result.LimitMS += prolonged.Milliseconds()
+			result.addDetail("held " + tenths(prolonged) + " longer for the probes")
+		}
+	}
+	if err != nil {
+		result.Verdict = Aborted
+		result.Detail = err.Error()
+	}
+	result.finish()
+}
+
 // interruptedSoon reports whether ctx ends within a moment. A terminal sends Ctrl-C to the running command too, which may fail before
 // this process has handled the signal.
 func interruptedSoon(ctx context.Context) bool { return client.Sleep(ctx, pollInterval) != nil }
 
-// begin records that a part of a step begins which takes at most d.
+// begin records that a step begins which takes at most d.
 func (w *watchdog) begin(d time.Duration) {
 	w.mu.Lock()
 	defer w.mu.Unlock()
 	w.stepEnds = time.Now().Add(d)
 	w.later -= d
+}
+
+// shorten records that the current step ends within d.
+func (w *watchdog) shorten(d time.Duration) {
+	w.mu.Lock()
+	defer w.mu.Unlock()
+	w.stepEnds = time.Now().Add(d)
 }
 
 // check stops the steps if there is a breach.
@@ -134,6 +180,7 @@ func (w *watchdog) check() {
 		return
 	}
 	w.witness()
+	w.run.excuseProbes()
 
 	w.mu.Lock()
 	left := max(0, time.Until(w.stepEnds)) + w.later

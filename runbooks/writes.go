@@ -65,7 +65,7 @@ const (
 	itemBytes = 4 << 10
 
 	clients = 4
-	// patience is how long a client waits for a response, and rest how long between two writes.
+	// patience is how long a client waits for a response unless the cluster is slow, and rest how long between two writes.
 	patience = time.Second
 	rest     = 10 * time.Millisecond
 )
@@ -84,6 +84,8 @@ type ledger struct {
 
 	deletesData bool // see Runbook.DeletesData
 
+	patience time.Duration // the time limit of an attempt
+
 	acknowledged atomic.Uint64
 	*Meter
 
@@ -92,7 +94,8 @@ type ledger struct {
 
 	mu struct {
 		sync.Mutex
-		index uint64 // the highest one that was acknowledged
+		index uint64    // the highest one that was acknowledged
+		sent  time.Time // when the newest attempt began that was acknowledged
 	}
 }
 
@@ -102,6 +105,9 @@ type writer struct {
 	rest                  time.Duration // between two writes
 	place                 int           // in ledger.places: where it writes until a write fails there
 	acknowledged, unknown uint64
+
+	home     int         // the place at which it began
+	recalled atomic.Bool // asks it to return there; any goroutine may set it
 }
 
 // StartWrites starts clients that write to the members that can be reached from here. Some write to a sharded
@@ -113,13 +119,20 @@ func StartWrites(ctx context.Context, c *client.Client, sharded bool) (Writes, e
 // StartWritesOf is StartWrites for the clients that a drill asks for. It first writes the items of the drill.
 func StartWritesOf(ctx context.Context, c *client.Client, b Runbook) (Writes, error) {
 	l := &ledger{client: c, deletesData: b.DeletesData}
-	places, err := c.Places(ctx)
+	reading, cancel := context.WithTimeout(ctx, requestWithin)
+	defer cancel()
+	places, err := c.Places(reading)
 	if err != nil {
 		return nil, err
 	}
+	s, _, err := c.Status(reading)
+	if err != nil {
+		return nil, err
+	}
+
 	schema := api.Schema{HalfLife: "24h", Signals: map[string]api.SignalType{signal: {Weight: 1}}}
 	for _, p := range places {
-		if _, err = l.write(ctx, p, http.MethodPut, "collections/"+collection, schema); err == nil {
+		if _, err = l.prepare(ctx, p, http.MethodPut, "collections/"+collection, schema); err == nil {
 			l.places = append(l.places, p)
 		} else if _, ok := errors.AsType[*client.UnreachableError](err); ok {
 			l.unreached = append(l.unreached, p.Member)
@@ -128,28 +141,30 @@ func StartWritesOf(ctx context.Context, c *client.Client, b Runbook) (Writes, er
 	if len(l.places) == 0 {
 		return nil, fmt.Errorf("make the collection %s: %w", collection, explainReserved(err))
 	}
-	s, _, err := c.Status(ctx)
-	if err != nil {
-		return nil, err
-	}
 	count := clients
 	if schema.Sharded = b.Sharded || b.Items > 0 || len(s.Shards) > 0; schema.Sharded {
-		if _, err := c.WriteAt(ctx, l.places[0], http.MethodPut, "collections/"+shardedCollection, schema); err != nil {
+		if _, err := l.prepare(ctx, l.places[0], http.MethodPut, "collections/"+shardedCollection, schema); err != nil {
 			return nil, fmt.Errorf("make the collection %s: %w", shardedCollection, err)
 		}
 		count += shardedClients
 	}
 	run := client.NewOperationID()
+	var latencies []time.Duration
 	for i := range count {
-		w := &writer{collection: collection, item: fmt.Sprintf("%s-%d", run, i), rest: rest, place: i % len(l.places)}
+		w := &writer{collection: collection, item: fmt.Sprintf("%s-%d", run, i), rest: rest, home: i % len(l.places)}
+		w.place = w.home
 		if i >= clients {
 			w.collection, w.rest = shardedCollection, rest*shardedClients/clients
 		}
-		if _, err := l.write(ctx, l.places[w.place], http.MethodPost, "items", map[string]string{"collection": w.collection, "id": w.item}); err != nil {
+		took, err := l.prepare(ctx, l.places[w.place], http.MethodPost, "items", map[string]string{"collection": w.collection, "id": w.item})
+		if err != nil {
 			return nil, fmt.Errorf("make the item of a client: %w", err)
 		}
+		latencies = append(latencies, took)
 		l.writers = append(l.writers, w)
 	}
+	l.patience = patienceFor(latencies[:clients])
+
 	for i := range b.Items {
 		if err := l.writeEarlier(ctx, fmt.Sprintf("%s-earlier-%d", run, i)); err != nil {
 			return nil, fmt.Errorf("write an item before the drill: %w", err)
@@ -166,8 +181,38 @@ func StartWritesOf(ctx context.Context, c *client.Client, b Runbook) (Writes, er
 	return l, nil
 }
 
+// prepare sends a write that is safe to repeat, and returns how long its last attempt took. No fault has begun yet, so a response that
+// is slow or lost decides nothing. A member that cannot be reached from here is given up at once.
+func (l *ledger) prepare(ctx context.Context, at client.Place, method, path string, record any) (took time.Duration, err error) {
+	ctx, cancel := context.WithTimeout(ctx, requestWithin)
+	defer cancel()
+
+	for limit := patience; ; limit *= 2 {
+		began := time.Now()
+		attempt, cancel := context.WithTimeout(ctx, limit)
+		_, err = l.client.WriteAt(attempt, at, method, path, record)
+		cancel()
+
+		_, unreachable := errors.AsType[*client.UnreachableError](err)
+		repeats := err != nil && !unreachable && client.Retryable(err)
+		if !repeats || client.Sleep(ctx, limit/10) != nil {
+			return time.Since(began), err
+		}
+	}
+}
+
+// patienceFor returns the time limit of an attempt in a cluster whose undisturbed writes took so long. It ignores the slowest write,
+// because one hiccup must not make the clients slow to leave a member that has failed.
+func patienceFor(latencies []time.Duration) time.Duration {
+	sorted := slices.Sorted(slices.Values(latencies))
+	return max(patience, 2*sorted[len(sorted)-2])
+}
+
 // writeEarlier writes an item to the sharded collection, and one signal for it.
 func (l *ledger) writeEarlier(ctx context.Context, id string) error {
+	ctx, cancel := context.WithTimeout(ctx, requestWithin)
+	defer cancel()
+
 	text := make([]byte, base64.RawURLEncoding.DecodedLen(itemBytes))
 	_, _ = rand.Read(text) // never fails
 	item := map[string]string{"collection": shardedCollection, "id": id, "text": base64.RawURLEncoding.EncodeToString(text)}
@@ -185,7 +230,7 @@ func (l *ledger) writeEarlier(ctx context.Context, id string) error {
 }
 
 func (l *ledger) write(ctx context.Context, at client.Place, method, path string, record any) (index uint64, err error) {
-	ctx, cancel := context.WithTimeout(context.WithoutCancel(ctx), patience) // one that was sent is waited for
+	ctx, cancel := context.WithTimeout(context.WithoutCancel(ctx), l.patience) // one that was sent is waited for
 	defer cancel()
 	return l.client.WriteAt(ctx, at, method, path, record)
 }
@@ -194,13 +239,18 @@ func (l *ledger) write(ctx context.Context, at client.Place, method, path string
 func (l *ledger) run(ctx context.Context, w *writer) {
 	var first time.Time // when the first attempt since the last acknowledgement began
 	for ctx.Err() == nil {
+		if w.recalled.Swap(false) {
+			w.place = w.home
+		}
+
+		sent := time.Now()
 		if first.IsZero() {
-			first = time.Now()
+			first = sent
 		}
 		index, err := l.write(ctx, l.places[w.place], http.MethodPost, "signals", api.Signal{Collection: w.collection, Item: w.item, Signal: signal})
 		if err == nil {
 			w.acknowledged++
-			l.acknowledge(index, time.Since(first))
+			l.acknowledge(index, sent, time.Since(first))
 			first = time.Time{}
 		} else {
 			l.Fail()
@@ -213,6 +263,14 @@ func (l *ledger) run(ctx context.Context, w *writer) {
 	}
 }
 
+// spread returns the clients to the members at which they began. After some faults they would all write through one member, and
+// the fault of that member would look like a pause of the whole cluster.
+func (l *ledger) spread() {
+	for _, w := range l.writers {
+		w.recalled.Store(true)
+	}
+}
+
 // unknown reports whether a write that failed may have been applied.
 func unknown(err error) bool {
 	if p, ok := errors.AsType[*client.ProblemError](err); ok {
@@ -222,12 +280,22 @@ func unknown(err error) bool {
 	return lost
 }
 
-func (l *ledger) acknowledge(index uint64, took time.Duration) {
+func (l *ledger) acknowledge(index uint64, sent time.Time, took time.Duration) {
 	l.Acknowledge(took)
 	l.acknowledged.Add(1)
 	l.mu.Lock()
 	defer l.mu.Unlock()
 	l.mu.index = max(l.mu.index, index)
+	if sent.After(l.mu.sent) {
+		l.mu.sent = sent
+	}
+}
+
+// wroteSince reports whether a write was acknowledged that was sent after t.
+func (l *ledger) wroteSince(t time.Time) bool {
+	l.mu.Lock()
+	defer l.mu.Unlock()
+	return l.mu.sent.After(t)
 }
 
 // Acknowledged returns how many writes were acknowledged so far.
@@ -238,7 +306,9 @@ func (l *ledger) Audit(ctx context.Context) (Count, error) {
 	l.stop()
 	l.running.Wait()
 	count := Count{Acknowledged: l.acknowledged.Load(), LongestPauseMS: l.Measure().LongestPause.Milliseconds()}
-	members, _, err := l.client.Members(ctx)
+	reading, cancel := context.WithTimeout(ctx, requestWithin)
+	defer cancel()
+	members, _, err := l.client.Members(reading)
 	if err != nil {
 		return count, err
 	}
@@ -274,6 +344,9 @@ const shardWithin = 10 * time.Second
 // counted reads what a member has of a client's writes, once it has applied all that were acknowledged. It has none if the item
 // is missing, or if the drill deletes data and the item's shard is still unavailable at waitUntil.
 func (l *ledger) counted(ctx context.Context, w *writer, member string, waitUntil time.Time) (n uint64, err error) {
+	ctx, cancel := context.WithTimeout(ctx, requestWithin+time.Duration(len(l.earlier))*perItem)
+	defer cancel()
+
 	err = client.Retry(ctx, func(ctx context.Context) error {
 		item, _, err := l.client.Item(ctx, w.collection, w.item, member, l.mu.index)
 		if client.IsNotFound(err) || client.HasCode(err, api.CodeShardUnavailable) && l.deletesData && time.Now().After(waitUntil) {

@@ -1,12 +1,14 @@
 package runbooks
 
 import (
+	"context"
 	"encoding/json"
 	"net/http"
 	"net/http/httptest"
 	"strings"
 	"sync"
 	"testing"
+	"time"
 
 	"github.com/tidaldb/tidal/ctl/client"
 	"github.com/tidaldb/tidal/daemon/api"
@@ -111,5 +113,36 @@ func TestWrites_FindWhatIsLostAndWhatIsTooMuch(t *testing.T) {
 			t.Errorf("the audit has deleted the collections %q, want only its own empty one", members.deleted)
 		}
 		members.mu.Unlock()
+	}
+}
+
+func TestWrites_ReturnToTheirMembersWhenTheyAreSpread(t *testing.T) {
+	t.Parallel()
+	members := &counting{t: t, counts: map[string]int64{}, enough: make(chan struct{})}
+	s := httptest.NewServer(members)
+	defer s.Close()
+	c, err := client.New(client.Options{Endpoints: []string{s.URL}})
+	if err != nil {
+		t.Fatal(err)
+	}
+	places, err := c.Places(t.Context())
+	if err != nil {
+		t.Fatal(err)
+	}
+
+	// The first signal is acknowledged, and the client is stopped before its second one.
+	w := &writer{collection: collection, item: "x", rest: time.Hour, place: 0, home: 1}
+	l := &ledger{client: c, places: places, writers: []*writer{w}, patience: time.Minute, Meter: NewMeter()}
+	l.spread()
+
+	began := time.Now().Add(-time.Second)
+	ctx, stop := context.WithCancel(t.Context())
+	l.running.Go(func() { l.run(ctx, w) })
+	wrote := new(Run).awaitClients(t.Context(), func() bool { return l.wroteSince(began) })
+	stop()
+	l.running.Wait()
+
+	if !wrote || w.place != w.home || l.wroteSince(time.Now()) {
+		t.Errorf("the client writes at place %d, and its last write was sent at %s", w.place, l.mu.sent)
 	}
 }

@@ -11,7 +11,7 @@ import (
 // Effect is what one command of a drill does to the cluster.
 type Effect struct {
 	Fault Fault
-	// For is the time after which the fault ends automatically; 0: it does not.
+	// For is the time after which the fault ends automatically; 0: it does not. For a brief fault, it is the least time.
 	For time.Duration
 	// Cure names the command that ends the fault; empty: only a recovery of the cluster does.
 	Cure string

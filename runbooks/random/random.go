@@ -72,6 +72,29 @@ func Draw(seed uint64, local runbooks.Local, length time.Duration) runbooks.File
 	}
 }
 
+// DrawForProbes is Draw for a drill with probes. It adds an incident for each member, in which only that member is killed: the drawn
+// faults may spare the member on which an application depends, or reach it only while the cluster takes no writes anyway. The run
+// prolongs these incidents as far as the probes need.
+func DrawForProbes(seed uint64, local runbooks.Local, length time.Duration) runbooks.File {
+	f := Draw(seed, local, length)
+	d := drawing{steps: f.Steps}
+	for _, s := range f.Steps {
+		if s.Writes > 0 {
+			d.number++
+		}
+	}
+
+	for _, m := range local.Names() {
+		d.number++
+		d.part = 0
+		d.run(m+" is killed, for the probes", "faults kill %s", m)
+		d.run("start "+m, "faults start %s", m)
+		d.awaitRecovery()
+	}
+	f.Steps = d.steps
+	return f
+}
+
 // Reached returns a drawn file without the incidents that a run of it has not begun. The first one always stays.
 func Reached(f runbooks.File, r runbooks.Report) runbooks.File {
 	ran := map[string]bool{}
@@ -131,6 +154,11 @@ func (d *drawing) incident(suffer func(leader string)) {
 	d.run(leader+" takes the lead", "promote %s --yes", leader)
 
 	suffer(leader)
+	d.awaitRecovery()
+}
+
+// awaitRecovery adds the last step of an incident.
+func (d *drawing) awaitRecovery() {
 	d.add(runbooks.Step{Name: "the cluster recovers", Until: []string{"healthy"}, Writes: 20, Within: recoverWithin})
 }
 

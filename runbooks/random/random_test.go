@@ -90,3 +90,26 @@ func TestReached_EndsWithTheLastIncidentThatBegan(t *testing.T) {
 		}
 	}
 }
+
+func TestDrawForProbes_KillsEachMemberAfterTheIncidentsOfTheSeed(t *testing.T) {
+	for seed, length := range []time.Duration{time.Minute, MaxLength} {
+		plain := draw(uint64(seed), length)
+		f := DrawForProbes(uint64(seed), plain.Local, length)
+		if !reflect.DeepEqual(f.Steps[:len(plain.Steps)], plain.Steps) {
+			t.Errorf("seed %d draws other incidents for probes", seed)
+		}
+		if _, err := runbooks.ParseFile(f.Marshal(), nil); err != nil {
+			t.Error(err)
+		}
+
+		var killed []string
+		for _, s := range f.Steps[len(plain.Steps):] {
+			if member, kills := strings.CutPrefix(s.Command, "tidalctl faults kill "); kills {
+				killed = append(killed, member)
+			}
+		}
+		if !slices.Equal(killed, plain.Local.Names()) {
+			t.Errorf("seed %d kills %q", seed, killed)
+		}
+	}
+}

@@ -93,6 +93,7 @@ func effectsOnMembers(cmd *cobra.Command, members []string) (effects []harm.Effe
 			e.Cure = "heal"
 		case row.Kind == faults.Restarted:
 			e.Brief, e.Stops = true, true
+			e.For = durationOf(cmd, "for")
 		case row.Cure != "":
 			e.Cure = row.Cure + " " + name
 		}

@@ -25,7 +25,7 @@ func memberNames(s api.Status) []string {
 // plan returns the steps that a drill would have on a cluster.
 func (o *drillOptions) plan(d runbooks.Runbook, s api.Status) ([]runbooks.Step, error) {
 	endpoints, _, _ := o.f.Target() // A drill that needs them has reported the error.
-	return d.Plan(s, runbooks.Args{Restart: fillIn(o.Restart), Hold: d.Hold(o.Hold), TLS: !o.Local && usesTLS(endpoints)})
+	return d.Steps(s, runbooks.Args{Restart: fillIn(o.Restart), Hold: o.Hold, TLS: !o.Local && usesTLS(endpoints)})
 }
 
 // forecast returns the checks that say whether the steps of a drill would cost the majority or a shard. harmful says for each
@@ -74,12 +74,32 @@ func (o *drillOptions) forecast(d runbooks.Runbook, s api.Status, steps []runboo
 	if len(withoutUndo) > 0 && !o.Local {
 		checks = append(checks, warning("undo", "there is no undo for "+strings.Join(withoutUndo, ", ")))
 	}
+	if !o.Local {
+		checks = append(checks, probeChecks(d, s, steps)...)
+	}
 	if len(o.Drills) > 1 {
 		for i := range checks {
 			checks[i].Detail = d.Name + ": " + checks[i].Detail
 		}
 	}
 	return checks, harmful
+}
+
+// probeChecks say what the probes of a drill add to its faults.
+func probeChecks(d runbooks.Runbook, s api.Status, steps []runbooks.Step) (checks []api.Check) {
+	needed := d.FaultForProbes()
+	if needed == 0 || d.Fault == 0 {
+		return nil
+	}
+
+	d.Probes = nil
+	if without, err := d.Steps(s, runbooks.Args{Hold: needed}); err == nil && d.Runs != "" && len(steps) > len(without) {
+		const rounds = "for the probes, every other member then gets the same fault in turn, with a hold of %s; a leader hands over first"
+		checks = append(checks, warning("probes", fmt.Sprintf(rounds, needed)))
+	}
+
+	const longer = "a fault that is too short for the probes is prolonged to about %s, unless it costs the majority or a shard"
+	return append(checks, warning("probes", fmt.Sprintf(longer, needed)))
 }
 
 // strangers returns the names in a fault that are not those of members.

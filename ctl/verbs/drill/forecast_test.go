@@ -74,6 +74,25 @@ func TestForecast_WarnsOfTheWorstMoment(t *testing.T) {
 	}
 }
 
+func TestForecast_SaysWhatProbesAdd(t *testing.T) {
+	const (
+		rounds = "every other member then gets the same fault in turn, with a hold of 11s"
+		longer = "is prolonged to about 11s"
+	)
+	s := localStatus(runbooks.Local{Members: 5, NonVoters: 1})
+	for _, d := range runbooks.Drills() {
+		if got := warnings(forecaster().harmOf(d, s)...); d.Fault > 0 && len(got) > 0 {
+			t.Errorf("%s has warnings without probes: %q", d.Name, got)
+		}
+
+		d.Probes = []runbooks.Probe{{Command: "true", MayFailFor: 5 * time.Second}}
+		got := strings.Join(warnings(forecaster().harmOf(d, s)...), "\n")
+		if strings.Contains(got, rounds) != (d.Fault > 0) || strings.Contains(got, longer) != (d.Fault > 0) || strings.Contains(got, "would be lost") {
+			t.Errorf("%s has the warnings %q", d.Name, got)
+		}
+	}
+}
+
 func TestPartition_HarmIsAWarning(t *testing.T) {
 	s := localStatus(runbooks.Local{})
 	for _, tc := range []struct {

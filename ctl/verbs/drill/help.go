@@ -51,8 +51,9 @@ and empties its members.
 A drill stops and fails when it exceeds a limit. Without one, writes may pause for 10s; the drills that
 are not one of all have no such default. Flags replace what a file says; --probe adds to it.
 
-With probes, the built-in drills hold their faults until each probe could have failed. A drill whose
-faults were shorter than that is inconclusive, and so is one that fails because this machine stalled.
+With probes, a drill prolongs its faults until each probe could have failed. The built-in drills that
+cut members off then do that to every other member in turn, and random kills each member once.
+A drill that fails because this machine stalled is inconclusive.
 
 The members end the faults of the built-in drills after 20s and their hold, also if tidalctl is
 killed, and refuse faults that would cost the majority. They need drills.enabled: true.

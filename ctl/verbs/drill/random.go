@@ -67,7 +67,13 @@ func (o *drillOptions) chooseRandom(args []string) ([]runbooks.Runbook, error) {
 		cluster.NonVoters = o.NonVoters
 	}
 	cluster.Security = runbooks.SecurityOf(o.firstGiven("load", "probe") == "") // These commands may use plain HTTP.
-	o.drawn = new(random.Draw(o.Seed, cluster, o.For))
+
+	draw := random.Draw
+	if len(o.Probes) > 0 {
+		draw = random.DrawForProbes
+		o.Probe.NeedsWrites = true // An incident may cost the majority.
+	}
+	o.drawn = new(draw(o.Seed, cluster, o.For))
 	return []runbooks.Runbook{o.drawn.Runbook()}, nil
 }
 

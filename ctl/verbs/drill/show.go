@@ -37,6 +37,7 @@ A file needs only steps. These are all its keys:
   start_within: 2m                         # until the probes pass; default 30s
   probes:
     - {name: shop, run: ./ping.sh, every: 200ms, timeout: 2s, may_fail_for: 2s}
+    - {run: ./buy.sh, needs_writes: true}  # may fail while all writes do
   limits: {pause: 2s, p99: 200ms, failed: 1%}   # of the drill's own clients
   steps:
     - name: the leader dies
@@ -45,6 +46,7 @@ A file needs only steps. These are all its keys:
       retry: true                          # run them again while they fail
       until: ["leader!={leader}"]          # as in "tidalctl wait --for"
       writes: 20                           # so many more are acknowledged
+      any_rate: true                       # or fewer, if writes go on
       within: 5s                           # for all that; default 1m
     - hold: 30s
 
