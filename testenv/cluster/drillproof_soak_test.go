@@ -23,12 +23,13 @@ func TestSoak_DrillFailsAnApplicationThatKnowsOneMember(t *testing.T) {
 	}
 }
 
-func TestSoak_DrillIsInconclusiveIfItsFaultExpiresTooSoon(t *testing.T) {
+func TestSoak_DrillProlongsAFaultThatWouldEndTooSoon(t *testing.T) {
 	runDrillFile(t, t.TempDir(), `
-probes: [{run: "true", may_fail_for: 3s}]
+probes: [{run: "true", may_fail_for: 1s}]
 steps:
-  - {run: "tidalctl partition --isolate {follower} --for 1s --confirm={follower}", hold: 5s}
-`, 21, []string{"lasted 1s, and the probe can only fail after 4s; give that step --for 7s"})
+  - {run: "tidalctl partition --isolate {follower} --for 1s --confirm={follower}", until: [healthy]}
+  - {run: "tidalctl faults restart {leader} {follower2}", until: [healthy]}
+`, 0, []string{"ok    probe: true"})
 }
 
 // The step freezes the drill that runs it.
