@@ -243,6 +243,8 @@ type Region struct {
 	UnchangedMS int64 `json:"unchanged_ms,omitempty"`
 	// Warming is that of LocalStatus.
 	Warming bool `json:"warming,omitempty"`
+	// CatchUp is that of LocalStatus, judged beside the leader's log as it is now.
+	CatchUp *CatchUp `json:"catch_up,omitempty"`
 }
 
 // Takes says what a member can do by itself.
@@ -378,6 +380,10 @@ type LocalStatus struct {
 	UnchangedMS int64 `json:"unchanged_ms,omitempty"`
 	// Warming is set while the member is not ready only because it is warming its caches of reads. That ends within MaxWarming.
 	Warming bool `json:"warming,omitempty"`
+	// CatchUp is absent unless the member joins or is reseeded, and on members of earlier versions.
+	CatchUp *CatchUp `json:"catch_up,omitempty"`
+	// EntriesPerSecond is how fast the log of the leader has grown lately. Members of earlier versions leave it out.
+	EntriesPerSecond *float64 `json:"entries_per_second,omitempty"`
 }
 
 // MaxWarming is how long a member warms its caches of reads at most. It then becomes ready without them.

@@ -93,6 +93,9 @@ func (s *Seeker) invitation() api.SeedRequest {
 	return s.mu.invitation
 }
 
+// Invited reports whether this member has seeds.
+func (s *Seeker) Invited() bool { return len(s.invitation().Seeds) > 0 }
+
 // Asks reports whether this member asks to join as a non-voter, and to hold shards in that role.
 func (s *Seeker) Asks() (nonVoter, holdShards bool) {
 	in := s.invitation()

@@ -8,6 +8,7 @@ import (
 	"regexp"
 	"slices"
 	"sync"
+	"sync/atomic"
 	"time"
 
 	"github.com/cockroachdb/pebble/v2/vfs"
@@ -75,6 +76,8 @@ type reseeder struct {
 	compacted bool
 	// tail is fetched after a snapshot that replaces the log.
 	tail tail
+	// tailEntries counts the fetched entries of all tails. Any goroutine may read it.
+	tailEntries atomic.Uint64
 	// failed: the last attempt did, since the last round.
 	failed bool
 	// complained is the last failure that was logged, without numbers: free bytes differ at every attempt.

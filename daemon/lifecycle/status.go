@@ -45,6 +45,8 @@ type ReseedStatus struct {
 type InstallStatus struct {
 	Bytes, Total int64
 	Rate         int64 // bytes a second since it began
+	// Entries counts the entries of tails that were fetched since the process started.
+	Entries uint64
 }
 
 // Status returns the state of the replica and its data; false: there are none. It does not block.
@@ -67,7 +69,7 @@ func (m *Maintainer) Status() (Status, bool) {
 		s.Reseed.InARow = r.mu.inARow
 	}
 	if r.mu.fetcher != nil {
-		s.Install = &InstallStatus{}
+		s.Install = &InstallStatus{Entries: r.tailEntries.Load()}
 		s.Install.Bytes, s.Install.Total = r.mu.fetcher.Progress()
 		if took := time.Since(r.mu.since).Seconds(); took > 0 {
 			s.Install.Rate = int64(float64(s.Install.Bytes) / took)

@@ -128,6 +128,7 @@ func (r *reseeder) fetchTail(ctx context.Context, from source, a *snapshot.Artif
 		}
 		after = w.append(reply.Entries)
 		r.tail = tail{of: a.ID, last: after}
+		r.tailEntries.Add(uint64(len(reply.Entries)))
 	}
 	return nil
 }

@@ -47,6 +47,8 @@ type Status struct {
 	Warming bool
 	// AsksNonVoter and AsksShards are what it asks for when it joins. Once the roster has the member, that decides.
 	AsksNonVoter, AsksShards bool
+	// Invited is set if it has seeds through which it can join.
+	Invited bool
 	// Capabilities are those that it reports to other members.
 	Capabilities ident.Capabilities
 	Identity     api.Identity
@@ -73,6 +75,7 @@ func (m *Member) Status() Status {
 		s.Identity.Awaited, s.Identity.Callers = awaited.String(), m.seeker.Caller()
 	}
 	s.AsksNonVoter, s.AsksShards = m.seeker.Asks()
+	s.Invited = m.seeker.Invited()
 	if k != nil {
 		if data, ok := k.Status(); ok {
 			s.Data = &data
@@ -126,6 +129,8 @@ func notReady(s Status) []string {
 	switch r := s.Data.Replica; {
 	case s.Data.Quarantine != nil:
 		why = append(why, fmt.Sprintf("the replica is quarantined (%s)", s.Data.Quarantine.Cause))
+	case s.Data.Installing && s.Phase == PhaseJoining:
+		why = append(why, "the replica has no data yet")
 	case s.Data.Installing:
 		why = append(why, "the replica is being reseeded")
 	case s.Ready:

@@ -96,7 +96,8 @@ type Stager struct {
 		sync.Mutex
 		closed    bool
 		staging   bool
-		transfers int // includes those that still wait for their artifact
+		stagedFor ident.MemberID // the consumer whose request has begun the staging
+		transfers int            // includes those that still wait for their artifact
 		serving   map[ident.MemberID]int
 		made      int             // number of artifacts so far, for the names of their directories
 		sums      map[string]File // of the tables of the newest artifact, by name; read-only
@@ -185,6 +186,7 @@ func (s *Stager) LendFitting(consumer ident.MemberID, least uint64, fit Fit) (*L
 	// Pin the log before the checkpoint: the checkpoint has the flushed index or a later one, and the log keeps
 	// every entry after the flushed index.
 	s.mu.staging = true
+	s.mu.stagedFor = consumer
 	s.mu.pins.staging = pin{index: s.opts.Store.FlushedIndex() + 1, since: s.opts.Now()}
 	s.mu.made++
 	dir := s.opts.FS.PathJoin(s.opts.Dir, fmt.Sprintf("%06d", s.mu.made))
@@ -284,11 +286,11 @@ func (s *Stager) Staged(id ID) (*Lease, error) {
 	}
 }
 
-// Serves reports whether a transfer to a consumer is in progress.
+// Serves reports whether a transfer to a consumer is in progress, or its artifact is being staged.
 func (s *Stager) Serves(consumer ident.MemberID) bool {
 	s.mu.Lock()
 	defer s.mu.Unlock()
-	return s.mu.serving[consumer] > 0
+	return s.mu.serving[consumer] > 0 || s.mu.staging && s.mu.stagedFor == consumer
 }
 
 // dropCurrentLocked stops offering the current artifact, and returns it if it has no users left. REQUIRES: s.mu

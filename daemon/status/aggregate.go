@@ -203,7 +203,7 @@ func (v *view) changes(s *api.Status) {
 			s.Settling = a.Settling
 			for j := range s.Regions {
 				if p, ok := a.Pending[s.Regions[j].ID]; ok {
-					s.Regions[j].PromotionPending = &p
+					s.Regions[j].PromotionPending = new(reconciled(p, s.Regions[j].Name, s.Regions[j].CatchUp))
 				}
 			}
 		}
@@ -310,7 +310,7 @@ func (v *view) partitioned(r *Report) (why string, cut bool) {
 	if l := v.leading(); l != nil && settled && v.present(r) && v.links.Apart(r.Member.Name, l.Member.Name) {
 		return "no connection to the leader", true
 	}
-	return "no contact with a leader for more than " + contactLost.String(), r.cutOff()
+	return "no contact with a leader for more than " + contactLost.String(), v.cutOff(r)
 }
 
 // apartFrom returns the names of the members that the fault with this id separates r from.
@@ -409,6 +409,7 @@ func (v *view) region(r *Report) api.Region {
 	out.Reachable, out.Faults, out.UnnamedKeyLines = true, a.Faults, a.UnnamedKeyLines
 	out.Upkeep, out.Identity, out.UnchangedMS = a.Upkeep, a.Identity, a.UnchangedMS
 	out.Warming = a.Warming
+	out.CatchUp = v.catchUpOf(r)
 	out.Ready, out.Version, out.BootEpoch = &a.Ready, &a.Version, &a.BootEpoch
 	out.Incarnation, out.UptimeMS, out.Capabilities = &a.Incarnation, &a.UptimeMS, a.Capabilities
 	out.TookMS, out.Disk, out.Outbox, out.Links = &took, a.Disk, &a.Outbox, a.Links

@@ -25,6 +25,9 @@ func (s *Self) Local() api.LocalStatus {
 	}
 	out.Warming = m.Warming
 	out.UnchangedMS = s.unchanged(m).Milliseconds()
+	catchUp, growth := s.catchUp()
+	out.CatchUp = catchUp
+	out.EntriesPerSecond = &growth
 	if s.opts.Progress != nil {
 		judged := s.opts.Progress.Judge()
 		if measured := judged.Measured(m.ID); m.Data != nil && !measured.Closed {

@@ -89,7 +89,7 @@ func (v *view) judge() {
 		if !m.Absent {
 			m.Measured = v.measurements(r)
 			m.CutOff = !v.takesPart(r) || leader != nil && v.links.Apart(r.Member.Name, leader.Member.Name)
-			m.CatchesUp = r.Local != nil && !r.Local.Ready || r.awaitsSnapshot()
+			m.CatchesUp = r.Local != nil && !r.Local.Ready || r.awaitsSnapshot() || v.catchUpOf(r).Gains()
 			ids[r.Member.Name] = m.ID
 		}
 		if r == leader && r.Local == nil && m.Measured == nil { // The followers must not be blamed for what they cannot forward to it.
@@ -99,7 +99,7 @@ func (v *view) judge() {
 	}
 
 	assessed := progress.Judge(members, renamed(v.reportedLinks(), ids)...)
-	v.links = merged(renamed(assessed.Links, names))
+	v.links = v.withoutFilledLinks(merged(renamed(assessed.Links, names)))
 	v.progress = map[*Report]api.MemberProgress{}
 	for i, m := range members {
 		if m.Measured != nil && !m.Silent && !m.CutOff {

@@ -44,13 +44,15 @@ func (v *view) leaderOutOfReach() bool {
 	return len(v.progress) > 0
 }
 
-// lacksOldEntries reports whether a member is seconds behind the leader, although none of its stages is slow.
+// lacksOldEntries reports whether a member is seconds behind the leader, although none of its stages is to blame.
 func (v *view) lacksOldEntries(r *api.Region) bool {
 	leader := v.leading()
 	if leader == nil || leader.Local == nil || leader.Local.Measurements == nil || r.Progress == nil {
 		return false
 	}
-	return r.Progress.Condition == api.ConditionWell && slices.Contains(leader.Local.Measurements.Behind, r.ID)
+
+	blameless := r.Progress.Condition == api.ConditionWell || r.CatchUp.Gains()
+	return blameless && slices.Contains(leader.Local.Measurements.Behind, r.ID)
 }
 
 // storesNothing reports whether entries no longer reach the log of a member with this progress.
@@ -80,7 +82,10 @@ func (v *view) unwell(r *Report) (reason api.Reason, found bool) {
 
 	full := r.Local.Disk != nil && r.Local.Disk.Full
 	catchesUp := !r.Local.Ready && (p.Stage == api.StageReplicate || p.Condition == api.ConditionSlow)
-	return reason, !full && !catchesUp && r.Sound() && !r.awaitsSnapshot()
+
+	// The entries of a backlog are old, however quickly the member works them off.
+	gains := v.catchUpOf(r).Gains() && (p.Stage != api.StageForward || p.Condition == api.ConditionSlow)
+	return reason, !full && !catchesUp && !gains && r.Sound() && !r.awaitsSnapshot()
 }
 
 // progressText says how a member is: "slow: a sync of its disk takes 812 ms".

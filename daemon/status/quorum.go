@@ -68,7 +68,7 @@ func (v *view) takesPart(r *Report) bool {
 	}
 
 	// If no link explains why it has no contact with the leader of the others, it may have none with any member.
-	unexplained := v.leader != "" && r.cutOff() && !v.links.Apart(r.Member.Name, v.nameOf(v.leader))
+	unexplained := v.leader != "" && v.cutOff(r) && !v.links.Apart(r.Member.Name, v.nameOf(v.leader))
 	return v.present(r) && !unexplained
 }
 

@@ -86,6 +86,7 @@ type Self struct {
 
 	vitals  *vitals.Recorder
 	changes changes
+	pursuit pursuit
 
 	upgrade   lastKnown[*api.Upgrade]
 	placement lastKnown[shard.Placement]

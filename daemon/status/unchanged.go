@@ -46,7 +46,7 @@ func (s *Self) unchanged(m member.Status) time.Duration {
 // situation returns a fingerprint of the member, and its positions.
 func (s *Self) situation(m member.Status) (string, []position) {
 	var b strings.Builder
-	fmt.Fprintln(&b, m.Phase, m.Ready, m.Roster.Version, m.Disk.Full)
+	fmt.Fprintln(&b, m.Phase, m.Invited, m.ID, m.Ready, m.Roster.Version, m.Disk.Full)
 	if s.opts.Peers != nil {
 		for _, p := range s.opts.Peers() {
 			fmt.Fprintln(&b, linked(p, time.Now()))
@@ -60,7 +60,7 @@ func (s *Self) situation(m member.Status) (string, []position) {
 	fmt.Fprintln(&b, r.Leader, m.Data.Closed, m.Data.Quarantine != nil)
 	positions := []position{{r.Applied, r.LeaderLast}}
 	if install := m.Data.Install; install != nil {
-		fmt.Fprintln(&b, install.Bytes)
+		fmt.Fprintln(&b, install.Bytes, install.Entries)
 	}
 	if s.opts.Copies != nil {
 		placement, own := copies.Status(s.opts.Copies)

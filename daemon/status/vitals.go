@@ -25,6 +25,7 @@ func (s *Self) SampleVitals(ctx context.Context) { s.vitals.Run(ctx, s.reading) 
 func (s *Self) reading() (out vitals.Reading) {
 	m := s.opts.Member.Status()
 	s.unchanged(m)
+	s.catchUp()
 	if d := m.Disk; d.TotalBytes != 0 {
 		out.DiskFree = &d.FreeBytes
 	}

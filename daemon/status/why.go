@@ -84,6 +84,10 @@ func (c *Cluster) Why(ctx context.Context, name string, ownPart bool) (api.Why, 
 	if ownPart {
 		return out, nil
 	}
+
+	if i := slices.IndexFunc(s.Regions, func(r api.Region) bool { return r.ID == out.ID }); i >= 0 {
+		explainCatchUp(&out, s.Regions[i])
+	}
 	return forecast.Explain(out, s), nil
 }
 

@@ -53,6 +53,7 @@ type Monitor struct {
 	judged   atomic.Pointer[Judgement]
 	stopping atomic.Bool
 	draining atomic.Bool
+	gaining  atomic.Bool
 
 	mu        sync.Mutex
 	peers     map[ident.MemberID]*peerRecord
@@ -102,6 +103,10 @@ func NewMonitor(o Options) *Monitor {
 
 // Judged returns the newest judgement. It takes no lock.
 func (m *Monitor) Judged() *Judgement { return m.judged.Load() }
+
+// SetGaining records whether this member works off the backlog of a join or a reseed, and gains on the leader. The waits that a backlog
+// causes are no failures of its links or its state.
+func (m *Monitor) SetGaining(gaining bool) { m.gaining.Store(gaining) }
 
 // Run judges the members and probes the links until ctx ends.
 func (m *Monitor) Run(ctx context.Context) {
@@ -154,7 +159,7 @@ func (m *Monitor) watch() {
 		m.full |= 1
 	}
 
-	if now.Sub(m.awakeAt) < failAfter {
+	if now.Sub(m.awakeAt) < failAfter || m.gaining.Load() {
 		return
 	}
 	for _, x := range roster.Members {
@@ -221,7 +226,7 @@ func (m *Monitor) Judge() *Judgement {
 	if m.stalled {
 		limitMS /= 2
 	}
-	stalled := assessed.cluster.stalls(j.members[self], limitMS)
+	stalled := assessed.cluster.stalls(j.members[self], limitMS) && !m.gaining.Load()
 	if m.stalled && !stalled {
 		m.stalls.add(false)
 	}
@@ -288,6 +293,11 @@ func (m *Monitor) Measure() api.Measurements {
 		}
 	}
 	own.Forward = own.Links[leader.String()].Forward
+
+	// The next batch of entries is on its way, and all other messages of the leader wait behind it.
+	if x, _ := roster.Member(self); m.gaining.Load() && x.Role != membership.RoleVoter {
+		own.Unheard = slices.DeleteFunc(own.Unheard, func(id string) bool { return id == leader.String() })
+	}
 
 	if n := min(voters/2, len(roundTrips)); n > 0 {
 		slices.Sort(roundTrips)

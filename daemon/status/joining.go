@@ -1,0 +1,120 @@
+package status
+
+import (
+	"fmt"
+	"slices"
+
+	"github.com/tidaldb/tidal/daemon/api"
+	"github.com/tidaldb/tidal/daemon/api/forecast"
+	"github.com/tidaldb/tidal/daemon/membership"
+	"github.com/tidaldb/tidal/daemon/replica/progress"
+)
+
+// The leader sees little of a member that joins. That member answers no Raft message until it has installed its snapshot, and then
+// the heartbeats queue behind batches of entries. So a status goes by the progress that the member reports.
+
+// catchUpOf returns the catch-up of a member, judged with what the other members report; nil if it reports none.
+func (v *view) catchUpOf(r *Report) *api.CatchUp {
+	if r.Local == nil || r.Local.CatchUp == nil || r.Empty || r.Former {
+		return nil
+	}
+
+	c := *r.Local.CatchUp
+	leader := v.leads()
+	switch {
+	case leader == nil:
+	case c.Phase == api.CatchUpRequest && v.awaitsItsTurn(r, leader):
+		c.Condition = api.CatchUpAdvancing
+	case c.Phase == api.CatchUpLog && leader.EntriesPerSecond != nil && v.last != nil && r.group() != nil:
+		lag := *v.last - min(*v.last, r.group().AppliedIndex)
+		c = progress.Against(c, lag, *leader.EntriesPerSecond)
+	}
+	return &c
+}
+
+// awaitsItsTurn reports whether the leader is preparing the snapshot of r, or is busy with those of other members.
+func (v *view) awaitsItsTurn(r *Report, leader *api.LocalStatus) bool {
+	receives := func(other Report) bool {
+		return other.Local != nil && other.Local.CatchUp.Advances() && other.Local.CatchUp.Phase == api.CatchUpSnapshot
+	}
+	return leader.Pending[r.Member.ID].Reason == api.PendingInstalling || slices.ContainsFunc(v.rows, receives)
+}
+
+// cutOff is Report.cutOff, except for a member without a vote that gains on the leader. A voter stays cut off, because the writes that
+// depend on it would time out all the same.
+func (v *view) cutOff(r *Report) bool {
+	return r.cutOff() && (r.Member.Role == api.RoleVoter || !v.catchUpOf(r).Gains())
+}
+
+// withoutFilledLinks drops the links that are only slow, and end at a member without a vote whose catch-up fills them.
+func (v *view) withoutFilledLinks(links forecast.Links) forecast.Links {
+	for i := range v.rows {
+		r := &v.rows[i]
+		if v.isVoter(r.Member.Name) || !v.catchUpOf(r).Advances() {
+			continue
+		}
+
+		links = slices.DeleteFunc(links, func(l api.BadLink) bool {
+			onlySlow := !l.Broken() && !l.Drill && l.Failures == 0 && l.NewFailure == ""
+			return onlySlow && l.Touches(r.Member.Name)
+		})
+	}
+	return links
+}
+
+// reconciled returns the leader's reason against the promotion of a learner, corrected by the catch-up of that learner.
+func reconciled(p api.Pending, name string, c *api.CatchUp) api.Pending {
+	// The other reasons do not end when the learner has caught up, or say so already.
+	aboutProgress := []string{api.PendingNoContact, api.PendingBehind, api.PendingFallingBehind}
+	if c == nil || !slices.Contains(aboutProgress, p.Reason) {
+		return p
+	}
+
+	switch {
+	case c.Gains():
+		p.Reason = api.PendingBehind
+		p.Detail = fmt.Sprintf("%s is %d entries behind the leader, and is catching up", name, c.Left())
+	case c.Advances():
+		p.Reason = api.PendingInstalling
+		p.Detail = name + " takes no entries until it has installed its snapshot"
+	case c.Condition == api.CatchUpFallingBehind:
+		p.Reason = api.PendingFallingBehind
+		p.Detail = fmt.Sprintf("%s is %d entries behind the leader, and applies them no faster than they are written", name, c.Left())
+	default:
+		return p
+	}
+
+	// The leader's own rate follows the single batches, and would contradict the reason.
+	p.Rate = nil
+	p.ETAMS = nil
+	if c.Phase == api.CatchUpLog && c.ETAMS != nil && *c.ETAMS > 0 {
+		p.Rate = new(float64(c.Left()) * 1000 / float64(*c.ETAMS))
+		p.ETAMS = c.ETAMS
+	}
+	return p
+}
+
+// explainCatchUp corrects the leader's part of w by the row of the learner, as reconciled does in a status.
+func explainCatchUp(w *api.Why, row api.Region) {
+	if w.Pending == nil {
+		return
+	}
+
+	w.Pending = new(reconciled(*w.Pending, row.Name, row.CatchUp))
+	if !row.CatchUp.Advances() {
+		return
+	}
+
+	for _, q := range w.Questions {
+		for i := 0; q.Question == api.WhyVoter && i < len(q.Checks); i++ {
+			check := &q.Checks[i]
+			switch {
+			case check.Code == membership.GateContact && !check.OK && w.Pending.Reason != api.PendingTLS:
+				check.Detail = row.Name + " responds to the leader once it has stored the data that is on its way"
+			case check.Code == membership.GateInstall && check.OK && !row.CatchUp.Gains():
+				check.OK = false
+				check.Detail = row.Name + " has yet to install its snapshot"
+			}
+		}
+	}
+}

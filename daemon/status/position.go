@@ -1,0 +1,86 @@
+package status
+
+import (
+	"sync"
+	"time"
+
+	"github.com/tidaldb/tidal/daemon/api"
+	"github.com/tidaldb/tidal/daemon/member"
+	"github.com/tidaldb/tidal/daemon/replica/progress"
+)
+
+// justNow is the age up to which the last message of the leader shows that nothing is queued in front of the next one.
+const justNow = 2 * time.Second
+
+// pursuit is how this member follows the leader over time.
+type pursuit struct {
+	mu      sync.Mutex
+	catchUp progress.CatchUp
+	growth  progress.Growth
+}
+
+// catchUp returns the progress of this member's join or reseed, or nil, and the entries that the leader appends per second. It must be
+// called every second.
+func (s *Self) catchUp() (report *api.CatchUp, growth float64) {
+	s.pursuit.mu.Lock()
+	defer s.pursuit.mu.Unlock()
+
+	// The member is read under the lock, because an older position that comes second would count as a setback.
+	m := s.opts.Member.Status()
+	var last uint64
+	if m.Data != nil {
+		if index, _ := LastContact(m.Data.Replica, s.opts.Now()); index != nil {
+			last = *index
+		}
+	}
+
+	now := time.Now()
+	growth = s.pursuit.growth.Observe(now, last)
+	position := positionOf(m, s.Progress(), s.pursuit.catchUp.Phase(), s.opts.Now())
+	report = s.pursuit.catchUp.Observe(now, position, growth)
+
+	if s.opts.Progress != nil {
+		s.opts.Progress.SetGaining(report.Gains())
+	}
+	return report, growth
+}
+
+// positionOf returns where a member is. own is how it judges itself, and before is its last phase.
+func positionOf(m member.Status, own api.MemberProgress, before string, now time.Time) progress.Position {
+	joining := m.Phase == member.PhaseJoining && (m.Invited || m.ID != 0)
+	p := progress.Position{Joins: joining || roleOf(m) == api.RoleLearner}
+	data := m.Data
+
+	switch {
+	case data != nil && data.Install != nil:
+		p.Goal = uint64(data.Install.Total)
+		switch {
+		case data.Install.Total == 0:
+			p.Phase = api.CatchUpRequest
+		case data.Install.Bytes < data.Install.Total:
+			p.Phase = api.CatchUpSnapshot
+			p.At = uint64(data.Install.Bytes)
+		default:
+			p.Phase = api.CatchUpInstall
+			p.At = data.Install.Entries
+		}
+	case data != nil && data.Installing && (before == api.CatchUpSnapshot || before == api.CatchUpInstall):
+		p.Phase = api.CatchUpInstall
+		p.Opens = true
+	case data != nil && !data.Closed && data.Quarantine == nil:
+		p.Phase = api.CatchUpLog
+		p.At = data.Replica.Applied
+
+		last, ageMS := LastContact(data.Replica, now)
+		if last != nil {
+			p.Goal = *last
+		}
+		p.InContact = ageMS != nil && *ageMS < justNow.Milliseconds()
+
+		late := p.Goal > p.At+behindEvents || max(own.Replicate.WaitingMS, own.Apply.WaitingMS) >= progress.StuckMS
+		p.InStep = m.Ready && !p.Joins && p.InContact && !late
+	case joining:
+		p.Phase = api.CatchUpRequest
+	}
+	return p
+}
