@@ -153,15 +153,18 @@ func joins(s *api.Status, r api.Region, named Condition) bool {
 
 	hindered := named > Well && named != Behind || r.Partitioned && !connecting
 	failing := r.Reseed != nil && (r.Reseed.NeedBytes > 0 || r.Reseed.Failure != nil || r.Reseed.Refused != nil)
-	if hindered || failing || !r.Reachable || s.Leader == nil {
+	catchUp := CatchUpOf(r)
+	if hindered || failing || GetsNowhere(catchUp) || !r.Reachable || s.Leader == nil {
 		return false
 	}
 
 	unready := r.Ready != nil && !*r.Ready
 	if p := r.PromotionPending; p != nil {
-		return PromotionProgresses(p.Reason) || connecting && p.Reason == api.PendingNoContact
+		return PromotionProgresses(p.Reason) || (connecting || catchUp.Advances()) && p.Reason == api.PendingNoContact
 	}
-	if r.Role == api.RoleLearner {
+
+	stillJoins := catchUp != nil && catchUp.Cause == api.CatchUpJoin && (catchUp.Advances() || r.Warming)
+	if r.Role == api.RoleLearner || stillJoins {
 		return unready || named == Behind
 	}
 

@@ -278,10 +278,16 @@ func lostShard(s *situation) *found {
 // warming reports whether a member is not ready only because its caches of reads are cold.
 func warming(_ *situation, r api.Region) bool { return r.Warming }
 
+// outrun reports whether a member is a learner that applies entries no faster than they are written. Waiting does not help it.
+func outrun(_ *situation, r api.Region) bool {
+	fallsBehind := r.CatchUp != nil && r.CatchUp.Condition == api.CatchUpFallingBehind
+	return fallsBehind && r.PromotionPending != nil && r.PromotionPending.Reason == api.PendingFallingBehind
+}
+
 // catchingUp finds the members that only need time. If a snapshot is on its way, the bound covers it.
 func catchingUp(s *situation) *found {
 	notWarming := func(s *situation, r api.Region) bool { return !warming(s, r) }
-	f := among(s.members(because(api.ReasonEmpty, api.ReasonNotReady, api.ReasonBehind), notWarming))
+	f := among(s.members(because(api.ReasonEmpty, api.ReasonNotReady, api.ReasonBehind), notWarming, not(outrun)))
 	if f == nil {
 		return nil
 	}

@@ -33,7 +33,7 @@ func remote(s *situation, r api.Region) bool {
 
 // recovers reports whether a member is late only because it is making up for an absence.
 func recovers(s *situation, r api.Region) bool {
-	if empty(s, r) || r.Reseed != nil || r.Install != nil {
+	if empty(s, r) || r.Reseed != nil || r.Install != nil || r.CatchUp.Gains() {
 		return true
 	}
 
