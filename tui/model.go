@@ -267,6 +267,12 @@ func (m model) draw() model {
 		e.Backups = checks.Tab{}.Backups(polled)
 	}
 	m.screen = viewmodel.Build(state, m.choices, e)
+
+	// The cursor belongs to a member from the first frame on, so that a key never acts on another one that has taken its row.
+	if at := m.screen.Cursor; at >= 0 {
+		m.choices.Cursor = m.screen.Members[at].Name
+	}
+
 	labels := m.labels()
 	m.screen.Admit(labels)
 	if known && m.current == 0 && !m.screen.Old {
@@ -275,6 +281,11 @@ func (m model) draw() model {
 	if m.current > 0 {
 		m.page = viewmodel.BuildTab(m.tabs[m.current].Tab, m.input(m.current, false), &m.screen, e)
 		m.screen.Typing, m.screen.Filter = m.page.Filtering, m.page.Filter
+
+		// In the other lists, the first row is the newest or the best one, and an untouched cursor stays there.
+		if row := m.page.Selected(); row.Kind == "feed" || row.Kind == "shard" {
+			m = m.changeTab(m.current, func(t *tab) { t.choices.Cursor = row.Key() })
+		}
 	}
 	m.screen.Keys, m.screen.Help = m.hints()
 	m.frame, m.extent = m.render(labels, m.theme)

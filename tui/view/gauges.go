@@ -1,6 +1,7 @@
 package view
 
 import (
+	"cmp"
 	"fmt"
 	"slices"
 	"strings"
@@ -92,7 +93,7 @@ func (f *frame) plot(g gauge, width, height int, withAxis bool) (rows []string) 
 		rows[(height-1)/2] = f.Dim.Render(f.cell(blank((width-len(text))/2)+text, width))
 		return rows
 	}
-	top := ceiling(values, g.least)
+	top := f.axisEnd(g, columns)
 	if g.median != nil {
 		rows = f.percentiles(g.median.Last(f.Span).Columns(columns), values, top, height)
 	} else {
@@ -104,6 +105,20 @@ func (f *frame) plot(g gauge, width, height int, withAxis bool) (rows []string) 
 	return rows
 }
 
+// axisEnd returns the top of a gauge with so many columns. The columns of the cluster's first load may be higher, and are cut off.
+func (f *frame) axisEnd(g gauge, columns int) float64 {
+	return ceiling(g.chart.AfterFirstLoad().Last(f.Span).Columns(columns), g.least)
+}
+
+// overflow names the highest value of a gauge if that is cut off; otherwise it is empty.
+func (f *frame) overflow(g gauge, columns int) string {
+	highest := levelOf(g.chart.Last(f.Span).Columns(columns)).high
+	if highest <= f.axisEnd(g, columns) {
+		return ""
+	}
+	return g.label(highest) + " at the start"
+}
+
 // gaugePanel draws a gauge with its axis in a border, whose lower edge says how far back it reaches.
 func (f *frame) gaugePanel(g gauge, width, height int) []string {
 	p := pane{g.title, g.now, f.plot(g, width-4, height-2, true)}
@@ -113,8 +128,8 @@ func (f *frame) gaugePanel(g gauge, width, height int) []string {
 	lines := f.box(p, width, height)
 	b := f.Border
 	left, right := " "+ago(f.Span)+" ", " now "
-	if g.note != "" {
-		right = " " + g.note + " "
+	if note := cmp.Or(g.note, f.overflow(g, max(width-4-axis, 0))); note != "" {
+		right = " " + note + " "
 	}
 	if gap := width - axis - len(left) - len(right) - 3; gap > 0 {
 		lines[height-1] = f.Rule.Render(b.BottomLeft+repeat(b.Bottom, axis)) + f.Dim.Render(left) + f.Rule.Render(repeat(b.Bottom, gap)) +

@@ -17,6 +17,8 @@ import (
 // activity says what a member is doing, or what is most wrong with it. At 80 columns, there is room for about 25 characters.
 func (b *builder) activity(r *api.Region, t *track) string {
 	switch t.now {
+	case doctor.Behind, doctor.NotReady:
+		return cmp.Or(catchUpRow(doctor.CatchUpOf(*r)), conditionWords[t.now].row)
 	case doctor.Quarantined:
 		return "quarantined: " + plainCode(r.Quarantine.Cause)
 	case doctor.Down, doctor.LearnerDown:
@@ -78,7 +80,11 @@ func (b *builder) absence(r *api.Region, t *track) string {
 // promotion says when a new member gets its vote, or why it does not.
 func promotion(r *api.Region) string {
 	p := r.PromotionPending
+	needsHelp := p != nil && p.Reason != api.PendingNoContact && !doctor.PromotionProgresses(p.Reason)
+	own := catchUpRow(doctor.CatchUpOf(*r))
 	switch {
+	case own != "" && !needsHelp:
+		return own
 	case r.Install != nil && r.Install.Total > 0:
 		return "snapshot " + installed(r.Install)
 	case p == nil:
@@ -113,6 +119,9 @@ func reseed(r *api.Region) string {
 	}
 	if r.Install == nil || r.Install.Total == 0 {
 		return "reseed pending"
+	}
+	if own := catchUpRow(r.CatchUp); own != "" {
+		return own
 	}
 	return "reseed " + installed(r.Install)
 }

@@ -20,6 +20,8 @@ type Chart struct {
 	readings []reading
 	sum      func([]float64) float64
 	span     time.Duration // 0: the whole window
+
+	firstLoadEnd time.Time // zero: the readings have no first load
 }
 
 // Columns returns the last five minutes, or the span given to Last, in n columns, oldest first; a column is negative
@@ -58,6 +60,7 @@ func (b *builder) charts() {
 	}
 
 	b.worstLag()
+	b.discountFirstLoad()
 
 	// The charts of a cluster that has just started would be almost empty if they covered five minutes.
 	o.Span = window

@@ -21,8 +21,12 @@ func (b *builder) detail() {
 	if m.Now != "" {
 		b.out.Detail = append(b.out.Detail, Field{"now", m.Now, m.Severity})
 	}
+	catchUp := catchUpNote(*r)
+	if catchUp != "" && r.Reseed == nil {
+		field("progress", "%s", catchUp)
+	}
 	field("means", "%s", meaning(b.tracks[m.row].now, r))
-	if note := Note(*r); note != "" && note != m.Now {
+	if note := Note(*r); note != "" && note != m.Now && note != catchUp {
 		field("reason", "%s", note)
 	}
 	field("behind", "%s entries, %s", m.Behind, m.Delay)

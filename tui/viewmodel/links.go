@@ -49,8 +49,8 @@ func (b *builder) link(r *api.Region, t *track) (Mark, string) {
 		return lookOf(bad).mark, peers[0]
 	case len(peers) > 1:
 		return lookOf(bad).mark, words.Plural(len(peers), "link")
-	case t.rtt != nil && *t.rtt > 0 && !r.IsLeader:
-		return MarkUp, words.AgeOf(t.rtt)
+	case t.trips.lowest() > 0:
+		return MarkUp, words.Age(t.trips.lowest())
 	}
 	return MarkUp, "ok"
 }

@@ -88,6 +88,8 @@ func Note(r api.Region) string {
 	switch {
 	case r.Quarantine != nil:
 		return r.Quarantine.Cause + ": " + r.Quarantine.Detail
+	case onlyCatchesUp(r):
+		return catchUpNote(r)
 	case r.PromotionPending != nil:
 		return "promotion_pending: " + r.PromotionPending.Detail
 	case r.Error != nil:
@@ -123,7 +125,8 @@ func Unwell(r api.Region) string {
 	if p == nil || p.Condition == api.ConditionWell {
 		return ""
 	}
-	if r.Ready != nil && !*r.Ready && p.Stage == api.StageReplicate {
+	catchesUp := r.Ready != nil && !*r.Ready || r.CatchUp.Gains()
+	if catchesUp && p.Stage == api.StageReplicate {
 		return ""
 	}
 	return p.Condition
@@ -156,7 +159,9 @@ func Faults(faults []api.Fault) string {
 // reseedNote says why a member is installed again, and how far that is.
 func reseedNote(r api.Region) string {
 	note := "reseed: " + r.Reseed.Reason
-	if i := r.Install; i != nil && i.Total > 0 {
+	if c := r.CatchUp; c != nil && c.Total > 0 {
+		note += ", " + CatchUpText(c)
+	} else if i := r.Install; i != nil && i.Total > 0 {
 		note += fmt.Sprintf(", %s of %s", words.Bytes(i.Bytes), words.Bytes(i.Total))
 		if i.Rate > 0 {
 			note += ", " + words.Bytes(i.Rate) + "/s"

@@ -5,6 +5,7 @@ import (
 	"strings"
 	"time"
 
+	"github.com/tidaldb/tidal/ctl/doctor"
 	"github.com/tidaldb/tidal/daemon/api"
 	"github.com/tidaldb/tidal/tui/words"
 )
@@ -80,6 +81,10 @@ func asOld(number string) string {
 func progress(r *api.Region, t *track) float64 {
 	switch i, p := r.Install, r.PromotionPending; {
 	case !r.Reachable:
+	case r.CatchUp != nil && r.CatchUp.Phase == api.CatchUpInstall:
+		return 1
+	case t.now != doctor.Well && catchUpRow(r.CatchUp) != "":
+		return float64(percent(r.CatchUp)) / 100
 	case i != nil && i.Total > 0:
 		return min(1, float64(i.Bytes)/float64(i.Total))
 	case p != nil && p.Lag != nil && t.mostLack > 0:

@@ -49,8 +49,7 @@ type track struct {
 	applied  *uint64   // index, as it last reported itself or, before, as the leader knows its log
 	seen     time.Time // when any member last had contact with one that does not answer; zero: not known
 	writes   *uint64   // counted at the last look; nil: it did not answer
-	rtt      *int64    // from the leader, in milliseconds: the lowest since rttAt
-	rttAt    time.Time
+	trips    trips
 	mostLack uint64 // entries, since its promotion became pending
 }
 
@@ -145,6 +144,7 @@ func (s State) remember(took time.Duration) State {
 			written = float64(*r.AppliedWrites-*was.writes) / took.Seconds()
 		}
 		tracks[i] = was.add(r, conditions[i], at, known)
+		tracks[i].trips = was.trips.add(st, r, at)
 		values[i] = unknown
 		if r.Reachable && r.AppliedIndex != nil {
 			d, _ := s.ends.delay(*r.AppliedIndex)
@@ -153,32 +153,9 @@ func (s State) remember(took time.Duration) State {
 			values[i] = int32(min(max(0, at.Sub(seen).Milliseconds()), math.MaxInt32))
 		}
 	}
-	if l := slices.IndexFunc(st.Regions, func(r api.Region) bool { return r.IsLeader }); l >= 0 {
-		for _, link := range st.Regions[l].Links {
-			if i := slices.IndexFunc(tracks, func(t track) bool { return t.name == link.Peer }); i >= 0 {
-				tracks[i] = tracks[i].reached(link.RTTMS, at)
-			}
-		}
-	}
-	for i := range st.Regions { // The leader reports no links to non-voters, but each of them reports its own to the leader.
-		if r := &st.Regions[i]; r.Role == api.RoleNonVoter && st.Leader != nil {
-			if l := slices.IndexFunc(r.Links, func(l api.Link) bool { return l.Peer == *st.Leader }); l >= 0 {
-				tracks[i] = tracks[i].reached(r.Links[l].RTTMS, at)
-			}
-		}
-	}
 	s.tracks, s.past = tracks, s.past.add(at, st.Regions, values)
 	s.writes, s.worst = add(s.writes, reading{at, written}), add(s.worst, reading{at, worstLagOf(st, tracks).entries})
 	return s
-}
-
-// reached notes a round trip. The lowest of half a minute is that of the network; the others vary with how busy the
-// members are.
-func (t track) reached(rtt *int64, at time.Time) track {
-	if t.rtt == nil || rtt == nil || *rtt < *t.rtt || at.Sub(t.rttAt) > 30*time.Second {
-		t.rtt, t.rttAt = rtt, at
-	}
-	return t
 }
 
 // track returns the track of a member; hint is its position if the roster did not change.

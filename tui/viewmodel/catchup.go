@@ -1,0 +1,107 @@
+package viewmodel
+
+import (
+	"fmt"
+	"time"
+
+	"github.com/tidaldb/tidal/ctl/doctor"
+	"github.com/tidaldb/tidal/daemon/api"
+	"github.com/tidaldb/tidal/tui/words"
+)
+
+// catchUpRow says in about 25 characters in which phase a catch-up is, how far, and for how much longer. It is empty if there is no
+// catch-up, or the member has nothing left to do.
+func catchUpRow(c *api.CatchUp) string {
+	if c == nil {
+		return ""
+	}
+
+	noun := "snapshot"
+	if c.Cause == api.CatchUpReseed {
+		noun = "reseed"
+	}
+	if c.Phase == api.CatchUpLog {
+		noun = "log"
+	}
+
+	switch {
+	case c.Condition == api.CatchUpFollowing:
+		return ""
+	case c.Condition == api.CatchUpFallingBehind:
+		return "falls behind the writes"
+	case c.Phase == api.CatchUpRequest:
+		return "waits for a snapshot"
+	case c.Condition == api.CatchUpStalled && c.Phase == api.CatchUpInstall:
+		return "its install has stalled"
+	case c.Condition == api.CatchUpStalled:
+		return fmt.Sprintf("%s stalled at %d%%", noun, percent(c))
+	case c.Phase == api.CatchUpInstall:
+		return "installs its snapshot"
+	case c.ETAMS == nil:
+		return fmt.Sprintf("%s %d%%", noun, percent(c))
+	}
+	return fmt.Sprintf("%s %d%%, %s left", noun, percent(c), estimate(*c.ETAMS))
+}
+
+// CatchUpText says how far the present phase of a catch-up is, how fast, and about how long it will take.
+func CatchUpText(c *api.CatchUp) string {
+	var text string
+	switch c.Phase {
+	case api.CatchUpSnapshot:
+		text = fmt.Sprintf("%d%% of %s", percent(c), words.Bytes(int64(c.Total)))
+		if c.Rate > 0 {
+			text += ", " + words.Bytes(int64(c.Rate)) + "/s"
+		}
+	case api.CatchUpInstall:
+		text = "verifying and installing " + words.Bytes(int64(c.Total))
+	case api.CatchUpLog:
+		text = words.Quantity(float64(c.Left()), "entries") + " behind"
+		if c.Rate >= 1 {
+			text += ", applies " + words.Count(uint64(c.Rate)) + "/s"
+		}
+	default:
+		return "requested"
+	}
+
+	switch {
+	case c.Condition == api.CatchUpStalled:
+		return text + "; no progress for " + words.WholeSeconds(time.Duration(c.IdleMS)*time.Millisecond)
+	case c.Condition == api.CatchUpFallingBehind:
+		return text + ", which is no faster than the writes"
+	case c.ETAMS != nil:
+		return text + ", about " + estimate(*c.ETAMS) + " left"
+	}
+	return text
+}
+
+// catchUpNote is CatchUpText after the name of the phase. It is empty if a row has no catch-up with anything left to do.
+func catchUpNote(r api.Region) string {
+	c := doctor.CatchUpOf(r)
+	switch {
+	case catchUpRow(c) == "":
+		return ""
+	case c.Phase == api.CatchUpLog:
+		return "log: " + CatchUpText(c)
+	}
+	return "snapshot: " + CatchUpText(c)
+}
+
+// onlyCatchesUp reports whether the catch-up of a member goes well, and its row has nothing more important.
+func onlyCatchesUp(r api.Region) bool {
+	p := r.PromotionPending
+	awaitsItself := p == nil || p.Reason == api.PendingNoContact || p.Reason == api.PendingInstalling || p.Reason == api.PendingBehind
+	troubled := r.Reseed != nil || len(r.Faults) > 0 || r.Disk != nil && r.Disk.Full
+	return doctor.CatchUpOf(r).Advances() && awaitsItself && !troubled
+}
+
+// percent returns how much of its phase a catch-up has done. It is 100 only at the end.
+func percent(c *api.CatchUp) uint64 { return 100 * min(c.Done, c.Total) / max(c.Total, 1) }
+
+// estimate prints a remaining time without a precision that it does not have.
+func estimate(ms int64) string {
+	d := max(time.Duration(ms)*time.Millisecond, time.Second)
+	if d >= 90*time.Second && d < 59*time.Minute {
+		return fmt.Sprintf("%dm", d.Round(time.Minute)/time.Minute)
+	}
+	return words.WholeSeconds(d)
+}

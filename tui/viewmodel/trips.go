@@ -1,0 +1,54 @@
+package viewmodel
+
+import (
+	"slices"
+	"time"
+
+	"github.com/tidaldb/tidal/daemon/api"
+)
+
+// tripsTime is how long a round trip is remembered. Single ones vary with how busy the members are, and the lowest of a few is that of
+// the network.
+const tripsTime = 3 * time.Second
+
+// trips are the recent round trips between a member and the leader, in milliseconds.
+type trips struct {
+	leader   string
+	readings []reading
+}
+
+// add returns the round trips of r after another status. They are forgotten if it has none, or has another leader.
+func (t trips) add(st *api.Status, r *api.Region, at time.Time) trips {
+	leader := slices.IndexFunc(st.Regions, func(other api.Region) bool { return other.IsLeader })
+	if leader < 0 || r.IsLeader {
+		return trips{}
+	}
+
+	// The leader reports no links to non-voters, but each of them reports its own to the leader.
+	links, peer := st.Regions[leader].Links, r.Name
+	if r.Role == api.RoleNonVoter {
+		links, peer = r.Links, st.Regions[leader].Name
+	}
+
+	i := slices.IndexFunc(links, func(l api.Link) bool { return l.Peer == peer })
+	if i < 0 || !links[i].Up || links[i].RTTMS == nil {
+		return trips{}
+	}
+
+	next := trips{leader: st.Regions[leader].Name}
+	if t.leader == next.leader {
+		next.readings = slices.DeleteFunc(slices.Clone(t.readings), func(old reading) bool { return at.Sub(old.at) >= tripsTime })
+	}
+	next.readings = append(next.readings, reading{at, float64(*links[i].RTTMS)})
+	return next
+}
+
+// lowest returns the shortest round trip; 0 if none is known.
+func (t trips) lowest() (lowest time.Duration) {
+	for i, r := range t.readings {
+		if trip := time.Duration(r.value) * time.Millisecond; i == 0 || trip < lowest {
+			lowest = trip
+		}
+	}
+	return lowest
+}
