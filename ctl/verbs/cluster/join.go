@@ -336,7 +336,7 @@ func (o *joinOptions) watch(ctx context.Context, c *client.Client, name string, 
 		case retry.Check(err) != nil:
 			return ctl.Doubtful("the progress of "+name+" is unknown", err, "tidalctl join")
 		case err != nil:
-			p.Show("no response")
+			p.ShowPhase("no response", "no response")
 		default:
 			a := o.step(s)
 			last = a
@@ -354,7 +354,7 @@ func (o *joinOptions) watch(ctx context.Context, c *client.Client, name string, 
 				a.TookMS = time.Since(start).Milliseconds()
 				return o.f.Printer().Print(joinDocument(a))
 			}
-			p.Show(a.Phase + ": " + a.Detail)
+			p.ShowPhase(joinPhase(s, a), a.Phase+": "+a.Detail)
 		}
 		stalled := time.Since(o.moved) > o.Stall
 		if limit := o.f.Timeout(0); stalled || limit > 0 && time.Since(start) > limit {
@@ -392,6 +392,8 @@ func joinStep(s api.LocalStatus) joinAnswer {
 	}
 	a.Role = g.Role
 	switch {
+	case s.Phase != api.PhaseServing && s.CatchUp != nil && s.CatchUp.Total > 0:
+		a.Phase, a.Detail = "2/4 snapshot", viewmodel.CatchUpText(s.CatchUp)
 	case s.Phase != api.PhaseServing && g.Install != nil:
 		a.Phase, a.Detail = "2/4 snapshot", installText(*g.Install)
 	case s.Phase != api.PhaseServing && s.ID != "":
@@ -409,6 +411,8 @@ func joinStep(s api.LocalStatus) joinAnswer {
 		if own, _ := inRoster(s); own.HoldShards {
 			a.Detail = fmt.Sprintf("%s serves as %s, as member %s", s.Name, nonVoterWith(true), s.ID)
 		}
+	case s.CatchUp != nil && s.CatchUp.Left() > 0:
+		a.Phase, a.Detail = "3/4 catch up", viewmodel.CatchUpText(s.CatchUp)
 	case *g.LeaderLast > g.AppliedIndex:
 		a.Phase, a.Detail = "3/4 catch up", fmt.Sprintf("%s entries behind", words.Count(*g.LeaderLast-g.AppliedIndex))
 	case a.Role == api.RoleNonVoter:
@@ -417,6 +421,14 @@ func joinStep(s api.LocalStatus) joinAnswer {
 		a.Phase, a.Detail = "4/4 promote", "the leader is making it a voter"
 	}
 	return a
+}
+
+// joinPhase returns what deserves a line of its own whenever it changes: the phase, with the part of it in which the member is.
+func joinPhase(s api.LocalStatus, a joinAnswer) string {
+	if s.CatchUp != nil {
+		return a.Phase + " " + s.CatchUp.Phase
+	}
+	return a.Phase
 }
 
 // notReady is what a member says of itself that does not serve.
@@ -429,7 +441,7 @@ func notReady(s api.LocalStatus) string {
 	return s.Phase
 }
 
-// installText says how much of an artifact has arrived, by tenths, and how long the rest takes.
+// installText says how much of an artifact has arrived at a member of an earlier version, by tenths, and how long the rest takes.
 func installText(i api.Install) string {
 	if i.Total == 0 {
 		return "requested"
@@ -437,7 +449,7 @@ func installText(i api.Install) string {
 	text := fmt.Sprintf("%d%% of %.1f MiB", i.Bytes*10/i.Total*10, float64(i.Total)/(1<<20))
 	if i.Rate > 0 {
 		left := time.Duration(float64(i.Total-i.Bytes) / float64(i.Rate) * float64(time.Second))
-		text += fmt.Sprintf(", %d MiB/s, eta %s", i.Rate>>20, words.Age(left))
+		text += fmt.Sprintf(", %s/s, eta %s", words.Bytes(i.Rate), words.Age(left))
 	}
 	return text
 }

@@ -39,6 +39,9 @@ func (p *joinProgress) advance(s api.LocalStatus) (moved bool) {
 		p.received = g.Install.Bytes
 	}
 
+	// A member may gain on the leader for long before its lag is lower than just after its snapshot.
+	moved = moved || s.CatchUp.Gains() && s.CatchUp.Rate > 0 && s.CatchUp.Left() > api.BehindEntries
+
 	// Under load a member applies entries all the time, also while it falls behind or cannot be promoted.
 	if g.LeaderLast != nil && stage == stageCatchUp {
 		if lag := *g.LeaderLast - min(g.AppliedIndex, *g.LeaderLast); p.lag == nil || lag < *p.lag {

@@ -83,7 +83,7 @@ func waitForOperation(ctx context.Context, f *kit.Factory, c kit.Cluster, id str
 		default:
 			last = op.Verb + " runs on " + words.Or(op.Member) + ", " + progressLine(op.Progress)
 		}
-		p.Show(last)
+		p.ShowPhase(progressPhase(op.Progress), last)
 		return true
 	})
 	if deadline.Err() == nil {

@@ -108,8 +108,9 @@ func watchReseed(ctx context.Context, f *kit.Factory, c kit.Cluster, name, opera
 	deadline, cancel := f.Within(ctx, 0)
 	defer cancel()
 	shown, contact := "", time.Now()
-	show := func(line string) {
-		if line != shown {
+	var pace kit.Pace
+	show := func(phase, line string) {
+		if line != shown && pace.Due(time.Now(), phase) {
 			shown = line
 			f.Note(line)
 		}
@@ -117,10 +118,10 @@ func watchReseed(ctx context.Context, f *kit.Factory, c kit.Cluster, name, opera
 	op, source, err := kit.AwaitOperation(deadline, c, operation, func(op api.Operation, err error) bool {
 		if err == nil {
 			contact = time.Now()
-			show(progressLine(op.Progress))
+			show(progressPhase(op.Progress), progressLine(op.Progress))
 			return true
 		}
-		show("no response from the member that runs it; the reseed remains pending on " + name)
+		show("no response", "no response from the member that runs it; the reseed remains pending on "+name)
 		return time.Since(contact) < stall
 	})
 	switch {
@@ -138,6 +139,14 @@ func watchReseed(ctx context.Context, f *kit.Factory, c kit.Cluster, name, opera
 		return done, fmt.Errorf("%s reports the state %q for operation %s: %w", op.Member, op.State, op.Op, err)
 	}
 	return done, nil
+}
+
+// progressPhase returns the part of a progress that is not a number of bytes.
+func progressPhase(p *api.Progress) string {
+	if p == nil {
+		return ""
+	}
+	return p.Phase + " " + p.Detail
 }
 
 // progressLine says how far a reseed is.

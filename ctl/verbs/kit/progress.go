@@ -18,6 +18,7 @@ type Progress struct {
 	prefix string
 	Start  time.Time // of the wait, whose duration each line shows
 
+	pace   Pace
 	last   string
 	lastAt time.Time
 	drawn  bool // the last line is redrawn and has no line break yet
