@@ -373,7 +373,8 @@ func TestModel_KeysInOneMessage(t *testing.T) {
 	sample, _ := healthy(t.Context())
 	next, _ := m.Update(sampleMsg{sample: sample})
 	paste := tea.KeyMsg{Type: tea.KeyRunes, Runes: []rune("q/us"), Paste: true}
-	if next, _ := next.(model).Update(paste); next.(model).choices != (viewmodel.Choices{}) {
+	before := next.(model).choices
+	if next, _ := next.(model).Update(paste); next.(model).choices != before {
 		t.Errorf("pasted text acts as keys: %+v", next.(model).choices)
 	}
 	next, _ = next.(model).Update(key("jjk/us"))

@@ -46,17 +46,20 @@ func (v *view) cutOff(r *Report) bool {
 	return r.cutOff() && (r.Member.Role == api.RoleVoter || !v.catchUpOf(r).Gains())
 }
 
-// withoutFilledLinks drops the links that are only slow, and end at a member without a vote whose catch-up fills them.
+// withoutFilledLinks drops the faults of links that the catch-up of a member without a vote explains. It slows all its links, and on
+// that with the leader, other messages wait for seconds behind the entries.
 func (v *view) withoutFilledLinks(links forecast.Links) forecast.Links {
 	for i := range v.rows {
 		r := &v.rows[i]
-		if v.isVoter(r.Member.Name) || !v.catchUpOf(r).Advances() {
+		c := v.catchUpOf(r)
+		if v.isVoter(r.Member.Name) || !c.Advances() {
 			continue
 		}
 
 		links = slices.DeleteFunc(links, func(l api.BadLink) bool {
-			onlySlow := !l.Broken() && !l.Drill && l.Failures == 0 && l.NewFailure == ""
-			return onlySlow && l.Touches(r.Member.Name)
+			hasOwnCause := l.Drill || l.DropsLarge || l.Failures > 0 || l.NewFailure != ""
+			carriesEntries := c.Gains() && l.Touches(v.nameOf(v.leader))
+			return l.Touches(r.Member.Name) && !hasOwnCause && (!l.Broken() || carriesEntries)
 		})
 	}
 	return links

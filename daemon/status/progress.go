@@ -84,7 +84,8 @@ func (v *view) unwell(r *Report) (reason api.Reason, found bool) {
 	catchesUp := !r.Local.Ready && (p.Stage == api.StageReplicate || p.Condition == api.ConditionSlow)
 
 	// The entries of a backlog are old, however quickly the member works them off.
-	gains := v.catchUpOf(r).Gains() && (p.Stage != api.StageForward || p.Condition == api.ConditionSlow)
+	failsClients := r.Member.Role == api.RoleVoter && p.Stage == api.StageForward
+	gains := v.catchUpOf(r).Gains() && !failsClients
 	return reason, !full && !catchesUp && !gains && r.Sound() && !r.awaitsSnapshot()
 }
 

@@ -55,7 +55,10 @@ func CatchUpText(c *api.CatchUp) string {
 	case api.CatchUpInstall:
 		text = "verifying and installing " + words.Bytes(int64(c.Total))
 	case api.CatchUpLog:
-		text = words.Quantity(float64(c.Left()), "entries") + " behind"
+		text = words.Count(c.Left()) + " entries behind"
+		if c.Left() == 1 {
+			text = "1 entry behind"
+		}
 		if c.Rate >= 1 {
 			text += ", applies " + words.Count(uint64(c.Rate)) + "/s"
 		}

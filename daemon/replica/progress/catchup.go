@@ -17,6 +17,9 @@ const (
 	// batchBytes is the size of a full message with entries. Nothing else arrives from the leader while one is on its way.
 	batchBytes = 1 << 20
 
+	// firstBatches is the time for the first step in the log, in batches. The leader may send several before it finds the right index.
+	firstBatches = 8
+
 	// An install has few steps that can be counted. It may take installTime, and the time to read the snapshot at installRate.
 	installTime = time.Minute
 	installRate = 8 << 20
@@ -139,7 +142,12 @@ func (c *CatchUp) move(now time.Time, p Position) {
 
 // patience returns how long the member may make no step.
 func (c *CatchUp) patience() time.Duration {
-	patience := min(max(patientSteps*max(c.steps.longestStep(), c.batchTime), leastPatience), mostPatience)
+	patience := patientSteps * max(c.steps.longestStep(), c.batchTime)
+	if c.last.Phase == api.CatchUpLog && len(c.steps) < 2 {
+		patience = firstBatches * c.batchTime
+	}
+
+	patience = min(max(patience, leastPatience), mostPatience)
 	if c.last.Phase == api.CatchUpInstall {
 		return max(patience, installTime+time.Duration(c.last.Goal/installRate)*time.Second)
 	}

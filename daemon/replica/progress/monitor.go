@@ -294,11 +294,6 @@ func (m *Monitor) Measure() api.Measurements {
 	}
 	own.Forward = own.Links[leader.String()].Forward
 
-	// The next batch of entries is on its way, and all other messages of the leader wait behind it.
-	if x, _ := roster.Member(self); m.gaining.Load() && x.Role != membership.RoleVoter {
-		own.Unheard = slices.DeleteFunc(own.Unheard, func(id string) bool { return id == leader.String() })
-	}
-
 	if n := min(voters/2, len(roundTrips)); n > 0 {
 		slices.Sort(roundTrips)
 		own.RoundTripMS = rounded(milliseconds(roundTrips[n-1]))

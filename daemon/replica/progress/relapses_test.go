@@ -39,6 +39,10 @@ func TestMonitor_CountsEveryKindOfFailure(t *testing.T) {
 			w.drilled.Store(true)
 			w.interrupt(t, 3*time.Second, current())
 		}, 0},
+		"the batches of a join": {func(t *testing.T, w *watched) {
+			w.SetGaining(true)
+			w.interrupt(t, 3*time.Second, current())
+		}, 0},
 		"a peer of an earlier version": {func(t *testing.T, w *watched) { w.interrupt(t, 3*time.Second, api.Measurements{}) }, 0},
 	} {
 		synctest.Test(t, func(t *testing.T) {
