@@ -25,9 +25,11 @@ func (t trips) add(st *api.Status, r *api.Region, at time.Time) trips {
 	}
 
 	// The leader reports no links to non-voters, but each of them reports its own to the leader.
-	links, peer := st.Regions[leader].Links, r.Name
+	links := st.Regions[leader].Links
+	peer := r.Name
 	if r.Role == api.RoleNonVoter {
-		links, peer = r.Links, st.Regions[leader].Name
+		links = r.Links
+		peer = st.Regions[leader].Name
 	}
 
 	i := slices.IndexFunc(links, func(l api.Link) bool { return l.Peer == peer })
