@@ -226,7 +226,7 @@ stage_drills() { # dist/drills keeps a JUnit file of each drill
   debian iproute2 curl
   release_programs
   timeout --kill-after=10s 5m "$TIDALCTL" drill run "$(by_form leader-loss all)" --local --junit dist/drills
-  cluster_tests -run "$(by_form 'Soak_Runbook|Soak_RestoreABackup|Soak_DrillOfABackup|Soak_DrillIsUndone|Soak_DrillKeepsEvidence' "$drill_tests")"
+  cluster_tests -run "$(by_form 'Soak_Runbook|Soak_RestoreABackup|Soak_DrillOfABackup|Soak_DrillIsUndone|Soak_DrillKeepsEvidence|Soak_DrillJudgesApplications' "$drill_tests")"
 }
 
 stage_hosts() {

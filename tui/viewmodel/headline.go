@@ -199,7 +199,7 @@ func (b *builder) outlook() string {
 	case st.Health.Level == api.HealthCritical:
 		return "Some items cannot be read."
 	case st.Quorum.Voters == 1:
-		return "It has one voter, so any failure stops writes."
+		return "With one voter, any failure stops writes."
 	case st.Quorum.Spare == 0 && byCopies:
 		return "One " + more + "failure can cost a shard."
 	case st.Quorum.Spare == 0 && byTime:

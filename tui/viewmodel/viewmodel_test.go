@@ -62,7 +62,7 @@ func TestBuild_Headline(t *testing.T) {
 		{5, lose(), "All is well. Two members can fail."},
 		{3, lose(), "All is well. One member can fail."},
 		{2, lose(), "All is well. One failure stops writes."},
-		{1, lose(), "All is well. It has one voter, so any failure stops writes."},
+		{1, lose(), "All is well. With one voter, any failure stops writes."},
 		{5, lose("eu-west"), "eu-west does not respond. One more member can fail."},
 		{5, lose("eu-west", "eu-north"), "eu-west and eu-north do not respond. One more failure stops writes."},
 		{5, lose("ap-south", "eu-west", "eu-north"), "Writes have stopped. 2 of 5 voters are up, 3 are needed."},
