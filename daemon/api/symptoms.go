@@ -174,7 +174,7 @@ func symptomExplanations() []Explanation {
 			[]string{"on the host that saves them, see why they fail: sudo journalctl --unit 'tidal-backup-*'", "if that host was replaced, or its package was installed again: sudo tidalctl backup enable STORE", "if they were stopped on purpose: tidalctl backup disable"}},
 		{"unsettled", []string{AboutWarning}, "A change of the voters is stuck",
 			"A change of the voters is waiting for a member that does not respond.",
-			[]string{"tidalctl history"}},
+			[]string{"tidalctl events"}},
 		{"versions_differ", []string{AboutWarning}, "Members run different versions",
 			"Members run different versions. That is expected during a rolling upgrade, and should end with it. The check passes with at most 1.",
 			[]string{"finish the upgrade, or take it back", "tidalctl version"}},
