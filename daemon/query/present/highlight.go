@@ -10,7 +10,6 @@ import (
 
 	"github.com/tidaldb/tidal/daemon/api"
 	"github.com/tidaldb/tidal/daemon/entity"
-	"github.com/tidaldb/tidal/daemon/filter"
 	"github.com/tidaldb/tidal/daemon/query/corpus"
 	"github.com/tidaldb/tidal/daemon/query/interpret"
 	"github.com/tidaldb/tidal/daemon/text"
@@ -115,8 +114,7 @@ func (h *highlighter) mark(hit *Hit) error {
 
 // placesAt returns the places in the texts at a path. It reads no further text once it has more than h.most.
 func (h *highlighter) placesAt(attrs []byte, path string) (all []api.Highlight) {
-	element := 0
-	for v := range filter.Values(attrs, path) {
+	for element, v := range elementsAt(attrs, path) {
 		if part, isText, _ := entity.Value(v); isText && len(all) <= h.most {
 			stored := entity.Unescaped(part)
 			visible, origins := h.corpus.Schema.Shown(path, stored)
@@ -126,7 +124,6 @@ func (h *highlighter) placesAt(attrs []byte, path string) (all []api.Highlight) 
 			}
 			all = appendHighlights(all, stored, element, places)
 		}
-		element++
 	}
 	return all
 }

@@ -1,0 +1,56 @@
+package present
+
+import (
+	"bytes"
+	"iter"
+
+	"github.com/tidaldb/tidal/daemon/entity"
+	"github.com/tidaldb/tidal/daemon/filter"
+)
+
+// elementsAt iterates over the values at a path that filter.Values finds, each with its index in the array that has it. So it also counts
+// the elements that are null or lack the rest of the path. Arrays within arrays count as one flat array.
+func elementsAt(attrs []byte, path string) iter.Seq2[int, []byte] {
+	return func(yield func(int, []byte) bool) {
+		w := elementWalk{yield: yield}
+		w.walk(attrs, filter.Key(path))
+	}
+}
+
+type elementWalk struct {
+	yield   func(int, []byte) bool
+	index   int
+	stopped bool
+}
+
+// walk yields the values below value at a path, which is a filter.Key. A nil path has ended at value. It reports whether it has found
+// the end of the path, or any element on the way.
+func (w *elementWalk) walk(value, path []byte) (found bool) {
+	switch {
+	case w.stopped || len(value) == 0:
+		return false
+	case value[0] == '[':
+		for element := range entity.Elements(value) {
+			if !w.walk(element, path) {
+				w.index++
+			}
+		}
+		return true
+	case path == nil:
+		if value[0] != '{' && value[0] != 'n' {
+			w.stopped = !w.yield(w.index, value)
+		}
+		w.index++
+		return true
+	}
+
+	if member, ok := entity.Member(value, path); ok {
+		return w.walk(member, nil)
+	}
+	for key, member := range entity.Members(value) {
+		if rest, ok := bytes.CutPrefix(path, key); ok && len(rest) > 0 && rest[0] == '.' {
+			found = w.walk(member, rest[1:]) || found
+		}
+	}
+	return found
+}
