@@ -54,7 +54,7 @@ func TestSearch_TableShowsFieldsHighlightsFacetsAndTheCursor(t *testing.T) {
 			Attrs: json.RawMessage(`{"brand":{"name":"Nord"},"price":9007199254740993,"tags":["red",null,7,"oak \u001b"],"title":"Café oak"}`),
 			Highlights: map[string][]api.Highlight{
 				"title": {{ByteStart: 6, ByteEnd: 9}, {ByteStart: 9, ByteEnd: 99}},
-				"tags":  {{Element: 2, ByteEnd: 3}},
+				"tags":  {{Element: 3, ByteEnd: 3}},
 			},
 			Explanation: &api.SearchExplanation{Trend: &api.TrendExplanation{Recent: 12, Expected: 3}},
 		}},

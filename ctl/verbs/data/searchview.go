@@ -164,31 +164,34 @@ func facetsTable(facets map[string]map[string]int) output.Section {
 // attributeCell returns the values at a path, with brackets around the places of matches.
 func attributeCell(attrs json.RawMessage, path string, places []api.Highlight) string {
 	var texts []string
-	element := 0
-	for _, value := range valuesAt(attrs, path) {
-		text := string(value)
-		if value[0] == '{' || value[0] == 'n' { // highlights count neither objects nor null
-			texts = append(texts, text)
+	for element, value := range valuesAt(attrs, path) {
+		if value == nil {
 			continue
 		}
+		text := string(value)
 		if value[0] == '"' && json.Unmarshal(value, &text) == nil {
 			text = bracketed(text, element, places)
 		}
-		texts, element = append(texts, text), element+1
+		texts = append(texts, text)
 	}
 	return strings.Join(texts, ", ")
 }
 
 // valuesAt returns the values at a path as a filter finds them: a key with a dot wins over an object, and arrays are flattened.
+// An element that lacks the path has the value nil, because highlights count it.
 func valuesAt(value json.RawMessage, path string) (all []json.RawMessage) {
 	var elements []json.RawMessage
 	var object map[string]json.RawMessage
 	switch {
 	case bytes.HasPrefix(value, []byte("[")) && json.Unmarshal(value, &elements) == nil:
 		for _, e := range elements {
-			all = append(all, valuesAt(e, path)...)
+			values := valuesAt(e, path)
+			if values == nil {
+				values = []json.RawMessage{nil}
+			}
+			all = append(all, values...)
 		}
-		return all
+		return append([]json.RawMessage{}, all...) // An empty array lacks nothing.
 	case path == "":
 		return []json.RawMessage{value}
 	case json.Unmarshal(value, &object) != nil:
@@ -199,7 +202,11 @@ func valuesAt(value json.RawMessage, path string) (all []json.RawMessage) {
 	}
 	for _, key := range slices.Sorted(maps.Keys(object)) {
 		if rest, ok := strings.CutPrefix(path, key+"."); ok && rest != "" {
-			all = append(all, valuesAt(object[key], rest)...)
+			if values := valuesAt(object[key], rest); all == nil {
+				all = values
+			} else {
+				all = append(all, values...)
+			}
 		}
 	}
 	return all
