@@ -268,7 +268,8 @@ func sortedList(x *scatter, r query.SearchRequest) query.SearchResult {
 		r.Sort = trendingShards(x)
 	}
 	out := searchList(x, r, func(a, b hit) int {
-		if a.Full != b.Full {
+		// In a stepwise search the grades decide, because its matches may be items with and without all words.
+		if a.Full != b.Full && !r.Stepwise {
 			if a.Full {
 				return -1
 			}

@@ -44,6 +44,8 @@ type partSet struct {
 	lasting bool
 	// weighted reports that the log uses ident.CapTitles, so all members weigh the words of a search alike.
 	weighted bool
+	// refined reports that the log uses ident.CapAnalyses, so all members know query.SearchRequest.Refined.
+	refined bool
 	// grouped reports that the log uses ident.CapGroups, so all members know rank.SortKey.HighestFirst.
 	grouped bool
 	// ignored has the parameters that had no effect on the last page, see api.SearchAnswer.Ignored.
@@ -84,7 +86,7 @@ func (d *Data) readParts(ctx context.Context, how plan, run func(partSet) error)
 			return err
 		}
 		p.now, p.lasting, p.weighted = now, used.Has(ident.CapLasting), used.Has(ident.CapTitles)
-		p.grouped = used.Has(ident.CapGroups)
+		p.grouped, p.refined = used.Has(ident.CapGroups), used.Has(ident.CapAnalyses)
 		p.c, err = query.Collection(view, how.collection)
 		if err != nil {
 			return err

@@ -18,6 +18,7 @@ import (
 	"github.com/tidaldb/tidal/daemon/filter"
 	"github.com/tidaldb/tidal/daemon/ident"
 	"github.com/tidaldb/tidal/daemon/query"
+	"github.com/tidaldb/tidal/daemon/query/querytest"
 	"github.com/tidaldb/tidal/daemon/text"
 )
 
@@ -115,8 +116,8 @@ func (p *pair) checkDescription(t *rapid.T, r query.SearchRequest, want descript
 	}
 }
 
-// withWordsOfTheBest returns those of some products that have all words of one of the best products: of those with every word, or else
-// with the highest score.
+// withWordsOfTheBest returns those of some products that have all words of one of the best products, or more words than it. The best
+// ones are those with every word, or else with the highest score.
 func withWordsOfTheBest(some, all []product, words []string, scores map[string]int) []product {
 	own := func(p product) []string {
 		return slices.DeleteFunc(slices.Clone(words), func(w string) bool { return !strings.Contains(p.title, w) })
@@ -134,9 +135,21 @@ func withWordsOfTheBest(some, all []product, words []string, scores map[string]i
 	}
 	return slices.DeleteFunc(slices.Clone(some), func(p product) bool {
 		return !slices.ContainsFunc(all, func(best product) bool {
-			return worth(best) == highest && !slices.ContainsFunc(own(best), func(w string) bool { return !strings.Contains(p.title, w) })
+			lacksAny := slices.ContainsFunc(own(best), func(w string) bool { return !strings.Contains(p.title, w) })
+			return worth(best) == highest && (!lacksAny || len(own(p)) > len(own(best)))
 		})
 	})
+}
+
+// unrefined returns the explained hits for a text, to whose scores the order of the words has added nothing.
+func (p *pair) unrefined(t *rapid.T, typed string) []query.Hit {
+	whole, _, done := p.x.views()
+	defer done()
+	found, err := querytest.Search(whole, query.SearchRequest{Collection: "whole", Text: typed, Limit: 100, Explain: true})
+	if err != nil {
+		t.Fatal(err)
+	}
+	return found.Hits
 }
 
 func TestSearch_DescribesTheItemsWithTheWordsOfTheBest(t *testing.T) {
@@ -146,9 +159,9 @@ func TestSearch_DescribesTheItemsWithTheWordsOfTheBest(t *testing.T) {
 		for range 5 {
 			words := rapid.Permutation([]string{"red", "oak", "chair", "arms", "lamp", "zzz"}).Draw(t, "words")[:rapid.IntRange(2, 5).Draw(t, "length")]
 			scores := map[string]int{}
-			for _, item := range p.search(t, query.SearchRequest{Collection: "whole", Text: strings.Join(words, " "), Limit: 100, Explain: true}).Results {
-				for _, w := range item.Explanation.Words {
-					scores[item.ID] += int(math.Round(w.Score * text.ScoreUnit))
+			for _, h := range p.unrefined(t, strings.Join(words, " ")) {
+				for _, w := range h.Explanation.Words {
+					scores[h.ID] += int(math.Round(w.Score * text.ScoreUnit))
 				}
 			}
 

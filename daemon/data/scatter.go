@@ -153,23 +153,36 @@ func (s *scatter) checkIndexed() error {
 	return nil
 }
 
-// askForHits is ask for the first round of a list. If no shard has an item with all words of a search, none can know whether its items are
-// the best. The round shows that, so it notes them in q.Search and asks again.
+// askForHits is ask for the first round of a list. That round shows what no shard can know alone: the best items if none has all words of
+// a search, and how far the order of the words counts. askForHits notes both in q.Search, and asks again if they change a result.
 func (s *scatter) askForHits(q ShardQuery, tops []ShardTop) map[int]ShardPart {
 	got := s.ask(q, tops)
 	if q.Search == nil {
 		return got
 	}
 
-	var results []*query.SearchResult
-	for _, part := range got {
+	q.Search.Bests = query.BestsOf(resultsOf(got))
+	if q.Search.Bests != nil {
+		got = s.ask(q, tops)
+	}
+
+	q.Search.Cutoff = query.CutoffOf(resultsOf(got), q.Search.Common)
+	var again []ShardTop
+	for _, top := range tops {
+		if part, ok := got[top.Shard]; ok && part.Found.Front != nil && !part.Found.Front.Holds(*q.Search.Cutoff) {
+			again = append(again, top)
+			delete(got, top.Shard)
+		}
+	}
+	maps.Copy(got, s.ask(q, again))
+	return got
+}
+
+func resultsOf(parts map[int]ShardPart) (results []*query.SearchResult) {
+	for _, part := range parts {
 		results = append(results, part.Found)
 	}
-	q.Search.Bests = query.BestsOf(results)
-	if q.Search.Bests == nil {
-		return got
-	}
-	return s.ask(q, tops)
+	return results
 }
 
 // front finds the front of a list that is divided among the shards. q asks for its items in a shard, which items finds in the
@@ -255,7 +268,7 @@ func (s *scatter) statistics(q ShardQuery) query.Statistics {
 // of all shards. The best items by text and by vector are merged last. It finds what a replicated collection with the items of
 // the responding shards finds.
 func searchShards(x *scatter, r query.SearchRequest) query.SearchResult {
-	common := x.statistics(ShardQuery{Words: &r.Text, Whole: r.Whole, Weighted: r.Weighted})
+	common := x.statistics(ShardQuery{Words: &r.Text, Whole: r.Whole, Weighted: r.Weighted, Refined: r.Refined})
 	if x.checkIndexed() != nil { // The read will wait, and search again.
 		return query.SearchResult{}
 	}

@@ -54,7 +54,7 @@ func (d *Data) search(ctx context.Context, req SearchRequest) (out api.SearchAns
 	ref, missing, err := d.readWaiting(ctx, how, func(p partSet) error {
 		out = api.SearchAnswer{}
 		r := req.SearchRequest
-		r.Weighted = p.weighted
+		r.Weighted, r.Refined = p.weighted, p.refined
 		literal, err := parseText(&r, p.older)
 		if err != nil {
 			return err

@@ -21,32 +21,43 @@ func (s search) choose(found *selection.Matches, w rank.Window) (out chosen, err
 	case s.Input(s.index.Schema).Unweighted:
 		out.Matches, err = found.WithMostWords(s.AllWords)
 		return out, err
-	case found.Complete > 0:
-		return chosen{Matches: found.WithAllWords()}, nil
-	case s.AllWords || len(s.query.Words) == 1:
-		return chosen{Matches: found}, nil
+	}
+
+	out.Matches = found
+	if found.Complete > 0 {
+		out.Matches = found.WithAllWords()
+	}
+	if s.AllWords || len(s.query.Words) == 1 {
+		return out, nil
+	}
+
+	// An item that is only anticipated joins the matches, and displaces none.
+	q, tiers := s.query.Unanticipated(), found.Unanticipated(found.Tiers)
+	switch {
+	case found.Complete > 0 && !tiers.All.IsEmpty():
+		return out, nil
 	case s.Bests != nil:
 		return chosen{Matches: found.WithWordsOf(*s.Bests)}, nil
 	}
 
-	if len(s.Sort) > 0 {
+	if len(s.Sort) > 0 || q != s.query {
 		w = rank.Window{}
 	}
-	out.scores = rank.Score(s.index, s.query, found.Tiers, w)
+	out.scores = rank.Score(s.index, q, tiers, w)
 	bests := Bests{Selected: out.scores.Best, Unfiltered: out.scores.Best}
 	if found.IsFiltered() {
 		unfiltered, err := found.Unfiltered()
 		if err != nil {
 			return out, err
 		}
-		bests.Unfiltered = rank.Score(s.index, s.query, unfiltered, rank.Window{}).Best
+		bests.Unfiltered = rank.Score(s.index, q, found.Unanticipated(unfiltered), rank.Window{}).Best
 	}
 
 	if s.Common != nil { // Another shard may have better items.
-		out.Matches, out.proposed = found, &bests
-		return out, nil
+		out.proposed = &bests
+	} else if bests.Selected.Score > 0 {
+		out.Matches = found.WithWordsOf(bests)
 	}
-	out.Matches = found.WithWordsOf(bests)
 	return out, nil
 }
 
@@ -55,7 +66,7 @@ func (s search) choose(found *selection.Matches, w rank.Window) (out chosen, err
 func BestsOf(shards []*SearchResult) *Bests {
 	var all Bests
 	for _, result := range shards {
-		if result.Full {
+		if result.Full && result.Bests == nil {
 			return nil
 		}
 		if result.Bests != nil {
@@ -67,4 +78,18 @@ func BestsOf(shards []*SearchResult) *Bests {
 		return nil
 	}
 	return &all
+}
+
+// CutoffOf returns SearchRequest.Cutoff, given the result of each shard without it and the statistics of all; nil: no shard needs it.
+func CutoffOf(shards []*SearchResult, common *Statistics) *Standing {
+	var fronts []*Front
+	for _, result := range shards {
+		if result.Front != nil {
+			fronts = append(fronts, result.Front)
+		}
+	}
+	if len(fronts) == 0 {
+		return nil
+	}
+	return new(rank.CutoffOf(fronts, common.Stats))
 }

@@ -25,10 +25,12 @@ type (
 
 	AlikeWord   = rank.AlikeWord
 	Explanation = rank.Explanation
+	Front       = rank.Front
 	Ranked      = rank.Item
 	Ranks       = rank.Ranks
 	Sort        = rank.Sort
 	SortKey     = rank.SortKey
+	Standing    = rank.Standing
 
 	Correction      = present.Correction
 	Diversity       = present.Diversity

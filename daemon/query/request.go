@@ -50,6 +50,10 @@ type SearchRequest struct {
 	Stepwise bool `json:"Stepwise,omitempty"`
 	// Weighted makes a shard choose its matches by their scores, as a replicated collection always does. It needs ident.CapTitles.
 	Weighted bool `json:"Weighted,omitempty"`
+	// Refined is as in an Input. It needs Weighted and ident.CapAnalyses, also in a replicated collection.
+	Refined bool `json:"Refined,omitempty"`
+	// Cutoff decides which items of a shard the order of their words may raise; nil: not known. See CutoffOf.
+	Cutoff *Standing `json:"Cutoff,omitempty"`
 	// Bests describes the best items of all shards, if none has all words; nil: not known. See BestsOf.
 	Bests *Bests `json:"Bests,omitempty"`
 	// ByVector makes a shard return the list by Vector alone. The text then only serves AllWords.
@@ -81,7 +85,8 @@ func (r *SearchRequest) SetInput(typed string) {
 
 // Input returns the part of r that decides which terms of a collection match its words.
 func (r *SearchRequest) Input(c *entity.Collection) Input {
-	return Input{Text: r.Text, Whole: r.Whole, Unweighted: c.Sharded && !r.Weighted}
+	unweighted := c.Sharded && !r.Weighted
+	return Input{Text: r.Text, Whole: r.Whole, Unweighted: unweighted, Refined: r.Refined && !unweighted}
 }
 
 // HasWords reports whether r may find or exclude items by their words.
@@ -109,15 +114,18 @@ func (t *Truncated) Add(parts ...string) {
 // SearchResult is the result of SearchOf.
 type SearchResult struct {
 	Hits []Hit `json:"Hits"`
-	// Matches is the number of items that contain all words but the small ones or, if there is none, the words of the best item; -1:
+	// Matches is the number of items that contain all words but the small ones or, if there is none, those of the best item or more; -1:
 	// not known, because a member without ident.CapFinding has searched a shard with a range. With a vector, it is the length of the list.
 	Matches int `json:"Matches"`
 	// Partial is the number of other items that the list has besides the Matches.
 	Partial int        `json:"Partial,omitempty"`
 	Words   int        `json:"-"` // of the text
 	Relaxed Relaxation `json:"Relaxed,omitzero"`
-	// Bests describes the best items of a shard that has none with all words, and was not told about the others. It then has no Matches.
+	// Bests describes the best items of a shard that has none with all words, and was not told about the others. Its Matches are then
+	// only the items that have all words by anticipation.
 	Bests *Bests `json:"Bests,omitempty"`
+	// Front describes the first items of a shard that was not told the Cutoff.
+	Front *Front `json:"Front,omitempty"`
 	// Full reports that Matches counts the items that contain all words but the small ones.
 	Full bool `json:"Full"`
 	// Exhausted reports that there are fewer hits than Limit because the scan for diverse items reached its bound,

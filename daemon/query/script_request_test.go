@@ -34,10 +34,11 @@ type scriptRequest struct {
 //	any            counts the items with any word as matches, as releases without steps do
 //	shard          searches as the only shard of a collection would: with the statistics and the best items of earlier rounds
 //	unweighted     counts the items with the most words as matches, as shards do beside members of earlier releases
+//	unrefined      searches as members do beside those of release 0.5.0
 //	quiet          does not print the terms
 func parseRequest(t *testing.T, defaults []string, line string) *scriptRequest {
 	parts := strings.Split(line, " | ")
-	r := &scriptRequest{SearchRequest: query.SearchRequest{Limit: 20, Now: now, Stepwise: true}, showTerms: true}
+	r := &scriptRequest{SearchRequest: query.SearchRequest{Limit: 20, Now: now, Stepwise: true, Refined: true}, showTerms: true}
 	if parts[0] != "-" {
 		r.SetInput(parts[0])
 	}
@@ -85,6 +86,8 @@ func (r *scriptRequest) set(t *testing.T, name, value string) {
 		r.Sort = parseSort(value).In(new(entity.DefaultCollection()))
 	case name == "any":
 		r.Stepwise = false
+	case name == "unrefined":
+		r.Refined = false
 	case name == "quiet":
 		r.showTerms = false
 	default:
@@ -146,6 +149,10 @@ func (r *scriptRequest) printSearch(g *group) string {
 		if err == nil && request.Bests != nil {
 			found, err = query.SearchOf(view, c, request)
 		}
+		request.Cutoff = query.CutoffOf([]*query.SearchResult{&found}, &common)
+		if err == nil && request.Cutoff != nil && !found.Front.Holds(*request.Cutoff) {
+			found, err = query.SearchOf(view, c, request)
+		}
 		if err != nil {
 			return err
 		}
@@ -174,6 +181,9 @@ func (p *report) terms(words [][]query.DictionaryTerm) {
 			described := fmt.Sprintf("%q in %d", t.Term, t.Items)
 			if t.Weight != text.Full {
 				described += fmt.Sprintf(" at %.2f", float64(t.Weight)/text.Full)
+			}
+			if t.Anticipated {
+				described += " anticipated"
 			}
 			if t.Guess {
 				described += " guessed"

@@ -16,7 +16,7 @@ import (
 )
 
 // SearchOf returns the items of c in a view that match a text and a filter, and that the user does not hide. The best matches
-// precede the others; otherwise they are ordered by score, by the order of their words, and by age. Errors:
+// precede the others; otherwise they are ordered by score, and then by age. Errors:
 // *TooManyWordsError, *DimensionError, *api.Problem, *IndexBehindError, or those of the store.
 func SearchOf(view *state.View, c entity.Collection, r SearchRequest) (out SearchResult, err error) {
 	items := corpus.Open(view, &c)
@@ -128,6 +128,7 @@ func (s search) byText() (SearchResult, error) {
 	if err != nil {
 		return out, err
 	}
+	out.Front = ranking.Front
 
 	out.Corrections, err = present.Corrections(s.index, s.query)
 	if err != nil {
@@ -234,7 +235,7 @@ func (s search) byTextAndVector() (SearchResult, error) {
 	}
 	ranking := rank.Hybrid(byText, byVector, s.AllWords)
 
-	out := SearchResult{Matches: ranking.Total, Full: found.Complete > 0}
+	out := SearchResult{Matches: ranking.Total, Full: matches.Complete > 0}
 	if found.Items > depth || around.More {
 		out.Truncated.Add(api.TruncatedResults)
 	}
@@ -287,7 +288,7 @@ func (s search) window() rank.Window {
 	if s.Limit <= 0 {
 		return rank.Window{}
 	}
-	return rank.Window{Places: s.scan() + s.Shown.Len(), Skip: s.Skip, Shown: s.Shown}
+	return rank.Window{Places: s.scan() + s.Shown.Len(), Skip: s.Skip, Shown: s.Shown, Cutoff: s.Cutoff}
 }
 
 // describes reports whether the request asks for facets or bounds.

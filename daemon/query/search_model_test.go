@@ -4,6 +4,8 @@ import (
 	"cmp"
 	"encoding/json"
 	"fmt"
+	"maps"
+	"math/bits"
 	"slices"
 	"strings"
 	"testing"
@@ -89,6 +91,68 @@ func (f *film) orderPoints(s entity.Search, matched []map[string]uint64) (points
 	return points
 }
 
+// proximityPoints is orderPoints for a refined search, with 1, 4 or 5 points for each word after the first.
+func (f *film) proximityPoints(s entity.Search, typed string, matched []map[string]uint64) (points uint64) {
+	var words, terms []string
+	for word, term := range text.NewAnalyzer(s.Language).Terms(typed) {
+		words, terms = append(words, word), append(terms, term)
+	}
+	spells := func(i int, written string) bool {
+		isCorrected := slices.Max(append(slices.Collect(maps.Values(matched[i])), 0)) <= 600
+		return isCorrected || written == words[i] || i == len(words)-1 && strings.HasPrefix(written, words[i])
+	}
+
+	for i := 1; i < len(matched); i++ {
+		best := uint64(0)
+		for _, name := range []string{"title", "plot"} {
+			if fieldWeight(s, name) == 0 {
+				continue
+			}
+			follows := uint64(0) // the most points of word i at the next place
+			for written, term := range text.NewAnalyzer(s.Language).Terms(f.attrs[name].(string)) {
+				isFirst, isSecond := matched[i-1][term] > 0, matched[i][term] > 0
+				if isSecond {
+					best = max(best, min(follows, 4))
+				}
+				if isSecond && follows == 5 && spells(i, written) {
+					best = 5
+				}
+				if isFirst && isSecond && term != terms[i-1] {
+					best = max(best, 4)
+				}
+
+				switch {
+				case isFirst && spells(i-1, written):
+					follows = 5
+				case isFirst:
+					follows = 4
+				default:
+					follows = min(follows, 1)
+				}
+			}
+		}
+		points += best
+	}
+	return points
+}
+
+// addProximity raises the scores of some films for the order of their words.
+func addProximity(some []*scoredFilm, s entity.Search, typed string, matched []map[string]uint64, allWords uint) {
+	for _, f := range some {
+		gain, points := uint64(2<<16), f.proximityPoints(s, typed, matched)
+		if bits.OnesCount(allWords) == 1 {
+			gain /= 8
+		}
+		if points == 0 {
+			continue
+		}
+		for range len(matched) + 1 {
+			gain = gain * points / uint64(5*(len(matched)-1))
+		}
+		f.score += max(f.score*gain>>16, points)
+	}
+}
+
 func (f *film) has(attribute, value string) bool {
 	values, many := f.attrs[attribute].([]any)
 	if !many {
@@ -115,6 +179,7 @@ type scoredFilm struct {
 type naiveSearch struct {
 	text     string
 	stepwise bool
+	refined  bool
 	sees     func(*film) bool // its user has not hidden the film
 	selects  func(*film) bool // the film passes its filter
 }
@@ -246,7 +311,10 @@ func naive(films map[string]*film, s entity.Search, search naiveSearch) (order [
 	}
 	all = slices.DeleteFunc(all, func(f *scoredFilm) bool { return !search.selects(f.film) })
 	for _, f := range all {
-		f.isMatch = slices.ContainsFunc(needed, func(words uint) bool { return f.words&words == words })
+		f.isMatch = slices.ContainsFunc(needed, func(words uint) bool {
+			hasMore := search.refined && bits.OnesCount(f.words) > bits.OnesCount(words)
+			return f.words&words == words || hasMore
+		})
 		if f.isMatch {
 			matches++
 		}
@@ -256,11 +324,17 @@ func naive(films map[string]*film, s entity.Search, search naiveSearch) (order [
 	}
 
 	addPopularity(all, films, s)
+	if search.refined {
+		addProximity(all, s, search.text, matched, allWords)
+	}
 	slices.SortFunc(all, func(x, y *scoredFilm) int {
 		if x.isMatch != y.isMatch {
 			return map[bool]int{true: -1, false: 1}[x.isMatch]
 		}
-		byOrder := cmp.Compare(y.orderPoints(s, matched), x.orderPoints(s, matched))
+		byOrder := 0
+		if !search.refined {
+			byOrder = cmp.Compare(y.orderPoints(s, matched), x.orderPoints(s, matched))
+		}
 		return cmp.Or(cmp.Compare(y.score, x.score), byOrder, cmp.Compare(x.number, y.number))
 	})
 	for _, f := range all {
@@ -336,6 +410,7 @@ func TestSearch_RanksAsTheNaiveModel(t *testing.T) {
 				continue
 			}
 			r.Stepwise = rapid.Bool().Draw(t, "stepwise")
+			r.Refined = rapid.IntRange(0, 3).Draw(t, "refined") < 3
 			always := func(*film) bool { return true }
 			sees, selects := always, always
 			switch rapid.IntRange(0, 3).Draw(t, "selection") {
@@ -350,7 +425,7 @@ func TestSearch_RanksAsTheNaiveModel(t *testing.T) {
 			}
 			got := g.search(r)
 			got.Settle()
-			want, matches := naive(films, settings, naiveSearch{text: r.Text, stepwise: r.Stepwise, sees: sees, selects: selects})
+			want, matches := naive(films, settings, naiveSearch{text: r.Text, stepwise: r.Stepwise, refined: r.Refined, sees: sees, selects: selects})
 			want = want[:min(len(want), r.Limit)]
 			if !slices.Equal(ids(got), want) || got.Matches != matches {
 				t.Fatalf("search for %q with %+v finds %v, %d matches, want %v, %d", r.Text, r.Filter, ids(got), got.Matches, want, matches)

@@ -165,7 +165,7 @@ func BenchmarkSearch_Words(b *testing.B) {
 					g.apply()
 				}
 				request := typedIn(kind.text())
-				request.Limit, request.Stepwise = 20, true
+				request.Limit, request.Stepwise, request.Refined = 20, true, true
 				g.search(request)
 			}
 			b.ReportMetric((processorMicros()-before)/float64(b.N), "cpu-µs/op")

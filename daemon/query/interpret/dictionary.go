@@ -106,6 +106,10 @@ func (d *dictionary) having(term string) (text.Set, error) {
 	if i := slices.IndexFunc(d.spaced, func(way spacing) bool { return way.term == term }); i >= 0 {
 		return d.havingSpaced(d.spaced[i])
 	}
+	if halves, isOpen := strings.CutSuffix(term, openMark); isOpen {
+		left, beginning, _ := strings.Cut(halves, termSeparator)
+		return d.havingBegunHalves(left, beginning)
+	}
 
 	var tokens []Token
 	for t := range strings.SplitSeq(term, termSeparator) {

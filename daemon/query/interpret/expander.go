@@ -21,12 +21,13 @@ type expander struct {
 	words      []typedWord
 	noTypos    bool
 	unweighted bool             // see Input.Unweighted
+	refined    bool             // see Input.Refined
 	synonyms   map[int][]string // by the place of a word
 }
 
 // newExpander divides a text into its words. Errors: those of the store.
 func newExpander(index *corpus.Index, in Input, noTypos bool) (*expander, error) {
-	e := &expander{dictionary: newDictionary(index), noTypos: noTypos, unweighted: in.Unweighted}
+	e := &expander{dictionary: newDictionary(index), noTypos: noTypos, unweighted: in.Unweighted, refined: in.Refined}
 	var cut bool
 	e.words, e.text, cut = split(e.Lexer, in)
 	if cut {
@@ -90,7 +91,11 @@ func (e *expander) candidates(i, longer int) ([]Term, error) {
 	if err != nil {
 		return nil, err
 	}
-	return e.withIdentifiers(i, all)
+	all, err = e.withIdentifiers(i, all)
+	if err != nil {
+		return nil, err
+	}
+	return e.withAnticipated(i, all)
 }
 
 func (e *expander) isLast(i int) bool { return i == len(e.words)-1 }

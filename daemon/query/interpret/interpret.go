@@ -42,6 +42,9 @@ type Input struct {
 	// Unweighted makes all words count the same, small ones and the "s" of possessives too. Members without ident.CapTitles do that,
 	// and all shards of a collection must agree.
 	Unweighted bool
+	// Refined anticipates words that items divide differently, makes the items with more words than the best one matches too, and raises
+	// items for the order of their words. Members without ident.CapAnalyses do none of that, and all members must agree.
+	Refined bool
 }
 
 // Request is what a user has typed.
@@ -62,6 +65,10 @@ type Query struct {
 	OnlySymbols bool
 	// Truncated names what a limit has cut, see api.SearchAnswer.Truncated.
 	Truncated []string
+	// Refined is as in the Input.
+	Refined bool
+
+	unanticipated *Query // nil: no word has an anticipated term
 }
 
 // Word is a word of the text.
@@ -99,19 +106,21 @@ func Text(index *corpus.Index, r Request) (*Query, error) {
 	if err != nil {
 		return nil, err
 	}
-	q := &Query{Words: make([]Word, len(e.words)), Phrases: phrases}
+	q := &Query{Words: make([]Word, len(e.words)), Phrases: phrases, Refined: r.Refined}
 	q.OnlySymbols = index.Schema.Analysis >= text.Version2 && len(e.words) == 0 && strings.TrimSpace(r.Text) != ""
 
+	anticipated := make([][]Term, len(e.words))
 	for i, w := range e.words {
 		terms, err := e.termsOf(i, r.Chosen)
 		if err != nil {
 			return nil, err
 		}
 		if r.NoTypos || quoted[w.word] {
-			terms = slices.DeleteFunc(terms, func(t Term) bool { return t.Typos > 0 })
+			terms = slices.DeleteFunc(terms, func(t Term) bool { return t.Typos > 0 || t.Guess })
 		} else if r.AllWords {
 			terms = slices.DeleteFunc(terms, func(t Term) bool { return t.Guess })
 		}
+		terms, anticipated[i] = cutAnticipated(terms)
 
 		plain := e.analyzer.Fold(w.word)
 		matches := weigh(terms, index.Stats, func(t *Term) uint64 {
@@ -131,7 +140,19 @@ func Text(index *corpus.Index, r Request) (*Query, error) {
 		}
 	}
 	q.Truncated = e.truncated
-	return q, e.preferApostrophes(q)
+	if err := e.preferApostrophes(q); err != nil {
+		return nil, err
+	}
+
+	for i, terms := range anticipated {
+		if len(terms) == 0 {
+			continue
+		}
+		if err := q.anticipate(index, i, terms); err != nil {
+			return nil, err
+		}
+	}
+	return q, nil
 }
 
 // Candidates returns for each word of a text all terms of a shard that match it, and what a limit has cut. Errors: those of the store.

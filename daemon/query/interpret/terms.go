@@ -70,6 +70,8 @@ type Term struct {
 	Guess bool `json:"Guess,omitempty"`
 	// Spelled marks a term that only raises the score of some of the items that have another term of the word.
 	Spelled bool `json:"Spelled,omitempty"`
+	// Anticipated marks a term that matches once the last word of the text is finished. It needs Input.Refined.
+	Anticipated bool `json:"Anticipated,omitempty"`
 
 	head text.Head // in this store
 }
@@ -138,6 +140,12 @@ func itemsOf(terms []Term) (postings int) {
 // Choose returns the terms that all shards search for a word, given the Candidates of each in one slice, which it changes. It also
 // returns what a limit has cut.
 func Choose(candidates []Term) (terms []Term, truncated []string) {
+	own, anticipated := cutAnticipated(candidates)
+	return choose(append(addUp(own), addUp(anticipated)...))
+}
+
+// addUp returns each of the terms of several shards once, with the sum of their items. It changes the slice.
+func addUp(candidates []Term) []Term {
 	slices.SortFunc(candidates, func(x, y Term) int { return cmp.Or(cmp.Compare(x.Term, y.Term), x.compare(y)) })
 	distinct := candidates[:0]
 	for _, t := range candidates {
@@ -147,13 +155,21 @@ func Choose(candidates []Term) (terms []Term, truncated []string) {
 			distinct = append(distinct, t)
 		}
 	}
-	return choose(distinct)
+	return distinct
 }
 
-// choose returns those of the terms that match a word which are searched: the word's own term, the most frequent ones that begin
+// choose returns those of the terms that match a word which are searched. The anticipated ones come last.
+func choose(all []Term) (terms []Term, truncated []string) {
+	own, anticipated := cutAnticipated(all)
+	terms, truncated = chooseOwn(own)
+	anticipated, cut := chooseAnticipated(terms, anticipated)
+	return append(terms, anticipated...), append(truncated, cut...)
+}
+
+// chooseOwn is choose for the terms that are not anticipated. It returns the word's own term, the most frequent ones that begin
 // with it, and corrections that are far more frequent. If there are only corrections, it returns those with the likeliest kind of
 // typo, and the words that these begin.
-func choose(all []Term) (terms []Term, truncated []string) {
+func chooseOwn(all []Term) (terms []Term, truncated []string) {
 	slices.SortFunc(all, Term.compare)
 	first := func(terms []Term, most int, what string) []Term {
 		if len(terms) > most {

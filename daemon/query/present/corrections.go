@@ -51,6 +51,9 @@ func correction(index *corpus.Index, w interpret.Word) (Correction, error) {
 	c, lexer := Correction{Word: w.Typed}, interpret.NewLexer(index.Schema, index.Analyzer())
 	for i := 0; i < len(w.Matches) && len(c.Terms) < interpret.MaxCorrections; i++ {
 		m := &w.Matches[i]
+		if m.Anticipated {
+			break
+		}
 		if m.CompletesCorrection() && !w.Matches[0].CompletesCorrection() { // What a corrected word begins is no further correction.
 			continue
 		}

@@ -17,7 +17,7 @@ type TextExplanation struct {
 	Vector int `json:"Vector"`
 }
 
-// WordScore is what a word of the text adds to a score.
+// WordScore is what a word of the text adds to a score, including its share of what the order of the words adds.
 type WordScore struct {
 	Word  string  `json:"Word"` // as in the text
 	Term  string  `json:"Term"` // the word of the item that matches
@@ -41,6 +41,9 @@ func explain(index *corpus.Index, q *interpret.Query, x *rank.Entry, attrs []byt
 
 	lexer := interpret.NewLexer(index.Schema, index.Analyzer())
 	e := &TextExplanation{Popularity: float64(x.Popularity) / text.ScoreUnit, Text: x.Ranks.Text, Vector: x.Ranks.Vector}
+
+	// The order of the words raises each by the same factor. Shares of the running sum leave no remainder.
+	var plain, raised uint64
 	for _, w := range q.Words {
 		best, score, err := bestMatch(index, w.Matches, x.Number, weights)
 		if err != nil {
@@ -51,7 +54,10 @@ func explain(index *corpus.Index, q *interpret.Query, x *rank.Entry, attrs []byt
 			if !best.IsTitle() {
 				written = lexer.Written(attrs, best.Scored())
 			}
-			e.Words = append(e.Words, WordScore{Word: w.Typed, Term: written, Typos: best.Typos, Score: float64(score) / text.ScoreUnit})
+			before := raised
+			plain += uint64(score)
+			raised = plain + plain*x.Proximity/max(x.Text, 1)
+			e.Words = append(e.Words, WordScore{Word: w.Typed, Term: written, Typos: best.Typos, Score: float64(raised-before) / text.ScoreUnit})
 		}
 	}
 	return e, nil

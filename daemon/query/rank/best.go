@@ -15,7 +15,8 @@ type Scores struct {
 	first []list.Scored // nil, or as many as ByRelevance needs, so that no item is scored twice
 }
 
-// Score scores the items of the tiers for a query of several words. A window that is zero asks only for Scores.Best.
+// Score scores the items of the tiers for a query of several words. Neither has anticipated terms. A window that is zero asks only for
+// Scores.Best.
 func Score(index *corpus.Index, q *interpret.Query, t selection.Tiers, w Window) (s Scores) {
 	if !t.All.IsEmpty() {
 		return Scores{Best: selection.BestOfComplete(q)}
@@ -28,7 +29,7 @@ func Score(index *corpus.Index, q *interpret.Query, t selection.Tiers, w Window)
 		limit += max(w.Places, 0)
 	}
 	scored := topOf(index, counting, t, t.Any, limit)
-	if !hasSmall {
+	if !hasSmall && w.Places > 0 {
 		s.first = scored
 	}
 

@@ -2,7 +2,7 @@
 // texts, by their signals, for a user, by their attributes, by their trends, by their embeddings, or by several of these together.
 //
 // Every order is total, and is decided by whole numbers or exact masses, so it is the same on every member. The first n items of an order
-// are the beginning of its first n+1. It reads the attributes of an item only to break a tie.
+// are the beginning of its first n+1. It reads the attributes of an item only for the order of its words, or to break a tie.
 //
 // Callers: query, and present for the Ranking.
 package rank
@@ -21,6 +21,8 @@ type Window struct {
 	// Skip is how many of them the caller discards. These need not be in order among themselves, nor have scores.
 	Skip  int
 	Shown selection.Shown
+	// Cutoff is the result of CutoffOf, if the index is that of a shard; nil: it is not known.
+	Cutoff *Standing
 }
 
 // Ranking is the first items of an order.
@@ -32,6 +34,8 @@ type Ranking struct {
 	Cut bool
 	// ByText reports that the entries have the parts of a score by text.
 	ByText bool
+	// Front is nil, unless a shard has ranked without Window.Cutoff although it may have contenders.
+	Front *Front
 }
 
 // Numbers returns those of the entries.
@@ -53,9 +57,9 @@ type Entry struct {
 	Full  bool  // The item has all words of the text that are not small.
 	Leads bool  // It is among the best matches, which precede the others.
 	Words int   // its grade, in a sorted list; see selection.Relaxation
-	Order uint8 // see orderMeter; 0 also if it was not measured
-	// Text is the score of the item's text and Popularity what its signals add, both in text.ScoreUnit.
-	Text, Popularity uint64
+	Order uint8 // how well it has the order of the words, if that only breaks ties; 0 also if it was not measured
+	// Text is the score of the item's words, Proximity what their order adds, and Popularity what its signals add, all in text.ScoreUnit.
+	Text, Proximity, Popularity uint64
 
 	Ranks Ranks         // in a fused order
 	Trend *entity.Trend // in the order Trending

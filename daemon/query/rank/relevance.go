@@ -17,6 +17,7 @@ type candidate struct {
 	leads  bool  // see Entry.Leads
 	order  uint8 // see Entry.Order
 	text   uint32
+	near   uint32 // the part of score that the order of the words has added
 	score  uint64 // with popularity
 }
 
@@ -35,10 +36,12 @@ func (c candidate) compare(o candidate) int {
 }
 
 func (c candidate) entry() Entry {
-	return Entry{
-		Number: c.number, Score: float64(c.score) / text.ScoreUnit, Leads: c.leads, Order: c.order,
-		Text: uint64(c.text), Popularity: c.score - uint64(c.text),
+	x := Entry{Number: c.number, Score: float64(c.score) / text.ScoreUnit, Leads: c.leads, Order: c.order, Text: uint64(c.text)}
+	if c.near > 0 { // It has raised the popularity too.
+		x.Proximity = x.Text * uint64(c.near) / (c.score - uint64(c.near))
 	}
+	x.Popularity = c.score - x.Text - x.Proximity
+	return x
 }
 
 func entriesOf(candidates []candidate) []Entry {
@@ -55,6 +58,7 @@ type relevance struct {
 	query *interpret.Query
 	found *selection.Matches
 	words []list.Word
+	meter *orderMeter // nil: no item has been read
 }
 
 func newRelevance(index *corpus.Index, q *interpret.Query, found *selection.Matches) *relevance {
@@ -62,25 +66,25 @@ func newRelevance(index *corpus.Index, q *interpret.Query, found *selection.Matc
 }
 
 // ByRelevance returns the best of the items that a search has found. The matches precede the others. Within both, items are
-// ordered by their score with popularity, then by the order of their words, then by age. scores is zero, or what Score
+// ordered by their score, which includes their popularity and the order of their words, and then by age. scores is zero, or what Score
 // has returned for these items and this window. Errors: those of the store.
-func ByRelevance(index *corpus.Index, q *interpret.Query, found *selection.Matches, scores Scores, w Window) (Ranking, error) {
+func ByRelevance(index *corpus.Index, q *interpret.Query, found *selection.Matches, scores Scores, w Window) (_ Ranking, err error) {
 	ranking := Ranking{Total: found.Items, ByText: true}
 	if w.Places <= 0 || found.Items == 0 {
 		return ranking, nil
 	}
 
-	// A tie that crosses the last place needs the items after it. It is rare, and raising them costs more than finding them.
 	r := newRelevance(index, q, found)
-	byText := r.bestByText(w.Places+maxTied, scores.first)
-	best := r.withPopularity(byText, w.Places+1)
-	if len(best) > w.Places && r.tied(best[w.Places-1], best[w.Places]) {
-		best = r.withPopularity(byText, w.Places+maxTied)
+	var best []candidate
+	if q.Refined {
+		best, ranking.Front, err = r.withProximity(scores, w)
+	} else {
+		best, err = r.withTiesBroken(scores, w)
 	}
-
-	if err := r.breakTies(best, w); err != nil {
+	if err != nil {
 		return Ranking{}, err
 	}
+
 	ranking.Entries = entriesOf(best[:min(len(best), w.Places)])
 	for i := range ranking.Entries {
 		ranking.Entries[i].Full = found.All.Has(ranking.Entries[i].Number)

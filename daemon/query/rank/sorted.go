@@ -22,14 +22,25 @@ func Sorted(c *corpus.Corpus, items text.Set, keys Sort, w Window, now int64) (R
 	return sorted(c, items, keys, w, signalScorer{c, now})
 }
 
-// SortedMatches is Sorted for the matches of a text, with the scores of their relevance. These include popularity only if the score is a key.
+// SortedMatches is Sorted for the matches of a text, with the scores of their relevance. These include popularity and the order of the
+// words only if the score is a key.
 func SortedMatches(index *corpus.Index, q *interpret.Query, matches *selection.Matches, keys Sort, w Window) (Ranking, error) {
 	scores := textScorer{relevance: newRelevance(index, q, matches), words: matches.Relaxed.Selected}
 	if keys.HasScore() {
 		scores.boost = boostOf(index)
 	}
+
+	var front *Front
+	if keys.HasScore() && q.Refined && len(q.Words) > 1 && w.Places > 0 && matches.Items > 0 {
+		var err error
+		scores.raised, front, err = scores.relevance.raisedContenders(w.Cutoff)
+		if err != nil {
+			return Ranking{}, err
+		}
+	}
+
 	ranking, err := sorted(index.Corpus, matches.Set, keys, w, scores)
-	ranking.ByText = true
+	ranking.ByText, ranking.Front = true, front
 	return ranking, err
 }
 
@@ -89,10 +100,15 @@ func (s signalScorer) entry(number uint32) Entry {
 type textScorer struct {
 	relevance *relevance
 	boost     boost
-	words     int // see Entry.Words
+	words     int                  // see Entry.Words
+	raised    map[uint32]candidate // for the order of their words, by their numbers
 }
 
 func (s textScorer) candidate(number uint32) candidate {
+	if c, ok := s.raised[number]; ok {
+		return c
+	}
+
 	c := s.relevance.candidate(number)
 	if s.boost == (boost{}) {
 		return c

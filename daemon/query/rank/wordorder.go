@@ -1,10 +1,8 @@
 package rank
 
 import (
-	"cmp"
 	"math"
 	"math/bits"
-	"slices"
 	"strings"
 	"unicode/utf8"
 
@@ -13,76 +11,96 @@ import (
 	"github.com/tidaldb/tidal/daemon/text"
 )
 
-// maxTied is how many items with one score are ordered by the order of their words. The index has no positions, so they are read.
-const maxTied = 200
+// knownWords bounds the cache of an orderMeter.
+const knownWords = 1024
 
-// tied reports whether only the order of their words can tell two candidates apart.
-func (r *relevance) tied(a, b candidate) bool {
-	return a.leads == b.leads && a.score == b.score && r.found.Several.Has(a.number) && r.found.Several.Has(b.number)
+// pairs has bit i for the words i-1 and i of a search.
+type pairs uint64
+
+// everyPair returns the pairs of a search with so many words, of which there is at least one.
+func everyPair(words int) pairs { return pairs(uint64(math.MaxUint64)>>(64-words)) &^ 1 }
+
+func (p pairs) count() int { return bits.OnesCount64(uint64(p)) }
+
+// wordOrder says how an item has the pairs of a search. Each set contains the following ones.
+type wordOrder struct {
+	later pairs // The second word follows the first one in one text.
+	next  pairs // It does so directly.
+	typed pairs // Both are written as they were typed, and no punctuation ends a clause between them.
 }
 
-// breakTies orders tied candidates by falling candidate.order, as far as that decides the window. A shard also measures the candidates
-// without a tie, because another shard may have one.
-func (r *relevance) breakTies(candidates []candidate, w Window) error {
-	unshown := func(c candidate) bool { return w.Shown.Len() == 0 || !w.Shown.Has(r.index.Columns.ID(c.number)) }
+// perfect returns the best order that an item can have for p.
+func (p pairs) perfect() wordOrder { return wordOrder{p, p, p} }
 
-	var meter *orderMeter
-	for from, to := 0, 0; from < min(w.Places, len(candidates)); from = to {
-		to++
-		for to < len(candidates) && r.tied(candidates[from], candidates[to]) {
-			to++
-		}
-		group := candidates[from:min(to, from+maxTied)]
-		hasRival := len(group) > 1 || r.index.Shards != nil
-		if to <= w.Skip || !hasRival || !r.found.Several.Has(group[0].number) || !slices.ContainsFunc(group, unshown) {
-			continue
-		}
-
-		if meter == nil {
-			meter = newOrderMeter(r.index.Schema, r.index.Analyzer(), r.query)
-		}
-		if err := r.orderGroup(group, w.Places-from, meter); err != nil {
-			return err
-		}
+// measure reads an item, and returns its order for some pairs. Errors: those of the store.
+func (r *relevance) measure(number uint32, wanted pairs) (wordOrder, error) {
+	attrs, err := r.index.Attrs(number)
+	if err != nil {
+		return wordOrder{}, err
 	}
-	return nil
-}
-
-// orderGroup sorts tied candidates, of which only so many places matter.
-func (r *relevance) orderGroup(group []candidate, places int, meter *orderMeter) error {
-	// No later candidate can pass those whose order is perfect.
-	perfect := 2 * (len(r.words) - 1)
-	for i := 0; i < len(group) && places > 0; i++ {
-		attrs, err := r.index.Attrs(group[i].number)
-		if err != nil {
-			return err
-		}
-		group[i].order = meter.measure(attrs)
-		if int(group[i].order) == perfect {
-			places--
-		}
+	if r.meter == nil {
+		r.meter = newOrderMeter(r.index.Schema, r.index.Analyzer(), r.query)
 	}
-	slices.SortStableFunc(group, func(a, b candidate) int { return cmp.Compare(b.order, a.order) })
-	return nil
+	return r.meter.measure(attrs, wanted), nil
 }
 
 // orderMeter compares the order of the words in items with that in the text of a search.
+//
+// Finding the term of each word of an item would be nearly all of its cost, so it looks only at the words whose first letters are those
+// of a term of the search.
 type orderMeter struct {
 	schema   *entity.Collection
 	analyzer *text.Analyzer
 	lexer    interpret.Lexer
-	places   map[string]uint64 // by term, a bit for each word of the text that it matches
-	// seconds has, for the first letter of each term, a bit for its second letter. Words that begin otherwise are not stemmed,
-	// which would be most of the cost.
+	refined  bool // see interpret.Input
+	// hasLinks reports that schema yields the links that the index leaves out. Finding all links of a text costs several times as much as
+	// measuring it, so read looks for them only around the words that may match.
+	hasLinks bool
+	terms    map[string]termUse
+	typed    []string // each word; empty: it has been corrected, so any match counts as typed
+
+	// seconds has, for the first byte of each term in either case, the letterBit of its second one. It has all bits for bytes beyond ASCII.
 	seconds [256]uint32
-	tokens  []interpret.Token // scratch
+	thirds  [256]uint32 // see thirdsOf
+	// initials has the first letters of the terms, and beginnings caches mayMatch by the first two letters of a word.
+	initials   map[rune]bool
+	beginnings map[string]bool
+
+	known  map[string]wordUse // caches useOf
+	found  wordOrder          // of the item that is being measured
+	tokens []interpret.Token  // scratch
+}
+
+// termUse has a bit for each word of a search that a term matches, and for each word whose own term it is.
+type termUse struct{ matches, own uint64 }
+
+// wordUse has a bit for each word of a search that a word of an item matches, and for those among them that it writes as they were typed.
+type wordUse struct {
+	matches, typed uint64
+	// joins has the pairs for which it stands as a whole, as "Bluetooth" does for "blue tooth".
+	joins pairs
 }
 
 func newOrderMeter(schema *entity.Collection, analyzer *text.Analyzer, q *interpret.Query) *orderMeter {
-	m := &orderMeter{schema: schema, analyzer: analyzer, lexer: interpret.NewLexer(schema, analyzer), places: map[string]uint64{}}
+	m := &orderMeter{schema: schema, analyzer: analyzer, lexer: interpret.NewLexer(schema, analyzer), refined: q.Refined}
+	m.terms, m.known = map[string]termUse{}, map[string]wordUse{}
+	if q.Refined && schema.Analysis >= text.Version3 && !schema.Links {
+		withLinks := *schema
+		withLinks.Links = true
+		m.schema, m.hasLinks = &withLinks, true
+	}
+	for b := utf8.RuneSelf; b < len(m.seconds); b++ {
+		m.seconds[b] = math.MaxUint32
+	}
+
+	m.typed = make([]string, len(q.Words))
 	for i, w := range q.Words {
+		if len(w.Matches) > 0 && w.Matches[0].Typos == 0 {
+			m.typed[i] = w.Typed
+		}
+
 		m.expect(strings.ToLower(w.Typed))
-		m.places[w.Stem] |= 1 << i
+		m.add(w.Stem, termUse{matches: 1 << i, own: 1 << i})
 		for _, match := range w.Matches {
 			if match.Spelled || match.IsTitle() {
 				continue
@@ -92,50 +110,225 @@ func newOrderMeter(schema *entity.Collection, analyzer *text.Analyzer, q *interp
 				terms = analyzer.Term(written)
 			}
 			for term := range strings.FieldsSeq(terms) {
-				m.places[term] |= 1 << i
-				m.expect(term)
+				m.add(term, termUse{matches: 1 << i})
 			}
 		}
 	}
 	return m
 }
 
-// secondBit returns the bit of the second letter of a word; all bits if that is no ASCII character.
-func secondBit(word string) uint32 {
-	if len(word) < 2 || word[1] >= utf8.RuneSelf {
-		return math.MaxUint32
-	}
-	return 1 << (word[1] % 32)
+func (m *orderMeter) add(term string, use termUse) {
+	known := m.terms[term]
+	m.terms[term] = termUse{known.matches | use.matches, known.own | use.own}
+	m.expect(term)
 }
 
-func (m *orderMeter) expect(term string) { m.seconds[term[0]] |= secondBit(term) }
+// letterBit returns the bit for a byte of a word, which is the same in either case.
+func letterBit(b byte) uint32 { return 1 << (b % 32) }
 
-// placesOf returns a bit for each word of the text that a word of an item matches.
-func (m *orderMeter) placesOf(word string) (set uint64) {
-	if c := word[0] | 0x20; c >= 'a' && c <= 'z' && m.seconds[c]&secondBit(word) == 0 {
-		return 0
+// thirdsOf returns the letterBit of each third byte that a matching word may have after its first two. Several beginnings share one set.
+func (m *orderMeter) thirdsOf(first, second byte) *uint32 { return &m.thirds[first%32*8+second%8] }
+
+// expect notes how a word or a term in lower case begins.
+func (m *orderMeter) expect(word string) {
+	if word == "" {
+		return
 	}
-	m.tokens = m.lexer.Append(m.tokens[:0], word)
-	for _, t := range m.tokens {
-		set |= m.places[t.Term] | m.places[t.Variant]
+	first := word[0]
+	if first >= utf8.RuneSelf {
+		if m.initials == nil {
+			m.initials = map[rune]bool{}
+		}
+		initial, _ := utf8.DecodeRuneInString(word)
+		m.initials[initial] = true
+		return
 	}
-	return set
+
+	// A stemmer may have changed the last letter of a term, as in "tri" for "try".
+	seconds := uint32(math.MaxUint32)
+	switch {
+	case len(word) == 1 || word[1] >= utf8.RuneSelf:
+		for second := range byte(8) {
+			*m.thirdsOf(first, second) = math.MaxUint32
+		}
+	case len(word) <= 3 || word[2] >= utf8.RuneSelf:
+		seconds = letterBit(word[1])
+		*m.thirdsOf(first, word[1]) = math.MaxUint32
+	default:
+		seconds = letterBit(word[1])
+		*m.thirdsOf(first, word[1]) |= letterBit(word[2])
+	}
+
+	m.seconds[first] |= seconds
+	if first >= 'a' && first <= 'z' {
+		m.seconds[first-'a'+'A'] |= seconds
+	}
 }
 
-// measure gives an item a point for each word that follows its predecessor in one text, and another one if it does so directly.
-func (m *orderMeter) measure(attrs []byte) uint8 {
-	var later, next uint64
-	for value := range m.schema.Texts(attrs) {
-		var seen, last uint64
-		for start, end := range text.Places(value) {
-			if m.analyzer.Omits(value, start, end) {
-				continue
-			}
-			here := m.placesOf(value[start:end])
-			later |= here & (seen << 1)
-			next |= here & (last << 1)
-			seen, last = seen|here, here
+// measure returns the order of an item for some pairs.
+func (m *orderMeter) measure(attrs []byte, wanted pairs) wordOrder {
+	m.found = wordOrder{}
+	for value, from := range m.schema.Texts(attrs) {
+		m.read(value, m.hasLinks && !from.Title, wanted)
+		if m.found.typed&wanted == wanted {
+			break
 		}
 	}
-	return uint8(bits.OnesCount64(later) + bits.OnesCount64(next))
+	return wordOrder{m.found.later & wanted, m.found.next & wanted, m.found.typed & wanted}
+}
+
+// read notes the pairs in one text, until the wanted ones are perfect.
+func (m *orderMeter) read(value string, omitsLinks bool, wanted pairs) {
+	// These have a bit for each word of the search: that the text has so far, that its last word matches, and that this one spells.
+	var seen, last, lastTyped uint64
+	lastEnd := 0
+
+	for at := 0; m.found.typed&wanted != wanted; {
+		from, to := m.nextField(value, at)
+		if from == to {
+			return
+		}
+		if last != 0 && hasWord(value[at:from]) {
+			last, lastTyped = 0, 0
+		}
+
+		field := value[from:to]
+		if omitsLinks {
+			field = text.WithoutLinks(field)
+		}
+		for start, end := range text.Places(field) {
+			if m.analyzer.Omits(field, start, end) || m.refined && text.IsPossessive(field, start, end) {
+				lastEnd = from + end
+				continue
+			}
+
+			here := m.useOf(field[start:end])
+			m.found.later |= pairs(here.matches&(seen<<1)) | here.joins
+			m.found.next |= pairs(here.matches&(last<<1)) | here.joins
+			if both := here.typed & (lastTyped << 1); both != 0 && !endsClause(value[min(lastEnd, from+start):from+start]) {
+				m.found.typed |= pairs(both)
+			}
+			seen, last, lastTyped, lastEnd = seen|here.matches, here.matches, here.typed, from+end
+		}
+		at = to
+	}
+}
+
+func hasWord(s string) bool {
+	for range text.Places(s) {
+		return true
+	}
+	return false
+}
+
+// endsClause reports whether the text between two words separates them, as in "in part. Time" but not in "node.js".
+func endsClause(gap string) bool {
+	return len(gap) > 1 && strings.ContainsAny(gap, ".,;:!?()|")
+}
+
+// spelledBy returns those of the words that a word of an item matches which it also writes as they were typed. The last one may go on.
+func (m *orderMeter) spelledBy(word string, matched uint64) (spelled uint64) {
+	for ; matched != 0; matched &= matched - 1 {
+		i := bits.TrailingZeros64(matched)
+		typed, written := m.typed[i], word
+		if i == len(m.typed)-1 {
+			written = word[:min(len(word), len(typed))]
+		}
+		if typed == "" || strings.EqualFold(written, typed) {
+			spelled |= 1 << i
+		}
+	}
+	return spelled
+}
+
+// nextField returns the range of the first part of s between spaces in which a word may match, from a space or the beginning on. The range
+// is empty if there is none.
+func (m *orderMeter) nextField(s string, start int) (from, to int) {
+	for at := start; at < len(s); at++ {
+		if m.seconds[s[at]]&letterBit(byteAt(s, at+1)) == 0 || !m.mayBeginAt(s, at) {
+			continue
+		}
+
+		from, to = start+strings.LastIndexByte(s[start:at], ' ')+1, len(s)
+		if length := strings.IndexByte(s[at:], ' '); length >= 0 {
+			to = at + length
+		}
+		return from, to
+	}
+	return 0, 0
+}
+
+// mayBeginAt reports whether a matching word may begin at a byte of s that has passed m.seconds.
+func (m *orderMeter) mayBeginAt(s string, at int) bool {
+	first, second, third := s[at], byteAt(s, at+1), byteAt(s, at+2)
+	if first|second|third >= utf8.RuneSelf {
+		return true
+	}
+	isWithinWord := at > 0 && isLowerCase(first) && isLowerCase(s[at-1]|0x20)
+	return !isWithinWord && *m.thirdsOf(first, second)&letterBit(third) != 0
+}
+
+// byteAt returns a byte of s, or a space beyond its end.
+func byteAt(s string, at int) byte {
+	if at >= len(s) {
+		return ' '
+	}
+	return s[at]
+}
+
+func isLowerCase(b byte) bool { return b >= 'a' && b <= 'z' }
+
+// useOf returns what a word of an item is to the search.
+func (m *orderMeter) useOf(word string) wordUse {
+	if word[0] >= utf8.RuneSelf && !m.mayMatch(word) {
+		return wordUse{}
+	}
+	here, isKnown := m.known[word]
+	if isKnown {
+		return here
+	}
+
+	m.tokens = m.lexer.Append(m.tokens[:0], word)
+	for _, t := range m.tokens {
+		use := m.terms[t.Term]
+		if t.Variant != t.Term {
+			variant := m.terms[t.Variant]
+			use = termUse{use.matches | variant.matches, use.own | variant.own}
+		}
+
+		// The word "car" matches both words of "car ca", and is only the first one.
+		if m.refined {
+			here.joins |= pairs(use.matches & ((here.matches | use.matches&^use.own) << 1))
+		}
+		here.matches |= use.matches
+	}
+
+	here.typed = m.spelledBy(word, here.matches)
+	if len(m.known) < knownWords {
+		m.known[strings.Clone(word)] = here
+	}
+	return here
+}
+
+// arabicArticle is optional, so a word that begins with it may have a term with any initial.
+const arabicArticle = "ال"
+
+// mayMatch reports whether a word that begins beyond ASCII has the initial of a term.
+func (m *orderMeter) mayMatch(word string) bool {
+	// The second character may be an accent of the first one.
+	_, first := utf8.DecodeRuneInString(word)
+	_, second := utf8.DecodeRuneInString(word[first:])
+	beginning := word[:first+second]
+	if may, known := m.beginnings[beginning]; known {
+		return may
+	}
+
+	plain := m.analyzer.Fold(beginning)
+	initial, _ := utf8.DecodeRuneInString(plain)
+	may := strings.HasPrefix(arabicArticle, plain) || m.initials[initial] || initial < utf8.RuneSelf && m.seconds[initial] != 0
+	if m.beginnings == nil {
+		m.beginnings = map[string]bool{}
+	}
+	m.beginnings[strings.Clone(beginning)] = may
+	return may
 }

@@ -1,7 +1,6 @@
 package selection
 
 import (
-	"math/bits"
 	"slices"
 
 	"github.com/tidaldb/tidal/daemon/query/corpus"
@@ -57,32 +56,11 @@ func mostWords(c *corpus.Corpus, q *interpret.Query, t Tiers) (items text.Set, w
 
 	// The highest count has each bit, from the top one down, that any of the remaining items has.
 	items = c.CopySet(t.Several)
-	for bit, digit := range slices.Backward(countWords(c, q)) {
+	for bit, digit := range slices.Backward(countWords(c, q.Postings())) {
 		if items.Meets(digit) {
 			items.Keep(digit)
 			words |= 1 << bit
 		}
 	}
 	return items, words
-}
-
-// countWords returns how many words each item has, as a bit-sliced index (P. O'Neil and D. Quass, 1997): set i has the items whose count
-// has bit i.
-func countWords(c *corpus.Corpus, q *interpret.Query) []text.Set {
-	digits := make([]text.Set, bits.Len(uint(len(q.Words))))
-	for i := range digits {
-		digits[i] = c.NewSet()
-	}
-
-	carries := c.NewSet() // No count overflows, so the last digit leaves it empty.
-	for n, w := range q.Words {
-		w.Postings.AddTo(carries)
-		for _, digit := range digits[:bits.Len(uint(n+1))] {
-			for i, carry := range carries {
-				carries[i] = digit[i] & carry
-				digit[i] ^= carry
-			}
-		}
-	}
-	return digits
 }

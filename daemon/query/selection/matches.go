@@ -117,13 +117,13 @@ func (t Tiers) complete() Tiers {
 // Matches is the selected items that have words of a text. Callers must not change its sets.
 type Matches struct {
 	Tiers
-	// Items is the size of Any, and Complete that of All.
+	// Items is the size of Any, and Complete that of All. Complete is 0 if the matches have been relaxed.
 	Items, Complete int
 
 	// Set has the items that counts, facets and sorted lists describe. It is All, unless that is empty and the matches have been relaxed.
 	Set   text.Set
 	Count int // of Set
-	// Leading has the items that precede all others by relevance. It is Set or All.
+	// Leading has the items that precede all others by relevance. It is All, Set, or a part of Set.
 	Leading text.Set
 	Relaxed Relaxation
 
@@ -188,10 +188,19 @@ func (m *Matches) Unfiltered() (Tiers, error) {
 	return m.visible.among(s), nil
 }
 
+// Unanticipated returns the tiers that the items of t have without the anticipated terms of the query.
+func (m *Matches) Unanticipated(t Tiers) Tiers {
+	q := m.query.Unanticipated()
+	if q == m.query {
+		return t
+	}
+	return tiersOf(m.index.Corpus, q).among(Exactly(m.index.Corpus, t.Any))
+}
+
 // with returns m with another Set, whose items have a grade. See Relaxation.
 func (m *Matches) with(items text.Set, grade, unfiltered int) *Matches {
 	relaxed := *m
-	relaxed.Set, relaxed.Count = items, items.Len()
+	relaxed.Set, relaxed.Count, relaxed.Complete = items, items.Len(), 0
 	relaxed.Relaxed = Relaxation{Selected: grade, Unfiltered: unfiltered}
 	if relaxed.Count > 0 {
 		relaxed.Relaxed.Dropped = lacking(m.index.Corpus, m.query, items, false)

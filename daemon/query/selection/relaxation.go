@@ -6,13 +6,14 @@ import (
 	"slices"
 
 	"github.com/tidaldb/tidal/daemon/entity"
+	"github.com/tidaldb/tidal/daemon/postings/list"
 	"github.com/tidaldb/tidal/daemon/query/corpus"
 	"github.com/tidaldb/tidal/daemon/query/interpret"
 	"github.com/tidaldb/tidal/daemon/text"
 )
 
-// If no item has all words of a text, the matches are the items with the words of the best one. The best item is that with the highest
-// score, so matching and ranking have one definition of it, and a word weighs in both by its rarity.
+// If no item has all words of a text, the matches are the items with the words of the best one, and those with more words than it has. The
+// best item is that with the highest score, so matching and ranking have one definition of it, and a word weighs in both by its rarity.
 
 // The grades of matches. Those of the shards with the highest one are the matches of a collection.
 const (
@@ -21,6 +22,10 @@ const (
 	gradeBest
 	gradeComplete
 )
+
+// maxKeywords is the most words that a text may have, without the small ones, for all of its matches to precede the other items. A longer
+// text is a sentence, of which long items have many words by chance. Those items count as matches, but are ranked by their scores alone.
+const maxKeywords = 5
 
 // Relaxation says how good the matches are. Members exchange it as JSON, so the names of its fields never change.
 type Relaxation struct {
@@ -124,18 +129,49 @@ func (m *Matches) graded(grade int) *Matches {
 	return &complete
 }
 
-// WithWordsOf returns m with the items that have the words of the best ones. Those without the filter decide, or adding a filter could
+// WithWordsOf returns m with the items that are as good as the best ones. Those without the filter decide, or adding a filter could
 // raise the count. If it has removed them all, the others are only partial matches; see query.SearchResult.Settle.
 func (m *Matches) WithWordsOf(best Bests) *Matches {
-	if items := best.Unfiltered.Having(m.index.Corpus, m.query, m.Any); !items.IsEmpty() {
+	if items, leading := m.asGoodAs(best.Unfiltered); !items.IsEmpty() {
 		relaxed := m.with(items, gradeBest, gradeBest)
-		relaxed.Leading = items
+		relaxed.Leading = leading
 		return relaxed
 	}
-	if items := best.Selected.Having(m.index.Corpus, m.query, m.Any); !items.IsEmpty() {
+	if items, _ := m.asGoodAs(best.Selected); !items.IsEmpty() {
 		return m.with(items, gradeLeft, gradeBest)
 	}
 	return m
+}
+
+// asGoodAs returns a new set of the items that have the words of any of the best ones, or more words than it has. Otherwise the one item
+// with a rare word would displace all that have two common ones. leading has those of them that precede all other items.
+func (m *Matches) asGoodAs(best Best) (items, leading text.Set) {
+	having := best.Having(m.index.Corpus, m.query, m.Any)
+	if !m.query.Refined || m.Several.IsEmpty() {
+		return having, having
+	}
+
+	var counting []list.Word
+	for _, w := range m.query.Words {
+		if !w.Small {
+			counting = append(counting, w.Postings)
+		}
+	}
+	fewest := len(counting)
+	for _, words := range best.Words {
+		fewest = min(fewest, bits.OnesCount64(uint64(words)))
+	}
+
+	// An item with all words has those of the best one anyway.
+	if fewest+1 >= len(counting) {
+		return having, having
+	}
+	items = withMoreWords(m.index.Corpus, counting, fewest, m.Several)
+	items.AddAll(having)
+	if len(counting) > maxKeywords {
+		return items, having
+	}
+	return items, items
 }
 
 // lacking returns the places of the words that any of some items lacks. areComplete says that only small words can be.
