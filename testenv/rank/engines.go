@@ -149,7 +149,7 @@ func (t *tidal) embed(vectors [][]byte) error {
 }
 
 func (t *tidal) search(text string, _ bool) ([]string, error) {
-	ids, _, err := t.ask(query.SearchRequest{Text: text, Limit: 10, Stepwise: true})
+	ids, _, err := t.ask(query.SearchRequest{Text: text, Limit: 10})
 	return ids, err
 }
 
@@ -158,7 +158,7 @@ func (t *tidal) passing(checks []check) (share float64, _ error) {
 	const pageSize = 20
 	passed := 0
 	for _, c := range checks {
-		r := query.SearchRequest{Limit: pageSize, Stepwise: true}
+		r := query.SearchRequest{Limit: pageSize}
 		r.SetInput(c.text)
 		page, matches, err := t.ask(r)
 		if _, refused := errors.AsType[api.ClientError](err); err != nil && !refused {
@@ -180,7 +180,7 @@ func (t *tidal) near(v []byte) ([]string, error) {
 func (t *tidal) ask(r query.SearchRequest) (ids []string, matches int, err error) {
 	view := t.store.NewView()
 	defer func() { err = errors.Join(err, view.Close()) }()
-	r.Collection = command.DefaultCollection
+	r.Collection, r.Stepwise, r.Refined = command.DefaultCollection, true, true
 	found, err := querytest.Search(view, r)
 	for _, h := range found.Hits {
 		ids = append(ids, h.ID)

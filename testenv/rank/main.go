@@ -1,12 +1,14 @@
 // Command rank measures how well Tidal finds and recommends things:
 //
-//	go -C testenv/rank run . [-compare] DIRECTORY
+//	go -C testenv/rank run . [-compare] [-texts] DIRECTORY
 //
 // DIRECTORY has judged data, which is not part of this repository: scifact/ with corpus.jsonl.gz, queries.tsv and qrels.tsv
 // of the BEIR test set, ml-latest-small/ with movies.csv.gz and ratings.csv.gz of MovieLens, and events/ with
 // online-retail.csv.gz and deskdrop.csv.gz. The exit status is 1 if a figure is below its floor, or if the data is missing or malformed.
 // The command calls the packages of the daemon in its own
 // process, and prints the same figures in every run.
+//
+// With -texts it measures only the searches by text, which take less than half of the time.
 //
 // With -compare it also measures the quality of bleve, and the processor time of both engines. That takes several minutes, and
 // those figures vary between runs and have no floors.
@@ -33,6 +35,9 @@ const (
 	prefixFloor    = 0.883
 	titleFloor     = 0.99
 	keystrokeFloor = 0.99
+	phraseFloor    = 0.97
+	rareWordFloor  = 1
+	splitWordFloor = 1
 	feedFloor      = 0.155
 	vectorFloor    = 0.995
 
@@ -44,18 +49,19 @@ const (
 
 func main() {
 	compare := flag.Bool("compare", false, "also measure bleve, and the processor time of both engines")
+	onlyTexts := flag.Bool("texts", false, "measure only the searches by text")
 	flag.Parse()
 	if flag.NArg() != 1 {
 		fmt.Fprintln(os.Stderr, "want one argument: the directory with the judged data")
 		os.Exit(64)
 	}
-	if err := run(flag.Arg(0), *compare); err != nil {
+	if err := run(flag.Arg(0), *compare, *onlyTexts); err != nil {
 		fmt.Fprintln(os.Stderr, err)
 		os.Exit(1)
 	}
 }
 
-func run(dir string, compare bool) error {
+func run(dir string, compare, onlyTexts bool) error {
 	data, err := load(dir)
 	if err != nil {
 		return fmt.Errorf("read the judged data: %w", err)
@@ -67,12 +73,19 @@ func run(dir string, compare bool) error {
 		t.search("film by a title with one typo, MRR@10", typoFloor, data.films, misspelt(data.films), true, reciprocal),
 		t.search("film by the first 60 % of its title, MRR@10", prefixFloor, data.films, begun(data.films), false, reciprocal),
 		t.keystrokes("film by an unfinished word with a typo, on the first page", keystrokeFloor, data.films),
+		t.splitWords(data.films),
+		t.severalWords(data.abstracts),
 		t.shop(),
-		t.feeds(feedFloor, data.people),
-		t.traffic(data.retail, retailFeedFloor, retailLikeFloor),
-		t.traffic(data.deskDrop, deskDropFeedFloor, deskDropLikeFloor),
-		t.vectors(vectorFloor),
 	)
+	if !onlyTexts {
+		err = errors.Join(
+			err,
+			t.feeds(feedFloor, data.people),
+			t.traffic(data.retail, retailFeedFloor, retailLikeFloor),
+			t.traffic(data.deskDrop, deskDropFeedFloor, deskDropLikeFloor),
+			t.vectors(vectorFloor),
+		)
+	}
 	if compare {
 		err = errors.Join(err, t.speed(data.abstracts, data.claims))
 	}

@@ -22,7 +22,7 @@ func TestQuality_FailsBelowTheFloor(t *testing.T) {
 }
 
 func TestRun_FailsWithoutData(t *testing.T) {
-	if err := run(t.TempDir(), false); err == nil || !strings.Contains(err.Error(), "corpus.jsonl.gz") {
+	if err := run(t.TempDir(), false, false); err == nil || !strings.Contains(err.Error(), "corpus.jsonl.gz") {
 		t.Errorf("run = %v, want an error that names the missing file", err)
 	}
 }

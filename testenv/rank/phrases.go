@@ -1,0 +1,154 @@
+package main
+
+import (
+	"fmt"
+	"slices"
+	"strings"
+	"unicode"
+
+	"github.com/tidaldb/tidal/daemon/filter"
+	"github.com/tidaldb/tidal/daemon/query"
+)
+
+// This file measures searches of several words: their order in the items, a rare word among them, and a word that is typed as two.
+
+// phrases consist of words that the abstracts of SciFact mostly have apart.
+var phrases = []string{
+	"blood pressure", "side effects", "cell death", "risk factor", "long term", "heart rate", "weight loss", "primary care", "control group",
+	"growth rate", "public health", "early life", "high dose", "time course", "case report", "gene therapy", "white blood", "health system",
+	"drug use", "protein level", "first line", "low risk", "human brain", "quality of life", "type 2 diabetes",
+}
+
+// wordsOf returns the words of a text in lower case, each between spaces.
+func wordsOf(text string) string {
+	words := strings.FieldsFunc(strings.ToLower(text), func(r rune) bool { return !unicode.IsLetter(r) && !unicode.IsDigit(r) })
+	return " " + strings.Join(words, " ") + " "
+}
+
+// severalWords measures searches for phrases in some documents, with and without a rare word.
+func (t *table) severalWords(documents []document) error {
+	e, err := openTidal()
+	if err != nil {
+		return err
+	}
+	defer func() { _ = e.close() }() // Its data is thrown away.
+	if err := e.add(documents); err != nil {
+		return err
+	}
+
+	filled, places, err := e.placesWithPhrase(documents, phrases)
+	if err != nil {
+		return err
+	}
+	what := fmt.Sprintf("the first five results have the phrase, SciFact, %d of %d places", filled, places)
+	t.quality(what, phraseFloor, float64(filled)/float64(places), "")
+
+	checks, err := e.withRareWords(phrases)
+	if err != nil {
+		return err
+	}
+	share, err := e.passing(checks)
+	if err == nil {
+		t.quality("a rare word takes no match from the other words, SciFact", rareWordFloor, share, "")
+	}
+	return err
+}
+
+// placesWithPhrase returns how many of the first five results for each phrase have it, and how many could. Its last word may go on, as
+// in a plural.
+func (t *tidal) placesWithPhrase(documents []document, phrases []string) (filled, places int, _ error) {
+	const firstPlaces = 5
+	texts := make([]string, len(documents))
+	for i, d := range documents {
+		texts[i] = wordsOf(d.Title) + wordsOf(d.Text)
+	}
+
+	for _, phrase := range phrases {
+		having := map[string]bool{}
+		for i, text := range texts {
+			if strings.Contains(text, " "+phrase) {
+				having[documents[i].ID] = true
+			}
+		}
+		found, err := t.search(phrase, false)
+		if err != nil {
+			return 0, 0, fmt.Errorf("search for %q: %w", phrase, err)
+		}
+
+		places += min(len(having), firstPlaces)
+		for _, id := range found[:min(len(found), firstPlaces)] {
+			if having[id] {
+				filled++
+			}
+		}
+	}
+	return filled, places, nil
+}
+
+// withRareWords returns checks that a phrase keeps its matches after a rare word whose items have no word of the phrase.
+func (t *tidal) withRareWords(phrases []string) (all []check, _ error) {
+	for _, phrase := range phrases {
+		_, alone, err := t.ask(query.SearchRequest{Text: phrase})
+		if err != nil {
+			return nil, err
+		}
+
+		for _, rare := range []string{"honey", "tattoo", "volcanic", "chocolate", "submarine", "orchid"} {
+			meets, err := t.meetsAny(rare, strings.Fields(phrase))
+			if err != nil {
+				return nil, err
+			}
+			if !meets {
+				all = append(all, check{text: rare + " " + phrase, holds: func(_ []string, matches int) bool { return matches >= alone }})
+			}
+		}
+	}
+	return all, nil
+}
+
+// meetsAny reports whether an item has a word together with any of some others.
+func (t *tidal) meetsAny(word string, others []string) (bool, error) {
+	for _, other := range others {
+		_, matches, err := t.ask(query.SearchRequest{Text: word + " " + other, AllWords: true})
+		if err != nil || matches > 0 {
+			return true, err
+		}
+	}
+	return false, nil
+}
+
+// splitWords measures how often a film remains a match while a long word of its title is typed as two.
+func (t *table) splitWords(films []document) error {
+	const everyFilm = 10
+	e, err := openTidal()
+	if err != nil {
+		return err
+	}
+	defer func() { _ = e.close() }() // Its data is thrown away.
+	if err := e.add(films); err != nil {
+		return err
+	}
+
+	kept, typed := 0, 0
+	for group := range slices.Chunk(films, everyFilm) {
+		film := group[0]
+		at := slices.IndexFunc(strings.Fields(wordsOf(film.Title)), longWord.MatchString)
+		if at < 0 {
+			continue
+		}
+
+		word := []rune(strings.Fields(wordsOf(film.Title))[at])
+		half := len(word) / 2
+		for end := half + 1; end <= len(word); end++ {
+			text := string(word[:half]) + " " + string(word[half:end])
+			_, matches, err := e.ask(query.SearchRequest{Text: text, Filter: filter.Filter{{Attribute: filter.ID, Values: []string{film.ID}}}})
+			if err != nil {
+				return fmt.Errorf("search for %q: %w", text, err)
+			}
+			kept += matches
+			typed++
+		}
+	}
+	t.quality("a film matches while a word of its title is typed as two", splitWordFloor, float64(kept)/float64(typed), "")
+	return nil
+}
