@@ -51,14 +51,13 @@ func (e *expander) withAnticipated(i int, all []Term) (_ []Term, err error) {
 	return append(all, anticipated...), nil
 }
 
-// uncorrected returns a new slice of the terms that are no corrections.
-func uncorrected(terms []Term) (exact []Term) {
-	for _, t := range terms {
-		if t.Typos == 0 {
-			exact = append(exact, t)
-		}
+// uncorrected returns the terms that are no corrections. The result may be the same slice.
+func uncorrected(terms []Term) []Term {
+	isCorrection := func(t Term) bool { return t.Typos > 0 }
+	if !slices.ContainsFunc(terms, isCorrection) {
+		return terms
 	}
-	return exact
+	return slices.DeleteFunc(slices.Clone(terms), isCorrection)
 }
 
 // begunTogether returns the terms of the words that begin with the last words of the text, if those are written as one.
@@ -157,15 +156,15 @@ func (d *dictionary) havingBegunHalves(left, beginning string) (text.Set, error)
 
 // cutAnticipated separates the anticipated terms of a word from its own ones. It changes the slice.
 func cutAnticipated(all []Term) (own, anticipated []Term) {
-	own = all[:0]
-	for _, t := range all {
-		if t.Anticipated {
-			anticipated = append(anticipated, t)
-		} else {
-			own = append(own, t)
+	for i := range all {
+		if all[i].Anticipated {
+			anticipated = append(anticipated, all[i])
 		}
 	}
-	return own, anticipated
+	if len(anticipated) == 0 {
+		return all, nil
+	}
+	return slices.DeleteFunc(all, func(t Term) bool { return t.Anticipated }), anticipated
 }
 
 // chooseAnticipated returns those of the anticipated terms of a word that are searched beside its own ones.

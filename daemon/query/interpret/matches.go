@@ -61,18 +61,31 @@ func weigh(terms []Term, stats text.Stats, shareOf func(*Term) uint64) []Match {
 	}
 
 	var scores *[256]uint32
+	var full [256]uint32 // for a whole share
 	for i := range matches {
 		m := &matches[i]
 		m.frequency = uint64(items)
 		if m.Typos == 0 {
 			m.frequency = uint64(uncorrected)
 		}
+		if i == 0 || m.frequency != matches[i-1].frequency {
+			full = stats.Scores(m.frequency, text.Full)
+		}
 		if i == 0 || m.share != matches[i-1].share || m.Typos != matches[i-1].Typos {
-			scores = stats.MatchScores(m.frequency, m.share)
+			scores = shareOfScores(&full, m.share)
 		}
 		m.Scores = scores
 	}
 	return matches
+}
+
+// shareOfScores returns text.Stats.MatchScores, given the scores for a whole share. It saves a division for each of them.
+func shareOfScores(full *[256]uint32, share uint64) *[256]uint32 {
+	var scores [256]uint32
+	for i, score := range full {
+		scores[i] = max(uint32(uint64(score)*share/text.Full), 1)
+	}
+	return &scores
 }
 
 // surePostings returns Word.Sure.
