@@ -23,6 +23,12 @@ const (
 	anticipatedHalvesWeight = 250
 )
 
+// begunTerms is a result of begunTogether.
+type begunTerms struct {
+	terms   []Term
+	isKnown bool
+}
+
 // withAnticipated adds the anticipated terms of word i.
 func (e *expander) withAnticipated(i int, all []Term) (_ []Term, err error) {
 	last := len(e.words) - 1
@@ -39,7 +45,7 @@ func (e *expander) withAnticipated(i int, all []Term) (_ []Term, err error) {
 	}
 
 	for first := max(len(e.words)-text.MaxJoined, 0); first <= min(i, last-1); first++ {
-		longer, err := e.begunTogether(e.words[first:])
+		longer, err := e.begunFrom(first)
 		if err != nil {
 			return nil, err
 		}
@@ -58,6 +64,16 @@ func uncorrected(terms []Term) []Term {
 		return terms
 	}
 	return slices.DeleteFunc(slices.Clone(terms), isCorrection)
+}
+
+// begunFrom returns begunTogether for the words from one on, which each of them needs.
+func (e *expander) begunFrom(first int) (_ []Term, err error) {
+	begun := &e.begun[len(e.words)-1-first]
+	if !begun.isKnown {
+		begun.terms, err = e.begunTogether(e.words[first:])
+		begun.isKnown = err == nil
+	}
+	return begun.terms, err
 }
 
 // begunTogether returns the terms of the words that begin with the last words of the text, if those are written as one.

@@ -23,6 +23,8 @@ type expander struct {
 	unweighted bool             // see Input.Unweighted
 	refined    bool             // see Input.Refined
 	synonyms   map[int][]string // by the place of a word
+
+	begun [text.MaxJoined]begunTerms // by how many words precede the last one
 }
 
 // newExpander divides a text into its words. Errors: those of the store.

@@ -3,6 +3,7 @@ package rank
 import (
 	"iter"
 	"slices"
+	"sort"
 
 	"github.com/tidaldb/tidal/daemon/entity"
 	"github.com/tidaldb/tidal/daemon/query/columns"
@@ -51,6 +52,9 @@ func (p *podium) mayEnter(c candidate, rank entity.Mass) bool {
 
 // promote moves c, which has not been raised yet, to the place that its rank gives it.
 func (p *podium) promote(c candidate, rank entity.Mass) {
+	if rank == (entity.Mass{}) {
+		return
+	}
 	raised := p.raise(c, rank)
 	if raised == c || raised.compare(p.last()) >= 0 {
 		return
@@ -74,12 +78,9 @@ func (r *relevance) withPopularity(byText []candidate, places int) []candidate {
 	}
 
 	first := byText[:min(len(byText), popularText)]
-	numbers := make([]uint32, 0, len(first))
-	for _, c := range first {
-		if !p.mayEnter(c, p.most) {
-			break
-		}
-		numbers = append(numbers, c.number)
+	numbers := make([]uint32, sort.Search(len(first), func(i int) bool { return !p.mayEnter(first[i], p.most) }))
+	for i := range numbers {
+		numbers[i] = first[i].number
 	}
 	for i, rank := range r.index.Columns.Scores.Ranks(numbers) {
 		p.promote(first[i], rank)
