@@ -18,9 +18,12 @@ const (
 	// Version3 leaves out markup, links and possessives, and indexes titles as a whole and as they are written. It needs the capability
 	// titles.
 	Version3
+	// Version4 reads Markdown beside HTML and hides only complete markup, leaves out times, and indexes the parts of names and long numbers
+	// without their separators. It needs the capability prose.
+	Version4
 
 	// Latest is the version of new collections.
-	Latest = Version3
+	Latest = Version4
 )
 
 // Number returns the number by which users know v, from 1.
@@ -142,7 +145,9 @@ func (a *Analyzer) stemmed(word string) []byte {
 		return term
 	}
 	a.fold = appendPlain(a.fold[:0], word)
-	if a.stem != nil && len(a.fold) > 0 && a.fold[0] < utf8.RuneSelf && !slices.ContainsFunc(a.fold, isDigit) {
+	if a.later != nil {
+		a.laterTerm(word)
+	} else if a.stem != nil && len(a.fold) > 0 && a.fold[0] < utf8.RuneSelf && !slices.ContainsFunc(a.fold, isDigit) {
 		if isASCII(word) {
 			a.env.SetCurrent(string(a.fold))
 		} else {
@@ -162,6 +167,9 @@ func (a *Analyzer) Term(word string) string { return string(a.stemmed(word)) }
 // Variant returns a second term of a word in version 2; empty: it has none. It is the term of the word as it is typed without
 // accents, which a stemmer may cut elsewhere, or without the Arabic article. Items and queries both have it.
 func (a *Analyzer) Variant(word string) string {
+	if a.later != nil {
+		return a.laterVariant(word)
+	}
 	if isASCII(word) {
 		return ""
 	}

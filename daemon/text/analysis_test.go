@@ -15,7 +15,7 @@ func TestVersion2_IsFrozen(t *testing.T) {
 	const sample = "Running Spider-Man's KT-204-DRE 1,000 2.5 C# C++ información Häuser continuât abbandonò kylässä informações kærligheden " +
 		"İSTANBUL ＳＯＮＹ ภาษาไทย ລາວ ខ្មែរ စကား 千と千尋 ｺﾞｼﾞﾗ 기생충 보다 الْمَدْرَسَة ٩٩ שָׁלוֹם Ёлка"
 	var b strings.Builder
-	for _, language := range Languages() {
+	for _, language := range EarlyLanguages() {
 		var d Document
 		d.AddText(NewAnalyzerOf(language, Version2), sample, 3)
 		terms, err := DecodeTerms(nil, d.Encode())

@@ -13,6 +13,8 @@ const (
 	MaxJoined = 6
 	// nameWords is how many words at the beginning of a name are joined with their neighbours across spaces.
 	nameWords = 16
+	// emphasis may end within a word of Markdown, as in "**W**ool".
+	emphasis = "**"
 )
 
 // Form is a term of version 2 beside those of words: a word as it was written, if its stem is another text, or several
@@ -110,7 +112,10 @@ func (d *Document) addText2(a *Analyzer, s string, weight int) {
 		if !a.Omits(s, t.start, t.end) {
 			d.addWord(a, word, plain, weight)
 		}
-		connected := gap != " " && connects(gap)
+		if a.mayHavePairs(word) {
+			d.addPairs(a, word, plain, weight)
+		}
+		connected := gap != " " && (connects(gap) || a.version >= Version4 && gap == emphasis)
 		joins := connected || weight > 1 && count <= nameWords && len(gap) <= 3
 		if len(previous) == 0 || len(plain) == 0 {
 			connected, joins = false, false
@@ -129,6 +134,7 @@ func (d *Document) addText2(a *Analyzer, s string, weight int) {
 		before, previous, plain = t, plain, previous
 	}
 	endChain()
+	d.addNumbers(a, s, weight)
 }
 
 // addWord adds the terms of a word, which is plain if it is folded.

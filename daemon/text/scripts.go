@@ -123,7 +123,7 @@ func appendVariant(b []byte, r rune) []byte {
 	return utf8.AppendRune(b, r)
 }
 
-// lowered returns word as stemmers expect it: in lower case, with the accents of Latin-1, which has the letters of all Languages.
+// lowered returns word as stemmers expect it: in lower case, with the accents of Latin-1, which has the letters of EarlyLanguages.
 func lowered(word string) string {
 	var letters []rune
 	for _, r := range composed(word) {

@@ -41,10 +41,13 @@ const maxWordBytes = 64
 
 // Languages returns the languages that an Analyzer supports, sorted.
 func Languages() []string {
-	return []string{"danish", "dutch", "english", "finnish", "french", "german", "italian", NoLanguage, "norwegian", "portuguese", "spanish", "swedish"}
+	return []string{
+		"arabic", "danish", "dutch", "english", "finnish", "french", "german", "hungarian", "irish", "italian", NoLanguage, "norwegian",
+		"portuguese", "romanian", "russian", "spanish", "swedish", "tamil", "turkish",
+	}
 }
 
-// stemmer returns the stemmer of a language; nil: it has none.
+// stemmer returns the stemmer of one of EarlyLanguages; nil: it has none.
 func stemmer(language string) func(*snowballstem.Env) bool {
 	switch language {
 	case "danish":
@@ -77,6 +80,7 @@ func stemmer(language string) func(*snowballstem.Env) bool {
 type Analyzer struct {
 	version Version
 	stem    func(*snowballstem.Env) bool
+	later   *laterLanguage // instead of stem
 	env     *snowballstem.Env
 	known   known
 	fold    []byte // scratch
@@ -84,7 +88,7 @@ type Analyzer struct {
 
 // NewAnalyzer returns an Analyzer of Version1 for a language, one of Languages.
 func NewAnalyzer(language string) *Analyzer {
-	return &Analyzer{stem: stemmer(language), env: snowballstem.NewEnv("")}
+	return &Analyzer{stem: stemmer(language), later: laterLanguages[language], env: snowballstem.NewEnv("")}
 }
 
 // Terms returns the words of s as they are written (in version 1 composed), each with its term. s is valid UTF-8.
@@ -204,6 +208,9 @@ func compose(first, second rune) (whole rune, ok bool) {
 }
 
 func (a *Analyzer) term(word string) []byte {
+	if a.later != nil {
+		return a.stemmed(word)
+	}
 	if a.stem == nil {
 		return a.folded(word)
 	}

@@ -57,7 +57,7 @@ func TestAnalyzer_FindsWords(t *testing.T) {
 func TestAnalyzer_IsFrozen(t *testing.T) {
 	t.Parallel()
 	var b strings.Builder
-	for _, language := range Languages() {
+	for _, language := range EarlyLanguages() {
 		fmt.Fprintf(&b, "%s: %s\n", language, terms(NewAnalyzer(language), samples))
 	}
 	letters := uint64(14695981039346656037)

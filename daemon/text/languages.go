@@ -1,0 +1,152 @@
+package text
+
+import (
+	"slices"
+	"strings"
+	"unicode/utf8"
+
+	"github.com/blevesearch/snowballstem"
+	"github.com/blevesearch/snowballstem/arabic"
+	"github.com/blevesearch/snowballstem/hungarian"
+	"github.com/blevesearch/snowballstem/irish"
+	"github.com/blevesearch/snowballstem/romanian"
+	"github.com/blevesearch/snowballstem/russian"
+	"github.com/blevesearch/snowballstem/tamil"
+	"github.com/blevesearch/snowballstem/turkish"
+)
+
+// This file has the languages that came with version 4 of the analysis, and is frozen like it. Their stemmers need letters that folding
+// removes. A word of theirs has the same term in every version, so a collection can change its language and its version in any order.
+
+// laterLanguage is a language whose letters are not all in Latin-1.
+type laterLanguage struct {
+	stem func(*snowballstem.Env) bool
+	// letter returns r as the stemmer expects it; 0: r is folded.
+	letter func(r rune) rune
+	// mutates says that the stemmer removes letters from the beginning of a word, as those of "mbád".
+	mutates bool
+}
+
+var laterLanguages = map[string]*laterLanguage{
+	"arabic":    {stem: arabic.Stem, letter: between('ء', 'ي')},
+	"hungarian": {stem: hungarian.Stem, letter: replacing("áéíóöőúüűÁÉÍÓÖŐÚÜŰ", "áéíóöőúüűáéíóöőúüű")},
+	"irish":     {stem: irish.Stem, letter: replacing("áéíóúÁÉÍÓÚ", "áéíóúáéíóú"), mutates: true},
+	// The stemmer has the cedilla where today's texts have the comma.
+	"romanian": {stem: romanian.Stem, letter: replacing("ăâîşţșțĂÂÎŞŢȘȚ", "ăâîşţşţăâîşţşţ")},
+	"russian":  {stem: russian.Stem, letter: russianLetter},
+	"tamil":    {stem: tamil.Stem, letter: between(0xb82, 0xbd7)},
+	"turkish":  {stem: turkish.Stem, letter: replacing("çğıöşüÇĞIİÖŞÜ", "çğıöşüçğıiöşü")},
+}
+
+// IsLaterLanguage reports whether one of Languages came with version 4 of the analysis, and so needs its capability.
+func IsLaterLanguage(language string) bool { return laterLanguages[language] != nil }
+
+// EarlyLanguages returns the other Languages.
+func EarlyLanguages() []string { return slices.DeleteFunc(Languages(), IsLaterLanguage) }
+
+// KeepsInitials reports whether each word that begins with a letter from a to z has a term that begins with the same one.
+func (a *Analyzer) KeepsInitials() bool { return a.later == nil || !a.later.mutates }
+
+func between(first, last rune) func(rune) rune {
+	return func(r rune) rune {
+		if r < first || r > last {
+			return 0
+		}
+		return r
+	}
+}
+
+// replacing returns a function that replaces each letter of from by the one at the same place in to.
+func replacing(from, to string) func(rune) rune {
+	written, expected := []rune(from), []rune(to)
+	return func(r rune) rune {
+		if i := slices.Index(written, r); i >= 0 {
+			return expected[i]
+		}
+		return 0
+	}
+}
+
+// russianLetter leaves "ё" to the folding, which makes it the "е" that most writers use.
+func russianLetter(r rune) rune {
+	switch {
+	case r >= 'а' && r <= 'я':
+		return r
+	case r >= 'А' && r <= 'Я':
+		return r + ('а' - 'А')
+	}
+	return 0
+}
+
+// laterAccents has for each combining accent the letters that take it in the later languages, and the results.
+var laterAccents = map[rune]func(base rune) rune{
+	0x301: replacing("aeiouAEIOU", "áéíóúÁÉÍÓÚ"),
+	0x302: replacing("aiAI", "âîÂÎ"),
+	0x306: replacing("agAG", "ăğĂĞ"),
+	0x307: replacing("I", "İ"),
+	0x308: replacing("ouOU", "öüÖÜ"),
+	0x30b: replacing("ouOU", "őűŐŰ"),
+	0x326: replacing("stST", "șțȘȚ"),
+	0x327: replacing("cstCST", "çşţÇŞŢ"),
+}
+
+// lowered returns word as the stemmer of l expects it.
+func (l *laterLanguage) lowered(word string) string {
+	var letters []rune
+	for _, r := range composed(word) {
+		if len(letters) >= maxWordBytes {
+			break
+		}
+		last := len(letters) - 1
+		if accent := laterAccents[r]; accent != nil && last >= 0 && accent(letters[last]) != 0 {
+			letters[last] = accent(letters[last])
+		} else if !optional(r) {
+			letters = append(letters, r)
+		}
+	}
+
+	// Irish writes the prefix of "n-athair" without its hyphen before a capital: "nAthair".
+	if l.mutates && len(letters) > 2 && strings.ContainsRune("hnt", letters[0]) && strings.ContainsRune("AEIOUÁÉÍÓÚ", letters[1]) {
+		letters = letters[1:]
+	}
+
+	var lower []byte
+	for _, r := range letters {
+		if own := l.letter(r); own != 0 {
+			lower = utf8.AppendRune(lower, own)
+		} else {
+			lower = appendPlain(lower, string(r))
+		}
+	}
+	return string(lower)
+}
+
+// laterTerm replaces a.fold, which is the folded word, by its term.
+func (a *Analyzer) laterTerm(word string) {
+	if len(a.fold) == 0 || slices.ContainsFunc(a.fold, isDigit) {
+		return
+	}
+
+	a.env.SetCurrent(a.later.lowered(word))
+	a.later.stem(a.env)
+	if term := appendPlain(nil, a.env.Current()); len(term) > 0 {
+		a.fold = append(a.fold[:0], term...)
+	}
+}
+
+// laterVariant is Variant for a later language. In Turkish, even a word of ASCII may have one: the I of "FILM" is meant as an i, but is
+// the capital of ı.
+func (a *Analyzer) laterVariant(word string) string {
+	plain := string(appendPlain(nil, word))
+	if rest, ok := strings.CutPrefix(plain, "ال"); ok && utf8.RuneCountInString(rest) >= 3 {
+		plain = rest
+	}
+	if plain == "" || plain == word {
+		return ""
+	}
+
+	if term := a.Term(plain); term != string(a.stemmed(word)) {
+		return term
+	}
+	return ""
+}

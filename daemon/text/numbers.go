@@ -1,0 +1,170 @@
+package text
+
+import (
+	"iter"
+	"strings"
+)
+
+// This file finds the long numbers that people write in groups, such as ISBNs and telephone numbers. It is part of version 4 of the
+// analysis, and frozen like it.
+
+const (
+	// A long number has so many digits, from a local telephone number to an international one.
+	minNumberDigits, maxNumberDigits = 7, 17
+	// maxGroups bounds the groups of a number. More are a table.
+	maxGroups = 8
+	// maxSingleDigits bounds its groups of one digit. More are a list, or fractions.
+	maxSingleDigits = 3
+	// maxSeparatorBytes is the length of ") - ".
+	maxSeparatorBytes = 4
+	// areaDigits is the length of a usual area code, and nationalDigits that of a number with it.
+	areaDigits, nationalDigits = 3, 10
+)
+
+// Number is a long number in groups.
+type Number struct {
+	Start  int      // in the text
+	Groups []string // two or more, each of which is a word
+}
+
+// Digits returns the folded number without its separators.
+func (n Number) Digits() string { return strings.ToLower(strings.Join(n.Groups, "")) }
+
+// Numbers iterates over the long numbers in s. Each is valid until the next one. Versions before 4 have none.
+func (a *Analyzer) Numbers(s string) iter.Seq[Number] {
+	return func(yield func(Number) bool) {
+		if a.version < Version4 {
+			return
+		}
+
+		var groups []string
+		for at := 0; at < len(s); at++ {
+			if !isDigit(s[at]) || endsInLetter(s[:at]) {
+				continue
+			}
+			start := at
+			groups, at = appendGroups(groups[:0], s, start)
+			if isLongNumber(groups) && !yield(Number{start, groups}) {
+				return
+			}
+		}
+	}
+}
+
+// appendGroups appends the groups of digits that follow each other from a place on, and returns the end of the last one.
+func appendGroups(groups []string, s string, at int) (_ []string, end int) {
+	end = at
+	for afterDot := false; ; {
+		group := groupAt(s[at:])
+		if group == "" {
+			return groups, end
+		}
+		groups = append(groups, group)
+		end = at + len(group)
+
+		separator := separatorAt(s[end:])
+		at = end + len(separator)
+
+		// One dot is that of a fraction.
+		isDot := separator == "."
+		if separator == "" || isDot && !afterDot && !isBeforeDot(s[at:]) {
+			return groups, end
+		}
+		afterDot = isDot
+	}
+}
+
+// groupAt returns the word at the beginning of s if it consists of digits, apart from the X that may end an ISBN.
+func groupAt(s string) string {
+	n := 0
+	for n < len(s) && isDigit(s[n]) {
+		n++
+	}
+	if n < len(s) && s[n] == 'X' || n < len(s) && s[n] == 'x' && (n > 0 || isLastWord(s[1:])) {
+		n++
+	}
+
+	if n < len(s) {
+		if next, _ := roleAt(s[n:]); next == letter || next == mark {
+			return ""
+		}
+	}
+	return s[:n]
+}
+
+// isLastWord reports whether rest, which follows an x, shows that to be no sign between two measures.
+func isLastWord(rest string) bool { return !strings.HasPrefix(rest, " ") || rest == " " }
+
+// isBeforeDot reports whether s begins with digits, a dot and a further digit.
+func isBeforeDot(s string) bool {
+	rest := strings.TrimLeft(s, "0123456789")
+	return len(rest) > 1 && rest[0] == '.' && isDigit(rest[1])
+}
+
+// separatorAt returns what separates two groups at the beginning of s, which may be empty.
+func separatorAt(s string) string {
+	if strings.HasPrefix(s, ".") {
+		return "."
+	}
+	for i, r := range s {
+		if !strings.ContainsRune(" -()/\u00a0\u2009\u202f‐‑‒–", r) {
+			return s[:i]
+		}
+		if i >= maxSeparatorBytes {
+			break
+		}
+	}
+	return ""
+}
+
+func isLongNumber(groups []string) bool {
+	if len(groups) < 2 || len(groups) > maxGroups {
+		return false
+	}
+
+	digits, singles, hasLetter := 0, 0, false
+	for _, group := range groups {
+		if hasLetter {
+			return false
+		}
+		digits += len(group)
+		hasLetter = !isDigit(group[len(group)-1])
+		if len(group) == 1 {
+			singles++
+		}
+	}
+
+	const isbnDigits = 10
+	return digits >= minNumberDigits && digits <= maxNumberDigits && singles <= maxSingleDigits && (!hasLetter || digits == isbnDigits)
+}
+
+// addNumbers adds the long numbers of s as joined words: as a whole, without the codes of a country and an area, and without a last group
+// that may begin the next sentence.
+func (d *Document) addNumbers(a *Analyzer, s string, weight int) {
+	if a.version < Version4 || countDigits(s) < minNumberDigits {
+		return
+	}
+
+	add := func(groups []string) {
+		if len(groups) <= MaxJoined && isLongNumber(groups) {
+			d.addJoined([]byte(Number{Groups: groups}.Digits()), len(groups[0]), weight)
+		}
+	}
+
+	for n := range a.Numbers(s) {
+		add(n.Groups)
+
+		isInternational := strings.HasSuffix(s[:n.Start], "+")
+		for first := 1; first <= 2 && first < len(n.Groups); first++ {
+			if isInternational || len(n.Groups[first]) >= areaDigits {
+				add(n.Groups[first:])
+			}
+		}
+
+		shorter := Number{Groups: n.Groups[:len(n.Groups)-1]}
+		last := n.Groups[len(n.Groups)-1]
+		if len(last) > 1 && len(shorter.Digits()) >= nationalDigits {
+			add(shorter.Groups)
+		}
+	}
+}

@@ -1,0 +1,260 @@
+package text
+
+import (
+	"slices"
+	"strings"
+)
+
+// This file finds what a reader sees of a text that may be HTML, Markdown or neither. It is part of version 4 of the analysis, and frozen
+// like it.
+//
+// An item does not say in which format its texts are. To search the name of a tag by mistake does little harm, and to lose a paragraph
+// does much. So each rule hides only what is complete and well-formed, and anything else is text.
+
+// Seen is what a reader sees of a text.
+type Seen struct {
+	Text    string
+	Origins Origins
+
+	code [][2]int // the ranges of Text that are code, in order
+}
+
+// Prose returns s without its tags, and with characters instead of its entities. Code stays as it is. It takes time in proportion to the
+// length of s.
+func (how Reading) Prose(s string) Seen {
+	has := func(c byte) bool { return strings.IndexByte(s, c) >= 0 }
+	mayHaveLinksInCode := (has('`') || has('\n')) && mayHaveLinks(s)
+	if !has('<') && !has('&') && !mayHaveLinksInCode {
+		return Seen{Text: s}
+	}
+	r := readProse(markupReader{source: s, Reading: how})
+
+	// Feeds of products often escape their HTML as a whole.
+	if !r.hasTags && r.hasEscapedTags && len(r.code) == 0 && isLaidOut(string(r.visible)) {
+		r = readProse(markupReader{source: string(r.visible), Reading: how, earlier: r.origins})
+	}
+
+	visible := string(r.visible)
+	if how.Title && strings.Trim(visible, " \n") == "" {
+		whole := markupReader{source: s, Reading: how, keepsTags: true}
+		whole.run()
+		return Seen{Text: string(whole.visible), Origins: whole.origins}
+	}
+	return Seen{Text: visible, Origins: r.origins, code: r.code}
+}
+
+// layoutTags are common in descriptions, and rare in texts about HTML.
+var layoutTags = []string{"<br", "<BR", "</p>", "</li>", "</b>", "</strong>", "</span>"}
+
+// isLaidOut reports whether the tags in a text that had them escaped are its markup, and not its subject.
+func isLaidOut(unescaped string) bool {
+	beginsWithTag := strings.HasPrefix(strings.TrimLeft(unescaped, spaces), "<")
+	return beginsWithTag || slices.ContainsFunc(layoutTags, func(tag string) bool { return strings.Contains(unescaped, tag) })
+}
+
+// spaces are the white space of HTML and Markdown.
+const spaces = " \t\r\n"
+
+// proseReader makes one pass over a text. Its methods that read take a place in the source, and return the place after what they have read.
+type proseReader struct {
+	markupReader
+	code [][2]int
+
+	elements    map[string]element // those with an end tag, by tag.key; nil: no tag has been read
+	depth       int                // how many elements are open
+	tagEnd      int                // the place after the last hidden tag
+	codeElement string             // the key of the open element whose content is code
+	codeStart   int                // in the visible text
+}
+
+func readProse(from markupReader) *proseReader {
+	r := &proseReader{markupReader: from, tagEnd: -1}
+	s := r.source
+	r.visible = make([]byte, 0, len(s))
+
+	for at := r.readBlock(0); at < len(s); {
+		switch s[at] {
+		case '\n':
+			at = r.readBlock(r.keep(at, at+1))
+		case '`':
+			at = r.readBackticks(at)
+		case '&':
+			at = r.readEntity(at)
+		case '<':
+			at = r.readBracket(at)
+		default:
+			at = r.keep(at, endOfPlain(s, at))
+		}
+	}
+	r.endCodeElement()
+	return r
+}
+
+// endOfPlain returns the first place from at on where markup may begin.
+func endOfPlain(s string, at int) int {
+	for ; at < len(s); at++ {
+		if c := s[at]; c == '<' || c == '&' || c == '`' || c == '\n' {
+			break
+		}
+	}
+	return at
+}
+
+// keep shows a range of the source as it is, and returns its end.
+func (r *proseReader) keep(from, to int) int {
+	if from < to {
+		r.show(r.source[from:to], from, to)
+	}
+	return to
+}
+
+func (r *proseReader) readEntity(at int) int {
+	characters, n := entityAt(r.source[at:])
+	if n == 0 || r.byteAt(at-1) == '\\' {
+		return r.keep(at, at+1)
+	}
+
+	// Elsewhere, "&amp;copy;" is a text that was escaped twice. In code, it shows how to write the entity.
+	const ampersand = "&amp;"
+	if r.codeElement != "" && strings.HasPrefix(r.source[at:], ampersand) {
+		characters, n = "&", len(ampersand)
+	}
+	r.hasEscapedTags = r.hasEscapedTags || characters == "<"
+	r.show(characters, at, at+n)
+	return at + n
+}
+
+// readBracket reads a tag with any content that it hides, a comment, or the bracket alone.
+func (r *proseReader) readBracket(at int) int {
+	rest := r.source[at:]
+	if before := r.byteAt(at - 1); before == '\\' {
+		return r.keep(at, at+1)
+	}
+	if n := declarationAt(rest); n > 0 && !r.Title {
+		r.hide("")
+		r.tagEnd = at + n
+		return r.tagEnd
+	}
+
+	t, isTag := parseTag(rest)
+	if !isTag {
+		return r.keep(at, at+1)
+	}
+	if r.elements == nil {
+		r.elements = endedElements(r.source)
+	}
+	if !r.isMarkupTag(t, at) {
+		return r.keep(at, at+1)
+	}
+
+	r.hide(t.name)
+	r.follow(t, at)
+	r.tagEnd = at + t.length + r.scriptAfter(t, at)
+	return r.tagEnd
+}
+
+// follow notes which elements are open after a tag that was hidden.
+func (r *proseReader) follow(t tag, at int) {
+	e := r.elements[t.key]
+	switch {
+	case t.isEnd && e.open > 0:
+		e.open--
+		r.depth = max(r.depth-1, 0)
+		if t.key == r.codeElement {
+			r.endCodeElement()
+		}
+	case !t.isEnd && !t.isEmpty && e.lastEnd > at:
+		e.open++
+		r.depth++
+		if r.codeElement == "" && (t.name == "code" || t.name == "pre") {
+			r.codeElement = t.key
+			r.codeStart = len(r.visible)
+		}
+	default:
+		return
+	}
+	r.elements[t.key] = e
+}
+
+func (r *proseReader) endCodeElement() {
+	if r.codeElement != "" {
+		r.code = append(r.code, [2]int{r.codeStart, len(r.visible)})
+		r.codeElement = ""
+	}
+}
+
+// byteAt returns a byte of the source, which has the end of a line on both sides.
+func (r *proseReader) byteAt(at int) byte {
+	if at < 0 || at >= len(r.source) {
+		return '\n'
+	}
+	return r.source[at]
+}
+
+// declarationAt returns the length of the comment, or of a declaration such as that of a document type, at the beginning of s; 0: there is
+// none, or it does not end.
+func declarationAt(s string) int {
+	const commentStart, commentEnd, dataStart = "<!--", "-->", "<![CDATA["
+	if len(s) < 2 || s[1] != '!' && s[1] != '?' {
+		return 0
+	}
+	if strings.HasPrefix(s, dataStart) {
+		return len(dataStart)
+	}
+
+	if strings.HasPrefix(s, commentStart) {
+		// An end after the next start is that of another comment. This also reads no byte twice.
+		own, _, _ := strings.Cut(s[len("<!"):], commentStart)
+		content, _, isClosed := strings.Cut(own, commentEnd)
+		if !isClosed || endsInCode(content) {
+			return 0
+		}
+		return len("<!") + len(content) + len(commentEnd)
+	}
+
+	own, _, _ := strings.Cut(s[1:], "<")
+	content, _, isClosed := strings.Cut(own, ">")
+	begins := func(start string) bool { return isWord(content[:min(len(content), len(start))], start) }
+	isKnown := slices.ContainsFunc([]string{"!doctype ", "?xml", "![if ", "![endif]"}, begins)
+	if !isClosed || !isKnown || strings.Count(content, "\n") > 1 {
+		return 0
+	}
+	return len("<") + len(content) + len(">")
+}
+
+// scriptAfter returns how many bytes after a tag are a script or a style sheet.
+func (r *proseReader) scriptAfter(t tag, at int) int {
+	isClosed := !t.isEnd && !t.isEmpty && r.elements[t.key].lastEnd > at
+	if !isClosed || !slices.Contains(hiddenElements, t.name) || r.Title || r.isInSentence(at, at+t.length) {
+		return 0
+	}
+
+	rest := r.source[at+t.length:]
+	end := nextTagOf(t.name, rest)
+	if !strings.HasPrefix(rest[end:], "</") { // The end tag is that of a later script.
+		return 0
+	}
+
+	content := rest[:end]
+	isSentence := strings.HasPrefix(content, " ") && !strings.ContainsAny(content, "{=(")
+	if isSentence || endsInCode(content) {
+		return 0
+	}
+	return end
+}
+
+// nextTagOf returns the place of the first start tag or end tag of an element in s, or the length of s.
+func nextTagOf(name, s string) int {
+	for at := 0; ; at++ {
+		next := strings.IndexByte(s[at:], '<')
+		if next < 0 {
+			return len(s)
+		}
+		at += next
+
+		after := strings.TrimPrefix(s[at+1:], "/")
+		if isWord(after[:min(len(after), len(name))], name) {
+			return at
+		}
+	}
+}

@@ -1,0 +1,213 @@
+package text
+
+import (
+	"strings"
+	"unicode/utf8"
+)
+
+// This file finds the code in Markdown, in which tags, entities and links are text. It is part of version 4 of the analysis, and frozen like it.
+
+const (
+	// minFence is the length of the shortest fence.
+	minFence = 3
+	// maxSpanTicks bounds the backticks that open code within a line. The rest of a paragraph is read in vain at most once for each length.
+	maxSpanTicks = 4
+	// codeIndent is the indentation of a block of code without fences.
+	codeIndent = "    "
+)
+
+// readBlock reads the block of code that begins with the line at a place, if any.
+func (r *proseReader) readBlock(at int) int {
+	if r.codeElement != "" {
+		return at
+	}
+
+	rest := r.source[at:]
+	if n := fencedAt(rest); n > 0 {
+		return r.keepCode(at, at+n)
+	}
+	if strings.HasPrefix(rest, "# ") || strings.HasPrefix(rest, "##") { // A heading of Markdown is in no element.
+		r.depth = 0
+	}
+	if n := r.indentedAt(at); n > 0 {
+		return r.keepCode(at, at+n)
+	}
+	return at
+}
+
+// fenceIn returns the backticks or tildes with which the first line of s opens or closes a block, what precedes them, and the rest of the
+// line. The fence is empty if the line has none.
+func fenceIn(s string) (margin, fence, info string) {
+	start := 0
+	for start < len(s) && (isDigit(s[start]) || strings.IndexByte(" \t>-*+.", s[start]) >= 0) { // A block may be in a quotation or a list.
+		start++
+	}
+	if start == len(s) || s[start] != '`' && s[start] != '~' {
+		return "", "", ""
+	}
+
+	fence = s[start : start+runAt(s[start:])]
+	info, _, _ = strings.Cut(s[start+len(fence):], "\n")
+	isSpan := fence[0] == '`' && strings.Contains(info, "`")
+	isOrnament := fence[0] == '~' && strings.ContainsAny(info, "<~")
+	if len(fence) < minFence || isSpan || isOrnament {
+		return "", "", ""
+	}
+	return s[:start], fence, info
+}
+
+// runAt returns how often the first byte of s is repeated at its beginning.
+func runAt(s string) (n int) {
+	for n < len(s) && s[n] == s[0] {
+		n++
+	}
+	return n
+}
+
+// fencedAt returns the length of the fenced block at the beginning of s, without the end of its last line; 0: there is none. A block that
+// is not closed takes the rest of the text, which is then searched as it is.
+func fencedAt(s string) int {
+	margin, opening, _ := fenceIn(s)
+	if opening == "" {
+		return 0
+	}
+
+	for end := lengthOfLine(s); end < len(s); {
+		indent, fence, info := fenceIn(s[end+1:])
+		end += 1 + lengthOfLine(s[end+1:])
+
+		isNested := len(indent) >= len(margin)+len(codeIndent)
+		if strings.HasPrefix(fence, opening) && strings.Trim(info, spaces) == "" && !isNested {
+			return end
+		}
+	}
+	return len(s)
+}
+
+func lengthOfLine(s string) int {
+	if end := strings.IndexByte(s, '\n'); end >= 0 {
+		return end
+	}
+	return len(s)
+}
+
+func isIndented(line string) bool {
+	return strings.HasPrefix(line, codeIndent) || strings.HasPrefix(line, "\t")
+}
+
+// indentedAt is fencedAt for an indented block at a place. HTML is indented too, so such a block is code only beside the prose of Markdown.
+func (r *proseReader) indentedAt(at int) int {
+	rest := r.source[at:]
+	if r.depth > 0 || !isIndented(rest) {
+		return 0
+	}
+	first := strings.TrimLeft(rest[:lengthOfLine(rest)], spaces)
+	if first == "" || strings.HasPrefix(first, "- ") || strings.HasPrefix(first, "* ") { // The items of an inner list are prose.
+		return 0
+	}
+
+	before := strings.TrimRight(r.source[:at], spaces)
+	if before == "" {
+		n := indentedLines(rest)
+		after := strings.TrimLeft(rest[n:], spaces)
+		if after == "" || after[0] == '<' {
+			return 0
+		}
+		return n
+	}
+
+	followsBlankLine := strings.Count(r.source[len(before):at], "\n") > 1
+	followsHeading := strings.HasPrefix(before[strings.LastIndexByte(before, '\n')+1:], "#")
+	if len(before) == r.tagEnd || !followsBlankLine && !followsHeading {
+		return 0
+	}
+	return indentedLines(rest)
+}
+
+// indentedLines returns the length of the indented lines at the beginning of s, with the blank ones between them.
+func indentedLines(s string) (length int) {
+	for at := 0; at < len(s); {
+		line := s[at : at+lengthOfLine(s[at:])]
+		isBlank := strings.Trim(line, spaces) == ""
+		if !isBlank && !isIndented(line) {
+			break
+		}
+		if !isBlank {
+			length = at + len(line)
+		}
+		at += len(line) + 1
+	}
+	return length
+}
+
+// readBackticks reads code within a paragraph, or backticks that open none.
+func (r *proseReader) readBackticks(at int) int {
+	ticks := runAt(r.source[at:])
+	isApostrophe := ticks == 1 && endsInLetter(r.source[:at])
+	if r.codeElement != "" || ticks > maxSpanTicks || isApostrophe || r.byteAt(at-1) == '\\' && ticks == 1 {
+		return r.keep(at, at+ticks)
+	}
+
+	n := spanAt(r.source[at:], ticks)
+	if n == 0 {
+		return r.keep(at, at+ticks)
+	}
+	return r.keepCode(at, at+n)
+}
+
+func endsInLetter(s string) bool {
+	_, size := utf8.DecodeLastRuneInString(s)
+	if size == 0 {
+		return false
+	}
+	kind, _ := roleAt(s[len(s)-size:])
+	return kind == letter
+}
+
+// spanAt returns the length of the code that so many backticks open at the beginning of s; 0: they are not closed in their paragraph.
+func spanAt(s string, ticks int) int {
+	for at := ticks; at < len(s); at++ {
+		switch s[at] {
+		case '`':
+			n := runAt(s[at:])
+			if n == ticks {
+				return at + n
+			}
+			at += n - 1
+		case '\n':
+			next := strings.TrimLeft(s[at+1:], " \t\r")
+			_, fence, _ := fenceIn(next)
+			if strings.HasPrefix(next, "\n") || fence != "" && len(fence) != ticks {
+				return 0
+			}
+		}
+	}
+	return 0
+}
+
+// keepCode is keep for code. It decodes only the entities that are letters of a word, in case the text is HTML after all.
+func (r *proseReader) keepCode(from, to int) int {
+	start := len(r.visible)
+	for at := from; at < to; at++ {
+		if r.source[at] != '&' {
+			continue
+		}
+		characters, n := entityAt(r.source[at:to])
+		if n > 0 && endsInLetter(characters) && (isASCIILetter(r.byteAt(at-1)) || isASCIILetter(r.byteAt(at+n))) {
+			r.keep(from, at)
+			r.show(characters, at, at+n)
+			from = at + n
+			at = from - 1
+		}
+	}
+	r.keep(from, to)
+
+	r.code = append(r.code, [2]int{start, len(r.visible)})
+	return to
+}
+
+// endsInCode reports whether what follows the content of a comment or a script is within the code of Markdown, and so does not close it.
+func endsInCode(content string) bool {
+	lastLine := content[strings.LastIndexByte(content, '\n')+1:]
+	return strings.Count(lastLine, "`")%2 == 1 || strings.Count(content, "\n```")%2 == 1
+}

@@ -1,0 +1,108 @@
+package text
+
+import (
+	"slices"
+	"strings"
+	"unicode/utf8"
+)
+
+// This file finds the links in prose. It is part of version 4 of the analysis, and frozen like it.
+
+// WithoutLinks returns the text with spaces instead of the bytes of its links, so its other words keep their places.
+//
+// Unlike the function of that name, it keeps all code, and the paths of files in a sentence, as in "open src/index.html".
+func (s Seen) WithoutLinks() string {
+	if !mayHaveLinks(s.Text) {
+		return s.Text
+	}
+	if len(s.code) == 0 && isNoSentence(s.Text) {
+		return WithoutLinks(s.Text)
+	}
+
+	blanked, from := []byte(s.Text), 0
+	for _, code := range s.code {
+		blankLinks(blanked[from:code[0]], s.Text[from:code[0]])
+		from = code[1]
+	}
+	blankLinks(blanked[from:], s.Text[from:])
+	return string(blanked)
+}
+
+func mayHaveLinks(s string) bool {
+	return strings.IndexByte(s, '/') >= 0 || strings.Contains(s, "](") || strings.Contains(s, "ww.") || strings.Contains(s, "WW.")
+}
+
+// isNoSentence reports whether s is a list of links, or has no space at all.
+func isNoSentence(s string) bool {
+	first := s[:lengthBefore(s, spaces)]
+	if strings.Contains(first, "](") {
+		return false
+	}
+	return len(first) == len(s) || strings.Contains(first, "/") && IsLink(s)
+}
+
+// blankLinks overwrites the links in out, which is a copy of s.
+func blankLinks(out []byte, s string) {
+	for at := 0; at < len(s); {
+		end, separatorBytes := endOfField(s, at)
+		if field := s[at:end]; strings.ContainsAny(field, ".:]") {
+			blankLinksInField(out[at:end], field)
+		}
+		at = end + separatorBytes
+	}
+}
+
+// endOfField returns the first place from at on that no link includes, and the length of the character there.
+func endOfField(s string, at int) (end, size int) {
+	for at < len(s) {
+		if isASCIILetter(s[at]) {
+			at++
+			continue
+		}
+		r, size := utf8.DecodeRuneInString(s[at:])
+		if endsLinks(r) {
+			return at, size
+		}
+		at += size
+	}
+	return at, 0
+}
+
+// blankLinksInField is blankLinks for a text without spaces.
+func blankLinksInField(out []byte, field string) {
+	var paths pathFinder
+	for at := 0; at < len(field); {
+		start, end, isLink := nextLink(field[at:], &paths)
+		if isLink {
+			for i := start; i < end; i++ {
+				out[at+i] = ' '
+			}
+		}
+		at += max(end, 1)
+	}
+}
+
+// nextLink returns the first range of a field that may be a link, and whether it is one. The range is the rest of the field if there is none.
+func nextLink(field string, paths *pathFinder) (start, end int, isLink bool) {
+	if start, found := firstAddress(field); found {
+		end := endOfLink(field, start, paths)
+		return start, start + len(withoutNextWord(field[start:end])), true
+	}
+	if target := strings.Index(field, "]("); target >= 0 {
+		start = target + len("](")
+		end = endOfLink(field, start, paths)
+		return start, end, isTarget(field[start:end])
+	}
+	return 0, len(field), strings.HasPrefix(field, "data:") && strings.Contains(field, ";base64,")
+}
+
+// isTarget reports whether what follows "](" is the target of a link of Markdown, and not an argument as in "handlers[i](event)".
+func isTarget(s string) bool {
+	if strings.ContainsAny(s, "/#") || strings.HasPrefix(s, "mailto:") || strings.HasPrefix(s, "www.") {
+		return true
+	}
+
+	dot := strings.LastIndexByte(s, '.')
+	isEnding := func(ending string) bool { return isWord(s[dot+1:], ending) }
+	return dot > 0 && (isEnding("md") || slices.ContainsFunc(linkedFiles, isEnding))
+}
