@@ -158,4 +158,6 @@ type SearchSettings struct {
 	Synonyms map[string][]string `json:"synonyms,omitempty"`
 	// Links says that links are searched like other words. Default: only those in titles, and in Fields whose whole text is one.
 	Links bool `json:"links,omitempty"`
+	// Plain says that texts have no markup, so what looks like a tag or an entity is searched as it is written.
+	Plain bool `json:"plain,omitempty"`
 }

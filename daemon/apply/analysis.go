@@ -16,6 +16,8 @@ func (m *Machine) analysis() text.Version { return latestAnalysis(m.features) }
 // latestAnalysis returns the version of the analysis for the new collections of a log with some features.
 func latestAnalysis(features ident.Capabilities) text.Version {
 	switch {
+	case features.Has(ident.CapProse):
+		return text.Version4
 	case features.Has(ident.CapTitles):
 		return text.Version3
 	case features.Has(ident.CapFinding):

@@ -235,7 +235,7 @@ func schema(s entity.Schema) *api.Schema {
 	for _, t := range s.Types {
 		out.Signals[t.Name] = api.SignalType{Weight: float64(t.Milli) / entity.MilliPerWeight, Means: s.Meanings[t.Name].Name()}
 	}
-	if s.Search != nil || s.Synonyms != "" || s.Links {
+	if s.Search != nil || s.Synonyms != "" || s.Links || s.Plain {
 		out.Search = SearchSettings(&s)
 	}
 	for _, a := range s.Attributes {
@@ -252,6 +252,7 @@ func SearchSettings(s *entity.Schema) *api.SearchSettings {
 	x := s.Searched()
 	out := &api.SearchSettings{
 		Language: x.Language, Popularity: new(float64(x.Popularity) / entity.MilliPerWeight), Synonyms: s.Synonyms.Map(), Links: s.Links,
+		Plain: s.Plain,
 	}
 	for _, f := range x.Fields {
 		if out.Fields == nil {

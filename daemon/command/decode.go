@@ -422,6 +422,9 @@ func settingsNeed(s entity.Schema) (needs ident.Capabilities) {
 	if s.NamesEarlyAnalysis {
 		needs |= ident.CapAnalyses
 	}
+	if s.NeedsProse() {
+		needs |= ident.CapProse
+	}
 	return needs
 }
 

@@ -58,7 +58,7 @@ func withMostWords(all []product, words []string) (best []product, most int) {
 func TestSearch_DescribesTheItemsWithTheMostWordsInShardsOfEarlierReleases(t *testing.T) {
 	t.Parallel()
 	rapid.Check(t, func(t *rapid.T) {
-		p, all := drawStockWith(t, ident.Eager&^ident.CapTitles)
+		p, all := drawStockWith(t, ident.Eager&^(ident.CapTitles|ident.CapProse))
 		for range 5 {
 			words := rapid.Permutation([]string{"red", "oak", "chair", "arms", "lamp", "zzz"}).Draw(t, "words")[:rapid.IntRange(2, 5).Draw(t, "length")]
 			minYear := rapid.SampledFrom([]int{0, 2002, 2003}).Draw(t, "year")

@@ -86,6 +86,8 @@ type Schema struct {
 	NamesEarlyAnalysis bool
 	// Links reports that links are searched like other words, as they always are before version 3 of the analysis.
 	Links bool
+	// Plain reports that texts have no markup, which is assumed anyway before version 3 of the analysis.
+	Plain bool
 	// Synonyms apply to the text of a search, so they do not concern the index.
 	Synonyms Synonyms
 	// NoInteractions reports that the collection stores no interactions of users, so it has no personal feeds.

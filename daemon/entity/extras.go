@@ -29,7 +29,8 @@ var extras = []extra{
 	countExtra(6, 1, MaxLikeMinUsers, func(s *Schema) *int { return &s.LikeMinUsers }),
 	retentionExtra,
 	analysisExtra,
-	linksExtra,
+	switchExtra(9, func(s *Schema) *bool { return &s.Links }),
+	switchExtra(10, func(s *Schema) *bool { return &s.Plain }),
 }
 
 // Extras returns the encoding of the optional settings of s; nil: all have their defaults.

@@ -58,18 +58,23 @@ func (s *Search) weight(name []byte) int {
 // AnalysesAlike reports whether an item has the same terms with both schemas.
 func (s *Schema) AnalysesAlike(o *Schema) bool {
 	settings := s.Searched()
-	linksAlike := s.Links == o.Links || s.Analysis < text.Version3 // Earlier versions search all links.
-	return s.Analysis == o.Analysis && linksAlike && !settings.reindexes(o.Searched())
+	readsAlike := s.Links == o.Links && s.Plain == o.Plain || s.Analysis < text.Version3 // Earlier versions search all links and markup.
+	return s.Analysis == o.Analysis && readsAlike && !settings.reindexes(o.Searched())
 }
 
-// SearchesAlike reports whether both schemas have the same fields, language and setting for links.
+// SearchesAlike reports whether both schemas have the same fields, language and settings for links and markup.
 func (s *Schema) SearchesAlike(o *Schema) bool {
 	settings := s.Searched()
-	return s.Links == o.Links && !settings.reindexes(o.Searched())
+	return s.Links == o.Links && s.Plain == o.Plain && !settings.reindexes(o.Searched())
 }
 
 // NeedsTitles reports whether s has settings that the log may only have if it uses the capability titles.
 func (s *Schema) NeedsTitles() bool { return s.Analysis >= text.Version3 || s.Links }
+
+// NeedsProse reports whether s has settings that the log may only have if it uses the capability prose.
+func (s *Schema) NeedsProse() bool {
+	return s.Analysis >= text.Version4 || s.Plain || text.IsLaterLanguage(s.Searched().Language)
+}
 
 // NamedAnalysis returns the version of the analysis that a declaration names. If it names none, a collection keeps its version, and a
 // new one gets the latest.
@@ -115,24 +120,26 @@ var analysisExtra = extra{
 	},
 }
 
-// linksExtra stores Schema.Links.
+// switchExtra stores a setting that is true or false.
 //
 //	| 1 u8 |
-var linksExtra = extra{
-	tag: 9,
-	encode: func(s *Schema) []byte {
-		if !s.Links {
+func switchExtra(tag uint64, setting func(*Schema) *bool) extra {
+	return extra{
+		tag: tag,
+		encode: func(s *Schema) []byte {
+			if !*setting(s) {
+				return nil
+			}
+			return []byte{1}
+		},
+		decode: func(s *Schema, value []byte) error {
+			*setting(s) = len(value) > 0
+			if len(value) > 0 && string(value) != "\x01" {
+				return fmt.Errorf("%x is not 1", value)
+			}
 			return nil
-		}
-		return []byte{1}
-	},
-	decode: func(s *Schema, value []byte) error {
-		s.Links = len(value) > 0
-		if s.Links && string(value) != "\x01" {
-			return fmt.Errorf("%x is not 1", value)
-		}
-		return nil
-	},
+		},
+	}
 }
 
 func (s *Search) reindexes(next Search) bool {

@@ -37,7 +37,8 @@ func (s *TextSource) IsIn(attribute string) bool { return string(s.attribute) ==
 
 // Texts returns the texts in the attributes of an item that are searched. From version 2 of the analysis on, these include texts in
 // objects and nested arrays. Such a text has the weight of the longest path to it that is a searched field, like "author.name" or
-// "author". From version 3 on, they are what a reader sees: they have no markup, and only the links that the settings ask for.
+// "author". From version 3 on, they are what a reader sees: they have no markup, and only the links that the settings ask for. From
+// version 4 on, a time is empty unless it is a title or the settings name its path.
 func (c *Collection) Texts(attrs []byte) iter.Seq2[string, TextSource] {
 	return func(yield func(string, TextSource) bool) {
 		w := textWalk{collection: c, settings: c.Searched(), yield: yield}
@@ -102,8 +103,8 @@ func (c *Collection) Shown(path, stored string) (string, text.Origins) {
 	attribute, _, _ := strings.Cut(path, ".")
 	w := textWalk{collection: c, settings: c.Searched()}
 	from := TextSource{Title: w.sourceOf([]byte(attribute)).Title, isField: true}
-	visible, origins := text.Reading{Title: from.Title, Traces: true}.Visible(stored)
-	return w.withoutLinks(visible, from), origins
+	seen := c.Seen(stored, text.Reading{Title: from.Title, Traces: true})
+	return c.withoutLinks(seen, from), seen.Origins
 }
 
 type textWalk struct {
@@ -122,7 +123,7 @@ func (w *textWalk) sourceOf(path []byte) TextSource {
 		return from
 	}
 
-	from.Title = knowsTitles && namesTitle(path)
+	from.Title = knowsTitles && namesTitle(path) || w.collection.Analysis >= text.Version4 && namesLaterTitle(path)
 	if from.Title || string(path) == "title" || string(path) == "name" {
 		from.Weight = titleWeight
 	}
@@ -161,18 +162,37 @@ func (w *textWalk) walk(path, value []byte, from TextSource, depth int) bool {
 	return true
 }
 
+// visible returns what is searched of a text.
 func (w *textWalk) visible(stored string, from TextSource) string {
-	if w.collection.Analysis < text.Version3 {
+	c := w.collection
+	switch {
+	case c.Analysis < text.Version3:
 		return stored
+	case c.Analysis >= text.Version4 && !from.Title && !from.isField && text.IsTime(stored):
+		return ""
 	}
-	visible, _ := text.Reading{Title: from.Title}.Visible(stored)
-	return w.withoutLinks(visible, from)
+	return c.withoutLinks(c.Seen(stored, text.Reading{Title: from.Title}), from)
+}
+
+// Seen returns what a reader sees of a text, with its links. REQUIRES: c has at least version 3 of the analysis.
+func (c *Collection) Seen(stored string, how text.Reading) text.Seen {
+	switch {
+	case c.Plain:
+		return text.Seen{Text: stored}
+	case c.Analysis >= text.Version4:
+		return how.Prose(stored)
+	}
+	visible, origins := how.Visible(stored)
+	return text.Seen{Text: visible, Origins: origins}
 }
 
 // withoutLinks keeps the links that a user wants to find: all if the settings say so, those in a title, and a field that is one.
-func (w *textWalk) withoutLinks(visible string, from TextSource) string {
-	if w.collection.Links || from.Title || from.isField && text.IsLink(visible) {
-		return visible
+func (c *Collection) withoutLinks(seen text.Seen, from TextSource) string {
+	switch {
+	case c.Links || from.Title || from.isField && text.IsLink(seen.Text):
+		return seen.Text
+	case c.Analysis >= text.Version4:
+		return seen.WithoutLinks()
 	}
-	return text.WithoutLinks(visible)
+	return text.WithoutLinks(seen.Text)
 }

@@ -8,7 +8,7 @@ import (
 	"github.com/tidaldb/tidal/daemon/text"
 )
 
-// This file says which attributes are titles. It is part of version 3 of the analysis, and never changes.
+// This file says which attributes are titles. It is part of versions 3 and 4 of the analysis, and never changes.
 
 var (
 	// titleWords end the name of a title, in the languages of the stemmers.
@@ -30,6 +30,18 @@ func namesTitle(name []byte) bool {
 		return !slices.Contains(otherTitles, qualifier.of)
 	}
 	return slices.Contains(titledThings, qualifier.of)
+}
+
+// laterTitles are the names of titles in the languages of version 4 of the analysis, as text.Fold returns them.
+var laterTitles = strings.Split("baslik denumire nume teideal titlu заголовок название наименование العنوان عنوان தலைப்பு", " ")
+
+// namesLaterTitle reports whether the name of an attribute is one of laterTitles, in any case.
+func namesLaterTitle(name []byte) bool {
+	// Each attribute of each item is looked up, so few may be folded.
+	mayBe := func(title string) bool {
+		return len(name) > 1 && (name[0] >= utf8.RuneSelf || name[0]|0x20 == title[0] && name[1]|0x20 == title[1])
+	}
+	return slices.ContainsFunc(laterTitles, mayBe) && slices.Contains(laterTitles, text.Fold(string(name)))
 }
 
 // qualified is a name that ends with one of titleWords.

@@ -122,6 +122,37 @@ func TestAnalysis_APatchThatAsksToKeepItNeverMovesIt(t *testing.T) {
 	wantAnalysis(t, n, "default", 2)
 }
 
+func TestAnalysis_TheFourthWaitsForItsCapabilityAndMovesNoCollection(t *testing.T) {
+	t.Parallel()
+	n := start(t, options{}, "a")[0]
+	n.member.Activate(t, features050)
+	wantStatus(t, n.do("PUT", "/collections/early", `{}`), http.StatusCreated)
+	wantStatus(t, n.do("POST", "/items", `[{"id":"js","title":"JavaScript","at":"2023-11-05"}]`), http.StatusOK)
+
+	later := []string{`{"search":{"plain":true}}`, `{"search":{"language":"russian"}}`, `{"analysis":4}`}
+	for _, settings := range later {
+		wantCapabilityMissing(t, n.do("PUT", "/collections/other", settings))
+		wantCapabilityMissing(t, n.do("PATCH", "/collections/early", settings))
+	}
+
+	n.member.Activate(t, ident.Eager)
+	for _, settings := range later {
+		wantAnalysis(t, n, "early", 3)
+		wantStatus(t, n.do("PATCH", "/collections/early", settings), http.StatusOK)
+	}
+	if got := settingsAt(t, n, "early"); got.Analysis != 4 || !got.Search.Plain || got.Search.Language != "russian" {
+		t.Errorf("after all patches, the collection has %+v", got)
+	}
+	wantProblem(t, n.do("PATCH", "/collections/early", `{"search":{"plain":"yes"}}`), api.CodeBadRequest)
+
+	wantAnalysis(t, n, "default", 3)
+	for _, q := range []string{"java ", "11"} {
+		if got := foundIDs(t, n, url.Values{"q": {q}}); got != "js" {
+			t.Errorf("with analysis 3, %q finds %q, and no longer the item", q, got)
+		}
+	}
+}
+
 // drawSettings returns settings that a log with some features takes.
 func drawSettings(t *rapid.T, features ident.Capabilities) map[string]any {
 	name := rapid.SampledFrom([]string{"title", "a.b", "größe", `<"&>`, "with space"})
@@ -142,7 +173,9 @@ func drawSettings(t *rapid.T, features ident.Capabilities) map[string]any {
 
 	search := map[string]any{}
 	maybe(search, "fields", 0, rapid.MapOfN(name, rapid.IntRange(1, 100), 0, 3).Draw(t, "fields"))
-	maybe(search, "language", 0, rapid.SampledFrom(text.Languages()).Draw(t, "language"))
+	maybe(search, "language", 0, rapid.SampledFrom(text.EarlyLanguages()).Draw(t, "language"))
+	maybe(search, "language", ident.CapProse, rapid.SampledFrom(text.Languages()).Draw(t, "later language"))
+	maybe(search, "plain", ident.CapProse, rapid.Bool().Draw(t, "plain"))
 	maybe(search, "popularity", 0, rapid.SampledFrom([]float64{0, 0.001, 1, 10}).Draw(t, "popularity"))
 	maybe(search, "synonyms", ident.CapFinding, rapid.MapOfN(name.Filter(hasWord), rapid.Just([]string{"New York", "é"}), 0, 2).Draw(t, "synonyms"))
 	maybe(search, "links", ident.CapTitles, rapid.Bool().Draw(t, "links"))

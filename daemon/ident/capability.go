@@ -98,13 +98,16 @@ const CapGroups Capabilities = 1 << 23
 // CapAnalyses is that a declaration can name any version of the analysis of texts, and that nothing else moves a collection to another one.
 const CapAnalyses Capabilities = 1 << 24
 
+// CapProse is version 4 of the analysis of texts, the languages that came with it, and the setting that declares texts plain.
+const CapProse Capabilities = 1 << 25
+
 // Supported is what this binary understands.
-const Supported = release050 | CapAnalyses
+const Supported = release050 | CapAnalyses | CapProse
 
 // Eager are the capabilities that the leader activates as soon as every member supports them, because no request asks
 // for them. From then on no older binary can take part.
 const Eager = CapSearch | CapInteractions | CapBulk | CapErasure | CapFinding | CapNotes | CapCatalog | CapApplied | CapChanges | CapLasting |
-	CapOnce | CapWork | CapTitles | CapGroups | CapAnalyses
+	CapOnce | CapWork | CapTitles | CapGroups | CapAnalyses | CapProse
 
 // What the releases support. A release that adds capabilities is added here, and must have an eager one among them: its
 // activation is what finalizes an upgrade.
@@ -141,7 +144,7 @@ func (c Capabilities) Has(want Capabilities) bool { return c&want == want }
 // capabilityNames has the name of each bit, from the lowest on.
 var capabilityNames = [...]string{
 	"base", "search", "events", "shards", "interactions", "bulk", "consumers", "erasure", "reset", "fence", "copies", "finding", "manage",
-	"non_voters", "notes", "hold", "catalog", "applied", "changes", "lasting", "once", "work", "titles", "groups", "analyses",
+	"non_voters", "notes", "hold", "catalog", "applied", "changes", "lasting", "once", "work", "titles", "groups", "analyses", "prose",
 }
 
 // Names lists the bits that are set, in order of their value; unknown bits as "bit<n>".

@@ -171,8 +171,8 @@ func wholeNumber(f field, least, most uint64) (int, error) {
 	return int(n), nil
 }
 
-// search reads {"fields": {name: weight, …}, "language": text, "popularity": number, "synonyms": …, "links": bool}. All are
-// optional. The last two go to schema.
+// search reads {"fields": {name: weight, …}, "language": text, "popularity": number, "synonyms": …, "links": bool, "plain": bool}.
+// All are optional. The last three go to schema.
 func search(f field, schema *entity.Schema) (*entity.Search, error) {
 	settings, err := within(f.name, f)
 	if err != nil {
@@ -190,10 +190,9 @@ func search(f field, schema *entity.Schema) (*entity.Search, error) {
 		case "synonyms":
 			schema.Synonyms, err = synonyms(path, o)
 		case "links":
-			schema.Links = o.value.Kind() == 't'
-			if !schema.Links && o.value.Kind() != 'f' {
-				err = wants(path, "true or false", o.value)
-			}
+			schema.Links, err = trueOrFalse(path, o)
+		case "plain":
+			schema.Plain, err = trueOrFalse(path, o)
 		case "popularity":
 			var n uint64
 			if n, err = milli(path, o.value, 0); err == nil && n > entity.MaxPopularity {
@@ -208,6 +207,14 @@ func search(f field, schema *entity.Schema) (*entity.Search, error) {
 		}
 	}
 	return &s, nil
+}
+
+func trueOrFalse(path string, f field) (bool, error) {
+	kind := f.value.Kind()
+	if kind != 't' && kind != 'f' {
+		return false, wants(path, "true or false", f.value)
+	}
+	return kind == 't', nil
 }
 
 func searchFields(path string, f field) (fields []entity.SearchField, err error) {
