@@ -65,6 +65,13 @@ func TestMatching_StemsEachLanguage(t *testing.T) {
 		"portuguese": {{"informação", "informações"}, {"químicas", "químicos"}},
 		"spanish":    {{"información", "informaciones"}, {"llegaría", "llegaron"}},
 		"swedish":    {{"klokheten", "klokaste"}, {"kärleksfullt", "kärleksfull"}},
+		"arabic":     {{"المدرسة", "مدرسة"}, {"الكتاب", "بالكتاب"}},
+		"hungarian":  {{"könyvekből", "könyvek"}, {"házakban", "házak"}},
+		"irish":      {{"mbád", "bád"}, {"gcathair", "cathair"}},
+		"romanian":   {{"informații", "informaţiile"}, {"cărțile", "cărți"}},
+		"russian":    {{"аналитика", "аналитик"}, {"новый", "новая"}, {"ёлки", "елка"}},
+		"tamil":      {{"புத்தகங்கள்", "புத்தகம்"}},
+		"turkish":    {{"kitapları", "kitap"}, {"gözlükler", "gözlük"}},
 		"none":       {{"Café", "cafe"}},
 	}
 	for _, language := range text.Languages() {

@@ -59,6 +59,9 @@ func TestTerms_KeepTheirFirstLetter(t *testing.T) {
 	letters := []rune("aaeeiiouyybcdghjlmnqrrssttvxzéäßã")
 	for _, language := range text.Languages() {
 		a := text.NewAnalyzerOf(language, text.Version2)
+		if !a.KeepsInitials() {
+			continue
+		}
 		for range 3000 {
 			word := []rune{'a' + random.Int32N(26)}
 			for range random.IntN(6) {

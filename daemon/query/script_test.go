@@ -22,7 +22,7 @@ import (
 // in their diff. After an intended change, run the test with -rewrite. The commands:
 //
 //	new [analysis=N]          begins with an empty collection, in a log that knows that version of the analysis
-//	settings [language=L] [popularity=THOUSANDTHS] [fields=(NAME:WEIGHT,…)] [links] [latest]
+//	settings [language=L] [popularity=THOUSANDTHS] [fields=(NAME:WEIGHT,…)] [links] [plain] [latest]
 //	                          changes the settings of the search, or the analysis; each line is "WORDS = SYNONYM, SYNONYM"
 //	write [pending]           applies the lines in one entry, and then indexes everything, unless it is to stay pending
 //	index [items=N]           indexes all pending items, or one step of so many
@@ -95,6 +95,7 @@ func featuresOf(t *testing.T, d *datadriven.TestData, argument string) ident.Cap
 		1: ident.CapInteractions,
 		2: ident.CapInteractions | ident.CapFinding | ident.CapChanges,
 		3: ident.CapInteractions | ident.CapFinding | ident.CapChanges | ident.CapTitles,
+		4: ident.CapInteractions | ident.CapFinding | ident.CapChanges | ident.CapTitles | ident.CapProse,
 	}[version]
 }
 
@@ -161,6 +162,7 @@ func parseSchema(t *testing.T, d *datadriven.TestData) entity.Schema {
 
 	schema := entity.DefaultCollection().Schema
 	schema.Search, schema.Links = &search, d.HasArg("links")
+	schema.Plain = d.HasArg("plain")
 	if d.HasArg("latest") {
 		schema.Analysis = text.Latest
 	}

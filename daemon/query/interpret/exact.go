@@ -137,8 +137,7 @@ func (d *dictionary) findTitles(input string) error {
 	if d.schema.Analysis < text.Version3 {
 		return nil
 	}
-	visible, _ := text.Reading{Title: true}.Visible(input)
-	title := text.TitleOf(visible)
+	title := text.TitleOf(d.schema.Seen(input, text.Reading{Title: true}).Text)
 	if title.Key == "" {
 		return nil
 	}

@@ -22,6 +22,8 @@ type expander struct {
 	noTypos    bool
 	unweighted bool             // see Input.Unweighted
 	synonyms   map[int][]string // by the place of a word
+	finished   bool             // A space ends the last word.
+	numbers    []groupedNumber
 }
 
 // newExpander divides a text into its words. Errors: those of the store.
@@ -36,8 +38,11 @@ func newExpander(index *corpus.Index, in Input, noTypos bool) (*expander, error)
 		return e, nil
 	}
 
-	last := &e.words[len(e.words)-1]
-	last.spacings = append(last.spacings, unfinished(last.spacings)...)
+	e.finished = e.endsLastWord(cmp.Or(in.Whole, in.Text))
+	e.numbers = e.groupedNumbers()
+	if last := &e.words[len(e.words)-1]; !e.finished {
+		last.spacings = append(last.spacings, unfinished(last.spacings)...)
+	}
 	for _, w := range e.words {
 		e.spaced = append(e.spaced, w.spacings...)
 	}
@@ -78,6 +83,10 @@ func (e *expander) candidates(i, longer int) ([]Term, error) {
 		all[at].Guess = all[at].Rival && e.isLast(i) && !e.unweighted
 	}
 
+	all, err = e.withNumber(i, longer, all)
+	if err != nil {
+		return nil, err
+	}
 	all, err = e.withSynonyms(i, all)
 	if err != nil {
 		return nil, err
@@ -93,7 +102,8 @@ func (e *expander) candidates(i, longer int) ([]Term, error) {
 	return e.withIdentifiers(i, all)
 }
 
-func (e *expander) isLast(i int) bool { return i == len(e.words)-1 }
+// isLast reports whether word i is the last one, and may still be being typed.
+func (e *expander) isLast(i int) bool { return i == len(e.words)-1 && !e.finished }
 
 // withTerm adds a term to all if items have it.
 func (e *expander) withTerm(all []Term, term string, weight uint64) ([]Term, error) {

@@ -55,6 +55,7 @@ func (d *dictionary) constraints(phrases []Phrase) (all []Constraint, quoted map
 	}
 
 	for i, p := range phrases {
+		p.Open = p.Open && !d.endsLastWord(p.Text)
 		c := Constraint{Not: p.Not, Spared: d.titles.literal, tokens: tokens[i]}
 		if n := len(c.tokens) - 1; p.Open && n >= 0 {
 			c.last, c.begun = c.tokens[n], d.analyzer.Fold(c.tokens[n].Word)

@@ -15,17 +15,23 @@ import (
 // articles, prepositions and conjunctions that only connect the words around them. Those that change the meaning, such as "without",
 // are not among them. They are listed with and without their accents, because "thé" is not "the".
 var smallWords = map[string][]string{
+	"arabic":     strings.Fields("أو او إلى الى على عن في مع من و"),
 	"danish":     strings.Fields("af at de den det eller en er et for fra i med og om pa på som til"),
 	"dutch":      strings.Fields("aan bij de een en het in is met naar of om op te uit van voor"),
 	"english":    strings.Fields("a about an and are as at by for from in into is my of on or our that the this to with your"),
 	"finnish":    strings.Fields("ja kanssa on seka sekä tai varten"),
 	"french":     strings.Fields("a à au aux avec d dans de des du en et l la le les ou par pour sur un une"),
 	"german":     strings.Fields("am an auf aus bei das dem den der des die ein eine einem einen einer fuer fur für im in mit oder und vom von zu zum zur"),
+	"hungarian":  strings.Fields("a az egy es és vagy"),
+	"irish":      strings.Fields("ag agus an ar de do i le na no nó"),
 	"italian":    strings.Fields("a al alla con d da dal dei del dell della delle di e gli i il in l la le lo nel o per su un una uno"),
 	"norwegian":  strings.Fields("av de den det ei eller en er et for fra i med og om pa på som til"),
 	"portuguese": strings.Fields("a à ao as às com da das de do dos e em na no o os ou para por um uma"),
+	"romanian":   strings.Fields("cu de din in în la o pe pentru sau si și şi un"),
+	"russian":    strings.Fields("в во для и из или к на о об от по с со у"),
 	"spanish":    strings.Fields("a al con de del el en la las los o para por un una y"),
 	"swedish":    strings.Fields("ar är av de den det eller en ett for för fran från i med och om pa på som till"),
+	"turkish":    strings.Fields("bir icin için ile ve veya"),
 }
 
 // markSmall marks the small words of a text in a language, unless it has no others.
@@ -40,7 +46,7 @@ func (l Lexer) markSmall(words []typedWord) {
 		isAtEdge, letters := i == 0 || i == len(words)-1, utf8.RuneCountInString(w.word)
 		isStressed := isAtEdge && hasLowerCase && letters > 1 && w.word == strings.ToUpper(w.word)
 		followsNoun := language == "english" && i > 0 && !words[i-1].small
-		isLetter := len(w.word) == 1 && (i == len(words)-1 || followsNoun)
+		isLetter := (len(w.word) == 1 || letters == 1 && language == "russian") && (i == len(words)-1 || followsNoun)
 
 		w.small = w.standsAlone && !isStressed && !isLetter && slices.Contains(smallWords[language], lower)
 		if !w.small {

@@ -89,7 +89,7 @@ func isWordly(r rune) bool { return unicode.IsLetter(r) || unicode.IsDigit(r) }
 
 // decoded returns what a user has typed as the index would see it. A title that is pasted from an export may have entities.
 func (l Lexer) decoded(typed string) string {
-	if l.schema.Analysis < text.Version3 {
+	if l.schema.Analysis < text.Version3 || l.schema.Plain {
 		return typed
 	}
 	return text.WithoutEntities(typed)
@@ -146,10 +146,10 @@ func (l Lexer) Append(tokens []Token, value string) []Token {
 // initials has the first bytes of the terms that a reader looks for.
 type initials [256]bool
 
-// appendPossible is Append, but leaves those tokens empty that cannot have one of the initials. No stemmer changes a first letter from
+// appendPossible is Append, but leaves those tokens empty that cannot have one of the initials. Few stemmers change a first letter from
 // a to z, so most words need none.
 func (l Lexer) appendPossible(tokens []Token, value string, first *initials) []Token {
-	if !l.knowsForms() {
+	if !l.knowsForms() || !l.analyzer.KeepsInitials() {
 		return l.Append(tokens, value)
 	}
 
@@ -197,7 +197,7 @@ func (l Lexer) find(value, term string) (word string, found bool) {
 				return word, true
 			}
 		}
-	case isPlain:
+	case isPlain && l.analyzer.KeepsInitials():
 		for start, end := range text.Places(value) {
 			word := value[start:end]
 			if c := word[0] | 0x20; c >= 'a' && c <= 'z' && c != term[0] { // as in appendPossible

@@ -144,6 +144,11 @@ func (h *highlighter) placesIn(value string) (all [][2]int) {
 				all = append(all, [2]int{start, end})
 			}
 		}
+		for from, to := range analyzer.Pairs(word) {
+			if pair := word[from:to]; h.terms[analyzer.Term(pair)] || h.forms[analyzer.Fold(pair)] {
+				all = append(all, [2]int{start + from, start + to})
+			}
+		}
 		if len(h.forms) == 0 {
 			continue
 		}

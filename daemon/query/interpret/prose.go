@@ -1,0 +1,67 @@
+package interpret
+
+import (
+	"strings"
+	"unicode"
+
+	"github.com/tidaldb/tidal/daemon/text"
+)
+
+// This file has what version 4 of the analysis adds to the text of a search: a space ends a word, and a long number is the same however its
+// digits are grouped.
+
+// endsLastWord reports whether what a user has typed shows that its last word is finished.
+func (l Lexer) endsLastWord(typed string) bool {
+	return l.schema.Analysis >= text.Version4 && strings.TrimRightFunc(typed, unicode.IsSpace) != typed
+}
+
+// groupedNumber is a long number whose groups are the words of the text from first up to end.
+type groupedNumber struct {
+	first, end int
+	digits     string
+}
+
+// groupedNumbers returns those in the text.
+func (e *expander) groupedNumbers() (all []groupedNumber) {
+	for n := range e.analyzer.Numbers(e.text) {
+		first := 0
+		for range e.analyzer.Terms(e.text[:n.Start]) {
+			first++
+		}
+		if end := first + len(n.Groups); end <= len(e.words) {
+			all = append(all, groupedNumber{first: first, end: end, digits: n.Digits()})
+		}
+	}
+	return all
+}
+
+// withNumber adds the terms of the items that have the number of which word i is a group, without separators or with other ones. If the
+// number is unfinished, it also adds at most so many longer numbers of either kind.
+func (e *expander) withNumber(i, longer int, all []Term) ([]Term, error) {
+	for _, n := range e.numbers {
+		if i < n.first || i >= n.end {
+			continue
+		}
+
+		isOpen := e.isLast(n.end - 1)
+		terms, err := e.withTerm(nil, n.digits, joinedWeight)
+		if err == nil && isOpen {
+			terms, err = e.withBegun(terms, n.digits, longer)
+		}
+		if err != nil {
+			return nil, err
+		}
+		forms, err := e.forms(n.digits, isOpen, longer)
+		if err != nil {
+			return nil, err
+		}
+
+		known := len(all)
+		for _, t := range append(terms, forms...) {
+			if !hasTerm(all[:known], t.Term) {
+				all = append(all, t)
+			}
+		}
+	}
+	return all, nil
+}
