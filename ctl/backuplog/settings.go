@@ -35,6 +35,7 @@ func differences(have, want *entity.Schema) []string {
 		"personal_feeds":    have.NoInteractions == want.NoInteractions,
 		"search":            reflect.DeepEqual(have.Search, want.Search),
 		"search.links":      have.Links == want.Links,
+		"search.plain":      have.Plain == want.Plain,
 		"search.synonyms":   have.Synonyms == want.Synonyms,
 		"signals":           slices.Equal(have.Types, want.Types),
 		"signals.means":     maps.Equal(have.Meanings, want.Meanings),

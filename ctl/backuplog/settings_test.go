@@ -40,13 +40,14 @@ func drawSchema(t *rapid.T) entity.Schema {
 		s.NameAnalysis(rapid.SampledFrom([]text.Version{text.Version2, text.Latest}).Draw(t, "version"))
 	}
 	s.Links = yes("links")
+	s.Plain = yes("plain")
 	s.Retention = rapid.SampledFrom([]time.Duration{0, time.Hour, 24 * time.Hour}).Draw(t, "retention")
 	s.Dimension, s.NoInteractions = rapid.SampledFrom([]int{0, 0, 4, 4096}).Draw(t, "dimension"), yes("no interactions")
 	return s
 }
 
 func TestDifferences_NamesEverySetting(t *testing.T) {
-	if n := reflect.TypeFor[entity.Schema]().NumField(); n != 15 {
+	if n := reflect.TypeFor[entity.Schema]().NumField(); n != 16 {
 		t.Errorf("a schema has %d fields: name the new setting in settings.go, and add it to drawSchema", n)
 	}
 }

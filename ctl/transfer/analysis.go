@@ -119,7 +119,7 @@ func (a *applier) declare(ctx context.Context, name string, schema api.Schema) (
 // exportAnalyses finds the analyses of the collections in an export.
 //
 // The exports of earlier releases do not state them, and look alike whether a collection had version 2 or 3. Such a collection gets
-// version 2 if an item would otherwise lose words, and else the version of a new collection.
+// version 2 if an item would otherwise lose words, and else version 3, which was the latest of those releases.
 type exportAnalyses struct {
 	stated     map[string]int
 	settings   map[string]*api.SearchSettings // the last ones of each collection; nil: the defaults
@@ -147,6 +147,9 @@ func (x *exportAnalyses) add(l exportLine) {
 func (x *exportAnalyses) of(_ context.Context, collection string) (number int, isGuess bool, _ error) {
 	if x.losesWords[collection] {
 		return text.Version2.Number(), true, nil
+	}
+	if x.stated == nil {
+		return text.Version3.Number(), false, nil
 	}
 	return x.stated[collection], false, nil
 }

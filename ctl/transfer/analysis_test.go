@@ -14,13 +14,14 @@ func TestReadExport_FindsTheAnalysis(t *testing.T) {
 		wantGuess               bool
 	}{
 		"the header has it":         {header: `"analyses":{"films":3},`, attrs: link, want: 3},
+		"the header has the latest": {header: `"analyses":{"films":4},`, attrs: link, want: 4},
 		"a link":                    {attrs: link, want: 2, wantGuess: true},
 		"markup":                    {attrs: `{"body":["<img alt=\"Blue mug\">"]}`, want: 2, wantGuess: true},
-		"plain texts":               {attrs: `{"title":"Heat"}`},
-		"entities":                  {attrs: `{"body":"caf&eacute;"}`},
-		"a link in a title":         {attrs: `{"title":"www.example.com"}`},
-		"a link that is not found":  {settings: `"search":{"fields":{"title":3}},`, attrs: link},
-		"the setting of analysis 3": {settings: `"search":{"links":true},`, attrs: link},
+		"plain texts":               {attrs: `{"title":"Heat"}`, want: 3},
+		"entities":                  {attrs: `{"body":"caf&eacute;"}`, want: 3},
+		"a link in a title":         {attrs: `{"title":"www.example.com"}`, want: 3},
+		"a link that is not found":  {settings: `"search":{"fields":{"title":3}},`, attrs: link, want: 3},
+		"the setting of analysis 3": {settings: `"search":{"links":true},`, attrs: link, want: 3},
 	} {
 		export := strings.NewReplacer(
 			`"version":1,`, `"version":1,`+tc.header, `"schema":{`, `"schema":{`+tc.settings, `{"title":"Heat"}`, tc.attrs,

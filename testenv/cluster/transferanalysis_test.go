@@ -2,6 +2,7 @@ package cluster
 
 import (
 	"fmt"
+	"net/url"
 	"testing"
 
 	"github.com/tidaldb/tidal/ctl"
@@ -48,4 +49,36 @@ func TestTransfer_KeepsTheAnalysis(t *testing.T) {
 	p.exits(ctl.ExitOK, "-c old backup save DIR/store", "")
 	collectionRestorer{p, t.TempDir()}.restores(ctl.ExitOK, "DIR/store --collection exported --as restored --yes")
 	wantAnalysis(p.old, "restored", 2)
+}
+
+func TestTransfer_KeepsTheSettingsOfAnalysis4(t *testing.T) {
+	testenv.Long(t)
+	p := startTwoClusters(t, 1)
+	for _, name := range []string{"exported", "copied"} {
+		p.must(p.old, "PUT", "/collections/"+name, fmt.Sprintf(`{"search":{"plain":true,"language":"russian"},"sharded":%t}`, name == "copied"))
+		p.must(p.old, "POST", "/items", fmt.Sprintf(`{"collection":%q,"id":"b1","note":"<b>Аналитика</b> данных"}`, name))
+	}
+	wantFound := func(c *Cluster, collection string) {
+		wantAnalysis(c, collection, 4)
+		c.Until("a match in "+collection, func() error {
+			var found api.SearchAnswer
+			query := url.Values{"collection": {collection}, "q": {"b данные "}, "match": {"all"}, "typos": {"false"}}
+			err := c.Get(c.Members[0], "/search?"+query.Encode(), &found)
+			if err == nil && len(found.Results) != 1 {
+				return fmt.Errorf("there are %d", len(found.Results))
+			}
+			return err
+		})
+	}
+
+	p.exits(ctl.ExitOK, "-c old export DIR/some.ndjson --collection exported", "exported")
+	p.exits(ctl.ExitOK, "-c new import export DIR/some.ndjson", "")
+	wantFound(p.new, "exported")
+
+	p.exits(ctl.ExitOK, "-c old copy --to new --collection copied", "is complete")
+	wantFound(p.new, "copied")
+
+	p.exits(ctl.ExitOK, "-c old backup save DIR/store", "")
+	collectionRestorer{p, t.TempDir()}.restores(ctl.ExitOK, "DIR/store --collection exported --as restored --yes")
+	wantFound(p.old, "restored")
 }

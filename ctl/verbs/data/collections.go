@@ -141,7 +141,7 @@ type collectionAnswer struct {
 
 func collectionDocument(c sizedCollection, _ client.Source, s *api.Status) output.Document {
 	return output.Document{Kind: "collection", Value: collectionAnswer{c, kit.HealthOf(s)}, Names: []string{c.Name}, View: func(bool) output.View {
-		var items, disk, note, dimension, start, synonyms, links string
+		var items, disk, note, dimension, start, synonyms, links, markup string
 		if c.Size != nil {
 			items, disk, note = words.Count(c.Size.Items), diskOfCollection(*c.Size), noteOfCollection(*c.Size)
 		}
@@ -157,6 +157,9 @@ func collectionDocument(c sizedCollection, _ client.Source, s *api.Status) outpu
 		if c.Search.Links {
 			links = "searched"
 		}
+		if c.Search.Plain {
+			markup = "none; texts are plain"
+		}
 		retention := "8 half-lives"
 		if d, err := api.ParseDuration(c.HistoryRetention); err == nil {
 			retention = halfLifeText(d.Milliseconds())
@@ -168,7 +171,7 @@ func collectionDocument(c sizedCollection, _ client.Source, s *api.Status) outpu
 			"collection", c.Name, "items", items, "disk", disk, "note", note, "half-life", halfLifeText(c.HalfLifeMS), "signals", signals,
 			"new item score", start, "attributes", settingPairs(c.Attributes, func(t string) string { return t }), "dimension", dimension,
 			"language", c.Search.Language, "searched fields", settingPairs(c.Search.Fields, strconv.Itoa), "synonyms", synonyms,
-			"links", links, "analysis", analysisOf(c.CollectionAnswer),
+			"links", links, "markup", markup, "analysis", analysisOf(c.CollectionAnswer),
 			"personal feeds", kit.YesOrDash(c.PersonalFeeds), "history retention", retention,
 			"panel entries", countIfSet(c.PanelEntries), "like min users", countIfSet(c.LikeMinUsers),
 			"sharded", kit.YesOrDash(c.Sharded),

@@ -31,6 +31,7 @@ type collectionSettings struct {
 	analysis                int
 	newItemScore            float64
 	personalFeeds, sharded  bool
+	plain                   bool
 }
 
 func (o *collectionSettings) addFlags(cmd *cobra.Command) {
@@ -46,7 +47,19 @@ func (o *collectionSettings) addFlags(cmd *cobra.Command) {
 	flags.IntVar(&o.likeUsers, "like-min-users", 0, "the `number` of users that an item must share with others to be like them")
 	flags.StringVar(&o.language, "language", "", "the `language` of the stemmer, or none")
 	flags.IntVar(&o.analysis, "analysis", 0, fmt.Sprintf("the `version` of the analysis of texts, from 1 to %d; a change indexes the items again", text.Latest.Number()))
+	flags.BoolVar(&o.plain, "plain", false, "take texts as they are written, and nothing in them for markup; a change indexes the items again")
 	flags.StringVar(&o.raw, "settings", "", "further settings as a `JSON` object; the other flags take precedence")
+
+	kit.Fixed(text.Languages()...).Complete(cmd, "language")
+	kit.Fixed(analysisNumbers()...).Complete(cmd, "analysis")
+}
+
+// analysisNumbers returns the values of --analysis.
+func analysisNumbers() (all []string) {
+	for v := text.Version1; v <= text.Latest; v++ {
+		all = append(all, strconv.Itoa(v.Number()))
+	}
+	return all
 }
 
 // patch returns the flags that were given as a JSON Merge Patch.
@@ -93,6 +106,9 @@ func (o *collectionSettings) patch(cmd *cobra.Command) (json.RawMessage, error) 
 	}
 	if given("language") {
 		within("search")["language"] = o.language
+	}
+	if given("plain") {
+		within("search")["plain"] = o.plain
 	}
 	for flag, value := range map[string]any{
 		"dimension": o.dimension, "new-item-score": o.newItemScore, "personal-feeds": o.personalFeeds, "sharded": o.sharded,
@@ -308,7 +324,7 @@ func patchReindexes(now api.CollectionAnswer, patch json.RawMessage) (bool, *api
 		Analysis *int
 		Search   api.SearchSettings
 	}
-	want.Search = api.SearchSettings{Fields: maps.Clone(now.Search.Fields), Language: now.Search.Language, Links: now.Search.Links}
+	want.Search = api.SearchSettings{Fields: maps.Clone(now.Search.Fields), Language: now.Search.Language, Links: now.Search.Links, Plain: now.Search.Plain}
 	_ = json.Unmarshal(patch, &want) // The member refuses values of other types.
 
 	moves := false
@@ -320,8 +336,9 @@ func patchReindexes(now api.CollectionAnswer, patch json.RawMessage) (bool, *api
 		moves = *want.Analysis != now.Analysis
 	}
 
-	hidesLinks := now.Analysis >= text.Version3.Number() // Earlier versions search all links.
-	readsOtherTexts := !maps.Equal(want.Search.Fields, now.Search.Fields) || hidesLinks && want.Search.Links != now.Search.Links
+	hidesMarkup := now.Analysis >= text.Version3.Number() // Earlier versions search all links and markup.
+	hidesOtherwise := want.Search.Links != now.Search.Links || want.Search.Plain != now.Search.Plain
+	readsOtherTexts := !maps.Equal(want.Search.Fields, now.Search.Fields) || hidesMarkup && hidesOtherwise
 	return moves || readsOtherTexts || want.Search.Language != now.Search.Language, nil
 }
 

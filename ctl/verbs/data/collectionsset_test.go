@@ -23,6 +23,8 @@ func TestPatchReindexes(t *testing.T) {
 		{analysis: 3, patch: `{"search":{"language":"german"}}`, want: true},
 		{analysis: 3, patch: `{"search":{"language":"english"}}`},
 		{analysis: 3, patch: `{"search":{"links":true}}`, want: true},
+		{analysis: 4, patch: `{"search":{"plain":true}}`, want: true},
+		{analysis: 2, patch: `{"search":{"plain":true}}`},
 		{analysis: 3, patch: `{"search":{"fields":{"title":3}}}`},
 		{analysis: 3, patch: `{"search":{"fields":{"body":1}}}`, want: true},
 		{analysis: 3, patch: `{"search":{"fields":null}}`, want: true},
