@@ -39,6 +39,9 @@ keys and the settings of the members are compared. "status" does not make these 
 backups_stopped uses the members' own record of backups. If the context names a backup
 store, doctor also reads that, and recovery_point shows the latest moment it can restore.
 
+"advice" names the collections whose searches would gain from the latest analysis of
+texts, judged by 50 items of each. It does not change the exit code.
+
 Exit 0: nothing was found. 10: a check failed, or the health is degraded. 11: the health
 is critical or unknown.`,
 		Example:     "  tidalctl doctor\n  tidalctl doctor -o json",
@@ -66,6 +69,7 @@ is critical or unknown.`,
 				Checks: doctor.Examine(in), RecoveryPoint: backups.RecoveryPoint().UTC(),
 				Observed: kit.SeenBy(source, &s), Judgement: f.JudgeInput(in).Judgement,
 			}
+			a.Advice = adviseOnAnalyses(ctx, f, c, &s)
 			for i := range a.Checks {
 				a.Checks[i].Command = f.Commands(a.Checks[i].Command) // in JSON, too
 			}
@@ -84,6 +88,8 @@ type doctorAnswer struct {
 	Checks []doctor.Finding `json:"checks"`
 	// RecoveryPoint is the latest moment to which the context's store can restore the cluster.
 	RecoveryPoint time.Time `json:"recovery_point,omitzero"`
+	// Advice has the collections whose searches would gain from the latest analysis of texts. It never changes the exit code.
+	Advice []analysisAdvice `json:"advice,omitempty"`
 	kit.Observed
 	kit.Judgement
 }
@@ -125,6 +131,9 @@ func doctorDocument(a doctorAnswer, s *api.Status) output.Document {
 		v.Level = words.Or(a.Verdict.Word()) // with the backups
 		if next := a.Verdict.Next; next.Command != "" {
 			v.Notes = []string{"next: " + next.Text + " " + next.Command}
+		}
+		for _, advice := range a.Advice {
+			v.Notes = append(v.Notes, advice.note())
 		}
 		return v
 	}}

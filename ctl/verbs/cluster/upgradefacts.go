@@ -15,8 +15,8 @@ import (
 )
 
 const (
-	// latestAnalysis is the one that a new collection gets once the capability titles is active.
-	latestAnalysis = 3
+	// latestAnalysis is the one that a new collection gets once the capability prose is active.
+	latestAnalysis = 4
 	// collectionsWithin bounds the search for collections with an earlier analysis, which is only an optional step.
 	collectionsWithin = 2 * time.Second
 )
@@ -33,7 +33,7 @@ func readRemaining(ctx context.Context, f *kit.Factory, c *client.Client) (upgra
 	if facts.hasDirectory || isHostWithBundle(f) {
 		facts.oldBundles = membersWithOldBundles(ctx, c, a.status)
 	}
-	if a.leader && slices.Contains(a.Active, ident.CapTitles.String()) {
+	if a.leader && slices.Contains(a.Active, ident.CapProse.String()) {
 		facts.oldAnalysis = collectionsWithOldAnalysis(ctx, c)
 	}
 

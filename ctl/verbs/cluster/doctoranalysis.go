@@ -1,0 +1,97 @@
+package cluster
+
+import (
+	"context"
+	"encoding/json"
+	"fmt"
+	"net/url"
+	"slices"
+	"strconv"
+	"strings"
+
+	"github.com/tidaldb/tidal/ctl/client"
+	"github.com/tidaldb/tidal/ctl/doctor/reading"
+	"github.com/tidaldb/tidal/ctl/verbs/kit"
+	"github.com/tidaldb/tidal/daemon/api"
+	"github.com/tidaldb/tidal/daemon/ident"
+	"github.com/tidaldb/tidal/tui/words"
+)
+
+// doctor reads so many items each of at most so many collections.
+const sampledItems, sampledCollections = 50, 20
+
+// analysisAdvice is a collection whose searches would gain from the latest analysis. It is no finding, because to keep an analysis is no fault.
+type analysisAdvice struct {
+	Collection string `json:"collection"`
+	Analysis   int    `json:"analysis"`
+	reading.Gains
+	Command string `json:"command"`
+}
+
+// adviseOnAnalyses samples the collections with an earlier analysis, once they can be moved. It leaves out whatever it cannot read in time, or
+// with the key of the caller.
+func adviseOnAnalyses(ctx context.Context, f *kit.Factory, c *client.Client, s *api.Status) (all []analysisAdvice) {
+	isUnfit := func(r api.Region) bool {
+		return r.Role != api.RoleRemoved && r.Reachable && !slices.Contains(r.Capabilities, ident.CapProse.String())
+	}
+	if s.Leader == nil || slices.ContainsFunc(s.Regions, isUnfit) {
+		return nil
+	}
+
+	ctx, cancel := context.WithTimeout(ctx, collectionsWithin)
+	defer cancel()
+	names := collectionsWithOldAnalysis(ctx, c)
+	if len(names) == 0 || !usesProse(ctx, c) {
+		return nil
+	}
+
+	for _, name := range names[:min(len(names), sampledCollections)] {
+		advice, err := adviseOnAnalysis(ctx, c, name)
+		if err == nil && advice.Any() {
+			advice.Command = f.Commands(advice.Command)
+			all = append(all, advice)
+		}
+	}
+	return all
+}
+
+func usesProse(ctx context.Context, c *client.Client) bool {
+	best, err := c.UpgradeStatus(ctx)
+	return err == nil && best.Upgrade != nil && slices.Contains(best.Upgrade.Active, ident.CapProse.String())
+}
+
+func adviseOnAnalysis(ctx context.Context, c *client.Client, name string) (analysisAdvice, error) {
+	settings, _, err := c.Collection(ctx, name)
+	if err != nil {
+		return analysisAdvice{}, err
+	}
+	page, _, err := c.Search(ctx, url.Values{"collection": {name}, "limit": {strconv.Itoa(sampledItems)}})
+	if err != nil {
+		return analysisAdvice{}, err
+	}
+
+	var items []json.RawMessage
+	for _, r := range page.Results {
+		items = append(items, r.Attrs)
+	}
+	return analysisAdvice{
+		Collection: name, Analysis: settings.Analysis, Gains: reading.Compare(settings, items),
+		Command: fmt.Sprintf("tidalctl collections set %s --analysis %d", words.Quote(name), latestAnalysis),
+	}, nil
+}
+
+// note returns the advice as a line for people.
+func (a analysisAdvice) note() string {
+	var gains []string
+	add := func(items int, what string) {
+		if items > 0 {
+			gains = append(gains, fmt.Sprintf("%s in %d", what, items))
+		}
+	}
+	add(a.HiddenWords, "find hidden words")
+	add(a.Times, "ignore stored times")
+	add(a.Compounds, "match names and numbers however they are divided")
+
+	return fmt.Sprintf("advice: in the collection %s, analysis %d would %s of %d sampled items: %s",
+		words.Quote(a.Collection), latestAnalysis, strings.Join(gains, ", and "), a.Sampled, a.Command)
+}
