@@ -68,6 +68,7 @@ func run(dir string, compare bool) error {
 		t.search("film by the first 60 % of its title, MRR@10", prefixFloor, data.films, begun(data.films), false, reciprocal),
 		t.keystrokes("film by an unfinished word with a typo, on the first page", keystrokeFloor, data.films),
 		t.shop(),
+		t.forum(),
 		t.feeds(feedFloor, data.people),
 		t.traffic(data.retail, retailFeedFloor, retailLikeFloor),
 		t.traffic(data.deskDrop, deskDropFeedFloor, deskDropLikeFloor),
