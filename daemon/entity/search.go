@@ -172,7 +172,8 @@ func (s *Search) validate() error {
 	}
 	switch {
 	case !slices.Contains(text.Languages(), s.Language):
-		return fmt.Errorf("search: language %q is not one of %s", s.Language, strings.Join(text.Languages(), ", "))
+		// The logs of early releases put this text into the digest, so the list never grows. Requests are refused earlier, with all languages.
+		return fmt.Errorf("search: language %q is not one of %s", s.Language, strings.Join(text.EarlyLanguages(), ", "))
 	case s.Popularity < 0 || s.Popularity > MaxPopularity:
 		return fmt.Errorf("search: popularity is %d/1000, limit %d/1000", s.Popularity, MaxPopularity)
 	case len(s.Fields) > MaxAttributes:

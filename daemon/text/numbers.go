@@ -28,7 +28,7 @@ type Number struct {
 }
 
 // Digits returns the folded number without its separators.
-func (n Number) Digits() string { return strings.ToLower(strings.Join(n.Groups, "")) }
+func (n Number) Digits() string { return lowerASCII(strings.Join(n.Groups, "")) }
 
 // Numbers iterates over the long numbers in s. Each is valid until the next one. Versions before 4 have none.
 func (a *Analyzer) Numbers(s string) iter.Seq[Number] {

@@ -78,11 +78,21 @@ func nameAt(s string) string {
 
 // namesOf returns tag.name and tag.key. A name in mixed case is that of a type or a component, so "<Link>" is another element than "<link>".
 func namesOf(written string) (name, key string) {
-	name = strings.ToLower(written)
-	if name == written || strings.ToUpper(written) == written {
+	name = lowerASCII(written)
+	if name == written || !hasLowerCase(written) {
 		return name, name
 	}
 	return name, written
+}
+
+// lowerASCII returns s with the letters from a to z instead of their capitals.
+func lowerASCII(s string) string {
+	return strings.Map(func(r rune) rune {
+		if r >= 'A' && r <= 'Z' {
+			return r + ('a' - 'A')
+		}
+		return r
+	}, s)
 }
 
 // parseTag reads the tag at the beginning of s. It gives up at the next opening bracket, so no byte is read twice.

@@ -20,12 +20,12 @@ const (
 
 // The words of times. A longer one precedes its beginnings.
 var (
-	monthNames = strings.Fields("january february march april may june july august september october november december " +
-		"jan feb mar apr jun jul aug sept sep oct nov dec")
-	weekdayNames = strings.Fields("monday tuesday wednesday thursday friday saturday sunday mon tue wed thu fri sat sun")
+	monthNames = strings.Split("january february march april may june july august september october november december "+
+		"jan feb mar apr jun jul aug sept sep oct nov dec", " ")
+	weekdayNames = strings.Split("monday tuesday wednesday thursday friday saturday sunday mon tue wed thu fri sat sun", " ")
 	// zoneNames are those that may follow a time of day. Another word makes the value a text.
-	zoneNames = strings.Fields("utc gmt acdt acst aedt aest akdt akst awst bst cdt cest cet cst edt eest eet est hkt hst ist jst kst mdt msk mst " +
-		"nzdt nzst pdt pst sast sgt west wet z")
+	zoneNames = strings.Split("utc gmt acdt acst aedt aest akdt akst awst bst cdt cest cet cst edt eest eet est hkt hst ist jst kst mdt msk mst "+
+		"nzdt nzst pdt pst sast sgt west wet z", " ")
 	// neverDates are what databases write instead of no date.
 	neverDates = []string{"0000-00-00", "0001-01-01", "9999-12-31"}
 )
@@ -40,7 +40,7 @@ func IsTime(s string) bool {
 		return false
 	}
 
-	t := timeReader{strings.ToLower(s)}
+	t := timeReader{lowerASCII(s)}
 	return t.isYearFirst() || t.isYearLast() || t.isInWords() || t.isCompact() || t.isClock() || isMonth(s)
 }
 

@@ -77,7 +77,7 @@ var conflicts = []permitted{
 	{until: Release040, what: "require=complete waits for the index. The programs repeat a refused request, which works with both"},
 }
 
-var latestAnalysis = permitted{until: Release040, trait: wordsOfNewCollection, what: "a new collection gets the latest analysis"}
+var latestAnalysis = permitted{until: Release050, trait: wordsOfNewCollection, what: "a new collection gets the latest analysis"}
 
 func allPermitted() (rows []*permitted) {
 	for _, table := range [][]permitted{corrections, conflicts} {

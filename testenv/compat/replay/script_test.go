@@ -95,6 +95,9 @@ func writeScript(t *testing.T) []Step {
 	s.activate("analyses", ident.CapAnalyses)
 	s.namedAnalyses()
 
+	s.activate("prose", ident.CapProse)
+	s.wordsOfAnalysis4()
+
 	return s.steps
 }
 
@@ -228,7 +231,7 @@ func (s *script) latestAnalysis() {
 		s.write("an item with markup in "+name, command.Item{Collection: name, ID: "tee", Attrs: []byte(attrs)})
 	}
 
-	latest := filmsWith(func(x *entity.Schema) { x.Analysis = text.Latest })
+	latest := filmsWith(func(x *entity.Schema) { x.Analysis = text.Version3 })
 	german := filmsWith(func(x *entity.Schema) { x.Search, x.Links = &entity.Search{Language: "german"}, true })
 	s.write("the latest analysis", command.Collection{Name: "plain", Schema: latest})
 	s.write("another language and links", command.Collection{Name: "plain", Schema: german}, command.Collection{Name: "parts", Schema: german, Sharded: true})
@@ -462,7 +465,7 @@ func (s *script) data(c string) {
 // languages declares a collection for each stemmer, with words that it cuts.
 func (s *script) languages() {
 	var records []command.Record
-	for _, language := range text.Languages() {
+	for _, language := range text.EarlyLanguages() {
 		words := []byte("Running")
 		if language != text.NoLanguage {
 			var err error
@@ -549,7 +552,7 @@ func (s *script) schemaRefusals() {
 		reworded = append(reworded,
 			search(entity.Search{Language: "klingon"}),
 			search(entity.Search{Language: "none", Fields: []entity.SearchField{{Name: "a"}}}))
-		for i := range maxCollections - len(text.Languages()) { // the last ones exceed the limit
+		for i := range maxCollections - len(text.EarlyLanguages()) { // the last ones exceed the limit
 			refused = append(refused, command.Collection{Name: fmt.Sprint("filler", i), Schema: entity.Schema{HalfLife: time.Hour}})
 		}
 	}

@@ -89,7 +89,7 @@ func (s *script) indexTexts(name string, texts []string) {
 func TestLog_IndexesTheTextsOfEachAnalysis(t *testing.T) {
 	t.Parallel()
 	for step, refusals := range playedLog(t).Refusals {
-		isAboutAnalysis := strings.Contains(step, "analysis 3") || strings.HasPrefix(step, "analyses ")
+		isAboutAnalysis := strings.Contains(step, "analysis 3") || strings.HasPrefix(step, "analyses ") || strings.HasPrefix(step, "prose ")
 		if isAboutAnalysis && len(refusals) > 0 {
 			t.Errorf("%s: %v", step, refusals[0])
 		}
