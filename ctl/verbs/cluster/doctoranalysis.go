@@ -90,8 +90,8 @@ func (a analysisAdvice) note() string {
 	}
 	add(a.HiddenWords, "find hidden words")
 	add(a.Times, "ignore stored times")
-	add(a.Compounds, "match names and numbers however they are divided")
+	add(a.Compounds, "find divided names and numbers")
 
-	return fmt.Sprintf("advice: in the collection %s, analysis %d would %s of %d sampled items: %s",
-		words.Quote(a.Collection), latestAnalysis, strings.Join(gains, ", and "), a.Sampled, a.Command)
+	return fmt.Sprintf("advice: among %d items of the collection %s, analysis %d would %s. To move it: %s",
+		a.Sampled, words.Quote(a.Collection), latestAnalysis, strings.Join(gains, "; "), a.Command)
 }
