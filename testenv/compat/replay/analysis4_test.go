@@ -10,7 +10,7 @@ import (
 var textsOfAnalysis4 = []string{
 	"Paste the `<script>` tag before `</body>`. Check the firewall", "Add a <style> block <!-- open", "<script>hidden()</script>shown",
 	"```html\n<div id=\"widget\">https://example.com</div>\n```\n<b>after</b>", "Try:\n\n    <form action=\"x\">\n\n<form action=\"y\">",
-	"List<String> <your-token> <me@example.org> a<b and c>d</b>", "[guide](docs/guide.md) handlers[i](event) src/index.html",
+	"List<String> <your-token> <me@example.org> a<b and c>d</b>", "[guide](../guide.md) handlers[i](event) src/index.html",
 	"2023-11-05T09:15:00Z", "Mon, 15 Jan 2024", "1984", "2010-11", "NullPointerException XMLHttpRequest iPhone aB3dEfG9hK",
 	"+1 (415) 555-2671", "978 0 306 40615 7", "0-8044-2957-X", "3.1415926 1/2 3/4", "Аналитика новых данных, ёлки", "KITAPLARI gözlükler",
 }
