@@ -46,7 +46,7 @@ func TestProse_HidesCompleteMarkup(t *testing.T) {
 		"\n    <p>One</p>\n\n    <p>Two</p>\n":                            "One Two",
 		"~~~~~~<br>\n<b>Sale</b>":                                         "Sale",
 		"See https://example.com/care, www.example.com.Durable":           "See Durable",
-		"[the guide](../guide.md) ![cat](cat.png) [top](#usage)":        "the guide cat top",
+		"[the guide](../guide.md) ![cat](cat.png) [top](#usage)":          "the guide cat top",
 		"[![Build](https://a.example/b.svg)](https://a.example/c) passes": "Build passes",
 		"[image]: <data:image/png;base64,iVBORw0KGgo>":                    "image",
 		"img/1.jpg, img/2.jpg":                                            "",
