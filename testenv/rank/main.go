@@ -76,6 +76,7 @@ func run(dir string, compare, onlyTexts bool) error {
 		t.splitWords(data.films),
 		t.severalWords(data.abstracts),
 		t.shop(),
+		t.forum(),
 	)
 	if !onlyTexts {
 		err = errors.Join(

@@ -23,6 +23,8 @@ type expander struct {
 	unweighted bool             // see Input.Unweighted
 	refined    bool             // see Input.Refined
 	synonyms   map[int][]string // by the place of a word
+	finished   bool             // A space ends the last word.
+	numbers    []groupedNumber
 
 	begun [text.MaxJoined]begunTerms // by how many words precede the last one
 }
@@ -39,8 +41,11 @@ func newExpander(index *corpus.Index, in Input, noTypos bool) (*expander, error)
 		return e, nil
 	}
 
-	last := &e.words[len(e.words)-1]
-	last.spacings = append(last.spacings, unfinished(last.spacings)...)
+	e.finished = e.endsLastWord(cmp.Or(in.Whole, in.Text))
+	e.numbers = e.groupedNumbers()
+	if last := &e.words[len(e.words)-1]; !e.finished {
+		last.spacings = append(last.spacings, unfinished(last.spacings)...)
+	}
 	for _, w := range e.words {
 		e.spaced = append(e.spaced, w.spacings...)
 	}
@@ -81,6 +86,10 @@ func (e *expander) candidates(i, longer int) ([]Term, error) {
 		all[at].Guess = all[at].Rival && e.isLast(i) && !e.unweighted
 	}
 
+	all, err = e.withNumber(i, longer, all)
+	if err != nil {
+		return nil, err
+	}
 	all, err = e.withSynonyms(i, all)
 	if err != nil {
 		return nil, err
@@ -100,7 +109,8 @@ func (e *expander) candidates(i, longer int) ([]Term, error) {
 	return e.withAnticipated(i, all)
 }
 
-func (e *expander) isLast(i int) bool { return i == len(e.words)-1 }
+// isLast reports whether word i is the last one, and may still be being typed.
+func (e *expander) isLast(i int) bool { return i == len(e.words)-1 && !e.finished }
 
 // withTerm adds a term to all if items have it.
 func (e *expander) withTerm(all []Term, term string, weight uint64) ([]Term, error) {
