@@ -92,6 +92,11 @@ func newOrderMeter(schema *entity.Collection, analyzer *text.Analyzer, q *interp
 	for b := utf8.RuneSelf; b < len(m.seconds); b++ {
 		m.seconds[b] = math.MaxUint32
 	}
+	if !analyzer.KeepsInitials() { // Any word may match.
+		for initial := 'a'; initial <= 'z'; initial++ {
+			m.expect(string(initial))
+		}
+	}
 
 	m.typed = make([]string, len(q.Words))
 	for i, w := range q.Words {
@@ -289,6 +294,9 @@ func (m *orderMeter) useOf(word string) wordUse {
 	}
 
 	m.tokens = m.lexer.Append(m.tokens[:0], word)
+	for from, to := range m.analyzer.Pairs(word) {
+		m.tokens = m.lexer.Append(m.tokens, word[from:to])
+	}
 	for _, t := range m.tokens {
 		use := m.terms[t.Term]
 		if t.Variant != t.Term {
