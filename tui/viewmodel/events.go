@@ -272,6 +272,7 @@ func (j journal) lines(st *api.Status) []Event {
 
 // story returns what an operator should read, oldest first. st may be nil, and now may be zero.
 func (j journal) story(st *api.Status, now time.Time) []Event {
+	j = j.withoutEndedTerms()
 	events, sources := j.distinctLines(st)
 
 	var out []Event
@@ -292,6 +293,34 @@ func (j journal) story(st *api.Status, now time.Time) []Event {
 	out = append(out, j.outageLines(st, now)...)
 	slices.SortStableFunc(out, func(a, b Event) int { return a.At.Compare(b.At) })
 	return out
+}
+
+// withoutEndedTerms drops the reports of members that have found, and then lost, a leader that had stepped down before. A member that
+// comes back may follow its former leader for a moment, which is no sign that the cluster had one.
+func (j journal) withoutEndedTerms() journal {
+	type following struct {
+		member string
+		term   uint64
+	}
+	endedAt := map[uint64]time.Time{}
+	mistaken := map[following]bool{}
+
+	kept := make(journal, 0, len(j))
+	for _, r := range j {
+		term := r.fields.Term
+		ended, hasEnded := endedAt[term]
+		switch {
+		case r.Kind == "leader_lost" && r.fields.Own:
+			endedAt[term] = r.At
+		case r.Kind == "leader_elected" && hasEnded && r.At.Sub(ended) > clockSlack:
+			mistaken[following{r.Member, term}] = true
+			continue
+		case r.Kind == "leader_lost" && mistaken[following{r.Member, term}]:
+			continue
+		}
+		kept = append(kept, r)
+	}
+	return kept
 }
 
 // distinctLines returns one line for each thing that any members have reported, and the first report of each.

@@ -177,6 +177,8 @@ func outcomeOf(r *report) string {
 		return "failed: " + why
 	case r.fields.State != api.OperationDone:
 		return "has an unknown outcome: " + why
+	case r.fields.Verb == "partition": // The operation ends when the fault begins.
+		return "is in place"
 	case r.duration() < time.Second:
 		return "is done"
 	}

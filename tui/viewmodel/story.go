@@ -9,6 +9,9 @@ import (
 )
 
 const (
+	// shortStory is the most lines that are told in full. They fit on a screen, so a series among them hides nothing.
+	shortStory = 20
+
 	// mostAlike is how many lines of one topic are told singly, if each follows the previous one within samePhase.
 	mostAlike = 3
 	samePhase = time.Hour
@@ -24,8 +27,13 @@ func Story(events []api.Event, st *api.Status, now time.Time) []Event {
 }
 
 // Condense shortens a story. Members that do the same at one moment share a line, and of something that keeps happening, only the first
-// and the last line stay.
-func Condense(lines []Event) []Event { return joinMembers(dropRepetitions(lines)) }
+// and the last line stay in a long story.
+func Condense(lines []Event) []Event {
+	if whole := joinMembers(lines); len(whole) <= shortStory {
+		return whole
+	}
+	return joinMembers(dropRepetitions(lines))
+}
 
 // dropRepetitions leaves the first and the last line of each long series.
 func dropRepetitions(lines []Event) []Event {
@@ -57,7 +65,7 @@ func dropRepetitions(lines []Event) []Event {
 			dropped[i] = true
 		}
 		first, final := &lines[(*series)[0]], lines[(*series)[last]]
-		first.Text += fmt.Sprintf(" (%d times within %s)", len(*series), lasted(final.At.Sub(first.At)))
+		first.Text += fmt.Sprintf(" (the first of %d like it within %s)", len(*series), lasted(final.At.Sub(first.At)))
 	}
 
 	var kept []Event
@@ -107,7 +115,7 @@ func topicOf(e Event, r *report) string {
 	case "peer_connected":
 		return e.Kind + "/" + link(e.Member, r.fields.Name)
 	case "leader_elected":
-		return e.Kind
+		return e.Kind + "/" + e.Member
 	case "trouble_begun", "trouble_ended":
 		return e.Kind + "/" + e.Member + "/" + r.fields.Condition
 	case "clock_skewed":
@@ -116,7 +124,9 @@ func topicOf(e Event, r *report) string {
 		return e.Kind + "/" + e.Member + "/" + r.fields.Code + "/" + r.KeyName
 	case "data_downloaded":
 		return e.Kind + "/" + e.Member + "/" + r.KeyName
-	case "started", "stopping", "peer_stopping", "handed_over":
+	case "stopping", "peer_stopping":
+		return "stopping/" + e.Member
+	case "started", "handed_over":
 		return e.Kind + "/" + e.Member
 	}
 	return ""

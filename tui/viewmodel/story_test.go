@@ -70,6 +70,28 @@ func TestStory(t *testing.T) {
 				"50 c: elected leader of term 2", "50 cluster: writes resumed, after 50s",
 			},
 		},
+		"a lost majority whose leader survives, and whose old heartbeats reach the others": {script: `
+			0 a peer_lost {"name":"b"}
+			0 a peer_lost {"name":"c"}
+			1 a leader_lost {"name":"a","term":1,"own":true}
+			4 a outage_begun {"cause":"no_majority","away":["b","c"],"duration_ms":3000}
+			8 b,c started {"boot":2,"version":"1"}
+			8.1 b,c leader_elected {"name":"a","term":1,"earlier":true}
+			9 b,c leader_lost {"name":"a","term":1}
+			9.1 c,a,b leader_elected {"name":"c","term":2}
+			9.4 a outage_ended {"cause":"no_majority","duration_ms":8400}`,
+			want: []string{
+				"0 b, c: lost contact with a", "1 cluster: writes stopped: no majority without b, c", "8 b, c: started, version 1",
+				"9 c: elected leader of term 2", "9 cluster: writes resumed, after 8s",
+			},
+		},
+		"a few restarts, which are all told": {script: `
+			0 a started {"boot":1,"version":"1"}
+			100 a started {"boot":1,"version":"2"}
+			200 a started {"boot":1,"version":"3"}
+			300 a started {"boot":1,"version":"4"}`,
+			want: []string{"0 a: started, version 1", "100 a: started, version 2", "200 a: started, version 3", "300 a: started, version 4"},
+		},
 		"a majority that is still lost": {
 			script: lonely,
 			want:   []string{"0 a: lost contact with c", "0 cluster: writes stopped: no majority without a, b"},
@@ -174,7 +196,7 @@ func flapping(t testing.TB, times int) []api.Event {
 
 func TestStory_OfALinkThatFlaps(t *testing.T) {
 	want := []string{
-		"0 b: lost contact with a (21 times within 10m0s)", "2 a: reaches b again, after 2s (21 times within 10m0s)",
+		"0 b: lost contact with a (the first of 21 like it within 10m0s)", "2 a: reaches b again, after 2s (the first of 21 like it within 10m0s)",
 		"600 b: lost contact with a", "602 a: reaches b again, after 2s",
 	}
 	if got := tell(flapping(t, 21), nil); !slices.Equal(got, want) {
