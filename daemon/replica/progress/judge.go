@@ -18,9 +18,9 @@ const (
 	// farthestFloorMS, which allows for other continents.
 	floorMS         = 150
 	farthestFloorMS = 500
-	// So much of a round trip may be distance, which is not multiplied by Ratio. A leader at 700 ms is slow beside members that are
-	// 300 ms apart.
-	mostDistanceMS = 250
+	// So much of a round trip may be distance, which is not multiplied by Ratio. It is the greatest distance that the defaults are
+	// made for, so a leader at 700 ms is slow beside members that are that far apart.
+	mostDistanceMS = 300
 )
 
 // Ratio is how many times longer than on the other voters a stage takes on a slow member.

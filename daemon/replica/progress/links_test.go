@@ -69,6 +69,13 @@ func TestJudge_Links(t *testing.T) {
 			s.apart(300)
 			s.link(usually(700), 1, 2)
 		}, "slow/replicate well well", "0"},
+		"a slow leader between continents, on machines with hiccups": {3, func(s site) {
+			s.apart(310)
+			s.link(usually(700), 1, 2)
+			for _, m := range s {
+				m.Measured.Sync = api.Timing{UsualMS: 5, HighMS: 70}
+			}
+		}, "slow/replicate well well", "0"},
 		"a slow follower between continents": {3, func(s site) {
 			s.apart(300)
 			s.link(usually(700), 2)
