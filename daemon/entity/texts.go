@@ -40,8 +40,14 @@ func (s *TextSource) IsIn(attribute string) bool { return string(s.attribute) ==
 // "author". From version 3 on, they are what a reader sees: they have no markup, and only the links that the settings ask for. From
 // version 4 on, a time is empty unless it is a title or the settings name its path.
 func (c *Collection) Texts(attrs []byte) iter.Seq2[string, TextSource] {
+	return c.TextsWithin(attrs, len(attrs), nil)
+}
+
+// TextsWithin is Texts for the titles, and for the other texts that fit into so many stored bytes together. It passes each remaining text
+// to beyond as JSON has it between its quotes, with its escapes and its markup.
+func (c *Collection) TextsWithin(attrs []byte, bytes int, beyond func(stored []byte)) iter.Seq2[string, TextSource] {
 	return func(yield func(string, TextSource) bool) {
-		w := textWalk{collection: c, settings: c.Searched(), yield: yield}
+		w := textWalk{collection: c, settings: c.Searched(), yield: yield, room: bytes, beyond: beyond}
 		for name, value := range Members(attrs) {
 			if value[0] != '"' && value[0] != '[' && value[0] != '{' {
 				continue
@@ -111,6 +117,9 @@ type textWalk struct {
 	collection *Collection
 	settings   Search
 	yield      func(string, TextSource) bool
+
+	room   int // see TextsWithin
+	beyond func(stored []byte)
 }
 
 // sourceOf returns the source of the texts in an attribute, or at a path that is a searched field.
@@ -135,7 +144,7 @@ func (w *textWalk) walk(path, value []byte, from TextSource, depth int) bool {
 	nested := w.collection.Analysis >= text.Version2
 	switch {
 	case value[0] == '"':
-		return from.Weight == 0 || w.yield(w.visible(Unescaped(value[1:len(value)-1]), from), from)
+		return from.Weight == 0 || w.take(value[1:len(value)-1], from)
 	case depth == maxTextDepth:
 	case value[0] == '[' && (nested || depth == 0):
 		for element := range Elements(value) {
@@ -160,6 +169,19 @@ func (w *textWalk) walk(path, value []byte, from TextSource, depth int) bool {
 		}
 	}
 	return true
+}
+
+// take passes one stored text on. false: the caller wants no more.
+func (w *textWalk) take(stored []byte, from TextSource) bool {
+	switch {
+	case from.Title:
+	case len(stored) > w.room:
+		w.beyond(stored)
+		return true
+	default:
+		w.room -= len(stored)
+	}
+	return w.yield(w.visible(Unescaped(stored), from), from)
 }
 
 // visible returns what is searched of a text.

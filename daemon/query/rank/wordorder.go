@@ -58,6 +58,7 @@ type orderMeter struct {
 	hasLinks bool
 	terms    map[string]termUse
 	typed    []string // each word; empty: it has been corrected, so any match counts as typed
+	clues    []clue   // for each word
 
 	// seconds has, for the first byte of each term in either case, the letterBit of its second one. It has all bits for bytes beyond ASCII.
 	seconds [256]uint32
@@ -105,6 +106,8 @@ func newOrderMeter(schema *entity.Collection, analyzer *text.Analyzer, q *interp
 		}
 
 		m.expect(strings.ToLower(w.Typed))
+		m.clues = append(m.clues, clueOf(w.Typed, w.Stem))
+		isCorrected := m.typed[i] == ""
 		m.add(w.Stem, termUse{matches: 1 << i, own: 1 << i})
 		for _, match := range w.Matches {
 			if match.Spelled || match.IsTitle() {
@@ -116,6 +119,10 @@ func newOrderMeter(schema *entity.Collection, analyzer *text.Analyzer, q *interp
 			}
 			for term := range strings.FieldsSeq(terms) {
 				m.add(term, termUse{matches: 1 << i})
+				if isCorrected { // The likeliest correction comes first.
+					m.clues[i] = clueOf(term, term)
+					isCorrected = false
+				}
 			}
 		}
 	}
@@ -173,7 +180,12 @@ func (m *orderMeter) expect(word string) {
 // measure returns the order of an item for some pairs.
 func (m *orderMeter) measure(attrs []byte, wanted pairs) wordOrder {
 	m.found = wordOrder{}
-	for value, from := range m.schema.Texts(attrs) {
+	texts := m.schema.Texts(attrs)
+	if m.refined {
+		texts = m.schema.TextsWithin(attrs, wholeBytes, func(stored []byte) { m.readExcerpts(stored, wanted) })
+	}
+
+	for value, from := range texts {
 		m.read(value, m.hasLinks && !from.Title, wanted)
 		if m.found.typed&wanted == wanted {
 			break
