@@ -25,6 +25,8 @@ type laterLanguage struct {
 	letter func(r rune) rune
 	// mutates says that the stemmer removes letters from the beginning of a word, as those of "mbád".
 	mutates bool
+	// setsOffEndings says that the ending of a name follows an apostrophe, as in "Ankara'da".
+	setsOffEndings bool
 }
 
 var laterLanguages = map[string]*laterLanguage{
@@ -35,7 +37,7 @@ var laterLanguages = map[string]*laterLanguage{
 	"romanian": {stem: romanian.Stem, letter: replacing("ăâîşţșțĂÂÎŞŢȘȚ", "ăâîşţşţăâîşţşţ")},
 	"russian":  {stem: russian.Stem, letter: russianLetter},
 	"tamil":    {stem: tamil.Stem, letter: between(0xb82, 0xbd7)},
-	"turkish":  {stem: turkish.Stem, letter: replacing("çğıöşüÇĞIİÖŞÜ", "çğıöşüçğıiöşü")},
+	"turkish":  {stem: turkish.Stem, letter: replacing("çğıöşüÇĞIİÖŞÜ", "çğıöşüçğıiöşü"), setsOffEndings: true},
 }
 
 // IsLaterLanguage reports whether one of Languages came with version 4 of the analysis, and so needs its capability.
@@ -46,6 +48,22 @@ func EarlyLanguages() []string { return slices.DeleteFunc(Languages(), IsLaterLa
 
 // KeepsInitials reports whether each word that begins with a letter from a to z has a term that begins with the same one.
 func (a *Analyzer) KeepsInitials() bool { return a.later == nil || !a.later.mutates }
+
+// isSetOffEnding reports whether the word of s in a range of bytes follows the apostrophe after a name or a number. The capital of
+// "Dell'Arte" begins a name of its own, and so does any word after a single letter, as in "l'amour".
+func isSetOffEnding(s string, start, end int) bool {
+	owner, isSetOff := strings.CutSuffix(s[:start], "'")
+	if !isSetOff {
+		owner, isSetOff = strings.CutSuffix(s[:start], "’")
+	}
+	isName := s[start] >= 'A' && s[start] <= 'Z' && hasLowerCase(s[start:end])
+	if !isSetOff || isName || !endsInLetter(owner) {
+		return false
+	}
+
+	last, size := utf8.DecodeLastRuneInString(owner)
+	return last >= '0' && last <= '9' || endsInLetter(owner[:len(owner)-size])
+}
 
 func between(first, last rune) func(rune) rune {
 	return func(r rune) rune {

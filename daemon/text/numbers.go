@@ -19,6 +19,10 @@ const (
 	maxSeparatorBytes = 4
 	// areaDigits is the length of a usual area code, and nationalDigits that of a number with it.
 	areaDigits, nationalDigits = 3, 10
+	// maxCountryDigits is the length of the longest code of a country.
+	maxCountryDigits = 3
+	// isbnDigits is the length of an ISBN that may end in an X.
+	isbnDigits = 10
 )
 
 // Number is a long number in groups.
@@ -54,9 +58,10 @@ func (a *Analyzer) Numbers(s string) iter.Seq[Number] {
 // appendGroups appends the groups of digits that follow each other from a place on, and returns the end of the last one.
 func appendGroups(groups []string, s string, at int) (_ []string, end int) {
 	end = at
-	for afterDot := false; ; {
+	for afterDot, digits := false, 0; ; {
 		group := groupAt(s[at:])
-		if group == "" {
+		digits += len(group)
+		if group == "" || !isDigit(group[len(group)-1]) && digits > isbnDigits { // Such an x begins an extension.
 			return groups, end
 		}
 		groups = append(groups, group)
@@ -64,6 +69,9 @@ func appendGroups(groups []string, s string, at int) (_ []string, end int) {
 
 		separator := separatorAt(s[end:])
 		at = end + len(separator)
+		if separator == " / " && digits >= nationalDigits { // A second number follows.
+			return groups, end
+		}
 
 		// One dot is that of a fraction.
 		isDot := separator == "."
@@ -134,7 +142,6 @@ func isLongNumber(groups []string) bool {
 		}
 	}
 
-	const isbnDigits = 10
 	return digits >= minNumberDigits && digits <= maxNumberDigits && singles <= maxSingleDigits && (!hasLetter || digits == isbnDigits)
 }
 
@@ -165,6 +172,27 @@ func (d *Document) addNumbers(a *Analyzer, s string, weight int) {
 		last := n.Groups[len(n.Groups)-1]
 		if len(last) > 1 && len(shorter.Digits()) >= nationalDigits {
 			add(shorter.Groups)
+		}
+	}
+	d.addNationalNumbers(s, weight)
+}
+
+// addNationalNumbers adds each number such as +14155552671 without the code of its country. Nothing shows how long that code is, so it
+// tries each length.
+func (d *Document) addNationalNumbers(s string, weight int) {
+	for {
+		_, after, found := strings.Cut(s, "+")
+		if !found {
+			return
+		}
+		s = after
+
+		digits := groupAt(s)
+		if len(digits) < nationalDigits || len(digits) > maxNumberDigits || !isDigit(digits[len(digits)-1]) {
+			continue
+		}
+		for code := 1; code <= maxCountryDigits; code++ {
+			d.addJoined([]byte(digits[code:]), 1, weight)
 		}
 	}
 }

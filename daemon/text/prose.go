@@ -23,7 +23,7 @@ type Seen struct {
 // length of s.
 func (how Reading) Prose(s string) Seen {
 	has := func(c byte) bool { return strings.IndexByte(s, c) >= 0 }
-	mayHaveLinksInCode := (has('`') || has('\n')) && mayHaveLinks(s)
+	mayHaveLinksInCode := (has('`') || has('\n') || strings.Contains(s, "[/")) && mayHaveLinks(s)
 	if !has('<') && !has('&') && !mayHaveLinksInCode {
 		return Seen{Text: s}
 	}
@@ -48,8 +48,8 @@ var layoutTags = []string{"<br", "<BR", "</p>", "</li>", "</b>", "</strong>", "<
 
 // isLaidOut reports whether the tags in a text that had them escaped are its markup, and not its subject.
 func isLaidOut(unescaped string) bool {
-	beginsWithTag := strings.HasPrefix(strings.TrimLeft(unescaped, spaces), "<")
-	return beginsWithTag || slices.ContainsFunc(layoutTags, func(tag string) bool { return strings.Contains(unescaped, tag) })
+	isElement := strings.HasPrefix(strings.TrimLeft(unescaped, spaces), "<") && strings.Contains(unescaped, "</")
+	return isElement || slices.ContainsFunc(layoutTags, func(tag string) bool { return strings.Contains(unescaped, tag) })
 }
 
 // spaces are the white space of HTML and Markdown.
@@ -65,6 +65,8 @@ type proseReader struct {
 	tagEnd      int                // the place after the last hidden tag
 	codeElement string             // the key of the open element whose content is code
 	codeStart   int                // in the visible text
+
+	lacksForumEnd bool // No forumCodeEnd follows.
 }
 
 func readProse(from markupReader) *proseReader {
@@ -78,6 +80,8 @@ func readProse(from markupReader) *proseReader {
 			at = r.readBlock(r.keep(at, at+1))
 		case '`':
 			at = r.readBackticks(at)
+		case '[':
+			at = r.readForumCode(at)
 		case '&':
 			at = r.readEntity(at)
 		case '<':
@@ -93,7 +97,7 @@ func readProse(from markupReader) *proseReader {
 // endOfPlain returns the first place from at on where markup may begin.
 func endOfPlain(s string, at int) int {
 	for ; at < len(s); at++ {
-		if c := s[at]; c == '<' || c == '&' || c == '`' || c == '\n' {
+		if c := s[at]; c == '<' || c == '&' || c == '`' || c == '\n' || c == '[' {
 			break
 		}
 	}
@@ -131,6 +135,12 @@ func (r *proseReader) readBracket(at int) int {
 		return r.keep(at, at+1)
 	}
 	if n := declarationAt(rest); n > 0 && !r.Title {
+		// A sentence about comments does not end paragraphs later, at what may be an arrow.
+		isSubject := r.isInSentence(at, at+len("<!--")) && hasBlankLine(rest[:n])
+		if isSubject {
+			return r.keep(at, at+1)
+		}
+
 		r.hide("")
 		r.tagEnd = at + n
 		return r.tagEnd
@@ -151,6 +161,10 @@ func (r *proseReader) readBracket(at int) int {
 	r.follow(t, at)
 	r.tagEnd = at + t.length + r.scriptAfter(t, at)
 	return r.tagEnd
+}
+
+func hasBlankLine(s string) bool {
+	return strings.Contains(s, "\n\n") || strings.Contains(s, "\n\r\n")
 }
 
 // follow notes which elements are open after a tag that was hidden.

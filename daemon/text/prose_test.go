@@ -82,6 +82,9 @@ func TestProse_KeepsEveryWordOfWhatIsNoMarkup(t *testing.T) {
 		"Try this:\n\n    <form action=\"send\">\n\n    </form>\n\nIt fails",
 		"    <form action=\"send\"></form>\n\nWhy does it fail?",
 		"# Example\n\t<b>bold</b>",
+		"[code]<script>alert(1)</script>[/code] [CODE=html]<b>x</b> https://example.com[/CODE]",
+		"[code]https://example.com/api[/code]",
+		"Use <!-- to open a comment.\n\nA paragraph.\n\nStep one --> step two",
 		"Call handlers[i](event), and open src/index.html or img/logo.png",
 	} {
 		if got, want := wordsOf(Reading{}.Prose(stored).WithoutLinks()), wordsOf(stored); got != want {
@@ -101,6 +104,8 @@ func TestProse_HidesOnlyTheTagOfWhatIsNeverClosed(t *testing.T) {
 		`<a href="x>one "two" > three`:                         "a href x one two three",
 		"<p>Use &lt;script&gt;run()&lt;/script&gt; here</p>":   "Use script run script here",
 		"Use &lt;script&gt;run()&lt;/script&gt; here":          "Use script run script here",
+		`&lt;div class="wrapper"&gt; is not centred`:           "div class wrapper is not centred",
+		"[code]<b>open</b>":                                    "code open",
 		"<pre><code>&amp;copy; http://localhost/</code></pre>": "copy http localhost",
 	} {
 		if got := wordsOf(Reading{}.Prose(stored).WithoutLinks()); got != want {
@@ -131,7 +136,7 @@ func TestProse_OfATitleKeepsTheTagsThatItIsAbout(t *testing.T) {
 // prosePieces are the parts of texts at which version 4 takes a decision.
 var prosePieces = slices.Concat(markupPieces, linkPieces, []string{
 	"`", "``", "\n```\n", "\n~~~", "\n", "\n\n", "\n    ", "\n# ", "\\", "<code>", "</code>", "<div>", "</div>", "<X>", "<br>", " y=", "<![CDATA[",
-	"<!DOCTYPE ", "Null", "Pointer", "XML", "415", "2671", "-", "+", "X",
+	"<!DOCTYPE ", "Null", "Pointer", "XML", "415", "2671", "-", "+", "X", "[code]", "[/code]", " / ", "+14155552671",
 })
 
 // The digest is that of the release that has introduced version 4. Members compute different indexes if it changes.
@@ -148,7 +153,7 @@ func TestVersion4_ReadsDrawnTextsAsItsRelease(t *testing.T) {
 		digest.Write(fmt.Append(d.Encode(), body.Text, body.Origins, title.Text, title.Origins))
 	}
 
-	const want = "cbd063b57e24718b"
+	const want = "f01969b07050b550"
 	if got := fmt.Sprintf("%.8x", digest.Sum(nil)); got != want {
 		t.Errorf("the digest is %q, want %q", got, want)
 	}
@@ -203,6 +208,7 @@ func BenchmarkProse(b *testing.B) {
 		{"fences", "````\n", "```\n", ""},
 		{"blank lines", "a", "\n    ", "b"},
 		{"indented lines", "#", "a\n    - b", ""},
+		{"code of forums", "", "[code] [/b]", ""},
 		{"targets", "", "[](", ""},
 		{"links", "`a` ", "www.a.b,www.]", ""},
 		{"links before ideographs", "`a` ", "(www.a.b,www.)/a猫", ""},

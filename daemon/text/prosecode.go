@@ -155,6 +155,30 @@ func (r *proseReader) readBackticks(at int) int {
 	return r.keepCode(at, at+n)
 }
 
+// forumCodeEnd closes code in BBCode, in any case.
+const forumCodeEnd = "[/code]"
+
+// readForumCode reads what BBCode has between [code] or [code=php] and their end, or the bracket alone.
+func (r *proseReader) readForumCode(at int) int {
+	hasAt := func(at int, word string) bool { return isWord(r.source[at:min(at+len(word), len(r.source))], word) }
+	opens := r.byteAt(at+1)|0x20 == 'c' && (hasAt(at, "[code]") || hasAt(at, "[code="))
+	if !opens || r.codeElement != "" || r.lacksForumEnd {
+		return r.keep(at, at+1)
+	}
+
+	for end := at + 1; ; end++ {
+		next := strings.Index(r.source[end:], "[/")
+		if next < 0 {
+			r.lacksForumEnd = true
+			return r.keep(at, at+1)
+		}
+		end += next
+		if hasAt(end, forumCodeEnd) {
+			return r.keepCode(at, end+len(forumCodeEnd))
+		}
+	}
+}
+
 func endsInLetter(s string) bool {
 	_, size := utf8.DecodeLastRuneInString(s)
 	if size == 0 {

@@ -104,7 +104,10 @@ func (a *Analyzer) Terms(s string) iter.Seq2[string, string] {
 
 // Omits reports whether a word that Places has found in s has no term.
 func (a *Analyzer) Omits(s string, start, end int) bool {
-	return a.version >= Version3 && IsPossessive(s, start, end)
+	if a.version < Version3 {
+		return false
+	}
+	return IsPossessive(s, start, end) || a.later != nil && a.later.setsOffEndings && isSetOffEnding(s, start, end)
 }
 
 // terms is Terms with terms that are valid until the next one.

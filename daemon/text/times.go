@@ -36,12 +36,20 @@ func IsTime(s string) bool {
 		return false
 	}
 	s = strings.ReplaceAll(strings.Trim(s, " "), "\u202f", " ") // JavaScript writes that space before AM.
-	if !isASCII(s) {
+	if !isASCII(s) || mayBeVersion(s) {
 		return false
 	}
 
 	t := timeReader{lowerASCII(s)}
 	return t.isYearFirst() || t.isYearLast() || t.isInWords() || t.isCompact() || t.isClock() || isMonth(s)
+}
+
+// mayBeVersion reports whether s is like 2024.1.2. Programs write a date with two digits for its month and its day.
+func mayBeVersion(s string) bool {
+	if strings.Trim(s, "0123456789.") != "" {
+		return false
+	}
+	return slices.ContainsFunc(strings.Split(s, "."), func(part string) bool { return len(part) == 1 })
 }
 
 func countDigits(s string) (n int) {

@@ -15,6 +15,9 @@ func (l Lexer) endsLastWord(typed string) bool {
 	return l.schema.Analysis >= text.Version4 && strings.TrimRightFunc(typed, unicode.IsSpace) != typed
 }
 
+// leastNationalDigits is the length of the shortest telephone number with its area code.
+const leastNationalDigits = 8
+
 // groupedNumber is a long number whose groups are the words of the text from first up to end.
 type groupedNumber struct {
 	first, end int
@@ -28,8 +31,15 @@ func (e *expander) groupedNumbers() (all []groupedNumber) {
 		for range e.analyzer.Terms(e.text[:n.Start]) {
 			first++
 		}
-		if end := first + len(n.Groups); end <= len(e.words) {
-			all = append(all, groupedNumber{first: first, end: end, digits: n.Digits()})
+		end := first + len(n.Groups)
+		if end > len(e.words) {
+			continue
+		}
+		all = append(all, groupedNumber{first: first, end: end, digits: n.Digits()})
+
+		// An item may leave out the code of the country.
+		if national := (text.Number{Groups: n.Groups[1:]}).Digits(); strings.HasSuffix(e.text[:n.Start], "+") && len(national) >= leastNationalDigits {
+			all = append(all, groupedNumber{first: first, end: end, digits: national})
 		}
 	}
 	return all
