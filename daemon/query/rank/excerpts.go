@@ -2,6 +2,8 @@ package rank
 
 import (
 	"bytes"
+	"cmp"
+	"slices"
 	"strings"
 	"unicode/utf8"
 
@@ -45,52 +47,98 @@ func clueOf(word, term string) clue {
 
 func (c clue) isIn(s []byte) bool { return bytes.Contains(s, c.lower) || bytes.Contains(s, c.upper) }
 
-// readExcerpts notes the wanted pairs in a text as JSON stores it.
+// lead says how a pair is looked for: by the longer clue of its words, which is probably the rarer one.
+type lead struct {
+	pair          pairs
+	sought, other clue
+	isFirst       bool // sought belongs to the first word
+}
+
+// leadsOf returns the leads for the words of a search that have these clues, the most selective first.
+func leadsOf(clues []clue) (leads []lead) {
+	for i := 1; i < len(clues); i++ {
+		l := lead{pair: 1 << i, sought: clues[i-1], other: clues[i], isFirst: true}
+		if len(l.other.lower) > len(l.sought.lower) {
+			l.sought, l.other = l.other, l.sought
+			l.isFirst = false
+		}
+		if len(l.sought.lower) >= leastClueBytes {
+			leads = append(leads, l)
+		}
+	}
+
+	length := func(l lead) int { return len(l.sought.lower) + len(l.other.lower) }
+	slices.SortStableFunc(leads, func(a, b lead) int { return cmp.Compare(length(b), length(a)) })
+	return leads
+}
+
+// readExcerpts notes the wanted pairs in a text as JSON stores it. It gives up at the first one that the item lacks, because each pair
+// takes a pass over the text, and a part of a phrase adds little to a score.
 func (m *orderMeter) readExcerpts(stored []byte, wanted pairs) {
-	for i := 1; i < len(m.clues); i++ {
-		pair := pairs(1) << i
-		if wanted&pair == 0 {
+	for _, l := range m.leads {
+		if wanted&l.pair == 0 {
 			continue
 		}
 
-		// The longer clue is probably the rarer one.
-		sought, other, isFirst := m.clues[i-1], m.clues[i], true
-		if len(other.lower) > len(sought.lower) {
-			sought, other, isFirst = other, sought, false
+		m.readAround(stored, l.sought.lower, l)
+		if !bytes.Equal(l.sought.upper, l.sought.lower) {
+			m.readAround(stored, l.sought.upper, l)
 		}
-		if len(sought.lower) < leastClueBytes {
-			continue
-		}
-
-		m.readAround(stored, sought.lower, other, isFirst, pair)
-		if !bytes.Equal(sought.upper, sought.lower) {
-			m.readAround(stored, sought.upper, other, isFirst, pair)
+		if m.found.next&l.pair == 0 {
+			return
 		}
 	}
 }
 
-// readAround reads the excerpts in which sought is near another clue, until a pair is perfect. isFirst says that sought belongs to the
-// first word of that pair.
-func (m *orderMeter) readAround(stored, sought []byte, other clue, isFirst bool, pair pairs) {
-	for at, excerpts := 0, 0; m.found.typed&pair == 0 && excerpts < mostExcerpts; {
-		next := bytes.Index(stored[at:], sought)
+// readAround reads the excerpts in which one spelling of the sought clue is near the other clue, until the pair is perfect.
+func (m *orderMeter) readAround(stored, sought []byte, l lead) {
+	rarest := rarestIn(sought)
+	for at, excerpts := rarest, 0; at < len(stored) && m.found.typed&l.pair == 0 && excerpts < mostExcerpts; at++ {
+		next := bytes.IndexByte(stored[at:], sought[rarest])
 		if next < 0 {
 			return
 		}
-		from := at + next
-		at = from + len(sought)
+		at += next
 
-		to := at
-		if isFirst {
+		from := at - rarest
+		if !bytes.HasPrefix(stored[from:], sought) {
+			continue
+		}
+
+		to := from + len(sought)
+		if l.isFirst {
 			to = min(to+nearBytes, len(stored))
 		} else {
 			from = max(from-nearBytes, 0)
 		}
-		if other.isIn(stored[from:to]) {
-			m.read(excerptOf(stored, from, to), false, pair)
+		if l.other.isIn(stored[from:to]) {
+			m.read(excerptOf(stored, from, to), false, l.pair)
 			excerpts++
 		}
 	}
+}
+
+// rarestIn returns the place of the byte of s that texts probably have least often. A scan for that byte stops in vain most seldom.
+func rarestIn(s []byte) (rarest int) {
+	const byFrequency = "etaoinsrlhdcumfpgwybvkxjqz"
+
+	// Beyond ASCII, the first byte of a character is the same for most of its alphabet.
+	rarity := func(b byte) int {
+		if b >= utf8.RuneSelf && utf8.RuneStart(b) {
+			return 0
+		}
+		if place := strings.IndexByte(byFrequency, b|0x20); place >= 0 {
+			return place
+		}
+		return len(byFrequency) / 2
+	}
+
+	for i, b := range s {
+		if rarity(b) > rarity(s[rarest]) {
+			rarest = i
+		}
+	}
+	return rarest
 }
 
 // excerptOf returns the text of a range of stored bytes, with the rest of the words at its ends.

@@ -58,7 +58,7 @@ type orderMeter struct {
 	hasLinks bool
 	terms    map[string]termUse
 	typed    []string // each word; empty: it has been corrected, so any match counts as typed
-	clues    []clue   // for each word
+	leads    []lead
 
 	// seconds has, for the first byte of each term in either case, the letterBit of its second one. It has all bits for bytes beyond ASCII.
 	seconds [256]uint32
@@ -100,13 +100,14 @@ func newOrderMeter(schema *entity.Collection, analyzer *text.Analyzer, q *interp
 	}
 
 	m.typed = make([]string, len(q.Words))
+	clues := make([]clue, len(q.Words))
 	for i, w := range q.Words {
 		if len(w.Matches) > 0 && w.Matches[0].Typos == 0 {
 			m.typed[i] = w.Typed
 		}
 
 		m.expect(strings.ToLower(w.Typed))
-		m.clues = append(m.clues, clueOf(w.Typed, w.Stem))
+		clues[i] = clueOf(w.Typed, w.Stem)
 		isCorrected := m.typed[i] == ""
 		m.add(w.Stem, termUse{matches: 1 << i, own: 1 << i})
 		for _, match := range w.Matches {
@@ -120,12 +121,13 @@ func newOrderMeter(schema *entity.Collection, analyzer *text.Analyzer, q *interp
 			for term := range strings.FieldsSeq(terms) {
 				m.add(term, termUse{matches: 1 << i})
 				if isCorrected { // The likeliest correction comes first.
-					m.clues[i] = clueOf(term, term)
+					clues[i] = clueOf(term, term)
 					isCorrected = false
 				}
 			}
 		}
 	}
+	m.leads = leadsOf(clues)
 	return m
 }
 
