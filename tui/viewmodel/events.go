@@ -260,6 +260,14 @@ func (j journal) expected(r *report, st *api.Status) bool {
 	if silent(func(n string) bool { return n != name }) && !silent(func(n string) bool { return n == name }) {
 		return true
 	}
+
+	// Likewise, they report the connections that they have lost.
+	lost := func(isLeader bool) bool {
+		return near.find("peer_lost", func(x *report) bool { return x.Member == r.Member && (x.fields.Name == name) == isLeader }) != nil
+	}
+	if r.Kind == "leader_lost" && lost(false) && !lost(true) && !silent(func(n string) bool { return n == name }) {
+		return true
+	}
 	return r.Member == name || awaited || j.handover(r.fields.Term, r.At) != nil || j.transferred(r.fields.Term, r.At)
 }
 

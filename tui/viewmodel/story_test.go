@@ -85,6 +85,14 @@ func TestStory(t *testing.T) {
 				"9 c: elected leader of term 2", "9 cluster: writes resumed, after 8s",
 			},
 		},
+		"a follower that survives with the leader": {script: `
+			0 a,e peer_lost {"name":"b"}
+			0 a,e peer_lost {"name":"c"}
+			0 a,e peer_lost {"name":"d"}
+			1 a leader_lost {"name":"a","term":1,"own":true}
+			2 e leader_lost {"name":"a","term":1}`,
+			want: []string{"0 b, c, d: lost contact with a and e", "2 cluster: writes stopped: there is no leader"},
+		},
 		"a few restarts, which are all told": {script: `
 			0 a started {"boot":1,"version":"1"}
 			100 a started {"boot":1,"version":"2"}
