@@ -69,6 +69,20 @@ func TestTexts_HaveATimeOnlyInATitleOrANamedField(t *testing.T) {
 	}
 }
 
+func TestTexts_HaveACodeThatLooksLikeATime(t *testing.T) {
+	t.Parallel()
+	const attrs = `{"appVersion":"2024.10.12","departure":"2024.01.15","part_number":"2048-10"}`
+	c := Collection{Schema: Schema{Analysis: text.Version4}}
+
+	var got []string
+	for s := range c.Texts([]byte(attrs)) {
+		got = append(got, s)
+	}
+	if want := []string{"2024.10.12", "", "2048-10"}; !slices.Equal(got, want) {
+		t.Errorf("the texts are %q, want %q", got, want)
+	}
+}
+
 // BenchmarkAddTexts compares the last two versions of the analysis on ordinary items.
 func BenchmarkAddTexts(b *testing.B) {
 	const sentence = "The walnut handle of this kettle stays cool, and it holds 1.5 litres of water for 4 people. "

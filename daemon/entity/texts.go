@@ -38,7 +38,7 @@ func (s *TextSource) IsIn(attribute string) bool { return string(s.attribute) ==
 // Texts returns the texts in the attributes of an item that are searched. From version 2 of the analysis on, these include texts in
 // objects and nested arrays. Such a text has the weight of the longest path to it that is a searched field, like "author.name" or
 // "author". From version 3 on, they are what a reader sees: they have no markup, and only the links that the settings ask for. From
-// version 4 on, a time is empty unless it is a title or the settings name its path.
+// version 4 on, a time is empty unless it is a title, its attribute is named like a code, or the settings name its path.
 func (c *Collection) Texts(attrs []byte) iter.Seq2[string, TextSource] {
 	return c.TextsWithin(attrs, len(attrs), nil)
 }
@@ -190,7 +190,7 @@ func (w *textWalk) visible(stored string, from TextSource) string {
 	switch {
 	case c.Analysis < text.Version3:
 		return stored
-	case c.Analysis >= text.Version4 && !from.Title && !from.isField && text.IsTime(stored):
+	case c.Analysis >= text.Version4 && !from.Title && !from.isField && text.IsTime(stored) && !namesCode(from.name):
 		return ""
 	}
 	return c.withoutLinks(c.Seen(stored, text.Reading{Title: from.Title}), from)

@@ -8,7 +8,7 @@ import (
 	"github.com/tidaldb/tidal/daemon/text"
 )
 
-// This file says which attributes are titles. It is part of versions 3 and 4 of the analysis, and never changes.
+// This file says which attributes are titles or codes. It is part of versions 3 and 4 of the analysis, and never changes.
 
 var (
 	// titleWords end the name of a title, in the languages of the stemmers.
@@ -42,6 +42,19 @@ func namesLaterTitle(name []byte) bool {
 		return len(name) > 1 && (name[0] >= utf8.RuneSelf || name[0]|0x20 == title[0] && name[1]|0x20 == title[1])
 	}
 	return slices.ContainsFunc(laterTitles, mayBe) && slices.Contains(laterTitles, text.Fold(string(name)))
+}
+
+// codeEndings end the name of an attribute whose value is no time, even if it looks like one, as the version 2024.10.12 does.
+var codeEndings = strings.Split("version versions number model code", " ")
+
+// namesCode reports whether the name of an attribute ends in one of codeEndings, in any case.
+func namesCode(name []byte) bool {
+	return slices.ContainsFunc(codeEndings, func(ending string) bool {
+		if len(name) < len(ending) {
+			return false
+		}
+		return slices.EqualFunc(name[len(name)-len(ending):], []byte(ending), func(written, lower byte) bool { return written|0x20 == lower })
+	})
 }
 
 // qualified is a name that ends with one of titleWords.
