@@ -21,7 +21,7 @@ func withBrokenLink(t *testing.T) string {
 	members := api.Members{Leader: status.Leader, Term: status.Term}
 	for _, r := range status.Regions {
 		m := api.Member{ID: r.ID, Name: r.Name, Role: api.RoleVoter, GRPCAddr: r.Name + ":9601", HTTPAddr: r.Name + ":9501"}
-		members.Roster.Members = append(members.Roster.Members, m)
+		members.Members = append(members.Members, m)
 	}
 	why := api.Why{Member: "ap-south", ID: "3", Role: api.RoleVoter, Leader: status.Leader, Term: status.Term, Reachable: true}
 	responses := map[string]any{"/cluster/status": status, "/cluster/members": members, "/cluster/why/ap-south": forecast.Explain(why, status)}

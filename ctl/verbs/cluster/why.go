@@ -61,7 +61,7 @@ func explainMember(ctx context.Context, c *client.Client, name string, out *outp
 	if printsPage(out) {
 		asking.Go(func() {
 			if m, _, err := c.Members(ctx); err == nil {
-				page.roster = m.Roster.Members
+				page.roster = m.Members
 			}
 		})
 	}
