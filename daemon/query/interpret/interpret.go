@@ -81,6 +81,8 @@ type Word struct {
 	Sure list.Word
 	// Small reports that the word adds to scores, but does not decide which items match. Some word of each text is not small.
 	Small bool
+	// Possessive reports that "'s" follows the word.
+	Possessive bool
 }
 
 // Postings returns those of each word.
@@ -133,7 +135,7 @@ func Text(index *corpus.Index, r Request) (*Query, error) {
 		if err != nil {
 			return nil, err
 		}
-		q.Words[i] = Word{Typed: w.word, Stem: w.term, Matches: matches, Postings: postings, Small: w.small && !r.AllWords}
+		q.Words[i] = Word{Typed: w.word, Stem: w.term, Matches: matches, Postings: postings, Small: w.small && !r.AllWords, Possessive: w.possessive}
 		q.Words[i].Sure, err = surePostings(index, matches)
 		if err != nil {
 			return nil, err

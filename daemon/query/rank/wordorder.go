@@ -59,6 +59,8 @@ type orderMeter struct {
 	terms    map[string]termUse
 	typed    []string // each word; empty: it has been corrected, so any match counts as typed
 	leads    []lead
+	// possessives has a bit for each word that was typed with one.
+	possessives uint64
 
 	// seconds has, for the first byte of each term in either case, the letterBit of its second one. It has all bits for bytes beyond ASCII.
 	seconds [256]uint32
@@ -104,6 +106,10 @@ func newOrderMeter(schema *entity.Collection, analyzer *text.Analyzer, q *interp
 	for i, w := range q.Words {
 		if len(w.Matches) > 0 && w.Matches[0].Typos == 0 {
 			m.typed[i] = w.Typed
+		}
+
+		if w.Possessive {
+			m.possessives |= 1 << i
 		}
 
 		m.expect(strings.ToLower(w.Typed))
@@ -216,7 +222,11 @@ func (m *orderMeter) read(value string, omitsLinks bool, wanted pairs) {
 			field = text.WithoutLinks(field)
 		}
 		for start, end := range text.Places(field) {
-			if m.analyzer.Omits(field, start, end) || m.refined && text.IsPossessive(field, start, end) {
+			isPossessive := m.refined && text.IsPossessive(field, start, end)
+			if isPossessive { // "Potter's" is not how "Potter" was typed.
+				lastTyped &= m.possessives
+			}
+			if isPossessive || m.analyzer.Omits(field, start, end) {
 				lastEnd = from + end
 				continue
 			}
