@@ -265,7 +265,8 @@ func (j journal) expected(r *report, st *api.Status) bool {
 	lost := func(isLeader bool) bool {
 		return near.find("peer_lost", func(x *report) bool { return x.Member == r.Member && (x.fields.Name == name) == isLeader }) != nil
 	}
-	if r.Kind == "leader_lost" && lost(false) && !lost(true) && !silent(func(n string) bool { return n == name }) {
+	steppedDown := near.find("leader_lost", func(x *report) bool { return x.Member == name && x.fields.Own }) != nil
+	if r.Kind == "leader_lost" && steppedDown && lost(false) && !lost(true) && !silent(func(n string) bool { return n == name }) {
 		return true
 	}
 	return r.Member == name || awaited || j.handover(r.fields.Term, r.At) != nil || j.transferred(r.fields.Term, r.At)
