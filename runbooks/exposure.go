@@ -73,6 +73,8 @@ type faultSpan struct {
 	unknown, guessed bool
 	// observed is set for an episode, which any command of unknown effect may end.
 	observed bool
+	// lastSeen is when a status has last shown an episode that goes on.
+	lastSeen time.Time
 	// fatal is set if the cluster has lacked its majority or a shard during the fault, which no application can make up for.
 	fatal bool
 	// recovered is set once the cluster has been healthy again. That is the only sign of the end of a fault such as a lost disk.
@@ -151,6 +153,15 @@ func harms(e harm.Effect) bool { return len(e.Fault.Members) > 0 || len(e.Fault.
 // lastsBeyond reports whether the fault has not ended by t.
 func (f *faultSpan) lastsBeyond(t time.Time) bool { return f.to.IsZero() || f.to.After(t) }
 
+// certainUntil returns the time at which the fault would count as ended if a command ended it now. An episode only counts for as long
+// as statuses have shown it.
+func (f *faultSpan) certainUntil(now time.Time) time.Time {
+	if f.lastSeen.IsZero() {
+		return now
+	}
+	return f.lastSeen
+}
+
 // activeLocked returns the faults that harm the cluster at a time.
 func (e *exposure) activeLocked(at time.Time) (active []*faultSpan) {
 	for _, f := range e.faults {
@@ -209,6 +220,7 @@ func (e *exposure) judgedLocked() []*faultSpan {
 	}
 	if e.episode != nil {
 		ongoing := *e.episode
+		ongoing.lastSeen = ongoing.to
 		ongoing.to = time.Time{}
 		faults = append(faults, &ongoing)
 	}

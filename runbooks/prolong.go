@@ -70,7 +70,7 @@ func (e *exposure) tooShort(probes []*probing, ends func(*faultSpan) bool, stall
 	faults := e.judgedLocked()
 	var longest time.Duration
 	for _, f := range faults {
-		longest = max(longest, f.lasted(now, stalled))
+		longest = max(longest, f.lasted(f.certainUntil(now), stalled))
 	}
 
 	for _, f := range faults {
@@ -81,7 +81,8 @@ func (e *exposure) tooShort(probes []*probing, ends func(*faultSpan) bool, stall
 		needs := func(p *probing) bool {
 			proven := longest > p.leastFault() && slices.Contains(f.survived, p) && !p.fails()
 			from := p.countsFrom(f.sure)
-			return !proven && now.Sub(from)-stalled(from, now) < p.sureFault()
+			until := f.certainUntil(now)
+			return !proven && until.Sub(from)-stalled(from, until) < p.sureFault()
 		}
 		if slices.ContainsFunc(probes, needs) {
 			return f
