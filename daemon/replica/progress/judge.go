@@ -322,14 +322,16 @@ func (c *cluster) followerStages(m Member) []stage {
 	othersLeastMS := c.ranked(m, c.majority, func(other Member) float64 { return forward(other).LeastMS })
 	leastMS := max(forward(m).LeastMS, min(m.Measured.RoundTripMS, othersLeastMS))
 
-	limitMS := networkFloorMS(leastMS)
+	// Between regions, the other followers set the limit more often than the floor does, so the hysteresis applies to both.
+	share := 1.0
 	if m.Measured.Slow {
-		limitMS *= recovered
+		share = recovered
 	}
+	limitMS := share * networkFloorMS(leastMS)
 
 	compared := func(name string, of func(Member) api.Timing) stage {
 		othersMS := c.ranked(m, c.majority, func(other Member) float64 { return beyondDistanceMS(other, of) })
-		return stage{name: name, timing: of(m), floorMS: limitMS, othersMS: othersMS, distanceMS: min(leastMS, mostDistanceMS)}
+		return stage{name: name, timing: of(m), floorMS: limitMS, othersMS: share * othersMS, distanceMS: min(leastMS, mostDistanceMS)}
 	}
 	stages := []stage{compared(api.StageReplicate, c.ack), compared(api.StageForward, forward)}
 

@@ -105,6 +105,16 @@ func TestJudge(t *testing.T) {
 			s.link(often(90), 1)
 			s[1].Measured.Slow = true
 		}, "well well well"},
+		"a slow link that dips just below what the other follower allows": {3, func(s site) {
+			s.link(often(380), 1)
+			s.link(often(100), 2)
+			s[1].Measured.Slow = true
+		}, "well slow/replicate well"},
+		"a slow link that has recovered beside a late one": {3, func(s site) {
+			s.link(often(250), 1)
+			s.link(often(100), 2)
+			s[1].Measured.Slow = true
+		}, "well well well"},
 		"a hanging disk": {3, func(s site) { s.disk(waits(5000), 1) }, "well stuck/sync-late-out well"},
 		"a busy disk":    {3, func(s site) { s.disk(waits(4000), 1) }, "well well well"},
 		"overloaded disks everywhere": {3, func(s site) {

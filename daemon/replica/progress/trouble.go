@@ -111,6 +111,25 @@ type troubles struct {
 	present     bool // in the last round
 
 	ended []time.Time // of the recent troubles
+
+	// The leader of the last round, which is 0 if there was none, and since when.
+	leader      ident.MemberID
+	leaderSince time.Time
+}
+
+// follow takes the leader of a round.
+func (t *troubles) follow(now time.Time, leader ident.MemberID) {
+	if leader != t.leader {
+		t.leader = leader
+		t.leaderSince = now
+	}
+}
+
+// awaitsMeasures reports whether it is too soon to say that a trouble has ended. The times over the network are those with the leader,
+// so a member that has just handed over seems to be well until its links have been measured again.
+func (t *troubles) awaitsMeasures(now time.Time, trouble api.Trouble) bool {
+	overNetwork := trouble.Condition == api.TroubleLinks || trouble.Stage == api.StageReplicate || trouble.Stage == api.StageForward
+	return overNetwork && now.Sub(t.leaderSince) < window*time.Second
 }
 
 // observe takes the symptom of a round, and reports whether latest has changed.
@@ -163,6 +182,10 @@ func (t *troubles) end(now time.Time) bool {
 	}
 
 	worst := slices.MinFunc(t.recorded, func(a, b api.Trouble) int { return gravity(a) - gravity(b) })
+	if t.awaitsMeasures(now, worst) {
+		return false
+	}
+
 	t.latest = api.Trouble{
 		Number: t.latest.Number + 1, Condition: worst.Condition, Stage: worst.Stage,
 		Over: true, DurationMS: t.last.Sub(t.began).Milliseconds(), Times: t.times,
@@ -196,14 +219,20 @@ func (m *Monitor) changes(j *Judgement, diskFull bool) (changes []Change) {
 	m.mu.Lock()
 	defer m.mu.Unlock()
 
+	var leader ident.MemberID
+	if i := slices.IndexFunc(j.order, func(id ident.MemberID) bool { return j.members[id].Leader }); i >= 0 {
+		leader = j.order[i]
+	}
+
 	now := time.Now()
+	m.troubles.follow(now, leader)
 	if m.troubles.observe(now, j.symptom(diskFull)) {
 		changes = append(changes, Change{Trouble: m.troubles.latest, Member: j.self, Boot: m.opts.Boot})
 	}
 
 	// Without a leader, nobody else would tell which voters have stopped the writes.
 	self := j.members[j.self]
-	leaderless := !slices.ContainsFunc(j.order, func(id ident.MemberID) bool { return j.members[id].Leader })
+	leaderless := leader == 0
 
 	for _, id := range j.order {
 		p, other := m.peers[id], j.members[id]

@@ -7,6 +7,7 @@ import (
 	"time"
 
 	"github.com/tidaldb/tidal/daemon/api"
+	"github.com/tidaldb/tidal/daemon/ident"
 )
 
 // changesOf returns the changes that a member records which has the symptom of each moment.
@@ -100,6 +101,43 @@ func TestNewTrouble(t *testing.T) {
 	} {
 		if got := newTrouble(c.before, c.now); got != c.want {
 			t.Errorf("%s: %t", name, got)
+		}
+	}
+}
+
+func TestTroubles_AHandoverCuresNoLink(t *testing.T) {
+	const handover = 20 * time.Second
+	for name, c := range map[string]struct {
+		trouble  api.Trouble
+		returns  bool // 5s after the handover
+		wantEnds []time.Duration
+	}{
+		"links that stay bad":     {api.Trouble{Condition: api.TroubleLinks}, true, nil},
+		"links that are repaired": {api.Trouble{Condition: api.TroubleLinks}, false, []time.Duration{handover + window*time.Second}},
+		"a disk that is well":     {api.Trouble{Condition: api.ConditionSlow, Stage: api.StageSync}, false, []time.Duration{handover + firstCalm}},
+	} {
+		var all troubles
+		var ends []time.Duration
+		start := time.Unix(1e9, 0)
+		for at := time.Duration(0); at < time.Minute; at += judgeEvery {
+			leader := ident.MemberID(1)
+			if at >= handover {
+				leader = 2
+			}
+
+			var symptom api.Trouble
+			if at <= handover || c.returns && at >= handover+5*time.Second {
+				symptom = c.trouble
+			}
+
+			all.follow(start.Add(at), leader)
+			if all.observe(start.Add(at), symptom) && all.latest.Over {
+				ends = append(ends, at)
+			}
+		}
+
+		if !slices.Equal(ends, c.wantEnds) {
+			t.Errorf("%s: the trouble ends at %v, want %v", name, ends, c.wantEnds)
 		}
 	}
 }
