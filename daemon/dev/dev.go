@@ -375,10 +375,18 @@ Try, in another terminal:
   kill -9 %[3]d          # %[4]s; %[5]s
 One member more, which is yours to stop:
 %[8]s
-Ctrl-C stops everything else. Logs are in %[6]s.
-`, members[0].HTTP, members[min(1, len(members)-1)].HTTP, members[0].PID, members[0].Name, o.afterDeath(), dir, ctl, o.oneMore(ctl, dir, members))
+Ctrl-C stops everything else. Logs are in %[6]s%[9]s.
+`, members[0].HTTP, members[min(1, len(members)-1)].HTTP, members[0].PID, members[0].Name, o.afterDeath(), dir, ctl, o.oneMore(ctl, dir, members), o.afterStop())
 	_, err := report.WriteTo(w)
 	return err
+}
+
+// afterStop describes what Ctrl-C does to the directory, as the end of a sentence.
+func (o Options) afterStop() string {
+	if o.Dir != "" {
+		return ""
+	}
+	return ", which it deletes with the data"
 }
 
 // afterDeath describes what happens to a member that was killed.
