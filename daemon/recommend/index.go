@@ -2,18 +2,27 @@ package recommend
 
 import (
 	"cmp"
+	"math"
 	"slices"
 )
 
 // index has all users of each item that are inside a panel.
 type index struct {
-	// numbered and aliased have the position of each item in lists; 0: it has no users. Numbers and aliases are both dense, and a
-	// request looks up thousands, which a map would make its largest cost.
-	numbered, aliased []uint32
+	// Numbers and aliases are both dense, and a request looks up thousands, which a map would make its largest cost.
+	numbered, aliased itemTable
 
 	lists [][]posting // the first user is at the end, where new ones arrive; lists[0] is empty
 	free  []uint32    // positions in lists
 }
+
+// itemTable has the items with numbers, or those with aliases.
+type itemTable struct {
+	positions []uint32 // of each item in index.lists; 0: it has no users
+	// counts has the length of each list, up to manyUsers. Unlike the lists, it is small enough to stay in the processor's cache.
+	counts []uint8
+}
+
+const manyUsers = math.MaxUint8
 
 // posting is a user of an item.
 //
@@ -36,41 +45,58 @@ func (p *Panel) comparePostings(a, b posting) int {
 }
 
 // element returns an element of a slice, which it lengthens if necessary.
-func element(all *[]uint32, at uint32) *uint32 {
+func element[T any](all *[]T, at uint32) *T {
 	if lacking := int(at) + 1 - len(*all); lacking > 0 {
-		*all = append(*all, make([]uint32, lacking)...)
+		*all = append(*all, make([]T, lacking)...)
 	}
 	return &(*all)[at]
 }
 
 // lookUp is element for readers. The result is 0 beyond the end of the slice.
-func lookUp(all []uint32, at uint32) uint32 {
+func lookUp[T uint8 | uint32](all []T, at uint32) T {
 	if int(at) >= len(all) {
 		return 0
 	}
 	return all[at]
 }
 
+// tableOf returns the table that has an item, and its place there.
+func (x *index) tableOf(item uint32) (*itemTable, uint32) {
+	if item < FirstAlias {
+		return &x.numbered, item
+	}
+	return &x.aliased, item - FirstAlias
+}
+
 // position returns where the position of an item's list is stored.
 func (x *index) position(item uint32) *uint32 {
-	if item < FirstAlias {
-		return element(&x.numbered, item)
-	}
-	return element(&x.aliased, item-FirstAlias)
+	table, at := x.tableOf(item)
+	return element(&table.positions, at)
 }
 
 // usersOf returns the list of an item.
 func (x *index) usersOf(item uint32) []posting {
-	if item < FirstAlias {
-		return x.lists[lookUp(x.numbered, item)]
-	}
-	return x.lists[lookUp(x.aliased, item-FirstAlias)]
+	table, at := x.tableOf(item)
+	return x.lists[lookUp(table.positions, at)]
 }
+
+// countOf returns the length of an item's list, or manyUsers if it is longer.
+func (x *index) countOf(item uint32) uint8 {
+	table, at := x.tableOf(item)
+	return lookUp(table.counts, at)
+}
+
+func (x *index) setCount(item uint32, users int) {
+	table, at := x.tableOf(item)
+	*element(&table.counts, at) = uint8(min(users, manyUsers))
+}
+
+func (t *itemTable) bytes() int { return 4*cap(t.positions) + cap(t.counts) }
 
 func (x *index) bytes(entries int) int64 {
 	const listBytes, postingBytes = 24, 10 // with unused capacity
-	positions := cap(x.numbered) + cap(x.aliased) + cap(x.free)
-	return int64(listBytes*cap(x.lists) + postingBytes*entries + 4*positions)
+	tables := x.numbered.bytes() + x.aliased.bytes() + 4*cap(x.free)
+	return int64(listBytes*cap(x.lists) + postingBytes*entries + tables)
 }
 
 // build fills an empty index with users, whose slots are their places in the slice.
@@ -88,10 +114,12 @@ func (x *index) build(p *Panel, users []member) {
 	}
 
 	x.lists = make([][]posting, 1, withRoom(lists))
-	for _, positions := range [][]uint32{x.numbered, x.aliased} {
-		for i, count := range positions {
+	for _, table := range []*itemTable{&x.numbered, &x.aliased} {
+		table.counts = make([]uint8, len(table.positions), cap(table.positions))
+		for i, count := range table.positions {
 			if count > 0 {
-				positions[i] = uint32(len(x.lists))
+				table.counts[i] = uint8(min(count, manyUsers))
+				table.positions[i] = uint32(len(x.lists))
 				x.lists = append(x.lists, make([]posting, 0, count))
 			}
 		}
@@ -135,16 +163,22 @@ func (x *index) insert(p *Panel, item uint32, user posting) {
 	}
 
 	list := x.lists[*position]
-	at := len(list)
-	if at > 0 && p.comparePostings(list[at-1], user) > 0 {
-		at, _ = slices.BinarySearchFunc(list, user, p.comparePostings)
+	x.setCount(item, len(list)+1)
+
+	// A new interest belongs near the end. An exponential search from there leaves the rest of a long list untouched.
+	from, to := len(list), len(list)
+	for step := 1; from > 0 && p.comparePostings(list[from-1], user) > 0; step *= 2 {
+		to = from - 1
+		from = max(from-step, 0)
 	}
-	x.lists[*position] = slices.Insert(list, at, user)
+	at, _ := slices.BinarySearchFunc(list[from:to], user, p.comparePostings)
+	x.lists[*position] = slices.Insert(list, from+at, user)
 }
 
 func (x *index) remove(p *Panel, item uint32, user posting) {
 	position := x.position(item)
 	list := x.lists[*position]
+	x.setCount(item, len(list)-1)
 	if len(list) == 1 {
 		x.lists[*position] = nil
 		x.free = append(x.free, *position)

@@ -79,6 +79,7 @@ type neighbour struct {
 	overlap uint32 // the sum of the weights of the shared items
 	anchor  uint32 // the time of their interest in the newest shared item
 	shared  uint32
+	slot    uint32 // in the only panel; it is no part of the record
 }
 
 func (x *neighbour) rank() uint64 { return uint64(x.overlap)<<32 | uint64(x.anchor) }
@@ -88,7 +89,7 @@ func (n *Neighbours) Len() int { return min(len(n.Users)/neighbourBytes, maxNeig
 
 func (n *Neighbours) at(i int) neighbour {
 	b, order := n.Users[i*neighbourBytes:], binary.LittleEndian
-	return neighbour{User(order.Uint64(b)), order.Uint32(b[8:]), order.Uint32(b[12:]), order.Uint32(b[16:])}
+	return neighbour{user: User(order.Uint64(b)), overlap: order.Uint32(b[8:]), anchor: order.Uint32(b[12:]), shared: order.Uint32(b[16:])}
 }
 
 // Step returns the part of the panel in the next step of n.
@@ -104,7 +105,8 @@ func (p *Panel) Step(r Request, n *Neighbours) (part Part) {
 			part.Sizes = append(part.Sizes, byte(len(p.itemsOf(n.at(i).user))))
 		}
 	default:
-		ranking := p.score(r, n)
+		ranking := p.votersOf(n)
+		ranking.score(p, r, n)
 		part.Best = ranking.best
 		ranking.Release()
 	}
@@ -151,48 +153,101 @@ func (n *Neighbours) Add(parts ...Part) {
 	n.Step++
 }
 
-// choose finds the users with the highest overlap. An item counts the more, the newer it is and the fewer users it has.
+// choose finds the users with the highest overlap.
 func (n *Neighbours) choose(matches []Match) {
 	total := 0
 	for _, m := range matches {
 		total += len(m.Newest) / matchBytes
 	}
-	var users ordinals[User]
-	users.reset(total)
-	all := make([]neighbour, total)
+	c := newCandidates(total)
+	defer c.release()
+
 	for k, m := range matches {
-		weight := uint32(1 << 24 / math.Sqrt(float64((uint64(m.Count)+fewUsers)*uint64(1+k))))
-		n.Weights, n.ids = append(n.Weights, weight), append(n.ids, m.ID)
+		weight := n.addGiven(m.ID, m.Count)
 		for b := m.Newest; len(b) >= matchBytes; b = b[matchBytes:] {
-			user := User(binary.LittleEndian.Uint64(b))
-			x := &all[users.add(user)]
-			if x.shared == 0 {
-				x.user, x.anchor = user, binary.LittleEndian.Uint32(b[8:])
-			}
-			x.overlap, x.shared = x.overlap+weight, x.shared|1<<k
+			user := binary.LittleEndian.Uint64(b)
+			c.share(user, binary.LittleEndian.Uint32(b[8:]), k, weight).user = User(user)
 		}
 	}
-	best, order := firstNeighbours(all[:len(users.keys)]), binary.LittleEndian
-	n.Users = make([]byte, 0, len(best)*neighbourBytes)
-	for _, x := range best {
+	finalists := c.finalists()
+	slices.SortFunc(finalists, compareNeighbours)
+	n.setUsers(finalists[:min(len(finalists), maxNeighbours)])
+}
+
+// votersAlone takes the first two steps for the only panel, and returns a ranking that has the neighbours as its voters. It finds the
+// neighbours of Step and Add in any order. It names the thousands of candidates by their slots, and looks up only those who may become neighbours.
+func (p *Panel) votersAlone(request Request, n *Neighbours) *Ranking {
+	given := slices.Clone(request.Given[:min(len(request.Given), MaxGiven)])
+	slices.SortStableFunc(given, func(a, b Given) int { return cmp.Compare(b.At, a.At) })
+	var requester uint32
+	hasRequester := false
+	if request.Requester != nil {
+		requester, hasRequester = p.slots[*request.Requester]
+	}
+
+	c := newCandidates(len(given) * perItem)
+	defer c.release()
+	for k, item := range given {
+		list := p.index.usersOf(item.Item)
+		weight := n.addGiven(item.ID, uint32(len(list)))
+		for _, x := range list[max(0, len(list)-perItem):] {
+			if slot := x.slot(); slot != requester || !hasRequester {
+				c.share(uint64(slot), x.time(), k, weight).slot = slot
+			}
+		}
+	}
+
+	finalists := c.finalists()
+	for i := range finalists {
+		finalists[i].user = p.users[finalists[i].slot].User
+	}
+	chosen := breakTies(finalists)
+	n.setUsers(chosen)
+
+	r := newRanking()
+	n.Sizes = make([]byte, len(chosen))
+	for i, x := range chosen {
+		items := p.users[x.slot].Items
+		n.Sizes[i] = byte(len(items))
+		r.voters = append(r.voters, voter{neighbour: x, items: items})
+	}
+	n.Latest = max(n.Latest, p.latest)
+	n.Step = Steps - 1
+	return r
+}
+
+// votersOf returns a ranking that has the neighbours as its voters. REQUIRES: n has taken two steps.
+func (p *Panel) votersOf(n *Neighbours) *Ranking {
+	r := newRanking()
+	for i := range min(len(n.Sizes), n.Len()) {
+		x := n.at(i)
+		r.voters = append(r.voters, voter{neighbour: x, items: p.itemsOf(x.user)})
+	}
+	return r
+}
+
+// addGiven notes the next given item, and returns its weight. An item counts the more, the newer it is and the fewer users it has.
+func (n *Neighbours) addGiven(id string, users uint32) uint32 {
+	k := len(n.ids)
+	weight := uint32(1 << 24 / math.Sqrt(float64((uint64(users)+fewUsers)*uint64(1+k))))
+	n.Weights = append(n.Weights, weight)
+	n.ids = append(n.ids, id)
+	return weight
+}
+
+// compareNeighbours orders users by overlap, by the newest anchor, and by hash.
+func compareNeighbours(a, b neighbour) int {
+	return cmp.Or(cmp.Compare(b.rank(), a.rank()), cmp.Compare(a.user, b.user))
+}
+
+// setUsers sets the records of the neighbours.
+func (n *Neighbours) setUsers(users []neighbour) {
+	order := binary.LittleEndian
+	n.Users = make([]byte, 0, len(users)*neighbourBytes)
+	for _, x := range users {
 		n.Users = order.AppendUint64(n.Users, uint64(x.user))
 		n.Users = order.AppendUint32(order.AppendUint32(order.AppendUint32(n.Users, x.overlap), x.anchor), x.shared)
 	}
-}
-
-// firstNeighbours returns the first maxNeighbours of all: by overlap, by the newest anchor, and by hash.
-func firstNeighbours(all []neighbour) []neighbour {
-	// A heap of the highest ranks so far, inverted, so that the lowest is at the root.
-	highest := slices.Repeat([]uint64{math.MaxUint64}, maxNeighbours)
-	for i := range all {
-		if inverted := ^all[i].rank(); inverted < highest[0] {
-			highest[0] = inverted
-			sink(highest, 0)
-		}
-	}
-	all = slices.DeleteFunc(all, func(x neighbour) bool { return x.rank() < ^highest[0] })
-	slices.SortFunc(all, func(a, b neighbour) int { return cmp.Or(cmp.Compare(b.rank(), a.rank()), cmp.Compare(a.user, b.user)) })
-	return all[:min(len(all), maxNeighbours)]
 }
 
 // Because returns the ids of the first given items among the result of Ranking.Reasons: at most MaxReasons.

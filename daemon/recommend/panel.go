@@ -85,6 +85,15 @@ func (p *Panel) Update(histories ...History) {
 	}
 }
 
+// History returns the last history of a user; false: the panel has not kept it. The caller must not change its items.
+func (p *Panel) History(user User) (History, bool) {
+	slot, known := p.slots[user]
+	if !known {
+		return History{}, false
+	}
+	return p.users[slot].History, true
+}
+
 // SetNumber makes an alias stand for the item with a number; 0: for none.
 func (p *Panel) SetNumber(alias, number uint32) { *element(&p.numbers, alias-FirstAlias) = number }
 
@@ -107,7 +116,7 @@ const MostEntryBytes = 112
 
 // Bytes returns about how much memory the panel takes.
 func (p *Panel) Bytes() int64 {
-	const userBytes, entryBytes = 40 + 30, 9 // with their parts of the map and of a queue, and with unused capacity
+	const userBytes, entryBytes = 48 + 30, 9 // with their parts of the map and of a queue, and with unused capacity
 	entries := p.inside.entries + p.reserve.entries
 	return int64(userBytes*len(p.users)+entryBytes*entries+4*cap(p.numbers)) + p.index.bytes(p.inside.entries)
 }

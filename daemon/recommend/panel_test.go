@@ -50,9 +50,12 @@ func plainLists(limits Limits, all map[User]History) (lists map[uint32][]listed,
 
 func (p *Panel) lists(t *testing.T) map[uint32][]listed {
 	lists := map[uint32][]listed{}
-	for item := range uint32(len(p.index.numbered)) {
+	for item := range uint32(len(p.index.numbered.positions)) {
 		for _, x := range p.index.usersOf(item) {
 			lists[item] = append(lists[item], listed{p.users[x.slot()].User, x.time(), x>>63 == 1})
+		}
+		if count := int(p.index.countOf(item)); count != min(len(lists[item]), manyUsers) {
+			t.Fatalf("item %d has %d users, and the count %d", item, len(lists[item]), count)
 		}
 	}
 	if used := len(p.index.lists) - 1 - len(p.index.free); used != len(lists) {
@@ -116,7 +119,7 @@ func TestPanel_BuildsInBoundedMemory(t *testing.T) {
 	} {
 		p, all := NewPanel(limits), map[User]History{}
 		for user := range uint32(users) {
-			h := History{User(user), []Interest{{1 + user%100, timeOf(user)}, {101 + user%7, 1}}}
+			h := History{User: User(user), Items: []Interest{{1 + user%100, timeOf(user)}, {101 + user%7, 1}}}
 			all[h.User] = h
 			p.Update(h)
 		}
@@ -137,7 +140,7 @@ func TestPanel_MemoryIsBounded(t *testing.T) {
 	const entries, items = 8000, 4000
 	p := panelOf(Limits{Entries: entries, Least: 2}, nil)
 	for u := range uint32(4 * entries) {
-		p.Update(History{User(u), []Interest{{1 + u%items, u}, {1 + (u+1)%items, u}}})
+		p.Update(History{User: User(u), Items: []Interest{{1 + u%items, u}, {1 + (u+1)%items, u}}})
 	}
 	if got := p.Bytes(); p.Entries() != entries || got > entries*MostEntryBytes {
 		t.Errorf("%d entries take %d bytes, want %d in at most %d", p.Entries(), got, entries, entries*MostEntryBytes)

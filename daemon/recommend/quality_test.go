@@ -34,7 +34,7 @@ func TestQuality(t *testing.T) {
 		}
 	}
 	for i := range uint32(100_000) { // They look at one page each, and later than all others.
-		users = append(users, History{User(1000 + i), []Interest{{1 + i%1000, today + day}}})
+		users = append(users, History{User: User(1000 + i), Items: []Interest{{1 + i%1000, today + day}}})
 	}
 	all := panelOf(Limits{Entries: 20_000, Least: 2}, users)
 	var alone, personal float64

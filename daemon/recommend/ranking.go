@@ -12,12 +12,15 @@ import (
 // goroutine. A nil Ranking has no items.
 type Ranking struct {
 	best    uint64 // the highest score before scores are scaled, but for Request.Own
-	scored  ordinals[uint32]
-	tallies []tally // by ordinal
-	// order has the score and the inverted number of each item. A feed needs only the first of thousands, so they are sorted on
-	// demand: order[:unsorted] is a heap, and the rest is ascending.
-	order    []uint64
-	unsorted int
+	scored  numberSet
+	tallies []tally // by the place of the item in scored; the first one is for the aliases that stand for no item
+	// order has the key of each item, see orderKey. A feed needs only the first of thousands, so they are sorted on demand.
+	order  []uint64
+	sorted int // how many keys are in their final places
+
+	// These have an element for each interest of each voter.
+	interests []Interest
+	places    []uint32 // of the item in scored
 
 	voters  []voter
 	weights []uint32 // see Neighbours
@@ -27,7 +30,9 @@ type Ranking struct {
 type tally struct {
 	score uint64
 	item  uint32 // as in an Interest
-	users uint32
+	users uint16
+	count uint8 // see index.countOf
+	isOwn bool  // see Request.Own
 }
 
 // voter is a neighbour with their items.
@@ -54,6 +59,13 @@ type Scored struct {
 // rankings has released rankings. Each has up to a megabyte, and collecting that would cost more than the scores.
 var rankings = sync.Pool{New: func() any { return new(Ranking) }}
 
+// newRanking returns a ranking without voters.
+func newRanking() *Ranking {
+	r := rankings.Get().(*Ranking)
+	r.voters = r.voters[:0]
+	return r
+}
+
 // Release ends the use of r.
 func (r *Ranking) Release() {
 	if r != nil {
@@ -64,70 +76,144 @@ func (r *Ranking) Release() {
 
 // Rank scores the items of the neighbours, and first takes the steps that n lacks, as the only panel. Release the result.
 func (p *Panel) Rank(request Request, n *Neighbours) *Ranking {
-	for n.Step < Steps-1 {
-		n.Add(p.Step(request, n))
+	var r *Ranking
+	if n.Step == 0 {
+		r = p.votersAlone(request, n)
+	} else {
+		for n.Step < Steps-1 {
+			n.Add(p.Step(request, n))
+		}
+		r = p.votersOf(n)
 	}
-	r := p.score(request, n)
+
+	r.score(p, request, n)
 	best := float64(max(n.Best, r.best, 1))
-	r.order, r.unsorted = r.order[:0], len(r.tallies)
-	for i := range r.tallies {
-		t := &r.tallies[i]
-		t.score = uint64(int64(min(float64(int64(t.score))/best, 1) * One))
-		r.order = append(r.order, t.score<<32|uint64(^r.scored.keys[i]))
-	}
-	for i := len(r.order)/2 - 1; i >= 0; i-- {
-		sink(r.order, i)
-	}
+	r.scale(p, best)
 	return r
 }
 
-// score returns a ranking without an order, whose scores are not scaled.
-func (p *Panel) score(request Request, n *Neighbours) *Ranking {
-	r := rankings.Get().(*Ranking)
-	r.voters, r.weights, r.best = r.voters[:0], n.Weights, 0
-	entries := 0
-	for i, size := range n.Sizes[:min(len(n.Sizes), n.Len())] {
-		v := voter{neighbour: n.at(i)}
-		v.items, v.strength = p.itemsOf(v.user), float64(v.overlap)*(1<<32)/math.Sqrt(float64(max(size, 1)))
+// score sums the votes for each item. The scores are not scaled yet, and r has no order.
+//
+// Each step is a loop of its own, with hardly a branch that depends on the items. The processor can then overlap the square roots and
+// the cache misses of many items.
+func (r *Ranking) score(p *Panel, request Request, n *Neighbours) {
+	r.weights = n.Weights
+	for i := range r.voters {
+		v := &r.voters[i]
+		v.strength = float64(v.overlap) * (1 << 32) / math.Sqrt(float64(max(n.Sizes[i], 1)))
 		if !request.Like {
 			v.latest = n.Latest
 		}
-		r.voters, entries = append(r.voters, v), entries+len(v.items)
 	}
-	r.scored.reset(entries)
-	tallies := slices.Grow(r.tallies[:0], entries)
+
+	r.placeItems(p)
+	r.sumVotes()
+	for _, number := range request.Own {
+		r.tallies[r.scored.find(number)].isOwn = true
+	}
+	r.weighByRarity(&p.index)
+}
+
+// placeItems fills interests, scored and places, and makes an empty tally for each item.
+func (r *Ranking) placeItems(p *Panel) {
+	interests := r.interests[:0]
+	for i := range r.voters {
+		interests = append(interests, r.voters[i].items...)
+	}
+	r.interests = interests
+
+	numbers := resized(r.places, len(interests))
+	highest := uint32(0)
+	for i, x := range interests {
+		numbers[i] = p.number(x.Item)
+		highest = max(highest, numbers[i])
+	}
+
+	r.tallies = resized(r.tallies, r.scored.fill(numbers, highest))
+	clear(r.tallies)
+	r.places = numbers
+}
+
+// sumVotes adds each vote to the tally of its item.
+func (r *Ranking) sumVotes() {
+	places := r.places
 	for i := range r.voters {
 		v := &r.voters[i]
-		for _, x := range v.items {
-			number := p.number(x.Item)
-			if number == 0 {
-				continue
-			}
-			at := r.scored.add(number)
-			if at == len(tallies) {
-				tallies = append(tallies, tally{item: x.Item})
-			}
-			tallies[at].score += v.vote(x)
-			tallies[at].users++
-		}
+		v.addVotes(r.tallies, places)
+		places = places[len(v.items):]
 	}
-	r.tallies = tallies
-	own := make([]uint64, len(tallies)/64+1)
-	for _, number := range request.Own {
-		if at := r.scored.find(number); at >= 0 {
-			own[at/64] |= 1 << (at % 64)
-		}
-	}
-	for at := range tallies {
-		t := &tallies[at]
-		users := len(p.index.usersOf(t.item))
-		t.score = uint64(int64(float64(int64(t.score)) / math.Sqrt(float64(users+fewUsers))))
-		if own[at/64]&(1<<(at%64)) == 0 {
-			r.best = max(r.best, t.score)
-		}
-	}
-	return r
+	r.tallies[0] = tally{}
 }
+
+// addVotes adds the votes of v to tallies. places begins with those of its items.
+func (v *voter) addVotes(tallies []tally, places []uint32) {
+	var vote uint64
+	var time uint32
+	for i, x := range v.items {
+		// The items of one order, or of one request with many signals, have the same time and so the same vote.
+		if x.Time != time || i == 0 {
+			vote = v.vote(x)
+			time = x.Time
+		}
+		t := &tallies[places[i]]
+		t.score += vote
+		t.item = x.Item
+		t.users++
+	}
+}
+
+// commonness is what the votes for an item with so many users are divided by.
+func commonness(users int) float64 { return math.Sqrt(float64(users + fewUsers)) }
+
+// commonnessOfFew has the commonness for each number of users below manyUsers.
+var commonnessOfFew = func() (table [manyUsers + 1]float64) {
+	for users := range table {
+		table[users] = commonness(users)
+	}
+	return table
+}()
+
+// weighByRarity lowers the scores of the items that have many users, and finds the best score.
+func (r *Ranking) weighByRarity(x *index) {
+	tallies := r.tallies[1:]
+	for i := range tallies {
+		tallies[i].count = x.countOf(tallies[i].item)
+	}
+
+	best := uint64(0)
+	for i := range tallies {
+		t := &tallies[i]
+		divisor := commonnessOfFew[t.count]
+		if t.count == manyUsers {
+			divisor = commonness(len(x.usersOf(t.item)))
+		}
+		t.score = uint64(int64(float64(int64(t.score)) / divisor))
+		if !t.isOwn {
+			best = max(best, t.score)
+		}
+	}
+	r.best = best
+}
+
+// scale makes the scores relative to the best one, and gives each item its key in the order.
+func (r *Ranking) scale(p *Panel, best float64) {
+	tallies := r.tallies[1:]
+	order := resized(r.order, len(tallies))
+	for i := range tallies {
+		t := &tallies[i]
+		share := float64(int64(t.score)) / best
+		if share > 1 {
+			share = 1
+		}
+		t.score = uint64(int64(share * One))
+		order[i] = orderKey(t.score, p.number(t.item))
+	}
+	r.order = order
+	r.sorted = 0
+}
+
+// orderKey returns a value that ascends in the order of a ranking, and has the number in its low half.
+func orderKey(score uint64, number uint32) uint64 { return (One-score)<<32 | uint64(number) }
 
 // Len returns the number of items.
 func (r *Ranking) Len() int {
@@ -139,15 +225,15 @@ func (r *Ranking) Len() int {
 
 // At returns the item at a place below Len. Items are ordered by descending score, then by ascending number.
 func (r *Ranking) At(place int) Scored {
-	at := len(r.order) - 1 - place
-	for r.unsorted > at {
-		r.unsorted--
-		r.order[0], r.order[r.unsorted] = r.order[r.unsorted], r.order[0]
-		if r.unsorted > 0 {
-			sink(r.order[:r.unsorted], 0)
-		}
+	const leastSorted = 64 // usually enough for a page
+	if place >= r.sorted {
+		// Each round sorts four times as many items as the one before it, so there are few rounds.
+		end := min(max(4*place, leastSorted), len(r.order))
+		moveLowest(r.order[r.sorted:], end-r.sorted)
+		slices.Sort(r.order[r.sorted:end])
+		r.sorted = end
 	}
-	return r.Find(^uint32(r.order[at]))
+	return r.Find(uint32(r.order[place]))
 }
 
 // All iterates over the items in order.
@@ -160,14 +246,11 @@ func (r *Ranking) All() iter.Seq[Scored] {
 
 // Find returns the item with a number. It has no users and no score if no neighbour is interested in it.
 func (r *Ranking) Find(number uint32) Scored {
-	x := Scored{Number: number}
 	if r == nil {
-		return x
+		return Scored{Number: number}
 	}
-	if at := r.scored.find(number); at >= 0 {
-		x.Score, x.Users = r.tallies[at].score, int(r.tallies[at].users)
-	}
-	return x
+	t := &r.tallies[r.scored.find(number)]
+	return Scored{Number: number, Score: t.score, Users: int(t.users)}
 }
 
 // Reasons returns the places of the given items that have a part in the score of an item of r, the largest part first.

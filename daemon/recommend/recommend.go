@@ -51,6 +51,8 @@ type Interest struct {
 type History struct {
 	User  User
 	Items []Interest
+	// Through is kept for the caller, which notes in it up to which time Items reflects the user's signals.
+	Through int64
 }
 
 // Share returns how many of the newest so many items of a user count in one of several shards. That nearly always includes all that

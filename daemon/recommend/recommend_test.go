@@ -169,7 +169,7 @@ func TestSteps_EqualOnePanel(t *testing.T) {
 	for s := range uint32(shards) {
 		var parts []History
 		for _, h := range users {
-			parts = append(parts, History{h.User, slices.DeleteFunc(slices.Clone(h.Items), func(x Interest) bool { return x.Item%shards != s })})
+			parts = append(parts, History{User: h.User, Items: slices.DeleteFunc(slices.Clone(h.Items), func(x Interest) bool { return x.Item%shards != s })})
 		}
 		panels[s] = panelOf(Limits{Entries: 1 << 20, Least: 1}, parts)
 	}
@@ -207,7 +207,7 @@ func TestSteps_EqualOnePanel(t *testing.T) {
 
 func TestRank_NamesAnAliasByItsNumber(t *testing.T) {
 	t.Parallel()
-	p := panelOf(Limits{Entries: 100, Least: 2}, []History{{1, []Interest{{5, today}, {FirstAlias + 3, today}, {FirstAlias + 900, today}}}})
+	p := panelOf(Limits{Entries: 100, Least: 2}, []History{{User: 1, Items: []Interest{{5, today}, {FirstAlias + 3, today}, {FirstAlias + 900, today}}}})
 	request := Request{Given: []Given{{Item: 5}}, Own: []uint32{5}}
 	if r := p.Rank(request, &Neighbours{}); r.Len() != 1 {
 		t.Errorf("before the items exist: %v", slices.Collect(r.All()))
@@ -220,7 +220,7 @@ func TestRank_NamesAnAliasByItsNumber(t *testing.T) {
 
 func TestLower_TakesNineTenthsOfTheMostSimilarItem(t *testing.T) {
 	t.Parallel()
-	p := panelOf(Limits{Entries: 100, Least: 2}, []History{{1, []Interest{{1, today}, {2, today}}}, {2, []Interest{{3, today}, {4, today}}}})
+	p := panelOf(Limits{Entries: 100, Least: 2}, []History{{User: 1, Items: []Interest{{1, today}, {2, today}}}, {User: 2, Items: []Interest{{3, today}, {4, today}}}})
 	falls := p.Rank(Request{Given: []Given{{Item: 1}}, Own: []uint32{1}, Like: true}, &Neighbours{})
 	if similar, other, none := falls.Lower(2, 1000), falls.Lower(3, 1000), (*Ranking)(nil).Lower(2, 1000); similar != 100 || other != 1000 || none != 1000 {
 		t.Errorf("left of 1000: %d of a similar item, %d of another, and %d without dislikes", similar, other, none)

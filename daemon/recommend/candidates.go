@@ -1,0 +1,84 @@
+package recommend
+
+import (
+	"slices"
+	"sync"
+)
+
+// candidates are the users of the given items, from whom the neighbours are chosen.
+type candidates struct {
+	keys  ordinals
+	all   []neighbour // by ordinal
+	ranks []uint64    // scratch
+}
+
+// idleCandidates has released candidates, which take 150 kB.
+var idleCandidates = sync.Pool{New: func() any { return new(candidates) }}
+
+// newCandidates returns empty candidates with room for so many users. They must be released.
+func newCandidates(room int) *candidates {
+	c := idleCandidates.Get().(*candidates)
+	c.keys.reset(room)
+	c.all = slices.Grow(c.all[:0], room)
+	return c
+}
+
+func (c *candidates) release() { idleCandidates.Put(c) }
+
+// share notes that the user with a key has shown interest in given item k at a time. It returns the candidate, which the caller names.
+// The items must be noted in their order.
+func (c *candidates) share(key uint64, time uint32, k int, weight uint32) *neighbour {
+	at := c.keys.add(key)
+	if at == len(c.all) {
+		c.all = append(c.all, neighbour{anchor: time})
+	}
+
+	x := &c.all[at]
+	x.overlap += weight
+	x.shared |= 1 << k
+	return x
+}
+
+// finalists returns the maxNeighbours candidates with the highest ranks, and all who tie with the last of them, in any order.
+func (c *candidates) finalists() []neighbour {
+	if len(c.all) <= maxNeighbours {
+		return c.all
+	}
+
+	c.ranks = resized(c.ranks, len(c.all))
+	for i := range c.all {
+		c.ranks[i] = ^c.all[i].rank()
+	}
+	moveLowest(c.ranks, maxNeighbours)
+	least := ^slices.Max(c.ranks[:maxNeighbours])
+
+	kept := 0
+	for i := range c.all {
+		if c.all[i].rank() >= least {
+			c.all[kept] = c.all[i]
+			kept++
+		}
+	}
+	return c.all[:kept]
+}
+
+// breakTies returns the first maxNeighbours of the finalists, in any order. It sorts only those who have the lowest rank.
+func breakTies(finalists []neighbour) []neighbour {
+	if len(finalists) <= maxNeighbours {
+		return finalists
+	}
+
+	least := finalists[0].rank()
+	for i := range finalists {
+		least = min(least, finalists[i].rank())
+	}
+	above := 0
+	for i := range finalists {
+		if finalists[i].rank() > least {
+			finalists[above], finalists[i] = finalists[i], finalists[above]
+			above++
+		}
+	}
+	slices.SortFunc(finalists[above:], compareNeighbours)
+	return finalists[:maxNeighbours]
+}

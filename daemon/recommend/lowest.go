@@ -1,0 +1,52 @@
+package recommend
+
+import (
+	"math/bits"
+	"slices"
+)
+
+// moveLowest moves so many of the lowest values to the beginning, in any order. This is introselect: quickselect, which falls back to
+// sorting after too many bad pivots.
+func moveLowest(values []uint64, count int) {
+	const few = 12
+	for rounds := 4 * bits.Len(uint(len(values))); 0 < count && count < len(values); rounds-- {
+		if len(values) <= few || rounds == 0 {
+			slices.Sort(values)
+			return
+		}
+
+		a, b, c := values[0], values[len(values)/2], values[len(values)-1]
+		pivot := max(min(a, b), min(max(a, b), c)) // their median
+		low := partition(values, pivot)
+		if low == len(values) && pivot > 0 {
+			// No value is above the pivot, so only those that equal it can be split off.
+			low = partition(values, pivot-1)
+			count = min(count, low)
+		} else if low == len(values) {
+			return
+		}
+
+		if count <= low {
+			values = values[:low]
+		} else {
+			values = values[low:]
+			count -= low
+		}
+	}
+}
+
+// partition moves the values up to a bound to the beginning, and returns their number. It swaps every value, because a branch would be
+// mispredicted for half of them.
+func partition(values []uint64, bound uint64) int {
+	low := 0
+	for i, value := range values {
+		values[i] = values[low]
+		values[low] = value
+		_, isAbove := bits.Sub64(bound, value, 0)
+		low += int(1 - isAbove)
+	}
+	return low
+}
+
+// resized returns a slice of a length, in the memory of s if that suffices. Its elements are arbitrary.
+func resized[T any](s []T, length int) []T { return slices.Grow(s[:0], length)[:length] }

@@ -1,0 +1,98 @@
+package recommend
+
+import "math/bits"
+
+// numberSet gives each of some numbers its place among them, so that what is known about them can be kept in a slice. Unlike a hash
+// table it has no collisions, and so needs no branch for a number. It always has the number 0, at the place 0.
+//
+// It is a bitmap with a rank index. If most of its words would be empty, only the others are stored, and a second bitmap says which
+// those are. That takes 40 kB for ten million items.
+type numberSet struct {
+	words   rankedBits
+	present rankedBits // has bit n/64 for each number n; empty: all words are stored
+}
+
+// rankedBits is a bitmap that can count the bits before a given one.
+type rankedBits []rankedWord
+
+type rankedWord struct {
+	bits   uint64
+	before uint32 // the number of bits in earlier words
+}
+
+// fill makes s the set of some numbers up to highest, which may repeat, and returns its size. It replaces each of them by its place.
+func (s *numberSet) fill(numbers []uint32, highest uint32) int {
+	s.present = s.present[:0]
+	if isSparse := int(highest/64) > 2*len(numbers); isSparse {
+		highest = s.closeGaps(numbers, highest)
+	}
+
+	words := s.words.emptied(highest)
+	for _, n := range numbers {
+		words.add(n)
+	}
+	size := words.count()
+	for i, n := range numbers {
+		numbers[i] = words.rank(n)
+	}
+	s.words = words
+	return size
+}
+
+// closeGaps fills present, and replaces each number by its bit in the words that are stored. It returns the last bit of those.
+func (s *numberSet) closeGaps(numbers []uint32, highest uint32) uint32 {
+	present := s.present.emptied(highest / 64)
+	for _, n := range numbers {
+		present.add(n / 64)
+	}
+	words := present.count()
+	for i, n := range numbers {
+		numbers[i] = present.rank(n/64)*64 + n%64
+	}
+	s.present = present
+	return uint32(64*words - 1)
+}
+
+// find returns the place of a number; 0: it is not in the set.
+func (s *numberSet) find(n uint32) uint32 {
+	if len(s.present) > 0 {
+		if !s.present.has(n / 64) {
+			return 0
+		}
+		n = s.present.rank(n/64)*64 + n%64
+	}
+	if !s.words.has(n) {
+		return 0
+	}
+	return s.words.rank(n)
+}
+
+// emptied returns a bitmap in the memory of b that has only bit 0, and room for the bits up to highest.
+func (b rankedBits) emptied(highest uint32) rankedBits {
+	b = resized(b, int(highest/64)+1)
+	clear(b)
+	b.add(0)
+	return b
+}
+
+func (b rankedBits) add(bit uint32) { b[bit/64].bits |= 1 << (bit % 64) }
+
+// count prepares b for rank, and returns the number of its bits.
+func (b rankedBits) count() int {
+	total := 0
+	for i := range b {
+		b[i].before = uint32(total)
+		total += bits.OnesCount64(b[i].bits)
+	}
+	return total
+}
+
+func (b rankedBits) has(bit uint32) bool {
+	return int(bit/64) < len(b) && b[bit/64].bits&(1<<(bit%64)) != 0
+}
+
+// rank returns how many bits before this one are set.
+func (b rankedBits) rank(bit uint32) uint32 {
+	word := &b[bit/64]
+	return word.before + uint32(bits.OnesCount64(word.bits&(1<<(bit%64)-1)))
+}
