@@ -31,6 +31,15 @@ func AppendArrival(b []byte, x Interaction, began int64) []byte {
 	return binary.LittleEndian.AppendUint16(binary.LittleEndian.AppendUint32(b, uint32(began)), uint16(began>>32))
 }
 
+// ReadArrival returns the interaction in the first arrival of b; false: b does not begin with an arrival.
+func ReadArrival(b []byte) (Interaction, bool) {
+	if len(b) < ArrivalBytes || binary.LittleEndian.Uint32(b) != 0 {
+		return Interaction{}, false
+	}
+	x := Interactions{b[numberBytes:], timedBytes}.First()
+	return x, x.Item != 0
+}
+
 // SplitArrivals returns the two parts of a record. It checks neither of them.
 func SplitArrivals(b []byte) (ordered, arrivals []byte) {
 	if len(b) == 0 || b[0] == 0 {
@@ -109,12 +118,12 @@ func (l *latest) index(item uint32) int {
 func (l *latest) read(arrivals []byte) (began int64, err error) {
 	l.all = make([]Interaction, 0, len(arrivals)/ArrivalBytes)
 	for a := range slices.Chunk(arrivals, ArrivalBytes) {
-		if len(a) < ArrivalBytes || binary.LittleEndian.Uint32(a) != 0 || binary.LittleEndian.Uint32(a[numberBytes:]) == 0 {
+		x, ok := ReadArrival(a)
+		if !ok {
 			d := fields.MakeReader(nil)
 			d.Failf("%x is no arrival", a)
 			return 0, finish(&d, "interactions")
 		}
-		x := Interactions{a[numberBytes:], timedBytes}.First()
 		if i := l.index(x.Item); i >= 0 {
 			if !x.replaces(l.all[i]) {
 				continue

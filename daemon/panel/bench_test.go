@@ -7,6 +7,7 @@ import (
 	"math/rand/v2"
 	"runtime"
 	"slices"
+	"sync"
 	"testing"
 	"time"
 
@@ -116,14 +117,15 @@ func (s *shop) benchmarkUpdate(b *testing.B, p *recommend.Panel) {
 			for range users {
 				n := s.rng.IntN(s.users)
 				s.now++
-				batch.Append(s.key(n), s.appendSignal(nil, s.now))
-				changes = append(changes, change{user: s.user(n)})
+				write := state.Write{Op: state.OpAppend, Key: s.key(n), Value: s.appendSignal(nil, s.now)}
+				batch.Append(write.Key, write.Value)
+				changes = appendChanges(changes, 0, write)
 			}
 		})
 		view := s.store.NewView()
 		b.StartTimer()
 
-		check(b, update(view, collection(0).ID, s.shape(), changes, func(do func(*recommend.Panel)) { do(p) }))
+		check(b, update(view, collection(0).ID, s.shape(), changes, p, new(sync.Mutex)))
 		check(b, view.Close())
 	}
 	b.ReportMetric(float64(b.Elapsed().Microseconds())/float64(b.N*users), "µs/user")

@@ -1,6 +1,7 @@
 package panel
 
 import (
+	"context"
 	"encoding/binary"
 	"errors"
 	"iter"
@@ -17,10 +18,10 @@ import (
 )
 
 const (
-	// updateDelay is how long changes are collected. A user who sends many signals is then read once.
+	// updateDelay is how long changes are collected. A user who sends many signals is then updated once.
 	updateDelay = 500 * time.Millisecond
 	// While changes keep coming, the task pauses in proportion to the time that its last update took. It takes 1/pauseFactor of a core
-	// as long as pauses of usualPause suffice for that, and then 1/leastPauseFactor. Beyond longestPause, few users are read twice, so
+	// as long as pauses of usualPause suffice for that, and then 1/leastPauseFactor. Beyond longestPause, few users are updated twice, so
 	// a longer pause would save little.
 	pauseFactor      = 50
 	usualPause       = 4 * time.Second
@@ -28,8 +29,7 @@ const (
 	longestPause     = 15 * time.Second
 
 	// maxChanges bounds watch.log. A panel that is further behind is built again.
-	maxChanges  = 1 << 20
-	changeBytes = 32
+	maxChanges = 1 << 20
 	// urgentChanges end a pause. The rest of the log is for the changes that arrive during the update.
 	urgentChanges = maxChanges / 4
 
@@ -49,6 +49,7 @@ type cache struct {
 	account  *memory.Account
 	revision uint64 // of the last commit
 	watches  map[entity.CollectionID]*watch
+	retired  map[entity.CollectionID]bool // the collections whose watches were dropped for lack of readers
 }
 
 // watch has the panel of a collection, and the changes that it lacks.
@@ -56,6 +57,10 @@ type watch struct {
 	cache      *cache
 	collection entity.CollectionID
 	shape      shape
+
+	// rebuilding ends with the first build by the task; nil: the watch does not follow a retired one, so readers do not wait for that.
+	rebuilding context.Context
+	rebuilt    context.CancelFunc
 
 	making   chan struct{} // held during an update, and while a reader builds the panel
 	changing sync.RWMutex  // guards the content of the panel
@@ -68,21 +73,16 @@ type watch struct {
 	large    bool             // the work is left to the task
 	started  bool             // the task waits or runs
 	resumes  time.Time        // the end of the task's pause
+	lastUse  time.Time        // by a reader, or by warming
 	failed   error            // of the task; the next reader gets it
 	entry    memory.Entry
 }
 
-// change is a write of the interactions of a user or, with isBlock, of a block of aliases.
-type change struct {
-	revision uint64
-	user     entity.User
-	block    uint32
-	isBlock  bool
-	deletes  bool
-}
-
 func newCache(account *memory.Account, revision uint64, tasks state.Tasks) *cache {
-	return &cache{tasks: tasks, account: account, aliases: entity.AliasCountKey(0)[0], revision: revision, watches: map[entity.CollectionID]*watch{}}
+	return &cache{
+		tasks: tasks, account: account, aliases: entity.AliasCountKey(0)[0], revision: revision,
+		watches: map[entity.CollectionID]*watch{}, retired: map[entity.CollectionID]bool{},
+	}
 }
 
 // Committing implements state.Derived.
@@ -99,11 +99,12 @@ func (c *cache) Committing(revision uint64, writes iter.Seq[state.Write]) {
 		if write.Op == state.OpDeleteRange {
 			c.dropWithin(write)
 		} else if collection, _, ok := entity.ParseInteractionsKey(key); ok {
-			c.watches[collection].note(change{revision: revision, user: entity.InteractionsUser(key), deletes: write.Op == state.OpDelete})
+			var room [mostArrivals]change
+			c.watches[collection].note(appendChanges(room[:0], revision, write)...)
 		} else if key[0] == c.aliases && len(key) == blockKeyBytes {
 			w, block := c.watches[entity.CollectionID(binary.BigEndian.Uint32(key[1:]))], binary.BigEndian.Uint32(key[1+4:])
 			if block < entity.FirstAlias {
-				w.note(change{revision: revision, block: block, isBlock: true})
+				w.note(change{revision: revision, kind: renumbered, item: block})
 			}
 		}
 	}
@@ -126,12 +127,18 @@ func (c *cache) watchOf(id entity.CollectionID, s shape) *watch {
 	w := c.watches[id]
 	if w != nil && w.shape == s {
 		w.entry.Touch()
+		w.lastUse = time.Now()
 		return w
 	}
 	if w != nil {
 		w.entry.Drop()
 	}
 	w = &watch{making: make(chan struct{}, 1), cache: c, collection: id, shape: s, revision: c.revision, entry: c.account.NewEntry(func() { delete(c.watches, id) })}
+	w.lastUse = time.Now()
+	if c.retired[id] {
+		delete(c.retired, id)
+		w.rebuilding, w.rebuilt = context.WithCancel(context.Background())
+	}
 	c.watches[id] = w
 	return w
 }
@@ -139,18 +146,20 @@ func (c *cache) watchOf(id entity.CollectionID, s shape) *watch {
 // kept reports whether commits note their changes in w. REQUIRES: account held.
 func (w *watch) kept() bool { return w.cache.watches[w.collection] == w }
 
-// note adds a change to the log of w, which may be nil. REQUIRES: account held.
-func (w *watch) note(x change) {
+// note adds changes to the log of w, which may be nil. REQUIRES: account held.
+func (w *watch) note(changes ...change) {
 	if w == nil {
 		return
 	}
-	if len(w.log) == maxChanges {
+	if len(w.log)+len(changes) > maxChanges {
 		w.entry.Drop()
 		return
 	}
-	w.log = append(w.log, x)
-	if x.deletes {
-		w.erased = x.revision
+	for _, x := range changes {
+		w.log = append(w.log, x)
+		if x.kind == deleted {
+			w.erased = x.revision
+		}
 	}
 	w.start(updateDelay)
 }
@@ -204,11 +213,11 @@ func (w *watch) removeDeleted(view *state.View, p *recommend.Panel) error {
 	account.Unlock()
 
 	var deletions []change
-	deleted := map[entity.User]bool{}
+	isDeleted := map[entity.User]bool{}
 	for _, x := range changes {
-		if x.deletes {
+		if x.kind == deleted {
 			deletions = append(deletions, x)
-			deleted[x.user] = true
+			isDeleted[x.user] = true
 		}
 	}
 	if err := w.update(view, p, deletions); err != nil {
@@ -217,7 +226,7 @@ func (w *watch) removeDeleted(view *state.View, p *recommend.Panel) error {
 
 	account.Lock()
 	defer account.Unlock()
-	w.log = slices.DeleteFunc(w.log, func(x change) bool { return x.revision <= view.Revision() && deleted[x.user] })
+	w.log = slices.DeleteFunc(w.log, func(x change) bool { return x.revision <= view.Revision() && isDeleted[x.user] })
 	if w.erased <= view.Revision() {
 		w.erased = 0
 	}
@@ -226,11 +235,7 @@ func (w *watch) removeDeleted(view *state.View, p *recommend.Panel) error {
 
 // update applies changes to p. REQUIRES: making held.
 func (w *watch) update(view *state.View, p *recommend.Panel, changes []change) error {
-	return update(view, w.collection, w.shape, changes, func(do func(*recommend.Panel)) {
-		w.changing.Lock()
-		defer w.changing.Unlock()
-		do(p)
-	})
+	return update(view, w.collection, w.shape, changes, p, &w.changing)
 }
 
 // advance brings the panel up to a view, or builds it if it is small. REQUIRES: making held.
@@ -284,6 +289,10 @@ func (w *watch) keep(p *recommend.Panel, view *state.View) {
 func (w *watch) work(view *state.View) {
 	account := w.cache.account
 	account.Lock()
+	if w.retireIfIdle() {
+		account.Unlock()
+		return
+	}
 	builds := w.panel == nil && w.large
 	if !builds && len(w.log) < urgentChanges && time.Now().Before(w.resumes) {
 		w.started = false
@@ -313,6 +322,9 @@ func (w *watch) work(view *state.View) {
 		w.keep(built, view)
 	}
 	w.started, w.failed = false, err
+	if ended := w.panel != nil || err != nil || !w.kept(); ended && w.rebuilt != nil {
+		w.rebuilt()
+	}
 	if err == nil && (w.panel == nil || len(w.log) > 0) {
 		w.start(updateDelay)
 	}

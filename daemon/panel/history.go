@@ -109,7 +109,8 @@ func (p *Requester) all(h history) (items []uint32, err error) {
 
 // latest returns the latest items that have this meaning and a number, at most recommend.MaxGiven.
 func (p *Requester) latest(h history, meaning entity.Meaning) (all []Given, err error) {
-	for _, x := range h.appendLatest(nil, meaning, recommend.MaxKept) {
+	interactions, _ := h.appendLatest(nil, meaning, recommend.MaxKept)
+	for _, x := range interactions {
 		n, err := p.number(x.Item)
 		if err != nil {
 			return nil, err
@@ -122,8 +123,8 @@ func (p *Requester) latest(h history, meaning entity.Meaning) (all []Given, err 
 }
 
 // appendLatest appends the latest interactions that have this meaning, at most so many. If an item is both liked and disliked, the
-// later signal holds.
-func (h history) appendLatest(all []entity.Interaction, meaning entity.Meaning, most int) []entity.Interaction {
+// later signal holds. passed is the number of interests and dislikes that it has met.
+func (h history) appendLatest(all []entity.Interaction, meaning entity.Meaning, most int) (_ []entity.Interaction, passed int) {
 	var known *numbers // nil: there is one record, which has each item once
 	if !h[0].Empty() && !h[1].Empty() {
 		known = new(numbers)
@@ -138,11 +139,32 @@ func (h history) appendLatest(all []entity.Interaction, meaning entity.Meaning, 
 		}
 		x := r.First()
 		*r = r.Rest()
-		if x.Meaning != entity.Seen && (known == nil || known.add(x.Item)) && x.Meaning == meaning {
+		if x.Meaning == entity.Seen {
+			continue
+		}
+		passed++
+		if (known == nil || known.add(x.Item)) && x.Meaning == meaning {
 			all = append(all, x)
 		}
 	}
-	return all
+	return all, passed
+}
+
+// through returns the time of the latest interest or dislike in Unix milliseconds. It is 0 if the current record has no times, because
+// the next arrival gives times to all its interactions.
+func (h history) through() (at int64) {
+	if !h[0].Empty() && h[0].First().At == 0 {
+		return 0
+	}
+	for _, r := range h {
+		for !r.Empty() && r.First().Meaning == entity.Seen {
+			r = r.Rest()
+		}
+		if !r.Empty() {
+			at = max(at, r.First().At)
+		}
+	}
+	return at
 }
 
 // number returns the number of the item that a record names by its number or its alias; 0: there is no such item.

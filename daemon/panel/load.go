@@ -5,8 +5,7 @@ import (
 	"encoding/binary"
 	"errors"
 	"fmt"
-	"math"
-	"slices"
+	"sync"
 
 	"github.com/tidaldb/tidal/daemon/entity"
 	"github.com/tidaldb/tidal/daemon/recommend"
@@ -16,6 +15,10 @@ import (
 // updateUsers is the number of users that one change of a panel has. Its readers wait meanwhile.
 const updateUsers = 128
 
+// mostPassed bounds the interests and dislikes of a history up to the last interest that a panel keeps of it. A full record loses only
+// those beyond the first entity.MaxInteractions / 2. Within this bound, later signals therefore cannot trim a kept interest.
+const mostPassed = entity.MaxInteractions / 4
+
 var errLarge = errors.New("the histories exceed the limit")
 
 // loader reads the histories of many users.
@@ -23,12 +26,14 @@ type loader struct {
 	shape       shape
 	generations []uint32
 	iterators   []*state.Iter // one for each generation
+	collection  entity.CollectionID
 	scratch     []entity.Interaction
+	key         []byte // scratch
 }
 
 // withLoader calls do with a loader of a collection.
 func withLoader(view *state.View, c entity.CollectionID, s shape, do func(*loader) error) (err error) {
-	l := &loader{shape: s}
+	l := &loader{shape: s, collection: c}
 	l.generations, err = generationsOf(view, c)
 	if err != nil {
 		return err
@@ -54,13 +59,17 @@ func shortened(user entity.User) recommend.User {
 // interests returns what a panel keeps of a history.
 func (l *loader) interests(user entity.User, h history) recommend.History {
 	out := recommend.History{User: shortened(user)}
-	l.scratch = h.appendLatest(l.scratch[:0], entity.Interest, l.shape.kept)
+	var passed int
+	l.scratch, passed = h.appendLatest(l.scratch[:0], entity.Interest, l.shape.kept)
 	if len(l.scratch) < l.shape.Least {
 		return out
 	}
+	if passed <= mostPassed {
+		out.Through = h.through()
+	}
 	out.Items = make([]recommend.Interest, len(l.scratch))
 	for i, x := range l.scratch {
-		out.Items[i] = recommend.Interest{Item: x.Item, Time: uint32(min(x.At/1000, math.MaxUint32))}
+		out.Items[i] = interestOf(x.Item, x.At)
 	}
 	return out
 }
@@ -140,47 +149,80 @@ func setNumbers(p *recommend.Panel, block uint32, numbers []byte) {
 	}
 }
 
-// update reads what changes name from a view. It changes the panel only within calls of locked, which are short.
-func update(view *state.View, c entity.CollectionID, s shape, changes []change, locked func(func(*recommend.Panel))) error {
-	users, blocks := make([]entity.User, 0, len(changes)), map[uint32]bool{}
-	for _, x := range changes {
-		if !x.isBlock {
-			users = append(users, x.user)
-			continue
-		}
-		if blocks[x.block] {
-			continue
-		}
-		blocks[x.block] = true
-		numbers, _, err := view.Get(entity.AliasBlockKey(c, x.block))
-		if err != nil {
-			return fmt.Errorf("read the aliases of items: %w", err)
-		}
-		locked(func(p *recommend.Panel) { setNumbers(p, x.block, numbers) })
+// update applies changes to p, and reads from a view what does not follow from them. It holds changing whenever it changes the panel,
+// each time briefly. REQUIRES: no other goroutine changes p.
+func update(view *state.View, c entity.CollectionID, s shape, changes []change, p *recommend.Panel, changing sync.Locker) error {
+	if err := updateAliases(view, c, changes, p, changing); err != nil {
+		return fmt.Errorf("read the aliases of items: %w", err)
 	}
-	// Iterators find ascending keys several times as fast as others.
-	slices.SortFunc(users, func(a, b entity.User) int { return bytes.Compare(a[:], b[:]) })
+
 	return withLoader(view, c, s, func(l *loader) error {
-		var key []byte
 		var histories []recommend.History
-		for some := range slices.Chunk(slices.Compact(users), updateUsers) {
+		flush := func() {
+			changing.Lock()
+			defer changing.Unlock()
+			p.Update(histories...)
 			histories = histories[:0]
-			for _, user := range some {
-				var h history
-				for i, it := range l.iterators {
-					key = entity.AppendInteractionsKey(key[:0], c, l.generations[i], user)
-					record, ok, err := it.Get(key)
-					if ok {
-						h[i], err = entity.ReadInteractions(record)
-					}
-					if err != nil {
-						return err
-					}
-				}
-				histories = append(histories, l.interests(user, h))
-			}
-			locked(func(p *recommend.Panel) { p.Update(histories...) })
 		}
+
+		for own := range byUser(changes) {
+			h, differs, err := l.after(p, own)
+			if err != nil {
+				return err
+			}
+			if differs {
+				histories = append(histories, h)
+			}
+			if len(histories) == updateUsers {
+				flush()
+				if err := view.Turn().Step(); err != nil {
+					return err
+				}
+			}
+		}
+		flush()
 		return nil
 	})
+}
+
+// updateAliases is the part of update for the blocks of aliases.
+func updateAliases(view *state.View, c entity.CollectionID, changes []change, p *recommend.Panel, changing sync.Locker) error {
+	done := map[uint32]bool{}
+	for _, x := range changes {
+		if x.kind != renumbered || done[x.item] {
+			continue
+		}
+		done[x.item] = true
+
+		numbers, _, err := view.Get(entity.AliasBlockKey(c, x.item))
+		if err != nil {
+			return err
+		}
+		changing.Lock()
+		setNumbers(p, x.item, numbers)
+		changing.Unlock()
+	}
+	return nil
+}
+
+// after returns the history of a user after their changes. Without differs, p has that history already.
+func (l *loader) after(p *recommend.Panel, changes []change) (_ recommend.History, differs bool, err error) {
+	user := changes[0].user
+	if h, known := p.History(shortened(user)); known && follows(h, changes) {
+		h, differs = extended(h, changes, l.shape.kept)
+		return h, differs, nil
+	}
+
+	var h history
+	for i, it := range l.iterators {
+		l.key = entity.AppendInteractionsKey(l.key[:0], l.collection, l.generations[i], user)
+		record, ok, err := it.Get(l.key)
+		if ok {
+			h[i], err = entity.ReadInteractions(record)
+		}
+		if err != nil {
+			return recommend.History{}, false, err
+		}
+	}
+	return l.interests(user, h), true, nil
 }

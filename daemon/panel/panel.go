@@ -1,9 +1,10 @@
 // Package panel keeps a recommend.Panel for each collection that gets personal requests, in a replicated state or in a copy of a
 // shard, and reads the history of the requesting user.
 //
-// A panel is derived from the state. It is built by one scan when it is first needed. From then on a commit only notes which users it
-// changes, and they are read again later (cache.go). The panel of a small collection is built and updated by its readers. That of a
-// large one is left to a background task, so it may be a second behind a view, or several under heavy load, and is missing while it is built.
+// A panel is derived from the state. It is built by one scan when it is first needed. From then on a commit only notes its changes, which
+// are applied later (cache.go), most of them without a read of the store (change.go). The panel of a small collection is built and updated
+// by its readers. That of a large one is left to a background task, so it may be a second behind a view, or several under heavy load, and
+// is missing while it is built. A panel that has long had no reader is dropped (idle.go).
 //
 // Callers: query.
 package panel
@@ -50,6 +51,9 @@ func Use(view *state.View, c *entity.Collection, o Options, read func(*recommend
 		return false, err
 	}
 	p, err := w.panelFor(view, o)
+	if p == nil && err == nil {
+		p, err = w.awaitPanel(view, o)
+	}
 	if p == nil || err != nil {
 		return false, err
 	}

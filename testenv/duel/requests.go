@@ -32,8 +32,8 @@ var requestRows = []requestRow{
 	{name: "arrays", title: "64 clients, 16 signals in a request", clients: 64, signals: 16},
 }
 
-// requests compares requests with signals to the puts of as many clients of etcd. A member keeps its panel up to date once it has
-// served a personal feed, so the rows with feeds come last.
+// requests compares requests with signals to the puts of as many clients of etcd. A member of an earlier release keeps a panel up to date
+// only once it has served a personal feed, so the rows with feeds come last.
 func (d *writeDuel) requests(ctx context.Context, rows []requestRow) error {
 	ours, theirs, c := []*tidal{{}}, &etcd{}, catalogue{items: keys}
 	if d.before != "" {
