@@ -96,6 +96,9 @@ type Machine struct {
 	interactions interactions
 	hub          entity.Hub
 
+	// spareUsers is the memory of the last txn.users. Growing that again in each batch was a quarter of the garbage of a signal.
+	spareUsers overlay[userKey, userItems]
+
 	receiptFilters map[uint32]*hashFilter // by period
 	deletedUsers   deletedUsers
 
@@ -261,6 +264,8 @@ func (m *Machine) batch(runs []*Run) (more bool, err error) {
 	batch := m.store.NewBatch()
 	defer batch.Close()
 	t := txn{m: m, batch: batch, pos: m.pos}
+	t.users = m.spareUsers
+	defer func() { m.spareUsers = t.users.emptied() }()
 	t.digest.begin(m.pos.Digest)
 	stop := t.runs(runs)
 	if _, unknown := errors.AsType[*command.UnknownKindError](stop); stop != nil && !unknown {

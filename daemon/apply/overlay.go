@@ -36,3 +36,16 @@ func (o *overlay[K, V]) set(key K, v V) {
 	o.at[key] = len(o.pairs)
 	o.pairs = append(o.pairs, pair[K, V]{key, v})
 }
+
+// emptied returns an empty overlay in the memory of o, which must not be used again. It gives up memory of which o has used only a
+// small part, because clearing a large map would slow down each small batch.
+func (o *overlay[K, V]) emptied() overlay[K, V] {
+	const small = 256
+	if cap(o.pairs) > max(small, 4*len(o.pairs)) {
+		return overlay[K, V]{}
+	}
+
+	clear(o.at)
+	clear(o.pairs)
+	return overlay[K, V]{at: o.at, pairs: o.pairs[:0]}
+}
