@@ -191,7 +191,7 @@ func (s *site) count() work {
 		s.apply(data)
 		beat.Sleep(s.t.Context(), interval)
 	}
-	beat.Sleep(s.t.Context(), 5 * time.Second)
+	beat.Sleep(s.t.Context(), 5*time.Second)
 	runtime.ReadMemStats(&after)
 
 	const all = commits * signals
