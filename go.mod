@@ -2,6 +2,12 @@ module github.com/tidaldb/tidal
 
 go 1.26.0
 
+// Installed packages of npm and of Python can contain Go files.
+ignore (
+	./ctl/client/python
+	node_modules
+)
+
 require (
 	filippo.io/age v1.3.2
 	github.com/KimMachineGun/automemlimit v1.0.2

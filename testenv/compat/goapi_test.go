@@ -84,7 +84,7 @@ func productFiles(t *testing.T, tree string) (files []string) {
 		}
 		top, _, _ := strings.Cut(name, "/")
 		inProduct := slices.Contains([]string{"cmd", "completions", "ctl", "daemon", "runbooks", "tui"}, top)
-		if entry.IsDir() && (!inProduct || entry.Name() == "testdata") {
+		if entry.IsDir() && (!inProduct || slices.Contains([]string{"testdata", "node_modules", "venv", ".venv"}, entry.Name())) {
 			return fs.SkipDir
 		}
 		if inProduct && strings.HasSuffix(name, ".go") && !strings.HasSuffix(name, "_test.go") {

@@ -23,7 +23,7 @@ func readFiles(t *testing.T, fsys fs.FS, match *regexp.Regexp) map[string]string
 		}
 		if d.IsDir() {
 			hidden := strings.HasPrefix(d.Name(), ".") && !slices.Contains([]string{".", ".ci", ".github"}, name)
-			if hidden || d.Name() == "testdata" || d.Name() == "dist" {
+			if hidden || d.Name() == "testdata" || d.Name() == "dist" || isInstalled(d.Name()) {
 				return fs.SkipDir
 			}
 			return nil

@@ -68,7 +68,7 @@ func parseAll() ([]pkg, error) {
 		if !d.IsDir() {
 			return nil
 		}
-		if name := d.Name(); path != root && (strings.HasPrefix(name, ".") || name == "testdata" || name == "dist") {
+		if name := d.Name(); path != root && (strings.HasPrefix(name, ".") || name == "testdata" || name == "dist" || isInstalled(name)) {
 			return fs.SkipDir
 		}
 		if _, err := os.Stat(filepath.Join(path, "go.mod")); err == nil && path != root {
@@ -82,6 +82,9 @@ func parseAll() ([]pkg, error) {
 	})
 	return pkgs, err
 }
+
+// isInstalled reports whether a directory of this name holds packages of npm or of Python.
+func isInstalled(name string) bool { return name == "node_modules" || name == "venv" }
 
 func parseDir(dir string) (pkg, error) {
 	rel, err := filepath.Rel(root, dir)
