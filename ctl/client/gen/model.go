@@ -1,0 +1,194 @@
+package main
+
+import (
+	"errors"
+	"fmt"
+	"maps"
+	"slices"
+)
+
+// model is what both languages declare.
+type model struct {
+	objects []object // each one after those that it refers to
+	tables  []table
+}
+
+// object is a named type with fields.
+type object struct {
+	name, doc string
+	fields    []field
+	input     bool // applications pass it to a client
+	generic   bool // it contains the attributes of an item
+}
+
+type field struct {
+	name, doc string
+	optional  bool
+	types     union
+}
+
+// union lists the types that a value may have.
+type union []term
+
+type term struct {
+	kind    kind
+	name    string // of kindObject; for kindWord, the word
+	generic bool   // of kindObject
+	element union  // of kindList and kindMap
+}
+
+type kind int
+
+const (
+	kindAny kind = iota
+	kindNull
+	kindString
+	kindInteger
+	kindNumber
+	kindBoolean
+	kindWord // one value of an enumeration
+	kindList
+	kindMap
+	kindObject
+	kindAttrs // the attributes of an item
+
+	// The clients convert native values of these kinds, such as a UUID, a datetime and an array of numpy.
+	kindID
+	kindTime
+	kindVector
+)
+
+func (u union) isGeneric() bool {
+	return slices.ContainsFunc(u, func(t term) bool { return t.kind == kindAttrs || t.generic || t.element.isGeneric() })
+}
+
+func (u union) withoutNull() union {
+	return slices.DeleteFunc(slices.Clone(u), func(t term) bool { return t.kind == kindNull })
+}
+
+var (
+	// inputs and outputs are the components that the methods of the clients take and return.
+	inputs  = []string{"Signal", "Embedding", "Schema"}
+	outputs = []string{"SearchAnswer", "FeedAnswer", "ItemList", "ItemAnswer", "UserHistory", "Collections", "CollectionAnswer", "Change", "Problem"}
+
+	// pageLists are the lists that applications loop over. The document permits null there, and the clients return an empty list.
+	pageLists = []string{"collections", "hidden", "interactions", "items", "results"}
+)
+
+// builder collects a model.
+type builder struct {
+	doc   *document
+	model model
+	seen  map[string]bool
+	err   error
+}
+
+func modelOf(doc *document) (model, error) {
+	b := &builder{doc: doc, seen: map[string]bool{}}
+	for _, name := range inputs {
+		b.component(name, true)
+	}
+	for _, name := range outputs {
+		b.component(name, false)
+	}
+	for _, r := range routes {
+		b.parameters(r)
+	}
+	return b.model, b.err
+}
+
+// component adds a schema of the document to the model, unless it has been added, and returns a reference to it.
+func (b *builder) component(name string, input bool) term {
+	s := b.doc.Components.Schemas[name]
+	if s == nil {
+		b.err = errors.Join(b.err, fmt.Errorf("the document has no schema %s", name))
+		return term{}
+	}
+	if !b.seen[name] {
+		b.seen[name] = true
+		o := b.objectOf(name, s, input)
+		b.model.objects = append(b.model.objects, o)
+	}
+
+	generic := slices.ContainsFunc(b.model.objects, func(o object) bool { return o.name == name && o.generic })
+	return term{kind: kindObject, name: name, generic: generic}
+}
+
+func (b *builder) objectOf(name string, s *schema, input bool) object {
+	o := object{name: name, doc: s.Description, input: input}
+	for _, key := range slices.Sorted(maps.Keys(s.Properties)) {
+		if input && key == "collection" {
+			continue // The client adds it.
+		}
+
+		property := s.Properties[key]
+		f := field{name: key, doc: property.Description, optional: !slices.Contains(s.Required, key), types: b.unionOf(property, input)}
+		switch {
+		case key == "attrs":
+			f.types = union{{kind: kindAttrs}}
+		case name == "Problem" && key == "code": // A later member may have further codes.
+			f.types = union{{kind: kindString}}
+		case slices.Contains(outputs, name) && slices.Contains(pageLists, key):
+			f.types = f.types.withoutNull()
+		}
+		o.fields = append(o.fields, f)
+		o.generic = o.generic || f.types.isGeneric()
+	}
+	return o
+}
+
+// unionOf returns the types of the values that satisfy s.
+func (b *builder) unionOf(s *schema, input bool) union {
+	if s == nil {
+		return union{{kind: kindAny}}
+	}
+	if s.Ref != "" {
+		return union{b.component(s.target(), input)}
+	}
+
+	var u union
+	for _, alternative := range slices.Concat(s.OneOf, s.AnyOf) {
+		u = append(u, b.unionOf(alternative, input)...)
+	}
+	u = append(u, b.termsOf(s, input)...)
+	if s.is("null") {
+		u = append(u, term{kind: kindNull})
+	}
+	if len(u) == 0 {
+		return union{{kind: kindAny}}
+	}
+	return u
+}
+
+// termsOf returns the types other than null that the keywords "type" and "enum" of s permit.
+func (b *builder) termsOf(s *schema, input bool) (u union) {
+	for _, value := range s.Enum {
+		if word, ok := value.(string); ok {
+			u = append(u, term{kind: kindWord, name: word})
+		}
+	}
+	switch {
+	case len(u) > 0:
+		return u
+	case input && s.is("string") && s.is("integer"):
+		return union{{kind: kindID}}
+	case input && s.is("string") && s.is("number"):
+		return union{{kind: kindTime}}
+	case input && s.Items != nil && s.Items.Format == "float":
+		return union{{kind: kindVector}}
+	}
+
+	scalars := map[string]kind{"string": kindString, "integer": kindInteger, "number": kindNumber, "boolean": kindBoolean}
+	for _, name := range s.Type {
+		switch name {
+		case "null":
+		case "array":
+			u = append(u, term{kind: kindList, element: b.unionOf(s.Items, input)})
+		case "object":
+			u = append(u, term{kind: kindMap, element: b.unionOf(s.AdditionalProperties, input)})
+		default:
+			u = append(u, term{kind: scalars[name]})
+		}
+	}
+	return u
+}
