@@ -1,0 +1,31 @@
+"""The client of Tidal, a replicated store for search and ranked feeds.
+
+Use Client, or AsyncClient with asyncio. The module tidaldb.types has the types of requests and responses.
+"""
+
+from . import types
+from ._async import AsyncClient, AsyncCollection
+from ._errors import InvalidError, LostError, ProblemError, RefusedError, TidalError, UnreachableError
+from ._results import ChangeBatch, Refusal, Written
+from ._sync import Client, Collection
+from ._token import scoped_token
+from ._values import quote
+
+__all__ = [
+    "AsyncClient",
+    "AsyncCollection",
+    "ChangeBatch",
+    "Client",
+    "Collection",
+    "InvalidError",
+    "LostError",
+    "ProblemError",
+    "Refusal",
+    "RefusedError",
+    "TidalError",
+    "UnreachableError",
+    "Written",
+    "quote",
+    "scoped_token",
+    "types",
+]

@@ -1,0 +1,166 @@
+"""Divides any number of records among requests, and adds up their results."""
+
+import re
+from collections.abc import Callable, Iterator, Mapping
+from contextlib import contextmanager
+from dataclasses import dataclass
+from typing import Any
+
+from ._calls import MAX_BODY_BYTES, NESTED, QUORUM, Calls, idempotency_key_or_new, note_progress
+from ._errors import InvalidError, ProblemError, RefusedError, TidalError
+from ._results import Refusal, Written
+from ._retry import Call
+from ._values import to_id, to_json
+from ._wire import Query, Request
+
+
+@dataclass(frozen=True)
+class Kind:
+    """A kind of record, and the route that takes it."""
+
+    name: str  # of the argument, for errors
+    path: str
+    query: Query
+    most: int  # records in a request
+    shape: Callable[[Any, str], object]  # returns a record as the route takes it, given the name of the collection
+
+
+def _fields(record: Any) -> dict[str, Any]:
+    if type(record) is not dict and not isinstance(record, Mapping):  # The second test alone would take much longer.
+        raise InvalidError(f"expected a dictionary, got {type(record).__name__}")
+    return dict(record)
+
+
+def _shape_item(item: Any, collection: str) -> object:
+    attrs = _fields(item)
+    if "id" not in attrs:
+        raise InvalidError('has no "id"')
+    return {"id": to_id(attrs.pop("id"), "id"), "collection": collection, "attrs": attrs}
+
+
+def _shape_record(record: Any, collection: str) -> dict[str, Any]:
+    fields = _fields(record)
+    if fields.setdefault("collection", collection) != collection:
+        raise InvalidError(f"names the collection {fields['collection']!r}, but is written to {collection!r}")
+    return fields
+
+
+def _shape_embedding(record: Any, collection: str) -> object:
+    fields = _shape_record(record, collection)
+    if isinstance(fields.get("vector"), Iterator | range):
+        fields["vector"] = list(fields["vector"])
+    return fields
+
+
+ITEMS = Kind("items", "/items", [QUORUM, NESTED], 4096, _shape_item)
+SIGNALS = Kind("signals", "/signals", [QUORUM], 4096, _shape_record)
+EMBEDDINGS = Kind("embeddings", "/embeddings", [QUORUM], 4096, _shape_embedding)
+HIDES = Kind("hides", "/hardnegs", [QUORUM], 4096, _shape_record)
+DELETIONS = Kind("ids", "/deletions", [QUORUM], 1000, lambda item, _: to_id(item, "id"))
+
+
+class BatchedWrite:
+    """One call that writes records. It holds only one batch at a time.
+
+    The same records always give the same batches, and each batch has a key that is derived from the key of the call. So a repetition of
+    the whole call skips the batches that were applied.
+    """
+
+    def __init__(self, calls: Calls, kind: Kind, records: object, key: str | None) -> None:
+        # A loop over either would succeed, and take its letters or its keys for records.
+        if isinstance(records, str | bytes | Mapping):
+            raise InvalidError(f"{kind.name}: expected a list or another iterable, got one {type(records).__name__}")
+
+        self._calls = calls
+        self._kind = kind
+        self._key = idempotency_key_or_new(key)
+        self._opening, self._closing = b"[", b"]"
+        if kind is DELETIONS:
+            self._opening, self._closing = b'{"collection":' + to_json(calls.collection, "collection") + b',"ids":[', b"]}"
+        self._room = MAX_BODY_BYTES - len(self._opening) - len(self._closing)
+
+        self._records: list[object] = []
+        self._encoded: list[bytes] = []
+        self._size = 0
+        self._first = 0  # the position of the first record of the batch
+        self._batches = 0
+        self._written = Written(0, 0)
+        self._refused: list[Refusal] = []
+
+    @contextmanager
+    def reporting(self) -> Iterator[None]:
+        """Adds the progress of this call to an error."""
+        try:
+            yield
+        except TidalError as error:
+            # The error may be that of another call, which the generator of the records has made.
+            if error.written.index != 0 or error.idempotency_key is not None:
+                raise
+            note_progress(error, self._written)
+            error.refused = self._refused
+            error.idempotency_key = self._key
+            raise
+
+    def add(self, record: object) -> Call[None] | None:
+        """Adds a record. If it begins a new batch, the result sends the previous one, and the caller must run it first."""
+        encoded = self._encode(record)
+        full = len(self._records) == self._kind.most or self._size + len(encoded) > self._room
+        call = self._send(*self._take()) if full else None
+
+        self._records.append(record)
+        self._encoded.append(encoded)
+        self._size += len(encoded) + 1
+        return call
+
+    def finish(self) -> Call[Written]:
+        if self._records:
+            yield from self._send(*self._take())
+        if self._refused:
+            first, total = self._refused[0], self._first
+            raise RefusedError(
+                f"{len(self._refused)} of {total} records were refused; record {first.position}: {first.code}: {first.detail}"
+            )
+        return self._written
+
+    def _encode(self, record: object) -> bytes:
+        try:
+            shaped = self._kind.shape(record, self._calls.collection)
+            encoded = to_json(shaped, "record")
+            if len(encoded) > self._room:
+                raise InvalidError(f"has {len(encoded)} bytes as JSON, and a whole request at most {MAX_BODY_BYTES}")
+        except InvalidError as error:
+            raise InvalidError(f"{self._kind.name}[{self._first + len(self._records)}]: {error}") from None
+        return encoded
+
+    def _take(self) -> tuple[Request, int, list[object]]:
+        """Ends the batch, and returns its request, its first position and its records."""
+        key = self._key if self._batches == 0 else f"{self._key}#batch-{self._batches}"
+        body = self._opening + b",".join(self._encoded) + self._closing
+        request = Request("POST", self._kind.path, self._kind.query, body, {"Idempotency-Key": key}, writes=True)
+        first, records = self._first, self._records
+
+        self._batches += 1
+        self._first += len(records)
+        self._records, self._encoded, self._size = [], [], 0
+        return request, first, records
+
+    def _send(self, request: Request, first: int, records: list[object]) -> Call[None]:
+        try:
+            response = yield from self._calls.write(request)
+        except ProblemError as error:
+            raise _renumbered(error, first) from None
+
+        refused = response.body.get("refused") or []
+        self._refused += [Refusal(first + r["record"], records[r["record"]], r["code"], r["detail"]) for r in refused]
+        self._written = Written(max(self._written.index, response.index), self._written.accepted + len(records) - len(refused))
+
+
+def _renumbered(error: ProblemError, first: int) -> ProblemError:
+    """Returns the error with the position of the invalid record in the whole call. A member counts from the start of the batch."""
+    problem = error.problem.copy()
+    field = problem.get("field", "")
+    renumbered = re.sub(r"^\[(\d+)\]", lambda found: f"[{first + int(found[1])}]", field)
+    if renumbered != field:
+        problem["field"] = renumbered
+        problem["detail"] = problem["detail"].replace(field, renumbered, 1)
+    return ProblemError(problem)

@@ -1,0 +1,184 @@
+"""The calls of both clients, as generators of the steps that _retry defines."""
+
+import re
+import uuid
+from collections.abc import Iterator, Mapping
+from dataclasses import dataclass
+from typing import Any
+
+from . import _tables
+from ._cluster import Cluster
+from ._errors import InvalidError, ProblemError, TidalError
+from ._results import Written
+from ._retry import Call, send
+from ._values import to_json
+from ._wire import Query, Request, Response, encode_parameters, segment
+
+# If the default of the cluster were ack=leader, a response would not list the refused records.
+QUORUM = ("ack", "quorum")
+NESTED = ("attrs", "nested")
+
+MAX_BODY_BYTES = 1 << 20
+
+# A member applies these defaults only if both are missing, and refuses either setting without the other.
+_DEFAULT_SETTINGS = {"half_life": "168h", "signals": {"view": {"weight": 1}}}
+
+# Members accept 256 bytes, and the number of a batch needs the rest.
+_MAX_KEY_BYTES = 240
+
+
+def idempotency_key_or_new(key: str | None) -> str:
+    if key is None:
+        return uuid.uuid4().hex
+    is_valid = isinstance(key, str) and re.fullmatch(r"[ -~]+", key) and key == key.strip() and len(key) <= _MAX_KEY_BYTES
+    if not is_valid:
+        raise InvalidError(f"idempotency_key: {key!r} is not 1 to {_MAX_KEY_BYTES} printable characters of ASCII without a space at an end")
+    return key
+
+
+def reusable(parameters: Mapping[str, Any]) -> dict[str, Any]:
+    """Returns the parameters with lists in the place of iterators, which would be empty in a second request."""
+    return {name: list(value) if isinstance(value, Iterator | range) else value for name, value in parameters.items()}
+
+
+def next_page(parameters: Mapping[str, Any], page: Mapping[str, Any]) -> dict[str, Any] | None:
+    """Returns the parameters of the page after this one, or None after the last one. A cursor includes the offset."""
+    if not page.get("next"):
+        return None
+    return {**parameters, "next": page["next"], "offset": None}
+
+
+@dataclass(frozen=True)
+class Calls:
+    """The calls for one collection."""
+
+    cluster: Cluster
+    collection: str
+    timeout: float
+
+    def write(self, request: Request) -> Call[Response]:
+        if len(request.body or b"") > MAX_BODY_BYTES:
+            raise InvalidError(f"the request has {len(request.body or b'')} bytes, limit {MAX_BODY_BYTES}")
+        _, response = yield from send(self.cluster, request, self.timeout)
+        self.cluster.wrote(response.index)
+        return response
+
+    def _read(self, method: str, path: str, table: Mapping[str, str], parameters: Mapping[str, Any]) -> Call[Any]:
+        def request(consistency: Mapping[str, object]) -> Request:
+            query, body = encode_parameters(table, {**parameters, **consistency}, "text" if method == "GET" else "json")
+            return Request(method, path, query, None if method == "GET" else to_json(body, "search"))
+
+        parameters = reusable(parameters)
+        given, own = parameters.get("min_index"), self.cluster.last_write
+        if given == 0 or own <= (given or 0):
+            _, response = yield from send(self.cluster, request({"min_index": given or None}), self.timeout)
+            return _with_lists(response.body)
+
+        # A cluster that was restored or created again may never reach the index of the last write. A linearizable read also
+        # includes every acknowledged write, and shows where the cluster is.
+        fallback = request({"consistency": "linearizable"})
+        sent, response = yield from send(self.cluster, request({"min_index": own}), self.timeout, fallback)
+        if sent is fallback and response.index < own:
+            self.cluster.was_replaced(own, response.index)
+        return _with_lists(response.body)
+
+    def _get(self, path: str, table: Mapping[str, str], parameters: Mapping[str, Any]) -> Call[Any]:
+        return self._read("GET", path, table, {**parameters, "collection": self.collection})
+
+    @property
+    def _settings_path(self) -> str:
+        return "/collections/" + segment(self.collection, "collection")
+
+    def collections(self, parameters: Mapping[str, Any]) -> Call[Any]:
+        response = yield from self._read("GET", "/collections", _tables.READ, parameters)
+        return response["collections"]
+
+    def create(self, settings: Mapping[str, object]) -> Call[Response]:
+        query = [QUORUM, ("conditional", "true")]
+        body = to_json({**_DEFAULT_SETTINGS, **settings}, "settings")
+        headers = {"If-None-Match": "*"}
+        return self.write(Request("PUT", self._settings_path, query, body, headers, writes=True, settled_by=("precondition_failed",)))
+
+    def drop(self) -> Call[Response]:
+        return self.write(Request("DELETE", self._settings_path, writes=True, settled_by=("not_found", "unknown_collection")))
+
+    def settings(self, parameters: Mapping[str, Any]) -> Call[Any]:
+        return self._read("GET", self._settings_path, _tables.READ, parameters)
+
+    def patch_settings(self, patch: Mapping[str, object]) -> Call[Any]:
+        response = yield from self.write(Request("PATCH", self._settings_path, body=to_json(patch, "patch"), writes=True))
+        return response.body
+
+    def search(self, q: str, parameters: Mapping[str, Any]) -> Call[Any]:
+        return self._read("POST", "/search", _tables.SEARCH, {**parameters, "q": q or None, "collection": self.collection})
+
+    def feed(self, parameters: Mapping[str, Any]) -> Call[Any]:
+        return self._get("/feed", _tables.FEED, parameters)
+
+    def list_items(self, parameters: Mapping[str, Any]) -> Call[Any]:
+        return self._get("/items", _tables.LIST, parameters)
+
+    def get_user(self, user: object, parameters: Mapping[str, Any]) -> Call[Any]:
+        return self._get("/users/" + segment(user, "user"), _tables.USER, parameters)
+
+    def get_item(self, item: object, parameters: Mapping[str, Any]) -> Call[Any]:
+        try:
+            return (yield from self._get("/items/" + segment(item, "id"), _tables.READ, parameters))
+        except ProblemError as error:
+            if error.code != "not_found":
+                raise
+            return None
+
+    def patch_item(self, item: object, patch: Mapping[str, object], version: int | None, key: str | None) -> Call[Written]:
+        body = b'{"attrs":' + to_json(patch, "patch") + b"}"
+        return self._write_one("PATCH", "/items/" + segment(item, "id"), [NESTED], body, version, key)
+
+    def delete_item(self, item: object, version: int | None, key: str | None) -> Call[Written]:
+        return self._write_one("DELETE", "/items/" + segment(item, "id"), [], None, version, key)
+
+    def delete_user(self, user: object, key: str | None) -> Call[Written]:
+        return self._write_one("DELETE", "/users/" + segment(user, "user"), [], None, None, key)
+
+    def _write_one(self, method: str, path: str, query: Query, body: bytes | None, version: int | None, key: str | None) -> Call[Written]:
+        key = idempotency_key_or_new(key)
+        headers = {"Idempotency-Key": key}
+        query = [*query, QUORUM, ("collection", self.collection)]
+        if version is not None:
+            headers["If-Match"] = f'"{int(version)}"'
+            query.append(("conditional", "true"))  # A member that cannot evaluate the condition refuses this parameter.
+
+        try:
+            response = yield from self.write(Request(method, path, query, body, headers, writes=True))
+        except TidalError as error:
+            error.idempotency_key = key
+            raise
+        return Written(response.index, 1)
+
+    def delete_matching(self, filter: str) -> Call[Written]:
+        written = Written(0, 0)
+        body = {"collection": self.collection, "filter": filter}
+        while True:
+            try:
+                response = yield from self.write(Request("POST", "/deletions", [QUORUM], to_json(body, "deletion"), writes=True))
+            except TidalError as error:
+                note_progress(error, written)
+                raise
+
+            written = Written(max(written.index, response.index), written.accepted + response.body["deleted"])
+            if not response.body.get("next"):
+                return written
+            body["next"] = response.body["next"]
+
+
+def note_progress(error: TidalError, written: Written) -> None:
+    """Adds to the error of one request what the earlier requests of its call have written."""
+    error.written = written
+    if error.effect == "none" and written.accepted > 0:
+        error.effect = "partial"
+
+
+def _with_lists(body: dict[str, Any]) -> dict[str, Any]:
+    for name in _tables.PAGE_LISTS:
+        if name in body and body[name] is None:
+            body[name] = []
+    return body

@@ -1,0 +1,56 @@
+"""The errors of the client. None of them contains an API key."""
+
+from collections.abc import Sequence
+from typing import Any, Literal
+
+from ._results import Refusal, Written
+from .types import Problem
+
+
+class TidalError(Exception):
+    """The base of all errors of this package."""
+
+    effect: Literal["none", "partial", "unknown"] = "none"
+    """Whether the call has written nothing, a known part of its records, or possibly more than `written` says."""
+    written: Written = Written(index=0, accepted=0)
+    """What the cluster had acknowledged before the error."""
+    refused: Sequence[Refusal] = ()
+    """The records that the cluster had refused before the error."""
+    idempotency_key: str | None = None
+    """Repeat the call with the same records and this key within 12 hours, and no record counts twice."""
+
+    def __reduce__(self) -> tuple[Any, ...]:
+        # Task queues pickle errors, and by default that calls the constructor with the message alone.
+        return _restore, (type(self), self.args), self.__dict__
+
+
+def _restore(kind: type[TidalError], args: tuple[Any, ...]) -> TidalError:
+    return kind.__new__(kind, *args)
+
+
+class InvalidError(TidalError, ValueError):
+    """An argument is invalid, so the client has not sent it."""
+
+
+class ProblemError(TidalError):
+    """A member has refused the request."""
+
+    def __init__(self, problem: Problem) -> None:
+        super().__init__(f"{problem['code']}: {problem.get('detail', '')}")
+        self.problem = problem
+        self.code = problem["code"]
+        self.status = problem["status"]
+
+
+class UnreachableError(TidalError):
+    """No member has responded. The message has the reason for each endpoint."""
+
+
+class LostError(TidalError):
+    """A write may have been applied, but no member has acknowledged it. __cause__ is the last failure."""
+
+    effect = "unknown"
+
+
+class RefusedError(TidalError):
+    """The cluster has written all records but those in `refused`. Do not send the others again."""

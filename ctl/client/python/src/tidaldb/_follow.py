@@ -1,0 +1,105 @@
+"""Follows a change feed across connections. It has no I/O: the clients pass it what they receive."""
+
+import time
+from collections.abc import Iterator, Mapping
+from typing import Any, cast
+
+from . import _tables
+from ._cluster import Cluster
+from ._errors import ProblemError
+from ._results import ChangeBatch
+from ._retry import Attempt, backoff, error_of
+from ._wire import Failure, Request, encode_parameters, failure_of_problem, parse_object, segment
+from .types import Change
+
+# A member sends a line every second, and may take four to refuse a stream when it is cut off.
+_IDLE_TIMEOUT = 7.0
+
+# All consumers of a member lose their streams at once, so they come back more slowly than other requests.
+_BACKOFF_FACTOR = 4
+
+STREAM_ENDED = Failure("the stream has ended", transient=True, uncertain=False)
+
+
+class BrokenStream(Exception):
+    def __init__(self, failure: Failure) -> None:
+        super().__init__(failure.reason)
+        self.failure = failure
+
+
+class Follower:
+    """The position of one consumer. It passes changes on only after a line of the kind resolved has shown that none is missing."""
+
+    def __init__(self, cluster: Cluster, feed: str, parameters: Mapping[str, Any], timeout: float) -> None:
+        self._endpoints = cluster.endpoints
+        self._current = cluster.preferred
+        self._path = f"/feeds/{segment(feed, 'feed')}/events"
+        self._query, _ = encode_parameters(_tables.FOLLOW, {**parameters, "after": None, "follow": True})
+        self._position: str | None = parameters.get("after") or None
+        self._has_own_position = self._position is not None
+
+        self._deadline = time.monotonic() + timeout
+        self._has_begun = False
+        self._failures: dict[str, Failure] = {}
+        self._attempts = 0  # since the last batch
+        self._changes: list[Change] = []
+        self._partial_line = b""
+
+    def connect(self) -> Attempt:
+        """Returns the request of the next stream, which repeats the changes that were not passed on."""
+        self._changes, self._partial_line = [], b""
+        after = [("after", self._position)] if self._position else []
+        timeout = _IDLE_TIMEOUT
+        if not self._has_begun:
+            timeout = min(timeout, max(self._deadline - time.monotonic(), 0.25))
+        return Attempt(self._endpoints[self._current], Request("GET", self._path, self._query + after), timeout)
+
+    def receive(self, data: bytes) -> Iterator[ChangeBatch]:
+        """Yields the batches that data completes, or raises BrokenStream."""
+        # Only a newline ends a line. httpx would also divide a text at characters such as U+2028.
+        *lines, self._partial_line = (self._partial_line + data).split(b"\n")
+        for line in lines:
+            change = parse_object(line)
+            if change is None:
+                raise BrokenStream(Failure("the stream has a line that is not a JSON object", transient=True, uncertain=False))
+
+            match change.get("kind"):
+                case "end":
+                    raise BrokenStream(failure_of_problem(change["problem"]))
+                case "resolved":
+                    yield self._resolve(change)
+                case _:
+                    self._changes.append(cast(Change, change))
+
+    def _resolve(self, line: dict[str, Any]) -> ChangeBatch:
+        continues = self._position in (None, "snapshot", line.get("after"))
+        if not continues or line.get("events") != len(self._changes):
+            raise BrokenStream(Failure("lines of the stream are missing", transient=True, uncertain=False))
+
+        batch = ChangeBatch(self._changes, line["id"])
+        self._changes, self._position = [], batch.position
+        self._has_begun, self._attempts = True, 0
+        return batch
+
+    def pause_after(self, failure: Failure) -> float:
+        """Returns the seconds before the next stream, or raises the error that ends the loop.
+
+        Once a batch has arrived, the configuration is known to be right, and only the final refusal of a member ends the loop.
+        """
+        ignores_checkpoint = failure.reason == "rewound" and self._has_own_position
+        if failure.problem is not None and not failure.transient and not ignores_checkpoint:
+            raise ProblemError(failure.problem)
+
+        self._failures[self._endpoints[self._current]] = failure
+        self._current = (self._current + 1) % len(self._endpoints)
+        self._attempts += 1
+        pause = _BACKOFF_FACTOR * backoff(self._attempts - 1)
+        if self._attempts % len(self._endpoints) == 0:
+            pause += failure.retry_after
+
+        if not self._has_begun:
+            tried_all = self._attempts >= len(self._endpoints)
+            hopeless = tried_all and not any(failed.transient for failed in self._failures.values())
+            if hopeless or time.monotonic() + pause > self._deadline:
+                raise error_of(self._failures)
+        return pause

@@ -1,0 +1,142 @@
+"""The retry policy. It has no I/O: a call is a generator of steps, which the client with or without asyncio carries out."""
+
+import random
+import time
+from collections.abc import Generator
+from dataclasses import dataclass
+from typing import Any, TypeAlias, TypeVar
+
+from ._cluster import Cluster
+from ._errors import LostError, ProblemError, TidalError, UnreachableError
+from ._wire import Failure, Request, Response
+
+T = TypeVar("T")
+
+# An endpoint has this many seconds before the next one gets the request. The time doubles whenever it expires, so that a request to
+# a slow cluster succeeds in the end.
+_FIRST_READ_TIMEOUT = 2.0
+_FIRST_WRITE_TIMEOUT = 5.0
+
+# A retry with less time than this would probably be cut short, and so turn a certain refusal into an unknown outcome.
+_LEAST_RETRY_TIME = 0.25
+
+
+@dataclass(frozen=True)
+class Attempt:
+    """A step that sends a request once. Its result is a Response or a Failure."""
+
+    endpoint: str
+    request: Request
+    timeout: float
+
+
+@dataclass(frozen=True)
+class Pause:
+    """A step that waits."""
+
+    seconds: float
+
+
+Call: TypeAlias = Generator[Attempt | Pause, Any, T]
+
+
+def backoff(rounds: int) -> float:
+    """Returns the pause after a number of failed rounds: between half of a bound and all of it, which doubles up to a second."""
+    bound = min(0.05 * 2.0 ** min(rounds, 5), 1.0)
+    return random.uniform(bound / 2, bound)
+
+
+def error_of(failures: dict[str, Failure]) -> TidalError:
+    """Returns the error for the last failure at each endpoint. The refusal of a member says more than silence."""
+    for failure in failures.values():
+        if failure.problem is not None:
+            return ProblemError(failure.problem)
+    reasons = "; ".join(f"{endpoint}: {failure.reason}" for endpoint, failure in failures.items())
+    return UnreachableError(f"no member responded: {reasons}")
+
+
+class Retries:
+    """Decides how one request continues after each failure."""
+
+    def __init__(self, endpoints: int, writes: bool) -> None:
+        self.attempt_timeout = _FIRST_WRITE_TIMEOUT if writes else _FIRST_READ_TIMEOUT
+        self._endpoints = endpoints
+        self._writes = writes
+        self._lost = False
+        self._rounds = 0
+        self._round: list[Failure] = []
+        self._failures: dict[str, Failure] = {}
+
+    def moves_on(self, failure: Failure) -> bool:
+        """Reports whether another endpoint may do better."""
+        if failure.problem is None:
+            return True
+        if not failure.transient:
+            return False
+        # All members send a write to the same leader, so its 429 or 507 holds everywhere.
+        return not self._writes or failure.uncertain or failure.problem["status"] in (421, 503)
+
+    def pause_after(self, endpoint: str, failure: Failure, remaining: float) -> float:
+        """Returns the seconds before the next attempt, or raises the error that ends the request."""
+        self._lost = self._lost or (self._writes and failure.uncertain)
+        if failure.problem is not None and not failure.transient:
+            raise self._final(ProblemError(failure.problem))
+
+        cut_short = failure.timed_out and remaining < _LEAST_RETRY_TIME
+        if not (cut_short and endpoint in self._failures):
+            self._failures[endpoint] = failure
+        if failure.timed_out:
+            self.attempt_timeout *= 2
+
+        pause = 0.0
+        self._round.append(failure)
+        if len(self._round) == self._endpoints or not self.moves_on(failure):
+            pause = self._end_round()
+        if pause + _LEAST_RETRY_TIME > remaining:
+            raise self._final(error_of(self._failures))
+        return pause
+
+    def _end_round(self) -> float:
+        failures, self._round = self._round, []
+        if not any(failure.transient for failure in failures):
+            raise self._final(error_of(self._failures))
+
+        pause = backoff(self._rounds) + max(failure.retry_after for failure in failures)
+        self._rounds += 1
+        return pause
+
+    def _final(self, error: TidalError) -> TidalError:
+        # That a later attempt was refused says nothing about an earlier one whose response is missing.
+        if not self._lost:
+            return error
+        lost = LostError(f"the write may have been applied: {error}")
+        lost.__cause__ = error
+        return lost
+
+
+def send(cluster: Cluster, request: Request, timeout: float, fallback: Request | None = None) -> Call[tuple[Request, Response]]:
+    """Sends a request to one endpoint after the other until a member accepts it, and returns it with the response.
+
+    fallback takes the place of the request once a member has failed to reach its min_index.
+    """
+    deadline = time.monotonic() + timeout
+    retries = Retries(len(cluster.endpoints), request.writes)
+    position = cluster.preferred
+    remaining = timeout
+    while True:
+        endpoint = cluster.endpoints[position]
+        outcome = yield Attempt(endpoint, request, min(retries.attempt_timeout, remaining))
+        if isinstance(outcome, Response):
+            cluster.preferred = position
+            return request, outcome
+
+        if fallback is not None and outcome.reason == "index_timeout":
+            request = fallback
+        if retries.moves_on(outcome):
+            position = (position + 1) % len(cluster.endpoints)
+            cluster.preferred = position  # also for the next request, if this one ends here
+
+        pause = retries.pause_after(endpoint, outcome, deadline - time.monotonic())
+        if pause > 0:
+            yield Pause(pause)
+        remaining = max(deadline - time.monotonic(), _LEAST_RETRY_TIME)

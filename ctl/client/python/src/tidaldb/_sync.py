@@ -1,0 +1,253 @@
+"""The client without asyncio. It carries out the steps of calls, and makes no decisions."""
+
+import os
+import ssl
+import time
+from collections.abc import Callable, Generator, Iterable, Iterator, Mapping
+from contextlib import closing
+from typing import Any, TypeVar, cast
+
+import httpx
+from typing_extensions import Self, Unpack
+
+from . import _batches, types
+from ._calls import Calls, next_page, reusable
+from ._cluster import Cluster, checked_timeout, http_options
+from ._follow import STREAM_ENDED, BrokenStream, Follower
+from ._results import ChangeBatch, Written
+from ._retry import Attempt, Call, Pause
+from ._values import to_id
+from ._wire import NETWORK_ERRORS, Failure, Response, failure_of_error, is_accepted, outcome_of
+from .types import Id
+
+T = TypeVar("T")
+
+
+class Client:
+    """A client of one cluster. Create one for the whole program: threads may share it.
+
+    endpoints are the URLs of members, as a list or separated by commas. key is the secret of an API key. ca_file has the only
+    authority to trust, and tls is for other settings, such as a client certificate. timeout is the number of seconds for which each
+    request is retried. transport replaces the network, for tests and tracing.
+    """
+
+    def __init__(
+        self,
+        endpoints: str | Iterable[str],
+        key: str | None = None,
+        *,
+        ca_file: str | os.PathLike[str] | None = None,
+        tls: ssl.SSLContext | None = None,
+        timeout: float = 30,
+        transport: httpx.BaseTransport | None = None,
+    ) -> None:
+        self._cluster = Cluster(endpoints)
+        self._timeout = checked_timeout(timeout)
+        self._http = httpx.Client(transport=transport, **http_options(key, ca_file, tls))
+
+    def __repr__(self) -> str:
+        return f"Client({self._cluster.endpoints!r})"
+
+    def __enter__(self) -> Self:
+        return self
+
+    def __exit__(self, *_: object) -> None:
+        self.close()
+
+    def close(self) -> None:
+        """Closes the connections."""
+        self._http.close()
+
+    def collection(self, name: str = "default", *, timeout: float | None = None) -> "Collection":
+        """Returns a collection without sending a request. timeout replaces that of the client."""
+        timeout = self._timeout if timeout is None else checked_timeout(timeout)
+        return Collection(self, Calls(self._cluster, to_id(name, "collection"), timeout))
+
+    def collections(self, **parameters: Unpack[types.ReadParams]) -> list[types.CollectionSize]:
+        """Lists the collections with their sizes."""
+        return cast(list[types.CollectionSize], self._run(self._everywhere().collections(parameters)))
+
+    def delete_user(self, user: Id, *, idempotency_key: str | None = None) -> Written:
+        """Deletes the history and the hidden items of a user in every collection."""
+        return self._run(self._everywhere().delete_user(user, idempotency_key))
+
+    def follow(self, feed: str = "default", **parameters: Unpack[types.FollowParams]) -> Generator[ChangeBatch, None, None]:
+        """Yields the changes after the position `after` in batches, at least one a second, until the loop is left.
+
+        After a failure it continues on another member, and neither skips nor repeats a change.
+        """
+        follower = Follower(self._cluster, feed, parameters, self._timeout)
+        while True:
+            failure = STREAM_ENDED
+            try:
+                with closing(self._open(follower.connect())) as response:
+                    if not is_accepted(response):
+                        raise BrokenStream(cast(Failure, outcome_of(response, response.read())))
+                    for data in response.iter_bytes():
+                        yield from follower.receive(data)
+            except BrokenStream as broken:
+                failure = broken.failure
+            except NETWORK_ERRORS as error:
+                failure = failure_of_error(error)
+            time.sleep(follower.pause_after(failure))
+
+    def _everywhere(self) -> Calls:
+        return Calls(self._cluster, "*", self._timeout)
+
+    def _open(self, attempt: Attempt) -> httpx.Response:
+        return self._http.send(attempt.request.to_httpx(self._http, attempt.endpoint, attempt.timeout), stream=True)
+
+    def _attempt(self, attempt: Attempt) -> Response | Failure:
+        deadline = time.monotonic() + attempt.timeout
+        chunks: list[bytes] = []
+        try:
+            with closing(self._open(attempt)) as response:
+                for chunk in response.iter_bytes():
+                    # The timeout of httpx begins again with each chunk.
+                    if chunks and time.monotonic() > deadline:
+                        raise TimeoutError
+                    chunks.append(chunk)
+        except NETWORK_ERRORS as error:
+            return failure_of_error(error)
+        return outcome_of(response, b"".join(chunks), attempt.request.settled_by)
+
+    def _run(self, call: Call[T]) -> T:
+        outcome = None
+        while True:
+            try:
+                step = call.send(outcome)
+            except StopIteration as end:
+                return cast(T, end.value)
+
+            if isinstance(step, Pause):
+                time.sleep(step.seconds)
+            else:
+                outcome = self._attempt(step)
+
+
+class Collection:
+    """A collection, from Client.collection.
+
+    A write waits for a majority, and is applied once however often it is retried. Pass an idempotency_key to be able to repeat it from
+    another call or process within 12 hours. A read includes the earlier writes of the same client, unless it has min_index=0.
+    """
+
+    def __init__(self, client: Client, calls: Calls) -> None:
+        self._run = client._run
+        self._calls = calls
+
+    def __repr__(self) -> str:
+        return f"Collection({self.name!r})"
+
+    @property
+    def name(self) -> str:
+        return self._calls.collection
+
+    def create(self, **settings: Unpack[types.Schema]) -> None:
+        """Creates the collection, by default with the signal type view and a half-life of seven days. If it exists, it keeps its settings."""
+        self._run(self._calls.create(settings))
+
+    def settings(self, **parameters: Unpack[types.ReadParams]) -> types.CollectionAnswer:
+        """Reads the settings."""
+        return cast(types.CollectionAnswer, self._run(self._calls.settings(parameters)))
+
+    def patch_settings(self, patch: Mapping[str, object]) -> types.CollectionAnswer:
+        """Changes the settings that patch names, and returns all settings."""
+        return cast(types.CollectionAnswer, self._run(self._calls.patch_settings(patch)))
+
+    def drop(self) -> None:
+        """Deletes the collection with all its data, if it exists. The key needs the role operate."""
+        self._run(self._calls.drop())
+
+    def put_items(self, items: Iterable[Mapping[str, object]], *, idempotency_key: str | None = None) -> Written:
+        """Creates any number of items, or replaces their attributes. Each has an "id", and its other keys are its attributes."""
+        return self._write(_batches.ITEMS, items, idempotency_key)
+
+    def get_item(self, id: Id, **parameters: Unpack[types.ReadParams]) -> types.ItemAnswer | None:
+        """Reads an item with the totals of its signals, or returns None if there is no such item."""
+        return cast(types.ItemAnswer | None, self._run(self._calls.get_item(id, parameters)))
+
+    def patch_item(
+        self, id: Id, patch: Mapping[str, object], *, if_version: int | None = None, idempotency_key: str | None = None
+    ) -> Written:
+        """Changes the attributes that patch names; None removes one. With if_version, the item must still have that version."""
+        return self._run(self._calls.patch_item(id, patch, if_version, idempotency_key))
+
+    def delete_item(self, id: Id, *, if_version: int | None = None, idempotency_key: str | None = None) -> Written:
+        """Deletes an item with its signals and its embedding, if it exists."""
+        return self._run(self._calls.delete_item(id, if_version, idempotency_key))
+
+    def delete_items(self, ids: Iterable[Id], *, idempotency_key: str | None = None) -> Written:
+        """Deletes any number of items by their ids."""
+        return self._write(_batches.DELETIONS, ids, idempotency_key)
+
+    def delete_matching(self, filter: str) -> Written:
+        """Deletes all items that match a filter. The count in the result lacks the items of a request whose response was lost."""
+        return self._run(self._calls.delete_matching(filter))
+
+    def list_items(self, **parameters: Unpack[types.ListParams]) -> types.ItemList:
+        """Reads a page of items in the order of their ids."""
+        return cast(types.ItemList, self._run(self._calls.list_items(parameters)))
+
+    def item_pages(self, **parameters: Unpack[types.ListParams]) -> Iterator[types.ItemList]:
+        """Yields all pages of list_items."""
+        return self._pages(self._calls.list_items, parameters)
+
+    def add_signals(self, signals: Iterable[types.Signal], *, idempotency_key: str | None = None) -> Written:
+        """Counts any number of signals."""
+        return self._write(_batches.SIGNALS, signals, idempotency_key)
+
+    def put_embeddings(self, embeddings: Iterable[types.Embedding], *, idempotency_key: str | None = None) -> Written:
+        """Sets the embeddings of any number of items."""
+        return self._write(_batches.EMBEDDINGS, embeddings, idempotency_key)
+
+    def hide(self, user: Id, item: Id, *, idempotency_key: str | None = None) -> Written:
+        """Leaves an item out of the feeds and searches of a user."""
+        return self._write(_batches.HIDES, [{"user": user, "item": item, "op": "hide"}], idempotency_key)
+
+    def unhide(self, user: Id, item: Id, *, idempotency_key: str | None = None) -> Written:
+        """Reverses hide."""
+        return self._write(_batches.HIDES, [{"user": user, "item": item, "op": "unhide"}], idempotency_key)
+
+    def get_user(self, user: Id, **parameters: Unpack[types.UserParams]) -> types.UserHistory:
+        """Reads a page of the history of a user."""
+        return cast(types.UserHistory, self._run(self._calls.get_user(user, parameters)))
+
+    def user_pages(self, user: Id, **parameters: Unpack[types.UserParams]) -> Iterator[types.UserHistory]:
+        """Yields all pages of get_user."""
+        return self._pages(lambda page: self._calls.get_user(user, page), parameters)
+
+    def delete_user(self, user: Id, *, idempotency_key: str | None = None) -> Written:
+        """Deletes the history and the hidden items of a user in this collection."""
+        return self._run(self._calls.delete_user(user, idempotency_key))
+
+    def search(self, q: str = "", **parameters: Unpack[types.SearchParams]) -> types.SearchAnswer:
+        """Finds items by their words, attributes and embeddings."""
+        return cast(types.SearchAnswer, self._run(self._calls.search(q, parameters)))
+
+    def search_pages(self, q: str = "", **parameters: Unpack[types.SearchParams]) -> Iterator[types.SearchAnswer]:
+        """Yields all pages of a search."""
+        return self._pages(lambda page: self._calls.search(q, page), parameters)
+
+    def feed(self, **parameters: Unpack[types.FeedParams]) -> types.FeedAnswer:
+        """Reads a page of the ranked feed."""
+        return cast(types.FeedAnswer, self._run(self._calls.feed(parameters)))
+
+    def feed_pages(self, **parameters: Unpack[types.FeedParams]) -> Iterator[types.FeedAnswer]:
+        """Yields all pages of the ranked feed."""
+        return self._pages(self._calls.feed, parameters)
+
+    def _write(self, kind: _batches.Kind, records: Iterable[object], key: str | None) -> Written:
+        write = _batches.BatchedWrite(self._calls, kind, records, key)
+        with write.reporting():
+            for record in records:
+                if call := write.add(record):
+                    self._run(call)
+            return self._run(write.finish())
+
+    def _pages(self, read: Callable[[Mapping[str, Any]], Call[Any]], first: Mapping[str, Any]) -> Iterator[Any]:
+        parameters: Mapping[str, Any] | None = reusable(first)
+        while parameters is not None:
+            page = self._run(read(parameters))
+            parameters = next_page(parameters, page)
+            yield page

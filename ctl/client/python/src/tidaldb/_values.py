@@ -1,0 +1,152 @@
+"""Turns the values of an application into JSON, and into the text of paths, parameters and filters."""
+
+import json
+import math
+from collections.abc import Mapping, Set
+from datetime import date, time
+from decimal import Decimal
+from enum import Enum
+from typing import Any
+from uuid import UUID
+
+from ._errors import InvalidError
+
+MAX_ID_BYTES = 256
+
+# Members accept 32 levels, so this limit only ends a cycle.
+_MAX_DEPTH = 64
+
+
+def _plain(value: Any) -> Any:
+    """Returns the equivalent of a value that the json module does not accept, or raises TypeError or ValueError."""
+    if isinstance(value, date | time):
+        if value != value:
+            raise ValueError("NaT is not a time; use None")
+        return value.isoformat()
+    if isinstance(value, UUID):
+        return str(value)
+    if isinstance(value, Enum):
+        return value.value
+    if isinstance(value, Mapping):
+        return dict(value)
+    if isinstance(value, Set):
+        return sorted(value, key=str)  # A repetition in another process must have the same body.
+    if hasattr(value, "tolist"):
+        return _plain_array(value)
+    raise TypeError(f"a value of the type {type(value).__name__} cannot be written as JSON")
+
+
+def _plain_array(value: Any) -> Any:
+    """Converts an array or a scalar of numpy, or of a library that imitates it, without importing that library."""
+    kind = getattr(getattr(value, "dtype", None), "kind", None)
+    if kind == "m":
+        raise TypeError("a timedelta64 cannot be written as JSON; convert it to a number")
+    if kind == "M":  # tolist would return nanoseconds as integers.
+        if (value != value).any():
+            raise ValueError("NaT is not a time; use None")
+        return value.astype(str).tolist()
+    if kind == "f" and value.ndim == 0:
+        return float(str(value))  # float32(19.99) stays 19.99, so that a filter for that price finds it.
+    return value.tolist()
+
+
+_encode = json.JSONEncoder(ensure_ascii=False, allow_nan=False, separators=(",", ":"), default=_plain).encode
+
+
+def to_json(value: object, field: str) -> bytes:
+    """Returns a value as JSON in UTF-8. An error names the invalid part by its path below field."""
+    try:
+        return _encode(value).encode()
+    except (TypeError, ValueError, RecursionError):
+        pass  # The json module can neither write a Decimal exactly nor say where an invalid value is.
+    return _encode_exactly(value, field, 0)
+
+
+def _encode_exactly(value: object, field: str, depth: int) -> bytes:
+    if depth > _MAX_DEPTH:
+        raise InvalidError(f"{field[:80]}: is nested more than {_MAX_DEPTH} levels deep, or contains itself")
+
+    if isinstance(value, dict):
+        members = (
+            to_json(to_text(name, field), field) + b":" + _encode_exactly(part, f"{field}.{name}", depth + 1)
+            for name, part in value.items()
+        )
+        return b"{" + b",".join(members) + b"}"
+    if isinstance(value, list | tuple):
+        elements = (_encode_exactly(part, f"{field}[{i}]", depth + 1) for i, part in enumerate(value))
+        return b"[" + b",".join(elements) + b"]"
+
+    if isinstance(value, Decimal):
+        return to_text(value, field).encode()
+    if isinstance(value, float):
+        _check_finite(value, field)
+    if value is None or isinstance(value, str | int | float):
+        return to_utf8(_encode(value), field)
+    return _encode_exactly(_converted(value, field), field, depth + 1)
+
+
+def _converted(value: object, field: str) -> object:
+    try:
+        return _plain(value)
+    except (TypeError, ValueError) as error:
+        raise InvalidError(f"{field}: {error}") from None
+
+
+def _check_finite(number: float | Decimal, field: str) -> None:
+    finite = number.is_finite() if isinstance(number, Decimal) else math.isfinite(number)
+    if not finite:
+        raise InvalidError(f"{field}: {number} is not a finite number; use None for a missing value")
+
+
+def to_utf8(text: str, field: str) -> bytes:
+    try:
+        return text.encode()
+    except UnicodeEncodeError:
+        raise InvalidError(f"{field}: {text[:80]!a} has half a surrogate pair") from None
+
+
+def to_text(value: object, field: str) -> str:
+    """Returns a single value as a member expects it in a parameter."""
+    if isinstance(value, Enum):
+        return to_text(value.value, field)
+    if isinstance(value, str):
+        return value
+    if isinstance(value, bool):
+        return "true" if value else "false"
+    if isinstance(value, int):
+        return str(value)
+    if isinstance(value, float | Decimal):
+        _check_finite(value, field)
+        return str(value)
+
+    is_single = value is not None and not isinstance(value, list | tuple | Mapping | Set)
+    if not is_single:
+        raise InvalidError(f"{field}: expected a text, a number or a time, got {type(value).__name__}")
+    return to_text(_converted(value, field), field)
+
+
+def to_id(value: object, field: str) -> str:
+    """Returns an id as text. As in the body of a request, 7, 7.0 and "7" are the same id."""
+    if hasattr(value, "tolist"):
+        value = _converted(value, field)
+    is_exact_float = isinstance(value, float) and value.is_integer() and abs(value) < 2**53
+    is_whole_decimal = isinstance(value, Decimal) and value.is_finite() and value == value.to_integral_value()
+    if is_exact_float or is_whole_decimal:
+        value = f"{value:.0f}"
+    if isinstance(value, bool | float | Decimal):
+        raise InvalidError(f"{field}: {value} is not an id; use a string or an integer")
+
+    text = to_text(value, field)
+    size = len(to_utf8(text, field))
+    if not 1 <= size <= MAX_ID_BYTES:
+        raise InvalidError(f"{field}: {text[:40]!r} has {size} bytes; an id has 1 to {MAX_ID_BYTES}")
+    return text
+
+
+def quote(value: object) -> str:
+    """Returns a value or the name of an attribute in the form for a filter, in which none of its characters is an operator.
+
+    For example: f"studio:{quote(studio)}, released>={quote(date(1990, 1, 1))}"
+    """
+    text = to_text(value, "the value of a filter")
+    return '"' + text.replace("\\", "\\\\").replace('"', '\\"') + '"'
