@@ -1,0 +1,168 @@
+// Divides any number of records among requests, and adds up their results.
+
+import { type Connection, maxBodyBytes } from "./connection.js";
+import { InvalidError, ProblemError, type Refusal, RefusedError, type Written, withProgress } from "./errors.js";
+import { byteLength, isIterable, toId, toJSON } from "./values.js";
+import type { Fields, Query } from "./wire.js";
+
+export type Records<T> = Iterable<T> | AsyncIterable<T>;
+
+/** A kind of record, and the route that takes it. */
+export interface Kind {
+  /** The name of the argument, for errors. */
+  name: string;
+  path: string;
+  query: Query;
+  /** The most records in a request. */
+  most: number;
+  /** Returns a record as the route takes it. */
+  shape(record: unknown): unknown;
+  /** Returns the body of a request for a JSON array. By default, the array is the body. */
+  wrap?(array: string): string;
+  /** Equal records count once, and a request must not have them twice. */
+  distinct?: boolean;
+}
+
+export function fieldsOf(record: unknown): Fields {
+  if (typeof record !== "object" || record === null || isIterable(record)) {
+    throw new InvalidError(`expected an object, got ${record === null ? "null" : isIterable(record) ? "a list" : typeof record}`);
+  }
+  return record as Fields;
+}
+
+/** Returns a signal, an embedding or a hide with its collection. */
+export function inCollection(record: unknown, collection: string): Fields {
+  const fields = fieldsOf(record);
+  if ((fields.collection ?? collection) !== collection) {
+    throw new InvalidError(`names the collection ${toJSON(fields.collection, "collection")}, but is written to "${collection}"`);
+  }
+  for (const name of ["item", "user", "key"]) {
+    if (typeof fields[name] === "number") toId(fields[name], name); // A member cannot see that a number was rounded.
+  }
+  return { ...fields, collection };
+}
+
+/**
+ * Writes records, and holds only one batch at a time.
+ *
+ * The same records always give the same batches, and each batch has a key that is derived from the key of the call. So a repetition of
+ * the whole call skips the batches that were applied.
+ */
+export async function writeAll(connection: Connection, kind: Kind, records: Records<unknown>, key: string | undefined, signal: AbortSignal | undefined): Promise<Written> {
+  const isStream = typeof records === "object" && records !== null && Symbol.asyncIterator in records;
+  if (!isStream && !isIterable(records)) throw new InvalidError(`${kind.name}: expected an array or another iterable, got one ${typeof records}`);
+
+  const write = new BatchedWrite(connection, kind, key, signal);
+  try {
+    // `for await` would also loop over an array, but takes much longer for each record.
+    if (isStream) {
+      for await (const record of records) {
+        const sending = write.add(record);
+        if (sending) await sending;
+      }
+    } else {
+      for (const record of records) {
+        const sending = write.add(record);
+        if (sending) await sending;
+      }
+    }
+    return await write.finish();
+  } catch (error) {
+    throw withProgress(error, write.written, write.refused, key);
+  }
+}
+
+interface Entry {
+  position: number;
+  record: unknown;
+  json: string;
+}
+
+class BatchedWrite {
+  written: Written = { index: 0, accepted: 0 };
+  readonly refused: Refusal[] = [];
+  private readonly room: number;
+  private batch: Entry[] = [];
+  private size = 0;
+  private records = 0;
+  private batches = 0;
+
+  constructor(
+    private readonly connection: Connection,
+    private readonly kind: Kind,
+    private readonly key: string | undefined,
+    private readonly signal: AbortSignal | undefined,
+  ) {
+    this.room = maxBodyBytes - byteLength(this.bodyOf([]));
+  }
+
+  /** Adds a record. If it begins a new batch, the previous one is sent, and the caller must await the result. */
+  add(record: unknown): Promise<void> | undefined {
+    const position = this.records++;
+    const { json, size } = this.encode(record, position);
+    if (this.kind.distinct && this.batch.some((entry) => entry.json === json)) return undefined;
+
+    const full = this.batch.length === this.kind.most || this.size + size > this.room;
+    const sending = full ? this.send() : undefined;
+    this.batch.push({ position, record, json });
+    this.size += size + 1;
+    return sending;
+  }
+
+  async finish(): Promise<Written> {
+    if (this.batch.length > 0) await this.send();
+
+    const [first] = this.refused;
+    if (first) {
+      throw new RefusedError(`${this.refused.length} of ${this.records} records were refused; record ${first.position}: ${first.code}: ${first.detail}`);
+    }
+    return this.written;
+  }
+
+  private encode(record: unknown, position: number): { json: string; size: number } {
+    try {
+      const json = toJSON(this.kind.shape(record), "record");
+      const size = byteLength(json);
+      if (size > this.room) throw new InvalidError(`has ${size} bytes as JSON, and a whole request at most ${maxBodyBytes}`);
+      return { json, size };
+    } catch (error) {
+      throw error instanceof InvalidError ? new InvalidError(`${this.kind.name}[${position}]: ${error.message}`) : error;
+    }
+  }
+
+  private bodyOf(batch: Entry[]): string {
+    const array = `[${batch.map((entry) => entry.json).join(",")}]`;
+    return this.kind.wrap?.(array) ?? array;
+  }
+
+  /** Ends the batch before it returns, and sends it. */
+  private async send(): Promise<void> {
+    const batch = this.batch;
+    const suffix = this.batches === 0 ? "" : `#batch-${this.batches}`;
+    this.batch = [];
+    this.size = 0;
+    this.batches++;
+
+    const headers: Record<string, string> = this.key === undefined ? {} : { "Idempotency-Key": this.key + suffix };
+    const request = { method: "POST", path: this.kind.path, query: this.kind.query, body: this.bodyOf(batch), headers };
+    const { index, body } = await this.connection.write(request, this.signal).catch((error: unknown) => {
+      throw error instanceof ProblemError ? renumbered(error, batch) : error;
+    });
+
+    const refused = (body.refused ?? []) as { record: number; code: string; detail: string }[];
+    for (const { record: i, code, detail } of refused) {
+      const { position, record } = batch[i]!;
+      this.refused.push({ position, record, code, detail });
+    }
+    this.written = { index: Math.max(this.written.index, index), accepted: this.written.accepted + batch.length - refused.length };
+  }
+}
+
+/** Returns the error with the position of the invalid record in the whole call. A member counts from the start of the batch. */
+function renumbered(error: ProblemError, batch: Entry[]): ProblemError {
+  const { field, detail } = error.problem;
+  if (field === undefined) return error;
+
+  const inCall = field.replace(/^\[(\d+)\]/, (_, i: string) => `[${batch[Number(i)]?.position ?? i}]`);
+  return new ProblemError({ ...error.problem, field: inCall, detail: detail.replace(field, () => inCall) });
+}

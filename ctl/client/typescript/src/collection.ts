@@ -1,0 +1,214 @@
+import { type Kind, type Records, fieldsOf, inCollection, writeAll } from "./batches.js";
+import type { CallOptions, Connection } from "./connection.js";
+import { InvalidError, ProblemError, type Written, withProgress } from "./errors.js";
+import { Ranking, pages } from "./ranking.js";
+import * as tables from "./tables.js";
+import type { Attrs, CollectionAnswer, Embedding, Id, ItemAnswer, ItemList, ListParams, ReadParams, Schema, Signal, UserHistory, UserParams } from "./types.js";
+import { toId, toJSON, toText } from "./values.js";
+import { type Query, type Request, type Table, nested, quorum, segment } from "./wire.js";
+
+/** An item to be written: its id beside its attributes. */
+export type Item<T = Attrs> = T & { id: Id };
+
+export interface WriteOptions extends CallOptions {
+  /** Lets another call or process repeat the write within 12 hours. By default, the key is random. */
+  idempotencyKey?: string | undefined;
+}
+
+export interface ConditionalOptions extends WriteOptions {
+  /** The version that the item must still have. Otherwise the error has the code precondition_failed. */
+  ifVersion?: number | undefined;
+}
+
+// A member applies these defaults only if both are missing, and refuses either setting without the other.
+const defaultSettings = { half_life: "168h", signals: { view: { weight: 1 } } };
+
+const mostRecords = 4096;
+const mostDeletions = 1000;
+
+// Members accept 256 bytes, and the number of a batch needs the rest.
+const maxKeyBytes = 240;
+
+function keyOf({ idempotencyKey: key }: WriteOptions): string {
+  if (key === undefined) return crypto.randomUUID();
+
+  const isValid = typeof key === "string" && /^[ -~]+$/.test(key) && key === key.trim() && key.length <= maxKeyBytes;
+  if (!isValid) {
+    throw new InvalidError(`idempotencyKey: ${toJSON(key, "idempotencyKey")} is not 1 to ${maxKeyBytes} printable characters of ASCII without a space at an end`);
+  }
+  return key;
+}
+
+/**
+ * A collection whose items have attributes of the type T, from Client.collection.
+ *
+ * A write waits for a majority, and is applied once however often it is retried. A read includes the earlier writes of the same client,
+ * unless it has min_index: 0.
+ */
+export class Collection<T = Attrs> extends Ranking<T> {
+  readonly #connection: Connection;
+
+  constructor(connection: Connection, name: string) {
+    super(connection, name);
+    this.#connection = connection;
+  }
+
+  /** Creates the collection, by default with the signal type view and a half-life of seven days. If it exists, it keeps its settings. */
+  async create(settings: Schema = {}, options: CallOptions = {}): Promise<void> {
+    const query: Query = [quorum, ["conditional", "true"]];
+    const { half_life = defaultSettings.half_life, signals = defaultSettings.signals } = settings;
+    const body = toJSON({ ...settings, half_life, signals }, "settings");
+    const headers = { "If-None-Match": "*" };
+    await this.#connection.write({ method: "PUT", path: this.#settingsPath(), query, body, headers, settledBy: ["precondition_failed"] }, options.signal);
+  }
+
+  /** Reads the settings. */
+  async settings(parameters: ReadParams = {}, options: CallOptions = {}): Promise<CollectionAnswer> {
+    return this.#connection.read("GET", this.#settingsPath(), tables.read, parameters, options.signal);
+  }
+
+  /** Changes the settings that patch names, and returns all settings. */
+  async patchSettings(patch: { [Name in keyof Schema]?: unknown }, options: CallOptions = {}): Promise<CollectionAnswer> {
+    const request = { method: "PATCH", path: this.#settingsPath(), query: [], body: toJSON(patch, "patch") };
+    const { body } = await this.#connection.write(request, options.signal);
+    return body as unknown as CollectionAnswer;
+  }
+
+  /** Deletes the collection with all its data, if it exists. The key needs the role operate. */
+  async drop(options: CallOptions = {}): Promise<void> {
+    const request = { method: "DELETE", path: this.#settingsPath(), query: [], settledBy: ["not_found", "unknown_collection"] };
+    await this.#connection.write(request, options.signal);
+  }
+
+  /** Creates any number of items, or replaces their attributes. */
+  putItems(items: Records<Item<T>>, options: WriteOptions = {}): Promise<Written> {
+    const shape = (item: unknown): unknown => {
+      const { id, ...attrs } = fieldsOf(item);
+      return { id: toId(id, "id"), collection: this.name, attrs };
+    };
+    return this.#writeAll({ name: "items", path: "/items", query: [quorum, nested], most: mostRecords, shape }, items, options);
+  }
+
+  /** Reads an item with the totals of its signals, or returns undefined if there is no such item. */
+  async getItem(id: Id, parameters: ReadParams = {}, options: CallOptions = {}): Promise<ItemAnswer<T> | undefined> {
+    try {
+      return await this.#get(`/items/${segment(id, "id")}`, tables.read, parameters, options);
+    } catch (error) {
+      if (error instanceof ProblemError && error.code === "not_found") return undefined;
+      throw error;
+    }
+  }
+
+  /** Changes the attributes that patch names; null removes one. */
+  async patchItem(id: Id, patch: { [Name in keyof T]?: T[Name] | Partial<T[Name]> | null }, options: ConditionalOptions = {}): Promise<Written> {
+    const body = `{"attrs":${toJSON(patch, "patch")}}`;
+    return this.#writeOne({ method: "PATCH", path: `/items/${segment(id, "id")}`, query: [nested], body }, options);
+  }
+
+  /** Deletes an item with its signals and its embedding, if it exists. */
+  async deleteItem(id: Id, options: ConditionalOptions = {}): Promise<Written> {
+    return this.#writeOne({ method: "DELETE", path: `/items/${segment(id, "id")}`, query: [] }, options);
+  }
+
+  /** Deletes any number of items by their ids. */
+  deleteItems(ids: Records<Id> & object, options: WriteOptions = {}): Promise<Written> {
+    const shape = (id: unknown): string => toId(id, "id");
+    const wrap = (array: string): string => `{"collection":${JSON.stringify(this.name)},"ids":${array}}`;
+    return this.#writeAll({ name: "ids", path: "/deletions", query: [quorum], most: mostDeletions, shape, wrap }, ids, options);
+  }
+
+  /** Deletes all items that match a filter. The count in the result lacks the items of a request whose response was lost. */
+  async deleteMatching(filter: string, options: CallOptions = {}): Promise<Written> {
+    let written: Written = { index: 0, accepted: 0 };
+    let next: unknown;
+    try {
+      do {
+        const deletion = toJSON({ collection: this.name, filter, next }, "deletion");
+        const { index, body } = await this.#connection.write({ method: "POST", path: "/deletions", query: [quorum], body: deletion }, options.signal);
+        written = { index: Math.max(written.index, index), accepted: written.accepted + (body.deleted as number) };
+        next = body.next;
+      } while (next);
+    } catch (error) {
+      throw withProgress(error, written, [], undefined);
+    }
+    return written;
+  }
+
+  /** Reads a page of items in the order of their ids. */
+  listItems(parameters: ListParams = {}, options: CallOptions = {}): Promise<ItemList<T>> {
+    return this.#get("/items", tables.list, parameters, options);
+  }
+
+  /** Yields all pages of listItems. */
+  itemPages(parameters: ListParams = {}, options: CallOptions = {}): AsyncGenerator<ItemList<T>, void> {
+    return pages(parameters, (page) => this.listItems(page, options));
+  }
+
+  /** Counts any number of signals. */
+  addSignals(signals: Records<Signal>, options: WriteOptions = {}): Promise<Written> {
+    return this.#writeAll(this.#kind("signals", "/signals"), signals, options);
+  }
+
+  /** Sets the embeddings of any number of items. */
+  putEmbeddings(embeddings: Records<Embedding>, options: WriteOptions = {}): Promise<Written> {
+    return this.#writeAll(this.#kind("embeddings", "/embeddings"), embeddings, options);
+  }
+
+  /** Leaves an item out of the feeds and searches of a user. */
+  hide(user: Id, item: Id, options: WriteOptions = {}): Promise<Written> {
+    return this.#writeAll(this.#kind("hides", "/hardnegs"), [{ user, item, op: "hide" }], options);
+  }
+
+  /** Reverses hide. */
+  unhide(user: Id, item: Id, options: WriteOptions = {}): Promise<Written> {
+    return this.#writeAll(this.#kind("hides", "/hardnegs"), [{ user, item, op: "unhide" }], options);
+  }
+
+  /** Reads a page of the history of a user. */
+  async getUser(user: Id, parameters: UserParams = {}, options: CallOptions = {}): Promise<UserHistory> {
+    return this.#get(`/users/${segment(user, "user")}`, tables.user, parameters, options);
+  }
+
+  /** Yields all pages of getUser. */
+  userPages(user: Id, parameters: UserParams = {}, options: CallOptions = {}): AsyncGenerator<UserHistory, void> {
+    return pages(parameters, (page) => this.getUser(user, page, options));
+  }
+
+  /** Deletes the history and the hidden items of a user in this collection. */
+  async deleteUser(user: Id, options: WriteOptions = {}): Promise<Written> {
+    return this.#writeOne({ method: "DELETE", path: `/users/${segment(user, "user")}`, query: [] }, options);
+  }
+
+  #settingsPath(): string {
+    return `/collections/${segment(this.name, "collection")}`;
+  }
+
+  #get<A>(path: string, table: Table, parameters: object, options: CallOptions): Promise<A> {
+    return this.#connection.read("GET", path, table, { ...parameters, collection: this.name }, options.signal);
+  }
+
+  #kind(name: string, path: string): Kind {
+    return { name, path, query: [quorum], most: mostRecords, shape: (record) => inCollection(record, this.name) };
+  }
+
+  async #writeAll(kind: Kind, records: Records<unknown>, options: WriteOptions): Promise<Written> {
+    return writeAll(this.#connection, kind, records, keyOf(options), options.signal);
+  }
+
+  async #writeOne(request: Request, options: ConditionalOptions): Promise<Written> {
+    const key = keyOf(options);
+    const headers: Record<string, string> = { "Idempotency-Key": key };
+    const query: Query = [...request.query, quorum, ["collection", this.name]];
+    if (options.ifVersion !== undefined) {
+      headers["If-Match"] = `"${encodeURIComponent(toText(options.ifVersion, "ifVersion"))}"`;
+      query.push(["conditional", "true"]); // A member that cannot evaluate the condition refuses this parameter.
+    }
+
+    try {
+      const { index } = await this.#connection.write({ ...request, query, headers }, options.signal);
+      return { index, accepted: 1 };
+    } catch (error) {
+      throw withProgress(error, { index: 0, accepted: 0 }, [], key);
+    }
+  }
+}

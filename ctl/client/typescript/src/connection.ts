@@ -1,0 +1,190 @@
+// Sends requests to the members of a cluster, with retries and failover.
+
+import { InvalidError } from "./errors.js";
+import { Retries, leastRetryMs } from "./retry.js";
+import * as tables from "./tables.js";
+import { Watchdog, sleep } from "./timers.js";
+import { byteLength, toJSON } from "./values.js";
+import { type Failure, type Request, type Success, type Table, encodeParameters, failureOfError, outcomeOf, targetOf, timedOut } from "./wire.js";
+
+export interface ConnectionOptions {
+  /** The URLs of members, as a list or separated by commas. */
+  endpoints: string | readonly string[];
+  /** For how long each request is retried. The default is 30,000. */
+  timeoutMs?: number | undefined;
+  /** Replaces the global fetch, for example to add a client certificate or tracing. */
+  fetch?: ((url: string, init: RequestInit) => Promise<Response>) | undefined;
+}
+
+export interface CallOptions {
+  /** Ends the call. AbortSignal.timeout gives the whole call a deadline. */
+  signal?: AbortSignal | undefined;
+}
+
+/** Supplies the key or the token of each request. */
+export interface Credentials {
+  current(): string | undefined | Promise<string>;
+  /** Is called after a member has refused a secret, and reports whether `current` may return a better one. */
+  expire?(secret: string | undefined): boolean;
+}
+
+export const maxBodyBytes = 1 << 20;
+
+// A cluster stores an idempotency key for at least this long, so a later retry might be applied again.
+const keyLifetimeMs = 12 * 3600 * 1000;
+
+function checkedEndpoint(text: string): string {
+  // These messages do not repeat the text, because it may be a key in the wrong option, or contain a password.
+  const page = typeof location === "undefined" || !text.startsWith("/") ? undefined : location.href;
+  let url: URL | undefined;
+  try {
+    url = new URL(text, page);
+  } catch {
+    url = undefined;
+  }
+  if (!url || !["http:", "https:"].includes(url.protocol)) throw new InvalidError("endpoints: expected URLs such as http://127.0.0.1:9501");
+  if (url.username || url.password || url.search || url.hash) {
+    throw new InvalidError(`endpoints: the URL of ${url.host} has credentials, a query or a fragment`);
+  }
+  return url.origin + url.pathname.replace(/\/+$/, "");
+}
+
+/** The endpoints of a cluster, and the last write that a client has made there. */
+export class Connection {
+  readonly endpoints: readonly string[];
+  readonly timeoutMs: number;
+  /** The position of the endpoint at which the next request begins. */
+  preferred = 0;
+  /** The index that reads must include. */
+  #lastWrite = 0;
+  readonly #fetch: ConnectionOptions["fetch"];
+  readonly #credentials: Credentials;
+  readonly #keepalive: boolean;
+
+  /** With keepalive, a browser completes a write after the visitor has left the page. */
+  constructor(options: ConnectionOptions, credentials: Credentials, keepalive: boolean) {
+    const texts = typeof options.endpoints === "string" ? options.endpoints.split(",") : (options.endpoints ?? []);
+    this.endpoints = texts.map((text) => checkedEndpoint(text.trim()));
+    if (this.endpoints.length === 0) throw new InvalidError("endpoints: is empty; name at least one, such as http://127.0.0.1:9501");
+
+    this.timeoutMs = options.timeoutMs ?? 30_000;
+    if (!(this.timeoutMs > 0 && this.timeoutMs <= keyLifetimeMs)) {
+      throw new InvalidError(`timeoutMs: ${this.timeoutMs} is not above 0 and at most ${keyLifetimeMs}`);
+    }
+    this.#fetch = options.fetch;
+    this.#credentials = credentials;
+    this.#keepalive = keepalive;
+  }
+
+  async write(request: Request, signal: AbortSignal | undefined): Promise<Success> {
+    const size = byteLength(request.body ?? "");
+    if (size > maxBodyBytes) throw new InvalidError(`the request has ${size} bytes, limit ${maxBodyBytes}`);
+
+    const { success } = await this.#send({ ...request, writes: true }, signal);
+    this.#lastWrite = Math.max(this.#lastWrite, success.index);
+    return success;
+  }
+
+  /** Returns the body of the response to a read, which includes the earlier writes of this client. */
+  async read<T>(method: "GET" | "POST", path: string, table: Table, parameters: object, signal: AbortSignal | undefined): Promise<T> {
+    const request = (consistency: object): Request => {
+      const { query, body } = encodeParameters(table, { ...parameters, ...consistency }, method === "GET" ? "text" : "json");
+      return method === "GET" ? { method, path, query } : { method, path, query, body: toJSON(body, "search") };
+    };
+
+    const given = (parameters as { min_index?: number | null }).min_index;
+    const own = this.#lastWrite;
+    if (given === 0 || own <= (given ?? 0)) {
+      const { success } = await this.#send(request({ min_index: given || undefined }), signal);
+      return withLists(success) as T;
+    }
+
+    // A cluster that was restored or created again may never reach the index of the last write. A linearizable read also includes
+    // every acknowledged write, and shows where the cluster is.
+    const fallback = request({ consistency: "linearizable" });
+    const { sent, success } = await this.#send(request({ min_index: own }), signal, fallback);
+    if (sent === fallback && success.index < own && this.#lastWrite === own) this.#lastWrite = success.index;
+    return withLists(success) as T;
+  }
+
+  /** Sends a request to one endpoint after the other. fallback takes its place once a member has failed to reach its min_index. */
+  async #send(request: Request, signal: AbortSignal | undefined, fallback?: Request): Promise<{ sent: Request; success: Success }> {
+    const deadline = performance.now() + this.timeoutMs;
+    const retries = new Retries(this.endpoints.length, request.writes ?? false);
+    let position = this.preferred;
+    let renewed = false;
+    try {
+      for (;;) {
+        const secret = await this.#secret(signal);
+        const endpoint = this.endpoints[position]!;
+        const remaining = Math.max(deadline - performance.now(), Math.min(leastRetryMs, this.timeoutMs));
+        const outcome = await this.#attempt(endpoint, request, secret, Math.min(retries.attemptTimeoutMs, remaining), signal);
+        if ("body" in outcome) {
+          this.preferred = position;
+          return { sent: request, success: outcome };
+        }
+
+        retries.record(outcome);
+        signal?.throwIfAborted();
+        if (outcome.problem?.status === 401 && !renewed && this.#credentials.expire?.(secret)) {
+          renewed = true;
+          continue;
+        }
+        if (fallback && outcome.reason === "index_timeout") request = fallback;
+        if (retries.movesOn(outcome)) {
+          position = (position + 1) % this.endpoints.length;
+          this.preferred = position; // also for the next request, if this one ends here
+        }
+
+        const pause = retries.pauseAfter(endpoint, outcome, deadline - performance.now());
+        if (pause > 0) await sleep(pause, signal);
+      }
+    } catch (error) {
+      throw retries.final(error);
+    }
+  }
+
+  async #secret(signal: AbortSignal | undefined): Promise<string | undefined> {
+    signal?.throwIfAborted();
+    const secret = await this.#credentials.current();
+    signal?.throwIfAborted();
+    return secret;
+  }
+
+  async #attempt(endpoint: string, request: Request, secret: string | undefined, ms: number, signal: AbortSignal | undefined): Promise<Success | Failure> {
+    const url = endpoint + targetOf(request);
+    const watchdog = new Watchdog(signal);
+    watchdog.start(ms);
+    try {
+      const response = await this.#open(url, request, secret, watchdog.signal);
+      return outcomeOf(response, await response.text(), request.settledBy);
+    } catch (error) {
+      return watchdog.expired ? timedOut : failureOfError(error);
+    } finally {
+      watchdog.release();
+    }
+  }
+
+  /** Opens a stream, once. */
+  async stream(url: string, request: Request, signal: AbortSignal): Promise<Response> {
+    return this.#open(url, request, await this.#credentials.current(), signal);
+  }
+
+  #open(url: string, request: Request, secret: string | undefined, signal: AbortSignal): Promise<Response> {
+    const headers = { ...request.headers };
+    if (secret) headers.Authorization = `Bearer ${secret}`;
+    if (request.body !== undefined) headers["Content-Type"] = "application/json";
+
+    const send = this.#fetch ?? fetch;
+    const keepalive = this.#keepalive && request.writes === true;
+    // Members never redirect, and another server that does so must not get the request.
+    return send(url, { method: request.method, headers, body: request.body ?? null, signal, keepalive, redirect: "manual" });
+  }
+}
+
+function withLists({ body }: Success): unknown {
+  for (const name of tables.pageLists) {
+    if (body[name] === null) body[name] = [];
+  }
+  return body;
+}

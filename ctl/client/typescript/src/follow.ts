@@ -1,0 +1,124 @@
+// Follows a change feed across connections.
+
+import type { Connection } from "./connection.js";
+import { ProblemError } from "./errors.js";
+import { backoff, errorOf, leastRetryMs } from "./retry.js";
+import * as tables from "./tables.js";
+import { Watchdog, sleep } from "./timers.js";
+import type { Attrs, Change, FollowParams } from "./types.js";
+import { type Failure, type Request, encodeParameters, failureOfError, failureOfProblem, isAccepted, outcomeOf, parseObject, segment, targetOf, timedOut } from "./wire.js";
+
+/** The changes between two positions of a change feed, in order. There may be none. */
+export interface ChangeBatch<T = Attrs> {
+  changes: Change<T>[];
+  /** Save this once the changes are processed, and pass it as `after` to continue. */
+  position: string;
+}
+
+// A member sends a line every second, and may take four to refuse a stream when it is cut off.
+const idleTimeoutMs = 7000;
+
+// All consumers of a member lose their streams at once, so they come back more slowly than other requests.
+const backoffFactor = 4;
+
+function broken(reason: string): Failure {
+  return { reason, transient: true, uncertain: false };
+}
+
+/** Once a batch has arrived, the configuration is known to be right, and only the final refusal of a member ends the loop. */
+export async function* follow<T>(connection: Connection, feed: string, parameters: FollowParams, signal: AbortSignal | undefined): AsyncGenerator<ChangeBatch<T>, void> {
+  const { endpoints } = connection;
+  const path = `/feeds/${segment(feed, "feed")}/events`;
+  const deadline = performance.now() + connection.timeoutMs;
+  const failures = new Map<string, Failure>();
+  const progress: Progress = { position: parameters.after || undefined, hasBegun: false, attempts: 0 };
+
+  for (let current = connection.preferred; ; current = (current + 1) % endpoints.length) {
+    signal?.throwIfAborted();
+    const endpoint = endpoints[current]!;
+    const { query } = encodeParameters(tables.follow, { ...parameters, after: progress.position, follow: true });
+    const timeoutMs = progress.hasBegun ? idleTimeoutMs : Math.min(idleTimeoutMs, Math.max(deadline - performance.now(), leastRetryMs));
+    const failure = yield* readStream<T>(connection, endpoint, { method: "GET", path, query }, progress, timeoutMs, signal);
+    signal?.throwIfAborted();
+
+    const ignoresCheckpoint = failure.reason === "rewound" && Boolean(parameters.after);
+    if (failure.problem && !failure.transient && !ignoresCheckpoint) throw new ProblemError(failure.problem);
+
+    failures.set(endpoint, failure);
+    let pause = backoffFactor * backoff(progress.attempts++);
+    if (progress.attempts % endpoints.length === 0) pause += failure.retryAfterMs ?? 0;
+
+    if (!progress.hasBegun) {
+      const hopeless = progress.attempts >= endpoints.length && ![...failures.values()].some((failed) => failed.transient);
+      if (hopeless || performance.now() + pause > deadline) throw errorOf(failures);
+    }
+    await sleep(pause, signal);
+  }
+}
+
+interface Progress {
+  position: string | undefined;
+  hasBegun: boolean;
+  /** The streams that have failed since the last batch. */
+  attempts: number;
+}
+
+/** Reads one stream, and returns why it has ended. It yields changes only after a line of the kind resolved has shown that none is missing. */
+async function* readStream<T>(
+  connection: Connection,
+  endpoint: string,
+  request: Request,
+  progress: Progress,
+  timeoutMs: number,
+  signal: AbortSignal | undefined,
+): AsyncGenerator<ChangeBatch<T>, Failure> {
+  const url = endpoint + targetOf(request);
+  const watchdog = new Watchdog(signal);
+  try {
+    watchdog.start(timeoutMs);
+    const response = await connection.stream(url, request, watchdog.signal);
+    if (!isAccepted(response) || !response.body) return outcomeOf(response, await response.text()) as Failure;
+
+    let changes: Change<T>[] = [];
+    for await (const text of linesOf(response.body, watchdog)) {
+      const line = parseObject(text) as Change<T> | undefined;
+      if (!line) return broken("the stream has a line that is not a JSON object");
+      if (line.kind === "end" && line.problem) return failureOfProblem(line.problem);
+      if (line.kind !== "resolved") {
+        changes.push(line);
+        continue;
+      }
+
+      const continues = [undefined, "snapshot", line.after].includes(progress.position);
+      if (!continues || line.events !== changes.length) return broken("lines of the stream are missing");
+
+      progress.position = line.id;
+      progress.hasBegun = true;
+      progress.attempts = 0;
+      yield { changes, position: line.id };
+      changes = [];
+    }
+    return broken("the stream has ended");
+  } catch (error) {
+    return watchdog.expired ? timedOut : failureOfError(error);
+  } finally {
+    watchdog.close();
+  }
+}
+
+/** Yields the complete lines of a stream. The watchdog runs only while it waits for data, because the consumer may take any time. */
+async function* linesOf(body: ReadableStream<Uint8Array>, watchdog: Watchdog): AsyncGenerator<string, void> {
+  const reader = body.getReader();
+  const decoder = new TextDecoder();
+  let partial = "";
+  for (;;) {
+    const { done, value } = await reader.read();
+    watchdog.stop();
+    if (done) return;
+
+    const lines = (partial + decoder.decode(value, { stream: true })).split("\n");
+    partial = lines.pop()!;
+    yield* lines;
+    watchdog.start(idleTimeoutMs);
+  }
+}

@@ -1,0 +1,96 @@
+// The client for web pages. It has only what a scoped token permits, and takes no API key.
+
+import { type Kind, type Records, inCollection, writeAll } from "./batches.js";
+import { type CallOptions, Connection, type ConnectionOptions, type Credentials } from "./connection.js";
+import { InvalidError, type Written } from "./errors.js";
+import { Ranking } from "./ranking.js";
+import type { Attrs, Id, Signal } from "./types.js";
+import { toId } from "./values.js";
+import { quorum } from "./wire.js";
+
+export type { CallOptions, ConnectionOptions } from "./connection.js";
+export { InvalidError, LostError, ProblemError, RefusedError, TidalError, UnreachableError } from "./errors.js";
+export type { Refusal, Written } from "./errors.js";
+export type * from "./types.js";
+export { quote } from "./values.js";
+
+export interface PageClientOptions extends ConnectionOptions {
+  /** A scoped token, or a function that fetches one from your backend. It is called for the first request, and when the token has expired. */
+  token: string | (() => string | Promise<string>);
+  /** The default is "default". */
+  collection?: string | undefined;
+}
+
+// A request with a token has at most this many records.
+const mostRecords = 100;
+
+function checkedToken(token: unknown): string {
+  if (typeof token !== "string" || !/^eyJ[\w-]+\.[\w-]+\.[\w-]+$/.test(token.trim())) {
+    throw new InvalidError("token: is not a scoped token; sign one in your backend, and never send an API key to a page");
+  }
+  return token.trim();
+}
+
+function credentialsOf(source: PageClientOptions["token"]): Credentials {
+  if (typeof source !== "function") {
+    const token = checkedToken(source);
+    return { current: () => token };
+  }
+
+  // Concurrent requests share one call of the function, also when they all find that the token has expired.
+  let token: string | undefined;
+  let fetching: Promise<string> | undefined;
+  const renew = async (): Promise<string> => {
+    token = checkedToken(await source());
+    return token;
+  };
+  return {
+    current() {
+      if (token !== undefined) return token;
+      fetching ??= renew().finally(() => {
+        fetching = undefined;
+      });
+      return fetching;
+    },
+    expire(refused) {
+      if (token === refused) token = undefined;
+      return true;
+    },
+  };
+}
+
+/** Searches, feeds and signals of one collection, for one visitor. Signals and hides belong to the user of the token. */
+export class PageClient<T = Attrs> extends Ranking<T> {
+  readonly #connection: Connection;
+
+  constructor(options: PageClientOptions) {
+    const connection = new Connection(options, credentialsOf(options.token), true);
+    super(connection, toId(options.collection ?? "default", "collection"));
+    this.#connection = connection;
+  }
+
+  /** Counts signals. The signal of a token counts once a day for each item, so neither a retry nor a repetition does harm. */
+  addSignals(signals: Records<Pick<Signal, "item" | "signal">>, options: CallOptions = {}): Promise<Written> {
+    return this.#write("signals", "/signals", signals, options);
+  }
+
+  /** Leaves an item out of the feeds and searches of the user. */
+  hide(item: Id, options: CallOptions = {}): Promise<Written> {
+    return this.#write("hides", "/hardnegs", [{ item, op: "hide" }], options);
+  }
+
+  /** Reverses hide. */
+  unhide(item: Id, options: CallOptions = {}): Promise<Written> {
+    return this.#write("hides", "/hardnegs", [{ item, op: "unhide" }], options);
+  }
+
+  #write(name: string, path: string, records: Records<unknown>, options: CallOptions): Promise<Written> {
+    // Equal records must have the same JSON, whatever the order of their fields and the type of their id.
+    const shape = (record: unknown): unknown => {
+      const { item, signal, ...others } = inCollection(record, this.name);
+      return { item: toId(item, "item"), signal, ...others };
+    };
+    const kind: Kind = { name, path, query: [quorum], most: mostRecords, shape, distinct: true };
+    return writeAll(this.#connection, kind, records, undefined, options.signal); // A token may not send an idempotency key.
+  }
+}

@@ -1,0 +1,89 @@
+// Checks API keys, and signs scoped tokens with them.
+
+import { InvalidError } from "./errors.js";
+import type { Id } from "./types.js";
+import { isIterable, toId, toJSON, utf8 } from "./values.js";
+
+/**
+ * What a token permits. To permit everything, leave filter, attributes or signals out: undefined, null and an empty filter are
+ * refused, so that an unset variable does not grant access to all items.
+ */
+export interface Scope {
+  collections: readonly string[];
+  expiresInSeconds: number;
+  /** The one user whom the token may name, and whom its signals belong to. */
+  user?: Id | undefined;
+  /** Selects the items that exist for the token. */
+  filter?: string;
+  /** The attributes that the token may see. */
+  attributes?: readonly string[];
+  /** The signal types that the token may send. */
+  signals?: readonly string[];
+}
+
+const minKeyBytes = 32;
+const maxTokenBytes = 7 << 10;
+
+/** Returns a key without the newline of its file. The error of fetch for an invalid header would show the key. */
+export function checkedKey(key: string): string {
+  const inBrowser = typeof document !== "undefined" && !("process" in globalThis);
+  if (inBrowser) throw new InvalidError("key: every visitor can read a key in a web page; use a scoped token with tidaldb/page");
+
+  if (typeof key !== "string" || !/^[!-~]+$/.test(key.trim())) {
+    throw new InvalidError("key: expected one word of ASCII, which is the third word of a line in the key file");
+  }
+  return key.trim();
+}
+
+/**
+ * Returns a token that a web page can use instead of a key. It sends no request.
+ *
+ * keyName and key are the first and the third word of a line in the members' key file.
+ */
+export async function scopedToken(keyName: string, key: string, scope: Scope): Promise<string> {
+  const secret = utf8.encode(checkedKey(key));
+  if (secret.length < minKeyBytes) throw new InvalidError(`key: has ${secret.length} bytes; a key that signs tokens needs at least ${minKeyBytes}`);
+
+  const header = { alg: "HS256", typ: "JWT", kid: toId(keyName, "keyName") };
+  const signed = [header, claimsOf(scope)].map((part) => base64(utf8.encode(toJSON(part, "token")))).join(".");
+  const hmac = await crypto.subtle.importKey("raw", secret, { name: "HMAC", hash: "SHA-256" }, false, ["sign"]);
+  const signature = await crypto.subtle.sign("HMAC", hmac, utf8.encode(signed));
+
+  const token = `${signed}.${base64(new Uint8Array(signature))}`;
+  if (token.length > maxTokenBytes) {
+    throw new InvalidError(`the token would have ${token.length} bytes, limit ${maxTokenBytes}; shorten its filter or its lists`);
+  }
+  return token;
+}
+
+function claimsOf(scope: Scope): Record<string, unknown> {
+  const { collections, expiresInSeconds, user, filter, attributes, signals, ...others } = scope;
+  const [misspelled] = Object.keys(others);
+  if (misspelled !== undefined) throw new InvalidError(`${misspelled}: is not a part of a scope`);
+  if (!Number.isFinite(expiresInSeconds) || expiresInSeconds <= 0) throw new InvalidError(`expiresInSeconds: ${expiresInSeconds} is not a positive number`);
+
+  const permitted = namesOf(collections, "collections");
+  if (permitted.length === 0) throw new InvalidError("collections: is empty; list the collections that the token may use");
+  if ("filter" in scope && (typeof filter !== "string" || filter.trim() === "")) {
+    throw new InvalidError(`filter: ${JSON.stringify(filter)} is not a filter; leave it out to permit all items`);
+  }
+
+  return {
+    exp: Math.floor(Date.now() / 1000 + expiresInSeconds),
+    collections: permitted,
+    sub: user === undefined || user === null ? undefined : toId(user, "user"),
+    filter,
+    attributes: "attributes" in scope ? namesOf(attributes, "attributes") : undefined,
+    signals: "signals" in scope ? namesOf(signals, "signals") : undefined,
+  };
+}
+
+function namesOf(names: unknown, field: string): string[] {
+  if (!isIterable(names)) throw new InvalidError(`${field}: expected a list of names, got ${JSON.stringify(names)}`);
+  return Array.from(names, (name) => toId(name, field));
+}
+
+function base64(bytes: Uint8Array): string {
+  const binary = Array.from(bytes, (byte) => String.fromCharCode(byte)).join("");
+  return btoa(binary).replaceAll("+", "-").replaceAll("/", "_").replaceAll("=", "");
+}

@@ -1,0 +1,115 @@
+// Turns the values of an application into JSON, and into the text of paths, parameters and filters.
+
+import { InvalidError } from "./errors.js";
+
+const maxIdBytes = 256;
+
+// Members accept 32 levels, so this limit only ends a cycle.
+const maxDepth = 64;
+
+export const utf8 = new TextEncoder();
+
+/** Returns the length of a text in UTF-8, in which the limits of a member are stated. */
+export function byteLength(text: string): number {
+  return /^[ -~]*$/.test(text) ? text.length : utf8.encode(text).length;
+}
+
+export function isIterable(value: unknown): value is Iterable<unknown> {
+  return typeof value === "object" && value !== null && Symbol.iterator in value;
+}
+
+/**
+ * Returns a value as JSON. An error names the invalid part by its path below field.
+ *
+ * JSON.stringify would refuse a bigint, write NaN and an invalid Date as null, and lose the elements of a Set, a Map or a typed array.
+ */
+export function toJSON(value: unknown, field: string, depth = 0): string {
+  if (typeof value === "string") return JSON.stringify(value);
+  if (value === null || value === undefined) return "null";
+  if (typeof value !== "object") return toText(value, field);
+  if (value instanceof Date) return JSON.stringify(toText(value, field));
+
+  if (depth > maxDepth) throw new InvalidError(`${field.slice(0, 80)}: is nested more than ${maxDepth} levels deep, or contains itself`);
+  if (hasToJSON(value)) return toJSON(value.toJSON(), field, depth + 1);
+  if (value instanceof Map) return objectToJSON(value as Map<unknown, unknown>, field, depth);
+  if (value instanceof Promise) throw new InvalidError(`${field}: is a Promise; await it`);
+  if (!isIterable(value)) return objectToJSON(Object.entries(value), field, depth);
+
+  const elements = Array.from(value, (element, i) => toJSON(element, `${field}[${i}]`, depth + 1));
+  return `[${elements.join(",")}]`;
+}
+
+function hasToJSON(value: object): value is { toJSON(): unknown } {
+  return "toJSON" in value && typeof value.toJSON === "function";
+}
+
+function objectToJSON(entries: Iterable<[unknown, unknown]>, field: string, depth: number): string {
+  const members: string[] = [];
+  for (const [key, value] of entries) {
+    if (value === undefined) continue;
+    const name = toText(key, field);
+    members.push(`${JSON.stringify(name)}:${toJSON(value, `${field}.${name}`, depth + 1)}`);
+  }
+  return `{${members.join(",")}}`;
+}
+
+// A string is matched as a whole, so that the digits in it are left alone.
+const stringOrNumber = /"[^"\\]*(?:\\.[^"\\]*)*"|-?\d[\d.eE+-]*/g;
+
+/** Parses JSON. An integer that a number would change becomes a bigint, so that reading and writing an item keeps all its digits. */
+export function fromJSON(text: string): unknown {
+  const plain: unknown = JSON.parse(text);
+  if (!/[:,[]\s*-?\d{16}/.test(text)) return plain;
+
+  const marker = `integer-${Math.random()}:`;
+  const marked = text.replace(stringOrNumber, (token) => (losesDigits(token) ? `"${marker}${token}"` : token));
+  return JSON.parse(marked, (_, value: unknown) => {
+    return typeof value === "string" && value.startsWith(marker) ? BigInt(value.slice(marker.length)) : value;
+  });
+}
+
+function losesDigits(token: string): boolean {
+  return /^-?\d{16,}$/.test(token) && String(Number(token)) !== token;
+}
+
+/** Returns a single value as a member expects it in a parameter. */
+export function toText(value: unknown, field: string): string {
+  if (typeof value === "string") return value;
+  if (typeof value === "bigint" || typeof value === "boolean") return String(value);
+  if (typeof value === "number") {
+    if (!Number.isFinite(value)) throw new InvalidError(`${field}: ${value} is not a finite number; use null for a missing value`);
+    return String(value);
+  }
+  if (value instanceof Date) {
+    if (Number.isNaN(value.getTime())) throw new InvalidError(`${field}: is an invalid Date`);
+    return value.toISOString();
+  }
+  throw new InvalidError(`${field}: expected a text, a number or a Date, got ${value === null ? "null" : typeof value}`);
+}
+
+/** Returns an id as text. */
+export function toId(value: unknown, field: string): string {
+  // A larger number has been rounded already, and may be the id of something else.
+  if (typeof value === "number" && !Number.isSafeInteger(value)) {
+    throw new InvalidError(`${field}: ${value} is not an integer below 2^53; use a string or a bigint`);
+  }
+  if (typeof value !== "string" && typeof value !== "number" && typeof value !== "bigint") {
+    throw new InvalidError(`${field}: expected a string or an integer, got ${value === null ? "null" : typeof value}`);
+  }
+
+  const text = String(value);
+  const size = byteLength(text);
+  if (size === 0 || size > maxIdBytes) {
+    throw new InvalidError(`${field}: ${JSON.stringify(text.slice(0, 40))} has ${size} bytes; an id has 1 to ${maxIdBytes}`);
+  }
+  return text;
+}
+
+/**
+ * Returns a value or the name of an attribute in the form for a filter, in which none of its characters is an operator.
+ *
+ * For example: `studio:${quote(studio)}, year>=1990`
+ */
+export function quote(value: string | number | bigint | boolean | Date): string {
+  return `"${toText(value, "the value of a filter").replace(/["\\]/g, "\\$&")}"`;
+}

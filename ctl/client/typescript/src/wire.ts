@@ -1,0 +1,194 @@
+// Requests and responses: how they are encoded, and what the result of one attempt means.
+
+import { InvalidError } from "./errors.js";
+import type { Problem } from "./types.js";
+import { fromJSON, isIterable, toId, toText } from "./values.js";
+
+export type Fields = Record<string, unknown>;
+export type Query = [name: string, value: string][];
+export type Table = Readonly<Record<string, string>>;
+
+export interface Request {
+  method: string;
+  path: string;
+  query: Query;
+  body?: string;
+  headers?: Record<string, string>;
+  writes?: boolean;
+  /** The codes which say that the goal of the request is reached, perhaps by an attempt whose response was lost. */
+  settledBy?: string[];
+}
+
+/** The response of a member that has not refused the request. */
+export interface Success {
+  index: number;
+  body: Fields;
+}
+
+/** An attempt that has failed. */
+export interface Failure {
+  reason: string;
+  /** A later attempt may succeed. */
+  transient: boolean;
+  /** If the request was a write, it may have been applied. */
+  uncertain: boolean;
+  problem?: Problem;
+  retryAfterMs?: number;
+  timedOut?: boolean;
+}
+
+// If the default of the cluster were ack=leader, a response would not list the refused records.
+export const quorum: Query[number] = ["ack", "quorum"];
+export const nested: Query[number] = ["attrs", "nested"];
+
+// The parameters of these names are ids, or lists of ids.
+const idParameters = ["exclude", "item", "like", "user"];
+
+function escape(text: string, name: string): string {
+  try {
+    return encodeURIComponent(text);
+  } catch {
+    throw new InvalidError(`${name}: ${JSON.stringify(text.slice(0, 80))} has half a surrogate pair`);
+  }
+}
+
+/** Returns the path and the query of a request. */
+export function targetOf({ path, query }: Request): string {
+  const pairs = query.map(([name, value]) => `${escape(name, name)}=${escape(value, name)}`);
+  return pairs.length === 0 ? path : `${path}?${pairs.join("&")}`;
+}
+
+/** Returns an id as one segment of a path. */
+export function segment(value: unknown, name: string): string {
+  const text = toId(value, name);
+  if (text === "." || text === "..") throw new InvalidError(`${name}: fetch cannot request the id "${text}", because it resolves it in a path`);
+  return escape(text, name);
+}
+
+/** Divides parameters between the query and the body. A name that table lacks is sent too, because a later member may accept it. */
+export function encodeParameters(table: Table, parameters: object, otherwise = "text"): { query: Query; body: Fields } {
+  const query: Query = [];
+  const body: Fields = {};
+  for (const [name, value] of Object.entries(parameters) as [string, unknown][]) {
+    if (value === undefined || value === null || (name === "next" && value === "")) continue;
+
+    switch (table[name] ?? otherwise) {
+      case "json":
+        body[name] = value;
+        break;
+      case "string":
+        body[name] = textOf(name, value);
+        break;
+      case "strings":
+        body[name] = textsOf(name, value);
+        break;
+      case "repeated":
+        for (const text of textsOf(name, value)) query.push([name, text]);
+        break;
+      case "commas":
+        query.push(...joined(table, name, textsOf(name, value)));
+        break;
+      default:
+        query.push([name, textOf(name, value)]);
+    }
+  }
+  return { query, body };
+}
+
+function textOf(name: string, value: unknown): string {
+  return idParameters.includes(name) ? toId(value, name) : toText(value, name);
+}
+
+/** Returns the elements of a list as texts. A single value counts as a list of one. */
+function textsOf(name: string, value: unknown): string[] {
+  return Array.from(isIterable(value) ? value : [value], (element) => textOf(name, element));
+}
+
+function joined(table: Table, name: string, texts: string[]): Query {
+  if (texts.length === 0 && idParameters.includes(name)) return [];
+
+  // A member divides the list at commas, and trims its elements.
+  const unsafe = texts.find((text) => text.includes(",") || text !== text.trim());
+  if (unsafe === undefined) return [[name, texts.join(",")]];
+  if (`${name}_ids` in table) return [[`${name}_ids`, JSON.stringify(texts)]];
+
+  const hint = name === "exclude" ? '; use a filter such as -id:"a,b"' : "";
+  throw new InvalidError(`${name}: ${JSON.stringify(unsafe)} has a comma, or a space at an end${hint}`);
+}
+
+/** Returns undefined unless the text is a JSON object. */
+export function parseObject(text: string): Fields | undefined {
+  try {
+    const value = fromJSON(text);
+    return typeof value === "object" && value !== null && !Array.isArray(value) ? (value as Fields) : undefined;
+  } catch {
+    return undefined;
+  }
+}
+
+export function isAccepted(response: Response): boolean {
+  return response.ok && response.headers.has("Tidal-Member");
+}
+
+export function outcomeOf(response: Response, text: string, settledBy: string[] = []): Success | Failure {
+  const { status, headers } = response;
+  const body = status === 204 ? {} : parseObject(text);
+  const isSettled = headers.has("Tidal-Member") && settledBy.includes(body?.code as string);
+  if (body && (isAccepted(response) || isSettled)) return { index: wholeNumber(headers.get("Tidal-Index")), body };
+
+  const retryAfterMs = 1000 * wholeNumber(headers.get("Retry-After"));
+  const isProblem = headers.get("Content-Type")?.startsWith("application/problem+json") && typeof body?.code === "string";
+  if (isProblem) return failureOfProblem({ ...body, status } as Problem, retryAfterMs);
+
+  if (status === 400 && text.includes("HTTPS") && response.url.startsWith("http:")) {
+    return { reason: "this port expects TLS; use https://", transient: false, uncertain: false };
+  }
+  // A proxy may have passed the request on before it failed. Its page stays out of the message, because it may repeat headers.
+  const reason = `the response is not from a member of Tidal: HTTP ${status}`;
+  return { reason, transient: isBusy(status) || status === 408, uncertain: true, retryAfterMs };
+}
+
+export function failureOfProblem(problem: Problem, retryAfterMs = 0): Failure {
+  return {
+    reason: problem.code,
+    transient: problem.retryable || problem.status === 421 || isBusy(problem.status),
+    uncertain: problem.effect !== "none",
+    problem,
+    retryAfterMs: problem.retry_after_ms || retryAfterMs,
+  };
+}
+
+function isBusy(status: number): boolean {
+  return status === 429 || status >= 500;
+}
+
+function wholeNumber(text: string | null): number {
+  return text !== null && /^\d+$/.test(text) ? Number(text) : 0;
+}
+
+export const timedOut: Failure = { reason: "no response in time", transient: true, uncertain: true, timedOut: true };
+
+/** What Node.js says about a failure of fetch. */
+interface Cause {
+  code?: unknown;
+  syscall?: string;
+  errors?: Cause[];
+}
+
+/** Classifies an error of fetch. Browsers do not say what has failed, so there a write may always have been sent. */
+export function failureOfError(error: unknown): Failure {
+  const cause = (error as { cause?: Cause } | null)?.cause ?? {};
+  const code = typeof cause.code === "string" ? cause.code : "";
+  if (/CERT|UNABLE_TO_VERIFY/.test(code) && !code.includes("ALERT")) {
+    const reason = `its certificate is not trusted (${code}); set NODE_EXTRA_CA_CERTS to the file of the cluster's authority`;
+    return { reason, transient: false, uncertain: false };
+  }
+  if (code === "ERR_SSL_WRONG_VERSION_NUMBER" || code === "ERR_SSL_PACKET_LENGTH_TOO_LONG") {
+    return { reason: "this port does not use TLS; use http://", transient: false, uncertain: false };
+  }
+
+  // A name with several addresses has an error for each.
+  const neverConnected = (cause.errors ?? [cause]).every(({ syscall }) => syscall === "connect" || syscall === "getaddrinfo");
+  const unsent = neverConnected || code === "UND_ERR_CONNECT_TIMEOUT";
+  return { reason: code || "the connection failed, or a browser has blocked it", transient: true, uncertain: !unsent };
+}

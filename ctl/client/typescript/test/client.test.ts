@@ -1,0 +1,187 @@
+// The encoding of values and the retry policy, against scripted responses.
+
+import assert from "node:assert/strict";
+import { test } from "node:test";
+import { inspect } from "node:util";
+import { Client, InvalidError, LostError, ProblemError, type Scope, TidalError, UnreachableError, quote, scopedToken } from "tidaldb";
+import { PageClient } from "tidaldb/page";
+
+const key = "a-secret-that-no-message-shows-0123456789";
+const view = { item: "a", signal: "view" };
+
+type Step = (init: RequestInit) => Response | Promise<Response>;
+
+function ok(index = 1, body = "{}"): Step {
+  return () => new Response(body, { headers: { "Tidal-Member": "m", "Tidal-Index": String(index) } });
+}
+
+function problem(status: number, code: string, effect = "none", headers = {}): Step {
+  const body = JSON.stringify({ code, detail: "d", status, effect, retryable: false });
+  return () => new Response(body, { status, headers: { "Content-Type": "application/problem+json", ...headers } });
+}
+
+function failing(cause: object): Step {
+  return () => Promise.reject(new TypeError("fetch failed", { cause }));
+}
+
+const html = (status: number): Step => () => new Response(`<p>Bearer ${key}</p>`, { status });
+const lines = (...all: object[]): Step => ok(1, all.map((line) => `${JSON.stringify(line)}\n`).join(""));
+const hang: Step = ({ signal }) => new Promise((_, reject) => signal!.addEventListener("abort", () => reject(new Error("aborted"))));
+
+/** Returns a client whose requests get the responses of the script in turn. The last one repeats. */
+function scripted(...script: Step[]) {
+  const requests: { url: URL; headers: Headers; body: string }[] = [];
+  const fetch = async (url: string, init: RequestInit): Promise<Response> => {
+    const step = script[Math.min(requests.length, script.length - 1)]!;
+    requests.push({ url: new URL(url), headers: new Headers(init.headers), body: init.body as string });
+    return step(init);
+  };
+  const options = { endpoints: "http://a, http://b/prefix/", fetch, timeoutMs: 600_000 };
+  const client = new Client({ ...options, key: `${key}\n` });
+  return { client, shop: client.collection(), requests, options };
+}
+
+async function errorOf(call: Promise<unknown>): Promise<TidalError> {
+  const error = await call.then(() => assert.fail("the call has succeeded"), (thrown: unknown) => thrown);
+  assert.ok(error instanceof TidalError, inspect(error));
+  return error;
+}
+
+test("values become exact JSON", async () => {
+  const { shop, requests } = scripted(ok());
+  const attrs = { n: 2n ** 70n, at: new Date(0), v: new Float32Array([0.5]), s: new Set(["a"]), m: new Map([[1, null]]), u: undefined };
+  await shop.putItems([{ id: 7n, ...attrs }]);
+  const want = '{"n":1180591620717411303424,"at":"1970-01-01T00:00:00.000Z","v":[0.5],"s":["a"],"m":{"1":null}}';
+  assert.equal(requests[0]!.body, `[{"id":"7","collection":"default","attrs":${want}}]`);
+  assert.deepEqual([quote('a"\\'), quote(true)], ['"a\\"\\\\"', '"true"']);
+});
+
+test("only integers that a number would change become a bigint", async () => {
+  const attrs = '{"a":9007199254740993,"b":1000000000000000000,"c":"\\":9007199254740993","d":[-9007199254740993,0.12345678901234568]}';
+  const item = await scripted(ok(1, `{"attrs":${attrs}}`)).shop.getItem("x");
+  assert.deepEqual(item?.attrs, { a: 9007199254740993n, b: 1e18, c: '":9007199254740993', d: [-9007199254740993n, 0.12345678901234568] });
+});
+
+test("invalid values are named, and not sent", async () => {
+  const { shop, requests } = scripted(ok());
+  const cycle: unknown[] = [];
+  cycle.push(cycle);
+  const cases: [() => Promise<unknown>, RegExp][] = [
+    [() => shop.putItems([{ id: "a" }, { id: "b", p: [NaN] }]), /items\[1\]: .*p\[0\]: NaN/],
+    [() => shop.putItems([{ id: "a", cycle }]), /contains itself/],
+    [() => shop.addSignals([{ ...view, ts: new Date("?") }]), /ts: is an invalid Date/],
+    [() => shop.addSignals([{ ...view, user: 2 ** 60 }]), /user: .* 2\^53/],
+    [() => shop.addSignals(view as never), /expected an array/],
+    [() => shop.deleteItems("abc" as never), /expected an array/],
+    [() => shop.deleteItem(""), /0 bytes/],
+    [() => shop.deleteUser(".."), /cannot request/],
+    [() => shop.getItem("\ud800"), /surrogate/],
+    [() => shop.feed({ exclude: ["a,b"] }), /has a comma/],
+  ];
+  for (const [call, want] of cases) assert.match((await errorOf(call())).message, want);
+  assert.equal(requests.length, 0);
+});
+
+test("an error says whether a write has taken effect, and never shows the key", async () => {
+  const untrusted = failing({ code: "UNABLE_TO_VERIFY_LEAF_SIGNATURE" });
+  const denied = problem(403, "not_allowed");
+  const cases: [Step[], unknown, string][] = [
+    [[untrusted], UnreachableError, "none"],
+    [[failing({ code: "ECONNREFUSED", errors: [{ syscall: "connect" }] }), denied], ProblemError, "none"],
+    [[problem(507, "disk_full", "none", { "Retry-After": "3600" })], ProblemError, "none"],
+    [[failing({ code: "ECONNRESET", syscall: "read" }), denied], LostError, "unknown"],
+    [[problem(504, "outcome_unknown", "unknown"), denied], LostError, "unknown"],
+    [[html(502), html(502), denied], LostError, "unknown"],
+    [[html(200)], LostError, "unknown"],
+  ];
+  for (const [script, kind, effect] of cases) {
+    const { client, shop, requests } = scripted(...script);
+    const error = await errorOf(shop.addSignals([view]));
+    assert.deepEqual([error.constructor, error.effect], [kind, effect]);
+    assert.deepEqual([...new Set(requests.map(({ headers }) => headers.get("Idempotency-Key")))], [error.idempotencyKey]);
+    assert.ok(!inspect([error, client, shop], { depth: null, showHidden: true }).includes(key));
+  }
+  for (const options of [{ endpoints: key }, { endpoints: `http://u:${key}@a` }, { endpoints: "http://a", key: `shop read ${key}` }]) {
+    assert.throws(() => new Client(options), (error) => error instanceof InvalidError && !inspect(error).includes(key));
+  }
+});
+
+test("silence moves on to the next endpoint, and ends at the deadline", async () => {
+  const { shop, requests } = scripted(hang, ok(1, '{"results":null}'));
+  assert.deepEqual((await shop.feed()).results, []);
+  assert.equal(requests[1]!.url.href, "http://b/prefix/feed?collection=default");
+
+  const hurried = new Client({ ...scripted(hang).options, timeoutMs: 20 });
+  assert.ok((await errorOf(hurried.collection().feed())) instanceof UnreachableError);
+});
+
+test("an abort says what was written", async () => {
+  const aborting = (controller: AbortController): Step => (init) => {
+    queueMicrotask(() => controller.abort());
+    return hang(init);
+  };
+  const [read, write] = [new AbortController(), new AbortController()];
+  await assert.rejects(scripted(aborting(read)).shop.search("a", {}, { signal: read.signal }), { name: "AbortError" });
+  await assert.rejects(scripted(ok()).shop.addSignals([view], { signal: AbortSignal.abort() }), { name: "AbortError" });
+
+  const error = await errorOf(scripted(ok(), aborting(write)).shop.addSignals(Array<typeof view>(5000).fill(view), { signal: write.signal }));
+  assert.deepEqual([error.effect, error.written.accepted, error.cause], ["unknown", 4096, write.signal.reason]);
+});
+
+test("a generator is read one batch ahead, and its error has the progress", async () => {
+  const { shop, requests } = scripted(ok());
+  function* signals() {
+    for (let i = 0; i < 9000; i++) {
+      assert.ok(i - 4096 * requests.length <= 4096);
+      yield view;
+    }
+    throw new Error("the file is damaged");
+  }
+  const error = await errorOf(shop.addSignals(signals()));
+  assert.deepEqual([error.effect, error.written.accepted], ["partial", 8192]);
+});
+
+test("reads outlast a cluster that was created again", async () => {
+  const { shop, requests } = scripted(ok(900), problem(503, "index_timeout"), ok(5));
+  await shop.addSignals([view]);
+  for (const parameters of [{}, {}, { min_index: 0 }]) await shop.feed(parameters);
+  const asked = requests.slice(1).map(({ url }) => url.search.replace("?collection=default", ""));
+  assert.deepEqual(asked, ["&min_index=900", "&consistency=linearizable", "&min_index=5", ""]);
+});
+
+test("follow passes on only complete batches", async () => {
+  const [first, second] = [{ id: "1-0", kind: "item" }, { id: "2-0", kind: "item" }];
+  const resolved = { id: "2", kind: "resolved", after: "1", events: 1 };
+  const { client, requests } = scripted(lines(first, { ...resolved, id: "1", after: "0" }, second), lines(resolved), lines(second, resolved), problem(410, "compacted"));
+
+  const batches: unknown[] = [];
+  await assert.rejects(async () => {
+    for await (const batch of client.follow("default", { after: "0" })) batches.push(batch);
+  }, /compacted/);
+  assert.deepEqual(batches, [{ changes: [first], position: "1" }, { changes: [second], position: "2" }]);
+  assert.deepEqual(requests.map(({ url }) => url.searchParams.get("after")), ["0", "1", "1", "2"]);
+});
+
+test("an unset variable does not widen a token", async () => {
+  for (const part of [{ filter: undefined }, { filter: "" }, { signals: null }, { attributes: "title" }, { filtre: "a:b" }]) {
+    await assert.rejects(scopedToken("page", key, { collections: ["a"], expiresInSeconds: 60, ...part } as Scope), InvalidError);
+  }
+});
+
+test("a page takes no key, renews its token once, and sends what a token may", async () => {
+  const expired = problem(401, "unauthorized");
+  const { options, requests } = scripted(expired, expired, ok());
+  assert.throws(() => new PageClient({ ...options, token: key }), /not a scoped token/);
+
+  let tokens = 0;
+  const page = new PageClient({ ...options, token: () => `eyJx.x.${++tokens}` });
+  await Promise.all([page.feed(), page.search("a")]);
+  assert.equal(tokens, 2);
+
+  requests.length = 3;
+  await page.addSignals([view, { signal: "view", item: "a" }, ...Array.from({ length: 100 }, (_, item) => ({ item, signal: "view" }))]);
+  const sent = requests.slice(3).map(({ headers, body }) => [headers.has("Idempotency-Key"), (JSON.parse(body) as unknown[]).length]);
+  assert.deepEqual(sent, [[false, 100], [false, 1]]);
+
+  await assert.rejects(new PageClient({ ...scripted(expired).options, token: () => "eyJx.x.x" }).feed(), /unauthorized/);
+});
