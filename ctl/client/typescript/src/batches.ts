@@ -36,10 +36,15 @@ export function inCollection(record: unknown, collection: string): Fields {
   if ((fields.collection ?? collection) !== collection) {
     throw new InvalidError(`names the collection ${toJSON(fields.collection, "collection")}, but is written to "${collection}"`);
   }
-  for (const name of ["item", "user", "key"]) {
-    if (typeof fields[name] === "number") toId(fields[name], name); // A member cannot see that a number was rounded.
-  }
-  return { ...fields, collection };
+
+  // A member cannot see that a number was rounded.
+  if (typeof fields.item === "number") toId(fields.item, "item");
+  if (typeof fields.user === "number") toId(fields.user, "user");
+  if (typeof fields.key === "number") toId(fields.key, "key");
+
+  const complete: Fields = { collection, ...fields };
+  complete.collection = collection; // The record may have had null there.
+  return complete;
 }
 
 /**

@@ -53,7 +53,7 @@ export class Collection<T = Attrs> extends Ranking<T> {
     this.#connection = connection;
   }
 
-  /** Creates the collection, by default with the signal type view and a half-life of seven days. If it exists, it keeps its settings. */
+  /** Creates the collection, by default with the signal type view and a half-life of a week. An existing one keeps its settings. */
   async create(settings: Schema = {}, options: CallOptions = {}): Promise<void> {
     const query: Query = [quorum, ["conditional", "true"]];
     const { half_life = defaultSettings.half_life, signals = defaultSettings.signals } = settings;

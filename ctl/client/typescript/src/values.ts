@@ -30,6 +30,7 @@ export function toJSON(value: unknown, field: string, depth = 0): string {
   if (value instanceof Date) return JSON.stringify(toText(value, field));
 
   if (depth > maxDepth) throw new InvalidError(`${field.slice(0, 80)}: is nested more than ${maxDepth} levels deep, or contains itself`);
+  if (isFlat(value)) return JSON.stringify(value);
   if (hasToJSON(value)) return toJSON(value.toJSON(), field, depth + 1);
   if (value instanceof Map) return objectToJSON(value as Map<unknown, unknown>, field, depth);
   if (value instanceof Promise) throw new InvalidError(`${field}: is a Promise; await it`);
@@ -37,6 +38,16 @@ export function toJSON(value: unknown, field: string, depth = 0): string {
 
   const elements = Array.from(value, (element, i) => toJSON(element, `${field}[${i}]`, depth + 1));
   return `[${elements.join(",")}]`;
+}
+
+/** Reports whether JSON.stringify writes an object correctly. It is several times as fast, and most records are flat. */
+function isFlat(value: object): boolean {
+  if (Object.getPrototypeOf(value) !== Object.prototype) return false;
+  for (const name in value) {
+    const part = (value as Record<string, unknown>)[name];
+    if (typeof part !== "string" && typeof part !== "boolean" && !Number.isFinite(part)) return false;
+  }
+  return true;
 }
 
 function hasToJSON(value: object): value is { toJSON(): unknown } {

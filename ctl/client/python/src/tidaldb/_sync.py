@@ -144,7 +144,7 @@ class Collection:
         return self._calls.collection
 
     def create(self, **settings: Unpack[types.Schema]) -> None:
-        """Creates the collection, by default with the signal type view and a half-life of seven days. If it exists, it keeps its settings."""
+        """Creates the collection, by default with the signal type view and a half-life of a week. An existing one keeps its settings."""
         self._run(self._calls.create(settings))
 
     def settings(self, **parameters: Unpack[types.ReadParams]) -> types.CollectionAnswer:

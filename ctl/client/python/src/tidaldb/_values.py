@@ -50,7 +50,7 @@ def _plain_array(value: Any) -> Any:
     return value.tolist()
 
 
-_encode = json.JSONEncoder(ensure_ascii=False, allow_nan=False, separators=(",", ":"), default=_plain).encode
+_encode = json.JSONEncoder(ensure_ascii=False, allow_nan=False, check_circular=False, separators=(",", ":"), default=_plain).encode
 
 
 def to_json(value: object, field: str) -> bytes:
