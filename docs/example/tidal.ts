@@ -1,5 +1,7 @@
 // The requests of the page, which go straight to Tidal with the token of the visitor.
 
+import { PageClient, quote } from "tidaldb/page";
+
 /** What the backend tells the page. */
 export interface Session {
   tidal: string;
@@ -22,7 +24,7 @@ export interface Page {
   results: Film[];
   next?: string;
   order?: string;
-  matches?: number;
+  matches?: number | null;
   /** For each word that no film has, the words that were found instead. */
   corrections?: Record<string, string[]>;
   facets?: Record<string, Record<string, number>>;
@@ -33,34 +35,35 @@ async function newSession(): Promise<Session> {
 }
 
 export let session: Session = await newSession();
+let isFresh = true;
 
-async function call(path: string, init: RequestInit): Promise<Response> {
-  const send = (): Promise<Response> => fetch(session.tidal + path, { ...init, headers: { Authorization: `Bearer ${session.token}` } });
-  let response = await send();
-  if (response.status === 401) {
-    session = await newSession(); // The token has expired.
-    response = await send();
-  }
-  if (!response.ok) throw new Error((await response.json()).detail);
-  return response;
+/** The client calls this for its first request, and again whenever the token has expired. */
+async function token(): Promise<string> {
+  if (!isFresh) session = await newSession();
+  isFresh = false;
+  return session.token;
 }
 
-/** Reads a page. Empty parameters are left out. */
-export async function read(path: "/feed" | "/search", parameters: Record<string, string>, signal: AbortSignal): Promise<Page> {
-  const query = new URLSearchParams(Object.entries({ ...parameters, user: session.user }).filter(([, value]) => value !== ""));
-  return (await call(`${path}?${query}`, { signal })).json();
+const films = new PageClient<Film["attrs"]>({ endpoints: session.tidal, token });
+
+/** Reads a page. The parameters are texts, as the controls of the page have them, and empty ones are left out. */
+export function read(path: "/feed" | "/search", parameters: Record<string, string>, signal: AbortSignal): Promise<Page> {
+  const { q, limit, selectable, ...others } = Object.fromEntries(Object.entries(parameters).filter(([, value]) => value !== ""));
+  const common = { limit: Number(limit), ...others, user: session.user };
+  if (path === "/feed") return films.feed(common, { signal });
+  return films.search(q, { ...common, selectable: selectable === "true" }, { signal });
 }
 
 /** Sends a signal for each film. A repetition does no harm, because the signal of a token counts once a day. */
-export async function report(signal: "shown" | "view", films: string[]): Promise<void> {
-  await call("/signals", { method: "POST", body: JSON.stringify(films.map((item) => ({ item, signal }))), keepalive: true });
+export async function report(signal: "shown" | "view", items: string[]): Promise<void> {
+  await films.addSignals(items.map((item) => ({ item, signal })));
 }
 
 export async function hide(item: string): Promise<void> {
-  await call("/hardnegs", { method: "POST", body: JSON.stringify({ item, op: "hide" }) });
+  await films.hide(item);
 }
 
 /** Returns a filter for any of the genres. The quotes keep a value text, whatever characters it has. */
 export function genreFilter(genres: Set<string>): string {
-  return genres.size === 0 ? "" : "genre:" + [...genres].map((genre) => JSON.stringify(genre)).join("|");
+  return genres.size === 0 ? "" : "genre:" + [...genres].map(quote).join("|");
 }
