@@ -1,4 +1,4 @@
-# A release of Tidal. This command builds one in dist/release and publishes nothing; it needs goreleaser and syft:
+# A release of Tidal. This command builds one in dist/release and publishes nothing; it needs goreleaser, syft, pip and npm:
 #   goreleaser release --snapshot --clean
 # The tests in deploy/release install and start the packages. deploy/release/pack builds only those, with nothing but Go.
 version: 2
@@ -12,6 +12,8 @@ before:
     - rm -rf man
     - go run -trimpath -tags=grpcnotrace -ldflags '-s -w -X main.version={{ .Version }}' ./cmd/tidald docs man --dir man
     - go run -trimpath -tags=grpcnotrace -ldflags '-s -w -X main.version={{ .Version }}' ./cmd/tidalctl docs man --dir man
+    - rm -rf dist/clients
+    - deploy/release/clients.sh {{ .Version }} dist/clients
 
 builds:
   - &build
@@ -103,6 +105,7 @@ sboms:
 
 checksum:
   name_template: checksums.txt
+  extra_files: &clients [{glob: dist/clients/*}]
 
 changelog:
   disable: true # CHANGELOG.md is written for users; the subjects of commits are not.
@@ -110,6 +113,7 @@ changelog:
 release:
   github: {owner: tidaldb, name: tidal}
   prerelease: auto
+  extra_files: *clients
   header: |
     [What has changed](https://github.com/tidaldb/tidal/blob/{{ .Tag }}/CHANGELOG.md), and
     [how to install it](https://github.com/tidaldb/tidal/blob/{{ .Tag }}/docs/deployment.md).

@@ -59,6 +59,27 @@ nodejs() {
 
 has_nodejs() { command -v npm > /dev/null && printf '%s\n' v20.19.0 "$(node --version)" | sort --version-sort --check=quiet; }
 
+# python_tools puts a Python first on PATH that has the packages of ctl/client/python/requirements-dev.txt, or fails. With micromamba
+# it is Python 3.10, the oldest that the client supports, from conda-forge. Otherwise it is a virtual environment of the python3 on PATH.
+python_tools() {
+  local requirements=ctl/client/python/requirements-dev.txt dir
+  dir=${XDG_CACHE_HOME:-$HOME/.cache}/tidal-ci/python-$(cksum < "$requirements" | cut -d' ' -f1)
+  if [ ! -e "$dir/complete" ]; then
+    echo "installing $requirements in $dir"
+    rm -rf "$dir"
+    if command -v micromamba > /dev/null; then
+      # shellcheck disable=SC2046 # Each requirement is a single word.
+      micromamba create -y -q -p "$dir" --override-channels -c conda-forge python=3.10 $(grep -v '^#' "$requirements")
+    else
+      python3 -c 'import ensurepip' 2> /dev/null || debian python3 python3-venv
+      python3 -m venv "$dir"
+      "$dir/bin/python3" -m pip install --quiet --requirement "$requirements"
+    fi
+    touch "$dir/complete"
+  fi
+  export PATH=$dir/bin:$PATH
+}
+
 # mysql_server exports TIDAL_TEST_MYSQLD, the path of MySQL's server, unless it is set or micromamba is missing. PATH does not
 # count, because MariaDB installs a mysqld too.
 mysql_server() {

@@ -43,6 +43,11 @@ jobs:
             tool "$name"
             dirname "$(command -v "$name")" >> "$GITHUB_PATH"
           done
+      - name: Install the tools that build the wheel
+        run: |
+          source .ci/install.sh
+          python_tools
+          dirname "$(command -v python3)" >> "$GITHUB_PATH"
       - run: goreleaser release --clean
         env:
           GITHUB_TOKEN: ${{ secrets.GITHUB_TOKEN }}

@@ -19,7 +19,7 @@ const root = "../.."
 // goreleaser release has no flag that selects a platform, so build gives it a copy of the configuration with one target.
 func build(t *testing.T) string {
 	t.Helper()
-	for _, tool := range []string{"goreleaser", "syft"} {
+	for _, tool := range []string{"goreleaser", "syft", "python3", "npm"} {
 		if _, err := exec.LookPath(tool); err != nil {
 			t.Skipf("%s is not installed", tool)
 		}
@@ -62,6 +62,11 @@ func build(t *testing.T) string {
 				t.Fatal(err)
 			}
 		}
+	}
+
+	// The packages of the clients are extra files, which artifacts.json does not list.
+	if err := os.CopyFS(published, os.DirFS(filepath.Join(root, "dist", "clients"))); err != nil {
+		t.Fatal(err)
 	}
 	return published
 }

@@ -59,6 +59,7 @@ func TestRelease(t *testing.T) {
 	dir := build(t)
 	for _, c := range []struct{ name, needs, script string }{
 		{"checksums", "sha256sum", "sha256sum --check --strict checksums.txt; test $(ls | wc -l) = $(($(wc -l < checksums.txt) + 1))"},
+		{"clients", "tar", `ls tidaldb-1.2.3.dev0-py3-none-any.whl; tar tf "tidaldb-$VERSION.tgz" package/dist/index.js package/dist/page.d.ts`},
 		{"modules", "grep", `grep -F '"pkg:golang/go.etcd.io/raft/v3@' *_tidald.cdx.json`},
 		{"archive", "tar", "tar xf *.tar.gz; cd */; ./tidald --version | grep -F $VERSION; ./tidalctl drill run leader-loss --local; ls README.md LICENSE tidal.yaml man/tidald.1 man/tidalctl.1 completions/tidalctl.bash"},
 		{"installed archive", "tar", "tar xf *.tar.gz; tidal_*/install.sh" + installed},
