@@ -299,6 +299,7 @@ stage_scenarios() {
     case $package in
       ./testenv/sim | ./testenv/sweep | ./testenv/mutants | ./testenv/compat | ./testenv/operator | ./testenv/site | ./testenv/shapes | ./daemon/events/mysql) ;;
       ./testenv/guides | ./testenv/pages) ;; # the stage "hosts"
+      ./testenv/clients) ;; # the stage "libraries"
       ./testenv/cluster | ./testenv/deploy) soak -skip Soak "$package" || failed=1 ;;
       *) soak "$package" || failed=1 ;;
     esac
@@ -372,7 +373,6 @@ stage_mysql() {
 stage_s3() { go_test -C testenv/s3 ./...; }
 
 stage_clients() {
-  command -v python3 > /dev/null || debian python3
   command -v chromium > /dev/null || debian chromium
   nodejs
 
@@ -385,8 +385,18 @@ stage_clients() {
   TIDAL_BIN=$(dirname "$TIDALD") npm --prefix docs/example test
 }
 
+# The test builds the packages in a directory of its own, and runs ruff, mypy, eslint and tsc there.
+stage_libraries() {
+  nodejs
+  python_tools
+  release_programs
+  soak ./testenv/clients
+}
+
 stage_release() {
   debian rpm man-db mandoc iproute2
+  nodejs
+  python_tools
   tool goreleaser
   tool syft
   goreleaser check

@@ -56,14 +56,13 @@ func saveDocument(t *testing.T, url, file string) {
 	}
 }
 
-// enterTypeScript changes into a directory that has the example as example.ts, its packages, and the types from the member at url.
+// enterTypeScript changes into a directory that has check.ts, its packages, and the types from the member at url.
 func enterTypeScript(t *testing.T, url string) {
 	t.Helper()
 	dir := t.TempDir() // so that no installed package is left in the source tree
 	if err := os.CopyFS(dir, os.DirFS("typescript")); err != nil {
 		t.Fatal(err)
 	}
-	example(t, "ts", filepath.Join(dir, "example.ts"))
 	t.Chdir(dir)
 	t.Setenv("REDOCLY_TELEMETRY", "off")
 	t.Setenv("REDOCLY_SUPPRESS_UPDATE_NOTICE", "true")
@@ -72,7 +71,7 @@ func enterTypeScript(t *testing.T, url string) {
 	run(t, "node_modules/.bin/openapi-typescript", "openapi.json", "-o", "tidal.d.ts")
 }
 
-// The examples use a collection each, so that none of them passes on the data of another.
+// testenv/clients runs the examples for Python and TypeScript, which need the packages.
 func TestExamples_Run(t *testing.T) {
 	url := member(t)
 	t.Setenv("TIDAL_URL", url)
@@ -85,14 +84,10 @@ func TestExamples_Run(t *testing.T) {
 	t.Run("Go", func(t *testing.T) {
 		want(t, ranked, "go", "-C", root(t), "run", example(t, "go", filepath.Join(t.TempDir(), "main.go")))
 	})
-	t.Run("Python", func(t *testing.T) {
-		want(t, ranked, "python3", example(t, "python", filepath.Join(t.TempDir(), "example.py")))
-	})
 	t.Run("TypeScript", func(t *testing.T) {
 		enterTypeScript(t, url)
 		run(t, "node_modules/.bin/redocly", "lint", "--format", "stylish", "openapi.json")
 		run(t, "node_modules/.bin/tsc")
-		want(t, ranked, "node", "out/example.js")
 		want(t, "checked\n", "node", "out/check.js")
 	})
 }

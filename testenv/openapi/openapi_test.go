@@ -1,5 +1,5 @@
 // Package openapi shows that the OpenAPI document passes a public linter, that public generators make working clients from it,
-// and that the examples of docs/build/clients.md run. It is a module of its own, so that the product does not depend on the generators.
+// and that the Go example of docs/build/clients.md runs. It is a module of its own, so that the product does not depend on the generators.
 package openapi
 
 import (

@@ -1,0 +1,80 @@
+"""Carries out one task of driver_test.go with the Python client, and prints the report. The arguments are the mode and the task."""
+
+import asyncio
+import json
+import sys
+import time
+from collections.abc import Iterator
+from typing import Any
+
+from tidaldb import AsyncClient, ChangeBatch, Client, TidalError, quote, scoped_token
+from tidaldb.types import ItemAnswer, Signal
+
+mode, task = sys.argv[1], json.loads(sys.argv[2])
+report: dict[str, Any] = {"users": []}
+options: dict[str, Any] = {"endpoints": task["endpoints"], "key": task["key"], "ca_file": task["authority"] or None, "timeout": 300}
+key = task["idempotency_key"] or None
+
+
+def signals() -> Iterator[Signal]:
+    items, misspelled = task["items"], task["misspelled"] or -1
+    for i in range(task["signals"]):
+        yield {"item": f"i{i % items}", "signal": "veiw" if i == misspelled else "view", "user": f"u{i}"}
+
+
+def note_count(item: ItemAnswer | None) -> None:
+    assert item is not None and item["signals"] is not None
+    report["read"] = item["signals"]["view"]["count"]
+
+
+def is_last(batch: ChangeBatch) -> bool:
+    report["users"] += [change["user"] for change in batch.changes]
+    report["position"] = batch.position
+    return bool(len(report["users"]) >= task["signals"])
+
+
+def run() -> None:
+    with Client(**options) as client:
+        if task["do"] == "follow":
+            next(filter(is_last, client.follow(after=task["after"], collection=task["collection"], kind=["signal"])))
+            return
+
+        shop = client.collection(task["collection"])
+        start = time.perf_counter()
+        report["accepted"] = shop.add_signals(signals(), idempotency_key=key).accepted
+        report["seconds"] = time.perf_counter() - start
+        note_count(shop.get_item("i0"))
+
+
+async def run_async() -> None:
+    async with AsyncClient(**options) as client:
+        if task["do"] == "follow":
+            async for batch in client.follow(after=task["after"], collection=task["collection"], kind=["signal"]):
+                if is_last(batch):
+                    return
+
+        shop = client.collection(task["collection"])
+        start = time.perf_counter()
+        report["accepted"] = (await shop.add_signals(signals(), idempotency_key=key)).accepted
+        report["seconds"] = time.perf_counter() - start
+        note_count(await shop.get_item("i0"))
+
+
+try:
+    if task["do"] == "sign":
+        visible = f"brand:{quote(task['brand'])}"
+        report["token"] = scoped_token("shop", task["key"], collections=[task["collection"]], user="ann", filter=visible, expires_in=3600)
+    elif mode == "asyncio":
+        asyncio.run(run_async())
+    else:
+        run()
+except TidalError as error:
+    report.update(
+        error=type(error).__name__,
+        message=repr(error),
+        effect=error.effect,
+        accepted=error.written.accepted,
+        refused=[refusal.position for refusal in error.refused],
+        idempotency_key=error.idempotency_key,
+    )
+print(json.dumps(report))

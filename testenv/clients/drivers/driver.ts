@@ -1,0 +1,63 @@
+// Carries out one task of driver_test.go with the TypeScript client, and prints the report. The argument is the task.
+
+import { inspect } from "node:util";
+import { Client, type Signal, TidalError, quote, scopedToken } from "tidaldb";
+
+interface Task {
+  do: "write" | "follow" | "sign";
+  endpoints: string[];
+  key: string;
+  collection: string;
+  signals: number;
+  items: number;
+  misspelled: number;
+  idempotency_key: string;
+  after: string;
+  brand: string;
+}
+
+const task = JSON.parse(process.argv[2]!) as Task;
+
+function* signals(): Generator<Signal> {
+  const misspelled = task.misspelled || -1;
+  for (let i = 0; i < task.signals; i++) {
+    yield { item: `i${i % task.items}`, signal: i === misspelled ? "veiw" : "view", user: `u${i}` };
+  }
+}
+
+async function write(client: Client): Promise<object> {
+  const shop = client.collection(task.collection);
+  const start = performance.now();
+  const { accepted } = await shop.addSignals(signals(), { idempotencyKey: task.idempotency_key || undefined });
+  const seconds = (performance.now() - start) / 1000;
+  return { accepted, seconds, read: (await shop.getItem("i0"))?.signals?.view?.count };
+}
+
+async function follow(client: Client): Promise<object> {
+  const users: unknown[] = [];
+  for await (const { changes, position } of client.follow("default", { after: task.after, collection: task.collection, kind: ["signal"] })) {
+    users.push(...changes.map((change) => change.user));
+    if (users.length >= task.signals) return { users, position };
+  }
+  throw new Error("the change feed has ended");
+}
+
+async function sign(): Promise<object> {
+  const scope = { collections: [task.collection], user: "ann", filter: `brand:${quote(task.brand)}`, expiresInSeconds: 3600 };
+  return { token: await scopedToken("shop", task.key, scope) };
+}
+
+function reportOf(error: unknown): object {
+  if (!(error instanceof TidalError)) throw error;
+  return {
+    error: error.name,
+    message: inspect(error),
+    effect: error.effect,
+    accepted: error.written.accepted,
+    refused: error.refused.map((refusal) => refusal.position),
+    idempotency_key: error.idempotencyKey,
+  };
+}
+
+const client = new Client({ endpoints: task.endpoints, key: task.key, timeoutMs: 300_000 });
+console.log(JSON.stringify(await { write, follow, sign }[task.do](client).catch(reportOf)));
