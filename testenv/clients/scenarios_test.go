@@ -234,8 +234,9 @@ func (b bed) tooManyRequests(t *testing.T) {
 
 func (b bed) privateAuthority(t *testing.T) {
 	b.each(t, b.secure, api.Schema{}, func(t *testing.T, d driver, shop *collection, k task) {
+		// This task only reads. If the handshake of a write is slow, fetch cannot say that nothing was sent, so its outcome is unknown.
 		distrustful := k
-		distrustful.Authority = ""
+		distrustful.Authority, distrustful.Signals = "", 0
 		r := d.run(t, distrustful)
 		wantError(t, r, "UnreachableError", "none")
 		if !strings.Contains(r.Message, "authority") || strings.Contains(r.Message, k.Key) {

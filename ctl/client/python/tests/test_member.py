@@ -92,7 +92,9 @@ class MemberTest(unittest.TestCase):
         self.assertRaises(InvalidError, self.shop.delete_items, "123")
         self.assertRaises(ProblemError, self.shop.delete_matching, "")
         self.shop.delete_items(range(1100))
-        self.assertEqual(self.shop.delete_matching("n>=0").accepted, 1100)
+        self.assertEqual(self.shop.list_items(limit=1)["items"][0]["id"], "1100")
+        self.shop.delete_matching("n>=0")
+        self.assertEqual(self.shop.list_items()["items"], [])
 
     def test_an_invalid_record_in_a_later_batch(self):
         with self.assertRaisesRegex(ProblemError, r"\[4100\]\.weight") as raised:

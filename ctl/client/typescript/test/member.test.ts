@@ -77,7 +77,9 @@ test("batches, pages and deletions", options, async (t) => {
 
   await assert.rejects(shop.deleteMatching(""), { code: "bad_request" });
   await shop.deleteItems(items.slice(0, 1100).map((item) => item.id));
-  assert.equal((await shop.deleteMatching("n>=0")).accepted, 1100);
+  assert.equal((await shop.listItems({ limit: 1 })).items[0]?.id, "1100");
+  await shop.deleteMatching("n>=0");
+  assert.deepEqual((await shop.listItems()).items, []);
 });
 
 test("an invalid record in a later batch", options, async (t) => {
