@@ -30,9 +30,12 @@ type cache struct {
 	stamps  []uint64 // revisions, by the hash of a collection and a prefix; a collision only makes an entry be read again
 	floor   uint64   // the revision at which any term may have changed last
 	entries map[entryKey]*entry
+	runs    map[runKey]*entry
 
 	revision     uint64 // of the last commit
 	dictionaries map[dictionaryKey]*dictionary
+	// listing is a lock for the tasks that list dictionaries. The memory of a listing counts for no budget until it is finished.
+	listing chan struct{}
 }
 
 type entryKey struct {
@@ -50,7 +53,7 @@ func newCache(account *memory.Account, revision uint64) *cache {
 	stamps := 1 << bits.Len64(uint64(min(account.Share()/bytesPerStamp, maxStamps-1)))
 	return &cache{
 		account: account, stamps: make([]uint64, stamps), floor: revision, entries: map[entryKey]*entry{},
-		revision: revision, dictionaries: map[dictionaryKey]*dictionary{},
+		runs: map[runKey]*entry{}, revision: revision, dictionaries: map[dictionaryKey]*dictionary{}, listing: make(chan struct{}, 1),
 	}
 }
 
@@ -128,7 +131,11 @@ func overlaps(w state.Write) bool {
 // have been written by then. REQUIRES: account held.
 func (c *cache) touchRun(revision uint64, collection entity.CollectionID, w state.Write) {
 	c.touch(revision, collection, nil)
-	if w.Op == state.OpDelete || entity.RunIn(w.Key) == 0 {
+	if w.Op == state.OpDelete {
+		c.dropRun(runKey{collection, entity.RunIn(w.Key)})
+		return
+	}
+	if entity.RunIn(w.Key) == 0 {
 		return
 	}
 	run, err := text.OpenRun(w.Value, nil)
@@ -167,29 +174,15 @@ func (c *cache) get(revision uint64, collection entity.CollectionID, kind string
 	return e.value
 }
 
-// earlier returns the value of an entry without a prefix, also an outdated one, if it is from a view of the same index that is not
-// later than this revision; otherwise nil.
-func (c *cache) earlier(revision uint64, collection entity.CollectionID, kind string) any {
-	c.account.Lock()
-	defer c.account.Unlock()
-	if e := c.entries[entryKey{collection, kind, ""}]; e != nil && c.floor <= e.revision && e.revision <= revision {
-		return e.value
-	}
-	return nil
-}
-
-// put keeps a value from a view with this revision, which refers to so many bytes, unless it is too large. Of outdated values, it
-// keeps only the latest runs, see earlier.
+// put keeps a value from a view with this revision, which refers to so many bytes, unless it is too large or outdated.
 func (c *cache) put(revision uint64, collection entity.CollectionID, kind string, prefix []byte, value any, size int) {
 	key := entryKey{collection, kind, string(prefix)}
 	c.account.Lock()
 	defer c.account.Unlock()
-	former := c.entries[key]
-	latestRuns := kind == kindRuns && (former == nil || former.revision < revision)
-	if c.changed(collection, prefix) > revision && !latestRuns {
+	if c.changed(collection, prefix) > revision {
 		return
 	}
-	if former != nil {
+	if former := c.entries[key]; former != nil {
 		former.Drop()
 	}
 	e := &entry{c.account.NewEntry(func() { delete(c.entries, key) }), value, revision}

@@ -1,6 +1,8 @@
 package postings
 
 import (
+	"fmt"
+
 	"github.com/tidaldb/tidal/daemon/entity"
 	"github.com/tidaldb/tidal/daemon/state"
 	"github.com/tidaldb/tidal/daemon/state/memory"
@@ -10,7 +12,6 @@ import (
 // The kinds of the entries that this package makes.
 const (
 	kindRuns      = "runs"
-	kindRunEdits  = "edits of runs"
 	kindHead      = "head"
 	kindBlocks    = "blocks"
 	kindRemaining = "remaining blocks"
@@ -75,18 +76,10 @@ func (r *Cached) reader() (*Reader, error) {
 		return r.plain, nil
 	}
 
-	// While a backlog is merged, each commit outdates the entry, but hardly any of its runs.
-	stored, current := r.Recall(kindRuns, nil).(storedRuns)
-	if !current {
-		earlier, _ := r.cache.earlier(r.view.Revision(), r.collection, kindRuns).(storedRuns)
-		var err error
-		stored, err = readRuns(r.view, r.collection, earlier)
-		if err != nil {
-			return nil, err
-		}
-		r.Keep(kindRuns, nil, stored, stored.size())
+	stored, err := r.storedRuns()
+	if err != nil {
+		return nil, fmt.Errorf("read the runs of collection %d: %w", r.collection, err)
 	}
-
 	runs, err := stored.open(stored.merging)
 	if err != nil {
 		return nil, err

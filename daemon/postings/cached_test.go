@@ -75,6 +75,9 @@ func (s *shelf) usedBytes(c *cache) (used, counted int64) {
 	for _, e := range c.entries {
 		used += e.Bytes()
 	}
+	for _, e := range c.runs {
+		used += e.Bytes()
+	}
 	for _, d := range c.dictionaries {
 		used += d.entry.Bytes()
 	}

@@ -49,18 +49,9 @@ type dictionaryKey struct {
 
 // edit says what has become of a term since it was listed.
 type edit struct {
-	term  []byte
-	state termState
+	term      []byte
+	hasRecord bool
 }
-
-type termState uint8
-
-const (
-	termPresent termState = iota // It has a record, and no changes in runs.
-	termAbsent
-	termGaining // Runs add postings.
-	termLosing  // Runs only remove postings, which may be the last ones.
-)
 
 func compareEdits(a, b edit) int { return bytes.Compare(a.term, b.term) }
 
@@ -96,11 +87,7 @@ func (c *cache) noteRecord(collection entity.CollectionID, term []byte, op state
 	if len(d.committing) == 0 {
 		noted = append(noted, d)
 	}
-	e := edit{term: bytes.Clone(term), state: termPresent}
-	if op == state.OpDelete {
-		e.state = termAbsent
-	}
-	d.committing = append(d.committing, e)
+	d.committing = append(d.committing, edit{term: bytes.Clone(term), hasRecord: op != state.OpDelete})
 	return noted
 }
 
@@ -187,6 +174,11 @@ func (c *cache) startListing(keys []dictionaryKey, tasks state.Tasks) {
 	}
 
 	tasks.Start(0, func(view *state.View) {
+		if view.Turn().Lock(c.listing) != nil { // The store is being closed.
+			return
+		}
+		defer func() { <-c.listing }()
+
 		for key, d := range started {
 			// A commit is announced before a view can show it, so the view may be a moment too old.
 			if view.Revision() < began {

@@ -42,20 +42,21 @@ type storedRuns struct {
 	records [][]byte // with ascending numbers, from merging.First on
 }
 
-// readRuns returns the runs of a collection. A run never changes, so it takes those that it can from an earlier view of the same index.
-func readRuns(view *state.View, c entity.CollectionID, earlier storedRuns) (s storedRuns, err error) {
-	s.merging.First = 1
+// readMerging returns what of the runs of a collection has been merged.
+func readMerging(view *state.View, c entity.CollectionID) (entity.Merging, error) {
 	record, ok, err := view.Get(entity.AppendRunKey(nil, c, 0))
-	if ok && err == nil {
-		s.merging, err = entity.DecodeMerging(bytes.Clone(record))
+	if !ok || err != nil {
+		return entity.Merging{First: 1}, err
 	}
-	if gone := s.merging.First - earlier.merging.First; gone < uint64(len(earlier.records)) {
-		s.records = slices.Clone(earlier.records[gone:])
-	}
+	return entity.DecodeMerging(bytes.Clone(record))
+}
 
+// readRuns returns copies of the runs of a collection.
+func readRuns(view *state.View, c entity.CollectionID) (s storedRuns, err error) {
+	s.merging, err = readMerging(view, c)
 	if err == nil {
 		_, upper := entity.RunBounds(c)
-		err = view.Scan(entity.AppendRunKey(nil, c, s.merging.First+uint64(len(s.records))), upper, func(_, record []byte) error {
+		err = view.Scan(entity.AppendRunKey(nil, c, s.merging.First), upper, func(_, record []byte) error {
 			s.records = append(s.records, bytes.Clone(record))
 			return nil
 		})
@@ -64,14 +65,6 @@ func readRuns(view *state.View, c entity.CollectionID, earlier storedRuns) (s st
 		return s, fmt.Errorf("read the runs of collection %d: %w", c, err)
 	}
 	return s, nil
-}
-
-// size returns the bytes of the records.
-func (s storedRuns) size() (n int) {
-	for _, record := range s.records {
-		n += len(record)
-	}
-	return n
 }
 
 // open returns the runs without the terms that m says are merged.
@@ -112,7 +105,7 @@ type Reader struct {
 
 // NewReader returns a Reader for the postings of a collection in view.
 func NewReader(view *state.View, c entity.CollectionID) (*Reader, error) {
-	stored, err := readRuns(view, c, storedRuns{})
+	stored, err := readRuns(view, c)
 	if err != nil {
 		return nil, err
 	}
@@ -174,49 +167,101 @@ func (r *Reader) Terms(prefix []byte, do func(term []byte, head func() (text.Hea
 // Walk is Terms for a caller that can rule out terms by their beginning: if do returns a skip above 0, the other terms that begin with the
 // first skip bytes of this one are left out.
 func (r *Reader) Walk(prefix []byte, do func(term []byte, head func() (text.Head, error)) (skip int, more bool, err error)) (err error) {
-	changed, err := r.changed(prefix)
+	inRuns, err := r.runs.Begun(prefix)
 	if err != nil {
 		return err
 	}
 	it := r.view.Iter(recordBounds(r.collection, prefix))
 	defer closing.Into(&err, it)
-	stored := func() (text.Head, error) { return text.DecodeHead(it.Value()) }
-	var past []byte
-	for ok := it.First(); ok || len(changed) > 0; {
+
+	var isStored bool         // it is at the present term
+	var changes *text.Changes // of the present term; nil: it has none
+	head := func() (h text.Head, err error) {
+		if isStored {
+			h, err = text.DecodeHead(it.Value())
+		}
+		return withChanges(h, changes), err
+	}
+
+	var past, key []byte
+	for ok := it.First(); ok || inRuns.Changes() != nil; {
 		var term []byte
 		if ok {
 			_, _, term = entity.ParseIndexKey(it.Key())
 		}
-		head, next, gone := stored, ok, false
-		if len(changed) > 0 && (!ok || bytes.Compare(changed[0].Term, term) <= 0) {
-			var h text.Head
-			if next = ok && bytes.Equal(changed[0].Term, term); next {
-				if h, err = stored(); err != nil {
-					return err
-				}
-			}
-			h, term, changed = h.With(changed[0]), changed[0].Term, changed[1:]
-			head, gone = func() (text.Head, error) { return h, nil }, h.Items == 0
+		term, isStored, changes = firstOf(term, ok, inRuns.Changes())
+
+		skip, more, err := visitUnlessEmptied(term, changes, head, do)
+		if err == nil && changes != nil {
+			err = r.view.Err() // Terms that only runs have cause no read of the store, which would notice the end of the view.
 		}
-		if !gone {
-			skip, more, err := do(term, head)
-			if err != nil || !more {
-				return err
-			}
-			if skip > 0 {
-				for len(changed) > 0 && bytes.HasPrefix(changed[0].Term, term[:skip]) {
-					changed = changed[1:]
-				}
-				past = append(entity.AppendPostingKey(past[:0], r.collection, term[:skip]), 0xff)
-				ok = ok && advance(it, past)
-				continue
-			}
+		if err != nil || !more {
+			return err
 		}
-		if next {
+
+		switch {
+		case skip > 0:
+			past = appendPast(past[:0], term[:skip])
+			key = entity.AppendPostingKey(key[:0], r.collection, past)
+			ok = ok && advance(it, key)
+			err = inRuns.SkipTo(past)
+		case changes != nil:
+			err = inRuns.Next()
+		}
+		if err != nil {
+			return err
+		}
+		if skip == 0 && isStored {
 			ok = it.Next()
 		}
 	}
 	return nil
+}
+
+// firstOf returns the next term of a walk, given the next one that has a record, if there is one, and the next changes in runs, which may
+// be nil. It also returns whether that term has the record, and the changes if they are its own.
+func firstOf(recorded []byte, hasRecord bool, next *text.Changes) (term []byte, isRecorded bool, changes *text.Changes) {
+	if next == nil {
+		return recorded, hasRecord, nil
+	}
+	if !hasRecord {
+		return next.Term, false, next
+	}
+
+	order := bytes.Compare(recorded, next.Term)
+	if order < 0 {
+		return recorded, true, nil
+	}
+	return next.Term, order == 0, next
+}
+
+// visitUnlessEmptied calls visit for a term, unless its changes in runs, which may be nil, remove its last postings.
+func visitUnlessEmptied(term []byte, changes *text.Changes, head func() (text.Head, error), visit Visitor) (skip int, more bool, _ error) {
+	if changes != nil && len(changes.Added) == 0 {
+		h, err := head()
+		if err != nil || h.Items == 0 {
+			return 0, true, err
+		}
+	}
+	return visit(term, head)
+}
+
+// withChanges returns a head with the changes of a cursor, which may be nil. The result does not refer to them.
+func withChanges(h text.Head, changes *text.Changes) text.Head {
+	if changes == nil {
+		return h
+	}
+
+	own := text.Changes{Added: changes.Added}
+	if len(changes.Removed) > 0 {
+		own.Removed = slices.Clone(changes.Removed)
+	}
+	return h.With(own)
+}
+
+// appendPast appends a bound that follows all terms with a beginning, and no other term.
+func appendPast(b, beginning []byte) []byte {
+	return append(append(b, beginning...), 0xff) // No UTF-8 has this byte.
 }
 
 // advance moves it to the first key from key on, and reports whether there is one. A few steps are cheaper than a seek, and usually enough.
@@ -230,18 +275,4 @@ func advance(it *state.Iter, key []byte) bool {
 		}
 	}
 	return bytes.Compare(it.Key(), key) >= 0 || it.SeekGE(key)
-}
-
-// changed returns what runs do to the terms that begin with prefix, in order.
-func (r *Reader) changed(prefix []byte) (all []text.Changes, err error) {
-	for c, err := range r.runs.From(prefix) {
-		if err != nil {
-			return nil, err
-		}
-		if !bytes.HasPrefix(c.Term, prefix) {
-			break
-		}
-		all = append(all, text.Changes{Term: c.Term, Added: slices.Clone(c.Added), Removed: slices.Clone(c.Removed)})
-	}
-	return all, nil
 }

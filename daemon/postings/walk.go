@@ -45,11 +45,15 @@ func (r *Cached) Walk(prefix []byte, visit Visitor) (err error) {
 		return r.walkStore(key, prefix, visit)
 	}
 
-	inRuns, err := r.editsOfRuns([]byte(key.prefix))
+	plain, err := r.reader()
 	if err != nil {
 		return err
 	}
-	w := memoryWalk{reader: r, prefix: prefix, listed: stored.seek(prefix), edits: mergeEdits(withPrefix(edits, prefix), withPrefix(inRuns, prefix))}
+	inRuns, err := plain.runs.Begun(prefix)
+	if err != nil {
+		return err
+	}
+	w := memoryWalk{reader: r, prefix: prefix, listed: stored.seek(prefix), edits: withPrefix(edits, prefix), inRuns: inRuns}
 	defer closing.Into(&err, &w)
 	return w.run(visit)
 }
@@ -85,26 +89,6 @@ func (r *Cached) walkStore(key dictionaryKey, prefix []byte, visit Visitor) erro
 	return err
 }
 
-// editsOfRuns returns what the runs do to the terms with an initial.
-func (r *Cached) editsOfRuns(initial []byte) ([]edit, error) {
-	return Remember(r, kindRunEdits, initial, func() (edits []edit, size int, err error) {
-		plain, err := r.reader()
-		if err != nil {
-			return nil, 0, err
-		}
-
-		changed, err := plain.changed(initial)
-		for _, c := range changed {
-			e := edit{term: bytes.Clone(c.Term), state: termLosing}
-			if len(c.Added) > 0 {
-				e.state = termGaining
-			}
-			edits = append(edits, e)
-		}
-		return edits, editBytes * len(edits), err
-	})
-}
-
 // withPrefix returns the edits of the terms that begin with prefix.
 func withPrefix(edits []edit, prefix []byte) []edit {
 	first, _ := slices.BinarySearchFunc(edits, edit{term: prefix}, compareEdits)
@@ -120,16 +104,22 @@ func leading(edits []edit, prefix []byte) int {
 	return sort.Search(len(edits), func(i int) bool { return !bytes.HasPrefix(edits[i].term, prefix) })
 }
 
-// memoryWalk visits the terms of a listing that begin with a prefix, as edits have changed them.
+// memoryWalk visits the terms of a listing that begin with a prefix, as edits and runs have changed them.
 type memoryWalk struct {
 	reader *Cached
 	prefix []byte
-	listed *listingCursor
-	edits  []edit // those that follow the present term
 
-	present edit
-	records *state.Iter // nil: no head has been read
-	key     []byte      // scratch
+	// None of these is before the present term.
+	listed *listingCursor
+	edits  []edit
+	inRuns *text.ChangesCursor
+
+	term      []byte        // the present one
+	hasRecord bool          // of that term
+	changes   *text.Changes // likewise; nil: it has none
+
+	records   *state.Iter // nil: no head has been read
+	key, past []byte      // scratch
 }
 
 func (w *memoryWalk) run(visit Visitor) error {
@@ -138,63 +128,79 @@ func (w *memoryWalk) run(visit Visitor) error {
 		if steps%checkedSteps == 0 && w.reader.view.Err() != nil {
 			return w.reader.view.Err()
 		}
-		exists, err := w.exists()
-		if err != nil {
-			return err
-		}
 
-		skip, more := 0, true
-		if exists {
-			skip, more, err = visit(w.present.term, head)
-		}
+		skip, more, err := visitUnlessEmptied(w.term, w.changes, head, visit)
 		if err != nil || !more {
 			return err
 		}
-		w.pass(skip)
+		if err := w.pass(skip); err != nil {
+			return err
+		}
 	}
 	return nil
 }
 
 // next makes the lowest of the remaining terms the present one, and reports whether there is one.
 func (w *memoryWalk) next() bool {
-	hasListed := !w.listed.ended && bytes.HasPrefix(w.listed.term, w.prefix)
-	if len(w.edits) > 0 && (!hasListed || bytes.Compare(w.edits[0].term, w.listed.term) <= 0) {
-		w.present, w.edits = w.edits[0], w.edits[1:]
-		return true
-	}
-	w.present = edit{term: w.listed.term, state: termPresent}
-	return hasListed
+	recorded, ok := w.nextRecorded()
+	w.term, w.hasRecord, w.changes = firstOf(recorded, ok, w.inRuns.Changes())
+	return w.hasRecord || w.changes != nil
 }
 
-// pass moves beyond the present term and, if skip is above 0, beyond those that begin with so many of its bytes.
-func (w *memoryWalk) pass(skip int) {
-	term := w.present.term
-	if skip > 0 {
-		w.edits = w.edits[leading(w.edits, term[:skip]):]
+// nextRecorded returns the lowest of the remaining terms that has a record, if there is one.
+func (w *memoryWalk) nextRecorded() (term []byte, ok bool) {
+	for {
+		hasListed := !w.listed.ended && bytes.HasPrefix(w.listed.term, w.prefix)
+		if len(w.edits) == 0 || hasListed && bytes.Compare(w.listed.term, w.edits[0].term) < 0 {
+			return w.listed.term, hasListed
+		}
+		if w.edits[0].hasRecord {
+			return w.edits[0].term, true
+		}
+		w.passRecorded(w.edits[0].term)
 	}
-	switch {
-	case w.listed.ended:
-	case skip > 0 && bytes.HasPrefix(w.listed.term, term[:skip]):
-		w.listed.skip(skip)
-	case bytes.Equal(w.listed.term, term):
+}
+
+// passRecorded moves the listing and the edits beyond a term that neither has passed, and before which neither is.
+func (w *memoryWalk) passRecorded(term []byte) {
+	if len(w.edits) > 0 && bytes.Equal(w.edits[0].term, term) {
+		w.edits = w.edits[1:]
+	}
+	if !w.listed.ended && bytes.Equal(w.listed.term, term) {
 		w.listed.next()
 	}
 }
 
-// exists reports whether items have the present term.
-func (w *memoryWalk) exists() (bool, error) {
-	if w.present.state != termLosing {
-		return w.present.state != termAbsent, nil
+// pass moves beyond the present term and, if skip is above 0, beyond those that begin with so many of its bytes.
+func (w *memoryWalk) pass(skip int) error {
+	if skip == 0 {
+		w.passRecorded(w.term)
+		if w.changes == nil {
+			return nil
+		}
+		return w.inRuns.Next()
 	}
-	h, err := w.head()
-	return h.Items > 0, err
+
+	// The listing moves last, because the term may be in its memory.
+	beginning := w.term[:skip]
+	w.edits = w.edits[leading(w.edits, beginning):]
+	if next := w.inRuns.Changes(); next != nil && bytes.HasPrefix(next.Term, beginning) {
+		w.past = appendPast(w.past[:0], beginning)
+		if err := w.inRuns.SkipTo(w.past); err != nil {
+			return err
+		}
+	}
+	if !w.listed.ended && bytes.HasPrefix(w.listed.term, beginning) {
+		w.listed.skip(skip)
+	}
+	return nil
 }
 
-// head returns the head of the present term. That of a term without changes in runs is its record, and records are read in order.
+// head returns the head of the present term. Records are read in order.
 func (w *memoryWalk) head() (text.Head, error) {
-	r, term := w.reader, w.present.term
-	if w.present.state != termPresent {
-		return r.Head(term)
+	r, term := w.reader, w.term
+	if !w.hasRecord {
+		return withChanges(text.Head{}, w.changes), nil
 	}
 	if h, known := r.Recall(kindHead, term).(text.Head); known { // Most words begin only their own term, which was just looked up.
 		return h, nil
@@ -208,7 +214,8 @@ func (w *memoryWalk) head() (text.Head, error) {
 	if err != nil {
 		return text.Head{}, err
 	}
-	return text.DecodeHead(record)
+	h, err := text.DecodeHead(record)
+	return withChanges(h, w.changes), err
 }
 
 // Close ends the walk.

@@ -18,6 +18,9 @@ const (
 	mergeTerms = 256
 	// mergeCalls is the number of calls of Merge after which a backlog of any size is merged.
 	mergeCalls = 128
+	// mergeBytes is how many bytes of new runs may be written until a backlog of any size is merged. The runs are in memory, and without
+	// this bound items with many rare words would leave mergeCalls large ones behind each merge.
+	mergeBytes = 4 << 20
 )
 
 // Backlog is how urgent it is to merge the runs of a collection. Merging takes about as long for many runs as for a few, because
@@ -52,6 +55,7 @@ type Writer struct {
 	collection entity.CollectionID
 	runs       text.Runs // with ascending numbers, from merging.First on
 	merging    entity.Merging
+	appended   int // the bytes of the runs since the last call of Merge
 }
 
 // NewWriter returns a Writer for a collection without postings.
@@ -61,7 +65,7 @@ func NewWriter(c entity.CollectionID) *Writer {
 
 // LoadWriter returns a Writer for the postings of a collection in view.
 func LoadWriter(view *state.View, c entity.CollectionID) (*Writer, error) {
-	stored, err := readRuns(view, c, storedRuns{})
+	stored, err := readRuns(view, c)
 	if err != nil {
 		return nil, err
 	}
@@ -87,12 +91,15 @@ func (w *Writer) Append(b *state.Batch, d *text.Deltas) error {
 	}
 	b.Set(entity.AppendRunKey(nil, w.collection, w.merging.First+uint64(len(w.runs))), record)
 	w.runs = append(w.runs, run)
+	w.appended += len(record)
 	return nil
 }
 
 // Merge merges the next terms of runs, unless the backlog is below least. After the last term it deletes them. store is in the state before b,
 // and Merge is called only once for a batch.
 func (w *Writer) Merge(store *state.Store, b *state.Batch, least Backlog) (err error) {
+	appended := w.appended
+	w.appended = 0
 	if w.Backlog() < max(least, BacklogSmall) {
 		return nil
 	}
@@ -100,7 +107,7 @@ func (w *Writer) Merge(store *state.Store, b *state.Batch, least Backlog) (err e
 		w.merging.Last = w.merging.First + uint64(len(w.runs)) - 1
 	}
 	merged := int(w.merging.Last + 1 - w.merging.First)
-	left := mergeTerms + w.runs[:merged].Entries()/mergeCalls // the runs have at most as many terms as entries
+	left := termsToMerge(w.runs[:merged].Entries(), appended)
 	m := merger{store: store, batch: b, collection: w.collection}
 	defer func() { err = errors.Join(err, m.close()) }()
 	for changes, err := range w.runs[:merged].From(w.merging.From) {
@@ -123,6 +130,13 @@ func (w *Writer) Merge(store *state.Store, b *state.Batch, least Backlog) (err e
 	w.runs, w.merging = slices.Clone(w.runs[merged:]), entity.Merging{First: w.merging.Last + 1}
 	b.Set(entity.AppendRunKey(nil, w.collection, 0), w.merging.Append(nil))
 	return nil
+}
+
+// termsToMerge returns how many terms a call of Merge takes from runs with so many entries, after a batch has appended so many bytes. The
+// runs have at most as many terms as entries.
+func termsToMerge(entries, appended int) int {
+	keepingUp := int(int64(entries) * int64(appended) / mergeBytes)
+	return mergeTerms + max(entries/mergeCalls, keepingUp)
 }
 
 // blockPostings is how many postings a block gets when it is written first. It may grow to twice as many.

@@ -298,43 +298,14 @@ func (c *runCursor) precedes(o *runCursor) bool {
 // From returns the changes of all terms from term on, in order; none of terms that have not changed in the end. They are valid until the next ones. An error ends them.
 func (all Runs) From(term []byte) iter.Seq2[Changes, error] {
 	return func(yield func(Changes, error) bool) {
-		heap := make([]*runCursor, 0, len(all)) // the lowest term is at the root
-		for i := range all {
-			rest, err := all[i].since(term)
-			if err == nil && len(rest) > 0 {
-				c := &runCursor{run: i, rest: rest}
-				err = c.advance()
-				heap = append(heap, c)
-			}
-			if err != nil {
-				yield(Changes{}, err)
+		c, err := all.cursor(term, nil)
+		for ; err == nil && c.Changes() != nil; err = c.Next() {
+			if !yield(*c.Changes(), nil) {
 				return
 			}
 		}
-		for i := len(heap)/2 - 1; i >= 0; i-- {
-			sinkCursor(heap, i)
-		}
-		var c Changes
-		for len(heap) > 0 {
-			c = Changes{heap[0].term, c.Added[:0], c.Removed[:0]}
-			for len(heap) > 0 && bytes.Equal(heap[0].term, c.Term) {
-				root := heap[0]
-				err := c.add(root.runEntry)
-				if err == nil && len(root.rest) > 0 {
-					err = root.advance()
-				} else {
-					heap[0] = heap[len(heap)-1]
-					heap = heap[:len(heap)-1]
-				}
-				if err != nil {
-					yield(Changes{}, err)
-					return
-				}
-				sinkCursor(heap, 0)
-			}
-			if c.settle(); len(c.Added)+len(c.Removed) > 0 && !yield(c, nil) {
-				return
-			}
+		if err != nil {
+			yield(Changes{}, err)
 		}
 	}
 }

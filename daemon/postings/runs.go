@@ -1,0 +1,127 @@
+package postings
+
+import (
+	"bytes"
+	"errors"
+	"fmt"
+
+	"github.com/tidaldb/tidal/daemon/closing"
+	"github.com/tidaldb/tidal/daemon/entity"
+	"github.com/tidaldb/tidal/daemon/state"
+)
+
+// This file shares the runs among the readers of a store. Each run is an entry of its own: together they may be larger than an entry may
+// be, and while a backlog is merged, each commit changes which runs there are, but never a run.
+
+type runKey struct {
+	collection entity.CollectionID
+	number     uint64
+}
+
+// runSpan says which runs a view has.
+type runSpan struct {
+	merging entity.Merging
+	count   int // from merging.First on
+}
+
+func readRunSpan(view *state.View, c entity.CollectionID) (span runSpan, err error) {
+	span.merging, err = readMerging(view, c)
+	if err != nil {
+		return span, err
+	}
+
+	_, upper := entity.RunBounds(c)
+	it := view.Iter(entity.AppendRunKey(nil, c, span.merging.First), upper)
+	defer closing.Into(&err, it)
+	if it.Last() {
+		span.count = int(entity.RunIn(it.Key()) + 1 - span.merging.First)
+	}
+	return span, nil
+}
+
+// storedRuns returns the runs of the view, and copies only those from the store that no other reader has.
+func (r *Cached) storedRuns() (_ storedRuns, err error) {
+	span, err := Remember(r, kindRuns, nil, func() (runSpan, int, error) {
+		span, err := readRunSpan(r.view, r.collection)
+		return span, len(span.merging.From), err
+	})
+	if err != nil {
+		return storedRuns{}, err
+	}
+
+	first := runKey{r.collection, span.merging.First}
+	stored := storedRuns{merging: span.merging, records: make([][]byte, span.count)}
+	if r.cache.recallRuns(r.view.Revision(), first, stored.records) {
+		return stored, nil
+	}
+
+	it := r.view.Iter(entity.RunBounds(r.collection))
+	defer closing.Into(&err, it)
+	for i := range stored.records {
+		if stored.records[i] != nil {
+			continue
+		}
+
+		run := runKey{r.collection, first.number + uint64(i)}
+		key := entity.AppendRunKey(nil, run.collection, run.number)
+		if !it.SeekGE(key) || !bytes.Equal(it.Key(), key) {
+			return storedRuns{}, errors.Join(it.Error(), fmt.Errorf("run %d is missing", run.number))
+		}
+		record := bytes.Clone(it.Value())
+		if err := it.Error(); err != nil {
+			return storedRuns{}, err
+		}
+		stored.records[i] = r.cache.shareRun(r.view.Revision(), run, record)
+	}
+	return stored, nil
+}
+
+// recallRuns fills records with the runs from first on that are in memory, for a view with this revision. It reports whether all are.
+func (c *cache) recallRuns(revision uint64, first runKey, records [][]byte) (all bool) {
+	c.account.Lock()
+	defer c.account.Unlock()
+
+	all = true
+	for i := range records {
+		records[i] = c.run(revision, runKey{first.collection, first.number + uint64(i)})
+		all = all && records[i] != nil
+	}
+	return all
+}
+
+// run returns a run of the view with this revision; nil: it is not in memory. REQUIRES: account held.
+func (c *cache) run(revision uint64, key runKey) []byte {
+	// Only a deleted range can give a number to another run.
+	e := c.runs[key]
+	if e == nil || c.floor > min(e.revision, revision) {
+		return nil
+	}
+	e.Touch()
+	return e.value.([]byte)
+}
+
+// shareRun offers a run from a view with this revision to later readers. It returns the copy to use, which is that of another reader if
+// that was faster.
+func (c *cache) shareRun(revision uint64, key runKey, record []byte) []byte {
+	c.account.Lock()
+	defer c.account.Unlock()
+	if shared := c.run(revision, key); shared != nil {
+		return shared
+	}
+	if c.floor > revision {
+		return record
+	}
+
+	c.dropRun(key)
+	e := &entry{c.account.NewEntry(func() { delete(c.runs, key) }), record, revision}
+	c.runs[key] = e
+	e.Resize(int64(entryBytes + cap(record)))
+	return record
+}
+
+// dropRun removes a run from memory, if it is there. REQUIRES: account held.
+func (c *cache) dropRun(key runKey) {
+	if e := c.runs[key]; e != nil {
+		e.Drop()
+	}
+}
