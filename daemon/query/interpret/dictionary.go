@@ -24,6 +24,8 @@ type dictionary struct {
 	spaced    []spacing            // of all words of the text
 	derived   map[string]text.Head // by Term.Term
 	truncated []string
+
+	writingApart map[spacedItem]bool // the results of writesApart for open spacings
 }
 
 func newDictionary(index *corpus.Index) *dictionary {

@@ -2,6 +2,7 @@ package interpret
 
 import (
 	"regexp"
+	"slices"
 	"strings"
 
 	"github.com/tidaldb/tidal/daemon/api"
@@ -16,9 +17,6 @@ const (
 	// maxSpacedItems bounds the items that are read. Further ones count because they have the parts anywhere.
 	maxSpacedItems = 2000
 )
-
-// times is what stands between two measures: a unit, if any, and the sign.
-const times = `\s*(?:\pL{1,6}\.?|["'′″])?\s*[x×*]\s*`
 
 // The digits that make one number with the beginning or the end of a word, as in 1.5v and m8x1.25.
 var (
@@ -100,25 +98,6 @@ func (w spacing) isTimes(i int) bool {
 	return w.parts[i] == "x" && i > 0 && (i < len(w.parts)-1 || w.open)
 }
 
-// pattern returns an expression for the texts in lower case that have the parts in order. The 2 of "1/2" or "1.2" is no 2.
-func (w spacing) pattern() *regexp.Regexp {
-	parts, pattern := w.parts, `(?:^|[^\pL\d./]|(?:^|\D)[./])`+regexp.QuoteMeta(w.before)
-	for i, part := range parts {
-		switch {
-		case w.isTimes(i):
-			pattern += times
-		case i == 0 || w.isTimes(i-1):
-			pattern += part
-		default:
-			pattern += `[\s.-]*` + part
-		}
-	}
-	if !w.open {
-		pattern += regexp.QuoteMeta(w.after) + `(?:$|[^\pL\d./]|[./](?:$|\D))`
-	}
-	return regexp.MustCompile(pattern) // The parts are letters or digits.
-}
-
 // havingSpaced returns a new set of the items that have the parts of a word.
 func (d *dictionary) havingSpaced(w spacing) (text.Set, error) {
 	items, err := d.havingParts(w)
@@ -126,7 +105,7 @@ func (d *dictionary) havingSpaced(w spacing) (text.Set, error) {
 		return items, err
 	}
 
-	pattern, read := w.pattern(), 0
+	read := 0
 	for n := range items.All() {
 		read++
 		if read > maxSpacedItems && w.open { // A beginning says too little for that.
@@ -137,20 +116,57 @@ func (d *dictionary) havingSpaced(w spacing) (text.Set, error) {
 		if read > maxSpacedItems {
 			break
 		}
-		attrs, err := d.index.Attrs(n)
+
+		inOrder, err := d.writesApart(n, w)
 		if err != nil {
 			return nil, err
-		}
-
-		inOrder := false
-		for value := range d.schema.Texts(attrs) {
-			inOrder = inOrder || pattern.MatchString(strings.ToLower(value))
 		}
 		if !inOrder {
 			items.Delete(n)
 		}
 	}
 	return items, nil
+}
+
+// spacedItem is an item with a spacing.
+type spacedItem struct {
+	number              uint32
+	term, before, after string
+}
+
+func (w spacing) of(number uint32) spacedItem { return spacedItem{number, w.term, w.before, w.after} }
+
+// writesApart reports whether a text of an item has the parts of a word in order. Errors: those of the store.
+//
+// Finding the texts of an item costs more than searching them, and the last word usually needs the same items for its open spacing. So
+// that is searched at once.
+func (d *dictionary) writesApart(number uint32, w spacing) (bool, error) {
+	if inOrder, isKnown := d.writingApart[w.of(number)]; isKnown {
+		return inOrder, nil
+	}
+	attrs, err := d.index.Attrs(number)
+	if err != nil {
+		return false, err
+	}
+
+	twin := slices.IndexFunc(d.spaced, func(other spacing) bool { return other.open && !w.open && slices.Equal(other.parts, w.parts) })
+	inOrder, twinInOrder := false, false
+	for value := range d.schema.Texts(attrs) {
+		lower := strings.ToLower(value)
+		inOrder = inOrder || w.isIn(lower)
+		twinInOrder = twinInOrder || twin >= 0 && d.spaced[twin].isIn(lower)
+		if inOrder && (twinInOrder || twin < 0) {
+			break
+		}
+	}
+
+	if twin >= 0 {
+		if d.writingApart == nil {
+			d.writingApart = map[spacedItem]bool{}
+		}
+		d.writingApart[d.spaced[twin].of(number)] = twinInOrder
+	}
+	return inOrder, nil
 }
 
 // havingParts returns a new set of the items that have the parts of a word anywhere.
