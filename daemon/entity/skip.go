@@ -97,15 +97,19 @@ func valueEnd(b []byte) int {
 
 // stringEnd returns the length of the string with which b begins; 0: it does not end.
 func stringEnd(b []byte) int {
+	const denseBytes = 4
+	isDense := true
 	for end := 1; end < len(b); {
-		// Most strings are short, and in others one escape is soon followed by the next.
-		for short := min(len(b), end+shortBytes); end < short; end++ {
+		// Most strings are short, and in JSON within JSON one escaped quote is soon followed by the next.
+		for short := min(len(b), end+shortBytes); isDense && end < short; end++ {
 			switch b[end] {
 			case '"':
 				return end + 1
 			case '\\':
 				end++
-				short = min(len(b), end+shortBytes)
+				if end < len(b) && b[end] == '"' {
+					short = min(len(b), end+shortBytes)
+				}
 			}
 		}
 
@@ -114,6 +118,7 @@ func stringEnd(b []byte) int {
 			return 0
 		}
 		end += quote + 1
+		isDense = quote < denseBytes
 
 		backslashes := 0
 		for b[end-2-backslashes] == '\\' {
