@@ -1,6 +1,7 @@
 package text
 
 import (
+	"cmp"
 	"encoding/binary"
 	"math/bits"
 )
@@ -22,8 +23,9 @@ func (s *short) bytes() []byte { return s[:s[len(s)-1]] }
 // known is a cache of the terms of words, because a stemmer needs a hundred times as long as a lookup. The cache is two-way set-associative:
 // a lookup reads one line of the processor's cache, and the garbage collector reads nothing. The zero known is empty.
 type known struct {
-	sets  []knownSet
-	added int // since sets was made
+	sets     []knownSet
+	added    int // since sets was made
+	mostSets int // a power of two; 0: maxKnownSets
 }
 
 // knownSet has two words. The first one was used last.
@@ -53,8 +55,10 @@ func (k *known) add(word, term string) {
 	if !w.set(word) || !t.set(term) {
 		return
 	}
-	if k.added++; k.added > len(k.sets) && len(k.sets) < maxKnownSets {
-		k.sets, k.added = make([]knownSet, min(max(8*len(k.sets), minKnownSets), maxKnownSets)), 0
+	most := cmp.Or(k.mostSets, maxKnownSets)
+	if k.added++; k.added > len(k.sets) && len(k.sets) < most {
+		k.sets = make([]knownSet, min(max(8*len(k.sets), minKnownSets), most))
+		k.added = 0
 	}
 	set := k.setOf(&w)
 	set[1] = set[0]

@@ -84,6 +84,8 @@ type Analyzer struct {
 	env     *snowballstem.Env
 	known   known
 	fold    []byte // scratch
+
+	language string // only if it is borrowed
 }
 
 // NewAnalyzer returns an Analyzer of Version1 for a language, one of Languages.

@@ -34,8 +34,14 @@ func Open(view *state.View, schema *entity.Collection) *Corpus {
 	return &Corpus{Items: Items{View: view, Schema: schema}, Columns: columns.Open(view, schema)}
 }
 
-// Close ends the use of all sets. If a read of the columns has failed, it replaces *err.
-func (c *Corpus) Close(err *error) { c.Columns.Close(err) }
+// Close ends the use of all sets, and of the analyzer. If a read of the columns has failed, it replaces *err.
+func (c *Corpus) Close(err *error) {
+	c.Columns.Close(err)
+	if c.analyzer != nil {
+		c.analyzer.Release()
+		c.analyzer = nil
+	}
+}
 
 // NewSet returns an empty set of items that is valid until Close.
 func (c *Corpus) NewSet() text.Set { return c.Columns.NewSet() }
@@ -79,10 +85,10 @@ func (c *Corpus) AllPostings() (_ *postings.Cached, err error) {
 	return c.postings, err
 }
 
-// Analyzer returns the analyzer of the collection.
+// Analyzer returns the analyzer of the collection, which is valid until Close.
 func (c *Corpus) Analyzer() *text.Analyzer {
 	if c.analyzer == nil {
-		c.analyzer = c.Schema.Analyzer()
+		c.analyzer = text.BorrowAnalyzer(c.Schema.Searched().Language, c.Schema.Analysis)
 	}
 	return c.analyzer
 }
