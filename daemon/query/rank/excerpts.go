@@ -51,7 +51,8 @@ func (c clue) isIn(s []byte) bool { return bytes.Contains(s, c.lower) || bytes.C
 type lead struct {
 	pair          pairs
 	sought, other clue
-	isFirst       bool // sought belongs to the first word
+	isFirst       bool     // sought belongs to the first word
+	spellings     []needle // of sought
 }
 
 // leadsOf returns the leads for the words of a search that have these clues, the most selective first.
@@ -62,9 +63,15 @@ func leadsOf(clues []clue) (leads []lead) {
 			l.sought, l.other = l.other, l.sought
 			l.isFirst = false
 		}
-		if len(l.sought.lower) >= leastClueBytes {
-			leads = append(leads, l)
+		if len(l.sought.lower) < leastClueBytes {
+			continue
 		}
+
+		l.spellings = []needle{needleOf(l.sought.lower)}
+		if !bytes.Equal(l.sought.upper, l.sought.lower) {
+			l.spellings = append(l.spellings, needleOf(l.sought.upper))
+		}
+		leads = append(leads, l)
 	}
 
 	length := func(l lead) int { return len(l.sought.lower) + len(l.other.lower) }
@@ -75,14 +82,14 @@ func leadsOf(clues []clue) (leads []lead) {
 // readExcerpts notes the wanted pairs in a text as JSON stores it. It gives up at the first one that the item lacks, because each pair
 // takes a pass over the text, and a part of a phrase adds little to a score.
 func (m *orderMeter) readExcerpts(stored []byte, wanted pairs) {
-	for _, l := range m.leads {
+	for i := range m.leads {
+		l := &m.leads[i]
 		if wanted&l.pair == 0 {
 			continue
 		}
 
-		m.readAround(stored, l.sought.lower, l)
-		if !bytes.Equal(l.sought.upper, l.sought.lower) {
-			m.readAround(stored, l.sought.upper, l)
+		for _, sought := range l.spellings {
+			m.readAround(stored, sought, l)
 		}
 		if m.found.next&l.pair == 0 {
 			return
@@ -91,21 +98,15 @@ func (m *orderMeter) readExcerpts(stored []byte, wanted pairs) {
 }
 
 // readAround reads the excerpts in which one spelling of the sought clue is near the other clue, until the pair is perfect.
-func (m *orderMeter) readAround(stored, sought []byte, l lead) {
-	rarest := rarestIn(sought)
-	for at, excerpts := rarest, 0; at < len(stored) && m.found.typed&l.pair == 0 && excerpts < mostExcerpts; at++ {
-		next := bytes.IndexByte(stored[at:], sought[rarest])
+func (m *orderMeter) readAround(stored []byte, sought needle, l *lead) {
+	for at, excerpts := 0, 0; m.found.typed&l.pair == 0 && excerpts < mostExcerpts; at++ {
+		next := sought.indexIn(stored[at:])
 		if next < 0 {
 			return
 		}
 		at += next
 
-		from := at - rarest
-		if !bytes.HasPrefix(stored[from:], sought) {
-			continue
-		}
-
-		to := from + len(sought)
+		from, to := at, at+len(sought.text)
 		if l.isFirst {
 			to = min(to+nearBytes, len(stored))
 		} else {
@@ -116,29 +117,6 @@ func (m *orderMeter) readAround(stored, sought []byte, l lead) {
 			excerpts++
 		}
 	}
-}
-
-// rarestIn returns the place of the byte of s that texts probably have least often. A scan for that byte stops in vain most seldom.
-func rarestIn(s []byte) (rarest int) {
-	const byFrequency = "etaoinsrlhdcumfpgwybvkxjqz"
-
-	// Beyond ASCII, the first byte of a character is the same for most of its alphabet.
-	rarity := func(b byte) int {
-		if b >= utf8.RuneSelf && utf8.RuneStart(b) {
-			return 0
-		}
-		if place := strings.IndexByte(byFrequency, b|0x20); place >= 0 {
-			return place
-		}
-		return len(byFrequency) / 2
-	}
-
-	for i, b := range s {
-		if rarity(b) > rarity(s[rarest]) {
-			rarest = i
-		}
-	}
-	return rarest
 }
 
 // excerptOf returns the text of a range of stored bytes, with the rest of the words at its ends.

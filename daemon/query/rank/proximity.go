@@ -149,7 +149,8 @@ func (r *relevance) withProximity(scores Scores, w Window) (best []candidate, fr
 	best, standings, contenders := r.withContenders(byText, w)
 	reads := maxContenders
 	if r.index.Shards != nil && w.Cutoff == nil && len(standings) > 0 {
-		front, reads = &Front{Standings: standings}, w.Places+spareReads
+		front = &Front{Standings: standings}
+		reads = w.Places + spareReads
 	}
 	if !r.anyIsOnPage(best[:contenders], w) {
 		return best, front, nil

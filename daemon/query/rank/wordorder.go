@@ -86,11 +86,13 @@ type wordUse struct {
 
 func newOrderMeter(schema *entity.Collection, analyzer *text.Analyzer, q *interpret.Query) *orderMeter {
 	m := &orderMeter{schema: schema, analyzer: analyzer, lexer: interpret.NewLexer(schema, analyzer), refined: q.Refined}
-	m.terms, m.known = map[string]termUse{}, map[string]wordUse{}
+	m.terms = map[string]termUse{}
+	m.known = map[string]wordUse{}
 	if q.Refined && schema.Analysis >= text.Version3 && !schema.Links {
 		withLinks := *schema
 		withLinks.Links = true
-		m.schema, m.hasLinks = &withLinks, true
+		m.schema = &withLinks
+		m.hasLinks = true
 	}
 	for b := utf8.RuneSelf; b < len(m.seconds); b++ {
 		m.seconds[b] = math.MaxUint32
@@ -214,7 +216,8 @@ func (m *orderMeter) read(value string, omitsLinks bool, wanted pairs) {
 			return
 		}
 		if last != 0 && hasWord(value[at:from]) {
-			last, lastTyped = 0, 0
+			last = 0
+			lastTyped = 0
 		}
 
 		field := value[from:to]
@@ -237,7 +240,11 @@ func (m *orderMeter) read(value string, omitsLinks bool, wanted pairs) {
 			if both := here.typed & (lastTyped << 1); both != 0 && !endsClause(value[min(lastEnd, from+start):from+start]) {
 				m.found.typed |= pairs(both)
 			}
-			seen, last, lastTyped, lastEnd = seen|here.matches, here.matches, here.typed, from+end
+
+			seen |= here.matches
+			last = here.matches
+			lastTyped = here.typed
+			lastEnd = from + end
 		}
 		at = to
 	}
@@ -259,7 +266,8 @@ func endsClause(gap string) bool {
 func (m *orderMeter) spelledBy(word string, matched uint64) (spelled uint64) {
 	for ; matched != 0; matched &= matched - 1 {
 		i := bits.TrailingZeros64(matched)
-		typed, written := m.typed[i], word
+		typed := m.typed[i]
+		written := word
 		if i == len(m.typed)-1 {
 			written = word[:min(len(word), len(typed))]
 		}
@@ -278,7 +286,8 @@ func (m *orderMeter) nextField(s string, start int) (from, to int) {
 			continue
 		}
 
-		from, to = start+strings.LastIndexByte(s[start:at], ' ')+1, len(s)
+		from = start + strings.LastIndexByte(s[start:at], ' ') + 1
+		to = len(s)
 		if length := strings.IndexByte(s[at:], ' '); length >= 0 {
 			to = at + length
 		}

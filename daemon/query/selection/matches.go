@@ -60,7 +60,9 @@ func countingTiers(c *corpus.Corpus, words []list.Word) Tiers {
 	second := c.NewSet()
 	words[1].AddTo(second)
 	for i, a := range first {
-		first[i], second[i] = a|second[i], a&second[i]
+		b := second[i]
+		first[i] = a | b
+		second[i] = a & b
 	}
 	t := Tiers{Any: first, Several: second, All: second}
 	if len(words) == 2 {
@@ -140,7 +142,8 @@ func newMatches(index *corpus.Index, q *interpret.Query, visible Tiers, s *Selec
 	}
 
 	m := &Matches{Tiers: t, Complete: t.All.Len(), Set: t.All, Leading: t.All, index: index, query: q, visible: visible}
-	m.Items, m.Count = m.Complete, m.Complete
+	m.Items = m.Complete
+	m.Count = m.Complete
 	if !t.isOne() {
 		m.Items = t.Any.Len()
 	}
@@ -200,7 +203,9 @@ func (m *Matches) Unanticipated(t Tiers) Tiers {
 // with returns m with another Set, whose items have a grade. See Relaxation.
 func (m *Matches) with(items text.Set, grade, unfiltered int) *Matches {
 	relaxed := *m
-	relaxed.Set, relaxed.Count, relaxed.Complete = items, items.Len(), 0
+	relaxed.Set = items
+	relaxed.Count = items.Len()
+	relaxed.Complete = 0
 	relaxed.Relaxed = Relaxation{Selected: grade, Unfiltered: unfiltered}
 	if relaxed.Count > 0 {
 		relaxed.Relaxed.Dropped = lacking(m.index.Corpus, m.query, items, false)
