@@ -46,8 +46,19 @@ func (w Word) isBest(i int, number, score uint32) bool {
 		if j == i {
 			continue
 		}
-		if weight, ok := c.List.Find(number); ok && (c.Scores[weight] > score || c.Scores[weight] == score && j < i) {
-			return false
+
+		// Of equal scores, that of the earlier clause counts.
+		least := score
+		if j > i {
+			least++
+		}
+		for _, s := range c.List.segments {
+			if c.Scores[s.ceiling] < least {
+				continue
+			}
+			if weight, ok := s.find(number); ok && c.Scores[weight] >= least {
+				return false
+			}
 		}
 	}
 	return true
