@@ -13,7 +13,7 @@ import (
 
 const (
 	// recordBytes is the memory of a record besides its key and value.
-	recordBytes = 184
+	recordBytes = 232
 	// stripes is the number of groups of keys for which the last write is remembered.
 	stripes = 1024
 )
@@ -63,6 +63,8 @@ func isKept(key []byte) bool { return len(key) > 0 && slices.Contains(recordTabl
 type records struct {
 	account *memory.Account // guards the rest
 	byKey   map[string]*record
+	// byNumber has those of the items among them that Columns.Item has read.
+	byNumber map[itemNumber]*record
 	// floor is the revision at which any key may have been written last. Earlier records are outdated, and stay until they are
 	// evicted, because removing all of them would delay the commit.
 	floor uint64
@@ -77,10 +79,13 @@ type record struct {
 	entry memory.Entry
 	value []byte // nil: the key is absent
 	since uint64 // views from this revision on have the value
+
+	key    string
+	number itemNumber // zero: it is not in byNumber
 }
 
 func newRecords(account *memory.Account, revision uint64) *records {
-	return &records{account: account, byKey: map[string]*record{}, floor: revision, seed: maphash.MakeSeed()}
+	return &records{account: account, byKey: map[string]*record{}, byNumber: map[itemNumber]*record{}, floor: revision, seed: maphash.MakeSeed()}
 }
 
 func (s *records) stripe(key []byte) *uint64 { return &s.written[maphash.Bytes(s.seed, key)%stripes] }
@@ -89,11 +94,16 @@ func (s *records) get(key []byte, revision uint64) (value []byte, ok bool) {
 	s.account.Lock()
 	defer s.account.Unlock()
 	r := s.byKey[string(key)]
-	if r == nil || revision < r.since || r.since < s.floor {
+	if !s.holds(r, revision) {
 		return nil, false
 	}
 	r.entry.Touch()
 	return slices.Clip(r.value), true
+}
+
+// holds reports whether a record, which may be nil, has the value of the view with a revision. REQUIRES: account held.
+func (s *records) holds(r *record, revision uint64) bool {
+	return r != nil && s.floor <= r.since && r.since <= revision
 }
 
 // add keeps the value that a view has, unless a later commit may have written its key.
@@ -105,9 +115,14 @@ func (s *records) add(key, value []byte, revision uint64) {
 		return
 	}
 	s.drop(key)
-	name := string(key)
-	r := &record{entry: s.account.NewEntry(func() { delete(s.byKey, name) }), value: value, since: since}
-	s.byKey[name] = r
+	r := &record{value: value, since: since, key: string(key)}
+	r.entry = s.account.NewEntry(func() {
+		delete(s.byKey, r.key)
+		if s.byNumber[r.number] == r {
+			delete(s.byNumber, r.number)
+		}
+	})
+	s.byKey[r.key] = r
 	r.entry.Resize(int64(recordBytes + len(key) + cap(value))) // an allocation is up to a sixth larger than an embedding
 }
 

@@ -95,8 +95,21 @@ func (c *Corpus) Analyzer() *text.Analyzer {
 
 // Attrs returns the attributes of the item with a number; nil: it is deleted. The caller must not change them. Errors: those of the store.
 func (c *Corpus) Attrs(number uint32) ([]byte, error) {
-	item, _, err := c.Item(c.Columns.ID(number))
+	_, item, _, err := c.ItemAt(number)
 	return item.Attrs, err
+}
+
+// ItemAt is Item for the item with a number, and also returns its id.
+func (c *Corpus) ItemAt(number uint32) (id string, _ entity.Item, exists bool, _ error) {
+	id, record, err := c.Columns.Item(number)
+	if err != nil || record == nil {
+		return id, entity.Item{}, false, err
+	}
+	item, err := entity.DecodeItem(record)
+	if err != nil {
+		return id, entity.Item{}, false, fmt.Errorf("read item %q: %w", id, err)
+	}
+	return id, item, true, nil
 }
 
 // Numbered returns a new set of the items with these ids, as far as they exist and have numbers. Errors: those of the store.

@@ -49,7 +49,7 @@ func fill[T any](c *corpus.Corpus, ranking rank.Ranking, r Request, complete fun
 	for i := 0; i < len(ranking.Entries) && len(page.Items) < r.Limit && examined < r.Scan; i++ {
 		x := &ranking.Entries[i]
 		item, skipped := rank.Item{ID: x.ID, Score: x.Score, Mass: x.Mass}, len(page.Items) < r.Skip && r.Diversity == Diversity{}
-		if item.ID == "" && (!skipped || r.Shown.Len() > 0) {
+		if item.ID == "" && r.Shown.Len() > 0 {
 			item.ID = c.Columns.ID(x.Number)
 		}
 		if r.Shown.Has(item.ID) {
@@ -59,7 +59,7 @@ func fill[T any](c *corpus.Corpus, ranking rank.Ranking, r Request, complete fun
 
 		examined++
 		if !skipped {
-			taken, err := read(c, &item, shares)
+			taken, err := read(c, x.Number, &item, shares)
 			if err != nil {
 				return page, err
 			}
@@ -83,9 +83,15 @@ func fill[T any](c *corpus.Corpus, ranking rank.Ranking, r Request, complete fun
 	return page, nil
 }
 
-// read gives an item its attributes, and reports whether its shares leave room for it.
-func read(c *corpus.Corpus, item *rank.Item, shares Shares) (taken bool, _ error) {
-	stored, exists, err := c.Item(item.ID)
+// read gives the item with a number its attributes, and its id if it lacks that. It reports whether its shares leave room for it.
+func read(c *corpus.Corpus, number uint32, item *rank.Item, shares Shares) (taken bool, err error) {
+	var stored entity.Item
+	var exists bool
+	if item.ID == "" {
+		item.ID, stored, exists, err = c.ItemAt(number)
+	} else {
+		stored, exists, err = c.Item(item.ID)
+	}
 	if err == nil && !exists {
 		err = fmt.Errorf("rank of an item %q that is not there", item.ID)
 	}

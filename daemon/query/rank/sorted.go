@@ -72,10 +72,11 @@ func sorted(c *corpus.Corpus, items text.Set, keys Sort, w Window, scores scorer
 			continue
 		}
 		entries[i] = scores.entry(x.number)
-		entries[i].ID = x.name()
+		entries[i].ID = x.id
 		if trends == nil {
 			continue
 		}
+		entries[i].ID = x.name()
 		if err := trends.score(&entries[i]); err != nil {
 			return Ranking{}, err
 		}
