@@ -55,6 +55,7 @@ type member struct {
 
 	addr, metricsAddr string
 	env               []string         // further variables of its processes
+	key               string           // that its requests have; empty: none
 	process           *process.Process // nil: it does not run
 	running           Build            // of the last process
 }
@@ -138,6 +139,9 @@ func (m *member) fetch(method, url string, body []byte) ([]byte, error) {
 	}
 	request.Header.Set("Content-Type", "application/json")
 	request.Header.Set("Tidal-Timeout-Ms", "60000")
+	if m.key != "" {
+		request.Header.Set("Authorization", "Bearer "+m.key)
+	}
 	response, err := m.client.Do(request)
 	if err != nil {
 		return nil, err

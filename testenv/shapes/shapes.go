@@ -37,6 +37,7 @@ var All = []Shape{
 	{"nested_lists", 8000, "history.days", nestedList},
 	{"lists_of_objects", 1500, "variants.size", listOfObjects},
 	{"long_texts", 60_000, "body", longText},
+	{"hashes", 6000, "codes", hashes},
 	{"similar_texts", 60_000, "link", similarText},
 	{"similar_texts_in_lists", 5000, "mixed", similarTextInList},
 	{"deep_nesting", 3000, strings.Repeat("a.", depth) + "ann", deepNesting},
@@ -130,6 +131,24 @@ func prose(d draw, bytes int) string {
 }
 
 func longText(d draw) object { return object{"body": prose(d, d.size)} }
+
+// hashes has a text whose words are in no other item: a third are hexadecimal hashes, and the others codes of twelve letters.
+func hashes(d draw) object {
+	var text strings.Builder
+	for text.Len() < d.size {
+		for range 2 {
+			for range 12 {
+				text.WriteByte(byte('a' + d.IntN(codeLetters)))
+			}
+			text.WriteByte(' ')
+		}
+		fmt.Fprintf(&text, "%016x%016x ", d.Uint64(), d.Uint64())
+	}
+	return object{"codes": text.String()[:d.size], "serial": fmt.Sprint("s", d.item)}
+}
+
+// codeLetters is how many letters, from "a" on, the codes of hashes have.
+const codeLetters = 16
 
 // similarText differs from item to item only at its end.
 func similarText(d draw) object {
