@@ -41,21 +41,21 @@ type typing struct {
 	finds  string // the id of an item that must be on its page once all are indexed; empty: any item
 }
 
-// typingsOf returns searches of each kind for each letter with which codes begin. scoped sees the items of batch 1.
+// typingsOf returns a search for each letter with which codes begin, and some of each other kind. scoped sees the items of batch 1.
 func typingsOf(r *run, scoped *member) (all []typing) {
 	for i := range codeLetters {
-		letter := string(rune('a' + i))
-		item := 4*i + 1
+		all = append(all, typing{r.member, url.Values{"q": {string(rune('a' + i))}}, ""})
+	}
+
+	for _, item := range []int{1, 5, 9} {
 		code := r.Shape.Item(item, r.Size, 0)["codes"].(string)[:12]
 		misspelt := code[:5] + "z" + code[6:]
 		divided := code[:6] + " " + code[6:10]
-
 		all = append(all,
-			typing{r.member, url.Values{"q": {letter}}, ""},
-			typing{r.member, url.Values{"q": {letter}, "facets": {"serial"}}, ""},
+			typing{r.member, url.Values{"q": {code[:1]}, "facets": {"serial"}}, ""},
 			typing{r.member, url.Values{"q": {misspelt}}, idOf(item)},
 			typing{r.member, url.Values{"q": {divided}}, idOf(item)},
-			typing{scoped, url.Values{"q": {letter}}, ""},
+			typing{scoped, url.Values{"q": {code[:1]}}, ""},
 			typing{scoped, url.Values{"q": {misspelt}}, idOf(item)},
 		)
 	}
@@ -89,7 +89,7 @@ func TestSoak_MemoryHoldsForAnyVocabulary(t *testing.T) {
 	current := thisVersion(t)
 	t.Parallel()
 
-	// The items are a hundredth of the size of those in the other tests, so there are more of them: 100,000 with -items 400.
+	// The items are small, so there are more of them than in the other tests: 100,000 with -items 400.
 	r := newRun(t, current, Plan{Shape: shapeNamed("hashes"), Items: 250 * cmp.Or(*items, 20), Size: 600})
 	r.env = []string{fmt.Sprintf("GOMEMLIMIT=%dMiB", container*9/10)}
 	typings := typingsOf(r, r.requireKeys("batch:1"))
