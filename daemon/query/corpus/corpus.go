@@ -34,8 +34,14 @@ func Open(view *state.View, schema *entity.Collection) *Corpus {
 	return &Corpus{Items: Items{View: view, Schema: schema}, Columns: columns.Open(view, schema)}
 }
 
-// Close ends the use of all sets. If a read of the columns has failed, it replaces *err.
-func (c *Corpus) Close(err *error) { c.Columns.Close(err) }
+// Close ends the use of all sets, and of the analyzer. If a read of the columns has failed, it replaces *err.
+func (c *Corpus) Close(err *error) {
+	c.Columns.Close(err)
+	if c.analyzer != nil {
+		c.analyzer.Release()
+		c.analyzer = nil
+	}
+}
 
 // NewSet returns an empty set of items that is valid until Close.
 func (c *Corpus) NewSet() text.Set { return c.Columns.NewSet() }
@@ -79,18 +85,31 @@ func (c *Corpus) AllPostings() (_ *postings.Cached, err error) {
 	return c.postings, err
 }
 
-// Analyzer returns the analyzer of the collection.
+// Analyzer returns the analyzer of the collection, which is valid until Close.
 func (c *Corpus) Analyzer() *text.Analyzer {
 	if c.analyzer == nil {
-		c.analyzer = c.Schema.Analyzer()
+		c.analyzer = text.BorrowAnalyzer(c.Schema.Searched().Language, c.Schema.Analysis)
 	}
 	return c.analyzer
 }
 
 // Attrs returns the attributes of the item with a number; nil: it is deleted. The caller must not change them. Errors: those of the store.
 func (c *Corpus) Attrs(number uint32) ([]byte, error) {
-	item, _, err := c.Item(c.Columns.ID(number))
+	_, item, _, err := c.ItemAt(number)
 	return item.Attrs, err
+}
+
+// ItemAt is Item for the item with a number, and also returns its id.
+func (c *Corpus) ItemAt(number uint32) (id string, _ entity.Item, exists bool, _ error) {
+	id, record, err := c.Columns.Item(number)
+	if err != nil || record == nil {
+		return id, entity.Item{}, false, err
+	}
+	item, err := entity.DecodeItem(record)
+	if err != nil {
+		return id, entity.Item{}, false, fmt.Errorf("read item %q: %w", id, err)
+	}
+	return id, item, true, nil
 }
 
 // Numbered returns a new set of the items with these ids, as far as they exist and have numbers. Errors: those of the store.
