@@ -51,6 +51,21 @@ class RetriesTest(unittest.TestCase):
         self.addCleanup(mock.patch.stopall)
         return Client("http://a,http://b/prefix/", KEY + "\n", transport=httpx.MockTransport(respond))
 
+    def test_a_table_is_not_taken_for_the_names_of_its_columns(self):
+        class DataFrame:
+            columns = ("id",)
+
+            def __iter__(self):
+                return iter(self.columns)
+
+        with self.assertRaisesRegex(InvalidError, "got a DataFrame"):
+            self.client(ok()).collection().delete_items(DataFrame())
+        self.assertEqual(self.requests, [])
+
+    def test_a_refusal_that_names_no_record_gives_the_records_of_its_request(self):
+        with self.assertRaisesRegex(ProblemError, "the records 4096 to 4999"):
+            self.client(ok(), problem(413, "too_large")).collection().add_signals([VIEW] * 5000)
+
     def test_the_error_says_whether_a_write_has_taken_effect(self):
         page = httpx.Response(502, html=f"<p>Bearer {KEY}</p>")
         for script, kind, effect in [

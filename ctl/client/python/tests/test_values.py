@@ -29,6 +29,7 @@ class ValuesTest(unittest.TestCase):
             (UUID(int=1), '"00000000-0000-0000-0000-000000000001"'),
             ([np.float32(19.99), np.float64(0.5), np.int64(7), np.bool_(True), np.str_("é")], '[19.99,0.5,7,true,"é"]'),
             (np.array([[0.5], [1]], dtype=np.float32), "[[0.5],[1.0]]"),
+            (np.array([9.9], dtype=np.float32), "[9.9]"),
             (MappingProxyType({"tags": {"b", "a"}, "colour": Colour.RED}), '{"tags":["a","b"],"colour":"red"}'),
         ]:
             with self.subTest(want):
@@ -58,6 +59,7 @@ class ValuesTest(unittest.TestCase):
 
     def test_quote(self):
         self.assertEqual([quote(value) for value in ('a"\\', True, Decimal("1.50"))], ['"a\\"\\\\"', '"true"', '"1.50"'])
+        self.assertEqual({quote(value) for value in (5, 5.0, np.float32(5), Decimal("5.0"))}, {'"5"'})
         self.assertRaises(InvalidError, quote, None)
 
     def test_parameters_follow_their_table(self):

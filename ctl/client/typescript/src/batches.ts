@@ -165,8 +165,14 @@ class BatchedWrite {
 
 /** Returns the error with the position of the invalid record in the whole call. A member counts from the start of the batch. */
 function renumbered(error: ProblemError, batch: Entry[]): ProblemError {
-  const { field, detail } = error.problem;
-  if (field === undefined) return error;
+  const { field, detail, status } = error.problem;
+  if (field === undefined || !/^\[\d+\]/.test(field)) {
+    const blamesRecord = [400, 413].includes(status) && batch.length > 1;
+    if (!blamesRecord) return error;
+
+    const range = `the request had the records ${batch[0]!.position} to ${batch.at(-1)!.position}`;
+    return new ProblemError({ ...error.problem, detail: `${detail}; ${range}` });
+  }
 
   const inCall = field.replace(/^\[(\d+)\]/, (_, i: string) => `[${batch[Number(i)]?.position ?? i}]`);
   return new ProblemError({ ...error.problem, field: inCall, detail: detail.replace(field, () => inCall) });

@@ -1,6 +1,7 @@
 import { type Kind, type Records, fieldsOf, inCollection, writeAll } from "./batches.js";
 import type { CallOptions, Connection } from "./connection.js";
 import { InvalidError, ProblemError, type Written, withProgress } from "./errors.js";
+import { signalOf } from "./options.js";
 import { Ranking, pages } from "./ranking.js";
 import * as tables from "./tables.js";
 import type { Attrs, CollectionAnswer, Embedding, Id, ItemAnswer, ItemList, ListParams, ReadParams, Schema, Signal, UserHistory, UserParams } from "./types.js";
@@ -59,25 +60,25 @@ export class Collection<T = Attrs> extends Ranking<T> {
     const { half_life = defaultSettings.half_life, signals = defaultSettings.signals } = settings;
     const body = toJSON({ ...settings, half_life, signals }, "settings");
     const headers = { "If-None-Match": "*" };
-    await this.#connection.write({ method: "PUT", path: this.#settingsPath(), query, body, headers, settledBy: ["precondition_failed"] }, options.signal);
+    await this.#connection.write({ method: "PUT", path: this.#settingsPath(), query, body, headers, settledBy: ["precondition_failed"] }, signalOf(options));
   }
 
   /** Reads the settings. */
   async settings(parameters: ReadParams = {}, options: CallOptions = {}): Promise<CollectionAnswer> {
-    return this.#connection.read("GET", this.#settingsPath(), tables.read, parameters, options.signal);
+    return this.#connection.read("GET", this.#settingsPath(), tables.read, parameters, signalOf(options));
   }
 
   /** Changes the settings that patch names, and returns all settings. */
   async patchSettings(patch: { [Name in keyof Schema]?: unknown }, options: CallOptions = {}): Promise<CollectionAnswer> {
     const request = { method: "PATCH", path: this.#settingsPath(), query: [], body: toJSON(patch, "patch") };
-    const { body } = await this.#connection.write(request, options.signal);
+    const { body } = await this.#connection.write(request, signalOf(options));
     return body as unknown as CollectionAnswer;
   }
 
   /** Deletes the collection with all its data, if it exists. The key needs the role operate. */
   async drop(options: CallOptions = {}): Promise<void> {
     const request = { method: "DELETE", path: this.#settingsPath(), query: [], settledBy: ["not_found", "unknown_collection"] };
-    await this.#connection.write(request, options.signal);
+    await this.#connection.write(request, signalOf(options));
   }
 
   /** Creates any number of items, or replaces their attributes. */
@@ -102,12 +103,12 @@ export class Collection<T = Attrs> extends Ranking<T> {
   /** Changes the attributes that patch names; null removes one. */
   async patchItem(id: Id, patch: { [Name in keyof T]?: T[Name] | Partial<T[Name]> | null }, options: ConditionalOptions = {}): Promise<Written> {
     const body = `{"attrs":${toJSON(patch, "patch")}}`;
-    return this.#writeOne({ method: "PATCH", path: `/items/${segment(id, "id")}`, query: [nested], body }, options);
+    return this.#writeOne({ method: "PATCH", path: `/items/${segment(id, "id")}`, query: [nested], body }, options, "ifVersion");
   }
 
   /** Deletes an item with its signals and its embedding, if it exists. */
   async deleteItem(id: Id, options: ConditionalOptions = {}): Promise<Written> {
-    return this.#writeOne({ method: "DELETE", path: `/items/${segment(id, "id")}`, query: [] }, options);
+    return this.#writeOne({ method: "DELETE", path: `/items/${segment(id, "id")}`, query: [] }, options, "ifVersion");
   }
 
   /** Deletes any number of items by their ids. */
@@ -119,12 +120,13 @@ export class Collection<T = Attrs> extends Ranking<T> {
 
   /** Deletes all items that match a filter. The count in the result lacks the items of a request whose response was lost. */
   async deleteMatching(filter: string, options: CallOptions = {}): Promise<Written> {
+    const signal = signalOf(options);
     let written: Written = { index: 0, accepted: 0 };
     let next: unknown;
     try {
       do {
         const deletion = toJSON({ collection: this.name, filter, next }, "deletion");
-        const { index, body } = await this.#connection.write({ method: "POST", path: "/deletions", query: [quorum], body: deletion }, options.signal);
+        const { index, body } = await this.#connection.write({ method: "POST", path: "/deletions", query: [quorum], body: deletion }, signal);
         written = { index: Math.max(written.index, index), accepted: written.accepted + (body.deleted as number) };
         next = body.next;
       } while (next);
@@ -183,8 +185,8 @@ export class Collection<T = Attrs> extends Ranking<T> {
     return `/collections/${segment(this.name, "collection")}`;
   }
 
-  #get<A>(path: string, table: Table, parameters: object, options: CallOptions): Promise<A> {
-    return this.#connection.read("GET", path, table, { ...parameters, collection: this.name }, options.signal);
+  async #get<A>(path: string, table: Table, parameters: object, options: CallOptions): Promise<A> {
+    return this.#connection.read("GET", path, table, { ...parameters, collection: this.name }, signalOf(options));
   }
 
   #kind(name: string, path: string): Kind {
@@ -192,10 +194,12 @@ export class Collection<T = Attrs> extends Ranking<T> {
   }
 
   async #writeAll(kind: Kind, records: Records<unknown>, options: WriteOptions): Promise<Written> {
-    return writeAll(this.#connection, kind, records, keyOf(options), options.signal);
+    return writeAll(this.#connection, kind, records, keyOf(options), signalOf(options, "idempotencyKey"));
   }
 
-  async #writeOne(request: Request, options: ConditionalOptions): Promise<Written> {
+  /** further names the options that the call takes beside those of every write. */
+  async #writeOne(request: Request, options: ConditionalOptions, ...further: string[]): Promise<Written> {
+    const signal = signalOf(options, "idempotencyKey", ...further);
     const key = keyOf(options);
     const headers: Record<string, string> = { "Idempotency-Key": key };
     const query: Query = [...request.query, quorum, ["collection", this.name]];
@@ -205,7 +209,7 @@ export class Collection<T = Attrs> extends Ranking<T> {
     }
 
     try {
-      const { index } = await this.#connection.write({ ...request, query, headers }, options.signal);
+      const { index } = await this.#connection.write({ ...request, query, headers }, signal);
       return { index, accepted: 1 };
     } catch (error) {
       throw withProgress(error, { index: 0, accepted: 0 }, [], key);

@@ -3,6 +3,7 @@
 import { type Kind, type Records, inCollection, writeAll } from "./batches.js";
 import { type CallOptions, Connection, type ConnectionOptions, type Credentials } from "./connection.js";
 import { InvalidError, type Written } from "./errors.js";
+import { checkOptions, connectionOptions, signalOf } from "./options.js";
 import { Ranking } from "./ranking.js";
 import type { Attrs, Id, Signal } from "./types.js";
 import { toId } from "./values.js";
@@ -17,8 +18,8 @@ export { quote } from "./values.js";
 export interface PageClientOptions extends ConnectionOptions {
   /** A scoped token, or a function that fetches one from your backend. It is called for the first request, and when the token has expired. */
   token: string | (() => string | Promise<string>);
-  /** The default is "default". */
-  collection?: string | undefined;
+  /** The default is "default". undefined is refused, so that an unset variable does not choose that one. */
+  collection?: string;
 }
 
 // A request with a token has at most this many records.
@@ -64,8 +65,9 @@ export class PageClient<T = Attrs> extends Ranking<T> {
   readonly #connection: Connection;
 
   constructor(options: PageClientOptions) {
+    checkOptions(options, [...connectionOptions, "token", "collection"]);
     const connection = new Connection(options, credentialsOf(options.token), true);
-    super(connection, toId(options.collection ?? "default", "collection"));
+    super(connection, toId("collection" in options ? options.collection : "default", "collection"));
     this.#connection = connection;
   }
 
@@ -84,13 +86,13 @@ export class PageClient<T = Attrs> extends Ranking<T> {
     return this.#write("hides", "/hardnegs", [{ item, op: "unhide" }], options);
   }
 
-  #write(name: string, path: string, records: Records<unknown>, options: CallOptions): Promise<Written> {
+  async #write(name: string, path: string, records: Records<unknown>, options: CallOptions): Promise<Written> {
     // Equal records must have the same JSON, whatever the order of their fields and the type of their id.
     const shape = (record: unknown): unknown => {
       const { item, signal, ...others } = inCollection(record, this.name);
       return { item: toId(item, "item"), signal, ...others };
     };
     const kind: Kind = { name, path, query: [quorum], most: mostRecords, shape, distinct: true };
-    return writeAll(this.#connection, kind, records, undefined, options.signal); // A token may not send an idempotency key.
+    return writeAll(this.#connection, kind, records, undefined, signalOf(options)); // A token may not send an idempotency key.
   }
 }

@@ -185,3 +185,30 @@ test("a page takes no key, renews its token once, and sends what a token may", a
 
   await assert.rejects(new PageClient({ ...scripted(expired).options, token: () => "eyJx.x.x" }).feed(), /unauthorized/);
 });
+
+test("an unknown option is refused before anything is sent", async () => {
+  const { client, shop, options, requests } = scripted(ok());
+  const page = new PageClient({ ...options, token: "eyJx.x.x" });
+  const calls = {
+    dryRun: (misspelled: object) => shop.deleteMatching("a:b", misspelled),
+    idempotency_key: (misspelled: object) => shop.addSignals([view], misspelled),
+    if_version: (misspelled: object) => shop.patchItem("a", {}, misspelled),
+    ifVersion: (misspelled: object) => shop.putItems([{ id: "a" }], misspelled),
+    idempotencyKey: (misspelled: object) => page.addSignals([view], misspelled),
+    limit: (misspelled: object) => shop.search("a", {}, misspelled),
+  };
+  for (const [name, call] of Object.entries(calls)) {
+    await assert.rejects(call({ [name]: "1" }), new RegExp(`${name}: is not an option here`));
+  }
+  assert.equal(requests.length, 0);
+
+  const unset = undefined as unknown as string;
+  assert.throws(() => new Client({ ...options, ...{ apiKey: key } }), /apiKey: is not an option here/);
+  assert.throws(() => client.collection(unset), InvalidError);
+  assert.throws(() => new PageClient({ ...options, token: "eyJx.x.x", collection: unset }), InvalidError);
+});
+
+test("a refusal that names no record gives the records of its request", async () => {
+  const { shop } = scripted(ok(), problem(413, "too_large"));
+  await assert.rejects(shop.addSignals(Array.from({ length: 5000 }, () => view)), /the records 4096 to 4999/);
+});

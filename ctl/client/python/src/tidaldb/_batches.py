@@ -4,13 +4,13 @@ import re
 from collections.abc import Callable, Iterator, Mapping
 from contextlib import contextmanager
 from dataclasses import dataclass
-from typing import Any
+from typing import Any, cast
 
 from ._calls import MAX_BODY_BYTES, NESTED, QUORUM, Calls, idempotency_key_or_new, note_progress
 from ._errors import InvalidError, ProblemError, RefusedError, TidalError
 from ._results import Refusal, Written
 from ._retry import Call
-from ._values import to_id, to_json
+from ._values import is_float_array, to_id, to_json
 from ._wire import Query, Request
 
 
@@ -47,8 +47,11 @@ def _shape_record(record: Any, collection: str) -> dict[str, Any]:
 
 def _shape_embedding(record: Any, collection: str) -> object:
     fields = _shape_record(record, collection)
-    if isinstance(fields.get("vector"), Iterator | range):
-        fields["vector"] = list(fields["vector"])
+    vector = fields.get("vector")
+    if isinstance(vector, Iterator | range):
+        fields["vector"] = list(vector)
+    elif is_float_array(vector):  # A member rounds these to 32 bits again, so their shortest digits are not worth finding.
+        fields["vector"] = cast(Any, vector).tolist()
     return fields
 
 
@@ -70,6 +73,8 @@ class BatchedWrite:
         # A loop over either would succeed, and take its letters or its keys for records.
         if isinstance(records, str | bytes | Mapping):
             raise InvalidError(f"{kind.name}: expected a list or another iterable, got one {type(records).__name__}")
+        if hasattr(records, "columns"):  # A loop over a table of pandas would take the names of its columns.
+            raise InvalidError(f'{kind.name}: got a {type(records).__name__}; pass its to_dict("records"), or one column of ids')
 
         self._calls = calls
         self._kind = kind
@@ -148,19 +153,22 @@ class BatchedWrite:
         try:
             response = yield from self._calls.write(request)
         except ProblemError as error:
-            raise _renumbered(error, first) from None
+            raise _renumbered(error, first, len(records)) from None
 
         refused = response.body.get("refused") or []
         self._refused += [Refusal(first + r["record"], records[r["record"]], r["code"], r["detail"]) for r in refused]
         self._written = Written(max(self._written.index, response.index), self._written.accepted + len(records) - len(refused))
 
 
-def _renumbered(error: ProblemError, first: int) -> ProblemError:
+def _renumbered(error: ProblemError, first: int, count: int) -> ProblemError:
     """Returns the error with the position of the invalid record in the whole call. A member counts from the start of the batch."""
     problem = error.problem.copy()
     field = problem.get("field", "")
     renumbered = re.sub(r"^\[(\d+)\]", lambda found: f"[{first + int(found[1])}]", field)
+    blames_record = problem["status"] in (400, 413) and count > 1
     if renumbered != field:
         problem["field"] = renumbered
         problem["detail"] = problem["detail"].replace(field, renumbered, 1)
+    elif blames_record and not field.startswith("["):
+        problem["detail"] += f"; the request had the records {first} to {first + count - 1}"
     return ProblemError(problem)

@@ -33,6 +33,8 @@ def _plain(value: Any) -> Any:
         return sorted(value, key=str)  # A repetition in another process must have the same body.
     if hasattr(value, "tolist"):
         return _plain_array(value)
+    if type(value).__name__ == "NAType":
+        raise ValueError("NA is not a value; use None for a missing value")
     raise TypeError(f"a value of the type {type(value).__name__} cannot be written as JSON")
 
 
@@ -45,9 +47,14 @@ def _plain_array(value: Any) -> Any:
         if (value != value).any():
             raise ValueError("NaT is not a time; use None")
         return value.astype(str).tolist()
-    if kind == "f" and value.ndim == 0:
-        return float(str(value))  # float32(19.99) stays 19.99, so that a filter for that price finds it.
+    if is_float_array(value):  # float32(19.99) stays 19.99, so that a filter for that price finds it.
+        return value.astype(str).astype(float).tolist()
     return value.tolist()
+
+
+def is_float_array(value: object) -> bool:
+    """Reports whether a value is an array or a scalar of floats, of numpy or of a library that imitates it."""
+    return getattr(getattr(value, "dtype", None), "kind", None) == "f"
 
 
 _encode = json.JSONEncoder(ensure_ascii=False, allow_nan=False, check_circular=False, separators=(",", ":"), default=_plain).encode
@@ -125,14 +132,20 @@ def to_text(value: object, field: str) -> str:
     return to_text(_converted(value, field), field)
 
 
-def to_id(value: object, field: str) -> str:
-    """Returns an id as text. As in the body of a request, 7, 7.0 and "7" are the same id."""
+def _without_fraction(value: object, field: str) -> object:
+    """Returns the digits of a whole float or Decimal, and any other value as it is. pandas turns a column of ids into floats."""
     if hasattr(value, "tolist"):
         value = _converted(value, field)
     is_exact_float = isinstance(value, float) and value.is_integer() and abs(value) < 2**53
     is_whole_decimal = isinstance(value, Decimal) and value.is_finite() and value == value.to_integral_value()
     if is_exact_float or is_whole_decimal:
-        value = f"{value:.0f}"
+        return f"{value:.0f}"
+    return value
+
+
+def to_id(value: object, field: str) -> str:
+    """Returns an id as text. As in the body of a request, 7, 7.0 and "7" are the same id."""
+    value = _without_fraction(value, field)
     if isinstance(value, bool | float | Decimal):
         raise InvalidError(f"{field}: {value} is not an id; use a string or an integer")
 
@@ -148,5 +161,6 @@ def quote(value: object) -> str:
 
     For example: f"studio:{quote(studio)}, released>={quote(date(1990, 1, 1))}"
     """
-    text = to_text(value, "the value of a filter")
+    field = "the value of a filter"
+    text = to_text(_without_fraction(value, field), field)
     return '"' + text.replace("\\", "\\\\").replace('"', '\\"') + '"'
