@@ -44,7 +44,7 @@ func TestLimits_ShardQueryFits(t *testing.T) {
 	words := slices.Repeat([][]query.DictionaryTerm{slices.Repeat([]query.DictionaryTerm{term}, 100)}, query.MaxWords)
 	q := ShardQuery{
 		Tops:   make([]ShardTop, shard.MaxCount),
-		Search: &query.SearchRequest{Text: strings.Repeat("<", 64<<10), Vector: make([]byte, 4*api.MaxDimension), Common: &query.Statistics{Words: words}},
+		Search: &query.SearchRequest{Text: strings.Repeat("<", 64<<10), Vector: make([]byte, 4*api.MaxDimension), Round: query.Round{Common: &query.Statistics{Words: words}}},
 	}
 	if size := jsonBytes(t, q); size > MaxShardQueryBytes || MaxShardQueryBytes > peer.MaxMessageBytes/2 {
 		t.Errorf("the query has %d bytes, its route accepts %d, and a message %d", size, MaxShardQueryBytes, peer.MaxMessageBytes)

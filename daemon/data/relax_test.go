@@ -187,7 +187,7 @@ func TestSearch_DescribesTheItemsWithTheWordsOfTheBest(t *testing.T) {
 				}
 			}
 
-			r := query.SearchRequest{Text: strings.Join(typed, " "), Limit: 100, Facets: []string{"year"}, Weighted: true}
+			r := query.SearchRequest{Text: strings.Join(typed, " "), Limit: 100, Facets: []string{"year"}, Switches: query.Switches{Weighted: true}}
 			r.Filter, _ = filter.Parse(fmt.Sprintf("year:%d..", minYear))
 			for _, r.Collection = range []string{"whole", "parts"} {
 				p.checkDescription(t, r, want)

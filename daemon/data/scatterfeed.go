@@ -130,7 +130,8 @@ func likeShards(x *scatter, req FeedRequest, interactions bool) (out query.Ranki
 	for i, n := range common.Counts {
 		words[i].Items = n
 	}
-	r := query.SearchRequest{Limit: query.FusedItems, User: req.User, Filter: req.Filter, Without: slices.Concat(req.Like, req.Without), Unseen: !req.Seen, Common: &common}
+	r := query.SearchRequest{Limit: query.FusedItems, User: req.User, Filter: req.Filter, Without: slices.Concat(req.Like, req.Without), Unseen: !req.Seen}
+	r.Common = &common
 	var texts, near []query.Hit
 	r.Alike = query.Rarest(words, common.Stats)
 	if len(r.Alike) > 0 {

@@ -113,7 +113,7 @@ type ShardQuery struct {
 	Traits []string             `json:"traits,omitempty"` // items that others are to be like
 	Search *query.SearchRequest `json:"search,omitempty"`
 
-	// Whole, Weighted and Refined belong to Words, and are as in a query.SearchRequest.
+	// Whole, Weighted and Refined belong to Words, and are as in a query.SearchRequest and its Switches.
 	Whole    string `json:"whole,omitempty"`
 	Weighted bool   `json:"weighted,omitempty"`
 	Refined  bool   `json:"refined,omitempty"`
@@ -434,7 +434,7 @@ func readShard(view *state.View, c entity.Collection, q ShardQuery, top ShardTop
 	case q.Latest:
 		out.Latest, err = pointerTo(query.LatestOf(view, c))
 	case q.Words != nil:
-		r := query.SearchRequest{Text: *q.Words, Whole: q.Whole, Weighted: q.Weighted, Refined: q.Refined}
+		r := query.SearchRequest{Text: *q.Words, Whole: q.Whole, Switches: query.Switches{Weighted: q.Weighted, Refined: q.Refined}}
 		out.Statistics, err = pointerTo(query.StatisticsOf(view, c, q.Scope, r.Input(&c)))
 	case q.Terms != nil:
 		out.Statistics, err = pointerTo(query.CountsOf(view, c, q.Scope, q.Terms))

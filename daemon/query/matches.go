@@ -15,10 +15,10 @@ type chosen struct {
 // choose decides which of the items that were found are the matches. It is the one place at which a selection depends on scores: if no
 // item has all words, the best item says which words count. The window is that of the order by relevance.
 func (s search) choose(found *selection.Matches, w rank.Window) (out chosen, err error) {
-	switch {
-	case !s.Stepwise:
+	switch s.mode.fallback {
+	case toAnyWord:
 		return chosen{Matches: found.WithAnyWord()}, nil
-	case s.Input(s.index.Schema).Unweighted:
+	case toMostWords:
 		out.Matches, err = found.WithMostWords(s.AllWords)
 		return out, err
 	}
@@ -53,7 +53,7 @@ func (s search) choose(found *selection.Matches, w rank.Window) (out chosen, err
 		bests.Unfiltered = rank.Score(s.index, q, found.Unanticipated(unfiltered), rank.Window{}).Best
 	}
 
-	if s.Common != nil { // Another shard may have better items.
+	if s.inShard() { // Another shard may have better items.
 		out.proposed = &bests
 	} else if bests.Selected.Score > 0 {
 		out.Matches = found.WithWordsOf(bests)

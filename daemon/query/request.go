@@ -7,71 +7,66 @@ import (
 	"strings"
 
 	"github.com/tidaldb/tidal/daemon/api"
-	"github.com/tidaldb/tidal/daemon/entity"
 	"github.com/tidaldb/tidal/daemon/filter"
 )
 
-// SearchRequest asks for the items of a collection that match a text and a filter.
+// SearchRequest asks for the items of a collection that match a text and a filter. Its own fields are the question. The protocol between
+// shards is in Round, and what depends on the releases of the members is in Switches. In JSON, all three are one object.
 type SearchRequest struct {
 	Collection string `json:"Collection"`
-	Text       string `json:"Text"` // empty: all items match, and are ordered by signal score
+
+	// These fields say which items match.
+
+	Text string `json:"Text"` // empty: all items match, and are ordered by signal score
 	// Whole is what the user has typed, if that differs from Text. See SetInput.
 	Whole string `json:"Whole,omitempty"`
 	// Phrases are those that items must have or lack, see Parse. The words of the former are in Text too.
-	Phrases   []Phrase `json:"Phrases,omitempty"`
-	NoTypos   bool     `json:"NoTypos,omitempty"`   // no word is corrected
-	Highlight []string `json:"Highlight,omitempty"` // attributes in which the places of matches are returned
+	Phrases []Phrase `json:"Phrases,omitempty"`
+	NoTypos bool     `json:"NoTypos,omitempty"` // no word is corrected
+	// AllWords admits only the items that contain every word, also to the list by Vector.
+	AllWords bool          `json:"AllWords,omitempty"`
+	Filter   filter.Filter `json:"Filter"`
+	Without  []string      `json:"Without"`          // ids of items to leave out
+	User     string        `json:"User"`             // items that this user hides are left out; empty: no user
+	Unseen   bool          `json:"Unseen,omitempty"` // also leave out the items that User has interacted with
+	Scope    Scope         `json:"-"`                // a shard gets it once for all queries
+
+	// These fields put them in order.
+
 	// Vector has 32-bit floats, like entity.Embedding; empty: none. Items are ordered by the similarity of their embeddings. If
 	// there is a text too, the best items of both orders are merged.
-	Vector    []byte        `json:"Vector"`
-	Filter    filter.Filter `json:"Filter"`
-	User      string        `json:"User"`  // items that this user hides are left out; empty: no user
-	Limit     int           `json:"Limit"` // maximum number of hits; 0 or less: none
-	Now       int64         `json:"Now"`   // Unix ms, for scores without a text
-	Diversity Diversity     `json:"Diversity"`
-	Facets    []string      `json:"Facets"` // attributes
-	Explain   bool          `json:"Explain"`
-	Complete  bool          `json:"Complete"` // fail with an *IndexBehindError if items are pending
-	Pending   Pending       `json:"Pending"`  // of the collection, and of User
-	// HasWaited reports that the read has waited for its Backlog, so its result is complete without later writes.
-	HasWaited bool `json:"-"`
-	// Common are the statistics of all shards, if the view is one of them; nil: it has all items. See Combine.
-	Common *Statistics `json:"Common"`
-	// In a shard, Alike are words by which items are found instead of a text, and Without are items to leave out.
-	Alike   []AlikeWord `json:"Alike"`
-	Without []string    `json:"Without"`
-	Unseen  bool        `json:"Unseen,omitempty"` // also leave out the items that User has interacted with
-
-	// Sort replaces the order by scores. With a text, only the items that Matches counts are hits. Not with Vector or Diversity.
-	Sort Sort `json:"Sort,omitempty"`
-	// AllWords admits only the items that contain every word, also to the list by Vector.
-	AllWords bool `json:"AllWords,omitempty"`
-	// Stepwise makes the matches the best items if none has all words, and not those with any. It needs ident.CapLasting in a shard.
-	Stepwise bool `json:"Stepwise,omitempty"`
-	// Weighted makes a shard choose its matches by their scores, as a replicated collection always does. It needs ident.CapTitles.
-	Weighted bool `json:"Weighted,omitempty"`
-	// Refined is as in an Input. It needs Weighted and ident.CapAnalyses, also in a replicated collection.
-	Refined bool `json:"Refined,omitempty"`
-	// Cutoff decides which items of a shard the order of their words may raise; nil: not known. See CutoffOf.
-	Cutoff *Standing `json:"Cutoff,omitempty"`
-	// Bests describes the best items of all shards, if none has all words; nil: not known. See BestsOf.
-	Bests *Bests `json:"Bests,omitempty"`
-	// ByVector makes a shard return the list by Vector alone. The text then only serves AllWords.
-	ByVector bool `json:"ByVector,omitempty"`
+	Vector []byte `json:"Vector"`
 	// Depth is the length of the list by Vector, and of the list by text that is merged with it; 0: see ListDepth.
 	Depth int `json:"Depth,omitempty"`
-	// Bounds are attributes whose lowest and highest numbers among the matches are returned.
-	Bounds     []string `json:"Bounds,omitempty"`
-	FacetLimit int      `json:"-"`                   // values of each facet; 0: api.DefaultFacetLimit
-	AllPlaces  bool     `json:"AllPlaces,omitempty"` // highlights are not cut at api.MaxHighlights
+	// Sort replaces the order by scores. With a text, only the items that Matches counts are hits. Not with Vector or Diversity.
+	Sort Sort `json:"Sort,omitempty"`
 
-	// Shown are the items of earlier pages. They are no hits, and count for everything else. It needs ident.CapLasting in a shard.
-	Shown Shown `json:"Shown,omitzero"`
+	// These fields choose the page, and what the result has besides.
 
-	Scope Scope `json:"-"` // a shard gets it once for all queries
-
+	Limit int `json:"Limit"` // maximum number of hits; 0 or less: none
 	// Skip is the number of first hits that the caller discards. They count towards Limit, and may be empty. Not with Diversity.
 	Skip int `json:"-"`
+	// Shown are the items of earlier pages. They are no hits, and count for everything else. It needs ident.CapLasting in a shard.
+	Shown      Shown     `json:"Shown,omitzero"`
+	Diversity  Diversity `json:"Diversity"`
+	Facets     []string  `json:"Facets"` // attributes
+	FacetLimit int       `json:"-"`      // values of each facet; 0: api.DefaultFacetLimit
+	// Bounds are attributes whose lowest and highest numbers among the matches are returned.
+	Bounds    []string `json:"Bounds,omitempty"`
+	Highlight []string `json:"Highlight,omitempty"` // attributes in which the places of matches are returned
+	AllPlaces bool     `json:"AllPlaces,omitempty"` // highlights are not cut at api.MaxHighlights
+	Explain   bool     `json:"Explain"`
+
+	// These fields say which state is read.
+
+	Now      int64   `json:"Now"`      // Unix ms, for scores without a text
+	Pending  Pending `json:"Pending"`  // of the collection, and of User
+	Complete bool    `json:"Complete"` // fail with an *IndexBehindError if items are pending
+	// HasWaited reports that the read has waited for its Backlog, so its result is complete without later writes.
+	HasWaited bool `json:"-"`
+
+	Round
+	Switches
 }
 
 // SetInput sets the fields of r that follow from what a user has typed.
@@ -81,12 +76,6 @@ func (r *SearchRequest) SetInput(typed string) {
 	if r.Text != typed {
 		r.Whole = typed
 	}
-}
-
-// Input returns the part of r that decides which terms of a collection match its words.
-func (r *SearchRequest) Input(c *entity.Collection) Input {
-	unweighted := c.Sharded && !r.Weighted
-	return Input{Text: r.Text, Whole: r.Whole, Unweighted: unweighted, Refined: r.Refined && !unweighted}
 }
 
 // HasWords reports whether r may find or exclude items by their words.

@@ -74,13 +74,15 @@ func openIndex(items *corpus.Corpus, scope Scope, common *Statistics) (index *co
 // to the next one.
 type search struct {
 	*SearchRequest
+	mode  mode
 	index *corpus.Index
 	query *interpret.Query
 }
 
 func runSearch(index *corpus.Index, r *SearchRequest) (out SearchResult, err error) {
-	typed := interpret.Request{Input: r.Input(index.Schema), Phrases: r.Phrases, NoTypos: r.NoTypos, AllWords: r.AllWords}
-	if r.Common != nil {
+	mode := modeOf(r, index.Schema)
+	typed := interpret.Request{Input: mode.input, Phrases: r.Phrases, NoTypos: r.NoTypos, AllWords: r.AllWords}
+	if r.inShard() {
 		typed.Chosen = r.Common.Words
 	}
 	q, err := interpret.Text(index, typed)
@@ -88,17 +90,17 @@ func runSearch(index *corpus.Index, r *SearchRequest) (out SearchResult, err err
 		return out, err
 	}
 
-	s := search{r, index, q}
-	switch hasWords, hasVector := len(q.Words) > 0, len(r.Vector) > 0; {
-	case len(r.Alike) > 0:
+	s := search{SearchRequest: r, mode: mode, index: index, query: q}
+	switch kindOf(r, len(q.Words) > 0) {
+	case kindByLikeWords:
 		out, err = s.byLikeWords()
-	case hasVector && (!hasWords || r.ByVector):
+	case kindByVector:
 		out, err = s.byVector()
-	case hasVector && len(r.Sort) == 0:
+	case kindByTextAndVector:
 		out, err = s.byTextAndVector()
-	case hasWords:
+	case kindByText:
 		out, err = s.byText()
-	default:
+	case kindWithoutText:
 		out, err = s.withoutText()
 	}
 	out.Words = len(q.Words)
@@ -188,7 +190,7 @@ func (s search) byVector() (SearchResult, error) {
 		return SearchResult{}, err
 	}
 	few := max(s.window().Places, 1)
-	if s.Diversity != (Diversity{}) || s.Common != nil { // The lists of shards are merged by their cosines.
+	if s.Diversity != (Diversity{}) || s.inShard() { // The lists of shards are merged by their cosines.
 		few = 0
 	}
 	ranking, err := around.Nearest(few)
