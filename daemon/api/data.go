@@ -254,7 +254,7 @@ type Reflects struct {
 // FeedAnswer is the body of GET /feed.
 type FeedAnswer struct {
 	Results []FeedItem `json:"results"`
-	Order   string     `json:"order"` // score, personal, like, new, trending or sorted
+	Order   string     `json:"order"` // score, personal, like, new, trending, near or sorted
 	// DiversityExhausted says that results are few because too many items were passed over.
 	DiversityExhausted bool `json:"diversity_exhausted"`
 	Reflects
@@ -282,11 +282,13 @@ type FeedItem struct {
 	ID    string          `json:"id"`
 	Score float64         `json:"score"`
 	Attrs json.RawMessage `json:"attrs"`
-	// Explanation is only there with explain=true, and not in a feed whose order is score, new or sorted.
+	// Explanation is only there with explain=true, and not in a feed whose order is score, new, near or sorted, unless a boost applies.
 	Explanation *FeedExplanation `json:"explanation,omitempty"`
+	// Distance is as in a SearchItem.
+	Distance *float64 `json:"distance,omitempty"`
 }
 
-// FeedExplanation says how the score of an item came about: it is Personal + Popularity.
+// FeedExplanation says how the score of an item came about: it is Personal + Popularity, times the factor of Boost.
 type FeedExplanation struct {
 	// Because lists the items that led to this one: of the user, or of like. The most important one comes first.
 	Because    []string `json:"because"`
@@ -297,6 +299,8 @@ type FeedExplanation struct {
 	Rank *FeedRanks `json:"rank,omitempty"`
 	// Trend is only there with order=trending. Then the score follows from it alone.
 	Trend *TrendExplanation `json:"trend,omitempty"`
+
+	Boost *BoostExplanation `json:"boost,omitempty"`
 }
 
 // FeedRanks are the ranks of an item in the lists from which a feed is merged, from 1; left out: it is not in the list.

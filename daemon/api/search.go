@@ -52,7 +52,7 @@ type SearchRequest struct {
 	MaxLag      string    `json:"max_lag,omitempty"` // a duration, such as 5s
 
 	Sort    string   `json:"sort,omitempty"`    // price:asc,year:desc
-	Order   string   `json:"order,omitempty"`   // new or trending
+	Order   string   `json:"order,omitempty"`   // new, trending, personal or near
 	Offset  uint64   `json:"offset,omitempty"`  // number of results that precede the page: at most 10,000
 	Next    string   `json:"next,omitempty"`    // from the response with the previous page
 	Fields  []string `json:"fields,omitzero"`   // attributes to return; default: all
@@ -63,6 +63,11 @@ type SearchRequest struct {
 	FacetLimit uint64   `json:"facet_limit,omitempty"` // values of each facet: at most 10,000; default 100
 	Bounds     []string `json:"bounds,omitempty"`      // attributes whose lowest and highest numbers are returned
 	Selectable bool     `json:"selectable,omitempty"`  // facets and bounds ignore the filter's choices for their own attribute
+
+	Boost  []string `json:"boost,omitempty"`  // FILTER^FACTOR multiplies the scores of the items that satisfy the filter: at most 8
+	Near   string   `json:"near,omitempty"`   // LAT,LON in degrees: each result gets its distance from there
+	Within string   `json:"within,omitempty"` // only items at most so far from Near: 500m, 25km or 10mi
+	Place  string   `json:"place,omitempty"`  // PATH or LATPATH,LONPATH: where items have their places; default: the usual attributes
 }
 
 // SearchAnswer is the body of GET and POST /search.
@@ -79,6 +84,7 @@ type SearchAnswer struct {
 	DroppedWords []string `json:"dropped_words,omitempty"`
 	// Ignored names the parameters that had no effect on this page: sort.ATTRIBUTE and diversity if no result has the attribute,
 	// highlight and explain if no result has one, vector without embeddings, and depth, facet_limit and selectable without what they refine.
+	// It also has boost if the order has no score, and order if that is personal without a user.
 	Ignored []string `json:"ignored,omitempty"`
 	// Truncated names the parts that a limit has cut: results, facets.ATTRIBUTE, completions, corrections, synonyms, highlights, words.
 	Truncated []string `json:"truncated,omitempty"`
@@ -116,13 +122,15 @@ type SearchItem struct {
 	Score       float64            `json:"score"`
 	Attrs       json.RawMessage    `json:"attrs"`
 	Explanation *SearchExplanation `json:"explanation,omitempty"`
+	// Distance is that of the item's nearest place from the point in near, in metres; left out: it has no place, or there is no near.
+	Distance *float64 `json:"distance,omitempty"`
 	// Partial says that the item lacks a word of q, other than a small one such as "for".
 	Partial bool `json:"partial,omitempty"`
 	// Highlights has the places of matching words, in order, for those attributes of the parameter highlight that have some.
 	Highlights map[string][]Highlight `json:"highlights,omitempty"`
 }
 
-// SearchExplanation has the parts of a score, which add up to it.
+// SearchExplanation has the parts of a score, which add up to it before Boost and PersonalFactor multiply it.
 type SearchExplanation struct {
 	Words      []WordScore `json:"words"`
 	Popularity float64     `json:"popularity"`
@@ -131,6 +139,10 @@ type SearchExplanation struct {
 	Rank *SearchRanks `json:"rank,omitempty"`
 	// Trend is only there with order=trending. Then the score follows from it, and the parts above add up to the score of the text.
 	Trend *TrendExplanation `json:"trend,omitempty"`
+
+	Boost *BoostExplanation `json:"boost,omitempty"`
+	// PersonalFactor is only there with order=personal, if other users have shown interest in the items of the user.
+	PersonalFactor float64 `json:"personal_factor,omitempty"`
 }
 
 // SearchRanks are the ranks of an item, from 1, by text and by vector; left out: it is not within the depth.
