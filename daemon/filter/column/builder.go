@@ -183,6 +183,7 @@ func (b *builder) compare(before, after *entity.Item) (lost bool) {
 	}
 
 	b.compareLayouts()
+	b.rearranged = b.rearranged || b.paths.reordersCoordinates()
 	b.rearranged = b.rearranged && !bytes.Equal(before.Attrs, after.Attrs)
 	return lost
 }

@@ -110,6 +110,15 @@ func Matching(view *state.View, c entity.CollectionID, block uint32, items *Bits
 	return found, err
 }
 
+// EachItem calls do with the attributes of those of some items of a block that exist, in no order. They are valid until do returns.
+// Errors: those of the store.
+func EachItem(view *state.View, c entity.CollectionID, block uint32, items *Bits, do func(offset uint32, attrs []byte)) error {
+	return eachItem(view, place{c, block}, items, func(number uint32, _ string, item *entity.Item) error {
+		do(number%BlockItems, item.Attrs)
+		return nil
+	})
+}
+
 // eachItem calls do with those of some items of a place that exist, in no order. The attributes are valid until do returns.
 func eachItem(view *state.View, at place, wanted *Bits, do func(number uint32, id string, item *entity.Item) error) (err error) {
 	items, err := idsOf(view, at, wanted)
