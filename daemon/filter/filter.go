@@ -35,6 +35,9 @@ type Condition struct {
 	Either Filter `json:"Either,omitempty"`
 	// Element has conditions that must all hold for one of the objects at Attribute. Their paths begin in that object. They are no groups.
 	Element Filter `json:"Element,omitempty"`
+
+	// Within has the items in a circle, and the condition has no other field. No text of a filter has it.
+	Within *Circle `json:"Within,omitempty"`
 }
 
 // Key returns the name of an attribute or a value as it is in the canonical form of JSON, without quotes.
@@ -99,7 +102,7 @@ func (f Filter) Ranged() bool {
 func (f Filter) Extended() bool { return slices.ContainsFunc(f, Condition.extended) }
 
 func (c Condition) extended() bool {
-	return c.Any || c.IsGroup() || c.Attribute == ID || strings.Contains(c.Attribute, ".") || len(Key(c.Attribute)) > entity.MaxIDBytes ||
+	return c.Any || c.IsGroup() || c.Within != nil || c.Attribute == ID || strings.Contains(c.Attribute, ".") || len(Key(c.Attribute)) > entity.MaxIDBytes ||
 		slices.ContainsFunc(c.Values, func(v string) bool { return len(Key(v)) > entity.MaxValueBytes }) ||
 		slices.ContainsFunc(c.Ranges, func(r Range) bool { return r.Above || r.Below })
 }

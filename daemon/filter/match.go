@@ -46,6 +46,8 @@ func negated(holds matcher, not bool) matcher {
 // matcher returns a function that reports whether an item satisfies c, without regard to c.Not.
 func (c Condition) matcher() matcher {
 	switch {
+	case c.Within != nil:
+		return func(_ string, attrs []byte) bool { return c.Within.Has(attrs) }
 	case len(c.Either) > 0:
 		return c.eitherMatcher()
 	case len(c.Element) > 0:

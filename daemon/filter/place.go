@@ -1,0 +1,214 @@
+package filter
+
+import (
+	"bytes"
+	"iter"
+	"slices"
+	"strings"
+
+	"github.com/tidaldb/tidal/daemon/entity"
+	"github.com/tidaldb/tidal/daemon/filter/geo"
+	"github.com/tidaldb/tidal/daemon/filter/value"
+)
+
+// Members exchange the types of this file as JSON, so the names of their fields never change.
+
+// Spelling is one way in which items write their places. It has Lat and Lon, or one of the other paths.
+type Spelling struct {
+	Lat     string `json:"Lat,omitempty"`
+	Lon     string `json:"Lon,omitempty"`
+	GeoJSON string `json:"GeoJSON,omitempty"` // of a Point or a MultiPoint
+	Text    string `json:"Text,omitempty"`    // of a text such as "52.52,13.40"
+}
+
+// Place says where items have their places: in any of its spellings.
+type Place []Spelling
+
+// Origin is the point from which the distances of items are measured.
+type Origin struct {
+	Point geo.Point `json:"Point"`
+	Place Place     `json:"Place"`
+}
+
+// Circle has the items with a place that is at most Radius from its origin.
+type Circle struct {
+	Origin
+	Radius geo.Distance `json:"Radius"`
+}
+
+// NamedPlace is a Place with the value of the parameter place that stands for it.
+type NamedPlace struct {
+	Name  string
+	Place Place
+}
+
+// usualPairs are the usual names of a latitude and its longitude.
+var usualPairs = [][2]string{{"latitude", "longitude"}, {"lat", "lon"}, {"lat", "lng"}, {"lat", "long"}}
+
+// UsualPlaces returns the places that are recognized without being named.
+func UsualPlaces() (all []NamedPlace) {
+	for _, pair := range usualPairs {
+		all = append(all, NamedPlace{pair[0] + "," + pair[1], Place{{Lat: pair[0], Lon: pair[1]}}})
+	}
+	for _, path := range []string{"location", "geo", "_geo", "_geoloc"} {
+		all = append(all, NamedPlace{path, objectsAt(path)})
+	}
+	return all
+}
+
+// PlaceNamed returns the place for the path of an object or a text, or for the paths of a latitude and a longitude.
+func PlaceNamed(paths []string) NamedPlace {
+	if len(paths) == 1 {
+		return NamedPlace{paths[0], append(objectsAt(paths[0]), Spelling{Text: paths[0]})}
+	}
+	return NamedPlace{strings.Join(paths, ","), Place{{Lat: paths[0], Lon: paths[1]}}}
+}
+
+func objectsAt(path string) Place {
+	place := Place{{GeoJSON: path}}
+	for _, pair := range usualPairs {
+		place = append(place, Spelling{Lat: path + "." + pair[0], Lon: path + "." + pair[1]})
+	}
+	return place
+}
+
+// Paths returns those of the values from which s reads a place. An item without a value at the first one has none.
+func (s Spelling) Paths() []string {
+	switch {
+	case s.GeoJSON != "":
+		return []string{s.GeoJSON + ".coordinates", s.GeoJSON + ".type"}
+	case s.Text != "":
+		return []string{s.Text}
+	}
+	return []string{s.Lat, s.Lon}
+}
+
+// Distance returns that of the nearest place of an item. If it has none, that is geo.Farthest.
+func (o *Origin) Distance(attrs []byte) (nearest geo.Distance, hasPlace bool) {
+	nearest = geo.Farthest
+	for _, spelling := range o.Place {
+		for _, point := range spelling.Points(attrs) {
+			nearest = min(nearest, geo.Between(o.Point, point))
+		}
+	}
+	return nearest, nearest < geo.Farthest
+}
+
+// Has reports whether an item is in the circle.
+func (c *Circle) Has(attrs []byte) bool {
+	distance, hasPlace := c.Distance(attrs)
+	return hasPlace && distance <= c.Radius
+}
+
+// HasCircle reports whether a condition of f is a Circle.
+func (f Filter) HasCircle() bool {
+	return slices.ContainsFunc(f, func(c Condition) bool { return c.Within != nil })
+}
+
+// Points returns the places of an item. Values that are no numbers, or out of range, make no place.
+func (s Spelling) Points(attrs []byte) (points []geo.Point) {
+	add := func(point geo.Point, ok bool) {
+		if ok {
+			points = append(points, point)
+		}
+	}
+
+	switch {
+	case s.GeoJSON != "":
+		s.eachGeoJSON(attrs, add)
+	case s.Text != "":
+		for raw := range Values(attrs, s.Text) {
+			add(PointInText(raw))
+		}
+	default:
+		s.eachPair(attrs, add)
+	}
+	return points
+}
+
+// eachPair finds the places that have a latitude and a longitude. Several of them must each be in an object of their own.
+func (s Spelling) eachPair(attrs []byte, add func(geo.Point, bool)) {
+	lat, lon := onlyValue(Values(attrs, s.Lat)), onlyValue(Values(attrs, s.Lon))
+	if lat != nil && lon != nil {
+		add(PointOf(lat, lon))
+		return
+	}
+
+	end := commonParent(s.Lat, s.Lon)
+	if end < 0 {
+		return
+	}
+	eachObject(attrs, Key(s.Lat[:end]), func(object []byte) {
+		add(PointOf(onlyValue(Values(object, s.Lat[end+1:])), onlyValue(Values(object, s.Lon[end+1:]))))
+	})
+}
+
+// commonParent returns the position of the last dot up to which two paths are equal; -1: there is none.
+func commonParent(a, b string) int {
+	same := 0
+	for same < min(len(a), len(b)) && a[same] == b[same] {
+		same++
+	}
+	return strings.LastIndexByte(a[:same], '.')
+}
+
+// onlyValue returns the value that all values are; nil: there is none, or they differ.
+func onlyValue(values iter.Seq[[]byte]) (only []byte) {
+	for raw := range values {
+		if only != nil && !bytes.Equal(only, raw) {
+			return nil
+		}
+		only = raw
+	}
+	return only
+}
+
+func (s Spelling) eachGeoJSON(attrs []byte, add func(geo.Point, bool)) {
+	eachObject(attrs, Key(s.GeoJSON), func(object []byte) {
+		kind, _ := entity.Member(object, []byte("type"))
+		coordinates, _ := entity.Member(object, []byte("coordinates"))
+		switch {
+		case bytes.EqualFold(kind, []byte(`"Point"`)):
+			add(positionOf(coordinates))
+		case bytes.EqualFold(kind, []byte(`"MultiPoint"`)):
+			for position := range entity.Elements(coordinates) {
+				add(positionOf(position))
+			}
+		}
+	})
+}
+
+// positionOf reads a position of GeoJSON, which has a longitude, a latitude, and maybe an altitude.
+func positionOf(array []byte) (geo.Point, bool) {
+	numbers := slices.Collect(entity.Elements(array))
+	if len(numbers) < 2 {
+		return geo.Point{}, false
+	}
+	return PointOf(numbers[1], numbers[0])
+}
+
+// maxDegreeBytes bounds a value that is read as a part of a place. Columns cut only far longer ones.
+const maxDegreeBytes = 64
+
+// PointOf returns the point whose degrees are two scalars in canonical JSON, or false if there is none.
+func PointOf(lat, lon []byte) (geo.Point, bool) {
+	if max(len(lat), len(lon)) > maxDegreeBytes {
+		return geo.Point{}, false
+	}
+
+	latitude, isLatitude := value.Number(lat)
+	longitude, isLongitude := value.Number(lon)
+	if !isLatitude || !isLongitude {
+		return geo.Point{}, false
+	}
+	return geo.PointAt(latitude, longitude)
+}
+
+// PointInText is PointOf for one text that has both, with a comma between them.
+func PointInText(raw []byte) (geo.Point, bool) {
+	if len(raw) > maxDegreeBytes {
+		return geo.Point{}, false
+	}
+	lat, lon, _ := bytes.Cut(bytes.Trim(raw, `"`), []byte(","))
+	return PointOf(bytes.TrimSpace(lat), bytes.TrimSpace(lon))
+}

@@ -1,0 +1,66 @@
+package filter_test
+
+import (
+	"encoding/json"
+	"fmt"
+	"testing"
+
+	"github.com/tidaldb/tidal/daemon/filter"
+	"github.com/tidaldb/tidal/daemon/filter/geo"
+)
+
+var placesAtP = map[string]string{
+	`{"p":{"lat":1,"lon":2}}`:                                     "[{1 2}]",
+	`{"p":{"latitude":"-1","longitude":"+2"}}`:                    "[{-1 2}]",
+	`{"p.lat":1,"p.long":2}`:                                      "[{1 2}]",
+	`{"p":[{"lat":1,"lng":2},{"lat":3},{"lat":1,"lng":4}]}`:       "[{1 2} {1 4}]",
+	`{"p":{"coordinates":[2,1,300],"type":"Point"}}`:              "[{1 2}]",
+	`{"p":{"coordinates":[[2,1],[180,-90]],"type":"MultiPoint"}}`: "[{1 2} {-90 180}]",
+	`{"p":["1, 2","Berlin, Germany"]}`:                            "[{1 2}]",
+	`{"p":{"coordinates":[[2,1],[4,3]],"type":"LineString"}}`:     "[]",
+	`{"p":{"coordinates":[2,91],"type":"Point"}}`:                 "[]",
+	`{"p":[1,2]}`:                     "[]",
+	`{"p":{"lat":[1,3],"lon":[2,4]}}`: "[]",
+	`{"p":[{"lat":null,"lon":2},{"lat":"","lon":""},{"type":"Point"}]}`: "[]",
+}
+
+func pointsAtP(attrs string) (points []geo.Point) {
+	for _, spelling := range filter.PlaceNamed([]string{"p"}).Place {
+		points = append(points, spelling.Points([]byte(attrs))...)
+	}
+	return points
+}
+
+func TestSpelling_FindsThePlacesOfAnItem(t *testing.T) {
+	t.Parallel()
+	for attrs, want := range placesAtP {
+		points := pointsAtP(attrs)
+		for i, p := range points {
+			points[i] = geo.Point{Lat: p.Lat / 1e7, Lon: p.Lon / 1e7}
+		}
+		if got := fmt.Sprint(points); got != want {
+			t.Errorf("%s has the places %s, want %s", attrs, got, want)
+		}
+	}
+}
+
+func FuzzSpelling(f *testing.F) {
+	for attrs := range placesAtP {
+		f.Add(attrs)
+	}
+	f.Fuzz(func(t *testing.T, text string) {
+		var object map[string]any
+		if json.Unmarshal([]byte(text), &object) != nil || object == nil {
+			return
+		}
+		attrs, err := json.Marshal(object)
+		if err != nil {
+			t.Fatal(err)
+		}
+		for _, p := range pointsAtP(string(attrs)) {
+			if d := geo.Between(geo.Point{}, p); d < 0 || d >= geo.Farthest || max(p.Lat, -p.Lat) > 90e7 {
+				t.Errorf("%s has the place %v", attrs, p)
+			}
+		}
+	})
+}
