@@ -29,6 +29,9 @@ type SortKey struct {
 	// Trend is set in the key Trending. In a shard, Latest is the time of the latest signal in all shards, Unix ms.
 	Trend  bool  `json:"Trend,omitempty"`
 	Latest int64 `json:"Latest,omitempty"`
+	// Near is set in the key Closest, which needs its Origin before it is used.
+	Near   bool           `json:"Near,omitempty"`
+	Origin *filter.Origin `json:"Origin,omitempty"`
 }
 
 // Newest puts the items that were created last first.
@@ -114,6 +117,7 @@ type sortable struct {
 	// These decide the key api.SortByScore, in this order.
 	relevance float64
 	signals   entity.Mass
+	factor    float64 // see Steering
 }
 
 // name returns the id of the item. Most comparisons are decided without it.
@@ -137,7 +141,7 @@ func (s Sort) compare(a, b *sortable) int {
 			order = k.compare(a.texts.whole(a, i, k), b.texts.whole(b, i, k))
 		}
 		if k.isScore() {
-			order = k.direct(cmp.Or(cmp.Compare(a.relevance, b.relevance), a.signals.Compare(b.signals)))
+			order = k.direct(cmp.Or(cmp.Compare(a.relevance, b.relevance), a.signals.Compare(b.signals), cmp.Compare(a.factor, b.factor)))
 		}
 		if order != 0 {
 			return order
@@ -153,7 +157,7 @@ func (s Sort) Comparer() func(a, b Item) int {
 	of := func(r Item) *sortable {
 		x := known[r.ID]
 		if x == nil {
-			x = &sortable{id: r.ID, values: make([][]byte, len(s)), relevance: r.Score, signals: r.Mass}
+			x = &sortable{id: r.ID, values: make([][]byte, len(s)), relevance: r.Score, signals: r.SteeredMass(), factor: r.Factors.Applied()}
 			for i, k := range s {
 				if k.Attribute == "" {
 					x.values[i] = strconv.AppendUint(nil, r.Created, 10)

@@ -51,9 +51,12 @@ func sorted(c *corpus.Corpus, items text.Set, keys Sort, w Window, scores scorer
 
 	var top []*sortable
 	var trends *trendOrder
+	scores = w.Steering.scorerFor(keys, scores)
 	if keys.Trending() {
-		trends = newTrendOrder(c, keys[0])
+		trends = newTrendOrder(c, keys[0], w.Steering)
 		top, err = trends.first(items, w.Places)
+	} else if keys.Closest() {
+		top, err = closest(c, items, keys[0].Origin, w.Places)
 	} else {
 		top, err = newSorter(c, keys, w.Places, scores.key).first(items)
 	}
