@@ -26,6 +26,10 @@ const (
 // errBuilding ends the read of an exact feed while a panel of users is being built.
 var errBuilding = errors.New("the panel of users is being built")
 
+// mayBuild reports whether waiting gives all parts their panels. It does not beside an earlier version. The read has then considered all
+// items, and programs must work during an upgrade.
+func (p *partSet) mayBuild() bool { return p.shards == nil || !p.shards.former }
+
 // copiesBehindError wraps the *ShardUnavailableError of shards whose holders seem to be well, so that they may yet reach an index.
 type copiesBehindError struct {
 	error

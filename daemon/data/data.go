@@ -338,11 +338,19 @@ type FeedRequest struct {
 	Without []string   // ids of items to leave out
 	Page    Page
 
+	Boosts []query.Boost
+	Near   *Near // as in a SearchRequest
+
 	shown query.Shown // the items of earlier pages
+	// refined and noWords are as in a query.FeedRequest.
+	refined, noWords bool
 }
 
 // exact reports whether the feed must reflect what other users have done up to the index that it is read at.
-func (r *FeedRequest) exact() bool { return r.Complete || r.Linearizable || r.MinIndex > 0 }
+func (r *FeedRequest) exact() bool { return r.isExact(r.Complete) }
+
+// isExact is FeedRequest.exact for any read that uses the panel of users, and must be complete or not.
+func (r Read) isExact(complete bool) bool { return complete || r.Linearizable || r.MinIndex > 0 }
 
 // Feed returns the best ranked items. Errors: those of package query, those of a read.
 func (d *Data) Feed(ctx context.Context, req FeedRequest) (out api.FeedAnswer, ref Reflected, err error) {
@@ -351,6 +359,9 @@ func (d *Data) Feed(ctx context.Context, req FeedRequest) (out api.FeedAnswer, r
 	}
 	how := plan{collection: req.Collection, Read: req.Read, filter: req.Filter, partial: !req.Complete, current: req.Complete, queued: true}
 	how.waiting = d.waiting(req.Read, func(b *outbox.Box) outbox.Pending { return b.OfFeed(req.Collection, req.User) })
+	if len(req.Boosts) > 0 || req.Near != nil {
+		how.shardsNeed = capSteering
+	}
 	ref, missing, err := d.readWaiting(ctx, how, func(p partSet) error { return readFeed(&out, p, req) })
 	out.Reflects, out.UnavailableShards = ref.Reflects, missing
 	out.Degraded = out.Degraded || len(missing) > 0 || ref.stale
@@ -431,7 +442,11 @@ func readFeed(out *api.FeedAnswer, p partSet, req FeedRequest) error {
 	if p.older != nil && (req.Filter.Extended() || len(req.Without) > 0) {
 		return p.older
 	}
-	req.Filter = slices.Concat(p.scope.Items, req.Filter)
+	circle, err := p.locate(req.Near)
+	if err != nil {
+		return err
+	}
+	req.Filter = slices.Concat(p.scope.Items, req.Filter, circle)
 	feed, next, err := p.feedPage(req)
 
 	// A cart may have an item that has left the catalogue. The request is refused only if it has no other.
@@ -451,19 +466,19 @@ func readFeed(out *api.FeedAnswer, p partSet, req FeedRequest) error {
 	if err != nil {
 		return err
 	}
-	// Waiting does not help beside an earlier version. The feed has considered all items, and programs must work during an upgrade.
-	if feed.Building && req.exact() && (p.shards == nil || !p.shards.former) {
+	if feed.Building && req.exact() && p.mayBuild() {
 		return errBuilding
 	}
 	out.Next, out.Ignored = next, p.ignored
-	if req.Explain && len(feed.Items) > 0 && !slices.ContainsFunc(feed.Items, func(r query.Ranked) bool { return r.Explanation != nil }) {
+	isExplained := func(r query.Ranked) bool { return r.Explanation != nil || r.Factors != query.Factors{} }
+	if req.Explain && len(feed.Items) > 0 && !slices.ContainsFunc(feed.Items, isExplained) {
 		out.Ignored = append(out.Ignored, "explain")
 	}
 	mayLackItems := feed.Unindexed > 0 && !feed.Whole
 	out.Order, out.DiversityExhausted, out.Degraded = string(feed.Order), feed.Exhausted, mayLackItems || feed.Building
 	out.Results = make([]api.FeedItem, len(feed.Items))
 	for i, r := range feed.Items {
-		out.Results[i] = api.FeedItem{ID: r.ID, Score: r.Score, Attrs: r.Attrs}
+		out.Results[i] = api.FeedItem{ID: r.ID, Score: r.Score, Attrs: r.Attrs, Distance: r.Distance}
 		if e := r.Explanation; e != nil {
 			out.Results[i].Explanation = &api.FeedExplanation{
 				Because: append([]string{}, e.Because...), Neighbours: e.Neighbours, Personal: e.Personal, Popularity: e.Popularity,
@@ -471,6 +486,9 @@ func readFeed(out *api.FeedAnswer, p partSet, req FeedRequest) error {
 			if e.Ranks != (query.Ranks{}) {
 				out.Results[i].Explanation.Rank = &api.FeedRanks{Users: e.Ranks.Users, Vector: e.Ranks.Vector, Text: e.Ranks.Text}
 			}
+		}
+		if req.Explain {
+			explainBoosts(&out.Results[i], boostExplanation(r.Factors, req.Boosts))
 		}
 	}
 	return nil

@@ -36,7 +36,7 @@ func appendHit(list []hit, h query.Hit) []hit {
 	t := tie{words: h.Order, created: h.Created, id: h.ID}
 	if len(list) > 0 {
 		last := list[len(list)-1]
-		tied := last.Score == h.Score && leads(last.Hit) == leads(h)
+		tied := last.Score == h.Score && last.Factors.Compare(h.Factors) == 0 && leads(last.Hit) == leads(h)
 		if tied && t.compare(last.tie) < 0 {
 			t = last.tie
 		}
@@ -58,13 +58,15 @@ func byText(a, b hit) int {
 		}
 		return 1
 	}
-	return cmp.Or(cmp.Compare(b.Score, a.Score), a.tie.compare(b.tie))
+	return cmp.Or(cmp.Compare(b.Score, a.Score), a.Factors.Compare(b.Factors), a.tie.compare(b.tie))
 }
 
-func byVector(a, b hit) int { return cmp.Or(cmp.Compare(b.Score, a.Score), cmp.Compare(a.ID, b.ID)) }
+func byVector(a, b hit) int {
+	return cmp.Or(cmp.Compare(b.Score, a.Score), a.Factors.Compare(b.Factors), cmp.Compare(a.ID, b.ID))
+}
 
 func byRating(a, b hit) int {
-	return cmp.Or(cmp.Compare(b.Score, a.Score), b.Mass.Compare(a.Mass), cmp.Compare(a.ID, b.ID))
+	return cmp.Or(cmp.Compare(b.Score, a.Score), a.Factors.Compare(b.Factors), b.Mass.Compare(a.Mass), cmp.Compare(a.ID, b.ID))
 }
 
 func bySignals(a, b hit) int { return query.Precedence(a.Ranked, b.Ranked) }

@@ -189,6 +189,9 @@ func (p *partSet) searchPage(page Page, r query.SearchRequest, search searcher) 
 		found.Truncated.Add(api.TruncatedResults)
 	}
 	p.ignored = ignored(r.Sort, r.Diversity, itemsOf(found.Hits[min(w.drop, len(found.Hits)):]))
+	for i := range found.Hits {
+		p.measure(&found.Hits[i].Ranked)
+	}
 	hits, next, short := cut(w, found.Hits, found.Passed, func(h *query.Hit) *query.Ranked { return &h.Ranked })
 	found.Hits, found.Exhausted = hits, short || found.Exhausted && len(hits) < w.limit
 	return found, next, nil
@@ -210,6 +213,9 @@ func (p *partSet) feedPage(req FeedRequest) (query.Ranking, string, error) {
 		return ranking, "", err
 	}
 	p.ignored = ignored(nil, req.Diversity, ranking.Items[min(w.drop, len(ranking.Items)):])
+	for i := range ranking.Items {
+		p.measure(&ranking.Items[i])
+	}
 	page, next, short := cut(w, ranking.Items, ranking.Passed, func(r *query.Ranked) *query.Ranked { return r })
 	ranking.Items, ranking.Exhausted = page, short || ranking.Exhausted && len(page) < w.limit
 	return ranking, next, nil
@@ -238,9 +244,9 @@ func ignored(sort query.Sort, d query.Diversity, items []query.Ranked) (paramete
 
 // sortedFeed is Feed for a request with Sort. Such a feed is a search without words.
 func (d *Data) sortedFeed(ctx context.Context, req FeedRequest) (api.FeedAnswer, Reflected, error) {
-	found, ref, err := d.search(ctx, SearchRequest{Read: req.Read, Page: req.Page, isFeed: true, SearchRequest: query.SearchRequest{
+	found, ref, err := d.search(ctx, SearchRequest{Read: req.Read, Page: req.Page, isFeed: true, Near: req.Near, SearchRequest: query.SearchRequest{
 		Collection: req.Collection, Filter: req.Filter, User: req.User, Unseen: req.User != "" && !req.Seen, Limit: req.Limit,
-		Sort: req.Sort, Without: req.Without, Complete: req.Complete, Explain: req.Explain,
+		Sort: req.Sort, Without: req.Without, Complete: req.Complete, Explain: req.Explain, Boosts: req.Boosts,
 	}})
 	out := api.FeedAnswer{
 		Results: make([]api.FeedItem, len(found.Results)), Order: api.OrderSorted, Next: found.Next, Ignored: found.Ignored,
@@ -250,12 +256,18 @@ func (d *Data) sortedFeed(ctx context.Context, req FeedRequest) (api.FeedAnswer,
 		out.Order = api.OrderNew
 	} else if req.Sort.Trending() {
 		out.Order = api.OrderTrending
+	} else if req.Sort.Closest() {
+		out.Order = api.OrderNear
 	}
 	for i, r := range found.Results {
-		out.Results[i] = api.FeedItem{ID: r.ID, Score: r.Score, Attrs: r.Attrs}
-		if e := r.Explanation; e != nil {
-			out.Results[i].Explanation = &api.FeedExplanation{Because: []string{}, Trend: e.Trend}
+		out.Results[i] = api.FeedItem{ID: r.ID, Score: r.Score, Attrs: r.Attrs, Distance: r.Distance}
+		if r.Explanation == nil {
+			continue
 		}
+		if trend := r.Explanation.Trend; trend != nil {
+			out.Results[i].Explanation = &api.FeedExplanation{Because: []string{}, Trend: trend}
+		}
+		explainBoosts(&out.Results[i], r.Explanation.Boost)
 	}
 	return out, ref, err
 }
@@ -266,6 +278,8 @@ func sortedList(x *scatter, r query.SearchRequest) query.SearchResult {
 	compare := r.Sort.Comparer()
 	if r.Sort.Trending() {
 		r.Sort = trendingShards(x)
+	} else if r.Sort.Closest() {
+		compare = byDistance(r.Sort[0].Origin)
 	}
 	out := searchList(x, r, func(a, b hit) int {
 		// In a stepwise search the grades decide, because its matches may be items with and without all words.

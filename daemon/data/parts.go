@@ -53,6 +53,9 @@ type partSet struct {
 	// hasWaited reports that all pending items were written after the read had arrived.
 	hasWaited bool
 
+	// origin is that from which the distances of the results are measured; nil: the request has none.
+	origin *filter.Origin
+
 	view    *state.View // nil: the collection is sharded
 	pending query.Pending
 
@@ -168,6 +171,9 @@ func (p *partSet) item(id string) (api.ItemAnswer, error) {
 
 // feed returns the first items of a feed. The caller discards the first skip of them, so they may lack their documents.
 func (p *partSet) feed(req FeedRequest, skip int) (query.Ranking, error) {
+	req.refined = p.refined
+	req.noWords = p.scope.hidesTexts(&p.c)
+
 	x := p.shards
 	if x == nil {
 		return query.FeedOf(p.view, p.c, query.FeedRequest{
@@ -175,6 +181,7 @@ func (p *partSet) feed(req FeedRequest, skip int) (query.Ranking, error) {
 			Personal: !req.ByScore, Unseen: !req.Seen, Like: req.Like, Filter: req.Filter, Explain: req.Explain,
 			Exact: req.Complete || req.Linearizable, MinIndex: req.MinIndex,
 			Complete: req.Complete, HasWaited: p.hasWaited, Without: req.Without, Shown: req.shown, Skip: skip, Scope: p.scope.ofIndex(),
+			Boosts: req.Boosts, Refined: req.refined, NoWords: req.noWords,
 		})
 	}
 	out, err := feedShards(x, p.c, req)
@@ -198,6 +205,7 @@ func (p *partSet) search(r query.SearchRequest) (found query.SearchResult, err e
 	if p.shards == nil || p.grouped {
 		r.Sort = r.Sort.In(&p.c)
 	}
+	r.Personal = r.Personal && r.User != "" && r.Limit > 0
 	if p.shards == nil {
 		r.Now, r.Pending, r.Stepwise = p.now, p.pending, true
 		r.HasWaited = p.hasWaited
@@ -205,7 +213,12 @@ func (p *partSet) search(r query.SearchRequest) (found query.SearchResult, err e
 	} else {
 		r.Now, r.Stepwise = p.shards.common.Now, p.lasting
 		r.Complete = false // A shard cannot know whether the others are complete.
+		building := false
+		if r.Personal {
+			building = addNeighbours(p.shards, &p.c, &r)
+		}
 		found = searchShards(p.shards, r)
+		found.Building = found.Building || building
 	}
 	found.Settle()
 	return found, err

@@ -329,11 +329,17 @@ func vectorList(x *scatter, r query.SearchRequest) query.SearchResult {
 	if !vector.ByVector {
 		vector.Text = ""
 	}
+	vector.DefersFactors = hybrid && r.Steers()
+	words.DefersFactors = vector.DefersFactors
 	out := front(vector, byVector)
 	if hybrid {
 		near := out
 		out = front(words, byText)
-		out.Hits, out.Relaxed = query.Fuse(out.Hits, near.Hits, r.Explain), query.Relaxation{}
+		out.Relaxed = query.Relaxation{}
+		out.Hits = query.Fuse(&r, query.Lists[query.Hit]{Texts: out.Hits, Vectors: near.Hits}, func() query.Lists[query.Hit] {
+			words.DefersFactors, vector.DefersFactors = false, false
+			return query.Lists[query.Hit]{Texts: front(words, byText).Hits, Vectors: front(vector, byVector).Hits}
+		})
 		out.Truncated.Add(near.Truncated...)
 	}
 	defer x.turn.End(true)
@@ -390,6 +396,7 @@ func pick(hits []query.Hit, ended bool, limit int, d query.Diversity) (picked qu
 func total(shards []query.SearchResult) (all query.SearchResult) {
 	for _, s := range shards {
 		all.Full, all.Exhausted = all.Full || s.Full, all.Exhausted || s.Exhausted
+		all.Building = all.Building || s.Building
 		all.Relaxed.Add(s.Relaxed)
 	}
 	for _, s := range shards {

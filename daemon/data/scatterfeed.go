@@ -13,13 +13,13 @@ import (
 // feedShards returns the feed over all shards, in the order that req asks for. It is the feed that a replicated collection with the
 // items of the responding shards has. Error: *query.NoItemError.
 func feedShards(x *scatter, c entity.Collection, req FeedRequest) (query.Ranking, error) {
-	interactions := c.InteractionsFrom != 0 && !c.NoInteractions // then no member is too old for ShardQuery.Overlap
+	interactions := hasInteractions(&c)
 	if len(req.Like) > 0 {
 		return likeShards(x, req, interactions)
 	}
 	var out query.Ranking
 	if interactions && req.User != "" && !req.ByScore {
-		out = recommendShards(x, req, byRating)
+		out = personalShards(x, req)
 	}
 	if out.Order == query.ByUser {
 		return out, nil
@@ -28,7 +28,7 @@ func feedShards(x *scatter, c entity.Collection, req FeedRequest) (query.Ranking
 	out = rankShards(x, req)
 	out.Building = building
 	for i := range out.Items {
-		out.Items[i].Score = c.Score(out.Items[i].Mass, x.common.Now)
+		out.Items[i].Score = c.Score(out.Items[i].SteeredMass(), x.common.Now)
 	}
 	return out, nil
 }
@@ -38,9 +38,13 @@ func rankShards(x *scatter, req FeedRequest) query.Ranking {
 	return feedList(x, query.FeedRequest{User: req.User, Unseen: !req.Seen, Filter: req.Filter}, req, bySignals)
 }
 
-// recommendShards ranks the items of all shards by the neighbours that the steps of package recommend find. The result has no order
-// if the user has no history, or if a shard has no panel.
-func recommendShards(x *scatter, req FeedRequest, order func(a, b hit) int) query.Ranking {
+// hasInteractions reports whether the shards of a collection store the histories of users. No member is then too old for
+// ShardQuery.Overlap.
+func hasInteractions(c *entity.Collection) bool { return c.InteractionsFrom != 0 && !c.NoInteractions }
+
+// findNeighbours takes the steps of package recommend in all shards, and returns the request with which they rank their items by the
+// neighbours. It is nil if the user has no history, or if a shard has no panel, which building reports.
+func findNeighbours(x *scatter, req FeedRequest) (_ *query.FeedRequest, building bool) {
 	common := &query.Common{}
 	r := query.FeedRequest{User: req.User, Personal: true, Like: req.Like, Explain: req.Explain, Exact: req.exact(), Shards: x.shards, Common: common}
 	for step := range recommend.Steps {
@@ -53,19 +57,45 @@ func recommendShards(x *scatter, req FeedRequest, order func(a, b hit) int) quer
 		}
 		if i := slices.IndexFunc(parts, func(o *query.Overlap) bool { return o.Liked == nil }); i >= 0 {
 			x.former = !parts[i].Building
-			return query.Ranking{Building: true}
+			return nil, true
 		}
 		common.Add(parts)
 		if len(req.Like) == 0 && !common.Personal() {
-			return query.Ranking{}
+			return nil, false
 		}
 	}
 	r.Unseen, r.Filter = !req.Seen, req.Filter
+	return &r, false
+}
+
+// personalShards returns the personal feed over all shards. It has no order if findNeighbours finds none.
+func personalShards(x *scatter, req FeedRequest) query.Ranking {
+	r, building := findNeighbours(x, req)
+	if r == nil {
+		return query.Ranking{Building: building}
+	}
+
+	r.Refined = req.refined
+	out := recommendShards(x, *r, req, byRating)
+	if out.Voted == nil || *out.Voted >= query.EnoughVoted {
+		return out
+	}
+
+	r.Without, r.Boosts, r.NoWords = req.Without, req.Boosts, req.noWords
+	r.Resembling, _ = query.FindResembling(shardStores{x}, r.ResembleRequest()) // The scatter notes its failures itself.
+	if len(r.Resembling) == 0 {
+		return out
+	}
+	return recommendShards(x, *r, req, byRating)
+}
+
+// recommendShards ranks the items of all shards for a result of findNeighbours.
+func recommendShards(x *scatter, r query.FeedRequest, req FeedRequest, order func(a, b hit) int) query.Ranking {
 	out := feedList(x, r, req, order)
 	out.Order = query.ByUser
 	for _, item := range out.Items {
-		if e := item.Explanation; e != nil {
-			e.Because = common.Liked.Because(e.Reasons)
+		if e := item.Explanation; e != nil && len(e.Reasons) > 0 {
+			e.Because = r.Common.Liked.Because(e.Reasons)
 		}
 	}
 	return out
@@ -73,10 +103,12 @@ func recommendShards(x *scatter, req FeedRequest, order func(a, b hit) int) quer
 
 // feedList returns what all shards return for r in one order, with the limit and diversity of req.
 func feedList(x *scatter, r query.FeedRequest, req FeedRequest, order func(a, b hit) int) (out query.Ranking) {
-	r.Without, r.Shown = req.Without, req.shown
+	r.Without, r.Shown, r.Boosts = req.Without, req.shown, req.Boosts
+	voted := map[int]*int{} // by shard
 	exhausted, building := false, false
 	front(x, ShardQuery{Feed: &r}, req.Limit, order, func(part ShardPart) []query.Hit {
 		exhausted, building = exhausted || part.Feed.Exhausted, building || part.Feed.Building
+		voted[part.Shard] = part.Feed.Voted
 		hits := make([]query.Hit, len(part.Feed.Items))
 		for i, item := range part.Feed.Items {
 			hits[i].Ranked = item
@@ -87,7 +119,7 @@ func feedList(x *scatter, r query.FeedRequest, req FeedRequest, order func(a, b 
 		return need
 	})
 	out.Exhausted = out.Exhausted || exhausted && len(out.Items) < req.Limit
-	out.Building = building
+	out.Building, out.Voted = building, sumOfVoted(voted)
 	return out
 }
 
@@ -132,26 +164,44 @@ func likeShards(x *scatter, req FeedRequest, interactions bool) (out query.Ranki
 	}
 	r := query.SearchRequest{Limit: query.FusedItems, User: req.User, Filter: req.Filter, Without: slices.Concat(req.Like, req.Without), Unseen: !req.Seen}
 	r.Common = &common
-	var texts, near []query.Hit
-	r.Alike = query.Rarest(words, common.Stats)
-	if len(r.Alike) > 0 {
-		texts = searchList(x, r, byText).Hits
+	r.Boosts = req.Boosts
+	if req.refined {
+		words = query.Telling(words, len(req.Like), common.Stats)
+	} else {
+		words = query.Rarest(words, common.Stats)
 	}
-	r.Alike = nil
-	if len(vectors) > 0 {
-		r.Vector = vector.Mean(vectors)
-		near = searchList(x, r, byVector).Hits
-	}
-	var users query.Ranking
+	var byUsers *query.FeedRequest
+	var building bool
 	if interactions {
-		all := req
-		all.Limit, all.Diversity, all.shown = query.FusedItems, query.Diversity{}, query.Shown{}
-		users = recommendShards(x, all, byText) // by score, then by age
+		byUsers, building = findNeighbours(x, req)
 	}
-	fused := query.FuseLike(users.Items, itemsOf(texts), itemsOf(near))
+
+	lists := func(defers bool) (lists query.Lists[query.Ranked]) {
+		r.DefersFactors = defers
+		if len(words) > 0 {
+			byWords := r
+			byWords.Alike = words
+			lists.Texts = itemsOf(searchList(x, byWords, byText).Hits)
+		}
+		if len(vectors) > 0 {
+			byMean := r
+			byMean.Vector = vector.Mean(vectors)
+			lists.Vectors = itemsOf(searchList(x, byMean, byVector).Hits)
+		}
+		if byUsers != nil {
+			all := req
+			all.Limit, all.Diversity, all.shown = query.FusedItems, query.Diversity{}, query.Shown{}
+			byUsers.DefersFactors = defers
+			users := recommendShards(x, *byUsers, all, byText) // by score, then by age
+			lists.Users, building = users.Items, building || users.Building
+		}
+		return lists
+	}
+	examined := query.Examined(req.Limit, req.Diversity, req.shown)
+	fused := query.FuseLike(req.Boosts, examined, lists(len(req.Boosts) > 0), func() query.Lists[query.Ranked] { return lists(false) })
 	fused = slices.DeleteFunc(fused, func(r query.Ranked) bool { return req.shown.Has(r.ID) })
 	out, _ = query.Select(fused, true, req.Limit, req.Diversity)
-	out.Order, out.Building = query.ByLikeness, users.Building
+	out.Order, out.Building = query.ByLikeness, building
 	if !req.Explain {
 		for i := range out.Items {
 			out.Items[i].Explanation = nil

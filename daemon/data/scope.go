@@ -24,13 +24,20 @@ func (s *Scope) ofIndex() query.Scope {
 // checkTexts refuses to use the words of items if the collection searches an attribute that s hides. The index does not know which
 // attribute a word is from, so every match would tell of it.
 func (s *Scope) checkTexts(c *entity.Collection) error {
-	fields := c.Searched().Fields
-	hidden := slices.ContainsFunc(fields, func(f entity.SearchField) bool { return !s.Shows(f.Name) })
-	if s.Attributes != nil && (len(fields) == 0 || hidden) {
+	if s.hidesTexts(c) {
 		return api.NewProblem(api.CodeNotAllowed, fmt.Sprintf("the collection %q searches attributes that the token may not see; "+
 			"for q and like, list the searched attributes in its setting search.fields, and all of them in the token", c.Name))
 	}
 	return nil
+}
+
+// hidesTexts reports whether a collection may search an attribute that s hides.
+func (s *Scope) hidesTexts(c *entity.Collection) bool {
+	if s.Attributes == nil {
+		return false
+	}
+	fields := c.Searched().Fields
+	return len(fields) == 0 || slices.ContainsFunc(fields, func(f entity.SearchField) bool { return !s.Shows(f.Name) })
 }
 
 // inScope returns those of ids whose items the scope has, as far as their shards respond.

@@ -22,6 +22,7 @@ type SearchRequest struct {
 	Page Page
 	// Selectable computes each facet and bound without the filter's choices for its own attribute.
 	Selectable bool
+	Near       *Near // nil: the results have no distances; the order query.Closest needs it
 
 	// isFeed leaves the response undegraded by pending items that it does not lack. A search always reports them, because programs wait
 	// for the index with a search without words.
@@ -51,9 +52,15 @@ func (d *Data) search(ctx context.Context, req SearchRequest) (out api.SearchAns
 	if slices.ContainsFunc(req.Sort, func(k query.SortKey) bool { return k.Literal }) {
 		how.shardsNeed |= ident.CapGroups
 	}
+	if req.Steers() || req.Near != nil {
+		how.shardsNeed |= capSteering
+	}
 	ref, missing, err := d.readWaiting(ctx, how, func(p partSet) error {
 		out = api.SearchAnswer{}
 		r := req.SearchRequest
+		if err := p.steer(&r, req.Near, req.Read); err != nil {
+			return err
+		}
 		r.Weighted, r.Refined = p.weighted, p.refined
 		literal, err := parseText(&r, p.older)
 		if err != nil {
@@ -67,12 +74,18 @@ func (d *Data) search(ctx context.Context, req SearchRequest) (out api.SearchAns
 		if err != nil {
 			return err
 		}
-		out.Next, out.Degraded, out.Ignored = next, literal, append(p.ignored, req.ignored(&p.c, found.Hits)...)
+		if found.Building && req.Read.isExact(req.Complete) && p.mayBuild() {
+			return errBuilding
+		}
+		out.Next, out.Degraded, out.Ignored = next, literal || found.Building, append(p.ignored, req.ignored(&p.c, found.Hits)...)
 		out.DroppedWords = found.Relaxed.Words(&p.c, r.Input(&p.c))
 		if req.isFeed && found.Whole {
 			found.Unindexed = 0
 		}
 		fill(&out, found)
+		if req.Explain {
+			explainFactors(out.Results, found.Hits, r.Boosts)
+		}
 		if p.view == nil {
 			return nil
 		}
@@ -97,7 +110,9 @@ func (r *SearchRequest) ignored(c *entity.Collection, hits []query.Hit) (paramet
 		"facet_limit": r.FacetLimit != 0 && r.FacetLimit != api.DefaultFacetLimit && len(r.Facets) == 0,
 		"selectable":  r.Selectable && len(r.Facets)+len(r.Bounds) == 0,
 		"highlight":   len(r.Highlight) > 0 && inNoHit(func(h query.Hit) bool { return h.Highlights != nil }),
-		"explain":     r.Explain && inNoHit(func(h query.Hit) bool { return h.Explanation != nil || h.Trend != nil }),
+		"explain":     r.Explain && inNoHit(func(h query.Hit) bool { return h.Explanation != nil || h.Trend != nil || h.Factors != query.Factors{} }),
+		"boost":       len(r.Boosts) > 0 && !hasScore(r.Sort),
+		"order":       r.Personal && r.User == "",
 	} {
 		if isIgnored {
 			parameters = append(parameters, name)
@@ -128,6 +143,7 @@ func fill(out *api.SearchAnswer, found query.SearchResult) {
 	out.Results = make([]api.SearchItem, len(found.Hits))
 	for i, h := range found.Hits {
 		out.Results[i] = api.SearchItem{ID: h.ID, Score: h.Score, Attrs: h.Attrs, Highlights: h.Highlights, Partial: found.Words > 0 && !h.Full}
+		out.Results[i].Distance = h.Distance
 		if e := h.Explanation; e != nil {
 			x := &api.SearchExplanation{Words: make([]api.WordScore, len(e.Words)), Popularity: e.Popularity}
 			for j, w := range e.Words {

@@ -17,6 +17,7 @@ import (
 	"github.com/tidaldb/tidal/daemon/command"
 	"github.com/tidaldb/tidal/daemon/copies"
 	"github.com/tidaldb/tidal/daemon/entity"
+	"github.com/tidaldb/tidal/daemon/filter"
 	"github.com/tidaldb/tidal/daemon/ident"
 	"github.com/tidaldb/tidal/daemon/peer"
 	"github.com/tidaldb/tidal/daemon/proxy"
@@ -103,7 +104,7 @@ type ShardQuery struct {
 	Hope       uint64     `json:"hope"`  // index that they should reflect, if they do soon
 	Now        int64      `json:"now"`   // Unix ms, for the scores of an item
 	Tops       []ShardTop `json:"tops"`
-	// Scope applies to Feed, Words, Terms, Traits, Search and Overlap.
+	// Scope applies to Feed, Words, Terms, Traits, Search, Overlap, Places and Resemble.
 	Scope query.Scope `json:"scope,omitzero"`
 
 	Item   string               `json:"item,omitempty"`
@@ -128,6 +129,9 @@ type ShardQuery struct {
 	Select *Selection `json:"select,omitempty"`
 
 	History *query.HistoryRequest `json:"history,omitempty"`
+
+	Places   filter.Place           `json:"places,omitempty"`   // spellings, of which the shard returns those that its items use
+	Resemble *query.ResembleRequest `json:"resemble,omitempty"` // a step towards the items that resemble the interests of a user
 }
 
 // queued reports whether q needs a turn. Single items, and the reads for writes and change feeds, do not wait for searches.
@@ -149,6 +153,7 @@ type ShardPart struct {
 	Refused *api.Problem `json:"refused,omitempty"` // what is wrong with the request
 	Applied uint64       `json:"applied"`           // index that it reflects
 	Scoped  bool         `json:"scoped,omitempty"`  // the query had a Scope, which an older member ignores
+	Steered bool         `json:"steered,omitempty"` // likewise for ShardQuery.steers
 
 	// Cut says that there are other items, although these are less than asked for: the response would have been too large.
 	Cut bool `json:"cut,omitempty"`
@@ -163,6 +168,8 @@ type ShardPart struct {
 	History    *query.History      `json:"history,omitempty"`
 	Latest     *int64              `json:"latest,omitempty"` // Unix ms
 	Bytes      *uint64             `json:"bytes,omitempty"`
+	Spellings  *query.Spellings    `json:"spellings,omitempty"`
+	Resemble   *query.ResemblePart `json:"resemble,omitempty"`
 
 	holder ident.MemberID // that returned the part; the receiver sets it
 }
@@ -172,7 +179,7 @@ func (p *ShardPart) answers(q ShardQuery) bool {
 	return (q.Feed == nil || p.Feed != nil) && (q.Words == nil && q.Terms == nil || p.Statistics != nil) &&
 		(q.Search == nil || p.Found != nil) && (q.Traits == nil || p.Traits != nil) && (q.Overlap == nil || p.Overlap != nil) &&
 		(q.Range == nil || p.Page != nil) && (!q.Latest || p.Latest != nil) && (q.History == nil || p.History != nil) &&
-		p.Scoped != q.Scope.IsZero()
+		(q.Places == nil || p.Spellings != nil) && (q.Resemble == nil || p.Resemble != nil) && p.Scoped != q.Scope.IsZero()
 }
 
 // Make makes the shards of the cluster, unless there are some. It runs on the leader, and returns once each shard has
@@ -412,7 +419,7 @@ func pointerTo[T any](result T, err error) (*T, error) { return &result, err }
 
 // readShard reads what q asks for in a view of one shard. The items have at most room bytes.
 func readShard(view *state.View, c entity.Collection, q ShardQuery, top ShardTop, room int) (out ShardPart, err error) {
-	out.Applied, out.Scoped = view.Position().Applied.Index, !q.Scope.IsZero()
+	out.Applied, out.Scoped, out.Steered = view.Position().Applied.Index, !q.Scope.IsZero(), q.steers()
 	switch {
 	case q.Feed != nil:
 		r := *q.Feed
@@ -429,6 +436,10 @@ func readShard(view *state.View, c entity.Collection, q ShardQuery, top ShardTop
 		r := *q.Overlap
 		r.Scope = q.Scope
 		out.Overlap, err = pointerTo(query.OverlapOf(view, c, r))
+	case q.Places != nil:
+		out.Spellings, err = pointerTo(query.SpellingsOf(view, c, q.Scope, q.Places))
+	case q.Resemble != nil:
+		out.Resemble, err = pointerTo(query.ResemblePartOf(view, c, q.Scope, *q.Resemble))
 	case q.Size:
 		out.Bytes, err = bytesOf(view, c.ID)
 	case q.Latest:

@@ -30,6 +30,13 @@ type FeedRequest struct {
 	Unseen  bool          `json:"Unseen"`
 	Filter  filter.Filter `json:"Filter"`
 	Explain bool          `json:"Explain"` // set Ranked.Explanation, if the order is not that of the signals
+	// Boosts multiply the scores. In a shard, they need ident.CapAnalyses.
+	Boosts []Boost `json:"Boosts,omitempty"`
+	// Refined makes Like follow the titles, and fills a personal feed with items that resemble the interests of User if the neighbours
+	// have too few. It needs ident.CapAnalyses, because all members must rank alike.
+	Refined bool `json:"Refined,omitempty"`
+	// NoWords keeps the words of items out of such a resemblance, because the scope hides attributes that are searched.
+	NoWords bool `json:"-"`
 	// Complete makes a feed with a Filter or Like fail with an *IndexBehindError if items are not indexed yet.
 	Complete bool `json:"Complete"`
 	// HasWaited is as in a SearchRequest.
@@ -42,6 +49,10 @@ type FeedRequest struct {
 	Shards int `json:"Shards,omitempty"`
 	// Common makes a shard rank with the similar users of all shards. With Like, it returns only the items of these users.
 	Common *Common `json:"Common,omitempty"`
+	// Resembling is the result of FindResembling in all shards, once Ranking.Voted has shown that the feed needs it.
+	Resembling []Resemblance `json:"Resembling,omitempty"`
+	// DefersFactors is as in a Round. It applies to Like in a shard.
+	DefersFactors bool `json:"DefersFactors,omitempty"`
 
 	Without []string `json:"Without,omitempty"` // ids of items to leave out
 	Shown   Shown    `json:"Shown,omitzero"`    // as in a SearchRequest
@@ -75,6 +86,8 @@ type Ranking struct {
 	Whole bool `json:"-"`
 	// Building reports that the order lacks what other users have done, because their panel is being built.
 	Building bool `json:"Building,omitempty"`
+	// Voted is how many selected items of a shard the neighbours have voted for, up to EnoughVoted; nil: they were not counted.
+	Voted *int `json:"Voted,omitempty"`
 	// Best is what the shards of versions without panels return.
 	Best uint64 `json:"Best,omitempty"`
 }
@@ -106,7 +119,12 @@ func FeedOf(view *state.View, c entity.Collection, r FeedRequest) (out Ranking, 
 		return Ranking{}, fmt.Errorf("filter collection %q: %w", c.Name, err)
 	}
 
-	order, err := orderFeed(items, words, selected, &r)
+	boosts, err := selection.BoostsOf(items, r.Boosts)
+	if err != nil {
+		return Ranking{}, fmt.Errorf("find the boosted items of collection %q: %w", c.Name, err)
+	}
+
+	order, err := orderFeed(items, words, selected, rank.Steer(boosts, nil), &r)
 	defer order.affinity.Release()
 	if err != nil {
 		return Ranking{}, fmt.Errorf("find similar users in collection %q: %w", c.Name, err)
@@ -124,7 +142,7 @@ func FeedOf(view *state.View, c entity.Collection, r FeedRequest) (out Ranking, 
 	}
 
 	out.Items, out.Passed, out.Exhausted = page.Items, page.Passed, page.Exhausted
-	out.Order, out.Building = order.name, order.building
+	out.Order, out.Building, out.Voted = order.name, order.building, order.voted
 	return out, nil
 }
 
@@ -160,11 +178,14 @@ type feedOrder struct {
 	first    func(limit int) (rank.Ranking, error)
 	affinity *rank.Affinity // nil: the panel was not asked
 	building bool           // see Ranking.Building
+	voted    *int           // see Ranking.Voted
 }
 
 // orderFeed returns the order that a request asks for. Its affinity must be released, also after an error. words is the index
 // for a request with Like, unless the corpus is a shard.
-func orderFeed(items *corpus.Corpus, words *corpus.Index, selected *selection.Selection, r *FeedRequest) (order feedOrder, err error) {
+func orderFeed(
+	items *corpus.Corpus, words *corpus.Index, selected *selection.Selection, steering *rank.Steering, r *FeedRequest,
+) (order feedOrder, err error) {
 	requester := &panel.Requester{}
 	if len(r.Like) > 0 || r.User != "" && (r.Personal || r.Unseen) {
 		requester, err = panel.Read(items.View, items.Schema.ID, r.User)
@@ -176,28 +197,42 @@ func orderFeed(items *corpus.Corpus, words *corpus.Index, selected *selection.Se
 		}
 	}
 	if len(r.Like) > 0 {
-		return orderLike(items, words, selected.Decided(), requester, r)
+		return orderLike(items, words, selected.Decided(), steering, requester, r)
 	}
-	selected = selected.ExceptShown(r.Shown)
 
 	// In a shard, the other shards may know the interests of the user.
 	hasTaste := r.Personal && len(requester.Interests)+len(requester.Dislikes) > 0
 	inPersonalShard := r.Common != nil && r.User != "" && (r.Personal || r.Unseen)
 	if hasTaste || inPersonalShard {
-		order, err = orderForUser(items, selected, requester, r)
+		order, err = orderForUser(items, selected, steering, requester, r)
 	}
 	if err == nil && order.first == nil {
 		order.name = ByScore
-		order.first = func(limit int) (rank.Ranking, error) { return rank.BySignals(items, selected, r.Pending, limit, r.Now) }
+		order.first = func(limit int) (rank.Ranking, error) {
+			return steering.BySignals(items, selected.ExceptShown(r.Shown), r.Pending, limit, r.Now)
+		}
 	}
 	return order, err
 }
 
 // orderForUser returns the order of a personal feed. It has no first if the signals must decide, because the panel is being built.
-func orderForUser(items *corpus.Corpus, selected *selection.Selection, requester *panel.Requester, r *FeedRequest) (feedOrder, error) {
+func orderForUser(
+	items *corpus.Corpus, selected *selection.Selection, steering *rank.Steering, requester *panel.Requester, r *FeedRequest,
+) (feedOrder, error) {
 	order, err := askPanel(items, rank.AskFor(requester, r.Shards), r)
 	if err != nil || order.building && r.Common == nil {
 		return order, err
+	}
+
+	if r.Refined && !order.building {
+		unseen := selected
+		if !r.Unseen {
+			unseen = selected.ExceptSeen(requester.Items)
+		}
+		order.voted, err = resemble(items, unseen, order.affinity, r)
+		if err != nil {
+			return order, err
+		}
 	}
 
 	var most entity.Mass
@@ -208,7 +243,7 @@ func orderForUser(items *corpus.Corpus, selected *selection.Selection, requester
 	}
 	order.name = ByUser
 	order.first = func(limit int) (rank.Ranking, error) {
-		return rank.ForUser(items.Columns, selected, order.affinity, most, limit)
+		return steering.ForUser(items.Columns, selected.ExceptShown(r.Shown), order.affinity, most, limit)
 	}
 	return order, err
 }

@@ -17,7 +17,7 @@ import (
 // orderLike returns the order of a feed of items like others. Its lists are the same for all pages, so the items that were shown are
 // left out only after they are fused.
 func orderLike(
-	items *corpus.Corpus, words *corpus.Index, selected *selection.Selection, requester *panel.Requester, r *FeedRequest,
+	items *corpus.Corpus, words *corpus.Index, selected *selection.Selection, steering *rank.Steering, requester *panel.Requester, r *FeedRequest,
 ) (feedOrder, error) {
 	q, err := askLike(items, requester, r.Like)
 	if err != nil {
@@ -37,9 +37,12 @@ func orderLike(
 
 	var ranking rank.Ranking
 	if r.Common != nil { // The lists of all shards are merged before they are fused.
-		ranking, err = rank.ByUsers(items, selected, order.affinity, min(r.Limit, FusedItems))
+		ranking, err = steered(steering, r.DefersFactors, func(steering *rank.Steering) (rank.Ranking, error) {
+			return steering.ByUsers(items, selected, order.affinity, min(r.Limit, FusedItems))
+		})
 	} else {
-		ranking, err = rank.Like(words, selected, order.affinity, rank.Given{IDs: r.Like, Numbers: q.Liked.Own})
+		given := rank.Given{IDs: r.Like, Numbers: q.Liked.Own, ByTitles: r.Refined}
+		ranking, err = steering.Like(words, selected, order.affinity, given, Examined(r.Limit, r.Diversity, r.Shown))
 	}
 	order.name = ByLikeness
 	order.first = func(limit int) (rank.Ranking, error) { return ranking.Unshown(items, r.Shown, limit), nil }
@@ -101,6 +104,11 @@ func TraitsOf(view *state.View, c entity.Collection, scope Scope, ids []string) 
 	if err != nil {
 		return out, err
 	}
+	return traitsIn(index, ids)
+}
+
+func traitsIn(index *corpus.Index, ids []string) (out Traits, _ error) {
+	items := index.Corpus
 	given, absent, err := findGiven(items.Items, ids)
 	if err != nil {
 		return out, err
@@ -160,3 +168,8 @@ func Given(ids []string, parts []Traits) (words []AlikeWord, vectors [][]byte, e
 
 // Rarest returns the rarest of words that others have, too, the rarest one first.
 func Rarest(words []AlikeWord, s text.Stats) []AlikeWord { return rank.Rarest(words, s) }
+
+// Telling is Rarest for the words of so many given items, but lets their titles lead.
+func Telling(words []AlikeWord, given int, s text.Stats) []AlikeWord {
+	return rank.Telling(words, given, s)
+}

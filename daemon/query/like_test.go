@@ -39,7 +39,10 @@ func TestFeed_LikeFillsThePlacesOfExcludedItems(t *testing.T) {
 func TestFuseLike_PutsUsersAndVectorsBeforeTexts(t *testing.T) {
 	t.Parallel()
 	var got []string
-	for _, r := range query.FuseLike([]query.Ranked{{ID: "u1"}, {ID: "u2"}}, []query.Ranked{{ID: "t1"}, {ID: "v2"}}, []query.Ranked{{ID: "v1"}, {ID: "v2"}}) {
+	lists := query.Lists[query.Ranked]{
+		Users: []query.Ranked{{ID: "u1"}, {ID: "u2"}}, Texts: []query.Ranked{{ID: "t1"}, {ID: "v2"}}, Vectors: []query.Ranked{{ID: "v1"}, {ID: "v2"}},
+	}
+	for _, r := range query.FuseLike(nil, 0, lists, nil) {
 		got = append(got, r.ID)
 	}
 	if want := []string{"v2", "u1", "v1", "u2", "t1"}; !slices.Equal(got, want) {

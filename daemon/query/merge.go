@@ -44,12 +44,17 @@ func Select(ranked []Ranked, ended bool, limit int, d Diversity) (out Ranking, n
 	return Ranking{}, min(usualScan*max(len(ranked), limit), scan) + 1
 }
 
-// Fuse merges the best hits by text with the best ones by vector, as a search for both does.
-func Fuse(words, vectors []Hit, explain bool) (hits []Hit) {
-	for _, x := range rank.Fuse(nil, words, vectors, 1, func(h *Hit) string { return h.ID }) {
+// Lists are the lists of all shards that are fused into one.
+type Lists[T any] = rank.Lists[T]
+
+// Fuse merges the best hits by text with the best ones by vector, as the search r for both does. boosted returns them as the boosts order
+// them, and is called only if that may change the page.
+func Fuse(r *SearchRequest, plain Lists[Hit], boosted func() Lists[Hit]) (hits []Hit) {
+	fusion := rank.Fusion{TextDivisor: 1, Depth: r.ListDepth(), Examined: r.Examined(), Highest: HighestFactor(r.Boosts, r.Personal)}
+	for _, x := range fuse(fusion, r.Boosts, plain, boosted, func(h *Hit) (string, Factors) { return h.ID, h.Factors }) {
 		h := *x.Item
-		h.Score = x.Score()
-		if explain {
+		h.Score, h.Factors = x.Score(), x.Factors
+		if r.Explain {
 			h.Explanation = cmp.Or(h.Explanation, &TextExplanation{})
 			h.Explanation.Text, h.Explanation.Vector = x.Ranks.Text, x.Ranks.Vector
 		}
@@ -58,13 +63,24 @@ func Fuse(words, vectors []Hit, explain bool) (hits []Hit) {
 	return hits
 }
 
-// FuseLike fuses the lists of a feed of items like others. Each item has an explanation with its ranks.
-func FuseLike(users, texts, vectors []Ranked) (items []Ranked) {
-	for _, x := range rank.Fuse(users, texts, vectors, rank.LikeTextDivisor, func(r *Ranked) string { return r.ID }) {
+// FuseLike is Fuse for a feed of items like others, of which the caller examines so many. Each item has an explanation with its ranks.
+func FuseLike(boosts []Boost, examined int, plain Lists[Ranked], boosted func() Lists[Ranked]) (items []Ranked) {
+	fusion := rank.Fusion{TextDivisor: rank.LikeTextDivisor, Depth: FusedItems, Examined: examined, Highest: HighestFactor(boosts, false)}
+	for _, x := range fuse(fusion, boosts, plain, boosted, func(r *Ranked) (string, Factors) { return r.ID, r.Factors }) {
 		r := *x.Item
-		r.Score, r.Explanation = x.Score(), cmp.Or(r.Explanation, &Explanation{})
-		r.Explanation.Ranks, r.Explanation.Personal = x.Ranks, r.Score
+		r.Score, r.Factors, r.Explanation = x.Score(), x.Factors, cmp.Or(r.Explanation, &Explanation{})
+		r.Explanation.Ranks, r.Explanation.Personal = x.Ranks, x.Sum()
 		items = append(items, r)
 	}
 	return items
+}
+
+// fuse is rank.Fuse for the lists of shards, whose failures the caller notes itself.
+func fuse[T any](f rank.Fusion, boosts []Boost, plain Lists[T], boosted func() Lists[T], identify func(*T) (string, Factors)) []rank.Fused[T] {
+	var further func() (Lists[T], error)
+	if len(boosts) > 0 {
+		further = func() (Lists[T], error) { return boosted(), nil }
+	}
+	fused, _ := rank.Fuse(f, plain, identify, further) // Only further could fail.
+	return fused
 }

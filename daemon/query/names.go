@@ -20,14 +20,17 @@ type (
 	TooManyWordsError = interpret.TooManyWordsError
 
 	Bests      = selection.Bests
+	Boost      = selection.Boost
 	Relaxation = selection.Relaxation
 	Shown      = selection.Shown
 
 	AlikeWord   = rank.AlikeWord
 	Explanation = rank.Explanation
+	Factors     = rank.Factors
 	Front       = rank.Front
 	Ranked      = rank.Item
 	Ranks       = rank.Ranks
+	Resemblance = rank.Resemblance
 	Sort        = rank.Sort
 	SortKey     = rank.SortKey
 	Standing    = rank.Standing
@@ -43,13 +46,15 @@ type (
 
 // The limits and sizes of the stages that callers need.
 const (
-	MaxWords   = interpret.MaxWords
-	FusedItems = rank.FusedItems
-	PlaceBytes = present.PlaceBytes
+	MaxWords    = interpret.MaxWords
+	EnoughVoted = rank.EnoughVoted
+	FusedItems  = rank.FusedItems
+	PlaceBytes  = present.PlaceBytes
 )
 
 // The keys of a Sort that are no attributes.
 var (
+	Closest  = rank.Closest
 	Newest   = rank.Newest
 	Trending = rank.Trending
 )

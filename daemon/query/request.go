@@ -40,6 +40,10 @@ type SearchRequest struct {
 	Depth int `json:"Depth,omitempty"`
 	// Sort replaces the order by scores. With a text, only the items that Matches counts are hits. Not with Vector or Diversity.
 	Sort Sort `json:"Sort,omitempty"`
+	// Boosts multiply the scores, if the order has any. In a shard, they and Personal need ident.CapAnalyses.
+	Boosts []Boost `json:"Boosts,omitempty"`
+	// Personal multiplies the scores by what the neighbours of User say about each item. Not with Sort.
+	Personal bool `json:"Personal,omitempty"`
 
 	// These fields choose the page, and what the result has besides.
 
@@ -64,6 +68,9 @@ type SearchRequest struct {
 	Complete bool    `json:"Complete"` // fail with an *IndexBehindError if items are pending
 	// HasWaited reports that the read has waited for its Backlog, so its result is complete without later writes.
 	HasWaited bool `json:"-"`
+	// ExactPanel and PanelIndex apply to Personal. They are Exact and MinIndex of a FeedRequest.
+	ExactPanel bool   `json:"ExactPanel,omitempty"`
+	PanelIndex uint64 `json:"-"`
 
 	Round
 	Switches
@@ -130,6 +137,8 @@ type SearchResult struct {
 	Unindexed uint64 `json:"Unindexed"`
 	// Whole reports that there are such items, and that the result lacks none of them, because it was found in the columns.
 	Whole bool `json:"-"`
+	// Building reports that a personal search lacks what other users have done, because their panel is being built.
+	Building bool `json:"Building,omitempty"`
 }
 
 // Settle completes the result of a whole collection. If the filter has removed all of the best matches, the others are only

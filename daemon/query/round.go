@@ -9,11 +9,16 @@ type Round struct {
 	Bests *Bests `json:"Bests,omitempty"`
 	// Cutoff decides which items the order of their words may raise; nil: not known. See CutoffOf.
 	Cutoff *Standing `json:"Cutoff,omitempty"`
+	// Neighbours are those of the user in all of so many Shards, in a personal search.
+	Neighbours *Common `json:"Neighbours,omitempty"`
+	Shards     int     `json:"Shards,omitempty"`
 
 	// Alike asks for the items with these words instead of those of a text.
 	Alike []AlikeWord `json:"Alike"`
 	// ByVector asks for the list by Vector alone. The text then only serves AllWords.
 	ByVector bool `json:"ByVector,omitempty"`
+	// DefersFactors asks for a list that the member fuses with others. See Factors.Deferred.
+	DefersFactors bool `json:"DefersFactors,omitempty"`
 }
 
 // inShard reports whether other stores may have further items.

@@ -268,6 +268,7 @@ func (r *scriptRequest) printFeed(g *group) string {
 		feed, err := query.FeedOf(view, c, query.FeedRequest{
 			Limit: r.Limit, Now: now, User: r.User, Diversity: r.Diversity, Personal: !r.byScore, Like: r.like, Unseen: r.Unseen,
 			Filter: r.Filter, Explain: r.Explain, Complete: r.Complete, Exact: true, Without: r.Without, Shown: r.Shown, Scope: r.Scope, Skip: r.Skip,
+			Refined: r.Refined,
 		})
 		if err != nil {
 			return err

@@ -74,9 +74,10 @@ func openIndex(items *corpus.Corpus, scope Scope, common *Statistics) (index *co
 // to the next one.
 type search struct {
 	*SearchRequest
-	mode  mode
-	index *corpus.Index
-	query *interpret.Query
+	mode     mode
+	index    *corpus.Index
+	query    *interpret.Query
+	steering *rank.Steering // nil: nothing multiplies the scores
 }
 
 func runSearch(index *corpus.Index, r *SearchRequest) (out SearchResult, err error) {
@@ -90,7 +91,13 @@ func runSearch(index *corpus.Index, r *SearchRequest) (out SearchResult, err err
 		return out, err
 	}
 
-	s := search{SearchRequest: r, mode: mode, index: index, query: q}
+	steering, err := steeringOf(index, q, r)
+	defer steering.release()
+	if err != nil {
+		return out, err
+	}
+
+	s := search{SearchRequest: r, mode: mode, index: index, query: q, steering: steering.Steering}
 	switch kindOf(r, len(q.Words) > 0) {
 	case kindByLikeWords:
 		out, err = s.byLikeWords()
@@ -103,7 +110,7 @@ func runSearch(index *corpus.Index, r *SearchRequest) (out SearchResult, err err
 	case kindWithoutText:
 		out, err = s.withoutText()
 	}
-	out.Words = len(q.Words)
+	out.Words, out.Building = len(q.Words), steering.building
 	out.Truncated.Add(q.Truncated...)
 	return out, err
 }
@@ -125,7 +132,9 @@ func (s search) byText() (SearchResult, error) {
 		ranking, err = rank.SortedMatches(s.index, s.query, matches.Matches, s.Sort, s.window())
 	} else {
 		out.Partial = matches.Items - matches.Count
-		ranking, err = rank.ByRelevance(s.index, s.query, matches.Matches, matches.scores, s.window())
+		ranking, err = steered(s.steering, s.DefersFactors, func(steering *rank.Steering) (rank.Ranking, error) {
+			return steering.ByRelevance(s.index, s.query, matches.Matches, matches.scores, s.window())
+		})
 	}
 	if err != nil {
 		return out, err
@@ -169,7 +178,7 @@ func (s search) withoutText() (out SearchResult, _ error) {
 	}
 
 	first := func(limit int) (rank.Ranking, error) {
-		return rank.BySignals(s.index.Corpus, selected.ExceptShown(s.Shown), s.Pending, limit, s.Now)
+		return s.steering.BySignals(s.index.Corpus, selected.ExceptShown(s.Shown), s.Pending, limit, s.Now)
 	}
 	page, err := fillPage(s.Limit, s.Diversity, first, s.page)
 	if err != nil {
@@ -190,15 +199,21 @@ func (s search) byVector() (SearchResult, error) {
 		return SearchResult{}, err
 	}
 	few := max(s.window().Places, 1)
-	if s.Diversity != (Diversity{}) || s.inShard() { // The lists of shards are merged by their cosines.
+	describesOtherItems := s.steering != nil && s.describes()
+	if s.Diversity != (Diversity{}) || s.inShard() || describesOtherItems { // The lists of shards are merged by their cosines.
 		few = 0
 	}
-	ranking, err := around.Nearest(few)
+	ranking, err := steered(s.steering, s.DefersFactors, func(steering *rank.Steering) (rank.Ranking, error) {
+		return steering.Nearest(around, selected, s.ListDepth(), few)
+	})
 	if err != nil {
 		return SearchResult{}, err
 	}
 
 	numbers := around.Numbers()
+	if describesOtherItems {
+		numbers = ranking.Numbers()
+	}
 	out := SearchResult{Matches: len(numbers)}
 	if around.More {
 		out.Truncated.Add(api.TruncatedResults)
@@ -223,19 +238,20 @@ func (s search) byTextAndVector() (SearchResult, error) {
 	if err != nil {
 		return SearchResult{}, err
 	}
-	byText, err := rank.ByRelevance(s.index, s.query, matches.Matches, matches.scores, window)
-	if err != nil {
-		return SearchResult{}, err
-	}
 	around, err := rank.Around(s.index.Corpus, selected, s.Vector, depth)
 	if err != nil {
 		return SearchResult{}, err
 	}
-	byVector, err := around.Nearest(0)
+	ranking, err := s.steering.Hybrid(depth, s.Examined(), s.AllWords, func(steering *rank.Steering) (byText, byVector rank.Ranking, err error) {
+		byText, err = steering.ByRelevance(s.index, s.query, matches.Matches, matches.scores, window)
+		if err == nil {
+			byVector, err = steering.Nearest(around, selected, depth, 0)
+		}
+		return byText, byVector, err
+	})
 	if err != nil {
 		return SearchResult{}, err
 	}
-	ranking := rank.Hybrid(byText, byVector, s.AllWords)
 
 	out := SearchResult{Matches: ranking.Total, Full: matches.Complete > 0}
 	if found.Items > depth || around.More {
@@ -268,7 +284,9 @@ func (s search) byLikeWords() (out SearchResult, _ error) {
 	if err != nil {
 		return out, err
 	}
-	ranking, err := rank.ByLikeWords(s.index, selected, s.Alike, max(s.scan(), FusedItems))
+	ranking, err := steered(s.steering, s.DefersFactors, func(steering *rank.Steering) (rank.Ranking, error) {
+		return steering.ByLikeWords(s.index, selected, s.Alike, max(s.scan(), FusedItems))
+	})
 	if err != nil {
 		return out, err
 	}
@@ -290,7 +308,7 @@ func (s search) window() rank.Window {
 	if s.Limit <= 0 {
 		return rank.Window{}
 	}
-	return rank.Window{Places: s.scan() + s.Shown.Len(), Skip: s.Skip, Shown: s.Shown, Cutoff: s.Cutoff}
+	return rank.Window{Places: s.scan() + s.Shown.Len(), Skip: s.Skip, Shown: s.Shown, Cutoff: s.Cutoff, Steering: s.steering}
 }
 
 // describes reports whether the request asks for facets or bounds.

@@ -46,8 +46,11 @@ func CountsOf(view *state.View, c entity.Collection, scope Scope, terms []string
 	if err != nil {
 		return out, err
 	}
+	return countsIn(index, terms)
+}
 
-	out = Statistics{Stats: index.Stats, Unindexed: items.Unindexed(), Counts: make([]uint32, len(terms))}
+func countsIn(index *corpus.Index, terms []string) (Statistics, error) {
+	out := Statistics{Stats: index.Stats, Unindexed: index.Unindexed(), Counts: make([]uint32, len(terms))}
 	for i, t := range terms {
 		h, err := index.Postings.Head([]byte(t))
 		if err != nil {

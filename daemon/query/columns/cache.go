@@ -39,9 +39,10 @@ type cachedColumn struct {
 	entry      memory.Entry
 	since      uint64 // all commits after this revision were noted; never: it was dropped
 	blocks     []cachedBlock
-	selections map[string]*selection   // by condition
-	parts      map[uint32]*derivedPart // by partKey.index
-	ordinals   *ordinals               // nil: no facet has been counted
+	selections map[string]*selection    // by condition
+	parts      map[uint32]*derivedPart  // by partKey.index
+	ordinals   *ordinals                // nil: no facet has been counted
+	places     map[string]*cachedPlaces // by spelling
 }
 
 type cachedBlock struct {
@@ -157,6 +158,9 @@ func (x *cachedColumn) dropContent() {
 		s.entry.Drop()
 	}
 	for _, p := range x.parts {
+		p.entry.Drop()
+	}
+	for _, p := range x.places {
 		p.entry.Drop()
 	}
 	if x.ordinals != nil {

@@ -4,6 +4,7 @@
 //   - Ids and the values of attributes are stored by package filter/column. Their blocks are cached and evicted one by one (attribute.go),
 //     and so is what a condition selects in them (condition.go), also one on the elements of an array (element.go).
 //   - The values that a block lacks are derived from the items, and cached in smaller parts (derived.go).
+//   - The places of items are parsed from their values, and cached by block (places.go).
 //   - The bounds of blocks, the sets of existing and of pending items (sets.go), and the most popular items (top.go) are small summaries.
 //     They are read once, and then follow the commits (tracker.go).
 //   - Masses change with every signal, so they are stored only in the rows. One scan copies them into memory in the background, and

@@ -11,6 +11,8 @@ import (
 // Keep is Attribute.Keep for any condition, also a group.
 func (c *Columns) Keep(condition filter.Condition, items text.Set) {
 	switch {
+	case condition.Within != nil:
+		c.keepWithin(condition.Within, items)
 	case len(condition.Either) > 0:
 		c.keepEither(condition.Either, items)
 	case len(condition.Element) > 0:
@@ -34,6 +36,9 @@ func (c *Columns) keepEither(alternatives filter.Filter, items text.Set) {
 // Test returns a function that reports whether an item satisfies a condition, which may be negated or a group. It is for a few items in
 // any order.
 func (c *Columns) Test(condition filter.Condition) func(n uint32) bool {
+	if condition.Within != nil {
+		return c.circleTest(condition.Within)
+	}
 	if len(condition.Either) > 0 {
 		var alternatives []func(uint32) bool
 		for _, alternative := range condition.Either {

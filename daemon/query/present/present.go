@@ -48,7 +48,7 @@ func fill[T any](c *corpus.Corpus, ranking rank.Ranking, r Request, complete fun
 	examined, unshown := 0, ranking.Total
 	for i := 0; i < len(ranking.Entries) && len(page.Items) < r.Limit && examined < r.Scan; i++ {
 		x := &ranking.Entries[i]
-		item, skipped := rank.Item{ID: x.ID, Score: x.Score, Mass: x.Mass}, len(page.Items) < r.Skip && r.Diversity == Diversity{}
+		item, skipped := rank.Item{ID: x.ID, Score: x.Score, Mass: x.Mass, Factors: x.Factors}, len(page.Items) < r.Skip && r.Diversity == Diversity{}
 		if item.ID == "" && (!skipped || r.Shown.Len() > 0) {
 			item.ID = c.Columns.ID(x.Number)
 		}

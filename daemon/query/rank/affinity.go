@@ -6,8 +6,8 @@ import (
 	"github.com/tidaldb/tidal/daemon/recommend"
 )
 
-// Explanation says how the score of an item in a personal feed came about: it is Personal + Popularity. Members exchange it as JSON, so
-// the names of its fields never change.
+// Explanation says how the score of an item in a personal feed came about: it is Personal + Popularity, before any Factors. Members
+// exchange it as JSON, so the names of its fields never change.
 type Explanation struct {
 	Because    []string `json:"Because"`    // the items of the user, or the given ones, that contributed most
 	Neighbours int      `json:"Neighbours"` // similar users who interacted with the item
@@ -77,6 +77,10 @@ type Affinity struct {
 	liked, disliked *recommend.Ranking
 	reasons         *recommend.Neighbours // nil: another member names the reasons
 	ofGiven         bool                  // The question was about given items, whose feed has no part for popularity.
+
+	// These are zero unless the neighbours have too few items. See Resemble.
+	resembling map[uint32]*Resemblance // of the items without votes
+	lead       uint64                  // of the items with votes
 }
 
 // Ask puts a question to the panel. In a shard, common has the neighbours in all shards; otherwise it is nil, and the panel finds them.
@@ -105,9 +109,15 @@ func (a *Affinity) Release() {
 	}
 }
 
-// similarity returns what similar users add to an item's rating.
+// similarity returns what similar users, or its resemblance, add to an item's rating.
 func (a *Affinity) similarity(number uint32) uint64 {
-	return a.disliked.Lower(number, a.liked.Find(number).Score)
+	score := a.liked.Find(number).Score
+	if score > 0 {
+		score += a.lead
+	} else if x := a.resembling[number]; x != nil {
+		score = x.Rating
+	}
+	return a.disliked.Lower(number, score)
 }
 
 // Explain returns the parts of the score of an entry that was ranked with a.
@@ -128,6 +138,9 @@ func (a *Affinity) Explain(x *Entry) *Explanation {
 	}
 	if a.reasons != nil {
 		e.Because, e.Reasons = a.reasons.Because(e.Reasons), nil
+	}
+	if resemblance := a.resembling[x.Number]; resemblance != nil {
+		e.Because, e.Reasons = resemblance.Because, nil
 	}
 	return e
 }

@@ -30,7 +30,7 @@ type AlikeWord struct {
 	Term  string `json:"Term"`            // of the index
 	Items uint32 `json:"Items"`           // that have it
 	Worth uint32 `json:"Worth"`           // what it adds to the score of the given item that has it most often
-	Title bool   `json:"Title,omitempty"` // the title of a given item has it
+	Title bool   `json:"Title,omitempty"` // the title of a given item has it, and it may be weak
 
 	weight text.Weight // in that item
 }
@@ -42,8 +42,23 @@ func (w AlikeWord) isWeak() bool { return w.Title && w.Items > rareTitleWord }
 // limit, it leaves out those that are deleted and still indexed. This is Lucene's "more like this": a search for the rarest words of
 // the given items, each of which counts the more the rarer it is. REQUIRES: the selection is not lazy. Errors: those of the store.
 func ByLikeWords(index *corpus.Index, selected *selection.Selection, words []AlikeWord, limit int) (Ranking, error) {
+	alike, err := findAlike(index, selected, words)
+	if err != nil {
+		return Ranking{}, err
+	}
+	return alike.best(alike.items, limit), nil
+}
+
+// alikeItems are the selected items that some words make alike.
+type alikeItems struct {
+	index    *corpus.Index
+	postings []list.Word
+	items    text.Set
+}
+
+func findAlike(index *corpus.Index, selected *selection.Selection, words []AlikeWord) (alikeItems, error) {
 	if len(words) > list.MaxWords {
-		return Ranking{}, fmt.Errorf("%d words to compare, limit %d", len(words), list.MaxWords)
+		return alikeItems{}, fmt.Errorf("%d words to compare, limit %d", len(words), list.MaxWords)
 	}
 
 	postings := make([]list.Word, len(words))
@@ -51,7 +66,7 @@ func ByLikeWords(index *corpus.Index, selected *selection.Selection, words []Ali
 	for i, w := range words {
 		l, err := index.Postings.ListOf([]byte(w.Term))
 		if err != nil {
-			return Ranking{}, fmt.Errorf("postings of %q: %w", w.Term, err)
+			return alikeItems{}, fmt.Errorf("postings of %q: %w", w.Term, err)
 		}
 		postings[i] = list.Word{{List: l, Scores: index.Stats.MatchScores(uint64(w.Items), text.Full*uint64(w.Worth)/uint64(words[0].Worth))}}
 
@@ -62,22 +77,23 @@ func ByLikeWords(index *corpus.Index, selected *selection.Selection, words []Ali
 			l.AddTo(alike)
 		}
 	}
-	if err := selected.Keep(alike); err != nil {
-		return Ranking{}, err
-	}
+	return alikeItems{index, postings, alike}, selected.Keep(alike)
+}
 
+// best is ByLikeWords for some of the items.
+func (a alikeItems) best(among text.Set, limit int) Ranking {
 	top := list.NewTop(limit)
-	top.OfferSums(postings, alike)
+	top.OfferSums(a.postings, among)
 	best := appendCandidates(nil, top.Best(), true)
-	if index.Unindexed() > 0 {
-		exists := index.Columns.Exists()
+	if a.index.Unindexed() > 0 {
+		exists := a.index.Columns.Exists()
 		best = slices.DeleteFunc(best, func(c candidate) bool { return !exists.Has(c.number) })
 	}
 	entries := entriesOf(best)
 	for i := range entries {
 		entries[i].Full = true // Members without ident.CapTitles merge the lists of shards by that.
 	}
-	return Ranking{Entries: entries, Total: len(best), ByText: true}, nil
+	return Ranking{Entries: entries, Total: len(best), ByText: true}
 }
 
 // TitleWords returns the terms of the titles of items. Errors: those of the store.

@@ -2,6 +2,7 @@ package rank
 
 import (
 	"bytes"
+	"cmp"
 	"fmt"
 
 	"github.com/tidaldb/tidal/daemon/query/corpus"
@@ -38,44 +39,62 @@ func ByUsers(c *corpus.Corpus, selected *selection.Selection, affinity *Affinity
 type Given struct {
 	IDs     []string
 	Numbers []uint32
+	// ByTitles chooses their words by Telling, and not by Rarest.
+	ByTitles bool
 }
 
 // Like fuses three lists of the selected items: those that users have interacted with besides the given ones, those with the most similar
-// embeddings, and those with the most similar texts. REQUIRES: the selection is not lazy. Errors: those of the store.
-func Like(index *corpus.Index, selected *selection.Selection, affinity *Affinity, given Given) (Ranking, error) {
-	users, err := ByUsers(index.Corpus, selected, affinity, FusedItems)
+// embeddings, and those with the most similar texts. The caller examines only so many first items. s may be nil. REQUIRES: the selection is
+// not lazy. Errors: those of the store.
+func (s *Steering) Like(index *corpus.Index, selected *selection.Selection, affinity *Affinity, given Given, examined int) (Ranking, error) {
+	mean, err := meanDirection(index.Items, given.IDs)
 	if err != nil {
 		return Ranking{}, err
 	}
-	vectors, err := likeByVector(index.Corpus, selected, given.IDs)
+	around, err := Around(index.Corpus, selected, mean, FusedItems)
 	if err != nil {
 		return Ranking{}, err
 	}
-	texts, err := likeByText(index, selected, given)
+	words, err := likeWordsOf(index, given)
 	if err != nil {
 		return Ranking{}, fmt.Errorf("find similar texts: %w", err)
 	}
 
-	entries := fuseEntries(users.Entries, texts.Entries, vectors.Entries, LikeTextDivisor)
-	return Ranking{Entries: entries, Total: len(entries)}, nil
+	return s.fuse(Fusion{TextDivisor: LikeTextDivisor, Depth: FusedItems, Examined: examined}, func(s *Steering) (Lists[Entry], error) {
+		users, usersErr := s.ByUsers(index.Corpus, selected, affinity, FusedItems)
+		vectors, vectorsErr := s.Nearest(around, selected, FusedItems, 0)
+		lists := Lists[Entry]{Users: users.Entries, Vectors: vectors.Entries}
+		if err := cmp.Or(usersErr, vectorsErr); err != nil || len(words) == 0 {
+			return lists, err
+		}
+
+		texts, err := s.ByLikeWords(index, selected, words, FusedItems)
+		lists.Texts = texts.Entries
+		return lists, err
+	})
 }
 
-func likeByVector(c *corpus.Corpus, selected *selection.Selection, ids []string) (Ranking, error) {
+// meanDirection returns the mean of the embeddings of items; nil: none has a direction.
+func meanDirection(items corpus.Items, ids []string) ([]byte, error) {
 	var directions [][]byte
 	for _, id := range ids {
-		v, err := Direction(c.Items, id)
+		v, err := Direction(items, id)
 		if err != nil {
-			return Ranking{}, err
+			return nil, err
 		}
 		if v != nil {
 			directions = append(directions, v)
 		}
 	}
 	if len(directions) == 0 {
-		return Ranking{}, nil
+		return nil, nil
 	}
+	return vector.Mean(directions), nil
+}
 
-	around, err := Around(c, selected, vector.Mean(directions), FusedItems)
+// nearestOf returns the selected items with the highest cosines for a vector, at most limit.
+func nearestOf(c *corpus.Corpus, selected *selection.Selection, v []byte, limit int) (Ranking, error) {
+	around, err := Around(c, selected, v, limit)
 	if err != nil {
 		return Ranking{}, err
 	}
@@ -91,29 +110,29 @@ func Direction(items corpus.Items, id string) ([]byte, error) {
 	return bytes.Clone(v), nil
 }
 
-func likeByText(index *corpus.Index, selected *selection.Selection, given Given) (Ranking, error) {
+// likeWordsOf returns the words by which items like the given ones are found.
+func likeWordsOf(index *corpus.Index, given Given) ([]AlikeWord, error) {
 	most, err := WordsOf(index, given.Numbers)
 	if err != nil {
-		return Ranking{}, err
+		return nil, err
 	}
 	titles, err := TitleWords(index.Corpus, given.IDs)
 	if err != nil {
-		return Ranking{}, err
+		return nil, err
 	}
 
 	words := Frequent(most, titles)
 	for i := range words {
 		head, err := index.Postings.Head([]byte(words[i].Term))
 		if err != nil {
-			return Ranking{}, err
+			return nil, err
 		}
 		words[i].Items = head.Items
 	}
-	words = Rarest(words, index.Stats)
-	if len(words) == 0 {
-		return Ranking{}, nil
+	if given.ByTitles {
+		return Telling(words, len(given.IDs), index.Stats), nil
 	}
-	return ByLikeWords(index, selected, words, FusedItems)
+	return Rarest(words, index.Stats), nil
 }
 
 // Unshown returns the first entries of r that were on no earlier page, at most limit, with their ids.

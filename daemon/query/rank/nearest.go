@@ -31,6 +31,9 @@ type Neighbourhood struct {
 // Around returns the neighbourhood of a vector among the selected items, at most limit. REQUIRES: the selection is not lazy. Errors:
 // those of the store.
 func Around(c *corpus.Corpus, selected *selection.Selection, v []byte, limit int) (Neighbourhood, error) {
+	if len(v) == 0 {
+		return Neighbourhood{}, nil
+	}
 	q, ok := vector.NewQuery(v)
 	if !ok {
 		return Neighbourhood{}, nil

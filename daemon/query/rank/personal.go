@@ -1,6 +1,9 @@
 package rank
 
 import (
+	"maps"
+	"slices"
+
 	"github.com/tidaldb/tidal/daemon/entity"
 	"github.com/tidaldb/tidal/daemon/query/columns"
 	"github.com/tidaldb/tidal/daemon/query/selection"
@@ -15,6 +18,20 @@ func ForUser(table *columns.Columns, selected *selection.Selection, affinity *Af
 	entries := make([]Entry, len(top))
 	for i, x := range top {
 		entries[i] = Entry{Number: x.number, ID: x.id, Mass: x.mass, Score: float64(x.rating) / recommend.One, rating: x.rating}
+	}
+	return Ranking{Entries: entries, Total: len(entries)}, err
+}
+
+// ForUser is the function ForUser with the boosts.
+func (s *Steering) ForUser(table *columns.Columns, selected *selection.Selection, affinity *Affinity, most entity.Mass, limit int) (Ranking, error) {
+	if s == nil {
+		return ForUser(table, selected, affinity, most, limit)
+	}
+
+	top, err := s.first(table, selected, limit, personalOrder{table, affinity, most}, byRating)
+	entries := make([]Entry, len(top))
+	for i, x := range top {
+		entries[i] = Entry{Number: x.number, ID: x.id, Mass: x.mass, Score: x.score, Factors: x.factors, rating: x.rating}
 	}
 	return Ranking{Entries: entries, Total: len(entries)}, err
 }
@@ -37,13 +54,20 @@ func (o personalOrder) popularity(m entity.Mass) uint64 {
 func (o personalOrder) walk(l *leaders, patience int) error {
 	similar := o.affinity.liked
 	examined := make(map[uint32]bool, 256)
+	for _, number := range slices.Sorted(maps.Keys(o.affinity.resembling)) { // The threshold does not cover these few.
+		examined[number] = true
+		if err := o.examine(l, number, nil); err != nil {
+			return err
+		}
+	}
+
 	next := 0 // in similar
 	for place := range o.table.Scores.Ranking {
 		threshold, ended := o.popularity(place.Rank), next == similar.Len()
 		var number uint32 // 0 is the number of no item.
 		if !ended {
 			x := similar.At(next)
-			threshold += x.Score
+			threshold += o.affinity.lead + x.Score
 			number = x.Number
 			next++
 		}
@@ -96,7 +120,10 @@ func (o personalOrder) examine(l *leaders, number uint32, place *columns.Place) 
 	} else {
 		x.mass = o.table.Scores.Mass(number)
 	}
-	x.rating = o.affinity.similarity(number) + o.affinity.disliked.Lower(number, o.popularity(x.mass))
+	x.rating = o.affinity.similarity(number)
+	if o.affinity.resembling[number] == nil { // Otherwise a popular item with a faint resemblance would pass the closest ones.
+		x.rating += o.affinity.disliked.Lower(number, o.popularity(x.mass))
+	}
 	if l.dismisses(x) || !l.selected.Has(number) { // Most items end here, before their ids are read.
 		return nil
 	}

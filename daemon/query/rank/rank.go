@@ -1,5 +1,7 @@
 // Package rank is the third stage of a search or a feed. It puts the first of the selected items in order: by the relevance of their
-// texts, by their signals, for a user, by their attributes, by their trends, by their embeddings, or by several of these together.
+// texts, by their signals, for a user, by their attributes, by their trends, by their embeddings,
+// by their distances, or by several of these together.
+// A Steering multiplies the scores of any of these orders by boosts, and by the taste of a user.
 //
 // Every order is total, and is decided by whole numbers or exact masses, so it is the same on every member. The first n items of an order
 // are the beginning of its first n+1. It reads the attributes of an item only for the order of its words, or to break a tie.
@@ -23,6 +25,8 @@ type Window struct {
 	Shown selection.Shown
 	// Cutoff is the result of CutoffOf, if the index is that of a shard; nil: it is not known.
 	Cutoff *Standing
+	// Steering applies to a sorted list, if its order has a score.
+	Steering *Steering
 }
 
 // Ranking is the first items of an order.
@@ -53,6 +57,8 @@ type Entry struct {
 	ID     string // empty: not read yet
 	Score  float64
 	Mass   entity.Mass // in the orders that depend on it
+	// Factors multiply Score, and no other field.
+	Factors Factors
 
 	Full  bool  // The item has all words of the text that are not small.
 	Leads bool  // It is among the best matches, which precede the others.
@@ -78,10 +84,19 @@ type Item struct {
 	Mass entity.Mass `json:"Mass"`
 	// Explanation says how the score of a personal feed came about; nil if the request does not ask for it.
 	Explanation *Explanation `json:"Explanation"`
+	// Factors multiply Score, and neither Mass nor the Explanation.
+	Factors Factors `json:"Factors,omitzero"`
+	// Distance is in metres. The member that was asked computes it from Attrs; nil: there is no origin, or the item has no place.
+	Distance *float64 `json:"-"`
 }
 
-// Precedence orders a feed whose order is that of the signals: by falling mass, then by rising id.
+// Precedence orders a feed whose order is that of the signals: by falling mass, then by rising id. See Steering for the factors.
 func Precedence(x, y Item) int {
+	if x.Factors != y.Factors {
+		if order := cmp.Or(y.SteeredMass().Compare(x.SteeredMass()), x.Factors.Compare(y.Factors)); order != 0 {
+			return order
+		}
+	}
 	if x.Mass != y.Mass {
 		return y.Mass.Compare(x.Mass)
 	}

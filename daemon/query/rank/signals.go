@@ -50,6 +50,8 @@ type leaders struct {
 	selected *selection.Selection
 	limit    int
 	top      []rated // a heap once it is full
+	// steered collects the items instead of top; nil: the order is not steered.
+	steered *steeredLeaders
 }
 
 func newLeaders(selected *selection.Selection, limit int) *leaders {
@@ -57,10 +59,20 @@ func newLeaders(selected *selection.Selection, limit int) *leaders {
 	return &leaders{selected: selected, limit: limit, top: make([]rated, 0, min(limit, page))}
 }
 
-func (l *leaders) isFull() bool { return len(l.top) == l.limit }
+func (l *leaders) isFull() bool {
+	if l.steered != nil {
+		return l.steered.isFull()
+	}
+	return len(l.top) == l.limit
+}
 
-// last returns the item that the next one would displace. REQUIRES: l is full.
-func (l *leaders) last() rated { return l.top[0] }
+// last returns what the next item must precede. REQUIRES: l is full.
+func (l *leaders) last() rated {
+	if l.steered != nil {
+		return l.steered.bar
+	}
+	return l.top[0]
+}
 
 // dismisses reports whether x comes too late. An x without its id is not dismissed by a tie, because no id is below the empty one.
 func (l *leaders) dismisses(x rated) bool { return l.isFull() && x.compare(l.last()) > 0 }
@@ -68,6 +80,9 @@ func (l *leaders) dismisses(x rated) bool { return l.isFull() && x.compare(l.las
 func (l *leaders) offer(x rated) error {
 	if l.dismisses(x) {
 		return nil
+	}
+	if l.steered != nil {
+		return l.steered.offer(l.selected, x)
 	}
 	admitted, err := l.selected.Admits(x.id, x.number)
 	if admitted {
@@ -147,6 +162,20 @@ func BySignals(c *corpus.Corpus, selected *selection.Selection, pending corpus.P
 	entries := make([]Entry, len(top))
 	for i, x := range top {
 		entries[i] = Entry{Number: x.number, ID: x.id, Mass: x.mass, Score: c.Schema.Score(x.mass, now)}
+	}
+	return Ranking{Entries: entries, Total: len(entries)}, err
+}
+
+// BySignals is the function BySignals with the factors.
+func (s *Steering) BySignals(c *corpus.Corpus, selected *selection.Selection, pending corpus.Pending, limit int, now int64) (Ranking, error) {
+	if s == nil {
+		return BySignals(c, selected, pending, limit, now)
+	}
+
+	top, err := s.first(c.Columns, selected, limit, signalOrder{c, pending}, byMass)
+	entries := make([]Entry, len(top))
+	for i, x := range top {
+		entries[i] = Entry{Number: x.number, ID: x.id, Mass: x.mass, Score: c.Schema.Score(x.product, now), Factors: x.factors}
 	}
 	return Ranking{Entries: entries, Total: len(entries)}, err
 }

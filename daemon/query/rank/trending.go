@@ -24,12 +24,13 @@ func (s Sort) Trending() bool { return len(s) == 1 && s[0].Trend }
 // trending is an item with what the order Trending compares.
 type trending struct {
 	sortable
-	score float64
-	mass  entity.Mass
+	score  float64 // with factor
+	factor float64
+	mass   entity.Mass
 }
 
 func (a *trending) compare(b *trending) int {
-	if order := cmp.Or(cmp.Compare(b.score, a.score), b.mass.Compare(a.mass)); order != 0 {
+	if order := cmp.Or(cmp.Compare(b.score, a.score), cmp.Compare(b.factor, a.factor), b.mass.Compare(a.mass)); order != 0 {
 		return order
 	}
 	return cmp.Compare(a.name(), b.name())
@@ -41,12 +42,14 @@ type trendOrder struct {
 	trends columns.Trends
 	latest int64 // the time of the latest signal, Unix ms
 	moment entity.Moment
+
+	steering *Steering
 }
 
-func newTrendOrder(c *corpus.Corpus, key SortKey) *trendOrder {
+func newTrendOrder(c *corpus.Corpus, key SortKey, steering *Steering) *trendOrder {
 	trends := c.Columns.Scores.Trends()
 	latest := max(trends.Latest(), key.Latest) // A shard may have applied later signals since it reported its latest one.
-	return &trendOrder{corpus: c, trends: trends, latest: latest, moment: c.Schema.TrendsAt(latest)}
+	return &trendOrder{corpus: c, trends: trends, latest: latest, moment: c.Schema.TrendsAt(latest), steering: steering}
 }
 
 // first returns the first items of a set, at most limit, which is at least 1.
@@ -63,6 +66,14 @@ func (o *trendOrder) first(items text.Set, limit int) (best []*sortable, err err
 	for _, x := range best {
 		rest.Delete(x.number)
 	}
+	if o.steering != nil {
+		others, err := o.steering.first(o.corpus.Columns, selection.Exactly(o.corpus, rest), limit-len(best), signalOrder{corpus: o.corpus}, byFactor)
+		for _, x := range others {
+			best = append(best, &sortable{id: x.id, number: x.number})
+		}
+		return best, err
+	}
+
 	others, err := first(o.corpus.Columns, selection.Exactly(o.corpus, rest), limit-len(best), signalOrder{corpus: o.corpus})
 	for _, x := range others {
 		best = append(best, &sortable{id: x.id, number: x.number})
@@ -73,6 +84,12 @@ func (o *trendOrder) first(items text.Set, limit int) (best []*sortable, err err
 // rising is first for the items whose score is above 0. It reads their rows by falling heat, until no other one can reach the last of them.
 func (o *trendOrder) rising(items text.Set, limit int) (top []*trending) {
 	table, least := o.corpus.Columns, math.Inf(-1)
+	highest := 1.0
+	if o.steering != nil {
+		const aboveRounding = 1 + 1.0/(1<<40)
+		highest = o.steering.highest().Product() * aboveRounding
+	}
+
 	var found []columns.Hot
 	hot := makeQueue(o.trends.Blocks(o.latest), func(a, b columns.Hot) int { return cmp.Compare(a.Heat, b.Heat) })
 	for len(hot.items) > 0 && hot.items[0].Heat >= least && table.Err() == nil {
@@ -86,12 +103,13 @@ func (o *trendOrder) rising(items text.Set, limit int) (top []*trending) {
 		}
 
 		trend, mass := o.trends.Of(next.Number, o.moment)
-		x := &trending{sortable{table: table, number: next.Number}, trend.Score(), mass}
+		factor := o.factorsOf(next.Number).Product()
+		x := &trending{sortable{table: table, number: next.Number}, trend.Score() * factor, factor, mass}
 		if x.score > 0 && (len(top) < limit || x.compare(top[0]) < 0) {
 			top = keep(top, x, limit, (*trending).compare)
 		}
 		if len(top) == limit {
-			least = math.Log2(top[0].score)
+			least = math.Log2(top[0].score / highest)
 		}
 	}
 	slices.SortFunc(top, (*trending).compare)
@@ -105,6 +123,14 @@ func (o *trendOrder) score(x *Entry) error {
 		return err
 	}
 	trend := o.moment.Trend(row.Recent.Mass, row.Signals())
-	x.Score, x.Mass, x.Trend = trend.Score(), row.Mass(), &trend
+	x.Factors = o.factorsOf(x.Number)
+	x.Score, x.Mass, x.Trend = trend.Score()*x.Factors.Product(), row.Mass(), &trend
 	return nil
+}
+
+func (o *trendOrder) factorsOf(number uint32) Factors {
+	if o.steering == nil {
+		return Factors{}
+	}
+	return o.steering.factorsOf(number)
 }

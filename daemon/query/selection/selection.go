@@ -92,7 +92,10 @@ func Lazily(c *corpus.Corpus, conditions Conditions) (*Selection, error) {
 	if err != nil {
 		return nil, err
 	}
-	if s.only != nil && len(s.undecided) > 0 && s.only.Len() <= columns.MaxPopular {
+
+	// A circle is decided for whole blocks anyway.
+	areFew := s.only != nil && len(s.undecided) > 0 && s.only.Len() <= columns.MaxPopular
+	if areFew || conditions.Filter.HasCircle() {
 		s.decide()
 	}
 	for _, u := range s.undecided {

@@ -1,0 +1,155 @@
+package data
+
+import (
+	"cmp"
+	"fmt"
+	"slices"
+	"strings"
+
+	"github.com/tidaldb/tidal/daemon/api"
+	"github.com/tidaldb/tidal/daemon/filter"
+	"github.com/tidaldb/tidal/daemon/filter/geo"
+	"github.com/tidaldb/tidal/daemon/query"
+)
+
+// Near asks for the distances of the results from a point.
+type Near struct {
+	Point  geo.Point
+	Radius *geo.Distance // leaves out the items that are farther away or have no place; nil: all stay
+	Place  []string      // the paths for filter.PlaceNamed; nil: the one of filter.UsualPlaces that items have
+}
+
+// locate sets the origin for near, which may be nil, and returns the condition for its radius. Errors: *api.Problem, or those of the
+// store.
+//
+// Only the items and the attributes that the scope shows decide where the places are, so neither a result nor a refusal tells of others.
+func (p *partSet) locate(near *Near) (circle filter.Filter, _ error) {
+	if near == nil {
+		return nil, nil
+	}
+	candidates, err := p.scope.placesFor(near)
+	if err != nil {
+		return nil, err
+	}
+	spellings, err := p.spellings(candidates)
+	if err != nil {
+		return nil, err
+	}
+
+	used := usedPlaces(candidates, spellings.Used)
+	mayHaveOthers := p.shards != nil && len(p.shards.missing) > 0
+	p.origin = &filter.Origin{Point: near.Point}
+	switch {
+	case len(used) > 1:
+		return nil, severalPlaces(p.c.Name, used)
+	case len(used) == 1:
+		p.origin.Place = used[0].Place
+	case spellings.HasItems && !mayHaveOthers:
+		return nil, noPlace(p.c.Name, near)
+	}
+
+	if near.Radius == nil {
+		return nil, nil
+	}
+	return filter.Filter{{Within: &filter.Circle{Origin: *p.origin, Radius: *near.Radius}}}, nil
+}
+
+// placesFor returns the places that near can mean, with the spellings that s shows. Error: *api.Problem.
+func (s *Scope) placesFor(near *Near) ([]filter.NamedPlace, error) {
+	var places []filter.NamedPlace
+	if near.Place != nil {
+		places = append(places, filter.PlaceNamed(near.Place))
+	} else {
+		places = filter.UsualPlaces()
+	}
+	if s.Attributes == nil {
+		return places, nil
+	}
+
+	isHidden := func(path string) bool { return !s.Shows(path) }
+	for i := range places {
+		places[i].Place = slices.DeleteFunc(places[i].Place, func(x filter.Spelling) bool { return slices.ContainsFunc(x.Paths(), isHidden) })
+	}
+	places = slices.DeleteFunc(places, func(x filter.NamedPlace) bool { return len(x.Place) == 0 })
+	switch {
+	case len(places) > 0:
+		return places, nil
+	case near.Place != nil:
+		hidden := near.Place[slices.IndexFunc(near.Place, isHidden)]
+		return nil, api.NewProblem(api.CodeNotAllowed, fmt.Sprintf("the token may not see the attribute %q", api.Shortened(hidden)))
+	}
+	return nil, api.NewProblem(api.CodeNotAllowed, "the token may see none of the usual attributes for a place; name one that it may see with place")
+}
+
+// spellings returns how the items in all parts write some places. Errors: those of the store.
+func (p *partSet) spellings(places []filter.NamedPlace) (all query.Spellings, _ error) {
+	var candidates filter.Place
+	for _, named := range places {
+		candidates = append(candidates, named.Place...)
+	}
+	if p.shards == nil {
+		return query.SpellingsOf(p.view, p.c, p.scope.ofIndex(), candidates)
+	}
+
+	for _, part := range p.shards.ask(ShardQuery{Places: candidates}, p.shards.all(0)) {
+		all.Used = append(all.Used, part.Spellings.Used...)
+		all.HasItems = all.HasItems || part.Spellings.HasItems
+	}
+	return all, nil
+}
+
+// usedPlaces returns those of some places that have any of the used spellings, with only these. It changes the places.
+func usedPlaces(places []filter.NamedPlace, used filter.Place) []filter.NamedPlace {
+	for i := range places {
+		places[i].Place = slices.DeleteFunc(places[i].Place, func(x filter.Spelling) bool { return !slices.Contains(used, x) })
+	}
+	return slices.DeleteFunc(places, func(x filter.NamedPlace) bool { return len(x.Place) == 0 })
+}
+
+func severalPlaces(collection string, places []filter.NamedPlace) error {
+	choices := make([]string, len(places))
+	for i, named := range places {
+		choices[i] = "place=" + named.Name
+	}
+	return api.BadField("place", "the items of the collection %q have places in several attributes; choose %s", collection, strings.Join(choices, " or "))
+}
+
+func noPlace(collection string, near *Near) error {
+	const ranges = "a latitude is from -90 to 90, and a longitude from -180 to 180"
+	named := api.Shortened(strings.Join(near.Place, ","))
+	switch len(near.Place) {
+	case 0:
+		return api.BadField("place", "no item of the collection %q has a place in latitude and longitude, in lat with lon, lng or long, or under "+
+			"location, geo, _geo or _geoloc; name the attribute with place=PATH or place=LATPATH,LONPATH", collection)
+	case 1:
+		return api.BadField("place", `no item of the collection %q has a place at %q; expected {"lat":52.5,"lon":13.4}, a GeoJSON point or `+
+			`the text "52.5,13.4" there; %s`, collection, named, ranges)
+	}
+	return api.BadField("place", "no item of the collection %q has a latitude and a longitude at %q, in this order; %s", collection, named, ranges)
+}
+
+// measure gives an item that still has all its attributes its distance, if there is an origin.
+func (p *partSet) measure(item *query.Ranked) {
+	if p.origin == nil || len(item.Attrs) == 0 {
+		return
+	}
+	if distance, hasPlace := p.origin.Distance(item.Attrs); hasPlace {
+		item.Distance = new(distance.Metres())
+	}
+}
+
+// byDistance is query.Sort.Comparer for the order query.Closest.
+func byDistance(origin *filter.Origin) func(a, b query.Ranked) int {
+	known := map[string]geo.Distance{}
+	distanceOf := func(item query.Ranked) geo.Distance {
+		distance, ok := known[item.ID]
+		if !ok {
+			distance, _ = origin.Distance(item.Attrs)
+			known[item.ID] = distance
+		}
+		return distance
+	}
+	return func(a, b query.Ranked) int {
+		return cmp.Or(cmp.Compare(distanceOf(a), distanceOf(b)), cmp.Compare(a.ID, b.ID))
+	}
+}

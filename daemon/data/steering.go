@@ -1,0 +1,143 @@
+package data
+
+import (
+	"fmt"
+	"maps"
+	"slices"
+
+	"github.com/tidaldb/tidal/daemon/api"
+	"github.com/tidaldb/tidal/daemon/entity"
+	"github.com/tidaldb/tidal/daemon/ident"
+	"github.com/tidaldb/tidal/daemon/query"
+)
+
+// capSteering is what boosts, places and personal searches need in a sharded collection. A shard on an earlier release would ignore them.
+const capSteering = ident.CapAnalyses
+
+// steers reports whether q has a part that needs capSteering.
+func (q *ShardQuery) steers() bool {
+	return q.Places != nil || q.Search != nil && q.Search.Steers() || q.Feed != nil && q.Feed.Steers()
+}
+
+// refuseIfUnsteered turns the part of a member that has ignored the steering of q into a refusal. Some builds have capSteering, and
+// no steering yet.
+func (p *ShardPart) refuseIfUnsteered(q *ShardQuery, member string) {
+	if p.Steered || p.Failed != "" || p.Refused != nil || !q.steers() {
+		return
+	}
+	p.Refused = api.NewProblem(api.CodeCapabilityMissing,
+		fmt.Sprintf("shard %d is on %s, whose version has no boost, near or personal search; upgrade that member", p.Shard, member))
+}
+
+// hasScore reports whether the order of a list with these keys depends on scores.
+func hasScore(keys query.Sort) bool { return len(keys) == 0 || keys.HasScore() || keys.Trending() }
+
+// steer completes a search with what its boosts, its user and near, which may be nil, mean for the parts. Errors: those of locate.
+func (p *partSet) steer(r *query.SearchRequest, near *Near, read Read) error {
+	if !hasScore(r.Sort) {
+		r.Boosts = nil
+	}
+	if r.Personal {
+		r.ExactPanel = r.Complete || read.Linearizable
+		r.PanelIndex = read.MinIndex
+	}
+
+	circle, err := p.locate(near)
+	if err != nil {
+		return err
+	}
+	r.Filter = append(slices.Clip(r.Filter), circle...)
+	if r.Sort.Closest() {
+		key := query.Closest
+		key.Origin = p.origin
+		r.Sort = query.Sort{key}
+	}
+	return nil
+}
+
+// addNeighbours gives a personal search the neighbours of its user in all shards. If there are none, it makes it a plain search.
+// building reports that a shard has no panel.
+func addNeighbours(x *scatter, c *entity.Collection, r *query.SearchRequest) (building bool) {
+	r.Personal = false
+	if !hasInteractions(c) {
+		return false
+	}
+
+	found, building := findNeighbours(x, FeedRequest{User: r.User, Complete: r.ExactPanel, Read: Read{MinIndex: r.PanelIndex}})
+	if found != nil && found.Common.Liked.Len()+found.Common.Disliked.Len() > 0 {
+		r.Personal, r.ExactPanel = true, found.Exact
+		r.Neighbours, r.Shards = found.Common, found.Shards
+	}
+	return building
+}
+
+// boostExplanation returns that of an item with these factors; nil: no boost has applied to its order.
+func boostExplanation(f query.Factors, boosts []query.Boost) *api.BoostExplanation {
+	if f.Boost == 0 {
+		return nil
+	}
+
+	e := &api.BoostExplanation{Factor: f.Boost, Each: slices.Repeat([]float64{1}, len(boosts))}
+	for i, boost := range boosts {
+		if f.Satisfied.Has(i) {
+			e.Each[i] = boost.Factor
+		}
+	}
+	return e
+}
+
+// explainFactors adds the factors of hits, if they have any, to their results.
+func explainFactors(results []api.SearchItem, hits []query.Hit, boosts []query.Boost) {
+	for i, h := range hits {
+		if h.Factors == (query.Factors{}) {
+			continue
+		}
+		if results[i].Explanation == nil {
+			results[i].Explanation = &api.SearchExplanation{Words: []api.WordScore{}}
+		}
+		results[i].Explanation.Boost = boostExplanation(h.Factors, boosts)
+		results[i].Explanation.PersonalFactor = h.Factors.Personal
+	}
+}
+
+// explainBoosts adds boost, which may be nil, to the result of a feed. One without an explanation has only its signals besides.
+func explainBoosts(result *api.FeedItem, boost *api.BoostExplanation) {
+	if boost == nil {
+		return
+	}
+	if result.Explanation == nil {
+		result.Explanation = &api.FeedExplanation{Because: []string{}, Popularity: result.Score / boost.Factor}
+	}
+	result.Explanation.Boost = boost
+}
+
+// sumOfVoted returns query.Ranking.Voted for all shards, given that of each; nil: one of them has not counted.
+func sumOfVoted(shards map[int]*int) *int {
+	sum := 0
+	for _, voted := range shards {
+		if voted == nil {
+			return nil
+		}
+		sum += *voted
+	}
+	return &sum
+}
+
+// shardStores implements query.Stores. It returns no errors, because the scatter notes them.
+type shardStores struct{ *scatter }
+
+func (s shardStores) Resemble(r query.ResembleRequest) (parts []query.ResemblePart, _ error) {
+	got := s.ask(ShardQuery{Resemble: &r}, s.all(0))
+	for _, number := range slices.Sorted(maps.Keys(got)) {
+		parts = append(parts, *got[number].Resemble)
+	}
+	return parts, nil
+}
+
+func (s shardStores) Count(terms []string) (query.Statistics, error) {
+	// A personal feed does not wait for the index, so the items that this round finds pending must not count as lacking.
+	behind := maps.Clone(s.behind)
+	all := s.statistics(ShardQuery{Terms: terms})
+	s.behind = behind
+	return all, nil
+}

@@ -1,0 +1,86 @@
+package columns
+
+import "github.com/tidaldb/tidal/daemon/state/memory"
+
+// spotBytes is the memory of a spot.
+const spotBytes = 24
+
+// cachedPlaces has the blocks of a placeColumn that readers have made. It belongs to the column of the first path of its spelling.
+type cachedPlaces struct {
+	entry  memory.Entry
+	blocks []*placeBlock // nil: not made yet
+}
+
+// placeBlock has the places of a block in the view with a revision. Like a result, it serves no earlier view. It does not change.
+type placeBlock struct {
+	entry    memory.Entry
+	revision uint64
+	spots    []spot
+}
+
+// placesOf returns, for each of so many blocks, the places with a name that hold for the view with a revision; nil: they are not kept.
+func (c *cache) placesOf(in inputs, name string, blocks uint32, revision uint64) []*placeBlock {
+	current := make([]*placeBlock, blocks)
+	c.account.Lock()
+	defer c.account.Unlock()
+	places := in.own.places[name]
+	if places == nil {
+		return current
+	}
+
+	for block, b := range places.blocks[:min(len(places.blocks), len(current))] {
+		if b != nil && b.revision <= revision && in.current(uint32(block), b.revision) {
+			b.entry.Touch()
+			current[block] = b
+		}
+	}
+	places.entry.Touch()
+	return current
+}
+
+// keepPlaces offers a block to later readers.
+func (c *cache) keepPlaces(in inputs, name string, block uint32, b *placeBlock) {
+	c.account.Lock()
+	defer c.account.Unlock()
+	x := in.own
+	if !in.current(block, b.revision) {
+		return
+	}
+
+	places := x.places[name]
+	if places == nil {
+		places = c.beginPlaces(x, name)
+	}
+	places.blocks = append(places.blocks, make([]*placeBlock, len(x.blocks)-len(places.blocks))...)
+	if former := places.blocks[block]; former != nil {
+		former.entry.Drop()
+	}
+
+	b.entry = c.account.NewEntry(func() { places.blocks[block] = nil })
+	places.blocks[block] = b
+	b.entry.Resize(int64(entryBytes + spotBytes*cap(b.spots)))
+
+	// Otherwise a long pass would evict its own column.
+	x.entry.Touch()
+	places.entry.Touch()
+	places.entry.Resize(int64(entryBytes + len(name) + 8*cap(places.blocks)))
+}
+
+// beginPlaces adds empty places to a column. REQUIRES: account held.
+func (c *cache) beginPlaces(x *cachedColumn, name string) *cachedPlaces {
+	places := &cachedPlaces{}
+	places.entry = c.account.NewEntry(func() {
+		delete(x.places, name)
+		for _, b := range places.blocks {
+			if b != nil {
+				b.entry.Drop()
+			}
+		}
+	})
+
+	if x.places == nil {
+		x.places = map[string]*cachedPlaces{}
+	}
+	x.places[name] = places
+	return places
+}

@@ -1,0 +1,243 @@
+package columns
+
+import (
+	"cmp"
+	"fmt"
+	"math/bits"
+	"slices"
+	"sort"
+
+	"github.com/tidaldb/tidal/daemon/filter"
+	"github.com/tidaldb/tidal/daemon/filter/column"
+	"github.com/tidaldb/tidal/daemon/filter/geo"
+	"github.com/tidaldb/tidal/daemon/text"
+)
+
+// This file finds items by their places. No index of places is stored. A reader parses the places of a block once, sorts them from south
+// to north, and leaves them in the cache (placecache.go). A circle then costs a binary search in each block, and three multiplications for
+// each place in its band of latitudes.
+
+// spot is one place of an item.
+type spot struct {
+	vector geo.Vector
+	point  geo.Point
+	offset uint32
+}
+
+// band returns those of some spots, which are in order, that may be within a chord of a centre.
+func band(spots []spot, centre geo.Vector, chord float32) []spot {
+	spots = spots[sort.Search(len(spots), func(i int) bool { return spots[i].vector.Z >= centre.Z-chord }):]
+	return spots[:sort.Search(len(spots), func(i int) bool { return spots[i].vector.Z > centre.Z+chord })]
+}
+
+// placeColumn has the places that items write in one spelling.
+type placeColumn struct {
+	c        *Columns
+	spelling filter.Spelling
+	values   []*Attribute // at the paths of the spelling
+	name     string       // in the cache
+	inputs   inputs
+	cached   []*placeBlock // by block; nil: not in memory
+}
+
+// placeColumns returns the columns of those spellings of a place that any item may have.
+func (c *Columns) placeColumns(place filter.Place) (all []*placeColumn) {
+	for _, spelling := range place {
+		if p := c.placeColumn(spelling); p != nil {
+			all = append(all, p)
+		}
+	}
+	return all
+}
+
+// placeColumn returns the column of a spelling; nil: no item has it.
+func (c *Columns) placeColumn(spelling filter.Spelling) *placeColumn {
+	var values []*Attribute
+	for _, path := range spelling.Paths() {
+		a := c.Attribute(path)
+		if c.Err() != nil || a.isEmpty() {
+			return nil
+		}
+		values = append(values, a)
+	}
+
+	p := &placeColumn{c: c, spelling: spelling, values: values, name: fmt.Sprintf("%q", spelling), inputs: values[0].inputs()}
+	for _, a := range values[1:] {
+		p.inputs.others = append(p.inputs.others, a.shared())
+	}
+	// Values can move between objects, or change their order, and remain the same set.
+	p.inputs.others = append(p.inputs.others, c.attribute(column.Source{Column: column.Layouts}).shared())
+	p.cached = c.cache.placesOf(p.inputs, p.name, c.Blocks(), c.view.Revision())
+	return p
+}
+
+// isEmpty reports that no item has a value. It reads only bounds, which may still enclose values that are gone.
+func (a *Attribute) isEmpty() bool {
+	a.storedBounds(0)
+	a.spills().storedBounds(0)
+	return a.c.Converted() && len(a.bounds.groups) == 0 && len(a.spills().bounds.groups) == 0
+}
+
+// spots returns the places in a block from south to north. Deleted items may be among them. The caller must not change them.
+func (p *placeColumn) spots(block uint32) []spot {
+	if b := p.cached[block]; b != nil {
+		return b.spots
+	}
+	isEmpty := func(a *Attribute) bool { return a.Bounds(block).Empty() }
+	if p.c.Err() != nil || slices.ContainsFunc(p.values, isEmpty) {
+		return nil
+	}
+
+	spots := p.read(block)
+	slices.SortFunc(spots, func(a, b spot) int { return cmp.Compare(a.vector.Z, b.vector.Z) })
+	if p.c.err == nil && p.c.isCurrent(block) {
+		p.c.cache.keepPlaces(p.inputs, p.name, block, &placeBlock{revision: p.c.view.Revision(), spots: spots})
+	}
+	return spots
+}
+
+// read returns the places in a block, in no order. A cell has only the set of an item's values, so it reads the items in which their
+// order or their objects matter.
+func (p *placeColumn) read(block uint32) []spot {
+	spots := make([]spot, 0, column.BlockItems)
+	add := func(offset uint32, point geo.Point) { spots = append(spots, spot{point.Vector(), point, offset}) }
+
+	var undecided column.Bits
+	switch {
+	case p.spelling.GeoJSON != "":
+		undecided = p.values[0].having(block)
+	case p.spelling.Text != "":
+		p.readTexts(block, add)
+	default:
+		undecided = p.readPairs(block, add)
+	}
+
+	if undecided != (column.Bits{}) {
+		p.c.fail(column.EachItem(p.c.view, p.c.schema.ID, block, &undecided, func(offset uint32, attrs []byte) {
+			for _, point := range p.spelling.Points(attrs) {
+				add(offset, point)
+			}
+		}))
+	}
+	return slices.Clone(spots) // The cache should not pay for unused room.
+}
+
+func (p *placeColumn) readTexts(block uint32, add func(offset uint32, point geo.Point)) {
+	for b, items := range p.values[0].Blocks(block, new(new(column.Bits).Not())) {
+		for offset := range items.All {
+			for _, code := range b.Codes(offset) {
+				if point, ok := filter.PointInText(b.Value(code)); ok {
+					add(offset, point)
+				}
+			}
+		}
+	}
+}
+
+// readPairs adds the places of the items with one latitude and one longitude. It returns the items that have more.
+func (p *placeColumn) readPairs(block uint32, add func(offset uint32, point geo.Point)) (several column.Bits) {
+	for lats, items := range p.values[0].Blocks(block, new(new(column.Bits).Not())) {
+		for lons, some := range p.values[1].Blocks(block, items) {
+			for offset := range some.All {
+				switch lat, lon := lats.Codes(offset), lons.Codes(offset); {
+				case len(lat) == 0 || len(lon) == 0:
+				case len(lat) > 1 || len(lon) > 1:
+					several.Add(offset)
+				default:
+					if point, ok := filter.PointOf(lats.Value(lat[0]), lons.Value(lon[0])); ok {
+						add(offset, point)
+					}
+				}
+			}
+		}
+	}
+	return several
+}
+
+// HasPlace reports whether any item of a set of NewSet has a place in a spelling.
+func (c *Columns) HasPlace(spelling filter.Spelling, items text.Set) bool {
+	p := c.placeColumn(spelling)
+	if p == nil {
+		return false
+	}
+
+	for block := range c.Blocks() {
+		offsets := BitsOf(items, block)
+		if *offsets != (column.Bits{}) && slices.ContainsFunc(p.spots(block), func(s spot) bool { return offsets.Has(s.offset) }) {
+			return true
+		}
+	}
+	return false
+}
+
+// keepWithin removes the items that are not in a circle from a set of NewSet.
+func (c *Columns) keepWithin(circle *filter.Circle, items text.Set) {
+	places, centre := c.placeColumns(circle.Place), circle.Point.Vector()
+	inner, outer := circle.Radius.Chords()
+	for block := range c.Blocks() {
+		offsets := BitsOf(items, block)
+		if *offsets == (column.Bits{}) {
+			continue
+		}
+
+		var inside column.Bits
+		for _, p := range places {
+			spots := band(p.spots(block), centre, outer)
+			for i := range spots {
+				s := &spots[i]
+				squared := s.vector.SquaredChord(centre)
+				if squared > outer*outer {
+					continue
+				}
+				if squared < inner*inner || geo.Between(circle.Point, s.point) <= circle.Radius {
+					inside.Add(s.offset)
+				}
+			}
+		}
+		*offsets = offsets.And(&inside)
+	}
+}
+
+// circleTest is Attribute.Test for a circle. It decides about all items at once, because the places of a block are not kept by number.
+func (c *Columns) circleTest(circle *filter.Circle) func(n uint32) bool {
+	inside := c.Exists()
+	c.keepWithin(circle, inside)
+	return inside.Has
+}
+
+// Approach calls offer with the places of the items in a set of NewSet, in no order. offer returns its reach, which never grows, and is
+// then called only with places that are at most so far from the origin.
+func (c *Columns) Approach(origin *filter.Origin, items text.Set, offer func(n uint32, distance geo.Distance) (reach geo.Distance)) {
+	places, centre := c.placeColumns(origin.Place), origin.Point.Vector()
+	reach := geo.Farthest
+	_, outer := reach.Chords()
+
+	// Items are often loaded region by region. In the order of their numbers, each block might then be closer than all before it. In
+	// bit-reversed order only a few are, so the reach shrinks early.
+	width := bits.Len32(c.Blocks() - 1)
+	for i := range uint32(1) << width {
+		block := bits.Reverse32(i) >> (32 - width)
+		if block >= c.Blocks() || *BitsOf(items, block) == (column.Bits{}) {
+			continue
+		}
+
+		offsets := BitsOf(items, block)
+		for _, p := range places {
+			spots := band(p.spots(block), centre, outer)
+			for j := range spots {
+				s := &spots[j]
+				if s.vector.SquaredChord(centre) > outer*outer || !offsets.Has(s.offset) {
+					continue
+				}
+				distance := geo.Between(origin.Point, s.point)
+				if distance > reach {
+					continue
+				}
+				if next := offer(block*column.BlockItems+s.offset, distance); next < reach {
+					reach = next
+					_, outer = reach.Chords()
+				}
+			}
+		}
+	}
+}

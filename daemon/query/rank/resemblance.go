@@ -1,0 +1,236 @@
+package rank
+
+import (
+	"cmp"
+	"slices"
+
+	"github.com/tidaldb/tidal/daemon/api"
+	"github.com/tidaldb/tidal/daemon/entity"
+	"github.com/tidaldb/tidal/daemon/query/corpus"
+	"github.com/tidaldb/tidal/daemon/query/selection"
+	"github.com/tidaldb/tidal/daemon/recommend"
+)
+
+// This file fills a personal feed for which the neighbours have too few items, as on a new site. Such a feed has three groups: the items of
+// the neighbours, those that resemble the latest interests of the user, and those that are merely popular. Members exchange its types as
+// JSON, so the names of their fields never change.
+
+const (
+	// EnoughVoted is the number of items with which the neighbours fill a feed. It is that of a usual page and not that of the request,
+	// because an order must not depend on how it is divided into pages.
+	EnoughVoted = api.DefaultFeedLimit
+	// ResembledInterests is how many of the latest interests count.
+	ResembledInterests = 3
+
+	// similarItems is the length of each list of items like one interest.
+	similarItems = 100
+	// An item with less than one of faintShare parts of the best score in its list shares only a word by chance.
+	faintShare = 4
+
+	// The ratings of the items that resemble are between the highest one for popularity and votedLead, which the items of the neighbours get
+	// on top of their votes.
+	mostPopular = recommend.One / 100 * recommend.PopularityPercent
+	votedLead   = recommend.One
+)
+
+// interestPercents weighs the lists of the interests, from the latest one on. They are close, so that a page has items like each.
+var interestPercents = [ResembledInterests]float64{100, 90, 80}
+
+// Probe is what the items like one interest are found by.
+type Probe struct {
+	Words  []AlikeWord `json:"Words,omitempty"`
+	Vector []byte      `json:"Vector,omitempty"`
+}
+
+// Similar has the items like one interest, in no order.
+type Similar struct {
+	ByText   []SimilarItem `json:"ByText,omitempty"`
+	ByVector []SimilarItem `json:"ByVector,omitempty"`
+}
+
+// SimilarItem is an item of a list by text or by vector.
+type SimilarItem struct {
+	ID    string      `json:"ID"`
+	Score float64     `json:"Score"` // without Boost
+	Boost float64     `json:"Boost"`
+	Mass  entity.Mass `json:"Mass"`
+}
+
+// Resemblance is an item that resembles interests of a user.
+type Resemblance struct {
+	ID      string   `json:"ID"`
+	Rating  uint64   `json:"Rating"`  // see Entry
+	Because []string `json:"Because"` // the interests, the most similar one first
+}
+
+// Voted returns for how many of the selected items the neighbours have voted, up to EnoughVoted. Errors: those of the store.
+func (a *Affinity) Voted(c *corpus.Corpus, selected *selection.Selection) (count int, err error) {
+	note := func(x recommend.Scored) (more bool) {
+		if x.Score == 0 || selected.IsSeen(x.Number) || !selected.Has(x.Number) {
+			return true
+		}
+		id := c.Columns.ID(x.Number)
+		if id == "" { // It is deleted.
+			return true
+		}
+
+		var admitted bool
+		admitted, err = selected.Admits(id, x.Number)
+		if admitted {
+			count++
+		}
+		return err == nil && count < EnoughVoted
+	}
+
+	if members := selected.Members(); members != nil && members.Len() < a.liked.Len() {
+		members.All()(func(number uint32) bool { return note(a.liked.Find(number)) })
+	} else {
+		a.liked.All()(note)
+	}
+	return count, err
+}
+
+// SimilarTo returns the selected items that are most like a probe, and the best ones with the boosts. REQUIRES: the selection is not
+// lazy. Errors: those of the store.
+func (s *Steering) SimilarTo(index *corpus.Index, selected *selection.Selection, probe Probe) (out Similar, _ error) {
+	if len(probe.Words) > 0 {
+		alike, err := findAlike(index, selected, probe.Words)
+		if err != nil {
+			return out, err
+		}
+		out.ByText, err = s.similarIn(index.Corpus, selection.Exactly(index.Corpus, alike.items), func(part *selection.Selection) (Ranking, error) {
+			return alike.best(part.Set(), similarItems), nil
+		})
+		if err != nil {
+			return out, err
+		}
+	}
+	if len(probe.Vector) == 0 {
+		return out, nil
+	}
+
+	var err error
+	out.ByVector, err = s.similarIn(index.Corpus, selected, func(part *selection.Selection) (Ranking, error) {
+		return nearestOf(index.Corpus, part, probe.Vector, similarItems)
+	})
+	return out, err
+}
+
+func (s *Steering) similarIn(c *corpus.Corpus, selected *selection.Selection, of func(*selection.Selection) (Ranking, error)) ([]SimilarItem, error) {
+	var boosts *selection.Boosts
+	if s != nil {
+		boosts = s.boosts
+	}
+
+	// The boosts only choose further candidates here, so the scores are noted before they are multiplied.
+	scores := map[uint32]float64{}
+	list := boostedList{selected, func(part *selection.Selection) (Ranking, error) {
+		ranking, err := of(part)
+		for _, x := range ranking.Entries {
+			scores[x.Number] = x.Score
+		}
+		return ranking, err
+	}}
+	plain, err := list.of(selected)
+	if err != nil {
+		return nil, err
+	}
+	boosted, err := list.first(boosts, plain.Entries, len(plain.Entries) == similarItems, similarItems)
+
+	numbers := slices.Concat(plain.Numbers(), Ranking{Entries: boosted}.Numbers())
+	slices.Sort(numbers)
+	var items []SimilarItem
+	for _, number := range slices.Compact(numbers) {
+		boost, _ := boosts.Of(number)
+		items = append(items, SimilarItem{ID: c.Columns.ID(number), Score: scores[number], Boost: boost, Mass: c.Columns.Scores.Mass(number)})
+	}
+	return items, err
+}
+
+// Resembling fuses the lists of all stores for each of some interests, of which the latest one is the first. An item gets from each
+// list its share of the best score there, divided as in Fuse by its rank.
+func Resembling(interests []string, similar []Similar) []Resemblance {
+	parts := map[string]*[ResembledInterests]uint64{}
+	var ids []string
+	for i, lists := range similar {
+		for _, list := range [][]SimilarItem{lists.ByText, lists.ByVector} {
+			list = clearlySimilar(list)
+			for place, x := range list {
+				if parts[x.ID] == nil {
+					parts[x.ID] = new([ResembledInterests]uint64)
+					ids = append(ids, x.ID)
+				}
+				parts[x.ID][i] += 1 + uint64(fusedOne*interestPercents[i]*x.Score/list[0].Score/float64(fusedOffset+place+1))
+			}
+		}
+	}
+
+	all := make([]Resemblance, len(ids))
+	var highest uint64
+	for i, id := range ids {
+		all[i] = resemblanceOf(id, interests, parts[id][:len(interests)])
+		highest = max(highest, all[i].Rating)
+	}
+	for i := range all {
+		all[i].Rating = mostPopular + 1 + all[i].Rating*(votedLead-mostPopular-1)/highest
+	}
+	return all
+}
+
+// resemblanceOf returns an item with the sum of its parts for each interest.
+func resemblanceOf(id string, interests []string, parts []uint64) Resemblance {
+	x := Resemblance{ID: id}
+	for i, part := range parts {
+		if part > 0 {
+			x.Rating += part
+			x.Because = append(x.Because, interests[i])
+		}
+	}
+	partOf := func(interest string) uint64 { return parts[slices.Index(interests, interest)] }
+	slices.SortStableFunc(x.Because, func(a, b string) int { return cmp.Compare(partOf(b), partOf(a)) })
+	return x
+}
+
+// clearlySimilar puts the list of all stores in order, and keeps the first items without the boosts and the first ones with them. Among
+// equally similar items, the popular ones come first.
+func clearlySimilar(list []SimilarItem) []SimilarItem {
+	slices.SortFunc(list, func(a, b SimilarItem) int {
+		return cmp.Or(cmp.Compare(b.Score, a.Score), b.Mass.Compare(a.Mass), cmp.Compare(a.ID, b.ID))
+	})
+	if faint := slices.IndexFunc(list, func(x SimilarItem) bool { return x.Score <= 0 || faintShare*x.Score < list[0].Score }); faint >= 0 {
+		list = list[:faint]
+	}
+	if len(list) <= similarItems {
+		return list
+	}
+
+	boosted := slices.Clone(list)
+	slices.SortStableFunc(boosted, func(a, b SimilarItem) int { return cmp.Compare(b.Score*b.Boost, a.Score*a.Boost) })
+	isBoosted := map[string]bool{}
+	for _, x := range boosted[:similarItems] {
+		isBoosted[x.ID] = true
+	}
+	further := slices.DeleteFunc(list[similarItems:], func(x SimilarItem) bool { return !isBoosted[x.ID] })
+	return list[:similarItems+len(further)]
+}
+
+// Resemble adds the items that resemble interests of the user, as far as the corpus has them. The items of the neighbours then precede
+// them, also if none is here. Errors: those of the store.
+func (a *Affinity) Resemble(c *corpus.Corpus, items []Resemblance) error {
+	if len(items) == 0 {
+		return nil
+	}
+
+	a.lead, a.resembling = votedLead, make(map[uint32]*Resemblance, len(items))
+	var row entity.Row
+	for i := range items {
+		found, err := c.FindRow(items[i].ID, &row)
+		if err != nil {
+			return err
+		}
+		if found && row.Exists && row.Number != 0 && a.liked.Find(row.Number).Score == 0 {
+			a.resembling[row.Number] = &items[i]
+		}
+	}
+	return nil
+}

@@ -1,0 +1,243 @@
+package query
+
+import (
+	"cmp"
+	"slices"
+
+	"github.com/tidaldb/tidal/daemon/entity"
+	"github.com/tidaldb/tidal/daemon/filter"
+	"github.com/tidaldb/tidal/daemon/panel"
+	"github.com/tidaldb/tidal/daemon/query/corpus"
+	"github.com/tidaldb/tidal/daemon/query/rank"
+	"github.com/tidaldb/tidal/daemon/query/selection"
+	"github.com/tidaldb/tidal/daemon/state"
+	"github.com/tidaldb/tidal/daemon/text"
+)
+
+// This file finds the items that resemble the latest interests of a user, for a feed that the neighbours do not fill. It takes the same
+// three steps in one store and in shards: the traits of the interests, the rarity of their words, and the lists of similar items.
+
+// ResembleRequest asks one store for its part of the first step or, with Probes, of the last one. Members exchange it and ResemblePart as
+// JSON, so the names of their fields never change.
+type ResembleRequest struct {
+	User    string        `json:"User"`
+	Filter  filter.Filter `json:"Filter,omitempty"`
+	Without []string      `json:"Without,omitempty"`
+	Boosts  []Boost       `json:"Boosts,omitempty"`
+	NoWords bool          `json:"NoWords,omitempty"` // as in a FeedRequest
+
+	Probes []rank.Probe `json:"Probes,omitempty"` // for each interest
+	Stats  text.Stats   `json:"Stats,omitzero"`   // of all stores
+}
+
+// ResemblePart is the result of one store.
+type ResemblePart struct {
+	Interests []Interest     `json:"Interests,omitempty"`
+	Similar   []rank.Similar `json:"Similar,omitempty"` // for each probe
+}
+
+// Interest is an item in which the user has shown interest.
+type Interest struct {
+	ID     string `json:"ID"`
+	At     int64  `json:"At"`
+	Traits Traits `json:"Traits"`
+}
+
+// Stores are those that have the items of a collection.
+type Stores interface {
+	// Resemble returns the result of ResemblePartOf in each store.
+	Resemble(ResembleRequest) ([]ResemblePart, error)
+	// Count returns the result of CountsOf for all stores together.
+	Count(terms []string) (Statistics, error)
+}
+
+// FindResembling returns the items in all stores that resemble the latest interests of r.User. Errors: those of stores.
+func FindResembling(stores Stores, r ResembleRequest) ([]Resemblance, error) {
+	parts, err := stores.Resemble(r)
+	if err != nil {
+		return nil, err
+	}
+	var interests []Interest
+	for _, part := range parts {
+		interests = append(interests, part.Interests...)
+	}
+	slices.SortStableFunc(interests, func(a, b Interest) int { return cmp.Compare(b.At, a.At) })
+	interests = interests[:min(len(interests), rank.ResembledInterests)]
+
+	r.Probes, r.Stats, err = probesOf(stores, interests)
+	isUseful := func(p rank.Probe) bool { return len(p.Words)+len(p.Vector) > 0 }
+	if err != nil || !slices.ContainsFunc(r.Probes, isUseful) {
+		return nil, err
+	}
+	parts, err = stores.Resemble(r)
+	if err != nil {
+		return nil, err
+	}
+
+	ids, similar := make([]string, len(interests)), make([]rank.Similar, len(interests))
+	for i := range interests {
+		ids[i] = interests[i].ID
+	}
+	for _, part := range parts {
+		for i, own := range part.Similar[:min(len(part.Similar), len(similar))] {
+			similar[i].ByText = append(similar[i].ByText, own.ByText...)
+			similar[i].ByVector = append(similar[i].ByVector, own.ByVector...)
+		}
+	}
+	return rank.Resembling(ids, similar), nil
+}
+
+// probesOf returns the probe for each interest, and the statistics with which their words are scored.
+func probesOf(stores Stores, interests []Interest) (probes []rank.Probe, _ text.Stats, _ error) {
+	var terms []string
+	for _, x := range interests {
+		probe := rank.Probe{Words: rank.Frequent(x.Traits.Words, x.Traits.Titles), Vector: x.Traits.Vectors[x.ID]}
+		for _, w := range probe.Words {
+			terms = append(terms, w.Term)
+		}
+		probes = append(probes, probe)
+	}
+	if len(terms) == 0 {
+		return probes, text.Stats{}, nil
+	}
+
+	common, err := stores.Count(terms)
+	if err != nil || len(common.Counts) != len(terms) { // No shard has responded.
+		return nil, text.Stats{}, err
+	}
+	counts := common.Counts
+	for i := range probes {
+		words := probes[i].Words
+		for j := range words {
+			words[j].Items = counts[j]
+		}
+		counts = counts[len(words):]
+		probes[i].Words = rank.EachAlone(rank.Telling(words, 1, common.Stats))
+	}
+	return probes, common.Stats, nil
+}
+
+// ResemblePartOf returns the part of a copy of a shard. Errors: those of the store.
+func ResemblePartOf(view *state.View, c entity.Collection, scope Scope, r ResembleRequest) (_ ResemblePart, err error) {
+	items := corpus.Open(view, &c)
+	defer items.Close(&err)
+
+	var common *Statistics
+	if len(r.Probes) > 0 {
+		common = &Statistics{Stats: r.Stats}
+	}
+	index, err := openIndex(items, scope, common)
+	if err != nil {
+		return ResemblePart{}, err
+	}
+	return oneStore{index: index}.part(r)
+}
+
+// oneStore is the Stores of a replicated collection, and one of those of a sharded one.
+type oneStore struct {
+	index *corpus.Index
+	hides map[string]entity.HardNeg // see Pending
+}
+
+// Resemble implements Stores.
+func (s oneStore) Resemble(r ResembleRequest) ([]ResemblePart, error) {
+	part, err := s.part(r)
+	return []ResemblePart{part}, err
+}
+
+// Count implements Stores.
+func (s oneStore) Count(terms []string) (Statistics, error) { return countsIn(s.index, terms) }
+
+func (s oneStore) part(r ResembleRequest) (out ResemblePart, err error) {
+	if len(r.Probes) == 0 {
+		out.Interests, err = s.interests(r)
+	} else {
+		out.Similar, err = s.similar(r)
+	}
+	return out, err
+}
+
+// interests returns the latest ones in the scope. Items like a hidden one would tell of its words.
+func (s oneStore) interests(r ResembleRequest) (latest []Interest, _ error) {
+	requester, err := panel.Read(s.index.View, s.index.Schema.ID, r.User)
+	if err != nil {
+		return nil, err
+	}
+
+	inScope := s.index.Scope.Filter.Matcher()
+	for _, x := range requester.Interests {
+		id := s.index.Columns.ID(x.Number)
+		item, exists, err := s.index.Item(id)
+		if err != nil {
+			return nil, err
+		}
+		if !exists || !inScope(id, item.Attrs) {
+			continue
+		}
+
+		traits, err := traitsIn(s.index, []string{id})
+		if err != nil {
+			return nil, err
+		}
+		if r.NoWords {
+			traits.Words, traits.Titles = nil, nil
+		}
+		latest = append(latest, Interest{ID: id, At: x.At, Traits: traits})
+		if len(latest) == rank.ResembledInterests {
+			break
+		}
+	}
+	return latest, nil
+}
+
+func (s oneStore) similar(r ResembleRequest) ([]rank.Similar, error) {
+	selected, err := selection.Of(s.index.Corpus, selection.Conditions{Filter: r.Filter, Without: r.Without, User: r.User, Pending: s.hides, Unseen: true})
+	if err != nil {
+		return nil, err
+	}
+	boosts, err := selection.BoostsOf(s.index.Corpus, r.Boosts)
+	if err != nil {
+		return nil, err
+	}
+
+	similar := make([]rank.Similar, len(r.Probes))
+	for i, probe := range r.Probes {
+		similar[i], err = rank.Steer(boosts, nil).SimilarTo(s.index, selected, probe)
+		if err != nil {
+			return nil, err
+		}
+	}
+	return similar, nil
+}
+
+// ResembleRequest returns the first step towards r.Resembling.
+func (r *FeedRequest) ResembleRequest() ResembleRequest {
+	return ResembleRequest{User: r.User, Filter: r.Filter, Without: r.Without, Boosts: r.Boosts, NoWords: r.NoWords}
+}
+
+// resemble gives the affinity of a personal feed the items that resemble interests, if the neighbours have too few of the selected items.
+// A shard cannot decide that. It returns Ranking.Voted instead, until it is given the items.
+func resemble(items *corpus.Corpus, unseen *selection.Selection, affinity *rank.Affinity, r *FeedRequest) (voted *int, _ error) {
+	if len(r.Resembling) > 0 {
+		return nil, affinity.Resemble(items, r.Resembling)
+	}
+	count, err := affinity.Voted(items, unseen)
+	switch {
+	case err != nil:
+		return nil, err
+	case r.Common != nil:
+		return &count, nil
+	case count >= EnoughVoted:
+		return nil, nil
+	}
+
+	index, err := openIndex(items, r.Scope, nil)
+	if err != nil {
+		return nil, err
+	}
+	resembling, err := FindResembling(oneStore{index, r.Pending.Hides}, r.ResembleRequest())
+	if err != nil {
+		return nil, err
+	}
+	return nil, affinity.Resemble(items, resembling)
+}

@@ -1,0 +1,165 @@
+package selection
+
+import (
+	"cmp"
+	"slices"
+
+	"github.com/tidaldb/tidal/daemon/filter"
+	"github.com/tidaldb/tidal/daemon/query/corpus"
+	"github.com/tidaldb/tidal/daemon/text"
+)
+
+// Boost multiplies the scores of the items that satisfy a filter. Members exchange it as JSON, so the names of its fields never change.
+type Boost struct {
+	Filter filter.Filter `json:"Filter"`
+	Factor float64       `json:"Factor"` // above 0
+}
+
+// Satisfied has a bit for each Boost of a request whose filter an item satisfies, from the lowest one on.
+type Satisfied uint8
+
+// Has reports whether the item satisfies the filter of boost i.
+func (s Satisfied) Has(i int) bool { return s>>i&1 == 1 }
+
+// Boosts says which items the boosts of a request apply to. It selects no item, and only divides those that are selected. A nil Boosts
+// gives every item the factor 1.
+//
+// Factors are multiplied in one fixed order, so a product is the same on every member, and a Part's Highest is exactly that of its best
+// items.
+type Boosts struct {
+	corpus *corpus.Corpus
+	all    []boosted // the strongest one first
+}
+
+// boosted is the items of one boost.
+type boosted struct {
+	factor float64
+	bit    Satisfied
+	items  *Selection // is lazy until Divide needs it
+
+	// These are nil until Divide needs them.
+	set, scratch text.Set
+}
+
+// BoostsOf returns the Boosts for at most api.MaxBoosts boosts; nil: there are none. Errors: those of the store.
+func BoostsOf(c *corpus.Corpus, boosts []Boost) (*Boosts, error) {
+	if len(boosts) == 0 {
+		return nil, nil
+	}
+
+	b := &Boosts{corpus: c}
+	for i, boost := range boosts {
+		items, err := Lazily(c, Conditions{Filter: boost.Filter})
+		if err != nil {
+			return nil, err
+		}
+		b.all = append(b.all, boosted{factor: boost.Factor, bit: 1 << i, items: items})
+	}
+
+	strength := func(x boosted) float64 { return max(x.factor, 1/x.factor) }
+	slices.SortStableFunc(b.all, func(x, y boosted) int { return cmp.Compare(strength(y), strength(x)) })
+	return b, nil
+}
+
+// Of returns the factor of an item with a number, and the boosts that it follows from.
+func (b *Boosts) Of(number uint32) (factor float64, satisfied Satisfied) {
+	return b.product(func(x *boosted) bool { return x.items.Has(number) })
+}
+
+// OfUnnumbered is Of for an item that has no number yet. Errors: those of the store.
+func (b *Boosts) OfUnnumbered(id string) (factor float64, satisfied Satisfied, _ error) {
+	if b == nil {
+		return 1, 0, nil
+	}
+	item, _, err := b.corpus.Item(id)
+	factor, satisfied = b.product(func(x *boosted) bool { return x.items.filter.Matches(id, item.Attrs) })
+	return factor, satisfied, err
+}
+
+// Highest returns a factor that no item exceeds.
+func (b *Boosts) Highest() float64 {
+	factor, _ := b.product(func(x *boosted) bool { return x.factor > 1 })
+	return factor
+}
+
+func (b *Boosts) product(applies func(*boosted) bool) (factor float64, satisfied Satisfied) {
+	factor = 1
+	if b == nil {
+		return factor, 0
+	}
+
+	for i := range b.all {
+		if x := &b.all[i]; applies(x) {
+			factor *= x.factor
+			satisfied |= x.bit
+		}
+	}
+	return factor, satisfied
+}
+
+// Part is the items of a set that agree in some of the boosts.
+type Part struct {
+	// Items is not empty. It is valid until the visit ends, and must not be changed.
+	Items text.Set
+	// Highest is a factor that none of them exceeds.
+	Highest float64
+	// Uniform reports that they agree in all boosts, so each has that factor.
+	Uniform bool
+}
+
+// Divide visits the two halves of a set of NewSet by the strongest boost, the one with the higher factors first. If a visit asks for it,
+// and its part is not uniform, that is divided by the next boost. This is branch and bound: a caller that knows which score it takes to
+// reach the page leaves most of the 2^n classes alone. Without boosts, the set is the only part. Errors: those of visit and of the store.
+func (b *Boosts) Divide(items text.Set, visit func(Part) (divide bool, err error)) error {
+	if b != nil {
+		return b.divide(items, 0, 1, visit)
+	}
+	if items.IsEmpty() {
+		return nil
+	}
+	_, err := visit(Part{Items: items, Highest: 1, Uniform: true})
+	return err
+}
+
+// divide is Divide for items that have the factor known from the boosts before next.
+func (b *Boosts) divide(items text.Set, next int, known float64, visit func(Part) (bool, error)) error {
+	x := &b.all[next]
+	if x.set == nil {
+		x.items = x.items.Decided()
+		x.set, x.scratch = x.items.Set(), b.corpus.NewSet()
+	}
+
+	for _, satisfies := range []bool{x.factor > 1, x.factor <= 1} {
+		factor := known
+		if satisfies {
+			factor *= x.factor
+			copy(x.scratch, items)
+			x.scratch.Keep(x.set)
+		} else {
+			x.scratch.SetDifference(items, x.set)
+		}
+		if x.scratch.IsEmpty() {
+			continue
+		}
+
+		part := Part{Items: x.scratch, Highest: factor, Uniform: next == len(b.all)-1}
+		for _, later := range b.all[next+1:] {
+			part.Highest *= max(later.factor, 1)
+		}
+		divide, err := visit(part)
+		if err == nil && divide && !part.Uniform {
+			err = b.divide(x.scratch, next+1, factor, visit)
+		}
+		if err := cmp.Or(err, b.corpus.Columns.Err()); err != nil {
+			return err
+		}
+	}
+	return nil
+}
+
+// Part returns s with only the items of a part of its Set, which it keeps and does not change. REQUIRES: s is not lazy.
+func (s *Selection) Part(items text.Set) *Selection {
+	part := *s
+	part.only, part.closed = items, true
+	return &part
+}

@@ -1,0 +1,91 @@
+package query
+
+import (
+	"github.com/tidaldb/tidal/daemon/panel"
+	"github.com/tidaldb/tidal/daemon/query/corpus"
+	"github.com/tidaldb/tidal/daemon/query/interpret"
+	"github.com/tidaldb/tidal/daemon/query/rank"
+	"github.com/tidaldb/tidal/daemon/query/selection"
+)
+
+// steering is what multiplies the scores of one search. It must be released.
+type steering struct {
+	*rank.Steering                // nil: nothing does
+	affinity       *rank.Affinity // nil: the panel was not asked
+	building       bool           // see SearchResult.Building
+}
+
+// steeringOf returns the steering of a search. Errors: those of the store.
+func steeringOf(index *corpus.Index, q *interpret.Query, r *SearchRequest) (out steering, _ error) {
+	boosts, err := selection.BoostsOf(index.Corpus, r.Boosts)
+	out.Steering = rank.Steer(boosts, nil)
+	if err != nil || !r.Personal {
+		return out, err
+	}
+
+	requester, err := panel.Read(index.View, index.Schema.ID, r.User)
+	if err != nil {
+		return out, err
+	}
+	// In a shard, the other shards may have the interests of the user, and the items of their neighbours.
+	var common *rank.Neighbours
+	if r.Neighbours != nil {
+		common = &rank.Neighbours{Liked: &r.Neighbours.Liked, Disliked: &r.Neighbours.Disliked}
+	} else if len(requester.Interests)+len(requester.Dislikes) == 0 {
+		return out, nil
+	}
+
+	var ready bool
+	options := panel.Options{Shards: r.Shards, Exact: r.ExactPanel, MinIndex: r.PanelIndex}
+	out.affinity, ready, err = rank.Ask(index.Corpus, rank.AskFor(requester, r.Shards), options, common)
+	out.building = !ready
+	if err != nil || common == nil && !out.affinity.HasNeighbours() {
+		return out, err
+	}
+
+	taste, err := rank.TasteOf(index, q, out.affinity, requester.Items)
+	out.Steering = rank.Steer(boosts, taste)
+	return out, err
+}
+
+func (s steering) release() { s.affinity.Release() }
+
+// steered returns the ranking that order makes with a steering. If defers is set, the ranking is that without it, and only has the factors.
+func steered(steering *rank.Steering, defers bool, order func(*rank.Steering) (rank.Ranking, error)) (rank.Ranking, error) {
+	if !defers {
+		return order(steering)
+	}
+	ranking, err := order(nil)
+	return steering.Defer(ranking), err
+}
+
+// HighestFactor returns a product of factors that no item exceeds in a request with these boosts, which may be a personal search.
+func HighestFactor(boosts []Boost, personal bool) float64 {
+	highest := 1.0
+	if personal {
+		highest = rank.MaxPersonalFactor
+	}
+	for _, b := range boosts {
+		highest *= max(b.Factor, 1)
+	}
+	return highest
+}
+
+// Steers reports whether a member without ident.CapAnalyses would ignore a part of r that decides its result.
+func (r *SearchRequest) Steers() bool {
+	return len(r.Boosts) > 0 || r.Personal || r.Sort.Closest() || r.Filter.HasCircle()
+}
+
+// Steers is as for a SearchRequest.
+func (r *FeedRequest) Steers() bool { return len(r.Boosts) > 0 || r.Filter.HasCircle() }
+
+// Examined returns how many first items of a fused list a search can depend on.
+func (r *SearchRequest) Examined() int {
+	if len(r.Facets)+len(r.Bounds) > 0 {
+		return 2 * r.ListDepth()
+	}
+	return Examined(r.Limit, r.Diversity, r.Shown)
+}
+
+// Examined returns how many first items of a fused list a page can depend on.
+func Examined(limit int, d Diversity, shown Shown) int { return d.Scan(limit) + shown.Len() }
