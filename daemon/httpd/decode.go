@@ -50,7 +50,7 @@ func bodyError(err error) error {
 	return api.BadField("", "the body ended early: %v", err)
 }
 
-// params are the query parameters of a request, each given at most once.
+// params are the query parameters of a request, each given at most once. The values of boost are joined, see joinBoosts.
 type params map[string]string
 
 // parseParams reads a query; a parameter that the route does not know is refused, not ignored.
@@ -67,10 +67,13 @@ func parseParams(raw string, known []string) (params, error) {
 		switch {
 		case !slices.Contains(known, name):
 			return nil, api.BadField(api.Shortened(name), "this route has no such parameter; it has %q", known)
+		case name == "boost":
+			out[name] = joinBoosts(v)
 		case len(v) > 1:
 			return nil, api.BadField(name, "given %d times", len(v))
+		default:
+			out[name] = v[0]
 		}
-		out[name] = v[0]
 	}
 	return out, nil
 }

@@ -256,6 +256,9 @@ func TestOpenAPI_ParametersAreAccepted(t *testing.T) {
 				if number, ok := p.value.(float64); ok {
 					text = fmt.Sprint(int64(number))
 				}
+				if parameter.Name == "order" && text == api.OrderNear {
+					text += "&near=0,0"
+				}
 				p.check(t, op.method+" "+op.path+"?"+parameter.Name, n.head(op.method, op.path+"?"+parameter.Name+"="+text+needs[op.path], validBodies[op.schema]))
 				count++
 			}
@@ -303,6 +306,9 @@ func TestOpenAPI_BodiesAreAccepted(t *testing.T) {
 				t.Fatalf("validBodies lacks %s: %v", op.schema, err)
 			}
 			maps.Copy(body, p.value.(map[string]any))
+			if body["order"] == api.OrderNear {
+				body["near"] = "0,0"
+			}
 			raw, err := json.Marshal(body)
 			if err != nil {
 				t.Fatal(err)

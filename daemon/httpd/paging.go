@@ -115,7 +115,7 @@ func (p params) list(kind string, without []string) uint64 {
 	return h.Sum64()
 }
 
-// sort returns the order that the parameter sort, order=new or order=trending asks for; nil: none is given.
+// sort returns the order that the parameter sort, order=new, order=trending or order=near asks for; nil: none is given.
 func (p params) sort() (keys query.Sort, err error) {
 	field, what := "sort", "sort"
 	switch {
@@ -125,6 +125,8 @@ func (p params) sort() (keys query.Sort, err error) {
 		keys, field, what = query.Sort{query.Newest}, "order", "order=new"
 	case p["order"] == api.OrderTrending:
 		keys, field, what = query.Sort{query.Trending}, "order", "order=trending"
+	case p["order"] == api.OrderNear:
+		keys, field, what = query.Sort{query.Closest}, "order", "order=near"
 	case p["sort"] == "":
 		return nil, nil
 	default:

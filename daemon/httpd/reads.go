@@ -76,7 +76,7 @@ func (s *reads) getFeed(w http.ResponseWriter, r *request) error {
 	collection, badCollection := p.id("collection", api.DefaultCollection)
 	limit, badLimit := p.uint("limit", api.DefaultFeedLimit, 1, api.MaxFeedLimit)
 	diversity, badDiversity := p.diversity()
-	order, badOrder := p.choice("order", api.OrderPersonal, api.OrderScore, api.OrderNew, api.OrderTrending)
+	order, badOrder := p.choice("order", api.OrderPersonal, api.OrderScore, api.OrderNew, api.OrderTrending, api.OrderNear)
 	seen, badSeen := p.choice("seen", api.SeenExclude, api.SeenInclude)
 	like, badLike := p.like()
 	filter, badFilter := filter.Parse(p["filter"])
@@ -84,9 +84,12 @@ func (s *reads) getFeed(w http.ResponseWriter, r *request) error {
 	require, badRequire := p.choice("require", api.RequireComplete)
 	read, badRead := p.read()
 	l, badListing := p.listing("feed", &api.SearchRequest{})
-	err := cmp.Or(badUser, badCollection, badLimit, badDiversity, badOrder, badSeen, badLike, badFilter, badExplain, badRequire, badRead, badListing)
+	boosts, badBoosts := p.boosts()
+	near, badNear := p.near()
+	err := cmp.Or(badUser, badCollection, badLimit, badDiversity, badOrder, badSeen, badLike, badFilter, badExplain, badRequire, badRead, badListing,
+		badBoosts, badNear)
 	if err == nil {
-		asked := query.SearchRequest{Collection: collection, User: user, Filter: filter, Diversity: diversity, Sort: l.sort}
+		asked := query.SearchRequest{Collection: collection, User: user, Filter: filter, Diversity: diversity, Sort: l.sort, Boosts: boosts}
 		err = r.confine(&asked, &read, &l.page)
 	}
 	if err != nil {
@@ -96,7 +99,7 @@ func (s *reads) getFeed(w http.ResponseWriter, r *request) error {
 		Collection: collection, Limit: int(limit), User: user, Diversity: diversity, Read: read,
 		ByScore: order == api.OrderScore, Seen: seen == api.SeenInclude, Like: like, Filter: filter, Explain: explain,
 		Complete: require != "",
-		Page:     l.page, Sort: l.sort, Without: l.without,
+		Page:     l.page, Sort: l.sort, Without: l.without, Boosts: boosts, Near: near,
 	})
 	if err != nil {
 		return err

@@ -35,7 +35,11 @@ func writeFeed(w http.ResponseWriter, feed api.FeedAnswer) error {
 	results := feed.Results
 	feed.Results = nil
 	return writeResults(w, &feed, results, func(a *answer, r *api.FeedItem) bool {
-		return r.Explanation == nil && a.result(r.ID, r.Score, r.Attrs)
+		if r.Explanation != nil || !a.result(r.ID, r.Score, r.Attrs) {
+			return false
+		}
+		a.addDistance(r.Distance)
+		return true
 	})
 }
 
@@ -46,6 +50,7 @@ func writeFound(w http.ResponseWriter, found api.SearchAnswer) error {
 		if r.Explanation != nil || len(r.Highlights) > 0 || !a.result(r.ID, r.Score, r.Attrs) {
 			return false
 		}
+		a.addDistance(r.Distance)
 		if r.Partial {
 			a.Truncate(a.Len() - len("}"))
 			a.WriteString(`,"partial":true}`)
@@ -116,6 +121,15 @@ func (a *answer) result(id string, score float64, attrs []byte) bool {
 	a.Write(attrs)
 	a.WriteByte('}')
 	return true
+}
+
+// addDistance adds a distance, which may be nil, to the result that was encoded last.
+func (a *answer) addDistance(metres *float64) {
+	if metres == nil {
+		return
+	}
+	a.Truncate(a.Len() - len("}"))
+	a.Write(append(appendScore(append(a.AvailableBuffer(), `,"distance":`...), *metres), '}'))
 }
 
 // appendScore appends a finite number as JavaScript writes it.

@@ -116,7 +116,7 @@ const aStream = -1
 var readParams = []string{"consistency", "min_index", "max_lag", "region"}
 
 // rankedParams say what a feed is for.
-var rankedParams = slices.Concat([]string{"user", "like", "like_ids", "filter", "collection", "limit", "diversity", "require", "order", "seen", "explain"}, pageParams, readParams)
+var rankedParams = slices.Concat([]string{"user", "like", "like_ids", "filter", "collection", "limit", "diversity", "require", "order", "seen", "explain"}, pageParams, steeringParams, readParams)
 
 // writeParams choose what a write waits for.
 var writeParams = []string{"ack"}
@@ -154,13 +154,13 @@ func (s *Server) routes() []route {
 		{"GET", "/feed", inRegion, rankedParams, 0, auth.Read, "200", s.reads.getFeed},
 		{"GET", "/users/{id}", inRegion, append([]string{"collection", "limit", "next"}, readParams...), 0, auth.Read, "200, also if nothing is stored about the user", s.reads.getUser},
 		{"DELETE", "/users/{id}", writeOnLeader, append([]string{"collection"}, writeParams...), 0, auth.Write, "204, also if nothing was stored about the user; collection=* is every collection", s.writes.deleteUser},
-		{"GET", "/search", inRegion, slices.Concat(searchParams, []string{"order"}, pageParams, readParams), 0, auth.Read, "200", s.reads.getSearch},
+		{"GET", "/search", inRegion, slices.Concat(searchParams, []string{"order"}, pageParams, steeringParams, readParams), 0, auth.Read, "200", s.reads.getSearch},
 		{"POST", "/search", inRegion, readParams, api.MaxBodyBytes, auth.Read, "200", s.reads.postSearch},
 		{"POST", pathSharded + "/items", writeOnLeader, conditional(itemParams...), api.MaxBodyBytes, auth.Write, "as without /sharded", s.writes.intoSharded(s.writes.records(api.KindItem, replaced))},
 		{"POST", pathSharded + "/signals", writeOnLeader, writeParams, api.MaxBodyBytes, auth.Write, "as without /sharded", s.writes.intoSharded(s.writes.records(api.KindSignal, noContent))},
 		{"POST", pathSharded + "/embeddings", writeOnLeader, writeParams, api.MaxBodyBytes, auth.Write, "as without /sharded", s.writes.intoSharded(s.writes.records(api.KindEmbedding, noContent))},
 		{"GET", pathSharded + "/feed", inRegion, rankedParams, 0, auth.Read, "200", inSharded(s.reads.getFeed)},
-		{"GET", pathSharded + "/search", inRegion, slices.Concat(searchParams, []string{"order"}, pageParams, readParams), 0, auth.Read, "200", inSharded(s.reads.getSearch)},
+		{"GET", pathSharded + "/search", inRegion, slices.Concat(searchParams, []string{"order"}, pageParams, steeringParams, readParams), 0, auth.Read, "200", inSharded(s.reads.getSearch)},
 		{"POST", pathSharded + "/search", inRegion, readParams, api.MaxBodyBytes, auth.Read, "200", inSharded(s.reads.postSearch)},
 		{"POST", data.PathShards, here, nil, data.MaxShardQueryBytes, auth.Read, "200; for members alone", s.reads.readShards},
 		{"POST", proxy.PathEarlierWrites, here, nil, proxy.MaxWritesBytes, auth.Write, "200; for members of an earlier version", s.writes.fromEarlier},

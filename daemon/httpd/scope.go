@@ -61,7 +61,11 @@ func (r *request) confine(asked *query.SearchRequest, read *data.Read, page *dat
 	if d := asked.Diversity; d.Most > 0 {
 		paths = append(paths, d.Attribute)
 	}
-	for _, c := range asked.Filter.Simple() {
+	conditions := asked.Filter.Simple()
+	for _, boost := range asked.Boosts {
+		conditions = append(conditions, boost.Filter.Simple()...)
+	}
+	for _, c := range conditions {
 		if c.Attribute != filter.ID {
 			paths = append(paths, c.Attribute)
 		}

@@ -36,13 +36,14 @@ func (s *reads) postSearch(w http.ResponseWriter, r *request) error {
 		"q": body.Q, "filter": body.Filter, "user": body.User, "collection": body.Collection, "diversity": body.Diversity,
 		"require": body.Require, "consistency": body.Consistency, "sort": body.Sort, "order": body.Order, "next": body.Next,
 		"max_lag": body.MaxLag, "match": body.Match,
+		"boost": joinBoosts(body.Boost), "near": body.Near, "within": body.Within, "place": body.Place,
 	}
 	for name, n := range map[string]uint64{"depth": body.Depth, "facet_limit": body.FacetLimit} {
 		if n != 0 {
 			p[name] = strconv.FormatUint(n, 10)
 		}
 	}
-	for _, name := range []string{"q", "filter"} { // the body is large only for the sake of vectors
+	for _, name := range []string{"q", "filter", "near", "within", "place"} { // the body is large only for the sake of vectors
 		if n := len(p[name]); n > api.MaxQueryBytes {
 			return api.BadField(name, "has %d bytes, limit %d", n, api.MaxQueryBytes).Exceeds(float64(n), api.MaxQueryBytes, "bytes")
 		}
@@ -105,7 +106,9 @@ func searchRequest(p params, body *api.SearchRequest) (data.SearchRequest, error
 	explain, badExplain := p.flag("explain")
 	require, badRequire := p.choice("require", api.RequireComplete)
 	read, badRead := p.read()
-	_, badOrder := p.choice("order", api.OrderNew, api.OrderTrending)
+	order, badOrder := p.choice("order", api.OrderNew, api.OrderTrending, api.OrderPersonal, api.OrderNear)
+	boosts, badBoosts := p.boosts()
+	near, badNear := p.near()
 
 	noTypos := p["typos"] != "" && !typos
 	if body.Typos != nil {
@@ -126,12 +129,12 @@ func searchRequest(p params, body *api.SearchRequest) (data.SearchRequest, error
 	l, badListing := p.listing("search", body)
 
 	err := cmp.Or(badFilter, badVector, badUser, badCollection, badLimit, badFacets, badDiversity, badTypos, badHighlight, badExplain,
-		badRequire, badRead, badDimension, badOrder, badListing, badFacetLimit, badBounds, badSelectable, badMatch, badDepth)
-	return data.SearchRequest{Read: read, Page: l.page, Selectable: selectable || body.Selectable, SearchRequest: query.SearchRequest{
+		badRequire, badRead, badDimension, badOrder, badListing, badFacetLimit, badBounds, badSelectable, badMatch, badDepth, badBoosts, badNear)
+	return data.SearchRequest{Read: read, Page: l.page, Near: near, Selectable: selectable || body.Selectable, SearchRequest: query.SearchRequest{
 		Collection: collection, Text: strings.ToValidUTF8(p["q"], " "), Vector: vector, Filter: conditions, User: user, Limit: int(limit),
 		Facets: facets, Diversity: diversity, NoTypos: noTypos, Highlight: highlight, Explain: explain || body.Explain,
 		Complete: require != "", Sort: l.sort, Without: l.without, AllWords: match == api.MatchAll, Depth: int(depth),
-		Bounds: bounds, FacetLimit: int(facetLimit), AllPlaces: limit == 1,
+		Bounds: bounds, FacetLimit: int(facetLimit), AllPlaces: limit == 1, Boosts: boosts, Personal: order == api.OrderPersonal,
 	}}, err
 }
 

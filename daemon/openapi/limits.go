@@ -84,7 +84,7 @@ func rules() map[string]rule {
 		"SearchRequest.exclude":     elements(0, api.MaxExclude),
 		"SearchRequest.require":     words(api.RequireComplete),
 		"SearchRequest.consistency": words(api.ConsistencyLocal, api.ConsistencyLinearizable),
-		"SearchRequest.order":       words(api.OrderNew, api.OrderTrending),
+		"SearchRequest.order":       words(api.OrderNew, api.OrderTrending, api.OrderPersonal, api.OrderNear),
 
 		"DeletionRequest.ids": elements(1, api.MaxDeleted),
 

@@ -16,6 +16,11 @@ func anyText(description string) object {
 	return object{"description": description, "schema": object{"type": "string"}}
 }
 
+// repeatable describes a parameter that may be given several times, each with any text.
+func repeatable(description string) object {
+	return object{"description": description, "schema": object{"type": "array", "items": object{"type": "string"}}}
+}
+
 // choice describes a parameter that takes one of some words.
 func choice(description string, words ...string) object {
 	return object{"description": description, "schema": object{"type": "string", "enum": words}}
@@ -66,9 +71,10 @@ func parameterOf(rt Route, name string, known map[string]object) (object, bool) 
 	case "GET /fleet/status?limit":
 		return limit("rows", 0, api.MaxFleetRowsLimit, api.DefaultFleetRowsLimit), true
 	case "GET /search?order":
-		return choice("put the newest items first, or those whose signals rise; default: by relevance", api.OrderNew, api.OrderTrending), true
+		return choice("put the newest items first, those whose signals rise, those that suit the user, or the closest ones to near; default: by relevance",
+			api.OrderNew, api.OrderTrending, api.OrderPersonal, api.OrderNear), true
 	case "GET /search?user":
-		return anyText("the user whose hidden items are left out"), true
+		return anyText("the user whose hidden items are left out, and for whom order=personal ranks"), true
 	case "GET /feeds/{name}/events?include":
 		return choice(known[name]["description"].(string), api.IncludeInteractions, api.IncludeAll), true
 	case "GET /feeds/{name}/events?collection", "POST /feeds/{name}/subscribe?collection":

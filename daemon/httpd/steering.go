@@ -1,0 +1,177 @@
+package httpd
+
+import (
+	"math"
+	"regexp"
+	"strconv"
+	"strings"
+
+	"github.com/tidaldb/tidal/daemon/api"
+	"github.com/tidaldb/tidal/daemon/data"
+	"github.com/tidaldb/tidal/daemon/filter"
+	"github.com/tidaldb/tidal/daemon/filter/geo"
+	"github.com/tidaldb/tidal/daemon/query"
+)
+
+// steeringParams are the parameters for boosts and places that searches and feeds have in common. An empty value counts as none, because
+// forms send those.
+var steeringParams = []string{"boost", "near", "within", "place"}
+
+// boostSeparator is between the values of the parameter boost. It is no UTF-8, so it is in no valid filter.
+const boostSeparator = "\xff"
+
+// joinBoosts returns the values of the parameter or the field boost as one value of params. A cursor then depends on all of them.
+func joinBoosts(values []string) string {
+	var given []string
+	for _, value := range values {
+		if strings.TrimSpace(value) != "" {
+			given = append(given, strings.ReplaceAll(value, boostSeparator, "\xfe")) // The filter still refuses it.
+		}
+	}
+	return strings.Join(given, boostSeparator)
+}
+
+// boosts returns those of the parameter boost.
+func (p params) boosts() (boosts []query.Boost, _ error) {
+	joined := p["boost"]
+	if joined == "" {
+		return nil, nil
+	}
+	if n := strings.Count(joined, boostSeparator) + 1; n > api.MaxBoosts {
+		return nil, api.BadField("boost", "%d boosts, limit %d", n, api.MaxBoosts).Exceeds(float64(n), api.MaxBoosts, "boosts")
+	}
+	if n := len(joined); n > api.MaxQueryBytes {
+		return nil, api.BadField("boost", "has %d bytes, limit %d", n, api.MaxQueryBytes).Exceeds(float64(n), api.MaxQueryBytes, "bytes")
+	}
+
+	for text := range strings.SplitSeq(joined, boostSeparator) {
+		boost, err := parseBoost(text)
+		if err != nil {
+			return nil, err
+		}
+		boosts = append(boosts, boost)
+	}
+	return boosts, nil
+}
+
+var (
+	// furtherFactor matches the factor of an earlier boost in a list such as a:1^2,b:2^3. As a part of a value, it would select nothing.
+	furtherFactor = regexp.MustCompile(`\^\s*[0-9.]+\s*,`)
+	inQuotes      = regexp.MustCompile(`"(?:[^"\\]|\\.)*"`)
+)
+
+// parseBoost reads FILTER^FACTOR. The factor follows the last caret, so the filter may have others.
+func parseBoost(text string) (query.Boost, error) {
+	caret := strings.LastIndexByte(text, '^')
+	factor, isNumber := parseDecimal(text[caret+1:])
+	switch {
+	case caret < 0 || !isNumber:
+		return query.Boost{}, api.BadField("boost", "%s does not end with a factor; expected FILTER^FACTOR, such as in_stock:true^2", quoted(text))
+	case factor < api.MinBoostFactor:
+		return query.Boost{}, api.BadField("boost", "the factor %g in %s is below the least, %g; a filter leaves items out", factor, quoted(text), api.MinBoostFactor).
+			Exceeds(factor, api.MinBoostFactor, "")
+	case factor > api.MaxBoostFactor:
+		return query.Boost{}, api.BadField("boost", "the factor %g in %s is above the limit %d", factor, quoted(text), api.MaxBoostFactor).
+			Exceeds(factor, api.MaxBoostFactor, "")
+	}
+
+	conditions, err := filter.Parse(text[:caret])
+	switch {
+	case err != nil:
+		return query.Boost{}, api.BadField("boost", "%s, %v", quoted(text), err)
+	case len(conditions) == 0:
+		return query.Boost{}, api.BadField("boost", "%s has no filter; expected FILTER^FACTOR, such as in_stock:true^2", quoted(text))
+	case furtherFactor.MatchString(inQuotes.ReplaceAllString(text[:caret], `""`)):
+		return query.Boost{}, api.BadField("boost", "%s has several factors; repeat the parameter for each boost, or put a value with ^ in quotes", quoted(text))
+	}
+	return query.Boost{Filter: conditions, Factor: factor}, nil
+}
+
+// parseDecimal reads a finite decimal number. It ignores spaces around it, because a plus in a URL arrives as one.
+func parseDecimal(text string) (float64, bool) {
+	text = strings.TrimSpace(text)
+	number, err := strconv.ParseFloat(text, 64)
+	return number, err == nil && strings.Trim(text, "0123456789+-.eE") == ""
+}
+
+// near returns what the parameters near, within and place ask for; nil: near is not given.
+func (p params) near() (*data.Near, error) {
+	if p["near"] == "" {
+		return nil, p.checkWithoutNear()
+	}
+
+	point, err := parsePoint(p["near"])
+	if err != nil {
+		return nil, err
+	}
+	near := &data.Near{Point: point, Place: p.names("place", nil)}
+	if len(near.Place) > 2 {
+		return nil, api.BadField("place", "%s has %d paths, limit 2; expected PATH or LATPATH,LONPATH", quoted(p["place"]), len(near.Place))
+	}
+	if err := checkAttributes("place", near.Place, 2, "that have the place", "*", filter.ID); err != nil {
+		return nil, err
+	}
+
+	if p["within"] != "" {
+		radius, err := parseRadius(p["within"])
+		if err != nil {
+			return nil, err
+		}
+		near.Radius = &radius
+	}
+	return near, nil
+}
+
+// checkWithoutNear refuses what has no meaning without the parameter near.
+func (p params) checkWithoutNear() error {
+	const needs = "%s needs near=LAT,LON, the point from which distances are measured"
+	for _, name := range []string{"within", "place"} {
+		if p[name] != "" {
+			return api.BadField(name, needs, quoted(p[name]))
+		}
+	}
+	if p["order"] == api.OrderNear {
+		return api.BadField("order", needs, quoted(api.OrderNear))
+	}
+	return nil
+}
+
+// parsePoint reads LAT,LON.
+func parsePoint(text string) (geo.Point, error) {
+	first, second, _ := strings.Cut(text, ",")
+	lat, isLatitude := parseDecimal(first)
+	lon, isLongitude := parseDecimal(second)
+	point, inRange := geo.PointAt(lat, lon)
+	switch {
+	case !isLatitude || !isLongitude:
+		return point, api.BadField("near", "%s is not a latitude and a longitude in degrees; expected LAT,LON, such as 52.52,13.40", quoted(text))
+	case math.Abs(lat) > geo.MaxLatitude:
+		return point, api.BadField("near", "the latitude %g is not from -90 to 90; the latitude comes first, so the two may be swapped", lat).
+			Exceeds(lat, math.Copysign(geo.MaxLatitude, lat), "degrees")
+	case !inRange:
+		return point, api.BadField("near", "the longitude %g is not from -180 to 180", lon).Exceeds(lon, math.Copysign(geo.MaxLongitude, lon), "degrees")
+	}
+	return point, nil
+}
+
+// radiusUnits are those of the parameter within. A unit precedes those that it ends with.
+var radiusUnits = []struct {
+	name   string
+	metres float64
+}{{"km", 1000}, {"mi", 1609.344}, {"m", 1}}
+
+// parseRadius reads a distance such as 25km.
+func parseRadius(text string) (geo.Distance, error) {
+	for _, unit := range radiusUnits {
+		number, hasUnit := strings.CutSuffix(strings.ToLower(strings.TrimSpace(text)), unit.name)
+		length, isNumber := parseDecimal(number)
+		switch {
+		case !hasUnit || !isNumber:
+		case length < 0:
+			return 0, api.BadField("within", "%s is below the least, 0", quoted(text)).Exceeds(length, 0, unit.name)
+		default:
+			return geo.Metres(length * unit.metres), nil
+		}
+	}
+	return 0, api.BadField("within", "%s is not a number with the unit m, km or mi, such as 25km", quoted(text))
+}
