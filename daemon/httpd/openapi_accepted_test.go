@@ -258,6 +258,7 @@ func TestOpenAPI_ParametersAreAccepted(t *testing.T) {
 				}
 				if parameter.Name == "order" && text == api.OrderNear {
 					text += "&near=0,0"
+					n.head(http.MethodPost, "/items", placedItem)
 				}
 				p.check(t, op.method+" "+op.path+"?"+parameter.Name, n.head(op.method, op.path+"?"+parameter.Name+"="+text+needs[op.path], validBodies[op.schema]))
 				count++
@@ -268,6 +269,9 @@ func TestOpenAPI_ParametersAreAccepted(t *testing.T) {
 		t.Errorf("only %d values were tried", count)
 	}
 }
+
+// placedItem lets a collection be read with order=near.
+const placedItem = `{"id":"placed","lat":0,"lng":0}`
 
 func TestOpenAPI_BodiesAreAccepted(t *testing.T) {
 	t.Parallel()
@@ -308,6 +312,7 @@ func TestOpenAPI_BodiesAreAccepted(t *testing.T) {
 			maps.Copy(body, p.value.(map[string]any))
 			if body["order"] == api.OrderNear {
 				body["near"] = "0,0"
+				n.head(http.MethodPost, "/items", placedItem)
 			}
 			raw, err := json.Marshal(body)
 			if err != nil {
