@@ -25,7 +25,7 @@ type RankQuery struct {
 	IncludeSeen bool     // keeps the items that User has seen
 	Like        []string // ranks by the similarity to these items: at most 64 ids without commas
 	Filter      string   // conditions such as genre:Drama,year>=1990; see Quote
-	Order       string   // api.OrderScore, api.OrderTrending or api.OrderNew; empty: personal if possible
+	Order       string   // api.OrderScore, api.OrderTrending, api.OrderNew or api.OrderNear; empty: personal if possible
 	Sort        string   // orders by attributes instead: price:asc,year:desc
 	Diversity   string   // ATTRIBUTE:N allows at most N results with the same value
 	Exclude     []string // items to leave out: at most 1,000 ids without commas or spaces at an end
@@ -36,6 +36,11 @@ type RankQuery struct {
 	Limit  int    // 1 to 1,000; 0 means 20
 	Offset int    // the number of results before the page: at most 10,000
 	Next   string // the Next of the previous page
+
+	Boost  []string // multiplies the scores of some items: at most 8, see Boost
+	Near   string   // gives each result its distance from a point, see Near
+	Within string   // keeps the items at most so far from Near: 500m, 25km or 10mi
+	Place  string   // PATH or LATPATH,LONPATH says where items have their places; empty: in the usual attributes
 }
 
 // RankedPage is a page of a ranked feed.
@@ -131,7 +136,11 @@ func (q RankQuery) encode() (url.Values, error) {
 		}
 	}
 	query := values("user", q.User, "like", strings.Join(q.Like, ","), "filter", q.Filter, "order", q.Order, "sort", q.Sort,
-		"diversity", q.Diversity, "exclude", strings.Join(q.Exclude, ","), "next", q.Next, "limit", numberOr(q.Limit), "offset", numberOr(q.Offset))
+		"diversity", q.Diversity, "exclude", strings.Join(q.Exclude, ","), "next", q.Next, "limit", numberOr(q.Limit), "offset", numberOr(q.Offset),
+		"near", q.Near, "within", q.Within, "place", q.Place)
+	for _, boost := range q.Boost {
+		query.Add("boost", boost)
+	}
 	if q.Fields != nil {
 		query.Set("fields", strings.Join(q.Fields, ","))
 	}
