@@ -73,3 +73,24 @@ func TestSearch_TableShowsFieldsHighlightsFacetsAndTheCursor(t *testing.T) {
 		}
 	}
 }
+
+func TestSearch_SendsAndShowsBoostsAndDistances(t *testing.T) {
+	t.Parallel()
+	near, far := 356.1, 4501.64
+	found := api.SearchAnswer{
+		Results: []api.SearchItem{
+			{ID: "a", Score: 3, Distance: &near, Explanation: &api.SearchExplanation{Boost: &api.BoostExplanation{Factor: 2}, PersonalFactor: 1.5}},
+			{ID: "b", Score: 2, Distance: &far},
+			{ID: "c", Score: 1},
+		},
+	}
+	query, out := search(t, found, "--boost", "a:1,b:2^2", "--boost", "c:3^0.5", "--near", "-1,2", "--within", "5km", "--place", "y,x")
+	if want := "boost=a%3A1%2Cb%3A2%5E2&boost=c%3A3%5E0.5&limit=10&near=-1%2C2&place=y%2Cx&within=5km"; query != want {
+		t.Errorf("the search asks for %s, want %s", query, want)
+	}
+	for _, want := range []string{"a 3.0 356 m", "boost ×2, personal ×1.5", "b 2.0 4.5 km", "c 1.0 -"} {
+		if !strings.Contains(out, want) {
+			t.Errorf("the output is %q, want %q in it", out, want)
+		}
+	}
+}

@@ -26,6 +26,7 @@ func NewRecommendCmd(f *kit.Factory) *cobra.Command {
 	var like []string
 	var limit int
 	var seen bool
+	var steering steeringFlags
 	cmd := &cobra.Command{
 		Use:   "recommend",
 		Short: "Show the ranked feed of a user, with its reasons",
@@ -38,6 +39,8 @@ a table with the parts of each score.`,
 		Example: `  tidalctl recommend --user u7
   tidalctl recommend --user 1 --collection movies --filter genres:Comedy --limit 5
   tidalctl recommend --like m0369,m0841
+  tidalctl recommend --user u7 --boost 'genre:Drama^2' --boost 'rating:..5^0.5'
+  tidalctl recommend --user ann --collection cafes --near 52.52,13.40 --within 10km
   tidalctl recommend --order trending -o json`,
 		Annotations: ctl.ImpactRead.Annotation(),
 		Args:        cobra.NoArgs,
@@ -47,13 +50,14 @@ a table with the parts of each score.`,
 	flags.StringArrayVar(&like, "like", nil, "rank by the similarity to the items with these ids; may be repeated, and commas separate ids unless an item has the whole value as its id")
 	flags.StringVar(&filter, "filter", "", "conditions on attributes, such as genre:Drama|Crime,rating:7..")
 	flags.IntVar(&limit, "limit", 10, "print at most this many items, up to 1000")
-	flags.StringVar(&order, "order", "", "personal (the default), score for the most popular items, trending or new")
+	flags.StringVar(&order, "order", "", "personal (the default), score for the most popular items, trending, new or near")
 	flags.BoolVar(&seen, "seen", false, "keep the items that the user has seen")
 	flags.StringVar(&next, "next", "", "continue at this cursor, which -o json prints for the previous page")
-	kit.FlagWords(cmd, "order", api.OrderPersonal, api.OrderScore, api.OrderTrending, api.OrderNew)
+	steering.register(cmd)
+	kit.FlagWords(cmd, "order", api.OrderPersonal, api.OrderScore, api.OrderTrending, api.OrderNew, api.OrderNear)
 	ctl.ArgumentMeans(cmd, "user", "")
 	return showIn(f, cmd, "the feed was not read", func(ctx context.Context, s itemScope, _ []string) (_ output.Document, err error) {
-		r := recommendation{Collection: s.settings.Name, User: user, Filter: filter}
+		r := recommendation{Collection: s.settings.Name, User: user, Filter: filter, within: steering.within}
 		r.Like, err = s.namedItems(ctx, like)
 		if err != nil {
 			return output.Document{}, err
@@ -66,6 +70,7 @@ a table with the parts of each score.`,
 		if seen {
 			query.Set("seen", api.SeenInclude)
 		}
+		steering.addTo(query)
 		r.FeedAnswer, _, err = s.client.Ranking(ctx, query)
 		if err != nil {
 			return output.Document{}, err
@@ -148,6 +153,8 @@ type recommendation struct {
 	// Titles has those of the items in like and because, by id.
 	Titles map[string]string `json:"titles"`
 	Notes  []string          `json:"notes,omitempty"`
+
+	within string // the radius that was asked for
 }
 
 // Incomplete implements kit.Partial.
@@ -162,7 +169,10 @@ func recommendationDocument(r recommendation) output.Document {
 		if r.NotPersonal != "" {
 			v.Notes = append(v.Notes, "This feed is not personal: "+r.NotPersonal+".")
 		}
-		shared := func(i api.FeedItem) bool { return i.Explanation != nil && i.Explanation.Neighbours > 0 }
+		v.Notes = append(v.Notes, steeringNotes(r.Ignored)...)
+		shared := func(i api.FeedItem) bool {
+			return i.Explanation != nil && (i.Explanation.Neighbours > 0 || i.Explanation.Personal > 0)
+		}
 		switch {
 		case len(r.Results) == 0 && len(r.Notes) == 0:
 			v.Notes = append(v.Notes, r.whyEmpty())
@@ -189,7 +199,14 @@ func (r recommendation) describe() (headline, ranking string) {
 	if r.Filter != "" {
 		where += ", with the filter " + r.Filter
 	}
+	if r.within != "" {
+		where += ", within " + r.within
+	}
 	switch {
+	case r.Order == api.OrderPersonal && slices.ContainsFunc(r.Results, resemblesInterest):
+		return "Personal feed" + where, "Ranked by the interests of similar users, by resemblance to the user's own, and by popularity:"
+	case r.Order == api.OrderNear:
+		return "Nearby items" + where, "The closest first:"
 	case r.Order == api.OrderPersonal:
 		return "Personal feed" + where, "Ranked by the interests of similar users, and by popularity:"
 	case len(r.Like) > 0:
@@ -202,6 +219,12 @@ func (r recommendation) describe() (headline, ranking string) {
 	return "Popular items" + where, "Ranked by the signals of all users, of which recent ones count most:"
 }
 
+// resemblesInterest reports whether an item is in a personal feed for its resemblance to an interest of the user, and not by any votes.
+func resemblesInterest(item api.FeedItem) bool {
+	e := item.Explanation
+	return e != nil && e.Rank == nil && e.Neighbours == 0 && len(e.Because) > 0
+}
+
 func (r recommendation) whyEmpty() string {
 	var conditions []string
 	if len(r.Like) > 0 {
@@ -209,6 +232,9 @@ func (r recommendation) whyEmpty() string {
 	}
 	if r.Filter != "" {
 		conditions = append(conditions, "matches the filter")
+	}
+	if r.within != "" {
+		conditions = append(conditions, "is within "+r.within)
 	}
 	if r.User != "" {
 		conditions = append(conditions, "is new to this user")
@@ -225,7 +251,7 @@ func (r recommendation) lines() (lines []string) {
 			about = fmt.Sprintf("%s  [item %s, score %s]", title, item.ID, words.Score(item.Score))
 		}
 		lines = append(lines, fmt.Sprintf("%*d. %s", digits, i+1, about))
-		if why := r.why(item.Explanation); why != "" {
+		if why := r.about(item); why != "" {
 			lines = append(lines, strings.Repeat(" ", digits+2)+why)
 		}
 	}
@@ -240,9 +266,21 @@ func (r recommendation) table() output.Section {
 		if e := item.Explanation; e != nil && e.Trend == nil {
 			parts = []string{words.Score(e.Personal), words.Score(e.Popularity), strconv.Itoa(e.Neighbours)}
 		}
-		t.Rows = append(t.Rows, slices.Concat([]string{item.ID, words.Score(item.Score)}, parts, []string{words.Title(item.Attrs), r.why(item.Explanation)}))
+		t.Rows = append(t.Rows, slices.Concat([]string{item.ID, words.Score(item.Score)}, parts, []string{words.Title(item.Attrs), r.about(item)}))
 	}
 	return t
+}
+
+// about returns the reasons for an item, with its factors and its distance.
+func (r recommendation) about(item api.FeedItem) string {
+	var facts []string
+	if e := item.Explanation; e != nil {
+		facts = append([]string{r.why(e)}, factorTexts(e.Boost, 0)...)
+	}
+	if item.Distance != nil {
+		facts = append(facts, distanceText(item.Distance)+" away")
+	}
+	return strings.Join(facts, "; ")
 }
 
 // why puts an explanation into words.
@@ -266,6 +304,8 @@ func (r recommendation) why(e *api.FeedExplanation) string {
 		reasons = append(reasons, "liked by "+words.Plural(e.Neighbours, "similar user"), "because of "+r.named(e.Because))
 	case e.Neighbours > 0:
 		reasons = append(reasons, "liked by "+words.Plural(e.Neighbours, "similar user"))
+	case len(e.Because) > 0:
+		reasons = append(reasons, "resembles "+r.named(e.Because))
 	case e.Popularity > 0:
 		reasons = append(reasons, "popular among all users")
 	default:

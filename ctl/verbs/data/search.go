@@ -21,6 +21,7 @@ func NewSearchCmd(f *kit.Factory) *cobra.Command {
 	var fields, exclude, facets, bounds, highlight []string
 	var limit, offset, facetLimit int
 	var explain, typos, selectable bool
+	var steering steeringFlags
 	cmd := &cobra.Command{
 		Use:   "search [WORDS]",
 		Short: "Find items by their text and attributes",
@@ -36,6 +37,8 @@ contain it. Put such a search in single quotes for the shell.`,
   tidalctl search --filter rating:7..8 --facets genre --sort rating:desc --fields title,rating
   tidalctl search dark night --match all --filter genre:Drama --facets genre --bounds rating --selectable
   tidalctl search --order trending --explain
+  tidalctl search night --user u7 --order personal --boost 'rating:8..^1.5'
+  tidalctl search cafe --near 52.52,13.40 --within 2km --order near
   tidalctl search night --explain -o json`,
 		Annotations: ctl.ImpactRead.Annotation(),
 		Args:        cobra.ArbitraryArgs,
@@ -45,6 +48,7 @@ contain it. Put such a search in single quotes for the shell.`,
 				"exclude": strings.Join(exclude, ","), "facets": strings.Join(facets, ","), "highlight": strings.Join(highlight, ","), "limit": strconv.Itoa(limit),
 				"match": match, "bounds": strings.Join(bounds, ","),
 			})
+			steering.addTo(query)
 			columns := searchColumns{fields: listed(fields), highlight: listed(highlight)}
 			columns.chosen = cmd.Flags().Changed("fields")
 			if columns.chosen {
@@ -74,11 +78,11 @@ contain it. Put such a search in single quotes for the shell.`,
 	}
 	flags := cmd.Flags()
 	flags.StringVar(&filter, "filter", "", "conditions on attributes, such as genre:Drama|Crime,rating:7..,-year:1994")
-	flags.StringVar(&user, "user", "", "leave out the items that this user hides")
+	flags.StringVar(&user, "user", "", "leave out the items that this user hides, and rank for them with --order personal")
 	flags.StringVar(&collection, "collection", "", "the collection to search (default \"default\")")
 	flags.IntVar(&limit, "limit", 10, "print at most this many items, up to 1000")
 	flags.StringVar(&sort, "sort", "", "order by attributes instead of scores, such as price:asc,year:desc")
-	flags.StringVar(&order, "order", "", "new: the newest items first; trending: those whose signals are rising")
+	flags.StringVar(&order, "order", "", "new: the newest items first; trending: those whose signals are rising; personal: those that suit --user; near: the closest ones to --near")
 	flags.IntVar(&offset, "offset", 0, "skip this many items, up to 10000")
 	flags.StringVar(&next, "next", "", "continue at this cursor, which the previous page of the same search prints")
 	flags.StringArrayVar(&fields, "fields", nil, "print only these attributes, such as title,brand.name, and those of --highlight")
@@ -91,7 +95,8 @@ contain it. Put such a search in single quotes for the shell.`,
 	flags.StringArrayVar(&highlight, "highlight", nil, "mark the matching words in these attributes, separated by commas")
 	flags.BoolVar(&typos, "typos", true, "correct typos; --typos=false switches that off")
 	flags.BoolVar(&explain, "explain", false, "show which words or signals each score comes from")
-	kit.FlagWords(cmd, "order", api.OrderNew, api.OrderTrending)
+	steering.register(cmd)
+	kit.FlagWords(cmd, "order", api.OrderNew, api.OrderTrending, api.OrderPersonal, api.OrderNear)
 	kit.FlagWords(cmd, "match", api.MatchAll, api.MatchAny)
 	f.OfferCollections().Complete(cmd, "collection")
 	return cmd

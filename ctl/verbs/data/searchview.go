@@ -79,6 +79,10 @@ func searchDocument(found api.SearchAnswer, columns searchColumns) output.Docume
 		if found.Relaxed {
 			v.Notes = append(v.Notes, "some of these items lack a word; --match all leaves them out")
 		}
+		v.Notes = append(v.Notes, steeringNotes(found.Ignored)...)
+		if slices.Contains(found.Ignored, "order") {
+			v.Notes = append(v.Notes, "this search is not personal, because no --user was given")
+		}
 		for _, part := range found.Truncated {
 			v.Notes = append(v.Notes, truncatedNote(part))
 		}
@@ -122,6 +126,10 @@ func resultsTable(results []api.SearchItem, columns searchColumns) output.Sectio
 	explained := slices.ContainsFunc(results, func(r api.SearchItem) bool { return r.Explanation != nil })
 	t := kit.Table("item", "score>")
 	t.Verbatim = true
+	placed := slices.ContainsFunc(results, func(r api.SearchItem) bool { return r.Distance != nil })
+	if placed {
+		kit.AddColumns(&t, "distance>")
+	}
 	if titled {
 		kit.AddColumns(&t, "title")
 	}
@@ -133,6 +141,9 @@ func resultsTable(results []api.SearchItem, columns searchColumns) output.Sectio
 	}
 	for _, r := range results {
 		row := []string{r.ID, strconv.FormatFloat(r.Score, 'f', 1, 64)}
+		if placed {
+			row = append(row, distanceText(r.Distance))
+		}
 		if titled {
 			row = append(row, cmp.Or(words.Title(r.Attrs), api.Shortened(string(r.Attrs))))
 		}
@@ -239,5 +250,5 @@ func becauseOf(e *api.SearchExplanation) string {
 	if e.Trend != nil { // the other parts do not count then
 		parts = []string{fmt.Sprintf("recent %.1f, expected %.1f", e.Trend.Recent, e.Trend.Expected)}
 	}
-	return strings.Join(parts, ", ")
+	return strings.Join(append(parts, factorTexts(e.Boost, e.PersonalFactor)...), ", ")
 }

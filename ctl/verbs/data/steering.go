@@ -1,0 +1,67 @@
+package data
+
+import (
+	"fmt"
+	"net/url"
+	"slices"
+
+	"github.com/spf13/cobra"
+
+	"github.com/tidaldb/tidal/daemon/api"
+)
+
+// steeringFlags are the flags for boosts and places that search and recommend have in common.
+type steeringFlags struct {
+	boosts              []string
+	near, within, place string
+}
+
+func (s *steeringFlags) register(cmd *cobra.Command) {
+	flags := cmd.Flags()
+	flags.StringArrayVar(&s.boosts, "boost", nil, "multiply the scores of the items that satisfy a filter, such as 'in_stock:true^2'; may be repeated")
+	flags.StringVar(&s.near, "near", "", "print the distance of each item from this latitude and longitude, such as 52.52,13.40")
+	flags.StringVar(&s.within, "within", "", "keep the items at most so far from --near, such as 500m, 25km or 10mi")
+	flags.StringVar(&s.place, "place", "", "the attribute with the place of an item, or those with its latitude and longitude (default: the usual ones)")
+}
+
+// addTo adds the parameters for the flags that are set.
+func (s *steeringFlags) addTo(query url.Values) {
+	for _, boost := range s.boosts {
+		query.Add("boost", boost)
+	}
+	for name, value := range map[string]string{"near": s.near, "within": s.within, "place": s.place} {
+		if value != "" {
+			query.Set(name, value)
+		}
+	}
+}
+
+// distanceText returns a distance in metres for people; nil: the item has no place.
+func distanceText(metres *float64) string {
+	switch {
+	case metres == nil:
+		return "-"
+	case *metres < 999.5:
+		return fmt.Sprintf("%.0f m", *metres)
+	}
+	return fmt.Sprintf("%.1f km", *metres/1000)
+}
+
+// factorTexts names the factors that have changed a score. boost may be nil, and personal 0.
+func factorTexts(boost *api.BoostExplanation, personal float64) (texts []string) {
+	if boost != nil && boost.Factor != 1 {
+		texts = append(texts, fmt.Sprintf("boost ×%.3g", boost.Factor))
+	}
+	if personal != 0 && personal != 1 {
+		texts = append(texts, fmt.Sprintf("personal ×%.3g", personal))
+	}
+	return texts
+}
+
+// steeringNotes says which of the flags for steering have had no effect, given the parameters that a response names as ignored.
+func steeringNotes(ignored []string) (notes []string) {
+	if slices.Contains(ignored, "boost") {
+		notes = append(notes, "--boost has no effect, because this order has no score")
+	}
+	return notes
+}
