@@ -25,6 +25,8 @@ type document struct {
 	ID    string `json:"_id"`
 	Title string `json:"title"`
 	Text  string `json:"text"`
+
+	genres []string // of a film
 }
 
 // question is a search with the documents that it should find.
@@ -226,7 +228,7 @@ func movies(name string) (films []document, err error) {
 		if i := strings.LastIndex(title, " ("); i > 0 {
 			title = title[:i]
 		}
-		films = append(films, document{ID: row[0], Title: title})
+		films = append(films, document{ID: row[0], Title: title, genres: strings.Split(row[2], "|")})
 	}
 	return films, nil
 }
@@ -309,7 +311,7 @@ func synthetic(from []document, n int) []document {
 		if r.IntN(2) == 0 {
 			text += fmt.Sprintf(" x%x", r.Uint32())
 		}
-		all[i] = document{itemID(i), strings.Join(title[start:start+size], " "), text}
+		all[i] = document{ID: itemID(i), Title: strings.Join(title[start:start+size], " "), Text: text}
 	}
 	return all
 }
@@ -342,6 +344,7 @@ type person struct {
 	name  string
 	known []string // oldest first
 	later map[string]bool
+	next  []string // the later ones, oldest first
 }
 
 // ratings returns who has rated what. The last quarter of what each person has rated is later.
@@ -374,6 +377,7 @@ func ratings(name string) (people []person, err error) {
 				p.known = append(p.known, r.film)
 			} else {
 				p.later[r.film] = true
+				p.next = append(p.next, r.film)
 			}
 		}
 		people = append(people, p)

@@ -198,6 +198,7 @@ func (t *tidal) rank(r query.FeedRequest) (ids []string, err error) {
 	view := t.store.NewView()
 	defer func() { err = errors.Join(err, view.Close()) }()
 	r.Collection, r.Now, r.Exact = command.DefaultCollection, now, true
+	r.Refined = true
 	found, err := querytest.Feed(view, r)
 	for ; found.Building && err == nil; found, err = querytest.Feed(view, r) {
 		time.Sleep(10 * time.Millisecond)

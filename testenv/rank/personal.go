@@ -1,0 +1,115 @@
+package main
+
+import (
+	"encoding/json"
+	"errors"
+	"fmt"
+	"math/rand/v2"
+	"regexp"
+	"time"
+
+	"github.com/tidaldb/tidal/daemon/command"
+	"github.com/tidaldb/tidal/daemon/query"
+	"github.com/tidaldb/tidal/daemon/query/querytest"
+)
+
+// This file measures the personal search. Each person searches for each of the next films that they have rated, in several ways.
+
+const (
+	wantedFilms = 5
+	searchPage  = 20
+)
+
+var fourLetters = regexp.MustCompile(`[A-Za-z]{4,}`)
+
+// wording is one way to search for a film.
+type wording struct {
+	name  string
+	floor float64
+	text  func(*rand.Rand, document) string
+}
+
+var wordings = []wording{
+	{"one of its genres", personalGenreFloor, func(r *rand.Rand, film document) string { return film.genres[r.IntN(len(film.genres))] }},
+	{"three letters of its title", personalLettersFloor, func(r *rand.Rand, film document) string {
+		word := []rune(film.Title)
+		if words := fourLetters.FindAllString(film.Title, -1); len(words) > 0 {
+			word = []rune(words[r.IntN(len(words))])
+		}
+		return string(word[:min(len(word), 3)])
+	}},
+	{"its whole title", personalTitleFloor, func(_ *rand.Rand, film document) string { return film.Title }},
+}
+
+// personalSearches measures how high a search puts the film that a person wants, with and without order=personal.
+func (t *table) personalSearches(films []document, people []person) (err error) {
+	e, err := openTidal()
+	if err != nil {
+		return err
+	}
+	defer func() { err = errors.Join(err, e.close()) }()
+	if err := e.rate(films, people); err != nil {
+		return err
+	}
+
+	byID := map[string]document{}
+	for _, film := range films {
+		byID[film.ID] = film
+	}
+	for _, w := range wordings {
+		random := rand.New(rand.NewPCG(1, 2))
+		var plain, personal, searches float64
+		for _, p := range people {
+			for _, id := range p.next[:min(len(p.next), wantedFilms)] {
+				text, wanted := w.text(random, byID[id]), map[string]bool{id: true}
+				without, plainErr := e.searchFor(p.name, text, false)
+				with, personalErr := e.searchFor(p.name, text, true)
+				if err := errors.Join(plainErr, personalErr); err != nil {
+					return fmt.Errorf("search for %q: %w", text, err)
+				}
+				plain += reciprocal(without, wanted)
+				personal += reciprocal(with, wanted)
+				searches++
+			}
+		}
+		t.quality("personal search, MovieLens, a film by "+w.name+", MRR@20", w.floor, personal/searches, fmt.Sprintf("plain search %.3f", plain/searches))
+	}
+	return nil
+}
+
+// rate adds films with their titles and genres, and a view of each that a person knows. Their views are a minute apart, and end now.
+func (t *tidal) rate(films []document, people []person) error {
+	var items, views []command.Record
+	for _, film := range films {
+		attrs, err := json.Marshal(map[string]any{"genres": film.genres, "title": film.Title})
+		if err != nil {
+			return err
+		}
+		items = append(items, command.Item{ID: film.ID, Attrs: attrs})
+	}
+	for _, p := range people {
+		for i, film := range p.known {
+			at := now - int64(len(p.known)-i)*time.Minute.Milliseconds()
+			views = append(views, command.Signal{Item: film, Type: "view", User: p.name, Milli: 1000, At: at})
+		}
+	}
+	return errors.Join(t.writeAll(items), t.writeAll(views))
+}
+
+// searchFor returns the ids on the first page of a search by a user. It waits while the panel of users is being built.
+func (t *tidal) searchFor(user, text string, personal bool) (ids []string, err error) {
+	view := t.store.NewView()
+	defer func() { err = errors.Join(err, view.Close()) }()
+
+	r := query.SearchRequest{Collection: command.DefaultCollection, User: user, Personal: personal, ExactPanel: true, Limit: searchPage}
+	r.Switches = query.Switches{Stepwise: true, Refined: true}
+	r.SetInput(text)
+	found, err := querytest.Search(view, r)
+	for ; found.Building && err == nil; found, err = querytest.Search(view, r) {
+		time.Sleep(10 * time.Millisecond)
+	}
+	for _, h := range found.Hits {
+		ids = append(ids, h.ID)
+	}
+	return ids, err
+}
