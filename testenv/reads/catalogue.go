@@ -25,6 +25,24 @@ type item struct {
 	Brand  string  `json:"brand"`
 	Rating float64 `json:"rating"`
 	Price  float64 `json:"price"`
+	Geo    place   `json:"_geo"`
+}
+
+// place is in the form that both Tidal and Meilisearch recognize.
+type place struct {
+	Lat float64 `json:"lat"`
+	Lng float64 `json:"lng"`
+}
+
+// drawPlace returns a place within about 30 km of one of a hundred towns, in a country of the size of Germany. The sizes of the towns
+// follow Zipf's law.
+func drawPlace(r *rand.Rand) place {
+	const towns = 100
+	town := rand.New(rand.NewPCG(uint64(zipf(r, towns)), 7))
+	around := func(least, span float64) float64 {
+		return math.Round((least+span*town.Float64()+0.1*r.NormFloat64())*1e5) / 1e5
+	}
+	return place{Lat: around(47.5, 7), Lng: around(6, 9)}
 }
 
 // view is a signal: the numbers of a user and of an item.
@@ -83,12 +101,13 @@ func generate(items, signals int) *catalogue {
 		}
 		return strings.Join(picked, " ")
 	}
+	places := rand.New(rand.NewPCG(3, 4))
 	c := &catalogue{scores: make([]int, items), users: max(1, signals/signalsPerUser)}
 	for range items {
 		c.items = append(c.items, item{
 			ID: fmt.Sprintf("%016x%016x", r.Uint64(), r.Uint64()), Title: text(4), About: text(30),
 			Genre: fmt.Sprint("g", zipf(r, genres)), Brand: fmt.Sprint("b", zipf(r, brands)),
-			Rating: float64(r.IntN(100)) / 10, Price: float64(100+r.IntN(50_000)) / 100,
+			Rating: float64(r.IntN(100)) / 10, Price: float64(100+r.IntN(50_000)) / 100, Geo: drawPlace(places),
 		})
 	}
 	// The popular items are spread over the order of arrival.

@@ -184,7 +184,7 @@ func (b *bench) load(ctx context.Context) error {
 	}
 	reuse := func(p *process, name string) {
 		if b.reuse != "" {
-			p.keepIn(filepath.Join(b.reuse, fmt.Sprintf("%s-%d-%d", name, b.items, b.signals)))
+			p.keepIn(filepath.Join(b.reuse, fmt.Sprintf("%s-%d-%d-places", name, b.items, b.signals)))
 		}
 	}
 

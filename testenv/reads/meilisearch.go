@@ -30,9 +30,9 @@ func (m *meilisearch) load(ctx context.Context, program string, c *catalogue) er
 	// Tidal does not rank by the proximity of words, so the peer does not pay for that either.
 	if err := m.task(ctx, http.MethodPatch, "/indexes/items/settings", "application/json", encode(object{
 		"searchableAttributes": []string{"title", "about"},
-		"filterableAttributes": []string{"genre", "brand", "rating"},
-		"sortableAttributes":   []string{"price"},
-		"displayedAttributes":  []string{"id", "title", "about", "genre", "brand", "rating", "price"},
+		"filterableAttributes": []string{"genre", "brand", "rating", "_geo"},
+		"sortableAttributes":   []string{"price", "_geo"},
+		"displayedAttributes":  []string{"id", "title", "about", "genre", "brand", "rating", "price", "_geo"},
 		"rankingRules":         []string{"sort", "words", "typo", "attribute", "exactness", "score:desc"},
 	})); err != nil {
 		return err

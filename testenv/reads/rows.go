@@ -60,6 +60,16 @@ var rows = []row{
 		q := titleWords(r, c)[0]
 		return page("/search", "q", q, "sort", "price:asc"), meiliPage(object{"q": q, "sort": []string{"price:asc"}})
 	}},
+	{"circle", peerMeilisearch, func(r *rand.Rand, c *catalogue) (request, request) {
+		q, at := titleWords(r, c)[0], drawPlace(r)
+		return page("/search", "q", q, "near", fmt.Sprint(at.Lat, ",", at.Lng), "within", "25km"),
+			meiliPage(object{"q": q, "filter": fmt.Sprintf("_geoRadius(%g, %g, 25000)", at.Lat, at.Lng)})
+	}},
+	{"nearest", peerMeilisearch, func(r *rand.Rand, _ *catalogue) (request, request) {
+		at := drawPlace(r)
+		return page("/feed", "near", fmt.Sprint(at.Lat, ",", at.Lng), "order", "near"),
+			meiliPage(object{"sort": []string{fmt.Sprintf("_geoPoint(%g, %g):asc", at.Lat, at.Lng)}})
+	}},
 	{"feed", peerPostgres, func(*rand.Rand, *catalogue) (request, request) {
 		return page("/feed"), request{path: fmt.Sprint("select id, score, attributes from items order by score desc limit ", pageItems)}
 	}},
