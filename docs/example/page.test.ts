@@ -138,6 +138,13 @@ test("the page works while the catalogue is imported", { timeout: 600_000 }, asy
     await page.setViewportSize({ width: 390, height: 800 });
     await picture(page, "phone");
 
+    await page.getByLabel("Search titles").fill("night");
+    await heading(page, "“night”");
+    const searched = page.waitForResponse((response) => response.url().includes("order=personal") && response.request().method() === "GET");
+    await page.getByLabel("Personal results").check();
+    assert.equal((await searched).status(), 200);
+    await page.getByLabel("Search titles").fill("");
+
     await page.getByText("Log out").click();
     await heading(page, "Popular");
   });

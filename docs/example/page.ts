@@ -9,6 +9,7 @@ const mostSignals = 100; // in one request
 
 const element = (id: string): HTMLElement => document.getElementById(id)!;
 const search = element("search") as HTMLInputElement;
+const personal = element("personal") as HTMLInputElement;
 const end = element("end");
 const genres = new Set<string>();
 
@@ -88,6 +89,7 @@ function showGenres(page: Page): void {
 /** The feed, or the results for one text, with one choice of genres. */
 class List {
   readonly #text = search.value.trim();
+  readonly #order = personal.checked ? "personal" : ""; // of a search; a feed is always personal
   readonly #filter = genreFilter(genres);
   readonly #requests = new AbortController();
   readonly #listed = new Set<string>();
@@ -122,7 +124,7 @@ class List {
 
   #readPage(next: string): Promise<Page> {
     return this.#text
-      ? this.#read("/search", { q: this.#text, limit: String(pageSize), highlight: "title", next })
+      ? this.#read("/search", { q: this.#text, order: this.#order, limit: String(pageSize), highlight: "title", next })
       : this.#read("/feed", { limit: String(pageSize - 1), next });
   }
 
@@ -189,4 +191,5 @@ element("login").hidden = session.name !== null;
 element("logout").hidden = session.name === null;
 element("name").textContent = session.name;
 search.oninput = restart;
+personal.onchange = restart;
 restart();
