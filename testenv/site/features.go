@@ -68,6 +68,11 @@ func features() []feature {
 		},
 		checks: []task{daily((*site).checkSearch), daily((*site).checkScrolling), daily((*site).checkRareVisitor)},
 	}, {
+		name:   "steering",
+		setUp:  (*site).createStores,
+		visits: []visit{{1, (*visitor).readSteered}},
+		checks: []task{weekly(2, (*site).checkBoost), weekly(2, (*site).checkCircle)},
+	}, {
 		name:   "deleted users",
 		chores: []task{daily((*site).deleteUsers)},
 		checks: []task{daily((*site).checkUsersDeleted), daily((*site).checkUsersErased)},
