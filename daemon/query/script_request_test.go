@@ -38,7 +38,7 @@ type scriptRequest struct {
 //	quiet          does not print the terms
 func parseRequest(t *testing.T, defaults []string, line string) *scriptRequest {
 	parts := strings.Split(line, " | ")
-	r := &scriptRequest{SearchRequest: query.SearchRequest{Limit: 20, Now: now, Stepwise: true, Refined: true}, showTerms: true}
+	r := &scriptRequest{SearchRequest: query.SearchRequest{Limit: 20, Now: now, Switches: query.Switches{Stepwise: true, Refined: true}}, showTerms: true}
 	if parts[0] != "-" {
 		r.SetInput(parts[0])
 	}
@@ -268,6 +268,7 @@ func (r *scriptRequest) printFeed(g *group) string {
 		feed, err := query.FeedOf(view, c, query.FeedRequest{
 			Limit: r.Limit, Now: now, User: r.User, Diversity: r.Diversity, Personal: !r.byScore, Like: r.like, Unseen: r.Unseen,
 			Filter: r.Filter, Explain: r.Explain, Complete: r.Complete, Exact: true, Without: r.Without, Shown: r.Shown, Scope: r.Scope, Skip: r.Skip,
+			Refined: r.Refined,
 		})
 		if err != nil {
 			return err
