@@ -140,7 +140,7 @@ test("the page works while the catalogue is imported", { timeout: 600_000 }, asy
 
     await page.getByLabel("Search titles").fill("night");
     await heading(page, "“night”");
-    const searched = page.waitForResponse((response) => response.url().includes("order=personal") && response.request().method() === "GET");
+    const searched = page.waitForResponse((response) => (response.request().postData() ?? "").includes('"order":"personal"'));
     await page.getByLabel("Personal results").check();
     assert.equal((await searched).status(), 200);
     await page.getByLabel("Search titles").fill("");

@@ -103,6 +103,14 @@ export interface Indexing {
   pending: number;
 }
 
+/** What the boosts of a request have done to a score. */
+export interface BoostExplanation {
+  /** For each boost of the request, its factor if the item satisfies its filter, and otherwise 1. */
+  each: Array<number> | null;
+  /** The product by which the score was multiplied. */
+  factor: number;
+}
+
 /** The ranks of an item, from 1, if it is within the depth of the search. The score is the sum of 1 / (10 + rank). */
 export interface SearchRanks {
   /** The rank by the words. */
@@ -133,6 +141,10 @@ export interface WordScore {
 
 /** How the score of a result came about. */
 export interface SearchExplanation {
+  /** What the boosts have done to the sum of the parts. */
+  boost?: BoostExplanation;
+  /** With order=personal, the factor by which the taste of the user has multiplied the score. */
+  personal_factor?: number;
   /** The part that comes from the item's signals. */
   popularity: number;
   /** In a search for words and a vector, the ranks from which the score follows. */
@@ -161,6 +173,8 @@ export interface Highlight {
 export interface SearchItem<T = Attrs> {
   /** The attributes of the item, as a JSON object. */
   attrs: T;
+  /** With near, the distance of the nearest place of the item in metres; left out if it has none. */
+  distance?: number;
   /** The parts of the score, with explain=true. */
   explanation?: SearchExplanation;
   /** The places of matching words, by attribute. */
@@ -235,9 +249,11 @@ export interface FeedRanks {
 export interface FeedExplanation {
   /** The items of the user, or of like, that led to this one, the most important first. */
   because: Array<string> | null;
+  /** What the boosts have done to the sum of the parts. */
+  boost?: BoostExplanation;
   /** The number of similar users who interacted with the item. */
   neighbours: number;
-  /** The part of the score that comes from similar users. */
+  /** The part of the score that comes from similar users, or from the resemblance to the items in because. */
   personal: number;
   /** The part of the score that comes from the item's signals. */
   popularity: number;
@@ -251,7 +267,9 @@ export interface FeedExplanation {
 export interface FeedItem<T = Attrs> {
   /** The attributes of the item, as a JSON object. */
   attrs: T;
-  /** The parts of the score, with explain=true, unless the order is score, new or sorted. */
+  /** With near, the distance of the nearest place of the item in metres; left out if it has none. */
+  distance?: number;
+  /** The parts of the score, with explain=true. The orders score, new, near and sorted have none, unless a boost applies. */
   explanation?: FeedExplanation;
   /** The id of the item. */
   id: string;
@@ -269,13 +287,13 @@ export interface FeedAnswer<T = Attrs> {
   degraded: boolean;
   /** Whether the page is short because diversity passed over too many items. */
   diversity_exhausted: boolean;
-  /** The parameters that had no effect on this page, which are sort.ATTRIBUTE and diversity if no result has the attribute, explain if no result has an explanation, order beside like, and seen without a user. */
+  /** The parameters that had no effect on this page, which are sort.ATTRIBUTE and diversity if no result has the attribute, explain if no result has an explanation, order beside like, boost if the order has no score, and seen without a user. */
   ignored?: Array<string>;
   /** The number of log entries that the member is behind; null if it never had contact with a leader. */
   lag_events: number | null;
   /** The cursor of the next page, for the parameter next; absent on the last page. */
   next?: string;
-  /** The order that was used: score, personal, like, new, trending or sorted. Scores of different orders are not comparable. */
+  /** The order that was used: score, personal, like, new, trending, near or sorted. Scores of different orders are not comparable. */
   order: string;
   /** The items, the best first. */
   results: Array<FeedItem<T>>;
@@ -647,6 +665,8 @@ export interface Change<T = Attrs> {
 
 /** The parameters of a search. */
 export interface SearchParams {
+  /** Up to 8 boosts such as in_stock:true^2. Each multiplies the scores of the items that satisfy its filter by a factor from 0.01 to 100. */
+  boost?: ReadonlyArray<string> | null | undefined;
   /** The attributes whose lowest and highest numbers among all matches are returned. */
   bounds?: ReadonlyArray<string> | null | undefined;
   /** local (default) reads the member's own state; linearizable includes every acknowledged write. */
@@ -677,12 +697,16 @@ export interface SearchParams {
   max_lag?: string | null | undefined;
   /** The response includes the write with this log index, and all earlier ones. */
   min_index?: number | null | undefined;
+  /** LAT,LON in degrees. Each result gets its distance from this point. */
+  near?: string | null | undefined;
   /** The cursor from the response with the previous page of the same search. */
   next?: string | null | undefined;
   /** The number of results that precede the page. It cannot be combined with next. */
   offset?: number | null | undefined;
-  /** new puts the newest items first, and trending those whose signals rise. */
-  order?: "new" | "trending" | null | undefined;
+  /** new puts the newest items first, trending those whose signals rise, personal those that suit the user, and near the closest ones. */
+  order?: "new" | "trending" | "personal" | "near" | null | undefined;
+  /** PATH or LATPATH,LONPATH says where items have their places; default the usual attributes, such as latitude and longitude, or location. */
+  place?: string | null | undefined;
   /** the member that answers; default: the one that is asked */
   region?: string | null | undefined;
   /** complete fails the search unless all items are indexed and all shards respond. */
@@ -693,14 +717,18 @@ export interface SearchParams {
   sort?: string | null | undefined;
   /** Whether typos are corrected; default true. */
   typos?: boolean | null | undefined;
-  /** The user whose hidden items are left out. */
+  /** The user whose hidden items are left out, and for whom order=personal ranks. */
   user?: Id | null | undefined;
   /** Orders the items by the similarity of their embeddings to this vector. */
   vector?: Vector | null | undefined;
+  /** Only the items at most so far from near are found: 500m, 25km or 10mi. */
+  within?: string | null | undefined;
 }
 
 /** The parameters of a ranked feed. */
 export interface FeedParams {
+  /** FILTER^FACTOR, such as in_stock:true^2: multiplies the scores of the items that satisfy the filter by a factor from 0.01 to 100; repeat the parameter for up to 8 boosts */
+  boost?: ReadonlyArray<string> | null | undefined;
   /** what state the answer must reflect */
   consistency?: "local" | "linearizable" | null | undefined;
   /** ATTRIBUTE:N: at most N results of a page share a value */
@@ -721,12 +749,16 @@ export interface FeedParams {
   max_lag?: string | null | undefined;
   /** wait until this index is applied here */
   min_index?: number | null | undefined;
+  /** LAT,LON in degrees: each result gets its distance from this point, in metres */
+  near?: string | null | undefined;
   /** the cursor from the response with the previous page of the same query */
   next?: string | null | undefined;
   /** how many results precede the page */
   offset?: number | null | undefined;
-  /** rank for the user, by signals alone, the newest items first, or those whose signals rise (a search takes only new and trending); default: personal, if the user has shown interest in an item or disliked one */
-  order?: "personal" | "score" | "new" | "trending" | null | undefined;
+  /** rank for the user, by signals alone, the newest items first, those whose signals rise, or the closest ones to near; default: personal, if the user has shown interest in an item or disliked one */
+  order?: "personal" | "score" | "new" | "trending" | "near" | null | undefined;
+  /** PATH or LATPATH,LONPATH: where items have their places; default: the usual attributes, such as latitude and longitude, or location */
+  place?: string | null | undefined;
   /** the member that answers; default: the one that is asked */
   region?: string | null | undefined;
   /** wait until the items that were written before are indexed, and fail if the time runs out or a shard is missing */
@@ -737,6 +769,8 @@ export interface FeedParams {
   sort?: string | null | undefined;
   /** for whom the items are ranked, without those that the user hides; of a change feed: only changes by this user */
   user?: Id | null | undefined;
+  /** only items at most so far from near: 500m, 25km or 10mi */
+  within?: string | null | undefined;
 }
 
 /** The parameters of a list of items. */

@@ -2,6 +2,7 @@
 """The encoding of each parameter, and the lists of a response that are never None."""
 
 SEARCH = {
+    "boost": "strings",
     "bounds": "strings",
     "collection": "string",
     "consistency": "string",
@@ -18,9 +19,11 @@ SEARCH = {
     "match": "string",
     "max_lag": "string",
     "min_index": "json",
+    "near": "string",
     "next": "string",
     "offset": "json",
     "order": "string",
+    "place": "string",
     "q": "string",
     "region": "text",
     "require": "string",
@@ -29,9 +32,11 @@ SEARCH = {
     "typos": "json",
     "user": "string",
     "vector": "json",
+    "within": "string",
 }
 
 FEED = {
+    "boost": "repeated",
     "collection": "text",
     "consistency": "text",
     "diversity": "text",
@@ -44,14 +49,17 @@ FEED = {
     "limit": "text",
     "max_lag": "text",
     "min_index": "text",
+    "near": "text",
     "next": "text",
     "offset": "text",
     "order": "text",
+    "place": "text",
     "region": "text",
     "require": "text",
     "seen": "text",
     "sort": "text",
     "user": "text",
+    "within": "text",
 }
 
 LIST = {

@@ -117,6 +117,15 @@ class Indexing(TypedDict):
     """The approximate number of items that are not indexed yet."""
 
 
+class BoostExplanation(TypedDict):
+    """What the boosts of a request have done to a score."""
+
+    each: list[float] | None
+    """For each boost of the request, its factor if the item satisfies its filter, and otherwise 1."""
+    factor: float
+    """The product by which the score was multiplied."""
+
+
 class SearchRanks(TypedDict):
     """The ranks of an item, from 1, if it is within the depth of the search. The score is the sum of 1 / (10 + rank)."""
 
@@ -151,6 +160,10 @@ class WordScore(TypedDict):
 class SearchExplanation(TypedDict):
     """How the score of a result came about."""
 
+    boost: NotRequired[BoostExplanation]
+    """What the boosts have done to the sum of the parts."""
+    personal_factor: NotRequired[float]
+    """With order=personal, the factor by which the taste of the user has multiplied the score."""
     popularity: float
     """The part that comes from the item's signals."""
     rank: NotRequired[SearchRanks]
@@ -181,6 +194,8 @@ class SearchItem(TypedDict):
 
     attrs: dict[str, Any]
     """The attributes of the item, as a JSON object."""
+    distance: NotRequired[float]
+    """With near, the distance of the nearest place of the item in metres; left out if it has none."""
     explanation: NotRequired[SearchExplanation]
     """The parts of the score, with explain=true."""
     highlights: NotRequired[dict[str, list[Highlight]]]
@@ -259,10 +274,12 @@ class FeedExplanation(TypedDict):
 
     because: list[str] | None
     """The items of the user, or of like, that led to this one, the most important first."""
+    boost: NotRequired[BoostExplanation]
+    """What the boosts have done to the sum of the parts."""
     neighbours: int
     """The number of similar users who interacted with the item."""
     personal: float
-    """The part of the score that comes from similar users."""
+    """The part of the score that comes from similar users, or from the resemblance to the items in because."""
     popularity: float
     """The part of the score that comes from the item's signals."""
     rank: NotRequired[FeedRanks]
@@ -276,8 +293,10 @@ class FeedItem(TypedDict):
 
     attrs: dict[str, Any]
     """The attributes of the item, as a JSON object."""
+    distance: NotRequired[float]
+    """With near, the distance of the nearest place of the item in metres; left out if it has none."""
     explanation: NotRequired[FeedExplanation]
-    """The parts of the score, with explain=true, unless the order is score, new or sorted."""
+    """The parts of the score, with explain=true. The orders score, new, near and sorted have none, unless a boost applies."""
     id: str
     """The id of the item."""
     score: float
@@ -296,13 +315,13 @@ class FeedAnswer(TypedDict):
     diversity_exhausted: bool
     """Whether the page is short because diversity passed over too many items."""
     ignored: NotRequired[list[str]]
-    """The parameters that had no effect on this page, which are sort.ATTRIBUTE and diversity if no result has the attribute, explain if no result has an explanation, order beside like, and seen without a user."""
+    """The parameters that had no effect on this page, which are sort.ATTRIBUTE and diversity if no result has the attribute, explain if no result has an explanation, order beside like, boost if the order has no score, and seen without a user."""
     lag_events: int | None
     """The number of log entries that the member is behind; null if it never had contact with a leader."""
     next: NotRequired[str]
     """The cursor of the next page, for the parameter next; absent on the last page."""
     order: str
-    """The order that was used: score, personal, like, new, trending or sorted. Scores of different orders are not comparable."""
+    """The order that was used: score, personal, like, new, trending, near or sorted. Scores of different orders are not comparable."""
     results: list[FeedItem]
     """The items, the best first."""
     unavailable_shards: list[UnavailableShard] | None
@@ -667,6 +686,8 @@ class Change(TypedDict):
 class SearchParams(TypedDict):
     """The parameters of a search."""
 
+    boost: NotRequired[Sequence[str] | None]
+    """Up to 8 boosts such as in_stock:true^2. Each multiplies the scores of the items that satisfy its filter by a factor from 0.01 to 100."""
     bounds: NotRequired[Sequence[str] | None]
     """The attributes whose lowest and highest numbers among all matches are returned."""
     consistency: NotRequired[Literal["local", "linearizable"] | None]
@@ -697,12 +718,16 @@ class SearchParams(TypedDict):
     """A duration, such as 5s. The response includes every write that was acknowledged longer ago, or is 503 too_stale."""
     min_index: NotRequired[int | None]
     """The response includes the write with this log index, and all earlier ones."""
+    near: NotRequired[str | None]
+    """LAT,LON in degrees. Each result gets its distance from this point."""
     next: NotRequired[str | None]
     """The cursor from the response with the previous page of the same search."""
     offset: NotRequired[int | None]
     """The number of results that precede the page. It cannot be combined with next."""
-    order: NotRequired[Literal["new", "trending"] | None]
-    """new puts the newest items first, and trending those whose signals rise."""
+    order: NotRequired[Literal["new", "trending", "personal", "near"] | None]
+    """new puts the newest items first, trending those whose signals rise, personal those that suit the user, and near the closest ones."""
+    place: NotRequired[str | None]
+    """PATH or LATPATH,LONPATH says where items have their places; default the usual attributes, such as latitude and longitude, or location."""
     region: NotRequired[str | None]
     """the member that answers; default: the one that is asked"""
     require: NotRequired[Literal["complete"] | None]
@@ -714,14 +739,18 @@ class SearchParams(TypedDict):
     typos: NotRequired[bool | None]
     """Whether typos are corrected; default true."""
     user: NotRequired[Id | None]
-    """The user whose hidden items are left out."""
+    """The user whose hidden items are left out, and for whom order=personal ranks."""
     vector: NotRequired[Vector | None]
     """Orders the items by the similarity of their embeddings to this vector."""
+    within: NotRequired[str | None]
+    """Only the items at most so far from near are found: 500m, 25km or 10mi."""
 
 
 class FeedParams(TypedDict):
     """The parameters of a ranked feed."""
 
+    boost: NotRequired[Sequence[str] | None]
+    """FILTER^FACTOR, such as in_stock:true^2: multiplies the scores of the items that satisfy the filter by a factor from 0.01 to 100; repeat the parameter for up to 8 boosts"""
     consistency: NotRequired[Literal["local", "linearizable"] | None]
     """what state the answer must reflect"""
     diversity: NotRequired[str | None]
@@ -742,12 +771,16 @@ class FeedParams(TypedDict):
     """a duration, such as 5s: the response includes every write that was acknowledged longer ago, or is 503 too_stale"""
     min_index: NotRequired[int | None]
     """wait until this index is applied here"""
+    near: NotRequired[str | None]
+    """LAT,LON in degrees: each result gets its distance from this point, in metres"""
     next: NotRequired[str | None]
     """the cursor from the response with the previous page of the same query"""
     offset: NotRequired[int | None]
     """how many results precede the page"""
-    order: NotRequired[Literal["personal", "score", "new", "trending"] | None]
-    """rank for the user, by signals alone, the newest items first, or those whose signals rise (a search takes only new and trending); default: personal, if the user has shown interest in an item or disliked one"""
+    order: NotRequired[Literal["personal", "score", "new", "trending", "near"] | None]
+    """rank for the user, by signals alone, the newest items first, those whose signals rise, or the closest ones to near; default: personal, if the user has shown interest in an item or disliked one"""
+    place: NotRequired[str | None]
+    """PATH or LATPATH,LONPATH: where items have their places; default: the usual attributes, such as latitude and longitude, or location"""
     region: NotRequired[str | None]
     """the member that answers; default: the one that is asked"""
     require: NotRequired[Literal["complete"] | None]
@@ -758,6 +791,8 @@ class FeedParams(TypedDict):
     """order by attributes instead of scores: price:asc,year:desc"""
     user: NotRequired[Id | None]
     """for whom the items are ranked, without those that the user hides; of a change feed: only changes by this user"""
+    within: NotRequired[str | None]
+    """only items at most so far from near: 500m, 25km or 10mi"""
 
 
 class ListParams(TypedDict):
