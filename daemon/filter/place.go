@@ -48,10 +48,10 @@ var usualPairs = [][2]string{{"latitude", "longitude"}, {"lat", "lon"}, {"lat", 
 // UsualPlaces returns the places that are recognized without being named.
 func UsualPlaces() (all []NamedPlace) {
 	for _, pair := range usualPairs {
-		all = append(all, NamedPlace{pair[0] + "," + pair[1], Place{{Lat: pair[0], Lon: pair[1]}}})
+		all = append(all, PlaceNamed(pair[:]))
 	}
 	for _, path := range []string{"location", "geo", "_geo", "_geoloc"} {
-		all = append(all, NamedPlace{path, objectsAt(path)})
+		all = append(all, PlaceNamed([]string{path}))
 	}
 	return all
 }
@@ -196,8 +196,10 @@ func PointOf(lat, lon []byte) (geo.Point, bool) {
 		return geo.Point{}, false
 	}
 
-	latitude, isLatitude := value.Number(lat)
-	longitude, isLongitude := value.Number(lon)
+	// A table that was split at ", " leaves a space before the longitude.
+	const padding = `" `
+	latitude, isLatitude := value.Number(bytes.Trim(lat, padding))
+	longitude, isLongitude := value.Number(bytes.Trim(lon, padding))
 	if !isLatitude || !isLongitude {
 		return geo.Point{}, false
 	}
@@ -209,6 +211,6 @@ func PointInText(raw []byte) (geo.Point, bool) {
 	if len(raw) > maxDegreeBytes {
 		return geo.Point{}, false
 	}
-	lat, lon, _ := bytes.Cut(bytes.Trim(raw, `"`), []byte(","))
-	return PointOf(bytes.TrimSpace(lat), bytes.TrimSpace(lon))
+	lat, lon, _ := bytes.Cut(raw, []byte(","))
+	return PointOf(lat, lon)
 }

@@ -3,6 +3,8 @@ package filter_test
 import (
 	"encoding/json"
 	"fmt"
+	"slices"
+	"strings"
 	"testing"
 
 	"github.com/tidaldb/tidal/daemon/filter"
@@ -10,17 +12,18 @@ import (
 )
 
 var placesAtP = map[string]string{
-	`{"p":{"lat":1,"lon":2}}`:                                     "[{1 2}]",
-	`{"p":{"latitude":"-1","longitude":"+2"}}`:                    "[{-1 2}]",
-	`{"p.lat":1,"p.long":2}`:                                      "[{1 2}]",
-	`{"p":[{"lat":1,"lng":2},{"lat":3},{"lat":1,"lng":4}]}`:       "[{1 2} {1 4}]",
-	`{"p":{"coordinates":[2,1,300],"type":"Point"}}`:              "[{1 2}]",
-	`{"p":{"coordinates":[[2,1],[180,-90]],"type":"MultiPoint"}}`: "[{1 2} {-90 180}]",
-	`{"p":["1, 2","Berlin, Germany"]}`:                            "[{1 2}]",
-	`{"p":{"coordinates":[[2,1],[4,3]],"type":"LineString"}}`:     "[]",
-	`{"p":{"coordinates":[2,91],"type":"Point"}}`:                 "[]",
-	`{"p":[1,2]}`:                     "[]",
-	`{"p":{"lat":[1,3],"lon":[2,4]}}`: "[]",
+	`{"p":{"lat":1,"lon":2}}`:                                           "[{1 2}]",
+	`{"p":{"latitude":"-1","longitude":"+2"}}`:                          "[{-1 2}]",
+	`{"p.lat":1,"p.long":2}`:                                            "[{1 2}]",
+	`{"p":[{"lat":1,"lng":2},{"lat":3},{"lat":1,"lng":4}]}`:             "[{1 2} {1 4}]",
+	`{"p":{"coordinates":[2,1,300],"type":"Point"}}`:                    "[{1 2}]",
+	`{"p":{"coordinates":[[2,1],[180,-90]],"type":"MultiPoint"}}`:       "[{1 2} {-90 180}]",
+	`{"p":["1, 2","Berlin, Germany"]}`:                                  "[{1 2}]",
+	`{"p":{"coordinates":[[2,1],[4,3]],"type":"LineString"}}`:           "[]",
+	`{"p":{"coordinates":[2,91],"type":"Point"}}`:                       "[]",
+	`{"p":{"lat":"1 ","lon":" 2"}}`:                                     "[{1 2}]",
+	`{"p":[1,2]}`:                                                       "[]",
+	`{"p":{"lat":[1,3],"lon":[2,4]}}`:                                   "[]",
 	`{"p":[{"lat":null,"lon":2},{"lat":"","lon":""},{"type":"Point"}]}`: "[]",
 }
 
@@ -40,6 +43,16 @@ func TestSpelling_FindsThePlacesOfAnItem(t *testing.T) {
 		}
 		if got := fmt.Sprint(points); got != want {
 			t.Errorf("%s has the places %s, want %s", attrs, got, want)
+		}
+	}
+}
+
+// Otherwise naming the attribute that was found by itself would change the results.
+func TestUsualPlaces_HaveAllSpellingsOfTheirNames(t *testing.T) {
+	t.Parallel()
+	for _, usual := range filter.UsualPlaces() {
+		if named := filter.PlaceNamed(strings.Split(usual.Name, ",")); !slices.Equal(named.Place, usual.Place) {
+			t.Errorf("%s has the spellings %v, but %v if it is named", usual.Name, usual.Place, named.Place)
 		}
 	}
 }
