@@ -9,7 +9,7 @@ from unittest import mock
 
 import httpx
 
-from tidaldb import AsyncClient, Client, InvalidError, LostError, ProblemError, UnreachableError
+from tidaldb import AsyncClient, Client, InvalidError, LostError, ProblemError, UnreachableError, scoped_token
 
 KEY = "a-secret-that-no-message-shows"
 VIEW = {"item": "a", "signal": "view"}
@@ -65,6 +65,21 @@ class RetriesTest(unittest.TestCase):
     def test_a_refusal_that_names_no_record_gives_the_records_of_its_request(self):
         with self.assertRaisesRegex(ProblemError, "the records 4096 to 4999"):
             self.client(ok(), problem(413, "too_large")).collection().add_signals([VIEW] * 5000)
+
+    def test_an_argument_that_would_be_misread_is_refused(self):
+        shop = self.client(ok()).collection()
+        for call, want in [
+            (lambda: shop.search("a", exclude="a,b"), "pass a list of ids"),
+            (lambda: shop.search("a", collection="other"), "collection: differs"),
+            (lambda: shop.feed(collection="other"), "collection: differs"),
+            (lambda: shop.feed(near=(1, 2)), "with the latitude first"),
+            (lambda: shop.delete_item("a", if_version=""), "if_version"),
+            (lambda: Client(None), "endpoints"),
+            (lambda: scoped_token("page", "k" * 32, collections=["a"], expires_in=1.8e9), "a point in time"),
+        ]:
+            with self.subTest(want), self.assertRaisesRegex(InvalidError, want):
+                call()
+        self.assertEqual(self.requests, [])
 
     def test_the_error_says_whether_a_write_has_taken_effect(self):
         page = httpx.Response(502, html=f"<p>Bearer {KEY}</p>")

@@ -2,7 +2,7 @@ import { Collection, type WriteOptions } from "./collection.js";
 import { type CallOptions, Connection, type ConnectionOptions } from "./connection.js";
 import type { Written } from "./errors.js";
 import { type ChangeBatch, follow } from "./follow.js";
-import { checkOptions, connectionOptions, signalOf } from "./options.js";
+import { checkOptions, connectionOptions, plain, signalOf } from "./options.js";
 import * as tables from "./tables.js";
 import { checkedKey } from "./token.js";
 import type { Attrs, CollectionSize, Collections, FollowParams, Id, ReadParams } from "./types.js";
@@ -34,7 +34,7 @@ export class Client {
 
   /** Lists the collections with their sizes. */
   async collections(parameters: ReadParams = {}, options: CallOptions = {}): Promise<CollectionSize[]> {
-    const response = await this.#connection.read<Collections>("GET", "/collections", tables.read, parameters, signalOf(options));
+    const response = await this.#connection.read<Collections>("GET", "/collections", tables.read, plain(parameters, "parameters"), signalOf(options));
     return response.collections;
   }
 
@@ -49,6 +49,6 @@ export class Client {
    * After a failure it continues on another member, and neither skips nor repeats a change.
    */
   follow<T = Attrs>(feed = "default", parameters: FollowParams = {}, options: CallOptions = {}): AsyncGenerator<ChangeBatch<T>, void> {
-    return follow<T>(this.#connection, feed, parameters, signalOf(options));
+    return follow<T>(this.#connection, feed, plain(parameters, "parameters"), signalOf(options));
   }
 }

@@ -1,7 +1,7 @@
 import { type Kind, type Records, fieldsOf, inCollection, writeAll } from "./batches.js";
 import type { CallOptions, Connection } from "./connection.js";
 import { InvalidError, ProblemError, type Written, withProgress } from "./errors.js";
-import { signalOf } from "./options.js";
+import { forCollection, plain, signalOf } from "./options.js";
 import { Ranking, pages } from "./ranking.js";
 import * as tables from "./tables.js";
 import type { Attrs, CollectionAnswer, Embedding, Id, ItemAnswer, ItemList, ListParams, ReadParams, Schema, Signal, UserHistory, UserParams } from "./types.js";
@@ -65,7 +65,7 @@ export class Collection<T = Attrs> extends Ranking<T> {
 
   /** Reads the settings. */
   async settings(parameters: ReadParams = {}, options: CallOptions = {}): Promise<CollectionAnswer> {
-    return this.#connection.read("GET", this.#settingsPath(), tables.read, parameters, signalOf(options));
+    return this.#connection.read("GET", this.#settingsPath(), tables.read, plain(parameters, "parameters"), signalOf(options));
   }
 
   /** Changes the settings that patch names, and returns all settings. */
@@ -186,7 +186,7 @@ export class Collection<T = Attrs> extends Ranking<T> {
   }
 
   async #get<A>(path: string, table: Table, parameters: object, options: CallOptions): Promise<A> {
-    return this.#connection.read("GET", path, table, { ...parameters, collection: this.name }, signalOf(options));
+    return this.#connection.read("GET", path, table, forCollection(parameters, this.name), signalOf(options));
   }
 
   #kind(name: string, path: string): Kind {
@@ -194,7 +194,8 @@ export class Collection<T = Attrs> extends Ranking<T> {
   }
 
   async #writeAll(kind: Kind, records: Records<unknown>, options: WriteOptions): Promise<Written> {
-    return writeAll(this.#connection, kind, records, keyOf(options), signalOf(options, "idempotencyKey"));
+    const signal = signalOf(options, "idempotencyKey");
+    return writeAll(this.#connection, kind, records, keyOf(options), signal);
   }
 
   /** further names the options that the call takes beside those of every write. */

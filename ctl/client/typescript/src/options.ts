@@ -1,11 +1,25 @@
-// Checks the names of options. JavaScript ignores one that is misspelled, and a write without its key or its condition does harm.
+// Checks options and parameters. JavaScript ignores one that is misspelled, and a write without its key or its condition does harm.
 
 import type { CallOptions } from "./connection.js";
 import { InvalidError } from "./errors.js";
 
-/** Throws an InvalidError if options has a name that is not known. */
+/** Returns an argument, or throws an InvalidError unless it is a plain object. A number, a Map or an AbortSignal would read as an empty one. */
+export function plain<T extends object>(argument: T, field: string): T {
+  const type = Object.prototype.toString.call(argument).slice("[object ".length, -1);
+  if (type !== "Object") throw new InvalidError(`${field}: expected a plain object, got ${type}`);
+  return argument;
+}
+
+/** Returns the parameters of a read with its collection, or throws an InvalidError if they name another one. */
+export function forCollection(parameters: object, collection: string): object {
+  const named = (plain(parameters, "parameters") as { collection?: unknown }).collection;
+  if ((named ?? collection) !== collection) throw new InvalidError(`collection: differs from "${collection}", whose method was called`);
+  return { ...parameters, collection };
+}
+
+/** Throws an InvalidError if options is no plain object, or has a name that is not known. */
 export function checkOptions(options: object, known: readonly string[]): void {
-  const unknown = Object.keys(options).find((name) => !known.includes(name));
+  const unknown = Object.keys(plain(options, "options")).find((name) => !known.includes(name));
   if (unknown !== undefined) throw new InvalidError(`${unknown}: is not an option here; the options are ${known.join(", ")}`);
 }
 

@@ -1,7 +1,7 @@
 // Searches and ranked feeds, which servers and web pages have in common.
 
 import type { CallOptions, Connection } from "./connection.js";
-import { signalOf } from "./options.js";
+import { forCollection, signalOf } from "./options.js";
 import * as tables from "./tables.js";
 import type { Attrs, FeedAnswer, FeedParams, SearchAnswer, SearchParams } from "./types.js";
 
@@ -30,7 +30,7 @@ export class Ranking<T = Attrs> {
 
   /** Finds items by their words, attributes and embeddings. */
   async search(q = "", parameters: SearchParams = {}, options: CallOptions = {}): Promise<SearchAnswer<T>> {
-    return this.#connection.read("POST", "/search", tables.search, { ...parameters, q: q || undefined, collection: this.name }, signalOf(options));
+    return this.#connection.read("POST", "/search", tables.search, { ...forCollection(parameters, this.name), q: q || undefined }, signalOf(options));
   }
 
   /** Yields all pages of a search. */
@@ -40,7 +40,7 @@ export class Ranking<T = Attrs> {
 
   /** Reads a page of the ranked feed. */
   async feed(parameters: FeedParams = {}, options: CallOptions = {}): Promise<FeedAnswer<T>> {
-    return this.#connection.read("GET", "/feed", tables.feed, { ...parameters, collection: this.name }, signalOf(options));
+    return this.#connection.read("GET", "/feed", tables.feed, forCollection(parameters, this.name), signalOf(options));
   }
 
   /** Yields all pages of the ranked feed. */

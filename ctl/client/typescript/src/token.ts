@@ -24,6 +24,9 @@ export interface Scope {
 const minKeyBytes = 32;
 const maxTokenBytes = 7 << 10;
 
+// As a duration this is 31 years, so such a number was meant as a point in time.
+const leastUnixTime = 1e9;
+
 /** Returns a key without the newline of its file. The error of fetch for an invalid header would show the key. */
 export function checkedKey(key: string): string {
   const inBrowser = typeof document !== "undefined" && !("process" in globalThis);
@@ -61,6 +64,7 @@ function claimsOf(scope: Scope): Record<string, unknown> {
   const [misspelled] = Object.keys(others);
   if (misspelled !== undefined) throw new InvalidError(`${misspelled}: is not a part of a scope`);
   if (!Number.isFinite(expiresInSeconds) || expiresInSeconds <= 0) throw new InvalidError(`expiresInSeconds: ${expiresInSeconds} is not a positive number`);
+  if (expiresInSeconds >= leastUnixTime) throw new InvalidError(`expiresInSeconds: ${expiresInSeconds} is a point in time; pass a duration, such as 3600`);
 
   const permitted = namesOf(collections, "collections");
   if (permitted.length === 0) throw new InvalidError("collections: is empty; list the collections that the token may use");

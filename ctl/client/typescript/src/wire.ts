@@ -96,11 +96,16 @@ export function encodeParameters(table: Table, parameters: object, otherwise = "
 }
 
 function textOf(name: string, value: unknown): string {
+  if (name === "near" && typeof value !== "string") throw new InvalidError('near: expected a text such as "52.52,13.40", with the latitude first');
   return idParameters.includes(name) ? toId(value, name) : toText(value, name);
 }
 
 /** Returns the elements of a list as texts. A single value counts as a list of one. */
 function textsOf(name: string, value: unknown): string[] {
+  // As one id, such a text would silently exclude nothing.
+  if (name === "exclude" && typeof value === "string" && value.includes(",")) {
+    throw new InvalidError(`exclude: ${JSON.stringify(value.slice(0, 40))} has a comma; pass a list of ids, also for one id with a comma`);
+  }
   return Array.from(isIterable(value) ? value : [value], (element) => textOf(name, element));
 }
 

@@ -212,3 +212,19 @@ test("a refusal that names no record gives the records of its request", async ()
   const { shop } = scripted(ok(), problem(413, "too_large"));
   await assert.rejects(shop.addSignals(Array.from({ length: 5000 }, () => view)), /the records 4096 to 4999/);
 });
+
+test("an argument that would be misread is refused", async () => {
+  const { shop, requests } = scripted(ok());
+  const untyped = (value: unknown): never => value as never;
+  const calls: [() => Promise<unknown>, RegExp][] = [
+    [() => shop.deleteItem("a", untyped(7)), /options: expected a plain object, got Number/],
+    [() => shop.addSignals([view], untyped(AbortSignal.abort())), /got AbortSignal/],
+    [() => shop.feed(untyped(new URLSearchParams("limit=2"))), /parameters: expected a plain object/],
+    [() => shop.search("a", untyped({ collection: "other" })), /collection: differs/],
+    [() => shop.search("a", untyped({ exclude: "a,b" })), /pass a list of ids/],
+    [() => shop.feed(untyped({ near: [1, 2] })), /with the latitude first/],
+    [() => scopedToken("page", key, { collections: ["a"], expiresInSeconds: Date.now() }), /a point in time/],
+  ];
+  for (const [call, want] of calls) await assert.rejects(call(), want);
+  assert.equal(requests.length, 0);
+});

@@ -83,7 +83,12 @@ class Calls:
         return _with_lists(response.body)
 
     def _get(self, path: str, table: Mapping[str, str], parameters: Mapping[str, Any]) -> Call[Any]:
-        return self._read("GET", path, table, {**parameters, "collection": self.collection})
+        return self._read("GET", path, table, self._for_collection(parameters))
+
+    def _for_collection(self, parameters: Mapping[str, Any]) -> dict[str, Any]:
+        if parameters.get("collection") not in (None, self.collection):
+            raise InvalidError(f"collection: differs from {self.collection!r}, whose method was called")
+        return {**parameters, "collection": self.collection}
 
     @property
     def _settings_path(self) -> str:
@@ -110,7 +115,7 @@ class Calls:
         return response.body
 
     def search(self, q: str, parameters: Mapping[str, Any]) -> Call[Any]:
-        return self._read("POST", "/search", _tables.SEARCH, {**parameters, "q": q or None, "collection": self.collection})
+        return self._read("POST", "/search", _tables.SEARCH, {**self._for_collection(parameters), "q": q or None})
 
     def feed(self, parameters: Mapping[str, Any]) -> Call[Any]:
         return self._get("/feed", _tables.FEED, parameters)
@@ -144,6 +149,8 @@ class Calls:
         headers = {"Idempotency-Key": key}
         query = [*query, QUORUM, ("collection", self.collection)]
         if version is not None:
+            if not str(version).isdecimal():
+                raise InvalidError(f"if_version: {version!r} is not the version of an item, which is a whole number")
             headers["If-Match"] = f'"{int(version)}"'
             query.append(("conditional", "true"))  # A member that cannot evaluate the condition refuses this parameter.
 

@@ -19,6 +19,8 @@ class Cluster:
     """The endpoints of a cluster, and the last write that a client has made there. Threads may share it."""
 
     def __init__(self, endpoints: str | Iterable[str]) -> None:
+        if not isinstance(endpoints, Iterable):
+            raise InvalidError(f"endpoints: expected URLs such as http://127.0.0.1:9501, got {type(endpoints).__name__}")
         texts = endpoints.split(",") if isinstance(endpoints, str) else endpoints
         self.endpoints = [_checked_endpoint(text) for text in texts]
         if not self.endpoints:

@@ -15,6 +15,9 @@ from .types import Id
 _MIN_KEY_BYTES = 32
 _MAX_TOKEN_BYTES = 7 << 10
 
+# As a duration this is 31 years, so such a number was meant as a point in time.
+_LEAST_UNIX_TIME = 1e9
+
 
 def scoped_token(
     key_name: str,
@@ -40,6 +43,8 @@ def scoped_token(
     seconds = expires_in.total_seconds() if isinstance(expires_in, timedelta) else expires_in
     if not 0 < seconds < float("inf"):
         raise InvalidError(f"expires_in: {expires_in} is not a positive duration")
+    if seconds >= _LEAST_UNIX_TIME:
+        raise InvalidError(f"expires_in: {expires_in} is a point in time; pass a duration, such as 3600")
 
     claims: dict[str, object] = {"exp": int(time.time() + seconds), "collections": _names(collections, "collections")}
     if not claims["collections"]:

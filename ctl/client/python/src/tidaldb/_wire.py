@@ -96,11 +96,15 @@ def encode_parameters(table: Mapping[str, str], parameters: Mapping[str, object]
 
 
 def _text(name: str, value: object) -> str:
+    if name == "near" and not isinstance(value, str):
+        raise InvalidError(f'near: expected a text such as "52.52,13.40", with the latitude first, got {type(value).__name__}')
     return to_id(value, name) if name in _ID_PARAMETERS else to_text(value, name)
 
 
 def _texts(name: str, value: object) -> list[str]:
     """Returns the elements of a list as texts. A single value counts as a list of one, so that a string is not taken apart."""
+    if name == "exclude" and isinstance(value, str) and "," in value:  # As one id it would silently exclude nothing.
+        raise InvalidError(f"{name}: {value[:40]!r} has a comma; pass a list of ids, also for one id with a comma")
     if isinstance(value, str | bytes) or not isinstance(value, Iterable):
         return [_text(name, value)]
     return [_text(name, element) for element in value]
