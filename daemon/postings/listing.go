@@ -87,11 +87,7 @@ func (c *listingCursor) next() {
 	}
 
 	end := c.offset + int(l.lengths[c.following])
-	term := c.term[:l.shared[c.following]]
-	for _, b := range l.suffixes[c.offset:end] { // A suffix has so few bytes that a call of memmove would take longer.
-		term = append(term, b)
-	}
-	c.term = term
+	c.term = append(c.term[:l.shared[c.following]], l.suffixes[c.offset:end]...)
 	c.following++
 	c.offset = end
 }

@@ -43,6 +43,12 @@ type Interest struct {
 	Traits Traits `json:"Traits"`
 }
 
+// compareInterests puts the latest interest first. The signals of one request have the same time, and no shard knows their order among
+// those of other shards, so the ids decide.
+func compareInterests(a, b Interest) int {
+	return cmp.Or(cmp.Compare(b.At, a.At), cmp.Compare(a.ID, b.ID))
+}
+
 // Stores are those that have the items of a collection.
 type Stores interface {
 	// Resemble returns the result of ResemblePartOf in each store.
@@ -61,7 +67,7 @@ func FindResembling(stores Stores, r ResembleRequest) ([]Resemblance, error) {
 	for _, part := range parts {
 		interests = append(interests, part.Interests...)
 	}
-	slices.SortStableFunc(interests, func(a, b Interest) int { return cmp.Compare(b.At, a.At) })
+	slices.SortFunc(interests, compareInterests)
 	interests = interests[:min(len(interests), rank.ResembledInterests)]
 
 	r.Probes, r.Stats, err = probesOf(stores, interests)
@@ -164,25 +170,30 @@ func (s oneStore) interests(r ResembleRequest) (latest []Interest, _ error) {
 		return nil, err
 	}
 
+	all := make([]Interest, len(requester.Interests))
+	for i, x := range requester.Interests {
+		all[i] = Interest{ID: s.index.Columns.ID(x.Number), At: x.At}
+	}
+	slices.SortFunc(all, compareInterests)
+
 	inScope := s.index.Scope.Filter.Matcher()
-	for _, x := range requester.Interests {
-		id := s.index.Columns.ID(x.Number)
-		item, exists, err := s.index.Item(id)
+	for _, x := range all {
+		item, exists, err := s.index.Item(x.ID)
 		if err != nil {
 			return nil, err
 		}
-		if !exists || !inScope(id, item.Attrs) {
+		if !exists || !inScope(x.ID, item.Attrs) {
 			continue
 		}
 
-		traits, err := traitsIn(s.index, []string{id})
+		x.Traits, err = traitsIn(s.index, []string{x.ID})
 		if err != nil {
 			return nil, err
 		}
 		if r.NoWords {
-			traits.Words, traits.Titles = nil, nil
+			x.Traits.Words, x.Traits.Titles = nil, nil
 		}
-		latest = append(latest, Interest{ID: id, At: x.At, Traits: traits})
+		latest = append(latest, x)
 		if len(latest) == rank.ResembledInterests {
 			break
 		}
