@@ -40,7 +40,8 @@ assert.equal(gone.error?.code, "not_found");
 
 // @ts-expect-error Only signals and hard negatives take ack=local.
 export const localItem: operations["postItems"]["parameters"]["query"] = { ack: "local" };
-// @ts-expect-error A search has no personal order.
+// @ts-expect-error Only a feed has the order score.
+export const scoredSearch: operations["getSearch"]["parameters"]["query"] = { order: "score" };
 export const personalSearch: operations["getSearch"]["parameters"]["query"] = { order: "personal" };
 // @ts-expect-error A time is a text or a number.
 export const undated: Schemas["Signal"] = { item: id, signal: "view", ts: true };
