@@ -67,13 +67,17 @@ class RetriesTest(unittest.TestCase):
             self.client(ok(), problem(413, "too_large")).collection().add_signals([VIEW] * 5000)
 
     def test_an_argument_that_would_be_misread_is_refused(self):
-        shop = self.client(ok()).collection()
+        client = self.client(ok())
+        shop = client.collection()
         for call, want in [
             (lambda: shop.search("a", exclude="a,b"), "pass a list of ids"),
             (lambda: shop.search("a", collection="other"), "collection: differs"),
             (lambda: shop.feed(collection="other"), "collection: differs"),
             (lambda: shop.feed(near=(1, 2)), "with the latitude first"),
             (lambda: shop.delete_item("a", if_version=""), "if_version"),
+            (lambda: shop.put_items([{"id": "a", "version": 7, "attrs": {"price": 3}}]), "as a result does"),
+            (lambda: shop.put_items([{"id": "a", "attrs": {"price": 3}}]), "as a result does"),
+            (lambda: next(client.follow(after="")), "after: is empty"),
             (lambda: Client(None), "endpoints"),
             (lambda: scoped_token("page", "k" * 32, collections=["a"], expires_in=1.8e9), "a point in time"),
         ]:

@@ -5,8 +5,8 @@ import { forCollection, plain, signalOf } from "./options.js";
 import { Ranking, pages } from "./ranking.js";
 import * as tables from "./tables.js";
 import type { Attrs, CollectionAnswer, Embedding, Id, ItemAnswer, ItemList, ListParams, ReadParams, Schema, Signal, UserHistory, UserParams } from "./types.js";
-import { toId, toJSON, toText } from "./values.js";
-import { type Query, type Request, type Table, nested, quorum, segment } from "./wire.js";
+import { checkedFilter, toId, toJSON, toText } from "./values.js";
+import { type Fields, type Query, type Request, type Table, nested, quorum, segment } from "./wire.js";
 
 /** An item to be written: its id beside its attributes. */
 export type Item<T = Attrs> = T & { id: Id };
@@ -29,6 +29,12 @@ const mostDeletions = 1000;
 
 // Members accept 256 bytes, and the number of a batch needs the rest.
 const maxKeyBytes = 240;
+
+/** Reports whether the fields beside an id are those of a result, or of an item in the form of HTTP, and no attributes. */
+function isResult(fields: Fields): boolean {
+  if (typeof fields.attrs !== "object" || fields.attrs === null || Array.isArray(fields.attrs)) return false;
+  return "score" in fields || "version" in fields || Object.keys(fields).every((name) => name === "attrs" || name === "collection");
+}
 
 function keyOf({ idempotencyKey: key }: WriteOptions): string {
   if (key === undefined) return crypto.randomUUID();
@@ -85,6 +91,7 @@ export class Collection<T = Attrs> extends Ranking<T> {
   putItems(items: Records<Item<T>>, options: WriteOptions = {}): Promise<Written> {
     const shape = (item: unknown): unknown => {
       const { id, ...attrs } = fieldsOf(item);
+      if (isResult(attrs)) throw new InvalidError('has its attributes under "attrs", as a result does; pass { id: item.id, ...item.attrs }');
       return { id: toId(id, "id"), collection: this.name, attrs };
     };
     return this.#writeAll({ name: "items", path: "/items", query: [quorum, nested], most: mostRecords, shape }, items, options);
@@ -125,7 +132,7 @@ export class Collection<T = Attrs> extends Ranking<T> {
     let next: unknown;
     try {
       do {
-        const deletion = toJSON({ collection: this.name, filter, next }, "deletion");
+        const deletion = toJSON({ collection: this.name, filter: checkedFilter(filter, "filter"), next }, "deletion");
         const { index, body } = await this.#connection.write({ method: "POST", path: "/deletions", query: [quorum], body: deletion }, signal);
         written = { index: Math.max(written.index, index), accepted: written.accepted + (body.deleted as number) };
         next = body.next;

@@ -1,7 +1,7 @@
 // Follows a change feed across connections.
 
 import type { Connection } from "./connection.js";
-import { ProblemError } from "./errors.js";
+import { InvalidError, ProblemError } from "./errors.js";
 import { backoff, errorOf, leastRetryMs } from "./retry.js";
 import * as tables from "./tables.js";
 import { Watchdog, sleep } from "./timers.js";
@@ -27,6 +27,9 @@ function broken(reason: string): Failure {
 
 /** Once a batch has arrived, the configuration is known to be right, and only the final refusal of a member ends the loop. */
 export async function* follow<T>(connection: Connection, feed: string, parameters: FollowParams, signal: AbortSignal | undefined): AsyncGenerator<ChangeBatch<T>, void> {
+  // An empty file of positions would silently skip all earlier changes.
+  if (parameters.after === "") throw new InvalidError('after: is empty; pass a saved position, or "snapshot" to begin with all data');
+
   const { endpoints } = connection;
   const path = `/feeds/${segment(feed, "feed")}/events`;
   const deadline = performance.now() + connection.timeoutMs;

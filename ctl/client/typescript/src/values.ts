@@ -116,6 +116,17 @@ export function toId(value: unknown, field: string): string {
   return text;
 }
 
+// A template writes a Date as "Fri Jan 01 2010 00:00:00 GMT+0000", which a member would compare as a text.
+const unquotedDate = /[<>=:.|]\s*[A-Z][a-z]{2} [A-Z][a-z]{2} \d\d \d{4} \d\d:\d\d:\d\d GMT/;
+const inQuotes = /"[^"\\]*(?:\\.[^"\\]*)*"/g;
+
+/** Returns a filter, or throws an InvalidError if a Date was put into it without quote. */
+export function checkedFilter(filter: unknown, field: string): string {
+  const text = toText(filter, field);
+  if (unquotedDate.test(text.replace(inQuotes, '""'))) throw new InvalidError(`${field}: has a Date as a template writes it; use quote(date)`);
+  return text;
+}
+
 /**
  * Returns a value or the name of an attribute in the form for a filter, in which none of its characters is an operator.
  *

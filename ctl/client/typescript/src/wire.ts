@@ -2,7 +2,7 @@
 
 import { InvalidError } from "./errors.js";
 import type { Problem } from "./types.js";
-import { fromJSON, isIterable, toId, toText } from "./values.js";
+import { checkedFilter, fromJSON, isIterable, toId, toText } from "./values.js";
 
 export type Fields = Record<string, unknown>;
 export type Query = [name: string, value: string][];
@@ -97,6 +97,7 @@ export function encodeParameters(table: Table, parameters: object, otherwise = "
 
 function textOf(name: string, value: unknown): string {
   if (name === "near" && typeof value !== "string") throw new InvalidError('near: expected a text such as "52.52,13.40", with the latitude first');
+  if (name === "filter" || name === "boost") return checkedFilter(value, name);
   return idParameters.includes(name) ? toId(value, name) : toText(value, name);
 }
 

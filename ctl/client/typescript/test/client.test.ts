@@ -214,7 +214,7 @@ test("a refusal that names no record gives the records of its request", async ()
 });
 
 test("an argument that would be misread is refused", async () => {
-  const { shop, requests } = scripted(ok());
+  const { client, shop, requests } = scripted(ok());
   const untyped = (value: unknown): never => value as never;
   const calls: [() => Promise<unknown>, RegExp][] = [
     [() => shop.deleteItem("a", untyped(7)), /options: expected a plain object, got Number/],
@@ -222,6 +222,10 @@ test("an argument that would be misread is refused", async () => {
     [() => shop.feed(untyped(new URLSearchParams("limit=2"))), /parameters: expected a plain object/],
     [() => shop.search("a", untyped({ collection: "other" })), /collection: differs/],
     [() => shop.search("a", untyped({ exclude: "a,b" })), /pass a list of ids/],
+    [() => shop.putItems([{ id: "a", score: 1, attrs: { price: 3 } }]), /as a result does/],
+    [() => shop.deleteMatching(`published<${String(new Date(0))}`), /use quote\(date\)/],
+    [() => shop.search("a", { filter: `published>=${String(new Date(0))}` }), /use quote\(date\)/],
+    [() => client.follow("default", { after: "" }).next(), /after: is empty/],
     [() => shop.feed(untyped({ near: [1, 2] })), /with the latitude first/],
     [() => scopedToken("page", key, { collections: ["a"], expiresInSeconds: Date.now() }), /a point in time/],
   ];

@@ -35,6 +35,11 @@ def _shape_item(item: Any, collection: str) -> object:
     attrs = _fields(item)
     if "id" not in attrs:
         raise InvalidError('has no "id"')
+
+    # A result, or an item in the form of HTTP, would be stored with its attributes one level too deep.
+    is_result = "score" in attrs or "version" in attrs or attrs.keys() <= {"id", "attrs", "collection"}
+    if is_result and isinstance(attrs.get("attrs"), Mapping):
+        raise InvalidError('has its attributes under "attrs", as a result does; pass {"id": item["id"], **item["attrs"]}')
     return {"id": to_id(attrs.pop("id"), "id"), "collection": collection, "attrs": attrs}
 
 

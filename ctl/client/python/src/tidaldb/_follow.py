@@ -6,7 +6,7 @@ from typing import Any, cast
 
 from . import _tables
 from ._cluster import Cluster
-from ._errors import ProblemError
+from ._errors import InvalidError, ProblemError
 from ._results import ChangeBatch
 from ._retry import Attempt, backoff, error_of
 from ._wire import Failure, Request, encode_parameters, failure_of_problem, parse_object, segment
@@ -31,6 +31,9 @@ class Follower:
     """The position of one consumer. It passes changes on only after a line of the kind resolved has shown that none is missing."""
 
     def __init__(self, cluster: Cluster, feed: str, parameters: Mapping[str, Any], timeout: float) -> None:
+        if parameters.get("after") == "":  # An empty file of positions would silently skip all earlier changes.
+            raise InvalidError('after: is empty; pass a saved position, or "snapshot" to begin with all data')
+
         self._endpoints = cluster.endpoints
         self._current = cluster.preferred
         self._path = f"/feeds/{segment(feed, 'feed')}/events"
