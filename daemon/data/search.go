@@ -77,7 +77,9 @@ func (d *Data) search(ctx context.Context, req SearchRequest) (out api.SearchAns
 		if found.Building && req.Read.isExact(req.Complete) && p.mayBuild() {
 			return errBuilding
 		}
-		out.Next, out.Degraded, out.Ignored = next, literal || found.Building, append(p.ignored, req.ignored(&p.c, found.Hits)...)
+		out.Next = next
+		out.Degraded = literal || found.Building
+		out.Ignored = append(p.ignored, req.ignored(&p.c, found.Hits)...)
 		out.DroppedWords = found.Relaxed.Words(&p.c, r.Input(&p.c))
 		if req.isFeed && found.Whole {
 			found.Unindexed = 0
