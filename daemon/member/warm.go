@@ -212,9 +212,9 @@ func (m *Member) warmStep(ctx context.Context, store *state.Store, warm map[enti
 	}
 
 	isCopy := store != o.Store
-	shards := 0
+	options := query.WarmOptions{Growing: !m.warmer.isCold(store)}
 	if isCopy {
-		shards = len(placement.Shards)
+		options.Shards = len(placement.Shards)
 	}
 
 	ctx, stop := untilClosed(ctx, store)
@@ -229,7 +229,7 @@ func (m *Member) warmStep(ctx context.Context, store *state.Store, warm map[enti
 			continue
 		}
 
-		warm[c.ID], err = query.Warm(view, *c, shards)
+		warm[c.ID], err = query.Warm(view, *c, options)
 		if err == nil && !warm[c.ID] && !store.HasSpareRoom() {
 			warm[c.ID], err = unconverted(view, c) // The conversion pauses until the disk has room.
 		}

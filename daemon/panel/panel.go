@@ -80,10 +80,26 @@ func Warm(view *state.View, c *entity.Collection, shards int) (kept bool, err er
 	return w.panel != nil, nil
 }
 
-func watchIn(view *state.View, c *entity.Collection, shards int) (*watch, error) {
-	all, err := state.CacheOf(view, memory.Samples, func(account *memory.Account, revision uint64) *cache {
+// IsWatched reports whether the panel of a collection is kept current, or is being built. Errors: that of the view.
+func IsWatched(view *state.View, id entity.CollectionID) (bool, error) {
+	all, err := cacheOf(view)
+	if err != nil {
+		return false, err
+	}
+
+	all.account.Lock()
+	defer all.account.Unlock()
+	return all.watches[id] != nil, nil
+}
+
+func cacheOf(view *state.View) (*cache, error) {
+	return state.CacheOf(view, memory.Samples, func(account *memory.Account, revision uint64) *cache {
 		return newCache(account, revision, view.Tasks())
 	})
+}
+
+func watchIn(view *state.View, c *entity.Collection, shards int) (*watch, error) {
+	all, err := cacheOf(view)
 	if err != nil {
 		return nil, err
 	}

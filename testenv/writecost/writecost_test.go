@@ -53,7 +53,8 @@ func TestSignal_CostsLittle(t *testing.T) {
 		s.warm()
 		s.count()
 		warm := s.count()
-		t.Logf("without caches %+v, with them %+v", cold, warm)
+		again := s.allocatedByWarmingAgain() / (commits * signals)
+		t.Logf("without caches %+v, with them %+v, and %.1f bytes for warming again", cold, warm, again)
 
 		// Each limit is about a sixth above the count. Raise one only for work that is worth what `testenv/duel -writes -before` then shows.
 		for _, c := range []struct {
@@ -66,6 +67,7 @@ func TestSignal_CostsLittle(t *testing.T) {
 			{"allocated bytes without caches", cold.allocatedBytes, 950},
 			{"allocations for the caches", warm.allocations - cold.allocations, 3.1},
 			{"allocated bytes for the caches", warm.allocatedBytes - cold.allocatedBytes, 780},
+			{"allocated bytes for warming again", again, 8},
 		} {
 			if c.got > c.most {
 				t.Errorf("%s: %.2f for each signal, want at most %g", c.name, c.got, c.most)
@@ -148,12 +150,7 @@ func (s *site) apply(data []byte) {
 // warm builds the caches as a member does after its start.
 func (s *site) warm() {
 	for done := false; !done; {
-		view := s.store.NewView()
-		schemas, err := apply.LoadSchemas(view)
-		s.check(err)
-		done, err = query.Warm(view, *schemas[entity.DefaultCollection().Name], 0)
-		s.check(err)
-		s.check(view.Close())
+		done = s.warmStep(query.WarmOptions{})
 		beat.Sleep(s.t.Context(), time.Second)
 	}
 
@@ -162,6 +159,31 @@ func (s *site) warm() {
 			s.t.Fatalf("the cache %v is empty after warming", kind)
 		}
 	}
+}
+
+func (s *site) warmStep(options query.WarmOptions) (done bool) {
+	view := s.store.NewView()
+	schemas, err := apply.LoadSchemas(view)
+	s.check(err)
+	done, err = query.Warm(view, *schemas[entity.DefaultCollection().Name], options)
+	s.check(err)
+	s.check(view.Close())
+	return done
+}
+
+// allocatedByWarmingAgain returns the bytes that a member allocates when it finds that a load has made a warm store grow.
+func (s *site) allocatedByWarmingAgain() float64 {
+	defer debug.SetGCPercent(debug.SetGCPercent(-1))
+	defer runtime.GOMAXPROCS(runtime.GOMAXPROCS(1))
+
+	var before, after runtime.MemStats
+	runtime.ReadMemStats(&before)
+	done := s.warmStep(query.WarmOptions{Growing: true})
+	runtime.ReadMemStats(&after)
+	if !done {
+		s.t.Error("the signals have displaced a cache")
+	}
+	return float64(after.TotalAlloc - before.TotalAlloc)
 }
 
 // count applies signals, and returns the work for each. It includes what tasks do until a few seconds after the last one.
