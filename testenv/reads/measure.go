@@ -61,6 +61,8 @@ func (b *bench) sides(ctx context.Context, r row) (sides []side, note string, er
 		theirs.server = b.postgres
 	case r.peer == peerFormer && b.former != nil:
 		theirs.server = b.former
+	case r.peer == peerUnsteered && b.small == nil:
+		theirs.server = b.tidal
 	}
 	sides = []side{ours}
 	if theirs.server != nil {

@@ -14,6 +14,7 @@ const (
 	peerPgvector    = "pgvector"
 	peerFormer      = "earlier Tidal"
 	peerSmaller     = "smaller Tidal"
+	peerUnsteered   = "Tidal without steering"
 
 	pageItems = 20
 	// rowRequests is the number of requests that are generated for a row.
@@ -77,7 +78,43 @@ var rows = []row{
 		feed := page("/feed", "user", fmt.Sprint("u", r.IntN(c.users)))
 		return feed, feed
 	}},
+	{"boosted-feed", peerUnsteered, func(r *rand.Rand, _ *catalogue) (request, request) {
+		return steered(page("/feed"), mildBoosts(r))
+	}},
+	{"rare-feed", peerUnsteered, func(r *rand.Rand, _ *catalogue) (request, request) {
+		return steered(page("/feed"), rareBoosts(r))
+	}},
+	{"boosted-words", peerUnsteered, func(r *rand.Rand, c *catalogue) (request, request) {
+		return steered(page("/search", "q", titleWords(r, c)[0]), mildBoosts(r))
+	}},
+	{"rare-words", peerUnsteered, func(r *rand.Rand, c *catalogue) (request, request) {
+		return steered(page("/search", "q", titleWords(r, c)[0]), rareBoosts(r))
+	}},
+	{"boosted-personal", peerUnsteered, func(r *rand.Rand, c *catalogue) (request, request) {
+		return steered(page("/feed", "user", fmt.Sprint("u", r.IntN(c.users))), mildBoosts(r))
+	}},
+	{"rare-personal", peerUnsteered, func(r *rand.Rand, c *catalogue) (request, request) {
+		return steered(page("/feed", "user", fmt.Sprint("u", r.IntN(c.users))), rareBoosts(r))
+	}},
+	{"personal-words", peerUnsteered, func(r *rand.Rand, c *catalogue) (request, request) {
+		return steered(page("/search", "q", titleWords(r, c)[0]), url.Values{"order": {"personal"}, "user": {fmt.Sprint("u", r.IntN(c.users))}})
+	}},
 	{"vectors", peerPgvector, nil},
+}
+
+// mildBoosts doubles the scores of 70 % of the items, and halves those of a large brand.
+func mildBoosts(r *rand.Rand) url.Values {
+	return url.Values{"boost": {"rating>=3^2", fmt.Sprintf("brand:b%d^0.5", r.IntN(10))}}
+}
+
+// rareBoosts is the hardest case: the highest factor is for a brand that has about 3 of 10,000 items, so hardly any item rules it out.
+func rareBoosts(r *rand.Rand) url.Values {
+	return url.Values{"boost": {"rating<3^0.1", fmt.Sprintf("brand:b%d^100", brands/2+r.IntN(brands/2))}}
+}
+
+// steered returns a request with further parameters, and the request without them.
+func steered(plain request, steering url.Values) (with, without request) {
+	return request{path: plain.path + "&" + steering.Encode()}, plain
 }
 
 func titleWords(r *rand.Rand, c *catalogue) []string {
