@@ -44,10 +44,25 @@ func (v *view) witnessed(r *Report) bool {
 	}
 
 	return slices.ContainsFunc(v.rows, func(witness Report) bool {
+		if witness.Local == nil {
+			return witness.gossipsOf(r)
+		}
+
 		// Members list only their links to voters. The end of a process shows there at once.
 		linked := func(l api.Link) bool { return l.Peer == r.Member.Name && l.Up }
 		return witness.hears(r, heardWithin) && (r.Member.Role != api.RoleVoter || slices.ContainsFunc(witness.Local.Links, linked))
 	})
+}
+
+// gossipsOf reports whether the measurements that r sends by itself show a working link with a voter. They are small, so they also
+// pass a link that drops the response of r.
+func (r *Report) gossipsOf(voter *Report) bool {
+	if r.Gossip == nil || r.Gossip.Closed {
+		return false
+	}
+
+	link, measured := r.Gossip.Links[voter.Member.ID]
+	return measured && !link.Closed && !slices.Contains(r.Gossip.Unheard, voter.Member.ID)
 }
 
 // hears reports whether r has responded, and has had contact with another member within a time.

@@ -38,6 +38,9 @@ func reportedLinks() map[string]LinkIncident {
 		"DemotionOfTheLeader":                   apart("members demote {} --yes", 0),
 		"ReseedOfTheLeader":                     apart("reseed {} --confirm={}", 0),
 		"PromotionOfACutFollower":               apart("promote {} --yes", 1),
+		"LeaderWithANarrowLinkAndACutOne": {
+			Incident: three, Links: []LinkFault{{1, 0, Narrow}, {0, 2, Cut}}, Sick: -1, Command: "promote {} --yes", Target: 1,
+		},
 		"RemovalOfACopyThatCannotMove": {
 			Incident: Incident{Voters: 3, Shards: true}, Links: linksOf(0, 3, Closed, bothWays), Sick: 0,
 			Command: "members remove {} --confirm={}", AboutLeader: true,
