@@ -134,10 +134,11 @@ func (l *steeredLeaders) among(selected *selection.Selection, ceiling float64, o
 
 // try offers all selected items that may enter, unless they are too many and can be divided. uniform says that they cannot.
 func (l *steeredLeaders) try(o order, selected *selection.Selection, ceiling float64, uniform bool) (divide bool, _ error) {
-	// A walk of this length costs about as much as a division.
-	const offersPerPlace, spareOffers = 8, 128
+	// A page takes two offers for each place if half of the items have the highest factor. The further offers cost about as much as a
+	// division, whose sets have a bit for every item.
+	const offersPerPlace, itemsPerOffer = 2, 2000
 
-	offers := offersPerPlace*l.limit + spareOffers
+	offers := offersPerPlace*l.limit + l.table.Items()/itemsPerOffer
 	members, steps, areFew := selected.Members(), popularItems, false
 	if members != nil {
 		count := members.Len()
