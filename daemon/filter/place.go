@@ -121,35 +121,65 @@ func (s Spelling) Points(attrs []byte) (points []geo.Point) {
 			add(PointInText(raw))
 		}
 	default:
-		s.eachPair(attrs, add)
+		eachPair(attrs, Key(s.Lat), Key(s.Lon), add)
 	}
 	return points
 }
 
-// eachPair finds the places that have a latitude and a longitude. Several of them must each be in an object of their own.
-func (s Spelling) eachPair(attrs []byte, add func(geo.Point, bool)) {
-	lat, lon := onlyValue(Values(attrs, s.Lat)), onlyValue(Values(attrs, s.Lon))
-	if lat != nil && lon != nil {
-		add(PointOf(lat, lon))
+// eachPair finds the places below a value, given the Key of the path of their latitude and that of their longitude. It follows both paths
+// together as far as it can, so that the degrees of a place never come from different elements of an array.
+func eachPair(value, lat, lon []byte, add func(geo.Point, bool)) {
+	if len(value) > 0 && value[0] == '[' {
+		for element := range entity.Elements(value) {
+			eachPair(element, lat, lon, add)
+		}
 		return
 	}
 
-	end := commonParent(s.Lat, s.Lon)
-	if end < 0 {
-		return
+	type step struct{ value, lat, lon []byte }
+	var shared []step
+	diverge := false
+	for key, member := range entity.Members(value) {
+		latRest, leadsToLat := pathBelow(lat, key)
+		lonRest, leadsToLon := pathBelow(lon, key)
+		if len(latRest) > 0 && len(lonRest) > 0 {
+			shared = append(shared, step{member, latRest[1:], lonRest[1:]})
+		} else if leadsToLat || leadsToLon {
+			diverge = true
+		}
 	}
-	eachObject(attrs, Key(s.Lat[:end]), func(object []byte) {
-		add(PointOf(onlyValue(Values(object, s.Lat[end+1:])), onlyValue(Values(object, s.Lon[end+1:]))))
-	})
+
+	// As in a filter, keys such as "p.lat" win over an object p.
+	if diverge {
+		latitude := onlyValue(ValuesAt(value, lat))
+		longitude := onlyValue(ValuesAt(value, lon))
+		if latitude != nil && longitude != nil {
+			add(PointOf(latitude, longitude))
+			return
+		}
+	}
+	for _, s := range shared {
+		eachPair(s.value, s.lat, s.lon, add)
+	}
 }
 
-// commonParent returns the position of the last dot up to which two paths are equal; -1: there is none.
-func commonParent(a, b string) int {
+// pathBelow returns what follows a key in a path, which is nothing or begins with a dot. It returns false if the key is not on the path.
+func pathBelow(path, key []byte) (rest []byte, ok bool) {
+	rest, ok = bytes.CutPrefix(path, key)
+	if !ok || len(rest) > 0 && rest[0] != '.' {
+		return nil, false
+	}
+	return rest, true
+}
+
+// Parent returns the longest path that has both Lat and Lon below it, and the rest of each. parent is empty if there is none.
+func (s Spelling) Parent() (parent, lat, lon string) {
 	same := 0
-	for same < min(len(a), len(b)) && a[same] == b[same] {
+	for same < min(len(s.Lat), len(s.Lon)) && s.Lat[same] == s.Lon[same] {
 		same++
 	}
-	return strings.LastIndexByte(a[:same], '.')
+	dot := strings.LastIndexByte(s.Lat[:same], '.')
+	return s.Lat[:max(dot, 0)], s.Lat[dot+1:], s.Lon[dot+1:]
 }
 
 // onlyValue returns the value that all values are; nil: there is none, or they differ.

@@ -134,14 +134,16 @@ func (p *placeColumn) readTexts(block uint32, add func(offset uint32, point geo.
 	}
 }
 
-// readPairs adds the places of the items with one latitude and one longitude. It returns the items that have more.
+// readPairs adds the places of the items with one latitude and one longitude. It returns the items that have more, or in which
+// the two may not belong together.
 func (p *placeColumn) readPairs(block uint32, add func(offset uint32, point geo.Point)) (several column.Bits) {
+	paired := p.paired(block)
 	for lats, items := range p.values[0].Blocks(block, new(new(column.Bits).Not())) {
 		for lons, some := range p.values[1].Blocks(block, items) {
 			for offset := range some.All {
 				switch lat, lon := lats.Codes(offset), lons.Codes(offset); {
 				case len(lat) == 0 || len(lon) == 0:
-				case len(lat) > 1 || len(lon) > 1:
+				case len(lat) > 1 || len(lon) > 1 || !paired.Has(offset):
 					several.Add(offset)
 				default:
 					if point, ok := filter.PointOf(lats.Value(lat[0]), lons.Value(lon[0])); ok {

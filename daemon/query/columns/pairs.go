@@ -1,0 +1,22 @@
+package columns
+
+import (
+	"github.com/tidaldb/tidal/daemon/filter"
+	"github.com/tidaldb/tidal/daemon/filter/column"
+)
+
+// paired returns items of a block in which a latitude and a longitude surely belong together. The cells alone do not tell
+// [{"lat":1,"lon":2}] from [{"lat":1},{"lon":2}].
+func (p *placeColumn) paired(block uint32) column.Bits {
+	parent, lat, lon := p.spelling.Parent()
+	switch {
+	case parent == "":
+		return new(column.Bits).Not()
+	case !p.c.isCurrent(block): // It may lack layouts.
+		return column.Bits{}
+	}
+
+	both := filter.Filter{{Attribute: lat, Any: true}, {Attribute: lon, Any: true}}
+	selected, _ := p.c.elementOf(filter.Condition{Attribute: parent, Element: both}).selectByLayouts(block)
+	return selected
+}
