@@ -41,7 +41,7 @@ func (p *partSet) locate(near *Near) (circle filter.Filter, _ error) {
 	p.origin = &filter.Origin{Point: near.Point}
 	switch {
 	case len(used) > 1:
-		return nil, severalPlaces(p.c.Name, used)
+		return nil, p.severalPlaces(used)
 	case len(used) == 1:
 		p.origin.Place = used[0].Place
 	case spellings.HasItems && !mayHaveOthers:
@@ -106,12 +106,28 @@ func usedPlaces(places []filter.NamedPlace, used filter.Place) []filter.NamedPla
 	return slices.DeleteFunc(places, func(x filter.NamedPlace) bool { return len(x.Place) == 0 })
 }
 
-func severalPlaces(collection string, places []filter.NamedPlace) error {
-	choices := make([]string, len(places))
-	for i, named := range places {
-		choices[i] = "place=" + named.Name
+// severalPlaces returns the refusal for items that write their places in several ways, or an error of the store. It names an item for
+// each way, because a few stray items among many are hard to find.
+func (p *partSet) severalPlaces(places []filter.NamedPlace) error {
+	var choices, examples []string
+	for _, named := range places {
+		choices = append(choices, "place="+named.Name)
+
+		anywhere := filter.Circle{Origin: filter.Origin{Place: named.Place}, Radius: geo.Farthest}
+		found, err := p.search(query.SearchRequest{Filter: filter.Filter{{Within: &anywhere}}, Limit: 1})
+		if err != nil {
+			return err
+		}
+		for _, h := range found.Hits {
+			examples = append(examples, fmt.Sprintf("the item %q has %s", h.ID, named.Name))
+		}
 	}
-	return api.BadField("place", "the items of the collection %q have places in several attributes; choose %s", collection, strings.Join(choices, " or "))
+
+	advice := "choose " + strings.Join(choices, " or ")
+	if len(examples) > 0 {
+		advice += "; for example, " + strings.Join(examples, " and ")
+	}
+	return api.BadField("place", "the items of the collection %q have places in several attributes; %s", p.c.Name, advice)
 }
 
 func noPlace(collection string, near *Near) error {

@@ -163,12 +163,40 @@ func TestNear_FollowsCoordinatesThatAreSwapped(t *testing.T) {
 	}
 }
 
+// The last three writes change no cell of the latitude or the longitude.
+func TestNear_NeedsBothDegreesInOneObject(t *testing.T) {
+	t.Parallel()
+	m := newMarket(t, ident.Eager)
+	m.write(command.Item{ID: "far", Attrs: []byte(`{"shops":{"at":{"lat":50,"lon":50}}}`)})
+	for _, step := range []struct {
+		shops string
+		want  int
+	}{
+		{`[{"at.lat":1},{"at.lon":2}]`, 0},
+		{`[{"at.lat":1,"at.lon":2},{"at.lat":3,"at.lon":4}]`, 1},
+		{`{"at":[{"lat":1},{"lon":2}]}`, 0},
+		{`[{"at":{"lat":1,"lon":2}},{"at":{"lat":1}}]`, 1},
+		{`[{"at":{"lon":2}},{"at":{"lat":1}}]`, 0},
+	} {
+		m.write(command.Item{ID: "a", Attrs: []byte(`{"shops":` + step.shops + `}`)})
+		r := listing{isFeed: true}
+		r.Near = nearOf(degrees{1, 2}, "shops.at.lat", "shops.at.lon")
+		r.Near.Radius = new(geo.Metre)
+		for _, r.Collection = range bothCollections {
+			if got, _ := m.whole(r); len(got) != step.want {
+				t.Errorf("%s: the circle has %d items with the shops %s, want %d", r.Collection, len(got), step.shops, step.want)
+			}
+		}
+	}
+}
+
 func TestNear_ChoosesThePlaceByWhatATokenMaySee(t *testing.T) {
 	t.Parallel()
 	m := newMarket(t, ident.Eager)
 	m.write(
 		itemOf("shop", map[string]any{"kind": "shop", "lat": 1, "location": "Berlin", "lon": 1}),
 		itemOf("home", map[string]any{"geo": map[string]any{"lat": 2, "lon": 2}, "kind": "home"}),
+		itemOf("store", map[string]any{"kind": "shop", "lat": 3, "lon": 3}),
 		itemOf("web", map[string]any{"kind": "web", "lat": 91, "lon": 1}),
 	)
 
@@ -178,14 +206,16 @@ func TestNear_ChoosesThePlaceByWhatATokenMaySee(t *testing.T) {
 		want  string // the items with a distance, or a part of the refusal
 	}{
 		{nil, nil, "place: the items of the collection COLLECTION have places in several attributes; choose place=lat,lon or place=geo"},
+		{nil, nil, `; for example, the item "shop" has lat,lon and the item "home" has geo`},
+		{m.scope("-id:shop"), nil, `; for example, the item "store" has lat,lon and the item "home" has geo`},
 		{nil, []string{"geo"}, "[home]"},
-		{nil, []string{"lat", "lon"}, "[shop]"},
+		{nil, []string{"lat", "lon"}, "[shop store]"},
 		{nil, []string{"location"}, `place: no item of the collection COLLECTION has a place at "location"`},
-		{m.scope("-kind:home"), nil, "[shop]"},
+		{m.scope("-kind:home"), nil, "[shop store]"},
 		{m.scope("-kind:home"), []string{"geo"}, `has a place at "geo"`},
 		{m.scope("kind:web"), nil, "name the attribute with place=PATH"},
 		{m.scope("kind:none"), nil, "[]"},
-		{m.scope("", "lat", "lon"), nil, "[shop]"},
+		{m.scope("", "lat", "lon"), nil, "[shop store]"},
 		{m.scope("", "geo.lat", "geo.lon", "lat"), nil, "[home]"},
 		{m.scope("", "lat", "lon"), []string{"geo"}, `the token may not see the attribute "geo"`},
 		{m.scope("", "lat"), []string{"lat", "lon"}, `the token may not see the attribute "lon"`},
