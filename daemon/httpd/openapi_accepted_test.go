@@ -25,7 +25,10 @@ type apiDocument struct {
 			Content map[string]struct{ Schema apiSchema }
 		}
 	}
-	Components struct{ Schemas map[string]apiSchema }
+	Components struct {
+		Schemas    map[string]apiSchema
+		Parameters map[string]apiParameter
+	}
 }
 
 type apiParameter struct {
@@ -60,6 +63,14 @@ func documented(t *testing.T) (*node, apiDocument) {
 	n := start(t, options{}, "a")[0]
 	n.member.Activate(t, ident.CapSearch|ident.CapFinding|ident.CapManage)
 	return n, decode[apiDocument](t, n.get("/openapi.json"))
+}
+
+func TestOpenAPI_ListsBothValuesOfTheDuplexHeader(t *testing.T) {
+	t.Parallel()
+	_, doc := documented(t)
+	if got := doc.Components.Parameters["Duplex"].Schema.Enum; !slices.Equal(got, []string{"full", "half"}) {
+		t.Errorf("Tidal-Duplex has the values %q", got)
+	}
 }
 
 func TestOpenAPI_DescribesEverything(t *testing.T) {

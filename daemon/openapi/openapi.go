@@ -95,7 +95,7 @@ func Document(routes []Route, maxTimeout time.Duration) ([]byte, error) {
 					"description": "makes the request safe to repeat for at least 12 hours: it is applied once, and a repetition gets the first response. " +
 						"Another request with the same key gets 422 idempotency_mismatch.",
 				},
-				"Duplex":      inHeader("Tidal-Duplex", choice("the client reads the response while it sends a body with a Content-Length", "full")),
+				"Duplex":      inHeader("Tidal-Duplex", choice("when the response begins: at once with full, and after the body has ended with half", "full", "half")),
 				"LastEventID": inHeader("Last-Event-ID", anyText("the same as the parameter after, for server-sent events")),
 				"IfNoneMatch": inHeader("If-None-Match", anyText("entity tags, or * for any: if one matches, a read gets 304, and a change 412 precondition_failed")),
 				"IfMatch":     inHeader("If-Match", anyText("entity tags, or * for any: 412 precondition_failed unless one matches")),
