@@ -84,7 +84,7 @@ type SearchAnswer struct {
 	DroppedWords []string `json:"dropped_words,omitempty"`
 	// Ignored names the parameters that had no effect on this page: sort.ATTRIBUTE and diversity if no result has the attribute,
 	// highlight and explain if no result has one, vector without embeddings, and depth, facet_limit and selectable without what they refine.
-	// It also has boost if the order has no score, and order if that is personal without a user.
+	// It also has boost without a score, a personal order without a user, and PARAMETER.ATTRIBUTE if no item has a suitable value there.
 	Ignored []string `json:"ignored,omitempty"`
 	// Truncated names the parts that a limit has cut: results, facets.ATTRIBUTE, completions, corrections, synonyms, highlights, words.
 	Truncated []string `json:"truncated,omitempty"`

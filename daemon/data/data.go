@@ -446,6 +446,7 @@ func readFeed(out *api.FeedAnswer, p partSet, req FeedRequest) error {
 	if err != nil {
 		return err
 	}
+	p.expect(&query.SearchRequest{Filter: req.Filter, Boosts: req.Boosts})
 	req.Filter = slices.Concat(p.scope.Items, req.Filter, circle)
 	feed, next, err := p.feedPage(req)
 

@@ -188,7 +188,11 @@ func (p *partSet) searchPage(page Page, r query.SearchRequest, search searcher) 
 	if w.diverse && depth == 0 && len(found.Hits) >= w.depth && found.Matches+found.Partial > api.MaxFeedLimit {
 		found.Truncated.Add(api.TruncatedResults)
 	}
-	p.ignored = ignored(r.Sort, r.Diversity, itemsOf(found.Hits[min(w.drop, len(found.Hits)):]))
+	unmet, err := unmetNeeds(p, found.Hits, attrsOfHit)
+	if err != nil {
+		return found, "", err
+	}
+	p.ignored = append(ignored(r.Sort, r.Diversity, itemsOf(found.Hits[min(w.drop, len(found.Hits)):])), unmet...)
 	for i := range found.Hits {
 		p.measure(&found.Hits[i].Ranked)
 	}
@@ -212,7 +216,11 @@ func (p *partSet) feedPage(req FeedRequest) (query.Ranking, string, error) {
 	if err != nil {
 		return ranking, "", err
 	}
-	p.ignored = ignored(nil, req.Diversity, ranking.Items[min(w.drop, len(ranking.Items)):])
+	unmet, err := unmetNeeds(p, ranking.Items, attrsOfRanked)
+	if err != nil {
+		return ranking, "", err
+	}
+	p.ignored = append(ignored(nil, req.Diversity, ranking.Items[min(w.drop, len(ranking.Items)):]), unmet...)
 	for i := range ranking.Items {
 		p.measure(&ranking.Items[i])
 	}

@@ -50,6 +50,8 @@ type partSet struct {
 	grouped bool
 	// ignored has the parameters that had no effect on the last page, see api.SearchAnswer.Ignored.
 	ignored []string
+	// needs are those of the request, see expect.
+	needs needs
 	// hasWaited reports that all pending items were written after the read had arrived.
 	hasWaited bool
 

@@ -33,6 +33,9 @@ type scatter struct {
 	failed  error          // why the budget of the request permits no further round
 	former  bool           // a shard has responded that runs a version without panels of users
 	from    []int          // how many items of each shard's list precede the page; nil: none
+
+	needs   []query.Need    // of the request; nil: it has none
+	surveys []*query.Survey // of needs, for each shard; nil: the shard has returned none
 }
 
 // over returns a scatter over the shards of p. Its queries get their collection, their indexes and their time from common.
@@ -90,10 +93,14 @@ func (s *scatter) ask(q ShardQuery, tops []ShardTop) map[int]ShardPart {
 			q.Tops[i].Skip += s.from[top.Shard-1]
 		}
 	}
+	q.Needs = s.needsFor(&q)
 	got := s.read(q)
 	for _, top := range q.Tops {
 		part, ok := got[top.Shard]
 		s.behind[top.Shard] = max(s.behind[top.Shard], part.unindexed()) // Each round reads another view, and all are in the result.
+		if q.Needs != nil && part.Survey != nil {
+			s.surveys[top.Shard-1] = part.Survey
+		}
 		switch {
 		case !ok:
 			s.missing[top.Shard] = true

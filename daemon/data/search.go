@@ -70,6 +70,7 @@ func (d *Data) search(ctx context.Context, req SearchRequest) (out api.SearchAns
 		if req.Selectable {
 			search = selectable(search)
 		}
+		p.expect(&r)
 		found, next, err := p.searchPage(req.Page, r, search)
 		if err != nil {
 			return err

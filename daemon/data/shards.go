@@ -132,6 +132,9 @@ type ShardQuery struct {
 
 	Places   filter.Place           `json:"places,omitempty"`   // spellings, of which the shard returns those that its items use
 	Resemble *query.ResembleRequest `json:"resemble,omitempty"` // a step towards the items that resemble the interests of a user
+
+	// Needs belongs to Feed and Search, and asks for a survey besides. An older member ignores it.
+	Needs []query.Need `json:"needs,omitempty"`
 }
 
 // queued reports whether q needs a turn. Single items, and the reads for writes and change feeds, do not wait for searches.
@@ -153,7 +156,9 @@ type ShardPart struct {
 	Refused *api.Problem `json:"refused,omitempty"` // what is wrong with the request
 	Applied uint64       `json:"applied"`           // index that it reflects
 	Scoped  bool         `json:"scoped,omitempty"`  // the query had a Scope, which an older member ignores
-	Steered bool         `json:"steered,omitempty"` // likewise for ShardQuery.steers
+
+	// Steered confirms ShardQuery.steers. This version relies on capSteering instead, but earlier members refuse a part without it.
+	Steered bool `json:"steered,omitempty"`
 
 	// Cut says that there are other items, although these are less than asked for: the response would have been too large.
 	Cut bool `json:"cut,omitempty"`
@@ -170,6 +175,7 @@ type ShardPart struct {
 	Bytes      *uint64             `json:"bytes,omitempty"`
 	Spellings  *query.Spellings    `json:"spellings,omitempty"`
 	Resemble   *query.ResemblePart `json:"resemble,omitempty"`
+	Survey     *query.Survey       `json:"survey,omitempty"` // absent: the shard may meet any need
 
 	holder ident.MemberID // that returned the part; the receiver sets it
 }
@@ -462,6 +468,10 @@ func readShard(view *state.View, c entity.Collection, q ShardQuery, top ShardTop
 			out.Item = new(itemAnswer(item))
 		}
 		return out, err
+	}
+
+	if err == nil && len(q.Needs) > 0 {
+		out.Survey, err = query.SurveyOf(view, &c, q.Scope, q.Needs, out.sample())
 	}
 	return out, err
 }

@@ -137,6 +137,8 @@ func TestServer_NamesTheParametersWithoutEffect(t *testing.T) {
 		"/search?highlight=title&explain=true":                                                  "explain highlight",
 		"/search?q=oak&highlight=titel&facet_limit=3&selectable=true&depth=5":                   "depth facet_limit highlight selectable",
 		"/search?q=oak&vector=1,0":                                                              "vector",
+		"/search?filter=titel:Oak&facets=brand&bounds=title":                                    "bounds.title facets.brand filter.titel",
+		"/feed?filter=title%3E5&boost=sale:true^2":                                              "boost.sale filter.title",
 		"/feed?seen=include&explain=true":                                                       "explain seen",
 	} {
 		if got := decode[api.SearchAnswer](t, n.get(path)).Ignored; strings.Join(got, " ") != want {

@@ -1,0 +1,89 @@
+package filter
+
+import (
+	"regexp"
+
+	"github.com/tidaldb/tidal/daemon/filter/value"
+)
+
+// Kinds is a set of kinds of scalars. Members exchange it as a number, so its bits never change.
+type Kinds uint8
+
+// The kinds that conditions tell apart.
+const (
+	Numbers    Kinds = 1 << iota // also texts that are numbers
+	Times                        // also dates
+	Texts                        // that are neither numbers nor times
+	DigitTexts                   // those of Texts that begin with a digit, such as "12 kg"
+	Booleans
+
+	AllKinds = Numbers | Times | Texts | Booleans
+)
+
+// kindSpans has the lowest and the highest abbreviation of each of the kinds.
+var kindSpans = []struct {
+	kind      Kinds
+	low, high value.Abbreviation
+}{
+	{Numbers, value.KindNumber.Lowest(), value.KindNumber.Highest()},
+	{Times, value.KindTime.Lowest(), value.KindTime.Highest()},
+	{Texts, value.KindText.Lowest(), value.KindText.Highest()},
+	{DigitTexts, value.AbbreviateText("0"), value.AbbreviateText(":") - 1},
+	{Booleans, value.KindBool.Lowest(), value.KindBool.Highest()},
+}
+
+// Has reports whether the scalar with an abbreviation is of one of the kinds.
+func (k Kinds) Has(a value.Abbreviation) bool { return k.Overlaps(a, a) }
+
+// Overlaps reports whether a scalar with an abbreviation from low to high can be of one of the kinds.
+func (k Kinds) Overlaps(low, high value.Abbreviation) bool {
+	for _, span := range kindSpans {
+		if k&span.kind != 0 && low <= span.high && span.low <= high {
+			return true
+		}
+	}
+	return false
+}
+
+// Kinds returns the kinds of scalars with which c, which is no group, makes sense. A scalar of another kind does not satisfy c, or only
+// by an accident of its bytes: every time of this century is above the bound 1700000000.
+func (c Condition) Kinds() (kinds Kinds) {
+	if c.Any {
+		return AllKinds
+	}
+	for _, v := range c.Values {
+		kinds |= kindsEqualTo(v)
+	}
+	for _, r := range c.Ranges {
+		kinds |= r.kinds()
+	}
+	return kinds
+}
+
+// kindsEqualTo returns the kinds of the scalars that can equal a value of a condition.
+func kindsEqualTo(literal string) Kinds {
+	switch kind := value.Read(literal).Kind; {
+	case kind == value.KindNumber:
+		return Numbers
+	case kind == value.KindTime:
+		return Times
+	case literal == "true" || literal == "false":
+		return Booleans | Texts
+	}
+	return Texts
+}
+
+// beginningOfTime matches an absent bound, and a bound that can be compared with the bytes of a time: a year or its first digits, or a
+// year with a hyphen and anything behind that.
+var beginningOfTime = regexp.MustCompile(`^(\d{0,4}$|\d{4}-)`)
+
+func (r Range) kinds() Kinds {
+	kinds := Texts
+	if r.interval().numeric {
+		kinds = Numbers | DigitTexts
+	}
+	if beginningOfTime.MatchString(r.From) && beginningOfTime.MatchString(r.To) {
+		kinds |= Times
+	}
+	return kinds
+}
