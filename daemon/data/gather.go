@@ -154,7 +154,6 @@ func (s *Shards) ask(ctx context.Context, m membership.Member, q ShardQuery) (pa
 	}
 	for i := range parts {
 		parts[i].holder = m.ID
-		parts[i].refuseIfUnsteered(&q, m.Name)
 	}
 	return parts
 }

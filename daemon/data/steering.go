@@ -1,7 +1,6 @@
 package data
 
 import (
-	"fmt"
 	"maps"
 	"slices"
 
@@ -17,16 +16,6 @@ const capSteering = ident.CapAnalyses
 // steers reports whether q has a part that needs capSteering.
 func (q *ShardQuery) steers() bool {
 	return q.Places != nil || q.Search != nil && q.Search.Steers() || q.Feed != nil && q.Feed.Steers()
-}
-
-// refuseIfUnsteered turns the part of a member that has ignored the steering of q into a refusal. Some builds have capSteering, and
-// no steering yet.
-func (p *ShardPart) refuseIfUnsteered(q *ShardQuery, member string) {
-	if p.Steered || p.Failed != "" || p.Refused != nil || !q.steers() {
-		return
-	}
-	p.Refused = api.NewProblem(api.CodeCapabilityMissing,
-		fmt.Sprintf("shard %d is on %s, whose version has no boost, near or personal search; upgrade that member", p.Shard, member))
 }
 
 // hasScore reports whether the order of a list with these keys depends on scores.

@@ -421,10 +421,23 @@ func TestSteering_IsRefusedWhileAShardMayIgnoreIt(t *testing.T) {
 			t.Errorf("a sharded %s: %v", name, err)
 		}
 	}
+}
 
-	unaware := ShardPart{Found: &query.SearchResult{}}
-	unaware.refuseIfUnsteered(&ShardQuery{Search: &query.SearchRequest{Boosts: boosts}}, "old")
-	if unaware.Refused == nil || unaware.Refused.Code != api.CodeCapabilityMissing {
-		t.Errorf("the part of a member that has ignored a boost is refused with %v", unaware.Refused)
+func TestSteering_IsConfirmedByShardsWithoutBeingRequired(t *testing.T) {
+	t.Parallel()
+	m := newMarket(t, ident.Eager)
+	m.write(itemOf("a", map[string]any{"lat": 1, "lon": 2}))
+	m.entry.Shards.Remote = &editedHolder{pair: m.pair, edit: func(p *ShardPart) {
+		if !p.Steered {
+			t.Errorf("an earlier member would refuse the part %+v", p)
+		}
+		p.Steered = false
+	}}
+
+	r := listing{isFeed: true}
+	r.Collection, r.Near = "parts", &Near{}
+	r.Boosts = []query.Boost{{Filter: m.filter("lat:1"), Factor: 2}}
+	if page, _ := m.whole(r); len(page) != 1 || page[0].factor != 2 {
+		t.Errorf("the feed is %+v", page)
 	}
 }
