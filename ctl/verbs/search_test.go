@@ -46,6 +46,27 @@ func TestSearch_FlagsBecomeParameters(t *testing.T) {
 	}
 }
 
+func TestSearchAndRecommend_ExplainTheAttributesThatAreIgnored(t *testing.T) {
+	t.Parallel()
+	ignored := []string{"boost", "boost.sale", "bounds.title", "facets.brand", "filter.pay.%d", "sort.yaer", "unknown.a"}
+	member := http.HandlerFunc(func(w http.ResponseWriter, _ *http.Request) {
+		w.Header().Set(api.HeaderMember, "a")
+		answerJSON(t, w, http.StatusOK, map[string]any{"ignored": ignored})
+	})
+
+	for _, command := range []string{"search", "recommend"} {
+		exit, out, errs, _ := runInFakeTime(t, member, command)
+		for _, want := range []string{
+			"--boost has no effect", `--boost: no item has "sale"`, `--bounds: no item has a number in "title"`,
+			`--facets: no item has a value in "brand"`, `--filter: no item has "pay.%d"`, `--sort: no item on this page has a value in "yaer"`,
+		} {
+			if exit != 0 || !strings.Contains(out, want) {
+				t.Errorf("%s lacks %q: exit %d\n%s%s", command, want, exit, out, errs)
+			}
+		}
+	}
+}
+
 func TestSearch_TableShowsFieldsHighlightsFacetsAndTheCursor(t *testing.T) {
 	t.Parallel()
 	found := api.SearchAnswer{

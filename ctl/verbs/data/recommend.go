@@ -169,7 +169,7 @@ func recommendationDocument(r recommendation) output.Document {
 		if r.NotPersonal != "" {
 			v.Notes = append(v.Notes, "This feed is not personal: "+r.NotPersonal+".")
 		}
-		v.Notes = append(v.Notes, steeringNotes(r.Ignored)...)
+		v.Notes = append(v.Notes, ignoredNotes(r.Ignored)...)
 		shared := func(i api.FeedItem) bool {
 			return i.Explanation != nil && (i.Explanation.Neighbours > 0 || i.Explanation.Personal > 0)
 		}

@@ -79,7 +79,7 @@ func searchDocument(found api.SearchAnswer, columns searchColumns) output.Docume
 		if found.Relaxed {
 			v.Notes = append(v.Notes, "some of these items lack a word; --match all leaves them out")
 		}
-		v.Notes = append(v.Notes, steeringNotes(found.Ignored)...)
+		v.Notes = append(v.Notes, ignoredNotes(found.Ignored)...)
 		if slices.Contains(found.Ignored, "order") {
 			v.Notes = append(v.Notes, "this search is not personal, because no --user was given")
 		}

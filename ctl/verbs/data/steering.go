@@ -3,7 +3,6 @@ package data
 import (
 	"fmt"
 	"net/url"
-	"slices"
 
 	"github.com/spf13/cobra"
 
@@ -56,12 +55,4 @@ func factorTexts(boost *api.BoostExplanation, personal float64) (texts []string)
 		texts = append(texts, fmt.Sprintf("personal ×%.3g", personal))
 	}
 	return texts
-}
-
-// steeringNotes says which of the flags for steering have had no effect, given the parameters that a response names as ignored.
-func steeringNotes(ignored []string) (notes []string) {
-	if slices.Contains(ignored, "boost") {
-		notes = append(notes, "--boost has no effect, because this order has no score")
-	}
-	return notes
 }

@@ -1,0 +1,29 @@
+package data
+
+import (
+	"fmt"
+	"strings"
+)
+
+// attributeNotes has the notes for the entries PARAMETER.ATTRIBUTE of the field ignored, by parameter.
+var attributeNotes = map[string]string{
+	"filter": "--filter: no item has %q, or its values are of another kind (number, time, text or boolean) than the condition",
+	"boost":  "--boost: no item has %q, or its values are of another kind (number, time, text or boolean) than the condition",
+	"facets": "--facets: no item has a value in %q",
+	"bounds": "--bounds: no item has a number in %q",
+	"sort":   "--sort: no item on this page has a value in %q",
+}
+
+// ignoredNotes explains the parameters that a search or a feed names as ignored.
+func ignoredNotes(ignored []string) (notes []string) {
+	for _, entry := range ignored {
+		parameter, attribute, hasAttribute := strings.Cut(entry, ".")
+		switch note, isKnown := attributeNotes[parameter]; {
+		case hasAttribute && isKnown:
+			notes = append(notes, fmt.Sprintf(note, attribute))
+		case entry == "boost":
+			notes = append(notes, "--boost has no effect, because this order has no score")
+		}
+	}
+	return notes
+}
