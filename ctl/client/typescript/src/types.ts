@@ -213,7 +213,7 @@ export interface SearchAnswer<T = Attrs> {
   exhausted: boolean;
   /** The number of matches by attribute and value, for the most frequent values up to facet_limit. */
   facets?: Record<string, Record<string, number>>;
-  /** The parameters that had no effect on this page, which are sort.ATTRIBUTE and diversity if no result has the attribute, highlight and explain if no result has one, vector without embeddings, and depth, facet_limit and selectable without what they refine. */
+  /** The parameters that had no effect on this page, which are sort.ATTRIBUTE and diversity if no result has the attribute, highlight and explain if no result has one, vector without embeddings, and depth, facet_limit and selectable without what they refine. It also has filter.ATTRIBUTE, boost.ATTRIBUTE, facets.ATTRIBUTE and bounds.ATTRIBUTE if no item has a value there of the kind that the parameter needs. Such a condition still applies. */
   ignored?: Array<string>;
   /** Present while some items are not indexed yet. */
   indexing?: Indexing;
@@ -287,7 +287,7 @@ export interface FeedAnswer<T = Attrs> {
   degraded: boolean;
   /** Whether the page is short because diversity passed over too many items. */
   diversity_exhausted: boolean;
-  /** The parameters that had no effect on this page, which are sort.ATTRIBUTE and diversity if no result has the attribute, explain if no result has an explanation, order beside like, boost if the order has no score, and seen without a user. */
+  /** The parameters that had no effect on this page, which are sort.ATTRIBUTE and diversity if no result has the attribute, explain if no result has an explanation, order beside like, boost if the order has no score, and seen without a user. It also has filter.ATTRIBUTE and boost.ATTRIBUTE if no item has a value there of the kind that a condition needs. Such a condition still applies. */
   ignored?: Array<string>;
   /** The number of log entries that the member is behind; null if it never had contact with a leader. */
   lag_events: number | null;

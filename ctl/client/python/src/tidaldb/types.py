@@ -237,7 +237,7 @@ class SearchAnswer(TypedDict):
     facets: NotRequired[dict[str, dict[str, int]]]
     """The number of matches by attribute and value, for the most frequent values up to facet_limit."""
     ignored: NotRequired[list[str]]
-    """The parameters that had no effect on this page, which are sort.ATTRIBUTE and diversity if no result has the attribute, highlight and explain if no result has one, vector without embeddings, and depth, facet_limit and selectable without what they refine."""
+    """The parameters that had no effect on this page, which are sort.ATTRIBUTE and diversity if no result has the attribute, highlight and explain if no result has one, vector without embeddings, and depth, facet_limit and selectable without what they refine. It also has filter.ATTRIBUTE, boost.ATTRIBUTE, facets.ATTRIBUTE and bounds.ATTRIBUTE if no item has a value there of the kind that the parameter needs. Such a condition still applies."""
     indexing: NotRequired[Indexing]
     """Present while some items are not indexed yet."""
     lag_events: int | None
@@ -315,7 +315,7 @@ class FeedAnswer(TypedDict):
     diversity_exhausted: bool
     """Whether the page is short because diversity passed over too many items."""
     ignored: NotRequired[list[str]]
-    """The parameters that had no effect on this page, which are sort.ATTRIBUTE and diversity if no result has the attribute, explain if no result has an explanation, order beside like, boost if the order has no score, and seen without a user."""
+    """The parameters that had no effect on this page, which are sort.ATTRIBUTE and diversity if no result has the attribute, explain if no result has an explanation, order beside like, boost if the order has no score, and seen without a user. It also has filter.ATTRIBUTE and boost.ATTRIBUTE if no item has a value there of the kind that a condition needs. Such a condition still applies."""
     lag_events: int | None
     """The number of log entries that the member is behind; null if it never had contact with a leader."""
     next: NotRequired[str]
