@@ -57,8 +57,12 @@ func TestSearchAndRecommend_ExplainTheAttributesThatAreIgnored(t *testing.T) {
 	for _, command := range []string{"search", "recommend"} {
 		exit, out, errs, _ := runInFakeTime(t, member, command)
 		for _, want := range []string{
-			"--boost has no effect", `--boost: no item has "sale"`, `--bounds: no item has a number in "title"`,
-			`--facets: no item has a value in "brand"`, `--filter: no item has "pay.%d"`, `--sort: no item on this page has a value in "yaer"`,
+			"--boost has no effect",
+			`--boost: no item has a suitable value in "sale"`,
+			`--bounds: no item has a number in "title"`,
+			`--facets: no item has a value in "brand"`,
+			`--filter: no item has a suitable value in "pay.%d"`,
+			`--sort: no item on this page has a value in "yaer"`,
 		} {
 			if exit != 0 || !strings.Contains(out, want) {
 				t.Errorf("%s lacks %q: exit %d\n%s%s", command, want, exit, out, errs)
