@@ -16,7 +16,6 @@ import (
 	"path/filepath"
 	"runtime"
 	"strings"
-	"time"
 
 	"github.com/goreleaser/nfpm/v2"
 	_ "github.com/goreleaser/nfpm/v2/deb"
@@ -48,12 +47,9 @@ type program struct {
 type options struct{ arch, version, out string }
 
 func main() {
-	// Without a tag there is no version. With the time in its place, a later package upgrades an earlier one.
-	snapshot := "0.0.0-dev." + time.Now().UTC().Format("20060102150405")
-
 	var o options
 	flag.StringVar(&o.arch, "arch", "amd64", "the `architecture` of the hosts: amd64 or arm64")
-	flag.StringVar(&o.version, "version", snapshot, "the `version` of the packages and their programs")
+	flag.StringVar(&o.version, "version", "", "the `version` of the packages and their programs (default: the latest release in CHANGELOG.md, with +dev.TIME)")
 	flag.StringVar(&o.out, "out", "dist", "the `directory` for the packages, absolute or below the repository")
 	flag.Parse()
 
@@ -79,6 +75,13 @@ func (o options) run(ctx context.Context) (err error) {
 	r, err := readRelease()
 	if err != nil {
 		return err
+	}
+
+	if o.version == "" {
+		o.version, err = defaultVersion()
+		if err != nil {
+			return err
+		}
 	}
 
 	work, err := os.MkdirTemp("", "tidal-pack-")
