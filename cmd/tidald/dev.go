@@ -59,6 +59,7 @@ func newDev() *cobra.Command {
 				return err
 			}
 			o.Exe, o.APIKey = exe, os.Getenv(auth.EnvKey)
+			o.InContainer = os.Getenv(config.EnvDefaultHTTP) != "" // The image sets this variable.
 
 			// A member outlives its terminal, but a forgotten cluster for trying things out would only hold its ports.
 			ctx, stop := endAtHangup(cmd.Context())

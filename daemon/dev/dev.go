@@ -52,6 +52,8 @@ type Options struct {
 	Set []string
 	// APIKey is the value of TIDAL_API_KEY, which the members inherit. Members with a key file need it, too.
 	APIKey string
+	// InContainer says that this process runs in the image, whose loopback is usually not that of the user's machine.
+	InContainer bool
 
 	Exe string // the tidald binary
 	Out io.Writer
@@ -377,9 +379,17 @@ One member more, which is yours to stop:
 %[8]s
 Ctrl-C stops everything else. Logs are in %[6]s%[9]s.
 `, members[0].HTTP, members[min(1, len(members)-1)].HTTP, members[0].PID, members[0].Name, o.afterDeath(), dir, ctl, o.oneMore(ctl, dir, members), o.afterStop())
+	if o.InContainer {
+		report.WriteString(containerWarning)
+	}
 	_, err := report.WriteTo(w)
 	return err
 }
+
+const containerWarning = `
+warning: the members listen on the loopback of this container, which a published port does not reach.
+Put "docker exec -it CONTAINER" before the commands of tidalctl, or start the container with --network host.
+`
 
 // afterStop describes what Ctrl-C does to the directory, as the end of a sentence.
 func (o Options) afterStop() string {

@@ -1,0 +1,28 @@
+package dev
+
+import (
+	"io"
+	"net/http"
+	"net/http/httptest"
+	"strings"
+	"testing"
+
+	"github.com/tidaldb/tidal/daemon/api"
+)
+
+func TestAnnounce_WarnsThatAContainerHidesTheAddresses(t *testing.T) {
+	member := httptest.NewServer(http.HandlerFunc(func(w http.ResponseWriter, _ *http.Request) { _, _ = io.WriteString(w, "{}") }))
+	defer member.Close()
+	members := []api.DevMember{{Name: "a", HTTP: member.URL}}
+
+	for _, inContainer := range []bool{false, true} {
+		var out strings.Builder
+		o := Options{Empty: true, InContainer: inContainer, Out: &out}
+		if err := o.announce(t.Context(), newClient(members, ""), t.TempDir(), members); err != nil {
+			t.Fatal(err)
+		}
+		if warns := strings.Contains(out.String(), "published port"); warns != inContainer {
+			t.Errorf("with InContainer = %t, announce prints\n%s", inContainer, out.String())
+		}
+	}
+}
