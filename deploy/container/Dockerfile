@@ -2,7 +2,8 @@
 #   docker build -f deploy/container/Dockerfile -t tidal:dev .
 # A release builds it for amd64 and arm64, and publishes it as ghcr.io/tidaldb/tidal.
 # It runs as user 65532. A member writes only to /var/lib/tidal, and some other commands to /tmp.
-FROM --platform=$BUILDPLATFORM golang:1.26 AS build
+# Only BuildKit sets BUILDPLATFORM. The default lets the classic builder, which Docker 20.10 uses, build for its own machine.
+FROM --platform=${BUILDPLATFORM:-linux} golang:1.26 AS build
 WORKDIR /src
 COPY go.mod go.sum ./
 RUN go mod download
