@@ -1,7 +1,8 @@
 # Three members in containers on one machine, to try Tidal out: with one machine, all of them can be lost at once.
 #   docker compose -f deploy/container/compose.yaml up --build --detach
-#   docker compose -f deploy/container/compose.yaml exec tidal-0 tidalctl status
-#   docker compose -f deploy/container/compose.yaml exec tidal-0 tidalctl drill run leader-loss --yes
+#   docker compose -f deploy/container/compose.yaml run --rm tidalctl wait --for=healthy --timeout 2m
+#   docker compose -f deploy/container/compose.yaml run --rm tidalctl status
+# docs/operate/containers.md has the steps for an import, a backup and a restore.
 name: tidal
 
 x-member: &member
@@ -36,6 +37,25 @@ services:
     ports: ["127.0.0.1:9503:9500"]
     volumes: ["./tidal.yaml:/etc/tidal/tidal.yaml:ro", "keys:/run/tidal/keys:ro", "tidal-2:/var/lib/tidal"]
 
+  # Runs one command of tidalctl, outside the memory of the members. It reads and writes files in the directory HOST_DIR of the host,
+  # as the user HOST_UID and the group HOST_GID. The root file system is writable, so that the temporary member with which a
+  # collection is restored keeps its data on disk.
+  tidalctl:
+    image: tidal:dev
+    pull_policy: never
+    profiles: [tools] # "docker compose up" does not start this service.
+    entrypoint: [/usr/bin/tidalctl]
+    healthcheck: {disable: true}
+    user: "${HOST_UID:-65532}:${HOST_GID:-65532}"
+    group_add: ["65532"] # for the key
+    cap_drop: [ALL]
+    security_opt: ["no-new-privileges:true"]
+    environment:
+      TIDALCTL_ENDPOINTS: http://tidal-0:9500,http://tidal-1:9500,http://tidal-2:9500
+      TIDALCTL_TOKEN_FILE: /run/tidal/keys/operator.key
+    working_dir: /files
+    volumes: ["keys:/run/tidal/keys:ro", "${HOST_DIR:-./files}:/files"]
+
   # Makes the keys at the first start. Show the one for clients:
   #   docker compose -f deploy/container/compose.yaml run --rm keys cat /keys/operator.key
   keys:
@@ -49,6 +69,7 @@ services:
         umask 077
         [ -s /keys/peer.key ] || head -c 32 /dev/urandom > /keys/peer.key
         [ -s /keys/operator.key ] || head -c 32 /dev/urandom | sha256sum | cut -c1-64 > /keys/operator.key
+        chmod g+r /keys/operator.key
         chown -R 65532:65532 /keys
 
 volumes: {keys: {}, tidal-0: {}, tidal-1: {}, tidal-2: {}}

@@ -301,24 +301,17 @@ func TestSoak_AMemberMoves(t *testing.T) {
 
 // composed returns the members of compose.yaml, with the keys that its first service makes.
 func composed(t *testing.T) []pod {
-	var doc struct {
-		Services map[string]struct {
-			Command     []string
-			Environment map[string]string
-			Volumes     []string
-		}
-	}
-	decode(t, files+"container/compose.yaml", &doc)
+	services := composeServices(t, "compose.yaml")
 	made := t.TempDir()
-	makeKeys := slices.Clone(doc.Services["keys"].Command)
+	makeKeys := slices.Clone(services["keys"].Command)
 	makeKeys[2] = strings.ReplaceAll(makeKeys[2], "/keys", made)
 	if out, err := exec.CommandContext(t.Context(), makeKeys[0], makeKeys[1:]...).CombinedOutput(); err != nil {
 		t.Fatalf("%s: %v\n%s", makeKeys, err, out)
 	}
 	var pods []pod
-	for _, name := range slices.Sorted(maps.Keys(doc.Services)) {
-		s := doc.Services[name]
-		if name == "keys" {
+	for _, name := range slices.Sorted(maps.Keys(services)) {
+		s := services[name]
+		if !s.isMember() {
 			continue
 		}
 		p := pod{name: name, args: s.Command, files: map[string]string{}, ownVolume: true}

@@ -1,0 +1,12 @@
+# Makes the members of compose.yaml begin with a backup in HOST_DIR, if their volumes are empty. docs/operate/containers.md has the steps.
+#   RESTORE_FROM=backups@latest docker compose -f deploy/container/compose.yaml -f deploy/container/restore.yaml up --detach
+x-member: &member
+  environment:
+    TIDAL_RESTORE: /files/${RESTORE_FROM:?name a backup in HOST_DIR, such as backups@latest}
+  group_add: ["${HOST_GID:-65532}"] # Only the owner of a backup and the group may read it.
+  volumes: ["${HOST_DIR:-./files}:/files:ro"]
+
+services:
+  tidal-0: *member
+  tidal-1: *member
+  tidal-2: *member
