@@ -6,6 +6,7 @@ import (
 	"os/exec"
 	"slices"
 	"strings"
+	"sync"
 	"testing"
 
 	apps "k8s.io/api/apps/v1"
@@ -29,6 +30,7 @@ func TestControlPlane(t *testing.T) {
 	t.Run("turns TLS on", c.turnsTLSOn)
 	t.Run("keeps the settings of running pods", c.keepsSettings)
 	t.Run("never skips the hook for ready members", c.neverSkipsTheHook)
+	t.Run("prints the log of a passing test", c.printsTheLogOfATest)
 }
 
 func (c controlPlane) acceptsEachOption(t *testing.T) {
@@ -220,6 +222,24 @@ func (c controlPlane) keepsSettings(t *testing.T) {
 			t.Errorf("%s has the file\n%s\nwant the new setting: %t", name, file, isNew)
 		}
 	}
+}
+
+// The API server returns an empty log for a pod without a node, and an error for a pod that Helm has deleted.
+func (c controlPlane) printsTheLogOfATest(t *testing.T) {
+	const namespace = "test-log"
+	c.install(t, namespace)
+
+	var helm sync.WaitGroup
+	defer helm.Wait()
+	helm.Go(func() {
+		out, err := c.try(t, "", "helm", "-n", namespace, "test", "tidal", "--logs")
+		if err != nil || !strings.Contains(out, "POD LOGS: tidal-test") {
+			t.Errorf("helm test --logs: %v\n%s", err, out)
+		}
+	})
+
+	c.await(t, "pod/tidal-test", "-n", namespace, "get", "pod", "tidal-test", "-o=name")
+	c.run(t, "", "kubectl", "-n", namespace, "patch", "pod", "tidal-test", "--subresource=status", "--type=merge", "-p", `{"status": {"phase": "Succeeded"}}`)
 }
 
 // If DNS fails during a shrink, the hook has to fail too, and must not take that for a first installation.

@@ -1,6 +1,13 @@
 {{- if .Values.backup.cron.enabled -}}
 {{- $name := include "tidal.name" . -}}
 {{- $cron := .Values.backup.cron -}}
+{{- /* A period that is too short would make doctor fail between two backups, so only a daily schedule has a default. */ -}}
+{{- $runsDaily := regexMatch `^(@(hourly|daily|midnight)|\S+\s+\S+(\s+[*?]){3})$` (trim $cron.schedule) -}}
+{{- $every := $cron.every | default (ternary "24h" "" $runsDaily) -}}
+{{- /* The releases up to 0.5.0 lack the flag. An operator who goes back by changing only the tag must still get backups. */ -}}
+{{- $lacksEvery := regexMatch `^v?0\.[1-5]\.0$` (toString .Values.image.tag) -}}
+{{- $saveFlags := list -}}
+{{- if and $every (not $lacksEvery) }}{{ $saveFlags = list (printf "--every=%s" $every) }}{{ end -}}
 # Saves a backup to a bucket, verifies the bucket, and prunes it only if all backups are sound, so that the last sound one is
 # never removed. The credentials of the bucket are in a Secret, which can also have AWS_REGION and AWS_ENDPOINT_URL:
 #   kubectl create secret generic {{ include "tidal.backupSecret" . }} --from-literal=AWS_ACCESS_KEY_ID=... --from-literal=AWS_SECRET_ACCESS_KEY=...
@@ -11,7 +18,7 @@ kind: CronJob
 metadata:
   name: {{ $name }}-backup
 spec:
-  schedule: {{ quote $cron.schedule }}
+  schedule: {{ quote $cron.schedule }}   # If backup save has --every, that period must cover the longest pause.
   concurrencyPolicy: Forbid
   jobTemplate:
     spec:
@@ -29,7 +36,7 @@ spec:
           {{- include "tidal.pod" . | nindent 10 }}
           {{- with include "tidal.nodes" .Values }}{{ trim . | nindent 10 }}{{ end }}
           initContainers:
-            {{- include "tidal.backupContainer" (dict "root" . "verb" "save" "flags" list "key" "job.key") | nindent 12 }}
+            {{- include "tidal.backupContainer" (dict "root" . "verb" "save" "flags" $saveFlags "key" "job.key") | nindent 12 }}
             {{- include "tidal.backupContainer" (dict "root" . "verb" "verify" "flags" list "key" "job.key") | nindent 12 }}
           containers:
             {{- include "tidal.backupContainer" (dict "root" . "verb" "prune" "flags" (list (printf "--keep=%d" (int $cron.keep)) "--yes") "key" "job.key") | nindent 12 }}

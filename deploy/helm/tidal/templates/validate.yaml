@@ -49,6 +49,12 @@
 {{- if and $saves (not .backup.store) }}
 {{- fail "backup.store is empty, but backup.cron and backup.follower need a bucket, such as s3://backups/orders" }}
 {{- end }}
+{{- with .backup.cron.every }}
+{{- $hours := mul (trimAll "hd" . | int) (hasSuffix "d" . | ternary 24 1) }}
+{{- if gt $hours (mul 366 24) }}
+{{- fail (printf "backup.cron.every is %s, but must be at most 366d" .) }}
+{{- end }}
+{{- end }}
 {{- if .restore.from }}
 {{- if ne (int .replicas) (int .initialMembers) }}
 {{- fail (printf "replicas is %v, but a restore begins with initialMembers, which is %v; grow when you unset restore.from" .replicas .initialMembers) }}

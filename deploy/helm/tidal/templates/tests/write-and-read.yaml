@@ -15,7 +15,9 @@ metadata:
   labels: {app.kubernetes.io/name: {{ $name }}-hook}
   annotations:
     helm.sh/hook: test
-    helm.sh/hook-delete-policy: before-hook-creation,hook-succeeded
+    {{- /* Before 4.1, Helm applies hook-succeeded before "helm test --logs" reads the log, and then fails. */}}
+    {{- $readsLogFirst := semverCompare ">=4.1.0-0" .Capabilities.HelmVersion.Version }}
+    helm.sh/hook-delete-policy: before-hook-creation{{ if $readsLogFirst }},hook-succeeded{{ end }}
     {{ $name }}/items: "id,title\nprobe,Probe\n"
 spec:
   restartPolicy: Never
