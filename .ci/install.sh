@@ -28,6 +28,7 @@ tool() {
     cosign)        version=3.0.4  package=github.com/sigstore/cosign/v3/cmd/cosign ;;
     golangci-lint) version=2.12.2 package=github.com/golangci/golangci-lint/v2/cmd/golangci-lint ;;
     goreleaser)    version=2.11.2 package=github.com/goreleaser/goreleaser/v2 ;;
+    govulncheck)   version=1.11.0 package=golang.org/x/vuln/cmd/govulncheck ;;
     syft)          version=1.44.0 package=github.com/anchore/syft/cmd/syft ;;
     *) echo "no version of $name is pinned in .ci/install.sh" >&2; return 1 ;;
   esac

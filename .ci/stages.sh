@@ -193,6 +193,19 @@ stage_modules() { # The short form leaves out the modules without tests.
   done
 }
 
+# The result changes with the database and not only with the commit, so this stage has no short form. It also checks the standard
+# library of the Go on PATH. go.mod names no patch release, because an older Go would then have to download that release.
+stage_advisories() {
+  local database=${CI_VULNDB:-https://vuln.go.dev} refusal
+  debian curl
+  if ! refusal=$(curl --fail --silent --show-error --location --max-time 30 --output /dev/null "$database/index/db.json" 2>&1); then
+    skip "the database of vulnerabilities at $database cannot be read: $(tail -1 <<< "$refusal")"
+    return
+  fi
+  tool govulncheck
+  govulncheck -db "$database" -tags grpcnotrace -show version ./cmd/tidald ./cmd/tidalctl
+}
+
 stage_properties() { # the tests whose body calls rapid, also those that call testenv.Long
   local packages package tests
   packages=$(packages_with 'seeded\.Properties\(\)' '*_test.go' | slice)

@@ -59,6 +59,7 @@ jobs:
       - uses: actions/setup-go@v6
         with:
           go-version: 1.26.x
+          check-latest: true # The stage "advisories" must check the standard library that a release gets.
           cache: false # All jobs would share one key, although they compile with different flags.
       - uses: mamba-org/setup-micromamba@v2 # Without it, a stage compiles its tools from source.
         with:
@@ -72,7 +73,7 @@ jobs:
       - name: Report what was skipped
         run: |
           sed -n '/^== summary/,$s/^ *SKIPPED: /::warning title=SKIPPED::/p' "$RUNNER_TEMP/log"
-      - uses: actions/upload-artifact@v4
+      - uses: actions/upload-artifact@v7
         if: always() && endsWith(matrix.stage, 'drills')
         with:
           name: drills

@@ -67,6 +67,7 @@ jobs:
       - uses: actions/setup-go@v6
         with:
           go-version: 1.26.x
+          check-latest: true
           cache: false
       # This job can sign in the name of the project, so it uses no action of a third party either. The runner has docker and helm.
       - name: Install cosign
