@@ -197,7 +197,6 @@ stage_modules() { # The short form leaves out the modules without tests.
 # library of the Go on PATH. go.mod names no patch release, because an older Go would then have to download that release.
 stage_advisories() {
   local database=${CI_VULNDB:-https://vuln.go.dev} refusal
-  debian curl
   if ! refusal=$(curl --fail --silent --show-error --location --max-time 30 --output /dev/null "$database/index/db.json" 2>&1); then
     skip "the database of vulnerabilities at $database cannot be read: $(tail -1 <<< "$refusal")"
     return
@@ -281,6 +280,24 @@ with_docker() { # Without an engine, testenv/deploy has run the same script on h
   docker compose exec -T tidal-0 tidalctl drill run leader-loss --local --yes
   docker run --rm --entrypoint tidalctl tidal:dev drill run leader-loss --local --yes
   tidalctl drill run --yes -- deploy/container/move.sh tidal-2
+  restore_with_compose
+}
+
+# restore_with_compose follows docs/operate/containers.md: an item that is imported and backed up survives the loss of all volumes.
+restore_with_compose() {
+  # With root as the owner, the permissions of the key and of the backup would not be tested as a user meets them.
+  export HOST_DIR=$CI_TMP/compose-files HOST_UID=$UID HOST_GID=${GROUPS[0]}
+  [ "$HOST_UID" != 0 ] || HOST_UID=1000 HOST_GID=1000
+  install -d -m 750 -o "$HOST_UID" -g "$HOST_GID" "$HOST_DIR"
+  printf 'id,title\n1,Mug\n' | install -m 644 /dev/stdin "$HOST_DIR/shop.csv"
+  docker compose run --rm -T tidalctl import items shop.csv --collection shop --yes
+  docker compose run --rm -T tidalctl backup save backups
+
+  docker compose down
+  docker volume rm tidal_tidal-{0,1,2}
+  RESTORE_FROM=backups docker compose -f "$COMPOSE_FILE" -f deploy/container/restore.yaml up --detach
+  docker compose run --rm -T tidalctl wait --for=healthy --timeout 2m
+  docker compose run --rm -T tidalctl items show 1 --collection shop
 }
 
 stage_compatibility() {
