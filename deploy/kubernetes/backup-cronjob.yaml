@@ -9,7 +9,7 @@ kind: CronJob
 metadata:
   name: tidal-backup
 spec:
-  schedule: "0 2 * * *"   # If backup save has --every, that period must cover the longest pause.
+  schedule: "0 2 * * *"
   concurrencyPolicy: Forbid
   jobTemplate:
     spec:
@@ -36,7 +36,7 @@ spec:
           initContainers:
             - name: save
               image: tidal
-              command: [/usr/bin/tidalctl, backup, save, "s3://your-bucket/tidal", --every=24h]
+              command: [/usr/bin/tidalctl, backup, save, "s3://your-bucket/tidal"]
               envFrom:
                 - secretRef: {name: "tidal-backup"}
               env:   # The second endpoint still responds without a majority.

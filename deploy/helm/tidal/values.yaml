@@ -72,7 +72,7 @@ backup:
   cron:                # saves a backup, verifies the store and prunes it
     enabled: false
     schedule: "0 2 * * *"
-    every: ""          # the longest pause of the schedule, such as 7d; default: 24h if the job runs every day
+    every: ""          # the longest pause of the schedule, such as 24h; doctor then fails after a missed backup
     keep: 14
     key: backup.key    # in the Secret with the keys
   follower:            # copies the log all the time

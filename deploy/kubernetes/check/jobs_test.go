@@ -7,31 +7,21 @@ import (
 	"testing"
 )
 
-// A period that is too short would make doctor fail between two backups, so the chart announces only a period that it can be sure of.
-func TestChart_AnnouncesThePeriodOfBackups(t *testing.T) {
+// Without a period, the job must run as it always has, also in an image whose tidalctl lacks the flag.
+func TestChart_AnnouncesThePeriodOfBackupsOnRequest(t *testing.T) {
 	period := regexp.MustCompile(`backup, save, .*--every=(\w+)`)
-	for _, c := range []struct{ schedule, every, tag, want string }{
-		{schedule: "0 2 * * *", want: "24h"},
-		{schedule: "0 2 * * *", every: "null", want: "24h"}, // as after helm upgrade --reuse-values
-		{schedule: "30 */6  ? * *", want: "24h"},
-		{schedule: "@daily", want: "24h"},
-		{schedule: "@hourly", want: "24h"},
-		{schedule: "0 2 * * 1-5"},
-		{schedule: "0 2 */2 * *"},
-		{schedule: "0 2 * 6 *"},
-		{schedule: "@weekly"},
-		{schedule: "0 2 * * *", tag: "0.5.0"},
-		{schedule: "0 2 * * *", tag: "0.6.0", want: "24h"},
-		{schedule: "@weekly", every: "7d", want: "7d"},
-		{schedule: "0 2 * * *", every: "36h", want: "36h"},
+	for every, want := range map[string]string{
+		"":     "",
+		"null": "", // as after helm upgrade --reuse-values
+		"7d":   "7d",
+		"36h":  "36h",
 	} {
-		settings := options["cron"] + ",backup.cron.schedule=" + c.schedule + ",backup.cron.every=" + c.every + ",image.tag=" + c.tag
 		got := ""
-		if found := period.FindStringSubmatch(render(t, "tidal", "--set="+settings)); found != nil {
+		if found := period.FindStringSubmatch(render(t, "tidal", "--set="+options["cron"]+",backup.cron.every="+every)); found != nil {
 			got = found[1]
 		}
-		if got != c.want {
-			t.Errorf("with %s, the job announces %q, want %q", settings, got, c.want)
+		if got != want {
+			t.Errorf("with every=%s, the job announces %q, want %q", every, got, want)
 		}
 	}
 }

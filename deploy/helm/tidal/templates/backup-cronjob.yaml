@@ -1,13 +1,8 @@
 {{- if .Values.backup.cron.enabled -}}
 {{- $name := include "tidal.name" . -}}
 {{- $cron := .Values.backup.cron -}}
-{{- /* A period that is too short would make doctor fail between two backups, so only a daily schedule has a default. */ -}}
-{{- $runsDaily := regexMatch `^(@(hourly|daily|midnight)|\S+\s+\S+(\s+[*?]){3})$` (trim $cron.schedule) -}}
-{{- $every := $cron.every | default (ternary "24h" "" $runsDaily) -}}
-{{- /* The releases up to 0.5.0 lack the flag. An operator who goes back by changing only the tag must still get backups. */ -}}
-{{- $lacksEvery := regexMatch `^v?0\.[1-5]\.0$` (toString .Values.image.tag) -}}
 {{- $saveFlags := list -}}
-{{- if and $every (not $lacksEvery) }}{{ $saveFlags = list (printf "--every=%s" $every) }}{{ end -}}
+{{- with $cron.every }}{{ $saveFlags = list (printf "--every=%s" .) }}{{ end -}}
 # Saves a backup to a bucket, verifies the bucket, and prunes it only if all backups are sound, so that the last sound one is
 # never removed. The credentials of the bucket are in a Secret, which can also have AWS_REGION and AWS_ENDPOINT_URL:
 #   kubectl create secret generic {{ include "tidal.backupSecret" . }} --from-literal=AWS_ACCESS_KEY_ID=... --from-literal=AWS_SECRET_ACCESS_KEY=...
@@ -18,7 +13,7 @@ kind: CronJob
 metadata:
   name: {{ $name }}-backup
 spec:
-  schedule: {{ quote $cron.schedule }}   # If backup save has --every, that period must cover the longest pause.
+  schedule: {{ quote $cron.schedule }}
   concurrencyPolicy: Forbid
   jobTemplate:
     spec:
