@@ -56,6 +56,7 @@ type Cluster struct {
 
 	mu         sync.Mutex // held during a whole fault
 	members    []*clusterMember
+	ports      []portBlock
 	sicknesses []sickness
 	tendErr    error // the last failure of tend, which Repair reports
 }
@@ -138,7 +139,7 @@ func (c *Cluster) begin(ctx context.Context, spec Spec) (err error) {
 // startVoters creates the cluster, with flags for this start alone, and waits until it is ready.
 func (c *Cluster) startVoters(ctx context.Context, spec Spec, flags []string) error {
 	names := runbooks.Local{Members: spec.Members}.Names()
-	base, err := FreePorts(2 * len(names))
+	base, err := c.reserve(len(names))
 	if err != nil {
 		return err
 	}
@@ -172,6 +173,16 @@ func (c *Cluster) startVoters(ctx context.Context, spec Spec, flags []string) er
 	return nil
 }
 
+// reserve returns the base of the ports for some members. The ports belong to c until Stop.
+func (c *Cluster) reserve(members int) (base int, err error) {
+	block, err := reservePorts(2 * members)
+	if err != nil {
+		return 0, err
+	}
+	c.ports = append(c.ports, block)
+	return block.base, nil
+}
+
 // addMember adds a member with the two ports after base, and does not start it.
 func (c *Cluster) addMember(name string, base int) *clusterMember {
 	scheme := "http://"
@@ -189,7 +200,7 @@ func (c *Cluster) addMember(name string, base int) *clusterMember {
 func (c *Cluster) Add(ctx context.Context, name string, flags ...string) (url string, err error) {
 	c.mu.Lock()
 	defer c.mu.Unlock()
-	base, err := FreePorts(2)
+	base, err := c.reserve(1)
 	if err != nil {
 		return "", err
 	}
@@ -264,6 +275,9 @@ func (c *Cluster) Stop() {
 	defer c.mu.Unlock()
 	for _, m := range c.members {
 		_ = m.end(context.Background(), os.Kill) // Nothing is stronger than this signal.
+	}
+	for _, block := range c.ports {
+		block.release()
 	}
 	if c.root != nil {
 		_ = c.root.Close()

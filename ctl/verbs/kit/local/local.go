@@ -8,10 +8,7 @@ import (
 	"bytes"
 	"context"
 	"encoding/json"
-	"errors"
 	"fmt"
-	"math/rand/v2"
-	"net"
 	"os"
 	"os/exec"
 	"path/filepath"
@@ -42,18 +39,19 @@ func start(ctx context.Context, env []string, files []*os.File, nodes int, withi
 	if err != nil {
 		return nil, nil, err
 	}
-	base, err := FreePorts(2 * nodes)
+	ports, err := reservePorts(2 * nodes)
 	if err != nil {
 		return nil, nil, err
 	}
 	cmd := exec.Command(exe, append([]string{"dev", "--empty", "-o", "json", "--nodes", strconv.Itoa(nodes),
-		"--http-base", strconv.Itoa(base), "--grpc-base", strconv.Itoa(base + nodes)}, flags...)...)
+		"--http-base", strconv.Itoa(ports.base), "--grpc-base", strconv.Itoa(ports.base + nodes)}, flags...)...)
 	cmd.SysProcAttr = Attr()
 	cmd.Env, cmd.ExtraFiles = env, files
 	var said bytes.Buffer
 	cmd.Stderr = &said
 	out, err := cmd.StdoutPipe()
 	if err != nil {
+		ports.release()
 		return nil, nil, fmt.Errorf("make a pipe: %w", err)
 	}
 
@@ -61,6 +59,7 @@ func start(ctx context.Context, env []string, files []*os.File, nodes int, withi
 	first := make(chan api.DevReady, 1)
 	go func() { // ends with the cluster
 		defer close(ended)
+		defer ports.release()
 		runtime.LockOSThread() // the kernel ends a child with the thread that started it
 		err := cmd.Start()
 		if started <- err; err != nil {
@@ -111,27 +110,4 @@ func FindTidald() (string, error) {
 		return "", &ctl.RefusedError{Code: "no_tidald", Detail: "the command starts tidald on this machine, but that is neither beside tidalctl nor in PATH"}
 	}
 	return path, nil
-}
-
-// FreePorts returns b such that no process listens on the n ports from b+1 on. They are below those that the system
-// gives to outgoing connections.
-func FreePorts(n int) (int, error) {
-	for range 100 {
-		base := 10000 + rand.IntN(20000)
-		if portsAreFree(base+1, n) {
-			return base, nil
-		}
-	}
-	return 0, errors.New("no free ports were found for a local cluster")
-}
-
-func portsAreFree(from, n int) bool {
-	for p := from; p < from+n; p++ {
-		l, err := net.Listen("tcp", "127.0.0.1:"+strconv.Itoa(p))
-		if err != nil {
-			return false
-		}
-		_ = l.Close()
-	}
-	return true
 }
