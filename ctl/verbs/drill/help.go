@@ -48,8 +48,9 @@ Your own command is a drill with one step, which must exit with 0. Commands find
 in TIDALCTL_ENDPOINTS, and can use tidalctl. With --local, "tidalctl faults" kills, pauses
 and empties its members.
 
-A drill stops and fails when it exceeds a limit. Without one, writes may pause for 10s; the drills that
-are not one of all have no such default. Flags replace what a file says; --probe adds to it.
+A drill stops and fails when it exceeds a limit. By default, writes may pause for 10s, but for 15s in
+slow-leader and for 1m in random. The other built-in drills that are not one of all have no default
+limit. Flags replace what a file says; --probe adds to it.
 
 With probes, a drill prolongs its faults until each probe could have failed. The built-in drills that
 cut members off then do that to every other member in turn, and random kills each member once.
