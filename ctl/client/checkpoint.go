@@ -3,6 +3,7 @@ package client
 import (
 	"context"
 	"errors"
+	"slices"
 	"strings"
 	"time"
 
@@ -81,6 +82,16 @@ func (p *checkpoint) reach(ctx context.Context, position string) error {
 		p.query.Lost(err)
 	}
 	return nil // the next one contains this one
+}
+
+// pass implements Batch.Accepted for the first changes of a batch. Rows of a snapshot may have no position.
+func (p *checkpoint) pass(changes []api.Change) {
+	for _, c := range slices.Backward(changes) {
+		if c.ID != "" {
+			p.at = c.ID
+			return
+		}
+	}
 }
 
 // failing implements Batch.Failing. It also stores the progress before the failure.

@@ -52,6 +52,9 @@ type Batch struct {
 	// it after each failed attempt, with an error whose text has no secret; the next checkpoint clears it. If the result is
 	// not nil, the feed was rewound: handle should give up the batch and return that error, and Follow continues.
 	Failing func(error) error
+	// Accepted, which is nil without FeedQuery.Checkpoint, lets the checkpoint pass the first n Changes even if handle never accepts
+	// the whole batch. Their position is stored with the next call of Failing, or when Follow returns.
+	Accepted func(n int)
 }
 
 // GapError reports that lines of a feed were lost on their way.
@@ -109,6 +112,7 @@ func (c *Client) Follow(ctx context.Context, q FeedQuery, handle func(Batch) err
 			failures = 0
 			if b.Rewound, b.Epoch = stored.rewound, stored.epoch; q.Checkpoint {
 				b.Failing = func(err error) error { return stored.failing(ctx, err) }
+				b.Accepted = func(n int) { stored.pass(b.Changes[:n]) }
 			}
 			if failed = handle(b); failed == nil {
 				pause, q.After, stored.rewound = 0, b.Position, false

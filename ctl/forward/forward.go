@@ -37,6 +37,12 @@ type Target interface {
 	send(ctx context.Context, changes []api.Change) error
 }
 
+// divider is a target whose send can fail after the target has stored some of the changes.
+type divider interface {
+	// arrived returns how many of the first changes of the last send the target has stored.
+	arrived() int
+}
+
 // keeper is a target that records what it has, and has work to do between batches.
 type keeper interface {
 	// open comes before every other call, and close after them.
@@ -103,6 +109,7 @@ func (f Forwarder) run(ctx context.Context, from Follower, begun *bool) error {
 		*begun = true
 		rest := b.Changes
 		if kept != nil {
+			b.Accepted = nil // A keeper skips changes, and records its progress itself.
 			err := f.retry(ctx, b, func() (err error) {
 				if err = kept.upkeep(ctx); err == nil {
 					rest, err = kept.missing(b)
@@ -113,15 +120,35 @@ func (f Forwarder) run(ctx context.Context, from Follower, begun *bool) error {
 				return err
 			}
 		}
-		for len(rest) > 0 {
-			n := f.Target.take(rest)
-			if err := f.retry(ctx, b, func() error { return f.Target.send(ctx, rest[:n]) }); err != nil {
-				return err
-			}
-			rest = rest[n:]
-		}
-		return nil
+		return f.deliver(ctx, b, rest)
 	})
+}
+
+// deliver sends the changes of a batch. The checkpoint may pass those that have arrived, so that a change which the target
+// refuses does not make a restart repeat them.
+func (f Forwarder) deliver(ctx context.Context, b client.Batch, changes []api.Change) error {
+	accepted := b.Accepted
+	if accepted == nil {
+		accepted = func(int) {}
+	}
+
+	for done := 0; done < len(changes); {
+		n := f.Target.take(changes[done:])
+		err := f.retry(ctx, b, func() error {
+			err := f.Target.send(ctx, changes[done:done+n])
+			if d, divides := f.Target.(divider); divides && err != nil {
+				accepted(done + d.arrived())
+			}
+			return err
+		})
+		if err != nil {
+			return err
+		}
+
+		done += n
+		accepted(done)
+	}
+	return nil
 }
 
 // retry repeats a step of a batch until it succeeds, ctx ends, the feed is rewound, or the target is gone. Of several failures with

@@ -52,6 +52,7 @@ func (w *world) Follow(ctx context.Context, _ client.FeedQuery, handle func(clie
 		to := min(at+w.rand.IntN(8), len(w.changes))
 		b := span(1, at, to)
 		b.Failing = func(error) error { w.mayKill(); return nil }
+		b.Accepted = func(n int) { w.check(at + n) }
 		if err := handle(b); err != nil {
 			return err
 		}

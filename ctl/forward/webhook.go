@@ -81,6 +81,8 @@ type webhook struct {
 	failed []api.Change
 	done   int
 	next   message
+
+	search refusalSearch
 }
 
 // Webhook returns the target that posts the changes of a feed to a URL of http or https. It checks the options and reads their
@@ -142,6 +144,7 @@ func (w *webhook) take(changes []api.Change) int { return min(len(changes), w.ba
 func (w *webhook) send(ctx context.Context, changes []api.Change) error {
 	if !reflect.DeepEqual(changes, w.failed) {
 		w.done, w.next = 0, message{}
+		w.search = refusalSearch{}
 	}
 	w.failed = nil
 	for w.done < len(changes) {
@@ -153,6 +156,8 @@ func (w *webhook) send(ctx context.Context, changes []api.Change) error {
 	return nil
 }
 
+func (w *webhook) arrived() int { return w.done }
+
 // advance sends one request with the first changes of rest. It returns nil if they have arrived, or if fewer are to be tried.
 func (w *webhook) advance(ctx context.Context, rest []api.Change) (err error) {
 	if w.next.changes == 0 {
@@ -160,7 +165,7 @@ func (w *webhook) advance(ctx context.Context, rest []api.Change) (err error) {
 		if time.Now().Before(w.smallerUntil) {
 			limit = w.smaller
 		}
-		w.next, err = pack(w.feed, rest[:min(len(rest), w.batchSize)], limit)
+		w.next, err = pack(w.feed, rest[:w.search.limit(min(len(rest), w.batchSize))], limit)
 		if err != nil {
 			return err
 		}
@@ -172,12 +177,18 @@ func (w *webhook) advance(ctx context.Context, rest []api.Change) (err error) {
 	switch {
 	case err == nil:
 		w.done, w.next = w.done+m.changes, message{}
+		w.search.accepted(m.changes)
+		return nil
+	case isRefusal(err) && m.changes == 1:
+		return fmt.Errorf("%w; the feed waits at %s, which is sent alone", err, describe(rest[0]))
+	case isRefusal(err) && w.search.refused(m.changes):
+		w.next = message{}
 		return nil
 	case !hungUp && !errors.Is(err, errTooLarge):
 		return err
 	case m.changes == 1:
 		w.tooLargeHangsUp, w.smallerUntil = false, time.Time{} // dividing has not helped
-		return fmt.Errorf("%w; the feed waits at the change %s, which is sent alone and has %d bytes", err, cmp.Or(rest[0].ID, "of a snapshot"), len(m.body))
+		return fmt.Errorf("%w; the feed waits at %s, which is sent alone and has %d bytes", err, describe(rest[0]), len(m.body))
 	case hungUp && !again && !w.tooLargeHangsUp:
 		return err // a receiver that restarts does this too, and may have the request: it gets the same id once more
 	}
@@ -278,6 +289,8 @@ func verdict(host string, status int, asked time.Duration) error {
 		return fmt.Errorf("%s; redirects are not followed, so forward to the final URL", what)
 	case asked > 0:
 		return fmt.Errorf("%s and asks to wait %s", what, asked.Round(time.Second))
+	case mayConcernAChange(status):
+		return refusal(what)
 	}
 	return errors.New(what)
 }

@@ -45,7 +45,8 @@ accepts them, so it can get a change twice, but never misses one.
 
 A URL of http or https gets POST requests with CloudEvents 1.0 batches, signed as in
 Standard Webhooks with each secret in --secret-file. Only a 2xx response is delivery, and
-redirects are not followed. A request that is too large is divided. 410 Gone ends the
+redirects are not followed. A request that is too large is divided, and so is a request
+that is refused again and again, until the error can name the change. 410 Gone ends the
 command with exit code 6. Put a URL that is a secret into --url-file: other users of the
 machine can read a command line.
 

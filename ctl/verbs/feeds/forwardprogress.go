@@ -17,7 +17,7 @@ type forwardProgress struct {
 
 	offered  atomic.Bool  // the target was given changes
 	moved    atomic.Bool  // a batch was accepted that moves the checkpoint
-	accepted atomic.Int64 // changes, in whole batches
+	accepted atomic.Int64 // changes
 }
 
 // Follow implements forward.Follower.
@@ -26,10 +26,19 @@ func (p *forwardProgress) Follow(ctx context.Context, q client.FeedQuery, handle
 		if len(b.Changes) > 0 {
 			p.offered.Store(true)
 		}
+
+		before := p.accepted.Load()
+		if accepted := b.Accepted; accepted != nil {
+			b.Accepted = func(n int) {
+				p.accepted.Store(before + int64(n))
+				accepted(n)
+			}
+		}
 		if err := handle(b); err != nil {
 			return err
 		}
-		p.accepted.Add(int64(len(b.Changes)))
+
+		p.accepted.Store(before + int64(len(b.Changes)))
 		if b.Position != b.After {
 			p.moved.Store(true)
 		}
