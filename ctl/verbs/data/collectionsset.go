@@ -4,11 +4,12 @@ import (
 	"bytes"
 	"context"
 	"encoding/json"
+	"errors"
 	"fmt"
-	"maps"
 	"slices"
 	"strconv"
 	"strings"
+	"time"
 
 	"github.com/spf13/cobra"
 
@@ -17,6 +18,7 @@ import (
 	"github.com/tidaldb/tidal/ctl/verbs/kit"
 	"github.com/tidaldb/tidal/daemon/api"
 	"github.com/tidaldb/tidal/daemon/entity"
+	"github.com/tidaldb/tidal/daemon/record"
 	"github.com/tidaldb/tidal/daemon/text"
 	"github.com/tidaldb/tidal/tui/words"
 )
@@ -204,7 +206,7 @@ settings are not replaced by mistake: change them with "collections set".`,
 				return err
 			}
 			return changeCollection(cmd, f, "the collection "+args[0]+" was not created", func(c *client.Client, ctx context.Context) (none api.CollectionAnswer, source client.Source, err error) {
-				err = checkCollectionIsNew(ctx, c, args[0])
+				source, err = checkCollectionIsNew(ctx, c, args[0])
 				if err == nil {
 					_, source, err = c.PutCollection(ctx, args[0], schema)
 				}
@@ -237,22 +239,30 @@ settings are not replaced by mistake: change them with "collections set".`,
 		if err != nil {
 			return api.Check{}, err
 		}
-		return kit.Effect("the collection %s would be created with %s", name, text), checkCollectionIsNew(ctx, c, name)
+		source, err := checkCollectionIsNew(ctx, c, name)
+		if err != nil {
+			return api.Check{}, err
+		}
+		if _, _, err := record.Declaration(text); err != nil {
+			return api.Check{}, kit.Refusal(source, api.ProblemOf(err))
+		}
+		return kit.Effect("the collection %s would be created with %s", name, text), nil
 	}))
 }
 
-// checkCollectionIsNew returns an error unless the cluster has no collection with this name.
-func checkCollectionIsNew(ctx context.Context, c *client.Client, name string) error {
+// checkCollectionIsNew returns an error unless the cluster has no collection with this name. It also returns the member that has responded.
+func checkCollectionIsNew(ctx context.Context, c *client.Client, name string) (client.Source, error) {
 	_, source, err := c.CurrentCollection(ctx, name)
-	switch {
-	case client.HasCode(err, api.CodeUnknownCollection):
-		return nil
-	case err != nil:
-		return err
+	if refused, ok := errors.AsType[*client.ProblemError](err); ok && refused.Problem.Code == api.CodeUnknownCollection {
+		return client.Source{Endpoint: refused.Endpoint, Member: refused.Member}, nil
 	}
+	if err != nil {
+		return source, err
+	}
+
 	exists := api.NewProblem(api.CodeSchemaInUse, fmt.Sprintf("the collection %q exists", name))
 	exists.Try = "tidalctl collections set --help"
-	return kit.Refusal(source, exists)
+	return source, kit.Refusal(source, exists)
 }
 
 func newCollectionsSetCmd(f *kit.Factory) *cobra.Command {
@@ -297,63 +307,18 @@ on. A new weight counts for later signals. A sharded collection with signals ref
 		if err != nil {
 			return api.Check{}, err
 		}
-		does := fmt.Sprintf("the settings of the collection %s would be merged with %s", name, patch)
-		switch {
-		case !now.InUse || !patchReweighs(now, patch):
-		case now.Sharded:
-			return api.Check{}, kit.Refusal(source, api.NewProblem(api.CodeSchemaInUse, "the half-life and the weights of a sharded collection are fixed once it has signals"))
-		default:
-			does += "; earlier signals would keep their present value"
-		}
-
-		reindexes, problem := patchReindexes(now, patch)
+		reweighs, problem := tryPatch(now, patch, time.Now())
 		if problem != nil {
 			return api.Check{}, kit.Refusal(source, problem)
 		}
-		if reindexes {
+
+		does := fmt.Sprintf("the settings of the collection %s would be merged with %s", name, patch)
+		if reweighs {
+			does += "; earlier signals would keep their present value"
+		}
+		if patchReindexes(now, patch) {
 			does += "; its items would be indexed again"
 		}
 		return kit.Effect("%s", does), nil
 	}))
-}
-
-// patchReindexes reports whether a patch changes the terms of a collection. It returns the problem with which a member would refuse
-// the version of the analysis.
-func patchReindexes(now api.CollectionAnswer, patch json.RawMessage) (bool, *api.Problem) {
-	var want struct {
-		Analysis *int
-		Search   api.SearchSettings
-	}
-	want.Search = api.SearchSettings{Fields: maps.Clone(now.Search.Fields), Language: now.Search.Language, Links: now.Search.Links, Plain: now.Search.Plain}
-	_ = json.Unmarshal(patch, &want) // The member refuses values of other types.
-
-	moves := false
-	if want.Analysis != nil {
-		if _, known := text.VersionOf(*want.Analysis); !known {
-			detail := fmt.Sprintf("analysis: %d is not a whole number from 1 to %d", *want.Analysis, text.Latest.Number())
-			return false, api.NewProblem(api.CodeBadRequest, detail)
-		}
-		moves = *want.Analysis != now.Analysis
-	}
-
-	hidesMarkup := now.Analysis >= text.Version3.Number() // Earlier versions search all links and markup.
-	hidesOtherwise := want.Search.Links != now.Search.Links || want.Search.Plain != now.Search.Plain
-	readsOtherTexts := !maps.Equal(want.Search.Fields, now.Search.Fields) || hidesMarkup && hidesOtherwise
-	return moves || readsOtherTexts || want.Search.Language != now.Search.Language, nil
-}
-
-// patchReweighs reports whether a patch gives a collection another half-life, or another weight for a signal type that it has.
-func patchReweighs(now api.CollectionAnswer, patch json.RawMessage) bool {
-	var want struct {
-		HalfLife string                               `json:"half_life"`
-		Signals  map[string]struct{ Weight *float64 } `json:"signals"`
-	}
-	_ = json.Unmarshal(patch, &want) // the member refuses values of other types
-	for name, t := range want.Signals {
-		if have, ok := now.Signals[name]; ok && t.Weight != nil && *t.Weight != have.Weight {
-			return true
-		}
-	}
-	d, err := api.ParseDuration(want.HalfLife)
-	return err == nil && d.Milliseconds() != now.HalfLifeMS
 }
