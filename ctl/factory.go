@@ -306,6 +306,16 @@ func (f *Factory) forTerminal(line string) string {
 	return f.Printer().Clean(f.Commands(line))
 }
 
+// Warn prints a failure that the command overcomes without the user, such as a lost connection: what has happened, in one line.
+// With -o json it is Report, because programs get no notes.
+func (f *Factory) Warn(err error) {
+	if f.format.Name == output.JSON {
+		f.Report(err, ImpactRead)
+		return
+	}
+	f.Note("warning: " + Explain(err, ImpactRead).What)
+}
+
 // Report prints an error that does not end the command, as Run prints one that does.
 func (f *Factory) Report(err error, impact Impact) {
 	f.noteSpoken()

@@ -31,6 +31,7 @@ type eventMember struct {
 	cluster *eventCluster
 	name    string
 	url     string
+	server  *httptest.Server
 	floor   int // least number after which it has everything
 
 	mu     sync.Mutex
@@ -46,6 +47,7 @@ func newEventCluster(t *testing.T, names ...string) *eventCluster {
 		s := httptest.NewServer(m)
 		t.Cleanup(s.Close)
 		m.url = s.URL
+		m.server = s
 		c.members = append(c.members, m)
 	}
 	return c
@@ -290,6 +292,33 @@ func TestEvents_Follow(t *testing.T) {
 	cancel(errors.New("enough"))
 	if exit := <-done; exit != 1 {
 		t.Errorf("exit %d", exit)
+	}
+}
+
+// A lost connection is no error, because the command continues. Programs still get a document for it.
+func TestEvents_FollowWarnsOfALostMember(t *testing.T) {
+	t.Parallel()
+	const warning = "warning: lost the connection to "
+	for format, want := range map[string]string{"table": warning, "wide": warning, "json": `"no_endpoint"`} {
+		c := threeWithEvents(t, time.Now())
+		io, _, _ := iostreams.Test()
+		out := &awaited{ch: make(chan struct{}, 1)}
+		io.Out, io.Err, io.Notes = out, out, out
+		ctx, cancel := context.WithCancel(t.Context())
+		done := make(chan int, 1)
+		go func() {
+			done <- ctl.Run(ctx, newFactory(t, io, []string{c.members[0].url}), verbs.All, []string{"events", "--follow", "-o", format})
+		}()
+
+		// The command prints when it has the first pages of all members.
+		out.await(t, "\n")
+		_ = c.members[1].server.Config.Close()
+
+		if got := out.await(t, want); strings.Contains(got, "error:") {
+			t.Errorf("-o %s:\n%s", format, got)
+		}
+		cancel()
+		<-done
 	}
 }
 

@@ -359,8 +359,9 @@ const rememberedFacts = 1024
 
 // streams has what arrives from the members that are followed.
 type streams struct {
-	came <-chan api.Event
-	lost <-chan error // why a member cannot be followed at the moment
+	came  <-chan api.Event
+	lost  <-chan error // why a member cannot be followed at the moment
+	ended <-chan error // why a member is no longer followed
 }
 
 // follow passes the new events of all members to consume, which returns nil when its context ends.
@@ -375,12 +376,13 @@ func (o *eventsOptions) follow(
 
 	came := make(chan api.Event)
 	lost := make(chan error)
+	ended := make(chan error)
 	for i, p := range places {
 		following.Go(func() {
 			reported := false // that the member is lost; reset by its next event
-			report := func(err error) {
+			report := func(to chan<- error, what string, err error) {
 				select {
-				case lost <- ctl.Failed("the events of "+p.Member+" cannot be followed at the moment", err):
+				case to <- ctl.Failed(what, err):
 				case <-ctx.Done():
 				}
 			}
@@ -398,17 +400,17 @@ func (o *eventsOptions) follow(
 				}
 			}, func(err error) {
 				if !reported && pages[i].err == nil {
-					report(err)
+					report(lost, "lost the connection to "+p.Member+"; its events continue when it responds again", err)
 				}
 				reported = true
 			})
 			if ctx.Err() == nil {
-				report(err)
+				report(ended, "the events of "+p.Member+" are no longer followed", err)
 			}
 		})
 	}
 
-	if err := consume(ctx, streams{came: came, lost: lost}); err != nil {
+	if err := consume(ctx, streams{came: came, lost: lost, ended: ended}); err != nil {
 		return err
 	}
 	return ctl.Failed("stopped following the events", context.Cause(ctx))
@@ -425,6 +427,8 @@ func (o *eventsOptions) list(ctx context.Context, places []client.Place, shown [
 		case <-ctx.Done():
 			return nil
 		case err := <-s.lost:
+			o.f.Warn(err)
+		case err := <-s.ended:
 			o.f.Report(err, ctl.ImpactRead)
 		case e := <-s.came:
 			if e.Fact != "" {

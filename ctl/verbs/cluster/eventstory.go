@@ -196,6 +196,8 @@ func (o *eventsOptions) tell(ctx context.Context, c *client.Client, places []cli
 		case <-ctx.Done():
 			return o.printLines(n.round(time.Now(), true), places, time.Now(), false)
 		case err := <-s.lost:
+			o.f.Warn(err)
+		case err := <-s.ended:
 			o.f.Report(err, ctl.ImpactRead)
 		case e := <-s.came:
 			if e.Kind == api.EventsLost && !isRestart(e) {

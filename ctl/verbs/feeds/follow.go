@@ -86,7 +86,7 @@ func followFeed(ctx context.Context, f *kit.Factory, q client.FeedQuery) error {
 	}
 	q.Lost = func(err error) {
 		if !lost {
-			f.Report(ctl.Failed("a connection was lost; continuing on another member", err), ctl.ImpactRead)
+			f.Warn(ctl.Failed("a connection was lost; continuing on another member", err))
 		}
 		lost = true
 	}
