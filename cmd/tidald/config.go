@@ -4,11 +4,13 @@ import (
 	"cmp"
 	"fmt"
 	"os"
+	"slices"
 
 	"github.com/spf13/cobra"
 
 	"github.com/tidaldb/tidal/daemon"
 	"github.com/tidaldb/tidal/daemon/config"
+	"github.com/tidaldb/tidal/daemon/reach/loopback"
 )
 
 func newConfig() *cobra.Command {
@@ -20,8 +22,8 @@ func newConfig() *cobra.Command {
 		Short: "Say whether tidald serve would start with a topology file",
 		Long: `Say whether "tidald serve" would start with a topology file on this machine. The rules are those of serve:
 every file that FILE names is read, and the data directory and the addresses are checked. Nothing is changed,
-and the member may be running. API keys without a name, and a fraction in place of a whole number,
-cause a warning, and the exit code stays 0.
+and the member may be running. API keys without a name, a fraction in place of a whole number,
+and localhost beside other hosts cause a warning, and the exit code stays 0.
 
 With --name, the check is about that member. Without it, the settings must suit every member, and one of them
 must be able to start here. The other flags, and their twins in the environment, are those of serve.`,
@@ -72,13 +74,13 @@ func checkFile(flags config.Flags, settingsOnly bool, getenv func(string) string
 		all = append(all, c)
 	}
 	if settingsOnly {
-		return len(names), all[0].Warnings, nil
+		return len(names), settingsWarnings(all[0]), nil
 	}
 
 	// Certificates, addresses and data belong to the member on this machine: one must suit.
 	for _, c := range all {
 		if failed := daemon.Check(c); failed == nil {
-			return len(names), append(c.Warnings, daemon.Warnings(c)...), nil
+			return len(names), append(settingsWarnings(c), daemon.Warnings(c)...), nil
 		} else if err == nil {
 			err = failed
 		}
@@ -87,4 +89,13 @@ func checkFile(flags config.Flags, settingsOnly bool, getenv func(string) string
 		err = fmt.Errorf("%w\nno member of the file could start on this machine; these are the reasons for %s, and --name asks for those of another one", err, all[0].Name)
 	}
 	return 0, nil, err
+}
+
+// settingsWarnings returns the warnings that need nothing but the topology file.
+func settingsWarnings(c *config.Config) []string {
+	var peerAddrs []string
+	for _, m := range c.Members {
+		peerAddrs = append(peerAddrs, m.GRPCAddr)
+	}
+	return slices.Concat(c.Warnings, loopback.Warnings(peerAddrs))
 }

@@ -110,7 +110,7 @@ func serve(cmd *cobra.Command, flags config.Flags) error {
 	if limitErr != nil {
 		log.Warn("the memory limit of the container is unknown; if there is one, set GOMEMLIMIT to nine tenths of it", "err", limitErr)
 	}
-	for _, warning := range c.Warnings {
+	for _, warning := range settingsWarnings(c) {
 		log.Warn(warning)
 	}
 
