@@ -9,6 +9,7 @@ import (
 	"github.com/tidaldb/tidal/ctl/doctor"
 	"github.com/tidaldb/tidal/daemon/api"
 	"github.com/tidaldb/tidal/daemon/reach"
+	"github.com/tidaldb/tidal/daemon/reach/loopback"
 	"github.com/tidaldb/tidal/tui/words"
 )
 
@@ -80,6 +81,29 @@ func unpermittedCluster(s *situation) *found {
 		return nil
 	}
 	return among(s.members(joinsOnly))
+}
+
+// loopbackBesideOthers finds the voters with a loopback address for which the voters at other addresses wait, all with empty disks.
+// The value is the first such address.
+func loopbackBesideOthers(s *situation) *found {
+	onLoopback := func(_ *situation, r api.Region) bool { return loopback.Is(r.GRPCAddr) }
+	isVoter := func(_ *situation, r api.Region) bool { return r.Role == api.RoleVoter }
+	waits := func(s *situation, r api.Region) bool {
+		return r.Reachable && r.Identity != nil && (s.ClusterID == "" || r.Identity.Awaited != "")
+	}
+	others := s.voters(not(onLoopback))
+	allOthersWait := len(others) > 0 && len(s.members(isVoter, not(onLoopback), waits)) == len(others)
+	if s.Leader != nil || s.starting() || !allOthersWait {
+		return nil
+	}
+
+	// A response to another member shows that the address works. The observer responds to itself at any address.
+	unproven := func(s *situation, r api.Region) bool { return !r.Reachable || r.Name == s.Observer }
+	f := among(s.members(isVoter, onLoopback, unproven))
+	if f != nil {
+		f.value = s.row(f.members[0]).GRPCAddr
+	}
+	return f
 }
 
 // needlessLearner finds a learner that does not respond, and has the name of a voter that does. The value is its id.

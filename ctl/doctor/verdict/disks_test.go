@@ -49,3 +49,40 @@ func TestNext_NamesThePermissionThatANewClusterLacks(t *testing.T) {
 		t.Errorf("the advice is %+v", next)
 	}
 }
+
+func TestNext_NamesALoopbackAddressBesideOtherHosts(t *testing.T) {
+	t.Parallel()
+	for name, tc := range map[string]struct {
+		change func(*api.Status)
+		want   bool
+	}{
+		"seen from that member": {func(*api.Status) {}, true},
+		"seen from another machine": {func(s *api.Status) {
+			s.Observer = "b"
+			s.ClusterID = ""
+			scenes.Lose(s, "a", api.RowWrongMember, 0)
+		}, true},
+		"another member reaches it": {func(s *api.Status) { s.Observer = "b" }, false},
+		"another member is down":    {func(s *api.Status) { scenes.Lose(s, "c", api.RowWrongMember, 0) }, false},
+		"another member has data":   {func(s *api.Status) { s.Regions[1].Identity.Awaited = "" }, false},
+		"all are on loopback": {func(s *api.Status) {
+			s.Regions[1].GRPCAddr = "127.0.0.1:9602"
+			s.Regions[2].GRPCAddr = "127.0.0.1:9603"
+		}, false},
+	} {
+		s := scenes.Status([]string{"a", "b", "c"}, 0)
+		s.Observer = "a"
+		s.Leader = nil
+		scenes.Because(&s, api.HealthCritical, api.ReasonNoLeader, "", "")
+		for i, addr := range []string{"localhost:9600", "db2:9600", "db3:9600"} {
+			s.Regions[i].GRPCAddr = addr
+			s.Regions[i].Identity = &api.Identity{Declared: true, Awaited: "7f3a"}
+		}
+		s.Regions[0].Identity.Awaited = ""
+		tc.change(&s)
+
+		if next := verdict.OfStatus(s).Next; (next.Code == "loopback_address") != tc.want {
+			t.Errorf("%s: the advice is %+v", name, next)
+		}
+	}
+}

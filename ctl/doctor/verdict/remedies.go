@@ -49,6 +49,13 @@ func blockers() []Remedy {
 			find:    unpermittedCluster,
 		},
 		{
+			Code: "loopback_address", Kind: Outside, Example: "ADDRESS",
+			Symptom: "A new cluster gets no leader, and one member has a loopback address beside other hosts.",
+			Action:  "Other machines cannot reach {member} at {value}", Lead: "Set the cluster up again:",
+			Command: "tidalctl init --help",
+			find:    loopbackBesideOthers,
+		},
+		{
 			Code: "data_elsewhere", Kind: Outside, Symptom: "All members that respond have empty disks, and wait for an existing cluster.",
 			Action: "These disks are empty", Lead: "Ask a member with the data; if there is none, restore:",
 			Command: "tidalctl --endpoint URL status",
