@@ -168,6 +168,16 @@ func TestInit_WarnsOfAnAuthorityThatEndsEarly(t *testing.T) {
 	m.want(0, "the authority expires on", "init prod a --dir ~/prod --ca-file ~/own.pem --ca-key-file ~/own.key")
 }
 
+func TestInit_WarnsOfLocalhostBesideOtherHosts(t *testing.T) {
+	t.Parallel()
+	m := newMachine(t)
+	m.want(0, "addresses", "init prod localhost b c --dir ~/prod --dry-run")
+	m.want(0, "warning: the member at b:9600 cannot reach localhost:9600", "init prod localhost b c --dir ~/prod")
+
+	m.want(0, "a.bundle", "init stage a b c --dir ~/stage")
+	m.want(0, "cannot reach 127.0.0.1:9600", "bundle add d=127.0.0.1 -o json")
+}
+
 func TestInit_TakesCertificatesThatWereIssuedElsewhere(t *testing.T) {
 	t.Parallel()
 	m := newMachine(t)

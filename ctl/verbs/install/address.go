@@ -10,6 +10,9 @@ import (
 
 	"github.com/tidaldb/tidal/ctl"
 	"github.com/tidaldb/tidal/ctl/setup/bundle"
+	"github.com/tidaldb/tidal/ctl/verbs/kit"
+	"github.com/tidaldb/tidal/daemon/api"
+	"github.com/tidaldb/tidal/daemon/reach/loopback"
 )
 
 // resolveWithin bounds the lookup of the member's own host name, which only decides about a warning.
@@ -46,4 +49,17 @@ func (o *startOptions) checkAddress(ctx context.Context, l *launch) error {
 func isLocal(ip string) bool {
 	listener, err := net.Listen("tcp", net.JoinHostPort(ip, "0"))
 	return err == nil && listener.Close() == nil
+}
+
+// addressWarnings returns the reasons why members may not reach each other.
+func addressWarnings(members []bundle.Member) []string {
+	return loopback.Warnings(kit.NamesOf(members, func(m bundle.Member) string { return m.GRPCAddr }))
+}
+
+// addressChecks is addressWarnings for a dry run.
+func addressChecks(members []bundle.Member) (checks []api.Check) {
+	for _, warning := range addressWarnings(members) {
+		checks = append(checks, api.Check{Code: "addresses", OK: true, Warning: true, Detail: warning})
+	}
+	return checks
 }

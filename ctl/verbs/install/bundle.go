@@ -121,6 +121,10 @@ func printBundles(f *kit.Factory, d *setup.Dir, members []bundle.Member, compare
 		a.Uncompared = compared.uncompared()
 		a.Notes = append(a.Notes, compared.warnings...)
 	}
+	for _, warning := range addressWarnings(d.Members) {
+		f.Note("warning: " + warning)
+		a.Notes = append(a.Notes, "warning: "+warning)
+	}
 
 	t := kit.Table("member", "endpoint", "peers", "bundle")
 	var names []string

@@ -65,7 +65,7 @@ A member that has a bundle already is refused, unless --move gives it another ad
 			return nil, err
 		}
 		effect := kit.Effect("%s would be written, for %s at %s", a.dir.BundlePath(a.member.Name), a.member.Name, a.member.URL())
-		return append(a.compared.checks(a.dir), effect), nil
+		return slices.Concat(a.compared.checks(a.dir), addressChecks(a.dir.Members), []api.Check{effect}), nil
 	})
 }
 

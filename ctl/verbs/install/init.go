@@ -214,7 +214,7 @@ func (o *initOptions) preview(ctx context.Context, args []string) ([]api.Check, 
 		return nil, err
 	}
 
-	var checks []api.Check
+	checks := addressChecks(o.Members)
 	for _, warning := range draft.ClientWarnings() {
 		checks = append(checks, api.Check{Code: "clients", OK: true, Warning: true, Detail: warning})
 	}
