@@ -89,11 +89,11 @@ func contextExists(name string) error {
 }
 
 // Add appends a context that Prepare has returned, and makes it current_context if use is set. It changes the file as Use does.
-// A new file is readable only by its owner. Errors: *ConfigError.
+// A new file is readable only by its owner. Errors: *RefusedError, *ConfigError.
 func (c Contexts) Add(one ContextInfo, use bool) error {
 	entry := clusterContext{Name: one.Name, Endpoints: one.Endpoints, TokenFile: one.TokenFile, Backup: one.Backup, Protected: one.Protected}
 	entry.TLS.CAFile, entry.TLS.CertFile, entry.TLS.KeyFile = one.CAFile, one.CertFile, one.KeyFile
-	return c.edit(func(text []byte) ([]byte, error) {
+	return c.edit(func(text []byte, _ contextsFile) ([]byte, error) {
 		text, err := withContext(text, entry)
 		if err != nil || !use {
 			return text, err
@@ -102,22 +102,37 @@ func (c Contexts) Add(one ContextInfo, use bool) error {
 	})
 }
 
-// Remove removes a context, and unsets current_context if that names it. It changes the file as Use does. Errors: *ConfigError.
+// Remove removes a context, and unsets current_context if that names it. It changes the file as Use does. Errors: *NotFoundError,
+// *ConfigError.
 func (c Contexts) Remove(name string) error {
-	return c.edit(func(text []byte) ([]byte, error) {
+	return c.edit(func(text []byte, now contextsFile) ([]byte, error) {
+		if !slices.Contains(now.names(), name) {
+			return nil, noSuchContext(name, now.names())
+		}
 		text, err := withoutContext(text, name)
-		if err != nil || c.Current != name {
+		if err != nil || now.Current != name {
 			return text, err
 		}
 		return withCurrent(text, "")
 	})
 }
 
-func (c Contexts) edit(change func([]byte) ([]byte, error)) error {
-	if err := editFile(c.File, change); err != nil {
-		return &ConfigError{c.File, err}
+// edit changes the file. change gets the present text and contents, which another command may have changed since c was read.
+func (c Contexts) edit(change func(text []byte, now contextsFile) ([]byte, error)) error {
+	err := editFile(c.File, func(text []byte) ([]byte, error) {
+		var now contextsFile
+		if err := yaml.Unmarshal(text, &now); err != nil {
+			return nil, err
+		}
+		return change(text, now)
+	})
+
+	_, exists := errors.AsType[*RefusedError](err)
+	_, missing := errors.AsType[*NotFoundError](err)
+	if err == nil || exists || missing {
+		return err
 	}
-	return nil
+	return &ConfigError{c.File, err}
 }
 
 // contextsDraft is a file of contexts that is being changed. An encoder would lose its blank lines and its alignment, so a change

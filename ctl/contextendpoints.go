@@ -8,9 +8,16 @@ import (
 	"go.yaml.in/yaml/v3"
 )
 
-// SetEndpoints replaces the endpoints of a context. It changes the file as Use does. Errors: *ConfigError.
-func (c Contexts) SetEndpoints(name string, endpoints []string) error {
-	return c.edit(func(text []byte) ([]byte, error) { return withEndpoints(text, name, endpoints) })
+// ChangeEndpoints gives a context the endpoints that change returns for its present ones. It changes the file as Use does.
+// Errors: *NotFoundError, *ConfigError.
+func (c Contexts) ChangeEndpoints(name string, change func([]string) []string) error {
+	return c.edit(func(text []byte, now contextsFile) ([]byte, error) {
+		index := slices.Index(now.names(), name)
+		if index < 0 {
+			return nil, noSuchContext(name, now.names())
+		}
+		return withEndpoints(text, name, change(now.Contexts[index].Endpoints))
+	})
 }
 
 // withEndpoints returns the text of a file in which a context has other endpoints.

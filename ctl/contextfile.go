@@ -6,12 +6,15 @@ import (
 	"os"
 	"path/filepath"
 	"regexp"
+	"runtime"
 	"slices"
 	"strconv"
 	"strings"
+	"time"
 
 	"go.yaml.in/yaml/v3"
 
+	"github.com/tidaldb/tidal/ctl/filelock"
 	"github.com/tidaldb/tidal/daemon/api"
 )
 
@@ -61,7 +64,11 @@ func (c Contexts) Named(name string) (ContextInfo, error) {
 		}
 		names = append(names, one.Name)
 	}
-	return ContextInfo{}, &NotFoundError{Kind: "context", Name: name, Nearest: api.Nearest(name, names), Try: []string{"tidalctl context list", "tidalctl help contexts"}}
+	return ContextInfo{}, noSuchContext(name, names)
+}
+
+func noSuchContext(name string, names []string) error {
+	return &NotFoundError{Kind: "context", Name: name, Nearest: api.Nearest(name, names), Try: []string{"tidalctl context list", "tidalctl help contexts"}}
 }
 
 // Overriding returns the variable of the environment that takes precedence over current_context; empty: none is set.
@@ -80,7 +87,12 @@ func (c Contexts) Use(name string) error {
 	if _, err := c.Named(name); err != nil || c.Current == name {
 		return err
 	}
-	return c.edit(func(text []byte) ([]byte, error) { return withCurrent(text, name) })
+	return c.edit(func(text []byte, now contextsFile) ([]byte, error) {
+		if !slices.Contains(now.names(), name) {
+			return nil, noSuchContext(name, now.names())
+		}
+		return withCurrent(text, name)
+	})
 }
 
 const currentKey = "current_context"
@@ -141,36 +153,47 @@ func setInLine(text []byte, key *yaml.Node, flow bool, name string) []byte {
 	return []byte(strings.Join(lines, ""))
 }
 
-// readForEdit returns the file that path leads to, its contents and its mode. For a file that does not exist, it creates the directory.
-func readForEdit(path string) (target string, text []byte, mode fs.FileMode, err error) {
+// editFile replaces or creates the file that path leads to, completely or not at all. Commands that do so at once take turns, so
+// edit must base its decisions on the text that it gets.
+func editFile(path string, edit func([]byte) ([]byte, error)) error {
+	target, mode, err := fileToEdit(path)
+	if err != nil {
+		return err
+	}
+
+	return filelock.Edit(target, func() error {
+		text, err := os.ReadFile(target)
+		if err != nil && !errors.Is(err, fs.ErrNotExist) {
+			return err
+		}
+		text, err = edit(text)
+		if err != nil {
+			return err
+		}
+		return replaceFile(target, text, mode)
+	})
+}
+
+// fileToEdit returns the file that path leads to, and its mode. For a file that does not exist, it creates the directory.
+func fileToEdit(path string) (target string, mode fs.FileMode, err error) {
 	if _, err := os.Lstat(path); errors.Is(err, fs.ErrNotExist) {
-		return path, nil, 0o600, os.MkdirAll(filepath.Dir(path), 0o700)
+		return path, 0o600, os.MkdirAll(filepath.Dir(path), 0o700)
 	}
 	target, err = filepath.EvalSymlinks(path)
 	if err != nil {
-		return "", nil, 0, err
+		return "", 0, err
 	}
 	info, err := os.Stat(target)
 	if err != nil {
-		return "", nil, 0, err
+		return "", 0, err
 	}
 	if !info.Mode().IsRegular() { // such as /dev/null, which a rename would replace
-		return "", nil, 0, errors.New("is not a regular file")
+		return "", 0, errors.New("is not a regular file")
 	}
-	text, err = os.ReadFile(target)
-	return target, text, info.Mode().Perm(), err
+	return target, info.Mode().Perm(), nil
 }
 
-// editFile replaces or creates the file that path leads to, completely or not at all.
-func editFile(path string, edit func([]byte) ([]byte, error)) error {
-	path, text, mode, err := readForEdit(path)
-	if err != nil {
-		return err
-	}
-	text, err = edit(text)
-	if err != nil {
-		return err
-	}
+func replaceFile(path string, text []byte, mode fs.FileMode) error {
 	tmp, err := os.CreateTemp(filepath.Dir(path), filepath.Base(path)+".*.tmp")
 	if err != nil {
 		return err
@@ -180,5 +203,14 @@ func editFile(path string, edit func([]byte) ([]byte, error)) error {
 	if err := errors.Join(err, tmp.Chmod(mode), tmp.Sync(), tmp.Close()); err != nil {
 		return err
 	}
-	return os.Rename(tmp.Name(), path)
+
+	// Windows refuses to replace a file while another command reads it, and readers take no lock.
+	deadline := time.Now().Add(time.Second)
+	for {
+		err := os.Rename(tmp.Name(), path)
+		if err == nil || runtime.GOOS != "windows" || time.Now().After(deadline) {
+			return err
+		}
+		time.Sleep(10 * time.Millisecond)
+	}
 }

@@ -1,4 +1,4 @@
-// Package filelock keeps two processes of tidalctl from working in the same directory.
+// Package filelock keeps two processes of tidalctl from working in the same directory, or from changing the same file.
 //
-// Callers: packages forward and rotation.
+// Callers: packages ctl, forward, past and setup, and the children of setup.
 package filelock

@@ -1,7 +1,6 @@
 package setup
 
 import (
-	"context"
 	"errors"
 	"fmt"
 	"io"
@@ -12,7 +11,6 @@ import (
 	"slices"
 	"time"
 
-	"github.com/tidaldb/tidal/ctl/client"
 	"github.com/tidaldb/tidal/ctl/filelock"
 	"github.com/tidaldb/tidal/ctl/setup/bundle"
 	"github.com/tidaldb/tidal/ctl/setup/credential"
@@ -108,24 +106,12 @@ func (d *Dir) deleteLeftovers() (err error) {
 
 // lock takes writeLock, and fails if another command has written bundles since Open, whose changes d would undo.
 func (d *Dir) lock() (io.Closer, error) {
-	const (
-		attempts = 100
-		pause    = 50 * time.Millisecond
-	)
 	file, err := os.OpenFile(d.File(writeLock), os.O_CREATE|os.O_RDWR, 0o600)
 	if err != nil {
 		return nil, err
 	}
 
-	locked, err := filelock.Try(file)
-	for range attempts {
-		if locked || err != nil {
-			break
-		}
-		_ = client.Sleep(context.Background(), pause) // That context does not end.
-		locked, err = filelock.Try(file)
-	}
-
+	locked, err := filelock.Wait(file, 5*time.Second)
 	stored, unreadable := openState(d.Path)
 	if overtaken := unreadable == nil && stored.Serial > d.Serial; err == nil && (!locked || overtaken) {
 		err = fmt.Errorf("another command has written bundles in %s meanwhile; repeat this one", d.Path)
@@ -134,6 +120,15 @@ func (d *Dir) lock() (io.Closer, error) {
 		return nil, errors.Join(err, file.Close())
 	}
 	return file, nil
+}
+
+// whileLocked calls write, which saves the state of d, under the conditions of lock.
+func (d *Dir) whileLocked(write func() error) error {
+	lock, err := d.lock()
+	if err != nil {
+		return err
+	}
+	return errors.Join(write(), lock.Close())
 }
 
 // Shared returns the part of the next bundles that is the same for all members.

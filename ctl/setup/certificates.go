@@ -43,13 +43,15 @@ func (d *Dir) SetAuthority(a *Authority) error {
 		return err
 	}
 
-	if a.keyPath != "" && filepath.Dir(keyPath) != d.Path {
-		d.OwnKey = keyPath
-		return errors.Join(d.Write(AuthorityCert, EncodeCertificates(a.Chain...)), d.Save(), removeIfExists(d.File(AuthorityKey)))
-	}
+	return d.whileLocked(func() error {
+		if a.keyPath != "" && filepath.Dir(keyPath) != d.Path {
+			d.OwnKey = keyPath
+			return errors.Join(d.Write(AuthorityCert, EncodeCertificates(a.Chain...)), d.Save(), removeIfExists(d.File(AuthorityKey)))
+		}
 
-	d.OwnKey = ""
-	return errors.Join(d.WriteAuthority(a, AuthorityCert, AuthorityKey), d.Save())
+		d.OwnKey = ""
+		return errors.Join(d.WriteAuthority(a, AuthorityCert, AuthorityKey), d.Save())
+	})
 }
 
 // WriteAuthority stores the chain and the key of a in two files of the directory, from which LoadAuthority can read them.
@@ -88,11 +90,13 @@ func (d *Dir) StoredAuthority() *StoredAuthority {
 
 // RestoreAuthority makes a the authority that signs again. After an error, it must be called again.
 func (d *Dir) RestoreAuthority(a *StoredAuthority) error {
-	d.OwnKey = a.OwnKey
-	if a.OwnKey != "" {
-		return errors.Join(d.Write(AuthorityCert, a.Chain), d.Save(), d.Delete(AuthorityKey))
-	}
-	return errors.Join(d.Write(AuthorityKey, a.Key), d.Write(AuthorityCert, a.Chain), d.Save())
+	return d.whileLocked(func() error {
+		d.OwnKey = a.OwnKey
+		if a.OwnKey != "" {
+			return errors.Join(d.Write(AuthorityCert, a.Chain), d.Save(), d.Delete(AuthorityKey))
+		}
+		return errors.Join(d.Write(AuthorityKey, a.Key), d.Write(AuthorityCert, a.Chain), d.Save())
+	})
 }
 
 // PutCertificate replaces the chain and the private key of a member. Publish stores them.

@@ -40,8 +40,10 @@ func (d *Dir) CheckCertificates(trusted []byte, now time.Time) error {
 
 // RemoveAuthority deletes the authority that signs, so that certificates must be issued elsewhere. A key outside the directory stays.
 func (d *Dir) RemoveAuthority() error {
-	d.OwnKey = ""
-	return errors.Join(d.Delete(AuthorityCert), d.Delete(AuthorityKey), d.Save())
+	return d.whileLocked(func() error {
+		d.OwnKey = ""
+		return errors.Join(d.Delete(AuthorityCert), d.Delete(AuthorityKey), d.Save())
+	})
 }
 
 // Names returns the names for which the certificates of all members are valid, beside their own.

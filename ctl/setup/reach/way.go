@@ -15,6 +15,7 @@ import (
 	"regexp"
 	"strings"
 
+	"github.com/tidaldb/tidal/ctl/filelock"
 	"github.com/tidaldb/tidal/ctl/setup"
 	"github.com/tidaldb/tidal/ctl/setup/bundle"
 )
@@ -73,7 +74,20 @@ func Load(d *setup.Dir) (Ways, error) {
 	return w, err
 }
 
-// Save stores the ways in a directory.
+// Update stores the ways that change returns, and returns them too. Commands that do so at once take turns, so change must Load
+// the ways itself.
+func Update(d *setup.Dir, change func() (Ways, error)) (w Ways, err error) {
+	err = filelock.Edit(d.File(File), func() error {
+		w, err = change()
+		if err != nil {
+			return err
+		}
+		return w.Save(d)
+	})
+	return w, err
+}
+
+// Save stores the ways in a directory, whichever ways it had.
 func (w Ways) Save(d *setup.Dir) error {
 	w.Version = fileVersion
 	text, err := json.MarshalIndent(w, "", "  ")

@@ -64,7 +64,7 @@ change keys and settings, but can neither renew certificates nor add members.`,
 	kit.FlagFiles(cmd, "dir", "ca-file", "ca-key-file")
 
 	return f.WithPreview(cmd, func(ctx context.Context, args []string) ([]api.Check, error) {
-		if _, err := o.fetch(ctx, args[0], args[1:], "--dry-run"); err != nil {
+		if _, _, err := o.fetch(ctx, args[0], args[1:], "--dry-run"); err != nil {
 			return nil, err
 		}
 		return []api.Check{kit.Effect("the directory and the context %s would get the files of a host", args[0])}, nil
@@ -72,7 +72,7 @@ change keys and settings, but can neither renew certificates nor add members.`,
 }
 
 func (o *fetchOptions) run(ctx context.Context, name string, hosts []string) error {
-	runner, err := o.fetch(ctx, name, hosts)
+	runner, members, err := o.fetch(ctx, name, hosts)
 	if err != nil {
 		return err
 	}
@@ -83,22 +83,25 @@ func (o *fetchOptions) run(ctx context.Context, name string, hosts []string) err
 	if err != nil {
 		return err
 	}
-	if err := runner.Ways.Save(d); err != nil {
+
+	// Another command may have changed the ways while the files were fetched.
+	if _, err := reach.Update(d, func() (reach.Ways, error) { return o.waysOf(name, members), nil }); err != nil {
 		return kit.Halfway(notStored, err, "the directory is written; the command can be repeated")
 	}
 	return list(ctx, o.f, d, f.JobOptions(runner, true))
 }
 
-// fetch gives the files of a host to "tidalctl init --from", and returns the runner that has reached it.
-func (o *fetchOptions) fetch(ctx context.Context, name string, hosts []string, flags ...string) (*reach.Runner, error) {
+// fetch gives the files of a host to "tidalctl init --from", and returns the runner that has reached it, and the
+// members that hosts names.
+func (o *fetchOptions) fetch(ctx context.Context, name string, hosts []string, flags ...string) (*reach.Runner, []bundle.Member, error) {
 	if err := errors.Join(bundle.CheckName("cluster", name), o.Check()); err != nil {
-		return nil, kit.BadArgument(err.Error())
+		return nil, nil, kit.BadArgument(err.Error())
 	}
 	var members []bundle.Member
 	for _, host := range hosts {
 		m, err := bundle.ParseMember(host)
 		if err != nil {
-			return nil, kit.BadArgument(err.Error() + "; a user goes into --via")
+			return nil, nil, kit.BadArgument(err.Error() + "; a user goes into --via")
 		}
 		members = append(members, m)
 	}
@@ -106,12 +109,12 @@ func (o *fetchOptions) fetch(ctx context.Context, name string, hosts []string, f
 	runner := o.f.HostsBy(o.waysOf(name, members))
 	archive, err := firstArchive(ctx, runner, members)
 	if err != nil {
-		return nil, err
+		return nil, nil, err
 	}
 
 	archive, err = job.Latest(ctx, runner, archive)
 	if err != nil {
-		return nil, err
+		return nil, nil, err
 	}
 
 	streams := *o.f.IO
@@ -120,7 +123,7 @@ func (o *fetchOptions) fetch(ctx context.Context, name string, hosts []string, f
 	streams.Out = io.Discard
 	root := ctl.NewRoot(o.f.Fork(&streams), o.f.Tree)
 	root.SetArgs(append([]string{"init", name, "--from=-", "--dir=" + o.Path, "--ca-file=" + o.CAFile, "--ca-key-file=" + o.CAKeyFile}, flags...))
-	return runner, root.ExecuteContext(ctx)
+	return runner, members, root.ExecuteContext(ctx)
 }
 
 // waysOf returns the ways of the flags. A directory that exists keeps those that the flags do not replace.

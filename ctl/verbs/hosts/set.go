@@ -53,10 +53,11 @@ The way is stored in the directory of init, and is in no bundle: each operator h
 		Args:              cobra.MaximumNArgs(1),
 		ValidArgsFunction: offerMembers(f).First,
 		RunE: func(cmd *cobra.Command, args []string) error {
-			d, ways, err := o.plan(args)
-			if err == nil {
-				err = ways.Save(d)
+			d, err := o.openDir()
+			if err != nil {
+				return ctl.Failed(notStored, err)
 			}
+			ways, err := reach.Update(d, func() (reach.Ways, error) { return o.plan(d, args) })
 			if err != nil {
 				return ctl.Failed(notStored, err)
 			}
@@ -69,7 +70,11 @@ The way is stored in the directory of init, and is in no bundle: each operator h
 	cmd.Flags().BoolVar(&o.Reset, "reset", false, "remove the exception for MEMBER or, without one, return to the default way")
 
 	return f.WithPreview(cmd, func(_ context.Context, args []string) ([]api.Check, error) {
-		d, ways, err := o.plan(args)
+		d, err := o.openDir()
+		if err != nil {
+			return nil, err
+		}
+		ways, err := o.plan(d, args)
 		if err != nil {
 			return nil, err
 		}
@@ -86,44 +91,44 @@ The way is stored in the directory of init, and is in no bundle: each operator h
 	})
 }
 
-// plan returns the ways with the change of the command line.
-func (o *setOptions) plan(args []string) (*setup.Dir, reach.Ways, error) {
+// openDir checks the flags, and opens the directory of init.
+func (o *setOptions) openDir() (*setup.Dir, error) {
 	if given := (o.Way != reach.Way{}); given == o.Reset {
-		return nil, reach.Ways{}, kit.BadArgument("name the way with --via or --host-dir, or else pass --reset", "tidalctl hosts set --via '"+reach.DefaultVia+"'")
+		return nil, kit.BadArgument("name the way with --via or --host-dir, or else pass --reset", "tidalctl hosts set --via '"+reach.DefaultVia+"'")
 	}
 	if err := o.Check(); err != nil {
-		return nil, reach.Ways{}, kit.BadArgument(err.Error())
+		return nil, kit.BadArgument(err.Error())
 	}
+	return o.f.SetupDir("")
+}
 
-	d, err := o.f.SetupDir("")
-	if err != nil {
-		return nil, reach.Ways{}, err
-	}
+// plan returns the ways of a directory with the change of the command line.
+func (o *setOptions) plan(d *setup.Dir, args []string) (reach.Ways, error) {
 	hosts, err := o.f.Hosts(d)
 	if err != nil {
-		return nil, reach.Ways{}, err
+		return reach.Ways{}, err
 	}
 	ways := hosts.Ways
 
 	if len(args) == 0 {
 		ways.Way = o.appliedTo(ways.Way)
-		return d, ways, checkShared(ways.Way, len(d.Members))
+		return ways, checkShared(ways.Way, len(d.Members))
 	}
 
 	name := args[0]
 	if _, excepted := ways.Members[name]; excepted && o.Reset {
 		delete(ways.Members, name)
-		return d, ways, nil
+		return ways, nil
 	}
 	if _, err := memberNamed(d, name); err != nil || o.Reset {
-		return d, ways, err
+		return ways, err
 	}
 
 	if ways.Members == nil {
 		ways.Members = map[string]reach.Way{}
 	}
 	ways.Members[name] = o.appliedTo(ways.Members[name])
-	return d, ways, nil
+	return ways, nil
 }
 
 func (o *setOptions) appliedTo(former reach.Way) reach.Way {

@@ -1,11 +1,8 @@
 package install
 
 import (
-	"errors"
-	"fmt"
 	"os"
 	"path/filepath"
-	"slices"
 	"strings"
 
 	"github.com/spf13/cobra"
@@ -61,28 +58,6 @@ func unusable(d *setup.Dir, err error) error {
 // badFile is the error of a file that cannot be used. The usual advice for such an error is about the variables of tidalctl.
 func badFile(what, where string, err error, try string) error {
 	return &ctl.ActionError{What: what, Err: &ctl.ConfigError{Where: where, Err: err}, Try: []string{try}}
-}
-
-// updateContexts takes one endpoint out of the contexts that use d, and puts another one in, so that they still reach the cluster
-// when all of its first members have left. Either may be empty. The bundles are written by then, so a failure is only noted.
-func updateContexts(f *kit.Factory, d *setup.Dir, removed, added string) {
-	contexts, err := f.Contexts()
-	for _, c := range contexts.Contexts {
-		if c.CAFile != d.File(bundle.Authorities) {
-			continue
-		}
-
-		endpoints := slices.DeleteFunc(slices.Clone(c.Endpoints), func(e string) bool { return e == removed })
-		if added != "" && !slices.Contains(endpoints, added) {
-			endpoints = append(endpoints, added)
-		}
-		if len(endpoints) > 0 && !slices.Equal(endpoints, c.Endpoints) {
-			err = errors.Join(err, contexts.SetEndpoints(c.Name, endpoints))
-		}
-	}
-	if err != nil {
-		f.Note(fmt.Sprintf("the endpoints of the context were not updated: %v", err))
-	}
 }
 
 // bundlesAnswer lists bundles in the directory of a cluster.

@@ -145,7 +145,7 @@ func (o *addOptions) run(ctx context.Context, host string) error {
 	if err := d.Publish(); err != nil {
 		return ctl.Failed(notWritten, err)
 	}
-	updateContexts(o.f, d, a.formerURL, a.member.URL())
+	o.f.UpdateContexts(d, []string{a.formerURL}, []string{a.member.URL()})
 
 	if err := printBundles(o.f, d, []bundle.Member{a.member}, a.compared); err != nil {
 		return err

@@ -99,7 +99,7 @@ func (o *removeOptions) run(ctx context.Context, name string) error {
 		return ctl.Failed(notRemoved, err)
 	}
 
-	updateContexts(o.f, r.dir, r.member.URL(), "")
+	o.f.UpdateContexts(r.dir, []string{r.member.URL()}, nil)
 	o.f.Note("removed the bundle of " + name + "; these remain:")
 	return printBundles(o.f, r.dir, r.dir.Members, r.compared)
 }

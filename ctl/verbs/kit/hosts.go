@@ -137,23 +137,32 @@ func (f *Factory) FollowDir(d *setup.Dir, former []bundle.Member) {
 	before := NamesOf(former, bundle.Member.URL)
 	after := NamesOf(d.Members, bundle.Member.URL)
 
-	contexts, err := f.Contexts()
-	for _, c := range contexts.Contexts {
-		if c.CAFile != d.File(bundle.Authorities) {
-			continue
-		}
+	left := slices.DeleteFunc(slices.Clone(before), func(url string) bool { return slices.Contains(after, url) })
+	joined := slices.DeleteFunc(after, func(url string) bool { return slices.Contains(before, url) })
+	f.UpdateContexts(d, left, joined)
+}
 
-		hasLeft := func(endpoint string) bool {
-			return slices.Contains(before, endpoint) && !slices.Contains(after, endpoint)
-		}
-		endpoints := slices.DeleteFunc(slices.Clone(c.Endpoints), hasLeft)
-		for _, endpoint := range after {
-			if !slices.Contains(before, endpoint) && !slices.Contains(endpoints, endpoint) {
-				endpoints = append(endpoints, endpoint)
+// UpdateContexts takes some endpoints out of the contexts that use d, and puts others in. A context never loses all its endpoints.
+// A failure is only noted.
+func (f *Factory) UpdateContexts(d *setup.Dir, removed, added []string) {
+	update := func(former []string) []string {
+		endpoints := slices.DeleteFunc(slices.Clone(former), func(url string) bool { return slices.Contains(removed, url) })
+		for _, url := range added {
+			if !slices.Contains(endpoints, url) {
+				endpoints = append(endpoints, url)
 			}
 		}
-		if len(endpoints) > 0 && !slices.Equal(endpoints, c.Endpoints) {
-			err = errors.Join(err, contexts.SetEndpoints(c.Name, endpoints))
+		if len(endpoints) == 0 {
+			return former
+		}
+		return endpoints
+	}
+
+	contexts, err := f.Contexts()
+	for _, c := range contexts.Contexts {
+		usesDir := c.CAFile == d.File(bundle.Authorities)
+		if usesDir && !slices.Equal(update(c.Endpoints), c.Endpoints) {
+			err = errors.Join(err, contexts.ChangeEndpoints(c.Name, update))
 		}
 	}
 	if err != nil {
