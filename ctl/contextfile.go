@@ -1,6 +1,7 @@
 package ctl
 
 import (
+	"context"
 	"errors"
 	"io/fs"
 	"os"
@@ -14,6 +15,7 @@ import (
 
 	"go.yaml.in/yaml/v3"
 
+	"github.com/tidaldb/tidal/ctl/client"
 	"github.com/tidaldb/tidal/ctl/filelock"
 	"github.com/tidaldb/tidal/daemon/api"
 )
@@ -211,6 +213,6 @@ func replaceFile(path string, text []byte, mode fs.FileMode) error {
 		if err == nil || runtime.GOOS != "windows" || time.Now().After(deadline) {
 			return err
 		}
-		time.Sleep(10 * time.Millisecond)
+		_ = client.Sleep(context.Background(), 10*time.Millisecond) // That context does not end.
 	}
 }

@@ -16,12 +16,15 @@ const (
 // Wait is Try, but returns false only after other processes have had the lock for some time.
 func Wait(file *os.File, within time.Duration) (bool, error) {
 	deadline := time.Now().Add(within)
+	tries := time.NewTicker(tryEvery)
+	defer tries.Stop()
+
 	for {
 		locked, err := Try(file)
 		if locked || err != nil || time.Now().After(deadline) {
 			return locked, err
 		}
-		time.Sleep(tryEvery)
+		<-tries.C
 	}
 }
 
