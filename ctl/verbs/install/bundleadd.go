@@ -65,7 +65,7 @@ A member that has a bundle already is refused, unless --move gives it another ad
 			return nil, err
 		}
 		effect := kit.Effect("%s would be written, for %s at %s", a.dir.BundlePath(a.member.Name), a.member.Name, a.member.URL())
-		return append(a.compared.checks(a.dir), effect), nil
+		return slices.Concat(a.compared.checks(a.dir), addressChecks(a.dir.Members), []api.Check{effect}), nil
 	})
 }
 
@@ -145,7 +145,7 @@ func (o *addOptions) run(ctx context.Context, host string) error {
 	if err := d.Publish(); err != nil {
 		return ctl.Failed(notWritten, err)
 	}
-	updateContexts(o.f, d, a.formerURL, a.member.URL())
+	o.f.UpdateContexts(d, []string{a.formerURL}, []string{a.member.URL()})
 
 	if err := printBundles(o.f, d, []bundle.Member{a.member}, a.compared); err != nil {
 		return err
