@@ -1,11 +1,9 @@
 package importer
 
 import (
-	"bytes"
 	"errors"
 	"io"
 	"iter"
-	"regexp"
 	"strings"
 	"time"
 
@@ -204,31 +202,4 @@ func (f *File) Signals(types Types) iter.Seq2[client.Signal, error] {
 			}
 		}
 	}
-}
-
-// listCell matches a cell such as Drama|Crime, and a list of JSON, Python or PostgreSQL. A bar between spaces is usual in titles.
-var listCell = regexp.MustCompile(`[^\s|]\|[^\s|]|^\[\s*(["'].*["']|[-\d][-\d.,\s]*,[-\d.,\s]*)\s*\]$|^\{(?:[^{}:]*,[^{}:]*|"[^"]*")\}$`)
-
-// LikelyLists returns the attributes that stay text although one of these rows has a list in them, or most have a bar.
-func (f *File) LikelyLists(rows []table.Row) (columns []string) {
-	if f.Kind != Items {
-		return nil
-	}
-	bars, lists := map[string]int{}, map[string]bool{}
-	for _, row := range rows {
-		for _, field := range row.Fields {
-			if field.JSON[0] == '"' {
-				if bytes.ContainsRune(field.Text, '|') {
-					bars[field.Name]++
-				}
-				lists[field.Name] = lists[field.Name] || listCell.Match(field.Text)
-			}
-		}
-	}
-	for _, c := range f.Form().Columns {
-		if c.Name != f.Columns[ID] && (lists[c.Name] || 2*bars[c.Name] > len(rows)) {
-			columns = append(columns, c.Name)
-		}
-	}
-	return columns
 }

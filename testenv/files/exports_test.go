@@ -3,12 +3,16 @@
 package files
 
 import (
+	"encoding/csv"
 	"fmt"
+	"net/url"
 	"os"
 	"os/exec"
 	"path/filepath"
+	"slices"
 	"strings"
 	"testing"
+	"time"
 
 	"github.com/tidaldb/tidal/testenv/postgres"
 )
@@ -19,7 +23,7 @@ type export struct {
 	flags []string
 }
 
-func checkExports(t *testing.T, table []product, exports map[string]export) {
+func checkExports(t *testing.T, table []product, exports map[string]export) *member {
 	m := newMember(t, thisVersion(t))
 	for name, e := range exports {
 		t.Run(name, func(t *testing.T) {
@@ -27,6 +31,7 @@ func checkExports(t *testing.T, table []product, exports map[string]export) {
 			m.checkAgainst(t, name, table)
 		})
 	}
+	return m
 }
 
 func output(t *testing.T, input, name string, args ...string) string {
@@ -69,6 +74,10 @@ func TestSoak_ExportsOfPostgreSQL(t *testing.T) {
 			CASE WHEN colours IS NOT NULL THEN ARRAY(SELECT jsonb_array_elements_text(colours)) END AS colours FROM products;`)
 
 	list := []string{"--list", "colours"}
+	styled := func(style, zone string, flags ...string) export {
+		file := psql(zone, "SET DateStyle = '"+style+"'; TABLE arrays", "--csv")
+		return export{file, slices.Concat(list, []string{"--notation", "times"}, flags)}
+	}
 	const local = "SELECT id, brand, price::money, added::timestamp, coalesce(colours, 'null') AS colours FROM products"
 	checkExports(t, table, map[string]export{
 		"csv-utc":     {psql("UTC", "COPY (TABLE arrays) TO STDOUT CSV HEADER"), list},
@@ -79,6 +88,12 @@ func TestSoak_ExportsOfPostgreSQL(t *testing.T) {
 		"local-time":  {psql("Asia/Tokyo", local, "--csv"), append([]string{"--time-zone", "Asia/Tokyo"}, list...)},
 		"json-rows":   {psql("America/Los_Angeles", "SELECT row_to_json(a) FROM arrays a", "-At"), nil},
 		"json-array":  {psql("UTC", "SELECT json_agg(p) FROM products p", "-At"), nil},
+
+		"german":       styled("German", "Europe/Berlin"),
+		"sql-mdy":      styled("SQL, MDY", "America/Chicago", "--time-zone", "America/Chicago", "--date-order", "mdy"),
+		"sql-dmy":      styled("SQL, DMY", "Asia/Shanghai", "--time-zone", "Asia/Shanghai", "--date-order", "dmy"),
+		"postgres-mdy": styled("Postgres, MDY", "America/New_York"),
+		"postgres-dmy": styled("Postgres, DMY", "Asia/Kolkata", "--time-zone", "Asia/Kolkata"),
 	})
 }
 
@@ -111,17 +126,58 @@ func TestSoak_ExportsOfMariaDB(t *testing.T) {
 	flags := []string{"--list", "colours", "--escape", "backslash"}
 	headless := append([]string{"--header", "id,brand,price,added,colours"}, flags...)
 	const zeroDates = "SELECT id, brand, price, coalesce(added, '0000-00-00 00:00:00') AS added, colours FROM products"
+	const nullTexts = "SELECT *, IF(id = 'p001', 'last one', NULL) AS remark FROM products"
 	const objects = "SELECT JSON_OBJECT('id', id, 'brand', brand, 'price', price, 'added', added, 'colours', colours) FROM products"
-	checkExports(t, table, map[string]export{
+	m := checkExports(t, table, map[string]export{
 		"batch":       {query("SELECT * FROM products"), flags},
 		"zero-dates":  {query(zeroDates), flags},
 		"outfile":     {outfile("tabs", ""), headless},
 		"outfile-csv": {outfile("commas", `FIELDS TERMINATED BY ',' OPTIONALLY ENCLOSED BY '"'`), headless},
 		"json":        {query(objects, "--raw", "--skip-column-names"), nil},
 	})
+
+	m.load(t, "items", "remarks", query(nullTexts), append(flags, "--notation", "null")...)
+	m.expect(t, "remarks", url.Values{"filter": {"remark:*"}}, table[1:2])
 }
 
 func TestSoak_ExportsOfMongoDB(t *testing.T) {
 	table := drawTable()
-	checkExports(t, table, map[string]export{"relaxed": {extendedJSON(table, false), nil}, "canonical": {extendedJSON(table, true), nil}})
+	cells := func(p product) []string {
+		return []string{"ObjectId(" + p.id + ")", `NumberDecimal("` + p.price() + `")`, `ISODate("` + p.added.Format(time.RFC3339Nano) + `")`, toJSON(p.colours)}
+	}
+	checkExports(t, table, map[string]export{
+		"relaxed":   {extendedJSON(table, false), nil},
+		"canonical": {extendedJSON(table, true), nil},
+		"csv":       {notatedCSV(t, table, cells), []string{"--notation", "mongodb", "--list", "colours"}},
+	})
+}
+
+func TestSoak_ExportsForSpreadsheets(t *testing.T) {
+	table := drawTable()
+	marked := func(before, after string) export {
+		file := notatedCSV(t, table, func(p product) []string {
+			return []string{before + p.id + after, p.price(), p.added.Format(time.RFC3339Nano), strings.Join(p.colours, "; ")}
+		})
+		return export{file, []string{"--notation", "spreadsheet", "--list", "colours", "--list-separator", ";"}}
+	}
+	checkExports(t, table, map[string]export{"apostrophes": marked("'", ""), "formulas": marked(`="`, `"`)})
+}
+
+// notatedCSV writes a table whose id, price, time and colours are those that cells returns. NULL is an empty cell.
+func notatedCSV(t *testing.T, table []product, cells func(product) []string) string {
+	rows := [][]string{{"id", "price", "added", "colours", "brand"}}
+	for _, p := range table {
+		row := append(cells(p), p.brand)
+		if p.cents == 0 {
+			row[1] = ""
+		}
+		if p.added.IsZero() {
+			row[2] = ""
+		}
+		rows = append(rows, row)
+	}
+
+	var file strings.Builder
+	must(t, csv.NewWriter(&file).WriteAll(rows))
+	return file.String()
 }

@@ -178,8 +178,10 @@ func (d *delimited) next() (record, error) {
 			return record{}, refuse(rec.line, rec.raw, problem)
 		}
 		rec.cells = rec.cells[:min(len(rec.cells), len(d.columns))]
+		hasBareCell := slices.ContainsFunc(rec.cells, func(c cell) bool { return !c.quoted && c.filled() })
 		for i := range rec.cells {
 			rec.cells[i].column = d.columns[i]
+			rec.cells[i].literal = rec.cells[i].quoted && hasBareCell
 		}
 		return rec, nil
 	}

@@ -22,6 +22,8 @@ type column struct {
 	order   string // The order of dates, or empty while it is unknown.
 	seen    evidence
 
+	sightings map[string]sighting // By the name of the notation.
+
 	kept      bool   // The type is that of earlier values.
 	inherited string // The flag and the value that the column has from earlier files, if any.
 
@@ -57,6 +59,7 @@ func (e example) String() string {
 type evidence struct {
 	values       int // Cells that are neither empty nor a placeholder. The other counts are among them.
 	placeholders int
+	objects      int  // Cells that a notation has made objects or arrays.
 	words        bool // A placeholder may be meant as a word: NA is also North America.
 	booleans     int
 	numbers      int // Quantities under either mark.
@@ -99,6 +102,9 @@ func (e *evidence) add(line int, c *cell, opts *Options) {
 		return
 	}
 	e.values++
+	if c.typed && isContainer(text) {
+		e.objects++
+	}
 	e.addQuoting(line, c)
 	if !c.isJSON() && e.bracketed.line == 0 && isUnknownArray(text) {
 		e.bracketed.keep(line, text)
@@ -257,6 +263,8 @@ func (e *evidence) infer(name string, mark byte) Type {
 		return Text
 	case n == 0:
 		return Empty
+	case e.objects == n:
+		return Any
 	case e.otherCurrency.line > 0, e.code.areCodes(name):
 	case e.point == n && mark != ',', e.comma == n && mark != '.':
 		return Number
@@ -339,7 +347,7 @@ func (r *Reader) ambiguity(c *column) error {
 	if err == nil {
 		return nil
 	}
-	return fmt.Errorf("line %d: %s", at.line, c.explain([]byte(at.text), err))
+	return fmt.Errorf("line %d: %s", at.line, r.explain(cell{column: c, text: []byte(at.text)}, err))
 }
 
 // explain words the failure of a cell.
@@ -365,7 +373,7 @@ func (c *column) notes(opts *Options) []string {
 	if c.inherited != "" && (c.Type == Number || c.Type == Time || c.Type == Date) {
 		add("Column %q is read with %s, like earlier files.", c.Name, c.inherited)
 	}
-	if c.Type == List && e.bracketed.line > 0 {
+	if c.Type == List && e.bracketed.line > 0 && e.bracketed != c.sightings["arrays"].undecoded {
 		add("Column %q has cells such as %s, which are no arrays of JSON, Python or PostgreSQL, so their brackets are kept as text.", c.Name, e.bracketed)
 	}
 	if c.hasLocalTimes() && opts.zoneGiven && opts.keepsLocalTimes() {

@@ -41,6 +41,8 @@ type Options struct {
 
 	// Unguard (--unguard) removes the apostrophe that protects a cell such as '=1+1 from being run as a formula.
 	Unguard bool
+	// Notations (--notation) names the notations of other programs that are decoded. The function Notations returns the names.
+	Notations []string
 
 	// Earlier has the values of the guesses about earlier files by Guess.Key. They decide what this file leaves open.
 	Earlier map[string]string
@@ -68,6 +70,11 @@ func (o *Options) normalize() error {
 	} {
 		if f.value != "" && !slices.Contains(f.allowed, f.value) {
 			return fmt.Errorf("%s %q is unknown; use one of %q", f.flag, f.value, f.allowed)
+		}
+	}
+	for _, name := range o.Notations {
+		if !slices.Contains(Notations(), name) {
+			return fmt.Errorf("--notation %q is unknown; use one of %q", name, Notations())
 		}
 	}
 	if len(o.Delimiter) > 1 || o.Delimiter != "" && !isDelimiter(o.Delimiter[0]) {

@@ -116,7 +116,7 @@ func (r *Reader) sampleDerived(c *column) {
 			break
 		}
 		if derived, ok, _ := r.cellOf(c, rec.cells, 0); ok {
-			c.seen.add(rec.line, &derived, &r.opts)
+			r.observe(rec.line, derived)
 		}
 	}
 }

@@ -50,6 +50,8 @@ type cell struct {
 	quoted  bool
 	padded  bool // Space precedes the cell.
 	guarded bool // The cell is text, because it was protected from being run as a formula.
+	literal bool // It is quoted although the file does not quote every cell, so it is no word for a missing value.
+	typed   bool // A notation has made it a JSON value other than a string.
 
 	unwrapped bool // It had values of Extended JSON.
 }
@@ -160,7 +162,7 @@ func (r *Reader) sample() error {
 			if r.delimiter == 0 && !c.column.listed && len(r.columns) < maxColumns {
 				r.columns, c.column.listed = append(r.columns, c.column), true
 			}
-			c.column.seen.add(rec.line, c, &r.opts)
+			r.observe(rec.line, *c)
 			r.sawWrappers = r.sawWrappers || c.unwrapped
 		}
 	}
@@ -202,8 +204,12 @@ func (r *Reader) Describe() Description {
 			d.Columns, d.Notes = append(d.Columns, c.Column), append(d.Notes, c.notes(&r.opts)...)
 		}
 	}
+	d.Notes = append(d.Notes, r.notationNotes()...)
 	return d
 }
+
+// ListSeparator returns the text between the elements of a list.
+func (r *Reader) ListSeparator() string { return r.opts.ListSeparator }
 
 // Find returns the name of the column that matches the earliest of the given names. An exact match is preferred;
 // otherwise letter case, spaces, hyphens and underscores are ignored, so user_id finds userId and "User ID". A name that no
@@ -299,12 +305,17 @@ func (r *Reader) Next() (Row, error) {
 	r.element = next
 
 	var refusal error
+	var decoded cell
 	for i := range rec.cells {
 		c := &rec.cells[i]
+		if len(r.opts.Notations) > 0 {
+			decoded = r.decode(*c) // Cells needs the cell as it is written.
+			c = &decoded
+		}
 		c.column.occurs = true
 		f := Field{Name: c.column.Name, Text: c.text}
 		if err := r.convert(&f, c); err != nil && refusal == nil {
-			refusal = refuse(rec.line, rec.raw, c.column.explain(c.text, err))
+			refusal = refuse(rec.line, rec.raw, r.explain(*c, err))
 		}
 		if f.JSON != nil {
 			r.fields = append(r.fields, f)

@@ -117,8 +117,9 @@ type date struct {
 
 	hasClock                   bool
 	hour, minute, second, nano int
-	hasOffset, hasZoneName     bool
-	offset                     int // Seconds east of UTC.
+	hasOffset                  bool
+	zoneName                   []byte // An abbreviation such as CET.
+	offset                     int    // Seconds east of UTC.
 }
 
 // compactDate reads 20250403, 202504031430 and 20250403143000.
@@ -338,7 +339,7 @@ func (s *dateScanner) zone(d *date) bool {
 		}
 	}
 	if word := s.word(); len(word) > 0 {
-		d.hasZoneName = true
+		d.zoneName = word
 		if len(word) < 2 || len(word) > 5 {
 			return false
 		}
@@ -387,7 +388,7 @@ func (d *date) resolve(order string, zone *time.Location) (time.Time, error) {
 	}
 	if d.hasOffset {
 		zone = time.UTC
-	} else if d.hasZoneName {
+	} else if len(d.zoneName) > 0 {
 		return time.Time{}, errZoneName
 	}
 	return time.Date(year, time.Month(month), day, d.hour, d.minute, d.second-d.offset, d.nano, zone), nil

@@ -42,7 +42,7 @@ func (r *Reader) convert(f *Field, c *cell) error {
 	case zoned:
 	case t == Skip, c.json == nil && (len(text) == 0 || string(text) == `\N`):
 		return nil
-	case c.isJSON() && (c.json[0] == '{' || c.json[0] == '[') && (t == Any || t == List || t == Vector):
+	case c.isJSON() && (c.json[0] == '{' || c.json[0] == '[') && (t == Any || t == List || t == Vector || t == Text && c.typed && !col.chosen):
 		out, err = jsontext.AppendFormat(out, r.withZones(col, c.json), jsontext.PreserveRawStrings(true))
 	case t == Any && c.json != nil, t == Text && c.json != nil && !c.isJSON(), t == Number && c.isJSON() && isDigit(text[len(text)-1]):
 		f.JSON = c.json

@@ -132,6 +132,8 @@ func (t *tableImport) addReadingFlags(cmd *cobra.Command) {
 	flags.StringSliceVar(&t.form.Header, "header", nil, "the names of the columns of a file without a header, separated by commas")
 	flags.StringVar(&t.form.Array, "array", "", "the member of a JSON object that has the rows")
 	flags.BoolVar(&t.form.Unguard, "unguard", false, "remove the apostrophe that protects a cell such as '=1+1 in a spreadsheet")
+	flags.StringSliceVar(&t.form.Notations, "notation", nil, "decode what other programs write into cells: "+strings.Join(tabular.Notations(), ", "))
+	kit.FlagWords(cmd, "notation", tabular.Notations()...)
 	kit.FlagWords(cmd, "format", "csv", "tsv", "json", "ndjson")
 	kit.FlagWords(cmd, "quote", "double", "single", "none")
 	kit.FlagWords(cmd, "escape", "backslash", "none")

@@ -74,9 +74,7 @@ func (r *importRun) describe(rows []tabular.Row, sample, warnings []string) impo
 	if n := len(m.Components); n > 0 {
 		note("the vector is the %d columns from %s to %s", n, m.Components[0], m.Components[n-1])
 	}
-	for _, column := range r.file.LikelyLists(rows) {
-		note("%s stays one text; --list %s would make it a list", column, words.Quote(column))
-	}
+	a.Notes = append(a.Notes, r.file.ListNotes(rows)...)
 	a.Warnings = append(append(a.Warnings, m.Warnings...), warnings...)
 	warnOfRefused := func(refused, all uint64, first *tabular.RowError) {
 		if all == 0 {

@@ -1,0 +1,152 @@
+package table
+
+import (
+	"bytes"
+	"regexp"
+	"slices"
+
+	"github.com/go-json-experiment/json/jsontext"
+)
+
+// This file has the decode function of each notation, except that of times.
+
+var (
+	// textFormula matches ="00123".
+	textFormula = regexp.MustCompile(`^="((?:[^"]|"")*)"$`)
+	// alterable matches a text that a spreadsheet would take for a number, a date or a formula, and a code in capitals with a digit.
+	alterable = regexp.MustCompile(`^(?:(?:\(\d+\) ?)?\d[\d .,/:-]*|[=+@-].+|[A-Z\d._/-]*\d[A-Z\d._/-]*)$`)
+	// shortYears matches what follows the apostrophe in '71 and '98-99, and decade what follows it in '80s and '80s-rock.
+	shortYears = regexp.MustCompile(`^\d\d(?:[-/]\d\d)?$`)
+	decade     = regexp.MustCompile(`^\d0[sS]\b`)
+)
+
+// decodeSpreadsheetText removes the marks with which exports keep a spreadsheet from changing a text: '00123 and ="00123".
+func decodeSpreadsheetText(c *cell, text []byte, _ *Options) match {
+	if text[0] == '=' {
+		found := textFormula.FindSubmatch(text)
+		if found == nil {
+			return noMatch
+		}
+		c.setText(bytes.ReplaceAll(found[1], []byte(`""`), []byte(`"`)))
+		c.guarded = true
+		return fullMatch
+	}
+
+	rest, hasApostrophe := bytes.CutPrefix(text, []byte("'"))
+	isQuotation := bytes.IndexByte(rest, '\'') >= 0
+	if !hasApostrophe || len(rest) == 0 || isQuotation || c.guarded {
+		return noMatch
+	}
+
+	c.setText(rest)
+	c.guarded = true
+	isCodeColumn := codeName.MatchString(c.column.Name)
+	switch {
+	case decade.Match(rest):
+		return noMatch
+	case isCodeColumn && bytes.IndexByte(rest, ' ') < 0:
+		return fullMatch
+	case shortYears.Match(rest):
+		return weakMatch
+	case alterable.Match(rest):
+		return fullMatch
+	case isCodeColumn:
+		return weakMatch
+	}
+	return noMatch
+}
+
+// mongoCall matches a value as mongoexport and the shells of MongoDB write it. Long and Double need their quotes, because they are
+// also ordinary words.
+var mongoCall = regexp.MustCompile(`^(?:(ObjectI[dD]|ISODate|Number(?:Int|Long|Decimal))\(["']?([\w:.+-]+)["']?\)|` +
+	`(UUID|Long|Double|Decimal128)\(["']([\w.+-]+)["']\))$`)
+
+// decodeMongoDB reads ObjectId(65aa…) and its like, and the Extended JSON in which mongoexport writes arrays and objects into cells.
+func decodeMongoDB(c *cell, text []byte, _ *Options) match {
+	if isContainer(text) && mayHaveWrappers(text) && jsontext.Value(text).IsValid() {
+		plain, found := appendUnwrapped(nil, text)
+		switch {
+		case !found:
+			return noMatch
+		case plain[0] == '"':
+			plain, _ = jsontext.AppendUnquote(nil, plain) // It is valid.
+			c.setText(plain)
+		case isContainer(plain):
+			c.setText(plain)
+		default:
+			c.setJSON(plain)
+		}
+		return fullMatch
+	}
+
+	if text[len(text)-1] != ')' {
+		return noMatch
+	}
+	found := mongoCall.FindSubmatch(text)
+	if found == nil {
+		return noMatch
+	}
+
+	argument := slices.Concat(found[2], found[4])
+	switch string(found[1]) + string(found[3]) {
+	case "ObjectId", "ObjectID", "UUID":
+		c.setText(argument)
+		c.guarded = true // An id may consist of digits.
+	case "ISODate":
+		c.setText(argument)
+	default:
+		number := plainNumber(argument)
+		if number == nil {
+			return noMatch
+		}
+		c.setJSON(number)
+	}
+	return fullMatch
+}
+
+// decodeNull reads the NULL of the clients of databases. Null is a family name.
+func decodeNull(c *cell, text []byte, _ *Options) match {
+	isNull := string(text) == "NULL" || string(text) == "null"
+	if !isNull || c.literal || c.guarded || c.json != nil {
+		return noMatch
+	}
+
+	c.text = nil
+	return fullMatch
+}
+
+// decodeJSON reads a cell that is a JSON object, such as a point of GeoJSON, or an array that has objects. Other arrays are for --list.
+func decodeJSON(c *cell, text []byte, _ *Options) match {
+	if !isContainer(text) || !jsontext.Value(text).IsValid() {
+		return noMatch
+	}
+
+	c.setJSON(text)
+	first := bytes.TrimLeft(text, "["+jsonSpace)
+	if first[0] == '{' && bytes.TrimLeft(first[1:], jsonSpace)[0] == '"' {
+		return fullMatch
+	}
+	return weakMatch
+}
+
+// decodeArray reads the arrays that appendList takes for a text: [red, blue] of Java, and {'80s,"hard rock"} of PostgreSQL, which
+// begins like a set of Python.
+func decodeArray(c *cell, text []byte, _ *Options) match {
+	if !isContainer(text) || !isUnknownArray(text) {
+		return noMatch
+	}
+
+	if last := len(text) - 1; text[0] == '[' && text[last] == ']' {
+		text = slices.Concat([]byte("{"), text[1:last], []byte("}"))
+	}
+	list, rest, ok := appendPostgresArray(nil, text, 0)
+	if !ok || len(rest) > 0 {
+		return noMatch
+	}
+
+	c.setText(list)
+	return fullMatch
+}
+
+// isContainer reports whether a text that is not empty begins like an object or an array.
+func isContainer(text []byte) bool { return text[0] == '{' || text[0] == '[' }

@@ -1,0 +1,218 @@
+package table
+
+import (
+	"bytes"
+	"fmt"
+	"slices"
+	"strings"
+
+	"github.com/go-json-experiment/json/jsontext"
+)
+
+// A notation is the way in which some program writes a value into a cell, such as ObjectId(65aa…) for an id. The same cell can be
+// meant as a text, and collections have such texts. So a Reader decodes a notation only if Options.Notations names it, and otherwise
+// reports it in a note.
+type notation struct {
+	name string
+	// what describes the cells, and effect continues a sentence that begins with the flag.
+	what, effect string
+	// applies reports whether the notation matters in a column, once the type of that column is decided. Nil stands for all columns.
+	applies func(c *column) bool
+	// decode replaces the value of a filled cell that is in the notation. text is that of the cell without padding.
+	decode func(c *cell, text []byte, opts *Options) match
+}
+
+// match says how well a cell fits a notation.
+type match int
+
+const (
+	noMatch match = iota
+	// weakMatch is a cell such as '71, which is more often meant as it is. It counts only in a column that has a fullMatch.
+	weakMatch
+	fullMatch
+	// needsZone is a time whose abbreviation only --time-zone can resolve. The cell is unchanged.
+	needsZone
+)
+
+// notations are tried in this order, each on the result of the one before.
+var notations = []notation{
+	{
+		name: "spreadsheet", what: "an apostrophe or a formula around a text", effect: "removes that mark",
+		decode: decodeSpreadsheetText,
+	},
+	{
+		name: "mongodb", what: "the notation of MongoDB", effect: "reads the plain value",
+		decode: decodeMongoDB,
+	},
+	{
+		name: "null", what: "a word for a missing value", effect: "reads an empty cell",
+		applies: (*column).keepsPlaceholders, decode: decodeNull,
+	},
+	{
+		name: "times", what: "a time in a form that filters cannot read", effect: "reads the time",
+		applies: func(c *column) bool { return !c.isChosenText() }, decode: decodeTime,
+	},
+	{
+		name: "json", what: "a JSON object", effect: "stores the object, for filters on its members and for near",
+		applies: func(c *column) bool { return !c.chosen && (c.Type == Text || c.Type == Any || c.Type == Empty) }, decode: decodeJSON,
+	},
+	{
+		name: "arrays", what: "brackets that are kept as text", effect: "reads the elements",
+		applies: func(c *column) bool { return c.Type == List }, decode: decodeArray,
+	},
+}
+
+// Notations returns the values of Options.Notations.
+func Notations() (names []string) {
+	for _, n := range notations {
+		names = append(names, n.name)
+	}
+	return names
+}
+
+func (n *notation) appliesTo(c *column) bool {
+	return c.Type != Skip && (n.applies == nil || n.applies(c))
+}
+
+// advice names the flags that decode a cell in the notation.
+func (n *notation) advice(text []byte, m match) string {
+	advice := "--notation " + n.name + " " + n.effect
+	if m == needsZone {
+		advice += ", if --time-zone says which zone is meant, such as " + zonesOf(text)
+	}
+	return advice
+}
+
+func (c *column) isChosenText() bool { return c.Type == Text && c.chosen }
+
+// keepsPlaceholders reports whether a cell such as NULL is stored as a text.
+func (c *column) keepsPlaceholders() bool {
+	return c.Type == Any || c.Type == Text && (c.chosen || c.kept || !c.seen.areTimes())
+}
+
+// sighting is the evidence of the look-ahead about one notation in one column.
+type sighting struct {
+	found     bool    // The column has a fullMatch.
+	undecoded example // A cell that the options leave in the notation.
+	match     match   // That of undecoded.
+}
+
+// try returns a cell as a notation decodes it.
+func (n *notation) try(c cell, opts *Options) (cell, match) {
+	text := bytes.TrimSpace(c.text)
+	if len(text) == 0 || c.isJSON() {
+		return c, noMatch
+	}
+
+	m := n.decode(&c, text, opts)
+	return c, m
+}
+
+// observe adds a cell of the look-ahead to the evidence of its column, as the options decode it.
+func (r *Reader) observe(line int, c cell) {
+	col := c.column
+	for i := range notations {
+		n := &notations[i]
+		decoded, m := n.try(c, &r.opts)
+		if m == noMatch || m == weakMatch {
+			continue
+		}
+
+		s := col.sightings[n.name]
+		s.found = s.found || m == fullMatch
+		if m == fullMatch && slices.Contains(r.opts.Notations, n.name) {
+			c = decoded
+		} else if s.undecoded.line == 0 || m == needsZone && s.match != needsZone {
+			s.undecoded, s.match = example{}, m
+			s.undecoded.keep(line, bytes.TrimSpace(c.text))
+		}
+
+		if col.sightings == nil {
+			col.sightings = map[string]sighting{}
+		}
+		col.sightings[n.name] = s
+	}
+	col.seen.add(line, &c, &r.opts)
+}
+
+// decode returns a cell without the notations that the options name.
+func (r *Reader) decode(c cell) cell {
+	for i := range notations {
+		n := &notations[i]
+		if !slices.Contains(r.opts.Notations, n.name) || !n.appliesTo(c.column) {
+			continue
+		}
+
+		decoded, m := n.try(c, &r.opts)
+		if m == fullMatch || m == weakMatch && c.column.sightings[n.name].found {
+			c = decoded
+		}
+	}
+	return c
+}
+
+// explain words the failure of a cell, and names the flag if the cause is a notation.
+func (r *Reader) explain(c cell, err error) string {
+	for i := range notations {
+		n := &notations[i]
+		if _, m := n.try(c, &r.opts); (m == fullMatch || m == needsZone) && n.appliesTo(c.column) {
+			return fmt.Sprintf("column %q: %s has %s; %s", c.column.Name, excerpt(c.text), n.what, n.advice(c.text, m))
+		}
+	}
+	return c.column.explain(c.text, err)
+}
+
+// maxNotedColumns bounds the further columns that the note on a notation names.
+const maxNotedColumns = 5
+
+// notationNotes returns one note for each notation that stays in the values of some columns.
+func (r *Reader) notationNotes() (notes []string) {
+	for i := range notations {
+		n := &notations[i]
+		var first sighting
+		var names []string
+		for _, c := range r.columns {
+			s := c.sightings[n.name]
+			if s.undecoded.line == 0 || !n.appliesTo(c) {
+				continue
+			}
+			if names == nil {
+				first = s
+			}
+			names = append(names, fmt.Sprintf("%q", c.Name))
+		}
+		if names == nil {
+			continue
+		}
+
+		notes = append(notes, fmt.Sprintf("Column %s has cells such as %s, with %s; %s%s.",
+			names[0], first.undecoded, n.what, n.advice([]byte(first.undecoded.text), first.match), alsoIn(names[1:])))
+	}
+	return notes
+}
+
+func alsoIn(columns []string) string {
+	switch {
+	case len(columns) == 0:
+		return ""
+	case len(columns) > maxNotedColumns:
+		return fmt.Sprintf(", also in %s and %d more", strings.Join(columns[:maxNotedColumns], ", "), len(columns)-maxNotedColumns)
+	}
+	return ", also in " + strings.Join(columns, ", ")
+}
+
+// setText gives a cell another text. A string of a JSON file remains a string.
+func (c *cell) setText(text []byte) {
+	c.text = text
+	if c.json != nil {
+		c.json, _ = jsontext.AppendQuote(nil, text) // The text is valid UTF-8, like the cell.
+	}
+}
+
+// setJSON gives a cell a valid JSON value other than a string.
+func (c *cell) setJSON(valid []byte) {
+	c.text, c.json, c.typed = valid, valid, true
+	if string(valid) == "null" {
+		c.text, c.json = nil, nil
+	}
+}
