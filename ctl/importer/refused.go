@@ -4,6 +4,7 @@ import (
 	"cmp"
 	"encoding/csv"
 	"errors"
+	"io"
 	"os"
 	"path/filepath"
 	"regexp"
@@ -15,6 +16,7 @@ import (
 
 	"github.com/tidaldb/tidal/ctl/importer/table"
 	"github.com/tidaldb/tidal/ctl/importer/table/formula"
+	"github.com/tidaldb/tidal/tui/words"
 )
 
 // Refusal is a row that was not imported.
@@ -35,6 +37,11 @@ type RefusedFile struct {
 	// its directory cannot be written, Path moves to the temporary one.
 	Path    string
 	Replace bool
+	// Out, unless it is nil, gets the rows instead of a file, and Path only names it. Terminal says that Out must get no control characters.
+	Out      io.Writer
+	Terminal bool
+	// KeepAll makes First have all rows, including those of AddEarlier. Nothing is written then.
+	KeepAll bool
 	// Form is that of the imported file.
 	Form table.Description
 
@@ -54,10 +61,17 @@ func (f *RefusedFile) Add(r Refusal) error {
 
 	// The cluster refuses a row later than the importer refuses the rows below it.
 	f.Count++
-	f.First = append(f.First, r)
-	slices.SortStableFunc(f.First, func(a, b Refusal) int { return cmp.Compare(a.Line, b.Line) })
-	f.First = f.First[:min(len(f.First), firstRefusals)]
+	if !f.KeepAll {
+		f.First = append(f.First, r)
+		f.sortFirst()
+		f.First = f.First[:min(len(f.First), firstRefusals)]
+	}
 	return f.append(r)
+}
+
+// REQUIRES: f.mu is held.
+func (f *RefusedFile) sortFirst() {
+	slices.SortStableFunc(f.First, func(a, b Refusal) int { return cmp.Compare(a.Line, b.Line) })
 }
 
 // AddEarlier appends a row that the cluster refused in an earlier import, which may have ended before it learned of that.
@@ -72,8 +86,13 @@ func (f *RefusedFile) AddEarlier(r Refusal) error {
 
 // REQUIRES: f.mu is held.
 func (f *RefusedFile) append(r Refusal) error {
-	if f.file == nil {
-		if err := f.create(); err != nil {
+	if f.KeepAll {
+		f.First = append(f.First, r)
+		return nil
+	}
+
+	if f.csv == nil {
+		if err := f.begin(); err != nil {
 			return err
 		}
 	}
@@ -96,6 +115,9 @@ func (f *RefusedFile) cells(row string) []string {
 func (f *RefusedFile) write(cells []string) error {
 	for i := range cells {
 		cells[i] = inert(cells[i])
+		if f.Terminal {
+			cells[i] = words.Clean(cells[i], false)
+		}
 	}
 	return f.csv.WriteAll([][]string{cells})
 }
@@ -124,18 +146,27 @@ func (f *RefusedFile) create() (err error) {
 		f.Path = filepath.Join(os.TempDir(), filepath.Base(f.Path))
 		err = f.open(flags)
 	}
-	if err != nil {
-		return err
+	return err
+}
+
+// begin creates the file, if there is to be one, and writes the header.
+func (f *RefusedFile) begin() error {
+	out := f.Out
+	if out == nil {
+		if err := f.create(); err != nil {
+			return err
+		}
+		out = f.file
 	}
 
 	// The rows are in UTF-8. Without the mark, a spreadsheet or the same --encoding would read them in the encoding of the input.
 	if f.Form.Encoding != "" && f.Form.Encoding != "utf-8" {
-		if _, err := f.file.WriteString("\ufeff"); err != nil {
+		if _, err := io.WriteString(out, "\ufeff"); err != nil {
 			return err
 		}
 	}
 
-	f.csv = csv.NewWriter(f.file)
+	f.csv = csv.NewWriter(out)
 	if f.Form.Delimiter == "" {
 		return f.write([]string{"line", "reason", "row"})
 	}
@@ -151,6 +182,8 @@ func (f *RefusedFile) create() (err error) {
 func (f *RefusedFile) Close() error {
 	f.mu.Lock()
 	defer f.mu.Unlock()
+
+	f.sortFirst()
 	if f.file == nil {
 		return nil
 	}

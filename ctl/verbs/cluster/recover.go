@@ -20,6 +20,7 @@ import (
 
 	"github.com/tidaldb/tidal/ctl"
 	"github.com/tidaldb/tidal/ctl/client"
+	"github.com/tidaldb/tidal/ctl/iostreams"
 	"github.com/tidaldb/tidal/ctl/output"
 	"github.com/tidaldb/tidal/ctl/recovery"
 	"github.com/tidaldb/tidal/ctl/verbs/kit"
@@ -127,7 +128,7 @@ Exit 0: done. 6: refused. 9: the response was lost; apply the plan again.`,
 
 func runRecoverPlan(ctx context.Context, f *kit.Factory, file string, inspections []string) error {
 	const notMade = "no plan was made"
-	views, err := readInspections(f.IO.In, inspections)
+	views, err := readInspections(f.IO, inspections)
 	if err != nil {
 		return ctl.Failed(notMade, err)
 	}
@@ -146,11 +147,9 @@ func runRecoverPlan(ctx context.Context, f *kit.Factory, file string, inspection
 	if err := writePlan(f.IO.Out, file, p); err != nil {
 		return ctl.Failed(notMade, err)
 	}
-	if file == standardStream {
+	if file == iostreams.Standard {
 		f.Note("read the plan, and then pass it to: tidalctl recover apply - --confirm=" + words.Quote(p.Survivor.Name))
-		summary := f.Printer()
-		summary.Out = f.IO.Notes
-		return summary.Print(planDocument(p))
+		return f.FinishBesideFile(planDocument(p))
 	}
 	f.Note("wrote " + file + "; read it, and then run: tidalctl recover apply " + words.Quote(file))
 	return f.Printer().Print(planDocument(p))
@@ -163,17 +162,16 @@ func nonce() uint64 {
 	return binary.LittleEndian.Uint64(b[:])
 }
 
-// standardStream stands for standard input or output where a file is expected.
-const standardStream = "-"
-
 // readInput returns the contents of a file or of stdin, and what to call it in a message.
-func readInput(stdin io.Reader, path string) (text []byte, name string, err error) {
-	if path == standardStream {
-		text, err = io.ReadAll(stdin)
-		return text, "standard input", err
+func readInput(streams *iostreams.Streams, path string) (text []byte, name string, err error) {
+	in, err := streams.Open(path)
+	if err != nil {
+		return nil, path, err
 	}
-	text, err = os.ReadFile(path)
-	return text, path, err
+	defer in.Close()
+
+	text, err = io.ReadAll(in)
+	return text, in.Name, err
 }
 
 // writePlan writes the plan to stdout or to a new file, which no other user may read.
@@ -182,7 +180,7 @@ func writePlan(stdout io.Writer, path string, p api.RecoverPlan) error {
 	if err != nil {
 		return err
 	}
-	if path == standardStream {
+	if path == iostreams.Standard {
 		_, err = stdout.Write(append(b, '\n'))
 		return err
 	}
@@ -203,10 +201,10 @@ func writePlan(stdout io.Writer, path string, p api.RecoverPlan) error {
 // readInspections reads what tidald inspect printed of members that cannot be started. Of a directory that
 // is in use its process has to be asked; one that is broken, or fenced, is not counted on: its member is
 // given up, unless it answers.
-func readInspections(stdin io.Reader, files []string) ([]api.RecoverView, error) {
+func readInspections(streams *iostreams.Streams, files []string) ([]api.RecoverView, error) {
 	var views []api.RecoverView
 	for _, path := range files {
-		b, name, err := readInput(stdin, path)
+		b, name, err := readInput(streams, path)
 		if err != nil {
 			return nil, err
 		}
@@ -241,7 +239,7 @@ func nextInspection(d *json.Decoder, name string) (api.RecoverView, error) {
 
 func runRecoverApply(ctx context.Context, f *kit.Factory, file, confirmed string) error {
 	const notDone = "the cluster was not recovered"
-	p, err := readPlan(f.IO.In, file)
+	p, err := readPlan(f.IO, file)
 	if err != nil {
 		return ctl.Failed(notDone, err)
 	}
@@ -273,8 +271,8 @@ func runRecoverApply(ctx context.Context, f *kit.Factory, file, confirmed string
 }
 
 // readPlan reads a plan as strictly as the survivor does, which has the last word.
-func readPlan(stdin io.Reader, path string) (api.RecoverPlan, error) {
-	b, name, err := readInput(stdin, path)
+func readPlan(streams *iostreams.Streams, path string) (api.RecoverPlan, error) {
+	b, name, err := readInput(streams, path)
 	if err != nil {
 		return api.RecoverPlan{}, err
 	}
@@ -283,7 +281,7 @@ func readPlan(stdin io.Reader, path string) (api.RecoverPlan, error) {
 	d.DisallowUnknownFields()
 	if err := d.Decode(&p); err != nil || p.Schema != api.RecoverPlanSchema || p.Survivor.HTTPAddr == "" {
 		detail := name + " is not a plan"
-		if len(b) == 0 && path == standardStream {
+		if len(b) == 0 && path == iostreams.Standard {
 			detail += ": it is empty; kubectl exec and docker exec pass it on only with -i"
 		} else if err != nil {
 			detail += ": " + err.Error()
@@ -359,7 +357,7 @@ func recoveredDocument(a api.RecoverAnswer, p api.RecoverPlan) output.Document {
 
 func previewRecover(f *kit.Factory) kit.Preview {
 	return func(ctx context.Context, args []string) ([]api.Check, error) {
-		p, err := readPlan(f.IO.In, args[0])
+		p, err := readPlan(f.IO, args[0])
 		if err != nil {
 			return nil, err
 		}

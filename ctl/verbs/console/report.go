@@ -10,6 +10,7 @@ import (
 	"github.com/spf13/cobra"
 
 	"github.com/tidaldb/tidal/ctl"
+	"github.com/tidaldb/tidal/ctl/iostreams"
 	"github.com/tidaldb/tidal/ctl/output"
 	"github.com/tidaldb/tidal/ctl/verbs/kit"
 	"github.com/tidaldb/tidal/tui"
@@ -74,7 +75,7 @@ func runReport(ctx context.Context, f *kit.Factory, file string) error {
 	if err := r.apply(&found); err != nil {
 		return ctl.Failed(notWritten, err)
 	}
-	if file == "-" {
+	if file == iostreams.Standard {
 		if _, err := found.recording().WriteTo(f.IO.Out); err != nil {
 			return ctl.Failed(notWritten, err)
 		}

@@ -18,6 +18,7 @@ import (
 
 	"github.com/tidaldb/tidal/ctl"
 	"github.com/tidaldb/tidal/ctl/doctor"
+	"github.com/tidaldb/tidal/ctl/iostreams"
 	"github.com/tidaldb/tidal/ctl/output"
 	"github.com/tidaldb/tidal/ctl/verbs/kit"
 	"github.com/tidaldb/tidal/ctl/verbs/kit/stores"
@@ -87,7 +88,7 @@ file, or one of "tidalctl report".`,
 	flags.BoolVar(&o.ReadOnly, "read-only", false, "do not run commands that change something")
 	flags.BoolVar(&o.Once, "once", false, "print one view on stdout and exit")
 	flags.StringVar(&o.Record, "record", "", "write every update to a new `FILE`")
-	flags.StringVar(&o.Replay, "replay", "", "show the recording in `FILE`")
+	flags.StringVar(&o.Replay, "replay", "", "show the recording in `FILE`; with --once, - is standard input")
 	flags.StringVar(&o.Theme, "theme", "auto", "`colours` for a background: dark, light, or auto, which asks the terminal")
 	flags.Float64Var(&o.Speed, "speed", 1, "`factor` for the speed of --replay")
 	kit.FlagWords(cmd, "theme", themes...)
@@ -149,7 +150,7 @@ func showTop(ctx context.Context, o *topOptions) (err error) {
 		Now: time.Now, Jitter: rand.Float64, Commands: o.f.Commands, Drills: drillPlans,
 	}
 	if o.Replay != "" {
-		rec, err := readRecording(o.Replay)
+		rec, err := readRecording(o.f.IO, o.Replay)
 		if err != nil {
 			return err
 		}
@@ -284,8 +285,13 @@ func (o *topOptions) once(ctx context.Context, t tui.Options) error {
 	return nil
 }
 
-func readRecording(path string) (tui.Recording, error) {
-	f, err := os.Open(path)
+func readRecording(streams *iostreams.Streams, path string) (tui.Recording, error) {
+	// The screen has standard output, so "--record -" writes a file of that name, which must remain readable.
+	if _, err := os.Stat(path); err == nil && path == iostreams.Standard {
+		path = "./" + path
+	}
+
+	f, err := streams.Open(path)
 	if errors.Is(err, os.ErrNotExist) {
 		return tui.Recording{}, &ctl.NotFoundError{Kind: "recording", Name: path}
 	}

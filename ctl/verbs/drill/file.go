@@ -24,7 +24,7 @@ import (
 // isFile reports whether an argument that names no built-in drill is meant as a file.
 func isFile(arg string) bool {
 	info, err := os.Stat(arg)
-	return err == nil && !info.IsDir() || arg == "-" || filepath.Ext(arg) != "" || strings.ContainsAny(arg, `/\`)
+	return err == nil && !info.IsDir() || arg == iostreams.Standard || filepath.Ext(arg) != "" || strings.ContainsAny(arg, `/\`)
 }
 
 // readFile reads and checks the file of a drill; "-" is the standard input.
@@ -60,17 +60,14 @@ func (o *drillOptions) readFile(path string) (runbooks.File, error) {
 
 // read returns the content of a file, and its directory; empty for a pipe.
 func (o *drillOptions) read(path string) (data []byte, dir string, err error) {
-	in := o.f.IO.In
-	if path != "-" {
-		file, err := os.Open(path)
-		if err != nil {
-			return nil, "", err
-		}
-		defer func() { _ = file.Close() }()
-		if info, err := file.Stat(); err == nil && info.Mode().IsRegular() && !strings.HasPrefix(path, "/dev/std") {
-			dir = filepath.Dir(path)
-		}
-		in = file
+	in, err := o.f.IO.Open(path)
+	if err != nil {
+		return nil, "", err
+	}
+	defer in.Close()
+
+	if _, isRegular := in.Size(); isRegular && !strings.HasPrefix(path, "/dev/std") {
+		dir = filepath.Dir(path)
 	}
 	data, err = io.ReadAll(io.LimitReader(in, runbooks.MaxFileBytes+1))
 	return data, dir, err

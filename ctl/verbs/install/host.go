@@ -74,15 +74,11 @@ func (o *hostOptions) checkUser(dir string) error {
 }
 
 func (o *hostOptions) read(path string) (*bundle.Bundle, error) {
-	source := o.f.IO.In
-	if path != "-" {
-		file, err := os.Open(path)
-		if err != nil {
-			return nil, errors.Unwrap(err) // The caller names the path.
-		}
-		defer func() { _ = file.Close() }()
-		source = file
+	source, err := o.f.IO.Open(path)
+	if err != nil {
+		return nil, errors.Unwrap(err) // The caller names the path.
 	}
+	defer source.Close()
 	return bundle.Read(source)
 }
 

@@ -11,6 +11,7 @@ import (
 	"time"
 
 	"github.com/tidaldb/tidal/ctl"
+	"github.com/tidaldb/tidal/ctl/iostreams"
 	"github.com/tidaldb/tidal/ctl/setup"
 	"github.com/tidaldb/tidal/ctl/setup/bundle"
 	"github.com/tidaldb/tidal/ctl/setup/judge"
@@ -38,7 +39,7 @@ type refresh struct {
 func (o *initOptions) readSources(now time.Time) (*setup.Truth, error) {
 	var sources []setup.Source
 	for _, path := range o.From {
-		if path == "-" && o.f.IO.InTTY {
+		if path == iostreams.Standard && o.f.IO.InTTY {
 			return nil, kit.BadArgument("--from - reads a tar archive from stdin", kit.RefreshFrom("", o.Name))
 		}
 

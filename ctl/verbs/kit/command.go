@@ -57,6 +57,16 @@ func (f *Factory) Finish(d output.Document) error {
 	return ExitWith(d.Exit)
 }
 
+// FinishBesideFile is Finish for a command that has written a file to standard output. The document goes to standard error.
+func (f *Factory) FinishBesideFile(d output.Document) error {
+	printer := f.Printer()
+	printer.Out = f.IO.Notes
+	if err := printer.Print(d); err != nil {
+		return err
+	}
+	return ExitWith(d.Exit)
+}
+
 // Read asks the cluster for something and prints it below the cluster's health.
 func Read[T any](cmd *cobra.Command, f *Factory, notRead string, get func(*client.Client, context.Context) (T, client.Source, error), document func(T, client.Source, *api.Status) output.Document) error {
 	return f.Show(cmd, notRead, func(c *client.Client, ctx context.Context) (output.Document, error) {

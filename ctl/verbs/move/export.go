@@ -12,6 +12,7 @@ import (
 	"github.com/spf13/cobra"
 
 	"github.com/tidaldb/tidal/ctl"
+	"github.com/tidaldb/tidal/ctl/iostreams"
 	"github.com/tidaldb/tidal/ctl/output"
 	"github.com/tidaldb/tidal/ctl/transfer"
 	"github.com/tidaldb/tidal/ctl/verbs/kit"
@@ -43,7 +44,7 @@ compressed. The command gives up if the cluster makes no progress for --timeout,
 		Args:              cobra.MaximumNArgs(1),
 		ValidArgsFunction: kit.FirstArgument(kit.Files),
 		RunE: func(cmd *cobra.Command, args []string) error {
-			path := "-"
+			path := iostreams.Standard
 			if len(args) > 0 {
 				path = args[0]
 			}
@@ -62,7 +63,7 @@ compressed. The command gives up if the cluster makes no progress for --timeout,
 			if err := a.export(cmd.Context(), f, collections); err != nil {
 				return ctl.Failed("the export was not completed", transferError(err))
 			}
-			if path == "-" {
+			if path == iostreams.Standard {
 				return nil
 			}
 			return f.Finish(output.Document{Kind: "export", Value: a, Names: []string{path}, View: func(bool) output.View {
@@ -110,7 +111,7 @@ func (a *exportAnswer) export(ctx context.Context, f *kit.Factory, collections [
 		a.Records, err = export(ctx, w, count)
 		return err
 	}
-	if a.File != "-" {
+	if a.File != iostreams.Standard {
 		return transfer.WriteFile(a.File, write)
 	}
 	if !f.IO.OutTTY {

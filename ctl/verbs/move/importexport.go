@@ -4,7 +4,6 @@ import (
 	"context"
 	"fmt"
 	"io"
-	"os"
 
 	"github.com/spf13/cobra"
 
@@ -81,19 +80,17 @@ func withExport(ctx context.Context, f *kit.Factory, path string, o transfer.Opt
 
 // openTwice opens a file that is read twice. Standard input and pipes are copied to a temporary file for that.
 func openTwice(ctx context.Context, f *kit.Factory, path string) (io.ReadSeekCloser, error) {
-	from := f.IO.In
-	if path != "-" {
-		file, err := os.Open(path)
-		if err != nil {
-			return nil, err
-		}
-		if info, err := file.Stat(); err == nil && info.Mode().IsRegular() {
-			return file, nil
-		}
-		defer func() { _ = file.Close() }()
-		from = file
+	input, err := f.IO.Open(path)
+	if err != nil {
+		return nil, err
 	}
-	if path != "-" || !f.IO.InTTY { // A user who types needs no reminder.
+	if _, isRegular := input.Size(); isRegular {
+		return input.File, nil
+	}
+	defer input.Close()
+
+	from := input.Reader
+	if !input.Typed { // A user who types needs no reminder.
 		from = waits.Reader(ctx, from, moreInput)
 	}
 	spool, err := transfer.NewSpool()

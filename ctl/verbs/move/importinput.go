@@ -28,23 +28,23 @@ const moreInput = "more input from the pipe"
 
 // openTableInput opens a path, or standard input for "-".
 func openTableInput(ctx context.Context, f *kit.Factory, path string) (*tableInput, error) {
-	in, source := &tableInput{name: "standard input", size: -1}, f.IO.In
-	if path != "-" {
-		file, err := os.Open(path)
-		if errors.Is(err, os.ErrNotExist) {
-			return nil, &ctl.NotFoundError{Kind: "file", Name: path}
-		} else if err != nil {
-			return nil, err
-		}
-		in.name, in.file, source = path, file, file
-		if info, err := file.Stat(); err == nil && info.Mode().IsRegular() {
-			in.size = info.Size() // Both passes end here, even if the file grows.
-			return in, nil
-		}
-	} else if f.IO.InTTY {
-		f.Note("reading from the terminal; end with Ctrl-D")
+	input, err := f.IO.Open(path)
+	if errors.Is(err, os.ErrNotExist) {
+		return nil, &ctl.NotFoundError{Kind: "file", Name: path}
+	} else if err != nil {
+		return nil, err
 	}
-	if path != "-" || !f.IO.InTTY { // A user who types needs no reminder.
+
+	in := &tableInput{name: input.Name, size: -1, file: input.File}
+	if size, isRegular := input.Size(); isRegular {
+		in.size = size // Both passes end here, even if the file grows.
+		return in, nil
+	}
+
+	source := input.Reader
+	if input.Typed {
+		f.Note("reading from the terminal; end with Ctrl-D")
+	} else {
 		source = waits.Reader(ctx, source, moreInput)
 	}
 

@@ -16,7 +16,9 @@ import (
 	"github.com/tidaldb/tidal/ctl/client"
 	"github.com/tidaldb/tidal/ctl/importer"
 	tabular "github.com/tidaldb/tidal/ctl/importer/table"
+	"github.com/tidaldb/tidal/ctl/iostreams"
 	"github.com/tidaldb/tidal/ctl/load"
+	"github.com/tidaldb/tidal/ctl/output"
 	"github.com/tidaldb/tidal/ctl/transfer"
 	"github.com/tidaldb/tidal/ctl/verbs/kit"
 	"github.com/tidaldb/tidal/daemon/api"
@@ -68,7 +70,7 @@ func (t *tableImport) run(ctx context.Context, f *kit.Factory, path string) (err
 	}
 	defer r.in.close()
 	defer context.AfterFunc(ctx, r.in.interrupt)()
-	if r.in.is(t.refused) {
+	if t.refused != iostreams.Standard && r.in.is(t.refused) {
 		return kit.BadArgument("--refused names the file that is imported, which would be overwritten")
 	}
 
@@ -101,7 +103,28 @@ func (t *tableImport) run(ctx context.Context, f *kit.Factory, path string) (err
 	if err != nil {
 		return err
 	}
+	if r.printsRefused() {
+		return f.FinishBesideFile(importDocument(r.answer))
+	}
 	return f.Finish(importDocument(r.answer))
+}
+
+// printsRefused reports whether the refused rows go to standard output as CSV. A program that has asked for a document with -o gets them
+// within that document instead.
+func (r *importRun) printsRefused() bool {
+	format := r.f.Printer().Format.Name
+	return r.refused == iostreams.Standard && (format == output.Table || format == output.Wide)
+}
+
+// refusedFile returns the destination of the refused rows of the file at path.
+func (r *importRun) refusedFile(path string) *importer.RefusedFile {
+	switch {
+	case r.printsRefused():
+		return &importer.RefusedFile{Path: "standard output", Out: r.f.IO.Out, Terminal: r.f.IO.OutTTY, Form: r.file.Form()}
+	case r.refused == iostreams.Standard:
+		return &importer.RefusedFile{KeepAll: true}
+	}
+	return &importer.RefusedFile{Path: cmp.Or(r.refused, refusedName(path, r.kind)), Replace: r.refused != "", Form: r.file.Form()}
 }
 
 func (r *importRun) question() string {
@@ -480,7 +503,7 @@ func (r *importRun) send(ctx context.Context, path string) error {
 		return err
 	}
 
-	refused := &importer.RefusedFile{Path: cmp.Or(r.refused, refusedName(path, r.kind)), Replace: r.refused != "", Form: r.file.Form()}
+	refused := r.refusedFile(path)
 	refuse := func(row importer.Refusal) error { return unwritten(refused.Add(row)) }
 	job.Refused = func(line load.Refusal) error { return refuse(importer.RefusalOf(line)) }
 	job.RefusedEarlier = func(line load.Refusal) error { return unwritten(refused.AddEarlier(importer.RefusalOf(line))) }
@@ -539,7 +562,7 @@ func (r *importRun) stopped(err error, result load.Result, refused *importer.Ref
 		return sourceDiffers(err)
 	}
 	what := fmt.Sprintf("the import stopped after %s %s; it is safe to run it again", words.Count(result.Applied+result.Skipped), r.kind)
-	if refused.Count > 0 {
+	if refused.Count > 0 && !refused.KeepAll {
 		what += fmt.Sprintf(" (refused so far: %s, see %s)", words.Count(refused.Count), refused.Path)
 	}
 	stopped := &ctl.ActionError{What: what, Err: err}
@@ -553,7 +576,7 @@ func (r *importRun) stopped(err error, result load.Result, refused *importer.Ref
 
 // refusedName returns the default name of the file of refused rows: ratings.refused.csv for data/ratings.csv.gz.
 func refusedName(path string, kind importer.Kind) string {
-	if path == "-" {
+	if path == iostreams.Standard {
 		path = string(kind)
 	}
 	name := strings.TrimSuffix(filepath.Base(path), ".gz")

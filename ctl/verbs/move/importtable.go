@@ -92,7 +92,7 @@ func newImportTableCmd(f *kit.Factory, kind importer.Kind, cmd *cobra.Command) *
 	flags := cmd.Flags()
 	flags.StringVar(&t.choices.Collection, "collection", api.DefaultCollection, "the collection, which is created if it does not exist")
 	flags.String("half-life", "", "the half-life of a collection that has no signals yet, such as 30d")
-	flags.StringVar(&t.refused, "refused", "", "the file for refused rows (default: NAME.refused.csv in this directory, or else in the temporary one)")
+	flags.StringVar(&t.refused, "refused", "", "the file for refused rows; - is standard output (default: NAME.refused.csv in this directory, or else in the temporary one)")
 	flags.BoolVar(&t.dryRun, "dry-run", false, "show what was understood, and change nothing")
 	flags.BoolVar(&t.yes, "yes", false, "do not ask for a confirmation")
 	f.OfferCollections().Complete(cmd, "collection")

@@ -144,10 +144,10 @@ func (a *importAnswer) complete(sent load.Result, refused *importer.RefusedFile,
 	a.Result = &importResult{
 		Imported: sent.Applied, Skipped: sent.Skipped, Refused: refused.Count + sent.Unlisted, RefusedEarlier: sent.RefusedEarlier,
 		FirstRefused: append([]importer.Refusal{}, refused.First...), Index: sent.Index, TookMS: took.Milliseconds(),
-		listedAgain: refused.Earlier,
 	}
-	if refused.Count+refused.Earlier > 0 {
+	if refused.Count+refused.Earlier > 0 && !refused.KeepAll {
 		a.Result.RefusedFile = &refused.Path
+		a.Result.listedAgain = refused.Earlier
 	}
 	a.OK = a.Result.Refused+a.Result.RefusedEarlier == 0
 }
