@@ -49,7 +49,7 @@ var notations = []notation{
 		applies: (*column).keepsPlaceholders, decode: decodeNull,
 	},
 	{
-		name: "times", what: "a time in a form that filters cannot read", effect: "reads the time",
+		name: "times", what: "an abbreviated zone or a DateStyle of PostgreSQL", effect: "reads the time",
 		applies: func(c *column) bool { return !c.isChosenText() }, decode: decodeTime,
 	},
 	{
