@@ -98,14 +98,15 @@ type sighting struct {
 }
 
 // try returns a cell as a notation decodes it.
-func (n *notation) try(c cell, opts *Options) (cell, match) {
+func (r *Reader) try(n *notation, c cell) (cell, match) {
 	text := bytes.TrimSpace(c.text)
 	if len(text) == 0 || c.isJSON() {
 		return c, noMatch
 	}
 
-	m := n.decode(&c, text, opts)
-	return c, m
+	r.trial = c
+	m := n.decode(&r.trial, text, &r.opts)
+	return r.trial, m
 }
 
 // observe adds a cell of the look-ahead to the evidence of its column, as the options decode it.
@@ -113,7 +114,7 @@ func (r *Reader) observe(line int, c cell) {
 	col := c.column
 	for i := range notations {
 		n := &notations[i]
-		decoded, m := n.try(c, &r.opts)
+		decoded, m := r.try(n, c)
 		if m == noMatch || m == weakMatch {
 			continue
 		}
@@ -143,7 +144,7 @@ func (r *Reader) decode(c cell) cell {
 			continue
 		}
 
-		decoded, m := n.try(c, &r.opts)
+		decoded, m := r.try(n, c)
 		if m == fullMatch || m == weakMatch && c.column.sightings[n.name].found {
 			c = decoded
 		}
@@ -155,7 +156,7 @@ func (r *Reader) decode(c cell) cell {
 func (r *Reader) explain(c cell, err error) string {
 	for i := range notations {
 		n := &notations[i]
-		if _, m := n.try(c, &r.opts); (m == fullMatch || m == needsZone) && n.appliesTo(c.column) {
+		if _, m := r.try(n, c); (m == fullMatch || m == needsZone) && n.appliesTo(c.column) {
 			return fmt.Sprintf("column %q: %s has %s; %s", c.column.Name, excerpt(c.text), n.what, n.advice(c.text, m))
 		}
 	}

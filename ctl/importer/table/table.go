@@ -78,6 +78,8 @@ type Reader struct {
 	nested      jsontext.Decoder // Reads the cells in which paths lie.
 	nestedInput bytes.Buffer
 
+	trial cell // The cell that try decodes. A local variable would be allocated for each cell.
+
 	started bool
 	err     error  // The final error.
 	cells   []cell // Of the last row.
