@@ -157,7 +157,7 @@ func (r *Reader) explain(c cell, err error) string {
 	for i := range notations {
 		n := &notations[i]
 		if _, m := r.try(n, c); (m == fullMatch || m == needsZone) && n.appliesTo(c.column) {
-			return fmt.Sprintf("column %q: %s has %s; %s", c.column.Name, excerpt(c.text), n.what, n.advice(c.text, m))
+			return fmt.Sprintf("column %q: %s has %s, and %s", c.column.Name, excerpt(c.text), n.what, n.advice(c.text, m))
 		}
 	}
 	return c.column.explain(c.text, err)
