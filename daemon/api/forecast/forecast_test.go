@@ -254,3 +254,21 @@ func TestDescribe(t *testing.T) {
 		}
 	}
 }
+
+// With TLS, a link that drops large packets fails every handshake, so no probe gets far enough to show the cause. The idle stream of Raft
+// stays open, and would stall at the first entry of a new leader.
+func TestSide_ReliesOnNoLinkThatLosesForwardedWrites(t *testing.T) {
+	handshakeFails := api.BadLink{From: "b", To: "c", NoForwarding: true, NewFailure: "timeout"}
+	for name, c := range map[string]struct {
+		picture Picture
+		spare   int
+	}{
+		"between the only two followers": {cluster(3, handshakeFails), 0},
+		"between two of four followers":  {cluster(5, handshakeFails), 1},
+		"to the leader, which has Raft":  {cluster(3, refuses("b", "a")), 1},
+	} {
+		if q := c.picture.Side("a"); q.Spare != c.spare || q.Up != q.Voters {
+			t.Errorf("%s: %+v, want all voters up, and %d to spare", name, q, c.spare)
+		}
+	}
+}

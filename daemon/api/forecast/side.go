@@ -14,6 +14,7 @@ func (p Picture) Up(pivot string) []Member {
 
 // Side counts the voters that would store a write of pivot. Its Spare does not consider the shards.
 func (p Picture) Side(pivot string) api.Quorum {
+	p.Links = p.Links.distrusting(pivot)
 	up := p.Up(pivot)
 	voters := len(p.voters())
 	q := api.Quorum{Voters: voters, Up: len(up), Needed: voters/2 + 1}
