@@ -110,6 +110,16 @@ func TestInit_KeepsSecretsPrivateAndOverwritesNothing(t *testing.T) {
 	}
 }
 
+// A hint that names the context in use would start or change the hosts of another cluster.
+func TestHints_NameTheContextOfTheDirectory(t *testing.T) {
+	t.Parallel()
+	m := newMachine(t)
+	m.want(0, "next, run tidalctl -c prod hosts start;", "init prod a b c --dir ~/prod")
+	m.want(0, "next, run tidalctl -c stage hosts start;", "init stage d e f --dir ~/stage")
+	m.want(0, "next, run tidalctl -c prod hosts sync;", "bundle write --dir ~/prod")
+	m.want(0, "next, run tidalctl -c prod hosts start g,", "bundle add g --dir ~/prod")
+}
+
 func TestInit_RefusesMistakesBeforeItWrites(t *testing.T) {
 	t.Parallel()
 	m := newMachine(t)

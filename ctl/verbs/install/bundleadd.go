@@ -155,16 +155,17 @@ func (o *addOptions) run(ctx context.Context, host string) error {
 }
 
 func (o *addOptions) advise(a *addition) {
+	f := o.f.ForDir(a.dir)
 	next := "next, run tidalctl hosts start " + a.member.Name + ", or copy the bundle to " + a.member.Host() + ", and run there: sudo tidalctl start " + filepath.Base(a.dir.BundlePath(a.member.Name))
 	b, err := a.dir.Bundle(a.member)
 	switch {
 	case err != nil || !b.Joins || a.formerURL != "":
-		o.f.Note(next)
+		f.Note(next)
 		return
 	case b.JoinsAsNonVoter():
-		o.f.Note(next + ", and then: sudo tidalctl join --non-voter")
+		f.Note(next + ", and then: sudo tidalctl join --non-voter")
 	default:
-		o.f.Note(next + ", and then: sudo tidalctl join")
+		f.Note(next + ", and then: sudo tidalctl join")
 	}
 
 	if a.compared.err != nil && time.Now().Before(a.dir.CreateUntil) {

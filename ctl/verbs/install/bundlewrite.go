@@ -113,7 +113,7 @@ func (o *writeOptions) run(ctx context.Context) error {
 		return err
 	}
 
-	defer o.f.Note("next, run tidalctl hosts sync; or copy each bundle to its host, and run there: sudo tidalctl bundle install BUNDLE")
+	defer o.f.ForDir(d).Note("next, run tidalctl hosts sync; or copy each bundle to its host, and run there: sudo tidalctl bundle install BUNDLE")
 	return printBundles(o.f, d, d.Members, compared)
 }
 

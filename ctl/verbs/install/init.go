@@ -294,7 +294,7 @@ func (o *initOptions) advise(d *setup.Dir) {
 
 	first, err := d.Certificate(d.Members[0].Name)
 	if err == nil && o.Certs == "" && time.Until(first.NotAfter) < time.Duration(d.LifetimeHours)*time.Hour-day {
-		o.f.Note("warning: the authority expires on " + first.NotAfter.UTC().Format(time.DateOnly) + ", and the certificates with it; before then: tidalctl rotate authority")
+		o.f.ForDir(d).Note("warning: the authority expires on " + first.NotAfter.UTC().Format(time.DateOnly) + ", and the certificates with it; before then: tidalctl rotate authority")
 	}
 
 	if d.HasIntermediate() {
@@ -308,5 +308,5 @@ func (o *initOptions) advise(d *setup.Dir) {
 	}
 
 	example := words.Quote(filepath.Base(d.BundlePath(d.Members[0].Name)))
-	o.f.Note("next, run tidalctl hosts start; or copy each bundle to its host, and run there, for example: sudo tidalctl start " + example)
+	o.f.ForDir(d).Note("next, run tidalctl hosts start; or copy each bundle to its host, and run there, for example: sudo tidalctl start " + example)
 }

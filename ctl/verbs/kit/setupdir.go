@@ -50,6 +50,20 @@ func (f *Factory) SetupDir(path string) (*setup.Dir, error) {
 	return d, nil
 }
 
+// ForDir returns a factory whose notes are about the cluster of d. The commands in a note name the context in use, which belongs to
+// another cluster if d was given as --dir, or has only just been made.
+func (f *Factory) ForDir(d *setup.Dir) *Factory {
+	contexts, _ := f.Contexts() // Without contexts, a note names none.
+	usesDir := func(c ctl.ContextInfo) bool { return c.CAFile == d.File(bundle.Authorities) }
+	isInUse := func(c ctl.ContextInfo) bool { return c.InUse && usesDir(c) }
+
+	first := slices.IndexFunc(contexts.Contexts, usesDir)
+	if first < 0 || f.Context() == "" || slices.ContainsFunc(contexts.Contexts, isInUse) {
+		return f
+	}
+	return f.InContext(contexts.Contexts[first].Name)
+}
+
 // CodeStaleDirectory refuses a copy of the operator's files that does not know the last change of the cluster.
 const CodeStaleDirectory = "stale_directory"
 
