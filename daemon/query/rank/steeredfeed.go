@@ -134,9 +134,9 @@ func (l *steeredLeaders) among(selected *selection.Selection, ceiling float64, o
 
 // try offers all selected items that may enter, unless they are too many and can be divided. uniform says that they cannot.
 func (l *steeredLeaders) try(o order, selected *selection.Selection, ceiling float64, uniform bool) (divide bool, _ error) {
-	// A page takes two offers for each place if half of the items have the highest factor. The further offers cost about as much as a
+	// A page takes three offers for each place if a third of the items have the highest factor. The further offers cost about as much as a
 	// division, whose sets have a bit for every item.
-	const offersPerPlace, itemsPerOffer = 2, 2000
+	const offersPerPlace, itemsPerOffer = 3, 10_000
 
 	offers := offersPerPlace*l.limit + l.table.Items()/itemsPerOffer
 	members, steps, areFew := selected.Members(), popularItems, false
