@@ -59,6 +59,18 @@ func duplexOf(r *http.Request) (duplex, error) {
 	return halfUntilPause, nil
 }
 
+// enableFullDuplex lets a handler respond while it reads the body. From then on, net/http keeps the connection although a part of the
+// body may stay unread, and would take that part for the next request. So the connection ends with the response, even if that is a refusal.
+func enableFullDuplex(w http.ResponseWriter) (*http.ResponseController, error) {
+	control := http.NewResponseController(w)
+	if err := control.EnableFullDuplex(); err != nil {
+		return nil, err
+	}
+
+	w.Header().Set("Connection", "close")
+	return control, nil
+}
+
 // anyDuplex is h, which responds while it reads, for senders that cannot receive while they send, too. It holds back only the
 // response: h works on the body as it arrives.
 func (s *Server) anyDuplex(h handler) handler {

@@ -71,6 +71,25 @@ func TestFeeds_ManySubscriptions(t *testing.T) {
 	}
 }
 
+// The refusal leaves the body unread, and the member would take those bytes for the next request on the connection.
+func TestFeeds_ARefusedSubscriptionEndsItsConnection(t *testing.T) {
+	t.Parallel()
+	n := start(t, options{}, "a")[0]
+	req, err := http.NewRequestWithContext(t.Context(), "POST", "http://"+n.addr+"/feeds/unknown/subscribe", strings.NewReader("{}"))
+	if err != nil {
+		t.Fatal(err)
+	}
+
+	resp, err := n.http.Do(req)
+	if err != nil {
+		t.Fatal(err)
+	}
+	defer func() { _ = resp.Body.Close() }()
+	if resp.StatusCode != http.StatusNotFound || !resp.Close {
+		t.Errorf("the status is %d, and the connection ends: %t; want 404 and its end", resp.StatusCode, resp.Close)
+	}
+}
+
 func manySubscriptions(t *testing.T, expect string) {
 	n := start(t, options{}, "a")[0]
 	from, to := io.Pipe()

@@ -61,8 +61,8 @@ func (s *writes) ingest(w http.ResponseWriter, r *request) error {
 	if r.Header.Get("Idempotency-Key") != "" {
 		return api.BadField("Idempotency-Key", "a stream takes none; its lines have a key each")
 	}
-	control := http.NewResponseController(w)
-	if err := control.EnableFullDuplex(); err != nil {
+	control, err := enableFullDuplex(w)
+	if err != nil {
 		return err
 	}
 	in := newStreamBody(r.Body, control, s.idle)

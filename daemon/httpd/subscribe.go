@@ -30,8 +30,8 @@ func (s *changeFeeds) subscribe(w http.ResponseWriter, r *request) error {
 		return err
 	}
 	defer done()
-	control := http.NewResponseController(w)
-	if err := control.EnableFullDuplex(); err != nil {
+	control, err := enableFullDuplex(w)
+	if err != nil {
 		return err
 	}
 	in := newStreamBody(r.Body, control, forever)
