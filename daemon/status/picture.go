@@ -43,11 +43,14 @@ func (v *view) witnessed(r *Report) bool {
 		return false
 	}
 
-	return slices.ContainsFunc(v.rows, func(witness Report) bool {
-		if witness.Local == nil {
-			return witness.gossipsOf(r)
-		}
+	// The last gossip of a member outlives it by seconds, so it counts only while that member is in contact itself.
+	vouches := func(witness Report) bool { return witness.gossipsOf(r) && v.inContact(&witness) }
+	return v.inContact(r) || slices.ContainsFunc(v.rows, vouches)
+}
 
+// inContact reports whether a member that has responded is in contact with r.
+func (v *view) inContact(r *Report) bool {
+	return slices.ContainsFunc(v.rows, func(witness Report) bool {
 		// Members list only their links to voters. The end of a process shows there at once.
 		linked := func(l api.Link) bool { return l.Peer == r.Member.Name && l.Up }
 		return witness.hears(r, heardWithin) && (r.Member.Role != api.RoleVoter || slices.ContainsFunc(witness.Local.Links, linked))

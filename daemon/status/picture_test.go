@@ -100,3 +100,20 @@ func TestAggregate_TheConsoleShowsTheSame(t *testing.T) {
 		}
 	}
 }
+
+// The last gossip of a member outlives it by seconds, so two members that die together must not vouch for each other.
+func TestAggregate_GossipCountsOnlyFromAMemberThatRuns(t *testing.T) {
+	t.Parallel()
+	for _, bRuns := range []bool{true, false} {
+		a, b, c := says("1", "a", "1", 7, 125, 0), silent("2", "b", "timeout"), silent("3", "c", "timeout")
+		a.Local.HeardMS = map[string]int64{"2": 10, "3": 10}
+		a.Local.Links = []api.Link{{Peer: "b", Up: bRuns}, {Peer: "c"}}
+		b.Gossip = &api.Measurements{Links: map[string]api.LinkMeasurements{"1": {}, "3": {}}}
+		c.Gossip = &api.Measurements{Links: map[string]api.LinkMeasurements{"1": {}, "2": {}}}
+
+		s := aggregate("a", []Report{a, b, c}, testNow)
+		if row := s.Regions[2]; row.Heard != bRuns {
+			t.Errorf("b runs: %t, and %s is heard: %t", bRuns, row.Name, row.Heard)
+		}
+	}
+}
