@@ -212,7 +212,9 @@ func (c *cell) setText(text []byte) {
 
 // setJSON gives a cell a valid JSON value other than a string.
 func (c *cell) setJSON(valid []byte) {
-	c.text, c.json, c.typed = valid, valid, true
+	c.text, c.json = valid, valid
+	c.typed = true // The column then stores the value as it is, and not as a text.
+
 	if string(valid) == "null" {
 		c.text, c.json = nil, nil
 	}
