@@ -169,8 +169,9 @@ func (r *reseeder) giveUp(o *Opening, dir string) error {
 // each other.
 func (s *supplier) dispensable(ctx context.Context, now replica.Status, asker ident.MemberID) bool {
 	sound := map[ident.MemberID]bool{s.opts.Self: s.current.Sound() != nil}
-	for _, x := range s.opts.Cluster.Roster().Core() {
-		if x.ID != asker && now.ProgressOf(x.ID).Follows() {
+	for _, x := range s.opts.Cluster.Roster().Members {
+		matters := x.Role != membership.RoleNonVoter || x.HoldShards
+		if matters && x.ID != asker && now.ProgressOf(x.ID).Follows() {
 			reply, err := s.opts.Cluster.Probe(ctx, x.GRPCAddr)
 			sound[x.ID] = err == nil && reply.ID == x.ID && reply.Leader == s.opts.Self && !reply.Quarantined && !reply.Reseeds
 		}
