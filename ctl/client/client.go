@@ -65,7 +65,8 @@ type Options struct {
 	TLS *tls.Config
 
 	// Credentials, unless it is nil, replaces Token and TLS for a client that outlives them. It is called concurrently, for
-	// each request. A change feed whose key is revoked continues with the new key.
+	// each request. A change feed whose key is revoked continues with the new key. A write that may have been applied is repeated
+	// with the key that it had, and ends with a *LostError if that key is revoked first.
 	Credentials func() Credentials
 
 	// Transport is the seam to the network, TLS included; nil means a fresh http.Transport.

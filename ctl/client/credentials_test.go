@@ -4,12 +4,68 @@ import (
 	"errors"
 	"net/http"
 	"slices"
+	"sync/atomic"
 	"testing"
 	"testing/synctest"
 
 	"github.com/tidaldb/tidal/ctl/client"
 	"github.com/tidaldb/tidal/daemon/api"
 )
+
+// Members keep idempotency keys apart by the secret of the API key, so a retry with the next secret would count a signal twice.
+func TestWrite_IsRepeatedWithTheSecretThatMayHaveAppliedIt(t *testing.T) {
+	t.Parallel()
+	for _, tc := range []struct {
+		name    string
+		joined  bool
+		applied bool // the attempt with the old secret
+		want    []string
+	}{
+		{"the response is lost", false, true, []string{"Bearer old", "Bearer old"}},
+		{"the response to a joined call is lost", true, true, []string{"Bearer old", "Bearer old"}},
+		{"the attempt has no effect", false, false, []string{"Bearer old", "Bearer new"}},
+	} {
+		synctest.Test(t, func(t *testing.T) {
+			var secret atomic.Value
+			secret.Store("old")
+			first := 0
+			if tc.joined {
+				first = 2 // See occupy.
+			}
+
+			var sent []string
+			s := newStore()
+			s.fate = func(n int, r *http.Request, apply reply) (*http.Response, error) {
+				if n < first {
+					return after(roundTrip, apply)(r)
+				}
+				sent = append(sent, r.Header.Get("Authorization"))
+				secret.Store("new")
+				switch {
+				case n == first && tc.applied:
+					return unanswered(apply)(r)
+				case n == first:
+					return failing(api.CodeNoLeader, "")(r)
+				}
+				return apply(r)
+			}
+
+			credentials := func() client.Credentials { return client.Credentials{Token: secret.Load().(string)} }
+			films := client.NewCollection[film](s.client(t, client.Options{Credentials: credentials}), "films")
+			if tc.joined {
+				occupy(t, films)
+			}
+			if r := <-begin(t.Context(), films, viewOf("alien")); r.err != nil || !slices.Equal(sent, tc.want) {
+				t.Errorf("%s: %v after requests with %q, want %q", tc.name, r.err, sent, tc.want)
+			}
+
+			next := <-begin(t.Context(), films, viewOf("up"))
+			if last := sent[len(sent)-1]; next.err != nil || last != "Bearer new" {
+				t.Errorf("%s: the next write has %q: %v", tc.name, last, next.err)
+			}
+		})
+	}
+}
 
 // A member ends a stream when the key that opened it is revoked.
 func TestFollow_ContinuesOnlyWithAnotherKey(t *testing.T) {

@@ -174,7 +174,7 @@ func (a *array) finish(c *call) error {
 		return nil
 	case a.write.lostAt != "":
 		a.bind(c)
-		w.lostAt = a.write.lostAt
+		w.lostAt, w.req.token = a.write.lostAt, a.write.req.token
 		if !w.req.repeatable {
 			return Permanent(a.err)
 		}

@@ -38,6 +38,7 @@ func (w *write) alone(ctx context.Context) error {
 	w.req.path, w.req.key = "/signals", key
 	w.req.body = fmt.Appendf(nil, `[{"collection":%q,"item":"fence","signal":"fence"}]`, key)
 	err := w.round(ctx)
+	own.token = w.req.token // A fence that may have been applied is repeated with the same secret, too.
 	w.req = own
 	if HasCode(err, api.CodeKeyMismatch) {
 		w.appliedBefore = true

@@ -36,6 +36,7 @@ type request struct {
 	lane         lane        // of a write that may be joined with others; zero: it may not
 	condition    http.Header // If-Match and If-None-Match; nil: none
 	recordKey    bool        // its record has an idempotency key of its own
+	token        string      // the API key; empty: the present key of the client
 }
 
 // attempt sends req to one endpoint.
@@ -44,6 +45,9 @@ func (c *Client) attempt(ctx context.Context, endpoint *url.URL, req request) (r
 	maps.Copy(header, req.condition)
 	if req.key != "" {
 		header.Set("Idempotency-Key", req.key)
+	}
+	if req.token != "" {
+		header.Set("Authorization", "Bearer "+req.token)
 	}
 	r, err := c.roundTrip(ctx, req.method, resolve(endpoint, req.path, req.query), req.body, header)
 	if err == nil && r.status != http.StatusNoContent && !json.Valid(r.body) {
@@ -164,6 +168,12 @@ func (w *write) round(ctx context.Context) error {
 }
 
 func (w *write) attempt(ctx context.Context, endpoint *url.URL) (response, error) {
+	// Members keep idempotency keys apart by the secret of the API key. So once an attempt may have been applied, the write keeps
+	// the secret of that attempt, even if the client has got the next one meanwhile.
+	if w.lostAt == "" {
+		w.req.token = w.client.credentials().Token
+	}
+
 	if !w.req.repeatable { // to stop waiting would only make its outcome unknown
 		return w.client.attempt(ctx, endpoint, w.req)
 	}
