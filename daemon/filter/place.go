@@ -217,8 +217,9 @@ func positionOf(array []byte) (geo.Point, bool) {
 	return PointOf(numbers[1], numbers[0])
 }
 
-// maxDegreeBytes bounds a value that is read as a part of a place. Columns cut only far longer ones.
-const maxDegreeBytes = 64
+// maxDegreeBytes bounds a value that is read as a place or a part of one. Two floats with all their digits fit, and columns cut only
+// longer values.
+const maxDegreeBytes = 256
 
 // PointOf returns the point whose degrees are two scalars in canonical JSON, or false if there is none.
 func PointOf(lat, lon []byte) (geo.Point, bool) {

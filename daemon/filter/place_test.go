@@ -51,6 +51,23 @@ func TestSpelling_FindsThePlacesOfAnItem(t *testing.T) {
 	}
 }
 
+// Python's Decimal and Java's BigDecimal write all digits of a float, which are the more the closer it is to zero.
+func TestSpelling_ReadsDegreesWithAllDigitsOfAFloat(t *testing.T) {
+	t.Parallel()
+	const lat = "51.4778999999999982151166477706283330917358398437500"
+	const lon = "-0.00150000000000000003122502256758252769941464066505432128906250"
+
+	for _, attrs := range []string{
+		`{"p":"` + lat + `, ` + lon + `"}`,
+		`{"p":{"lat":"` + lat + `","lon":"` + lon + `"}}`,
+	} {
+		want := pointsAtP(`{"p":"51.4779, -0.0015"}`)
+		if got := pointsAtP(attrs); len(got) != 1 || !slices.Equal(got, want) {
+			t.Errorf("%s has the places %v, want %v", attrs, got, want)
+		}
+	}
+}
+
 // Otherwise naming the attribute that was found by itself would change the results.
 func TestUsualPlaces_HaveAllSpellingsOfTheirNames(t *testing.T) {
 	t.Parallel()
