@@ -48,7 +48,7 @@ func TestSearch_FlagsBecomeParameters(t *testing.T) {
 
 func TestSearchAndRecommend_ExplainTheAttributesThatAreIgnored(t *testing.T) {
 	t.Parallel()
-	ignored := []string{"boost", "boost.sale", "bounds.title", "facets.brand", "filter.pay.%d", "sort.yaer", "unknown.a"}
+	ignored := []string{"boost", "boost.sale", "bounds.title", "facets.brand", "filter.pay.%d", "sort.distance", "sort.yaer", "unknown.a"}
 	member := http.HandlerFunc(func(w http.ResponseWriter, _ *http.Request) {
 		w.Header().Set(api.HeaderMember, "a")
 		answerJSON(t, w, http.StatusOK, map[string]any{"ignored": ignored})
@@ -63,6 +63,7 @@ func TestSearchAndRecommend_ExplainTheAttributesThatAreIgnored(t *testing.T) {
 			`--facets: no item has a value in "brand"`,
 			`--filter: no item has a suitable value in "pay.%d"`,
 			`--sort: no item on this page has a value in "yaer"`,
+			`--sort: no item on this page has a value in "distance"; for the distance from --near, use --order near`,
 		} {
 			if exit != 0 || !strings.Contains(out, want) {
 				t.Errorf("%s lacks %q: exit %d\n%s%s", command, want, exit, out, errs)

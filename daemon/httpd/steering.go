@@ -66,7 +66,7 @@ func parseBoost(text string) (query.Boost, error) {
 	factor, isNumber := parseDecimal(text[caret+1:])
 	switch {
 	case caret < 0 || !isNumber:
-		return query.Boost{}, api.BadField("boost", "%s does not end with a factor; expected FILTER^FACTOR, such as in_stock:true^2", quoted(text))
+		return query.Boost{}, api.BadField("boost", "%s does not end with a factor; expected FILTER^FACTOR, such as in_stock:true^1.5", quoted(text))
 	case factor < api.MinBoostFactor:
 		return query.Boost{}, api.BadField("boost", "the factor %g in %s is below the least, %g; a filter leaves items out", factor, quoted(text), api.MinBoostFactor).
 			Exceeds(factor, api.MinBoostFactor, "")

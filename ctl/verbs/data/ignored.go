@@ -19,6 +19,8 @@ func ignoredNotes(ignored []string) (notes []string) {
 	for _, entry := range ignored {
 		parameter, attribute, hasAttribute := strings.Cut(entry, ".")
 		switch note, isKnown := attributeNotes[parameter]; {
+		case entry == "sort.distance":
+			notes = append(notes, fmt.Sprintf(note, attribute)+"; for the distance from --near, use --order near")
 		case hasAttribute && isKnown:
 			notes = append(notes, fmt.Sprintf(note, attribute))
 		case entry == "boost":
