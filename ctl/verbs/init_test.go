@@ -120,6 +120,17 @@ func TestHints_NameTheContextOfTheDirectory(t *testing.T) {
 	m.want(0, "next, run tidalctl -c prod hosts start g,", "bundle add g --dir ~/prod")
 }
 
+// The commands under hosts find the directory by the context, so none of them can reach the cluster of a directory without one.
+func TestHints_NameNoHostsForADirectoryWithoutAContext(t *testing.T) {
+	t.Parallel()
+	m := newMachine(t)
+	m.want(0, "", "init prod a b c --dir ~/prod")
+	m.want(0, "", "init stage d e f --dir ~/stage")
+	m.want(0, "", "context remove prod")
+	m.want(0, "next, copy each bundle to its host", "bundle write --dir ~/prod")
+	m.want(0, "next, copy the bundle to g,", "bundle add g --dir ~/prod")
+}
+
 func TestInit_RefusesMistakesBeforeItWrites(t *testing.T) {
 	t.Parallel()
 	m := newMachine(t)

@@ -156,7 +156,12 @@ func (o *addOptions) run(ctx context.Context, host string) error {
 
 func (o *addOptions) advise(a *addition) {
 	f := o.f.ForDir(a.dir)
-	next := "next, run tidalctl hosts start " + a.member.Name + ", or copy the bundle to " + a.member.Host() + ", and run there: sudo tidalctl start " + filepath.Base(a.dir.BundlePath(a.member.Name))
+	next := "copy the bundle to " + a.member.Host() + ", and run there: sudo tidalctl start " + filepath.Base(a.dir.BundlePath(a.member.Name))
+	if f.FindsDir(a.dir) {
+		next = "run tidalctl hosts start " + a.member.Name + ", or " + next
+	}
+	next = "next, " + next
+
 	b, err := a.dir.Bundle(a.member)
 	switch {
 	case err != nil || !b.Joins || a.formerURL != "":

@@ -113,7 +113,12 @@ func (o *writeOptions) run(ctx context.Context) error {
 		return err
 	}
 
-	defer o.f.ForDir(d).Note("next, run tidalctl hosts sync; or copy each bundle to its host, and run there: sudo tidalctl bundle install BUNDLE")
+	f := o.f.ForDir(d)
+	next := "copy each bundle to its host, and run there: sudo tidalctl bundle install BUNDLE"
+	if f.FindsDir(d) {
+		next = "run tidalctl hosts sync; or " + next
+	}
+	defer f.Note("next, " + next)
 	return printBundles(o.f, d, d.Members, compared)
 }
 

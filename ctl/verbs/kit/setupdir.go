@@ -5,6 +5,7 @@ import (
 	"errors"
 	"fmt"
 	"io/fs"
+	"os"
 	"path/filepath"
 	"slices"
 	"strings"
@@ -62,6 +63,14 @@ func (f *Factory) ForDir(d *setup.Dir) *Factory {
 		return f
 	}
 	return f.InContext(contexts.Contexts[first].Name)
+}
+
+// FindsDir reports whether a command without --dir opens d, as all commands under hosts must.
+func (f *Factory) FindsDir(d *setup.Dir) bool {
+	authorities, _ := f.AuthorityFile() // A context that cannot be read leads to no directory.
+	found, errFound := os.Stat(filepath.Dir(authorities))
+	wanted, errWanted := os.Stat(d.Path)
+	return authorities != "" && errFound == nil && errWanted == nil && os.SameFile(found, wanted)
 }
 
 // CodeStaleDirectory refuses a copy of the operator's files that does not know the last change of the cluster.
