@@ -65,6 +65,8 @@ type Forwarder struct {
 	Patience time.Duration
 	// Report receives failures that do not end the forwarding, with what did not happen.
 	Report func(what string, err error)
+	// Warn receives the failures that Run overcomes at once, such as a lost connection to a member. If it is nil, Report gets them.
+	Warn func(what string, err error)
 }
 
 // Run forwards changes until ctx ends. While the target fails, the feed shows its error. Run waits for a directory that another
@@ -77,6 +79,10 @@ func (f Forwarder) Run(ctx context.Context, from Follower) error {
 	if f.Report == nil {
 		f.Report = func(string, error) {}
 	}
+	if f.Warn == nil {
+		f.Warn = f.Report
+	}
+
 	retry := client.Retrier{Patience: f.Patience, Failing: func(err error) { f.Report("the cluster did not serve a request; trying again", err) }}
 	for {
 		begun := false
@@ -100,7 +106,7 @@ func (f Forwarder) run(ctx context.Context, from Follower, begun *bool) error {
 		defer kept.close(ctx)
 	}
 	q := client.FeedQuery{Feed: f.Feed, Checkpoint: true, Lost: func(err error) {
-		f.Report("a connection was lost; continuing on another member", err)
+		f.Warn("a connection was lost; continuing on another member", err)
 		if kept != nil {
 			_ = kept.upkeep(ctx) // the next batch repeats it, and reports a failure
 		}

@@ -33,6 +33,33 @@ func someChanges(n int) fed {
 	return all
 }
 
+// interrupted is a follower that loses its connection once, and ends.
+type interrupted struct{}
+
+func (interrupted) Follow(_ context.Context, q client.FeedQuery, _ func(client.Batch) error) error {
+	q.Lost(errors.New("connection reset"))
+	return nil
+}
+
+func TestForward_WarnsOfALostConnection(t *testing.T) {
+	t.Parallel()
+	target, err := Command("f", []string{os.Args[0]}, CommandOptions{})
+	if err != nil {
+		t.Fatal(err)
+	}
+
+	var reports, warnings int
+	f := Forwarder{Feed: "f", Target: target, Report: func(string, error) { reports++ }}
+	if err := f.Run(t.Context(), interrupted{}); err != nil || reports != 1 {
+		t.Fatalf("without Warn: %d reports, want 1; %v", reports, err)
+	}
+
+	f.Warn = func(string, error) { warnings++ }
+	if err := f.Run(t.Context(), interrupted{}); err != nil || reports != 1 || warnings != 1 {
+		t.Errorf("with Warn: %d reports and %d warnings in all, want 1 and 1; %v", reports, warnings, err)
+	}
+}
+
 func TestForward_RefusesTargets(t *testing.T) {
 	t.Parallel()
 	short := filepath.Join(t.TempDir(), "short")

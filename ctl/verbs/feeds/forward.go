@@ -89,8 +89,11 @@ its children have ended too.`,
 				return ctl.Failed(notDone, err)
 			}
 			from := &forwardProgress{Client: c}
-			report := func(what string, err error) { f.Report(from.failed(what, err), ctl.ImpactRead) }
-			forwarder := forward.Forwarder{Feed: args[0], Target: to, Pause: time.Second, Patience: f.Timeout(load.DefaultPatience), Report: report}
+			forwarder := forward.Forwarder{
+				Feed: args[0], Target: to, Pause: time.Second, Patience: f.Timeout(load.DefaultPatience),
+				Report: func(what string, err error) { f.Report(from.failed(what, err), ctl.ImpactRead) },
+				Warn:   func(what string, err error) { f.Warn(from.failed(what, err)) },
+			}
 			if err := forwarder.Run(cmd.Context(), from); err != nil {
 				if errors.Is(err, forward.ErrNoCheckpoint) {
 					return ctl.Failed("the feed "+args[0]+" was not forwarded", kit.BadArgument(err.Error(), "tidalctl feeds create --help"))
