@@ -17,6 +17,7 @@ import (
 
 	"github.com/zeebo/blake3"
 
+	"github.com/tidaldb/tidal/ctl"
 	"github.com/tidaldb/tidal/daemon/api"
 	"github.com/tidaldb/tidal/daemon/backup"
 	"github.com/tidaldb/tidal/daemon/backup/archive"
@@ -225,5 +226,28 @@ func TestBackupRestore_PrintsStepsThatAShellReads(t *testing.T) {
 	got, err := exec.CommandContext(t.Context(), "sh", "-c", `eval "$(printf `+setting+`)"; printf %s "$TIDAL_RESTORE"`).Output()
 	if want := dir + "@index=500"; err != nil || string(got) != want {
 		t.Errorf("the members would restore %q, want %q: %v", got, want, err)
+	}
+}
+
+// The damaged description may be that of the newest backup, so no older backup is restored in its place.
+func TestBackupRestore_ExitsWithTheCodeOfDamageForADescription(t *testing.T) {
+	t.Parallel()
+	dir := t.TempDir()
+	storeLog(t, backup.Dir{Path: dir}, newYear)
+	descriptions, err := filepath.Glob(filepath.Join(dir, "backups", "*.json"))
+	if err != nil || len(descriptions) == 0 {
+		t.Fatalf("the descriptions are %q: %v", descriptions, err)
+	}
+	for _, path := range descriptions {
+		if err := os.WriteFile(path, []byte("{"), 0o600); err != nil {
+			t.Fatal(err)
+		}
+	}
+
+	for _, target := range []string{"", "@latest", "@03030303"} {
+		exit, out, errs := run(t, []string{dead(t)}, "backup", "restore", dir+target)
+		if exit != ctl.ExitDiffers || !strings.Contains(errs, "tidalctl backup verify") {
+			t.Errorf("target %q: exit %d, want %d and the advice to verify\n%s%s", target, exit, ctl.ExitDiffers, out, errs)
+		}
 	}
 }

@@ -145,7 +145,7 @@ func (r *collectionRestore) locate(ctx context.Context, store backup.Store, aske
 	}
 	p, t, err := r.planRestore(ctx, store, r.Store, t, true)
 	if err != nil {
-		return err
+		return restoreError(r.notRestored(), r.Store, err)
 	}
 	later, err := laterLog(ctx, store, p, t)
 	if err != nil {

@@ -8,6 +8,7 @@ import (
 	"github.com/tidaldb/tidal/ctl"
 	"github.com/tidaldb/tidal/ctl/output"
 	"github.com/tidaldb/tidal/ctl/verbs/kit"
+	"github.com/tidaldb/tidal/daemon/api"
 	"github.com/tidaldb/tidal/daemon/backup"
 	"github.com/tidaldb/tidal/daemon/backup/archive"
 	"github.com/tidaldb/tidal/tui/words"
@@ -48,6 +49,14 @@ func (o *backupOptions) planRestore(ctx context.Context, store backup.Store, pla
 func isDamage(err error) bool {
 	_, damaged := errors.AsType[*backup.DamagedError](err)
 	return damaged
+}
+
+// restoreError gives damage in the store at place the exit code that backup restore has for damage. It returns other errors as they are.
+func restoreError(notDone, place string, err error) error {
+	if !isDamage(err) {
+		return err
+	}
+	return &ctl.ActionError{What: notDone, Err: err, Effect: api.EffectNone, Exit: ctl.ExitDiffers, Try: []string{"tidalctl backup verify " + words.Quote(place)}}
 }
 
 // rangesTable shows ranges with times that can be given after the @.

@@ -53,7 +53,7 @@ that target, or the collection has data. 12: a file is damaged or missing.`,
 		Annotations:       ctl.ChangesWith("collection"),
 		Args:              cobra.ExactArgs(1),
 		ValidArgsFunction: kit.FirstArgument(stores.CompleteBackup(f)),
-		RunE: o.run("there are no steps for this restore", func(ctx context.Context, o *backupOptions) (output.Document, error) {
+		RunE: o.run(noSteps, func(ctx context.Context, o *backupOptions) (output.Document, error) {
 			return runBackupRestore(ctx, o, !noRead)
 		}),
 	}
@@ -61,6 +61,8 @@ that target, or the collection has data. 12: a file is damaged or missing.`,
 	one.addTo(cmd)
 	return o.Keys.AddIdentity(cmd)
 }
+
+const noSteps = "there are no steps for this restore"
 
 // restorePlan is what backup restore prints.
 type restorePlan struct {
@@ -91,7 +93,7 @@ func runBackupRestore(ctx context.Context, o *backupOptions, read bool) (output.
 	}
 	p, t, err := o.planRestore(ctx, store, place, t, read)
 	if err != nil {
-		return output.Document{}, err
+		return output.Document{}, restoreError(noSteps, place, err)
 	}
 	o.noteDamage(c)
 	later, err := laterLog(ctx, store, p, t)
