@@ -234,7 +234,7 @@ func help(table []binding, legend []string) []string {
 
 // membersLegend explains the columns of the first tab.
 var membersLegend = []string{
-	"LINK    how the leader reaches the member",
+	"LINKS   whether the member and its peers reach each other",
 	"BEHIND  entries of the log that it lacks; ~ as last known; ? not known",
 	"TIME    for how long the leader has had them",
 	"LAG     each step is three times the one below; the lowest is up to 100ms",
