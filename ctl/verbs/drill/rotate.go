@@ -71,7 +71,10 @@ it again with --clients-ready.`,
 			Long: `Replace the secret of an API key, which keeps its name and its roles. The command stops once
 the members accept both secrets: give keys/NAME.key to the clients, and run it again with
 --clients-ready, which revokes the old secret. If that secret was used in the last five
-minutes, the command says so, and at a terminal it asks first.`,
+minutes, the command says so, and at a terminal it asks first.
+
+Idempotency keys belong to the secret that sent them. So a client has to finish its retries
+with the old secret, or a repeated signal counts twice.`,
 		}),
 	)
 }
