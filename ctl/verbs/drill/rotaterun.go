@@ -62,6 +62,9 @@ func runRotate(ctx context.Context, o *rotateOptions) error {
 	}
 
 	r, err := o.open(ctx, c, dir)
+	if err != nil && o.f.Context() != "" && !o.f.FindsDir(dir) {
+		return adviseOnForeignDir(err, dir, o.f.Context())
+	}
 	if err != nil {
 		return err
 	}

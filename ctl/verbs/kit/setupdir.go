@@ -54,15 +54,19 @@ func (f *Factory) SetupDir(path string) (*setup.Dir, error) {
 // ForDir returns a factory whose notes are about the cluster of d. The commands in a note name the context in use, which belongs to
 // another cluster if d was given as --dir, or has only just been made.
 func (f *Factory) ForDir(d *setup.Dir) *Factory {
-	contexts, _ := f.Contexts() // Without contexts, a note names none.
-	usesDir := func(c ctl.ContextInfo) bool { return c.CAFile == d.File(bundle.Authorities) }
-	isInUse := func(c ctl.ContextInfo) bool { return c.InUse && usesDir(c) }
-
-	first := slices.IndexFunc(contexts.Contexts, usesDir)
-	if first < 0 || f.Context() == "" || slices.ContainsFunc(contexts.Contexts, isInUse) {
+	if f.Context() == "" || f.FindsDir(d) {
 		return f
 	}
-	return f.InContext(contexts.Contexts[first].Name)
+
+	contexts, _ := f.Contexts() // The context in use shows that they can be read.
+	for _, c := range contexts.Contexts {
+		if c.CAFile == d.File(bundle.Authorities) {
+			return f.InContext(c.Name)
+		}
+	}
+
+	// On the hosts, the context has the name of the cluster.
+	return f.InContext(d.Name)
 }
 
 // FindsDir reports whether a command without --dir opens d, as all commands under hosts must.
