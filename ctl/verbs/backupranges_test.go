@@ -249,5 +249,8 @@ func TestBackupRestore_ExitsWithTheCodeOfDamageForADescription(t *testing.T) {
 		if exit != ctl.ExitDiffers || !strings.Contains(errs, "tidalctl backup verify") {
 			t.Errorf("target %q: exit %d, want %d and the advice to verify\n%s%s", target, exit, ctl.ExitDiffers, out, errs)
 		}
+		if strings.Contains(errs, "has no log") {
+			t.Errorf("target %q: the store has a log\n%s", target, errs)
+		}
 	}
 }

@@ -167,9 +167,14 @@ type UncoveredError struct {
 	// Twice says that the target is a moment which all of Ranges cover. They are of different histories, such as those of a cluster
 	// and of its restored copy.
 	Twice bool
+
+	hasLog bool // The store has segments, even if Ranges is empty.
 }
 
 func (e *UncoveredError) Error() string {
+	if len(e.Ranges) == 0 && e.hasLog {
+		return fmt.Sprintf("%s cannot be restored: the store's log continues none of the full backups that can be read", e.Target)
+	}
 	if len(e.Ranges) == 0 {
 		return fmt.Sprintf("%s cannot be restored: the store has no log, which tidalctl backup follow copies; name a full backup instead", e.Target)
 	}
@@ -211,5 +216,5 @@ func Choose(backups []backup.Backup, segments []Segment, t Target) (Plan, error)
 	if latest.Backup.ID != "" {
 		return latest, nil
 	}
-	return Plan{}, &UncoveredError{Target: t, Ranges: Ranges(backups, segments)}
+	return Plan{}, &UncoveredError{Target: t, Ranges: Ranges(backups, segments), hasLog: len(segments) > 0}
 }
