@@ -129,10 +129,12 @@ func (p params) sort() (keys query.Sort, err error) {
 		keys, field, what = query.Sort{query.Closest}, "order", "order=near"
 	case p["sort"] == "":
 		return nil, nil
-	case p["sort"] == "distance" && p["near"] != "":
-		return nil, api.BadField("sort", `"distance" has no direction; for the distance from near, use order=near`)
 	default:
 		keys, err = parseSort(p["sort"])
+		meansDistance := p["near"] != "" && strings.Trim(p["sort"], "+-_ ") == "distance"
+		if err != nil && meansDistance {
+			return nil, api.BadField("sort", "%s has no direction; for the distance from near, use order=near", quoted(api.Shortened(p["sort"])))
+		}
 		if err != nil {
 			return nil, err
 		}

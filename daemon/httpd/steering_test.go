@@ -57,6 +57,7 @@ func TestSteering_RefusesBadValues(t *testing.T) {
 		"boost=kind:bar^NaN":                   "does not end with a factor",
 		"boost=kind:bar^1,5":                   "such as in_stock:true^1.5",
 		"near=0,0&sort=distance":               "for the distance from near, use order=near",
+		"near=0,0&sort=-_distance":             "for the distance from near, use order=near",
 		"boost=kind:bar^0":                     `boost: the factor 0 in "kind:bar^0" is below the least, 0.01`,
 		"boost=kind:bar^101":                   `boost: the factor 101 in "kind:bar^101" is above the limit 100`,
 		"boost=^2":                             `boost: "^2" has no filter`,
