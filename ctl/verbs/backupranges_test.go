@@ -229,6 +229,21 @@ func TestBackupRestore_PrintsStepsThatAShellReads(t *testing.T) {
 	}
 }
 
+func TestBackupRestore_TellsAnUnknownIDFromAnAmbiguousOne(t *testing.T) {
+	t.Parallel()
+	dir := t.TempDir()
+	storeLog(t, backup.Dir{Path: dir}, newYear)
+	for id, want := range map[string]string{
+		"ffffffff": `there is no backup "ffffffff"; the newest are 03030303, 02020202, 01010101`,
+		"0":        `"0" matches several backups: 03030303, 02020202, 01010101`,
+	} {
+		exit, out, errs := run(t, []string{dead(t)}, "backup", "restore", dir+"@"+id, "-o", "json")
+		if exit == 0 || !strings.Contains(errs, strings.ReplaceAll(want, `"`, `\"`)) {
+			t.Errorf("%s: exit %d, want a failure with %q\n%s%s", id, exit, want, out, errs)
+		}
+	}
+}
+
 // The damaged description may be that of the newest backup, so no older backup is restored in its place.
 func TestBackupRestore_ExitsWithTheCodeOfDamageForADescription(t *testing.T) {
 	t.Parallel()

@@ -297,7 +297,9 @@ func readText(ctx context.Context, s Store, name string) (text []byte, err error
 // NotFoundError reports that a store has no such backup, or several.
 type NotFoundError struct {
 	ID  string
-	Has []string // ids
+	Has []string // up to five short ids: those that ID matches if there are several, or else the newest
+
+	ambiguous bool
 }
 
 func (e *NotFoundError) Error() string {
@@ -307,7 +309,10 @@ func (e *NotFoundError) Error() string {
 	if len(e.Has) == 0 {
 		return fmt.Sprintf("there is no backup %q", e.ID)
 	}
-	return fmt.Sprintf("%q matches several backups: %s", e.ID, strings.Join(e.Has, ", "))
+	if e.ambiguous {
+		return fmt.Sprintf("%q matches several backups: %s", e.ID, strings.Join(e.Has, ", "))
+	}
+	return fmt.Sprintf("there is no backup %q; the newest are %s", e.ID, strings.Join(e.Has, ", "))
 }
 
 // Find returns the backup whose id begins with id; empty: the newest whole one. A *DamagedError reports that a damaged description
@@ -332,15 +337,21 @@ func Find(ctx context.Context, s Store, id string) (Backup, error) {
 	if id == "" && len(c.Partial) > 0 {
 		return Backup{}, fmt.Errorf("the store has only partial backups, which lack shards, so name one: the newest is %s", c.Partial[0].Short())
 	}
-	var has []string
-	match := slices.DeleteFunc(c.All(), func(b Backup) bool {
-		has = append(has, b.Short())
-		return !strings.HasPrefix(b.ID, id)
-	})
-	if id == "" || len(match) != 1 {
-		return Backup{}, &NotFoundError{ID: id, Has: has[:min(len(has), 5)]}
+
+	match := slices.DeleteFunc(c.All(), func(b Backup) bool { return !strings.HasPrefix(b.ID, id) })
+	if id != "" && len(match) == 1 {
+		return match[0], nil
 	}
-	return match[0], nil
+
+	missing := &NotFoundError{ID: id, ambiguous: len(match) > 1}
+	named := c.All()
+	if missing.ambiguous {
+		named = match
+	}
+	for _, b := range named[:min(len(named), 5)] {
+		missing.Has = append(missing.Has, b.Short())
+	}
+	return Backup{}, missing
 }
 
 // Short is the beginning of the id, as people use it.

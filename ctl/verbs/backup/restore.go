@@ -45,8 +45,9 @@ copies the collection from there. A collection that has data is refused: delete 
 or restore beside it with --as. After any interruption, the same command continues, and
 no signal counts twice. It needs a key with the roles read and write.
 
-Exit 0: it can be restored, or the collection was restored. 6: the store cannot give exactly
-that target, or the collection has data. 12: a file is damaged or missing.`,
+Exit 0: it can be restored, or the collection was restored. 5: the store has no backups.
+6: the store cannot give exactly that target, as after a gap in its log, or the collection
+has data. 12: a file is damaged, or a file of the full backup is missing.`,
 		Example: "  tidalctl backup restore s3://backups/orders@2026-12-25T14:02:59Z\n  tidalctl backup restore /backups/orders@latest\n" +
 			"  tidalctl backup restore /backups/orders@2026-12-25T14:02:59Z --collection films\n" +
 			"  tidalctl backup restore /backups/orders@latest --collection films --as films-before",
