@@ -132,6 +132,15 @@ func TestHints_NameNoHostsForADirectoryWithoutAContext(t *testing.T) {
 	m.want(0, "sudo tidalctl -c prod join", "bundle add h --dir ~/prod")
 }
 
+// To the members of another cluster, a directory merely looks outdated.
+func TestRotate_WarnsOfTheDirectoryOfAnotherCluster(t *testing.T) {
+	t.Parallel()
+	m := newMachine(t)
+	m.want(0, "", "init prod a b c --dir ~/prod")
+	m.want(0, "", "init stage d e f --dir ~/stage")
+	m.want(ctl.ExitUnreachable, "warning: --dir is the directory of prod, but the context in use is that of stage", "rotate certificates --dir ~/prod --yes")
+}
+
 func TestInit_RefusesMistakesBeforeItWrites(t *testing.T) {
 	t.Parallel()
 	m := newMachine(t)

@@ -41,6 +41,8 @@ func runRotate(ctx context.Context, o *rotateOptions) error {
 	if err != nil {
 		return ctl.Failed(notRotated, err)
 	}
+	o.warnOfOtherCluster(dir)
+
 	c, err := o.f.Client(0)
 	if err != nil {
 		return ctl.Failed(notRotated, err)
@@ -62,9 +64,6 @@ func runRotate(ctx context.Context, o *rotateOptions) error {
 	}
 
 	r, err := o.open(ctx, c, dir)
-	if err != nil && o.f.Context() != "" && !o.f.FindsDir(dir) {
-		return adviseOnForeignDir(err, dir, o.f.Context())
-	}
 	if err != nil {
 		return err
 	}
@@ -87,6 +86,19 @@ func runRotate(ctx context.Context, o *rotateOptions) error {
 		return o.runAgain(ctx, c, r, a)
 	}
 	return o.f.Finish(o.document(r, a))
+}
+
+// warnOfOtherCluster explains the refusal that follows if --dir and the context name different clusters. To the members of another
+// cluster, a directory merely looks outdated.
+func (o *rotateOptions) warnOfOtherCluster(dir *setup.Dir) {
+	if o.Dir == "" {
+		return
+	}
+
+	own, err := o.f.SetupDir("")
+	if err == nil && own.Name != dir.Name {
+		o.f.Note("warning: --dir is the directory of " + dir.Name + ", but the context in use is that of " + own.Name + "; choose the cluster with -c")
+	}
 }
 
 // open returns the rotation that the command begins or continues, once it has passed all checks.
