@@ -73,8 +73,9 @@ the members accept both secrets: give keys/NAME.key to the clients, and run it a
 --clients-ready, which revokes the old secret. If that secret was used in the last five
 minutes, the command says so, and at a terminal it asks first.
 
-Idempotency keys belong to the secret that sent them. So a client has to finish its retries
-with the old secret, or a repeated signal counts twice.`,
+Idempotency keys belong to the secret that sent them, so a signal that is sent with both
+secrets counts twice. Before a client gets the new secret, let the client finish its retries
+and record its progress.`,
 		}),
 	)
 }
