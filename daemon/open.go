@@ -456,6 +456,7 @@ func (d *Daemon) makeSurface() error {
 	h.Audit, h.Activate, h.Finalize = d.audit, d.member.Changes().Activate, d.member.Changes().Finalize
 	if d.apiKeys != nil {
 		h.Key, h.Token = d.apiKeys.Find, d.apiKeys.Verify
+		h.OtherSecrets = d.apiKeys.OtherSecrets
 	} else if !c.TLS.RequireClientCert {
 		h.Hosts = d.hosts
 	}

@@ -50,8 +50,7 @@ func rotations() []Runbook {
 		rotationBook(rotation.Request{Kind: rotation.APIKey, Key: "gateway"}, Runbook{
 			Name: "rotate-an-api-key",
 			Goal: "Replace the secret of an API key, here `gateway`, while its clients write.",
-			When: "A signal that is sent with both secrets counts twice, so before you begin, let each client that reads `prod/keys/gateway.key` itself " +
-				"record its progress and stop. The key `operator` needs one more round of bundles, because the hosts have it too; the command says when." + guide,
+			When: "The key `operator` needs one more round of bundles, because the hosts have it too; the command says when." + guide,
 		}),
 	}
 }

@@ -28,8 +28,7 @@ type LostError struct {
 	Endpoint  string
 	Operation string // ask for it by this id
 	Err       error
-	// Key is the idempotency key of a write to a Collection. The same write, repeated with WithKey, is applied at most once,
-	// provided that the repetition has the same secret of the API key.
+	// Key is the idempotency key of a write to a Collection. The same write, repeated with WithKey, is applied at most once.
 	Key string
 }
 

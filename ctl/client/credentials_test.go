@@ -12,7 +12,7 @@ import (
 	"github.com/tidaldb/tidal/daemon/api"
 )
 
-// Members keep idempotency keys apart by the secret of the API key, so a retry with the next secret would count a signal twice.
+// A retry with the next secret would count a signal twice if it reached a member before the first attempt is applied there.
 func TestWrite_IsRepeatedWithTheSecretThatMayHaveAppliedIt(t *testing.T) {
 	t.Parallel()
 	for _, tc := range []struct {

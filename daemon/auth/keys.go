@@ -35,6 +35,10 @@ type Keys struct {
 	bare []int
 	// doubts are the sentences that Doubts returns.
 	doubts []string
+	// rotates is set if a key has several secrets.
+	rotates bool
+	// former are the secrets that keys had before a reload, the newest first.
+	former []formerSecret
 }
 
 // While a key is replaced, a second line has its name with one of these suffixes. Both secrets then authenticate the same
@@ -164,6 +168,7 @@ func (k *Keys) add(key apiKey) error {
 		if !slices.Equal(slices.Sorted(slices.Values(key.Roles)), slices.Sorted(slices.Values(other.Roles))) {
 			return fmt.Errorf("the key of the same name %s has other roles", where)
 		}
+		k.rotates = true
 	}
 	if key.Name == unnamedKey {
 		k.bare = append(k.bare, key.line)

@@ -27,6 +27,8 @@ type Access struct {
 	ClientCert func(*tls.ConnectionState) bool
 	// Key returns the API key with a secret. nil: there are no keys, and every client may use every route.
 	Key func(secret string) (auth.Principal, bool)
+	// OtherSecrets is auth.KeySet.OtherSecrets for the same keys. nil: every secret is an API key of its own.
+	OtherSecrets func(secret string) []string
 	// Token is auth.Keys.Verify for the same keys. nil: no scoped token is accepted.
 	Token func(token string) (auth.Principal, api.Scope, error)
 	// Hosts are the names, in addition to loopback, under which clients may reach this member. nil: any name. It

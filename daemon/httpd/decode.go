@@ -265,23 +265,3 @@ func (p params) diversity() (query.Diversity, error) {
 
 // maxKeyBytes bounds an idempotency key.
 const maxKeyBytes = 256
-
-// idempotencyKey returns the header's key; empty: there is none.
-func idempotencyKey(r *http.Request) (string, error) {
-	values := r.Header["Idempotency-Key"]
-	switch {
-	case len(values) == 0:
-		return "", nil
-	case len(values) > 1:
-		return "", api.BadField("Idempotency-Key", "given %d times", len(values))
-	case values[0] == "" || len(values[0]) > maxKeyBytes:
-		return "", api.BadField("Idempotency-Key", "has %d bytes; expected 1 to %d", len(values[0]), maxKeyBytes).Exceeds(float64(len(values[0])), maxKeyBytes, "bytes")
-	}
-	return values[0], nil
-}
-
-// principal returns the owner of the idempotency keys of a request: its API key.
-func principal(r *http.Request) string {
-	_, key, _ := strings.Cut(r.Header.Get("Authorization"), " ")
-	return strings.TrimSpace(key)
-}

@@ -87,6 +87,7 @@ type begin func(context.Context, proxy.Write) (wait func() (proxy.Written, error
 func (s *writes) newStream(w http.ResponseWriter, r *request, in *streamBody, ack string, copies bool, put begin) *stream {
 	st := &stream{s: s, w: w, control: in.control, body: in, ack: ack, put: put}
 	st.d.Principal, st.d.CheckTime, st.copies = principal(r.Request), s.data.CheckTime, copies
+	st.d.HashKey = s.hashKey
 	st.d.MayDeleteCollections = copies && s.access.operates(r.Request)
 	st.d.KeepsApplied = copies && s.data.Uses(r.Context(), ident.CapApplied)
 	st.d.Nested, _ = r.params.nested() // ingest has checked it

@@ -7,7 +7,6 @@ import (
 	"strconv"
 
 	"github.com/tidaldb/tidal/daemon/api"
-	"github.com/tidaldb/tidal/daemon/command"
 	"github.com/tidaldb/tidal/daemon/data"
 	"github.com/tidaldb/tidal/daemon/filter"
 	"github.com/tidaldb/tidal/daemon/proxy"
@@ -105,7 +104,7 @@ func (s *writes) patchItem(w http.ResponseWriter, r *request) error {
 	r.seen.Collection = collection
 	res, err := s.data.Patch(r.Context(), data.PatchRequest{
 		Collection: collection, ID: id, Change: patch.Apply, Check: r.condition.check,
-		Key: r.keyFor(key, fmt.Sprintf("%q %q %s", collection, id, []byte(patch))),
+		Key: s.keyFor(r, key, fmt.Sprintf("%q %q %s", collection, id, []byte(patch))),
 	})
 	if err != nil {
 		return err
@@ -117,7 +116,7 @@ func (s *writes) patchItem(w http.ResponseWriter, r *request) error {
 }
 
 func (s *writes) deleteItems(w http.ResponseWriter, r *request) error {
-	req, err := deletionOf(r)
+	req, err := s.deletionOf(r)
 	r.seen.Collection = req.Collection
 	if err != nil {
 		return err
@@ -133,7 +132,7 @@ func (s *writes) deleteItems(w http.ResponseWriter, r *request) error {
 }
 
 // deletionOf decodes a request of POST /deletions.
-func deletionOf(r *request) (req data.DeletionRequest, err error) {
+func (s *writes) deletionOf(r *request) (req data.DeletionRequest, err error) {
 	var body struct {
 		api.DeletionRequest
 		IDs record.IDs `json:"ids"`
@@ -154,7 +153,7 @@ func deletionOf(r *request) (req data.DeletionRequest, err error) {
 	case byIDs && (body.Filter != "" || body.Next != ""):
 		return req, api.BadField("ids", "cannot be combined with filter or next")
 	case byIDs && key != "":
-		req.Key = new(command.HashKey(principal(r.Request), key))
+		req.Key = new(s.hashKey(principal(r.Request), key))
 	case byIDs:
 	case len(req.Filter) == 0:
 		return req, api.BadField("filter", "is empty, and there are no ids; name the items to delete, or use the filter id:* for all of them")

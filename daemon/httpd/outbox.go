@@ -25,7 +25,7 @@ func (s *writes) orLocal(kind string, h handler) handler {
 
 // take accepts records on this member, with or without a leader.
 func (s *writes) take(w http.ResponseWriter, r *request, kind string) error {
-	d := &record.Decoder{Principal: principal(r.Request)}
+	d := &record.Decoder{Principal: principal(r.Request), HashKey: s.hashKey}
 	array, err := s.decode(r, d, kind)
 	if err != nil {
 		return err
@@ -36,7 +36,7 @@ func (s *writes) take(w http.ResponseWriter, r *request, kind string) error {
 	}
 	data := d.Out.Bytes()
 	if key != "" {
-		data = d.Out.Keyed(command.HashKey(principal(r.Request), key))
+		data = d.Out.Keyed(s.hashKey(principal(r.Request), key))
 	}
 	taken, err := s.data.Take(data)
 	if err != nil {

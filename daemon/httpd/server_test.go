@@ -53,6 +53,7 @@ type node struct {
 type options struct {
 	peerKey    []byte
 	keys       map[string]auth.Principal // by secret; nil: there are none
+	others     map[string][]string       // the other secrets of the same key, by secret
 	leaderWait time.Duration
 	quorum     time.Duration
 	status     time.Duration // for the status of another member; a test with a silent one sets it
@@ -150,6 +151,7 @@ func serve(t testing.TB, o options, m *opstest.Member, ln listeners) *node {
 			return p, ok && (o.revoked == nil || !o.revoked.Load())
 		}
 	}
+	otherSecrets := func(secret string) []string { return o.others[secret] }
 	feeds := &feed.Source{Cluster: parts.Self.Cluster, Replica: func() (feed.Replica, error) {
 		_, err := m.Open()
 		return m.Replica(), err
@@ -176,7 +178,7 @@ func serve(t testing.TB, o options, m *opstest.Member, ln listeners) *node {
 		m.Activate(t, c)
 		return nil
 	}
-	s := httpd.New(httpd.Options{Serves: o.serves, Audit: audit, Rates: o.rates, Logger: o.log, Slow: o.slow, Activate: activate, Finalize: func(ctx context.Context) error { return activate(ctx, ident.Eager) }, Self: parts.Self, Cluster: parts.Cluster, Data: parts.Data, Ops: parts.Ops, Client: client, Request: o.request, Feeds: feeds, Events: hub, Access: httpd.Access{PeerKeys: peerKeys, Key: key, Origins: o.origins}, LeaderWait: o.leaderWait, Heartbeat: o.heartbeat, Ack: o.ack, StreamIdle: o.idle, Recheck: o.recheck, Metrics: reg})
+	s := httpd.New(httpd.Options{Serves: o.serves, Audit: audit, Rates: o.rates, Logger: o.log, Slow: o.slow, Activate: activate, Finalize: func(ctx context.Context) error { return activate(ctx, ident.Eager) }, Self: parts.Self, Cluster: parts.Cluster, Data: parts.Data, Ops: parts.Ops, Client: client, Request: o.request, Feeds: feeds, Events: hub, Access: httpd.Access{PeerKeys: peerKeys, Key: key, OtherSecrets: otherSecrets, Origins: o.origins}, LeaderWait: o.leaderWait, Heartbeat: o.heartbeat, Ack: o.ack, StreamIdle: o.idle, Recheck: o.recheck, Metrics: reg})
 	served := make(chan error, 1)
 	go func() { served <- s.Serve(ln.http) }()
 	serveMembers(t, ln.grpc, peer.Options{Keys: peerKeys, Faults: faults}, proxy.ServerOptions{Handler: s.ServeMember, Write: s.WriteForMember})

@@ -151,7 +151,7 @@ func (s *sources) decodePart(r *request, p *command.Part) ([]byte, error) {
 	if err := cmp.Or(formErr, nestedErr); err != nil {
 		return nil, err
 	}
-	d := record.Decoder{Principal: principal(r.Request), CheckTime: s.data.CheckTime, Nested: nested}
+	d := record.Decoder{Principal: principal(r.Request), HashKey: s.hashKey, CheckTime: s.data.CheckTime, Nested: nested}
 	read := d.Line
 	if form != "" {
 		read = d.Change

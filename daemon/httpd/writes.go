@@ -32,6 +32,7 @@ type writes struct {
 	metrics  *metrics
 	activate func(context.Context, ident.Capabilities) error
 	access   Access
+	hashKey  keyHasher
 }
 
 // written is a write that is in the log, wherever it was put there.
@@ -50,7 +51,7 @@ func (s *writes) write(w http.ResponseWriter, r *request, d *record.Decoder) (wr
 	}
 	encoded := d.Out.Bytes()
 	if key != "" {
-		encoded = d.Out.Keyed(command.HashKey(principal(r.Request), key))
+		encoded = d.Out.Keyed(s.hashKey(principal(r.Request), key))
 	}
 	var res written
 	if r.condition.given() {
@@ -78,20 +79,20 @@ func (s *writes) writeIf(r *request, b *command.Builder, key string) (proxy.Writ
 	records.Next()
 	collection, id := data.TargetOf(records)
 	return s.data.Patch(r.Context(), data.PatchRequest{
-		Collection: collection, ID: id, Record: records.Record(), Check: r.condition.check, Key: r.keyFor(key, string(b.Bytes())),
+		Collection: collection, ID: id, Record: records.Record(), Check: r.condition.check, Key: s.keyFor(r, key, string(b.Bytes())),
 	})
 }
 
 // keyFor returns the idempotency key of a request that reads before it writes, or nil if key is empty. Its records depend on the state, so
 // content says what was asked for. The condition is part of that.
-func (r *request) keyFor(key, content string) *command.Key {
+func (s *writes) keyFor(r *request, key, content string) *command.Key {
 	if key == "" {
 		return nil
 	}
 	if r.condition.given() {
 		content += fmt.Sprint(r.condition)
 	}
-	return &command.Key{Hash: command.HashKey(principal(r.Request), key), Body: command.HashKey("patch", content)}
+	return &command.Key{Hash: s.hashKey(principal(r.Request), key), Body: command.HashKey("patch", content)}
 }
 
 // acknowledge describes a write that is in the log in the header of the response. If nothing of it was taken, that is the error.
@@ -159,6 +160,7 @@ func (s *writes) records(kind string, respond func(http.ResponseWriter, written)
 		}
 		d.Out = command.Builder{} // The last write may still be queued.
 		d.Principal, d.Collection, d.Nested = principal(r.Request), r.params["collection"], nested
+		d.HashKey = s.hashKey
 		array, err := s.decode(r, d, kind)
 		if err != nil {
 			return err

@@ -26,6 +26,8 @@ type Decoder struct {
 	Out command.Builder
 	// Principal is the client whose idempotency keys the records have.
 	Principal string
+	// HashKey returns the hash of an idempotency key of the principal. If it is nil, that is command.HashKey.
+	HashKey func(principal, key string) [16]byte
 	// Collection is that of records that name none; empty: command.DefaultCollection.
 	Collection string
 	// Nested says that items have their attributes in the object attrs, where every name is free. Otherwise the attributes
@@ -390,9 +392,15 @@ func (d *Decoder) missing(name string) error {
 
 // keyLast gives the record added last its idempotency key; empty: it has none.
 func (d *Decoder) keyLast(key string) {
-	if key != "" {
-		d.Out.KeyLast(command.HashKey(d.Principal, key))
+	if key == "" {
+		return
 	}
+
+	hash := command.HashKey
+	if d.HashKey != nil {
+		hash = d.HashKey
+	}
+	d.Out.KeyLast(hash(d.Principal, key))
 }
 
 // id reads a string of 1 to api.MaxIDBytes bytes, or an integer, which stands for the string of its digits.

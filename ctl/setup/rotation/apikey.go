@@ -28,9 +28,7 @@ func apiKeyProcedure(name string) procedure {
 			{Title: "write the new key to " + KeyFile(name), back: "write the old key to " + KeyFile(name), Local: true, write: handOutKey},
 			{
 				Title: "revoke the old key", back: "revoke the new key",
-				Clients: "give " + KeyFile(name) + " to every client that uses the key, but let each client record its progress first: " +
-					"a signal that is sent with both secrets counts twice",
-				write: revokeOldKey,
+				Clients: "give " + KeyFile(name) + " to every client that uses the key", write: revokeOldKey,
 			},
 		},
 		differs: apiKeyDiffers,

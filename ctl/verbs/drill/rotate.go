@@ -71,11 +71,7 @@ it again with --clients-ready.`,
 			Long: `Replace the secret of an API key, which keeps its name and its roles. The command stops once
 the members accept both secrets: give keys/NAME.key to the clients, and run it again with
 --clients-ready, which revokes the old secret. If that secret was used in the last five
-minutes, the command says so, and at a terminal it asks first.
-
-Idempotency keys belong to the secret that sent them, so a signal that is sent with both
-secrets counts twice. Before a client gets the new secret, let the client finish its retries
-and record its progress.`,
+minutes, the command says so, and at a terminal it asks first.`,
 		}),
 	)
 }

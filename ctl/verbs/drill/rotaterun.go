@@ -245,10 +245,6 @@ func (o *rotateOptions) remarks(r *rotation.Rotation) (lines []string) {
 	if edits := r.Dir().Edits(); len(edits) > 0 {
 		lines = append(lines, "your edit of "+strings.Join(edits, " and ")+" stays out of the bundles until you run tidalctl bundle write")
 	}
-	if o.Kind == rotation.APIKey && !r.Begun() {
-		lines = append(lines, "the rotation replaces "+rotation.KeyFile(o.Key)+"; first let a client that reads this very file record its progress and stop, "+
-			"because a signal that is sent with both secrets counts twice")
-	}
 	if r.Forgotten() && time.Since(r.Began()) > time.Hour {
 		lines = append(lines, "this continues the rotation that was begun on "+r.Began().UTC().Format(time.DateOnly))
 	}

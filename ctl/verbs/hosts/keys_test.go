@@ -34,7 +34,6 @@ func TestKeys_AreIssuedAndRevokedEverywhere(t *testing.T) {
 	l.expectKeys("operator shop", "a", "b", "c")
 
 	// A revocation ends a rotation of that key.
-	l.want(0, "counts twice", "ann", "rotate api-key shop --dry-run")
 	l.want(0, "waits for you", "ann", "rotate api-key shop --yes --install")
 	l.want(0, "the key shop is revoked", "ann", "keys revoke shop --yes")
 	l.expectKeys("operator", "a", "b", "c")
