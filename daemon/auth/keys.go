@@ -9,6 +9,7 @@ import (
 	"slices"
 	"strconv"
 	"strings"
+	"time"
 
 	"github.com/tidaldb/tidal/daemon/auth/keyfile"
 )
@@ -35,10 +36,12 @@ type Keys struct {
 	bare []int
 	// doubts are the sentences that Doubts returns.
 	doubts []string
-	// rotates is set if a key has several secrets.
-	rotates bool
-	// former are the secrets that keys had before a reload, the newest first.
-	former []formerSecret
+	// inFile has the former secrets in the file, by the secret that has replaced them.
+	inFile map[string][]formerSecret
+	// replaced has the secrets that keys had before a reload, by the name of the key.
+	replaced map[string][]formerSecret
+	// others is what KeySet.OtherSecrets returns, by valid secret.
+	others map[string]otherSecrets
 }
 
 // While a key is replaced, a second line has its name with one of these suffixes. Both secrets then authenticate the same
@@ -78,7 +81,7 @@ type apiKey struct {
 //	NAME ROLES KEY
 //
 // separated by blanks. ROLES is a list with commas. A line with only a key has all roles. Empty lines and
-// lines that begin with # are ignored. The file is UTF-8, or UTF-16 with a byte order mark, with any line endings.
+// lines that begin with # are ignored, except for those of package former. The file is UTF-8, or UTF-16 with a byte order mark, with any line endings.
 // A line that is plainly no key, such as a heading, is wrong. Every name and every key stands in one line. The error is a *FileError that lists the wrong lines, or is about the key from
 // the environment.
 func LoadKeys(path, fromEnv string) (*Keys, error) {
@@ -102,6 +105,7 @@ func LoadKeys(path, fromEnv string) (*Keys, error) {
 	if err := k.parse(text); err != nil {
 		return nil, &FileError{Path: path, Detail: err.Error()}
 	}
+	k.readFormer(text, time.Now())
 	return k, nil
 }
 
@@ -168,7 +172,6 @@ func (k *Keys) add(key apiKey) error {
 		if !slices.Equal(slices.Sorted(slices.Values(key.Roles)), slices.Sorted(slices.Values(other.Roles))) {
 			return fmt.Errorf("the key of the same name %s has other roles", where)
 		}
-		k.rotates = true
 	}
 	if key.Name == unnamedKey {
 		k.bare = append(k.bare, key.line)

@@ -1,84 +1,182 @@
 package auth
 
 import (
-	"crypto/sha256"
+	"fmt"
+	"maps"
 	"slices"
+	"strings"
 	"time"
+
+	"github.com/tidaldb/tidal/daemon/auth/former"
+	"github.com/tidaldb/tidal/daemon/auth/keyfile"
 )
 
-const (
-	// formerLifetime is how long a replaced secret is remembered. It is twice the longest life of an idempotency key, because a
-	// repetition can renew a receipt that the replaced secret has left.
-	formerLifetime = 48 * time.Hour
-	// maxFormer bounds the replaced secrets of one API key. Each costs a lookup for every idempotency key.
-	maxFormer = 4
-)
+// maxFormer bounds the replaced secrets of one API key. Each adds 48 bytes to the log for every idempotency key.
+const maxFormer = 4
 
-// formerSecret is a secret that the API key name had until the time replaced. It authenticates nobody.
+// formerSecret is a secret that an API key has had. It authenticates nobody.
 type formerSecret struct {
-	name, secret string
-	replaced     time.Time
+	secret string
+	until  time.Time // from then on it is ignored
+}
+
+// otherSecrets are those of an API key besides the one that a client has sent.
+type otherSecrets struct {
+	valid  []string
+	former []formerSecret // the newest first
+}
+
+// formerLine is a line of the key file with a former secret.
+type formerLine struct {
+	former.Secret
+	line int // from 1
 }
 
 // named reports whether the name of the key identifies it. All lines with only a secret share one name.
 func (k apiKey) named() bool { return k.line > 0 && k.Name != unnamedKey }
 
-// keepFormer remembers the secrets that before has, or remembers, and that k has replaced. before may be nil. A key that is deleted
-// is forgotten, so a later key with its name is a new one.
-func (k *Keys) keepFormer(before *Keys, now time.Time) {
+// readFormer opens the former secrets in the text of the key file that have not expired. A wrong line is only a doubt, because it is a
+// comment for earlier releases, and because the file may revoke a key.
+func (k *Keys) readFormer(text []byte, now time.Time) {
+	sealed := map[former.ID][]formerLine{}
+	doubts := map[int]string{}
+	for i, line := range strings.Split(string(keyfile.Text(text)), "\n") {
+		if !former.IsLine(line) {
+			continue
+		}
+
+		switch s, err := former.Parse(line); {
+		case err != nil:
+			doubts[i+1] = "the line has no effect; " + err.Error()
+		case now.Before(s.Until):
+			sealed[s.Successor] = append(sealed[s.Successor], formerLine{Secret: s, line: i + 1})
+			doubts[i+1] = "the former secret has no effect, because the line is incomplete or its new secret is no key of this member"
+		}
+	}
+
+	// A former secret can itself be the successor of an older one.
+	k.inFile = map[string][]formerSecret{}
+	var successors []string
+	for _, key := range k.all {
+		successors = append(successors, string(key.secret))
+	}
+	for i := 0; i < len(successors) && len(sealed) > 0; i++ {
+		successor := successors[i]
+		id := former.IDOf(successor)
+		for _, s := range sealed[id] {
+			if secret, ok := s.Open(successor); ok {
+				k.inFile[successor] = append(k.inFile[successor], formerSecret{secret: secret, until: s.Until})
+				successors = append(successors, secret)
+				delete(doubts, s.line)
+			}
+		}
+		delete(sealed, id)
+	}
+
+	for _, line := range slices.Sorted(maps.Keys(doubts)) {
+		k.doubts = append(k.doubts, fmt.Sprintf("line %d: %s", line, doubts[line]))
+	}
+}
+
+// secretsByName returns the valid secrets of the keys that have a name.
+func (k *Keys) secretsByName() map[string][]string {
+	secrets := map[string][]string{}
+	for _, key := range k.all {
+		if key.named() {
+			secrets[key.Name] = append(secrets[key.Name], string(key.secret))
+		}
+	}
+	return secrets
+}
+
+// keepReplaced remembers the secrets that before has, or remembers, and that k has replaced. before may be nil. That serves a key file
+// without lines for former secrets, until the member restarts. A key that is deleted is forgotten, so a later key with its name is a new one.
+func (k *Keys) keepReplaced(before *Keys, now time.Time) {
 	if before == nil {
 		return
 	}
 
-	// The newest come first, so that the bound drops the oldest.
-	var candidates []formerSecret
-	for _, key := range before.all {
+	isValid := map[string]bool{}
+	for _, key := range k.all {
+		isValid[string(key.secret)] = true
+	}
+
+	k.replaced = map[string][]formerSecret{}
+	earlier := before.secretsByName()
+	for name := range k.secretsByName() {
+		var candidates []formerSecret
+		for _, secret := range earlier[name] {
+			candidates = append(candidates, formerSecret{secret: secret, until: now.Add(former.Lifetime)})
+		}
+		candidates = append(candidates, before.replaced[name]...)
+
+		candidates = slices.DeleteFunc(candidates, func(f formerSecret) bool { return isValid[f.secret] || !now.Before(f.until) })
+		k.replaced[name] = newest(candidates)
+	}
+}
+
+// newest returns each secret once, with the newest first, and at most maxFormer of them. It reorders its argument.
+func newest(secrets []formerSecret) (kept []formerSecret) {
+	slices.SortStableFunc(secrets, func(a, b formerSecret) int { return b.until.Compare(a.until) })
+	for _, f := range secrets {
+		isKept := slices.ContainsFunc(kept, func(k formerSecret) bool { return k.secret == f.secret })
+		if !isKept && len(kept) < maxFormer {
+			kept = append(kept, f)
+		}
+	}
+	return kept
+}
+
+// indexOthers notes the other secrets of each valid secret that has any, so that a write needs only a lookup.
+func (k *Keys) indexOthers() {
+	k.others = map[string]otherSecrets{}
+	byName := k.secretsByName()
+	for _, key := range k.all {
+		own := string(key.secret)
+		valid := []string{own}
+		var formers []formerSecret
 		if key.named() {
-			candidates = append(candidates, formerSecret{name: key.Name, secret: string(key.secret), replaced: now})
+			valid = byName[key.Name]
+			formers = slices.Clone(k.replaced[key.Name])
 		}
-	}
-	candidates = append(candidates, before.former...)
+		formers = append(formers, k.predecessors(valid)...)
 
-	kept := map[string]int{}
-	for _, f := range candidates {
-		keyRemains := slices.ContainsFunc(k.all, func(key apiKey) bool { return key.named() && key.Name == f.name })
-		isValid := slices.ContainsFunc(k.all, func(key apiKey) bool { return string(key.secret) == f.secret })
-		isRecent := now.Sub(f.replaced) < formerLifetime
-		if keyRemains && !isValid && isRecent && kept[f.name] < maxFormer {
-			kept[f.name]++
-			k.former = append(k.former, f)
+		others := otherSecrets{
+			valid:  slices.DeleteFunc(slices.Clone(valid), func(secret string) bool { return secret == own }),
+			former: newest(slices.DeleteFunc(formers, func(f formerSecret) bool { return slices.Contains(valid, f.secret) })),
+		}
+		if len(others.valid)+len(others.former) > 0 {
+			k.others[own] = others
 		}
 	}
 }
 
-// otherSecrets implements KeySet.OtherSecrets for the time now.
-func (k *Keys) otherSecrets(secret string, now func() time.Time) (others []string) {
-	if !k.rotates && len(k.former) == 0 {
-		return nil
-	}
+// predecessors returns what the key file has under these secrets, under the secrets that it has there, and so on.
+func (k *Keys) predecessors(secrets []string) (all []formerSecret) {
+	visited := map[string]bool{}
+	for queue := slices.Clone(secrets); len(queue) > 0; queue = queue[1:] {
+		if visited[queue[0]] {
+			continue
+		}
+		visited[queue[0]] = true
 
-	sum := sha256.Sum256([]byte(secret))
-	own := slices.IndexFunc(k.all, func(key apiKey) bool { return key.sum == sum })
-	if own < 0 || !k.all[own].named() {
-		return nil
-	}
-
-	name := k.all[own].Name
-	for i, key := range k.all {
-		if i != own && key.named() && key.Name == name {
-			others = append(others, string(key.secret))
+		for _, f := range k.inFile[queue[0]] {
+			all = append(all, f)
+			queue = append(queue, f.secret)
 		}
 	}
-	for _, f := range k.former {
-		if f.name == name && now().Sub(f.replaced) < formerLifetime {
-			others = append(others, f.secret)
-		}
-	}
-	return others
+	return all
 }
 
-// OtherSecrets returns the other secrets of the API key that has this secret: those that are valid beside it during a rotation, and
-// those that this process has seen replaced in the last 48 hours. The result must not be used to authenticate a client.
+// OtherSecrets returns the other secrets of the API key that has this secret: those that are valid beside it during a rotation, and the
+// last four that were replaced within former.Lifetime. The result must not be used to authenticate a client.
 func (s *KeySet) OtherSecrets(secret string) []string {
-	return s.now.Load().otherSecrets(secret, time.Now)
+	others := s.now.Load().others[secret]
+	secrets := slices.Clone(others.valid)
+	for _, f := range others.former {
+		if time.Now().Before(f.until) {
+			secrets = append(secrets, f.secret)
+		}
+	}
+	return secrets
 }

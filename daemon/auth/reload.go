@@ -177,7 +177,8 @@ func (r *Reloader) Keys(path, fromEnv string) (*KeySet, error) {
 			r.log.Warn("API keys without a name and roles permit everything", slog.String("file", path), slog.Any("lines", lines), slog.String("want", keyFileForm))
 		}
 		k.keepUses(s.now.Load())
-		k.keepFormer(s.now.Load(), time.Now())
+		k.keepReplaced(s.now.Load(), time.Now())
+		k.indexOthers()
 		s.now.Store(k)
 		return nil
 	}
