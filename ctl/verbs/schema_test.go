@@ -161,9 +161,14 @@ func TestSchema_OfWhatEveryVerbPrints(t *testing.T) {
 	if err := os.WriteFile(keyFile, []byte("shop search "+strings.Repeat("9f86d081", 4)), 0o600); err != nil {
 		t.Fatal(err)
 	}
+	oldKeyFile := filepath.Join(t.TempDir(), "old.key")
+	if err := os.WriteFile(oldKeyFile, []byte(strings.Repeat("884c7d65", 4)), 0o600); err != nil {
+		t.Fatal(err)
+	}
 	lines["tidalctl keys list"] = []string{"keys list --timeout 1s"}
 	lines["tidalctl config show"] = []string{"config show --timeout 1s"}
 	lines["tidalctl keys new"] = []string{"keys new shop --roles search,signal", "keys new shop"}
+	lines["tidalctl keys former"] = []string{"keys former --old " + oldKeyFile + " --new " + keyFile, "keys former --old " + keyFile + " --new " + keyFile}
 	lines["tidalctl keys scope"] = []string{"keys scope --from " + keyFile + " --collection films"}
 	lines["tidalctl evaluate"] = []string{"evaluate testdata/import.csv --trials 0"} // Its result needs a member, see testenv/cluster.
 	lines["tidalctl copy"] = []string{"copy --to nowhere", "copy --to nowhere --dry-run"}

@@ -15,6 +15,7 @@ import (
 	"github.com/tidaldb/tidal/ctl/setup/survey"
 	"github.com/tidaldb/tidal/daemon/api"
 	"github.com/tidaldb/tidal/daemon/auth"
+	"github.com/tidaldb/tidal/daemon/auth/former"
 )
 
 // KeyFile returns the name of the file of the directory that gets the new secret of an API key, once all members accept it.
@@ -100,7 +101,7 @@ func (r *Rotation) isOperatorKey() bool {
 	return r.dir.OperatorKey() == string(r.state.Old) || r.dir.OperatorKey() == string(r.state.New)
 }
 
-func revokeOldKey(r *Rotation, _ time.Time) error {
+func revokeOldKey(r *Rotation, now time.Time) error {
 	if r.dir.OperatorKey() == string(r.state.Old) {
 		return fmt.Errorf("%s has the key that is to be revoked", r.dir.File(bundle.OperatorKey))
 	}
@@ -108,7 +109,19 @@ func revokeOldKey(r *Rotation, _ time.Time) error {
 	if !r.state.Abandoned { // The step before may have been skipped.
 		r.dir.PutOwn(KeyFile(r.state.Key), []byte(string(r.state.New)+"\n"))
 	}
-	return r.writeSecrets(map[string]string{"": string(r.state.New)})
+	if err := r.writeSecrets(map[string]string{"": string(r.state.New)}); err != nil {
+		return err
+	}
+	return r.keepFormerSecret(now)
+}
+
+// keepFormerSecret lets every member, also one that restarts or joins, recognize the writes that clients have sent with the revoked secret.
+func (r *Rotation) keepFormerSecret(now time.Time) error {
+	// Sealing is random, and the operator's file must get the same line as the bundles.
+	replaced := former.Seal(string(r.state.Old), string(r.state.New), now)
+	return r.dir.Edit(bundle.APIKeys, func(text []byte) ([]byte, error) {
+		return []byte(credential.KeyFileOf(text).WithFormer(replaced, string(r.state.New), now)), nil
+	})
 }
 
 // writeSecrets replaces the lines of the key with one for each suffix.

@@ -17,6 +17,7 @@ import (
 	"github.com/tidaldb/tidal/ctl/client"
 	"github.com/tidaldb/tidal/ctl/setup"
 	"github.com/tidaldb/tidal/ctl/setup/bundle"
+	"github.com/tidaldb/tidal/ctl/setup/credential"
 	"github.com/tidaldb/tidal/ctl/setup/judge"
 	"github.com/tidaldb/tidal/daemon/auth"
 	"github.com/tidaldb/tidal/daemon/auth/authtest"
@@ -93,6 +94,40 @@ func TestRun_ReplacesTheCredentialWithoutAFailingRequest(t *testing.T) {
 			t.Error("the comment in the key file is lost")
 		}
 	})
+}
+
+func TestRun_LeavesRestartedMembersTheRevokedSecret(t *testing.T) {
+	t.Parallel()
+	q := Request{Kind: APIKey, Key: "gateway"}
+	for _, abandon := range []bool{false, true} {
+		c := newCluster(t)
+		_, _, err := c.run(q, Options{Install: c.install})
+		check(t, err)
+		secrets := credential.KeyFileOf(c.dir().Written(bundle.APIKeys)).Secrets(q.Key)
+		revoked, kept := secrets[""], secrets[auth.NextSuffix]
+
+		if abandon {
+			revoked, kept = kept, revoked
+			_, _, err = c.run(q, Options{Abandon: true, Install: c.install})
+			check(t, err)
+		} else {
+			c.rotate(q, c.install)
+		}
+
+		for _, h := range c.hosts {
+			path := filepath.Join(h.dir, bundle.APIKeys)
+			restarted := must(auth.NewReloader(nil, nil).Keys(path, ""))
+			if got := restarted.OtherSecrets(kept); !slices.Equal(got, []string{revoked}) {
+				t.Errorf("abandoned %v: %s knows the other secrets %q, want %q", abandon, h.name, got, revoked)
+			}
+			if strings.Contains(string(must(os.ReadFile(path))), revoked) {
+				t.Errorf("abandoned %v: the key file of %s shows the revoked secret", abandon, h.name)
+			}
+		}
+		if edits := c.dir().Edits(); len(edits) > 0 {
+			t.Errorf("abandoned %v: the files %q count as edited", abandon, edits)
+		}
+	}
 }
 
 // Every second installation fails, and each step is written again, as after a crash before the state was stored.

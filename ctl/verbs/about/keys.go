@@ -27,9 +27,9 @@ func NewKeysCmd(f *kit.Factory, changes ...*cobra.Command) *cobra.Command {
 		Use:   "keys",
 		Short: "List, issue and revoke API keys, and sign tokens for web pages",
 		Long: `List the keys that the members use, issue or revoke an API key on all hosts, or sign a scoped
-token with one. "new" only prints a line for a key file, and like "scope" needs no cluster.`,
+token with one. "new" and "former" only print a line for a key file, and like "scope" need no cluster.`,
 		Example: "  tidalctl keys list\n  tidalctl keys issue shop --roles search,signal\n  tidalctl keys scope --from shop.key --collection films --user ann",
-	}, append(changes, newKeysListCmd(f), newKeysNewCmd(f), newKeysScopeCmd(f))...)
+	}, append(changes, newKeysListCmd(f), newKeysNewCmd(f), newKeysFormerCmd(f), newKeysScopeCmd(f))...)
 }
 
 // newKey is a line of the key file.

@@ -1,0 +1,31 @@
+package credential
+
+import (
+	"strings"
+	"time"
+
+	"github.com/tidaldb/tidal/daemon/auth/former"
+)
+
+// WithFormer returns f with the line of a replaced secret, before the key whose secret successor has taken over. It drops the lines that
+// have expired at the time now, and an earlier line for the same replacement, which an interrupted command may have left.
+func (f KeyFile) WithFormer(replaced former.Secret, successor string, now time.Time) KeyFile {
+	secret, _ := replaced.Open(successor)
+
+	var out strings.Builder
+	for text := range strings.Lines(string(f)) {
+		if earlier, err := former.Parse(text); err == nil {
+			earlierSecret, opens := earlier.Open(successor)
+			isRepeated := opens && earlierSecret == secret
+			if isRepeated || !now.Before(earlier.Until) {
+				continue
+			}
+		}
+
+		if line, ok := parseKeyLine(text); ok && line.secret == successor {
+			out.WriteString(replaced.Line() + "\n")
+		}
+		out.WriteString(text)
+	}
+	return KeyFile(out.String())
+}
