@@ -56,27 +56,44 @@ func startSecure(t *testing.T, auth, extra string) *secure {
 		t.Fatal(err)
 	}
 	for _, name := range []string{"a", "b", "c"} {
-		c, err := config.Load(config.Flags{Config: file, Name: name, DataDir: filepath.Join(s.dir, name)}, func(string) string { return "" })
-		if err != nil {
-			t.Fatal(err)
-		}
-		d, err := New(Options{Config: c, Version: "test"})
-		if err != nil {
-			t.Fatal(err)
-		}
-		t.Cleanup(func() {
-			ctx, cancel := context.WithTimeout(context.Background(), 10*time.Second)
-			defer cancel()
-			if err := d.Stop(ctx); err != nil {
-				t.Error(err)
-			}
-		})
-		if err := d.Start(); err != nil {
-			t.Fatal(err)
-		}
-		s.members = append(s.members, d)
+		s.members = append(s.members, s.start(name))
 	}
 	return s
+}
+
+// start runs a member until the test ends.
+func (s *secure) start(name string) *Daemon {
+	s.t.Helper()
+	flags := config.Flags{Config: filepath.Join(s.dir, "tidal.yaml"), Name: name, DataDir: filepath.Join(s.dir, name)}
+	c, err := config.Load(flags, func(string) string { return "" })
+	if err != nil {
+		s.t.Fatal(err)
+	}
+
+	d, err := New(Options{Config: c, Version: "test"})
+	if err != nil {
+		s.t.Fatal(err)
+	}
+	s.t.Cleanup(func() { s.stop(d) })
+	if err := d.Start(); err != nil {
+		s.t.Fatal(err)
+	}
+	return d
+}
+
+func (s *secure) stop(d *Daemon) {
+	ctx, cancel := context.WithTimeout(context.Background(), 10*time.Second)
+	defer cancel()
+	if err := d.Stop(ctx); err != nil {
+		s.t.Error(err)
+	}
+}
+
+// restart replaces member i with a new daemon on the same files.
+func (s *secure) restart(i int) {
+	s.t.Helper()
+	s.stop(s.members[i])
+	s.members[i] = s.start(s.members[i].opts.Config.Name)
 }
 
 // issue writes a certificate for host, as name.cert and name.key.

@@ -168,7 +168,7 @@ func (w *write) round(ctx context.Context) error {
 }
 
 func (w *write) attempt(ctx context.Context, endpoint *url.URL) (response, error) {
-	// A member recognizes a repetition with another secret of the API key only after it has applied the first attempt. So once an
+	// Without the capability secrets, a cluster does not recognize a repetition with another secret of the API key. So once an
 	// attempt may have been applied, the write keeps the secret of that attempt, even if the client has got the next one meanwhile.
 	if w.lostAt == "" {
 		w.req.token = w.client.credentials().Token

@@ -13,9 +13,10 @@ import (
 // keyUse is one use of an idempotency key.
 type keyUse struct {
 	command.Key
-	named []*entity.Collection // the existing collections that the request writes to
+	others []command.Key        // the same use with other secrets of the client
+	named  []*entity.Collection // the existing collections that the request writes to
 
-	// recall sets the other fields.
+	// recall sets the other fields. It replaces Key with one of others if the request came with that secret first.
 	stored   *receipt        // nil: the state has none
 	earlier  *entity.Receipt // of an earlier use for the same request; nil: there was none
 	repeated bool            // all named collections have the request already
@@ -24,7 +25,7 @@ type keyUse struct {
 
 // keyedWrite applies a write to the collections that do not have it yet. If all have it, it returns the earlier outcome.
 func (w *writer) keyedWrite(key command.Key, records command.Records) (command.Outcome, error) {
-	use := keyUse{Key: key}
+	use := keyUse{Key: key, others: records.OtherKeys(key.Hash)}
 	w.nameAll(&use, records)
 
 	switch err := w.recall(&use); {
@@ -93,7 +94,7 @@ func (w *writer) copiedRecord(hash [16]byte, records *command.Records) (done, er
 
 // keyedRecord applies a record, or returns its earlier result if its collection has it already.
 func (w *writer) keyedRecord(key command.Key, records *command.Records) (done, error) {
-	use := keyUse{Key: key}
+	use := keyUse{Key: key, others: records.OtherKeys(key.Hash)}
 	use.name(w.collectionOf(*records))
 
 	switch err := w.recall(&use); {
@@ -153,11 +154,12 @@ func (u *keyUse) name(c *entity.Collection) {
 }
 
 // recall looks up an earlier use of the key. It denies a key that was used for another request.
-func (w *writer) recall(use *keyUse) (err error) {
-	use.stored, err = w.find(use.Hash)
-	switch r := use.stored; {
-	case err != nil:
+func (w *writer) recall(use *keyUse) error {
+	if err := w.findUse(use); err != nil {
 		return err
+	}
+
+	switch r := use.stored; {
 	case r == nil:
 		use.denied = w.checkKeyLimit()
 	case r.Matches(use.Body, use.named):
@@ -165,6 +167,28 @@ func (w *writer) recall(use *keyUse) (err error) {
 		use.repeated = !slices.ContainsFunc(use.named, func(c *entity.Collection) bool { return !r.Covers(c) })
 	case !w.m.orphaned(&r.Receipt):
 		use.denied = refuse(command.CodeKeyMismatch, "the idempotency key was first used in entry %d, for something else", r.ID.Index).refused
+	}
+	return nil
+}
+
+// findUse sets use.stored. The receipt of another secret counts only for the same request, because two secrets may have used one key
+// for different requests before they were known to belong together.
+func (w *writer) findUse(use *keyUse) (err error) {
+	use.stored, err = w.find(use.Hash)
+	if err != nil || use.stored != nil && use.stored.Matches(use.Body, use.named) {
+		return err
+	}
+
+	for _, other := range use.others {
+		r, err := w.find(other.Hash)
+		if err != nil {
+			return err
+		}
+		if r != nil && r.Matches(other.Body, use.named) {
+			use.Key = other
+			use.stored = r
+			break
+		}
 	}
 	return nil
 }

@@ -95,14 +95,21 @@ func (w *walker) add(c api.Change, records *command.Records) {
 	w.to = append(w.to, line)
 }
 
-// keysOf returns the hashes of the idempotency keys of the current record and of its write.
+// keysOf returns the hashes of the idempotency keys of the current record and of its write. Each follows its hashes with other
+// secrets, under one of which the receipt is if the request was repeated for a collection that had lost it.
 func keysOf(records *command.Records) (hashes [][16]byte) {
-	if key, ok := records.WriteKey(); ok {
+	add := func(key command.Key, ok bool) {
+		if !ok {
+			return
+		}
+		for _, other := range records.OtherKeys(key.Hash) {
+			hashes = append(hashes, other.Hash)
+		}
 		hashes = append(hashes, key.Hash)
 	}
-	if key, ok := records.Key(); ok {
-		hashes = append(hashes, key.Hash)
-	}
+
+	add(records.WriteKey())
+	add(records.Key())
 	return hashes
 }
 

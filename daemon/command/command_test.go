@@ -197,6 +197,9 @@ func drawWrite(t *rapid.T) command.Write {
 	if rapid.IntRange(0, 3).Draw(t, "keyed") == 0 {
 		w.Key = new(drawKey(t))
 	}
+	for i := range rapid.IntRange(-6, 3).Draw(t, "other keys") {
+		w.OtherKeys = append(w.OtherKeys, command.OtherKey{Of: [16]byte{byte(i / 2)}, Key: drawKey(t)})
+	}
 	return w
 }
 
@@ -204,7 +207,7 @@ func drawWrite(t *rapid.T) command.Write {
 func walk(e command.Entry) []command.Write {
 	writes := make([]command.Write, 0, e.Writes.Len())
 	for records, ok := e.Writes.Next(); ok; records, ok = e.Writes.Next() {
-		w := command.Write{Records: make([]command.Record, 0, records.Len())}
+		w := command.Write{Records: make([]command.Record, 0, records.Len()), OtherKeys: records.AllOtherKeys()}
 		if k, ok := records.WriteKey(); ok {
 			w.Key = &k
 		}
@@ -562,6 +565,12 @@ func fixtures() map[string][]fixture {
 			{"origin", writes(one(command.Carried{Collection: "films", Fact: command.Origin("movies")}))},
 			{"timed hardneg", writes(one(command.HardNeg{Item: "alien", User: "ripley", Hide: true, At: signal.At}))},
 			{"timed delete user", writes(one(command.DeleteUser{User: "ripley", At: signal.At, Everywhere: true}))},
+		},
+		"payloads-secrets.txt": {
+			{"other keys", writes(command.EncodeWrite(command.Write{
+				Key: &key, Records: []command.Record{signal},
+				OtherKeys: []command.OtherKey{{Of: key.Hash, Key: command.Key{Hash: command.HashKey("dallas", "k1"), Body: key.Body}}},
+			}))},
 		},
 		"payloads-copies.txt": {
 			{"interaction", writes(one(command.Interaction{Item: "alien", Salt: entity.Salt{1, 15: 2}, User: entity.User{3, 15: 4}, At: 1_760_000_000_000}))},

@@ -41,6 +41,7 @@ type Records struct {
 	unread bool   // the current record was not read from d yet
 	write  []byte // the write's key, 32 bytes; nil: none
 	key    []byte // the key of the current record
+	others otherKeys
 	d      decoder
 }
 
@@ -120,7 +121,7 @@ func DecodeWrite(b []byte) (Write, error) {
 		return Write{}, err
 	}
 	recs := MakeRecords(b)
-	w := Write{Records: make([]Record, 0, recs.Len())}
+	w := Write{Records: make([]Record, 0, recs.Len()), OtherKeys: recs.AllOtherKeys()}
 	if k, ok := recs.WriteKey(); ok {
 		w.Key = &k
 	}
@@ -150,8 +151,12 @@ func (w *Writes) Next() (Records, bool) {
 func MakeRecords(write []byte) Records {
 	d := decoder{Reader: fields.MakeReader(write)}
 	r := Records{}
-	if d.Uvarint()&writeKeyed != 0 {
+	flags := d.Uvarint()
+	if flags&writeKeyed != 0 {
 		r.write = d.Take(keyBytes)
+	}
+	if flags&writeOtherKeys != 0 {
+		r.others = d.otherKeys()
 	}
 	r.left = d.Count(1)
 	r.d = d
@@ -368,6 +373,9 @@ type Facts struct {
 func Inspect(write []byte) Facts {
 	r := MakeRecords(write)
 	f := Facts{Keyed: r.write != nil}
+	if r.others.len() > 0 {
+		f.Needs = ident.CapSecrets
+	}
 	for n := 0; r.Next(); n++ {
 		f.Keyed = f.Keyed || r.key != nil
 		switch r.kind {
@@ -460,14 +468,18 @@ func (d *decoder) checkInner() error {
 }
 
 func (d *decoder) checkWrite() {
-	switch flags := d.Uvarint(); {
-	case d.Err() != nil:
-	case flags&^writeKeyed != 0:
+	flags := d.Uvarint()
+	if flags&^(writeKeyed|writeOtherKeys) != 0 {
 		d.Fail(&UnknownKindError{What: "write flags", Number: flags})
 		return
-	case flags == writeKeyed:
+	}
+	if flags&writeKeyed != 0 {
 		d.Take(keyBytes)
 	}
+	if flags&writeOtherKeys != 0 {
+		d.checkOtherKeys()
+	}
+
 	n := d.Count(1)
 	for i := 0; i < n && d.Err() == nil; i++ {
 		kind := d.U8()

@@ -2,6 +2,7 @@ package command
 
 import (
 	"encoding/binary"
+	"slices"
 
 	"github.com/tidaldb/tidal/daemon/entity"
 	"github.com/tidaldb/tidal/daemon/fields"
@@ -17,6 +18,9 @@ type Write struct {
 	// Key makes a repeated write with the same key take effect once. nil: none.
 	Key     *Key
 	Records []Record
+	// OtherKeys are the forms of the keys of the write and of its records with other secrets of the client. Decoding gives them in the
+	// order of Of.
+	OtherKeys []OtherKey
 }
 
 // Record is a Signal, an Item, an Embedding, a HardNeg, a Delete, a Collection, a Totals, an Interaction, or one of these as
@@ -132,8 +136,10 @@ type SignalTotal struct {
 //	writes  | stamp u64 | count uvarint | write … |          kind 1, version 1
 //	roster  | the record of package membership |             kind 2, version 1
 //
-//	write   | length uvarint, of the rest | flags uvarint | key, if flag 1 | count uvarint | record … |
+//	write   | length uvarint, of the rest | flags uvarint | key, if flag 1 | others, if flag 8 | count uvarint | record … |
 //	key     | hash 16 | body 16 |
+//	others  | count uvarint, not 0 | other … |, in the order of their first field; they need the capability secrets
+//	other   | hash 16, of a key in the write | key |
 //	record  | kind u8, + 128 with a key | key, if so | fields |
 //
 //	signal     1 | collection | item | type | user | weight uvarint, milli | at svarint, Unix ms |
@@ -179,7 +185,8 @@ const (
 
 	writesHeader = 2 + 8
 
-	writeKeyed = 1
+	writeKeyed     = 1
+	writeOtherKeys = 8
 
 	schemaNoInteractions = 1 << 13
 	schemaExtras         = 1 << 14 // optional settings end the record, see entity.Schema.Extras
@@ -197,7 +204,7 @@ func EncodeWrite(w Write) []byte {
 			b.Add(r)
 		}
 	}
-	return b.finish(w.Key)
+	return withOtherKeys(b.finish(w.Key), slices.Clone(w.OtherKeys))
 }
 
 // EncodeSignal is EncodeWrite of a single signal.

@@ -19,7 +19,8 @@ type DeletionRequest struct {
 	Filter     filter.Filter // used if there are no IDs; not empty then
 	Page       Page          // with Filter: where to continue
 	DryRun     bool
-	Key        *[16]byte // with IDs: the hash of an idempotency key; nil: none
+	Key        *[16]byte       // with IDs: the hash of an idempotency key; nil: none
+	Hasher     *command.Hasher // that has made Key
 }
 
 // Delete deletes items in one write, on the leader. The write is nil if none was needed. Errors: those of Items and of Write.
@@ -36,13 +37,13 @@ func (d *Data) Delete(ctx context.Context, req DeletionRequest) (api.Deletion, *
 		found, ref, err := d.Items(ctx, list)
 		return api.Deletion{DryRun: true, Matched: len(found.Items), Next: found.Next, Index: ref.AppliedIndex}, nil, err
 	case len(list.IDs) > 0:
-		return d.deleteIDs(ctx, list, req.Key)
+		return d.deleteIDs(ctx, list, req)
 	}
 	return d.deleteMatches(ctx, list)
 }
 
 // deleteIDs writes a record for every id, because signals and an embedding can exist without their item. The read only counts.
-func (d *Data) deleteIDs(ctx context.Context, list ListRequest, key *[16]byte) (api.Deletion, *proxy.Written, error) {
+func (d *Data) deleteIDs(ctx context.Context, list ListRequest, req DeletionRequest) (api.Deletion, *proxy.Written, error) {
 	found, ref, err := d.Items(ctx, list)
 	if err != nil {
 		return api.Deletion{}, nil, err
@@ -52,8 +53,8 @@ func (d *Data) deleteIDs(ctx context.Context, list ListRequest, key *[16]byte) (
 		b.Add(command.Delete{Collection: list.Collection, ID: id})
 	}
 	encoded := b.Bytes()
-	if key != nil {
-		encoded = b.Keyed(*key)
+	if req.Key != nil {
+		encoded = req.Hasher.AddOtherKeys(b.Keyed(*req.Key))
 	}
 	res, err := d.Write(ctx, proxy.Write{Data: encoded, Ack: api.AckQuorum})
 	out := api.Deletion{Matched: len(found.Items), Index: res.ID.Index}

@@ -26,6 +26,8 @@ type PatchRequest struct {
 	Check func(version uint64) error
 	// Key makes a repetition take effect once; nil: none. Its Body must be a hash of the request, because the result can differ.
 	Key *command.Key
+	// Hasher has made the Hash of Key.
+	Hasher *command.Hasher
 }
 
 // turns let the patches of an item run one after the other, which would otherwise invalidate each other. Items share them by hash.
@@ -99,12 +101,12 @@ func (d *Data) tryPatch(ctx context.Context, item watched, req PatchRequest) (wa
 	defer d.watches.remove(w)
 	read := Read{MinIndex: w.barrier.Index}
 	if req.Key != nil { // a repetition gets the first outcome, even if the item is gone by now
-		used, err := d.keyUsed(ctx, read, req.Collection, req.Key.Hash)
+		used, err := d.usedKey(ctx, read, req)
 		if err != nil {
 			return nil, err
 		}
-		if used {
-			return d.Begin(ctx, proxy.Write{Data: command.EncodeWrite(command.Write{Key: req.Key}), Ack: api.AckQuorum})
+		if used != nil {
+			return d.Begin(ctx, proxy.Write{Data: command.EncodeWrite(command.Write{Key: used}), Ack: api.AckQuorum})
 		}
 	}
 	version, attrs, err := d.current(ctx, req, read)
@@ -139,21 +141,42 @@ func (d *Data) current(ctx context.Context, req PatchRequest, read Read) (versio
 	return item.Version, item.Attrs, err
 }
 
-// keyUsed reports whether the state has a receipt of an idempotency key that holds for a collection.
-func (d *Data) keyUsed(ctx context.Context, read Read, collection string, hash [16]byte) (used bool, err error) {
+// usedKey returns the idempotency key of req if that was used, or its form with another secret if that was used for the same request.
+// Otherwise it returns nil. The write itself needs no other keys, because the patches of an item take turns.
+func (d *Data) usedKey(ctx context.Context, read Read, req PatchRequest) (used *command.Key, err error) {
 	_, err = d.read(ctx, read, func(view *state.View, _ int64) error {
-		receipt, _, err := entity.FindReceipt(view, hash)
-		if receipt == nil || err != nil {
-			return err
+		for _, hash := range req.Hasher.Others(req.Key.Hash) {
+			receipt, err := receiptIn(view, req.Collection, hash)
+			if err != nil {
+				return err
+			}
+			if receipt != nil && receipt.Body == req.Key.Body {
+				used = &command.Key{Hash: hash, Body: req.Key.Body}
+			}
 		}
 
-		c, err := query.Collection(view, collection)
-		if _, deleted := errors.AsType[*query.NoCollectionError](err); deleted {
-			used = true
-			return nil
+		own, err := receiptIn(view, req.Collection, req.Key.Hash)
+		if own != nil && (used == nil || own.Body == req.Key.Body) {
+			used = req.Key
 		}
-		used = receipt.Covers(&c)
 		return err
 	})
 	return used, err
+}
+
+// receiptIn returns the receipt of an idempotency key if it holds for a collection, and otherwise nil.
+func receiptIn(view *state.View, collection string, hash [16]byte) (*entity.Receipt, error) {
+	receipt, _, err := entity.FindReceipt(view, hash)
+	if receipt == nil || err != nil {
+		return nil, err
+	}
+
+	c, err := query.Collection(view, collection)
+	if _, deleted := errors.AsType[*query.NoCollectionError](err); deleted {
+		return receipt, nil
+	}
+	if err != nil || !receipt.Covers(&c) {
+		return nil, err
+	}
+	return receipt, nil
 }

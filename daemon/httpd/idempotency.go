@@ -6,6 +6,8 @@ import (
 
 	"github.com/tidaldb/tidal/daemon/api"
 	"github.com/tidaldb/tidal/daemon/command"
+	"github.com/tidaldb/tidal/daemon/ident"
+	"github.com/tidaldb/tidal/daemon/record"
 )
 
 // idempotencyKey returns the header's key; empty: there is none.
@@ -28,27 +30,34 @@ func principal(r *http.Request) string {
 	return strings.TrimSpace(key)
 }
 
-// keyHasher is the type of record.Decoder.HashKey.
-type keyHasher func(principal, key string) [16]byte
-
-// newKeyHasher returns the function that hashes the idempotency keys of clients. otherSecrets is Access.OtherSecrets.
-//
-// The secret is part of the hash, so a client that repeats a write after the rotation of its API key would have the write applied
-// again. If another secret of the same API key has left a receipt, the repetition therefore gets that hash. The log then has an
-// ordinary repetition, which members of every release recognize. The receipt is looked up on this member alone, because a write
-// must not wait for another round trip.
-func newKeyHasher(otherSecrets func(secret string) []string, hasReceipt func(hash [16]byte) bool) keyHasher {
-	if otherSecrets == nil {
-		return command.HashKey
+// newHasher returns the hasher for the idempotency keys of one write of r. It is nil unless the API key is being rotated, or has just been.
+func (s *writes) newHasher(r *request) *command.Hasher {
+	if s.access.OtherSecrets == nil {
+		return nil
 	}
 
-	return func(principal, key string) [16]byte {
-		own := command.HashKey(principal, key)
-		for _, other := range otherSecrets(principal) {
-			if hash := command.HashKey(other, key); hasReceipt(hash) && !hasReceipt(own) {
-				return hash
-			}
-		}
-		return own
+	others := s.access.OtherSecrets(principal(r.Request))
+	if len(others) == 0 || !s.data.Uses(r.Context(), ident.CapSecrets) {
+		return nil
+	}
+	return command.NewHasher(others)
+}
+
+// useHasher makes d hash the keys of records with h.
+func useHasher(d *record.Decoder, h *command.Hasher) {
+	d.HashKey = nil
+	if h != nil { // The method of a nil Hasher would do the same, at the cost of an allocation.
+		d.HashKey = h.Hash
 	}
 }
+
+// encodeWrite returns the records in b as the write of r, which has the idempotency key key unless that is empty.
+func (r *request) encodeWrite(b *command.Builder, key string) []byte {
+	if key == "" {
+		return r.hasher.AddOtherKeys(b.Bytes())
+	}
+	return r.hasher.AddOtherKeys(b.Keyed(r.hashKey(key)))
+}
+
+// hashKey returns the hash of the idempotency key in the header of r.
+func (r *request) hashKey(key string) [16]byte { return r.hasher.Hash(principal(r.Request), key) }

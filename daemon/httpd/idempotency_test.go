@@ -7,14 +7,40 @@ import (
 
 	"github.com/tidaldb/tidal/daemon/api"
 	"github.com/tidaldb/tidal/daemon/auth"
+	"github.com/tidaldb/tidal/daemon/ident"
 )
 
-// rotating is a member whose API key shop has the secrets old and new.
-func rotating(t *testing.T) *node {
+// startRotating runs a member whose API key shop has the secrets old and new.
+func startRotating(t *testing.T) *node {
 	shop := auth.Principal{Name: "shop", Roles: auth.Roles()}
 	keys := map[string]auth.Principal{"old": shop, "new": shop, "blog": {Name: "blog", Roles: auth.Roles()}}
 	others := map[string][]string{"old": {"new"}, "new": {"old"}}
 	return start(t, options{keys: keys, others: others}, "a")[0]
+}
+
+// rotating returns such a member, whose log uses the present capabilities.
+func rotating(t *testing.T) *node {
+	leader := startRotating(t)
+	leader.member.Activate(t, ident.Eager)
+	return leader
+}
+
+// sendAs posts a write that must succeed. An empty idempotency key is none.
+func (n *node) sendAs(secret, path, body, key string) {
+	n.t.Helper()
+	header := []string{"Authorization", "Bearer " + secret}
+	if key != "" {
+		header = append(header, "Idempotency-Key", key)
+	}
+	if g := n.do("POST", path, body, header...); g.status >= http.StatusMultipleChoices {
+		n.t.Fatalf("%s with the secret %s: %d %s", path, secret, g.status, g.body)
+	}
+}
+
+func (n *node) viewsOfItem(t *testing.T) uint64 {
+	t.Helper()
+	item := decode[api.ItemAnswer](t, wantStatus(t, n.get("/items/i", "Authorization", "Bearer new"), http.StatusOK))
+	return item.Signals["view"].Count
 }
 
 func TestIdempotencyKeys_HoldForBothSecretsOfAnAPIKey(t *testing.T) {
@@ -68,5 +94,60 @@ func TestRecordKeys_HoldForBothSecretsOfAnAPIKey(t *testing.T) {
 	item := decode[api.ItemAnswer](t, wantStatus(t, leader.get("/items/i", withNew...), http.StatusOK))
 	if got := item.Signals["view"].Count; got != 2 {
 		t.Errorf("two events count %d times", got)
+	}
+}
+
+func TestIdempotencyKeys_OfTwoSecrets(t *testing.T) {
+	t.Parallel()
+	const (
+		keyedView = `{"item":"i","signal":"view","key":"event-1"}`
+		otherView = `{"item":"i","signal":"view","user":"ann"}`
+		line      = `{"kind":"signal","item":"i","signal":"view","key":"event-1"}` + "\n"
+	)
+	type request struct{ path, body, key string }
+	mixed := request{"/signals", "[" + keyedView + "," + view + "]", "batch-1"}
+
+	for name, c := range map[string]struct {
+		withOld, withNew request
+		views            uint64
+	}{
+		"a write with keys in the header and in a record": {mixed, mixed, 2},
+		"a different request with the key":                {request{"/signals", view, "k"}, request{"/signals", otherView, "k"}, 2},
+		"a line of a source":                              {request{"/signals", keyedView, ""}, request{"/sources/s?from=0", line, ""}, 1},
+	} {
+		leader := rotating(t)
+		leader.sendAs("old", "/items", `{"id":"i"}`, "")
+		leader.sendAs("old", c.withOld.path, c.withOld.body, c.withOld.key)
+		leader.sendAs("new", c.withNew.path, c.withNew.body, c.withNew.key)
+		if got := leader.viewsOfItem(t); got != c.views {
+			t.Errorf("%s: got %d views, want %d", name, got, c.views)
+		}
+	}
+}
+
+func TestPatch_WithTheKeyOfADifferentRequestOfAnotherSecret(t *testing.T) {
+	t.Parallel()
+	leader := rotating(t)
+	leader.sendAs("old", "/items", `{"id":"i"}`, "")
+	for _, secret := range []string{"old", "new", "old"} {
+		g := leader.do("PATCH", "/items/i", fmt.Sprintf(`{"by":%q}`, secret), "Authorization", "Bearer "+secret, "Idempotency-Key", "k")
+		wantStatus(t, g, http.StatusOK)
+	}
+
+	item := decode[api.ItemAnswer](t, wantStatus(t, leader.get("/items/i", "Authorization", "Bearer new"), http.StatusOK))
+	if got := string(item.Attrs); got != `{"by":"new"}` {
+		t.Errorf("the item has the attributes %s", got)
+	}
+}
+
+// Members of earlier releases would stop at a write with other keys.
+func TestIdempotencyKeys_StayApartWithoutTheCapability(t *testing.T) {
+	t.Parallel()
+	leader := startRotating(t)
+	leader.sendAs("old", "/items", `{"id":"i"}`, "")
+	leader.sendAs("old", "/signals", view, "k")
+	leader.sendAs("new", "/signals", view, "k")
+	if got := leader.viewsOfItem(t); got != 2 {
+		t.Errorf("got %d views, want 2", got)
 	}
 }

@@ -87,7 +87,7 @@ type begin func(context.Context, proxy.Write) (wait func() (proxy.Written, error
 func (s *writes) newStream(w http.ResponseWriter, r *request, in *streamBody, ack string, copies bool, put begin) *stream {
 	st := &stream{s: s, w: w, control: in.control, body: in, ack: ack, put: put}
 	st.d.Principal, st.d.CheckTime, st.copies = principal(r.Request), s.data.CheckTime, copies
-	st.d.HashKey = s.hashKey
+	st.newHasher = func() *command.Hasher { return s.newHasher(r) }
 	st.d.MayDeleteCollections = copies && s.access.operates(r.Request)
 	st.d.KeepsApplied = copies && s.data.Uses(r.Context(), ident.CapApplied)
 	st.d.Nested, _ = r.params.nested() // ingest has checked it
@@ -174,6 +174,9 @@ type stream struct {
 	copies  bool  // the lines are those of a change feed
 	put     begin // parts into the log
 
+	// newHasher returns the hasher for one part. A stream can outlast a rotation, so each part asks anew.
+	newHasher func() *command.Hasher
+
 	activated ident.Capabilities // those that the lines of a change feed have needed so far
 
 	in    *bufio.Reader
@@ -192,6 +195,7 @@ type stream struct {
 // part is a run of lines that travel as one write.
 type part struct {
 	out     command.Builder
+	hasher  *command.Hasher   // of the keys in out
 	lines   []uint64          // of each record
 	refused []api.LineRefusal // lines that did not become records
 	last    uint64            // the last line of the part
@@ -319,6 +323,10 @@ func (st *stream) readLine(p *part) error {
 	if len(line) == 0 || err != nil && !errors.Is(err, io.EOF) {
 		return err // an incomplete line of a client that is gone does not count
 	}
+	if p.out.Count() == 0 { // The part may have waited long for its first line.
+		p.hasher = st.newHasher()
+		useHasher(&st.d, p.hasher)
+	}
 	st.line++
 	p.last = st.line
 	st.d.Out = p.out
@@ -362,7 +370,7 @@ func (st *stream) begin(ctx context.Context, p *part) {
 	if p.begun = time.Now(); p.out.Count() == 0 {
 		return
 	}
-	w := proxy.Write{Data: p.out.Bytes(), Ack: st.ack}
+	w := proxy.Write{Data: p.hasher.AddOtherKeys(p.out.Bytes()), Ack: st.ack}
 	if st.copies {
 		if needs := command.Inspect(w.Data).Needs & (ident.CapCopies | ident.CapManage) &^ st.activated; needs != 0 {
 			if p.err = st.s.activate(ctx, needs); p.err != nil {

@@ -104,7 +104,7 @@ func (s *writes) patchItem(w http.ResponseWriter, r *request) error {
 	r.seen.Collection = collection
 	res, err := s.data.Patch(r.Context(), data.PatchRequest{
 		Collection: collection, ID: id, Change: patch.Apply, Check: r.condition.check,
-		Key: s.keyFor(r, key, fmt.Sprintf("%q %q %s", collection, id, []byte(patch))),
+		Key: s.keyFor(r, key, fmt.Sprintf("%q %q %s", collection, id, []byte(patch))), Hasher: r.hasher,
 	})
 	if err != nil {
 		return err
@@ -153,7 +153,8 @@ func (s *writes) deletionOf(r *request) (req data.DeletionRequest, err error) {
 	case byIDs && (body.Filter != "" || body.Next != ""):
 		return req, api.BadField("ids", "cannot be combined with filter or next")
 	case byIDs && key != "":
-		req.Key = new(s.hashKey(principal(r.Request), key))
+		req.Key = new(r.hashKey(key))
+		req.Hasher = r.hasher
 	case byIDs:
 	case len(req.Filter) == 0:
 		return req, api.BadField("filter", "is empty, and there are no ids; name the items to delete, or use the filter id:* for all of them")

@@ -25,7 +25,7 @@ func (s *writes) orLocal(kind string, h handler) handler {
 
 // take accepts records on this member, with or without a leader.
 func (s *writes) take(w http.ResponseWriter, r *request, kind string) error {
-	d := &record.Decoder{Principal: principal(r.Request), HashKey: s.hashKey}
+	d := &record.Decoder{Principal: principal(r.Request)}
 	array, err := s.decode(r, d, kind)
 	if err != nil {
 		return err
@@ -34,11 +34,7 @@ func (s *writes) take(w http.ResponseWriter, r *request, kind string) error {
 	if err != nil {
 		return err
 	}
-	data := d.Out.Bytes()
-	if key != "" {
-		data = d.Out.Keyed(s.hashKey(principal(r.Request), key))
-	}
-	taken, err := s.data.Take(data)
+	taken, err := s.data.Take(r.encodeWrite(&d.Out, key))
 	if err != nil {
 		return err
 	}

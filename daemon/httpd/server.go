@@ -33,6 +33,7 @@ import (
 	"github.com/tidaldb/tidal/daemon/accept"
 	"github.com/tidaldb/tidal/daemon/api"
 	"github.com/tidaldb/tidal/daemon/auth"
+	"github.com/tidaldb/tidal/daemon/command"
 	"github.com/tidaldb/tidal/daemon/data"
 	"github.com/tidaldb/tidal/daemon/events"
 	"github.com/tidaldb/tidal/daemon/feed"
@@ -181,8 +182,7 @@ func New(opts Options) *Server {
 	})}
 	following := &followers{draining: draining, metrics: s.metrics}
 	s.relay = &memberRelay{forwarder: s.forward, client: opts.Client, followers: following}
-	hashKey := newKeyHasher(opts.OtherSecrets, opts.Data.HasReceipt)
-	s.writes = &writes{s.forward, opts.Data, opts.Ack, opts.StreamIdle, draining, s.metrics, opts.Activate, opts.Access, hashKey}
+	s.writes = &writes{s.forward, opts.Data, opts.Ack, opts.StreamIdle, draining, s.metrics, opts.Activate, opts.Access}
 	s.reads = &reads{opts.Data, opts.Audit, opts.Backups}
 	s.sources = &sources{writes: s.writes}
 	s.reports = &reports{self: opts.Self, cluster: opts.Cluster, heartbeat: opts.Heartbeat, majority: newMajority(draining, opts.Data.Confirm, opts.Election)}
@@ -340,6 +340,8 @@ type request struct {
 	stream bool        // the request has no time limit
 
 	condition condition // of If-Match and If-None-Match
+
+	hasher *command.Hasher // of the idempotency keys of a write
 
 	narrowRole auth.Role          // through which alone its key may use the route, see route.narrowRole
 	scope      *data.Scope        // of its token; nil: it has none
@@ -542,8 +544,11 @@ func (s *Server) serve(w *recorder, r *http.Request, rt route) (err error) {
 	if name, given := req.params["region"]; rt.class == inRegion && given {
 		return s.forward.onMember(w, req, name, rt.handle)
 	}
-	if rt.class == writeOnLeader && req.condition.given() { // the leader compares the version
-		return s.writes.writeOnLeader(w, req, rt.handle)
+	if rt.class == writeOnLeader {
+		req.hasher = s.writes.newHasher(req)
+		if req.condition.given() { // the leader compares the version
+			return s.writes.writeOnLeader(w, req, rt.handle)
+		}
 	}
 	if rt.class == onLeader {
 		return s.forward.onLeader(w, req, rt.handle)

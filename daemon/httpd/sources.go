@@ -151,7 +151,8 @@ func (s *sources) decodePart(r *request, p *command.Part) ([]byte, error) {
 	if err := cmp.Or(formErr, nestedErr); err != nil {
 		return nil, err
 	}
-	d := record.Decoder{Principal: principal(r.Request), HashKey: s.hashKey, CheckTime: s.data.CheckTime, Nested: nested}
+	d := record.Decoder{Principal: principal(r.Request), CheckTime: s.data.CheckTime, Nested: nested}
+	useHasher(&d, r.hasher)
 	read := d.Line
 	if form != "" {
 		read = d.Change
@@ -181,7 +182,7 @@ func (s *sources) decodePart(r *request, p *command.Part) ([]byte, error) {
 	if p.To.Lines == p.From.Lines {
 		return nil, api.BadField("", "the body has no line")
 	}
-	return p.Write(&d.Out), nil
+	return r.hasher.AddOtherKeys(p.Write(&d.Out)), nil
 }
 
 // begin puts a write into the log of this member, which leads. It activates the capabilities that the write needs.

@@ -32,7 +32,6 @@ type writes struct {
 	metrics  *metrics
 	activate func(context.Context, ident.Capabilities) error
 	access   Access
-	hashKey  keyHasher
 }
 
 // written is a write that is in the log, wherever it was put there.
@@ -49,15 +48,11 @@ func (s *writes) write(w http.ResponseWriter, r *request, d *record.Decoder) (wr
 	if err := cmp.Or(err, badKey); err != nil {
 		return written{}, err
 	}
-	encoded := d.Out.Bytes()
-	if key != "" {
-		encoded = d.Out.Keyed(s.hashKey(principal(r.Request), key))
-	}
 	var res written
 	if r.condition.given() {
 		res.Written, err = s.writeIf(r, &d.Out, key)
 	} else {
-		res, err = s.writeThrough(r, proxy.Write{Data: encoded, Ack: ack})
+		res, err = s.writeThrough(r, proxy.Write{Data: r.encodeWrite(&d.Out, key), Ack: ack})
 	}
 	h := w.Header()
 	if res.member != "" {
@@ -79,7 +74,8 @@ func (s *writes) writeIf(r *request, b *command.Builder, key string) (proxy.Writ
 	records.Next()
 	collection, id := data.TargetOf(records)
 	return s.data.Patch(r.Context(), data.PatchRequest{
-		Collection: collection, ID: id, Record: records.Record(), Check: r.condition.check, Key: s.keyFor(r, key, string(b.Bytes())),
+		Collection: collection, ID: id, Record: records.Record(), Check: r.condition.check,
+		Key: s.keyFor(r, key, string(b.Bytes())), Hasher: r.hasher,
 	})
 }
 
@@ -92,7 +88,7 @@ func (s *writes) keyFor(r *request, key, content string) *command.Key {
 	if r.condition.given() {
 		content += fmt.Sprint(r.condition)
 	}
-	return &command.Key{Hash: s.hashKey(principal(r.Request), key), Body: command.HashKey("patch", content)}
+	return &command.Key{Hash: r.hashKey(key), Body: command.HashKey("patch", content)}
 }
 
 // acknowledge describes a write that is in the log in the header of the response. If nothing of it was taken, that is the error.
@@ -160,7 +156,6 @@ func (s *writes) records(kind string, respond func(http.ResponseWriter, written)
 		}
 		d.Out = command.Builder{} // The last write may still be queued.
 		d.Principal, d.Collection, d.Nested = principal(r.Request), r.params["collection"], nested
-		d.HashKey = s.hashKey
 		array, err := s.decode(r, d, kind)
 		if err != nil {
 			return err
@@ -186,6 +181,7 @@ func (s *writes) records(kind string, respond func(http.ResponseWriter, written)
 // decode decodes the body of r with d, and notes the collection for the table of requests.
 func (s *writes) decode(r *request, d *record.Decoder, kind string) (array bool, err error) {
 	s.limitWrites(r, d)
+	useHasher(d, r.hasher)
 	d.Named = ""
 	array, err = d.Records(r.body, kind)
 	r.seen.Collection = d.Named

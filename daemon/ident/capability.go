@@ -101,13 +101,16 @@ const CapAnalyses Capabilities = 1 << 24
 // CapProse is version 4 of the analysis of texts, the languages that came with it, and the setting that declares texts plain.
 const CapProse Capabilities = 1 << 25
 
+// CapSecrets is that a write can say which hashes its idempotency keys have with other secrets of the same API key.
+const CapSecrets Capabilities = 1 << 26
+
 // Supported is what this binary understands.
-const Supported = release050 | CapAnalyses | CapProse
+const Supported = release050 | CapAnalyses | CapProse | CapSecrets
 
 // Eager are the capabilities that the leader activates as soon as every member supports them, because no request asks
 // for them. From then on no older binary can take part.
 const Eager = CapSearch | CapInteractions | CapBulk | CapErasure | CapFinding | CapNotes | CapCatalog | CapApplied | CapChanges | CapLasting |
-	CapOnce | CapWork | CapTitles | CapGroups | CapAnalyses | CapProse
+	CapOnce | CapWork | CapTitles | CapGroups | CapAnalyses | CapProse | CapSecrets
 
 // What the releases support. A release that adds capabilities is added here, and must have an eager one among them: its
 // activation is what finalizes an upgrade.
@@ -145,6 +148,7 @@ func (c Capabilities) Has(want Capabilities) bool { return c&want == want }
 var capabilityNames = [...]string{
 	"base", "search", "events", "shards", "interactions", "bulk", "consumers", "erasure", "reset", "fence", "copies", "finding", "manage",
 	"non_voters", "notes", "hold", "catalog", "applied", "changes", "lasting", "once", "work", "titles", "groups", "analyses", "prose",
+	"secrets",
 }
 
 // Names lists the bits that are set, in order of their value; unknown bits as "bit<n>".

@@ -282,7 +282,7 @@ func (b *Box) Close() error {
 // operation. Errors: *UnsureError; or, if the operation was not accepted, *TooLargeError, *FullError,
 // *FailedError, *KeyMismatchError, ErrClosed and those of command.CheckOp.
 func (b *Box) Take(write []byte, after ident.Stamp) (ID, error) {
-	if len(write) > MaxOpBytes {
+	if command.Exceeds(write, MaxOpBytes) {
 		return ID{}, &TooLargeError{Bytes: len(write), Limit: MaxOpBytes}
 	}
 	if err := command.CheckOp(write); err != nil {

@@ -39,7 +39,7 @@ const (
 	frameHeader = 8
 
 	// runBytes is about the size of one frame, one delivery and one frame of an exchange; a single operation may
-	// be larger, up to MaxOpBytes. maxFrameBytes is above the size of any frame.
+	// be larger, up to MaxOpBytes and its other keys. maxFrameBytes is above the size of any frame.
 	runBytes      = 256 << 10
 	maxFrameBytes = 2 << 20
 )

@@ -25,7 +25,8 @@ func newIndex() index {
 // mark identifies the operation of a record.
 type mark struct {
 	ID
-	key *command.Key // the idempotency key that decides whether the record counts; nil: it counts
+	key    *command.Key  // the idempotency key that decides whether the record counts; nil: it counts
+	others []command.Key // that key with other secrets
 }
 
 type signal struct {
@@ -45,11 +46,13 @@ func records(origin ident.Incarnation, o op, onSignal func(mark, command.Signal)
 	m := mark{ID: ID{Origin: origin, Seq: o.seq}}
 	if key, ok := r.WriteKey(); ok {
 		m.key = &key
+		m.others = r.OtherKeys(key.Hash)
 	}
 	for seq := entity.OperationSeq(o.seq) + 1; r.Next(); seq++ {
 		own := m
 		if key, ok := r.Key(); ok && own.key == nil {
 			own.key = &key
+			own.others = r.OtherKeys(key.Hash)
 		}
 		if r.Kind() == command.RecordSignal {
 			onSignal(own, r.Signal())
@@ -162,7 +165,7 @@ func (p Pending) Beyond(g entity.Getter) (query.Pending, error) {
 	if len(p.signals) == 0 && len(p.hides) == 0 {
 		return query.Pending{}, nil
 	}
-	s := sieve{g: g, delivered: map[ident.Incarnation]uint64{}, keys: map[[16]byte]ID{}}
+	s := sieve{g: g, delivered: map[ident.Incarnation]uint64{}, keys: map[[16]byte]keyed{}}
 	if record, ok := s.get(entity.CollectionKey(p.collection)); ok {
 		s.collection, s.err = entity.DecodeCollection(p.collection, record)
 	}
@@ -207,7 +210,7 @@ type sieve struct {
 	g          entity.Getter
 	collection entity.Collection
 	delivered  map[ident.Incarnation]uint64 // cache of lookups
-	keys       map[[16]byte]ID              // keys seen so far, with the first operation that had each
+	keys       map[[16]byte]keyed           // keys seen so far, with the first operation that had each
 	err        error                        // the first one
 }
 
@@ -225,12 +228,12 @@ func (s *sieve) counts(m mark) bool {
 		return true
 	}
 	if first, ok := s.keys[m.key.Hash]; ok {
-		return first == m.ID
+		return first.id == m.ID
 	}
-	if s.known(m.key.Hash) {
+	if s.receipt(m.key.Hash) != nil || slices.ContainsFunc(m.others, s.hasRequest) {
 		return false
 	}
-	s.keys[m.key.Hash] = m.ID
+	s.keys[m.key.Hash] = keyed{id: m.ID, body: m.key.Body}
 	return true
 }
 
@@ -244,11 +247,23 @@ func (s *sieve) deliveredOf(origin ident.Incarnation) uint64 {
 	return d.Seq
 }
 
-// known reports whether the collection has applied a request with this idempotency key.
-func (s *sieve) known(hash [16]byte) bool {
+// receipt returns the receipt of an idempotency key if the collection has applied its request, and otherwise nil.
+func (s *sieve) receipt(hash [16]byte) *entity.Receipt {
 	receipt, _, err := entity.FindReceipt(s.g, hash)
 	s.note(err)
-	return receipt != nil && receipt.Covers(&s.collection)
+	if receipt == nil || !receipt.Covers(&s.collection) {
+		return nil
+	}
+	return receipt
+}
+
+// hasRequest reports whether the very request with this key was applied or has been counted.
+func (s *sieve) hasRequest(key command.Key) bool {
+	if first, ok := s.keys[key.Hash]; ok {
+		return first.body == key.Body
+	}
+	receipt := s.receipt(key.Hash)
+	return receipt != nil && receipt.Body == key.Body
 }
 
 func (s *sieve) get(key []byte) ([]byte, bool) {

@@ -71,7 +71,7 @@ func (r *Replica) admit(data []byte, ack consensus.Ack) (*write, error) {
 
 // admitIn is admit for a write that may only be proposed in term; 0: in any.
 func (r *Replica) admitIn(term uint64, data []byte, ack consensus.Ack) (*write, error) {
-	if limit := r.opts.Limits.EntryBytes - entryOverhead; len(data) > limit {
+	if limit := r.opts.Limits.EntryBytes - entryOverhead; command.Exceeds(data, limit) {
 		return nil, &TooLargeError{Bytes: len(data), Limit: limit}
 	}
 	// An entry that cannot be applied would stop every member permanently, and this is the last check.

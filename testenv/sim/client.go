@@ -225,7 +225,26 @@ func (cl *clients) drawWrite(o *op) (w command.Write) {
 	if o.keyed = c.chance(0.5); o.keyed {
 		w.Key = &command.Key{Hash: number16(o.n), Body: number16(^o.n)}
 	}
+	if o.keyed && o.n%rotatingEvery == 0 {
+		w.OtherKeys = []command.OtherKey{{Of: w.Key.Hash, Key: command.Key{Hash: number16(1<<62 | o.n), Body: w.Key.Body}}}
+	}
 	return w
+}
+
+// One of so many operations is sent while its API key has two secrets.
+const rotatingEvery = 3
+
+// withOtherSecret returns a write as its client sends it with the other secret, or false if the client has only one.
+func withOtherSecret(data []byte) ([]byte, bool) {
+	w, err := command.DecodeWrite(data)
+	if err != nil || len(w.OtherKeys) == 0 {
+		return nil, false
+	}
+
+	own, other := *w.Key, w.OtherKeys[0].Key
+	w.Key = &other
+	w.OtherKeys = []command.OtherKey{{Of: other.Hash, Key: own}}
+	return command.EncodeWrite(w), true
 }
 
 func (cl *clients) drawSignal(o *op) command.Signal {
@@ -317,6 +336,10 @@ func (cl *clients) retry(root *op) {
 	}
 	c.sometimes("write tried again with its key")
 	o := &op{n: root.n, root: root, member: m, began: c.now, data: root.data, keyed: true, adds: root.adds, ack: root.ack}
+	if data, rotating := withOtherSecret(root.tries[len(root.tries)-1].data); rotating {
+		c.sometimes("write tried again with another secret")
+		o.data = data
+	}
 	root.tries = append(root.tries, o)
 	cl.enter(o)
 	c.note(m.id, "retry", o.n)

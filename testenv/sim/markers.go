@@ -30,6 +30,7 @@ func Markers() []string {
 		"write refused while closing", "write refused by a full disk", "given up before it was proposed",
 		"refused by a failed replica", "overloaded: writes",
 		"write tried again with its key", "write with a key taken once", "write acknowledged that was taken before",
+		"write tried again with another secret",
 		"write acknowledged by the leader alone", "write acknowledged by the leader alone is in", "write lost with its leader",
 		"part of a stream acknowledged", "stream broken with parts under way",
 		"linearizable read", "labelled read", "read waited in vain", "read of no collection", "feed read", "embedding read", "fleet read", "history linearizable",

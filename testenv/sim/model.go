@@ -110,6 +110,12 @@ func newModel() *model {
 // write applies one write of the entry id.
 func (m *model) write(id ident.EntryID, records command.Records) written {
 	key, ok := records.WriteKey()
+	for _, other := range records.OtherKeys(key.Hash) {
+		if _, used := m.keys[other.Hash]; used {
+			key = other
+		}
+	}
+
 	before, known := m.keys[key.Hash]
 	var w written
 	if ok && known {

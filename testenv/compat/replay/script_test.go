@@ -98,7 +98,32 @@ func writeScript(t *testing.T) []Step {
 	s.activate("prose", ident.CapProse)
 	s.wordsOfAnalysis4()
 
+	s.activate("secrets", ident.CapSecrets)
+	s.otherSecrets()
+
 	return s.steps
+}
+
+// otherSecrets repeats writes and records with a new secret, and uses their keys for different requests.
+func (s *script) otherSecrets() {
+	for _, name := range []string{"plain", "parts"} {
+		signal := command.Signal{Collection: name, Item: "i0", Type: "view", User: "rotated", Milli: 1000}
+		write := func(ofWrite, ofRecord *command.Key) command.Write {
+			return command.Write{Key: ofWrite, Records: []command.Record{signal, command.Keyed{Key: *ofRecord, Record: signal}}}
+		}
+		oldOfWrite, oldOfRecord := s.key(), s.key()
+		s.writes("a write with the old secret in "+name, write(oldOfWrite, oldOfRecord))
+
+		withNewSecret := func(otherOfWrite, otherOfRecord command.Key) command.Write {
+			ofWrite, ofRecord := s.key(), s.key()
+			w := write(ofWrite, ofRecord)
+			w.OtherKeys = []command.OtherKey{{Of: ofWrite.Hash, Key: otherOfWrite}, {Of: ofRecord.Hash, Key: otherOfRecord}}
+			return w
+		}
+		s.writes("its repetition with the new secret in "+name, withNewSecret(*oldOfWrite, *oldOfRecord))
+		s.writes("the repetition of its record in "+name, withNewSecret(*s.key(), *oldOfRecord))
+		s.writes("a different request with its keys in "+name, withNewSecret(command.Key{Hash: oldOfWrite.Hash}, command.Key{Hash: oldOfRecord.Hash}))
+	}
 }
 
 // importedCollections get bulk writes. The second one searches only the attribute text.
