@@ -175,9 +175,9 @@ func (f *finder) repeated(r *command.Records) bool {
 	writeKey, writeKeyed := r.WriteKey()
 	if !f.write.recalled && !f.write.void {
 		f.write.recalled = true
-		f.write.void = writeKeyed && f.keys.repeat(writeKey.Hash[:], f.entry.Time)
+		f.write.void = writeKeyed && f.keys.repeatKey(writeKey, r.OtherWriteKeys(), f.entry.Time)
 		if !f.write.void && f.write.part != nil {
-			f.write.void = f.parts.repeat(f.write.part.Write(&command.Builder{}), f.entry.Time)
+			f.write.void = f.parts.repeat(f.write.part.Write(&command.Builder{}), sighting{at: f.entry.Time})
 		}
 	}
 	if f.write.void {
@@ -186,7 +186,7 @@ func (f *finder) repeated(r *command.Records) bool {
 
 	key, keyed := r.Key()
 	sharesKey := writeKeyed && key.Hash == writeKey.Hash
-	return keyed && !sharesKey && f.keys.repeat(key.Hash[:], f.entry.Time)
+	return keyed && !sharesKey && f.keys.repeatKey(key, r.OtherKeys(), f.entry.Time)
 }
 
 func (f *finder) deleteCollection(name string) {
@@ -305,21 +305,4 @@ func sorted[V any](m map[subject]V) []subject {
 	return slices.SortedFunc(maps.Keys(m), func(a, b subject) int {
 		return cmp.Or(strings.Compare(a.collection, b.collection), strings.Compare(a.kind, b.kind))
 	})
-}
-
-// requests remembers when recent requests were first seen, in two generations.
-type requests struct{ young, old map[string]time.Time }
-
-// repeat reports whether the request with this identity was seen within entity.KeyPeriod, and otherwise remembers it.
-func (r *requests) repeat(identity []byte, now time.Time) bool {
-	for _, generation := range []map[string]time.Time{r.young, r.old} {
-		if first, ok := generation[string(identity)]; ok && now.Sub(first) <= entity.KeyPeriod {
-			return true
-		}
-	}
-	if r.young == nil || len(r.young) >= maxRemembered {
-		r.young, r.old = map[string]time.Time{}, r.young
-	}
-	r.young[string(identity)] = now
-	return false
 }

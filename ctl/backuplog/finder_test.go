@@ -60,6 +60,11 @@ func TestFinder(t *testing.T) {
 	keyed := func(at time.Duration) []byte {
 		return command.EncodeWrites(stamp(at), [][]byte{command.EncodeWrite(command.Write{Key: &command.Key{}, Records: deletions("c", 100)})})
 	}
+	withNewSecret := func(body byte) []byte {
+		others := command.OtherKeys{OfWrite: []command.Key{{Body: [16]byte{body}}}}
+		w := command.Write{Key: &command.Key{Hash: [16]byte{1}}, Records: deletions("c", 100), OtherKeys: others}
+		return command.EncodeWrites(stamp(time.Hour), [][]byte{command.EncodeWrite(w)})
+	}
 	part := func(from uint64) []byte {
 		p := command.Part{Collection: "c", Source: "s", From: entity.SourcePosition{Lines: from}}
 		return payload(0, append([]command.Record{p}, deletions("c", 100)...)...)
@@ -78,6 +83,7 @@ func TestFinder(t *testing.T) {
 			[][]byte{payload(0, deletions("c", 99)...), payload(61*time.Second, deletions("c", 60)...), payload(121*time.Second, deletions("c", 40)...)},
 			"2 c items_deleted 100 [] requested",
 		},
+		"another secret":   {[][]byte{keyed(0), withNewSecret(0), withNewSecret(1)}, "1 c items_deleted 100 [] requested; 3 c items_deleted 100 [] requested"},
 		"a repeated key":   {[][]byte{keyed(0), keyed(time.Hour), keyed(25 * time.Hour)}, "1 c items_deleted 100 [] requested; 3 c items_deleted 100 [] requested"},
 		"a repeated part":  {[][]byte{part(0), part(0), part(100)}, "1 c items_deleted 200 [] requested"},
 		"reserved":         {[][]byte{payload(0, deletions("__feeds", 100)...)}, ""},

@@ -122,7 +122,8 @@ func (t *Truth) intersect(others []Source) error {
 		theirs := certificatesIn(s.Files[bundle.Authorities])
 		authorities = slices.DeleteFunc(authorities, func(c *x509.Certificate) bool { return !slices.ContainsFunc(theirs, c.Equal) })
 		peerKeys = slices.DeleteFunc(peerKeys, func(key []byte) bool { return !bytes.Contains(s.Files[bundle.PeerKeys], key) })
-		apiKeys = apiKeys.Intersect(credential.KeyFileOf(s.Files[bundle.APIKeys]))
+		theirKeys := credential.KeyFileOf(s.Files[bundle.APIKeys])
+		apiKeys = apiKeys.Intersect(theirKeys).WithFormersOf(theirKeys)
 		operatorKeys = append(operatorKeys, s.Files[bundle.OperatorKey])
 	}
 

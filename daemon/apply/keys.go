@@ -13,8 +13,9 @@ import (
 // keyUse is one use of an idempotency key.
 type keyUse struct {
 	command.Key
-	others []command.Key        // the same use with other secrets of the client
-	named  []*entity.Collection // the existing collections that the request writes to
+	others  []command.Key        // the same use with other secrets of the client
+	named   []*entity.Collection // the existing collections that the request writes to
+	isFence bool                 // only set if there are others
 
 	// recall sets the other fields. It replaces Key with one of others if the request came with that secret first.
 	stored   *receipt        // nil: the state has none
@@ -25,7 +26,8 @@ type keyUse struct {
 
 // keyedWrite applies a write to the collections that do not have it yet. If all have it, it returns the earlier outcome.
 func (w *writer) keyedWrite(key command.Key, records command.Records) (command.Outcome, error) {
-	use := keyUse{Key: key, others: records.OtherKeys(key.Hash)}
+	use := keyUse{Key: key, others: records.OtherWriteKeys()}
+	use.isFence = len(use.others) > 0 && w.isFence(records)
 	w.nameAll(&use, records)
 
 	switch err := w.recall(&use); {
@@ -94,7 +96,7 @@ func (w *writer) copiedRecord(hash [16]byte, records *command.Records) (done, er
 
 // keyedRecord applies a record, or returns its earlier result if its collection has it already.
 func (w *writer) keyedRecord(key command.Key, records *command.Records) (done, error) {
-	use := keyUse{Key: key, others: records.OtherKeys(key.Hash)}
+	use := keyUse{Key: key, others: records.OtherKeys()}
 	use.name(w.collectionOf(*records))
 
 	switch err := w.recall(&use); {
@@ -164,31 +166,9 @@ func (w *writer) recall(use *keyUse) error {
 		use.denied = w.checkKeyLimit()
 	case r.Matches(use.Body, use.named):
 		use.earlier = &r.Receipt
-		use.repeated = !slices.ContainsFunc(use.named, func(c *entity.Collection) bool { return !r.Covers(c) })
+		use.repeated = use.isCoveredBy(&r.Receipt)
 	case !w.m.orphaned(&r.Receipt):
 		use.denied = refuse(command.CodeKeyMismatch, "the idempotency key was first used in entry %d, for something else", r.ID.Index).refused
-	}
-	return nil
-}
-
-// findUse sets use.stored. The receipt of another secret counts only for the same request, because two secrets may have used one key
-// for different requests before they were known to belong together.
-func (w *writer) findUse(use *keyUse) (err error) {
-	use.stored, err = w.find(use.Hash)
-	if err != nil || use.stored != nil && use.stored.Matches(use.Body, use.named) {
-		return err
-	}
-
-	for _, other := range use.others {
-		r, err := w.find(other.Hash)
-		if err != nil {
-			return err
-		}
-		if r != nil && r.Matches(other.Body, use.named) {
-			use.Key = other
-			use.stored = r
-			break
-		}
 	}
 	return nil
 }

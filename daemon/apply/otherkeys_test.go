@@ -10,7 +10,7 @@ import (
 func withNewSecret(w command.Write) command.Write {
 	former := *w.Key
 	w.Key = &command.Key{Hash: command.HashKey("new", string(former.Hash[:])), Body: former.Body}
-	w.OtherKeys = []command.OtherKey{{Of: w.Key.Hash, Key: former}}
+	w.OtherKeys.OfWrite = []command.Key{former}
 	return w
 }
 
@@ -65,5 +65,57 @@ func TestOtherKeys_CatchUpACollectionOnce(t *testing.T) {
 		if films, books := g.viewsOf("films", "a"), g.viewsOf("books", "a"); films != 1 || books != 1 {
 			t.Fatalf("after repetition %d, films has %d views, and books %d", i, films, books)
 		}
+	}
+}
+
+// The collection is restored from a cluster that had got the request with the other secret.
+func TestOtherKeys_PreferTheReceiptThatCoversTheCollection(t *testing.T) {
+	t.Parallel()
+	g := newCurrentGroup(t)
+	defer g.close()
+	g.send(stamp, command.Write{Records: []command.Record{declaration("films")}})
+
+	w := keyedViews("a", "films")
+	g.send(stamp, withNewSecret(w))
+	g.send(stamp, command.Write{Records: []command.Record{command.DeleteCollection{Name: "films"}}})
+	g.send(stamp, command.Write{Records: []command.Record{declaration("films"), w.Records[0], usedKey("films", w, stamp)}})
+
+	g.send(stamp, withNewSecret(w))
+	if views := g.viewsOf("films", "a"); views != 1 {
+		t.Errorf("the view counts %d times", views)
+	}
+}
+
+func TestOtherKeys_HoldForTheFenceOfTheGoClient(t *testing.T) {
+	t.Parallel()
+	array := keyedViews("a", "films")
+	fence := keyedViews("a", "no collection")
+
+	for name, order := range map[string][2]command.Write{"the array first": {array, fence}, "the fence first": {fence, array}} {
+		g := newCurrentGroup(t)
+		g.send(stamp, command.Write{Records: []command.Record{declaration("films")}})
+
+		g.send(stamp, order[0])
+		if out := g.send(stamp, withNewSecret(order[1])); out.Denied == nil || out.Denied.Code != command.CodeKeyMismatch {
+			t.Errorf("%s: the second write gives %+v", name, out)
+		}
+		g.close()
+	}
+}
+
+func TestOtherKeys_TellRecordsWithOneKeyApart(t *testing.T) {
+	t.Parallel()
+	g := newCurrentGroup(t)
+	defer g.close()
+
+	keyed := func(secret byte, item string) command.Record {
+		return command.Keyed{Key: command.Key{Hash: [16]byte{secret}, Body: command.HashKey("", item)}, Record: view(item)}
+	}
+	g.send(stamp, command.Write{Records: []command.Record{keyed(1, "a")}})
+
+	others := command.OtherKeys{OfRecords: []command.OtherHash{{Own: [16]byte{2}, Other: [16]byte{1}}}}
+	g.send(stamp, command.Write{Records: []command.Record{keyed(2, "a"), keyed(2, "b")}, OtherKeys: others})
+	if a, b := g.viewsOf("default", "a"), g.viewsOf("default", "b"); a != 1 || b != 1 {
+		t.Errorf("the items have %d and %d views, want one each", a, b)
 	}
 }

@@ -11,7 +11,7 @@ import (
 	"github.com/tidaldb/tidal/daemon/auth/keyfile"
 )
 
-// maxFormer bounds the replaced secrets of one API key. Each adds 48 bytes to the log for every idempotency key.
+// maxFormer bounds the replaced secrets of one API key. Each adds 32 bytes to the log for every idempotency key.
 const maxFormer = 4
 
 // formerSecret is a secret that an API key has had. It authenticates nobody.

@@ -98,18 +98,19 @@ func (w *walker) add(c api.Change, records *command.Records) {
 // keysOf returns the hashes of the idempotency keys of the current record and of its write. Each follows its hashes with other
 // secrets, under one of which the receipt is if the request was repeated for a collection that had lost it.
 func keysOf(records *command.Records) (hashes [][16]byte) {
-	add := func(key command.Key, ok bool) {
-		if !ok {
-			return
-		}
-		for _, other := range records.OtherKeys(key.Hash) {
+	add := func(others []command.Key, own command.Key) {
+		for _, other := range others {
 			hashes = append(hashes, other.Hash)
 		}
-		hashes = append(hashes, key.Hash)
+		hashes = append(hashes, own.Hash)
 	}
 
-	add(records.WriteKey())
-	add(records.Key())
+	if key, ok := records.WriteKey(); ok {
+		add(records.OtherWriteKeys(), key)
+	}
+	if key, ok := records.Key(); ok {
+		add(records.OtherKeys(), key)
+	}
 	return hashes
 }
 

@@ -14,7 +14,7 @@ func TestKeysOf_EndsWithTheRecordsOwnKey(t *testing.T) {
 	records := command.MakeRecords(command.EncodeWrite(command.Write{
 		Key:       new(key(2)),
 		Records:   []command.Record{command.Keyed{Key: key(4), Record: command.Signal{Item: "a", Type: "view"}}},
-		OtherKeys: []command.OtherKey{{Of: key(4).Hash, Key: key(3)}, {Of: key(2).Hash, Key: key(1)}},
+		OtherKeys: command.OtherKeys{OfWrite: []command.Key{key(1)}, OfRecords: []command.OtherHash{{Own: key(4).Hash, Other: key(3).Hash}}},
 	}))
 	records.Next()
 

@@ -197,8 +197,11 @@ func drawWrite(t *rapid.T) command.Write {
 	if rapid.IntRange(0, 3).Draw(t, "keyed") == 0 {
 		w.Key = new(drawKey(t))
 	}
-	for i := range rapid.IntRange(-6, 3).Draw(t, "other keys") {
-		w.OtherKeys = append(w.OtherKeys, command.OtherKey{Of: [16]byte{byte(i / 2)}, Key: drawKey(t)})
+	for range rapid.IntRange(-4, 2).Draw(t, "other keys of the write") {
+		w.OtherKeys.OfWrite = append(w.OtherKeys.OfWrite, drawKey(t))
+	}
+	for i := range rapid.IntRange(-6, 3).Draw(t, "other hashes") {
+		w.OtherKeys.OfRecords = append(w.OtherKeys.OfRecords, command.OtherHash{Own: [16]byte{byte(i / 2)}, Other: [16]byte{byte(i)}})
 	}
 	return w
 }
@@ -568,8 +571,11 @@ func fixtures() map[string][]fixture {
 		},
 		"payloads-secrets.txt": {
 			{"other keys", writes(command.EncodeWrite(command.Write{
-				Key: &key, Records: []command.Record{signal},
-				OtherKeys: []command.OtherKey{{Of: key.Hash, Key: command.Key{Hash: command.HashKey("dallas", "k1"), Body: key.Body}}},
+				Key: &key, Records: []command.Record{command.Keyed{Key: key, Record: signal}},
+				OtherKeys: command.OtherKeys{
+					OfWrite:   []command.Key{{Hash: command.HashKey("dallas", "k1"), Body: [16]byte{4, 5, 6}}},
+					OfRecords: []command.OtherHash{{Own: key.Hash, Other: command.HashKey("dallas", "k1")}},
+				},
 			}))},
 		},
 		"payloads-copies.txt": {

@@ -41,7 +41,7 @@ type Records struct {
 	unread bool   // the current record was not read from d yet
 	write  []byte // the write's key, 32 bytes; nil: none
 	key    []byte // the key of the current record
-	others otherKeys
+	others []byte // the section of the write with its other keys; nil: none
 	d      decoder
 }
 
@@ -156,7 +156,9 @@ func MakeRecords(write []byte) Records {
 		r.write = d.Take(keyBytes)
 	}
 	if flags&writeOtherKeys != 0 {
-		r.others = d.otherKeys()
+		start := len(write) - d.Len()
+		d.otherKeys()
+		r.others = write[start : len(write)-d.Len()]
 	}
 	r.left = d.Count(1)
 	r.d = d
@@ -373,7 +375,7 @@ type Facts struct {
 func Inspect(write []byte) Facts {
 	r := MakeRecords(write)
 	f := Facts{Keyed: r.write != nil}
-	if r.others.len() > 0 {
+	if r.others != nil {
 		f.Needs = ident.CapSecrets
 	}
 	for n := 0; r.Next(); n++ {

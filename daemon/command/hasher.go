@@ -1,9 +1,6 @@
 package command
 
-import (
-	"bytes"
-	"slices"
-)
+import "bytes"
 
 // Hasher hashes the idempotency keys of one write, for a client that has other secrets besides the one that it has sent. A nil Hasher
 // is that of a client without other secrets. A Hasher is not safe for concurrent use.
@@ -51,18 +48,18 @@ func (h *Hasher) Others(own [16]byte) [][16]byte {
 	return h.hashes[start : start+len(h.secrets)]
 }
 
-// AddOtherKeys returns a write of a Builder with an OtherKey for each other secret and each key whose hash is from h. The argument does
+// AddOtherKeys returns a write of a Builder with the OtherKeys of all its keys whose hashes are from h. The argument does
 // not change, and is itself the result if it has no such key.
 func (h *Hasher) AddOtherKeys(write []byte) []byte {
 	if h == nil || len(h.runs) == 0 {
 		return write
 	}
 
-	var others []OtherKey
+	var others OtherKeys
 	records := MakeRecords(write)
 	if key, ok := records.WriteKey(); ok {
 		for secret, hash := range h.Others(key.Hash) {
-			others = append(others, OtherKey{Of: key.Hash, Key: Key{Hash: hash, Body: h.bodyWith(secret, write)}})
+			others.OfWrite = append(others.OfWrite, Key{Hash: hash, Body: h.bodyWith(secret, write)})
 		}
 	}
 
@@ -72,21 +69,10 @@ func (h *Hasher) AddOtherKeys(write []byte) []byte {
 			continue
 		}
 		for _, hash := range h.Others(key.Hash) {
-			others = append(others, OtherKey{Of: key.Hash, Key: Key{Hash: hash, Body: key.Body}})
+			others.OfRecords = append(others.OfRecords, OtherHash{Own: key.Hash, Other: hash})
 		}
 	}
-
-	// Only the first use of a key in a write can be applied. If the others stayed, each lookup of that key would return them all.
-	slices.SortStableFunc(others, compareHashes)
-	others = slices.CompactFunc(others, func(a, b OtherKey) bool { return compareHashes(a, b) == 0 })
 	return withOtherKeys(write, others)
-}
-
-func compareHashes(a, b OtherKey) int {
-	if order := bytes.Compare(a.Of[:], b.Of[:]); order != 0 {
-		return order
-	}
-	return bytes.Compare(a.Key.Hash[:], b.Key.Hash[:])
 }
 
 // bodyWith returns the Body that the key of a write would have with one of the other secrets. The Body covers the hashes of the

@@ -35,20 +35,20 @@ func (q request) encode(secret string, h *command.Hasher) []byte {
 	return h.AddOtherKeys(b.Keyed(h.Hash(secret, q.key)))
 }
 
-// firstUses returns the keys of a write and of its records, without further uses of a key.
-func firstUses(write []byte) (keys []command.Key) {
-	add := func(key command.Key, ok bool) {
-		if ok && !slices.ContainsFunc(keys, func(k command.Key) bool { return k.Hash == key.Hash }) {
-			keys = append(keys, key)
+// keysOf returns the keys of a write and of its records, and the other keys of each.
+func keysOf(write []byte) (own []command.Key, others [][]command.Key) {
+	records := command.MakeRecords(write)
+	if key, ok := records.WriteKey(); ok {
+		own = append(own, key)
+		others = append(others, records.OtherWriteKeys())
+	}
+	for records.Next() {
+		if key, ok := records.Key(); ok {
+			own = append(own, key)
+			others = append(others, records.OtherKeys())
 		}
 	}
-
-	records := command.MakeRecords(write)
-	add(records.WriteKey())
-	for records.Next() {
-		add(records.Key())
-	}
-	return keys
+	return own, others
 }
 
 func TestHasher_GivesTheKeysOfTheSameRequestWithEachOtherSecret(t *testing.T) {
@@ -59,14 +59,13 @@ func TestHasher_GivesTheKeysOfTheSameRequestWithEachOtherSecret(t *testing.T) {
 		secrets := []string{"old", "older", "next"}[:rapid.IntRange(0, 3).Draw(t, "other secrets")]
 
 		write, plain := q.encode("own", command.NewHasher(secrets)), q.encode("own", nil)
-		records := command.MakeRecords(write)
-		for i, own := range firstUses(plain) {
-			got := records.OtherKeys(own.Hash)
+		_, others := keysOf(write)
+		for i, got := range others {
 			if len(got) != len(secrets) {
 				t.Fatalf("key %d has %d other keys, want %d", i, len(got), len(secrets))
 			}
 			for _, secret := range secrets {
-				if want := firstUses(q.encode(secret, nil))[i]; !slices.Contains(got, want) {
+				if want, _ := keysOf(q.encode(secret, nil)); !slices.Contains(got, want[i]) {
 					t.Fatalf("key %d lacks its form with the secret %s", i, secret)
 				}
 			}
@@ -76,10 +75,10 @@ func TestHasher_GivesTheKeysOfTheSameRequestWithEachOtherSecret(t *testing.T) {
 		if err != nil {
 			t.Fatal(err)
 		}
-		if needs := command.Inspect(write).Needs.Has(ident.CapSecrets); needs != (len(decoded.OtherKeys) > 0) {
-			t.Fatalf("a write with %d other keys needs the capability: %v", len(decoded.OtherKeys), needs)
+		if needs := command.Inspect(write).Needs.Has(ident.CapSecrets); needs != (len(write) > len(plain)) {
+			t.Fatalf("a write with the other keys %v needs the capability: %v", decoded.OtherKeys, needs)
 		}
-		decoded.OtherKeys = nil
+		decoded.OtherKeys = command.OtherKeys{}
 		if !bytes.Equal(command.EncodeWrite(decoded), plain) {
 			t.Fatal("the other secrets have changed the rest of the write")
 		}
@@ -108,11 +107,12 @@ func TestExceeds_DoesNotCountOtherKeys(t *testing.T) {
 
 func TestOtherKeys_HaveOneEncoding(t *testing.T) {
 	t.Parallel()
-	a, b := strings.Repeat("a", 48), strings.Repeat("b", 48)
+	a, b := strings.Repeat("a", 32), strings.Repeat("b", 32)
 	for name, write := range map[string]string{
-		"none":         "\x08\x00\x00",
-		"out of order": "\x08\x02" + b + a + "\x00",
-		"cut short":    "\x08\x02" + a + "\x00",
+		"none":         "\x08\x00\x00\x00",
+		"out of order": "\x08\x00\x02" + b + a + "\x00",
+		"twice":        "\x08\x00\x02" + a + a + "\x00",
+		"cut short":    "\x08\x02" + a + "\x00\x00",
 	} {
 		if _, malformed := errors.AsType[*command.MalformedError](command.CheckWrite([]byte(write))); !malformed {
 			t.Errorf("%s: the write is not malformed", name)

@@ -5,6 +5,8 @@ import (
 	"encoding/binary"
 	"slices"
 	"sort"
+
+	"github.com/tidaldb/tidal/daemon/fields"
 )
 
 // The secret of an API key is part of the hash of an idempotency key. While an API key has several secrets, a write therefore also
@@ -14,91 +16,129 @@ import (
 // Receipts stay under the hash of the secret that sent the request. A hash of the API key's name would need no other keys, but copies
 // between clusters and members of earlier releases rely on the secret, and unrelated clusters have API keys with equal names.
 
-// OtherKey is the form that an idempotency key of a write has with another secret of the client. It needs the capability secrets.
-type OtherKey struct {
-	Of  [16]byte // the Hash of the key in the write
-	Key Key
+// OtherKeys are the idempotency keys of a write as other secrets of its client give them. They need the capability secrets.
+type OtherKeys struct {
+	// OfWrite has the key of the whole write for each other secret. Its Body covers the keys of the records, so that can differ too.
+	OfWrite []Key
+	// OfRecords is in the order of Own after decoding.
+	OfRecords []OtherHash
 }
 
-const otherKeyBytes = 16 + keyBytes
+// OtherHash is the Hash that the key of a record has with another secret.
+type OtherHash struct{ Own, Other [16]byte }
 
-// appendOtherKeys appends the section of a write with its other keys, which are in the order of Of.
-func appendOtherKeys(b []byte, others []OtherKey) []byte {
-	b = binary.AppendUvarint(b, uint64(len(others)))
-	for _, o := range others {
-		b = append(b, o.Of[:]...)
-		b = append(b, o.Key.Hash[:]...)
-		b = append(b, o.Key.Body[:]...)
+const otherHashBytes = 32
+
+func compareOtherHashes(a, b OtherHash) int {
+	if order := bytes.Compare(a.Own[:], b.Own[:]); order != 0 {
+		return order
 	}
-	return b
+	return bytes.Compare(a.Other[:], b.Other[:])
 }
 
-// withOtherKeys returns a copy of a valid write with others, or the write itself if there are none. It sorts others. REQUIRES: the
-// write has no other keys yet.
-func withOtherKeys(write []byte, others []OtherKey) []byte {
-	if len(others) == 0 {
+// withOtherKeys returns a copy of a valid write with others, or the write itself if there are none. It reorders others.OfRecords.
+// REQUIRES: the write has no other keys yet.
+func withOtherKeys(write []byte, others OtherKeys) []byte {
+	if len(others.OfWrite)+len(others.OfRecords) == 0 {
 		return write
 	}
-	slices.SortStableFunc(others, func(a, b OtherKey) int { return bytes.Compare(a.Of[:], b.Of[:]) })
+
+	// Any number of records can have the same key, whose lookup must not return its hashes that often.
+	slices.SortFunc(others.OfRecords, compareOtherHashes)
+	others.OfRecords = slices.Compact(others.OfRecords)
 
 	section := 1 // The flags take one byte.
 	if write[0]&writeKeyed != 0 {
 		section += keyBytes
 	}
-
-	out := make([]byte, 0, len(write)+binary.MaxVarintLen32+len(others)*otherKeyBytes)
+	out := make([]byte, 0, len(write)+2*binary.MaxVarintLen32+len(others.OfWrite)*keyBytes+len(others.OfRecords)*otherHashBytes)
 	out = append(out, write[:section]...)
 	out[0] |= writeOtherKeys
-	out = appendOtherKeys(out, others)
+
+	out = binary.AppendUvarint(out, uint64(len(others.OfWrite)))
+	for _, key := range others.OfWrite {
+		out = append(append(out, key.Hash[:]...), key.Body[:]...)
+	}
+
+	out = binary.AppendUvarint(out, uint64(len(others.OfRecords)))
+	for _, hash := range others.OfRecords {
+		out = append(append(out, hash.Own[:]...), hash.Other[:]...)
+	}
 	return append(out, write[section:]...)
 }
 
-// otherKeys is the encoded other keys of a write, without their count.
-type otherKeys []byte
+// otherHashes is the encoded OfRecords of a write, without their count.
+type otherHashes []byte
 
-func (d *decoder) otherKeys() otherKeys { return d.Take(d.Count(otherKeyBytes) * otherKeyBytes) }
+func (o otherHashes) len() int { return len(o) / otherHashBytes }
 
+func (o otherHashes) at(i int) OtherHash {
+	pair := o[i*otherHashBytes:]
+	return OtherHash{Own: [16]byte(pair), Other: [16]byte(pair[16:])}
+}
+
+// otherKeys reads the section of a write with its other keys, and returns its two parts without their counts.
+func (d *decoder) otherKeys() (ofWrite []byte, ofRecords otherHashes) {
+	ofWrite = d.Take(d.Count(keyBytes) * keyBytes)
+	ofRecords = d.Take(d.Count(otherHashBytes) * otherHashBytes)
+	return ofWrite, ofRecords
+}
+
+// checkOtherKeys validates that section, which has only one encoding.
 func (d *decoder) checkOtherKeys() {
-	others := d.otherKeys()
-	if d.Err() == nil && others.len() == 0 { // A write has one encoding.
+	ofWrite, ofRecords := d.otherKeys()
+	if d.Err() == nil && len(ofWrite)+len(ofRecords) == 0 {
 		d.Failf("the flag of other keys without any")
 	}
-	for i := 1; i < others.len(); i++ {
-		if bytes.Compare(others.of(i-1), others.of(i)) > 0 {
-			d.Failf("other key %d is out of order", i)
+
+	for i := 1; i < ofRecords.len(); i++ {
+		if compareOtherHashes(ofRecords.at(i-1), ofRecords.at(i)) >= 0 {
+			d.Failf("other hash %d is out of order", i)
 			return
 		}
 	}
 }
 
-func (o otherKeys) len() int { return len(o) / otherKeyBytes }
-
-func (o otherKeys) of(i int) []byte { return o[i*otherKeyBytes:][:16] }
-
-func (o otherKeys) key(i int) Key {
-	key, _ := keyOf(o[i*otherKeyBytes+16:][:keyBytes])
-	return key
+// splitOthers returns the two parts of the other keys of the write, which are empty for most writes.
+func (r *Records) splitOthers() (ofWrite []byte, ofRecords otherHashes) {
+	if r.others == nil {
+		return nil, nil
+	}
+	d := decoder{Reader: fields.MakeReader(r.others)}
+	return d.otherKeys()
 }
 
-// OtherKeys returns the forms that the idempotency key with this hash has with other secrets. The key is that of the write, or of any
-// record in it. Most writes have none.
-func (r *Records) OtherKeys(of [16]byte) (keys []Key) {
-	n := r.others.len()
-	if n == 0 {
-		return nil
-	}
-
-	first := sort.Search(n, func(i int) bool { return bytes.Compare(r.others.of(i), of[:]) >= 0 })
-	for i := first; i < n && [16]byte(r.others.of(i)) == of; i++ {
-		keys = append(keys, r.others.key(i))
+// OtherWriteKeys returns the result of WriteKey for each other secret of the client.
+func (r *Records) OtherWriteKeys() (keys []Key) {
+	ofWrite, _ := r.splitOthers()
+	for ; len(ofWrite) > 0; ofWrite = ofWrite[keyBytes:] {
+		key, _ := keyOf(ofWrite[:keyBytes])
+		keys = append(keys, key)
 	}
 	return keys
 }
 
-// AllOtherKeys returns the OtherKeys of the Write, or nil.
-func (r *Records) AllOtherKeys() (all []OtherKey) {
-	for i := range r.others.len() {
-		all = append(all, OtherKey{Of: [16]byte(r.others.of(i)), Key: r.others.key(i)})
+// OtherKeys returns the result of Key for each other secret of the client.
+func (r *Records) OtherKeys() (keys []Key) {
+	if r.others == nil || r.key == nil {
+		return nil
+	}
+
+	own, _ := r.Key()
+	_, hashes := r.splitOthers()
+	first := sort.Search(hashes.len(), func(i int) bool { return bytes.Compare(hashes[i*otherHashBytes:][:16], own.Hash[:]) >= 0 })
+	for i := first; i < hashes.len() && hashes.at(i).Own == own.Hash; i++ {
+		keys = append(keys, Key{Hash: hashes.at(i).Other, Body: own.Body})
+	}
+	return keys
+}
+
+// AllOtherKeys returns the other keys of the write and of all its records.
+func (r *Records) AllOtherKeys() OtherKeys {
+	all := OtherKeys{OfWrite: r.OtherWriteKeys()}
+	_, hashes := r.splitOthers()
+	for i := range hashes.len() {
+		all.OfRecords = append(all.OfRecords, hashes.at(i))
 	}
 	return all
 }
@@ -112,11 +152,7 @@ func Exceeds(write []byte, limit int) bool {
 // ownLen returns the bytes of a valid write without its other keys, and without those of the operations that it delivers.
 func ownLen(write []byte) int {
 	r := MakeRecords(write)
-	own := len(write)
-	if n := r.others.len(); n > 0 {
-		own -= len(binary.AppendUvarint(nil, uint64(n))) + len(r.others)
-	}
-
+	own := len(write) - len(r.others)
 	if r.Next() && r.Kind() == RecordOutbox {
 		for _, op := range r.Outbox().Ops {
 			own -= len(op.Write) - ownLen(op.Write)

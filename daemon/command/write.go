@@ -18,9 +18,8 @@ type Write struct {
 	// Key makes a repeated write with the same key take effect once. nil: none.
 	Key     *Key
 	Records []Record
-	// OtherKeys are the forms of the keys of the write and of its records with other secrets of the client. Decoding gives them in the
-	// order of Of.
-	OtherKeys []OtherKey
+	// OtherKeys are the keys of the write and of its records with other secrets of the client. Most writes have none.
+	OtherKeys OtherKeys
 }
 
 // Record is a Signal, an Item, an Embedding, a HardNeg, a Delete, a Collection, a Totals, an Interaction, or one of these as
@@ -138,8 +137,8 @@ type SignalTotal struct {
 //
 //	write   | length uvarint, of the rest | flags uvarint | key, if flag 1 | others, if flag 8 | count uvarint | record … |
 //	key     | hash 16 | body 16 |
-//	others  | count uvarint, not 0 | other … |, in the order of their first field; they need the capability secrets
-//	other   | hash 16, of a key in the write | key |
+//	others  | count uvarint | key … | count uvarint | other … |, not both 0; they need the capability secrets
+//	other   | hash 16, of the key of a record | hash 16, with another secret |, in ascending order
 //	record  | kind u8, + 128 with a key | key, if so | fields |
 //
 //	signal     1 | collection | item | type | user | weight uvarint, milli | at svarint, Unix ms |
@@ -204,7 +203,9 @@ func EncodeWrite(w Write) []byte {
 			b.Add(r)
 		}
 	}
-	return withOtherKeys(b.finish(w.Key), slices.Clone(w.OtherKeys))
+
+	w.OtherKeys.OfRecords = slices.Clone(w.OtherKeys.OfRecords)
+	return withOtherKeys(b.finish(w.Key), w.OtherKeys)
 }
 
 // EncodeSignal is EncodeWrite of a single signal.

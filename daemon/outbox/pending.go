@@ -46,13 +46,13 @@ func records(origin ident.Incarnation, o op, onSignal func(mark, command.Signal)
 	m := mark{ID: ID{Origin: origin, Seq: o.seq}}
 	if key, ok := r.WriteKey(); ok {
 		m.key = &key
-		m.others = r.OtherKeys(key.Hash)
+		m.others = r.OtherWriteKeys()
 	}
 	for seq := entity.OperationSeq(o.seq) + 1; r.Next(); seq++ {
 		own := m
 		if key, ok := r.Key(); ok && own.key == nil {
 			own.key = &key
-			own.others = r.OtherKeys(key.Hash)
+			own.others = r.OtherKeys()
 		}
 		if r.Kind() == command.RecordSignal {
 			onSignal(own, r.Signal())

@@ -20,7 +20,7 @@ import (
 )
 
 // withoutCluster are the commands that send no request to a cluster.
-var withoutCluster = []string{"keys new", "keys scope", "completion", "docs man", "explain", "schema", "context list", "context show", "context use", "context add", "context remove", "drill list", "drill show",
+var withoutCluster = []string{"keys new", "keys former", "keys scope", "completion", "docs man", "explain", "schema", "context list", "context show", "context use", "context add", "context remove", "drill list", "drill show",
 	"faults kill", "faults start", "faults restart", "faults pause", "faults resume", "faults empty",
 	"faults slow-disk", "faults hang-disk", "faults thin-link", "faults starve", "faults crash-loop",
 	"evaluate", "init", "start", "bundle add", "bundle write", "bundle remove", "bundle install"}

@@ -226,7 +226,7 @@ func (cl *clients) drawWrite(o *op) (w command.Write) {
 		w.Key = &command.Key{Hash: number16(o.n), Body: number16(^o.n)}
 	}
 	if o.keyed && o.n%rotatingEvery == 0 {
-		w.OtherKeys = []command.OtherKey{{Of: w.Key.Hash, Key: command.Key{Hash: number16(1<<62 | o.n), Body: w.Key.Body}}}
+		w.OtherKeys.OfWrite = []command.Key{{Hash: number16(1<<62 | o.n), Body: w.Key.Body}}
 	}
 	return w
 }
@@ -237,13 +237,11 @@ const rotatingEvery = 3
 // withOtherSecret returns a write as its client sends it with the other secret, or false if the client has only one.
 func withOtherSecret(data []byte) ([]byte, bool) {
 	w, err := command.DecodeWrite(data)
-	if err != nil || len(w.OtherKeys) == 0 {
+	if err != nil || len(w.OtherKeys.OfWrite) == 0 {
 		return nil, false
 	}
 
-	own, other := *w.Key, w.OtherKeys[0].Key
-	w.Key = &other
-	w.OtherKeys = []command.OtherKey{{Of: other.Hash, Key: own}}
+	*w.Key, w.OtherKeys.OfWrite[0] = w.OtherKeys.OfWrite[0], *w.Key
 	return command.EncodeWrite(w), true
 }
 

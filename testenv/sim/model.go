@@ -110,7 +110,7 @@ func newModel() *model {
 // write applies one write of the entry id.
 func (m *model) write(id ident.EntryID, records command.Records) written {
 	key, ok := records.WriteKey()
-	for _, other := range records.OtherKeys(key.Hash) {
+	for _, other := range records.OtherWriteKeys() {
 		if _, used := m.keys[other.Hash]; used {
 			key = other
 		}

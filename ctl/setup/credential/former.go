@@ -29,3 +29,20 @@ func (f KeyFile) WithFormer(replaced former.Secret, successor string, now time.T
 	}
 	return KeyFile(out.String())
 }
+
+// WithFormersOf returns f with the lines of other that keep a former secret of one of the keys in f. Those lines are comments, which a
+// merge of two files would otherwise lose.
+func (f KeyFile) WithFormersOf(other KeyFile) KeyFile {
+	successors := map[former.ID]bool{}
+	for _, line := range f.lines() {
+		successors[former.IDOf(line.secret)] = true
+	}
+
+	for text := range strings.Lines(string(other)) {
+		secret, err := former.Parse(text)
+		if err == nil && successors[secret.Successor] && !strings.Contains(string(f), strings.TrimSpace(text)) {
+			f = KeyFile(withLineFeed(string(f)) + withLineFeed(text))
+		}
+	}
+	return f
+}

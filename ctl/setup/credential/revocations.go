@@ -35,7 +35,7 @@ func (f KeyFile) WithRevocationsOf(draft KeyFile, except string) KeyFile {
 			out.WriteString(withLineFeed(text))
 		}
 	}
-	return KeyFile(out.String())
+	return KeyFile(out.String()).WithFormersOf(draft)
 }
 
 // takesFrom reports whether f lacks the secret of a line, or one of its roles. A line that only has a typo takes nothing.

@@ -103,7 +103,7 @@ func hasAny(line string, ids []string) bool {
 	return slices.ContainsFunc(grants, func(g credential.Grant) bool { return slices.Contains(ids, g.ID) })
 }
 
-// withMissing appends the lines of those keys in other of which keys has neither the name nor the secret.
+// withMissing appends the lines of those keys in other of which keys has neither the name nor the secret, and the missing former secrets.
 func withMissing(keys, other credential.KeyFile) credential.KeyFile {
 	present := keys.Names()
 	for line := range strings.Lines(string(other)) {
@@ -112,7 +112,7 @@ func withMissing(keys, other credential.KeyFile) credential.KeyFile {
 			keys = appendLine(keys, strings.TrimSpace(line))
 		}
 	}
-	return keys
+	return keys.WithFormersOf(other)
 }
 
 func appendLine(keys credential.KeyFile, line string) credential.KeyFile {

@@ -21,7 +21,7 @@ type formerLine struct {
 }
 
 func newKeysFormerCmd(f *kit.Factory) *cobra.Command {
-	f.Prints("former_secret", "The line of a replaced secret: keys former.", formerLine{})
+	f.Prints("former-secret", "The line of a replaced secret: keys former.", formerLine{})
 	var oldFile, newFile string
 	cmd := &cobra.Command{
 		Use:   "former --old FILE --new FILE",
@@ -54,7 +54,7 @@ You need the line if you replace a key by hand, or catch up in a cluster with ot
 			}
 
 			sealed := former.Seal(replaced, successor, time.Now())
-			return printSecret(f, "former_secret", formerLine{Line: sealed.Line(), Until: sealed.Until}, sealed.Line())
+			return printSecret(f, "former-secret", formerLine{Line: sealed.Line(), Until: sealed.Until}, sealed.Line())
 		},
 	}
 	cmd.Flags().StringVar(&oldFile, "old", "", "the `FILE` with the secret that is replaced")

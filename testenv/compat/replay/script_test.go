@@ -114,15 +114,22 @@ func (s *script) otherSecrets() {
 		oldOfWrite, oldOfRecord := s.key(), s.key()
 		s.writes("a write with the old secret in "+name, write(oldOfWrite, oldOfRecord))
 
-		withNewSecret := func(otherOfWrite, otherOfRecord command.Key) command.Write {
-			ofWrite, ofRecord := s.key(), s.key()
-			w := write(ofWrite, ofRecord)
-			w.OtherKeys = []command.OtherKey{{Of: ofWrite.Hash, Key: otherOfWrite}, {Of: ofRecord.Hash, Key: otherOfRecord}}
+		withNewSecret := func(otherOfWrite command.Key, body byte) command.Write {
+			ofRecord := s.key()
+			ofRecord.Body[1] = body
+			w := write(s.key(), ofRecord)
+			w.OtherKeys.OfWrite = []command.Key{otherOfWrite}
+			w.OtherKeys.OfRecords = []command.OtherHash{{Own: ofRecord.Hash, Other: oldOfRecord.Hash}}
 			return w
 		}
-		s.writes("its repetition with the new secret in "+name, withNewSecret(*oldOfWrite, *oldOfRecord))
-		s.writes("the repetition of its record in "+name, withNewSecret(*s.key(), *oldOfRecord))
-		s.writes("a different request with its keys in "+name, withNewSecret(command.Key{Hash: oldOfWrite.Hash}, command.Key{Hash: oldOfRecord.Hash}))
+		different := command.Key{Hash: oldOfWrite.Hash}
+		s.writes("its repetition with the new secret in "+name, withNewSecret(*oldOfWrite, 0))
+		s.writes("the repetition of its record in "+name, withNewSecret(*s.key(), 0))
+		s.writes("a different request with its keys in "+name, withNewSecret(different, 1))
+
+		fence := command.Write{Key: s.key(), Records: []command.Record{command.Signal{Collection: "fence", Item: "fence", Type: "fence"}}}
+		fence.OtherKeys.OfWrite = []command.Key{different}
+		s.writes("a fence with its key in "+name, fence)
 	}
 }
 
