@@ -141,42 +141,35 @@ func (d *Data) current(ctx context.Context, req PatchRequest, read Read) (versio
 	return item.Version, item.Attrs, err
 }
 
-// usedKey returns the idempotency key of req if that was used, or its form with another secret if that was used for the same request.
-// Otherwise it returns nil. The write itself needs no other keys, because the patches of an item take turns.
+// usedKey returns the key under which the state has a receipt for req, or nil. That is the key of req even if it was used for another
+// request, but that of another secret only for the same request. The write itself needs no other keys, because the patches of an item
+// take turns.
 func (d *Data) usedKey(ctx context.Context, read Read, req PatchRequest) (used *command.Key, err error) {
 	_, err = d.read(ctx, read, func(view *state.View, _ int64) error {
-		for _, hash := range req.Hasher.Others(req.Key.Hash) {
-			receipt, err := receiptIn(view, req.Collection, hash)
+		var named []*entity.Collection
+		c, err := query.Collection(view, req.Collection)
+		if _, deleted := errors.AsType[*query.NoCollectionError](err); !deleted {
 			if err != nil {
 				return err
 			}
-			if receipt != nil && receipt.Body == req.Key.Body {
-				used = &command.Key{Hash: hash, Body: req.Key.Body}
+			named = append(named, &c)
+		}
+
+		for _, hash := range append([][16]byte{req.Key.Hash}, req.Hasher.Others(req.Key.Hash)...) {
+			receipt, _, err := entity.FindReceipt(view, hash)
+			switch {
+			case err != nil:
+				return err
+			case receipt == nil, named != nil && !receipt.Covers(&c):
+			case receipt.Matches(req.Key.Body, named):
+				// The bodies differ if the collection was restored under another name.
+				used = &command.Key{Hash: hash, Body: receipt.Body}
+				return nil
+			case hash == req.Key.Hash:
+				used = req.Key
 			}
 		}
-
-		own, err := receiptIn(view, req.Collection, req.Key.Hash)
-		if own != nil && (used == nil || own.Body == req.Key.Body) {
-			used = req.Key
-		}
-		return err
+		return nil
 	})
 	return used, err
-}
-
-// receiptIn returns the receipt of an idempotency key if it holds for a collection, and otherwise nil.
-func receiptIn(view *state.View, collection string, hash [16]byte) (*entity.Receipt, error) {
-	receipt, _, err := entity.FindReceipt(view, hash)
-	if receipt == nil || err != nil {
-		return nil, err
-	}
-
-	c, err := query.Collection(view, collection)
-	if _, deleted := errors.AsType[*query.NoCollectionError](err); deleted {
-		return receipt, nil
-	}
-	if err != nil || !receipt.Covers(&c) {
-		return nil, err
-	}
-	return receipt, nil
 }

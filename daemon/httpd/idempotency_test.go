@@ -4,9 +4,13 @@ import (
 	"fmt"
 	"net/http"
 	"testing"
+	"time"
 
 	"github.com/tidaldb/tidal/daemon/api"
 	"github.com/tidaldb/tidal/daemon/auth"
+	"github.com/tidaldb/tidal/daemon/command"
+	"github.com/tidaldb/tidal/daemon/consensus"
+	"github.com/tidaldb/tidal/daemon/entity"
 	"github.com/tidaldb/tidal/daemon/ident"
 )
 
@@ -149,5 +153,30 @@ func TestIdempotencyKeys_StayApartWithoutTheCapability(t *testing.T) {
 	leader.sendAs("new", "/signals", view, "k")
 	if got := leader.viewsOfItem(t); got != 2 {
 		t.Errorf("got %d views, want 2", got)
+	}
+}
+
+func TestPatch_IsARepetitionInACollectionThatWasRestoredUnderAnotherName(t *testing.T) {
+	t.Parallel()
+	leader := rotating(t)
+	leader.sendAs("old", "/items", `{"id":"i","stock":3}`, "")
+
+	// Such a receipt travels without its body, which was computed with the former name.
+	now := time.Now().UnixMilli()
+	used := command.UsedKey{Period: entity.PeriodOf(ident.MakeStamp(now)), Hash: command.HashKey("old", "k"), Receipt: entity.Receipt{FirstUsed: now}}
+	wait, err := leader.member.Replica().Begin(command.EncodeWrite(command.Write{Records: []command.Record{command.Carried{Fact: used}}}), consensus.AckQuorum)
+	if err == nil {
+		_, err = wait(t.Context())
+	}
+	if err != nil {
+		t.Fatal(err)
+	}
+
+	for _, secret := range []string{"old", "new"} {
+		wantStatus(t, leader.do("PATCH", "/items/i", `{"stock":4}`, "Authorization", "Bearer "+secret, "Idempotency-Key", "k"), http.StatusOK)
+		item := decode[api.ItemAnswer](t, wantStatus(t, leader.get("/items/i", "Authorization", "Bearer new"), http.StatusOK))
+		if got := string(item.Attrs); got != `{"stock":3}` {
+			t.Errorf("with the secret %s, the patch was applied again: %s", secret, got)
+		}
 	}
 }
