@@ -1,6 +1,9 @@
 package api
 
-import "time"
+import (
+	"slices"
+	"time"
+)
 
 // Setup is the settings and the credentials of one member. It contains no secret.
 type Setup struct {
@@ -15,6 +18,22 @@ type Setup struct {
 	// PeerKeys are the fingerprints of the peer keys. The member sends the first key, and accepts all.
 	PeerKeys []string `json:"peer_keys,omitempty"`
 	APIKeys  []APIKey `json:"api_keys,omitempty"`
+	// FormerSecrets are those in the key file. nil: the member has no API keys, or runs a release that knows no former secrets.
+	FormerSecrets []FormerSecret `json:"former_secrets,omitzero"`
+}
+
+// FormerSecret describes a line of the key file that keeps a replaced secret of an API key.
+type FormerSecret struct {
+	Fingerprint string    `json:"fingerprint"` // of the line
+	Until       time.Time `json:"until"`
+	// Key is the name of the API key. Absent: the line had expired when the member read it, or belongs to no key of the member.
+	Key string `json:"key,omitempty"`
+}
+
+// HasFormerSecret reports whether the member has the line with this fingerprint, and whether it reports such lines at all.
+func (s Setup) HasFormerSecret(fingerprint string) (has, known bool) {
+	has = slices.ContainsFunc(s.FormerSecrets, func(f FormerSecret) bool { return f.Fingerprint == fingerprint })
+	return has, s.FormerSecrets != nil
 }
 
 // Certificate describes an X.509 certificate.

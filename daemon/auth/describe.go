@@ -74,7 +74,9 @@ func Describe(t *TLS, peerKeys *PeerKeys, apiKeys *KeySet) (s api.Setup) {
 		}
 	}
 	if apiKeys != nil {
-		s.APIKeys = apiKeys.now.Load().Describe(shown)
+		keys := apiKeys.now.Load()
+		s.APIKeys = keys.Describe(shown)
+		s.FormerSecrets = keys.describeFormer()
 	}
 	return s
 }

@@ -36,7 +36,9 @@ type Keys struct {
 	bare []int
 	// doubts are the sentences that Doubts returns.
 	doubts []string
-	// inFile has the former secrets in the file, by the secret that has replaced them.
+	// formerLines are the lines of the file with former secrets.
+	formerLines []formerLine
+	// inFile has the secrets in those lines, by the secret that has replaced them.
 	inFile map[string][]formerSecret
 	// replaced has the secrets that keys had before a reload, by the name of the key.
 	replaced map[string][]formerSecret

@@ -1,14 +1,10 @@
 package auth
 
 import (
-	"fmt"
-	"maps"
 	"slices"
-	"strings"
 	"time"
 
 	"github.com/tidaldb/tidal/daemon/auth/former"
-	"github.com/tidaldb/tidal/daemon/auth/keyfile"
 )
 
 // maxFormer bounds the replaced secrets of one API key. Each adds 32 bytes to the log for every idempotency key.
@@ -26,57 +22,8 @@ type otherSecrets struct {
 	former []formerSecret // the newest first
 }
 
-// formerLine is a line of the key file with a former secret.
-type formerLine struct {
-	former.Secret
-	line int // from 1
-}
-
 // named reports whether the name of the key identifies it. All lines with only a secret share one name.
 func (k apiKey) named() bool { return k.line > 0 && k.Name != unnamedKey }
-
-// readFormer opens the former secrets in the text of the key file that have not expired. A wrong line is only a doubt, because it is a
-// comment for earlier releases, and because the file may revoke a key.
-func (k *Keys) readFormer(text []byte, now time.Time) {
-	sealed := map[former.ID][]formerLine{}
-	doubts := map[int]string{}
-	for i, line := range strings.Split(string(keyfile.Text(text)), "\n") {
-		if !former.IsLine(line) {
-			continue
-		}
-
-		switch s, err := former.Parse(line); {
-		case err != nil:
-			doubts[i+1] = "the line has no effect; " + err.Error()
-		case now.Before(s.Until):
-			sealed[s.Successor] = append(sealed[s.Successor], formerLine{Secret: s, line: i + 1})
-			doubts[i+1] = "the former secret has no effect, because the line is incomplete or its new secret is no key of this member"
-		}
-	}
-
-	// A former secret can itself be the successor of an older one.
-	k.inFile = map[string][]formerSecret{}
-	var successors []string
-	for _, key := range k.all {
-		successors = append(successors, string(key.secret))
-	}
-	for i := 0; i < len(successors) && len(sealed) > 0; i++ {
-		successor := successors[i]
-		id := former.IDOf(successor)
-		for _, s := range sealed[id] {
-			if secret, ok := s.Open(successor); ok {
-				k.inFile[successor] = append(k.inFile[successor], formerSecret{secret: secret, until: s.Until})
-				successors = append(successors, secret)
-				delete(doubts, s.line)
-			}
-		}
-		delete(sealed, id)
-	}
-
-	for _, line := range slices.Sorted(maps.Keys(doubts)) {
-		k.doubts = append(k.doubts, fmt.Sprintf("line %d: %s", line, doubts[line]))
-	}
-}
 
 // secretsByName returns the valid secrets of the keys that have a name.
 func (k *Keys) secretsByName() map[string][]string {
@@ -107,8 +54,8 @@ func (k *Keys) keepReplaced(before *Keys, now time.Time) {
 		var candidates []formerSecret
 		for _, secret := range earlier[name] {
 			candidates = append(candidates, formerSecret{secret: secret, until: now.Add(former.Lifetime)})
+			candidates = append(candidates, before.others[secret].former...)
 		}
-		candidates = append(candidates, before.replaced[name]...)
 
 		candidates = slices.DeleteFunc(candidates, func(f formerSecret) bool { return isValid[f.secret] || !now.Before(f.until) })
 		k.replaced[name] = newest(candidates)
@@ -149,23 +96,6 @@ func (k *Keys) indexOthers() {
 			k.others[own] = others
 		}
 	}
-}
-
-// predecessors returns what the key file has under these secrets, under the secrets that it has there, and so on.
-func (k *Keys) predecessors(secrets []string) (all []formerSecret) {
-	visited := map[string]bool{}
-	for queue := slices.Clone(secrets); len(queue) > 0; queue = queue[1:] {
-		if visited[queue[0]] {
-			continue
-		}
-		visited[queue[0]] = true
-
-		for _, f := range k.inFile[queue[0]] {
-			all = append(all, f)
-			queue = append(queue, f.secret)
-		}
-	}
-	return all
 }
 
 // OtherSecrets returns the other secrets of the API key that has this secret: those that are valid beside it during a rotation, and the

@@ -19,6 +19,7 @@ import (
 	"crypto/aes"
 	"crypto/cipher"
 	"encoding/base64"
+	"encoding/hex"
 	"errors"
 	"fmt"
 	"strings"
@@ -39,7 +40,7 @@ const (
 )
 
 // ErrForm reports a line that begins like that of a former secret, and is none. It contains nothing of the line.
-var ErrForm = errors.New("expected " + marker + " until TIME TEXT, as \"tidalctl keys former\" prints it")
+var ErrForm = errors.New("expected " + marker + " until TIME TEXT on a line of its own, as \"tidalctl keys former\" prints it")
 
 // ID identifies a successor, so that a reader need not try every secret on every line.
 type ID [idBytes]byte
@@ -96,14 +97,23 @@ func (s Secret) Open(successor string) (string, bool) {
 	return string(secret), err == nil
 }
 
+// Fingerprint identifies the line of s. Sealing is random, so the fingerprint says nothing about either secret.
+func (s Secret) Fingerprint() string {
+	sum := blake3.Sum256([]byte(s.Line()))
+	return hex.EncodeToString(sum[:8])
+}
+
 // Line returns s as a line of a key file, without a line feed.
 func (s Secret) Line() string {
 	text := base64.RawURLEncoding.EncodeToString(append(s.Successor[:], s.sealed...))
 	return fmt.Sprintf("%s until %s %s", marker, s.Until.Format(time.RFC3339), text)
 }
 
-// IsLine reports whether a line of a key file is meant to have a former secret.
-func IsLine(line string) bool { return strings.HasPrefix(strings.TrimSpace(line), marker) }
+// IsLine reports whether a line of a key file is meant to have a former secret. That includes one that was appended to a comment
+// without a line feed.
+func IsLine(line string) bool {
+	return strings.HasPrefix(strings.TrimSpace(line), marker) || strings.Contains(line, marker+" until ")
+}
 
 // Parse reads what Line has returned. Error: ErrForm.
 func Parse(line string) (Secret, error) {

@@ -1,0 +1,106 @@
+package auth
+
+import (
+	"fmt"
+	"slices"
+	"strings"
+	"time"
+
+	"github.com/tidaldb/tidal/daemon/api"
+	"github.com/tidaldb/tidal/daemon/auth/former"
+	"github.com/tidaldb/tidal/daemon/auth/keyfile"
+)
+
+// formerLine is a line of the key file with a former secret.
+type formerLine struct {
+	former.Secret
+	line int    // from 1
+	key  string // the name of the API key that it belongs to; empty: it has expired, or no secret of this member opens it
+}
+
+// readFormer reads the former secrets in the text of the key file. A wrong line is only a doubt, because it is a comment for earlier
+// releases, and because the file may revoke a key.
+func (k *Keys) readFormer(text []byte, now time.Time) {
+	for i, line := range strings.Split(string(keyfile.Text(text)), "\n") {
+		if !former.IsLine(line) {
+			continue
+		}
+
+		secret, err := former.Parse(line)
+		if err != nil {
+			k.doubts = append(k.doubts, fmt.Sprintf("line %d: the line has no effect; %v", i+1, err))
+			continue
+		}
+		k.formerLines = append(k.formerLines, formerLine{Secret: secret, line: i + 1})
+	}
+	k.openFormer(now)
+
+	count := map[string]int{}
+	for _, f := range k.formerLines {
+		count[f.key]++
+		switch {
+		case f.key == "" && now.Before(f.Until):
+			const why = "the line is incomplete, or its new secret is no key of this member"
+			k.doubts = append(k.doubts, fmt.Sprintf("line %d: the former secret has no effect, because %s", f.line, why))
+		case f.key != "" && f.key != unnamedKey && count[f.key] == maxFormer+1:
+			k.doubts = append(k.doubts, fmt.Sprintf("line %d: the key has more than %d former secrets, so the oldest have no effect", f.line, maxFormer))
+		}
+	}
+}
+
+// openFormer opens the lines that have not expired.
+func (k *Keys) openFormer(now time.Time) {
+	sealed := map[former.ID][]*formerLine{}
+	for i := range k.formerLines {
+		if f := &k.formerLines[i]; now.Before(f.Until) {
+			sealed[f.Successor] = append(sealed[f.Successor], f)
+		}
+	}
+
+	// A former secret can itself be the successor of an older one.
+	type successor struct{ key, secret string }
+	var queue []successor
+	for _, key := range k.all {
+		queue = append(queue, successor{key.Name, string(key.secret)})
+	}
+
+	k.inFile = map[string][]formerSecret{}
+	for ; len(queue) > 0 && len(sealed) > 0; queue = queue[1:] {
+		s := queue[0]
+		id := former.IDOf(s.secret)
+		for _, f := range sealed[id] {
+			if secret, ok := f.Open(s.secret); ok {
+				f.key = s.key
+				k.inFile[s.secret] = append(k.inFile[s.secret], formerSecret{secret: secret, until: f.Until})
+				queue = append(queue, successor{s.key, secret})
+			}
+		}
+		delete(sealed, id)
+	}
+}
+
+// predecessors returns what the key file has under these secrets, under the secrets that it has there, and so on.
+func (k *Keys) predecessors(secrets []string) (all []formerSecret) {
+	visited := map[string]bool{}
+	for queue := slices.Clone(secrets); len(queue) > 0; queue = queue[1:] {
+		if visited[queue[0]] {
+			continue
+		}
+		visited[queue[0]] = true
+
+		for _, f := range k.inFile[queue[0]] {
+			all = append(all, f)
+			queue = append(queue, f.secret)
+		}
+	}
+	return all
+}
+
+// describeFormer returns the lines with former secrets as a member reports them. The result is not nil.
+func (k *Keys) describeFormer() []api.FormerSecret {
+	all := []api.FormerSecret{}
+	for _, f := range k.formerLines {
+		all = append(all, api.FormerSecret{Fingerprint: f.Fingerprint(), Until: f.Until, Key: f.key})
+	}
+	return all
+}
