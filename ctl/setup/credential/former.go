@@ -4,6 +4,7 @@ import (
 	"strings"
 	"time"
 
+	"github.com/tidaldb/tidal/daemon/api"
 	"github.com/tidaldb/tidal/daemon/auth/former"
 )
 
@@ -45,4 +46,18 @@ func (f KeyFile) WithFormersOf(other KeyFile) KeyFile {
 		}
 	}
 	return f
+}
+
+// HasFormerBeyond reports whether f has a former secret that a member with this setup has not read yet.
+func (f KeyFile) HasFormerBeyond(member api.Setup) bool {
+	for text := range strings.Lines(string(f)) {
+		secret, err := former.Parse(text)
+		if err != nil {
+			continue
+		}
+		if has, known := member.HasFormerSecret(secret.Fingerprint()); known && !has {
+			return true
+		}
+	}
+	return false
 }

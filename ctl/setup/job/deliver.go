@@ -265,6 +265,9 @@ func (j *Job) lacking(o Outcome, m survey.Member) string {
 	for _, c := range j.Dir.Shared().Credentials().Compare(m.Setup) {
 		differences = append(differences, c.Action+" "+c.What)
 	}
+	if j.keys().HasFormerBeyond(m.Setup) {
+		differences = append(differences, "read a former secret")
+	}
 	if len(differences) > 0 {
 		return "it has yet to " + strings.Join(differences, ", and ")
 	}

@@ -12,12 +12,14 @@ import (
 	"github.com/tidaldb/tidal/ctl/setup/credential"
 	"github.com/tidaldb/tidal/ctl/setup/survey"
 	"github.com/tidaldb/tidal/daemon/api"
+	"github.com/tidaldb/tidal/daemon/ident"
 )
 
 // Cluster is what a rotation reads from the members. A *client.Client implements it.
 type Cluster interface {
 	survey.Cluster
 	FleetStatus(ctx context.Context, q client.FleetQuery) (api.FleetStatus, client.Source, error)
+	UpgradeStatus(ctx context.Context) (api.LocalStatus, error)
 }
 
 // Lag is a member that does not report the credential of the directory.
@@ -148,6 +150,7 @@ func (r *Rotation) CheckStart(ctx context.Context, c Cluster) (err error) {
 		return nil
 	}
 	r.warnOfLimits()
+	r.warnOfUnfinishedUpgrade(ctx, c)
 
 	if err := r.checkOthers(); err != nil {
 		return err
@@ -160,6 +163,19 @@ func (r *Rotation) CheckStart(ctx context.Context, c Cluster) (err error) {
 		return err
 	}
 	return r.checkCertificates(now)
+}
+
+// warnOfUnfinishedUpgrade notes that the cluster does not yet recognize a write that is repeated with another secret.
+func (r *Rotation) warnOfUnfinishedUpgrade(ctx context.Context, c Cluster) {
+	if r.state.Kind != APIKey {
+		return
+	}
+
+	// The rotation has its own checks of members that do not respond.
+	s, err := c.UpgradeStatus(ctx)
+	if err == nil && s.Upgrade != nil && !slices.Contains(s.Upgrade.Active, ident.CapSecrets.String()) {
+		r.warn("until the cluster is upgraded and the upgrade is final, a write that a client repeats with the other secret counts twice; see tidalctl upgrade status")
+	}
 }
 
 // warnOfLimits notes what the rotation does not achieve, or cannot know.

@@ -22,6 +22,8 @@ type keysAnswer struct {
 	Credentials []drift.Credential `json:"credentials"`
 	// Uncompared says why API keys that are listed once may still have different secrets.
 	Uncompared string `json:"uncompared,omitempty"`
+	// FormerSecrets are the replaced secrets with which members still recognize repeated writes.
+	FormerSecrets []drift.FormerSecret `json:"former_secrets,omitempty"`
 	reporters
 }
 
@@ -46,7 +48,10 @@ SHA-256; -o wide shows it whole.`,
 					return output.Document{}, err
 				}
 				members, r, err := reported(setups)
-				return keysDocument(keysAnswer{drift.Credentials(members), drift.Uncompared(members), r}), err
+				return keysDocument(keysAnswer{
+					Credentials: drift.Credentials(members), Uncompared: drift.Uncompared(members),
+					FormerSecrets: drift.FormerSecrets(members, time.Now()), reporters: r,
+				}), err
 			})
 		},
 	}
@@ -61,6 +66,13 @@ func keysDocument(a keysAnswer) output.Document {
 	}
 	return output.Document{Kind: "keys", Value: a, Names: slices.Compact(names), View: func(wide bool) output.View {
 		v := output.View{Headline: "no differences among " + words.Plural(len(a.Members), "member")}
+		for _, secret := range a.FormerSecrets {
+			v.Notes = append(v.Notes, describeFormerSecret(secret))
+			if len(secret.Lacking) > 0 {
+				v.Headline = "the members have different former secrets"
+			}
+		}
+
 		t := kit.Table("kind", "name", "roles", "expires", "fingerprint", "members", "note")
 		t.Verbatim = true
 		for _, c := range a.Credentials {
@@ -99,4 +111,15 @@ func keysDocument(a keysAnswer) output.Document {
 		}
 		return v
 	}}
+}
+
+func describeFormerSecret(secret drift.FormerSecret) string {
+	until := secret.Until.UTC().Format(time.RFC3339)
+	switch {
+	case secret.Key == "":
+		return "the former secret until " + until + " has no effect, because it belongs to no key; if you need it, make its line again with tidalctl keys former"
+	case len(secret.Lacking) > 0:
+		return "a former secret of " + secret.Key + " is NOT ON " + strings.Join(secret.Lacking, ",") + ", where a write that is repeated with the new secret can count twice"
+	}
+	return "a former secret of " + secret.Key + " is kept until " + until + ", only to recognize repeated writes"
 }

@@ -4,11 +4,14 @@ package hosts_test
 
 import (
 	"os"
+	"os/exec"
 	"strings"
 	"testing"
+	"time"
 
 	"github.com/tidaldb/tidal/ctl"
 	"github.com/tidaldb/tidal/ctl/setup/credential"
+	"github.com/tidaldb/tidal/daemon/auth/former"
 )
 
 func TestKeys_AreIssuedAndRevokedEverywhere(t *testing.T) {
@@ -120,4 +123,18 @@ func TestRevoke_WaitsUntilTheMembersRefuseTheKey(t *testing.T) {
 
 	// A member that does not run reads the files when it starts.
 	l.during("b.stopped", func() { l.want(0, "takes the files when it starts", "ann", "keys revoke shop") })
+}
+
+func TestSync_WaitsUntilMembersHaveReadAFormerSecret(t *testing.T) {
+	l := newLab(t, "")
+	l.want(0, "", "ann", "keys issue shop --roles write")
+	l.check(exec.CommandContext(t.Context(), "cp", "-a", l.path("b"), l.path("b.frozen")).Run())
+
+	secret := strings.TrimSpace(l.read("ann/prod/keys/shop.key"))
+	l.check(l.append("ann/prod/api.keys", former.Seal("the secret of another cluster", secret, time.Now()).Line()))
+	l.want(0, "", "ann", "bundle write")
+	l.want(ctl.ExitTimeout, "b: it has yet to read a former secret", "ann", "hosts sync --timeout 1ns")
+
+	l.check(os.RemoveAll(l.path("b.frozen")))
+	l.want(0, "", "ann", "hosts sync")
 }
