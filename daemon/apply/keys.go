@@ -51,6 +51,9 @@ func (w *writer) keyedWrite(key command.Key, records command.Records) (command.O
 		w.nameAll(&use, records)
 	}
 	w.remember(&use, out.Created, out.Refused)
+	if use.isFence {
+		return out, w.useUpKeys(append(use.others, key), out.Refused)
+	}
 	return out, nil
 }
 
@@ -166,7 +169,7 @@ func (w *writer) recall(use *keyUse) error {
 		use.denied = w.checkKeyLimit()
 	case r.Matches(use.Body, use.named):
 		use.earlier = &r.Receipt
-		use.repeated = use.isCoveredBy(&r.Receipt)
+		use.repeated = !slices.ContainsFunc(use.named, func(c *entity.Collection) bool { return !r.Covers(c) })
 	case !w.m.orphaned(&r.Receipt):
 		use.denied = refuse(command.CodeKeyMismatch, "the idempotency key was first used in entry %d, for something else", r.ID.Index).refused
 	}

@@ -9,65 +9,72 @@ import (
 
 // A client whose API key has several secrets may have used its idempotency key with any of them. See command.OtherKeys.
 
-// bearing says how much a receipt of one of those secrets has to do with a request. The receipt with the greatest bearing decides.
-type bearing int
-
-const (
-	// unrelated is a receipt of a different request. Earlier releases accept the same key for different requests with different secrets.
-	unrelated bearing = iota
-	// fencing is such a receipt where either request is a fence, which asks whether the key was used for anything else.
-	fencing
-	// partlyApplied is a receipt of the same request, which some of its collections lack.
-	partlyApplied
-	// fullyApplied is a receipt of the same request for all of its collections.
-	fullyApplied
-)
-
-// bearingOf returns the bearing of r, which may be nil, on a request that has the hash body with the secret of r.
-func (u *keyUse) bearingOf(r *receipt, body [16]byte) bearing {
-	switch {
-	case r == nil:
-		return unrelated
-	case r.Matches(body, u.named) && u.isCoveredBy(&r.Receipt):
-		return fullyApplied
-	case r.Matches(body, u.named):
-		return partlyApplied
-	case u.isFence, r.FirstUsed != 0 && len(r.Scopes) == 0:
-		return fencing
-	}
-	return unrelated
-}
-
-// isCoveredBy reports whether all collections of the request have the effects of r.
-func (u *keyUse) isCoveredBy(r *entity.Receipt) bool {
-	return !slices.ContainsFunc(u.named, func(c *entity.Collection) bool { return !r.Covers(c) })
-}
-
-// findUse sets use.stored. If that is the receipt of another secret, the request goes on as if it had come with that secret.
+// findUse sets use.stored. If that is the receipt of another secret, the request goes on as if it had come with that secret. Such a receipt
+// counts only for the same request, because earlier releases accept one key for different requests with different secrets.
 func (w *writer) findUse(use *keyUse) (err error) {
 	use.stored, err = w.find(use.Hash)
 	if err != nil || len(use.others) == 0 {
 		return err
 	}
 
-	greatest := use.bearingOf(use.stored, use.Body)
+	found := use.stored != nil && use.stored.Matches(use.Body, use.named)
 	for _, other := range use.others {
 		r, err := w.find(other.Hash)
 		if err != nil {
 			return err
 		}
+		if r == nil {
+			continue
+		}
 
-		if b := use.bearingOf(r, other.Body); b > greatest {
-			greatest = b
+		switch same := r.Matches(other.Body, use.named); {
+		case same && found:
+			use.stored = withScopesOf(use.stored, r, use.named)
+		case same, use.isFence && !found:
 			use.Key = other
 			use.stored = r
+			found = same
 		}
 	}
 	return nil
 }
 
-// isFence reports whether a write is one signal to a collection that does not exist. The Go client sends such a write with the key of a
-// lost request. If the key is refused, that request was applied, and otherwise it never will be.
+// withScopesOf returns a copy of r that also covers those of the collections which other covers. One request has two receipts if a
+// collection was restored from a cluster that got the request with another secret.
+func withScopesOf(r, other *receipt, collections []*entity.Collection) *receipt {
+	merged := *r
+	for _, c := range collections {
+		if other.Covers(c) && !merged.Covers(c) {
+			scope, _ := other.ScopeOf(c.ID)
+			scope.Collection = c.ID
+			merged.Scopes = append(slices.Clip(merged.Scopes), scope)
+		}
+	}
+	return &merged
+}
+
+// isFence reports whether a write is the fence of the Go client, which has the key of a lost request and changes nothing. If the key is
+// refused, that request was applied, and otherwise it never will be. Both must hold whichever secret the request had.
 func (t *txn) isFence(records command.Records) bool {
-	return records.Len() == 1 && records.Next() && records.Kind() == command.RecordSignal && t.collectionOf(records) == nil
+	if records.Len() != 1 || !records.Next() || records.Kind() != command.RecordSignal {
+		return false
+	}
+
+	const name = "fence"
+	s := records.Signal()
+	return s.Item == name && s.Type == name && t.m.collections[s.Collection] == nil
+}
+
+// useUpKeys gives a fence its receipt under those of keys that have none.
+func (w *writer) useUpKeys(keys []command.Key, refused []entity.Refusal) error {
+	for _, key := range keys {
+		stored, err := w.find(key.Hash)
+		if err != nil {
+			return err
+		}
+		if stored == nil {
+			w.remember(&keyUse{Key: key}, false, refused)
+		}
+	}
+	return nil
 }

@@ -68,21 +68,21 @@ func TestOtherKeys_CatchUpACollectionOnce(t *testing.T) {
 	}
 }
 
-// The collection is restored from a cluster that had got the request with the other secret.
-func TestOtherKeys_PreferTheReceiptThatCoversTheCollection(t *testing.T) {
+// One collection is restored from a cluster that had got the request with the other secret.
+func TestOtherKeys_SkipEachCollectionThatAnyReceiptCovers(t *testing.T) {
 	t.Parallel()
 	g := newCurrentGroup(t)
 	defer g.close()
-	g.send(stamp, command.Write{Records: []command.Record{declaration("films")}})
+	g.send(stamp, command.Write{Records: []command.Record{declaration("films"), declaration("books")}})
 
-	w := keyedViews("a", "films")
+	w := keyedViews("a", "films", "books")
 	g.send(stamp, withNewSecret(w))
-	g.send(stamp, command.Write{Records: []command.Record{command.DeleteCollection{Name: "films"}}})
-	g.send(stamp, command.Write{Records: []command.Record{declaration("films"), w.Records[0], usedKey("films", w, stamp)}})
+	g.send(stamp, command.Write{Records: []command.Record{command.DeleteCollection{Name: "books"}}})
+	g.send(stamp, command.Write{Records: []command.Record{declaration("books"), w.Records[1], usedKey("books", w, stamp)}})
 
 	g.send(stamp, withNewSecret(w))
-	if views := g.viewsOf("films", "a"); views != 1 {
-		t.Errorf("the view counts %d times", views)
+	if films, books := g.viewsOf("films", "a"), g.viewsOf("books", "a"); films != 1 || books != 1 {
+		t.Errorf("films has %d views, and books %d", films, books)
 	}
 }
 
@@ -90,13 +90,17 @@ func TestOtherKeys_HoldForTheFenceOfTheGoClient(t *testing.T) {
 	t.Parallel()
 	array := keyedViews("a", "films")
 	fence := keyedViews("a", "no collection")
+	fence.Records[0] = command.Signal{Collection: "no collection", Item: "fence", Type: "fence", Milli: 1000}
 
-	for name, order := range map[string][2]command.Write{"the array first": {array, fence}, "the fence first": {fence, array}} {
+	for name, order := range map[string][2]command.Write{
+		"the array first": {array, withNewSecret(fence)},
+		"the fence first": {withNewSecret(fence), array},
+	} {
 		g := newCurrentGroup(t)
 		g.send(stamp, command.Write{Records: []command.Record{declaration("films")}})
 
 		g.send(stamp, order[0])
-		if out := g.send(stamp, withNewSecret(order[1])); out.Denied == nil || out.Denied.Code != command.CodeKeyMismatch {
+		if out := g.send(stamp, order[1]); out.Denied == nil || out.Denied.Code != command.CodeKeyMismatch {
 			t.Errorf("%s: the second write gives %+v", name, out)
 		}
 		g.close()
@@ -117,5 +121,17 @@ func TestOtherKeys_TellRecordsWithOneKeyApart(t *testing.T) {
 	g.send(stamp, command.Write{Records: []command.Record{keyed(2, "a"), keyed(2, "b")}, OtherKeys: others})
 	if a, b := g.viewsOf("default", "a"), g.viewsOf("default", "b"); a != 1 || b != 1 {
 		t.Errorf("the items have %d and %d views, want one each", a, b)
+	}
+}
+
+func TestOtherKeys_LetAClientCorrectTheNameOfACollection(t *testing.T) {
+	t.Parallel()
+	g := newCurrentGroup(t)
+	defer g.close()
+	g.send(stamp, command.Write{Records: []command.Record{declaration("films")}})
+
+	g.send(stamp, keyedViews("a", "flims"))
+	if out := g.send(stamp, withNewSecret(keyedViews("a", "films"))); out.Denied != nil || g.viewsOf("films", "a") != 1 {
+		t.Errorf("the corrected request gives %+v", out)
 	}
 }

@@ -54,8 +54,11 @@ func (k *Keys) keepReplaced(before *Keys, now time.Time) {
 		var candidates []formerSecret
 		for _, secret := range earlier[name] {
 			candidates = append(candidates, formerSecret{secret: secret, until: now.Add(former.Lifetime)})
-			candidates = append(candidates, before.others[secret].former...)
+			if !isValid[secret] { // The lines of its own former secrets can no longer be opened.
+				candidates = append(candidates, before.others[secret].former...)
+			}
 		}
+		candidates = append(candidates, before.replaced[name]...)
 
 		candidates = slices.DeleteFunc(candidates, func(f formerSecret) bool { return isValid[f.secret] || !now.Before(f.until) })
 		k.replaced[name] = newest(candidates)

@@ -45,6 +45,7 @@ func TestOtherSecrets_FollowARotation(t *testing.T) {
 		"there and back":       {{file: "a>b b>a shop=a", want: "a:b"}},
 		"seen and in the file": {{file: "shop=a"}, {file: "a>b shop=b", want: "b:a"}, {after: 49 * time.Hour, want: "b:"}},
 		"then without a line":  {{file: "a>b shop=b"}, {file: "a>b shop=c", want: "c:b,a"}},
+		"a deleted line":       {{file: "a>b shop=b", want: "b:a"}, {file: "shop=b", want: "b:"}},
 		"many times": {
 			{file: "shop=a"}, {file: "shop=b"}, {file: "shop=c"}, {file: "shop=d"}, {file: "shop=e"}, {file: "shop=f", want: "f:e,d,c,b"},
 		},
@@ -110,7 +111,7 @@ func TestLoadKeys_DoubtsAFormerSecretWithoutEffect(t *testing.T) {
 		good[:len(good)-4]:                     "line 2: the former secret has no effect",
 		"# no line feed" + good:                "line 2: the line has no effect",
 		strings.Repeat(good+"\n", maxFormer+1): "line 6: the key has more than 4 former secrets",
-		"#former-secret " + secretB:            "line 2: the line has no effect; expected #former-secret until TIME TEXT",
+		"#former-secret " + secretB:            "line 2: the line has no effect; expected #former-secret until=TIME TEXT",
 	} {
 		path := filepath.Join(t.TempDir(), "keys")
 		put(t, path, "shop write "+secretA+"\r\n"+text+"\r\n")

@@ -19,6 +19,7 @@ import (
 	"github.com/tidaldb/tidal/ctl/setup/bundle"
 	"github.com/tidaldb/tidal/daemon/api"
 	"github.com/tidaldb/tidal/daemon/auth"
+	"github.com/tidaldb/tidal/daemon/auth/keyfile"
 	"github.com/tidaldb/tidal/tui/viewmodel/scenes"
 )
 
@@ -80,7 +81,7 @@ func (h *host) load() error {
 		h.accepts[fingerprint] = "peer-key"
 	}
 	text, err := os.ReadFile(h.file(bundle.APIKeys))
-	for line := range strings.Lines(string(text)) {
+	for _, line := range keyfile.Lines(text) {
 		fields := strings.Fields(line)
 		name, _ := auth.CutKeySuffix(fields[0])
 		h.accepts[fields[2]] = "api-key " + name

@@ -239,7 +239,7 @@ func (w *world) revokeKey(home string) {
 func (w *world) deleteKey(home string) (secret string) {
 	lines := slices.Collect(strings.Lines(w.read(keysOf(home))))
 	i := slices.IndexFunc(lines, func(line string) bool {
-		return !strings.HasPrefix(line, "operator") && !strings.HasPrefix(line, "gateway")
+		return !strings.HasPrefix(line, "operator") && !strings.HasPrefix(line, "gateway") && !strings.HasPrefix(line, "#")
 	})
 	if i >= 0 {
 		secret = strings.Fields(lines[i])[2]

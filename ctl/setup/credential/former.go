@@ -8,7 +8,7 @@ import (
 	"github.com/tidaldb/tidal/daemon/auth/former"
 )
 
-// WithFormer returns f with the line of a replaced secret, before the key whose secret successor has taken over. It drops the lines that
+// WithFormer returns f with the line of a replaced secret, after the key whose secret successor has taken over. It drops the lines that
 // have expired at the time now, and an earlier line for the same replacement, which an interrupted command may have left.
 func (f KeyFile) WithFormer(replaced former.Secret, successor string, now time.Time) KeyFile {
 	secret, _ := replaced.Open(successor)
@@ -24,7 +24,7 @@ func (f KeyFile) WithFormer(replaced former.Secret, successor string, now time.T
 		}
 
 		if line, ok := parseKeyLine(text); ok && line.secret == successor {
-			out.WriteString(replaced.Line() + "\n")
+			text = withLineFeed(text) + replaced.Line() + "\n"
 		}
 		out.WriteString(text)
 	}

@@ -18,7 +18,7 @@ func TestWithFormer_KeepsOnlyTheLinesThatMembersNeed(t *testing.T) {
 
 	replaced := former.Seal("c", "d", now)
 	got := (head + expired + older + interrupted + key + tail).WithFormer(replaced, "d", now)
-	if want := head + older + KeyFile(replaced.Line()) + "\n" + key + tail; got != want {
+	if want := head + older + key + KeyFile(replaced.Line()) + "\n" + tail; got != want {
 		t.Errorf("got\n%s\nwant\n%s", got, want)
 	}
 }

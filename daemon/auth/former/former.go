@@ -3,9 +3,10 @@
 // The secret is part of the hash of an idempotency key. So a member needs the replaced secret to recognize a write that a client
 // repeats with the new one, and the key file is what every member has after a restart or a join.
 //
-//	#former-secret until 2027-01-04T08:30:00Z SEALED
+//	#former-secret until=2027-01-04T08:30:00Z SEALED
 //
-// The line is a comment for releases that do not know it. SEALED is in unpadded base64url:
+// The line is a comment for releases that do not know it, and has three fields like a key, for scripts that split every line.
+// SEALED is in unpadded base64url:
 //
 //	| id of the successor 8 | nonce 12 | the former secret, under AES-256-GCM | tag 16 |
 //
@@ -40,7 +41,7 @@ const (
 )
 
 // ErrForm reports a line that begins like that of a former secret, and is none. It contains nothing of the line.
-var ErrForm = errors.New("expected " + marker + " until TIME TEXT on a line of its own, as \"tidalctl keys former\" prints it")
+var ErrForm = errors.New("expected " + marker + " until=TIME TEXT on a line of its own, as \"tidalctl keys former\" prints it")
 
 // ID identifies a successor, so that a reader need not try every secret on every line.
 type ID [idBytes]byte
@@ -106,28 +107,28 @@ func (s Secret) Fingerprint() string {
 // Line returns s as a line of a key file, without a line feed.
 func (s Secret) Line() string {
 	text := base64.RawURLEncoding.EncodeToString(append(s.Successor[:], s.sealed...))
-	return fmt.Sprintf("%s until %s %s", marker, s.Until.Format(time.RFC3339), text)
+	return fmt.Sprintf("%s until=%s %s", marker, s.Until.Format(time.RFC3339), text)
 }
 
 // IsLine reports whether a line of a key file is meant to have a former secret. That includes one that was appended to a comment
 // without a line feed.
 func IsLine(line string) bool {
-	return strings.HasPrefix(strings.TrimSpace(line), marker) || strings.Contains(line, marker+" until ")
+	return strings.HasPrefix(strings.TrimSpace(line), marker) || strings.Contains(line, marker+" until=")
 }
 
 // Parse reads what Line has returned. Error: ErrForm.
 func Parse(line string) (Secret, error) {
 	fields := strings.Fields(line)
-	if len(fields) != 4 || fields[0] != marker || fields[1] != "until" {
+	if len(fields) != 3 || fields[0] != marker {
 		return Secret{}, ErrForm
 	}
 
-	until, err := time.Parse(time.RFC3339, fields[2])
+	until, err := time.Parse("until="+time.RFC3339, fields[1])
 	if err != nil {
 		return Secret{}, ErrForm
 	}
 
-	content, err := base64.RawURLEncoding.DecodeString(fields[3])
+	content, err := base64.RawURLEncoding.DecodeString(fields[2])
 	if err != nil || len(content) <= idBytes {
 		return Secret{}, ErrForm
 	}

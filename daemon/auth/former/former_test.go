@@ -12,7 +12,7 @@ const (
 	successor = "0123456789abcdef-new"
 
 	// stored is a line that a key file may still have, so it must stay readable.
-	stored = "#former-secret until 2027-01-04T08:30:00Z VQ8dI74V9hr15HcLCcMQkdjORq8clnJavly94uDifoV2yBqe_DCswxHoeTCAVL3OZmiacyPtF-g"
+	stored = "#former-secret until=2027-01-04T08:30:00Z VQ8dI74V9hr15HcLCcMQkdjORq8clnJavly94uDifoV2yBqe_DCswxHoeTCAVL3OZmiacyPtF-g"
 )
 
 var rotated = time.Date(2027, 1, 2, 9, 30, 0, 5, time.FixedZone("", 3600))
@@ -49,7 +49,7 @@ func TestSecret_ThatWasCutOffDoesNotOpen(t *testing.T) {
 
 func FuzzParse(f *testing.F) {
 	f.Add(stored)
-	f.Add("#former-secret until tomorrow AAAA")
+	f.Add("#former-secret until=tomorrow AAAA")
 	f.Fuzz(func(t *testing.T, line string) {
 		s, err := Parse(line)
 		if err != nil {

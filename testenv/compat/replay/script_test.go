@@ -130,6 +130,11 @@ func (s *script) otherSecrets() {
 		fence := command.Write{Key: s.key(), Records: []command.Record{command.Signal{Collection: "fence", Item: "fence", Type: "fence"}}}
 		fence.OtherKeys.OfWrite = []command.Key{different}
 		s.writes("a fence with its key in "+name, fence)
+
+		lost := s.key()
+		fence.Key = s.key()
+		fence.OtherKeys.OfWrite = []command.Key{{Hash: lost.Hash}}
+		s.writes("a fence before a write with the old secret in "+name, fence, write(lost, s.key()))
 	}
 }
 
