@@ -139,12 +139,16 @@ func TestDaemon_IdempotencyKeysHoldForTwoSecretsAtOnce(t *testing.T) {
 	s.wantViews("with both secrets at once", newSecret, events)
 }
 
-// The keys of the other secret take the largest writes beyond the limits of an entry and of an outbox.
+// The keys of the most other secrets take the largest writes beyond the limits of an entry and of an outbox.
 func TestDaemon_LargeWritesStillFitDuringARotation(t *testing.T) {
 	testenv.Slow(t)
 	t.Parallel()
 	s := startRotatingShop(t)
-	s.install(oldLine + nextLine)
+	keys := []string{oldLine, nextLine, "shop+old read,write,operate 0123456789abcdef-older\n"}
+	for i := range former.MaxPerKey {
+		keys = append(keys, former.Seal(fmt.Sprint("former secret ", i), oldSecret, time.Now()).Line()+"\n")
+	}
+	s.install(strings.Join(keys, ""))
 
 	events := func(batch string, userBytes int) string {
 		signals := make([]string, api.MaxRecords)

@@ -28,7 +28,7 @@ func (k *Keys) readFormer(text []byte, now time.Time) {
 
 		secret, err := former.Parse(line)
 		if err != nil {
-			k.doubts = append(k.doubts, fmt.Sprintf("line %d: the line has no effect; %v", i+1, err))
+			k.formerDoubts = append(k.formerDoubts, fmt.Sprintf("line %d: the line has no effect; %v", i+1, err))
 			continue
 		}
 		k.formerLines = append(k.formerLines, formerLine{Secret: secret, line: i + 1})
@@ -41,9 +41,10 @@ func (k *Keys) readFormer(text []byte, now time.Time) {
 		switch {
 		case f.key == "" && now.Before(f.Until):
 			const why = "the line is incomplete, or its new secret is no key of this member"
-			k.doubts = append(k.doubts, fmt.Sprintf("line %d: the former secret has no effect, because %s", f.line, why))
-		case f.key != "" && f.key != unnamedKey && count[f.key] == maxFormer+1:
-			k.doubts = append(k.doubts, fmt.Sprintf("line %d: the key has more than %d former secrets, so the oldest have no effect", f.line, maxFormer))
+			k.formerDoubts = append(k.formerDoubts, fmt.Sprintf("line %d: the former secret has no effect, because %s", f.line, why))
+		case f.key != "" && f.key != unnamedKey && count[f.key] == former.MaxPerKey+1:
+			const harm = "so writes that were sent with the oldest count twice if they are repeated"
+			k.formerDoubts = append(k.formerDoubts, fmt.Sprintf("line %d: the key has more than %d former secrets, %s", f.line, former.MaxPerKey, harm))
 		}
 	}
 }
@@ -103,4 +104,19 @@ func (k *Keys) describeFormer() []api.FormerSecret {
 		all = append(all, api.FormerSecret{Fingerprint: f.Fingerprint(), Until: f.Until, Key: f.key})
 	}
 	return all
+}
+
+// FormerDoubts returns those of Doubts that are about former secrets.
+func (k *Keys) FormerDoubts() []string { return k.formerDoubts }
+
+// SecretsOf returns all secrets with which the clients of a key may have sent writes lately: the valid ones, and the former ones in the
+// file. It returns nil if no key has that name.
+func (k *Keys) SecretsOf(name string) []string {
+	secrets := k.secretsByName()[name]
+	for _, f := range k.predecessors(secrets) {
+		if !slices.Contains(secrets, f.secret) {
+			secrets = append(secrets, f.secret)
+		}
+	}
+	return secrets
 }

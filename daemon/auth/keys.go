@@ -34,8 +34,8 @@ type Keys struct {
 	all []apiKey
 	// bare are the lines of the file that contain only a key.
 	bare []int
-	// doubts are the sentences that Doubts returns.
-	doubts []string
+	// doubts and formerDoubts are the sentences that Doubts returns.
+	doubts, formerDoubts []string
 	// formerLines are the lines of the file with former secrets.
 	formerLines []formerLine
 	// inFile has the secrets in those lines, by the secret that has replaced them.
@@ -107,7 +107,6 @@ func LoadKeys(path, fromEnv string) (*Keys, error) {
 	if err := k.parse(text); err != nil {
 		return nil, &FileError{Path: path, Detail: err.Error()}
 	}
-	k.readFormer(text, time.Now())
 	return k, nil
 }
 
@@ -150,6 +149,8 @@ func (k *Keys) parse(text []byte) error {
 	case len(k.all) == before:
 		return errors.New("contains no key; expected " + keyFileForm)
 	}
+
+	k.readFormer(text, time.Now())
 	return nil
 }
 
@@ -280,7 +281,7 @@ func (k *Keys) Doubts() []string {
 	if k == nil {
 		return nil
 	}
-	return k.doubts
+	return slices.Concat(k.doubts, k.formerDoubts)
 }
 
 // String returns the number of keys.

@@ -7,9 +7,6 @@ import (
 	"github.com/tidaldb/tidal/daemon/auth/former"
 )
 
-// maxFormer bounds the replaced secrets of one API key. Each adds 32 bytes to the log for every idempotency key.
-const maxFormer = 4
-
 // formerSecret is a secret that an API key has had. It authenticates nobody.
 type formerSecret struct {
 	secret string
@@ -65,12 +62,12 @@ func (k *Keys) keepReplaced(before *Keys, now time.Time) {
 	}
 }
 
-// newest returns each secret once, with the newest first, and at most maxFormer of them. It reorders its argument.
+// newest returns each secret once, with the newest first, and at most former.MaxPerKey of them. It reorders its argument.
 func newest(secrets []formerSecret) (kept []formerSecret) {
 	slices.SortStableFunc(secrets, func(a, b formerSecret) int { return b.until.Compare(a.until) })
 	for _, f := range secrets {
 		isKept := slices.ContainsFunc(kept, func(k formerSecret) bool { return k.secret == f.secret })
-		if !isKept && len(kept) < maxFormer {
+		if !isKept && len(kept) < former.MaxPerKey {
 			kept = append(kept, f)
 		}
 	}
@@ -102,7 +99,7 @@ func (k *Keys) indexOthers() {
 }
 
 // OtherSecrets returns the other secrets of the API key that has this secret: those that are valid beside it during a rotation, and the
-// last four that were replaced within former.Lifetime. The result must not be used to authenticate a client.
+// newest that were replaced within former.Lifetime. The result must not be used to authenticate a client.
 func (s *KeySet) OtherSecrets(secret string) []string {
 	others := s.now.Load().others[secret]
 	secrets := slices.Clone(others.valid)

@@ -47,7 +47,8 @@ func TestOtherSecrets_FollowARotation(t *testing.T) {
 		"then without a line":  {{file: "a>b shop=b"}, {file: "a>b shop=c", want: "c:b,a"}},
 		"a deleted line":       {{file: "a>b shop=b", want: "b:a"}, {file: "shop=b", want: "b:"}},
 		"many times": {
-			{file: "shop=a"}, {file: "shop=b"}, {file: "shop=c"}, {file: "shop=d"}, {file: "shop=e"}, {file: "shop=f", want: "f:e,d,c,b"},
+			{file: "shop=a"}, {file: "shop=b"}, {file: "shop=c"}, {file: "shop=d"}, {file: "shop=e"}, {file: "shop=f"},
+			{file: "shop=g"}, {file: "shop=h"}, {file: "shop=i"}, {file: "shop=j", want: "j:i,h,g,f,e,d,c,b"},
 		},
 	} {
 		synctest.Test(t, func(t *testing.T) {
@@ -105,13 +106,13 @@ func TestLoadKeys_DoubtsAFormerSecretWithoutEffect(t *testing.T) {
 	good := line(secretA, 0)
 
 	for text, want := range map[string]string{
-		good:                                   "",
-		line("revoked", 49*time.Hour):          "",
-		line("revoked", 0):                     "line 2: the former secret has no effect",
-		good[:len(good)-4]:                     "line 2: the former secret has no effect",
-		"# no line feed" + good:                "line 2: the line has no effect",
-		strings.Repeat(good+"\n", maxFormer+1): "line 6: the key has more than 4 former secrets",
-		"#former-secret " + secretB:            "line 2: the line has no effect; expected #former-secret until=TIME TEXT",
+		good:                          "",
+		line("revoked", 49*time.Hour): "",
+		line("revoked", 0):            "line 2: the former secret has no effect",
+		good[:len(good)-4]:            "line 2: the former secret has no effect",
+		"# no line feed" + good:       "line 2: the line has no effect",
+		strings.Repeat(good+"\n", former.MaxPerKey+1): "line 10: the key has more than 8 former secrets",
+		"#former-secret " + secretB:                   "line 2: the line has no effect; expected #former-secret until=TIME TEXT",
 	} {
 		path := filepath.Join(t.TempDir(), "keys")
 		put(t, path, "shop write "+secretA+"\r\n"+text+"\r\n")

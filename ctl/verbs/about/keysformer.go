@@ -9,58 +9,111 @@ import (
 	"github.com/spf13/cobra"
 
 	"github.com/tidaldb/tidal/ctl"
+	"github.com/tidaldb/tidal/ctl/output"
 	"github.com/tidaldb/tidal/ctl/verbs/kit"
+	"github.com/tidaldb/tidal/daemon/auth"
 	"github.com/tidaldb/tidal/daemon/auth/former"
 	"github.com/tidaldb/tidal/daemon/auth/keyfile"
 )
 
-// formerLine is a line of the key file that keeps a replaced secret, and its end.
-type formerLine struct {
-	Line  string    `json:"line"`
+// formerLines are lines of the key file that keep replaced secrets, and their end.
+type formerLines struct {
+	Lines []string  `json:"lines"`
 	Until time.Time `json:"until"`
 }
 
+// formerOptions are the flags of keys former.
+type formerOptions struct{ oldFile, name, newFile string }
+
 func newKeysFormerCmd(f *kit.Factory) *cobra.Command {
-	f.Prints("former-secret", "The line of a replaced secret: keys former.", formerLine{})
-	var oldFile, newFile string
+	f.Prints("former-secrets", "The lines of replaced secrets: keys former.", formerLines{})
+	var o formerOptions
 	cmd := &cobra.Command{
 		Use:   "former --old FILE --new FILE",
 		Short: "Print a line that keeps the idempotency keys of a replaced secret",
 		Long: `Print a line for the members' key file. With that line, a write that was sent with the old
 secret counts once if a client repeats it with the new secret. The line lets nobody in, and
 has an effect for 48 hours. Each FILE is a client's file with one key, as for --token-file.
+You need the line if you replace a key by hand; "tidalctl rotate api-key" writes it itself.
 
-You need the line if you replace a key by hand, or catch up in a cluster with other keys.
-"tidalctl rotate api-key" writes the line itself.`,
-		Example:           "  (umask 077; tidalctl keys former --old gateway-old.key --new gateway.key >> api.keys)",
+To catch up in a cluster with other keys, give --old the members' key file of the first
+cluster, and add --name. The command then prints a line for each secret of that key, also
+for those of a recent or unfinished rotation.`,
+		Example: "  tidalctl keys former --old gateway-old.key --new gateway.key\n" +
+			"  tidalctl keys former --old old/api.keys --name gateway --new gateway.key",
 		Annotations:       ctl.ImpactRead.Annotation(),
 		Args:              cobra.NoArgs,
 		ValidArgsFunction: cobra.NoFileCompletions,
 		RunE: func(*cobra.Command, []string) error {
-			if oldFile == "" || newFile == "" {
-				return kit.BadArgument("the line needs --old FILE and --new FILE")
-			}
-
-			replaced, err := readClientKey("old", oldFile)
+			a, err := o.seal(time.Now())
 			if err != nil {
 				return err
 			}
-			successor, err := readClientKey("new", newFile)
-			if err != nil {
-				return err
-			}
-			if replaced == successor {
-				return kit.BadArgument(fmt.Sprintf("%s and %s have the same secret", oldFile, newFile))
-			}
 
-			sealed := former.Seal(replaced, successor, time.Now())
-			return printSecret(f, "former-secret", formerLine{Line: sealed.Line(), Until: sealed.Until}, sealed.Line())
+			// The lines are meant for a file, so they get none of the layout of a table.
+			out := *f.Printer()
+			if out.Format.Name == output.Table || out.Format.Name == output.Wide {
+				out.Format = output.Format{Name: output.Name}
+			}
+			return out.Print(output.Document{Kind: "former-secrets", Value: a, Names: a.Lines})
 		},
 	}
-	cmd.Flags().StringVar(&oldFile, "old", "", "the `FILE` with the secret that is replaced")
-	cmd.Flags().StringVar(&newFile, "new", "", "the `FILE` with the secret that takes over")
+	cmd.Flags().StringVar(&o.oldFile, "old", "", "the `FILE` with the secret that is replaced")
+	cmd.Flags().StringVar(&o.name, "name", "", "the `NAME` of the key, if --old is the members' key file")
+	cmd.Flags().StringVar(&o.newFile, "new", "", "the `FILE` with the secret that takes over")
 	kit.FlagFiles(cmd, "old", "new")
 	return cmd
+}
+
+// seal returns a line for each old secret.
+func (o formerOptions) seal(now time.Time) (a formerLines, err error) {
+	if o.oldFile == "" || o.newFile == "" {
+		return a, kit.BadArgument("the line needs --old FILE and --new FILE")
+	}
+
+	replaced, err := o.readOld()
+	if err != nil {
+		return a, err
+	}
+	successor, err := readClientKey("new", o.newFile)
+	if err != nil {
+		return a, err
+	}
+
+	for _, secret := range replaced {
+		if secret != successor {
+			sealed := former.Seal(secret, successor, now)
+			a.Lines = append(a.Lines, sealed.Line())
+			a.Until = sealed.Until
+		}
+	}
+	if len(a.Lines) == 0 {
+		return a, kit.BadArgument(fmt.Sprintf("%s and %s have the same secret, which needs no line", o.oldFile, o.newFile))
+	}
+	return a, nil
+}
+
+// readOld returns the secrets that are replaced. The errors contain no secret.
+func (o formerOptions) readOld() ([]string, error) {
+	if o.name == "" {
+		secret, err := readClientKey("old", o.oldFile)
+		return []string{secret}, err
+	}
+
+	text, err := keyfile.Read(o.oldFile, keyfile.MaxBytes)
+	if err != nil {
+		return nil, kit.BadArgument("--old: " + err.Error())
+	}
+	keys, err := auth.ParseKeys(text)
+	if err != nil {
+		return nil, kit.BadArgument(fmt.Sprintf("--old %s: %v", o.oldFile, err))
+	}
+
+	secrets := keys.SecretsOf(o.name)
+	if len(secrets) == 0 {
+		return nil, kit.BadArgument(fmt.Sprintf("--old %s has no key %q; with --name, the file must be the members' key file", o.oldFile, o.name))
+	}
+	return secrets, nil
 }
 
 // readClientKey returns the secret in the file of a flag. The errors contain no secret.
@@ -75,7 +128,11 @@ func readClientKey(flag, file string) (string, error) {
 
 	secret := keyfile.ClientKey(text)
 	if secret == "" || strings.ContainsFunc(secret, unicode.IsSpace) {
-		return "", kit.BadArgument(fmt.Sprintf("--%s %s: expected a key alone, or one line NAME ROLES KEY", flag, file))
+		expected := "expected a key alone, or one line NAME ROLES KEY"
+		if flag == "old" {
+			expected += "; for the members' key file, add --name"
+		}
+		return "", kit.BadArgument(fmt.Sprintf("--%s %s: %s", flag, file, expected))
 	}
 	return secret, nil
 }

@@ -3,6 +3,7 @@ package about
 import (
 	"cmp"
 	"context"
+	"fmt"
 	"slices"
 	"strings"
 	"time"
@@ -14,6 +15,7 @@ import (
 	"github.com/tidaldb/tidal/ctl/doctor/drift"
 	"github.com/tidaldb/tidal/ctl/output"
 	"github.com/tidaldb/tidal/ctl/verbs/kit"
+	"github.com/tidaldb/tidal/daemon/auth/former"
 	"github.com/tidaldb/tidal/tui/words"
 )
 
@@ -66,8 +68,8 @@ func keysDocument(a keysAnswer) output.Document {
 	}
 	return output.Document{Kind: "keys", Value: a, Names: slices.Compact(names), View: func(wide bool) output.View {
 		v := output.View{Headline: "no differences among " + words.Plural(len(a.Members), "member")}
+		v.Notes = describeFormerSecrets(a.FormerSecrets)
 		for _, secret := range a.FormerSecrets {
-			v.Notes = append(v.Notes, describeFormerSecret(secret))
 			if len(secret.Lacking) > 0 {
 				v.Headline = "the members have different former secrets"
 			}
@@ -111,6 +113,18 @@ func keysDocument(a keysAnswer) output.Document {
 		}
 		return v
 	}}
+}
+
+func describeFormerSecrets(secrets []drift.FormerSecret) (notes []string) {
+	count := map[string]int{}
+	for _, secret := range secrets {
+		notes = append(notes, describeFormerSecret(secret))
+		count[secret.Key]++
+		if secret.Key != "" && count[secret.Key] == former.MaxPerKey+1 {
+			notes = append(notes, fmt.Sprintf("%s has MORE THAN %d former secrets, and members ignore those that end first", secret.Key, former.MaxPerKey))
+		}
+	}
+	return notes
 }
 
 func describeFormerSecret(secret drift.FormerSecret) string {

@@ -130,9 +130,10 @@ func TestSync_WaitsUntilMembersHaveReadAFormerSecret(t *testing.T) {
 	l.want(0, "", "ann", "keys issue shop --roles write")
 	l.check(exec.CommandContext(t.Context(), "cp", "-a", l.path("b"), l.path("b.frozen")).Run())
 
-	secret := strings.TrimSpace(l.read("ann/prod/keys/shop.key"))
-	l.check(l.append("ann/prod/api.keys", former.Seal("the secret of another cluster", secret, time.Now()).Line()))
-	l.want(0, "", "ann", "bundle write")
+	l.write("ann/old.keys", "shop write 0123456789abcdef-1\nshop+next write 0123456789abcdef-2\n")
+	lines := l.want(0, "", "ann", "keys former --old ~/old.keys --name shop --new ~/prod/keys/shop.key")
+	l.check(l.append("ann/prod/api.keys", lines+former.Seal("the files", "were swapped", time.Now()).Line()))
+	l.want(0, "line 5: the former secret has no effect", "ann", "bundle write")
 	l.want(ctl.ExitTimeout, "b: it has yet to read a former secret", "ann", "hosts sync --timeout 1ns")
 
 	l.check(os.RemoveAll(l.path("b.frozen")))

@@ -124,6 +124,12 @@ func (o *writeOptions) run(ctx context.Context) error {
 
 // remarksOnEdits returns what the operator may not have meant, and what the edits do if no member could say so.
 func remarksOnEdits(d *setup.Dir, compared *comparison) (lines []string) {
+	if keys, err := auth.ParseKeys(d.Written(bundle.APIKeys)); err == nil {
+		for _, doubt := range keys.FormerDoubts() {
+			lines = append(lines, "warning: "+d.File(bundle.APIKeys)+": "+doubt)
+		}
+	}
+
 	if len(compared.members.Reporting()) == 0 {
 		granted, revoked := d.Difference()
 		for _, grant := range granted {

@@ -33,6 +33,10 @@ import (
 // a receipt that the replaced secret has left, and a member can get the new key file late.
 const Lifetime = 48 * time.Hour
 
+// MaxPerKey is how many former secrets of one API key a member uses. Each adds 32 bytes to a write for every idempotency key, and the
+// largest operation of an outbox must still fit into a frame.
+const MaxPerKey = 8
+
 const (
 	marker = "#former-secret"
 
