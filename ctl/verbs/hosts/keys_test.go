@@ -139,3 +139,29 @@ func TestSync_WaitsUntilMembersHaveReadAFormerSecret(t *testing.T) {
 	l.check(os.RemoveAll(l.path("b.frozen")))
 	l.want(0, "", "ann", "hosts sync")
 }
+
+func TestKeys_AMergeKeepsTheFormerSecretsOfBothOperators(t *testing.T) {
+	l := newLab(t, "")
+	l.want(0, "", "ann", "keys issue shop --roles write")
+	l.addOperator("bob")
+	secret := strings.TrimSpace(l.read("ann/prod/keys/shop.key"))
+
+	var lines []string
+	faults := map[string]string{"ann": "b.down c.down", "bob": "a.down"}
+	for _, operator := range []string{"ann", "bob"} {
+		line := former.Seal("a secret that "+operator+" knows", secret, time.Now()).Line()
+		lines = append(lines, line)
+		l.during(faults[operator], func() {
+			l.check(l.append(operator+"/prod/api.keys", line))
+			l.want(0, "", operator, "bundle write")
+			l.want(ctl.ExitPartial, "", operator, "hosts sync")
+		})
+	}
+
+	l.want(0, "every revocation counts", "bob", "certificates renew")
+	for _, line := range lines {
+		if !strings.Contains(l.read("a/api.keys"), line) {
+			t.Errorf("the merged keys lack the line %s", line)
+		}
+	}
+}
