@@ -1,32 +1,40 @@
-"""The client for asyncio. It carries out the steps of calls, and makes no decisions."""
+"""The public API of the asyncio client."""
 
 import asyncio
 import os
 import ssl
-import time
+import threading
 from collections.abc import AsyncGenerator, AsyncIterable, AsyncIterator, Callable, Iterable, Mapping
-from contextlib import aclosing
+from contextlib import AsyncExitStack
 from typing import Any, TypeAlias, TypeVar, cast
 
 import httpx
 from typing_extensions import Self, Unpack
 
 from . import _batches, types
+from ._async_pool import AsyncPool
 from ._calls import Calls, next_page, reusable
-from ._cluster import Cluster, checked_timeout, http_options
+from ._cluster import Cluster, checked_timeout
 from ._follow import STREAM_ENDED, BrokenStream, Follower
+from ._http import CLOSED, Settings
 from ._results import ChangeBatch, Written
-from ._retry import Attempt, Call, Pause
+from ._retry import Call
 from ._values import to_id
-from ._wire import NETWORK_ERRORS, Failure, Response, failure_of_error, is_accepted, outcome_of
+from ._wire import NETWORK_ERRORS, Failure, failure_of_error, is_accepted, outcome_of
 from .types import Id
 
 T = TypeVar("T")
 _Records: TypeAlias = Iterable[T] | AsyncIterable[T]
 
 
+class _ThreadState(threading.local):
+    """A thread runs one event loop at a time, so it keeps only its latest loop's pool. Earlier loops can then be garbage-collected."""
+
+    pool: AsyncPool | None = None
+
+
 class AsyncClient:
-    """A client of one cluster. Create one for each event loop: its tasks may share it.
+    """An asyncio client for one cluster. Create one per application: tasks, event loops and forked workers can all share it.
 
     endpoints are the URLs of members, as a list or separated by commas. key is the secret of an API key. ca_file has the only
     authority to trust, and tls is for other settings, such as a client certificate. timeout is the number of seconds for which each
@@ -45,7 +53,10 @@ class AsyncClient:
     ) -> None:
         self._cluster = Cluster(endpoints)
         self._timeout = checked_timeout(timeout)
-        self._http = httpx.AsyncClient(transport=transport, **http_options(key, ca_file, tls))
+        self._settings = Settings(self._cluster.endpoints, key, ca_file, tls, transport)
+        self._transport = transport
+        self._thread = _ThreadState()
+        self._closed = False
 
     def __repr__(self) -> str:
         return f"AsyncClient({self._cluster.endpoints!r})"
@@ -57,8 +68,15 @@ class AsyncClient:
         await self.aclose()
 
     async def aclose(self) -> None:
-        """Closes the connections."""
-        await self._http.aclose()
+        """Closes the client and its connections in this event loop. Connections in other loops close when those loops end."""
+        if self._closed:
+            return
+
+        pool = await self._pool()
+        self._closed = True
+        await pool.aclose()
+        if self._transport is not None:
+            await self._transport.aclose()
 
     def collection(self, name: str = "default", *, timeout: float | None = None) -> "AsyncCollection":
         """Returns a collection without sending a request. timeout replaces that of the client."""
@@ -81,8 +99,11 @@ class AsyncClient:
         follower = Follower(self._cluster, feed, parameters, self._timeout)
         while True:
             failure = STREAM_ENDED
+            pool = await self._pool()
             try:
-                async with aclosing(await self._open(follower.connect())) as response:
+                async with AsyncExitStack() as scope:
+                    with self._cluster.awaiting(follower.current):
+                        response = await pool.open(follower.connect(), scope)
                     if not is_accepted(response):
                         raise BrokenStream(cast(Failure, outcome_of(response, await response.aread())))
                     async for data in response.aiter_bytes():
@@ -97,35 +118,20 @@ class AsyncClient:
     def _everywhere(self) -> Calls:
         return Calls(self._cluster, "*", self._timeout)
 
-    async def _open(self, attempt: Attempt) -> httpx.Response:
-        return await self._http.send(attempt.request.to_httpx(self._http, attempt.endpoint, attempt.timeout), stream=True)
+    async def _pool(self) -> AsyncPool:
+        if self._closed:
+            raise RuntimeError(CLOSED)
 
-    async def _attempt(self, attempt: Attempt) -> Response | Failure:
-        deadline = time.monotonic() + attempt.timeout
-        chunks: list[bytes] = []
-        try:
-            async with aclosing(await self._open(attempt)) as response:
-                async for chunk in response.aiter_bytes():
-                    # The timeout of httpx begins again with each chunk.
-                    if chunks and time.monotonic() > deadline:
-                        raise TimeoutError
-                    chunks.append(chunk)
-        except NETWORK_ERRORS as error:
-            return failure_of_error(error)
-        return outcome_of(response, b"".join(chunks), attempt.request.settled_by)
+        pool = self._thread.pool
+        if pool is None or not pool.is_current():
+            pool = AsyncPool(self._settings, self._transport)
+            self._thread.pool = pool
+            await pool.start()
+        return pool
 
     async def _run(self, call: Call[T]) -> T:
-        outcome = None
-        while True:
-            try:
-                step = call.send(outcome)
-            except StopIteration as end:
-                return cast(T, end.value)
-
-            if isinstance(step, Pause):
-                await asyncio.sleep(step.seconds)
-            else:
-                outcome = await self._attempt(step)
+        pool = await self._pool()
+        return await pool.run(call)
 
 
 class AsyncCollection:

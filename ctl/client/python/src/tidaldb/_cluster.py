@@ -1,18 +1,21 @@
 """The configuration of a client, and the state that its calls share."""
 
-import os
 import re
-import ssl
 import threading
-from collections.abc import Iterable
-from typing import Any
+import time
+from collections.abc import Iterable, Iterator
+from contextlib import contextmanager
 
 import httpx
 
 from ._errors import InvalidError
+from ._fork import PerProcess
 
 # A cluster stores an idempotency key for at least this long, so a later retry might be applied again.
 _KEY_LIFETIME = 12 * 3600
+
+# Once cancelled calls have waited this many seconds for a member that has not responded since, the client fails over.
+_MAX_ABANDONED_WAIT = 0.25
 
 
 class Cluster:
@@ -28,15 +31,42 @@ class Cluster:
 
         self.preferred = 0  # the position of the endpoint at which the next request begins
         self.last_write = 0  # the index that reads must include
-        self._lock = threading.Lock()
+        self._lock = PerProcess(threading.Lock)
+        self._abandoned_wait = 0.0
+        self._counted_until = 0.0
+
+    def prefer(self, position: int) -> None:
+        """Sends the next request to the endpoint at this position first."""
+        self.preferred = position
+        self._abandoned_wait = 0.0
+        self._counted_until = time.monotonic()
+
+    @contextmanager
+    def awaiting(self, position: int) -> Iterator[None]:
+        """Wraps the wait for an endpoint's response, and counts it against the endpoint if it is interrupted.
+
+        If the application's deadline is shorter than the client's own, no attempt ever times out, so cancellations are the only sign
+        of a hanging member. A single quick one, as in autocomplete, means nothing, and overlapping waits count once.
+        """
+        began = time.monotonic()
+        try:
+            yield
+        except BaseException:
+            if position == self.preferred:
+                now = time.monotonic()
+                self._abandoned_wait += now - max(began, self._counted_until)
+                self._counted_until = now
+                if self._abandoned_wait >= _MAX_ABANDONED_WAIT:
+                    self.prefer((position + 1) % len(self.endpoints))
+            raise
 
     def wrote(self, index: int) -> None:
-        with self._lock:
+        with self._lock.get():
             self.last_write = max(self.last_write, index)
 
     def was_replaced(self, stale: int, index: int) -> None:
         """Records that the cluster is at index, although it once acknowledged the higher index stale."""
-        with self._lock:
+        with self._lock.get():
             if self.last_write == stale:
                 self.last_write = index
 
@@ -65,20 +95,3 @@ def checked_timeout(seconds: float) -> float:
     if not 0 < seconds <= _KEY_LIFETIME:
         raise InvalidError(f"timeout: {seconds} is not above 0 and at most {_KEY_LIFETIME} seconds")
     return seconds
-
-
-def http_options(key: str | None, ca_file: str | os.PathLike[str] | None, tls: ssl.SSLContext | None) -> dict[str, Any]:
-    """Returns the arguments for a client of httpx."""
-    if ca_file and tls:
-        raise InvalidError("ca_file: cannot be combined with tls; load the authority into that context")
-    if ca_file:
-        try:
-            tls = ssl.create_default_context(cafile=ca_file)
-        except OSError as error:
-            raise InvalidError(f"ca_file: cannot load {ca_file}: {error}") from None
-
-    headers = {"User-Agent": "tidaldb-python"}
-    if key:
-        headers["Authorization"] = "Bearer " + checked_key(key)
-    # Members never redirect, and another server that does so must not get the key.
-    return {"headers": headers, "verify": tls or True, "follow_redirects": False}

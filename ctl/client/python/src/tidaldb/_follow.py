@@ -35,7 +35,7 @@ class Follower:
             raise InvalidError('after: is empty; pass a saved position, or "snapshot" to begin with all data')
 
         self._endpoints = cluster.endpoints
-        self._current = cluster.preferred
+        self.current = cluster.preferred
         self._path = f"/feeds/{segment(feed, 'feed')}/events"
         self._query, _ = encode_parameters(_tables.FOLLOW, {**parameters, "after": None, "follow": True})
         self._position: str | None = parameters.get("after") or None
@@ -55,7 +55,7 @@ class Follower:
         timeout = _IDLE_TIMEOUT
         if not self._has_begun:
             timeout = min(timeout, max(self._deadline - time.monotonic(), 0.25))
-        return Attempt(self._endpoints[self._current], Request("GET", self._path, self._query + after), timeout)
+        return Attempt(self._endpoints[self.current], Request("GET", self._path, self._query + after), timeout)
 
     def receive(self, data: bytes) -> Iterator[ChangeBatch]:
         """Yields the batches that data completes, or raises BrokenStream."""
@@ -93,8 +93,8 @@ class Follower:
         if failure.problem is not None and not failure.transient and not ignores_checkpoint:
             raise ProblemError(failure.problem)
 
-        self._failures[self._endpoints[self._current]] = failure
-        self._current = (self._current + 1) % len(self._endpoints)
+        self._failures[self._endpoints[self.current]] = failure
+        self.current = (self.current + 1) % len(self._endpoints)
         self._attempts += 1
         pause = _BACKOFF_FACTOR * backoff(self._attempts - 1)
         if self._attempts % len(self._endpoints) == 0:

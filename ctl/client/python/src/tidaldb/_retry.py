@@ -20,6 +20,20 @@ _FIRST_WRITE_TIMEOUT = 5.0
 # A retry with less time than this would probably be cut short, and so turn a certain refusal into an unknown outcome.
 _LEAST_RETRY_TIME = 0.25
 
+# The limit on concurrent requests. It applies to reads and writes separately, so that reads continue while writes wait for a quorum.
+MAX_IN_FLIGHT = 100
+
+# Forked workers can inherit the state of the default generator, and would then all retry at the same moments.
+_jitter = random.SystemRandom()
+
+
+@dataclass(frozen=True)
+class Admission:
+    """A step that waits until fewer than MAX_IN_FLIGHT requests are in flight. Its result is False if it timed out."""
+
+    writes: bool
+    timeout: float
+
 
 @dataclass(frozen=True)
 class Attempt:
@@ -37,13 +51,13 @@ class Pause:
     seconds: float
 
 
-Call: TypeAlias = Generator[Attempt | Pause, Any, T]
+Call: TypeAlias = Generator[Admission | Attempt | Pause, Any, T]
 
 
 def backoff(rounds: int) -> float:
     """Returns the pause after a number of failed rounds: between half of a bound and all of it, which doubles up to a second."""
     bound = min(0.05 * 2.0 ** min(rounds, 5), 1.0)
-    return random.uniform(bound / 2, bound)
+    return _jitter.uniform(bound / 2, bound)
 
 
 def error_of(failures: dict[str, Failure]) -> TidalError:
@@ -120,23 +134,27 @@ def send(cluster: Cluster, request: Request, timeout: float, fallback: Request |
     fallback takes the place of the request once a member has failed to reach its min_index.
     """
     deadline = time.monotonic() + timeout
+    if not (yield Admission(request.writes, timeout)):
+        raise UnreachableError(f"the request was not sent: it was queued behind this client's other requests for {timeout} seconds")
+
+    # The endpoint is chosen after queueing, because the requests ahead may have found that a member is down.
     retries = Retries(len(cluster.endpoints), request.writes)
     position = cluster.preferred
-    remaining = timeout
     while True:
         endpoint = cluster.endpoints[position]
-        outcome = yield Attempt(endpoint, request, min(retries.attempt_timeout, remaining))
+        remaining = max(deadline - time.monotonic(), min(_LEAST_RETRY_TIME, timeout))
+        with cluster.awaiting(position):
+            outcome = yield Attempt(endpoint, request, min(retries.attempt_timeout, remaining))
         if isinstance(outcome, Response):
-            cluster.preferred = position
+            cluster.prefer(position)
             return request, outcome
 
         if fallback is not None and outcome.reason == "index_timeout":
             request = fallback
         if retries.moves_on(outcome):
             position = (position + 1) % len(cluster.endpoints)
-            cluster.preferred = position  # also for the next request, if this one ends here
+            cluster.prefer(position)  # also for the next request, if this one ends here
 
         pause = retries.pause_after(endpoint, outcome, deadline - time.monotonic())
         if pause > 0:
             yield Pause(pause)
-        remaining = max(deadline - time.monotonic(), _LEAST_RETRY_TIME)

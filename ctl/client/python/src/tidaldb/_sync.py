@@ -1,10 +1,10 @@
-"""The client without asyncio. It carries out the steps of calls, and makes no decisions."""
+"""The public API of the synchronous client."""
 
 import os
 import ssl
 import time
 from collections.abc import Callable, Generator, Iterable, Iterator, Mapping
-from contextlib import closing
+from contextlib import ExitStack
 from typing import Any, TypeVar, cast
 
 import httpx
@@ -12,19 +12,22 @@ from typing_extensions import Self, Unpack
 
 from . import _batches, types
 from ._calls import Calls, next_page, reusable
-from ._cluster import Cluster, checked_timeout, http_options
+from ._cluster import Cluster, checked_timeout
 from ._follow import STREAM_ENDED, BrokenStream, Follower
+from ._fork import PerProcess
+from ._http import CLOSED, Settings
 from ._results import ChangeBatch, Written
-from ._retry import Attempt, Call, Pause
+from ._retry import Call
+from ._sync_pool import Pool
 from ._values import to_id
-from ._wire import NETWORK_ERRORS, Failure, Response, failure_of_error, is_accepted, outcome_of
+from ._wire import NETWORK_ERRORS, Failure, failure_of_error, is_accepted, outcome_of
 from .types import Id
 
 T = TypeVar("T")
 
 
 class Client:
-    """A client of one cluster. Create one for the whole program: threads may share it.
+    """A client for one cluster. Create one per application: threads and forked workers can all share it.
 
     endpoints are the URLs of members, as a list or separated by commas. key is the secret of an API key. ca_file has the only
     authority to trust, and tls is for other settings, such as a client certificate. timeout is the number of seconds for which each
@@ -43,7 +46,9 @@ class Client:
     ) -> None:
         self._cluster = Cluster(endpoints)
         self._timeout = checked_timeout(timeout)
-        self._http = httpx.Client(transport=transport, **http_options(key, ca_file, tls))
+        settings = Settings(self._cluster.endpoints, key, ca_file, tls, transport)
+        self._pools = PerProcess(lambda: Pool(settings, transport), Pool.disown)
+        self._closed = False
 
     def __repr__(self) -> str:
         return f"Client({self._cluster.endpoints!r})"
@@ -56,7 +61,9 @@ class Client:
 
     def close(self) -> None:
         """Closes the connections."""
-        self._http.close()
+        if not self._closed:
+            self._closed = True
+            self._pools.get().close()
 
     def collection(self, name: str = "default", *, timeout: float | None = None) -> "Collection":
         """Returns a collection without sending a request. timeout replaces that of the client."""
@@ -79,12 +86,17 @@ class Client:
         follower = Follower(self._cluster, feed, parameters, self._timeout)
         while True:
             failure = STREAM_ENDED
+            pool = self._pool()
             try:
-                with closing(self._open(follower.connect())) as response:
+                with ExitStack() as scope:
+                    with self._cluster.awaiting(follower.current):
+                        response = pool.open(follower.connect(), scope)
                     if not is_accepted(response):
                         raise BrokenStream(cast(Failure, outcome_of(response, response.read())))
                     for data in response.iter_bytes():
                         yield from follower.receive(data)
+                        if pool is not self._pool():
+                            break  # The consumer has forked, and this stream belongs to its parent.
             except BrokenStream as broken:
                 failure = broken.failure
             except NETWORK_ERRORS as error:
@@ -94,35 +106,13 @@ class Client:
     def _everywhere(self) -> Calls:
         return Calls(self._cluster, "*", self._timeout)
 
-    def _open(self, attempt: Attempt) -> httpx.Response:
-        return self._http.send(attempt.request.to_httpx(self._http, attempt.endpoint, attempt.timeout), stream=True)
-
-    def _attempt(self, attempt: Attempt) -> Response | Failure:
-        deadline = time.monotonic() + attempt.timeout
-        chunks: list[bytes] = []
-        try:
-            with closing(self._open(attempt)) as response:
-                for chunk in response.iter_bytes():
-                    # The timeout of httpx begins again with each chunk.
-                    if chunks and time.monotonic() > deadline:
-                        raise TimeoutError
-                    chunks.append(chunk)
-        except NETWORK_ERRORS as error:
-            return failure_of_error(error)
-        return outcome_of(response, b"".join(chunks), attempt.request.settled_by)
+    def _pool(self) -> Pool:
+        if self._closed:
+            raise RuntimeError(CLOSED)
+        return self._pools.get()
 
     def _run(self, call: Call[T]) -> T:
-        outcome = None
-        while True:
-            try:
-                step = call.send(outcome)
-            except StopIteration as end:
-                return cast(T, end.value)
-
-            if isinstance(step, Pause):
-                time.sleep(step.seconds)
-            else:
-                outcome = self._attempt(step)
+        return self._pool().run(call)
 
 
 class Collection:

@@ -1,0 +1,164 @@
+"""The I/O of the asyncio client."""
+
+import asyncio
+import os
+import time
+from collections import OrderedDict
+from collections.abc import AsyncGenerator
+from contextlib import AsyncExitStack, ExitStack, closing
+from typing import TypeVar, cast
+
+import httpx
+
+from ._http import CLOSED, Sessions, Settings
+from ._retry import MAX_IN_FLIGHT, Admission, Attempt, Call, Pause
+from ._wire import NETWORK_ERRORS, Failure, Response, failure_of_error, outcome_of
+
+T = TypeVar("T")
+
+# httpx leaks a connection if it is cancelled while acquiring or releasing it. A cancelled call's request therefore gets this many
+# seconds to finish. After that it is blocked on the network, where cancellation is safe.
+_GRACE_PERIOD = 0.25
+
+
+class _Slots:
+    """A first-in, first-out semaphore with a timeout. Before Python 3.12, asyncio.wait_for can swallow a cancellation."""
+
+    def __init__(self) -> None:
+        self._free = MAX_IN_FLIGHT
+        self._waiters: OrderedDict[asyncio.Future[None], None] = OrderedDict()
+
+    async def acquire(self, seconds: float) -> bool:
+        if self._free > 0:
+            self._free -= 1
+            return True
+
+        granted = asyncio.get_running_loop().create_future()
+        self._waiters[granted] = None
+        try:
+            await asyncio.wait([granted], timeout=seconds)
+        except asyncio.CancelledError:
+            if granted.done():
+                self.release()
+            raise
+        finally:
+            self._waiters.pop(granted, None)
+        return granted.done()
+
+    def release(self) -> None:
+        if self._waiters:
+            oldest, _ = self._waiters.popitem(last=False)
+            oldest.set_result(None)
+        else:
+            self._free += 1
+
+
+async def _close_with_loop(sessions: Sessions[httpx.AsyncClient], owns_transports: bool) -> AsyncGenerator[None, None]:
+    """Closes the sessions' connections when this generator is closed.
+
+    asyncio has no shutdown hook, but asyncio.run closes all suspended generators before it closes its loop. Without this, a server
+    that runs each request in a new loop would leave one socket per request to the garbage collector.
+    """
+    owner = os.getpid()
+    try:
+        yield
+    finally:
+        # Closing an asyncio socket also shuts it down, which in a forked child would break the parent's connection.
+        if os.getpid() == owner:
+            for resource in list(sessions.all if owns_transports else sessions.sockets):
+                await resource.aclose()
+
+
+class AsyncPool:
+    """A client's connections in one event loop. Call start before using it."""
+
+    def __init__(self, settings: Settings, transport: httpx.AsyncBaseTransport | None) -> None:
+        self._pid = os.getpid()
+        self._loop = asyncio.get_running_loop()
+        self._sessions = Sessions(lambda jar: httpx.AsyncClient(cookies=jar, **settings.session_options(httpx.AsyncHTTPTransport)))
+        self._cleanup = _close_with_loop(self._sessions, owns_transports=transport is None)
+        self._read_slots = _Slots()
+        self._write_slots = _Slots()
+        self._abandoned: set[asyncio.Task[Response | Failure]] = set()
+        self._closed = False
+
+    async def start(self) -> None:
+        await anext(self._cleanup)
+
+    def is_current(self) -> bool:
+        """Reports whether the pool belongs to the calling process and its running event loop."""
+        return self._pid == os.getpid() and self._loop is asyncio.get_running_loop()
+
+    async def aclose(self) -> None:
+        self._closed = True
+        for task in self._abandoned:
+            task.cancel()
+        await asyncio.gather(*self._abandoned, return_exceptions=True)
+        await self._cleanup.aclose()
+
+    async def run(self, call: Call[T]) -> T:
+        """Carries out the steps of a call, and returns its result."""
+        outcome: object = None
+        with closing(call), ExitStack() as slot:
+            while True:
+                try:
+                    step = call.send(outcome)
+                except StopIteration as end:
+                    return cast(T, end.value)
+
+                match step:
+                    case Admission():
+                        slot.close()  # The call's previous request is over.
+                        slots = self._write_slots if step.writes else self._read_slots
+                        outcome = await slots.acquire(step.timeout)
+                        if outcome:
+                            slot.callback(slots.release)
+                    case Pause():
+                        await asyncio.sleep(step.seconds)
+                    case Attempt():
+                        exchange = asyncio.create_task(self._exchange(step))
+                        try:
+                            outcome = await asyncio.shield(exchange)
+                        except asyncio.CancelledError:
+                            self._abandon(exchange, slot.pop_all())
+                            raise
+
+    def _abandon(self, exchange: asyncio.Task[Response | Failure], slot: ExitStack) -> None:
+        """Takes over the request of a cancelled call. It keeps its slot until it ends, so the number of connections stays bounded."""
+        timer = self._loop.call_later(_GRACE_PERIOD, exchange.cancel)
+        self._abandoned.add(exchange)
+
+        def finish(_: object) -> None:
+            timer.cancel()
+            slot.close()
+            self._abandoned.discard(exchange)
+            if not exchange.cancelled():
+                exchange.exception()  # asyncio logs exceptions that are never retrieved.
+
+        exchange.add_done_callback(finish)
+
+    async def open(self, attempt: Attempt, scope: AsyncExitStack) -> httpx.Response:
+        """Sends a request, and returns its response with the body still unread. Leaving scope releases the connection."""
+        if self._closed:
+            raise RuntimeError(CLOSED)
+
+        session = scope.enter_context(self._sessions.borrow())
+        response = await session.send(attempt.request.to_httpx(session, attempt.endpoint, attempt.timeout), stream=True)
+        scope.push_async_callback(response.aclose)
+        self._sessions.track(response)
+        return response
+
+    async def _exchange(self, attempt: Attempt) -> Response | Failure:
+        deadline = time.monotonic() + attempt.timeout
+        chunks: list[bytes] = []
+        try:
+            async with AsyncExitStack() as scope:
+                response = await self.open(attempt, scope)
+                async for chunk in response.aiter_bytes():
+                    # httpx restarts its timeout with each chunk.
+                    if chunks and time.monotonic() > deadline:
+                        raise TimeoutError
+                    chunks.append(chunk)
+        except NETWORK_ERRORS as error:
+            return failure_of_error(error)
+        return outcome_of(response, b"".join(chunks), attempt.request.settled_by)
