@@ -66,7 +66,8 @@ func (l *Listener) Accept() (net.Conn, error) {
 	case err != nil:
 		return nil, err
 	case l.tls != nil:
-		return &secureConn{Conn: tls.Server(c, l.tls), log: l.log}, nil
+		secure := tls.Server(c, l.tls)
+		return &secureConn{Conn: secure, tls: secure, log: l.log}, nil
 	}
 	return &plainConn{Conn: c}, nil
 }
@@ -84,8 +85,11 @@ func (c *plainConn) Read(b []byte) (int, error) {
 	return n, err
 }
 
+// secureConn is a TLS connection that performs its own handshake. It embeds only net.Conn, because net/http probes for
+// optional methods: since Go 1.27, it takes over the handshake of any connection that has HandshakeContext.
 type secureConn struct {
-	*tls.Conn
+	net.Conn
+	tls     *tls.Conn // the same connection as Conn
 	log     *log.Logger
 	framing framing
 }
@@ -102,7 +106,7 @@ func (c *secureConn) Read(b []byte) (int, error) {
 // *tls.Conn, and gives the result to the handlers. Every Read after a failed handshake fails.
 func (c *secureConn) ConnectionState() tls.ConnectionState {
 	_ = c.SetDeadline(time.Now().Add(handshakeTimeout))
-	if err := c.Handshake(); err != nil {
+	if err := c.tls.Handshake(); err != nil {
 		c.log.Printf("TLS handshake with %s: %v", c.RemoteAddr(), err)
 		if e, ok := errors.AsType[tls.RecordHeaderError](err); ok && e.Conn != nil && looksLikeHTTP(e.RecordHeader) {
 			_, _ = io.WriteString(e.Conn, "HTTP/1.1 400 Bad Request\r\nContent-Type: text/plain\r\nConnection: close\r\n\r\n"+
@@ -110,8 +114,11 @@ func (c *secureConn) ConnectionState() tls.ConnectionState {
 		}
 	}
 	_ = c.SetDeadline(time.Time{})
-	return c.Conn.ConnectionState()
+	return c.tls.ConnectionState()
 }
+
+// CloseWrite lets net/http half-close the connection after an early response.
+func (c *secureConn) CloseWrite() error { return c.tls.CloseWrite() }
 
 // looksLikeHTTP reports whether the first bytes of a connection are those of a request without TLS.
 func looksLikeHTTP(first [5]byte) bool {

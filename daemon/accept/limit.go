@@ -129,7 +129,7 @@ func TrackIdle(c net.Conn, state http.ConnState) {
 	case *plainConn:
 		below = c.Conn
 	case *secureConn:
-		below = c.NetConn()
+		below = c.tls.NetConn()
 	}
 
 	if limited, ok := below.(*limitedConn); ok {

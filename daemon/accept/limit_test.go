@@ -17,6 +17,8 @@ type queue struct {
 	waiting chan net.Conn
 }
 
+func (queue) Close() error { return nil }
+
 func (q queue) Accept() (net.Conn, error) {
 	select {
 	case c := <-q.waiting:
