@@ -1,6 +1,7 @@
 package httpd
 
 import (
+	"bufio"
 	"bytes"
 	"compress/flate"
 	"context"
@@ -69,6 +70,15 @@ func enableFullDuplex(w http.ResponseWriter) (*http.ResponseController, error) {
 
 	w.Header().Set("Connection", "close")
 	return control, nil
+}
+
+// awaitBody waits for the first byte of a streamed body if the client has sent "Expect: 100-continue". The read makes
+// net/http send "100 Continue", and must come before the response header: after that, Go 1.27 closes an unread body,
+// and some clients never send it.
+func awaitBody(r *request, body *bufio.Reader) {
+	if r.Header.Get("Expect") != "" {
+		_, _ = body.Peek(1) // The next read reports any error again.
+	}
 }
 
 // anyDuplex is h, which responds while it reads, for senders that cannot receive while they send, too. It holds back only the

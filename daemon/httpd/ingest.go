@@ -85,7 +85,7 @@ func (s *writes) ingest(w http.ResponseWriter, r *request) error {
 type begin func(context.Context, proxy.Write) (wait func() (proxy.Written, error), err error)
 
 func (s *writes) newStream(w http.ResponseWriter, r *request, in *streamBody, ack string, copies bool, put begin) *stream {
-	st := &stream{s: s, w: w, control: in.control, body: in, ack: ack, put: put}
+	st := &stream{s: s, w: w, control: http.NewResponseController(w), body: in, ack: ack, put: put}
 	st.d.Principal, st.d.CheckTime, st.copies = principal(r.Request), s.data.CheckTime, copies
 	st.newHasher = func() *command.Hasher { return s.newHasher(r) }
 	st.d.MayDeleteCollections = copies && s.access.operates(r.Request)
@@ -94,10 +94,15 @@ func (s *writes) newStream(w http.ResponseWriter, r *request, in *streamBody, ac
 	return st
 }
 
+// readDeadliner is a net.Conn or an http.ResponseController.
+type readDeadliner interface {
+	SetReadDeadline(time.Time) error
+}
+
 // streamBody reads the lines of a client until it is interrupted. Each Read has its own time limit.
 type streamBody struct {
 	src     io.Reader
-	control *http.ResponseController
+	control readDeadliner
 	idle    time.Duration
 
 	mu struct {
@@ -107,7 +112,7 @@ type streamBody struct {
 	}
 }
 
-func newStreamBody(src io.Reader, control *http.ResponseController, idle time.Duration) *streamBody {
+func newStreamBody(src io.Reader, control readDeadliner, idle time.Duration) *streamBody {
 	return &streamBody{src: src, control: control, idle: idle}
 }
 
@@ -210,9 +215,7 @@ var errEnded = errors.New("the stream has ended")
 // run serves the stream to its end. By then everything that was begun is settled.
 func (st *stream) run(r *request) {
 	st.in = bufio.NewReaderSize(st.body, api.MaxLineBytes)
-	if r.Header.Get("Expect") != "" {
-		_, _ = st.in.Peek(1) // says "100 Continue"; an error comes again
-	}
+	awaitBody(r, st.in)
 	if r.earlier {
 		_, _ = st.in.ReadSlice('\n') // such a member begins a stream with an empty line
 	}

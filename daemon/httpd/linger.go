@@ -2,6 +2,7 @@ package httpd
 
 import (
 	"context"
+	"errors"
 	"io"
 	"net/http"
 	"time"
@@ -45,8 +46,26 @@ func linger(ctx context.Context, w http.ResponseWriter, body io.Reader, respond 
 	}
 	ctx, cancel := context.WithTimeout(ctx, lingerTime)
 	defer cancel()
-	rest := newStreamBody(body, control, lingerIdle)
+	if err := discard(ctx, body, control); !errors.Is(err, http.ErrBodyReadAfterClose) {
+		return
+	}
+
+	// Go 1.27 closes the body when a response takes the place of "100 Continue". A client need not wait for that
+	// status, though, so the body may be arriving anyway.
+	conn, _, err := control.Hijack()
+	if err != nil {
+		return
+	}
+	_ = discard(ctx, conn, conn) // The connection is closed in any case.
+	_ = conn.Close()
+}
+
+// discard reads and drops up to lingerBytes from src, until src ends or stalls, or ctx is done.
+func discard(ctx context.Context, src io.Reader, conn readDeadliner) error {
+	rest := newStreamBody(src, conn, lingerIdle)
 	defer rest.interrupt(errEnded) // net/http must not wait for more of the body either
 	defer context.AfterFunc(ctx, func() { rest.interrupt(errEnded) })()
-	_, _ = io.CopyN(io.Discard, rest, lingerBytes) // the connection is closed in any case
+
+	_, err := io.CopyN(io.Discard, rest, lingerBytes)
+	return err
 }

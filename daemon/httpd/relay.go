@@ -34,16 +34,27 @@ func (s *writes) relayStream(w http.ResponseWriter, r *request, l proxy.Leader, 
 	if err != nil {
 		return err
 	}
-	st := stream{s: s, w: w, control: in.control, ack: ack}
+
+	body := bufio.NewReader(in)
+	awaitBody(r, body)
+	st := stream{s: s, w: w, control: http.NewResponseController(w), ack: ack}
 	if st.open() != nil {
 		return nil
 	}
+	if cause := in.cause(); cause != nil {
+		// Nothing has reached the leader, so the outcome is known.
+		st.end.Refused = new(uint64(0))
+		st.finish(cause)
+		r.note(st.end.Problem)
+		return nil
+	}
+
 	in.idle = s.idle + 10*time.Second // the leader's clock runs out first
 	sent := make(chan struct{})
 	go func() {
 		defer close(sent)
 		// Without its other methods, each side gets what there is as it comes.
-		_, err := io.CopyBuffer(struct{ io.Writer }{there}, struct{ io.Reader }{in}, make([]byte, relayBytes))
+		_, err := io.CopyBuffer(struct{ io.Writer }{there}, struct{ io.Reader }{body}, make([]byte, relayBytes))
 		if err == nil {
 			err = there.CloseWrite()
 		}

@@ -52,9 +52,7 @@ func (s *changeFeeds) subscribe(w http.ResponseWriter, r *request) error {
 	}
 	defer gateway.Close()
 	lines := bufio.NewReader(in)
-	if r.Header.Get("Expect") != "" {
-		_, _ = lines.Peek(1) // says "100 Continue"; an error comes again
-	}
+	awaitBody(r, lines)
 	out := stream{w: w, control: control}
 	if out.open() != nil {
 		return nil
