@@ -3,11 +3,11 @@ package client
 import (
 	"bytes"
 	"cmp"
-	"encoding/json"
 	"fmt"
 	"time"
 
 	"github.com/tidaldb/tidal/daemon/api"
+	"github.com/tidaldb/tidal/daemon/api/verbatim"
 )
 
 // Collection reads and writes one collection, whose items have attributes of type T: a struct or a map that encoding/json
@@ -61,9 +61,7 @@ func (c *Collection[T]) MaxLag(lag time.Duration) *Collection[T] {
 // encode is json.Marshal without the escapes for HTML, which would count towards the size of an item.
 func encode(v any) ([]byte, error) {
 	var b bytes.Buffer
-	e := json.NewEncoder(&b)
-	e.SetEscapeHTML(false)
-	if err := e.Encode(v); err != nil {
+	if err := verbatim.Encode(&b, v); err != nil {
 		return nil, fmt.Errorf("encode the request: %w", err)
 	}
 	return bytes.TrimSuffix(b.Bytes(), []byte("\n")), nil

@@ -10,7 +10,6 @@ import (
 	"bytes"
 	"cmp"
 	"context"
-	"encoding/json"
 	"errors"
 	"fmt"
 	"math/rand/v2"
@@ -19,6 +18,7 @@ import (
 
 	"github.com/tidaldb/tidal/ctl/client"
 	"github.com/tidaldb/tidal/daemon/api"
+	"github.com/tidaldb/tidal/daemon/api/verbatim"
 )
 
 // ErrNoCheckpoint refuses the feed api.DefaultFeed, the only one that cannot record what a target has.
@@ -209,10 +209,8 @@ func makeLimits(timeout time.Duration, batchSize, batchBytes int) (l limits, err
 // encodeLines returns changes as a feed has them, one JSON object a line.
 func encodeLines(changes []api.Change) ([]byte, error) {
 	var b bytes.Buffer
-	enc := json.NewEncoder(&b)
-	enc.SetEscapeHTML(false)
 	for _, c := range changes {
-		if err := enc.Encode(c); err != nil {
+		if err := verbatim.Encode(&b, c); err != nil {
 			return nil, err
 		}
 	}

@@ -9,6 +9,7 @@ import (
 	"time"
 
 	"github.com/tidaldb/tidal/daemon/api"
+	"github.com/tidaldb/tidal/daemon/api/verbatim"
 )
 
 // cloudEvent is an event of CloudEvents 1.0 in JSON.
@@ -41,8 +42,6 @@ func digest(b []byte) string {
 func pack(feed string, changes []api.Change, maxBytes int) (message, error) {
 	m := message{body: []byte{'['}}
 	var event bytes.Buffer
-	enc := json.NewEncoder(&event)
-	enc.SetEscapeHTML(false) // it would make HTML several times as large
 	for _, c := range changes {
 		id := c.ID
 		// Receivers drop repeats by this id. A row of a snapshot may have no position, and its schemas may share that of another row.
@@ -54,7 +53,7 @@ func pack(feed string, changes []api.Change, maxBytes int) (message, error) {
 			id = "row-" + digest(row)
 		}
 		event.Reset()
-		if err := enc.Encode(cloudEvent{"1.0", id, "/feeds/" + url.PathEscape(feed), "tidal." + c.Kind, c.Item, c.At, c}); err != nil {
+		if err := verbatim.Encode(&event, cloudEvent{"1.0", id, "/feeds/" + url.PathEscape(feed), "tidal." + c.Kind, c.Item, c.At, c}); err != nil {
 			return message{}, err
 		}
 		if m.changes > 0 && len(m.body)+event.Len() > maxBytes {

@@ -14,6 +14,7 @@ import (
 
 	"github.com/tidaldb/tidal/ctl/importer/table/formula"
 	"github.com/tidaldb/tidal/daemon/api"
+	"github.com/tidaldb/tidal/daemon/api/verbatim"
 )
 
 // maxColumns is what spreadsheets open.
@@ -78,20 +79,17 @@ func (c cancelableWriter) Write(p []byte) (int, error) {
 type itemTable struct {
 	spool      io.ReadWriteSeeker
 	buffer     *bufio.Writer
-	encoder    *json.Encoder
+	line       bytes.Buffer
 	attributes map[string]bool
 }
 
 type tableItem struct {
-	ID    string
-	Attrs map[string]json.RawMessage
+	ID    string                     `json:"id"`
+	Attrs map[string]json.RawMessage `json:"attrs"`
 }
 
 func newItemTable(spool io.ReadWriteSeeker) *itemTable {
-	t := &itemTable{spool: spool, buffer: bufio.NewWriter(spool), attributes: map[string]bool{}}
-	t.encoder = json.NewEncoder(t.buffer)
-	t.encoder.SetEscapeHTML(false)
-	return t
+	return &itemTable{spool: spool, buffer: bufio.NewWriter(spool), attributes: map[string]bool{}}
 }
 
 func (t *itemTable) add(id string, attrs json.RawMessage) error {
@@ -105,7 +103,12 @@ func (t *itemTable) add(id string, attrs json.RawMessage) error {
 	if len(t.attributes) >= maxColumns {
 		return fmt.Errorf("the items need more than %d columns; export them as NDJSON", maxColumns)
 	}
-	return t.encoder.Encode(item)
+
+	if err := verbatim.Encode(&t.line, item); err != nil {
+		return err
+	}
+	_, err := t.line.WriteTo(t.buffer)
+	return err
 }
 
 func (t *itemTable) writeTo(w io.Writer) error {

@@ -14,6 +14,7 @@ import (
 	"github.com/tidaldb/tidal/ctl/client"
 	"github.com/tidaldb/tidal/ctl/load"
 	"github.com/tidaldb/tidal/daemon/api"
+	"github.com/tidaldb/tidal/daemon/api/verbatim"
 	"github.com/tidaldb/tidal/daemon/change/position"
 )
 
@@ -195,15 +196,13 @@ func (r *Restore) receipts(ctx context.Context, fn func(api.Change) error) error
 func (r *Restore) lines(ctx context.Context, w *watch) iter.Seq2[load.Line, error] {
 	return func(yield func(load.Line, error) bool) {
 		var text bytes.Buffer
-		out := json.NewEncoder(&text)
-		out.SetEscapeHTML(false) // Escapes would count towards the size of an item.
-		wanted := true           // The error does not show it: the end of ctx replaces errAbandoned.
+		wanted := true // The error does not show it: the end of ctx replaces errAbandoned.
 		err := r.missing(ctx, func(row api.Change) error {
 			w.tick(ctx)
 			mark := position.RowOf(row.ID)
 			row.ID, row.AsOf, row.Collection = r.log, 0, r.to.Name // Without as_of, the target applies every line.
 			text.Reset()
-			if err := out.Encode(row); err != nil {
+			if err := verbatim.Encode(&text, row); err != nil {
 				return fmt.Errorf("encode the row at %s: %w", mark, err)
 			}
 			wanted = yield(load.Line{Text: bytes.TrimSuffix(text.Bytes(), []byte("\n")), Cursor: mark}, nil)

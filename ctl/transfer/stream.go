@@ -4,7 +4,6 @@ import (
 	"bytes"
 	"context"
 	"encoding/hex"
-	"encoding/json"
 	"fmt"
 	"maps"
 	"net/url"
@@ -14,6 +13,7 @@ import (
 
 	"github.com/tidaldb/tidal/ctl/client"
 	"github.com/tidaldb/tidal/daemon/api"
+	"github.com/tidaldb/tidal/daemon/api/verbatim"
 	"github.com/tidaldb/tidal/daemon/change/position"
 	"github.com/tidaldb/tidal/daemon/entity"
 )
@@ -361,9 +361,7 @@ func (s *stream) send(c api.Change) error {
 	c.KeyHash = ""
 
 	s.text.Reset()
-	out := json.NewEncoder(&s.text)
-	out.SetEscapeHTML(false) // escapes would count towards the size of an item
-	if err := out.Encode(c); err != nil {
+	if err := verbatim.Encode(&s.text, c); err != nil {
 		return fmt.Errorf("encode the change at %s: %w", c.ID, err)
 	}
 	line.Text = bytes.TrimSuffix(s.text.Bytes(), []byte("\n"))

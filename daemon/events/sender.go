@@ -15,6 +15,7 @@ import (
 	"time"
 
 	"github.com/tidaldb/tidal/daemon/api"
+	"github.com/tidaldb/tidal/daemon/api/verbatim"
 	"github.com/tidaldb/tidal/daemon/beat"
 	"github.com/tidaldb/tidal/daemon/entity"
 )
@@ -248,10 +249,8 @@ func copied(r entity.EventRow, numbering string) (api.PublishedEvent, error) {
 // post publishes events to the other hub.
 func (s *sender) post(ctx context.Context, events []api.PublishedEvent) (out api.Published, err error) {
 	var body bytes.Buffer
-	enc := json.NewEncoder(&body)
-	enc.SetEscapeHTML(false) // an event would become larger
 	for _, e := range events {
-		if err := enc.Encode(e); err != nil {
+		if err := verbatim.Encode(&body, e); err != nil {
 			return out, fmt.Errorf("encode an event: %w", err)
 		}
 	}

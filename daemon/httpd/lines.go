@@ -3,7 +3,6 @@ package httpd
 import (
 	"bytes"
 	"context"
-	"encoding/json"
 	"fmt"
 	"io"
 	"mime"
@@ -13,6 +12,7 @@ import (
 	"time"
 
 	"github.com/tidaldb/tidal/daemon/api"
+	"github.com/tidaldb/tidal/daemon/api/verbatim"
 )
 
 const (
@@ -128,8 +128,6 @@ func (l lines) relay(from io.Reader) error {
 // write sends all.
 func (l lines) write(all ...line) error {
 	var b bytes.Buffer
-	enc := json.NewEncoder(&b)
-	enc.SetEscapeHTML(false)
 	for _, x := range all {
 		if l.sse {
 			if x.heartbeat {
@@ -140,7 +138,7 @@ func (l lines) write(all ...line) error {
 		}
 		if x.text != nil {
 			b.Write(x.text)
-		} else if err := enc.Encode(x.value); err != nil { // our own types cannot fail
+		} else if err := verbatim.Encode(&b, x.value); err != nil { // our own types cannot fail
 			panic(err)
 		}
 		if l.sse {

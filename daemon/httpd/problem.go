@@ -2,12 +2,12 @@ package httpd
 
 import (
 	"bytes"
-	"encoding/json"
 	"net/http"
 	"strconv"
 	"time"
 
 	"github.com/tidaldb/tidal/daemon/api"
+	"github.com/tidaldb/tidal/daemon/api/verbatim"
 )
 
 // quoted repeats what a caller sent, shortened, in quotation marks.
@@ -39,9 +39,7 @@ func writeJSON(w http.ResponseWriter, status int, v any) error {
 // encodeJSON returns v as JSON, one line. Every v is one of our own types: none can fail to encode.
 func encodeJSON(v any) []byte {
 	var b bytes.Buffer
-	enc := json.NewEncoder(&b)
-	enc.SetEscapeHTML(false) // attributes come back byte for byte
-	if err := enc.Encode(v); err != nil {
+	if err := verbatim.Encode(&b, v); err != nil {
 		panic(err) // answered as internal
 	}
 	return b.Bytes()

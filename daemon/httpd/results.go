@@ -2,13 +2,13 @@ package httpd
 
 import (
 	"bytes"
-	"encoding/json"
 	"math"
 	"net/http"
 	"strconv"
 	"sync"
 
 	"github.com/tidaldb/tidal/daemon/api"
+	"github.com/tidaldb/tidal/daemon/api/verbatim"
 )
 
 // Feeds and searches encode their results here, byte for byte as writeJSON would. Package json checks each byte of the attributes,
@@ -19,17 +19,9 @@ import (
 const maxPooledBytes = 256 << 10
 
 // answer is a response that is being encoded.
-type answer struct {
-	bytes.Buffer
-	encoder *json.Encoder // into Buffer
-}
+type answer struct{ bytes.Buffer }
 
-var answers = sync.Pool{New: func() any {
-	a := &answer{}
-	a.encoder = json.NewEncoder(&a.Buffer)
-	a.encoder.SetEscapeHTML(false)
-	return a
-}}
+var answers = sync.Pool{New: func() any { return &answer{} }}
 
 func writeFeed(w http.ResponseWriter, feed api.FeedAnswer) error {
 	results := feed.Results
@@ -81,7 +73,7 @@ func writeResults[T any](w http.ResponseWriter, rest any, results []T, plain fun
 			a.WriteByte(',')
 		}
 		if !plain(a, &results[i]) {
-			if err := a.encoder.Encode(&results[i]); err != nil {
+			if err := verbatim.Encode(&a.Buffer, &results[i]); err != nil {
 				panic(err) // as in encodeJSON
 			}
 			a.Truncate(a.Len() - len("\n"))
@@ -89,7 +81,7 @@ func writeResults[T any](w http.ResponseWriter, rest any, results []T, plain fun
 	}
 	a.WriteByte(']')
 	end := a.Len()
-	if err := a.encoder.Encode(rest); err != nil {
+	if err := verbatim.Encode(&a.Buffer, rest); err != nil {
 		panic(err)
 	}
 	body := a.Bytes()
