@@ -72,6 +72,18 @@ stage_test() {
   go_test $(packages_with '^//go:build [(]?full' '*_test.go')
 }
 
+# net/http and encoding/json change with every Go release, and new users install the latest one. The README names this version too.
+readonly newest_go=go1.27.3
+
+stage_toolchain() {
+  local packages=(./daemon/{accept,api/...,change,events,httpd,proxy,record} ./ctl/{client,forward,output})
+  if deep; then packages=(./...); fi
+
+  export GOTOOLCHAIN=$newest_go
+  go version
+  go_test -tags "$(by_form '' full)" "${packages[@]}"
+}
+
 stage_generated() {
   local before after
   before=$(work_tree)

@@ -12,12 +12,16 @@ on:
         description: Run every stage in full, with fresh seeds.
         type: boolean
         default: false
+      go-version:
+        description: The Go version to test with. By default, the one that builds releases.
+        type: string
+        default: ""
 
 permissions:
   contents: read
 
 concurrency:
-  group: ci-${{ github.workflow }}-${{ github.ref }}
+  group: ci-${{ github.workflow }}-${{ github.ref }}-${{ inputs.go-version }}
   cancel-in-progress: ${{ github.event_name == 'pull_request' }}
 
 defaults:
@@ -58,7 +62,7 @@ jobs:
           persist-credentials: false
       - uses: actions/setup-go@v6
         with:
-          go-version: 1.26.x
+          go-version: ${{ inputs.go-version || '1.26.x' }}
           check-latest: true # The stage "advisories" must check the standard library that a release gets.
           cache: false # All jobs would share one key, although they compile with different flags.
       - uses: mamba-org/setup-micromamba@v2 # Without it, a stage compiles its tools from source.
@@ -76,7 +80,7 @@ jobs:
       - uses: actions/upload-artifact@v7
         if: always() && endsWith(matrix.stage, 'drills')
         with:
-          name: drills
+          name: drills${{ inputs.go-version }}
           path: dist/drills/*.xml
 
   # A rule for the branch can require this job, whose name stays the same when the stages change.

@@ -14,3 +14,10 @@ jobs:
     uses: ./.github/workflows/ci.yaml
     with:
       deep: true
+
+  # New users install the latest Go, which may be newer than the one that builds releases.
+  latest-go:
+    uses: ./.github/workflows/ci.yaml
+    with:
+      deep: true
+      go-version: stable
