@@ -5,7 +5,16 @@ Use Client, or AsyncClient with asyncio. The module tidaldb.types has the types 
 
 from . import types
 from ._async import AsyncClient, AsyncCollection
-from ._errors import InvalidError, LostError, ProblemError, RefusedError, TidalError, UnreachableError
+from ._errors import (
+    InvalidError,
+    LostError,
+    PartialWriteError,
+    ProblemError,
+    RefusedError,
+    TidalError,
+    UnknownOutcomeError,
+    UnreachableError,
+)
 from ._results import ChangeBatch, Refusal, Written
 from ._sync import Client, Collection
 from ._token import scoped_token
@@ -19,10 +28,12 @@ __all__ = [
     "Collection",
     "InvalidError",
     "LostError",
+    "PartialWriteError",
     "ProblemError",
     "Refusal",
     "RefusedError",
     "TidalError",
+    "UnknownOutcomeError",
     "UnreachableError",
     "Written",
     "quote",

@@ -19,7 +19,7 @@ from ._follow import STREAM_ENDED, BrokenStream, Follower
 from ._http import CLOSED, Settings
 from ._results import ChangeBatch, Written
 from ._retry import Call
-from ._values import to_id
+from ._values import Model, to_id
 from ._wire import NETWORK_ERRORS, Failure, failure_of_error, is_accepted, outcome_of
 from .types import Id
 
@@ -169,7 +169,7 @@ class AsyncCollection:
         """Deletes the collection with all its data, if it exists. The key needs the role operate."""
         await self._run(self._calls.drop())
 
-    async def put_items(self, items: _Records[Mapping[str, object]], *, idempotency_key: str | None = None) -> Written:
+    async def put_items(self, items: _Records[Mapping[str, object] | Model], *, idempotency_key: str | None = None) -> Written:
         """Creates any number of items, or replaces their attributes. Each has an "id", and its other keys are its attributes."""
         return await self._write(_batches.ITEMS, items, idempotency_key)
 
@@ -203,11 +203,11 @@ class AsyncCollection:
         """Yields all pages of list_items."""
         return self._pages(self._calls.list_items, parameters)
 
-    async def add_signals(self, signals: _Records[types.Signal], *, idempotency_key: str | None = None) -> Written:
+    async def add_signals(self, signals: _Records[types.Signal | Model], *, idempotency_key: str | None = None) -> Written:
         """Counts any number of signals."""
         return await self._write(_batches.SIGNALS, signals, idempotency_key)
 
-    async def put_embeddings(self, embeddings: _Records[types.Embedding], *, idempotency_key: str | None = None) -> Written:
+    async def put_embeddings(self, embeddings: _Records[types.Embedding | Model], *, idempotency_key: str | None = None) -> Written:
         """Sets the embeddings of any number of items."""
         return await self._write(_batches.EMBEDDINGS, embeddings, idempotency_key)
 

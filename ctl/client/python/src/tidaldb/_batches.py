@@ -10,7 +10,7 @@ from ._calls import MAX_BODY_BYTES, NESTED, QUORUM, Calls, idempotency_key_or_ne
 from ._errors import InvalidError, ProblemError, RefusedError, TidalError
 from ._results import Refusal, Written
 from ._retry import Call
-from ._values import is_float_array, to_id, to_json
+from ._values import dump_model, is_float_array, is_model, to_id, to_json
 from ._wire import Query, Request
 
 
@@ -26,9 +26,15 @@ class Kind:
 
 
 def _fields(record: Any) -> dict[str, Any]:
-    if type(record) is not dict and not isinstance(record, Mapping):  # The second test alone would take much longer.
-        raise InvalidError(f"expected a dictionary, got {type(record).__name__}")
-    return dict(record)
+    if type(record) is dict or isinstance(record, Mapping):  # The first test is a fast path.
+        return dict(record)
+    if is_model(record):
+        return _fields(dump_model(record))
+    raise InvalidError(f"expected a dictionary, a dataclass or a Pydantic model, got {type(record).__name__}")
+
+
+def _is_iterable(records: object) -> bool:
+    return any(hasattr(records, method) for method in ("__iter__", "__aiter__", "__getitem__"))
 
 
 def _shape_item(item: Any, collection: str) -> object:
@@ -76,7 +82,7 @@ class BatchedWrite:
 
     def __init__(self, calls: Calls, kind: Kind, records: object, key: str | None) -> None:
         # A loop over either would succeed, and take its letters or its keys for records.
-        if isinstance(records, str | bytes | Mapping):
+        if isinstance(records, str | bytes | Mapping) or not _is_iterable(records):
             raise InvalidError(f"{kind.name}: expected a list or another iterable, got one {type(records).__name__}")
         if hasattr(records, "columns"):  # A loop over a table of pandas would take the names of its columns.
             raise InvalidError(f'{kind.name}: got a {type(records).__name__}; pass its to_dict("records"), or one column of ids')
@@ -135,7 +141,7 @@ class BatchedWrite:
     def _encode(self, record: object) -> bytes:
         try:
             shaped = self._kind.shape(record, self._calls.collection)
-            encoded = to_json(shaped, "record")
+            encoded = to_json(shaped, "record", missing_as_null=self._kind is ITEMS)
             if len(encoded) > self._room:
                 raise InvalidError(f"has {len(encoded)} bytes as JSON, and a whole request at most {MAX_BODY_BYTES}")
         except InvalidError as error:

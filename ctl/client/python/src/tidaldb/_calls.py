@@ -11,7 +11,7 @@ from ._cluster import Cluster
 from ._errors import InvalidError, ProblemError, TidalError
 from ._results import Written
 from ._retry import Call, send
-from ._values import to_json
+from ._values import is_model, to_json
 from ._wire import Query, Request, Response, encode_parameters, segment
 
 # If the default of the cluster were ack=leader, a response would not list the refused records.
@@ -135,7 +135,10 @@ class Calls:
             return None
 
     def patch_item(self, item: object, patch: Mapping[str, object], version: int | None, key: str | None) -> Call[Written]:
-        body = b'{"attrs":' + to_json(patch, "patch") + b"}"
+        if is_model(patch) and not isinstance(patch, Mapping):  # Its defaults would overwrite or remove stored attributes.
+            raise InvalidError("patch: expected a dictionary of the changed attributes, such as model.model_dump(exclude_unset=True)")
+
+        body = b'{"attrs":' + to_json(patch, "patch", missing_as_null=True) + b"}"
         return self._write_one("PATCH", "/items/" + segment(item, "id"), [NESTED], body, version, key)
 
     def delete_item(self, item: object, version: int | None, key: str | None) -> Call[Written]:

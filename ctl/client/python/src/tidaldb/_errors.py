@@ -54,3 +54,8 @@ class LostError(TidalError):
 
 class RefusedError(TidalError):
     """The cluster has written all records but those in `refused`. Do not send the others again."""
+
+
+# These are the documented names. The classes keep their original __name__, which logs, pickles and retry rules depend on.
+UnknownOutcomeError = LostError
+PartialWriteError = RefusedError

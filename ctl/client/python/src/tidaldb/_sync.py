@@ -19,7 +19,7 @@ from ._http import CLOSED, Settings
 from ._results import ChangeBatch, Written
 from ._retry import Call
 from ._sync_pool import Pool
-from ._values import to_id
+from ._values import Model, to_id
 from ._wire import NETWORK_ERRORS, Failure, failure_of_error, is_accepted, outcome_of
 from .types import Id
 
@@ -149,7 +149,7 @@ class Collection:
         """Deletes the collection with all its data, if it exists. The key needs the role operate."""
         self._run(self._calls.drop())
 
-    def put_items(self, items: Iterable[Mapping[str, object]], *, idempotency_key: str | None = None) -> Written:
+    def put_items(self, items: Iterable[Mapping[str, object] | Model], *, idempotency_key: str | None = None) -> Written:
         """Creates any number of items, or replaces their attributes. Each has an "id", and its other keys are its attributes."""
         return self._write(_batches.ITEMS, items, idempotency_key)
 
@@ -183,11 +183,11 @@ class Collection:
         """Yields all pages of list_items."""
         return self._pages(self._calls.list_items, parameters)
 
-    def add_signals(self, signals: Iterable[types.Signal], *, idempotency_key: str | None = None) -> Written:
+    def add_signals(self, signals: Iterable[types.Signal | Model], *, idempotency_key: str | None = None) -> Written:
         """Counts any number of signals."""
         return self._write(_batches.SIGNALS, signals, idempotency_key)
 
-    def put_embeddings(self, embeddings: Iterable[types.Embedding], *, idempotency_key: str | None = None) -> Written:
+    def put_embeddings(self, embeddings: Iterable[types.Embedding | Model], *, idempotency_key: str | None = None) -> Written:
         """Sets the embeddings of any number of items."""
         return self._write(_batches.EMBEDDINGS, embeddings, idempotency_key)
 

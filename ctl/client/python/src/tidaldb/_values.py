@@ -1,12 +1,13 @@
 """Turns the values of an application into JSON, and into the text of paths, parameters and filters."""
 
+import dataclasses
 import json
 import math
-from collections.abc import Mapping, Set
+from collections.abc import Iterable, Mapping, Set
 from datetime import date, time
 from decimal import Decimal
 from enum import Enum
-from typing import Any
+from typing import Any, ClassVar, Protocol, TypeAlias
 from uuid import UUID
 
 from ._errors import InvalidError
@@ -17,11 +18,36 @@ MAX_ID_BYTES = 256
 _MAX_DEPTH = 64
 
 
+class _Dataclass(Protocol):
+    __dataclass_fields__: ClassVar[dict[str, Any]]
+
+
+class _PydanticModel(Protocol):
+    def model_dump(self) -> Any: ...
+
+
+Model: TypeAlias = _Dataclass | _PydanticModel
+
+
+def is_model(value: object) -> bool:
+    """Reports whether a value is an instance of a dataclass or of a Pydantic model."""
+    return hasattr(type(value), "model_dump") or dataclasses.is_dataclass(type(value))
+
+
+def dump_model(model: Any) -> Any:
+    """Returns a model's fields. Pydantic serializes its own models and dataclasses, so that excluded fields stay out."""
+    if hasattr(type(model), "model_dump"):
+        return model.model_dump()  # In JSON mode, a Decimal would become a string.
+    if hasattr(type(model), "__pydantic_serializer__"):
+        return model.__pydantic_serializer__.to_python(model, by_alias=False)
+    return {field.name: getattr(model, field.name) for field in dataclasses.fields(model)}
+
+
 def _plain(value: Any) -> Any:
     """Returns the equivalent of a value that the json module does not accept, or raises TypeError or ValueError."""
     if isinstance(value, date | time):
         if value != value:
-            raise ValueError("NaT is not a time; use None")
+            raise ValueError("NaT is not a timestamp; use None")
         return value.isoformat()
     if isinstance(value, UUID):
         return str(value)
@@ -33,6 +59,10 @@ def _plain(value: Any) -> Any:
         return sorted(value, key=str)  # A repetition in another process must have the same body.
     if hasattr(value, "tolist"):
         return _plain_array(value)
+    if is_model(value):
+        return dump_model(value)
+    if type(value).__module__.partition(".")[0] in ("pydantic", "pydantic_core") and not isinstance(value, Iterable):
+        return str(value)  # A URL becomes its text, and a secret stays masked.
     if type(value).__name__ == "NAType":
         raise ValueError("NA is not a value; use None for a missing value")
     raise TypeError(f"a value of the type {type(value).__name__} cannot be written as JSON")
@@ -45,7 +75,9 @@ def _plain_array(value: Any) -> Any:
         raise TypeError("a timedelta64 cannot be written as JSON; convert it to a number")
     if kind == "M":  # tolist would return nanoseconds as integers.
         if (value != value).any():
-            raise ValueError("NaT is not a time; use None")
+            if value.ndim > 0:
+                return list(value)
+            raise ValueError("NaT is not a timestamp; use None")
         return value.astype(str).tolist()
     if is_float_array(value):  # float32(19.99) stays 19.99, so that a filter for that price finds it.
         return value.astype(str).astype(float).tolist()
@@ -60,36 +92,50 @@ def is_float_array(value: object) -> bool:
 _encode = json.JSONEncoder(ensure_ascii=False, allow_nan=False, check_circular=False, separators=(",", ":"), default=_plain).encode
 
 
-def to_json(value: object, field: str) -> bytes:
-    """Returns a value as JSON in UTF-8. An error names the invalid part by its path below field."""
+def to_json(value: object, field: str, *, missing_as_null: bool = False) -> bytes:
+    """Returns a value as UTF-8 JSON. Errors give the path of the invalid part, starting with field.
+
+    With missing_as_null, nan, NaT and NA are written as null instead of being rejected.
+    """
     try:
         return _encode(value).encode()
     except (TypeError, ValueError, RecursionError):
         pass  # The json module can neither write a Decimal exactly nor say where an invalid value is.
-    return _encode_exactly(value, field, 0)
+    return _encode_exactly(value, field, 0, missing_as_null)
 
 
-def _encode_exactly(value: object, field: str, depth: int) -> bytes:
+def _encode_exactly(value: object, field: str, depth: int, missing_as_null: bool) -> bytes:
     if depth > _MAX_DEPTH:
         raise InvalidError(f"{field[:80]}: is nested more than {_MAX_DEPTH} levels deep, or contains itself")
 
     if isinstance(value, dict):
         members = (
-            to_json(to_text(name, field), field) + b":" + _encode_exactly(part, f"{field}.{name}", depth + 1)
+            to_json(to_text(name, field), field) + b":" + _encode_exactly(part, f"{field}.{name}", depth + 1, missing_as_null)
             for name, part in value.items()
         )
         return b"{" + b",".join(members) + b"}"
     if isinstance(value, list | tuple):
-        elements = (_encode_exactly(part, f"{field}[{i}]", depth + 1) for i, part in enumerate(value))
+        elements = (_encode_exactly(part, f"{field}[{i}]", depth + 1, missing_as_null) for i, part in enumerate(value))
         return b"[" + b",".join(elements) + b"]"
 
+    if missing_as_null and _is_missing(value):
+        return b"null"
     if isinstance(value, Decimal):
         return to_text(value, field).encode()
     if isinstance(value, float):
         _check_finite(value, field)
     if value is None or isinstance(value, str | int | float):
         return to_utf8(_encode(value), field)
-    return _encode_exactly(_converted(value, field), field, depth + 1)
+    return _encode_exactly(_converted(value, field), field, depth + 1, missing_as_null)
+
+
+def _is_missing(value: Any) -> bool:
+    """Reports whether a value is one of the markers that pandas and NumPy use for an empty cell."""
+    if isinstance(value, Decimal):
+        return value.is_nan()
+    if isinstance(value, float | date) or type(value).__name__ == "datetime64":
+        return bool(value != value)
+    return type(value).__name__ == "NAType"
 
 
 def _converted(value: object, field: str) -> object:
