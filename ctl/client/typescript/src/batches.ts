@@ -2,7 +2,7 @@
 
 import { type Connection, maxBodyBytes } from "./connection.js";
 import { InvalidError, ProblemError, type Refusal, RefusedError, type Written, withProgress } from "./errors.js";
-import { byteLength, isIterable, toId, toJSON } from "./values.js";
+import { byteLength, hasToJSON, isIterable, toId, toJSON } from "./values.js";
 import type { Fields, Query } from "./wire.js";
 
 export type Records<T> = Iterable<T> | AsyncIterable<T>;
@@ -23,7 +23,18 @@ export interface Kind {
   distinct?: boolean;
 }
 
+/** Returns a record's fields as JSON.stringify sees them, so that an ORM's row gives its columns and not its internals. */
 export function fieldsOf(record: unknown): Fields {
+  const given = checkedObject(record);
+  const fields = hasToJSON(given) ? checkedObject(given.toJSON()) : given;
+
+  // Spreading a Sequelize or Mongoose row drops toJSON, and exposes the columns that it hides.
+  const hasInternals = ("dataValues" in fields && "_previousDataValues" in fields) || ("_doc" in fields && "$__" in fields);
+  if (hasInternals) throw new InvalidError("contains the internals of an ORM's row; spread row.toJSON() instead of the row");
+  return fields;
+}
+
+function checkedObject(record: unknown): Fields {
   if (typeof record !== "object" || record === null || isIterable(record)) {
     throw new InvalidError(`expected an object, got ${record === null ? "null" : isIterable(record) ? "a list" : typeof record}`);
   }

@@ -11,6 +11,11 @@ import { type Fields, type Query, type Request, type Table, nested, quorum, segm
 /** An item to be written: its id beside its attributes. */
 export type Item<T = Attrs> = T & { id: Id };
 
+/** An object that serializes itself, such as a Sequelize row or a Mongoose document. The result of toJSON is what gets written. */
+export interface Model {
+  toJSON(): object;
+}
+
 export interface WriteOptions extends CallOptions {
   /** Lets another call or process repeat the write within 12 hours. By default, the key is random. */
   idempotencyKey?: string | undefined;
@@ -88,9 +93,10 @@ export class Collection<T = Attrs> extends Ranking<T> {
   }
 
   /** Creates any number of items, or replaces their attributes. */
-  putItems(items: Records<Item<T>>, options: WriteOptions = {}): Promise<Written> {
+  putItems(items: Records<Item<T> | Model>, options: WriteOptions = {}): Promise<Written> {
     const shape = (item: unknown): unknown => {
-      const { id, ...attrs } = fieldsOf(item);
+      // Mongoose provides id as a getter, and leaves it out of the JSON.
+      const { id = (item as Fields).id, ...attrs } = fieldsOf(item);
       if (isResult(attrs)) throw new InvalidError('has its attributes under "attrs", as a result does; pass { id: item.id, ...item.attrs }');
       return { id: toId(id, "id"), collection: this.name, attrs };
     };
@@ -154,12 +160,12 @@ export class Collection<T = Attrs> extends Ranking<T> {
   }
 
   /** Counts any number of signals. */
-  addSignals(signals: Records<Signal>, options: WriteOptions = {}): Promise<Written> {
+  addSignals(signals: Records<Signal | Model>, options: WriteOptions = {}): Promise<Written> {
     return this.#writeAll(this.#kind("signals", "/signals"), signals, options);
   }
 
   /** Sets the embeddings of any number of items. */
-  putEmbeddings(embeddings: Records<Embedding>, options: WriteOptions = {}): Promise<Written> {
+  putEmbeddings(embeddings: Records<Embedding | Model>, options: WriteOptions = {}): Promise<Written> {
     return this.#writeAll(this.#kind("embeddings", "/embeddings"), embeddings, options);
   }
 

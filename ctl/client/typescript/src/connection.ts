@@ -1,7 +1,10 @@
 // Sends requests to the members of a cluster, with retries and failover.
 
 import { InvalidError } from "./errors.js";
+import { Pacer } from "./pacer.js";
+import { Preference } from "./preference.js";
 import { Retries, leastRetryMs } from "./retry.js";
+import { isRenderingSignal, uncached } from "./runtime.js";
 import * as tables from "./tables.js";
 import { Watchdog, sleep } from "./timers.js";
 import { byteLength, toJSON } from "./values.js";
@@ -53,13 +56,14 @@ function checkedEndpoint(text: string): string {
 export class Connection {
   readonly endpoints: readonly string[];
   readonly timeoutMs: number;
-  /** The position of the endpoint at which the next request begins. */
-  preferred = 0;
+  readonly preference: Preference;
   /** The index that reads must include. */
   #lastWrite = 0;
   readonly #fetch: ConnectionOptions["fetch"];
   readonly #credentials: Credentials;
   readonly #keepalive: boolean;
+  readonly #pacer = new Pacer();
+  readonly #uncached = uncached();
 
   /** With keepalive, a browser completes a write after the visitor has left the page. */
   constructor(options: ConnectionOptions, credentials: Credentials, keepalive: boolean) {
@@ -71,6 +75,8 @@ export class Connection {
     if (!(this.timeoutMs > 0 && this.timeoutMs <= keyLifetimeMs)) {
       throw new InvalidError(`timeoutMs: ${this.timeoutMs} is not above 0 and at most ${keyLifetimeMs}`);
     }
+
+    this.preference = new Preference(this.endpoints.length);
     this.#fetch = options.fetch;
     this.#credentials = credentials;
     this.#keepalive = keepalive;
@@ -109,23 +115,30 @@ export class Connection {
 
   /** Sends a request to one endpoint after the other. fallback takes its place once a member has failed to reach its min_index. */
   async #send(request: Request, signal: AbortSignal | undefined, fallback?: Request): Promise<{ sent: Request; success: Success }> {
+    if (!this.#fetch && typeof fetch === "undefined") throw new InvalidError("fetch: this runtime has no global fetch; pass one as an option");
+
+    // Time in the queue says nothing about a member, so the clocks start afterwards.
+    await this.#pacer.enter(signal);
     const deadline = performance.now() + this.timeoutMs;
     const retries = new Retries(this.endpoints.length, request.writes ?? false);
-    let position = this.preferred;
+    let position = this.preference.position;
     let renewed = false;
     try {
       for (;;) {
         const secret = await this.#secret(signal);
         const endpoint = this.endpoints[position]!;
-        const remaining = Math.max(deadline - performance.now(), Math.min(leastRetryMs, this.timeoutMs));
+        const began = performance.now();
+        const remaining = Math.max(deadline - began, Math.min(leastRetryMs, this.timeoutMs));
         const outcome = await this.#attempt(endpoint, request, secret, Math.min(retries.attemptTimeoutMs, remaining), signal);
         if ("body" in outcome) {
-          this.preferred = position;
+          this.preference.set(position);
           return { sent: request, success: outcome };
         }
 
         retries.record(outcome);
+        if (signal?.aborted) this.preference.abandoned(position, began);
         signal?.throwIfAborted();
+
         if (outcome.problem?.status === 401 && !renewed && this.#credentials.expire?.(secret)) {
           renewed = true;
           continue;
@@ -133,7 +146,7 @@ export class Connection {
         if (fallback && outcome.reason === "index_timeout") request = fallback;
         if (retries.movesOn(outcome)) {
           position = (position + 1) % this.endpoints.length;
-          this.preferred = position; // also for the next request, if this one ends here
+          this.preference.set(position); // also for the next request, if this one ends here
         }
 
         const pause = retries.pauseAfter(endpoint, outcome, deadline - performance.now());
@@ -141,6 +154,8 @@ export class Connection {
       }
     } catch (error) {
       throw retries.final(error);
+    } finally {
+      this.#pacer.leave();
     }
   }
 
@@ -159,6 +174,7 @@ export class Connection {
       const response = await this.#open(url, request, secret, watchdog.signal);
       return outcomeOf(response, await response.text(), request.settledBy);
     } catch (error) {
+      if (isRenderingSignal(error)) throw error;
       return watchdog.expired ? timedOut : failureOfError(error);
     } finally {
       watchdog.release();
@@ -178,7 +194,7 @@ export class Connection {
     const send = this.#fetch ?? fetch;
     const keepalive = this.#keepalive && request.writes === true;
     // Members never redirect, and another server that does so must not get the request.
-    return send(url, { method: request.method, headers, body: request.body ?? null, signal, keepalive, redirect: "manual" });
+    return send(url, { method: request.method, headers, body: request.body ?? null, signal, keepalive, redirect: "manual", ...this.#uncached });
   }
 }
 

@@ -66,6 +66,9 @@ export class RefusedError extends TidalError {
   override name = "RefusedError";
 }
 
+// These are the documented names. The errors keep their original `name`, which programs compare.
+export { LostError as UnknownOutcomeError, RefusedError as PartialWriteError };
+
 export function messageOf(error: unknown): string {
   return error instanceof Error ? error.message : String(error);
 }

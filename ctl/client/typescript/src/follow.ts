@@ -3,6 +3,7 @@
 import type { Connection } from "./connection.js";
 import { InvalidError, ProblemError } from "./errors.js";
 import { backoff, errorOf, leastRetryMs } from "./retry.js";
+import { isRenderingSignal } from "./runtime.js";
 import * as tables from "./tables.js";
 import { Watchdog, sleep } from "./timers.js";
 import type { Attrs, Change, FollowParams } from "./types.js";
@@ -36,12 +37,14 @@ export async function* follow<T>(connection: Connection, feed: string, parameter
   const failures = new Map<string, Failure>();
   const progress: Progress = { position: parameters.after || undefined, hasBegun: false, attempts: 0 };
 
-  for (let current = connection.preferred; ; current = (current + 1) % endpoints.length) {
+  for (let current = connection.preference.position; ; current = (current + 1) % endpoints.length) {
     signal?.throwIfAborted();
     const endpoint = endpoints[current]!;
     const { query } = encodeParameters(tables.follow, { ...parameters, after: progress.position, follow: true });
     const timeoutMs = progress.hasBegun ? idleTimeoutMs : Math.min(idleTimeoutMs, Math.max(deadline - performance.now(), leastRetryMs));
+    const began = performance.now();
     const failure = yield* readStream<T>(connection, endpoint, { method: "GET", path, query }, progress, timeoutMs, signal);
+    if (signal?.aborted && !progress.hasBegun) connection.preference.abandoned(current, began);
     signal?.throwIfAborted();
 
     const ignoresCheckpoint = failure.reason === "rewound" && Boolean(parameters.after);
@@ -103,6 +106,7 @@ async function* readStream<T>(
     }
     return broken("the stream has ended");
   } catch (error) {
+    if (isRenderingSignal(error)) throw error;
     return watchdog.expired ? timedOut : failureOfError(error);
   } finally {
     watchdog.close();

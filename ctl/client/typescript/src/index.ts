@@ -1,9 +1,9 @@
 // The client for servers, which have an API key. Web pages import tidaldb/page instead.
 
 export { Client, type ClientOptions } from "./client.js";
-export type { Collection, ConditionalOptions, Item, WriteOptions } from "./collection.js";
+export type { Collection, ConditionalOptions, Item, Model, WriteOptions } from "./collection.js";
 export type { CallOptions, ConnectionOptions } from "./connection.js";
-export { InvalidError, LostError, ProblemError, RefusedError, TidalError, UnreachableError } from "./errors.js";
+export { InvalidError, LostError, PartialWriteError, ProblemError, RefusedError, TidalError, UnknownOutcomeError, UnreachableError } from "./errors.js";
 export type { Refusal, Written } from "./errors.js";
 export type { ChangeBatch } from "./follow.js";
 export { type Scope, scopedToken } from "./token.js";

@@ -2,10 +2,11 @@
 
 import type { CallOptions } from "./connection.js";
 import { InvalidError } from "./errors.js";
+import { typeName } from "./values.js";
 
 /** Returns an argument, or throws an InvalidError unless it is a plain object. A number, a Map or an AbortSignal would read as an empty one. */
 export function plain<T extends object>(argument: T, field: string): T {
-  const type = Object.prototype.toString.call(argument).slice("[object ".length, -1);
+  const type = typeName(argument);
   if (type !== "Object") throw new InvalidError(`${field}: expected a plain object, got ${type}`);
   return argument;
 }

@@ -10,7 +10,7 @@ import { toId } from "./values.js";
 import { quorum } from "./wire.js";
 
 export type { CallOptions, ConnectionOptions } from "./connection.js";
-export { InvalidError, LostError, ProblemError, RefusedError, TidalError, UnreachableError } from "./errors.js";
+export { InvalidError, LostError, PartialWriteError, ProblemError, RefusedError, TidalError, UnknownOutcomeError, UnreachableError } from "./errors.js";
 export type { Refusal, Written } from "./errors.js";
 export type * from "./types.js";
 export { quote } from "./values.js";

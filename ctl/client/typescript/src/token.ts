@@ -1,6 +1,7 @@
 // Checks API keys, and signs scoped tokens with them.
 
 import { InvalidError } from "./errors.js";
+import { inBrowser } from "./runtime.js";
 import type { Id } from "./types.js";
 import { isIterable, toId, toJSON, utf8 } from "./values.js";
 
@@ -29,8 +30,7 @@ const leastUnixTime = 1e9;
 
 /** Returns a key without the newline of its file. The error of fetch for an invalid header would show the key. */
 export function checkedKey(key: string): string {
-  const inBrowser = typeof document !== "undefined" && !("process" in globalThis);
-  if (inBrowser) throw new InvalidError("key: every visitor can read a key in a web page; use a scoped token with tidaldb/page");
+  if (inBrowser()) throw new InvalidError("key: every visitor can read a key in a web page; use a scoped token with tidaldb/page");
 
   if (typeof key !== "string" || !/^[!-~]+$/.test(key.trim())) {
     throw new InvalidError("key: expected one word of ASCII, which is the third word of a line in the key file");
@@ -44,13 +44,13 @@ export function checkedKey(key: string): string {
  * keyName and key are the first and the third word of a line in the members' key file.
  */
 export async function scopedToken(keyName: string, key: string, scope: Scope): Promise<string> {
-  const secret = utf8.encode(checkedKey(key));
+  const secret = utf8(checkedKey(key));
   if (secret.length < minKeyBytes) throw new InvalidError(`key: has ${secret.length} bytes; a key that signs tokens needs at least ${minKeyBytes}`);
 
   const header = { alg: "HS256", typ: "JWT", kid: toId(keyName, "keyName") };
-  const signed = [header, claimsOf(scope)].map((part) => base64(utf8.encode(toJSON(part, "token")))).join(".");
+  const signed = [header, claimsOf(scope)].map((part) => base64(utf8(toJSON(part, "token")))).join(".");
   const hmac = await crypto.subtle.importKey("raw", secret, { name: "HMAC", hash: "SHA-256" }, false, ["sign"]);
-  const signature = await crypto.subtle.sign("HMAC", hmac, utf8.encode(signed));
+  const signature = await crypto.subtle.sign("HMAC", hmac, utf8(signed));
 
   const token = `${signed}.${base64(new Uint8Array(signature))}`;
   if (token.length > maxTokenBytes) {

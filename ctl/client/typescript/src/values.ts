@@ -7,11 +7,23 @@ const maxIdBytes = 256;
 // Members accept 32 levels, so this limit only ends a cycle.
 const maxDepth = 64;
 
-export const utf8 = new TextEncoder();
+/** Encodes a string as UTF-8. The encoder is not created on import, because Jest's jsdom environment has none. */
+export function utf8(text: string): ReturnType<TextEncoder["encode"]> {
+  return new TextEncoder().encode(text);
+}
+
+/** Returns the name of a value's built-in type. Unlike instanceof, it works across realms, such as Jest's sandbox and iframes. */
+export function typeName(value: unknown): string {
+  return Object.prototype.toString.call(value).slice("[object ".length, -1);
+}
+
+function isDate(value: unknown): value is Date {
+  return value instanceof Date || typeName(value) === "Date";
+}
 
 /** Returns the length of a text in UTF-8, in which the limits of a member are stated. */
 export function byteLength(text: string): number {
-  return /^[ -~]*$/.test(text) ? text.length : utf8.encode(text).length;
+  return /^[ -~]*$/.test(text) ? text.length : utf8(text).length;
 }
 
 export function isIterable(value: unknown): value is Iterable<unknown> {
@@ -27,13 +39,13 @@ export function toJSON(value: unknown, field: string, depth = 0): string {
   if (typeof value === "string") return JSON.stringify(value);
   if (value === null || value === undefined) return "null";
   if (typeof value !== "object") return toText(value, field);
-  if (value instanceof Date) return JSON.stringify(toText(value, field));
 
   if (depth > maxDepth) throw new InvalidError(`${field.slice(0, 80)}: is nested more than ${maxDepth} levels deep, or contains itself`);
   if (isFlat(value)) return JSON.stringify(value);
+  if (isDate(value)) return JSON.stringify(toText(value, field));
   if (hasToJSON(value)) return toJSON(value.toJSON(), field, depth + 1);
-  if (value instanceof Map) return objectToJSON(value as Map<unknown, unknown>, field, depth);
-  if (value instanceof Promise) throw new InvalidError(`${field}: is a Promise; await it`);
+  if (value instanceof Map || typeName(value) === "Map") return objectToJSON(value as Map<unknown, unknown>, field, depth);
+  if (typeName(value) === "Promise") throw new InvalidError(`${field}: is a Promise; await it`);
   if (!isIterable(value)) return objectToJSON(Object.entries(value), field, depth);
 
   const elements = Array.from(value, (element, i) => toJSON(element, `${field}[${i}]`, depth + 1));
@@ -50,7 +62,7 @@ function isFlat(value: object): boolean {
   return true;
 }
 
-function hasToJSON(value: object): value is { toJSON(): unknown } {
+export function hasToJSON(value: object): value is { toJSON(): unknown } {
   return "toJSON" in value && typeof value.toJSON === "function";
 }
 
@@ -74,13 +86,31 @@ export function fromJSON(text: string): unknown {
 
   const marker = `integer-${Math.random()}:`;
   const marked = text.replace(stringOrNumber, (token) => (losesDigits(token) ? `"${marker}${token}"` : token));
-  return JSON.parse(marked, (_, value: unknown) => {
-    return typeof value === "string" && value.startsWith(marker) ? BigInt(value.slice(marker.length)) : value;
-  });
+
+  const revive = (value: unknown, inAttrs: boolean): unknown => {
+    if (typeof value === "string" && value.startsWith(marker)) {
+      // Scores and vectors are floats, even when they are large enough to be written without a fraction.
+      const digits = value.slice(marker.length);
+      const isFloat = !inAttrs && String(Number(digits)) === digits;
+      return isFloat ? Number(digits) : BigInt(digits);
+    }
+
+    if (typeof value === "object" && value !== null) {
+      const parts = value as Record<string, unknown>;
+      for (const name of Object.keys(parts)) parts[name] = revive(parts[name], inAttrs || name === "attrs");
+    }
+    return value;
+  };
+  return revive(JSON.parse(marked), false);
 }
 
+/** Reports whether a JSON token is an integer that a number would store or print differently. */
 function losesDigits(token: string): boolean {
-  return /^-?\d{16,}$/.test(token) && String(Number(token)) !== token;
+  if (!/^-?\d{16,}$/.test(token)) return false;
+
+  // Both tests are needed: 1234567890123456800 prints unchanged but is stored as …768, and the reverse holds for …768.
+  const rounded = Number(token);
+  return String(rounded) !== token || BigInt(rounded) !== BigInt(token);
 }
 
 /** Returns a single value as a member expects it in a parameter. */
@@ -91,15 +121,22 @@ export function toText(value: unknown, field: string): string {
     if (!Number.isFinite(value)) throw new InvalidError(`${field}: ${value} is not a finite number; use null for a missing value`);
     return String(value);
   }
-  if (value instanceof Date) {
+  if (isDate(value)) {
     if (Number.isNaN(value.getTime())) throw new InvalidError(`${field}: is an invalid Date`);
     return value.toISOString();
   }
   throw new InvalidError(`${field}: expected a text, a number or a Date, got ${value === null ? "null" : typeof value}`);
 }
 
+/** Reports whether a value is a MongoDB ObjectId. */
+function isObjectId(value: unknown): value is { toHexString(): string } {
+  return typeof value === "object" && value !== null && "toHexString" in value && typeof value.toHexString === "function";
+}
+
 /** Returns an id as text. */
 export function toId(value: unknown, field: string): string {
+  if (isObjectId(value)) return toId(value.toHexString(), field);
+
   // A larger number has been rounded already, and may be the id of something else.
   if (typeof value === "number" && !Number.isSafeInteger(value)) {
     throw new InvalidError(`${field}: ${value} is not an integer below 2^53; use a string or a bigint`);

@@ -136,11 +136,26 @@ export function isAccepted(response: Response): boolean {
   return response.ok && response.headers.has("Tidal-Member");
 }
 
+/**
+ * Returns the log index in a member's results or acknowledgement, or undefined for any other JSON.
+ *
+ * Browsers hide the Tidal-* headers if a proxy handles CORS and does not expose them. Only the body then identifies a member.
+ */
+function indexInBody(body: Fields): number | undefined {
+  if ("results" in body && typeof body.applied_index === "number") return body.applied_index;
+
+  const isAcknowledgement = body.ack === "quorum" && typeof body.accepted === "number";
+  return isAcknowledgement && typeof body.index === "number" ? body.index : undefined;
+}
+
 export function outcomeOf(response: Response, text: string, settledBy: string[] = []): Success | Failure {
   const { status, headers } = response;
   const body = status === 204 ? {} : parseObject(text);
   const isSettled = headers.has("Tidal-Member") && settledBy.includes(body?.code as string);
   if (body && (isAccepted(response) || isSettled)) return { index: wholeNumber(headers.get("Tidal-Index")), body };
+
+  const index = response.ok && body ? indexInBody(body) : undefined;
+  if (body && index !== undefined) return { index, body };
 
   const retryAfterMs = 1000 * wholeNumber(headers.get("Retry-After"));
   const isProblem = headers.get("Content-Type")?.startsWith("application/problem+json") && typeof body?.code === "string";
