@@ -71,7 +71,7 @@ func (f *File) finish() error {
 	late := f.reader.Late()
 	for _, role := range f.Kind.Roles() {
 		if fit := fitting(late, usualNames(f.Kind, role)); fit != nil && !f.decided(role) {
-			f.Warnings = append(f.Warnings, fmt.Sprintf("the field %q is not imported, because the first rows lack it; --%s %s takes it for the %s",
+			f.Warnings = append(f.Warnings, fmt.Sprintf("the field %q is not imported, because the first rows lack it; --%s %s uses it as the %s",
 				fit[0], role.flag(), fit[0], role))
 		}
 	}

@@ -195,7 +195,7 @@ func (c *Catalog) Warnings() (warnings []string) {
 			warnings = append(warnings, fmt.Sprintf("%s (the first is %q on line %d): ", words.Plural(t.Count, noun), t.Value, t.Line)+fmt.Sprintf(format, args...))
 		}
 	}
-	warn(c.Continued, "continuation row", "each adds to the item above it; the first value of a column is the attribute, and all are in %q, so filter by %[1]s.COLUMN (--repeated-ids)", variantsName)
+	warn(c.Continued, "continuation row", "each adds to the item above it; a column's first value becomes the attribute, and all its values are kept in %q, so filter by %[1]s.COLUMN (--repeated-ids)", variantsName)
 	if c.mapping.Kind != Items {
 		warn(c.Repeated, "repeated id", "only the last row of an item counts")
 	} else {
@@ -205,10 +205,10 @@ func (c *Catalog) Warnings() (warnings []string) {
 		switch bare(name) {
 		case "title", "name":
 			if other := c.runes["title"]; !c.mapping.choices.Merge && (other == 0 || other == c.runes[name]) {
-				warn(c.count(name, false), "item", "the column %q is empty; if such rows are variants, pass the column of their product as --id-column", name)
+				warn(c.count(name, false), "item", "the column %q is empty; if these rows are variants, pass the column that identifies their product as --id-column", name)
 			}
 		case "parent", "parentsku", "itemgroupid":
-			warn(c.count(name, true), "variant", "the column %q names another product, and each such row becomes an item of its own", name)
+			warn(c.count(name, true), "variant", "the column %q refers to another product, but each such row becomes a separate item", name)
 		}
 	}
 	return warnings

@@ -101,7 +101,7 @@ func TestComparison_WarnsOfVariantsThatAMergeLeaves(t *testing.T) {
 	for text, want := range map[string]string{
 		"id,size,price\na,L,35\n":        `the variants of 1 item, which repeat "price"`,
 		"id,title\na,Scarf\n":            "",
-		"id,size,price\na,S,31\na,,35\n": "keeps only the filled cells",
+		"id,size,price\na,S,31\na,,35\n": "keeps only the non-empty cells",
 	} {
 		c := catalog(t, text, Choices{Merge: true}).Compare()
 		c.Add("a", []byte(`{"title":"A","size":"S","price":30,"variants":[{"size":"S","price":30},{"size":"L","price":32}]}`))
@@ -118,7 +118,7 @@ func TestComparison_WarnsOfEachDifference(t *testing.T) {
 		"id,title,price\na,A,\nb,B,2\n":      `"price" from 1 item;`,
 		"id,price\n0a,1\n":                   `1 new item without "title"`,
 		`{"id":"c","title":"C","price":"1"}`: `"price" has the type number in the collection, but text`,
-		`{"id":"c","Title":"C","price":1}`:   `"Title" becomes another attribute than "title"`,
+		`{"id":"c","Title":"C","price":1}`:   `"Title" becomes a separate attribute from the collection's existing "title"`,
 	} {
 		c := catalog(t, text, Choices{}).Compare()
 		c.Add("a", []byte(`{"price":5,"title":"A","gone":null}`))

@@ -177,7 +177,7 @@ func Map(r *table.Reader, kind Kind, choices Choices) (*Mapping, error) {
 		}
 	}
 	if m.has(Signal) && m.has(Rating) || choices.Signal != "" && (m.has(Signal) || m.has(Rating)) {
-		return nil, columnError("--signal, --signal-column and --rating-column each decide the type of the signals; pass only one of them")
+		return nil, columnError("--signal, --signal-column and --rating-column each set the signal type; pass only one of them")
 	}
 	for _, role := range kind.Roles() {
 		earlier := choices.Earlier[role.flag()]
@@ -204,7 +204,7 @@ func Map(r *table.Reader, kind Kind, choices Choices) (*Mapping, error) {
 		fit := usualColumns(r, free, kind, role)
 		if role == Signal && len(fit) > 0 && bare(fit[0]) == "type" && m.mayHaveRating(free) {
 			// Beside a rating, "type" is more often that of the item than that of the event.
-			m.Warnings = append(m.Warnings, fmt.Sprintf("the rating decides the signal type, and the column %q is not imported; --signal-column %s takes it instead",
+			m.Warnings = append(m.Warnings, fmt.Sprintf("the rating decides the signal type, and the column %q is not imported; --signal-column %s uses it instead",
 				fit[0], words.Quote(fit[0])))
 			continue
 		}
@@ -217,16 +217,16 @@ func Map(r *table.Reader, kind Kind, choices Choices) (*Mapping, error) {
 		}
 	}
 	if _, chosen := choices.Columns[Signal]; !chosen && m.has(Signal) && m.mayHaveRating(free) {
-		m.Warnings = append(m.Warnings, fmt.Sprintf("the column %q decides the signal type, and the ratings are not imported; --rating-column %s takes them instead",
+		m.Warnings = append(m.Warnings, fmt.Sprintf("the column %q decides the signal type, and the ratings are not imported; --rating-column %s uses them instead",
 			m.Columns[Signal], words.Quote(fitting(free, usualNames(kind, Rating))[0])))
 	}
 	if first := kind.Roles()[0]; !m.has(first) {
-		return nil, columnError("no column has a usual name for the %s, such as item_id or sku; the file has %s; name one with --%s-column", first, all, first)
+		return nil, columnError("no column has a recognized name for the %s, such as item_id or sku; the file has %s; choose one with --%s-column", first, all, first)
 	}
 	if kind == Embeddings && !m.has(Vector) {
 		m.Components = components(free)
 		if m.Components == nil {
-			return nil, columnError("no column has a usual name for the vector, such as embedding, and none are numbered like d0, d1; the file has %s; name one with --vector-column", all)
+			return nil, columnError("no column has a recognized name for the vector, such as embedding, and none are numbered like d0, d1; the file has %s; choose one with --vector-column", all)
 		}
 	}
 	if kind != Items {
@@ -278,7 +278,7 @@ func (m *Mapping) checkFirstElement(r *table.Reader) {
 		array, rest, first := strings.Cut(path+".", ".0.")
 		element := func(name string) string { return strings.TrimSuffix(array+"."+name+"."+rest, ".") }
 		if first && m.Kind == Signals && r.HasPath(element("1")) {
-			m.Warnings = append(m.Warnings, fmt.Sprintf("only the first element of %q is imported, and some rows have more; %s in --item-column makes an event of each",
+			m.Warnings = append(m.Warnings, fmt.Sprintf("only the first element of %q is imported, and some rows have more; %s in --item-column creates an event for each",
 				array, words.Quote(element("*"))))
 		}
 	}
@@ -315,7 +315,7 @@ func (m *Mapping) WithoutUsers(s *Survey) string {
 	if s.Anonymous.Count == 0 {
 		return ""
 	}
-	return fmt.Sprintf("%s of %s events have no user (the first is line %d), so they count only for popularity; --user-column %s takes a second column where the first is empty",
+	return fmt.Sprintf("%s of %s events have no user (the first is line %d), so they count only for popularity; --user-column %s falls back to a second column when the first is empty",
 		words.Count(s.Anonymous.Count), words.Count(s.Events), s.Anonymous.Line, words.Quote(m.Columns[User]+","+cmp.Or(m.anonymousColumn(), "OTHER")))
 }
 

@@ -161,7 +161,7 @@ func (c *Comparison) loss() string {
 	if c.file.mapping.choices.Merge {
 		return "the empty cells remove " + strings.Join(parts, ", ")
 	}
-	return "the import drops attributes that the file does not give: " + strings.Join(parts, ", ") + "; --merge keeps them"
+	return "the import drops attributes that are missing from the file: " + strings.Join(parts, ", ") + "; --merge keeps them"
 }
 
 // Warnings returns sentences about the ways in which the items of the file differ from those of the collection.
@@ -171,14 +171,14 @@ func (c *Comparison) Warnings() (warnings []string) {
 		warn("%s", loss)
 	}
 	for _, name := range slices.Sorted(maps.Keys(c.uncleared)) {
-		warn("an empty cell leaves %q as it is, in %s; --clear-empty %s removes it", name, words.Plural(c.uncleared[name], "item"), words.Quote(name))
+		warn("an empty cell leaves %q unchanged in %s; --clear-empty %s removes it", name, words.Plural(c.uncleared[name], "item"), words.Quote(name))
 	}
 	if c.outdated > 0 {
 		warn("the merge does not change the variants of %s, which repeat %s; give such an item a complete row for each variant",
 			words.Plural(c.outdated, "item"), quoted(slices.Sorted(maps.Keys(c.stale))))
 	}
 	if c.replaced > 0 {
-		warn("the rows replace all variants of %s, also in a merge, so a variant keeps only the filled cells of its row", words.Plural(c.replaced, "item"))
+		warn("the rows replace all variants of %s, even in a merge, so each variant keeps only the non-empty cells of its row", words.Plural(c.replaced, "item"))
 	}
 	if len(c.lost) > 0 {
 		warn("the variants lose %s; add these columns to the file", quoted(slices.Sorted(maps.Keys(c.lost))))
@@ -201,13 +201,13 @@ func (c *Comparison) Warnings() (warnings []string) {
 			warn("the attribute %q has the type %s in the collection, but %s in the file (--text, --number, --list)", name, before, cmp.Or(now, "several"))
 		case given > 0:
 		case spellings[bare(name)] != "":
-			warn("the column %q becomes another attribute than %q, which the collection has; rename it, or see --keep-case", spellings[bare(name)], name)
+			warn("the column %q becomes a separate attribute from the collection's existing %q; rename it, or see --keep-case", spellings[bare(name)], name)
 		case 2*values > c.stock.items && name != variantsName:
 			lacking = append(lacking, name)
 		}
 	}
 	if n := c.file.Len() - c.Existing; n > 0 && lacking != nil {
-		warn("the file adds %s without %s, which most items have; check that it spells ids as the collection does", words.Plural(n, "new item"), quoted(lacking))
+		warn("the file adds %s without %s, which most items have; check that its ids are spelled the same way as the collection's", words.Plural(n, "new item"), quoted(lacking))
 	}
 	return warnings
 }

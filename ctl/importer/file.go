@@ -41,7 +41,7 @@ func Open(in io.Reader, name string, form table.Options, kind Kind, choices Choi
 		return nil, err
 	}
 	if strings.HasSuffix(r.Describe().Format, "json") && isExportHeader(r.Peek()) {
-		return nil, columnError(`this is a file of "tidalctl export" and not a table; load it with "tidalctl import export FILE"`)
+		return nil, columnError(`this file was written by "tidalctl export" and is not a table; load it with "tidalctl import export FILE"`)
 	}
 	m, err := Map(r, kind, choices)
 	if err != nil {

@@ -52,7 +52,7 @@ func (g Guesses) With(file []table.Guess) (next Guesses, warnings []string) {
 		case earlier == "" || earlier == guess.Value || bare(earlier) == bare(guess.Value) && guess.Flag != "decimal":
 		default:
 			if g[key] != "" {
-				warnings = append(warnings, fmt.Sprintf("this file is read with --%s %s, but earlier files of the collection with --%[1]s %[3]s; pass the one that is right",
+				warnings = append(warnings, fmt.Sprintf("this file is read with --%s %s, but the collection's earlier files were read with --%[1]s %[3]s; pass the correct one",
 					guess.Flag, words.Quote(guess.Value), words.Quote(earlier)))
 			}
 			if guess.Scope != "" { // These guesses decide later files that are ambiguous.

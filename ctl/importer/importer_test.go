@@ -76,7 +76,7 @@ func TestMap_FindsColumns(t *testing.T) {
 		{Items, "sku,id,name", Choices{}, "map[id:id]"},
 		{Items, "sku,isbn", Choices{}, `the columns "sku", "isbn" could each be the id; choose one with --id-column`},
 		{Items, "sku,isbn", Choices{Columns: map[Role]string{ID: "ISBN"}}, "map[id:isbn]"},
-		{Items, "name,category_id", Choices{}, `the file has "name", "category_id"; name one with --id-column`},
+		{Items, "name,category_id", Choices{}, `the file has "name", "category_id"; choose one with --id-column`},
 		{Items, "id,name", Choices{Columns: map[Role]string{ID: "ean"}}, `--id-column: there is no column "ean"`},
 		{Items, "id,name", Choices{Columns: map[Role]string{ID: "id,ean"}}, `--id-column: there is no column "ean"`},
 		{Signals, "userId,movieId,rating,timestamp", Choices{}, "map[item:movieId rating:rating time:timestamp user:userId]"},
@@ -84,10 +84,10 @@ func TestMap_FindsColumns(t *testing.T) {
 		{Signals, "user,item,rating", Choices{Signal: "buy"}, "map[item:item user:user]"},
 		{Signals, "user,item,rating", Choices{Columns: map[Role]string{Weight: "rating", User: ""}}, "map[item:item weight:rating]"},
 		{Signals, "user,item,event", Choices{Signal: "buy", Columns: map[Role]string{Signal: "event"}}, "pass only one of them"},
-		{Signals, "id,user", Choices{}, "name one with --item-column"},
+		{Signals, "id,user", Choices{}, "choose one with --item-column"},
 		{Signals, "item,date,time", Choices{}, "choose one with --time-column"},
 		{Embeddings, "id,embedding", Choices{}, "map[item:id vector:embedding]"},
-		{Embeddings, "id,title", Choices{}, "name one with --vector-column"},
+		{Embeddings, "id,title", Choices{}, "choose one with --vector-column"},
 	} {
 		row := "1" + strings.Repeat(",2", strings.Count(c.header, ","))
 		f, err := Open(strings.NewReader(c.header+"\n"+row+"\n"), "file", table.Options{}, c.kind, c.choices)

@@ -34,7 +34,7 @@ func (m *Mapping) required(row table.Row, role Role) (*table.Field, error) {
 		return nil, refuseRow(row, "the %s (column %s) is empty", role, m.Columns[role])
 	}
 	if m.isNotSet(f, role) {
-		return nil, refuseRow(row, "the %s (column %s) is %s, which is no id", role, f.Name, notSet)
+		return nil, refuseRow(row, "the %s (column %s) is %s, which is not an id", role, f.Name, notSet)
 	}
 	return f, nil
 }

@@ -70,7 +70,7 @@ func (f *File) ListNotes(rows []table.Row) (notes []string) {
 		if separator != "" && separator != current {
 			flags += " --list-separator " + words.Quote(separator)
 		}
-		notes = append(notes, fmt.Sprintf("%s stays one text; %s would make it a list, as for %q", c.Name, flags, api.Shortened(example)))
+		notes = append(notes, fmt.Sprintf("%s is kept as a single string; %s would make it a list, for values such as %q", c.Name, flags, api.Shortened(example)))
 	}
 	return notes
 }

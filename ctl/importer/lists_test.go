@@ -51,7 +51,7 @@ func TestListNotes_NameTheFlagsAndSpareProse(t *testing.T) {
 			t.Fatal(err)
 		}
 
-		_, advice, _ := strings.Cut(strings.Join(f.ListNotes(rows), "\n"), " stays one text; ")
+		_, advice, _ := strings.Cut(strings.Join(f.ListNotes(rows), "\n"), " is kept as a single string; ")
 		if got, _, _ := strings.Cut(advice, " would make"); got != c.want {
 			t.Errorf("%s with %s: got the advice %q, want %q", c.column, c.cells, got, c.want)
 		}

@@ -89,7 +89,7 @@ func (p *Plan) addTypes(types Types) error {
 	}
 	switch n := len(p.Schema.Signals); {
 	case n > maxTypes:
-		return columnError("the file has %d new signal types, with which the collection would have %d, limit %d; pass --signal or another --collection", len(added), n, maxTypes)
+		return columnError("the file has %d new signal types, which would bring the collection to %d, limit %d; pass --signal or another --collection", len(added), n, maxTypes)
 	case n == 0:
 		p.Schema.Signals[typeView] = usualType(typeView)
 	case added != nil:
@@ -104,7 +104,7 @@ func (p *Plan) chooseHalfLife(s *Survey, asked time.Duration, inUse bool) error 
 	if asked != 0 && asked != p.HalfLife {
 		if inUse {
 			return &HalfLifeError{Suitable: asked, InUse: true, Detail: fmt.Sprintf(
-				"the collection has signals and the half-life %s; an import does not change it to %s, because that affects them too", Duration(p.HalfLife), Duration(asked))}
+				"the collection already has signals and a half-life of %s; an import does not change it to %s, because that would affect those signals too", Duration(p.HalfLife), Duration(asked))}
 		}
 		p.HalfLife, p.Declare, p.Changes = asked, true, append(p.Changes, "the half-life becomes "+Duration(asked))
 	}
@@ -117,11 +117,11 @@ func (p *Plan) chooseHalfLife(s *Survey, asked time.Duration, inUse bool) error 
 	case newest/weightlessAfter <= p.HalfLife:
 	case asked == 0 && p.HalfLife != defaultHalfLife:
 		return &HalfLifeError{Suitable: suitable, Weightless: true, InUse: inUse, Detail: fmt.Sprintf(
-			"the events would be weightless: the newest is %s old, and the collection has the half-life %s, so each keeps less than a thousandth of its weight; pass --half-life %[2]s to import them nevertheless",
+			"the events would be weightless: the newest is %s old and the collection's half-life is %s, so each keeps less than a thousandth of its weight; pass --half-life %[2]s to import them anyway",
 			roughly(newest), Duration(p.HalfLife))}
 	default:
-		p.Warnings = append(p.Warnings, fmt.Sprintf("even the newest event is %s old: the events make feeds personal, but with the half-life %s, "+
-			"one new signal is more popular than all of them; with --half-life %s they keep their weight", roughly(newest), Duration(p.HalfLife), Duration(suitable)))
+		p.Warnings = append(p.Warnings, fmt.Sprintf("even the newest event is %s old: the events personalize feeds, but with a half-life of %s, "+
+			"one new signal outweighs all of them in popularity; with --half-life %s they keep their weight", roughly(newest), Duration(p.HalfLife), Duration(suitable)))
 	}
 	return nil
 }

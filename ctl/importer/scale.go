@@ -105,5 +105,5 @@ func (m *Mapping) outlier(rating string, s scale) string {
 	if s.low > negative && rating[0] == '-' {
 		others = "are not negative"
 	}
-	return fmt.Sprintf("the rating (column %s) is %s, but the others %s; with --dislike-up-to any rating is taken", m.Columns[Rating], rating, others)
+	return fmt.Sprintf("the rating (column %s) is %s, but the others %s; pass --dislike-up-to to accept any rating", m.Columns[Rating], rating, others)
 }

@@ -160,7 +160,7 @@ func (s *Survey) settleRatings(m *Mapping) error {
 		s.scale = new(scaleOf(&s.ratings))
 	case kept != nil && !s.ratings.few(s.ratings.count(0, kept.low)+s.ratings.count(kept.high+1, bands)):
 		s.refuseOutliers(m)
-		return columnError("the ratings are from %v to %v, which is another scale than that of earlier files, where a dislike is a rating up to %v; pass --dislike-up-to with the limit for this file",
+		return columnError("the ratings range from %v to %v, a different scale from earlier files, where a dislike is a rating up to %v; pass --dislike-up-to with the threshold for this file",
 			s.MinRating, s.MaxRating, *limit)
 	default:
 		s.scale = kept
@@ -171,7 +171,7 @@ func (s *Survey) settleRatings(m *Mapping) error {
 		return nil
 	}
 	if m.choices.DislikeUpTo == nil && s.scale != nil && s.limit != *limit && s.Events > 0 {
-		s.Warnings = append(s.Warnings, fmt.Sprintf("a dislike is a rating up to %v, as in earlier files; for this file alone the limit would be %v (--dislike-up-to)", *limit, s.limit))
+		s.Warnings = append(s.Warnings, fmt.Sprintf("a dislike is a rating up to %v, as in earlier files; for this file alone the threshold would be %v (--dislike-up-to)", *limit, s.limit))
 	}
 	s.limit = *limit
 	return nil

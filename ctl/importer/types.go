@@ -126,12 +126,12 @@ func (t Types) Explain(m *Mapping) string {
 	case m.has(Signal):
 		return ""
 	case !m.has(Rating):
-		return fmt.Sprintf("every row is a signal %q (--signal)", t.only)
+		return fmt.Sprintf("every row becomes a %q signal (--signal)", t.only)
 	}
 	weight := " and has the rating as its weight"
 	if m.has(Weight) {
 		weight = ""
 	}
-	return fmt.Sprintf("a rating above %v is a signal %q, which shows interest%s; any other is a %q, a dislike (--dislike-up-to)",
+	return fmt.Sprintf("a rating above %v becomes a %q signal, which shows interest%s; any other becomes a %q, a dislike (--dislike-up-to)",
 		t.dislikeUpTo, typeRating, weight, typeLowRating)
 }

@@ -54,7 +54,7 @@ func readSecret(path string, maxBytes int64) (_ []byte, err error) {
 		return nil, &FileError{Path: path, Detail: "is not a regular file"}
 	}
 	if perm := info.Mode().Perm(); perm&0o037 != 0 && (perm&0o022 != 0 || !mountedSecret(f)) {
-		return nil, &FileError{Path: path, Detail: fmt.Sprintf("has mode %04o: others must not read it, nor its group write it; chmod 600 %s", perm, path)}
+		return nil, &FileError{Path: path, Detail: fmt.Sprintf("has mode %04o: it must not be accessible to others or writable by its group; run chmod 600 %s", perm, path)}
 	}
 	if info.Size() > maxBytes {
 		return nil, &FileError{Path: path, Detail: fmt.Sprintf("%d bytes, expected up to %d", info.Size(), maxBytes)}

@@ -40,10 +40,10 @@ func (k *Keys) readFormer(text []byte, now time.Time) {
 		count[f.key]++
 		switch {
 		case f.key == "" && now.Before(f.Until):
-			const why = "the line is incomplete, or its new secret is no key of this member"
+			const why = "the line is incomplete, or its new secret is not one of this member's keys"
 			k.formerDoubts = append(k.formerDoubts, fmt.Sprintf("line %d: the former secret has no effect, because %s", f.line, why))
 		case f.key != "" && f.key != unnamedKey && count[f.key] == former.MaxPerKey+1:
-			const harm = "so writes that were sent with the oldest count twice if they are repeated"
+			const harm = "so writes that were sent with the oldest one count twice if they are retried"
 			k.formerDoubts = append(k.formerDoubts, fmt.Sprintf("line %d: the key has more than %d former secrets, %s", f.line, former.MaxPerKey, harm))
 		}
 	}

@@ -164,7 +164,7 @@ func (k *Keys) add(key apiKey) error {
 		}
 		bare := key.Name == unnamedKey && (other.Name == unnamedKey || other.line == 0)
 		if key.sum == other.sum && !bare {
-			return fmt.Errorf("the same key stands %s", where)
+			return fmt.Errorf("the same key already appears %s", where)
 		}
 		if key.Name != other.Name || key.Name == unnamedKey {
 			continue
@@ -173,7 +173,7 @@ func (k *Keys) add(key apiKey) error {
 			return fmt.Errorf("the name is taken %s; a second key needs a name of its own, or NAME%s to replace the first", where, NextSuffix)
 		}
 		if !slices.Equal(slices.Sorted(slices.Values(key.Roles)), slices.Sorted(slices.Values(other.Roles))) {
-			return fmt.Errorf("the key of the same name %s has other roles", where)
+			return fmt.Errorf("the key with the same name %s has different roles", where)
 		}
 	}
 	if key.Name == unnamedKey {

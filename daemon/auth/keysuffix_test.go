@@ -32,7 +32,7 @@ func TestLoadKeys_TwoSecretsOfOneName(t *testing.T) {
 func TestLoadKeys_RefusesAWrongSecondSecret(t *testing.T) {
 	t.Parallel()
 	for text, want := range map[string]string{
-		"a read " + secretA + "\na+next read,operate " + secretB: "line 2: the key of the same name on line 1 has other roles",
+		"a read " + secretA + "\na+next read,operate " + secretB: "line 2: the key with the same name on line 1 has different roles",
 		"a+old read " + secretA + "\na+old read " + secretB:      "line 2: the name is taken on line 1",
 		"a+new read " + secretA:                                  "line 1: the name must have",
 		"unnamed+next read " + secretA:                           "line 1: the name must have",

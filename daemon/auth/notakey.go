@@ -42,9 +42,9 @@ func notAKey(field string, alone bool) string {
 	case remark.MatchString(field):
 		return "an address or a date"
 	case strings.HasPrefix(field, EnvKey+"="):
-		return "an assignment to a variable"
+		return "a variable assignment"
 	case isTableRow(field):
-		return "a row of a table whose columns are not separated by blanks"
+		return "a table row whose columns are not separated by spaces"
 	}
 	return ""
 }

@@ -134,7 +134,7 @@ func ReadPeerKeys(path string) ([]string, error) {
 		return nil, err
 	}
 	if len(b) == 0 || len(b)%PeerKeyBytes != 0 {
-		return nil, &FileError{Path: path, Detail: fmt.Sprintf("%d bytes, expected %d for each key: (umask 077; head -c %d /dev/urandom > peer.key) makes one", len(b), PeerKeyBytes, PeerKeyBytes)}
+		return nil, &FileError{Path: path, Detail: fmt.Sprintf("%d bytes, expected %d for each key; generate one with (umask 077; head -c %d /dev/urandom > peer.key)", len(b), PeerKeyBytes, PeerKeyBytes)}
 	}
 	var keys []string
 	for key := range slices.Chunk(b, PeerKeyBytes) {
@@ -148,11 +148,11 @@ func ReadPeerKeys(path string) ([]string, error) {
 func MakePeerKey(path string, r io.Reader) (err error) {
 	var key [PeerKeyBytes]byte
 	if _, err := io.ReadFull(r, key[:]); err != nil {
-		return fmt.Errorf("draw a peer key: %w", err)
+		return fmt.Errorf("generate a peer key: %w", err)
 	}
 	f, err := os.OpenFile(path, os.O_WRONLY|os.O_CREATE|os.O_EXCL, 0o600)
 	if err != nil {
-		return fmt.Errorf("make a peer key: %w", err)
+		return fmt.Errorf("create a peer key: %w", err)
 	}
 	_, err = f.Write(key[:])
 	if err == nil {

@@ -38,7 +38,7 @@ func placeholder(field string) string {
 	case variable.MatchString(field):
 		return "a variable that was not expanded"
 	case filePath.MatchString(field):
-		return "the path of a file"
+		return "a file path"
 	case blankedOut.MatchString(field), instructionForm.MatchString(field), instructionWords.MatchString(field) && prompt.MatchString(field):
 		return "a placeholder"
 	}
@@ -62,11 +62,11 @@ func doubt(key string, alone bool) string {
 	}
 	switch {
 	case alone && slices.ContainsFunc(strings.Split(unquoted(key), ":"), isRoles):
-		return "colons do not separate fields, so the whole line is one key with all roles; use blanks"
+		return "colons do not separate fields, so the whole line is one key with all roles; use spaces"
 	case unquoted(key) != key:
-		return "the quotes are part of the key, so clients must send them; remove them unless that is meant"
+		return "the quotes are part of the key, so clients must send them; remove them unless that is intended"
 	case reminder.MatchString(key):
-		return "the key looks like a placeholder; openssl rand -hex 32 makes a good one"
+		return "the key looks like a placeholder; generate a real one with openssl rand -hex 32"
 	}
 	return ""
 }

@@ -16,7 +16,7 @@ func TestLoadKeys_RefusesPlaceholders(t *testing.T) {
 			"%TIDAL_GATEWAY_KEY%", "$TIDAL_GATEWAY_KEY", "$(TIDAL_GATEWAY_KEY)", "${TIDAL_GATEWAY_KEY:-}", "$env:TIDAL_GATEWAY_KEY", "@TIDAL_GATEWAY_KEY@",
 			"__TIDAL_GATEWAY_KEY__", "{{.Values.gatewayKey}}", "{{.Values.gatewayKey|quote}}", "${{secrets.GATEWAY_KEY}}",
 		},
-		"the path of a file": {"/etc/tidal/api.keys", "/run/secrets/gateway", "./secrets/gateway.key", "~/.tidal/gateway", "/data/tidal/api.keys", `C:\ProgramData\tidal\api.keys`},
+		"a file path": {"/etc/tidal/api.keys", "/run/secrets/gateway", "./secrets/gateway.key", "~/.tidal/gateway", "/data/tidal/api.keys", `C:\ProgramData\tidal\api.keys`},
 	} {
 		for _, field := range fields {
 			for _, line := range []string{field, "other read " + field} {

@@ -70,12 +70,12 @@ func NewReloader(logger *slog.Logger, reg prometheus.Registerer) *Reloader {
 	set := metric.Set{Registerer: reg}
 	return &Reloader{
 		log:     logger,
-		reloads: set.Counters("tidal_auth_reloads_total", "Changed files that were put into use without a restart.", "what"),
-		stale:   set.Gauges("tidal_auth_reload_failed", "1 while a changed file cannot be used and what it held before is in use.", "what"),
+		reloads: set.Counters("tidal_auth_reloads_total", "Changed files that were reloaded without a restart.", "what"),
+		stale:   set.Gauges("tidal_auth_reload_failed", "1 while a changed file cannot be loaded and its previous contents remain in use.", "what"),
 		expiry:  set.Gauge("tidal_auth_certificate_expiry_timestamp_seconds", "When the certificate in use expires; 0 without one."),
 
-		chainExpiry: set.Gauge("tidal_auth_chain_expiry_timestamp_seconds", "When the certificate in use or the first of its issuers expires; 0 without one."),
-		chainStart:  set.Gauge("tidal_auth_chain_start_timestamp_seconds", "When the certificate of the chain that expires first became valid; 0 without one, and for an authority that ends no later than the member's certificate."),
+		chainExpiry: set.Gauge("tidal_auth_chain_expiry_timestamp_seconds", "Earliest expiry time of the certificate in use and its issuers; 0 without a certificate."),
+		chainStart:  set.Gauge("tidal_auth_chain_start_timestamp_seconds", "When the first certificate in the chain to expire became valid; 0 without a certificate, or if a CA expires no later than the member's certificate."),
 	}
 }
 

@@ -367,11 +367,11 @@ func TestTLSFiles_Check(t *testing.T) {
 		{"key of another certificate", func(f *TLSFiles) { f.Key = file("expired.key") }, []string{"private key does not match public key"}},
 		{"key that all can read", func(f *TLSFiles) { f.Key = file("open") }, []string{"/open: has mode 0644"}},
 		{"expired", func(f *TLSFiles) { f.Cert, f.Key = file("expired"), file("expired.key") }, []string{"/expired: the certificate expired on "}},
-		{"authority without a certificate", func(f *TLSFiles) { f.CA = file("empty") }, []string{"/empty: holds no certificate"}},
-		{"client authority without a certificate", func(f *TLSFiles) { f.ClientCA = file("key") }, []string{"/key: holds no certificate"}},
+		{"authority without a certificate", func(f *TLSFiles) { f.CA = file("empty") }, []string{"/empty: contains no PEM certificate"}},
+		{"client authority without a certificate", func(f *TLSFiles) { f.ClientCA = file("key") }, []string{"/key: contains no PEM certificate"}},
 		{"for another host", func(f *TLSFiles) { f.Hosts = []string{"a.example", "b.example"} }, []string{"/cert: other members reach this one as b.example: x509: certificate is valid for a.example, not b.example"}},
-		{"by another authority", func(f *TLSFiles) { f.CA = strangers.File }, []string{"/cert: other members would refuse the certificate by the authorities in " + strangers.File}},
-		{"by an authority unknown to the system", func(f *TLSFiles) { f.CA = "" }, []string{"by the authorities in the system"}},
+		{"by another authority", func(f *TLSFiles) { f.CA = strangers.File }, []string{"/cert: other members would refuse the certificate when verifying it against the CAs in " + strangers.File}},
+		{"by an authority unknown to the system", func(f *TLSFiles) { f.CA = "" }, []string{"when verifying it against the CAs in the system"}},
 	} {
 		f := good
 		tc.change(&f)

@@ -169,7 +169,7 @@ func (f TLSFiles) suitsMembers(m *material) error {
 	verify := func(roots *x509.CertPool, file string, use x509.ExtKeyUsage) error {
 		_, err := leaf.Verify(x509.VerifyOptions{Roots: roots, Intermediates: intermediates, KeyUsages: []x509.ExtKeyUsage{use}})
 		if err != nil {
-			return &FileError{Path: f.Cert, Detail: "other members would refuse the certificate by the authorities in " + cmp.Or(file, "the system"), Err: err}
+			return &FileError{Path: f.Cert, Detail: "other members would refuse the certificate when verifying it against the CAs in " + cmp.Or(file, "the system trust store"), Err: err}
 		}
 		return nil
 	}
@@ -220,7 +220,7 @@ func ReadCertificates(path string) ([]*x509.Certificate, error) {
 	}
 	certs := parseCertificates(b)
 	if len(certs) == 0 {
-		return nil, &FileError{Path: path, Detail: "holds no certificate in PEM"}
+		return nil, &FileError{Path: path, Detail: "contains no PEM certificate"}
 	}
 	return certs, nil
 }

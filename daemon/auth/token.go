@@ -34,7 +34,7 @@ func (c *claims) UnmarshalJSON(b []byte) error {
 		// The decoder ignores the case of names, as strings.EqualFold does.
 		limits := slices.ContainsFunc([]string{"filter", "attributes", "signals"}, func(claim string) bool { return strings.EqualFold(claim, name) })
 		if value := given[name]; limits && (value == nil || strings.TrimSpace(fmt.Sprint(value)) == "") {
-			return fmt.Errorf("the claim %s is empty; leave it out if it is to hide nothing", name)
+			return fmt.Errorf("the claim %s is empty; omit it if it should not restrict anything", name)
 		}
 	}
 	type plain claims
@@ -52,7 +52,7 @@ const earlyBy = time.Minute
 var tokenParser = jwt.NewParser(jwt.WithValidMethods([]string{"HS256", "HS384", "HS512"}), jwt.WithExpirationRequired(), jwt.WithLeeway(earlyBy))
 
 // errSignature does not say whether a key has the name, because anybody may ask.
-var errSignature = fmt.Errorf("it is not signed with HS256, HS384 or HS512 and a key of at least %d bytes whose name is the kid of its header", api.MinSigningKeyBytes)
+var errSignature = fmt.Errorf("it is not signed with HS256, HS384 or HS512 using the key named by its kid header, which must be at least %d bytes long", api.MinSigningKeyBytes)
 
 // Verify returns the scope of a token, and the key that has signed it. Of the roles of that key, the token has only Search, which
 // Read includes, and Signal. The error says why the token is not valid now, and contains no secret.
@@ -110,11 +110,11 @@ func signerOf(token *jwt.Token, candidates []apiKey) apiKey {
 func checkSigned(header map[string]any, expires time.Time) error {
 	switch _, critical := header["crit"]; {
 	case critical:
-		return errors.New("its header has crit, and no extension is understood")
+		return errors.New("its header contains crit, but no extensions are supported")
 	case !time.Now().Before(expires): // The leeway of the parser is only meant for nbf.
 		return jwt.ErrTokenExpired
 	case expires.Unix() > latestExpiry:
-		return errors.New("its claim exp is after the year 5000; expected Unix seconds, not milliseconds")
+		return errors.New("its exp claim is after the year 5000; expected Unix seconds, not milliseconds")
 	}
 	return nil
 }

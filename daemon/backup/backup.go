@@ -325,7 +325,7 @@ func Find(ctx context.Context, s Store, id string) (Backup, error) {
 	all := c.Backups
 	for _, d := range c.Damaged {
 		if id == "" && len(all) > 0 {
-			return Backup{}, fmt.Errorf("%w; it may be the newest backup, so name one: the newest of the others is %s", &d, all[0].Short())
+			return Backup{}, fmt.Errorf("%w; it may be the newest backup, so specify which one to use: the newest of the others is %s", &d, all[0].Short())
 		}
 		if strings.HasPrefix(path.Base(d.Name), id) {
 			return Backup{}, &d
@@ -335,7 +335,7 @@ func Find(ctx context.Context, s Store, id string) (Backup, error) {
 		return all[0], nil
 	}
 	if id == "" && len(c.Partial) > 0 {
-		return Backup{}, fmt.Errorf("the store has only partial backups, which lack shards, so name one: the newest is %s", c.Partial[0].Short())
+		return Backup{}, fmt.Errorf("the store has only partial backups, which lack shards, so specify which one to use: the newest is %s", c.Partial[0].Short())
 	}
 
 	match := slices.DeleteFunc(c.All(), func(b Backup) bool { return !strings.HasPrefix(b.ID, id) })

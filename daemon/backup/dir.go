@@ -63,7 +63,7 @@ func (d Dir) Put(ctx context.Context, name string, r io.Reader, size int64) (err
 	}
 	n, err := copyAll(f, contextReader{ctx, r})
 	if err == nil && n != size {
-		err = fmt.Errorf("%d bytes came, not %d", n, size)
+		err = fmt.Errorf("received %d bytes, expected %d", n, size)
 	}
 	if err == nil {
 		_ = f.Chmod(0o640) // A share that sets the modes itself may refuse this.

@@ -67,11 +67,11 @@ func Join(state api.Snapshot, shards []api.Snapshot, log api.Snapshot) (api.Snap
 			all.Files, ids = append(all.Files, missingFile(names[i])), append(ids, names[i]...)
 			continue
 		case p.ClusterID != state.ClusterID:
-			return api.Snapshot{}, fmt.Errorf("%s is of cluster %s, and the state of cluster %s", names[i], p.ClusterID, state.ClusterID)
+			return api.Snapshot{}, fmt.Errorf("%s is from cluster %s, but the state is from cluster %s", names[i], p.ClusterID, state.ClusterID)
 		case p.Term != state.Term:
-			return api.Snapshot{}, fmt.Errorf("the leader changed: %s is of term %d, and the state of term %d", names[i], p.Term, state.Term)
+			return api.Snapshot{}, fmt.Errorf("the leader changed: %s is from term %d, but the state is from term %d", names[i], p.Term, state.Term)
 		case p.Index < state.Index || p.Index > log.Index:
-			return api.Snapshot{}, fmt.Errorf("%s is at index %d, and the log leads from %d to %d", names[i], p.Index, state.Index, log.Index)
+			return api.Snapshot{}, fmt.Errorf("%s is at index %d, but the log runs from %d to %d", names[i], p.Index, state.Index, log.Index)
 		}
 		for _, f := range p.Files {
 			f.Name = names[i] + "." + f.Name

@@ -93,7 +93,7 @@ func (v *Saver) Save(ctx context.Context, s api.Snapshot, from Source, now time.
 		return Saved{}, err
 	}
 	if !complete(out.Backup, has) {
-		return Saved{}, errors.New("files of the backup were removed from the store while it was saved; run the command again")
+		return Saved{}, errors.New("some of the backup's files were removed from the store while it was being saved; run the command again")
 	}
 	out.Backup, err = describe(ctx, l, out.Backup)
 	if err != nil {
@@ -185,7 +185,7 @@ func (v *Saver) store(ctx context.Context, from Source, files []api.SnapshotFile
 		return err
 	}
 	if err := v.transfer(ctx, from, failed, out); err != nil {
-		return fmt.Errorf("replace a file of the store that is damaged or cannot be read: %w", err)
+		return fmt.Errorf("replace a damaged or unreadable file in the store: %w", err)
 	}
 	return nil
 }

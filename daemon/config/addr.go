@@ -68,9 +68,9 @@ func checkAddr(addr string, use addrUse) error {
 	switch {
 	case host == "" && use == toListen:
 	case host == "":
-		return fmt.Errorf("%q has no host: others could not find it", addr)
+		return fmt.Errorf("%q has no host, so others cannot connect to it", addr)
 	case err == nil && ip.IsUnspecified() && use != toListen:
-		return fmt.Errorf("%q: others cannot connect to %s; advertise a host name or an IP, and listen there with the _bind key", addr, host)
+		return fmt.Errorf("%q: others cannot connect to %s; advertise a host name or an IP, and set the listen address with the _bind key", addr, host)
 	case err != nil && !hostName(host):
 		return fmt.Errorf("%q: %q is neither a host name nor an IP", addr, host)
 	}
@@ -145,15 +145,15 @@ func bindAll(c *Config, doc *document, listen listeners, line int, ps *problems)
 	c.HTTPBind = settle(listen.http, self.HTTPBind, self.HTTPAddr)
 	c.GRPCBind = settle(listen.grpc, self.GRPCBind, self.GRPCAddr)
 	if c.HTTPBind != "" && !loopback(c.HTTPBind) && c.Auth.KeyFile == "" && c.Auth.APIKey == "" && !c.TLS.RequireClientCert {
-		ps.add(line, "auth.key_file", "HTTP would listen at %s, which others reach, without an API key: "+
-			"name a file of keys here, set TIDAL_API_KEY, ask for certificates (tls.require_client_cert), or listen at 127.0.0.1 (http_bind, --http)", c.HTTPBind)
+		ps.add(line, "auth.key_file", "HTTP would listen at %s, which is reachable from other hosts, without an API key: "+
+			"specify a key file here, set TIDAL_API_KEY, require client certificates (tls.require_client_cert), or listen at 127.0.0.1 (http_bind, --http)", c.HTTPBind)
 	}
 	if c.GRPCBind != "" && !loopback(c.GRPCBind) && c.Auth.PeerKeyFile == "" && c.TLS.CAFile == "" {
-		ps.add(line, "auth.peer_key_file", "peers would be served at %s, which others reach, without a peer key: "+
-			"name the file of the key here, give the members certificates (tls.ca_file), or listen at 127.0.0.1 (grpc_bind, --grpc)", c.GRPCBind)
+		ps.add(line, "auth.peer_key_file", "peers would be served at %s, which is reachable from other hosts, without a peer key: "+
+			"specify a peer key file here, give the members certificates (tls.ca_file), or listen at 127.0.0.1 (grpc_bind, --grpc)", c.GRPCBind)
 	}
 	if (len(c.Members) > 1 || !c.Declared) && (c.Auth.KeyFile != "" || c.Auth.APIKey != "") && c.Auth.PeerKeyFile == "" && c.TLS.CAFile == "" {
-		ps.add(max(doc.Auth.KeyFile.line, line), "auth.peer_key_file", "is required where the API asks for keys: it is what members show when they ask each other (or a certificate: tls.ca_file)")
+		ps.add(max(doc.Auth.KeyFile.line, line), "auth.peer_key_file", "is required when API keys are enabled: members use it to authenticate to each other (or use mTLS: tls.ca_file)")
 	}
 	if c.MetricsBind = onLoopback(listen.metrics.value); c.MetricsBind != "" {
 		if err := checkAddr(c.MetricsBind, toListen); err != nil {
@@ -171,7 +171,7 @@ func bindAll(c *Config, doc *document, listen listeners, line int, ps *problems)
 		{"metrics.bind", c.MetricsBind, "grpc_bind", c.GRPCBind},
 	} {
 		if overlap(pair.addr, pair.otherAddr) {
-			ps.add(line, pair.key, "%s is where this member listens already, at %s (%s)", pair.addr, pair.otherAddr, pair.other)
+			ps.add(line, pair.key, "%s conflicts with this member's listener at %s (%s)", pair.addr, pair.otherAddr, pair.other)
 		}
 	}
 }

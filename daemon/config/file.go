@@ -302,7 +302,7 @@ var (
 func suggestKey(key, block string) string {
 	expected := keysIn(reflect.TypeFor[document](), block)
 	if near := api.Nearest(key, expected); len(near) > 0 {
-		return fmt.Sprintf(": is %q meant?", near[0])
+		return fmt.Sprintf(": did you mean %q?", near[0])
 	}
 
 	// A key of another block looks right, so the message shows what this block has.
@@ -438,7 +438,7 @@ func (d *document) tls(ps *problems) TLS {
 		}
 	}
 	if t.RequireClientCert.value && t.CAFile.value == "" && t.ClientCAFile.value == "" {
-		ps.add(t.RequireClientCert.line, "tls.require_client_cert", "needs an authority that signs the clients: tls.client_ca_file")
+		ps.add(t.RequireClientCert.line, "tls.require_client_cert", "needs the CA that signs client certificates: tls.client_ca_file")
 	}
 	return TLS{
 		CertFile: beside(ps.file, t.CertFile.value), KeyFile: beside(ps.file, t.KeyFile.value), CAFile: beside(ps.file, t.CAFile.value),
@@ -464,7 +464,7 @@ func (d *document) members(ps *problems) []Member {
 	for i, m := range d.Members {
 		key := func(field string) string { return fmt.Sprintf("members[%d].%s", i, field) }
 		if checkName(m.Name.value, Problem{File: ps.file, Line: m.line(), Key: key("name")}, ps) {
-			once(names, key("name"), m.Name, "a name belongs to one member")
+			once(names, key("name"), m.Name, "member names must be unique")
 		}
 		for _, a := range []struct {
 			field string
@@ -474,7 +474,7 @@ func (d *document) members(ps *problems) []Member {
 				ps.add(max(a.line, m.line()), key(a.field), "%v", err)
 				continue
 			}
-			once(addrs, key(a.field), a.setting, "an address belongs to one listener of one member")
+			once(addrs, key(a.field), a.setting, "each listener needs its own address")
 		}
 		for _, b := range []struct {
 			field string
@@ -526,16 +526,16 @@ func (d *document) choose(name string, ps *problems) (string, int) {
 	case name == "" && len(names) == 1:
 		return names[0], d.Members[0].line()
 	case name == "" && len(names) > 1:
-		ps.addOption("--name", "is required: which member of %s is this? It has %s", ps.file, strings.Join(names, ", "))
+		ps.addOption("--name", "is required: which member of %s is this? It lists %s", ps.file, strings.Join(names, ", "))
 	case name != "" && len(names) > 0:
 		detail := fmt.Sprintf("%s declares no member %q", ps.file, name)
 		if near := api.Nearest(name, names); len(near) > 0 {
-			detail += fmt.Sprintf(": is %q meant?", near[0])
+			detail += fmt.Sprintf(": did you mean %q?", near[0])
 		} else {
 			detail += "."
 		}
-		ps.all = append(ps.all, Problem{Key: "--name", Detail: detail + " It has " + strings.Join(names, ", ") +
-			". A further member joins with --seed, --advertise-grpc and --advertise-http"})
+		ps.all = append(ps.all, Problem{Key: "--name", Detail: detail + " It lists " + strings.Join(names, ", ") +
+			". To join as a new member, use --seed, --advertise-grpc and --advertise-http"})
 	}
 	return name, -1
 }

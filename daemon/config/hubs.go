@@ -93,7 +93,7 @@ func (d *document) events(ps *problems) Events {
 		u, err := url.Parse(h.url)
 		invalid := err != nil || u.Host == "" || u.Scheme != "http" && u.Scheme != "https" || u.User != nil || u.RawQuery != ""
 		if invalid && strings.ContainsAny(h.url, "@?") { // The URL is not shown, because clients can read this problem.
-			ps.add(e.Publish.line, "events.publish", "a URL has credentials or a query; put the key of a hub into its key_file")
+			ps.add(e.Publish.line, "events.publish", "a URL contains credentials or a query; put the hub's key in its key_file")
 		} else if invalid {
 			ps.add(e.Publish.line, "events.publish", "%q is not the URL of a hub, like http://hub:9501", h.url)
 		}
@@ -101,7 +101,7 @@ func (d *document) events(ps *problems) Events {
 	}
 	switch line := max(e.Labels.line, e.Publish.line); {
 	case out.MySQL.Addr != "" && out.Cluster != "":
-		ps.add(e.Cluster.line, "events.cluster", "is not possible with mysql.addr: that hub only has the clusters in MySQL")
+		ps.add(e.Cluster.line, "events.cluster", "cannot be combined with mysql.addr: such a hub serves only the clusters in MySQL")
 	case out.MySQL.Addr == "" && line > 0 && out.Cluster == "":
 		ps.add(line, "events.cluster", "is missing: the name of this cluster in the fleet")
 	}

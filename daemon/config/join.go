@@ -68,7 +68,7 @@ func ParseSeed(s string) (string, error) {
 	case err != nil || u.Host == "" || u.Scheme != "http" && u.Scheme != "https":
 		return "", fmt.Errorf("%q is not the URL of a member: expected http://HOST:PORT", s)
 	case u.User != nil:
-		return "", fmt.Errorf("%q: credentials do not belong in a URL; members show the peer key (auth.peer_key_file)", u.Redacted())
+		return "", fmt.Errorf("%q: credentials do not belong in a URL; members authenticate with the peer key (auth.peer_key_file)", u.Redacted())
 	case strings.Trim(u.Path, "/") != "" || u.RawQuery != "" || u.Fragment != "":
 		return "", fmt.Errorf("%q: a path, query or fragment does not belong here: expected http://HOST:PORT", s)
 	}
@@ -115,7 +115,7 @@ func (j joining) self(name, file string, ps *problems) Member {
 		flag string
 	}{{j.grpc, "--advertise-grpc"}, {j.http, "--advertise-http"}} {
 		if o.value == "" {
-			ps.addOption(o.flag, "is required: %s declares no member %q, so it must say where the others reach it", file, name)
+			ps.addOption(o.flag, "is required: %s declares no member %q, so it must advertise an address to the other members", file, name)
 		}
 	}
 	return Member{Name: name, GRPCAddr: j.grpc.value, HTTPAddr: j.http.value}

@@ -75,7 +75,7 @@ func TestParse_RefusesJoining(t *testing.T) {
 		{"an address without a host", "t.yaml", three, Flags{Name: "eu", AdvertiseGRPC: ":7", AdvertiseHTTP: "a:1"}, "--advertise-grpc: \":7\" has no host"},
 		{"a seed that is no URL", "t.yaml", three, advertised(Flags{Name: "eu", Seeds: []string{"127.0.0.1:9501"}}), "--seed: \"127.0.0.1:9501\" is not the URL"},
 		{"a seed with a key", "t.yaml", three, advertised(Flags{Name: "eu", Seeds: []string{"http://u:secret@a:1"}}), "credentials do not belong in a URL"},
-		{"no such member", "t.yaml", three, Flags{Name: "eu"}, "A further member joins with --seed"},
+		{"no such member", "t.yaml", three, Flags{Name: "eu"}, "To join as a new member, use --seed"},
 		{"reached by others without a key", "t.yaml", three, Flags{Name: "eu", Seeds: []string{"http://a:1"}, AdvertiseGRPC: "eu.example:7", AdvertiseHTTP: "127.0.0.1:8"}, "without a peer key"},
 	} {
 		t.Run(tc.name, func(t *testing.T) {

@@ -32,10 +32,10 @@ func TestState_DefaultsFollowTheMemoryLimit(t *testing.T) {
 func TestParse_SuggestsOnlyKeysOfTheSameBlock(t *testing.T) {
 	for text, want := range map[string]string{
 		"metrics: {addr: x}":   `unknown key "addr": expected bind`,
-		"metrics: {bin: x}":    `unknown key "bin": is "bind" meant?`,
+		"metrics: {bin: x}":    `unknown key "bin": did you mean "bind"?`,
 		"state: {tick: 1s}":    `unknown key "tick": expected cache, columns`,
 		"state: {tik: 1s}":     `unknown key "tik"` + "\n",
-		"members: [{nmae: a}]": `unknown key "nmae": is "name" meant?`,
+		"members: [{nmae: a}]": `unknown key "nmae": did you mean "name"?`,
 	} {
 		_, err := Parse("", []byte(text), Flags{}, func(string) string { return "" })
 		if err == nil || !strings.Contains(err.Error()+"\n", want) {

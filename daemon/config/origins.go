@@ -51,7 +51,7 @@ func (doc *document) http(getenv func(string) string, hasKeys bool, ps *problems
 		case !ok:
 			where.Detail = `"` + text + `" is not an origin; expected a scheme and a host without a path or a wildcard, like https://shop.example.com, or "*" for every site`
 		case origin == AnyOrigin && !hasKeys:
-			where.Detail = `"*" needs API keys (auth.key_file or TIDAL_API_KEY): without them, the page of any site could read and change all data`
+			where.Detail = `"*" needs API keys (auth.key_file or TIDAL_API_KEY): without them, any website could read and change all data`
 		default:
 			h.CORSOrigins = append(h.CORSOrigins, origin)
 			continue

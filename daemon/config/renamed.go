@@ -6,7 +6,7 @@ var replacedKeys = map[string]string{
 	"regions":                  "members",
 	"region":                   "members[].name",
 	"grpc_tls":                 "tls",
-	"timeouts":                 "the time limits in each block, such as replication.quorum_timeout and forward.request",
+	"timeouts":                 "the timeouts in each block, such as replication.quorum_timeout and forward.request",
 	"wal":                      "replication.log_keep and replication.log_segment",
 	"snapshot_artifact_ttl_ms": "replication.artifact_ttl, a duration such as 10m",
 	"reseed_self_restart":      "replication.reseed, which is auto or manual",

@@ -66,7 +66,7 @@ func (d *Data) sameHistory(end logEnd) error {
 	}
 	now, err := d.appliedEnd(r)
 	if err == nil && now.history != end.history {
-		err = api.NewProblem(api.CodeNotReady, "the cluster was recovered while the snapshot was made; try again")
+		err = api.NewProblem(api.CodeNotReady, "the cluster was recovered while the snapshot was being taken; try again")
 	}
 	return err
 }

@@ -182,7 +182,7 @@ func damagedCursor() error {
 }
 
 func foreignCursor() error {
-	return api.BadField("next", "the cursor belongs to another query; repeat the parameters that select and order the items, or begin again without next")
+	return api.BadField("next", "the cursor belongs to another query; send the same parameters for selecting and ordering the items, or start again without next")
 }
 
 // The cursor of a list in the order of ids has its own version, one position, and then the last id that was examined.

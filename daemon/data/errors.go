@@ -38,7 +38,7 @@ type FutureError struct {
 }
 
 func (e *FutureError) Error() string {
-	return fmt.Sprintf("the time of the signal is %s ahead of the leader's clock; the limit is %s", e.Ahead, e.Limit)
+	return fmt.Sprintf("the signal's timestamp is %s ahead of the leader's clock; the limit is %s", e.Ahead, e.Limit)
 }
 
 // Problem implements api.ClientError.

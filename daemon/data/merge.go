@@ -29,7 +29,7 @@ func (d *Data) Merge(ctx context.Context, write proxy.Write) (func() (proxy.Writ
 	m := merger{Data: d, left: map[int]command.Item{}}
 	for records := command.MakeRecords(write.Data); records.Next(); {
 		if _, keyed := records.Key(); keyed || records.Kind() != command.RecordItem {
-			return nil, api.BadField("merge", "takes only items without a key")
+			return nil, api.BadField("merge", "accepts only items without a key")
 		}
 		m.left[len(m.left)] = records.Item()
 	}

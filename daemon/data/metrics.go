@@ -23,29 +23,29 @@ type metrics struct {
 
 func newMetrics(reg prometheus.Registerer, pool *budget.Pool) *metrics {
 	set := metric.Set{Registerer: reg}
-	set.GaugeFunc("tidal_data_searches_running", "Searches, feeds and lists that run on this member, at most one for each core.",
+	set.GaugeFunc("tidal_data_searches_running", "Searches, feeds and lists running on this member, at most one per CPU core.",
 		func() float64 { return float64(pool.Usage().Running) })
-	set.GaugeFunc("tidal_data_searches_waiting", "Searches, feeds and lists that wait for a core of this member.",
+	set.GaugeFunc("tidal_data_searches_waiting", "Searches, feeds and lists waiting for a CPU core on this member.",
 		func() float64 { return float64(pool.Usage().Waiting) })
-	set.GaugeFunc("tidal_data_response_bytes", "Memory of the responses to reads that this member is making or sending.",
+	set.GaugeFunc("tidal_data_response_bytes", "Memory used by read responses that this member is building or sending.",
 		func() float64 { return float64(pool.Usage().Bytes) })
 	buckets := prometheus.ExponentialBuckets(5e-4, 2, 14) // 0.5 ms to 4.1 s
 	searches := set.Counters("tidal_data_searches_total",
-		"Searches by outcome: complete, degraded (a shard is missing or behind, or a part of the index is missing), busy (no core became free in time), refused (the request is wrong) or failed.",
+		"Searches by outcome: complete, degraded (a shard is missing or behind, or part of the index is missing), busy (no core became free in time), refused (the request is invalid) or failed.",
 		"outcome")
 	shardReads := set.Counters("tidal_shard_reads_total",
-		"Reads of one shard for requests to this member, by outcome: ok, or missing if no copy responded in time.", "outcome")
+		"Shard reads made for requests to this member, by outcome: ok, or missing if no replica responded in time.", "outcome")
 	return &metrics{
 		complete:      searches.WithLabelValues("complete"),
 		degraded:      searches.WithLabelValues("degraded"),
 		busy:          searches.WithLabelValues("busy"),
 		refused:       searches.WithLabelValues("refused"),
 		failed:        searches.WithLabelValues("failed"),
-		searchSeconds: set.Histogram("tidal_data_search_seconds", "Time of a search that returned a result.", buckets),
+		searchSeconds: set.Histogram("tidal_data_search_seconds", "Latency of searches that returned a result.", buckets),
 		shardsRead:    shardReads.WithLabelValues("ok"),
 		shardsMissing: shardReads.WithLabelValues("missing"),
-		shardRetries:  set.Counter("tidal_shard_read_retries_total", "Reads of a shard that were sent to a further copy, because one failed, was slow or was behind."),
-		shardSeconds:  set.Histogram("tidal_shard_read_seconds", "Time of one round of reads of shards. A feed or a search takes one or more rounds.", buckets),
+		shardRetries:  set.Counter("tidal_shard_read_retries_total", "Shard reads that were sent to another replica because one failed, was slow or was behind."),
+		shardSeconds:  set.Histogram("tidal_shard_read_seconds", "Latency of one round of shard reads. A feed or a search takes one or more rounds.", buckets),
 	}
 }
 

@@ -78,7 +78,7 @@ func (s *Scope) placesFor(near *Near) ([]filter.NamedPlace, error) {
 		hidden := near.Place[slices.IndexFunc(near.Place, isHidden)]
 		return nil, api.NewProblem(api.CodeNotAllowed, fmt.Sprintf("the token may not see the attribute %q", api.Shortened(hidden)))
 	}
-	return nil, api.NewProblem(api.CodeNotAllowed, "the token may see none of the usual attributes for a place; name one that it may see with place")
+	return nil, api.NewProblem(api.CodeNotAllowed, "the token may not see any of the default location attributes; set place to an attribute that it may see")
 }
 
 // spellings returns how the items in all parts write some places. Errors: those of the store.
@@ -127,21 +127,21 @@ func (p *partSet) severalPlaces(places []filter.NamedPlace) error {
 	if len(examples) > 0 {
 		advice += "; for example, " + strings.Join(examples, " and ")
 	}
-	return api.BadField("place", "the items of the collection %q have places in several attributes; %s", p.c.Name, advice)
+	return api.BadField("place", "items in the collection %q have locations in several attributes; %s", p.c.Name, advice)
 }
 
 func noPlace(collection string, near *Near) error {
-	const ranges = "a latitude is from -90 to 90, and a longitude from -180 to 180"
+	const ranges = "latitude ranges from -90 to 90, and longitude from -180 to 180"
 	named := api.Shortened(strings.Join(near.Place, ","))
 	switch len(near.Place) {
 	case 0:
-		return api.BadField("place", "no item of the collection %q has a place in latitude and longitude, in lat with lon, lng or long, or under "+
-			"location, geo, _geo or _geoloc; name the attribute with place=PATH or place=LATPATH,LONPATH", collection)
+		return api.BadField("place", "no item in the collection %q has a location in latitude and longitude, in lat with lon, lng or long, or under "+
+			"location, geo, _geo or _geoloc; specify the attribute with place=PATH or place=LATPATH,LONPATH", collection)
 	case 1:
-		return api.BadField("place", `no item of the collection %q has a place at %q; expected {"lat":52.5,"lon":13.4}, a GeoJSON point or `+
-			`the text "52.5,13.4" there; %s`, collection, named, ranges)
+		return api.BadField("place", `no item in the collection %q has a location at %q; expected {"lat":52.5,"lon":13.4}, a GeoJSON point or `+
+			`the string "52.5,13.4"; %s`, collection, named, ranges)
 	}
-	return api.BadField("place", "no item of the collection %q has a latitude and a longitude at %q, in this order; %s", collection, named, ranges)
+	return api.BadField("place", "no item in the collection %q has a latitude and a longitude at %q, in this order; %s", collection, named, ranges)
 }
 
 // measure gives an item that still has all its attributes its distance, if there is an origin.

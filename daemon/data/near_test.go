@@ -205,21 +205,21 @@ func TestNear_ChoosesThePlaceByWhatATokenMaySee(t *testing.T) {
 		place []string
 		want  string // the items with a distance, or a part of the refusal
 	}{
-		{nil, nil, "place: the items of the collection COLLECTION have places in several attributes; choose place=lat,lon or place=geo"},
+		{nil, nil, "place: items in the collection COLLECTION have locations in several attributes; choose place=lat,lon or place=geo"},
 		{nil, nil, `; for example, the item "shop" has lat,lon and the item "home" has geo`},
 		{m.scope("-id:shop"), nil, `; for example, the item "store" has lat,lon and the item "home" has geo`},
 		{nil, []string{"geo"}, "[home]"},
 		{nil, []string{"lat", "lon"}, "[shop store]"},
-		{nil, []string{"location"}, `place: no item of the collection COLLECTION has a place at "location"`},
+		{nil, []string{"location"}, `place: no item in the collection COLLECTION has a location at "location"`},
 		{m.scope("-kind:home"), nil, "[shop store]"},
-		{m.scope("-kind:home"), []string{"geo"}, `has a place at "geo"`},
-		{m.scope("kind:web"), nil, "name the attribute with place=PATH"},
+		{m.scope("-kind:home"), []string{"geo"}, `has a location at "geo"`},
+		{m.scope("kind:web"), nil, "specify the attribute with place=PATH"},
 		{m.scope("kind:none"), nil, "[]"},
 		{m.scope("", "lat", "lon"), nil, "[shop store]"},
 		{m.scope("", "geo.lat", "geo.lon", "lat"), nil, "[home]"},
 		{m.scope("", "lat", "lon"), []string{"geo"}, `the token may not see the attribute "geo"`},
 		{m.scope("", "lat"), []string{"lat", "lon"}, `the token may not see the attribute "lon"`},
-		{m.scope("", "kind"), nil, "the token may see none of the usual attributes"},
+		{m.scope("", "kind"), nil, "the token may not see any of the default location attributes"},
 	} {
 		for _, collection := range bothCollections {
 			r := listing{isFeed: true}

@@ -92,7 +92,7 @@ func refusals(view *state.View, w command.Write) ([]command.Refusal, error) {
 			continue
 		}
 		if c.Sharded {
-			all = append(all, command.Refusal{Record: n, Code: command.CodeBadRequest, Detail: fmt.Sprintf("collection %q is sharded, and takes no writes with ack=local", name)})
+			all = append(all, command.Refusal{Record: n, Code: command.CodeBadRequest, Detail: fmt.Sprintf("collection %q is sharded, and does not accept writes with ack=local", name)})
 			continue
 		}
 		if _, ok := c.Type(typ); typ != "" && !ok {

@@ -61,7 +61,7 @@ func (p *partSet) openPage(page Page, limit, depth int, like bool, d query.Diver
 		w.depth = api.MaxFeedLimit - shown
 	}
 	if w.depth > 0 && w.drop >= w.depth {
-		return w, api.BadField("offset", "%d is above the limit %d of a list with vector, like or diversity; depth extends a search with vector", w.drop, w.depth-1).
+		return w, api.BadField("offset", "%d is above the limit %d for results with vector, like or diversity; raise depth to page further through a vector search", w.drop, w.depth-1).
 			Exceeds(float64(w.drop), float64(w.depth-1), "")
 	}
 	return w, nil

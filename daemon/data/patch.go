@@ -70,7 +70,7 @@ func (d *Data) beginPatch(ctx context.Context, req PatchRequest) (wait func() (p
 	case <-limit.C:
 		return nil, contended(tooOften, d.opts.QuorumTimeout)
 	case <-ctx.Done():
-		return nil, contended("the request ended while other changes of the item or collection were running")
+		return nil, contended("the request ended while other changes to the item or collection were in progress")
 	}
 	for {
 		wait, err = d.tryPatch(ctx, item, req)

@@ -26,7 +26,7 @@ func (s *Scope) ofIndex() query.Scope {
 func (s *Scope) checkTexts(c *entity.Collection) error {
 	if s.hidesTexts(c) {
 		return api.NewProblem(api.CodeNotAllowed, fmt.Sprintf("the collection %q searches attributes that the token may not see; "+
-			"for q and like, list the searched attributes in its setting search.fields, and all of them in the token", c.Name))
+			"to use q and like, list the searched attributes in its search.fields setting, and allow all of them in the token", c.Name))
 	}
 	return nil
 }

@@ -82,7 +82,7 @@ type ShardUnavailableError struct{ Shards []api.UnavailableShard }
 func (e *ShardUnavailableError) Error() string {
 	all := make([]string, len(e.Shards))
 	for i, s := range e.Shards {
-		where := "no member has a copy"
+		where := "no member has a replica"
 		if len(s.Members) > 0 {
 			where = "on " + strings.Join(s.Members, " and ")
 		}
@@ -276,7 +276,7 @@ func (s *Shards) admit(r Replica, write []byte) error {
 		if refused[n] == shard.Lost {
 			return s.tooFewCopies(p, n)
 		}
-		behind := api.NewProblem(api.CodeShardBehind, fmt.Sprintf("all copies of shard %d are far behind the log; write more slowly", n))
+		behind := api.NewProblem(api.CodeShardBehind, fmt.Sprintf("all replicas of shard %d are far behind the log; write more slowly", n))
 		behind.RetryAfterMS = time.Second.Milliseconds()
 		return behind
 	}
@@ -293,14 +293,14 @@ func (s *Shards) tooFewCopies(p shard.Placement, number int) *api.Problem {
 			missing = append(missing, m.Name)
 		}
 	}
-	detail, try := "it has too few copies", "tidalctl shards"
+	detail, try := "it has too few replicas", "tidalctl shards"
 	switch {
 	case !slices.ContainsFunc(p.Members(number), func(id ident.MemberID) bool { return !roster.Removed(id) }):
-		detail, try = "all members that had a copy were removed", fmt.Sprintf("tidalctl shards reset %d --dry-run", number)
+		detail, try = "all members that had a replica were removed", fmt.Sprintf("tidalctl shards reset %d --dry-run", number)
 	case len(missing) > 0:
-		detail = fmt.Sprintf("the log has grown by replication.pin_cap without a response from its copy on %s", strings.Join(missing, " and "))
+		detail = fmt.Sprintf("the log has grown by replication.pin_cap without a response from its replica on %s", strings.Join(missing, " and "))
 	}
-	problem := api.NewProblem(api.CodeShardUnavailable, fmt.Sprintf("shard %d takes no writes: %s", number, detail))
+	problem := api.NewProblem(api.CodeShardUnavailable, fmt.Sprintf("shard %d is not accepting writes: %s", number, detail))
 	problem.Try = try
 	return problem
 }

@@ -12,8 +12,8 @@ import (
 // are ordinary values. A text that a release has accepted must stay valid, so a further pattern can only apply within groups.
 
 const (
-	joinHint = "separate conditions that must all hold by commas, and alternative values by |, as in genre:Drama|Crime,rating:7..; " +
-		"join alternative conditions by OR"
+	joinHint = "separate conditions that must all hold with commas, and alternative values with |, as in genre:Drama|Crime,rating:7..; " +
+		"join alternative conditions with OR"
 	negateHint = "negate a condition with a minus, as in -genre:Drama"
 	rangeHint  = "write a range as 7..9, 7.. or ..9, and a comparison as rating>7"
 	orQuote    = "; if it is meant as text, put it in double quotes"
@@ -48,19 +48,19 @@ var (
 		{regexp.MustCompile(`\s(and|or)\s+` + namePattern + `\s*(?:[:<>=]|!=)`), joinHint},
 		{regexp.MustCompile(`[\s;&](` + namePattern + `:)[^\s/]`), joinHint},
 		{regexp.MustCompile(`[\s;&](` + namePattern + `\s*[<>]=?)\s*-?\d`), joinHint},
-		{regexp.MustCompile(`^(').*'$`), "only double quotes enclose a text"},
-		{regexp.MustCompile(`^[^*]*\pL[^*]{2,}(\*)$`), "values are compared whole; search for words with q"},
-		{regexp.MustCompile(`^(\*)\pL[^*]{2,}\*?$`), "values are compared whole; search for words with q"},
+		{regexp.MustCompile(`^(').*'$`), "strings must be in double quotes"},
+		{regexp.MustCompile(`^[^*]*\pL[^*]{2,}(\*)$`), "filters match whole values; search for words with q"},
+		{regexp.MustCompile(`^(\*)\pL[^*]{2,}\*?$`), "filters match whole values; search for words with q"},
 	}
 	// Groups are newer than any stored filter, so more is refused in them.
 	groupMistakes = []mistake{
-		{regexp.MustCompile(`\S\s+(OR$|or\s)`), "join whole conditions by OR in capitals, and values by |"},
-		{regexp.MustCompile(`\pZ(OR)\pZ+` + namePattern + `[:<>]`), "write ordinary spaces around OR, and no no-break spaces"},
+		{regexp.MustCompile(`\S\s+(OR$|or\s)`), "join whole conditions with OR in capitals, and values with |"},
+		{regexp.MustCompile(`\pZ(OR)\pZ+` + namePattern + `[:<>]`), "use ordinary spaces around OR, not non-breaking spaces"},
 	}
 	boundMistakes = []mistake{
 		{regexp.MustCompile(`([<>=])`), rangeHint},
 		{regexp.MustCompile(`^(\*)$`), rangeHint},
-		{regexp.MustCompile(`^(now)(?:$|\s*[-+/ ]\s*\d)`), "write a time as 2026-01-31T12:00:00Z"},
+		{regexp.MustCompile(`^(now)(?:$|\s*[-+/ ]\s*\d)`), "write a timestamp as 2026-01-31T12:00:00Z"},
 		{regexp.MustCompile(`^\d{4}-\d\d-\d\dT\d\d:[\d:.]+( \d\d:\d\d)$`), "write the + of a time zone as %2B in a URL"},
 		{regexp.MustCompile(`^-?\d+(?:\.\d+)?\s*([)\]};]|\s(?:and|or)\s)`), joinHint},
 	}
@@ -96,7 +96,7 @@ func foreignValue(t token, c *Condition) error {
 	if m := otherCondition.FindStringSubmatch(t.text); m != nil && !t.quoted && len(c.Values)+len(c.Ranges) > 0 &&
 		!slices.ContainsFunc(c.Values, func(v string) bool { return strings.Contains(v, ":") }) {
 		return &Error{t.at, fmt.Sprintf("a condition on %q among the values of %q", m[1], c.Attribute),
-			"| separates values of one attribute, and OR conditions, as in genre:Drama|Crime OR year:1994" + orQuote}
+			"| separates values of one attribute, and OR separates conditions, as in genre:Drama|Crime OR year:1994" + orQuote}
 	}
 	return nil
 }

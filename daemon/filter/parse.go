@@ -154,9 +154,9 @@ func (p *parser) condition() (c Condition, err error) {
 	case p.conditions > MaxConditions:
 		return c, &Error{start, fmt.Sprintf("more than %d conditions", MaxConditions), "join the values of one attribute, as in -id:a|b|c"}
 	case p.sees("!=", "<>"):
-		return c, &Error{p.at, fmt.Sprintf("%s is no operator", p.s[p.at:p.at+2]), negateHint}
+		return c, &Error{p.at, fmt.Sprintf("%s is not an operator", p.s[p.at:p.at+2]), negateHint}
 	case p.sees("="):
-		return c, &Error{p.at, "= is no operator", "write a colon, as in genre:Drama, or compare with >= or <="}
+		return c, &Error{p.at, "= is not an operator", "write a colon, as in genre:Drama, or compare with >= or <="}
 	case p.sees("<", ">"):
 		if err := p.alternative(&c); err != nil {
 			return c, err
@@ -183,7 +183,7 @@ func (p *parser) condition() (c Condition, err error) {
 func (p *parser) alternative(c *Condition) error {
 	start := p.at
 	if p.sees("<>") {
-		return &Error{start, "<> is no operator", negateHint}
+		return &Error{start, "<> is not an operator", negateHint}
 	}
 	for _, operator := range []string{">=", "<=", ">", "<"} {
 		if !p.take(operator) {
@@ -220,7 +220,7 @@ func (p *parser) alternative(c *Condition) error {
 		}
 		return c.addRange(start, Range{From: first.text, To: last.text})
 	case first.missing():
-		return &Error{start, fmt.Sprintf("a value of %q is missing", c.Attribute), `write * for any value, or "" for the empty text`}
+		return &Error{start, fmt.Sprintf("a value of %q is missing", c.Attribute), `write * for any value, or "" for the empty string`}
 	case first.text == "*" && !first.quoted:
 		c.Any = true
 	default:
@@ -243,7 +243,7 @@ func (p *parser) bound(c *Condition) (token, error) {
 		err = checkBound(t)
 	}
 	if err == nil && p.sees("..") {
-		err = &Error{p.at, "a bound too many", "a range looks like 7..9, and two conditions like rating>7,rating<9"}
+		err = &Error{p.at, "too many bounds", "a range looks like 7..9, and two conditions like rating>7,rating<9"}
 	}
 	return t, err
 }
@@ -255,7 +255,7 @@ func (c *Condition) addRange(at int, r Range) error {
 	case x.isReversed() && !r.isOrderedAsText():
 		return &Error{at, fmt.Sprintf("the range is empty, because %q is above %q", r.From, r.To), "write the lower bound first" + orQuote}
 	case len(c.Ranges) == maxRanges:
-		return &Error{at, fmt.Sprintf("more than %d ranges in a condition", maxRanges), "join those that touch"}
+		return &Error{at, fmt.Sprintf("more than %d ranges in a condition", maxRanges), "merge adjacent ranges"}
 	}
 	c.Ranges = append(c.Ranges, r)
 	return nil

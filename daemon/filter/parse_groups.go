@@ -50,7 +50,7 @@ func (p *parser) unbracketed(isFirst bool) (Filter, error) {
 		return nil, err
 	}
 	if len(alternatives) > 1 && (!isFirst || p.sees(",")) {
-		return nil, &Error{start, "OR beside a comma", bracketsHint}
+		return nil, &Error{start, "OR mixed with commas", bracketsHint}
 	}
 	return either(alternatives), nil
 }
@@ -71,7 +71,7 @@ func (p *parser) bracketed() (Filter, error) {
 	case p.sees(","):
 		return nil, &Error{p.at, "a comma in brackets", "brackets hold conditions that are joined by OR" + orQuote}
 	case !p.take(")"):
-		return nil, &Error{start, "a bracket that does not end", bracketsHint}
+		return nil, &Error{start, "unclosed bracket", bracketsHint}
 	case !not:
 		return either(alternatives), nil
 	}
@@ -133,7 +133,7 @@ func (p *parser) noteStray(t token) {
 	for _, pair := range []string{"()", "{}"} {
 		opening, closing := pair[:1], pair[1:]
 		if p.stray == nil && strings.HasSuffix(t.text, closing) && strings.Count(t.text, closing) > strings.Count(t.text, opening) {
-			p.stray = &Error{t.at + len(t.text) - 1, closing + " closes no group", "groups look like (a:1 OR b:2) and variants{size:L, stock>0}" + orQuote}
+			p.stray = &Error{t.at + len(t.text) - 1, closing + " has no matching opening bracket", "groups look like (a:1 OR b:2) and variants{size:L, stock>0}" + orQuote}
 		}
 	}
 }
@@ -177,10 +177,10 @@ func (p *parser) seesElement() bool {
 func (p *parser) element(c *Condition) error {
 	start, outer := p.at, p.within
 	if outer == "{}" {
-		return &Error{start, "braces in braces", "name the whole path before the braces, as in variants.options{name:Size, value:L}"}
+		return &Error{start, "nested braces", "put the full path before the braces, as in variants.options{name:Size, value:L}"}
 	}
 	if c.Attribute == ID {
-		return &Error{start, "the id of an item has no elements", elementHint}
+		return &Error{start, "an item's id has no elements", elementHint}
 	}
 
 	if strings.HasSuffix(c.Attribute, ".") || strings.HasSuffix(c.Attribute, "*") {
@@ -201,9 +201,9 @@ func (p *parser) element(c *Condition) error {
 
 	switch {
 	case p.seesOr():
-		return &Error{p.at, "OR in braces", "separate values by |, or join two groups, as in variants{size:L} OR variants{colour:red}"}
+		return &Error{p.at, "OR in braces", "separate values with |, or join two groups, as in variants{size:L} OR variants{colour:red}"}
 	case !p.take("}"):
-		return &Error{start, fmt.Sprintf("the brace after %q does not end", c.Attribute), elementHint}
+		return &Error{start, fmt.Sprintf("the brace after %q is not closed", c.Attribute), elementHint}
 	}
 	return nil
 }

@@ -27,7 +27,7 @@ func (p *parser) quotedText() (string, error) {
 	}
 
 	if !p.take(`"`) {
-		return "", &Error{start, "a quote that does not end", `close it, and write \" for a quote within quotes`}
+		return "", &Error{start, "unclosed quote", `close it, and write \" for a quote within quotes`}
 	}
 	return b.String(), nil
 }

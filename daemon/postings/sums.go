@@ -24,9 +24,9 @@ type Sums struct {
 func (s *Sums) Check() error {
 	switch {
 	case s.terms != s.postings:
-		return fmt.Errorf("the postings are not those of the items' terms")
+		return fmt.Errorf("the postings do not match the items' terms")
 	case s.had != s.counted:
-		return fmt.Errorf("a term is in another number of items than its record has")
+		return fmt.Errorf("a term's recorded item count does not match the items that contain it")
 	case s.items != s.indexed || s.length != s.measured:
 		return fmt.Errorf("%d items have terms, of length %d, and the indexes have %d and %d", s.items, s.length, s.indexed, s.measured)
 	}

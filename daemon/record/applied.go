@@ -17,7 +17,7 @@ import (
 // applied adds the record of a line of that kind.
 func (d *Decoder) applied() error {
 	if !d.KeepsApplied {
-		return api.NewProblem(api.CodeCapabilityMissing, "a line of the kind applied needs the capability applied, which the log does not use yet")
+		return api.NewProblem(api.CodeCapabilityMissing, "a line of kind applied needs the applied capability, which the log does not use yet")
 	}
 	list, ok := d.remove("applied")
 	if !ok {
@@ -75,7 +75,7 @@ func refusalsOf(byCode map[string][]int) (all []entity.Refusal, err error) {
 		}
 		for _, n := range records {
 			if n < 0 || n >= api.MaxRecords || len(all) == api.MaxRecords {
-				return nil, api.BadField(field, "has the record %d, but a request has the records 0 to %d, each once", n, api.MaxRecords-1)
+				return nil, api.BadField(field, "lists record %d, but records are numbered 0 to %d and may be listed only once", n, api.MaxRecords-1)
 			}
 			all = append(all, entity.Refusal{Record: n, Code: code})
 		}

@@ -92,7 +92,7 @@ func (d *Decoder) index() (uint64, error) {
 	}
 	index, err := strconv.ParseUint(rest, 10, 64)
 	if err != nil {
-		return 0, api.BadField("id", "%s is not the id of a line of a change feed", api.Shortened(id))
+		return 0, api.BadField("id", "%s is not a change feed line id", api.Shortened(id))
 	}
 	return index, nil
 }

@@ -14,7 +14,7 @@ func (d *Decoder) deleteCollection(fields []field) error {
 		return err
 	}
 	if !d.MayDeleteCollections {
-		return api.NewProblem(api.CodeNotAllowed, "a line that deletes a collection needs a key with the role operate")
+		return api.NewProblem(api.CodeNotAllowed, "a line that deletes a collection needs a key with the operate role")
 	}
 	d.Out.Add(command.DeleteCollection{Name: c.collection})
 	return nil

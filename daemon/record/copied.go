@@ -106,7 +106,7 @@ func (c *copied) skips(p place, index uint64) (bool, error) {
 			return true, nil
 		}
 		if len(c.deleted) >= maxDeleted {
-			return false, api.NewProblem(api.CodeOverloaded, fmt.Sprintf("more than %d items were deleted while they were copied; copy the data again", maxDeleted))
+			return false, api.NewProblem(api.CodeOverloaded, fmt.Sprintf("more than %d items were deleted while they were being copied; copy the data again", maxDeleted))
 		}
 		item.collection, item.item = strings.Clone(p.collection), strings.Clone(p.item)
 		c.deleted[item] = true

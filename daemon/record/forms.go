@@ -30,7 +30,7 @@ func (f field) null() bool { return f.value[0] == 'n' }
 // exactFloatDigits is the number of decimal digits that survive in a 64-bit float.
 const exactFloatDigits = 15
 
-var errInexactID = errors.New("an id that is a number must be an integer, written with all its digits; or send it as a string")
+var errInexactID = errors.New("a numeric id must be an integer, written with all its digits; or send it as a string")
 
 // numericID returns the id that a JSON number stands for: its digits, however many. A client that holds its ids in floats
 // writes 7.0, which is the id 7 unless the float may have lost digits. The result is a part of v.
@@ -119,7 +119,7 @@ func NoLine(start []byte) error {
 		return err
 	}
 	if bytes.HasPrefix(bytes.TrimSpace(TrimBOM(start)), []byte("[")) {
-		return api.BadField("", "expected an object, not an array: a stream has one record in each line; send an array to /items or /signals, or convert it with jq -c '.[]'")
+		return api.BadField("", "expected an object, not an array: a stream has one record per line; send an array to /items or /signals, or convert it with jq -c '.[]'")
 	}
 	return nil
 }
@@ -132,9 +132,9 @@ func lineRefusal(line []byte, err error) error {
 	line = bytes.TrimSpace(TrimBOM(line))
 	switch {
 	case string(line) == "{":
-		return api.BadField("", "the object continues in the next line: a stream has one record in each line; convert it with jq -c")
+		return api.BadField("", "the object continues on the next line: a stream has one record per line; convert it with jq -c")
 	case bytes.HasSuffix(line, []byte("},")):
-		return api.BadField("", "a comma follows the object, as in an array: a stream has one record in each line, without commas between them")
+		return api.BadField("", "a comma follows the object, as in an array: a stream has one record per line, without commas between them")
 	case bytes.Contains(line, []byte("}\r{")):
 		return api.BadField("", "the lines end with a carriage return alone; end them with a line feed")
 	}

@@ -110,7 +110,7 @@ func TestRefusals_NameTheCause(t *testing.T) {
 		{`{"kind":"item","id":null}`, "is null", true},
 		{`[{"kind":"item","id":"a"}]`, "not an array", false},
 		{"[\r", "not an array", false},
-		{"{", "continues in the next line", false},
+		{"{", "continues on the next line", false},
 		{`{"kind":"item","id":"a"},`, "a comma follows", false},
 		{"{}\r{}", "carriage return", false},
 		{`{"kind":"item","id":"a","key":5}`, "attrs=nested", false},

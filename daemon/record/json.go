@@ -80,7 +80,7 @@ func (r *reader) end() error {
 	case err != nil:
 		return err
 	}
-	return api.BadField("", "something follows the end of the JSON text at byte %d", r.json.InputOffset()-1)
+	return api.BadField("", "unexpected data after the end of the JSON text at byte %d", r.json.InputOffset()-1)
 }
 
 // unquote returns the value of a JSON string that was read without an error: a part of the text or, if

@@ -462,7 +462,7 @@ func milli(name string, v jsontext.Value, least float64) (uint64, error) {
 	case w > api.MaxWeight:
 		return 0, api.BadField(name, "%s is above the limit %v", api.Shortened(v), api.MaxWeight).Exceeds(w, api.MaxWeight, "")
 	case w < least:
-		return 0, api.BadField(name, "%s is below the least, %v", api.Shortened(v), least).Exceeds(w, least, "")
+		return 0, api.BadField(name, "%s is below the minimum %v", api.Shortened(v), least).Exceeds(w, least, "")
 	}
 	return uint64(math.Round(w * entity.MilliPerWeight)), nil
 }

@@ -55,7 +55,7 @@ func TestRecords_Signal(t *testing.T) {
 		{name: "empty", in: ``, wantErr: `: the JSON text is empty`},
 		{name: "a field named like one of another record", in: `{"item":"a","signal":"view","vector":[1]}`, wantErr: `vector: vector: a signal has no such field`},
 		{name: "kind outside of a stream", in: `{"kind":"signal","item":"a","signal":"view"}`, wantErr: `kind: kind: a signal has no such field`},
-		{name: "trailing", in: `{"item":"a","signal":"view"}{}`, wantErr: `: something follows the end of the JSON text at byte 28`},
+		{name: "trailing", in: `{"item":"a","signal":"view"}{}`, wantErr: `: unexpected data after the end of the JSON text at byte 28`},
 		{name: "unknown field", in: `{"item":"a","signal":"view","zz":1}`, wantErr: `zz: zz: a signal has no such field`},
 		{name: "fields are matched exactly", in: `{"Item":"a","signal":"view"}`, wantErr: `Item: Item: a signal has no such field`},
 		{name: "no item", in: `{"signal":"view"}`, wantErr: `item: item: is missing`},
@@ -67,8 +67,8 @@ func TestRecords_Signal(t *testing.T) {
 		{name: "bad UTF-8", in: "{\"item\":\"\xff\",\"signal\":\"view\"}", wantErr: `item: item: invalid UTF-8 at byte 9`},
 		{name: "NaN", in: `{"item":"a","signal":"view","weight":NaN}`, wantErr: `weight: weight: invalid character 'N' at start of value at byte 37`},
 		{name: "weight as text", in: `{"item":"a","signal":"view","weight":"1,5"}`, wantErr: `weight: weight: is a string, expected a number`},
-		{name: "weight too small", in: `{"item":"a","signal":"view","weight":0.0009}`, wantErr: `weight: weight: 0.0009 is below the least, 0.001 (0.0009/0.001 )`},
-		{name: "negative weight", in: `{"item":"a","signal":"view","weight":-1}`, wantErr: `weight: weight: -1 is below the least, 0.001 (-1/0.001 )`},
+		{name: "weight too small", in: `{"item":"a","signal":"view","weight":0.0009}`, wantErr: `weight: weight: 0.0009 is below the minimum 0.001 (0.0009/0.001 )`},
+		{name: "negative weight", in: `{"item":"a","signal":"view","weight":-1}`, wantErr: `weight: weight: -1 is below the minimum 0.001 (-1/0.001 )`},
 		{name: "weight too large", in: `{"item":"a","signal":"view","weight":1000000.1}`, wantErr: `weight: weight: 1000000.1 is above the limit 1e+06 (1.0000001e+06/1e+06 )`},
 		{name: "weight out of range", in: `{"item":"a","signal":"view","weight":1e999}`, wantErr: `weight: weight: 1e999 is out of range`},
 		{name: "time in 1970", in: `{"item":"a","signal":"view","ts":1.5}`, wantErr: `ts: ts: 1.5 ` + errTooEarly.Error()},
@@ -255,7 +255,7 @@ func TestSchema(t *testing.T) {
 		`{"half_life":"x","signals":{}}`:                                   `half_life: half_life: "x" is not a duration; expected a value like 30d, 1w, 168h or 90m`,
 		`{"half_life":"1ms","signals":{}}`:                                 `: half-life 1ms, expected whole milliseconds from 1s to 876000h0m0s`,
 		`{"half_life":"1h","signals":{"v":{}}}`:                            `signals.v.weight: signals.v.weight: is missing`,
-		`{"half_life":"1h","signals":{"v":{"weight":-1}}}`:                 `signals.v.weight: signals.v.weight: -1 is below the least, 0 (-1/0 )`,
+		`{"half_life":"1h","signals":{"v":{"weight":-1}}}`:                 `signals.v.weight: signals.v.weight: -1 is below the minimum 0 (-1/0 )`,
 		`{"half_life":"1h","signals":{"v":{"weight":1},"v":{"weight":1}}}`: `signals.v: signals.v: given twice`,
 		`{"half_life":"1h","signals":{"":{"weight":1}}}`:                   `signals: signals: is empty; an id has 1 to 256 bytes`,
 		`{"half_life":"1h","signals":{"v":{"weight":1,"x":1}}}`:            `signals.v.x: signals.v.x: a signal type has no such field`,
@@ -290,7 +290,7 @@ func TestLine(t *testing.T) {
 		{in: `{"kind":7}`, wantErr: `kind: kind: is a number, expected a string`},
 		{in: `{"kind":"schema"}`, wantErr: `kind: kind: "schema" is not one of signal, item, embedding, hardneg, delete or delete_user`},
 		{in: `{"a":nil,"kind":"item"}`, wantErr: `a: a: invalid character 'i' in literal null (expecting 'u') at byte 6`},
-		{in: `{"kind":"signal","item":"a","signal":"view"}{}`, wantErr: `: something follows the end of the JSON text at byte 44`},
+		{in: `{"kind":"signal","item":"a","signal":"view"}{}`, wantErr: `: unexpected data after the end of the JSON text at byte 44`},
 	} {
 		d := &Decoder{}
 		err := d.Line([]byte(tc.in))

@@ -200,7 +200,7 @@ func search(f field, schema *entity.Schema) (*entity.Search, error) {
 			}
 			s.Popularity = int(n)
 		default:
-			err = api.BadField(path, "the settings for the search have no such field")
+			err = api.BadField(path, "the search settings have no such field")
 		}
 		if err != nil {
 			return nil, err

@@ -17,7 +17,7 @@ func synonyms(path string, f field) (entity.Synonyms, error) {
 	for _, n := range named {
 		var others []string
 		if n.value.Kind() != '[' || json.Unmarshal(n.value, &others) != nil {
-			return "", wants(path+"."+api.Shortened(n.name), "an array of texts", n.value)
+			return "", wants(path+"."+api.Shortened(n.name), "an array of strings", n.value)
 		}
 		entries[n.name] = others
 	}

@@ -10,8 +10,8 @@ import (
 func TestSchema_RefusesBadSynonyms(t *testing.T) {
 	for synonyms, want := range map[string]string{
 		`[]`:                          "an object",
-		`{"a":"b"}`:                   "an array of texts",
-		`{"a":[1]}`:                   "an array of texts",
+		`{"a":"b"}`:                   "an array of strings",
+		`{"a":[1]}`:                   "an array of strings",
 		`{"a":[]}`:                    "0 synonyms, expected 1 to 16",
 		`{"?":["b"]}`:                 "0 words",
 		`{"a":["b\tc"]}`:              "control character",

@@ -31,7 +31,7 @@ const (
 
 // These errors continue a sentence that begins with the value.
 var (
-	errNoTime    = errors.New("is not a time; expected a value like 2026-03-01T12:00:00Z, with the year first, or Unix seconds or milliseconds")
+	errNoTime    = errors.New("is not a timestamp; expected a value like 2026-03-01T12:00:00Z, with the year first, or Unix seconds or milliseconds")
 	errTimeRange = errors.New("is outside of the years 1 to 9999")
 	errTooEarly  = errors.New("is too small for a Unix time: it would be before March 1973; write a date like 2026-03-01T12:00:00Z")
 )
@@ -39,7 +39,7 @@ var (
 // time reads the time of a signal, in Unix milliseconds.
 func (d *Decoder) time(f field) (int64, error) {
 	if k := f.value.Kind(); k != '"' && k != '0' {
-		return 0, wants(d.named(f.name), "a time", f.value)
+		return 0, wants(d.named(f.name), "a timestamp", f.value)
 	}
 	ms, err := parseTime(f.value)
 	if err != nil {

@@ -171,7 +171,7 @@ func TestDescribe_NotesValuesThatAreNotWhatTheySeem(t *testing.T) {
 		{file: "id,at\n1,\"3/14/26, 1:05 PM\"\n2,4/13/25\n", want: rows(`Column "at" is text…--date-order…`)},
 		{
 			file: "id,utc_time\n1,2026-03-01 08:00\n", opts: Options{Location: time.FixedZone("CET", 3600), Earlier: map[string]string{"time-zone": "UTC"}},
-			want: rows(`Column "utc_time" gets the offset…--text utc_time…`, "The times of earlier files were read as UTC…"),
+			want: rows(`Column "utc_time" gets the offset…--text utc_time…`, "Timestamps in earlier files were read as UTC…"),
 		},
 		{file: `{"id":1,"sale":{"from":"2026-03-01 08:00"}}`, opts: Options{Location: time.UTC}, want: rows(`Column "sale" gets the offset…`)},
 		{file: `{"id":1,"ends":"13.04.2026 10:00"}`, opts: Options{Location: time.UTC}},

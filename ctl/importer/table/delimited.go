@@ -172,7 +172,7 @@ func (d *delimited) next() (record, error) {
 			continue
 		}
 		if rec.line == d.units {
-			return record{}, refuse(rec.line, rec.raw, "the row has text above numbers, like the units of a second header row; remove it")
+			return record{}, refuse(rec.line, rec.raw, "the row has text in numeric columns, like a second header row with units; remove it")
 		}
 		if problem := d.misfit(rec.cells); problem != "" {
 			return record{}, refuse(rec.line, rec.raw, problem)

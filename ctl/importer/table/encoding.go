@@ -163,7 +163,7 @@ func (c *charset) decide(b []byte) error {
 	case valid >= invalid:
 		c.name = nameUTF8
 	case !looksWestern(b):
-		return errors.New("the text is not UTF-8 and does not look like Windows-1252; name its encoding with --encoding, such as " +
+		return errors.New("the text is not UTF-8 and does not look like Windows-1252; specify its encoding with --encoding, such as " +
 			"shift_jis (Japanese), gb18030 or big5 (Chinese), euc-kr (Korean), windows-1251 (Cyrillic) or windows-1252")
 	default:
 		c.name, c.western = nameWestern, true
@@ -196,7 +196,7 @@ func (c *charset) decode(line int, row, ahead []byte) (text []byte, converted bo
 	}
 	c.buf = appendWestern(c.buf[:0], row)
 	if !c.western {
-		return nil, false, refuse(line, c.buf, "the row is not valid UTF-8; correct it, or name the file's encoding with --encoding")
+		return nil, false, refuse(line, c.buf, "the row is not valid UTF-8; correct it, or specify the file's encoding with --encoding")
 	}
 	return c.buf, true, nil
 }

@@ -187,7 +187,7 @@ func (r *Reader) WrapperPaths() (paths []string) {
 func (r *Reader) KeepWrappers() {
 	if o, ok := r.source.(*objects); ok && r.sawWrappers {
 		o.keepsWrappers = true
-		r.note("Values such as {\"$oid\":…} stay objects, like those of the collection's items, so filters name paths such as price.$numberDecimal. " +
+		r.note("Values such as {\"$oid\":…} stay objects, as in the collection's existing items, so filter on paths such as price.$numberDecimal. " +
 			"A new collection gets plain values.")
 	}
 }

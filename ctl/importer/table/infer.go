@@ -374,15 +374,15 @@ func (c *column) notes(opts *Options) []string {
 		add("Column %q is read with %s, like earlier files.", c.Name, c.inherited)
 	}
 	if c.Type == List && e.bracketed.line > 0 && e.bracketed != c.sightings["arrays"].undecoded {
-		add("Column %q has cells such as %s, which are no arrays of JSON, Python or PostgreSQL, so their brackets are kept as text.", c.Name, e.bracketed)
+		add("Column %q has cells such as %s, which are not JSON, Python or PostgreSQL arrays, so their brackets are kept as text.", c.Name, e.bracketed)
 	}
 	if c.hasLocalTimes() && opts.zoneGiven && opts.keepsLocalTimes() {
 		add("Column %q gets no offset from --time-zone, like earlier files, so its times count as UTC. A new collection gets the offsets.", c.Name)
 	}
 	if c.hasLocalTimes() && opts.addsZone() {
-		add("Column %q gets the offset of --time-zone, as for %s; --text %s keeps it as it is written.", c.Name, c.localTime(), name)
+		add("Column %q gets the offset of --time-zone for values such as %s; --text %s keeps it as written.", c.Name, c.localTime(), name)
 		if earlier := opts.Earlier["time-zone"]; earlier != "" && earlier != opts.Location.String() {
-			add("The times of earlier files were read as %s, so they do not sort with those of this file; import those files again.", earlier)
+			add("Timestamps in earlier files were read as %s, so they will not sort correctly with this file's; import those files again.", earlier)
 		}
 	}
 	if e.rounded.line > 0 && !c.chosen && codeName.MatchString(c.Name) {
@@ -391,7 +391,7 @@ func (c *column) notes(opts *Options) []string {
 	inferredText := c.Type == Text && !c.chosen
 	switch {
 	case c.kept && c.Type == Text && e.numbers == e.values && e.priced.line > 0:
-		add("Column %q is text, like its earlier values, so ranges of amounts such as %s are wrong; --number %s reads them.", c.Name, e.priced, name)
+		add("Column %q is text, like its earlier values, so range filters on amounts such as %s give wrong results; --number %s reads them as numbers.", c.Name, e.priced, name)
 	case c.kept:
 		add("Column %q has the type %s, like its earlier values; --text, --number and --list choose another.", c.Name, c.Type)
 	case inferredText && e.numbers == e.values && e.code.areCodes(c.Name):
@@ -399,9 +399,9 @@ func (c *column) notes(opts *Options) []string {
 	case c.Type == Number && !c.chosen && e.code.first.line > 0 && !e.code.measured:
 		add("Column %q has numbers such as %s; --text %s keeps them as codes.", c.Name, e.code.first, name)
 	case inferredText && e.times == e.values && e.shortYear.line > 0:
-		add("Column %q is text because %s need not be a date; --date-order mdy or dmy reads dates.", c.Name, e.shortYear)
+		add("Column %q is text because %s might not be a date; --date-order mdy or dmy reads dates.", c.Name, e.shortYear)
 	case inferredText && e.letters == e.values && e.values > 0:
-		add("Column %q has only t and f, which stay text, so a filter names them, as in %s:t.", c.Name, name)
+		add("Column %q has only t and f, which stay text, so filter on those letters, as in %s:t.", c.Name, name)
 	case inferredText && e.codes == 0 && 2*e.numbers >= e.values && e.guarded.line > 0 && e.guarded == e.notNumber:
 		add("Column %q is text because an apostrophe marks %s as text; --number %s reads numbers.", c.Name, e.guarded, name)
 	case inferredText && e.codes == 0 && 2*e.numbers >= e.values && e.notNumber.line > 0:
@@ -411,13 +411,13 @@ func (c *column) notes(opts *Options) []string {
 	case c.Type == Number && !c.chosen && e.priced.line > 0:
 		add("Column %q has amounts such as %s, which become numbers without the currency; --text %s keeps them.", c.Name, e.priced, name)
 	case c.Type == Any && !c.chosen && 2*e.numbers >= e.values && e.priced.line > 0:
-		add("Column %q has amounts such as %s, which stay text, so ranges of them are wrong; --number %s converts them.", c.Name, e.priced, name)
+		add("Column %q has amounts such as %s, which stay text, so range filters on them give wrong results; --number %s converts them.", c.Name, e.priced, name)
 	case c.Type == Any && !c.chosen && e.codes == 0 && 2*e.numbers >= e.values && e.quoted.line > 0:
 		add("Column %q has numbers in quotes, such as %s, which stay text; --number %s converts them.", c.Name, e.quoted, name)
 	case inferredText && e.numbers == e.values && e.byPoint.line > 0 && e.byComma.line > 0:
 		add("Column %q is text because it has both %s and %s; --number %s with --decimal reads one form and refuses the other.", c.Name, e.byPoint, e.byComma, name)
 	case inferredText && e.numbers == e.values && e.values > 0:
-		add("Column %q is text because its numbers have another decimal mark than the file; --decimal chooses the mark.", c.Name)
+		add("Column %q is text because its numbers use a different decimal mark from the rest of the file; --decimal chooses the mark.", c.Name)
 	case c.Type == Text && c.chosen && e.fractional.line > 0:
 		add("Column %q keeps %s as it is written; check that no program has reformatted it as a number.", c.Name, e.fractional)
 	case c.Type == Time && e.noOffset.line > 0 && !opts.zoneGiven:

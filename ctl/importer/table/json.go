@@ -229,7 +229,7 @@ func (o *objects) leaveArray() error {
 		return err
 	}
 	if n.sawRows && o.array != "" {
-		return fmt.Errorf("line %d: another array of objects follows %q; name the array of the rows with --array", line, o.array)
+		return fmt.Errorf("line %d: another array of objects follows %q; choose the array that holds the rows with --array", line, o.array)
 	}
 	return nil
 }

@@ -37,19 +37,19 @@ const (
 // notations are tried in this order, each on the result of the one before.
 var notations = []notation{
 	{
-		name: "spreadsheet", what: "an apostrophe or a formula around a text", effect: "removes that mark",
+		name: "spreadsheet", what: "an apostrophe or a formula as a text marker", effect: "removes that mark",
 		decode: decodeSpreadsheetText,
 	},
 	{
-		name: "mongodb", what: "the notation of MongoDB", effect: "reads the plain value",
+		name: "mongodb", what: "MongoDB Extended JSON", effect: "reads the plain value",
 		decode: decodeMongoDB,
 	},
 	{
-		name: "null", what: "a word for a missing value", effect: "reads an empty cell",
+		name: "null", what: "a placeholder for a missing value", effect: "reads an empty cell",
 		applies: (*column).keepsPlaceholders, decode: decodeNull,
 	},
 	{
-		name: "times", what: "an abbreviated zone or a DateStyle of PostgreSQL", effect: "reads the time",
+		name: "times", what: "an abbreviated time zone or a PostgreSQL DateStyle", effect: "reads the time",
 		applies: func(c *column) bool { return !c.isChosenText() }, decode: decodeTime,
 	},
 	{
@@ -78,7 +78,7 @@ func (n *notation) appliesTo(c *column) bool {
 func (n *notation) advice(text []byte, m match) string {
 	advice := "--notation " + n.name + " " + n.effect
 	if m == needsZone {
-		advice += ", if --time-zone says which zone is meant, such as " + zonesOf(text)
+		advice += ", if --time-zone specifies which zone is meant, such as " + zonesOf(text)
 	}
 	return advice
 }

@@ -13,14 +13,14 @@ const maxTimeLength = 80
 
 // The errors continue a sentence that begins with the value.
 var (
-	errNotTime    = errors.New("is not a time; write it as 2025-04-03T14:30:00Z, or as Unix seconds or milliseconds")
-	errDateOrder  = errors.New("can have the day or the month first; choose with --date-order dmy or --date-order mdy")
-	errShortYear  = errors.New("can begin or end with the year; choose with --date-order dmy, mdy or ymd")
-	errNoSuchDate = errors.New("is not in the calendar; correct it, or check --date-order")
-	errTimeUnit   = errors.New("has no evident unit; choose with --time-unit s, ms, us, ns or excel")
+	errNotTime    = errors.New("is not a timestamp; write it as 2025-04-03T14:30:00Z, or as Unix seconds or milliseconds")
+	errDateOrder  = errors.New("could have the day or the month first; choose with --date-order dmy or --date-order mdy")
+	errShortYear  = errors.New("could begin or end with the year; choose with --date-order dmy, mdy or ymd")
+	errNoSuchDate = errors.New("is not a valid date; correct it, or check --date-order")
+	errTimeUnit   = errors.New("has no obvious unit; choose with --time-unit s, ms, us, ns or excel")
 	errTimeRange  = errors.New("is outside the years 1 to 9999; check --time-unit")
 	errRounded    = errors.New("was rounded by a spreadsheet; save the column with all its digits")
-	errZoneName   = errors.New("has an abbreviated time zone, which can mean several; write an offset, or remove it and use --time-zone")
+	errZoneName   = errors.New("has an abbreviated time zone, which is ambiguous; write an offset, or remove it and use --time-zone")
 )
 
 func parseTime(b []byte, order string, opts *Options) (time.Time, error) {

@@ -52,10 +52,10 @@ func TestParseTime_OptionsAndErrors(t *testing.T) {
 		{"03/04/2025", Options{}, "--date-order"},
 		{"03/04/2025", Options{DateOrder: "dmy"}, "2025-04-03T00:00:00Z"},
 		{"03/04/2025", Options{DateOrder: "mdy"}, "2025-03-04T00:00:00Z"},
-		{"13/04/2025", Options{DateOrder: "mdy"}, "not in the calendar"},
+		{"13/04/2025", Options{DateOrder: "mdy"}, "not a valid date"},
 		{"25-04-03", Options{}, "--date-order"},
 		{"25-04-03", Options{DateOrder: "ymd"}, "2025-04-03T00:00:00Z"},
-		{"2025-02-29", Options{}, "not in the calendar"},
+		{"2025-02-29", Options{}, "not a valid date"},
 		{"2025-04-03 14:30", Options{Location: east}, "2025-04-03T12:30:00Z"},
 		{"2025-04-03 14:30Z", Options{Location: east}, "2025-04-03T14:30:00Z"},
 		{"2025-04-03 14:30 CST", Options{}, "--time-zone"},
@@ -66,9 +66,9 @@ func TestParseTime_OptionsAndErrors(t *testing.T) {
 		{"-1.5", Options{TimeUnit: "s"}, "1969-12-31T23:59:58.5Z"},
 		{"1743690600000", Options{TimeUnit: "s"}, "outside the years"},
 		{"1.74369E+12", Options{}, "rounded by a spreadsheet"},
-		{"", Options{}, "is not a time"},
-		{"14:30", Options{}, "is not a time"},
-		{"Apr 2025", Options{}, "is not a time"},
+		{"", Options{}, "is not a timestamp"},
+		{"14:30", Options{}, "is not a timestamp"},
+		{"Apr 2025", Options{}, "is not a timestamp"},
 	} {
 		at, err := readTime(c.text, c.opts)
 		got := at.Format(time.RFC3339Nano)

@@ -13,8 +13,8 @@ import (
 // The errors continue a sentence that begins with the value.
 var (
 	errNotNumber    = errors.New("is not a number")
-	errCode         = errors.New("would not keep its digits as a number")
-	errEitherMark   = errors.New(`can have a decimal mark or a thousands separator; choose with --decimal . or --decimal ,`)
+	errCode         = errors.New("would lose digits as a number")
+	errEitherMark   = errors.New(`could have a decimal mark or a thousands separator; choose with --decimal . or --decimal ,`)
 	errNotBoolean   = errors.New("is neither true nor false")
 	errNotDate      = errors.New("is not a date")
 	errNotScalar    = errors.New("is an object or an array, where text is expected; name a value within it by a path, such as user.id")
@@ -73,7 +73,7 @@ func (r *Reader) convert(f *Field, c *cell) error {
 			var currency string
 			text, currency = withoutCurrency(text)
 			if usual := col.seen.currency; !col.chosen && currency != "" && usual != "" && currency != usual {
-				return fmt.Errorf("has another currency than %s", col.seen.priced)
+				return fmt.Errorf("has a different currency from %s", col.seen.priced)
 			}
 		}
 		if !col.chosen && col.seen.code.rejects(col.Name, text) {

@@ -102,7 +102,7 @@ var unmarkedUTF16 = regexp.MustCompile(`(?:[ -~]\x00){3}`)
 // CheckEncoding returns an error for a Text, or a line of it, that is still UTF-16 because no byte order mark began the file.
 func CheckEncoding(text string) error {
 	if unmarkedUTF16.MatchString(text) {
-		return errors.New("the text is in UTF-16, but the file does not begin with a byte order mark of UTF-16; save the whole file as UTF-8")
+		return errors.New("the text is in UTF-16, but the file does not begin with a UTF-16 byte order mark; save the whole file as UTF-8")
 	}
 	return nil
 }

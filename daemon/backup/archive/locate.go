@@ -30,7 +30,7 @@ type GapError struct {
 }
 
 func (e *GapError) Error() string {
-	return fmt.Sprintf("%s/%s lacks the segment with the entries %d to %d", directory, e.History, e.After+1, e.Last)
+	return fmt.Sprintf("%s/%s is missing the segment with entries %d to %d", directory, e.History, e.After+1, e.Last)
 }
 
 // GapAfter returns the first gap that follows index after in a history; nil: the log ends there, or goes on. segments must be

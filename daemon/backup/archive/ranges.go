@@ -173,17 +173,17 @@ type UncoveredError struct {
 
 func (e *UncoveredError) Error() string {
 	if len(e.Ranges) == 0 && e.hasLog {
-		return fmt.Sprintf("%s cannot be restored: the store's log continues none of the full backups that can be read", e.Target)
+		return fmt.Sprintf("%s cannot be restored: the store has no readable base backup for its log", e.Target)
 	}
 	if len(e.Ranges) == 0 {
-		return fmt.Sprintf("%s cannot be restored: the store has no log, which tidalctl backup follow copies; name a full backup instead", e.Target)
+		return fmt.Sprintf("%s cannot be restored: the store has no log (tidalctl backup follow archives it); specify a full backup instead", e.Target)
 	}
 	var each []string
 	for _, r := range e.Ranges {
 		each = append(each, r.String())
 	}
 	if e.Twice {
-		return fmt.Sprintf("%s is in several histories of the store, with different writes: %s; name an index or a full backup of one of them", e.Target, strings.Join(each, ", and "))
+		return fmt.Sprintf("%s is in several histories in the store, with different writes: %s; specify an index or a full backup from one of them", e.Target, strings.Join(each, ", and "))
 	}
 	return fmt.Sprintf("%s cannot be restored: the store covers %s", e.Target, strings.Join(each, ", and "))
 }

@@ -229,8 +229,8 @@ func TestSplit(t *testing.T) {
 		"/b@7c1f":                      "/b 7c1f",
 		"s3://b/p@index=48,121":        "s3://b/p index=48121",
 		"/b@2026-12-25 15:02:59+01:00": "/b 2026-12-25T14:02:59Z",
-		"/b@2026-12-25T14:02:59":       "a time with its zone",
-		"/b@index=0":                   "expected a number from 1",
+		"/b@2026-12-25T14:02:59":       "a timestamp with a time zone",
+		"/b@index=0":                   "expected a positive integer",
 	} {
 		store, target, err := Split(place)
 		if got := store + " " + target.String(); err == nil && got != want || err != nil && !strings.Contains(err.Error(), want) {

@@ -54,11 +54,11 @@ type DoubtError struct {
 }
 
 func (e *DoubtError) Error() string {
-	choice := fmt.Sprintf("index=%d has the writes with such a time", e.Through)
+	choice := fmt.Sprintf("index=%d includes the writes whose time is uncertain", e.Through)
 	if e.Before > 0 {
-		choice = fmt.Sprintf("index=%d is before the writes with such a time, index=%d has them up to there, and any index between them can be restored", e.Before, e.Through)
+		choice = fmt.Sprintf("index=%d is before the writes whose time is uncertain, index=%d includes them up to that point, and any index in between can be restored", e.Before, e.Through)
 	}
-	return fmt.Sprintf("%s cannot be restored exactly: the clocks of the voters did not agree, so the time of the writes around it is uncertain; %s", Target{Moment: e.Moment}, choice)
+	return fmt.Sprintf("%s cannot be restored exactly: the voters' clocks disagreed, so the time of the writes around it is uncertain; %s", Target{Moment: e.Moment}, choice)
 }
 
 // errLater ends the search for a moment at the first write that follows it.

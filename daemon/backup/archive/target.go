@@ -40,7 +40,7 @@ func Split(place string) (store string, t Target, err error) {
 	if number, ok := strings.CutPrefix(text, "index="); ok {
 		t.Index, err = strconv.ParseUint(strings.ReplaceAll(number, ",", ""), 10, 64)
 		if err != nil || t.Index == 0 {
-			return "", Target{}, fmt.Errorf("the index is %q; expected a number from 1", number)
+			return "", Target{}, fmt.Errorf("the index is %q; expected a positive integer", number)
 		}
 		return store, t, nil
 	}
@@ -52,7 +52,7 @@ func Split(place string) (store string, t Target, err error) {
 	default:
 		t.Moment, err = time.Parse(time.RFC3339Nano, strings.ToUpper(strings.Replace(text, " ", "T", 1)))
 		if year := t.Moment.UTC().Year(); err != nil || year < 1970 || year > 9999 {
-			return "", Target{}, fmt.Errorf("%q follows the @; expected the id of a backup, a time with its zone such as 2026-12-25T14:02:59Z, index=N, or latest", text)
+			return "", Target{}, fmt.Errorf("%q follows the @; expected a backup id, a timestamp with a time zone such as 2026-12-25T14:02:59Z, index=N, or latest", text)
 		}
 	}
 	return store, t, nil

@@ -118,7 +118,7 @@ func (s *Store) resolveEncrypted(ctx context.Context, v survey, m *mode) error {
 		case r == nil:
 			continue
 		case want != nil && r.id != want.id:
-			return &RecipientsError{fmt.Sprintf("the backup store is encrypted for %s, not for %s; the recipients of a store never change, so use an empty store for others", r, want)}
+			return &RecipientsError{fmt.Sprintf("the backup store is encrypted for %s, not for %s; a store's recipients cannot be changed, so use an empty store for different recipients", r, want)}
 		}
 		m.recipients, sound = r, sound+1
 	}
@@ -126,13 +126,13 @@ func (s *Store) resolveEncrypted(ctx context.Context, v survey, m *mode) error {
 		m.recipients = want
 	}
 	if m.recipients == nil {
-		return errors.New("the backup store is encrypted, but the files that name its recipients are damaged or missing; tidalctl backup save or copy with the same recipients writes them again")
+		return errors.New("the backup store is encrypted, but the files that list its recipients are damaged or missing; to recreate them, run tidalctl backup save or copy with the same recipients")
 	}
 	if !v.only(m.recipients) {
-		return fmt.Errorf("the backup store names different sets of recipients in %s; remove the files that are not of its own", strings.Join(v.markers, ", "))
+		return fmt.Errorf("the backup store lists different sets of recipients in %s; remove the files that do not belong to this store", strings.Join(v.markers, ", "))
 	}
 	if ids := s.keys.Identities; ids != nil && !ids.open(m.recipients) {
-		return fmt.Errorf("the identity is that of %s, but the backup store is encrypted for %s", listKeys(ids.public), m.recipients)
+		return fmt.Errorf("the identity belongs to %s, but the backup store is encrypted for %s", listKeys(ids.public), m.recipients)
 	}
 	names := m.recipients.markers()
 	m.settled.Store(sound == len(names))
@@ -140,7 +140,7 @@ func (s *Store) resolveEncrypted(ctx context.Context, v survey, m *mode) error {
 		s.keys.Warn(strings.Join(names, " or ") + " is damaged or missing; the next save writes it again")
 	}
 	if s.keys.Warn != nil && len(v.plain) > 0 {
-		s.keys.Warn("an older tidalctl has saved " + v.plain[0] + " in this store without encryption; it is left out, so remove it and all of objects/")
+		s.keys.Warn("an older tidalctl has saved " + v.plain[0] + " in this store without encryption; it is ignored, so remove it and all of objects/")
 	}
 	return nil
 }
@@ -255,7 +255,7 @@ func (s *Store) Open(ctx context.Context, name string) (io.ReadCloser, error) {
 type NoIdentityError struct{ Recipients *Recipients }
 
 func (e *NoIdentityError) Error() string {
-	return fmt.Sprintf("the backup store is encrypted for %s; pass --identity with the file of such a key", e.Recipients)
+	return fmt.Sprintf("the backup store is encrypted for %s; pass --identity with a matching secret key file", e.Recipients)
 }
 
 // openStored opens a file that must be there, as it is kept.

@@ -87,7 +87,7 @@ func (r *Recipients) encrypt(name string, plain io.Reader, size int64) (io.Reade
 	}
 	return r.withSum(name, ciphertext, func() error {
 		if failed == nil && size >= 0 && read != size {
-			return fmt.Errorf("%d bytes came, not %d", read, size)
+			return fmt.Errorf("received %d bytes, expected %d", read, size)
 		}
 		return failed
 	}), nil

@@ -36,7 +36,7 @@ func ParseRecipients(lines []string) (*Recipients, error) {
 		case strings.Contains(strings.ToUpper(line), "AGE-SECRET-KEY-"):
 			return nil, errors.New("a recipient is a secret key; expected its public key, which age-keygen -y prints")
 		case !strings.HasPrefix(line, "age1"):
-			return nil, errors.New("a recipient does not begin with age1; expected a public key of age-keygen, not one of SSH")
+			return nil, errors.New("a recipient does not begin with age1; expected a public key from age-keygen, not an SSH key")
 		default:
 			r.names = append(r.names, line)
 		}
@@ -49,7 +49,7 @@ func ParseRecipients(lines []string) (*Recipients, error) {
 	for _, name := range r.names {
 		key, err := age.ParseRecipients(strings.NewReader(name))
 		if err != nil {
-			return nil, fmt.Errorf("the recipient %.70q is not a public key of age-keygen; keys of plugins are not supported", name)
+			return nil, fmt.Errorf("the recipient %.70q is not a public key from age-keygen; plugin keys are not supported", name)
 		}
 		r.keys = append(r.keys, key...)
 	}
@@ -71,7 +71,7 @@ func ReadRecipients(path string) ([]string, error) {
 	}
 	r, err := ParseRecipients(lines)
 	if err == nil && r == nil {
-		err = errors.New("it has no recipient")
+		err = errors.New("it contains no recipients")
 	}
 	if err != nil {
 		return nil, fmt.Errorf("%s: %w", path, err)
@@ -113,11 +113,11 @@ func ReadIdentities(path string) (*Identities, error) {
 		return nil, err
 	}
 	if r, _ := ParseRecipients(lines); r != nil {
-		return nil, fmt.Errorf("%s is not an identity file, it has public keys; expected the file with the secret key, which age-keygen writes", path)
+		return nil, fmt.Errorf("%s is not an identity file: it contains public keys; expected the secret key file that age-keygen writes", path)
 	}
 	keys, err := age.ParseIdentities(strings.NewReader(strings.Join(lines, "\n")))
 	if err != nil {
-		return nil, fmt.Errorf("%s is not an identity file; expected what age-keygen writes, without a passphrase", path)
+		return nil, fmt.Errorf("%s is not an identity file; expected a file written by age-keygen, without a passphrase", path)
 	}
 	ids := &Identities{keys: keys}
 	for _, key := range keys {
@@ -138,7 +138,7 @@ func (ids *Identities) open(r *Recipients) bool {
 // readKeys returns the lines of a file that are neither empty nor comments.
 func readKeys(path string) ([]string, error) {
 	if strings.Contains(strings.ToUpper(path), "AGE-SECRET-KEY-") {
-		return nil, errors.New("a secret key was given; expected the name of a file")
+		return nil, errors.New("a secret key was given; expected a file name")
 	}
 	text, err := keyfile.Read(path, maxKeysBytes)
 	if err != nil {

@@ -47,7 +47,7 @@ func TestKeys_AreReadAsEditorsSaveThem(t *testing.T) {
 			t.Errorf("%s: the identities are not those of %v; error %v", name, want, err)
 		}
 	}
-	if _, err := ReadIdentities(fileWith(t, "# Zoë\n"+want[0])); err == nil || !strings.Contains(err.Error(), "has public keys") {
+	if _, err := ReadIdentities(fileWith(t, "# Zoë\n"+want[0])); err == nil || !strings.Contains(err.Error(), "contains public keys") {
 		t.Errorf("recipients in place of an identity: %v", err)
 	}
 }

@@ -124,7 +124,7 @@ type RecipientsError struct{ detail string }
 func (e *RecipientsError) Error() string { return e.detail }
 
 func notEmpty(name string) error {
-	return &RecipientsError{fmt.Sprintf("the backup store is not encrypted and has %s, so it cannot take recipients; use an empty store, and move backups there with tidalctl backup copy --recipient", name)}
+	return &RecipientsError{fmt.Sprintf("the backup store is not encrypted and already contains %s, so recipients cannot be added; use an empty store, and move backups there with tidalctl backup copy --recipient", name)}
 }
 
 // mark makes an empty store an encrypted one, or repairs the markers of one. It writes before it looks, as a plain
@@ -155,4 +155,4 @@ func mark(ctx context.Context, s backup.Store, m *mode) error {
 	return writeMarker(ctx, s, names[1], m.recipients)
 }
 
-var errChanged = errors.New("another command began to use the backup store with other recipients, or with none; run the command again")
+var errChanged = errors.New("another command started using the backup store with different recipients, or with none; run the command again")

@@ -60,14 +60,14 @@ type SchemeError struct{ Scheme string }
 
 func (e *SchemeError) Error() string {
 	// The rest of the URL may have a password.
-	return fmt.Sprintf("the store begins with %q; expected a directory or %sBUCKET/PREFIX. Mount any other storage, and name its directory", e.Scheme+"://", BucketScheme)
+	return fmt.Sprintf("the store begins with %q; expected a directory or %sBUCKET/PREFIX. To use other storage, mount it and specify the directory", e.Scheme+"://", BucketScheme)
 }
 
 // Parse returns the place that a text names. A directory that exists keeps its meaning, however it is spelled, because earlier releases
 // have put stores there. Errors: *MistakeError, *SchemeError, and one for an empty text.
 func (o Origin) Parse(text string) (Place, error) {
 	if text == "" {
-		return Place{}, errors.New("the directory of the backups is missing")
+		return Place{}, errors.New("no backup directory was given")
 	}
 	if IsBucket(text) {
 		return Place{Bucket: text}, nil
@@ -88,7 +88,7 @@ func (o Origin) Parse(text string) (Place, error) {
 	case inHome && filepath.IsAbs(o.Home):
 		return Place{Dir: filepath.Join(o.Home, rest)}, nil
 	case inHome:
-		reason = "begins in the home directory, and this process has none; write the whole path"
+		reason = "is relative to the home directory, but this process has none; use the full path"
 	}
 	return Place{}, &MistakeError{Text: text, Reason: reason}
 }
@@ -131,7 +131,7 @@ var (
 
 // mistakeIn says why a text is probably not meant as a directory on this machine; empty: it is.
 func (o Origin) mistakeIn(text string) string {
-	const mountIt = "; mount the share, and name its directory"
+	const mountIt = "; mount the share and specify its directory"
 	if filepath.VolumeName(text) != "" { // Only on Windows.
 		return ""
 	}
@@ -148,11 +148,11 @@ func (o Origin) mistakeIn(text string) string {
 	case bucketTypo.MatchString(first), lacksColon:
 		return "looks like a bucket; write " + BucketScheme + "BUCKET/PREFIX"
 	case drive.MatchString(first):
-		return "is a path of Windows" + mountIt
+		return "is a Windows path" + mountIt
 	case unexpanded.MatchString(first):
-		return "begins with " + first + ", which only a shell would replace; write the whole path"
+		return "begins with " + first + ", which only a shell would expand; use the full path"
 	case strings.Contains(first, ":") && !timeOfDay.MatchString(first):
-		return "looks like a place on another machine" + mountIt
+		return "looks like a path on another machine" + mountIt
 	case rest != "" && strings.Trim(first, ` "'`) == "" && first != "":
 		return "begins with a space or a quotation mark"
 	}

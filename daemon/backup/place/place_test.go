@@ -47,11 +47,11 @@ func TestParse_Refuses(t *testing.T) {
 	for says, texts := range map[string][]string{
 		"looks like a bucket":     {"s3:bucket/orders", "s3:/bucket/orders", "S3:bucket", "s3//bucket/orders", `s3:\\bucket`, "arn:aws:s3:::bucket", "b.s3.amazonaws.com/orders"},
 		"on another machine":      {"nas:/orders", "nas:orders", "ann@nas:orders", "10.0.0.15:/orders", "[::1]:/orders", "db10:9500", "gs:bucket", "//nas/orders", "file:/orders"},
-		"path of Windows":         {`C:\backups`, "C:/backups", `\\nas\orders`},
+		"Windows path":            {`C:\backups`, "C:/backups", `\\nas\orders`},
 		"only a shell":            {"$STORE", "${DIR}/orders", "$(STORE)", "%APPDATA%/orders", "~ann/orders"},
 		"a space or a quotation":  {" /backups/orders", `"/backups/orders"`},
 		"expected a directory or": {"S3://bucket", "gs://bucket", "file:///orders", "sftp://ann:secret@nas/orders", " s3://bucket"},
-		"is missing":              {""},
+		"no backup directory":     {""},
 	} {
 		for _, text := range texts {
 			p, err := originWith().Parse(text)

@@ -38,10 +38,10 @@ func chooseSources(getenv func(string) string, p profile) ([]source, error) {
 	}
 	for _, name := range []string{"AWS_WEB_IDENTITY_TOKEN_FILE", "AWS_CONTAINER_CREDENTIALS_RELATIVE_URI", "AWS_CONTAINER_CREDENTIALS_FULL_URI"} {
 		if getenv(name) != "" {
-			return append(all, source{Provider: &credentials.IAM{}, name: "the role of " + name}), nil
+			return append(all, source{Provider: &credentials.IAM{}, name: "the IAM role given by " + name}), nil
 		}
 	}
-	return append(all, source{Provider: &credentials.IAM{}, name: "the role of the machine", optional: true}), nil
+	return append(all, source{Provider: &credentials.IAM{}, name: "the machine's IAM role", optional: true}), nil
 }
 
 // chain provides the credentials of the first source that has some. Unlike minio's chain, it reports a source that
@@ -59,7 +59,7 @@ func (c *chain) RetrieveWithCredContext(cc *credentials.CredContext) (credential
 	if c.client != nil && cc != nil {
 		cc = &credentials.CredContext{Client: c.client, Context: cc.Context}
 	}
-	advice := "no credentials were found in AWS_ACCESS_KEY_ID and AWS_SECRET_ACCESS_KEY or in the files of the AWS tools"
+	advice := "no credentials were found in AWS_ACCESS_KEY_ID and AWS_SECRET_ACCESS_KEY or in the AWS config and credentials files"
 	for _, s := range c.sources {
 		v, err := s.RetrieveWithCredContext(cc)
 		switch {

@@ -129,9 +129,9 @@ func (p *parts) next() (part []byte, last bool, err error) {
 	case err != nil && !last:
 		return nil, false, err
 	case p.size >= 0 && p.read > p.size:
-		return nil, false, fmt.Errorf("more than %d bytes came", p.size)
+		return nil, false, fmt.Errorf("received more than %d bytes", p.size)
 	case last && p.read < p.size:
-		return nil, false, fmt.Errorf("%d bytes came, not %d", p.read, p.size)
+		return nil, false, fmt.Errorf("received %d bytes, expected %d", p.read, p.size)
 	}
 	return p.buffer[:filled], last, nil
 }

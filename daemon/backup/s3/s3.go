@@ -51,7 +51,7 @@ func Open(place string) (*Store, error) {
 func OpenThrough(place string, wrap func(*http.Transport) http.RoundTripper) (*Store, error) {
 	bucket, prefix, _ := strings.Cut(strings.TrimPrefix(place, Scheme), "/")
 	if bucket == "" {
-		return nil, fmt.Errorf("%q names no bucket: expected %sBUCKET/PREFIX", place, Scheme)
+		return nil, fmt.Errorf("%q has no bucket name: expected %sBUCKET/PREFIX", place, Scheme)
 	}
 	home, _ := os.UserHomeDir() // A service may have none.
 	profile := readProfile(os.Getenv, home)

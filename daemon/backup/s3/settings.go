@@ -41,7 +41,7 @@ func readProfile(getenv func(string) string, home string) profile {
 	}
 	p.found = config.HasSection(section) || keys.HasSection(p.name)
 	if !p.found && p.name != "default" {
-		p.err = fmt.Errorf("AWS_PROFILE is %q, but the files of the AWS tools have no such profile", p.name)
+		p.err = fmt.Errorf("AWS_PROFILE is %q, but the AWS config and credentials files have no such profile", p.name)
 		return p
 	}
 	setting := func(name string) string {
@@ -51,7 +51,7 @@ func readProfile(getenv func(string) string, home string) profile {
 	p.ignoreEndpoints = strings.EqualFold(setting("ignore_configured_endpoint_urls"), "true")
 	if name := setting("services"); name != "" {
 		if !config.HasSection("services " + name) {
-			p.err = fmt.Errorf("the AWS profile %q names the section [services %s], which does not exist", p.name, name)
+			p.err = fmt.Errorf("the AWS profile %q refers to the section [services %s], which does not exist", p.name, name)
 		}
 		for _, line := range config.Section("services " + name).Key("s3").NestedValues() {
 			if key, value, _ := strings.Cut(line, "="); strings.TrimSpace(key) == "endpoint_url" {

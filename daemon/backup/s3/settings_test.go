@@ -100,10 +100,10 @@ func TestChooseSources(t *testing.T) {
 		{"AWS_ACCESS_KEY_ID=a AWS_SECRET_ACCESS_KEY=b", config, "the environment;"},
 		{"AWS_ACCESS_KEY_ID=a", config, "AWS_ACCESS_KEY_ID is set, but AWS_SECRET_ACCESS_KEY is not"},
 		{"AWS_SECRET_ACCESS_KEY=b", config, "AWS_SECRET_ACCESS_KEY is set, but AWS_ACCESS_KEY_ID is not"},
-		{"AWS_PROFILE=typo", config, `AWS_PROFILE is "typo", but the files of the AWS tools have no such profile`},
-		{"", config, `the AWS profile "default";the role of the machine?;`},
-		{"", "", "the role of the machine?;"},
-		{"AWS_WEB_IDENTITY_TOKEN_FILE=token", "", "the role of AWS_WEB_IDENTITY_TOKEN_FILE;"},
+		{"AWS_PROFILE=typo", config, `AWS_PROFILE is "typo", but the AWS config and credentials files have no such profile`},
+		{"", config, `the AWS profile "default";the machine's IAM role?;`},
+		{"", "", "the machine's IAM role?;"},
+		{"AWS_WEB_IDENTITY_TOKEN_FILE=token", "", "the IAM role given by AWS_WEB_IDENTITY_TOKEN_FILE;"},
 	} {
 		sources, err := chooseSources(settings(t, c.env, c.config))
 		var got string

@@ -115,7 +115,7 @@ func findExcessive(view *state.View) (excessive []entity.CollectionID, err error
 	for ok := it.First(); ok; {
 		prefix, isGroup := GroupPrefix(it.Key())
 		if !isGroup {
-			return nil, fmt.Errorf("key %x is not that of the bounds of a column", it.Key())
+			return nil, fmt.Errorf("key %x is not a column bounds key", it.Key())
 		}
 		c, column := entity.CollectionOf(prefix), ID(prefix[len(prefix)-len(ID{}):])
 		if column.IsAttribute() {

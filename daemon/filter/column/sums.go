@@ -267,7 +267,7 @@ func (s *Sums) correct(p *summedPlace, offset uint32, item *entity.Item) error {
 func (s *Sums) Check() error {
 	for c, difference := range s.differences {
 		if difference != 0 && s.numbered[c] && s.status.Stored(c) == AllBlocks {
-			return fmt.Errorf("those of collection %d do not have the values of its items", c)
+			return fmt.Errorf("the columns of collection %d do not match its items", c)
 		}
 	}
 	return s.wrong

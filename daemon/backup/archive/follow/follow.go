@@ -161,7 +161,7 @@ func (f *follower) finish(ctx context.Context) error {
 			return err
 		}
 	}
-	f.Log(fmt.Sprintf("stopped; the store reaches to %s (index %d)", p.Range.To.Format(time.RFC3339), p.Range.LastIndex))
+	f.Log(fmt.Sprintf("stopped; the store covers writes up to %s (index %d)", p.Range.To.Format(time.RFC3339), p.Range.LastIndex))
 	return nil
 }
 
@@ -270,7 +270,7 @@ func (f *follower) relist(ctx context.Context) error {
 	v.backups = indexes(c.Backups, end.History)
 	p, based := v.chain()
 	if p.Range.LastIndex > end.Index {
-		return &FatalError{fmt.Errorf("the store has the log of this cluster up to index %d, but the cluster ends at %d, so its data was replaced by an older copy; use another store", p.Range.LastIndex, end.Index)}
+		return &FatalError{fmt.Errorf("the store contains this cluster's log up to index %d, but the cluster's log ends at %d, so its data was replaced by an older copy; use another store", p.Range.LastIndex, end.Index)}
 	}
 	if v.history != f.view.history {
 		if f.view.history != "" {
@@ -323,7 +323,7 @@ func (f *follower) skipGap(ctx context.Context, last uint64) error {
 	if err != nil {
 		return err
 	}
-	const skipped = "the members no longer have the log after index %d; going on after index %d"
+	const skipped = "the members no longer have the log after index %d; resuming after index %d"
 	if _, behind := f.view.next(); behind && end.History == f.view.history {
 		f.view.lost = last + 1
 		next, _ := f.view.next()

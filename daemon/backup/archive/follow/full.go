@@ -49,7 +49,7 @@ func (b *fullBackups) stop() bool {
 func (v *view) needsFull(every time.Duration, now time.Time) string {
 	switch _, based := v.chain(); {
 	case v.base.ID == "":
-		return "the store has none that this log continues"
+		return "the store has no base backup for this log"
 	case !based:
 		return "the log has a gap after the last one"
 	case v.shardsBegan > v.base.Index:

@@ -74,7 +74,7 @@ func TestRun_CopiesTheLogBeforeBackupsThatWereSavedWhileItWasDown(t *testing.T) 
 					ranges, gaps := 1, []string{}
 					for i := range dropped {
 						ranges, first, w.compacted = 2, ends[i+1], ends[i+1]-5
-						gaps = append(gaps, fmt.Sprintf("the members no longer have the log after index %d; going on after index %d", ends[i], ends[i+1]))
+						gaps = append(gaps, fmt.Sprintf("the members no longer have the log after index %d; resuming after index %d", ends[i], ends[i+1]))
 					}
 
 					stop = w.follow(0)
