@@ -60,7 +60,7 @@ func fullBackups(r api.BackupRecord, now time.Time) backupKind {
 		turnedOff := due.IsZero() && r.Job.At.After(r.SavedAt)
 		kind.old = due.IsZero() && !turnedOff && now.Sub(r.SavedAt) > api.BackupAgeLimit
 	case !due.IsZero():
-		kind.detail = "the job has saved no backup in " + ageOf(r.Job.At, now)
+		kind.detail = "the backup job has not saved a backup in " + ageOf(r.Job.At, now)
 	}
 	return kind
 }

@@ -38,7 +38,7 @@ func (b Backups) unread() string {
 	case b.Pending:
 		return "the store has not been read yet"
 	case b.Store == "":
-		return "no context names the store: tidalctl help contexts"
+		return "no backup store is set in the context: tidalctl help contexts"
 	case b.Err != nil:
 		return "the store cannot be read"
 	}
@@ -54,7 +54,7 @@ func backupAge(s Input) measured {
 	case b.unread() != "":
 		return measured{detail: b.unread()}
 	case b.Newest.IsZero():
-		return measured{fails: true, detail: "there is none of this cluster"}
+		return measured{fails: true, detail: "the store contains none for this cluster"}
 	}
 	return measured{value: new(max(s.At.Sub(b.Newest).Milliseconds(), 0)), detail: b.Store}
 }
@@ -93,12 +93,12 @@ func backupStore(s Input) measured {
 	var details []string
 	if b.Other != "" {
 		*m.value++
-		details = append(details, fmt.Sprintf("the newest backup is of cluster %s, and this is cluster %s", b.Other, words.Or(s.ClusterID)))
+		details = append(details, fmt.Sprintf("the newest backup belongs to cluster %s, but this is cluster %s", b.Other, words.Or(s.ClusterID)))
 	}
 	if len(b.Damaged) > 0 {
-		detail := b.Damaged[0] + " is damaged"
+		detail := b.Damaged[0] + " is corrupt"
 		if more := len(b.Damaged) - 1; more > 0 {
-			detail = fmt.Sprintf("%s and %d more are damaged", b.Damaged[0], more)
+			detail = fmt.Sprintf("%s and %d more are corrupt", b.Damaged[0], more)
 		}
 		details, m.command = append(details, detail), "tidalctl backup verify {store}"
 	}

@@ -46,7 +46,7 @@ func certificates(s Input) measured {
 		}
 	}
 	if len(unknown) > 0 && !due(first) {
-		return measured{detail: "the authorities are " + s.Setups.missing(unknown)}
+		return measured{detail: "the CAs are " + s.Setups.missing(unknown)}
 	}
 
 	var found tally
@@ -65,7 +65,7 @@ func certificates(s Input) measured {
 		detail = first.Subject + " " + detail
 	}
 	if first.member == "" {
-		detail += ", in the client certificate of this command"
+		detail += ", in this command's client certificate"
 	}
 	return measured{value: new(left(first)), limit: first.notice(), members: found.members, detail: detail}
 }

@@ -10,13 +10,13 @@ import (
 
 // erasureCauses words the causes of api.ErasureHold.
 var erasureCauses = map[string]string{
-	api.HeldByFeed:     "the change feed {name} keeps the log",
+	api.HeldByFeed:     "the change feed {name} is retaining the log",
 	api.HeldByMember:   "{name} is down, quarantined or behind",
-	api.HeldByShards:   "a copy of a shard needs the log",
-	api.HeldBySnapshot: "a snapshot or a backup keeps the log",
-	api.HeldByRead:     "a scrub or a long read keeps files of {member}",
-	api.HeldByDisk:     "the disk of {member} is too full to rewrite files",
-	api.HeldByKept:     "{member} keeps the directory {name}",
+	api.HeldByShards:   "a shard replica still needs the log",
+	api.HeldBySnapshot: "a snapshot or a backup is retaining the log",
+	api.HeldByRead:     "a scrub or a long read is holding files open on {member}",
+	api.HeldByDisk:     "the disk on {member} is too full to rewrite files",
+	api.HeldByKept:     "{member} still has the directory {name}",
 	api.HeldByBacklog:  "the erasure is catching up after a delay",
 }
 

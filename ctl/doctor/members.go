@@ -205,7 +205,7 @@ func unnamedKeys(s Input) measured {
 	if m.value == nil || *m.value == 0 {
 		return measured{value: m.value}
 	}
-	m.detail = fmt.Sprintf("the lines %v of the key file permit everything", m.row.UnnamedKeyLines)
+	m.detail = fmt.Sprintf("lines %v of the key file grant every role", m.row.UnnamedKeyLines)
 	return m
 }
 

@@ -38,7 +38,7 @@ func nonVoterReads(s Input) measured {
 	}
 	m := impaired.measured()
 	if m.detail != "" {
-		m.detail += "; this affects reads there, not the majority"
+		m.detail += "; this affects reads there, but not quorum"
 	}
 	return m
 }
@@ -66,7 +66,7 @@ func impairment(s *api.Status, r api.Region) string {
 	case lacksOldEntries(s, r):
 		return secondsBehind
 	case r.Upkeep != nil && *failingMinutes(Input{Status: api.Status{Regions: []api.Region{r}}}).value > failingMinutesLimit:
-		return "requests fail"
+		return "requests are failing"
 	}
 	return ""
 }

@@ -45,7 +45,7 @@ func unfinishedRotations(s Input) measured {
 			found.add("", r.Name)
 			continue
 		}
-		found.add("", r.Name+", begun on "+r.Began.UTC().Format(time.DateOnly))
+		found.add("", r.Name+", started on "+r.Began.UTC().Format(time.DateOnly))
 		overdue = overdue || s.At.Sub(r.Began) > overdueRotation
 	}
 

@@ -44,8 +44,8 @@ func TestExamine_FindsAnUnfinishedRotation(t *testing.T) {
 		{authorities("CN=Root", "CN=Tidal authority X,O=prod"), 0, "rotation_pending warning : authority"},
 		{func(r *api.SetupReport) { r.PeerKeys = []string{"1", "2"} }, 0, "rotation_pending warning : peer-key"},
 		{secondSecret, 0, "rotation_pending warning : api-key shop"},
-		{secondSecret, day, "rotation_pending warning : api-key shop, begun on 2026-03-03"},
-		{secondSecret, 8 * day, "rotation_pending ticket : api-key shop, begun on 2026-02-24"},
+		{secondSecret, day, "rotation_pending warning : api-key shop, started on 2026-03-03"},
+		{secondSecret, 8 * day, "rotation_pending ticket : api-key shop, started on 2026-02-24"},
 	} {
 		in := onAll(c.change)
 		if c.age > 0 {
@@ -61,7 +61,7 @@ func TestExamine_FindsAnUnfinishedRotation(t *testing.T) {
 func TestExamine_FindsTheLastStepOfOwnAuthorities(t *testing.T) {
 	t.Parallel()
 	both := []api.Certificate{{Subject: "CN=new", Fingerprint: "2"}, {Subject: "CN=old", Fingerprint: "1"}}
-	for count, want := range map[int]string{1: "", 2: "rotation_pending warning : authority, begun on 2026-03-04"} {
+	for count, want := range map[int]string{1: "", 2: "rotation_pending warning : authority, started on 2026-03-04"} {
 		in := onAll(func(r *api.SetupReport) { r.Authorities = both[:count] })
 		in.Setups.Rotations = []doctor.Rotation{{Name: "authority", Began: in.At, Last: true, Trusted: []string{"2"}}}
 		if got := notPassing(in); got != want {

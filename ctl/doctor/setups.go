@@ -91,7 +91,7 @@ func whyRestartFails(m drift.Member, check *api.RestartCheck, members []drift.Me
 		// If the credentials in use conflict too, a real connection is the better evidence.
 		why := drift.Refusal(*check.Setup, other.Setup)
 		if other.Name != m.Name && why != "" && drift.Refusal(m.Setup, other.Setup) == "" {
-			return fmt.Sprintf("with its files, %s could not connect to %s: %s", m.Name, other.Name, why)
+			return fmt.Sprintf("with its current files, %s could not connect to %s: %s", m.Name, other.Name, why)
 		}
 	}
 	return ""

@@ -105,7 +105,7 @@ func TestExamine_SeesTheClientCertificateOfTheCaller(t *testing.T) {
 	t.Parallel()
 	in := withSetups(func(*api.SetupReport) {})
 	in.Setups.Own = []api.Certificate{{Subject: "CN=ada", ExpiresAt: in.At.Add(time.Hour)}}
-	want := "certificate_expires ticket : CN=ada expires 2026-03-04T06:06:07Z, in the client certificate of this command"
+	want := "certificate_expires ticket : CN=ada expires 2026-03-04T06:06:07Z, in this command's client certificate"
 	if got := notPassing(in); got != want {
 		t.Errorf("got %q, want %q", got, want)
 	}

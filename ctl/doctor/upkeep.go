@@ -52,7 +52,7 @@ func diskTrends(s Input) measured {
 	})
 	switch {
 	case !known:
-		return measured{detail: "a member has a trend once it has run for an hour"}
+		return measured{detail: "a trend needs an hour of uptime"}
 	case m.value == nil:
 		return measured{passes: true, detail: "no disk is filling"}
 	}

@@ -109,9 +109,9 @@ func Uncompared(members []Member) string {
 	case !slices.ContainsFunc(Credentials(members), unidentified):
 		return ""
 	case sendOnePeerKey(members):
-		return "without a peer key, the secrets of API keys shorter than 32 bytes are not compared"
+		return "without a peer key, API key secrets shorter than 32 bytes are not compared"
 	}
-	return "the secrets of API keys are not compared while members send different peer keys"
+	return "API key secrets are not compared while members send different peer keys"
 }
 
 // sendOnePeerKey reports whether the fingerprints of API keys, which depend on that key, can be compared.
@@ -134,7 +134,7 @@ func Refusal(a, b api.Setup) string {
 	case !acceptsPeerKey(a, b) || !acceptsPeerKey(b, a):
 		return "one does not accept the peer key that the other sends"
 	case !trusts(a, b) || !trusts(b, a):
-		return "one does not trust the authority of the other"
+		return "one does not trust the other's CA"
 	}
 	return ""
 }

@@ -32,7 +32,7 @@ func (a Advice) Cure(planFile string) []Step {
 		return nil
 	case planRecovery:
 		return []Step{
-			{"Write a plan, which says what can be lost", "tidalctl recover plan --out " + words.Quote(planFile)},
+			{"Write a plan that shows what may be lost", "tidalctl recover plan --out " + words.Quote(planFile)},
 			{"Apply the plan", "tidalctl recover apply " + words.Quote(planFile)},
 		}
 	}

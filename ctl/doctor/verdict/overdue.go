@@ -10,8 +10,8 @@ import (
 
 // overdue takes the place of a wait whose bound has passed.
 var overdue = Remedy{
-	Code: "overdue", Kind: Outside, Symptom: "The time of a wait has passed, and the members show no progress.", Example: "TIME",
-	Action: "{member} has made no progress for {value}. Remove the cause, or restart it", Lead: "Why:", Command: "tidalctl why {member}",
+	Code: "overdue", Kind: Outside, Symptom: "The expected wait is over, and the members are making no progress.", Example: "TIME",
+	Action: "{member} has made no progress for {value}. Fix the cause or restart it", Lead: "Why:", Command: "tidalctl why {member}",
 }
 
 // stalled returns the case of overdue if the members that a wait depends on have not changed within its bound; otherwise nil.

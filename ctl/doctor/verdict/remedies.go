@@ -32,63 +32,63 @@ func reason(codes ...string) func(*situation) *found {
 func blockers() []Remedy {
 	return []Remedy{
 		{
-			Code: "drill", Kind: Wait, Symptom: "A drill cuts members off or delays them.", Example: "TIME",
+			Code: "drill", Kind: Wait, Symptom: "A drill is partitioning members or delaying their messages.", Example: "TIME",
 			Action: "This fault belongs to a drill and ends automatically in {value}", Lead: "To end it now:", Command: "tidalctl heal ID",
 			find: drillFault, timed: true,
 		},
 		{
-			Code: "other_cluster", Kind: Outside, Symptom: "Members with empty disks have created a second cluster.", Example: "ID",
-			Action: "Back up the data of {members}; restart empty with cluster_id: {value}", Lead: "Steps:",
+			Code: "other_cluster", Kind: Outside, Symptom: "Members with empty disks have created a second cluster (split brain).", Example: "ID",
+			Action: "Back up {members}, then restart empty with cluster_id: {value}", Lead: "Steps:",
 			Command: "tidalctl explain other_cluster",
 			find:    secondCluster,
 		},
 		{
-			Code: "not_permitted", Kind: Outside, Symptom: "All members have empty disks, know of no cluster, and may not create one.",
+			Code: "not_permitted", Kind: Outside, Symptom: "All members have empty disks, have found no existing cluster, and are not allowed to bootstrap one.",
 			Action: "These disks are empty", Lead: "Restore or, for a new cluster, run on each host:",
 			Command: "tidalctl start --new-cluster",
 			find:    unpermittedCluster,
 		},
 		{
 			Code: "loopback_address", Kind: Outside, Example: "ADDRESS",
-			Symptom: "A new cluster gets no leader, and one member has a loopback address beside other hosts.",
+			Symptom: "A new cluster cannot elect a leader, and one member has a loopback address although the others are on other hosts.",
 			Action:  "Other machines cannot reach {member} at {value}", Lead: "Set the cluster up again:",
 			Command: "tidalctl init --help",
 			find:    loopbackBesideOthers,
 		},
 		{
-			Code: "data_elsewhere", Kind: Outside, Symptom: "All members that respond have empty disks, and wait for an existing cluster.",
+			Code: "data_elsewhere", Kind: Outside, Symptom: "All reachable members have empty disks and are waiting for an existing cluster.",
 			Action: "These disks are empty", Lead: "Ask a member with the data; if there is none, restore:",
 			Command: "tidalctl --endpoint URL status",
 			find:    awaitedCluster,
 		},
 		{
-			Code: "no_seed", Kind: Run, Symptom: "A new member waits for a seed.",
-			Action: "{member} waits for the address of a cluster to join", Lead: "On its host:", Command: "tidalctl join",
+			Code: "no_seed", Kind: Run, Symptom: "A new member is waiting for a seed address.",
+			Action: "{member} needs the address of a cluster to join", Lead: "On its host:", Command: "tidalctl join",
 			find: func(s *situation) *found {
 				return when(s.ClusterID == "" && len(s.Regions) == 1 && s.Regions[0].Role != api.RoleVoter, among(s.members()))
 			},
 		},
 		{
 			Code: "first_start", Kind: Outside, Symptom: "A new cluster is not initialized.",
-			Action: "The first start needs all members. Start tidald on {members}", Lead: "Then:", Command: waitForLeader,
+			Action: "Bootstrapping needs all members. Start tidald on {members}", Lead: "Then:", Command: waitForLeader,
 			find: func(s *situation) *found { return when(s.ClusterID == "", among(s.voters(silent))) },
 		},
 		{
-			Code: "first_start_blocked", Kind: Outside, Symptom: "All members of a new cluster respond, and it is not initialized.",
-			Action: "The cluster is not initialized until you remove the cause", Lead: "To see it:", Command: "tidalctl why {member}",
+			Code: "first_start_blocked", Kind: Outside, Symptom: "All members of a new cluster respond, but it is not initialized.",
+			Action: "The cluster cannot bootstrap until you fix the cause", Lead: "To see it:", Command: "tidalctl why {member}",
 			find: func(s *situation) *found {
 				return when(s.ClusterID == "" && !s.starting() && len(s.members(refusesKey)) == 0, among(s.members()))
 			},
 		},
 		{
-			Code: "majority_down", Kind: Outside, Symptom: "Writes have stopped, because voters do not respond.",
-			Action: "Start tidald on {members}", Lead: "If it runs, repair the network. Then:", Command: waitForLeader, IfGone: planRecovery,
+			Code: "majority_down", Kind: Outside, Symptom: "Quorum is lost and writes have stopped, because voters are not responding.",
+			Action: "Start tidald on {members}", Lead: "If it is up, repair the network. Then:", Command: waitForLeader, IfGone: planRecovery,
 			LaterAction: "Start tidald on {members}, or repair the network", LaterLead: "If the data is gone:", Runbook: recoverMajority,
 			find: silentMajority,
 		},
 		{
 			Code: "majority_lost", Kind: Run, Runbook: recoverMajority, Symptom: "A majority of the voters has lost its data.",
-			Action: "Without the data of {members}, only an operator can help", Command: planRecovery,
+			Action: "The data on {members} is lost, so manual recovery is needed", Command: planRecovery,
 			find: func(s *situation) *found {
 				// A recovery gives up every member that does not respond, so those are repaired first.
 				all := len(s.members(refusesKey)) == 0 && len(s.members(silent)) == 0 && len(s.members(disconnected)) == 0
@@ -96,8 +96,8 @@ func blockers() []Remedy {
 			},
 		},
 		{
-			Code: "election", Kind: Wait, Symptom: "There is no leader, and enough voters reach each other.", Within: 30 * time.Second,
-			Action: "The voters elect a leader automatically", Lead: "To wait for it:", Command: waitForLeader,
+			Code: "election", Kind: Wait, Symptom: "There is no leader, but enough voters can reach each other to elect one.", Within: 30 * time.Second,
+			Action: "The voters will elect a leader automatically", Lead: "To wait for it:", Command: waitForLeader,
 			find: func(s *situation) *found {
 				possible := s.Quorum.Up >= s.Quorum.Needed && len(s.members(disconnected)) == 0
 				return when(s.Health.Has(api.ReasonNoLeader) && possible && len(s.voters(local)) == 0, &found{})
@@ -111,109 +111,109 @@ func repairs() []Remedy {
 	return []Remedy{
 		{
 			Code: "tls_differs", Kind: Outside, Runbook: turnOnTLS, Example: "CAUSE",
-			Symptom: "Only some members use TLS, or a certificate is expired, not trusted or for another host.",
+			Symptom: "Only some members use TLS, or a certificate is expired, untrusted or issued for another host.",
 			Action:  "TLS with {member} fails: {value}. Rotate certificates, or correct settings", Lead: "Details:", Command: "tidalctl why {member}",
 			find: tlsDiffers,
 		},
 		{
-			Code: "wrong_key", Kind: Outside, Symptom: "Members refuse each other's peer key or certificate.",
-			Action: "Correct the peer key or certificate of {members}, without a restart", Lead: "Details:",
+			Code: "wrong_key", Kind: Outside, Symptom: "Members reject each other's peer key or certificate.",
+			Action: "Fix the peer key or certificate on {members}; no restart is needed", Lead: "Details:",
 			Command: "tidalctl why {member}",
 			find:    wrongKey,
 		},
 		{
 			Code: "old_version", Kind: Outside, Symptom: "A member is quarantined with `upgrade_required`.",
-			Action: "{member} continues only with a newer tidald", Lead: "To see the versions:", Command: "tidalctl version",
+			Action: "{member} needs a newer tidald to continue", Lead: "To see the versions:", Command: "tidalctl version",
 			find: with(endsWith(api.EndsWithUpgrade)),
 		},
 		{
-			Code: "old_data", Kind: Run, Symptom: "A full disk holds data that a quarantine has kept.", Example: "SIZE",
-			Action: "The full disk of {member} has {value} of data from a quarantine", Lead: "To remove it:", Command: "tidalctl quarantine clear {member}",
+			Code: "old_data", Kind: Run, Symptom: "A full disk still holds data from an earlier quarantine.", Example: "SIZE",
+			Action: "The full disk on {member} holds {value} of quarantined data", Lead: "To remove it:", Command: "tidalctl quarantine clear {member}",
 			find: keptData,
 		},
 		{
-			Code: "freeing_space", Kind: Wait, Symptom: "A disk is full, and the leader is freeing the space of deleted data.", Within: 5 * time.Minute,
+			Code: "freeing_space", Kind: Wait, Symptom: "A disk is full, and the leader is reclaiming space from deleted data.", Within: 5 * time.Minute,
 			Action: "Deleted data is being removed, which may help {member}", Lead: "To wait for it:", Command: waitForHealth,
 			find: func(s *situation) *found { return when(len(s.members(freesSpace)) > 0, among(s.members(full))) },
 		},
 		{
-			Code: "no_room", Kind: Outside, Symptom: "A disk is full, or has no room for a snapshot.", Example: "SIZE",
-			Action: "Make room on the disk of {member}, which needs {value} free, or delete data", Lead: "Details:", Command: showMember,
+			Code: "no_room", Kind: Outside, Symptom: "A disk is full or does not have enough space for a snapshot.", Example: "SIZE",
+			Action: "{member} needs {value} of free disk space. Add space or delete data", Lead: "Details:", Command: showMember,
 			find: lackOfRoom,
 		},
 		{
-			Code: "disk_hangs", Kind: Outside, Symptom: "A member responds, but its disk stores nothing.",
-			Action: "Repair the disk of {members}, which hangs; no restart is needed", Lead: "Details:", Command: "tidalctl why {member}",
+			Code: "disk_hangs", Kind: Outside, Symptom: "A member responds, but writes to its disk hang.",
+			Action: "Repair the hung disk on {members}; no restart is needed", Lead: "Details:", Command: "tidalctl why {member}",
 			find: with(because(api.ReasonDiskHangs)),
 		},
 		{
-			Code: "disk_failed", Kind: Outside, Symptom: "A member is quarantined after an error of its disk.",
-			Action: "Repair the disk of {members}; no restart is needed", Lead: "To see the error:", Command: showEvidence,
+			Code: "disk_failed", Kind: Outside, Symptom: "A member is quarantined after a disk error.",
+			Action: "Repair the disk on {members}; no restart is needed", Lead: "To see the error:", Command: showEvidence,
 			find: failedDisks(endsWith(api.EndsWithReopen)),
 		},
 		{
-			Code: "disk_failed_restart", Kind: Outside, Symptom: "The same on a member that cannot reopen its disk while it runs.",
-			Action: "Repair the disk of {members}, and restart tidald there", Lead: "To see the error:", Command: showEvidence,
+			Code: "disk_failed_restart", Kind: Outside, Symptom: "A member is quarantined after a disk error and cannot reopen the disk without a restart.",
+			Action: "Repair the disk on {members} and restart tidald there", Lead: "To see the error:", Command: showEvidence,
 			find: failedDisks(needsRestart),
 		},
 		{
-			Code: "restarts_often", Kind: Outside, Symptom: "A member runs now, but has crashed again and again.", Example: "NUMBER",
+			Code: "restarts_often", Kind: Outside, Symptom: "A member is running now, but has crashed repeatedly.", Example: "NUMBER",
 			Action: "{member} has crashed {value} times. Look for the cause in its log", Lead: "When:", Command: "tidalctl events",
 			find: crashLoop,
 		},
 		{
-			Code: "keeps_failing", Kind: Outside, Symptom: "A member stalls, or its links fail, again and again.", Example: "CAUSE",
+			Code: "keeps_failing", Kind: Outside, Symptom: "A member keeps stalling, or its links are flapping.", Example: "CAUSE",
 			Action: "Check {members}: {value}", Lead: "Details:", Command: "tidalctl why {member}",
 			find: relapsing,
 		},
 		{
-			Code: "connections_full", Kind: Outside, Symptom: "All connections of a member are in use, so it refuses new clients.",
-			Action: "Clients hold all connections of {members}. Bound their pools", Lead: "The steps:", Command: "tidalctl explain connections_full",
+			Code: "connections_full", Kind: Outside, Symptom: "A member has too many connections and is refusing new clients.",
+			Action: "No connections are left on {members}. Limit client pool sizes", Lead: "Steps:", Command: "tidalctl explain connections_full",
 			find: with(because(api.ReasonNoClients)),
 		},
 		{
 			Code: "slow_member", Kind: Outside, Example: "slow to STAGE (TIME). Check its PARTS",
-			Symptom: "A member is [slow or stuck](../reference/progress.md). While it leads, the advice is to run `tidalctl promote`.",
+			Symptom: "A member is [slow or stuck](../reference/progress.md). If it is the leader, the advice is to run `tidalctl promote`.",
 			Action:  "{member} is {value}", Lead: "Details:", Command: "tidalctl why {member}",
 			find: slowMember,
 		},
 		{
-			Code: "cut_off", Kind: Outside, Symptom: "A member runs, but lacks a connection to other members.",
+			Code: "cut_off", Kind: Outside, Symptom: "A member is running, but a network partition cuts it off from other members.",
 			Action: "Repair the network to and from {members}", Lead: "To see the peer address:", Command: showMember,
 			find: cutOff,
 		},
 		{
-			Code: "slow_link", Kind: Outside, Symptom: "A link is slow, and no single member is.", Example: "CAUSE",
-			Action: "Check the network of {members}: {value}", Lead: "To see the peer address:", Command: showMember,
+			Code: "slow_link", Kind: Outside, Symptom: "A link is slow, but no single member is the cause.", Example: "CAUSE",
+			Action: "Check the network on {members}: {value}", Lead: "To see the peer address:", Command: showMember,
 			find: slowLink,
 		},
 		{
-			Code: "down_before_recovery", Kind: Outside, Runbook: recoverMajority, Symptom: "A majority has lost its data, and a member that may have it does not respond.",
+			Code: "down_before_recovery", Kind: Outside, Runbook: recoverMajority, Symptom: "A majority has lost its data, and a member that may still have it is not responding.",
 			Action: "Start tidald on {members}, which may have the newest data", Lead: "Only then:", Command: planRecovery, IfGone: planRecovery,
 			find: func(s *situation) *found { return when(s.outvoted(lost), among(s.members(silent))) },
 		},
 		{
 			Code: "shard_down", Kind: Outside, Symptom: "The members that hold a shard do not respond.", Example: "NUMBER",
-			Action: "Start tidald on {members}, for shard {value}", Lead: "To see the shards:",
+			Action: "Start tidald on {members} to serve shard {value}", Lead: "To see the shards:",
 			Command: "tidalctl shards", IfGone: resetShard,
 			find: silentHolders,
 		},
 		{
-			Code: "down", Kind: Outside, Runbook: replaceMember, Symptom: "No process listens at the address of a member.",
+			Code: "down", Kind: Outside, Runbook: replaceMember, Symptom: "Nothing is listening at a member's address (connection refused).",
 			Action: "Start tidald on {members}", Lead: "To wait for it:", Command: waitForHealth, IfGone: removeMember,
 			LaterAction: "Start tidald on {members}", LaterLead: "Only if the machine is gone for good:",
 			find: func(s *situation) *found { return when(len(s.members(silent, not(stopped))) == 0, absentees(s)) },
 		},
 		{
-			Code: "no_response", Kind: Outside, Runbook: replaceMember, Symptom: "A member does not respond: it hangs, or its machine or network is down.",
+			Code: "no_response", Kind: Outside, Runbook: replaceMember, Symptom: "A member is not responding: it is hung, or its machine or network is down.",
 			Action: "Restart {members}, or repair the network", Lead: "To wait for it:", Command: waitForHealth, IfGone: removeMember,
 			LaterAction: "Restart {members}, or repair the network", LaterLead: "If it is gone for good:",
 			find: absentees,
 		},
 		remedyOf(doctor.Named("clock_skew"), "wrong_clock", with(because(api.ReasonClockSkew), not(silent))),
 		{
-			Code: "outbox_failed", Kind: Outside, Symptom: "A member accepts no writes with `ack=local`.",
-			Action: "The outbox of {member} has failed", Lead: "Repair its disk; the steps:", Command: "tidalctl explain outbox_failed",
+			Code: "outbox_failed", Kind: Outside, Symptom: "A member is rejecting writes with `ack=local`.",
+			Action: "The outbox on {member} has failed", Lead: "Repair its disk. Steps:", Command: "tidalctl explain outbox_failed",
 			find: with(because(api.ReasonOutbox)),
 		},
 	}
@@ -223,80 +223,80 @@ func repairs() []Remedy {
 func recoveries() []Remedy {
 	return []Remedy{
 		{
-			Code: "restarting", Kind: Wait, Symptom: "A member went away less than a minute ago.", Within: restartTime,
-			Action: "{members} went away moments ago, and may be restarting", Lead: "To wait for it:", Command: "tidalctl wait --for=healthy --timeout 2m",
+			Code: "restarting", Kind: Wait, Symptom: "A member went down less than a minute ago.", Within: restartTime,
+			Action: "{members} just went down and may be restarting", Lead: "To wait for it:", Command: "tidalctl wait --for=healthy --timeout 2m",
 			find: with(restarting), timed: true,
 		},
 		{
 			Code: "no_sound_data", Kind: Outside, Symptom: "All members are quarantined.",
-			Action: "No member has sound data, so only an operator can help", Lead: "To find a backup:", Command: "tidalctl backup list STORE",
+			Action: "No member has intact data, so manual recovery is needed", Lead: "To find a backup:", Command: "tidalctl backup list STORE",
 			find: func(s *situation) *found {
 				return when(len(s.members(not(because(api.ReasonQuarantined)))) == 0, among(s.members(not(endsWith("")))))
 			},
 		},
 		{
 			Code: "new_disk", Kind: Outside, Symptom: "A disk was rolled back or copied, or was left out of a recovery.",
-			Action: "{member} needs an empty data directory; only an operator can help", Lead: "The steps:", Command: showEvidence,
+			Action: "{member} cannot recover until you give it an empty data directory", Lead: "Steps:", Command: showEvidence,
 			find: with(endsWith(api.EndsWithReplacement)),
 		},
 		{
-			Code: "former_disk", Kind: Outside, Symptom: "A member has returned with a disk that an empty one has replaced.",
-			Action: "{member} runs with a disk that has been replaced", Lead: "The steps:",
+			Code: "former_disk", Kind: Outside, Symptom: "A member has come back with its old disk after an empty disk replaced it.",
+			Action: "{member} is running on a disk that has been replaced", Lead: "Steps:",
 			Command: "tidalctl explain former_disk",
 			find:    with(because(api.ReasonFormerDisk)),
 		},
 		{
-			Code: "needless_learner", Kind: Run, Symptom: "A voter has returned while a learner of its name was to replace it.", Example: "ID",
+			Code: "needless_learner", Kind: Run, Symptom: "A voter has come back while a learner with the same name was replacing it.", Example: "ID",
 			Action: "{member} is back, so member {value} cannot replace it", Lead: "To remove only that learner:", Command: removeMember + " --id {value}",
 			find: needlessLearner,
 		},
 		{
-			Code: "manual_reseed", Kind: Run, Symptom: "A member needs new data, and does not fetch it automatically.",
-			Action: "{member} gets new data only when an operator asks for it", Command: "tidalctl reseed {member}",
+			Code: "manual_reseed", Kind: Run, Symptom: "A member needs a reseed, but will not start one automatically.",
+			Action: "{member} is waiting for an operator to start its reseed", Command: "tidalctl reseed {member}",
 			find: with(endsWith(api.EndsWithManualReseed)),
 		},
 		{
-			Code: "not_replaced", Kind: Run, Runbook: replaceMember, Symptom: "A member has run with an empty disk for a minute, and was not admitted.",
-			Action: "{member} has an empty disk, and was not admitted", Lead: "To admit it:", Command: "tidalctl members replace {member}",
+			Code: "not_replaced", Kind: Run, Runbook: replaceMember, Symptom: "A member has been running with an empty disk for a minute without being admitted.",
+			Action: "{member} has an empty disk and was not admitted", Lead: "To admit it:", Command: "tidalctl members replace {member}",
 			find: with(empty, func(s *situation, r api.Region) bool {
 				return r.Reachable && r.AppliedIndex == nil && r.PromotionPending == nil && doctor.Uptime(r) >= restartTime && s.Quorum.Up >= s.Quorum.Needed
 			}),
 		},
 		remedyOf(doctor.Named("unresolved"), "states_differ", with(because(api.ReasonUnresolved))),
 		{
-			Code: "shard_lost", Kind: Run, Symptom: "No member has a copy of a shard.", Example: "NUMBER",
-			Action: "Shard {value} is lost", Lead: "Run tidald restore-shard or, only if no backup fits:",
+			Code: "shard_lost", Kind: Run, Symptom: "Every replica of a shard is lost.", Example: "NUMBER",
+			Action: "Shard {value} is lost", Lead: "Run tidald restore-shard or, if no backup is usable:",
 			Command: resetShard,
 			find:    lostShard,
 		},
 		{
-			Code: "shard_differs", Kind: Outside, Symptom: "Copies of a shard differ.",
-			Action: "Choose the copy to replace", Command: "tidalctl explain shard_differs",
+			Code: "shard_differs", Kind: Outside, Symptom: "A shard's replicas differ.",
+			Action: "Choose which replica to replace", Command: "tidalctl explain shard_differs",
 			find: reason(api.ReasonCopyDiffers),
 		},
 		{
-			Code: "reseeding", Kind: Wait, Symptom: "A quarantined member gets the data of another.", Within: 5 * time.Minute,
-			Action: "{member} must not serve its data, and gets that of another member", Lead: "Why:", Command: showEvidence,
+			Code: "reseeding", Kind: Wait, Symptom: "A quarantined member is reseeding from another member.", Within: 5 * time.Minute,
+			Action: "{member} is quarantined and is reseeding from another member", Lead: "Why:", Command: showEvidence,
 			find: with(because(api.ReasonQuarantined)),
 		},
 		{
-			Code: "catching_up", Kind: Wait, Symptom: "A member starts, joins or catches up.", Within: 5 * time.Minute,
+			Code: "catching_up", Kind: Wait, Symptom: "A member is starting, joining or catching up.", Within: 5 * time.Minute,
 			Action: "{member} is catching up", Lead: "To wait for it:", Command: waitForHealth,
 			find: catchingUp,
 		},
 		{
-			Code: "warming", Kind: Wait, Symptom: "A member warms its caches of reads after a start.", Within: api.MaxWarming,
+			Code: "warming", Kind: Wait, Symptom: "A member is warming its read caches after startup.", Within: api.MaxWarming,
 			Action: "{member} is warming its caches; do not restart it", Lead: "To wait for it:",
 			Command: "tidalctl wait --for=healthy --timeout 20m",
 			find:    with(warming),
 		},
 		{
-			Code: "copying_shards", Kind: Wait, Symptom: "Shards lack copies, and members fetch or rebuild them.", Within: 5 * time.Minute,
-			Action: "Members get the missing copies of shards automatically", Lead: "How far they are:", Command: "tidalctl shards",
+			Code: "copying_shards", Kind: Wait, Symptom: "Shards are under-replicated, and members are fetching or rebuilding the missing replicas.", Within: 5 * time.Minute,
+			Action: "Missing shard replicas are rebuilt automatically", Lead: "To see the progress:", Command: "tidalctl shards",
 			find: reason(api.ReasonFewCopies, api.ReasonNoCopy),
 		},
 		{
-			Code: "settling", Kind: Wait, Symptom: "Members connect to each other, or leadership moves.", Within: 30 * time.Second,
+			Code: "settling", Kind: Wait, Symptom: "Members are connecting to each other, or leadership is being transferred.", Within: 30 * time.Second,
 			Action: "The members are connecting to each other", Lead: "To wait for that:", Command: waitForHealth,
 			find: reason(api.ReasonNoLeader, api.ReasonNoQuorum, api.ReasonPartitioned, api.ReasonLinkDown, api.ReasonDisagree),
 		},
@@ -319,8 +319,8 @@ func recoveries() []Remedy {
 // upkeep are the checks of doctor that can fail while all members work.
 func upkeep() []Remedy {
 	all := []Remedy{{
-		Code: "requests_failed", Kind: Wait, Symptom: "Requests failed in the last minutes, and no longer do.", Within: 5 * time.Minute,
-		Action: "Requests no longer fail", Lead: "To see what happened:", Command: "tidalctl events",
+		Code: "requests_failed", Kind: Wait, Symptom: "Requests failed in the last few minutes, but are succeeding again.", Within: 5 * time.Minute,
+		Action: "Requests are no longer failing", Lead: "To see what happened:", Command: "tidalctl events",
 		find: pastFailures, timed: true,
 	}}
 	for _, s := range doctor.Symptoms() {
@@ -330,7 +330,7 @@ func upkeep() []Remedy {
 	}
 	return append(all, Remedy{
 		Code: "other", Kind: Outside, Symptom: "Any other check fails.", Example: "NAME",
-		Action: "The check {value} fails", Lead: "To see it:", Command: "tidalctl doctor",
+		Action: "The {value} check is failing", Lead: "To see it:", Command: "tidalctl doctor",
 		find: func(s *situation) *found {
 			if len(s.failed) == 0 {
 				return nil

@@ -24,10 +24,10 @@ func TestNext_WithoutALeader(t *testing.T) {
 		text, command string
 	}{
 		"one disk fails":           {[]func(*api.Region){failed}, "automatically", wait},
-		"two disks fail":           {[]func(*api.Region){failed, failed}, "Repair the disk of b, c; no restart", show},
-		"one fails, one is lost":   {[]func(*api.Region){failed, corrupt}, "Repair the disk of b;", show},
+		"two disks fail":           {[]func(*api.Region){failed, failed}, "Repair the disk on b, c; no restart", show},
+		"one fails, one is lost":   {[]func(*api.Region){failed, corrupt}, "Repair the disk on b;", show},
 		"one is down, one is lost": {[]func(*api.Region){down("refused"), corrupt}, "Start tidald on b.", wait},
-		"two are lost":             {[]func(*api.Region){closed("amnesia", api.EndsWithReplacement), corrupt}, "only an operator can help", recover},
+		"two are lost":             {[]func(*api.Region){closed("amnesia", api.EndsWithReplacement), corrupt}, "manual recovery is needed", recover},
 		"an earlier version":       {[]func(*api.Region){closed("log_write", ""), corrupt}, "restart tidald", show},
 		"another peer key":         {[]func(*api.Region){down("unauthenticated"), down("unauthenticated")}, "peer key", "tidalctl why b"},
 	} {
@@ -49,12 +49,12 @@ func TestNext_Quarantine(t *testing.T) {
 		ends, text, command string
 	}{
 		{[]string{"a", "b"}, api.EndsWithReopen, "no restart is needed", "tidalctl quarantine show a"},
-		{[]string{"a", "b"}, api.EndsWithReseed, "must not serve", "tidalctl quarantine show a"},
+		{[]string{"a", "b"}, api.EndsWithReseed, "is quarantined and is reseeding", "tidalctl quarantine show a"},
 		{[]string{"a", "b"}, api.EndsWithManualReseed, "operator", "tidalctl reseed a"},
-		{[]string{"a", "b"}, api.EndsWithReplacement, "only an operator can help", "tidalctl quarantine show a"},
+		{[]string{"a", "b"}, api.EndsWithReplacement, "cannot recover until you", "tidalctl quarantine show a"},
 		{[]string{"a", "b"}, api.EndsWithUpgrade, "newer", "tidalctl version"},
 		{[]string{"a"}, api.EndsWithReopen, "no restart is needed", "tidalctl quarantine show a"},
-		{[]string{"a"}, api.EndsWithReseed, "only an operator can help", "tidalctl backup list STORE"},
+		{[]string{"a"}, api.EndsWithReseed, "manual recovery is needed", "tidalctl backup list STORE"},
 	} {
 		s := scenes.Status(c.members, 0)
 		scenes.Row(&s, "a").Quarantine = &api.Quarantine{Cause: "state_error", Votes: true, EndsWith: c.ends}

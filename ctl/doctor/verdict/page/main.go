@@ -23,11 +23,11 @@ const root = "../../../../"
 var pageTemplate string
 
 const rulesHeader = `# Generated from ctl/doctor/symptoms.go by go generate ./ctl/doctor.
-# Alerts for Tidal. A job of Prometheus is one cluster. "page" stops writes, or is one failure away from that;
-# "ticket" can wait until the morning. The annotation "command" is where to look first.
-# Summaries look up the names of members, and fall back to the address or the id for a version that exports none. A join in the
-# expression would instead drop those members, and would restart an alert with each upgrade.
-# The trouble of a non-voter alone is never a page. A member that exports no role counts as a voter.
+# Alerting rules for Tidal. Each Prometheus job is one cluster. Severity "page" means that writes have stopped or are one failure
+# away from stopping; "ticket" can wait until the morning. The "command" annotation shows where to look first.
+# Summaries look up member names, and fall back to the address or id for versions that do not export a name. A join in the
+# expression would drop those members instead, and would reset the alert on every upgrade.
+# A problem that affects only a non-voter never pages. A member that does not export a role counts as a voter.
 groups:
   - name: tidal
     rules:`
@@ -123,7 +123,7 @@ func generic(text, value string) string {
 func bound(s doctor.Symptom) string {
 	text := doctor.Finding{Limit: s.Limit, Least: s.Least, Unit: s.Unit}.Bound()
 	if s.Setting != "" {
-		text += ", or as `" + s.Setting + "` says"
+		text += ", or the value of `" + s.Setting + "`"
 	}
 	return text
 }
