@@ -16,7 +16,7 @@ func (do commander) copy(terminal io.Writer, command string) tea.Cmd {
 	}
 	return do(func(context.Context) tea.Msg {
 		if _, err := osc52.New(command).WriteTo(terminal); err != nil {
-			return noteMsg("not copied: " + err.Error())
+			return noteMsg("copy failed: " + err.Error())
 		}
 		return noteMsg("sent to the clipboard: " + command)
 	})

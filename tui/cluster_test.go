@@ -26,7 +26,7 @@ func TestConsole_OperatesACluster(t *testing.T) {
 	// The members share the disk of this machine, which may be nearly full whatever the test does.
 	awaitCalm := func() {
 		t.Helper()
-		w.until("shows that all is well", regexp.MustCompile(`OK +All is well|ATTENTION +.*(of the disk free|The disk of .* fills in)`).MatchString)
+		w.until("shows that all is well", regexp.MustCompile(`OK +All is well|ATTENTION +.*(free disk space|The disk on .* will be full in)`).MatchString)
 	}
 	awaitCalm()
 	// choose opens an action for a member, whose row it finds with the filter.

@@ -151,7 +151,7 @@ func (c console) barred() string {
 	case c.tabs.opts.ReadOnly:
 		return "The console was started with --read-only."
 	case c.tabs.moment.still():
-		return "The screen shows the past. Press space to return to the present."
+		return "You are viewing history. Press space to return to the live view."
 	}
 	return ""
 }

@@ -154,7 +154,7 @@ func (d dialog) onKey(c console, msg tea.KeyMsg) (console, tea.Cmd) {
 		return c, c.tabs.do.copy(c.tabs.opts.Out, d.plan.Line)
 	case d.plan.Job == nil, !fits: // Keys confirm nothing before the command and its checks can be seen.
 	case msg.Paste:
-		d.hint = "Pasted text does not confirm."
+		d.hint = "Type it; pasting does not confirm."
 	case d.changed: // A key that was meant for the old checks must not confirm the new ones, so this takes another one.
 		d.changed = key != "ctrl+r"
 	case key != "enter":
@@ -162,7 +162,7 @@ func (d dialog) onKey(c console, msg tea.KeyMsg) (console, tea.Cmd) {
 			d.typed = editRunes(d.typed, msg)
 		}
 	case string(d.typed) != d.name():
-		d.hint = "That is not the name."
+		d.hint = "The name does not match."
 	case d.named+1 < len(d.plan.Names):
 		d.named, d.typed = d.named+1, nil
 	default:

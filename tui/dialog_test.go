@@ -81,7 +81,7 @@ func TestDialog_WithdrawsItsChecksWhenAMemberFails(t *testing.T) {
 	scenes.Lose(&s, "ap-south", "refused", 0)
 	d.send(sampleMsg{sample: viewmodel.Sample{At: scenes.Start(), Status: &s}})
 	d.send(plannedMsg{old.id, old.round, old.plan})
-	d.shows(t, "asking the cluster", "!three are up")
+	d.shows(t, "running the safety checks", "!three are up")
 	tool.checks = counted("quorum", "voters", 2, "two are up")
 	d.press("enter", "enter", "enter")
 	if d.shows(t, "two are up", "The cluster has changed"); len(d.ran) > 0 {

@@ -36,7 +36,7 @@ func (m model) export() tea.Cmd {
 	return m.do(func(context.Context) tea.Msg {
 		path, err := writeExport(dir, doc)
 		if err != nil {
-			return noteMsg("not exported: " + err.Error())
+			return noteMsg("export failed: " + err.Error())
 		}
 		return noteMsg("wrote " + path)
 	})

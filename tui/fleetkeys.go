@@ -113,7 +113,7 @@ func (m *fleetModel) footer() []viewmodel.Key {
 	if name != "" && !m.layout().Large {
 		toggle(detailKey, m.ShowDetail, "detail", "close")
 	}
-	toggle("space", m.Paused, "pause", "go on")
+	toggle("space", m.Paused, "pause", "resume")
 	add("s", "sort")
 	if name != "" {
 		add("y", "copy")
@@ -126,25 +126,25 @@ func fleetHelp() []string {
 	var table []binding
 	for _, entry := range [][2]string{
 		{"?", "this help"},
-		{"/", "filter; !text: the others"},
+		{"/", "filter; !text excludes"},
 		{"enter", "open a cluster that has a context"},
-		{"i", "everything about the cluster"},
-		{"space", "freeze the screen, or go on"},
+		{"i", "show cluster details"},
+		{"space", "pause or resume the screen"},
 		{"s", "sort by severity or name"},
 		{"y", "copy the command for its events"},
-		{"r", "ask the hub now"},
-		{"up k", "the cluster above"},
-		{"down j", "the cluster below"},
-		{"pgup", "a page up; pgdown: down"},
-		{"g G", "the first, the last cluster"},
+		{"r", "refresh now"},
+		{"up k", "previous cluster"},
+		{"down j", "next cluster"},
+		{"pgup", "page up; pgdown: page down"},
+		{"g G", "first, last cluster"},
 		{"esc", "back; never quits"},
-		{"q", "leave"},
+		{"q", "quit"},
 	} {
 		table = append(table, binding{shown: entry[0], does: entry[1]})
 	}
 	return help(table, []string{
-		"SINCE   for how long the cluster has had its health",
-		"FILTER  searches names, healths, texts and labels, such as region=eu",
-		"OPEN    needs a context with the cluster's name; q there returns to the fleet",
+		"SINCE   how long the cluster has been in this state",
+		"FILTER  matches name, health, message and labels, such as region=eu",
+		"OPEN    needs a context named after the cluster; q returns to the fleet",
 	})
 }

@@ -90,7 +90,7 @@ func (g guide) shown(now time.Time) viewmodel.Guide {
 	last := viewmodel.Step{Name: "The cluster is healthy"}
 	if g.healthy {
 		last.State = viewmodel.StepPassed
-		shown.Steps, shown.Text = append(shown.Steps, last), "The runbook has ended: the cluster is healthy."
+		shown.Steps, shown.Text = append(shown.Steps, last), "The runbook is complete: the cluster is healthy."
 		return shown
 	}
 	cure, begun := g.cure(), len(g.passed) > 0 || g.job != 0
@@ -114,7 +114,7 @@ func (g guide) shown(now time.Time) viewmodel.Guide {
 			shown.Text, shown.Command = g.advice.Action+".", ""
 		}
 	case len(g.passed) == len(cure):
-		shown.Text = "The command is done. The members have not reported its effect yet."
+		shown.Text = "The command has finished. The members have not reported its effect yet."
 	case byHand:
 		shown.Text, shown.Command = g.advice.Action+". Only if the data is gone for good, press x:", cure[0].Command
 	case !begun:
@@ -179,7 +179,7 @@ func (c console) continueGuide() (console, tea.Cmd) {
 	g := &c.guide
 	switch {
 	case g.job != 0:
-		return c.say("the command of this step is still running")
+		return c.say("this step's command is still running")
 	case len(g.cure()) == 0:
 		return c.open(Action{Line: g.advice.Command})
 	case len(g.passed) == 0, len(g.passed) == len(g.cure()):

@@ -52,13 +52,13 @@ func TestGuide_FollowsTheVerdictToItsEnd(t *testing.T) {
 	alone := scenes.Status([]string{"us-east"}, 2)
 	alone.Observer, alone.Tombstones = "us-east", []api.Tombstone{{Name: "us-west"}, {Name: "ap-south"}}
 	d.see(alone)
-	d.shows(t, "Apply the plan", "tidald serve --seed http://"+alone.Regions[0].HTTPAddr+" --rejoin", "!has ended")
+	d.shows(t, "Apply the plan", "tidald serve --seed http://"+alone.Regions[0].HTTPAddr+" --rejoin", "!is complete")
 	joining := scenes.Status(scenes.Members(3), 3)
 	scenes.Row(&joining, "ap-south").Role = api.RoleLearner
 	d.see(joining)
-	d.shows(t, "!has ended")
+	d.shows(t, "!is complete")
 	d.see(scenes.Status(scenes.Members(3), 3))
-	d.shows(t, "Start us-west, ap-south with empty", "The runbook has ended")
+	d.shows(t, "Start us-west, ap-south with empty", "The runbook is complete")
 	d.press("esc", "esc")
 	d.shows(t, "!runbook")
 }
@@ -86,11 +86,11 @@ func TestGuide_EndsBesideUpkeep(t *testing.T) {
 			d.press("x")
 
 			d.see(looks[0])
-			d.shows(t, "!has ended")
+			d.shows(t, "!is complete")
 			d.see(looks[1])
-			d.shows(t, "The runbook has ended")
+			d.shows(t, "The runbook is complete")
 			for _, step := range d.guide.past {
-				if strings.HasPrefix(step.Name, "Make room") {
+				if strings.HasPrefix(step.Name, "Free up") {
 					t.Errorf("%q counts as a step that is done", step.Name)
 				}
 			}
@@ -99,7 +99,7 @@ func TestGuide_EndsBesideUpkeep(t *testing.T) {
 }
 
 func TestGuide_EndsAlthoughTheAdviceStays(t *testing.T) {
-	advice := verdict.Advice{Kind: verdict.Outside, Code: "disk_low", Action: "Make room on the disk of us-east"}
+	advice := verdict.Advice{Kind: verdict.Outside, Code: "disk_low", Action: "Free up disk space on us-east"}
 	s := scenes.Status(scenes.Members(3), 1)
 	g := guide{runbook: "replace-a-lost-member"}
 
@@ -117,7 +117,7 @@ func TestGuide_DropsThePlanIfTheMembersReturn(t *testing.T) {
 	d.press("x", "x", "esc")
 	d.see(scenes.Status(scenes.Members(3), 2))
 	d.press("x", "us-east", "enter")
-	if d.shows(t, "The runbook has ended", "!Apply"); len(d.ran) != 1 {
+	if d.shows(t, "The runbook is complete", "!Apply"); len(d.ran) != 1 {
 		t.Errorf("it ran %v", d.ran)
 	}
 }

@@ -63,7 +63,7 @@ func TestConsole_RecoversALostMajority(t *testing.T) {
 			_ = successor.Wait()
 		})
 	}
-	w.await("✓ Apply the plan", "The runbook has ended", "3 of 3 voters up")
+	w.await("✓ Apply the plan", "The runbook is complete", "3 of 3 voters up")
 	c.Until("the recovered cluster to have the item", hasItem)
 	w.press(":q\r")
 	if exit := w.exit(); exit != 0 {

@@ -43,7 +43,7 @@ type (
 func (c console) start(a Action, run Job, reads bool) (console, tea.Cmd) {
 	jobs := slices.DeleteFunc(slices.Clone(c.jobs), func(j job) bool { return !j.running && (j.reads || !reads) })
 	if running := len(slices.DeleteFunc(slices.Clone(jobs), func(j job) bool { return !j.running })); running >= maxJobs {
-		return c.say(fmt.Sprintf("not started: %d commands are running already", running))
+		return c.say(fmt.Sprintf("not started: %d commands are already running", running))
 	}
 	c.serial++
 	id := c.serial

@@ -67,23 +67,23 @@ func bindings(replay bool) []binding {
 		{keys: []string{"a"}, word: "actions", does: "actions for the selection"},
 		{keys: []string{"x"}, word: "fix", does: "open the suggestion or its runbook"},
 		{keys: []string{":"}, word: "command", does: "type any command"},
-		{keys: []string{"/"}, word: "filter", does: "filter; !text: the others", do: func(p *press) { p.Filtering = true }},
-		{keys: []string{"enter"}, word: "detail", does: "everything about the chosen member", do: show(viewmodel.PaneDetail)},
+		{keys: []string{"/"}, word: "filter", does: "filter; !text excludes", do: func(p *press) { p.Filtering = true }},
+		{keys: []string{"enter"}, word: "detail", does: "details of the selected member", do: show(viewmodel.PaneDetail)},
 		{keys: []string{"l"}, word: "logs", does: "follow the member's log; L: all"},
 		{keys: []string{"d"}, word: "drill", does: "choose a drill"},
 		{keys: []string{"c"}, word: "context", does: "switch to another cluster"},
-		{keys: []string{"tab"}, shown: "1-7 tab", does: "another tab; shift+tab: back"},
-		{keys: []string{"m"}, word: "links", does: "who reaches whom", do: show(viewmodel.PaneLinks)},
-		{keys: []string{" "}, shown: "space", word: "pause", does: "pause the screen, or go on", do: ask(pause)},
-		{keys: []string{"["}, shown: "[ ]", word: "time", does: "back in time, and forward", do: ask(back)},
+		{keys: []string{"tab"}, shown: "1-7 tab", does: "switch tabs; shift+tab: back"},
+		{keys: []string{"m"}, word: "links", does: "connectivity matrix", do: show(viewmodel.PaneLinks)},
+		{keys: []string{" "}, shown: "space", word: "pause", does: "pause or resume the screen", do: ask(pause)},
+		{keys: []string{"["}, shown: "[ ]", word: "time", does: "step back, forward in time", do: ask(back)},
 		{keys: []string{"s"}, word: "sort", does: "sort: severity, name, lag", do: func(p *press) { p.Order = p.Order.Next() }},
 		{keys: []string{"e"}, word: "export", does: "write this view to a file", do: ask(export)},
-		{keys: []string{"q"}, word: "quit", does: "leave", do: ask(quit)},
+		{keys: []string{"q"}, word: "quit", does: "quit", do: ask(quit)},
 		{keys: []string{"y"}, does: "copy the suggested command", do: ask(copied)},
-		{keys: []string{"r"}, does: "read everything again now", do: ask(look)},
+		{keys: []string{"r"}, does: "refresh now", do: ask(look)},
 		{keys: []string{"j", "k", "down", "up"}, shown: "j k", does: "next, previous member"},
-		{keys: []string{"pgup", "pgdown"}, does: "a page up; pgdown: down"},
-		{keys: []string{"g", "home", "G", "end"}, shown: "g G", does: "the first, the last member"},
+		{keys: []string{"pgup", "pgdown"}, does: "page up; pgdown: page down"},
+		{keys: []string{"g", "home", "G", "end"}, shown: "g G", does: "first, last member"},
 		{keys: []string{"esc"}, does: "back; never quits", do: func(p *press) { p.back() }},
 		{keys: []string{"]"}, do: ask(forth)},
 		{keys: []string{"ctrl+l"}, do: ask(repaint)},
@@ -198,7 +198,7 @@ func footer(table []binding, c viewmodel.Choices, paused bool, hasLinks bool) []
 		case b.keys[0] == "?" && c.Help, b.keys[0] == "enter" && c.Pane == viewmodel.PaneDetail, b.keys[0] == "m" && c.Pane == viewmodel.PaneLinks:
 			word = "close"
 		case b.keys[0] == " " && paused:
-			word = "go on"
+			word = "resume"
 		}
 		keys = append(keys, viewmodel.Key{Key: b.name(), Word: word})
 	}
@@ -234,8 +234,8 @@ func help(table []binding, legend []string) []string {
 
 // membersLegend explains the columns of the first tab.
 var membersLegend = []string{
-	"LINKS   whether the member and its peers reach each other",
-	"BEHIND  entries of the log that it lacks; ~ as last known; ? not known",
-	"TIME    for how long the leader has had them",
+	"LINKS   whether the member and its peers can reach each other",
+	"BEHIND  log entries behind the leader; ~ last known value; ? unknown",
+	"TIME    how long the leader has had those entries",
 	"LAG     each step is three times the one below; the lowest is up to 100ms",
 }

@@ -216,7 +216,7 @@ func TestLooks_RequestsKeepRateAndLatency(t *testing.T) {
 
 func TestLooks_ARefusalIsNoProblemOfTheNetwork(t *testing.T) {
 	for code, want := range map[api.Code]string{
-		api.CodeUnauthorized: "key is missing or was refused", api.CodeNotAllowed: "may not read the status",
+		api.CodeUnauthorized: "key is missing or was refused", api.CodeNotAllowed: "not allowed to read the status",
 		"tls": "TLS handshake failed", "foreign": "not from this cluster", api.CodeInternal: "explain internal",
 	} {
 		// The second console has worked before, as when a key is revoked.

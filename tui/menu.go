@@ -68,9 +68,9 @@ func (c console) offerContexts() (console, tea.Cmd) {
 	case err != nil:
 		return c.say(err.Error())
 	case c.tabs.replay.on(), c.tabs.opts.Recording:
-		return c.say("a recording is of one cluster, so the context cannot be switched")
+		return c.say("cannot switch contexts: a recording covers only one cluster")
 	case slices.ContainsFunc(c.jobs, func(j job) bool { return j.running }):
-		return c.say("a command is still running; switch the context when it has ended")
+		return c.say("a command is still running; switch contexts after it finishes")
 	}
 	m := menu{title: "contexts", empty: `There are no contexts. "tidalctl help contexts" shows how to give a cluster a name.`}
 	for i, choice := range contexts {

@@ -145,7 +145,7 @@ func TestModel_BackInTime(t *testing.T) {
 		m = next.(model)
 	}
 	for i, step := range []struct{ key, want string }{
-		{"[", "5.0s AGO"}, {"[", "10s AGO"}, {"[[[", "eu-west does not respond"}, {"[", "30s AGO"}, {"[", "All is well"}, {"[[[[[", "there is no look before"},
+		{"[", "5.0s AGO"}, {"[", "10s AGO"}, {"[[[", "eu-west does not respond"}, {"[", "30s AGO"}, {"[", "All is well"}, {"[[[[[", "there is no earlier sample"},
 		{"]", "40s AGO"}, {"]]]]]]]]", "PAUSED"}, {"]", "eu-west does not respond"},
 	} {
 		next, _ := m.Update(key(step.key))
@@ -214,7 +214,7 @@ func TestModel_Exports(t *testing.T) {
 		t.Errorf("exported %d lines, sample %v, error %v:\n%s", len(doc.Frame), doc.Sample.Status, err, b)
 	}
 	m, msg = send(t, m, key("e"))
-	if m, _ = send(t, m, msg); !strings.Contains(m.View(), "not exported") {
+	if m, _ = send(t, m, msg); !strings.Contains(m.View(), "export failed") {
 		t.Errorf("a file that exists was written over:\n%s", m.View())
 	}
 }
@@ -259,7 +259,7 @@ func TestReadRecording_Refuses(t *testing.T) {
 		"{}\n":                             "line 1 of the recording: expected a header with the schema tidalctl.recording/v1",
 		"not json\n":                       "line 1 of the recording: expected a header with the schema tidalctl.recording/v1",
 		head:                               "line 1 of the recording: it has no samples",
-		head + "{}\n":                      "line 2 of the recording: the sample has no time",
+		head + "{}\n":                      "line 2 of the recording: the sample has no timestamp",
 		head + good + "x\n" + good:         "line 3 of the recording: invalid character 'x' looking for beginning of value",
 		head + strings.Repeat("x", 17<<20): "read the recording: bufio.Scanner: token too long",
 	} {

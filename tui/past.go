@@ -69,7 +69,7 @@ func (m model) step(c command) model {
 	}
 	switch {
 	case i < 0:
-		m.message = "there is no look before this one"
+		m.message = "there is no earlier sample"
 	case i >= len(looks):
 		m.moment = moment{}
 	default:

@@ -24,9 +24,9 @@ func (p Plan) Change(later Plan) string {
 	case p.Job == nil && later.Job != nil:
 		return "the command is no longer refused"
 	case p.Line != later.Line, !slices.Equal(p.Names, later.Names):
-		return "the command needs another confirmation"
+		return "the command now needs a different confirmation"
 	case len(p.Checks) != len(later.Checks):
-		return "the command has other checks"
+		return "the command now has different checks"
 	}
 	return ""
 }

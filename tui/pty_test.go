@@ -312,7 +312,7 @@ func TestPty_BeginsWithEveryEndpointDead(t *testing.T) {
 	}
 	w.await("No member responds", "refused: no process is listening there", "timeout: no response in 2", "tidalctl --endpoint")
 	w.press("?")
-	w.await("everything about the chosen member")
+	w.await("details of the selected member")
 	w.press("?q")
 	if code := w.exit(); code != 0 {
 		t.Errorf("exit %d after q, want 0", code)
@@ -417,7 +417,7 @@ func TestPty_SignalsRestoreTheTerminal(t *testing.T) {
 				t.Errorf("exit %d, want %d", got, code)
 			}
 			w.restored()
-			w.await("the screen ended")
+			w.await("the console exited")
 		})
 	}
 	t.Run("ctrl+c", func(t *testing.T) {

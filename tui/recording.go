@@ -102,7 +102,7 @@ func (r *Recorder) write(v any) error {
 	}
 	if _, err := r.mu.w.Write(append(b, '\n')); err != nil {
 		r.mu.w = nil
-		return fmt.Errorf("the recording ended: %w", err)
+		return fmt.Errorf("recording stopped: %w", err)
 	}
 	return nil
 }
@@ -129,7 +129,7 @@ func (rec Recording) WriteTo(w io.Writer) (size int64, err error) {
 			return size, fmt.Errorf("encode a line of the recording: %w", err)
 		}
 		if len(b) >= maxRecordingLine {
-			return size, &RecordingError{i + 1, fmt.Sprintf("it has %d bytes, and the limit is %d", len(b), maxRecordingLine)}
+			return size, &RecordingError{i + 1, fmt.Sprintf("it is %d bytes long, and the limit is %d", len(b), maxRecordingLine)}
 		}
 		n, err := w.Write(append(b, '\n'))
 		size += int64(n)
@@ -165,7 +165,7 @@ func ReadRecording(r io.Reader) (Recording, error) {
 		case err != nil:
 			broken = &RecordingError{n, err.Error()}
 		case s.At.IsZero():
-			return rec, &RecordingError{n, "the sample has no time"}
+			return rec, &RecordingError{n, "the sample has no timestamp"}
 		case len(rec.Samples) > 0 && s.At.Before(rec.Samples[len(rec.Samples)-1].At):
 			s.At = rec.Samples[len(rec.Samples)-1].At // a clock that was set back
 			fallthrough

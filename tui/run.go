@@ -108,7 +108,7 @@ func runModel(ctx context.Context, in io.Reader, out io.Writer, newModel func(*g
 	cancel(nil)
 	if m, ok := last.(guarded); ok {
 		if c, ok := m.model.(console); ok && c.drilling() {
-			_, _ = io.WriteString(out, "Stopping the drill: it ends its faults and compares the writes.\n")
+			_, _ = io.WriteString(out, "Stopping the drill: removing its faults and verifying the writes.\n")
 		}
 	}
 	g.close()
@@ -116,7 +116,7 @@ func runModel(ctx context.Context, in io.Reader, out io.Writer, newModel func(*g
 		return cause
 	}
 	if err != nil {
-		return fmt.Errorf("run the screen: %w", err)
+		return fmt.Errorf("run the console: %w", err)
 	}
 	m, ok := last.(guarded)
 	if !ok {

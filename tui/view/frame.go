@@ -121,7 +121,7 @@ func (f *frame) sentences(width int, all ...string) string {
 func (f *frame) footer() string {
 	switch {
 	case f.Typing:
-		return fill(" /"+f.cut(f.Filter, f.width-30)+"_"+f.Dim.Render("   enter keeps it, esc clears it"), f.width)
+		return fill(" /"+f.cut(f.Filter, f.width-30)+"_"+f.Dim.Render("   enter to apply, esc to clear"), f.width)
 	case f.Message != "":
 		return fill(" "+f.Strong.Render(f.cut(f.Message, f.width-1)), f.width)
 	}

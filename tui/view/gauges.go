@@ -163,7 +163,7 @@ func (f *frame) traffic(width, height int, withStages bool) pane {
 	const mostRows = 5
 	p := pane{title: "traffic"}
 	if left := max(f.Unreported, f.Lag.Without); left > 0 {
-		p.remark = f.Dim.Render("+ leaves out " + words.Plural(left, "member"))
+		p.remark = f.Dim.Render("+ excludes " + words.Plural(left, "member"))
 	}
 
 	var stages []string

@@ -88,7 +88,7 @@ func (f *frame) memberPanels(height int) []string {
 	rest := height - factsHeight
 	events := f.ownEvents(left-4, rest-2)
 	column := f.box(facts, left, factsHeight)
-	cpu := gauge{title: "processor", now: f.value(m.CPUChart()), chart: m.CPUChart(), least: 10, colors: f.Rates, label: func(v float64) string { return perSecond(v) + "%" }}
+	cpu := gauge{title: "CPU", now: f.value(m.CPUChart()), chart: m.CPUChart(), least: 10, colors: f.Rates, label: func(v float64) string { return perSecond(v) + "%" }}
 	memory := gauge{title: "memory in MiB", now: f.value(m.MemoryChart()), chart: m.MemoryChart(), least: 10, colors: f.Theme.Reads, label: perSecond}
 	checksHeight := len(checks.lines) + 2
 	if charts := height - checksHeight; charts >= leastChart && rest-max(leastEvents, len(events.lines)+2) < leastChart {

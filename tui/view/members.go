@@ -164,9 +164,9 @@ func (f *frame) others(shown []int, width int) string {
 
 	text := fmt.Sprintf("and %d more", len(f.Members)-len(shown))
 	if len(troubled) == 0 {
-		return f.Dim.Render(f.cut(text+", all well", width))
+		return f.Dim.Render(f.cut(text+", all healthy", width))
 	}
-	return f.Warn.Render(f.cut(fmt.Sprintf("%s, %d of them not well: %s", text, len(troubled), strings.Join(troubled, ", ")), width))
+	return f.Warn.Render(f.cut(fmt.Sprintf("%s, %d of them unhealthy: %s", text, len(troubled), strings.Join(troubled, ", ")), width))
 }
 
 // notable counts the members that should not go without a row: the voters, and those of which there is something to say.
@@ -206,7 +206,7 @@ func (f *frame) about() string {
 	case f.Old:
 		return f.Warn.Render("as last seen")
 	case f.NonVoters > 0 && f.width >= narrow:
-		return f.Dim.Render(fmt.Sprintf("%d, of which %s%ssorted by %s", f.Known, words.Plural(f.NonVoters, "non-voter"), f.Dot, f.Order))
+		return f.Dim.Render(fmt.Sprintf("%d, including %s%ssorted by %s", f.Known, words.Plural(f.NonVoters, "non-voter"), f.Dot, f.Order))
 	}
 	return f.Dim.Render(fmt.Sprintf("%d%ssorted by %s", f.Known, f.Dot, f.Order))
 }

@@ -80,7 +80,7 @@ func (c Canvas) Prompt(screen string, p viewmodel.Prompt) string {
 		under, after = f.cut(string(after[0]), w), after[1:]
 	}
 	lines = append(lines, f.Dim.Render(lead)+f.Command.Render(before)+f.caret(under)+f.Command.Render(f.cut(string(after), w)))
-	keys := f.keyLine([]viewmodel.Key{{Key: "tab", Word: "complete"}, {Key: "enter", Word: "go on"}, {Key: "esc", Word: "cancel"}})
+	keys := f.keyLine([]viewmodel.Key{{Key: "tab", Word: "complete"}, {Key: "enter", Word: "continue"}, {Key: "esc", Word: "cancel"}})
 	return c.above(screen, pane{"command", keys, lines}, w, true)
 }
 
@@ -96,7 +96,7 @@ func (c Canvas) Dialog(screen string, d viewmodel.Dialog) string {
 	var body []string
 	room := c.Height - 3 - len(head) - len(foot)
 	if d.Waiting >= 0 {
-		body = append(body, "", f.OK.Render(f.spinner(d.Waiting))+" "+f.Dim.Render("asking the cluster for its checks"))
+		body = append(body, "", f.OK.Render(f.spinner(d.Waiting))+" "+f.Dim.Render("running the safety checks"))
 	}
 	if d.Forecast != nil {
 		body = append(body, "")

@@ -84,7 +84,7 @@ func (f *frame) names(most int) int {
 // links draws which member reaches which other one: a row for each member and a column for each voter, in one order. It has room for
 // so many rows below the titles. The columns have words where they are wide enough.
 func (f *frame) links(width, rows int) pane {
-	p := pane{title: "who reaches whom", remark: f.Dim.Render("from a row to a column")}
+	p := pane{title: "who reaches whom", remark: f.Dim.Render("from row to column")}
 	name, peers := f.names(width/4), len(f.Links.Peers)
 	column := min(max(1, (width-name-1)/max(1, peers)-1), max(name, tripWidth)+2)
 	if column < tripWidth {

@@ -193,7 +193,7 @@ func (f *frame) advice(width int) []string {
 }
 
 func (f *frame) help() pane {
-	return f.helpWith(f.Star + " leader   " + f.Up + " up   " + f.Slow + " slow   " + f.Busy + " is being reseeded   " + f.Down + " down   " + f.Cut + " cut off")
+	return f.helpWith(f.Star + " leader   " + f.Up + " up   " + f.Slow + " slow   " + f.Busy + " reseeding   " + f.Down + " down   " + f.Cut + " cut off")
 }
 
 // helpWith has the help of the screen, and below it a line that explains the shapes.

@@ -47,7 +47,7 @@ func (b *builder) activity(r *api.Region, t *track) string {
 	}
 
 	if s := b.good.Status.Settling; t.now == doctor.Well && s != nil && slices.Contains(s.Missing, r.Name) {
-		return "learns the new voters"
+		return "awaiting new voter set"
 	}
 	return cmp.Or(conditionWords[t.now].row, Waiting(*r))
 }
@@ -62,11 +62,11 @@ func (b *builder) absence(r *api.Region, t *track) string {
 	text := "no response"
 	switch code {
 	case api.RowUnauthenticated:
-		return "refuses the peer key"
+		return "rejects the peer key"
 	case string(reach.TLS):
-		return "TLS with it fails"
+		return "TLS handshake fails"
 	case string(reach.Unresolved):
-		return "its host name is unknown"
+		return "host name not found"
 	case string(reach.Refused):
 		text = "not running"
 	}
@@ -88,7 +88,7 @@ func promotion(r *api.Region) string {
 	case r.Install != nil && r.Install.Total > 0:
 		return "snapshot " + installed(r.Install)
 	case p == nil:
-		return "new, and catching up"
+		return "new, catching up"
 	case p.ETAMS != nil && doctor.PromotionProgresses(p.Reason):
 		return "promotion in " + words.AgeOf(p.ETAMS)
 	}
@@ -100,7 +100,7 @@ func promotion(r *api.Region) string {
 		api.PendingChangeInFlight: "votes after other changes",
 		api.PendingNoContact:      "no vote: out of contact",
 		api.PendingTLS:            "no vote: TLS fails",
-		api.PendingFallingBehind:  "no vote: falls behind",
+		api.PendingFallingBehind:  "no vote: falling behind",
 		api.PendingCapability:     "no vote: needs an upgrade",
 		api.PendingQuorum:         "no vote: voters are down",
 	}[p.Reason]
@@ -115,7 +115,7 @@ func plainCode(code string) string { return strings.ReplaceAll(code, "_", " ") }
 
 func reseed(r *api.Region) string {
 	if r.Reseed != nil && r.Reseed.Refused != nil {
-		return "reseed has to wait"
+		return "reseed is waiting"
 	}
 	if r.Install == nil || r.Install.Total == 0 {
 		return "reseed pending"

@@ -40,15 +40,15 @@ func (b *builder) obstacle() obstacle {
 		switch api.Code(f.Code) {
 		case "refused", "timeout", "unresolved", "lost", "relay", "error": // Nothing has responded; see client.Attempt.
 		case api.CodeUnauthorized:
-			return obstacle{"The API key is missing or was refused.", Advice{"Put a valid key into the file of token_file or TIDALCTL_TOKEN_FILE.", command}}
+			return obstacle{"The API key is missing or was refused.", Advice{"Put a valid key in the file set by token_file or TIDALCTL_TOKEN_FILE.", command}}
 		case api.CodeNotAllowed:
-			return obstacle{"The API key may not read the status.", Advice{"Use a key that has the role read.", command}}
+			return obstacle{"The API key is not allowed to read the status.", Advice{"Use a key that has the read role.", command}}
 		case "tls":
-			return obstacle{"The TLS handshake failed.", Advice{"Check the authority, the scheme and the certificates, which tidalctl rotate renews.", command}}
+			return obstacle{"The TLS handshake failed.", Advice{"Check the CA, the URL scheme and the certificates; tidalctl rotate renews them.", command}}
 		case "foreign":
 			return obstacle{"The response is not from this cluster.", Advice{"Check the endpoints, and any proxy in front of them.", command}}
 		default:
-			return obstacle{"A member responds with an error.", Advice{"Look up its code:", "tidalctl explain " + words.Quote(f.Code)}}
+			return obstacle{"A member returned an error.", Advice{"Look up its code:", "tidalctl explain " + words.Quote(f.Code)}}
 		}
 	}
 
@@ -56,7 +56,7 @@ func (b *builder) obstacle() obstacle {
 	if len(b.tried.Failures) > 0 {
 		other = words.OtherEndpoint(b.tried.Failures[0].Endpoint)
 	}
-	return obstacle{"No member responds.", Advice{"Your network may be the reason. Ask a member that is not in the list:", "tidalctl --endpoint " + other + " status"}}
+	return obstacle{"No member responds.", Advice{"Your network may be at fault. Try a member that is not in the list:", "tidalctl --endpoint " + other + " status"}}
 }
 
 // advice says what to do next, with a command that can be pasted; it is zero while nothing has to be done.

@@ -28,15 +28,15 @@ func catchUpRow(c *api.CatchUp) string {
 	case c.Condition == api.CatchUpFollowing:
 		return ""
 	case c.Condition == api.CatchUpFallingBehind:
-		return "falls behind the writes"
+		return "falling further behind"
 	case c.Phase == api.CatchUpRequest:
-		return "waits for a snapshot"
+		return "waiting for a snapshot"
 	case c.Condition == api.CatchUpStalled && c.Phase == api.CatchUpInstall:
-		return "its install has stalled"
+		return "snapshot install stalled"
 	case c.Condition == api.CatchUpStalled:
 		return fmt.Sprintf("%s stalled at %d%%", noun, percent(c))
 	case c.Phase == api.CatchUpInstall:
-		return "installs its snapshot"
+		return "installing a snapshot"
 	case c.ETAMS == nil:
 		return fmt.Sprintf("%s %d%%", noun, percent(c))
 	}
@@ -60,7 +60,7 @@ func CatchUpText(c *api.CatchUp) string {
 			text = "1 entry behind"
 		}
 		if c.Rate >= 1 {
-			text += ", applies " + words.Count(uint64(c.Rate)) + "/s"
+			text += ", applying " + words.Count(uint64(c.Rate)) + "/s"
 		}
 	default:
 		return "requested"
@@ -70,7 +70,7 @@ func CatchUpText(c *api.CatchUp) string {
 	case c.Condition == api.CatchUpStalled:
 		return text + "; no progress for " + words.WholeSeconds(time.Duration(c.IdleMS)*time.Millisecond)
 	case c.Condition == api.CatchUpFallingBehind:
-		return text + ", which is no faster than the writes"
+		return text + ", no faster than new writes arrive"
 	case c.ETAMS != nil:
 		return text + ", about " + estimate(*c.ETAMS) + " left"
 	}

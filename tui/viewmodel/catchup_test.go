@@ -28,10 +28,10 @@ func TestBuild_GoesByTheProgressOfAJoin(t *testing.T) {
 		level, now string
 	}{
 		"a snapshot":                   {reports(api.CatchUpSnapshot, api.CatchUpAdvancing), "JOINING", "snapshot 42%, 3m left"},
-		"an install":                   {reports(api.CatchUpInstall, api.CatchUpAdvancing), "JOINING", "installs its snapshot"},
+		"an install":                   {reports(api.CatchUpInstall, api.CatchUpAdvancing), "JOINING", "installing a snapshot"},
 		"the log":                      {reports(api.CatchUpLog, api.CatchUpAdvancing), "JOINING", "log 42%, 3m left"},
 		"a stall":                      {reports(api.CatchUpSnapshot, api.CatchUpStalled), "DEGRADED", "snapshot stalled at 42%"},
-		"too many writes":              {reports(api.CatchUpLog, api.CatchUpFallingBehind), "DEGRADED", "falls behind the writes"},
+		"too many writes":              {reports(api.CatchUpLog, api.CatchUpFallingBehind), "DEGRADED", "falling further behind"},
 		"an earlier version":           {earlier(ident.Supported, 900), "JOINING", "snapshot 60%, 40s left"},
 		"a stall of that":              {earlier(ident.Supported, 20_000), "DEGRADED", "snapshot 60%, 40s left"},
 		"a version without such times": {earlier(0, 0), "DEGRADED", "snapshot 60%, 40s left"},

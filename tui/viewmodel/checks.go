@@ -23,9 +23,9 @@ type Check struct {
 func (b *builder) questions(member string) []Question {
 	why := b.good.Why
 	if why == nil || why.Member != member || b.out.Old {
-		detail := "have not arrived; see tidalctl why " + words.Quote(member)
+		detail := "not available yet; see tidalctl why " + words.Quote(member)
 		if b.good.WhyError != "" {
-			detail = "were not read: " + b.good.WhyError
+			detail = "could not be read: " + b.good.WhyError
 		}
 		return []Question{{Check: Check{"checks", detail, MarkUnknown}}}
 	}

@@ -194,9 +194,9 @@ func clusterLines(first *gap, sharing []*gap, end time.Time) []Event {
 	why := "there is no leader"
 	switch first.cause {
 	case "no_majority":
-		why = "no majority without " + List(first.away, 3)
+		why = "no quorum without " + List(first.away, 3)
 	case "disk_full":
-		why = "the disks have no room for them"
+		why = "out of disk space"
 	}
 
 	stopped := Event{
@@ -204,14 +204,14 @@ func clusterLines(first *gap, sharing []*gap, end time.Time) []Event {
 		Kind: "outage_begun", Key: first.key + "/stopped", Lasts: end.IsZero(),
 	}
 	if first.restart {
-		stopped.Text = "writes had stopped before the start of " + first.member + ": " + why
+		stopped.Text = "writes had stopped before " + first.member + " started: " + why
 	}
 	if end.IsZero() {
 		return []Event{stopped}
 	}
 
 	resumed := Event{
-		At: end, Member: WholeCluster, Text: "writes resumed, after " + lasted(end.Sub(first.start)),
+		At: end, Member: WholeCluster, Text: "writes resumed after " + lasted(end.Sub(first.start)),
 		Kind: "outage_ended", Key: first.key + "/resumed",
 	}
 	if !first.restart {
@@ -244,12 +244,12 @@ func memberLines(g *gap) []Event {
 		return nil
 	case g.lasts():
 		e.At = g.start
-		e.Text = "has no leader, and takes no writes"
+		e.Text = "has no leader and is rejecting writes"
 		e.Kind = "outage_begun"
 		e.Lasts = true
 	default:
 		e.At = g.end
-		e.Text = "has a leader again; it took no writes for " + lasted(g.end.Sub(g.start))
+		e.Text = "has a leader again; it rejected writes for " + lasted(g.end.Sub(g.start))
 		e.Kind = "outage_ended"
 	}
 

@@ -34,7 +34,7 @@ func TestEvents_AreForOperators(t *testing.T) {
 	}{
 		"a requested transfer": {
 			append(slices.Clone(election), reported(0, "us-east", "operation_started", `{"verb":"promote","name":"us-west","op":"01J8"}`)),
-			[]string{"0 us-west leads term 43 after a planned transfer", "0 us-west transfer of leadership requested"},
+			[]string{"0 us-west leads term 43 after a planned transfer", "0 us-west leadership transfer requested"},
 		},
 		"a shutdown": {
 			append(slices.Clone(election), reported(0, "us-east", "stopping", `{}`), reported(9, "us-east", "state_changed", `{"term":43,"was":"leader"}`),
@@ -68,7 +68,7 @@ func TestEvents_AreForOperators(t *testing.T) {
 				reported(0, "us-east", "peer_connected", `{"name":"us-west","duration_ms":15200}`),
 				reported(5, "us-west", "peer_connected", `{"name":"us-east","duration_ms":14900}`),
 			},
-			[]string{"0 us-east reaches us-west again, after 15s"},
+			[]string{"0 us-east reconnected to us-west after 15s"},
 		},
 		"a member that has restarted": {
 			[]api.Event{

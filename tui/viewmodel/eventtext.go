@@ -59,7 +59,7 @@ func (j journal) line(r *report, st *api.Status) (e Event, ok bool) {
 			}) == nil
 		}
 	case "peer_connected":
-		e.Text = fmt.Sprintf("reaches %s again, after %s", f.Name, lasted(r.duration()))
+		e.Text = fmt.Sprintf("reconnected to %s after %s", f.Name, lasted(r.duration()))
 		return e, j.endsAbsence(r)
 	case "started":
 		if f.Version != nil {
@@ -78,7 +78,7 @@ func (j journal) line(r *report, st *api.Status) (e Event, ok bool) {
 		about("was shut down")
 		e.fact = shutdownFact(e.Member, fmt.Sprint(f.Boot))
 	case "fault_begun":
-		e.Text = fmt.Sprintf("drill fault %s began, for %s at most", f.ID, time.Duration(f.Duration)*time.Millisecond)
+		e.Text = fmt.Sprintf("drill fault %s started, for up to %s", f.ID, time.Duration(f.Duration)*time.Millisecond)
 	case "fault_ended":
 		e.Text = fmt.Sprintf("drill fault %s is over", f.ID)
 	case "joined":
@@ -87,9 +87,9 @@ func (j journal) line(r *report, st *api.Status) (e Event, ok bool) {
 		e.Text = fmt.Sprintf("reseeded with %s from %s", words.Bytes(f.Bytes), j.nameOf(f.From, st))
 	case "reseed_required":
 		if f.Reason == "operator" {
-			e.Text, e.Severity = "gets new data, as requested", Info
+			e.Text, e.Severity = "is reseeding, as requested", Info
 		} else if f.Reason != "" {
-			e.Text = "needs new data: " + plainCode(f.Reason)
+			e.Text = "needs a reseed: " + plainCode(f.Reason)
 		}
 	case "member_added":
 		about("was added as a " + RoleName(cmp.Or(f.Role, api.RoleLearner))) // An earlier version names no role.
@@ -154,7 +154,7 @@ func operationOf(r *report, st *api.Status) (member, what string) {
 	isMember := st != nil && slices.ContainsFunc(st.Regions, func(m api.Region) bool { return m.Name == f.Name })
 	switch {
 	case f.Verb == "promote":
-		return f.Name, "transfer of leadership"
+		return f.Name, "leadership transfer"
 	case isMember || strings.HasPrefix(f.Verb, "members "): // The status no longer has a member that was removed.
 		return f.Name, f.Verb
 	}
@@ -180,7 +180,7 @@ func outcomeOf(r *report) string {
 	case r.fields.Verb == "partition": // The operation ends when the fault begins.
 		return "is in place"
 	case r.duration() < time.Second:
-		return "is done"
+		return "finished"
 	}
-	return "is done, after " + lasted(r.duration())
+	return "finished after " + lasted(r.duration())
 }

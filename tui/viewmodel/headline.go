@@ -21,7 +21,7 @@ func (b *builder) headline() []string {
 	case !b.Known():
 		return []string{b.obstacle().headline}
 	case b.out.Old:
-		return []string{b.obstacle().headline, "This was seen at " + b.good.At.UTC().Format("15:04:05Z") + "."}
+		return []string{b.obstacle().headline, "Last updated at " + b.good.At.UTC().Format("15:04:05Z") + "."}
 	}
 	st := b.good.Status
 	q := st.Quorum
@@ -37,7 +37,7 @@ func (b *builder) headline() []string {
 	case q.Up < q.Needed:
 		return []string{"Writes have stopped.", fmt.Sprintf("%d of %d voters are up, %d are needed.", q.Up, q.Voters, q.Needed)}
 	case b.successor() != "":
-		return []string{"Leadership is moving to " + b.successor() + ".", "Writes wait for a moment."}
+		return []string{"Leadership is moving to " + b.successor() + ".", "Writes pause briefly."}
 	case st.Leader == nil:
 		return []string{"There is no leader.", "Writes wait for an election."}
 	}
@@ -162,7 +162,7 @@ func shardsTrouble(st *api.Status) string {
 		case "shard_differs":
 			return doctor.Named(r.Code).Title + "."
 		case "shard_short":
-			return fmt.Sprintf("%d of %d shards lack a copy.", short, len(st.Shards))
+			return fmt.Sprintf("%d of %d shards lack a replica.", short, len(st.Shards))
 		}
 	}
 	switch n := len(st.Shards); {
@@ -171,7 +171,7 @@ func shardsTrouble(st *api.Status) string {
 		r := st.Health.Reasons[max(ofVoter, 0)]
 		return cmp.Or(r.Member, "The cluster") + " has a problem: " + plainCode(r.Code) + "."
 	case st.Health.Level != api.HealthOK:
-		return "The health of the cluster is " + words.Or(st.Health.Level) + "."
+		return "The cluster's health is " + words.Or(st.Health.Level) + "."
 	case n > 0 && short > 0: // they have enough copies, and get another one
 		return fmt.Sprintf("All is well: shards %d of %d, %d moving.", n-missing, n, short)
 	case n > 0:
@@ -201,7 +201,7 @@ func (b *builder) outlook() string {
 	case st.Quorum.Voters == 1:
 		return "With one voter, any failure stops writes."
 	case st.Quorum.Spare == 0 && byCopies:
-		return "One " + more + "failure can cost a shard."
+		return "One " + more + "failure can lose a shard."
 	case st.Quorum.Spare == 0 && byTime:
 		return "One " + more + "failure can stall writes."
 	case st.Quorum.Spare == 0:

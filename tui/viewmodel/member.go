@@ -113,7 +113,7 @@ func Note(r api.Region) string {
 	case r.Outbox != nil && r.Outbox.Error != nil:
 		return *r.Outbox.Error
 	case r.Outbox != nil && r.Outbox.Pending > 0:
-		return words.Count(uint64(r.Outbox.Pending)) + " writes wait for a leader, the oldest for " + words.AgeOf(r.Outbox.OldestAgeMS)
+		return words.Count(uint64(r.Outbox.Pending)) + " writes awaiting a leader, the oldest for " + words.AgeOf(r.Outbox.OldestAgeMS)
 	}
 	return ""
 }
@@ -135,7 +135,7 @@ func Unwell(r api.Region) string {
 // Waiting says that a member holds writes, and has for more than a moment; empty: it does not.
 func Waiting(r api.Region) string {
 	if o := r.Outbox; o != nil && o.Pending > 0 && o.OldestAgeMS != nil && *o.OldestAgeMS >= outboxMoment.Milliseconds() {
-		return words.Compact(uint64(o.Pending)) + " writes wait for a leader"
+		return words.Compact(uint64(o.Pending)) + " writes awaiting a leader"
 	}
 	return ""
 }
@@ -174,7 +174,7 @@ func reseedNote(r api.Region) string {
 	}
 	switch {
 	case r.Reseed.Refused != nil:
-		note += "; waits: " + *r.Reseed.Refused
+		note += "; waiting: " + *r.Reseed.Refused
 	case r.Reseed.Failure != nil:
 		note += "; " + *r.Reseed.Failure
 	}

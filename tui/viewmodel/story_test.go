@@ -57,8 +57,8 @@ func TestStory(t *testing.T) {
 			50.4 c outage_ended {"cause":"no_majority","duration_ms":50000}
 			50.4 a,b outage_ended {"cause":"restart","duration_ms":1400,"at_most_ms":90000}`,
 			want: []string{
-				"0 a: lost contact with c", "0 cluster: writes stopped: no majority without a, b", "49 a, b: started, version 1",
-				"50 c: elected leader of term 2", "50 cluster: writes resumed, after 50s",
+				"0 a: lost contact with c", "0 cluster: writes stopped: no quorum without a, b", "49 a, b: started, version 1",
+				"50 c: elected leader of term 2", "50 cluster: writes resumed after 50s",
 			},
 		},
 		"a lost majority of members that record no outages": {script: `
@@ -67,7 +67,7 @@ func TestStory(t *testing.T) {
 			50 c,a leader_elected {"name":"c","term":2}`,
 			want: []string{
 				"0 a: lost contact with c", "0 cluster: writes stopped: there is no leader", "49 a: started, version 1",
-				"50 c: elected leader of term 2", "50 cluster: writes resumed, after 50s",
+				"50 c: elected leader of term 2", "50 cluster: writes resumed after 50s",
 			},
 		},
 		"a lost majority whose leader survives, and whose old heartbeats reach the others": {script: `
@@ -81,8 +81,8 @@ func TestStory(t *testing.T) {
 			9.1 c,a,b leader_elected {"name":"c","term":2}
 			9.4 a outage_ended {"cause":"no_majority","duration_ms":8400}`,
 			want: []string{
-				"0 b, c: lost contact with a", "1 cluster: writes stopped: no majority without b, c", "8 b, c: started, version 1",
-				"9 c: elected leader of term 2", "9 cluster: writes resumed, after 8s",
+				"0 b, c: lost contact with a", "1 cluster: writes stopped: no quorum without b, c", "8 b, c: started, version 1",
+				"9 c: elected leader of term 2", "9 cluster: writes resumed after 8s",
 			},
 		},
 		"a follower that survives with the leader": {script: `
@@ -102,22 +102,22 @@ func TestStory(t *testing.T) {
 		},
 		"a majority that is still lost": {
 			script: lonely,
-			want:   []string{"0 a: lost contact with c", "0 cluster: writes stopped: no majority without a, b"},
+			want:   []string{"0 a: lost contact with c", "0 cluster: writes stopped: no quorum without a, b"},
 		},
 		"a member that is still cut off": {
 			script: lonely, status: led,
-			want: []string{"0 a: lost contact with c", "0 c: has no leader, and takes no writes"},
+			want: []string{"0 a: lost contact with c", "0 c: has no leader and is rejecting writes"},
 		},
 		"a member that was cut off": {script: lonely + `
 			50 c leader_elected {"name":"a","term":1,"earlier":true}`,
-			want: []string{"0 a: lost contact with c", "50 c: has a leader again; it took no writes for 50s"},
+			want: []string{"0 a: lost contact with c", "50 c: has a leader again; it rejected writes for 50s"},
 		},
 		"a member that returns during an election": {script: lonely + `
 			49 b leader_lost {"name":"a","term":1}
 			50 b,c leader_elected {"name":"b","term":2}`,
 			want: []string{
 				"0 a: lost contact with c", "49 a: lost contact with b", "50 b: elected leader of term 2",
-				"50 c: has a leader again; it took no writes for 50s",
+				"50 c: has a leader again; it rejected writes for 50s",
 			},
 		},
 		"a member that was cut off before the majority was lost": {script: lonely + `
@@ -125,7 +125,7 @@ func TestStory(t *testing.T) {
 			50 b,c leader_elected {"name":"b","term":2}`,
 			want: []string{
 				"0 a: lost contact with c", "30 a: lost contact with b", "30 cluster: writes stopped: there is no leader",
-				"50 b: elected leader of term 2", "50 cluster: writes resumed, after 20s",
+				"50 b: elected leader of term 2", "50 cluster: writes resumed after 20s",
 			},
 		},
 		"a frozen majority that goes on in its term": {script: `
@@ -134,8 +134,8 @@ func TestStory(t *testing.T) {
 			50 a peer_lost {"name":"c"}
 			50 c leader_elected {"name":"a","term":1,"earlier":true}`,
 			want: []string{
-				"-60 a: elected leader of term 1", "0 a: lost contact with c", "0 cluster: writes stopped: no majority without a, b",
-				"50 cluster: writes resumed, after 50s",
+				"-60 a: elected leader of term 1", "0 a: lost contact with c", "0 cluster: writes stopped: no quorum without a, b",
+				"50 cluster: writes resumed after 50s",
 			},
 		},
 		"all members were killed": {script: `
@@ -173,14 +173,14 @@ func TestStory(t *testing.T) {
 			3 a outage_begun {"cause":"disk_full","duration_ms":3000}
 			600 a outage_ended {"cause":"disk_full","duration_ms":600000}`,
 			status: led,
-			want:   []string{"0 cluster: writes stopped: the disks have no room for them", "600 cluster: writes resumed, after 10m0s"},
+			want:   []string{"0 cluster: writes stopped: out of disk space", "600 cluster: writes resumed after 10m0s"},
 		},
 		"operations": {script: `
 			0 a operation_started {"op":"1","verb":"members remove","name":"d"}
 			0.1 a operation_ended {"op":"1","verb":"members remove","name":"d","state":"failed","detail":"no majority would be left"}
 			9 b operation_started {"op":"2","verb":"reseed","name":"b"}
 			99 b operation_ended {"op":"2","verb":"reseed","name":"b","state":"done","duration_ms":90000}`,
-			want: []string{"0 d: members remove failed: no majority would be left", "9 b: reseed b requested", "99 b: reseed b is done, after 1m30s"},
+			want: []string{"0 d: members remove failed: no majority would be left", "9 b: reseed b requested", "99 b: reseed b finished after 1m30s"},
 		},
 	} {
 		if got := tell(night(t, tc.script), tc.status); !slices.Equal(got, tc.want) {
@@ -204,8 +204,8 @@ func flapping(t testing.TB, times int) []api.Event {
 
 func TestStory_OfALinkThatFlaps(t *testing.T) {
 	want := []string{
-		"0 b: lost contact with a (the first of 21 like it within 10m0s)", "2 a: reaches b again, after 2s (the first of 21 like it within 10m0s)",
-		"600 b: lost contact with a", "602 a: reaches b again, after 2s",
+		"0 b: lost contact with a (the first of 21 like it within 10m0s)", "2 a: reconnected to b after 2s (the first of 21 like it within 10m0s)",
+		"600 b: lost contact with a", "602 a: reconnected to b after 2s",
 	}
 	if got := tell(flapping(t, 21), nil); !slices.Equal(got, want) {
 		t.Errorf("got\n  %s", strings.Join(got, "\n  "))

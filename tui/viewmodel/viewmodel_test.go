@@ -81,11 +81,11 @@ func TestBuild_Headline(t *testing.T) {
 		{3, func(s *api.Status) {
 			scenes.Because(s, api.HealthDegraded, "shard_short", "", "")
 			s.Shards = []api.Shard{{Shard: 1, Copies: []api.ShardCopy{{State: api.CopyReady}, {State: api.CopyFetching}}}}
-		}, "1 of 1 shards lack a copy. One member can fail."},
+		}, "1 of 1 shards lack a replica. One member can fail."},
 		{3, func(s *api.Status) {
 			s.Quorum.Spare = 0
 			s.Shards = []api.Shard{{Shard: 1, Copies: []api.ShardCopy{{State: api.CopyReady}, {State: api.CopyFetching}}}}
-		}, "All is well: shards 1 of 1, 1 moving. One failure can cost a shard."},
+		}, "All is well: shards 1 of 1, 1 moving. One failure can lose a shard."},
 		{3, func(s *api.Status) { s.Quorum = api.Quorum{} }, "The cluster has not been initialized yet."},
 	} {
 		s := scenes.Status(scenes.Members(tc.members), 0)
@@ -157,10 +157,10 @@ func TestBuild_Rows(t *testing.T) {
 		}, viewmodel.MarkUp, "24ms", "-", "reseed 61%, 1m9s left", viewmodel.Info},
 		{"promotion that does not come", func(_ *api.Status, r *api.Region) {
 			r.PromotionPending = &api.Pending{Reason: api.PendingFallingBehind}
-		}, viewmodel.MarkUp, "24ms", "4", "no vote: falls behind", viewmodel.Warn},
+		}, viewmodel.MarkUp, "24ms", "4", "no vote: falling behind", viewmodel.Warn},
 		{"outbox", func(_ *api.Status, r *api.Region) {
 			r.Outbox = &api.Outbox{Pending: 12, OldestAgeMS: new(int64(2000))}
-		}, viewmodel.MarkUp, "24ms", "4", "12 writes wait for a leader", viewmodel.Info},
+		}, viewmodel.MarkUp, "24ms", "4", "12 writes awaiting a leader", viewmodel.Info},
 	} {
 		t.Run(tc.name, func(t *testing.T) {
 			s := scenes.Status(scenes.Members(6), 0)

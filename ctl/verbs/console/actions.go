@@ -103,5 +103,5 @@ func questions(name string) []tui.Action {
 		line := command + " " + joinLine([]string{name})
 		return tui.Action{Title: title, About: line, Line: "tidalctl " + line}
 	}
-	return []tui.Action{ask("Show the checks of "+name, why), ask("Show the quarantine of "+name, showQuarantine)}
+	return []tui.Action{ask("Show the checks for "+name, why), ask("Show the quarantine on "+name, showQuarantine)}
 }

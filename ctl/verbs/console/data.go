@@ -80,7 +80,7 @@ func fetchItem(ctx context.Context, c *client.Client, collection, id string, rep
 	}
 	report.Item = &item
 	if strings.Contains(id, ",") {
-		return errors.New("the parameter like cannot name an item whose id contains a comma")
+		return errors.New("the like parameter does not support item ids that contain a comma")
 	}
 	similar, _, err := c.Ranking(ctx, url.Values{"collection": {collection}, "like": {id}, "limit": {similarItems}})
 	if err == nil {

@@ -133,7 +133,7 @@ func (w *drillWatch) shown() *viewmodel.Drill {
 	if w.report != nil {
 		d.State, d.Result = stepState(w.report.Verdict), drillResult(*w.report)
 		if changes := w.report.Changes; len(changes) > 0 {
-			d.Result = slices.Insert(d.Result, 1, "The cluster is not as it was found: "+strings.Join(changes, "; "))
+			d.Result = slices.Insert(d.Result, 1, "The drill left the cluster changed: "+strings.Join(changes, "; "))
 		}
 		return d
 	}
@@ -166,7 +166,7 @@ func drillResult(r runbooks.Report) []string {
 	}[r.Verdict]
 	audit := r.Steps[len(r.Steps)-1]
 	if r.Writes == nil || audit.Verdict == runbooks.Inconclusive {
-		return []string{verdict + ": no writes were compared.", r.Steps[r.Decisive()].Detail}
+		return []string{verdict + ": no writes were verified.", r.Steps[r.Decisive()].Detail}
 	}
 	count := fmt.Sprintf("%s: %s of %s writes lost.", verdict, words.Count(r.Writes.Lost), words.Count(r.Writes.Acknowledged))
 	if step := r.Steps[r.Decisive()]; step.Kind == runbooks.KindLimit || step.Kind == runbooks.KindProbe {

@@ -96,7 +96,7 @@ func (g *gatherer) report(q viewmodel.Query, polled any, err error) {
 	if err != nil {
 		r.Data, r.Error = nil, err.Error()
 	}
-	g.add("the tab "+q.Tab, err, nil)
+	g.add("the "+q.Tab+" tab", err, nil)
 	g.add("", nil, func(e *evidence) { e.Sample.Reports = append(e.Sample.Reports, r) })
 }
 
@@ -111,7 +111,7 @@ func (g *gatherer) collections(ctx context.Context) {
 	g.report(viewmodel.Query{Tab: "data", Detail: true}, data.Report{Collections: all.Collections}, err)
 	for i, listed := range all.Collections {
 		if i == reportedCollections {
-			g.add("the settings of collections", fmt.Errorf("only the first %d of %d are included", i, len(all.Collections)), nil)
+			g.add("collection settings", fmt.Errorf("only the first %d of %d are included", i, len(all.Collections)), nil)
 			return
 		}
 		settings, _, err := g.client.Collection(ctx, listed.Name)

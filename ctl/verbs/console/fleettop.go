@@ -27,14 +27,14 @@ func NewFleetTopCmd(f *kit.Factory) *cobra.Command {
 	var match string
 	cmd := &cobra.Command{
 		Use:   "top",
-		Short: "Show the clusters of a fleet on the full screen",
-		Long: `Show the clusters of a fleet on the full screen, the worst first. The keys are
-those of "tidalctl top", and "?" explains them. If a context has the name of
-the selected cluster, enter opens "tidalctl top" for it; leaving that screen
-returns to the fleet.
+		Short: "Watch a fleet's clusters in a full-screen dashboard",
+		Long: `Watch a fleet's clusters in a full-screen dashboard, least healthy first. The
+keys are the same as in "tidalctl top"; press "?" to list them. If a context is
+named after the selected cluster, enter opens "tidalctl top" for that cluster,
+and quitting it returns to the fleet.
 
-If the hub does not respond, the screen shows the last known values, with their
-age. It also says if the data of the hub is stale, and since when.`,
+If the hub does not respond, the dashboard shows the last known values and
+their age. It also shows whether the hub's own data is stale, and since when.`,
 		Example:     "  tidalctl fleet top\n  tidalctl fleet top --match region=eu",
 		Annotations: ctl.ImpactRead.Annotation(),
 		RunE: func(cmd *cobra.Command, _ []string) error {
@@ -50,7 +50,7 @@ age. It also says if the data of the hub is stale, and since when.`,
 			}
 			c, err := f.Connect()
 			if err != nil {
-				return ctl.Failed("the status of the fleet was not read", err)
+				return ctl.Failed("could not read the fleet status", err)
 			}
 			names, _ := f.ContextNames() // Client has refused a broken file, unless the hub is named without it
 			contexts := map[string]bool{}
@@ -67,10 +67,10 @@ age. It also says if the data of the hub is stale, and since when.`,
 		},
 	}
 	flags := cmd.Flags()
-	flags.DurationVar(&o.Interval, "interval", time.Second, "update after this `duration`, 250ms to 1m")
-	flags.StringVar(&match, "match", "", "only clusters that match: label=value, or a `pattern` of names; several with commas between them")
-	flags.StringVar(&o.Theme, "theme", "auto", "`colours` for a background: dark, light, or auto, which asks the terminal")
-	flags.BoolVar(&o.ReadOnly, "read-only", false, "in a cluster that is opened, do not run commands that change something")
+	flags.DurationVar(&o.Interval, "interval", time.Second, "`duration` between refreshes, 250ms to 1m")
+	flags.StringVar(&match, "match", "", "show only clusters that match label=value or a name `pattern`; separate several with commas")
+	flags.StringVar(&o.Theme, "theme", "auto", "`colours` to suit the background: dark, light, or auto to detect it")
+	flags.BoolVar(&o.ReadOnly, "read-only", false, "disable commands that make changes in the clusters that you open")
 	kit.FlagWords(cmd, "theme", themes...)
 	return cmd
 }
@@ -104,7 +104,7 @@ func clusterMatcher(match string) (func(api.ClusterEvent) bool, error) {
 	}
 	for _, term := range terms {
 		if _, err := path.Match(term, ""); !strings.Contains(term, "=") && (err != nil || term == "") {
-			return nil, kit.BadArgument(fmt.Sprintf("--match: %q is neither label=value nor a pattern of names like carts-*", term), "tidalctl fleet top --help")
+			return nil, kit.BadArgument(fmt.Sprintf("--match: %q is neither label=value nor a name pattern such as carts-*", term), "tidalctl fleet top --help")
 		}
 	}
 	return func(e api.ClusterEvent) bool {

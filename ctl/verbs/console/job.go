@@ -109,7 +109,7 @@ func jobResult(exit int, notes []string) (viewmodel.StepState, string) {
 			return state, what
 		}
 	}
-	return state, fmt.Sprintf("ended with exit code %d", exit)
+	return state, fmt.Sprintf("exited with code %d", exit)
 }
 
 // lineWriter adds the lines of one stream to a job.

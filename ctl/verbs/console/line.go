@@ -30,7 +30,7 @@ func splitLine(line string) ([]string, error) {
 		case r == '\\':
 			begun, escaped = true, true
 		case r == '$' || r == '`' || quote == 0 && (strings.ContainsRune("|&;<>()\n", r) || !begun && (r == '#' || r == '~')):
-			return nil, fmt.Errorf("%q needs a shell, and the console has none; put it in single quotes if it is part of a word", r)
+			return nil, fmt.Errorf("%q needs a shell, which the console does not use; put it in single quotes to pass it literally", r)
 		case quote != 0:
 			word.WriteRune(r)
 		case r == '\'' || r == '"':

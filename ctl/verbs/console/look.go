@@ -139,7 +139,7 @@ func (l *looker) why(ctx context.Context, member string) (_ *api.Why, failure st
 	case err == nil:
 		return &why, ""
 	case ctx.Err() != nil:
-		return nil, "no response in time"
+		return nil, "timed out"
 	}
 	return nil, err.Error()
 }

@@ -19,23 +19,23 @@ import (
 
 // NewReportCmd makes "tidalctl report".
 func NewReportCmd(f *kit.Factory) *cobra.Command {
-	f.Prints("report", "The file that was written for a ticket: report.", reportAnswer{})
+	f.Prints("report", "The diagnostic file written by report.", reportAnswer{})
 	var file string
 	cmd := &cobra.Command{
 		Use:   "report",
-		Short: "Write the last minutes of the cluster to a file, for a ticket",
-		Long: `Write the last minutes of the cluster to one file, for a ticket. "tidalctl top
---replay FILE" opens it.
+		Short: "Save a diagnostic report to attach to a support ticket",
+		Long: `Save a diagnostic report (a support bundle) that covers the cluster's last few
+minutes in a single file. Open it with "tidalctl top --replay FILE".
 
-The file has the status, the charts of the last five minutes, the findings of
-"doctor", events, operations, requests, the end of each member's log, versions,
-and the settings of collections and change feeds. It has no keys, items, ids of
-users, query texts or addresses of clients. It does have the names and
-addresses of members, the names of collections, change feeds and keys, and
-request ids.
+The report contains the status, five minutes of charts, the "doctor" findings,
+events, operations, requests, the tail of each member's log, versions, and the
+collection and change feed settings. It does not contain keys, items, user ids,
+query text or client addresses. It does contain member names and addresses,
+request ids, and the names of collections, change feeds and keys.
 
-One member that responds is enough. The command and the file name what is
-missing. The logs need a key with the role operate.`,
+Only one member needs to respond. Anything that could not be collected is
+listed in the output and in the file. Collecting the logs requires a key with
+the operate role.`,
 		Example: `  tidalctl report
   tidalctl report --out ticket-4711.ndjson
   tidalctl report --out -`,

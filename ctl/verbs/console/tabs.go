@@ -116,7 +116,7 @@ func (p *tabPoller) backups(ctx context.Context) checks.BackupsReport {
 
 // drillPlans returns the built-in drills with the steps that they would take on a cluster.
 func drillPlans(s api.Status) []operations.DrillPlan {
-	args := runbooks.Args{Restart: func(api.Region) string { return "the command of --exec" }}
+	args := runbooks.Args{Restart: func(api.Region) string { return "the --exec command" }}
 	var plans []operations.DrillPlan
 	for _, d := range runbooks.Drills() {
 		plan := operations.DrillPlan{Name: d.Name, Goal: d.Goal}

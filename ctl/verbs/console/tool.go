@@ -229,13 +229,13 @@ func (t *consoleTool) rehearse(ctx context.Context, in invocation) tui.Plan {
 	switch {
 	case exit == ctl.ExitOK, exit == ctl.ExitDiffers && !failed && kit.AllPass(dry.Checks): // What differs is the reason to reconcile.
 		if costsMajority(dry.Checks) {
-			plan.Danger, plan.Names = "This costs the majority: all writes will stop.", append(plan.Names, stopWrites)
+			plan.Danger, plan.Names = "The cluster will lose quorum: all writes will stop.", append(plan.Names, stopWrites)
 		}
 		job := &consoleJob{tool: t, args: args, changes: true}
 		plan.Job = job
 		job.outdated = func(ctx context.Context) string { return plan.Change(t.rehearse(ctx, in)) }
 	case fault.Exit == ctl.ExitAuth:
-		plan.Refusal = []string{"The key of this console does not allow it."}
+		plan.Refusal = []string{"This console's API key does not allow it."}
 	case failed && kit.AllPass(dry.Checks):
 		plan.Refusal, plan.Try = []string{fault.Message + ": " + fault.Why}, fault.Try
 	default:
@@ -260,7 +260,7 @@ func whyRefused(in invocation, checks []api.Check) []string {
 	}
 	why := []string{"The command would be refused."}
 	if costsMajority(checks) {
-		why = []string{"The command would be refused: it would leave no majority, so all writes would stop."}
+		why = []string{"The command would be refused: the cluster would lose quorum, so all writes would stop."}
 	}
 	if len(overrides) > 0 && len(overrides) == len(failed) && in.cmd.Flags().Lookup(keepQuorum) != nil {
 		return append(why, "If you accept that, press tab and add --"+keepQuorum+"=false")

@@ -52,24 +52,25 @@ func NewTopCmd(f *kit.Factory) *cobra.Command {
 	o := &topOptions{f: f}
 	cmd := &cobra.Command{
 		Use:   "top",
-		Short: "Watch and operate the cluster on the full screen",
-		Long: `Watch and operate the cluster on the full screen: whether it can survive one
-more failure, which member has the worst problem, and what to do next. The keys
-1 to 7 choose a tab: Cluster, Shards, Feeds, Operations, Checks, Data,
-Requests. "l" follows the logs, and "?" explains all keys.
+		Short: "Watch and operate the cluster in a full-screen dashboard",
+		Long: `Watch and operate the cluster in a full-screen dashboard, the console. It shows
+whether the cluster can survive another failure, which member has the worst
+problem, and what to do next. Press 1 to 7 to select a tab: Cluster, Shards,
+Feeds, Operations, Checks, Data or Requests. "l" follows the logs, and "?"
+lists all keys.
 
-"a" offers the actions for the selection, "x" the suggested one, "d" the
-drills, and ":" takes any command. No single key changes the cluster: a dialog
-shows the command and the checks of its dry run, and asks for the confirmation
-that the command needs. With --read-only, such a command can only be copied.
+"a" lists the actions for the selection, "x" opens the suggested fix, "d" lists
+the drills, and ":" lets you type any command. A single keystroke never changes
+the cluster: a dialog shows the command and the results of its dry run, then
+asks for confirmation. With --read-only, such commands can only be copied.
 
-The screen also starts without a response, and stays when members fail: then it
-shows the last known values in grey, with their age, and tries all endpoints
-again. "[" goes back in time.
+The console starts even if no member responds, and keeps running when members
+fail. It then shows the last known values in grey, with their age, and keeps
+retrying all endpoints. Press "[" to step back in time.
 
---once prints one view and exits, which also works without a terminal. --record
-writes every update to FILE, as one line of JSON, and --replay shows such a
-file, or one of "tidalctl report".`,
+--once prints a single view and exits, and works without a terminal. --record
+writes each update to FILE as a line of JSON. --replay plays back such a
+recording, or opens a file from "tidalctl report".`,
 		Example: `  tidalctl top
   tidalctl -c prod top --read-only
   tidalctl top --once
@@ -84,13 +85,13 @@ file, or one of "tidalctl report".`,
 		},
 	}
 	flags := cmd.Flags()
-	flags.DurationVar(&o.Interval, "interval", time.Second, "update after this `duration`, 250ms to 1m")
-	flags.BoolVar(&o.ReadOnly, "read-only", false, "do not run commands that change something")
-	flags.BoolVar(&o.Once, "once", false, "print one view on stdout and exit")
+	flags.DurationVar(&o.Interval, "interval", time.Second, "`duration` between refreshes, 250ms to 1m")
+	flags.BoolVar(&o.ReadOnly, "read-only", false, "disable commands that make changes")
+	flags.BoolVar(&o.Once, "once", false, "print a single view to stdout and exit")
 	flags.StringVar(&o.Record, "record", "", "write every update to a new `FILE`")
-	flags.StringVar(&o.Replay, "replay", "", "show the recording in `FILE`; with --once, - is standard input")
-	flags.StringVar(&o.Theme, "theme", "auto", "`colours` for a background: dark, light, or auto, which asks the terminal")
-	flags.Float64Var(&o.Speed, "speed", 1, "`factor` for the speed of --replay")
+	flags.StringVar(&o.Replay, "replay", "", "play back the recording in `FILE`; with --once, - is standard input")
+	flags.StringVar(&o.Theme, "theme", "auto", "`colours` to suit the background: dark, light, or auto to detect it")
+	flags.Float64Var(&o.Speed, "speed", 1, "playback speed `factor` for --replay")
 	kit.FlagWords(cmd, "theme", themes...)
 	for _, name := range []string{"record", "replay"} {
 		if err := cmd.MarkFlagFilename(name, "ndjson"); err != nil {
@@ -122,7 +123,7 @@ func (o *topOptions) check(speedGiven bool) error {
 // themes are the values of --theme.
 var themes = []string{"auto", "dark", "light"}
 
-const topEnded = "the screen ended"
+const topEnded = "the console exited"
 
 // runTop shows the console until it is left, in one context after the other.
 func runTop(ctx context.Context, o *topOptions) error {
@@ -177,7 +178,7 @@ func showTop(ctx context.Context, o *topOptions) (err error) {
 			return kit.BadArgument("--record " + o.Record + ": the file exists; choose a new name")
 		}
 		if err != nil {
-			return ctl.Failed("the recording was not started", err)
+			return ctl.Failed("could not start recording", err)
 		}
 		defer func() {
 			if closed := f.Close(); err == nil && closed != nil {
@@ -186,7 +187,7 @@ func showTop(ctx context.Context, o *topOptions) (err error) {
 		}()
 		recorder, failure := tui.Record(t.Source, f, time.Now(), o.Interval, t.Endpoints)
 		if failure != nil {
-			return ctl.Failed("the recording was not started", failure)
+			return ctl.Failed("could not start recording", failure)
 		}
 		t.Source, t.Poller, t.Recording = recorder, recorder.Polls(t.Poller), true
 	}
@@ -267,7 +268,7 @@ func (o *topOptions) once(ctx context.Context, t tui.Options) error {
 		store := stores.Read(ctx, o.f.Backups())
 		sample, err := t.Source.Look(ctx)
 		if err != nil {
-			return ctl.Failed("the update was not recorded", err)
+			return ctl.Failed("could not record the update", err)
 		}
 		if sample.Status == nil {
 			return ctl.Failed(kit.StatusNotRead, sample.Err)
@@ -296,12 +297,12 @@ func readRecording(streams *iostreams.Streams, path string) (tui.Recording, erro
 		return tui.Recording{}, &ctl.NotFoundError{Kind: "recording", Name: path}
 	}
 	if err != nil {
-		return tui.Recording{}, ctl.Failed("the recording was not read", err)
+		return tui.Recording{}, ctl.Failed("could not read the recording", err)
 	}
 	defer f.Close()
 	rec, err := tui.ReadRecording(f)
 	if err != nil {
-		return rec, ctl.Failed("the recording was not read", err)
+		return rec, ctl.Failed("could not read the recording", err)
 	}
 	return rec, nil
 }

@@ -128,10 +128,10 @@ func backupsSection(in viewmodel.TabInput) viewmodel.Section {
 	case !polled:
 		s.Say(viewmodel.ToneDim, "The store has not been read yet.")
 	case report.Store == "":
-		s.Add("", "Backups appear here when the context names their store.")
+		s.Add("", "Set a backup store in the context to see backups here.")
 		s.AddCommand("", "tidalctl help contexts")
 	case report.Error != "":
-		s.Say(viewmodel.ToneWarn, "The store was not read: "+report.Error)
+		s.Say(viewmodel.ToneWarn, "Cannot read the store: "+report.Error)
 	case len(own) == 0:
 		s.Add("", "The store has no backup of this cluster.")
 		s.AddCommand("", "tidalctl backup save "+words.Quote(report.Store))
@@ -143,7 +143,7 @@ func backupsSection(in viewmodel.TabInput) viewmodel.Section {
 		s.AddCell("recovery point", viewmodel.Cell{Text: point, Tone: viewmodel.ToneStrong})
 		if !log.To.IsZero() {
 			from := log.From.Add(time.Second - 1) // rounded up, so that the second that is shown can be restored
-			s.Add("any moment", from.UTC().Format(moment)+" to "+log.To.UTC().Format(moment))
+			s.Add("restorable", from.UTC().Format(moment)+" to "+log.To.UTC().Format(moment))
 		}
 		s.Columns = []viewmodel.Column{{Title: "BACKUP"}, {Title: "TAKEN", Flex: true}, {Title: "AGO", Right: true}, {Title: "INDEX", Right: true, Drop: 2}, {Title: "SIZE", Right: true}, {Title: "NEW", Right: true, Drop: 1}}
 		for _, b := range own {

@@ -19,9 +19,9 @@ func foldedRow(name string, findings []doctor.Finding) []viewmodel.Row {
 		return nil
 	}
 
-	text := viewmodel.Cell{Text: words.Plural(len(findings), "check") + " found nothing wrong; enter lists them."}
+	text := viewmodel.Cell{Text: words.Plural(len(findings), "check") + " passed; press enter to list them."}
 	if name == unknownRow {
-		text = viewmodel.Dim(words.Plural(len(findings), "check") + " could not be made; enter says why.")
+		text = viewmodel.Dim(words.Plural(len(findings), "check") + " could not run; press enter to see why.")
 	}
 	return []viewmodel.Row{{Kind: foldKind, Name: name, Cells: []viewmodel.Cell{findingResult(findings[0]), text, {}}}}
 }

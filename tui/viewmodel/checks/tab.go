@@ -75,7 +75,7 @@ func (Tab) Page(in viewmodel.TabInput) viewmodel.Page {
 			{Title: "RESULT", Width: 9}, {Title: "FINDING", Flex: true, Want: 72}, {Title: "CHECK", Drop: 1},
 		}},
 		Legend: []string{
-			"PAGE     writes have stopped, or one more failure stops them",
+			"PAGE     writes have stopped, or one more failure would stop them",
 			"TICKET   it can wait until the morning",
 			"WARNING  a setting works but is unsafe",
 		},
@@ -101,7 +101,7 @@ func (Tab) Page(in viewmodel.TabInput) viewmodel.Page {
 
 	p.Remark = fmt.Sprintf("%d of %d pass", len(passed), len(findings))
 	if len(unknown) > 0 {
-		p.Remark += fmt.Sprintf(", %d not known", len(unknown))
+		p.Remark += fmt.Sprintf(", %d unknown", len(unknown))
 	}
 
 	p.Detail = func(r viewmodel.Row) []viewmodel.Section {
@@ -154,7 +154,7 @@ func findingSection(f doctor.Finding) viewmodel.Section {
 		s.AddCommand("", f.Command)
 	}
 	if f.Bad() && len(f.Members) > 0 && !strings.Contains(result.Text, f.Members[len(f.Members)-1]) {
-		s.Add("", "It concerns "+strings.Join(f.Members, ", ")+".")
+		s.Add("", "It affects "+strings.Join(f.Members, ", ")+".")
 	}
 	s.Add("", doctor.Named(f.Check).Means)
 	return s

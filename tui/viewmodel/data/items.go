@@ -111,7 +111,7 @@ func resultLacks(degraded bool, indexing *api.Indexing, missing []api.Unavailabl
 		parts = append(parts, noun+strings.Join(numbers, ", ")+" did not respond")
 	}
 	if indexing != nil {
-		parts = append(parts, "the index lacks about "+words.Quantity(float64(indexing.Pending), "items"))
+		parts = append(parts, "the index is missing about "+words.Quantity(float64(indexing.Pending), "items"))
 	}
 	if degraded && len(parts) == 0 {
 		return "some items are not indexed yet"
@@ -188,7 +188,7 @@ func (list Items) section(title string) viewmodel.Section {
 	if list.Incomplete != "" {
 		s.Say(viewmodel.ToneWarn, "Incomplete: "+list.Incomplete+".")
 	} else if len(list.Items) == 0 {
-		s.Say(viewmodel.ToneDim, "There are no such items.")
+		s.Say(viewmodel.ToneDim, "No items were found.")
 	}
 	return s
 }

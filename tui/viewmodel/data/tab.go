@@ -142,9 +142,9 @@ func (Tab) Page(in viewmodel.TabInput) viewmodel.Page {
 		p.Keys = append(p.Keys, viewmodel.Key{Key: "esc", Word: "back"})
 	}
 	p.Legend = []string{
-		"A search corrects typos, and its last word may be incomplete.",
-		"A feed is personal once the user has shown interest in an item.",
-		"BECAUSE OF names the user's items that led to a recommendation.",
+		"Search tolerates typos and autocompletes the last word.",
+		"A feed is personalized once the user has shown interest in an item.",
+		"BECAUSE OF lists the user's items that led to a recommendation.",
 	}
 	return p
 }
@@ -163,7 +163,7 @@ func collectionsPage(r viewmodel.Report) viewmodel.Page {
 			stored = "in shards"
 		}
 		if report.Uncounted {
-			items, lacks = words.Unknown, "this member is too old to list collections"
+			items, lacks = words.Unknown, "this member's version cannot list collections"
 		} else if lacks != "" {
 			items += "+"
 		}
@@ -173,7 +173,7 @@ func collectionsPage(r viewmodel.Report) viewmodel.Page {
 		}})
 	}
 	if report.Schema != nil {
-		top := report.List.section("top items of " + report.Schema.Name)
+		top := report.List.section("top items in " + report.Schema.Name)
 		if len(report.List.Items) == 0 && report.List.Incomplete == "" {
 			top.Lines = nil
 			top.Add("", "The collection has no items. Applications write them with POST /items.")
@@ -193,7 +193,7 @@ func collectionsPage(r viewmodel.Report) viewmodel.Page {
 func unreadSection(title, reason string) viewmodel.Section {
 	s := viewmodel.Section{Title: title}
 	if reason != "" {
-		s.Say(viewmodel.ToneWarn, "Not read: "+reason)
+		s.Say(viewmodel.ToneWarn, "Cannot load: "+reason)
 	} else {
 		s.Say(viewmodel.ToneDim, "Reading.")
 	}
@@ -231,7 +231,7 @@ func itemsPage(in viewmodel.TabInput, r viewmodel.Report) viewmodel.Page {
 	list := report.List
 	p := viewmodel.Page{Prompt: "search in " + in.Subject + ":", Table: list.table(""), Purpose: "No item matches."}
 	if in.Mode == ModeUser {
-		p.Prompt, p.Table, p.Purpose = "feed in "+in.Subject+" of the user:", list.table("BECAUSE OF"), "The feed is empty."
+		p.Prompt, p.Table, p.Purpose = "feed in "+in.Subject+" for user:", list.table("BECAUSE OF"), "The feed is empty."
 	}
 	// The title describes the result, because the position in a long list replaces a remark.
 	switch {
@@ -242,14 +242,14 @@ func itemsPage(in viewmodel.TabInput, r viewmodel.Report) viewmodel.Page {
 	case strings.TrimSpace(in.Input) == "":
 		p.Title = "top items"
 	case in.Mode == ModeUser && !list.Personal:
-		p.Title = "top items: the user has seen too few"
+		p.Title = "top items: too little user history"
 	case in.Mode == ModeUser:
-		p.Title = "personal feed"
+		p.Title = "personalized feed"
 	default:
 		p.Title = cmp.Or(list.Summary, "matches")
 	}
 	if report.Top != nil {
-		p.Below = []viewmodel.Section{report.Top.section("top items of " + in.Subject)}
+		p.Below = []viewmodel.Section{report.Top.section("top items in " + in.Subject)}
 	}
 	p.Detail = func(row viewmodel.Row) []viewmodel.Section {
 		item := list.Items[slices.IndexFunc(list.Items, func(x Item) bool { return x.ID == row.Name })]
@@ -305,7 +305,7 @@ func signalsSection(item api.ItemAnswer) viewmodel.Section {
 		s.AddRow([]viewmodel.Cell{{Text: name}, {Text: words.Count(t.Count)}, {Text: words.Score(t.Weight)}, {Text: words.Score(t.Score), Tone: viewmodel.ToneOK}})
 	}
 	if len(s.Rows) == 0 {
-		s.Say(viewmodel.ToneDim, "The item has had no signal.")
+		s.Say(viewmodel.ToneDim, "The item has no signals.")
 	}
 	return s
 }

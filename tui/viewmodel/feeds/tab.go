@@ -92,13 +92,13 @@ func (Tab) Page(in viewmodel.TabInput) viewmodel.Page {
 	})
 	p := viewmodel.Page{
 		Title: "change feeds", Remark: strconv.Itoa(len(feeds)),
-		Purpose: "A change feed passes the changes of the data to a consumer.", Create: "tidalctl feeds create NAME",
+		Purpose: "A change feed streams data changes to a consumer (change data capture).", Create: "tidalctl feeds create NAME",
 		Table: viewmodel.Table{Columns: []viewmodel.Column{
 			{Title: "FEED"}, {Title: "STATE", Width: 9}, {Title: "LAG", Width: 6, Right: true}, {Title: "ENTRIES", Right: true, Drop: 2},
 			{Title: "RECENT LAG", Width: 16, Drop: 1}, {Title: "NOTE", Flex: true},
 		}},
 		Legend: []string{
-			"LAG is the age of the oldest change that the consumer has not confirmed.",
+			"LAG is the age of the oldest change that the consumer has not acknowledged.",
 			"ENTRIES counts the log entries after the checkpoint; NOTE is the consumer's note or error.",
 			"The newest changes are read without moving the checkpoint.",
 		},
@@ -174,19 +174,19 @@ func feedAdvice(f api.Feed) viewmodel.Advice {
 	name := words.Quote(f.Name)
 	switch f.State {
 	case api.FeedFailing:
-		return viewmodel.Advice{Text: "Repair the consumer or its target. The feed keeps the changes meanwhile."}
+		return viewmodel.Advice{Text: "Fix the consumer or its target. Meanwhile, the feed retains its changes."}
 	case api.FeedFailed:
-		return viewmodel.Advice{Text: "A member cannot read its log, and clients try another one:", Command: "tidalctl doctor"}
+		return viewmodel.Advice{Text: "A member cannot read its log, so clients will try another:", Command: "tidalctl doctor"}
 	case api.FeedPaused:
-		return viewmodel.Advice{Text: "Members keep the log for it until it is resumed:", Command: "tidalctl feeds resume " + name}
+		return viewmodel.Advice{Text: "Members retain the log until the feed is resumed:", Command: "tidalctl feeds resume " + name}
 	case api.FeedExpired:
 		return viewmodel.Advice{Text: "The consumer has to read all data again:", Command: "tidalctl feeds rewind " + name + " --after " + api.AfterSnapshot}
 	case api.FeedUnread:
 		return viewmodel.Advice{Text: "Start its consumer, or remove the feed if it is no longer needed."}
 	case api.FeedSlow:
-		return viewmodel.Advice{Text: "Look at the consumer: it is connected, but does not read."}
+		return viewmodel.Advice{Text: "Check the consumer: it is connected, but is not reading."}
 	case api.FeedBlocked:
-		return viewmodel.Advice{Text: "The feed continues when its consumer has confirmed the schema change."}
+		return viewmodel.Advice{Text: "The feed will continue once its consumer confirms the schema change."}
 	}
 	if f.Expiring != "" {
 		return viewmodel.Advice{Text: "Let its consumer catch up, or raise feeds.retain_bytes."}
@@ -207,7 +207,7 @@ func feedFacts(f api.Feed, now time.Time) viewmodel.Section {
 	s.Add("expiring", f.Expiring)
 	next := feedAdvice(f)
 	if f.Checkpoint == nil {
-		next = viewmodel.Advice{Text: "A feed of your own has a checkpoint, and shows its consumer's lag:", Command: "tidalctl feeds create NAME"}
+		next = viewmodel.Advice{Text: "Create a named feed to get a checkpoint and track consumer lag:", Command: "tidalctl feeds create NAME"}
 	}
 	s.Add("next", next.Text)
 	s.AddCommand(" ", next.Command)

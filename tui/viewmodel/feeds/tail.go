@@ -64,17 +64,17 @@ func (t Tail) Add(changes []api.Change) Tail {
 }
 
 func (t Tail) section() viewmodel.Section {
-	s := viewmodel.Section{Title: "newest changes of " + t.Feed, Remark: "live; the checkpoint does not move"}
+	s := viewmodel.Section{Title: "newest changes in " + t.Feed, Remark: "live; the checkpoint does not move"}
 	switch {
 	case t.Error != "":
 		s.Remark = ""
-		s.Say(viewmodel.ToneWarn, "Newer changes were not read: "+t.Error)
+		s.Say(viewmodel.ToneWarn, "Cannot read newer changes: "+t.Error)
 	case t.Behind:
-		s.Say(viewmodel.ToneWarn, "Changes arrive faster than this screen reads them, so it leaves some out.")
+		s.Say(viewmodel.ToneWarn, "Changes are arriving too fast for this screen, so some are skipped.")
 	case t.pending:
 		s.Say(viewmodel.ToneDim, "Reading the log.")
 	case len(t.Changes) == 0:
-		s.Say(viewmodel.ToneDim, "The end of the log has no change of this feed. New changes appear here.")
+		s.Say(viewmodel.ToneDim, "This feed has no recent changes. New changes will appear here.")
 	}
 	s.Columns = []viewmodel.Column{
 		{Title: "TIME"}, {Title: "KIND", Width: 7}, {Title: "COLLECTION", Drop: 1}, {Title: "ITEM"},

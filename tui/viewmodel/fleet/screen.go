@@ -98,7 +98,7 @@ func Build(s State, now time.Time, height int) Screen {
 			Level: "UNKNOWN", Severity: viewmodel.Crit, Clock: now.UTC().Format("15:04:05Z"), Old: s.Failed != nil,
 			Filter: s.Filter, Typing: s.Typing, Message: s.Message, Keys: s.Keys, Help: s.Help,
 		},
-		Total: words.Unknown + " clusters", Empty: "reading the clusters from the hub", ShowDetail: s.ShowDetail,
+		Total: words.Unknown + " clusters", Empty: "loading clusters from the hub", ShowDetail: s.ShowDetail,
 	}
 	if s.Paused {
 		f.Shared.Mode = "PAUSED"
@@ -116,9 +116,9 @@ func Build(s State, now time.Time, height int) Screen {
 	case list.stale != nil:
 		f.Notice, f.Shared.Old = StaleNotice(*list.stale, now), true
 	case list.Len() < list.counts.total():
-		f.Notice = "these are the " + words.Count(uint64(list.Len())) + " worst clusters; the others are being read"
+		f.Notice = "showing the " + words.Count(uint64(list.Len())) + " worst clusters; the others are still loading"
 	case list.full:
-		f.Notice = "the hub is full and refuses further clusters; tidalctl fleet forget removes old ones"
+		f.Notice = "the hub is full and rejects new clusters; tidalctl fleet forget removes old ones"
 	}
 	f.Known, f.Healths, f.NameWidth, f.LabelsWidth = list.Len(), list.counts.healths(), list.nameBytes, list.valuesBytes
 	f.Total = words.Plural(list.counts.total(), "cluster")
@@ -174,7 +174,7 @@ func (f *Screen) addRows(s State, now time.Time, height int) {
 	if s.Rows.ByName {
 		f.Order = "sorted by name"
 	}
-	f.Empty = "a cluster appears with its first event; tidalctl fleet --help shows one"
+	f.Empty = "clusters appear after their first event; see tidalctl fleet --help"
 	if f.Known > 0 {
 		f.Empty = "no cluster matches the filter; esc clears it"
 	}
@@ -206,9 +206,9 @@ func (f *Screen) addSelection(s State, now time.Time) {
 	}
 	field("labels", labels)
 	if s.Contexts[e.Cluster] {
-		field("context", "enter opens the console of this cluster")
+		field("context", "enter opens this cluster's console")
 	} else {
-		field("context", "none has the name of this cluster")
+		field("context", "none is named after this cluster")
 	}
 	field("more", s.Command())
 	field("state", string(e.State))

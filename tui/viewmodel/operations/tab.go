@@ -53,7 +53,7 @@ func (Tab) Query(in viewmodel.TabInput) (viewmodel.Query, time.Duration) {
 // undone. A refusal changed nothing, and a later success of the same operation settles a failure.
 func (Tab) Problem(in viewmodel.TabInput) viewmodel.Problem {
 	if slices.ContainsFunc(in.Status.Regions, func(r api.Region) bool { return len(r.Faults) > 0 }) {
-		return viewmodel.Problem{Severity: viewmodel.Warn, Sentence: "A fault is in force."}
+		return viewmodel.Problem{Severity: viewmodel.Warn, Sentence: "An injected fault is active."}
 	}
 	report, _ := viewmodel.DataOf[Report](in.Report())
 	for i, op := range report.Operations {
@@ -87,9 +87,9 @@ func (t Tab) Page(in viewmodel.TabInput) viewmodel.Page {
 	report, polled := viewmodel.DataOf[Report](in.Report())
 	p := viewmodel.Page{
 		Title:   "operations",
-		Purpose: "Changes of the cluster and faults of drills appear here. There are none yet.",
+		Purpose: "Cluster operations and injected faults appear here. There are none yet.",
 		Create:  "tidalctl drill run leader-loss",
-		Legend:  []string{"A fault ends automatically when its time is over. Dry runs are not listed."},
+		Legend:  []string{"Faults expire automatically. Dry runs are not listed."},
 		Table: viewmodel.Table{Columns: []viewmodel.Column{
 			{Title: "STATE", Width: 9}, {Title: "WHAT", Want: 16}, {Title: "AGO", Width: 6, Right: true, Drop: 1}, {Title: "TOOK", Width: 5, Right: true, Drop: 2}, {Title: "RESULT", Flex: true, Want: 28},
 		}},
@@ -123,7 +123,7 @@ func (t Tab) Page(in viewmodel.TabInput) viewmodel.Page {
 		p.Remark += ", " + words.Plural(len(report.Operations), "operation")
 	}
 	if len(report.Silent) > 0 {
-		p.Missing = "The operations on " + strings.Join(report.Silent, ", ") + " were not read."
+		p.Missing = "The operations on " + strings.Join(report.Silent, ", ") + " could not be read."
 	}
 	p.Detail = func(r viewmodel.Row) []viewmodel.Section { return details[r.Key()]() }
 	return p
@@ -219,7 +219,7 @@ func drillDetail(d DrillPlan) []viewmodel.Section {
 		return []viewmodel.Section{about}
 	}
 	steps := viewmodel.Section{Title: "steps"}
-	all := slices.Concat([]PlannedStep{{Name: "wait until the cluster is healthy; clients begin to write"}}, d.Steps, []PlannedStep{{Name: "end all faults; every member must have each acknowledged write"}})
+	all := slices.Concat([]PlannedStep{{Name: "wait until the cluster is healthy; clients start writing"}}, d.Steps, []PlannedStep{{Name: "end all faults; each member must have every acknowledged write"}})
 	for i, s := range all {
 		steps.Add(fmt.Sprint(i+1), s.Name)
 		if s.Command != "" {

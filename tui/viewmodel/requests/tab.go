@@ -35,7 +35,7 @@ func (Tab) Problem(in viewmodel.TabInput) viewmodel.Problem {
 	if !f.Bad() {
 		return viewmodel.Problem{}
 	}
-	return viewmodel.Problem{Severity: viewmodel.Warn, Sentence: fmt.Sprintf("%d%% of the requests fail: see the tab Requests.", *f.Measured)}
+	return viewmodel.Problem{Severity: viewmodel.Warn, Sentence: fmt.Sprintf("%d%% of requests are failing: see the Requests tab.", *f.Measured)}
 }
 
 // Key implements viewmodel.KeyTaker.
@@ -52,7 +52,7 @@ func (Tab) Key(in viewmodel.TabInput, key string) (viewmodel.TabChoices, bool) {
 func (Tab) Page(in viewmodel.TabInput) viewmodel.Page {
 	report, _ := viewmodel.DataOf[Report](in.Report())
 	p := viewmodel.Page{
-		Title: "requests", Purpose: "No application has sent a request in this period. To see those of tidalctl:",
+		Title: "requests", Purpose: "No application has sent a request in this period. To include tidalctl's own:",
 		Create: "tidalctl requests --all",
 		Table: viewmodel.Table{Columns: []viewmodel.Column{
 			{Title: "ROUTE", Width: 16, Names: true}, {Title: "COLLECTION", Names: true}, {Title: "KEY", Names: true},
@@ -60,9 +60,9 @@ func (Tab) Page(in viewmodel.TabInput) viewmodel.Page {
 		}},
 		Keys: []viewmodel.Key{{Key: "w", Word: "last minute"}},
 		Legend: []string{
-			"KEY     the name of the API key; -: the requests had no valid one",
-			"FAILED  red: the cluster's fault; yellow: the client's; plain: it has ended",
-			"Of tidalctl, only imports and failures are listed; :requests --all has all.",
+			"KEY     the API key's name, or - if the requests had no valid key",
+			"FAILED  red: server errors; yellow: client errors; plain: no longer failing",
+			"For tidalctl, only imports and failures are listed; see :requests --all.",
 		},
 	}
 	if in.Mode == lastMinute {
@@ -72,10 +72,10 @@ func (Tab) Page(in viewmodel.TabInput) viewmodel.Page {
 		p.Remark = "without tidalctl's own, last " + words.WholeSeconds(time.Duration(min(report.Seconds, float64(Seconds(in.Report().Query))))*time.Second)
 	}
 	if report.Omitted > 0 {
-		p.Missing = "Only tidalctl requests shows " + words.Plural(report.Omitted, "further row") + "."
+		p.Missing = "Run tidalctl requests to see " + words.Plural(report.Omitted, "more row") + "."
 	}
 	if len(report.Silent) > 0 {
-		p.Missing = "Without the requests of " + strings.Join(report.Silent, ", ") + "."
+		p.Missing = "Excludes requests to " + strings.Join(report.Silent, ", ") + "."
 	}
 	if !slices.ContainsFunc(report.Rows, func(r traffic.Row) bool { return r.Failed > 0 }) {
 		p.Columns = p.Columns[:len(p.Columns)-1] // The names get the room of the error codes.
@@ -91,7 +91,7 @@ func (Tab) Page(in viewmodel.TabInput) viewmodel.Page {
 		}
 		lists := []viewmodel.Section{singles("slowest", report.Slowest)}
 		if len(report.Failed) > 0 {
-			lists = slices.Insert(lists, 0, singles("latest failed", report.Failed))
+			lists = slices.Insert(lists, 0, singles("latest failures", report.Failed))
 		}
 		if in.Open {
 			lists = slices.Insert(lists, 1, logLines(report))
@@ -162,9 +162,9 @@ func singles(title string, all []traffic.Request) viewmodel.Section {
 func logLines(r Report) viewmodel.Section {
 	s := viewmodel.Section{Title: "log", Remark: "newest first"}
 	if r.LogError != "" {
-		s.Say(viewmodel.ToneWarn, "A log was not read: "+r.LogError)
+		s.Say(viewmodel.ToneWarn, "Cannot read a log: "+r.LogError)
 	} else if len(r.Lines) == 0 {
-		s.Say(viewmodel.ToneDim, "The members have logged none of these requests. They log those that fail or are slow.")
+		s.Say(viewmodel.ToneDim, "None of these requests was logged. Members log failed and slow requests.")
 	}
 	for _, l := range r.Lines {
 		l.Fields = slices.DeleteFunc(slices.Clone(l.Fields), func(f traffic.Field) bool { // The detail of the row has these.

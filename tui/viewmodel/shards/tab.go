@@ -31,16 +31,16 @@ func (Tab) Problem(in viewmodel.TabInput) viewmodel.Problem {
 	for _, r := range in.Status.Health.Reasons {
 		switch r.Code {
 		case "shard_unavailable":
-			return viewmodel.Problem{Severity: viewmodel.Crit, Sentence: "A shard has no copy."}
+			return viewmodel.Problem{Severity: viewmodel.Crit, Sentence: "A shard has no replica."}
 		case "shard_differs":
-			p = viewmodel.Problem{Severity: viewmodel.Warn, Sentence: "Copies of a shard differ."}
+			p = viewmodel.Problem{Severity: viewmodel.Warn, Sentence: "A shard's replicas differ."}
 		case "shard_short":
-			p = cmp.Or(p, viewmodel.Problem{Severity: viewmodel.Warn, Sentence: "A shard lacks a copy."})
+			p = cmp.Or(p, viewmodel.Problem{Severity: viewmodel.Warn, Sentence: "A shard is under-replicated."})
 		}
 	}
 	for _, s := range in.Status.Shards {
 		if i := slices.IndexFunc(s.Copies, copyIsBroken); i >= 0 {
-			p = cmp.Or(p, viewmodel.Problem{Severity: viewmodel.Warn, Sentence: fmt.Sprintf("Shard %d lacks its copy on %s.", s.Shard, s.Copies[i].Member)})
+			p = cmp.Or(p, viewmodel.Problem{Severity: viewmodel.Warn, Sentence: fmt.Sprintf("Shard %d is missing its replica on %s.", s.Shard, s.Copies[i].Member)})
 		}
 	}
 	return p
@@ -90,11 +90,11 @@ func (Tab) Page(in viewmodel.TabInput) viewmodel.Page {
 	st := in.Status
 	p := viewmodel.Page{
 		Title:   "shards",
-		Purpose: "Shards spread large collections over the members. This cluster has none.",
+		Purpose: "Shards spread large collections across members. This cluster has none.",
 		Create:  `curl -X PUT -d '{"sharded":true}' ` + observerURL(st) + "/collections/NAME",
 		Legend: []string{
-			"CAN LOSE  disks that can fail before the shard has no copy",
-			"LAG       log entries that the slowest copy is behind the leader",
+			"CAN LOSE  how many disks can fail before the shard loses its last copy",
+			"LAG       how many log entries the slowest copy is behind the leader",
 		},
 	}
 	if len(st.Shards) == 0 {
@@ -243,7 +243,7 @@ func shardAdvice(s api.Shard) viewmodel.Advice {
 		member := words.Quote(c.Member)
 		switch {
 		case c.Differs:
-			return viewmodel.Advice{Text: "The copies differ. A comparison finds the wrong one.", Command: "tidalctl verify"}
+			return viewmodel.Advice{Text: "The copies differ. Compare them to find the wrong one.", Command: "tidalctl verify"}
 		case c.State == api.CopyFailed && api.ReadyCopies([]api.Shard{s})[0] > 0:
 			return viewmodel.Advice{Text: "The copy on " + c.Member + " cannot be read. A reseed fetches it again.", Command: fmt.Sprintf("tidalctl reseed %s --shard %d", member, s.Shard)}
 		}
