@@ -19,12 +19,12 @@ func (r *Run) awaitWrites(ctx, limited context.Context, s Step) (Verdict, string
 		return acknowledged >= s.Writes
 	})
 
-	counted := fmt.Sprintf("clients got %d of %d writes acknowledged", acknowledged, s.Writes)
+	counted := fmt.Sprintf("%d of %d writes were acknowledged", acknowledged, s.Writes)
 	switch l, own := r.clients.(*ledger); {
 	case complete:
 		return Pass, ""
 	case s.AnyRate && acknowledged > 0 && r.writesGoOn(ctx, min(s.Within, DefaultPause)):
-		return Pass, fmt.Sprintf("writes go on, %d of them in that time", acknowledged)
+		return Pass, fmt.Sprintf("writes continue, with %d acknowledged in that time", acknowledged)
 	case own && len(l.unreached) > 0: // These members may have taken writes.
 		return Inconclusive, counted + "; tidalctl cannot reach " + strings.Join(l.unreached, ", ")
 	}

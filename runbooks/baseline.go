@@ -41,9 +41,9 @@ func (b Baseline) Changes(now api.Status) []string {
 		case !known:
 			changes = append(changes, m.Name+" has joined")
 		case m.Role != was.Role:
-			changes = append(changes, fmt.Sprintf("%s was a %s and is a %s", m.Name, was.Role, m.Role))
+			changes = append(changes, fmt.Sprintf("%s was a %s and is now a %s", m.Name, was.Role, m.Role))
 		case was.Reachable && m.Version != nil && *m.Version != was.Version:
-			changes = append(changes, fmt.Sprintf("%s ran version %s and runs %s", m.Name, was.Version, *m.Version))
+			changes = append(changes, fmt.Sprintf("%s ran version %s and now runs %s", m.Name, was.Version, *m.Version))
 		}
 	}
 	for _, was := range b.Members {

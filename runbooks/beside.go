@@ -95,7 +95,7 @@ func (r *Run) planBeside(s api.Status) (_ *beside, err error) {
 		return nil, nil
 	}
 	if r.Beside == nil {
-		return nil, errors.New("the drill has a load or probes, and the run cannot start them")
+		return nil, errors.New("the drill has a load or probes, but this run cannot start them")
 	}
 	v := values{began: s, now: s, tls: r.Args.TLS}
 	b := &beside{load: r.Book.Load, execute: r.Beside, loadEnded: make(chan struct{})}
@@ -155,7 +155,7 @@ func (b *beside) start(ctx context.Context) error {
 		}
 		if err := client.Sleep(ctx, pollInterval/10); err != nil && waits >= 0 {
 			_, why := b.probes[waits].found()
-			return fmt.Errorf("%s does not pass before the first fault (start_within gives it more time): %s: %w", b.probes[waits].name, why, err)
+			return fmt.Errorf("%s did not pass before the first fault (raise start_within to give it more time): %s: %w", b.probes[waits].name, why, err)
 		} else if err != nil {
 			return err
 		}
@@ -182,9 +182,9 @@ func (b *beside) loadHasEnded() bool {
 // loadEnd describes how the load has ended.
 func (b *beside) loadEnd() string {
 	if b.loadErr == nil {
-		return "the load ended with 0 before the drill did; it must run until it is stopped"
+		return "the load exited with code 0 before the drill finished; it must run until it is stopped"
 	}
-	return "the load ended before the drill did: " + reason(b.loadErr)
+	return "the load exited before the drill finished: " + reason(b.loadErr)
 }
 
 func reason(err error) string {
@@ -201,7 +201,7 @@ func (p *probing) repeat(ctx context.Context, execute func(ctx context.Context, 
 		attempt, cancel := context.WithTimeout(ctx, p.Timeout)
 		err := execute(attempt, p.Command, p.Dir)
 		if err != nil && attempt.Err() != nil {
-			err = errors.New("it did not end within " + durationText(p.Timeout))
+			err = errors.New("it timed out after " + durationText(p.Timeout))
 		}
 		cancel()
 		if ctx.Err() != nil {
@@ -309,7 +309,7 @@ func (p *probing) found() (c Criterion, why string) {
 		c.Verdict = Fail
 	}
 	if p.attempts == 0 {
-		return c, "its first attempt has not ended"
+		return c, "its first attempt has not finished"
 	}
 	return c, p.why
 }

@@ -16,8 +16,8 @@ import (
 const joinWithin = time.Hour
 
 // withoutBundles says how a member is added to a cluster that "tidalctl init" has not made.
-const withoutBundles = "In a cluster without bundles, put `TIDAL_SEED`, `TIDAL_ADVERTISE_GRPC` and `TIDAL_ADVERTISE_HTTP` into `/etc/tidal/tidald.env`, " +
-	"for a non-voter also `TIDAL_NON_VOTER=true`, and start the service instead."
+const withoutBundles = "If the cluster does not use bundles, set `TIDAL_SEED`, `TIDAL_ADVERTISE_GRPC` and `TIDAL_ADVERTISE_HTTP` in the new member's `/etc/tidal/tidald.env` " +
+	"and start the service instead. For a non-voter, also set `TIDAL_NON_VOTER=true`."
 
 // Books returns the runbooks beside the drills.
 func Books() []Runbook {
@@ -29,8 +29,8 @@ func Books() []Runbook {
 func RollingRestart() Runbook {
 	return Runbook{
 		Name: "rolling-restart",
-		Goal: "Restart every member, one after the other, while clients write.",
-		When: "After a change of the configuration, and for upgrades. A member with millions of items [warms its caches](../docs/reference/health.md#warming) for minutes; by hand, raise `--timeout` for that. In Kubernetes, use `kubectl -n tidal exec tidal-0 -- tidalctl wait --for=healthy && kubectl -n tidal rollout restart statefulset tidal`.",
+		Goal: "Restart the members one at a time, without downtime.",
+		When: "Use a rolling restart to apply a configuration change or an upgrade. A member with millions of items takes minutes to [warm its caches](../docs/reference/health.md#warming), so raise `--timeout` accordingly if you follow the manual steps.\n\nIn Kubernetes, use `kubectl -n tidal exec tidal-0 -- tidalctl wait --for=healthy && kubectl -n tidal rollout restart statefulset tidal`.",
 		Runs: "tidalctl rolling restart",
 		Plan: rollingRestart,
 	}
@@ -76,10 +76,10 @@ func rollingRestart(s api.Status, a Args) ([]Step, error) {
 func replaceLost() Runbook {
 	return Runbook{
 		Name: "replace-a-lost-member",
-		Goal: "Start a member again whose machine or disk is lost.",
-		When: "If only its process has ended, start that again with its data. If the new member does not become a voter, `tidalctl why NAME` says what it waits for. A non-voter stays a non-voter.\n\n" +
-			"For a machine at another address, first run `tidalctl bundle add NAME=HOST --move`. A member that was added after `init` " +
-			"also needs `tidalctl join --seed URL` on its host. " + withoutBundles,
+		Goal: "Replace a failed node whose machine or disk is lost.",
+		When: "If only the process has exited, restart it with its existing data instead. If the replacement does not become a voter, `tidalctl why NAME` shows what it is waiting for. The replacement for a non-voter remains a non-voter.\n\n" +
+			"If the new machine has a different address, first run `tidalctl bundle add NAME=HOST --move`. If the member was added after `init`, " +
+			"also run `tidalctl join --seed URL` on its host.\n\n" + withoutBundles,
 		Plan: func(s api.Status, a Args) ([]Step, error) {
 			m, found := firstOf(s, func(m api.Region) bool { return !m.Reachable })
 			if !found {
@@ -95,8 +95,8 @@ func replaceLost() Runbook {
 func growAndShrink() Runbook {
 	return Runbook{
 		Name: "grow-and-shrink",
-		Goal: "Grow from three members to five, of which two can fail, and back.",
-		When: "Keep the number of voters odd: with one more, no further voter can fail. For more reads, [add non-voters](add-a-region-for-reads.md) instead. With sharded collections, a cluster can lose at most one member less than a shard has copies. By default there are 3 copies from five members on, so seven members can lose three only with `shards.copies: 4`.\n\n" + withoutBundles,
+		Goal: "Scale out from three members to five, so that the cluster tolerates two failures, and then scale back in.",
+		When: "Keep the number of voters odd: four voters tolerate no more failures than three. To add read capacity, [add non-voters (read replicas)](add-a-region-for-reads.md) instead.\n\nWith sharded collections, the replication factor also limits fault tolerance: a shard with three replicas survives the loss of two members. The replication factor defaults to 3 in clusters of five or more members, so a seven-member cluster can lose three members only with `shards.copies: 4`.\n\n" + withoutBundles,
 		Plan: func(s api.Status, a Args) (steps []Step, err error) {
 			for _, name := range a.New[:2] {
 				steps = append(steps, add(s, a, name))
@@ -112,10 +112,10 @@ func growAndShrink() Runbook {
 func addRegion() Runbook {
 	return Runbook{
 		Name: "add-a-region-for-reads",
-		Goal: "Serve reads in another region without slowing writes down.",
-		When: "The new members are [non-voters](../docs/operate/non-voters.md): they have the data and forward writes, but no write waits for them, and they do not change how many voters can fail. " +
-			"With two of them, the region keeps its reads during a restart. Every member must run a version that has non-voters.\n\n" +
-			"Afterwards, give their addresses to the clients in that region, followed by that of a voter. To undo it, use `tidalctl members remove`. " + withoutBundles,
+		Goal: "Add read replicas in another region, to serve local reads without increasing write latency.",
+		When: "The new members are [non-voters](../docs/operate/non-voters.md). They replicate the data and forward writes to the leader, but writes never wait for them, and they do not change how many voters can fail. " +
+			"Add two, so that the region can still serve reads while one restarts. Every member must run a version that supports non-voters.\n\n" +
+			"Afterwards, configure the clients in that region with the new members' addresses, followed by a voter's address as a fallback. To undo the change, use `tidalctl members remove`.\n\n" + withoutBundles,
 		Plan: func(s api.Status, a Args) (steps []Step, err error) {
 			for _, name := range a.New[:2] {
 				steps = append(steps, addNonVoter(s, a, name))
@@ -128,12 +128,12 @@ func addRegion() Runbook {
 func moveAll() Runbook {
 	return Runbook{
 		Name: "move-to-other-machines",
-		Goal: "Move a cluster to other machines while clients write.",
-		When: "The new members have new names. Give their addresses to clients before the last old member is removed; `tidalctl bundle` updates your own context. The successor of a non-voter joins with `--non-voter`.\n\n" + withoutBundles,
+		Goal: "Migrate a cluster to new machines without downtime, replacing one member at a time.",
+		When: "The new members get new names. Give clients their addresses before you remove the last old member; `tidalctl bundle` updates your own context for you. To replace a non-voter, join its replacement with `--non-voter`.\n\n" + withoutBundles,
 		Plan: func(s api.Status, a Args) (steps []Step, err error) {
 			old := leaderLast(s)
 			if len(a.New) < len(old) {
-				return nil, fmt.Errorf("the cluster has %s, and needs a new name for each; it got %d", words.Quantity(float64(len(old)), "members"), len(a.New))
+				return nil, fmt.Errorf("the cluster has %s and needs a new name for each, but got %d", words.Quantity(float64(len(old)), "members"), len(a.New))
 			}
 			for i, m := range old {
 				// The seed is a member that stays until the next one is there.
@@ -148,16 +148,16 @@ func moveAll() Runbook {
 func recoverMajority() Runbook {
 	return Runbook{
 		Name: "recover-a-lost-majority",
-		Goal: "Continue with the members that are left after the data of a majority is lost.",
-		When: "Only if the other members cannot be started: writes that are on their disks alone are lost. Make sure that their old processes stay off.\n\n" +
-			"A shard of which no remaining member has a copy is rebuilt automatically if a log still reaches back to its beginning. " +
-			"Otherwise it refuses writes with 503 `shard_unavailable` until it is reset, and keeps only the writes that the logs still have. " +
-			"The plan names both kinds. If it names shards to reset, [restoring a backup](restore-a-backup.md) may lose less.\n\n" +
-			"In a pod, which has no writable directory, keep the plan on your own machine: `kubectl -n tidal exec tidal-0 -- tidalctl recover plan --out - > plan.json`, " +
+		Goal: "Recover from permanent quorum loss by continuing with the surviving members.",
+		When: "Use this disaster recovery procedure only if a majority of the voters cannot be started with their data, because any writes that exist only on their disks will be lost. Make sure that their old processes stay stopped.\n\n" +
+			"If no surviving member has a replica of a shard, the shard is rebuilt automatically, provided that a member's log still goes back to the shard's creation. " +
+			"Otherwise, the shard rejects writes with 503 `shard_unavailable` until you reset it, and keeps only the writes that are still in the logs. " +
+			"The recovery plan lists both kinds of shard. If it lists any to reset, [restoring a backup](restore-a-backup.md) may lose less data.\n\n" +
+			"A Kubernetes pod has no writable directory for the plan, so keep it on your own machine. Run `kubectl -n tidal exec tidal-0 -- tidalctl recover plan --out - > plan.json`, " +
 			"and then `kubectl -n tidal exec -i tidal-0 -- tidalctl recover apply - --confirm=NAME < plan.json`.\n\n" +
-			"Every change feed expires, because the cluster begins a new history: its consumer has to read the data again.\n\n" +
-			"The new members below have new names. A replacement under the name of a member that was given up also needs `--rejoin` (`TIDAL_REJOIN=true`). " +
-			"Afterwards, run `tidalctl bundle remove NAME` for each member that was given up. " + withoutBundles,
+			"Recovery starts a new log history, so every change feed expires and its consumer has to read all the data again.\n\n" +
+			"The steps below add replacements under new names. To reuse a lost member's name, also pass `--rejoin` (`TIDAL_REJOIN=true`). " +
+			"Afterwards, run `tidalctl bundle remove NAME` for each member that you have abandoned.\n\n" + withoutBundles,
 		Plan: func(s api.Status, a Args) ([]Step, error) {
 			m, found := firstOf(s, responding)
 			if !found {
@@ -165,13 +165,13 @@ func recoverMajority() Runbook {
 			}
 			survivor := m.Name
 			steps := []Step{
-				{Name: "write a plan, which says what can be lost", Command: "tidalctl recover plan --out plan.json", Within: time.Minute},
+				{Name: "write a recovery plan, which shows what may be lost", Command: "tidalctl recover plan --out plan.json", Within: time.Minute},
 				{Name: "apply it", Command: "tidalctl recover apply plan.json --confirm=" + survivor, Until: []string{"leader=" + survivor}, Within: time.Minute},
 			}
 			for i, ready := range api.ReadyCopies(s.Shards) {
 				if n := s.Shards[i].Shard; ready == 0 {
 					steps = append(steps, Step{
-						Name:    fmt.Sprintf("if the plan names shards to reset, reset each of them, here shard %d; later, write its older items again", n),
+						Name:    fmt.Sprintf("if the plan names shards to reset, reset each one (shard %d in this example), and re-import its older items later", n),
 						Command: fmt.Sprintf("tidalctl shards reset %d --confirm=%[1]d", n), Within: time.Minute,
 					})
 				}
@@ -188,30 +188,30 @@ func restoreBackup() Runbook {
 	const store = "/backups/orders"
 	return Runbook{
 		Name: "restore-a-backup",
-		Goal: "Begin a new cluster with a backup, or with the state at a moment before a mistake.",
-		When: "Use it if the data of all members is lost, or a mistake has spoiled it. Later writes are lost. If only a shard has lost its copies, keep the cluster and run `tidald restore-shard NUMBER STORE` on the machine of a voter.\n\n" +
-			"`tidalctl backup restore " + store + "@2026-12-25T14:02:59Z` checks that the store covers a moment, and prints the steps for it; it changes nothing. " +
-			"The steps below restore the newest full backup. If `tidalctl backup follow` has copied the log, give every member the same target in `TIDAL_RESTORE` instead: " +
-			"`" + store + "@latest` loses the least, and `" + store + "@2026-12-25T14:02:59Z` has no write after that moment. " +
-			"[Restore](../docs/operate/restore.md) has the details, also for buckets and Kubernetes.\n\n" +
-			"A member that has data ignores `TIDAL_RESTORE`. Move the data aside and do not delete it until the new cluster has been checked: it may have the only copy of the later writes. " +
-			"The disk needs room for both. If you have chosen another data directory, move that one. If `/var/lib/tidal` is a mount point, move everything in it, hidden files included, to another disk.\n\n" +
-			"The voters that `prod/tidal.yaml` lists begin the new cluster, and all others join it afterwards. If one of them has left, first run `tidalctl bundle remove NAME`. If version 0.4.0 has written the last bundles, run `tidalctl bundle write`. " +
-			"For other hosts, [make a new directory with the same keys](../docs/operate/directory.md#new-hosts). " +
-			"If that file has the setting `cluster_id`, remove it and run `tidalctl bundle write`, and give it the new id afterwards. " +
-			"In a cluster without bundles, `systemctl start tidald` takes the place of `tidalctl start --new-cluster`.",
+		Goal: "Start a new cluster from a backup, or use point-in-time recovery to return to just before a mistake.",
+		When: "Do this if every member's data is lost, or if a mistake has corrupted it. Writes made after the restore point are lost. If only one shard has lost its replicas, keep the cluster and run `tidald restore-shard NUMBER STORE` on a voter's machine instead.\n\n" +
+			"`tidalctl backup restore " + store + "@2026-12-25T14:02:59Z` checks that the backup store covers that time and prints the steps to restore it, without changing anything. " +
+			"The steps below restore the newest full backup. If `tidalctl backup follow` has been copying the log, you can instead set `TIDAL_RESTORE` to a recovery target, which must be the same on every member: " +
+			"`" + store + "@latest` loses the least data, and `" + store + "@2026-12-25T14:02:59Z` excludes all writes after that time. " +
+			"See the [restore guide](../docs/operate/restore.md) for details, including object storage and Kubernetes.\n\n" +
+			"A member that already has data ignores `TIDAL_RESTORE`. Move the old data aside, and keep it until you have checked the new cluster, because it may be the only copy of the later writes. " +
+			"You need enough disk space for both the old and the restored data. If you use a different data directory, move that one. If `/var/lib/tidal` is a mount point, move its contents, including hidden files, to another disk.\n\n" +
+			"The voters listed in `prod/tidal.yaml` bootstrap the new cluster, and all other members join afterwards. Before you start, check whether any of these cases applies:\n\n- If one of those voters has left the cluster, run `tidalctl bundle remove NAME`.\n- If the bundles were last written by version 0.4.0, run `tidalctl bundle write`.\n" +
+			"- To restore onto different hosts, [create a new cluster directory with the same keys](../docs/operate/directory.md#new-hosts).\n" +
+			"- If `prod/tidal.yaml` sets `cluster_id`, remove the setting and run `tidalctl bundle write`. Set it to the new cluster's id afterwards.\n" +
+			"- If the cluster does not use bundles, run `systemctl start tidald` instead of `tidalctl start --new-cluster`.",
 		Plan: func(s api.Status, a Args) ([]Step, error) {
 			// Only the user of the service and root can read a store in a directory.
 			onStore := func(verb string) string { return onHosts(s.Regions[:1], "sudo tidalctl backup "+verb) }
 			steps := []Step{
-				{Name: "see which backups and moments can be restored", Command: onStore("list " + store), Within: time.Minute},
-				{Name: "read every file of the backups", Command: onStore("verify " + store), Within: joinWithin},
+				{Name: "list the backups and the time ranges that can be restored", Command: onStore("list " + store), Within: time.Minute},
+				{Name: "verify every file in the backups", Command: onStore("verify " + store), Within: joinWithin},
 				{
-					Name:    "stop the backup follower, if there is one, and any job that saves or prunes, here on " + s.Regions[0].Name,
+					Name:    "stop the backup follower, if there is one, and any jobs that save or prune backups. In this example, they run on " + s.Regions[0].Name,
 					Command: onHosts(s.Regions[:1], "sudo systemctl stop tidal-backup-follow tidal-backup-save.timer tidal-backup-prune.timer"), Within: time.Minute,
 				},
 				{
-					Name:    "stop every member, non-voters included, and move its data aside, before any member starts again",
+					Name:    "stop every member, including non-voters, and move its data aside. Finish this on all members before you start any of them",
 					Command: onHosts(s.Regions, "'sudo systemctl stop tidald && sudo mv -T /var/lib/tidal /var/lib/tidal.before-$(date +%Y%m%dT%H%M%S)'"), Within: time.Minute,
 				},
 			}
@@ -229,12 +229,12 @@ func restoreBackup() Runbook {
 			}
 			steps[len(steps)-1].Until, steps[len(steps)-1].Within = []string{"healthy"}, joinWithin // they wait for each other
 			return append(append(steps, nonVoters...), Step{
-				Name: "save the first backup of the new cluster, where the old one saved its own", Command: onStore("save " + store + " --override=other_cluster"), Within: joinWithin,
+				Name: "save the new cluster's first backup to the store that the old cluster used", Command: onStore("save " + store + " --override=other_cluster"), Within: joinWithin,
 			}, Step{
-				Name:    "remove the setting, so that a member with a new disk does not begin with the backup",
+				Name:    "remove `TIDAL_RESTORE`, so that a member does not restore the backup again if its disk is replaced",
 				Command: onHosts(voters, "sudo sed -i /^TIDAL_RESTORE=/d /etc/tidal/tidald.env"), Within: time.Minute,
 			}, Step{
-				Name: "start the backup follower again, and the timers that are enabled, and any other jobs that you use", Command: onHosts(s.Regions[:1], "sudo systemctl start tidal-backup-follow timers.target"), Within: time.Minute,
+				Name: "restart the backup follower, the enabled timers and any other jobs that you stopped", Command: onHosts(s.Regions[:1], "sudo systemctl start tidal-backup-follow timers.target"), Within: time.Minute,
 			}), nil
 		},
 	}
@@ -252,7 +252,7 @@ func onHosts(members []api.Region, command string) string {
 // add starts a new member and waits until it is a voter.
 func add(s api.Status, a Args, name string) Step {
 	return Step{
-		Name:    "add " + name + ", with an empty disk",
+		Name:    "add " + name + ", starting from an empty disk",
 		Command: a.Start(name, "--seed "+seed(s)), Until: []string{"member=" + name + ":voter", "healthy"}, Within: joinWithin,
 	}
 }
@@ -260,7 +260,7 @@ func add(s api.Status, a Args, name string) Step {
 // addNonVoter starts a new non-voter and waits until it serves.
 func addNonVoter(s api.Status, a Args, name string) Step {
 	return Step{
-		Name:    "add " + name + " as a non-voter, with an empty disk",
+		Name:    "add " + name + " as a non-voter, starting from an empty disk",
 		Command: a.Start(name, "--seed "+seed(s)+" --non-voter"), Until: []string{"member=" + name + ":" + nonVoter, "member=" + name + ":ready"}, Within: joinWithin,
 	}
 }

@@ -99,7 +99,7 @@ func TestPlans_CountOneInTheSingular(t *testing.T) {
 	s := sample()
 	s.Regions = slices.DeleteFunc(s.Regions, func(r api.Region) bool { return !r.IsLeader })
 	s.Quorum = api.Quorum{Voters: 1, Up: 1, Needed: 1}
-	for want, book := range map[string]Runbook{"has 1 voter,": Drills()[0], "has 1 member, and needs a new name for each; it got 0": moveAll()} {
+	for want, book := range map[string]Runbook{"has 1 voter,": Drills()[0], "has 1 member and needs a new name for each, but got 0": moveAll()} {
 		if _, err := book.Plan(s, Args{}); err == nil || !strings.Contains(err.Error(), want) {
 			t.Errorf("%s: %v, want %q", book.Name, err, want)
 		}

@@ -28,7 +28,7 @@ func deleteCollections(ctx context.Context, c *client.Client) {
 // on an ordinary collection, because the change feeds of applications would deliver its writes.
 func explainReserved(err error) error {
 	if p, ok := errors.AsType[*client.ProblemError](err); ok && p.Problem.Code == api.CodeBadRequest && p.Problem.Field == "name" {
-		return fmt.Errorf("the members are of an older release, which cannot keep a drill out of change feeds; upgrade them, or use the tidalctl of their release: %w", err)
+		return fmt.Errorf("the members run an older release, which cannot keep a drill's writes out of change feeds; upgrade them, or use the tidalctl from their release: %w", err)
 	}
 	return err
 }

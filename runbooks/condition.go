@@ -111,7 +111,7 @@ func healthy(s api.Status) (bool, string) {
 		seen += " (" + strings.ReplaceAll(strings.Join(lines, "; "), "  ", " ") + ")"
 	}
 	if late := doctor.LateVoters(&s); v.Healthy && len(late) > 0 {
-		return false, seen + " (writes would be late with " + strings.Join(late, ", ") + ")"
+		return false, seen + " (writes would be delayed by " + strings.Join(late, ", ") + ")"
 	}
 	return v.Healthy, seen
 }
@@ -119,7 +119,7 @@ func healthy(s api.Status) (bool, string) {
 func ready(r api.Region) (bool, string) {
 	switch {
 	case r.Warming:
-		return false, "is warming its caches of reads"
+		return false, "is warming its read caches"
 	case r.Ready == nil || !*r.Ready:
 		return false, "is not ready"
 	case r.Partitioned:

@@ -24,7 +24,7 @@ const earlierItems = 128
 // data, so it needs Args.Disks, and `drill run all` leaves it out.
 func ReplaceDisks() Runbook {
 	return Runbook{
-		Name: "replace-disks", Goal: "Show that no write is lost if each disk is replaced as soon as the last member is ready",
+		Name: "replace-disks", Goal: "Show that no write is lost if each disk is replaced as soon as the previous member is ready",
 		Runs: "tidalctl drill run replace-disks --local", Drill: true, Sharded: true, Items: earlierItems, DeletesData: true,
 		Plan: replaceDisks,
 	}
@@ -35,7 +35,7 @@ func replaceDisks(s api.Status, a Args) ([]Step, error) {
 		return nil, err
 	}
 	if a.Disks == nil || s.RelayLogLen == nil {
-		return nil, errors.New("the drill needs a cluster that was started for it")
+		return nil, errors.New("this drill needs its own local cluster")
 	}
 	// A log that still had all items would hide the loss of every copy of a shard.
 	half := *s.RelayLogLen + earlierItems/2

@@ -39,7 +39,7 @@ func (r *Run) doubtAbout(p *probing) remark {
 	}
 
 	if spared := r.exposure.spared(r.members); len(spared) > 0 {
-		doubts = append(doubts, "no fault has reached "+strings.Join(spared, ", "))
+		doubts = append(doubts, "no fault affected "+strings.Join(spared, ", "))
 	}
 	if len(doubts) == 0 {
 		return remark{}
@@ -62,7 +62,7 @@ func (e *exposure) unproven(p *probing, end time.Time, stalled stallMeter) (why,
 	slices.SortStableFunc(short, func(a, b *faultSpan) int { return cmp.Compare(b.lasted(end, stalled), a.lasted(end, stalled)) })
 	why = "the probe can only fail after " + durationText(p.leastFault())
 	if len(short) > 0 && short[0].lasted(end, stalled) > p.leastFault() {
-		why = "no attempt of the probe passed in that time"
+		why = "no probe attempt passed in that time"
 		short = slices.DeleteFunc(short, func(f *faultSpan) bool {
 			return f.natural || f.fatal || f.lasted(end, stalled) >= p.sureFault() || slices.Contains(f.survived, p)
 		})
@@ -83,9 +83,9 @@ func (f *faultSpan) remedyFor(p *probing, end time.Time, stalled stallMeter) str
 	endedByDrill := f.lastsBeyond(end) && (f.to.IsZero() || f.to.Sub(f.from) >= p.sureFault())
 	switch {
 	case f.fatal:
-		return "it was not prolonged, because the cluster lacked its majority or a shard"
+		return "it was not extended, because the cluster had lost quorum or a shard"
 	case still >= 2*leastStall:
-		return "this machine stalled for another " + tenths(still) + ", so repeat the drill"
+		return "this machine stalled for another " + tenths(still) + ", so rerun the drill"
 	case endedByDrill:
 		return fmt.Sprintf(longerHold, durationText(p.sureFault()))
 	}

@@ -50,15 +50,15 @@ func Files() []File {
 		return Step{Name: name, Command: "tidalctl faults restart " + member, Until: []string{"member=" + member + ":ready", "healthy"}, Writes: enough, Within: 2 * time.Minute}
 	}
 	return []File{
-		cut("leader-loss", "Show that another member leads and takes writes within 5s after the leader is cut off",
+		cut("leader-loss", "Show that a new leader accepts writes within 5s of the old one being cut off",
 			"cut the leader off; another member leads"),
-		cut("minority-cut", "Show that writes go on while as many followers are cut off as the cluster can lose",
+		cut("minority-cut", "Show that writes continue while the largest tolerable minority is cut off",
 			"cut followers off; the leader stays"),
-		cut("one-way-cut", "Show that a leader is replaced if it can send and does not receive",
+		cut("one-way-cut", "Show that a leader is replaced if it can send but not receive",
 			"the leader receives nothing; another one leads"),
 		cut("slow-link", "Show that a follower with a slow network does not delay the others",
 			"slow a follower down; the leader stays"),
-		file("reseed", "Show that the data of a follower is replaced while clients write",
+		file("reseed", "Show that a follower's data can be replaced while clients write",
 			Step{Name: "replace the data of a follower", Command: "tidalctl reseed {follower} --confirm={follower}", Until: []string{"healthy"}, Writes: enough, Within: 5 * time.Minute}),
 		file("rolling-restart", "Show that clients can write while every member is restarted",
 			restart("restart a follower", "{follower}"),
@@ -72,7 +72,7 @@ func Files() []File {
 func SlowLeaderFile() File {
 	const handoverWithin = 15 * time.Second
 	return File{
-		Name: "slow-leader", Goal: "Show that a leader with a slow disk hands over within 15s",
+		Name: "slow-leader", Goal: "Show that a leader with a slow disk transfers leadership within 15s",
 		Limits: Limits{Pause: handoverWithin}, // Until then, each write may take longer than the clients wait for it.
 		Steps: []Step{
 			{
@@ -107,7 +107,7 @@ func Restore() Runbook {
 		Name: "restore", Goal: "Show that the newest backup can be restored", Runs: "tidalctl drill run restore", Drill: true,
 		Plan: func(s api.Status, a Args) ([]Step, error) {
 			if s.RelayLogLen == nil || *s.RelayLogLen <= a.Index {
-				return nil, fmt.Errorf("the last index is %s, and that of the backup is %s", words.CountOf(s.RelayLogLen), words.Count(a.Index))
+				return nil, fmt.Errorf("the cluster's last index is %s, but the backup's is %s", words.CountOf(s.RelayLogLen), words.Count(a.Index))
 			}
 			return []Step{{Name: "the state can be verified; clients write", Command: "tidalctl verify", Writes: enough, Within: 5 * time.Minute}}, nil
 		},
@@ -117,7 +117,7 @@ func Restore() Runbook {
 // Scale is the drill of a cluster that grows and shrinks. It needs two more members, so `drill run all` leaves it out.
 func Scale() Runbook {
 	return Runbook{
-		Name: "scale-3-5-3", Goal: "Show that shards move while two members join and two of the first three leave",
+		Name: "scale-3-5-3", Goal: "Show that shards rebalance while two members join and two of the original three leave",
 		Runs: "tidalctl drill run scale-3-5-3 --local", Drill: true, Sharded: true,
 		Plan: func(s api.Status, a Args) (steps []Step, err error) {
 			leader, followers, err := roster(s)

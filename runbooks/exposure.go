@@ -89,10 +89,10 @@ type faultSpan struct {
 }
 
 const (
-	longerHold    = "let a fault last for %[1]s, as with --hold %[1]s"
+	longerHold    = "make a fault last for %[1]s, for example with --hold %[1]s"
 	longerFor     = "give that step --for %[1]s, and a hold of %[1]s"
 	laterCure     = "hold it for %s before the command that ends it"
-	longerScript  = "let the command itself keep up its fault for %s"
+	longerScript  = "make the command itself sustain its fault for %s"
 	longerRestart = `keep the member down, as "faults restart --for %s" does`
 )
 

@@ -83,7 +83,7 @@ const anyFault = 24 * time.Hour
 // Runbook returns the drill that the file describes.
 func (f File) Runbook() Runbook {
 	b := Runbook{
-		Name: f.Name, Goal: cmp.Or(f.Goal, "Run the steps of the file while clients write"), Drill: true, Fault: anyFault,
+		Name: f.Name, Goal: cmp.Or(f.Goal, "Run the file's steps while clients write"), Drill: true, Fault: anyFault,
 		Limits: f.Limits, Probes: slices.Clone(f.Probes), Linearizable: f.Linearizable, Local: f.Local, Dir: f.Dir, Plan: f.plan,
 		StartWithin: f.StartWithin,
 	}
@@ -114,7 +114,7 @@ func (f File) plan(s api.Status, a Args) ([]Step, error) {
 		v := values{began: s, now: s, duration: duration, tls: a.TLS}
 		filled, err := v.step(step)
 		if err != nil {
-			return nil, fmt.Errorf("the step %q: %w", step.Name, err)
+			return nil, fmt.Errorf("step %q: %w", step.Name, err)
 		}
 		if step.uses(leaderNow) {
 			filled.Late = func(now api.Status) (Step, error) {

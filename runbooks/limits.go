@@ -47,7 +47,7 @@ func (l *Limits) Set(name, value string) (err error) {
 	case name == "p99":
 		l.P99 = d
 	default:
-		return errors.New("expected the limit pause, p99 or failed")
+		return errors.New("expected one of the limits pause, p99 or failed")
 	}
 	return nil
 }

@@ -130,9 +130,9 @@ func judgeHistory(s history.Summary) (Verdict, string) {
 	case s.Violation != nil:
 		return Fail, s.Violation.Why
 	case s.Undecided > 0:
-		return Inconclusive, fmt.Sprintf("the check did not end in time for %d of the items; %s", s.Undecided, counts)
+		return Inconclusive, fmt.Sprintf("the check timed out for %d of the items; %s", s.Undecided, counts)
 	case s.Reads == 0 || s.Writes == 0:
-		return Inconclusive, "there is too little to check: " + counts
+		return Inconclusive, "there are too few operations to check: " + counts
 	}
 	return Pass, counts
 }

@@ -14,9 +14,9 @@ func TestJudgeHistory_PassesOnlyWhatWasChecked(t *testing.T) {
 		detail  string
 	}{
 		{history.Summary{Reads: 1200, Writes: 7, Unknown: 2}, Pass, "1,200 reads, 9 writes, 2 of unknown outcome"},
-		{history.Summary{Reads: 5, Writes: 5, Undecided: 1}, Inconclusive, "did not end in time"},
-		{history.Summary{Writes: 5}, Inconclusive, "too little"},
-		{history.Summary{Reads: 5, Unknown: 5}, Inconclusive, "too little"},
+		{history.Summary{Reads: 5, Writes: 5, Undecided: 1}, Inconclusive, "timed out"},
+		{history.Summary{Writes: 5}, Inconclusive, "too few operations"},
+		{history.Summary{Reads: 5, Unknown: 5}, Inconclusive, "too few operations"},
 		{history.Summary{Reads: 5, Undecided: 1, Violation: &history.Violation{Why: "a stale read"}}, Fail, "a stale read"},
 	} {
 		if got, detail := judgeHistory(c.summary); got != c.want || !strings.Contains(detail, c.detail) {

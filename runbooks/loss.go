@@ -26,12 +26,12 @@ const (
 // RestoreCollection is the drill of a collection that was deleted by mistake. It needs Args.Loss, and `drill run all` leaves it out.
 func RestoreCollection() Runbook {
 	return Runbook{
-		Name: "restore-a-collection", Goal: "Show that a deleted collection comes back as it was, and no write to another one is lost",
+		Name: "restore-a-collection", Goal: "Show that a deleted collection can be restored intact without losing writes to other collections",
 		Runs: "tidalctl drill run restore-a-collection --local", Drill: true, Sharded: true,
 		Plan: func(_ api.Status, a Args) ([]Step, error) {
 			l := a.Loss
 			if l == nil {
-				return nil, errors.New("the drill needs a cluster that was started for it")
+				return nil, errors.New("this drill needs its own local cluster")
 			}
 			restore := func(name string) func(context.Context) error {
 				return func(ctx context.Context) error { return l.Restore(ctx, name, l.index) }
@@ -168,7 +168,7 @@ func (l *Loss) describeOne(ctx context.Context, name string) (lines []string, er
 		}
 		applied = feed.AppliedIndex
 		for i, item := range feed.Results {
-			lines = append(lines, fmt.Sprintf("%s has %s at place %d of the feed for %q", name, item.ID, i+1, user))
+			lines = append(lines, fmt.Sprintf("%s has %s at position %d of the feed for %q", name, item.ID, i+1, user))
 		}
 	}
 	q := client.FeedQuery{Feed: api.DefaultFeed, After: api.AfterSnapshot, Only: url.Values{"collection": {name}, "include": {api.IncludeAll}}}

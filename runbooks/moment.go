@@ -38,12 +38,12 @@ const (
 // leaves it out.
 func RestoreToMoment() Runbook {
 	return Runbook{
-		Name: "restore-to-a-moment", Goal: "Show that a restore to the second before a wrong deletion has every earlier write and no later one",
+		Name: "restore-to-a-moment", Goal: "Show that point-in-time recovery to just before an accidental deletion keeps all earlier writes and no later ones",
 		Runs: "tidalctl drill run restore-to-a-moment --local", Drill: true, Sharded: true,
 		Plan: func(_ api.Status, a Args) ([]Step, error) {
 			m := a.Mistake
 			if m == nil {
-				return nil, errors.New("the drill needs a cluster that was started for it")
+				return nil, errors.New("this drill needs its own local cluster")
 			}
 			return []Step{
 				{Name: "save a full backup", Do: m.Archive.Save, Writes: enough, Within: time.Minute},
@@ -94,7 +94,7 @@ func (m *Mistake) Start(ctx context.Context) (Writes, error) {
 	for _, name := range []string{collection, shardedCollection} {
 		schema := api.Schema{HalfLife: "24h", Signals: map[string]api.SignalType{signal: {Weight: 1}}, Sharded: name == shardedCollection}
 		if err := m.insist(ctx, http.MethodPut, "collections/"+name, schema); err != nil {
-			return nil, fmt.Errorf("make the collection %s: %w", name, err)
+			return nil, fmt.Errorf("create the collection %s: %w", name, err)
 		}
 	}
 	ctx, m.stop = context.WithCancel(context.WithoutCancel(ctx))
@@ -172,7 +172,7 @@ func (m *Mistake) Audit(ctx context.Context) (Count, error) {
 		name := members.Roster.Members[n%len(members.Roster.Members)].Name
 		m.entries[n].restored, err = m.has(ctx, name, n)
 		if err != nil {
-			return Count{}, fmt.Errorf("%s did not say what it has: %w", name, err)
+			return Count{}, fmt.Errorf("could not read the writes back from %s: %w", name, err)
 		}
 	}
 	return judgeLedger(m.entries, m.moment), nil

@@ -57,7 +57,7 @@ func byBundle(name, flags string) string {
 func firstMembers() []string { return []string{"us-east", "us-west", "ap-south"} }
 
 // example says what a reader has to replace in the commands of a page.
-const example = "\nThe commands are for the members us-east (the leader), us-west and ap-south. Type them where you ran `tidalctl init prod`.\n"
+const example = "\nThe examples assume a cluster with the members us-east (the leader), us-west and ap-south. Run the commands in the directory where you ran `tidalctl init prod`.\n"
 
 // onPages are the commands that pages show where an operator's own belong.
 func onPages() Args {
@@ -100,7 +100,7 @@ func page(t *testing.T, b Runbook) string {
 		text += example
 	}
 	if b.Runs != "" {
-		text += fmt.Sprintf("\nThis does all of it, and ends at the first failure:\n\n```\n%s\n```\n\nBy hand:\n", b.Runs)
+		text += fmt.Sprintf("\n`tidalctl` can run the whole procedure for you, and stops at the first failure:\n\n```\n%s\n```\n\nAlternatively, follow these steps manually:\n", b.Runs)
 	}
 	for i, s := range steps {
 		text += fmt.Sprintf("\n%d. %s:\n\n   ```\n   %s\n   ```\n", i+1, capital(s.Name), strings.ReplaceAll(strings.Join(byHand(s), "\n"), "\n", "\n   "))
@@ -112,10 +112,11 @@ func drillsPage(t *testing.T) string {
 	t.Helper()
 	text := generated + `# Drills
 
-A drill causes a failure while clients write. It begins when the cluster is healthy; in the end no fault remains, the cluster is
-healthy again, and every member has each acknowledged write.
+A drill is a chaos test: it injects a fault, such as a network partition, while clients are writing. It starts once the
+cluster is healthy. At the end, it checks that no fault remains, that the cluster is healthy again, and that each member
+has every acknowledged write.
 
-` + "```\ntidalctl drill run all --local --junit out/     # on a cluster that it starts on this machine\ntidalctl drill run leader-loss                  # on yours; members need drills.enabled: true\n```\n"
+` + "```\ntidalctl drill run all --local --junit out/     # on a temporary cluster on this machine\ntidalctl drill run leader-loss                  # on your own cluster; members need drills.enabled: true\n```\n"
 	for _, d := range Drills() {
 		steps, err := d.Plan(onPage(d.Name), onPages())
 		if err != nil {
@@ -129,20 +130,24 @@ healthy again, and every member has each acknowledged write.
 	}
 	disks, moment, loss := ReplaceDisks(), RestoreToMoment(), RestoreCollection()
 	return text + fmt.Sprintf("\n## %s\n\n%s:\n\n```\n%s\n```\n", disks.Name, disks.Goal, disks.Runs) + fmt.Sprintf(`
-The drill writes %d items to a sharded collection, and waits until the logs have dropped the first of them. Then, while
-clients write, it kills each member in turn, empties its data directory and starts it again. Between two disks it waits only for
-the member's /readyz, as Kubernetes does when it upgrades nodes. A missing item, or a shard that stays unavailable, counts as lost
-writes. The drill is not one of "all", and only runs on a cluster that it starts itself: it deletes nothing outside a new
-directory in $TMPDIR.
+The drill writes %d items to a sharded collection and waits until the first of them has been compacted out of the logs.
+Then, while clients are writing, it kills each member in turn, wipes its data directory and restarts it. Before moving on
+to the next member, it waits only for /readyz, as Kubernetes does during a node upgrade. A missing item or a shard that
+stays unavailable counts as lost writes.
+
+This drill is not included in "all". It runs only on a cluster that it starts itself, and never deletes anything outside
+the directory that it creates in $TMPDIR.
 `, disks.Items) + fmt.Sprintf("\n## %s\n\n%s:\n\n```\n%s\n```\n", moment.Name, moment.Goal, moment.Runs) + fmt.Sprintf(`
-A client keeps a ledger of numbered items, in a replicated and a sharded collection. The drill saves a full backup in $TMPDIR, follows
-the log, and deletes the first %d items. Then it [restores](../docs/operate/restore.md) a second cluster to the second before the deletion,
-and reads every item of the ledger there. A write within %s of that moment may be on either side of it. The drill is not one of "all".
+A client writes a ledger of numbered items to a replicated collection and a sharded one. The drill saves a full backup in
+$TMPDIR, starts copying the log, and deletes the first %d items. It then [restores](../docs/operate/restore.md) a second
+cluster to the second before the deletion, and looks up every ledger item there. A write made within %s of the recovery
+target may be either included or excluded. This drill is not included in "all".
 `, mistakes, clockDoubt) + fmt.Sprintf("\n## %s\n\n%s:\n\n```\n%s\n```\n", loss.Name, loss.Goal, loss.Runs) + fmt.Sprintf(`
-The drill fills a replicated and a sharded collection with %d items each, with embeddings, signals of users and hidden items: half of
-them before a full backup in $TMPDIR, and half while it follows the log. It deletes both collections,
-[restores them](../docs/operate/restore.md#restore-one-collection), and compares their settings, rows and feeds with those before the deletion.
-Clients write to two other collections all the time. The drill is not one of "all".
+The drill loads %d items into each of two collections, one replicated and one sharded, along with embeddings, user signals
+and hidden items. It writes half of them before saving a full backup in $TMPDIR, and the other half while it copies the
+log. It then deletes both collections, [restores them](../docs/operate/restore.md#restore-one-collection), and checks that
+their settings, rows and feeds are the same as before. Clients keep writing to two other collections throughout. This
+drill is not included in "all".
 `, 2*lossItems)
 }
 

@@ -53,7 +53,7 @@ func ParseFile(data []byte, check func(command string) error) (File, error) {
 	var doc, second yaml.Node
 	decoder := yaml.NewDecoder(strings.NewReader(text))
 	if err := decoder.Decode(&doc); errors.Is(err, io.EOF) {
-		return File{}, &FileError{Detail: `the file is empty; "tidalctl drill show leader-loss" prints one to begin with`}
+		return File{}, &FileError{Detail: `the file is empty; "tidalctl drill show leader-loss" prints an example to start from`}
 	} else if err != nil {
 		return File{}, p.syntax(err)
 	}
@@ -66,7 +66,7 @@ func ParseFile(data []byte, check func(command string) error) (File, error) {
 			return File{}, p.syntax(err)
 		}
 		if !isNull(second.Content[0]) {
-			return File{}, &FileError{second.Line, "a second document begins here; a file has one drill"}
+			return File{}, &FileError{second.Line, "a second document begins here; a file can contain only one drill"}
 		}
 	}
 	f := p.file(doc.Content[0])
@@ -79,7 +79,7 @@ func ParseFile(data []byte, check func(command string) error) (File, error) {
 // decodeText returns the text in UTF-8, without a byte order mark, and with the line ends of Unix.
 func decodeText(data []byte) (string, error) {
 	if len(data) > MaxFileBytes {
-		return "", &FileError{Detail: fmt.Sprintf("the file has more than %d bytes", MaxFileBytes)}
+		return "", &FileError{Detail: fmt.Sprintf("the file is larger than %d bytes", MaxFileBytes)}
 	}
 	text := string(data)
 	if len(data) >= 2 && len(data)%2 == 0 {
@@ -101,7 +101,7 @@ func decodeText(data []byte) (string, error) {
 	lines := strings.Split(text, "\n")
 	for i, line := range lines {
 		if !utf8.ValidString(line) || strings.ContainsFunc(line, func(r rune) bool { return r != '\t' && unicode.IsControl(r) }) {
-			return "", &FileError{i + 1, "this is not text in UTF-8 or UTF-16; save the file as UTF-8"}
+			return "", &FileError{i + 1, "this is not UTF-8 or UTF-16 text; save the file as UTF-8"}
 		}
 		if strings.Trim(line, " \t") == "" { // YAML refuses a tab even here.
 			lines[i] = ""
@@ -131,7 +131,7 @@ func (p *parser) syntax(err error) error {
 			e.Line, e.Detail = line, what
 		}
 	}
-	e.Detail = "this is not YAML: " + e.Detail
+	e.Detail = "invalid YAML: " + e.Detail
 	for i := max(0, e.Line-2); i < min(len(p.lines), e.Line+2); i++ {
 		if hint := syntaxHint(p.lines[i]); hint != "" {
 			return &FileError{i + 1, e.Detail + "; " + hint}
@@ -151,13 +151,13 @@ func syntaxHint(line string) string {
 	case strings.HasPrefix(content, "```"):
 		return "remove the lines with ```, which belong to Markdown"
 	case strings.Contains(line, ":\u00a0"):
-		return "a plain space must follow the colon, and not a no-break space"
+		return "a plain space must follow the colon, not a no-break space"
 	case strings.ContainsAny(line, typographicQuotes):
-		return `replace the typographic quotes by "`
+		return `replace the typographic quotes with "`
 	case strings.Contains(value, "={") && !strings.ContainsAny(value, `"'`):
-		return `put a text with a placeholder in quotes: ["leader!={leader}"]`
+		return `put a string that contains a placeholder in quotes: ["leader!={leader}"]`
 	case strings.Contains(value, ": ") && !strings.HasPrefix(value, "{") && !strings.HasPrefix(content, "- {"):
-		return `put a text that contains ": " in quotes`
+		return `put a string that contains ": " in quotes`
 	}
 	return ""
 }
@@ -191,7 +191,7 @@ func (p *parser) pairs(n *yaml.Node, what string, keys []string, set func(key st
 		case !slices.Contains(keys, key.Value):
 			p.fail(key, "unknown key %q in %s; %s", key.Value, what, suggestKey(key.Value, keys))
 		case seen[key.Value] > 0:
-			p.fail(key, "%s is already set in line %d", key.Value, seen[key.Value])
+			p.fail(key, "%s is already set on line %d", key.Value, seen[key.Value])
 		case isNull(value):
 			p.fail(key, "%s has no value", key.Value)
 		default:
@@ -233,13 +233,13 @@ func (p *parser) text(n *yaml.Node, key string) string {
 	first, _ := utf8.DecodeRuneInString(n.Value)
 	switch {
 	case n.Kind != yaml.ScalarNode:
-		p.fail(n, "%s: expected a text; put it in quotes if it begins with { or [, or contains \": \"", key)
+		p.fail(n, "%s: expected a string; put it in quotes if it begins with { or [, or contains \": \"", key)
 	case p.firstRune(n) == '!': // "! curl ..." would lose its negation.
-		p.fail(n, "%s: YAML takes the ! for a tag; put the text in quotes", key)
+		p.fail(n, "%s: YAML treats the ! as a tag; put the string in quotes", key)
 	case strings.TrimSpace(n.Value) == "":
 		p.fail(n, "%s is empty", key)
 	case n.Style == 0 && strings.ContainsRune(typographicQuotes, first):
-		p.fail(n, `%s: replace the typographic quotes by "`, key)
+		p.fail(n, `%s: replace the typographic quotes with "`, key)
 	}
 	return n.Value
 }
@@ -275,7 +275,7 @@ func (p *parser) command(n *yaml.Node, key string) string {
 func (p *parser) besideCommand(n *yaml.Node, key string) string {
 	_, _ = replace(n.Value, func(name string) (string, error) {
 		if name == "duration" || strings.HasPrefix(name, leaderNow) {
-			p.fail(n, "%s: only a step has a {%s}", key, name)
+			p.fail(n, "%s: {%s} can only be used in a step", key, name)
 		}
 		return "", nil
 	})
@@ -329,7 +329,7 @@ func (p *parser) file(n *yaml.Node) (f File) {
 		case "name":
 			f.Name = p.text(v, key)
 			if !isDrillName(f.Name) {
-				p.fail(v, "name is %q; it also names files, so expected at most %d bytes of letters, digits, spaces, - _ and . that begin with a letter or a digit", f.Name, maxNameBytes)
+				p.fail(v, "name is %q; it is used in file names, so it must start with a letter or digit and contain at most %d bytes of letters, digits, spaces, - _ and .", f.Name, maxNameBytes)
 			}
 		case "goal":
 			f.Goal = p.text(v, key)
@@ -409,7 +409,7 @@ func (p *parser) probe(n *yaml.Node) (probe Probe) {
 		}
 	})
 	if probe.Command == "" {
-		p.fail(n, "the probe needs run, its command")
+		p.fail(n, "the probe needs a run command")
 	}
 	return probe
 }
@@ -441,14 +441,14 @@ func (p *parser) step(n *yaml.Node) (s Step) {
 	})
 	switch {
 	case s.Undo != "" && s.Command == "":
-		p.fail(n, "undo reverses run, and the step has no run")
+		p.fail(n, "undo reverses run, but the step has no run")
 	case s.AnyRate && s.Writes == 0:
-		p.fail(n, "any_rate applies to writes, and the step has no writes")
+		p.fail(n, "any_rate applies to writes, but the step has no writes")
 	case s.acts():
 	case s.Hold == 0:
 		p.fail(n, "the step does nothing; it needs run, until, writes or hold")
 	case s.Within > 0:
-		p.fail(n, "within limits run, until and writes, and the step has only hold")
+		p.fail(n, "within applies to run, until and writes, but the step has only hold")
 	}
 	return s
 }

@@ -74,7 +74,7 @@ func TestDrills_HaveOneFaultWithoutProbes(t *testing.T) {
 }
 
 func TestDrills_GoOnIfTheClusterRefusesWhatOnlyProbesNeed(t *testing.T) {
-	for refused, warning := range map[string]string{"--isolate r": "no fault has reached r", "promote": ""} {
+	for refused, warning := range map[string]string{"--isolate r": "no fault affected r", "promote": ""} {
 		synctest.Test(t, func(t *testing.T) {
 			m := newModel(modelMembers...)
 			m.refuses = refused

@@ -118,7 +118,7 @@ func unknownPlaceholder(name string) error {
 	if near := api.Nearest(name, placeholders()); len(near) > 0 {
 		return fmt.Errorf("unknown placeholder {%s}; did you mean {%s}?", name, near[0])
 	}
-	return fmt.Errorf(`unknown placeholder {%s}; there are {leader}, {follower}, {follower2}, {minority}, {non-voter}, {leader-now} and {duration}; write \{%[1]s} for the text itself`, name)
+	return fmt.Errorf(`unknown placeholder {%s}; use {leader}, {follower}, {follower2}, {minority}, {non-voter}, {leader-now} or {duration}; write \{%[1]s} for the literal text`, name)
 }
 
 // uses reports whether the step has a placeholder of this member.
@@ -244,7 +244,7 @@ func hostOf(m api.Region) string {
 // such as ssh hands its arguments to a second shell.
 func plainText(value string) error {
 	if strings.HasPrefix(value, "-") || strings.ContainsFunc(value, func(r rune) bool { return !isWord(r) && !strings.ContainsRune(":,/[]%", r) }) {
-		return fmt.Errorf("%q is not put into a command, because a shell would not take it as plain text", value)
+		return fmt.Errorf("%q cannot be substituted into a command, because a shell would not treat it as plain text", value)
 	}
 	return nil
 }

@@ -30,27 +30,27 @@ func RotateCommand(q rotation.Request) string {
 
 // rotations returns the runbooks that replace a credential. They are for the directory that "tidalctl init prod" writes.
 func rotations() []Runbook {
-	const guide = " [Rotate certificates and keys](../docs/operate/rotate.md) has the details."
+	const guide = " See [Rotate certificates and keys](../docs/operate/rotate.md) for details."
 	return []Runbook{
 		rotationBook(rotation.Request{Kind: rotation.Certificates}, Runbook{
 			Name: "rotate-the-certificates",
-			Goal: "Give every member a new certificate, while clients write.",
-			When: "Do it when `tidalctl doctor` says that one expires. Clients need no change." + guide,
+			Goal: "Renew every member's TLS certificate without downtime.",
+			When: "Do this when `tidalctl doctor` reports that a certificate is about to expire. Clients do not need any changes." + guide,
 		}),
 		rotationBook(rotation.Request{Kind: rotation.Authority}, Runbook{
 			Name: "rotate-the-authority",
-			Goal: "Replace the authority and all certificates, while clients write.",
-			When: "Do it before the authority expires, or if its key or that of a member may be known." + guide,
+			Goal: "Replace the certificate authority (CA) and all certificates without downtime.",
+			When: "Do this before the CA expires, or if the CA's or a member's private key may have been compromised." + guide,
 		}),
 		rotationBook(rotation.Request{Kind: rotation.PeerKey}, Runbook{
 			Name: "rotate-the-peer-key",
-			Goal: "Replace the key that members send each other, while clients write.",
-			When: "Do it if a bundle or a disk has left your hands." + guide,
+			Goal: "Replace the peer key, the shared secret that members use to authenticate each other, without downtime.",
+			When: "Do this if a bundle or a disk has been lost, leaked or handed to someone else." + guide,
 		}),
 		rotationBook(rotation.Request{Kind: rotation.APIKey, Key: "gateway"}, Runbook{
 			Name: "rotate-an-api-key",
-			Goal: "Replace the secret of an API key, here `gateway`, while its clients write.",
-			When: "The key `operator` needs one more round of bundles, because the hosts have it too; the command says when." + guide,
+			Goal: "Replace an API key's secret without interrupting its clients.",
+			When: "This example rotates the `gateway` key. The `operator` key is also stored on the hosts, so rotating it takes one more round of bundles; the command tells you when to install them." + guide,
 		}),
 	}
 }
@@ -83,14 +83,14 @@ func rotateByHand(q rotation.Request, s api.Status) (steps []Step) {
 		steps = append(steps, Step{Name: name, Command: strings.Join(lines, "\n"), Within: time.Minute})
 	}
 	for i, step := range q.Steps() {
-		name := "check the members, and " + step.Title
+		name := "check the members, then " + step.Title
 		line := command
 		switch {
 		case i == 0:
 			name = step.Title
 			line += " --yes"
 		case step.Clients != "" && q.Kind == rotation.PeerKey:
-			name += "; an event hub stops here until you " + step.Clients + ", and add `--clients-ready`"
+			name += ". On an event hub, the rotation pauses here until you " + step.Clients + ". Continue with `--clients-ready`"
 		case step.Clients != "":
 			if !q.Steps()[i-1].Local {
 				add("check the members", command)
@@ -106,6 +106,6 @@ func rotateByHand(q rotation.Request, s api.Status) (steps []Step) {
 		}
 	}
 
-	add("check the members, which finishes the rotation", command)
+	add("check the members one last time to finish the rotation", command)
 	return steps
 }

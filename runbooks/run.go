@@ -484,7 +484,7 @@ func (r *Run) judge(ctx context.Context, err error) (Verdict, string) {
 	case err == nil:
 		return Pass, ""
 	case errors.Is(ctx.Err(), context.DeadlineExceeded):
-		return Fail, "the command did not end in time"
+		return Fail, "the command timed out"
 	case ctx.Err() != nil:
 		return Aborted, context.Cause(ctx).Error()
 	case !ok:

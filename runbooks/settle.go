@@ -163,7 +163,7 @@ func (r *Run) awaitNone(ctx context.Context, s Step, find func(api.Status) []str
 	}}
 	_, _, _ = Await(ctx, r.Status, []Condition{none}, func(seen string) { r.See(s, seen) }) // found and known have the outcome.
 	if !known {
-		return []string{"tidalctl cannot read the status of the cluster"}, false
+		return []string{"tidalctl cannot read the cluster status"}, false
 	}
 	return found, true
 }

@@ -97,7 +97,7 @@ func (r *Run) excuse(result *Result, took time.Duration, from, to time.Time) {
 	stalled := r.stalls.within(from.Add(-stallAftermath), to)
 	if stalled >= max(2*leastStall, took/4) {
 		result.Verdict = Inconclusive
-		result.Detail += fmt.Sprintf("; this machine stalled for %s, in which tidalctl did not run", tenths(stalled))
+		result.Detail += fmt.Sprintf("; this machine stalled for %s, during which tidalctl did not run", tenths(stalled))
 	}
 }
 

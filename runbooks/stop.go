@@ -222,7 +222,7 @@ func (r *Run) findBreach(left time.Duration) *breach {
 
 	switch {
 	case r.beside != nil && r.beside.loadHasEnded():
-		return &breach{name: StepLoad, detail: "the load has ended"}
+		return &breach{name: StepLoad, detail: "the load has exited"}
 	case r.violated():
 		return &breach{name: StepLinearizable, detail: "the history has a violation"}
 	}

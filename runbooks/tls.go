@@ -10,18 +10,18 @@ import (
 func turnOnTLS() Runbook {
 	return Runbook{
 		Name: "turn-on-tls",
-		Goal: "Turn TLS on in a running cluster, by restarting all members together.",
-		When: "**Writes stop for the time of a restart, and clients must change to `https://` at the same moment.** No acknowledged write is lost. " +
-			"A member with TLS and one without it cannot connect, so a rolling restart would stop at its first member.\n\n" +
-			"A cluster that `tidalctl init` has made has TLS from its first start, and needs none of this. One that it has adopted has unused certificates on its hosts: add `tls: {cert_file: member.pem, key_file: member.pem, ca_file: ca.pem}` to `prod/tidal.yaml`, run `tidalctl bundle write`, and install the bundles in the place of the first two steps. After the restart, `tidalctl init prod --from` corrects the context. Otherwise, first put [the certificates](../docs/operate/security.md#tls) into `/etc/tidal` on every machine, non-voters included. " +
-			"Afterwards, change `TIDAL_SEED` and the endpoints of backup jobs and forwarders to `https://`, too. " +
-			"To turn TLS off, remove the setting and restart in the same way. [Kubernetes](../docs/operate/kubernetes.md) has the steps for pods.",
+		Goal: "Enable TLS in a running cluster by restarting all members together.",
+		When: "**Writes stop during the restart, and clients must switch to `https://` at the same time.** No acknowledged write is lost. " +
+			"A member that uses TLS cannot connect to one that does not, so a rolling restart would stall at the first member.\n\n" +
+			"How you prepare depends on how the cluster was set up:\n\n- If `tidalctl init` created the cluster, it has used TLS from the start, and you do not need this runbook.\n- If `tidalctl init` adopted an existing cluster, its hosts already have certificates that are not in use yet. Instead of the first two steps, add `tls: {cert_file: member.pem, key_file: member.pem, ca_file: ca.pem}` to `prod/tidal.yaml`, run `tidalctl bundle write`, and install the bundles. After the restart, update your context with `tidalctl init prod --from`.\n- Otherwise, first copy [the certificates](../docs/operate/security.md#tls) to `/etc/tidal` on every machine, including non-voters.\n\n" +
+			"Afterwards, also switch `TIDAL_SEED` and the endpoints that backup jobs and forwarders use to `https://`. " +
+			"To disable TLS, remove the setting and restart in the same way. For pods, follow the [Kubernetes guide](../docs/operate/kubernetes.md).",
 		Plan: func(s api.Status, a Args) ([]Step, error) {
 			steps := []Step{{
-				Name:    "on every machine, add the setting, which a running member ignores",
+				Name:    "on every machine, add the `tls` setting. Running members ignore it until they restart",
 				Command: "echo 'tls: {cert_file: member.pem, key_file: member.key, ca_file: ca.pem}' >> /etc/tidal/tidal.yaml", Within: time.Minute,
 			}, {
-				Name:    "on every machine, check the certificates, and go on only if all pass",
+				Name:    "on every machine, check the certificates. Continue only if the check passes everywhere",
 				Command: "tidald config check /etc/tidal/tidal.yaml --name $(hostname) --data-dir /var/lib/tidal", Within: time.Minute,
 			}}
 			var restarts, endpoints []string
@@ -30,7 +30,7 @@ func turnOnTLS() Runbook {
 				endpoints = append(endpoints, "https://"+m.HTTPAddr)
 			}
 			return append(steps, Step{
-				Name: "restart all members, without waiting for a healthy cluster between them", Command: strings.Join(restarts, "\n"), Within: time.Minute,
+				Name: "restart all members, without waiting for the cluster to become healthy in between", Command: strings.Join(restarts, "\n"), Within: time.Minute,
 			}, Step{
 				Name:    "connect with TLS",
 				Command: "export TIDALCTL_CA_FILE=/etc/tidal/ca.pem TIDALCTL_ENDPOINTS=" + strings.Join(endpoints, ","), Until: []string{"healthy"}, Within: 2 * time.Minute,

@@ -139,12 +139,12 @@ func StartWritesOf(ctx context.Context, c *client.Client, b Runbook) (Writes, er
 		}
 	}
 	if len(l.places) == 0 {
-		return nil, fmt.Errorf("make the collection %s: %w", collection, explainReserved(err))
+		return nil, fmt.Errorf("create the collection %s: %w", collection, explainReserved(err))
 	}
 	count := clients
 	if schema.Sharded = b.Sharded || b.Items > 0 || len(s.Shards) > 0; schema.Sharded {
 		if _, err := l.prepare(ctx, l.places[0], http.MethodPut, "collections/"+shardedCollection, schema); err != nil {
-			return nil, fmt.Errorf("make the collection %s: %w", shardedCollection, err)
+			return nil, fmt.Errorf("create the collection %s: %w", shardedCollection, err)
 		}
 		count += shardedClients
 	}
@@ -158,7 +158,7 @@ func StartWritesOf(ctx context.Context, c *client.Client, b Runbook) (Writes, er
 		}
 		took, err := l.prepare(ctx, l.places[w.place], http.MethodPost, "items", map[string]string{"collection": w.collection, "id": w.item})
 		if err != nil {
-			return nil, fmt.Errorf("make the item of a client: %w", err)
+			return nil, fmt.Errorf("create a client's item: %w", err)
 		}
 		latencies = append(latencies, took)
 		l.writers = append(l.writers, w)
@@ -320,7 +320,7 @@ func (l *ledger) Audit(ctx context.Context) (Count, error) {
 		for _, m := range members.Roster.Members {
 			n, err := l.counted(ctx, w, m.Name, waitUntil)
 			if err != nil {
-				return count, fmt.Errorf("%s did not say what it has: %w", m.Name, err)
+				return count, fmt.Errorf("could not read the writes back from %s: %w", m.Name, err)
 			}
 			counted = append(counted, n)
 		}

@@ -92,15 +92,15 @@ func All() []Fault {
 
 		{
 			Kind: SlowSyncs, Class: Sickness, Command: "slow-disk", Counts: true, Does: "has a slow disk",
-			Severity: fmt.Sprintf("each sync of a file takes %s longer", SlowSyncTime),
+			Severity: fmt.Sprintf("each fsync takes %s longer", SlowSyncTime),
 		},
 		{
 			Kind: DiskHangs, Class: Sickness, Command: "hang-disk", Does: "has a hanging disk",
-			Severity: "no sync of a file returns",
+			Severity: "every fsync hangs",
 		},
 		{
 			Kind: ThinLink, Class: Sickness, Command: "thin-link", Counts: true, Does: "has a thin link",
-			Severity: fmt.Sprintf("each connection with another member carries %d KiB/s each way", ThinBytesPerSecond>>10),
+			Severity: fmt.Sprintf("each connection to another member is limited to %d KiB/s each way", ThinBytesPerSecond>>10),
 		},
 		{
 			Kind: Starved, Class: Sickness, Command: "starve", Counts: true, Does: "is starved of processor time",

@@ -87,7 +87,7 @@ func (f *Forecast) Apply(step string, e Effect) (harmful bool) {
 			continue
 		}
 		if c.Warning {
-			c.Detail += fmt.Sprintf(", at the step %q", step)
+			c.Detail += fmt.Sprintf(", at step %q", step)
 		}
 		if e.Guarded && lost(c) {
 			c.Detail += "; the members would refuse it because of --keep-quorum"

@@ -137,7 +137,7 @@ func explain(ops []Op) *Violation {
 		}
 	}
 	if found == nil {
-		return &Violation{At: end, Why: fmt.Sprintf("no order of %d reads and writes of one item explains their responses", len(ops))}
+		return &Violation{At: end, Why: fmt.Sprintf("no ordering of the %d reads and writes of one item explains their responses", len(ops))}
 	}
 	return found
 }

@@ -39,7 +39,7 @@ func TestCheck(t *testing.T) {
 		{"missing", []Op{write(1, 0, 1), read(0, 2, 3)}, "b returned no value, although"},
 		{"refused", []Op{read(7, 0, 1)}, "the value 7, whose write was refused"},
 		{"read before it was sent", []Op{read(1, 0, 1), lost(1, 2, 3)}, "had not begun"},
-		{"two orders", []Op{write(1, 0, 2), write(2, 0, 2), read(1, 3, 5), read(2, 3, 5)}, "no order of 4"},
+		{"two orders", []Op{write(1, 0, 2), write(2, 0, 2), read(1, 3, 5), read(2, 3, 5)}, "no ordering of the 4"},
 	} {
 		v, decided := Check(c.ops, time.Minute)
 		if !decided || (v == nil) != (c.why == "") || v != nil && !strings.Contains(v.Why, c.why) {

@@ -21,7 +21,7 @@ import (
 const (
 	// Name is that of the drill on the command line. A file that was drawn has its seed in its name too.
 	Name = "random"
-	Goal = "Show that reads and writes stay linearizable under faults drawn from a seed"
+	Goal = "Show that reads and writes stay linearizable under seeded random faults"
 
 	// MinMembers is the least number of voters that outlives a lost disk.
 	MinMembers = 3

@@ -70,7 +70,7 @@ func (p *page) chart(r runbooks.Report) {
 	p.marks(t, r.Steps, panels)
 	p.stop(t, r, bottom)
 	p.add(`</svg></div><p class="legend"><span class="acked">acknowledged</span><span class="failed">failed</span>` +
-		`<span class="p99">p99</span><span class="p50">median</span><span class="fault">fault, until its repair</span>`)
+		`<span class="p99">p99</span><span class="p50">median</span><span class="fault">fault active</span>`)
 	if len(r.Probes) > 0 {
 		p.add(`<span class="passes">probe passes</span>`)
 	}
@@ -222,7 +222,7 @@ func (p *page) latency(t timeline, series []runbooks.Interval) {
 	y := func(ms float64) float64 {
 		return latencyBottom - (latencyBottom-latencyTop)*(math.Log10(max(least, ms))-low)/(high-low)
 	}
-	p.add(`<text class="title" x="%.0f" y="%.0f">Latency of a write, with its retries</text>`, left, latencyTop-12)
+	p.add(`<text class="title" x="%.0f" y="%.0f">Write latency, including retries</text>`, left, latencyTop-12)
 	for power := low; power <= high; power++ {
 		ms := math.Pow10(int(power))
 		p.gridLine(y(ms), span(ms))
