@@ -31,7 +31,7 @@ func (f *Factory) Confirm(ctx context.Context, yes bool, question string, summar
 	case yes:
 		return nil
 	case !f.CanAsk():
-		return &UsageError{Code: "confirmation_missing", Detail: "this change needs a confirmation; without a terminal, pass --yes", Try: f.again("--yes")}
+		return &UsageError{Code: "confirmation_missing", Detail: "this change needs confirmation; without a terminal, pass --yes", Try: f.again("--yes")}
 	case guarded != nil:
 		return f.ask(ctx, fmt.Sprintf("%s Type %q to continue: ", question, guarded.Name), summary, func(answer string) bool { return answer == guarded.Name })
 	}
@@ -61,7 +61,7 @@ func (f *Factory) ConfirmName(ctx context.Context, given, name string, summary S
 	case given != "":
 		return &UsageError{Code: "confirmation_wrong", Detail: fmt.Sprintf("--confirm=%s does not match the target, which is %s", given, name)}
 	case !f.CanAsk():
-		return &UsageError{Code: "confirmation_missing", Detail: fmt.Sprintf("this needs a confirmation; without a terminal, pass --confirm=%s", words.Quote(name)), Try: f.again("--confirm=" + name)}
+		return &UsageError{Code: "confirmation_missing", Detail: fmt.Sprintf("this needs confirmation; without a terminal, pass --confirm=%s", words.Quote(name)), Try: f.again("--confirm=" + name)}
 	}
 	return f.ask(ctx, fmt.Sprintf("Type %q to continue: ", name), summary, func(answer string) bool { return answer == name })
 }

@@ -190,7 +190,7 @@ func (f *Factory) protected() (*clusterContext, error) {
 	case err != nil || c == nil || !c.Protected:
 		return nil, err
 	case f.flags.context == "":
-		return nil, &UsageError{Code: "confirmation_missing", Detail: fmt.Sprintf("the context %s is protected: a change needs its name on the command line; pass -c %[1]s", c.Name), Try: f.again("--context=" + c.Name)}
+		return nil, &UsageError{Code: "confirmation_missing", Detail: fmt.Sprintf("the context %s is protected: changes must name it on the command line; pass -c %[1]s", c.Name), Try: f.again("--context=" + c.Name)}
 	}
 	return c, nil
 }
@@ -218,7 +218,7 @@ func (f *Factory) ContextInUse() (string, error) {
 	case err != nil:
 		return "", err
 	case c == nil:
-		why := "the file of contexts has no current_context"
+		why := "the contexts file has no current_context"
 		if len(f.flags.endpoints) > 0 || f.Env(EnvEndpoints) != "" {
 			why = "--endpoint or " + EnvEndpoints + " takes precedence"
 		}

@@ -136,7 +136,7 @@ func TestContext_WrongKey(t *testing.T) {
 	refused := func(*ctl.Factory) error {
 		return &client.ProblemError{Member: "a", Problem: api.NewProblem(api.CodeUnauthorized, "unknown key")}
 	}
-	for args, want := range map[string]string{"": "TIDALCTL_TOKEN_FILE=FILE", "-c prod": "the key is token_file of the context prod"} {
+	for args, want := range map[string]string{"": "TIDALCTL_TOKEN_FILE=FILE", "-c prod": "the key comes from token_file in the context prod"} {
 		env := map[string]string{}
 		if args != "" {
 			env = configured(t, contexts)

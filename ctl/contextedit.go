@@ -31,18 +31,18 @@ func (c Contexts) Prepare(one ContextInfo) (ContextInfo, error) {
 	}
 	for _, address := range append([]string{one.Name, one.Backup}, one.Endpoints...) {
 		if hasCredentials(address) {
-			return refuse("a URL has a user or a password, and a context stores no secrets; put the key into a file, and name that with --token-file")
+			return refuse("a URL contains a user name or password, but contexts do not store secrets; put the key in a file and pass it with --token-file")
 		}
 	}
 	switch {
 	case c.File == "":
-		return one, &ConfigError{envConfig, errors.New("is required, because there is no home directory for the file of contexts")}
+		return one, &ConfigError{envConfig, errors.New("is required, because there is no home directory for the contexts file")}
 	case !contextName.MatchString(one.Name):
 		return refuse("the name is %q; expected at most 64 letters, digits, dots, dashes and underscores, beginning with a letter or a digit", one.Name)
 	case len(one.Endpoints) == 0:
 		return refuse("the context needs the URL of at least one member, such as http://db1:9501")
 	case (one.CertFile == "") != (one.KeyFile == ""):
-		return refuse("--cert-file and --key-file are only possible together")
+		return refuse("--cert-file and --key-file must be used together")
 	}
 	if _, err := client.New(client.Options{Endpoints: one.Endpoints}); err != nil {
 		return refuse("%v", err)
@@ -58,7 +58,7 @@ func (c Contexts) Prepare(one ContextInfo) (ContextInfo, error) {
 		// A value that names no file may be the key itself.
 		path, err := filepath.Abs(*file.path)
 		if info, missing := os.Stat(path); err != nil || missing != nil || !info.Mode().IsRegular() {
-			return refuse("--%s does not name a file that exists; expected the path of the file, not its contents", file.flag)
+			return refuse("--%s is not an existing file; expected the file's path, not its contents", file.flag)
 		}
 		*file.path = path
 	}
@@ -85,7 +85,7 @@ func hasCredentials(address string) bool {
 }
 
 func contextExists(name string) error {
-	return &RefusedError{Code: "context_exists", Detail: "the context " + name + " exists already", Try: []string{"tidalctl context show " + name, "tidalctl context remove " + name}}
+	return &RefusedError{Code: "context_exists", Detail: "the context " + name + " already exists", Try: []string{"tidalctl context show " + name, "tidalctl context remove " + name}}
 }
 
 // Add appends a context that Prepare has returned, and makes it current_context if use is set. It changes the file as Use does.
@@ -205,7 +205,7 @@ func (d *contextsDraft) finish(edited []byte, changeNodes func()) ([]byte, error
 			return text, nil
 		}
 	}
-	return nil, errors.New("the file cannot be changed without changing other values; edit it")
+	return nil, errors.New("the file cannot be updated without affecting other values; edit it by hand")
 }
 
 func encodeYAML(value any) ([]byte, error) {

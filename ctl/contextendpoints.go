@@ -29,7 +29,7 @@ func withEndpoints(text []byte, name string, endpoints []string) ([]byte, error)
 	index := slices.Index(d.want.names(), name)
 	list := d.endpointsNode(index)
 	if list == nil {
-		return nil, fmt.Errorf("the context %q has no list of endpoints of its own; edit the file", name)
+		return nil, fmt.Errorf("the context %q does not have its own endpoint list; edit the file", name)
 	}
 	d.want.Contexts[index].Endpoints = endpoints
 

@@ -77,7 +77,7 @@ func TestHelp_ExitCodesNameEveryCode(t *testing.T) {
 	}, []string{"help", "exit-codes"}); exit != 0 {
 		t.Fatalf("exit %d", exit)
 	}
-	_, page, _ := strings.Cut(out.String(), "codes of members, by exit code")
+	_, page, _ := strings.Cut(out.String(), "Server error codes, by exit code")
 	under := map[string]string{}
 	var exit string
 	for line := range strings.Lines(page) {

@@ -202,7 +202,7 @@ func (f *Factory) origin(fromEnv bool) string {
 	case fromEnv:
 		return "these are the endpoints in " + EnvEndpoints
 	}
-	return "no context and no endpoint is set, so these are the addresses of \"tidald dev\""
+	return "no context or endpoint is set, so these are the addresses of \"tidald dev\""
 }
 
 // Timeout returns --timeout, or def where it is not given.
@@ -322,7 +322,7 @@ func (f *Factory) Report(err error, impact Impact) {
 	fault := Explain(err, impact)
 	setsKey := func(line string) bool { return strings.HasPrefix(line, envTokenFile) }
 	if name := f.Context(); name != "" && slices.ContainsFunc(fault.Try, setsKey) { // which would be ignored
-		fault.Why = append(fault.Why, "the key is token_file of the context "+name)
+		fault.Why = append(fault.Why, "the key comes from token_file in the context "+name)
 		fault.Try = []string{"tidalctl help contexts"}
 	}
 	if silent, ok := errors.AsType[*client.UnreachableError](err); ok {

@@ -14,7 +14,7 @@ var frontCommands = []struct {
 	paths []string
 }{
 	{"Watch and operate:", []string{"top", "status", "join", "promote", "members remove", "reseed", "reconcile", "partition", "heal", "drill run"}},
-	{"Also often needed:", []string{"doctor", "events", "init", "backup", "import"}},
+	{"Other common commands:", []string{"doctor", "events", "init", "backup", "import"}},
 }
 
 // frontPage returns what tidalctl prints without arguments.
@@ -32,8 +32,8 @@ func frontPage(root *cobra.Command) string {
 	}
 
 	b.WriteString(`
-"tidalctl --help" has all commands, and "tidalctl help contexts" shows how to
-reach your cluster. Each command has its own --help.
+"tidalctl --help" lists all commands, and "tidalctl help contexts" shows how to
+connect to your cluster. Each command has its own --help.
 `)
 	return b.String()
 }

@@ -27,7 +27,7 @@ func helpText(cmd *cobra.Command) string {
 	}
 	text := strings.TrimRight(long, "\n") + "\n\n" + usageText(cmd) + "\n"
 	if !cmd.HasParent() {
-		return withoutDuplicates(cmd, text) + "\nTopics of \"tidalctl help\":\n  " + strings.Join(topicNames(), "|") + "\n"
+		return withoutDuplicates(cmd, text) + "\nHelp topics (\"tidalctl help TOPIC\"):\n  " + strings.Join(topicNames(), "|") + "\n"
 	}
 	if note := impactNote(cmd); note != "" {
 		text += "\n" + note + "\n"
@@ -62,12 +62,12 @@ type topic struct {
 func topics() []topic {
 	return []topic{
 		{"exit-codes", "The meaning of each exit code", exitCodesText},
-		{"contexts", "Names for clusters, and protected clusters", contextsText},
+		{"contexts", "Named cluster connections, and protected clusters", contextsText},
 		{"environment", "Environment variables", environmentText},
 		{"formatting", "Output formats, and what scripts can rely on", formattingText},
-		{"safety", "Confirmations, checks, and what an error has changed", safetyText},
-		{"schemas", "The schemas of JSON documents, and how they can change", schemasText},
-		{"shortcuts", "Other names of commands and flags", shortcutsText},
+		{"safety", "Confirmations, safety checks, and the state after an error", safetyText},
+		{"schemas", "JSON output schemas and their compatibility guarantees", schemasText},
+		{"shortcuts", "Aliases for commands and flags", shortcutsText},
 	}
 }
 
@@ -142,14 +142,14 @@ func (f *Factory) helpTarget(help *cobra.Command, args []string) (*cobra.Command
 func exitCodesText() string {
 	var b strings.Builder
 	b.WriteString(`Every command uses the same exit codes. Scripts should treat an unknown code as a
-failure. The class of the code is also part of each error message.
+failure. Error messages also include the code's class.
 
   CODE  CLASS               MEANS
 `)
 	for _, c := range ExitClasses() {
 		fmt.Fprintf(&b, "  %4d  %-18s  %s\n", c.Code, c.Class, c.Means)
 	}
-	b.WriteString("\nThe error codes of members, by exit code:\n\n")
+	b.WriteString("\nServer error codes, by exit code:\n\n")
 	specs := api.Codes()
 	for _, c := range ExitClasses() {
 		line := fmt.Sprintf("  %4d ", c.Code)
@@ -171,7 +171,8 @@ failure. The class of the code is also part of each error message.
 }
 
 func contextsText() string {
-	return `A context is a name for a cluster. ~/.config/tidalctl/config.yaml ($XDG_CONFIG_HOME) has them:
+	return `A context is a named set of connection settings for a cluster. Contexts are stored in
+~/.config/tidalctl/config.yaml (or under $XDG_CONFIG_HOME):
 
   version: 1
   current_context: stage
@@ -182,139 +183,139 @@ func contextsText() string {
       endpoints: [https://db-1:9501, https://db-2:9501, https://db-3:9501]
       token_file: prod.key          # relative to this file's directory
       tls: {ca_file: ca.pem, cert_file: client.pem, key_file: client.key}
-      backup: /backups/prod         # the default of "backup"; doctor checks it
-      # This encrypts backups, as backup_recipients: [age1...] does:
+      backup: /backups/prod         # default backup store; doctor checks it
+      # Encrypts backups, like backup_recipients: [age1...]
       backup_recipients_file: prod.recipients
-      protected: true               # a change needs the flag "-c prod"
+      protected: true               # changes require the flag "-c prod"
 
-The first of these decides: -c NAME, --endpoint, ` + EnvEndpoints + `, ` + envContext + `,
-current_context, the context of the member that "tidalctl start" has started on this machine.
-With -c, --endpoint replaces only the endpoints of the context. HOST:PORT gets its scheme from
-the context, and also its keys if it is one of the context's endpoints.
+The order of precedence is: -c NAME, --endpoint, ` + EnvEndpoints + `, ` + envContext + `,
+current_context, and finally the context of the member that "tidalctl start" started on this
+machine. When combined with -c, --endpoint replaces only the context's endpoints. A bare HOST:PORT
+uses the context's scheme, and also its credentials if it is one of the context's endpoints.
 
-"tidalctl context add NAME URL..." writes a context, and "tidalctl context remove NAME" removes
-it. "tidalctl context list" shows them, and "tidalctl context use NAME" sets current_context.`
+"tidalctl context add NAME URL..." creates a context, and "tidalctl context remove NAME" removes
+it. "tidalctl context list" lists all contexts, and "tidalctl context use NAME" sets current_context.`
 }
 
 func environmentText() string {
-	return `tidalctl reads these variables. A flag takes precedence over its variable.
+	return `tidalctl reads the following environment variables. Flags take precedence over them.
 
-  ` + EnvEndpoints + `   URLs of members, separated by commas. --endpoint replaces them.
+  ` + EnvEndpoints + `   comma-separated URLs of members; --endpoint overrides them.
                        Default: ` + strings.Join(defaultEndpoints(), ",\n                       ") + `
-                       (the cluster of "tidald dev")
-  ` + envTokenFile + `  the file with the API key. Keys are never passed in flags.
-  ` + envMemberKey + `        the key itself, as tidald reads it; used only without that file or
-                       a context, and if all endpoints are on loopback
-  ` + envCAFile + `     certificates of the cluster's authority, in PEM format. Default: the
-                       authorities of the system.
+                       (the "tidald dev" cluster)
+  ` + envTokenFile + `  the file that contains the API key. Keys are never passed in flags.
+  ` + envMemberKey + `        the key itself, as tidald reads it; used only if there is no token file or
+                       context, and all endpoints are on loopback
+  ` + envCAFile + `     the cluster's CA certificates, in PEM format. Default: the
+                       system trust store.
   ` + envCertFile + `, ` + envKeyFile + `
-                       the client certificate and its key, for a cluster that requires them
-  ` + envContext + `     the context, if neither -c nor endpoints are given: tidalctl help contexts
-  ` + envConfig + `      the file of contexts
-  TIDAL_CONFIG         the tidal.yaml of the member on this machine, for start, join and
+                       the client certificate and its key, for a cluster that requires mTLS
+  ` + envContext + `     the context to use if neither -c nor endpoints are given; see "tidalctl help contexts"
+  ` + envConfig + `      the contexts file
+  TIDAL_CONFIG         the local member's tidal.yaml, used by start, join and
                        bundle install. Default: in /etc/tidal, or ~/.config/tidal.
-  ` + envNoInput + `    any value: never ask for a confirmation (also implied by CI)
-  NO_COLOR             any value: no colour
-  FORCE_COLOR          colour even in a pipe; 0 or false: none. CLICOLOR_FORCE does the same.
-  CLICOLOR, TERM       CLICOLOR=0 and TERM=dumb: no colour
+  ` + envNoInput + `    if set, never prompt for confirmation (also implied by CI)
+  NO_COLOR             if set, disables colour
+  FORCE_COLOR          enables colour even in a pipe; 0 or false disables it. CLICOLOR_FORCE does the same.
+  CLICOLOR, TERM       CLICOLOR=0 and TERM=dumb disable colour
   LC_ALL, LC_CTYPE, LANG
-                       a locale that is not UTF-8 implies --ascii; with a Chinese, Japanese or
-                       Korean one, it applies only to the full screen. Without a locale, macOS and
-                       Windows have UTF-8.
-  XDG_STATE_HOME       the directory for past drills and for reports about bugs in tidalctl
-  XDG_CACHE_HOME       the directory in which completion caches the members for ten seconds
+                       a non-UTF-8 locale implies --ascii; a Chinese, Japanese or Korean locale
+                       implies it only in full-screen views. If no locale is set, macOS and
+                       Windows default to UTF-8.
+  XDG_STATE_HOME       where tidalctl keeps drill history and its own crash reports
+  XDG_CACHE_HOME       where shell completion caches the member list for ten seconds
   HTTP_PROXY, HTTPS_PROXY, NO_PROXY
-                       as usual`
+                       the standard proxy settings`
 }
 
 func formattingText() string {
-	return `The formats of -o are ` + strings.Join(output.Formats(), ", ") + `.
+	return `The output formats (-o) are ` + strings.Join(output.Formats(), ", ") + `.
 
-  table, wide   for reading: first the health, then a row for every known member, whether it
+  table, wide   for people: the cluster's health, then a row for every known member, whether it
                 responded or not. "?" is an unknown value, and "<=125" means at most 125. Columns
-                may change between versions. In a pipe, nothing is coloured or cut.
-  json, yaml    for scripts: one document, which contains the name of its schema, such as
+                may change between versions. Piped output is never coloured or truncated.
+  json, yaml    for scripts: a single document that includes its schema name, such as
                 "tidalctl.status/v1". Within a version, fields are only added. Unknown values are
-                null. Ids are strings, times are RFC 3339 in UTC, durations end in _ms, and sizes
-                in _bytes.
-  name          only the names, one on each line
+                null. Ids are strings, timestamps are RFC 3339 in UTC, duration fields end in _ms,
+                and size fields in _bytes.
+  name          only the names, one per line
   template=…    a Go template that is applied to the JSON document:
                   tidalctl status -o 'template={{.leader}} {{.term}}'
-                The function "json" prints a part as JSON: {{json .regions}}
+                The "json" function prints a value as JSON: {{json .regions}}
 
-Control characters in users' text, including those that reverse its direction, are escaped in
-every format. JSON, YAML and the function "json" keep the exact value. In a pipe, a template
-keeps the line breaks and tabs of a value that has no other control character.
+Control characters in user data, including bidirectional overrides, are escaped in
+every format. JSON, YAML and the "json" function preserve the exact value. In a pipe, a template
+preserves a value's line breaks and tabs as long as it contains no other control characters.
 
---json is -o json. With --no-headers, stdout has only the rows of a table, and nothing for an
-empty list; remarks, and a health that is not ok, go to stderr.
+--json is short for -o json. With --no-headers, stdout contains only the table's rows, and nothing
+for an empty list. Notes go to stderr, as does the cluster's health unless it is ok.
 
 Data is written to stdout, everything else to stderr. With -o json and without -v, stderr contains
 nothing but errors, each as one line of JSON with the schema "tidalctl.error/v1".
 
-A command that has waited in silence for five seconds says on stderr what it waits for, such as a
-member that does not respond, and repeats that once a minute. With -o json it does not.
+After five seconds without output, a command reports on stderr what it is waiting for, such as an
+unresponsive member, and then repeats that once a minute. -o json turns this off.
 
--v writes a line to stderr for each request to a member: the method, the URL, the status, the time
-until the response began, and the id of the request. It shows no other header, and no body.
+-v logs each request to a member on stderr: the method, the URL, the status, the time until the
+response began, and the request id. It never shows other headers or bodies.
 
 If a result is incomplete, for example because a shard did not respond or items are not indexed
-yet, stderr says so, in every format. With -o json, it is such a line, with the code
-"incomplete" and the exit code 0.`
+yet, a warning is written to stderr in every format. With -o json, the warning is a JSON error line
+with the code "incomplete" and exit code 0.`
 }
 
 func safetyText() string {
-	return `The help of each command shows its impact.
+	return `Each command's help shows its impact.
 
   read     changes nothing
-  change   can be undone. The command asks y/N, and --yes confirms it.
-  destroy  cannot be undone. The command asks for the name of its target, and --confirm=NAME
-           confirms it.
-  fault    disturbs the cluster on purpose, for a limited time
+  change   can be undone. The command prompts for y/N; --yes skips the prompt.
+  destroy  cannot be undone. The command prompts for its target's name; --confirm=NAME
+           skips the prompt.
+  fault    disrupts the cluster on purpose, for a limited time
 
-Without a terminal, a command that needs a confirmation and does not find its flag ends
-with exit code 64 and changes nothing. The member that makes a change checks first
-whether it is safe, and refuses it otherwise (exit code 6).
+Without a terminal, a command that needs confirmation exits with code 64 and changes
+nothing unless you pass its flag. The member that makes a change first checks
+that it is safe, and refuses it otherwise (exit code 6).
 
 Every command that changes something accepts --yes, which never replaces --confirm=NAME, and
---dry-run, which shows the checks and the effect, changes nothing, and ends with the exit code
-of the refusal if there would be one. With -o json, its document has the list "checks".
+--dry-run. A dry run shows the checks and the effect without changing anything. If the change would
+be refused, the dry run exits with the same code. With -o json, its output includes a "checks" list.
 
-Each error says whether anything has changed: "nothing changed", "changed, but", or
+Every error states whether anything changed: "nothing changed", "changed, but", or
 "unknown". If the response to a change is lost, tidalctl looks up the operation by its
-id. Only if that fails too, the outcome is unknown (exit code 9). Repeating the request
-with the same id never repeats the change.
+id. The outcome is unknown (exit code 9) only if that lookup fails too. Retrying the request
+with the same id never applies the change twice.
 
-tidalctl sends data only to the members of the cluster. Keys are read from files and
-never printed.`
+tidalctl sends data only to the cluster's members, and to destinations that you specify, such as a
+backup store or a webhook. Keys are read from files and never printed.`
 }
 
 func schemasText() string {
-	return `Every document of -o json and -o yaml begins with the name of its schema, such as
+	return `Every document printed by -o json and -o yaml begins with its schema name, such as
 "tidalctl.status/v1". "tidalctl schema" lists the schemas, and "tidalctl schema status"
 prints one as a JSON Schema (draft 2020-12).
 
 Within version 1:
   - fields keep their name, type and meaning
-  - fields and values of enumerations (levels, codes, kinds, roles) can be added
+  - new fields and enum values (levels, codes, kinds, roles) can be added
   - null means unknown; an unknown value is never 0
 
-Commands that print several documents (events, status --watch) print one on each line.
+Commands that print several documents (events, status --watch) print one per line.
 With -o json, an error is one line on stderr; "tidalctl schema error" prints its schema.`
 }
 
 func shortcutsText() string {
 	var b strings.Builder
-	b.WriteString("A command that has one of the names in a row accepts them all:\n\n")
+	b.WriteString("The command names in each row are interchangeable:\n\n")
 	for _, row := range synonyms {
 		b.WriteString("  " + strings.Join(row, ", ") + "\n")
 	}
 	b.WriteString(`
-A noun can be singular or plural, and lists if it stands alone: "tidalctl member" is
-"tidalctl members list". Only "feed" is no command, because it has two meanings: "tidalctl
-recommend" shows the ranked feed of a user, and "tidalctl feeds" manages change feeds.
+Nouns can be singular or plural, and a noun on its own runs its list command: "tidalctl member" is
+"tidalctl members list". The exception is "feed", which would be ambiguous: "tidalctl
+recommend" shows a user's personalized feed, and "tidalctl feeds" manages change feeds.
 
-Where a command has the flag, -y is --yes, -f is --follow, -w and --watch are --follow, and
---tail is --limit. Every duration can have days and weeks, such as 1d12h or 2w.`)
+In commands that have these flags, -y means --yes; -f, -w and --watch mean --follow; and
+--tail means --limit. All durations accept days and weeks, such as 1d12h or 2w.`)
 	return b.String()
 }

@@ -107,14 +107,14 @@ type absent struct {
 }
 
 var absentCommands = []absent{
-	{"", "up serve dev", `a member is the process tidald, which your service manager starts; "tidald dev" starts a cluster to try out`, nil},
-	{"", "stop kill down shutdown", "a member is the process tidald, which your service manager starts and stops", []string{"members drain"}},
-	{"", "restart reboot", "a member is the process tidald, which your service manager restarts", []string{"members drain", "rolling restart"}},
-	{"", "failover switchover", "one command names the new leader, and another the old one", []string{"promote", "members drain"}},
+	{"", "up serve dev", `a member is a tidald process, which your service manager starts; "tidald dev" starts a cluster to try out`, nil},
+	{"", "stop kill down shutdown", "a member is a tidald process, which your service manager starts and stops", []string{"members drain"}},
+	{"", "restart reboot", "a member is a tidald process, which your service manager restarts", []string{"members drain", "rolling restart"}},
+	{"", "failover switchover", "either promote the new leader or drain the old one", []string{"promote", "members drain"}},
 	{"", "uncordon undrain", "a drain leaves nothing to undo", nil},
 	{"", "defrag compact compaction vacuum gc", "members compact their data automatically", nil},
-	{"", "rebalance", "the leader places the copies of shards automatically", []string{"shards list"}},
-	{"", "exec ssh attach shell", "members run no commands", []string{"why"}},
+	{"", "rebalance", "the leader places shard replicas automatically", []string{"shards list"}},
+	{"", "exec ssh attach shell", "members do not run commands", []string{"why"}},
 	{"config", "edit apply reload", `each member reads its settings from tidal.yaml when it starts; "tidalctl config set" changes that file and restarts the members`, nil},
 }
 

@@ -13,7 +13,7 @@ type ManPage = manual.Page
 
 // ManPages makes the manual pages of tidalctl. The page of the root has every help topic.
 func ManPages(root *cobra.Command, version string) []ManPage {
-	o := manual.Options{Version: version, RootHas: "the options of every command, exit status and environment", Note: impactNote}
+	o := manual.Options{Version: version, RootHas: "global options, exit status and environment", Note: impactNote}
 	for _, t := range topics() {
 		o.Sections = append(o.Sections, manual.Section{Title: manTitle(t), Text: t.text()})
 	}

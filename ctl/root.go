@@ -37,9 +37,9 @@ func NewRoot(f *Factory, verbs Verbs) *cobra.Command {
 		Short: "Operate a Tidal cluster",
 		Long: `Operate a Tidal cluster.
 
-Any member can respond for the whole cluster, so tidalctl needs one endpoint that
-responds. "tidalctl help contexts" shows how to give a cluster a name. Without a context,
---endpoint and ` + EnvEndpoints + `, it connects to the cluster that "tidald dev" starts on
+Any member can respond for the whole cluster, so tidalctl needs only one reachable
+endpoint. "tidalctl help contexts" shows how to give a cluster a name. Without a context,
+--endpoint or ` + EnvEndpoints + `, it connects to the cluster that "tidald dev" starts on
 this machine:
 ` + "  " + strings.Join(defaultEndpoints(), "\n  "),
 		Example: `  tidalctl status
@@ -53,13 +53,13 @@ this machine:
 	root.CompletionOptions.DisableDefaultCmd = true // ctl/verbs has it, with the rules of a verb
 	root.CompletionOptions.SetDefaultShellCompDirective(cobra.ShellCompDirectiveNoFileComp)
 	root.AddGroup(
-		&cobra.Group{ID: GroupHealth, Title: "See how a cluster is:"},
-		&cobra.Group{ID: GroupPast, Title: "Find out what has happened:"},
-		&cobra.Group{ID: GroupMembers, Title: "Change its members, its leader and its version:"},
-		&cobra.Group{ID: GroupRepair, Title: "Back it up, and repair it:"},
-		&cobra.Group{ID: GroupDrill, Title: "Practise failures:"},
+		&cobra.Group{ID: GroupHealth, Title: "Inspect the cluster:"},
+		&cobra.Group{ID: GroupPast, Title: "Investigate what happened:"},
+		&cobra.Group{ID: GroupMembers, Title: "Manage members, leadership and upgrades:"},
+		&cobra.Group{ID: GroupRepair, Title: "Back up and repair:"},
+		&cobra.Group{ID: GroupDrill, Title: "Run failure drills:"},
 		&cobra.Group{ID: GroupSetup, Title: "Set up hosts, certificates and keys:"},
-		&cobra.Group{ID: GroupData, Title: "Work with the data:"},
+		&cobra.Group{ID: GroupData, Title: "Work with data:"},
 		&cobra.Group{ID: GroupMove, Title: "Move data in and out:"},
 		&cobra.Group{ID: GroupClusters, Title: "Work with several clusters:"},
 		&cobra.Group{ID: GroupClient, Title: "Learn about tidalctl:"},
@@ -84,7 +84,7 @@ this machine:
 	acceptHabits(root)
 	f.strict(root)
 	// The version flag of cobra would write to the standard output of the process instead of f.IO.
-	version := root.Flags().Bool("version", false, "print the version of tidalctl, without asking a cluster")
+	version := root.Flags().Bool("version", false, "print tidalctl's version without contacting a cluster")
 	root.RunE = func(cmd *cobra.Command, _ []string) error {
 		if *version || f.flags.verbose { // Alone, -v is what it is in many tools.
 			_, err := fmt.Fprintln(f.IO.Out, "tidalctl version", f.Build.Version)
@@ -98,15 +98,15 @@ this machine:
 
 func (f *Factory) addFlags(flags *pflag.FlagSet) {
 	flags.SortFlags = false
-	flags.StringVarP(&f.flags.context, "context", "c", "", "`name` of the cluster, from the file of contexts")
+	flags.StringVarP(&f.flags.context, "context", "c", "", "`name` of the cluster in the contexts file")
 	flags.StringArrayVar(&f.flags.endpoints, "endpoint", nil, "`URL` of a member (repeatable; default: $"+EnvEndpoints+", else the dev cluster)")
 	flags.StringVarP(&f.flags.output, "output", "o", output.Table, "output `format`: "+strings.Join(output.Formats(), "|"))
 	flags.DurationVar(&f.flags.timeout, "timeout", 0, "give up after this long (default: reads 5s, wait 1m)")
 	flags.StringVar(&f.flags.color, "color", iostreams.ColorAuto, "`when` to use colour: auto|always|never")
-	flags.BoolVar(&f.flags.ascii, "ascii", false, "escape characters that are not ASCII")
-	flags.BoolVar(&f.flags.noHeaders, "no-headers", false, "print only the rows of tables")
-	flags.VarPF(jsonFlag{&f.flags.output}, "json", "", "the same as -o json").NoOptDefVal = "true"
-	flags.BoolVarP(&f.flags.verbose, "verbose", "v", false, "show the requests on standard error")
+	flags.BoolVar(&f.flags.ascii, "ascii", false, "escape non-ASCII characters")
+	flags.BoolVar(&f.flags.noHeaders, "no-headers", false, "print only table rows")
+	flags.VarPF(jsonFlag{&f.flags.output}, "json", "", "same as -o json").NoOptDefVal = "true"
+	flags.BoolVarP(&f.flags.verbose, "verbose", "v", false, "log requests to standard error")
 }
 
 // withoutCluster are the commands that never ask the cluster of a context.

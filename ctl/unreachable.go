@@ -50,7 +50,7 @@ func explainUnreachable(f *Fault, e *client.UnreachableError) (why []string) {
 func otherEndpoint(e *client.UnreachableError) (endpoint, remark string) {
 	switch corrected := e.Corrected(); {
 	case strings.HasSuffix(corrected, "://HOST:PORT"):
-		return corrected, "  # with the address of a member for clients"
+		return corrected, "  # with a member's client address"
 	case corrected != "":
 		return words.Quote(corrected), ""
 	case len(e.Tried) > 0:

@@ -232,7 +232,7 @@ func (h *history) found(c *Change) {
 
 // skipHole records that the next entry cannot be read, and advances to the next segment.
 func (h *history) skipHole(segments []archive.Segment, cause error) {
-	hole := Hole{Stretch{History: h.stretch.History, FirstIndex: h.after + 1, LastIndex: h.stretch.LastIndex, From: h.stretch.To}, Missing, "no segment has them"}
+	hole := Hole{Stretch{History: h.stretch.History, FirstIndex: h.after + 1, LastIndex: h.stretch.LastIndex, From: h.stretch.To}, Missing, "no segment contains them"}
 	if damage, ok := errors.AsType[*backup.DamagedError](cause); ok {
 		hole.Cause, hole.Detail = Damaged, damage.Error()
 	}

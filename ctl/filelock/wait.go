@@ -41,7 +41,7 @@ func Edit(path string, edit func() error) error {
 	defer func() { _ = lock.Close() }() // The file has no content.
 
 	if locked, err := Wait(lock, editWithin); !locked && err == nil {
-		return fmt.Errorf("another command has held the lock %s for %s; let it end, and repeat this one", name, editWithin)
+		return fmt.Errorf("another command has held the lock %s for %s; wait for it to finish, and rerun this one", name, editWithin)
 	}
 	return edit()
 }

@@ -136,7 +136,7 @@ func (c *command) run(ctx context.Context, stdin *os.File) error {
 	case awaitGroup(ctx, cmd):
 		return nil
 	default:
-		err = fmt.Errorf("it exited with 0, but a child of it was still running and was killed: %w", context.Cause(ctx))
+		err = fmt.Errorf("it exited with 0, but a child process was still running and was killed: %w", context.Cause(ctx))
 	}
 	endGroup(cmd)
 	return err

@@ -91,7 +91,7 @@ func (f *files) await(ctx context.Context, lock *os.File, feed, cluster string, 
 			return err
 		}
 		if first {
-			report("the forwarding has not begun; it begins when the other forwarder ends", fmt.Errorf("another forwarder writes to %s", f.dir))
+			report("forwarding has not started; it starts when the other forwarder exits", fmt.Errorf("another forwarder is writing to %s", f.dir))
 		}
 		if err := client.Sleep(ctx, lockEvery); err != nil {
 			return err

@@ -79,7 +79,7 @@ func checkOwner(path, feed, cluster string) error {
 	case s.Feed != feed:
 		return fmt.Errorf("the directory %s belongs to the feed %q; give the feed %q a directory of its own", path, s.Feed, feed)
 	case s.Cluster != "" && cluster != "" && s.Cluster != cluster:
-		return fmt.Errorf("the directory %s belongs to a feed of the cluster %q, and this cluster is %q; use another directory", path, s.Cluster, cluster)
+		return fmt.Errorf("the directory %s belongs to a feed of the cluster %q, but this cluster is %q; use another directory", path, s.Cluster, cluster)
 	}
 	return nil
 }

@@ -179,7 +179,7 @@ func (f Forwarder) retry(ctx context.Context, b client.Batch, step func() error)
 		}
 		if err.Error() != reported {
 			reported = err.Error()
-			f.Report("the target did not accept changes; they are sent again until it does", err)
+			f.Report("the target did not accept changes; retrying until it does", err)
 		}
 		if err := client.Sleep(ctx, pause+rand.N(pause/4+1)); err != nil {
 			return err
@@ -225,7 +225,7 @@ func To(feed, to, secretFile string) (Target, error) {
 		return &files{dir: dir, now: time.Now}, nil
 	}
 	if _, err := parseWebhookURL(to); err != nil {
-		return nil, errors.New("the target is neither a URL of http or https, nor one like file:///var/lib/changes or, on Windows, file:///C:/changes") // it may contain a password
+		return nil, errors.New("the target is neither an http or https URL nor a file URL like file:///var/lib/changes or, on Windows, file:///C:/changes") // it may contain a password
 	}
 	return Webhook(feed, to, WebhookOptions{SecretFiles: []string{secretFile}})
 }

@@ -34,7 +34,7 @@ const (
 const smallerFor = time.Minute
 
 // ErrGone is in the error with which Forwarder.Run ends when a webhook responds with 410 Gone.
-var ErrGone = errors.New("it wants no more changes")
+var ErrGone = errors.New("it no longer accepts changes")
 
 var (
 	errTooLarge = errors.New("responded with HTTP 413 Content Too Large")
@@ -93,9 +93,9 @@ func Webhook(feed, to string, o WebhookOptions) (Target, error) {
 	case o.URLFile == "" && err != nil:
 		return nil, err
 	case o.URLFile != "" && to != "":
-		return nil, errors.New("a webhook has either a URL or --url-file")
+		return nil, errors.New("a webhook needs either a URL or --url-file, not both")
 	case strings.Contains(o.URLFile, "://"):
-		return nil, errors.New("--url-file takes the name of a file, not a URL")
+		return nil, errors.New("--url-file takes a file name, not a URL")
 	case len(o.SecretFiles) == 0 || slices.Contains(o.SecretFiles, ""):
 		return nil, errors.New("a webhook needs --secret-file: its requests are signed")
 	}
@@ -180,7 +180,7 @@ func (w *webhook) advance(ctx context.Context, rest []api.Change) (err error) {
 		w.search.accepted(m.changes)
 		return nil
 	case isRefusal(err) && m.changes == 1:
-		return fmt.Errorf("%w; the feed waits at %s, which is sent alone", err, describe(rest[0]))
+		return fmt.Errorf("%w; the feed is blocked at %s, which is sent on its own", err, describe(rest[0]))
 	case isRefusal(err) && w.search.refused(m.changes):
 		w.next = message{}
 		return nil
@@ -188,7 +188,7 @@ func (w *webhook) advance(ctx context.Context, rest []api.Change) (err error) {
 		return err
 	case m.changes == 1:
 		w.tooLargeHangsUp, w.smallerUntil = false, time.Time{} // dividing has not helped
-		return fmt.Errorf("%w; the feed waits at %s, which is sent alone and has %d bytes", err, describe(rest[0]), len(m.body))
+		return fmt.Errorf("%w; the feed is blocked at %s, which is sent on its own and is %d bytes long", err, describe(rest[0]), len(m.body))
 	case hungUp && !again && !w.tooLargeHangsUp:
 		return err // a receiver that restarts does this too, and may have the request: it gets the same id once more
 	}
@@ -205,7 +205,7 @@ func (w *webhook) request(ctx context.Context, m message) (*http.Request, error)
 	}
 	req, err := http.NewRequestWithContext(ctx, http.MethodPost, w.url.String(), bytes.NewReader(m.body))
 	if err != nil {
-		return nil, errors.New("the URL of the webhook is invalid") // err would repeat it
+		return nil, errors.New("the webhook URL is invalid") // err would repeat it
 	}
 	id, timestamp := m.id(), strconv.FormatInt(time.Now().Unix(), 10)
 	signature, err := sign(w.secretFiles, id, timestamp, m.body)

@@ -26,13 +26,13 @@ func checkHeader(name, value string) error {
 	canonical := http.CanonicalHeaderKey(name)
 	switch {
 	case !headerName.MatchString(name):
-		return errors.New("the name of a header is empty, or has a space or another character that HTTP does not allow")
+		return errors.New("a header name is empty, or contains a space or another character that HTTP does not allow")
 	case slices.Contains(ownHeaders, canonical):
-		return fmt.Errorf("the header %s cannot be set, because the forwarder decides it", canonical)
+		return fmt.Errorf("the header %s cannot be set, because the forwarder controls it", canonical)
 	case canonical == "Proxy-Authorization":
 		return errors.New("the header Proxy-Authorization would reach the receiver; put a proxy's credentials in HTTPS_PROXY or HTTP_PROXY")
 	case !headerValue.MatchString(value):
-		return fmt.Errorf("the value of the header %s has a line break or another control character", canonical)
+		return fmt.Errorf("the value of the header %s contains a line break or another control character", canonical)
 	case canonical == "Host" && !headerHost.MatchString(value):
 		return errors.New("the value of the header Host is not a host name with an optional port")
 	}
@@ -71,7 +71,7 @@ func (w *webhook) header() (http.Header, error) {
 			read.Add(name, value)
 		}
 		if len(read) == 0 { // perhaps it is being replaced
-			return nil, fmt.Errorf(`--header-file %s: it has no header, expected lines like "Name: value"`, file.path)
+			return nil, fmt.Errorf(`--header-file %s: it contains no headers, expected lines like "Name: value"`, file.path)
 		}
 		maps.Copy(h, read)
 	}

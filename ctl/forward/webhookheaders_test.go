@@ -42,7 +42,7 @@ func TestWebhook_RefusesHeaders(t *testing.T) {
 	for content, want := range map[string]string{
 		"":                   "no header",
 		"A: b\nhush":         `line 2: expected "Name: value"`,
-		"Bearer hush: x":     "the name of a header",
+		"Bearer hush: x":     "a header name",
 		"A: hush\rB: c":      "control character",
 		"WEBHOOK-ID: hush":   "cannot be set",
 		"Content-Length: 12": "cannot be set",

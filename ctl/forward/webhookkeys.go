@@ -142,12 +142,12 @@ func parsePEM(content []byte) ([]signer, error) {
 	for len(content) > 0 {
 		block, rest := pem.Decode(content)
 		if block == nil {
-			return nil, errors.New("it has text that is not PEM; keys of another form need a file of their own")
+			return nil, errors.New("it contains text that is not PEM; keys in another format need a separate file")
 		}
 		key, err := x509.ParsePKCS8PrivateKey(block.Bytes)
 		private, ok := key.(ed25519.PrivateKey)
 		if err != nil || !ok {
-			return nil, errors.New("it has a PEM block that is not an unencrypted Ed25519 private key in PKCS #8")
+			return nil, errors.New("it contains a PEM block that is not an unencrypted Ed25519 private key in PKCS #8")
 		}
 		signers, content = append(signers, asymmetric(private)), bytes.TrimSpace(rest)
 	}

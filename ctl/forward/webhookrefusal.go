@@ -73,5 +73,5 @@ func describe(c api.Change) string {
 	if c.Collection != "" {
 		what += fmt.Sprintf(" in %q", api.Shortened(c.Collection))
 	}
-	return fmt.Sprintf("the change %s (%s)", cmp.Or(c.ID, "of a snapshot"), what)
+	return fmt.Sprintf("the change %s (%s)", cmp.Or(c.ID, "from a snapshot"), what)
 }

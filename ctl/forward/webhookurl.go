@@ -14,7 +14,7 @@ import (
 func parseWebhookURL(text string) (*url.URL, error) {
 	u, err := url.Parse(text)
 	if err != nil || u.Hostname() == "" || u.Scheme != "http" && u.Scheme != "https" {
-		return nil, errors.New("the URL of a webhook must begin with http:// or https:// and a host")
+		return nil, errors.New("a webhook URL must begin with http:// or https:// and a host")
 	}
 	return u, nil
 }
@@ -33,7 +33,7 @@ func (w *webhook) loadURL() error {
 		lines = append(lines, line)
 	}
 	if len(lines) != 1 || strings.ContainsFunc(lines[0], unicode.IsSpace) {
-		return fmt.Errorf("--url-file: %s must have one URL, without spaces", w.urlFile.path)
+		return fmt.Errorf("--url-file: %s must contain one URL, without spaces", w.urlFile.path)
 	}
 	text := lines[0]
 	if last := len(text) - 1; last > 0 && text[0] == text[last] && (text[0] == '"' || text[0] == '\'') {

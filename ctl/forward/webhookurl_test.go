@@ -25,7 +25,7 @@ func TestWebhook_ReadsItsURLForEachRequest(t *testing.T) {
 	file := fileWith(t, server.URL+"/token\n")
 	to, err := hookFromFile(t, file)
 	must(t, err)
-	if err := to.send(t.Context(), someChanges(1)); err == nil || err.Error() != `the webhook responded with HTTP 403 Forbidden; the feed waits at the change 7f3a91c2-1-0 (item "i1"), which is sent alone` {
+	if err := to.send(t.Context(), someChanges(1)); err == nil || err.Error() != `the webhook responded with HTTP 403 Forbidden; the feed is blocked at the change 7f3a91c2-1-0 (item "i1"), which is sent on its own` {
 		t.Errorf("with the first URL: %v", err)
 	}
 	must(t, os.WriteFile(file, []byte("\ufeff# renewed\r\n\r\n \""+server.URL+"/renewed\"\r\n"), 0o600))

@@ -125,7 +125,7 @@ func (e *DiffersError) Error() string {
 	if e.Lines < s.Lines {
 		how = fmt.Sprintf("it has only %d", e.Lines)
 	}
-	return fmt.Sprintf("this input begins like one of which %d records were loaded into %q by %s, but %s",
+	return fmt.Sprintf("this input begins like an earlier one, from which %d records were loaded into %q by %s, but %s",
 		s.Lines, s.Collection, s.At.UTC().Format(time.RFC3339), how)
 }
 

@@ -17,7 +17,7 @@ import (
 // fallBack loads a source into a cluster that cannot store its position. Signals get idempotency keys instead.
 func (s *sender) fallBack(ctx context.Context, source string) error {
 	s.result.Source = ""
-	warning := "the cluster has a member of an earlier release and cannot store how far this input is loaded; "
+	warning := "a member runs an earlier release, so the cluster cannot record how much of this input is loaded; "
 	key := signalKeys(s.job.Collection, source)
 	if s.job.Again {
 		key = signalKeys(s.job.Collection, rand.Text())
@@ -25,7 +25,7 @@ func (s *sender) fallBack(ctx context.Context, source string) error {
 	if s.job.Feed { // such lines take no keys
 		key, warning = withoutMantissas, warning+"after a failure, signals may count twice, and items with almost equal scores may change places"
 	} else {
-		warning += "signals get idempotency keys instead, of which it stores 1,000,000 for 12 hours: a later repetition counts them again"
+		warning += "signals get idempotency keys instead, of which it stores 1,000,000 for 12 hours: a later retry counts them again"
 	}
 	if s.job.Warn != nil {
 		s.job.Warn(warning)

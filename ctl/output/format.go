@@ -50,7 +50,7 @@ func ParseFormat(s string) (Format, error) {
 	case "go-template":
 		name = Template
 	case "jsonpath", "custom-columns":
-		return Format{}, &FormatError{s, "expected one of " + strings.Join(Formats(), ", ") + "; a template selects fields; an example: -o 'template={{.leader}}'"}
+		return Format{}, &FormatError{s, "expected one of " + strings.Join(Formats(), ", ") + "; use a template to select fields, for example: -o 'template={{.leader}}'"}
 	}
 	switch name {
 	case Table, Wide, JSON, YAML, Name:
@@ -60,7 +60,7 @@ func ParseFormat(s string) (Format, error) {
 		return Format{Name: name}, nil
 	case Template:
 		if arg == "" {
-			return Format{}, &FormatError{s, "the template is missing; an example: -o 'template={{.leader}}'"}
+			return Format{}, &FormatError{s, "the template is missing; for example: -o 'template={{.leader}}'"}
 		}
 		t, err := template.New("-o").Option("missingkey=error").Funcs(template.FuncMap{"json": toJSON}).Parse(arg)
 		if err != nil {
@@ -70,7 +70,7 @@ func ParseFormat(s string) (Format, error) {
 	}
 	detail := "expected one of " + strings.Join(Formats(), ", ")
 	if strings.ContainsAny(name, "./") {
-		detail += "; -o names no file"
+		detail += "; -o does not take a file name"
 	}
 	return Format{}, &FormatError{s, detail}
 }

@@ -73,7 +73,7 @@ func Plan(views []api.RecoverView, nonce uint64, at time.Time) (api.RecoverPlan,
 			x.Why = fmt.Sprintf("it is quarantined (%s) and cannot vote; stop it before you apply the plan, and let it join with an empty directory", v.Quarantine.Cause)
 			p.GivesUp = append(p.GivesUp, x)
 		case found && v.CommitIndex > best.Last.Index: // it would count as one that has what it only knows to be committed
-			x.Why = fmt.Sprintf("it knows index %d to be committed, after the end of the survivor's log; stop it before you apply the plan, and let it join with an empty directory", v.CommitIndex)
+			x.Why = fmt.Sprintf("its commit index %d is past the end of the survivor's log; stop it before you apply the plan, and let it join with an empty directory", v.CommitIndex)
 			p.GivesUp = append(p.GivesUp, x)
 		case found:
 			x.Why = fmt.Sprintf("its log ends at index %d in term %d; it will follow the survivor", v.Last.Index, v.Last.Term)
@@ -126,9 +126,9 @@ func oneCluster(views []api.RecoverView) ([]api.RecoverView, error) {
 		case v.ClusterID != views[0].ClusterID:
 			return nil, fmt.Errorf("%s belongs to cluster %s, and %s to cluster %s", v.Name, v.ClusterID, views[0].Name, views[0].ClusterID)
 		case v.Group != views[0].Group:
-			return nil, fmt.Errorf("%s is about group %s, and %s about group %s", v.Name, v.Group, views[0].Name, views[0].Group)
+			return nil, fmt.Errorf("%s reports on group %s, but %s on group %s", v.Name, v.Group, views[0].Name, views[0].Group)
 		case v.Leader != nil:
-			return nil, fmt.Errorf("%s has contact with the leader %s: the cluster needs no recovery", v.Name, *v.Leader)
+			return nil, fmt.Errorf("%s is in contact with the leader %s: the cluster needs no recovery", v.Name, *v.Leader)
 		}
 		latest = max(latest, epoch)
 	}
@@ -186,7 +186,7 @@ func nextHistory(history string, nonce uint64) (string, error) {
 func mayLose(v api.RecoverView, voters int) []string {
 	var lines []string
 	if q := v.Quarantine; q != nil && !mayBeWrong(v) {
-		lines = append(lines, fmt.Sprintf("Entries after index %d may be missing, also acknowledged ones: %s is quarantined (%s: %s).", v.Last.Index, v.Name, q.Cause, q.Detail))
+		lines = append(lines, fmt.Sprintf("Entries after index %d may be missing, including acknowledged ones: %s is quarantined (%s: %s).", v.Last.Index, v.Name, q.Cause, q.Detail))
 	} else {
 		quorum := fmt.Sprintf("a majority of the %d voters", voters)
 		if voters == 1 {
@@ -195,11 +195,11 @@ func mayLose(v api.RecoverView, voters int) []string {
 		lines = append(lines, fmt.Sprintf("Writes after index %d, if %s acknowledged them without %s. It is unknown whether there are any.", v.Last.Index, quorum, v.Name))
 	}
 	if mayBeWrong(v) {
-		lines = append(lines, fmt.Sprintf("Any data of %s may be wrong: it is quarantined (%s: %s).", v.Name, v.Quarantine.Cause, v.Quarantine.Detail))
+		lines = append(lines, fmt.Sprintf("Any data on %s may be wrong: it is quarantined (%s: %s).", v.Name, v.Quarantine.Cause, v.Quarantine.Detail))
 	}
 	if v.LeaderLast != nil {
 		if missing := int64(*v.LeaderLast) - int64(v.Last.Index); missing > 0 {
-			lines = append(lines, fmt.Sprintf("At least %s, which may have been acknowledged: the last known index of the leader was %d.", words.Quantity(float64(missing), "entries"), *v.LeaderLast))
+			lines = append(lines, fmt.Sprintf("At least %s, which may have been acknowledged: the leader's last known index was %d.", words.Quantity(float64(missing), "entries"), *v.LeaderLast))
 		}
 	}
 	if n := v.Last.Index - min(v.CommitIndex, v.Last.Index); n == 1 {

@@ -38,7 +38,7 @@ func TestPlan_Refuses(t *testing.T) {
 	}{
 		{"no members", nil, "no member responds"},
 		{"a majority", []api.RecoverView{lostCluster(3, 1, 5, 9), lostCluster(3, 2, 5, 9)}, "2 of 3 voters are available, which is a majority"},
-		{"a leader", []api.RecoverView{change(lostCluster(3, 1, 5, 9), func(v *api.RecoverView) { v.Leader = new("b") })}, "a has contact with the leader b"},
+		{"a leader", []api.RecoverView{change(lostCluster(3, 1, 5, 9), func(v *api.RecoverView) { v.Leader = new("b") })}, "a is in contact with the leader b"},
 		{"two clusters", []api.RecoverView{lostCluster(4, 1, 5, 9), change(lostCluster(4, 2, 5, 9), func(v *api.RecoverView) { v.ClusterID = "d" })}, "b belongs to cluster d, and a to cluster c"},
 		{"two disks of one member", []api.RecoverView{lostCluster(4, 1, 5, 9), change(lostCluster(4, 1, 5, 9), func(v *api.RecoverView) { v.Incarnation = "other" })}, "there are two disks"},
 		{"two histories", []api.RecoverView{
@@ -95,8 +95,8 @@ func quarantined(v api.RecoverView, cause string) api.RecoverView {
 func TestPlan_SaysWhatAQuarantineMeans(t *testing.T) {
 	t.Parallel()
 	for cause, want := range map[string]string{
-		"amnesia":   "Entries after index 9 may be missing, also acknowledged ones: a is quarantined (amnesia: what was found).",
-		"assertion": "Any data of a may be wrong: it is quarantined (assertion: what was found).",
+		"amnesia":   "Entries after index 9 may be missing, including acknowledged ones: a is quarantined (amnesia: what was found).",
+		"assertion": "Any data on a may be wrong: it is quarantined (assertion: what was found).",
 	} {
 		p, err := Plan([]api.RecoverView{quarantined(lostCluster(3, 1, 5, 9), cause)}, 7, time.Time{})
 		if err != nil || p.Quarantine != cause || !slices.Contains(p.MayLose, want) {

@@ -26,12 +26,12 @@ func shardsWithoutCopy(count int, stay []api.RecoverView) (fromLog, toReset []in
 // lostShards says to people what is lost of sharded collections.
 func lostShards(survivor api.RecoverView, toReset []int) (lines []string) {
 	if len(toReset) > 0 {
-		lines = append(lines, fmt.Sprintf("The items in %d of %d shards (%s), except for the writes that the logs still have: no member that stays has a copy. If there is a backup, restoring it instead may lose less.",
+		lines = append(lines, fmt.Sprintf("The items in %d of %d shards (%s), except for the writes that are still in the logs: no remaining member has a replica. If there is a backup, restoring it instead may lose less.",
 			len(toReset), survivor.Shards, numbers(toReset)))
 	}
 	if survivor.Shards > 0 && survivor.Quarantine != nil {
-		lines = append(lines, fmt.Sprintf("If the log of %s is damaged, the writes to sharded collections that its copies have not stored: usually those of the last five seconds.", survivor.Name),
-			fmt.Sprintf("In that case also all items in the shards of which %s has no sound copy: the copies of other members need its log. It was assigned %s.", survivor.Name, assigned(survivor)))
+		lines = append(lines, fmt.Sprintf("If the log of %s is corrupt, the writes to sharded collections that its shard replicas have not stored: usually the last five seconds of writes.", survivor.Name),
+			fmt.Sprintf("In that case, also all items in the shards for which %s has no intact replica, because other members' replicas need its log. It was assigned %s.", survivor.Name, assigned(survivor)))
 	}
 	return lines
 }
@@ -40,11 +40,11 @@ func lostShards(survivor api.RecoverView, toReset []int) (lines []string) {
 // It is empty if each shard has a copy.
 func ShardNotes(p api.RecoverPlan) (lines []string) {
 	if len(p.ShardsFromLog) > 0 {
-		lines = append(lines, fmt.Sprintf("Shards without a copy that are rebuilt from the log automatically: %s. \"tidalctl shards\" shows when they are ready.", numbers(p.ShardsFromLog)))
+		lines = append(lines, fmt.Sprintf("Shards without a replica that are rebuilt from the log automatically: %s. \"tidalctl shards\" shows when they are ready.", numbers(p.ShardsFromLog)))
 	}
 	if len(p.ShardsToReset) > 0 {
-		lines = append(lines, fmt.Sprintf("Shards without a copy that refuse writes (503 %s) until they are reset: %s. A reset keeps the writes that the logs still have. "+
-			"When the survivor leads, and before you add members, run:", api.CodeShardUnavailable, numbers(p.ShardsToReset)))
+		lines = append(lines, fmt.Sprintf("Shards without a replica that refuse writes (503 %s) until they are reset: %s. A reset keeps the writes that are still in the logs. "+
+			"Once the survivor is the leader, and before you add members, run:", api.CodeShardUnavailable, numbers(p.ShardsToReset)))
 	}
 	for _, n := range p.ShardsToReset {
 		lines = append(lines, fmt.Sprintf("tidalctl shards reset %d", n))

@@ -74,7 +74,7 @@ func LoadAuthority(certPath, keyPath string) (*Authority, error) {
 
 	key, signs := pair.PrivateKey.(crypto.Signer)
 	if !signs || !chain[0].IsCA {
-		return nil, fmt.Errorf("%s is the certificate of %q, which is not an authority", certPath, chain[0].Subject)
+		return nil, fmt.Errorf("%s is the certificate of %q, which is not a CA", certPath, chain[0].Subject)
 	}
 	return &Authority{Chain: chain, key: key, keyPath: keyPath}, nil
 }
@@ -88,7 +88,7 @@ func (a *Authority) Trust() []byte { return EncodeCertificates(a.Chain[0]) }
 func (a *Authority) Issue(m bundle.Member, now time.Time, lifetime time.Duration, names ...string) ([]byte, error) {
 	issuer := a.Chain[0]
 	if now.After(issuer.NotAfter) {
-		return nil, fmt.Errorf("the authority %q expired on %s; replace it with tidalctl rotate authority", issuer.Subject, issuer.NotAfter.UTC().Format(time.RFC3339))
+		return nil, fmt.Errorf("the CA %q expired on %s; replace it with tidalctl rotate authority", issuer.Subject, issuer.NotAfter.UTC().Format(time.RFC3339))
 	}
 	key, err := ecdsa.GenerateKey(elliptic.P256(), rand.Reader)
 	if err != nil {
@@ -128,7 +128,7 @@ func readPair(certPath, keyPath string) (tls.Certificate, error) {
 
 	key, _ := keyfile.Read(keyPath, keyfile.MaxBytes) // ReadPair has reported the error.
 	if strings.Contains(string(key), "ENCRYPTED") {
-		return pair, fmt.Errorf("%s is protected by a passphrase; name a decrypted copy", keyPath)
+		return pair, fmt.Errorf("%s is protected by a passphrase; use a decrypted copy", keyPath)
 	}
 	return pair, fmt.Errorf("%s with the key %s: %w", certPath, keyPath, err)
 }

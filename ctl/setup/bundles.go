@@ -114,7 +114,7 @@ func (d *Dir) lock() (io.Closer, error) {
 	locked, err := filelock.Wait(file, 5*time.Second)
 	stored, unreadable := openState(d.Path)
 	if overtaken := unreadable == nil && stored.Serial > d.Serial; err == nil && (!locked || overtaken) {
-		err = fmt.Errorf("another command has written bundles in %s meanwhile; repeat this one", d.Path)
+		err = fmt.Errorf("another command has written bundles in %s in the meantime; rerun this one", d.Path)
 	}
 	if err != nil {
 		return nil, errors.Join(err, file.Close())
@@ -153,7 +153,7 @@ func (d *Dir) Bundle(m bundle.Member) (*bundle.Bundle, error) {
 	b.Spare = d.IsSpare(m.Name)
 	b.Files[bundle.Certificate] = d.Written(CertificateFile(m.Name))
 	if !b.Spare && len(b.Files[bundle.Certificate]) == 0 {
-		return nil, fmt.Errorf("%s is missing; tidalctl rotate certificates makes a new one", d.File(CertificateFile(m.Name)))
+		return nil, fmt.Errorf("%s is missing; tidalctl rotate certificates issues a new one", d.File(CertificateFile(m.Name)))
 	}
 
 	list, err := memberlist.Cut(b.Files[bundle.Settings])

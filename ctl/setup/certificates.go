@@ -18,8 +18,8 @@ import (
 )
 
 // ErrNoAuthority is returned for a directory whose certificates are issued elsewhere, or that was made without the key of the authority.
-var ErrNoAuthority = errors.New("the directory has no key of an authority; if certificates are issued elsewhere, name a directory with " +
-	"NAME.pem and NAME.key in --certs; if the key is lost, tidalctl rotate authority makes a new one")
+var ErrNoAuthority = errors.New("the directory has no CA key; if certificates are issued elsewhere, pass a directory with " +
+	"NAME.pem and NAME.key in --certs; if the key is lost, tidalctl rotate authority creates a new one")
 
 // Authority returns the authority that signs, or ErrNoAuthority.
 func (d *Dir) Authority() (*Authority, error) {

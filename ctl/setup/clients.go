@@ -90,7 +90,7 @@ func (d *Dir) ClientWarnings() (warnings []string) {
 	}
 	for _, c := range authorities {
 		if issuerOf(c, authorities) == nil {
-			warn("%q is an intermediate authority, so applications that use Node, nginx or Python also need its root, %q; append that to %s",
+			warn("%q is an intermediate CA, so applications that use Node, nginx or Python also need its root, %q; append that to %s",
 				c.Subject, c.Issuer, d.File(ClientTrust))
 		}
 	}
@@ -108,7 +108,7 @@ func (d *Dir) ClientWarnings() (warnings []string) {
 	}
 	for _, c := range authorities {
 		for _, flaw := range flawsOf(c) {
-			warn("the authority %q %s", c.Subject, flaw)
+			warn("the CA %q %s", c.Subject, flaw)
 		}
 	}
 	return warnings
@@ -136,7 +136,7 @@ func flawsOf(c *x509.Certificate) (flaws []string) {
 	case *rsa.PublicKey:
 		add(key.N.BitLen() < minRSABits, fmt.Sprintf("has an RSA key of %d bits", key.N.BitLen()), "most clients refuse")
 	case *ecdsa.PublicKey:
-		add(key.Curve == elliptic.P521(), "has a key of the curve P-521", "Chrome refuses")
+		add(key.Curve == elliptic.P521(), "has a P-521 key", "Chrome refuses")
 	case ed25519.PublicKey:
 		add(true, "has an Ed25519 key", "browsers refuse")
 	}

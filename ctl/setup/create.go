@@ -27,7 +27,7 @@ const (
 )
 
 // ErrExists is wrapped by the error of Plan and Create if the directory has content.
-var ErrExists = errors.New("exists and is not an empty directory, and init overwrites nothing")
+var ErrExists = errors.New("exists and is not an empty directory, and init never overwrites files")
 
 // Options describes a new cluster.
 type Options struct {

@@ -54,7 +54,7 @@ const (
 )
 
 // ErrNeedsRefresh is wrapped by the error of Open if the files of the directory do not fit together.
-var ErrNeedsRefresh = errors.New("refresh it from the files of a host, with tidalctl init --from")
+var ErrNeedsRefresh = errors.New("refresh it from a host's files with tidalctl init --from")
 
 // stateVersion is the newest version of StateFile that this program reads.
 const stateVersion = 1
@@ -120,13 +120,13 @@ func openState(path string) (*Dir, error) {
 	d := &Dir{Path: path}
 	text, err := keyfile.Read(d.File(StateFile), keyfile.MaxBytes)
 	if err != nil {
-		return nil, fmt.Errorf("%s is not a directory of tidalctl init: %w", path, err)
+		return nil, fmt.Errorf("%s is not a cluster directory created by tidalctl init: %w", path, err)
 	}
 	if err := json.Unmarshal(text, d); err != nil {
 		return nil, fmt.Errorf("%s: %w", d.File(StateFile), err)
 	}
 	if d.Version > stateVersion {
-		return nil, fmt.Errorf("%s has version %d, and this tidalctl reads up to %d; upgrade tidalctl", d.File(StateFile), d.Version, stateVersion)
+		return nil, fmt.Errorf("%s has version %d, but this tidalctl only supports up to %d; upgrade tidalctl", d.File(StateFile), d.Version, stateVersion)
 	}
 	return d, nil
 }

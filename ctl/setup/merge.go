@@ -67,7 +67,7 @@ func Combine(name string, sources []Source, now time.Time) (*Truth, error) {
 	}
 	if edited := first.Edited(); len(edited) > 0 {
 		t.Lineage = t.Next()
-		t.Notes = append(t.Notes, fmt.Sprintf("%s was edited on that host, and the next bundles take the edit to all hosts", strings.Join(edited, " and ")))
+		t.Notes = append(t.Notes, fmt.Sprintf("%s was edited on that host, and the next bundles will carry the edit to all hosts", strings.Join(edited, " and ")))
 		if slices.Contains(edited, bundle.Settings) {
 			t.FormerSettings = ""
 		}
@@ -78,7 +78,7 @@ func Combine(name string, sources []Source, now time.Time) (*Truth, error) {
 
 	t.Merged = true
 	t.Lineage = t.Next()
-	t.Notes = append(t.Notes, "the hosts have changes that were made without knowing of each other; the directory has the settings of "+first.Path+
+	t.Notes = append(t.Notes, "the hosts have changes that were made independently of each other; the directory has the settings of "+first.Path+
 		", and only the credentials that all of them accept; install its bundles on all hosts")
 	return t, t.intersect(latest[1:])
 }
@@ -129,7 +129,7 @@ func (t *Truth) intersect(others []Source) error {
 
 	accepted := slices.IndexFunc(operatorKeys, func(key []byte) bool { return apiKeys.Has(keyfile.ClientKey(key)) })
 	if len(authorities) == 0 || len(peerKeys) == 0 || accepted < 0 {
-		return errors.New("the hosts have no authority, no peer key or no key of the operator in common; leave out those that are cut off")
+		return errors.New("the hosts do not all share a CA, a peer key and an operator key; leave out any that are cut off")
 	}
 
 	t.Files[bundle.Authorities] = EncodeCertificates(authorities...)

@@ -60,15 +60,15 @@ func (d *Dir) loadRecord() error {
 	}
 
 	if json.Unmarshal(text, &d.record) != nil || d.record.Files == nil { // The error could quote a secret.
-		return fmt.Errorf("%s is damaged; %w", d.File(RecordFile), ErrNeedsRefresh)
+		return fmt.Errorf("%s is corrupt; %w", d.File(RecordFile), ErrNeedsRefresh)
 	}
 	if d.record.Version > recordVersion {
-		return fmt.Errorf("%s has version %d, and this tidalctl reads up to %d; upgrade tidalctl", d.File(RecordFile), d.record.Version, recordVersion)
+		return fmt.Errorf("%s has version %d, but this tidalctl only supports up to %d; upgrade tidalctl", d.File(RecordFile), d.record.Version, recordVersion)
 	}
 
 	// StateFile is stored first. If it is behind, older files were copied over the directory, and would count as edits.
 	if d.record.Serial > d.Serial {
-		return fmt.Errorf("%s is older than %s, so the directory has the files of two copies; %w", d.File(StateFile), RecordFile, ErrNeedsRefresh)
+		return fmt.Errorf("%s is older than %s, so the directory mixes files from two copies; %w", d.File(StateFile), RecordFile, ErrNeedsRefresh)
 	}
 	if !d.Recorded && d.record.Serial < d.Serial {
 		return d.importRecord()

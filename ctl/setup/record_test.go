@@ -119,7 +119,7 @@ func TestReturning_SurvivesTheLossOfTheDirectory(t *testing.T) {
 	host := t.TempDir()
 	installOn(t, d, "a", host)
 	d = must(Open(refreshFrom(t, t.TempDir(), must(ReadSource(host, nil))).Path))
-	if grants := d.Returning(retired); len(grants) != 1 || !strings.HasPrefix(grants[0].What, "the authority") {
+	if grants := d.Returning(retired); len(grants) != 1 || !strings.HasPrefix(grants[0].What, "the CA") {
 		t.Errorf("these would return: %v", grants)
 	}
 }

@@ -131,7 +131,7 @@ func (r *Refresh) chooseAuthority(o Options) (err error) {
 	if o.CAFile != "" {
 		r.authority, err = LoadAuthority(o.CAFile, o.CAKeyFile)
 		if err == nil && !isTrusted(r.authority) {
-			return fmt.Errorf("the members do not trust the authority in %s, which may have been retired; name the present one, or none", o.CAFile)
+			return fmt.Errorf("the members do not trust the CA in %s, which may have been retired; pass the current one, or none", o.CAFile)
 		}
 		return err
 	}

@@ -63,7 +63,7 @@ func (d *Dir) checkRemaining(keys credential.KeyFile) error {
 		return fmt.Errorf("the members would then refuse %s", bundle.OperatorKey)
 	}
 	if _, err := auth.ParseKeys([]byte(keys)); err != nil {
-		return errors.New("the lines that replace it have a mistake")
+		return errors.New("the lines that replace it are invalid")
 	}
 	if returning := d.Returning(credential.Parse(nil, nil, []byte(keys))); len(returning) > 0 {
 		return fmt.Errorf("it also brings back %s", credential.Describe(returning))

@@ -79,7 +79,7 @@ func openSource(where string, stdin io.Reader) (hostFiles, error) {
 
 // unpackSource reads an archive into memory, so that no copy of the secrets is left on a disk.
 func unpackSource(r io.Reader) (hostFiles, error) {
-	const notAnArchive = "it is neither a directory nor a whole tar archive: %w"
+	const notAnArchive = "it is neither a directory nor a complete tar archive: %w"
 	buffered := bufio.NewReader(r)
 	magic, err := buffered.Peek(2)
 	if errors.Is(err, io.EOF) {
@@ -152,7 +152,7 @@ func (read hostFiles) named(setting string) ([]byte, error) {
 			return content, err
 		}
 		if !more {
-			return nil, fmt.Errorf("it lacks %s, or has only a link to it; copy all files of the member", setting)
+			return nil, fmt.Errorf("it lacks %s, or has only a link to it; copy all of the member's files", setting)
 		}
 		rest = shorter
 	}
@@ -160,7 +160,7 @@ func (read hostFiles) named(setting string) ([]byte, error) {
 
 func (read hostFiles) bundle() (*bundle.Bundle, error) {
 	if _, err := read(StateFile); err == nil {
-		return nil, errors.New("it is a directory of tidalctl init, which may be outdated; name a copy of a host's files, such as those in " + bundle.SystemDir)
+		return nil, errors.New("it is a cluster directory, which may be outdated; pass a copy of a host's files, such as those in " + bundle.SystemDir)
 	}
 	settings, err := read.named(bundle.Settings)
 	if err != nil {
@@ -201,9 +201,9 @@ func (read hostFiles) bundle() (*bundle.Bundle, error) {
 func (read hostFiles) byHand(b *bundle.Bundle, layout bundle.Layout) (err error) {
 	switch {
 	case layout[bundle.APIKeys] == "":
-		return errors.New("its settings have no auth.key_file; give the members a file of API keys first")
+		return errors.New("its settings have no auth.key_file; give the members an API key file first")
 	case layout[bundle.Certificate] != "" && layout[bundle.Authorities] == "":
-		return errors.New("its settings have TLS, but no tls.ca_file; name the authority of the members there first")
+		return errors.New("its settings enable TLS, but have no tls.ca_file; set that to the members' CA first")
 	}
 
 	for _, name := range []string{bundle.Authorities, bundle.Certificate, bundle.PeerKeys, bundle.APIKeys} {

@@ -202,7 +202,7 @@ func TestPublish_UndoesNoChangeOfAnotherCommand(t *testing.T) {
 	first := create(t, nil, "a")
 	second := must(Open(first.Path))
 	check(t, first.Publish())
-	if err := second.Publish(); err == nil || !strings.Contains(err.Error(), "meanwhile") {
+	if err := second.Publish(); err == nil || !strings.Contains(err.Error(), "in the meantime") {
 		t.Errorf("got %v", err)
 	}
 }

@@ -67,7 +67,7 @@ func (c *Cluster) checkAnalysis(ctx context.Context, name string, wanted int, wa
 	}
 	have, err := c.analysis(ctx, name)
 	if err == nil && have != 0 && have != wanted {
-		warn(fmt.Sprintf("the collection %q has analysis %d instead of %d, so searches may find other items; once the upgrade of the "+
+		warn(fmt.Sprintf("the collection %q has analyzer version %d instead of %d, so search results may differ; once the upgrade of the "+
 			"cluster is final, \"tidalctl collections set\" with --analysis %d corrects that", name, have, wanted, wanted))
 	}
 	return err
@@ -87,8 +87,8 @@ func (a *applier) analysisFor(ctx context.Context, name string) (int, error) {
 
 	number, isGuess, err := a.in.analysis(ctx, name)
 	if isGuess {
-		a.Warn(fmt.Sprintf("the export does not say which analysis the collection %q had; it gets analysis %d, with which the links and the "+
-			"markup in its items are searched and exact titles do not come first; if it had analysis 3, run \"tidalctl collections set\" "+
+		a.Warn(fmt.Sprintf("the export does not record the analyzer version of the collection %q; it gets version %d, with which the links and the "+
+			"markup in its items are searched and exact titles do not come first; if it had version 3, run \"tidalctl collections set\" "+
 			"with --analysis 3", name, number))
 	}
 	return number, err

@@ -240,7 +240,7 @@ func (a *applier) refused(r load.Refusal) error {
 	case refusedForSalt(r):
 		return saltConflict()
 	case r.Code == api.CodeUnknownCollection:
-		return fmt.Errorf("the collection %q is gone from the target; --again begins anew", c.Collection)
+		return fmt.Errorf("the collection %q is gone from the target; pass --again to start over", c.Collection)
 	}
 	a.Refused(fmt.Sprintf("%s of item %q in %q: %s", c.Kind, c.Item, c.Collection, r.Detail))
 	return nil
@@ -295,11 +295,11 @@ func (a *applier) changeCollection(ctx context.Context, l Line) error {
 	case err != nil && c.Kind == api.KindDeleteCollection:
 		return fmt.Errorf("the source has deleted the collection %q, but the target did not: %w", c.Collection, err)
 	case err != nil:
-		return fmt.Errorf("the target did not take the settings of the collection %q: %w", c.Collection, err)
+		return fmt.Errorf("the target did not accept the settings of the collection %q: %w", c.Collection, err)
 	case c.Kind == api.KindDeleteCollection && c.Collection == cursorCollection: // and the cursor with it
 		a.at = load.Position{}
-		a.Warn(fmt.Sprintf("the collection %q was deleted as in the source, and with it the positions of other copies and imports "+
-			"in the target, if there were any; a copy or an import of an export begins anew with --merge", c.Collection))
+		a.Warn(fmt.Sprintf("the collection %q was deleted to match the source, along with the positions of any other copies and imports "+
+			"in the target; use --merge to restart a copy or the import of an export", c.Collection))
 		if a.watch != nil {
 			err = a.saveWatch(ctx, a.watch.from)
 		}

@@ -12,7 +12,7 @@ import (
 const ConflictSignals = "signals_in_doubt"
 
 // withoutWatch is the warning about a target whose log cannot tell the signals of a transfer from those of clients.
-const withoutWatch = "until all data has arrived, its totals replace the signals that clients send to the target; let them write there only afterwards"
+const withoutWatch = "until all the data has arrived, its totals replace any signals that clients send to the target; do not let clients write there before then"
 
 // watchNote is the note beside the cursor with watch.from. It is empty once all rows and facts have arrived.
 func (p *Plan) watchNote() load.Job { return p.target.note(cursorCollection, p.in.name+"-1") }
@@ -69,6 +69,6 @@ func (a *applier) finishFilling(ctx context.Context) error {
 	if err := a.saveWatch(ctx, ""); err != nil || m.Kept {
 		return err
 	}
-	return &ConflictError{ConflictSignals, fmt.Sprintf("%s; for exact counts, stop the clients of the target, delete the collections there, repeat the command, "+
-		"and then catch up; to accept the counts, only repeat the command", m.Doubt())}
+	return &ConflictError{ConflictSignals, fmt.Sprintf("%s; for exact counts, stop the target's clients, delete the collections there, rerun the command, "+
+		"and then catch up; to accept the counts, just rerun the command", m.Doubt())}
 }

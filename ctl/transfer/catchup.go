@@ -26,8 +26,8 @@ const (
 const ConflictPositions = "positions_unknown"
 
 // withoutFacts is the warning of a transfer that cannot carry facts.
-const withoutFacts = "one side is of version 0.3.0 or earlier, or holds the upgrade back, so idempotency keys, positions of imports " +
-	"and deletions of users are not carried over; to catch up, send only the events that the data lacks, with new keys, because a key " +
+const withoutFacts = "one side runs version 0.3.0 or earlier, or has its upgrade on hold, so idempotency keys, import positions " +
+	"and user deletions are not carried over; to catch up, send only the missing events, with new keys, because a key " +
 	"that the target has seen within a day is skipped"
 
 // filling is the progress of the last copy or import of an export into a collection.
@@ -72,7 +72,7 @@ func (c *Cluster) FormerName(ctx context.Context, collection string) (string, er
 func (c *Cluster) CheckSettled(ctx context.Context, collection string) error {
 	unsettled := func(transfer string) error {
 		return &ConflictError{ConflictPositions, fmt.Sprintf("%s into %q is running or was interrupted, so it is unknown which events the collection has; "+
-			"let it finish or repeat its command; if that fails, delete the collection and load it again", transfer, collection)}
+			"let it finish or rerun its command; if that fails, delete the collection and load it again", transfer, collection)}
 	}
 
 	mark, err := load.Note(ctx, c.Client, c.note(collection, claimSource))
@@ -132,7 +132,7 @@ func (c *Cluster) CheckKnown(ctx context.Context, collection string, oldest time
 	if noNote != nil || oldest.After(until) {
 		return err
 	}
-	return &ConflictError{ConflictPositions, fmt.Sprintf("%q was restored or copied without the positions of its imports, and may have the events of this "+
+	return &ConflictError{ConflictPositions, fmt.Sprintf("%q was restored or copied without its import positions, and may contain the events in this "+
 		"file up to %s; import only later rows, or pass --source with a new name if the collection has none of these events", collection, text)}
 }
 
@@ -200,10 +200,10 @@ func (a *applier) guard(ctx context.Context, l *Line) error {
 		}
 		merge := "pass --again --merge"
 		if a.in.deletes != nil {
-			merge = "export the source again while it imports nothing, and import that file with --merge"
+			merge = "export the source again while no import is running there, and import that file with --merge"
 		}
 		return &ConflictError{ConflictPositions, fmt.Sprintf("the same events were imported into %q on both sides, as the source %q, "+
-			"so they would count twice; to begin anew, delete all copied collections in the target and repeat the command, "+
+			"so they would count twice; to start over, delete all copied collections in the target and rerun the command, "+
 			"or %s, which replaces the totals in the target", l.Collection, l.position.Name, merge)}
 	})
 }

@@ -18,7 +18,7 @@ var (
 	// errEnough ends the reading of a snapshot early, without a failure.
 	errEnough = errors.New("no more rows are needed")
 	// errBehind is transient: another member, or the same one later, has what is needed.
-	errBehind = errors.New("the member that responds is behind the others")
+	errBehind = errors.New("the member that responded is behind the others")
 )
 
 // Cluster is one side of a transfer.

@@ -124,7 +124,7 @@ func (d *Destination) Accepts(from Origin) error {
 	case d.claim.unfinished():
 		return d.otherRestore(d.claim)
 	case d.claim.Done:
-		return &ConflictError{ConflictData, fmt.Sprintf("the collection %q was restored already, from %s, and a restore never merges; "+
+		return &ConflictError{ConflictData, fmt.Sprintf("the collection %q was already restored from %s, and a restore never merges; "+
 			"restore under another name with --as, or delete the collection first", d.Name, d.claim.Target)}
 	case d.used:
 		return &ConflictError{ConflictData, fmt.Sprintf("the collection %q has data, and a restore never merges; "+
@@ -134,8 +134,8 @@ func (d *Destination) Accepts(from Origin) error {
 }
 
 func (d *Destination) otherRestore(c claim) error {
-	return &ConflictError{ConflictOtherRestore, fmt.Sprintf("another restore into %q is running or was interrupted, that of %q at %s; "+
-		"let it finish or repeat its command, restore under another name with --as, or delete the collection", d.Name, c.Collection, c.Target)}
+	return &ConflictError{ConflictOtherRestore, fmt.Sprintf("another restore into %q, from %q at %s, is running or was interrupted; "+
+		"let it finish or rerun its command, restore under another name with --as, or delete the collection", d.Name, c.Collection, c.Target)}
 }
 
 // MayWrite returns the refusal of the cluster if the key may not fill the collection. It sends a part without lines, which every

@@ -124,10 +124,10 @@ func (c *Cluster) CheckComplete(ctx context.Context, collection string, earlier 
 
 func incomplete(collection string, earlier api.Source, cause string) error {
 	loss := map[string]string{
-		causeMerge: "a merge has replaced the totals of some items since",
-		causeReset: "the reset of a shard has given up writes since",
+		causeMerge: "a merge has since replaced the totals of some items",
+		causeReset: "a shard reset has since discarded writes",
 	}[cause]
 	return &ConflictError{ConflictPositions, fmt.Sprintf("%d events of this file were imported into %q, but %s, so it is unknown which of them the "+
 		"collection has; for exact counts, delete the collection, restore, copy or create it again, and repeat the import; "+
-		"to accept the loss, import only the later rows, as a file of their own", earlier.Lines, collection, loss)}
+		"to accept the loss, import only the later rows, as a separate file", earlier.Lines, collection, loss)}
 }

@@ -109,7 +109,7 @@ func ReadExport(ctx context.Context, file io.ReadSeeker) (in Input, lines uint64
 		if _, known := in.sharded[l.Collection]; !known && l.Schema != nil {
 			in.sharded[l.Collection] = l.Schema.Sharded
 		} else if !known {
-			return Input{}, 0, malformed("line %d is of the collection %q, whose settings are not in a line before it", lines+1, l.Collection)
+			return Input{}, 0, malformed("line %d belongs to the collection %q, but no earlier line contains its settings", lines+1, l.Collection)
 		}
 		if deletion := l.Kind == api.KindDeleteCollection; deletion || in.deletes[l.Collection] {
 			in.deletes[l.Collection] = deletion
@@ -130,7 +130,7 @@ func linesAfter(ctx context.Context, file io.ReadSeeker, after string) iter.Seq2
 	return func(yield func(Line, error) bool) {
 		done, err := strconv.ParseUint(after, 10, 64)
 		if err != nil && after != "" {
-			yield(Line{}, fmt.Errorf("the target has stored the position %q, which is not the number of a line", after))
+			yield(Line{}, fmt.Errorf("the target has stored the position %q, which is not a line number", after))
 			return
 		}
 		var n uint64
@@ -214,15 +214,15 @@ func scanExport(ctx context.Context, file io.ReadSeeker, yield func(exportLine) 
 		err := json.Unmarshal(l.text, &l)
 		switch {
 		case n == 1 && (err != nil || l.Kind != kindHeader):
-			return malformed(`the first line is not the header of an export; "tidalctl import items" reads tables, also exported CSV`)
+			return malformed(`the first line is not an export header; use "tidalctl import items" for tables, including exported CSV`)
 		case n == 1 && l.Version > exportVersion:
-			return malformed("the export has version %d, and this tidalctl reads up to %d; upgrade tidalctl", l.Version, exportVersion)
+			return malformed("the export has version %d, but this tidalctl only supports up to %d; upgrade tidalctl", l.Version, exportVersion)
 		case n == 1:
 			_ = json.Unmarshal(l.text, &first) // Its other fields are optional.
 		case ended:
 			return malformed("line %d follows the end line; import one export at a time", n)
 		case err != nil:
-			return malformed("line %d is cut or damaged: %v", n, err)
+			return malformed("line %d is truncated or corrupt: %v", n, err)
 		case l.Kind == kindEnd && l.Lines != n-2:
 			return malformed("the end line says that the export has %d lines of data, but it has %d", l.Lines, n-2)
 		case l.Kind == kindEnd:
@@ -233,13 +233,13 @@ func scanExport(ctx context.Context, file io.ReadSeeker, yield func(exportLine) 
 	}
 	switch err := lines.Err(); {
 	case errors.Is(err, bufio.ErrTooLong):
-		return malformed("line %d is longer than %d bytes, so it is not of an export", n+1, maxLineBytes)
+		return malformed("line %d is longer than %d bytes, so the file is not an export", n+1, maxLineBytes)
 	case errors.Is(err, gzip.ErrChecksum), errors.Is(err, io.ErrUnexpectedEOF):
-		return malformed("the compressed file is cut or damaged: %v", err)
+		return malformed("the compressed file is truncated or corrupt: %v", err)
 	case err != nil:
 		return err
 	case !ended:
-		return malformed("the file is cut: it has %d lines, and no end line", n)
+		return malformed("the file is truncated: it has %d lines, and no end line", n)
 	}
 	return nil
 }
@@ -255,7 +255,7 @@ func uncompressed(file io.ReadSeeker) (io.Reader, error) {
 	}
 	text, err := gzip.NewReader(r)
 	if err != nil {
-		return nil, malformed("the compressed file is cut or damaged: %v", err)
+		return nil, malformed("the compressed file is truncated or corrupt: %v", err)
 	}
 	return text, nil
 }

@@ -64,10 +64,10 @@ func TestReadExport_NoticesEveryCut(t *testing.T) {
 func TestReadExport_NamesTheCause(t *testing.T) {
 	lines := strings.SplitAfter(exportV1, "\n")
 	for text, want := range map[string]string{
-		"id,title\nm1,Heat\n": "not the header",
+		"id,title\nm1,Heat\n": "not an export header",
 		strings.Replace(exportV1, `"version":1`, `"version":2`, 1): "upgrade tidalctl",
 		strings.Replace(exportV1, lines[2], "", 1):                 "has 3 lines of data, but it has 2",
-		strings.Replace(exportV1, lines[1], "", 1):                 `line 2 is of the collection "films"`,
+		strings.Replace(exportV1, lines[1], "", 1):                 `line 2 belongs to the collection "films"`,
 		exportV1 + exportV1:                                        "line 6 follows the end line",
 		lines[0] + strings.Repeat("x", maxLineBytes+1):             "line 2 is longer",
 	} {

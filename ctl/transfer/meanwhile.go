@@ -33,17 +33,17 @@ type Meanwhile struct {
 
 // Doubt says why counts may be wrong. It is empty if each signal counts once.
 func (m Meanwhile) Doubt() string {
-	const used = "sending a lost signal again with its key changes nothing"
+	const used = "resending a lost signal with the same key has no effect"
 	if m.Unknown != nil {
 		return fmt.Sprintf("it is unknown whether clients sent signals that the totals have replaced (%v); %s", m.Unknown, used)
 	}
 
 	var doubts []string
 	if m.Lost > 0 {
-		doubts = append(doubts, fmt.Sprintf("the totals have replaced %s that clients sent meanwhile; %s", words.Plural(int(m.Lost), "signal"), used))
+		doubts = append(doubts, fmt.Sprintf("the totals have replaced %s that clients sent during the transfer; %s", words.Plural(int(m.Lost), "signal"), used))
 	}
 	if m.Twice > 0 {
-		doubts = append(doubts, fmt.Sprintf("%s that clients sent meanwhile also came with the data, and counted twice", words.Plural(int(m.Twice), "signal")))
+		doubts = append(doubts, fmt.Sprintf("%s that clients sent during the transfer also came with the data, and counted twice", words.Plural(int(m.Twice), "signal")))
 	}
 	return strings.Join(doubts, "; ")
 }
@@ -178,7 +178,7 @@ func (w *watch) applyAgain(ctx context.Context, signals []clientSignal) (refused
 		}
 	})
 	if err != nil {
-		return 0, fmt.Errorf("apply the signals that clients sent meanwhile: %w", err)
+		return 0, fmt.Errorf("apply the signals that clients sent during the transfer: %w", err)
 	}
 	return stored.Refused + result.Refused, nil
 }

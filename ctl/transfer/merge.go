@@ -19,7 +19,7 @@ const mergeSource = "merging-since"
 
 // mergeWarning is the warning before every merge.
 const mergeWarning = "the merge replaces the totals of items that both sides have, so signals that only the target had for them are lost " +
-	"and cannot be caught up: their idempotency keys stay used, and files of which the target has imported more than the input are refused afterwards"
+	"and cannot be replayed: their idempotency keys stay used, and a file is refused afterwards if the target had imported more of it than the input had"
 
 // beginMerge records the beginning of a merge in the collections that have data.
 func (a *applier) beginMerge(ctx context.Context) error {

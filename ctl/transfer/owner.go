@@ -24,7 +24,7 @@ func (p *Plan) ownDataConflict(collection string) error {
 		keep = "export the source again, and import that file with --merge"
 	}
 	return &ConflictError{ConflictOwnData, fmt.Sprintf("the source has deleted the collection %q, which in the target may have data that did not come from this "+
-		"source; to lose that data, delete the collection in the target and repeat the command; to keep it, %s", collection, keep)}
+		"source; to discard that data, delete the collection in the target and rerun the command; to keep it, %s", collection, keep)}
 }
 
 // setOwned records whether all data of a collection is from the input.

@@ -35,8 +35,8 @@ type ConflictError struct{ Reason, Detail string }
 func (e *ConflictError) Error() string { return e.Detail }
 
 func saltConflict() error {
-	return &ConflictError{ConflictSalt, "the target has had signals of users and hashes their ids with a salt of its own, so it cannot take " +
-		"the personal feeds of another cluster; use a new cluster, or pass --no-personal-feeds to take everything else"}
+	return &ConflictError{ConflictSalt, "the target has already received user signals and hashes user ids with its own salt, so it cannot accept " +
+		"another cluster's personalized feeds; use a new cluster, or pass --no-personal-feeds to transfer everything else"}
 }
 
 // Plan is an input that was checked against its target. Making it changes nothing.

@@ -344,7 +344,7 @@ func (r *Restore) finish(ctx context.Context) error {
 		return true, nil
 	})
 	if err != nil {
-		return fmt.Errorf("set the settings: %w", err)
+		return fmt.Errorf("apply the settings: %w", err)
 	}
 	if !r.facts {
 		if err := d.cluster.markUnknown(ctx, d.Name, time.Now()); err != nil {

@@ -330,10 +330,10 @@ func (s *stream) sendSalt(ctx context.Context, signal api.Change) error {
 func userHash(salt, user string) (string, error) {
 	raw, err := hex.DecodeString(salt)
 	if err != nil {
-		return "", fmt.Errorf("read the salt of the source: %w", err)
+		return "", fmt.Errorf("read the source's salt: %w", err)
 	}
 	if len(raw) != len(entity.Salt{}) {
-		return "", fmt.Errorf("the salt of the source has %d bytes, expected %d", len(raw), len(entity.Salt{}))
+		return "", fmt.Errorf("the source's salt has %d bytes, expected %d", len(raw), len(entity.Salt{}))
 	}
 
 	sum := entity.Salt(raw).User(user)

@@ -35,7 +35,7 @@ func (p *Plan) CheckWhole(ctx context.Context) error {
 	if len(missing) == 0 {
 		return nil
 	}
-	return &ConflictError{ConflictDeleted, fmt.Sprintf("%s was deleted in the target after an earlier run had loaded it; to load all again, pass --again --merge",
+	return &ConflictError{ConflictDeleted, fmt.Sprintf("%s was deleted in the target after an earlier run had loaded it; to reload everything, pass --again --merge",
 		quoted(missing))}
 }
 
@@ -71,8 +71,8 @@ func (p *Plan) checkIDs(ctx context.Context) error {
 			return err
 		}
 		if id != "" && settings != nil && id != fmt.Sprint(settings.ID) {
-			return &ConflictError{ConflictDeleted, fmt.Sprintf("%q was created again or restored in the target after an earlier run had written to it; "+
-				"to load all again, pass --again --merge", name)}
+			return &ConflictError{ConflictDeleted, fmt.Sprintf("%q was recreated or restored in the target after an earlier run had written to it; "+
+				"to reload everything, pass --again --merge", name)}
 		}
 	}
 	return nil

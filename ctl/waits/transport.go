@@ -43,9 +43,9 @@ func describeMemberRequest(req *http.Request) string {
 	case strings.HasSuffix(path, probe):
 		return host + " to respond"
 	case strings.HasSuffix(path, snapshots) && !strings.HasPrefix(req.URL.Query().Get("of"), "log"):
-		return host + " to make a snapshot"
+		return host + " to take a snapshot"
 	case strings.Contains(path, snapshots+"/"):
-		return host + " to send a file of its snapshot"
+		return host + " to send a snapshot file"
 	}
 	return host + " to serve " + req.Method + " " + path
 }

@@ -97,9 +97,9 @@ func TestReporter(t *testing.T) {
 		{
 			name:    "a snapshot that takes minutes",
 			command: func(ctx context.Context, _ io.Writer) { get(ctx, slow(150*time.Second), "/cluster/snapshot?of=state") },
-			want: "waiting for db1:9501 to make a snapshot (5s)\n" +
-				"waiting for db1:9501 to make a snapshot (1m5s)\n" +
-				"waiting for db1:9501 to make a snapshot (2m5s)\n",
+			want: "waiting for db1:9501 to take a snapshot (5s)\n" +
+				"waiting for db1:9501 to take a snapshot (1m5s)\n" +
+				"waiting for db1:9501 to take a snapshot (2m5s)\n",
 		},
 		{
 			name: "a series of slow requests",
@@ -158,7 +158,7 @@ func TestReporter(t *testing.T) {
 				pass(100 * time.Millisecond)
 				get(ctx, stalling("application/octet-stream", 20*time.Second), "/cluster/snapshot/1f/000007.sst")
 			},
-			want: "waiting for db1:9501 to send a file of its snapshot (5s)\n",
+			want: "waiting for db1:9501 to send a snapshot file (5s)\n",
 		},
 		{
 			name: "a request that begins shortly after a longer wait",
@@ -169,7 +169,7 @@ func TestReporter(t *testing.T) {
 				get(ctx, slow(20*time.Second), "/cluster/snapshot")
 				pass(20 * time.Second)
 			},
-			want: "waiting for db1:9501 to make a snapshot (5s)\n",
+			want: "waiting for db1:9501 to take a snapshot (5s)\n",
 		},
 		{
 			name: "a request that begins just before a longer wait is reported",
@@ -179,7 +179,7 @@ func TestReporter(t *testing.T) {
 				pass(5 * time.Second)
 				get(ctx, slow(20*time.Second), "/cluster/snapshot")
 			},
-			want: "waiting for the backup store (5s)\nwaiting for db1:9501 to make a snapshot (5s)\n",
+			want: "waiting for the backup store (5s)\nwaiting for db1:9501 to take a snapshot (5s)\n",
 		},
 		{
 			name: "a stream between two heartbeats",

@@ -202,7 +202,7 @@ func (b *Bundle) Encode() ([]byte, error) {
 func Read(r io.Reader) (*Bundle, error) {
 	files, err := unpack(r)
 	if err != nil {
-		return nil, fmt.Errorf("it is not a bundle of tidalctl, or the copy is damaged: %w", err)
+		return nil, fmt.Errorf("it is not a tidalctl bundle, or the copy is corrupt: %w", err)
 	}
 
 	manifest, err := DecodeManifest(files[manifestFile])
@@ -211,7 +211,7 @@ func Read(r io.Reader) (*Bundle, error) {
 	}
 	for _, name := range Files() {
 		if manifest.Sums[name] != sum(files[name]) {
-			return nil, fmt.Errorf("its %s is missing or was changed; make changes in the directory of init, and run tidalctl bundle write", name)
+			return nil, fmt.Errorf("its %s is missing or was changed; make changes in the cluster directory, and run tidalctl bundle write", name)
 		}
 	}
 
@@ -232,7 +232,7 @@ func unpack(r io.Reader) (map[string][]byte, error) {
 		return nil, err
 	}
 	if len(content) > maxBytes {
-		return nil, fmt.Errorf("it has more than %d bytes", maxBytes)
+		return nil, fmt.Errorf("it is larger than %d bytes", maxBytes)
 	}
 
 	files := map[string][]byte{}
@@ -264,10 +264,10 @@ func (m Manifest) encode() ([]byte, error) {
 // DecodeManifest reads the file api.ManifestFile of a bundle or a host, and converts that of an earlier release.
 func DecodeManifest(text []byte) (m Manifest, err error) {
 	if err := json.Unmarshal(text, &m); err != nil {
-		return m, fmt.Errorf("%s is missing or damaged: %w", manifestFile, err)
+		return m, fmt.Errorf("%s is missing or corrupt: %w", manifestFile, err)
 	}
 	if m.Version > version {
-		return m, fmt.Errorf("%s has version %d, and this tidalctl reads up to %d; upgrade tidalctl", manifestFile, m.Version, version)
+		return m, fmt.Errorf("%s has version %d, but this tidalctl only supports up to %d; upgrade tidalctl", manifestFile, m.Version, version)
 	}
 	if err := errors.Join(CheckName("cluster", m.Cluster), m.Member.Check()); err != nil {
 		return m, fmt.Errorf("%s: %w", manifestFile, err)

@@ -41,7 +41,7 @@ func TestRead_ReturnsWhatWasEncoded(t *testing.T) {
 func TestRead_RefusesEveryPartialCopy(t *testing.T) {
 	_, archive := example(t, 1)
 	for n := range len(archive) {
-		if _, err := Read(bytes.NewReader(archive[:n])); err == nil || !strings.Contains(err.Error(), "the copy is damaged") {
+		if _, err := Read(bytes.NewReader(archive[:n])); err == nil || !strings.Contains(err.Error(), "the copy is corrupt") {
 			t.Fatalf("the first %d of %d bytes: %v", n, len(archive), err)
 		}
 	}
@@ -50,9 +50,9 @@ func TestRead_RefusesEveryPartialCopy(t *testing.T) {
 func TestDecodeManifest_RefusesWhatAHostMustNotWrite(t *testing.T) {
 	for text, want := range map[string]string{
 		`{"version":3}`:     "upgrade tidalctl",
-		`{"cluster":"a b"}`: "the name of the cluster",
+		`{"cluster":"a b"}`: "invalid cluster name",
 		`{"cluster":"a","member":{"name":"a\nB=c","http_addr":"h:1","grpc_addr":"h:2"}}`: "a\\nB",
-		`{"cluster":"a","member":{"name":"a","http_addr":"h:1","grpc_addr":"other:2"}}`:  "one host",
+		`{"cluster":"a","member":{"name":"a","http_addr":"h:1","grpc_addr":"other:2"}}`:  "the same host",
 	} {
 		if _, err := DecodeManifest([]byte(text)); err == nil || !strings.Contains(err.Error(), want) {
 			t.Errorf("%s: %v, want an error with %q", text, err, want)

@@ -24,7 +24,7 @@ func (m Member) Verify(text, authorities []byte, now time.Time) error {
 	options := x509.VerifyOptions{DNSName: m.Host(), CurrentTime: now, Roots: x509.NewCertPool(), Intermediates: x509.NewCertPool()}
 	options.Intermediates.AppendCertsFromPEM(text)
 	if !options.Roots.AppendCertsFromPEM(keyfile.Text(authorities)) {
-		return errors.New("the file of the authority has no certificate in PEM format")
+		return errors.New("the CA file contains no certificate in PEM format")
 	}
 	for _, use := range []x509.ExtKeyUsage{x509.ExtKeyUsageServerAuth, x509.ExtKeyUsageClientAuth} {
 		options.KeyUsages = []x509.ExtKeyUsage{use}

@@ -191,7 +191,7 @@ func (in *Installation) chooseFiles(h host, overwrite bool) (conflict error) {
 		case b.Sums[name] == h.Sums[name], name == Settings && b.sameSettingsAs(h.Manifest):
 			in.Kept = append(in.Kept, name)
 		default:
-			var edited error = &ConflictError{CodeEditedFile, in.path(name) + " was written or edited on this host, and the bundle has another version of it"}
+			var edited error = &ConflictError{CodeEditedFile, in.path(name) + " was written or edited on this host, and the bundle contains a different version of it"}
 			conflict = cmp.Or(conflict, edited)
 		}
 	}

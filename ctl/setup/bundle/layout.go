@@ -91,7 +91,7 @@ func (in *Installation) checkPaths() error {
 	for _, name := range in.Changed {
 		for _, path := range in.targets(name) {
 			if relative, err := filepath.Rel(in.Dir, path); err != nil || !filepath.IsLocal(relative) {
-				return &ConflictError{CodeFileElsewhere, fmt.Sprintf("the member reads %s, and a bundle replaces only files in %s", path, in.Dir)}
+				return &ConflictError{CodeFileElsewhere, fmt.Sprintf("the member reads %s, but a bundle replaces only files in %s", path, in.Dir)}
 			}
 		}
 	}

@@ -62,7 +62,7 @@ func ParseMember(arg string) (Member, error) {
 		address = arg
 	}
 	if strings.ContainsAny(address, "/@,") {
-		return Member{}, fmt.Errorf("%q is not one host; expected HOST, HOST:PORT or NAME=HOST, without a scheme, a user or commas", arg)
+		return Member{}, fmt.Errorf("%q is not a single host; expected HOST, HOST:PORT or NAME=HOST, without a scheme, a user or commas", arg)
 	}
 
 	host, ports := splitPorts(address)
@@ -124,7 +124,7 @@ func parsePorts(texts []string) (httpPort, grpcPort int, err error) {
 	}
 
 	if ports[1] > maxPort || ports[1] == ports[0] {
-		return 0, 0, fmt.Errorf("the port for the other members would be %d; name another one up to %d, as in HOST:%d:9600", ports[1], maxPort, ports[0])
+		return 0, 0, fmt.Errorf("the peer port would be %d; choose another one up to %d, as in HOST:%d:9600", ports[1], maxPort, ports[0])
 	}
 	return ports[0], ports[1], nil
 }
@@ -140,7 +140,7 @@ func parsePort(text string) (int, error) {
 func checkHost(host string) error {
 	if ip, err := netip.ParseAddr(host); err == nil {
 		if ip.IsUnspecified() || ip.Zone() != "" {
-			return fmt.Errorf("other members cannot connect to %q; use the name of the host or one of its addresses", host)
+			return fmt.Errorf("other members cannot connect to %q; use the host's name or one of its addresses", host)
 		}
 		return nil
 	}
@@ -179,7 +179,7 @@ func ParseSharedName(name string) (string, error) {
 // CheckName returns an error if name cannot be that of a cluster or a member. A valid name is safe as a file name and in a shell.
 func CheckName(kind, name string) error {
 	if !namePattern.MatchString(name) {
-		return fmt.Errorf("the name of the %s is %q; expected up to 63 letters, digits, dots, dashes and underscores, with a letter or digit at each end", kind, name)
+		return fmt.Errorf("invalid %s name %q; expected up to 63 letters, digits, dots, dashes and underscores, with a letter or digit at each end", kind, name)
 	}
 	return nil
 }
@@ -189,7 +189,7 @@ func (m Member) Check() error {
 	parsed, err := ParseMember(m.Name + "=" + m.Spec())
 	parsed.Plain = m.Plain
 	if err == nil && parsed != m {
-		return fmt.Errorf("%q and %q are not the addresses of one host", m.HTTPAddr, m.GRPCAddr)
+		return fmt.Errorf("%q and %q are not addresses of the same host", m.HTTPAddr, m.GRPCAddr)
 	}
 	return err
 }

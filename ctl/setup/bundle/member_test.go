@@ -35,8 +35,8 @@ func TestParseMember_NamesTheMistake(t *testing.T) {
 		"db1:65500":        "would be 65600",
 		"db1:80:80":        "would be 80",
 		"db1:1:2:3":        "more than two ports",
-		"../a=db1":         "the name of the member",
-		"=db1":             "the name of the member",
+		"../a=db1":         "invalid member name",
+		"=db1":             "invalid member name",
 	} {
 		if _, err := ParseMember(arg); err == nil || !strings.Contains(err.Error(), want) {
 			t.Errorf("%q: %v, want an error with %q", arg, err, want)

@@ -39,12 +39,12 @@ func (in *Installation) checkOwner(h host) error {
 	b := in.Bundle
 	switch {
 	case h.installed && h.Origin != b.Origin:
-		return &ConflictError{CodeOtherMember, fmt.Sprintf("%s belongs to %s of the cluster %s, and this bundle is from another run of init, for %s of %s",
+		return &ConflictError{CodeOtherMember, fmt.Sprintf("%s belongs to %s of the cluster %s, but this bundle is from another run of init, for %s of %s",
 			in.Dir, h.Member.Name, h.Cluster, b.Member.Name, b.Cluster)}
 	case h.installed && h.Member.Name != b.Member.Name:
-		return &ConflictError{CodeOtherMember, fmt.Sprintf("%s belongs to %s, and this is the bundle of %s", in.Dir, h.Member.Name, b.Member.Name)}
+		return &ConflictError{CodeOtherMember, fmt.Sprintf("%s belongs to %s, but this bundle is for %s", in.Dir, h.Member.Name, b.Member.Name)}
 	case h.byHand && !b.Member.Plain && !b.Member.IsNamedIn(h.files[Certificate]):
-		return &ConflictError{CodeOtherMember, fmt.Sprintf("%s is not a certificate for %s, and this is the bundle of %s",
+		return &ConflictError{CodeOtherMember, fmt.Sprintf("%s is not a certificate for %s, but this bundle is for %s",
 			in.path(Certificate), b.Member.Host(), b.Member.Name)}
 	}
 	return nil

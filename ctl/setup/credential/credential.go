@@ -102,7 +102,7 @@ func (s Set) grants() (all []Grant) {
 	return all
 }
 
-func describeAuthority(c api.Certificate) string { return "the authority " + c.Subject }
+func describeAuthority(c api.Certificate) string { return "the CA " + c.Subject }
 
 func describePeerKey(fingerprint string) string {
 	return "the peer key " + fingerprint[:min(len(fingerprint), 8)]

@@ -218,12 +218,12 @@ func (j *Job) judge(o Outcome, members survey.Members, err error) (State, string
 		return NotInUse, "its host has the files, but no member responds to this machine"
 	}
 	if err != nil {
-		return NotInUse, "its host has the files, but the members could not be asked: " + err.Error()
+		return NotInUse, "its host has the files, but the members could not be queried: " + err.Error()
 	}
 
 	// Such a member runs with other keys than those of its files.
 	if m, _ := members.Named(o.Member); survey.RefusesKey(m.Err) {
-		return NotInUse, "its host has the files, but the member refuses the key of this tidalctl"
+		return NotInUse, "its host has the files, but the member refuses this tidalctl's key"
 	}
 
 	m, belongs := members.Reporting().Named(o.Member)
@@ -233,7 +233,7 @@ func (j *Job) judge(o Outcome, members survey.Members, err error) (State, string
 		if responded || j.needsAll {
 			return NotInUse, "its host has the files, but the member does not respond"
 		}
-		return Installed, "the member does not respond, and takes the files when it starts"
+		return Installed, "the member does not respond, and will load the files when it starts"
 	}
 
 	if lacking := j.lacking(o, m); lacking != "" {
@@ -254,7 +254,7 @@ func (j *Job) lacking(o Outcome, m survey.Member) string {
 	own, err := j.Dir.Certificate(m.Name)
 	brought := o.Changed && err == nil && !j.Dir.IsSpare(m.Name) && len(m.Setup.Chain) > 0 && own.NotBefore.After(m.Setup.Chain[0].ValidFrom)
 	if brought && m.Setup.Chain[0].Fingerprint != auth.CertificateFingerprint(own) {
-		return "it still shows its former certificate"
+		return "it still presents its previous certificate"
 	}
 
 	// A host with edited credentials differs from the directory for good.

@@ -62,14 +62,14 @@ func (j *Job) takeEdits(now time.Time) error {
 		return nil
 	}
 	if drafts := j.Dir.Edits(); len(drafts) > 0 {
-		detail := "your own edit of " + strings.Join(drafts, " and ") + " in " + j.Dir.Path + " is in no bundle; undo it, or run tidalctl bundle write first"
+		detail := "your own edit of " + strings.Join(drafts, " and ") + " in " + j.Dir.Path + " is not in the bundles yet; undo it, or run tidalctl bundle write first"
 		return &RefusedError{rotation.CodeUnwritten, detail}
 	}
 
 	for _, name := range j.edits(h) {
 		content, err := j.withEdit(h, name)
 		if err != nil {
-			return &RefusedError{bundle.CodeEditedFile, fmt.Sprintf("the edit of %s on %s cannot be taken: %v; --overwrite discards it", name, h.Name, err)}
+			return &RefusedError{bundle.CodeEditedFile, fmt.Sprintf("the edit of %s on %s cannot be adopted: %v; --overwrite discards it", name, h.Name, err)}
 		}
 		j.Dir.PutOwn(name, content)
 	}
@@ -106,7 +106,7 @@ func (j *Job) withEdit(h *host, name string) ([]byte, error) {
 	case name == bundle.Settings:
 		return j.withEditedSettings(h, h.files.SettingsSum != own.SettingsSum)
 	case hasMissed:
-		return nil, fmt.Errorf("%s has also missed a change of that file", h.Name)
+		return nil, fmt.Errorf("%s has also missed a change to that file", h.Name)
 	}
 	return edited, nil
 }
@@ -121,7 +121,7 @@ func (j *Job) withEditedKeys(h *host, hasMissed bool) ([]byte, error) {
 	edited := without(onHost, j.Dir.Shared().Revoked)
 	for _, name := range edited.Names() {
 		if j.wasRevoked(name) {
-			j.Note("warning: the edit on " + h.Name + " is taken, but that leaves out the key " + name + ", which was revoked")
+			j.Note("warning: the edit on " + h.Name + " is adopted without the key " + name + ", which was revoked")
 			edited = edited.With(name, nil)
 		}
 	}
@@ -137,7 +137,7 @@ func (j *Job) withEditedKeys(h *host, hasMissed bool) ([]byte, error) {
 
 	joined := withMissing(j.keys(), edited)
 	if kept := apiKeysIn(joined).CredentialsBeyond(apiKeysIn(edited)); len(kept) > 0 {
-		j.Note("warning: " + h.Name + " lacks a change of the keys, so only the keys that its edit adds are taken; all hosts keep " + credential.Describe(kept))
+		j.Note("warning: " + h.Name + " has missed a change to the keys, so only the keys that its edit adds are adopted; all hosts keep " + credential.Describe(kept))
 	}
 	return []byte(joined), nil
 }
@@ -156,12 +156,12 @@ func (j *Job) withEditedSettings(h *host, hasMissed bool) ([]byte, error) {
 
 	joined, taken, err := settingsfile.Overlay(own, edited)
 	if len(taken) > 0 {
-		j.Note("warning: " + h.Name + " has missed a change of the settings; all hosts get its values of " + strings.Join(taken, ", ") + ", and keep the others")
+		j.Note("warning: " + h.Name + " has missed a change to the settings; all hosts get its values of " + strings.Join(taken, ", ") + ", and keep the others")
 	}
 	return joined, err
 }
 
-const diversion = "names other files of keys or certificates than the bundles do"
+const diversion = "refers to different key or certificate files than the bundles do"
 
 // credentialFiles returns the files that say what a member accepts.
 func credentialFiles() []string { return []string{bundle.Authorities, bundle.PeerKeys, bundle.APIKeys} }
@@ -192,11 +192,11 @@ func (j *Job) harmOfEdits(h *host) string {
 	}
 
 	if returning := j.Dir.Returning(credentialsOf(kept)); len(returning) > 0 {
-		return "an edit on this host has " + credential.Describe(returning) + ", which was revoked"
+		return "an edit on this host contains " + credential.Describe(returning) + ", which was revoked"
 	}
 	if keys := kept.Files[bundle.APIKeys]; keys != nil {
 		if _, err := auth.ParseKeys(keys); err != nil {
-			return "its " + bundle.APIKeys + " has a mistake, so its member keeps whichever keys it had before"
+			return "its " + bundle.APIKeys + " is invalid, so its member keeps whichever keys it had before"
 		}
 	}
 	if kept.Files[bundle.Settings] != nil && j.divertsFiles(h, credentialFiles()) {
@@ -228,8 +228,8 @@ func (j *Job) EditWarnings() (warnings []string) {
 			continue
 		}
 
-		what := cmp.Or(j.harmOfEdits(h), strings.Join(edited, " and ")+" was edited on this host, which refuses a change of that file")
-		warnings = append(warnings, fmt.Sprintf("%s: %s; tidalctl hosts sync --take-edits %[1]s or --overwrite settles that", h.Name, what))
+		what := cmp.Or(j.harmOfEdits(h), strings.Join(edited, " and ")+" was edited on this host, which refuses changes to that file")
+		warnings = append(warnings, fmt.Sprintf("%s: %s; resolve this with tidalctl hosts sync --take-edits %[1]s or --overwrite", h.Name, what))
 	}
 	return warnings
 }

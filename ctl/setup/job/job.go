@@ -150,7 +150,7 @@ func (j *Job) takeRevocations() error {
 		return nil
 	}
 
-	j.Note("warning: the bundles also revoke " + credential.Describe(revoked) + ", as your edit asks")
+	j.Note("warning: the bundles also revoke " + credential.Describe(revoked) + ", because of your edit")
 	if j.DryRun {
 		return nil
 	}
@@ -279,7 +279,7 @@ func (j *Job) FollowRoster() error {
 		if err := j.Dir.Add(h.Member, certificate); err != nil {
 			return err
 		}
-		j.Note(j.Dir.Path + " now has " + h.Name + " at " + h.HTTPAddr + ", as the cluster does")
+		j.Note(j.Dir.Path + " now lists " + h.Name + " at " + h.HTTPAddr + ", to match the cluster")
 		differs = true
 	}
 	if j.RosterErr != nil {

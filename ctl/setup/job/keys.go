@@ -60,7 +60,7 @@ func (j *Job) IssueKey(name string, roles []string) error {
 		return err
 	}
 	if len(credential.KeyFileOf(draft).Secrets(name)) > 0 {
-		detail := j.Dir.File(bundle.APIKeys) + " has a line for " + name + " that is in no bundle; delete it, or run tidalctl bundle write and tidalctl hosts sync"
+		detail := j.Dir.File(bundle.APIKeys) + " has a line for " + name + " that is not in the bundles yet; delete it, or run tidalctl bundle write and tidalctl hosts sync"
 		return &RefusedError{rotation.CodeUnwritten, detail}
 	}
 
@@ -83,10 +83,10 @@ func (j *Job) handOut(name string, roles []string, secrets map[string]string) er
 		return &RefusedError{CodeKeyExists, detail}
 	}
 	if len(secrets) > 1 || secrets[""] == "" {
-		return &RefusedError{CodeKeyExists, "the key " + name + " exists, and is being rotated; tidalctl rotate api-key " + name + " continues that"}
+		return &RefusedError{CodeKeyExists, "the key " + name + " exists, and is being rotated; tidalctl rotate api-key " + name + " resumes the rotation"}
 	}
 
-	j.Note("the key " + name + " exists already, and keeps its secret")
+	j.Note("the key " + name + " already exists, and keeps its secret")
 	if j.DryRun {
 		return nil
 	}
@@ -116,11 +116,11 @@ func (j *Job) RevokeKey(name, token string, now time.Time) error {
 	secrets := slices.Collect(maps.Values(j.keys().Secrets(name)))
 	switch {
 	case slices.Contains(secrets, j.Dir.OperatorKey()), slices.Contains(secrets, token):
-		return &RefusedError{CodeOperatorKey, "tidalctl itself sends the key " + name + ", and could no longer operate the cluster without it"}
+		return &RefusedError{CodeOperatorKey, "tidalctl itself uses the key " + name + ", and could no longer operate the cluster without it"}
 	case len(secrets) == 0 && !j.hasHad(name):
 		for _, h := range j.targets {
 			if h.err != nil {
-				j.Note("warning: the keys of " + h.Name + " were not read, and an edit there may have this one: " + h.err.Error())
+				j.Note("warning: the keys of " + h.Name + " were not read, and an edit there may contain this one: " + h.err.Error())
 			}
 		}
 		return &UnknownKeyError{Name: name, Known: j.keys().Names()}

@@ -77,7 +77,7 @@ func (j *Job) refresh(sources []setup.Source, now time.Time) error {
 	if err := errors.Join(err, r.Complete(now)); err != nil {
 		return err
 	}
-	notes = slices.Concat([]string{j.Dir.Path + " was outdated, and takes the files of the hosts"}, remarksOn(r, truth), notes)
+	notes = slices.Concat([]string{j.Dir.Path + " was outdated, and has been refreshed from the hosts"}, remarksOn(r, truth), notes)
 
 	j.Dir = r.Dir
 	if !j.DryRun {
@@ -90,7 +90,7 @@ func (j *Job) refresh(sources []setup.Source, now time.Time) error {
 	}
 
 	if aside := r.Aside(); aside != "" {
-		notes = append(notes, "its former files are in "+aside+"; copy none of them back, because it may have revoked keys")
+		notes = append(notes, "its previous files are in "+aside+"; do not copy them back, because they may contain revoked keys")
 	}
 	for _, note := range notes {
 		j.Note(note)
@@ -101,12 +101,12 @@ func (j *Job) refresh(sources []setup.Source, now time.Time) error {
 // remarksOn returns what the operator may not expect of a refresh.
 func remarksOn(r *setup.Refresh, truth *setup.Truth) (notes []string) {
 	if truth.Merged {
-		notes = append(notes, "warning: the hosts have changes that were made without knowing of each other; every revocation counts, "+
-			"and the settings are those of "+truth.Member.Name)
+		notes = append(notes, "warning: the hosts have changes that were made independently of each other; every revocation is kept, "+
+			"and the settings come from "+truth.Member.Name)
 	}
 	if r.DropsBundles() {
-		notes = append(notes, "warning: the last bundles of "+r.Path+" are on none of the hosts that were read; their revocations of API keys "+
-			"count, and you have to repeat any other change of theirs")
+		notes = append(notes, "warning: the latest bundles from "+r.Path+" are on none of the hosts that were read; their API key revocations "+
+			"are kept, but you have to repeat any other change that they contained")
 	}
 	for _, grant := range r.Unrevoked() {
 		notes = append(notes, "warning: the hosts still have "+grant.What+"; continue its rotation")

@@ -72,7 +72,7 @@ func (j *Job) Renew(lifetime time.Duration, now time.Time) (Renewal, error) {
 	}
 
 	if len(limited) > 0 {
-		detail := fmt.Sprintf("the certificates of %s are due, but new ones would end no later, because the authority ends with them or the lifetime is too short",
+		detail := fmt.Sprintf("the certificates of %s are due, but new ones would not last any longer, because the CA expires with them or the lifetime is too short",
 			strings.Join(limited, ", "))
 		r.Limited = &RefusedError{CodeAuthorityEnds, detail}
 		return r, nil
@@ -124,7 +124,7 @@ func showsDueCertificate(m survey.Member, now time.Time) string {
 		return ""
 	}
 	if shown := m.Setup.Chain[0]; !now.Before(dueAt(shown.ValidFrom, shown.ExpiresAt)) {
-		return "it still shows a certificate that ends on " + shown.ExpiresAt.UTC().Format(time.DateOnly)
+		return "it still presents a certificate that expires on " + shown.ExpiresAt.UTC().Format(time.DateOnly)
 	}
 	return ""
 }

@@ -78,8 +78,8 @@ func applySettings(text []byte, settings []Setting) (_ []byte, err error) {
 // checkRolling refuses a change after which a restarted member could not work with the others, or with this tidalctl.
 func checkRolling(former, next []byte, hasCertificate bool) error {
 	if !maps.Equal(bundle.LayoutOf(former), bundle.LayoutOf(next)) {
-		return &RefusedError{CodeNotRolling, "this changes the files of the members' keys or certificates, so a restarted member may not connect to the others; " +
-			"edit " + bundle.Settings + " in the directory of init, run tidalctl bundle write and tidalctl hosts sync, and restart all members together"}
+		return &RefusedError{CodeNotRolling, "this changes the members' key or certificate files, so a restarted member may be unable to connect to the others; " +
+			"edit " + bundle.Settings + " in the cluster directory, run tidalctl bundle write and tidalctl hosts sync, and restart all members together"}
 	}
 	if bundle.RequiresClientCertificates(next) && !bundle.RequiresClientCertificates(former) && !hasCertificate {
 		return &RefusedError{CodeNotRolling, "the members would refuse this tidalctl, because its context has no client certificate"}

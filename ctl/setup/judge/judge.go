@@ -12,7 +12,7 @@ import (
 // Judge returns why a bundle must not be used, or nil if it may.
 func Judge(c Case) *Refusal {
 	if c.isRejected() {
-		return &Refusal{Reason: Rejected, Detail: c.Bundle.Name + " is outdated, or not of the members that run: " + survey.WhyFailed(c.SurveyErr)}
+		return &Refusal{Reason: Rejected, Detail: c.Bundle.Name + " is outdated, or does not belong to the running cluster: " + survey.WhyFailed(c.SurveyErr)}
 	}
 
 	for _, w := range c.witnesses() {

@@ -48,19 +48,19 @@ func (c Case) host() witness {
 	}
 
 	w := witness{relation: c.Bundle.RelationTo(h.Version), excuses: c.Overwrite}
-	unaware := c.Bundle.Name + " was made without knowing the files in " + h.Dir
+	unaware := c.Bundle.Name + " is not based on the current files in " + h.Dir
 	w.behind = outdated(unaware + ", so it could undo a change")
 
 	// With such a bundle the host would lose its edition, and so its protection against the next one.
 	if c.Bundle.Inferred && !h.Inferred {
 		w.excuses = false
-		w.behind = outdated("tidalctl 0.4.0 or earlier has written " + c.Bundle.Name + ", and it does more than renew the certificate with all its names, " +
+		w.behind = outdated("tidalctl 0.4.0 or earlier wrote " + c.Bundle.Name + ", and it does more than renew the certificate with all its names, " +
 			"so it could undo a change in " + h.Dir + "; upgrade tidalctl where you write bundles")
 	}
 
 	// "start" goes on with the installed files after this refusal, which --overwrite has not asked for.
 	if w.relation == edition.Precedes && !c.Overwrite {
-		w.behind = &Refusal{Reason: Older, Detail: h.Dir + " has a later bundle than this one"}
+		w.behind = &Refusal{Reason: Older, Detail: h.Dir + " has a newer bundle than this one"}
 	}
 
 	remembered := slices.DeleteFunc(slices.Clone(h.Gains), func(g credential.Grant) bool { return !slices.Contains(h.Revoked, g.ID) })
@@ -69,7 +69,7 @@ func (c Case) host() witness {
 	case len(remembered) > 0:
 		w.revives = outdated(c.Bundle.Name + " would bring back " + remembered[0].What + ", which was revoked in " + h.Dir)
 	case isAhead && len(h.Gains) > 0: // The list of the host lacks what 0.4.0 has revoked.
-		w.revives = outdated(unaware + ", and would add what may have been revoked: " + credential.Describe(h.Gains))
+		w.revives = outdated(unaware + ", and would add credentials that may have been revoked: " + credential.Describe(h.Gains))
 	}
 	return w
 }
@@ -82,7 +82,7 @@ func (c Case) membersAhead() witness {
 	}
 
 	changes := ahead.Compare(c.Bundle.Credentials)
-	detail := c.Bundle.Name + " is outdated: it does not know the last change on " + strings.Join(ahead.Names(), ", ")
+	detail := c.Bundle.Name + " is outdated: it lacks the latest change on " + strings.Join(ahead.Names(), ", ")
 	if len(changes) > 0 {
 		detail += ", and would " + changes.String()
 	}
@@ -106,7 +106,7 @@ func (c Case) membersWithoutEdition() witness {
 	}
 
 	detail := c.Bundle.Name + " may be outdated, because the new member would accept more than the others: it would " + added.String() +
-		"; if that is wanted, install the bundles there first"
+		"; if that is intended, install the bundles there first"
 	return witness{relation: edition.Possible, revives: &Refusal{Reason: Unproven, Detail: detail}}
 }
 
@@ -120,7 +120,7 @@ func (c Case) membersAgainstImport() witness {
 		return witness{}
 	}
 
-	detail := c.Bundle.Name + " is outdated, or its last bundles were never installed: an earlier version has written them, and they would " + unaccepted.String()
+	detail := c.Bundle.Name + " is outdated, or its latest bundles were never installed: an earlier version wrote them, and they would " + unaccepted.String()
 	return witness{relation: edition.Possible, revives: outdated(detail, members...)}
 }
 
@@ -134,7 +134,7 @@ func (c Case) membersAgainstCopy() witness {
 		return witness{}
 	}
 
-	detail := c.Bundle.Name + " has other credentials than every member, and would " + differing.Compare(c.Bundle.Credentials).String()
+	detail := c.Bundle.Name + " has different credentials from every member, and would " + differing.Compare(c.Bundle.Credentials).String()
 	return witness{relation: edition.Diverges, behind: outdated(detail)}
 }
 
@@ -144,7 +144,7 @@ func (c Case) newerDirectory() witness {
 		return witness{}
 	}
 
-	detail := c.Bundle.Name + " is older than " + c.NewerDirectory + ", and no member responds to confirm it; to use it nevertheless, name another directory with --dir"
+	detail := c.Bundle.Name + " is older than " + c.NewerDirectory + ", and no member responds to confirm it; to use it anyway, choose another directory with --dir"
 	return witness{relation: edition.Precedes, behind: outdated(detail)}
 }
 

@@ -40,11 +40,11 @@ func TestWay_MakesTheCommandOfAMember(t *testing.T) {
 
 func TestWay_RefusesWhatAShellWouldInterpret(t *testing.T) {
 	for way, want := range map[Way]string{
-		{Via: "ssh {host} sudo tidalctl bundle install - < {bundle}"}: "no shell runs it",
-		{Via: "ssh $USER@{host}"}:                                     "no shell runs it",
+		{Via: "ssh {host} sudo tidalctl bundle install - < {bundle}"}: "not run by a shell",
+		{Via: "ssh $USER@{host}"}:                                     "not run by a shell",
 		{Via: "ssh {hots} sudo"}:                                      "expected only {host} and {name}",
-		{Via: "ssh '{host}"}:                                          "a quote without an end",
-		{Via: " "}:                                                    "names no program",
+		{Via: "ssh '{host}"}:                                          "an unterminated quote",
+		{Via: " "}:                                                    "does not specify a program",
 		{Dir: "/etc/my tidal"}:                                        "expected an absolute path",
 		{Dir: "~/tidal"}:                                              "expected an absolute path",
 	} {
@@ -135,7 +135,7 @@ func TestRunner_SaysWhyAHostWasNotReached(t *testing.T) {
 	}
 
 	hanging := &Runner{Ways: Ways{Way: Way{Via: "sleep"}}, Timeout: time.Millisecond}
-	if _, err := hanging.Run(t.Context(), member(t, "a"), nil, "600"); !IsUnreached(err) || !strings.Contains(err.Error(), "did not end") {
+	if _, err := hanging.Run(t.Context(), member(t, "a"), nil, "600"); !IsUnreached(err) || !strings.Contains(err.Error(), "did not finish") {
 		t.Errorf("a command that hangs: %v", err)
 	}
 }

@@ -166,7 +166,7 @@ func (r *Runner) attempt(ctx context.Context, via []string, password string, std
 	case ctx.Err() != nil:
 		return result, context.Cause(ctx)
 	case limited.Err() != nil:
-		detail := fmt.Sprintf("%s did not end in %s: %s", strings.Join(command, " "), r.Timeout, lastLines(result.Stderr))
+		detail := fmt.Sprintf("%s did not finish within %s: %s", strings.Join(command, " "), r.Timeout, lastLines(result.Stderr))
 		return result, &Error{Unreached: true, Detail: strings.TrimSuffix(detail, ": ")}
 	case err != nil:
 		return result, &Error{Unreached: true, Detail: err.Error()}
@@ -182,7 +182,7 @@ func errorOf(result Result, err error) error {
 
 	detail := lastLines(result.Stderr)
 	if detail == "" {
-		detail = fmt.Sprintf("the command has ended with %d", result.Exit)
+		detail = fmt.Sprintf("the command exited with %d", result.Exit)
 	}
 
 	// From 126 on, a code is that of a shell that could not run the command, of a signal, or of ssh itself.

@@ -18,7 +18,7 @@ func split(command string) ([]string, error) {
 	for _, c := range command {
 		switch {
 		case unicode.IsControl(c) && !unicode.IsSpace(c):
-			return nil, errors.New("has a control character")
+			return nil, errors.New("contains a control character")
 		case c == quote:
 			quote = 0
 		case quote != 0:
@@ -27,7 +27,7 @@ func split(command string) ([]string, error) {
 			quote = c
 			inWord = true
 		case strings.ContainsRune("|&;<>()$`", c):
-			return nil, fmt.Errorf("has %q, but no shell runs it; expected a program and its arguments, so put anything else into a script", c)
+			return nil, fmt.Errorf("contains %q, but is not run by a shell; expected a program and its arguments, so put anything else in a script", c)
 		case !unicode.IsSpace(c):
 			word.WriteRune(c)
 			inWord = true
@@ -39,13 +39,13 @@ func split(command string) ([]string, error) {
 	}
 
 	if quote != 0 {
-		return nil, errors.New("has a quote without an end")
+		return nil, errors.New("has an unterminated quote")
 	}
 	if inWord {
 		words = append(words, word.String())
 	}
 	if len(words) == 0 || words[0] == "" {
-		return nil, errors.New("names no program")
+		return nil, errors.New("does not specify a program")
 	}
 	return words, nil
 }

@@ -64,7 +64,7 @@ func Load(d *setup.Dir) (Ways, error) {
 		return w, err
 	}
 	if w.Version > fileVersion {
-		return w, fmt.Errorf("it has version %d, and this tidalctl reads up to %d; upgrade tidalctl", w.Version, fileVersion)
+		return w, fmt.Errorf("it has version %d, but this tidalctl only supports up to %d; upgrade tidalctl", w.Version, fileVersion)
 	}
 
 	err = w.Check()
@@ -106,7 +106,7 @@ func (w Ways) To(member string) Way {
 // Check returns an error if the way cannot be used.
 func (w Way) Check() error {
 	if w.Dir != "" && !plainPath.MatchString(w.Dir) {
-		return fmt.Errorf("the directory on the host is %q; expected an absolute path of letters, digits and the signs . _ + -", w.Dir)
+		return fmt.Errorf("the directory on the host is %q; expected an absolute path of letters, digits and the characters . _ + -", w.Dir)
 	}
 	if w.Via == "" {
 		return nil
@@ -117,7 +117,7 @@ func (w Way) Check() error {
 	}
 	for _, found := range regexp.MustCompile(`\{\w+\}`).FindAllString(w.Via, -1) {
 		if found != "{host}" && found != "{name}" {
-			return fmt.Errorf("the command %q has %s; expected only {host} and {name}, as in: %s", w.Via, found, DefaultVia)
+			return fmt.Errorf("the command %q contains %s; expected only {host} and {name}, as in: %s", w.Via, found, DefaultVia)
 		}
 	}
 	return nil

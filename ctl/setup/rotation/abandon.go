@@ -13,13 +13,13 @@ func (r *Rotation) CheckAbandon() error {
 	switch {
 	case !r.begun:
 		return &RefusedError{CodeNoRotation, "this directory has no unfinished rotation of this credential; if another copy has begun one, " +
-			"a new rotation also removes what that has left"}
+			"a new rotation also cleans up after it"}
 	case r.state.Abandoned, r.void:
 		return nil
 	case r.holding() == holdsNew:
-		return &RefusedError{CodeTooLate, "the old credential is revoked in the bundles, and must not return; finish the rotation"}
+		return &RefusedError{CodeTooLate, "the old credential is already revoked in the bundles, and cannot be restored; finish the rotation"}
 	case r.state.Kind == Authority && r.needsWayBack() && !r.canSwitchBack():
-		return &RefusedError{CodeTooLate, "members may have certificates of the new authority, and the directory has neither the key of the old one nor its certificates for all members; finish the rotation"}
+		return &RefusedError{CodeTooLate, "members may have certificates from the new CA, and the directory has neither the old CA's key nor its certificates for all members; finish the rotation"}
 	}
 	return nil
 }

@@ -46,7 +46,7 @@ func TestAbandon_GoesBackWithoutAFailingRequest(t *testing.T) {
 
 			outcome, _, err := c.run(q, Options{Abandon: true, Install: c.install})
 			if !possible {
-				expectRefusal(t, err, CodeTooLate, "must not return")
+				expectRefusal(t, err, CodeTooLate, "cannot be restored")
 				continue
 			}
 			if outcome != Abandoned || len(Unfinished(c.dir())) > 0 {
@@ -98,7 +98,7 @@ func TestRun_OnlyEndsOnceTheOldSecretIsDeleted(t *testing.T) {
 	dir.Put(bundle.APIKeys, []byte(credential.KeyFileOf(dir.Written(bundle.APIKeys)).With("gateway", map[string]string{"+next": c.clientKey})))
 	check(t, dir.Publish())
 	_, _, err := c.run(q, Options{Abandon: true})
-	expectRefusal(t, err, CodeTooLate, "must not return")
+	expectRefusal(t, err, CodeTooLate, "cannot be restored")
 
 	outcome, _, err := c.run(q, Options{Install: c.install})
 	if secrets := credential.KeyFileOf(c.dir().Written(bundle.APIKeys)).Secrets("gateway"); outcome != Finished || len(secrets) != 1 || secrets[""] != c.clientKey {

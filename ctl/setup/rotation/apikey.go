@@ -103,7 +103,7 @@ func (r *Rotation) isOperatorKey() bool {
 
 func revokeOldKey(r *Rotation, now time.Time) error {
 	if r.dir.OperatorKey() == string(r.state.Old) {
-		return fmt.Errorf("%s has the key that is to be revoked", r.dir.File(bundle.OperatorKey))
+		return fmt.Errorf("%s contains the key that is about to be revoked", r.dir.File(bundle.OperatorKey))
 	}
 
 	if !r.state.Abandoned { // The step before may have been skipped.
@@ -160,7 +160,7 @@ func apiKeyDiffers(r *Rotation, _ string, s api.Setup) (string, error) {
 
 	// Where the fingerprints are unknown, the names with their suffixes still show the step.
 	if !maps.EqualFunc(have, want, func(a, b string) bool { return a == b || b == "" }) {
-		return "its key " + r.state.Key + " is not as in " + bundle.APIKeys, nil
+		return "its key " + r.state.Key + " does not match " + bundle.APIKeys, nil
 	}
 	return "", nil
 }
@@ -175,7 +175,7 @@ func (r *Rotation) checkRevocation(ctx context.Context, o Options) error {
 		return nil
 	}
 	if o.Token != nil && o.Token() == string(r.state.Old) {
-		return fmt.Errorf("this tidalctl still sends the key that is to be revoked; copy %s over its token file", r.dir.File(KeyFile(r.state.Key)))
+		return fmt.Errorf("this tidalctl still sends the key that is about to be revoked; copy %s over its token file", r.dir.File(KeyFile(r.state.Key)))
 	}
 	if o.Revoking == nil {
 		return nil

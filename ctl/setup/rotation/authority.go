@@ -24,7 +24,7 @@ func authorityProcedure() procedure {
 			{Title: "trust the new authority beside the old one", write: trustBoth},
 			{
 				Title:   "give every member a certificate of the new authority",
-				Clients: "give " + setup.ClientTrust + ", which has both authorities, to every client",
+				Clients: "give " + setup.ClientTrust + ", which contains both CAs, to every client",
 				back:    "give every member a certificate of the old authority again",
 				write:   switchAuthority,
 			},
@@ -59,10 +59,10 @@ func prepareAuthority(r *Rotation, now time.Time) error {
 
 	r.state.New, err = r.dir.CheckAuthority(setup.Options{CAFile: r.state.CAFile, CAKeyFile: r.state.CAKeyFile, Certs: r.state.Certs}, now)
 	if err == nil && bytes.Equal(r.state.New, r.state.Old) {
-		return errors.New(r.state.CAFile + " has the authority that is in use; tidalctl rotate certificates renews the certificates alone")
+		return errors.New(r.state.CAFile + " contains the CA that is already in use; to renew only the certificates, run tidalctl rotate certificates")
 	}
 	for _, grant := range r.dir.Returning(credential.Parse(r.state.New, nil, nil)) {
-		r.warn("this brings back " + grant.What + ", which the cluster has trusted and then retired; do not go on if its key may be known")
+		r.warn("this brings back " + grant.What + ", which the cluster once trusted and then retired; do not continue if its key may have leaked")
 	}
 	return err
 }
@@ -84,15 +84,15 @@ func (r *Rotation) warnOfLastingTrust() {
 		options.Roots.AddCert(c)
 	}
 
-	const consequence = ", so whatever the old one signs stays valid; if its key or that of a member may be known, choose another authority"
+	const consequence = ", so whatever the old one signs stays valid; if its key or a member's key may have leaked, choose another CA"
 	for _, c := range old {
 		sameKey := func(other *x509.Certificate) bool {
 			return bytes.Equal(c.RawSubjectPublicKeyInfo, other.RawSubjectPublicKeyInfo)
 		}
 		if slices.ContainsFunc(next, sameKey) {
-			r.warn("the new authority has the key of the old one" + consequence)
+			r.warn("the new CA has the same key as the old one" + consequence)
 		} else if _, err := c.Verify(options); err == nil {
-			r.warn("the new authority is above the old one" + consequence)
+			r.warn("the old CA chains to the new one" + consequence)
 		}
 	}
 }
@@ -129,7 +129,7 @@ func switchAuthority(r *Rotation, now time.Time) error {
 		return err
 	}
 	if !bytes.Equal(next.Trust(), r.state.New) {
-		return fmt.Errorf("%s no longer has the authority with which the rotation was begun", certPath)
+		return fmt.Errorf("%s no longer contains the CA that the rotation was started with", certPath)
 	}
 
 	if err := r.dir.SetAuthority(next); err != nil {
@@ -212,7 +212,7 @@ func switchBack(r *Rotation, now time.Time) error {
 func trustOnlyNew(r *Rotation, now time.Time) error {
 	// A member that was added meanwhile may have brought a certificate of the old authority.
 	if err := r.dir.CheckCertificates(r.state.New, now); err != nil {
-		return fmt.Errorf("the other authority is still needed: %w", err)
+		return fmt.Errorf("the other CA is still needed: %w", err)
 	}
 
 	r.dir.Put(bundle.Authorities, r.state.New)
@@ -227,14 +227,14 @@ func authorityDiffers(r *Rotation, member string, s api.Setup) (string, error) {
 
 	// The directory may lack the certificate of a member, and must still not go on to drop its authority.
 	if r.state.Step > 0 && r.dir.IsSpare(member) && !chainsTo(s, r.state.New) {
-		return "its certificate is of the authority that is to be dropped", nil
+		return "its certificate is from the CA that is being retired", nil
 	}
 	return certificateDiffers(r, member, s)
 }
 
 func trustDiffers(r *Rotation, _ string, s api.Setup) (string, error) {
 	if !slices.Equal(fingerprints(s.Authorities), authorityFingerprints(r.dir.Written(bundle.Authorities))) {
-		return "its authorities are not those in " + bundle.Authorities, nil
+		return "its trusted CAs do not match " + bundle.Authorities, nil
 	}
 	return "", nil
 }

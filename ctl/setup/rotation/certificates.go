@@ -106,7 +106,7 @@ func (r *Rotation) newCertificates(certs string, now time.Time) (map[string][]by
 
 		r.warnOfReuse(m.Name, text)
 		if lost := setup.Uncovered(keep, text); len(lost) > 0 {
-			r.warn(fmt.Sprintf("the new certificate of %s is not valid for %s, as its present one is", m.Name, strings.Join(lost, ", ")))
+			r.warn(fmt.Sprintf("the new certificate of %s is not valid for %s, unlike its current one", m.Name, strings.Join(lost, ", ")))
 		}
 	}
 	return all, nil
@@ -121,10 +121,10 @@ func (r *Rotation) warnOfReuse(member string, text []byte) {
 	}
 
 	if bytes.Equal(present.RawSubjectPublicKeyInfo, offered[0].RawSubjectPublicKeyInfo) {
-		r.warn("the new certificate of " + member + " has the same private key as its present one, which does not help if that key may be known")
+		r.warn("the new certificate of " + member + " has the same private key as its current one, which does not help if that key may have leaked")
 	}
 	if offered[0].NotBefore.Before(present.NotBefore) {
-		r.warn("the new certificate of " + member + " is older than its present one")
+		r.warn("the new certificate of " + member + " is older than its current one")
 	}
 }
 
@@ -165,7 +165,7 @@ func (r *Rotation) checkCertificates(now time.Time) error {
 		return err == nil && len(m.Setup.Chain) > 0 && m.Setup.Chain[0].Fingerprint == auth.CertificateFingerprint(chain[0])
 	})
 	if len(unchanged) > 0 && len(unchanged) == len(r.members) {
-		r.warn(r.state.Certs + " has the certificates that the members use already, so this renews nothing; have new ones issued")
+		r.warn(r.state.Certs + " contains the certificates that the members already use, so this renews nothing; have new ones issued")
 	}
 	return nil
 }
@@ -197,7 +197,7 @@ func certificateDiffers(r *Rotation, member string, s api.Setup) (string, error)
 	}
 
 	if len(s.Chain) == 0 || r.dir.ReplacesCertificate(member, s) {
-		return "its certificate is not that of its bundle", nil
+		return "its certificate does not match its bundle", nil
 	}
 	return "", nil
 }

@@ -174,7 +174,7 @@ func (r *Rotation) warnOfUnfinishedUpgrade(ctx context.Context, c Cluster) {
 	// The rotation has its own checks of members that do not respond.
 	s, err := c.UpgradeStatus(ctx)
 	if err == nil && s.Upgrade != nil && !slices.Contains(s.Upgrade.Active, ident.CapSecrets.String()) {
-		r.warn("until the cluster is upgraded and the upgrade is final, a write that a client repeats with the other secret counts twice; see tidalctl upgrade status")
+		r.warn("until the cluster is upgraded and the upgrade is final, a write that a client retries with the other secret counts twice; see tidalctl upgrade status")
 	}
 }
 

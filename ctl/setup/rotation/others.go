@@ -22,7 +22,7 @@ type others struct {
 func (r *Rotation) OtherChanges() []string {
 	phrases := r.others.uninstalled.Lines()
 	for _, grant := range r.others.deleted {
-		phrases = append(phrases, "revoke "+grant.What+", as your edit asks")
+		phrases = append(phrases, "revoke "+grant.What+", because of your edit")
 	}
 	return phrases
 }
@@ -31,7 +31,7 @@ func (r *Rotation) OtherChanges() []string {
 func (r *Rotation) checkOthers() (err error) {
 	r.others.uninstalled = r.dir.Uninstalled(r.members).Where(func(c credential.Change) bool { return !r.begun || !r.concerns(c) })
 	if unsafe := r.others.uninstalled.Where(r.mustNotCarry); len(unsafe) > 0 {
-		detail := fmt.Sprintf("the bundles of %s would also %s; if that is wanted, install them first, and otherwise refresh the directory "+
+		detail := fmt.Sprintf("the bundles in %s would also %s; if that is intended, install them first, and otherwise refresh the directory "+
 			"with tidalctl init --from", r.dir.Path, unsafe)
 		return &RefusedError{CodeMembersDiffer, detail}
 	}

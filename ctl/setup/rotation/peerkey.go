@@ -28,7 +28,7 @@ func peerKeyProcedure() procedure {
 		}, {
 			Title:   "stop accepting the old peer key",
 			back:    "stop accepting the new peer key",
-			Clients: "replace the keys that tidalctl fleet key has made, because they end with the old peer key",
+			Clients: "replace the keys created by tidalctl fleet key, because revoking the old peer key invalidates them",
 			write:   func(r *Rotation, _ time.Time) error { return r.writePeerKeys(r.state.New) },
 		}},
 		differs: peerKeysDiffer,
@@ -64,7 +64,7 @@ func (r *Rotation) writePeerKeys(keys ...[]byte) error {
 func peerKeysDiffer(r *Rotation, _ string, s api.Setup) (string, error) {
 	same := func(key, fingerprint string) bool { return auth.PeerKeyFingerprint(key) == fingerprint }
 	if !slices.EqualFunc(credential.PeerKeys(r.dir.Written(bundle.PeerKeys)), s.PeerKeys, same) {
-		return "its peer keys are not those in " + bundle.PeerKeys, nil
+		return "its peer keys do not match " + bundle.PeerKeys, nil
 	}
 	return "", nil
 }

@@ -157,7 +157,7 @@ func Open(dir *setup.Dir, q Request, now time.Time) (*Rotation, error) {
 
 	hasOptions := q != Request{Kind: q.Kind, Key: q.Key}
 	if hasOptions && q != r.state.Request {
-		return nil, &RefusedError{CodeUnfinished, "an unfinished rotation was begun with other files or another lifetime; run the command without these flags, to finish it or with --abandon"}
+		return nil, &RefusedError{CodeUnfinished, "an unfinished rotation was started with different files or a different lifetime; run the command without these flags to finish it, or with --abandon"}
 	}
 	return r, nil
 }
@@ -166,7 +166,7 @@ func Open(dir *setup.Dir, q Request, now time.Time) (*Rotation, error) {
 func (r *Rotation) plan(now time.Time) error {
 	name := map[Kind]string{Certificates: bundle.Certificate, Authority: bundle.Authorities, PeerKey: bundle.PeerKeys, APIKey: bundle.APIKeys}[r.state.Kind]
 	if bundle.LayoutOf(r.dir.Written(bundle.Settings))[name] == "" {
-		return &RefusedError{CodeNotUsed, "the members do not use " + name + ", because " + r.dir.File(bundle.Settings) + " does not name it"}
+		return &RefusedError{CodeNotUsed, "the members do not use " + name + ", because " + r.dir.File(bundle.Settings) + " does not refer to it"}
 	}
 
 	r.state.Began = now
@@ -183,13 +183,13 @@ func (r *Rotation) refuseEdit(name string) error {
 }
 
 func (r *Rotation) unwritten(what string) error {
-	return &RefusedError{CodeUnwritten, what + " has an edit that is in no bundle; undo it, or run tidalctl bundle write and install the bundles"}
+	return &RefusedError{CodeUnwritten, what + " has an edit that is not in the bundles yet; undo it, or run tidalctl bundle write and install the bundles"}
 }
 
 // CheckContinue returns a *RefusedError if the rotation cannot go forward.
 func (r *Rotation) CheckContinue() error {
 	if r.void {
-		return &RefusedError{CodeUnfinished, "the credential was changed by hand during its rotation, which would undo that; end the rotation with --abandon"}
+		return &RefusedError{CodeUnfinished, "the credential was changed by hand during its rotation, and continuing would undo that; cancel the rotation with --abandon"}
 	}
 	return nil
 }

@@ -224,7 +224,7 @@ func TestRun_RefusesTheDirectoryOfAnotherCluster(t *testing.T) {
 
 		c.earlier = true
 		_, _, err = c.run(q, Options{Install: c.install})
-		expectRefusal(t, err, CodeMembersDiffer, "remove the authority")
+		expectRefusal(t, err, CodeMembersDiffer, "remove the CA")
 	})
 }
 
@@ -284,7 +284,7 @@ func TestRun_KeepsTheKeyThatItSends(t *testing.T) {
 	c := newCluster(t)
 	o := Options{Install: c.install, ClientsReady: true, Token: func() string { return gatewaySecret }}
 	_, _, err := c.run(Request{Kind: APIKey, Key: "gateway"}, o)
-	if err == nil || !strings.Contains(err.Error(), "still sends the key that is to be revoked") {
+	if err == nil || !strings.Contains(err.Error(), "still sends the key that is about to be revoked") {
 		t.Errorf("got %v", err)
 	}
 }
@@ -327,7 +327,7 @@ func TestRun_ToAnAuthorityOfOnesOwn(t *testing.T) {
 	if _, err := c.dir().Read(setup.AuthorityKey); err == nil {
 		t.Error("the directory has the key of an authority")
 	}
-	if _, _, err := c.run(withKey, Options{}); err == nil || !strings.Contains(err.Error(), "is in use") {
+	if _, _, err := c.run(withKey, Options{}); err == nil || !strings.Contains(err.Error(), "is already in use") {
 		t.Errorf("with the same authority again: %v", err)
 	}
 
@@ -389,7 +389,7 @@ func TestCheckStart_WarnsIfTheOldAuthorityWouldStillCount(t *testing.T) {
 	} {
 		r := must(Open(dir, q, time.Now()))
 		check(t, r.CheckStart(t.Context(), c))
-		if got := r.Warnings(); len(got) != want || want > 0 && !strings.Contains(got[0], "has the key of the old one") {
+		if got := r.Warnings(); len(got) != want || want > 0 && !strings.Contains(got[0], "has the same key as the old one") {
 			t.Errorf("for %+v, it warns: %q", q, got)
 		}
 	}
@@ -424,7 +424,7 @@ func TestOpen_BesideAnUnfinishedRotation(t *testing.T) {
 	}
 
 	_, _, err := c.run(Request{Kind: Authority, CAFile: "/other.pem", CAKeyFile: "/other.key"}, Options{})
-	expectRefusal(t, err, CodeUnfinished, "other files")
+	expectRefusal(t, err, CodeUnfinished, "different files")
 	_, _, err = c.run(Request{Kind: APIKey, Key: "gatewya"}, Options{})
 	expectRefusal(t, err, CodeUnknownKey, "it has gateway, operator")
 

@@ -82,17 +82,17 @@ func readState(dir *setup.Dir, q Request) (state, error) {
 // parseState reads the text of the state file of q.
 func parseState(text []byte, q Request) (s state, err error) {
 	if json.Unmarshal(text, &s) != nil { // The error could quote a secret.
-		return s, errors.New("the file is damaged")
+		return s, errors.New("the file is corrupt")
 	}
 	if s.Version > abandonedVersion {
-		return s, fmt.Errorf("it has version %d, and this tidalctl reads up to %d; upgrade tidalctl", s.Version, abandonedVersion)
+		return s, fmt.Errorf("it has version %d, but this tidalctl only supports up to %d; upgrade tidalctl", s.Version, abandonedVersion)
 	}
 
 	sameCredential := s.Kind == q.Kind && s.Key == q.Key
 	knownStep := s.Step >= 0 && s.Step < len(q.Steps())
 	hasSecrets := len(s.Old) > 0 && len(s.New) > 0
 	if !sameCredential || !knownStep || !hasSecrets {
-		return s, errors.New("the file is damaged, or belongs to another rotation")
+		return s, errors.New("the file is corrupt, or belongs to another rotation")
 	}
 	return s, nil
 }

@@ -24,7 +24,7 @@ const maxDepth = 3
 func Set(text []byte, key, value string) ([]byte, error) {
 	var doc yaml.Node
 	if err := yaml.Unmarshal([]byte(value), &doc); err != nil {
-		return nil, fmt.Errorf("the value of %s is %q, which is not YAML; put a text with special signs in double quotes", key, value)
+		return nil, fmt.Errorf("the value of %s is %q, which is not YAML; put strings with special characters in double quotes", key, value)
 	}
 	if len(doc.Content) == 0 {
 		return nil, fmt.Errorf("the value of %s is empty", key)
@@ -39,7 +39,7 @@ func Unset(text []byte, key string) ([]byte, error) { return edit(text, key, nil
 func edit(original []byte, key string, value *yaml.Node) ([]byte, error) {
 	path := strings.SplitN(key, ".", maxDepth)
 	if slices.Contains(path, "") {
-		return nil, fmt.Errorf("%q is no name of a setting; expected one like shards.copies", key)
+		return nil, fmt.Errorf("invalid setting name %q; expected a name like shards.copies", key)
 	}
 
 	text := keyfile.Text(original)

@@ -49,7 +49,7 @@ func TestEdit_ChangesOnlyTheLinesOfItsBlock(t *testing.T) {
 func TestSet_RefusesWhatIsNoSetting(t *testing.T) {
 	for _, c := range []struct{ key, value, want string }{
 		{"members.a", "1", "members is not a block"},
-		{"drills..enabled", "true", "no name of a setting"},
+		{"drills..enabled", "true", "invalid setting name"},
 		{"drills.enabled", "[true", "not YAML"},
 		{"drills.enabled", "# nothing", "is empty"},
 	} {

@@ -23,7 +23,7 @@ func WhyFailed(err error) string {
 	case RefusesKey(err):
 		return "they refuse operator.key"
 	case HasOtherAuthority(err):
-		return "their certificates are of another authority than those in ca.pem"
+		return "their certificates were not issued by a CA in ca.pem"
 	case unreachable && silent.Expired():
 		return "their certificates have expired"
 	case unreachable:

@@ -48,7 +48,7 @@ func (m Member) Host() string {
 type Members []Member
 
 // ErrNoCluster is the error of a survey that has reached a member without data.
-var ErrNoCluster = errors.New("the member that responds belongs to no cluster yet")
+var ErrNoCluster = errors.New("the member that responded does not belong to a cluster yet")
 
 // InUse returns the members with the credentials that they use now.
 func InUse(ctx context.Context, c Cluster) (Members, error) {

@@ -41,7 +41,7 @@ type drillOptions struct {
 func NewDrillCmd(f *kit.Factory) *cobra.Command {
 	return ctl.WithDefaultVerb(kit.Noun(&cobra.Command{
 		Use:     "drill",
-		Short:   "Practise failures while clients write",
+		Short:   "Run failure drills (chaos tests) under write load",
 		Long:    drillHelp(),
 		Example: "  tidalctl drill list\n  tidalctl drill run all --local",
 	}, newDrillListCmd(f), newDrillShowCmd(f), newDrillRunCmd(f), newDrillUndoCmd(f)), "run")
@@ -50,18 +50,18 @@ func NewDrillCmd(f *kit.Factory) *cobra.Command {
 func newDrillRunCmd(f *kit.Factory) *cobra.Command {
 	f.Prints("drill", "Drills and their steps: drill run.", drillAnswer{})
 	o := &drillOptions{f: f}
-	names := []cobra.Completion{cobra.CompletionWithDesc("all", "All of them, one after the other")}
+	names := []cobra.Completion{cobra.CompletionWithDesc("all", "Run the standard drills one at a time")}
 	for _, d := range append(runbooks.Drills(), drillsAlone()...) {
 		names = append(names, cobra.CompletionWithDesc(d.Name, d.Goal))
 	}
 	cmd := &cobra.Command{
 		Use:   "run (NAME... | FILE... | all | -- COMMAND [ARG...])",
-		Short: "Run built-in drills or your own, while clients write",
-		Long: `Run drills, or a file or a command of your own, while clients write. A drill
-stops at the first exceeded limit or probe, undoes its steps, and checks that no
-write is lost. See "tidalctl drill --help" and "tidalctl drill show --help".
+		Short: "Run built-in or custom drills under write load",
+		Long: `Run built-in drills, or your own file or command, under write load. A drill
+stops when a limit is exceeded or a probe fails, undoes its steps, and checks
+for lost writes. See "tidalctl drill --help" and "tidalctl drill show --help".
 
-Exit 0: passed. 20: failed. 21: not judged. 22: stopped. 23: faults may remain.`,
+Exit 0: pass. 20: fail. 21: inconclusive. 22: stopped. 23: faults may remain.`,
 		Example: `  tidalctl drill run all --local --report out/
   tidalctl drill run leader-loss --hold 30s --max-pause 2s
   tidalctl drill run checkout.yaml --dry-run
@@ -85,7 +85,7 @@ Exit 0: passed. 20: failed. 21: not judged. 22: stopped. 23: faults may remain.`
 	o.Keys.AddIdentity(cmd)
 	flags.StringVar(&o.Backup, "backup", "", "`store` to restore, or STORE@ID, @TIME, @latest")
 	o.addFlags(cmd)
-	flags.BoolVar(&o.Yes, "yes", false, "do not ask for a confirmation")
+	flags.BoolVar(&o.Yes, "yes", false, "do not ask for confirmation")
 	kit.CompleteFlag(cmd, "backup", stores.CompleteBackup(f))
 	kit.FlagFiles(cmd, "junit")
 	kit.FlagFiles(cmd, "report")
@@ -138,7 +138,7 @@ func (o *drillOptions) chooseDrills(args []string, dash int) ([]runbooks.Runbook
 	case dash == 0 && len(args) > 0:
 		return []runbooks.Runbook{runbooks.Script(filepath.Base(args[0]), quote(args))}, nil
 	case dash > 0 || len(args) == 0:
-		return nil, kit.BadArgument("expected names or files of drills, or all, or -- and a command; the drills are "+strings.Join(names[1:], ", "), "tidalctl drill run leader-loss", "tidalctl drill run --help")
+		return nil, kit.BadArgument("expected drill names, drill files, all, or -- followed by a command; the drills are "+strings.Join(names[1:], ", "), "tidalctl drill run leader-loss", "tidalctl drill run --help")
 	case slices.Equal(args, []string{"all"}):
 		return drills, nil
 	}
@@ -316,9 +316,9 @@ func (o *drillOptions) exit(a drillAnswer) error {
 		return nil
 	case runbooks.FaultsRemain:
 		if step := worst.Steps[worst.Decisive()]; worst.FaultsUntil == nil || step.Name != runbooks.StepHeal {
-			return o.notUndone("faults of "+worst.Name+" may remain", step.Name+": "+step.Detail)
+			return o.notUndone("faults from "+worst.Name+" may remain", step.Name+": "+step.Detail)
 		}
-		return ctl.Failed("faults of "+worst.Name+" may remain", &ctl.FaultsRemainError{Until: *worst.FaultsUntil, Why: []string{worst.Steps[worst.Decisive()].Detail}})
+		return ctl.Failed("faults from "+worst.Name+" may remain", &ctl.FaultsRemainError{Until: *worst.FaultsUntil, Why: []string{worst.Steps[worst.Decisive()].Detail}})
 	}
 	return kit.ExitWith(worst.Verdict.Exit())
 }

@@ -46,10 +46,10 @@ func (s *stage) gatherEvidence(ctx context.Context, book runbooks.Runbook, load 
 	defer cancel()
 
 	if book.Load.Command != "" {
-		all = append(all, exhibit{name: loadFile, about: "The output of the load", content: load.text()})
+		all = append(all, exhibit{name: loadFile, about: "The load command's output", content: load.text()})
 	}
 	recording, err := s.output(ctx, []string{"report", "--out", "-"})
-	all = append(all, exhibit{name: replayFile, about: "The last minutes of the cluster, for tidalctl top --replay", content: recording, err: err})
+	all = append(all, exhibit{name: replayFile, about: "A recording of the cluster's last minutes, for tidalctl top --replay", content: recording, err: err})
 
 	if s.cluster == nil {
 		return append(all, s.fetchLogs(ctx)...)

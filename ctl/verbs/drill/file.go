@@ -31,7 +31,7 @@ func isFile(arg string) bool {
 func (o *drillOptions) readFile(path string) (runbooks.File, error) {
 	data, dir, err := o.read(path)
 	if err != nil {
-		return runbooks.File{}, kit.BadArgument("the file of the drill cannot be read: "+err.Error(), "tidalctl drill show leader-loss")
+		return runbooks.File{}, kit.BadArgument("cannot read the drill file: "+err.Error(), "tidalctl drill show leader-loss")
 	}
 	checked := map[string]error{} // A drawn drill repeats a few commands many times.
 	file, err := runbooks.ParseFile(data, func(command string) error {
@@ -42,7 +42,7 @@ func (o *drillOptions) readFile(path string) (runbooks.File, error) {
 	})
 	switch {
 	case err != nil && bytes.HasPrefix(data, []byte("#!")):
-		return file, kit.BadArgument(path+" is a script and not the file of a drill; a command follows --", "tidalctl drill run -- "+path)
+		return file, kit.BadArgument(path+" is a script, not a drill file; put commands after --", "tidalctl drill run -- "+path)
 	case err != nil:
 		return file, &ctl.UsageError{Code: "bad_drill", Detail: path + ": " + err.Error(), Try: []string{"tidalctl drill show --help"}}
 	}
@@ -82,7 +82,7 @@ func (o *drillOptions) checkCommand(line string) error {
 	if !plain {
 		said, err := exec.Command("sh", "-n", "-c", line).CombinedOutput()
 		if _, refused := errors.AsType[*exec.ExitError](err); refused {
-			return errors.New("the shell cannot read it: " + strings.TrimSpace(string(said)))
+			return errors.New("the shell cannot parse it: " + strings.TrimSpace(string(said)))
 		}
 		return err
 	}

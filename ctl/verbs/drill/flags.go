@@ -32,15 +32,15 @@ func limitNames() []string { return []string{"pause", "p99", "failed"} }
 func (v *overrides) addFlags(cmd *cobra.Command) {
 	flags := cmd.Flags()
 	v.given = flags
-	flags.DurationVar(&v.Hold, "hold", 0, "keep the faults for this `time` in the end")
+	flags.DurationVar(&v.Hold, "hold", 0, "extra `time` to hold the faults at the end")
 	flags.String("max-pause", "", "longest `time` without writes (default 10s)")
-	flags.String("max-p99", "", "longest `time` for 99% of the writes")
-	flags.String("max-failed", "", "`share` of the writes that may fail, like 1%")
+	flags.String("max-p99", "", "limit on the p99 write `time`")
+	flags.String("max-failed", "", "`share` of writes that may fail, such as 1%")
 	flags.StringVar(&v.Load, "load", "", "`command` that runs during the whole drill")
 	flags.StringArrayVar(&v.Probes, "probe", nil, "`command` that must keep passing (repeatable)")
 	flags.DurationVar(&v.Probe.Every, "probe-every", time.Second, "`time` between runs of a --probe")
 	flags.DurationVar(&v.Probe.MayFailFor, "probe-may-fail-for", 0, "`time` for which a --probe may fail")
-	flags.DurationVar(&v.StartWithin, "start-within", runbooks.DefaultStartWithin, "`time` until probes must pass")
+	flags.DurationVar(&v.StartWithin, "start-within", runbooks.DefaultStartWithin, "`time` for probes to first pass")
 	flags.IntVar(&v.Members, "members", localNodes, "`number` of voters, for --local")
 	flags.IntVar(&v.NonVoters, "non-voters", 0, "`number` of non-voters, for --local")
 	flags.BoolVar(&v.Secure, "secure", false, "use TLS and keys, for --local")
@@ -75,7 +75,7 @@ func (o *drillOptions) checkOverrides() error {
 	case o.Probe.MayFailFor < 0:
 		why = fmt.Sprintf("--probe-may-fail-for %s: expected a positive duration", o.Probe.MayFailFor)
 	case probing != "" && len(o.Probes) == 0:
-		why = probing + " applies to --probe; the probes of a file have the keys every and may_fail_for"
+		why = probing + " applies to --probe; for probes in a file, use the keys every and may_fail_for"
 	case o.Members < 1 || o.Members > runbooks.MaxLocalMembers:
 		why = fmt.Sprintf("--members %d: expected 1 to %d", o.Members, runbooks.MaxLocalMembers)
 	case o.NonVoters < 0 || o.NonVoters > runbooks.MaxLocalNonVoters:

@@ -57,7 +57,7 @@ func (o *drillOptions) forecast(d runbooks.Runbook, s api.Status, steps []runboo
 			}
 			for _, name := range strangers(s, e.Fault) {
 				harmful[i] = true
-				typos = append(typos, warning("member", fmt.Sprintf("the step %q names %q, which is no member", step.Name, name)))
+				typos = append(typos, warning("member", fmt.Sprintf("the step %q refers to %q, which is not a member", step.Name, name)))
 			}
 		}
 		if slices.Contains(step.Until, "healthy") {
@@ -94,11 +94,11 @@ func probeChecks(d runbooks.Runbook, s api.Status, steps []runbooks.Step) (check
 
 	d.Probes = nil
 	if without, err := d.Steps(s, runbooks.Args{Hold: needed}); err == nil && d.Runs != "" && len(steps) > len(without) {
-		const rounds = "for the probes, every other member then gets the same fault in turn, with a hold of %s; a leader hands over first"
+		const rounds = "for the probes, every other member then gets the same fault in turn, with a hold of %s; a leader transfers leadership first"
 		checks = append(checks, warning("probes", fmt.Sprintf(rounds, needed)))
 	}
 
-	const longer = "a fault that is too short for the probes is prolonged to about %s, unless it costs the majority or a shard"
+	const longer = "a fault that is too short for the probes is extended to about %s, unless it causes the loss of quorum or of a shard"
 	return append(checks, warning("probes", fmt.Sprintf(longer, needed)))
 }
 
@@ -188,9 +188,9 @@ func unplacedShardsCheck(voters int, majority api.Check) api.Check {
 		copies = 3
 	}
 	if majority.Measured != nil && voters-int(*majority.Measured) < copies {
-		return kit.Passed(api.CheckShards, "every shard would keep a copy")
+		return kit.Passed(api.CheckShards, "every shard would keep a replica")
 	}
-	return warning(api.CheckShards, "a shard may be lost, because all members with its copies may fail at once")
+	return warning(api.CheckShards, "a shard may be lost, because all of its replicas may fail at once")
 }
 
 // localStatus returns the status of a local cluster that has just started.

@@ -55,7 +55,7 @@ func TestForecast_WarnsOfTheWorstMoment(t *testing.T) {
 		{3, "- run: tidalctl faults kill $VICTIMS", "there is no undo"},
 		{3, "- run: tidalctl faults kill {leader} || tidalctl faults start {leader}\n" + cutOne, "the majority may be lost"},
 		{3, "- run: tidalctl faults kill {leader} > out 2>&1 || true", ""},
-		{3, "- run: tidalctl faults kill us-esat", `"us-esat", which is no member`},
+		{3, "- run: tidalctl faults kill us-esat", `"us-esat", which is not a member`},
 		{5, kill + cutOne, ""},
 		{5, cutOne + cutOther, "1 of 1 shards would be lost"},
 	} {
@@ -77,7 +77,7 @@ func TestForecast_WarnsOfTheWorstMoment(t *testing.T) {
 func TestForecast_SaysWhatProbesAdd(t *testing.T) {
 	const (
 		rounds = "every other member then gets the same fault in turn, with a hold of 11s"
-		longer = "is prolonged to about 11s"
+		longer = "is extended to about 11s"
 	)
 	s := localStatus(runbooks.Local{Members: 5, NonVoters: 1})
 	for _, d := range runbooks.Drills() {

@@ -23,20 +23,20 @@ const longestFault = 24 * time.Hour
 
 // NewHealCmd makes "tidalctl heal".
 func NewHealCmd(f *kit.Factory) *cobra.Command {
-	f.Prints("heal", "Faults that were ended: heal.", healedAnswer{})
+	f.Prints("heal", "Faults that were healed: heal.", healedAnswer{})
 	o := f.ChangeFlags(faultTimeout)
 	var all bool
 	cmd := &cobra.Command{
 		Use:   "heal (ID | --all)",
-		Short: "End faults before their set time",
-		Long: `End faults before their set time: those of one partition, by its id, or all of them.
-In a local drill, that includes sicknesses such as "faults slow-disk".
+		Short: "End injected faults before they expire",
+		Long: `End injected faults before they expire: either one partition, by its id, or all faults.
+In a local drill, this includes faults that degrade a member, such as "faults slow-disk".
 
 The command contacts every member directly, so it works without a leader and during a
-partition. It never asks for a confirmation.
+partition. It never asks for confirmation.
 
-Exit 0: no such fault is left. 23: a member did not respond, and may keep its faults;
-the message says when they end automatically.`,
+Exit 0: none of these faults remains. 23: a member did not respond, so its faults may still be
+active; the message shows when they expire.`,
 		Example:           "  tidalctl heal --all\n  tidalctl heal f-5f0c2a9e",
 		Annotations:       ctl.ImpactChange.Annotation(),
 		Args:              cobra.MaximumNArgs(1),
@@ -44,7 +44,7 @@ the message says when they end automatically.`,
 		RunE: func(cmd *cobra.Command, args []string) error {
 			const notDone = "it is unknown whether all faults have ended"
 			if all == (len(args) == 1) {
-				return kit.BadArgument("the id of a partition or --all is required", "tidalctl heal --all", "tidalctl faults list")
+				return kit.BadArgument("a partition id or --all is required", "tidalctl heal --all", "tidalctl faults list")
 			}
 			id := strings.Join(args, "") // empty: all
 			return kit.Perform(cmd, o, notDone, func(c *client.Client, operation string) kit.Change[api.Healed] {
@@ -122,7 +122,7 @@ func NewFaultsCmd(f *kit.Factory) *cobra.Command {
 	}
 	return kit.Noun(&cobra.Command{
 		Use:     "faults",
-		Short:   "Show the faults of drills, and cause those of a local one",
+		Short:   "List active faults, or inject faults in a local drill",
 		Example: "  tidalctl faults list\n  tidalctl drill run --local -- tidalctl faults kill us-east",
 	}, commands...)
 }
@@ -132,9 +132,9 @@ func newFaultsListCmd(f *kit.Factory) *cobra.Command {
 	return &cobra.Command{
 		Use:   "list",
 		Short: "List the active faults",
-		Long: `List the active faults: which member applies them, against which members, and how much
-longer. Members that did not respond are named, because they can have active faults too.
-In a local drill, the list includes sicknesses such as "faults slow-disk".`,
+		Long: `List the active faults: which member applies each one, against which members, and for how much
+longer. Members that did not respond are also listed, because they may have active faults too.
+In a local drill, the list includes faults that degrade a member, such as "faults slow-disk".`,
 		Example:     "  tidalctl faults list\n  tidalctl faults list -o json",
 		Annotations: ctl.ImpactRead.Annotation(),
 		RunE: func(cmd *cobra.Command, _ []string) error {
@@ -183,7 +183,7 @@ func withoutResponse(e api.MemberError) string {
 	if e.Gone {
 		return e.Member + " has no active faults, because it is not running: " + e.Detail
 	}
-	return e.Member + " did not respond, and can have active faults: " + e.Detail
+	return e.Member + " did not respond, and may have active faults: " + e.Detail
 }
 
 // faultIDs names each partition that faults belong to once: heal takes it.

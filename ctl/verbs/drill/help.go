@@ -14,51 +14,53 @@ func drillHelp() string {
 		fmt.Fprintf(&list, "  %-20s  %s\n", d.Name, strings.TrimPrefix(d.Goal, "Show that "))
 	}
 
-	return `Practise failures while clients write. Each built-in drill shows that:
+	return `A drill is a chaos test: it injects faults while clients write to the cluster. The built-in drills show that:
 
 ` + list.String() + `
-A drill starts when the cluster is healthy. Clients then write to the collection "__drill"
-and, if there are shards, to "__drill-sharded". No change feed or export has their writes.
-In the end, all faults are ended, and every member must have each acknowledged write.
+A drill starts once the cluster is healthy. Its clients write to the "__drill" collection and, if
+there are shards, to "__drill-sharded". These writes never appear in change feeds or exports.
+At the end, all faults are healed, and every member must have every acknowledged write.
 
-slow-leader is not one of all: it needs --local, and slows the disk of the leader.
+"drill run all" does not include the following drills. All but restore need --local.
 
-scale-3-5-3 is not one of all: it needs --local, and starts two more members.
+slow-leader slows down the leader's disk.
 
-replace-disks is not one of all: it needs --local. It kills each member in turn, empties
-its data directory, starts it again, and waits for its /readyz alone, as Kubernetes does.
-It deletes nothing but the directories of the cluster that it has started, in $TMPDIR.
+scale-3-5-3 starts two more members.
 
-restore is not one of all: it starts a member on this machine, in $TMPDIR, with the newest
-backup of --backup or of the context. The member compares every file and the digest of its
-data with the backup before it serves. STORE@TIME, @index=N and @latest apply the log too.
+replace-disks kills each member in turn, wipes its data directory, restarts it, and waits only
+for its /readyz, as Kubernetes does. It deletes only the directories of the cluster that it
+started, in $TMPDIR.
 
-restore-to-a-moment is not one of all: it needs --local. It follows the log into a store
-in $TMPDIR, deletes items, and restores a second cluster to the second before that.
+restore starts a member on this machine, in $TMPDIR, from the newest backup in --backup or in the
+context's backup store. Before serving, the member verifies every file and its data digest
+against the backup. STORE@TIME, @index=N and @latest also replay the log.
 
-restore-a-collection is not one of all: it needs --local. It deletes a replicated and a
-sharded collection, and restores them from a store in $TMPDIR while clients write to others.
+restore-to-a-moment tests point-in-time recovery. It archives the log to a backup store
+in $TMPDIR, deletes items, and restores a second cluster to the second before the deletion.
 
-random is not one of all: it needs --local. It draws kills, pauses, lost disks, sick members, partitions and
-transfers of leadership from --seed, and checks what its clients read and wrote with Porcupine.
-If it does not pass, it writes its faults to random-SEED.yaml, which runs like any FILE.
+restore-a-collection deletes a replicated and a sharded collection, and restores them from a
+backup store in $TMPDIR while clients write to other collections.
 
-A FILE has steps, a load, probes and limits of your own; see "tidalctl drill show --help".
-Your own command is a drill with one step, which must exit with 0. Commands find the cluster
-in TIDALCTL_ENDPOINTS, and can use tidalctl. With --local, "tidalctl faults" kills, pauses
-and empties its members.
+random uses --seed to generate kills, pauses, lost disks, degraded members, partitions and
+leadership transfers, and checks its clients' history for linearizability with Porcupine.
+If it does not pass, it writes its faults to random-SEED.yaml, which you can run like any FILE.
 
-A drill stops and fails when it exceeds a limit. By default, writes may pause for 10s, but for 15s in
-slow-leader and for 1m in random. The other built-in drills that are not one of all have no default
-limit. Flags replace what a file says; --probe adds to it.
+A FILE defines your own steps, load, probes and limits; see "tidalctl drill show --help".
+A COMMAND runs as a one-step drill, and must exit with 0. Commands get the cluster's endpoints
+in TIDALCTL_ENDPOINTS, and can use tidalctl. With --local, "tidalctl faults" can kill, pause
+and wipe the cluster's members.
 
-With probes, a drill prolongs its faults until each probe could have failed. The built-in drills that
-cut members off then do that to every other member in turn, and random kills each member once.
+A drill stops and fails when it exceeds a limit. By default, writes may pause for 10s (15s in
+slow-leader, and 1m in random). The other built-in drills that "all" excludes have no default
+limit. Flags override a file's settings, except that --probe adds to its probes.
+
+With probes, a drill extends its faults until each probe has had a chance to fail. Built-in drills that
+isolate a member then isolate every other member in turn, and random kills each member once.
 A drill that fails because this machine stalled is inconclusive.
 
-The members end the faults of the built-in drills after 20s and their hold, also if tidalctl is
-killed, and refuse faults that would cost the majority. They need drills.enabled: true.
+The built-in drills' faults expire on the members after 20s plus the hold time, even if tidalctl is
+killed. Members refuse faults that would break quorum, and need drills.enabled: true.
 
---timeout replaces the time limit of each step.
-The command of --exec is that of "tidalctl rolling restart".`
+--timeout overrides each step's time limit.
+--exec works as in "tidalctl rolling restart".`
 }

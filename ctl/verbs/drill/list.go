@@ -16,7 +16,7 @@ func newDrillListCmd(f *kit.Factory) *cobra.Command {
 	return &cobra.Command{
 		Use:         "list",
 		Short:       "List the built-in drills",
-		Long:        "List the built-in drills, with what each shows. IN ALL marks those that \"drill run all\" runs.",
+		Long:        "List the built-in drills and what each one demonstrates. IN ALL marks the drills that \"drill run all\" runs.",
 		Example:     "  tidalctl drill list\n  tidalctl drill list -o wide",
 		Annotations: ctl.ImpactRead.Annotation(),
 		RunE:        func(*cobra.Command, []string) error { return f.Finish(drillsDocument()) },

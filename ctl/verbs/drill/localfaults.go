@@ -31,12 +31,12 @@ type localFault struct {
 
 func localFaults() []localFault {
 	return append([]localFault{
-		{local.Kill, "killed", "Kill members of a local drill", `They get SIGKILL, and stay down until "faults start" or the end of the steps.`},
-		{local.Revive, "started", "Start killed members of a local drill again", "They keep their data and their ports. The command returns when they listen."},
-		{local.Restart, "restarted", "Restart members of a local drill", "Each gets SIGTERM, and is started again when it has ended, or after --for."},
-		{local.Pause, "paused", "Freeze members of a local drill", `They get SIGSTOP, and respond to nothing until "faults resume" or the end of the steps.`},
-		{local.Resume, "resumed", "Let paused members of a local drill continue", "They get SIGCONT."},
-		{local.Empty, "emptied", "Replace the disks of members of a local drill", "Each is killed, loses all its data, and is started again unless it had been killed before."},
+		{local.Kill, "killed", "Kill members of a local drill", `They receive SIGKILL, and stay down until "faults start" or the end of the drill's steps.`},
+		{local.Revive, "started", "Start killed members of a local drill again", "They keep their data and their ports. The command returns once they are listening."},
+		{local.Restart, "restarted", "Restart members of a local drill", "Each receives SIGTERM, and is started again once it has exited, or after --for."},
+		{local.Pause, "paused", "Freeze members of a local drill", `They receive SIGSTOP, and do not respond until "faults resume" or the end of the drill's steps.`},
+		{local.Resume, "resumed", "Resume paused members of a local drill", "They receive SIGCONT."},
+		{local.Empty, "emptied", "Wipe members' disks in a local drill", "Each is killed, loses all its data, and is started again unless it had been killed before."},
 	}, sicknessCommands()...)
 }
 
@@ -61,7 +61,7 @@ type localFaultOptions struct {
 }
 
 func newLocalFaultCmd(f *kit.Factory, x localFault) *cobra.Command {
-	f.Prints("local-fault", "What was done to members of a local drill: the commands below faults, except list.", localFaultAnswer{})
+	f.Prints("local-fault", "A fault injected in a local drill: all faults subcommands except list.", localFaultAnswer{})
 	o := &localFaultOptions{localFault: x, f: f}
 	cmd := &cobra.Command{
 		Use:   string(x.action) + " (MEMBER... | --all)",
@@ -69,11 +69,11 @@ func newLocalFaultCmd(f *kit.Factory, x localFault) *cobra.Command {
 		Long: x.short + ".\n" + x.long + `
 
 The command works only in the steps and scripts of "tidalctl drill run --local",
-on the members that the drill has started. It asks nothing. --dry-run says
-whether the majority or a shard would be lost; a script gets that as a warning.
+on the members that the drill started. It never prompts. --dry-run shows
+whether quorum or a shard would be lost; in a script, that is printed as a warning.
 
 Exit 0: done. 5: the drill has no such member. 6: refused, for example because
-no local drill runs the command.`,
+the command was not run by a local drill.`,
 		Example:           "  " + o.example(),
 		Annotations:       ctl.ImpactFault.Annotation(),
 		Args:              func(_ *cobra.Command, args []string) error { return o.check(args) },
@@ -107,7 +107,7 @@ func (x localFault) example(members ...string) string {
 
 func (o *localFaultOptions) check(args []string) error {
 	if o.All == (len(namesIn(args)) > 0) {
-		return kit.BadArgument("the names of members or --all are required", o.example())
+		return kit.BadArgument("member names or --all are required", o.example())
 	}
 	if o.sickens() {
 		return checkSickFor(o.For, o.example(args...))

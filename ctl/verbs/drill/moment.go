@@ -87,7 +87,7 @@ func (a *localArchive) await(ctx context.Context, t archive.Target) error {
 	case ended && a.followErr != nil:
 		return a.followErr
 	case ended:
-		return errors.New("tidalctl backup follow has ended")
+		return errors.New("tidalctl backup follow has exited")
 	case err != nil:
 		return fmt.Errorf("%w: %w", uncovered, err)
 	}

@@ -40,22 +40,22 @@ func NewPartitionCmd(f *kit.Factory) *cobra.Command {
 	var k cut
 	cmd := &cobra.Command{
 		Use:   "partition (--isolate NAME | --split A,B/C,D) --for DURATION",
-		Short: "Cut members off from each other, for a limited time",
-		Long: `Cut members off from each other, for a limited time.
+		Short: "Simulate a network partition for a limited time",
+		Long: `Simulate a network partition between members for a limited time.
 
-The members themselves drop what they send to each other: messages, snapshots and
+The members themselves drop the traffic between them: messages, snapshots and
 forwarded requests. Clients can still connect to each of them, and "status", "faults
-list" and "heal" still work for all members. Faults end automatically at their set time,
-or when the process that applies them ends, or with "tidalctl heal". A member only
+list" and "heal" still work for all members. A fault ends when it expires,
+when the process that applies it exits, or when you run "tidalctl heal". A member only
 applies faults if its configuration has drills.enabled: true.
 
-  --isolate NAME    cuts NAME off from all others; several members are not cut off from each other
-  --split A,B/C,D   cuts two or more sides off from each other; members that are not named reach all sides
-  --one-way[=out]   only drops what NAME, or the first side, sends; =in: only what it receives
+  --isolate NAME    cuts NAME off from all others; if you list several members, they can still reach each other
+  --split A,B/C,D   cuts two or more sides off from each other; unlisted members can reach all sides
+  --one-way[=out]   drops only traffic from NAME or the first side; with =in, only traffic to it
   --delay DURATION  delays messages instead of dropping them
 
-Exit 0: every member applies its faults. 3: some do not; the message names them. 6:
-refused, nothing changed. 23: the outcome is unknown; the message says until when faults
+Exit 0: every member applied its faults. 3: some did not; the message lists them. 6:
+refused, nothing changed. 23: the outcome is unknown; the message shows how long faults
 may remain.`,
 		Example: `  tidalctl partition --isolate us-west --for 20s
   tidalctl partition --split us-east,us-west/ap-south,eu-west,eu-north --for 1m --dry-run
@@ -134,7 +134,7 @@ func (k *cut) check() error {
 	case k.OneWay != "" && k.OneWay != api.DirectionIn && k.OneWay != api.DirectionOut:
 		return bad("--one-way=%s: expected out or in", k.OneWay)
 	case k.For == 0:
-		return bad("--for is required: every fault has an end")
+		return bad("--for is required: every fault must expire")
 	case k.For < api.MinFaultMS*time.Millisecond:
 		return bad("--for %s: expected at least %s", k.For, api.MinFaultMS*time.Millisecond)
 	case k.Delay < 0 || k.Delay > api.MaxDelayMS*time.Millisecond || k.Delay > 0 && k.Delay < time.Millisecond:

@@ -86,7 +86,7 @@ func (o *drillOptions) outlastInterruptions() (release func()) {
 	noting.Go(func() {
 		<-signals // The first one stops the steps.
 		for range signals {
-			o.f.Note(`The drill is cleaning up. To end it at once, press Ctrl-\, and then run: ` + o.undoCommand())
+			o.f.Note(`The drill is cleaning up. To quit immediately, press Ctrl-\, and then run: ` + o.undoCommand())
 		}
 	})
 	return func() {

@@ -30,8 +30,8 @@ func randomDrill() runbooks.Runbook {
 }
 
 func (r *randomOptions) addRandomFlags(flags *pflag.FlagSet) {
-	flags.Uint64Var(&r.Seed, "seed", 0, "`number` from which random draws its faults")
-	flags.DurationVar(&r.For, "for", time.Minute, "`duration` of random")
+	flags.Uint64Var(&r.Seed, "seed", 0, "`number` that seeds the random drill")
+	flags.DurationVar(&r.For, "for", time.Minute, "`duration` of the random drill")
 }
 
 // chooseRandom draws the drill if the arguments name random. Otherwise it returns nil.
@@ -42,7 +42,7 @@ func (o *drillOptions) chooseRandom(args []string) ([]runbooks.Runbook, error) {
 	named := !o.script && slices.Contains(args, random.Name)
 	switch flag := o.firstGiven("seed", "for"); {
 	case !named && flag != "":
-		return bad("%s applies to the drill random; --hold keeps the faults of other drills for longer", flag)
+		return bad("%s applies to the random drill; use --hold to extend the faults of other drills", flag)
 	case !named:
 		return nil, nil
 	case len(args) > 1:

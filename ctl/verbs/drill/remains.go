@@ -46,7 +46,7 @@ func (o *drillOptions) newJournal(s *stage, book runbooks.Runbook) (journal, err
 
 func (o *drillOptions) finishJournal(j *past.Journal) {
 	if err := j.Finish(); err != nil {
-		o.f.Note("warning: the journal of the undo commands was not updated: " + err.Error())
+		o.f.Note("warning: the undo journal was not updated: " + err.Error())
 	}
 }
 
@@ -128,7 +128,7 @@ func (r *remains) checks() (checks []api.Check) {
 			changes = j.Baseline.Changes(*r.status)
 		}
 		if len(changes) > 0 || len(j.Undos) > 0 {
-			drill := fmt.Sprintf("the drill %s of %s did not clean up", j.Name, j.StartedAt.Format(time.RFC3339))
+			drill := fmt.Sprintf("the drill %s, started at %s, did not clean up", j.Name, j.StartedAt.Format(time.RFC3339))
 			checks = append(checks, warning(code, strings.Join(append([]string{drill}, changes...), "; ")))
 		}
 	}
@@ -175,7 +175,7 @@ func (o *drillOptions) clearRemains(ctx context.Context, s *stage) error {
 		o.f.Note("To undo it later: " + o.undoCommand())
 		return nil
 	}
-	o.f.Note("If it is undone already: " + o.undoCommand() + " --forget")
+	o.f.Note("If it is already undone: " + o.undoCommand() + " --forget")
 	return ctl.Failed("no drill was run", err)
 }
 
@@ -188,7 +188,7 @@ func (o *drillOptions) undoRemains(ctx context.Context, s *stage, r *remains) er
 	}
 	for _, j := range r.journals {
 		if _, err := os.Stat(filepath.Clean(j.Dir)); err != nil && len(j.Undos) > 0 {
-			o.f.Note("warning: the undo commands need the directory of their drill: " + err.Error())
+			o.f.Note("warning: the undo commands need their drill's directory: " + err.Error())
 		}
 		run := s.newRun(runbooks.Runbook{Dir: j.Dir})
 		run.Journal = j
@@ -198,7 +198,7 @@ func (o *drillOptions) undoRemains(ctx context.Context, s *stage, r *remains) er
 	r.journals = nil
 
 	if len(failed) > 0 {
-		return o.notUndone("faults of an earlier drill may remain", "this command has failed: "+failed[0].Command)
+		return o.notUndone("faults from an earlier drill may remain", "this command failed: "+failed[0].Command)
 	}
 	if undoes && r.status != nil {
 		// The next question should show the cluster after its recovery. A drill judges the health itself.

@@ -42,7 +42,7 @@ func (o *drillOptions) keep(r *runbooks.Report) error {
 	write(o.Report, ".xml", junit)
 	write(o.Report, ".md", report.Markdown(*r, d.Goal))
 	if err := errors.Join(err, o.keepPage(d, r), o.keepDrawn(d, *r)); err != nil {
-		return kit.Halfway("a report of "+r.Name+" was not written", err, "the drill has run, with the verdict "+string(r.Verdict))
+		return kit.Halfway("a report for "+r.Name+" was not written", err, "the drill has run, with the verdict "+string(r.Verdict))
 	}
 	return nil
 }

@@ -25,7 +25,7 @@ func (o *drillOptions) findBackup(ctx context.Context, where string) (backup.Sto
 		place = o.f.Backups()
 	}
 	if place == "" {
-		return nil, archive.Location{}, kit.BadArgument("restore needs a backup: pass --backup, or name the store in the context", "tidalctl drill run restore --backup /backups/orders", "tidalctl help contexts")
+		return nil, archive.Location{}, kit.BadArgument("restore needs a backup: pass --backup, or set a backup store in the context", "tidalctl drill run restore --backup /backups/orders", "tidalctl help contexts")
 	}
 	store, err := o.Keys.OpenSource(o.f, place)
 	if err == nil {

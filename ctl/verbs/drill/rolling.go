@@ -124,7 +124,7 @@ type rollingOptions struct {
 func NewRollingCmd(f *kit.Factory) *cobra.Command {
 	return kit.Noun(&cobra.Command{
 		Use:     "rolling",
-		Short:   "Change all members, one after the other",
+		Short:   "Apply a change to all members, one at a time",
 		Example: "  tidalctl rolling restart",
 	}, newRollingRestartCmd(f))
 }
@@ -135,25 +135,25 @@ func newRollingRestartCmd(f *kit.Factory) *cobra.Command {
 	cmd := &cobra.Command{
 		Use:        "restart",
 		SuggestFor: []string{"upgrade"},
-		Short:      "Restart all members, one after the other",
-		Long: `Restart all members, one after the other: the non-voters first, then the followers, then
-the former leader, after another voter has taken over.
+		Short:      "Restart all members, one at a time",
+		Long: `Restart all members one at a time: first the non-voters, then the followers, and finally
+the leader, after it has transferred leadership to another voter.
 
-In a cluster of "tidalctl init", it reaches the hosts as "tidalctl hosts set" says. Otherwise
-it needs --exec, which runs on this machine, in a shell, once for each member. In it, {name} is
-the name of the member, and {host} the host of its HTTP address. The next member follows when
-this one responds from a new start, runs the expected version, and the cluster is healthy.
-A member with much data first warms its caches of reads, for up to 15 minutes. That extends
-the wait, unless --timeout is given. The first failure ends the restart, and the other
-members are not touched.
+In a cluster created by "tidalctl init", the command connects to the hosts as configured with "tidalctl hosts set".
+Otherwise it needs --exec, a shell command that runs on this machine once per member. {name} is replaced with
+the member's name, and {host} with the host in its HTTP address. The restart moves on once the member
+responds from a new process with the expected version, and the cluster is healthy.
+A member with a lot of data first warms its read caches for up to 15 minutes, which extends
+the wait unless --timeout is given. The restart stops at the first failure, leaving the remaining
+members untouched.
 
-Before it begins, it makes three checks of doctor: each member would start with the files
-that it has now (restart_fails), new connections work between all members (connections_fail),
-and their files agree on the settings that must be equal (settings_differ). If the command
-itself corrects that, name the check with --override.
+Before it begins, it runs three of doctor's checks: that each member could start with its current
+files (restart_fails), that all members can open new connections to each other (connections_fail),
+and that their files agree on the settings that must match (settings_differ). If your restart command
+itself fixes the problem, skip that check with --override.
 
-Exit 0: all members were restarted. 1: one was not, or did not come back in time (2m, or
---timeout); the message names it. 6: the cluster is not healthy or a check fails, and nothing
+Exit 0: all members were restarted. 1: a member failed to restart or did not come back in time (2m, or
+--timeout); the message shows which. 6: the cluster is not healthy or a check failed; nothing
 changed.`,
 		Example: `  tidalctl rolling restart
   tidalctl rolling restart --exec 'ssh {host} systemctl restart tidald'
@@ -177,7 +177,7 @@ changed.`,
 	cmd.Flags().StringVar(&o.Exec, "exec", "", "`command` that restarts a member; {name} and {host} are replaced")
 	cmd.Flags().StringVar(&o.Version, "expect-version", "", "`version` that each member must run after its restart")
 	cmd.Flags().BoolVar(&o.DryRun, "dry-run", false, "show the steps and change nothing")
-	cmd.Flags().BoolVar(&o.Yes, "yes", false, "do not ask for a confirmation")
+	cmd.Flags().BoolVar(&o.Yes, "yes", false, "do not ask for confirmation")
 	cmd.Flags().StringArrayVar(&o.Override, "override", nil, "continue even if this `check` fails (repeatable): "+strings.Join(doctor.RestartGates(), ", "))
 	kit.FlagWords(cmd, "override", doctor.RestartGates()...)
 	return cmd
@@ -218,7 +218,7 @@ func runRolling(ctx context.Context, o *rollingOptions) error {
 	checks := append([]api.Check{healthy}, survives...)
 	worst := worstRestart(s)
 	if o.DryRun {
-		checks = append(checks, kit.Effect("%s would be restarted, one after the other", words.Plural(len(s.Regions), "member")))
+		checks = append(checks, kit.Effect("%s would be restarted, one at a time", words.Plural(len(s.Regions), "member")))
 		return o.f.Printer().Print(rollingDocument(runbooks.Planned(run.Book, steps), worst, checks...))
 	}
 	if o.Yes { // Then there is no summary.
@@ -310,7 +310,7 @@ func rollingDocument(r runbooks.Report, worst *api.Forecast, checks ...api.Check
 			return output.View{Headline: "all members were restarted in " + kit.Age(r.TookMS)}
 		case runbooks.Skipped:
 		default:
-			return output.View{Headline: "the restart ended after " + kit.Age(r.TookMS) + " with the step: " + r.Steps[r.Decisive()].Name}
+			return output.View{Headline: "the restart stopped after " + kit.Age(r.TookMS) + " at the step: " + r.Steps[r.Decisive()].Name}
 		}
 		t := kit.Table("step", "command")
 		for _, s := range r.Steps {
@@ -332,7 +332,7 @@ func healthCheck(s api.Status) api.Check {
 		check.Detail += "; " + s.Regions[stopping].Name + " is stopping"
 	case len(late) > 0:
 		check.OK = false
-		check.Detail += "; writes would be late with " + strings.Join(late, ", ")
+		check.Detail += "; writes would be delayed by " + strings.Join(late, ", ")
 	case v.CanLose == 0:
 		check.Warning, check.Detail = true, check.Detail+"; writes or shards are unavailable during each restart"
 	case len(v.Failed) > 0:

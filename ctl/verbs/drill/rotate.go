@@ -24,54 +24,54 @@ const maxValidDays = 3650
 
 const rotateHelp = `
 
-Each step changes the directory of "tidalctl init" and writes new bundles. The next step
-begins when every member reports that it uses them. No member is restarted. Of your edits,
-the bundles get only the keys and roles that you have deleted from api.keys. The command names
-every other change that they carry, and refuses if the directory is an old copy.
+Each step updates the cluster directory and writes new bundles. The next step begins once every
+member reports that it is using them. No member is restarted. Your own edits are left out of
+the bundles, except for keys and roles that you deleted from api.keys. The command lists
+any other changes in the bundles, and refuses to run if the directory is outdated.
 
---install reaches the hosts as "tidalctl hosts set" says. It first refreshes an old copy,
-and then installs the bundles. In its place, --exec runs on this machine, in a shell, for
-each member that needs its bundle. In it, {name} is the member, {host} its host, and {bundle}
-the quoted path of its bundle. Without either, the command ends when it has written bundles:
-install them, and run it again. After an error or an interruption, the same command continues.
+--install connects to the hosts as configured with "tidalctl hosts set", refreshes the directory if it is outdated,
+and installs the bundles. Alternatively, --exec is a shell command that runs on this machine for
+each member that needs its bundle. {name} is replaced with the member's name, {host} with its host, and {bundle}
+with the quoted path of its bundle. With neither flag, the command exits after writing the bundles:
+install them, and run it again. After an error or an interruption, rerun the command to resume.
 
-Exit 0: the rotation is finished, or waits for you; -o json has the "state". 1: a host
-failed. 6: it cannot begin, and nothing changed. 124: a member has not taken a step in
+Exit 0: the rotation is finished or is waiting for you; see "state" in -o json. 1: a host
+failed. 6: the rotation cannot begin; nothing changed. 124: a member did not complete a step in
 time (30s, or --timeout).`
 
 // NewRotateCmd makes "tidalctl rotate".
 func NewRotateCmd(f *kit.Factory) *cobra.Command {
-	f.Prints("rotation", "The steps of a rotation, and what it waits for: rotate.", rotationAnswer{})
+	f.Prints("rotation", "The steps of a rotation, and what it is waiting for: rotate.", rotationAnswer{})
 	return kit.Noun(&cobra.Command{
 		Use:     "rotate",
-		Short:   "Replace certificates and keys while clients work",
-		Long:    "Replace a credential of a cluster that has bundles, without a failing request." + rotateHelp,
+		Short:   "Rotate certificates and keys without downtime",
+		Long:    "Rotate a credential without failing any requests. The cluster must have been set up with bundles." + rotateHelp,
 		Example: "  tidalctl rotate certificates --install",
 	},
 		newRotateKindCmd(f, rotation.Certificates, &cobra.Command{
-			Short: "Give every member a new certificate",
-			Long: `Give every member a new certificate and private key, from the same authority. Clients need
-no change, because each certificate keeps its names. This also works after the certificates
-have expired. A run that finishes has issued them within the last day, so a timer can call it.`,
+			Short: "Issue a new certificate to every member",
+			Long: `Issue a new certificate and private key to every member, from the same CA. Clients are not affected,
+because each certificate keeps its names. This works even after the certificates have expired.
+After a run that finishes, the certificates are less than a day old, so you can run the command from a timer.`,
 		}),
 		newRotateKindCmd(f, rotation.Authority, &cobra.Command{
-			Short: "Replace the authority, and all certificates",
-			Long: `Replace the authority, and all certificates. The new authority is generated, unless
---ca-file names your own. The command stops once the members trust both: give clients.pem
-to every client, and run it again with --clients-ready.`,
+			Short: "Replace the certificate authority (CA) and all certificates",
+			Long: `Replace the certificate authority (CA) and all certificates. A new CA is generated unless you
+supply your own with --ca-file. The command stops once the members trust both CAs. Distribute clients.pem
+to every client, then run the command again with --clients-ready.`,
 		}),
 		newRotateKindCmd(f, rotation.PeerKey, &cobra.Command{
-			Short: "Replace the key that members send each other",
-			Long: `Replace the key that members send each other. If the cluster is an event hub, the command
-stops before the old key ends: replace the keys that "tidalctl fleet key" has made, and run
-it again with --clients-ready.`,
+			Short: "Replace the key that members use to authenticate each other",
+			Long: `Replace the key that members use to authenticate each other. If the cluster is an event hub, the command
+stops before revoking the old key. Replace the keys created by "tidalctl fleet key", then run
+the command again with --clients-ready.`,
 		}),
 		newRotateKindCmd(f, rotation.APIKey, &cobra.Command{
-			Short: "Replace the secret of an API key",
-			Long: `Replace the secret of an API key, which keeps its name and its roles. The command stops once
-the members accept both secrets: give keys/NAME.key to the clients, and run it again with
---clients-ready, which revokes the old secret. If that secret was used in the last five
-minutes, the command says so, and at a terminal it asks first.`,
+			Short: "Replace an API key's secret",
+			Long: `Replace an API key's secret, keeping its name and roles. The command stops once the members
+accept both secrets. Distribute keys/NAME.key to the clients, then run the command again with
+--clients-ready to revoke the old secret. If that secret was used in the last five
+minutes, the command warns you and, on a terminal, asks for confirmation.`,
 		}),
 	)
 }
@@ -117,25 +117,25 @@ func newRotateKindCmd(f *kit.Factory, kind rotation.Kind, cmd *cobra.Command) *c
 	flags.StringVar(&o.Exec, "exec", "", "`command` that installs a bundle on its host; {name}, {host} and {bundle} are replaced")
 	flags.StringVar(&o.Dir, "dir", "", kit.UsageSetupDir)
 	flags.BoolVar(&o.DryRun, "dry-run", false, "show the steps and the state of an unfinished rotation, and change nothing")
-	flags.BoolVar(&o.Yes, "yes", false, "do not ask for a confirmation")
+	flags.BoolVar(&o.Yes, "yes", false, "do not ask for confirmation")
 	kit.FlagFiles(cmd, "dir")
 
 	if kind != rotation.Certificates {
-		flags.BoolVar(&o.ClientsReady, "clients-ready", false, "continue a rotation that waits for the clients")
-		flags.BoolVar(&o.Now, "now", false, "do not stop for the clients, which fail until they have the new file")
-		flags.BoolVar(&o.Abandon, "abandon", false, "take an unfinished rotation back, so that only the old credential remains")
+		flags.BoolVar(&o.ClientsReady, "clients-ready", false, "resume a rotation that is waiting for the clients")
+		flags.BoolVar(&o.Now, "now", false, "do not wait for the clients; they will fail until they have the new file")
+		flags.BoolVar(&o.Abandon, "abandon", false, "roll back an unfinished rotation, so that only the old credential remains")
 	} else {
-		flags.StringSliceVar(&o.AltNames, "alt-name", nil, "add a `name` or IP address to these and later certificates of all members; may be repeated")
-		flags.StringSliceVar(&o.DroppedNames, "drop-name", nil, "leave a further `name` out of these and later certificates; may be repeated")
+		flags.StringSliceVar(&o.AltNames, "alt-name", nil, "add a `name` or IP address (SAN) to all members' certificates from now on; may be repeated")
+		flags.StringSliceVar(&o.DroppedNames, "drop-name", nil, "remove an alternative `name` from the certificates from now on; may be repeated")
 	}
 	if kind == rotation.Certificates || kind == rotation.Authority {
-		flags.StringVar(&o.Certs, "certs", "", "a `directory` with NAME.pem and NAME.key of each member, if certificates are issued elsewhere")
-		flags.IntVar(&o.ValidDays, "valid-days", 0, "the `number` of days for which these and later certificates are valid; default: as before")
+		flags.StringVar(&o.Certs, "certs", "", "a `directory` with each member's NAME.pem and NAME.key, if certificates are issued externally")
+		flags.IntVar(&o.ValidDays, "valid-days", 0, "`number` of days that certificates are valid for from now on; default: unchanged")
 		kit.FlagFiles(cmd, "certs")
 	}
 	if kind == rotation.Authority {
-		flags.StringVar(&o.CAFile, "ca-file", "", "the `file` with the certificate of your own authority; needs --ca-key-file or --certs")
-		flags.StringVar(&o.CAKeyFile, "ca-key-file", "", "the `file` with its private key, which is not copied")
+		flags.StringVar(&o.CAFile, "ca-file", "", "your own CA's certificate `file`; needs --ca-key-file or --certs")
+		flags.StringVar(&o.CAKeyFile, "ca-key-file", "", "your own CA's private key `file`, which is not copied")
 		kit.FlagFiles(cmd, "ca-file", "ca-key-file")
 	}
 	if kind == rotation.APIKey {
@@ -151,7 +151,7 @@ func (o *rotateOptions) complete(args []string) error {
 	if o.Kind == rotation.APIKey {
 		o.Key = args[0]
 		if !auth.IsKeyName(o.Key) {
-			return kit.BadArgument(fmt.Sprintf("%q is no name of a key; expected up to 63 letters, digits, dashes, dots and underscores", o.Key), "tidalctl keys list")
+			return kit.BadArgument(fmt.Sprintf("invalid key name %q; expected up to 63 letters, digits, dashes, dots and underscores", o.Key), "tidalctl keys list")
 		}
 	}
 
@@ -159,7 +159,7 @@ func (o *rotateOptions) complete(args []string) error {
 		generated := o.CAFile == "" && o.CAKeyFile == "" && o.Certs == ""
 		own := o.CAFile != "" && (o.CAKeyFile == "") != (o.Certs == "")
 		if !generated && !own {
-			return kit.BadArgument("an authority of your own needs --ca-file, and either --ca-key-file or --certs")
+			return kit.BadArgument("using your own CA needs --ca-file, and either --ca-key-file or --certs")
 		}
 	}
 
@@ -170,14 +170,14 @@ func (o *rotateOptions) complete(args []string) error {
 		return kit.BadArgument(fmt.Sprintf("--valid-days is %d; expected 1 to %d", o.ValidDays, maxValidDays))
 	}
 	if o.ValidDays > 0 && o.Certs != "" {
-		return kit.BadArgument("--valid-days has no effect on the certificates of --certs")
+		return kit.BadArgument("--valid-days has no effect on the certificates in --certs")
 	}
 
 	if err := o.completeNames(); err != nil {
 		return err
 	}
 	if o.Abandon && (o.ClientsReady || o.Now) {
-		return kit.BadArgument("--abandon takes a rotation back, and --clients-ready and --now go on with it; choose one")
+		return kit.BadArgument("--abandon rolls a rotation back, while --clients-ready and --now continue it; choose one")
 	}
 
 	for _, path := range []*string{&o.CAFile, &o.CAKeyFile, &o.Certs} {

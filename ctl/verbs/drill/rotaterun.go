@@ -97,7 +97,7 @@ func (o *rotateOptions) warnOfOtherCluster(dir *setup.Dir) {
 
 	own, err := o.f.SetupDir("")
 	if err == nil && own.Name != dir.Name {
-		o.f.Note("warning: --dir is the directory of " + dir.Name + ", but the context in use is that of " + own.Name + "; choose the cluster with -c")
+		o.f.Note("warning: --dir is the directory of " + dir.Name + ", but the current context belongs to " + own.Name + "; choose the cluster with -c")
 	}
 }
 
@@ -118,7 +118,7 @@ func (o *rotateOptions) open(ctx context.Context, c *client.Client, dir *setup.D
 	case o.ClientsReady && !o.Now && !r.Begun():
 		err = &ctl.RefusedError{
 			Code:   rotation.CodeNoRotation,
-			Detail: "--clients-ready continues a rotation, and none is unfinished; begin one without that flag, or with --now if it is not to stop for the clients",
+			Detail: "--clients-ready resumes a rotation, but none is in progress; start one without that flag, or with --now if it should not wait for the clients",
 		}
 	default:
 		err = r.CheckContinue()
@@ -172,7 +172,7 @@ func (o *rotateOptions) confirm(ctx context.Context, r *rotation.Rotation) (err 
 
 // runAgain begins a new rotation after an earlier one has ended with the answer finished.
 func (o *rotateOptions) runAgain(ctx context.Context, c *client.Client, earlier *rotation.Rotation, finished rotationAnswer) error {
-	o.f.Note("that has ended an earlier rotation, and left a credential that may have been in use for long; a new rotation follows")
+	o.f.Note("that completed an earlier rotation, whose credential may have been in use for a long time; starting a new rotation")
 	dir, err := setup.Open(earlier.Dir().Path)
 	if err != nil {
 		return ctl.Failed("the new rotation has not begun", err)
@@ -214,14 +214,14 @@ func notBegun(dir *setup.Dir, err error) error {
 func (o *rotateOptions) summary(r *rotation.Rotation) []string {
 	lines := []string{"directory " + r.Dir().Path}
 	if r.Void() {
-		return append(lines, "the credential was changed by hand, and stays as it is")
+		return append(lines, "the credential was changed by hand, and is left unchanged")
 	}
 	if o.Abandon {
-		return append(lines, "the members go back to the old credential alone, and clients that have only the new one fail")
+		return append(lines, "the members revert to the old credential, and clients that have only the new one will fail")
 	}
 
 	if o.Kind == rotation.Authority && o.CAFile == "" {
-		lines = append(lines, "the new authority is generated")
+		lines = append(lines, "a new CA will be generated")
 	}
 	for i, step := range r.Steps() {
 		lines = append(lines, fmt.Sprintf("%d. %s", i+1, step.Title))
@@ -237,7 +237,7 @@ func (o *rotateOptions) remarks(r *rotation.Rotation) (lines []string) {
 		lines = append(lines, "warning: the bundles also "+change)
 	}
 	if len(reporting) > 0 && !r.Begun() && len(others) == 0 {
-		lines = append(lines, "compared with "+strings.Join(reporting.Names(), ", ")+": the bundles change nothing but the credential of the rotation")
+		lines = append(lines, "compared with "+strings.Join(reporting.Names(), ", ")+": the bundles change only the credential being rotated")
 	}
 	if silence := r.Members().Silence(); silence != "" {
 		lines = append(lines, "could not compare with all members: "+silence)
@@ -246,7 +246,7 @@ func (o *rotateOptions) remarks(r *rotation.Rotation) (lines []string) {
 		lines = append(lines, "your edit of "+strings.Join(edits, " and ")+" stays out of the bundles until you run tidalctl bundle write")
 	}
 	if r.Forgotten() && time.Since(r.Began()) > time.Hour {
-		lines = append(lines, "this continues the rotation that was begun on "+r.Began().UTC().Format(time.DateOnly))
+		lines = append(lines, "this resumes the rotation that was started on "+r.Began().UTC().Format(time.DateOnly))
 	}
 	return lines
 }
@@ -272,7 +272,7 @@ func (o *rotateOptions) preview(ctx context.Context, c *client.Client, r *rotati
 
 	effect := kit.Effect("the rotation would continue at step %d of %d", r.Step()+1, len(a.Steps))
 	if o.Abandon && !r.Abandoned() {
-		effect = kit.Effect("the rotation would be taken back from step %d of %d", r.Step()+1, len(a.Steps))
+		effect = kit.Effect("the rotation would be rolled back from step %d of %d", r.Step()+1, len(a.Steps))
 	}
 	a.Checks = append(a.Checks, effect)
 	return o.f.Finish(o.document(r, a))
@@ -336,7 +336,7 @@ func (o *rotateOptions) ask(ctx context.Context, question string, lines []string
 }
 
 func (o *rotateOptions) describeUse(used survey.Changes) string {
-	return fmt.Sprintf("the secret of %s that is to be revoked was used %s ago, on %s; clients that still send it will fail",
+	return fmt.Sprintf("the secret of %s that is about to be revoked was used %s ago, on %s; clients that still send it will fail",
 		o.Key, words.AgeOf(used[0].IdleMS), strings.Join(used[0].Members, ", "))
 }
 
@@ -365,14 +365,14 @@ func (o *rotateOptions) installer(endpoints []string) func(context.Context, rota
 
 		err := sh.run(ctx, runbooks.FillInBundle(o.Exec, lag))
 		if ctx.Err() != nil {
-			return fmt.Errorf("--exec did not end in %s", limit)
+			return fmt.Errorf("--exec did not finish within %s", limit)
 		}
 
 		// The whole output has been shown. The end of a refusal is its advice, which must not stand there without its beginning.
 		if failed, ok := errors.AsType[*runbooks.CommandError](err); ok {
 			failed.Why = strings.Join(strings.Fields(failed.Why), " ")
 			if failed.Exit == ctl.ExitRefused {
-				failed.Why = "the host refuses its bundle; tidalctl bundle install --dry-run there says why"
+				failed.Why = "the host refuses its bundle; run tidalctl bundle install --dry-run there to see why"
 			}
 		}
 		return err
@@ -390,7 +390,7 @@ func (o *rotateOptions) interrupted(r *rotation.Rotation, step string, err error
 
 	e := &ctl.ActionError{
 		What: "the rotation has stopped at " + step, Err: kit.RotationRefusal(err), Effect: api.EffectApplied,
-		State: "changed, but not completely: the same command continues",
+		State: "changed, but not completely: rerun the command to resume",
 		Try:   []string{o.again(o.ClientsReady || o.Now)},
 	}
 	if late, ok := errors.AsType[*rotation.TimeoutError](err); ok {

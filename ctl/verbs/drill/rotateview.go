@@ -82,7 +82,7 @@ func (o *rotateOptions) document(r *rotation.Rotation, a rotationAnswer) output.
 			return o.finishedView(r, a)
 		case rotation.Abandoned:
 			if r.Void() {
-				return output.View{Headline: "the rotation is ended, and the credential stays as you have edited it"}
+				return output.View{Headline: "the rotation is cancelled, and your edit of the credential is kept"}
 			}
 			return output.View{Headline: "the rotation is abandoned"}
 		case rotation.AwaitingBundles:
@@ -96,7 +96,7 @@ func (o *rotateOptions) document(r *rotation.Rotation, a rotationAnswer) output.
 			}
 		case rotation.AwaitingClients:
 			v := output.View{
-				Headline: "the rotation waits for you: " + r.Steps()[r.Step()+1].Clients,
+				Headline: "the rotation is waiting for you: " + r.Steps()[r.Step()+1].Clients,
 				Sections: []output.Section{{Title: "then continue:", Lines: []string{o.f.Commands(o.again(true))}}},
 			}
 			if a.ClientFile != "" {
@@ -116,16 +116,16 @@ func (o *rotateOptions) finishedView(r *rotation.Rotation, a rotationAnswer) out
 		v.Notes = append(v.Notes, "the certificates are valid until "+a.ExpiresAt.Format(time.DateOnly))
 	}
 	if a.ExpiresAt != nil && r.EndsWithAuthority(*a.ExpiresAt) {
-		v.Notes = append(v.Notes, "the authority expires then, so later dates need: tidalctl rotate authority")
+		v.Notes = append(v.Notes, "that is when the CA expires; for a later date, run: tidalctl rotate authority")
 	}
 	if a.Kind == string(rotation.Authority) {
-		v.Notes = append(v.Notes, "clients trust the old authority until you give them "+a.ClientFile+" again")
+		v.Notes = append(v.Notes, "clients trust the old CA until you give them "+a.ClientFile+" again")
 	}
 	if a.Kind == string(rotation.APIKey) {
 		v.Notes = append(v.Notes, "the new key is in "+a.ClientFile)
 	}
 	if r.Forgotten() || o.continues && o.Now {
-		v.Notes = append(v.Notes, "warning: an earlier command has made the new credential; if that may be known too, run this command again")
+		v.Notes = append(v.Notes, "warning: the new credential was created by an earlier command; if it may have leaked too, run this command again")
 	}
 
 	v.Notes = append(v.Notes, asWarnings(a.Warnings)...)
@@ -155,7 +155,7 @@ func previewView(a rotationAnswer) output.View {
 		v.Notes = append(v.Notes, c.Detail)
 	}
 	if len(a.Lagging) > 0 {
-		v.Notes = append(v.Notes, "it waits for "+rotation.Lags(a.Lagging).String())
+		v.Notes = append(v.Notes, "it is waiting for "+rotation.Lags(a.Lagging).String())
 	}
 	return v
 }

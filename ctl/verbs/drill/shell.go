@@ -146,7 +146,7 @@ func commandError(err error, said *tail) error {
 		return nil
 	}
 	if ended, ok := errors.AsType[*exec.ExitError](err); ok {
-		return &runbooks.CommandError{Exit: ended.ExitCode(), Why: strings.TrimSuffix("the command ended with "+ended.String()+": "+said.String(), ": ")}
+		return &runbooks.CommandError{Exit: ended.ExitCode(), Why: strings.TrimSuffix("the command failed with "+ended.String()+": "+said.String(), ": ")}
 	}
 	return err
 }

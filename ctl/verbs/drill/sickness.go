@@ -17,13 +17,13 @@ import (
 
 // sicknessCommands describes a command for each sickness of the table.
 func sicknessCommands() (all []localFault) {
-	const ends = `The fault ends after --for, with "tidalctl heal", or with the steps. It outlasts
+	const ends = `The fault ends after --for, on "tidalctl heal", or when the drill's steps finish. It survives
 a restart. "tidalctl faults list" shows it; the status shows only its symptoms.`
 	for _, s := range faults.Of(faults.Sickness) {
 		all = append(all, localFault{
-			action: local.Action(s.Command), done: "made sick",
-			short: "Rehearse a member that " + s.Does,
-			long:  "Meanwhile, " + s.Severity + ".\n\n" + ends,
+			action: local.Action(s.Command), done: "degraded",
+			short: "Simulate a member that " + s.Does,
+			long:  "During the fault, " + s.Severity + ".\n\n" + ends,
 		})
 	}
 	return all
@@ -34,7 +34,7 @@ func checkSickFor(lasts time.Duration, example string) error {
 	const least = api.MinFaultMS * time.Millisecond
 	switch {
 	case lasts == 0:
-		return kit.BadArgument("--for is required: every fault has an end", example)
+		return kit.BadArgument("--for is required: every fault must expire", example)
 	case lasts < least || lasts > local.MaxFault:
 		return kit.BadArgument(fmt.Sprintf("--for %s: expected %s to %.0fh", lasts, least, local.MaxFault.Hours()), example)
 	}

@@ -30,19 +30,19 @@ func newDrillUndoCmd(f *kit.Factory) *cobra.Command {
 	o := &undoOptions{drillOptions: drillOptions{f: f}}
 	cmd := &cobra.Command{
 		Use:   "undo",
-		Short: "Undo what a killed drill has left",
-		Long: `Undo what a drill has left because it was killed, or because an undo command
-failed. This ends the partitions, and runs the remaining undo commands in
-reverse order. "tidalctl drill run" offers the same before it begins.
+		Short: "Clean up after a drill that was killed",
+		Long: `Clean up after a drill that was killed, or whose undo command
+failed. This heals any partitions and runs the remaining undo commands in
+reverse order. "tidalctl drill run" offers to do the same before it begins.
 
-It finds the drills that this user has run from this machine.
+Only drills that the current user ran from this machine are found.
 
-Exit 0: no undo command is left. 23: one has failed, and is kept.`,
+Exit 0: no undo commands remain. 23: one failed, and is kept for a retry.`,
 		Example:     "  tidalctl drill undo --dry-run\n  tidalctl drill undo",
 		Annotations: ctl.ImpactChange.Annotation(),
 		RunE:        func(cmd *cobra.Command, _ []string) error { return o.run(cmd.Context()) },
 	}
-	cmd.Flags().BoolVar(&o.Local, "local", false, "undo what drills with --local have left outside their clusters")
+	cmd.Flags().BoolVar(&o.Local, "local", false, "undo the changes that --local drills made outside their clusters")
 	cmd.Flags().BoolVar(&o.Forget, "forget", false, "drop the undo commands without running them")
 	cmd.Flags().BoolVar(&o.Yes, "yes", false, kit.UsageYes)
 

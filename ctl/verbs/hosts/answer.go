@@ -52,7 +52,7 @@ func (a answer) document() output.Document {
 			v.Headline = a.headline
 		}
 		if a.Done && len(a.RestartPending) > 0 {
-			v.Notes = []string{"new settings wait for a restart of " + strings.Join(a.RestartPending, ", ") + ": tidalctl rolling restart"}
+			v.Notes = []string{"new settings take effect after a restart of " + strings.Join(a.RestartPending, ", ") + ": tidalctl rolling restart"}
 		}
 		return v
 	}}

@@ -20,9 +20,9 @@ import (
 
 const restartHelp = `
 
-Once all hosts have the new file, each member checks that it would start with it. If one would
-not, the hosts get the former file back. Then the members whose settings have changed restart
-as in "tidalctl rolling restart": one after the other, and only while the cluster is healthy.`
+Once all hosts have the new file, each member checks that it could start with it. If any check
+fails, the previous file is restored on all hosts. Otherwise, the members whose settings changed
+restart as in "tidalctl rolling restart": one at a time, and only while the cluster is healthy.`
 
 // Restart restarts some members, one after the other.
 type Restart func(ctx context.Context, f *kit.Factory, c *client.Client, hosts *reach.Runner, members []string) error
@@ -46,14 +46,14 @@ func NewConfigCmds(f *kit.Factory, restart Restart) []*cobra.Command {
 	set := &cobra.Command{
 		Use:   "set SETTING=VALUE...",
 		Short: "Change settings on all hosts, with a rolling restart",
-		Long: `Change settings in tidal.yaml on all hosts. SETTING is a key of "tidalctl config show", and
-VALUE is in YAML, as in that file.` + restartHelp + jobHelp,
+		Long: `Change settings in tidal.yaml on all hosts. SETTING is a key listed by "tidalctl config show", and
+VALUE is YAML, as you would write it in the file.` + restartHelp + jobHelp,
 		Example: "  tidalctl config set drills.enabled=true\n  tidalctl config set 'http.cors_origins=[https://shop.example.com]' auth.rates.shop=100",
 	}
 	unset := &cobra.Command{
 		Use:     "unset SETTING...",
-		Short:   "Give settings their defaults on all hosts, with a rolling restart",
-		Long:    "Remove settings from tidal.yaml on all hosts, so that they have their defaults." + restartHelp + jobHelp,
+		Short:   "Reset settings on all hosts, with a rolling restart",
+		Long:    "Remove settings from tidal.yaml on all hosts, so that they revert to their defaults." + restartHelp + jobHelp,
 		Example: "  tidalctl config unset drills.enabled",
 	}
 	return []*cobra.Command{newConfigCmd(f, restart, set, parseAssignment), newConfigCmd(f, restart, unset, parseKey)}
@@ -66,8 +66,8 @@ func newConfigCmd(f *kit.Factory, restart Restart, cmd *cobra.Command, parse fun
 		offered, directive := kit.Fixed(job.SettingKeys()...).Suggest(cmd, "")
 		return offered, directive | cobra.ShellCompDirectiveNoSpace
 	}
-	cmd.Flags().BoolVar(&o.NoRestart, "no-restart", false, "only install the file; the members take it at their next restart")
-	cmd.Flags().BoolVar(&o.Yes, "yes", false, "do not ask for a confirmation")
+	cmd.Flags().BoolVar(&o.NoRestart, "no-restart", false, "only install the file; it takes effect at each member's next restart")
+	cmd.Flags().BoolVar(&o.Yes, "yes", false, "do not ask for confirmation")
 
 	return newTaskCmd(f, cmd, func(args []string) (*task, error) {
 		for _, arg := range args {
@@ -79,7 +79,7 @@ func newConfigCmd(f *kit.Factory, restart Restart, cmd *cobra.Command, parse fun
 		}
 
 		t := &task{
-			f: f, notDone: "no setting was changed", unfinished: "not all members run with the settings",
+			f: f, notDone: "no setting was changed", unfinished: "not all members are using the new settings",
 			again: append([]string{"config", cmd.Name()}, args...), change: o.change,
 		}
 		if o.NoRestart {
@@ -93,7 +93,7 @@ func newConfigCmd(f *kit.Factory, restart Restart, cmd *cobra.Command, parse fun
 func parseAssignment(arg string) (job.Setting, error) {
 	key, value, _ := strings.Cut(arg, "=")
 	if strings.TrimSpace(value) == "" {
-		return job.Setting{}, kit.BadArgument(fmt.Sprintf("%q has no value; expected SETTING=VALUE, such as drills.enabled=true", arg), "tidalctl config unset SETTING  # for its default")
+		return job.Setting{}, kit.BadArgument(fmt.Sprintf("%q has no value; expected SETTING=VALUE, such as drills.enabled=true", arg), "tidalctl config unset SETTING  # restores its default")
 	}
 	return job.Setting{Key: key, Value: value}, checkKey(key)
 }
@@ -125,15 +125,15 @@ func (o *configOptions) change(ctx context.Context, j *job.Job) (_ string, err e
 	o.before, _ = readRestarts(ctx, o.f, j) // The job goes on without the members, and then reports them.
 	behind := slices.ContainsFunc(j.States(), func(state job.Outcome) bool { return state.State == job.Behind })
 	if !behind && (o.NoRestart || len(o.before.members) == 0) {
-		return "the hosts have these settings already", nil
+		return "the hosts already have these settings", nil
 	}
 
 	lines := o.describe()
-	effect := "the hosts would get the settings, and each member whose settings change would restart, one after the other"
+	effect := "the hosts would get the settings, and the affected members would restart one at a time"
 	if o.NoRestart {
 		effect = "the hosts would get the settings, and no member would restart"
 	} else if len(j.Roster) > 0 && len(j.Roster) < 3 {
-		effect += "; with fewer than three members, writes stop meanwhile"
+		effect += "; with fewer than three members, writes stop during a restart"
 	}
 	if j.DryRun {
 		return strings.Join(append(lines, effect), "; "), nil
@@ -145,12 +145,12 @@ func (o *configOptions) change(ctx context.Context, j *job.Job) (_ string, err e
 func (o *configOptions) describe() (lines []string) {
 	for _, s := range drift.Settings(o.before.running) {
 		if o.concerns(s.Key) {
-			lines = append(lines, "now, "+s.String())
+			lines = append(lines, "currently, "+s.String())
 		}
 	}
 	for _, c := range o.before.changes {
 		if !o.concerns(c.Key) && !o.NoRestart {
-			lines = append(lines, fmt.Sprintf("the restart of %s also changes %s from %s to %s", c.Member, c.Key, drift.Shown(c.From), drift.Shown(c.To)))
+			lines = append(lines, fmt.Sprintf("restarting %s also changes %s from %s to %s", c.Member, c.Key, drift.Shown(c.From), drift.Shown(c.To)))
 		}
 	}
 	return lines
@@ -204,7 +204,7 @@ func (o *configOptions) restartPending(ctx context.Context, j *job.Job, a *answe
 	}
 	err = o.restart(ctx, o.f, c, j.Runner, a.RestartPending)
 	if err == nil {
-		a.headline = "the members run with the settings"
+		a.headline = "the members are using the new settings"
 		a.Restarted = a.RestartPending
 		a.RestartPending = nil
 		return nil
@@ -230,7 +230,7 @@ func (o *configOptions) takeBack(ctx context.Context, t *task, j *job.Job, a *an
 	o.undo()
 	refused := &ctl.ActionError{
 		What: t.notDone, Err: &ctl.RefusedError{Code: job.CodeNotRolling, Detail: strings.Join(problems, "; ")}, Effect: api.EffectNone,
-		State: "nothing changed: the hosts have their former settings again",
+		State: "nothing changed: the previous settings were restored on the hosts",
 	}
 
 	received := slices.DeleteFunc(slices.Clone(a.Members), func(state job.Outcome) bool { return !state.Changed })
@@ -241,8 +241,8 @@ func (o *configOptions) takeBack(ctx context.Context, t *task, j *job.Job, a *an
 	if err != nil || stuck {
 		refused.Effect = api.EffectApplied
 		refused.Exit = ctl.ExitPartial
-		refused.State = "changed, but not completely: a host still has the settings with which its member would not start"
-		refused.Try = []string{"tidalctl hosts sync  # gives it the former ones"}
+		refused.State = "changed, but not completely: a host still has settings that would keep its member from starting"
+		refused.Try = []string{"tidalctl hosts sync  # restores its previous settings"}
 		return refused
 	}
 

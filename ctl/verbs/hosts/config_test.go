@@ -24,13 +24,13 @@ func TestConfig_RestartsEachMemberOnceAndOnlyWhenAllHaveTheFile(t *testing.T) {
 	l.during("c.stopped", func() { l.want(ctl.ExitTimeout, "does not respond", "ann", set+" --timeout 1ns") })
 	l.expectRestarts("")
 	l.during("b.no-restart", func() { l.want(ctl.ExitPartial, "left to restart: b, c", "ann", set) })
-	l.want(0, "the members run with the settings", "ann", set)
+	l.want(0, "the members are using the new settings", "ann", set)
 	l.want(0, "the hosts have the settings", "ann", "config set drills.enabled=true")
 	l.expectRestarts("a b c")
 
 	// A value that is the default anyway needs no restart.
 	l.want(0, "", "ann", "config set shards.count=8 --yes")
-	l.want(0, "wait for a restart of a, b, c", "ann", "config unset drills.enabled --no-restart --yes")
+	l.want(0, "take effect after a restart of a, b, c", "ann", "config unset drills.enabled --no-restart --yes")
 	l.expectRestarts("a b c")
 	if strings.Contains(l.read("c/tidal.yaml"), "drills") {
 		t.Error("the host still has the setting")

@@ -81,7 +81,7 @@ func TestTakeEdits_KeepsTheSettingsThatTheHostHasMissed(t *testing.T) {
 	l.want(ctl.ExitPartial, "hosts sync --take-edits c", "ann", "config set drills.enabled=true --yes")
 
 	l.want(0, "http.cors_origins", "ann", "hosts sync --take-edits c --yes")
-	l.want(0, "the members run with the settings", "ann", "config set drills.enabled=true --yes")
+	l.want(0, "the members are using the new settings", "ann", "config set drills.enabled=true --yes")
 	for _, host := range []string{"a", "b", "c"} {
 		setup, _, err := l.setupOf(host, l.path(host+".running"))
 		l.check(err)
@@ -118,12 +118,12 @@ func TestJobs_DoNotVouchForOtherFilesOfKeys(t *testing.T) {
 	l.want(0, "", "ann", "keys issue shop --roles read")
 	l.divert("c")
 
-	l.want(ctl.ExitPartial, "names other files", "ann", "hosts sync")
+	l.want(ctl.ExitPartial, "different key or certificate files", "ann", "hosts sync")
 	l.during("c.stopped", func() {
 		for range 2 {
-			l.want(ctl.ExitPartial, "names other files", "ann", "keys revoke shop --yes")
+			l.want(ctl.ExitPartial, "different key or certificate files", "ann", "keys revoke shop --yes")
 		}
-		l.want(ctl.ExitRefused, "names other files", "ann", "hosts sync --take-edits c --yes")
+		l.want(ctl.ExitRefused, "different key or certificate files", "ann", "hosts sync --take-edits c --yes")
 		l.want(0, "", "ann", "hosts sync --overwrite --yes")
 	})
 }
@@ -159,7 +159,7 @@ func TestJobs_WaitForAMemberThatRefusesTheOperator(t *testing.T) {
 	l.check(exec.CommandContext(t.Context(), "cp", "-a", l.path("c"), l.path("c.frozen")).Run())
 	l.write("c.frozen/api.keys", "former operate,read "+strings.Repeat("f", 32)+"\n")
 
-	l.want(ctl.ExitTimeout, "refuses the key of this tidalctl", "ann", "hosts sync --timeout 1s")
+	l.want(ctl.ExitTimeout, "refuses this tidalctl's key", "ann", "hosts sync --timeout 1s")
 }
 
 func TestRotations_NameTheEditsOnHosts(t *testing.T) {
@@ -181,8 +181,8 @@ func TestJobs_DoNotVouchForKeysWithAMistake(t *testing.T) {
 	l.check(exec.CommandContext(t.Context(), "cp", "-a", l.path("b"), l.path("b.frozen")).Run())
 	l.check(l.append("b/api.keys", "app read"))
 
-	l.want(ctl.ExitPartial, "has a mistake", "ann", "hosts sync")
-	l.want(ctl.ExitRefused, "api.keys on b cannot be taken", "ann", "hosts sync --take-edits b --yes")
+	l.want(ctl.ExitPartial, "api.keys is invalid", "ann", "hosts sync")
+	l.want(ctl.ExitRefused, "api.keys on b cannot be adopted", "ann", "hosts sync --take-edits b --yes")
 }
 
 func TestRevoke_HoldsForASecretThatItCouldNotRead(t *testing.T) {
@@ -197,7 +197,7 @@ func TestRevoke_HoldsForASecretThatItCouldNotRead(t *testing.T) {
 		l.want(ctl.ExitNotFound, "the keys of c were not read", "ann", "keys revoke local --yes")
 		l.want(ctl.ExitPartial, "not done on c", "ann", "keys revoke shop --yes")
 	})
-	l.want(0, "leaves out the key shop", "ann", "hosts sync --take-edits c --yes")
+	l.want(0, "adopted without the key shop", "ann", "hosts sync --take-edits c --yes")
 	l.expectKeys("local operator", "a", "b", "c")
 }
 

@@ -32,14 +32,14 @@ func newFetchCmd(f *kit.Factory) *cobra.Command {
 	o := &fetchOptions{f: f}
 	cmd := &cobra.Command{
 		Use:   "fetch NAME HOST...",
-		Short: "Make the directory and the context of a cluster from one of its hosts",
-		Long: `Make the directory of init and the context NAME from the files of the hosts. The first HOST that
-responds names the others. That is for a second operator, a lost directory, or a cluster that
-was set up by hand. HOST has the form [MEMBER=]HOST. The hosts are not changed, and --via is
-stored as by "tidalctl hosts set".
+		Short: "Recreate the cluster directory and context from a host",
+		Long: `Create the cluster directory and the context NAME from the files on the hosts. Use this to set up
+a second operator, replace a lost directory, or adopt a cluster that was set up by hand. HOST has
+the form [MEMBER=]HOST, and the other hosts are discovered from the first one that responds.
+Nothing changes on the hosts, and --via is saved as it is by "tidalctl hosts set".
 
-No host has the key of the authority. Without --ca-file and --ca-key-file, the directory can
-change keys and settings, but can neither renew certificates nor add members.`,
+The CA's private key is not stored on any host. Without --ca-file and --ca-key-file, you can
+change keys and settings from this directory, but cannot renew certificates or add members.`,
 		Example: `  tidalctl hosts fetch prod db1.example db2.example
   tidalctl hosts fetch prod db1.example --via 'ssh bob@{host} sudo' --ca-file authority.pem --ca-key-file authority.key`,
 		Annotations:       ctl.ImpactChange.Annotation(),
@@ -58,16 +58,16 @@ change keys and settings, but can neither renew certificates nor add members.`,
 		},
 	}
 	addWayFlags(cmd, &o.Way)
-	cmd.Flags().StringVar(&o.Path, "dir", "", "write into this `directory`; default: that of the context NAME, or else NAME")
-	cmd.Flags().StringVar(&o.CAFile, "ca-file", "", "the `file` with the certificate of the cluster's authority")
-	cmd.Flags().StringVar(&o.CAKeyFile, "ca-key-file", "", "the `file` with its private key")
+	cmd.Flags().StringVar(&o.Path, "dir", "", "write to this `directory`; default: the directory of the context NAME, or else NAME")
+	cmd.Flags().StringVar(&o.CAFile, "ca-file", "", "the cluster's CA certificate `file`")
+	cmd.Flags().StringVar(&o.CAKeyFile, "ca-key-file", "", "the CA's private key `file`")
 	kit.FlagFiles(cmd, "dir", "ca-file", "ca-key-file")
 
 	return f.WithPreview(cmd, func(ctx context.Context, args []string) ([]api.Check, error) {
 		if _, _, err := o.fetch(ctx, args[0], args[1:], "--dry-run"); err != nil {
 			return nil, err
 		}
-		return []api.Check{kit.Effect("the directory and the context %s would get the files of a host", args[0])}, nil
+		return []api.Check{kit.Effect("the cluster directory and the context %s would be written from a host's files", args[0])}, nil
 	})
 }
 
@@ -86,7 +86,7 @@ func (o *fetchOptions) run(ctx context.Context, name string, hosts []string) err
 
 	// Another command may have changed the ways while the files were fetched.
 	if _, err := reach.Update(d, func() (reach.Ways, error) { return o.waysOf(name, members), nil }); err != nil {
-		return kit.Halfway(notStored, err, "the directory is written; the command can be repeated")
+		return kit.Halfway(notStored, err, "the directory was written; it is safe to rerun the command")
 	}
 	return list(ctx, o.f, d, f.JobOptions(runner, true))
 }
@@ -101,7 +101,7 @@ func (o *fetchOptions) fetch(ctx context.Context, name string, hosts []string, f
 	for _, host := range hosts {
 		m, err := bundle.ParseMember(host)
 		if err != nil {
-			return nil, nil, kit.BadArgument(err.Error() + "; a user goes into --via")
+			return nil, nil, kit.BadArgument(err.Error() + "; specify the user in --via")
 		}
 		members = append(members, m)
 	}

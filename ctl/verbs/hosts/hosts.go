@@ -17,10 +17,10 @@ func NewHostsCmd(f *kit.Factory) *cobra.Command {
 	f.Prints("hosts", "The state of each host: hosts, keys issue, keys revoke, config set, config unset, certificates renew.", answer{})
 	return kit.Noun(&cobra.Command{
 		Use:   "hosts",
-		Short: "Say how the hosts are reached, and start or update their members",
-		Long: `In a cluster of "tidalctl init", one command makes a change on all hosts: "keys issue",
+		Short: "Manage the cluster's hosts over SSH",
+		Long: `In a cluster created by "tidalctl init", each of these commands applies a change to all hosts: "keys issue",
 "keys revoke", "config set", "certificates renew", "rolling restart" and "rotate --install".
-They reach a host with "` + reach.DefaultVia + `", unless "tidalctl hosts set" names another way.`,
+They connect with "` + reach.DefaultVia + `" unless you configure another command with "tidalctl hosts set".`,
 		Example: "  tidalctl hosts set --via 'ssh -J bastion admin@{host} sudo'\n  tidalctl hosts start\n  tidalctl hosts list",
 	}, newListCmd(f), newSetCmd(f), newStartCmd(f), newSyncCmd(f), newFetchCmd(f))
 }
@@ -28,14 +28,14 @@ They reach a host with "` + reach.DefaultVia + `", unless "tidalctl hosts set" n
 func newListCmd(f *kit.Factory) *cobra.Command {
 	return &cobra.Command{
 		Use:   "list",
-		Short: "Reach each host, and compare its files with the directory of init",
-		Long: `Reach the host of each member, and compare its files with the directory of init:
+		Short: "Compare each host's files with the cluster directory",
+		Long: `Connect to each member's host and compare its files with the cluster directory:
 
-  current    the host has the files of the directory
-  behind     it has missed a change, which "tidalctl hosts sync" installs
-  ahead      it has a change of another operator, which the next change takes in
-  empty      it has no member yet, which "tidalctl hosts start" starts
-  failed     it was reached, but its files are unreadable or of another member
+  current    the host's files match the directory
+  behind     it missed a change; "tidalctl hosts sync" installs it
+  ahead      it has another operator's change, which your next change will pick up
+  empty      it has no member yet; "tidalctl hosts start" starts one
+  failed     it is reachable, but its files are unreadable or belong to another member
   unreached  no command could be run there`,
 		Example:     "  tidalctl hosts list\n  tidalctl hosts list -o json",
 		Annotations: ctl.ImpactRead.Annotation(),

@@ -13,7 +13,7 @@ import (
 func TestSet_RefusesAWayThatCannotWork(t *testing.T) {
 	l := newLab(t, "")
 	l.want(ctl.ExitUsage, "the same host for every member", "ann", "hosts set --via sudo")
-	l.want(ctl.ExitUsage, "name the way", "ann", "hosts set")
+	l.want(ctl.ExitUsage, "pass --via or --host-dir", "ann", "hosts set")
 	l.want(ctl.ExitNotFound, `no member "d"`, "ann", "hosts set d --via sudo")
 
 	l.check(os.Mkdir(l.path("new"), 0o700))
@@ -38,7 +38,7 @@ func TestJobs_FollowTheRosterAndTheRotationsOfOthers(t *testing.T) {
 	l.want(0, "", "ann", "bundle add d")
 	l.addMember("ann", "d")
 	l.write("roster", "a\nb\nd\n")
-	l.want(0, "now has d", "bob", "keys issue shop --roles read")
+	l.want(0, "now lists d", "bob", "keys issue shop --roles read")
 	l.expectKeys("operator shop", "a", "b", "d")
 	l.expectKeys("operator", "c")
 	if !strings.Contains(l.read("bob/.config/tidalctl/config.yaml"), "https://d:9500") {
@@ -79,7 +79,7 @@ func TestFetch_TakesTheFirstHostThatResponds(t *testing.T) {
 	l := newLab(t, "")
 	l.during("a.down", func() {
 		l.want(ctl.ExitUnreachable, "a: ssh: No route to host", "bob", "hosts fetch prod a --via VIA --dir ~/prod")
-		l.want(0, "would get", "bob", "hosts fetch prod a b --via VIA --dir ~/prod --dry-run")
+		l.want(0, "would be written", "bob", "hosts fetch prod a b --via VIA --dir ~/prod --dry-run")
 		if l.exists("bob/prod") {
 			t.Error("a dry run has written the directory")
 		}
@@ -93,7 +93,7 @@ func TestFetch_TakesTheFirstHostThatResponds(t *testing.T) {
 	l.expectKeys("missed operator", "a")
 
 	l.want(0, "", "bob", "keys issue shop --roles read")
-	l.want(ctl.ExitConfig, "lacks the key of the authority", "bob", "certificates renew")
+	l.want(ctl.ExitConfig, "lacks the private key of the CA", "bob", "certificates renew")
 	l.want(0, "current", "bob", "hosts fetch prod c --ca-file "+l.path("ann/prod/authority.pem")+" --ca-key-file "+l.path("ann/prod/authority.key"))
 	l.want(0, "no certificate is due", "bob", "certificates renew")
 }

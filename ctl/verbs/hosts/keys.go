@@ -31,8 +31,8 @@ func newIssueCmd(f *kit.Factory) *cobra.Command {
 	cmd := &cobra.Command{
 		Use:   "issue NAME --roles LIST",
 		Short: "Add an API key on all hosts",
-		Long: `Add an API key on all hosts. Its secret is written to keys/NAME.key in the directory of init,
-and is not printed. A key that exists with these roles keeps its secret. No member is restarted.` + jobHelp,
+		Long: `Add an API key on all hosts. Its secret is written to keys/NAME.key in the cluster directory
+and is not printed. If the key already exists with these roles, it keeps its secret. No member is restarted.` + jobHelp,
 		Example:           "  tidalctl keys issue gateway --roles read,write",
 		Args:              cobra.ExactArgs(1),
 		ValidArgsFunction: cobra.NoFileCompletions,
@@ -68,17 +68,17 @@ func newRevokeCmd(f *kit.Factory) *cobra.Command {
 	cmd := &cobra.Command{
 		Use:   "revoke NAME",
 		Short: "Remove an API key from all hosts",
-		Long: `Remove an API key from all hosts, with both of its secrets if it is being rotated. Its scoped
-tokens end with it. The question says when the key was last used. No member is restarted.` + jobHelp,
+		Long: `Remove an API key from all hosts, including both of its secrets if it is being rotated. This also
+invalidates its scoped tokens. The prompt shows when the key was last used. No member is restarted.` + jobHelp,
 		Example:           "  tidalctl keys revoke contractor\n  tidalctl keys revoke contractor --yes",
 		Args:              cobra.ExactArgs(1),
 		ValidArgsFunction: offerKeys(f).First,
 	}
-	cmd.Flags().BoolVar(&yes, "yes", false, "do not ask for a confirmation")
+	cmd.Flags().BoolVar(&yes, "yes", false, "do not ask for confirmation")
 
 	return newTaskCmd(f, cmd, func(args []string) (*task, error) {
 		if !auth.IsKeyName(args[0]) {
-			return nil, kit.BadArgument(fmt.Sprintf("%q is no name of a key; expected up to 63 letters, digits, dashes, dots and underscores", args[0]), "tidalctl keys list")
+			return nil, kit.BadArgument(fmt.Sprintf("invalid key name %q; expected up to 63 letters, digits, dashes, dots and underscores", args[0]), "tidalctl keys list")
 		}
 		return revokeTask(f, args[0], yes), nil
 	})
@@ -95,7 +95,7 @@ func revokeTask(f *kit.Factory, name string, yes bool) *task {
 			return "", revocationError(name, err)
 		}
 
-		use := "no member has seen it since its own start"
+		use := "no member has seen it since starting"
 		if idle := j.LastUse(name); idle != nil {
 			use = "it was last used " + words.AgeOf(idle) + " ago"
 		} else if j.RosterErr != nil {

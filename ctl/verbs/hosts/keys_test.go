@@ -29,7 +29,7 @@ func TestKeys_AreIssuedAndRevokedEverywhere(t *testing.T) {
 
 	l.want(0, "keeps its secret", "ann", "keys issue shop --roles read,write")
 	l.want(ctl.ExitRefused, "exists with the roles read,write", "ann", "keys issue shop --roles operate")
-	l.want(ctl.ExitRefused, "is in no bundle", "ann", "keys issue draft --roles read")
+	l.want(ctl.ExitRefused, "is not in the bundles yet", "ann", "keys issue draft --roles read")
 	l.want(ctl.ExitNotFound, "did you mean: shop", "ann", "keys revoke shpo --yes")
 	l.want(ctl.ExitRefused, "rotate api-key operator --now --install", "ann", "keys revoke operator --yes")
 	l.want(ctl.ExitUsage, "pass --yes", "ann", "keys revoke shop")
@@ -37,7 +37,7 @@ func TestKeys_AreIssuedAndRevokedEverywhere(t *testing.T) {
 	l.expectKeys("operator shop", "a", "b", "c")
 
 	// A revocation ends a rotation of that key.
-	l.want(0, "waits for you", "ann", "rotate api-key shop --yes --install")
+	l.want(0, "is waiting for you", "ann", "rotate api-key shop --yes --install")
 	l.want(0, "the key shop is revoked", "ann", "keys revoke shop --yes")
 	l.expectKeys("operator", "a", "b", "c")
 	if l.exists("ann/prod/keys/shop.key") || l.exists("ann/prod/rotation-api-key-shop.json") || !strings.Contains(l.read("ann/prod/api.keys"), "draft") {
@@ -89,7 +89,7 @@ func TestKeys_ChangesThatDidNotKnowOfEachOtherAllCount(t *testing.T) {
 		l.want(ctl.ExitPartial, "", "bob", "keys issue new2 --roles read")
 	})
 
-	l.want(0, "every revocation counts", "bob", "certificates renew")
+	l.want(0, "every revocation is kept", "bob", "certificates renew")
 	l.expectKeys("new1 new2 operator", "a", "b", "c")
 }
 
@@ -122,7 +122,7 @@ func TestRevoke_WaitsUntilTheMembersRefuseTheKey(t *testing.T) {
 	l.want(ctl.ExitTimeout, "b: it still accepts the key shop", "ann", "keys revoke shop --timeout 1ns")
 
 	// A member that does not run reads the files when it starts.
-	l.during("b.stopped", func() { l.want(0, "takes the files when it starts", "ann", "keys revoke shop") })
+	l.during("b.stopped", func() { l.want(0, "will load the files when it starts", "ann", "keys revoke shop") })
 }
 
 func TestSync_WaitsUntilMembersHaveReadAFormerSecret(t *testing.T) {
@@ -158,7 +158,7 @@ func TestKeys_AMergeKeepsTheFormerSecretsOfBothOperators(t *testing.T) {
 		})
 	}
 
-	l.want(0, "every revocation counts", "bob", "certificates renew")
+	l.want(0, "every revocation is kept", "bob", "certificates renew")
 	for _, line := range lines {
 		if !strings.Contains(l.read("a/api.keys"), line) {
 			t.Errorf("the merged keys lack the line %s", line)

@@ -27,8 +27,8 @@ const (
 func NewCertificatesCmd(f *kit.Factory) *cobra.Command {
 	return kit.Noun(&cobra.Command{
 		Use:     "certificates",
-		Short:   "Renew the certificates of the members when they are due",
-		Long:    `Renew the certificates of the members. "tidalctl keys list" shows when each one expires.`,
+		Short:   "Renew the members' certificates when they are due",
+		Long:    `Renew the members' certificates. "tidalctl keys list" shows when each one expires.`,
 		Example: "  tidalctl certificates renew",
 	}, newRenewCmd(f))
 }
@@ -37,17 +37,17 @@ func newRenewCmd(f *kit.Factory) *cobra.Command {
 	var validDays int
 	cmd := &cobra.Command{
 		Use:   "renew",
-		Short: "Renew each certificate that is due; a daily timer can run it",
-		Long: `Give a new certificate to each member whose present one is in the last third of its lifetime,
-or has a shorter lifetime than --valid-days. If none is due, nothing changes. The command asks
-no question, restarts no member, and also works after the certificates have expired.
-"tidalctl rotate certificates --install" replaces them all now.
+		Short: "Renew certificates that are due; safe to run from a daily timer",
+		Long: `Issue a new certificate to each member whose current one is in the last third of its lifetime,
+or has a shorter lifetime than --valid-days. If none is due, nothing changes. The command never
+prompts or restarts a member, and works even after the certificates have expired.
+To replace them all immediately, use "tidalctl rotate certificates --install".
 
-A host that is not reached fails the command even if nothing is due, so that a timer shows a
-broken login months before it matters.` + jobHelp,
+An unreachable host makes the command fail even if nothing is due, so that a scheduled run reveals
+a broken login months before it matters.` + jobHelp,
 		Example: "  tidalctl certificates renew\n  tidalctl certificates renew --valid-days 397 --dry-run",
 	}
-	cmd.Flags().IntVar(&validDays, "valid-days", 0, "the `number` of days for which new certificates are valid; default: as before")
+	cmd.Flags().IntVar(&validDays, "valid-days", 0, "`number` of days that new certificates are valid for; default: unchanged")
 
 	return newTaskCmd(f, cmd, func([]string) (*task, error) {
 		if cmd.Flags().Changed("valid-days") && (validDays < 1 || validDays > maxValidDays) {
@@ -104,7 +104,7 @@ func nothingDue(r job.Renewal) string {
 
 func lacksAuthority(what string, d *setup.Dir) error {
 	return &ctl.ActionError{
-		What: what, Err: &ctl.ConfigError{Where: d.Path, Err: errors.New("it lacks the key of the authority that the members trust")},
+		What: what, Err: &ctl.ConfigError{Where: d.Path, Err: errors.New("it lacks the private key of the CA that the members trust")},
 		Try: []string{
 			"tidalctl hosts fetch " + d.Name + " HOST --ca-file FILE --ca-key-file FILE  # if another operator has it",
 			"tidalctl rotate certificates --certs DIR --install  # if certificates are issued elsewhere",

@@ -40,7 +40,7 @@ func readRestarts(ctx context.Context, f *kit.Factory, j *job.Job) (restarts, er
 
 	for _, m := range c.CheckRestartAt(ctx, places) {
 		if m.Err == nil && m.Restart == nil {
-			m.Err = errors.New("its version does not check its files")
+			m.Err = errors.New("it runs a version that cannot check its files")
 		}
 		if m.Err != nil {
 			err = errors.Join(err, fmt.Errorf("%s: %w", m.Member, m.Err))

@@ -15,7 +15,7 @@ import (
 	"github.com/tidaldb/tidal/daemon/api"
 )
 
-const notStored = "the way to the hosts was not stored"
+const notStored = "the connection settings were not saved"
 
 type setOptions struct {
 	f *kit.Factory
@@ -26,25 +26,27 @@ type setOptions struct {
 
 // addWayFlags gives cmd the flags that describe a way.
 func addWayFlags(cmd *cobra.Command, way *reach.Way) {
-	cmd.Flags().StringVar(&way.Via, "via", "", "the `command` that runs what is appended to it as root on a host; default: "+reach.DefaultVia)
-	cmd.Flags().StringVar(&way.Dir, "host-dir", "", "the `directory` of the member's files on a host; default: /etc/tidal")
+	cmd.Flags().StringVar(&way.Via, "via", "", "`command` prefix that runs its arguments as root on a host; default: "+reach.DefaultVia)
+	cmd.Flags().StringVar(&way.Dir, "host-dir", "", "the member's configuration `directory` on a host; default: /etc/tidal")
 }
 
 func newSetCmd(f *kit.Factory) *cobra.Command {
 	o := &setOptions{f: f}
 	cmd := &cobra.Command{
 		Use:   "set [MEMBER] --via COMMAND",
-		Short: "Say how the hosts, or one of them, are reached",
-		Long: `Store how all hosts are reached or, with MEMBER, one exception, and then try each host.
+		Short: "Configure how to connect to all hosts, or to one",
+		Long: `Configure how tidalctl connects to the hosts, and then test each connection. With MEMBER, the
+setting applies only to that member's host.
 
---via is a command that runs what is appended to it as root on a host, and passes stdin on.
-In it, {host} is the host of a member, and {name} its name. It is a program with arguments,
-and no shell runs it. The commands that are appended are tar and tidalctl.
+--via is a command prefix that runs its arguments as root on a host and forwards stdin.
+{host} is replaced with the member's host, and {name} with its name. The command is run directly,
+without a shell. The only programs that tidalctl runs through it are tar and tidalctl, and true to test sudo.
 
-If sudo needs a password, a command asks for it once on the terminal, and stores it nowhere.
-Without a terminal, neither sudo nor ssh may ask a question.
+If sudo needs a password, tidalctl prompts for it once per command and never stores it.
+Without a terminal, both sudo and ssh must work without prompting. If you log in with an SSH
+password, enable ssh's ControlMaster option to avoid a prompt for every connection.
 
-The way is stored in the directory of init, and is in no bundle: each operator has their own.`,
+These settings are saved in the cluster directory and not in the bundles, so each operator has their own.`,
 		Example: `  tidalctl hosts set --via 'ssh -J bastion admin@{host} sudo'
   tidalctl hosts set --via 'ssh root@{name}.mgmt.example'
   tidalctl hosts set db1 --via sudo
@@ -62,12 +64,12 @@ The way is stored in the directory of init, and is in no bundle: each operator h
 				return ctl.Failed(notStored, err)
 			}
 
-			f.Note("the way is stored in " + d.File(reach.File))
+			f.Note("the connection settings are saved in " + d.File(reach.File))
 			return list(cmd.Context(), f, d, f.JobOptions(f.HostsBy(ways), true))
 		},
 	}
 	addWayFlags(cmd, &o.Way)
-	cmd.Flags().BoolVar(&o.Reset, "reset", false, "remove the exception for MEMBER or, without one, return to the default way")
+	cmd.Flags().BoolVar(&o.Reset, "reset", false, "remove MEMBER's override or, without MEMBER, restore the defaults")
 
 	return f.WithPreview(cmd, func(_ context.Context, args []string) ([]api.Check, error) {
 		d, err := o.openDir()
@@ -87,14 +89,14 @@ The way is stored in the directory of init, and is in no bundle: each operator h
 			}
 			checks = append(checks, kit.Passed("host", "%s would be reached with: %s", m.Name, strings.Join(words, " ")))
 		}
-		return append(checks, kit.Effect("the way would be stored in %s", d.File(reach.File))), nil
+		return append(checks, kit.Effect("the connection settings would be saved in %s", d.File(reach.File))), nil
 	})
 }
 
 // openDir checks the flags, and opens the directory of init.
 func (o *setOptions) openDir() (*setup.Dir, error) {
 	if given := (o.Way != reach.Way{}); given == o.Reset {
-		return nil, kit.BadArgument("name the way with --via or --host-dir, or else pass --reset", "tidalctl hosts set --via '"+reach.DefaultVia+"'")
+		return nil, kit.BadArgument("pass --via or --host-dir, or else --reset on its own", "tidalctl hosts set --via '"+reach.DefaultVia+"'")
 	}
 	if err := o.Check(); err != nil {
 		return nil, kit.BadArgument(err.Error())
@@ -143,5 +145,5 @@ func checkShared(way reach.Way, members int) error {
 	if way.Via == "" || way.NamesHost() || members < 2 {
 		return nil
 	}
-	return kit.BadArgument(fmt.Sprintf("--via is %q, which leads to the same host for every member; expected {host} or {name} in it, or the name of one member", way.Via))
+	return kit.BadArgument(fmt.Sprintf("--via is %q, which connects to the same host for every member; include {host} or {name}, or name a single member", way.Via))
 }

@@ -15,12 +15,12 @@ import (
 func newStartCmd(f *kit.Factory) *cobra.Command {
 	return newTaskCmd(f, &cobra.Command{
 		Use:   "start [MEMBER...]",
-		Short: "Take the bundles to their hosts, and start the members",
-		Long: `Run "tidalctl start" on the host of each member, with its bundle. The hosts need the package.
-Name a member that is new, or whose machine was replaced. The command can be repeated, and
-restarts no member that serves.
+		Short: "Copy the bundles to their hosts and start the members",
+		Long: `Run "tidalctl start" on each member's host, with that member's bundle. The Tidal package must be
+installed on the hosts. Pass MEMBER to start a new member, or one whose machine was replaced. The
+command is safe to rerun, and never restarts a member that is serving.
 
-Exit 0: the service runs on each host. 3: it does not on some, which the message names.`,
+Exit 0: the service is running on every host. 3: it is not running on some; the message lists them.`,
 		Example: "  tidalctl hosts start\n  tidalctl hosts start db4",
 		Args:    cobra.ArbitraryArgs,
 		ValidArgsFunction: func(cmd *cobra.Command, args []string, _ string) ([]cobra.Completion, cobra.ShellCompDirective) {
@@ -82,7 +82,7 @@ func nextStepOf(j *job.Job, m bundle.Member) string {
 	}
 
 	if b.JoinsAsNonVoter() {
-		return "with an empty disk, it waits for join --non-voter on its host"
+		return "if its disk is empty, run join --non-voter on its host"
 	}
-	return "with an empty disk, it waits for join on its host"
+	return "if its disk is empty, run join on its host"
 }

@@ -23,17 +23,17 @@ func newSyncCmd(f *kit.Factory) *cobra.Command {
 	o := &syncOptions{f: f}
 	cmd := &cobra.Command{
 		Use:   "sync",
-		Short: "Bring the directory of init and all hosts up to date",
-		Long: `Give every host the last change, whichever command or operator has made it. Run it when a host
-is back that has missed a change, and after "tidalctl bundle write". No member is restarted.
+		Short: "Bring the cluster directory and all hosts up to date",
+		Long: `Install the latest change on every host, whichever command or operator made it. Run this when a host
+comes back after missing a change, and after "tidalctl bundle write". No member is restarted.
 
-A file that was edited on a host stays there, and that host refuses a change of the same file.
---take-edits then gives the edit to all hosts, and --overwrite discards it. Both ask first.` + jobHelp,
+A file that was edited on a host is left alone, and that host refuses changes to the same file.
+--take-edits copies the edit to all hosts, and --overwrite discards it. Both ask for confirmation.` + jobHelp,
 		Example: "  tidalctl hosts sync\n  tidalctl hosts sync --take-edits db2 --dry-run",
 	}
-	cmd.Flags().StringVar(&o.TakeEdits, "take-edits", "", "give the files that were edited on the host of this `member` to all hosts")
+	cmd.Flags().StringVar(&o.TakeEdits, "take-edits", "", "copy the files that were edited on this `member`'s host to all hosts")
 	cmd.Flags().BoolVar(&o.Overwrite, "overwrite", false, "replace the files that were edited on the hosts")
-	cmd.Flags().BoolVar(&o.Yes, "yes", false, "do not ask for a confirmation")
+	cmd.Flags().BoolVar(&o.Yes, "yes", false, "do not ask for confirmation")
 	offerMembers(f).Complete(cmd, "take-edits")
 	return newTaskCmd(f, cmd, func([]string) (*task, error) { return o.task(), nil })
 }

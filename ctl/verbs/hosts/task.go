@@ -25,12 +25,12 @@ import (
 
 const jobHelp = `
 
-The command reaches the hosts as "tidalctl hosts set" says. It refreshes the directory of
-init from them, makes the change, installs it on each host, and waits until the members use
-it. After an error or an interruption, the same command completes the change.
+The command connects to the hosts as configured with "tidalctl hosts set". It refreshes the cluster
+directory from them, makes the change, installs it on each host, and waits until the members are
+using it. After an error or an interruption, rerun the command to complete the change.
 
-Exit 0: done on all hosts. 3: a host is left, and the others have the change. 6: refused, or
-7: no host was reached; nothing changed. 124: a member does not use its new files in time
+Exit 0: done on all hosts. 3: done on only some hosts. 6: refused; nothing changed.
+7: no host was reachable; nothing changed. 124: a member did not load its new files in time
 (30s, or --timeout).`
 
 // The codes of the errors with the exit codes 3 and 7.
@@ -167,7 +167,7 @@ func (t *task) open(ctx context.Context, d *setup.Dir, options job.Options) (*jo
 		return j, err
 	}
 	if !j.Reached() {
-		return nil, noHost(t.notDone, describe(j.States()), "tidalctl hosts set --help  # says how the hosts are reached")
+		return nil, noHost(t.notDone, describe(j.States()), "tidalctl hosts set --help  # explains how to connect to the hosts")
 	}
 	if err := j.FollowRoster(); err != nil {
 		return nil, err
@@ -202,7 +202,7 @@ func (t *task) preview(ctx context.Context) ([]api.Check, error) {
 
 	var checks []api.Check
 	for _, o := range j.States() {
-		check := kit.Passed("host", "%s has the files already", o.Member)
+		check := kit.Passed("host", "%s already has the files", o.Member)
 		if o.State == job.Behind {
 			check = kit.Passed("host", "%s would get new files", o.Member)
 		}
@@ -242,7 +242,7 @@ func (t *task) finish(a answer, err error) error {
 	}
 	e := &ctl.ActionError{
 		What: t.unfinished, Err: err, Effect: api.EffectApplied, Try: []string{commandLine(t.again)},
-		State: "changed, but not completely: the same command completes it",
+		State: "changed, but not completely: rerun the command to finish",
 	}
 	if err != nil {
 		cause := ctl.Explain(err, ctl.ImpactChange)
@@ -260,9 +260,9 @@ func (t *task) finish(a answer, err error) error {
 
 	e.Err = &ctl.RefusedError{Code: codeHostsLeft, Detail: describe(left), Retryable: true}
 	e.Exit = ctl.ExitPartial
-	e.State = "not done on " + strings.Join(namesOf(left), ", ") + "; the same command completes it"
+	e.State = "not done on " + strings.Join(namesOf(left), ", ") + "; rerun the command to finish"
 	if slices.ContainsFunc(left, func(o job.Outcome) bool { return len(o.Edited) > 0 }) {
-		e.State += " once the edit is taken or discarded"
+		e.State += " once you have adopted or discarded the edit"
 	}
 	if !slices.ContainsFunc(left, func(o job.Outcome) bool { return o.State != job.NotInUse }) {
 		e.Err = &ctl.TimeoutError{After: t.f.Timeout(kit.MembersTimeout), Last: describe(left)}
@@ -283,7 +283,7 @@ func advise(left []job.Outcome) (try []string) {
 		case o.State == job.Empty:
 			try = append(try, "tidalctl hosts start "+words.Quote(o.Member))
 		case o.State == job.NotInUse && !slices.Contains(try, "tidalctl doctor"):
-			try = append(try, "tidalctl doctor", "tidalctl rolling restart  # if doctor says that a restart would change the files of a member")
+			try = append(try, "tidalctl doctor", "tidalctl rolling restart  # if doctor reports that a restart would change a member's files")
 		}
 	}
 	return try
@@ -296,14 +296,14 @@ func adviseOnEdit(o job.Outcome) []string {
 
 	isGenerated := func(name string) bool { return name != bundle.APIKeys && name != bundle.Settings }
 	if !slices.ContainsFunc(o.Edited, isGenerated) {
-		try = append(try, "tidalctl hosts sync --take-edits "+o.Member+"  # or gives it to all hosts, but no revoked key")
+		try = append(try, "tidalctl hosts sync --take-edits "+o.Member+"  # or copies it to all hosts, except for revoked keys")
 	}
 	return try
 }
 
 // noHost is the error of a command that has read the files of no host.
 func noHost(what, reasons, try string) error {
-	unread := &ctl.RefusedError{Code: codeNoHost, Detail: "no host was read: " + reasons, Try: []string{try}, Retryable: true}
+	unread := &ctl.RefusedError{Code: codeNoHost, Detail: "no host could be read: " + reasons, Try: []string{try}, Retryable: true}
 	return &ctl.ActionError{What: what, Err: unread, Exit: ctl.ExitUnreachable}
 }
 

@@ -40,7 +40,7 @@ func (o *startOptions) checkAddress(ctx context.Context, l *launch) error {
 	case err != nil:
 		o.f.Note(fmt.Sprintf("warning: the bundle is for %s, and this machine cannot resolve that name: %v", m.Host(), err))
 	default:
-		o.f.Note(fmt.Sprintf("warning: the bundle is for %s, whose address %s is not one of this machine", m.Host(), addresses[0]))
+		o.f.Note(fmt.Sprintf("warning: the bundle is for %s, whose address %s does not belong to this machine", m.Host(), addresses[0]))
 	}
 	return nil
 }

@@ -19,10 +19,10 @@ import (
 func NewBundleCmd(f *kit.Factory) *cobra.Command {
 	return kit.Noun(&cobra.Command{
 		Use:   "bundle",
-		Short: "Write and install the files with which hosts start their members",
-		Long: `A bundle is one file with the settings, the keys and the certificate of a member. The
-commands add, write and remove work in the directory of "tidalctl init", and install works
-on a host. They compare the files with the members that run, and also work if none does.`,
+		Short: "Write and install the members' configuration bundles",
+		Long: `A bundle is a single file that contains a member's settings, keys and certificate. The add, write
+and remove commands work on the cluster directory created by "tidalctl init", and install runs
+on a host. They compare the files with the running members, but also work if none is running.`,
 		Example: "  tidalctl bundle add db4.example\n  tidalctl bundle write\n  tidalctl bundle install db1.bundle",
 	}, newBundleAddCmd(f), newBundleWriteCmd(f), newBundleRemoveCmd(f), newBundleInstallCmd(f))
 }

@@ -40,14 +40,14 @@ func newBundleAddCmd(f *kit.Factory) *cobra.Command {
 	o := &addOptions{f: f}
 	cmd := &cobra.Command{
 		Use:   "add HOST",
-		Short: "Write the bundle of one more member",
-		Long: `Write the bundle of one more member, and add its endpoint to the context. HOST has the form
+		Short: "Write the bundle for a new member",
+		Long: `Write the bundle for a new member and add its endpoint to the context. HOST has the form
 [MEMBER=]HOST[:PORT[:PEERPORT]], as in "tidalctl init". On that host, run "tidalctl start
-BUNDLE", and then "tidalctl join --seed URL". The other members need no change.
+BUNDLE", and then "tidalctl join --seed URL". Nothing needs to change on the other members.
 
-The member also enters the list in tidal.yaml, whose members begin a new cluster in a restore.
+The member is also added to the member list in tidal.yaml, which a restore uses to bootstrap a new cluster.
 
-A member that has a bundle already is refused, unless --move gives it another address.`,
+If the member already has a bundle, the command refuses unless you pass --move to change its address.`,
 		Example:           "  tidalctl bundle add db4.example\n  tidalctl bundle add db2=db7.example --move",
 		Annotations:       ctl.ImpactChange.Annotation(),
 		Args:              cobra.ExactArgs(1),
@@ -56,8 +56,8 @@ A member that has a bundle already is refused, unless --move gives it another ad
 	}
 	dirFlag(cmd, &o.Path)
 	cmd.Flags().StringVar(&o.Certs, "certs", "", usageCerts)
-	cmd.Flags().BoolVar(&o.Move, "move", false, "give a member that has a bundle another address")
-	cmd.Flags().BoolVar(&o.NonVoter, "non-voter", false, "the member will join with --non-voter, and has that role after a restore too")
+	cmd.Flags().BoolVar(&o.Move, "move", false, "change the address of a member that already has a bundle")
+	cmd.Flags().BoolVar(&o.NonVoter, "non-voter", false, "the member will join with --non-voter, and keeps that role after a restore")
 	kit.FlagFiles(cmd, "certs")
 	return f.WithPreview(cmd, func(ctx context.Context, args []string) ([]api.Check, error) {
 		a, err := o.plan(ctx, args[0])
@@ -84,7 +84,7 @@ func (o *addOptions) plan(ctx context.Context, host string) (*addition, error) {
 	former, exists := d.Member(m.Name)
 	switch {
 	case exists && former == m && !o.Move:
-		return nil, &ctl.RefusedError{Code: "bundle_exists", Detail: fmt.Sprintf("%s has a bundle already, which also replaces a lost disk: %s", m.Name, d.BundlePath(m.Name))}
+		return nil, &ctl.RefusedError{Code: "bundle_exists", Detail: fmt.Sprintf("%s already has a bundle, which you can also use to replace a lost disk: %s", m.Name, d.BundlePath(m.Name))}
 	case exists && !o.Move:
 		return nil, &ctl.RefusedError{Code: "bundle_exists", Detail: fmt.Sprintf("%s is the name of the member at %s; choose another one with NAME=HOST, or move that member with --move", m.Name, former.HTTPAddr)}
 	case exists:
@@ -117,7 +117,7 @@ func (o *addOptions) add(a *addition, former bundle.Member) error {
 		return err
 	}
 	if lost := setup.Uncovered(keep, certificate); len(lost) > 0 {
-		o.f.Note("warning: the new certificate is not valid for " + strings.Join(lost, ", ") + ", as the former one is")
+		o.f.Note("warning: the new certificate is not valid for " + strings.Join(lost, ", ") + ", unlike the previous one")
 	}
 
 	if err := d.Add(a.member, certificate); err != nil {
@@ -156,7 +156,7 @@ func (o *addOptions) run(ctx context.Context, host string) error {
 
 func (o *addOptions) advise(a *addition) {
 	f := o.f.ForDir(a.dir)
-	next := "copy the bundle to " + a.member.Host() + ", and run there: sudo tidalctl start " + filepath.Base(a.dir.BundlePath(a.member.Name))
+	next := "copy the bundle to " + a.member.Host() + " and, on that host, run: sudo tidalctl start " + filepath.Base(a.dir.BundlePath(a.member.Name))
 	if f.FindsDir(a.dir) {
 		next = "run tidalctl hosts start " + a.member.Name + ", or " + next
 	}
@@ -174,6 +174,6 @@ func (o *addOptions) advise(a *addition) {
 	}
 
 	if a.compared.err != nil && time.Now().Before(a.dir.CreateUntil) {
-		o.f.Note("if the cluster is yet to be created, " + a.member.Name + " takes part in that only if you start all members with --new-cluster")
+		o.f.Note("if the cluster has not been bootstrapped yet, " + a.member.Name + " takes part in the bootstrap only if you start all members with --new-cluster")
 	}
 }

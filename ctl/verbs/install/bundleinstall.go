@@ -24,14 +24,14 @@ func newBundleInstallCmd(f *kit.Factory) *cobra.Command {
 	o := &hostOptions{f: f}
 	cmd := &cobra.Command{
 		Use:   "install BUNDLE",
-		Short: "Unpack a newer bundle on its host, while the member runs",
-		Long: `Unpack a bundle on its host, or read it from stdin if BUNDLE is "-". A member that runs takes
-the keys and certificates within seconds, and changed settings at its next restart. The
+		Short: "Install a newer bundle on its host while the member is running",
+		Long: `Unpack a bundle on its host. If BUNDLE is "-", it is read from stdin. A running member reloads
+its keys and certificates within seconds, and applies changed settings at its next restart. The
 command warns if the member would not start with the new files.
 
-A file that was edited on the host stays as it is. If the bundle has changed that file too,
-the command refuses (exit 6). So it does for the bundle of another member, for an older one,
-and for one that was made without knowing the files of this host or of the other members.`,
+A file that was edited on the host is left alone. If the bundle also changes that file, the command
+refuses (exit 6). It also refuses another member's bundle, an older bundle, and a bundle that
+was written without the latest changes on this host or on the other members.`,
 		Example:           "  tidalctl bundle install db1.bundle\n  ssh db1.example sudo tidalctl bundle install - < prod/db1.bundle",
 		Annotations:       ctl.ImpactChange.Annotation(),
 		Args:              cobra.ExactArgs(1),
@@ -64,10 +64,10 @@ func (o *hostOptions) runInstall(ctx context.Context, path string) error {
 	if l.unfit != nil {
 		o.warn(l, "the member would not start with these files; correct that before it restarts: "+l.unfit.Error())
 	} else if in.Reconfigures && !in.Fresh {
-		o.f.Note("the settings have changed; a member that is running takes them when it restarts")
+		o.f.Note("the settings have changed; a running member applies them when it restarts")
 	}
 	if first {
-		o.warn(l, in.Dir+" had no member, so none that runs takes these files; tidalctl start starts one from them")
+		o.warn(l, in.Dir+" had no member, so no running member will load these files; use tidalctl start to start one")
 	}
 	return o.f.Finish(hostDocument(l, "installed"))
 }

@@ -33,9 +33,9 @@ func newBundleRemoveCmd(f *kit.Factory) *cobra.Command {
 	cmd := &cobra.Command{
 		Use:   "remove NAME",
 		Short: "Delete the bundle of a member that has left the cluster",
-		Long: `Delete the bundle and the certificate of a member from the directory of init, and take it
-out of the list in tidal.yaml and out of the context. Run it after "tidalctl members remove".
-It revokes nothing: if the host is no longer yours, rotate the keys and the authority.`,
+		Long: `Delete a member's bundle and certificate from the cluster directory, and remove the member from
+the list in tidal.yaml and from the context. Run this after "tidalctl members remove".
+It does not revoke anything: if you no longer control the host, rotate the keys and the CA.`,
 		Example:           "  tidalctl bundle remove db4",
 		Annotations:       ctl.ImpactChange.Annotation(),
 		Args:              cobra.ExactArgs(1),

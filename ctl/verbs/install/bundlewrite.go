@@ -27,17 +27,17 @@ func newBundleWriteCmd(f *kit.Factory) *cobra.Command {
 	o := &writeOptions{f: f}
 	cmd := &cobra.Command{
 		Use:   "write",
-		Short: "Write all bundles again, after you have edited the settings or the keys",
-		Long: `Check tidal.yaml and api.keys in the directory of init, and write the bundle of every member
-again. Then run "tidalctl bundle install" on each host. Other commands take only those of
-your edits that revoke an API key or a role.
+		Short: "Rewrite all bundles after you edit the settings or keys",
+		Long: `Validate tidal.yaml and api.keys in the cluster directory, and rewrite every member's bundle.
+Afterwards, run "tidalctl bundle install" on each host. Other commands ignore your edits to
+these files, except for edits that revoke an API key or a role.
 
-It compares the directory with the members first, and says what the bundles add and remove.
-If no member responds, it says so and goes on. At a terminal, it asks before it takes
-something from a key that was used in the last five minutes, or brings a revoked one back.
+The command first compares the directory with the members, and shows what the bundles add and remove.
+If no member responds, it reports that and continues. On a terminal, it asks before removing
+access from a key that was used in the last five minutes, or restoring a revoked key.
 
-Exit 6: the members have a change that the directory does not know, which its bundles would
-undo. "tidalctl init NAME --from" refreshes it.`,
+Exit 6: the members have a change that is missing from the directory, so its bundles would
+undo that change. Refresh the directory with "tidalctl init NAME --from".`,
 		Example:     "  tidalctl bundle write\n  tidalctl bundle write --dry-run",
 		Annotations: ctl.ImpactChange.Annotation(),
 		RunE: func(cmd *cobra.Command, _ []string) error {
@@ -48,7 +48,7 @@ undo. "tidalctl init NAME --from" refreshes it.`,
 		},
 	}
 	dirFlag(cmd, &o.Path)
-	cmd.Flags().BoolVar(&o.Yes, "yes", false, "do not ask for a confirmation")
+	cmd.Flags().BoolVar(&o.Yes, "yes", false, "do not ask for confirmation")
 	return f.WithPreview(cmd, func(ctx context.Context, _ []string) ([]api.Check, error) {
 		d, compared, err := o.plan(ctx)
 		if err != nil {
@@ -58,7 +58,7 @@ undo. "tidalctl init NAME --from" refreshes it.`,
 		for _, line := range remarksOnEdits(d, compared) {
 			checks = append(checks, kit.Passed("files", "%s", line))
 		}
-		return append(checks, kit.Effect("the bundles in %s would be written again", d.Path)), nil
+		return append(checks, kit.Effect("the bundles in %s would be rewritten", d.Path)), nil
 	})
 }
 
@@ -114,7 +114,7 @@ func (o *writeOptions) run(ctx context.Context) error {
 	}
 
 	f := o.f.ForDir(d)
-	next := "copy each bundle to its host, and run there: sudo tidalctl bundle install BUNDLE"
+	next := "copy each bundle to its host and, on that host, run: sudo tidalctl bundle install BUNDLE"
 	if f.FindsDir(d) {
 		next = "run tidalctl hosts sync; or " + next
 	}
@@ -158,7 +158,7 @@ func remarksOnEdits(d *setup.Dir, compared *comparison) (lines []string) {
 
 	for _, m := range d.Members {
 		if _, belongs := compared.members.Named(m.Name); !belongs && compared.err == nil {
-			lines = append(lines, m.Name+" has not joined yet, or has left; in that case, a restore waits for it until: tidalctl bundle remove "+m.Name)
+			lines = append(lines, m.Name+" has not joined yet, or has left; if it has left, a restore will wait for it until you run: tidalctl bundle remove "+m.Name)
 		}
 	}
 	return lines

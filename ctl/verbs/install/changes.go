@@ -85,7 +85,7 @@ func changedVariable(has, want map[string]string) string {
 // differsFromUnit returns in what the main process of the service differs from one that systemd would start now; empty: in nothing.
 func (l *launch) differsFromUnit(p systemd.Process) string {
 	if uid, gid, known := idsOf(l.unit); known && (p.User != uid || p.Group != gid) {
-		return "the user or the group of the service"
+		return "the service's user or group"
 	}
 
 	// systemd sets variables of its own, so only those of Tidal and of the Go runtime count as removed.
@@ -99,7 +99,7 @@ func (l *launch) differsFromUnit(p systemd.Process) string {
 	command := l.unit.Command
 	literal := len(command) > 0 && !strings.ContainsAny(strings.Join(command, ""), `$%\`)
 	if literal && !slices.Equal(p.Command, command) {
-		return "the command of the service"
+		return "the service's command"
 	}
 	return changedVariable(p.Environment, l.env)
 }

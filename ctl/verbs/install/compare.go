@@ -85,7 +85,7 @@ func (c *comparison) takeRevocations(d *setup.Dir) {
 		c.warnings = append(c.warnings, err.Error())
 	}
 	if len(revoked) > 0 {
-		c.warnings = append(c.warnings, "the bundles also revoke "+credential.Describe(revoked)+", as your edit asks; install them on all hosts")
+		c.warnings = append(c.warnings, "the bundles also revoke "+credential.Describe(revoked)+", because of your edit; install them on all hosts")
 	}
 }
 
@@ -103,7 +103,7 @@ func (c *comparison) check(ctx context.Context, d *setup.Dir, purpose judge.Purp
 	if refused {
 		return &ctl.RefusedError{
 			Code: codeMembersDiffer, Detail: refusal.Detail,
-			Try: []string{kit.RefreshCommand(d, "") + "  # if the directory is an old copy; otherwise install its last bundles on the members first"},
+			Try: []string{kit.RefreshCommand(d, "") + "  # if the directory is an old copy; otherwise install its latest bundles on the members first"},
 		}
 	}
 
@@ -125,7 +125,7 @@ func (c *comparison) uncompared() string {
 // lines returns what the operator should read before the bundles are written.
 func (c *comparison) lines(d *setup.Dir) (lines []string) {
 	if reporting := c.members.Reporting(); len(reporting) > 0 && len(c.changes) == 0 {
-		lines = append(lines, "compared with "+strings.Join(reporting.Names(), ", ")+": the bundles change no key and no certificate")
+		lines = append(lines, "compared with "+strings.Join(reporting.Names(), ", ")+": the bundles change no keys or certificates")
 	}
 	for _, line := range c.changes.Lines() {
 		lines = append(lines, "the bundles "+line)

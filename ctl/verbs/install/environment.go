@@ -83,7 +83,7 @@ func (o *hostOptions) takeEnvironmentOfUnit(l *launch) error {
 	if config, name := l.setting(envConfig), l.setting(envName); filepath.Clean(config) != settings || name != l.Bundle.Member.Name {
 		return &ctl.RefusedError{
 			Code: codeOtherService,
-			Detail: fmt.Sprintf("%s would run %q with %q, and the bundle is for %q with %q; correct %s and %s in the unit or in its files",
+			Detail: fmt.Sprintf("%s would run %q with %q, but the bundle is for %q with %q; correct %s and %s in the unit or in its files",
 				serviceUnit, name, config, l.Bundle.Member.Name, settings, envName, envConfig),
 			Try: []string{"systemctl cat tidald"},
 		}

@@ -22,7 +22,7 @@ func (o *startOptions) checkForeground(ctx context.Context, l *launch) error {
 	if changed, _ := o.changedSince(ctx, l, s.PID, s.StartedAt); changed != "" {
 		return &ctl.RefusedError{
 			Code:   codeOtherProcess,
-			Detail: fmt.Sprintf("%s runs as process %d, and %s has changed since it was started; stop it, and repeat the command", s.Name, s.PID, changed),
+			Detail: fmt.Sprintf("%s is running as process %d, and %s has changed since it was started; stop it and rerun the command", s.Name, s.PID, changed),
 		}
 	}
 	l.waiting = &s
@@ -40,7 +40,7 @@ func (o *startOptions) startInForeground(l *launch) error {
 		return o.f.Finish(hostDocument(l, l.waiting.Phase))
 	}
 
-	o.f.Note(fmt.Sprintf("%s runs in the foreground, with its files in %s and its data in %s", l.Bundle.Member.Name, l.Dir, l.dataDir))
+	o.f.Note(fmt.Sprintf("%s is running in the foreground, with its files in %s and its data in %s", l.Bundle.Member.Name, l.Dir, l.dataDir))
 	o.adviseNext(l)
 	return ctl.Failed(notStarted, syscall.Exec(l.tidald, []string{l.tidald, "serve"}, l.environ()))
 }

@@ -28,8 +28,8 @@ type hostOptions struct {
 }
 
 func (o *hostOptions) addFlags(cmd *cobra.Command) {
-	cmd.Flags().StringVar(&o.Dir, "dir", "", "the `directory` of the member's files; default: that of TIDAL_CONFIG, or /etc/tidal for root, or ~/.config/tidal")
-	cmd.Flags().BoolVar(&o.Overwrite, "overwrite", false, "also replace files that were edited here, or are from another bundle or member; what the same cluster has revoked stays revoked")
+	cmd.Flags().StringVar(&o.Dir, "dir", "", "the member's configuration `directory`; default: the one containing TIDAL_CONFIG, or /etc/tidal for root, or ~/.config/tidal")
+	cmd.Flags().BoolVar(&o.Overwrite, "overwrite", false, "also replace files that were edited here or belong to another bundle or member; credentials that this cluster revoked stay revoked")
 	kit.FlagFiles(cmd, "dir")
 }
 
@@ -116,12 +116,12 @@ func (o *hostOptions) install(ctx context.Context, l *launch) error {
 	group := groupOf(l.Dir, l.unit)
 	if l.unpack {
 		if err := l.Apply(group); err != nil {
-			return kit.Halfway("the bundle was not installed completely", err, "some files may be new; the command can be repeated")
+			return kit.Halfway("the bundle was not installed completely", err, "some files may have been replaced; it is safe to rerun the command")
 		}
 	}
 
 	for _, name := range l.Kept {
-		o.f.Note(filepath.Join(l.Dir, name) + " was edited on this host, and stays as it is; --overwrite replaces it")
+		o.f.Note(filepath.Join(l.Dir, name) + " was edited on this host and was left unchanged; --overwrite replaces it")
 	}
 	for _, warning := range warningsOf(l.Installation) {
 		o.warn(l, warning)
@@ -129,10 +129,10 @@ func (o *hostOptions) install(ctx context.Context, l *launch) error {
 
 	mended, err := bundle.Mend(l.Dir, group)
 	if len(mended) > 0 {
-		o.f.Note("the group or the mode was wrong, and is now mended: " + strings.Join(mended, ", "))
+		o.f.Note("fixed the group or permissions of: " + strings.Join(mended, ", "))
 	}
 	if err != nil {
-		return kit.Halfway("the service cannot read all its files", err, "the files are in "+l.Dir+"; the command can be repeated")
+		return kit.Halfway("the service cannot read all its files", err, "the files are in "+l.Dir+"; it is safe to rerun the command")
 	}
 
 	if l.tidald != "" {
@@ -154,17 +154,17 @@ func warningsOf(in *bundle.Installation) (warnings []string) {
 		warnings = append(warnings, "with the edit on this host discarded, the member accepts "+grant.What)
 	}
 	for _, grant := range in.Revived {
-		warnings = append(warnings, "this bundle of another cluster brings back "+grant.What+", which was revoked on this host")
+		warnings = append(warnings, "this bundle from another cluster brings back "+grant.What+", which was revoked on this host")
 	}
 
 	own := in.OwnExpiry.UTC().Format(time.RFC3339)
 	offered := in.OfferedExpiry.UTC().Format(time.RFC3339)
 	if in.KeepsRenewal {
-		warnings = append(warnings, name+" keeps its certificate, which is valid until "+own+", because that of the bundle is older and ends at "+offered+
-			"; refresh the directory of init from this host")
+		warnings = append(warnings, name+" keeps its certificate, which is valid until "+own+", because the bundle's certificate is older and expires at "+offered+
+			"; refresh the cluster directory from this host")
 	}
 	if in.Shortens {
-		warnings = append(warnings, "the new certificate of "+name+" ends at "+offered+", sooner than the one that it replaces, at "+own)
+		warnings = append(warnings, "the new certificate of "+name+" expires at "+offered+", sooner than the one that it replaces, which expires at "+own)
 	}
 	if len(in.LostNames) > 0 {
 		warnings = append(warnings, "the certificate of "+name+" is no longer valid for "+strings.Join(in.LostNames, ", "))
@@ -184,10 +184,10 @@ func refusal(err error, b *bundle.Bundle) error {
 	case bundle.CodeOlderBundle, bundle.CodeStaleBundle:
 		refused.Try = refreshAdvice(b, b.Member.Host())
 	case bundle.CodeEditedFile:
-		refused.Detail += "; to keep the edit, refresh the directory of init from this host; --overwrite discards it"
+		refused.Detail += "; to keep the edit, refresh the cluster directory from this host; --overwrite discards it"
 		refused.Try = []string{kit.RefreshFrom(b.Member.Host(), b.Cluster) + "  # where the bundle was written; then repeat your change"}
 	case bundle.CodeOtherMember:
-		refused.Detail += "; --overwrite replaces the files nevertheless"
+		refused.Detail += "; --overwrite replaces the files anyway"
 	case bundle.CodeNoCertificate:
 		refused.Try = []string{"tidalctl bundle add " + b.Member.Name + "=" + b.Member.Spec() + " --move  # where the bundle was written; it issues one"}
 	case bundle.CodeFileElsewhere:
@@ -198,5 +198,5 @@ func refusal(err error, b *bundle.Bundle) error {
 
 // refreshAdvice returns the advice for an outdated bundle. host has the files from which its directory can be refreshed; empty: any host has.
 func refreshAdvice(b *bundle.Bundle, host string) []string {
-	return []string{kit.RefreshFrom(host, b.Cluster) + "  # where the bundle was written, unless that has a newer one; if the hosts differ, give a --from for each; then repeat your change"}
+	return []string{kit.RefreshFrom(host, b.Cluster) + "  # where the bundle was written, unless a newer bundle is there; if the hosts differ, pass --from for each; then repeat your change"}
 }

@@ -26,7 +26,7 @@ const (
 	maxValidDays   = 3650
 	day            = 24 * time.Hour
 
-	usageCerts = "take certificates that were issued elsewhere from this `directory`, as NAME.pem and NAME.key"
+	usageCerts = "use externally issued certificates from this `directory`, named NAME.pem and NAME.key"
 )
 
 type initOptions struct {
@@ -45,28 +45,28 @@ func NewInitCmd(f *kit.Factory) *cobra.Command {
 	o := &initOptions{f: f}
 	cmd := &cobra.Command{
 		Use:   "init NAME [HOST...]",
-		Short: "Write the keys, certificates and bundles of a cluster",
-		Long: `Write all that a new cluster with TLS needs into the directory NAME: an authority, the keys,
-the settings, and one bundle for each host. Copy each bundle to its host, and run
-"tidalctl start BUNDLE" there. The command overwrites nothing.
+		Short: "Generate a cluster's keys, certificates and bundles",
+		Long: `Create the cluster directory NAME with everything that a new TLS cluster needs: a certificate
+authority (CA), keys, settings, and one bundle per host. Copy each bundle to its host and run
+"tidalctl start BUNDLE" there. The command never overwrites existing files.
 
-It also adds the context NAME, and makes it the default. The private key of the authority
-is in no bundle. Keep the directory: "tidalctl bundle" and "tidalctl rotate" need it.
+It also adds the context NAME and makes it the default. The CA's private key is not included in
+any bundle. Keep the directory, because "tidalctl bundle" and "tidalctl rotate" need it.
 
-HOST is a host name or an IP address at which clients and the other members reach the
-host. Its full form is [MEMBER=]HOST[:PORT[:PEERPORT]]. By default, a member is named after
-the first label of its host, and serves clients on port 9500 and members on that port + 100.
+HOST is the host name or IP address that clients and the other members connect to.
+Its full form is [MEMBER=]HOST[:PORT[:PEERPORT]]. By default, a member is named after
+the first label of its host name, its client port is 9500, and its peer port is the client port + 100.
 
-To use an authority of your own, name its certificate in --ca-file, and either its key in
---ca-key-file, or the certificates that it has issued in --certs. Its key is not copied.
+To use your own CA, pass its certificate with --ca-file, and either its private key with
+--ca-key-file or the certificates that it issued with --certs. The CA's key is not copied.
 
-With --from and no hosts, it makes the directory and the context of a cluster that exists,
-from a copy of one host's files. That refreshes an old directory, replaces a lost one, or
-adopts a cluster that was set up by hand. No host has the key of the authority: if you lack
-it too, "tidalctl rotate authority" is the next step.
+With --from and no hosts, the command recreates the directory and context of an existing cluster
+from a copy of one host's files. Use this to refresh an outdated directory, replace a lost one, or
+adopt a cluster that was set up by hand. The CA's key is not stored on any host, so if you do not
+have it either, run "tidalctl rotate authority" next.
 
-With --from and hosts, the new cluster gets the API keys and the settings of the former one,
-for a restore onto new hosts.`,
+With both --from and hosts, the new cluster inherits the previous cluster's API keys and settings.
+Use this to restore onto new hosts.`,
 		Example: `  tidalctl init prod db1.example db2.example db3.example
   tidalctl init prod us-east=10.0.0.1 us-west=10.0.1.1 ap-south=10.0.2.1 --protected
   tidalctl init prod db1.example db2.example db3.example --ca-file ca.pem --ca-key-file ca.key
@@ -91,15 +91,15 @@ for a restore onto new hosts.`,
 	}
 
 	flags := cmd.Flags()
-	flags.StringVar(&o.Path, "dir", "", "write into this `directory`, which is new or empty unless --from refreshes it; default: NAME")
+	flags.StringVar(&o.Path, "dir", "", "write to this `directory`, which must be new or empty unless --from refreshes it; default: NAME")
 	flags.StringArrayVar(&o.From, "from", nil, "a copy of a host's files: a `directory`, a tar archive, or - for an archive on stdin; may be repeated")
-	flags.StringSliceVar(&o.Names, "alt-name", nil, "a further `name` or IP address in the certificates of all members, as for a balancer; may be repeated")
-	flags.StringVar(&o.CAFile, "ca-file", "", "the `file` with the certificate of your own authority")
-	flags.StringVar(&o.CAKeyFile, "ca-key-file", "", "the `file` with the private key of that authority")
+	flags.StringSliceVar(&o.Names, "alt-name", nil, "an additional `name` or IP address (SAN) for all members' certificates, such as a load balancer's; may be repeated")
+	flags.StringVar(&o.CAFile, "ca-file", "", "your own CA's certificate `file`")
+	flags.StringVar(&o.CAKeyFile, "ca-key-file", "", "your own CA's private key `file`")
 	flags.StringVar(&o.Certs, "certs", "", usageCerts)
-	flags.IntVar(&o.ValidDays, "valid-days", int(setup.DefaultLifetime/day), "the `number` of days for which the certificates of members are valid")
-	flags.StringVar(&o.Backup, "backup", "", "the `store` of the cluster's backups, for the context")
-	flags.BoolVar(&o.Protected, "protected", false, "a change of the cluster needs -c NAME on the command line")
+	flags.IntVar(&o.ValidDays, "valid-days", int(setup.DefaultLifetime/day), "`number` of days that the members' certificates are valid for")
+	flags.StringVar(&o.Backup, "backup", "", "the cluster's backup `store`, to save in the context")
+	flags.BoolVar(&o.Protected, "protected", false, "require -c NAME on the command line for any change to the cluster")
 	kit.FlagFiles(cmd, "dir", "from", "ca-file", "ca-key-file", "certs", "backup")
 	return f.WithPreview(cmd, o.preview)
 }
@@ -138,7 +138,7 @@ func (o *initOptions) elsewhere() []string {
 	if len(o.From) > 0 {
 		return []string{"tidalctl init OTHER HOST... --from DIR  # a new cluster needs a name and a directory of its own"}
 	}
-	return []string{"tidalctl bundle add HOST  # for one more member"}
+	return []string{"tidalctl bundle add HOST  # to add a member"}
 }
 
 // lostContext returns the context of the former cluster if the new one has its name, and its directory is gone.
@@ -165,9 +165,9 @@ func (o *initOptions) parse(args []string) error {
 	}
 	switch {
 	case o.CAFile == "" && ownSources > 0:
-		return kit.BadArgument("--ca-key-file and --certs need --ca-file, the certificate of the authority")
+		return kit.BadArgument("--ca-key-file and --certs need --ca-file, the CA certificate")
 	case o.CAFile != "" && ownSources != 1:
-		return kit.BadArgument("--ca-file needs either --ca-key-file, to issue the certificates, or --certs, which has them")
+		return kit.BadArgument("--ca-file needs either --ca-key-file, to issue the certificates, or --certs, to use existing ones")
 	}
 	if err := o.checkValidDays(); err != nil {
 		return err
@@ -183,7 +183,7 @@ func (o *initOptions) parse(args []string) error {
 	_, domain, dotted := strings.Cut(args[0], ".")
 	sharesDomain := dotted && strings.HasSuffix(args[1], "."+domain)
 	if sharesDomain || net.ParseIP(args[0]) != nil {
-		return kit.BadArgument(fmt.Sprintf("the first argument is the name of the cluster, and %q looks like a host", args[0]), "tidalctl init NAME HOST...")
+		return kit.BadArgument(fmt.Sprintf("the first argument must be the cluster's name, but %q looks like a host", args[0]), "tidalctl init NAME HOST...")
 	}
 
 	o.Name = args[0]
@@ -218,7 +218,7 @@ func (o *initOptions) preview(ctx context.Context, args []string) ([]api.Check, 
 	for _, warning := range draft.ClientWarnings() {
 		checks = append(checks, api.Check{Code: "clients", OK: true, Warning: true, Detail: warning})
 	}
-	return append(checks, kit.Effect("%s would get the authority, the keys and a bundle for each host, and %s would become the default context", o.Path, o.Name)), nil
+	return append(checks, kit.Effect("%s would get the CA, the keys and a bundle for each host, and %s would become the default context", o.Path, o.Name)), nil
 }
 
 func (o *initOptions) run(ctx context.Context, args []string) error {
@@ -284,7 +284,7 @@ func (o *initOptions) storeContext(d *setup.Dir, c ctl.ContextInfo, replaces boo
 }
 
 func (o *initOptions) advise(d *setup.Dir) {
-	o.f.Note(d.Name + " is the default context; keep " + d.Path + ", which has its secrets")
+	o.f.Note(d.Name + " is the default context; keep " + d.Path + ", which contains its secrets")
 	if variable := o.f.Overriding(); variable != "" {
 		o.f.Note("but in this terminal " + variable + " is set, which takes precedence")
 	}
@@ -294,19 +294,19 @@ func (o *initOptions) advise(d *setup.Dir) {
 
 	first, err := d.Certificate(d.Members[0].Name)
 	if err == nil && o.Certs == "" && time.Until(first.NotAfter) < time.Duration(d.LifetimeHours)*time.Hour-day {
-		o.f.ForDir(d).Note("warning: the authority expires on " + first.NotAfter.UTC().Format(time.DateOnly) + ", and the certificates with it; before then: tidalctl rotate authority")
+		o.f.ForDir(d).Note("warning: the CA expires on " + first.NotAfter.UTC().Format(time.DateOnly) + ", and so do the certificates; before then, run: tidalctl rotate authority")
 	}
 
 	if d.HasIntermediate() {
-		o.f.Note("give applications " + d.File(setup.ClientTrust) + ", which also has the root that many clients need; the members trust only " + bundle.Authorities)
+		o.f.Note("give applications " + d.File(setup.ClientTrust) + ", which includes the root CA that many clients need; the members trust only " + bundle.Authorities)
 	}
 	for _, warning := range d.ClientWarnings() {
 		o.f.Note("warning: " + warning)
 	}
 	if o.Former != nil && o.CAFile == "" {
-		o.f.Note("applications keep their keys, but the authority is new: give them " + d.File(setup.ClientTrust))
+		o.f.Note("applications keep their keys, but the CA is new: give them " + d.File(setup.ClientTrust))
 	}
 
 	example := words.Quote(filepath.Base(d.BundlePath(d.Members[0].Name)))
-	o.f.ForDir(d).Note("next, run tidalctl hosts start; or copy each bundle to its host, and run there, for example: sudo tidalctl start " + example)
+	o.f.ForDir(d).Note("next, run tidalctl hosts start; or copy each bundle to its host and start it there, for example: sudo tidalctl start " + example)
 }

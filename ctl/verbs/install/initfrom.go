@@ -61,9 +61,9 @@ func (o *initOptions) readSources(now time.Time) (*setup.Truth, error) {
 func (o *initOptions) planRefresh(ctx context.Context) (*refresh, error) {
 	switch {
 	case o.Certs != "", len(o.Names) > 0:
-		return nil, kit.BadArgument("--from without hosts changes no certificate; give --certs and --alt-name to tidalctl rotate certificates afterwards")
+		return nil, kit.BadArgument("--from without hosts does not change certificates; pass --certs and --alt-name to tidalctl rotate certificates afterwards")
 	case (o.CAFile == "") != (o.CAKeyFile == ""):
-		return nil, kit.BadArgument("with --from, --ca-file and --ca-key-file together name the authority that the members already trust")
+		return nil, kit.BadArgument("with --from, --ca-file and --ca-key-file must be used together, and must be the CA that the members already trust")
 	}
 
 	if err := o.checkValidDays(); err != nil {
@@ -101,21 +101,21 @@ func (o *initOptions) planRefresh(ctx context.Context) (*refresh, error) {
 		}
 		r.notes = append(r.notes, notes...)
 	} else {
-		r.notes = append(r.notes, "no roster confirms the list of members; correct it with tidalctl bundle add and bundle remove, or repeat the command later")
+		r.notes = append(r.notes, "the member list could not be checked against the cluster; correct it with tidalctl bundle add and bundle remove, or rerun the command later")
 	}
 	if err := r.Complete(now); err != nil {
 		return nil, badFile(notRefreshed, "--from", err, "tidalctl init --help")
 	}
 	r.compared.changes = r.Compare(members)
 	if r.DropsBundles() {
-		r.notes = append(r.notes, "warning: the host of --from does not know the last bundles of "+r.Path+"; if they were not installed, "+
-			"their change is dropped, also a step of a rotation, and you have to repeat it")
+		r.notes = append(r.notes, "warning: the host in --from does not have the latest bundles from "+r.Path+"; if they were not installed, "+
+			"their change is dropped, even if it is a rotation step, and you have to repeat it")
 	}
 	for _, grant := range r.Unrevoked() {
 		r.notes = append(r.notes, "warning: "+grant.What+" is back; revoke it again or continue its rotation, and install the bundles")
 	}
 	for _, grant := range r.Unexplained() {
-		r.notes = append(r.notes, "warning: the host has "+grant.What+", which this directory lacked; check that a colleague has added it, and that it is not one that was revoked")
+		r.notes = append(r.notes, "warning: the host has "+grant.What+", which this directory lacked; check that a colleague added it, and that it was not revoked earlier")
 	}
 
 	_, _, err = o.contextOf(r)
@@ -209,7 +209,7 @@ func (o *initOptions) previewRefresh(ctx context.Context) ([]api.Check, error) {
 	for _, note := range r.notes {
 		checks = append(checks, kit.Passed("files", "%s", note))
 	}
-	return append(checks, kit.Effect("%s would get the files of the hosts and a bundle for each member, and the context %s would use it", r.Path, o.Name)), nil
+	return append(checks, kit.Effect("%s would get the hosts' files and a bundle for each member, and the context %s would use it", r.Path, o.Name)), nil
 }
 
 func (o *initOptions) runRefresh(ctx context.Context) error {
@@ -230,7 +230,7 @@ func (o *initOptions) runRefresh(ctx context.Context) error {
 		defer func() { _ = lock.Close() }() // The file has no content.
 	}
 
-	const again = "the command can be repeated"
+	const again = "it is safe to rerun the command"
 	if err := r.Write(); err != nil && r.Former == nil {
 		return ctl.Failed(notRefreshed, errors.Join(err, r.Discard()))
 	} else if err != nil {
@@ -241,7 +241,7 @@ func (o *initOptions) runRefresh(ctx context.Context) error {
 		return kit.Halfway(notRefreshed+" completely", err, again)
 	}
 	if err := o.storeContext(r.Dir, info, replaces); err != nil {
-		return kit.Halfway("the context was not stored", err, "the directory is written; "+again)
+		return kit.Halfway("the context was not stored", err, "the directory was written; "+again)
 	}
 
 	o.reportRefresh(r, continuing)
@@ -252,9 +252,9 @@ func (o *initOptions) reportRefresh(r *refresh, continuing []rotation.Request) {
 	for _, line := range append(r.notes, r.compared.lines(r.Dir)...) {
 		o.f.Note(line)
 	}
-	o.f.Note(r.Path + " has the files of the hosts, and the context " + o.Name + " uses it")
+	o.f.Note(r.Path + " now contains the hosts' files, and the context " + o.Name + " uses it")
 	if aside := r.Aside(); aside != "" {
-		o.f.Note("its former files are in " + aside + "; repeat an edit that you still want, and copy no file back, because it may have revoked keys")
+		o.f.Note("its previous files are in " + aside + "; redo any edits that you still want, but do not copy files back, because they may contain revoked keys")
 	}
 
 	// The default context may be that of another cluster.
@@ -267,8 +267,8 @@ func (o *initOptions) reportRefresh(r *refresh, continuing []rotation.Request) {
 
 	authority := rotation.Request{Kind: rotation.Authority}
 	if !r.HasAuthority() && !r.Plain() && !slices.Contains(continuing, authority) {
-		o.f.Note("the directory lacks the key of the authority, so it can neither issue certificates nor add members")
-		o.f.Note("if you have that key, repeat the command with --ca-file and --ca-key-file; if it is lost, the next step is: " + rotate(authority))
+		o.f.Note("the directory lacks the CA's private key, so you cannot issue certificates or add members")
+		o.f.Note("if you have that key, rerun the command with --ca-file and --ca-key-file; if it is lost, the next step is: " + rotate(authority))
 	}
 }
 
@@ -292,10 +292,10 @@ func (o *initOptions) inherit(ctx context.Context) (err error) {
 	}
 	members, err := askMembers(ctx, o.f, endpoints, o.Former.Files)
 	if refusal := judge.Judge(judge.Case{Purpose: judge.Inherit, Bundle: o.Former.ToJudge(theCopy), Members: members, SurveyErr: err}); refusal != nil {
-		return &ctl.RefusedError{Code: kit.CodeStaleDirectory, Detail: refusal.Detail + "; copy the files of " + cmp.Or(refusal.Source(), "a member that runs")}
+		return &ctl.RefusedError{Code: kit.CodeStaleDirectory, Detail: refusal.Detail + "; copy the files of " + cmp.Or(refusal.Source(), "a running member")}
 	}
 	if err != nil {
-		o.f.Note("could not compare the copy with the former members: " + survey.WhyFailed(err) + "; check that " + bundle.APIKeys + " has no key that you have revoked")
+		o.f.Note("could not compare the copy with the previous cluster's members: " + survey.WhyFailed(err) + "; check that " + bundle.APIKeys + " contains no key that you have revoked")
 	}
 	return context.Cause(ctx)
 }

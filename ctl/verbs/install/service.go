@@ -43,14 +43,14 @@ func (o *startOptions) chooseService(ctx context.Context, l *launch) error {
 		return nil
 	}
 
-	const stays = ", so the command stays in the foreground, and the member ends with it; "
+	const stays = ", so the command stays in the foreground, and the member stops when it exits; "
 	if !systemd.Runs() {
 		o.f.Note("this machine has no systemd" + stays + "to keep it running, have your service manager run this command with --foreground")
 		return nil
 	}
 	unit, err := systemd.Show(ctx, serviceUnit)
 	if err != nil || !unit.Loaded {
-		o.f.Note(serviceUnit + " is not installed" + stays + "for a service, install the package or run install.sh of the archive, and repeat the command with sudo")
+		o.f.Note(serviceUnit + " is not installed" + stays + "to run it as a service, install the package or run the archive's install.sh, and rerun the command with sudo")
 		return nil
 	}
 
@@ -101,7 +101,7 @@ func (o *startOptions) checkService(ctx context.Context, l *launch) error {
 	if running && !l.unit.Has(s.PID) {
 		return &ctl.RefusedError{
 			Code:   codeOtherProcess,
-			Detail: fmt.Sprintf("%s runs as process %d, which is not %s; stop that process, and repeat the command", s.Name, s.PID, serviceUnit),
+			Detail: fmt.Sprintf("%s is running as process %d, which is not %s; stop that process and rerun the command", s.Name, s.PID, serviceUnit),
 		}
 	}
 	if l.unit.PID == 0 {
@@ -120,21 +120,21 @@ func (o *startOptions) checkService(ctx context.Context, l *launch) error {
 
 	if !running || !o.isNeeded(ctx, l) {
 		l.restarts = true
-		o.f.Note(changed + " has changed since " + l.Bundle.Member.Name + " was started, which takes a restart")
+		o.f.Note(changed + " has changed since " + l.Bundle.Member.Name + " was started, which requires a restart")
 		return nil
 	}
 	if !shown {
-		o.warn(l, changed+" was written since "+s.Name+" was started; if its content has changed, repeat the command with --restart")
+		o.warn(l, changed+" was modified after "+s.Name+" was started; if its content has changed, rerun the command with --restart")
 		return nil
 	}
 
 	// Tools run this command on all hosts at once, so no check of the others could make a restart safe.
 	refusal := &ctl.RefusedError{
 		Code:   codeRestartNeeded,
-		Detail: fmt.Sprintf("%s has changed since %s was started, and a member that serves restarts only with --restart, one after the other", changed, s.Name),
+		Detail: fmt.Sprintf("%s has changed since %s was started, but serving members are restarted only with --restart, one at a time", changed, s.Name),
 		Try: []string{
 			"tidalctl rolling restart --exec 'ssh {host} sudo tidalctl start --restart - < " + l.Bundle.Cluster + "/{name}.bundle'  # where you ran init",
-			"sudo tidalctl start --restart  # only here; name the bundle if it is new",
+			"sudo tidalctl start --restart  # this host only; pass the bundle if it is new",
 		},
 	}
 
@@ -188,7 +188,7 @@ func (o *startOptions) startService(ctx context.Context, l *launch) error {
 
 	l.recordContents()
 	if s.Phase == api.RoleRemoved {
-		defer o.f.Note("warning: " + s.Name + " was removed from its cluster, and takes no part with the data in " + l.dataDir + "; see tidalctl explain removed or, if an empty disk has replaced it, tidalctl explain former_disk")
+		defer o.f.Note("warning: " + s.Name + " was removed from its cluster, and cannot participate with the data in " + l.dataDir + "; see tidalctl explain removed or, if an empty disk has replaced it, tidalctl explain former_disk")
 	} else if s.Phase != api.PhaseServing {
 		defer o.adviseNext(l)
 	}
@@ -208,7 +208,7 @@ func (o *startOptions) giveData(l *launch) error {
 
 	changed, err := owner.Give(l.dataDir, uid, gid)
 	if changed > 0 && l.hadData {
-		o.f.Note(fmt.Sprintf("%s could not use %s in %s, and now can", l.unit.User, words.Plural(changed, "file"), l.dataDir))
+		o.f.Note(fmt.Sprintf("gave %s access to %s in %s", l.unit.User, words.Plural(changed, "file"), l.dataDir))
 	}
 	return err
 }
@@ -231,7 +231,7 @@ func (o *startOptions) awaitService(ctx context.Context, l *launch, began time.T
 		case err == nil && unit.Has(s.PID):
 			return s, nil
 		case unit.Ended:
-			return s, notRunning(ctx, began, errors.New("its process has ended"))
+			return s, notRunning(ctx, began, errors.New("its process has exited"))
 		case err == nil:
 			silence = fmt.Errorf("%s responds at its address as process %d, which is not the service", s.Name, s.PID)
 		}
@@ -248,7 +248,7 @@ func notRunning(ctx context.Context, began time.Time, cause error) error {
 		cause = errors.New(said)
 	}
 	return &ctl.ActionError{
-		What: serviceUnit + " does not run", Err: cause, Effect: api.EffectApplied,
-		State: "its files are installed, and systemd keeps trying; the command can be repeated", Try: []string{showJournal},
+		What: serviceUnit + " is not running", Err: cause, Effect: api.EffectApplied,
+		State: "its files are installed, and systemd keeps retrying; it is safe to rerun the command", Try: []string{showJournal},
 	}
 }

@@ -63,22 +63,24 @@ func NewStartCmd(f *kit.Factory) *cobra.Command {
 	o := &startOptions{hostOptions: hostOptions{f: f}}
 	cmd := &cobra.Command{
 		Use:   "start [BUNDLE]",
-		Short: "Start the member of a bundle on this machine",
-		Long: `Unpack a bundle of "tidalctl init" or "tidalctl bundle add", and start its member. BUNDLE may be
-"-" for stdin, and can be left out once it was unpacked. The command can be repeated.
+		Short: "Start a member on this machine from its bundle",
+		Long: `Unpack a bundle written by "tidalctl init" or "tidalctl bundle add", and start its member. BUNDLE may be
+"-" for stdin, and can be omitted once it has been unpacked. The command is safe to rerun.
 
-For root on a machine with the package, it enables and starts tidald.service, and exits with 0
-only when that runs with these files. It mends their owners and modes, and those of the data.
-If the settings, the variables or the unit have changed, it restarts a member that is waiting
-or cut off. One that serves among three or more voters needs --restart (exit 6), which is for
-"tidalctl rolling restart --exec"; a bundle that revokes a credential is installed even so.
-Without the service the command becomes "tidald serve", and runs until it is stopped. More
-variables go into tidald.env in the member's directory.
+When run as root on a machine with the Tidal package, it enables and starts tidald.service, and exits with 0
+only once the service is running with these files. It fixes the ownership and permissions of the files and the data.
+If the settings, the environment or the unit have changed, it restarts a member that is waiting
+or partitioned. A member that is serving in a cluster of three or more voters is restarted only with --restart,
+which is meant for "tidalctl rolling restart --exec". Without that flag the command exits with 6, but still
+installs a bundle that revokes a credential.
 
-The members create the cluster only at the first start on each host, within a day of init.
-Later, a member with an empty disk joins the others or waits, so that the same bundle safely
-replaces a lost disk. --new-cluster on each host lifts that, to start over or to restore. All
-members that the bundle lists then take part, also those that were added later.`,
+Without the service, the command runs "tidald serve" in the foreground until it is stopped. Put additional
+environment variables in tidald.env in the member's directory.
+
+The members bootstrap the cluster only on their first start on each host, within a day of init.
+After that, a member with an empty disk joins the others or waits, so you can safely reuse its bundle to
+replace a lost disk. To start over or to restore a backup, pass --new-cluster on each host. All
+members listed in the bundle then take part, including any that were added later.`,
 		Example: `  tidalctl start db1.bundle
   tidalctl start db1.bundle --foreground --data-dir /mnt/tidal
   tidalctl start --new-cluster`,
@@ -89,10 +91,10 @@ members that the bundle lists then take part, also those that were added later.`
 	}
 	o.addFlags(cmd)
 	flags := cmd.Flags()
-	flags.StringVar(&o.DataDir, "data-dir", "", "the `directory` of the data, which later starts keep; default: /var/lib/tidal for root, ~/.local/state/tidal, or data in --dir")
-	flags.BoolVar(&o.Foreground, "foreground", false, "run tidald in this process, although the machine has the service")
+	flags.StringVar(&o.DataDir, "data-dir", "", "the data `directory`, remembered for later starts; default: /var/lib/tidal for root, ~/.local/state/tidal, or data in --dir")
+	flags.BoolVar(&o.Foreground, "foreground", false, "run tidald in this process, even if the service is installed")
 	flags.BoolVar(&o.NewCluster, "new-cluster", false, "let the member create a new cluster with the others, if all their disks are empty")
-	flags.BoolVar(&o.Restart, "restart", false, "restart the service if it runs, even while it serves")
+	flags.BoolVar(&o.Restart, "restart", false, "restart the service if it is running, even if it is serving")
 	kit.FlagFiles(cmd, "data-dir")
 	return f.WithPreview(cmd, o.preview)
 }
@@ -110,7 +112,7 @@ func (o *startOptions) preview(ctx context.Context, args []string) ([]api.Check,
 	}
 	effect := fmt.Sprintf("%s would start %s, with its data in %s", l.Bundle.Member.Name, how, l.dataDir)
 	if l.restarts {
-		effect += ", after a stop"
+		effect += ", after being stopped"
 	}
 	if l.permit {
 		effect += ", and may create the cluster"
@@ -134,7 +136,7 @@ func (o *startOptions) run(ctx context.Context, args []string) error {
 	if l.restartRefusal != nil {
 		return &ctl.ActionError{
 			What: "the member was not restarted", Err: l.restartRefusal, Effect: api.EffectApplied,
-			State: "the bundle is installed, because it revokes a credential; the member takes its keys within seconds",
+			State: "the bundle was installed, because it revokes a credential; the member reloads its keys within seconds",
 		}
 	}
 
@@ -146,7 +148,7 @@ func (o *startOptions) run(ctx context.Context, args []string) error {
 
 // halfway is the error of a start that has unpacked its files.
 func (l *launch) halfway(err error) error {
-	return kit.Halfway(notStarted, err, "its files are in "+l.Dir+"; the command can be repeated")
+	return kit.Halfway(notStarted, err, "its files are in "+l.Dir+"; it is safe to rerun the command")
 }
 
 // unusable is the error of a start whose files tidald refuses. It puts the former files back, if there are any, because the member would
@@ -163,12 +165,12 @@ func (o *startOptions) unusable(l *launch, former *bundle.Installation) error {
 		return l.halfway(errors.Join(err, failed))
 	}
 
-	try := []string{"tidalctl bundle write  # where you ran init, once that is corrected; then repeat the command"}
+	try := []string{"tidalctl bundle write  # where you ran init, once that is corrected; then rerun the command"}
 	if name := former.Bundle.Member.Name; name != l.Bundle.Member.Name && l.unit != nil {
 		moveAway := fmt.Sprintf("sudo systemctl stop tidald && sudo mv -T %s %s", words.Quote(l.dataDir), words.Quote(l.dataDir+"."+name))
-		try = []string{moveAway + "  # only if " + name + " does not belong on this host; then repeat the command"}
+		try = []string{moveAway + "  # only if " + name + " does not belong on this host; then rerun the command"}
 	}
-	return &ctl.ActionError{What: notStarted, Err: err, State: "nothing changed: " + l.Dir + " has its former files again", Try: try}
+	return &ctl.ActionError{What: notStarted, Err: err, State: "nothing changed: " + l.Dir + " was restored to its previous state", Try: try}
 }
 
 // check plans the start, and changes nothing.
@@ -206,15 +208,15 @@ func (o *startOptions) check(ctx context.Context, args []string) (*launch, error
 
 	switch {
 	case o.Restart && l.unit == nil:
-		return nil, kit.BadArgument("--restart is for " + serviceUnit + ", and the member would run in the foreground")
+		return nil, kit.BadArgument("--restart is for " + serviceUnit + ", but the member would run in the foreground")
 	case o.NewCluster && l.Bundle.Joins:
 		return nil, &ctl.RefusedError{Code: "not_declared", Detail: l.Bundle.Member.Name + " is not among the members that its bundle lists, so it can only join a cluster",
 			Try: []string{
-				"tidalctl bundle write  # where you ran init; then repeat the command on every host with its new bundle",
+				"tidalctl bundle write  # where you ran init; then rerun the command on every host with its new bundle",
 				l.commandPrefix(o.f) + "tidalctl start  # or, without TIDAL_RESTORE, to join later", l.commandPrefix(o.f) + "tidalctl join",
 			}}
 	case o.NewCluster && l.hadData:
-		return nil, &ctl.RefusedError{Code: "has_data", Detail: l.dataDir + " has the data of a cluster; to begin a new one, stop the member and move the directory away"}
+		return nil, &ctl.RefusedError{Code: "has_data", Detail: l.dataDir + " already contains a cluster's data; to create a new cluster, stop the member and move the directory away"}
 	}
 
 	first := l.Bundle.MayCreate(bundle.StartedWith(l.Dir) != "", time.Now())
@@ -235,7 +237,7 @@ func (o *startOptions) files(ctx context.Context, args []string) (*launch, error
 		}
 
 		// The command of the first day still starts the member after a rotation.
-		o.f.Note(conflict.Detail + "; the newer files stay")
+		o.f.Note(conflict.Detail + "; keeping the newer files")
 	}
 
 	dir, err := o.hostDir()
@@ -248,7 +250,7 @@ func (o *startOptions) files(ctx context.Context, args []string) (*launch, error
 
 	manifest, err := bundle.Installed(dir)
 	if errors.Is(err, fs.ErrNotExist) {
-		return nil, kit.BadArgument("no bundle was unpacked into "+dir+"; name the file that tidalctl init has written for this host", "tidalctl start BUNDLE")
+		return nil, kit.BadArgument("no bundle was unpacked into "+dir+"; pass the file that tidalctl init wrote for this host", "tidalctl start BUNDLE")
 	}
 	return &launch{Installation: &bundle.Installation{Dir: dir, Bundle: &bundle.Bundle{Manifest: manifest}}}, err
 }
@@ -272,9 +274,9 @@ func (o *startOptions) adviseNext(l *launch) {
 	case l.Bundle.Joins:
 		o.f.Note("next, run on this host: " + l.commandPrefix(o.f) + "tidalctl join --seed " + l.Bundle.Seed)
 	case l.permit || exists(filepath.Join(l.dataDir, api.NewClusterFile)):
-		o.f.Note("the member waits for the others; a new cluster begins once all its members have started, unless it exists already")
+		o.f.Note("the member is waiting for the others; unless the cluster already exists, it is created once all its members have started")
 	default:
-		o.f.Note("the disk is empty, so the member joins the others; if none of them has data, a new cluster needs this on each host: " +
+		o.f.Note("the disk is empty, so the member joins the others; if none of them has data, create a new cluster by running this on each host: " +
 			l.commandPrefix(o.f) + "tidalctl start --new-cluster")
 	}
 }
