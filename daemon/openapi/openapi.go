@@ -77,37 +77,37 @@ func Document(routes []Route, maxTimeout time.Duration) ([]byte, error) {
 		"openapi": "3.1.0",
 		"info": object{
 			"title": "Tidal", "version": "1",
-			"description": "Any member answers for the whole cluster. Fields are only added; what is not known is null. Every error is a problem with one of the codes.",
+			"description": "Tidal is a replicated database for search and recommendations. You can send requests to any member of the cluster. New versions only add fields, and unknown values are null. Every error is an RFC 9457 problem with a stable code.",
 			"license":     object{"name": "Apache 2.0", "identifier": "Apache-2.0"},
 		},
-		"servers": []object{{"url": "/", "description": "the member that serves this document, or any other one"}},
+		"servers": []object{{"url": "/", "description": "the member that serves this document; any other member works too"}},
 		"tags":    tags(),
 		"paths":   paths,
 		"components": object{
 			"schemas": schemas,
 			"responses": object{"Problem": object{
 				"description": "An error", "content": object{api.ProblemType: object{"schema": problem}},
-				"headers": object{"Retry-After": anyText("the seconds to wait before a retry")},
+				"headers": object{"Retry-After": anyText("the number of seconds to wait before retrying")},
 			}},
 			"parameters": object{
 				"IdempotencyKey": object{
 					"name": "Idempotency-Key", "in": "header", "schema": object{"type": "string", "minLength": 1, "maxLength": api.MaxIDBytes},
-					"description": "makes the request safe to repeat for at least 12 hours: it is applied once, and a repetition gets the first response. " +
-						"Another request with the same key gets 422 idempotency_mismatch.",
+					"description": "makes the request safe to retry for at least 12 hours: it is applied once, and a retry gets the original response. " +
+						"A different request with the same key fails with 422 idempotency_mismatch.",
 				},
-				"Duplex":      inHeader("Tidal-Duplex", choice("when the response begins: at once with full, and after the body has ended with half", "full", "half")),
-				"LastEventID": inHeader("Last-Event-ID", anyText("the same as the parameter after, for server-sent events")),
-				"IfNoneMatch": inHeader("If-None-Match", anyText("entity tags, or * for any: if one matches, a read gets 304, and a change 412 precondition_failed")),
-				"IfMatch":     inHeader("If-Match", anyText("entity tags, or * for any: 412 precondition_failed unless one matches")),
+				"Duplex":      inHeader("Tidal-Duplex", choice("when the response starts: immediately (full), or after the request body has ended (half)", "full", "half")),
+				"LastEventID": inHeader("Last-Event-ID", anyText("equivalent to the after parameter, for server-sent events")),
+				"IfNoneMatch": inHeader("If-None-Match", anyText("entity tags, or * for any: if one matches, a read returns 304 and a write fails with 412 precondition_failed")),
+				"IfMatch":     inHeader("If-Match", anyText("entity tags, or * for any: unless one matches, the request fails with 412 precondition_failed")),
 				"Cluster":     inHeader(api.HeaderCluster, anyText("the cluster that the request is meant for")),
-				"Timeout":     inHeader(api.HeaderTimeout, number("how long the caller waits, in milliseconds", 1, uint64(maxTimeout.Milliseconds()))),
+				"Timeout":     inHeader(api.HeaderTimeout, number("the caller's timeout in milliseconds", 1, uint64(maxTimeout.Milliseconds()))),
 			},
 			"headers": object{
-				"Member": anyText("who answered"), "Term": anyText("in which term"),
-				"Index": anyText("the applied index that the answer reflects; of an acknowledged write, that of its entry"),
+				"Member": anyText("the member that responded"), "Term": anyText("the responding member's Raft term"),
+				"Index": anyText("the applied index that the response reflects, or the log index of an acknowledged write"),
 			},
-			"securitySchemes": object{"key": object{"type": "http", "scheme": "bearer", "description": "An API key, if the cluster has any. The roles that a route lists are those that the key needs: " +
-				"read (data, change feeds and the status), search (searches and ranked feeds alone), backup (snapshots), write (data), operate (changes of the cluster), publish (events to a fleet hub). Without a valid key the answer is 401 unauthorized, without the role 403 not_allowed."}},
+			"securitySchemes": object{"key": object{"type": "http", "scheme": "bearer", "description": "An API key, if the cluster uses them. Each route lists the roles that grant access to it: " +
+				"read (data, change feeds and status), search (searches and ranked feeds only), backup (snapshots), write (data), operate (cluster changes) and publish (fleet events). A request without a valid key fails with 401 unauthorized, and one without the required role with 403 not_allowed."}},
 		},
 	})
 }
@@ -119,7 +119,7 @@ func operationOf(components schema.Components, rt Route, d described, known map[
 	op := object{"summary": d.summary, "operationId": operationID(rt), "tags": []string{tagOf(rt)}, "description": details(rt, d)}
 	list := []object{}
 	for _, m := range pathParameter.FindAllStringSubmatch(rt.Path, -1) {
-		list = append(list, object{"name": m[1], "in": "path", "required": true, "description": "the " + m[1] + ", percent-encoded as one segment of the path", "schema": object{"type": "string", "minLength": 1, "maxLength": api.MaxIDBytes}})
+		list = append(list, object{"name": m[1], "in": "path", "required": true, "description": "the " + m[1] + ", percent-encoded as a single path segment", "schema": object{"type": "string", "minLength": 1, "maxLength": api.MaxIDBytes}})
 	}
 	for _, name := range rt.Params {
 		p, ok := parameterOf(rt, name, known)
@@ -167,12 +167,12 @@ func operationOf(components schema.Components, rt Route, d described, known map[
 	for status, value := range d.answers {
 		sent := object{
 			api.HeaderMember:    object{"$ref": "#/components/headers/Member"},
-			api.HeaderRequestID: anyText("the id of the request"),
+			api.HeaderRequestID: anyText("the request id"),
 			api.HeaderTerm:      object{"$ref": "#/components/headers/Term"},
 			api.HeaderIndex:     object{"$ref": "#/components/headers/Index"},
 		}
 		if conditional && rt.Method == http.MethodGet {
-			sent["ETag"] = anyText("for If-Match and If-None-Match")
+			sent["ETag"] = anyText("the entity tag to use in If-Match and If-None-Match")
 		}
 		a := object{"description": http.StatusText(status), "headers": sent}
 		if value == (aFile{}) {

@@ -44,11 +44,11 @@ func inHeader(name string, p object) object {
 // meaning. TestOpenAPI_ParametersAreAccepted in package httpd sends each limit and word to a member.
 func parameterOf(rt Route, name string, known map[string]object) (object, bool) {
 	limit := func(what string, least, most, def uint64) object {
-		return number(fmt.Sprintf("the largest number of %s; default %d", what, def), least, most)
+		return number(fmt.Sprintf("the maximum number of %s; default %d", what, def), least, most)
 	}
-	const ack = "when the write is acknowledged: once a majority has it and it is applied (quorum, the default unless replication.ack says otherwise), or once it is on the leader's disk (leader)"
+	const ack = "when the write is acknowledged: once a majority has stored it and it is applied (quorum, the default unless replication.ack overrides it), or once it is on the leader's disk (leader)"
 	if name == "ack" && (rt.Path == "/signals" || rt.Path == "/hardnegs") {
-		return choice(ack+"; local only waits for the disk of this member, also while it is cut off", api.AckQuorum, api.AckLeader, api.AckLocal), true
+		return choice(ack+"; local waits only for this member's disk, and works even during a network partition", api.AckQuorum, api.AckLeader, api.AckLocal), true
 	}
 	if name == "ack" {
 		return choice(ack, api.AckQuorum, api.AckLeader), true
@@ -71,20 +71,20 @@ func parameterOf(rt Route, name string, known map[string]object) (object, bool) 
 	case "GET /fleet/status?limit":
 		return limit("rows", 0, api.MaxFleetRowsLimit, api.DefaultFleetRowsLimit), true
 	case "GET /search?order":
-		return choice("put the newest items first, those whose signals rise, those that suit the user, or the closest ones to near; default: by relevance",
+		return choice("the ranking: new (newest first), trending (rising activity), personal (personalized for the user) or near (closest first); default: by relevance",
 			api.OrderNew, api.OrderTrending, api.OrderPersonal, api.OrderNear), true
 	case "GET /search?user":
-		return anyText("the user whose hidden items are left out, and for whom order=personal ranks"), true
+		return anyText("the user whose hidden items are excluded, and for whom order=personal personalizes the results"), true
 	case "GET /feeds/{name}/events?include":
 		return choice(known[name]["description"].(string), api.IncludeInteractions, api.IncludeAll), true
 	case "GET /feeds/{name}/events?collection", "POST /feeds/{name}/subscribe?collection":
-		return anyText("only changes of this collection; default: all"), true
+		return anyText("only changes to this collection; default: all"), true
 	case "DELETE /users/{id}?collection":
 		return anyText(`the collection, or * for every collection; default: "default"`), true
 	case "GET /api/v2/events/changes?after":
-		return anyText("where the changes begin: the next_cursor of the last page of GET /api/v2/events, or of this route"), true
+		return anyText("where to start: the next_cursor from the last page of GET /api/v2/events, or from this route"), true
 	case "GET /fleet/clusters/{name}/events?after":
-		return anyText("the next of the previous page: only earlier events"), true
+		return anyText("the next value from the previous page, to get older events"), true
 	}
 	p, ok := known[name]
 	return p, ok
@@ -108,19 +108,19 @@ func headersOf(rt Route) []string {
 func details(rt Route, d described) string {
 	all := []string{d.summary + "."}
 	if d.array {
-		all = append(all, fmt.Sprintf("The body is one record, or an array of up to %d. An array can succeed without some of its records, which the response then lists in `refused`.", api.MaxRecords))
+		all = append(all, fmt.Sprintf("The body is one record, or an array of up to %d. An array can partially succeed, in which case the response lists the rejected records in `refused`.", api.MaxRecords))
 	}
 	if rt.MaxBody > 0 {
-		all = append(all, fmt.Sprintf("The body has at most %d bytes.", rt.MaxBody))
+		all = append(all, fmt.Sprintf("The body is limited to %d bytes.", rt.MaxBody))
 	}
 	if d.lines {
-		all = append(all, "The response has one JSON object in each line.")
+		all = append(all, "The response contains one JSON object per line.")
 	}
 	if slices.Contains(headersOf(rt), "LastEventID") {
-		all = append(all, "With `Accept: text/event-stream`, it has server-sent events instead.")
+		all = append(all, "Send `Accept: text/event-stream` to get server-sent events instead.")
 	}
 	if rt.Role != "" {
-		all = append(all, fmt.Sprintf("If the cluster has keys, the role `%s` permits it.", rt.Role))
+		all = append(all, fmt.Sprintf("If the cluster uses API keys, the `%s` role grants access.", rt.Role))
 	}
 	return strings.Join(all, " ")
 }
