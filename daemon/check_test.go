@@ -74,10 +74,10 @@ func TestCheck_IsWhatNewRefuses(t *testing.T) {
 		{name: "authority that is none", text: "tls: {cert_file: a.pem, key_file: a.key, ca_file: api.keys}", want: "tls.ca_file: " + file("api.keys") + ": holds no certificate in PEM"},
 		{name: "client authority that is none", text: "tls: {cert_file: a.pem, key_file: a.key, ca_file: ca.pem, client_ca_file: no.pem}", want: "tls.client_ca_file: " + file("no.pem") + ": read: no such file"},
 
-		{name: "data directory that is a file", flags: config.Flags{DataDir: file("plain")}, want: file("plain") + " is a file: name a directory"},
+		{name: "data directory that is a file", flags: config.Flags{DataDir: file("plain")}, want: file("plain") + " is a file: specify a directory"},
 		{name: "data directory below a file", flags: config.Flags{DataDir: file("plain/data")}, want: file("plain/data") + " cannot be created, because " + file("plain") + " is a file"},
 		{name: "data directory with other content", flags: config.Flags{DataDir: file("home")}, want: "foreign_data_dir: " + file("home") + " holds letter.txt"},
-		{name: "nothing to join", flags: config.Flags{Name: "c", AdvertiseGRPC: grpc, AdvertiseHTTP: http}, want: `declares no member "c": name a member of the cluster to join`},
+		{name: "nothing to join", flags: config.Flags{Name: "c", AdvertiseGRPC: grpc, AdvertiseHTTP: http}, want: `declares no member "c": point it at a member of the cluster to join`},
 
 		{name: "address of no machine", flags: config.Flags{GRPC: "192.0.2.1:9600"}, text: keys, want: "listen for gRPC at 192.0.2.1:9600 (--grpc, TIDAL_GRPC, grpc_bind, grpc_addr): this machine does not have this address"},
 		{name: "metrics at the port of HTTP", text: "metrics: {bind: \"" + http + "\"}", want: "metrics.bind: " + http + " is where this member listens already, at " + http + " (http_bind)"},

@@ -129,7 +129,7 @@ func started(t *testing.T) *Daemon {
 func TestMetrics_DocumentIsCurrent(t *testing.T) {
 	t.Parallel()
 	var b strings.Builder
-	b.WriteString("| metric | type | labels | what it says |\n|---|---|---|---|\n")
+	b.WriteString("| metric | type | labels | description |\n|---|---|---|---|\n")
 	for _, m := range exported(t, started(t)) {
 		fmt.Fprintf(&b, "| `%s` | %s | %s | %s |\n", m.name, m.kind, strings.Join(m.labels, ", "), m.help)
 	}

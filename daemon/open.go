@@ -169,7 +169,7 @@ func (d *Daemon) openDirectory() (err error) {
 type NothingToJoinError struct{ Name, File, DataDir string }
 
 func (e *NothingToJoinError) Error() string {
-	return fmt.Sprintf("%s is empty and %s declares no member %q: name a member of the cluster to join with --seed http://HOST:PORT, or let it wait for seeds with --await-join", e.DataDir, e.File, e.Name)
+	return fmt.Sprintf("%s is empty and %s declares no member %q: point it at a member of the cluster to join with --seed http://HOST:PORT, or let it wait for seeds with --await-join", e.DataDir, e.File, e.Name)
 }
 
 // RestoreError refuses to start a member whose backup cannot be read.

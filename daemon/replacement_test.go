@@ -78,7 +78,7 @@ func TestRemoval_ChoosesAmongTheMembersOfOneName(t *testing.T) {
 	c.start()
 	a.ask(remove, `{"name":"c","dry_run":true}`, "the voter responds")
 	a.ask(remove, `{"name":"c"}`, string(api.CodeUnsafeRemoval))
-	a.ask(remove, `{"name":"b","id":"4"}`, "no member with the name b")
+	a.ask(remove, `{"name":"b","id":"4"}`, "not the id of a member named b")
 	if removed := removedBy(`{"name":"c","id":"4"}`); !slices.Equal(removed, both[1:]) {
 		t.Errorf("the removal has taken out %v", removed)
 	}

@@ -61,7 +61,7 @@ func RestoreShard(ctx context.Context, o ShardRestore) (err error) {
 		return err
 	}
 	b, last := lost.Plan.Backup, lost.Plan.Range.LastIndex
-	o.Say(fmt.Sprintf("Backup %s has index %d, the store's log leads from there to index %d, and the members have the rest.", b.Short(), b.Index, last))
+	o.Say(fmt.Sprintf("Backup %s ends at index %d, the store's log continues to index %d, and the members have the rest.", b.Short(), b.Index, last))
 
 	if err := fs.RemoveAll(desk.WorkDir()); err != nil {
 		return fmt.Errorf("remove what an earlier attempt left: %w", err)
@@ -82,7 +82,7 @@ func RestoreShard(ctx context.Context, o ShardRestore) (err error) {
 		return err
 	}
 	handing, cancel := context.WithTimeoutCause(ctx, deskPatience, fmt.Errorf(
-		"the member has not taken the copy for %s, and will once a leader of this version gives it the shard; see tidalctl shards", deskPatience))
+		"the member has not accepted the restored shard after %s; it will once a leader running this version assigns it the shard; see tidalctl shards", deskPatience))
 	defer cancel()
 	return desk.HandOver(handing, to.Dir)
 }
@@ -94,7 +94,7 @@ func ownedByCaller(dir string) error {
 		return fmt.Errorf("this is not the data directory of a member with shards: %w", err)
 	}
 	if s, ok := info.Sys().(*syscall.Stat_t); ok && int(s.Uid) != os.Geteuid() {
-		return &copies.RefusedError{Reason: fmt.Sprintf("%s belongs to user %d, and this is user %d; run the command as the user of the member", dir, s.Uid, os.Geteuid())}
+		return &copies.RefusedError{Reason: fmt.Sprintf("%s belongs to user %d, but you are user %d; run the command as the user that tidald runs as", dir, s.Uid, os.Geteuid())}
 	}
 	return nil
 }

@@ -161,7 +161,7 @@ func TestRestoreShard_BringsEveryAcknowledgedWriteBack(t *testing.T) {
 			archived := l.write()
 			stored := l.follow(store, b, b.Index+1) // Segments may overlap.
 			l.untilCopies(archived)
-			l.refused(store, "has a sound copy on")
+			l.refused(store, "has an intact copy on")
 			for _, name := range l.names { // A member keeps the log after a snapshot that it offers.
 				l.stops[name]()
 			}

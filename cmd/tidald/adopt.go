@@ -18,16 +18,16 @@ func newAdopt() *cobra.Command {
 	var dir string
 	cmd := &cobra.Command{
 		Use:   "adopt",
-		Short: "Accept a data directory that was moved, and whose original is gone",
-		Long: `Accept a data directory that was moved to another file system. tidald refuses such a directory as a copy,
-because two members with one identity could both vote.
+		Short: "Accept a data directory that was moved to another file system",
+		Long: `Accept a data directory that was moved to another file system. Until you do, tidald treats the directory as a
+copy and refuses to start, because two members with the same identity could both vote.
 
-By running this command you state that the member was stopped before the directory was copied, and that
-the original will never be started again. Run it as the user of the member. Other members still refuse a
-copy that is older than what the member has acknowledged, and two processes with one identity.
+By running this command you confirm that the member was stopped before the directory was copied, and that
+the original will never be started again. Run it as the user that tidald runs as. The other members still reject a
+copy that lacks data the member has acknowledged, and they still reject two processes with the same identity.
 
-Exit code 0: the directory opens. 5: it never had a member. 6: refused, because it is in use, damaged or
-incomplete, or belongs to another user.`,
+The exit code is 0 if the directory can now be used, 5 if it never belonged to a member, and 6 if it is in use,
+corrupt, incomplete or owned by another user.`,
 		Example: `  sudo -u tidal tidald adopt --data-dir /mnt/large/tidal`,
 		Args:    noArgs,
 		RunE: func(cmd *cobra.Command, _ []string) error {
@@ -35,12 +35,12 @@ incomplete, or belongs to another user.`,
 			if err := daemon.Adopt(vfs.Default, dir); err != nil {
 				return &exitError{adoptExit(err), fmt.Errorf("adopt %s: %w", dir, err)}
 			}
-			_, err := fmt.Fprintf(cmd.OutOrStdout(), "%s is now the data directory of its member. Start tidald with it, and never with the original.\n", dir)
+			_, err := fmt.Fprintf(cmd.OutOrStdout(), "%s is now the member's data directory. Start tidald with it, and never use the original again.\n", dir)
 			return err
 		},
 	}
-	cmd.Flags().StringVar(&dir, "data-dir", "", "the directory at its new place (TIDAL_DATA_DIR; default tidal-data)")
-	cmd.Flags().BoolP("yes", "y", false, "accepted for scripts; the command asks nothing")
+	cmd.Flags().StringVar(&dir, "data-dir", "", "new location of the data directory (TIDAL_DATA_DIR; default tidal-data)")
+	cmd.Flags().BoolP("yes", "y", false, "accepted for use in scripts; this command never prompts")
 	return cmd
 }
 

@@ -14,19 +14,19 @@ import (
 )
 
 func newConfig() *cobra.Command {
-	parent := group("config", "Look at a topology file")
+	parent := group("config", "Work with topology files")
 	var flags config.Flags
 	var settingsOnly bool
 	check := &cobra.Command{
 		Use:   "check FILE",
-		Short: "Say whether tidald serve would start with a topology file",
-		Long: `Say whether "tidald serve" would start with a topology file on this machine. The rules are those of serve:
-every file that FILE names is read, and the data directory and the addresses are checked. Nothing is changed,
-and the member may be running. API keys without a name, a fraction in place of a whole number,
-and localhost beside other hosts cause a warning, and the exit code stays 0.
+		Short: "Validate a topology file without starting a member",
+		Long: `Check whether "tidald serve" would start on this machine with the given topology file. Like serve, it reads
+every file that FILE refers to, and checks the data directory and the addresses. It changes nothing, so you can run it
+while the member is up. Unnamed API keys, fractions where an integer is expected, and localhost mixed with
+other hosts only produce a warning, and the exit code stays 0.
 
-With --name, the check is about that member. Without it, the settings must suit every member, and one of them
-must be able to start here. The other flags, and their twins in the environment, are those of serve.`,
+Use --name to check one member. Without it, the settings must be valid for every member, and at least one of them
+must be able to start on this machine. The other flags and their environment variables are the same as for serve.`,
 		Example: `  tidald config check tidal.yaml
   tidald config check tidal.yaml --name us-east --data-dir /var/lib/tidal`,
 		Args: func(cmd *cobra.Command, args []string) error { return usage(cobra.ExactArgs(1)(cmd, args)) },
@@ -48,7 +48,7 @@ must be able to start here. The other flags, and their twins in the environment,
 		},
 	}
 	addFlags(check.Flags(), &flags)
-	check.Flags().BoolVar(&settingsOnly, "settings-only", false, "check nothing of this machine: no other file, no directory and no address")
+	check.Flags().BoolVar(&settingsOnly, "settings-only", false, "check only the settings, not this machine's files, directories or addresses")
 	parent.AddCommand(check)
 	return parent
 }
@@ -86,7 +86,7 @@ func checkFile(flags config.Flags, settingsOnly bool, getenv func(string) string
 		}
 	}
 	if len(all) > 1 {
-		err = fmt.Errorf("%w\nno member of the file could start on this machine; these are the reasons for %s, and --name asks for those of another one", err, all[0].Name)
+		err = fmt.Errorf("%w\nno member in the file could start on this machine; these are the reasons for %s (use --name to check another member)", err, all[0].Name)
 	}
 	return 0, nil, err
 }

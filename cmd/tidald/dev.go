@@ -20,11 +20,11 @@ func newDev() *cobra.Command {
 	restart, output := "on", "text"
 	cmd := &cobra.Command{
 		Use:   "dev",
-		Short: "Run a cluster of real processes on this machine, with sample data",
+		Short: "Run a local development cluster with sample data",
 		Example: `  tidald dev                            # three members, 3,200 films
-  tidald dev --load                     # with clients, for tidalctl top
-  tidald dev --metrics-base 9700        # metrics on the ports 9701 to 9703
-  tidald dev --nodes 5 --dir ./data     # kept, and taken up again
+  tidald dev --load                     # with traffic to watch in tidalctl top
+  tidald dev --metrics-base 9700        # metrics on ports 9701 to 9703
+  tidald dev --nodes 5 --dir ./data     # keep the data between runs
   tidald dev --empty -o json --for 10m  # for scripts`,
 		Args: noArgs,
 		RunE: func(cmd *cobra.Command, _ []string) error {
@@ -73,18 +73,18 @@ func newDev() *cobra.Command {
 		},
 	}
 	f := cmd.Flags()
-	f.IntVar(&o.Nodes, "nodes", 3, "members, 1 to 7")
+	f.IntVar(&o.Nodes, "nodes", 3, "number of members, 1 to 7")
 	f.IntVar(&o.HTTPBase, "http-base", 9500, "member i serves HTTP on this port + i")
-	f.IntVar(&o.GRPCBase, "grpc-base", 9600, "member i serves its peers on this port + i")
+	f.IntVar(&o.GRPCBase, "grpc-base", 9600, "member i listens for its peers on this port + i")
 	f.IntVar(&o.MetricsBase, "metrics-base", 0, "member i serves /metrics on this port + i (default: no metrics)")
-	f.StringVar(&o.Dir, "dir", "", "where the data is kept and taken up again (default: a temporary directory, removed at the end)")
-	f.BoolVar(&o.Empty, "empty", false, "load no sample data")
-	f.BoolVar(&o.Load, "load", false, "keep clients reading and writing, with a sharded collection and a consumer of a change feed")
-	f.StringVar(&o.Restore, "restore", "", "in the place of the sample data, begin with the newest full backup in `DIRECTORY`, or with DIRECTORY@ID, @TIME, @index=N or @latest")
-	f.DurationVar(&o.For, "for", 0, "stop after this long (default: at Ctrl-C)")
-	f.StringArrayVar(&o.Set, "set", nil, "a setting of the configuration file, as block.key=value; may be repeated")
-	f.StringVar(&restart, "restart", restart, "on: start a member that died again after 2s; off: leave it")
-	f.StringVarP(&output, "output", "o", output, "text, or json: one line on stdout once all are ready")
+	f.StringVar(&o.Dir, "dir", "", "directory that keeps the data between runs (default: a temporary directory, removed on exit)")
+	f.BoolVar(&o.Empty, "empty", false, "do not load the sample data")
+	f.BoolVar(&o.Load, "load", false, "generate continuous reads and writes, including a sharded collection and a change feed consumer")
+	f.StringVar(&o.Restore, "restore", "", "instead of loading the sample data, restore the newest full backup in `DIRECTORY`, or DIRECTORY@ID, @TIME, @index=N or @latest")
+	f.DurationVar(&o.For, "for", 0, "stop after this long (default: run until Ctrl-C)")
+	f.StringArrayVar(&o.Set, "set", nil, "set a configuration value, as block.key=value; may be repeated")
+	f.StringVar(&restart, "restart", restart, "whether to restart a member 2s after it exits: on or off")
+	f.StringVarP(&output, "output", "o", output, "output format: text, or json to print one line on stdout once all members are ready")
 	return cmd
 }
 

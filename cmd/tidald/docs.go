@@ -12,7 +12,7 @@ import (
 func newDocs() *cobra.Command {
 	var dir string
 	man := &cobra.Command{
-		Use: "man --dir DIR", Short: "Write the manual pages", Args: noArgs,
+		Use: "man --dir DIR", Short: "Generate the man pages", Args: noArgs,
 		RunE: func(cmd *cobra.Command, _ []string) error {
 			if dir == "" {
 				return usage(errors.New("--dir is missing; for example: tidald docs man --dir man"))
@@ -24,8 +24,8 @@ func newDocs() *cobra.Command {
 			}))
 		},
 	}
-	man.Flags().StringVar(&dir, "dir", "", "the `directory` for the pages (required)")
-	parent := group("docs", "Write the files that packages contain")
+	man.Flags().StringVar(&dir, "dir", "", "`directory` to write the pages to (required)")
+	parent := group("docs", "Generate documentation for packaging")
 	parent.Hidden = true
 	parent.AddCommand(man)
 	return parent
@@ -33,14 +33,14 @@ func newDocs() *cobra.Command {
 
 const exitStatus = `0   The command succeeded.
 1   The command failed.
-5   The data that the command asks for was not found.
-12  The data is damaged (wal verify, inspect).
-64  The command line is wrong.
+5   The requested data was not found.
+12  The data is corrupt (wal verify, inspect).
+64  The command line is invalid.
 78  The configuration, an address, a key or the data directory must be corrected.`
 
-const files = `The service of the packages uses these paths:
+const files = `The packaged service uses these paths:
 
 /etc/tidal/tidal.yaml        the topology file
 /etc/tidal/tidald.env        optional environment variables, such as TIDAL_NAME
 /var/lib/tidal               the data directory
-/usr/share/tidal/tidal.yaml  an example of a topology file`
+/usr/share/tidal/tidal.yaml  an example topology file`

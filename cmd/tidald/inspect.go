@@ -23,17 +23,17 @@ func newInspect() *cobra.Command {
 	var group uint32
 	cmd := &cobra.Command{
 		Use:   "inspect DIR",
-		Short: "Say what a data directory is: whose, how far it goes, and what is wrong with it",
-		Long: `Say what a data directory is: who the member is, its term, the last entry of its log, how much of it is
-known to be committed, what its state reflects, the membership at its end, and whether anything is wrong:
-a copy, a damaged or missing file, a lost group, a damaged log. It reads a directory that is whole, broken
-or in use, and changes nothing; "tidalctl explain CODE" says more of what it finds.
+		Short: "Show a data directory's member, log position and problems",
+		Long: `Show which member a data directory belongs to, along with its term, last log entry, known commit index, applied
+index and latest membership. The command also reports problems: a copied directory, a corrupt or missing file, a
+lost Raft group or a corrupt log. It only reads, so it is safe to run on a directory that is broken or in use.
+Run "tidalctl explain CODE" to learn more about a problem.
 
-Where a cluster has lost its majority for good, the JSON of every directory that is left is what
-"tidalctl recover plan --inspection FILE" takes for a member that is not running.
+If a cluster has permanently lost its quorum, save the JSON output for each surviving member that is not running,
+and pass it to "tidalctl recover plan --inspection FILE".
 
-Exit code 0: nothing is wrong. 5: no member ever was in it. 12: something is wrong, and is printed.
-1: it could not be read.`,
+The exit code is 0 if there are no problems, 12 if problems were found, 5 if the directory never belonged to a
+member, and 1 if it could not be read.`,
 		Example: `  tidald inspect /var/lib/tidal
   tidald inspect -o json /var/lib/tidal > us-west.json`,
 		Args: func(cmd *cobra.Command, args []string) error { return usage(cobra.ExactArgs(1)(cmd, args)) },
@@ -44,8 +44,8 @@ Exit code 0: nothing is wrong. 5: no member ever was in it. 12: something is wro
 			return runInspect(os.Stdout, vfs.Default, args[0], ident.GroupID(group), output)
 		},
 	}
-	cmd.Flags().StringVarP(&output, "output", "o", "table", "table, or json")
-	cmd.Flags().Uint32Var(&group, "group", 0, "the Raft group; there is only 0")
+	cmd.Flags().StringVarP(&output, "output", "o", "table", "output format: table or json")
+	cmd.Flags().Uint32Var(&group, "group", 0, "Raft group to inspect; only group 0 exists")
 	return cmd
 }
 
@@ -90,7 +90,7 @@ func runInspect(w io.Writer, fs vfs.FS, dir string, group ident.GroupID, output 
 		err = printInspection(w, v, d)
 	}
 	if err == nil && len(d.Findings) > 0 {
-		err = &exitError{exitDiffers, errors.New(dir + " must not be started from as it is; nothing was changed")}
+		err = &exitError{exitDiffers, errors.New(dir + " is not safe to start a member from; nothing was changed")}
 	}
 	return err
 }
@@ -126,7 +126,7 @@ func printInspection(w io.Writer, v inspection, d inspect.Directory) error {
 	}
 	switch v.State {
 	case inspectedInUse:
-		line("state", "in use by process %d; what was read moves", v.PID)
+		line("state", "in use by process %d; these values may already have changed", v.PID)
 	default:
 		line("state", "%s", v.State)
 	}

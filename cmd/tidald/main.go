@@ -74,7 +74,7 @@ func main() {
 }
 
 func newRoot() *cobra.Command {
-	root := group("tidald", "One member of a Tidal cluster, or a whole cluster on this machine")
+	root := group("tidald", "Run Tidal, a replicated database for search and recommendations")
 	root.Version = buildinfo.Read(version).Version
 	root.SilenceErrors, root.SilenceUsage = true, true
 	root.SetFlagErrorFunc(flagError)
@@ -97,7 +97,7 @@ func group(use, short string) *cobra.Command {
 			if len(args) == 0 {
 				return nil
 			}
-			return usage(fmt.Errorf("unknown command %q of %q; see %[2]s --help", args[0], cmd.CommandPath()))
+			return usage(fmt.Errorf("unknown command %q for %q; see %[2]s --help", args[0], cmd.CommandPath()))
 		},
 		RunE: func(cmd *cobra.Command, _ []string) error { return cmd.Help() },
 	}

@@ -28,18 +28,18 @@ const readyWithin = 4 * time.Second
 func newReady() *cobra.Command {
 	return &cobra.Command{
 		Use:   "ready PID",
-		Short: "Ask a member on this machine whether it is ready",
-		Long: `Print the response of GET /readyz of the member that runs as process PID. This is the health check of the
-image, which has neither a shell nor curl. It finds the address in the flags, the environment and the topology
-file of that process, and needs no key. It asks the metrics listener if there is one. It works on Linux only.
+		Short: "Check whether a member on this machine is ready",
+		Long: `Send GET /readyz to the member running as process PID, and print the response. The container image uses this as
+its health check, because it has neither a shell nor curl. The command finds the address in the process's flags,
+environment and topology file, and prefers the metrics listener if there is one. It needs no API key, and works on Linux only.
 
-Exit code 0: the member is ready. 1: it is not, or does not respond.`,
+The exit code is 0 if the member is ready, and 1 if it is not ready or does not respond.`,
 		Example: "  tidald ready 1    # in a container",
 		Args:    func(cmd *cobra.Command, args []string) error { return usage(cobra.ExactArgs(1)(cmd, args)) },
 		RunE: func(cmd *cobra.Command, args []string) error {
 			pid, err := strconv.Atoi(args[0])
 			if err != nil || pid < 1 {
-				return usage(fmt.Errorf("PID %q: expected the number of a process", args[0]))
+				return usage(fmt.Errorf("PID %q: expected a process id", args[0]))
 			}
 			c, err := configOfProcess(pid)
 			if err != nil {

@@ -22,26 +22,28 @@ func newRestoreShard() *cobra.Command {
 	var o daemon.ShardRestore
 	cmd := &cobra.Command{
 		Use:   "restore-shard NUMBER STORE",
-		Short: "Make a shard without copies again, from a backup store and the log",
-		Long: `Make a shard that has lost all its copies again, with every acknowledged write. Run it on the machine of
-any voter, as its user, while the member is running. STORE is a directory; copy from a bucket first.
+		Short: "Rebuild a lost shard from a backup store and the log",
+		Long: `Rebuild a shard that has lost all its replicas, without losing any acknowledged write. Run this command on any
+voter's host while the member is running, as the user that tidald runs as. STORE must be a directory, so if your
+backups are in a bucket, download them first.
 
-It takes the shard from the newest backup, applies the log that "tidalctl backup follow" has stored, and
-hands the copy to the member. That adds what the logs of the cluster have, and other members fetch the
-shard from it. The disk needs room for the shard and the replicated state of the backup.
+The command restores the shard from the newest backup, replays the log archived by "tidalctl backup follow", and
+passes the result to the member. The member applies the remaining writes from the cluster's logs, and the other
+members then fetch the shard from it. You need enough disk space for the shard and the backup's replicated state.
 
-Exit code 0: the member has the copy. 6: refused, because a copy of the shard responds, the store is of
-another cluster or history, or it ends before the logs begin. 12: a file of the store is damaged.`,
+The exit code is 0 once the member has the shard, and 12 if a file in the store is corrupt. It is 6 if the restore
+is refused: a replica of the shard still responds, the store belongs to another cluster or history, or there is a
+gap between the store and the cluster's logs.`,
 		Example: `  sudo -u tidal tidald restore-shard 5 /backups/orders --data-dir /var/lib/tidal --dry-run
   sudo -u tidal tidald restore-shard 5 /backups/orders --data-dir /var/lib/tidal`,
 		Args: func(cmd *cobra.Command, args []string) error { return usage(cobra.ExactArgs(2)(cmd, args)) },
 		RunE: func(cmd *cobra.Command, args []string) (err error) {
 			o.Shard, err = strconv.Atoi(args[0])
 			if err != nil || o.Shard < 1 {
-				return usage(fmt.Errorf("%q is not the number of a shard; see tidalctl shards", args[0]))
+				return usage(fmt.Errorf("%q is not a shard number; see tidalctl shards", args[0]))
 			}
 			if _, err := os.Stat(place.Here("").Resolve(args[1])); errors.Is(err, fs.ErrNotExist) && !strings.Contains(args[1], "://") {
-				return usage(fmt.Errorf("there is no directory %q; expected a store, without a target after @", args[1]))
+				return usage(fmt.Errorf("there is no directory %q; expected a backup store, without an @ suffix", args[1]))
 			}
 			o.DataDir = cmp.Or(o.DataDir, os.Getenv("TIDAL_DATA_DIR"), "tidal-data")
 			o.Say = func(s string) { _, _ = fmt.Fprintln(cmd.OutOrStdout(), s) }
@@ -55,14 +57,14 @@ another cluster or history, or it ends before the logs begin. 12: a file of the 
 			case o.DryRun:
 				o.Say(fmt.Sprintf("Dry run: shard %d can be restored with all its writes. Nothing was changed.", o.Shard))
 			default:
-				o.Say(fmt.Sprintf("The member has the copy of shard %d, and brings it up to date. To watch: tidalctl shards", o.Shard))
+				o.Say(fmt.Sprintf("The member now has shard %d and is bringing it up to date. To watch: tidalctl shards", o.Shard))
 			}
 			return nil
 		},
 	}
-	cmd.Flags().StringVar(&o.DataDir, "data-dir", "", "the data directory of the member (TIDAL_DATA_DIR; default tidal-data)")
-	cmd.Flags().BoolVar(&o.DryRun, "dry-run", false, "make and check the copy, and then delete it")
-	cmd.Flags().BoolP("yes", "y", false, "accepted for scripts; the command asks nothing, because it gives up no writes")
+	cmd.Flags().StringVar(&o.DataDir, "data-dir", "", "the member's data directory (TIDAL_DATA_DIR; default tidal-data)")
+	cmd.Flags().BoolVar(&o.DryRun, "dry-run", false, "rebuild and verify the shard, then discard the result")
+	cmd.Flags().BoolP("yes", "y", false, "accepted for use in scripts; this command never prompts, because it discards no writes")
 	return cmd
 }
 

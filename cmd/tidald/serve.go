@@ -30,24 +30,26 @@ func newServe() *cobra.Command {
 	cmd := &cobra.Command{
 		Use:   "serve",
 		Short: "Run one member",
-		Long: `Run one member of the cluster that the topology file declares; without a file, a cluster of one on loopback.
+		Long: `Run one member of the cluster described in the topology file. Without a file, run a single-member cluster on loopback.
 
-A member that the file does not declare joins a cluster that runs: it asks a seed, any member, to be
-admitted, installs the data and becomes a voter automatically once it has caught up. It takes keys, timings
-and TLS from the file and ignores the members that it lists. It says where the others reach it with
---advertise-grpc and --advertise-http, at later starts too, which need no seed. What it waits for is in
-the log and in GET /readyz. With --non-voter it never becomes a voter: it serves reads and change feeds
-and forwards writes, and no write waits for it.
+A member that is not listed in the file joins a running cluster. It asks a seed (any existing member) to admit it,
+downloads the data, and automatically becomes a voter once it has caught up. It uses the file's keys, timing and TLS
+settings, and ignores its member list. Use --advertise-grpc and --advertise-http to set the addresses at which others
+can reach it. It needs these flags on every start, but it only needs a seed the first time. If the join is slow, the log
+and GET /readyz show what the member is waiting for.
 
-It listens where it advertises: at an IP itself, at a host name on all interfaces; --grpc and --http say
-otherwise.
+With --non-voter, the member joins as a read replica. It serves reads and change feeds and forwards writes, but it
+never votes, and writes never wait for it.
 
-Every flag has a twin in the environment; a flag goes before it, and it goes before the file.
+By default a member listens on its advertised address, or on all interfaces if that address is a host name. Use
+--grpc and --http to listen elsewhere.
 
-SIGTERM or Ctrl-C stops the member. SIGHUP does not, so it outlives its terminal.
+Every flag has a matching environment variable. Flags override the environment, which overrides the file.
 
-Exit code 78: something has to be set right first, the configuration, an address, a key or the data
-directory. 1: it failed, or another process has the port or the directory.`,
+SIGTERM or Ctrl-C stops the member. SIGHUP does not, so it keeps running when its terminal closes.
+
+Exit code 78 means that you need to fix the configuration, an address, a key or the data directory. Exit code 1
+means that the member failed, or that another process is using its port or directory.`,
 		Example: `  tidald serve    # alone, on 127.0.0.1:9501
   tidald serve --config tidal.yaml --name us-east --data-dir /var/lib/tidal
   tidald serve --config tidal.yaml --name eu-west --data-dir /var/lib/tidal \
@@ -63,21 +65,21 @@ directory. 1: it failed, or another process has the port or the directory.`,
 
 // addFlags defines the flags that describe a member, beside its topology file.
 func addFlags(f *pflag.FlagSet, flags *config.Flags) {
-	f.StringVar(&flags.Name, "name", "", "which of its members this is (TIDAL_NAME, TIDAL_REGION)")
-	f.StringVar(&flags.DataDir, "data-dir", "", "where its data is (TIDAL_DATA_DIR; default tidal-data)")
-	f.StringVar(&flags.HTTP, "http", "", "listen here for HTTP (TIDAL_HTTP)")
-	f.StringVar(&flags.GRPC, "grpc", "", "listen here for other members (TIDAL_GRPC)")
-	f.StringVar(&flags.Metrics, "metrics", "", "listen here for GET /metrics (TIDAL_METRICS)")
+	f.StringVar(&flags.Name, "name", "", "name of this member (TIDAL_NAME, TIDAL_REGION)")
+	f.StringVar(&flags.DataDir, "data-dir", "", "data directory (TIDAL_DATA_DIR; default tidal-data)")
+	f.StringVar(&flags.HTTP, "http", "", "listen address for HTTP (TIDAL_HTTP)")
+	f.StringVar(&flags.GRPC, "grpc", "", "listen address for other members (TIDAL_GRPC)")
+	f.StringVar(&flags.Metrics, "metrics", "", "listen address for GET /metrics (TIDAL_METRICS)")
 	f.StringArrayVar(&flags.Seeds, "seed", nil, "`URL` of any member of the cluster to join; may be repeated (TIDAL_SEED, separated by commas)")
 	f.StringVar(&flags.AdvertiseGRPC, "advertise-grpc", "", "`HOST:PORT` where other members reach this one (TIDAL_ADVERTISE_GRPC)")
-	f.StringVar(&flags.AdvertiseHTTP, "advertise-http", "", "`HOST:PORT` where it is reached for HTTP (TIDAL_ADVERTISE_HTTP)")
-	f.BoolVar(&flags.AwaitJoin, "await-join", false, "only listen until \"tidalctl join\" names a seed (TIDAL_AWAIT_JOIN)")
-	f.StringVar(&flags.Restore, "restore", "", "begin a new cluster with the newest full backup in `DIRECTORY`, or with DIRECTORY@ID, @TIME, @index=N or @latest; a member that has data ignores it (TIDAL_RESTORE)")
-	f.BoolVar(&flags.Rejoin, "rejoin", false, "join although a member of this name was removed (TIDAL_REJOIN)")
-	f.BoolVar(&flags.NonVoter, "non-voter", false, "join as a member that serves clients but never votes; once it has joined, the roster decides (TIDAL_NON_VOTER)")
-	f.BoolVar(&flags.HoldShards, "hold-shards", false, "let this non-voter hold copies of shards (TIDAL_HOLD_SHARDS)")
-	f.StringVar(&flags.LogFormat, "log-format", "", "`FORMAT` of the log: text or json (TIDAL_LOG_FORMAT; default text)")
-	f.StringVar(&flags.LogLevel, "log-level", "", "lowest `LEVEL` that is logged: debug, which has every request, info, warn or error (TIDAL_LOG_LEVEL; default info)")
+	f.StringVar(&flags.AdvertiseHTTP, "advertise-http", "", "`HOST:PORT` where HTTP clients reach this member (TIDAL_ADVERTISE_HTTP)")
+	f.BoolVar(&flags.AwaitJoin, "await-join", false, "start listening, then wait for \"tidalctl join\" to supply a seed (TIDAL_AWAIT_JOIN)")
+	f.StringVar(&flags.Restore, "restore", "", "create a new cluster from the newest full backup in `DIRECTORY`, or from DIRECTORY@ID, @TIME, @index=N or @latest; ignored if the member already has data (TIDAL_RESTORE)")
+	f.BoolVar(&flags.Rejoin, "rejoin", false, "join even if a member with this name was removed (TIDAL_REJOIN)")
+	f.BoolVar(&flags.NonVoter, "non-voter", false, "join as a non-voter (read replica); after the join, the role in the roster applies (TIDAL_NON_VOTER)")
+	f.BoolVar(&flags.HoldShards, "hold-shards", false, "let this non-voter hold shard replicas (TIDAL_HOLD_SHARDS)")
+	f.StringVar(&flags.LogFormat, "log-format", "", "log `FORMAT`: text or json (TIDAL_LOG_FORMAT; default text)")
+	f.StringVar(&flags.LogLevel, "log-level", "", "minimum log `LEVEL`: debug (logs every request), info, warn or error (TIDAL_LOG_LEVEL; default info)")
 	f.StringVar(&flags.LogSlow, "log-slow", "", "log requests that take this `DURATION` or longer (TIDAL_LOG_SLOW; default 1s)")
 }
 

@@ -28,6 +28,6 @@ func newVersion() *cobra.Command {
 			return usage(fmt.Errorf("-o %s: expected text or json", output))
 		},
 	}
-	cmd.Flags().StringVarP(&output, "output", "o", output, "text or json")
+	cmd.Flags().StringVarP(&output, "output", "o", output, "output format: text or json")
 	return cmd
 }

@@ -19,18 +19,18 @@ import (
 )
 
 func newWAL() *cobra.Command {
-	parent := group("wal", "Look at the log of a member, running or stopped, without changing anything")
+	parent := group("wal", "Inspect the write-ahead log of a running or stopped member (read-only)")
 	var o walOptions
 	f := parent.PersistentFlags()
-	f.StringVarP(&o.output, "output", "o", "table", "table, or json")
-	f.Uint32Var(&o.group, "group", 0, "which group's log, where DIR is a data directory")
+	f.StringVarP(&o.output, "output", "o", "table", "output format: table or json")
+	f.Uint32Var(&o.group, "group", 0, "Raft group whose log to read, if DIR is a data directory")
 	args := func(cmd *cobra.Command, args []string) error { return usage(cobra.ExactArgs(1)(cmd, args)) }
-	const dir = `DIR is a data directory, the directory of a group (groups/0) or that of a log.`
+	const dir = `DIR can be a data directory, a group directory (groups/0) or a log directory.`
 	parent.AddCommand(&cobra.Command{
 		Use:   "dump DIR",
 		Short: "Print every frame of a log",
-		Long: `Print every frame of a log: where it is, the hard state and the entries that came with it, and what
-these are. With -o json one line a frame, then the verdict.
+		Long: `Print every frame of a log with its location, its Raft hard state, and the entries that it contains and their
+kinds. With -o json, the output is one line per frame, followed by the verification result.
 
 ` + dir,
 		Example: `  tidald wal dump /var/lib/tidal
@@ -39,9 +39,12 @@ these are. With -o json one line a frame, then the verdict.
 		RunE: func(cmd *cobra.Command, args []string) error { return o.run(args[0], true) },
 	}, &cobra.Command{
 		Use:   "verify DIR",
-		Short: "Say whether a log is sound",
-		Long: `Say whether a log is sound. Exit code 0: it is; a write that a crash cut short is reported, the next
-start leaves it out. 12: it is damaged, and the first damage is named. 5: there is no log.
+		Short: "Check a log for corruption",
+		Long: `Check a log for corruption. A final write that was torn by a crash is reported, but is not an error: the member
+discards it when it next starts.
+
+The exit code is 0 if the log is intact, 5 if there is no log, and 12 if it is corrupt, in which case the output
+shows where the corruption begins.
 
 ` + dir,
 		Example: `  tidald wal verify /var/lib/tidal`,
@@ -135,7 +138,7 @@ func (t *walTable) verdict(v inspect.Verdict) error {
 	}
 	r := v.Recovered
 	if r.TornBytes > 0 {
-		if _, err := fmt.Fprintf(t.w, "torn tail: %d bytes after entry %s; the next start leaves them out\n", r.TornBytes, r.Last); err != nil {
+		if _, err := fmt.Fprintf(t.w, "torn tail: %d bytes after entry %s; the next start discards them\n", r.TornBytes, r.Last); err != nil {
 			return err
 		}
 	}

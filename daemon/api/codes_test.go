@@ -14,7 +14,7 @@ var update = flag.Bool("update", false, "write the table into CODES.md")
 
 func TestCodes_DocumentIsCurrent(t *testing.T) {
 	var b strings.Builder
-	b.WriteString("| code | status | exit | retryable | effect | means |\n|---|---|---|---|---|---|\n")
+	b.WriteString("| code | status | exit | retryable | effect | meaning |\n|---|---|---|---|---|---|\n")
 	for _, c := range api.Codes() {
 		retryable := "no"
 		if c.Retryable {

@@ -136,7 +136,7 @@ func ProblemOf(err error) *Problem {
 	if errors.Is(err, context.Canceled) {
 		return NewProblem(CodeReadTimeout, "the client has disconnected")
 	}
-	return NewProblem(CodeInternal, "the member could not carry this out; its log has the details")
+	return NewProblem(CodeInternal, "the member could not complete the request; see its log for details")
 }
 
 // NotFoundError names something that does not exist.

@@ -34,7 +34,7 @@ type Trouble struct {
 // StageText says how a member is that is slow or stuck at a stage, which takes ms: "slow: a sync of its disk takes 812 ms".
 func StageText(condition, stage string, ms float64) string {
 	work := map[string]string{
-		StageForward: "forwarding a write", StageSync: "a sync of its disk", StageReplicate: "replicating a write", StageApply: "applying a write",
+		StageForward: "forwarding a write", StageSync: "syncing its disk", StageReplicate: "replicating a write", StageApply: "applying a write",
 	}[stage]
 
 	if condition == ConditionStuck {

@@ -133,7 +133,7 @@ func (s *Seeker) writeFirstGeneration(ctx context.Context, genesis membership.Ge
 type OtherBootstrapError struct{ DataDir string }
 
 func (e *OtherBootstrapError) Error() string {
-	return "the first start of this member did not end, and it had another topology file or another --restore: use the same again, or empty " + e.DataDir
+	return "this member's first start was interrupted, and used another topology file or another --restore: use the same ones again, or empty " + e.DataDir
 }
 
 // Resume opens the data in the directory, after completing a first start that a crash interrupted. A member that was

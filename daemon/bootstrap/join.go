@@ -200,7 +200,7 @@ func (s *Seeker) join(ctx context.Context, known []string) (serves bool, err err
 		return false, err
 	}
 	k := s.opts.Maintainer()
-	s.setWaiting([]membership.Waiting{{Name: s.opts.Name, Reason: fmt.Sprintf("it receives its first data from member %s at %s", leader.ID, leader.Addr)}})
+	s.setWaiting([]membership.Waiting{{Name: s.opts.Name, Reason: fmt.Sprintf("it is receiving its initial data from member %s at %s", leader.ID, leader.Addr)}})
 	a, err := k.Receive(ctx, leader, FirstEntry.Index)
 	if s.stuck++; k.Stuck() == 0 {
 		s.stuck = 0

@@ -42,7 +42,7 @@ func (r remote) Join(ctx context.Context, seed string, who membership.Candidate)
 		return JoinResponse{}, err
 	}
 	if !who.Cluster.IsZero() && at.ClusterID != who.Cluster.String() {
-		return JoinResponse{}, fmt.Errorf("it does not belong to cluster %s, which cluster_id names", who.Cluster)
+		return JoinResponse{}, fmt.Errorf("it does not belong to cluster %s, which cluster_id specifies", who.Cluster)
 	}
 	if !who.DryRun {
 		r.found(append(at.Others, at.HTTPAddr, at.GRPCAddr))

@@ -164,7 +164,7 @@ func (s *Seeker) run(ctx context.Context) {
 		case <-ctx.Done():
 			return
 		case <-s.invited:
-			s.setWaiting([]membership.Waiting{{Name: s.opts.Name, Reason: "the response of a seed"}})
+			s.setWaiting([]membership.Waiting{{Name: s.opts.Name, Reason: "a response from a seed"}})
 			wait = probeEvery
 		case <-time.After(wait/2 + rand.N(wait)):
 		}
@@ -290,7 +290,7 @@ func (s *Seeker) Found() {
 // setWaiting publishes what it waits for, and logs it.
 func (s *Seeker) setWaiting(w []membership.Waiting) {
 	if awaited := s.Awaited(); len(w) > 0 && !awaited.IsZero() && !s.joins() {
-		w = append(slices.Clip(w), membership.Waiting{Name: s.opts.Name, Reason: fmt.Sprintf("cluster %s exists, so this member creates none; "+
+		w = append(slices.Clip(w), membership.Waiting{Name: s.opts.Name, Reason: fmt.Sprintf("cluster %s exists, so this member will not create one; "+
 			"to start over or to use --restore, stop all members of that cluster, unset cluster_id, and empty %s and the other data directories", awaited, s.opts.DataDir)})
 	} else if len(w) > 0 && s.JoinsOnly() && !s.Joining() {
 		w = append(slices.Clip(w), membership.Waiting{Name: s.opts.Name, Reason: s.opts.DataDir + " is empty and membership.bootstrap is manual, so this member " +

@@ -56,7 +56,7 @@ func failedCheck(seed string, err error) api.Check {
 	case !refused:
 	case p.Field == "dry_run":
 		check.Code = api.CheckUnknown
-		check.Detail = seed + ": its version of tidald has no dry run of a join"
+		check.Detail = seed + ": its version of tidald does not support a dry run of a join"
 	case p.Field == "grpc_addr":
 		check.Code = api.CheckReachable
 		check.Detail = p.Detail

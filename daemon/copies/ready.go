@@ -75,7 +75,7 @@ func unsettled(p shard.Placement, roster membership.Roster, self ident.MemberID)
 		return "the replica has not applied the admission of this member yet"
 	}
 	if len(roster.AllNamed(me.Name)) > 1 {
-		return "the copies of shards on the former disk of this member have not been replaced yet"
+		return "the shard copies on this member's previous disk have not been replaced yet"
 	}
 	var short []int
 	for i, s := range p.Shards {
@@ -95,7 +95,7 @@ func unsettled(p shard.Placement, roster membership.Roster, self ident.MemberID)
 func (m *Manager) NotReady(wanted int, wasReady bool) (why []string) {
 	p, self := m.Placement(), m.opts.Self()
 	if p.Version == 0 && !wasReady && m.newcomer.expected.Load() {
-		return []string{"the copies of shards are being opened"}
+		return []string{"the shard copies are being opened"}
 	}
 	if waits := m.newcomer.waits.Load(); waits != nil {
 		why = append(why, *waits)
@@ -108,7 +108,7 @@ func (m *Manager) NotReady(wanted int, wasReady bool) (why []string) {
 		return len(slices.DeleteFunc(m.Holders(p, n), func(h Holder) bool { return h.Late })) >= wanted
 	})
 	if len(lacking) > 0 {
-		why = append(why, fmt.Sprintf("this member has no sound copy of %s yet; see tidalctl shards", shard.Names(lacking)))
+		why = append(why, fmt.Sprintf("this member has no intact copy of %s yet; see tidalctl shards", shard.Names(lacking)))
 	}
 	return why
 }

@@ -130,7 +130,7 @@ func (m *Manager) loss(ctx context.Context, r Replica, n int) (shard.Loss, error
 	}
 	if id := m.responding(p, n); id != 0 {
 		holder, _ := roster.Member(id)
-		return shard.Loss{}, fmt.Errorf("shard %d has a sound copy on %s, from which other members get theirs", n, holder.Name)
+		return shard.Loss{}, fmt.Errorf("shard %d has an intact copy on %s, from which other members get theirs", n, holder.Name)
 	}
 	if me, _ := roster.Member(m.opts.Self()); !me.MayHoldShards() {
 		return shard.Loss{}, errors.New("this member holds no copies: only voters do, and non-voters that were asked to")

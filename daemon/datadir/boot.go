@@ -58,15 +58,15 @@ func decide(name string, f found) (verdict, error) {
 	case !f.hasMember && !f.hasGroups && len(f.votes.groups) == 0:
 		return create, nil
 	case !f.hasMember:
-		return 0, corrupt(memberName, "it is missing, and what a member wrote later is there")
+		return 0, corrupt(memberName, "it is missing, although files that a member writes later exist")
 	case !f.member.File.same(f.file):
 		return 0, &CopiedError{Path: f.path, Written: f.member.File, Found: f.file}
 	case f.member.Name != name:
 		return 0, &WrongNameError{Path: f.path, Name: f.member.Name, Asked: name}
 	case !f.hasVotes:
-		return 0, corrupt(votesName, "it is missing, and the member file is there")
+		return 0, corrupt(votesName, "it is missing, although the member file exists")
 	case f.votes.incarnation != f.member.Incarnation:
-		return 0, corrupt(votesName, fmt.Sprintf("it is of incarnation %s, the member of %s", f.votes.incarnation, f.member.Incarnation))
+		return 0, corrupt(votesName, fmt.Sprintf("it belongs to incarnation %s, but the member has incarnation %s", f.votes.incarnation, f.member.Incarnation))
 	case len(f.lost) > 0:
 		return 0, f.lost[0]
 	default:
@@ -135,9 +135,9 @@ type NoDirectoryError struct {
 
 func (e *NoDirectoryError) Error() string {
 	if e.File == e.Path {
-		return e.Path + " is a file: name a directory, or a path where one can be created"
+		return e.Path + " is a file: specify a directory, or a path where one can be created"
 	}
-	return fmt.Sprintf("%s cannot be created, because %s is a file: name another directory", e.Path, e.File)
+	return fmt.Sprintf("%s cannot be created, because %s is a file: choose another directory", e.Path, e.File)
 }
 
 // existing reports whether there is a directory at path. The error is a *NoDirectoryError, or one of the disk.
@@ -165,9 +165,9 @@ type LockedError struct {
 
 func (e *LockedError) Error() string {
 	if e.PID == 0 {
-		return fmt.Sprintf("%s is held by another process: stop that one first, or name another data directory", e.Path)
+		return fmt.Sprintf("%s is held by another process: stop it first, or choose another data directory", e.Path)
 	}
-	return fmt.Sprintf("%s is held by process %d: stop that one first, or name another data directory", e.Path, e.PID)
+	return fmt.Sprintf("%s is held by process %d: stop it first, or choose another data directory", e.Path, e.PID)
 }
 
 // CopiedError says that the directory is not the one that its member file was written in. Two
@@ -210,7 +210,7 @@ func (e *LostGroupError) Error() string {
 func withWayOn(name string, err error) error {
 	switch code := Code(err); code {
 	case "copied_data_dir", "lost_group", "corrupt_data_dir":
-		return fmt.Errorf("%w; nothing was changed; to go on with an empty directory: tidalctl members replace %s; more: tidalctl explain %s", err, name, code)
+		return fmt.Errorf("%w; nothing was changed; to continue with an empty directory: tidalctl members replace %s; more: tidalctl explain %s", err, name, code)
 	}
 	return err
 }

@@ -45,7 +45,7 @@ func examine(fs vfs.FS, path string) (Examined, error) {
 	x := Examined{Contents: Contents{Path: path}}
 	complain := func(err error) { x.Problems = append(x.Problems, err) }
 	if foreign, ok := errors.AsType[*ForeignError](refuseForeign(fs, path)); ok {
-		return x, &noMemberError{"it holds " + foreign.names() + " and nothing of a member"}
+		return x, &noMemberError{"it holds " + foreign.names() + " and no member data"}
 	}
 
 	member, hasMember, err := maybeRead(d.path, memberName, maxMemberBytes)
@@ -59,7 +59,7 @@ func examine(fs vfs.FS, path string) (Examined, error) {
 	_, err = fs.Stat(d.path.of(groupsName))
 	hasGroups := err == nil
 	if !hasMember && !hasVotes && !hasGroups && len(x.Problems) == 0 {
-		return x, &noMemberError{"it is empty or not there"}
+		return x, &noMemberError{"it is empty or does not exist"}
 	}
 	x.examineMember(d, member, hasMember, complain)
 	x.examineVotes(votes, hasVotes, complain)
@@ -69,7 +69,7 @@ func examine(fs vfs.FS, path string) (Examined, error) {
 
 func (x *Examined) examineMember(d *Dir, content []byte, ok bool, complain func(error)) {
 	if !ok {
-		complain(&durable.CorruptError{File: memberName, Detail: "it is missing, and what a member wrote later is there"})
+		complain(&durable.CorruptError{File: memberName, Detail: "it is missing, although files that a member writes later exist"})
 		return
 	}
 	m, err := decodeMember(memberName, content)
@@ -89,12 +89,12 @@ func (x *Examined) examineMember(d *Dir, content []byte, ok bool, complain func(
 
 func (x *Examined) examineVotes(content []byte, ok bool, complain func(error)) {
 	if !ok {
-		complain(&durable.CorruptError{File: votesName, Detail: "it is missing, and what a member wrote is there"})
+		complain(&durable.CorruptError{File: votesName, Detail: "it is missing, although a member's other files exist"})
 		return
 	}
 	v, err := decodeVotes(votesName, content)
 	if err == nil && x.Named && v.incarnation != x.Member.Incarnation {
-		err = &durable.CorruptError{File: votesName, Detail: fmt.Sprintf("it is of incarnation %s, the member of %s", v.incarnation, x.Member.Incarnation)}
+		err = &durable.CorruptError{File: votesName, Detail: fmt.Sprintf("it belongs to incarnation %s, but the member has incarnation %s", v.incarnation, x.Member.Incarnation)}
 	}
 	if err != nil {
 		complain(err)
@@ -160,5 +160,5 @@ func Code(err error) string {
 // noMemberError says that no member ever was in a directory. It is os.ErrNotExist.
 type noMemberError struct{ detail string }
 
-func (e *noMemberError) Error() string   { return "no member ever was in it: " + e.detail }
+func (e *noMemberError) Error() string   { return "it never belonged to a member: " + e.detail }
 func (e *noMemberError) Is(t error) bool { return t == os.ErrNotExist }

@@ -41,8 +41,8 @@ type ForeignError struct {
 const foundShown = 3
 
 func (e *ForeignError) Error() string {
-	return fmt.Sprintf("foreign_data_dir: %s holds %s, and no data of a member: a member begins in a directory that is empty or not there; "+
-		"nothing was changed; name another one, or take away what is in it; more: tidalctl explain foreign_data_dir", e.Path, e.names())
+	return fmt.Sprintf("foreign_data_dir: %s holds %s, and no member data: a new member needs a directory that is empty or does not exist; "+
+		"nothing was changed; choose another directory, or move these files away; more: tidalctl explain foreign_data_dir", e.Path, e.names())
 }
 
 func (e *ForeignError) names() string {

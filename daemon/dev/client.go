@@ -102,7 +102,7 @@ func (c *client) do(ctx context.Context, method, url string, body, into any) err
 	defer resp.Body.Close()
 	raw, err := io.ReadAll(resp.Body)
 	if err != nil {
-		return fmt.Errorf("read the answer of %s %s: %w", method, url, err)
+		return fmt.Errorf("read the response to %s %s: %w", method, url, err)
 	}
 	if resp.StatusCode >= 300 {
 		p := &api.Problem{}
@@ -115,7 +115,7 @@ func (c *client) do(ctx context.Context, method, url string, body, into any) err
 		return nil
 	}
 	if err := json.Unmarshal(raw, into); err != nil {
-		return fmt.Errorf("decode the answer of %s %s: %w", method, url, err)
+		return fmt.Errorf("decode the response to %s %s: %w", method, url, err)
 	}
 	return nil
 }
@@ -138,7 +138,7 @@ func (c *client) printFeed(ctx context.Context, w io.Writer) error {
 	if err := c.do(ctx, http.MethodGet, last.HTTP+"/feed?limit=10", nil, &feed); err != nil {
 		return fmt.Errorf("read the feed: %w", err)
 	}
-	fmt.Fprintf(w, "\nThe feed, as %s serves it (applied index %d):\n\n", last.Name, feed.AppliedIndex)
+	fmt.Fprintf(w, "\nThe feed, served by %s (applied index %d):\n\n", last.Name, feed.AppliedIndex)
 	tw := tabwriter.NewWriter(w, 2, 4, 2, ' ', 0)
 	fmt.Fprintln(tw, "#\tSCORE\tFILM\tGENRE\tRELEASED")
 	for i, it := range feed.Results {

@@ -246,7 +246,7 @@ func refuseForeign(dir string) error {
 	if err == nil && bytes.HasPrefix(config, []byte(configHead)) {
 		return nil
 	}
-	return &UsageError{fmt.Sprintf("--dir: %s holds %s, and is not the directory of an earlier run (its %s does not say so): choose a directory that is empty or does not exist; nothing was changed",
+	return &UsageError{fmt.Sprintf("--dir: %s contains %s and was not created by tidald dev (judging by its %s): choose a directory that is empty or does not exist; nothing was changed",
 		dir, entries[0].Name(), configName)}
 }
 
@@ -369,13 +369,15 @@ func (o Options) announce(ctx context.Context, c *client, dir string, members []
 	}
 	ctl := o.ctl()
 	fmt.Fprintf(&report, `
-Try, in another terminal:
+Try these in another terminal:
   curl -s '%[1]s/feed?limit=5'
+  curl -s '%[1]s/feed?user=u7&limit=5'        # personalized feed
+  curl -s '%[1]s/search?q=godfahter&limit=5'  # search with a typo
   curl -s -X POST %[1]s/signals -d '{"item":"m0001","signal":"view"}'
   %[7]s --endpoint %[2]s status
   %[7]s --endpoint %[2]s top
   kill -9 %[3]d          # %[4]s; %[5]s
-One member more, which is yours to stop:
+To add another member (Ctrl-C will not stop it):
 %[8]s
 Ctrl-C stops everything else. Logs are in %[6]s%[9]s.
 `, members[0].HTTP, members[min(1, len(members)-1)].HTTP, members[0].PID, members[0].Name, o.afterDeath(), dir, ctl, o.oneMore(ctl, dir, members), o.afterStop())
@@ -387,8 +389,8 @@ Ctrl-C stops everything else. Logs are in %[6]s%[9]s.
 }
 
 const containerWarning = `
-warning: the members listen on the loopback of this container, which a published port does not reach.
-Put "docker exec -it CONTAINER" before the commands of tidalctl, or start the container with --network host.
+warning: the members listen on this container's loopback interface, which a published port does not reach.
+Prefix tidalctl commands with "docker exec -it CONTAINER", or start the container with --network host.
 `
 
 // afterStop describes what Ctrl-C does to the directory, as the end of a sentence.
@@ -396,15 +398,15 @@ func (o Options) afterStop() string {
 	if o.Dir != "" {
 		return ""
 	}
-	return ", which it deletes with the data"
+	return ", which is deleted on exit along with the data"
 }
 
 // afterDeath describes what happens to a member that was killed.
 func (o Options) afterDeath() string {
 	if o.Restart {
-		return "it is started again after " + restartDelay.String()
+		return "it restarts after " + restartDelay.String()
 	}
-	return "it stays dead (--restart=off)"
+	return "it stays down (--restart=off)"
 }
 
 // ctl is how tidalctl is called: the binary beside this one, or from the source.

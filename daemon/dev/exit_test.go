@@ -35,8 +35,8 @@ func TestFamily_SaysWhyAMemberEnded(t *testing.T) {
 		restart      bool
 		want         string
 	}{
-		{"a restart cannot correct a setting", "echo 'error: bad key' >&2; exit 78", true, "us-east ended (exit status 78) before it was ready: bad key"},
-		{"an earlier error is not the cause of a kill", "kill -9 $$", false, "us-east ended (signal: killed) before it was ready"},
+		{"a restart cannot correct a setting", "echo 'error: bad key' >&2; exit 78", true, "us-east exited (exit status 78) before it was ready: bad key"},
+		{"an earlier error is not the cause of a kill", "kill -9 $$", false, "us-east exited (signal: killed) before it was ready"},
 	} {
 		t.Run(tc.name, func(t *testing.T) {
 			dir := t.TempDir()

@@ -87,14 +87,14 @@ func (f *family) raise(i int, started chan<- error) {
 			why = ": " + why
 		}
 		if !f.ready.Load() && (!f.opts.Restart || cmd.ProcessState.ExitCode() == exitConfig) {
-			f.fail(&endedError{fmt.Sprintf("%s ended (%s) before it was ready%s", name, exit, why), why != ""})
+			f.fail(&endedError{fmt.Sprintf("%s exited (%s) before it was ready%s", name, exit, why), why != ""})
 			return
 		}
 		if !f.opts.Restart {
-			fmt.Fprintf(f.opts.Err, "%s ended (%s)%s\n", name, exit, why)
+			fmt.Fprintf(f.opts.Err, "%s exited (%s)%s\n", name, exit, why)
 			return
 		}
-		fmt.Fprintf(f.opts.Err, "%s ended (%s), starting it again in %s%s\n", name, exit, restartDelay, why)
+		fmt.Fprintf(f.opts.Err, "%s exited (%s), starting it again in %s%s\n", name, exit, restartDelay, why)
 		select {
 		case <-f.stopping:
 			return
@@ -200,7 +200,7 @@ func (f *family) lastWords() string {
 		if err != nil || len(b) == 0 {
 			continue
 		}
-		words += fmt.Sprintf("\n%s said: …%s", m.Name, b[max(0, len(b)-tail):])
+		words += fmt.Sprintf("\n%s logged: …%s", m.Name, b[max(0, len(b)-tail):])
 	}
 	return words
 }

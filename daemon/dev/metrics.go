@@ -16,7 +16,7 @@ func (o Options) metricsAddrs() ([]string, error) {
 	host, first, flag := "127.0.0.1", o.MetricsBase+1, fmt.Sprintf("--metrics-base %d", o.MetricsBase)
 	switch bind, set := settings["metrics"]["bind"]; {
 	case set && o.MetricsBase != 0:
-		return nil, &UsageError{"--metrics-base and --set metrics.bind both choose the ports of the metrics: use one of them"}
+		return nil, &UsageError{"--metrics-base and --set metrics.bind both set the metrics ports: use one of them"}
 	case set:
 		if plain, err := strconv.Unquote(bind); err == nil {
 			bind = plain

@@ -19,15 +19,15 @@ func newMetrics(reg prometheus.Registerer, h *Hub) *metrics {
 	set := metric.Set{Registerer: reg}
 	m := &metrics{
 		entries: set.Gauge("tidal_events_snapshot_entries", "Clusters in the newest generation that this member serves."),
-		bytes: set.Histogram("tidal_events_response_bytes", "Size of a response with events of clusters.",
+		bytes: set.Histogram("tidal_events_response_bytes", "Size of event hub responses.",
 			prometheus.ExponentialBuckets(256, 8, 7)), // 256 B to 64 MiB
-		encode: set.Histogram("tidal_events_encode_seconds", "Time to make a response with events of clusters.",
+		encode: set.Histogram("tidal_events_encode_seconds", "Time taken to encode an event hub response.",
 			prometheus.ExponentialBuckets(1e-5, 4, 9)), // 10 µs to 0.7 s
 		restarts: set.Counters("tidal_events_client_restarts_total",
-			"Clients of the event hub that must load all events again, by cause: another epoch, or a generation that is gone.", "cause"),
+			"Event hub clients that had to reload all events, by cause: the epoch changed, or their generation is no longer stored.", "cause"),
 	}
 	set.Register(&fleet{h, prometheus.NewDesc("tidal_events_clusters",
-		"Clusters of the fleet by health. Only the leader exports it.", []string{"health"}, nil)})
+		"Clusters in the fleet, by health. Only the leader exports this metric.", []string{"health"}, nil)})
 	return m
 }
 

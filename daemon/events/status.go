@@ -114,7 +114,7 @@ func matcher(terms string) (func(*row) bool, error) {
 				continue
 			}
 			if _, err := path.Match(term, ""); err != nil || term == "" {
-				return nil, api.BadField("match", "%q is neither label=value nor a pattern of names like carts-*", api.Shortened(term))
+				return nil, api.BadField("match", "%q is neither label=value nor a name pattern such as carts-*", api.Shortened(term))
 			}
 			all = append(all, func(r *row) bool {
 				ok, _ := path.Match(term, r.cluster)

@@ -194,7 +194,7 @@ func checkFeed(name string, s api.FeedSettings) error {
 	}
 	for _, k := range s.Kinds {
 		if !slices.Contains(change.Kinds(), k) {
-			return api.BadField("kinds", "%q is not a kind of changes; there are %s", api.Shortened(k), strings.Join(change.Kinds(), ", "))
+			return api.BadField("kinds", "%q is not a change kind; expected one of %s", api.Shortened(k), strings.Join(change.Kinds(), ", "))
 		}
 	}
 	return checkConsumers(s.Consumers)

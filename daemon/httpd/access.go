@@ -90,9 +90,9 @@ func (a Access) authorize(r *request, rt route) (keyName string, err error) {
 	case credentials == "":
 		why = "the request has no key (Authorization: Bearer KEY)"
 	case !strings.EqualFold(scheme, "Bearer"):
-		why = "the header Authorization does not have the form Bearer KEY"
+		why = "the Authorization header does not have the form Bearer KEY"
 	case !known:
-		why = "this member does not know the key of the request"
+		why = "this member does not recognize the key"
 	case !rt.permits(key) && r.scope != nil:
 		keyName, code, why = key.Name, api.CodeNotAllowed, fmt.Sprintf("a token has only the roles search and signal, and only if its key %s has them", key.Name)
 	case !rt.permits(key):
@@ -142,7 +142,7 @@ func (a Access) ofEarlierMember(r *http.Request) (bool, error) {
 	case key == "":
 		return false, nil
 	case !a.PeerKeys.Accepts(key):
-		return false, api.NewProblem(api.CodeUnauthorized, "the peer key is wrong: do all members have the same?")
+		return false, api.NewProblem(api.CodeUnauthorized, "the peer key is wrong: do all members have the same key?")
 	}
 	return true, nil
 }
@@ -158,10 +158,10 @@ func (a Access) checkHost(r *http.Request) error {
 		return nil
 	}
 	if host := hostOf(r.Host); a.Hosts != nil && !isLoopback(host) && !isPrivateName(host) && !slices.ContainsFunc(a.Hosts(), func(h string) bool { return strings.EqualFold(h, host) }) {
-		return api.NewProblem(api.CodeForeignHost, fmt.Sprintf("without an API key this member answers as localhost and under the addresses of the cluster, not as %s", quoted(r.Host)))
+		return api.NewProblem(api.CodeForeignHost, fmt.Sprintf("without an API key, this member only accepts requests for localhost and the cluster's own addresses, not for %s", quoted(r.Host)))
 	}
 	if err := crossOrigin.Check(r); err != nil && !a.allowsOrigin(r) {
-		return api.NewProblem(api.CodeForeignHost, "without an API key nothing is changed for the page of another site: "+err.Error())
+		return api.NewProblem(api.CodeForeignHost, "without an API key, cross-origin requests cannot make changes: "+err.Error())
 	}
 	return nil
 }

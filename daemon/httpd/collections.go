@@ -26,7 +26,7 @@ const patchAttempts = 100
 func (r *request) collectionName() (string, error) {
 	name := r.PathValue("name")
 	if r.Method != http.MethodPut && r.Header.Get("Idempotency-Key") != "" { // Ignoring it would let a repetition delete a new collection of that name.
-		return name, api.BadField("Idempotency-Key", "changing or deleting a collection takes none; before you repeat the request, read the collection")
+		return name, api.BadField("Idempotency-Key", "is not supported when changing or deleting a collection; read the collection before you retry")
 	}
 	return name, cmp.Or(api.CheckID("name", name), api.CheckWritable("name", name))
 }
@@ -82,7 +82,7 @@ func (s *writes) patchCollection(w http.ResponseWriter, r *request) error {
 			return refused(res.Refused[0])
 		}
 	}
-	return api.NewProblem(api.CodeOverloaded, fmt.Sprintf("other requests changed collection %q %d times while this one was merged", name, patchAttempts))
+	return api.NewProblem(api.CodeOverloaded, fmt.Sprintf("other requests changed collection %q %d times while this patch was being merged", name, patchAttempts))
 }
 
 // amendment returns the record that applies a patch to a collection. usesTitles says that the log uses ident.CapTitles.
@@ -92,7 +92,7 @@ func amendment(c *entity.Collection, patch []byte, usesTitles bool) (command.Ame
 		return command.Amend{}, err
 	}
 	if sharded != c.Sharded {
-		return command.Amend{}, api.NewProblem(api.CodeSchemaInUse, fmt.Sprintf("collection %q: whether it is sharded cannot change", c.Name))
+		return command.Amend{}, api.NewProblem(api.CodeSchemaInUse, fmt.Sprintf("collection %q: the sharded setting cannot be changed", c.Name))
 	}
 
 	// The record has a condition, so it need not name the present analysis, which takes a capability. But without that capability, the

@@ -30,7 +30,7 @@ func checkCommand(field, name, what string, timeout, least, most int64) error {
 		return api.BadField(field, "is missing: %s", what)
 	}
 	if limit := min(max(timeout, least), most); timeout != limit {
-		return api.BadField("timeout_ms", "%d is not within %d to %d", timeout, least, most).Exceeds(float64(timeout), float64(limit), "ms")
+		return api.BadField("timeout_ms", "%d is not between %d and %d", timeout, least, most).Exceeds(float64(timeout), float64(limit), "ms")
 	}
 	return nil
 }
@@ -81,7 +81,7 @@ func (s *commands) answerVerb(w http.ResponseWriter, r *request, started *ops.St
 	}
 	result, err := started.Wait(r.Context())
 	if e, overdue := errors.AsType[*overdueError](err); overdue {
-		p := api.NewProblem(api.CodeOutcomeUnknown, fmt.Sprintf("%v; operation %s goes on", e, started.ID()))
+		p := api.NewProblem(api.CodeOutcomeUnknown, fmt.Sprintf("%v; operation %s is still running", e, started.ID()))
 		p.Try = "tidalctl ops wait " + started.ID()
 		return p
 	}

@@ -51,7 +51,7 @@ func (r *request) entityTags(name string, rt route) ([]string, error) {
 	case r.Header[name] == nil:
 		return nil, nil
 	case !slices.Contains(rt.params, api.ParamConditional):
-		return nil, api.BadField(name, "%s %s takes no condition; only a request for one item or one collection does", rt.method, rt.path)
+		return nil, api.BadField(name, "%s %s does not support conditional requests; only requests for a single item or collection do", rt.method, rt.path)
 	case !tagList.MatchString(text):
 		return nil, api.BadField(name, `is %s; expected * or entity tags in quotes, like "17"`, quoted(text))
 	}
@@ -71,10 +71,10 @@ func (c condition) evaluate(current string) (unchanged bool, err error) {
 		return current != absent && (slices.Contains(tags, "*") || slices.Contains(tags, tag))
 	}
 	if c.match != nil && !has(c.match, current) {
-		return false, api.NewProblem(api.CodePreconditionFailed, "If-Match does not hold: the target is "+current)
+		return false, api.NewProblem(api.CodePreconditionFailed, "If-Match failed: the target is "+current)
 	}
 	if has(c.noneMatch, current) || has(c.noneMatch, "W/"+current) {
-		return true, api.NewProblem(api.CodePreconditionFailed, "If-None-Match does not hold: the target is "+current)
+		return true, api.NewProblem(api.CodePreconditionFailed, "If-None-Match failed: the target is "+current)
 	}
 	return false, nil
 }

@@ -26,7 +26,7 @@ type overdueError struct {
 }
 
 func (e *overdueError) Error() string {
-	return fmt.Sprintf("it took longer than the %s that the caller waits", e.given.Round(time.Millisecond))
+	return fmt.Sprintf("the request exceeded the caller's timeout of %s", e.given.Round(time.Millisecond))
 }
 
 // Timeout reports true, as of any error of its kind.

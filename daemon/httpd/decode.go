@@ -66,7 +66,7 @@ func parseParams(raw string, known []string) (params, error) {
 	for name, v := range values {
 		switch {
 		case !slices.Contains(known, name):
-			return nil, api.BadField(api.Shortened(name), "this route has no such parameter; it has %q", known)
+			return nil, api.BadField(api.Shortened(name), "this route has no such parameter; it accepts %q", known)
 		case name == "boost":
 			out[name] = joinBoosts(v)
 		case len(v) > 1:
@@ -173,7 +173,7 @@ func (p params) uint(name string, def, lo, hi uint64) (uint64, error) {
 func inRange(name string, n, lo, hi uint64) (uint64, error) {
 	switch {
 	case n < lo:
-		return 0, api.BadField(name, "%d is below the least, %d", n, lo).Exceeds(float64(n), float64(lo), "")
+		return 0, api.BadField(name, "%d is below the minimum of %d", n, lo).Exceeds(float64(n), float64(lo), "")
 	case n > hi:
 		return 0, api.BadField(name, "%d is above the limit %d", n, hi).Exceeds(float64(n), float64(hi), "")
 	}

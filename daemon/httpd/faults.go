@@ -30,11 +30,11 @@ func decodePartition(body []byte) (api.PartitionRequest, error) {
 	seen := map[string]bool{}
 	side := func(field string, names []string) error {
 		if len(names) == 0 {
-			return api.BadField(field, "names no member")
+			return api.BadField(field, "must list at least one member")
 		}
 		for _, name := range names {
 			if seen[name] {
-				return api.BadField(field, "%s is named twice", quoted(name))
+				return api.BadField(field, "%s is listed twice", quoted(name))
 			}
 			seen[name] = true
 		}
@@ -64,13 +64,13 @@ func decodePartition(body []byte) (api.PartitionRequest, error) {
 		return req, api.BadField("quorum_loss", "%s is neither allow nor forbid", quoted(req.QuorumLoss))
 	}
 	if d := req.DelayMS; d < 0 || d > api.MaxDelayMS {
-		return req, api.BadField("delay_ms", "%d is not within 0 to %d", d, api.MaxDelayMS).Exceeds(float64(d), api.MaxDelayMS, "ms")
+		return req, api.BadField("delay_ms", "%d is not between 0 and %d", d, api.MaxDelayMS).Exceeds(float64(d), api.MaxDelayMS, "ms")
 	}
 	switch d := req.DurationMS; {
 	case d == 0:
-		return req, api.BadField("duration_ms", "is missing: a fault always has an end")
+		return req, api.BadField("duration_ms", "is missing: every fault needs a duration")
 	case d < api.MinFaultMS:
-		return req, api.BadField("duration_ms", "%d is below the least, %d", d, api.MinFaultMS).Exceeds(float64(d), api.MinFaultMS, "ms")
+		return req, api.BadField("duration_ms", "%d is below the minimum of %d", d, api.MinFaultMS).Exceeds(float64(d), api.MinFaultMS, "ms")
 	}
 	return req, nil
 }
@@ -83,7 +83,7 @@ func (s *commands) postPartition(w http.ResponseWriter, r *request) error {
 	}
 	if r.marked {
 		if req.OperationID == "" {
-			return api.BadField("operation_id", "is missing: it names the faults")
+			return api.BadField("operation_id", "is missing: it identifies the faults")
 		}
 		out, err := s.ops.TakePartition(r.Context(), req)
 		if err != nil {

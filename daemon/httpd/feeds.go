@@ -274,13 +274,13 @@ func feedQuery(r *request) (q feed.Query, err error) {
 		for _, k := range q.Kinds {
 			requested := q.Applied && k == api.KindApplied
 			if !requested && !slices.Contains(change.Kinds(), k) {
-				return q, api.BadField("kind", "%s is not a kind of changes; there are %s", quoted(k), strings.Join(change.Kinds(), ", "))
+				return q, api.BadField("kind", "%s is not a change kind; expected one of %s", quoted(k), strings.Join(change.Kinds(), ", "))
 			}
 		}
 	}
 	if c, given := r.params["collection"]; given {
 		if strings.Trim(c, ",") == "" {
-			return q, api.BadField("collection", "names no collection; expected a name, or several with commas")
+			return q, api.BadField("collection", "is empty; expected one or more collection names, separated by commas")
 		}
 		q.Collections = change.Collections(c)
 	}

@@ -29,7 +29,7 @@ func (s *fleet) publishEvents(w http.ResponseWriter, r *request) error {
 		if matches, _ := path.Match(pattern, cluster); matches || !limited {
 			return nil
 		}
-		return api.NewProblem(api.CodeNotYourCluster, fmt.Sprintf("the key allows only events of clusters that match %s, and not of %s", pattern, quoted(cluster)))
+		return api.NewProblem(api.CodeNotYourCluster, fmt.Sprintf("the key can only publish events for clusters that match %s, not for %s", pattern, quoted(cluster)))
 	})
 	if err != nil {
 		return err
@@ -44,10 +44,10 @@ func (s *fleet) postFleetKey(w http.ResponseWriter, r *request) error {
 		return err
 	}
 	if _, err := path.Match(req.Pattern, ""); err != nil || req.Pattern == "" || len(req.Pattern) > api.MaxIDBytes {
-		return api.BadField("pattern", "%s is not a pattern of names, like carts-*", quoted(req.Pattern))
+		return api.BadField("pattern", "%s is not a name pattern, such as carts-*", quoted(req.Pattern))
 	}
 	if s.access.PeerKeys == nil || s.access.Key == nil {
-		return api.BadField("", "this cluster has no such keys: they need auth.peer_key_file and auth.key_file")
+		return api.BadField("", "this cluster cannot issue fleet keys: they need auth.peer_key_file and auth.key_file")
 	}
 	return writeJSON(w, http.StatusOK, api.FleetKey{Pattern: req.Pattern, Key: s.access.PeerKeys.PublishKey(req.Pattern)})
 }

@@ -76,10 +76,10 @@ func (s *forwarder) onMember(w http.ResponseWriter, r *request, name string, h h
 // outcome that could be unknown.
 func withoutResponse(name string, err error, reads bool) error {
 	if unreached, ok := errors.AsType[*proxy.UnreachedError](err); ok {
-		return api.NewProblem(api.CodeMemberUnreached, fmt.Sprintf("%s was not reached at %s: %s", name, unreached.Addr, unreached.Reason()))
+		return api.NewProblem(api.CodeMemberUnreached, fmt.Sprintf("%s could not be reached at %s: %s", name, unreached.Addr, unreached.Reason()))
 	}
 	if lost, ok := errors.AsType[*proxy.LostError](err); ok && reads {
-		return api.NewProblem(api.CodeMemberUnreached, fmt.Sprintf("%s at %s did not answer: %s", name, lost.Addr, lost.Reason()))
+		return api.NewProblem(api.CodeMemberUnreached, fmt.Sprintf("%s at %s did not respond: %s", name, lost.Addr, lost.Reason()))
 	}
 	return err
 }

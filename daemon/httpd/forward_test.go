@@ -217,7 +217,7 @@ func TestForwarding_ARegionThatDoesNotAnswer(t *testing.T) {
 	nodes := start(t, options{}, "a", "b")
 	gone := ports.Addr(t)
 	moveTo(&nodes[0].member.Genesis.Members[1], gone)
-	if p := wantProblem(t, nodes[0].get("/feed?region=b"), api.CodeMemberUnreached); !strings.Contains(p.Detail, "b was not reached") || !strings.HasSuffix(p.Detail, ": no process is listening there") {
+	if p := wantProblem(t, nodes[0].get("/feed?region=b"), api.CodeMemberUnreached); !strings.Contains(p.Detail, "b could not be reached") || !strings.HasSuffix(p.Detail, ": no process is listening there") {
 		t.Errorf("a port that refuses: %q", p.Detail)
 	}
 	nodes = start(t, options{request: 50 * time.Millisecond}, "a", "b", "c")

@@ -59,7 +59,7 @@ func (s *writes) ingest(w http.ResponseWriter, r *request) error {
 		put = s.data.Merge
 	}
 	if r.Header.Get("Idempotency-Key") != "" {
-		return api.BadField("Idempotency-Key", "a stream takes none; its lines have a key each")
+		return api.BadField("Idempotency-Key", "is not supported on a stream; give each line its own key")
 	}
 	control, err := enableFullDuplex(w)
 	if err != nil {
@@ -129,7 +129,7 @@ func (b *streamBody) expired() error {
 	b.mu.Lock()
 	defer b.mu.Unlock()
 	if b.mu.cause == nil || errors.Is(b.mu.cause, context.Canceled) && !time.Now().Before(b.mu.deadline) {
-		b.mu.cause = api.NewProblem(api.CodeIdle, "nothing came for "+b.idle.String())
+		b.mu.cause = api.NewProblem(api.CodeIdle, "no data was received for "+b.idle.String())
 	}
 	return b.mu.cause
 }
@@ -405,7 +405,7 @@ func (st *stream) settle(p *part) {
 	case st.end.Problem != nil:
 		taken := err == nil && p.wait != nil || err != nil && api.ProblemOf(err).Effect != api.EffectNone
 		if taken && st.end.Problem.Effect == api.EffectNone {
-			st.end.Problem = api.NewProblem(api.CodeOutcomeUnknown, st.end.Problem.Detail+"; of what came later, some may have been taken")
+			st.end.Problem = api.NewProblem(api.CodeOutcomeUnknown, st.end.Problem.Detail+"; some of the later lines may have been applied")
 		}
 		return
 	case err != nil:

@@ -157,9 +157,9 @@ func (s *writes) deletionOf(r *request) (req data.DeletionRequest, err error) {
 		req.Hasher = r.hasher
 	case byIDs:
 	case len(req.Filter) == 0:
-		return req, api.BadField("filter", "is empty, and there are no ids; name the items to delete, or use the filter id:* for all of them")
+		return req, api.BadField("filter", "is empty, and there are no ids; list the items to delete, or use the filter id:* for all of them")
 	case key != "":
-		return req, api.BadField("Idempotency-Key", "a deletion by filter takes none: a repetition deletes the items that still match")
+		return req, api.BadField("Idempotency-Key", "is not supported when deleting by filter: a retry deletes the items that still match")
 	}
 	// The cursor of a dry run is beyond items that were not deleted, so a deletion must not take it.
 	list := params{"collection": req.Collection, "filter": body.Filter, "dry_run": strconv.FormatBool(body.DryRun)}.list("deletion", nil)

@@ -89,7 +89,7 @@ func (s *commands) memberVerb(verb string) handler {
 			return api.BadField("id", "is only for remove, not for %s", verb)
 		}
 		if id, err := ident.ParseMemberID(req.ID); req.ID != "" && (err != nil || id == 0) {
-			return api.BadField("id", "is %s; expected the id of a member, as tidalctl members list shows it", quoted(req.ID))
+			return api.BadField("id", "is %s; expected a member id, as shown by tidalctl members list", quoted(req.ID))
 		}
 		if req.Region != "" { // a leader of an earlier release accepts only name
 			req.Region = ""

@@ -29,33 +29,33 @@ func newMetrics(reg prometheus.Registerer) *metrics {
 	m := &metrics{
 		seconds: prometheus.NewHistogramVec(prometheus.HistogramOpts{
 			Name:    "tidal_httpd_request_seconds",
-			Help:    "Time from the header of a request to the end of its answer, by route. A route appears with its first request.",
+			Help:    "Request latency by route, from receiving the headers to the end of the response. A route appears after its first request.",
 			Buckets: prometheus.ExponentialBuckets(1e-4, 2, 16), // 0.1 ms to 3.3 s
 		}, []string{"route"}),
 		requests: prometheus.NewCounterVec(prometheus.CounterOpts{
 			Name: "tidal_httpd_requests_total",
-			Help: "Requests answered, by route and HTTP status; the route none counts requests for unknown routes.",
+			Help: "Completed requests by route and HTTP status. Requests for unknown routes are counted under the route none.",
 		}, []string{"route", "status"}),
 		lines: prometheus.NewCounter(prometheus.CounterOpts{
 			Name: "tidal_httpd_ingest_lines_total",
-			Help: "Lines of streams that were settled on this member.",
+			Help: "Ingest stream lines that this member accepted or rejected.",
 		}),
 		refusedLines: prometheus.NewCounter(prometheus.CounterOpts{
 			Name: "tidal_httpd_ingest_refused_lines_total",
-			Help: "Lines of streams that were settled on this member and not taken.",
+			Help: "Ingest stream lines that this member rejected.",
 		}),
 		panics: prometheus.NewCounter(prometheus.CounterOpts{
 			Name: "tidal_httpd_panics_total",
-			Help: "Handlers that panicked. Every one is a bug.",
+			Help: "Panics in request handlers. Each one is a bug.",
 		}),
 	}
 	m.connections.Open = prometheus.NewGauge(prometheus.GaugeOpts{
 		Name: "tidal_httpd_connections",
-		Help: "Connections of clients that are open.",
+		Help: "Open client connections.",
 	})
 	m.connections.Refused = prometheus.NewCounter(prometheus.CounterOpts{
 		Name: "tidal_httpd_connections_refused_total",
-		Help: "Connections closed at once because too many were open.",
+		Help: "Client connections rejected because the connection limit was reached.",
 	})
 	m.connections.Evicted = prometheus.NewCounter(prometheus.CounterOpts{
 		Name: "tidal_httpd_connections_evicted_total",
@@ -63,11 +63,11 @@ func newMetrics(reg prometheus.Registerer) *metrics {
 	})
 	m.feedStreams = prometheus.NewGauge(prometheus.GaugeOpts{
 		Name: "tidal_feed_streams",
-		Help: "Clients that follow change feeds on this member.",
+		Help: "Open change feed streams on this member.",
 	})
 	m.feedChanges = prometheus.NewCounter(prometheus.CounterOpts{
 		Name: "tidal_feed_changes_total",
-		Help: "Changes sent to clients of change feeds.",
+		Help: "Changes sent to change feed clients.",
 	})
 	if reg != nil {
 		reg.MustRegister(m.feedStreams, m.feedChanges)

@@ -40,7 +40,7 @@ func (p params) listing(kind string, body *api.SearchRequest) (listing, error) {
 	}
 	page := data.Page{Offset: int(offset), Next: p["next"], List: p.list(kind, without)}
 	if offset > 0 && page.Next != "" {
-		badOffset = api.BadField("offset", "cannot be combined with next, which already says where the page begins")
+		badOffset = api.BadField("offset", "cannot be combined with next, which already determines where the page starts")
 	}
 	fields, given := p["fields"]
 	if (given || body.Fields != nil) && fields != "*" && !slices.Equal(body.Fields, []string{"*"}) {
@@ -120,7 +120,7 @@ func (p params) sort() (keys query.Sort, err error) {
 	field, what := "sort", "sort"
 	switch {
 	case p["sort"] != "" && p["order"] != "":
-		return nil, api.BadField("sort", "cannot be combined with order; a list has one order")
+		return nil, api.BadField("sort", "cannot be combined with order; use one or the other")
 	case p["order"] == api.OrderNew:
 		keys, field, what = query.Sort{query.Newest}, "order", "order=new"
 	case p["order"] == api.OrderTrending:
@@ -141,7 +141,7 @@ func (p params) sort() (keys query.Sort, err error) {
 	}
 	for _, other := range []string{"vector", "like", "like_ids", "diversity"} {
 		if p[other] != "" {
-			return nil, api.BadField(field, "%s cannot be combined with %s, which needs the order by score; leave out one of them", what, other)
+			return nil, api.BadField(field, "%s cannot be combined with %s, which requires ordering by score; leave out one of them", what, other)
 		}
 	}
 	return keys, nil

@@ -32,7 +32,7 @@ func (s *commands) postRecover(w http.ResponseWriter, r *request) error {
 		return api.BadField("", "not a plan: %v", err)
 	}
 	if _, err := d.Token(); !errors.Is(err, io.EOF) {
-		return api.BadField("", "something follows the plan")
+		return api.BadField("", "unexpected data after the plan")
 	}
 	if err := extend(w, recoverWithin); err != nil {
 		return err

@@ -70,7 +70,7 @@ func (st *stream) relay(from io.Reader, in *streamBody) {
 				cause = moved
 			}
 			if cause != nil {
-				st.end.Problem.Detail = cause.Error() + "; of what is not acknowledged, some may have been taken"
+				st.end.Problem.Detail = cause.Error() + "; some of the unacknowledged lines may have been applied"
 			}
 			_ = st.write(st.end)
 			return

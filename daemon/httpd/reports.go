@@ -62,7 +62,7 @@ func (s *reports) readyzWrites(w http.ResponseWriter, _ *request) error {
 	if ready.Ready {
 		check := api.ReadyCheck{Name: "majority", OK: !s.majority.watch()}
 		if !check.OK {
-			check.Detail = "this member reaches no leader that has a majority; see tidalctl status"
+			check.Detail = "this member cannot reach a leader that has a quorum; see tidalctl status"
 		}
 		ready.Ready, ready.Checks = check.OK, append(ready.Checks, check)
 	}

@@ -36,7 +36,7 @@ func within(field string, v, low, high int64) error {
 	case v >= low:
 		return nil
 	}
-	return api.BadField(field, "%d is not within %d to %d", v, low, high).Exceeds(float64(v), float64(limit), "ms")
+	return api.BadField(field, "%d is not between %d and %d", v, low, high).Exceeds(float64(v), float64(limit), "ms")
 }
 
 // postReseed has the data of the member that the body names replaced.
@@ -106,7 +106,7 @@ func noShardNumber(body []byte) error {
 		Shard *int `json:"shard"`
 	}
 	if json.Unmarshal(body, &given) != nil || given.Shard == nil {
-		return api.BadField("shard", "is missing: the number of the shard")
+		return api.BadField("shard", "is missing: the shard number")
 	}
 	return api.BadField("shard", "is %d, expected 1 to the number of shards, which is at most %d", *given.Shard, shard.MaxCount)
 }

@@ -13,7 +13,7 @@ var update = flag.Bool("update", false, "write the table into ROUTES.md")
 
 func TestRoutes_DocumentIsCurrent(t *testing.T) {
 	var b strings.Builder
-	b.WriteString("| route | runs | query | body | role | answers |\n|---|---|---|---|---|---|\n")
+	b.WriteString("| route | runs | query | body | role | responses |\n|---|---|---|---|---|---|\n")
 	for _, rt := range new(Server).routes() {
 		body, role := "", string(rt.role)
 		if rt.maxBody > 0 {

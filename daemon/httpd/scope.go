@@ -34,7 +34,7 @@ func (a Access) acceptToken(r *request, token string) (auth.Principal, error) {
 	}
 	// The member that gets a forwarded request does not check its key, and may be of a version that knows no scopes.
 	if targetOf(r.Request) != "" || r.URL.Query().Has("region") {
-		return key, notAllowed("a token cannot name the member that runs its request; leave out region and %sNAME", api.PathRelay)
+		return key, notAllowed("a token cannot choose which member handles its request; leave out region and %sNAME", api.PathRelay)
 	}
 	return key, nil
 }
@@ -46,7 +46,7 @@ func (r *request) checkNamed(collection, user string) error {
 	case !slices.Contains(r.scope.Collections, collection):
 		return notAllowed("the token may not use the collection %s, only %s", quoted(collection), strings.Join(r.scope.Collections, ", "))
 	case user != "" && user != r.scope.User:
-		return notAllowed("the token may not name the user %s, only the one in its claim sub", quoted(user))
+		return notAllowed("the token may not act for the user %s, only for the user in its sub claim", quoted(user))
 	}
 	return nil
 }
@@ -142,9 +142,9 @@ func (w *pageWrite) checkSignal(s *command.Signal, key string) error {
 	case s.Milli != entity.MilliPerWeight || s.At != 0:
 		return notAllowed("a signal with weight or ts needs a key with the role write")
 	case w.scope != nil && w.scope.Signals != nil && !slices.Contains(w.scope.Signals, s.Type):
-		return notAllowed("the token may not send the signal %s, only those in its claim signals", quoted(s.Type))
+		return notAllowed("the token may not send the signal %s, only those in its signals claim", quoted(s.Type))
 	case w.signals[*s]:
-		return notAllowed("the signal %s for the item %s is twice in the request, which needs a key with the role write", quoted(s.Type), quoted(s.Item))
+		return notAllowed("the signal %s for the item %s appears twice in the request, which needs a key with the role write", quoted(s.Type), quoted(s.Item))
 	}
 	w.signals[*s] = true
 	return nil
@@ -152,7 +152,7 @@ func (w *pageWrite) checkSignal(s *command.Signal, key string) error {
 
 func (w *pageWrite) checkHardNeg(h *command.HardNeg, key string) error {
 	if w.scope == nil || w.scope.User == "" {
-		return notAllowed("hiding an item needs a token with the claim sub, or a key with the role write")
+		return notAllowed("hiding an item needs a token with a sub claim, or a key with the role write")
 	}
 	return w.checkRecord("hard negative", &h.Collection, &h.User, key)
 }

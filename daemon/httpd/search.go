@@ -92,17 +92,17 @@ func searchRequest(p params, body *api.SearchRequest) (data.SearchRequest, error
 	collection, badCollection := p.id("collection", api.DefaultCollection)
 	limit, badLimit := p.uint("limit", api.DefaultFeedLimit, 0, api.MaxFeedLimit)
 	facets := p.names("facets", body.Facets)
-	badFacets := checkAttributes("facets", facets, api.MaxFacets, "whose values are to be counted", "*", filter.ID)
+	badFacets := checkAttributes("facets", facets, api.MaxFacets, "whose values you want to count", "*", filter.ID)
 	facetLimit, badFacetLimit := p.uint("facet_limit", api.DefaultFacetLimit, 1, api.MaxFacetLimit)
 	bounds := p.names("bounds", body.Bounds)
-	badBounds := checkAttributes("bounds", bounds, api.MaxFacets, "whose lowest and highest numbers are to be returned", "*", filter.ID)
+	badBounds := checkAttributes("bounds", bounds, api.MaxFacets, "whose minimum and maximum you want", "*", filter.ID)
 	selectable, badSelectable := p.flag("selectable")
 	match, badMatch := p.choice("match", api.MatchAny, api.MatchAll)
 	depth, badDepth := p.uint("depth", 0, 1, api.MaxDepth)
 	diversity, badDiversity := p.diversity()
 	typos, badTypos := p.flag("typos") // true also for an empty value
 	highlight := p.names("highlight", body.Highlight)
-	badHighlight := checkAttributes("highlight", highlight, api.MaxHighlighted, "in which matches are to be marked", "*")
+	badHighlight := checkAttributes("highlight", highlight, api.MaxHighlighted, "to highlight", "*")
 	explain, badExplain := p.flag("explain")
 	require, badRequire := p.choice("require", api.RequireComplete)
 	read, badRead := p.read()
@@ -146,7 +146,7 @@ func checkAttributes(param string, names []string, limit int, purpose string, re
 	}
 	for _, name := range names {
 		if slices.Contains(reserved, name) {
-			return api.BadField(param, "%q is no attribute; name those %s", name, purpose)
+			return api.BadField(param, "%q is not an attribute; list the attributes %s", name, purpose)
 		}
 		if err := api.CheckID(param, name); err != nil {
 			return err

@@ -271,7 +271,7 @@ func (s *Server) ServeMember(w http.ResponseWriter, r *http.Request) error {
 func (s *Server) WriteForMember(ctx context.Context, cluster string, writes []proxy.Write) (results []proxy.Result, err error) {
 	refusal := s.checkClusterID(cluster)
 	if !s.opts.isMember(proxy.TLSOf(ctx)) { // it has checked the API keys of its clients
-		refusal = api.NewProblem(api.CodeUnauthorized, "only members may send the writes of their clients: this needs the credential of the members")
+		refusal = api.NewProblem(api.CodeUnauthorized, "only members may forward client writes: this needs the peer credential")
 	}
 	if len(writes) == 0 && refusal != nil { // A probe of the forwarding has no result that could carry the refusal.
 		return nil, refusal
@@ -368,7 +368,7 @@ func (s *Server) newMux(routes []route) *http.ServeMux {
 		list := strings.Join(methods, ", ")
 		mux.Handle(p, s.endpoint(route{path: p, handle: func(w http.ResponseWriter, r *request) error {
 			w.Header().Set("Allow", list)
-			return api.NewProblem(api.CodeMethodNotAllowed, fmt.Sprintf("%s has no %s, only %s", p, quoted(r.Method), list))
+			return api.NewProblem(api.CodeMethodNotAllowed, fmt.Sprintf("%s does not support %s, only %s", p, quoted(r.Method), list))
 		}}))
 	}
 	mux.Handle("/", withSlashID(mux, s.endpoint(route{path: "none", handle: func(_ http.ResponseWriter, r *request) error {
@@ -379,7 +379,7 @@ func (s *Server) newMux(routes []route) *http.ServeMux {
 
 // noRoute refuses a request for a path that does not exist.
 func noRoute(r *request) error {
-	return api.NewProblem(api.CodeNoRoute, "there is no route "+quoted(r.URL.Path)+"; GET /openapi.json describes those that there are")
+	return api.NewProblem(api.CodeNoRoute, "there is no route "+quoted(r.URL.Path)+"; GET /openapi.json lists the available routes")
 }
 
 // ServeHTTP answers one request.
@@ -420,7 +420,7 @@ func (s *Server) endpoint(rt route) http.Handler {
 				if rec.status != 0 {
 					panic(http.ErrAbortHandler) // the answer has begun: break it off, visibly
 				}
-				writeProblem(rec, api.NewProblem(api.CodeInternal, "the handler of this route failed; the member's log has the details"))
+				writeProblem(rec, api.NewProblem(api.CodeInternal, "the request handler failed; see the member's log for details"))
 			}
 			took := time.Since(start)
 			m.observe(rec.status, took)

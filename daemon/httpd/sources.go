@@ -84,7 +84,7 @@ func (s *sources) forget(w http.ResponseWriter, r *request) error {
 
 func refuseKey(r *request) error {
 	if r.Header.Get("Idempotency-Key") != "" {
-		return api.BadField("Idempotency-Key", "a source takes none; its position makes a repetition safe")
+		return api.BadField("Idempotency-Key", "is not supported for a source; its position already makes retries safe")
 	}
 	return nil
 }
@@ -180,7 +180,7 @@ func (s *sources) decodePart(r *request, p *command.Part) ([]byte, error) {
 		}
 	}
 	if p.To.Lines == p.From.Lines {
-		return nil, api.BadField("", "the body has no line")
+		return nil, api.BadField("", "the body has no lines")
 	}
 	return r.hasher.AddOtherKeys(p.Write(&d.Out)), nil
 }

@@ -68,7 +68,7 @@ func parseBoost(text string) (query.Boost, error) {
 	case caret < 0 || !isNumber:
 		return query.Boost{}, api.BadField("boost", "%s does not end with a factor; expected FILTER^FACTOR, such as in_stock:true^1.5", quoted(text))
 	case factor < api.MinBoostFactor:
-		return query.Boost{}, api.BadField("boost", "the factor %g in %s is below the least, %g; a filter leaves items out", factor, quoted(text), api.MinBoostFactor).
+		return query.Boost{}, api.BadField("boost", "the factor %g in %s is below the minimum of %g; use a filter to exclude items", factor, quoted(text), api.MinBoostFactor).
 			Exceeds(factor, api.MinBoostFactor, "")
 	case factor > api.MaxBoostFactor:
 		return query.Boost{}, api.BadField("boost", "the factor %g in %s is above the limit %d", factor, quoted(text), api.MaxBoostFactor).
@@ -108,7 +108,7 @@ func (p params) near() (*data.Near, error) {
 	if len(near.Place) > 2 {
 		return nil, api.BadField("place", "%s has %d paths, limit 2; expected PATH or LATPATH,LONPATH", quoted(p["place"]), len(near.Place))
 	}
-	if err := checkAttributes("place", near.Place, 2, "that have the place", "*", filter.ID); err != nil {
+	if err := checkAttributes("place", near.Place, 2, "that hold the location", "*", filter.ID); err != nil {
 		return nil, err
 	}
 
@@ -146,10 +146,10 @@ func parsePoint(text string) (geo.Point, error) {
 	case !isLatitude || !isLongitude:
 		return point, api.BadField("near", "%s is not a latitude and a longitude in degrees; expected LAT,LON, such as 52.52,13.40", quoted(text))
 	case math.Abs(lat) > geo.MaxLatitude:
-		return point, api.BadField("near", "the latitude %g is not from -90 to 90; the latitude comes first, so the two may be swapped", lat).
+		return point, api.BadField("near", "the latitude %g is not between -90 and 90; the latitude comes first, so the two may be swapped", lat).
 			Exceeds(lat, math.Copysign(geo.MaxLatitude, lat), "degrees")
 	case !inRange:
-		return point, api.BadField("near", "the longitude %g is not from -180 to 180", lon).Exceeds(lon, math.Copysign(geo.MaxLongitude, lon), "degrees")
+		return point, api.BadField("near", "the longitude %g is not between -180 and 180", lon).Exceeds(lon, math.Copysign(geo.MaxLongitude, lon), "degrees")
 	}
 	return point, nil
 }
@@ -168,7 +168,7 @@ func parseRadius(text string) (geo.Distance, error) {
 		switch {
 		case !hasUnit || !isNumber:
 		case length < 0:
-			return 0, api.BadField("within", "%s is below the least, 0", quoted(text)).Exceeds(length, 0, unit.name)
+			return 0, api.BadField("within", "%s is below the minimum of 0", quoted(text)).Exceeds(length, 0, unit.name)
 		default:
 			return geo.Metres(length * unit.metres), nil
 		}

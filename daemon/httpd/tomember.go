@@ -71,7 +71,7 @@ func (s *memberRelay) to(w http.ResponseWriter, r *request, rt route, name strin
 	}
 	defer s.running.Add(-1)
 	if n := s.running.Add(1); n > maxRelayed {
-		return api.NewProblem(api.CodeOverloaded, fmt.Sprintf("this member relays %d requests, which is the limit", maxRelayed)).Exceeds(float64(n), maxRelayed, "requests")
+		return api.NewProblem(api.CodeOverloaded, fmt.Sprintf("this member is already relaying %d requests, which is the limit", maxRelayed)).Exceeds(float64(n), maxRelayed, "requests")
 	}
 	// The other member limits how long the route takes, and writePieces how long the client takes to read.
 	control := http.NewResponseController(w)

@@ -11,7 +11,7 @@ import (
 )
 
 // errCertificate is no api.CodeUnauthorized: a client whose certificate was renewed tries again on a new connection.
-var errCertificate = api.NewError(api.CodeNotReady, "the client certificate of this connection has expired, or its authority is no longer trusted: connect again")
+var errCertificate = api.NewError(api.CodeNotReady, "this connection's client certificate has expired, or its CA is no longer trusted: connect again")
 
 // watch ends the context of a stream when its client may no longer use the route, because its key was removed or its
 // certificate is no longer valid: a stream may last for months. Members check their own clients. Dismiss also ends it.

@@ -68,7 +68,7 @@ func (s *writes) write(w http.ResponseWriter, r *request, d *record.Decoder) (wr
 // the idempotency key of r, or empty.
 func (s *writes) writeIf(r *request, b *command.Builder, key string) (proxy.Written, error) {
 	if b.Count() != 1 {
-		return proxy.Written{}, api.BadField("", "a request with If-Match or If-None-Match has one item, not %d", b.Count())
+		return proxy.Written{}, api.BadField("", "a request with If-Match or If-None-Match must contain one item, not %d", b.Count())
 	}
 	records := b.Last()
 	records.Next()
@@ -310,7 +310,7 @@ func (s *writes) putCollection(w http.ResponseWriter, r *request) error {
 		return err
 	}
 	if r.Header.Get("Idempotency-Key") != "" {
-		return api.BadField("Idempotency-Key", "declaring a collection takes none: to repeat it changes nothing")
+		return api.BadField("Idempotency-Key", "is not supported when declaring a collection, which is already safe to retry")
 	}
 	schema, sharded, err := record.Declaration(r.body)
 	if err != nil {

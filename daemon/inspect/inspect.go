@@ -60,7 +60,7 @@ func Find(fs vfs.FS, path string, group ident.GroupID) (Log, error) {
 	case isDataDir:
 		dir = datadir.GroupDir(fs, path, group)
 	case !isGroup:
-		return Log{}, &NotFoundError{path, "neither a data directory, nor a group's, nor a log's"}
+		return Log{}, &NotFoundError{path, "not a data directory, a group directory or a log directory"}
 	}
 	logDir, _, err := datadir.InspectGroup(fs, dir)
 	if lost, ok := errors.AsType[*datadir.LostGroupError](err); ok {

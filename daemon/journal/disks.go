@@ -61,5 +61,5 @@ type Recovered struct {
 
 func (Recovered) Kind() Kind { return KindRecovered }
 func (f Recovered) Text() string {
-	return fmt.Sprintf("the cluster was recovered from this member's disk, as history %s; its last index was %d, and the members that were given up are %v", f.History, f.Index, f.Lost)
+	return fmt.Sprintf("the cluster was recovered from this member's disk, as history %s; its last index was %d, and the removed members are %v", f.History, f.Index, f.Lost)
 }

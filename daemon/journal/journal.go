@@ -239,7 +239,7 @@ func (j *Journal) Follow(id ID) (*Follower, error) {
 		return nil, err
 	}
 	if j.mu.followers == MaxFollowers {
-		return nil, api.NewProblem(api.CodeOverloaded, fmt.Sprintf("%d readers follow the events already, which is the limit", MaxFollowers)).
+		return nil, api.NewProblem(api.CodeOverloaded, fmt.Sprintf("%d clients are already following the events, which is the limit", MaxFollowers)).
 			Exceeds(MaxFollowers, MaxFollowers, "followers")
 	}
 	j.mu.followers++

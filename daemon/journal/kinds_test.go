@@ -16,7 +16,7 @@ var update = flag.Bool("update", false, "write the table into EVENTS.md")
 
 func TestKinds_DocumentIsCurrent(t *testing.T) {
 	var b strings.Builder
-	b.WriteString("| kind | level | shared | fields | means |\n|---|---|---|---|---|\n")
+	b.WriteString("| kind | level | shared | fields | meaning |\n|---|---|---|---|---|\n")
 	for _, s := range Kinds() {
 		shared := "no"
 		if Same(s.Fact) != "" {

@@ -134,5 +134,5 @@ func (f Removed) Text() string {
 	if f.Expired {
 		return fmt.Sprintf("received a notice: it was removed as member %s, because it never connected; it can join again", f.ID)
 	}
-	return fmt.Sprintf("received the notice of its removal, as member %s", f.ID)
+	return fmt.Sprintf("received its removal notice, as member %s", f.ID)
 }

@@ -15,6 +15,6 @@ func newMetrics(reg prometheus.Registerer) *metrics {
 	set := metric.Set{Registerer: reg}
 	return &metrics{
 		events:    set.Counters("tidal_journal_events_total", "Events that this member recorded, by kind.", "kind"),
-		followers: set.Gauge("tidal_journal_followers", "Readers that follow the events now."),
+		followers: set.Gauge("tidal_journal_followers", "Clients that are currently following the event stream."),
 	}
 }

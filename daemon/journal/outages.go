@@ -40,9 +40,9 @@ func (f OutageBegun) Text() string {
 	case CauseNoMajority:
 		why = "there is no majority without " + strings.Join(f.Away, ", ")
 	case CauseDiskFull:
-		why = "the disks have no room for them"
+		why = "there is not enough disk space"
 	}
-	return "has taken no writes for " + seconds(f.DurationMS) + ", because " + why
+	return "has accepted no writes for " + seconds(f.DurationMS) + ", because " + why
 }
 
 // OutageEnded is a member that can take writes again.
@@ -59,9 +59,9 @@ func (OutageEnded) Kind() Kind { return KindOutageEnded }
 // Text implements Fact.
 func (f OutageEnded) Text() string {
 	if f.Cause == CauseRestart {
-		return "takes writes again, " + seconds(f.DurationMS) + " after its start"
+		return "accepts writes again, " + seconds(f.DurationMS) + " after starting"
 	}
-	return "takes writes again, after " + seconds(f.DurationMS)
+	return "accepts writes again, after " + seconds(f.DurationMS)
 }
 
 // PeerStopping is another member that has announced its end. Its own events end with its process, so only this event shows later that

@@ -99,7 +99,7 @@ func (f TroubleEnded) Text() string {
 	if f.Times > 1 {
 		how = fmt.Sprintf(" %d times within ", f.Times)
 	}
-	return who(f.ID, f.Name) + " is well again; " + had + how + seconds(f.DurationMS)
+	return who(f.ID, f.Name) + " has recovered; " + had + how + seconds(f.DurationMS)
 }
 
 // Same is equal on all members that record the change.
@@ -135,7 +135,7 @@ func (f HandedOver) Text() string {
 	}
 
 	why := map[string]string{
-		"quarantined": "it is quarantined", "disk_full": "its disk is full", "disk_slow": "a sync of its disk has not ended",
+		"quarantined": "it is quarantined", "disk_full": "its disk is full", "disk_slow": "a disk sync is hanging",
 		"clock": "its clock is wrong", "reseed": "it needs new data", "links": "it has had bad links",
 		api.ConditionSlow: "it has been slow to " + f.Stage, api.ConditionStuck: "it has been stuck at " + f.Stage,
 	}[f.Reason]

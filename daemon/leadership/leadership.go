@@ -87,7 +87,7 @@ type spell struct {
 // New makes the Leadership of a member. It starts nothing.
 func New(o Options) *Leadership {
 	set := metric.Set{Registerer: o.Metrics}
-	l := &Leadership{opts: o, transfers: set.Counters("tidal_member_handovers_total", "Transfers of leadership that this member started automatically.", "reason")}
+	l := &Leadership{opts: o, transfers: set.Counters("tidal_member_handovers_total", "Leadership transfers that this member started automatically.", "reason")}
 	for _, reason := range []string{becauseQuarantined, becauseDiskFull, becauseDiskSlow, becauseClock, becauseReseed, becauseStuck, becauseSlow, becauseLinks} {
 		l.transfers.WithLabelValues(reason)
 	}

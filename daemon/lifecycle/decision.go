@@ -287,7 +287,7 @@ func (d *decision) text() string {
 	if r == nil {
 		return "no reseed is pending"
 	}
-	return fmt.Sprintf("a reseed (%s) is pending since %s", r.Reason, time.UnixMilli(r.Since).UTC().Format(time.RFC3339))
+	return fmt.Sprintf("a reseed (%s) has been pending since %s", r.Reason, time.UnixMilli(r.Since).UTC().Format(time.RFC3339))
 }
 
 // order records that an operator requested the reseed, and the source.

@@ -29,13 +29,13 @@ func NewMetrics(reg prometheus.Registerer) *Metrics {
 		installs:       set.Counter("tidal_member_installs_total", "Snapshots that replaced a replica's data."),
 		reseedRequired: ofGroup.Gauge("tidal_replica_reseed_required", "1 while a reseed of the replica is pending."),
 		reseedRefused: ofGroup.Gauge("tidal_replica_reseed_refused",
-			"1 while a reseed waits for the permission of the leader or for an operator."),
+			"1 while a reseed is waiting for the leader's permission or for an operator."),
 		reseedsInARow: ofGroup.Gauge("tidal_replica_reseeds_in_a_row",
-			"Reseeds of a replica since the last successful check of its state."),
+			"Times that the replica was reseeded since its last successful state check."),
 		quarantined: ofGroup.Gauges("tidal_replica_quarantined", "1 while a replica is quarantined with this cause.", "cause"),
 		divergence: ofGroup.Gauge("tidal_replica_divergence_unresolved",
 			"1 while the voters have different states, and none has a majority."),
-		scrubs:   set.Counters("tidal_replica_scrubs_total", "Complete checks of the data of a replica's state.", "result"),
+		scrubs:   set.Counters("tidal_replica_scrubs_total", "Completed scrubs (full integrity checks) of a replica's state.", "result"),
 		scrubbed: set.Counter("tidal_replica_scrubbed_bytes_total", "Bytes of state read by scrubs."),
 	}
 	// The series exist from the start, so that a query can tell a sound replica from one that is not scraped.

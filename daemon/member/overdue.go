@@ -30,7 +30,7 @@ type overdue struct {
 
 func (o *overdue) export(reg prometheus.Registerer) {
 	set := metric.Set{Registerer: reg}
-	o.gauges = set.Gauges("tidal_member_erasure_overdue", "1 while this cause keeps a deleted user beyond replication.erase_within.", "cause")
+	o.gauges = set.Gauges("tidal_member_erasure_overdue", "1 while this cause delays the erasure of a deleted user beyond replication.erase_within.", "cause")
 	o.set(nil)
 }
 

@@ -91,7 +91,7 @@ func (m *Member) Status() Status {
 		s.Warming = s.Data != nil && m.warmer.delaysReadiness()
 	}
 	if s.Warming {
-		s.NotReady = []string{"this member is warming its caches of reads; writes do not wait for that"}
+		s.NotReady = []string{"this member is warming its read caches; writes do not wait for that"}
 	}
 	s.Ready = len(s.NotReady) == 0
 	return s
@@ -143,7 +143,7 @@ func notReady(s Status) []string {
 	case s.Roster.NameOf(s.ID) == "":
 		why = append(why, "the replica is catching up: it has not applied the admission of this member yet")
 	case replacing(s.Roster, s.ID):
-		why = append(why, "this member does not vote in place of its former disk yet; see tidalctl why "+s.Name)
+		why = append(why, "this member has not yet taken over its previous disk's vote; see tidalctl why "+s.Name)
 	}
 	return why
 }

@@ -48,7 +48,7 @@ func planCuts(roster []string, req api.PartitionRequest) ([]cut, error) {
 		}
 	}
 	if len(sides[1]) == 0 {
-		return nil, api.BadField("members", "these are all members of the cluster, so there is no other side")
+		return nil, api.BadField("members", "lists every member of the cluster, so there is no other side")
 	}
 	delay := time.Duration(req.DelayMS) * time.Millisecond
 	var cuts []cut

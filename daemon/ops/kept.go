@@ -221,7 +221,7 @@ func (op *operation) judge(f findings) (result any, err error, settled bool) {
 	switch {
 	case op.target == 0:
 	case op.verb == opMembers+VerbReplace:
-		return lost("its permission has ended with the old process")
+		return lost("the permission to replace the member did not survive the restart")
 	case op.verb == opMembers+VerbRemove && !is && f.roster.Removed(op.target):
 		return changed(VerbRemove, api.RoleRemoved)
 	case op.verb == opMembers+VerbRemove && is && f.decided:

@@ -36,7 +36,7 @@ func (o Outboxes) Reconcile(ctx context.Context, req api.ReconcileRequest) (*Sta
 		return nil, err
 	}
 	if self {
-		return nil, api.BadField("region", "%s is the member that received the request: name another one", req.Region)
+		return nil, api.BadField("region", "%s is the member that received the request: choose another one", req.Region)
 	}
 	box, err := o.opts.Member.Outbox()
 	if err != nil {

@@ -137,7 +137,7 @@ func (o Repair) watchReseed(ctx context.Context, op *operation, out api.Reseeded
 			return nil, p
 		}
 		if !beat.Sleep(ctx, reseedPoll) {
-			p := api.NewProblem(api.CodeOutcomeUnknown, fmt.Sprintf("the replacement of the data of %s continues: %v", out.Region, context.Cause(ctx)))
+			p := api.NewProblem(api.CodeOutcomeUnknown, fmt.Sprintf("the reseed of %s is still running: %v", out.Region, context.Cause(ctx)))
 			p.Try = "tidalctl ops wait " + op.id
 			return nil, p
 		}

@@ -91,7 +91,7 @@ func (o Repair) refetch(ctx context.Context, op *operation, out api.Reseeded, st
 			return nil, op.cutShort(o.name)
 		}
 	}
-	p := api.NewProblem(api.CodeReseedStalled, fmt.Sprintf("nothing of shard %d has arrived on %s for %s; see its log", out.Shard, o.name, stall))
+	p := api.NewProblem(api.CodeReseedStalled, fmt.Sprintf("no data for shard %d has arrived on %s for %s; see its log", out.Shard, o.name, stall))
 	p.Try = "tidalctl shards"
 	return nil, p
 }

@@ -142,7 +142,7 @@ type CutError struct {
 }
 
 func (e *CutError) Error() string {
-	return fmt.Sprintf("fault %s of a drill cuts the way for another %s", e.Lease, e.Left.Round(10*time.Millisecond))
+	return fmt.Sprintf("drill fault %s blocks this link for another %s", e.Lease, e.Left.Round(10*time.Millisecond))
 }
 
 // FaultOptions configures NewFaults. The zero value is usable.
@@ -182,7 +182,7 @@ func NewFaults(opts FaultOptions) *Faults {
 	t := &Faults{opts: opts}
 	t.mu.changed = make(chan struct{})
 	set := metric.Set{Registerer: opts.Metrics}
-	set.GaugeFunc("tidal_peer_fault_leases", "Leases of drill faults in force on this member.", func() float64 { return float64(len(t.Leases())) })
+	set.GaugeFunc("tidal_peer_fault_leases", "Active leases for injected faults on this member.", func() float64 { return float64(len(t.Leases())) })
 	return t
 }
 

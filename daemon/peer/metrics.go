@@ -30,9 +30,9 @@ func newMetrics(reg prometheus.Registerer) *metrics {
 	set := metric.Set{Registerer: reg}
 	return &metrics{
 		connected: set.Gauges("tidal_peer_connected", "1 while the stream to the peer is open.", "peer"),
-		rtt:       set.Gauges("tidal_peer_rtt_seconds", "Round trip of the last ping to the peer.", "peer"),
+		rtt:       set.Gauges("tidal_peer_rtt_seconds", "Round-trip time of the last ping to the peer.", "peer"),
 		skew: set.Gauges("tidal_peer_clock_skew_seconds",
-			"How far the peer's clock is ahead of this member's, by the last ping.", "peer"),
+			"How far the peer's clock is ahead of this member's, as measured by the last ping.", "peer"),
 		sentMessages: set.Counters("tidal_peer_sent_messages_total", "Raft messages written to the peer's stream.", "peer"),
 		sentBytes:    set.Counters("tidal_peer_sent_bytes_total", "Estimated bytes of raft messages written to the peer's stream.", "peer"),
 		sentFrames:   set.Counters("tidal_peer_sent_frames_total", "Frames that carried raft messages to the peer.", "peer"),
@@ -41,16 +41,16 @@ func newMetrics(reg prometheus.Registerer) *metrics {
 		receiveDropped: set.Counters("tidal_peer_receive_dropped_total",
 			"Raft messages or frames that arrived and were dropped, by reason.", "reason"),
 		failures: set.Counters("tidal_peer_failures_total",
-			"Failed attempts to reach the peer and broken streams, by failure.", "peer", "failure"),
+			"Failed connection attempts and broken streams to the peer, by type of failure.", "peer", "failure"),
 		refusals: set.Counters("tidal_peer_refusals_total",
 			"Refused handshakes, by this member or by a peer, by reason.", "side", "reason"),
 		duplicates: set.Counter("tidal_peer_duplicate_identities_total",
-			"Times that two processes used the identity of one member at the same time; both are refused."),
+			"Times that two processes used the same member identity concurrently. Both are rejected."),
 		receivedMessages: set.Counter("tidal_peer_received_messages_total", "Raft messages that arrived from peers."),
 		receivedFrames:   set.Counter("tidal_peer_received_frames_total", "Frames that arrived from peers."),
 		connections: accept.Metrics{
-			Open:    set.Gauge("tidal_peer_connections", "Connections to the port for peers that are open."),
-			Refused: set.Counter("tidal_peer_connections_refused_total", "Connections to the port for peers that were closed at once because too many were open."),
+			Open:    set.Gauge("tidal_peer_connections", "Open connections to the peer port."),
+			Refused: set.Counter("tidal_peer_connections_refused_total", "Connections to the peer port rejected because the connection limit was reached."),
 		},
 	}
 }

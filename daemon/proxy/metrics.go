@@ -27,13 +27,13 @@ func newMetrics(reg prometheus.Registerer, gathering func() float64) *metrics {
 	set := metric.Set{Registerer: reg}
 	m := &metrics{
 		forwards: set.Counters("tidal_httpd_forwards_total", "Requests forwarded to the leader, by outcome.", "outcome"),
-		gathered: set.Histogram("tidal_httpd_gathered_writes", "Writes handed over to the leader in one request.",
+		gathered: set.Histogram("tidal_httpd_gathered_writes", "Writes per batch forwarded to the leader.",
 			prometheus.ExponentialBuckets(1, 4, 7)), // 1 to 4,096
 	}
 	for _, outcome := range []string{forwardAnswered, forwardNotLeader, forwardUnreached, forwardLost} {
 		m.forwards.WithLabelValues(outcome)
 	}
-	set.GaugeFunc("tidal_httpd_gathering_writes", "Writes that wait for the next request to the leader.", gathering)
+	set.GaugeFunc("tidal_httpd_gathering_writes", "Writes waiting to be forwarded to the leader in the next batch.", gathering)
 	return m
 }
 

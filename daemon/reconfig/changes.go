@@ -277,7 +277,7 @@ func (c *Coordinator) BeginRemove(name string, o RemoveOptions) (*Request, error
 			return membership.Record{}, nil
 		}
 		if len(ids) == 0 && o.ID != 0 {
-			return membership.Record{}, api.BadField("id", "is %s, which is no member with the name %s; tidalctl members list shows the ids", o.ID, name)
+			return membership.Record{}, api.BadField("id", "is %s, which is not the id of a member named %s; tidalctl members list shows the ids", o.ID, name)
 		}
 		if len(ids) == 0 {
 			return membership.Record{}, &membership.UnknownMemberError{Name: name}

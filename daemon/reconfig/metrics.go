@@ -19,7 +19,7 @@ func newMetrics(reg prometheus.Registerer, waiting func() int) *metrics {
 		refusedRosters: set.Counter("tidal_membership_refused_rosters_total",
 			"Committed rosters that did not follow the previous one and were rejected."),
 		pending: set.Gauges("tidal_membership_promotion_pending_entries",
-			"Entries that a learner is behind this leader, until it is promoted.", "member"),
+			"Entries by which a learner trails this leader, until it is promoted.", "member"),
 	}
 	set.GaugeFunc("tidal_membership_waiting_verbs", "Membership changes that are queued on this leader.", func() float64 { return float64(waiting()) })
 	return m

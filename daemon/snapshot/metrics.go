@@ -21,18 +21,18 @@ type metrics struct {
 
 func newMetrics(reg prometheus.Registerer, group ident.GroupID, s *Stager) (*metrics, error) {
 	set := &metric.Set{Labels: prometheus.Labels{"group": group.String()}}
-	set.GaugeFunc("tidal_snapshot_transfers", "Artifacts being sent.", func() float64 {
+	set.GaugeFunc("tidal_snapshot_transfers", "Snapshot transfers in progress.", func() float64 {
 		s.mu.Lock()
 		defer s.mu.Unlock()
 		return float64(s.mu.transfers)
 	})
-	set.GaugeFunc("tidal_snapshot_pinned_index", "Lowest log index kept for consumers of artifacts; 0: none.",
+	set.GaugeFunc("tidal_snapshot_pinned_index", "Lowest log index retained for members that are fetching a snapshot, or 0 if there are none.",
 		func() float64 { return float64(s.Announce()) })
 	m := &metrics{
-		staged:        set.Counter("tidal_snapshot_staged_total", "Artifacts staged."),
-		stageFailures: set.Counter("tidal_snapshot_stage_failures_total", "Artifacts that could not be staged."),
-		sent:          set.Counter("tidal_snapshot_sent_bytes_total", "Bytes of artifacts sent to others."),
-		capHits:       set.Counter("tidal_snapshot_pin_cap_hits_total", "Pins of the log that ended by their cap: a consumer may have to fetch again."),
+		staged:        set.Counter("tidal_snapshot_staged_total", "Snapshots staged for transfer."),
+		stageFailures: set.Counter("tidal_snapshot_stage_failures_total", "Snapshots that could not be staged."),
+		sent:          set.Counter("tidal_snapshot_sent_bytes_total", "Snapshot bytes sent."),
+		capHits:       set.Counter("tidal_snapshot_pin_cap_hits_total", "Log pins released because they reached their limit. The recipient may have to fetch a new snapshot."),
 		unregister:    set.Unregister,
 	}
 	if err := set.Export(reg); err != nil {

@@ -291,7 +291,7 @@ type FullError struct {
 func (e *FullError) Error() string {
 	switch {
 	case e.Members != nil:
-		return "too few of the members that must store this write have room: " + strings.Join(e.Members, "; ")
+		return "too few of the members that must store this write have enough disk space: " + strings.Join(e.Members, "; ")
 	case e.Deletion:
 		return fmt.Sprintf("the disk is full: %d bytes are free, even deletions need %d", e.FreeBytes, e.NeedBytes)
 	}
@@ -311,7 +311,7 @@ func (e *FullError) Problem() *api.Problem {
 // export registers the metrics of the disk.
 func (s *Space) export() {
 	set := metric.Set{Registerer: s.opts.Metrics}
-	set.GaugeFunc("tidal_member_disk_free_bytes", "Free space on the disk of the data directory.", func() float64 { return float64(s.Now().FreeBytes) })
-	set.GaugeFunc("tidal_member_disk_reserve_bytes", "Writes of clients are refused below this free space.", func() float64 { return float64(s.Now().ReserveBytes) })
-	set.GaugeFunc("tidal_member_disk_full", "1 while writes of clients are refused because of the disk.", func() float64 { return metric.Truth(s.Now().Full) })
+	set.GaugeFunc("tidal_member_disk_free_bytes", "Free space on the data directory's disk.", func() float64 { return float64(s.Now().FreeBytes) })
+	set.GaugeFunc("tidal_member_disk_reserve_bytes", "Free space below which client writes are rejected.", func() float64 { return float64(s.Now().ReserveBytes) })
+	set.GaugeFunc("tidal_member_disk_full", "1 while client writes are rejected for lack of disk space.", func() float64 { return metric.Truth(s.Now().Full) })
 }

@@ -22,7 +22,7 @@ func newMetrics(reg prometheus.Registerer, s *Store) (*metrics, error) {
 	set.GaugeFunc("tidal_state_failed", "1 if the store failed closed.", func() float64 { return metric.Truth(s.fuse.error() != nil) })
 	m := &metrics{
 		committed: set.Counter("tidal_state_committed_bytes_total", "Bytes of batches committed to the store."),
-		flush: set.Histogram("tidal_state_flush_seconds", "Time to write one set of memtables to the disk.",
+		flush: set.Histogram("tidal_state_flush_seconds", "Time taken to flush a set of memtables to disk.",
 			prometheus.ExponentialBuckets(1e-3, 2, 14)), // 1 ms to 8 s
 		unregister: set.Unregister,
 	}

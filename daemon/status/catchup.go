@@ -45,7 +45,7 @@ func (v *view) shardsBehind() map[string]string {
 	}
 	for i := range v.rows {
 		if r := &v.rows[i]; r.Sound() && r.Local.Ready && !r.cutOff() && r.Local.Placed < newest {
-			behind[r.Member.Name] = fmt.Sprintf("it has applied placement %d of the shards, and the newest is %d", r.Local.Placed, newest)
+			behind[r.Member.Name] = fmt.Sprintf("it has applied shard placement %d, and the newest is %d", r.Local.Placed, newest)
 		}
 	}
 	return behind

@@ -24,7 +24,7 @@ func TestShardsBehind(t *testing.T) {
 		{"all have caught up", []Report{row("1", "a", 2, last-behindEvents), row("2", "b", 2, 0)}, nil},
 		{"a copy applies the log", []Report{row("1", "a", 2, 1000), row("2", "b", 2, 0)}, map[string]string{"a": "its copy of shard 1 is 4000 entries behind"}},
 		{"a member without copies has an old placement", []Report{row("1", "a", 2, last), row("2", "b", 1, 0)},
-			map[string]string{"b": "it has applied placement 1 of the shards, and the newest is 2"}},
+			map[string]string{"b": "it has applied shard placement 1, and the newest is 2"}},
 	} {
 		v := newView(tc.rows)
 		if got := v.shardsBehind(); !maps.Equal(got, tc.want) {

@@ -27,7 +27,7 @@ func (v *view) health(q api.Quorum, consistent bool, regions []api.Region, lost,
 		}
 	}
 	if v.leader == "" {
-		detail := "no member that responds knows a leader"
+		detail := "no responding member reports a leader"
 		if !v.initialized {
 			detail = "the cluster is not initialized yet"
 		}
@@ -75,10 +75,10 @@ func (v *view) health(q api.Quorum, consistent bool, regions []api.Region, lost,
 	})
 	for _, r := range v.rows {
 		if r.Empty {
-			find(api.HealthDegraded, api.Reason{Code: api.ReasonEmpty, Member: r.Member.Name, Detail: "it runs without the data of member " + r.Member.ID})
+			find(api.HealthDegraded, api.Reason{Code: api.ReasonEmpty, Member: r.Member.Name, Detail: "it is running without the data of member " + r.Member.ID})
 		}
 		if r.Former {
-			find(api.HealthDegraded, api.Reason{Code: api.ReasonFormerDisk, Member: r.Member.Name, Detail: "it runs with the disk of a member that was removed"})
+			find(api.HealthDegraded, api.Reason{Code: api.ReasonFormerDisk, Member: r.Member.Name, Detail: "it is running on a removed member's disk"})
 		}
 	}
 	for i := range v.rows {
@@ -130,7 +130,7 @@ func (v *view) health(q api.Quorum, consistent bool, regions []api.Region, lost,
 	members(api.ReasonClockSkew, func(r *api.Region) (string, bool) { return clockOff(r, v.leads()) })
 	members(api.ReasonNotReady, func(r *api.Region) (string, bool) {
 		if r.Warming {
-			return "it is warming its caches of reads", true
+			return "it is warming its read caches", true
 		}
 		return "", r.Ready != nil && !*r.Ready && r.Quarantine == nil
 	})
@@ -143,7 +143,7 @@ func (v *view) health(q api.Quorum, consistent bool, regions []api.Region, lost,
 	behind := v.shardsBehind()
 	members(api.ReasonBehind, func(r *api.Region) (string, bool) {
 		if r.Reseed != nil && r.Reseed.Reason == api.ReseedCompacted {
-			return "it waits for a snapshot", true
+			return "it is waiting for a snapshot", true
 		}
 		if r.AppliedIndex != nil && r.LagEvents != nil && *r.LagEvents > behindEvents {
 			return strconv.FormatUint(*r.LagEvents, 10) + " entries behind", true

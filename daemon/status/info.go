@@ -17,11 +17,11 @@ type info struct {
 func newInfo(s *Self) *info {
 	return &info{
 		self: s,
-		member: prometheus.NewDesc("tidal_member_info", "Always 1. The labels are the name and the version of this member, and its ids once it has joined a cluster.",
+		member: prometheus.NewDesc("tidal_member_info", "Always 1. The labels give this member's name and version, and its member and cluster ids once it has joined.",
 			[]string{"member", "version", "member_id", "cluster_id"}, nil),
-		role: prometheus.NewDesc("tidal_member_role", "Always 1. The label is the role of this member, such as voter, learner or non_voter; before it has joined, the role that it asks for.",
+		role: prometheus.NewDesc("tidal_member_role", "Always 1. The label gives this member's role, such as voter, learner or non_voter, or its requested role until it has joined.",
 			[]string{"role"}, nil),
-		peer: prometheus.NewDesc("tidal_peer_info", "Always 1. The labels are the id and the name of another member.", []string{"peer", "peer_name"}, nil),
+		peer: prometheus.NewDesc("tidal_peer_info", "Always 1. The labels give a peer's id and name.", []string{"peer", "peer_name"}, nil),
 	}
 }
 

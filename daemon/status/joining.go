@@ -79,7 +79,7 @@ func reconciled(p api.Pending, name string, c *api.CatchUp) api.Pending {
 		p.Detail = fmt.Sprintf("%s is %d entries behind the leader, and is catching up", name, c.Left())
 	case c.Advances():
 		p.Reason = api.PendingInstalling
-		p.Detail = name + " takes no entries until it has installed its snapshot"
+		p.Detail = name + " cannot accept entries until it has installed its snapshot"
 	case c.Condition == api.CatchUpFallingBehind:
 		p.Reason = api.PendingFallingBehind
 		p.Detail = fmt.Sprintf("%s is %d entries behind the leader, and applies them no faster than they are written", name, c.Left())
@@ -113,7 +113,7 @@ func explainCatchUp(w *api.Why, row api.Region) {
 			check := &q.Checks[i]
 			switch {
 			case check.Code == membership.GateContact && !check.OK && w.Pending.Reason != api.PendingTLS:
-				check.Detail = row.Name + " responds to the leader once it has stored the data that is on its way"
+				check.Detail = row.Name + " will respond to the leader once it has stored the data in transit"
 			case check.Code == membership.GateInstall && check.OK && !row.CatchUp.Gains():
 				check.OK = false
 				check.Detail = row.Name + " has yet to install its snapshot"

@@ -12,13 +12,13 @@ import (
 func (s *Self) export() {
 	set := metric.Set{Registerer: s.opts.Metrics}
 	set.Register(newInfo(s))
-	set.GaugeFunc("tidal_member_clock_max_drift_seconds", "The setting clock.max_drift.",
+	set.GaugeFunc("tidal_member_clock_max_drift_seconds", "Value of the clock.max_drift setting.",
 		func() float64 { return s.opts.Member.Status().MaxDrift.Seconds() })
 	set.GaugeFunc("tidal_peer_other_cluster_members",
-		"Members of other clusters with the same peer key that this member meets at an address of a roster.",
+		"Members of other clusters that share this cluster's peer key and were found at a roster address.",
 		func() float64 { return float64(len(s.opts.Member.Status().Identity.Others)) })
 	set.GaugeFunc("tidal_membership_spare_voters",
-		"Members that can fail before writes stop or a shard has no copy, on the leader; 0 on the others.", func() float64 {
+		"Members that can fail before writes stop or a shard loses its last replica. Reported by the leader; 0 on other members.", func() float64 {
 			r, err := s.opts.Replica()
 			if err != nil {
 				return 0
@@ -27,15 +27,15 @@ func (s *Self) export() {
 			voters := spareVoters(s.opts.Member.Status().ID, now.Progress, judged)
 			return float64(api.CanLose(voters, s.reportedCopies(judged.Late)))
 		})
-	set.GaugeFunc("tidal_shard_unavailable", "Shards without a copy that responds, on the leader; 0 on the others.", func() float64 {
+	set.GaugeFunc("tidal_shard_unavailable", "Shards with no responding replica. Reported by the leader; 0 on other members.", func() float64 {
 		unavailable, _ := s.countShards()
 		return float64(unavailable)
 	})
-	set.GaugeFunc("tidal_shard_short", "Available shards with fewer copies than they should have, on the leader; 0 on the others.", func() float64 {
+	set.GaugeFunc("tidal_shard_short", "Shards that are available but under-replicated. Reported by the leader; 0 on other members.", func() float64 {
 		_, short := s.countShards()
 		return float64(short)
 	})
-	set.GaugeFunc("tidal_shard_differs", "Copies on this member that differ from another copy of their shard.", func() float64 {
+	set.GaugeFunc("tidal_shard_differs", "Shard replicas on this member that differ from another replica of the same shard.", func() float64 {
 		if s.opts.Copies == nil {
 			return 0
 		}

@@ -101,7 +101,7 @@ func progressText(p api.MemberProgress) string {
 	return "well"
 }
 
-const fullOfClients = "all its connections for clients are in use, so it refuses new clients"
+const fullOfClients = "it has reached its client connection limit, so it refuses new clients"
 
 // WritesCheck is the check of /readyz/writes that fails while clients should leave this member; found is false otherwise.
 func (s *Self) WritesCheck() (check api.ReadyCheck, found bool) {
@@ -124,7 +124,7 @@ func (s *Self) WritesCheck() (check api.ReadyCheck, found bool) {
 // SpareCheck is the check of /readyz/writes that fails on one follower while bad links leave the cluster no voter to lose; found is false
 // on all others.
 func (s *Self) SpareCheck() (check api.ReadyCheck, found bool) {
-	const detail = "bad links between this member and other voters leave the cluster no voter to lose; see tidalctl status"
+	const detail = "bad links between this member and other voters leave the cluster with no spare voter; see tidalctl status"
 	return api.ReadyCheck{Name: "links", Detail: detail}, s.opts.Progress != nil && s.opts.Progress.Judge().IsWithdrawn()
 }
 
@@ -166,7 +166,7 @@ func whyProgress(local api.LocalStatus) []api.Question {
 	}
 	if p.Draining {
 		q.OK, q.Detail = false, "it is stopping"
-		q.Checks = append(q.Checks, api.Check{Code: "draining", Detail: "it lets its clients leave, for at most http.drain"})
+		q.Checks = append(q.Checks, api.Check{Code: "draining", Detail: "it is draining client connections, for at most http.drain"})
 	}
 	return []api.Question{q}
 }

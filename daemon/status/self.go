@@ -236,7 +236,7 @@ func (s *Self) ready(m member.Status) api.Ready {
 	}
 	switch _, age := LastContact(m.Data.Replica, now); {
 	case age == nil && now.Sub(m.StartedAt) > contactLost:
-		warn("no contact with a leader since the start")
+		warn("no contact with a leader since startup")
 	case age != nil && *age > contactLost.Milliseconds():
 		warn("the last contact with the leader was " + (time.Duration(*age) * time.Millisecond).String() + " ago")
 	}

@@ -181,7 +181,7 @@ func whyCopies(local api.LocalStatus) []api.Question {
 				check.Detail += ", and differs from another copy"
 			}
 			if q.Checks = append(q.Checks, check); !check.OK {
-				q.OK, q.Detail = false, "some of its copies are not in order"
+				q.OK, q.Detail = false, "some of its copies are unhealthy"
 			}
 		}
 	}

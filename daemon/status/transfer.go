@@ -73,7 +73,7 @@ func (c *Cluster) transferChecks(ctx context.Context, s replica.Status, target m
 		}
 		for _, g := range local.Groups {
 			if g.Group == "0" && g.Reseed != nil && g.Reseed.Reason == api.ReseedOperator {
-				sound.OK, sound.Detail = false, target.Name+" waits for a reseed, so it would hand the leadership back at once"
+				sound.OK, sound.Detail = false, target.Name+" is waiting for a reseed, so it would immediately transfer leadership back"
 			}
 			if g.Quarantine != nil {
 				sound.OK, sound.Detail = false, fmt.Sprintf("group %s on %s is quarantined (%s)", g.Group, target.Name, g.Quarantine.Cause)
@@ -91,9 +91,9 @@ func (c *Cluster) transferChecks(ctx context.Context, s replica.Status, target m
 		Code: api.CheckLag, OK: behind <= api.MaxTransferLag, Measured: new(float64(behind)), Threshold: new(float64(api.MaxTransferLag)), Unit: "entries",
 		Detail: fmt.Sprintf("%s is %d entries behind; a transfer allows at most %d", target.Name, behind, api.MaxTransferLag),
 	}
-	idle := api.Check{Code: api.CheckIdle, OK: s.Transferee == 0, Detail: "no transfer of leadership is in progress"}
+	idle := api.Check{Code: api.CheckIdle, OK: s.Transferee == 0, Detail: "no leadership transfer is in progress"}
 	if s.Transferee != 0 {
-		idle.Detail = fmt.Sprintf("a transfer of leadership to member %s is in progress", s.Transferee)
+		idle.Detail = fmt.Sprintf("a leadership transfer to member %s is in progress", s.Transferee)
 	}
 	checks := []api.Check{voter, reachable, sound, clock, disk, lag, idle}
 	// The other stages depend on the present leader too, and a transfer may be their cure.

@@ -108,9 +108,9 @@ func (c *Cluster) statusWith(id string, own *api.LocalStatus, reports []Report) 
 }
 
 func removedQuestion(t membership.Tombstone) api.Question {
-	notified := api.Check{Code: "told", OK: t.Notified, Detail: "it has received the notice of its removal"}
+	notified := api.Check{Code: "told", OK: t.Notified, Detail: "it has received its removal notice"}
 	if !t.Notified {
-		notified.Detail = "it has not received the notice of its removal, because it does not respond; there is nothing to do"
+		notified.Detail = "it has not received its removal notice, because it does not respond; there is nothing to do"
 	}
 	acked := api.Check{Code: "acked", OK: t.Acked, Detail: "it has confirmed its removal, and is inactive"}
 	if !t.Acked {
@@ -168,7 +168,7 @@ func damage(g api.GroupStatus, name func(id string) string) (checks []api.Check)
 		}
 		end := "to end it: tidalctl explain " + q.Cause
 		if q.EndsWith == api.EndsWithReopen {
-			end = "it opens its data again as soon as its disk works, which has failed with: " + q.Detail
+			end = "it reopens its data as soon as its disk works; the disk failed with: " + q.Detail
 		}
 		checks = append(checks, api.Check{Code: "quarantine", Detail: fmt.Sprintf("since %s: %s; %s; %s", q.Since.Format(time.RFC3339), q.Cause, part, end)})
 		if e := q.Evidence; e != nil {
@@ -176,12 +176,12 @@ func damage(g api.GroupStatus, name func(id string) string) (checks []api.Check)
 			for i, id := range e.Agree {
 				agree[i] = name(id)
 			}
-			checks = append(checks, api.Check{Code: "evidence", Detail: fmt.Sprintf("at index %d, the digest of its state was %.16s, and that of %s was %.16s",
+			checks = append(checks, api.Check{Code: "evidence", Detail: fmt.Sprintf("at index %d, its state digest was %.16s, while %s reported %.16s",
 				e.Index, e.Own, strings.Join(agree, " and "), e.Right)})
 		}
 	}
 	if r := g.Reseed; r != nil {
-		detail := fmt.Sprintf("a reseed is pending since %s: %s", r.Since.Format(time.RFC3339), r.Reason)
+		detail := fmt.Sprintf("a reseed has been pending since %s: %s", r.Since.Format(time.RFC3339), r.Reason)
 		if why := cmp.Or(r.Refused, r.Failure); why != nil {
 			detail += "; " + *why
 		}
@@ -228,7 +228,7 @@ func (c *Cluster) whyLed(ctx context.Context, name string, m membership.Member, 
 			return unknown(fmt.Sprintf("the leader %s did not respond: %v", l.Name, err))
 		}
 	} else if w = c.whoLeads(ctx, name); w.Leader == nil {
-		return unknown("no member that responds is the leader")
+		return unknown("no responding member is the leader")
 	}
 	own := []string{api.WhyReady, api.WhyProgress, api.WhyShards}
 	w.Questions = slices.DeleteFunc(w.Questions, func(q api.Question) bool { return slices.Contains(own, q.Question) })
@@ -293,7 +293,7 @@ func (c *Cluster) gates(ctx context.Context, name string, m membership.Member) (
 	if r, err := c.self.opts.Replica(); err == nil {
 		s := r.Status()
 		if m.Role != membership.RoleLearner && m.Role != membership.RoleNonVoter {
-			question(api.WhyVoter, "it votes", "it is a voter, and takes no part", []api.Check{contact(s, m)})
+			question(api.WhyVoter, "it votes", "it is a voter, but is not participating", []api.Check{contact(s, m)})
 		}
 		if s.Leader == m.ID {
 			question(api.WhyLeader, "it leads", "", []api.Check{})

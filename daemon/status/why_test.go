@@ -21,7 +21,7 @@ func TestDamage(t *testing.T) {
 		{"a sound replica", api.GroupStatus{Group: "0"}, nil},
 		{"a divergent state", api.GroupStatus{Group: "0", Quarantine: &api.Quarantine{Cause: "divergent", Since: since, Votes: true,
 			Evidence: &api.Evidence{Index: 9, Own: "aa", Right: "bb", Agree: []string{"1", "2", "7"}}}},
-			[]string{"since 2026-11-30T02:00:00Z: divergent; it still votes", "at index 9, the digest of its state was aa, and that of us-east and us-west and 7 was bb"}},
+			[]string{"since 2026-11-30T02:00:00Z: divergent; it still votes", "at index 9, its state digest was aa, while us-east and us-west and 7 reported bb"}},
 		{"a corrupt log, whose reseed is refused", api.GroupStatus{Group: "0", Quarantine: &api.Quarantine{Cause: "log_corrupt", Since: since},
 			Reseed: &api.Reseed{Reason: "log_corrupt", Since: since, Refused: new("not now")}},
 			[]string{"log_corrupt; it does not vote", "log_corrupt; not now"}},

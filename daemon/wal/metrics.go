@@ -22,11 +22,11 @@ func newMetrics(group ident.GroupID) *metrics {
 	return &metrics{
 		set:      set,
 		appended: set.Counter("tidal_wal_appended_bytes_total", "Bytes of frames made durable."),
-		fsync: set.Histogram("tidal_wal_fsync_seconds", "Time of one sync of the log.",
+		fsync: set.Histogram("tidal_wal_fsync_seconds", "Latency of write-ahead log fsyncs.",
 			prometheus.ExponentialBuckets(1e-4, 2, 16)), // 0.1 ms to 3.3 s
 		rotations: set.Counters("tidal_wal_rotations_total",
-			"Segments begun, by whether their file had been prepared (spare) or not (fresh).", "file"),
-		torn:     set.Counter("tidal_wal_torn_tails_total", "Openings that found a write cut short by a crash, and left it out."),
-		segments: set.Gauge("tidal_wal_segments", "Segment files of the log."),
+			"Log segments started, by whether the file was preallocated (spare) or not (fresh).", "file"),
+		torn:     set.Counter("tidal_wal_torn_tails_total", "Times that a torn write was found and discarded when the log was opened."),
+		segments: set.Gauge("tidal_wal_segments", "Number of log segment files."),
 	}
 }

@@ -236,7 +236,7 @@ func harmOf(c Change, now, after, best settled) (harm string, causes Links) {
 	gained := slices.DeleteFunc(writers, func(name string) bool { return slices.Contains(now.writing(), name) })
 	if len(lost) > len(gained) {
 		toLost := broken.Of(after.Leader).Where(func(l api.BadLink) bool { return slices.ContainsFunc(lost, l.Touches) })
-		return "under " + after.Leader + ", " + list(lost) + " would take no writes", toLost
+		return "under " + after.Leader + ", " + list(lost) + " would not accept writes", toLost
 	}
 
 	if after.late() && !now.late() && !best.late() {

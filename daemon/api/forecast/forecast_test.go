@@ -57,7 +57,7 @@ func ExampleOf() {
 	fmt.Println(r.After.Text)
 	fmt.Println(r.Repair)
 	// Output:
-	// a leads; 3 of 3 take writes; can lose 0; b and c cannot reach each other
+	// a leads; 3 of 3 accept writes; can lose 0; b and c cannot reach each other
 	// b and c have no majority; writes stop
 	// repair the link between b and c
 }
@@ -69,48 +69,48 @@ func TestOf(t *testing.T) {
 		change      Change
 		after, harm string
 	}{
-		"a promotion":                   {cluster(3), Change{Leader: "c"}, "c leads; 3 of 3 take writes; can lose 1", ""},
-		"a promotion that cuts one off": {apart, Change{Leader: "b"}, "b leads; 2 of 3 take writes, not c; can lose 0", "under b, c would take no writes"},
-		"a promotion that cures":        {cluster(3, down("a", "b")), Change{Leader: "c"}, "c leads; 3 of 3 take writes; can lose 0", ""},
+		"a promotion":                   {cluster(3), Change{Leader: "c"}, "c leads; 3 of 3 accept writes; can lose 1", ""},
+		"a promotion that cuts one off": {apart, Change{Leader: "b"}, "b leads; 2 of 3 accept writes, not c; can lose 0", "under b, c would not accept writes"},
+		"a promotion that cures":        {cluster(3, down("a", "b")), Change{Leader: "c"}, "c leads; 3 of 3 accept writes; can lose 0", ""},
 		"a promotion that would not last": {
-			cluster(3, closed("a", "b"), closed("c", "b")), Change{Leader: "b"}, "b leads; 3 of 3 take writes; can lose 1", "b would hand over to a",
+			cluster(3, closed("a", "b"), closed("c", "b")), Change{Leader: "b"}, "b leads; 3 of 3 accept writes; can lose 1", "b would hand over to a",
 		},
-		"a promotion that is undone":               {apart, Change{Leader: "b"}, "can lose 0; then a takes over", "would take no writes"},
-		"a reseed that would wait, too":            {apart, Reseed("a"), "the reseed waits until another voter is back", "would take no writes"},
+		"a promotion that is undone":               {apart, Change{Leader: "b"}, "can lose 0; then a takes over", "would not accept writes"},
+		"a reseed that would wait, too":            {apart, Reseed("a"), "the reseed waits until another voter is back", "would not accept writes"},
 		"only a slow link remains":                 {cluster(3, slow("b", "c")), Removal("a", ""), "can lose 0; each write waits for a slow link", ""},
-		"four voters that reach each other":        {cluster(5, down("b", "c"), down("b", "d")), Change{}, "5 of 5 take writes; can lose 1", ""},
+		"four voters that reach each other":        {cluster(5, down("b", "c"), down("b", "d")), Change{}, "5 of 5 accept writes; can lose 1", ""},
 		"a delay that may cause an election":       {cluster(3), Change{Links: Cut([][]string{{"a"}, {"b", "c"}}, true)}, "b or c is elected", ""},
-		"a reseed of the leader":                   {apart, Reseed("a"), "b leads; 2 of 3 take writes, not c", "under b, c would take no writes"},
+		"a reseed of the leader":                   {apart, Reseed("a"), "b leads; 2 of 3 accept writes, not c", "under b, c would not accept writes"},
 		"a reseed without a connection":            {cluster(3, closed("b", "a"), closed("c", "b")), Reseed("b"), "a leads", "b could not connect to the leader a"},
 		"a reseed of a voter that is needed":       {cluster(3, down("a", "c"), slow("b", "c")), Reseed("b"), "a leads", "a needs b for its majority"},
 		"a reseed beside a voter that lags":        {withLagging(cluster(3), 2), Reseed("b"), "the reseed may wait until c has caught up", ""},
 		"a reseed beside a dead voter":             {withStopped(cluster(3), "c"), Reseed("b"), "the reseed waits until another voter is back", ""},
-		"a reseed of the best leader":              {cluster(3, closed("b", "c")), Reseed("a"), "a leads; 3 of 3 take writes", ""},
+		"a reseed of the best leader":              {cluster(3, closed("b", "c")), Reseed("a"), "a leads; 3 of 3 accept writes", ""},
 		"a demotion of the leader":                 {apart, Demotion("a", false), "b and c have no majority; writes stop", "b and c have no majority"},
-		"a removal of a follower":                  {apart, Removal("c", ""), "a leads; 2 of 2 take writes; can lose 0", ""},
-		"the successor with best links":            {cluster(5, down("b", "c")), Removal("a", ""), "d leads; 4 of 4 take writes; can lose 0", ""},
-		"a successor that does not flap":           {cluster(5, flaps("c", "b")), Stop("a"), "d leads; 4 of 5 take writes, not a; can lose 0", ""},
+		"a removal of a follower":                  {apart, Removal("c", ""), "a leads; 2 of 2 accept writes; can lose 0", ""},
+		"the successor with best links":            {cluster(5, down("b", "c")), Removal("a", ""), "d leads; 4 of 4 accept writes; can lose 0", ""},
+		"a successor that does not flap":           {cluster(5, flaps("c", "b")), Stop("a"), "d leads; 4 of 5 accept writes, not a; can lose 0", ""},
 		"a successor that is not to blame":         {cluster(3, closed("a", "b"), closed("c", "b")), Stop("a"), "c leads", ""},
 		"only a link that flaps remains":           {cluster(3, flaps("b", "c")), Removal("a", ""), "writes depend on the link between b and c", "may be slow or stop"},
 		"only a narrow link remains":               {cluster(3, narrow("b", "c")), Removal("a", ""), "writes stop", "b and c have no majority"},
 		"only a link that has lost writes remains": {cluster(3, refuses("b", "c")), Stop("a"), "writes depend on the link between b and c", "may be slow or stop"},
 		"only a closed link remains":               {cluster(3, closed("b", "c")), Stop("a"), "the link between b and c, where new connections fail", ""},
 		"a dead voter is no bad link":              {withStopped(cluster(3), "c"), Stop("a"), "1 of 3 voters up, need 2; writes stop", ""},
-		"a crash of the leader":                    {cluster(3), Change{Stopped: []string{"a"}}, "b or c is elected; 2 of 3 take writes, not a; can lose 0", ""},
+		"a crash of the leader":                    {cluster(3), Change{Stopped: []string{"a"}}, "b or c is elected; 2 of 3 accept writes, not a; can lose 0", ""},
 		"an election that decides who takes writes": {
-			cluster(5, down("b", "c"), down("d", "e")), Change{Stopped: []string{"a"}}, "3 of 5 take writes at best, and the election decides which", "would take no writes",
+			cluster(5, down("b", "c"), down("d", "e")), Change{Stopped: []string{"a"}}, "3 of 5 accept writes at best, and the election decides which", "would not accept writes",
 		},
-		"a leader that has not handed over": {cluster(5, down("a", "b")), Stop("c"), "a leads; 3 of 5 take writes, not b and c", ""},
+		"a leader that has not handed over": {cluster(5, down("a", "b")), Stop("c"), "a leads; 3 of 5 accept writes, not b and c", ""},
 		"a slow majority":                   {cluster(3), Change{Slowed: []string{"b", "c"}}, "can lose 0; writes depend on b and c, and may be slow or stop", ""},
-		"a cut at the leader":               {cluster(3), Change{Links: Links{down("a", "b")}}, "c leads; 3 of 3 take writes", ""},
+		"a cut at the leader":               {cluster(3), Change{Links: Links{down("a", "b")}}, "c leads; 3 of 3 accept writes", ""},
 		"the only copy stops":               {withShard(cluster(3), "b"), Stop("b"), "can lose 0; shard 1 cannot be read", ""},
-		"the only copy moves":               {withShard(cluster(3), "b"), Removal("b", ""), "a leads; 2 of 2 take writes; can lose 0", ""},
+		"the only copy moves":               {withShard(cluster(3), "b"), Removal("b", ""), "a leads; 2 of 2 accept writes; can lose 0", ""},
 		"a copy that cannot move": {
-			withShard(cluster(3, closed("a", "b"), closed("a", "c")), "b", "c"), Removal("b", ""), "2 of 2 take writes", "a could not fetch shard 1 from b",
+			withShard(cluster(3, closed("a", "b"), closed("a", "c")), "b", "c"), Removal("b", ""), "2 of 2 accept writes", "a could not fetch shard 1 from b",
 		},
-		"a copy that has another source": {withShard(cluster(3, closed("a", "b")), "b", "c"), Removal("b", ""), "2 of 2 take writes", ""},
+		"a copy that has another source": {withShard(cluster(3, closed("a", "b")), "b", "c"), Removal("b", ""), "2 of 2 accept writes", ""},
 		"a copy that stays with a non-voter": {
-			withShard(cluster(3, closed("a", "b"), closed("a", "c")), "b", "c"), Demotion("b", true), "3 of 3 take writes", "",
+			withShard(cluster(3, closed("a", "b"), closed("a", "c")), "b", "c"), Demotion("b", true), "3 of 3 accept writes", "",
 		},
 		"copies limit the spare": {withShard(cluster(7), "b", "c"), Change{}, "can lose 1", ""},
 	} {

@@ -61,7 +61,7 @@ func (s settled) whoLeads() string {
 
 func (s settled) whoWrites(writers []string) string {
 	members := names(s.having(func(m Member) bool { return !m.Learner }))
-	text := fmt.Sprintf("%d of %d take writes", len(writers), len(members))
+	text := fmt.Sprintf("%d of %d accept writes", len(writers), len(members))
 
 	others := slices.DeleteFunc(members, func(name string) bool { return slices.Contains(writers, name) })
 	differs := func(candidate string) bool { return !slices.Equal(s.writers(s.member(candidate)), writers) }

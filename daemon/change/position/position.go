@@ -67,7 +67,7 @@ func (p Position) String() string {
 
 // Parse reads what String returns.
 func Parse(s string) (Position, error) {
-	bad := fmt.Errorf("%q is not a position: expected the id of a line of a feed, like 7f3a91c2-2391-0", s)
+	bad := fmt.Errorf("%q is not a position: expected the id of a change feed line, like 7f3a91c2-2391-0", s)
 	place, row, _ := strings.Cut(s, "@")
 	parts := strings.Split(place, "-")
 	if len(parts) < 2 || len(parts) > 3 {

@@ -43,7 +43,7 @@ type Error struct {
 }
 
 func (e *Error) Error() string {
-	return fmt.Sprintf("%s belongs to user %d, who could not use the files of root, and root cannot give them away (%v); run the command as that user: sudo -u '#%[2]d' …",
+	return fmt.Sprintf("%s belongs to user %d, who could not use files owned by root, and root cannot change their owner (%v); run the command as that user: sudo -u '#%[2]d' …",
 		e.Dir, e.User, e.Err)
 }
 

@@ -4,13 +4,13 @@ import "github.com/prometheus/client_golang/prometheus"
 
 var (
 	stateDesc = prometheus.NewDesc("tidal_feed_state",
-		"1 for the present state of a named change feed in the cluster.", []string{"feed", "state"}, nil)
+		"1 for the current cluster-wide state of a named change feed.", []string{"feed", "state"}, nil)
 	expiringDesc = prometheus.NewDesc("tidal_feed_expiring",
-		"1 if a change feed has used 80% of the log that is kept for it, or has expired on some members.", []string{"feed"}, nil)
+		"1 if a change feed has used 80% of its log retention, or has expired on some members.", []string{"feed"}, nil)
 	checkpointDesc = prometheus.NewDesc("tidal_feed_checkpoint_lag_seconds",
-		"Age of the oldest change that the consumer has not confirmed, in the last complete round of reports.", []string{"feed"}, nil)
+		"Age of the oldest change that the consumer has not checkpointed, as of the last complete round of reports.", []string{"feed"}, nil)
 	resolvedDesc = prometheus.NewDesc("tidal_feed_resolved_lag_seconds",
-		"Age of the oldest write that the slowest stream of a feed has not passed, in the same round as the checkpoint lag.", []string{"feed"}, nil)
+		"Age of the oldest write that the feed's slowest stream has not yet passed, from the same round as the checkpoint lag.", []string{"feed"}, nil)
 	lagAtDesc = prometheus.NewDesc("tidal_feed_lag_timestamp_seconds",
 		"Time of the last round in which every member reported on the change feeds.", nil, nil)
 )

@@ -23,7 +23,7 @@ type Scheduler struct {
 func New(limits Limits, reg prometheus.Registerer) *Scheduler {
 	set := metric.Set{Registerer: reg}
 	s := &Scheduler{machine: Machine{Limits: limits}, deferred: set.Counters("tidal_feed_dropped_scans_total",
-		"Scans of change feeds that could not start at once and ran later, by reason: busy, writes or backoff. No change is dropped.", "reason")}
+		"Change feed scans that were deferred, by reason: busy, writes or backoff. No changes are dropped.", "reason")}
 	for _, why := range []Reason{Busy, Writes, Backoff} {
 		s.deferred.WithLabelValues(string(why))
 	}

@@ -138,7 +138,7 @@ func (q *Queue) report(lines uint64) error {
 func DroppedMetric(dropped func() uint64) prometheus.Collector {
 	return prometheus.NewCounterFunc(prometheus.CounterOpts{
 		Name: "tidal_journal_log_dropped_total",
-		Help: "Lines of the log that were dropped because standard error was blocked or failed.",
+		Help: "Log lines dropped because writing to standard error blocked or failed.",
 	}, func() float64 {
 		if dropped == nil {
 			return 0

@@ -13,11 +13,11 @@ func (m *Monitor) export() {
 	own := func() api.MemberProgress { return m.Judged().Own() }
 
 	whole := metric.Set{Registerer: m.opts.Metrics}
-	whole.GaugeFunc("tidal_member_relapses", "Recent crashes, stalls and failures of links, while they are so many that this member is not trusted.",
+	whole.GaugeFunc("tidal_member_relapses", "Recent crashes, stalls and link failures, reported while this member is considered to be flapping.",
 		func() float64 { return float64(own().Relapses) })
-	whole.GaugeFunc("tidal_member_links_blamed", "1 if this member is to blame for links that are down, slow or refuse new connections.",
+	whole.GaugeFunc("tidal_member_links_blamed", "1 if this member is the likely cause of links that are down, slow or refusing new connections.",
 		func() float64 { return metric.Truth(m.Judged().Blamed()) })
-	whole.GaugeFunc("tidal_member_connections_full", "1 while all connections for clients are in use, so that new clients are refused.",
+	whole.GaugeFunc("tidal_member_connections_full", "1 while the client connection limit is reached and new clients are rejected.",
 		func() float64 { return metric.Truth(own().Full) })
 
 	for _, stage := range api.Stages() {
@@ -28,7 +28,7 @@ func (m *Monitor) export() {
 			}
 			return 0
 		})
-		set.GaugeFunc("tidal_member_progress_usual_seconds", "The time that the stage took in three of the last ten seconds, at least.",
+		set.GaugeFunc("tidal_member_progress_usual_seconds", "Typical latency of the stage: the value reached in at least three of the last ten seconds.",
 			func() float64 { return own().Of(stage).UsualMS / 1000 })
 		set.GaugeFunc("tidal_member_progress_waiting_seconds", "How long unfinished work has waited at the stage.",
 			func() float64 { return own().Of(stage).WaitingMS / 1000 })

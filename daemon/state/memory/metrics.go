@@ -18,15 +18,15 @@ func (b *Budget) Collect(to chan<- prometheus.Metric) {
 	for kind, u := range usage {
 		cache := prometheus.Labels{"cache": labels[kind]}
 		send("tidal_query_cache_bytes", cache, gauge, u.Bytes,
-			"Memory of a cache of reads, in the replicated state and all copies of shards. state.columns bounds the sum of all caches.")
+			"Memory used by a read cache, across the replicated state and all shard replicas. state.columns limits the total for all caches.")
 		send("tidal_query_cache_evictions_total", cache, counter, u.Evictions,
-			"Entries of a cache of reads that were dropped to stay within state.columns.")
+			"Entries evicted from a read cache to stay within state.columns.")
 	}
 	columns, signals := usage[Columns], usage[Signals]
 	send("tidal_query_columns_bytes", nil, gauge, columns.Bytes+signals.Bytes+usage[Records].Bytes,
-		"Memory of the columns and of the items that were read last, in the replicated state and all copies of shards.")
+		"Memory used by columns and recently read items, across the replicated state and all shard replicas.")
 	send("tidal_query_columns_builds_total", nil, counter, signals.Builds,
 		"Times that the signals of a whole collection were read into memory. If it keeps rising, state.columns is too small.")
 	send("tidal_query_columns_evictions_total", nil, counter, columns.Evictions+signals.Evictions,
-		"Blocks of columns, and signals of collections, that were dropped to stay within state.columns.")
+		"Column blocks and per-collection signal data evicted to stay within state.columns.")
 }

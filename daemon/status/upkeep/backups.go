@@ -125,10 +125,10 @@ func (b *Backups) Export(to prometheus.Registerer) {
 		set.GaugeFunc(name, help, func() float64 { return float64(max(of(b.Record()).Unix(), 0)) })
 	}
 
-	timestamp("tidal_member_backup_saved_timestamp_seconds", "When the last whole backup of the cluster was completed; 0: none is known.",
+	timestamp("tidal_member_backup_saved_timestamp_seconds", "Unix time at which the cluster's last full backup completed, or 0 if none is known.",
 		func(r api.BackupRecord) time.Time { return r.SavedAt })
-	timestamp("tidal_member_backup_due_timestamp_seconds", "When the job that saves full backups has missed one; 0: no job has announced itself.",
+	timestamp("tidal_member_backup_due_timestamp_seconds", "Unix time at which the next scheduled full backup becomes overdue, or 0 if no backup job has reported.",
 		api.BackupRecord.FullDue)
-	timestamp("tidal_member_backup_log_due_timestamp_seconds", "When the copy of the log in the backup store is too far behind; 0: no backup follower is expected.",
+	timestamp("tidal_member_backup_log_due_timestamp_seconds", "Unix time at which the archived log in the backup store becomes too stale, or 0 if no backup follower is expected.",
 		api.BackupRecord.LogDue)
 }

@@ -99,7 +99,7 @@ func (m *Monitor) RunLimits(ctx context.Context, measure func() ([]api.Limit, er
 func (m *Monitor) ExportLimits(to prometheus.Registerer) {
 	for _, name := range []string{api.LimitKeys, api.LimitSources, api.LimitItemNumbers, api.LimitItemAliases, api.LimitCollections, api.LimitHubClusters} {
 		set := metric.Set{Registerer: to, Labels: prometheus.Labels{"limit": name}}
-		set.GaugeFunc("tidal_member_limit_used_ratio", "Used share of a fixed limit; 0 if it does not apply or is unknown.", func() float64 {
+		set.GaugeFunc("tidal_member_limit_used_ratio", "Fraction of a fixed limit that is in use, or 0 if it does not apply or is unknown.", func() float64 {
 			for _, l := range m.Report().Limits {
 				if l.Name == name {
 					return float64(l.Used) / float64(l.Limit)

@@ -52,7 +52,7 @@ func (m *Monitor) RunMemory(ctx context.Context, budget *memory.Budget) {
 
 // ExportMemory registers the metric of RunMemory.
 func (m *Monitor) ExportMemory(to prometheus.Registerer) {
-	const help = "Length of those of the last five minutes in which the caches of reads lost much of their content because state.columns is too small."
+	const help = "Time in the last five minutes, counted in whole minutes, during which the read caches were thrashing because state.columns is too small."
 	set := metric.Set{Registerer: to}
 	set.GaugeFunc("tidal_member_read_memory_short_seconds", help, func() float64 {
 		if report := m.Report().ReadMemory; report != nil {
