@@ -9,8 +9,8 @@ import (
 	"github.com/tidaldb/tidal/ctl/client"
 )
 
-// awaitWrites waits for the writes of a step until limited ends, which is derived from ctx. It also says how many were acknowledged,
-// if that is fewer than the step asks for.
+// awaitWrites waits for s.Writes more writes to be acknowledged, or until limited, a context derived from
+// ctx, is done. If there were too few, the returned detail says how many.
 func (r *Run) awaitWrites(ctx, limited context.Context, s Step) (Verdict, string) {
 	from := r.clients.Acknowledged()
 	var acknowledged uint64
@@ -25,13 +25,14 @@ func (r *Run) awaitWrites(ctx, limited context.Context, s Step) (Verdict, string
 		return Pass, ""
 	case s.AnyRate && acknowledged > 0 && r.writesGoOn(ctx, min(s.Within, DefaultPause)):
 		return Pass, fmt.Sprintf("writes continue, with %d acknowledged in that time", acknowledged)
-	case own && len(l.unreached) > 0: // These members may have taken writes.
+	case own && len(l.unreached) > 0: // These members may have been accepting writes.
 		return Inconclusive, counted + "; tidalctl cannot reach " + strings.Join(l.unreached, ", ")
 	}
 	return Fail, counted
 }
 
-// writesGoOn reports whether the cluster takes another write in time. A response that is already on its way shows nothing.
+// writesGoOn reports whether the cluster accepts a new write within the given time. A write that is already
+// in flight proves nothing.
 func (r *Run) writesGoOn(ctx context.Context, within time.Duration) bool {
 	ctx, cancel := context.WithTimeout(ctx, within)
 	defer cancel()
@@ -47,7 +48,8 @@ func (r *Run) writesGoOn(ctx context.Context, within time.Duration) bool {
 // awaitClients reports whether done returns true before ctx ends.
 func (r *Run) awaitClients(ctx context.Context, done func() bool) bool {
 	for !done() {
-		// After a pause above the limit the verdict is certain. The watchdog does not end the step of a drill without faults.
+		// Once the pause limit is exceeded, the verdict is certain. The watchdog does not interrupt a drill
+		// without faults, so give up here.
 		hopeless := r.Book.Fault == 0 && r.pausedTooLong()
 		if hopeless || client.Sleep(ctx, pollInterval/10) != nil {
 			return false

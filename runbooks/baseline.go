@@ -7,7 +7,8 @@ import (
 	"github.com/tidaldb/tidal/daemon/api"
 )
 
-// Baseline is a healthy cluster as a drill has found it. It leaves out the leader, because any voter may lead.
+// Baseline records the healthy cluster at the start of a drill. It omits the leader, because any voter may
+// lead.
 type Baseline struct {
 	ClusterID string           `json:"cluster_id"`
 	Members   []BaselineMember `json:"members"`
@@ -54,7 +55,7 @@ func (b Baseline) Changes(now api.Status) []string {
 	return changes
 }
 
-// faults returns those of the Changes that are faults of members.
+// faults returns the subset of Changes in which a member has become unreachable or is still partitioned.
 func (b Baseline) faults(now api.Status) (faults []string) {
 	for _, m := range now.Regions {
 		switch was, _ := b.member(m.Name); {

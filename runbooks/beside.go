@@ -13,80 +13,86 @@ import (
 	"github.com/tidaldb/tidal/daemon/api"
 )
 
-// Load is a command of the operator that runs from before the first step until after the last one, when the drill stops it.
+// Load is a user-supplied load generator. The drill starts it before the first step and stops it after the
+// last.
 type Load struct {
-	Command string // empty: there is none
-	Dir     string // its working directory; empty: that of the process
+	Command string // empty if there is no load
+	Dir     string // working directory; defaults to the current one
 }
 
-// Probe is a command of the operator that is repeated during a drill. It passes if it exits with 0.
+// Probe is a user-supplied command that runs repeatedly during a drill. An attempt passes if it exits with
+// code 0.
 type Probe struct {
-	Name    string // empty: the command
+	Name    string // defaults to the command
 	Command string
-	Dir     string // its working directory; empty: that of the process
+	Dir     string // working directory; defaults to the current one
 
-	Every time.Duration // from the beginning of one attempt to that of the next; 0 means 1s
-	// Timeout is the time after which an attempt has failed; 0 means MayFailFor, and at least 2s.
+	Every time.Duration // interval between the starts of attempts; defaults to 1s
+	// Timeout limits each attempt. It defaults to MayFailFor or 2s, whichever is longer.
 	Timeout time.Duration
-	// MayFailFor bounds the time from the beginning of an attempt that fails to the beginning of the next one that passes.
+	// MayFailFor is the longest tolerated outage, from the start of a failed attempt to the start of the next
+	// successful one.
 	MayFailFor time.Duration
-	// NeedsWrites says that the probe cannot pass while the cluster takes no writes, so its failures do not count then.
+	// NeedsWrites means that the probe depends on writes, so its failures are ignored while the cluster
+	// cannot accept any.
 	NeedsWrites bool
 }
 
-// The names of the steps of a drill with a load or probes.
+// Names of the extra steps in a drill that has a load or probes.
 const (
 	StepBeside = "the load and the probes start"
 	StepLoad   = "the load runs to the end"
 )
 
 const (
-	// DefaultStartWithin leaves a load the time to start the application that the probes ask.
+	// DefaultStartWithin gives the load time to start the application that is being probed.
 	DefaultStartWithin = 30 * time.Second
-	// MinStartWithin is the least time that leaves room for loadGrace.
+	// MinStartWithin is the smallest allowed StartWithin. It has to exceed loadGrace.
 	MinStartWithin = time.Second
-	// probeRecovery is how long a probe that has exceeded its limit is still followed, so that the report shows whether it recovers.
+	// probeRecovery is how long a probe keeps running after exceeding its limit, so that the report shows
+	// whether it recovers.
 	probeRecovery = 3 * time.Second
-	// loadGrace is how long a load must run before the first fault. A mistyped command has ended by then.
+	// loadGrace is how long the load must run before the first fault. A mistyped command will have exited by
+	// then.
 	loadGrace = 500 * time.Millisecond
 )
 
 func (p Probe) title() string { return "probe: " + cmp.Or(p.Name, firstLine(p.Command)) }
 
-// beside is the load and the probes of a run. Each has a goroutine, which ends with stop.
+// beside runs a drill's load and probes in the background, each in its own goroutine, until stop is called.
 type beside struct {
 	load    Load
 	probes  []*probing
 	execute func(ctx context.Context, line, dir string) error
 
-	cancel  context.CancelFunc // nil: nothing was started
+	cancel  context.CancelFunc // nil until start is called
 	running sync.WaitGroup
 
-	loadEnded chan struct{} // closed when the load has ended
-	loadErr   error         // may be read after that
-	loadAt    time.Time     // likewise
+	loadEnded chan struct{} // closed when the load exits
+	loadErr   error         // valid once loadEnded is closed
+	loadAt    time.Time     // exit time; valid once loadEnded is closed
 }
 
-// probing is a probe with what it has found.
+// probing is a running probe and its results so far.
 type probing struct {
 	Probe
 	name string
-	now  chan struct{} // asks for an attempt without the usual pause
+	now  chan struct{} // triggers an immediate attempt
 
 	mu       sync.Mutex
-	passed   time.Time // when the last attempt that passed began; zero: none has
-	passedAt time.Time // when that one ended
-	failing  time.Time // when the first of the failed attempts since then began; zero: there is none
+	passed   time.Time // start of the last successful attempt, or zero
+	passedAt time.Time // end of the last successful attempt
+	failing  time.Time // start of the current run of failures, or zero
 	longest  time.Duration
-	why      string // the last attempt failed
+	why      string // reason for the most recent failure
 	attempts int
-	current  time.Time // when the attempt began that is running; zero: none is
-	first    time.Time // when the first attempt began that passed or, until one has, the very first
-	outages  []Outage  // those that have ended
+	current  time.Time // start of the attempt in progress, or zero
+	first    time.Time // start of the first successful attempt or, until there is one, of the first attempt
+	outages  []Outage  // completed outages
 
-	quickest time.Duration // of the attempts that have passed
-	waits    []Outage      // the attempts that have passed, but took much longer than that
-	excused  time.Time     // the failure of an attempt that began before it does not count
+	quickest time.Duration // duration of the fastest successful attempt
+	waits    []Outage      // successful attempts that took much longer than quickest
+	excused  time.Time     // failures of attempts that started before this time are ignored
 }
 
 // planBeside fills in the placeholders of the load and the probes. It returns nil if the drill has neither.
@@ -114,7 +120,7 @@ func (r *Run) planBeside(s api.Status) (_ *beside, err error) {
 	return b, nil
 }
 
-// names returns those of the results that endBeside adds.
+// names returns the names of the results that endBeside adds.
 func (b *beside) names() (names []string) {
 	if b == nil {
 		return nil
@@ -128,8 +134,8 @@ func (b *beside) names() (names []string) {
 	return names
 }
 
-// start starts the load and the probes, and returns when the load has survived its start and each probe has passed. They run until
-// stop, also after the end of ctx.
+// start launches the load and the probes, and returns once the load has survived loadGrace and each probe has
+// passed. They keep running until stop is called, even if ctx is cancelled.
 func (b *beside) start(ctx context.Context) error {
 	life, cancel := context.WithCancel(context.WithoutCancel(ctx))
 	b.cancel = cancel
@@ -162,7 +168,7 @@ func (b *beside) start(ctx context.Context) error {
 	}
 }
 
-// stop ends the load and the probes, and returns when their processes have ended.
+// stop cancels the load and the probes and waits for their processes to exit.
 func (b *beside) stop() {
 	if b != nil && b.cancel != nil {
 		b.cancel()
@@ -179,7 +185,7 @@ func (b *beside) loadHasEnded() bool {
 	}
 }
 
-// loadEnd describes how the load has ended.
+// loadEnd describes how the load exited.
 func (b *beside) loadEnd() string {
 	if b.loadErr == nil {
 		return "the load exited with code 0 before the drill finished; it must run until it is stopped"
@@ -225,7 +231,8 @@ func (p *probing) begin() time.Time {
 	return p.current
 }
 
-// record counts an attempt. Failures before the first pass are those of an application that is still starting.
+// record stores the result of an attempt. Failures before the first success are ignored, because the
+// application is still starting.
 func (p *probing) record(began time.Time, err error) {
 	p.mu.Lock()
 	defer p.mu.Unlock()
@@ -254,7 +261,7 @@ func (p *probing) record(began time.Time, err error) {
 	p.longest = max(p.longest, time.Since(p.failing), time.Microsecond)
 }
 
-// excuse ends the present failure, and ignores that of an attempt that is running.
+// excuse closes the current outage. If the attempt in progress fails, that failure is ignored too.
 func (p *probing) excuse() {
 	p.mu.Lock()
 	defer p.mu.Unlock()
@@ -266,7 +273,7 @@ func (p *probing) excuse() {
 	}
 }
 
-// countsFrom returns the first time from t on at which a failure counts.
+// countsFrom returns the earliest time, at or after t, when failures are not excused.
 func (p *probing) countsFrom(t time.Time) time.Time {
 	p.mu.Lock()
 	defer p.mu.Unlock()
@@ -289,14 +296,14 @@ func (p *probing) passedSince(t time.Time) bool {
 	return !p.passed.IsZero() && !p.passed.Before(t)
 }
 
-// passedWithin reports whether the last attempt that has passed lies between two times.
+// passedWithin reports whether the last successful attempt ran entirely between from and to.
 func (p *probing) passedWithin(from, to time.Time) bool {
 	p.mu.Lock()
 	defer p.mu.Unlock()
 	return p.passed.After(from) && p.passedAt.Before(to)
 }
 
-// found judges the attempts so far, and says why the last one failed that did.
+// found evaluates the attempts so far and returns the reason for the most recent failure.
 func (p *probing) found() (c Criterion, why string) {
 	p.mu.Lock()
 	defer p.mu.Unlock()
@@ -327,7 +334,7 @@ func (p *probing) finish(ctx context.Context, since time.Time) {
 	}
 }
 
-// endBeside judges the probes and the load, and stops them.
+// endBeside evaluates the probes and the load, and stops them.
 func (r *Run) endBeside(ctx context.Context) {
 	b := r.beside
 	if b == nil {
@@ -358,7 +365,7 @@ func (r *Run) endBeside(ctx context.Context) {
 	switch {
 	case !r.judgeable():
 		result.Verdict = Skipped
-	case early && b.loadErr == nil: // The faults met no load, so they have shown nothing about it.
+	case early && b.loadErr == nil: // The load was not running during the faults, so the drill proves nothing about it.
 		result.Verdict, result.Detail = Inconclusive, b.loadEnd()
 	case early:
 		result.Verdict, result.Detail = Fail, b.loadEnd()

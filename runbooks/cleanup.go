@@ -10,8 +10,8 @@ import (
 	"github.com/tidaldb/tidal/daemon/api"
 )
 
-// deleteCollections deletes the collections of drills, unless they have items: those may belong to another drill that is still running.
-// A collection that stays does no harm, because no application reads it.
+// deleteCollections deletes the drill collections if they are empty. Any remaining items may belong to
+// another drill that is still running. A leftover collection is harmless, because no application reads it.
 func deleteCollections(ctx context.Context, c *client.Client) {
 	ctx, cancel := context.WithTimeout(ctx, requestWithin)
 	defer cancel()
@@ -24,8 +24,9 @@ func deleteCollections(ctx context.Context, c *client.Client) {
 	}
 }
 
-// explainReserved adds the cause to the error of a member that refuses the name of a drill's collection. A drill does not fall back
-// on an ordinary collection, because the change feeds of applications would deliver its writes.
+// explainReserved explains err if a member has rejected the reserved name of a drill collection. Drills do
+// not fall back to an ordinary collection, because their writes would then appear in applications' change
+// feeds.
 func explainReserved(err error) error {
 	if p, ok := errors.AsType[*client.ProblemError](err); ok && p.Problem.Code == api.CodeBadRequest && p.Problem.Field == "name" {
 		return fmt.Errorf("the members run an older release, which cannot keep a drill's writes out of change feeds; upgrade them, or use the tidalctl from their release: %w", err)

@@ -10,7 +10,7 @@ import (
 
 // Disks gives a drill access to the data directories of a cluster that was started for it.
 type Disks interface {
-	// Compacted waits until the log of each member begins after index.
+	// Compacted waits until every member has compacted its log past index.
 	Compacted(ctx context.Context, index uint64) error
 	// Replace stops a member, empties its data directory and starts it again. It returns as soon as the member's /readyz
 	// responds with 200.
@@ -20,8 +20,8 @@ type Disks interface {
 // earlierItems is how many items replace-disks writes before it begins: enough to reach all shards.
 const earlierItems = 128
 
-// ReplaceDisks is the drill of a scheduler that replaces one machine after the other, and only looks at /readyz. It deletes
-// data, so it needs Args.Disks, and `drill run all` leaves it out.
+// ReplaceDisks returns a drill that simulates a scheduler replacing machines one at a time while checking
+// only /readyz. It deletes data, so it requires Args.Disks and is not part of `drill run all`.
 func ReplaceDisks() Runbook {
 	return Runbook{
 		Name: "replace-disks", Goal: "Show that no write is lost if each disk is replaced as soon as the previous member is ready",

@@ -8,10 +8,10 @@ import (
 	"time"
 )
 
-// stallMeter returns for how much of a period the machine has stalled.
+// stallMeter returns how long this machine was stalled between from and to.
 type stallMeter func(from, to time.Time) time.Duration
 
-// endBy returns when the fault has ended, if the drill has ended all faults at end.
+// endBy returns the fault's end time, given that the drill healed all faults at end.
 func (f *faultSpan) endBy(end time.Time) time.Time {
 	if f.lastsBeyond(end) {
 		return end
@@ -19,14 +19,16 @@ func (f *faultSpan) endBy(end time.Time) time.Time {
 	return f.to
 }
 
-// lasted returns for how long the fault was in effect until end. A stall of the machine does not count, because no probe ran then.
+// lasted returns how long the fault was active before end. It excludes machine stalls, because no probe ran
+// during them.
 func (f *faultSpan) lasted(end time.Time, stalled stallMeter) time.Duration {
 	end = f.endBy(end)
 	return end.Sub(f.from) - stalled(f.from, end)
 }
 
-// doubtAbout says what a probe that has passed does not prove. That makes the drill inconclusive only if the application was down
-// during a fault that could not be prolonged: nothing shows that it would have come back before the fault ended.
+// doubtAbout returns any caveats about a probe that passed. They make the drill inconclusive only if the
+// application was down during a fault that could not be extended, because then there is no evidence that it
+// would have recovered while the fault was active.
 func (r *Run) doubtAbout(p *probing) remark {
 	var doubts []string
 	why, remedy, down := r.exposure.unproven(p, r.faultsEnded, r.stalls.within)
@@ -45,15 +47,18 @@ func (r *Run) doubtAbout(p *probing) remark {
 		return remark{}
 	}
 
-	// A restart or a reseed lasts as long as it does in earnest, so it is no fault of the drill that it is short.
+	// A restart or reseed takes as long in a drill as in production, so a short one does not invalidate the
+	// drill.
 	return remark{text: ", but " + strings.Join(doubts, "; "), inconclusive: down && r.Book.Fault > 0}
 }
 
-// unproven says why a probe that has passed proves nothing, and how to change that; both are empty if it does. down is set if the
-// application was down during the fault in question. The drill has ended its faults at end.
+// unproven explains why p's success is not conclusive, and how to fix that. Both strings are empty if it is
+// conclusive. down reports whether the application was down during the fault in question. end is when the
+// drill healed its faults.
 //
-// The longest fault must outlast the probe's interval and its tolerance. That does not show that the application survives the other
-// faults, nor that it did not just wait for the end. So each fault must also last for sureFault, or see an attempt pass.
+// The longest fault must outlast the probe's interval plus its tolerance. That alone does not show that the
+// application survives the other faults, or that it did not simply block until the fault ended. So each fault
+// must also either last for sureFault or contain a successful attempt.
 func (e *exposure) unproven(p *probing, end time.Time, stalled stallMeter) (why, remedy string, down bool) {
 	e.mu.Lock()
 	defer e.mu.Unlock()
@@ -77,7 +82,7 @@ func (e *exposure) unproven(p *probing, end time.Time, stalled stallMeter) (why,
 	return why, f.remedyFor(p, end, stalled), i >= 0
 }
 
-// remedyFor says how the fault can be made long enough for a probe, or why it was not.
+// remedyFor explains how to make the fault long enough for p, or why it was not extended.
 func (f *faultSpan) remedyFor(p *probing, end time.Time, stalled stallMeter) string {
 	still := stalled(f.from, f.endBy(end))
 	endedByDrill := f.lastsBeyond(end) && (f.to.IsZero() || f.to.Sub(f.from) >= p.sureFault())
@@ -92,7 +97,8 @@ func (f *faultSpan) remedyFor(p *probing, end time.Time, stalled stallMeter) str
 	return fmt.Sprintf(f.remedy, durationText(p.sureFault()))
 }
 
-// spared returns the members that no fault has reached. It returns none if the drill has no fault, or one of unknown effect.
+// spared returns the members that no fault has affected. It returns nil if the drill has no faults, or if any
+// fault's effect is unknown.
 func (e *exposure) spared(members []string) []string {
 	if e.hasUnknown() {
 		return nil
@@ -109,7 +115,8 @@ func (e *exposure) spared(members []string) []string {
 	})
 }
 
-// reaches reports whether the fault harms a member of a cluster of this size. A partition spares a side that has most members.
+// reaches reports whether the fault affects member in a cluster of the given size. The majority side of a
+// partition is not affected.
 func (f *faultSpan) reaches(member string, size int) bool {
 	cutOff := func(side []string) bool { return 2*len(side) <= size && slices.Contains(side, member) }
 	return slices.Contains(f.fault.Members, member) || slices.ContainsFunc(f.fault.Sides, cutOff)

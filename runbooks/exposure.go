@@ -12,21 +12,22 @@ import (
 	"github.com/tidaldb/tidal/runbooks/harm"
 )
 
-// A probe proves nothing about a fault that ends before the probe could have failed. This file records how long the faults of a
-// drill last, and what each probe does meanwhile. prolong.go makes them long enough, and doubts.go judges those that remain too short.
+// A probe proves nothing about a fault that ends before the probe could have failed. This file records how
+// long a drill's faults last and what each probe does meanwhile. prolong.go extends faults as needed, and
+// doubts.go evaluates any that remain too short.
 
-// withDefaults returns the probe with its Every and Timeout as they apply.
+// withDefaults returns p with the defaults for Every and Timeout filled in.
 func (p Probe) withDefaults() Probe {
 	p.Every = cmp.Or(p.Every, time.Second)
 	p.Timeout = cmp.Or(p.Timeout, max(p.MayFailFor, 2*time.Second))
 	return p
 }
 
-// leastFault is how long a fault must last so that the probe can fail at all: until its next attempt, and then for its tolerance.
+// leastFault returns the shortest fault that can make the probe fail: one interval plus its tolerance.
 func (p Probe) leastFault() time.Duration { return p.withDefaults().Every + p.MayFailFor }
 
-// sureFault is how long a fault must last so that the probe surely fails if the application is down all that time. The last attempt
-// may wait for the end of the fault, and then pass.
+// sureFault returns how long a fault must last to guarantee that the probe fails if the application is down
+// throughout. It includes the timeout, because the last attempt may block until the fault ends and then pass.
 func (p Probe) sureFault() time.Duration { return p.leastFault() + p.withDefaults().Timeout }
 
 // FaultForProbes returns how long a fault must last so that each probe fails if the application does not survive it; 0 without probes.
@@ -37,8 +38,9 @@ func (b Runbook) FaultForProbes() (d time.Duration) {
 	return d
 }
 
-// Hold returns the Args.Hold with which the drill runs if the operator has asked for this one. Unless that is given, a built-in drill
-// holds its fault for FaultForProbes. Other faults are prolonged only if they turn out to be too short.
+// Hold returns the effective Args.Hold, given the value that the operator asked for. If asked is 0, a
+// built-in drill holds its fault for FaultForProbes. Other faults are extended only if they turn out to be
+// too short.
 func (b Runbook) Hold(asked time.Duration) time.Duration {
 	if builtIn := b.Runs != ""; asked == 0 && builtIn && b.Fault > 0 {
 		return b.FaultForProbes()
@@ -46,18 +48,18 @@ func (b Runbook) Hold(asked time.Duration) time.Duration {
 	return asked
 }
 
-// exposure has the times in which the faults of a drill may have been in effect. It is safe for concurrent use.
+// exposure tracks when each of a drill's faults may have been active. It is safe for concurrent use.
 type exposure struct {
-	cluster api.Status // before the first step
+	cluster api.Status // status before the first step
 
 	mu     sync.Mutex
 	faults []*faultSpan
 
-	// What a command of unknown effect does can only be seen in the status: episode is the present time in which the cluster is not
-	// well, and seen is the longest one. Both may be nil.
+	// The effect of an unknown command can only be observed through the cluster status. episode is the
+	// current unhealthy period, and seen is the longest one so far. Either may be nil.
 	episode, seen *faultSpan
 
-	// added is the time by which the last command has lengthened a fault that ends at addedUntil.
+	// added is how much the last command's fault was extended, and addedUntil is when that fault expires.
 	added      time.Duration
 	addedUntil time.Time
 }
@@ -67,24 +69,28 @@ type faultSpan struct {
 	fault    harm.Fault
 	from, to time.Time // to is zero if the fault lasts until the drill ends it
 	cure     string
-	remedy   string // says how to make it longer, with %s for the time
+	remedy   string // advice on extending the fault, with %s for the duration
 
-	// unknown is set for a command of unknown effect. Without an undo it is also guessed, and only counts if the drill has no other fault.
+	// unknown is set if the command's effect is unknown. If it has no undo either, guessed is also set, and
+	// the span counts only if the drill has no other fault.
 	unknown, guessed bool
 	// observed is set for an episode, which any command of unknown effect may end.
 	observed bool
-	// lastSeen is when a status has last shown an episode that goes on.
+	// lastSeen is the time of the latest status that showed an ongoing episode.
 	lastSeen time.Time
-	// fatal is set if the cluster has lacked its majority or a shard during the fault, which no application can make up for.
+	// fatal is set if the cluster lost quorum or a shard during the fault, which no application can
+	// compensate for.
 	fatal bool
-	// recovered is set once the cluster has been healthy again. That is the only sign of the end of a fault such as a lost disk.
+	// recovered is set once the cluster is healthy again. For faults such as a lost disk, that is the only
+	// sign that they are over.
 	recovered bool
 	// natural is set for a fault that the operator cannot make longer, such as a reseed.
 	natural bool
 
-	// From sure on, the fault is in effect until its end, or until a command begins that cures it. Zero: that is not known, or over.
+	// sure is the time from which the fault is known to be active, until it expires or a command starts to
+	// heal it. It is zero if that time is unknown or healing has started.
 	sure time.Time
-	// survived has the probes of which an attempt has begun and passed in that time.
+	// survived lists the probes that completed a successful attempt while the fault was known to be active.
 	survived []*probing
 }
 
@@ -96,7 +102,8 @@ const (
 	longerRestart = `keep the member down, as "faults restart --for %s" does`
 )
 
-// curing notes that a command with these effects begins.
+// curing records that a command with the given effects is starting, so any faults that it heals are no longer
+// known to be active.
 func (e *exposure) curing(effects []harm.Effect) {
 	e.mu.Lock()
 	defer e.mu.Unlock()
@@ -111,7 +118,8 @@ func (f *faultSpan) curedBy(effect harm.Effect) bool {
 	return effect.Ends != "" && f.cure == effect.Ends
 }
 
-// add takes the effects of the command of a step, which has run from began to ended. The drill has lengthened its fault by added.
+// add records the effects of s's command, which ran from began to ended. added is how much the drill extended
+// its fault.
 func (e *exposure) add(s Step, effects []harm.Effect, began, ended time.Time, added time.Duration) {
 	e.mu.Lock()
 	defer e.mu.Unlock()
@@ -162,7 +170,7 @@ func (f *faultSpan) certainUntil(now time.Time) time.Time {
 	return f.lastSeen
 }
 
-// activeLocked returns the faults that harm the cluster at a time.
+// activeLocked returns the faults that are active at the given time.
 func (e *exposure) activeLocked(at time.Time) (active []*faultSpan) {
 	for _, f := range e.faults {
 		if f.lastsBeyond(at) && !f.recovered {
@@ -172,7 +180,8 @@ func (e *exposure) activeLocked(at time.Time) (active []*faultSpan) {
 	return active
 }
 
-// costly reports whether these faults together cost the majority or a shard, or make the majority depend on a slow member.
+// costly reports whether spans together cause the loss of quorum or a shard, or make the quorum depend on a
+// slow member.
 func (e *exposure) costly(spans []*faultSpan) bool {
 	var faults []harm.Fault
 	for _, f := range spans {
@@ -181,7 +190,7 @@ func (e *exposure) costly(spans []*faultSpan) bool {
 	return len(faults) > 0 && slices.ContainsFunc(harm.Checks(e.cluster, faults...), func(c api.Check) bool { return c.Warning })
 }
 
-// costlyWith is costly for the faults that are active now, and some more.
+// costlyWith reports whether the active faults would be costly if more were added to them.
 func (e *exposure) costlyWith(more ...harm.Effect) bool {
 	e.mu.Lock()
 	defer e.mu.Unlock()
@@ -205,7 +214,7 @@ func (e *exposure) recovered() {
 	}
 }
 
-// judgedLocked returns the faults by which the probes are judged.
+// judgedLocked returns the faults that the probes are evaluated against.
 func (e *exposure) judgedLocked() []*faultSpan {
 	faults := slices.DeleteFunc(slices.Clone(e.faults), func(f *faultSpan) bool { return f.guessed })
 	switch {
@@ -242,7 +251,8 @@ func (e *exposure) witness(probes []*probing) {
 	}
 }
 
-// observe takes a status that was asked for at a time, during the step of that name.
+// observe records whether the cluster was healthy in a status requested at the given time, during the named
+// step.
 func (e *exposure) observe(step string, at time.Time, well bool, probes []*probing) {
 	e.mu.Lock()
 	defer e.mu.Unlock()
@@ -289,10 +299,10 @@ func (r *Run) watchHealth(ctx context.Context, steps []Step) {
 	}
 }
 
-// tenths prints a duration in tenths of a second.
+// tenths formats d, rounded to a tenth of a second.
 func tenths(d time.Duration) string { return durationText(d.Round(100 * time.Millisecond)) }
 
-// effectsOf returns what the command of a step does, if that matters to a probe.
+// effectsOf returns the effects of s's command, or nil if they do not matter to any probe.
 func (r *Run) effectsOf(s Step) []harm.Effect {
 	stepsRun := r.began && r.faultsEnded.IsZero()
 	switch {

@@ -11,27 +11,28 @@ import (
 	"github.com/tidaldb/tidal/daemon/api"
 )
 
-// File is a drill as an operator writes it down. ParseFile reads one, Marshal writes one, and Runbook makes it runnable.
-// Its commands and conditions may have placeholders such as {leader}.
+// File is a user-defined drill. ParseFile reads one, Marshal writes one, and Runbook makes it runnable. Its
+// commands and conditions may contain placeholders such as {leader}.
 type File struct {
 	Name string
 	Goal string // one sentence; may be empty
 
 	// Local is the cluster that --local starts for the drill.
 	Local Local
-	// Load is a command that runs during the whole drill; empty: there is none.
+	// Load is an optional command that runs throughout the drill.
 	Load   string
 	Probes []Probe
-	// StartWithin is that of Runbook.
+	// StartWithin is how long to wait for each probe's first success. It defaults to DefaultStartWithin.
 	StartWithin time.Duration
-	// Limits has the DefaultPause if its Pause is 0.
+	// Limits are the drill's pass criteria. A Pause of 0 means DefaultPause.
 	Limits Limits
-	// Linearizable asks for the check of Runbook.Linearizable.
+	// Linearizable enables the linearizability check.
 	Linearizable bool
-	// Steps use Name, Command, Undo, Retry, Until, Writes, AnyRate, Within and Hold. An empty Name is made of the rest, and a Within of 0 is DefaultWithin.
+	// Steps may set Name, Command, Undo, Retry, Until, Writes, AnyRate, Within and Hold. An empty Name is
+	// derived from the other fields, and Within defaults to DefaultWithin.
 	Steps []Step
 
-	// Dir is the working directory of its commands; empty: that of the process. It is not part of the text.
+	// Dir is the commands' working directory, by default the current one. It is not stored in the YAML.
 	Dir string
 }
 
@@ -39,11 +40,11 @@ type File struct {
 type Local struct {
 	Members   int    // voters, 1 to MaxLocalMembers; 0 means 3
 	NonVoters int    // 0 to MaxLocalNonVoters
-	Backup    string // STORE or STORE@TARGET with the data to begin with; empty: none
+	Backup    string // optional STORE or STORE@TARGET to restore the initial data from
 	Security  Security
 }
 
-// Names returns the names that the members get, the voters first.
+// Names returns the member names, voters first.
 func (l Local) Names() []string {
 	names := []string{"us-east", "us-west", "ap-south", "eu-west", "eu-north", "sa-east", "af-south"}[:cmp.Or(l.Members, 3)]
 	for i := range l.NonVoters {
@@ -52,7 +53,8 @@ func (l Local) Names() []string {
 	return names
 }
 
-// Security says whether a local cluster has TLS and keys. If it is empty, the cluster has them if a step makes a member sick.
+// Security controls whether a local cluster uses TLS and keys. If it is empty, they are enabled when a step
+// injects a grey failure (faults.Sickness).
 type Security string
 
 // The explicit values of Security.
@@ -73,11 +75,12 @@ func SecurityOf(secure bool) Security {
 const (
 	MaxLocalMembers   = 7
 	MaxLocalNonVoters = 4
-	// DefaultWithin is the time limit of a step that names none.
+	// DefaultWithin is the timeout for a step that does not set one.
 	DefaultWithin = time.Minute
 )
 
-// anyFault is how long the fault of an operator's own command may last: the highest drills.max_duration.
+// anyFault is the assumed maximum duration of a user-defined fault. It equals the largest allowed
+// drills.max_duration.
 const anyFault = 24 * time.Hour
 
 // Runbook returns the drill that the file describes.
@@ -97,10 +100,12 @@ func (f File) Runbook() Runbook {
 	return b
 }
 
-// faultMargin is how much longer than the steps {duration} is, so that the drill ends a fault and not its expiry.
+// faultMargin is added to the remaining steps' time to compute {duration}, so that the drill heals a fault
+// before it expires.
 const faultMargin = 15 * time.Second
 
-// plan fills in the placeholders of all steps, so that one without a value is an error before the first fault.
+// plan expands every step's placeholders up front, so that a missing value is reported before the first fault
+// is injected.
 func (f File) plan(s api.Status, a Args) ([]Step, error) {
 	steps := withHold(f.Steps, a.Hold)
 	left := faultMargin
@@ -126,7 +131,8 @@ func (f File) plan(s api.Status, a Args) ([]Step, error) {
 	return steps, nil
 }
 
-// withHold returns a copy of steps that ends with a hold of d, in the place of the one with which they end. 0 changes nothing.
+// withHold returns a copy of steps that ends with a hold of d, replacing any existing final hold. If d is 0,
+// the copy is unchanged.
 func withHold(steps []Step, d time.Duration) []Step {
 	steps = slices.Clone(steps)
 	last := len(steps) - 1
@@ -168,7 +174,7 @@ func firstLine(text string) string {
 	return line
 }
 
-// Marshal returns the file as YAML that ParseFile reads. It leaves out what has its zero value.
+// Marshal encodes f as YAML that ParseFile accepts, omitting zero values.
 func (f File) Marshal() []byte {
 	var b yamlText
 	b.text("name", f.Name)
@@ -231,7 +237,7 @@ func (f File) Marshal() []byte {
 // yamlText collects the lines of a file. The YAML library would write durations as 1m0s, and fold long commands.
 type yamlText struct {
 	out    []byte
-	indent string // of the next pair
+	indent string // prefix for the next key
 }
 
 func (b *yamlText) begin(heading, indent string) { b.out, b.indent = append(b.out, heading...), indent }
@@ -245,7 +251,7 @@ func (b *yamlText) text(key, value string) {
 	if value == "" {
 		return
 	}
-	quoted := strconv.Quote(value) // YAML has all the escapes of Go.
+	quoted := strconv.Quote(value) // YAML supports all of Go's escapes.
 	first := rune(value[0])
 	plain := (isLetter(first) || first == '/' || strings.HasPrefix(value, "./")) && quoted == `"`+value+`"` && !strings.EqualFold(value, "null") &&
 		!strings.Contains(value+" ", ": ") && !strings.Contains(value, " #") && !strings.HasSuffix(value, " ")
@@ -273,7 +279,7 @@ func (b *yamlText) duration(key string, d time.Duration) {
 	}
 }
 
-// durationText writes a duration exactly, and as people do: 5m, and not 5m0s.
+// durationText formats d exactly, but without trailing zero units: 5m rather than 5m0s.
 func durationText(d time.Duration) string {
 	if d == NoLimit {
 		return "none"

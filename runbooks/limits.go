@@ -12,24 +12,26 @@ import (
 	"github.com/tidaldb/tidal/ctl/client"
 )
 
-// Limits are what the clients of a drill may experience. A drill that exceeds one fails. The zero value has none.
+// Limits are the service level objectives for a drill's clients. The drill fails if it exceeds any of them.
+// The zero value sets no limits.
 type Limits struct {
-	// Pause is the longest time in which no write is acknowledged; 0 or NoLimit: any.
+	// Pause limits the time between write acknowledgements. 0 or NoLimit disables the limit.
 	Pause time.Duration
-	// P99 is the 99th percentile of the time from the first attempt of a write to its acknowledgement; 0 or NoLimit: any.
+	// P99 limits the 99th percentile of write latency, including retries. 0 or NoLimit disables the limit.
 	P99 time.Duration
-	// Failed is the share of the attempts that may fail, from 0 to 100 percent; nil: any.
+	// Failed is the percentage of attempts that may fail, from 0 to 100. Nil disables the limit.
 	Failed *float64
 }
 
 const (
-	// DefaultPause is the limit of a drill that names none. It is several elections long, so only an outage exceeds it.
+	// DefaultPause is the default pause limit. It allows for several elections, so only an outage exceeds it.
 	DefaultPause = 10 * time.Second
-	// NoLimit is a limit that was turned off, so that no default takes its place.
+	// NoLimit disables a limit explicitly, so that no default applies.
 	NoLimit time.Duration = -1
 )
 
-// Set sets the limit pause, p99 or failed to a value as files and flags spell it: 2s, 0.5% or none. The error says what is expected.
+// Set sets the named limit (pause, p99 or failed) from a value in file or flag syntax, such as 2s, 0.5% or
+// none.
 func (l *Limits) Set(name, value string) (err error) {
 	d := NoLimit
 	switch {
@@ -52,7 +54,8 @@ func (l *Limits) Set(name, value string) (err error) {
 	return nil
 }
 
-// parsePercent requires the sign, because 0.01 could be a share or a percentage.
+// parsePercent parses a percentage. It requires the % sign, because 0.01 could be either a fraction or a
+// percentage.
 func parsePercent(text string) (*float64, error) {
 	if text == "none" {
 		return nil, nil
@@ -65,18 +68,20 @@ func parsePercent(text string) (*float64, error) {
 	return &p, nil
 }
 
-// Criterion is a limit or a probe, judged. Report.Steps has a Result of the same name.
+// Criterion is the result of evaluating a limit or a probe. Report.Steps contains a Result with the same
+// name.
 type Criterion struct {
 	Name    string  `json:"name"`
 	Kind    Kind    `json:"kind"` // KindLimit or KindProbe
 	Verdict Verdict `json:"verdict"`
-	// Measured is, for a probe, the longest time for which it failed.
+	// Measured is the observed value. For a probe, it is the length of the longest outage.
 	Measured float64 `json:"measured"`
 	Limit    float64 `json:"limit"`
-	Unit     string  `json:"unit"` // of both: "ms" or "%"
+	Unit     string  `json:"unit"` // unit of Measured and Limit: "ms" or "%"
 }
 
-// The names of the limits in a Report. They have no values, so that a run with another limit has the same steps.
+// Names of the limits in a Report. They omit the values, so that step names stay the same when a limit
+// changes.
 const (
 	LimitPause  = "limit: the longest pause of writes"
 	LimitP99    = "limit: the p99 of writes"
@@ -125,7 +130,7 @@ func (c Criterion) String() string {
 	return text(measured) + ", at most " + text(c.Limit)
 }
 
-// endLimits judges the limits, and adds the series to the report.
+// endLimits evaluates the limits and adds the time series to the report.
 func (r *Run) endLimits(ctx context.Context) {
 	clients, ok := r.clients.(Metered)
 	if !ok {
@@ -144,7 +149,8 @@ func (r *Run) endLimits(ctx context.Context) {
 	}
 }
 
-// judgeable reports whether the steps have tested what the limits and the probes are about.
+// judgeable reports whether the drill started and was not aborted, so that its limits and probes are
+// meaningful.
 func (r *Run) judgeable() bool { return !r.aborted && r.began }
 
 // pausedTooLong reports whether the clients have been waiting for an acknowledgement for longer than the limit.
@@ -162,7 +168,7 @@ type remark struct {
 
 // endCriterion adds a criterion to the report, and its Result.
 func (r *Run) endCriterion(ctx context.Context, c Criterion, note remark) {
-	// A slow recovery can dilute a share, but a drill that has left out steps must not pass.
+	// A slow recovery can dilute the failure rate, but a drill that skipped steps must not pass.
 	if r.breach != nil && c.Kind == KindLimit && c.Name == r.breach.name && c.Verdict == Pass {
 		c = r.breach.criterion
 	}
@@ -175,7 +181,7 @@ func (r *Run) endCriterion(ctx context.Context, c Criterion, note remark) {
 		c.Verdict, result.Detail = Skipped, ""
 	case c.Verdict == Pass && ctx.Err() != nil:
 		c.Verdict = Aborted
-	case c.Verdict == Fail && c.Kind == KindLimit && own && len(l.unreached) > 0: // these may have taken writes
+	case c.Verdict == Fail && c.Kind == KindLimit && own && len(l.unreached) > 0: // These members may have been accepting writes.
 		c.Verdict, result.Detail = Inconclusive, result.Detail+"; tidalctl cannot reach "+strings.Join(l.unreached, ", ")
 	}
 	result.Verdict = c.Verdict

@@ -12,20 +12,20 @@ import (
 	"github.com/tidaldb/tidal/tui/words"
 )
 
-// StepLinearizable is the name of the step that judges the history of a drill with Runbook.Linearizable.
+// StepLinearizable is the name of the step that checks the history when Runbook.Linearizable is set.
 const StepLinearizable = "reads and writes are linearizable"
 
 // registers are items of a drill's collections that clients overwrite and read. It implements history.Store.
 type registers struct {
 	ledger  *ledger
-	run     string // begins the ids of the items
+	run     string // prefix of the item ids
 	places  map[string]client.Place
 	began   time.Time
 	clients *history.Clients
 }
 
-// startHistory starts the clients of the check of linearizability, at each member that the ledger reaches and in each of its
-// collections.
+// startHistory starts the linearizability check's clients on each reachable member and in each drill
+// collection.
 func (l *ledger) startHistory(ctx context.Context, sharded bool) {
 	r := &registers{ledger: l, run: client.NewOperationID(), places: map[string]client.Place{}, began: time.Now()}
 	var members []string
@@ -55,7 +55,8 @@ func (r *registers) Write(ctx context.Context, member string, k history.Key, val
 	return history.Refused
 }
 
-// readPatience is longer than a member waits for a majority, so that the history has what it responds then.
+// readPatience is the read timeout. It exceeds the time that a member waits for a quorum, so that the history
+// includes whatever the member returns after giving up.
 const readPatience = 5 * time.Second
 
 // Read implements history.Store.
@@ -73,7 +74,8 @@ func (r *registers) Read(ctx context.Context, member string, k history.Key) (uin
 	return attrs.Value, err
 }
 
-// remove deletes the items, until one deletion fails. Those that stay are a few bytes that no application reads.
+// remove deletes the register items, stopping at the first error. Any leftovers are tiny, and no application
+// reads them.
 func (r *registers) remove(ctx context.Context, counts map[string]int) {
 	ctx, cancel := context.WithTimeout(ctx, cleanWithin)
 	defer cancel()
@@ -92,7 +94,7 @@ func (r *registers) remove(ctx context.Context, counts map[string]int) {
 	}
 }
 
-// registers returns those of the run; nil: it records no history.
+// registers returns the run's registers, or nil if it does not record a history.
 func (r *Run) registers() *registers {
 	if l, ok := r.clients.(*ledger); ok {
 		return l.registers
@@ -103,7 +105,8 @@ func (r *Run) registers() *registers {
 // violated reports whether the history is already known not to be linearizable. More faults would then only hide the cause.
 func (r *Run) violated() bool { return r.registers() != nil && r.registers().clients.Violated() }
 
-// endHistory stops the clients of the check of linearizability, and adds its result. A violation has the time at which it showed.
+// endHistory stops the linearizability check's clients and records its result. A violation is timestamped
+// with the moment it became visible.
 func (r *Run) endHistory(ctx context.Context) {
 	if !r.Book.Linearizable {
 		return

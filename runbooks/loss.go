@@ -23,7 +23,8 @@ const (
 	lossUsers = 5
 )
 
-// RestoreCollection is the drill of a collection that was deleted by mistake. It needs Args.Loss, and `drill run all` leaves it out.
+// RestoreCollection returns the drill that restores an accidentally deleted collection. It requires Args.Loss
+// and is not part of `drill run all`.
 func RestoreCollection() Runbook {
 	return Runbook{
 		Name: "restore-a-collection", Goal: "Show that a deleted collection can be restored intact without losing writes to other collections",
@@ -51,15 +52,15 @@ func RestoreCollection() Runbook {
 	}
 }
 
-// Loss has the collections that the drill restore-a-collection deletes. It serves one run.
+// Loss manages the collections that the restore-a-collection drill deletes. It can be used for only one run.
 type Loss struct {
 	Client  *client.Client
 	Archive Archive
-	// Restore restores a collection as it was at an index, from the store of Archive into the cluster of Client.
+	// Restore restores collection as of the given log index, from Archive's store into Client's cluster.
 	Restore func(ctx context.Context, collection string, index uint64) error
 
-	items  int      // in each collection
-	index  uint64   // of the last write to them
+	items  int      // number of items in each collection
+	index  uint64   // log index of the last write to either collection
 	before []string // what describe returned before the deletion
 }
 
@@ -124,7 +125,8 @@ func (l *Loss) compare(ctx context.Context) error {
 	return nil
 }
 
-// firstDifference describes a line that only one of two sorted lists has; empty: they are equal.
+// firstDifference describes the first line that appears in only one of two sorted lists. It returns "" if
+// they are equal.
 func firstDifference(before, after []string) string {
 	for i := range max(len(before), len(after)) {
 		switch {
@@ -137,7 +139,8 @@ func firstDifference(before, after []string) string {
 	return ""
 }
 
-// describe returns the settings, rows and feeds of both collections as sorted lines, without what depends on the time or the log.
+// describe returns both collections' settings, rows and feeds as sorted lines, omitting timestamps and log
+// positions.
 func (l *Loss) describe(ctx context.Context) (all []string, err error) {
 	for _, name := range []string{lostCollection, lostShardedCollection} {
 		var lines []string
@@ -160,7 +163,7 @@ func (l *Loss) describeOne(ctx context.Context, name string) (lines []string, er
 		query := url.Values{"collection": {name}, "limit": {"50"}, "consistency": {api.ConsistencyLinearizable}, "require": {"complete"}}
 		if user != "" {
 			query.Set("user", user)
-			query.Set("order", "score") // The panel of the personal order is built in the background. Its rows are compared below.
+			query.Set("order", "score") // Personalized ranking uses a panel that is built in the background. Its rows are compared below.
 		}
 		feed, _, err := l.Client.Ranking(ctx, query)
 		if err != nil {

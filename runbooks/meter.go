@@ -7,7 +7,8 @@ import (
 	"github.com/tidaldb/tidal/daemon/api/latency"
 )
 
-// Metered are Writes that measure what their clients experience. Limits are judged only for these.
+// Metered is implemented by Writes that measure their clients' latency and errors. Limits apply only to such
+// implementations.
 type Metered interface {
 	// Measure returns what was measured since the clients began.
 	Measure() Measurement
@@ -15,7 +16,7 @@ type Metered interface {
 	Pause() time.Duration
 }
 
-// Measurement is what the clients of a drill have experienced. A pause that has not ended counts with its length so far.
+// Measurement summarizes what a drill's clients observed. An ongoing pause counts with its length so far.
 type Measurement struct {
 	Acknowledged, Failed uint64 // attempts
 	LongestPause         time.Duration
@@ -23,14 +24,14 @@ type Measurement struct {
 	Series               []Interval
 }
 
-// Interval is the writes that ended in one stretch of a run. The intervals of a series are equally long and have no gaps; only
-// the last one may be shorter.
+// Interval summarizes the writes that completed in one time bucket. The intervals in a series are contiguous
+// and of equal length, except that the last may be shorter.
 type Interval struct {
-	At           time.Time `json:"at"` // its beginning
+	At           time.Time `json:"at"` // start of the interval
 	LengthMS     int64     `json:"length_ms"`
 	Acknowledged uint64    `json:"acknowledged"`
 	Failed       uint64    `json:"failed"`
-	// The latencies are those of the acknowledged writes, from their first attempts on; 0 if there were none.
+	// Latencies cover acknowledged writes and include retries. They are 0 if there were no such writes.
 	P50MS float64 `json:"p50_ms"`
 	P99MS float64 `json:"p99_ms"`
 	MaxMS float64 `json:"max_ms"`
@@ -47,11 +48,11 @@ type Meter struct {
 	began time.Time
 
 	mu      sync.Mutex
-	length  time.Duration // of an interval
+	length  time.Duration // current interval length
 	tallies []tally       // one for each interval
-	total   tally         // of all intervals
-	last    time.Time     // of an acknowledgement
-	longest time.Duration // between two
+	total   tally         // sum of all intervals
+	last    time.Time     // time of the last acknowledgement
+	longest time.Duration // longest gap between acknowledgements
 }
 
 // NewMeter returns a meter for clients that begin now.
@@ -60,7 +61,7 @@ func NewMeter() *Meter {
 	return &Meter{began: now, last: now, length: firstInterval}
 }
 
-// Acknowledge records a write that is acknowledged now, took after its first attempt began.
+// Acknowledge records a write that has just been acknowledged. took is its latency, including retries.
 func (m *Meter) Acknowledge(took time.Duration) {
 	m.mu.Lock()
 	defer m.mu.Unlock()
@@ -103,21 +104,23 @@ func (m *Meter) Measure() Measurement {
 	return Measurement{Acknowledged: total.took.Count(), Failed: total.failed, LongestPause: max(m.longest, now.Sub(m.last)), P99: total.took.Percentile(99), Series: series}
 }
 
-// after returns the measurement, without a series, as it would be after so many more writes that succeed at once.
+// after projects the measurement, assuming that the given number of further writes all succeed instantly. The
+// result has no Series.
 func (m *Meter) after(writes uint64) Measurement {
 	m.mu.Lock()
 	defer m.mu.Unlock()
 	count := m.total.took.Count()
 	best := Measurement{Acknowledged: count + writes, Failed: m.total.failed, LongestPause: max(m.longest, time.Since(m.last))}
 
-	// The slowest hundredth of all writes would be among those so far.
+	// The slowest 1% of writes would all be among those already recorded.
 	if slowest := best.Acknowledged / 100; slowest < count {
 		best.P99 = m.total.took.AtRank(count - slowest)
 	}
 	return best
 }
 
-// at returns the tally of the interval of now.
+// at returns the tally for the interval that contains now. It halves the resolution whenever the series would
+// exceed MaxIntervals.
 func (m *Meter) at(now time.Time) *tally {
 	for now.Sub(m.began) >= MaxIntervals*m.length {
 		merged := make([]tally, (len(m.tallies)+1)/2)
@@ -136,7 +139,7 @@ func (m *Meter) at(now time.Time) *tally {
 // tally counts the attempts of an interval.
 type tally struct {
 	failed uint64
-	took   latency.Histogram // of the acknowledged writes
+	took   latency.Histogram // latencies of the acknowledged writes
 }
 
 func (t *tally) add(other tally) {

@@ -13,29 +13,30 @@ import (
 	"github.com/tidaldb/tidal/daemon/api"
 )
 
-// Archive gives a drill a backup store of its own for a cluster that was started for it.
+// Archive is a temporary backup store for a drill's local cluster.
 type Archive interface {
 	// Save saves a full backup.
 	Save(ctx context.Context) error
-	// Follow begins to copy the log, which goes on until the drill has ended.
+	// Follow starts copying the log, and keeps doing so until the drill ends.
 	Follow(ctx context.Context) error
 	// Reached waits until the store can restore an index.
 	Reached(ctx context.Context, index uint64) error
-	// Restore starts a new cluster as the old one was at a moment, and returns a client of it.
+	// Restore starts a new cluster with the old one's state at moment, and returns a client for it.
 	Restore(ctx context.Context, moment time.Time) (*client.Client, error)
 }
 
 const (
-	// mistakes is how many items of the ledger restore-to-a-moment deletes.
+	// mistakes is the number of ledger items that restore-to-a-moment deletes.
 	mistakes = 2 * enough
-	// entryRest is the time between two items of the ledger, each of which the audit reads.
+	// entryRest is the pause between ledger writes. It keeps the ledger short, because the audit reads every
+	// item.
 	entryRest = 25 * time.Millisecond
-	// clockDoubt is how far the clock of a cluster may be from that of the machine on which all its members run.
+	// clockDoubt is the allowed skew between a local cluster's clock and this machine's clock.
 	clockDoubt = 200 * time.Millisecond
 )
 
-// RestoreToMoment is the drill of a wrong deletion. It starts a second cluster, so it needs Args.Mistake, and `drill run all`
-// leaves it out.
+// RestoreToMoment returns the point-in-time recovery drill, which undoes an accidental deletion. It starts a
+// second cluster, so it requires Args.Mistake and is not part of `drill run all`.
 func RestoreToMoment() Runbook {
 	return Runbook{
 		Name: "restore-to-a-moment", Goal: "Show that point-in-time recovery to just before an accidental deletion keeps all earlier writes and no later ones",
@@ -56,8 +57,9 @@ func RestoreToMoment() Runbook {
 	}
 }
 
-// Mistake is the client of the drill restore-to-a-moment. It keeps a ledger: it writes numbered items, one at a time and in turn to a
-// replicated and a sharded collection, and notes when each was sent and acknowledged. It implements Writes, for one run.
+// Mistake is the client for the restore-to-a-moment drill. It writes numbered items one at a time,
+// alternating between a replicated and a sharded collection, and keeps a ledger of when each was sent and
+// acknowledged. It implements Writes and can be used for only one run.
 type Mistake struct {
 	Client  *client.Client
 	Archive Archive
@@ -66,8 +68,8 @@ type Mistake struct {
 	stop         context.CancelFunc
 	running      sync.WaitGroup
 	acknowledged atomic.Uint64
-	entries      []entry // of the goroutine that writes, until it has ended
-	last         uint64  // the highest index that was acknowledged to it
+	entries      []entry // owned by the writer goroutine until it exits
+	last         uint64  // highest log index acknowledged to the writer
 
 	moment   time.Time
 	restored *client.Client
@@ -75,7 +77,7 @@ type Mistake struct {
 
 // entry is one write of a ledger.
 type entry struct {
-	sent, acknowledged time.Time // the second is zero if the write failed
+	sent, acknowledged time.Time // acknowledged is zero if the write failed
 	restored           bool
 }
 
@@ -84,7 +86,7 @@ func entryOf(n int) (string, string) {
 	return []string{collection, shardedCollection}[n%2], fmt.Sprint("entry-", n)
 }
 
-// Start creates the collections and begins to write. It is the Write of a Run.
+// Start creates the collections and starts writing. Use it as Run.Write.
 func (m *Mistake) Start(ctx context.Context) (Writes, error) {
 	places, err := m.Client.Places(ctx)
 	if err != nil {
@@ -102,8 +104,8 @@ func (m *Mistake) Start(ctx context.Context) (Writes, error) {
 	return m, nil
 }
 
-// insist sends a write that is safe to repeat, for up to a minute while the cluster cannot serve it. An election is no finding of
-// this drill.
+// insist sends an idempotent write, retrying for up to a minute while the cluster is unavailable. An election
+// should not fail this drill.
 func (m *Mistake) insist(ctx context.Context, method, path string, record any) error {
 	ctx, cancel := context.WithTimeout(ctx, time.Minute)
 	defer cancel()
@@ -129,7 +131,8 @@ func (m *Mistake) write(ctx context.Context) {
 // Acknowledged implements Writes.
 func (m *Mistake) Acknowledged() uint64 { return m.acknowledged.Load() }
 
-// delete deletes the first items as the next second but one begins, so that clients write both before and after the moment.
+// delete picks the next whole second as the recovery target, and deletes the first items one second later.
+// The client therefore writes on both sides of the target.
 func (m *Mistake) delete(ctx context.Context) error {
 	m.moment = time.Now().Truncate(time.Second).Add(time.Second)
 	if err := client.Sleep(ctx, time.Until(m.moment.Add(time.Second))); err != nil {
@@ -145,7 +148,8 @@ func (m *Mistake) delete(ctx context.Context) error {
 	return nil
 }
 
-// archived ends the writes, the last of which follow the deletion, and waits until the store has them.
+// archived stops the writer and waits until the store contains its last write, which comes after the
+// deletion.
 func (m *Mistake) archived(ctx context.Context) error {
 	m.stop()
 	m.running.Wait()
@@ -157,7 +161,8 @@ func (m *Mistake) restore(ctx context.Context) (err error) {
 	return err
 }
 
-// Audit implements Writes. It compares the restored cluster with the ledger, and asks its members in turn.
+// Audit implements Writes. It compares the restored cluster with the ledger, reading from its members in
+// round-robin order.
 func (m *Mistake) Audit(ctx context.Context) (Count, error) {
 	m.stop()
 	m.running.Wait()
@@ -194,10 +199,10 @@ func (m *Mistake) has(ctx context.Context, member string, n int) (bool, error) {
 	return err == nil, err
 }
 
-// judgeLedger counts the writes that a restore to a moment must have, and those that it has wrongly. A write near the moment may be on
-// either side of it, unless a later one was restored.
+// judgeLedger counts the writes that a restore to moment must contain, and those that it contains but should
+// not. A write close to moment may be present or absent, unless a later write was restored.
 func judgeLedger(entries []entry, moment time.Time) (c Count) {
-	newest := -1 // that was rightly restored
+	newest := -1 // index of the newest entry that was correctly restored
 	for n, e := range entries {
 		if e.restored && !e.sent.After(moment.Add(clockDoubt)) {
 			newest = n

@@ -7,7 +7,7 @@ import (
 
 // ProbeSeries is the result of a probe over time. The probe passed from From to To, except during its outages.
 type ProbeSeries struct {
-	Name    string    `json:"name"` // that of its Criterion
+	Name    string    `json:"name"` // matches the probe's Criterion
 	From    time.Time `json:"from"`
 	To      time.Time `json:"to"`
 	Outages []Outage  `json:"outages,omitempty"` // at most MaxIntervals; beyond that, the closest ones are merged
@@ -17,7 +17,7 @@ type ProbeSeries struct {
 type Outage struct {
 	From time.Time `json:"from"`
 	To   time.Time `json:"to"`
-	Why  string    `json:"why"` // its last attempt failed
+	Why  string    `json:"why"` // why the outage's last attempt failed
 }
 
 // withOutage appends an outage, and merges the two closest ones if there are too many.
@@ -54,7 +54,8 @@ func (p *probing) series() ProbeSeries {
 	return s
 }
 
-// recordWaitLocked keeps an attempt that has passed now, if it took much longer than usual. It may have waited for the end of a fault.
+// recordWaitLocked records an attempt that has just passed if it took much longer than usual, because it may
+// have blocked until a fault ended.
 func (p *probing) recordWaitLocked(began time.Time) {
 	took := time.Since(began)
 	if p.passed.IsZero() || took < p.quickest {
@@ -67,8 +68,9 @@ func (p *probing) recordWaitLocked(began time.Time) {
 	}
 }
 
-// downDuring reports whether the application looks as if a fault between two times had taken it down: the probe failed until the
-// end of that time, or one outage or one attempt took up most of it.
+// downDuring reports whether the application appears to have been down between from and to. That is the case
+// if the probe was still failing at the end, or if a single outage or slow attempt covered most of the
+// period.
 func (p *probing) downDuring(from, to time.Time) bool {
 	outages := p.series().Outages
 	atTheEnd := func(o Outage) bool { return o.From.Before(to) && !o.To.Before(to) }

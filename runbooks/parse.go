@@ -18,7 +18,8 @@ import (
 	"github.com/tidaldb/tidal/daemon/api"
 )
 
-// The bounds of a file. Aliases can repeat a list, so its length has a bound of its own.
+// Limits on a drill file. YAML aliases can repeat a list, so list lengths are limited separately from the
+// file size.
 const (
 	MaxFileBytes  = 1 << 20
 	maxSteps      = 10000
@@ -29,9 +30,9 @@ const (
 	minEvery      = 10 * time.Millisecond
 )
 
-// FileError is a mistake in the file of a drill.
+// FileError describes an error in a drill file.
 type FileError struct {
-	Line   int // from 1; 0: it is about the whole file
+	Line   int // 1-based, or 0 if the error applies to the whole file
 	Detail string
 }
 
@@ -42,8 +43,9 @@ func (e *FileError) Error() string {
 	return fmt.Sprintf("line %d: %s", e.Line, e.Detail)
 }
 
-// ParseFile reads a drill from YAML in UTF-8 or UTF-16. The Name is empty if the file has none. check may be nil. It receives each
-// command, with made-up values for the placeholders, and says why that cannot run. Errors: *FileError, for the first mistake.
+// ParseFile parses a drill from UTF-8 or UTF-16 YAML, and returns a *FileError for the first error in it.
+// Name is left empty if the file does not set one. If check is not nil, it is called to validate each
+// command, with sample values substituted for the placeholders.
 func ParseFile(data []byte, check func(command string) error) (File, error) {
 	text, err := decodeText(data)
 	if err != nil {
@@ -76,7 +78,7 @@ func ParseFile(data []byte, check func(command string) error) (File, error) {
 	return f, nil
 }
 
-// decodeText returns the text in UTF-8, without a byte order mark, and with the line ends of Unix.
+// decodeText converts data to UTF-8 with Unix line endings and no byte order mark.
 func decodeText(data []byte) (string, error) {
 	if len(data) > MaxFileBytes {
 		return "", &FileError{Detail: fmt.Sprintf("the file is larger than %d bytes", MaxFileBytes)}
@@ -110,7 +112,8 @@ func decodeText(data []byte) (string, error) {
 	return strings.Join(lines, "\n"), nil
 }
 
-// parser turns nodes into values. It keeps the first mistake, and its methods return zero values for what is wrong.
+// parser converts YAML nodes to values. It records only the first error, and its methods return zero values
+// for invalid input.
 type parser struct {
 	lines []string
 	check func(string) error
@@ -123,7 +126,8 @@ func (p *parser) fail(n *yaml.Node, format string, args ...any) {
 	}
 }
 
-// syntax adds the likely cause to an error of the YAML library, whose line may be that before the mistake.
+// syntax adds a likely cause to err, an error from the YAML library. It also examines nearby lines, because
+// the library may report the line before the mistake.
 func (p *parser) syntax(err error) error {
 	e := &FileError{Detail: strings.TrimPrefix(err.Error(), "yaml: ")}
 	if where, what, found := strings.Cut(e.Detail, ": "); found {
@@ -171,7 +175,7 @@ func resolved(n *yaml.Node) *yaml.Node {
 
 func isNull(n *yaml.Node) bool { return n.Kind == yaml.ScalarNode && n.Tag == "!!null" }
 
-// synonyms are the words of other tools for the keys of a drill.
+// synonyms maps other tools' key names to their drill file equivalents.
 var synonyms = map[string]string{
 	"command": "run", "cmd": "run", "exec": "run", "script": "run", "timeout": "within", "sleep": "hold", "wait": "hold", "duration": "hold",
 	"interval": "every", "description": "goal", "nodes": "members", "voters": "members", "errors": "failed", "latency": "p99", "expect": "until",
@@ -244,7 +248,7 @@ func (p *parser) text(n *yaml.Node, key string) string {
 	return n.Value
 }
 
-// firstRune returns the character with which a node begins in the file.
+// firstRune returns the first character of n in the source text.
 func (p *parser) firstRune(n *yaml.Node) rune {
 	if n.Line < 1 || n.Line > len(p.lines) {
 		return 0
@@ -271,7 +275,7 @@ func (p *parser) command(n *yaml.Node, key string) string {
 	return text
 }
 
-// besideCommand is command for the load and the probes, which belong to no step.
+// besideCommand parses a load or probe command, rejecting placeholders that are valid only in a step.
 func (p *parser) besideCommand(n *yaml.Node, key string) string {
 	_, _ = replace(n.Value, func(name string) (string, error) {
 		if name == "duration" || strings.HasPrefix(name, leaderNow) {
@@ -466,7 +470,8 @@ func (p *parser) condition(n *yaml.Node) string {
 	return text
 }
 
-// suggestCondition returns the condition that is closest to text, or else the forms that there are. err is that of ParseCondition.
+// suggestCondition suggests the valid condition closest to text, or else lists the valid forms. err is the
+// error from ParseCondition.
 func suggestCondition(text string, err error) string {
 	if len(text) > 2*maxNameBytes {
 		return "expected " + Forms

@@ -11,14 +11,14 @@ import (
 	"github.com/tidaldb/tidal/daemon/api"
 )
 
-// partition is the fault of a built-in drill that isolates members.
+// partition describes the network fault that a built-in drill injects.
 type partition struct {
-	victims string // a placeholder
-	flags   string // of "tidalctl partition"
-	does    string // names the fault of one member, with %s for its name
+	victims string // placeholder for the affected members
+	flags   string // extra flags for "tidalctl partition"
+	does    string // step name, with %s for the member
 }
 
-// partitions returns the faults of the built-in drills that isolate members, by the name of the drill.
+// partitions returns the built-in network faults, keyed by drill name.
 func partitions() map[string]partition {
 	return map[string]partition{
 		"leader-loss":  {victims: "{leader}", does: "cut %s off"},
@@ -34,7 +34,7 @@ func (p partition) command(victims, duration string) string {
 	return fmt.Sprintf("tidalctl partition --isolate %s%s --for %s --keep-quorum --confirm=%[1]s", victims, p.flags, duration)
 }
 
-// step returns the step that the drill has with or without probes.
+// step returns the drill's main step, which runs whether or not there are probes.
 func (p partition) step(name string) Step {
 	s := Step{Name: name, Command: p.command(p.victims, "{duration}"), Until: []string{"leader!={leader}"}, Writes: enough, AnyRate: true, Within: cutWithin}
 	if p.keepsLeader() {
@@ -45,16 +45,17 @@ func (p partition) step(name string) Step {
 }
 
 const (
-	// transferWithin is the time limit of a transfer of leadership between two rounds.
+	// transferWithin is the timeout for a leadership transfer between rounds.
 	transferWithin = 30 * time.Second
 	// roundWithin is longer than cutWithin, because a round tests the application and not the speed of the cluster.
 	roundWithin = faultFor / 2
 )
 
-// rounds brings the fault to each member that step has spared, because the application of a probe may depend on any of them.
+// rounds returns steps that repeat the fault on each member that the main step did not affect, because the
+// probed application may depend on any of them.
 //
-// No round harms the cluster more than step does. It begins with a healthy cluster and has one victim, which is not the leader, so
-// writes wait for no election.
+// No round is more disruptive than the main step. Each starts from a healthy cluster and targets a single
+// member other than the leader, so writes never wait for an election.
 func (p partition) rounds(s api.Status, a Args) (steps []Step, err error) {
 	victims, err := replace(p.victims, values{began: s, now: s}.of)
 	if err != nil {
@@ -77,7 +78,7 @@ func (p partition) rounds(s api.Status, a Args) (steps []Step, err error) {
 		steps = append(steps, p.round(m, a.forProbes))
 		last = m.Name
 
-		if m.IsLeader { // It is the last one. The operator may have chosen it for its place.
+		if m.IsLeader { // The leader comes last. Restore it, since the operator may have chosen it for its location.
 			back := Step{Name: "transfer leadership back to " + m.Name, Command: promote(m.Name), Within: transferWithin, optional: true}
 			steps = append(steps, healAfter(m.Name), back)
 		}
@@ -85,7 +86,7 @@ func (p partition) rounds(s api.Status, a Args) (steps []Step, err error) {
 	return steps, nil
 }
 
-// round returns the step in which one member has the fault.
+// round returns the step that injects the fault into m.
 func (p partition) round(m api.Region, hold time.Duration) Step {
 	return Step{
 		Name:    fmt.Sprintf(p.does, m.Name) + ", for the probes",

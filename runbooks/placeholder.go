@@ -12,8 +12,8 @@ import (
 	"github.com/tidaldb/tidal/daemon/api"
 )
 
-// leaderNow is the only placeholder that gets its value when its step begins. The others keep theirs from the beginning of the drill,
-// so that a later step can start the {leader} that an earlier one has killed.
+// leaderNow is the only placeholder that is resolved when its step starts. The others are resolved at the
+// start of the drill, so that a later step can restart the {leader} that an earlier step killed.
 const leaderNow = "leader-now"
 
 // placeholders returns the names of all placeholders.
@@ -73,8 +73,8 @@ func replace(text string, value func(name string) (string, error)) (string, erro
 	}
 }
 
-// Sample returns text with a made-up value for each placeholder, so that it can be checked without a cluster. The error names an
-// unknown placeholder.
+// Sample substitutes a sample value for each placeholder in text, so that it can be validated without a
+// cluster. It returns an error for an unknown placeholder.
 func Sample(text string) (string, error) {
 	return replace(text, func(name string) (string, error) {
 		switch {
@@ -89,7 +89,8 @@ func Sample(text string) (string, error) {
 	})
 }
 
-// CheckMembers says which placeholder of a step would have no value in a cluster of so many voters and non-voters; nil: all have one.
+// CheckMembers returns an error if a step uses a placeholder that cannot be resolved in a cluster with the
+// given numbers of voters and non-voters.
 func (f File) CheckMembers(voters, nonVoters int) error {
 	var s api.Status
 	for i := range voters + nonVoters {
@@ -121,15 +122,15 @@ func unknownPlaceholder(name string) error {
 	return fmt.Errorf(`unknown placeholder {%s}; use {leader}, {follower}, {follower2}, {minority}, {non-voter}, {leader-now} or {duration}; write \{%[1]s} for the literal text`, name)
 }
 
-// uses reports whether the step has a placeholder of this member.
+// uses reports whether the step contains a placeholder for member.
 func (s Step) uses(member string) bool {
 	return strings.Contains(s.Command+s.Undo+strings.Join(s.Until, " "), "{"+member)
 }
 
-// values are what the placeholders of a step stand for.
+// values resolves a step's placeholders.
 type values struct {
 	began, now api.Status
-	duration   time.Duration // 0: the text is not that of a step
+	duration   time.Duration // 0 outside a step
 	tls        bool
 }
 
@@ -207,7 +208,7 @@ func (v values) lookUp(name string) (string, error) {
 	return m.Name, err
 }
 
-// member returns the member that a placeholder without its property names.
+// member returns the member that who refers to. who is a placeholder name without a suffix such as .host.
 func (v values) member(who string) (api.Region, error) {
 	s, kind := v.began, strings.TrimRight(who, "0123456789")
 	if who == leaderNow {
@@ -240,8 +241,8 @@ func hostOf(m api.Region) string {
 	return host
 }
 
-// plainText refuses a name from the cluster that a shell, or a program, could take for more than text. Quotes would not do: a command
-// such as ssh hands its arguments to a second shell.
+// plainText rejects a value from the cluster that a shell or a program could interpret as syntax or as a
+// flag. Quoting is not enough, because commands such as ssh pass their arguments to a second shell.
 func plainText(value string) error {
 	if strings.HasPrefix(value, "-") || strings.ContainsFunc(value, func(r rune) bool { return !isWord(r) && !strings.ContainsRune(":,/[]%", r) }) {
 		return fmt.Errorf("%q cannot be substituted into a command, because a shell would not treat it as plain text", value)

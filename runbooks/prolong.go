@@ -11,11 +11,13 @@ import (
 	"github.com/tidaldb/tidal/runbooks/harm"
 )
 
-// A drill prolongs a fault that is too short to test its probes. It waits before the step that would end the fault, and it rewrites a
-// command whose fault ends automatically. It never prolongs an outage of the cluster: that does real harm, and fails any application.
+// A drill extends any fault that is too short to test its probes. It either delays the step that would heal
+// the fault, or rewrites a command whose fault expires automatically. It never extends a cluster outage,
+// which would do real harm and would fail any application.
 
-// mostProlongation is by how much a step may have to prolong the faults. A drill without faults restarts or reseeds members, which takes as
-// long as it does in earnest.
+// mostProlongation returns the longest time by which a step may need to extend the faults. It is 0 for drills
+// that only restart or reseed members, because those operations already take as long as they do in
+// production.
 func (r *Run) mostProlongation() time.Duration {
 	if r.beside == nil || r.Book.Fault == 0 {
 		return 0
@@ -23,7 +25,8 @@ func (r *Run) mostProlongation() time.Duration {
 	return r.Book.FaultForProbes()
 }
 
-// prolong waits while the next of the steps would end a fault too soon, and returns for how long. All faults end after the last step.
+// prolong waits for as long as the next step, rest[0], would heal a fault too early, and returns the time it
+// waited. If rest is empty, all faults are about to be healed.
 func (r *Run) prolong(ctx context.Context, rest []Step) (time.Duration, error) {
 	if r.mostProlongation() == 0 {
 		return 0, nil
@@ -34,7 +37,7 @@ func (r *Run) prolong(ctx context.Context, rest []Step) (time.Duration, error) {
 		ends = endedBy(r.effectsOf(rest[0]))
 	}
 
-	// The time of a stall or of an excuse does not count for a probe. This bounds the wait if there are many.
+	// Stalls and excused periods do not count as probe time, so bound the wait in case there are many.
 	limit := 2 * r.mostProlongation()
 
 	began := time.Now()
@@ -61,7 +64,7 @@ func endedBy(effects []harm.Effect) func(*faultSpan) bool {
 	}
 }
 
-// tooShort returns a fault that is about to end, and that a probe needs for longer; nil: there is none.
+// tooShort returns a fault that is about to be healed although a probe still needs it, or nil.
 func (e *exposure) tooShort(probes []*probing, ends func(*faultSpan) bool, stalled stallMeter) *faultSpan {
 	e.mu.Lock()
 	defer e.mu.Unlock()
@@ -91,7 +94,7 @@ func (e *exposure) tooShort(probes []*probing, ends func(*faultSpan) bool, stall
 	return nil
 }
 
-// bearable reports whether the cluster works with its present faults, so that one of them may be prolonged.
+// bearable reports whether the cluster is tolerating its current faults well enough for f to be extended.
 func (r *Run) bearable(ctx context.Context, f *faultSpan) bool {
 	clients, metered := r.clients.(Metered)
 	nearLimit := metered && r.Book.Limits.Pause > 0 && clients.Pause() > r.Book.Limits.Pause/2
@@ -127,7 +130,7 @@ func (e *exposure) hasUnknown() bool {
 	return slices.ContainsFunc(e.faults, func(f *faultSpan) bool { return f.unknown })
 }
 
-// markFatal notes that the cluster lacks its majority or a shard now.
+// markFatal records that the cluster has lost quorum or a shard under the active faults.
 func (e *exposure) markFatal() {
 	e.mu.Lock()
 	defer e.mu.Unlock()
@@ -140,8 +143,9 @@ func (e *exposure) markFatal() {
 	}
 }
 
-// lengthened returns a command whose fault lasts for long enough, and the time that this adds, if the step has a single command of
-// tidalctl whose fault would end before a probe could fail. Otherwise the time is 0.
+// lengthened rewrites s's command so that its fault lasts long enough for the probes, and returns the added
+// time. This applies only to a single tidalctl command whose fault would expire before a probe could fail.
+// Otherwise, added is 0.
 func (r *Run) lengthened(s Step) (command string, added time.Duration) {
 	line := strings.TrimSpace(s.Command)
 	single := strings.HasPrefix(line, "tidalctl ") && !strings.ContainsAny(line, "|&;<>()$`\\#\n") && !strings.Contains(line, " -- ")
@@ -155,7 +159,8 @@ func (r *Run) lengthened(s Step) (command string, added time.Duration) {
 		return "", 0
 	}
 
-	// The effects of one command differ only in their members. A slow member takes no application down, however long it is slow.
+	// One command's effects differ only in their members. A slowdown is not extended, because it does not
+	// take an application down.
 	first := effects[0]
 	timed := harms(first) && !first.Fault.Slow && (first.For > 0 || first.Stops)
 	short := slices.ContainsFunc(r.Book.Probes, func(p Probe) bool { return first.For <= p.leastFault() })
@@ -163,7 +168,7 @@ func (r *Run) lengthened(s Step) (command string, added time.Duration) {
 		return "", 0
 	}
 
-	longer := " --for " + durationText(needed) // The last flag of a name applies.
+	longer := " --for " + durationText(needed) // If a flag is repeated, the last value wins.
 	if first.For > 0 || len(effects) == 1 {
 		if r.exposure.costlyWith(effects...) {
 			return "", 0
@@ -171,7 +176,8 @@ func (r *Run) lengthened(s Step) (command string, added time.Duration) {
 		return line + longer, needed - first.For
 	}
 
-	// A restart takes its members in turn, but with --for it would stop them together.
+	// "faults restart" normally restarts members one at a time, but with --for it would stop them all
+	// together.
 	var restarts []string
 	for _, e := range effects {
 		member := e.Fault.Members[0]
@@ -183,8 +189,8 @@ func (r *Run) lengthened(s Step) (command string, added time.Duration) {
 	return strings.Join(restarts, " && "), needed * time.Duration(len(restarts))
 }
 
-// takeAdded returns how much is left of the time by which the last command has lengthened its fault. The drill waits for that long,
-// so that the later steps find the fault as their author has planned it, and overlap it no more than they would have.
+// takeAdded returns and clears the remainder of the last fault's extension. The drill waits for that long, so
+// that later steps overlap the fault no more than their author intended.
 func (e *exposure) takeAdded() time.Duration {
 	e.mu.Lock()
 	defer e.mu.Unlock()
@@ -194,7 +200,7 @@ func (e *exposure) takeAdded() time.Duration {
 	return left
 }
 
-// excuseProbes excuses the probes that need writes while the cluster takes none.
+// excuseProbes ignores the failures of probes that need writes while the cluster cannot accept any.
 func (r *Run) excuseProbes() {
 	if r.beside == nil || !slices.ContainsFunc(r.Book.Probes, func(p Probe) bool { return p.NeedsWrites }) {
 		return

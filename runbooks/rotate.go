@@ -14,8 +14,8 @@ import (
 // InstallOverSSH is the usual --exec of a rotation.
 const InstallOverSSH = "ssh {host} sudo tidalctl bundle install - < {bundle}"
 
-// FillInBundle returns the command that a template makes for a member. Its name and host are from the operator's directory, which
-// accepts only plain text.
+// FillInBundle expands a command template for the member in lag. The name and host need no quoting, because
+// they come from the cluster directory, which accepts only plain text.
 func FillInBundle(template string, lag rotation.Lag) string {
 	return strings.NewReplacer("{name}", lag.Member, "{host}", lag.Host, "{bundle}", words.Quote(lag.Bundle)).Replace(template)
 }
@@ -28,7 +28,8 @@ func RotateCommand(q rotation.Request) string {
 	return "tidalctl rotate " + string(q.Kind)
 }
 
-// rotations returns the runbooks that replace a credential. They are for the directory that "tidalctl init prod" writes.
+// rotations returns the credential rotation runbooks. They assume the cluster directory that "tidalctl init
+// prod" creates.
 func rotations() []Runbook {
 	const guide = " See [Rotate certificates and keys](../docs/operate/rotate.md) for details."
 	return []Runbook{
@@ -61,7 +62,7 @@ func rotationBook(q rotation.Request, b Runbook) Runbook {
 	const install = " --install"
 	b.Runs = command + install
 
-	// The peer key waits for clients only in an event hub.
+	// A peer key rotation waits for clients only on an event hub.
 	waits := slices.IndexFunc(q.Steps(), func(s rotation.Step) bool { return s.Clients != "" })
 	if waits >= 0 && q.Kind != rotation.PeerKey {
 		b.Runs += "\n# " + q.Steps()[waits].Clients + "\n" + command + " --clients-ready" + install

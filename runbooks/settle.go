@@ -16,8 +16,8 @@ const closingWithin = 10 * time.Second
 // localRecoveryWithin allows for a crash loop, after which a member counts only when it has run for a minute.
 const localRecoveryWithin = 2 * time.Minute
 
-// settle ends a drill: no fault remains, the cluster is healthy again, and no acknowledged write is lost. The end of
-// interruptible only shortens the wait for limits and probes.
+// settle finishes a drill by checking that no fault remains, that the cluster is healthy again, and that no
+// acknowledged write is lost. Cancelling interruptible only shortens the wait for limits and probes.
 func (r *Run) settle(interruptible context.Context) {
 	ctx := context.WithoutCancel(interruptible)
 	r.recoverCluster(ctx)
@@ -92,8 +92,8 @@ func (r *Run) heal(ctx context.Context) Result {
 	return healed
 }
 
-// confirmHealed passes the result of heal only if no fault is left that heal cannot end, such as a member that a script has stopped.
-// decisive says whether such a fault fails the drill.
+// confirmHealed downgrades healed, the result of heal, if there are faults that heal cannot remove, such as a
+// member that a script has stopped. If decisive is true, such a fault fails the drill.
 func (r *Run) confirmHealed(ctx context.Context, healed Result, decisive bool) Result {
 	if healed.Verdict != Pass {
 		return healed
@@ -150,8 +150,8 @@ func (r *Run) compare(ctx context.Context) Result {
 	return result
 }
 
-// awaitNone reads the status until find returns nothing, or the time of the step is over. It returns the last findings. If no status
-// could be read, known is false and the only finding says why.
+// awaitNone polls the status until find returns nothing or s times out, and returns the last findings. If no
+// status could be read, known is false and the only finding explains that.
 func (r *Run) awaitNone(ctx context.Context, s Step, find func(api.Status) []string) (found []string, known bool) {
 	ctx, cancel := context.WithTimeout(ctx, s.Within)
 	defer cancel()
@@ -161,7 +161,7 @@ func (r *Run) awaitNone(ctx context.Context, s Step, find func(api.Status) []str
 		known = true
 		return len(found) == 0, strings.Join(found, "; ")
 	}}
-	_, _, _ = Await(ctx, r.Status, []Condition{none}, func(seen string) { r.See(s, seen) }) // found and known have the outcome.
+	_, _, _ = Await(ctx, r.Status, []Condition{none}, func(seen string) { r.See(s, seen) }) // The outcome is in found and known.
 	if !known {
 		return []string{"tidalctl cannot read the cluster status"}, false
 	}

@@ -11,18 +11,20 @@ import (
 
 const (
 	stallTick = 50 * time.Millisecond
-	// leastStall is the shortest delay of a timer that counts. Any busy machine has shorter ones.
+	// leastStall is the shortest timer delay that counts as a stall. Shorter delays occur on any busy
+	// machine.
 	leastStall = 200 * time.Millisecond
-	// mostStalls bounds the stalls that are remembered. The oldest ones are dropped.
+	// mostStalls limits how many stalls are kept. The oldest are dropped first.
 	mostStalls = 4096
 	// stallAftermath is how long the members of a local cluster may need after a stall to find each other and elect a leader.
 	stallAftermath = 5 * time.Second
 )
 
-// stalls measures when this process did not run, by how late its timers are, as jHiccup does. It is safe for concurrent use.
+// stalls detects periods in which this process did not run by measuring how late its timers fire, as jHiccup
+// does. It is safe for concurrent use.
 type stalls struct {
 	mu    sync.Mutex
-	due   time.Time // of the next tick; zero: nothing is being measured
+	due   time.Time // when the next tick is due; zero until measuring starts
 	spans []stall
 	total time.Duration
 }
@@ -46,7 +48,7 @@ func (s *stalls) watch(ctx context.Context) (stop func()) {
 	}
 }
 
-// tick records that the process runs now.
+// tick records that the process was running at time now.
 func (s *stalls) tick(now time.Time) {
 	s.mu.Lock()
 	defer s.mu.Unlock()
@@ -61,7 +63,7 @@ func (s *stalls) tickLocked(now time.Time) {
 	s.due = now.Add(stallTick)
 }
 
-// within returns how much of a period the process did not run.
+// within returns the total stall time between from and to.
 func (s *stalls) within(from, to time.Time) (d time.Duration) {
 	s.mu.Lock()
 	defer s.mu.Unlock()
@@ -87,8 +89,8 @@ func (s *stalls) sum() time.Duration {
 	return s.total
 }
 
-// excuse makes a result inconclusive that has failed after a wait of took, if stalls between from and to can be the cause. A short stall
-// does not excuse a long wait.
+// excuse changes a failed result to inconclusive if stalls between from and to could explain it. took is how
+// long the failed wait lasted; a short stall does not excuse a long wait.
 func (r *Run) excuse(result *Result, took time.Duration, from, to time.Time) {
 	if result.Verdict != Fail || !r.Book.Drill {
 		return
@@ -101,17 +103,17 @@ func (r *Run) excuse(result *Result, took time.Duration, from, to time.Time) {
 	}
 }
 
-// excuseStep is excuse for a step that has ended.
+// excuseStep makes a failed step inconclusive if a machine stall could explain the failure.
 func (r *Run) excuseStep(result *Result) {
 	r.excuse(result, result.EndedAt.Sub(result.StartedAt), result.StartedAt, result.EndedAt)
 }
 
-// excuseCriterion is excuse for a limit or a probe.
+// excuseCriterion makes a failed limit or probe inconclusive if a machine stall could explain the failure.
 func (r *Run) excuseCriterion(result *Result, c Criterion) {
 	from, to := r.report.StartedAt, time.Now()
 	took := time.Duration(c.Measured * float64(time.Millisecond))
 	switch c.Name {
-	case LimitFailed: // A share is that of the whole run.
+	case LimitFailed: // The failure rate covers the whole run.
 		took = 0
 	case LimitP99:
 		if took < leastStall {

@@ -9,12 +9,13 @@ import (
 	"github.com/tidaldb/tidal/ctl/client"
 )
 
-// breach is the reason for which a drill stops itself. It is the cause of the context of its steps.
+// breach is the reason why a drill stops early. It is the cancellation cause of the steps' context.
 type breach struct {
-	name   string // of the result that judges it in the end
+	name   string // name of the result that will report it
 	detail string
 	at     time.Time
-	// criterion is the limit or the probe as it was judged then; its Name is empty for other reasons.
+	// criterion is the limit or probe as evaluated at the time of the breach. Its Name is empty for other
+	// kinds of breach.
 	criterion Criterion
 }
 
@@ -23,12 +24,12 @@ func (b *breach) Error() string { return "stopped by " + b.name + ": " + b.detai
 // watchdog stops the steps of a drill at the first breach.
 type watchdog struct {
 	run   *Run
-	steps context.Context // ends with a breach, an interruption, or the last step
+	steps context.Context // cancelled on a breach, on an interrupt, or after the last step
 	stop  context.CancelCauseFunc
 
 	mu       sync.Mutex
-	stepEnds time.Time     // the current step ends by then
-	later    time.Duration // the steps after it take at most so long
+	stepEnds time.Time     // deadline of the current step
+	later    time.Duration // maximum duration of the remaining steps
 }
 
 // doSteps runs the planned steps until one does not pass or a breach occurs, and then their undo commands.
@@ -40,7 +41,8 @@ func (r *Run) doSteps(ctx context.Context, steps []Step) {
 	}
 	r.began = r.report.Verdict == Pass
 
-	// Relieve runs beside the last command and the undo commands, so that none of them can prolong a partition.
+	// Relieve runs concurrently with the last command and the undo commands, so that none of them can prolong
+	// a partition.
 	var background sync.WaitGroup
 	relieve := sync.OnceFunc(func() { r.relieve(ctx) })
 	background.Go(func() { r.watchHealth(w.steps, steps) })
@@ -88,8 +90,8 @@ func (r *Run) relieve(ctx context.Context) {
 	r.Relieve(ctx)
 }
 
-// try runs a step with its hold, and prolongs the faults that the rest of the steps would end too soon. ctx ends only with an
-// interruption.
+// try runs s, including its hold, and extends any faults that rest would heal too early. ctx is cancelled
+// only by an interrupt.
 func (w *watchdog) try(ctx context.Context, s Step, rest []Step) Result {
 	// A drill without faults restarts or reseeds members. Stopping such a step halfway would leave a member down.
 	acting := w.steps
@@ -117,12 +119,13 @@ func (w *watchdog) try(ctx context.Context, s Step, rest []Step) Result {
 	return result
 }
 
-// wasRefused reports whether a step has not had its effect. A step that waits for writes has failed if the cluster took none.
+// wasRefused reports whether s failed to take effect. If a step waits for writes and the cluster accepts
+// none, that is a real failure rather than a refusal.
 func wasRefused(s Step, result Result) bool {
 	return result.Verdict == Inconclusive || result.Verdict == Fail && s.Writes == 0
 }
 
-// hold lets time pass after a step that has passed: as much as the step says, and then as much as the probes need.
+// hold waits after a successful step, first for s.Hold and then for as long as the probes need.
 func (w *watchdog) hold(s Step, rest []Step, result *Result) {
 	if slices.Contains(s.Until, "healthy") {
 		w.run.exposure.recovered()
@@ -155,11 +158,11 @@ func (w *watchdog) hold(s Step, rest []Step, result *Result) {
 	result.finish()
 }
 
-// interruptedSoon reports whether ctx ends within a moment. A terminal sends Ctrl-C to the running command too, which may fail before
-// this process has handled the signal.
+// interruptedSoon reports whether ctx is cancelled within one poll interval. The terminal also sends Ctrl-C
+// to the running command, which may fail before this process has handled the signal.
 func interruptedSoon(ctx context.Context) bool { return client.Sleep(ctx, pollInterval) != nil }
 
-// begin records that a step begins which takes at most d.
+// begin records the start of a step that takes at most d.
 func (w *watchdog) begin(d time.Duration) {
 	w.mu.Lock()
 	defer w.mu.Unlock()
@@ -205,7 +208,8 @@ func (w *watchdog) breach() *breach {
 	return b
 }
 
-// findBreach returns the reason why the drill can no longer pass, or nil. Its steps go on for at most left.
+// findBreach returns the reason why the drill can no longer pass, or nil. left is the maximum duration of the
+// remaining steps.
 func (r *Run) findBreach(left time.Duration) *breach {
 	criteria := r.Book.Limits.judge(r.bestCase(left))
 	if r.beside != nil {
@@ -232,12 +236,13 @@ func (r *Run) findBreach(left time.Duration) *breach {
 // recoveryAllowance is how long the clients are assumed to write after the last step, while the cluster recovers.
 const recoveryAllowance = 5 * time.Second
 
-// bestCase returns the final measurement if all further writes succeed at once. The limits p99 and failed are shares of the whole
-// run, so an election in its first second must not stop a drill that would have passed.
+// bestCase projects the final measurement, assuming that all remaining writes succeed instantly. The p99 and
+// failed limits apply to the whole run, so an election in the first second must not stop a drill that would
+// have passed.
 func (r *Run) bestCase(left time.Duration) Measurement {
 	perSecond := float64(clients * time.Second / rest)
 	if l, ok := r.clients.(*ledger); ok && len(l.writers) > clients {
-		perSecond *= 2 // The clients of the shards together write as often as the others.
+		perSecond *= 2 // Together, the sharded collection's clients write as fast as the others.
 	}
 
 	switch m := r.clients.(type) {

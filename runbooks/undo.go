@@ -8,18 +8,18 @@ import (
 
 // Undo is the command that reverses a step that has begun.
 type Undo struct {
-	Number  int           `json:"number"`  // from 1, in the order of the steps
+	Number  int           `json:"number"`  // 1-based, in step order
 	Step    string        `json:"step"`    // the name of the step
-	Command string        `json:"command"` // without placeholders
+	Command string        `json:"command"` // with placeholders expanded
 	Within  time.Duration `json:"within_ns"`
 	Retry   bool          `json:"retry,omitempty"` // as in Step
 }
 
 // Journal stores what a run has to undo, so that another process can do it if this one is killed.
 type Journal interface {
-	// Begin receives the cluster as it is before the first step.
+	// Begin records the cluster's state before the first step.
 	Begin(Baseline)
-	// Add is called before the command of the step begins.
+	// Add is called before the step's command starts.
 	Add(Undo)
 	// Done is called after the undo command has succeeded.
 	Done(Undo)
@@ -39,8 +39,8 @@ func (r *Run) owe(s Step) {
 	}
 }
 
-// Undo runs the undo commands that an earlier run has left, the last one first, and returns those that have failed. It takes the place
-// of Do, and uses only Command, End and Journal. The end of ctx does not stop it.
+// Undo runs the undo commands left by an earlier run in reverse order, and returns those that failed. Call it
+// instead of Do; it uses only Command, End and Journal. Cancelling ctx does not stop it.
 func (r *Run) Undo(ctx context.Context, undos []Undo) (failed []Undo) {
 	r.undos = undos
 	r.undoAll(ctx)

@@ -1,7 +1,6 @@
-// Package faults is the table of the faults that a drill can cause on a member, with their severities and the mechanisms that need
-// no privileges. The obedient operator of the tests suffers the same faults, so users rehearse what the advice was tested with.
-//
-// Callers: local clusters, the commands below `tidalctl faults`, `drill run random`, and testenv/operator.
+// Package faults defines the faults that a drill can inject into a member, their severities, and the
+// injection mechanisms that need no privileges. Tidal's advice is tested against the same faults, so users
+// rehearse the situations that it was tested in.
 package faults
 
 import (
@@ -31,9 +30,10 @@ const (
 	CrashLoop Kind = "crash-loop"
 )
 
-// The severities of the sicknesses.
+// Parameters of the grey failures (class Sickness).
 const (
-	// SlowSyncTime is below the second after which a leader hands over at once.
+	// SlowSyncTime is the added fsync latency. It is below the one-second threshold at which a leader
+	// transfers leadership immediately.
 	SlowSyncTime = 800 * time.Millisecond
 	// ThinBytesPerSecond limits each direction of each connection.
 	ThinBytesPerSecond = 16 << 10
@@ -56,19 +56,21 @@ const (
 	Network Class = iota + 1
 	// Process faults are single actions on a member of a local cluster.
 	Process
-	// A Sickness leaves a member of a local cluster alive, but working badly. It ends as a Network fault does.
+	// A Sickness is a grey failure: a member of a local cluster stays alive but performs badly. It ends in
+	// the same way as a Network fault.
 	Sickness
 )
 
-// Fault is a row of the table.
+// Fault describes one kind of fault.
 type Fault struct {
 	Kind  Kind
 	Class Class
-	// Command is the command below `tidalctl faults` that causes it; empty for the class Network.
+	// Command is the `tidalctl faults` subcommand that injects the fault. It is empty for Network faults.
 	Command string
-	// Cure is the command below `tidalctl faults` that ends it; empty if it needs none.
+	// Cure is the `tidalctl faults` subcommand that ends the fault, if it needs one.
 	Cure string
-	// Counts says that the member keeps acknowledging entries, however late, so it still counts for a majority and for its shards.
+	// Counts means that the member keeps acknowledging entries, however slowly, so it still counts towards
+	// quorum and as a shard replica.
 	Counts bool
 	// Does completes a sentence whose subject is the member.
 	Does string
@@ -76,7 +78,7 @@ type Fault struct {
 	Severity string
 }
 
-// All returns the table. Seeds draw from it by position, so a new row goes to the end.
+// All returns every fault. Seeded drills select faults by index, so add new ones at the end.
 func All() []Fault {
 	return []Fault{
 		{Kind: Isolated, Class: Network, Does: "is cut off"},
@@ -113,12 +115,13 @@ func All() []Fault {
 	}
 }
 
-// Of returns the rows of some classes, in the order of the table.
+// Of returns the faults in the given classes, in the same order as All.
 func Of(classes ...Class) []Fault {
 	return slices.DeleteFunc(All(), func(f Fault) bool { return !slices.Contains(classes, f.Class) })
 }
 
-// ByCommand returns the fault that a command below `tidalctl faults` causes. It reports false for all other words, such as start.
+// ByCommand returns the fault that a `tidalctl faults` subcommand injects. It returns false for other
+// subcommands, such as start.
 func ByCommand(command string) (Fault, bool) {
 	for _, f := range Of(Process, Sickness) {
 		if f.Command == command {

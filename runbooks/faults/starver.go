@@ -7,14 +7,15 @@ import (
 	"github.com/tidaldb/tidal/daemon/beat"
 )
 
-// Starver pauses a process for a third of the time, as a limit of its processor time does. The zero Starver is stopped. It is not
-// safe for concurrent use.
+// Starver simulates CPU throttling by pausing a process for a third of the time. The zero value is stopped.
+// It is not safe for concurrent use.
 type Starver struct {
-	cancel  context.CancelFunc // nil: it does not run
+	cancel  context.CancelFunc // nil while stopped
 	running sync.WaitGroup
 }
 
-// Start calls setPaused from a goroutine until Stop. It does nothing if the Starver runs already.
+// Start calls setPaused from a goroutine until Stop is called. It does nothing if the Starver is already
+// running.
 func (s *Starver) Start(setPaused func(bool)) {
 	if s.cancel != nil {
 		return
@@ -31,7 +32,7 @@ func (s *Starver) Start(setPaused func(bool)) {
 	})
 }
 
-// Stop returns when the process runs again.
+// Stop ends the throttling and waits until the process has been resumed.
 func (s *Starver) Stop() {
 	if s.cancel != nil {
 		s.cancel()

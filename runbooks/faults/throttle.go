@@ -7,7 +7,8 @@ import (
 	"github.com/tidaldb/tidal/daemon/api"
 )
 
-// WriteThrottle atomically replaces the file that a member has in api.EnvThrottleFile. It takes effect within api.ThrottleRefresh.
+// WriteThrottle atomically writes limits to path, the file named by a member's api.EnvThrottleFile variable.
+// They take effect within api.ThrottleRefresh.
 func WriteThrottle(path string, limits api.Throttle) error {
 	text, err := json.Marshal(limits)
 	if err != nil {

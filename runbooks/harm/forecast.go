@@ -8,32 +8,34 @@ import (
 	"github.com/tidaldb/tidal/daemon/api"
 )
 
-// Effect is what one command of a drill does to the cluster.
+// Effect describes what one drill command does to the cluster.
 type Effect struct {
 	Fault Fault
-	// For is the time after which the fault ends automatically; 0: it does not. For a brief fault, it is the least time.
+	// For is the time until the fault expires, or 0 if it never does. For a brief fault, it is the minimum
+	// duration.
 	For time.Duration
-	// Cure names the command that ends the fault; empty: only a recovery of the cluster does.
+	// Cure identifies the command that ends the fault. If it is empty, the fault lasts until the cluster
+	// recovers.
 	Cure string
 	// Brief means that the fault ends with its command.
 	Brief bool
 	// Stops means that the members do not run during a brief fault.
 	Stops bool
-	// Guarded means that the members refuse the fault if it costs the majority or a shard.
+	// Guarded means that the members reject the fault if it would cause the loss of quorum or a shard.
 	Guarded bool
 
 	// Ends is the Cure of the faults that the command ends.
 	Ends string
-	// Leader is the member that leads afterwards; empty: the command chooses none.
+	// Leader is the member that the command makes leader, if any.
 	Leader string
-	// Takes is the least time that passes.
+	// Takes is the minimum time that the command takes.
 	Takes time.Duration
 	// Unknown means that the command may do anything.
 	Unknown bool
 }
 
-// Forecast follows a cluster through the steps of a drill, and keeps the worst moment. It assumes that a step takes no more time than
-// its effects say, so faults overlap whenever they can.
+// Forecast simulates a drill's steps and records the worst state that the cluster reaches. It assumes that
+// each step takes only its minimum time, so faults overlap whenever they can.
 type Forecast struct {
 	status  api.Status
 	leader  string
@@ -48,7 +50,7 @@ type activeFault struct {
 	began time.Duration
 }
 
-// NewForecast begins with a cluster as it is.
+// NewForecast returns a Forecast that starts from status s.
 func NewForecast(s api.Status) *Forecast {
 	f := &Forecast{status: s, worst: Checks(s)}
 	if s.Leader != nil {
@@ -57,7 +59,7 @@ func NewForecast(s api.Status) *Forecast {
 	return f
 }
 
-// Apply adds an effect of the step with this name, and reports whether that effect may do harm.
+// Apply adds e, an effect of the named step, and reports whether it may be harmful.
 func (f *Forecast) Apply(step string, e Effect) (harmful bool) {
 	f.unknown = f.unknown || e.Unknown
 	f.now += e.Takes
@@ -106,7 +108,8 @@ func worse(c, than api.Check) bool {
 	return *c.Measured < *than.Measured
 }
 
-// elect replaces a leader that is not on the side that works.
+// elect picks a new leader from side, the members that still work together, unless the current leader is
+// among them.
 func (f *Forecast) elect(side []string) {
 	for _, m := range f.status.Regions {
 		if !slices.Contains(side, f.leader) && m.Role == api.RoleVoter && slices.Contains(side, m.Name) {
@@ -115,12 +118,12 @@ func (f *Forecast) elect(side []string) {
 	}
 }
 
-// Recover records that the drill waits for a healthy cluster. That outlasts every fault but those that only slow members down.
+// Recover records that the drill waits for a healthy cluster. This clears all faults except slowdowns.
 func (f *Forecast) Recover() {
 	f.active = slices.DeleteFunc(f.active, func(a activeFault) bool { return !a.Fault.Slow })
 }
 
-// Status returns the first status with a member as the leader that can lead now.
+// Status returns the initial status, updated with the predicted leader.
 func (f *Forecast) Status() api.Status {
 	s := f.status
 	s.Leader = new(f.leader)
@@ -131,7 +134,8 @@ func (f *Forecast) Status() api.Status {
 	return s
 }
 
-// Checks returns the checks of the worst moment so far. After an unknown command, each of them is a warning.
+// Checks returns the checks for the worst state so far. After a command with unknown effects, all of them are
+// warnings.
 func (f *Forecast) Checks() []api.Check {
 	subjects := map[string]string{api.CheckQuorum: "the majority", api.CheckShards: "a shard"}
 	checks := slices.Clone(f.worst)

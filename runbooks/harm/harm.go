@@ -1,8 +1,7 @@
-// Package harm predicts whether faults cost a cluster its majority or a shard.
+// Package harm predicts whether injected faults would cause a cluster to lose quorum or a shard.
 //
-// It turns the faults of a drill into the changes that package forecast judges, and sends no request. A check that predicts harm is a warning: it lets its command continue.
-//
-// Callers: the dry runs and confirmations of `drill run`, `partition` and `faults`.
+// It translates a drill's faults into changes for package forecast to evaluate, and sends no requests. A
+// check that predicts harm is only a warning and does not block the command.
 package harm
 
 import (
@@ -22,7 +21,7 @@ type Fault struct {
 	Slow bool
 }
 
-// Of returns the forecast for faults that are added to those that the status shows.
+// Of forecasts the result of adding faults to any that are already active in s.
 func Of(s api.Status, faults ...Fault) forecast.Result {
 	var change forecast.Change
 	for _, f := range faults {
@@ -34,7 +33,7 @@ func Of(s api.Status, faults ...Fault) forecast.Result {
 		}
 	}
 
-	// The delay of a running drill counts however short it is, as that of a planned one does.
+	// Like a planned delay, an active one counts no matter how short it is.
 	for _, m := range s.Regions {
 		for _, f := range m.Faults {
 			if f.Effect == api.FaultDelay {
@@ -45,11 +44,11 @@ func Of(s api.Status, faults ...Fault) forecast.Result {
 	return forecast.Of(forecast.PictureOf(s), change)
 }
 
-// Checks returns the check of the majority and, if the cluster has shards, that of the shards. The faults are added to those that
-// the status shows.
+// Checks returns the quorum check and, if the cluster has shards, the shard check. It assumes that faults are
+// added to any that are already active in s.
 func Checks(s api.Status, faults ...Fault) []api.Check { return ChecksOf(Of(s, faults...)) }
 
-// ChecksOf is Checks for a forecast.
+// ChecksOf returns the quorum and shard checks for an existing forecast.
 func ChecksOf(r forecast.Result) []api.Check {
 	checks := []api.Check{majorityCheck(r)}
 	if r.Shards > 0 {

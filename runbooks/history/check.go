@@ -1,9 +1,8 @@
-// Package history records what clients read from and write to registers, and checks it for linearizability with Porcupine.
+// Package history records clients' reads and writes on registers, and checks them for linearizability with
+// Porcupine.
 //
-// Every write has a value of its own, and a register is replaced by a new one after a fixed number of operations. So the cost of
-// one check is small, and neither it nor the memory grows with the length of a run.
-//
-// Callers: runbooks, for the drills that ask for the check.
+// Every write uses a unique value, and each register is retired after a fixed number of operations. This
+// keeps each check cheap, and neither its cost nor memory use grows with the length of a run.
 package history
 
 import (
@@ -15,23 +14,24 @@ import (
 
 // Op is a read that has returned a value, or a write that was not refused.
 type Op struct {
-	Member string // that received the request
+	Member string // the member that received the request
 	Write  bool
-	// Value was written or read. A register begins with 0, and no two writes have the same value.
+	// Value is the value written or read. Registers start at 0, and no two writes use the same value.
 	Value uint64
-	// Unknown marks a write without a clear response. It may take effect at any time after Call, also after Return, or never.
+	// Unknown marks a write with an indeterminate outcome. It may take effect at any time after Call, even
+	// after Return, or never.
 	Unknown      bool
-	Call, Return time.Duration // since the start of the clients
+	Call, Return time.Duration // time since the clients started
 }
 
 // Violation is a history that is not linearizable.
 type Violation struct {
-	At  time.Duration // since the start of the clients; the history up to here has the violation
-	Why string        // a sentence
+	At  time.Duration // time since the clients started; the history up to this point contains the violation
+	Why string        // human-readable explanation
 }
 
-// Check checks the operations on one register. It returns nil if they are linearizable, or if limit has passed first, in which case
-// decided is false. limit must be positive.
+// Check checks ops, the history of one register, and returns nil if it is linearizable. If the check takes
+// longer than limit, which must be positive, v is nil and decided is false.
 func Check(ops []Op, limit time.Duration) (v *Violation, decided bool) {
 	ops = settle(ops)
 	var history []porcupine.Operation
@@ -49,8 +49,9 @@ func Check(ops []Op, limit time.Duration) (v *Violation, decided bool) {
 	return nil, result == porcupine.Ok
 }
 
-// model is a register whose values have so many reads each. No value comes back, so a write has to wait for all reads of the value
-// that it replaces. Without that rule the search would notice a wrong order only much later.
+// model returns the Porcupine model of a register, where reads gives the number of reads of each value.
+// Values never repeat, so a write must come after all reads of the value that it replaces. Enforcing this
+// prunes invalid orderings early.
 func model(reads map[uint64]int) porcupine.Model {
 	type state struct {
 		value  uint64
@@ -68,8 +69,9 @@ func model(reads map[uint64]int) porcupine.Model {
 	}
 }
 
-// settle gives the writes of unknown outcome an end, because each one that stays open doubles the search. One whose value was read
-// took effect before the first such read returned. One whose value was never read fits behind all other operations, and is left out.
+// settle assigns a return time to each indeterminate write, because every open write doubles the search
+// space. If its value was read, it took effect before the first such read returned. Otherwise it can be
+// ordered after all other operations, so it is dropped.
 func settle(ops []Op) []Op {
 	read := firstReturns(ops)
 	settled := make([]Op, 0, len(ops))
@@ -86,9 +88,10 @@ func settle(ops []Op) []Op {
 	return settled
 }
 
-// essential returns the writes, and of the reads of each value the one that returned first and the one that began last. The register
-// had the value without a break from one of these two to the other, so every other read of it fits in between. That matters when a
-// fault ends: the search would try every subset of the many reads that return together.
+// essential returns all writes and two reads per value: the first to return and the last to start. The
+// register held the value continuously between those two, so every other read of it fits in between. This
+// matters when a fault ends and many reads return at once, because the search would otherwise try every
+// subset of them.
 func essential(ops []Op) (kept []Op) {
 	first, last := map[uint64]int{}, map[uint64]int{} // indexes in ops
 	for i, op := range ops {
@@ -110,7 +113,7 @@ func essential(ops []Op) (kept []Op) {
 	return kept
 }
 
-// firstReturns returns for each value when a response first showed that the register had it.
+// firstReturns maps each value to the time of the first response that proved it had been written.
 func firstReturns(ops []Op) map[uint64]time.Duration {
 	first := map[uint64]time.Duration{}
 	for _, op := range ops {
@@ -121,7 +124,7 @@ func firstReturns(ops []Op) map[uint64]time.Duration {
 	return first
 }
 
-// explain describes a history that is not linearizable by its first read that is wrong in a simple way.
+// explain describes a non-linearizable history, using the earliest read that is clearly wrong.
 func explain(ops []Op) *Violation {
 	first := firstReturns(ops)
 	first[0] = -1
@@ -142,7 +145,8 @@ func explain(ops []Op) *Violation {
 	return found
 }
 
-// whyWrong says what contradicts a read of a value that the register had at the time since, or before it. Empty: no single operation does.
+// whyWrong explains why read contradicts ops, given that its value was written no later than since. It
+// returns "" if no single operation contradicts it.
 func whyWrong(read Op, since time.Duration, ops []Op) string {
 	got := fmt.Sprintf("the value %d", read.Value)
 	if read.Value == 0 {

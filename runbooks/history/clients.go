@@ -7,9 +7,10 @@ import (
 )
 
 const (
-	// registerOps is how many operations a register gets before the next one replaces it. Those that are on their way then still count.
+	// registerOps is the number of operations after which a register is retired. Operations still in flight
+	// are added to its history.
 	registerOps = 200
-	// checkWithin bounds the check of one register, which usually takes less than a millisecond.
+	// checkWithin is the timeout for checking one register, which usually takes less than a millisecond.
 	checkWithin = 10 * time.Second
 	// rest is how long a client waits between two requests.
 	rest = 15 * time.Millisecond
@@ -18,36 +19,36 @@ const (
 	overtake = 300 * time.Millisecond
 )
 
-// Outcome is what a response says about a write.
+// Outcome is the result of a write, as seen by the client.
 type Outcome int
 
 // The outcomes.
 const (
 	Unknown Outcome = iota
 	Acknowledged
-	Refused // it has no effect, now or later
+	Refused // the write will never take effect
 )
 
 // Key names a register.
 type Key struct {
-	Space  string // one of those that Start was given
-	Number int    // from 0
+	Space  string // one of the spaces passed to Start
+	Number int    // zero-based
 }
 
-// Store has the registers. Its methods are called concurrently, and must return within a bounded time.
+// Store holds the registers. Its methods are called concurrently and must return within a bounded time.
 type Store interface {
 	// Write sets a register through a member.
 	Write(ctx context.Context, member string, k Key, value uint64) Outcome
-	// Read returns the value of a register as a member has it, or 0 if it was never written.
+	// Read returns the value of register k through member, or 0 if it was never written.
 	Read(ctx context.Context, member string, k Key) (uint64, error)
 }
 
-// Summary is what the checks have found.
+// Summary aggregates the results of all checks.
 type Summary struct {
-	Reads, Writes uint64 // that succeeded
-	Unknown       uint64 // writes
+	Reads, Writes uint64 // successful operations
+	Unknown       uint64 // indeterminate writes
 	Undecided     int    // registers whose check took too long
-	// Violation is the earliest one; nil: none was found.
+	// Violation is the earliest violation found, or nil.
 	Violation *Violation
 	// Registers is how many registers of each space were used.
 	Registers map[string]int
@@ -62,7 +63,7 @@ type Clients struct {
 
 	mu      sync.Mutex
 	current map[string]*register // by space
-	value   uint64               // of the last write
+	value   uint64               // last value written
 	summary Summary
 }
 
@@ -70,11 +71,12 @@ type Clients struct {
 type register struct {
 	key     Key
 	ops     []Op
-	pending int // requests on their way
+	pending int // requests in flight
 }
 
-// Start starts a reader and a writer for each member and space. They stay with their member when it fails, because that member is
-// the most likely one to be wrong. They run until Stop, also after the end of ctx.
+// Start launches a reader and a writer for each member and space. They never fail over, because a failing
+// member is the one most likely to return a wrong result. They run until Stop is called, even if ctx is
+// cancelled.
 func Start(ctx context.Context, store Store, members, spaces []string) *Clients {
 	c := &Clients{store: store, start: time.Now(), current: map[string]*register{}}
 	ctx, c.stop = context.WithCancel(context.WithoutCancel(ctx))
@@ -90,13 +92,13 @@ func Start(ctx context.Context, store Store, members, spaces []string) *Clients 
 	return c
 }
 
-// run repeats an operation until ctx ends. The time limit of the store bounds the number of reads on their way.
+// run repeats op until ctx is done. The store's timeout bounds the number of reads in flight.
 func (c *Clients) run(ctx context.Context, space string, op Op) {
 	for {
 		done := make(chan struct{})
 		c.running.Go(func() {
 			defer close(done)
-			c.do(context.WithoutCancel(ctx), space, op) // A request that was sent is waited for.
+			c.do(context.WithoutCancel(ctx), space, op) // Always wait for a request that has been sent.
 		})
 		var late <-chan time.Time
 		if !op.Write {
@@ -114,7 +116,8 @@ func (c *Clients) run(ctx context.Context, space string, op Op) {
 	}
 }
 
-// do sends one request and records it. The last request on a register that was replaced checks it.
+// do sends one request and records it. The last request to finish on a retired register checks that
+// register's history.
 func (c *Clients) do(ctx context.Context, space string, op Op) {
 	c.mu.Lock()
 	r := c.current[space]

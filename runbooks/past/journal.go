@@ -19,7 +19,7 @@ type Header struct {
 	Name      string    `json:"name"`
 	StartedAt time.Time `json:"started_at"`
 	Dir       string    `json:"dir"` // the working directory of its commands
-	// Endpoints are those of the operator's cluster; empty: the drill had started a local one.
+	// Endpoints are the target cluster's addresses. The list is empty if the drill started a local cluster.
 	Endpoints []string          `json:"endpoints"`
 	Baseline  runbooks.Baseline `json:"baseline"`
 }
@@ -31,15 +31,16 @@ type entry struct {
 	Done   int            `json:"done,omitempty"` // the number of an undo command
 }
 
-// Journal is an append-only file with the undo commands of a run. It implements runbooks.Journal. The process that has it open holds a
-// lock, so a journal without a lock is that of a drill that was killed, or whose undo command has failed.
+// Journal is an append-only file of a run's undo commands. It implements runbooks.Journal. The owning process
+// holds a file lock, so an unlocked journal was left behind by a drill that was killed or whose undo command
+// failed.
 type Journal struct {
 	Header
-	// Undos have not succeeded yet. They are in the order of their steps.
+	// Undos lists the undo commands that have not succeeded yet, in step order.
 	Undos []runbooks.Undo
 
 	file *os.File
-	err  error // of the first write that has failed
+	err  error // first write error
 }
 
 // NewJournal creates a journal in dir, which it also creates. Only the user can read it, because commands may contain secrets.
@@ -59,7 +60,8 @@ func NewJournal(dir string, h Header) (*Journal, error) {
 	return j, nil
 }
 
-// Abandoned opens the journals in dir that match and that no process holds, the newest first. The caller closes or removes each.
+// Abandoned opens the unlocked journals in dir whose headers satisfy match, newest first. The caller must
+// close or remove each one.
 func Abandoned(dir string, match func(Header) bool) (all []*Journal) {
 	for _, path := range newestFirst(dir, journalExtension) {
 		file, err := os.OpenFile(path, os.O_RDWR, 0)
@@ -101,7 +103,7 @@ func (j *Journal) load(match func(Header) bool) bool {
 		end = lines.InputOffset()
 	}
 
-	// A torn entry, whose step had not begun, would hide those that are appended.
+	// Truncate any torn entry, which would hide later appends. Its step never started.
 	_, err := j.file.Seek(end, io.SeekStart)
 	j.err = errors.Join(err, j.file.Truncate(end))
 	return true

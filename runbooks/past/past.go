@@ -1,9 +1,7 @@
-// Package past keeps the verdicts of the last drills in a directory, for each cluster. Beside them, it keeps the journals of undo
-// commands, and the pages of the last failures.
+// Package past stores each cluster's recent drill verdicts in a directory, along with undo journals and the
+// reports of recent failures.
 //
-// Each run has a file of its own, so drills that end at the same time need no lock.
-//
-// Callers: `drill run` adds verdicts, and the console lists them.
+// Each run writes its own file, so drills that finish at the same time need no lock.
 package past
 
 import (
@@ -19,14 +17,14 @@ import (
 	"github.com/tidaldb/tidal/runbooks"
 )
 
-// The oldest verdicts are removed beyond these numbers.
+// Retention limits. Beyond them, the oldest entries are removed.
 const (
 	mostOfCluster = 50
 	mostInAll     = 1000
 	mostFailures  = 10
 )
 
-// stampLayout begins the names of files, so that they sort by time.
+// stampLayout is the timestamp prefix that makes file names sort chronologically.
 const stampLayout = "20060102T150405.000000000Z"
 
 // Drill is the verdict of one run.
@@ -35,14 +33,14 @@ type Drill struct {
 	Verdict   runbooks.Verdict `json:"verdict"`
 	StartedAt time.Time        `json:"started_at"`
 	TookMS    int64            `json:"took_ms"`
-	// DecidedBy names the step or the limit that did not pass; empty: the drill has passed.
+	// DecidedBy is the step or limit that did not pass. It is empty if the drill passed.
 	DecidedBy string `json:"decided_by"`
-	// Writes are those of the clients; nil: there were none.
+	// Writes counts the clients' writes. It is nil if there were no clients.
 	Writes *runbooks.Count `json:"writes"`
 }
 
-// Add stores the verdict of a run on a cluster in dir, which it creates. cluster is any text that identifies the cluster. Commands and
-// their output are not stored, because they may contain secrets.
+// Add stores r's verdict in dir, creating dir if necessary. cluster is any string that identifies the
+// cluster. Commands and their output are not stored, because they may contain secrets.
 func Add(dir, cluster string, r runbooks.Report) error {
 	d := Drill{Name: r.Name, Verdict: r.Verdict, StartedAt: r.StartedAt, TookMS: r.TookMS, Writes: r.Writes}
 	if r.Verdict != runbooks.Pass && len(r.Steps) > 0 {
@@ -64,7 +62,7 @@ func Add(dir, cluster string, r runbooks.Report) error {
 	return nil
 }
 
-// List returns the last 50 verdicts of a cluster, the newest first. It leaves out what cannot be read.
+// List returns the cluster's last 50 verdicts, newest first, skipping unreadable files.
 func List(dir, cluster string) []Drill {
 	var all []Drill
 	for _, path := range newestFirst(dir, suffix(cluster)) {
@@ -76,7 +74,8 @@ func List(dir, cluster string) []Drill {
 	return all
 }
 
-// NewFailureDir creates a directory in dir for the page and the logs of a run, and removes all but the newest ten of them.
+// NewFailureDir creates a subdirectory of dir for a failed run's report and logs. Only the ten newest such
+// directories are kept.
 func NewFailureDir(dir string, startedAt time.Time) (string, error) {
 	const suffix = ".failed"
 	removeOldest(dir, suffix, mostFailures-1)
@@ -87,7 +86,7 @@ func NewFailureDir(dir string, startedAt time.Time) (string, error) {
 
 const extension = ".verdict.json"
 
-// suffix ends the names of the files of a cluster.
+// suffix returns the file name suffix for cluster's verdicts.
 func suffix(cluster string) string {
 	sum := sha256.Sum256([]byte(cluster))
 	return fmt.Sprintf("-%x%s", sum[:8], extension)

@@ -1,10 +1,10 @@
-// Package random draws drills: sequences of incidents on a local cluster, as files that ask for the check of linearizability.
+// Package random generates seeded random drills: sequences of incidents on a local cluster, with the
+// linearizability check enabled.
 //
-// An incident is one to three faults, a hold, and the cure that the verdict advises for these faults: start, resume, heal, and wait.
-// The faults are those of package faults, as in testenv/operator. No incident loses more than one disk, and the cluster is healthy
-// before the next one, so a correct cluster never needs `recover`, which may lose acknowledged writes.
-//
-// Callers: `drill run random`.
+// An incident consists of one to three faults from package faults, a hold, and the recovery that the verdict
+// would advise: start, resume, heal and wait. No incident destroys more than one disk, and the cluster is
+// healthy before the next one starts, so a correct cluster never needs `recover`, which may lose acknowledged
+// writes.
 package random
 
 import (
@@ -19,38 +19,40 @@ import (
 )
 
 const (
-	// Name is that of the drill on the command line. A file that was drawn has its seed in its name too.
+	// Name is the drill's name on the command line. Generated drills append their seed to it.
 	Name = "random"
 	Goal = "Show that reads and writes stay linearizable under seeded random faults"
 
-	// MinMembers is the least number of voters that outlives a lost disk.
+	// MinMembers is the smallest number of voters that can survive the loss of a disk.
 	MinMembers = 3
 	// MaxLength keeps a file below the number of steps that runbooks.ParseFile accepts.
 	MaxLength = 2 * time.Hour
 )
 
 const (
-	// longestPause is the limit of the pause of writes. An incident may stop all writes, but not for this long.
+	// longestPause is the write pause limit. An incident may stop all writes, but not for this long.
 	longestPause = time.Minute
-	// recoverWithin leaves a member the time to fetch all its shards on a busy machine.
+	// recoverWithin gives a member enough time to fetch all its shards on a busy machine.
 	recoverWithin = 3 * time.Minute
-	// overhead is about how long an incident takes beside its holds, and diskOverhead how much longer if it loses a disk.
+	// overhead estimates an incident's duration, excluding holds. diskOverhead is added if it destroys a
+	// disk.
 	overhead     = time.Second
 	diskOverhead = 13 * time.Second
-	// One in sickOneIn incidents has a sick member.
+	// One in sickOneIn incidents is a grey failure.
 	sickOneIn = 4
 )
 
-// Cluster returns the cluster of a seed.
+// Cluster derives a cluster size from seed.
 func Cluster(seed uint64) runbooks.Local {
 	d := drawing{source: rand.NewPCG(seed, 0)}
 	return runbooks.Local{Members: []int{3, 3, 5}[d.below(3)], NonVoters: d.below(3) / 2}
 }
 
-// Draw returns the drill of a seed on a cluster of MinMembers to runbooks.MaxLocalMembers voters. It has as many incidents as take
-// about length, and at least one. A shorter drill is the beginning of a longer one.
+// Draw generates the drill for seed. local must have between MinMembers and runbooks.MaxLocalMembers voters.
+// The drill contains enough incidents to last about length, and at least one. For a given seed, a shorter
+// drill is a prefix of a longer one.
 func Draw(seed uint64, local runbooks.Local, length time.Duration) runbooks.File {
-	// Sicknesses have their own generator, so that the other incidents of a seed do not depend on them.
+	// Grey failures use a separate generator, so that a seed's other incidents do not depend on them.
 	outages := rand.NewPCG(seed, 1)
 	sicknesses := rand.NewPCG(seed, 2)
 
@@ -72,9 +74,9 @@ func Draw(seed uint64, local runbooks.Local, length time.Duration) runbooks.File
 	}
 }
 
-// DrawForProbes is Draw for a drill with probes. It adds an incident for each member, in which only that member is killed: the drawn
-// faults may spare the member on which an application depends, or reach it only while the cluster takes no writes anyway. The run
-// prolongs these incidents as far as the probes need.
+// DrawForProbes is like Draw, but appends one incident per member that kills only that member. Random faults
+// alone might miss the member that an application depends on, or hit it only while the cluster is unavailable
+// anyway. The run extends these incidents for as long as the probes need.
 func DrawForProbes(seed uint64, local runbooks.Local, length time.Duration) runbooks.File {
 	f := Draw(seed, local, length)
 	d := drawing{steps: f.Steps}
@@ -95,7 +97,7 @@ func DrawForProbes(seed uint64, local runbooks.Local, length time.Duration) runb
 	return f
 }
 
-// Reached returns a drawn file without the incidents that a run of it has not begun. The first one always stays.
+// Reached trims the generated drill f to the incidents that run r started. The first incident is always kept.
 func Reached(f runbooks.File, r runbooks.Report) runbooks.File {
 	ran := map[string]bool{}
 	for _, s := range r.Steps {
@@ -109,24 +111,24 @@ func Reached(f runbooks.File, r runbooks.Report) runbooks.File {
 	return f
 }
 
-// drawing is a drill that is being drawn.
+// drawing holds the state of a drill that is being generated.
 type drawing struct {
 	source          *rand.PCG
 	voters, members []string
 
 	steps  []runbooks.Step
-	number int           // of the last incident, from 1
-	part   int           // of its last step, from 1
-	took   time.Duration // an estimate for all steps
+	number int           // current incident, 1-based
+	part   int           // current step within the incident, 1-based
+	took   time.Duration // estimated total duration
 }
 
-// below returns a number from 0 to n-1. It uses the generator alone, whose sequence does not change with the version of Go.
+// below returns a number in [0, n). It uses the raw PCG output, which is stable across Go versions.
 func (d *drawing) below(n int) int { return int(d.source.Uint64() >> 1 % uint64(n)) }
 
 func (d *drawing) oneOf(names []string) string { return names[d.below(len(names))] }
 
-// run adds a step with a command of tidalctl. The members may rightly fail a request just after a fault, so it is repeated. An action
-// on a process is not: a member that crashes when it starts has a bug.
+// run adds a step that runs a tidalctl command. Requests are retried, because they may legitimately fail just
+// after a fault. Process actions are not, because a member that crashes on startup has a bug.
 func (d *drawing) run(name, format string, args ...any) {
 	command := fmt.Sprintf(format, args...)
 	d.add(runbooks.Step{Name: name, Command: "tidalctl " + command, Retry: !strings.HasPrefix(command, "faults ")})
@@ -138,7 +140,7 @@ func (d *drawing) add(s runbooks.Step) {
 	d.steps = append(d.steps, s)
 }
 
-// hold lets a time from least to most pass after the last step.
+// hold adds a random hold between least and most to the last step.
 func (d *drawing) hold(least, most time.Duration) {
 	const grain = 100 * time.Millisecond
 	hold := least + grain*time.Duration(d.below(int((most-least)/grain)+1))
@@ -162,7 +164,7 @@ func (d *drawing) awaitRecovery() {
 	d.add(runbooks.Step{Name: "the cluster recovers", Until: []string{"healthy"}, Writes: 20, Within: recoverWithin})
 }
 
-// outage adds one to three faults of the network and of processes.
+// outage adds one to three network or process faults.
 func (d *drawing) outage(leader string) {
 	table := faults.Of(faults.Network, faults.Process)
 	losesDisk := func(row int) bool { return table[row].Kind == faults.DiskLost }
@@ -176,9 +178,9 @@ func (d *drawing) outage(leader string) {
 			rows = append(rows, next)
 		}
 	}
-	slices.Sort(rows) // Those of the network come first, because all members must respond to `tidalctl partition`.
+	slices.Sort(rows) // Network faults come first, because `tidalctl partition` needs all members to respond.
 
-	needs := map[string][]string{} // the members by their cure
+	needs := map[string][]string{} // members, keyed by the command that revives them
 	unharmed := slices.Clone(d.members)
 	for i, row := range rows {
 		if i > 0 && row != rows[i-1] {
@@ -190,7 +192,7 @@ func (d *drawing) outage(leader string) {
 		d.fault(f, m)
 		needs[f.Cure] = append(needs[f.Cure], m)
 	}
-	d.hold(500*time.Millisecond, 7*time.Second) // Some outlast an election, and then the wait of a request for a majority.
+	d.hold(500*time.Millisecond, 7*time.Second) // Some holds outlast an election plus a request's quorum timeout.
 
 	for _, cure := range []string{"resume", "start"} {
 		for _, m := range needs[cure] {
@@ -202,12 +204,13 @@ func (d *drawing) outage(leader string) {
 	}
 }
 
-// sickness adds a sick member. Sometimes another member is killed too, so that writes may depend on the sick one.
+// sickness adds a grey failure. Sometimes it also kills another member, so that writes may depend on the
+// degraded one.
 func (d *drawing) sickness(leader string) {
 	table := faults.Of(faults.Sickness)
 	sick := d.victim(d.members, leader)
 	d.fault(table[d.below(len(table))], sick)
-	d.hold(3*time.Second, 15*time.Second) // Some outlast the handover of a slow leader, and a second crash.
+	d.hold(3*time.Second, 15*time.Second) // Some holds outlast a slow leader's transfer, or a second crash.
 
 	if d.below(3) == 0 {
 		other := d.other(sick)
@@ -218,7 +221,7 @@ func (d *drawing) sickness(leader string) {
 	d.run("heal "+sick, "heal --all")
 }
 
-// victim draws one of the candidates. It prefers the leader, because most bugs need a change of the leader.
+// victim picks one of candidates at random. It favours the leader, because most bugs need a leader change.
 func (d *drawing) victim(candidates []string, leader string) string {
 	m := d.oneOf(candidates)
 	if d.below(3) == 0 && slices.Contains(candidates, leader) {
@@ -227,7 +230,7 @@ func (d *drawing) victim(candidates []string, leader string) string {
 	return m
 }
 
-// other draws a member that is not m.
+// other picks a random member other than m.
 func (d *drawing) other(m string) string {
 	return d.members[(slices.Index(d.members, m)+1+d.below(len(d.members)-1))%len(d.members)]
 }
@@ -248,7 +251,7 @@ func (d *drawing) fault(f faults.Fault, m string) {
 	}
 }
 
-// partition is fault for the class faults.Network.
+// partition adds the step that injects a network fault of the given kind into m.
 func (d *drawing) partition(kind faults.Kind, name, m string) {
 	cut := func(name, how string) {
 		d.run(name, "partition --isolate %s --for 5m --confirm=%[1]s%s", m, how)

@@ -11,7 +11,7 @@ import (
 	"github.com/tidaldb/tidal/tui/words"
 )
 
-// The geometry of the chart, in the units of its view box. The panel of the writes is above that of the latency.
+// Chart geometry, in SVG viewBox units. The throughput panel is above the latency panel.
 const (
 	chartWidth                = 960
 	axisHeight                = 30.0
@@ -77,8 +77,8 @@ func (p *page) chart(r runbooks.Report) {
 	p.add(`</p></section>`)
 }
 
-// coarser merges neighbouring intervals of a long series, which would be drawn as noise. A merged interval has the worst latencies of
-// its parts, so no spike disappears.
+// coarser downsamples a long series, which would otherwise look like noise. Each merged interval keeps its
+// worst latencies, so that spikes remain visible.
 func coarser(series []runbooks.Interval) (merged []runbooks.Interval) {
 	const mostPoints = 128
 	parts := (len(series) + mostPoints - 1) / mostPoints
@@ -167,7 +167,7 @@ func (p *page) timeAxis(t timeline, bottom float64) {
 	}
 }
 
-// roundUp returns the least 1, 2 or 5 times a power of ten that is at least v, which must be positive.
+// roundUp rounds v, which must be positive, up to 1, 2 or 5 times a power of ten.
 func roundUp(v float64) float64 {
 	power := math.Pow10(int(math.Floor(math.Log10(v))))
 	for _, factor := range []float64{1, 2, 5} {
@@ -231,8 +231,8 @@ func (p *page) latency(t timeline, series []runbooks.Interval) {
 	p.add(`<path class="p99" d="%s"/>`, outline(t, series, func(x runbooks.Interval) (float64, bool) { return y(x.P99MS), x.Acknowledged > 0 }))
 }
 
-// outline returns a path through the middles of the intervals. It has a gap where an interval has no value, and reaches the edges of
-// the intervals beside a gap, so that a single one shows too.
+// outline returns an SVG path through the intervals' midpoints, with gaps where y has no value. Next to a
+// gap, the path extends to the interval's edge, so that an isolated interval is still visible.
 func outline(t timeline, series []runbooks.Interval, y func(runbooks.Interval) (float64, bool)) string {
 	var path []byte
 	drawing := false

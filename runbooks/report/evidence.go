@@ -9,13 +9,13 @@ import (
 type File struct {
 	Path  string // relative to the page, with slashes
 	About string
-	// Text is the content of a log, whose end the page shows; empty for other files.
+	// Text is the file's content if it is a log, and is empty otherwise. The report shows its tail.
 	Text string
-	// Unfolded shows that end without a click.
+	// Unfolded expands the tail by default.
 	Unfolded bool
 }
 
-// The page shows so much of the end of a log.
+// Limits on the log tail that the report shows.
 const (
 	shownLines = 12
 	shownBytes = 8 << 10

@@ -7,13 +7,13 @@ import (
 	"github.com/tidaldb/tidal/runbooks"
 )
 
-// GitHub refuses the summary of a step above 1 MiB. With these bounds, that of a drill stays below it.
+// GitHub rejects step summaries larger than 1 MiB. These limits keep a drill's summary below that.
 const (
 	mostRows  = 200
 	mostRunes = 400
 )
 
-// Markdown returns a summary of a run for the page of a CI job, in GitHub's dialect. Summaries can be appended to each other.
+// Markdown renders r as a CI job summary in GitHub Flavored Markdown. Summaries can be concatenated.
 func Markdown(r runbooks.Report, goal string) []byte {
 	v := lookOf(r.Verdict)
 	b := fmt.Appendf(nil, "## %s Drill %s: %s\n\n", v.emoji, markdownText(r.Name), v.word)
@@ -47,7 +47,7 @@ func Markdown(r runbooks.Report, goal string) []byte {
 	return append(b, '\n')
 }
 
-// markdownText escapes text for the middle of a line, so that it makes no markup, link or table cell.
+// markdownText escapes text for inline use, so that it cannot produce markup, links or table cells.
 func markdownText(text string) string {
 	runes := []rune(oneLine(text))
 	if len(runes) > mostRunes {

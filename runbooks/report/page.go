@@ -11,7 +11,7 @@ import (
 //go:embed page.css
 var style string
 
-// page is HTML that is being written.
+// page accumulates HTML output.
 type page struct{ out []byte }
 
 // add appends markup. It escapes every argument that is a string, so no text can become markup by mistake.
@@ -26,10 +26,10 @@ func (p *page) add(format string, args ...any) {
 
 var htmlEscaper = strings.NewReplacer("&", "&amp;", "<", "&lt;", ">", "&gt;", `"`, "&quot;", "'", "&#39;")
 
-// HTML returns a page about a run. It has no scripts and loads nothing, and it follows the reader's choice of light or dark.
+// HTML renders r as a self-contained page without scripts. It follows the reader's light or dark theme.
 func HTML(r runbooks.Report, goal string) []byte { return HTMLWith(r, goal, nil) }
 
-// HTMLWith is HTML with links to the evidence of the run.
+// HTMLWith is like HTML, but also links to the evidence files.
 func HTMLWith(r runbooks.Report, goal string, evidence []File) []byte {
 	v := lookOf(r.Verdict)
 	var p page
@@ -94,7 +94,7 @@ func (p *page) criteria(all []runbooks.Criterion) {
 	p.add(`</table></section>`)
 }
 
-// steps lists the steps, with the numbers that the faults have in the chart.
+// steps lists the steps, numbering the faults as the chart does.
 func (p *page) steps(r runbooks.Report) {
 	open := "open"
 	if len(r.Steps) > manySteps {

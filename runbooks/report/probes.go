@@ -5,7 +5,7 @@ import (
 	"github.com/tidaldb/tidal/tui/words"
 )
 
-// Each probe has a panel below that of the latency, with its name above it.
+// Each probe gets a titled panel below the latency panel.
 const (
 	probePitch  = 62.0
 	probeHeight = 28.0
@@ -19,7 +19,7 @@ func probePanel(i int) panel {
 	return panel{bottom - probeHeight, bottom}
 }
 
-// panelsOf returns the panels of the chart of a run, from the top.
+// panelsOf returns the chart's panels from top to bottom.
 func panelsOf(r runbooks.Report) []panel {
 	panels := []panel{{writesTop, writesBottom}, {latencyTop, latencyBottom}}
 	for i := range r.Probes {
@@ -28,7 +28,8 @@ func panelsOf(r runbooks.Report) []panel {
 	return panels
 }
 
-// probe draws a thin line while a probe passes and a block while it fails, so the two differ without colours too.
+// probe draws a thin line while a probe passes and a block while it fails, so that the two can be told apart
+// without colour.
 func (p *page) probe(t timeline, at panel, s runbooks.ProbeSeries) {
 	const roomForLabel = 48
 	middle := (at.top + at.bottom) / 2
@@ -56,6 +57,6 @@ func (p *page) stop(t timeline, r runbooks.Report, bottom float64) {
 	x := t.x(r.StoppedAt)
 	p.add(`<g class="stop"><title>Stopped by %s</title><path d="M%.1f %.0fV%.0f"/>`, r.StoppedBy, x, writesTop, bottom)
 
-	// The label stays clear of the title of the panel and of the right edge.
+	// Keep the label clear of the panel title and the right edge.
 	p.add(`<text x="%.1f" y="%.0f">the drill stops</text></g>`, min(max(x, left+180), right-48), writesTop-6)
 }

@@ -1,8 +1,7 @@
-// Package report writes what came of a drill for people: a summary in Markdown, and a page in HTML with a chart.
+// Package report renders a drill's results as a Markdown summary or as an HTML page with a chart.
 //
-// Both are pure functions of a runbooks.Report. Names, commands and their output come from users, and stay text in both.
-//
-// Callers: `drill run`.
+// Both are pure functions of a runbooks.Report. Names, commands and command output are user input, and are
+// always escaped.
 package report
 
 import (
@@ -15,15 +14,15 @@ import (
 	"github.com/tidaldb/tidal/tui/words"
 )
 
-// oneLine makes valid UTF-8 of text, with spaces in the place of line breaks, control characters, and characters that change the
-// direction of what follows.
+// oneLine converts text to a single line of valid UTF-8, replacing line breaks, control characters and
+// bidirectional controls with spaces.
 func oneLine(text string) string {
 	return strings.Join(strings.FieldsFunc(strings.ToValidUTF8(text, "\ufffd"), func(r rune) bool {
 		return unicode.IsSpace(r) || unicode.IsControl(r) || unicode.Is(unicode.Bidi_Control, r)
 	}), " ")
 }
 
-// look is how a verdict is shown. The sign tells it without colours.
+// look defines how a verdict is displayed. sign identifies it without relying on colour.
 type look struct{ word, sign, emoji, class string }
 
 func lookOf(v runbooks.Verdict) look {
@@ -49,7 +48,7 @@ func lookOfStep(s runbooks.Result) look {
 	return lookOf(s.Verdict)
 }
 
-// span writes milliseconds with about three digits.
+// span formats a duration in milliseconds to about three significant digits.
 func span(ms float64) string {
 	switch {
 	case ms < 10:
@@ -66,7 +65,7 @@ func span(ms float64) string {
 	return text
 }
 
-// decisive returns the step that kept a run from passing; false: there is none.
+// decisive returns the step that kept r from passing, or false if there is none.
 func decisive(r runbooks.Report) (runbooks.Result, bool) {
 	if r.Verdict == runbooks.Pass || len(r.Steps) == 0 {
 		return runbooks.Result{}, false
@@ -106,12 +105,12 @@ func figures(r runbooks.Report) []figure {
 	return append(all, figure{"Longest pause", span(float64(w.LongestPauseMS)), exceeded[runbooks.LimitPause]})
 }
 
-// when says when a run began and how long it took.
+// when formats r's start time and duration.
 func when(r runbooks.Report) string {
 	return r.StartedAt.UTC().Format("2006-01-02 15:04:05 UTC") + ", for " + span(float64(r.TookMS))
 }
 
-// took is how long a step took; empty if that says nothing, as for a limit.
+// took formats a step's duration. It returns "" if the duration is meaningless, as it is for a limit.
 func took(s runbooks.Result) string {
 	if s.Verdict == runbooks.Skipped || s.LimitMS == 0 {
 		return ""
@@ -119,5 +118,5 @@ func took(s runbooks.Result) string {
 	return span(float64(s.TookMS))
 }
 
-// manySteps is the number of steps above which a report folds their list.
+// manySteps is the threshold above which a report collapses its list of steps.
 const manySteps = 30
