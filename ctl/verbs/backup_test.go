@@ -53,14 +53,14 @@ func TestBackup_ListVerifyPrune(t *testing.T) {
 		says string
 	}{
 		{"list " + dir, 0, "01010101  2023-11-14T22:13:20Z     48"},
-		{"verify " + dir, 0, "1 backup, all files are sound"},
+		{"verify " + dir, 0, "1 backup, all files are intact"},
 		{"verify " + dir + " ffff", 5, `there is no backup "ffff"`},
 		{"prune " + dir, 64, "--keep is 0"},
-		{"prune " + dir + " --keep 1 --dry-run", 0, "0 backups and 0 files of 0 B would be removed"},
+		{"prune " + dir + " --keep 1 --dry-run", 0, "0 backups and 0 files (0 B) would be removed"},
 		{"list " + filepath.Join(dir, "nothing"), 5, "there is no backup store"},
 		{"copy " + dir + "@01 " + t.TempDir(), 0, "3 B, 3 B of it new"},
 		{"copy " + dir + " " + dir, 0, "3 B, 0 B of it new"},
-		{"list s3://", 1, "names no bucket"},
+		{"list s3://", 1, "has no bucket name"},
 	} {
 		exit, out, errs := run(t, []string{dead(t)}, append([]string{"backup"}, strings.Fields(c.args)...)...)
 		if exit != c.exit || !strings.Contains(out+errs, c.says) {
@@ -99,12 +99,12 @@ func TestBackup_NamesAndRepairsDamage(t *testing.T) {
 		says string
 	}{
 		{"verify " + dir + " 01", 12, "02020202 01010101"},
-		{"verify " + dir, 12, "3 backups, 2 files damaged"},
-		{"verify " + dir + " 03", 12, "1 backup, 1 file damaged"},
-		{"list " + dir, 0, "03.json is damaged"},
-		{"copy " + sound + " " + dir, 0, "1 damaged file repaired"},
+		{"verify " + dir, 12, "3 backups, 2 files corrupt"},
+		{"verify " + dir + " 03", 12, "1 backup, 1 file corrupt"},
+		{"list " + dir, 0, "03.json is corrupt"},
+		{"copy " + sound + " " + dir, 0, "1 corrupt file repaired"},
 		{"copy " + sound + " " + dir, 0, "3 B by reading the store"},
-		{"verify " + dir + " 02", 0, "all files are sound"},
+		{"verify " + dir + " 02", 0, "all files are intact"},
 		{"prune " + dir + " --keep 1 --yes", 0, "1 backup and 0 files"},
 	} {
 		exit, out, errs := run(t, []string{dead(t)}, append([]string{"backup"}, strings.Fields(c.args)...)...)

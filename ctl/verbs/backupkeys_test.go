@@ -35,7 +35,7 @@ func TestBackup_Encrypted(t *testing.T) {
 		{"backup copy PLAIN DIR/a", 0, "0 B of it new"},
 		{"backup list DIR/a", 0, "01010101"},
 		{"backup prune DIR/a --keep 1", 0, "0 backups"},
-		{"backup verify DIR/a", 0, "checked by the sums of their ciphertext"},
+		{"backup verify DIR/a", 0, "verified by their ciphertext checksums"},
 		{"backup verify DIR/a --identity DIR/A.key", 0, "checked by decrypting"},
 		{"backup verify DIR/a --identity DIR/B.key", 1, "encrypted for PUB_A"},
 		{"backup copy DIR/a PLAIN", 1, "encrypted for PUB_A; pass --identity"},
@@ -49,7 +49,7 @@ func TestBackup_Encrypted(t *testing.T) {
 		{"backup save DIR/x --recipient age1typo", 64, `"age1typo" is not a public key`},
 		{"backup save DIR/x --recipient SECRET_A", 64, "is a secret key"},
 		{"backup save DIR/x --recipients-file DIR/A.key", 64, "is a secret key"},
-		{"backup verify DIR/a --identity SECRET_A", 64, "expected the name of a file"},
+		{"backup verify DIR/a --identity SECRET_A", 64, "expected a file name"},
 		{"backup verify DIR/a --identity DIR/A.pub", 64, "is not an identity file"},
 		{"backup verify DIR/a --identity=", 64, "--identity is empty"},
 	} {

@@ -132,7 +132,7 @@ func TestBackupLog_SelectsChanges(t *testing.T) {
 	wantChanges(t, l.dir, 0, "55@index=54", "--limit=1")
 	wantChanges(t, l.dir, 0, "55@index=54", "--since", l.at(50).Format(time.RFC3339)) // Entry 52 repeats settings from long before.
 	wantChanges(t, l.dir, 0, "", "--since=1h")
-	backupSays(t, "log "+l.dir, 0, "4 changes", "delete 100 items", "2020-01-01T05:50:00Z?", `bad\x1b[2Jname`, l.dir+"@index=54", "does not say whether")
+	backupSays(t, "log "+l.dir, 0, "4 changes", "delete 100 items", "2020-01-01T05:50:00Z?", `bad\x1b[2Jname`, l.dir+"@index=54", "does not record whether")
 	for name, want := range map[string]string{"flims": `no collection "flims"; did you mean: films`, "orders": "it has: ", "films": ""} {
 		if exit, _, errs := run(t, nil, "backup", "log", l.dir, "--collection", name, "--min-deleted=1000"); exit != 0 || !strings.Contains(errs, want) || want == "" && errs != "" {
 			t.Errorf("--collection %s: exit %d, stderr %q, want %q", name, exit, errs, want)

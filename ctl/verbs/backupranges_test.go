@@ -95,7 +95,7 @@ func TestBackupCopy_TakesTheLogThatATargetNeeds(t *testing.T) {
 		backupSays(t, "restore "+to+"@"+target, 0, "can be restored")
 	}
 	backupSays(t, "copy "+dir+"@2020-01-06T00:00:00Z "+t.TempDir(), 6, "covers 2020-01-01T00:00:00Z to 2020-01-05T00:00:00Z")
-	backupSays(t, "copy "+dir+"@2020-01-02T00:00:00 "+t.TempDir(), 64, "a time with its zone")
+	backupSays(t, "copy "+dir+"@2020-01-02T00:00:00 "+t.TempDir(), 64, "a timestamp with a time zone")
 }
 
 func TestBackup_RefusesWhatAMemberRefuses(t *testing.T) {
@@ -108,13 +108,13 @@ func TestBackup_RefusesWhatAMemberRefuses(t *testing.T) {
 		backupSays(t, "copy "+dir+"@"+target+" "+t.TempDir(), exit, texts...)
 		backupSays(t, "copy --dry-run "+dir+"@"+target+" "+t.TempDir(), exit, texts...)
 	}
-	both("2020-01-04T00:55:30Z", 6, "the clocks of the voters did not agree", "index=449", "index=455")
+	both("2020-01-04T00:55:30Z", 6, "the voters' clocks disagreed", "index=449", "index=455")
 	both("2020-01-04T00:49:30Z", 0, "log segment")
 	both("450", 0, "log segment")
 	if err := os.Remove(filepath.Join(dir, segments[2].Name())); err != nil {
 		t.Fatal(err)
 	}
-	both("latest", 6, "lacks the segment with the entries 301 to 400", "(index 100 to 300)")
+	both("latest", 6, "is missing the segment with entries 301 to 400", "(index 100 to 300)")
 }
 
 func TestBackup_GoesAroundDamageAsAMemberDoes(t *testing.T) {
@@ -127,8 +127,8 @@ func TestBackup_GoesAroundDamageAsAMemberDoes(t *testing.T) {
 	}
 	const moment = "@2020-01-03T23:59:59Z" // within a minute of the damaged segment
 	to := t.TempDir()
-	backupSays(t, "restore "+dir+moment, 0, "can be restored", "does without "+segments[3].Name())
-	backupSays(t, "copy "+dir+moment+" "+to, 0, "does without "+segments[3].Name())
+	backupSays(t, "restore "+dir+moment, 0, "can be restored", "skips "+segments[3].Name())
+	backupSays(t, "copy "+dir+moment+" "+to, 0, "skips "+segments[3].Name())
 	backupSays(t, "restore "+to+moment, 0, "can be restored")
 	backupSays(t, "restore "+dir+"@latest", 12, "cannot be restored")
 	backupSays(t, "copy "+dir+"@latest "+t.TempDir(), 1, "its BLAKE3 is")
@@ -147,8 +147,8 @@ func TestBackup_GoesAroundDamageAsAMemberDoes(t *testing.T) {
 	if err := os.Remove(own[0]); err != nil {
 		t.Fatal(err)
 	}
-	backupSays(t, "restore "+dir+"@index=360", 0, "backup 03030303", "does without")
-	backupSays(t, "copy "+dir+"@index=360 "+t.TempDir(), 0, "03030303", "does without")
+	backupSays(t, "restore "+dir+"@index=360", 0, "backup 03030303", "skips")
+	backupSays(t, "copy "+dir+"@index=360 "+t.TempDir(), 0, "03030303", "skips")
 }
 
 func TestBackupPrune_RespectsTheRanges(t *testing.T) {
@@ -161,7 +161,7 @@ func TestBackupPrune_RespectsTheRanges(t *testing.T) {
 	backupSays(t, "prune --keep 3 --keep-within 1h --yes "+dir, 0, "0 backups and 0 files")
 	backupSays(t, "prune --keep-within 2d12h --yes "+dir, 0, "1 backup and 1 file", "(index 100 to 199)")
 	backupSays(t, "list "+dir, 0, day(1)+"  "+day(4))
-	backupSays(t, "verify "+dir, 0, "2 backups and 3 log segments, all files are sound")
+	backupSays(t, "verify "+dir, 0, "2 backups and 3 log segments, all files are intact")
 	for _, period := range []string{"7", "0d", "-1h", "1d-25h", "999999d", "d"} {
 		backupSays(t, "prune --yes --keep-within="+period+" "+dir, 64, "expected a period")
 	}
@@ -177,11 +177,11 @@ func TestBackupVerify_NamesTheMomentsThatDamageSpoils(t *testing.T) {
 		t.Fatal(err)
 	}
 	backupSays(t, "verify "+dir, 12, "2020-01-02T00:00:01Z to 2020-01-02T23:59:59Z (index 201 to 299)")
-	backupSays(t, "verify "+dir+" 03", 0, "all files are sound")
+	backupSays(t, "verify "+dir+" 03", 0, "all files are intact")
 	backupSays(t, "restore "+dir+"@index=250", 12, "cannot be restored")
 	backupSays(t, "restore "+dir+"@index=350", 0, "can be restored")
 	backupSays(t, "copy "+dir+"@index=250 "+t.TempDir(), 1, "its BLAKE3 is")
-	backupSays(t, "copy "+sound+"@index=250 "+dir, 0, "1 damaged file repaired")
+	backupSays(t, "copy "+sound+"@index=250 "+dir, 0, "1 corrupt file repaired")
 	if err := os.Remove(filepath.Join(dir, segments[2].Name())); err != nil {
 		t.Fatal(err)
 	}

@@ -280,7 +280,7 @@ func TestWhy_WhileWritesHaveStopped(t *testing.T) {
 		member, next string
 	}{
 		{full, "us-west", ""},
-		{full, "us-east", "next: Make room on the disk of us-east"},
+		{full, "us-east", "next: us-east needs "},
 		{alone, "us-west", "next: Start tidald on us-east, ap-south."},
 	} {
 		exit, out, errs := run(t, []string{cluster(t, tc.status)}, "why", tc.member)
@@ -309,7 +309,7 @@ func TestWhy_DoesNotAdviseItself(t *testing.T) {
 // A backup of another cluster is none of this one.
 func TestDoctor_CountsOnlyBackupsOfThisCluster(t *testing.T) {
 	t.Parallel()
-	for id, want := range map[string]string{"c": "/", "d": "there is none of this cluster"} {
+	for id, want := range map[string]string{"c": "/", "d": "the store contains none for this cluster"} {
 		status := scenes.Status(scenes.Members(3), 0)
 		status.ClusterID, status.At = id, time.UnixMilli(1_700_000_000_000)
 		io, out, errs := iostreams.Test()

@@ -20,7 +20,7 @@ func newCompletionCmd(f *kit.Factory) *cobra.Command {
 		Short: "Print the completion script for a shell",
 		Long: `Print the completion script for a shell.
 
-To enable completion in every new shell, run the lines for yours once:
+To enable completion in every new shell, run the lines for your shell once:
 
   bash        echo 'eval "$(tidalctl completion bash)"' >> ~/.bashrc
   zsh         echo 'autoload -U compinit && compinit -i' >> ~/.zshrc
@@ -30,18 +30,18 @@ To enable completion in every new shell, run the lines for yours once:
   powershell  mkdir -Force (Split-Path $PROFILE)
               tidalctl completion powershell >> $PROFILE
 
-Tab then also offers the names of members, shards, change feeds, collections, operations, faults,
-drills, contexts and backups. It asks the cluster for at most 300 ms, and leaves out names
-that a shell would have to quote.`,
+Besides commands and flags, Tab completes members, shards, change feeds, collections,
+operations, faults, drills, contexts and backups. It waits at most 300 ms for the cluster,
+and omits names that would need shell quoting.`,
 		Example:     "  source <(tidalctl completion bash)",
 		Annotations: ctl.ImpactRead.Annotation(),
 		ValidArgs:   Shells(),
 		Args: func(cmd *cobra.Command, args []string) error {
 			if len(args) != 1 {
-				return fmt.Errorf("name one shell: %s", strings.Join(Shells(), ", "))
+				return fmt.Errorf("specify one shell: %s", strings.Join(Shells(), ", "))
 			}
 			if err := cobra.OnlyValidArgs(cmd, args); err != nil {
-				return fmt.Errorf("no completion for %q; there is one for %s", args[0], strings.Join(Shells(), ", "))
+				return fmt.Errorf("no completion for %q; supported shells: %s", args[0], strings.Join(Shells(), ", "))
 			}
 			return nil
 		},

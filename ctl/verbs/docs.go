@@ -14,7 +14,7 @@ import (
 func newDocsCmd(f *kit.Factory) *cobra.Command {
 	return kit.Noun(&cobra.Command{
 		Use:     "docs",
-		Short:   "Write the files that packages contain",
+		Short:   "Generate documentation files for packaging",
 		Example: "  tidalctl docs man --dir man",
 		Hidden:  true,
 	}, newManCmd(f))
@@ -24,9 +24,9 @@ func newManCmd(f *kit.Factory) *cobra.Command {
 	var dir string
 	cmd := &cobra.Command{
 		Use:   "man --dir DIR",
-		Short: "Write the manual pages",
-		Long: `Write the manual pages of tidalctl into a directory, which is created if it does not
-exist. They contain the same text as the help.`,
+		Short: "Generate the man pages",
+		Long: `Write tidalctl's man pages to a directory, creating it if necessary. They contain the
+same text as the built-in help.`,
 		Example:     "  tidalctl docs man --dir man",
 		Annotations: ctl.ImpactRead.Annotation(),
 		RunE: func(cmd *cobra.Command, _ []string) error {

@@ -83,7 +83,7 @@ func TestDrain(t *testing.T) {
 	}{
 		"the leader":     {&drainable{voters: 3}, "db1 --yes", ctl.ExitOK, "has moved from db1 to db2", []string{"db2"}, false},
 		"a follower":     {&drainable{voters: 3}, "db3 --yes", ctl.ExitOK, "db3 can be stopped now", nil, false},
-		"a dry run":      {&drainable{voters: 3}, "db1 --dry-run", ctl.ExitOK, "after  db2 leads; 2 of 3 take writes, not db1", nil, false},
+		"a dry run":      {&drainable{voters: 3}, "db1 --dry-run", ctl.ExitOK, "after  db2 leads; 2 of 3 accept writes, not db1", nil, false},
 		"a dead member":  {&drainable{voters: 3, down: "db3"}, "db3 --yes", ctl.ExitOK, "db3 can be stopped now", nil, false},
 		"the best links": {&drainable{voters: 5, links: apart}, "db1 --yes", ctl.ExitOK, "from db1 to db4", []string{"db4"}, false},
 
@@ -94,7 +94,7 @@ func TestDrain(t *testing.T) {
 		},
 
 		"one of two voters":        {&drainable{voters: 2}, "db1 --yes", ctl.ExitRefused, "1 of 2 voters are up", nil, false},
-		"the only copy of a shard": {&drainable{voters: 3, shards: onlyOnTwo}, "db2 --yes", ctl.ExitRefused, "db2 has the only copy", nil, false},
+		"the only copy of a shard": {&drainable{voters: 3, shards: onlyOnTwo}, "db2 --yes", ctl.ExitRefused, "db2 has the only readable replica", nil, false},
 		"a typo":                   {&drainable{voters: 3}, "bd1 --yes", ctl.ExitNotFound, "did you mean: db1", nil, false},
 	} {
 		exit, out, errs, took := runInFakeTime(t, c.cluster, append([]string{"members", "drain"}, strings.Fields(c.args)...)...)
@@ -109,7 +109,7 @@ func TestDrain(t *testing.T) {
 
 func TestMembersRemove_SaysThatTheLeadershipHasMovedBeforeARefusal(t *testing.T) {
 	exit, _, errs, _ := runInFakeTime(t, &drainable{voters: 3}, "members", "remove", "db1", "--confirm=db1")
-	if exit != ctl.ExitRefused || !strings.Contains(errs, "the leadership has moved from db1 to db2") || strings.Contains(errs, "nothing changed") {
+	if exit != ctl.ExitRefused || !strings.Contains(errs, "leadership has moved from db1 to db2") || strings.Contains(errs, "nothing changed") {
 		t.Errorf("exit %d:\n%s", exit, errs)
 	}
 }

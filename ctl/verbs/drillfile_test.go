@@ -23,12 +23,12 @@ func TestDrill_ChecksItsFileAndFlagsFirst(t *testing.T) {
 		{"drill run FILE --yes", "steps:\n- hold: 1s\n- run: tidalctl faults kill {leader}", 64, `my.yaml: line 3: run: "tidalctl faults kill" needs a cluster that the drill has started`},
 		{"drill run FILE --local", "steps:\n- run: tidalctl faults kil {leader}", 64, "did you mean: kill"},
 		{"drill run FILE --local", "steps:\n- run: tidalctl partition --isolat {leader}", 64, "did you mean: --isolate"},
-		{"drill run FILE --local", "steps:\n- run: tidalctl faults kill", 64, "line 2: run: the names of members or --all are required"},
+		{"drill run FILE --local", "steps:\n- run: tidalctl faults kill", 64, "line 2: run: member names or --all are required"},
 		{"drill run FILE --local", "steps:\n- run: tidalctl partition {follower}", 64, `got "follower"`},
 		{"drill run FILE --local --dry-run", "steps:\n- run: echo {follower3}", 64, "it needs 3 followers, and the cluster has 2"},
 		{"drill run FILE --local", "steps:\n- run: echo {non-voter}", 64, "the cluster has no non-voter"},
-		{"drill run FILE --local", "steps:\n- run: echo 'open", 64, "line 2: run: the shell cannot read it"},
-		{"drill run FILE --local", "#!/bin/sh\ntrue\n", 64, "a command follows --"},
+		{"drill run FILE --local", "steps:\n- run: echo 'open", 64, "line 2: run: the shell cannot parse it"},
+		{"drill run FILE --local", "#!/bin/sh\ntrue\n", 64, "put commands after --"},
 		{"drill run FILE FILE --local", "steps: [{hold: 1s}]", 64, "my is named twice"},
 		{"drill FILE --local", "step: []", 64, "did you mean steps?"},
 		{"drill run FILE --local", "steps:\n- run: echo\n  undo: tidalctl faults strat a", 64, "line 3: undo:"},
@@ -49,7 +49,7 @@ func TestDrill_ChecksItsFileAndFlagsFirst(t *testing.T) {
 		{"drill show leader-loss", "", 0, "    until: [\"leader!={leader}\"]\n"},
 		{"drill show restore", "", 6, "a file cannot express"},
 		{"faults kill us-east", "", 6, "no_local_drill"},
-		{"faults empty", "", 64, "names of members or --all"},
+		{"faults empty", "", 64, "member names or --all"},
 	} {
 		path := filepath.Join(t.TempDir(), "my.yaml")
 		if err := os.WriteFile(path, []byte(tc.file), 0o600); err != nil {

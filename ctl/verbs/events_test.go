@@ -170,7 +170,7 @@ func TestEvents_Chosen(t *testing.T) {
 		out  string // names, in order
 		errs string
 	}{
-		{"--limit 2", 0, "us-east/3-3 us-west/3-3", "dead: its events were not read: "},
+		{"--limit 2", 0, "us-east/3-3 us-west/3-3", "dead: its events could not be read: "},
 		{"us-west", 0, "us-west/3-1 us-west/3-2 us-west/3-3", ""},
 		{"us-west us-east --limit 1", 0, "us-west/3-3", ""},
 		{"--since 5m", 0, "us-west/3-3", "dead"},
@@ -204,7 +204,7 @@ func TestEvents_NamesWhoIsMissing(t *testing.T) {
 	for _, format := range []string{"table", "json"} {
 		exit, out, errs := run(t, []string{c.members[0].url}, "events", "--limit", "1", "-o", format)
 		lines := strings.Split(strings.TrimSpace(out), "\n")
-		if last := lines[len(lines)-1]; exit != 0 || !strings.Contains(errs, "dead: its events were not read") || !strings.Contains(last, "events_lost") || !strings.Contains(last, "dead") || !strings.Contains(last, "no process is listening there") {
+		if last := lines[len(lines)-1]; exit != 0 || !strings.Contains(errs, "dead: its events could not be read") || !strings.Contains(last, "events_lost") || !strings.Contains(last, "dead") || !strings.Contains(last, "no process is listening there") {
 			t.Errorf("-o %s: exit %d\n%s%s", format, exit, out, errs)
 		}
 	}
@@ -351,7 +351,7 @@ func TestEvents_TellTheStory(t *testing.T) {
 	_, out, _ := run(t, []string{url}, "events")
 	golden(t, "events.story.golden", out)
 
-	if _, out, _ := run(t, []string{url}, "events", "--limit", "1", "--no-headers"); strings.Count(out, "\n") != 1 || !strings.Contains(out, "writes resumed, after 50s") {
+	if _, out, _ := run(t, []string{url}, "events", "--limit", "1", "--no-headers"); strings.Count(out, "\n") != 1 || !strings.Contains(out, "writes resumed after 50s") {
 		t.Errorf("the last line is\n%s", out)
 	}
 	if _, out, _ := run(t, []string{url}, "events", "--since", "1h", "--no-headers"); out != "" {

@@ -79,10 +79,10 @@ func TestFleet_WithoutClustersSaysHowToBegin(t *testing.T) {
 		w.Header().Set(api.HeaderMember, "us-east")
 		answerJSON(t, w, http.StatusOK, api.FleetStatus{Health: api.HealthOK})
 	})
-	if exit, out, errs, _ := runInFakeTime(t, empty, "fleet", "status"); exit != 0 || !strings.Contains(out, "no clusters\n  a cluster appears") {
+	if exit, out, errs, _ := runInFakeTime(t, empty, "fleet", "status"); exit != 0 || !strings.Contains(out, "no clusters\n  clusters appear") {
 		t.Errorf("exit %d %s\n%s", exit, errs, out)
 	}
-	if _, out, _, _ := runInFakeTime(t, empty, "fleet", "status", "--match", "typo"); strings.Contains(out, "a cluster appears") {
+	if _, out, _, _ := runInFakeTime(t, empty, "fleet", "status", "--match", "typo"); strings.Contains(out, "clusters appear") {
 		t.Errorf("with a filter that matches nothing:\n%s", out)
 	}
 }

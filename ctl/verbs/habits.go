@@ -75,7 +75,7 @@ func fullScreen(f *kit.Factory, cmd *cobra.Command) *cobra.Command {
 		verbose, _ := cmd.Flags().GetBool("verbose")
 		once, _ := cmd.Flags().GetBool("once") // Without the flag, it is false.
 		if verbose && !once && f.IO.ErrTTY && f.IO.OutTTY {
-			return kit.BadArgument("-v would write over the screen; send standard error to a file", cmd.CommandPath()+" -v 2>requests.log")
+			return kit.BadArgument("-v would write over the screen; redirect standard error to a file", cmd.CommandPath()+" -v 2>requests.log")
 		}
 		return run(cmd, args)
 	}

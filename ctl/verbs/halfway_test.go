@@ -32,12 +32,12 @@ func TestBackupCopy_SaysWhatItHasCopied(t *testing.T) {
 	if err := os.MkdirAll(filepath.Join(blocked, "backups", strings.Repeat("01", 16)+".json"), 0o700); err != nil {
 		t.Fatal(err)
 	}
-	failsHalfway(t, dead(t), "backup copy "+storedBackup(t)+" "+blocked, "the store has got 1 file of 3 B")
+	failsHalfway(t, dead(t), "backup copy "+storedBackup(t)+" "+blocked, "the store received 1 file (3 B)")
 
 	if err := os.WriteFile(filepath.Join(from, segments[3].Name()), []byte("day X"), 0o600); err != nil {
 		t.Fatal(err)
 	}
-	failsHalfway(t, dead(t), "backup copy "+from+"@latest "+t.TempDir(), "the store has the full backup 03030303, and has got 3.1 KiB of its log")
+	failsHalfway(t, dead(t), "backup copy "+from+"@latest "+t.TempDir(), "the store has the full backup 03030303 and 3.1 KiB of its log")
 
 	backupSays(t, "copy "+t.TempDir()+" "+t.TempDir(), 1, "nothing changed")
 }
@@ -61,7 +61,7 @@ func TestBackupPrune_SaysWhatItHasRemoved(t *testing.T) {
 	storeLog(t, backup.Dir{Path: dir}, newYear)
 	ctx := untilGone{context.Background(), filepath.Join(dir, "backups", strings.Repeat("01", 16)+".json")}
 	exit, _, errs := runContext(ctx, t, []string{dead(t)}, "backup", "prune", dir, "--keep", "2", "--yes")
-	if exit == 0 || !strings.Contains(errs, "changed, but not completely: removed 1 backup and 0 files of 0 B; gone: 01010101") {
+	if exit == 0 || !strings.Contains(errs, "changed, but not completely: removed 1 backup and 0 files (0 B); gone: 01010101") {
 		t.Errorf("exit %d\n%s", exit, errs)
 	}
 }

@@ -138,7 +138,7 @@ func TestRotate_WarnsOfTheDirectoryOfAnotherCluster(t *testing.T) {
 	m := newMachine(t)
 	m.want(0, "", "init prod a b c --dir ~/prod")
 	m.want(0, "", "init stage d e f --dir ~/stage")
-	m.want(ctl.ExitUnreachable, "warning: --dir is the directory of prod, but the context in use is that of stage", "rotate certificates --dir ~/prod --yes")
+	m.want(ctl.ExitUnreachable, "warning: --dir is the directory of prod, but the current context belongs to stage", "rotate certificates --dir ~/prod --yes")
 }
 
 func TestInit_RefusesMistakesBeforeItWrites(t *testing.T) {
@@ -146,7 +146,7 @@ func TestInit_RefusesMistakesBeforeItWrites(t *testing.T) {
 	m := newMachine(t)
 	for args, want := range map[string]string{
 		"prod":                                "name the cluster and its hosts",
-		"../prod a":                           "the name of the cluster",
+		"../prod a":                           "invalid cluster name",
 		"prod a a":                            "would both use the address a:9500",
 		"prod a:9500 b=a:9600":                "would both use the address a:9600",
 		"prod db.east db.west":                "would both be named db",
@@ -154,7 +154,7 @@ func TestInit_RefusesMistakesBeforeItWrites(t *testing.T) {
 		"prod a --valid-days 0":               "expected 1 to 3650",
 		"prod a --ca-file ~/ca.pem":           "needs either --ca-key-file",
 		"prod a --certs ~":                    "need --ca-file",
-		"db1.example db2.example db3.example": "the first argument is the name of the cluster",
+		"db1.example db2.example db3.example": "the first argument must be the cluster's name",
 	} {
 		m.want(ctl.ExitUsage, want, "init --dir ~/prod "+args)
 	}
@@ -171,7 +171,7 @@ func TestInit_TakesAnAuthorityWithItsKey(t *testing.T) {
 	flags := " --dir ~/prod --ca-file " + own + "/authority.pem --ca-key-file " + own
 
 	m.want(ctl.ExitUsage, "does not match", "init prod a"+flags+"/members/a.pem")
-	m.want(ctl.ExitUsage, "not an authority", "init prod a --dir ~/prod --ca-file "+own+"/members/a.pem --ca-key-file "+own+"/members/a.pem")
+	m.want(ctl.ExitUsage, "not a CA", "init prod a --dir ~/prod --ca-file "+own+"/members/a.pem --ca-key-file "+own+"/members/a.pem")
 	m.want(0, "a.bundle", "init prod a"+flags+"/authority.key")
 	m.want(0, "b.bundle", "bundle add b")
 
@@ -196,7 +196,7 @@ func TestInit_WarnsOfAnAuthorityThatEndsEarly(t *testing.T) {
 		t.Fatal(err)
 	}
 
-	m.want(0, "the authority expires on", "init prod a --dir ~/prod --ca-file ~/own.pem --ca-key-file ~/own.key")
+	m.want(0, "the CA expires on", "init prod a --dir ~/prod --ca-file ~/own.pem --ca-key-file ~/own.key")
 }
 
 func TestInit_WarnsOfLocalhostBesideOtherHosts(t *testing.T) {
@@ -227,11 +227,11 @@ func TestInit_TakesCertificatesThatWereIssuedElsewhere(t *testing.T) {
 func TestBundle_AddMoveAndRemoveKeepTheContextCurrent(t *testing.T) {
 	t.Parallel()
 	m := newMachine(t)
-	m.want(ctl.ExitUsage, "no context of tidalctl init", "bundle add d")
+	m.want(ctl.ExitUsage, "no context created by tidalctl init", "bundle add d")
 	m.want(0, "", "init prod a b --dir ~/prod")
 
 	m.want(0, "d.bundle", "bundle add d")
-	m.want(ctl.ExitRefused, "has a bundle already", "bundle add d")
+	m.want(ctl.ExitRefused, "already has a bundle", "bundle add d")
 	m.want(ctl.ExitRefused, "--move", "bundle add d.other")
 	m.want(ctl.ExitUsage, "would both use", "bundle add e=d")
 	m.want(0, "https://x:9500", "bundle add a=x --move")
@@ -277,10 +277,10 @@ func TestBundleInstall_GivesTheHostAContext(t *testing.T) {
 	t.Parallel()
 	host := newMachine(t)
 	own := initializedDir(t)
-	host.want(ctl.ExitConfig, "it is not a bundle", "bundle install "+own+"/ca.pem")
+	host.want(ctl.ExitConfig, "it is not a tidalctl bundle", "bundle install "+own+"/ca.pem")
 	host.want(0, "had no member", "bundle install "+own+"/a.bundle")
 	host.want(0, "installed", "bundle install "+own+"/a.bundle")
-	host.want(ctl.ExitRefused, "belongs to a, and this is the bundle of b", "bundle install "+own+"/b.bundle")
+	host.want(ctl.ExitRefused, "belongs to a, but this bundle is for b", "bundle install "+own+"/b.bundle")
 	host.want(0, "a would ask", "join --dry-run --seed https://b:9500")
 	host.want(0, "a would ask", "-c prod join --dry-run --seed https://b:9500")
 	host.want(0, "cluster c0ffee", "status")

@@ -36,7 +36,7 @@ func TestItemsDelete_CountsAsksAndContinues(t *testing.T) {
 		{"--filter year:1 --yes", 64, 0, "1,007 items with year:1 in movies will be deleted"},
 		{"--filter year:1 --dry-run", 0, 0, "1,007 items with year:1 in movies would be deleted"},
 		{"--filter year:1 --confirm=movies", 0, 2, "deleted 1,005 items in movies\n  kept 2 items"},
-		{"--filter= --confirm=movies", 64, 0, "not empty"},
+		{"--filter= --confirm=movies", 64, 0, "non-empty"},
 		{"a --filter year:1 --confirm=movies", 64, 0, "either"},
 	} {
 		writes := 0

@@ -53,16 +53,16 @@ func TestJoin_NonVoterNeverVotesUnnoticed(t *testing.T) {
 		want    string
 		invited bool
 	}{
-		"an old member":           {joining(), "--non-voter --seed " + seed(current, current), 6, "which has no non-voters", false},
-		"its dry run":             {joining(), "--non-voter --dry-run --seed " + seed(current, current), 6, "which has no non-voters", false},
-		"an old seed":             {fresh, "--non-voter --seed " + seed(old, current), 6, "tidald on us-east has no non-voters", false},
-		"another old member":      {fresh, "--non-voter --seed " + seed(current, old), 6, "tidald on us-west has no non-voters", false},
+		"an old member":           {joining(), "--non-voter --seed " + seed(current, current), 6, "which does not support non-voters", false},
+		"its dry run":             {joining(), "--non-voter --dry-run --seed " + seed(current, current), 6, "which does not support non-voters", false},
+		"an old seed":             {fresh, "--non-voter --seed " + seed(old, current), 6, "tidald on us-east does not support non-voters", false},
+		"another old member":      {fresh, "--non-voter --seed " + seed(current, old), 6, "tidald on us-west does not support non-voters", false},
 		"a dry run":               {fresh, "--non-voter --dry-run --seed " + seed(current, current), 0, "admit it as a non-voter", false},
 		"a voter":                 {joiningAs(api.RoleVoter)[5:], "--non-voter", 6, "tidalctl members demote eu-west", false},
 		"it replaces a voter":     {joiningAs(api.RoleVoter), "--non-voter --seed " + seed(current, current), 1, "has joined, but as a voter", true},
 		"a seed without a scheme": {fresh, "--seed db1:9500", 64, "tidalctl join --seed https://db1:9500", false},
 		"a seed without a port":   {fresh, "--seed db1", 64, "tidalctl join --seed https://db1:PORT", false},
-		"a list of seeds":         {fresh, "--seed http://db1:9500,db2:9500", 64, "may be repeated; expected a URL like https://HOST:PORT", false},
+		"a list of seeds":         {fresh, "--seed http://db1:9500,db2:9500", 64, "once per member; expected a URL like https://HOST:PORT", false},
 		"a seed with a typo":      {fresh, "--seed http:/db1:9500", 64, "tidalctl join --seed https://HOST:PORT", false},
 		"shards of a voter":       {fresh, "--hold-shards --seed " + seed(current, current), 64, "--hold-shards needs --non-voter", false},
 	} {
@@ -98,7 +98,7 @@ func TestJoin_HoldShardsTakesEffectOrIsRefused(t *testing.T) {
 	}{
 		"it is added":            {member(false, true), "--hold-shards", 0, "serves as a non-voter with shards", true},
 		"that of the start":      {member(true, true), "", 0, "serves as a non-voter with shards", true},
-		"its dry run":            {member(true, true), "--dry-run", 0, "as a non-voter that holds copies of shards", false},
+		"its dry run":            {member(true, true), "--dry-run", 0, "as a non-voter that holds shard replicas", false},
 		"it cannot be taken off": {member(true, true), "--hold-shards=false", 6, "was started with --hold-shards", false},
 		"admitted without":       {member(false, false)[2:], "--hold-shards", 6, "tidalctl members demote eu-west --hold-shards", false},
 		"admitted with":          {member(true, true)[2:], "--hold-shards=false", 6, "was already admitted as a non-voter with shards", false},

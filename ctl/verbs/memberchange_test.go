@@ -131,7 +131,7 @@ func TestMembersRemove_AsksForTheName(t *testing.T) {
 		t.Errorf("asked %+v without a terminal to confirm it on", c.asked)
 	}
 	exit, out, errs := run(t, []string{url}, "members", "remove", "ap-south", "--confirm=ap-south", "--override=rest_reachable")
-	if exit != 0 || errs != "" || !strings.Contains(out, "ap-south, member 3, is removed from index 126 on") || !strings.Contains(out, "present_majority") {
+	if exit != 0 || errs != "" || !strings.Contains(out, "ap-south, member 3, is removed as of index 126") || !strings.Contains(out, "present_majority") {
 		t.Errorf("remove: exit %d, %s%s", exit, out, errs)
 	}
 	if req := c.asked[0]; len(c.asked) != 1 || req.Name != "ap-south" || req.DryRun || len(req.Override) != 1 || len(req.OperationID) != 24 {

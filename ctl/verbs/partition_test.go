@@ -165,7 +165,7 @@ func TestPartition_Outcomes(t *testing.T) {
 		{"heal, and one is silent", &faulty{heal: func(w http.ResponseWriter, req api.HealRequest) {
 			answerJSON(t, w, http.StatusOK, api.Healed{Healed: west, Acked: []string{"us-east"}, Failed: []string{"us-west"}, Checks: []api.Check{}, FaultsUntil: new(time.Date(2126, 3, 4, 14, 32, 3, 0, time.UTC)),
 				Errors: []api.MemberError{{Member: "us-west", Code: api.CodeMemberUnreached, Detail: "timeout", Effect: api.EffectNone}}})
-		}}, "heal --all", 23, "us-west did not respond, and can have active faults: timeout", []string{"faults may remain until 2126-03-04T14:32:03Z", "tidalctl faults list"}},
+		}}, "heal --all", 23, "us-west did not respond, and may have active faults: timeout", []string{"faults may remain until 2126-03-04T14:32:03Z", "tidalctl faults list"}},
 		{"faults", &faulty{faults: api.Faults{Faults: west, Acked: []string{"us-west"}, Errors: []api.MemberError{{Member: "ap-south", Detail: "timeout"}}}}, "faults list", 0, "drops to and from us-east", nil},
 		{"no faults", &faulty{faults: api.Faults{Acked: []string{"us-west"}}}, "faults list", 0, "no active faults on us-west", nil},
 	} {

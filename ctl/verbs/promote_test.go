@@ -141,7 +141,7 @@ func TestPromote_Outcomes(t *testing.T) {
 		{"failed", promoting{answer: refuse(api.CodeTransferFailed)}, "--yes", 1, "[failed: transfer_failed]", ""},
 		{"another leader", promoting{answer: refuse(api.CodeOtherLeader)}, "--yes", 1, "state  changed", ""},
 		{"unknown", promoting{answer: refuse(api.CodeOutcomeUnknown)}, "--yes", 9, "state  unknown", ""},
-		{"lost, found done", promoting{answer: lose, op: &api.Operation{State: api.OperationDone, Result: result}}, "--yes", 0, "the response was lost", "us-west is the leader already; nothing changed"},
+		{"lost, found done", promoting{answer: lose, op: &api.Operation{State: api.OperationDone, Result: result}}, "--yes", 0, "the response was lost", "us-west is already the leader; nothing changed"},
 		{"lost, found failed", promoting{answer: lose, op: &api.Operation{State: api.OperationFailed, Problem: api.NewProblem(api.CodeTransferFailed, "no")}}, "--yes", 1, "transfer_failed", ""},
 		{"lost, not found, but it leads", promoting{answer: lose, leader: "us-west"}, "--yes", 0, "the response was lost", "us-west is the leader"},
 		{"lost, not found", promoting{answer: lose}, "--yes", 9, "tidalctl ops show", ""},

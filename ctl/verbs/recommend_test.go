@@ -37,7 +37,7 @@ func TestRecommend_GivesReasonsWithTitles(t *testing.T) {
 	exit, out, errs, _ := runInFakeTime(t, films(map[string]string{"/feed": `{"order":"personal","results":[
 		{"id":"7","score":1.25,"attrs":{"title":"Heat\u001b[2J"},"explanation":{"because":["1","2","3"],"neighbours":54,"personal":1}},
 		{"id":"8","score":0.25,"attrs":{},"explanation":{"popularity":0.25}}]}`}), "recommend", "--user", "ada", "--collection", "movies")
-	const want = `Personal feed for user ada in movies
+	const want = `Personalized feed for user ada in movies
 
 Ranked by the interests of similar users, and by popularity:
   1. Heat\x1b[2J  [item 7, score 1.25]
@@ -54,12 +54,12 @@ func TestRecommend_SaysWhyAFeedIsNotPersonal(t *testing.T) {
 	t.Parallel()
 	const popular = `{"order":"score","results":[{"id":"7","score":3,"attrs":{}}]}`
 	for _, tc := range []struct{ args, path, body, want string }{
-		{"--collection movies", "", "", "not personal: no --user"},
-		{"--collection movies --user ada", "/users/ada", `{}`, "not personal: the user is unknown"},
+		{"--collection movies", "", "", "not personalized: no --user"},
+		{"--collection movies --user ada", "/users/ada", `{}`, "not personalized: the user is unknown"},
 		{"--collection movies --user ada", "/users/ada", `{"interests":1,"seen":9}`, "items that the collection does not have"},
 		{"--collection movies --user ada", "/users/ada", `{"seen":9}`, "has only seen 9 items"},
 		{"--collection movies --user ada", "/users/ada", `{"interests":5}`, "items that the collection does not have"},
-		{"--collection movies --user ada", "", "", "not personal: that takes interest in an item"},
+		{"--collection movies --user ada", "", "", "not personalized: the user must first show interest in an item"},
 		{"--collection movies --user ada", "/collections/movies", `{"name":"movies"}`, "personal_feeds switched off"},
 		{"--collection movies --user ada --order score", "", "", "Popular items for user ada in movies\n\n"},
 		{"--collection movies --filter year:1", "/feed", `{"order":"score"}`, "No item matches the filter."},

@@ -78,10 +78,10 @@ func TestReconcile_Outcomes(t *testing.T) {
 	}{
 		{"both got some", reconciling{answer: brings(1200, 1)}, "", 0, "", "us-east received 1,200 writes in 3 ms, and us-west received 1 write in 4 ms"},
 		{"again", reconciling{answer: brings(0, 0)}, "", 0, "", "us-east and us-west already had the same writes"},
-		{"contradicting", reconciling{answer: brings(2, 0, "0a0b")}, "", 1, "", "contradict each other: origins 0a0b"},
+		{"contradicting", reconciling{answer: brings(2, 0, "0a0b")}, "", 1, "", "writes conflict: origins 0a0b"},
 		{"json", reconciling{answer: brings(2, 3)}, "-o json", 0, "", `"ops_applied": 5`},
 		{"name", reconciling{answer: brings(2, 3)}, "-o name", 0, "", "us-west"},
-		{"dry run, different", reconciling{answer: brings(2, 3)}, "--dry-run", 12, "", "us-east lacks 2 writes of us-west, which lacks 3 writes; nothing changed"},
+		{"dry run, different", reconciling{answer: brings(2, 3)}, "--dry-run", 12, "", "us-east is missing 2 writes from us-west, which is missing 3 writes; nothing changed"},
 		{"dry run, equal", reconciling{answer: brings(0, 0)}, "--dry-run", 0, "", "have the same writes; nothing changed"},
 		{"unreached", reconciling{answer: refuse(api.CodeMemberUnreached)}, "", 8, "[no_leader: member_unreachable]", ""},
 		{"lost, found done", reconciling{answer: lose, op: &api.Operation{State: api.OperationDone, Result: result}}, "", 0, "the response was lost", "received 1,200 writes"},

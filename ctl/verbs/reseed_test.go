@@ -117,7 +117,7 @@ func TestReseed_ShowsItsProgress(t *testing.T) {
 	}
 	for _, want := range []string{
 		"phase 2 of 4: fetch, 1.0 MiB of 4.0 MiB, 1.0 MiB/s, 3s left",
-		"phase 3 of 4: wait for the permission of the leader (the leader does not allow it at the moment: member 3 is being reseeded, and only one member can be at a time)",
+		"phase 3 of 4: wait for the leader's permission (the leader does not allow it at the moment: member 3 is being reseeded, and only one member can be at a time)",
 	} {
 		if strings.Count(errs, want) != 1 {
 			t.Errorf("progress %q, want once %q", errs, want)
@@ -248,7 +248,7 @@ func TestQuarantine_ShowAndClear(t *testing.T) {
 		t.Errorf("quarantine show nowhere: exit %d, want 5", exit)
 	}
 	exit, out, errs = run(t, []string{url}, "quarantine", "clear", "us-west", "--confirm=us-west")
-	if exit != 0 || len(m.clears) != 1 || m.clears[0].Region != "us-west" || !strings.Contains(out, "removed 1 kept directories of us-west, 5.0 MiB") {
+	if exit != 0 || len(m.clears) != 1 || m.clears[0].Region != "us-west" || !strings.Contains(out, "removed 1 kept directories on us-west, 5.0 MiB") {
 		t.Errorf("clear: exit %d, asked %+v, %s%s", exit, m.clears, out, errs)
 	}
 }

@@ -30,13 +30,13 @@ func kindsOf(f *kit.Factory) []string {
 }
 
 func newSchemaCmd(f *kit.Factory) *cobra.Command {
-	f.Prints("schemas", "The kinds of documents: schema.", schemasAnswer{})
+	f.Prints("schemas", "The available document kinds: schema.", schemasAnswer{})
 	return kit.AcceptList(&cobra.Command{
 		Use:   "schema [KIND]",
-		Short: "Print the JSON Schema of a kind of document",
-		Long: `Print the JSON Schema of a kind of document, or list the kinds. Every document of -o
-json contains the name of its schema. Within a version, fields and values of
-enumerations can be added, so a reader must accept unknown ones.`,
+		Short: "Print the JSON Schema for a command's output",
+		Long: `Print the JSON Schema for one kind of output document, or list the kinds. Every document
+printed with -o json includes its schema name. Fields and enum values may be added within
+a schema version, so your code must tolerate unknown ones.`,
 		Example:     "  tidalctl schema\n  tidalctl schema status > status.schema.json",
 		Annotations: ctl.ImpactRead.Annotation(),
 		Args:        cobra.MaximumNArgs(1),

@@ -92,7 +92,7 @@ func TestSearch_TableShowsFieldsHighlightsFacetsAndTheCursor(t *testing.T) {
 	_, out := search(t, found, "oak", "--fields", "price,brand.name", "--highlight", "title,tags")
 	for _, want := range []string{
 		"p1 4.5 9007199254740993 Nord Caf", " [oak] red, null, 7, [oak] ", "recent 12.0, expected 3.0", "wood oak 3 wood ash 1", "--next AQID",
-		"width 0.5 12", "--match all", "wood has further values",
+		"width 0.5 12", "--match all", "wood has more values",
 	} {
 		if !strings.Contains(out, want) || strings.Contains(out, "\x1b") {
 			t.Errorf("the output is %q, want %q in it and no control character", out, want)

@@ -190,7 +190,7 @@ func TestDoctor_KnowsWhetherTheClusterSurvivesARestart(t *testing.T) {
 
 	m.write("b/tidal.yaml", m.topology+"shards: {copies: 1}\n")
 	m.wantFindings(map[string]string{"settings_differ": "after a restart, shards.copies is 0 on a, c and 1 on b", "restart_pending": "from 0 to 1"})
-	m.want(0, "config show --differences", "a restart changes settings", "shards.copies 0 all 1 after a restart of b; MUST BE EQUAL")
+	m.want(0, "config show --differences", "a restart would change settings", "shards.copies 0 all 1 after a restart of b; MUST BE EQUAL")
 	m.want(ctl.ExitRefused, rollingDryRun, "settings_differ")
 
 	m.write("b/tidal.yaml", m.topology)
@@ -214,8 +214,8 @@ func TestDoctor_SeesItsOwnCertificateExpire(t *testing.T) {
 		m.env["TIDALCTL_CERT_FILE"] = m.path("client.pem")
 		m.env["TIDALCTL_KEY_FILE"] = m.path("client.key")
 	})
-	m.wantFindings(map[string]string{"certificate_expires": "in the client certificate of this command"})
-	m.want(ctl.ExitDegraded, "doctor", "in the client certificate of this command")
+	m.wantFindings(map[string]string{"certificate_expires": "in this command's client certificate"})
+	m.want(ctl.ExitDegraded, "doctor", "in this command's client certificate")
 }
 
 func TestDoctor_SeesMembersThatDiffer(t *testing.T) {
@@ -249,7 +249,7 @@ func TestDoctor_SeesMembersThatDiffer(t *testing.T) {
 	// A rolling restart is the cure once the file is right.
 	m.want(ctl.ExitRefused, rollingDryRun, "settings_differ")
 	m.write("c/tidal.yaml", m.topology)
-	m.want(0, rollingDryRun, "warning: Members accept different keys", "warning: The next restart of c changes a setting")
+	m.want(0, rollingDryRun, "warning: Members accept different keys", "warning: Restarting c will change a setting")
 }
 
 func TestReconcile_TakesEachMemberOfAContext(t *testing.T) {

@@ -20,7 +20,7 @@ func TestStoppedBySIGTERM_SaysWhatWasDone(t *testing.T) {
 	}{
 		{"delivered", "feeds forward f HOOK", false, 143, "state changed, but nothing is lost: the target has accepted at least 1 change;", "nothing changed"},
 		{"in flight", "feeds forward f HOOK", true, 143, "state unknown: the target may have received changes", "nothing changed"},
-		{"printed", "feeds follow f", false, 143, "the feed f was read up to 7f3a91c2-2", "was not read"},
+		{"printed", "feeds follow f", false, 143, "the feed f was read up to 7f3a91c2-2", "could not be read"},
 	} {
 		ctx, cancel := context.WithCancelCause(t.Context())
 		stop := func() { cancel(&ctl.InterruptedError{Signal: syscall.SIGTERM}) }

@@ -21,8 +21,8 @@ import (
 func NewConfigCmd(f *kit.Factory, changes ...*cobra.Command) *cobra.Command {
 	return kit.Noun(&cobra.Command{
 		Use:     "config",
-		Short:   "Show and change the settings that the members run with",
-		Long:    `Show and change the settings that the members run with. The settings of tidalctl itself are in "tidalctl context".`,
+		Short:   "Show and change the cluster's configuration",
+		Long:    `Show and change the members' configuration. To configure tidalctl itself, see "tidalctl context".`,
 		Example: "  tidalctl config show\n  tidalctl config show --differences\n  tidalctl config set drills.enabled=true",
 	}, append(changes, newConfigShowCmd(f))...)
 }
@@ -38,22 +38,23 @@ type configAnswer struct {
 }
 
 func newConfigShowCmd(f *kit.Factory) *cobra.Command {
-	f.Prints("config", "The settings of the members: config show.", configAnswer{})
+	f.Prints("config", "The members' configuration: config show.", configAnswer{})
 	var differences bool
 	cmd := &cobra.Command{
 		Use:   "show [SETTING]",
-		Short: "Show every setting, and where the members differ",
-		Long: `Show every setting as the members run with it, defaults included, and where they differ.
-A value that was changed in a member's file and takes effect with its restart is marked.
-SETTING is a key such as shards.copies, or a block such as shards. No secret is shown.
+		Short: "Show all settings and any differences between members",
+		Long: `Show the members' running configuration, including defaults, and any differences between
+them (configuration drift). Values that were changed on disk and are waiting for a restart
+are marked. SETTING is a key such as shards.copies, or a block such as shards. Secrets are
+never shown.
 
-"tidalctl doctor" fails if the voters differ in a setting that must be equal.`,
+"tidalctl doctor" fails if the voters disagree on a setting that must be the same everywhere.`,
 		Example:           "  tidalctl config show\n  tidalctl config show shards\n  tidalctl config show --differences -o json",
 		Annotations:       ctl.ImpactRead.Annotation(),
 		Args:              cobra.MaximumNArgs(1),
 		ValidArgsFunction: cobra.NoFileCompletions,
 		RunE: func(cmd *cobra.Command, args []string) error {
-			return f.Show(cmd, "the settings were not read", func(c *client.Client, ctx context.Context) (output.Document, error) {
+			return f.Show(cmd, "the settings could not be read", func(c *client.Client, ctx context.Context) (output.Document, error) {
 				a, err := readConfig(ctx, c)
 				if err == nil && len(args) > 0 {
 					err = a.keepBlock(args[0])
@@ -65,7 +66,7 @@ SETTING is a key such as shards.copies, or a block such as shards. No secret is 
 			})
 		},
 	}
-	cmd.Flags().BoolVar(&differences, "differences", false, "show only the settings that a restart changes, or that differ and are no address or path")
+	cmd.Flags().BoolVar(&differences, "differences", false, "show only settings that a restart would change or that differ between members (other than addresses and paths)")
 	return cmd
 }
 
@@ -142,9 +143,9 @@ func configDocument(a configAnswer) output.Document {
 		switch {
 		case len(a.Pending) == 0:
 		case len(conflicts) == 0:
-			v.Headline = "the members agree now, but a restart changes settings"
+			v.Headline = "the members agree now, but a restart would change settings"
 		default:
-			v.Headline += "; a restart changes settings"
+			v.Headline += "; a restart would change settings"
 		}
 		for _, member := range a.Members {
 			for _, problem := range a.Problems[member] {

@@ -18,24 +18,24 @@ func NewContextCmd(f *kit.Factory) *cobra.Command {
 	return kit.Noun(&cobra.Command{
 		Use:     "context",
 		Aliases: []string{"ctx"},
-		Short:   "Give clusters names, and choose one",
-		Long: `Add and list contexts, which are names for clusters, and choose the one that commands use by
-default. "tidalctl help contexts" describes their file.`,
+		Short:   "Manage named cluster connections",
+		Long: `A context is a named set of connection settings for a cluster. These commands add, list and
+remove contexts, and choose the default. "tidalctl help contexts" describes the contexts file.`,
 		Example: "  tidalctl context add stage http://stage-1:9501\n  tidalctl context list\n  tidalctl context use stage",
 	}, newContextListCmd(f), newContextShowCmd(f), newContextUseCmd(f), newContextAddCmd(f), newContextRemoveCmd(f))
 }
 
 func newContextListCmd(f *kit.Factory) *cobra.Command {
-	f.Prints("contexts", "The named clusters: context list.", ctl.Contexts{})
+	f.Prints("contexts", "The configured contexts: context list.", ctl.Contexts{})
 	return &cobra.Command{
 		Use:         "list",
-		Short:       "List the contexts, and mark the one in use",
+		Short:       "List contexts and mark the current one",
 		Example:     "  tidalctl context list\n  tidalctl context list -o name",
 		Annotations: ctl.ImpactRead.Annotation(),
 		RunE: func(*cobra.Command, []string) error {
 			all, err := f.Contexts()
 			if err != nil {
-				return ctl.Failed("the contexts were not read", err)
+				return ctl.Failed("the contexts could not be read", err)
 			}
 			return f.Finish(contextsDocument(all))
 		},
@@ -56,16 +56,16 @@ func contextsDocument(all ctl.Contexts) output.Document {
 }
 
 func newContextShowCmd(f *kit.Factory) *cobra.Command {
-	f.Prints("context", "One named cluster: context show, use, add, remove.", ctl.ContextInfo{})
+	f.Prints("context", "One context: context show, use, add, remove.", ctl.ContextInfo{})
 	return &cobra.Command{
 		Use:               "show [NAME]",
-		Short:             "Show the settings of a context, by default of the one in use",
+		Short:             "Show a context's settings (the current context by default)",
 		Example:           "  tidalctl context show\n  tidalctl context show prod -o json",
 		Annotations:       ctl.ImpactRead.Annotation(),
 		Args:              cobra.MaximumNArgs(1),
 		ValidArgsFunction: f.OfferContexts().First,
 		RunE: func(_ *cobra.Command, args []string) error {
-			const notShown = "no context was shown"
+			const notShown = "the context could not be shown"
 			name := strings.Join(args, "")
 			if name == "" {
 				var err error
@@ -105,9 +105,9 @@ func newContextUseCmd(f *kit.Factory) *cobra.Command {
 	cmd := &cobra.Command{
 		Use:   "use NAME",
 		Short: "Make a context the default",
-		Long: `Make a context the default, in all terminals: the command sets current_context in the file
-of contexts, and keeps your comments. For one terminal, set TIDALCTL_CONTEXT instead. A change
-of a protected cluster still needs -c NAME.`,
+		Long: `Make a context the default in all terminals. This sets current_context in the contexts file
+and preserves your comments. To switch only one terminal, set TIDALCTL_CONTEXT instead.
+Changing a protected cluster still requires -c NAME.`,
 		Example:           "  tidalctl context use stage",
 		Annotations:       ctl.ImpactChange.Annotation(),
 		Args:              cobra.ExactArgs(1),

@@ -29,12 +29,12 @@ func newContextAddCmd(f *kit.Factory) *cobra.Command {
 	}
 	cmd := &cobra.Command{
 		Use:   "add NAME URL...",
-		Short: "Give a cluster a name",
-		Long: `Give a cluster a name. The URLs are those of its members, and can also be given with
---endpoint. The command does not contact them.
+		Short: "Add a context for a cluster",
+		Long: `Save a cluster's connection settings under a name. Pass the members' URLs as arguments or
+with --endpoint. The command does not contact them.
 
-It appends the context to the file of contexts, and keeps your comments. The file gets the
-paths of keys, never their contents. "tidalctl context remove NAME" undoes it.`,
+The context is appended to the contexts file, and your comments are preserved. Only the paths
+to key files are stored, never the keys. To undo, run "tidalctl context remove NAME".`,
 		Example: `  tidalctl context add stage http://stage-1:9501 http://stage-2:9501 --use
   tidalctl context add prod https://db-1:9501 --token-file prod.key --ca-file ca.pem --protected`,
 		Annotations: ctl.ImpactChange.Annotation(),
@@ -57,12 +57,12 @@ paths of keys, never their contents. "tidalctl context remove NAME" undoes it.`,
 		},
 	}
 	flags := cmd.Flags()
-	flags.StringVar(&given.TokenFile, "token-file", "", "the `file` with the API key")
-	flags.StringVar(&given.CAFile, "ca-file", "", "the `file` with the certificates of the cluster's authority")
-	flags.StringVar(&given.CertFile, "cert-file", "", "the `file` with the client certificate")
-	flags.StringVar(&given.KeyFile, "key-file", "", "the `file` with the key of the client certificate")
-	flags.StringVar(&given.Backup, "backup", "", "the `store` of the cluster's backups")
-	flags.BoolVar(&given.Protected, "protected", false, "a change of the cluster needs -c NAME on the command line")
+	flags.StringVar(&given.TokenFile, "token-file", "", "read the API key from this `file`")
+	flags.StringVar(&given.CAFile, "ca-file", "", "read the cluster's CA certificates from this `file`")
+	flags.StringVar(&given.CertFile, "cert-file", "", "read the client certificate from this `file`")
+	flags.StringVar(&given.KeyFile, "key-file", "", "read the client certificate's private key from this `file`")
+	flags.StringVar(&given.Backup, "backup", "", "the cluster's backup `store`")
+	flags.BoolVar(&given.Protected, "protected", false, "require -c NAME on the command line to change this cluster")
 	flags.BoolVar(&use, "use", false, "also make it the default")
 	for _, name := range []string{"token-file", "ca-file", "cert-file", "key-file", "backup"} {
 		kit.CompleteFlag(cmd, name, kit.Files)
@@ -78,7 +78,7 @@ func newContextRemoveCmd(f *kit.Factory) *cobra.Command {
 		all, c, err := findContext(f, name)
 		if err == nil && c.Protected && !f.NamesContext(name) {
 			err = &ctl.UsageError{
-				Code: "confirmation_missing", Detail: "the context " + name + " is protected: its removal needs -c " + name,
+				Code: "confirmation_missing", Detail: "the context " + name + " is protected: removing it requires -c " + name,
 				Try: []string{"tidalctl -c " + words.Quote(name) + " context remove " + words.Quote(name)},
 			}
 		}
@@ -86,9 +86,9 @@ func newContextRemoveCmd(f *kit.Factory) *cobra.Command {
 	}
 	cmd := &cobra.Command{
 		Use:   "remove NAME",
-		Short: "Remove a context from the file of contexts",
-		Long: `Remove a context from the file of contexts, and print the settings that it had. The cluster
-and the files of keys stay as they are. A protected context also needs -c NAME.`,
+		Short: "Remove a context",
+		Long: `Remove a context from the contexts file and print its settings. The cluster and your key
+files are not affected. Removing a protected context also requires -c NAME.`,
 		Example:           "  tidalctl context remove stage",
 		Annotations:       ctl.ImpactChange.Annotation(),
 		Args:              cobra.ExactArgs(1),

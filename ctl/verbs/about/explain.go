@@ -24,11 +24,10 @@ func NewExplainCmd(f *kit.Factory) *cobra.Command {
 	f.Prints("explanations", "The list of codes: explain.", explanationsAnswer{})
 	return &cobra.Command{
 		Use:   "explain [CODE]",
-		Short: "Explain a code, or list all codes",
-		Long: `Explain a code and list the steps that help, or list all codes: those of HTTP errors, of
-the checks of doctor, of the advice in a status, of quarantines, of refused connections
-between members, of a tidald that does not start, and of the common errors of commands. It
-works without a cluster.`,
+		Short: "Explain an error or check code, or list all codes",
+		Long: `Explain a code and suggest what to do about it, or list all codes. This covers HTTP errors,
+doctor checks, status advice, quarantine reasons, rejected connections between members,
+tidald startup failures and common tidalctl errors. No cluster is needed.`,
 		Example:           "  tidalctl explain amnesia\n  tidalctl explain",
 		Annotations:       ctl.ImpactRead.Annotation(),
 		Args:              cobra.MaximumNArgs(1),

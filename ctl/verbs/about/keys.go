@@ -25,9 +25,9 @@ import (
 func NewKeysCmd(f *kit.Factory, changes ...*cobra.Command) *cobra.Command {
 	return kit.Noun(&cobra.Command{
 		Use:   "keys",
-		Short: "List, issue and revoke API keys, and sign tokens for web pages",
+		Short: "List, issue and revoke API keys, and sign scoped tokens",
 		Long: `List the keys that the members use, issue or revoke an API key on all hosts, or sign a scoped
-token with one. "new" and "former" only print a line for a key file, and like "scope" need no cluster.`,
+token. "new" and "former" only print a line for a key file. Like "scope", they work offline.`,
 		Example: "  tidalctl keys list\n  tidalctl keys issue shop --roles search,signal\n  tidalctl keys scope --from shop.key --collection films --user ann",
 	}, append(changes, newKeysListCmd(f), newKeysNewCmd(f), newKeysFormerCmd(f), newKeysScopeCmd(f))...)
 }
@@ -44,10 +44,13 @@ func newKeysNewCmd(f *kit.Factory) *cobra.Command {
 	var roles []string
 	cmd := &cobra.Command{
 		Use:   "new NAME --roles LIST",
-		Short: "Print a line with a new key for the key file",
-		Long: `Print a line with a name, roles and a new random key. Append it to auth.key_file on every
-member. A file with that line also serves as a --token-file. The command stores nothing.
-In a cluster of "tidalctl init", "tidalctl keys issue" makes a key and installs it.`,
+		Short: "Generate an API key and print its line for the key file",
+		Long: `Generate a random API key and print it on one line with its name and roles. Append the line
+to auth.key_file on every member. A file containing just that line also works as a
+--token-file. The command itself stores nothing.
+
+If you set up the cluster with "tidalctl init", use "tidalctl keys issue" to generate and
+install a key in one step.`,
 		Example:           "  (umask 077; tidalctl keys new shop --roles search,signal > shop.key)\n  tidalctl keys new gateway --roles read,write",
 		Annotations:       ctl.ImpactRead.Annotation(),
 		Args:              cobra.ExactArgs(1),
@@ -80,10 +83,11 @@ func newKeysScopeCmd(f *kit.Factory) *cobra.Command {
 	var lasts time.Duration
 	cmd := &cobra.Command{
 		Use:   "scope --from FILE --collection LIST",
-		Short: "Sign a token that sees only a part of the data",
-		Long: `Sign a token that a web page can show instead of a key. It reads searches and feeds of the
-given collections, for one user. If the key has the role signal, the token also sends that
-user's signals. FILE has the line that "keys new" printed, or is the members' key file.`,
+		Short: "Sign a scoped token with restricted access to the data",
+		Long: `Sign a scoped token (a JWT, also known as a tenant token) that a browser can send instead of
+an API key. The token can search the given collections and read their feeds on behalf of one
+user. If the signing key has the signal role, the token can also send that user's signals.
+FILE is either the output of "keys new" or the members' key file.`,
 		Example: "  tidalctl keys scope --from shop.key --collection films --user ann\n" +
 			"  tidalctl keys scope --from api.keys --name shop --collection films --filter 'rating:7..' --attributes title,year",
 		Annotations: ctl.ImpactRead.Annotation(),
@@ -92,7 +96,7 @@ user's signals. FILE has the line that "keys new" printed, or is the members' ke
 				return kit.BadArgument("a token needs --from FILE and --collection LIST")
 			}
 			if lasts < time.Second {
-				return kit.BadArgument(fmt.Sprintf("--for is %v; a token lasts at least 1s", lasts))
+				return kit.BadArgument(fmt.Sprintf("--for is %v; a token must be valid for at least 1s", lasts))
 			}
 			// An empty variable in a script must not make a token that sees everything.
 			if cmd.Flags().Changed("filter") && strings.TrimSpace(scope.Filter) == "" {
@@ -121,14 +125,14 @@ user's signals. FILE has the line that "keys new" printed, or is the members' ke
 		},
 	}
 	flags := cmd.Flags()
-	flags.StringVar(&file, "from", "", "the `FILE` with the key that signs")
-	flags.StringVar(&name, "name", "", "the `NAME` of that key, if the file has several")
+	flags.StringVar(&file, "from", "", "read the signing key from this `FILE`")
+	flags.StringVar(&name, "name", "", "the signing key's `NAME`, if the file contains several keys")
 	flags.StringSliceVar(&scope.Collections, "collection", nil, "the `LIST` of collections that the token may use")
-	flags.StringVar(&scope.User, "user", "", "the `ID` of the one user whom it may name")
-	flags.StringVar(&scope.Filter, "filter", "", "the `CONDITIONS` of the items that it sees")
-	flags.StringSliceVar(&scope.Signals, "signals", nil, "the `LIST` of signal types that it may send; default: all")
-	flags.StringSliceVar(&scope.Attributes, "attributes", nil, "the `LIST` of attributes that it sees; default: all")
-	flags.DurationVar(&lasts, "for", time.Hour, "how long it is valid")
+	flags.StringVar(&scope.User, "user", "", "the `ID` of the user that the token acts for")
+	flags.StringVar(&scope.Filter, "filter", "", "restrict the token to items that match these `CONDITIONS`")
+	flags.StringSliceVar(&scope.Signals, "signals", nil, "the `LIST` of signal types that the token may send (default: all)")
+	flags.StringSliceVar(&scope.Attributes, "attributes", nil, "the `LIST` of attributes that the token may read (default: all)")
+	flags.DurationVar(&lasts, "for", time.Hour, "how long the token is valid")
 	kit.FlagFiles(cmd, "from")
 	f.OfferCollections().CompleteList(cmd, ",", "collection")
 	return cmd
@@ -144,7 +148,7 @@ func signingKey(text []byte, name string) (signer, key string, err error) {
 			keys[fields[0]] = fields[2]
 		case len(fields) == 1 && strings.TrimSpace(string(text)) == fields[0]:
 			if name == "" {
-				return "", "", errors.New("it has a key alone; give its name in the members' key file with --name")
+				return "", "", errors.New("the file contains an unnamed key; pass its name from the members' key file with --name")
 			}
 			return name, fields[0], nil
 		}
@@ -157,7 +161,7 @@ func signingKey(text []byte, name string) (signer, key string, err error) {
 	case ok:
 		return name, key, nil
 	case len(names) == 0:
-		return "", "", errors.New("it has no line NAME ROLES KEY")
+		return "", "", errors.New("the file has no line of the form NAME ROLES KEY")
 	}
 	return "", "", fmt.Errorf("choose one of its keys with --name: %s", strings.Join(names, ", "))
 }

@@ -11,10 +11,10 @@ func TestSigningKey_ReadsFilesAsTheyAreSaved(t *testing.T) {
 		{"\xff\xfea\x00 \x00b\x00 \x00c\x00\r\x00\n\x00", "", "a c"},
 		{"app read OTHER\rshop search SECRET\nBARE", "shop", "shop SECRET"},
 		{"SECRET\n", "shop", "shop SECRET"},
-		{"SECRET\n", "", "it has a key alone; give its name in the members' key file with --name"},
+		{"SECRET\n", "", "the file contains an unnamed key; pass its name from the members' key file with --name"},
 		{"app read OTHER\nshop search SECRET", "", "choose one of its keys with --name: app, shop"},
 		{"app read OTHER\nBARE", "shop", "choose one of its keys with --name: app"},
-		{"", "shop", "it has no line NAME ROLES KEY"},
+		{"", "shop", "the file has no line of the form NAME ROLES KEY"},
 	} {
 		name, key, err := signingKey([]byte(c.file), c.name)
 		got := name + " " + key

@@ -26,19 +26,20 @@ type formerLines struct {
 type formerOptions struct{ oldFile, name, newFile string }
 
 func newKeysFormerCmd(f *kit.Factory) *cobra.Command {
-	f.Prints("former-secrets", "The lines of replaced secrets: keys former.", formerLines{})
+	f.Prints("former-secrets", "Key file lines for previous secrets: keys former.", formerLines{})
 	var o formerOptions
 	cmd := &cobra.Command{
 		Use:   "former --old FILE --new FILE",
-		Short: "Print a line that keeps the idempotency keys of a replaced secret",
-		Long: `Print a line for the members' key file. With that line, a write that was sent with the old
-secret counts once if a client repeats it with the new secret. The line lets nobody in, and
-has an effect for 48 hours. Each FILE is a client's file with one key, as for --token-file.
-You need the line if you replace a key by hand; "tidalctl rotate api-key" writes it itself.
+		Short: "Keep idempotency keys valid after replacing a secret",
+		Long: `Print a line for the members' key file that links an API key to its previous secret. With
+this line in place, a write sent with the old secret and retried with the new one is applied
+only once. The line grants no access, and expires after 48 hours. Each FILE holds a single
+client key, as for --token-file. You only need this when you replace a key by hand:
+"tidalctl rotate api-key" adds the line for you.
 
-To catch up in a cluster with other keys, give --old the members' key file of the first
-cluster, and add --name. The command then prints a line for each secret of that key, also
-for those of a recent or unfinished rotation.`,
+To replay writes into a cluster that has different keys, pass the original cluster's key file
+as --old, and add --name. The command then prints a line for each of that key's secrets,
+including any from a recent or unfinished rotation.`,
 		Example: "  tidalctl keys former --old gateway-old.key --new gateway.key\n" +
 			"  tidalctl keys former --old old/api.keys --name gateway --new gateway.key",
 		Annotations:       ctl.ImpactRead.Annotation(),
@@ -58,9 +59,9 @@ for those of a recent or unfinished rotation.`,
 			return out.Print(output.Document{Kind: "former-secrets", Value: a, Names: a.Lines})
 		},
 	}
-	cmd.Flags().StringVar(&o.oldFile, "old", "", "the `FILE` with the secret that is replaced")
+	cmd.Flags().StringVar(&o.oldFile, "old", "", "read the previous secret from this `FILE`")
 	cmd.Flags().StringVar(&o.name, "name", "", "the `NAME` of the key, if --old is the members' key file")
-	cmd.Flags().StringVar(&o.newFile, "new", "", "the `FILE` with the secret that takes over")
+	cmd.Flags().StringVar(&o.newFile, "new", "", "read the new secret from this `FILE`")
 	kit.FlagFiles(cmd, "old", "new")
 	return cmd
 }
@@ -68,7 +69,7 @@ for those of a recent or unfinished rotation.`,
 // seal returns a line for each old secret.
 func (o formerOptions) seal(now time.Time) (a formerLines, err error) {
 	if o.oldFile == "" || o.newFile == "" {
-		return a, kit.BadArgument("the line needs --old FILE and --new FILE")
+		return a, kit.BadArgument("the command needs --old FILE and --new FILE")
 	}
 
 	replaced, err := o.readOld()
@@ -88,7 +89,7 @@ func (o formerOptions) seal(now time.Time) (a formerLines, err error) {
 		}
 	}
 	if len(a.Lines) == 0 {
-		return a, kit.BadArgument(fmt.Sprintf("%s and %s have the same secret, which needs no line", o.oldFile, o.newFile))
+		return a, kit.BadArgument(fmt.Sprintf("%s and %s have the same secret, so no line is needed", o.oldFile, o.newFile))
 	}
 	return a, nil
 }
@@ -128,7 +129,7 @@ func readClientKey(flag, file string) (string, error) {
 
 	secret := keyfile.ClientKey(text)
 	if secret == "" || strings.ContainsFunc(secret, unicode.IsSpace) {
-		expected := "expected a key alone, or one line NAME ROLES KEY"
+		expected := "expected a bare key, or one line of the form NAME ROLES KEY"
 		if flag == "old" {
 			expected += "; for the members' key file, add --name"
 		}

@@ -13,7 +13,7 @@ import (
 
 func TestReadClientKey_ReadsFilesAsTheyAreSaved(t *testing.T) {
 	t.Parallel()
-	const several = "expected a key alone, or one line NAME ROLES KEY"
+	const several = "expected a bare key, or one line of the form NAME ROLES KEY"
 	for content, want := range map[string]string{
 		"SECRET\n":                            "SECRET",
 		"\ufeffshop read,write SECRET\r\n":    "SECRET",

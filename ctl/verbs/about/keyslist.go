@@ -30,21 +30,21 @@ type keysAnswer struct {
 }
 
 func newKeysListCmd(f *kit.Factory) *cobra.Command {
-	f.Prints("keys", "The keys and certificates of the members: keys list.", keysAnswer{})
+	f.Prints("keys", "The members' keys and certificates: keys list.", keysAnswer{})
 	return &cobra.Command{
 		Use:   "list",
-		Short: "List the keys and certificates that the members use, and where they differ",
-		Long: `List the API keys, the peer keys, the authorities and the certificates that the members use
-now, and the members that lack one. An API key has two rows if its roles or its secret differ.
-Its note says when it was last used, as far as the members have seen since they started.
+		Short: "List the members' keys and certificates, and any differences",
+		Long: `List the API keys, peer keys, CAs and certificates currently in use, and any members that
+are missing one. An API key appears twice if its roles or secret differ between members. Its
+note shows when it was last used, counting only use since the members last started.
 
-No secret is shown. The fingerprint of an API key is made with the peer key, so that it does
-not help to guess the key, and it changes with the peer key. That of a certificate is its
-SHA-256; -o wide shows it whole.`,
+Secrets are never shown. An API key's fingerprint is derived using the peer key, so it cannot
+help anyone guess the API key, and it changes when the peer key does. A certificate's
+fingerprint is its SHA-256 hash; -o wide shows it in full.`,
 		Example:     "  tidalctl keys list\n  tidalctl keys list -o json",
 		Annotations: ctl.ImpactRead.Annotation(),
 		RunE: func(cmd *cobra.Command, _ []string) error {
-			return f.Show(cmd, "the keys were not read", func(c *client.Client, ctx context.Context) (output.Document, error) {
+			return f.Show(cmd, "the keys could not be read", func(c *client.Client, ctx context.Context) (output.Document, error) {
 				setups, err := c.Setups(ctx)
 				if err != nil {
 					return output.Document{}, err
@@ -71,7 +71,7 @@ func keysDocument(a keysAnswer) output.Document {
 		v.Notes = describeFormerSecrets(a.FormerSecrets)
 		for _, secret := range a.FormerSecrets {
 			if len(secret.Lacking) > 0 {
-				v.Headline = "the members have different former secrets"
+				v.Headline = "the members have different previous secrets"
 			}
 		}
 
@@ -80,7 +80,7 @@ func keysDocument(a keysAnswer) output.Document {
 		for _, c := range a.Credentials {
 			var notes []string
 			if len(c.Lacking) > 0 {
-				v.Headline = "the members accept different keys or authorities"
+				v.Headline = "the members accept different keys or CAs"
 				notes = append(notes, "NOT ON "+strings.Join(c.Lacking, ","))
 			}
 			if c.IdleMS != nil {
@@ -103,7 +103,7 @@ func keysDocument(a keysAnswer) output.Document {
 		}
 
 		if len(names) == 0 {
-			v.Notes = append(v.Notes, "there are no API keys, so every client may do everything")
+			v.Notes = append(v.Notes, "there are no API keys, so every client has full access")
 		}
 		if a.Uncompared != "" {
 			v.Notes = append(v.Notes, a.Uncompared)
@@ -121,7 +121,7 @@ func describeFormerSecrets(secrets []drift.FormerSecret) (notes []string) {
 		notes = append(notes, describeFormerSecret(secret))
 		count[secret.Key]++
 		if secret.Key != "" && count[secret.Key] == former.MaxPerKey+1 {
-			notes = append(notes, fmt.Sprintf("%s has MORE THAN %d former secrets, and members ignore those that end first", secret.Key, former.MaxPerKey))
+			notes = append(notes, fmt.Sprintf("%s has MORE THAN %d previous secrets; members ignore the ones that expire first", secret.Key, former.MaxPerKey))
 		}
 	}
 	return notes
@@ -131,9 +131,9 @@ func describeFormerSecret(secret drift.FormerSecret) string {
 	until := secret.Until.UTC().Format(time.RFC3339)
 	switch {
 	case secret.Key == "":
-		return "the former secret until " + until + " has no effect, because it belongs to no key; if you need it, make its line again with tidalctl keys former"
+		return "the previous secret that expires at " + until + " has no effect, because it does not belong to any key; if you need it, regenerate its line with tidalctl keys former"
 	case len(secret.Lacking) > 0:
-		return "a former secret of " + secret.Key + " is NOT ON " + strings.Join(secret.Lacking, ",") + ", where a write that is repeated with the new secret can count twice"
+		return "a previous secret of " + secret.Key + " is NOT ON " + strings.Join(secret.Lacking, ",") + ", where a write retried with the new secret can count twice"
 	}
-	return "a former secret of " + secret.Key + " is kept until " + until + ", only to recognize repeated writes"
+	return "a previous secret of " + secret.Key + " is kept until " + until + ", only to recognize retried writes"
 }

@@ -21,8 +21,8 @@ func TestKeysList_SaysWhichFormerSecretsHaveNoEffect(t *testing.T) {
 	}{
 		{slices.Repeat([]drift.FormerSecret{kept}, former.MaxPerKey), "no differences", "of shop is kept until"},
 		{slices.Repeat([]drift.FormerSecret{kept}, former.MaxPerKey+1), "no differences", "shop has MORE THAN 8"},
-		{[]drift.FormerSecret{{}}, "no differences", "it belongs to no key"},
-		{[]drift.FormerSecret{partial}, "different former secrets", "of shop is NOT ON b,c"},
+		{[]drift.FormerSecret{{}}, "no differences", "it does not belong to any key"},
+		{[]drift.FormerSecret{partial}, "different previous secrets", "of shop is NOT ON b,c"},
 	} {
 		a := keysAnswer{Credentials: []drift.Credential{{Kind: drift.APIKey, Name: "shop"}}, FormerSecrets: c.secrets}
 		v := keysDocument(a).View(false)

@@ -20,7 +20,7 @@ const versionTimeout = 2 * time.Second
 
 // NewVersionCmd makes "tidalctl version".
 func NewVersionCmd(f *kit.Factory) *cobra.Command {
-	f.Prints("version", "The versions of tidalctl and of the members: version.", versionAnswer{})
+	f.Prints("version", "The tidalctl and member versions: version.", versionAnswer{})
 	return &cobra.Command{
 		Use:   "version",
 		Short: "Show the version of tidalctl and of every member",
@@ -31,7 +31,7 @@ It also works without a cluster.`,
 		RunE: func(cmd *cobra.Command, _ []string) error {
 			c, err := f.Client(f.Timeout(versionTimeout))
 			if err != nil {
-				return ctl.Failed("the versions were not read", err)
+				return ctl.Failed("the versions could not be read", err)
 			}
 			a := versionAnswer{Client: f.Build}
 			s, _, err := c.Status(cmd.Context())
@@ -42,11 +42,11 @@ It also works without a cluster.`,
 					a.Members[i] = memberVersion{r.Name, r.Version}
 				}
 			case dead:
-				f.Note("no endpoint responded, so the versions of the members are unknown")
+				f.Note("no endpoint responded, so the members' versions are unknown")
 			case cmd.Context().Err() != nil:
-				return ctl.Failed("the versions were not read", context.Cause(cmd.Context()))
+				return ctl.Failed("the versions could not be read", context.Cause(cmd.Context()))
 			default:
-				f.Note("the versions of the members are unknown: " + err.Error())
+				f.Note("the members' versions are unknown: " + err.Error())
 			}
 			return f.Printer().Print(versionDocument(a))
 		},

@@ -43,19 +43,20 @@ type backupOptions struct {
 func NewBackupCmd(f *kit.Factory) *cobra.Command {
 	cmd := &cobra.Command{
 		Use:   "backup",
-		Short: "Save, list, verify and prune backups",
-		Long: `Save the state of a cluster in a directory or a bucket, and list, verify, copy and prune
-what is there.
+		Short: "Save, restore, verify and prune backups",
+		Long: `Back up a cluster to a directory or an S3 bucket (a backup store), and list, verify, copy,
+restore and prune its backups.
 
-A store keeps every file once, under its checksum, whatever the number of backups that
-contain it. So each backup is complete, and only new files are copied.
+Files are deduplicated by checksum, and stored once however many backups contain them. Every
+backup is therefore a full backup, but saving one is incremental: only new files are copied.
 
-A bucket is s3://BUCKET/PREFIX. Its credentials come from the environment or the files of
-the AWS tools. AWS_ENDPOINT_URL_S3, AWS_ENDPOINT_URL or the endpoint_url of the profile, in
-this order, names another store that speaks the protocol of S3.
+Specify a bucket as s3://BUCKET/PREFIX. Credentials come from the environment or the standard
+AWS configuration files. For other S3-compatible storage, set AWS_ENDPOINT_URL_S3,
+AWS_ENDPOINT_URL or the profile's endpoint_url, in that order of precedence.
 
-With the log in the store, any moment between the backups can be restored too.
-"tidalctl backup restore STORE@MOMENT" checks that, and prints the steps.`,
+If the store also contains the log, you can restore to any time between backups
+(point-in-time recovery). "tidalctl backup restore STORE@MOMENT" checks that the time is
+covered and prints the steps.`,
 		Example:     "  tidalctl backup save /backups/orders\n  tidalctl backup list /backups/orders",
 		Annotations: ctl.ImpactRead.Annotation(),
 	}
@@ -88,7 +89,7 @@ func (o *backupOptions) run(notDone string, do func(context.Context, *backupOpti
 // saver returns what saves in a store, shows its progress, and keeps that in done.
 func (o *backupOptions) saver(to backup.Store, done *int64) *backup.Saver {
 	return &backup.Saver{To: metered(to, o.note), Progress: o.progress(done), Waiting: func(lock string) {
-		o.f.Note("waiting for a prune of the store; if it was killed, " + lock + " expires within 5 minutes")
+		o.f.Note("waiting for a prune of the store to finish; if it was killed, " + lock + " expires within 5 minutes")
 	}}
 }
 
@@ -127,7 +128,7 @@ func (o *backupOptions) scan(ctx context.Context) (backup.Store, backup.Catalog,
 // noteDamage names the backups that a command leaves out.
 func (o *backupOptions) noteDamage(c backup.Catalog) {
 	for _, d := range c.Damaged {
-		o.f.Note(d.Name + " is damaged and was left out; replace it with a copy, or remove it")
+		o.f.Note(d.Name + " is corrupt and was skipped; replace it with a good copy, or remove it")
 	}
 }
 
@@ -141,7 +142,7 @@ func (o *backupOptions) explain(ctx context.Context, d output.Document) output.D
 	if d.Kind == "backup-verify" && o.Keys.Identity != "" {
 		text += ", checked by decrypting"
 	} else {
-		text += ", stored files checked by the sums of their ciphertext"
+		text += ", stored files verified by their ciphertext checksums"
 	}
 	d.View = func(wide bool) output.View {
 		v := view(wide)

@@ -47,8 +47,8 @@ func (r *collectionRestore) addTo(cmd *cobra.Command) {
 	flags := cmd.Flags()
 	flags.StringVar(&r.collection, "collection", "", "restore this `collection` into the running cluster")
 	flags.StringVar(&r.as, "as", "", "give the restored collection this `name`")
-	flags.BoolVar(&r.noPersonalFeeds, "no-personal-feeds", false, "leave out what users have interacted with, for a backup of another cluster")
-	flags.BoolVar(&r.Yes, "yes", false, "do not ask for a confirmation")
+	flags.BoolVar(&r.noPersonalFeeds, "no-personal-feeds", false, "omit user interaction histories, when restoring another cluster's backup")
+	flags.BoolVar(&r.Yes, "yes", false, "skip the confirmation prompt")
 	r.f.OfferCollections().Complete(cmd, "collection")
 
 	printSteps := cmd.RunE
@@ -95,7 +95,7 @@ func (r *collectionRestore) prepare(ctx context.Context, argument string) error 
 		return err
 	}
 	if strings.HasSuffix(argument, "@") { // An unset variable must not choose the newest full backup.
-		return kit.BadArgument("nothing follows the @; expected a time with its zone, index=N, latest, or the id of a backup", "tidalctl backup log "+words.Quote(place))
+		return kit.BadArgument("nothing follows the @; expected a timestamp with a time zone, index=N, latest, or a backup id", "tidalctl backup log "+words.Quote(place))
 	}
 	r.Store, r.meter = place, r.f.Meter("restoring", showEvery)
 	store, catalog, err := r.scan(ctx)
@@ -116,7 +116,7 @@ func (r *collectionRestore) prepare(ctx context.Context, argument string) error 
 	}
 	r.clusterID = members.ClusterID
 	r.cluster = &transfer.Cluster{Client: c, Patience: r.f.Timeout(0), Lost: func(err error) {
-		r.meter.Note("the cluster did not serve a request, trying again: " + err.Error())
+		r.meter.Note("a request to the cluster failed, trying again: " + err.Error())
 	}}
 	r.to, err = r.cluster.Destination(ctx, r.name())
 	if err != nil {
@@ -183,7 +183,7 @@ func (r *collectionRestore) open(ctx context.Context) (job *transfer.Restore, st
 	}
 	if err == nil && job.Schema.Sharded && len(p.Backup.MissingShards) > 0 {
 		err = &ctl.RefusedError{Code: "partial_backup", Try: []string{"tidalctl backup list " + words.Quote(r.Store)},
-			Detail: fmt.Sprintf("the collection is sharded, and the backup %s lacks the shards %v", p.Backup.Short(), p.Backup.MissingShards)}
+			Detail: fmt.Sprintf("the collection is sharded, and backup %s is missing shards %v", p.Backup.Short(), p.Backup.MissingShards)}
 	}
 	if err != nil {
 		member.Stop()
@@ -201,7 +201,7 @@ func (r *collectionRestore) startError(ctx context.Context, cause error) error {
 	if len(damaged) == 0 {
 		return cause
 	}
-	return &ctl.ActionError{What: r.notRestored(), Err: fmt.Errorf("%s is damaged or missing: %s", damaged[0].File, damaged[0].Detail),
+	return &ctl.ActionError{What: r.notRestored(), Err: fmt.Errorf("%s is corrupt or missing: %s", damaged[0].File, damaged[0].Detail),
 		Effect: api.EffectNone, Exit: ctl.ExitDiffers, Try: []string{"tidalctl backup verify " + words.Quote(r.Store)}}
 }
 
@@ -270,12 +270,12 @@ func (r *collectionRestore) preview(ctx context.Context, args []string) ([]api.C
 // destination says what the cluster has under the name.
 func (r *collectionRestore) destination() string {
 	if _, ok := r.to.Unfinished(); ok {
-		return fmt.Sprintf("%q has a part of this restore, which is continued", r.name())
+		return fmt.Sprintf("%q is partly restored, and the restore will resume", r.name())
 	}
 	if r.to.Exists() {
-		return fmt.Sprintf("%q is empty, and gets the settings of the backup", r.name())
+		return fmt.Sprintf("%q is empty, and will get its settings from the backup", r.name())
 	}
-	return fmt.Sprintf("%q does not exist, and is created", r.name())
+	return fmt.Sprintf("%q does not exist, and will be created", r.name())
 }
 
 func (r *collectionRestore) run(ctx context.Context, argument string) error {
@@ -285,7 +285,7 @@ func (r *collectionRestore) run(ctx context.Context, argument string) error {
 	if err := r.prepare(ctx, argument); err != nil {
 		return r.unchanged(err)
 	}
-	summary := ctl.Lines(fmt.Sprintf("%q is restored as it was at %s in %s", r.collection, r.from.Target, r.Store), r.destination(), r.deletedUsersNote(true))
+	summary := ctl.Lines(fmt.Sprintf("%q will be restored as it was at %s in %s", r.collection, r.from.Target, r.Store), r.destination(), r.deletedUsersNote(true))
 	if err := r.f.Confirm(ctx, r.Yes, "Restore?", summary); err != nil {
 		return r.unchanged(err)
 	}
@@ -295,7 +295,7 @@ func (r *collectionRestore) run(ctx context.Context, argument string) error {
 	}
 	defer stop()
 	if job.Resumes {
-		r.f.Note("continuing where an earlier run has stopped")
+		r.f.Note("continuing where an earlier run stopped")
 	}
 	shown, begun := 0, false
 	work := kit.Work{Unit: "rows", Total: job.Lines}
@@ -328,7 +328,7 @@ func (r *collectionRestore) run(ctx context.Context, argument string) error {
 // stopped returns the error of a run that has begun to write.
 func (r *collectionRestore) stopped(err error) error {
 	what := "the restore of " + words.Quote(r.name()) + " has stopped"
-	stopped := &ctl.ActionError{What: what + "; the same command continues it", Err: r.explain(err), Effect: api.EffectUnknown,
+	stopped := &ctl.ActionError{What: what + "; run the same command to resume it", Err: r.explain(err), Effect: api.EffectUnknown,
 		State: "the collection may be incomplete; no other collection has changed"}
 	if _, conflict := errors.AsType[*transfer.ConflictError](err); conflict {
 		stopped.What, stopped.Exit = what, ctl.ExitFailed // ExitRefused would say that nothing has changed.

@@ -17,7 +17,7 @@ func (r *collectionRestore) deletedUsersNote(recorded bool) string {
 	if !recorded || r.from.Cluster != r.clusterID {
 		return "users who were deleted after the target may come back with the collection, and must be deleted again"
 	}
-	return "deleted users stay deleted, except those who were deleted before an upgrade from 0.3.0 or earlier was final"
+	return "deleted users stay deleted, except those deleted before an upgrade from 0.3.0 or earlier was finalized"
 }
 
 // restoredCollection is what backup restore --collection prints.
@@ -51,7 +51,7 @@ func (r *collectionRestore) report(job *transfer.Restore, result transfer.Result
 	switch {
 	case job.Schema.NewItemScore == 0:
 	case job.Schema.Sharded:
-		out.Warnings = append(out.Warnings, "the collection is sharded and has a new_item_score, so each restored item has got a new start")
+		out.Warnings = append(out.Warnings, "the collection is sharded and has a new_item_score, so every restored item is scored as new again")
 	default:
 		out.Warnings = append(out.Warnings, "the restored items have lost what was left of their new_item_score")
 	}
@@ -76,7 +76,7 @@ func (c restoredCollection) document() output.Document {
 			headline += ", but its counts may be wrong"
 		}
 		if c.Refused > 0 {
-			headline = fmt.Sprintf("%s was restored in part: the cluster has refused %s of %s", words.Quote(c.As), words.Count(c.Refused), words.Plural(int(c.Rows), "row"))
+			headline = fmt.Sprintf("%s was partly restored: the cluster refused %s of %s", words.Quote(c.As), words.Count(c.Refused), words.Plural(int(c.Rows), "row"))
 		}
 		return output.View{Headline: headline, Notes: c.Warnings}
 	}}

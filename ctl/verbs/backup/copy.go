@@ -25,12 +25,12 @@ func newBackupCopyCmd(f *kit.Factory) *cobra.Command {
 	return f.WithPreview(o.Keys.AddIdentity(o.Keys.AddRecipients(&cobra.Command{
 		Use:   "copy STORE[@ID|MOMENT] STORE",
 		Short: "Copy a backup to another store",
-		Long: `Copy a backup, the newest if no id is given, from a directory or a bucket to another.
+		Long: `Copy a backup from one directory or bucket to another. The default is the newest backup.
 
-With a time and its zone, index=N or latest after the @, the command copies the full backup
-and the log that a restore to that target needs.
+If the @ is followed by a timestamp with a time zone, index=N or latest, the command copies
+the full backup and the part of the log needed to restore to that point.
 
-Members are restored from a directory: copy a backup from a bucket to it first.`,
+Members can only restore from a directory, so copy the backup out of its bucket first.`,
 		Example:           "  tidalctl backup copy s3://backups/orders@7c1f20aa /restore",
 		Annotations:       ctl.ImpactRead.Annotation(),
 		Args:              cobra.ExactArgs(2),
@@ -67,7 +67,7 @@ func runBackupCopy(ctx context.Context, o *backupOptions) (output.Document, erro
 		if !ok {
 			return d, err
 		}
-		o.f.Note(fmt.Sprintf("the copy does without %s: %s", damage.Name, damage.Detail))
+		o.f.Note(fmt.Sprintf("the copy skips %s: %s", damage.Name, damage.Detail))
 		p = next
 	}
 }
@@ -83,14 +83,14 @@ func (o *backupOptions) copyPlan(ctx context.Context, to, from backup.Store, p a
 	log, err := archive.CopyLog(ctx, to, from, p, t, saver.Waiting, saver.Progress)
 	if err != nil {
 		return output.Document{}, kit.Halfway("the full backup was copied, but not all of its log", err,
-			fmt.Sprintf("the store has the full backup %s, and has got %s of its log; the same command continues", saved.Short(), words.Bytes(log.NewBytes)))
+			fmt.Sprintf("the store has the full backup %s and %s of its log; run the same command to resume", saved.Short(), words.Bytes(log.NewBytes)))
 	}
 	saved.CheckedBytes, saved.Repaired = saved.CheckedBytes+log.CheckedBytes, append(saved.Repaired, log.Repaired...)
 	d := backupDocument(saved, time.Since(start))
 	if view := d.View; len(log.Segments) > 0 {
 		d.View = func(wide bool) output.View {
 			v := view(wide)
-			v.Notes = append(v.Notes, fmt.Sprintf("with %s of %s: %s", words.Plural(len(log.Segments), "log segment"), words.Bytes(log.LogBytes()), log.Range))
+			v.Notes = append(v.Notes, fmt.Sprintf("with %s (%s): %s", words.Plural(len(log.Segments), "log segment"), words.Bytes(log.LogBytes()), log.Range))
 			return v
 		}
 	}
@@ -125,5 +125,5 @@ func (o *backupOptions) previewCopy(ctx context.Context, args []string) ([]api.C
 	if t.NeedsLog() {
 		what += " with " + words.Plural(len(p.Segments), "log segment")
 	}
-	return []api.Check{kit.Effect("the backup %s, of %s, would be copied to %s", what, words.Bytes(p.Backup.Bytes+p.LogBytes()), args[1])}, nil
+	return []api.Check{kit.Effect("the backup %s (%s) would be copied to %s", what, words.Bytes(p.Backup.Bytes+p.LogBytes()), args[1])}, nil
 }

@@ -25,13 +25,13 @@ func newBackupDisableCmd(f *kit.Factory) *cobra.Command {
 	var yes bool
 	cmd := &cobra.Command{
 		Use:   "disable",
-		Short: "Turn backups off on purpose, so that none is expected",
-		Long: `Record on the members that backups were turned off on purpose. The check backups_stopped
-of doctor and its alert then expect none, until a job or a follower reports again.
+		Short: "Turn off backups and stop alerting on missed ones",
+		Long: `Record on the members that backups were turned off deliberately. This silences doctor's
+backups_stopped check and its alert until a backup job or follower reports again.
 
-With sudo on the host on which "backup enable" ran, the command also stops and disables the
-backup units. If the follower of another host then reports within 20s, the members go on
-expecting backups. The command never changes the store.`,
+If you run it with sudo on the host where you ran "backup enable", the command also stops and
+disables the systemd backup units. If a backup follower on another host then reports within
+20s, the members keep expecting backups. The command never modifies the backup store.`,
 		Example:     "  sudo tidalctl backup disable",
 		Annotations: ctl.ImpactChange.Annotation(),
 		Args:        cobra.NoArgs,
@@ -59,7 +59,7 @@ expecting backups. The command never changes the store.`,
 }
 
 func effectsOfDisabling(units []string) []string {
-	effects := []string{"doctor and the alerts would expect no further backup"}
+	effects := []string{"doctor and the alerts would stop expecting backups"}
 	if len(units) > 0 {
 		effects = append(effects, "this host would disable "+strings.Join(units, ", "))
 	}
@@ -108,7 +108,7 @@ func disableBackups(ctx context.Context, f *kit.Factory, yes bool) (jobs backupJ
 
 	// The backups may have moved to another host, whose jobs must stay under watch.
 	if len(units) > 0 {
-		end := waits.Begin(ctx, "a report of another follower")
+		end := waits.Begin(ctx, "a report from another backup follower")
 		jobs.Enabled = anotherFollowerReports(ctx, c.Status)
 		end()
 	}
@@ -121,7 +121,7 @@ func disableBackups(ctx context.Context, f *kit.Factory, yes bool) (jobs backupJ
 	case err == nil, errors.Is(err, client.ErrNoBackupRecord):
 		return jobs, nil
 	case len(units) > 0:
-		return jobs, kit.Halfway("the members still expect backups", err, "the units of this host are disabled; the command can be repeated")
+		return jobs, kit.Halfway("the members still expect backups", err, "this host's units are disabled; it is safe to run the command again")
 	}
 	return jobs, err
 }
@@ -162,12 +162,12 @@ func jobsDocument(j backupJobs) output.Document {
 		units := strings.Join(j.Units, ", ")
 		switch {
 		case j.Enabled && j.Store == "":
-			return output.View{Headline: "backups are off on this host, and another one continues them", Notes: []string{"disabled: " + units}}
+			return output.View{Headline: "backups are off on this host, but continue on another", Notes: []string{"disabled: " + units}}
 		case j.Enabled:
-			return output.View{Headline: "backups are on, and " + j.Store + " has a new one", Notes: []string{"enabled: " + units}}
+			return output.View{Headline: "backups are on, and " + j.Store + " has a new backup", Notes: []string{"enabled: " + units}}
 		case units != "":
 			return output.View{Headline: "backups are off", Notes: []string{"disabled: " + units}}
 		}
-		return output.View{Headline: "no further backup is expected", Notes: []string{"a job that still runs on another machine makes the members expect them again"}}
+		return output.View{Headline: "no further backup is expected", Notes: []string{"if a backup job still runs on another machine, the members will expect backups again"}}
 	}}
 }

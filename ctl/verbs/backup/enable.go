@@ -30,15 +30,15 @@ func newBackupEnableCmd(f *kit.Factory) *cobra.Command {
 	cmd := &cobra.Command{
 		Use:   "enable STORE",
 		Short: "Turn on continuous and nightly backups on this host",
-		Long: `Turn on continuous and nightly backups, with sudo on the host of one member. The cluster
-needs a key with the role backup.
+		Long: `Turn on continuous and nightly backups. Run this with sudo on one member's host. The cluster
+needs an API key with the backup role.
 
-The command gives the store to the user tidal, writes /etc/tidal/backup.env and backup.key,
-saves a backup as that user, and then enables the backup follower and the timers that save
-and prune. It keeps the other lines of backup.env, such as the credentials of a bucket.
+The command makes the tidal user the store's owner, writes /etc/tidal/backup.env and
+backup.key, and saves a backup as that user. It then enables the backup follower and the save
+and prune timers. Other lines in backup.env, such as bucket credentials, are preserved.
 
-Repeat it on a new host, and after you have installed the package again, rotated the key or
-replaced members.`,
+Run it again when you move to a new host, reinstall the package, rotate the key or replace
+members.`,
 		Example:           "  sudo tidalctl backup enable /backups/orders",
 		Annotations:       ctl.ImpactChange.Annotation(),
 		Args:              cobra.ExactArgs(1),
@@ -82,13 +82,13 @@ func (o *enableOptions) apply(ctx context.Context, p enablePlan) error {
 	if p.store.Dir != "" {
 		// A share may deny root everything, and admit the user. The first backup shows that.
 		if err := giveStore(p.store.Dir, p.user, p.group); err != nil {
-			o.f.Note(fmt.Sprintf("warning: root cannot give the store to the user %s, whose id is %d: %v", serviceUser, p.user, err))
+			o.f.Note(fmt.Sprintf("warning: root cannot change the store's owner to %s (uid %d): %v", serviceUser, p.user, err))
 		}
 	}
 
-	const written = "the backup units have the new settings, and the command can be repeated"
+	const written = "the backup units have the new settings, and it is safe to run the command again"
 	if err := errors.Join(p.writeFiles(), systemd.Reload(ctx)); err != nil {
-		return kit.Halfway(notEnabled, err, "some files in "+hostDir+" may be new; the command can be repeated")
+		return kit.Halfway(notEnabled, err, "some files in "+hostDir+" may have changed; it is safe to run the command again")
 	}
 
 	began := time.Now()

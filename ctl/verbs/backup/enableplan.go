@@ -53,7 +53,7 @@ func (o *enableOptions) plan(ctx context.Context, store string) (p enablePlan, e
 
 	topology, err := os.ReadFile(filepath.Join(hostDir, bundle.Settings))
 	if _, noBundle := bundle.Installed(hostDir); err != nil || noBundle != nil {
-		return p, &ctl.RefusedError{Code: "no_member", Detail: hostDir + " has no bundle; run the command on the host of a member that tidalctl start has started"}
+		return p, &ctl.RefusedError{Code: "no_member", Detail: hostDir + " has no bundle; run the command on a host whose member was started with tidalctl start"}
 	}
 	p.keyName, p.key, err = readBackupKey(topology)
 	if err != nil {
@@ -100,7 +100,7 @@ func (o *enableOptions) plan(ctx context.Context, store string) (p enablePlan, e
 
 // checkHost returns the ids of the user of the units, or an error if this process cannot enable them.
 func checkHost(ctx context.Context) (uid, gid int, err error) {
-	noUnits := &ctl.RefusedError{Code: "no_units", Detail: "this machine lacks systemd or the backup units; run the command on the host of a member, which has the package"}
+	noUnits := &ctl.RefusedError{Code: "no_units", Detail: "this machine lacks systemd or the backup units; run the command on a member's host, where the package is installed"}
 	if !systemd.Runs() {
 		return 0, 0, noUnits
 	}
@@ -108,7 +108,7 @@ func checkHost(ctx context.Context) (uid, gid int, err error) {
 		return 0, 0, noUnits
 	}
 	if os.Geteuid() != 0 {
-		return 0, 0, kit.BadArgument("the command changes the services of this host; run it with sudo")
+		return 0, 0, kit.BadArgument("the command changes this host's services; run it with sudo")
 	}
 
 	account, err := user.Lookup(serviceUser)
@@ -132,7 +132,7 @@ func readBackupKey(topology []byte) (name, secret string, err error) {
 	if secret == "" {
 		return "", "", &ctl.RefusedError{
 			Code:   "key",
-			Detail: file + " has no key with the role backup and without the roles write and operate; add one to the cluster, and repeat the command",
+			Detail: file + " has no key that has the backup role without the write and operate roles; add one to the cluster and run the command again",
 			Try:    []string{"tidalctl keys issue backup --roles backup  # where you ran init"},
 		}
 	}
@@ -171,7 +171,7 @@ func (o *enableOptions) checkDirectory(ctx context.Context, dir, cluster string)
 		return nil
 	}
 	if strings.ContainsFunc(dir, func(c rune) bool { return unicode.IsControl(c) || c == '"' || c == '\\' }) {
-		return kit.BadArgument(fmt.Sprintf("the store is %q; the path in a unit can have no quotation mark, backslash or control character", dir))
+		return kit.BadArgument(fmt.Sprintf("the store is %q; a path in a systemd unit cannot contain a quotation mark, backslash or control character", dir))
 	}
 	if hidden := hiddenFromUnits(place.RealPath(dir)); hidden != "" {
 		return kit.BadArgument("the store is " + dir + ", and the backup units cannot use " + hidden + "; choose a directory such as /backups/orders")
@@ -187,13 +187,13 @@ func (o *enableOptions) checkDirectory(ctx context.Context, dir, cluster string)
 	}
 	all := catalog.All()
 	if foreign := foreignEntry(dir); foreign != "" && len(all) == 0 {
-		return kit.BadArgument(fmt.Sprintf("%s has %s and no backup, and would be given to the user %s; name an empty directory or a store", dir, foreign, serviceUser))
+		return kit.BadArgument(fmt.Sprintf("%s contains %s but no backup, and its owner would be changed to %s; choose an empty directory or an existing store", dir, foreign, serviceUser))
 	}
 
 	if len(all) > 0 && all[0].ClusterID != cluster {
 		return &ctl.RefusedError{
 			Code:   otherCluster,
-			Detail: fmt.Sprintf("the newest backup in %s is of cluster %s, and this is cluster %s; after a restore, first save one backup by hand", dir, all[0].ClusterID, cluster),
+			Detail: fmt.Sprintf("the newest backup in %s is from cluster %s, but this is cluster %s; after a restore, first save one backup by hand", dir, all[0].ClusterID, cluster),
 			Try:    []string{"sudo tidalctl backup save " + words.Quote(dir) + " --override=" + otherCluster},
 		}
 	}

@@ -29,22 +29,23 @@ func newBackupFollowCmd(f *kit.Factory) *cobra.Command {
 	o := &backupFollowOptions{backupOptions: backupOptions{f: f}}
 	cmd := &cobra.Command{
 		Use:   "follow STORE",
-		Short: "Keep copying the log, for a restore to any moment",
-		Long: `Keep copying the log of the cluster to a directory or a bucket, at most 10 seconds behind.
-"tidald serve --restore STORE@TIME" then restores any moment that "backup list" shows.
+		Short: "Archive the log continuously for point-in-time recovery",
+		Long: `Continuously archive the cluster's log to a directory or bucket, staying at most 10 seconds
+behind. This enables point-in-time recovery: "tidald serve --restore STORE@TIME" can restore
+to any time in the ranges that "backup list" shows.
 
-The command runs until it is stopped, and then copies the rest of the log. It outlasts
-failures of members and of the store, and after a restart it continues where the store
-ends. It saves a full backup if the store has none that the log continues, and if the
-newest one is older than --full-every. It prunes no backups. If the store is emptied or
-replaced, it saves a full backup there or ends with an error. The exit code is 0 only if
-the store can be restored up to its end.
+The command runs until you stop it, and copies the rest of the log before it exits. It survives
+member and store outages, and resumes where it left off after a restart. It saves a full
+backup when the store has none to serve as a base for the log, and when the newest is older
+than --full-every. It never prunes. If the store is emptied or replaced, it either saves a new
+full backup or exits with an error. The exit code is 0 only if the store can be restored up to
+the end of its log.
 
-Once it has run, doctor and the alert TidalBackupsStopped expect it to continue, unless you
-end it with Ctrl-C or --timeout, or run "backup disable".
+Once it has run, doctor and the TidalBackupsStopped alert expect it to keep running, unless
+you stop it with Ctrl-C or --timeout, or run "backup disable".
 
-A store is for one cluster. A restored cluster is a new one: --override=other_cluster lets
-it continue in the store of the old one.`,
+Each store belongs to one cluster, and a restored cluster counts as a new one. Pass
+--override=other_cluster to keep using the old cluster's store.`,
 		Example:           "  tidalctl backup follow /backups/orders",
 		Annotations:       ctl.ImpactRead.Annotation(),
 		Args:              cobra.ExactArgs(1),
@@ -61,7 +62,7 @@ it continue in the store of the old one.`,
 		},
 	}
 	// A nightly backup then keeps the follower from saving its own, and without one doctor's limit is still met.
-	cmd.Flags().DurationVar(&o.FullEvery, "full-every", 25*time.Hour, "save a full backup when the newest one has this `age`; 0: never")
+	cmd.Flags().DurationVar(&o.FullEvery, "full-every", 25*time.Hour, "save a full backup when the newest one reaches this `age`; 0 disables this")
 	cmd.Flags().StringVar(&o.MetricsAddr, "metrics-addr", "", "serve the recovery point to Prometheus at this `address`, such as :9510")
 	cmd.Flags().StringArrayVar(&o.Override, "override", nil, "continue even if this `check` fails: "+otherCluster)
 	kit.FlagWords(cmd, "override", otherCluster)
@@ -94,7 +95,7 @@ func (o *backupFollowOptions) preview(ctx context.Context, args []string) ([]api
 	if err != nil {
 		return nil, err
 	}
-	return append(checks[:len(checks)-1], kit.Passed("log", "%s offers the log, which ends at index %d", end.Member, end.Index),
+	return append(checks[:len(checks)-1], kit.Passed("log", "%s can serve the log, which ends at index %d", end.Member, end.Index),
 		kit.Effect("the log would be copied to %s until the command is stopped, with a full backup when one is needed", o.Store)), nil
 }
 
@@ -223,7 +224,7 @@ func (c *followedCluster) Save(ctx context.Context) (backup.Backup, error) {
 		return backup.Backup{}, err
 	}
 	if s.History == "" {
-		return backup.Backup{}, errors.New(s.Member + " is too old to make a backup that the log can continue; finish the upgrade")
+		return backup.Backup{}, errors.New(s.Member + " is too old to make a base backup for point-in-time recovery; finish the upgrade")
 	}
 	if err := c.o.sameCluster(ctx, c.store, s.ClusterID); err != nil {
 		return backup.Backup{}, err

@@ -16,12 +16,12 @@ import (
 )
 
 func newBackupListCmd(f *kit.Factory) *cobra.Command {
-	f.Prints("backup-list", "The backups in a directory: backup list.", backupList{})
+	f.Prints("backup-list", "The backups in a store: backup list.", backupList{})
 	o := &backupOptions{f: f}
 	return &cobra.Command{
 		Use:               "list [STORE]",
-		Short:             "List the backups in a store, the newest first",
-		Long:              "List the backups in a store, the newest first, and the ranges of moments that can be\nrestored with its log. The default is the store of the context.",
+		Short:             "List the backups in a store, newest first",
+		Long:              "List the backups in a store, newest first, and the time ranges available for point-in-time\nrecovery. The default is the context's backup store.",
 		Example:           "  tidalctl backup list /backups/orders",
 		Annotations:       ctl.ImpactRead.Annotation(),
 		Args:              cobra.MaximumNArgs(1),
@@ -29,9 +29,9 @@ func newBackupListCmd(f *kit.Factory) *cobra.Command {
 		RunE: func(cmd *cobra.Command, args []string) error {
 			args = append(args, f.Backups())[:1]
 			if args[0] == "" {
-				return kit.BadArgument("want tidalctl backup list STORE, or a context that names its store", "tidalctl help contexts")
+				return kit.BadArgument("want tidalctl backup list STORE, or a context with a backup store", "tidalctl help contexts")
 			}
-			return o.run("the backups were not listed", runBackupList)(cmd, args)
+			return o.run("the backups could not be listed", runBackupList)(cmd, args)
 		},
 	}
 }

@@ -23,34 +23,35 @@ import (
 const maxLogPause = 24 * time.Hour
 
 func newBackupLogCmd(f *kit.Factory) *cobra.Command {
-	f.Prints("backup-log", "Deletions and changes of settings in the log of a store: backup log.", backupLog{})
+	f.Prints("backup-log", "Deletions and settings changes in a store's log: backup log.", backupLog{})
 	o := &backupOptions{f: f}
 	var selection backuplog.Options
 	var since string
 	cmd := &cobra.Command{
 		Use:   "log STORE",
-		Short: "List deletions and changes of settings, with the target before each",
-		Long: `List the deletions of collections, the large deletions of items or users, and the changes of
-settings in the log of a store, the oldest first. Each has the target just before it, for
-"tidalctl backup restore".
+		Short: "Find the restore point before a deletion or settings change",
+		Long: `Search a store's log for deleted collections, bulk deletions of items or users, and settings
+changes, and list them oldest first. Each row shows the restore target just before the change,
+which you can pass to "tidalctl backup restore".
 
-The deletions in a collection are one row until they pause, or until their rate rises or falls
-tenfold. The log has requests and not their results, so a row is "done" only if the log proves it.
+Consecutive deletions in a collection are grouped into one row until they pause or their rate
+changes tenfold. The log records requests rather than results, so a row is marked "done" only
+if the log proves that it took effect.
 
-Exit 0: the log was read. 12: a part of it is missing or unreadable; the rest is listed.`,
+Exit 0: the log was read. 12: part of it is missing or unreadable; the rest is listed.`,
 		Example:           "  tidalctl backup log /backups/orders --since 6h\n  tidalctl backup log s3://backups/orders --collection films --min-deleted 1",
 		Annotations:       ctl.ImpactRead.Annotation(),
 		Args:              cobra.ExactArgs(1),
 		ValidArgsFunction: kit.FirstArgument(stores.CompleteStore(f)),
 	}
-	cmd.RunE = o.run("the changes were not listed", func(ctx context.Context, o *backupOptions) (output.Document, error) {
+	cmd.RunE = o.run("the changes could not be listed", func(ctx context.Context, o *backupOptions) (output.Document, error) {
 		var problem string
 		selection.Since = parseSince(since, time.Now())
 		switch {
 		case cmd.Flags().Changed("since") && selection.Since.IsZero():
-			problem = fmt.Sprintf("--since is %q; expected a period such as 6h or 2d, or a time with its zone such as 2026-12-25T14:02:59Z", since)
+			problem = fmt.Sprintf("--since is %q; expected a period such as 6h or 2d, or a timestamp with a time zone such as 2026-12-25T14:02:59Z", since)
 		case cmd.Flags().Changed("collection") && selection.Collection == "":
-			problem = "--collection is empty; expected the name of a collection"
+			problem = "--collection is empty; expected a collection name"
 		case selection.MinDeleted < 1:
 			problem = "--min-deleted is 0; expected at least 1"
 		case selection.Pause < time.Second || selection.Pause > maxLogPause:
@@ -63,11 +64,11 @@ Exit 0: the log was read. 12: a part of it is missing or unreadable; the rest is
 		return output.Document{}, kit.BadArgument(problem, "tidalctl backup log --help")
 	})
 	flags := cmd.Flags()
-	flags.StringVar(&since, "since", "", "only changes of this last `period`, such as 6h or 2d, or since a time with its zone")
-	flags.StringVar(&selection.Collection, "collection", "", "only changes of the collection with this `name`")
+	flags.StringVar(&since, "since", "", "only changes from the last `period`, such as 6h or 2d, or since a timestamp with a time zone")
+	flags.StringVar(&selection.Collection, "collection", "", "only changes to the collection with this `name`")
 	flags.Uint64Var(&selection.MinDeleted, "min-deleted", 100, "list deletions of at least this `number` of items or users")
-	flags.DurationVar(&selection.Pause, "pause", time.Minute, "a `period` without deletions that ends a row")
-	flags.IntVar(&selection.Limit, "limit", 1000, "list at most this `number` of changes, the newest ones")
+	flags.DurationVar(&selection.Pause, "pause", time.Minute, "start a new row after this `period` without deletions")
+	flags.IntVar(&selection.Limit, "limit", 1000, "list at most this `number` of the most recent changes")
 	f.OfferCollections().Complete(cmd, "collection")
 	return o.Keys.AddIdentity(cmd)
 }
@@ -99,7 +100,7 @@ func runBackupLog(ctx context.Context, o *backupOptions, selection backuplog.Opt
 	}
 	if len(segments) == 0 {
 		return output.Document{}, &ctl.RefusedError{
-			Code: "not_covered", Detail: "the store has no log, which tidalctl backup follow copies", Try: []string{"tidalctl backup list " + words.Quote(o.Store)},
+			Code: "not_covered", Detail: "the store has no log; tidalctl backup follow archives it", Try: []string{"tidalctl backup list " + words.Quote(o.Store)},
 		}
 	}
 	if err := o.Keys.MustDecrypt(ctx, store); err != nil {
@@ -144,7 +145,7 @@ func logDocument(l backupLog) output.Document {
 func (l backupLog) view(wide bool) output.View {
 	v := output.View{Headline: words.Plural(len(l.Changes), "change"), Notes: l.notes()}
 	if !l.OK {
-		v.Headline += "; a part of the log was not read, so there may be more"
+		v.Headline += "; part of the log was not read, so there may be more"
 	}
 	if len(l.Changes) == 0 {
 		return v
@@ -200,16 +201,16 @@ func (l backupLog) notes() (notes []string) {
 		inexact = inexact || !c.Exact
 	}
 	if requested {
-		notes = append(notes, "requested: the log does not say whether the cluster accepted it, or whether each id existed")
+		notes = append(notes, "requested: the log does not record whether the cluster accepted it, or whether each id existed")
 	}
 	if refused {
-		notes = append(notes, "probably refused: it conflicts with the signals or the embeddings of the collection")
+		notes = append(notes, "probably refused: it conflicts with the collection's signals or embeddings")
 	}
 	if doubt {
-		notes = append(notes, "?: the clocks of the voters did not agree, so the time is uncertain; the index is not")
+		notes = append(notes, "?: the voters' clocks did not agree, so the time is uncertain; the index is exact")
 	}
 	if inexact {
-		notes = append(notes, "(earlier), none: the store cannot restore the moment just before that change; an earlier target lacks some writes")
+		notes = append(notes, "(earlier), none: the store cannot restore to the point just before that change; an earlier target loses some writes")
 	}
 	return notes
 }

@@ -18,7 +18,7 @@ const (
 	maxScrapeBytes = 32 << 10
 )
 
-const recoveryPointText = `# HELP tidal_backup_recovery_point_timestamp_seconds The latest moment that the store can restore; 0: none is known.
+const recoveryPointText = `# HELP tidal_backup_recovery_point_timestamp_seconds The latest restorable time in the backup store, or 0 if unknown.
 # TYPE tidal_backup_recovery_point_timestamp_seconds gauge
 tidal_backup_recovery_point_timestamp_seconds %d
 `

@@ -25,15 +25,16 @@ func newBackupPruneCmd(f *kit.Factory) *cobra.Command {
 	var within string
 	cmd := &cobra.Command{
 		Use:   "prune STORE --keep N",
-		Short: "Remove old backups, and the log that only they need",
-		Long: `Remove all backups but the newest N, and the files that only they contain. Each backup that
-stays keeps the log after it; the rest of the log is removed.
+		Short: "Remove old backups and their log segments",
+		Long: `Apply a retention policy: remove all but the newest N backups, along with any files that no
+remaining backup uses. The log after each remaining backup is kept, and the rest is removed.
 
---keep-within keeps the backups of a period, and every moment of it that can be restored.
-With both flags, a backup stays if either keeps it. The newest backup always stays.
+--keep-within keeps all backups from a recent period, and everything needed for point-in-time
+recovery within it. If you pass both flags, a backup is kept if either one applies. The newest
+backup is always kept.
 
-A backup that lacks files does not count as one of the N. Files that a running save or
-copy needs stay, and so do those that are younger than a day and those of other programs.`,
+A backup with missing files does not count towards N. Files are kept if a running save or copy
+needs them, if they are less than a day old, or if they belong to another program.`,
 		Example:           "  tidalctl backup prune /backups/orders --keep 14 --dry-run\n  tidalctl backup prune /backups/orders --keep-within 7d",
 		Annotations:       ctl.ImpactDestroy.Annotation(),
 		Args:              cobra.ExactArgs(1),
@@ -53,8 +54,8 @@ copy needs stay, and so do those that are younger than a day and those of other 
 	})
 	flags := cmd.Flags()
 	flags.IntVar(&o.Keep, "keep", 0, "the `number` of backups to keep, at least 1")
-	flags.StringVar(&within, "keep-within", "", "keep every moment of this `period` restorable, such as 7d or 36h")
-	flags.BoolVar(&o.Yes, "yes", false, "do not ask")
+	flags.StringVar(&within, "keep-within", "", "keep everything needed to restore to any time in this `period`, such as 7d or 36h")
+	flags.BoolVar(&o.Yes, "yes", false, "skip the confirmation prompt")
 	flags.BoolVar(&o.DryRun, "dry-run", false, "show what would be removed")
 	return cmd
 }
@@ -94,7 +95,7 @@ func runBackupPrune(ctx context.Context, o *backupOptions, policy archive.Policy
 	}
 	if len(p.Backups) > 0 && !o.DryRun {
 		question := fmt.Sprintf("Remove %s of %d?", words.Plural(len(p.Backups), "backup"), all)
-		summary := append([]string{"They cannot be restored after that."}, rangeLines("Nor can the moments from ", p.Lost, ".")...)
+		summary := append([]string{"They cannot be restored after that."}, rangeLines("Nor can the time range from ", p.Lost, ".")...)
 		if err := o.f.Confirm(ctx, o.Yes, question, ctl.Lines(summary...)); err != nil {
 			return output.Document{}, err
 		}
@@ -114,7 +115,7 @@ func runBackupPrune(ctx context.Context, o *backupOptions, policy archive.Policy
 	out := prunedBackups{DryRun: o.DryRun, Removed: append([]backup.Backup{}, p.Backups...), Files: p.Files, Bytes: p.Bytes,
 		Segments: p.Segments, Lost: append([]archive.Range{}, p.Lost...), Ranges: append([]archive.Range{}, p.Ranges...)}
 	out.Checks = kit.WithEffect(nil, o.DryRun, "%s of %d would be removed permanently, which frees %s%s", words.Plural(len(p.Backups), "backup"), all, words.Bytes(p.Bytes),
-		strings.Join(rangeLines("; the moments from ", p.Lost, " would be lost"), ""))
+		strings.Join(rangeLines("; the time range from ", p.Lost, " would be lost"), ""))
 	return prunedDocument(out), nil
 }
 
@@ -135,7 +136,7 @@ func unpruned(p archive.Pruned, err error) error {
 	if len(p.Backups)+p.Files == 0 {
 		return err
 	}
-	done := fmt.Sprintf("removed %s and %s of %s", words.Plural(len(p.Backups), "backup"), words.Plural(p.Files, "file"), words.Bytes(p.Bytes))
+	done := fmt.Sprintf("removed %s and %s (%s)", words.Plural(len(p.Backups), "backup"), words.Plural(p.Files, "file"), words.Bytes(p.Bytes))
 	if len(p.Backups) > 0 {
 		done += "; gone: " + strings.Join(kit.NamesOf(p.Backups, backup.Backup.Short), ", ")
 	}
@@ -149,7 +150,7 @@ func prunedDocument(p prunedBackups) output.Document {
 			verb, lost = "would be removed", "would be lost: "
 		}
 		return output.View{
-			Headline: fmt.Sprintf("%s and %s of %s %s", words.Plural(len(p.Removed), "backup"), words.Plural(p.Files, "file"), words.Bytes(p.Bytes), verb),
+			Headline: fmt.Sprintf("%s and %s (%s) %s", words.Plural(len(p.Removed), "backup"), words.Plural(p.Files, "file"), words.Bytes(p.Bytes), verb),
 			Notes:    append(rangeLines(lost, p.Lost, ""), rangeLines("still restorable: ", p.Ranges, "")...),
 		}
 	}}

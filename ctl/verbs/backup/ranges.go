@@ -30,7 +30,7 @@ func (o *backupOptions) planRestore(ctx context.Context, store backup.Store, pla
 	l, err := archive.Locate(ctx, store, t)
 	if err == nil && !t.Moment.IsZero() {
 		if !read || o.Keys.MustDecrypt(ctx, store) != nil {
-			o.f.Note("the log was not read, so the members may still refuse this moment if the clocks of the cluster did not agree then")
+			o.f.Note("the log was not read, so the members may still refuse this target if the cluster's clocks disagreed at that time")
 		} else if _, unresolved := archive.Resolve(ctx, store, t); !isDamage(unresolved) { // The caller reports damage with the files.
 			err = unresolved
 		}

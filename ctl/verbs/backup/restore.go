@@ -31,23 +31,23 @@ func newBackupRestoreCmd(f *kit.Factory) *cobra.Command {
 	cmd := &cobra.Command{
 		Use:   "restore STORE[@ID|MOMENT]",
 		Short: "Print the steps to restore a cluster, or restore one collection",
-		Long: `Check that a backup or a moment can be restored, and print the steps for systemd and for
-Kubernetes. Without --collection, the command changes nothing. It reads every file that
-the restore needs.
+		Long: `Check that a backup or point in time can be restored, and print the steps for systemd and
+Kubernetes. The command reads every file that the restore needs. Without --collection, it
+changes nothing.
 
-After the @ comes the id of a backup, a time with its zone, index=N, or latest for the end
-of the log. Without it, the target is the newest full backup. The steps name the target
-exactly, so that all members restore the same data while the store grows.
+After the @, give a backup id, a timestamp with a time zone, index=N, or latest for the end of
+the log. The default is the newest full backup. The printed steps pin the exact target, so
+that all members restore the same data even if the store is still growing.
 
-With --collection, the command restores that collection into the running cluster, and
-touches no other. It starts tidald on this machine with the whole backup, in $TMPDIR, and
-copies the collection from there. A collection that has data is refused: delete it first,
-or restore beside it with --as. After any interruption, the same command continues, and
-no signal counts twice. It needs a key with the roles read and write.
+With --collection, the command restores that one collection into the running cluster. It
+starts a temporary tidald on this machine, loads the whole backup into $TMPDIR, and copies the
+collection from there. It will not overwrite a collection that contains data: delete the
+collection first, or restore under another name with --as. If it is interrupted, run the same
+command to resume; no signal is counted twice. You need a key with the read and write roles.
 
-Exit 0: it can be restored, or the collection was restored. 5: the store has no backups.
-6: the store cannot give exactly that target, as after a gap in its log, or the collection
-has data. 12: a file is damaged, or a file of the full backup is missing.`,
+Exit 0: the target can be restored, or the collection was restored. 5: the store has no
+backups. 6: the store does not cover that exact target, for example because of a gap in its
+log, or the collection contains data. 12: a file is corrupt, or is missing from the full backup.`,
 		Example: "  tidalctl backup restore s3://backups/orders@2026-12-25T14:02:59Z\n  tidalctl backup restore /backups/orders@latest\n" +
 			"  tidalctl backup restore /backups/orders@2026-12-25T14:02:59Z --collection films\n" +
 			"  tidalctl backup restore /backups/orders@latest --collection films --as films-before",
@@ -58,12 +58,12 @@ has data. 12: a file is damaged, or a file of the full backup is missing.`,
 			return runBackupRestore(ctx, o, !noRead)
 		}),
 	}
-	cmd.Flags().BoolVar(&noRead, "no-read", false, "check only that the files are there")
+	cmd.Flags().BoolVar(&noRead, "no-read", false, "check only that the files exist")
 	one.addTo(cmd)
 	return o.Keys.AddIdentity(cmd)
 }
 
-const noSteps = "there are no steps for this restore"
+const noSteps = "the restore could not be planned"
 
 // restorePlan is what backup restore prints.
 type restorePlan struct {
@@ -117,7 +117,7 @@ func runBackupRestore(ctx context.Context, o *backupOptions, read bool) (output.
 		if !ok {
 			break
 		}
-		warnings = append(warnings, fmt.Sprintf("the restore does without %s: %s", damaged[0].File, damaged[0].Detail))
+		warnings = append(warnings, fmt.Sprintf("the restore skips %s: %s", damaged[0].File, damaged[0].Detail))
 		p = next
 		damaged, err = o.checkRestore(ctx, store, p, t, read)
 	}
@@ -136,9 +136,9 @@ func runBackupRestore(ctx context.Context, o *backupOptions, read bool) (output.
 			p.Backup.Index, later.LastIndex, words.Quote(place+"@latest")))
 	}
 	if m, err := o.roster(ctx); err != nil {
-		o.f.Note("the steps do not name the members, because the cluster did not list them: " + err.Error())
+		o.f.Note("the steps omit the member names, because the cluster did not list them: " + err.Error())
 	} else if m.ClusterID != out.ClusterID {
-		out.Warnings = append(out.Warnings, fmt.Sprintf("the backup is of cluster %s, but the cluster that responds is %s; the steps do not name its members", out.ClusterID, m.ClusterID))
+		out.Warnings = append(out.Warnings, fmt.Sprintf("the backup is from cluster %s, but you are connected to cluster %s; the steps omit its member names", out.ClusterID, m.ClusterID))
 	} else {
 		out.Members = append(out.Members, kit.NamesOf(m.Members, func(m api.Member) string { return m.Name })...)
 		if slices.ContainsFunc(m.Members, func(m api.Member) bool { return m.Role == api.RoleNonVoter }) {
@@ -185,7 +185,7 @@ func (o *backupOptions) checkRestore(ctx context.Context, store backup.Store, p 
 	if !read {
 		complete, err := backup.Complete(ctx, store, p.Backup)
 		if !complete {
-			found = append(found, damagedFile{File: "objects/", Detail: "files of the backup are missing or have another size", Backups: ids})
+			found = append(found, damagedFile{File: "objects/", Detail: "backup files are missing or have the wrong size", Backups: ids})
 		}
 		return found, err
 	}
@@ -223,8 +223,8 @@ func restoreDocument(r restorePlan) output.Document {
 	return output.Document{Kind: "backup-restore", Value: r, Exit: exit, View: func(bool) output.View {
 		if !r.OK {
 			return output.View{
-				Headline: fmt.Sprintf("%s cannot be restored: %s damaged or missing", r.Target, words.Plural(len(r.Damaged), "file")),
-				Notes:    []string{"to see all that is spoiled, and so which targets remain: tidalctl backup verify " + words.Quote(r.Store)},
+				Headline: fmt.Sprintf("%s cannot be restored: %s corrupt or missing", r.Target, words.Plural(len(r.Damaged), "file")),
+				Notes:    []string{"to see everything that is affected, and which targets remain: tidalctl backup verify " + words.Quote(r.Store)},
 				Sections: []output.Section{damageTable(r.Damaged)},
 			}
 		}
@@ -234,7 +234,7 @@ func restoreDocument(r restorePlan) output.Document {
 		}
 		v := output.View{
 			Headline: fmt.Sprintf("%s can be restored: backup %.8s and %s, %s, %s", r.Target, r.Backup, words.Plural(r.Segments, "log segment"), words.Bytes(r.Bytes), checked),
-			Notes:    append([]string{"nothing was changed; follow the steps for systemd or those for Kubernetes"}, r.Warnings...),
+			Notes:    append([]string{"nothing was changed; follow the steps for either systemd or Kubernetes"}, r.Warnings...),
 		}
 		for _, s := range r.Steps {
 			v.Sections = append(v.Sections, output.Section{Title: fmt.Sprintf("%s %d. %s", s.Platform, s.Number, s.Title), Lines: s.Commands})

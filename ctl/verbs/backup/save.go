@@ -31,23 +31,23 @@ func newBackupSaveCmd(f *kit.Factory) *cobra.Command {
 	cmd := &cobra.Command{
 		Use:   "save STORE",
 		Short: "Save a backup of the cluster",
-		Long: `Save a backup of the cluster in a directory or a bucket.
+		Long: `Save a backup of the cluster to a directory or bucket.
 
-It contains everything that was acknowledged before the command began. The data comes from
-a follower, which gives way to the writes of clients. If the command is interrupted, the
-next one continues: files that were copied are not copied again. A file that the store
-has already is read and checked, and replaced if it is damaged.
+The backup contains every write acknowledged before the command started. It is read from a
+follower, which gives priority to client writes. If the command is interrupted, the next run
+skips the files that were already copied. Files already in the store are read back and
+verified, and replaced if they are corrupt.
 
-Each shard comes from a member that has a copy of it. If none responds, no backup is saved,
-unless --partial is given: then the rest is saved, and the exit code is 3. A partial backup
-never takes the place of a whole one, and is restored only by its id.
+Each shard is read from a member that holds a replica. If none is reachable, no backup is
+saved. Pass --partial to save everything else and exit with 3. A partial backup never
+supersedes a complete one, and can only be restored by its id.
 
-A store is for one cluster. The command refuses a store whose newest backup is of another
-one. A restored cluster is a new cluster: --override=other_cluster lets it continue in the
-store of the old one.
+Each store belongs to one cluster, so the command refuses a store whose newest backup came
+from a different one. A restored cluster counts as a new cluster: pass
+--override=other_cluster to keep using the old cluster's store.
 
-In a job, pass --every with its period. doctor and the alert TidalBackupsStopped then
-report a backup that is missed.`,
+In a scheduled job, pass the job's interval as --every, so that doctor and the
+TidalBackupsStopped alert can report a missed backup.`,
 		Example:           "  tidalctl backup save /backups/orders",
 		Annotations:       ctl.ImpactRead.Annotation(),
 		Args:              cobra.ExactArgs(1),
@@ -56,7 +56,7 @@ report a backup that is missed.`,
 	}
 	cmd.Flags().StringArrayVar(&o.Override, "override", nil, "continue even if this `check` fails: "+otherCluster)
 	cmd.Flags().BoolVar(&o.Partial, "partial", false, "leave out shards that are unavailable, and exit with 3 if there are any")
-	cmd.Flags().StringVar(&o.Every, "every", "", "a job repeats the command with this `period`, such as 24h or 7d; 0: none does")
+	cmd.Flags().StringVar(&o.Every, "every", "", "the `period` between scheduled backups, such as 24h or 7d; 0 means no schedule")
 	kit.FlagWords(cmd, "override", otherCluster)
 	ctl.Offer(cmd, ctl.Action{On: "finding", Rank: 10, Title: "Save a backup", Args: " "})
 	return f.WithPreview(o.Keys.AddRecipients(cmd), o.previewSave)
@@ -108,7 +108,7 @@ func runBackupSave(ctx context.Context, o *backupOptions) (output.Document, erro
 	}
 	d := backupDocument(b, time.Since(start))
 	if destination.IsNew() && destination.Mount().MountPoint == "" {
-		o.f.Note("began a new store in " + destination.Dir + ", a directory of this machine")
+		o.f.Note("created a new store in " + destination.Dir + ", a directory on this machine")
 	}
 	if len(b.MissingShards) > 0 {
 		d.Exit = ctl.ExitPartial
@@ -147,7 +147,7 @@ func (o *backupOptions) snapshot(ctx context.Context, c *client.Client) (*client
 		take = c.PartialSnapshot
 	}
 	retry := client.Retrier{Patience: o.f.Timeout(load.DefaultPatience), Failing: func(err error) {
-		o.f.Note("the cluster did not serve a request, trying again: " + err.Error())
+		o.f.Note("a request to the cluster failed, trying again: " + err.Error())
 	}}
 	for {
 		s, failure := take(ctx)
@@ -180,7 +180,7 @@ func lacks(b backup.Backup) string {
 	}
 	what := "PARTIAL: without shard "
 	if len(b.MissingShards) > 1 {
-		what = "PARTIAL: without the shards "
+		what = "PARTIAL: without shards "
 	}
 	return what + strings.Join(kit.NamesOf(b.MissingShards, strconv.Itoa), ", ")
 }
@@ -215,7 +215,7 @@ func (o *backupOptions) acceptsCluster(id string, all []backup.Backup) error {
 	}
 	return &ctl.RefusedError{
 		Code:   otherCluster,
-		Detail: fmt.Sprintf("the newest backup in %s is of cluster %s, and this is cluster %s; after a restore, which makes a new cluster, pass --override=%s once", o.Store, all[0].ClusterID, id, otherCluster),
+		Detail: fmt.Sprintf("the newest backup in %s is from cluster %s, but this is cluster %s; after a restore, which creates a new cluster, pass --override=%s once", o.Store, all[0].ClusterID, id, otherCluster),
 		Try:    []string{"tidalctl backup list " + words.Quote(o.Store), "tidalctl status"},
 	}
 }
@@ -244,7 +244,7 @@ func backupDocument(saved backup.Saved, took time.Duration) output.Document {
 			checked += ", " + words.Bytes(b.CheckedBytes) + " by reading the store"
 		}
 		if len(b.Repaired) > 0 {
-			checked += "; " + words.Plural(len(b.Repaired), "damaged file") + " repaired"
+			checked += "; " + words.Plural(len(b.Repaired), "corrupt file") + " repaired"
 		}
 		if len(b.MissingShards) > 0 {
 			checked += "; " + lacks(b.Backup)
@@ -295,10 +295,10 @@ func (o *backupOptions) previewWrite(ctx context.Context, args []string, access 
 	}
 	for _, shard := range s.Shards {
 		if !slices.ContainsFunc(shard.Copies, func(c api.ShardCopy) bool { return c.State == api.CopyReady }) {
-			checks = append(checks, api.Check{Code: "shards", OK: o.Partial, Detail: fmt.Sprintf("no copy of shard %d is ready; --partial saves the rest", shard.Shard)})
+			checks = append(checks, api.Check{Code: "shards", OK: o.Partial, Detail: fmt.Sprintf("no replica of shard %d is ready; --partial saves the rest", shard.Shard)})
 		}
 	}
-	return kit.WithEffect(checks, kit.AllPass(checks), "a backup would be saved in %s; only files that it lacks would be copied", o.Store), nil
+	return kit.WithEffect(checks, kit.AllPass(checks), "a backup would be saved in %s; only new files would be copied", o.Store), nil
 }
 
 // unwritable is the failed check of a dry run whose probe of a store has returned err.
@@ -312,5 +312,5 @@ func unsaved(what string, err error, saver *backup.Saver) error {
 	if files == 0 {
 		return ctl.Failed(what, err)
 	}
-	return kit.Halfway(what, err, fmt.Sprintf("the store has got %s of %s, which the same command does not copy again", words.Plural(files, "file"), words.Bytes(bytes)))
+	return kit.Halfway(what, err, fmt.Sprintf("the store received %s (%s), which the next run will not copy again", words.Plural(files, "file"), words.Bytes(bytes)))
 }

@@ -38,8 +38,8 @@ func restoreSteps(r restorePlan, identity string, connect func(string) string) [
 		each += " (" + strings.Join(r.Members, ", ") + ")"
 	}
 	source, bucket := r.Store+"@"+r.Target, place.IsBucket(r.Store)
-	quiet := "Stop tidalctl backup follow, and suspend the jobs that save and prune. These steps restore " + r.Target +
-		" and no later write; to lose the least, stop your applications first, and then print the steps again."
+	quiet := "Stop tidalctl backup follow, and suspend the save and prune jobs. These steps restore " + r.Target +
+		" and no later writes; to minimize data loss, stop your applications first, and then print the steps again."
 	healthy := connect("tidalctl wait --for=healthy")
 
 	platform = "systemd"
@@ -61,21 +61,21 @@ func restoreSteps(r restorePlan, identity string, connect func(string) string) [
 			"sudo chmod -R g+rX "+words.Quote(directory), "sudo -u tidal ls "+words.Quote(directory+"/backups"))
 	}
 	restore := directory + "@" + r.Target
-	add("Stop all members before any starts again, and remove the setting cluster_id if you have it:", "sudo systemctl stop tidald")
-	add("On each, move the data aside, because a member that has data ignores the backup. If you have chosen another directory, move that one, and of a mount point its contents:",
+	add("Stop all members before restarting any of them, and remove the cluster_id setting if you use it:", "sudo systemctl stop tidald")
+	add("On each member, move the data aside, because a member that has data ignores the backup. If you use a different data directory, move that instead; if it is a mount point, move its contents:",
 		"sudo mv -T "+serviceData+" "+serviceData+`.before-"$(date +%Y%m%dT%H%M%S)"`)
-	add("If members were added or removed since tidalctl init, first run tidalctl bundle write, and install the bundles, which list the present ones. Start the voters that "+
-		"tidal.yaml in its directory lists, and no others. If tidalctl init did not make the cluster, use systemctl start tidald, "+
+	add("If members were added or removed since tidalctl init, first run tidalctl bundle write and install the bundles, so that they list the current members. Start only the voters listed in "+
+		"the cluster directory's tidal.yaml. If you did not set up the cluster with tidalctl init, use systemctl start tidald, "+
 		"or tidald serve --restore "+words.Quote(restore)+":",
 		`printf '\n%s\n' `+words.Quote(`TIDAL_RESTORE="`+environmentEscaper.Replace(restore)+`"`)+" | sudo tee -a "+serviceSettings, "sudo tidalctl start --new-cluster")
 	add("Wait for the new cluster, and check its data:", healthy)
-	add("On each, remove the setting. Remove the old data and any copy of the backup when you no longer need them:", "sudo sed -i '/^TIDAL_RESTORE=/d' "+serviceSettings)
-	add("On each other member, if there are any, join the new cluster:", "sudo tidalctl start && sudo tidalctl join --yes")
-	add("Save the first backup of the new cluster, and then start the backup follower and the jobs again:",
+	add("On each member, remove the setting. Remove the old data and any copy of the backup when you no longer need them:", "sudo sed -i '/^TIDAL_RESTORE=/d' "+serviceSettings)
+	add("On each remaining member, if there are any, join the new cluster:", "sudo tidalctl start && sudo tidalctl join --yes")
+	add("Save the new cluster's first backup, and then restart the backup follower and the jobs:",
 		connect("tidalctl backup save")+" "+words.Quote(r.Store)+" --override="+otherCluster)
 
 	platform, number = "kubernetes", 0
-	add(quiet + " These steps are for the plain manifests; docs/operate/kubernetes.md has those for Helm.")
+	add(quiet + " These steps are for the plain manifests; for Helm, see docs/operate/kubernetes.md.")
 	if !bucket {
 		const yours = "s3://BUCKET/PREFIX"
 		add("Copy the backup to a bucket that the pods can read:", "tidalctl backup copy "+words.Quote(source)+" "+yours)
@@ -83,13 +83,13 @@ func restoreSteps(r restorePlan, identity string, connect func(string) string) [
 	}
 	fetch, title := "/usr/bin/tidalctl, backup, copy, ", "Set these in deploy/kubernetes/restore.yaml"
 	if identity != "" {
-		fetch, title = fetch+"--identity, /identity/key, ", title+", mount a Secret with the identity at /identity/key in its container fetch"
+		fetch, title = fetch+"--identity, /identity/key, ", title+", mount a Secret with the identity at /identity/key in its fetch container"
 	}
 	add(title+", and add that file to the patches in kustomization.yaml:",
 		"# command: ["+fetch+podString(source)+", /restore]", "# - {name: TIDAL_RESTORE, value: "+podString("/restore@"+r.Target)+"}")
 	add("Stop the voters, the non-voters and the backup follower, and delete the volumes. Take snapshots of them first if you may need the old data:",
 		"kubectl delete -k deploy/kubernetes --ignore-not-found", "kubectl -n tidal delete pvc -l 'app.kubernetes.io/name in (tidal,tidal-non-voter)'")
-	add("Give the backups of the new cluster another prefix, start it, and check its data:",
+	add("Choose a different backup prefix for the new cluster, start it, and check its data:",
 		"kubectl apply -k deploy/kubernetes", "kubectl -n tidal rollout status statefulset tidal", healthy)
 	add("Take the patch out of kustomization.yaml, and apply it again:", "kubectl apply -k deploy/kubernetes")
 	return steps

@@ -26,8 +26,8 @@ func defaultToContextStore(f *kit.Factory, cmd *cobra.Command) {
 	} else if !strings.HasPrefix(operands, "[STORE") {
 		return
 	}
-	if !strings.Contains(cmd.Long, "store of the context") {
-		cmd.Long += "\n\nWithout the first STORE, the command uses the store of the context."
+	if !strings.Contains(cmd.Long, "context's backup store") {
+		cmd.Long += "\n\nIf you omit the first STORE, the command uses the context's backup store."
 	}
 	check, run := cmd.Args, cmd.RunE
 	cmd.Args = func(cmd *cobra.Command, args []string) error {
@@ -49,10 +49,10 @@ func defaultToContextStore(f *kit.Factory, cmd *cobra.Command) {
 			if _, none := errors.AsType[*ctl.ActionError](err); err != nil && !none {
 				return err // The file of contexts is unusable, or lacks the one that was named.
 			}
-			return kit.BadArgument("want tidalctl backup "+name+" STORE, or a context that names its store", "tidalctl help contexts")
+			return kit.BadArgument("want tidalctl backup "+name+" STORE, or a context with a backup store", "tidalctl help contexts")
 		}
 		if name == "prune" || name == "copy" { // A forgotten argument must not go unnoticed here.
-			f.Note("using the store of the context, " + store)
+			f.Note("using the context's backup store, " + store)
 		}
 		return run(cmd, full)
 	}

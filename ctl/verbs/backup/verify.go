@@ -19,16 +19,16 @@ import (
 )
 
 func newBackupVerifyCmd(f *kit.Factory) *cobra.Command {
-	f.Prints("backup-verify", "Damaged files of backups: backup verify.", verifiedBackups{})
+	f.Prints("backup-verify", "Corrupt or missing backup files: backup verify.", verifiedBackups{})
 	o := &backupOptions{f: f}
 	return o.Keys.AddIdentity(&cobra.Command{
 		Use:   "verify STORE [ID]",
-		Short: "Read every file of the backups and compare its checksum",
-		Long: `Read every file of the backups in a store, or of one of them, and compare its checksum.
-The log that follows them is read too. A damaged file is listed with every backup that it
-spoils, and a damaged or missing segment of the log with the moments.
+		Short: "Check backups for corrupt or missing files",
+		Long: `Read every file in a store's backups, or in a single backup, and verify its checksum. The log
+that follows the backups is checked too. Each corrupt file is listed with the backups it
+affects, and each corrupt or missing log segment with the time range it affects.
 
-Exit 0: all are sound. 12: a file is damaged or missing.`,
+Exit 0: all files are intact. 12: a file is corrupt or missing.`,
 		Example:           "  tidalctl backup verify /backups/orders\n  tidalctl backup verify /backups/orders 7c1f20aa",
 		Annotations:       ctl.ImpactRead.Annotation(),
 		Args:              cobra.RangeArgs(1, 2),
@@ -87,7 +87,7 @@ func runBackupVerify(ctx context.Context, o *backupOptions) (output.Document, er
 		if spoiled := d.Spoils(c.All()); len(spoiled) > 0 {
 			out.Damaged = append(out.Damaged, damagedFile{File: d.Name, Detail: d.Detail, Backups: spoiled})
 		} else if o.ID != "" {
-			return output.Document{}, fmt.Errorf("backup %s was pruned while it was read", o.ID)
+			return output.Document{}, fmt.Errorf("backup %s was pruned while it was being read", o.ID)
 		}
 	}
 	segments, inLog, err := archive.Verify(ctx, store, whole, o.progress(&done))
@@ -113,9 +113,9 @@ func verifiedDocument(v verifiedBackups) output.Document {
 			read += " and " + words.Plural(v.Segments, "log segment")
 		}
 		if v.OK {
-			return output.View{Headline: read + ", all files are sound"}
+			return output.View{Headline: read + ", all files are intact"}
 		}
-		out := output.View{Headline: fmt.Sprintf("%s, %s damaged or missing", read, words.Plural(len(v.Damaged), "file")), Sections: []output.Section{damageTable(v.Damaged)}}
+		out := output.View{Headline: fmt.Sprintf("%s, %s corrupt or missing", read, words.Plural(len(v.Damaged), "file")), Sections: []output.Section{damageTable(v.Damaged)}}
 		for _, d := range v.Damaged {
 			out.Notes = append(out.Notes, rangeLines("cannot be restored: ", d.Moments, "")...)
 		}

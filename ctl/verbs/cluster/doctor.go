@@ -23,29 +23,30 @@ import (
 
 // NewDoctorCmd makes "tidalctl doctor".
 func NewDoctorCmd(f *kit.Factory) *cobra.Command {
-	f.Prints("doctor", "The checks of a cluster, with limits: doctor.", doctorAnswer{})
+	f.Prints("doctor", "Health checks and their thresholds: doctor.", doctorAnswer{})
 	return &cobra.Command{
 		Use:   "doctor",
-		Short: "Check everything that has a limit, and say what helps",
-		Long: `Check everything that has a limit, and name the command that helps. Only the findings
-have rows; -o wide and --no-headers also list the checks that pass or have no result.
+		Short: "Diagnose problems and suggest fixes",
+		Long: `Run health checks on the cluster and suggest a fix for each problem. Only problems are
+listed by default; -o wide and --no-headers also list checks that pass or have no result.
 
-PAGE: writes have stopped, or one more failure stops them. TICKET: it can wait until the
-morning. Each alert for Prometheus has a check of the same name: no_leader is TidalNoLeader.
-WARNING: a setting works but is unsafe; it does not change the exit code. "?": the result is
-unknown, for example because a member did not report. "tidalctl explain CHECK" has more.
+PAGE means that writes have stopped, or that one more failure would stop them. TICKET can wait
+until the morning. WARNING marks a setting that works but is unsafe, and does not affect the
+exit code. "?" means that the result is unknown, for example because a member did not report.
+Every Prometheus alert has a matching check: no_leader corresponds to TidalNoLeader. Run
+"tidalctl explain CHECK" for details.
 
-Each member also reads its files as a restart would, and connects to the others again. The
-keys and the settings of the members are compared. "status" does not make these checks.
+Unlike "status", doctor also has each member read its files as it would on restart and open
+new connections to its peers. It compares keys and settings across members, too.
 
-backups_stopped uses the members' own record of backups. If the context names a backup
-store, doctor also reads that, and recovery_point shows the latest moment it can restore.
+backups_stopped relies on the members' own record of backups. If the context has a backup
+store, doctor reads it as well, and recovery_point shows the latest restorable time.
 
-"advice" names the collections whose searches would gain from the latest analysis of
-texts, judged by 50 items of each. It does not change the exit code.
+"advice" lists collections whose search results would improve with the latest analyzer
+version, based on a sample of 50 items from each. It does not affect the exit code.
 
-Exit 0: nothing was found. 10: a check failed, or the health is degraded. 11: the health
-is critical or unknown.`,
+Exit 0: no problems were found. 10: a check failed, or the cluster is degraded. 11: its
+health is critical or unknown.`,
 		Example:     "  tidalctl doctor\n  tidalctl doctor -o wide\n  tidalctl doctor -o json",
 		Annotations: ctl.ImpactRead.Annotation(),
 		RunE: func(cmd *cobra.Command, _ []string) error {

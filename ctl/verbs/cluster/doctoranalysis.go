@@ -88,10 +88,10 @@ func (a analysisAdvice) note() string {
 			gains = append(gains, fmt.Sprintf("%s in %d", what, items))
 		}
 	}
-	add(a.HiddenWords, "find hidden words")
-	add(a.Times, "ignore stored times")
-	add(a.Compounds, "find divided names and numbers")
+	add(a.HiddenWords, "find previously unsearchable words")
+	add(a.Times, "ignore timestamps")
+	add(a.Compounds, "match split names and numbers")
 
-	return fmt.Sprintf("advice: among %d items of the collection %s, analysis %d would %s. To move it: %s",
+	return fmt.Sprintf("advice: in a sample of %d items from the collection %s, analyzer version %d would %s. To upgrade it: %s",
 		a.Sampled, words.Quote(a.Collection), latestAnalysis, strings.Join(gains, "; "), a.Command)
 }

@@ -40,21 +40,21 @@ type drain struct {
 }
 
 func newDrainCmd(f *kit.Factory) *cobra.Command {
-	f.Prints("drain", "A member that can be stopped, or the checks for that: members drain.", drainAnswer{})
+	f.Prints("drain", "The result of a drain, or its checks: members drain.", drainAnswer{})
 	d := &drain{f: f}
 	cmd := &cobra.Command{
 		Use:   "drain NAME",
-		Short: "Prepare a member for being stopped",
-		Long: `Move the leadership away from a member, and return once the member can be stopped without
-stopping writes or losing a shard. Until the other members are fit for that, the command
-waits and moves nothing, for a minute or --timeout. If they never can be, as with two
-voters, it refuses at once.
+		Short: "Prepare a member for shutdown or maintenance",
+		Long: `Transfer leadership away from a member, and return once it can be stopped without blocking
+writes or losing a shard. If the other members are not ready to take over, the command first
+waits for them, for up to a minute or --timeout. If they never could, as in a cluster with
+two voters, it fails immediately.
 
-A drain stores nothing, so there is nothing to undo. The member goes on serving, and may be
-elected again: stop it right afterwards, and drain only one member at a time.
+A drain is not recorded, so there is nothing to undo. The member keeps serving and may be
+re-elected, so stop it right away, and drain only one member at a time.
 
-Exit 0: the member can be stopped. 6: it cannot; the message says why, and whether the
-leadership has moved meanwhile.`,
+Exit 0: the member can be stopped. 6: it cannot; the error explains why, and whether
+leadership has already moved.`,
 		Example: `  tidalctl members drain eu-west --dry-run
   tidalctl members drain eu-west --yes && ssh eu-west sudo reboot`,
 		Annotations:       ctl.ImpactChange.Annotation(),
@@ -67,7 +67,7 @@ leadership has moved meanwhile.`,
 	}
 	cmd.Flags().BoolVar(&d.dryRun, "dry-run", false, kit.UsageDryRun)
 	cmd.Flags().BoolVar(&d.yes, "yes", false, kit.UsageYes)
-	return ctl.Offer(cmd, ctl.Action{On: "member", Rank: 15, Title: "Prepare {} for being stopped", Args: "{}"})
+	return ctl.Offer(cmd, ctl.Action{On: "member", Rank: 15, Title: "Prepare {} for shutdown", Args: "{}"})
 }
 
 func (d *drain) run(ctx context.Context) (err error) {
@@ -120,7 +120,7 @@ func (d *drain) await(ctx context.Context) (drainLook, error) {
 			}
 			continue
 		case !found:
-			return look, &ctl.RefusedError{Code: "leader", Detail: "the leadership keeps returning to " + d.name, Try: []string{"tidalctl status"}}
+			return look, &ctl.RefusedError{Code: "leader", Detail: "leadership keeps returning to " + d.name, Try: []string{"tidalctl status"}}
 		}
 
 		hopeless := look.hopeless()
@@ -162,7 +162,7 @@ func (d *drain) transfer(ctx context.Context, look drainLook) error {
 func (d *drain) failed(err error) error {
 	what := d.name + " was not drained"
 	if d.movedTo != "" {
-		return kit.Halfway(what, err, "the leadership has moved to "+d.movedTo)
+		return kit.Halfway(what, err, "leadership has moved to "+d.movedTo)
 	}
 	return ctl.Failed(what, err)
 }
@@ -215,7 +215,7 @@ func restartWarning(member string, s api.Status) []api.Check {
 		return nil
 	}
 
-	detail := closed.Describe() + ", so " + member + " would not get all its links back after a restart"
+	detail := closed.Describe() + ", so " + member + " could not reconnect to all its peers after a restart"
 	return []api.Check{{Code: "connections_fail", OK: true, Warning: true, Detail: detail}}
 }
 
@@ -287,7 +287,7 @@ func stopChecks(member string, r forecast.Result, held []int) []api.Check {
 		Detail: "no shard depends on " + member,
 	}
 	if !shards.OK {
-		shards.Detail = fmt.Sprintf("%s has the only copy that can be read of %d of %d shards", member, len(lost), r.Shards)
+		shards.Detail = fmt.Sprintf("%s has the only readable replica of %d of %d shards", member, len(lost), r.Shards)
 	}
 	return append(checks, shards)
 }
@@ -306,7 +306,7 @@ type drainAnswer struct {
 
 func (d *drain) document(look drainLook) output.Document {
 	ok := kit.AllPass(look.checks)
-	effect := d.name + " does not lead, so nothing would change"
+	effect := d.name + " is not the leader, so nothing would change"
 	if look.result.Successor != "" {
 		effect = look.result.Successor + " would become the leader; " + d.name + " would keep running"
 	}
@@ -324,7 +324,7 @@ func (d *drain) document(look drainLook) output.Document {
 		}
 
 		if d.movedTo != "" {
-			v.Notes = append(v.Notes, "the leadership has moved from "+d.name+" to "+d.movedTo)
+			v.Notes = append(v.Notes, "leadership has moved from "+d.name+" to "+d.movedTo)
 		}
 		v.Notes = append(v.Notes, d.name+" can be stopped now", "then   "+a.Forecast.After.Text)
 		v.Notes = append(v.Notes, kit.ForecastSummary(nil, a.Checks)...)

@@ -38,24 +38,23 @@ func NewEventsCmd(f *kit.Factory) *cobra.Command {
 	var after []string
 	cmd := &cobra.Command{
 		Use:   "events [MEMBER...]",
-		Short: "Show what has happened, and for how long",
-		Long: `Show what has happened: when writes stopped and for how long, members that were slow, lost
-or shut down, new leaders, changes of the membership, operations, and damage. The
-sentences are those of the console, and each stands under the member that it is about.
-Of something that keeps happening, the first and the last time are shown.
+		Short: "Show a timeline of cluster events and incidents",
+		Long: `Show a timeline of cluster events: write outages and their duration, members that were slow,
+unreachable or shut down, elections, membership changes, operations and corruption. Events
+are worded as in the console, and listed under the member they concern. For a recurring
+event, the first and last occurrences are shown.
 
--o wide, the formats for programs and --after list the single events that the members have
-recorded, ordered by the clock of each member. If several members have recorded the same
-event, it has one line: "us-east +2" stands for us-east and two others.
+-o wide, the machine-readable formats and --after list the raw events instead, sorted by each
+member's own timestamps. An event recorded by several members appears once: "us-east +2"
+means us-east and two others.
 
-The name of an event is MEMBER/ID, as -o name prints it. --after starts after that
-event, and shows only events of its member. Each member keeps its newest 4,096 events
-since it was started. An event of the kind events_lost stands for events that are
-missing.
+An event is identified by MEMBER/ID, as printed by -o name. --after starts after that event,
+and shows only that member's events. Each member keeps the last 4,096 events since it
+started. An events_lost event marks a gap.
 
---follow continues with new events. If a connection is lost, it is resumed after the
-last event, through any endpoint of that member. Members that join later are not
-followed. With -o json, each line is an event.`,
+--follow streams new events. If a connection drops, it resumes after the last event through
+any of that member's endpoints. It does not pick up members that join later. With -o json,
+each line is one event.`,
 		Example: `  tidalctl events --since 12h
   tidalctl events us-east --since 15m -o wide
   tidalctl events --follow -o json
@@ -76,10 +75,10 @@ followed. With -o json, each line is an event.`,
 		},
 	}
 	flags := cmd.Flags()
-	flags.BoolVarP(&o.Follow, "follow", "f", false, "continue with new events")
+	flags.BoolVarP(&o.Follow, "follow", "f", false, "stream new events as they happen")
 	flags.StringArrayVar(&after, "after", nil, "start after this `event`, MEMBER/ID (repeatable)")
 	flags.IntVar(&o.Limit, "limit", api.DefaultEventsLimit, "show at most the newest `N` events; 0 is allowed with --follow")
-	flags.DurationVar(&o.Since, "since", 0, "only events of this last `period`, like 15m or 1d")
+	flags.DurationVar(&o.Since, "since", 0, "show only events from the last `period`, such as 15m or 1d")
 	return kit.AcceptList(cmd)
 }
 
@@ -114,7 +113,7 @@ func parseAfter(values, members []string) (map[string]string, error) {
 			return nil, badEvents("--after %q: expected MEMBER/ID, like us-east/3-17", v)
 		}
 		if _, twice := after[member]; twice {
-			return nil, badEvents("--after names an event of %s twice", member)
+			return nil, badEvents("--after is given twice for %s", member)
 		}
 		if len(members) > 0 && !slices.Contains(members, member) {
 			return nil, badEvents("--after %q: %s is not one of the given members", v, member)
@@ -124,7 +123,7 @@ func parseAfter(values, members []string) (map[string]string, error) {
 	return after, nil
 }
 
-const eventsNotRead = "the events were not read"
+const eventsNotRead = "the events could not be read"
 
 func runEvents(ctx context.Context, o *eventsOptions) error {
 	c, err := o.f.Connect()
@@ -196,7 +195,7 @@ func runEvents(ctx context.Context, o *eventsOptions) error {
 
 // notRead returns an event that stands for those of a member that did not respond. It has no id.
 func notRead(member string, err error, now time.Time) seenEvent {
-	text := "its events were not read: " + err.Error()
+	text := "its events could not be read: " + err.Error()
 	return seenEvent{api.Event{At: now.UTC(), Member: member, Kind: api.EventsLost, Level: "warn", Text: text, Fields: json.RawMessage("{}")}, []string{member}}
 }
 

@@ -57,7 +57,7 @@ func lineOf(e api.Event) viewmodel.Event {
 func missingLine(e api.Event, err error) viewmodel.Event {
 	line := lineOf(e)
 	if silent, ok := errors.AsType[*client.UnreachableError](err); ok && len(silent.Tried) > 0 {
-		line.Text = "its events were not read: " + silent.Tried[0].Detail
+		line.Text = "its events could not be read: " + silent.Tried[0].Detail
 	}
 	return line
 }

@@ -23,9 +23,10 @@ import (
 func NewFleetCmd(f *kit.Factory, top *cobra.Command) *cobra.Command {
 	return kit.Noun(&cobra.Command{
 		Use:   "fleet",
-		Short: "Show the health of many clusters, and manage the event hub",
-		Long: `Show the health of many clusters. They can be Tidal clusters or any other system: each
-publishes events to a Tidal cluster, its event hub, which keeps the latest event of each.
+		Short: "Monitor many clusters and manage the event hub",
+		Long: `Monitor the health of many clusters, whether they run Tidal or any other system. Each one
+publishes events to a Tidal cluster that acts as the event hub and tracks every cluster's
+latest event.
 
 Publish an event with:
   curl HUB:9501/api/v1/events -d '{"cluster":"pg-17","kind":"failover","health":"degraded","text":"late"}'`,
@@ -34,22 +35,23 @@ Publish an event with:
 }
 
 func newFleetStatusCmd(f *kit.Factory) *cobra.Command {
-	f.Prints("fleet", "The health of the clusters of an event hub: fleet status.", api.FleetStatus{})
+	f.Prints("fleet", "The health of the clusters that report to an event hub: fleet status.", api.FleetStatus{})
 	var q client.FleetQuery
 	var exitCode bool
 	cmd := &cobra.Command{
 		Use:     "status",
 		Aliases: []string{"list"},
-		Short:   "Count the clusters by health, and show the worst",
-		Long: `Count the clusters by health, and show the worst: critical ones first, then those of
-unknown health, then degraded ones. SINCE is the time for which a cluster has had its
-health. A cluster is "unknown" if it has sent nothing for longer than it announced.
+		Short:   "Summarize fleet health and list the least healthy clusters",
+		Long: `Count clusters by health and list the least healthy: critical first, then unknown, then
+degraded. SINCE is how long a cluster has been in that state. A cluster becomes "unknown"
+when it has been silent for longer than the interval it announced.
 
-The exit code is 0 if there was a response. With --exit-code, it is the health of the worst
+The exit code is 0 whenever the hub responds. With --exit-code, it reflects the least healthy
 cluster: 0 for ok, 10 for degraded, 11 for critical or unknown.
 
-If the member that responds is cut off, the others are asked. If none is current, or the hub
-cannot read its MySQL, the output says since when the data is stale, and --exit-code gives 11.`,
+If the responding member is cut off, the command tries the others. If none is up to date, or
+the hub cannot read its MySQL database, the output shows when the data went stale, and
+--exit-code returns 11.`,
 		Example:     "  tidalctl fleet status\n  tidalctl fleet status --by region --match 'carts-*,region=eu'\n  tidalctl fleet status --exit-code",
 		Annotations: ctl.ImpactRead.Annotation(),
 		RunE: func(cmd *cobra.Command, _ []string) error {
@@ -64,8 +66,8 @@ cannot read its MySQL, the output says since when the data is stale, and --exit-
 		},
 	}
 	flags := cmd.Flags()
-	flags.StringVar(&q.By, "by", "", "count by the value of this `label`, too")
-	flags.StringVar(&q.Match, "match", "", "only clusters that match: label=value, or a `pattern` of names; several with commas between them")
+	flags.StringVar(&q.By, "by", "", "also group the counts by this `label`")
+	flags.StringVar(&q.Match, "match", "", "only clusters that match label=value or a name `pattern`; separate several with commas")
 	flags.IntVar(&q.Limit, "limit", 0, "show up to this many clusters")
 	flags.BoolVar(&exitCode, "exit-code", false, "exit with 10 if a cluster is degraded, 11 if one is critical or unknown or the data is stale")
 	return cmd
@@ -80,7 +82,7 @@ func (a fleetAnswer) Incomplete() (reasons []string) {
 		reasons = append(reasons, words.Count(uint64(a.More))+" clusters are not shown; --limit shows more")
 	}
 	if a.Full {
-		reasons = append(reasons, "the hub has the maximum number of clusters and refuses others, which are missing")
+		reasons = append(reasons, "the hub has the maximum number of clusters and rejects new ones, so they are not shown")
 	}
 	return reasons
 }
@@ -114,13 +116,13 @@ func fleetDocument(s api.FleetStatus, filtered bool, at time.Time) output.Docume
 			v.Sections = append(v.Sections, t)
 		}
 		if len(s.Rows) == 0 && s.More == 0 && !filtered {
-			v.Notes = append(v.Notes, "a cluster appears with its first event; tidalctl fleet --help shows one")
+			v.Notes = append(v.Notes, "clusters appear once they publish their first event; see tidalctl fleet --help for an example")
 		}
 		if s.More > 0 {
 			v.Notes = append(v.Notes, fmt.Sprintf("%s more clusters are not shown; --limit shows more", words.Count(uint64(s.More))))
 		}
 		if s.Full {
-			v.Notes = append(v.Notes, "the hub is full: it refuses further clusters, which are missing here; tidalctl fleet forget removes old ones")
+			v.Notes = append(v.Notes, "the hub is full: it rejects new clusters, so they are not shown; tidalctl fleet forget removes old ones")
 		}
 		return v
 	}}
@@ -192,25 +194,25 @@ func labelsOf(s api.FleetStatus, wide bool) []string {
 }
 
 func newFleetEventsCmd(f *kit.Factory) *cobra.Command {
-	f.Prints("cluster-events", "The events of a cluster, the newest first: fleet events, fleet forget.", api.ClusterHistory{})
+	f.Prints("cluster-events", "A cluster's events, newest first: fleet events, fleet forget.", api.ClusterHistory{})
 	var after string
 	var limit int
 	cmd := &cobra.Command{
 		Use:               "events CLUSTER",
-		Short:             "Show what happened to a cluster, the newest first",
-		Long:              "Show what happened to a cluster, the newest first, as far as the hub still has it\n(events.retain).",
+		Short:             "Show a cluster's events, newest first",
+		Long:              "Show a cluster's events, newest first, as far back as the hub retains them\n(events.retain).",
 		Example:           "  tidalctl fleet events pg-17\n  tidalctl fleet events pg-17 -o json",
 		Annotations:       ctl.ImpactRead.Annotation(),
 		Args:              cobra.ExactArgs(1),
 		ValidArgsFunction: f.FromCluster(clusterNames).First,
 		RunE: func(cmd *cobra.Command, args []string) error {
-			return f.Show(cmd, "the events of "+args[0]+" were not read", func(c *client.Client, ctx context.Context) (output.Document, error) {
+			return f.Show(cmd, "the events of "+args[0]+" could not be read", func(c *client.Client, ctx context.Context) (output.Document, error) {
 				h, _, err := c.ClusterHistory(ctx, args[0], after, limit)
 				return clusterDocument(h), err
 			})
 		},
 	}
-	cmd.Flags().StringVar(&after, "after", "", "continue after this `position`, which the output before has named")
+	cmd.Flags().StringVar(&after, "after", "", "continue after this `position`, taken from the previous page")
 	cmd.Flags().IntVar(&limit, "limit", 0, "show up to this many events")
 	return cmd
 }
@@ -253,15 +255,15 @@ func newFleetForgetCmd(f *kit.Factory) *cobra.Command {
 	cmd := &cobra.Command{
 		Use:   "forget CLUSTER",
 		Short: "Remove a cluster from the event hub",
-		Long: `Remove a cluster from the event hub, because it no longer exists. If it publishes another
-event, the hub has it again.`,
+		Long: `Remove a decommissioned cluster from the event hub. It reappears if it publishes another
+event.`,
 		Example:           "  tidalctl fleet forget pg-17\n  tidalctl fleet forget pg-17 --confirm=pg-17",
 		Annotations:       ctl.ImpactDestroy.Annotation(),
 		Args:              cobra.ExactArgs(1),
 		ValidArgsFunction: f.FromCluster(clusterNames).First,
 		RunE: func(cmd *cobra.Command, args []string) error {
 			notDone := "the cluster " + args[0] + " was not removed from the hub"
-			if err := f.ConfirmName(cmd.Context(), confirmed, args[0], ctl.Lines("The hub no longer shows "+args[0]+", and no longer reports its silence.")); err != nil {
+			if err := f.ConfirmName(cmd.Context(), confirmed, args[0], ctl.Lines("The hub will no longer show "+args[0]+" or report that it has gone silent.")); err != nil {
 				return ctl.Failed(notDone, err)
 			}
 			return f.Show(cmd, notDone, func(c *client.Client, ctx context.Context) (output.Document, error) {
@@ -278,18 +280,18 @@ event, the hub has it again.`,
 }
 
 func newFleetKeyCmd(f *kit.Factory) *cobra.Command {
-	f.Prints("fleet-key", "A key that can only publish events of some clusters: fleet key.", api.FleetKey{})
+	f.Prints("fleet-key", "A publish-only key for matching clusters: fleet key.", api.FleetKey{})
 	return &cobra.Command{
 		Use:   "key PATTERN",
-		Short: "Make a key that can only publish events of some clusters",
-		Long: `Make an API key that can only publish events, and only of clusters whose names match the
-pattern. The hub does not store such keys. They are valid as long as the members have the
-same auth.peer_key_file.`,
+		Short: "Create a publish-only key for matching clusters",
+		Long: `Create an API key that can only publish events, and only for clusters whose names match the
+pattern. The hub does not store these keys. They stay valid until the members'
+auth.peer_key_file changes.`,
 		Example:     "  tidalctl fleet key 'carts-*'\n  (umask 077; tidalctl fleet key pg-17 > pg-17.key)",
 		Annotations: ctl.ImpactRead.Annotation(),
 		Args:        cobra.ExactArgs(1),
 		RunE: func(cmd *cobra.Command, args []string) error {
-			return f.Show(cmd, "no key was made", func(c *client.Client, ctx context.Context) (output.Document, error) {
+			return f.Show(cmd, "no key was created", func(c *client.Client, ctx context.Context) (output.Document, error) {
 				k, _, err := c.FleetKey(ctx, args[0])
 				return output.Document{Kind: "fleet-key", Value: k, Names: []string{k.Key}, View: func(bool) output.View { return output.View{Headline: k.Key} }}, err
 			})
@@ -297,13 +299,13 @@ same auth.peer_key_file.`,
 	}
 }
 
-const fleetNotRead = "the status of the fleet was not read"
+const fleetNotRead = "the fleet status could not be read"
 
 func previewForget(f *kit.Factory) kit.Preview {
 	return f.OnLeader(func(ctx context.Context, c *client.Client, _ api.Status, args []string) (api.Check, error) {
 		kit.WouldAsk(ctx, args[0])
 		h, _, err := c.ClusterHistory(ctx, args[0], "", 1)
-		return kit.Effect("the hub would no longer show %s, and no longer report its silence", h.Cluster), err
+		return kit.Effect("the hub would no longer show %s or report that it has gone silent", h.Cluster), err
 	})
 }
 

@@ -32,7 +32,7 @@ func (w *handoverWatch) after(ctx context.Context, c *client.Client, notDone str
 	}
 
 	if leader := leaderOf(ctx, c); leader != "" && leader != w.member {
-		return kit.Halfway(notDone, err, "the leadership has moved from "+w.member+" to "+leader)
+		return kit.Halfway(notDone, err, "leadership has moved from "+w.member+" to "+leader)
 	}
 	return err
 }

@@ -14,18 +14,18 @@ import (
 
 // NewHistoryCmd makes "tidalctl history".
 func NewHistoryCmd(f *kit.Factory) *cobra.Command {
-	f.Prints("history", "Changes of leadership and membership: history.", historyAnswer{})
+	f.Prints("history", "Leadership and membership changes: history.", historyAnswer{})
 	return kit.AcceptList(&cobra.Command{
 		Use:   "history",
-		Short: "Show the changes of leadership and membership",
-		Long: `Show the changes of leadership and membership since the members were started, oldest
-first. If several members have recorded the same change, it has one line. Members that
-did not respond are named.`,
+		Short: "Show leadership and membership changes",
+		Long: `Show leadership and membership changes since the members started, oldest first. A change
+recorded by several members appears once. The output lists any members that did not
+respond.`,
 		Hidden:      true, // "events" tells more. Scripts still use this command.
 		Example:     "  tidalctl history\n  tidalctl history -o json",
 		Annotations: ctl.ImpactRead.Annotation(),
 		RunE: func(cmd *cobra.Command, _ []string) error {
-			return kit.Read(cmd, f, "the history was not read", (*client.Client).History, historyDocument)
+			return kit.Read(cmd, f, "the history could not be read", (*client.Client).History, historyDocument)
 		},
 	})
 }

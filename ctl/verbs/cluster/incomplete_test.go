@@ -12,7 +12,7 @@ func TestIncomplete_SilentMembersAndLaterPages(t *testing.T) {
 		value kit.Partial
 		want  string
 	}{
-		{quarantineAnswer{Members: []quarantineRow{{Name: "a", Reachable: true}, {Name: "b"}}}, "no response from b; its quarantine is unknown"},
+		{quarantineAnswer{Members: []quarantineRow{{Name: "a", Reachable: true}, {Name: "b"}}}, "no response from b; its quarantine status is unknown"},
 		{quarantineAnswer{Members: []quarantineRow{{Name: "a", Reachable: true}}}, ""},
 		{fleetAnswer{More: 1200}, "1,200 clusters are not shown; --limit shows more"},
 		{clusterEvents{Next: "3"}, "there are older events; --after 3 shows them"},

@@ -56,30 +56,31 @@ func NewJoinCmd(f *kit.Factory) *cobra.Command {
 	o := &joinOptions{f: f}
 	cmd := &cobra.Command{
 		Use:   "join [--seed URL]",
-		Short: "Make the member on this machine join a cluster",
-		Long: `Make the member on this machine join a cluster. It must have been started with "tidalctl
-start", or with "tidald serve" and --await-join or --seed. The command sends it the address
-of a seed, which can be any member of the cluster, and shows its progress until it is a
-voter: admit, snapshot, catch up, promote.
+		Short: "Join the member on this machine to a cluster",
+		Long: `Join the member on this machine to a cluster. Start it first, either with "tidalctl start" or
+with "tidald serve" and --await-join or --seed. The command gives it the address of a seed,
+which can be any existing member, and shows its progress until it becomes a voter: admit,
+snapshot, catch up, promote.
 
-A member that was started from a bundle needs no flag: its address, the authority, a key
-and the seeds are on this machine. Otherwise the joining member is the first --endpoint, or an
-endpoint on this machine of the context or of TIDALCTL_ENDPOINTS. The default is
-http://127.0.0.1:9501, and then the port of the seed on this machine.
+A member started from a bundle needs no flags, because its address, CA, key and seeds are
+already on this machine. Otherwise, the joining member is the first --endpoint, or a local
+endpoint from the context or TIDALCTL_ENDPOINTS. By default, the command tries
+http://127.0.0.1:9501 and then the seed's port on this machine.
 
---dry-run has the leader check the admission, and connects in both directions between the
-leader and the member. It exits with 6 if the join would not succeed now.
+--dry-run asks the leader whether it would admit the member, and tests the connection between
+them in both directions. It exits with 6 if the join would currently fail.
 
-With --non-voter, the member serves reads and forwards writes, but never votes, and the
-command returns as soon as the member is ready. It is refused if this member or one of the
-cluster runs a version without non-voters. Without --hold-shards, the member holds shards
-if it was started with that flag. A --hold-shards that can no longer take effect is refused.
+With --non-voter, the member becomes a read replica: it serves reads and forwards writes, but
+never votes. The command returns as soon as the member is ready. Both the new member and all
+existing ones must run a version that supports non-voters. If you omit --hold-shards, the
+member holds shards only if it was started with that flag. --hold-shards is rejected if it is
+too late for it to take effect.
 
-The command can be repeated at any time. Ctrl-C only stops the display, and the member
-continues to join. There is no time limit unless --timeout is given, but without
-progress for --stall-timeout, the command ends with exit code 124. Exit 6: this member
-belongs to another cluster than the seed, was removed, cannot join as a non-voter, has keys
-that the cluster refuses, or the leader cannot connect to it.`,
+It is always safe to run the command again. Ctrl-C only stops the progress display, and the
+member keeps joining. There is no time limit unless you pass --timeout, but the command exits
+with 124 if there is no progress for --stall-timeout. Exit 6: the member belongs to a
+different cluster from the seed, was removed, cannot join as a non-voter, has keys that the
+cluster rejects, or is unreachable from the leader.`,
 		Example: `  tidalctl join --seed https://db1.example:9500
   tidalctl join --seed https://db1.example:9500 --non-voter --yes
   tidalctl --endpoint http://127.0.0.1:9504 join --seed http://127.0.0.1:9501`,
@@ -90,13 +91,13 @@ that the cluster refuses, or the leader cannot connect to it.`,
 		},
 	}
 	flags := cmd.Flags()
-	flags.StringArrayVar(&o.Seeds, "seed", nil, "`URL` of any member of the cluster; may be repeated; default: those in the bundle")
+	flags.StringArrayVar(&o.Seeds, "seed", nil, "`URL` of any existing member (repeatable; default: the seeds in the bundle)")
 	kit.CompleteFlag(cmd, "seed", o.completeSeed)
-	flags.StringVar(&o.Name, "name", "", "refuse if the member on this machine does not have this `name`")
-	flags.BoolVar(&o.Rejoin, "rejoin", false, "join even if a member of this name was removed")
-	flags.BoolVar(&o.NonVoter, "non-voter", false, "join as a member that serves reads and never votes")
+	flags.StringVar(&o.Name, "name", "", "fail unless the member on this machine has this `name`")
+	flags.BoolVar(&o.Rejoin, "rejoin", false, "join even if a member with this name was removed")
+	flags.BoolVar(&o.NonVoter, "non-voter", false, "join as a read replica, which serves reads and never votes")
 	flags.BoolVar(&o.HoldShards, "hold-shards", false, usageHoldShards)
-	flags.BoolVar(&o.Yes, "yes", false, "do not ask for a confirmation")
+	flags.BoolVar(&o.Yes, "yes", false, "skip the confirmation prompt")
 	flags.BoolVar(&o.NoWait, "no-wait", false, "send the seeds and return")
 	flags.DurationVar(&o.Stall, "stall-timeout", stallTimeout, "stop after this `duration` without progress")
 	return f.WithPreview(cmd, o.preview)
@@ -135,13 +136,13 @@ func (o *joinOptions) inspect(ctx context.Context) (c *client.Client, s api.Loca
 			seed, other = words.Quote(o.Seeds[0]), words.OtherEndpoint(o.Seeds[0])
 		}
 		return nil, s, &ctl.ActionError{What: "the member on this machine does not respond, so it did not join", Err: err,
-			Try: []string{"tidalctl start BUNDLE  # if it does not run", "tidalctl --endpoint " + other + " join --seed " + seed + "  # if it listens at another address"}}
+			Try: []string{"tidalctl start BUNDLE  # if it is not running", "tidalctl --endpoint " + other + " join --seed " + seed + "  # if it listens at another address"}}
 	}
 	if err != nil {
 		return nil, s, ctl.Failed(notDone, err)
 	}
 	if o.Name != "" && s.Name != o.Name {
-		return nil, s, ctl.Failed(notDone, &ctl.UsageError{Code: "wrong_member", Detail: fmt.Sprintf("the member on this machine is %s, not %s: pass the address of the right one with --endpoint", s.Name, o.Name)})
+		return nil, s, ctl.Failed(notDone, &ctl.UsageError{Code: "wrong_member", Detail: fmt.Sprintf("the member on this machine is %s, not %s: pass the intended member's address with --endpoint", s.Name, o.Name)})
 	}
 	if err := o.checkHost(c, s); err != nil {
 		return nil, s, ctl.Failed(notDone, err)
@@ -180,7 +181,7 @@ func (o *joinOptions) preview(ctx context.Context, _ []string) ([]api.Check, err
 	case err != nil:
 		return nil, err
 	case !joins(s) || len(o.Seeds) == 0 && admitted(s):
-		return []api.Check{kit.Effect("%s was admitted before, so nothing would change: %s", s.Name, joinStep(s).Detail)}, nil
+		return []api.Check{kit.Effect("%s was already admitted, so nothing would change: %s", s.Name, joinStep(s).Detail)}, nil
 	case len(o.Seeds) == 0:
 		return nil, noSeed(c)
 	}
@@ -193,7 +194,7 @@ func (o *joinOptions) preview(ctx context.Context, _ []string) ([]api.Check, err
 func (o *joinOptions) admission(s api.LocalStatus) string {
 	switch {
 	case o.HoldShards, s.JoinsWithShards:
-		return "as a non-voter that holds copies of shards"
+		return "as a non-voter that holds shard replicas"
 	case o.asNonVoter(s):
 		return "as a non-voter"
 	}
@@ -244,7 +245,7 @@ func (o *joinOptions) compare(ctx context.Context, here api.LocalStatus, seed st
 		return ctl.Failed(fmt.Sprintf("%s already belongs to cluster %s, and it is unknown whether %s belongs to the same cluster", here.Name, here.ClusterID, seed), err)
 	case there.Name == here.Name && there.Incarnation == here.Incarnation:
 		return kit.BadArgument(fmt.Sprintf("--seed %s is the address of %s, the joining member: --endpoint is for the joining member, and --seed for a member of the cluster", seed, here.Name),
-			"tidalctl join --seed URL  # of another member", "tidalctl --endpoint "+words.OtherEndpoint(seed)+" join --seed "+seed+"  # if another member is to join")
+			"tidalctl join --seed URL  # another member's URL", "tidalctl --endpoint "+words.OtherEndpoint(seed)+" join --seed "+seed+"  # to join a different member")
 	case here.ClusterID != "" && there.ClusterID != "" && here.ClusterID != there.ClusterID:
 		return &ctl.RefusedError{Code: "other_cluster", Detail: fmt.Sprintf("%s belongs to cluster %s, but %s, at %s, belongs to cluster %s; to join another cluster, a member needs an empty data directory", here.Name, here.ClusterID, there.Name, seed, there.ClusterID)}
 	case o.NonVoter && joins:
@@ -302,9 +303,9 @@ func (o *joinOptions) invite(ctx context.Context, c *client.Client, s api.LocalS
 		}
 		return noSeed(c)
 	}
-	summary := fmt.Sprintf("%s will join the cluster of %s. It starts as a learner and becomes a voter automatically. To undo: tidalctl members remove %[1]s", s.Name, strings.Join(o.Seeds, ", "))
+	summary := fmt.Sprintf("%s will join the cluster at %s. It starts as a learner and becomes a voter automatically. To undo: tidalctl members remove %[1]s", s.Name, strings.Join(o.Seeds, ", "))
 	if o.asNonVoter(s) {
-		summary = fmt.Sprintf("%s will join the cluster of %s %s. To undo: tidalctl members remove %[1]s", s.Name, strings.Join(o.Seeds, ", "), o.admission(s))
+		summary = fmt.Sprintf("%s will join the cluster at %s %s. To undo: tidalctl members remove %[1]s", s.Name, strings.Join(o.Seeds, ", "), o.admission(s))
 	}
 	if err := o.f.Confirm(ctx, o.Yes, "Join?", ctl.Lines(summary)); err != nil {
 		return err
@@ -331,7 +332,7 @@ func (o *joinOptions) watch(ctx context.Context, c *client.Client, name string, 
 		switch {
 		case ctx.Err() != nil:
 			p.End()
-			o.f.Note(name + " continues to join; to see its progress: tidalctl join")
+			o.f.Note(name + " is still joining; to see its progress: tidalctl join")
 			return ctl.Doubtful("it is unknown whether "+name+" has joined", context.Cause(ctx), "tidalctl join")
 		case retry.Check(err) != nil:
 			return ctl.Doubtful("the progress of "+name+" is unknown", err, "tidalctl join")
@@ -365,7 +366,7 @@ func (o *joinOptions) watch(ctx context.Context, c *client.Client, name string, 
 			if err == nil && joins(s) && !admitted(s) {
 				late.Last = cmp.Or(o.diagnose(ctx, c, name), late.Last)
 			}
-			return ctl.Doubtful(name+" has not joined yet, and continues to try", late, "tidalctl why "+name, "tidalctl join")
+			return ctl.Doubtful(name+" has not joined yet, and is still trying", late, "tidalctl why "+name, "tidalctl join")
 		}
 		_ = client.Sleep(ctx, joinPoll) // the next round reports the end of ctx
 	}

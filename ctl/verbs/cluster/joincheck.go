@@ -48,7 +48,7 @@ func (o *joinOptions) checkSeeds() error {
 		secure, plain := words.Quote("https://"+address), words.Quote("http://"+address)
 		return &ctl.UsageError{
 			Code:   "bad_endpoint",
-			Detail: "--seed is " + words.Quote(seed) + "; it takes one member, and may be repeated; expected a URL like " + secure,
+			Detail: "--seed is " + words.Quote(seed) + "; pass the flag once per member; expected a URL like " + secure,
 			Try:    []string{"tidalctl join --seed " + secure, "tidalctl join --seed " + plain + "  # if the cluster has no TLS"},
 		}
 	}
@@ -74,7 +74,7 @@ func (o *joinOptions) checkSchemes(member *client.Client) error {
 	}
 	for _, seed := range o.Seeds {
 		if address, plain := strings.CutPrefix(seed, "http://"); plain {
-			return kit.BadArgument("--seed "+seed+" has no TLS, and the joining member has", "tidalctl join --seed "+words.Quote("https://"+address))
+			return kit.BadArgument("--seed "+seed+" does not use TLS, but the joining member does", "tidalctl join --seed "+words.Quote("https://"+address))
 		}
 	}
 	return nil
@@ -139,10 +139,10 @@ func (o *joinOptions) askSeeds(ctx context.Context, name string) (checks []api.C
 		case err != nil:
 			check.Detail = fmt.Sprintf("%s: %v", seed, err)
 		case there.ClusterID == "":
-			check.Detail = fmt.Sprintf("%s: %s belongs to no cluster", seed, there.Name)
+			check.Detail = fmt.Sprintf("%s: %s does not belong to a cluster", seed, there.Name)
 		default:
 			check.Code = api.CheckUnknown
-			check.Detail = fmt.Sprintf("%s responds, but the version of tidald on %s has no dry run of a join", seed, name)
+			check.Detail = fmt.Sprintf("%s responds, but the version of tidald on %s does not support join dry runs", seed, name)
 		}
 		checks = append(checks, check)
 	}
@@ -152,7 +152,7 @@ func (o *joinOptions) askSeeds(ctx context.Context, name string) (checks []api.C
 // refuseHopeless returns an error if the join needs an operator first. The member retries after all other failures, such as a seed
 // that is still starting. A member that the leader cannot connect to would be admitted, and then be reported as down.
 func (o *joinOptions) refuseHopeless(ctx context.Context, member *client.Client, name string) error {
-	p := o.f.Progress("checking the join of " + name)
+	p := o.f.Progress("running join checks for " + name)
 	defer p.End()
 
 	// A new host name or firewall rule may need a moment.
@@ -194,7 +194,7 @@ func (o *joinOptions) hopeless(ctx context.Context, checks []api.Check) (api.Che
 		return api.Check{}, false
 	}
 	failed := checks[0]
-	failed.Detail += "; name the seed as its certificate does or, after a rotation, install the member's current bundle with tidalctl bundle install"
+	failed.Detail += "; use a host name from the seed's certificate or, after a rotation, install the member's current bundle with tidalctl bundle install"
 	return failed, true
 }
 
@@ -240,7 +240,7 @@ func (o *joinOptions) checkHost(member *client.Client, s api.LocalStatus) error 
 	}
 	return &ctl.RefusedError{
 		Code:   "other_host",
-		Detail: fmt.Sprintf("%s serves at %s, but %s on this machine has no data: this is the bundle of another host", s.Name, m.Member.URL(), dataDir),
+		Detail: fmt.Sprintf("%s serves at %s, but %s on this machine has no data: this bundle belongs to another host", s.Name, m.Member.URL(), dataDir),
 		Try:    []string{"sudo systemctl disable --now tidald"},
 	}
 }
@@ -263,7 +263,7 @@ func (o *joinOptions) checkBundle(ctx context.Context, s api.LocalStatus) error 
 		if refusal != nil {
 			return &ctl.RefusedError{
 				Code: bundle.CodeOf(refusal), Detail: refusal.Detail,
-				Try: []string{fmt.Sprintf("ssh %s sudo tidalctl bundle install - < %s/%s.bundle  # from a current directory; if that has none, after tidalctl bundle add",
+				Try: []string{fmt.Sprintf("ssh %s sudo tidalctl bundle install - < %s/%s.bundle  # from an up-to-date cluster directory; if the bundle is missing, first run tidalctl bundle add",
 					b.Member.Host(), b.Cluster, s.Name)},
 			}
 		}

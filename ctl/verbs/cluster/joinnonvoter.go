@@ -13,12 +13,12 @@ import (
 // capabilityNonVoters is the capability of a tidald that has non-voters.
 const capabilityNonVoters = "non_voters"
 
-const usageHoldShards = "let the non-voter hold copies of shards, as a voter does"
+const usageHoldShards = "let the non-voter hold shard replicas, as a voter does"
 
 // canBeNonVoter refuses a joining member that would vote, or already does. It must be called before the member receives a seed.
 func canBeNonVoter(s api.LocalStatus) error {
 	if !slices.Contains(s.Capabilities, capabilityNonVoters) {
-		return tooOldForNonVoters(s.Name + " runs tidald " + words.Or(s.Version) + ", which has no non-voters; upgrade it first")
+		return tooOldForNonVoters(s.Name + " runs tidald " + words.Or(s.Version) + ", which does not support non-voters; upgrade it first")
 	}
 	if role := joinStep(s).Role; !joins(s) && role != api.RoleNonVoter {
 		return &ctl.RefusedError{Code: "other_role", Detail: s.Name + " has already joined as a " + words.Or(role), Try: []string{"tidalctl members demote " + words.Quote(s.Name)}}
@@ -44,7 +44,7 @@ func admitsNonVoters(seed api.LocalStatus, joining string) error {
 	if len(old) == 0 {
 		return nil
 	}
-	return tooOldForNonVoters("the version of tidald on " + strings.Join(old, ", ") + " has no non-voters; upgrade every member first")
+	return tooOldForNonVoters("the version of tidald on " + strings.Join(old, ", ") + " does not support non-voters; upgrade every member first")
 }
 
 func tooOldForNonVoters(detail string) error {
@@ -54,7 +54,7 @@ func tooOldForNonVoters(detail string) error {
 // joinedAsVoter is the error of a member that was to join as a non-voter and votes.
 func joinedAsVoter(name string) error {
 	return &ctl.ActionError{
-		What: name + " has joined, but as a voter", Err: errors.New("it replaced a voter of its name, or was admitted before without --non-voter"),
+		What: name + " has joined, but as a voter", Err: errors.New("it replaced a voter with the same name, or was admitted earlier without --non-voter"),
 		Effect: api.EffectApplied, Try: []string{"tidalctl members demote " + words.Quote(name)},
 	}
 }
@@ -117,7 +117,7 @@ func (o *joinOptions) canHaveShards(s api.LocalStatus) error {
 // joinedWithOtherShards is the error of a non-voter that has joined with another setting than --hold-shards gives.
 func (o *joinOptions) joinedWithOtherShards(s api.LocalStatus) error {
 	return &ctl.ActionError{
-		What: s.Name + " has joined, but as " + nonVoterWith(!o.HoldShards), Err: errors.New("it replaced a non-voter of its name and got its setting, or was admitted before this command"),
+		What: s.Name + " has joined, but as " + nonVoterWith(!o.HoldShards), Err: errors.New("it replaced a non-voter with the same name and inherited its setting, or was admitted before this command"),
 		Effect: api.EffectApplied, Try: o.setShards(s.Name),
 	}
 }

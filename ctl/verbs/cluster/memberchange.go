@@ -37,40 +37,42 @@ type memberVerb struct {
 func memberVerbs() []memberVerb {
 	return []memberVerb{
 		{
-			name: "promote", short: "Make a learner or a non-voter a voter", action: ctl.Action{On: "member", Rank: 20, Title: "Make {} a voter", Args: "{}", NotFor: api.RoleVoter},
-			long: `Make a learner or a non-voter a voter. The leader promotes a learner automatically as soon
-as it has caught up, and a non-voter only with this command. It waits until the member
-votes, and otherwise shows the check that fails. It does not change a member that is a
-voter already. To transfer leadership, use "tidalctl promote".`,
+			name: "promote", short: "Promote a learner or non-voter to voter", action: ctl.Action{On: "member", Rank: 20, Title: "Make {} a voter", Args: "{}", NotFor: api.RoleVoter},
+			long: `Promote a learner or non-voter to voter. The leader promotes learners automatically once they
+have caught up, but non-voters are promoted only by this command. It waits until the member
+is a voter, or shows which check failed. If the member is already a voter, nothing changes.
+To transfer leadership, use "tidalctl promote".`,
 			example: `  tidalctl members promote eu-west --dry-run
   tidalctl members promote eu-west --yes`,
 			impact: ctl.ImpactChange, notDone: "was not made a voter", effect: "It becomes a voter. To undo: tidalctl members demote %s", fits: promotable,
 		},
 		{
-			name: "demote", short: "Make a voter a non-voter", action: ctl.Action{On: "member", Rank: 25, Title: "Make {} a non-voter", Args: "{}", NotFor: api.RoleNonVoter},
-			long: `Make a voter a non-voter. It keeps its data, serves reads and forwards writes, but counts
-in no majority, so no write waits for it. The voters that respond now must be a majority
-before and after the change. A leader transfers leadership first. The member's copies of
-shards move to other members, unless --hold-shards is given. For a member that is a
-non-voter already, the command only sets whether it holds shards.`,
+			name: "demote", short: "Demote a voter to non-voter (read replica)", action: ctl.Action{On: "member", Rank: 25, Title: "Make {} a non-voter", Args: "{}", NotFor: api.RoleNonVoter},
+			long: `Demote a voter to non-voter (read replica). It keeps its data, serves reads and forwards
+writes, but no longer counts towards the quorum, so writes never wait for it. The reachable
+voters must form a quorum both before and after the change. If the member is the leader, it
+transfers leadership first. Its shard replicas move to other members unless you pass
+--hold-shards. If it is already a non-voter, the command only sets whether it holds shards.`,
 			example: `  tidalctl members demote eu-west --dry-run
   tidalctl members demote eu-west --yes
   tidalctl members demote eu-west --hold-shards --yes`,
-			impact: ctl.ImpactChange, notDone: "was not made a non-voter", effect: "It serves reads, and counts in no majority. To undo: tidalctl members promote %s", fits: demotable,
+			impact: ctl.ImpactChange, notDone: "was not made a non-voter", effect: "It will serve reads, but not count towards the quorum. To undo: tidalctl members promote %s", fits: demotable,
 			override: true, checks: []string{"rest_reachable", api.CheckLinks}, shards: true,
 		},
 		{
 			name: "remove", short: "Remove a member permanently", action: ctl.Action{On: "member", Rank: 90, Title: "Remove {}", Args: "{}"},
-			long: `Remove a member from the cluster permanently. The voters that are up now must be a
-majority before and after the removal. A leader transfers leadership first. Members that
-are gone can be removed in any order; their copies of shards are replaced afterwards. If a
-shard has no other copy, the command names it and needs --override=last_copy. The command
-returns when a majority of the remaining voters has applied the removal. The removed
-member stops serving as soon as it receives the notice, and its id is never used again. To
-join again, it needs an empty data directory and --rejoin.
+			long: `Remove (decommission) a member permanently. The voters that are up must form a quorum both
+before and after the removal. If the member is the leader, it transfers leadership first.
+Dead members can be removed in any order, and their shard replicas are rebuilt afterwards.
+If the member holds a shard's last replica, the command reports the shard and requires
+--override=last_copy.
 
-During a replacement, a voter and a learner have the same name. The command then names and
-removes both, unless the voter responds. --id chooses one.`,
+The command returns once a majority of the remaining voters has applied the removal. The
+removed member stops serving as soon as it is notified, and its id is never reused. To join
+again, it needs an empty data directory and --rejoin.
+
+While a member is being replaced, a voter and a learner share its name. The command then lists
+and removes both, unless the voter is reachable. Use --id to pick one.`,
 			example: `  tidalctl members remove eu-west --dry-run
   tidalctl members remove eu-west --confirm=eu-west
   tidalctl members remove eu-west --confirm=eu-west --override=rest_reachable
@@ -80,11 +82,11 @@ removes both, unless the voter responds. --id chooses one.`,
 		},
 		{
 			name: "replace", short: "Replace a member that has lost its data", action: ctl.Action{On: "member", Rank: 80, Title: "Replace {}", Args: "{}"},
-			long: `Allow a member with an empty data directory to replace the member of the same name. It
-gets a new id, and takes the place of the old one as soon as it has caught up, so the
-number of voters never decreases. Usually this happens automatically. The command is
-needed if membership.replace_lost is manual, if the member was replaced too often, or if
-its old process still responds. Start the new process before or after the command.`,
+			long: `Allow a member with an empty data directory to replace the member with the same name. The new
+member gets its own id and takes over once it has caught up, so the number of voters never
+drops. This usually happens automatically. You only need the command if
+membership.replace_lost is manual, the member has been replaced too often, or its old process
+is still responding. You can start the new process before or after running it.`,
 			example: `  tidalctl members replace eu-west --dry-run
   tidalctl members replace eu-west --confirm=eu-west`,
 			impact: ctl.ImpactDestroy, notDone: "was not replaced", effect: "The old data directory of %s can no longer be used", fits: kit.AnyMember,
@@ -114,7 +116,7 @@ func promotable(m kit.Candidate) (string, bool) {
 }
 
 func newMemberChangeCmd(f *kit.Factory, v memberVerb) *cobra.Command {
-	f.Prints("member-change", "A change of the membership, or its checks: members promote, demote, remove, replace.", memberChangeAnswer{})
+	f.Prints("member-change", "A membership change, or its checks: members promote, demote, remove, replace.", memberChangeAnswer{})
 	o := f.ChangeFlags(promoteTimeout)
 	var override []string
 	var holdShards bool
@@ -144,7 +146,7 @@ Exit 0: done. 6: a check failed, and nothing changed. 9: the outcome is unknown.
 							lines = append(lines, kit.ForecastSummary(dry.Forecast, dry.Checks)...)
 						}
 						if after := votersAfter(s, v.name, name); after != "" {
-							lines = append(lines, "The majority changes"+after+".")
+							lines = append(lines, "The quorum changes"+after+".")
 						}
 						if lost := copiesAfter(s, v.name, name, holdShards); lost != "" {
 							lines = append(lines, "Warning: "+lost+".")
@@ -190,7 +192,7 @@ Exit 0: done. 6: a check failed, and nothing changed. 9: the outcome is unknown.
 		f.OfferMembers().Complete(cmd, "confirm")
 	}
 	if v.byID {
-		cmd.Flags().StringVar(&id, "id", "", "remove only the member with this `id`, if two have the name")
+		cmd.Flags().StringVar(&id, "id", "", "remove only the member with this `id`, if two share the name")
 		kit.FlagWords(cmd, "id")
 	}
 	if v.shards {
@@ -279,7 +281,7 @@ func copiesAfter(s *api.Status, verb, name string, holdShards bool) string {
 	if delete(holders, name); len(holders) >= copies {
 		return ""
 	}
-	warning := fmt.Sprintf("the copies of each shard fall from %d to %d, because no other member can take those of %s", copies, len(holders), name)
+	warning := fmt.Sprintf("each shard's replica count drops from %d to %d, because no other member can take over from %s", copies, len(holders), name)
 	if verb == "demote" {
 		warning += "; --hold-shards keeps them"
 	}
@@ -297,7 +299,7 @@ func memberChangeDocument(c api.MemberChanged, holdShards bool, source client.So
 	if c.Verb == "demote" { // For a non-voter, the shards are all that changes.
 		role = nonVoterWith(holdShards)
 	}
-	does := map[string]string{"promote": "be a voter", "demote": "be " + role, "remove": "leave the cluster permanently", "replace": "be replaced by a member of that name with an empty data directory"}
+	does := map[string]string{"promote": "be a voter", "demote": "be " + role, "remove": "leave the cluster permanently", "replace": "be replaced by a member with the same name and an empty data directory"}
 	lost := copiesAfter(s, c.Verb, c.Name, holdShards)
 	if c.DryRun && lost != "" {
 		c.Checks = append(slices.Clip(c.Checks), api.Check{Code: "shard_copies", OK: true, Warning: true, Detail: lost})
@@ -306,7 +308,7 @@ func memberChangeDocument(c api.MemberChanged, holdShards bool, source client.So
 	subject := c.Name
 	hasNamesake := s != nil && slices.ContainsFunc(s.Regions, func(r api.Region) bool { return r.Name == c.Name && r.ID != c.ID })
 	if hasNamesake && len(c.Removed) < 2 && c.Verb == "remove" {
-		subject = "member " + c.ID + " of the name " + c.Name
+		subject = "member " + c.ID + " named " + c.Name
 	}
 	if c.Role == api.RoleRemoved {
 		does["remove"] = "stay removed"
@@ -322,14 +324,14 @@ func memberChangeDocument(c api.MemberChanged, holdShards bool, source client.So
 			v.Notes = append(v.Notes, kit.DryRunNotes("change", c.OK, c.Forecast, c.Checks)...)
 		case c.Verb == "replace":
 			v.Notes = append(v.Notes,
-				fmt.Sprintf("now start tidald for %s with an empty data directory: for ten minutes, it can replace member %s", c.Name, words.Or(c.ID)),
+				fmt.Sprintf("now start tidald for %s with an empty data directory: it has ten minutes to replace member %s", c.Name, words.Or(c.ID)),
 				"to wait until it has done so: tidalctl wait --for=healthy --timeout 10m")
 		case c.Index == 0:
-			v.Notes = append(v.Notes, fmt.Sprintf("%s is %s already; nothing changed", subject, role))
+			v.Notes = append(v.Notes, fmt.Sprintf("%s is already %s; nothing changed", subject, role))
 		default:
-			note := fmt.Sprintf("%s, member %s, is %s from index %s on", c.Name, words.Or(c.ID), role, words.Count(c.Index))
+			note := fmt.Sprintf("%s, member %s, is %s as of index %s", c.Name, words.Or(c.ID), role, words.Count(c.Index))
 			if len(c.Removed) > 1 {
-				note = fmt.Sprintf("%s, %s, are %s from index %s on", c.Name, removedText(c.Removed), role, words.Count(c.Index))
+				note = fmt.Sprintf("%s, %s, are %s as of index %s", c.Name, removedText(c.Removed), role, words.Count(c.Index))
 			}
 			if !c.Settled {
 				note += "; a majority of the voters has not applied it yet"

@@ -205,7 +205,7 @@ func (p memberPage) details(m api.Member, all bool) output.Section {
 
 	r := api.Region{Role: m.Role}
 	state, applied, lag, contact := words.Unknown, words.Unknown, words.Unknown, words.Unknown
-	note := "the status was not read"
+	note := "the status could not be read"
 	if row := p.row(m.Name); row != nil {
 		r = *row
 		state = kit.StateOf(r, p.leader)

@@ -24,7 +24,7 @@ func NewMembersCmd(f *kit.Factory) *cobra.Command {
 	cmd := &cobra.Command{
 		Use:         "members",
 		Aliases:     []string{"m"},
-		Short:       "Show and change the members of the cluster",
+		Short:       "List and manage the cluster's members",
 		Example:     "  tidalctl members list\n  tidalctl members show us-east\n  tidalctl members remove us-east --dry-run",
 		Annotations: ctl.ImpactRead.Annotation(),
 	}
@@ -41,16 +41,16 @@ func newMembersListCmd(f *kit.Factory) *cobra.Command {
 	cmd := &cobra.Command{
 		Use:   "list",
 		Short: "List the members and their addresses",
-		Long: `List the members with the ids, roles and addresses that are recorded in the cluster's
-log. For their health, see "tidalctl status". For a learner, the list shows why it is
-not a voter yet. --removed also lists removed members: "notified" means that a member has
-received the notice of its removal, and "acked" that it has confirmed it.`,
+		Long: `List the members' ids, roles and addresses, as recorded in the cluster's log. For their
+health, see "tidalctl status". For a learner, the list shows why it is not a voter yet.
+--removed includes removed members: "notified" means that the member has received its
+removal notice, and "acked" that it has acknowledged it.`,
 		Example: `  tidalctl members list
   tidalctl members list --removed
   tidalctl members list -o name`,
 		Annotations: ctl.ImpactRead.Annotation(),
 		RunE: func(cmd *cobra.Command, _ []string) error {
-			return f.Show(cmd, "the members were not listed", func(c *client.Client, ctx context.Context) (output.Document, error) {
+			return f.Show(cmd, "the members could not be listed", func(c *client.Client, ctx context.Context) (output.Document, error) {
 				a, _, err := readCluster(ctx, c)
 				return membersDocument(a, removed), err
 			})
@@ -65,15 +65,15 @@ func newMembersShowCmd(f *kit.Factory) *cobra.Command {
 	return &cobra.Command{
 		Use:   "show NAME",
 		Short: "Show the details of one member",
-		Long: `Show one member: what is wrong with it, what it cannot do and why, its links to the other
-members, and its addresses and versions. "tidalctl why" prints the same page, but has the
-checks in its JSON, where this command has the member and its status.`,
+		Long: `Show a member's problems, what it cannot do and why, its connections to other members, and
+its addresses and versions. "tidalctl why" prints the same page. They differ only in their
+JSON output: "why" returns the checks, and this command returns the member and its status.`,
 		Example:           "  tidalctl members show us-east\n  tidalctl members show us-east -o 'template={{.status.applied_index}}'",
 		Annotations:       ctl.ImpactRead.Annotation(),
 		Args:              cobra.ExactArgs(1),
 		ValidArgsFunction: f.CompleteMembers(),
 		RunE: func(cmd *cobra.Command, args []string) error {
-			return f.Show(cmd, "the member was not shown", func(c *client.Client, ctx context.Context) (output.Document, error) {
+			return f.Show(cmd, "the member could not be shown", func(c *client.Client, ctx context.Context) (output.Document, error) {
 				return showMember(ctx, c, args[0], f.Printer())
 			})
 		},
@@ -210,7 +210,7 @@ func membersDocument(a membersAnswer, removed bool) output.Document {
 
 // settlingText says what a change of the voters waits for.
 func settlingText(s api.Settling) string {
-	text := fmt.Sprintf("settling  a change of the voters at index %s: %d of %d voters have applied it, %d needed", words.Count(s.Index), s.Have, s.Voters, s.Needed)
+	text := fmt.Sprintf("settling  a voter change at index %s: %d of %d voters have applied it, %d needed", words.Count(s.Index), s.Have, s.Voters, s.Needed)
 	if len(s.Missing) > 0 {
 		text += "; not yet: " + strings.Join(s.Missing, ", ")
 	}

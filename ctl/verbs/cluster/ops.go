@@ -19,13 +19,13 @@ import (
 func NewOpsCmd(f *kit.Factory) *cobra.Command {
 	return kit.Noun(&cobra.Command{
 		Use:   "ops",
-		Short: "Show operations, which are changes of the cluster",
-		Long: `Show the operations. Each command that changes the cluster is an operation with an id.
-The member that runs it stores it on disk, so it can also be looked up after a restart.`,
+		Short: "List and track administrative operations",
+		Long: `List and track operations. Every command that changes the cluster runs as an operation with
+an id. The member that runs it records it on disk, so you can look it up even after a restart.`,
 		Example: "  tidalctl ops list\n  tidalctl ops show 5f0c2a9e7b1d4c33a8e6f901\n  tidalctl ops wait 5f0c2a9e7b1d4c33a8e6f901",
 	}, newOpsListCmd(f),
 		newOpsShowCmd(f, "show ID", "Show one operation", (*client.Client).Operation),
-		newOpsShowCmd(f, "wait ID", "Wait for the end of an operation", func(c *client.Client, ctx context.Context, id string) (api.Operation, client.Source, error) {
+		newOpsShowCmd(f, "wait ID", "Wait for an operation to finish", func(c *client.Client, ctx context.Context, id string) (api.Operation, client.Source, error) {
 			return waitForOperation(ctx, f, c, id)
 		}))
 }
@@ -35,13 +35,13 @@ func newOpsShowCmd(f *kit.Factory, use, short string, get func(*client.Client, c
 	return &cobra.Command{
 		Use:               use,
 		Short:             short,
-		Long:              short + ". Exit 0 if it succeeded, otherwise the exit code of its error.",
+		Long:              short + ". The command exits with 0 if the operation succeeded, and otherwise with the exit code for its error.",
 		Example:           "  tidalctl ops " + use[:4] + " 5f0c2a9e7b1d4c33a8e6f901",
 		Annotations:       ctl.ImpactRead.Annotation(),
 		Args:              cobra.ExactArgs(1),
 		ValidArgsFunction: f.FromCluster(operationNames).First,
 		RunE: func(cmd *cobra.Command, args []string) error {
-			notShown := "operation " + args[0] + " was not shown"
+			notShown := "operation " + args[0] + " could not be shown"
 			c, err := f.Client(client.ReadTimeout)
 			if err != nil {
 				return ctl.Failed(notShown, err)
@@ -79,9 +79,9 @@ func waitForOperation(ctx context.Context, f *kit.Factory, c kit.Cluster, id str
 		case err != nil:
 			last = "no response from the member that runs it"
 		case op.Progress == nil:
-			last = op.Verb + " runs on " + words.Or(op.Member)
+			last = op.Verb + " is running on " + words.Or(op.Member)
 		default:
-			last = op.Verb + " runs on " + words.Or(op.Member) + ", " + progressLine(op.Progress)
+			last = op.Verb + " is running on " + words.Or(op.Member) + ", " + progressLine(op.Progress)
 		}
 		p.ShowPhase(progressPhase(op.Progress), last)
 		return true
@@ -93,7 +93,7 @@ func waitForOperation(ctx context.Context, f *kit.Factory, c kit.Cluster, id str
 	if err == nil {
 		err = &ctl.TimeoutError{After: within, Last: last}
 	}
-	return op, source, ctl.Doubtful("operation "+id+" has not ended", err, "tidalctl ops wait "+id, "tidalctl status")
+	return op, source, ctl.Doubtful("operation "+id+" has not finished", err, "tidalctl ops wait "+id, "tidalctl status")
 }
 
 func newOpsListCmd(f *kit.Factory) *cobra.Command {
@@ -101,11 +101,11 @@ func newOpsListCmd(f *kit.Factory) *cobra.Command {
 	return &cobra.Command{
 		Use:         "list",
 		Short:       "List the operations, newest first",
-		Long:        "List the operations of all members, newest first. Members that do not respond are named.",
+		Long:        "List operations from all members, newest first, and report any members that did not respond.",
 		Example:     "  tidalctl ops list",
 		Annotations: ctl.ImpactRead.Annotation(),
 		RunE: func(cmd *cobra.Command, _ []string) error {
-			return kit.Read(cmd, f, "the operations were not read", func(c *client.Client, ctx context.Context) (operationsAnswer, client.Source, error) {
+			return kit.Read(cmd, f, "the operations could not be read", func(c *client.Client, ctx context.Context) (operationsAnswer, client.Source, error) {
 				ops, silent, err := c.Operations(ctx)
 				return operationsAnswer{Operations: ops, Failed: append([]client.Attempt{}, silent...)}, client.Source{}, err
 			}, operationsDocument)
@@ -133,7 +133,7 @@ func operationsDocument(a operationsAnswer, _ client.Source, s *api.Status) outp
 	return output.Document{Kind: "operations", Value: a, Names: kit.NamesOf(a.Operations, func(op api.Operation) string { return op.Op }), View: func(wide bool) output.View {
 		v := kit.Head(s)
 		if len(a.Operations) == 0 {
-			v.Notes = append(v.Notes, "no member that responds has an operation")
+			v.Notes = append(v.Notes, "no operations found on the reachable members")
 		} else {
 			v.Sections = []output.Section{kit.OperationsTable(a.Operations, wide)}
 		}

@@ -42,24 +42,24 @@ func NewLeaderCmd(f *kit.Factory) *cobra.Command {
 }
 
 func newTransferCmd(f *kit.Factory) *cobra.Command {
-	f.Prints("promote", "A transfer of leadership, or its checks: promote, leader transfer.", promotedAnswer{})
+	f.Prints("promote", "A leadership transfer, or its checks: promote, leader transfer.", promotedAnswer{})
 	o := f.ChangeFlags(promoteTimeout)
 	var override []string
 	cmd := &cobra.Command{
 		Use:   "transfer NAME",
 		Short: "Transfer leadership to a member",
-		Long: `Transfer leadership to a member.
+		Long: `Transfer leadership to a member (a planned failover, or switchover).
 
-The leader checks that the member is a voter, responds, is not quarantined and is not
-far behind, and that its links let as many members take writes as now. Writes wait during
-the transfer, for one election timeout at most. The command returns when the member is the
-leader. If there is no leader, the member campaigns. If it already is the leader, nothing
-changes.
+The leader first checks that the member is a reachable voter, is neither quarantined nor far
+behind, and is connected well enough that as many members can accept writes as before. Writes
+pause during the transfer, for at most one election timeout. The command returns once the
+member is the leader. If there is no leader, the member starts an election. If it is already
+the leader, nothing changes.
 
 Exit 0: the member is the leader. 6: a check failed, and nothing changed. 1: it did not
-become the leader; the message names the current one. 9: the outcome is unknown.
+become the leader; the error shows which member is. 9: the outcome is unknown.
 
-To make a learner or a non-voter a voter, use "tidalctl members promote". To move the
+To promote a learner or non-voter to voter, use "tidalctl members promote". To move
 leadership away from a member, use "tidalctl members drain".`,
 		Example: `  tidalctl leader transfer us-west
   tidalctl leader transfer us-west --dry-run
@@ -72,7 +72,7 @@ leadership away from a member, use "tidalctl members drain".`,
 			return kit.Perform(cmd, o, name+" was not made leader", func(c *client.Client, operation string) kit.Change[api.Promoted] {
 				req := api.PromoteRequest{Region: name, OperationID: operation, DryRun: o.DryRun, TimeoutMS: membersTimeout(f), OverrideLinks: len(override) > 0}
 				return kit.Change[api.Promoted]{
-					Doubt:    "it is unknown whether " + name + " leads",
+					Doubt:    "it is unknown whether " + name + " is the leader",
 					Question: "Make " + name + " the leader?",
 					Summary: func(ctx context.Context, s *api.Status) (lines []string) {
 						if s == nil || s.Leader == nil || *s.Leader == name {
@@ -95,7 +95,7 @@ leadership away from a member, use "tidalctl members drain".`,
 					Document: func(p api.Promoted, source client.Source, s *api.Status) output.Document {
 						does := name + " would become the leader; writes would wait for less than an election timeout"
 						if s != nil && s.Leader != nil && *s.Leader == name {
-							does = name + " is the leader already, so nothing would change"
+							does = name + " is already the leader, so nothing would change"
 						}
 						p.Checks = kit.WithEffect(p.Checks, p.DryRun && p.OK, "%s", does)
 						return promotedDocument(p, source, s)
@@ -148,7 +148,7 @@ func promotedDocument(p api.Promoted, source client.Source, s *api.Status) outpu
 		case p.DryRun:
 			v.Notes = append(v.Notes, kit.DryRunNotes("transfer", p.OK, p.Forecast, p.Checks)...)
 		case p.Transfer == nil:
-			v.Notes = append(v.Notes, kit.OrUnknown(p.Leader)+" is the leader already; nothing changed")
+			v.Notes = append(v.Notes, kit.OrUnknown(p.Leader)+" is already the leader; nothing changed")
 		default:
 			v.Notes = append(v.Notes, promotedNote(p))
 		}

@@ -20,12 +20,12 @@ import (
 func NewQuarantineCmd(f *kit.Factory) *cobra.Command {
 	return kit.Noun(&cobra.Command{
 		Use:   "quarantine",
-		Short: "Show quarantined replicas, and remove old data",
-		Long: `Show quarantined replicas, and remove the old data that members have kept.
+		Short: "Inspect quarantined replicas and remove their old data",
+		Long: `Inspect quarantined replicas and remove the old data that members have set aside.
 
-A replica whose data cannot be trusted is quarantined: it serves nothing, and usually
-gets new data from another member automatically. Its old data stays on its disk, as
-kept-<time>-<reason>, until "quarantine clear" removes it.`,
+A replica is quarantined when its data cannot be trusted. It stops serving requests, and is
+usually reseeded from another member automatically. Its old data stays on disk in
+kept-<time>-<reason> until you run "quarantine clear".`,
 		Example: "  tidalctl quarantine show\n  tidalctl quarantine clear us-west",
 	}, newQuarantineShowCmd(f), newQuarantineClearCmd(f))
 }
@@ -35,14 +35,14 @@ func newQuarantineShowCmd(f *kit.Factory) *cobra.Command {
 	return &cobra.Command{
 		Use:               "show [NAME]",
 		Aliases:           []string{"list"},
-		Short:             "Show quarantined replicas, and what ends each quarantine",
-		Long:              "Show quarantined replicas, the causes, what ends each quarantine, and the old data that members\nhave kept. Exit 0 even if no replica is quarantined.",
+		Short:             "Show quarantined replicas and how to recover them",
+		Long:              "Show which replicas are quarantined, why, and how to recover them, along with any old data that\nmembers have set aside. The exit code is 0 even if no replica is quarantined.",
 		Example:           "  tidalctl quarantine show\n  tidalctl quarantine show us-west -o json",
 		Annotations:       ctl.ImpactRead.Annotation(),
 		Args:              cobra.MaximumNArgs(1),
 		ValidArgsFunction: f.CompleteMembers(),
 		RunE: func(cmd *cobra.Command, args []string) error {
-			return f.Show(cmd, "the quarantines were not read", func(c *client.Client, ctx context.Context) (output.Document, error) {
+			return f.Show(cmd, "the quarantine status could not be read", func(c *client.Client, ctx context.Context) (output.Document, error) {
 				s, source, err := c.Status(ctx)
 				if err != nil {
 					return output.Document{}, err
@@ -65,7 +65,7 @@ type quarantineAnswer struct {
 func (a quarantineAnswer) Incomplete() (reasons []string) {
 	for _, m := range a.Members {
 		if !m.Reachable {
-			reasons = append(reasons, "no response from "+m.Name+"; its quarantine is unknown")
+			reasons = append(reasons, "no response from "+m.Name+"; its quarantine status is unknown")
 		}
 	}
 	return reasons
@@ -159,12 +159,12 @@ does not affect the data in use, and does not end a quarantine.`,
 		ValidArgsFunction: f.CompleteMembers(),
 		RunE: func(cmd *cobra.Command, args []string) error {
 			name := args[0]
-			return kit.Perform(cmd, o, "the old data of "+name+" was not removed", func(c *client.Client, operation string) kit.Change[api.Cleared] {
+			return kit.Perform(cmd, o, "the old data on "+name+" was not removed", func(c *client.Client, operation string) kit.Change[api.Cleared] {
 				return kit.Change[api.Cleared]{
-					Doubt:  "it is unknown whether old data of " + name + " was removed",
+					Doubt:  "it is unknown whether the old data on " + name + " was removed",
 					Target: name,
 					Summary: func(context.Context, *api.Status) []string {
-						return []string{"The old data that " + name + " has kept is removed permanently."}
+						return []string{"The old data that " + name + " has kept will be removed permanently."}
 					},
 					Do:       kit.Sending(c.ClearKept, api.ClearRequest{Region: name, DryRun: o.DryRun, OperationID: operation}),
 					Document: clearedDocument,
@@ -193,7 +193,7 @@ func clearedDocument(r api.Cleared, source client.Source, s *api.Status) output.
 		if r.DryRun {
 			verb = "dry run: would remove"
 		}
-		v.Notes = append(v.Notes, fmt.Sprintf("%s %d kept directories of %s, %s", verb, len(r.Kept), r.Region, words.Bytes(r.Bytes)))
+		v.Notes = append(v.Notes, fmt.Sprintf("%s %d kept directories on %s, %s", verb, len(r.Kept), r.Region, words.Bytes(r.Bytes)))
 		t := kit.Table("directory", "reason", "size>")
 		for _, k := range r.Kept {
 			kit.AddRow(&t, k.Name, k.Reason, words.Bytes(k.Bytes))

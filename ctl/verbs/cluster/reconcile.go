@@ -22,23 +22,23 @@ const reconcileTimeout = api.ReconcileTimeoutMS*time.Millisecond + 5*time.Second
 
 // NewReconcileCmd makes "tidalctl reconcile".
 func NewReconcileCmd(f *kit.Factory) *cobra.Command {
-	f.Prints("reconcile", "An exchange of writes that wait for a leader: reconcile.", reconciledAnswer{})
+	f.Prints("reconcile", "An exchange of queued writes: reconcile.", reconciledAnswer{})
 	o := f.ChangeFlags(reconcileTimeout)
 	var with string
 	cmd := &cobra.Command{
 		Use:   "reconcile NAME",
-		Short: "Exchange writes that wait for a leader between two members",
-		Long: `Exchange the writes that wait for a leader (ack=local) between two members: the named
-one, and the one in --with or else the first other member that responds. Afterwards both
-have all of these writes, so none is lost if one of the members is. Each write still counts
-only once. If the two cannot reach each other, the command fails and tries no other pair.
-It works without a leader, and repeating it changes nothing.
+		Short: "Sync queued ack=local writes between two members",
+		Long: `Sync the writes that two members have queued for the leader (ack=local). One member is NAME.
+The other is given by --with, and defaults to the first other member that responds.
+Afterwards both hold all of these writes, so they survive the loss of either member. Each
+write is still applied only once. If the two cannot reach each other, the command fails
+rather than trying another pair. It works without a leader, and is safe to run again.
 
-Members deliver such writes automatically as soon as they reach a leader. The command is
-for the time before that.
+Members deliver queued writes automatically as soon as they reach a leader. Use this command
+to protect the writes until then.
 
-Exit 0: done, or with --dry-run, nothing differs. 12: with --dry-run, something differs.
-1: the two members have writes that contradict each other, which were not exchanged.`,
+Exit 0: done, or --dry-run found no differences. 12: --dry-run found differences. 1: the
+members hold conflicting writes, which were not exchanged.`,
 		Example: `  tidalctl reconcile us-west
   tidalctl reconcile us-west --dry-run
   tidalctl reconcile us-east --with ap-south -o json`,
@@ -101,7 +101,7 @@ func leftOut(s *api.Status, one, other string) (notes []string) {
 	}
 	for _, r := range s.Regions {
 		if r.Name != one && r.Name != other && r.Outbox != nil && r.Outbox.Pending > 0 {
-			notes = append(notes, fmt.Sprintf("%s took no part, and has %s waiting: tidalctl reconcile %s",
+			notes = append(notes, fmt.Sprintf("%s was not included, and has %s waiting: tidalctl reconcile %s",
 				r.Name, words.Plural(r.Outbox.Pending, "write"), words.Quote(r.Name)))
 		}
 	}
@@ -122,7 +122,7 @@ func reconciledDocument(r api.Reconciled, source client.Source, s *api.Status) o
 		observer := words.Or(a.Observer)
 		switch {
 		case r.DryRun && r.OpsApplied > 0:
-			v.Notes = append(v.Notes, fmt.Sprintf("dry run: %s lacks %s of %s, which lacks %s; nothing changed",
+			v.Notes = append(v.Notes, fmt.Sprintf("dry run: %s is missing %s from %s, which is missing %s; nothing changed",
 				observer, words.Plural(r.LocalOpsApplied, "write"), r.Region, words.Plural(r.RemoteOpsApplied, "write")))
 		case r.DryRun:
 			v.Notes = append(v.Notes, fmt.Sprintf("dry run: %s and %s have the same writes; nothing changed", observer, r.Region))
@@ -133,7 +133,7 @@ func reconciledDocument(r api.Reconciled, source client.Source, s *api.Status) o
 				observer, words.Plural(r.LocalOpsApplied, "write"), r.LocalElapsedMS, r.Region, words.Plural(r.RemoteOpsApplied, "write"), r.RemoteElapsedMS))
 		}
 		if len(r.Forked) > 0 {
-			v.Notes = append(v.Notes, "not exchanged, because the writes of both members contradict each other: origins "+strings.Join(r.Forked, ", "))
+			v.Notes = append(v.Notes, "not exchanged, because the two members' writes conflict: origins "+strings.Join(r.Forked, ", "))
 		}
 		v.Notes = append(v.Notes, leftOut(s, a.Observer, r.Region)...)
 		return v

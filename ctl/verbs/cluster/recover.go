@@ -35,41 +35,40 @@ const recoverTimeout = time.Minute
 func NewRecoverCmd(f *kit.Factory) *cobra.Command {
 	return kit.Noun(&cobra.Command{
 		Use:   "recover",
-		Short: "Recover a cluster that has permanently lost its majority",
-		Long: `Recover a cluster that has permanently lost the majority of its voters.
+		Short: "Recover a cluster that has permanently lost quorum",
+		Long: `Recover a cluster that has permanently lost quorum (a majority of its voters).
 
-As long as a majority of the voters can be started again, start them: then nothing is
-lost. If their disks are lost, "plan" finds the member with the newest log, and writes a
-plan for the recovery to a file. Read it. Then "apply" continues the cluster from that
-member. All lost members are removed from the cluster, and are refused if they come
-back.`,
+If you can still restart a majority of the voters, do that instead, and nothing will be lost.
+If their disks are gone, "plan" finds the member with the most recent log and writes a
+recovery plan to a file. Review the plan, then run "apply" to rebuild the cluster from that
+member. The lost members are removed from the cluster, and are rejected if they come back.`,
 		Example: "  tidalctl recover plan --out plan.json\n  tidalctl recover apply plan.json",
 	}, newRecoverPlanCmd(f), newRecoverApplyCmd(f))
 }
 
 func newRecoverPlanCmd(f *kit.Factory) *cobra.Command {
-	f.Prints("recover-plan", "A plan for a recovery: recover plan.", planAnswer{})
+	f.Prints("recover-plan", "A recovery plan: recover plan.", planAnswer{})
 	var file string
 	var inspections []string
 	cmd := &cobra.Command{
 		Use:   "plan --out FILE",
-		Short: "Write a plan for the recovery, and show what can be lost",
-		Long: `Write a plan for the recovery, which shows what can be lost. This changes nothing.
+		Short: "Write a recovery plan and show what may be lost",
+		Long: `Write a recovery plan and show what may be lost. This does not change the cluster.
 
-The command asks every member that responds for the end of its log. For a member that
-cannot be started, run "tidald inspect -o json DIR" and pass the output with
---inspection. The plan contains the survivor, which has the newest log, the members that
-are kept, and those that are given up because there is neither a response nor an
-inspection. The survivor can be a quarantined member. Then the plan says which entries
-may be missing, and the recovery ends the quarantine.
+The command asks every reachable member where its log ends. For a member that cannot be
+started, run "tidald inspect -o json DIR" and pass the output with --inspection. The plan
+lists the survivor (the member with the most recent log), the members to keep, and the
+members to give up because they neither responded nor were inspected. The survivor may be a
+quarantined member. In that case the plan shows which entries may be missing, and the
+recovery lifts the quarantine.
 
-The plan also names the shards of which no member that stays has a copy. Such a shard is
-rebuilt automatically if a log still reaches back to its beginning. Otherwise it refuses
-writes until "tidalctl shards reset", and keeps only the writes that the logs still have.
+The plan also lists shards that have no replica on any remaining member. Such a shard is
+rebuilt automatically if a log still contains its whole history. Otherwise it rejects writes
+until you run "tidalctl shards reset", and keeps only the writes that are still in the logs.
 
-With "--out -" the plan goes to standard output and its summary to standard error, for a
-container without a writable directory. "--inspection -" reads any number of inspections
-from standard input.
+In a container with no writable directory, use "--out -" to write the plan to standard output
+and its summary to standard error. "--inspection -" reads any number of inspections from
+standard input.
 
 Exit 0: the plan was written. 6: there is nothing to recover, or nothing to recover
 from.`,
@@ -95,22 +94,23 @@ func newRecoverApplyCmd(f *kit.Factory) *cobra.Command {
 	var confirmed string
 	cmd := &cobra.Command{
 		Use:   "apply FILE",
-		Short: "Apply a plan on its survivor",
-		Long: `Apply a plan on its survivor, which must be running. All entries of the survivor's log
-become committed, and the members that are given up are removed. This cannot be undone.
+		Short: "Apply a recovery plan on the surviving member",
+		Long: `Apply a recovery plan on its survivor, which must be running. Every entry in the survivor's
+log is committed, and the members that the plan gives up are removed. This cannot be undone.
 
-The command refuses and changes nothing if a member that the plan gives up responds, if
-any member has a leader, or if the cluster has changed since the plan was made. Applying
-the same plan again changes nothing. Afterwards, run "tidalctl shards reset" for each
-shard that the command names, and add members with "tidalctl join". A replacement under
-the name of a member that was given up needs an empty data directory and --rejoin.
+The command fails without changing anything if one of those members responds, if any member
+has a leader, or if the cluster has changed since the plan was made. Applying the same plan
+twice is harmless. Afterwards, run "tidalctl shards reset" for each shard that the command
+lists, and add members with "tidalctl join". To reuse a removed member's name, join with an
+empty data directory and --rejoin.
 
-A member that was given up stops as soon as it has contact with the recovered cluster.
-If a majority of the old cluster is started without such a contact, it can elect a
-leader and accept writes until then, and these writes are lost. So keep those machines
-off, or delete their data directories and let them join.
+A removed member stops as soon as it contacts the recovered cluster. Until then, split brain
+is possible: if a majority of the old members start up on their own, they can elect a leader
+and accept writes, which will be lost. Keep those machines off, or delete their data
+directories and join them again.
 
-If FILE is "-", the plan is read from standard input, and --confirm names the survivor.
+If FILE is "-", the plan is read from standard input, and you must pass the survivor's name
+with --confirm.
 
 Exit 0: done. 6: refused. 9: the response was lost; apply the plan again.`,
 		Example:           "  tidalctl recover apply plan.json\n  tidalctl recover apply - --confirm=us-east",
@@ -121,7 +121,7 @@ Exit 0: done. 6: refused. 9: the response was lost; apply the plan again.`,
 			return runRecoverApply(cmd.Context(), f, args[0], confirmed)
 		},
 	}
-	cmd.Flags().StringVar(&confirmed, "confirm", "", "confirm with the `name` of the survivor instead of typing it")
+	cmd.Flags().StringVar(&confirmed, "confirm", "", "confirm with the survivor's `name` instead of typing it")
 	f.OfferMembers().Complete(cmd, "confirm")
 	return f.WithPreview(cmd, previewRecover(f))
 }
@@ -186,7 +186,7 @@ func writePlan(stdout io.Writer, path string, p api.RecoverPlan) error {
 	}
 	f, err := os.OpenFile(path, os.O_WRONLY|os.O_CREATE|os.O_EXCL, 0o600)
 	if errors.Is(err, os.ErrExist) {
-		return fmt.Errorf("%s exists, and may be the record of an earlier recovery; name another file with --out", path)
+		return fmt.Errorf("%s exists, and may be the record of an earlier recovery; choose another file with --out", path)
 	}
 	if err != nil {
 		return fmt.Errorf("%w; without a writable directory, use --out -", err)
@@ -282,7 +282,7 @@ func readPlan(streams *iostreams.Streams, path string) (api.RecoverPlan, error) 
 	if err := d.Decode(&p); err != nil || p.Schema != api.RecoverPlanSchema || p.Survivor.HTTPAddr == "" {
 		detail := name + " is not a plan"
 		if len(b) == 0 && path == iostreams.Standard {
-			detail += ": it is empty; kubectl exec and docker exec pass it on only with -i"
+			detail += ": it is empty; kubectl exec and docker exec forward standard input only with -i"
 		} else if err != nil {
 			detail += ": " + err.Error()
 		}
@@ -303,7 +303,7 @@ func planSummary(p api.RecoverPlan) []string {
 	if names := planNames(p.Keeps); names != "" {
 		lines = append(lines, "Also kept: "+names+".")
 	}
-	lines = append(lines, "Given up permanently: "+planNames(p.GivesUp)+".")
+	lines = append(lines, "Removed permanently: "+planNames(p.GivesUp)+".")
 	lines = append(append(lines, mayBeLost), p.MayLose...)
 	return append(lines, feedsExpire, "This cannot be undone.")
 }
@@ -326,7 +326,7 @@ func planDocument(p api.RecoverPlan) output.Document {
 			row(m, "given up")
 		}
 		return output.View{Headline: "history " + p.HistoryWas + " becomes " + p.History, Sections: []output.Section{t}, Notes: slices.Concat([]string{
-			"If enough of the members that are given up can be started again, start them instead: then nothing is lost.", mayBeLost}, p.MayLose, []string{feedsExpire}, recovery.ShardNotes(p))}
+			"If you can restart enough of the members marked as given up, do that instead, and nothing will be lost.", mayBeLost}, p.MayLose, []string{feedsExpire}, recovery.ShardNotes(p))}
 	}}
 }
 
@@ -345,12 +345,12 @@ func recoveredDocument(a api.RecoverAnswer, p api.RecoverPlan) output.Document {
 			{"last index after the recovery", strconv.FormatUint(a.Index, 10)},
 		}
 		if a.Already {
-			kit.AddRow(&t, "note", "the plan had been applied before")
+			kit.AddRow(&t, "note", "the plan had already been applied")
 		}
 		return output.View{Notes: slices.Concat(
-			[]string{"next: wait until it leads:", "tidalctl wait --for=leader=" + a.Member},
+			[]string{"next: wait until it is the leader:", "tidalctl wait --for=leader=" + a.Member},
 			recovery.ShardNotes(p),
-			[]string{"then start new members with --seed, each with an empty data directory", "one that has the name of a member that was given up also needs --rejoin"},
+			[]string{"then start new members with --seed, each with an empty data directory", "a member that reuses a removed member's name also needs --rejoin"},
 		), Sections: []output.Section{t}}
 	}}
 }
@@ -386,12 +386,12 @@ func planChecks(p api.RecoverPlan, views []api.RecoverView) []api.Check {
 	}
 	applied := now.History == p.History && now.ID == p.Survivor.ID
 	if applied && quarantine == "" {
-		return []api.Check{kit.Effect("the plan was applied before, so nothing would change")}
+		return []api.Check{kit.Effect("the plan was already applied, so nothing would change")}
 	}
-	lost, leaderless, fresh := kit.Passed("given_up", "no member that is given up responds"), kit.Passed("leaderless", "no member has a leader"), kit.Passed("plan", "%s is as the plan describes it", now.Name)
+	lost, leaderless, fresh := kit.Passed("given_up", "none of the members to be removed is responding"), kit.Passed("leaderless", "no member has a leader"), kit.Passed("plan", "%s still matches the plan", now.Name)
 	for _, v := range views {
 		if slices.ContainsFunc(p.GivesUp, func(m api.RecoverMember) bool { return m.ID == v.ID }) {
-			lost.OK, lost.Detail = false, v.Name+" is given up by the plan, but responds"
+			lost.OK, lost.Detail = false, v.Name+" would be removed by the plan, but is responding"
 		}
 		if v.Leader != nil {
 			leaderless.OK, leaderless.Detail = false, v.Name+" has a leader, "+*v.Leader

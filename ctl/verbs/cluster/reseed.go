@@ -19,7 +19,7 @@ import (
 
 // NewReseedCmd makes "tidalctl reseed".
 func NewReseedCmd(f *kit.Factory) *cobra.Command {
-	f.Prints("reseed", "A member whose data was replaced, or the checks for it: reseed.", reseedAnswer{})
+	f.Prints("reseed", "The result of a reseed, or its checks: reseed.", reseedAnswer{})
 	o := f.ChangeFlags(0)
 	var from string
 	var override []string
@@ -28,22 +28,22 @@ func NewReseedCmd(f *kit.Factory) *cobra.Command {
 	cmd := &cobra.Command{
 		Use:   "reseed NAME",
 		Short: "Replace a member's data with a copy from another member",
-		Long: `Replace a member's data with a copy from another member.
+		Long: `Replace a member's data with a copy from another member (a full resync).
 
-The member keeps its identity and its votes and, unless it is damaged, its log. It
-continues to serve while it receives the copy, and is closed only for the moment in
-which its state is replaced. A leader transfers leadership first. No acknowledged write
-is lost. The reseed is stored on the member's disk, so it continues after a restart or
-an interrupted transfer.
+The member keeps its identity, its votes and, unless it is corrupt, its log. It keeps serving
+while it receives the copy, and is unavailable only briefly while the new state is swapped
+in. If it is the leader, it transfers leadership first. No acknowledged write is lost. The
+request is recorded on the member's disk, so the reseed resumes after a restart or an
+interrupted transfer.
 
-Its copies of shards stay. --shard replaces one of them instead; a restart of the member
-ends that attempt.
+The member's shard replicas are not affected. Use --shard to replace one of them instead.
+Restarting the member cancels a shard reseed.
 
 If the whole data directory is lost, a reseed does not help; see "tidalctl members
 replace".
 
-There is no time limit unless --timeout is given. Without progress for --stall-timeout,
-the command ends with exit code 124, and the reseed remains pending.`,
+There is no time limit unless you pass --timeout. If there is no progress for
+--stall-timeout, the command exits with 124 and the reseed remains pending.`,
 		Example: `  tidalctl reseed us-west
   tidalctl reseed us-west --from ap-south --confirm=us-west
   tidalctl reseed us-west --shard 5
@@ -69,12 +69,12 @@ the command ends with exit code 124, and the reseed remains pending.`,
 					Target:  name,
 					Summary: func(ctx context.Context, _ *api.Status) (lines []string) {
 						if number != 0 {
-							return []string{fmt.Sprintf("The copy of shard %d on %s will be replaced with that of another member.", number, name)}
+							return []string{fmt.Sprintf("The replica of shard %d on %s will be replaced with a copy from another member.", number, name)}
 						}
 						if dry, _, err := c.Reseed(ctx, api.ReseedRequest{Region: name, From: from, DryRun: true}); err == nil {
 							lines = kit.ForecastSummary(dry.Forecast, dry.Checks)
 						}
-						return append(lines, fmt.Sprintf("The data of %s will be replaced with a copy from %s. It keeps its identity and its votes.", name, cmp.Or(from, "the leader")))
+						return append(lines, fmt.Sprintf("The data on %s will be replaced with a copy from %s. It keeps its identity and its votes.", name, cmp.Or(from, "the leader")))
 					},
 					Do:    kit.Sending(c.Reseed, req),
 					Begin: kit.Sending(c.BeginReseed, req),
@@ -88,7 +88,7 @@ the command ends with exit code 124, and the reseed remains pending.`,
 		},
 	}
 	cmd.Flags().StringVar(&from, "from", "", "the `member` to copy from (default: the leader)")
-	cmd.Flags().IntVar(&number, "shard", 0, "replace only its copy of the shard with this `number`")
+	cmd.Flags().IntVar(&number, "shard", 0, "replace only the member's replica of this shard `number`")
 	o.Flags(cmd)
 	overrideLinksFlag(cmd, &override)
 	cmd.Flags().DurationVar(&stall, "stall-timeout", 5*time.Minute, "stop after this `duration` without progress")
@@ -99,7 +99,7 @@ the command ends with exit code 124, and the reseed remains pending.`,
 	})
 	return ctl.Offer(cmd,
 		ctl.Action{On: "member", Rank: 70, Title: "Reseed {}", Args: "{}"},
-		ctl.Action{On: "shard", Rank: 70, Title: "Reseed a copy of shard {}", Args: "--shard {}"},
+		ctl.Action{On: "shard", Rank: 70, Title: "Reseed a replica of shard {}", Args: "--shard {}"},
 	)
 }
 
@@ -175,7 +175,7 @@ func phaseWords(phase string) string {
 	case "find_source":
 		return "find a source"
 	case "permit":
-		return "wait for the permission of the leader"
+		return "wait for the leader's permission"
 	}
 	return phase
 }
@@ -189,9 +189,9 @@ type reseedAnswer struct {
 func reseedDocument(r api.Reseeded, source client.Source, s *api.Status) output.Document {
 	replaced := "the data"
 	if r.Shard != 0 {
-		replaced = fmt.Sprintf("the copy of shard %d", r.Shard)
+		replaced = fmt.Sprintf("the replica of shard %d", r.Shard)
 	}
-	r.Checks = kit.WithEffect(r.Checks, r.DryRun && r.OK, "%s on %s would be replaced with that of another member", replaced, r.Region)
+	r.Checks = kit.WithEffect(r.Checks, r.DryRun && r.OK, "%s on %s would be replaced with a copy from another member", replaced, r.Region)
 	return output.Document{Kind: "reseed", Value: reseedAnswer{r, kit.SeenBy(source, s)}, Names: []string{r.Region}, View: func(bool) output.View {
 		v := kit.Head(s)
 		if r.DryRun {

@@ -44,26 +44,26 @@ type scaleOptions struct {
 }
 
 func newMembersScaleCmd(f *kit.Factory) *cobra.Command {
-	f.Prints("member-scale", "The changes that gave numbered members their size: members scale.", scaleAnswer{})
+	f.Prints("member-scale", "The steps taken to scale a StatefulSet's members: members scale.", scaleAnswer{})
 	o := &scaleOptions{f: f}
 	cmd := &cobra.Command{
 		Use:   "scale NAME --voters COUNT",
-		Short: "Match the members to the replicas of a StatefulSet",
-		Long: `Match the members to the replicas of a StatefulSet, so that no request fails. The voters
-are NAME-0, NAME-1 and so on, and the non-voters NAME-non-voter-0 and so on. Other members
-are left alone. The hooks of the Helm chart run this command.
+		Short: "Scale the membership to match a Kubernetes StatefulSet",
+		Long: `Scale the membership to match a StatefulSet's replica count without failing any requests.
+Voters are named NAME-0, NAME-1 and so on, and non-voters NAME-non-voter-0 and so on. Other
+members are left alone. The Helm chart runs this command in its hooks.
 
-Run it with --prepare before you change the replicas. It waits until the cluster is
-healthy, makes the surplus voters non-voters, and waits until their shards have moved.
-They still serve clients, and can now be stopped. With --override=healthy, it also passes
+Before you change the replica count, run it with --prepare. It waits until the cluster is
+healthy, demotes the surplus voters, and waits for their shards to move. Those members still
+serve clients, but are now safe to stop. With --override=healthy, the command also succeeds
 if no member responds for 20 seconds, so that a rollback can bring them back.
 
-Run it without --prepare afterwards. It removes each surplus member once that has stopped,
-promotes those that were demoted but stay, and waits until all new members have joined and
-the cluster is healthy. Both forms remove a surplus member that does not respond, and both
-can be repeated.
+Afterwards, run it without --prepare. It removes each surplus member once it has stopped,
+promotes any demoted members that are staying, and waits until all new members have joined
+and the cluster is healthy. Both forms remove unreachable surplus members, and both are safe
+to run again.
 
-Exit 0: done. 6: a change was refused. 124: the time ran out.`,
+Exit 0: done. 6: a change was refused. 124: the command timed out.`,
 		Example: `  tidalctl members scale tidal --voters 3 --dry-run
   tidalctl members scale tidal --voters 3 --prepare --confirm=tidal
   tidalctl members scale tidal --voters 3 --non-voters 2 --confirm=tidal`,
@@ -79,12 +79,12 @@ Exit 0: done. 6: a change was refused. 124: the time ran out.`,
 		},
 	}
 	flags := cmd.Flags()
-	flags.IntVar(&o.voters, "voters", 0, "the `count` of voters")
-	flags.IntVar(&o.nonVoters, "non-voters", 0, "the `count` of non-voters; without the flag, they are left alone")
-	flags.BoolVar(&o.prepare, "prepare", false, "only make it safe to change the replicas")
-	flags.StringVar(&o.ifResolves, "if-resolves", "", "do nothing if this `host` name has no address, as before the first installation")
+	flags.IntVar(&o.voters, "voters", 0, "the desired voter `count`")
+	flags.IntVar(&o.nonVoters, "non-voters", 0, "the desired non-voter `count` (default: leave non-voters alone)")
+	flags.BoolVar(&o.prepare, "prepare", false, "only prepare the cluster for a new replica count")
+	flags.StringVar(&o.ifResolves, "if-resolves", "", "do nothing if this `host` name does not resolve, as before the first installation")
 	flags.StringArrayVar(&o.override, "override", nil, "continue even if this `check` fails: healthy")
-	flags.StringVar(&o.confirmed, "confirm", "", "confirm with the `name` of the StatefulSet instead of typing it")
+	flags.StringVar(&o.confirmed, "confirm", "", "confirm with the StatefulSet's `name` instead of typing it")
 	flags.BoolVar(&o.dryRun, "dry-run", false, "show the steps and change nothing")
 	kit.FlagWords(cmd, "override", "healthy")
 	return cmd
@@ -120,7 +120,7 @@ func (o *scaleOptions) run(ctx context.Context, name string, goal scaleGoal) err
 			return ctl.Failed(notScaled, context.Cause(ctx))
 		}
 		if err != nil {
-			answer.Skipped = fmt.Sprintf("%s has no address (%v), so no member runs", o.ifResolves, err)
+			answer.Skipped = fmt.Sprintf("%s has no address (%v), so no member is running", o.ifResolves, err)
 			return o.f.Printer().Print(scaleDocument(answer, nil))
 		}
 	}
@@ -282,7 +282,7 @@ func mayPass(err error) bool {
 // scaleFailed returns the error of a run that did not reach its goal. began reports whether it may have changed a member.
 func scaleFailed(began bool, err error) error {
 	if began {
-		return ctl.Doubtful("the members were only partly scaled; the same command continues", err, "tidalctl members list")
+		return ctl.Doubtful("the members were only partly scaled; run the same command to resume", err, "tidalctl members list")
 	}
 	return ctl.Failed(notScaled, err)
 }
@@ -320,9 +320,9 @@ func scaleDocument(a scaleAnswer, s *api.Status) output.Document {
 	case a.DryRun:
 		notes = append(notes, "dry run: nothing changed")
 	case a.Prepare:
-		notes = append(notes, "the replicas of "+a.Name+" can be changed now")
+		notes = append(notes, "the replica count of "+a.Name+" can be changed now")
 	default:
-		notes = append(notes, "the members match the replicas of "+a.Name)
+		notes = append(notes, "the members match the replica count of "+a.Name)
 	}
 	return output.Document{Kind: "member-scale", Value: a, Names: names, View: func(bool) output.View {
 		v := kit.Head(s)

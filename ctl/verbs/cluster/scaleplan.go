@@ -79,7 +79,7 @@ func (g scaleGoal) steps(state scaleState) []scaleStep {
 			switch {
 			case n < set.count:
 				if set.voters && r.Role == api.RoleNonVoter && !g.prepare {
-					roles = append(roles, scaleStep{"promote", r.Name, r.Name + " stays, and must vote"})
+					roles = append(roles, scaleStep{"promote", r.Name, r.Name + " is staying, so it must be a voter"})
 				}
 			case !r.Reachable:
 				removals = append(removals, scaleStep{"remove", r.Name, r.Name + " is surplus and has stopped"})
@@ -88,9 +88,9 @@ func (g scaleGoal) steps(state scaleState) []scaleStep {
 			case r.Role == api.RoleVoter || state.holders[r.Name]:
 				roles = append(roles, scaleStep{"demote", r.Name, r.Name + " is surplus, and must give up its vote and its shards"})
 			case holdsACopy(s, r.Name):
-				waits = append(waits, scaleStep{scaleWait, r.Name, r.Name + " still holds copies of shards"})
+				waits = append(waits, scaleStep{scaleWait, r.Name, r.Name + " still holds shard replicas"})
 			case !g.prepare:
-				waits = append(waits, scaleStep{scaleWait, r.Name, r.Name + " still runs; lower the number of replicas"})
+				waits = append(waits, scaleStep{scaleWait, r.Name, r.Name + " is still running; lower the replica count"})
 			}
 		}
 		for n := 0; n < set.count && !g.prepare; n++ {

@@ -21,24 +21,24 @@ func NewShardsCmd(f *kit.Factory) *cobra.Command {
 	f.Prints("shards", "The shards of sharded collections, and the members that hold them: shards.", shardsAnswer{})
 	cmd := &cobra.Command{
 		Use:   "shards",
-		Short: "Show which members hold the shards of sharded collections",
-		Long: `Show the shards of all sharded collections, and the members that hold copies of them.
+		Short: "Show which members hold each shard",
+		Long: `Show the shards of all sharded collections, and which members hold their replicas.
 
-Copies move automatically: when a member joins, before it is removed, and when it lost its
-disk or did not respond for ten minutes. A copy is given up only when the one that takes
-its place is complete. LAG is how many log entries the slowest copy is behind the leader.`,
+Replicas are rebalanced automatically when a member joins, before it is removed, and after it
+has lost its disk or been unreachable for ten minutes. A replica is dropped only once its
+replacement is complete. LAG is how many log entries the slowest replica is behind the leader.`,
 		Example: `  tidalctl shards
   tidalctl shards -o json`,
 		Annotations: ctl.ImpactRead.Annotation(),
 		RunE: func(cmd *cobra.Command, _ []string) error {
-			return f.Show(cmd, "the shards were not listed", func(c *client.Client, ctx context.Context) (output.Document, error) {
+			return f.Show(cmd, "the shards could not be listed", func(c *client.Client, ctx context.Context) (output.Document, error) {
 				s, source, err := c.Status(ctx)
 				return shardsDocument(s, source), err
 			})
 		},
 	}
 	list := &cobra.Command{
-		Use: "list", Short: "List the shards and their copies", Long: cmd.Long,
+		Use: "list", Short: "List the shards and their replicas", Long: cmd.Long,
 		Example: "  tidalctl shards list", Annotations: ctl.ImpactRead.Annotation(), RunE: cmd.RunE,
 	}
 	cmd.AddCommand(list, newShardsResetCmd(f))
@@ -46,22 +46,23 @@ its place is complete. LAG is how many log entries the slowest copy is behind th
 }
 
 func newShardsResetCmd(f *kit.Factory) *cobra.Command {
-	f.Prints("shard-reset", "A shard that began again without its items: shards reset.", shardResetAnswer{})
+	f.Prints("shard-reset", "The result of resetting a lost shard: shards reset.", shardResetAnswer{})
 	o := f.ChangeFlags(promoteTimeout)
 	cmd := &cobra.Command{
 		Use:   "reset NUMBER",
-		Short: "Let a shard without copies begin again with what the logs still have",
-		Long: `Let a shard that has lost all its copies begin again. It keeps the writes that the
-longest log in the cluster still has, and gives up the earlier ones.
+		Short: "Reset a shard that has lost all its replicas",
+		Long: `Reset a shard that has lost all its replicas. The shard keeps the writes that are still in
+the cluster's longest log. Earlier writes are lost.
 
-This is the last resort. If a member that has a copy may come back, start it instead: all
-items are there again. If a log has all writes of the shard, the cluster rebuilds the shard
-automatically. With a backup store that has the log, "tidald restore-shard" brings all its
-writes back; after a reset it no longer can. Until then, feeds and searches name the shard
-as unavailable, and the log grows, because nothing else contains the shard's latest writes.
+This is a last resort. If a member with a replica might come back, start it instead, and all
+the items will return. If a log still contains all of the shard's writes, the cluster rebuilds
+the shard automatically. If your backup store includes the log, "tidald restore-shard" can
+recover every write, but only before a reset. Until the shard is back, feeds and searches
+report it as unavailable, and the log keeps growing because it holds the only copy of the
+shard's latest writes.
 
-The command is refused while a copy of the shard responds. Members that still have an old
-copy move it to shards/kept in their data directory, where it stays until you delete it.`,
+The command is refused while any replica of the shard is reachable. Members that still have an
+old replica move it to shards/kept in their data directory, where it stays until you delete it.`,
 		Example:           "  tidalctl shards reset 5\n  tidalctl shards reset 5 --confirm=5",
 		Annotations:       ctl.ImpactDestroy.Annotation(),
 		Args:              cobra.ExactArgs(1),
@@ -69,7 +70,7 @@ copy move it to shards/kept in their data directory, where it stays until you de
 		RunE: func(cmd *cobra.Command, args []string) error {
 			number, err := strconv.Atoi(args[0])
 			if err != nil {
-				return kit.BadArgument(fmt.Sprintf("%q is not the number of a shard", args[0]), "tidalctl shards")
+				return kit.BadArgument(fmt.Sprintf("%q is not a shard number", args[0]), "tidalctl shards")
 			}
 			if err := checkShard(cmd.Context(), f, number); err != nil {
 				return ctl.Failed("shard "+args[0]+" was not reset", err)
@@ -79,7 +80,7 @@ copy move it to shards/kept in their data directory, where it stays until you de
 					Doubt:  "it is unknown whether shard " + args[0] + " was reset",
 					Target: fmt.Sprint(number),
 					Summary: func(_ context.Context, s *api.Status) []string {
-						return []string{"The writes to shard " + args[0] + " that no log has any longer are lost permanently" + heldBy(s, number) + ".", restoreInstead(number)}
+						return []string{"The writes to shard " + args[0] + " that are no longer in any log will be lost permanently" + heldBy(s, number) + ".", restoreInstead(number)}
 					},
 					Do:       kit.Sending(c.ResetShard, api.ShardResetRequest{Shard: number, DryRun: o.DryRun, OperationID: operation}),
 					Document: shardResetDocument,
@@ -87,8 +88,8 @@ copy move it to shards/kept in their data directory, where it stays until you de
 			})
 		},
 	}
-	cmd.Flags().StringVar(&o.Confirmed, "confirm", "", "confirm with the `number` of the shard instead of typing it")
-	cmd.Flags().BoolVar(&o.DryRun, "dry-run", false, "only check that no copy responds, and show which writes would be kept")
+	cmd.Flags().StringVar(&o.Confirmed, "confirm", "", "confirm with the shard `number` instead of typing it")
+	cmd.Flags().BoolVar(&o.DryRun, "dry-run", false, "only check that no replica is reachable, and show which writes would be kept")
 	f.FromCluster(shardNames).Complete(cmd, "confirm")
 	return cmd
 }
@@ -111,7 +112,7 @@ func checkShard(ctx context.Context, f *kit.Factory, number int) error {
 
 // restoreInstead points to the way that gives up no writes.
 func restoreInstead(number int) string {
-	return fmt.Sprintf("To keep all writes, if a store has them and a backup from after any recovery, run instead on the machine of a voter: tidald restore-shard %d STORE", number)
+	return fmt.Sprintf("If a backup store has these writes, and a backup taken after any recovery, you can keep them all by running this on a voter's host instead: tidald restore-shard %d STORE", number)
 }
 
 // heldBy names the members that have copies of a shard, if s says it.
@@ -119,7 +120,7 @@ func heldBy(s *api.Status, number int) string {
 	if s == nil || number < 1 || number > len(s.Shards) {
 		return ""
 	}
-	return ", also if " + strings.Join(holdersOf(s.Shards[number-1]), " or ") + " comes back"
+	return ", even if " + strings.Join(holdersOf(s.Shards[number-1]), " or ") + " comes back"
 }
 
 // shardResetAnswer is what shards reset prints.
@@ -134,17 +135,17 @@ func shardResetDocument(r api.ShardReset, source client.Source, s *api.Status) o
 	if r.KeptAfter > 0 {
 		keeps = fmt.Sprintf("only its writes after index %d", r.KeptAfter)
 	}
-	checks := kit.WithEffect(nil, r.DryRun, "no copy of shard %d responds; it would begin again with %s", r.Shard, keeps)
+	checks := kit.WithEffect(nil, r.DryRun, "no replica of shard %d is reachable; it would restart with %s", r.Shard, keeps)
 	return output.Document{Kind: "shard-reset", Value: shardResetAnswer{r, checks, kit.SeenBy(source, s)}, Names: []string{fmt.Sprint(r.Shard)}, View: func(bool) output.View {
 		v := kit.Head(s)
 		if r.DryRun {
-			v.Notes = append(v.Notes, fmt.Sprintf("dry run: no copy of shard %d responds, so it can be reset", r.Shard))
+			v.Notes = append(v.Notes, fmt.Sprintf("dry run: no replica of shard %d is reachable, so it can be reset", r.Shard))
 		} else {
-			v.Notes = append(v.Notes, fmt.Sprintf("shard %d stores writes again, from index %d on", r.Shard, r.Index))
+			v.Notes = append(v.Notes, fmt.Sprintf("shard %d accepts writes again as of index %d", r.Shard, r.Index))
 		}
 		if r.KeptAfter > 0 {
 			v.Notes = append(v.Notes, fmt.Sprintf("the logs have its writes after index %d; earlier items must be written again", r.KeptAfter))
-			v.Notes = append(v.Notes, "the keys of its earlier signals stay used; to get those back, delete their collection, restore or create it again, and then send them again")
+			v.Notes = append(v.Notes, "the idempotency keys of its earlier signals still count as used; to get those signals back, delete their collection, restore or recreate it, and then send them again")
 		}
 		if r.KeptAfter > 0 && r.DryRun {
 			v.Notes = append(v.Notes, restoreInstead(r.Shard))
@@ -167,7 +168,7 @@ func shardsDocument(s api.Status, source client.Source) output.Document {
 	return output.Document{Kind: "shards", Value: a, Names: kit.NamesOf(a.Shards, func(x api.Shard) string { return fmt.Sprint(x.Shard) }), View: func(bool) output.View {
 		v := kit.Head(&s)
 		if len(a.Shards) == 0 {
-			v.Notes = append(v.Notes, "there are no sharded collections; to create one, put {\"sharded\":true} to /collections/NAME")
+			v.Notes = append(v.Notes, "there are no sharded collections; to create one, PUT {\"sharded\":true} to /collections/NAME")
 			return v
 		}
 		v.Notes = append(v.Notes, shardsNote(a.Shards))
@@ -230,7 +231,7 @@ func shardsNote(all []api.Shard) string {
 	}
 	note := fmt.Sprintf("shards %d of %d", served, len(all))
 	if fetching > 0 {
-		note += fmt.Sprintf(", %d copies on their way", fetching)
+		note += fmt.Sprintf(", %d replicas being copied", fetching)
 	}
 	return note
 }

@@ -36,20 +36,22 @@ func NewStatusCmd(f *kit.Factory) *cobra.Command {
 	var watch time.Duration // 0: one look
 	cmd := &cobra.Command{
 		Use:   "status",
-		Short: "Show the health of the cluster and how many voters it can lose",
-		Long: `Show the health of the cluster and how many more voters it can lose.
+		Short: "Show cluster health and how many voters can fail",
+		Long: `Show the cluster's health and how many more voters it can lose.
 
-The first line shows the health, and how many more voters can fail before writes stop
-or a shard has no copy: seven voters with three copies of each shard can lose two. A
-voter is up if it can take a write now. The health is "attention" if all members work
-and a check of doctor fails. "next" is the next step: to wait, to run a command, or to do
-something outside of tidalctl. With -o json, "verdict" and "next" have this as data.
+The first line shows the health, and how many more voters can fail before writes stop or a
+shard loses its last replica. For example, seven voters with a replication factor of three
+can lose two. A voter is up if it can accept a write right now. The health is "attention" if
+all members are working but a doctor check fails. "next" suggests what to do: wait, run a
+command, or fix something outside tidalctl. With -o json, the same information is in
+"verdict" and "next".
+
 Every known member has a row, whether it responded or not. "?" is an unknown value, and
-"<=125" means that at most 125 entries are missing on that member. CONTACT is the time
-since the member's last contact with the leader.
+"<=125" means that the member is at most 125 entries behind. CONTACT is the time since the
+member's last contact with the leader.
 
-The exit code is 0 if there was a response. With --exit-code, it is the health: 0 for
-ok or attention, 10 for degraded, 11 for critical or unknown.`,
+The exit code is 0 whenever the cluster responds. With --exit-code, it reflects the health:
+0 for ok or attention, 10 for degraded, 11 for critical or unknown.`,
 		Example: `  tidalctl status
   tidalctl status --exit-code -o json
   tidalctl status -w
@@ -80,7 +82,7 @@ ok or attention, 10 for degraded, 11 for critical or unknown.`,
 		},
 	}
 	cmd.Flags().BoolVar(&exitCode, "exit-code", false, "exit with 10 if degraded, 11 if critical or unknown")
-	cmd.Flags().DurationVarP(&watch, "watch", "w", 0, "repeat after this `interval` (2s)")
+	cmd.Flags().DurationVarP(&watch, "watch", "w", 0, "refresh at this `interval` (2s)")
 	cmd.Flags().Lookup("watch").NoOptDefVal = "2s"
 	return cmd
 }

@@ -42,13 +42,13 @@ func statusView(j kit.Judged, wide bool) output.View {
 		v.Notes = append(v.Notes, "this is the view of the members that respond; the others are a majority, and may be working")
 	}
 	if s.RelayLogAgeMS != nil {
-		v.Notes = append(v.Notes, fmt.Sprintf("the last known index of the leader is %s, from %s ago", words.CountOf(s.RelayLogLen), words.AgeOf(s.RelayLogAgeMS)))
+		v.Notes = append(v.Notes, fmt.Sprintf("the leader's last known index is %s, from %s ago", words.CountOf(s.RelayLogLen), words.AgeOf(s.RelayLogAgeMS)))
 	}
 	if s.Settling != nil {
 		v.Notes = append(v.Notes, settlingText(*s.Settling))
 	}
 	if serving, all := viewmodel.NonVoters(&s); all > 0 {
-		v.Notes = append(v.Notes, fmt.Sprintf("non-voters  %d of %d serve current reads; they count in no majority", serving, all))
+		v.Notes = append(v.Notes, fmt.Sprintf("non-voters  %d of %d serve current reads; they do not count towards quorum", serving, all))
 	}
 	if len(s.Shards) > 0 {
 		v.Notes = append(v.Notes, shardsNote(s.Shards))
@@ -101,7 +101,7 @@ func tombstoneText(t api.Tombstone) string {
 	case t.Expired:
 		return "expired, because it never connected"
 	case t.Notified:
-		return "it has received the notice, and not confirmed it yet"
+		return "it has received the notice, but has not confirmed it yet"
 	}
 	return "it has not received the notice, because it does not respond; there is nothing to do"
 }

@@ -25,5 +25,5 @@ func clusterIDAdvice(s *api.Status, verb, name string) string {
 	if !unset {
 		return ""
 	}
-	return fmt.Sprintf("no member of the topology file is known to remain a voter, so with empty disks they could create a second cluster; set cluster_id: %s there", s.ClusterID)
+	return fmt.Sprintf("none of the members in the topology file is known to remain a voter, so with empty disks they could create a second cluster; set cluster_id: %s in that file", s.ClusterID)
 }

@@ -20,35 +20,35 @@ import (
 func NewUpgradeCmd(f *kit.Factory) *cobra.Command {
 	return kit.Noun(&cobra.Command{
 		Use:   "upgrade",
-		Short: "Show how far an upgrade is, and finalize it",
-		Long: `Show how far an upgrade is, and finalize it.
+		Short: "Check the progress of an upgrade and finalize it",
+		Long: `Check the progress of a rolling upgrade and finalize it.
 
-A new version begins to use its new capabilities as soon as every member runs it, and no
-member can return to the old version afterwards. If members run with
-TIDAL_HOLD_UPGRADE=true, the capabilities wait for "upgrade finalize" instead.
-"rolling restart" restarts the members.`,
+A new version activates its capabilities as soon as every member runs it. After that, members
+can no longer be downgraded. If members run with TIDAL_HOLD_UPGRADE=true, activation waits
+until you run "upgrade finalize". To restart the members, use "rolling restart".`,
 		Example: "  tidalctl upgrade status\n  tidalctl upgrade finalize",
 	}, newUpgradeStatusCmd(f), newUpgradeFinalizeCmd(f))
 }
 
 func newUpgradeStatusCmd(f *kit.Factory) *cobra.Command {
-	f.Prints("upgrade", "The versions of the members, and the capabilities that wait: upgrade status, upgrade finalize.", upgradeAnswer{})
+	f.Prints("upgrade", "Member versions and pending capabilities: upgrade status, upgrade finalize.", upgradeAnswer{})
 	return &cobra.Command{
 		Use:   "status",
-		Short: "Show the version of each member, and what remains to do",
-		Long: `Show the version of each member, the capabilities that wait, and whether members can
-still return to the version before. The state is one of:
+		Short: "Show each member's version and the remaining upgrade steps",
+		Long: `Show each member's version, the pending capabilities, and whether you can still downgrade.
+The state is one of:
 
   rolling     some members lack capabilities that others have
-  held        all members have them, and they wait for "upgrade finalize"
+  held        all members have them, but they are waiting for "upgrade finalize"
   activating  all members have them, and the leader is about to activate them
-  finalized   no capability waits
-  unknown     no member that responded reports it, as 0.2.0 and earlier do not
+  finalized   no capabilities are pending
+  unknown     no reachable member reports a state (0.2.0 and earlier do not)
 
-The steps that remain follow, in their order: restarts, the end of a hold, a tidalctl or
-bundles of an earlier version. In JSON they are "remaining", which is absent if none does.
+The remaining steps are then listed in order: restarting members, releasing a hold, and
+updating tidalctl or old bundles. In JSON they appear under "remaining", which is omitted
+when there are none.
 
-Exit 0 in every state.`,
+The exit code is 0 in every state.`,
 		Example:     "  tidalctl upgrade status\n  tidalctl upgrade status -o 'template={{.state}}'",
 		Annotations: ctl.ImpactRead.Annotation(),
 		Args:        cobra.NoArgs,
@@ -56,7 +56,7 @@ Exit 0 in every state.`,
 			read := func(c *client.Client, ctx context.Context) (upgradeAnswer, client.Source, error) {
 				return readRemaining(ctx, f, c)
 			}
-			return kit.Read(cmd, f, "the state of the upgrade was not read", read, upgradeDocument)
+			return kit.Read(cmd, f, "the upgrade status could not be read", read, upgradeDocument)
 		},
 	}
 }
@@ -177,21 +177,21 @@ func (a upgradeAnswer) notes() (notes []string) {
 		notes = append(notes, "waiting: "+strings.Join(a.Waiting, ", "))
 	}
 	if a.State == upgradeRolling {
-		notes = append(notes, "on the version before: "+a.lacking())
+		notes = append(notes, "on the previous version: "+a.lacking())
 	}
 	switch {
 	case a.State == upgradeUnknown:
 		notes = append(notes, "no member that responded reports which capabilities are in use; versions up to 0.2.0 do not")
 	case a.State == upgradeFinalized:
-		notes = append(notes, "finalized: no capability waits, and members cannot return to a version that lacks an active one")
+		notes = append(notes, "finalized: no capabilities are pending, and members cannot downgrade to a version that lacks an active one")
 	case a.State == upgradeActivating:
 		notes = append(notes, "every member is upgraded and none holds the upgrade back, so the leader is about to finalize it")
 	case !a.Held:
-		notes = append(notes, "the way back closes when the last member is upgraded, unless the new version runs with TIDAL_HOLD_UPGRADE=true")
+		notes = append(notes, "you cannot downgrade once the last member is upgraded, unless the new version runs with TIDAL_HOLD_UPGRADE=true")
 	case a.State == upgradeHeld && a.leader:
-		notes = append(notes, "held: members can still return to the version before; to finish: tidalctl upgrade finalize")
+		notes = append(notes, "held: members can still return to the previous version; to finish: tidalctl upgrade finalize")
 	default:
-		notes = append(notes, "held: members can still return to the version before")
+		notes = append(notes, "held: members can still return to the previous version")
 	}
 	if names := a.named(func(m upgradeMember) bool { return m.TooOld }); names != "" {
 		notes = append(notes, "the version on "+names+" can no longer run in this cluster; upgrade it")

@@ -25,15 +25,15 @@ func TestUpgrade_SaysWhatWaitsAndWhetherItCanBeFinalized(t *testing.T) {
 		failed   string // the first check that fails
 	}{
 		{name: "before", a: old, b: old, state: "unknown", note: "up to 0.2.0", failed: "upgraded"},
-		{name: "halfway", upgrade: waits, a: newer, b: old, state: "rolling", note: "the way back closes", failed: "upgraded"},
-		{name: "halfway and held", upgrade: waits, a: holding, b: old, state: "rolling", note: "on the version before: b", failed: "upgraded"},
+		{name: "halfway", upgrade: waits, a: newer, b: old, state: "rolling", note: "you cannot downgrade once", failed: "upgraded"},
+		{name: "halfway and held", upgrade: waits, a: holding, b: old, state: "rolling", note: "on the previous version: b", failed: "upgraded"},
 		{name: "held by one", upgrade: waits, a: newer, b: holding, state: "held", note: "can still return"},
 		{name: "held by a silent member", upgrade: waits, a: newer, b: holding, silent: true, state: "held", note: "waiting: notes", failed: "responding"},
 		{name: "overridden", upgrade: waits, a: newer, b: holding, silent: true, override: []string{"responding"}, state: "held"},
 		{name: "a silent old member", upgrade: waits, a: holding, b: old, silent: true, override: []string{"responding"}, state: "rolling", failed: "upgraded"},
 		{name: "without a leader", upgrade: waits, a: holding, b: holding, silent: true, noLeader: true, override: []string{"responding"}, state: "held", failed: "leader"},
 		{name: "not held", upgrade: waits, a: newer, b: newer, state: "activating", note: "about to finalize"},
-		{name: "after", upgrade: done, a: holding, b: holding, silent: true, state: "finalized", note: "cannot return"},
+		{name: "after", upgrade: done, a: holding, b: holding, silent: true, state: "finalized", note: "members cannot downgrade"},
 		{name: "returned too late", upgrade: done, a: holding, b: old, state: "finalized", note: "on b can no longer run"},
 	} {
 		t.Run(tc.name, func(t *testing.T) {

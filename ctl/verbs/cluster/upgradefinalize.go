@@ -23,13 +23,14 @@ func newUpgradeFinalizeCmd(f *kit.Factory) *cobra.Command {
 	var override []string
 	cmd := &cobra.Command{
 		Use:   "finalize",
-		Short: "Activate the capabilities that an upgrade holds back",
-		Long: `Activate the capabilities that an upgrade holds back. This cannot be undone: afterwards,
-a member that starts with the version before serves nothing until it is upgraded again.
+		Short: "Finalize a held upgrade and activate its capabilities",
+		Long: `Finalize a held upgrade and activate its capabilities. This cannot be undone: afterwards, a
+member that starts with the previous version serves no requests until it is upgraded again.
 
-The command is refused while a member lacks one of the capabilities, or does not respond,
-because that member may be on its way back. If it was last seen with the new version,
---override responding continues without it. If nothing waits, the command changes nothing.`,
+The command is refused if a member lacks one of the capabilities. It is also refused if a
+member is unreachable, since that member might be in the middle of a downgrade. If it was last
+seen running the new version, pass --override responding to continue without it. If no
+capabilities are pending, the command does nothing.`,
 		Example:     "  tidalctl upgrade finalize --dry-run\n  tidalctl upgrade finalize --yes",
 		Annotations: ctl.ImpactChange.Annotation(),
 		Args:        cobra.NoArgs,
@@ -81,7 +82,7 @@ func finalization(c *client.Client, before upgradeAnswer, override []string) kit
 		Doubt:    "it is unknown whether the upgrade was finalized",
 		Question: "Finalize the upgrade?",
 		Summary: func(context.Context, *api.Status) []string {
-			return []string{"The cluster can then use " + strings.Join(before.Waiting, ", ") + ". No member can return to the version before."}
+			return []string{"The cluster can then use " + strings.Join(before.Waiting, ", ") + ". No member can return to the previous version."}
 		},
 		Do: func(ctx context.Context) (upgradeAnswer, client.Source, error) {
 			// The question may have been open for long, and a member may have begun to return meanwhile.
@@ -111,13 +112,13 @@ func finalization(c *client.Client, before upgradeAnswer, override []string) kit
 func finalizeChecks(a upgradeAnswer, override []string) []api.Check {
 	switch a.State {
 	case upgradeFinalized:
-		return []api.Check{kit.Effect("no capability waits, so nothing would change")}
+		return []api.Check{kit.Effect("no capabilities are pending, so nothing would change")}
 	case upgradeUnknown:
 		return []api.Check{{Code: "upgraded", Detail: "no member that responded runs a version after 0.2.0"}}
 	}
-	upgraded := kit.Passed("upgraded", "every member has the capabilities that wait")
+	upgraded := kit.Passed("upgraded", "every member supports the pending capabilities")
 	if names := a.lacking(); names != "" {
-		upgraded = api.Check{Code: upgraded.Code, Detail: "on the version before: " + names}
+		upgraded = api.Check{Code: upgraded.Code, Detail: "on the previous version: " + names}
 	}
 	leader := kit.Passed("leader", "the cluster has a leader")
 	if !a.leader {
@@ -127,13 +128,13 @@ func finalizeChecks(a upgradeAnswer, override []string) []api.Check {
 	responding.Overridable = true
 	if names := a.named(func(m upgradeMember) bool { return !m.Reachable }); names != "" {
 		responding.OK = slices.Contains(override, checkResponding)
-		responding.Detail = "no response from " + names + ", which may be returning to the version before"
+		responding.Detail = "no response from " + names + ", which may be returning to the previous version"
 		if responding.OK {
 			responding.Detail = "overridden: " + responding.Detail
 		}
 	}
 	checks := []api.Check{leader, upgraded, responding}
-	return kit.WithEffect(checks, kit.AllPass(checks), "%s would no longer be held back, and no member could return to the version before", strings.Join(a.Waiting, ", "))
+	return kit.WithEffect(checks, kit.AllPass(checks), "%s would no longer be held back, and no member could return to the previous version", strings.Join(a.Waiting, ", "))
 }
 
 // refusedFinalization returns the error for the first of checks that has failed.

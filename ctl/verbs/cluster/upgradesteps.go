@@ -57,7 +57,7 @@ func remainingSteps(a upgradeAnswer, facts upgradeFacts) []upgradeStep {
 	case behind != "":
 		add("restart", restartCommand(facts.hasDirectory), "install the new version on the hosts of %s, and restart the members", behind)
 	case len(versionsOf(a.Members)) > 1:
-		add("restart", restartCommand(facts.hasDirectory), "install one version on all hosts, and restart the members, which run %s", strings.Join(versionsOf(a.Members), " and "))
+		add("restart", restartCommand(facts.hasDirectory), "install the same version on all hosts and restart the members, which currently run %s", strings.Join(versionsOf(a.Members), " and "))
 	}
 
 	if loading := loadingMembers(facts.status); len(loading) > 0 {
@@ -66,7 +66,7 @@ func remainingSteps(a upgradeAnswer, facts upgradeFacts) []upgradeStep {
 
 	switch {
 	case a.Held:
-		add("finalize", "tidalctl upgrade finalize", "end the hold once all members run the new version; that closes the way back")
+		add("finalize", "tidalctl upgrade finalize", "release the hold once all members run the new version; you cannot downgrade after that")
 	case a.State == upgradeActivating:
 		add("activate", "tidalctl upgrade status", "wait for the leader to activate %s", strings.Join(a.Waiting, ", "))
 	}
@@ -76,7 +76,7 @@ func remainingSteps(a upgradeAnswer, facts upgradeFacts) []upgradeStep {
 		add("tidalctl", "", "install the members' version of tidalctl on this machine, which has %s", facts.version)
 	}
 	if len(facts.oldBundles) > 0 {
-		add("bundles", "tidalctl hosts sync", "from the directory of init, give new bundles to the hosts of %s, which cannot recognize an outdated bundle yet", strings.Join(facts.oldBundles, ", "))
+		add("bundles", "tidalctl hosts sync", "from the cluster directory, send new bundles to the hosts of %s, which cannot recognize an outdated bundle yet", strings.Join(facts.oldBundles, ", "))
 	}
 	if behind == "" && hasSilentFollower(facts.status) {
 		add("backup_follower", "", "restart backup follow with the new tidalctl, so that doctor fails if it stops")
@@ -84,7 +84,7 @@ func remainingSteps(a upgradeAnswer, facts upgradeFacts) []upgradeStep {
 	}
 	if len(facts.oldAnalysis) > 0 {
 		command := fmt.Sprintf("tidalctl collections set %s --analysis %d", words.Quote(facts.oldAnalysis[0]), latestAnalysis)
-		add("analysis", command, "give the latest analysis of texts to %s", fewOf(facts.oldAnalysis))
+		add("analysis", command, "upgrade %s to the latest analyzer version", fewOf(facts.oldAnalysis))
 		steps[len(steps)-1].Optional = true
 	}
 	return steps

@@ -32,7 +32,7 @@ func TestRemainingSteps(t *testing.T) {
 		"not begun":                    {upgrade: before, a: old, b: old, ctl: newer, want: "restart", says: "hosts of a, b"},
 		"not begun, without numbers":   {upgrade: before, a: "dev base", b: "dev base", ctl: "dev base notes", want: "restart", says: "hosts of a, b"},
 		"halfway":                      {upgrade: waits, a: newer, b: old, ctl: newer, want: "restart", says: "hosts of b,"},
-		"halfway and held":             {upgrade: waits, a: holding, b: old, ctl: newer, want: "restart finalize", says: "step 2: end the hold"},
+		"halfway and held":             {upgrade: waits, a: holding, b: old, ctl: newer, want: "restart finalize", says: "step 2: release the hold"},
 		"halfway, no new capability":   {upgrade: done, a: "0.6.10 base notes", b: "0.6.9 base notes", ctl: newer, want: "restart tidalctl", says: "hosts of b,"},
 		"two builds":                   {upgrade: done, a: "abc base notes", b: "def base notes", ctl: newer, want: "restart", says: "abc and def"},
 		"held":                         {upgrade: waits, a: holding, b: holding, ctl: newer, want: "finalize"},
@@ -50,7 +50,7 @@ func TestRemainingSteps(t *testing.T) {
 			change: func(f *upgradeFacts) { f.status.Regions[1].Ready = new(false) },
 		},
 		"from 0.4.0": {
-			upgrade: done, a: newer, b: newer, ctl: newer, want: "bundles analysis", says: "optional: give the latest analysis of texts to books",
+			upgrade: done, a: newer, b: newer, ctl: newer, want: "bundles analysis", says: "optional: upgrade books to the latest analyzer version",
 			change: func(f *upgradeFacts) {
 				f.oldBundles = []string{"a", "b"}
 				f.oldAnalysis = []string{"books"}

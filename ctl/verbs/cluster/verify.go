@@ -21,18 +21,18 @@ import (
 
 // NewVerifyCmd makes "tidalctl verify".
 func NewVerifyCmd(f *kit.Factory) *cobra.Command {
-	f.Prints("verify", "The digests of the members' states: verify.", verifyAnswer{})
+	f.Prints("verify", "The members' state digests: verify.", verifyAnswer{})
 	var trust, confirmed string
 	cmd := &cobra.Command{
 		Use:   "verify",
-		Short: "Compare the states of the members",
-		Long: `Compare the digests of the members' states.
+		Short: "Check that all members have the same data",
+		Long: `Check replica consistency by comparing digests (checksums) of the members' state.
 
-The leader writes a check into the log, and every member reports the digest of its state
-at that index. The digest of a majority of the voters is the right one. A member with
-another digest is quarantined and gets new data automatically. If no digest has a
-majority, --trust NAME declares the state of one member to be right, and all others that
-differ from it get new data. The copies of each shard are compared in the same way.
+The leader appends a check to the log, and every member reports its state digest at that
+index. The digest reported by a majority of the voters is taken as correct. A member with a
+different digest is quarantined and reseeded automatically. If no digest has a majority, use
+--trust NAME to declare one member correct, and every member that differs from it is
+reseeded. Each shard's replicas are compared in the same way.
 
 Exit 0: all members have the same state. 12: the states differ. 3: a member did not
 report its digest.`,
@@ -43,7 +43,7 @@ report its digest.`,
 		RunE: func(cmd *cobra.Command, _ []string) error {
 			const notDone = "the states were not compared"
 			if trust != "" {
-				summary := fmt.Sprintf("Every member whose state differs from that of %s gets a copy of it. Data that only those members have is lost.", trust)
+				summary := fmt.Sprintf("Every member that differs from %s will be reseeded with its data. Data that only those members have will be lost.", trust)
 				if err := f.ConfirmName(cmd.Context(), confirmed, trust, ctl.Lines(summary)); err != nil {
 					return ctl.Failed(notDone, err)
 				}
@@ -69,12 +69,12 @@ report its digest.`,
 			return f.Finish(d)
 		},
 	}
-	cmd.Flags().StringVar(&trust, "trust", "", "the `member` whose state is right")
+	cmd.Flags().StringVar(&trust, "trust", "", "treat this `member` as having the correct data")
 	cmd.Flags().StringVar(&confirmed, "confirm", "", "confirm with the trusted member's `name` instead of typing it")
 	f.OfferMembers().Complete(cmd, "trust", "confirm")
 	ctl.Offer(cmd,
 		ctl.Action{On: "member", Rank: 30, Title: "Verify all members"},
-		ctl.Action{On: "shard", Rank: 30, Title: "Verify all copies"},
+		ctl.Action{On: "shard", Rank: 30, Title: "Verify all replicas"},
 	)
 	return f.WithPreview(cmd, previewVerify(f, &trust))
 }
@@ -133,14 +133,14 @@ func verifyNote(v api.Verified) string {
 	case v.OK:
 		return fmt.Sprintf("all %d members have the same state at index %s", len(v.Members), words.Count(v.Index))
 	case v.Differs && v.Trust != "":
-		return fmt.Sprintf("the states differ at index %s; members that differ from %s are quarantined and get new data", words.Count(v.Index), v.Trust)
+		return fmt.Sprintf("the states differ at index %s; members that differ from %s are quarantined and will be reseeded", words.Count(v.Index), v.Trust)
 	case v.Differs:
 		return fmt.Sprintf("the states differ at index %s", words.Count(v.Index))
 	}
 	var silent []string
 	for _, s := range v.Shards {
 		if s.Reported < s.Copies {
-			silent = append(silent, fmt.Sprintf("copies of shard %d", s.Shard))
+			silent = append(silent, fmt.Sprintf("replicas of shard %d", s.Shard))
 		}
 	}
 	for _, m := range v.Members {
@@ -158,6 +158,6 @@ func previewVerify(f *kit.Factory, trust *string) kit.Preview {
 		if *trust != "" && !slices.Contains(names, *trust) {
 			return api.Check{}, noSuchMember(*trust, names)
 		}
-		return kit.Effect("%s would compare their states; one that differs from %s would be quarantined and get new data", words.Plural(len(names), "member"), cmp.Or(*trust, "the majority")), nil
+		return kit.Effect("%s would compare their states; any that differs from %s would be quarantined and reseeded", words.Plural(len(names), "member"), cmp.Or(*trust, "the majority")), nil
 	})
 }

@@ -28,17 +28,18 @@ func NewWaitCmd(f *kit.Factory) *cobra.Command {
 	cmd := &cobra.Command{
 		Use:   "wait CONDITION...",
 		Short: "Wait for a condition",
-		Long: `Wait for a condition. The command also waits if no member responds yet.
+		Long: `Wait until a condition is met. The command keeps waiting even if no member is reachable yet.
 
-  --for=healthy                the health is ok
-  --for=leader                 there is a leader, and all members that respond agree on it
-  --for=leader=NAME            the member leads; leader!=NAME: another one does
+  --for=healthy                the cluster is healthy
+  --for=leader                 there is a leader, and all reachable members agree on it
+  --for=leader=NAME            the member is the leader; use leader!=NAME for any other member
   --for=member=NAME:ROLE       the member is voter, non-voter, learner, leader or removed; it need not exist yet
-  --for=member=NAME:ready      the member serves clients, and has contact with the leader
-  --for=member=NAME:boot=N     the member responds from its Nth start or a later one (status -o wide)
-  --for=member=NAME:version=V  the member responds and runs this version
+  --for=member=NAME:ready      the member is serving clients and in contact with the leader
+  --for=member=NAME:boot=N     the member is reachable and has started at least N times (status -o wide)
+  --for=member=NAME:version=V  the member is reachable and runs this version
 
-A condition can also be an argument, without --for=. Several must hold at the same time.
+You can also pass conditions as arguments, without --for=. If you give several, they must all
+hold at the same time.
 
 Progress is written to stderr. Exit 0: the condition is met. 124: it was not met in
 time.`,

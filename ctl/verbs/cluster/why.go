@@ -23,16 +23,17 @@ import (
 
 // NewWhyCmd makes "tidalctl why".
 func NewWhyCmd(f *kit.Factory) *cobra.Command {
-	f.Prints("why", "The checks for what a member can do: why.", whyAnswer{})
+	f.Prints("why", "A member's readiness and eligibility checks: why.", whyAnswer{})
 	return &cobra.Command{
 		Use:   "why MEMBER",
-		Short: "Show what a member can do, and why not",
-		Long: `Show why a member is not ready for requests, is not a voter, cannot become the leader,
-or cannot be removed, and at which stage of a write it is slow or stuck. What it cannot do
-has a list of checks with the measured values and the limits; -o wide shows all checks.
-It works without a leader; values that only the leader has are "?" then.
+		Short: "Explain what is wrong with a member",
+		Long: `Explain why a member is not ready for requests, is not a voter, cannot become the leader or
+cannot be removed, and where in the write path it is slow or stuck. For anything the member
+cannot do, the output lists the checks with their measured values and limits; -o wide shows
+all checks. The command works without a leader, and then shows "?" for values that only the
+leader can report.
 
-The page also has the links and the details of the member, and is the same as that of
+The output also includes the member's connections and details, and is the same as for
 "tidalctl members show".`,
 		Example: `  tidalctl why eu-west
   tidalctl why eu-west -o 'template={{json .promotion_pending}}'`,

@@ -31,25 +31,25 @@ type benchOptions struct {
 
 // NewBenchCmd makes "tidalctl bench".
 func NewBenchCmd(f *kit.Factory) *cobra.Command {
-	f.Prints("bench", "The result of a measurement: bench.", bench.Report{})
+	f.Prints("bench", "Benchmark results: bench.", bench.Report{})
 	o := &benchOptions{Target: f.Target, IO: f.IO}
 	op := string(bench.OpSignals)
 	cmd := &cobra.Command{
 		Use:   "bench",
-		Short: "Measure the throughput and latency of the cluster",
-		Long: `Measure the throughput and latency of the cluster. Each client sends its next request
-when it has the response to the last one. The clients are distributed over the
-endpoints. The result has a row for each endpoint and one for their sum.
+		Short: "Benchmark the cluster's throughput and latency",
+		Long: `Benchmark the cluster's throughput and latency. The load is closed-loop: each client waits
+for a response before sending its next request. Clients are spread across the endpoints, and
+the results show one row per endpoint and a total.
 
-It writes items named bench-0, bench-1, … and signals for them, and does not remove
-them.
+The benchmark writes items named bench-0, bench-1, … and signals for them, and does not
+remove them afterwards.
 
-  --op items    one item in each request
-  --op signals  one signal in each request
-  --op ingest   one stream for each client, with up to 256 signals that are not acknowledged yet
+  --op items    one item per request
+  --op signals  one signal per request
+  --op ingest   one stream per client, with up to 256 unacknowledged signals
   --op feed     GET /feed?limit=20
 
-Exit 0: some requests succeeded; the table contains the number of errors. 1: no request
+Exit 0: some requests succeeded; the table shows the error count. 1: no request
 succeeded. 7: no endpoint responded.`,
 		Example: `  tidalctl bench --clients 64 --for 10s
   tidalctl --endpoint http://127.0.0.1:9501 bench --op ingest --clients 8 --keys zipf -o json`,
@@ -69,11 +69,11 @@ succeeded. 7: no endpoint responded.`,
 	flags.StringVar(&op, "op", op, "what each client does: items|signals|ingest|feed")
 	flags.IntVar(&o.Load.Clients, "clients", 16, "number of clients, 1 to 10000")
 	flags.IntVar(&o.Load.Size, "size", 0, "additional `bytes` in each record; at most 256 for signals")
-	flags.DurationVar(&o.Load.For, "for", 5*time.Second, "duration of the measurement")
-	flags.StringVar(&o.Load.Ack, "ack", "quorum", "what a write waits for: quorum|leader")
-	flags.StringVar(&o.Load.Keys, "keys", "uniform", "distribution of the items: uniform|zipf")
+	flags.DurationVar(&o.Load.For, "for", 5*time.Second, "how long to run")
+	flags.StringVar(&o.Load.Ack, "ack", "quorum", "write acknowledgement level: quorum|leader")
+	flags.StringVar(&o.Load.Keys, "keys", "uniform", "key distribution: uniform|zipf")
 	flags.StringVar(&o.Load.Collection, "collection", "", "the `name` of the collection to use; it must exist (default: default)")
-	flags.IntVar(&o.Load.Space, "items", 100_000, "number of different items")
+	flags.IntVar(&o.Load.Space, "items", 100_000, "number of distinct items")
 	kit.FlagWords(cmd, "op", bench.Ops()...)
 	kit.FlagWords(cmd, "ack", "quorum", "leader")
 	kit.FlagWords(cmd, "keys", "uniform", "zipf")
@@ -114,7 +114,7 @@ func runBench(ctx context.Context, o *benchOptions) error {
 		if o.Load.Op == bench.OpFeed {
 			return ctl.Failed(what, context.Cause(ctx))
 		}
-		return kit.Halfway(what, context.Cause(ctx), "the writes that were acknowledged stay")
+		return kit.Halfway(what, context.Cause(ctx), "acknowledged writes remain in the collection")
 	}
 	if err := o.Out.Print(benchDocument(report)); err != nil {
 		return err
@@ -172,6 +172,6 @@ func (o *benchOptions) preview(ctx context.Context, f *kit.Factory) ([]api.Check
 	}
 	return []api.Check{
 		kit.Passed("collection", "the collection %s exists", collection),
-		kit.Effect("%s would send requests of the kind %s for %s; the items that they write, bench-0 and up, would remain", words.Plural(l.Clients, "client"), l.Op, l.For),
+		kit.Effect("%s would send %s requests for %s; the items that they write, bench-0 and up, would remain", words.Plural(l.Clients, "client"), l.Op, l.For),
 	}, nil
 }

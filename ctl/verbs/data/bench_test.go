@@ -55,7 +55,7 @@ func TestBench_InterruptedDoesNotDenyItsWrites(t *testing.T) {
 		}
 		ctx, cancel := context.WithTimeout(t.Context(), 100*time.Millisecond)
 		defer cancel()
-		if f := ctl.Explain(runBench(ctx, o), ctl.ImpactChange); !strings.Contains(f.State, "the writes that were acknowledged stay") {
+		if f := ctl.Explain(runBench(ctx, o), ctl.ImpactChange); !strings.Contains(f.State, "acknowledged writes remain") {
 			t.Errorf("%s: %s", f.What, f.State)
 		}
 	})

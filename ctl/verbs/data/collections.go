@@ -26,8 +26,8 @@ func NewCollectionsCmd(f *kit.Factory) *cobra.Command {
 	return kit.Noun(&cobra.Command{
 		Use:   "collections",
 		Short: "List, create, change and delete collections",
-		Long: `List, create, change and delete collections. A collection has items, their signals, and
-the settings by which they are ranked and searched. The collection "default" always exists.`,
+		Long: `List, create, change and delete collections. A collection holds items, their signals, and the
+settings for ranking and searching them. The "default" collection always exists.`,
 		Example: "  tidalctl collections list\n  tidalctl collections create films --half-life 30d\n  tidalctl collections set films --signal like=5",
 	}, newCollectionsListCmd(f), newCollectionsShowCmd(f), newCollectionsCreateCmd(f), newCollectionsSetCmd(f), newCollectionsDeleteCmd(f))
 }
@@ -37,12 +37,12 @@ func newCollectionsListCmd(f *kit.Factory) *cobra.Command {
 	return &cobra.Command{
 		Use:   "list",
 		Short: "List the collections with their sizes",
-		Long: `List the collections. ITEMS counts those in the search index. DISK estimates one copy of
-the data with its indexes, without the log; the latest writes may be missing in it.`,
+		Long: `List the collections. ITEMS is the number of items in the search index. DISK estimates the
+size of one replica, including indexes but not the log, and may not reflect the latest writes.`,
 		Example:     "  tidalctl collections list\n  tidalctl collections list -o json",
 		Annotations: ctl.ImpactRead.Annotation(),
 		RunE: func(cmd *cobra.Command, _ []string) error {
-			return kit.Read(cmd, f, "the collections were not read", (*client.Client).Collections, collectionsDocument)
+			return kit.Read(cmd, f, "the collections could not be read", (*client.Client).Collections, collectionsDocument)
 		},
 	}
 }
@@ -87,14 +87,14 @@ func newCollectionsShowCmd(f *kit.Factory) *cobra.Command {
 	f.Prints("collection", "One collection with its settings: collections show, create, set, delete.", collectionAnswer{})
 	return &cobra.Command{
 		Use:               "show COLLECTION",
-		Short:             "Show the settings and the size of a collection",
-		Long:              "Show the settings of a collection, and its size as \"collections list\" has it.",
+		Short:             "Show a collection's settings and size",
+		Long:              "Show a collection's settings, and its size as reported by \"collections list\".",
 		Example:           "  tidalctl collections show films\n  tidalctl collections show films -o json",
 		Annotations:       ctl.ImpactRead.Annotation(),
 		Args:              oneCollection,
 		ValidArgsFunction: f.OfferCollections().First,
 		RunE: func(cmd *cobra.Command, args []string) error {
-			return kit.Read(cmd, f, "the collection "+args[0]+" was not shown", func(c *client.Client, ctx context.Context) (sizedCollection, client.Source, error) {
+			return kit.Read(cmd, f, "the collection "+args[0]+" could not be read", func(c *client.Client, ctx context.Context) (sizedCollection, client.Source, error) {
 				settings, source, err := c.Collection(ctx, args[0])
 				if err != nil {
 					return sizedCollection{}, source, err
@@ -158,7 +158,7 @@ func collectionDocument(c sizedCollection, _ client.Source, s *api.Status) outpu
 			links = "searched"
 		}
 		if c.Search.Plain {
-			markup = "none; texts are plain"
+			markup = "none; plain text"
 		}
 		retention := "8 half-lives"
 		if d, err := api.ParseDuration(c.HistoryRetention); err == nil {
@@ -185,7 +185,7 @@ func analysisOf(c api.CollectionAnswer) string {
 	if c.Analysis == 0 || c.Analysis >= latest {
 		return ""
 	}
-	return fmt.Sprintf("%d; \"collections set %s --analysis %d\" indexes it again with the latest", c.Analysis, words.Quote(c.Name), latest)
+	return fmt.Sprintf("%d; \"collections set %s --analysis %d\" reindexes it with the latest version", c.Analysis, words.Quote(c.Name), latest)
 }
 
 // countIfSet returns the text of a setting, which is empty if it has its default.
@@ -224,10 +224,10 @@ func newCollectionsDeleteCmd(f *kit.Factory) *cobra.Command {
 	var confirmed string
 	cmd := &cobra.Command{
 		Use:   "delete COLLECTION",
-		Short: "Delete a collection with all its data",
-		Long: `Delete a collection with its items, signals and embeddings, and what it stores about users.
-Only a backup brings them back. The name is free at once, and members free the disk space
-in the background. The collection "default" is made again, empty and with its first settings.`,
+		Short: "Delete a collection and all its data",
+		Long: `Delete a collection, including its items, signals, embeddings and user data. They can only be
+recovered from a backup. The name can be reused immediately, and members reclaim the disk
+space in the background. The "default" collection is recreated empty, with its initial settings.`,
 		Example:           "  tidalctl collections delete films --dry-run\n  tidalctl collections delete films --confirm=films",
 		Annotations:       ctl.ImpactDestroy.Annotation(),
 		Args:              oneCollection,
@@ -253,7 +253,7 @@ in the background. The collection "default" is made again, empty and with its fi
 				return was, source, err
 			}, collectionDocument)
 			if err == nil {
-				f.Note("the collection " + name + " was deleted; this is how it was")
+				f.Note("the collection " + name + " was deleted; the output shows its last state")
 			}
 			return err
 		},
@@ -268,7 +268,7 @@ in the background. The collection "default" is made again, empty and with its fi
 		kit.WouldAsk(ctx, args[0])
 		text := "the command would delete " + withSize(ctx, c.CurrentCollections, settings).loss() + " permanently"
 		if args[0] == api.DefaultCollection {
-			text += ", and make it again, empty"
+			text += ", and recreate it empty"
 		}
 		return kit.Effect("%s", text), nil
 	}))
@@ -280,5 +280,5 @@ func (c sizedCollection) loss() string {
 	if c.Size != nil {
 		size = strings.Replace(fmt.Sprintf(" (items: %s; disk: %s; %s)", words.Count(c.Size.Items), diskOfCollection(*c.Size), noteOfCollection(*c.Size)), "; )", ")", 1)
 	}
-	return "the collection " + c.Name + size + " with its signals, embeddings and the histories of its users"
+	return "the collection " + c.Name + size + " with its signals, embeddings and user histories"
 }

@@ -38,19 +38,19 @@ type collectionSettings struct {
 
 func (o *collectionSettings) addFlags(cmd *cobra.Command) {
 	flags := cmd.Flags()
-	flags.StringVar(&o.halfLife, "half-life", "", "the `duration` after which a signal counts half, like 30d, 1w or 12h")
+	flags.StringVar(&o.halfLife, "half-life", "", "the `duration` after which a signal's weight has halved, such as 30d, 1w or 12h")
 	flags.StringArrayVar(&o.signals, "signal", nil, "a signal type as `NAME=WEIGHT`, NAME=seen or NAME=dislike; may be repeated")
 	flags.StringArrayVar(&o.attributes, "attribute", nil, "an attribute as `NAME=TYPE`: string, number, bool or strings; may be repeated")
 	flags.IntVar(&o.dimension, "dimension", 0, "the `number` of floats in an embedding")
-	flags.Float64Var(&o.newItemScore, "new-item-score", 0, "the `score` with which a new item begins")
-	flags.BoolVar(&o.personalFeeds, "personal-feeds", true, "store what users interact with; =false deletes what is stored")
-	flags.StringVar(&o.retention, "history-retention", "", "the `duration` for which that is kept at least, like 365d")
-	flags.IntVar(&o.panelEntries, "panel-entries", 0, "the `number` of interests of users from which personal feeds are made")
-	flags.IntVar(&o.likeUsers, "like-min-users", 0, "the `number` of users that an item must share with others to be like them")
-	flags.StringVar(&o.language, "language", "", "the `language` of the stemmer, or none")
-	flags.IntVar(&o.analysis, "analysis", 0, fmt.Sprintf("the `version` of the analysis of texts, from 1 to %d; a change indexes the items again", text.Latest.Number()))
-	flags.BoolVar(&o.plain, "plain", false, "take texts as they are written, and nothing in them for markup; a change indexes the items again")
-	flags.StringVar(&o.raw, "settings", "", "further settings as a `JSON` object; the other flags take precedence")
+	flags.Float64Var(&o.newItemScore, "new-item-score", 0, "the initial `score` of a new item")
+	flags.BoolVar(&o.personalFeeds, "personal-feeds", true, "store user interactions for personalized feeds; =false deletes the stored ones")
+	flags.StringVar(&o.retention, "history-retention", "", "keep user interactions for at least this `duration`, such as 365d")
+	flags.IntVar(&o.panelEntries, "panel-entries", 0, "the `number` of user interests that personalized feeds are computed from")
+	flags.IntVar(&o.likeUsers, "like-min-users", 0, "the minimum `number` of users that items must share to count as similar")
+	flags.StringVar(&o.language, "language", "", "the stemming `language`, or none")
+	flags.IntVar(&o.analysis, "analysis", 0, fmt.Sprintf("the analyzer `version`, from 1 to %d; changing it reindexes the items", text.Latest.Number()))
+	flags.BoolVar(&o.plain, "plain", false, "treat strings as plain text instead of stripping markup; changing this reindexes the items")
+	flags.StringVar(&o.raw, "settings", "", "additional settings as a `JSON` object; the other flags take precedence")
 
 	kit.Fixed(text.Languages()...).Complete(cmd, "language")
 	kit.Fixed(analysisNumbers()...).Complete(cmd, "analysis")
@@ -193,9 +193,9 @@ func newCollectionsCreateCmd(f *kit.Factory) *cobra.Command {
 	cmd := &cobra.Command{
 		Use:   "create COLLECTION",
 		Short: "Create a collection",
-		Long: `Create a collection. Without --signal it has the signal type "view" of weight 1, and without
---half-life a half-life of 7d. A collection that exists is refused with exit 6, so that its
-settings are not replaced by mistake: change them with "collections set".`,
+		Long: `Create a collection. By default it has one signal type, "view", with weight 1, and a half-life
+of 7d. If the collection already exists, the command exits with 6 rather than overwriting its
+settings. Use "collections set" to change them.`,
 		Example: `  tidalctl collections create films --half-life 30d --signal view=1 --signal like=5
   tidalctl collections create archive --sharded --attribute year=number`,
 		Annotations: ctl.ImpactChange.Annotation(),
@@ -221,15 +221,15 @@ settings are not replaced by mistake: change them with "collections set".`,
 					}
 				}
 				if err == nil && schema.Analysis != 0 && created.Analysis != schema.Analysis {
-					f.Note(fmt.Sprintf("warning: the collection has analysis %d, because the upgrade of the cluster is not final; afterwards, "+
-						"\"tidalctl collections set\" with --analysis %d moves it", created.Analysis, schema.Analysis))
+					f.Note(fmt.Sprintf("warning: the collection uses analyzer version %d, because the cluster's upgrade is not finalized; once it is, run "+
+						"\"tidalctl collections set\" with --analysis %d", created.Analysis, schema.Analysis))
 				}
 				return created, source, err
 			})
 		},
 	}
 	o.addFlags(cmd)
-	cmd.Flags().BoolVar(&o.sharded, "sharded", false, "store each item on only some members")
+	cmd.Flags().BoolVar(&o.sharded, "sharded", false, "shard the collection, so that each item is stored on only some members")
 	return f.WithPreview(cmd, previewCollection(f, func(ctx context.Context, c *client.Client, name string) (api.Check, error) {
 		schema, err := o.schema(cmd)
 		if err != nil {
@@ -270,18 +270,19 @@ func newCollectionsSetCmd(f *kit.Factory) *cobra.Command {
 	patchOf := func(cmd *cobra.Command) (json.RawMessage, error) {
 		patch, err := o.patch(cmd)
 		if err == nil && string(patch) == "{}" {
-			err = kit.BadArgument("no setting is given", "tidalctl collections set --help")
+			err = kit.BadArgument("no settings were given", "tidalctl collections set --help")
 		}
 		return patch, err
 	}
 	cmd := &cobra.Command{
 		Use:   "set COLLECTION",
-		Short: "Change single settings of a collection",
-		Long: `Change the settings that the flags name; the others stay. --settings is a JSON Merge Patch,
+		Short: "Update a collection's settings",
+		Long: `Update the settings you specify and leave the rest unchanged. --settings is a JSON Merge Patch,
 in which null removes a setting.
 
-Earlier signals keep the value that they have now, and fade with the new half-life from now
-on. A new weight counts for later signals. A sharded collection with signals refuses both.`,
+If you change the half-life, existing signals keep their current value and decay at the new
+rate from then on. A new weight applies only to future signals. Neither can be changed in a
+sharded collection that already has signals.`,
 		Example: `  tidalctl collections set films --half-life 90d --signal like=10
   tidalctl collections set films --settings '{"attributes":{"year":null}}'`,
 		Annotations:       ctl.ImpactChange.Annotation(),
@@ -314,10 +315,10 @@ on. A new weight counts for later signals. A sharded collection with signals ref
 
 		does := fmt.Sprintf("the settings of the collection %s would be merged with %s", name, patch)
 		if reweighs {
-			does += "; earlier signals would keep their present value"
+			does += "; earlier signals would keep their current value"
 		}
 		if patchReindexes(now, patch) {
-			does += "; its items would be indexed again"
+			does += "; its items would be reindexed"
 		}
 		return kit.Effect("%s", does), nil
 	}))

@@ -38,10 +38,10 @@ func askErasure(ctx context.Context, c *client.Client, index uint64) erasure {
 	feeds, _, feedsErr := c.Feeds(ctx)
 	e := foreseeErasure(status, feeds.Feeds, index)
 	if statusErr != nil {
-		e.hold("unknown", "members", "their status was not read: %v", statusErr)
+		e.hold("unknown", "members", "their status could not be read: %v", statusErr)
 	}
 	if feedsErr != nil {
-		e.hold("unknown", "feeds", "their checkpoints were not read: %v", feedsErr)
+		e.hold("unknown", "feeds", "their checkpoints could not be read: %v", feedsErr)
 	}
 	return e
 }
@@ -70,7 +70,7 @@ func foreseeErasure(s api.Status, feeds []api.Feed, index uint64) erasure {
 	for _, shard := range s.Shards {
 		for _, c := range shard.Copies {
 			if c.State != api.CopyReady {
-				e.hold("shard", fmt.Sprint(shard.Shard), "its copy on %s is %s, and all members keep the log for it", c.Member, c.State)
+				e.hold("shard", fmt.Sprint(shard.Shard), "its replica on %s is %s, and all members keep the log for it", c.Member, c.State)
 			}
 		}
 	}
@@ -95,19 +95,19 @@ func (e *erasure) checkFiles(m api.Region) {
 		e.hold("member", m.Name, "it is quarantined, and does not change its files")
 	}
 	if len(m.Kept) > 0 {
-		e.hold("member", m.Name, "it keeps the data from before a quarantine until an operator deletes that")
+		e.hold("member", m.Name, "it keeps the data from before a quarantine until an operator deletes it")
 	}
 	if m.Disk != nil && m.Disk.Full {
 		e.hold("member", m.Name, "its disk is too full to rewrite files")
 	}
 	if o := m.Outbox; o != nil && (o.Pending > 0 || o.Error != nil) {
-		e.hold("member", m.Name, "its outbox has %s to deliver, which may name this user", words.Plural(o.Pending, "write"))
+		e.hold("member", m.Name, "its outbox has %s to deliver, which may refer to this user", words.Plural(o.Pending, "write"))
 	}
 }
 
 // notes returns the lines below the headline.
 func (e erasure) notes() []string {
-	lines := []string{"it is not known until when the logs of the members keep the user's data"}
+	lines := []string{"it is not known how long the members' logs will keep the user's data"}
 	if e.ErasedBy != nil {
 		lines[0] = "the user's data may remain in logs and change feeds until " + e.ErasedBy.Format(time.DateTime) + " UTC"
 	}

@@ -7,8 +7,8 @@ import (
 
 // attributeNotes has the notes for the entries PARAMETER.ATTRIBUTE of the field ignored, by parameter.
 var attributeNotes = map[string]string{
-	"filter": "--filter: no item has a suitable value in %q; check the name, and whether the values are numbers, times or texts",
-	"boost":  "--boost: no item has a suitable value in %q; check the name, and whether the values are numbers, times or texts",
+	"filter": "--filter: no item has a suitable value in %q; check the name, and whether the values are numbers, timestamps or strings",
+	"boost":  "--boost: no item has a suitable value in %q; check the name, and whether the values are numbers, timestamps or strings",
 	"facets": "--facets: no item has a value in %q",
 	"bounds": "--bounds: no item has a number in %q",
 	"sort":   "--sort: no item on this page has a value in %q",

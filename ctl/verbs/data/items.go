@@ -22,21 +22,21 @@ import (
 func NewItemsCmd(f *kit.Factory) *cobra.Command {
 	return kit.Noun(&cobra.Command{
 		Use:     "items",
-		Short:   "List, show, change and delete the items of a collection",
+		Short:   "List, show, update and delete items",
 		Example: "  tidalctl items list --filter genre:Drama\n  tidalctl items show m0369\n  tidalctl items set m0369 rating=8.1",
 	}, newItemsListCmd(f), newItemsShowCmd(f), newItemsSetCmd(f), newItemsDeleteCmd(f))
 }
 
 func newItemsListCmd(f *kit.Factory) *cobra.Command {
-	f.Prints("items", "A page of the items of a collection: items list.", api.ItemList{})
+	f.Prints("items", "One page of a collection's items: items list.", api.ItemList{})
 	var q client.ListQuery
 	var fields []string
 	var limit int
 	cmd := &cobra.Command{
 		Use:   "list",
-		Short: "List items in the order of their ids",
-		Long: `List items in the order of their ids, which are compared as text. If there are more than
---limit, the output has the cursor of the next page.`,
+		Short: "List items sorted by id",
+		Long: `List items sorted by id. Ids are compared as strings. If there are more items than --limit,
+the output includes a cursor for the next page.`,
 		Example: `  tidalctl items list
   tidalctl items list --filter 'genre:Drama,rating:8..' --fields title,rating
   tidalctl items list --collection movies --limit 5000 -o name`,
@@ -47,8 +47,8 @@ func newItemsListCmd(f *kit.Factory) *cobra.Command {
 	flags.StringVar(&q.Filter, "filter", "", "conditions on attributes, such as genre:Drama|Crime,rating:7..")
 	flags.StringArrayVar(&fields, "fields", nil, "print only these attributes, such as title,brand.name")
 	flags.IntVar(&limit, "limit", 20, "print at most this many items")
-	flags.StringVar(&q.Next, "next", "", "continue at this cursor, which the previous page prints")
-	return showIn(f, cmd, "the items were not listed", func(ctx context.Context, s itemScope, _ []string) (output.Document, error) {
+	flags.StringVar(&q.Next, "next", "", "continue from this cursor, printed with the previous page")
+	return showIn(f, cmd, "the items could not be listed", func(ctx context.Context, s itemScope, _ []string) (output.Document, error) {
 		if limit < 1 {
 			return output.Document{}, kit.BadArgument(fmt.Sprintf("--limit is %d; expected at least 1", limit))
 		}
@@ -104,15 +104,15 @@ func itemsDocument(list api.ItemList, fields []string) output.Document {
 }
 
 func newItemsShowCmd(f *kit.Factory) *cobra.Command {
-	f.Prints("item", "One item with the totals of its signals: items show, items set.", api.ItemAnswer{})
+	f.Prints("item", "One item and its signal totals: items show, items set.", api.ItemAnswer{})
 	cmd := &cobra.Command{
 		Use:         "show ITEM",
-		Short:       "Show an item with the totals of its signals",
+		Short:       "Show an item and its signal totals",
 		Example:     "  tidalctl items show m0369\n  tidalctl items show 318 --collection movies -o json",
 		Annotations: ctl.ImpactRead.Annotation(),
 		Args:        cobra.ExactArgs(1),
 	}
-	return showIn(f, cmd, "the item was not read", func(ctx context.Context, s itemScope, args []string) (output.Document, error) {
+	return showIn(f, cmd, "the item could not be read", func(ctx context.Context, s itemScope, args []string) (output.Document, error) {
 		return s.itemDocument(ctx, args[0], 0)
 	})
 }

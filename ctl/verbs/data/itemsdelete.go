@@ -22,12 +22,12 @@ func newItemsDeleteCmd(f *kit.Factory) *cobra.Command {
 	var filter, confirmed string
 	cmd := &cobra.Command{
 		Use:   "delete {ITEM... | --filter FILTER}",
-		Short: "Delete items by their ids or by a filter",
-		Long: `Delete items with the totals of their signals and their embeddings. The command shows how
-many there are, and asks for the name of the collection.
+		Short: "Delete items by id or by filter",
+		Long: `Delete items along with their signal totals and embeddings. The command shows how many items
+match, and asks you to confirm by typing the collection's name.
 
-A filter deletes 1,000 items at a time, each only if it matches at that moment. If the command
-is interrupted, or says that items were written meanwhile, run it again.`,
+With a filter, items are deleted in batches of 1,000, and only if they still match at that
+point. If the command is interrupted or reports concurrent writes, run it again.`,
 		Example: `  tidalctl items delete m0369 m0841
   tidalctl items delete --filter 'year<1950' --dry-run
   tidalctl items delete --filter genres:Horror --collection movies --confirm=movies`,
@@ -41,7 +41,7 @@ is interrupted, or says that items were written meanwhile, run it again.`,
 	// plan counts the items. The sentence describes them.
 	plan := func(ctx context.Context, ids []string) (s itemScope, sentence string, err error) {
 		if (len(ids) > 0) == (strings.TrimSpace(filter) != "") || len(ids) > 0 && cmd.Flags().Changed("filter") {
-			return s, "", kit.BadArgument("give either the ids of items or a --filter that is not empty", "tidalctl items delete --help")
+			return s, "", kit.BadArgument("give either item ids or a non-empty --filter", "tidalctl items delete --help")
 		}
 		s, err = open(ctx)
 		if err != nil {
@@ -69,7 +69,7 @@ is interrupted, or says that items were written meanwhile, run it again.`,
 		done, err := s.deleteAll(ctx, f.Timeout(client.RetryTimeout), api.DeletionRequest{IDs: ids, Filter: filter})
 		switch {
 		case err != nil && done.Deleted > 0:
-			return ctl.Doubtful("the deletion stopped after "+words.Plural(done.Deleted, "item")+"; run the command again for the others", err)
+			return ctl.Doubtful("the deletion stopped after "+words.Plural(done.Deleted, "item")+"; run the command again to delete the rest", err)
 		case err != nil:
 			return ctl.Failed("the items were not deleted", err)
 		}
@@ -111,7 +111,7 @@ func deletedItemsDocument(d deletedItems) output.Document {
 	return output.Document{Kind: "deleted-items", Value: d, Names: []string{d.Collection}, View: func(bool) output.View {
 		v := output.View{Headline: "deleted " + words.Plural(d.Deleted, "item") + " in " + d.Collection}
 		if left := d.Matched - d.Deleted; left > 0 {
-			v.Notes = []string{"kept " + words.Plural(left, "item") + " that other clients wrote meanwhile; run the command again to examine them"}
+			v.Notes = []string{"kept " + words.Plural(left, "item") + " that other clients wrote in the meantime; run the command again to recheck them"}
 		}
 		return v
 	}}

@@ -23,13 +23,14 @@ func newItemsSetCmd(f *kit.Factory) *cobra.Command {
 	var replace, yes bool
 	cmd := &cobra.Command{
 		Use:   "set ITEM [NAME=VALUE...]",
-		Short: "Change some attributes of an item",
-		Long: `Change some attributes of an item, and keep its others. A VALUE that is valid JSON is stored
-as that, and any other as text: 1995 is a number, but 007 and '"1995"' are texts. So is every
-value of an attribute that the collection declares as a string. An object is merged into the
-present one, in which null removes a member.
+		Short: "Update an item's attributes",
+		Long: `Update the given attributes of an item and leave the rest unchanged (a partial update). A
+VALUE is parsed as JSON if possible, and otherwise stored as a string: 1995 is a number, but
+007 and '"1995"' are strings. An attribute that the collection declares as a string is always
+stored as one. An object is merged into the existing object, and null removes a field from it.
 
-The item must exist. With --replace, it is created or replaced, with only the given attributes.`,
+The item must already exist, unless you pass --replace. That creates or replaces the item (an
+upsert), leaving it with only the given attributes.`,
 		Example: `  tidalctl items set m0369 rating=8.1 'genre=["Drama","Crime"]'
   tidalctl items set m0369 --unset director --yes
   tidalctl items set heat title=Heat year=1995 --replace`,
@@ -39,7 +40,7 @@ The item must exist. With --replace, it is created or replaced, with only the gi
 	flags := cmd.Flags()
 	flags.StringArrayVar(&unset, "unset", nil, "remove the attribute with this `name`; may be repeated")
 	flags.BoolVar(&replace, "replace", false, "create the item, or replace all its attributes")
-	flags.BoolVar(&yes, "yes", false, "do not ask")
+	flags.BoolVar(&yes, "yes", false, "skip the confirmation prompt")
 	cmd.MarkFlagsMutuallyExclusive("unset", "replace")
 	open := scopeFlag(f, cmd)
 	plan := func(ctx context.Context, args []string) (c itemChange, err error) {

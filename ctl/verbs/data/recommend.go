@@ -21,7 +21,7 @@ import (
 
 // NewRecommendCmd makes "tidalctl recommend".
 func NewRecommendCmd(f *kit.Factory) *cobra.Command {
-	f.Prints("recommendation", "A ranked feed with its reasons: recommend.", recommendation{})
+	f.Prints("recommendation", "A ranked feed with explanations: recommend.", recommendation{})
 	var user, filter, order, next string
 	var like []string
 	var limit int
@@ -29,13 +29,14 @@ func NewRecommendCmd(f *kit.Factory) *cobra.Command {
 	var steering steeringFlags
 	cmd := &cobra.Command{
 		Use:   "recommend",
-		Short: "Show the ranked feed of a user, with its reasons",
-		Long: `Show the ranked feed of a user, and why each item is in it. The feed leaves out the items
-that the user has seen or hidden. It is personal once the user has shown interest in an item
-or disliked one; otherwise it has the most popular items, and the command says why.
+		Short: "Show and explain a user's recommendations",
+		Long: `Show a user's personalized feed, and explain why each item was recommended. Items that the
+user has seen or hidden are left out. Personalization starts once the user has shown interest
+in an item or disliked one. Until then (a cold start), the feed shows the most popular items,
+and the command explains why.
 
-With --like, the feed has the items that are most similar to the given ones. -o wide prints
-a table with the parts of each score.`,
+With --like, the feed shows the items most similar to the given ones. -o wide prints a table
+with a breakdown of each score.`,
 		Example: `  tidalctl recommend --user u7
   tidalctl recommend --user 1 --collection movies --filter genres:Comedy --limit 5
   tidalctl recommend --like m0369,m0841
@@ -46,17 +47,17 @@ a table with the parts of each score.`,
 		Args:        cobra.NoArgs,
 	}
 	flags := cmd.Flags()
-	flags.StringVar(&user, "user", "", "the user whose feed it is")
-	flags.StringArrayVar(&like, "like", nil, "rank by the similarity to the items with these ids; may be repeated, and commas separate ids unless an item has the whole value as its id")
+	flags.StringVar(&user, "user", "", "the user to recommend items for")
+	flags.StringArrayVar(&like, "like", nil, "rank by similarity to these item ids; repeatable, and split at commas unless the whole value is an item's id")
 	flags.StringVar(&filter, "filter", "", "conditions on attributes, such as genre:Drama|Crime,rating:7..")
 	flags.IntVar(&limit, "limit", 10, "print at most this many items, up to 1000")
 	flags.StringVar(&order, "order", "", "personal (the default), score for the most popular items, trending, new or near")
-	flags.BoolVar(&seen, "seen", false, "keep the items that the user has seen")
-	flags.StringVar(&next, "next", "", "continue at this cursor, which -o json prints for the previous page")
+	flags.BoolVar(&seen, "seen", false, "include items that the user has already seen")
+	flags.StringVar(&next, "next", "", "continue from this cursor, printed by -o json with the previous page")
 	steering.register(cmd)
 	kit.FlagWords(cmd, "order", api.OrderPersonal, api.OrderScore, api.OrderTrending, api.OrderNew, api.OrderNear)
 	ctl.ArgumentMeans(cmd, "user", "")
-	return showIn(f, cmd, "the feed was not read", func(ctx context.Context, s itemScope, _ []string) (_ output.Document, err error) {
+	return showIn(f, cmd, "the feed could not be read", func(ctx context.Context, s itemScope, _ []string) (_ output.Document, err error) {
 		r := recommendation{Collection: s.settings.Name, User: user, Filter: filter, within: steering.within}
 		r.Like, err = s.namedItems(ctx, like)
 		if err != nil {
@@ -125,20 +126,20 @@ func (s itemScope) whyNotPersonal(ctx context.Context, r recommendation) string 
 	case !s.settings.PersonalFeeds:
 		return "the collection has personal_feeds switched off"
 	case len(r.UnavailableShards) > 0:
-		return "the shards that responded have no interactions of this user"
+		return "the shards that responded have no interactions for this user"
 	}
 	h, err := s.After(r.AppliedIndex).User(ctx, r.User, 1, "")
 	switch {
 	case err != nil: // for example, the member is too old for the route
-		return "that takes interest in an item, or a dislike"
+		return "the user must first show interest in an item or dislike one"
 	case h.Interests+h.Seen+h.Dislikes == 0:
 		return "the user is unknown, because this collection stores no signal with that id"
 	case h.Interests+h.Dislikes == 0:
-		return fmt.Sprintf("the user has only seen %s; it takes interest in one, or a dislike", words.Plural(h.Seen, "item"))
+		return fmt.Sprintf("the user has only seen %s, and must first show interest in an item or dislike one", words.Plural(h.Seen, "item"))
 	case r.Degraded:
-		return "the member is still reading what other users have done; repeat the command in a few seconds"
+		return "the member is still loading other users' interactions; try again in a few seconds"
 	}
-	return "the signals of this user are for items that the collection does not have; import the items, or compare their ids"
+	return "this user's signals refer to items that the collection does not have; import the items, or check that the ids match"
 }
 
 // recommendation is what recommend prints.
@@ -167,7 +168,7 @@ func recommendationDocument(r recommendation) output.Document {
 		headline, ranking := r.describe()
 		v := output.View{Headline: headline, Notes: slices.Clone(r.Notes)}
 		if r.NotPersonal != "" {
-			v.Notes = append(v.Notes, "This feed is not personal: "+r.NotPersonal+".")
+			v.Notes = append(v.Notes, "This feed is not personalized: "+r.NotPersonal+".")
 		}
 		v.Notes = append(v.Notes, ignoredNotes(r.Ignored)...)
 		shared := func(i api.FeedItem) bool {
@@ -178,7 +179,7 @@ func recommendationDocument(r recommendation) output.Document {
 			v.Notes = append(v.Notes, r.whyEmpty())
 		case len(r.Results) == 0:
 		case r.Order == api.OrderPersonal && !slices.ContainsFunc(r.Results, shared):
-			v.Notes = append(v.Notes, "No similar user has shown interest in any of these items, so popularity decides.")
+			v.Notes = append(v.Notes, "No similar user has shown interest in any of these items, so they are ranked by popularity.")
 			fallthrough
 		default:
 			v.Sections = []output.Section{{Title: ranking, Lines: r.lines()}}
@@ -204,19 +205,19 @@ func (r recommendation) describe() (headline, ranking string) {
 	}
 	switch {
 	case r.Order == api.OrderPersonal && slices.ContainsFunc(r.Results, resemblesInterest):
-		return "Personal feed" + where, "Ranked by the interests of similar users, by resemblance to the user's own, and by popularity:"
+		return "Personalized feed" + where, "Ranked by the interests of similar users, by similarity to this user's interests, and by popularity:"
 	case r.Order == api.OrderNear:
-		return "Nearby items" + where, "The closest first:"
+		return "Nearby items" + where, "Closest first:"
 	case r.Order == api.OrderPersonal:
-		return "Personal feed" + where, "Ranked by the interests of similar users, and by popularity:"
+		return "Personalized feed" + where, "Ranked by the interests of similar users, and by popularity:"
 	case len(r.Like) > 0:
 		return "Items like " + r.named(r.Like) + where, "Ranked by shared users, embeddings and words:"
 	case r.Order == api.OrderTrending:
 		return "Trending items" + where, "Ranked by how much their signals are rising:"
 	case r.Order == api.OrderNew:
-		return "New items" + where, "The newest first:"
+		return "New items" + where, "Newest first:"
 	}
-	return "Popular items" + where, "Ranked by the signals of all users, of which recent ones count most:"
+	return "Popular items" + where, "Ranked by all users' signals, with recent ones counting most:"
 }
 
 // resemblesInterest reports whether an item is in a personal feed for its resemblance to an interest of the user, and not by any votes.
@@ -289,7 +290,7 @@ func (r recommendation) why(e *api.FeedExplanation) string {
 	switch {
 	case e == nil:
 	case e.Trend != nil:
-		reasons = append(reasons, fmt.Sprintf("recent signals count %s, where %s would be expected", words.Score(e.Trend.Recent), words.Score(e.Trend.Expected)))
+		reasons = append(reasons, fmt.Sprintf("recent signals total %s, compared with an expected %s", words.Score(e.Trend.Recent), words.Score(e.Trend.Expected)))
 	case e.Rank != nil:
 		if e.Rank.Users > 0 {
 			reasons = append(reasons, "liked by "+words.Plural(e.Neighbours, "user")+" who also liked "+cmp.Or(r.named(e.Because), "the given items"))
@@ -309,7 +310,7 @@ func (r recommendation) why(e *api.FeedExplanation) string {
 	case e.Popularity > 0:
 		reasons = append(reasons, "popular among all users")
 	default:
-		reasons = append(reasons, "it fills the feed; no recent signal favours it")
+		reasons = append(reasons, "added to fill the feed; no recent signal favours it")
 	}
 	return strings.Join(reasons, "; ")
 }

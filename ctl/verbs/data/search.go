@@ -16,7 +16,7 @@ import (
 
 // NewSearchCmd makes "tidalctl search".
 func NewSearchCmd(f *kit.Factory) *cobra.Command {
-	f.Prints("search", "Items that were found: search.", api.SearchAnswer{})
+	f.Prints("search", "Search results: search.", api.SearchAnswer{})
 	var filter, user, collection, sort, order, next, match string
 	var fields, exclude, facets, bounds, highlight []string
 	var limit, offset, facetLimit int
@@ -24,13 +24,13 @@ func NewSearchCmd(f *kit.Factory) *cobra.Command {
 	var steering steeringFlags
 	cmd := &cobra.Command{
 		Use:   "search [WORDS]",
-		Short: "Find items by their text and attributes",
-		Long: `Find items that contain words, the best ones first. Typos are corrected, and the
-last word may be incomplete. An id or a SKU finds its item. Without words, items are
-ordered by their signals.
+		Short: "Search items by text and attributes",
+		Long: `Run a full-text search and list the best matches first. The search tolerates typos, and treats
+the last word as a prefix. You can also look up an item by its id or SKU. Without a query,
+items are ranked by their signals.
 
-Words in double quotes are a phrase, and a hyphen before a word leaves out the items that
-contain it. Put such a search in single quotes for the shell.`,
+Put words in double quotes to match a phrase, or put a hyphen before a word to exclude items
+that contain it. Wrap such queries in single quotes to protect them from the shell.`,
 		Example: `  tidalctl search godfahter
   tidalctl search dark ni --filter 'genre:Drama|Crime,rating:7..'
   tidalctl search 'star -wars' --highlight title --typos=false
@@ -70,7 +70,7 @@ contain it. Put such a search in single quotes for the shell.`,
 			if explain {
 				query.Set("explain", "true")
 			}
-			return f.Show(cmd, "nothing was searched", func(c *client.Client, ctx context.Context) (output.Document, error) {
+			return f.Show(cmd, "the search failed", func(c *client.Client, ctx context.Context) (output.Document, error) {
 				found, _, err := c.Search(ctx, query)
 				return searchDocument(found, columns), err
 			})
@@ -78,22 +78,22 @@ contain it. Put such a search in single quotes for the shell.`,
 	}
 	flags := cmd.Flags()
 	flags.StringVar(&filter, "filter", "", "conditions on attributes, such as genre:Drama|Crime,rating:7..,-year:1994")
-	flags.StringVar(&user, "user", "", "leave out the items that this user hides, and rank for them with --order personal")
+	flags.StringVar(&user, "user", "", "omit this user's hidden items; with --order personal, also personalize the ranking")
 	flags.StringVar(&collection, "collection", "", "the collection to search (default \"default\")")
 	flags.IntVar(&limit, "limit", 10, "print at most this many items, up to 1000")
 	flags.StringVar(&sort, "sort", "", "order by attributes instead of scores, such as price:asc,year:desc")
-	flags.StringVar(&order, "order", "", "new: the newest items first; trending: those whose signals are rising; personal: those that suit --user; near: the closest ones to --near")
+	flags.StringVar(&order, "order", "", "new (newest first), trending (rising signals), personal (personalized for --user) or near (closest to --near)")
 	flags.IntVar(&offset, "offset", 0, "skip this many items, up to 10000")
-	flags.StringVar(&next, "next", "", "continue at this cursor, which the previous page of the same search prints")
-	flags.StringArrayVar(&fields, "fields", nil, "print only these attributes, such as title,brand.name, and those of --highlight")
+	flags.StringVar(&next, "next", "", "continue from this cursor, printed with the previous page of the same search")
+	flags.StringArrayVar(&fields, "fields", nil, "print only these attributes, such as title,brand.name, plus any in --highlight")
 	flags.StringArrayVar(&exclude, "exclude", nil, "leave out the items with these ids, separated by commas")
-	flags.StringArrayVar(&facets, "facets", nil, "count the values of these attributes among all matches, separated by commas")
+	flags.StringArrayVar(&facets, "facets", nil, "count the values of these comma-separated attributes across all matches")
 	flags.IntVar(&facetLimit, "facet-limit", api.DefaultFacetLimit, "print at most this many values of each facet, up to 10000")
-	flags.StringArrayVar(&bounds, "bounds", nil, "print the lowest and highest number of these attributes among all matches, separated by commas")
-	flags.BoolVar(&selectable, "selectable", false, "compute each facet and bound without the filter's choice for its own attribute")
-	flags.StringVar(&match, "match", "", "all: only items with every word; any: items that lack words follow them (default any)")
-	flags.StringArrayVar(&highlight, "highlight", nil, "mark the matching words in these attributes, separated by commas")
-	flags.BoolVar(&typos, "typos", true, "correct typos; --typos=false switches that off")
+	flags.StringArrayVar(&bounds, "bounds", nil, "print the minimum and maximum of these comma-separated attributes across all matches")
+	flags.BoolVar(&selectable, "selectable", false, "ignore the filter's selection for an attribute when computing its facets and bounds (disjunctive facets)")
+	flags.StringVar(&match, "match", "", "all requires every word; any also lists partial matches after the full ones (default any)")
+	flags.StringArrayVar(&highlight, "highlight", nil, "highlight matching words in these comma-separated attributes")
+	flags.BoolVar(&typos, "typos", true, "tolerate typos; disable with --typos=false")
 	flags.BoolVar(&explain, "explain", false, "show which words or signals each score comes from")
 	steering.register(cmd)
 	kit.FlagWords(cmd, "order", api.OrderNew, api.OrderTrending, api.OrderPersonal, api.OrderNear)

@@ -49,7 +49,7 @@ func (a searchAnswer) Incomplete() (reasons []string) {
 		reasons = append(reasons, fmt.Sprintf("about %d items are not indexed yet", a.Indexing.Pending))
 	}
 	if a.Exhausted {
-		reasons = append(reasons, "the search stopped early, because too many items were passed over")
+		reasons = append(reasons, "the search stopped early, because it had to skip too many items")
 	}
 	if a.Degraded && len(reasons) == 0 {
 		reasons = append(reasons, "the member reports that items may be missing")
@@ -77,11 +77,11 @@ func searchDocument(found api.SearchAnswer, columns searchColumns) output.Docume
 			v.Notes = append(v.Notes, fmt.Sprintf("%d matches", *found.Matches))
 		}
 		if found.Relaxed {
-			v.Notes = append(v.Notes, "some of these items lack a word; --match all leaves them out")
+			v.Notes = append(v.Notes, "some of these items do not match every word; --match all leaves them out")
 		}
 		v.Notes = append(v.Notes, ignoredNotes(found.Ignored)...)
 		if slices.Contains(found.Ignored, "order") {
-			v.Notes = append(v.Notes, "this search is not personal, because no --user was given")
+			v.Notes = append(v.Notes, "this search is not personalized, because no --user was given")
 		}
 		for _, part := range found.Truncated {
 			v.Notes = append(v.Notes, truncatedNote(part))
@@ -96,17 +96,17 @@ func searchDocument(found api.SearchAnswer, columns searchColumns) output.Docume
 // truncatedNote says what a limit has cut, and how to get the rest.
 func truncatedNote(part string) string {
 	if attribute, ok := strings.CutPrefix(part, api.TruncatedFacet); ok {
-		return fmt.Sprintf("%s has further values; --facet-limit prints more, except those above 128 bytes", attribute)
+		return fmt.Sprintf("%s has more values; raise --facet-limit to see them, except for values over 128 bytes", attribute)
 	}
 	switch part {
 	case api.TruncatedCompletions:
-		return "more words begin with the last one than were searched; type more of it"
+		return "the last word has too many completions to search them all; type more of it"
 	case api.TruncatedWords:
 		return "only the first 64 words were searched"
 	case api.TruncatedHighlights:
-		return "some matching words are not marked; --limit 1 marks all"
+		return "some matching words are not highlighted; --limit 1 highlights them all"
 	}
-	return fmt.Sprintf("the %s are incomplete; search for fewer or more exact words", part)
+	return fmt.Sprintf("the %s are incomplete; use fewer or more specific words", part)
 }
 
 // boundsTable lists the lowest and the highest number of each attribute.

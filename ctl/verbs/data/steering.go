@@ -17,10 +17,10 @@ type steeringFlags struct {
 
 func (s *steeringFlags) register(cmd *cobra.Command) {
 	flags := cmd.Flags()
-	flags.StringArrayVar(&s.boosts, "boost", nil, "multiply the scores of the items that satisfy a filter, such as 'in_stock:true^2'; may be repeated")
+	flags.StringArrayVar(&s.boosts, "boost", nil, "multiply the score of items that match a filter, such as 'in_stock:true^2'; may be repeated")
 	flags.StringVar(&s.near, "near", "", "print the distance of each item from this latitude and longitude, such as 52.52,13.40")
-	flags.StringVar(&s.within, "within", "", "keep the items at most so far from --near, such as 500m, 25km or 10mi")
-	flags.StringVar(&s.place, "place", "", "the attribute with the place of an item, or those with its latitude and longitude (default: the usual ones)")
+	flags.StringVar(&s.within, "within", "", "only items within this radius of --near, such as 500m, 25km or 10mi")
+	flags.StringVar(&s.place, "place", "", "the location attribute, or the latitude and longitude attributes (default: detected by name)")
 }
 
 // addTo adds the parameters for the flags that are set.

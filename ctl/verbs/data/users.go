@@ -22,35 +22,35 @@ import (
 func NewUsersCmd(f *kit.Factory) *cobra.Command {
 	return kit.Noun(&cobra.Command{
 		Use:   "users",
-		Short: "Show and delete what a collection stores about a user",
-		Long: `Show and delete what a collection stores about a user. There is no list of all users,
-because interactions are stored under hashes of their ids.`,
+		Short: "Show and delete a user's data",
+		Long: `Show and delete the data that a collection stores about a user. Users cannot be listed,
+because interactions are stored under hashed user ids.`,
 		Example: "  tidalctl users show u7\n  tidalctl users delete u7",
 	}, newUsersShowCmd(f), newUsersDeleteCmd(f))
 }
 
 func newUsersShowCmd(f *kit.Factory) *cobra.Command {
-	f.Prints("user", "The interactions and the hidden items of a user: users show.", userAnswer{})
+	f.Prints("user", "A user's interactions and hidden items: users show.", userAnswer{})
 	var limit int
 	var next string
 	cmd := &cobra.Command{
 		Use:     "show USER",
 		Aliases: []string{"list", "history"},
-		Short:   "List the interactions and the hidden items of a user",
-		Long: `List the interactions of a user, the latest first, and the items that the user hides. Each
-item appears once, with the signal that holds for it: interest, seen or dislike.`,
+		Short:   "List a user's interactions and hidden items",
+		Long: `List a user's interactions, newest first, and the items they have hidden. Each item appears
+once, with its current state: interest, seen or dislike.`,
 		Example:     "  tidalctl users show u7\n  tidalctl users show 1 --collection movies --limit 100",
 		Annotations: ctl.ImpactRead.Annotation(),
 		Args: func(cmd *cobra.Command, args []string) error {
 			if len(args) == 0 {
-				return kit.BadArgument("name a user; users cannot be listed, because interactions are stored under hashes of their ids", "tidalctl users show --help")
+				return kit.BadArgument("specify a user; users cannot be listed, because interactions are stored under hashed user ids", "tidalctl users show --help")
 			}
 			return cobra.ExactArgs(1)(cmd, args)
 		},
 	}
 	cmd.Flags().IntVar(&limit, "limit", 20, "print at most this many interactions, and as many hidden items, up to 1000")
-	cmd.Flags().StringVar(&next, "next", "", "continue at this cursor, which the previous page prints")
-	return showIn(f, cmd, "the history was not read", func(ctx context.Context, s itemScope, args []string) (output.Document, error) {
+	cmd.Flags().StringVar(&next, "next", "", "continue from this cursor, printed with the previous page")
+	return showIn(f, cmd, "the history could not be read", func(ctx context.Context, s itemScope, args []string) (output.Document, error) {
 		h, err := s.User(ctx, args[0], limit, next)
 		if err != nil {
 			return output.Document{}, err
@@ -149,10 +149,11 @@ func newUsersDeleteCmd(f *kit.Factory) *cobra.Command {
 	var everywhere bool
 	cmd := &cobra.Command{
 		Use:   "delete USER",
-		Short: "Delete the interactions and the hidden items of a user",
-		Long: `Delete the interactions and the hidden items of a user. The totals of items stay. The data
-leaves the state's files within a day, and the log within replication.erase_within. The command
-prints that time, and what holds the erasure back. Earlier backups keep the data.`,
+		Short: "Delete a user's interactions and hidden items",
+		Long: `Delete a user's interactions and hidden items. The items' signal totals are not affected. The
+data is erased from the state files within a day, and from the log within
+replication.erase_within. The command prints that deadline, and anything that is delaying the
+erasure. Existing backups still contain the data.`,
 		Example:     "  tidalctl users delete u7\n  tidalctl users delete u7 --all-collections --confirm=u7",
 		Annotations: ctl.ImpactDestroy.Annotation(),
 		Args:        cobra.ExactArgs(1),
@@ -173,7 +174,7 @@ prints that time, and what holds the erasure back. Earlier backups keep the data
 		s, err := open(ctx)
 		collection, where := target(s)
 		if err == nil {
-			err = f.ConfirmName(ctx, confirmed, user, ctl.Lines("The interactions and hidden items of "+user+" in "+where+" are deleted permanently."))
+			err = f.ConfirmName(ctx, confirmed, user, ctl.Lines("The interactions and hidden items of "+user+" in "+where+" will be deleted permanently."))
 		}
 		if err != nil {
 			return ctl.Failed(notDone, err)

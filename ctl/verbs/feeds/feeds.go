@@ -22,18 +22,19 @@ import (
 func NewFeedsCmd(f *kit.Factory) *cobra.Command {
 	return kit.Noun(&cobra.Command{
 		Use:   "feeds",
-		Short: "Follow the changes of the data, and manage change feeds",
-		Long: `Follow the changes of the data. A change feed contains the changes that took effect, in
-the order in which they took effect. The change feed "default" contains all of them.
+		Short: "Follow and manage change feeds (change data capture)",
+		Long: `Stream changes to your data (change data capture). A change feed delivers changes in the
+order they were applied. The built-in feed "default" includes every change.
 
-A change feed of your own contains a selection, and has a checkpoint: the progress that its
-consumer has confirmed. Members keep the log for it, up to feeds.retain_bytes.
+A feed that you create can filter the changes, and has a checkpoint that records what its
+consumer has acknowledged. Members retain the log after that checkpoint, up to
+feeds.retain_bytes.
 
-For the ranked feed of a user, see "tidalctl recommend".`,
+For a user's personalized feed, see "tidalctl recommend".`,
 		Example: "  tidalctl feeds follow default\n  tidalctl feeds create search --kind item,delete\n  tidalctl feeds list",
 	}, newFeedsListCmd(f), newFeedsShowCmd(f), newFeedsFollowCmd(f), newFeedsCreateCmd(f),
-		newFeedsPauseCmd(f, "pause", "Pause a change feed", "Its checkpoint remains, and members keep the log\nafter it.", true),
-		newFeedsPauseCmd(f, "resume", "Resume a paused change feed", "Its consumers continue at its checkpoint.", false),
+		newFeedsPauseCmd(f, "pause", "Pause a change feed", "Its checkpoint is kept, and members retain the log\nfrom that point on.", true),
+		newFeedsPauseCmd(f, "resume", "Resume a paused change feed", "Its consumers continue from the checkpoint.", false),
 		newFeedsRewindCmd(f), newFeedsRemoveCmd(f), newFeedsForwardCmd(f))
 }
 
@@ -42,15 +43,15 @@ func newFeedsListCmd(f *kit.Factory) *cobra.Command {
 	return &cobra.Command{
 		Use:   "list",
 		Short: "List the change feeds with their checkpoints",
-		Long: `List the change feeds. LAG is the number of log entries after the checkpoint, or 0 if they
-contain no change of the feed. BEHIND is the age of the oldest change that the consumer has
-not confirmed, and TROUBLE is its last error. With -o wide, the last column says why a feed
-is not "normal". A feed is "expired" if the log no longer has the changes after its
-checkpoint: its consumer has to read the data again.`,
+		Long: `List the change feeds. LAG is the number of log entries after the checkpoint, or 0 if none
+of them belongs to the feed. BEHIND is the age of the oldest unacknowledged change, and
+TROUBLE is the consumer's last error. With -o wide, the last column explains why a feed is
+not "normal". A feed is "expired" when the changes after its checkpoint are no longer in the
+log, and its consumer must then read all the data again.`,
 		Example:     "  tidalctl feeds list\n  tidalctl feeds list -o json",
 		Annotations: ctl.ImpactRead.Annotation(),
 		RunE: func(cmd *cobra.Command, _ []string) error {
-			return kit.Read(cmd, f, "the change feeds were not read", (*client.Client).Feeds, feedsDocument)
+			return kit.Read(cmd, f, "the change feeds could not be read", (*client.Client).Feeds, feedsDocument)
 		},
 	}
 }
@@ -124,16 +125,17 @@ func newFeedsCreateCmd(f *kit.Factory) *cobra.Command {
 	cmd := &cobra.Command{
 		Use:   "create FEED",
 		Short: "Create a change feed, or replace its settings",
-		Long: `Create a change feed with a checkpoint of its own. It begins at the end of the log, or
-after the position of --after; --after snapshot sends all data first. If the feed exists,
-its settings are replaced; a pause remains, and so does the checkpoint without --after.
+		Long: `Create a change feed with its own checkpoint. The feed starts at the end of the log, or
+after the position given by --after. Use --after snapshot to send all existing data first.
+If the feed already exists, its settings are replaced. It stays paused if it was, and keeps
+its checkpoint unless you pass --after.
 
-With --hold-on-schema, nothing is sent after a schema change until the checkpoint has passed
-it, so that the consumer can prepare for data of the new form. To divide the work among four
+With --hold-on-schema, delivery stops after a schema change until the checkpoint has passed
+it, which gives the consumer time to prepare for the new schema. To split the work among four
 consumers, create four change feeds, with --part 1/4 to --part 4/4.
 
-Every key with the role read may move the checkpoint, unless --consumer names some. An
-existing feed keeps its consumers without the flag; --consumer= removes them.`,
+Any key with the read role can move the checkpoint, unless you restrict that with --consumer.
+If you omit the flag, an existing feed keeps its consumers; --consumer= clears them.`,
 		Example: `  tidalctl feeds create search --collection films --kind item,delete --hold-on-schema
   tidalctl feeds create cache --mode low-latency --consumer cache-warmer
   tidalctl feeds create training-2 --part 2/4 --after snapshot`,
@@ -158,14 +160,14 @@ existing feed keeps its consumers without the flag; --consumer= removes them.`,
 	flags := cmd.Flags()
 	flags.StringSliceVar(&req.Collections, "collection", nil, "only changes in these `collections`")
 	flags.StringSliceVar(&req.Kinds, "kind", nil, "only changes of these `kinds`")
-	flags.StringVar(&req.Item, "item", "", "only changes of the item with this `id`")
-	flags.StringVar(&req.Prefix, "prefix", "", "only changes of items whose ids begin with this")
+	flags.StringVar(&req.Item, "item", "", "only changes to the item with this `id`")
+	flags.StringVar(&req.Prefix, "prefix", "", "only changes to items whose ids start with this prefix")
 	flags.StringVar(&req.User, "user", "", "only changes by this user")
-	flags.StringVar(&req.Part, "part", "", "only one `part` of the ids of items, like 2/4")
-	flags.StringVar(&req.Mode, "mode", "", "throughput, or low-latency to send each change at once")
+	flags.StringVar(&req.Part, "part", "", "only one `part` of the items, partitioned by id, such as 2/4")
+	flags.StringVar(&req.Mode, "mode", "", "throughput, or low-latency to send each change immediately")
 	flags.BoolVar(&req.HoldOnSchema, "hold-on-schema", false, "wait for the checkpoint after each schema change")
 	flags.StringSliceVar(&req.Consumers, "consumer", nil, "only the API keys with these `names` may move the checkpoint")
-	flags.StringVar(&req.After, "after", "", "begin after this `position`")
+	flags.StringVar(&req.After, "after", "", "start after this `position`")
 	flags.BoolVar(&yes, "yes", false, usageSkip)
 	completeSelection(cmd)
 	f.OfferCollections().CompleteList(cmd, ",", "collection")
@@ -207,9 +209,9 @@ func newFeedsPauseCmd(f *kit.Factory, use, short, effect string, paused bool) *c
 		case now.Paused == paused:
 			return "the feed " + now.Name + " is " + now.State + ", so nothing would change"
 		case paused:
-			return "the feed " + now.Name + " would send no more changes; members would keep the log after " + checkpointOf(now)
+			return "the feed " + now.Name + " would stop sending changes; members would keep the log after " + checkpointOf(now)
 		}
-		return "the feed " + now.Name + " would send its changes again; its checkpoint is " + checkpointOf(now)
+		return "the feed " + now.Name + " would resume sending changes; its checkpoint is " + checkpointOf(now)
 	}))
 }
 
@@ -217,21 +219,21 @@ func newFeedsRemoveCmd(f *kit.Factory) *cobra.Command {
 	var confirmed string
 	cmd := &cobra.Command{
 		Use:               "remove FEED",
-		Short:             "Remove a change feed with its checkpoint",
-		Long:              "Remove a change feed with its checkpoint. The data is not affected.",
+		Short:             "Remove a change feed and its checkpoint",
+		Long:              "Remove a change feed and its checkpoint. Your data is not affected.",
 		Example:           "  tidalctl feeds remove search\n  tidalctl feeds remove search --confirm=search",
 		Annotations:       ctl.ImpactDestroy.Annotation(),
 		Args:              cobra.ExactArgs(1),
 		ValidArgsFunction: ownFeeds(f).First,
 		RunE: func(cmd *cobra.Command, args []string) error {
-			if err := f.ConfirmName(cmd.Context(), confirmed, args[0], ctl.Lines("The feed "+args[0]+" and the progress of its consumer are removed permanently.")); err != nil {
+			if err := f.ConfirmName(cmd.Context(), confirmed, args[0], ctl.Lines("The feed "+args[0]+" and its consumer's progress will be removed permanently.")); err != nil {
 				return ctl.Failed("the feed "+args[0]+" was not removed", err)
 			}
 			err := changeFeed(cmd, f, args[0], func(c *client.Client, ctx context.Context) (api.Feed, client.Source, error) {
 				return c.RemoveFeed(ctx, args[0])
 			})
 			if err == nil {
-				f.Note("the feed " + args[0] + " was removed; this is how it was")
+				f.Note("the feed " + args[0] + " was removed; the output shows its last state")
 			}
 			return err
 		},
@@ -254,7 +256,7 @@ func previewFeed(f *kit.Factory, req *api.FeedRequest, creates bool, does func(a
 			return api.Check{}, err
 		}
 		if name == api.DefaultFeed {
-			return api.Check{}, kit.BadArgument("the feed default always exists, and cannot be changed", "tidalctl feeds create --help")
+			return api.Check{}, kit.BadArgument("the default feed always exists, and cannot be changed", "tidalctl feeds create --help")
 		}
 		if n := len(req.Consumers); n > api.MaxConsumers {
 			return api.Check{}, kit.BadArgument(fmt.Sprintf("--consumer has %d names, limit %d", n, api.MaxConsumers))

@@ -22,15 +22,15 @@ func newFeedsFollowCmd(f *kit.Factory) *cobra.Command {
 	filter := map[string]*[]string{}
 	cmd := &cobra.Command{
 		Use:   "follow FEED",
-		Short: "Print changes as they take effect, one JSON object a line",
-		Long: `Print changes as they take effect, one JSON object a line, until Ctrl-C.
+		Short: "Stream changes as they happen, one JSON object per line",
+		Long: `Stream changes as they are applied, one JSON object per line, until you press Ctrl-C.
 
-The id of each line is its position in the change feed, which is the same on every member.
---after continues after such a position; without it, the output begins at the checkpoint of
-the feed or, if it has none, with changes near the end of the log. The checkpoint does not
-move. If a member fails or is cut off, the output continues from another member, without
-a gap and without a repetition. A line of the kind "resolved" means that the output is
-complete up to its id.`,
+Each line's id is its position in the change feed, and is the same on every member. Use
+--after to resume from a position. Otherwise the output starts at the feed's checkpoint, or
+near the end of the log if it has none. The command never moves the checkpoint.
+
+If a member fails or is cut off, the stream continues from another member with no gaps or
+duplicates. A "resolved" line means that the output is complete up to its id.`,
 		Example: `  tidalctl feeds follow default
   tidalctl feeds follow default | jq -r 'select(.kind == "item") | .attrs.title'
   tidalctl feeds follow default --kind item,delete --collection films
@@ -52,17 +52,17 @@ complete up to its id.`,
 		},
 	}
 	flags := cmd.Flags()
-	flags.StringVar(&q.After, "after", "", "start after this `position`, the id of a line")
+	flags.StringVar(&q.After, "after", "", "start after this `position` (a line's id)")
 	for name, usage := range map[string]string{
 		"collection": "only changes in these `collections`, separated by commas",
 		"kind":       "only changes of these `kinds`, separated by commas",
-		"item":       "only changes of the item with this `id`",
-		"include":    "`interactions`, the default for a snapshot of whole collections: also what personal feeds are made from; or none",
-		"prefix":     "only changes of items whose ids begin with this `text`",
+		"item":       "only changes to the item with this `id`",
+		"include":    "`interactions` to include the user histories behind personalized feeds (the default for a snapshot of whole collections), or none",
+		"prefix":     "only changes to items whose ids start with this `text`",
 		"user":       "only changes by this `user`",
-		"mode":       "the `mode`: throughput, or low-latency to receive each change at once",
-		"part":       "only one `part` of the ids of items, like 2/4",
-		"data":       "`none`: only what changed, without the data",
+		"mode":       "the `mode`: throughput, or low-latency to receive each change immediately",
+		"part":       "only one `part` of the items, partitioned by id, such as 2/4",
+		"data":       "pass `none` to report what changed without the data itself",
 	} {
 		filter[name] = flags.StringArray(name, nil, usage)
 	}
@@ -73,7 +73,7 @@ complete up to its id.`,
 
 // followFeed prints changes until ctx ends.
 func followFeed(ctx context.Context, f *kit.Factory, q client.FeedQuery) error {
-	notRead := "the feed " + q.Feed + " was not read"
+	notRead := "the feed " + q.Feed + " could not be read"
 	c, err := f.Connect()
 	if err != nil {
 		return ctl.Failed(notRead, err)

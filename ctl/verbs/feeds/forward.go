@@ -39,25 +39,25 @@ func newFeedsForwardCmd(f *kit.Factory) *cobra.Command {
 	cmd = &cobra.Command{
 		Use:   "forward FEED {URL | --url-file FILE | -- COMMAND...}",
 		Short: "Send a change feed to a webhook, to files or to a command",
-		Long: `Send a change feed to another system, until Ctrl-C. The checkpoint of the feed
-moves when the target has the changes. If the target fails, they are sent again until it
-accepts them, so it can get a change twice, but never misses one.
+		Long: `Send a change feed to another system until you press Ctrl-C. Delivery is at least once: the
+checkpoint advances only after the target has accepted the changes, and failed deliveries are
+retried until they succeed. The target may see a change twice, but never misses one.
 
-A URL of http or https gets POST requests with CloudEvents 1.0 batches, signed as in
-Standard Webhooks with each secret in --secret-file. Only a 2xx response is delivery, and
-redirects are not followed. A request that is too large is divided, and so is a request
-that is refused again and again, until the error can name the change. 410 Gone ends the
-command with exit code 6. Put a URL that is a secret into --url-file: other users of the
-machine can read a command line.
+An http or https URL receives CloudEvents 1.0 batches as POST requests, signed according to
+Standard Webhooks with each secret in --secret-file. Only a 2xx response counts as delivered,
+and redirects are not followed. A batch that is too large is split. So is one that keeps
+being rejected, until the error can identify the offending change. A 410 Gone response stops
+the command with exit code 6. If the URL is a secret, use --url-file, because other users on
+the machine can see your command line.
 
-With a URL like file:///var/lib/changes, changes are written to numbered files with one
-JSON object a line. The newest ones are in the file "partial". When it has 64 MiB or is 10
-minutes old, it gets its number. A numbered file never changes, and can be moved away. A
-directory belongs to one feed; a second forwarder of that feed waits for the first.
+A URL like file:///var/lib/changes writes numbered files with one JSON object per line. New
+changes go to a file called "partial", which is given a number once it reaches 64 MiB or is
+10 minutes old. Numbered files never change, so you can move them elsewhere. Each directory
+belongs to one feed, and a second forwarder for that feed waits for the first to exit.
 
-A command after -- is run for each batch, without a shell, and gets one JSON object a line
-on its standard input. It has the batch when it has read all of it and exits with 0, and
-its children have ended too.`,
+A command after -- runs once per batch, without a shell, and receives one JSON object per line
+on standard input. The batch counts as delivered when the command has read all of it and
+exited with status 0, and its child processes have exited too.`,
 		Example: `  tidalctl feeds forward search https://search.example/changes --secret-file /etc/tidal/webhook.key
   tidalctl feeds forward training file:///var/lib/changes
   tidalctl feeds forward events -- kcat -P -b kafka:9092 -t changes`,

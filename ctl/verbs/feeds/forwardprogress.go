@@ -56,7 +56,7 @@ func (p *forwardProgress) failed(what string, err error) error {
 	case p.offered.Load() && !refused:
 		e.Effect, e.State = api.EffectUnknown, "unknown: the target may have received changes; forwarding resumes at the checkpoint"
 	case p.moved.Load():
-		e.Effect, e.State = api.EffectApplied, "changed, but only the checkpoint: it has passed entries without a change of this feed"
+		e.Effect, e.State = api.EffectApplied, "changed, but only the checkpoint: it moved past entries that contain no changes for this feed"
 	}
 	return e
 }

@@ -17,7 +17,7 @@ import (
 	"github.com/tidaldb/tidal/tui/words"
 )
 
-const usageSkip = "do not ask before unread changes are skipped"
+const usageSkip = "skip unread changes without prompting"
 
 // countFor bounds the time in which skipped changes are counted.
 const countFor = 10 * time.Second
@@ -27,20 +27,20 @@ func newFeedsRewindCmd(f *kit.Factory) *cobra.Command {
 	var yes bool
 	cmd := &cobra.Command{
 		Use:   "rewind FEED --after POSITION",
-		Short: "Move the checkpoint of a change feed",
-		Long: `Move the checkpoint of a change feed to a position, so that its consumer gets the changes after it
-again. Its open streams end, and checkpoints from before the rewind are refused. "feeds
-forward" and the Go client continue at the new checkpoint by themselves.
+		Short: "Move a change feed's checkpoint",
+		Long: `Move a change feed's checkpoint, so that the changes after that position are replayed to its
+consumer. Open streams are closed, and checkpoints from before the rewind are rejected.
+"feeds forward" and the Go client resume from the new checkpoint automatically.
 
-If the position is after changes that the consumer has not confirmed, the command says how
-many it would skip, and asks. --after snapshot does not ask, since it sends their result.`,
+If the new position would skip unacknowledged changes, the command shows how many and asks for
+confirmation. --after snapshot does not prompt, because the snapshot includes their effects.`,
 		Example:           "  tidalctl feeds rewind search --after 7f3a91c2-2390",
 		Annotations:       ctl.ImpactChange.Annotation(),
 		Args:              cobra.ExactArgs(1),
 		ValidArgsFunction: ownFeeds(f).First,
 		PreRunE: func(*cobra.Command, []string) error {
 			if to.After == "" {
-				return kit.BadArgument("--after is missing: it is the new checkpoint", "tidalctl feeds rewind --help")
+				return kit.BadArgument("--after is missing; expected the new checkpoint", "tidalctl feeds rewind --help")
 			}
 			return nil
 		},
@@ -51,7 +51,7 @@ many it would skip, and asks. --after snapshot does not ask, since it sends thei
 			return editFeed(cmd, f, args[0], func(r *api.FeedRequest) { r.After = to.After })
 		},
 	}
-	cmd.Flags().StringVar(&to.After, "after", "", "the new checkpoint, the id of a line, or snapshot")
+	cmd.Flags().StringVar(&to.After, "after", "", "the new checkpoint: a line's id, or snapshot")
 	cmd.Flags().BoolVar(&yes, "yes", false, usageSkip)
 	ctl.Offer(cmd, ctl.Action{On: "feed", Rank: 30, Title: "Rewind {}", Args: "{} --after "})
 	return f.WithPreview(cmd, previewFeed(f, &to, false, func(now api.Feed) string {
@@ -81,10 +81,10 @@ func confirmSkip(ctx context.Context, f *kit.Factory, name, after string, yes bo
 	}
 	skipped, err := skippedBy(ctx, c, now, after)
 	if err == nil && skipped != "" && after == api.AfterSnapshot {
-		f.Note("the snapshot replaces " + skipped + ": it has their result, but no single signals or deletions")
+		f.Note("the snapshot replaces " + skipped + ": it includes their effects, but not individual signals or deletions")
 	} else if err == nil && skipped != "" {
 		f.Note("moving the checkpoint of the feed " + name + " to " + after + " skips " + skipped)
-		err = f.Confirm(ctx, yes, "Skip them?", ctl.Lines("The consumer will not get what is skipped."))
+		err = f.Confirm(ctx, yes, "Skip them?", ctl.Lines("The consumer will not receive the skipped changes."))
 	}
 	if err != nil {
 		return ctl.Failed(notDone, err)
@@ -166,7 +166,7 @@ func countChanges(ctx context.Context, c *client.Client, settings api.FeedSettin
 func warnOfCollections(ctx context.Context, f *kit.Factory, c *client.Client, collections []string) {
 	for _, name := range collections {
 		if _, _, err := c.Collection(ctx, name); client.HasCode(err, api.CodeUnknownCollection, api.CodeNotFound) {
-			f.Note(fmt.Sprintf("warning: there is no collection %q; the feed has no changes of it until it is created", name))
+			f.Note(fmt.Sprintf("warning: there is no collection %q; the feed will include its changes once it is created", name))
 		}
 	}
 }

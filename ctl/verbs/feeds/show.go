@@ -20,16 +20,16 @@ func newFeedsShowCmd(f *kit.Factory) *cobra.Command {
 	f.Prints("feed", "One change feed with its settings: feeds show.", feedAnswer{})
 	return &cobra.Command{
 		Use:   "show FEED",
-		Short: "Show the settings and the checkpoint of a change feed",
-		Long: `Show the settings and the checkpoint of a change feed, with its state, its consumer's last
-error and its lag. The member that responds has the changes from the oldest position to the
-newest: "feeds rewind" accepts these.`,
+		Short: "Show a change feed's settings and checkpoint",
+		Long: `Show a change feed's settings, checkpoint, state and lag, and its consumer's last error. The
+oldest and newest positions give the range of changes that the responding member still
+stores. "feeds rewind" accepts any position in that range.`,
 		Example:           "  tidalctl feeds show search\n  tidalctl feeds show search -o json",
 		Annotations:       ctl.ImpactRead.Annotation(),
 		Args:              cobra.ExactArgs(1),
 		ValidArgsFunction: f.FromCluster(feedNames).First,
 		RunE: func(cmd *cobra.Command, args []string) error {
-			return kit.Read(cmd, f, "the feed "+args[0]+" was not shown", func(c *client.Client, ctx context.Context) (api.Feed, client.Source, error) {
+			return kit.Read(cmd, f, "the feed "+args[0]+" could not be read", func(c *client.Client, ctx context.Context) (api.Feed, client.Source, error) {
 				return c.Feed(ctx, args[0])
 			}, feedDocument)
 		},

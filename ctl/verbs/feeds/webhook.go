@@ -23,14 +23,14 @@ type webhookFlags struct {
 func (w *webhookFlags) addTo(flags *pflag.FlagSet) {
 	o := &w.options
 	w.set = pflag.NewFlagSet("webhook", pflag.ContinueOnError)
-	w.set.StringVar(&o.URLFile, "url-file", "", "a `file` with the URL of the webhook, instead of the argument")
-	w.set.StringArrayVar(&o.SecretFiles, "secret-file", nil, "a `file` with the secrets that sign the requests, one a line")
+	w.set.StringVar(&o.URLFile, "url-file", "", "read the webhook URL from this `file` instead of an argument")
+	w.set.StringArrayVar(&o.SecretFiles, "secret-file", nil, "read the signing secrets from this `file`, one per line")
 	w.set.StringArrayVar(&w.headers, "header", nil, "send this `header`, like 'X-Team: search'; not for secrets")
-	w.set.StringArrayVar(&o.HeaderFiles, "header-file", nil, "send the headers in this `file`, one a line")
+	w.set.StringArrayVar(&o.HeaderFiles, "header-file", nil, "send the headers in this `file`, one per line")
 	w.set.StringArrayVar(&w.variables, "header-env", nil, "send a header from the environment: `NAME=VARIABLE`")
-	w.set.DurationVar(&o.Timeout, "request-timeout", forward.DefaultRequestTimeout, "how long a webhook or a command may take for a batch")
-	w.set.IntVar(&o.BatchSize, "batch-size", forward.DefaultBatchSize, "the most `changes` in a batch")
-	w.set.IntVar(&o.BatchBytes, "batch-bytes", forward.DefaultBatchBytes, "the most `bytes` in a batch with several changes")
+	w.set.DurationVar(&o.Timeout, "request-timeout", forward.DefaultRequestTimeout, "how long the webhook or command may take per batch")
+	w.set.IntVar(&o.BatchSize, "batch-size", forward.DefaultBatchSize, "maximum number of `changes` per batch")
+	w.set.IntVar(&o.BatchBytes, "batch-bytes", forward.DefaultBatchBytes, "maximum `bytes` per batch, unless it contains a single change")
 	flags.AddFlagSet(w.set)
 }
 
@@ -38,7 +38,7 @@ func (w *webhookFlags) addTo(flags *pflag.FlagSet) {
 func (w *webhookFlags) refuse(used ...string) (err error) {
 	w.set.VisitAll(func(flag *pflag.Flag) {
 		if flag.Changed && flag.Name != "secret-file" && !slices.Contains(used, flag.Name) {
-			err = fmt.Errorf("--%s is only for a webhook, and the target is not a URL of http or https", flag.Name)
+			err = fmt.Errorf("--%s is only for a webhook, and the target is not an http or https URL", flag.Name)
 		}
 	})
 	return err
@@ -60,7 +60,7 @@ func (w *webhookFlags) target(feed, url string, env func(string) string) (forwar
 			return nil, fmt.Errorf("--header: %w", err)
 		}
 		if slices.Contains([]string{"Authorization", "Cookie"}, name) {
-			return nil, fmt.Errorf("--header: %s is a secret, and every user of the machine can read a command line; use --header-file or --header-env", name)
+			return nil, fmt.Errorf("--header: %s is a secret, and other users on this machine can see the command line; use --header-file or --header-env", name)
 		}
 		o.Header.Add(name, value)
 	}
@@ -69,7 +69,7 @@ func (w *webhookFlags) target(feed, url string, env func(string) string) (forwar
 		value := strings.TrimSpace(env(variable))
 		switch {
 		case !ok || strings.Contains(name, ":") || value == "" && !variableName.MatchString(variable):
-			return nil, errors.New("--header-env: expected the names of a header and of a variable that is set, like Authorization=HOOK_AUTH")
+			return nil, errors.New("--header-env: expected a header name and an environment variable that is set, like Authorization=HOOK_AUTH")
 		case value == "":
 			return nil, fmt.Errorf("--header-env: the variable %s is empty or not set", variable)
 		}

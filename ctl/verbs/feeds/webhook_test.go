@@ -22,7 +22,7 @@ func TestWebhookFlags(t *testing.T) {
 		"--header=authorization: Bearer hush": "use --header-file or --header-env",
 		"--header=hush":                       `expected "Name: value"`,
 		"--header-env=A=UNSET":                "UNSET is empty or not set",
-		"--header-env=A=Bearer hush":          "expected the names",
+		"--header-env=A=Bearer hush":          "expected a header name",
 		"--header-env=A=TWO":                  "line break",
 		"--batch-size=0":                      "expected 1 to 10000",
 		"--batch-size=10001":                  "expected 1 to 10000",

@@ -41,7 +41,7 @@ func (f *Factory) ChangeFlags(within time.Duration) *ChangeFlags {
 
 // The usages of flags that several commands have.
 const (
-	UsageYes    = "do not ask for a confirmation"
+	UsageYes    = "skip the confirmation prompt"
 	UsageDryRun = "show the checks and change nothing"
 	usageNoWait = "print the operation id and return"
 	UsageName   = "confirm with the member's `name` instead of typing it"

@@ -57,9 +57,9 @@ func (f *Factory) ApplyDryRunContract(cmd *cobra.Command) {
 	switch {
 	case flags.Lookup("yes") != nil:
 	case flags.Lookup("confirm") != nil:
-		flags.Bool("yes", false, "accepted, but does not replace --confirm")
+		flags.Bool("yes", false, "has no effect; use --confirm to skip the prompt")
 	default:
-		flags.Bool("yes", false, "accepted; the command asks no question")
+		flags.Bool("yes", false, "has no effect; this command never prompts")
 	}
 	run := cmd.RunE
 	cmd.RunE = func(cmd *cobra.Command, args []string) error {
@@ -180,7 +180,7 @@ func (f *Factory) OnLeader(look func(ctx context.Context, c *client.Client, s ap
 func mayOperate(ctx context.Context, c *client.Client, leader string) error {
 	_, _, err := c.Promote(ctx, api.PromoteRequest{Region: leader, DryRun: true})
 	if refused, ok := errors.AsType[*client.ProblemError](err); ok && refused.Problem.Code == api.CodeNotAllowed {
-		refused.Problem.Detail = "the command needs a key with the role operate"
+		refused.Problem.Detail = "the command needs a key with the operate role"
 		return err
 	}
 	return nil

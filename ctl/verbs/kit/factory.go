@@ -27,7 +27,7 @@ type Schema struct {
 // NewFactory returns the factory for the commands that tree makes with f.
 func NewFactory(f *ctl.Factory, tree ctl.Verbs) *Factory {
 	return &Factory{Factory: f, Tree: tree, Schemas: map[string]Schema{
-		"dry-run": {"The checks of a command that has no document for them, or that would fail: --dry-run.", dryRunAnswer{}},
+		"dry-run": {"Dry-run checks, for a command that would fail or has no document of its own for them: --dry-run.", dryRunAnswer{}},
 		"error":   {"An error, as one line on stderr: every command with -o json.", ctl.ErrorDocument{}},
 	}}
 }

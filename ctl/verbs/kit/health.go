@@ -129,4 +129,4 @@ func RegionNames(regions []api.Region) []string {
 }
 
 // StatusNotRead says what has failed if a command cannot read the status.
-const StatusNotRead = "the status of the cluster was not read"
+const StatusNotRead = "the cluster status could not be read"

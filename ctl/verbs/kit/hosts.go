@@ -34,7 +34,7 @@ func (f *Factory) Hosts(d *setup.Dir) (*reach.Runner, error) {
 	ways, err := reach.Load(d)
 	if err != nil {
 		unreadable := &ctl.ConfigError{Where: d.File(reach.File), Err: err}
-		return nil, &ctl.ActionError{What: "the hosts were not reached", Err: unreadable, Try: []string{"tidalctl hosts set --help  # delete the file, and say it again"}}
+		return nil, &ctl.ActionError{What: "the hosts could not be reached", Err: unreadable, Try: []string{"tidalctl hosts set --help  # delete the file and configure the hosts again"}}
 	}
 	return f.HostsBy(ways), nil
 }
@@ -122,7 +122,7 @@ func (f *Factory) OpenJob(ctx context.Context, d *setup.Dir, o job.Options) (*jo
 	j, err := job.Open(ctx, current, o)
 	if stale, ok := errors.AsType[*judge.Refusal](err); ok {
 		return nil, &ctl.RefusedError{
-			Code: CodeStaleDirectory, Detail: stale.Error() + "; no host with that change was reached", Try: []string{"tidalctl hosts list"}, Retryable: true,
+			Code: CodeStaleDirectory, Detail: stale.Error() + "; no host with that change could be reached", Try: []string{"tidalctl hosts list"}, Retryable: true,
 		}
 	}
 	if edited, ok := errors.AsType[*job.EditedError](err); ok {
@@ -166,7 +166,7 @@ func (f *Factory) UpdateContexts(d *setup.Dir, removed, added []string) {
 		}
 	}
 	if err != nil {
-		f.Note(fmt.Sprintf("the endpoints of the context were not updated: %v", err))
+		f.Note(fmt.Sprintf("the context's endpoints were not updated: %v", err))
 	}
 }
 

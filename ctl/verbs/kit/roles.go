@@ -16,19 +16,19 @@ func keyRoles() []string {
 
 // FlagRoles gives cmd the flag --roles for a new API key.
 func FlagRoles(cmd *cobra.Command, roles *[]string) {
-	cmd.Flags().StringSliceVar(roles, "roles", nil, "the `LIST` of what the key permits: "+strings.Join(keyRoles(), ", "))
+	cmd.Flags().StringSliceVar(roles, "roles", nil, "the `LIST` of roles to grant: "+strings.Join(keyRoles(), ", "))
 	Fixed(keyRoles()...).CompleteList(cmd, ",", "roles")
 }
 
 // CheckNewKey refuses a name or the value of FlagRoles that no API key can have.
 func CheckNewKey(name string, roles []string) error {
 	if !auth.IsKeyName(name) {
-		return BadArgument(fmt.Sprintf("%q is no name for a key; use up to 63 letters, digits, dashes, dots and underscores", name))
+		return BadArgument(fmt.Sprintf("invalid key name %q; use up to 63 letters, digits, dashes, dots and underscores", name))
 	}
 
 	known := keyRoles()
 	if len(roles) == 0 {
-		return BadArgument("--roles is missing; expected some of " + strings.Join(known, ", "))
+		return BadArgument("--roles is missing; expected one or more of " + strings.Join(known, ", "))
 	}
 	for _, role := range roles {
 		if !slices.Contains(known, role) {

@@ -19,7 +19,7 @@ import (
 )
 
 // UsageSetupDir is the help of the flag whose value SetupDir takes.
-const UsageSetupDir = "the `directory` that init has written; default: that of the context"
+const UsageSetupDir = "the cluster `directory` created by init (default: from the context)"
 
 // SetupDir opens the directory that "tidalctl init" has written: path, or else the one that has the authorities of the context.
 func (f *Factory) SetupDir(path string) (*setup.Dir, error) {
@@ -35,15 +35,15 @@ func (f *Factory) SetupDir(path string) (*setup.Dir, error) {
 	if err != nil {
 		return nil, err
 	}
-	const hint = "run the command where init was run, with the context that init has made; bundle and rotate also take its directory as --dir"
+	const hint = "run the command where you ran init, using the context it created; bundle and rotate also accept the cluster directory as --dir"
 	const lost = "  # if it is lost, or the cluster was set up by hand"
 	if authorities == "" {
-		return nil, BadArgument("no context of tidalctl init is in use; "+hint, "tidalctl context list", RefreshFrom("", f.Context())+lost)
+		return nil, BadArgument("no context created by tidalctl init is in use; "+hint, "tidalctl context list", RefreshFrom("", f.Context())+lost)
 	}
 
 	d, err := setup.Open(filepath.Dir(authorities))
 	if errors.Is(err, fs.ErrNotExist) {
-		return nil, BadArgument(authorities+" is not in a directory of tidalctl init; "+hint, "tidalctl context list", RefreshFrom("", f.Context())+lost)
+		return nil, BadArgument(authorities+" is not in a cluster directory; "+hint, "tidalctl context list", RefreshFrom("", f.Context())+lost)
 	}
 	if err != nil {
 		return nil, &ctl.ConfigError{Where: filepath.Dir(authorities), Err: err}
@@ -114,7 +114,7 @@ func RefreshCommand(d *setup.Dir, host string) string {
 func Outdated(d *setup.Dir, stale *judge.Refusal) error {
 	return &ctl.RefusedError{
 		Code: CodeStaleDirectory, Detail: stale.Error(),
-		Try: []string{"tidalctl hosts sync  # then repeat your change", RefreshCommand(d, stale.Source()) + "  # or by hand"},
+		Try: []string{"tidalctl hosts sync  # then redo your change", RefreshCommand(d, stale.Source()) + "  # or by hand"},
 	}
 }
 

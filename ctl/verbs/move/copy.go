@@ -25,18 +25,18 @@ func NewCopyCmd(f *kit.Factory) *cobra.Command {
 	var o copyFlags
 	cmd := &cobra.Command{
 		Use:   "copy --to CONTEXT",
-		Short: "Copy collections to another cluster, and follow their changes",
-		Long: `Copy all collections, or those of --collection, to the cluster of another context, with
-their settings, sharding, items, totals, embeddings, hidden items and personal feeds. The
-source can take writes meanwhile.
+		Short: "Copy collections to another cluster and keep them in sync",
+		Long: `Copy all collections, or the ones given by --collection, to the cluster in another context.
+This includes their settings, sharding, items, signal totals, embeddings, hidden items and
+user histories. The source can keep accepting writes.
 
-The target stores how far the copy has come together with the data. After any interruption,
-the same command continues there: no signal is lost, and none counts twice. After a complete
-copy, it brings what has changed since. With --follow it does that until Ctrl-C, also for
-changed settings and deleted collections.
+The target records the copy's progress together with the data. If the copy is interrupted, run
+the same command to resume it; no signal is lost or counted twice. Running it after a complete
+copy transfers only what has changed since. With --follow, it keeps replicating changes until
+you press Ctrl-C, including settings changes and deleted collections.
 
-A collection that has data in the target is refused without --merge. The command gives up if
-a cluster makes no progress for --timeout: 2m by default, and never with --follow.`,
+If a target collection already contains data, you must pass --merge. The command gives up if
+either cluster makes no progress for --timeout (2m by default, or unlimited with --follow).`,
 		Example: `  tidalctl copy --to staging --collection films
   tidalctl -c old copy --to new --follow`,
 		Annotations: ctl.ImpactChange.Annotation(),
@@ -44,14 +44,14 @@ a cluster makes no progress for --timeout: 2m by default, and never with --follo
 		RunE: func(cmd *cobra.Command, _ []string) error {
 			job, err := o.plan(cmd.Context(), f)
 			if err != nil {
-				return ctl.Failed("the copy was not begun", err)
+				return ctl.Failed("the copy was not started", err)
 			}
 			return job.run(cmd.Context(), f, o.yes, "the copy")
 		},
 	}
 	o.addTo(cmd)
 	flags := cmd.Flags()
-	flags.StringVar(&o.to, "to", "", "the `context` of the target")
+	flags.StringVar(&o.to, "to", "", "the target cluster's `context`")
 	flags.StringArrayVar(&o.collections, "collection", nil, "only this `collection`; may be repeated")
 	flags.BoolVar(&o.follow, "follow", false, "keep copying changes until Ctrl-C")
 	f.OfferContexts().Complete(cmd, "to")
@@ -61,26 +61,26 @@ a cluster makes no progress for --timeout: 2m by default, and never with --follo
 		if err != nil {
 			return nil, err
 		}
-		return []api.Check{kit.Passed("other_cluster", "%s is another cluster than the source", o.to), job.effect("the copy")}, nil
+		return []api.Check{kit.Passed("other_cluster", "%s is a different cluster from the source", o.to), job.effect("the copy")}, nil
 	})
 }
 
 // plan checks both clusters, and changes neither.
 func (o *copyFlags) plan(ctx context.Context, f *kit.Factory) (job transferJob, err error) {
 	if o.to == "" {
-		return job, kit.BadArgument("--to is missing; expected the context of the target", "tidalctl context list")
+		return job, kit.BadArgument("--to is missing; expected the target cluster's context", "tidalctl context list")
 	}
 	job = transferJob{target: f.InContext(o.to), meter: f.Meter("copying", showEvery)}
 	target, targetID, err := transferCluster(ctx, job.target, job.meter, "the target")
 	if err != nil {
-		return job, ctl.Failed("the target "+o.to+" was not read", err)
+		return job, ctl.Failed("the target "+o.to+" could not be read", err)
 	}
 	from, sourceID, err := transferCluster(ctx, f, job.meter, "the source")
 	if err != nil {
-		return job, ctl.Failed("the source was not read", err)
+		return job, ctl.Failed("the source could not be read", err)
 	}
 	if sourceID == targetID {
-		return job, &ctl.RefusedError{Code: "same_cluster", Detail: "the source and " + o.to + " are the same cluster, " + sourceID + "; -c names the context of the source", Try: []string{"tidalctl context list"}}
+		return job, &ctl.RefusedError{Code: "same_cluster", Detail: "the source and " + o.to + " are the same cluster, " + sourceID + "; use -c to select the source context", Try: []string{"tidalctl context list"}}
 	}
 	source := &transfer.Source{Cluster: from, Collections: o.collections, Follow: o.follow, CaughtUp: func() {
 		job.meter.Note("all data was read; following the changes until Ctrl-C")

@@ -46,19 +46,20 @@ type variant struct {
 
 // NewEvaluateCmd makes "tidalctl evaluate".
 func NewEvaluateCmd(f *kit.Factory) *cobra.Command {
-	f.Prints("evaluation", "How often each kind of list had the next item of a user: evaluate.", evaluationAnswer{})
+	f.Prints("evaluation", "How often each kind of feed predicted a user's next item: evaluate.", evaluationAnswer{})
 	e := &evaluation{f: f, tableImport: tableImport{kind: importer.Signals}}
 	e.choices.Collection = api.DefaultCollection
 	cmd := &cobra.Command{
 		Use:   "evaluate FILE",
-		Short: "Measure how good feeds would be with your events",
-		Long: `Replay a file of events in the order of their times, on a temporary member on this
-machine. Before some events of the last fifth, ask for the user's personal, popular,
-trending and similar lists, and count how often the first ten had the next item.
+		Short: "Evaluate recommendation quality offline on your events",
+		Long: `Evaluate recommendation quality offline by replaying a file of events, in time order, on a
+temporary member on this machine. For a sample of events from the last fifth, the command
+first requests the user's personalized, popular, trending and similar-item feeds. It reports
+how often the user's next item was in the top ten (hit rate at 10).
 
-It reads what "import signals" reads, needs tidald, and touches no cluster. Each
---half-life and each --settings is one further replay. A winner is named only if its lead
-is beyond the noise.`,
+It accepts the same files as "import signals". It needs tidald, but does not touch any cluster.
+Each --half-life or --settings value adds one replay. A winner is reported only if its lead is
+statistically significant.`,
 		Example: `  tidalctl evaluate events.csv
   tidalctl evaluate events.csv --half-life 12h,7d,30d
   tidalctl evaluate events.csv --settings '{}' --settings '{"like_min_users":5}'`,
@@ -80,7 +81,7 @@ is beyond the noise.`,
 	flags := cmd.Flags()
 	flags.StringSliceVar(&e.halfLives, "half-life", nil, "the `LIST` of half-lives to compare, such as 12h,7d (default: 7d)")
 	flags.StringArrayVar(&e.settings, "settings", nil, "settings to compare, as a `JSON` object; may be repeated")
-	flags.IntVar(&e.trials, "trials", defaultTrials, "the `number` of events to try; four times as many halve the margins")
+	flags.IntVar(&e.trials, "trials", defaultTrials, "the `number` of events to test; four times as many halves the margin of error")
 	e.addReadingFlags(cmd)
 	return cmd
 }
@@ -118,7 +119,7 @@ func (e *evaluation) run(ctx context.Context, path string) error {
 	}
 	plan := evaluate.MakePlan(events, e.trials)
 	if len(plan.Trials) == 0 {
-		cause := fmt.Sprintf("%s: there is nothing to predict: in the last fifth of its %s, no user who has an earlier one shows interest in a further item",
+		cause := fmt.Sprintf("%s: there is nothing to predict: in the last fifth of its %s, no returning user shows interest in another item",
 			r.in.name, words.Plural(len(events), "event"))
 		return kit.BadArgument(strings.Join(append([]string{cause}, warnings...), "; "))
 	}
@@ -155,7 +156,7 @@ func (e *evaluation) variants() (all []variant, err error) {
 		}
 		for _, name := range slices.Sorted(maps.Keys(given)) {
 			if !slices.Contains(replayable, name) {
-				return nil, kit.BadArgument(fmt.Sprintf("--settings: a replay cannot judge %q, only half_life, signals, like_min_users and panel_entries", api.Shortened(name)))
+				return nil, kit.BadArgument(fmt.Sprintf("--settings: a replay cannot evaluate %q, only half_life, signals, like_min_users and panel_entries", api.Shortened(name)))
 			}
 		}
 		all = append(all, variant{name: text, patch: []byte(text)})
@@ -182,7 +183,7 @@ func (v *variant) applyTo(imported api.Schema) error {
 		v.schema.Signals[t.Name] = api.SignalType{Weight: float64(t.Milli) / 1000, Means: s.Meanings[t.Name].Name()}
 	}
 	if len(v.schema.Signals) < len(imported.Signals) {
-		return kit.BadArgument("--settings: a signal of the file cannot be removed; give it the weight 0")
+		return kit.BadArgument("--settings: a signal that occurs in the file cannot be removed; set its weight to 0")
 	}
 	return nil
 }
@@ -212,7 +213,7 @@ func (r *importRun) surveyEvents(ctx context.Context) (err error) {
 		return err
 	}
 	if r.file.Columns[importer.User] == "" {
-		return kit.BadArgument(r.in.name + ": no column has a usual name for the user; name it with --user-column")
+		return kit.BadArgument(r.in.name + ": no user column was detected; specify it with --user-column")
 	}
 
 	r.meter.start(r.f, "reading")
@@ -258,10 +259,10 @@ func (r *importRun) readEvents(ctx context.Context) (events []evaluate.Event, wa
 	}
 	warn(s.Refused > 0, "left out %s that an import would refuse; the first is %v", words.Plural(s.Refused, "row"), s.FirstRefused)
 	warn(s.Future.Count > 0, "left out %s in the future; the first is line %d (--time-zone, --time-unit, --date-order)", words.Plural(s.Future.Count, "event"), s.Future.Line)
-	warn(latest.Seen > len(events), "left out the oldest events, because a replay takes at most %s", words.Count(evaluate.MaxEvents))
-	warn(impressions > 0, "left out %s, which say what the former lists have shown", words.Plural(impressions, "impression"))
+	warn(latest.Seen > len(events), "left out the oldest events, because a replay is limited to %s", words.Count(evaluate.MaxEvents))
+	warn(impressions > 0, "left out %s, which only reflect what your previous feeds showed", words.Plural(impressions, "impression"))
 	warn(s.Anonymous.Count > 0, "%s", r.file.WithoutUsers(s))
 	warn(s.Nobody.Count > 0, "%q (line %d) counts as a real user; leave the cell empty for an event without a user", s.Nobody.Value, s.Nobody.Line)
-	warn(r.file.Columns[importer.Time] == "", "the file has no times, so its rows count as a second apart, and half-lives cannot be judged (--time-column)")
+	warn(r.file.Columns[importer.Time] == "", "the file has no timestamps, so its rows are treated as one second apart, and half-lives cannot be compared (--time-column)")
 	return events, warnings, nil
 }

@@ -59,7 +59,7 @@ func describeEvaluation(r *importRun, plan *evaluate.Plan, variants []variant, o
 		}
 	}
 	if a.Users < evaluate.LeastUsers {
-		a.Warnings = append(a.Warnings, fmt.Sprintf("the trials have only %s; it takes %d to tell a lead from noise", words.Plural(a.Users, "user"), evaluate.LeastUsers))
+		a.Warnings = append(a.Warnings, fmt.Sprintf("the trials cover only %s; at least %d are needed to tell a real difference from noise", words.Plural(a.Users, "user"), evaluate.LeastUsers))
 	}
 
 	lists := evaluate.Lists()
@@ -87,10 +87,10 @@ func evaluationDocument(a evaluationAnswer) output.Document {
 	names := kit.NamesOf(a.Settings, func(s evaluatedSettings) string { return s.Name })
 	return output.Document{Kind: "evaluation", Value: a, Names: names, View: func(bool) output.View {
 		percent := func(share float64) string { return fmt.Sprintf("%.1f %%", 100*share) }
-		v := output.View{Headline: fmt.Sprintf("%s of %s, in %s with %s", words.Plural(a.Trials, "trial"), words.Plural(a.Users, "user"),
+		v := output.View{Headline: fmt.Sprintf("%s for %s, in %s with %s", words.Plural(a.Trials, "trial"), words.Plural(a.Users, "user"),
 			words.Plural(a.Events, "event"), words.Plural(a.Items, "item"))}
 		if a.UnknownItems > 0 {
-			v.Notes = append(v.Notes, fmt.Sprintf("in %s of the trials, no list could have the item, because it had no earlier event", percent(float64(a.UnknownItems)/float64(a.Trials))))
+			v.Notes = append(v.Notes, fmt.Sprintf("in %s of the trials, the item could not be recommended, because it had no earlier event", percent(float64(a.UnknownItems)/float64(a.Trials))))
 		}
 		for _, warning := range a.Warnings {
 			v.Notes = append(v.Notes, "warning: "+warning)
@@ -119,5 +119,5 @@ func winner(leaders []string) string {
 	if len(leaders) == 1 {
 		return leaders[0]
 	}
-	return "none; within the noise are " + strings.Join(leaders, ", ")
+	return "none; too close to call between " + strings.Join(leaders, ", ")
 }

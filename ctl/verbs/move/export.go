@@ -27,16 +27,16 @@ func NewExportCmd(f *kit.Factory) *cobra.Command {
 	var format string
 	cmd := &cobra.Command{
 		Use:   "export [FILE]",
-		Short: "Write the data of collections to a file",
-		Long: `Write the data of all collections, or of those of --collection, to FILE or to standard output.
+		Short: "Export collections to an NDJSON or CSV file",
+		Long: `Export all collections, or the ones given by --collection, to FILE or standard output.
 
-NDJSON has everything as of one moment: settings, items, the totals of their signals,
-embeddings, hidden items, and what personal feeds are made from. "tidalctl import export"
-reads it back. CSV has the items of one collection, for a spreadsheet: text that would be a
-formula there gets an apostrophe before it.
+An NDJSON export is a consistent snapshot of everything: settings, items, signal totals,
+embeddings, hidden items and user histories. Load it with "tidalctl import export". A CSV
+export contains one collection's items, for use in a spreadsheet. Text that a spreadsheet
+would treat as a formula is prefixed with an apostrophe.
 
-FILE appears, or is replaced, only once it is complete. If its name ends with .gz, it is
-compressed. The command gives up if the cluster makes no progress for --timeout, 2m by default.`,
+FILE is created or replaced only once the export is complete, and is compressed if its name
+ends in .gz. The command gives up if the cluster makes no progress for --timeout (2m by default).`,
 		Example: `  tidalctl export all.ndjson.gz
   tidalctl export films.csv --collection films
   tidalctl export --collection films | jq -c 'select(.kind == "item")'`,
@@ -53,12 +53,12 @@ compressed. The command gives up if the cluster makes no progress for --timeout,
 			case a.Format != "ndjson" && a.Format != "csv":
 				return kit.BadArgument(fmt.Sprintf("--format is %q; expected ndjson or csv", format))
 			case a.Format == "csv" && len(collections) > 1:
-				return kit.BadArgument(fmt.Sprintf("--collection is given %d times; CSV has the items of one collection", len(collections)))
+				return kit.BadArgument(fmt.Sprintf("--collection is given %d times; a CSV export holds only one collection", len(collections)))
 			case a.Format == "csv" && len(collections) == 0:
 				collections = []string{api.DefaultCollection}
-				f.Note("CSV has the items of one collection, here " + api.DefaultCollection + "; --collection chooses another")
+				f.Note("a CSV export holds only one collection; exporting " + api.DefaultCollection + "; use --collection to choose another")
 			case format == "" && slices.Contains([]string{".xlsx", ".xls", ".ods", ".tsv", ".parquet"}, filepath.Ext(strings.ToLower(path))):
-				f.Note("despite its name, " + path + " gets lines of JSON; for a table, end the name with .csv")
+				f.Note("despite its name, " + path + " will contain NDJSON; for a table, end the name with .csv")
 			}
 			if err := a.export(cmd.Context(), f, collections); err != nil {
 				return ctl.Failed("the export was not completed", transferError(err))
@@ -73,7 +73,7 @@ compressed. The command gives up if the cluster makes no progress for --timeout,
 		},
 	}
 	cmd.Flags().StringArrayVar(&collections, "collection", nil, "only this `collection`; may be repeated")
-	cmd.Flags().StringVar(&format, "format", "", "ndjson or csv; by default csv if the name of FILE says so")
+	cmd.Flags().StringVar(&format, "format", "", "ndjson or csv (default: from the file extension, or else ndjson)")
 	f.OfferCollections().Complete(cmd, "collection")
 	kit.FlagWords(cmd, "format", "ndjson", "csv")
 	return cmd
@@ -119,7 +119,7 @@ func (a *exportAnswer) export(ctx context.Context, f *kit.Factory, collections [
 	}
 	count = func(uint64) {}
 	if a.Format == "csv" { // CSV has no escapes for what a terminal would obey
-		return kit.BadArgument("CSV is not written to a terminal; name a file, or use a pipe", "tidalctl export items.csv")
+		return kit.BadArgument("CSV is not written to a terminal; specify a file or use a pipe", "tidalctl export items.csv")
 	}
 	return write(output.JSONLines(f.IO.Out))
 }

@@ -12,9 +12,9 @@ func NewImportCmd(f *kit.Factory) *cobra.Command {
 	cmd := &cobra.Command{
 		Use:   "import",
 		Short: "Load items, signals or embeddings from a file",
-		Long: `Load a file into a collection: CSV, TSV, JSON or NDJSON, also with gzip, or "-" for
-standard input. Columns are found by their usual names. The command shows what it has
-understood before it writes, and --dry-run stops there.`,
+		Long: `Bulk-load a CSV, TSV, JSON or NDJSON file into a collection. The file may be gzipped, and "-"
+reads standard input. Columns are detected by name. The command previews how it has interpreted
+the file before it writes anything, and --dry-run stops after the preview.`,
 		Example:     "  tidalctl import items movies.csv --collection movies\n  tidalctl import signals ratings.csv --collection movies",
 		Annotations: ctl.ImpactRead.Annotation(),
 	}

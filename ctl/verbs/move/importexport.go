@@ -19,27 +19,27 @@ func newImportExportCmd(f *kit.Factory) *cobra.Command {
 	var o transferFlags
 	cmd := &cobra.Command{
 		Use:   "export FILE",
-		Short: "Load a file of \"tidalctl export\"",
-		Long: `Load a file of "tidalctl export", also with gzip, or "-" for standard input. The whole file
-is checked first, so one that is cut changes nothing. Its collections are created with their
-settings; one that has data already is refused without --merge.
+		Short: "Load a file written by \"tidalctl export\"",
+		Long: `Load a file written by "tidalctl export". The file may be gzipped, and "-" reads standard
+input. The whole file is validated first, so a truncated file changes nothing. Collections are
+created with their exported settings. If one already contains data, you must pass --merge.
 
-The cluster stores how far the file is loaded together with the data. The same command
-continues after an interruption, and changes nothing after a complete import.`,
+The cluster records the import's progress together with the data. Running the same command
+again resumes an interrupted import, and does nothing after a complete one.`,
 		Example:           "  tidalctl import export all.ndjson.gz\n  tidalctl -c old export | tidalctl -c new import export -",
 		Annotations:       ctl.ImpactChange.Annotation(),
 		Args:              cobra.ExactArgs(1),
 		ValidArgsFunction: kit.FirstArgument(kit.Files),
 		RunE: func(cmd *cobra.Command, args []string) error {
 			if err := f.MayChange(); err != nil {
-				return ctl.Failed("the import was not begun", err)
+				return ctl.Failed("the import was not started", err)
 			}
 			var outcome error
 			err := withExport(cmd.Context(), f, args[0], o.Options, func(job transferJob) {
 				outcome = job.run(cmd.Context(), f, o.yes, "the import")
 			})
 			if err != nil {
-				return ctl.Failed("the import was not begun", err)
+				return ctl.Failed("the import was not started", err)
 			}
 			return outcome
 		},
@@ -47,7 +47,7 @@ continues after an interruption, and changes nothing after a complete import.`,
 	o.addTo(cmd)
 	return f.WithPreview(cmd, func(ctx context.Context, args []string) (checks []api.Check, err error) {
 		err = withExport(ctx, f, args[0], o.Options, func(job transferJob) {
-			checks = []api.Check{kit.Passed("whole_file", "the export is whole, and has %s lines", words.Count(job.lines)), job.effect("the import")}
+			checks = []api.Check{kit.Passed("whole_file", "the export is complete, with %s lines", words.Count(job.lines)), job.effect("the import")}
 		})
 		return checks, err
 	})

@@ -149,10 +149,10 @@ func (r *importRun) checkCatalog(ctx context.Context) (warnings []string, _ erro
 	r.comparison = r.catalog.Compare()
 	switch err := r.compare(ctx); {
 	case cannotList(err) && (r.choices.Merge || r.choices.DeleteMissing):
-		return nil, &ctl.RefusedError{Code: string(api.CodeCapabilityMissing), Detail: "a member is of an earlier release, without --merge and --delete-missing; upgrade it first"}
+		return nil, &ctl.RefusedError{Code: string(api.CodeCapabilityMissing), Detail: "a member runs an earlier release that does not support --merge or --delete-missing; upgrade it first"}
 	case cannotList(err):
 		r.comparison = nil
-		return []string{"a member is of an earlier release and cannot list items, so the attributes that existing items lose are not known"}, nil
+		return []string{"a member runs an earlier release and cannot list items, so the preview cannot show which attributes existing items will lose"}, nil
 	case err != nil && !client.HasCode(err, api.CodeUnknownCollection):
 		return nil, err
 	}
@@ -174,11 +174,11 @@ func (r *importRun) checkComplete() error {
 // confirmDeletion asks for the number of the missing items, so that a script with a file that was cut off deletes nothing.
 func (r *importRun) confirmDeletion(ctx context.Context, summary ctl.Summary) error {
 	n := len(r.comparison.Missing)
-	sentence := fmt.Sprintf("%s that the file lacks will be deleted permanently, with signals and embeddings", words.Plural(n, "item"))
+	sentence := fmt.Sprintf("%s missing from the file will be deleted permanently, with signals and embeddings", words.Plural(n, "item"))
 	err := r.f.ConfirmName(ctx, r.confirmed, strconv.Itoa(n), func(ctx context.Context) []string { return append(summary(ctx), sentence) })
 	if usage, ok := errors.AsType[*ctl.UsageError](err); ok {
 		if usage.Code == "confirmation_wrong" {
-			usage.Detail = fmt.Sprintf("--confirm=%s is another number", r.confirmed)
+			usage.Detail = fmt.Sprintf("--confirm=%s does not match", r.confirmed)
 		}
 		usage.Detail = sentence + "; " + usage.Detail
 	}
@@ -238,7 +238,7 @@ func (i *importItems) preview() []string {
 	lines := []string{fmt.Sprintf("%s in %s: %s new, %s %s",
 		words.Plural(i.New+i.Existing, "item"), words.Plural(i.Rows, "row"), words.Count(i.New), words.Count(i.Existing), existing)}
 	if i.Missing > 0 {
-		lines = append(lines, fmt.Sprintf("%s that the file lacks will be deleted, such as %s", words.Plural(i.Missing, "item"), strings.Join(i.FirstMissing, ", ")))
+		lines = append(lines, fmt.Sprintf("%s missing from the file will be deleted, such as %s", words.Plural(i.Missing, "item"), strings.Join(i.FirstMissing, ", ")))
 	}
 	return lines
 }

@@ -71,7 +71,7 @@ func (t *tableImport) run(ctx context.Context, f *kit.Factory, path string) (err
 	defer r.in.close()
 	defer context.AfterFunc(ctx, r.in.interrupt)()
 	if t.refused != iostreams.Standard && r.in.is(t.refused) {
-		return kit.BadArgument("--refused names the file that is imported, which would be overwritten")
+		return kit.BadArgument("--refused points to the input file, which would be overwritten")
 	}
 
 	if err := r.understand(ctx); err != nil {
@@ -130,7 +130,7 @@ func (r *importRun) refusedFile(path string) *importer.RefusedFile {
 func (r *importRun) question() string {
 	question := fmt.Sprintf("Import the %s into %q", r.kind, r.choices.Collection)
 	if c := r.comparison; c != nil && c.Losing > 0 {
-		question += ", and drop attributes of " + words.Plural(c.Losing, "item")
+		question += ", and drop attributes from " + words.Plural(c.Losing, "item")
 	}
 	return question + "?"
 }
@@ -203,8 +203,8 @@ func (r *importRun) checkUntimedUsers(ctx context.Context) error {
 	filled, err := r.cluster().FilledAfter(ctx, r.choices.Collection, r.earlier.Index)
 	if filled {
 		r.answer.Warnings = append(r.answer.Warnings, fmt.Sprintf(
-			"%q was restored or copied, and the file has no times, so its events count as new and bring deleted users back; "+
-				"remove the rows of those users first, or delete the users again afterwards", r.choices.Collection))
+			"%q was restored or copied, and the file has no timestamps, so its events count as new and bring deleted users back; "+
+				"remove those users' rows first, or delete the users again afterwards", r.choices.Collection))
 	}
 	return err
 }
@@ -401,13 +401,13 @@ func (r *importRun) checkAppended(ctx context.Context) error {
 	if err != nil || line == 0 {
 		return err
 	}
-	return sourceDiffers(fmt.Errorf("line %d is in the place of a row that an earlier import of this file has refused", line))
+	return sourceDiffers(fmt.Errorf("line %d replaces a row that was refused in an earlier import of this file", line))
 }
 
 // sourceDiffers explains an error about a file that does not continue an earlier import of it.
 func sourceDiffers(err error) error {
-	return &ctl.RefusedError{Code: "source_differs", Detail: err.Error() + "; rows were changed, or other flags read them differently" +
-		"; import only the new or corrected rows, or all into a new --collection, or pass --source with a new name if all rows are other events, or --again to count them all once more"}
+	return &ctl.RefusedError{Code: "source_differs", Detail: err.Error() + "; either rows were changed, or different flags changed how they are read" +
+		"; import only the new or corrected rows, import everything into a new --collection, pass --source with a new name if all rows are new events, or pass --again to count them all again"}
 }
 
 // unreadable makes a usage error of a file whose form is unknown or ambiguous. The text of err names the flag that helps.
@@ -447,7 +447,7 @@ func (r *importRun) checkItems(ctx context.Context) error {
 	}
 	if n := len(r.survey.Items); 2*missing > n {
 		r.answer.Warnings = append(r.answer.Warnings, fmt.Sprintf(
-			"most signals name items that do not exist in %q (%d of a sample of %d, such as %q); they count once the items are imported with exactly these ids",
+			"most signals refer to items that do not exist in %q (%d of a sample of %d, such as %q); they count once the items are imported with exactly these ids",
 			r.choices.Collection, missing, n, example))
 	}
 	return nil
@@ -532,7 +532,7 @@ func (r *importRun) send(ctx context.Context, path string) error {
 // unwritten explains an error of the file of refused rows. It returns nil for nil.
 func unwritten(err error) error {
 	if err != nil {
-		return fmt.Errorf("write the refused rows (--refused names another file): %w", err)
+		return fmt.Errorf("write the refused rows (use --refused to choose another file): %w", err)
 	}
 	return nil
 }

@@ -19,31 +19,31 @@ import (
 func importCommands(f *kit.Factory) []*cobra.Command {
 	const refused = `
 
-Rows that cannot be imported go to a file with their line and the reason, and the exit
-code is then 3. The collection is created if it does not exist.`
+Rows that cannot be imported are written to a separate file with their line numbers and the
+reason, and the command exits with 3. The collection is created if it does not exist.`
 	return []*cobra.Command{
 		newImportTableCmd(f, importer.Items, &cobra.Command{
-			Short: "Load items from a table",
-			Long: `Load an item from each row. The id is the column id, or one such as item_id, movieId or
-SKU, and stays exactly as it is written. The other columns are the attributes. Numbers
-become numbers, but 007 stays text. Further rows with the same id, as shops export
-them for variants and pictures, continue the item.
+			Short: "Load items from a CSV or JSON file",
+			Long: `Load one item per row. The id comes from a column named id, item_id, movieId, SKU or similar,
+and is kept exactly as written. The other columns become attributes. Numeric values are stored
+as numbers, but 007 stays a string. Additional rows with the same id, which shop exports use
+for variants and images, are merged into the item.
 
-An item that exists is replaced, and the preview names the attributes that it loses.
---merge changes only those that the file gives. --delete-missing also deletes the items
-that the file lacks; confirm it with their number, which --dry-run shows.` + refused,
+Existing items are replaced, and the preview lists any attributes they would lose. --merge
+updates only the attributes in the file. --delete-missing also deletes items that are not in
+the file. To confirm that, give the number of items to delete, which --dry-run shows.` + refused,
 			Example: `  tidalctl import items movies.csv --collection movies --list genres
   tidalctl import items products.csv.gz --id-column ean --text zip --dry-run
   tidalctl import items prices.csv --merge
   tidalctl import items products.csv --delete-missing --confirm=12`,
 		}),
 		newImportTableCmd(f, importer.Signals, &cobra.Command{
-			Short: "Load events or ratings from a table, each of them once",
-			Long: `Load a signal from each row. The collection gets the signal types that the file has. A
-high rating shows interest, and a low one is a dislike.
+			Short: "Load events or ratings from a file, exactly once",
+			Long: `Load one signal (a user interaction) per row. The signal types in the file are added to the
+collection. A high rating counts as interest, and a low one as a dislike.
 
-The cluster stores how far it has got in the file. Run the command again after an
-interruption, or after rows were appended: each event counts once.` + refused,
+The cluster records its position in the file, so you can run the command again after an
+interruption or after appending rows. Each event is counted only once.` + refused,
 			Example: `  tidalctl import signals ratings.csv --collection movies
   tidalctl import signals orders.csv --signal purchase --date-order dmy --half-life 90d
   tidalctl import signals events.ndjson --item-column properties.product_id
@@ -51,9 +51,9 @@ interruption, or after rows were appended: each event counts once.` + refused,
   zcat events-*.ndjson.gz | tidalctl import signals - --yes`,
 		}),
 		newImportTableCmd(f, importer.Embeddings, &cobra.Command{
-			Short: "Load the embeddings of items from a table",
-			Long: `Load an embedding from each row. The vector is one column, such as [0.1, 0.7], or has a
-numbered column for each component, such as d0 and d1.` + refused,
+			Short: "Load item embeddings from a file",
+			Long: `Load one embedding per row. The vector can be a single column, such as [0.1, 0.7], or one
+numbered column per component, such as d0 and d1.` + refused,
 			Example: "  tidalctl import embeddings vectors.ndjson --collection movies",
 		}),
 	}
@@ -71,7 +71,7 @@ type tableImport struct {
 }
 
 func newImportTableCmd(f *kit.Factory, kind importer.Kind, cmd *cobra.Command) *cobra.Command {
-	f.Prints("import", "How a file was understood, and what became of its rows: import items, signals, embeddings.", importAnswer{})
+	f.Prints("import", "How a file was interpreted, and the outcome for its rows: import items, signals, embeddings.", importAnswer{})
 	t := &tableImport{kind: kind}
 	cmd.Use, cmd.Args, cmd.Annotations = string(kind)+" FILE", cobra.ExactArgs(1), ctl.ImpactChange.Annotation()
 	cmd.ValidArgsFunction = kit.FirstArgument(kit.Files)
@@ -92,19 +92,19 @@ func newImportTableCmd(f *kit.Factory, kind importer.Kind, cmd *cobra.Command) *
 	flags := cmd.Flags()
 	flags.StringVar(&t.choices.Collection, "collection", api.DefaultCollection, "the collection, which is created if it does not exist")
 	flags.String("half-life", "", "the half-life of a collection that has no signals yet, such as 30d")
-	flags.StringVar(&t.refused, "refused", "", "the file for refused rows; - is standard output (default: NAME.refused.csv in this directory, or else in the temporary one)")
-	flags.BoolVar(&t.dryRun, "dry-run", false, "show what was understood, and change nothing")
-	flags.BoolVar(&t.yes, "yes", false, "do not ask for a confirmation")
+	flags.StringVar(&t.refused, "refused", "", "write refused rows to this file, or - for standard output (default: NAME.refused.csv in the current directory, or else the temporary directory)")
+	flags.BoolVar(&t.dryRun, "dry-run", false, "preview the import and change nothing")
+	flags.BoolVar(&t.yes, "yes", false, "skip the confirmation prompt")
 	f.OfferCollections().Complete(cmd, "collection")
 	kit.FlagFiles(cmd, "refused")
 	switch kind {
 	case importer.Items:
-		flags.BoolVar(&t.choices.Merge, "merge", false, "change only the attributes that the file gives, and keep the others")
+		flags.BoolVar(&t.choices.Merge, "merge", false, "update only the attributes in the file, and keep the rest")
 		flags.StringSliceVar(&t.choices.ClearEmpty, "clear-empty", nil, "with --merge, columns whose empty cells remove the attribute, separated by commas")
-		flags.BoolVar(&t.choices.DeleteMissing, "delete-missing", false, "delete the items of the collection that the file lacks")
+		flags.BoolVar(&t.choices.DeleteMissing, "delete-missing", false, "delete items that are not in the file")
 		flags.StringVar(&t.confirmed, "confirm", "", "confirm --delete-missing with the `number` of items instead of typing it")
 	case importer.Signals:
-		flags.StringVar(&t.source, "source", "", "the name under which the cluster stores its position in the file (default: from the first event)")
+		flags.StringVar(&t.source, "source", "", "the name under which the cluster tracks its position in the file (default: derived from the first event)")
 		flags.BoolVar(&t.again, "again", false, "count all events, even if they were imported before")
 	}
 	t.addReadingFlags(cmd)
@@ -115,46 +115,46 @@ func newImportTableCmd(f *kit.Factory, kind importer.Kind, cmd *cobra.Command) *
 func (t *tableImport) addReadingFlags(cmd *cobra.Command) {
 	flags, kind := cmd.Flags(), t.kind
 	for i, role := range kind.Roles() {
-		usage := fmt.Sprintf("the column or JSON path of the %s (default: by its name)", role)
+		usage := fmt.Sprintf("the column or JSON path of the %s (default: detected by name)", role)
 		if i > 0 {
-			usage = fmt.Sprintf(`the column or JSON path of the %s, or "" for none (default: by its name)`, role)
+			usage = fmt.Sprintf(`the column or JSON path of the %s, or "" for none (default: detected by name)`, role)
 		}
 		flags.String(string(role)+"-column", "", usage)
 	}
 
 	flags.StringVar(&t.form.Format, "format", "", "csv, tsv, json or ndjson (default: detected)")
-	flags.StringVar(&t.form.Delimiter, "delimiter", "", "the character between cells, or tab (default: detected)")
-	flags.StringVar(&t.form.Quote, "quote", "", "the quotes around cells: double, single, or none if they are text (default: double)")
+	flags.StringVar(&t.form.Delimiter, "delimiter", "", "the delimiter character, or tab (default: detected)")
+	flags.StringVar(&t.form.Quote, "quote", "", "the quoting style: double, single, or none to treat quotes as text (default: double)")
 	flags.StringVar(&t.form.Escape, "escape", "", `backslash if cells have escapes such as \" and \n, or none (default: none)`)
-	flags.StringVar(&t.form.Encoding, "encoding", "", "such as utf-16le, windows-1252, shift_jis or gbk (default: detected)")
+	flags.StringVar(&t.form.Encoding, "encoding", "", "the character encoding, such as utf-16le, windows-1252, shift_jis or gbk (default: detected)")
 	flags.StringVar(&t.form.Decimal, "decimal", "", `the decimal mark, "." or "," (default: detected)`)
-	flags.IntVar(&t.form.HeaderLine, "header-line", 0, "the line with the names of the columns (default: detected)")
-	flags.StringSliceVar(&t.form.Header, "header", nil, "the names of the columns of a file without a header, separated by commas")
-	flags.StringVar(&t.form.Array, "array", "", "the member of a JSON object that has the rows")
+	flags.IntVar(&t.form.HeaderLine, "header-line", 0, "the line number of the header row (default: detected)")
+	flags.StringSliceVar(&t.form.Header, "header", nil, "comma-separated column names, for a file with no header row")
+	flags.StringVar(&t.form.Array, "array", "", "the JSON field that contains the array of rows")
 	flags.BoolVar(&t.form.Unguard, "unguard", false, "remove the apostrophe that protects a cell such as '=1+1 in a spreadsheet")
-	flags.StringSliceVar(&t.form.Notations, "notation", nil, "decode what other programs write into cells: "+strings.Join(tabular.Notations(), ", "))
+	flags.StringSliceVar(&t.form.Notations, "notation", nil, "decode these notations in cells: "+strings.Join(tabular.Notations(), ", "))
 	kit.FlagWords(cmd, "notation", tabular.Notations()...)
 	kit.FlagWords(cmd, "format", "csv", "tsv", "json", "ndjson")
 	kit.FlagWords(cmd, "quote", "double", "single", "none")
 	kit.FlagWords(cmd, "escape", "backslash", "none")
 	if kind != importer.Embeddings {
 		flags.StringVar(&t.form.DateOrder, "date-order", "", "dmy, mdy or ymd, for dates such as 03/04/2025")
-		flags.String("time-zone", "UTC", "the zone of times without an offset, such as Europe/Berlin or Local")
+		flags.String("time-zone", "UTC", "the time zone for timestamps without an offset, such as Europe/Berlin or Local")
 		kit.FlagWords(cmd, "date-order", "dmy", "mdy", "ymd")
 	}
 	switch kind {
 	case importer.Items:
-		flags.StringVar(&t.choices.Repeats, "repeated-ids", "", "rows with the same id are variants of one item, or the last counts (default: by their empty cells)")
+		flags.StringVar(&t.choices.Repeats, "repeated-ids", "", "how to treat rows with the same id: variants merges them, last keeps the last one (default: detected from empty cells)")
 		kit.FlagWords(cmd, "repeated-ids", importer.RepeatsVariants, importer.RepeatsLast)
 		flags.StringSliceVar(&t.form.Lists, "list", nil, "columns whose cells are lists such as Drama|Crime, separated by commas")
-		flags.StringVar(&t.form.ListSeparator, "list-separator", "|", "the text between the elements of a list")
-		flags.StringSliceVar(&t.form.Text, "text", nil, "columns that stay text, separated by commas")
-		flags.StringSliceVar(&t.form.Numbers, "number", nil, "columns in which anything but a number is refused, separated by commas")
-		flags.BoolVar(&t.form.KeepCase, "keep-case", false, "keep names such as Title and TITLE, which otherwise become title")
+		flags.StringVar(&t.form.ListSeparator, "list-separator", "|", "the separator between list elements")
+		flags.StringSliceVar(&t.form.Text, "text", nil, "comma-separated columns to keep as strings")
+		flags.StringSliceVar(&t.form.Numbers, "number", nil, "comma-separated columns that must contain numbers")
+		flags.BoolVar(&t.form.KeepCase, "keep-case", false, "keep the case of column names such as Title and TITLE, which otherwise become title")
 	case importer.Signals:
 		flags.StringVar(&t.choices.Signal, "signal", "", "the signal type of all rows (default: from a column, or view)")
-		flags.Float64("dislike-up-to", 0, "the highest rating that is a dislike (default: 2 of 5, 4 of 10)")
-		flags.StringVar(&t.form.TimeUnit, "time-unit", "", "s, ms, us, ns or excel, for times that are numbers (default: detected)")
+		flags.Float64("dislike-up-to", 0, "the highest rating that counts as a dislike (default: 2 out of 5, or 4 out of 10)")
+		flags.StringVar(&t.form.TimeUnit, "time-unit", "", "the unit of numeric timestamps: s, ms, us, ns or excel (default: detected)")
 		kit.FlagWords(cmd, "time-unit", "s", "ms", "us", "ns", "excel")
 	}
 }

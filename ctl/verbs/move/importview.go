@@ -126,15 +126,15 @@ func (r *importRun) describe(rows []tabular.Row, sample, warnings []string) impo
 			note("%s", meaning)
 		}
 		if _, chosen := r.choices.Columns[importer.User]; !chosen && m.Columns[importer.User] == "" {
-			warn("no column has a usual name for the user, so the signals make no feed personal (--user-column)")
+			warn("no user column was detected, so the signals will not personalize any feed (--user-column)")
 		}
 		if _, chosen := r.choices.Columns[importer.Time]; !chosen && m.Columns[importer.Time] == "" {
-			warn("no column has a usual name for the time, so the events count as of now (--time-column)")
+			warn("no timestamp column was detected, so the events are recorded at the current time (--time-column)")
 		}
 	}
 	a.Checks = []api.Check{kit.Passed("columns", "%s", a.columns())}
 	if r.dryRun {
-		a.Checks = append(a.Checks, kit.Effect("the %s of %s would be imported into the collection %q", r.kind, a.File, a.Collection))
+		a.Checks = append(a.Checks, kit.Effect("the %s in %s would be imported into the collection %q", r.kind, a.File, a.Collection))
 	}
 	return a
 }
@@ -223,16 +223,16 @@ func importDocument(a importAnswer) output.Document {
 		}
 		v := output.View{Headline: fmt.Sprintf("imported %s into %q in %s", words.Plural(r.Imported, strings.TrimSuffix(a.Kind, "s")), a.Collection, kit.Age(r.TookMS))}
 		if a.Items != nil && a.Items.Losing > 0 {
-			v.Notes = append(v.Notes, "dropped attributes of "+words.Plural(a.Items.Losing, "item"))
+			v.Notes = append(v.Notes, "dropped attributes from "+words.Plural(a.Items.Losing, "item"))
 		}
 		if r.Deleted > 0 {
-			v.Notes = append(v.Notes, fmt.Sprintf("deleted %s that the file lacks", words.Plural(r.Deleted, "item")))
+			v.Notes = append(v.Notes, fmt.Sprintf("deleted %s missing from the file", words.Plural(r.Deleted, "item")))
 		}
 		if r.Skipped > 0 {
 			v.Notes = append(v.Notes, fmt.Sprintf("skipped %s that were imported before (--again counts them once more)", words.Count(r.Skipped)))
 		}
 		if r.RefusedEarlier > 0 {
-			v.Notes = append(v.Notes, fmt.Sprintf("the cluster refused %s of those then", words.Count(r.RefusedEarlier)))
+			v.Notes = append(v.Notes, fmt.Sprintf("the cluster refused %s of those at the time", words.Count(r.RefusedEarlier)))
 		}
 		if r.listedAgain > 0 {
 			v.Notes = append(v.Notes, fmt.Sprintf("%s lists %s of them again", *r.RefusedFile, words.Count(r.listedAgain)))
@@ -248,7 +248,7 @@ func importDocument(a importAnswer) output.Document {
 			refused.Lines = append(refused.Lines, fmt.Sprintf("line %d: %s", row.Line, row.Reason))
 		}
 		if a.Kind == string(importer.Signals) && r.RefusedFile != nil {
-			v.Notes = append(v.Notes, "correct refused rows in their own file, and import only that")
+			v.Notes = append(v.Notes, "correct the rows in the refused-rows file, and import only that file")
 		}
 		v.Sections = []output.Section{refused}
 		return v

@@ -13,7 +13,7 @@ func TestImport_SaysWhereEarlierRefusalsAre(t *testing.T) {
 	t.Parallel()
 	const (
 		skipped = "skipped 900 that were imported before (--again counts them once more)"
-		refused = "the cluster refused 300 of those then"
+		refused = "the cluster refused 300 of those at the time"
 	)
 
 	for listed, want := range map[uint64][]string{

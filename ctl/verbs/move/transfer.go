@@ -32,7 +32,7 @@ func transferCluster(ctx context.Context, f *kit.Factory, meter *kit.Meter, side
 	if err != nil {
 		return nil, "", err
 	}
-	lost := func(err error) { meter.Note(fmt.Sprintf("%s did not serve a request, trying again: %v", side, err)) }
+	lost := func(err error) { meter.Note(fmt.Sprintf("a request to %s failed, trying again: %v", side, err)) }
 	cluster := &transfer.Cluster{Client: c, Patience: f.Timeout(0), Lost: lost}
 	id, err := cluster.ID(ctx)
 	return cluster, id, err
@@ -64,8 +64,8 @@ type transferFlags struct {
 func (t *transferFlags) addTo(cmd *cobra.Command) {
 	flags := cmd.Flags()
 	flags.BoolVar(&t.Merge, "merge", false, "also write into collections that have data; items with the same ids are replaced")
-	flags.BoolVar(&t.Again, "again", false, "begin anew instead of continuing an earlier run")
-	flags.BoolVar(&t.NoInteractions, "no-personal-feeds", false, "leave out what users have interacted with")
+	flags.BoolVar(&t.Again, "again", false, "start over instead of resuming an earlier run")
+	flags.BoolVar(&t.NoInteractions, "no-personal-feeds", false, "omit user interaction histories")
 	flags.BoolVar(&t.yes, "yes", false, "do not ask before --merge replaces data")
 }
 
@@ -83,7 +83,7 @@ func (j transferJob) effect(what string) api.Check {
 	names := strings.Join(j.collections, ", ")
 	switch {
 	case j.plan.Resumes:
-		return kit.Effect("%s would continue where an earlier run has stopped, for the collections %s", what, names)
+		return kit.Effect("%s would continue where an earlier run stopped, for the collections %s", what, names)
 	case len(j.plan.Filled) > 0:
 		return kit.Effect("%s would write the collections %s, and be merged with the data in %s", what, names, strings.Join(j.plan.Filled, ", "))
 	}
@@ -117,13 +117,13 @@ type transferAnswer struct {
 // run asks if data would be replaced, applies the input, and prints the result. what is "the copy" or "the import".
 func (j transferJob) run(ctx context.Context, f *kit.Factory, yes bool, what string) error {
 	replaces := !j.plan.Resumes && len(j.plan.Filled) > 0
-	summary := ctl.Lines("The settings of "+strings.Join(j.plan.Filled, ", ")+" are replaced, and so are items with the same ids, with their totals.",
-		"The signals that only the target has for those items are lost, and count again only if they are sent with new idempotency keys.")
+	summary := ctl.Lines("The settings of "+strings.Join(j.plan.Filled, ", ")+" will be replaced, as will items with the same ids and their signal totals.",
+		"Signals for those items that exist only on the target will be lost, and count again only if they are resent with new idempotency keys.")
 	if err := j.target.Confirm(ctx, yes || !replaces, "Merge?", summary); err != nil {
-		return ctl.Failed(what+" was not begun", err)
+		return ctl.Failed(what+" was not started", err)
 	}
 	if j.plan.Resumes {
-		j.meter.Note("continuing where an earlier run has stopped")
+		j.meter.Note("continuing where an earlier run stopped")
 	}
 	shown := 0
 	result, err := j.plan.Run(ctx, transfer.Observer{Progress: j.count, Reached: j.reached, Warn: j.meter.Note, Refused: func(why string) {
@@ -141,12 +141,12 @@ func (j transferJob) run(ctx context.Context, f *kit.Factory, yes bool, what str
 	}
 	a := transferAnswer{Collections: j.collections, Resumed: j.plan.Resumes, Lines: result.Lines, Refused: result.Refused}
 	d := output.Document{Kind: "transfer", Value: a, Names: a.Collections, View: func(bool) output.View {
-		headline := fmt.Sprintf("%s is complete: %s lines of %s", what, words.Count(a.Lines), strings.Join(a.Collections, ", "))
+		headline := fmt.Sprintf("%s is complete: %s lines from %s", what, words.Count(a.Lines), strings.Join(a.Collections, ", "))
 		switch {
 		case a.Refused > 0:
-			headline = fmt.Sprintf("%s has ended, but the target has refused %s lines", what, words.Count(a.Refused))
+			headline = fmt.Sprintf("%s has finished, but the target refused %s lines", what, words.Count(a.Refused))
 		case a.Resumed && a.Lines == 0:
-			headline = what + " was complete already; --again begins anew"
+			headline = what + " was already complete; use --again to start over"
 		}
 		return output.View{Headline: headline}
 	}}
@@ -158,7 +158,7 @@ func (j transferJob) run(ctx context.Context, f *kit.Factory, yes bool, what str
 
 // transferStopped returns the error of a job that has begun to write.
 func transferStopped(what string, err error) error {
-	stopped := &ctl.ActionError{What: what + " has stopped; the same command continues it", Err: transferError(err), Effect: api.EffectUnknown}
+	stopped := &ctl.ActionError{What: what + " has stopped; run the same command to resume it", Err: transferError(err), Effect: api.EffectUnknown}
 	if client.HasCode(err, api.CodeCompacted, api.CodeHistoryChanged) {
 		stopped.What = what + " cannot continue, because the source no longer has the changes that it needs; delete the collections in the target, and copy them again"
 		stopped.Try = []string{}
@@ -168,12 +168,12 @@ func transferStopped(what string, err error) error {
 		stopped.What = what + " has stopped"
 		stopped.Exit = ctl.ExitFailed // ExitRefused would say that nothing has changed
 		stopped.Effect = api.EffectApplied
-		stopped.State = "the target keeps what was written before the stop"
+		stopped.State = "the target keeps what was written so far"
 	}
 	if ok && conflict.Reason == transfer.ConflictSignals {
-		stopped.What = what + " has brought all data, but counts may be wrong"
+		stopped.What = what + " transferred all data, but counts may be wrong"
 		stopped.Exit = ctl.ExitPartial
-		stopped.State = "the target has all rows of the input"
+		stopped.State = "the target has all the input rows"
 	}
 	return stopped
 }

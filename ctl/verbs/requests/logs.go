@@ -35,15 +35,15 @@ func NewLogsCmd(f *kit.Factory) *cobra.Command {
 	o := &logsOptions{f: f}
 	cmd := &cobra.Command{
 		Use:   "logs [MEMBER...]",
-		Short: "Show the last lines of the members' logs",
-		Long: `Show the last lines of the logs of all members, or of those that are named,
-ordered by time according to the clock of each member. A member keeps 1 MiB of
-lines, about 4,000, since it was started. Reading them needs the role operate.
-The log of a member that is down is only on its machine.
+		Short: "Show or follow the members' logs",
+		Long: `Show recent log lines from all members, or from the ones you specify, sorted by
+each member's own timestamps. A member keeps the last 1 MiB (about 4,000 lines)
+logged since it started. Reading logs requires the operate role. If a member is
+down, read its log on its host.
 
---follow continues with new lines, and says when a member has restarted or
-lines are missing. Members that join later are not followed. With -o json, each
-line is a document.`,
+--follow streams new lines, and reports member restarts and dropped lines. It
+does not pick up members that join later. With -o json, each line is a separate
+document.`,
 		Example: `  tidalctl logs
   tidalctl logs us-east --follow
   tidalctl logs --level warn --since 15m -o json`,
@@ -64,15 +64,15 @@ line is a document.`,
 		},
 	}
 	flags := cmd.Flags()
-	flags.BoolVarP(&o.follow, "follow", "f", false, "continue with new lines")
+	flags.BoolVarP(&o.follow, "follow", "f", false, "stream new lines as they are logged")
 	flags.IntVarP(&o.limit, "limit", "n", 100, "show at most the newest `N` lines; --follow continues after them")
-	flags.DurationVar(&o.since, "since", 0, "only lines of this last `period`, like 15m")
-	flags.StringVar(&o.level, "level", "debug", "only lines of this `level` or above: debug, info, warn or error")
+	flags.DurationVar(&o.since, "since", 0, "show only lines from the last `period`, such as 15m")
+	flags.StringVar(&o.level, "level", "debug", "show only lines at this `level` or above: debug, info, warn or error")
 	kit.FlagWords(cmd, "level", levels...)
 	return cmd
 }
 
-const logsNotRead = "the logs were not read"
+const logsNotRead = "the logs could not be read"
 
 func (o *logsOptions) run(ctx context.Context, members []string) error {
 	c, err := o.f.Connect()

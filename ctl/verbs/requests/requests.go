@@ -38,28 +38,26 @@ type requestsOptions struct {
 
 // NewRequestsCmd makes "tidalctl requests".
 func NewRequestsCmd(f *kit.Factory) *cobra.Command {
-	f.Prints("requests", "Requests by route, collection and key, or single ones: requests.", answer{})
+	f.Prints("requests", "Request statistics by route, collection and key, or individual requests: requests.", answer{})
 	o := requestsOptions{f: f}
 	cmd := &cobra.Command{
 		Use:   "requests [ID]",
-		Short: "Show which requests fail or are slow, by route, collection and key",
-		Long: `Show the requests that clients sent in the last five minutes, on all members,
-by route, collection and the name of the API key. Rows with errors come first.
-FAILED counts every error, whether the fault is the client's or the cluster's.
-PER S is the average of the period.
+		Short: "Show failed and slow requests by route, collection and key",
+		Long: `Show client requests from the last five minutes across all members, grouped by
+route, collection and API key name. Rows with errors come first. FAILED counts
+both client and server errors. PER S is the average rate over the period.
 
---failed and --slow list single requests, with their ids and the addresses of
-their clients. An ID, as in the header X-Request-Id of a response, shows that
-request and its log lines. Each member keeps its last 512 failed or slow
-requests, and the slowest of each row.
+--failed and --slow list individual requests with their ids and client
+addresses, like an error log or a slow query log. Pass an ID from a response's
+X-Request-Id header to see that request and its log lines. Each member keeps its
+last 512 failed or slow requests, plus the slowest request in each row.
 
-The table leaves out the requests of tidalctl itself, except imports and rows
-that fail. With --failed, --key or --collection, and in the formats for
-programs, only the successful reads below /cluster are left out. --all and
---route leave out nothing.
+The table hides tidalctl's own requests, except for imports and rows with
+errors. With --failed, --key or --collection, and in machine-readable formats,
+only successful reads under /cluster are hidden. --all and --route hide nothing.
 
-A member counts the requests that were sent to it, and loses the counts when it
-restarts. Members that do not respond are named.`,
+Each member counts the requests sent to it, and its counters reset when it
+restarts. The output lists any members that did not respond.`,
 		Example: `  tidalctl requests
   tidalctl requests --since 30s -o wide
   tidalctl requests --failed --key storefront
@@ -71,23 +69,23 @@ restarts. Members that do not respond are named.`,
 			o.id = strings.Join(args, "")
 			switch {
 			case o.since < time.Second || o.since > kept:
-				return kit.BadArgument(fmt.Sprintf("--since %s: expected 1s to 5m, which is what members keep", o.since), "tidalctl requests --since 5m")
+				return kit.BadArgument(fmt.Sprintf("--since %s: expected 1s to 5m; members keep nothing older", o.since), "tidalctl requests --since 5m")
 			case o.limit < 1:
 				return kit.BadArgument(fmt.Sprintf("--limit %d: expected at least 1", o.limit), "tidalctl requests --help")
 			}
-			return f.Show(cmd, "the requests were not read", o.read)
+			return f.Show(cmd, "the requests could not be read", o.read)
 		},
 	}
 	flags := cmd.Flags()
-	flags.BoolVar(&o.failed, "failed", false, "list single requests that failed, the newest first")
-	flags.BoolVar(&o.slow, "slow", false, "list single requests, the slowest first")
-	flags.BoolVar(&o.all, "all", false, "include the requests of tidalctl itself")
-	flags.DurationVar(&o.since, "since", kept, "only this last `period`, at most 5m; it is extended by up to 10s")
-	flags.IntVar(&o.limit, "limit", 20, "list at most `N` single requests")
+	flags.BoolVar(&o.failed, "failed", false, "list individual failed requests, newest first")
+	flags.BoolVar(&o.slow, "slow", false, "list individual requests, slowest first")
+	flags.BoolVar(&o.all, "all", false, "include tidalctl's own requests")
+	flags.DurationVar(&o.since, "since", kept, "show only the last `period`, at most 5m; rounded up by as much as 10s")
+	flags.IntVar(&o.limit, "limit", 20, "list at most `N` individual requests")
 	flags.StringVar(&o.member, "member", "", "only requests that were sent to this `member`")
 	flags.StringVar(&o.only.Route, "route", "", "only routes that contain this `text`, like /feed")
 	flags.StringVar(&o.only.Collection, "collection", "", "only requests for this `collection`")
-	flags.StringVar(&o.only.Key, "key", "", "only requests with the API key of this `name`; - for those without a valid key")
+	flags.StringVar(&o.only.Key, "key", "", "only requests that used the API key with this `name`; - selects requests without a valid key")
 	f.OfferMembers().Complete(cmd, "member")
 	f.OfferCollections().Complete(cmd, "collection")
 	return kit.AcceptList(cmd)
@@ -203,7 +201,7 @@ func (a answer) document(view func(wide bool) output.View) output.Document {
 func (a answer) period() string {
 	text := "the last " + words.WholeSeconds(min(time.Duration(a.Seconds*float64(time.Second)), kept))
 	if a.withoutOwn {
-		text += "; --all includes those of tidalctl"
+		text += "; --all includes tidalctl's own requests"
 	}
 	return text
 }

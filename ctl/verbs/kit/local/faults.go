@@ -89,7 +89,7 @@ func (c *Cluster) do(ctx context.Context, a Action, m *clusterMember) error {
 		return c.start(ctx, m)
 	case Pause:
 		if !m.runs() {
-			return errors.New("it does not run")
+			return errors.New("it is not running")
 		}
 		m.starver.Stop() // It would resume the process.
 		m.paused = true
@@ -233,5 +233,5 @@ func (m *clusterMember) log() string { return m.Dir + ".log" }
 func (m *clusterMember) ended() error {
 	said, _ := os.ReadFile(m.log()) // Without its log, the error only lacks the cause.
 	text := strings.TrimSpace(string(said))
-	return fmt.Errorf("%s has ended: %s", m.Name, text[strings.LastIndexByte(text, '\n')+1:])
+	return fmt.Errorf("%s has exited: %s", m.Name, text[strings.LastIndexByte(text, '\n')+1:])
 }

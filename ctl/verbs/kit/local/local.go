@@ -87,7 +87,7 @@ func start(ctx context.Context, env []string, files []*os.File, nodes int, withi
 		return ready.Members, stop, nil
 	case <-ended:
 		lines := strings.Split(strings.TrimSpace(said.String()), "\n") // the last one is the cause
-		return nil, nil, fmt.Errorf("tidald dev ended: %s", lines[len(lines)-1])
+		return nil, nil, fmt.Errorf("tidald dev exited: %s", lines[len(lines)-1])
 	case <-limit.C:
 		err = fmt.Errorf("tidald dev was not ready after %s", within)
 	case <-ctx.Done():
@@ -107,7 +107,7 @@ func FindTidald() (string, error) {
 	}
 	path, err := exec.LookPath("tidald")
 	if err != nil {
-		return "", &ctl.RefusedError{Code: "no_tidald", Detail: "the command starts tidald on this machine, but that is neither beside tidalctl nor in PATH"}
+		return "", &ctl.RefusedError{Code: "no_tidald", Detail: "the command needs tidald on this machine, but it is neither beside tidalctl nor in PATH"}
 	}
 	return path, nil
 }

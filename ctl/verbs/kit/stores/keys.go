@@ -24,15 +24,15 @@ type Keys struct {
 
 // AddRecipients gives a command that writes to a store the flags that name its recipients.
 func (k *Keys) AddRecipients(cmd *cobra.Command) *cobra.Command {
-	cmd.Flags().StringArrayVar(&k.Recipients, "recipient", nil, "encrypt an empty store for this public `key` of age; any other store must have exactly these")
-	cmd.Flags().StringArrayVar(&k.RecipientsFiles, "recipients-file", nil, "like --recipient, with a `file` of one key a line")
+	cmd.Flags().StringArrayVar(&k.Recipients, "recipient", nil, "encrypt a new store for this age public `key`; an existing store must already have exactly these recipients")
+	cmd.Flags().StringArrayVar(&k.RecipientsFiles, "recipients-file", nil, "like --recipient, but read the keys from a `file`, one per line")
 	kit.FlagFiles(cmd, "recipients-file")
 	return cmd
 }
 
 // AddIdentity gives a command that reads a store the flag with which it decrypts.
 func (k *Keys) AddIdentity(cmd *cobra.Command) *cobra.Command {
-	cmd.Flags().StringVar(&k.Identity, "identity", "", "decrypt the store with the secret key in this `file` of age-keygen")
+	cmd.Flags().StringVar(&k.Identity, "identity", "", "decrypt the store with this age identity `file`")
 	kit.FlagFiles(cmd, "identity")
 	k.identityGiven = func() bool { return cmd.Flags().Changed("identity") }
 	return cmd
@@ -52,7 +52,7 @@ func (k *Keys) recipients(f *kit.Factory, inherit bool) (*crypt.Recipients, erro
 	// An unset variable in a script must not lead to a plain store, or to one that lacks a recipient.
 	for _, key := range keys {
 		if r, err := crypt.ParseRecipients([]string{key}); r == nil && err == nil {
-			return nil, badKeys(where + ": a recipient is empty; expected a public key of age-keygen")
+			return nil, badKeys(where + ": a recipient is empty; expected an age public key")
 		}
 	}
 	keys = slices.Clone(keys)
@@ -94,7 +94,7 @@ func (k *Keys) open(place string, keys crypt.Keys) (backup.Store, error) {
 func (k *Keys) OpenSource(f *kit.Factory, place string) (backup.Store, error) {
 	keys := crypt.Keys{Warn: f.Note}
 	if k.Identity == "" && k.identityGiven != nil && k.identityGiven() { // An unset variable in a script must not skip the decryption.
-		return nil, badKeys("--identity is empty; expected the name of a file")
+		return nil, badKeys("--identity is empty; expected a file name")
 	}
 	if k.Identity != "" {
 		var err error

@@ -54,7 +54,7 @@ func (d Destination) Check(former api.BackupDirectory) (warnings []string, _ err
 		return nil, nil
 	}
 	if element := d.Doubt(); element != "" {
-		warnings = append(warnings, fmt.Sprintf("warning: the store %s is a directory on this machine, although its path has %s", d.Dir, element))
+		warnings = append(warnings, fmt.Sprintf("warning: the store %s is a directory on this machine, although its path contains %s", d.Dir, element))
 	}
 
 	problem := d.mountProblem(former)
@@ -73,7 +73,7 @@ func (d Destination) Check(former api.BackupDirectory) (warnings []string, _ err
 
 func (d Destination) mountProblem(former api.BackupDirectory) string {
 	if d.mounts.IsPrivate(d.realDir) {
-		return d.Dir + " is in a temporary directory that systemd removes when this service ends"
+		return d.Dir + " is in a temporary directory that systemd removes when this service stops"
 	}
 
 	if former.Directory != d.realDir {
@@ -84,9 +84,9 @@ func (d Destination) mountProblem(former api.BackupDirectory) string {
 	case "":
 		return ""
 	case former.MountPoint:
-		return fmt.Sprintf("earlier backups in %s went to a file system at %s, which is not mounted, so this one goes to the disk below it", d.Dir, point)
+		return fmt.Sprintf("earlier backups in %s went to a file system at %s, which is not mounted, so this one goes to the underlying disk", d.Dir, point)
 	}
-	return fmt.Sprintf("this machine is configured to mount a file system at %s, which is not mounted, so a backup in %s goes to the disk below it", point, d.Dir)
+	return fmt.Sprintf("this machine is configured to mount a file system at %s, which is not mounted, so a backup in %s goes to the underlying disk", point, d.Dir)
 }
 
 // CheckDestination is Locate and Check for a command, which prints the warnings. former is called only for a directory without a store,

@@ -109,7 +109,7 @@ func (w *Watch) restorable(ctx context.Context, r archive.Range) error {
 	}
 	whole, err := backup.Complete(ctx, w.store, l.Backup)
 	if err == nil && !whole {
-		return fmt.Errorf("it lacks files of the backup %s", l.Backup.Short())
+		return fmt.Errorf("it is missing files from backup %s", l.Backup.Short())
 	}
 	return err
 }
@@ -155,7 +155,7 @@ func (w *Watch) look(ctx context.Context) ([]string, error) {
 		return !strings.HasPrefix(name, backup.EncryptedMarker) && !strings.HasPrefix(name, "encrypted/backups/recipients-")
 	})
 	if len(w.markers) > 0 && !slices.ContainsFunc(markers, func(name string) bool { return slices.Contains(w.markers, name) }) {
-		return nil, &follow.FatalError{Err: fmt.Errorf("%w: it no longer has %s, which names its recipients", errReplaced, w.markers[0])}
+		return nil, &follow.FatalError{Err: fmt.Errorf("%w: it no longer has %s, which lists its recipients", errReplaced, w.markers[0])}
 	}
 	w.looked, w.markers = time.Now(), markers
 	return names, nil
