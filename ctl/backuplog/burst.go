@@ -3,17 +3,18 @@ package backuplog
 import "time"
 
 const (
-	// slotsPerWindow bounds the memory of a burst.
+	// slotsPerWindow is the number of buckets in a burst's sliding window, which bounds its memory use.
 	slotsPerWindow = 60
-	// surgeFactor is the change of the rate that separates a large deletion from the routine ones around it.
+	// surgeFactor is the change in rate that distinguishes a mass deletion from the routine ones around it.
 	surgeFactor = 10
 )
 
-// burst groups the deletions of items, or of users, in one collection.
+// burst groups the item deletions, or the user deletions, in one collection.
 //
-// A pause ends a burst. That is not enough in a collection whose clients delete all day, where the target of a large deletion
-// would be hours too early. So a burst also ends where the rate rises or falls by surgeFactor. The rate is measured in a window as
-// long as the pause. A surge is taken to begin with the window in which it is noticed, so that its target is early rather than late.
+// A pause ends a burst. That alone is not enough if clients delete all day, because the restore target for a
+// mass deletion would be hours too early. A burst therefore also ends when the rate rises or falls by
+// surgeFactor. The rate is measured over a sliding window as long as the pause. A surge is dated to the start
+// of the window in which it is detected, so that its target errs on the early side.
 type burst struct {
 	older    Change   // the deletions before the window
 	window   []Change // the deletions in it, in slots
@@ -32,12 +33,13 @@ func (c *Change) extend(next Change) {
 	c.TimeInDoubt = c.TimeInDoubt || next.TimeInDoubt
 }
 
-// idle reports whether the burst has ended by a pause.
+// idle reports whether more than o.Pause has passed since the burst's last deletion.
 func (b *burst) idle(now time.Time, o Options) bool {
 	return len(b.window) > 0 && now.Sub(b.window[len(b.window)-1].LastTime) > o.Pause
 }
 
-// add adds the deletions of one entry. It returns the burst that has ended before them, whose Count is 0 if there is none.
+// add records next, the deletions in one log entry. If a burst ended before them, add returns it; otherwise
+// the result's Count is 0.
 func (b *burst) add(next Change, o Options) (ended Change) {
 	if b.idle(next.Time, o) {
 		ended = b.end()
@@ -48,7 +50,7 @@ func (b *burst) add(next Change, o Options) (ended Change) {
 		b.inWindow -= b.window[0].Count
 		b.window = b.window[1:]
 	}
-	var windows float64 // the duration of the older deletions
+	var windows float64 // the time span of the older deletions, in windows
 	if b.older.Count > 0 {
 		windows = float64(start.Sub(b.older.Time)) / float64(o.Pause)
 	}
@@ -73,7 +75,7 @@ func (b *burst) add(next Change, o Options) (ended Change) {
 	return ended
 }
 
-// end returns all deletions of the burst, and empties it.
+// end returns the burst's deletions as a single Change, and resets the burst.
 func (b *burst) end() Change {
 	all := b.older
 	for _, slot := range b.window {

@@ -1,8 +1,8 @@
-// Package backuplog finds the deletions and the changes of settings in the log of a backup store, and the target that restores the
-// moment before each.
+// Package backuplog scans a backup store's archived log for deletions and settings changes. For each one, it
+// finds the point-in-time recovery target just before it.
 //
-// The log has the requests of clients, but not their results, and the state in a full backup is not read. So a Change says how
-// much the log reveals about its result.
+// The log records clients' requests but not their results, and the scan does not read the state in full
+// backups. Change.Result therefore indicates how certain it is that a change took effect.
 package backuplog
 
 import (
@@ -21,7 +21,7 @@ const (
 	SettingsDeclared = "settings_declared"
 )
 
-// The results of changes. A request that surely had no effect is not a change.
+// These are the values of Change.Result. Requests that definitely had no effect are not reported.
 const (
 	Done = "done"
 	// Requested means that the cluster may have refused the request, or that some of the deleted ids may not have existed.
@@ -30,37 +30,38 @@ const (
 	ProbablyRefused = "probably_refused"
 )
 
-// Change is the deletion of a collection, a burst of deletions in one, or a change of its settings.
+// Change is a collection deletion, a burst of item or user deletions, or a change to a collection's settings.
 type Change struct {
 	Kind       string   `json:"kind"`
 	Collection string   `json:"collection"`
-	Count      uint64   `json:"count,omitempty"`    // of the ids in a burst
-	Settings   []string `json:"settings,omitempty"` // the names of those that changed
+	Count      uint64   `json:"count,omitempty"`    // number of ids in a burst
+	Settings   []string `json:"settings,omitempty"` // names of the changed settings
 	Result     string   `json:"result"`
 
 	History     string    `json:"history"`
-	Index       uint64    `json:"index"` // of the first entry
+	Index       uint64    `json:"index"` // taken from the first entry
 	LastIndex   uint64    `json:"last_index"`
-	Time        time.Time `json:"time"` // of the first entry
+	Time        time.Time `json:"time"` // taken from the first entry
 	LastTime    time.Time `json:"last_time"`
-	TimeInDoubt bool      `json:"time_in_doubt"` // of any of its entries
+	TimeInDoubt bool      `json:"time_in_doubt"` // set if any entry's timestamp is uncertain
 
-	// Target is STORE@TARGET for the newest state before the change that can be restored; empty: there is none.
+	// Target is the STORE@TARGET of the newest restorable state before the change, or empty if there is none.
 	Target string `json:"target"`
-	// Exact says that Target has every write before the first entry.
+	// Exact means that Target includes every write before the first entry.
 	Exact bool `json:"exact"`
 
-	// timeSeparates says that the millisecond before Time is exactly the moment before the first entry.
+	// timeSeparates means that restoring to one millisecond before Time yields exactly the state before the
+	// first entry.
 	timeSeparates bool
 }
 
-// Options select the changes.
+// Options selects which changes are reported.
 type Options struct {
-	Since      time.Time     // Changes that ended earlier are left out; zero: none is.
-	Collection string        // empty: all
+	Since      time.Time     // If set, changes that ended earlier are omitted.
+	Collection string        // If empty, all collections are included.
 	MinDeleted uint64        // the size of the smallest burst that is listed; at least 1
 	Pause      time.Duration // A longer time without a deletion ends a burst; at least a second.
-	Limit      int           // Only that many of the newest changes are kept; at least 1.
+	Limit      int           // maximum number of changes, keeping the newest; at least 1
 }
 
 // newest keeps the newest changes, in bounded memory.

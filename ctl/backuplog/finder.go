@@ -15,7 +15,8 @@ import (
 )
 
 const (
-	// maxRemembered bounds each generation of remembered requests. A repetition of a forgotten request is counted again.
+	// maxRemembered is the capacity of each generation of the deduplication cache. A retry of an evicted
+	// request is counted again.
 	maxRemembered = 1 << 16
 	floatBytes    = 4
 )
@@ -25,11 +26,11 @@ type finder struct {
 	Options
 	found func(*Change) // The Result of a change may still become Done after the call.
 
-	entry       Change // has the fields that describe the current entry
+	entry       Change // template with the current entry's index and time
 	collections map[string]*collection
-	seen        map[string]bool // gets the names of the collections that the log has, unless it is nil
+	seen        map[string]bool // if not nil, collects the collection names in the log
 	bursts      map[subject]*burst
-	deleted     map[subject]uint64 // by the current entry
+	deleted     map[subject]uint64 // deletions in the current entry
 	expired     time.Time          // when idle bursts were last ended
 
 	keys, parts requests
@@ -39,7 +40,7 @@ type finder struct {
 // subject is what a burst deletes.
 type subject struct{ collection, kind string }
 
-// write is the state of the current write.
+// write holds the state of the write being examined.
 type write struct {
 	void     bool          // It has no effect.
 	part     *command.Part // its first record, if that is a part of a source
@@ -49,10 +50,10 @@ type write struct {
 // collection is what the log has revealed about a collection.
 type collection struct {
 	absent     bool
-	settings   *entity.Schema // the last ones that were probably applied; nil: unknown
+	settings   *entity.Schema // the last settings that were probably applied, or nil if unknown
 	declared   *Change        // the change that set them
-	refused    *entity.Schema // those of the last request, if it was probably refused
-	changed    uint64         // the last entry that surely changed the settings
+	refused    *entity.Schema // the last request's settings, if it was probably refused
+	changed    uint64         // the last entry that definitely changed the settings
 	hasSignals bool
 }
 
@@ -63,7 +64,8 @@ func newFinder(o Options, history string, found func(*Change)) *finder {
 	}
 }
 
-// add examines the next entry. After an error, which is one of command.Decode, the finder can go on with the next one.
+// add examines the next entry. It fails only if e cannot be decoded, in which case the caller can continue
+// with the following entry.
 func (f *finder) add(e archive.Entry) error {
 	if e.Type != 0 {
 		return nil
@@ -146,7 +148,7 @@ func (f *finder) record(r *command.Records) {
 	}
 }
 
-// visit notes that the log names a collection, and returns what it has revealed about it, or nil.
+// visit records that the log mentions the collection name, and returns what is known about it, or nil.
 func (f *finder) visit(name string) *collection {
 	if f.seen != nil && name != "" && !f.seen[name] && len(f.seen) < maxSeen {
 		f.seen[strings.Clone(name)] = true
@@ -170,7 +172,8 @@ func (f *finder) selects(name string) bool {
 	return !strings.HasPrefix(name, api.ReservedPrefix)
 }
 
-// repeated reports whether the current record of r has no effect because it, or its write, was sent before.
+// repeated reports whether r's current record has no effect because it, or the write that contains it, is a
+// retry.
 func (f *finder) repeated(r *command.Records) bool {
 	writeKey, writeKeyed := r.WriteKey()
 	if !f.write.recalled && !f.write.void {
@@ -208,12 +211,12 @@ func (f *finder) change(kind, collection, result string) *Change {
 	return &c
 }
 
-// declare examines a declaration or an amendment. The version in an amendment is the index of the last change that the leader had
-// applied, which is the only evidence of a result that the log has.
+// declare examines a declaration or an amendment. An amendment's version is the index of the last settings
+// change that the leader had applied. That is the log's only evidence of whether a change succeeded.
 func (f *finder) declare(kind command.RecordKind, r command.Amend) {
 	want, err := normalized(r.Collection.Schema)
 	if err != nil {
-		return // A request that surely had no effect is not a change.
+		return // Every collection rejects these settings, so nothing changed.
 	}
 
 	name := strings.Clone(r.Collection.Name)
@@ -238,7 +241,7 @@ func (f *finder) declare(kind command.RecordKind, r command.Amend) {
 		case confirmed || kind != command.RecordAmend:
 			return
 		}
-		// An amendment of another version shows that the collection may not have c.settings.
+		// An amendment based on a different version suggests that c.settings may not be in effect.
 		if (confirmed || r.Version == 0) && refuses(c.settings, want, c.hasSignals && !r.Reweigh) {
 			if c.refused == nil || len(differences(c.refused, want)) > 0 {
 				change.Result, c.refused = ProbablyRefused, want
@@ -297,7 +300,8 @@ func (f *finder) report(burst Change) {
 	}
 }
 
-// sorted returns the keys of m, so that changes which begin in the same entry always have the same order.
+// sorted returns m's keys in order, so that changes that begin in the same entry are reported
+// deterministically.
 func sorted[V any](m map[subject]V) []subject {
 	if len(m) == 0 {
 		return nil

@@ -7,13 +7,13 @@ import (
 	"github.com/tidaldb/tidal/daemon/entity"
 )
 
-// requests remembers when recent requests were first seen, in two generations.
+// requests is a two-generation cache that records when recent requests were first seen.
 type requests struct{ young, old map[string]sighting }
 
-// sighting is the first request with an identity.
+// sighting records the first occurrence of a request.
 type sighting struct {
 	at   time.Time
-	body [16]byte // of its idempotency key, if that is the identity
+	body [16]byte // the body hash, if the request is identified by an idempotency key
 }
 
 // find returns the request with this identity, if it was seen within entity.KeyPeriod.
@@ -26,7 +26,7 @@ func (r *requests) find(identity []byte, now time.Time) (sighting, bool) {
 	return sighting{}, false
 }
 
-// repeat reports whether the request with this identity was seen, and otherwise remembers it.
+// repeat reports whether identity has been seen before. If not, it records s.
 func (r *requests) repeat(identity []byte, s sighting) bool {
 	if _, seen := r.find(identity, s.at); seen {
 		return true
@@ -39,7 +39,8 @@ func (r *requests) repeat(identity []byte, s sighting) bool {
 	return false
 }
 
-// repeatKey is repeat for an idempotency key. With another secret of the client, only the same request is a repetition.
+// repeatKey is like repeat for the idempotency key own. others holds the same key hashed with the client's
+// other secrets, and a match on one of them counts as a retry only if the body matches too.
 func (r *requests) repeatKey(own command.Key, others []command.Key, now time.Time) bool {
 	for _, other := range others {
 		if first, seen := r.find(other.Hash[:], now); seen && first.body == other.Body {

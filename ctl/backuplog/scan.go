@@ -23,7 +23,7 @@ const (
 	Unknown = "unknown"
 )
 
-// Stretch is a part of the log of one history. Both indexes belong to it.
+// Stretch is an inclusive range of entries in one history's log.
 type Stretch struct {
 	History    string    `json:"history"`
 	FirstIndex uint64    `json:"first_index"`
@@ -32,7 +32,8 @@ type Stretch struct {
 	To         time.Time `json:"to,omitzero"`
 }
 
-// Hole is a stretch whose changes are not listed. Its times are those of the writes around it, if there are any.
+// Hole is a range of the log that could not be examined. Its timestamps come from the surrounding writes, if
+// there are any.
 type Hole struct {
 	Stretch
 	Cause  string `json:"cause"`
@@ -46,14 +47,15 @@ type Report struct {
 	Read    []Stretch `json:"read"`    // one for each history, with its holes
 	Holes   []Hole    `json:"holes"`
 
-	// Others has the sorted names of the collections in the entries that were read, if those do not have Options.Collection.
+	// Others lists the collections that the scanned entries mention, in sorted order. It is set only if
+	// Options.Collection is not among them.
 	Others []string `json:"-"`
 }
 
-// maxSeen bounds the names of collections that a scan keeps.
+// maxSeen is the maximum number of collection names that a scan tracks.
 const maxSeen = 10_000
 
-// Scanner reads the log of a store.
+// Scanner reads a backup store's archived log.
 type Scanner struct {
 	Options
 	Store    backup.Store
@@ -64,7 +66,8 @@ type Scanner struct {
 	Progress func(reading Stretch, index uint64)
 }
 
-// Scan lists the changes in all histories. It goes on after a missing or damaged segment. Errors: those of the store.
+// Scan lists the changes in all histories. It reports a missing or corrupt segment as a hole and continues,
+// and fails only if the store returns an error.
 func (s *Scanner) Scan(ctx context.Context) (Report, error) {
 	p, err := s.read(ctx, !s.Since.IsZero())
 	if err == nil && p.needsEarlier {
@@ -103,8 +106,8 @@ type pass struct {
 	found newest
 	read  []Stretch
 	holes []Hole
-	seen  map[string]bool // the names of collections; nil unless one is selected
-	// needsEarlier says that a part of the log was skipped, and that a change depends on it.
+	seen  map[string]bool // collection names; nil unless a collection is selected
+	// needsEarlier means that a change depends on a part of the log that was skipped.
 	needsEarlier bool
 }
 
@@ -134,15 +137,15 @@ type history struct {
 	pass *pass
 
 	stretch Stretch
-	skipped bool   // The stretch does not begin with the log.
+	skipped bool   // The start of the log was skipped.
 	after   uint64 // the last entry that was dealt with
 	finder  *finder
-	dated   int  // The holes of the pass before this position are complete.
-	unknown Hole // Its Cause is empty if there is none.
+	dated   int  // pass.holes[:dated] need no further timestamps.
+	unknown Hole // covers the undecodable entries; its Cause is empty if there are none
 }
 
-// beginning returns the index after which the store should have the log of a history. That is before its first segment if the
-// segment continues no backup, although there is an older one.
+// beginning returns the index after which the store should contain a history's log. This precedes the
+// history's first segment if there is a gap between that segment and the nearest older backup.
 func beginning(first archive.Segment, backups []backup.Backup) uint64 {
 	var nearest uint64
 	for _, b := range backups {
@@ -158,7 +161,8 @@ func beginning(first archive.Segment, backups []backup.Backup) uint64 {
 
 func (h *history) read(ctx context.Context, segments []archive.Segment, skip bool) error {
 	h.stretch.History, h.after, h.dated = segments[0].History, beginning(segments[0], h.Backups), len(h.pass.holes)
-	// A target needs the log from its backup on, so the reading begins no later than at the newest backup before Since.
+	// A restore needs all of the log after its base backup, so start no later than the newest backup before
+	// Since.
 	var base uint64
 	early := h.Since.Add(-lookBack - h.Pause)
 	for _, b := range h.Backups {
@@ -173,7 +177,8 @@ func (h *history) read(ctx context.Context, segments []archive.Segment, skip boo
 		h.stretch.LastIndex = max(h.stretch.LastIndex, s.Last)
 	}
 	h.stretch.FirstIndex = h.after + 1
-	// The base has only a history, so that the log after a gap is read too, which no backup may lead to.
+	// Set only the base's history, so that the reader also returns entries after a gap, which may be
+	// unreachable from any backup.
 	log := archive.LogReader{From: h.Store, Segments: segments}
 	log.Base.History = h.stretch.History
 	for h.after < h.stretch.LastIndex {
@@ -223,7 +228,7 @@ func (h *history) found(c *Change) {
 	if c.LastTime.Before(h.Since) {
 		return
 	}
-	// The skipped log may have the earlier settings, or the beginning of the burst.
+	// The skipped part may contain the earlier settings, or the start of the burst.
 	if h.skipped && (c.Kind == SettingsDeclared || c.Count > 0 && c.Time.Before(h.Since.Add(-lookBack))) {
 		h.pass.needsEarlier = true
 	}

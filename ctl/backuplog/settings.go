@@ -8,7 +8,7 @@ import (
 	"github.com/tidaldb/tidal/daemon/entity"
 )
 
-// restricted has the settings whose change a collection may refuse, depending on its data.
+// restricted lists the settings that a collection may refuse to change, depending on its data.
 var restricted = []string{"half_life", "signals", "signals.means", "dimension", "new_item_score"}
 
 // normalized returns the settings that a new collection gets from a declaration. They do not depend on the order in which the
@@ -43,8 +43,8 @@ func differences(have, want *entity.Schema) []string {
 	return slices.DeleteFunc(slices.Sorted(maps.Keys(same)), func(name string) bool { return same[name] })
 }
 
-// refuses reports whether a collection with the settings have refuses want. fixed says that it has signals, and that the request
-// does not reweigh them.
+// refuses reports whether a collection with the settings have would reject want. fixed means that the
+// collection contains signals and the request does not reweigh them.
 func refuses(have, want *entity.Schema, fixed bool) bool {
 	c := entity.Collection{Schema: *have, InUse: fixed}
 	_, err := c.Declare(*want)

@@ -9,20 +9,20 @@ import (
 	"github.com/tidaldb/tidal/daemon/backup/archive"
 )
 
-// targets finds the targets of changes. It asks archive.Choose, as a restore does, but does not read the log again: the scan has
-// found the holes already.
+// targets finds the restore target for each change. Like a restore, it uses archive.Choose, but it does not
+// reread the log, because the scan has already found the holes.
 type targets struct {
 	*Scanner
 	holes []Hole
-	// blocking has the holes because of which a change has no exact target.
+	// blocking is the set of holes that prevent some change from having an exact target.
 	blocking map[Stretch]bool
 
-	ranges []archive.Range // of each of the backups
-	// Choose takes time in proportion to the store. Its choice for an index changes only at these edges, so it is asked once
-	// for each interval between them.
+	ranges []archive.Range // the restorable range of each backup
+	// archive.Choose is linear in the size of the store. Its result changes only at these indexes, so it is
+	// cached for each interval between them.
 	edges    []uint64
 	chosen   map[int]backup.Backup
-	complete map[string]bool // by the id of the backup
+	complete map[string]bool // keyed by backup id
 }
 
 func newTargets(s *Scanner, holes []Hole) *targets {
@@ -36,7 +36,7 @@ func newTargets(s *Scanner, holes []Hole) *targets {
 	return t
 }
 
-// set gives c the newest target before its first entry that a restore accepts, if there is one.
+// set sets c.Target to the newest restorable point before c's first entry, if there is one.
 func (t *targets) set(ctx context.Context, c *Change) error {
 	before := c.Index - 1
 	var reached uint64
@@ -49,9 +49,9 @@ func (t *targets) set(ctx context.Context, c *Change) error {
 			continue
 		}
 		target, base := archive.Target{Index: upto}, t.choose(upto)
-		if base.History != c.History && upto == before && c.timeSeparates { // A recovery has used the index again.
+		if base.History != c.History && upto == before && c.timeSeparates { // A recovery has reused the index.
 			target = archive.Target{Moment: c.Time.Add(-time.Millisecond)}
-			p, _ := archive.Choose(t.Backups, t.Segments, target) // A refusal has no backup.
+			p, _ := archive.Choose(t.Backups, t.Segments, target) // On error, p.Backup is the zero value.
 			base = p.Backup
 		}
 		var err error
@@ -78,7 +78,7 @@ func (t *targets) set(ctx context.Context, c *Change) error {
 	return nil
 }
 
-// readable returns how far towards upto the log after a backup has no hole.
+// readable returns the highest index, at most upto, that can be reached from b without crossing a hole.
 func (t *targets) readable(b backup.Backup, upto uint64) uint64 {
 	for _, h := range t.holes {
 		if h.History == b.History && h.Cause != Unknown && h.LastIndex > b.Index {
@@ -88,12 +88,12 @@ func (t *targets) readable(b backup.Backup, upto uint64) uint64 {
 	return upto
 }
 
-// choose returns the backup from which an index is restored, or the zero value if it is refused.
+// choose returns the base backup for restoring to index, or the zero value if index cannot be restored.
 func (t *targets) choose(index uint64) backup.Backup {
 	interval, _ := slices.BinarySearch(t.edges, index)
 	b, ok := t.chosen[interval]
 	if !ok {
-		p, _ := archive.Choose(t.Backups, t.Segments, archive.Target{Index: index}) // A refusal has no backup.
+		p, _ := archive.Choose(t.Backups, t.Segments, archive.Target{Index: index}) // On error, p.Backup is the zero value.
 		b = p.Backup
 		t.chosen[interval] = b
 	}

@@ -2,15 +2,16 @@ package evaluate
 
 import "slices"
 
-// Latest keeps the latest events of a file in any order, in memory for a quarter more than Most.
+// Latest keeps the newest Most events from an unordered input. It buffers up to 25% more than that between
+// sorts.
 type Latest struct {
 	Most int // at least 1
-	Seen int // all events that were added
+	Seen int // total number of events added
 
 	events []Event
 }
 
-// Add takes one more event.
+// Add adds an event.
 func (l *Latest) Add(e Event) {
 	l.Seen++
 	l.events = append(l.events, e)
@@ -19,7 +20,8 @@ func (l *Latest) Add(e Event) {
 	}
 }
 
-// Events returns the latest events by time. Among those of one time, the later rows count as later.
+// Events returns the retained events in chronological order. Events with equal timestamps keep their input
+// order.
 func (l *Latest) Events() []Event {
 	sortByTime(l.events)
 	l.events = slices.Delete(l.events, 0, max(len(l.events)-l.Most, 0))

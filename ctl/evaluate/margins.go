@@ -6,18 +6,20 @@ import (
 )
 
 const (
-	// confident is the number of standard errors within which a rate lies in 95 of 100 cases.
+	// confident is the z-score for a 95% confidence interval.
 	confident = 1.96
-	// LeastUsers is the number of users below which their trials say too little about the noise to name a winner.
+	// LeastUsers is the minimum number of users needed to declare a winner. With fewer, the error estimate is
+	// unreliable.
 	LeastUsers = 20
 )
 
-// Rate returns the share of the trials in which a list had the item, and its margin at 95 % confidence. Both are from 0 to 1.
+// Rate returns o's hit rate, the fraction of trials in which the list contained the item, and its 95% margin
+// of error. Both range from 0 to 1.
 func (p *Plan) Rate(o Outcome) (rate, margin float64) {
 	return p.difference(o.Hits, make([]bool, len(o.Hits)))
 }
 
-// difference returns by how much the rate of a exceeds that of b in the same trials, and the margin of that.
+// difference returns the paired difference between the hit rates of a and b, and its 95% margin of error.
 func (p *Plan) difference(a, b []bool) (mean, margin float64) {
 	gains := make([]float64, len(a))
 	for i := range a {
@@ -32,8 +34,9 @@ func (p *Plan) difference(a, b []bool) (mean, margin float64) {
 	n := float64(len(a))
 	mean /= n
 
-	// The trials of one user resemble each other, so their deviations are added up before they are squared. Beginning with one
-	// square keeps the margin above 0 if all trials are alike.
+	// One user's trials are correlated, so this is a cluster-robust standard error with users as clusters,
+	// bounded below by the ordinary standard error. Starting both sums at 1 keeps the margin above 0 if all
+	// trials have the same result.
 	ofTrials, ofUsers := 1.0, 1.0
 	var deviations []float64
 	places := map[string]int{}
@@ -52,8 +55,8 @@ func (p *Plan) difference(a, b []bool) (mean, margin float64) {
 	return mean, min(confident*math.Sqrt(max(ofTrials, ofUsers))/n, 1)
 }
 
-// Leaders returns the places of the outcomes that the best one does not exceed by more than the noise, in order. There is a winner
-// only if that is a single one.
+// Leaders returns, in ascending order, the indexes of the outcomes that are within the margin of error of the
+// best one. There is a winner only if it returns exactly one.
 func (p *Plan) Leaders(outcomes []Outcome) (places []int) {
 	best := slices.MaxFunc(outcomes, func(a, b Outcome) int {
 		mean, _ := p.difference(a.Hits, b.Hits)

@@ -9,13 +9,15 @@ import (
 	"github.com/tidaldb/tidal/daemon/api"
 )
 
-// writeRecords keeps a write below its limit of bytes, also if all its ids are long.
+// writeRecords is the number of records per write. It keeps a write under the size limit even if all ids are
+// long.
 const writeRecords = 1000
 
-// Lists returns the names of the kinds of lists, in the order of the results of Replay.
+// Lists returns the names of the evaluated lists, in the same order as Replay's results.
 func Lists() []string { return []string{"personal", "popular", "trending", "similar"} }
 
-// queries returns the requests for the Lists. All leave out what the user has met.
+// queries returns one query for each of Lists. They all exclude items that the user has already interacted
+// with.
 func (t Trial) queries() []client.RankQuery {
 	all := []client.RankQuery{{}, {Order: api.OrderScore}, {Order: api.OrderTrending}, {Like: t.Last}}
 	for i := range all {
@@ -24,14 +26,14 @@ func (t Trial) queries() []client.RankQuery {
 	return all
 }
 
-// Outcome is how one kind of list has done with one of the settings.
+// Outcome records how one list performed under one configuration.
 type Outcome struct {
-	Hits  []bool          // for each trial, whether the list had its item
-	Shown map[string]bool // the items that any list had
+	Hits  []bool          // for each trial, whether the list contained its item
+	Shown map[string]bool // every item that the list returned in any trial
 }
 
-// Replay runs the trials on an empty collection, and returns the outcome of each of the Lists. It calls progress with the number
-// of finished steps, of which there are p.Steps. Errors: those of package client.
+// Replay runs the trials against the empty collection c, and returns an outcome for each of Lists. It calls
+// progress with the number of completed steps, out of p.Steps.
 func (p *Plan) Replay(ctx context.Context, c *client.Collection[struct{}], progress func(done int)) ([]Outcome, error) {
 	outcomes := make([]Outcome, len(Lists()))
 	for i := range outcomes {
@@ -67,15 +69,15 @@ func (p *Plan) Replay(ctx context.Context, c *client.Collection[struct{}], progr
 // eventsPerStep is about how many events take as long as a trial.
 const eventsPerStep = 500
 
-// Steps returns the work of Replay. REQUIRES: p has trials.
+// Steps returns the total number of progress steps in Replay. REQUIRES: p has trials.
 func (p *Plan) Steps() int { return p.Trials[len(p.Trials)-1].Earlier/eventsPerStep + len(p.Trials) }
 
-// sender writes events, and creates each item with its first one.
+// sender writes events, creating each item when it first appears.
 type sender struct {
 	collection *client.Collection[struct{}]
 	exists     map[string]bool
 	sent       int
-	index      uint64 // of the last write
+	index      uint64 // log index of the last write
 }
 
 func (s *sender) send(ctx context.Context, events []Event) error {

@@ -1,7 +1,6 @@
-// Package evaluate measures how good the feeds of a site would be. It sends the site's events to an empty collection in the order
-// of their times, and before some of them asks each kind of list for the item that the user went on to.
-//
-// Callers: the command evaluate.
+// Package evaluate measures recommendation quality offline, by next-item prediction. It replays a site's
+// events into an empty collection in chronological order. Before a sample of them, it checks whether each
+// kind of list contains the item that the user chose next.
 package evaluate
 
 import (
@@ -13,39 +12,41 @@ import (
 )
 
 const (
-	// MaxEvents bounds the events of a replay, which are all in memory.
+	// MaxEvents is the maximum number of events in a replay. They are all held in memory.
 	MaxEvents = 10_000_000
-	// ListLength is the number of first items of a list among which the next item must be.
+	// ListLength is the cutoff k for the hit rate: the next item must be among a list's top k.
 	ListLength = 10
-	// likeItems is the number of a user's last items for which similar ones are asked.
+	// likeItems is how many of a user's most recent items seed the query for similar items.
 	likeItems = 3
 )
 
-// Event is a signal with a time.
+// Event is a timestamped signal.
 type Event struct {
 	client.Signal
-	Interest bool // Its type shows interest, and is no dislike.
+	Interest bool // The signal's type indicates interest rather than a dislike.
 }
 
 // Trial is an event in which a known user shows interest in an item for the first time.
 type Trial struct {
 	User, Item string
 	Last       []string // the user's last items, the newest first
-	// Earlier is the number of events of earlier seconds. No others may be sent before the trial, because they could give its item away.
+	// Earlier is the number of events that precede the second in which the trial occurs. Only these may be
+	// sent before the trial, because later ones could leak its item.
 	Earlier int
-	// Unknown reports that none of those events has the item, so that no list can have it.
+	// Unknown means that no earlier event mentions the item, so no list can contain it.
 	Unknown bool
 }
 
-// Plan is what is replayed with each of the settings.
+// Plan holds the events and trials that are replayed for each configuration.
 type Plan struct {
-	Events []Event // by time
-	Trials []Trial // by time
-	Items  int     // in all events
+	Events []Event // in chronological order
+	Trials []Trial // in chronological order
+	Items  int     // number of distinct items in Events
 }
 
-// MakePlan sorts events, and draws at most so many trials from the last fifth of them. The same events give the same trials. It
-// numbers the items from 1, because not every id fits into every request.
+// MakePlan sorts events in place and samples up to the given number of trials from the last fifth of them.
+// The sample is deterministic. Item ids are replaced with numbers starting at 1, because not every id is
+// valid in every request.
 func MakePlan(events []Event, trials int) Plan {
 	sortByTime(events)
 	numbers := map[string]string{}

@@ -1,4 +1,3 @@
-// Package filelock keeps two processes of tidalctl from working in the same directory, or from changing the same file.
-//
-// Callers: packages ctl, forward, past and setup, and the children of setup.
+// Package filelock provides file locks that keep two tidalctl processes from working in the same directory or
+// changing the same file.
 package filelock

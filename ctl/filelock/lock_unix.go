@@ -8,7 +8,7 @@ import (
 	"syscall"
 )
 
-// Try locks file until it is closed or the process ends. It returns false if another process has the lock.
+// Try locks file until it is closed or the process exits. It returns false if another process holds the lock.
 func Try(file *os.File) (bool, error) {
 	err := syscall.Flock(int(file.Fd()), syscall.LOCK_EX|syscall.LOCK_NB)
 	if errors.Is(err, syscall.EWOULDBLOCK) {

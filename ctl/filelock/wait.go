@@ -8,12 +8,13 @@ import (
 )
 
 const (
-	// editWithin bounds the wait of Edit. An edit takes milliseconds, but many commands may wait, and one may be suspended.
+	// editWithin is how long Edit waits for the lock. An edit takes milliseconds, but many commands may be
+	// queued, and one may be suspended.
 	editWithin = 30 * time.Second
 	tryEvery   = 10 * time.Millisecond
 )
 
-// Wait is Try, but returns false only after other processes have had the lock for some time.
+// Wait is like Try, but keeps retrying for the duration within before it returns false.
 func Wait(file *os.File, within time.Duration) (bool, error) {
 	deadline := time.Now().Add(within)
 	tries := time.NewTicker(tryEvery)
@@ -28,10 +29,11 @@ func Wait(file *os.File, within time.Duration) (bool, error) {
 	}
 }
 
-// Edit calls edit, which reads and replaces the file at path, while no other Edit of that file runs.
+// Edit calls edit, which reads and replaces the file at path, while excluding any other Edit of that file.
 //
-// A rename would take the lock away from the path, so the lock is on a hidden file beside it, which stays. If that file cannot be
-// opened or locked, as on some network file systems, edit runs without the lock: a single command must work there too.
+// A lock on the file itself would not survive the rename, so Edit locks a hidden file next to it, which is
+// never removed. If that file cannot be opened or locked, as on some network file systems, edit runs without
+// the lock, so that a single command still works there.
 func Edit(path string, edit func() error) error {
 	name := filepath.Join(filepath.Dir(path), "."+filepath.Base(path)+".lock")
 	lock, err := os.OpenFile(name, os.O_CREATE|os.O_RDWR, 0o600)

@@ -19,28 +19,31 @@ import (
 )
 
 const (
-	// commandGrace is how long a program has to end after it was asked to.
+	// commandGrace is how long a program has to exit after SIGTERM before it is killed.
 	commandGrace = 2 * time.Second
 	// maxOutputLine is the length in bytes at which a line of a program's output is broken.
 	maxOutputLine = 64 << 10
 )
 
-// CommandOptions are the settings of a target that is a program.
+// CommandOptions configures a target that pipes changes to a program.
 type CommandOptions struct {
-	// Timeout is how long the program may take for one batch; 0: DefaultRequestTimeout.
+	// Timeout is how long the program may take for one batch. Zero means DefaultRequestTimeout.
 	Timeout time.Duration
-	// BatchSize bounds the changes of a batch, up to MaxBatchSize; 0: DefaultBatchSize.
+	// BatchSize is the maximum number of changes per batch, up to MaxBatchSize. Zero means DefaultBatchSize.
 	BatchSize int
-	// BatchBytes bounds the bytes of a batch, up to MaxBatchBytes; 0: DefaultBatchBytes. A change that is larger is sent alone.
+	// BatchBytes is the maximum size of a batch, up to MaxBatchBytes. Zero means DefaultBatchBytes. A larger
+	// change is sent on its own.
 	BatchBytes int
-	// Output receives the program's standard output and standard error, with control characters escaped; nil: they are dropped.
+	// Output receives the program's standard output and standard error, with control characters escaped. If
+	// it is nil, they are discarded.
 	Output io.Writer
 }
 
-// Command returns a target that runs a program for each batch, without a shell, and writes the changes to its standard input, one
-// JSON object a line. The program has the batch if it reads all of it and exits with 0, and if the children in its process group
-// end within the timeout too. argv is its name and its arguments.
-// Command fails if there is no such program, or if an option is out of range.
+// Command returns a target that runs the program argv for each batch, without a shell, and writes the changes
+// to its standard input as NDJSON. A batch counts as delivered if the program reads all of it and exits with
+// 0, and the rest of its process group also exits within the timeout.
+//
+// Command fails if the program does not exist or an option is out of range.
 func Command(feed string, argv []string, o CommandOptions) (Target, error) {
 	if len(argv) == 0 {
 		return nil, errors.New("a command must follow --")
@@ -55,8 +58,8 @@ func Command(feed string, argv []string, o CommandOptions) (Target, error) {
 	return &command{feed: feed, argv: argv, output: cmp.Or(o.Output, io.Discard), limits: limits}, nil
 }
 
-// command gives changes to a program. Its errors are stored in the cluster, so they contain neither the program's arguments nor its
-// output: both may contain secrets.
+// command pipes changes to a program. Its errors are stored in the cluster, so they omit the program's
+// arguments and output, which may contain secrets.
 type command struct {
 	feed   string
 	argv   []string
@@ -86,7 +89,8 @@ func (c *command) send(ctx context.Context, changes []api.Change) error {
 	ctx, cancel := context.WithTimeoutCause(ctx, c.timeout, fmt.Errorf("it did not finish within %s (--request-timeout)", c.timeout))
 	defer cancel()
 
-	// A small batch fits into the pipe, so a write succeeds even if nobody reads. We keep the reading end, and count what is left.
+	// A small batch fits in the pipe buffer, so the write succeeds even if the program reads nothing. To
+	// detect that, we keep the read end open and count the bytes left in it.
 	r, w, err := os.Pipe()
 	if err != nil {
 		return err
@@ -111,8 +115,8 @@ func (c *command) send(ctx context.Context, changes []api.Change) error {
 	return nil
 }
 
-// run runs the program once, and waits for its children too: they may still be storing the batch. It ends all of them when ctx ends
-// or the program fails.
+// run runs the program once. It also waits for the program's children, which may still be storing the batch.
+// If ctx is done or the program fails, it terminates all of them.
 func (c *command) run(ctx context.Context, stdin *os.File) error {
 	output, closeOutput, err := c.openOutput()
 	if err != nil {
@@ -124,7 +128,7 @@ func (c *command) run(ctx context.Context, stdin *os.File) error {
 	cmd.Stdin, cmd.Stdout, cmd.Stderr, cmd.WaitDelay = stdin, output, output, commandGrace
 	ownGroup(cmd)
 
-	runtime.LockOSThread() // Linux kills the program when the thread that started it ends
+	runtime.LockOSThread() // Linux kills the program when the thread that started it exits
 	defer runtime.UnlockOSThread()
 	if err := cmd.Start(); err != nil {
 		return cmp.Or(context.Cause(ctx), err)
@@ -142,9 +146,10 @@ func (c *command) run(ctx context.Context, stdin *os.File) error {
 	return err
 }
 
-// openOutput returns the pipe for a program's output. Package exec would close a pipe of its own soon after the program has exited,
-// and the next write would kill a child. done waits for the rest of the output, but only for commandGrace: a process that has left
-// the group may keep the pipe open forever.
+// openOutput returns the pipe for a program's output. If package exec created the pipe, it would close it
+// soon after the program exits, and a child's next write would kill that child. done drains the remaining
+// output, but for no longer than commandGrace, because a process that has left the group may keep the pipe
+// open forever.
 func (c *command) openOutput() (pipe *os.File, done func(), err error) {
 	r, w, err := os.Pipe()
 	if err != nil {
@@ -165,7 +170,8 @@ func (c *command) openOutput() (pipe *os.File, done func(), err error) {
 	}, nil
 }
 
-// cleanLines passes on a program's output line by line, with control characters escaped: programs repeat users' text in their errors.
+// cleanLines copies a program's output line by line. It escapes control characters, because programs echo
+// user data in their errors.
 type cleanLines struct {
 	to   io.Writer
 	line []byte
@@ -183,7 +189,7 @@ func (c *cleanLines) Write(p []byte) (int, error) {
 
 func (c *cleanLines) flush() {
 	if len(c.line) > 0 {
-		// Output that cannot be shown is no reason to send the batch again.
+		// Failing to print the output is no reason to resend the batch.
 		_, _ = fmt.Fprintln(c.to, words.Clean(string(bytes.TrimRight(c.line, "\r\n")), false))
 		c.line = c.line[:0]
 	}

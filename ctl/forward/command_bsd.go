@@ -4,8 +4,8 @@ package forward
 
 import "syscall"
 
-// dieWithParent does nothing here. If the forwarder is killed, the program reads the end of its input.
+// dieWithParent is a no-op on this platform. If the forwarder is killed, the program sees EOF on its input.
 func dieWithParent(*syscall.SysProcAttr) {}
 
-// onlyZombies reports false here, because init removes the zombies among orphans at once.
+// onlyZombies always returns false on this platform, because init reaps orphans immediately.
 func onlyZombies(int) bool { return false }

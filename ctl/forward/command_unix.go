@@ -10,18 +10,18 @@ import (
 	"time"
 )
 
-// childPoll is how often the forwarder looks whether the children of a program have ended. They are not its own, so it cannot wait
-// for them.
+// childPoll is how often the forwarder checks whether a program's children have exited. They are not its own
+// children, so it has to poll.
 const childPoll = 20 * time.Millisecond
 
-// ownGroup makes cmd run in a process group of its own, so that a script is ended together with its children.
+// ownGroup makes cmd run in its own process group, so that a script is terminated together with its children.
 func ownGroup(cmd *exec.Cmd) {
 	cmd.SysProcAttr = &syscall.SysProcAttr{Setpgid: true}
 	dieWithParent(cmd.SysProcAttr)
 	cmd.Cancel = func() error { return syscall.Kill(-cmd.Process.Pid, syscall.SIGTERM) }
 }
 
-// awaitGroup reports whether all processes in the group of cmd have ended before ctx did.
+// awaitGroup waits for every process in cmd's group to exit. It returns false if ctx is done first.
 func awaitGroup(ctx context.Context, cmd *exec.Cmd) bool {
 	group := cmd.Process.Pid
 	for !errors.Is(syscall.Kill(-group, 0), syscall.ESRCH) && !onlyZombies(group) {
@@ -34,7 +34,7 @@ func awaitGroup(ctx context.Context, cmd *exec.Cmd) bool {
 	return true
 }
 
-// endGroup asks what is left of the group of cmd to end, and kills it after commandGrace.
+// endGroup sends SIGTERM to the remaining processes in cmd's group, and SIGKILL after commandGrace.
 func endGroup(cmd *exec.Cmd) {
 	_ = cmd.Cancel() // usually, nothing is left
 	ctx, cancel := context.WithTimeout(context.Background(), commandGrace)

@@ -17,24 +17,25 @@ import (
 const (
 	maxFileBytes = 64 << 20
 	maxFileAge   = 10 * time.Minute
-	// lockEvery is how often a forwarder that waits for a directory tries its lock.
+	// lockEvery is how often a waiting forwarder retries the directory lock.
 	lockEvery = 200 * time.Millisecond
 )
 
-// describer is a Follower that can be asked about its cluster, as *client.Client can.
+// describer is a Follower that can also describe its cluster. *client.Client implements it.
 type describer interface {
 	Members(context.Context) (api.Members, client.Source, error)
 	Feed(context.Context, string) (api.Feed, client.Source, error)
 }
 
-// files writes changes to numbered files in a directory. The stream always begins at the checkpoint. What the directory has beyond it,
-// because a forwarder was killed before it could confirm, is left out unless the feed was rewound.
+// files writes changes to numbered files in a directory. The stream always resumes at the checkpoint, so it
+// can repeat changes that a forwarder wrote but did not confirm before it was killed. These duplicates are
+// skipped unless the feed was rewound.
 type files struct {
 	dir string
 	now func() time.Time
 
-	// Between open and close:
-	cluster  describer // nil: it cannot be asked
+	// The remaining fields are valid between open and close.
+	cluster  describer // nil if the Follower is not a describer
 	lock     *os.File
 	out      *directory
 	begun    bool // a batch has arrived
@@ -44,7 +45,7 @@ type files struct {
 // take allows many changes, because each call of send costs a sync.
 func (f *files) take(changes []api.Change) int { return min(len(changes), 1000) }
 
-// open waits until the directory has no other writer, and takes it.
+// open waits until the directory has no other writer, then locks it and claims it for feed.
 func (f *files) open(ctx context.Context, feed string, from Follower, report func(string, error)) error {
 	var id string
 	f.cluster, _ = from.(describer)
@@ -79,7 +80,8 @@ func (f *files) open(ctx context.Context, feed string, from Follower, report fun
 	return nil
 }
 
-// await returns once it has the lock. Only a forwarder of the same feed waits.
+// await blocks until it acquires lock. It fails instead of waiting if the directory belongs to another feed
+// or cluster.
 func (f *files) await(ctx context.Context, lock *os.File, feed, cluster string, report func(string, error)) error {
 	for first := true; ; first = false {
 		if ok, err := filelock.Try(lock); err != nil {
@@ -104,20 +106,21 @@ func (f *files) close(ctx context.Context) {
 	_ = f.lock.Close() // nothing was written to it
 }
 
-// rewound reports whether the feed was rewound between the changes of a directory with this state and the first batch of a stream.
+// rewound reports whether the feed has been rewound since the directory state s was saved. b is the stream's
+// first batch.
 func rewound(s dirState, b client.Batch) bool {
 	if b.Rewound {
 		return true
 	}
-	// After an upgrade, a feed of a release without epochs has the epoch 1.
+	// A feed created by a release without epochs has epoch 1 after the upgrade.
 	if b.Epoch != 0 && (s.Epoch != 0 || s.Confirmed != "") && b.Epoch != max(s.Epoch, 1) {
 		return true
 	}
-	// A leader of such a release rewinds without a new epoch.
+	// A leader that runs such a release rewinds without starting a new epoch.
 	return s.Confirmed != "" && b.After != "" && !reaches(b.After, s.Confirmed)
 }
 
-// missing returns the changes of b that the files do not have yet.
+// missing returns the changes in b that have not been written to the files yet.
 func (f *files) missing(b client.Batch) ([]api.Change, error) {
 	if !f.begun || b.Rewound {
 		if rewound(f.out.state, b) {
@@ -139,7 +142,7 @@ func (f *files) missing(b client.Batch) ([]api.Change, error) {
 	before := b.After
 	for i, c := range b.Changes {
 		switch {
-		case c.ID == before: // A snapshot repeats a schema that has changed, under the id of the row before. It may be a newer one.
+		case c.ID == before: // A snapshot resends a changed schema under the previous row's id, and it may be newer than ours.
 			repeated = append(repeated, c)
 		case !f.out.has(c.ID):
 			f.skipping = false
@@ -174,7 +177,8 @@ func (f *files) finishIfDue() error {
 	return nil
 }
 
-// noteCheckpoint records how far the checkpoint has come, if the members know no epochs. A failure only delays that.
+// noteCheckpoint records the checkpoint's position if the members do not support epochs. Errors are ignored,
+// because the next call tries again.
 func (f *files) noteCheckpoint(ctx context.Context) {
 	s := f.out.state
 	if f.cluster == nil || !f.begun || s.Epoch != 0 || f.out.last == "" || reaches(s.Confirmed, f.out.last) {

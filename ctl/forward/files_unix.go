@@ -7,7 +7,7 @@ import (
 	"os"
 )
 
-// syncDir makes the names in a directory durable.
+// syncDir fsyncs the directory at path, making its entries durable.
 func syncDir(path string) error {
 	dir, err := os.Open(path)
 	if err != nil {

@@ -14,40 +14,45 @@ import (
 	"time"
 )
 
-// The files of a directory, beside the finished ones. No pattern for those matches these names.
+// These are a directory's working files. A glob for the finished files matches none of them.
 const (
 	partialFile = "partial"
 	stateFile   = ".state"
 	lockFile    = ".lock"
 )
 
-// dirState is the content of stateFile: what a directory must remember when its finished files have been shipped away.
+// dirState is the content of stateFile. It holds the state that must survive after the finished files have
+// been shipped elsewhere.
 type dirState struct {
 	Feed    string `json:"feed"`
 	Cluster string `json:"cluster_id,omitempty"`
 	// Next is the number of the next finished file.
 	Next uint64 `json:"next"`
-	// Finishing says that partialFile, if it still exists, is to get the number before Next.
+	// Finishing means that partialFile, if it still exists, must be renamed to file number Next-1.
 	Finishing bool `json:"finishing,omitempty"`
-	// Begun is when partialFile got its first change.
+	// Begun is when the first change was written to partialFile.
 	Begun time.Time `json:"begun,omitzero"`
-	// Last is the id of the last change in a finished file; empty: there is none since the last rewind.
+	// Last is the id of the last change in a finished file. It is empty if no file has been finished since
+	// the last rewind.
 	Last string `json:"last,omitempty"`
-	// Epoch is that of the checkpoint which the changes follow; 0: not known.
+	// Epoch is the epoch of the checkpoint that the changes follow, or 0 if it is unknown.
 	Epoch uint64 `json:"epoch,omitempty"`
-	// Confirmed is a position that the checkpoint has had. It reveals a rewind where members know no epochs.
+	// Confirmed is a position that the checkpoint is known to have reached. It is used to detect a rewind if
+	// the members do not support epochs.
 	Confirmed string `json:"confirmed,omitempty"`
-	// Inherited says that the files are from a release without stateFile, and may be those of another feed.
+	// Inherited means that the files were written by a release without stateFile, and may belong to another
+	// feed.
 	Inherited bool `json:"inherited,omitempty"`
 }
 
-// directory has the changes of one feed as numbered files. The process may be killed between any two of its steps.
+// directory stores one feed's changes as numbered files. It is crash-safe: the process may be killed between
+// any two steps.
 type directory struct {
 	path  string
-	state dirState // as it is stored
-	size  int64    // of the whole lines in partialFile
+	state dirState // as last saved
+	size  int64    // total size of the complete lines in partialFile
 	last  string   // the id of the last change since the last rewind
-	// inherited has the ids in the newest files while state.Inherited is set.
+	// inherited holds the change ids in the newest files while state.Inherited is set.
 	inherited map[string]bool
 }
 
@@ -84,7 +89,8 @@ func checkOwner(path, feed, cluster string) error {
 	return nil
 }
 
-// openDirectory takes the directory at path for a feed, and completes what a kill has interrupted. The caller has its lock.
+// openDirectory claims the directory at path for feed, and completes any operation that a crash interrupted.
+// The caller must hold the directory lock.
 func openDirectory(path, feed, cluster string, now time.Time) (*directory, error) {
 	if err := checkOwner(path, feed, cluster); err != nil {
 		return nil, err
@@ -121,7 +127,7 @@ func openDirectory(path, feed, cluster string, now time.Time) (*directory, error
 	if err != nil {
 		return nil, err
 	}
-	if err := os.Truncate(d.file(partialFile), d.size); err != nil && !errors.Is(err, os.ErrNotExist) { // a line that was cut off
+	if err := os.Truncate(d.file(partialFile), d.size); err != nil && !errors.Is(err, os.ErrNotExist) { // drop a torn last line
 		return nil, err
 	}
 	s.Inherited = len(d.inherited) > 0
@@ -146,7 +152,8 @@ func (d *directory) newest() (highest uint64, err error) {
 	return highest, err
 }
 
-// readIDs calls note with the id of each whole line of a file, and returns the size of these lines. A missing file has none.
+// readIDs calls note with the id of each complete line in the file at path, and returns the total size of
+// those lines. A missing file is treated as empty.
 func readIDs(path string, note func(id string)) (size int64, err error) {
 	file, err := os.Open(path)
 	if errors.Is(err, os.ErrNotExist) {
@@ -171,7 +178,7 @@ func readIDs(path string, note func(id string)) (size int64, err error) {
 	}
 }
 
-// save replaces the state, durably and in one step.
+// save atomically and durably replaces the state with s.
 func (d *directory) save(s dirState) error {
 	if s == d.state {
 		return nil
@@ -194,7 +201,7 @@ func (d *directory) save(s dirState) error {
 	return nil
 }
 
-// has reports whether the files have the change with this id, which follows the checkpoint.
+// has reports whether the change id has already been written. The change must come after the checkpoint.
 func (d *directory) has(id string) bool {
 	if d.state.Inherited {
 		return d.inherited[id]
@@ -202,7 +209,8 @@ func (d *directory) has(id string) bool {
 	return reaches(d.last, id)
 }
 
-// add appends lines, of which the last has the id last. After an error, it can be called again with the same lines.
+// add appends lines to partialFile. last is the id of the final line. After an error, it is safe to retry
+// with the same lines.
 func (d *directory) add(lines []byte, last string, now time.Time) error {
 	if err := d.rename(); err != nil {
 		return err
@@ -222,7 +230,7 @@ func (d *directory) add(lines []byte, last string, now time.Time) error {
 	return nil
 }
 
-// write makes lines the durable end of partialFile, in place of whatever a failed attempt has left there.
+// write appends lines to partialFile and syncs it, overwriting anything that a failed attempt left behind.
 func (d *directory) write(lines []byte) error {
 	flags := os.O_WRONLY
 	if d.size == 0 { // Otherwise a missing file is an error: it had changes.
@@ -250,7 +258,8 @@ func (d *directory) write(lines []byte) error {
 	return syncDir(d.path)
 }
 
-// finish gives partialFile its number. The number is stored first, because the file may be shipped away as soon as it has its name.
+// finish renames partialFile to the next numbered file. It saves the number first, because the file may be
+// shipped elsewhere as soon as it is renamed.
 func (d *directory) finish() error {
 	if d.size > 0 {
 		if err := d.write(nil); err != nil {
@@ -272,7 +281,8 @@ func (d *directory) rename() error {
 	if !s.Finishing {
 		return nil
 	}
-	// If the name is taken, the renaming is done, and a partialFile is that of an earlier release that has run since.
+	// If the name exists, the rename has already happened, and any partialFile was written by an earlier
+	// release that has run since.
 	name := d.numbered(s.Next - 1)
 	_, err := os.Lstat(name)
 	if errors.Is(err, os.ErrNotExist) {
@@ -288,12 +298,12 @@ func (d *directory) rename() error {
 	return d.save(s)
 }
 
-// rewind finishes partialFile and forgets which changes the files have, so that they are written again.
+// rewind finishes partialFile and resets the deduplication state, so that replayed changes are written again.
 func (d *directory) rewind() error {
 	if err := d.finish(); err != nil {
 		return err
 	}
-	if err := os.Remove(d.file(partialFile)); err != nil && !errors.Is(err, os.ErrNotExist) { // what a failed attempt has left
+	if err := os.Remove(d.file(partialFile)); err != nil && !errors.Is(err, os.ErrNotExist) { // left by a failed attempt
 		return err
 	}
 	s := d.state

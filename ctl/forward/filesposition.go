@@ -4,7 +4,7 @@ import (
 	"github.com/tidaldb/tidal/daemon/change/position"
 )
 
-// reaches reports whether the position a is b or a later one. It is false if they cannot be compared.
+// reaches reports whether position a is at or after position b. It returns false if they cannot be compared.
 func reaches(a, b string) bool {
 	p, errP := position.Parse(a)
 	q, errQ := position.Parse(b)

@@ -6,11 +6,12 @@ import (
 	"strings"
 )
 
-// drivePath matches the start of an absolute path of Windows, also after the slash that a URL puts before it.
+// drivePath matches the start of an absolute Windows path, with or without a URL's leading slash.
 var drivePath = regexp.MustCompile(`^/?[A-Za-z]:[/\\]`)
 
-// directoryOf returns the absolute directory that a target names on the operating system goos, or false if it names none. A target is
-// a file URL without a host. On Windows it has a drive, and may also be a plain path or have two slashes only, as in file://C:/changes.
+// directoryOf returns the absolute directory that target refers to on the operating system goos. It returns
+// false unless target is a file URL without a host. On Windows, target must include a drive letter, and may
+// also be a plain path or have only two slashes, as in file://C:/changes.
 func directoryOf(target, goos string) (dir string, ok bool) {
 	if goos != "windows" {
 		u, err := url.Parse(target)

@@ -33,7 +33,7 @@ const (
 // size may not have been the reason.
 const smallerFor = time.Minute
 
-// ErrGone is in the error with which Forwarder.Run ends when a webhook responds with 410 Gone.
+// ErrGone is wrapped by the error that Forwarder.Run returns when a webhook responds with 410 Gone.
 var ErrGone = errors.New("it no longer accepts changes")
 
 var (
@@ -41,43 +41,48 @@ var (
 	errHungUp   = errors.New("closed the connection without a response")
 )
 
-// WebhookOptions are the settings of a webhook. A number that is 0 has its default.
+// WebhookOptions configures a webhook. Numeric fields that are zero use their defaults.
 type WebhookOptions struct {
-	// URLFile has the URL, which is then not given to Webhook, and of which no error names any part. It is read again for each request.
+	// URLFile is a file that contains the URL, as an alternative to passing it to Webhook. Errors then reveal
+	// no part of the URL. The file is reread for each request.
 	URLFile string
-	// SecretFiles have the keys that sign each request; at least one is needed. They are read again for each request.
+	// SecretFiles contain the signing keys. At least one is required. They are reread for each request.
 	SecretFiles []string
 	// Header is sent with each request.
 	Header http.Header
-	// HeaderFiles have further headers, a line "Name: value" each. They are read again for each request.
+	// HeaderFiles contain additional headers, one "Name: value" per line. They are reread for each request.
 	HeaderFiles []string
 	// Timeout bounds one request, from the connection to the response.
 	Timeout time.Duration
-	// BatchSize bounds the changes of a request, up to MaxBatchSize.
+	// BatchSize is the maximum number of changes per request, up to MaxBatchSize.
 	BatchSize int
-	// BatchBytes bounds the body of a request, up to MaxBatchBytes. A change that is larger is sent alone.
+	// BatchBytes is the maximum size of a request body, up to MaxBatchBytes. A larger change is sent on its
+	// own.
 	BatchBytes int
 }
 
-// webhook gets changes as CloudEvents, in the way of the Standard Webhooks specification.
+// webhook delivers changes as CloudEvents, following the Standard Webhooks specification.
 type webhook struct {
 	url                      *url.URL
-	urlFile                  *settingsFile // nil: url does not change
+	urlFile                  *settingsFile // nil if url is fixed
 	feed                     string
 	secretFiles, headerFiles []*settingsFile
 	fixed                    http.Header
 	limits
-	// transport is used without a client, which would follow redirects and name the URL in its errors.
+	// transport is used directly, because an http.Client would follow redirects and include the URL in its
+	// errors.
 	transport http.RoundTripper
 
 	pace pace
 	// smaller replaces batchBytes until smallerUntil.
 	smaller      int
 	smallerUntil time.Time
-	// hangsUp: the receiver has closed the connection since it last responded. tooLargeHangsUp: it seems to do so for the size.
+	// hangsUp is set if the receiver closed the connection instead of responding to the last request.
+	// tooLargeHangsUp is set if the request size appears to be the cause.
 	hangsUp, tooLargeHangsUp bool
 
-	// failed are the changes of a send that has failed, done is how many of them have arrived, and next is the request that has not.
+	// failed holds the changes from the last send if it failed. done counts how many of them were delivered,
+	// and next is the request to retry.
 	failed []api.Change
 	done   int
 	next   message
@@ -85,8 +90,9 @@ type webhook struct {
 	search refusalSearch
 }
 
-// Webhook returns the target that posts the changes of a feed to a URL of http or https. It checks the options and reads their
-// files, but contacts nobody. No error repeats a secret, the value of a header, or more of the URL than its host.
+// Webhook returns a target that posts feed's changes to the HTTP or HTTPS URL to. It validates the options
+// and reads their files, but does not connect. Errors never include a secret, a header value, or any part of
+// the URL other than its host.
 func Webhook(feed, to string, o WebhookOptions) (Target, error) {
 	u, err := parseWebhookURL(to)
 	switch {
@@ -110,7 +116,8 @@ func Webhook(feed, to string, o WebhookOptions) (Target, error) {
 			IdleConnTimeout:        90 * time.Second,
 			MaxResponseHeaderBytes: 1 << 20,
 			ForceAttemptHTTP2:      true,
-			// A connection of HTTP/2 outlasts a timeout, so a dead one would get every retry.
+			// An HTTP/2 connection survives a request timeout, so without pings every retry would reuse a
+			// dead one.
 			HTTP2: &http.HTTP2Config{SendPingTimeout: 15 * time.Second},
 		},
 	}
@@ -139,8 +146,8 @@ func Webhook(feed, to string, o WebhookOptions) (Target, error) {
 
 func (w *webhook) take(changes []api.Change) int { return min(len(changes), w.batchSize) }
 
-// send posts changes in as many requests as they need. If it is called with the same changes after an error, it continues with the
-// very request that failed.
+// send posts changes, in several requests if necessary. If it is called with the same changes after an error,
+// it resumes with the exact request that failed.
 func (w *webhook) send(ctx context.Context, changes []api.Change) error {
 	if !reflect.DeepEqual(changes, w.failed) {
 		w.done, w.next = 0, message{}
@@ -158,7 +165,8 @@ func (w *webhook) send(ctx context.Context, changes []api.Change) error {
 
 func (w *webhook) arrived() int { return w.done }
 
-// advance sends one request with the first changes of rest. It returns nil if they have arrived, or if fewer are to be tried.
+// advance sends a prefix of rest in one request. It returns nil if the request was delivered, or if the
+// caller should continue with a smaller one.
 func (w *webhook) advance(ctx context.Context, rest []api.Change) (err error) {
 	if w.next.changes == 0 {
 		limit := w.batchBytes
@@ -187,10 +195,10 @@ func (w *webhook) advance(ctx context.Context, rest []api.Change) (err error) {
 	case !hungUp && !errors.Is(err, errTooLarge):
 		return err
 	case m.changes == 1:
-		w.tooLargeHangsUp, w.smallerUntil = false, time.Time{} // dividing has not helped
+		w.tooLargeHangsUp, w.smallerUntil = false, time.Time{} // splitting did not help
 		return fmt.Errorf("%w; the feed is blocked at %s, which is sent on its own and is %d bytes long", err, describe(rest[0]), len(m.body))
 	case hungUp && !again && !w.tooLargeHangsUp:
-		return err // a receiver that restarts does this too, and may have the request: it gets the same id once more
+		return err // a restarting receiver also hangs up, possibly after storing the request, so retry once with the same id
 	}
 	// Many servers close the connection on a body that is too large, and the reset overtakes their 413.
 	w.tooLargeHangsUp = hungUp
@@ -198,14 +206,14 @@ func (w *webhook) advance(ctx context.Context, rest []api.Change) (err error) {
 	return nil
 }
 
-// request returns the request for a message, signed for this moment.
+// request builds the HTTP request for m, signed with the current time.
 func (w *webhook) request(ctx context.Context, m message) (*http.Request, error) {
 	if err := w.loadURL(); err != nil {
 		return nil, err
 	}
 	req, err := http.NewRequestWithContext(ctx, http.MethodPost, w.url.String(), bytes.NewReader(m.body))
 	if err != nil {
-		return nil, errors.New("the webhook URL is invalid") // err would repeat it
+		return nil, errors.New("the webhook URL is invalid") // err would leak the URL
 	}
 	id, timestamp := m.id(), strconv.FormatInt(time.Now().Unix(), 10)
 	signature, err := sign(w.secretFiles, id, timestamp, m.body)
@@ -227,8 +235,8 @@ func (w *webhook) request(ctx context.Context, m message) (*http.Request, error)
 	return req, nil
 }
 
-// post makes one attempt to deliver a message. Its errors name only the host: the path and the query are the secret of many
-// webhooks, and the text of a response may repeat them.
+// post makes one attempt to deliver m. Its errors include only the host, because many webhooks keep a secret
+// in the path or query, and the response body may echo it.
 func (w *webhook) post(ctx context.Context, m message) error {
 	if err := w.pace.wait(ctx); err != nil {
 		return err
@@ -258,13 +266,14 @@ func (w *webhook) post(ctx context.Context, m message) error {
 	}
 	defer func() { _ = resp.Body.Close() }()
 	asked := w.pace.answered(time.Now(), resp.StatusCode, resp.Header)
-	// Reading the body lets the connection be used again, which is not worth a long wait.
+	// Draining the body allows the connection to be reused, but that is not worth a long wait.
 	defer time.AfterFunc(time.Second, cancel).Stop()
 	_, _ = io.Copy(io.Discard, io.LimitReader(resp.Body, 64<<10))
 	return verdict(host, resp.StatusCode, asked)
 }
 
-// rootCause returns the innermost error. The outer ones name the local port, which would make each failure look like a new one.
+// rootCause returns the innermost error. The outer ones include the local port, which would make each failure
+// look like a new one.
 func rootCause(err error) error {
 	for errors.Unwrap(err) != nil {
 		err = errors.Unwrap(err)
@@ -272,7 +281,8 @@ func rootCause(err error) error {
 	return err
 }
 
-// verdict returns nil for a status that means delivery, or else what the operator needs to know. asked is its Retry-After.
+// verdict returns nil if status means that the request was delivered, and otherwise an error for the
+// operator. asked is the response's Retry-After delay.
 func verdict(host string, status int, asked time.Duration) error {
 	what := fmt.Sprintf("%s responded with HTTP %d", host, status)
 	if text := http.StatusText(status); text != "" {

@@ -11,7 +11,7 @@ import (
 	"github.com/tidaldb/tidal/daemon/api"
 )
 
-// cloudEvent is an event of CloudEvents 1.0 in JSON.
+// cloudEvent is a CloudEvents 1.0 event in JSON format.
 type cloudEvent struct {
 	SpecVersion string     `json:"specversion"`
 	ID          string     `json:"id"`
@@ -22,14 +22,14 @@ type cloudEvent struct {
 	Data        api.Change `json:"data"`
 }
 
-// message is the body of one request, with the number of its changes.
+// message is a request body and the number of changes in it.
 type message struct {
 	body    []byte
 	changes int
 }
 
-// id returns the header webhook-id. It depends on the body alone, since no position tells what a request has: batches end
-// elsewhere after a restart, and a feed's settings can change.
+// id returns the value of the webhook-id header, a hash of the body. A feed position would not identify a
+// request's contents, because batch boundaries move after a restart and a feed's settings can change.
 func (m message) id() string { return "msg_" + digest(m.body) }
 
 func digest(b []byte) string {
@@ -37,7 +37,7 @@ func digest(b []byte) string {
 	return hex.EncodeToString(sum[:16])
 }
 
-// pack returns a message with as many of the first changes as fit into maxBytes, and at least one.
+// pack encodes the longest prefix of changes that fits in maxBytes. It always includes at least one change.
 func pack(feed string, changes []api.Change, maxBytes int) (message, error) {
 	m := message{body: []byte{'['}}
 	var event bytes.Buffer
@@ -45,7 +45,8 @@ func pack(feed string, changes []api.Change, maxBytes int) (message, error) {
 	enc.SetEscapeHTML(false) // it would make HTML several times as large
 	for _, c := range changes {
 		id := c.ID
-		// Receivers drop repeats by this id. A row of a snapshot may have no position, and its schemas may share that of another row.
+		// Receivers deduplicate by this id. A snapshot row may have no position, and a schema row may share
+		// another row's position.
 		if id == "" || c.Kind == api.KindSchema && c.AsOf != 0 {
 			row, err := json.Marshal(c)
 			if err != nil {
@@ -61,7 +62,7 @@ func pack(feed string, changes []api.Change, maxBytes int) (message, error) {
 			break
 		}
 		m.body = append(m.body, event.Bytes()...)
-		m.body[len(m.body)-1] = ',' // in the place of the encoder's newline
+		m.body[len(m.body)-1] = ',' // replaces the encoder's newline
 		m.changes++
 	}
 	m.body[len(m.body)-1] = ']'

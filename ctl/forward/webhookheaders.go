@@ -10,7 +10,8 @@ import (
 	"strings"
 )
 
-// ownHeaders are those that the signature, the body or the connection decide.
+// ownHeaders lists the headers that users cannot set, because they depend on the signature, the body or the
+// connection.
 var ownHeaders = []string{"Webhook-Id", "Webhook-Timestamp", "Webhook-Signature",
 	"Content-Length", "Content-Encoding", "Transfer-Encoding", "Trailer", "Connection", "Upgrade"}
 
@@ -20,8 +21,8 @@ var (
 	headerHost  = regexp.MustCompile(`^[\w.:\[\]-]+$`)
 )
 
-// checkHeader refuses a header that cannot be sent. Its errors repeat neither the value nor a wrong name, which may be a
-// secret in the wrong place.
+// checkHeader rejects a header that cannot be sent. Its errors include neither the value nor an invalid name,
+// which may be a misplaced secret.
 func checkHeader(name, value string) error {
 	canonical := http.CanonicalHeaderKey(name)
 	switch {
@@ -39,7 +40,7 @@ func checkHeader(name, value string) error {
 	return nil
 }
 
-// ParseHeader reads a line like "Name: value" for WebhookOptions.Header. Its errors do not repeat the value.
+// ParseHeader parses a "Name: value" line for WebhookOptions.Header. Its errors never include the value.
 func ParseHeader(line string) (name, value string, err error) {
 	name, value, ok := strings.Cut(line, ":")
 	if !ok {
@@ -49,7 +50,8 @@ func ParseHeader(line string) (name, value string, err error) {
 	return name, value, checkHeader(name, value)
 }
 
-// header returns the headers of a request without those of Standard Webhooks. Those of a file replace others of their name.
+// header returns a request's headers, except for the Standard Webhooks ones. A header from a file overrides
+// earlier headers with the same name.
 func (w *webhook) header() (http.Header, error) {
 	h := http.Header{"Content-Type": {"application/cloudevents-batch+json; charset=UTF-8"}, "User-Agent": {"tidalctl"}}
 	maps.Copy(h, w.fixed)

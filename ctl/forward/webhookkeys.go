@@ -21,20 +21,22 @@ import (
 
 const (
 	minSecretBytes = 24 // as Standard Webhooks requires
-	// maxSettingsBytes bounds a file with secrets or headers, so that a wrong path is an error and does not fill the memory.
+	// maxSettingsBytes limits the size of a secret or header file, so that a wrong path causes an error
+	// instead of exhausting memory.
 	maxSettingsBytes = 64 << 10
 )
 
-// signer returns one entry of the header webhook-signature for the content "id.timestamp.body".
+// signer signs content, which has the form "id.timestamp.body", and returns one entry of the
+// webhook-signature header.
 type signer func(content []byte) string
 
 // settingsFile is a file with secrets or headers. It is read for each request, so that it can be replaced at any time.
 type settingsFile struct {
 	path string
-	pipe []byte // what a pipe, such as a shell's <(…), has given; it gives nothing a second time
+	pipe []byte // cached contents of a pipe, such as a shell's <(…), which can only be read once
 }
 
-// read returns the content without the encoding marks of Windows editors.
+// read returns the file's contents, without the byte order mark that Windows editors add.
 func (s *settingsFile) read() ([]byte, error) {
 	if s.pipe != nil {
 		return s.pipe, nil
@@ -50,14 +52,15 @@ func (s *settingsFile) read() ([]byte, error) {
 }
 
 var (
-	// keyLine matches a line with keys in the form of Standard Webhooks, also in quotes or as in a .env file.
+	// keyLine matches a line of keys in Standard Webhooks format, optionally quoted or written as a .env
+	// assignment.
 	keyLine = regexp.MustCompile(`^(?:export\s+)?(?:\w+\s*=\s*)?["']?(wh(?:sec|sk|pk)_[^#]*?)["']?\s*(?:#.*)?$`)
-	// wrappedLine matches a key that openssl or base64 has broken after 64 or 76 characters.
+	// wrappedLine matches a key that openssl or base64 has wrapped at 64 or 76 characters.
 	wrappedLine = regexp.MustCompile(`^wh(?:sec|sk)_(?:[A-Za-z0-9+/]{64}|[A-Za-z0-9+/]{76})+$`)
 	base64Line  = regexp.MustCompile(`^[A-Za-z0-9+/]*=*$`)
 )
 
-// parseKeys returns a signer for each key in a file. Its errors never repeat the content.
+// parseKeys returns a signer for each key in content. Its errors never quote the content.
 func parseKeys(content []byte) ([]signer, error) {
 	content = bytes.TrimSpace(content)
 	if bytes.HasPrefix(content, []byte("-----BEGIN ")) {
@@ -71,8 +74,8 @@ func parseKeys(content []byte) ([]signer, error) {
 	if slices.ContainsFunc(lines, keyLine.MatchString) {
 		return signers, err
 	}
-	// A file without a prefix is one secret, whatever bytes it has. If its lines are secrets too, it is unknown which the
-	// receiver has, and further signatures do no harm.
+	// A file without a key prefix is a single secret of arbitrary bytes. If its lines are valid secrets too,
+	// we cannot tell which one the receiver uses, so we sign with all of them. Extra signatures do no harm.
 	whole, err := symmetric(content)
 	if err != nil {
 		return nil, err
@@ -83,7 +86,7 @@ func parseKeys(content []byte) ([]signer, error) {
 	return append([]signer{whole}, signers...), nil
 }
 
-// parseKeyLines reads lines that have keys, a plain secret, a comment or nothing.
+// parseKeyLines parses lines that contain prefixed keys or a plain secret, skipping comments and blank lines.
 func parseKeyLines(lines []string) ([]signer, error) {
 	var signers []signer
 	for i := 0; i < len(lines); i++ {
@@ -171,7 +174,8 @@ func asymmetric(key ed25519.PrivateKey) signer {
 	}
 }
 
-// sign returns the header webhook-signature, with an entry for each key that the files have now.
+// sign returns the value of the webhook-signature header, with an entry for each key that is currently in
+// files.
 func sign(files []*settingsFile, id, timestamp string, body []byte) (string, error) {
 	content := append([]byte(id+"."+timestamp+"."), body...)
 	var entries []string

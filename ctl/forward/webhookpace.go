@@ -20,15 +20,15 @@ const (
 	maxRetryAfter = time.Hour
 )
 
-// pace decides when a receiver may get its next request. It outlasts a failure: full speed right after the first success would
-// overload the receiver again.
+// pace throttles requests to a receiver with exponential backoff. The delay decays gradually, because
+// returning to full speed after the first success would overload the receiver again.
 type pace struct {
 	gap    time.Duration
 	next   time.Time
-	status int // of the last response
+	status int // HTTP status of the last response
 }
 
-// answered takes a response into account, and returns how long its Retry-After asks to wait.
+// answered updates the backoff after a response, and returns the response's Retry-After delay.
 func (p *pace) answered(now time.Time, status int, h http.Header) (asked time.Duration) {
 	switch {
 	case status == http.StatusTooManyRequests, status == http.StatusBadGateway, status == http.StatusServiceUnavailable, status == http.StatusGatewayTimeout:
@@ -44,12 +44,12 @@ func (p *pace) answered(now time.Time, status int, h http.Header) (asked time.Du
 	}
 	wait := max(p.gap, asked)
 	p.status = status
-	p.next = now.Add(wait + rand.N(wait/10+1)) // forwarders that were told the same time do not return together
+	p.next = now.Add(wait + rand.N(wait/10+1)) // add jitter, so that forwarders with the same delay do not all retry at once
 	return asked
 }
 
-// wait returns nil when the next request may be sent. It interrupts a long wait with an error, so that the forwarder reports that
-// it is still there and learns of a rewind.
+// wait blocks until the next request may be sent. If that is more than a minute away, it returns an error
+// after a minute, so that the forwarder can report that it is alive and notice a rewind.
 func (p *pace) wait(ctx context.Context) error {
 	d := time.Until(p.next)
 	if d > 0 {
@@ -61,7 +61,8 @@ func (p *pace) wait(ctx context.Context) error {
 	return context.Cause(ctx)
 }
 
-// retryAfter reads the header Retry-After, which has seconds or a date. It returns 0 for a missing or invalid one.
+// retryAfter parses the Retry-After header, which is either a number of seconds or a date. It returns 0 if
+// the header is missing or invalid.
 func retryAfter(now time.Time, h http.Header) time.Duration {
 	value := h.Get("Retry-After")
 	if seconds, err := strconv.ParseUint(value, 10, 64); err == nil || errors.Is(err, strconv.ErrRange) {

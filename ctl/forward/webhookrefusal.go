@@ -9,11 +9,12 @@ import (
 	"github.com/tidaldb/tidal/daemon/api"
 )
 
-// refusalsBeforeSearch is how often a receiver gets the very same request before the request is divided. A receiver that fails
-// for a moment may have stored the changes, and recognizes them by the id of the request.
+// refusalsBeforeSearch is how many times a request is sent unchanged before it is split. After a transient
+// failure, the receiver may already have stored the changes, and needs the same request id to deduplicate
+// them.
 const refusalsBeforeSearch = 3
 
-// refusal is a response that a single change of the request may have caused.
+// refusal is an error response that may have been caused by a single change in the request.
 type refusal string
 
 func (r refusal) Error() string { return string(r) }
@@ -23,8 +24,8 @@ func isRefusal(err error) bool {
 	return ok
 }
 
-// mayConcernAChange reports whether receivers respond with a status to content that they cannot take. Firewalls respond with 403,
-// and frameworks with 500 if a handler throws.
+// mayConcernAChange reports whether receivers commonly use status to reject a request's content. That
+// includes 403, from firewalls, and 500, from frameworks whose handler throws.
 func mayConcernAChange(status int) bool {
 	switch status {
 	case http.StatusBadRequest, http.StatusForbidden, http.StatusConflict, http.StatusUnprocessableEntity, http.StatusInternalServerError:
@@ -33,14 +34,16 @@ func mayConcernAChange(status int) bool {
 	return false
 }
 
-// refusalSearch finds the first change that a receiver refuses, by bisection. The changes before that one arrive meanwhile.
+// refusalSearch bisects a batch to find the first change that the receiver refuses (a poison message). The
+// changes before it are delivered along the way.
 type refusalSearch struct {
-	refusals int // of the present request
-	// suspects is the number of next changes among which one is refused; 0: there is no search.
+	refusals int // refusals since the last accepted request
+	// suspects is the length of the prefix of undelivered changes that contains the refused one. It is 0 if
+	// no search is in progress.
 	suspects int
 }
 
-// limit returns how many of the next n changes a request may have.
+// limit returns how many of the next n changes a request may contain.
 func (s *refusalSearch) limit(n int) int {
 	if s.suspects == 0 {
 		return n
@@ -48,13 +51,13 @@ func (s *refusalSearch) limit(n int) int {
 	return min(n, (s.suspects+1)/2)
 }
 
-// accepted notes that a request with n changes has arrived.
+// accepted records that a request with n changes was delivered.
 func (s *refusalSearch) accepted(n int) {
 	s.refusals = 0
 	s.suspects = max(s.suspects-n, 0)
 }
 
-// refused notes that a request with n changes was refused, and reports whether a smaller one is to follow.
+// refused records that a request with n changes was refused, and reports whether to try a smaller one.
 func (s *refusalSearch) refused(n int) bool {
 	s.refusals++
 	if s.suspects == 0 && s.refusals < refusalsBeforeSearch {
@@ -64,7 +67,8 @@ func (s *refusalSearch) refused(n int) bool {
 	return true
 }
 
-// describe names a change for an error. The cluster stores that error, so it has neither a user nor data.
+// describe identifies c in an error message. The cluster stores that message, so it omits the user and the
+// change's data.
 func describe(c api.Change) string {
 	what := c.Kind
 	if c.Item != "" {

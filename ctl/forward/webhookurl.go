@@ -10,7 +10,7 @@ import (
 	"github.com/tidaldb/tidal/daemon/auth/keyfile"
 )
 
-// parseWebhookURL parses the URL of a webhook. Its error does not repeat text, which may be a secret.
+// parseWebhookURL parses a webhook URL. Its error does not quote text, which may be a secret.
 func parseWebhookURL(text string) (*url.URL, error) {
 	u, err := url.Parse(text)
 	if err != nil || u.Hostname() == "" || u.Scheme != "http" && u.Scheme != "https" {
@@ -47,7 +47,8 @@ func (w *webhook) loadURL() error {
 	return nil
 }
 
-// name returns how errors call the receiver. Of a URL in a file even the host is secret, because some services put the token there.
+// name returns the receiver's name for error messages. If the URL comes from a file, even the host is treated
+// as secret, because some services put the token there.
 func (w *webhook) name() string {
 	if w.urlFile != nil {
 		return "the webhook"
@@ -55,7 +56,7 @@ func (w *webhook) name() string {
 	return w.url.Host
 }
 
-// withoutHost returns an error of the transport without the host, if that is secret.
+// withoutHost redacts the host from a transport error if the host is secret.
 func (w *webhook) withoutHost(err error) error {
 	if w.urlFile == nil {
 		return err

@@ -19,7 +19,7 @@ type Input struct {
 	Typed bool
 }
 
-// Open opens a file, or standard input for Standard. The errors are those of os.Open.
+// Open opens the file at path with os.Open, or returns standard input if path is Standard.
 func (s *Streams) Open(path string) (*Input, error) {
 	if path == Standard {
 		return &Input{Reader: s.In, Name: "standard input", Typed: s.InTTY}, nil

@@ -15,13 +15,14 @@ import (
 )
 
 const (
-	// maxTargets is the number of sources that an alias remembers.
+	// maxTargets is the maximum number of sources that an alias refers to.
 	maxTargets = 8
-	// lookUps is the number of positions that are read at a time.
+	// lookUps is the number of positions that are read concurrently.
 	lookUps = 8
 )
 
-// contentName returns the name for ByContent. first is the first line with its line break.
+// contentName derives the source name for ByContent from first, the input's first line including its line
+// break.
 func contentName(first []byte) string {
 	sum := sha256.Sum256(first)
 	return "import-" + hex.EncodeToString(sum[:16])
@@ -36,7 +37,8 @@ func targets(alias api.Source) (names []string) {
 	return names
 }
 
-// storeAliases makes the aliases of the job refer to its source. It precedes the first line, so that an interrupted load is found too.
+// storeAliases points the job's aliases at its source. It runs before the first line is sent, so that Earlier
+// also finds an interrupted load.
 func (s *sender) storeAliases(ctx context.Context) error {
 	for _, name := range s.job.Aliases {
 		err := updateMark(ctx, s.client, s.retry, s.job.Collection, name, func(alias api.Source) string {
@@ -58,9 +60,12 @@ func (s *sender) storeAliases(ctx context.Context) error {
 	return nil
 }
 
-// Earlier returns the source whose lines the input begins with, so that Run would skip them under that name. It considers
-// job.Source and the sources that the aliases refer to, and changes nothing. The result is zero if none of them has lines that
-// count. If some have, and the input continues none, the error is a *DiffersError. lines is read only as far as necessary.
+// Earlier finds a previously loaded source that is a prefix of lines, so that Run can resume under its name.
+// It considers job.Source and the sources that aliases refer to, reads only as much of lines as necessary,
+// and changes nothing.
+//
+// It returns the zero Source if no candidate has any applied lines. If some do, but none is a prefix of
+// lines, it returns a *DiffersError.
 func Earlier(ctx context.Context, c *client.Client, job Job, aliases []string, lines iter.Seq2[Line, error]) (api.Source, error) {
 	var (
 		open  []api.Source // not compared yet
@@ -111,7 +116,8 @@ func Earlier(ctx context.Context, c *client.Client, job Job, aliases []string, l
 	return found, nil
 }
 
-// candidates returns the source of the job and those that the aliases refer to, if any of their lines were applied.
+// candidates returns the job's source and the sources that aliases refer to, omitting any that have no
+// applied lines.
 func candidates(ctx context.Context, c *client.Client, job Job, aliases []string) ([]api.Source, error) {
 	stored, err := readSources(ctx, c, job, aliases)
 	names := []string{job.Source}
@@ -131,7 +137,7 @@ func candidates(ctx context.Context, c *client.Client, job Job, aliases []string
 	return slices.DeleteFunc(stored, func(s api.Source) bool { return s.Refused >= s.Lines }), err
 }
 
-// readSources returns the sources in the order of their names.
+// readSources fetches the named sources, and returns them in the same order as names.
 func readSources(ctx context.Context, c *client.Client, job Job, names []string) ([]api.Source, error) {
 	job = job.withDefaults()
 	sources := make([]api.Source, len(names))

@@ -10,27 +10,27 @@ import (
 	"github.com/tidaldb/tidal/daemon/api"
 )
 
-// A part ends with the line that reaches one of these bounds. With that line, and with idempotency keys, it stays below the 1 MiB
-// that members and the default configuration of nginx accept.
+// A part ends with the line that reaches one of these limits. Even with that line and with idempotency keys,
+// it stays below the 1 MiB that members and nginx's default configuration accept.
 const (
 	partBytes = 512 << 10
 	partLines = api.MaxRecords
 	rawBytes  = 1 << 20
 
-	// Without a source only one request is under way, so it is larger.
+	// Without a source, only one request is in flight at a time, so requests are larger.
 	plainBytes = 768 << 10
 	plainLines = 4 * api.MaxRecords
 )
 
-// part is a run of consecutive lines that travel in one request. The sender may cut it into several.
+// part is a batch of consecutive lines that are sent in one request. The sender may split it.
 type part struct {
 	text  []byte // the lines, each with its line break
 	raw   []byte
 	lines []partLine
 
-	// The sender owns the rest.
+	// The remaining fields belong to the sender.
 	from, to Position
-	before   hash.Cloner // has digested all lines up to from
+	before   hash.Cloner // hash state after all lines up to from
 	unknown  bool        // it was sent, and the outcome is not known
 	response chan response
 }
@@ -44,16 +44,17 @@ type partLine struct {
 
 type span struct{ start, end int }
 
-// line returns line i, from 0.
+// line returns the line at index i.
 func (p *part) line(i int) Line {
 	l := p.lines[i]
 	return Line{Text: p.text[l.text.start : l.text.end-1], Raw: p.raw[l.raw.start:l.raw.end], Number: l.number, Cursor: l.cursor}
 }
 
-// body returns the first n lines, at least one, as they are sent.
+// body returns the request body for the first n lines. n must be at least 1.
 func (p *part) body(n int) []byte { return p.text[p.lines[0].text.start:p.lines[n-1].text.end] }
 
-// linesWithin returns the number of the first lines, up to the one that reaches this size.
+// linesWithin returns the number of lines in the shortest prefix of p that reaches the given size, or all of
+// them if p is smaller.
 func (p *part) linesWithin(bytes int) int {
 	n := 1
 	for n < len(p.lines) && len(p.body(n)) < bytes {
@@ -62,17 +63,17 @@ func (p *part) linesWithin(bytes int) int {
 	return n
 }
 
-// input cuts the lines of the caller into parts.
+// input batches the caller's lines into parts.
 type input struct {
 	full      chan *part    // unbuffered, so that no line is added while a full part waits; closed after the last part
-	abandoned chan struct{} // closed when the sender has ended
+	abandoned chan struct{} // closed when the sender has stopped
 	maxBytes  int
 	maxLines  int
-	cursor    string // of the last line
+	cursor    string // the last line's cursor
 
 	mu   sync.Mutex
-	open *part // the part that is being filled; nil: it has no line yet
-	last *part // the last full part, for the sizes of the next one
+	open *part // the part being filled, or nil until it has a line
+	last *part // the last full part, used to size the next one's buffers
 }
 
 func newInput(job Job) *input {
@@ -86,7 +87,7 @@ func newInput(job Job) *input {
 	return in
 }
 
-// fill reads lines until they end or the sender has ended.
+// fill reads lines until they run out or the sender stops.
 func (in *input) fill(lines iter.Seq2[Line, error]) error {
 	defer close(in.full)
 	defer in.flush()
@@ -109,14 +110,14 @@ func (in *input) fill(lines iter.Seq2[Line, error]) error {
 	return nil
 }
 
-// sent returns the text of a line as it is sent, without a line break. The cluster refuses a line that is too long, and for that its
-// beginning is enough.
+// sent returns text as it is sent, without a line break. An oversized line is truncated to just over the
+// limit, which is enough for the cluster to refuse it.
 func sent(text []byte) []byte {
 	text = bytes.TrimSuffix(text, []byte("\n"))
 	return text[:min(len(text), api.MaxLineBytes+1)]
 }
 
-// add adds a line to the open part, and reports whether that is full.
+// add appends l to the open part, and reports whether the part is now full.
 func (in *input) add(l Line) bool {
 	in.mu.Lock()
 	defer in.mu.Unlock()
@@ -151,7 +152,8 @@ func (in *input) flush() {
 	}
 }
 
-// take returns the open part, or nil. The sender calls it too, so that the lines of a slow input do not wait for a full part.
+// take removes and returns the open part, or nil. The sender also calls it, so that a slow input's lines need
+// not wait for a full part.
 func (in *input) take() *part {
 	in.mu.Lock()
 	defer in.mu.Unlock()

@@ -1,11 +1,12 @@
-// Package load sends lines of POST /ingest to a cluster, in their order and in bounded memory.
+// Package load bulk-loads lines in the POST /ingest format into a cluster, in order and in bounded memory.
 //
-// The lines travel in parts of less than 1 MiB, each an ordinary request, so a buffering reverse proxy does no harm. After a
-// failure the load continues at another endpoint. With a source, the cluster stores how many lines it has decided, and their
-// digest, in the same log entry as the lines, and it applies a part only at that position. So each line is applied exactly once,
-// however often a part is sent, and a later load of the same input skips what an earlier one has stored.
+// Lines are sent in batches, called parts, of less than 1 MiB. Each part is an ordinary request, so loads
+// work through a buffering reverse proxy. After a failure, the load fails over to another endpoint.
 //
-// Callers: the commands import and copy.
+// A named load (a source) has exactly-once semantics. The cluster stores the source's position in the same
+// log entry as its lines: the number of lines that it has decided (applied or refused), and their digest. It
+// applies a part only if the part starts at that position. Retries are therefore harmless, and loading the
+// same input again resumes where the earlier load stopped.
 package load
 
 import (
@@ -19,8 +20,8 @@ import (
 	"github.com/tidaldb/tidal/daemon/api"
 )
 
-// ByContent, as Job.Source, names the source by a hash of its first line. The same rows are then the same source, whatever the
-// file is called.
+// ByContent is a value for Job.Source that names the source after a hash of its first line. The same rows are
+// then recognized regardless of the file's name.
 const ByContent = "\x00content"
 
 // DefaultPatience is the default of Job.Patience.
@@ -30,10 +31,11 @@ const DefaultPatience = 2 * time.Minute
 type Line struct {
 	// Text is a JSON object without line breaks. It must be the same in every run. Empty text only advances the cursor.
 	Text []byte
-	// Number and Raw belong to the caller, and come back in a Refusal.
+	// Number and Raw are opaque to this package, and are returned in a Refusal.
 	Number uint64
 	Raw    []byte
-	// Cursor, with Job.From, is where the input continues after this line: at most api.MaxMarkBytes. Empty: that of the line before.
+	// Cursor is where the input resumes after this line, if Job.From is set. It is at most api.MaxMarkBytes
+	// long. If it is empty, the previous line's cursor applies.
 	Cursor string
 }
 
@@ -44,44 +46,48 @@ type Refusal struct {
 	Detail string
 }
 
-// Position says how far a source is loaded.
+// Position records how much of a source has been loaded.
 type Position = api.SourcePosition
 
 // Job describes a load. Its callbacks are optional. They are called one at a time, but concurrently with the iterator.
 type Job struct {
-	// Collection stores the position of the source, and must exist; empty: the default collection. Lines must name their own.
+	// Collection is the existing collection that stores the source's position. Empty means the default
+	// collection. Each line must still specify its own collection.
 	Collection string
 	// Source is the name under which the position is stored, or ByContent. If it is empty, no position is stored, and lines may be
 	// applied twice after a failure, which suits items and embeddings.
 	Source string
-	// Aliases are further names under which Earlier finds the source. Each is stored as a source of its own.
+	// Aliases are additional names under which Earlier finds the source. Each is stored as a separate source.
 	Aliases []string
 	// Again deletes the stored position first, so that all lines are applied again. It has no effect with From.
 	Again bool
-	// From is for inputs that can seek, such as a change feed. It is the stored position of Source, and the lines are those after its
-	// Mark. The cluster then stores the Cursor of the last line instead of a digest.
+	// From is for seekable inputs, such as a change feed. It must be Source's stored position, and the input
+	// must start after its Mark. The cluster then stores the last line's Cursor instead of a digest.
 	From *Position
 
-	// Feed says that the lines are those of a change feed. The cluster reads each part on its own, so the caller must leave out
-	// changes that a snapshot before them already contains.
+	// Feed means that the lines come from a change feed. The cluster reads each part independently, so the
+	// caller must omit changes that a preceding snapshot already contains.
 	Feed bool
-	// Nested says that items have their attributes in the field attrs.
+	// Nested means that an item's attributes are in its attrs field.
 	Nested bool
-	// Merge says that the lines are items whose attributes are JSON Merge Patches. It needs an empty Source.
+	// Merge means that the lines are items whose attributes are JSON Merge Patches. Source must be empty.
 	Merge bool
 
-	// Rewrite returns the lines that are sent in place of those of a part, which it must not change. It needs a Source, whose digest
-	// is that of the original lines. The result has as many lines, and is not longer. nil: the lines are sent as they are.
+	// Rewrite, if not nil, transforms a part's lines before they are sent. It must not modify its argument,
+	// and must return the same number of lines in no more bytes. It requires a Source, whose digest covers
+	// the original lines.
 	Rewrite func(lines []byte) []byte
 
-	// Patience is how long the load may fail without any progress. 0: DefaultPatience; negative: forever.
+	// Patience is how long the load keeps retrying without progress. Zero means DefaultPatience, and a
+	// negative value means forever.
 	Patience time.Duration
 
 	// Progress is called after each part.
 	Progress func(Result)
-	// Refused is called for the refused lines in their order. An error ends the load.
+	// Refused is called for each refused line, in order. Returning an error stops the load.
 	Refused func(Refusal) error
-	// RefusedEarlier is like Refused, for the skipped lines that another load has had refused. The cluster stores only the last ones.
+	// RefusedEarlier is like Refused, but for skipped lines that were refused during another load. The
+	// cluster stores only the most recent refusals.
 	RefusedEarlier func(Refusal) error
 	// Warn is called if the cluster cannot store positions, with a sentence about the consequences.
 	Warn func(string)
@@ -94,29 +100,30 @@ func (job Job) withDefaults() Job {
 	return job
 }
 
-// Result counts the lines that are decided: Lines is Skipped + Applied + Refused. If two loads of the same input run at the same
-// time and lose responses, both may count a line as applied.
+// Result counts the lines that the cluster has decided. Lines is Skipped + Applied + Refused. If two
+// concurrent loads of the same input lose responses, both may count a line as applied.
 type Result struct {
 	Lines   uint64
-	Skipped uint64 // another load has decided them
+	Skipped uint64 // already decided during another load
 	Applied uint64
 	Refused uint64
 
-	// RefusedEarlier counts the skipped lines that the other load has seen refused.
+	// RefusedEarlier counts the skipped lines that were refused during the other load.
 	RefusedEarlier uint64
 	// Unlisted counts the refused lines that Job.Refused was not called for, because the response was lost and the cluster stores
 	// only the last refusals.
 	Unlisted uint64
 
-	Source string // the name of the source; empty: no position is stored
-	Cursor string // with Job.From, that of the last decided line
+	Source string // the source's name, or empty if no position is stored
+	Cursor string // the last decided line's cursor, if Job.From is set
 	Index  uint64 // a read with this min_index reflects the lines
 }
 
-// DiffersError reports that the input is not the one that was loaded under the name of the source. Job.Again loads it nevertheless.
+// DiffersError reports that the input differs from the one previously loaded under the same source name. Set
+// Job.Again to load it anyway.
 type DiffersError struct {
 	Stored api.Source
-	Lines  uint64 // of the input, if it has fewer than the source
+	Lines  uint64 // the input's line count, if it is shorter than the source
 }
 
 func (e *DiffersError) Error() string {
@@ -129,7 +136,8 @@ func (e *DiffersError) Error() string {
 		s.Lines, s.Collection, s.At.UTC().Format(time.RFC3339), how)
 }
 
-// MovedError reports that another client has deleted the position of the source, or has moved it to where this load cannot follow.
+// MovedError reports that another client has deleted the source's position, or moved it to a point from which
+// this load cannot continue.
 type MovedError struct {
 	Stored api.Source
 	Lines  uint64 // where this load was
@@ -140,8 +148,9 @@ func (e *MovedError) Error() string {
 		e.Stored.Name, e.Stored.Collection, e.Stored.Lines, e.Lines)
 }
 
-// Run sends lines, and returns when all are decided. If the iterator yields an error, Run sends the lines before it and returns that
-// error. The Result is valid with every error. Other errors: *DiffersError, *MovedError, those of package client, the cause of ctx.
+// Run sends lines and returns once the cluster has applied or refused all of them. If the iterator yields an
+// error, Run sends the preceding lines and returns that error. It returns a *DiffersError or a *MovedError if
+// the input does not match the stored position. The Result is valid even if there is an error.
 func Run(ctx context.Context, c *client.Client, job Job, lines iter.Seq2[Line, error]) (Result, error) {
 	job = job.withDefaults()
 	in := newInput(job)

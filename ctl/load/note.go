@@ -8,8 +8,8 @@ import (
 	"github.com/tidaldb/tidal/daemon/api"
 )
 
-// Note returns the text that SetNote has stored under job.Source in job.Collection. It is empty if there is none, or if the cluster
-// cannot store positions. Errors: those of package client.
+// Note returns the text that SetNote stored under job.Source in job.Collection. It returns an empty string if
+// there is none, or if the cluster cannot store positions.
 func Note(ctx context.Context, c *client.Client, job Job) (string, error) {
 	stored, err := readSources(ctx, c, job, []string{job.Source})
 	if unsupported(err) {
@@ -18,13 +18,15 @@ func Note(ctx context.Context, c *client.Client, job Job) (string, error) {
 	return stored[0].Mark, err
 }
 
-// SetNote stores a text of at most api.MaxMarkBytes as the mark of a source of empty lines, so it is deleted with job.Collection.
-// It writes nothing if Note returns that text already, or if the cluster cannot store positions. Errors: those of package client.
+// SetNote stores text, at most api.MaxMarkBytes long, under job.Source. A note is the mark of a source that
+// has only empty lines, so it is deleted along with job.Collection. SetNote does nothing if the text is
+// unchanged or the cluster cannot store positions.
 func SetNote(ctx context.Context, c *client.Client, job Job, text string) error {
 	return UpdateNote(ctx, c, job, func(string) string { return text })
 }
 
-// UpdateNote is SetNote with a text that depends on the stored one. It calls update again if another load has changed the note.
+// UpdateNote is like SetNote, but computes the text from the stored one. It calls update again if another
+// load changes the note concurrently.
 func UpdateNote(ctx context.Context, c *client.Client, job Job, update func(stored string) string) error {
 	job = job.withDefaults()
 	err := updateMark(ctx, c, job.retrier(), job.Collection, job.Source, func(old api.Source) string { return update(old.Mark) })
@@ -34,8 +36,8 @@ func UpdateNote(ctx context.Context, c *client.Client, job Job, update func(stor
 	return err
 }
 
-// updateMark replaces the mark of a source of empty lines with the result of update, unless that is the same. If another load writes
-// the mark in between, it starts over.
+// updateMark replaces a source's mark with the result of update, if that differs, by appending an empty line.
+// This is a compare-and-swap, which is retried if another load writes the mark in between.
 func updateMark(ctx context.Context, c *client.Client, retry *client.Retrier, collection, source string, update func(api.Source) string) error {
 	return retry.Do(ctx, func(ctx context.Context) error {
 		ctx, cancel := context.WithTimeout(ctx, requestTimeout)

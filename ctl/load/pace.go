@@ -3,32 +3,34 @@ package load
 import "time"
 
 const (
-	// requestTime is how long the cluster should work on the requests that are under way. The writes of other clients wait behind
-	// them, and fail after three seconds by default.
+	// requestTime is the target time for the cluster to process the requests in flight. Other clients' writes
+	// queue behind them, and time out after three seconds by default.
 	requestTime = 300 * time.Millisecond
 	// leastBytes is the size below which a request costs little more than its round trip.
 	leastBytes = 8 << 10
-	// silence is how much longer than expected an endpoint may take. A member that runs ends a write sooner by default.
+	// silence is how much longer than expected an endpoint may take to respond. By default, a live member
+	// times out a write sooner than this.
 	silence = 5 * time.Second
 )
 
-// pace chooses the size of the requests of a load by the time that the last ones took.
+// pace adapts a load's request size to the latency of recent requests.
 type pace struct {
 	bytes   int
-	fastest time.Duration // of the requests that have succeeded; 0: none has
+	fastest time.Duration // lowest latency of a successful request, or 0 if there was none
 
-	waited time.Duration // for the requests that have failed since the last success
+	waited time.Duration // time spent on failed requests since the last success
 }
 
-// newPace begins with small requests, because size alone says little: a deletion is a short line, and much work.
+// newPace starts with small requests (slow start), because size is a poor predictor of cost: a deletion is a
+// short line but a lot of work.
 func newPace() *pace { return &pace{bytes: leastBytes} }
 
-// goal returns how long a request should take. The fastest one was small, so it shows the time of the way to the cluster, which
-// smaller requests do not shorten.
+// goal returns the target latency. The fastest request was small, so it approximates the network round trip,
+// which smaller requests cannot shorten.
 func (p *pace) goal() time.Duration { return p.fastest + requestTime }
 
-// timeout returns when the next request gives up on an endpoint that may hang. It grows with each wait in vain, for a cluster or a
-// network that is just slow.
+// timeout returns the next request's timeout. It grows with each failed attempt, in case the cluster or the
+// network is slow rather than hung.
 func (p *pace) timeout() time.Duration { return min(silence+4*p.goal()+p.waited, requestTimeout) }
 
 // fitting returns the size at which a request would have met the goal.
@@ -37,8 +39,9 @@ func (p *pace) fitting(sent int, took time.Duration) int {
 	return int(min(bytes, plainBytes))
 }
 
-// succeeded records a request of this size. The size changes by a factor of at most two: one quick response of a busy cluster may be
-// luck, and a short request may have waited behind longer ones.
+// succeeded records a successful request of sent bytes. The request size changes by at most a factor of two,
+// because one quick response from a busy cluster may be luck, and a small request may have queued behind
+// larger ones.
 func (p *pace) succeeded(sent int, took time.Duration) {
 	p.waited = 0
 	if p.fastest == 0 || took < p.fastest {

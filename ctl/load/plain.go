@@ -22,7 +22,7 @@ func (s *sender) fallBack(ctx context.Context, source string) error {
 	if s.job.Again {
 		key = signalKeys(s.job.Collection, rand.Text())
 	}
-	if s.job.Feed { // such lines take no keys
+	if s.job.Feed { // change feed lines cannot have keys
 		key, warning = withoutMantissas, warning+"after a failure, signals may count twice, and items with almost equal scores may change places"
 	} else {
 		warning += "signals get idempotency keys instead, of which it stores 1,000,000 for 12 hours: a later retry counts them again"
@@ -33,7 +33,8 @@ func (s *sender) fallBack(ctx context.Context, source string) error {
 	return s.sendPlain(ctx, key)
 }
 
-// keyer returns a line as such a cluster needs it, usually with an idempotency key. place identifies the line in its source.
+// keyer adapts a line for a cluster that cannot store positions, usually by adding an idempotency key. place
+// identifies the line within its source.
 type keyer func(place string, text []byte) []byte
 
 // signalKeys returns a keyer for signals that have no key. Other records can be applied twice without harm.
@@ -51,7 +52,8 @@ func signalKeys(collection, source string) keyer {
 // mantissaField matches api.Total.Mantissa. Within a string, its quotes would be escaped.
 var mantissaField = regexp.MustCompile(`,\s*"mantissa"\s*:\s*"[0-9a-f]*"`)
 
-// withoutMantissas is the keyer for the lines of a change feed. A member of an earlier release refuses totals that have a mantissa.
+// withoutMantissas is the keyer for change feed lines. It strips the mantissa from totals, because earlier
+// releases reject that field.
 func withoutMantissas(_ string, text []byte) []byte {
 	var line struct{ Kind string }
 	if !bytes.Contains(text, []byte(`"mantissa"`)) || json.Unmarshal(text, &line) != nil || line.Kind != api.KindTotals {
@@ -107,7 +109,7 @@ func (s *sender) keyed(p *part, key keyer) (body []byte) {
 	for i := range p.lines {
 		l := p.line(i)
 		place := fmt.Sprint(p.from.Lines + uint64(i))
-		if s.job.From != nil { // the lines of such a source count from 0 in every run
+		if s.job.From != nil { // a seekable source's line numbers restart at 0 in every run
 			place = l.Cursor
 		}
 		body = append(append(body, key(place, l.Text)...), '\n')

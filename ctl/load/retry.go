@@ -11,16 +11,16 @@ import (
 // requestTimeout bounds a request to an endpoint that has stopped responding.
 const requestTimeout = 30 * time.Second
 
-// retrier returns the Retrier for the requests of a job. A request that has found its source moved is retried too: the caller reads
-// the position again first.
+// retrier returns the Retrier for the job's requests. It also retries if the source has moved, so each
+// attempt must reread the position.
 func (job Job) retrier() *client.Retrier {
 	return &client.Retrier{Patience: cmp.Or(job.Patience, DefaultPatience), Also: moved}
 }
 
-// moved reports that the source is not where the request expected it.
+// moved reports whether err means that the source is not at the position that the request expected.
 func moved(err error) bool { return client.HasCode(err, api.CodeSourceMoved) }
 
-// unsupported reports that the cluster has a member that cannot store positions.
+// unsupported reports whether err means that some member cannot store positions.
 func unsupported(err error) bool {
 	return client.HasCode(err, api.CodeNoRoute, api.CodeCapabilityMissing)
 }

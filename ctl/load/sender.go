@@ -17,9 +17,9 @@ import (
 )
 
 const (
-	// maxWindow is the number of parts under way. The leader puts them into the log in their order.
+	// maxWindow is the maximum number of parts in flight. The leader appends them to the log in order.
 	maxWindow = 4
-	// linger is how long the lines of a slow input wait for further lines.
+	// linger is how long an incomplete part waits for more lines before it is sent.
 	linger = 50 * time.Millisecond
 )
 
@@ -32,15 +32,15 @@ type sender struct {
 	pace   *pace
 	result Result
 
-	queue []*part     // read and not decided, in their order
-	ended bool        // the input has no further part
+	queue []*part     // read but not yet decided, in order
+	ended bool        // the input is exhausted
 	read  Position    // after the last line that was read
-	hash  hash.Cloner // has digested the lines up to read
+	hash  hash.Cloner // hash state after the lines up to read
 
 	// stored is the last known state of the source. While it is ahead of the queue, lines are skipped.
 	stored api.Source
-	// unattributed counts the refusals in stored that result does not have yet, and lost the lines that this load has probably
-	// applied since they were last attributed.
+	// unattributed counts the refusals in stored that result does not include yet. lost counts the lines that
+	// this load has probably applied, without getting a response, since the last call to attribute.
 	unattributed, lost uint64
 }
 
@@ -77,7 +77,7 @@ func (s *sender) run(ctx context.Context) error {
 		err = s.storeAliases(ctx)
 	}
 	if err == nil {
-		s.retry.Progressed() // skipping may take longer than the patience
+		s.retry.Progressed() // skipping may take longer than Job.Patience
 		err = s.sendOnce(ctx)
 	}
 	if unsupported(err) && s.stored.Lines == 0 {
@@ -153,7 +153,7 @@ func (s *sender) sendOnce(ctx context.Context) error {
 		}
 		if s.stored.Lines > before {
 			s.retry.Progressed()
-		} else if moved(failure) { // no explanation for the refusal yet, so do not repeat the request at once
+		} else if moved(failure) { // the refusal is still unexplained, so back off before retrying
 			if err := s.retry.Pause(ctx, failure); err != nil {
 				return err
 			}
@@ -165,10 +165,11 @@ func (s *sender) sendOnce(ctx context.Context) error {
 // failure, and an error that ends the load as err. When it returns, no request is running.
 func (s *sender) pipeline(ctx context.Context) (failure, err error) {
 	requests, cancel := context.WithCancel(ctx)
-	sent := 0 // the first parts of the queue are under way
+	sent := 0 // s.queue[:sent] is in flight
 	defer func() {
 		defer cancel()
-		// If another load is ahead, the cluster is responding, and only its responses tell which of the two has applied a part.
+		// If another load is ahead, let the requests finish. The cluster is responding, and only its
+		// responses show which load applied a part.
 		if !moved(failure) {
 			cancel()
 		}
@@ -178,7 +179,7 @@ func (s *sender) pipeline(ctx context.Context) (failure, err error) {
 			}
 		}
 	}()
-	for window := 1; ; { // it grows with each response, which spares a cluster that is recovering and a slow network
+	for window := 1; ; { // the window grows with each response, to go easy on a recovering cluster or a slow network
 		for ; sent < min(window, len(s.queue)); sent++ {
 			s.start(requests, s.cut(sent))
 		}
@@ -213,7 +214,8 @@ func (s *sender) pipeline(ctx context.Context) (failure, err error) {
 	}
 }
 
-// note records the outcome of a request for p after which the position must be read again.
+// note records err as the outcome of p's request when the pipeline is aborted. The position must be reread
+// afterwards.
 func (p *part) note(err error) {
 	p.response = nil
 	problem, ok := errors.AsType[*api.Problem](err)
@@ -239,9 +241,9 @@ func (s *sender) start(ctx context.Context, p *part) {
 	}()
 }
 
-// cut returns part i of the queue, after it has moved the lines beyond the size of a request into a part of their own.
+// cut returns s.queue[i], after splitting off any lines beyond the current request size into a new part.
 //
-// REQUIRES: the part is not under way.
+// REQUIRES: the part is not in flight.
 func (s *sender) cut(i int) *part {
 	p := s.queue[i]
 	n := p.linesWithin(s.pace.bytes)
@@ -259,7 +261,8 @@ func (s *sender) cut(i int) *part {
 	return p
 }
 
-// adapt tells the pace how the request for p has ended. That another load is ahead says nothing about the size.
+// adapt updates the request size from the response to p. It ignores failures caused by another load being
+// ahead, which are unrelated to size.
 func (s *sender) adapt(p *part, r response) {
 	sent := len(p.body(len(p.lines)))
 	if r.err == nil {
@@ -269,7 +272,7 @@ func (s *sender) adapt(p *part, r response) {
 	}
 }
 
-// partQuery adds to query where a part begins in its source, and the mark after it.
+// partQuery adds a part's start position, from, and its end mark to query.
 func partQuery(query url.Values, collection string, from Position, mark string) url.Values {
 	query.Set("collection", collection)
 	query.Set("from", strconv.FormatUint(from.Lines, 10))
@@ -282,7 +285,7 @@ func partQuery(query url.Values, collection string, from Position, mark string) 
 	return query
 }
 
-// query returns the parameters that say how lines are read.
+// query returns the parameters that control how the cluster parses the lines.
 func (s *sender) query() url.Values {
 	query := url.Values{}
 	if s.job.Feed {
@@ -356,7 +359,7 @@ func (s *sender) await(ctx context.Context) error {
 	return nil
 }
 
-// enqueue appends the next part of the input to the queue; without ok, the input has ended.
+// enqueue appends p to the queue. If ok is false, it marks the end of the input instead.
 func (s *sender) enqueue(p *part, ok bool) {
 	s.ended = !ok
 	if s.ended {
@@ -367,7 +370,8 @@ func (s *sender) enqueue(p *part, ok bool) {
 	s.read, s.queue = p.to, append(s.queue, p)
 }
 
-// positionAfter returns the position after the first n lines of p. h has digested the lines before p, and digests these too.
+// positionAfter returns the position after the first n lines of p. h must be the hash state before p, and is
+// advanced past those lines.
 func (s *sender) positionAfter(p *part, n int, h hash.Cloner) Position {
 	at := Position{Lines: p.from.Lines + uint64(n), Mark: p.lines[n-1].cursor}
 	if s.job.From == nil && s.job.Source != "" {

@@ -7,8 +7,8 @@ import (
 	"github.com/tidaldb/tidal/daemon/api"
 )
 
-// skip drops the lines up to the stored position, and checks that they are the lines that the cluster has. The position may lie
-// within a part, because another load cuts its parts elsewhere.
+// skip drops the lines up to the stored position, and verifies that they match the cluster's digest. The
+// position may fall within a part, because another load can use different part boundaries.
 func (s *sender) skip(ctx context.Context) error {
 	at := s.read
 	if len(s.queue) > 0 {
@@ -27,7 +27,7 @@ func (s *sender) skip(ctx context.Context) error {
 		at = p.to
 		if at.Lines > s.stored.Lines {
 			n = int(s.stored.Lines - p.from.Lines)
-			at = s.positionAfter(p, n, h) // which makes p.before that of the remaining lines
+			at = s.positionAfter(p, n, h) // this also advances p.before to the remaining lines
 		}
 		if at.Lines == s.stored.Lines && at.Mark != s.stored.Mark {
 			break
@@ -50,8 +50,9 @@ func (s *sender) skip(ctx context.Context) error {
 	return &DiffersError{Stored: s.stored, Lines: at.Lines}
 }
 
-// skipped counts the first n lines of p, which the cluster has decided without an acknowledgement to this load. If the response to p
-// was lost, they count as its own, and the refusals that the source stores replace that response.
+// skipped accounts for the first n lines of p, which the cluster decided without acknowledging them to this
+// load. If the response to p was lost, they are credited to this load, and the source's stored refusals stand
+// in for the response.
 func (s *sender) skipped(p *part, n int) error {
 	s.result.Index = max(s.result.Index, s.stored.Index)
 	refused := slices.DeleteFunc(slices.Clone(s.stored.LatestRefusals), func(r api.LineRefusal) bool {
@@ -69,7 +70,7 @@ func (s *sender) skipped(p *part, n int) error {
 	return s.settle(p, n, p.from.Lines, api.Ack{Refused: refused})
 }
 
-// attribute counts the refusals of which only the number is known.
+// attribute divides the refusals that are known only as a count between this load and earlier ones.
 func (s *sender) attribute() {
 	own := min(s.unattributed, s.lost)
 	s.result.Applied -= own

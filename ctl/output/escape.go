@@ -11,11 +11,12 @@ import (
 	"github.com/tidaldb/tidal/tui/words"
 )
 
-// Clean returns a text for people as one line that the terminal can show: other characters are written as escapes.
+// Clean returns s as a single line for display, escaping any characters that the terminal cannot show.
 func (p *Printer) Clean(s string) string { return words.Clean(s, p.ASCII && !p.Letters) }
 
-// isControl reports whether a terminal may act on r instead of showing it. Formats for programs escape only these
-// characters, so that joiners and characters of a newer Unicode version pass unchanged. All of them are below U+10000.
+// isControl reports whether a terminal may interpret r instead of displaying it. Machine-readable formats
+// escape only these characters, so that joiners and characters from newer Unicode versions pass through
+// unchanged. All of them are below U+10000.
 func isControl(r rune) bool {
 	return unicode.IsControl(r) || unicode.In(r, unicode.Bidi_Control, unicode.Zl, unicode.Zp)
 }
@@ -38,9 +39,9 @@ func escapeControls(encoded []byte) []byte {
 // must consist of whole values.
 func JSONLines(w io.Writer) io.Writer { return filter{w, escapeControls} }
 
-// Completions returns a writer for the candidates of shell completion, each a line with a name and, after a tab, a
-// description. It escapes descriptions, and drops names with control characters, because an escaped name would name
-// something else. Each write must consist of whole lines.
+// Completions returns a writer for shell completion candidates, one "name<TAB>description" per line. It
+// escapes descriptions, but drops names that contain control characters, because an escaped name would refer
+// to something else. Each write must consist of complete lines.
 func Completions(w io.Writer) io.Writer {
 	return filter{w, func(lines []byte) (out []byte) {
 		for line := range bytes.Lines(lines) {
@@ -70,8 +71,8 @@ func (f filter) Write(b []byte) (int, error) {
 	return len(b), nil
 }
 
-// guarded is a string with control characters in the data of a template. The template compares and measures the exact
-// value, but prints it escaped. The text of the template itself, which may set colours, is not touched.
+// guarded is a string in template data that contains control characters. The template compares and measures
+// the exact value, but prints it escaped. The template's own text, which may set colours, is left alone.
 type guarded string
 
 // Format implements fmt.Formatter. Unlike a String method, it also applies to verbs that do not fit a string.
@@ -83,8 +84,9 @@ func (g guarded) Format(state fmt.State, verb rune) {
 	_, _ = fmt.Fprintf(state, fmt.FormatString(state, verb), s) // a fmt.State is a buffer
 }
 
-// guard returns a decoded JSON value in which the strings and keys with control characters are guarded. Without a
-// terminal, line breaks and tabs alone do not count, because scripts read values of several lines.
+// guard returns a copy of the decoded JSON value v in which strings and keys that contain control characters
+// are guarded. If terminal is false, line breaks and tabs do not count, because scripts read multi-line
+// values.
 func guard(v any, terminal bool) any {
 	switch v := v.(type) {
 	case string:
@@ -107,7 +109,7 @@ func guard(v any, terminal bool) any {
 	return v
 }
 
-// unguard undoes guard, for the encoder of JSON.
+// unguard reverses guard, for the JSON encoder.
 func unguard(v any) any {
 	switch v := v.(type) {
 	case guarded:

@@ -1,6 +1,6 @@
 package output
 
-// views returns the view of a document for Out, and that for Remarks.
+// views splits d's view into the parts for p.Out and p.Remarks.
 func (p *Printer) views(d Document) (out, remarks View) {
 	v := d.View(p.Format.Name == Wide)
 	if !p.RowsOnly {
@@ -16,7 +16,7 @@ func (p *Printer) views(d Document) (out, remarks View) {
 		s.Title, s.Lines = "", nil
 		out.Sections = append(out.Sections, s)
 	}
-	if tables == 0 && len(d.Names) > 0 { // It is no list, not even an empty one.
+	if tables == 0 && len(d.Names) > 0 { // The document is not a list, not even an empty one.
 		return v, View{}
 	}
 	remarks.Notes = v.Notes
@@ -26,7 +26,7 @@ func (p *Printer) views(d Document) (out, remarks View) {
 	return out, remarks
 }
 
-// printRemarks writes what RowsOnly has kept from Out.
+// printRemarks writes the parts of d that RowsOnly omits from p.Out to p.Remarks.
 func (p *Printer) printRemarks(d Document) error {
 	if !p.RowsOnly || p.Remarks == nil || p.Format.Name != Table && p.Format.Name != Wide {
 		return nil

@@ -9,7 +9,7 @@ import (
 	"go.yaml.in/yaml/v3"
 )
 
-// yaml prints the JSON document as YAML, with the same order of fields and the same digits in numbers.
+// yaml renders d as YAML, preserving the JSON form's field order and number formatting.
 func (p *Printer) yaml(d Document) ([]byte, error) {
 	obj, err := object(d)
 	if err != nil {

@@ -8,8 +8,9 @@ import (
 	"github.com/tidaldb/tidal/daemon/api"
 )
 
-// shardsWithoutCopy returns the shards, of count, of which none of the members that stay has a copy: those that the survivor's log
-// has from their beginning, and the others. The survivor comes first in stay. Only its log counts, because it will lead.
+// shardsWithoutCopy finds the shards, out of count, that have no replica on any member in stay. fromLog lists
+// the ones whose entire history is in the survivor's log, and toReset lists the rest. The survivor is
+// stay[0]. Only its log counts, because it will be the leader.
 func shardsWithoutCopy(count int, stay []api.RecoverView) (fromLog, toReset []int) {
 	for n := 1; n <= count; n++ {
 		switch {
@@ -23,7 +24,7 @@ func shardsWithoutCopy(count int, stay []api.RecoverView) (fromLog, toReset []in
 	return fromLog, toReset
 }
 
-// lostShards says to people what is lost of sharded collections.
+// lostShards describes, for the operator, the data that sharded collections will lose.
 func lostShards(survivor api.RecoverView, toReset []int) (lines []string) {
 	if len(toReset) > 0 {
 		lines = append(lines, fmt.Sprintf("The items in %d of %d shards (%s), except for the writes that are still in the logs: no remaining member has a replica. If there is a backup, restoring it instead may lose less.",
@@ -36,8 +37,8 @@ func lostShards(survivor api.RecoverView, toReset []int) (lines []string) {
 	return lines
 }
 
-// ShardNotes says what happens after the recovery to the shards without a copy, and which commands an operator has to run then.
-// It is empty if each shard has a copy.
+// ShardNotes describes what happens to shards without a replica after the recovery, and which commands the
+// operator must then run. It returns nothing if every shard has a replica.
 func ShardNotes(p api.RecoverPlan) (lines []string) {
 	if len(p.ShardsFromLog) > 0 {
 		lines = append(lines, fmt.Sprintf("Shards without a replica that are rebuilt from the log automatically: %s. \"tidalctl shards\" shows when they are ready.", numbers(p.ShardsFromLog)))
@@ -60,7 +61,7 @@ func numbers(all []int) string {
 	return strings.Join(texts, ", ")
 }
 
-// assigned names the shards of which the placement gives the survivor a copy.
+// assigned describes the shards that the placement assigns to survivor.
 func assigned(survivor api.RecoverView) string {
 	if len(survivor.Copies) == 0 {
 		return fmt.Sprintf("none of the %d shards", survivor.Shards)

@@ -14,22 +14,22 @@ import (
 	"github.com/tidaldb/tidal/daemon/text"
 )
 
-// A transfer carries the analysis of a collection beside its lines. Clusters of earlier releases do not put it into the rows of a
-// snapshot, and would refuse a line that has it.
+// A transfer carries a collection's analyzer version separately from its lines. Earlier releases omit it from
+// snapshot rows, and would reject a line that contains it.
 
-// analysis returns the number of the analysis that a collection has; 0: the collection no longer exists.
+// analysis returns the named collection's analyzer version, or 0 if the collection no longer exists.
 func (c *Cluster) analysis(ctx context.Context, name string) (number int, err error) {
 	err = c.retry(ctx, func() error {
 		settings, err := readSettings(ctx, c.Client, name)
 		if err == nil && settings != nil {
-			number = cmp.Or(settings.Analysis, text.Version2.Number()) // Releases that do not report it have no later one.
+			number = cmp.Or(settings.Analysis, text.Version2.Number()) // Releases that do not report it support nothing newer.
 		}
 		return err
 	})
 	return number, err
 }
 
-// analyses returns the numbers of the analyses of the selected collections.
+// analyses returns the analyzer version of each selected collection.
 func (s *Source) analyses(ctx context.Context) (map[string]int, error) {
 	_, all, err := s.open(ctx)
 	if err != nil {
@@ -49,8 +49,8 @@ func (s *Source) analyses(ctx context.Context) (map[string]int, error) {
 	return numbers, nil
 }
 
-// declareWithAnalysis calls declare with a schema. If the cluster refuses that, it repeats the call without the analysis, which a cluster
-// of an earlier release may not know.
+// declareWithAnalysis calls declare with schema. If the cluster rejects it, it retries without the analyzer
+// version, which an earlier release may not support.
 func declareWithAnalysis(schema api.Schema, declare func(api.Schema) error) error {
 	err := declare(schema)
 	if schema.Analysis == 0 || !client.HasCode(err, api.CodeBadRequest, api.CodeCapabilityMissing) {
@@ -60,7 +60,8 @@ func declareWithAnalysis(schema api.Schema, declare func(api.Schema) error) erro
 	return declare(schema)
 }
 
-// checkAnalysis warns if a collection has not got the analysis with a number, unless that is 0.
+// checkAnalysis calls warn if the named collection's analyzer version differs from wanted. It does nothing if
+// wanted is 0.
 func (c *Cluster) checkAnalysis(ctx context.Context, name string, wanted int, warn func(string)) error {
 	if wanted == 0 {
 		return nil
@@ -73,8 +74,9 @@ func (c *Cluster) checkAnalysis(ctx context.Context, name string, wanted int, wa
 	return err
 }
 
-// analysisFor returns the analysis for a collection of the target whose line names none; 0: it keeps its own. Only a collection without
-// data gets that of the input, so a merge or a later change of the settings moves none.
+// analysisFor chooses the analyzer version for a target collection whose schema line specifies none. It
+// returns 0 to keep the current version. Only an empty collection gets the input's version, so merges and
+// later settings changes never alter it.
 func (a *applier) analysisFor(ctx context.Context, name string) (int, error) {
 	least, err := a.target.committed(ctx)
 	if err != nil {
@@ -94,7 +96,7 @@ func (a *applier) analysisFor(ctx context.Context, name string) (int, error) {
 	return number, err
 }
 
-// declare gives a collection of the target the settings in a line.
+// declare applies schema to the named collection in the target.
 func (a *applier) declare(ctx context.Context, name string, schema api.Schema) (err error) {
 	if schema.Analysis == 0 {
 		schema.Analysis, err = a.analysisFor(ctx, name)
@@ -116,13 +118,14 @@ func (a *applier) declare(ctx context.Context, name string, schema api.Schema) (
 	return a.target.checkAnalysis(ctx, name, schema.Analysis, a.Warn)
 }
 
-// exportAnalyses finds the analyses of the collections in an export.
+// exportAnalyses determines the analyzer version of each collection in an export.
 //
-// The exports of earlier releases do not state them, and look alike whether a collection had version 2 or 3. Such a collection gets
-// version 2 if an item would otherwise lose words, and else version 3, which was the latest of those releases.
+// Exports from earlier releases do not record it, and look the same for versions 2 and 3. Such a collection
+// gets version 3, the latest in those releases, unless that would make some of an item's words unsearchable,
+// in which case it gets version 2.
 type exportAnalyses struct {
 	stated     map[string]int
-	settings   map[string]*api.SearchSettings // the last ones of each collection; nil: the defaults
+	settings   map[string]*api.SearchSettings // each collection's latest settings; nil means the defaults
 	losesWords map[string]bool
 }
 
@@ -143,7 +146,7 @@ func (x *exportAnalyses) add(l exportLine) {
 	}
 }
 
-// of is Input.analysis.
+// of implements Input.analysis.
 func (x *exportAnalyses) of(_ context.Context, collection string) (number int, isGuess bool, _ error) {
 	if x.losesWords[collection] {
 		return text.Version2.Number(), true, nil
@@ -154,14 +157,15 @@ func (x *exportAnalyses) of(_ context.Context, collection string) (number int, i
 	return x.stated[collection], false, nil
 }
 
-// losesWords reports whether version 3 of the analysis leaves out links or markup of an item that version 2 searches. settings may be nil.
+// losesWords reports whether analyzer version 3 drops links or markup in attrs that version 2 indexes.
+// settings may be nil.
 func losesWords(settings *api.SearchSettings, attrs json.RawMessage) bool {
 	settings = cmp.Or(settings, &api.SearchSettings{})
 	isObject := len(attrs) > 0 && attrs[0] == '{'
 	if settings.Links || !isObject { // The releases with that setting moved a collection to version 3 when it was set.
 		return false
 	}
-	var compact bytes.Buffer // The texts of an item are read from JSON without spaces.
+	var compact bytes.Buffer // Collection.Texts requires compact JSON.
 	if json.Compact(&compact, attrs) != nil {
 		return false
 	}

@@ -17,29 +17,34 @@ import (
 	"github.com/tidaldb/tidal/daemon/api"
 )
 
-// Observer is told how a Plan runs. Its functions are required, and are called one at a time.
+// Observer receives progress reports from a running Plan. All callbacks except Reached are required. They are
+// called one at a time.
 type Observer struct {
 	// Progress gets the number of lines that were read in this run.
 	Progress func(lines uint64)
-	// Reached, unless it is nil, gets the cursor at which this run has begun, and that of the last line that is decided.
+	// Reached, if not nil, receives the cursor at which this run started and the cursor of the last decided
+	// line.
 	Reached func(first, cursor string)
-	// Refused gets a sentence about each line that the target has refused.
+	// Refused receives a message for each line that the target refused.
 	Refused func(string)
-	// Warn is called once if the target cannot store cursors, if facts cannot be carried, for what a merge or a client of the
-	// target may lose, and whenever the target has lost the cursors of other inputs.
+	// Warn receives a warning if the target cannot store cursors (once per run), if facts cannot be carried
+	// over, if a merge or the target's clients may lose signals, and whenever the target loses other inputs'
+	// cursors.
 	Warn func(string)
 }
 
 // Result is the outcome of a Plan.
 type Result struct {
-	// Lines counts the lines that this run has read. Without an error, the target has decided them all.
+	// Lines counts the lines read in this run. If the run succeeded, the target has applied or refused all of
+	// them.
 	Lines uint64
-	// Refused counts the lines that the target has refused, also in the earlier runs that this one resumes.
+	// Refused counts the lines that the target refused, including during the earlier runs that this one
+	// resumes.
 	Refused uint64
 }
 
-// Run applies the input from the stored cursor on. The Result is valid with every error. Errors: *ConflictError, those of the input
-// and of load.Run.
+// Run applies the input, resuming from the stored cursor. It returns a *ConflictError if the input conflicts
+// with the target's data. The Result is valid even if there is an error.
 func (p *Plan) Run(ctx context.Context, o Observer) (Result, error) {
 	a := &applier{
 		Plan: p, Observer: o,
@@ -94,7 +99,7 @@ func (p *Plan) Run(ctx context.Context, o Observer) (Result, error) {
 	}
 }
 
-// begin forgets what earlier runs have stored. The data that the target has by now is its own.
+// begin discards the progress of earlier runs. Any data already in the target is treated as the target's own.
 func (a *applier) begin(ctx context.Context) error {
 	if len(a.Filled) > 0 {
 		if err := a.beginMerge(ctx); err != nil {
@@ -117,7 +122,7 @@ func (a *applier) begin(ctx context.Context) error {
 	return a.beginWatch(ctx)
 }
 
-// forget deletes a source of the target, if it exists.
+// forget deletes source from the target, if it exists.
 func (p *Plan) forget(ctx context.Context, source api.Source) error {
 	if source.Lines == 0 {
 		return nil
@@ -134,23 +139,24 @@ func (p *Plan) forget(ctx context.Context, source api.Source) error {
 type applier struct {
 	*Plan
 	Observer
-	at     load.Position // as the target has stored it
+	at     load.Position // the position stored in the target
 	first  string        // the cursor at which this run has begun
 	result Result
 	warned bool
 	owned  map[string]bool // what this run has passed to setOwned
-	facts  bool            // the input has facts, and the target takes them
+	facts  bool            // the input has facts, and the target accepts them
 	whole  bool            // the input has sent kindWhole
-	watch  *watch          // nil: the collections are whole, or the target stores no facts
+	watch  *watch          // nil once the collections are complete, or if the target stores no facts
 
 	forgotten map[[2]string]bool // the sources that this run has deleted, by collection and name
 
-	own      map[string]map[string]uint64 // the lines of ownPositions, by collection and name
+	own      map[string]map[string]uint64 // line counts from ownPositions, by collection and name
 	replaced map[string]bool              // the collections for which this run has sent totals
 }
 
-// sendData stores cursor, unless it is empty, and sends lines up to the next one that changes a collection as a whole. It returns
-// that line once all before it are decided; nil at the end of the input.
+// sendData stores cursor, unless it is empty, and sends lines up to the next barrier, a line that affects a
+// whole collection. It returns the barrier once all preceding lines are decided, or nil at the end of the
+// input.
 func (a *applier) sendData(ctx context.Context, cursor string, next func() (Line, error, bool), interrupt func()) (barrier *Line, err error) {
 	lines := func(yield func(load.Line, error) bool) {
 		if cursor != "" && !yield(load.Line{Cursor: cursor}, nil) {
@@ -202,13 +208,13 @@ func (a *applier) sendData(ctx context.Context, cursor string, next func() (Line
 	return barrier, err
 }
 
-// prepare adapts a line to what the target has.
+// prepare adapts l to the target's state before it is sent.
 func (a *applier) prepare(ctx context.Context, l *Line) error {
 	if a.watch != nil {
 		a.watch.tick(ctx)
 	}
 
-	// The target skips a signal by the hash of its key if a client has sent it there too.
+	// The target deduplicates a signal by its key hash, in case a client has also sent it there.
 	switch {
 	case a.watch != nil && l.Kind == api.KindSignal:
 		l.setKeyHash(ownKeyHash)
@@ -232,7 +238,8 @@ func (a *applier) warn(text string) {
 	}
 }
 
-// refused reports a line, or ends the run if all that follow would be refused, too.
+// refused reports a refused line. It returns an error to stop the run if the following lines would be refused
+// too.
 func (a *applier) refused(r load.Refusal) error {
 	var c api.Change
 	_ = json.Unmarshal(r.Text, &c) // a line that cannot be read has empty names
@@ -246,12 +253,13 @@ func (a *applier) refused(r load.Refusal) error {
 	return nil
 }
 
-// hashDigits matches a salt or the hash of a user.
+// hashDigits matches a salt or a user hash.
 var hashDigits = regexp.MustCompile(`^[0-9a-f]{32}$`)
 
-// refusedForSalt reports whether the target has refused a line because it has another salt. The code of that refusal is part of the
-// replicated state, so it stays bad_request, for which a valid interaction gives no other reason. The target cannot be asked for its
-// salt either: that outlasts the interactions which show it.
+// refusedForSalt reports whether the target refused a line because it uses a different salt. This has to be
+// inferred. The error code is part of the replicated state, so it must remain bad_request, but a valid
+// interaction cannot get that code for any other reason. Nor can we query the target's salt, because it
+// outlives the interactions that reveal it.
 func refusedForSalt(r load.Refusal) bool {
 	var c api.Change
 	line := json.NewDecoder(bytes.NewReader(r.Text))
@@ -263,8 +271,9 @@ func refusedForSalt(r load.Refusal) bool {
 	return validHashes && api.CheckID("item", c.Item) == nil && slices.Contains([]string{"", api.MeansSeen, api.MeansDislike}, c.Means)
 }
 
-// changeCollection applies a line that declares or deletes a collection. Only PUT creates a sharded one, and no data may follow
-// settings that were refused. The cursor is stored afterwards, so a resumed run repeats the line, which does no harm.
+// changeCollection applies a line that declares or deletes a collection. Such lines are sent separately,
+// because only PUT can create a sharded collection, and no data may follow refused settings. The cursor is
+// stored afterwards, so a resumed run may repeat the line, which is harmless.
 func (a *applier) changeCollection(ctx context.Context, l Line) error {
 	var c api.Change
 	if err := json.Unmarshal(l.Text, &c); err != nil {
@@ -296,7 +305,7 @@ func (a *applier) changeCollection(ctx context.Context, l Line) error {
 		return fmt.Errorf("the source has deleted the collection %q, but the target did not: %w", c.Collection, err)
 	case err != nil:
 		return fmt.Errorf("the target did not accept the settings of the collection %q: %w", c.Collection, err)
-	case c.Kind == api.KindDeleteCollection && c.Collection == cursorCollection: // and the cursor with it
+	case c.Kind == api.KindDeleteCollection && c.Collection == cursorCollection: // the cursor was deleted too
 		a.at = load.Position{}
 		a.Warn(fmt.Sprintf("the collection %q was deleted to match the source, along with the positions of any other copies and imports "+
 			"in the target; use --merge to restart a copy or the import of an export", c.Collection))

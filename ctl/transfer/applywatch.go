@@ -7,24 +7,27 @@ import (
 	"github.com/tidaldb/tidal/ctl/load"
 )
 
-// ConflictSignals is the code of a ConflictError for a copy or an import that has brought all data, but cannot make each signal count
-// once that clients have sent to the target meanwhile.
+// ConflictSignals is the ConflictError reason for a copy or import that transferred all data, but cannot
+// guarantee that the signals sent to the target in the meantime count exactly once.
 const ConflictSignals = "signals_in_doubt"
 
-// withoutWatch is the warning about a target whose log cannot tell the signals of a transfer from those of clients.
+// withoutWatch is the warning for a target whose log cannot distinguish a transfer's signals from its
+// clients' signals.
 const withoutWatch = "until all the data has arrived, its totals replace any signals that clients send to the target; do not let clients write there before then"
 
-// watchNote is the note beside the cursor with watch.from. It is empty once all rows and facts have arrived.
+// watchNote returns the note that stores watch.from next to the cursor. It is cleared once all rows and facts
+// have arrived.
 func (p *Plan) watchNote() load.Job { return p.target.note(cursorCollection, p.in.name+"-1") }
 
-// againSource is watch.again.
+// againSource returns the source to use as watch.again.
 func (p *Plan) againSource() load.Job { return p.target.note(cursorCollection, p.in.name+"-2") }
 
 func (p *Plan) saveWatch(ctx context.Context, from string) error {
 	return load.SetNote(ctx, p.target.Client, p.watchNote(), from)
 }
 
-// beginWatch replaces the watch of earlier runs by one that begins before the plan found which collections have data.
+// beginWatch discards any earlier run's watch, and starts a new one from just before the plan checked which
+// collections contain data.
 func (p *Plan) beginWatch(ctx context.Context) error {
 	again := p.againSource()
 	stored, err := p.target.storedSource(ctx, again.Collection, again.Source)
@@ -37,7 +40,7 @@ func (p *Plan) beginWatch(ctx context.Context) error {
 	return p.saveWatch(ctx, p.checkedAt)
 }
 
-// openWatch sets a.watch, unless an earlier run has ended it. The target stores facts.
+// openWatch sets a.watch, unless an earlier run has finished the watch. The target must support facts.
 func (a *applier) openWatch(ctx context.Context) error {
 	from, err := load.Note(ctx, a.target.Client, a.watchNote())
 	if err != nil || from == "" {
@@ -51,7 +54,8 @@ func (a *applier) openWatch(ctx context.Context) error {
 	return nil
 }
 
-// finishFilling settles the signals of clients, and marks the collections as whole. A doubt is reported once, as a *ConflictError.
+// finishFilling reapplies any client signals that were overwritten, and marks the collections as complete. If
+// counts may be wrong, it returns a *ConflictError, which a rerun does not repeat.
 func (a *applier) finishFilling(ctx context.Context) error {
 	if a.watch == nil {
 		return a.markWhole(ctx)

@@ -12,20 +12,23 @@ import (
 	"github.com/tidaldb/tidal/daemon/change/position"
 )
 
-// These sources of a collection are notes that tell an import whether it can rely on the positions of earlier imports.
+// These per-collection notes record whether an import can rely on the positions of earlier imports.
 const (
-	// fillingSource has a filling, as JSON.
+	// fillingSource holds a JSON-encoded filling.
 	fillingSource = "filling"
-	// unknownSource has the time, in RFC 3339, up to which the collection may have events without the positions of their imports.
+	// unknownSource holds the RFC 3339 timestamp up to which the collection may contain events whose import
+	// positions are missing.
 	unknownSource = "import-unknown-until"
-	// formerNameSource has the name with which the lines of imports were digested, if the collection has had another one.
+	// formerNameSource holds a renamed collection's original name, which its import digests were computed
+	// with.
 	formerNameSource = "import-collection"
 )
 
-// ConflictPositions is the code of a ConflictError for an import that cannot tell which of its events a collection has.
+// ConflictPositions is the ConflictError reason for an import that cannot determine which of its events the
+// collection already contains.
 const ConflictPositions = "positions_unknown"
 
-// withoutFacts is the warning of a transfer that cannot carry facts.
+// withoutFacts is the warning for a transfer that cannot carry facts.
 const withoutFacts = "one side runs version 0.3.0 or earlier, or has its upgrade on hold, so idempotency keys, import positions " +
 	"and user deletions are not carried over; to catch up, send only the missing events, with new keys, because a key " +
 	"that the target has seen within a day is skipped"
@@ -51,7 +54,8 @@ func (c *Cluster) setFilling(ctx context.Context, collection string, f filling) 
 	return load.SetNote(ctx, c.Client, c.note(collection, fillingSource), string(text))
 }
 
-// markUnknown records that a collection has received the signals up to a time without their facts, unless it has no signals.
+// markUnknown records that collection received the signals up to until without their facts. It does nothing
+// if the collection has no signals.
 func (c *Cluster) markUnknown(ctx context.Context, collection string, until time.Time) error {
 	settings, err := c.settings(ctx, collection)
 	if err != nil || settings == nil || !settings.InUse {
@@ -61,14 +65,14 @@ func (c *Cluster) markUnknown(ctx context.Context, collection string, until time
 	return load.UpdateNote(ctx, c.Client, c.note(collection, unknownSource), func(stored string) string { return max(stored, text) })
 }
 
-// FormerName returns the name that imports have used for a collection before it was restored under another one, or an empty string.
-// Errors: those of package client.
+// FormerName returns the name that imports used for collection before it was restored under its current name,
+// or an empty string.
 func (c *Cluster) FormerName(ctx context.Context, collection string) (string, error) {
 	return load.Note(ctx, c.Client, c.note(collection, formerNameSource))
 }
 
-// CheckSettled returns a *ConflictError while the positions of imports in a collection may disagree with its signals, because a transfer
-// has brought only some of them. Other errors: those of package client.
+// CheckSettled returns a *ConflictError if collection's import positions may disagree with its signals,
+// because a transfer into it is incomplete.
 func (c *Cluster) CheckSettled(ctx context.Context, collection string) error {
 	unsettled := func(transfer string) error {
 		return &ConflictError{ConflictPositions, fmt.Sprintf("%s into %q is running or was interrupted, so it is unknown which events the collection has; "+
@@ -91,7 +95,7 @@ func (c *Cluster) CheckSettled(ctx context.Context, collection string) error {
 		return unsettled("a copy or the import of an export")
 	}
 
-	// The position of a source precedes its lines in their log entry, and a copy can stop between them.
+	// Within a log entry, a source's position precedes its lines, and a copy can stop between the two.
 	mark, err = load.Note(ctx, c.Client, c.note(cursorCollection, f.Input))
 	at, notOfCopy := parseCursor(mark)
 	if notOfCopy != nil || position.Passed(at.log, indexOf(at.log)) {
@@ -105,12 +109,13 @@ func (c *Cluster) CheckSettled(ctx context.Context, collection string) error {
 	return unsettled("a copy")
 }
 
-// stopNote is the note beside the cursor of an input with the cursor at which it has last stopped between two writes of the source.
-// The suffix makes it bookkeeping, and no idNote is as short.
+// stopNote returns the note that records the cursor at which input last stopped on a write boundary. Its
+// suffix matches the bookkeeping pattern, and is too short to collide with an idNote.
 func (c *Cluster) stopNote(input string) load.Job { return c.note(cursorCollection, input+"-0") }
 
-// recordStop lets imports into the target continue after a conflict that repeating the copy cannot resolve. The lines before the
-// conflict are decided, and it is at the beginning of a write, so the positions of imports agree with the signals.
+// recordStop unblocks imports into the target after a conflict that rerunning the copy cannot resolve. This
+// is safe because all lines before the conflict are decided and it falls on a write boundary, so the import
+// positions agree with the signals.
 func (a *applier) recordStop(ctx context.Context) error {
 	mark, err := load.Note(ctx, a.target.Client, a.target.note(cursorCollection, a.in.name))
 	at, notOfCopy := parseCursor(mark)
@@ -124,8 +129,8 @@ func (a *applier) recordStop(ctx context.Context) error {
 	return load.SetNote(ctx, a.target.Client, a.target.stopNote(a.in.name), mark)
 }
 
-// CheckKnown returns a *ConflictError if a collection may have the events of a file without a position of it. oldest is the time of
-// the file's first event, or zero if it has no times. Other errors: those of package client.
+// CheckKnown returns a *ConflictError if collection may contain a file's events without having its import
+// position. oldest is the time of the file's first event, or zero if the file has no timestamps.
 func (c *Cluster) CheckKnown(ctx context.Context, collection string, oldest time.Time) error {
 	text, err := load.Note(ctx, c.Client, c.note(collection, unknownSource))
 	until, noNote := time.Parse(time.RFC3339, text)
@@ -136,8 +141,8 @@ func (c *Cluster) CheckKnown(ctx context.Context, collection string, oldest time
 		"file up to %s; import only later rows, or pass --source with a new name if the collection has none of these events", collection, text)}
 }
 
-// FilledAfter reports whether a restore, a copy or the import of an export has filled a collection after the log entry with this
-// index. Errors: those of package client.
+// FilledAfter reports whether collection was filled by a restore, a copy or an imported export after the log
+// entry at index.
 func (c *Cluster) FilledAfter(ctx context.Context, collection string, index uint64) (bool, error) {
 	for _, name := range []string{claimSource, fillingSource} {
 		note, err := c.storedSource(ctx, collection, name)
@@ -148,7 +153,8 @@ func (c *Cluster) FilledAfter(ctx context.Context, collection string, index uint
 	return false, nil
 }
 
-// storedSource returns a source, which has no lines if the cluster is of a release without sources.
+// storedSource fetches the named source. It returns the zero Source if the cluster's release does not support
+// sources.
 func (c *Cluster) storedSource(ctx context.Context, collection, name string) (s api.Source, err error) {
 	err = c.retry(ctx, func() error {
 		s, err = c.Client.StoredSource(ctx, collection, name)
@@ -160,7 +166,7 @@ func (c *Cluster) storedSource(ctx context.Context, collection, name string) (s 
 	return s, err
 }
 
-// settings returns the present settings of a collection, or nil if it does not exist.
+// settings returns the named collection's current settings, or nil if it does not exist.
 func (c *Cluster) settings(ctx context.Context, name string) (settings *api.CollectionAnswer, err error) {
 	err = c.retry(ctx, func() error {
 		settings, err = readSettings(ctx, c.Client, name)
@@ -177,14 +183,15 @@ func readSettings(ctx context.Context, c *client.Client, name string) (*api.Coll
 	return &settings, err
 }
 
-// guard returns a *ConflictError before lines of an import that the target has imported too, because they cannot be skipped one by
-// one. That includes those in the snapshot of a merge: the target keeps its totals of the items that were new to the source.
+// guard returns a *ConflictError if l introduces imported lines that the target has also imported, because
+// they cannot be deduplicated individually. This also applies during a merge's snapshot, where the target
+// keeps its totals for items that were new to the source.
 func (a *applier) guard(ctx context.Context, l *Line) error {
 	if l.position == nil {
 		return nil
 	}
 
-	// Lines that are still on their way leave the target behind, unless they delete the source.
+	// Lines in flight can only make the target's position lag, unless they delete the source.
 	id := [2]string{l.Collection, l.position.Name}
 	if l.position.Lines == 0 {
 		a.forgotten[id] = true

@@ -15,24 +15,25 @@ import (
 )
 
 var (
-	// errEnough ends the reading of a snapshot early, without a failure.
+	// errEnough is a sentinel that stops reading a snapshot early without failing.
 	errEnough = errors.New("no more rows are needed")
-	// errBehind is transient: another member, or the same one later, has what is needed.
+	// errBehind is retryable: another member may have the required data, or the same member will later.
 	errBehind = errors.New("the member that responded is behind the others")
 )
 
 // Cluster is one side of a transfer.
 type Cluster struct {
 	Client *client.Client
-	// Patience is how long requests may fail without any progress. 0: load.DefaultPatience; negative: forever.
+	// Patience is how long requests are retried without progress. Zero means load.DefaultPatience, and a
+	// negative value means forever.
 	Patience time.Duration
-	// Lost is called with the first failure after progress, before the request is repeated. It may be nil.
+	// Lost, if not nil, is called with the first error in a run of failures, before the request is retried.
 	Lost func(error)
 
 	retries *client.Retrier // use retrier
 }
 
-// retrier returns the Retrier of all requests to the cluster.
+// retrier returns the Retrier that all requests to the cluster share.
 func (c *Cluster) retrier() *client.Retrier {
 	if c.retries == nil {
 		c.retries = &client.Retrier{
@@ -48,7 +49,7 @@ func (c *Cluster) retrier() *client.Retrier {
 	return c.retries
 }
 
-// retry calls request until it succeeds, fails for good, or the patience is used up.
+// retry calls request until it succeeds, fails permanently, or c.Patience runs out.
 func (c *Cluster) retry(ctx context.Context, request func() error) error {
 	err := c.retrier().Do(ctx, func(context.Context) error { return request() })
 	if err == nil {
@@ -77,7 +78,8 @@ func (c *Cluster) committed(ctx context.Context) (index uint64, err error) {
 	return index, err
 }
 
-// follow passes the batches of the default feed to handle until that returns an error. Each attempt begins at after().
+// follow passes batches from the default feed to handle until it returns an error. Each attempt resumes at
+// after().
 func (c *Cluster) follow(ctx context.Context, only url.Values, after func() string, handle func(client.Batch) error) error {
 	return c.retry(ctx, func() error {
 		ctx, cancel := context.WithCancelCause(ctx)
@@ -102,8 +104,8 @@ func (c *Cluster) follow(ctx context.Context, only url.Values, after func() stri
 	})
 }
 
-// snapshot passes the lines of a snapshot to visit, up to its end line, or until visit returns errEnough. No line reflects less than
-// the log index least(). Each attempt begins at after().
+// snapshot passes a snapshot's lines to visit, through the end line or until visit returns errEnough. Every
+// line is at least as recent as the log index least(). Each attempt resumes at after().
 func (c *Cluster) snapshot(ctx context.Context, only url.Values, after func() string, least func() uint64, visit func(api.Change) error) error {
 	err := c.follow(ctx, only, after, func(b client.Batch) error {
 		for _, row := range b.Changes {
@@ -126,7 +128,8 @@ func (c *Cluster) snapshot(ctx context.Context, only url.Values, after func() st
 	return err
 }
 
-// rows is snapshot from the beginning, for a caller that stores no position. It passes no line twice.
+// rows is like snapshot, but starts at the beginning and tracks the position itself. It never passes a line
+// twice.
 func (c *Cluster) rows(ctx context.Context, only url.Values, least uint64, visit func(api.Change) error) error {
 	after := api.AfterSnapshot
 	return c.snapshot(ctx, only, func() string { return after }, func() uint64 { return least }, func(row api.Change) error {
@@ -137,7 +140,7 @@ func (c *Cluster) rows(ctx context.Context, only url.Values, least uint64, visit
 
 func isEnd(row api.Change) bool { return row.Kind == api.KindSnapshot && row.Phase == "end" }
 
-// listing is the collections of a cluster. Each has its schema as of some log index from that of begin to end.
+// listing holds a cluster's collections. Each schema was read at some log index between begin and end.
 type listing struct {
 	schemas map[string]api.Schema
 	begin   string // a position in the log
@@ -157,10 +160,11 @@ func (c *Cluster) list(ctx context.Context, least uint64) (listing, error) {
 	return l, err
 }
 
-// salt returns the salt with which the cluster hashes the ids of users; empty if it stores no interaction.
+// salt returns the salt that the cluster hashes user ids with, or an empty string if it stores no
+// interactions.
 func (c *Cluster) salt(ctx context.Context, least uint64, collections ...string) (salt string, err error) {
 	only := selecting(collections...)
-	only.Set("kind", api.KindDelete) // which no row has, so that the interactions come first
+	only.Set("kind", api.KindDelete) // matches no row, so the interactions come first
 	only.Set("include", api.IncludeInteractions)
 	err = c.rows(ctx, only, least, func(row api.Change) error {
 		salt = row.Salt
@@ -172,7 +176,7 @@ func (c *Cluster) salt(ctx context.Context, least uint64, collections ...string)
 	return salt, err
 }
 
-// hasData reports whether a collection has anything but its settings.
+// hasData reports whether collection contains anything besides its settings.
 func (c *Cluster) hasData(ctx context.Context, collection string, least uint64) (has bool, err error) {
 	only := selecting(collection)
 	only.Set("include", api.IncludeInteractions)
@@ -187,8 +191,9 @@ func (c *Cluster) hasData(ctx context.Context, collection string, least uint64) 
 	return has, err
 }
 
-// selecting returns the parameters that select at least these collections; none: all. The parameter is a list with commas, so the
-// caller has to compare names, too.
+// selecting returns query parameters that select the given collections, or all of them if none is given. The
+// parameter is comma-separated and names may contain commas, so it can select too much, and the caller must
+// also filter by name.
 func selecting(collections ...string) url.Values {
 	list := strings.Join(collections, ",")
 	if strings.Trim(list, ",") == "" || len(collections) > 1 && strings.Count(list, ",") >= len(collections) {

@@ -16,11 +16,12 @@ import (
 	"github.com/tidaldb/tidal/daemon/api"
 )
 
-// maxColumns is what spreadsheets open.
+// maxColumns is the most columns that spreadsheets can open.
 const maxColumns = 16384
 
-// ExportCSV writes the items of the one selected collection to w, and returns their number. The header needs the attributes of all
-// items, so they pass through a temporary file. It calls progress with the number of items that were read.
+// ExportCSV writes the single selected collection's items to w, and returns how many there are. The header
+// must list every item's attributes, so the items are spooled to a temporary file first. It calls progress
+// with the number of items read so far.
 func (s *Source) ExportCSV(ctx context.Context, w io.Writer, progress func(uint64)) (items uint64, err error) {
 	least, _, err := s.open(ctx)
 	if err != nil {
@@ -48,7 +49,8 @@ func (s *Source) ExportCSV(ctx context.Context, w io.Writer, progress func(uint6
 	return items, t.writeTo(cancelableWriter{ctx, w})
 }
 
-// cancelableWriter fails once ctx has ended, also during a write. Nothing else would stop an export at a signal while it only writes.
+// cancelableWriter fails once ctx is done, even in the middle of a write. Without it, Ctrl-C could not stop
+// an export that is only writing.
 type cancelableWriter struct {
 	ctx context.Context
 	to  io.Writer
@@ -144,13 +146,14 @@ func (t *itemTable) writeTo(w io.Writer) error {
 	}
 }
 
-// cell returns a JSON value as a cell: texts without quotes, lists and objects as JSON, and null as nothing.
+// cell formats a JSON value as a CSV cell. Strings are unquoted, arrays and objects remain JSON, and null is
+// empty.
 func cell(value json.RawMessage) string {
 	var text string
 	switch {
 	case len(value) == 0 || json.Unmarshal(value, &text) == nil:
 		return formula.Guard(text)
-	case value[0] == '-': // a number, and no formula
+	case value[0] == '-': // a negative number, not a formula
 		return string(value)
 	}
 	return formula.GuardJSON(string(value))

@@ -9,26 +9,26 @@ import (
 	"github.com/tidaldb/tidal/daemon/change/position"
 )
 
-// stage says how far the collection of a cursor is.
+// stage records how much of a cursor's collection has been sent.
 type stage string
 
 const (
-	stageWaiting  stage = "waiting"  // nothing of it was sent
+	stageWaiting  stage = "waiting"  // nothing was sent yet
 	stageRows     stage = "rows"     // its schema was sent, and its rows up to cursor.row
 	stageComplete stage = "complete" // all its rows were sent
 	stageFacts    stage = "facts"    // all collections are complete, and the facts up to cursor.row were sent
 	stageLog      stage = "log"      // only changes are left
 )
 
-// afterFacts is the row of a cursor in stageLog if the facts were sent.
+// afterFacts is the value of cursor.row in stageLog if the facts were sent.
 const afterFacts = "ff"
 
-// cursor is all that a stream needs to continue after a line. Collections are sent in the order of their names.
+// cursor holds everything that a stream needs to resume after a line. Collections are sent in name order.
 type cursor struct {
 	log        string // the position in the change feed up to which the changes were sent
 	stage      stage
 	collection string
-	row        string // the part of a position in a snapshot after its "@"
+	row        string // the part of a snapshot position after the "@"
 }
 
 // String returns the form that the target stores. It is less than api.MaxMarkBytes long.
@@ -47,7 +47,8 @@ func parseCursor(text string) (cursor, error) {
 	return cursor{}, fmt.Errorf("the target has stored the position %q, which this tidalctl does not understand", text)
 }
 
-// begun reports whether the target has a collection, so that it needs its changes. The snapshot of any other will contain them.
+// begun reports whether collection already exists in the target, and so needs its changes. Other collections'
+// changes will be covered by their snapshots.
 func (c cursor) begun(collection string) bool {
 	all := c.stage == stageFacts || c.stage == stageLog
 	return all || collection < c.collection || collection == c.collection && c.stage != stageWaiting
@@ -58,14 +59,14 @@ func (c cursor) filling(collection string) bool {
 	return c.stage == stageRows && collection == c.collection
 }
 
-// indexOf returns the log index in a position of a change feed; 0 if it has none.
+// indexOf returns the log index in the change feed position id, or 0 if it has none.
 func indexOf(id string) uint64 {
 	p, _ := position.Parse(id) // Bad text gives the zero position.
 	return p.Index
 }
 
-// afterEntry returns the position after the log entry with this index, in the history of another position.
+// afterEntry returns the position after the log entry at index, in the same history as the position id.
 func afterEntry(id string, index uint64) string {
-	p, _ := position.Parse(id) // Members refuse the result for bad text, which has no history.
+	p, _ := position.Parse(id) // An invalid id yields a position without a history, which members reject.
 	return position.Position{History: p.History, Index: index, Record: position.Whole}.String()
 }

@@ -16,11 +16,12 @@ import (
 const (
 	claimSource = "restore"      // Its mark is a claim.
 	rowsSource  = "restore-rows" // Its mark is the position of the last row in the snapshot.
-	// signalsSource has the signals of clients that were applied again. Its mark is the number of the last one.
+	// signalsSource tracks the client signals that were reapplied. Its mark is the last one's sequence
+	// number.
 	signalsSource = "restore-signals"
 )
 
-// ConflictOtherRestore is the code of a ConflictError for a collection that has a part of another restore.
+// ConflictOtherRestore is the ConflictError reason for a collection that another restore has partly filled.
 const ConflictOtherRestore = "other_restore"
 
 // Origin identifies the data that a restore brings back.
@@ -28,9 +29,9 @@ type Origin struct {
 	Collection string `json:"collection"` // its name in the backup
 	Cluster    string `json:"cluster"`
 	History    string `json:"history"`
-	// Target means the same data while the store grows.
+	// Target is the resolved restore target, which keeps referring to the same data as the store grows.
 	Target string `json:"target"`
-	// Asked is the target as the user wrote it, such as "latest". It is no part of the identity.
+	// Asked is the target as the user wrote it, such as "latest". It is ignored when origins are compared.
 	Asked string `json:"asked"`
 }
 
@@ -39,12 +40,13 @@ func (o Origin) same(other Origin) bool {
 	return o == other
 }
 
-// claim says which restore fills a collection, or has filled it.
+// claim records which restore is filling a collection, or has filled it.
 type claim struct {
 	Origin
 	Began string `json:"began"` // see watch.from
 	Done  bool   `json:"done"`
-	// ReceiptsFirst reports that the receipts of keys precede the rows. It is false if an earlier release has sent the first rows.
+	// ReceiptsFirst means that the idempotency receipts were sent before the rows. It is false if an earlier
+	// release sent the first rows.
 	ReceiptsFirst bool `json:"receipts_first,omitempty"`
 }
 
@@ -64,18 +66,18 @@ func (c claim) mark() string {
 
 func (c claim) unfinished() bool { return c.Target != "" && !c.Done }
 
-// Destination is the collection that a restore is to fill, as it was when Cluster.Destination read it.
+// Destination is the state of the collection being restored into, as of the call to Cluster.Destination.
 type Destination struct {
 	Name string
 
 	cluster  *Cluster
-	settings *api.CollectionAnswer // nil: it does not exist
+	settings *api.CollectionAnswer // nil if the collection does not exist
 	used     bool                  // it has data, or has had signals
 	claim    claim
 	rows     api.Source
 }
 
-// Destination reads the state of a collection, which need not exist. Errors: those of package client.
+// Destination reads the state of the named collection, which need not exist.
 func (c *Cluster) Destination(ctx context.Context, name string) (*Destination, error) {
 	settings, err := c.settings(ctx, name)
 	d := &Destination{Name: name, cluster: c, settings: settings}
@@ -104,7 +106,7 @@ func (c *Cluster) Destination(ctx context.Context, name string) (*Destination, e
 
 func (d *Destination) readSource(ctx context.Context, name string) (api.Source, error) {
 	s, err := d.cluster.Client.StoredSource(ctx, d.Name, name)
-	if client.HasCode(err, api.CodeNoRoute) { // an earlier release, of which Restore.Run warns
+	if client.HasCode(err, api.CodeNoRoute) { // an earlier release, which Restore.Run warns about
 		return api.Source{}, nil
 	}
 	return s, err
@@ -113,7 +115,7 @@ func (d *Destination) readSource(ctx context.Context, name string) (api.Source, 
 // Exists reports whether the cluster has the collection.
 func (d *Destination) Exists() bool { return d.settings != nil }
 
-// Unfinished returns the origin of a restore that has begun to fill the collection and has not ended.
+// Unfinished returns the origin of an unfinished restore into the collection, and whether there is one.
 func (d *Destination) Unfinished() (Origin, bool) { return d.claim.Origin, d.claim.unfinished() }
 
 // Accepts returns a *ConflictError unless the collection is missing, is empty, or has an unfinished restore of from.
@@ -138,8 +140,9 @@ func (d *Destination) otherRestore(c claim) error {
 		"let it finish or rerun its command, restore under another name with --as, or delete the collection", d.Name, c.Collection, c.Target)}
 }
 
-// MayWrite returns the refusal of the cluster if the key may not fill the collection. It sends a part without lines, which every
-// member refuses: for the key if that lacks the role, and otherwise as a bad request.
+// MayWrite returns the cluster's error if the API key may not write to the collection. It probes with an
+// empty part, which is always rejected: as unauthorized if the key lacks the role, and otherwise as a bad
+// request.
 func (d *Destination) MayWrite(ctx context.Context) error {
 	_, err := d.cluster.Client.SendPart(ctx, claimSource, url.Values{"collection": {d.Name}, "from": {"0"}}, nil)
 	if client.HasCode(err, api.CodeNotAllowed, api.CodeUnauthorized) {
@@ -157,8 +160,8 @@ func (d *Destination) updateClaim(ctx context.Context, update func(stored claim)
 	})
 }
 
-// declare sets the settings if wanted returns true for the collection, which is nil if it does not exist. If another client changes
-// the settings in between, it starts over.
+// declare applies schema if wanted returns true for the current settings, which are nil if the collection
+// does not exist. It retries if another client changes the settings in between.
 func (d *Destination) declare(ctx context.Context, schema api.Schema, wanted func(*api.CollectionAnswer) (bool, error)) error {
 	collection := client.NewCollection[struct{}](d.cluster.Client, d.Name)
 	return d.cluster.retry(ctx, func() error {
@@ -175,7 +178,7 @@ func (d *Destination) declare(ctx context.Context, schema api.Schema, wanted fun
 		}
 		err = declareWithAnalysis(schema, func(s api.Schema) error {
 			_, err := collection.DeclareIf(ctx, s, condition)
-			if client.HasCode(err, api.CodeBadRequest, api.CodeNoRoute, api.CodeCapabilityMissing) { // Earlier releases take no condition.
+			if client.HasCode(err, api.CodeBadRequest, api.CodeNoRoute, api.CodeCapabilityMissing) { // Earlier releases do not support preconditions.
 				_, err = collection.Declare(ctx, s)
 			}
 			return err

@@ -1,10 +1,12 @@
-// Package transfer moves the data of collections out of a cluster and into another one, directly or through a file.
+// Package transfer moves collections from one cluster to another, either directly or through an export file.
 //
-// A Source turns the snapshots and the log of a change feed into one sequence of lines that can be applied in order, and resumed
-// after any of them. An export file is that sequence between a header and an end line. A Plan applies either of them to a target,
-// which stores the cursor of the last line in the same log entry as the line.
+// A Source merges a change feed's snapshots and log into a single sequence of lines that can be applied in
+// order and resumed after any line. An export file is that sequence between a header and an end line. A Plan
+// applies either one to a target cluster, which stores the last line's cursor in the same log entry as the
+// line.
 //
-// A Restore brings one collection back from a cluster that was started with a backup.
+// A Restore copies one collection back from a cluster that was started from a backup.
 //
-// Callers: the commands export, import export, copy and backup restore.
+// Besides the data, a transfer carries deduplication state, called facts: idempotency receipts, import
+// positions and user tombstones.
 package transfer

@@ -13,8 +13,9 @@ import (
 	"github.com/tidaldb/tidal/daemon/api"
 )
 
-// If some items of a collection lose their totals, the position of an import no longer says which events the collection has, and no
-// other position would. A doubt records that. It is a note of the collection, so it travels with the position.
+// If some of a collection's items lose their totals, no import position can describe which events the
+// collection contains. A doubt records that. It is stored as a note in the collection, so it is transferred
+// along with the position.
 
 // The causes of a doubt.
 const (
@@ -22,10 +23,10 @@ const (
 	causeReset = "shard_reset"
 )
 
-// doubt says that a collection may lack some of the events up to the position of a source.
+// doubt records that a collection may be missing some of the events before a source's position.
 type doubt struct {
 	Cause string `json:"cause"`
-	Mark  string `json:"mark"` // of the position; the doubt ends when another position replaces it
+	Mark  string `json:"mark"` // the position's mark; the doubt lapses when the position changes
 }
 
 func (d doubt) text() string {
@@ -33,7 +34,7 @@ func (d doubt) text() string {
 	return string(text)
 }
 
-// doubtSource returns the name of the note with the doubt about a source.
+// doubtSource returns the name of the note that holds the doubt about source.
 func doubtSource(source string) string {
 	sum := sha256.Sum256([]byte(source))
 	return fmt.Sprintf("import-doubt-%x", sum[:16])
@@ -44,12 +45,14 @@ var linesDigest = regexp.MustCompile(`^[0-9a-f]{64}$`)
 // isImport reports whether a source is the position of an import, whose mark is the digest of its lines.
 func isImport(s api.Source) bool { return linesDigest.MatchString(s.Mark) }
 
-// isNote reports whether tidalctl stores a text in a source, whose lines then count only its updates.
+// isNote reports whether s is a note, a source in which tidalctl stores a string. A note's line count is just
+// its number of updates.
 func isNote(s api.Source) bool {
 	return bookkeeping.MatchString(s.Name) || strings.HasPrefix(s.Name, "import-") && !isImport(s)
 }
 
-// positionsUpTo returns the sources of a collection that are no notes and have not advanced after the log entry with this index.
+// positionsUpTo returns collection's sources, excluding notes, that have not advanced since the log entry at
+// index.
 func (c *Cluster) positionsUpTo(ctx context.Context, collection string, index uint64) (all []api.Source, _ error) {
 	for after := ""; ; {
 		var page api.Sources
@@ -76,8 +79,8 @@ func (c *Cluster) positionsUpTo(ctx context.Context, collection string, index ui
 	}
 }
 
-// resetDoubts passes a line with a doubt to fn for each import that precedes the reset of a shard. In this cluster, log indexes show
-// those imports, but indexes do not travel.
+// resetDoubts calls fn with a doubt line for each import that predates a shard reset. Within this cluster,
+// such imports are recognized by their log indexes, but those mean nothing in the target.
 func (c *Cluster) resetDoubts(ctx context.Context, collection string, fn func(api.Change) error) error {
 	settings, err := c.settings(ctx, collection)
 	if err != nil || settings == nil || settings.ResetIndex == 0 {
@@ -102,8 +105,8 @@ func (c *Cluster) resetDoubts(ctx context.Context, collection string, fn func(ap
 	return nil
 }
 
-// CheckComplete returns a *ConflictError if a collection may lack events that precede the position of an import. Other errors: those
-// of package client.
+// CheckComplete returns a *ConflictError if collection may be missing events that the import earlier has
+// already loaded.
 func (c *Cluster) CheckComplete(ctx context.Context, collection string, earlier api.Source) error {
 	settings, err := c.settings(ctx, collection)
 	if err != nil {

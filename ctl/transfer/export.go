@@ -34,13 +34,13 @@ type header struct {
 	Version int       `json:"version"`
 	At      time.Time `json:"at"`
 	Applied bool      `json:"applied,omitempty"` // the source could send facts
-	// Analyses has the number of the analysis of each collection. Earlier releases neither write nor read it.
+	// Analyses holds each collection's analyzer version. Earlier releases neither write nor read it.
 	Analyses map[string]int `json:"analyses,omitempty"`
 }
 
 type end struct {
 	Kind  string `json:"kind"`
-	Lines uint64 `json:"lines"` // between the header and this one
+	Lines uint64 `json:"lines"` // number of lines between the header and the end line
 }
 
 // Export writes the data to w, and returns the number of lines between the header and the end line. It calls progress with that
@@ -82,16 +82,16 @@ func (s *Source) Export(ctx context.Context, w io.Writer, progress func(uint64))
 	return lines, json.NewEncoder(w).Encode(end{kindEnd, lines})
 }
 
-// FormatError reports that a file is not a whole export.
+// FormatError reports that a file is not a complete, valid export.
 type FormatError struct{ Detail string }
 
 func (e *FormatError) Error() string { return e.Detail }
 
 func malformed(format string, args ...any) error { return &FormatError{fmt.Sprintf(format, args...)} }
 
-// ReadExport reads a whole export, which may be compressed with gzip, and returns it as an input with its number of lines. The input
-// reads file again. Its name in a target is a hash of its lines, so a copy of the file is the same input. Errors: *FormatError, those
-// of file.
+// ReadExport validates the export in file, which may be gzipped, and returns it as an Input along with its
+// line count. It returns a *FormatError if the export is malformed. The Input rereads file when it is
+// applied. Its name in the target is a hash of its lines, so a copy of the file is the same input.
 func ReadExport(ctx context.Context, file io.ReadSeeker) (in Input, lines uint64, err error) {
 	in.sharded, in.deletes = map[string]bool{}, map[string]bool{}
 	analyses := newExportAnalyses()
@@ -125,7 +125,7 @@ func ReadExport(ctx context.Context, file io.ReadSeeker) (in Input, lines uint64
 	return in, lines, nil
 }
 
-// linesAfter returns the lines of an export after a cursor, which is their number.
+// linesAfter returns an export's lines after the cursor after, which is a line number.
 func linesAfter(ctx context.Context, file io.ReadSeeker, after string) iter.Seq2[Line, error] {
 	return func(yield func(Line, error) bool) {
 		done, err := strconv.ParseUint(after, 10, 64)
@@ -148,7 +148,7 @@ func linesAfter(ctx context.Context, file io.ReadSeeker, after string) iter.Seq2
 	}
 }
 
-// exportLine has the fields of any line of an export that are not left to the target.
+// exportLine holds the fields of an export line that this package inspects. The target parses the rest.
 type exportLine struct {
 	Kind       string          `json:"kind"`
 	Version    int             `json:"version"`
@@ -161,10 +161,10 @@ type exportLine struct {
 	Applied    json.RawMessage `json:"applied"`
 
 	text   []byte
-	header *header // of the export
+	header *header // the export's header
 }
 
-// position returns the position of a source that the line has, or nil.
+// position returns the source position that the line carries, or nil.
 func (l exportLine) position() *api.AppliedSource {
 	var facts []api.Applied
 	if l.Kind != api.KindApplied || json.Unmarshal(l.Applied, &facts) != nil || len(facts) == 0 { // The target refuses a bad fact.
@@ -173,8 +173,8 @@ func (l exportLine) position() *api.AppliedSource {
 	return facts[0].Source
 }
 
-// dated returns the text of the line. A hidden item without a time gets that of the export, so that it does not bring back a user
-// who was deleted since.
+// dated returns the line's text. A hidden item without a timestamp is given the export's timestamp, so that
+// it cannot resurrect a user who has since been deleted.
 func (l exportLine) dated() []byte {
 	if l.Kind != api.KindHardNeg || l.At != nil || l.header.At.IsZero() {
 		return l.text
@@ -244,7 +244,7 @@ func scanExport(ctx context.Context, file io.ReadSeeker, yield func(exportLine) 
 	return nil
 }
 
-// uncompressed returns the text of a file from its beginning.
+// uncompressed rewinds file and returns its contents, decompressing them if they are gzipped.
 func uncompressed(file io.ReadSeeker) (io.Reader, error) {
 	if _, err := file.Seek(0, io.SeekStart); err != nil {
 		return nil, err

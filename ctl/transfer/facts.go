@@ -12,14 +12,15 @@ import (
 	"github.com/tidaldb/tidal/daemon/entity"
 )
 
-// A transfer carries facts beside the data: the receipts of idempotency keys, the positions of imports, and the tombstones of users.
-// With them, a client that catches up on the target counts each event once.
+// Alongside the data, a transfer carries facts: idempotency receipts, import positions and user tombstones.
+// They let a client replay its events to the target without counting any twice.
 
 // bookkeeping matches the names of the sources in which transfers store their own progress.
 var bookkeeping = regexp.MustCompile(`^((copy|export)-[0-9a-f]{32}(-[0-9a-f]+)?|` +
 	claimSource + `|` + rowsSource + `|` + signalsSource + `|` + ownerSource + `|` + fillingSource + `|` + mergeSource + `)$`)
 
-// travels reports false for a line that describes an earlier transfer into the source, and would be wrong in the target.
+// travels reports whether c should be transferred. Bookkeeping from an earlier transfer into the source is
+// not, because it would be wrong in the target.
 func travels(c api.Change) bool {
 	return !slices.ContainsFunc(c.Applied, func(fact api.Applied) bool {
 		return fact.Source != nil && bookkeeping.MatchString(fact.Source.Name)
@@ -55,8 +56,8 @@ func (c *Cluster) sendsFacts(ctx context.Context) (bool, error) {
 	return true, nil
 }
 
-// storesFacts reports whether the cluster stores facts. It sends a fact without an effect, because only the leader can tell while the
-// capability is being activated.
+// storesFacts reports whether the cluster stores facts. It probes with a no-op fact, because only the leader
+// has the answer while the capability is being activated.
 func (c *Cluster) storesFacts(ctx context.Context) (bool, error) {
 	const probe = `{"id":"00000000-1","kind":"applied","collection":"default","applied":[{"source":{"name":"transfer-probe"}}]}`
 	job := load.Job{Feed: true, Patience: c.Patience}
@@ -64,7 +65,8 @@ func (c *Cluster) storesFacts(ctx context.Context) (bool, error) {
 	return err == nil && result.Refused == 0, err
 }
 
-// confine makes a fact of a backup hold only for the collection that is restored, which may get another name.
+// confine restricts a fact from a backup to the collection being restored. renamed is set if the collection
+// is restored under a different name.
 func confine(fact api.Applied, renamed bool) {
 	if deletion := fact.DeletedUser; deletion != nil {
 		deletion.Everywhere = false
@@ -75,12 +77,12 @@ func confine(fact api.Applied, renamed bool) {
 		key.FirstUsed = key.Expires.Add(-entity.KeyLifetime)
 	}
 	if key != nil && renamed && !isOfToken(key) {
-		key.Body = "" // It is a hash of records with the former name.
+		key.Body = "" // The body hash covers the previous name.
 	}
 }
 
-// isOfToken reports whether key is the receipt of a token's signal. Its body is no hash but a mark, by which the target holds back
-// the receipts of deleted users.
+// isOfToken reports whether key is the receipt for a signal sent with a scoped token. Its body is a marker
+// rather than a hash, which the target uses to withhold deleted users' receipts.
 func isOfToken(key *api.AppliedKey) bool {
 	body, err := hex.DecodeString(key.Body)
 	return err == nil && len(body) == len(command.Key{}.Body) && command.IsOnceBody([16]byte(body))

@@ -9,8 +9,9 @@ import (
 	"strings"
 )
 
-// WriteFile gives the file at path what write writes, compressed if path ends with ".gz". The file has either all of it, on the
-// disk, or is as it was. Only its owner may read it, because it has personal data. A pipe or a device is written directly.
+// WriteFile atomically and durably replaces the file at path with the output of write, gzipped if path ends
+// in ".gz". The file is readable only by its owner, because it contains personal data. A pipe or a device is
+// written directly.
 func WriteFile(path string, write func(io.Writer) error) error {
 	if strings.HasSuffix(strings.ToLower(path), ".gz") {
 		write = compressed(write)
@@ -40,7 +41,7 @@ func WriteFile(path string, write func(io.Writer) error) error {
 		return err
 	}
 	if dir, err := os.Open(filepath.Dir(path)); err == nil {
-		_, _ = dir.Sync(), dir.Close() // not every system can sync a directory, and the file is whole either way
+		_, _ = dir.Sync(), dir.Close() // not every system can sync a directory, and the file is complete either way
 	}
 	return nil
 }
@@ -58,7 +59,8 @@ func compressed(write func(io.Writer) error) func(io.Writer) error {
 // Spool is a temporary file.
 type Spool struct{ *os.File }
 
-// NewSpool creates a temporary file. Where the system allows it, the file has no name, so that it is gone after a kill.
+// NewSpool creates a temporary file. Where the system allows it, the file is unlinked immediately, so that it
+// disappears even if the process is killed.
 func NewSpool() (Spool, error) {
 	f, err := os.CreateTemp("", "tidalctl-*")
 	if err == nil {
@@ -70,6 +72,6 @@ func NewSpool() (Spool, error) {
 // Close closes and removes the file.
 func (s Spool) Close() error {
 	err := s.File.Close()
-	_ = os.Remove(s.Name()) // it usually has no name any more
+	_ = os.Remove(s.Name()) // usually unlinked already
 	return err
 }

@@ -14,24 +14,26 @@ import (
 	"github.com/tidaldb/tidal/tui/words"
 )
 
-// Clients can write to a collection while a transfer fills it. The transferred totals of an item replace the signals that have arrived
-// before them, but the receipts of their keys remain, so the clients cannot send them again. The transfer therefore finds those
-// signals in the log, and applies them once more.
+// Clients can write to a collection while a transfer fills it. An item's transferred totals overwrite any
+// signals that arrived before them, but those signals' idempotency receipts remain, so the clients cannot
+// resend them. The transfer therefore finds them in the log and reapplies them.
 
 // Meanwhile describes the signals that clients have sent to collections while a transfer filled them.
 type Meanwhile struct {
 	Signals uint64
-	// Kept reports that each of them counts once. Otherwise, Doubt has the reason.
+	// Kept is true if every signal counts exactly once. Otherwise, Doubt returns the reason.
 	Kept bool
-	// Lost counts those that totals have replaced and that were not applied again. The totals may include them.
+	// Lost counts the signals that were overwritten by totals and not reapplied. The totals may already
+	// include them.
 	Lost uint64
-	// Twice counts those that the input has too, and that arrived after their totals but before their receipts.
+	// Twice counts the signals that are also in the input, and that arrived after their totals but before
+	// their receipts.
 	Twice uint64
 	// Unknown is the reason why the log was not read, or nil.
 	Unknown error
 }
 
-// Doubt says why counts may be wrong. It is empty if each signal counts once.
+// Doubt explains why counts may be wrong. It returns an empty string if every signal counts exactly once.
 func (m Meanwhile) Doubt() string {
 	const used = "resending a lost signal with the same key has no effect"
 	if m.Unknown != nil {
@@ -48,21 +50,23 @@ func (m Meanwhile) Doubt() string {
 	return strings.Join(doubts, "; ")
 }
 
-// clientSignal is a signal with its number among those that clients have sent during a transfer. The number is the same in every run.
+// clientSignal is a signal that a client sent during a transfer. Its sequence number is the same in every
+// run.
 type clientSignal struct {
 	api.Change
 	number   uint64
-	replaced bool // by totals
+	replaced bool // overwritten by totals
 }
 
-// inCollection identifies an item or the hash of a key.
+// inCollection identifies an item or a key hash within a collection.
 type inCollection struct{ collection, id string }
 
-// ledger works out from the log what has become of the signals of clients. Its size depends only on their number.
+// ledger replays the log to determine what happened to the clients' signals. Its memory use depends only on
+// how many there are.
 type ledger struct {
 	count   uint64
 	byItem  map[inCollection][]clientSignal
-	inInput map[inCollection]bool // has the keys of the signals; true: the input has the receipt, so it has the signal too
+	inInput map[inCollection]bool // by key hash; true if the input contains the receipt, and therefore the signal
 }
 
 func newLedger() *ledger {
@@ -72,7 +76,7 @@ func newLedger() *ledger {
 // ledgerKinds are the kinds of changes that ledger.add needs.
 var ledgerKinds = strings.Join([]string{api.KindSignal, api.KindTotals, api.KindDelete, api.KindDeleteCollection, api.KindApplied}, ",")
 
-// add takes the next change of the log.
+// add processes the next change in the log.
 func (l *ledger) add(c api.Change) {
 	item := inCollection{c.Collection, c.Item}
 	switch c.Kind {
@@ -105,7 +109,7 @@ func (l *ledger) add(c api.Change) {
 	}
 }
 
-// balance returns the signals that no longer count, in the order of the log, and the number of those that count twice.
+// balance returns the signals that were lost, in log order, and the number that count twice.
 func (l *ledger) balance() (lost []clientSignal, twice uint64) {
 	for _, signals := range l.byItem {
 		for _, s := range signals {
@@ -122,15 +126,17 @@ func (l *ledger) balance() (lost []clientSignal, twice uint64) {
 	return lost, twice
 }
 
-// settle applies the signals again that totals have replaced, each exactly once. All rows and facts have been decided.
+// settle reapplies, exactly once, each signal that totals have overwritten. All rows and facts must already
+// be decided.
 func (w *watch) settle(ctx context.Context) (Meanwhile, error) {
-	// Most collections get no signals meanwhile, which shows without reading all their totals.
+	// Most collections receive no signals during a transfer, so check for that before reading all their
+	// totals.
 	found := false
 	_, err := w.scan(ctx, api.KindSignal, func(api.Change) { found = true })
 
 	l := newLedger()
 	kinds := ledgerKinds
-	if !w.stores { // Earlier releases refuse kinds that they lack.
+	if !w.stores { // Earlier releases reject unknown kinds.
 		kinds = api.KindSignal + "," + api.KindTotals + "," + api.KindDelete
 	}
 	if err == nil && found {
@@ -167,7 +173,8 @@ func (w *watch) applyAgain(ctx context.Context, signals []clientSignal) (refused
 	job.Feed = true
 	result, err := load.Run(ctx, w.cluster.Client, job, func(yield func(load.Line, error) bool) {
 		for _, signal := range signals {
-			// The receipt of the key would drop the signal, and the interaction of its user was not replaced.
+			// With its original key, the signal would be dropped as a duplicate. The user is omitted because
+			// the interaction was not overwritten.
 			signal.KeyHash = ownKeyHash
 			signal.User = ""
 

@@ -9,12 +9,13 @@ import (
 	"github.com/tidaldb/tidal/daemon/api"
 )
 
-// A merge replaces the totals of the items that the input has, and leaves those of other items. If the input has loaded a source at
-// least as far as the target, it has every item with events of that source, so its position holds. Of any other source of the
-// target, some events remain and some are lost: its position stays, so that no event counts twice, and gets a doubt.
+// A merge replaces the totals of the items in the input, and leaves other items' totals alone. If the input
+// has loaded a source at least as far as the target has, it contains every item with events from that source,
+// so its position is valid. For any other source in the target, some events survive and some are lost. Its
+// position is kept, so that no event counts twice, and is marked with a doubt.
 
-// mergeSource is the note of a collection with the log index at which an unfinished merge began. The sources that have not advanced
-// since then are the target's own.
+// mergeSource is the per-collection note that holds the log index at which an unfinished merge began. Sources
+// that have not advanced since then are the target's own.
 const mergeSource = "merging-since"
 
 // mergeWarning is the warning before every merge.
@@ -47,8 +48,8 @@ func (a *applier) ownPositions(ctx context.Context, collection string) ([]api.So
 	return a.target.positionsUpTo(ctx, collection, began)
 }
 
-// keepOwnPosition empties a line that would move a position of the target back or delete it. The position is read once, because
-// the lines that replace it may still be on their way.
+// keepOwnPosition blanks l if it would rewind or delete one of the target's own positions. The positions are
+// read only once, because lines that replace them may still be in flight.
 func (a *applier) keepOwnPosition(ctx context.Context, l *Line) error {
 	if l.position == nil {
 		return nil
@@ -75,7 +76,8 @@ func (a *applier) keepOwnPosition(ctx context.Context, l *Line) error {
 	return nil
 }
 
-// endMerge records a doubt about each import that only the target has, or has loaded further. All rows and facts are decided.
+// endMerge records a doubt for each import that exists only in the target, or has progressed further there.
+// All rows and facts must already be decided.
 func (a *applier) endMerge(ctx context.Context, collection string) error {
 	positions, err := a.ownPositions(ctx, collection)
 	if err != nil {

@@ -9,13 +9,15 @@ import (
 	"github.com/tidaldb/tidal/daemon/api"
 )
 
-// An input may delete only a collection that was empty when it began to fill it. The run that meets the deletion can be a later
-// one, so the collection stores the name of that input. Without the name, its data counts as the target's own.
+// An input may delete a collection only if it was empty when the input began to fill it. The deletion may
+// come in a later run, so the collection stores that input's name. Without the name, its data counts as the
+// target's own.
 
-// ownerSource is the source of a collection whose mark is the name of the input that has filled it.
+// ownerSource is the per-collection note that holds the name of the input that filled the collection.
 const ownerSource = "filled-by"
 
-// ConflictOwnData is the code of a ConflictError for an input that deletes a collection with data of the target's own.
+// ConflictOwnData is the ConflictError reason for an input that would delete a collection containing the
+// target's own data.
 const ConflictOwnData = "deletes_target_data"
 
 func (p *Plan) ownDataConflict(collection string) error {
@@ -27,7 +29,7 @@ func (p *Plan) ownDataConflict(collection string) error {
 		"source; to discard that data, delete the collection in the target and rerun the command; to keep it, %s", collection, keep)}
 }
 
-// setOwned records whether all data of a collection is from the input.
+// setOwned records whether all of collection's data came from the input.
 func (a *applier) setOwned(ctx context.Context, collection string, owned bool) error {
 	a.owned[collection] = owned
 	name := ""
@@ -56,7 +58,7 @@ func (a *applier) owns(ctx context.Context, collection string) (bool, error) {
 	return !filled, err
 }
 
-// claim records who has filled a collection, before the input writes to it. A merge also ends the claim of another input.
+// claim records collection's owner before the input writes to it. A merge also clears another input's claim.
 func (a *applier) claim(ctx context.Context, collection string) error {
 	owned, err := a.owns(ctx, collection)
 	if err != nil {

@@ -12,24 +12,24 @@ import (
 // cursorCollection stores the cursors in the target, because it always exists.
 const cursorCollection = api.DefaultCollection
 
-// Options say how an input is applied.
+// Options controls how an input is applied.
 type Options struct {
-	// Merge allows collections of the target that have data already.
+	// Merge allows writing to target collections that already contain data.
 	Merge bool
 	// Again ignores the cursor that the target has stored.
 	Again bool
-	// NoInteractions leaves out what users have interacted with.
+	// NoInteractions omits the users' interaction histories.
 	NoInteractions bool
 }
 
-// Reasons of a ConflictError.
+// These are values of ConflictError.Reason.
 const (
 	ConflictData     = "target_has_data"
 	ConflictSharding = "sharding_differs"
 	ConflictSalt     = "salt_differs"
 )
 
-// ConflictError reports that the input does not fit what the target has.
+// ConflictError reports that the input conflicts with the target's state.
 type ConflictError struct{ Reason, Detail string }
 
 func (e *ConflictError) Error() string { return e.Detail }
@@ -39,11 +39,11 @@ func saltConflict() error {
 		"another cluster's personalized feeds; use a new cluster, or pass --no-personal-feeds to transfer everything else"}
 }
 
-// Plan is an input that was checked against its target. Making it changes nothing.
+// Plan is an input that has been checked against its target. Creating a Plan changes nothing.
 type Plan struct {
-	// Resumes reports that the target has a part of the input already, or all of it.
+	// Resumes is true if the target already contains some or all of the input.
 	Resumes bool
-	// Filled are the collections of the input that have data in the target.
+	// Filled lists the input's collections that already contain data in the target.
 	Filled []string
 
 	target    *Cluster
@@ -51,15 +51,15 @@ type Plan struct {
 	options   Options
 	stored    api.Source
 	needsSalt bool
-	checkedAt string // a position in the log of the target from before Filled was found
+	checkedAt string // the target's log position just before Filled was computed
 }
 
-// NewPlan checks whether target can take in. Errors: *ConflictError, those of package client.
+// NewPlan checks that the input in can be applied to target, and returns a *ConflictError if it cannot.
 func NewPlan(ctx context.Context, target *Cluster, in Input, o Options) (*Plan, error) {
 	p := &Plan{target: target, in: in, options: o}
 	err := target.retry(ctx, func() (err error) {
 		p.stored, err = target.Client.StoredSource(ctx, cursorCollection, in.name)
-		if client.HasCode(err, api.CodeNoRoute) { // an earlier release, of which Run warns
+		if client.HasCode(err, api.CodeNoRoute) { // an earlier release, which Run warns about
 			return nil
 		}
 		return err
@@ -100,7 +100,8 @@ func NewPlan(ctx context.Context, target *Cluster, in Input, o Options) (*Plan, 
 	}
 	p.needsSalt = salt == "" && !o.NoInteractions
 
-	// A cursor without any data is left from collections that were deleted since. Nothing can count twice then.
+	// A cursor without any data is left over from collections that have since been deleted, so starting over
+	// cannot count anything twice.
 	p.Resumes = p.stored.Lines > 0 && !o.Again && len(p.Filled) > 0
 	switch {
 	case p.Resumes:

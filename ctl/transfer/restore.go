@@ -17,14 +17,15 @@ import (
 	"github.com/tidaldb/tidal/daemon/change/position"
 )
 
-// Restore fills one collection from a cluster that was started with a backup and takes no writes.
+// Restore fills one collection from a cluster that was started from a backup and receives no writes.
 //
-// Such a source has no log to follow, and another history in each run. So the cursor is only the position of a row in the snapshot,
-// which is the same in every cluster that began with the same data.
+// Such a source has no log to follow, and has a different history in each run. The cursor is therefore just a
+// row's position in the snapshot, which is the same in every cluster started from the same data.
 type Restore struct {
-	// Schema has the settings of the collection in the backup.
+	// Schema holds the collection's settings in the backup.
 	Schema api.Schema
-	// Rows counts its items, totals, embeddings, hidden items and interactions; Items only the first.
+	// Rows counts the collection's items, totals, embeddings, hidden items and interactions. Items counts
+	// only its items.
 	Rows, Items uint64
 	// Lines counts the rows and the facts.
 	Lines uint64
@@ -32,17 +33,18 @@ type Restore struct {
 	Resumes bool
 
 	source         *Source
-	log            string // a position in the log of the source
-	checkedAt      string // a position in the log of the destination from before its state was read
+	log            string // a position in the source's log
+	checkedAt      string // the destination's log position just before its state was read
 	from           Origin
 	to             *Destination
 	noInteractions bool
-	facts          bool // the source sends facts, and the destination takes them
+	facts          bool // the source sends facts, and the destination accepts them
 	meanwhile      Meanwhile
 }
 
-// NewRestore counts the rows of a collection in source, and checks that the collection name of target can take them. It changes
-// nothing. Errors: *UnknownCollectionError, *ConflictError, those of package client.
+// NewRestore counts the rows of from.Collection in source, and checks that they can be restored into the
+// named collection in target. It changes nothing. It returns an *UnknownCollectionError if source lacks the
+// collection, and a *ConflictError if target cannot accept it.
 func NewRestore(ctx context.Context, source *Cluster, from Origin, target *Cluster, name string, noInteractions bool) (*Restore, error) {
 	backup := &Source{Cluster: source}
 	_, all, err := backup.open(ctx)
@@ -93,7 +95,8 @@ func NewRestore(ctx context.Context, source *Cluster, from Origin, target *Clust
 	return r, r.check(ctx, salt)
 }
 
-// check compares the destination with the source, whose interactions have salt.
+// check verifies that the destination is compatible with the source. salt is the salt of the source's
+// interactions.
 func (r *Restore) check(ctx context.Context, salt string) error {
 	if err := r.to.Accepts(r.from); err != nil {
 		return err
@@ -117,7 +120,7 @@ func (r *Restore) check(ctx context.Context, salt string) error {
 	return err
 }
 
-// visit passes the rows after the row mark of the snapshot to fn; with an empty mark, all rows.
+// visit calls fn for each snapshot row after mark, or for every row if mark is empty.
 func (r *Restore) visit(ctx context.Context, mark string, fn func(api.Change) error) error {
 	only := r.source.query(r.from.Collection)
 	after := api.AfterSnapshot
@@ -154,7 +157,8 @@ func (r *Restore) missing(ctx context.Context, fn func(api.Change) error) error 
 		return fn(row)
 	}
 
-	// A client may repeat an event that the backup has. After the totals of its item, only its receipt keeps it from counting twice.
+	// A client may retry an event that is in the backup. Once the item's totals have arrived, only the
+	// receipt keeps it from counting twice, so send the receipts first.
 	if r.facts && r.to.rows.Mark == "" {
 		err := r.receipts(ctx, func(row api.Change) error {
 			row.ID = "" // The cursor stays before the first row.
@@ -181,7 +185,7 @@ func (r *Restore) missing(ctx context.Context, fn func(api.Change) error) error 
 
 func isReceipt(row api.Change) bool { return row.Kind == api.KindApplied && row.Applied[0].Key != nil }
 
-// receipts passes the receipts of idempotency keys that the collection has in the backup to fn.
+// receipts calls fn for each of the collection's idempotency receipts in the backup.
 func (r *Restore) receipts(ctx context.Context, fn func(api.Change) error) error {
 	return r.source.rows(ctx, r.source.factsQuery(r.from.Collection), 0, func(row api.Change) error {
 		if row.Collection != r.from.Collection || !isReceipt(row) {
@@ -191,13 +195,13 @@ func (r *Restore) receipts(ctx context.Context, fn func(api.Change) error) error
 	})
 }
 
-// lines returns the rows that the destination lacks, under its name.
+// lines returns the rows that the destination lacks, rewritten to use its collection name.
 func (r *Restore) lines(ctx context.Context, w *watch) iter.Seq2[load.Line, error] {
 	return func(yield func(load.Line, error) bool) {
 		var text bytes.Buffer
 		out := json.NewEncoder(&text)
 		out.SetEscapeHTML(false) // Escapes would count towards the size of an item.
-		wanted := true           // The error does not show it: the end of ctx replaces errAbandoned.
+		wanted := true           // Tracked separately, because a cancelled ctx masks errAbandoned.
 		err := r.missing(ctx, func(row api.Change) error {
 			w.tick(ctx)
 			mark := position.RowOf(row.ID)
@@ -218,13 +222,14 @@ func (r *Restore) lines(ctx context.Context, w *watch) iter.Seq2[load.Line, erro
 	}
 }
 
-// CarriedFacts reports whether Run has also restored idempotency keys and positions of imports, and has left out deleted users.
+// CarriedFacts reports whether Run also restored idempotency keys and import positions, and omitted deleted
+// users.
 func (r *Restore) CarriedFacts() bool { return r.facts }
 
-// Meanwhile returns what clients have sent during the restore. The caller has called Run.
+// Meanwhile describes the signals that clients sent during the restore. It is valid after Run.
 func (r *Restore) Meanwhile() Meanwhile { return r.meanwhile }
 
-// newWatch returns the watch of a restore that has its claim.
+// newWatch returns the watch for r, which must already have claimed the collection.
 func (r *Restore) newWatch(storesFacts bool) *watch {
 	d := r.to
 	save := func(ctx context.Context, from string) error {
@@ -244,8 +249,9 @@ func (r *Restore) newWatch(storesFacts bool) *watch {
 // ErrDestinationDeleted reports that the collection was deleted while a restore filled it.
 var ErrDestinationDeleted = errors.New("the collection was deleted during the restore")
 
-// Run writes the rows that the destination lacks, and then its settings. Observer.Progress and Result.Lines include the rows of
-// earlier runs, and do not exceed Lines. Errors: *ConflictError, ErrDestinationDeleted, those of load.Run.
+// Run writes the rows that the destination lacks, and then its settings. Observer.Progress and Result.Lines
+// include rows from earlier runs, and never exceed r.Lines. Run returns a *ConflictError if the destination
+// cannot accept the data, and ErrDestinationDeleted if it is deleted in the meantime.
 func (r *Restore) Run(ctx context.Context, o Observer) (Result, error) {
 	if err := r.begin(ctx); err != nil {
 		return Result{}, err
@@ -305,7 +311,7 @@ func (r *Restore) Run(ctx context.Context, o Observer) (Result, error) {
 	return result, err
 }
 
-// begin creates the collection, claims it, and gives it the settings that it has while it is filled.
+// begin creates and claims the collection, and applies the relaxed settings that are used while it is filled.
 func (r *Restore) begin(ctx context.Context) error {
 	d := r.to
 	err := d.declare(ctx, relaxed(r.Schema), func(s *api.CollectionAnswer) (bool, error) { return s == nil, nil })

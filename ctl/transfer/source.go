@@ -19,12 +19,13 @@ type Line struct {
 	// Text is a line for POST /ingest?lines=feed, without the line break. It is valid until the next line. If it is empty, only the
 	// cursor advances.
 	Text []byte
-	// Cursor is where the input continues after the line; empty: as after the line before.
+	// Cursor is where the input resumes after this line. If it is empty, the previous line's cursor applies.
 	Cursor string
 
-	position *api.AppliedSource // the position in Text; nil: it has none
+	position *api.AppliedSource // the source position in Text, if any
 
-	// keyHash is api.Change.KeyHash, which Text lacks. It is set only after the snapshot of a copy.
+	// keyHash is the api.Change.KeyHash that was omitted from Text. It is set only after a copy's snapshot
+	// phase.
 	keyHash string
 }
 
@@ -33,35 +34,37 @@ func (l *Line) setKeyHash(hash string) {
 	l.Text = fmt.Appendf(nil, `{"key_hash":%q,%s`, hash, l.Text[1:])
 }
 
-// kindWhole is the Kind of a Line without text, which follows the last row and the last fact of an input in every run.
+// kindWhole is the Kind of the empty marker line that follows an input's last row and fact in every run.
 const kindWhole = "whole"
 
 // Input is data that a Plan can apply.
 type Input struct {
-	name    string          // under which the target stores its cursor
-	sharded map[string]bool // has every collection
-	salt    string          // of its interactions; empty: it has none
-	facts   bool            // it has lines of api.KindApplied, as far as there are facts
+	name    string          // the name under which the target stores the cursor
+	sharded map[string]bool // has an entry for every collection
+	salt    string          // the interactions' salt, or empty if there are none
+	facts   bool            // any facts are included, as api.KindApplied lines
 	taken   time.Time       // when an export began; zero for a cluster
-	// deletes has the collections that a file deletes, and whether they are gone at its end. It is nil for a cluster.
+	// deletes maps each collection that a file deletes to whether it is still absent at the end of the file.
+	// It is nil for a cluster.
 	deletes map[string]bool
-	// analysis returns the number of the analysis that a collection has in the input; 0: it is not known.
+	// analysis returns collection's analyzer version in the input, or 0 if it is unknown.
 	analysis func(ctx context.Context, collection string) (number int, isGuess bool, err error)
-	// lines returns the lines after a cursor. needsSalt says that the target has no salt yet.
+	// lines returns the lines that follow the cursor after. needsSalt means that the target has no salt yet.
 	lines func(ctx context.Context, after string, needsSalt bool) iter.Seq2[Line, error]
 }
 
 // Collections returns the names of the collections, in order.
 func (in Input) Collections() []string { return slices.Sorted(maps.Keys(in.sharded)) }
 
-// Source is the data of a cluster.
+// Source reads a cluster's data for a copy or an export.
 type Source struct {
 	*Cluster
-	// Collections selects collections; none: all.
+	// Collections lists the collections to read. If it is empty, all are read.
 	Collections []string
-	// Follow continues with the changes of the cluster, without an end.
+	// Follow keeps streaming the cluster's changes indefinitely after the snapshot.
 	Follow bool
-	// CaughtUp is called with Follow once all that was acknowledged at the beginning was read. It may be nil.
+	// CaughtUp, if not nil, is called in Follow mode once every write that was acknowledged before the start
+	// has been read.
 	CaughtUp func()
 
 	facts bool // the result of sendsFacts
@@ -77,7 +80,7 @@ func (e *UnknownCollectionError) Error() string {
 	return fmt.Sprintf("there is no collection %q", e.Name)
 }
 
-// Input checks the selection, and returns the data as an input. clusterID is that of the source.
+// Input validates s.Collections and returns the data as an Input. clusterID is the source cluster's id.
 func (s *Source) Input(ctx context.Context, clusterID string) (Input, error) {
 	least, all, err := s.open(ctx)
 	if err != nil {
@@ -102,7 +105,8 @@ func (s *Source) Input(ctx context.Context, clusterID string) (Input, error) {
 	return in, err
 }
 
-// open returns the log index of all acknowledged writes, and the collections as of then or later.
+// open returns a log index that covers all acknowledged writes, and the collections as of that index or
+// later.
 func (s *Source) open(ctx context.Context) (least uint64, all listing, err error) {
 	least, err = s.committed(ctx)
 	if err != nil {
@@ -129,7 +133,7 @@ var errAbandoned = errors.New("the consumer has stopped")
 
 func (s *Source) lines(ctx context.Context, after string, needsSalt bool) iter.Seq2[Line, error] {
 	return func(yield func(Line, error) bool) {
-		wanted := true // The error does not show it: the end of ctx replaces errAbandoned.
+		wanted := true // Tracked separately, because a cancelled ctx masks errAbandoned.
 		st := &stream{Source: s, needsSalt: needsSalt, pageLimit: maxPageLimit, yield: func(l Line) bool {
 			wanted = yield(l, nil)
 			return wanted

@@ -20,24 +20,25 @@ import (
 
 const (
 	maxPageLimit = api.MaxEventsLimit
-	// smallPageBytes is the size of a page of the log below which the next one may be longer. The client reads 16 MiB at most.
+	// smallPageBytes is the log page size below which the page limit is raised. The client reads at most 16
+	// MiB.
 	smallPageBytes = 1 << 20
 )
 
-// stream merges the snapshots of the collections with the log.
+// stream merges the collections' snapshots with the log.
 //
-// Each row of a snapshot shows the state at a log index of its own. Before a row, the stream sends all changes up to exactly that
-// index, and none beyond. A row replaces what it describes, so it supersedes the changes before it, and none of those after it is
-// in it. Hence nobody has to remember which row had which index, a cursor has a fixed size, and after the last row the lines add up
-// to the state at one moment.
+// The snapshots are fuzzy: each row reflects its own log index. Before sending a row, the stream sends all
+// changes up to exactly that index. A row overwrites what it describes, so it supersedes the earlier changes
+// and includes none of the later ones. As a result, neither side has to track each row's index, the cursor
+// has a fixed size, and after the last row the lines add up to a consistent point-in-time state.
 type stream struct {
 	*Source
 	yield func(Line) bool
 
 	at      cursor
-	schemas map[string]api.Schema // of the selected collections, as of at.log
+	schemas map[string]api.Schema // the selected collections' schemas as of at.log
 
-	page      client.Batch // its changes follow at.log
+	page      client.Batch // buffered changes that follow at.log
 	pageLimit int
 	needsSalt bool
 	text      bytes.Buffer
@@ -87,7 +88,8 @@ func (s *stream) run(ctx context.Context, after string) error {
 	return s.followLog(ctx)
 }
 
-// next returns the cursor before the collection that follows a complete one.
+// next returns the cursor at the start of the collection after at.collection, or at the start of the facts if
+// there is none.
 func next(at cursor, schemas map[string]api.Schema) cursor {
 	to := cursor{log: at.log, stage: stageFacts}
 	for name := range schemas {
@@ -98,7 +100,8 @@ func next(at cursor, schemas map[string]api.Schema) cursor {
 	return to
 }
 
-// query returns the parameters that ask for all that an exact copy of some collections needs; none: of all.
+// query returns the parameters that request everything needed for an exact copy of the given collections, or
+// of all collections if none is given.
 func (s *Source) query(collections ...string) url.Values {
 	query := selecting(collections...)
 	query.Set("include", api.IncludeAll)
@@ -108,7 +111,7 @@ func (s *Source) query(collections ...string) url.Values {
 	return query
 }
 
-// factsQuery is query for the facts alone.
+// factsQuery is like query, but requests only the facts.
 func (s *Source) factsQuery(collections ...string) url.Values {
 	query := s.query(collections...)
 	query.Set("kind", api.KindApplied)
@@ -116,7 +119,8 @@ func (s *Source) factsQuery(collections ...string) url.Values {
 	return query
 }
 
-// rowsAtCursor passes the rest of a snapshot to visit, and sends the changes up to the index of each row before it.
+// rowsAtCursor passes the rest of a snapshot to visit. Before each row, it sends the changes up to that row's
+// index.
 func (s *stream) rowsAtCursor(ctx context.Context, only url.Values, visit func(api.Change) error) error {
 	least := func() uint64 { return indexOf(s.at.log) }
 	after := func() string {
@@ -168,7 +172,7 @@ func (s *stream) sendCollection(ctx context.Context) error {
 	only.Set("kind", strings.Join([]string{api.KindSchema, api.KindItem, api.KindTotals, api.KindEmbedding, api.KindHardNeg}, ","))
 	return s.rowsAtCursor(ctx, only, func(row api.Change) error {
 		switch filling := s.at.filling(name); {
-		case s.at.stage == stageComplete: // it was deleted, and the log has all of a new one with its name
+		case s.at.stage == stageComplete: // the collection was deleted; if it was recreated, the log contains all of it
 			return errEnough
 		case isEnd(row):
 			s.at.stage, s.at.row = stageComplete, ""
@@ -178,7 +182,7 @@ func (s *stream) sendCollection(ctx context.Context) error {
 			return nil
 		case row.Collection != name:
 			return nil
-		case row.Kind == api.KindSchema && filling: // a change, which has come from the log
+		case row.Kind == api.KindSchema && filling: // a schema change that was already sent from the log
 			return nil
 		case row.Kind == api.KindSchema:
 			s.at.stage, s.schemas[name] = stageRows, *row.Schema
@@ -195,8 +199,9 @@ func restricts(s api.Schema) bool {
 	return len(s.Attributes) > 0 || s.NewItemScore != relaxed(s).NewItemScore
 }
 
-// relaxed returns the schema that a collection has while it is filled. Items that are older than the declaration of an attribute
-// need not conform to it, and a copied item is not a new one. A sharded collection cannot get its new_item_score later.
+// relaxed returns the schema to use while a collection is being filled. It drops the attribute declarations,
+// because items that predate them need not conform. It also drops new_item_score, because copied items are
+// not new, except in a sharded collection, where it cannot be set later.
 func relaxed(s api.Schema) api.Schema {
 	s.Attributes = nil
 	if !s.Sharded {
@@ -225,8 +230,8 @@ func (s *stream) catchUp(ctx context.Context, index uint64) error {
 	return nil
 }
 
-// readPage reads the next changes, once those of the page before are sent. Unlike a stream, a page ends at the end of the log at
-// once.
+// readPage reads the next page of changes. The previous page must have been sent. Unlike a streaming request,
+// a page returns immediately at the end of the log.
 func (s *stream) readPage(ctx context.Context) error {
 	if s.page.Position != "" {
 		s.at.log = s.page.Position
@@ -266,12 +271,12 @@ func (s *stream) followLog(ctx context.Context) error {
 		if s.at.log == b.Position {
 			return nil
 		}
-		s.at.log = b.Position // also without changes, or the source would drop the log after the stored cursor
+		s.at.log = b.Position // advance even without changes, or the source would compact its log past the stored cursor
 		return s.sendCursor()
 	})
 }
 
-// change sends a change of the log, if the target needs it.
+// change sends c, a change from the log, if the target needs it.
 func (s *stream) change(ctx context.Context, c api.Change) error {
 	name := c.Collection
 	needed := s.selects(name) && s.at.begun(name)
@@ -281,7 +286,8 @@ func (s *stream) change(ctx context.Context, c api.Change) error {
 		}
 	}
 	if needed && c.Kind != api.KindApplied {
-		// A line for the target has one record. The receipts go first, because a run that resumes may repeat them, but not a signal.
+		// Each line holds a single record. The receipts go first, because a resumed run can safely repeat
+		// them, unlike a signal.
 		for _, receipt := range c.Applied {
 			if err := s.send(factLine(name, receipt)); err != nil {
 				return err
@@ -299,7 +305,7 @@ func (s *stream) change(ctx context.Context, c api.Change) error {
 		if s.at.filling(name) {
 			s.at.stage, s.at.row = stageComplete, ""
 		}
-		if delete(s.schemas, name); name == api.DefaultCollection { // it begins again, empty
+		if delete(s.schemas, name); name == api.DefaultCollection { // the default collection is recreated empty
 			s.schemas[name] = api.Schema{}
 		}
 	}
@@ -309,8 +315,9 @@ func (s *stream) change(ctx context.Context, c api.Change) error {
 	return s.send(c)
 }
 
-// sendSalt sends the interaction of a signal ahead of it. The first signal with a user would otherwise make the target choose a salt
-// of its own, with which it could not take the interactions of the source any more.
+// sendSalt sends signal's interaction, which carries the source's salt, ahead of the signal. Otherwise, the
+// first signal with a user would make the target choose its own salt, and it could no longer accept the
+// source's interactions.
 func (s *stream) sendSalt(ctx context.Context, signal api.Change) error {
 	if personal := s.schemas[signal.Collection].PersonalFeeds; personal != nil && !*personal {
 		return nil
@@ -340,7 +347,7 @@ func userHash(salt, user string) (string, error) {
 	return hex.EncodeToString(sum[:]), nil
 }
 
-// send yields c with the present cursor.
+// send yields c with the current cursor.
 func (s *stream) send(c api.Change) error {
 	if !travels(c) {
 		return nil

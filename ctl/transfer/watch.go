@@ -16,11 +16,11 @@ import (
 // watchEvery is the period of watch.tick, far below the ten minutes for which a member keeps its log for a snapshot.
 const watchEvery = 10 * time.Second
 
-// ownKeyHash is the key hash of the signals that a transfer sends during a watch, which tells them from those of clients in the log.
-// No key has this hash, so the target never skips them.
+// ownKeyHash tags the signals that a transfer sends during a watch, to distinguish them from clients' signals
+// in the log. No real key has this hash, so the target never deduplicates them.
 const ownKeyHash = "00000000000000000000000000000001"
 
-// watch finds the signals of clients in the log of a cluster while a transfer fills collections there.
+// watch scans a cluster's log for signals that clients send while a transfer fills its collections.
 type watch struct {
 	cluster     *Cluster
 	collections []string
@@ -28,18 +28,19 @@ type watch struct {
 	from string
 	// save stores from for a later run.
 	save func(ctx context.Context, from string) error
-	// again is the source of the signals that are applied again. Its mark is the number of the last one.
+	// again is the source that tracks reapplied signals. Its mark is the last one's sequence number.
 	again load.Job
 
 	stores  bool // the cluster stores facts, so its log has key hashes
 	carries bool // the transfer sends the receipts of its input
 
-	due     time.Time // of the next tick
+	due     time.Time // when the next tick is due
 	stopped bool      // from cannot advance
 }
 
-// tick keeps the end of a long transfer from needing a log that is gone. It moves from over the entries without signals of clients,
-// and has the member keep the others. It ignores failures, because settle reports them if they matter.
+// tick ensures that the log that settle needs is not compacted during a long transfer. It advances w.from
+// past entries without client signals, and makes the member retain the rest. It ignores errors, because
+// settle reports them if they matter.
 func (w *watch) tick(ctx context.Context) {
 	if time.Now().Before(w.due) {
 		return
@@ -54,14 +55,16 @@ func (w *watch) tick(ctx context.Context) {
 		}
 	}
 
-	// A member keeps the log from where a snapshot began, also if only its end is read.
+	// A member retains the log from a snapshot's starting point, even if only the end of the snapshot is
+	// read.
 	query := url.Values{"after": {position.WithRow(w.from, afterFacts)}, "kind": {api.KindDelete}, "limit": {"1"}}
 	_, _, _ = w.cluster.Client.Changes(ctx, api.DefaultFeed, query)
 	w.due = time.Now().Add(watchEvery)
 }
 
-// scan passes the changes of the collections after w.from to visit, without the signals of transfers, and returns the position after
-// all acknowledged writes. kinds is a list with commas. Errors: those of package client, also if the log no longer reaches back.
+// scan calls visit for each change to the collections after w.from, skipping the transfer's own signals.
+// kinds is a comma-separated list. It returns the position after all acknowledged writes. If that part of the
+// log is no longer available, the error satisfies logIsGone.
 func (w *watch) scan(ctx context.Context, kinds string, visit func(api.Change)) (at string, err error) {
 	c := w.cluster
 	end, err := c.committed(ctx)
@@ -104,5 +107,5 @@ func (w *watch) scan(ctx context.Context, kinds string, visit func(api.Change)) 
 	return at, err
 }
 
-// logIsGone reports whether scan has failed because the log no longer reaches back.
+// logIsGone reports whether scan failed because the log no longer goes back far enough.
 func logIsGone(err error) bool { return client.HasCode(err, api.CodeCompacted, api.CodeHistoryChanged) }

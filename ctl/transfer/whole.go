@@ -11,7 +11,8 @@ import (
 	"github.com/tidaldb/tidal/ctl/load"
 )
 
-// ConflictDeleted is the code of a ConflictError for a collection that an earlier run had loaded, and that was deleted since.
+// ConflictDeleted is the ConflictError reason for a collection that was deleted after an earlier run had
+// loaded it.
 const ConflictDeleted = "target_lacks_collection"
 
 // CheckWhole returns a *ConflictError if the target lacks a collection after Run has succeeded. The target has one cursor for all
@@ -39,13 +40,14 @@ func (p *Plan) CheckWhole(ctx context.Context) error {
 		quoted(missing))}
 }
 
-// idNote is the note beside the cursor with the id of a collection that the input has written to.
+// idNote returns the note, stored next to the cursor, that holds the id of a collection that the input has
+// written to.
 func (p *Plan) idNote(collection string) load.Job {
 	sum := sha256.Sum256([]byte(collection))
 	return p.target.note(cursorCollection, fmt.Sprintf("%s-%x", p.in.name, sum[:8]))
 }
 
-// rememberID stores the present id of a collection.
+// rememberID stores collection's current id.
 func (p *Plan) rememberID(ctx context.Context, collection string) error {
 	settings, err := p.target.settings(ctx, collection)
 	if settings == nil || err != nil {
@@ -58,8 +60,8 @@ func (p *Plan) forgetID(ctx context.Context, collection string) error {
 	return load.SetNote(ctx, p.target.Client, p.idNote(collection), "")
 }
 
-// checkIDs returns a *ConflictError if a collection was created again or restored since an earlier run wrote to it. The cursor says
-// nothing about the new one.
+// checkIDs returns a *ConflictError if a collection has been recreated or restored since an earlier run wrote
+// to it, because the cursor does not apply to the new one.
 func (p *Plan) checkIDs(ctx context.Context) error {
 	for _, name := range p.in.Collections() {
 		id, err := load.Note(ctx, p.target.Client, p.idNote(name))

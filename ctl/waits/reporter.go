@@ -14,38 +14,39 @@ import (
 )
 
 const (
-	// reportAfter is how long a wait lasts before it is reported. A read with the default timeout has failed by then, and its
-	// error says more.
+	// reportAfter is how long a wait must last before it is reported. A read with the default timeout has
+	// failed by then, with a more informative error.
 	reportAfter = 5 * time.Second
-	// repeatAfter is how long a command is silent before a wait is reported again. A command that shows its progress repeats that
-	// more often.
+	// repeatAfter is how long a command must be silent before a wait is reported again. Commands that show
+	// progress print more often than this.
 	repeatAfter = time.Minute
-	// momentary is how long a wait lasts before it takes the place of an earlier one. It is above the time after which a read with
-	// default settings gives up on a member, so that the attempts of a retry do not hide the retry.
+	// momentary is how long a wait must last before it supersedes an earlier one. It exceeds a read's default
+	// per-member timeout, so that individual attempts do not hide the retry loop around them.
 	momentary = 3 * time.Second
 	// noticeable is how long a wait lasts before it counts towards a series, and the longest pause within one.
 	noticeable = time.Second
 	checkEvery = time.Second
 )
 
-// eraseLine removes a line of progress from a terminal.
+// eraseLine clears a progress line on a terminal.
 const eraseLine = "\r\x1b[K"
 
-// Reporter writes a line when a command waits in silence. It is safe for concurrent use.
+// Reporter prints a line when a command has been waiting without output. It is safe for concurrent use.
 //
-// It writes whole lines, also on a terminal. A line that is redrawn would have to be erased before each write to standard output.
+// It prints complete lines, even on a terminal, because a line that is redrawn would have to be erased before
+// each write to standard output.
 type Reporter struct {
 	mu       sync.Mutex
-	waits    []*wait             // in the order of their beginning
+	waits    []*wait             // ordered by start time
 	retries  map[string]retry    // by method and path
 	reported map[*wait]time.Time // the waits that were reported within the last repeatAfter, and when
 	mutes    int
-	spokeAt  time.Time // when the command has last written something
-	// series is the latest time that the command has spent in noticeable waits, one after the other. A command that asks a dead member
-	// three questions is silent for long, although no single request is.
+	spokeAt  time.Time // when the command last printed something
+	// series spans the most recent run of back-to-back noticeable waits. A command that sends three requests
+	// to a dead member is silent for a long time, even though each request is short.
 	series struct{ since, until time.Time }
 
-	// output is apart from mu, so that a blocked stream does not block requests. It is taken before mu.
+	// output has its own lock, so that a blocked stream does not block requests. Acquire it before mu.
 	output struct {
 		sync.Mutex
 		to      io.Writer
@@ -69,7 +70,7 @@ func Start(ctx context.Context, notes io.Writer) (r *Reporter, carrying context.
 	}
 }
 
-// Write passes on a note of the command. The note is assumed to explain the waits that have begun before it.
+// Write prints a note from the command. The note is assumed to explain any waits that began before it.
 func (r *Reporter) Write(note []byte) (int, error) {
 	r.output.Lock()
 	defer r.output.Unlock()
@@ -103,7 +104,8 @@ func (r *Reporter) begin(w *wait) (end func()) {
 	}
 }
 
-// seriesStartLocked returns when the series began that w continues, or else when w did. REQUIRES: r.mu held.
+// seriesStartLocked returns the start of the series that w continues, or w's own start if it continues none.
+// REQUIRES: r.mu held.
 func (r *Reporter) seriesStartLocked(w *wait) time.Time {
 	continues := w.since.After(r.series.since) && w.since.Sub(r.series.until) < noticeable
 	if continues {
@@ -112,14 +114,15 @@ func (r *Reporter) seriesStartLocked(w *wait) time.Time {
 	return w.since
 }
 
-// addMutes also waits for a line that is being written, so that none follows the call.
+// addMutes adds n to the mute count. It waits for any write in progress, so that nothing is printed after
+// muting.
 func (r *Reporter) addMutes(n int) {
 	r.output.Lock()
 	defer r.output.Unlock()
 	r.mu.Lock()
 	defer r.mu.Unlock()
 	r.mutes += n
-	r.spokeAt = time.Now() // The time that a user has needed for an answer is no silence of the command.
+	r.spokeAt = time.Now() // Time spent at a prompt does not count as silence.
 }
 
 func (r *Reporter) run(ctx context.Context) {
@@ -144,7 +147,8 @@ func (r *Reporter) run(ctx context.Context) {
 	}
 }
 
-// report writes the line for a wait, unless that is no longer due: its remark may have taken seconds.
+// report prints the line for w. It first checks that w is still due, because computing remark may have taken
+// seconds.
 func (r *Reporter) report(w *wait, remark string) {
 	r.output.Lock()
 	defer r.output.Unlock()

@@ -15,24 +15,27 @@ import (
 )
 
 const (
-	// heartbeatEvery is how long a member sends nothing on a stream without events.
+	// heartbeatEvery is the interval between a member's heartbeats on an idle stream.
 	heartbeatEvery = 5 * time.Second
-	// maxProblemBytes bounds what is read of a refusal to find its reason.
+	// maxProblemBytes limits how much of an error response is read to find its reason.
 	maxProblemBytes = 16 << 10
 )
 
-// Transport returns next for requests to members. Three things count as a wait: a request without a response, a response that stalls,
-// and a request that keeps failing while the command repeats it.
+// Transport wraps next so that requests to members are tracked as waits. Three things count as a wait: a
+// request without a response, a response that stalls, and a request that keeps failing while the command
+// retries it.
 func Transport(next http.RoundTripper) http.RoundTripper {
 	return transport{next: next, describe: describeMemberRequest}
 }
 
-// TransportTo is Transport for another service, which all its waits name, as in "the backup store".
+// TransportTo is like Transport for requests to another service. service names it in reports, as in "the
+// backup store".
 func TransportTo(service string, next http.RoundTripper) http.RoundTripper {
 	return transport{next: next, describe: func(*http.Request) string { return service }}
 }
 
-// describeMemberRequest completes "waiting for". It leaves out the query, which can be long and can contain the data of users.
+// describeMemberRequest returns the text that follows "waiting for". It omits the query, which can be long
+// and can contain user data.
 func describeMemberRequest(req *http.Request) string {
 	const snapshots, probe = "/cluster/snapshot", "/healthz"
 	host, path := req.URL.Host, req.URL.Path
@@ -71,7 +74,7 @@ func (t transport) RoundTrip(req *http.Request) (*http.Response, error) {
 	// A retry may go to another member, so the host is not part of the key.
 	key := req.Method + " " + req.URL.Path
 	switch {
-	case errors.Is(ctx.Err(), context.Canceled): // A hedged request that has lost says nothing about the member.
+	case errors.Is(ctx.Err(), context.Canceled): // A cancelled hedged request is not the member's failure.
 	case err != nil:
 		r.failed(key, newWait(ctx, what+": "+reach.Worded(err).Error()), 0)
 	case resp.StatusCode == http.StatusTooManyRequests || resp.StatusCode >= http.StatusInternalServerError:
@@ -97,7 +100,7 @@ type readCloser struct {
 	io.Closer
 }
 
-// peekRefusal returns why a request was refused, and the pause that the member asks for. It leaves the body to be read again.
+// peekRefusal returns an error response's reason and retry delay, without consuming its body.
 func peekRefusal(resp *http.Response) (reason string, retryAfter time.Duration) {
 	if !strings.HasPrefix(resp.Header.Get("Content-Type"), api.ProblemType) {
 		return resp.Status, 0
@@ -115,7 +118,7 @@ func peekRefusal(resp *http.Response) (reason string, retryAfter time.Duration) 
 // retry is a request whose attempts have all failed. The transport cannot see whether the command tries again, so it assumes that
 // until expires.
 type retry struct {
-	*wait   // began with the first failure, and has the reason of the last one
+	*wait   // starts at the first failure, and describes the latest one
 	expires time.Time
 }
 

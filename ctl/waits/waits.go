@@ -1,10 +1,9 @@
-// Package waits makes a command say what it waits for, once it has been silent for a few seconds.
+// Package waits reports what a command is waiting for once it has been silent for a few seconds.
 //
-// Code that can block declares that with Begin, and Transport does so for every HTTP request. Neither writes anything. The Reporter
-// of the command decides whether a wait is worth a line, so a command that shows its own progress says nothing twice. The context
-// carries the reporter; without one, the functions of this package have no effect.
-//
-// Callers: ctl runs a reporter for each command line. Its commands and the runbooks declare waits.
+// Code that can block declares a wait with Begin, and Transport does so for every HTTP request. Neither
+// prints anything. The command's Reporter decides whether a wait is worth reporting, so that it does not
+// duplicate the command's own progress output. The Reporter is carried in the context; without one, this
+// package's functions are no-ops.
 package waits
 
 import (
@@ -17,7 +16,7 @@ import (
 type wait struct {
 	what   string // completes "waiting for"
 	since  time.Time
-	normal time.Duration // for so long, the wait is no sign of a delay; 0: it always is
+	normal time.Duration // expected duration, which does not count as a delay
 	remark func(context.Context) string
 }
 
@@ -51,8 +50,9 @@ func Begin(ctx context.Context, what string) (end func()) {
 	return r.begin(newWait(ctx, what))
 }
 
-// WithRemark returns a context whose waits are reported together with the result of remark. That is only called for a line that is
-// due, on the goroutine of the reporter. It may send requests, and must return when its context ends.
+// WithRemark returns a context whose waits are reported together with the result of remark. remark is called
+// on the reporter's goroutine, and only when a line is due. It may send requests, and must return when its
+// context is done.
 func WithRemark(ctx context.Context, remark func(context.Context) string) context.Context {
 	return context.WithValue(ctx, remarkKey{}, remark)
 }
@@ -67,7 +67,7 @@ func Mute(ctx context.Context) (resume func()) {
 	return func() { r.addMutes(-1) }
 }
 
-// Reader returns from, with each read as a wait for what.
+// Reader wraps from so that each read is tracked as a wait, described by what.
 func Reader(ctx context.Context, from io.Reader, what string) io.Reader {
 	return reader{ctx: ctx, from: from, what: what}
 }
@@ -76,7 +76,7 @@ type reader struct {
 	ctx    context.Context
 	from   io.Reader
 	what   string
-	normal time.Duration // of each wait
+	normal time.Duration // expected duration of each read
 }
 
 func (r reader) Read(p []byte) (int, error) {
