@@ -9,19 +9,20 @@ import (
 	"github.com/tidaldb/tidal/daemon/state"
 )
 
-// Backlog is a range of item numbers that has all pending items for which a read waits. The zero Backlog stands for all that are pending
-// now.
+// Backlog is a range of item numbers that covers all the pending items a read is waiting for. The zero
+// Backlog means all items that are pending now.
 //
-// Items are indexed by ascending number, so the range shrinks from below. An item that has left it may become pending again, but then by
-// a write that came after the read. Beside a writer that keeps such items pending, the range shrinks too slowly. The read then waits for
-// the end of the first whole entity.Round.
+// Items are indexed in ascending order, so the range shrinks from below. An item that has left the range may
+// become pending again, but only through a write that came after the read. If a concurrent writer keeps
+// making items pending, the range shrinks too slowly, so the read also stops waiting once a full entity.Round
+// has passed.
 type Backlog struct {
 	First, Last uint32
-	Round       uint32 // the count of the round in which the read has arrived
+	Round       uint32 // the indexing round in which the read arrived
 }
 
-// BacklogOf returns what is left of a backlog in a view, and about how many items are not indexed yet; 0: none that it waits for. Errors:
-// those of the store.
+// BacklogOf returns the part of awaited that is still pending in view, and the approximate number of
+// unindexed items. That number is 0 once none of the awaited items are pending.
 func BacklogOf(view *state.View, c entity.Collection, awaited Backlog) (left Backlog, unindexed uint64, err error) {
 	items := corpus.Open(view, &c)
 	defer items.Close(&err)
@@ -37,7 +38,7 @@ func BacklogOf(view *state.View, c entity.Collection, awaited Backlog) (left Bac
 			awaited.Last = index.Next - 1
 		}
 	}
-	if index.Left > 0 { // A walk concerns all items.
+	if index.Left > 0 { // A reindexing pass affects all items.
 		return awaited, unindexed, nil
 	}
 

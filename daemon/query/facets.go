@@ -11,9 +11,9 @@ import (
 	"github.com/tidaldb/tidal/daemon/text"
 )
 
-// describe gives out the facets and the bounds that r asks for, among a set of items.
+// describe computes the facets and numeric bounds that r requests over items.
 func (out *SearchResult) describe(index *corpus.Index, r *SearchRequest, items text.Set) error {
-	most := r.facetLimit() + 1 // One more shows that the facet is cut.
+	most := r.facetLimit() + 1 // One extra value reveals whether the facet is truncated.
 	if index.Shards != nil {
 		most = api.MaxFacetLimit
 	}
@@ -39,8 +39,8 @@ func (out *SearchResult) describe(index *corpus.Index, r *SearchRequest, items t
 	return nil
 }
 
-// DescribeHits sets the matches, and the facets and bounds that r asks for, to those of hits, which have their attributes.
-// Errors: those of the turn.
+// DescribeHits computes the match count, and the facets and bounds that r requests, from hits, which must
+// include their attributes.
 func (out *SearchResult) DescribeHits(turn *budget.Turn, r *SearchRequest, hits []Hit) error {
 	out.Matches, out.Partial = len(hits), 0
 	for _, attribute := range r.Facets {
@@ -91,7 +91,7 @@ func (out *SearchResult) Widen(attribute string, b api.Bounds) {
 	out.Bounds[attribute] = b
 }
 
-// CutFacets leaves of each facet as many of the most frequent values as r asks for.
+// CutFacets truncates each facet to its most frequent values, up to r's facet limit.
 func (out *SearchResult) CutFacets(r *SearchRequest) {
 	for i := range out.Facets {
 		if f := &out.Facets[i]; f.Cut(r.facetLimit()) {

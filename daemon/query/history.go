@@ -17,16 +17,16 @@ type HistoryRequest struct {
 	Limit int    `json:"limit"`
 }
 
-// History is what one store has about a user.
+// History holds one store's data about a user.
 type History struct {
-	Interactions []Interaction `json:"interactions"` // one for each item, in no order
+	Interactions []Interaction `json:"interactions"` // one per item, unordered
 	Hidden       []Hidden      `json:"hidden"`       // ascending by item
 }
 
-// Interaction is the signal that holds for a user and an item.
+// Interaction is the signal that is in effect for a user and an item.
 type Interaction struct {
 	Item    string         `json:"item"`
-	At      int64          `json:"at"` // Unix milliseconds; 0: not known
+	At      int64          `json:"at"` // Unix milliseconds, or 0 if unknown
 	Meaning entity.Meaning `json:"meaning"`
 }
 
@@ -36,8 +36,8 @@ type Hidden struct {
 	At   int64  `json:"at"` // Unix milliseconds
 }
 
-// HistoryOf reads the history of a user from a view that has the items of c. It leaves out the interactions with deleted items,
-// and includes those with items that do not exist yet.
+// HistoryOf reads a user's history from a view that contains c's items. It omits interactions with deleted
+// items, but includes those with items that do not exist yet.
 func HistoryOf(view *state.View, c entity.Collection, r HistoryRequest) (h History, err error) {
 	if !c.NoInteractions {
 		h.Interactions, err = interactionsOf(view, c.ID, r.User)
@@ -103,7 +103,8 @@ func interactionsOf(view *state.View, c entity.CollectionID, user string) (all [
 	return all, nil
 }
 
-// outweighs reports whether x holds instead of an interaction with the same item in a later generation, as it does in a feed.
+// outweighs reports whether x takes precedence over later, an interaction with the same item in a later
+// generation. Feeds use the same rule.
 func (x Interaction) outweighs(later Interaction) bool {
 	if (x.Meaning == entity.Seen) != (later.Meaning == entity.Seen) {
 		return later.Meaning == entity.Seen

@@ -10,11 +10,11 @@ import (
 	"github.com/tidaldb/tidal/daemon/state"
 )
 
-// scannedItems is the size of a collection up to which a scan of its items is as cheap as a look at the index.
+// scannedItems is the collection size up to which a full scan is as cheap as using the index.
 const scannedItems = 1024
 
-// IDsOf returns the ids of all items that a filter selects, ascending. It returns false if so many match that a scan in the order of
-// the ids finds the next limit of them sooner. Errors: those of the store.
+// IDsOf returns the sorted ids of all items that match selects. It returns false if the columns are not
+// ready, or if a scan in id order would find the next limit matches faster.
 func IDsOf(view *state.View, c entity.Collection, selects filter.Filter, limit int) (ids []string, ok bool, err error) {
 	items := corpus.Open(view, &c)
 	defer items.Close(&err)

@@ -5,15 +5,16 @@ import (
 	"github.com/tidaldb/tidal/daemon/query/selection"
 )
 
-// chosen is the matches of a text, with what choosing them has yielded.
+// chosen holds a query's matches and the by-products of choosing them.
 type chosen struct {
 	*selection.Matches
 	scores   rank.Scores
 	proposed *Bests // see SearchResult.Bests
 }
 
-// choose decides which of the items that were found are the matches. It is the one place at which a selection depends on scores: if no
-// item has all words, the best item says which words count. The window is that of the order by relevance.
+// choose decides which of the found items count as matches. This is the only place where selection depends on
+// scores: if no item contains all words, the best item determines which words are required. w is the window
+// for the relevance order.
 func (s search) choose(found *selection.Matches, w rank.Window) (out chosen, err error) {
 	switch s.mode.fallback {
 	case toAnyWord:
@@ -61,8 +62,8 @@ func (s search) choose(found *selection.Matches, w rank.Window) (out chosen, err
 	return out, nil
 }
 
-// BestsOf returns what all shards must be told to find the matches of a search, given the result of each without that; nil: the results
-// are final, because an item has all words or none has any.
+// BestsOf merges the shards' first-round results into the Bests that they need to determine their matches. It
+// returns nil if the results are already final, because some item contains all words or no item contains any.
 func BestsOf(shards []*SearchResult) *Bests {
 	var all Bests
 	for _, result := range shards {
@@ -80,7 +81,8 @@ func BestsOf(shards []*SearchResult) *Bests {
 	return &all
 }
 
-// CutoffOf returns SearchRequest.Cutoff, given the result of each shard without it and the statistics of all; nil: no shard needs it.
+// CutoffOf computes SearchRequest.Cutoff from the shards' results without a cutoff and their combined
+// statistics. It returns nil if no shard needs one.
 func CutoffOf(shards []*SearchResult, common *Statistics) *Standing {
 	var fronts []*Front
 	for _, result := range shards {

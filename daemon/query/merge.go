@@ -6,13 +6,13 @@ import (
 	"github.com/tidaldb/tidal/daemon/query/rank"
 )
 
-// This file merges the lists of shards as the stages do within one store.
+// This file merges results from shards, mirroring what the stages do within one store.
 
-// Precedence orders a feed whose order is that of the signals: by falling mass, then by rising id.
+// Precedence compares the items of a popularity feed by descending mass, then ascending id.
 func Precedence(x, y Ranked) int { return rank.Precedence(x, y) }
 
-// Select returns the items of a feed whose order is that of the signals, given the first items of the whole order. ended:
-// there are no others. If it needs more of them, need is how many in total; otherwise need is 0.
+// Select builds a popularity feed page from ranked, a prefix of the full order. ended means that there are no
+// more items. If the prefix is too short, need is the total length required; otherwise it is 0.
 func Select(ranked []Ranked, ended bool, limit int, d Diversity) (out Ranking, need int) {
 	out.Order = ByScore
 	if d == (Diversity{}) {
@@ -47,8 +47,8 @@ func Select(ranked []Ranked, ended bool, limit int, d Diversity) (out Ranking, n
 // Lists are the lists of all shards that are fused into one.
 type Lists[T any] = rank.Lists[T]
 
-// Fuse merges the best hits by text with the best ones by vector, as the search r for both does. boosted returns them as the boosts order
-// them, and is called only if that may change the page.
+// Fuse merges the top full-text and vector hits for the hybrid search r. boosted returns the lists in boosted
+// order, and is called only if that could change the page.
 func Fuse(r *SearchRequest, plain Lists[Hit], boosted func() Lists[Hit]) (hits []Hit) {
 	fusion := rank.Fusion{TextDivisor: 1, Depth: r.ListDepth(), Examined: r.Examined(), Highest: HighestFactor(r.Boosts, r.Personal)}
 	for _, x := range fuse(fusion, r.Boosts, plain, boosted, func(h *Hit) (string, Factors) { return h.ID, h.Factors }) {
@@ -63,7 +63,8 @@ func Fuse(r *SearchRequest, plain Lists[Hit], boosted func() Lists[Hit]) (hits [
 	return hits
 }
 
-// FuseLike is Fuse for a feed of items like others, of which the caller examines so many. Each item has an explanation with its ranks.
+// FuseLike is like Fuse, for a similar-items feed of which the caller uses the first examined items. Each
+// item's explanation contains its ranks.
 func FuseLike(boosts []Boost, examined int, plain Lists[Ranked], boosted func() Lists[Ranked]) (items []Ranked) {
 	fusion := rank.Fusion{TextDivisor: rank.LikeTextDivisor, Depth: FusedItems, Examined: examined, Highest: HighestFactor(boosts, false)}
 	for _, x := range fuse(fusion, boosts, plain, boosted, func(r *Ranked) (string, Factors) { return r.ID, r.Factors }) {
@@ -75,7 +76,7 @@ func FuseLike(boosts []Boost, examined int, plain Lists[Ranked], boosted func() 
 	return items
 }
 
-// fuse is rank.Fuse for the lists of shards, whose failures the caller notes itself.
+// fuse calls rank.Fuse on lists from shards. The caller records shard failures itself.
 func fuse[T any](f rank.Fusion, boosts []Boost, plain Lists[T], boosted func() Lists[T], identify func(*T) (string, Factors)) []rank.Fused[T] {
 	var further func() (Lists[T], error)
 	if len(boosts) > 0 {

@@ -5,27 +5,30 @@ import (
 	"github.com/tidaldb/tidal/daemon/query/interpret"
 )
 
-// Switches turn on what later releases have changed in a search. All members must rank alike, so each switch waits for a capability.
-// They are the form in which requests travel. Only modeOf reads them, and the stages get a mode.
+// Switches enable search behaviour that was added in later releases. All members must rank identically, so
+// each switch is gated on a capability. Switches are the wire format: only modeOf reads them, and the stages
+// use a mode.
 type Switches struct {
-	// Stepwise makes the matches the best items if none has all words, and not those with any. It needs ident.CapLasting in a shard.
+	// Stepwise makes a search fall back to the best items, rather than all items with any word, when no item
+	// contains every word. On a shard it requires ident.CapLasting.
 	Stepwise bool `json:"Stepwise,omitempty"`
 	// Weighted makes a shard choose its matches by their scores, as a replicated collection always does. It needs ident.CapTitles.
 	Weighted bool `json:"Weighted,omitempty"`
-	// Refined is as in an Input. It needs Weighted and ident.CapAnalyses, also in a replicated collection.
+	// Refined sets Input.Refined. It requires Weighted and ident.CapAnalyses, even in a replicated
+	// collection.
 	Refined bool `json:"Refined,omitempty"`
 }
 
-// fallback says which items are the matches of a text if none has all words.
+// fallback determines which items match when none contains all query words.
 type fallback uint8
 
 const (
-	toBestWords fallback = iota // those with the words of the item with the highest score
-	toMostWords                 // those with the most words, as before ident.CapTitles
-	toAnyWord                   // those with any word, as before ident.CapLasting
+	toBestWords fallback = iota // items with the same words as the top-scoring item
+	toMostWords                 // items with the most words, as before ident.CapTitles
+	toAnyWord                   // items with any word, as before ident.CapLasting
 )
 
-// mode is how a text is read and matched in one collection.
+// mode determines how a query is interpreted and matched in one collection.
 type mode struct {
 	input    interpret.Input
 	fallback fallback
@@ -47,7 +50,7 @@ func modeOf(r *SearchRequest, c *entity.Collection) mode {
 // Input returns the part of r that decides which terms of a collection match its words.
 func (r *SearchRequest) Input(c *entity.Collection) Input { return modeOf(r, c).input }
 
-// kind is the list that a search makes.
+// kind is the retrieval method of a search.
 type kind uint8
 
 const (
@@ -58,7 +61,7 @@ const (
 	kindByLikeWords
 )
 
-// kindOf returns the kind of a request whose text has words or not.
+// kindOf returns r's kind. hasWords reports whether its text contains any words.
 func kindOf(r *SearchRequest, hasWords bool) kind {
 	switch hasVector := len(r.Vector) > 0; {
 	case len(r.Alike) > 0:

@@ -8,7 +8,8 @@ import (
 	"github.com/tidaldb/tidal/daemon/query/selection"
 )
 
-// Requests and results contain these types of the stages, so callers need only this package. Each is described where it is defined.
+// These aliases re-export the stage types that appear in requests and results, so that callers need only this
+// package.
 type (
 	Observation = corpus.Observation
 	Pending     = corpus.Pending
@@ -52,7 +53,7 @@ const (
 	PlaceBytes  = present.PlaceBytes
 )
 
-// The keys of a Sort that are no attributes.
+// Sort keys that are not attributes.
 var (
 	Closest  = rank.Closest
 	Newest   = rank.Newest

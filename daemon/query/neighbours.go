@@ -9,15 +9,16 @@ import (
 	"github.com/tidaldb/tidal/daemon/state"
 )
 
-// Common is what all shards rank a personal feed with, or one of items like others. It is made in recommend.Steps steps.
+// Common is the shared state that all shards use to rank a personalized or similar-items feed. It is built in
+// recommend.Steps rounds.
 type Common struct {
 	Liked    recommend.Neighbours `json:"Liked"`
 	Disliked recommend.Neighbours `json:"Disliked"`
-	Most     entity.Mass          `json:"Most"` // of the most popular item
+	Most     entity.Mass          `json:"Most"` // mass of the most popular item
 	formerCommon
 }
 
-// Overlap is the part of one shard in a step towards Common.
+// Overlap is one shard's contribution to a round of building Common.
 type Overlap struct {
 	// Liked is nil if the shard has no panel: it is being built, or the member has an earlier version.
 	Liked    *recommend.Part `json:"Liked,omitempty"`
@@ -27,7 +28,7 @@ type Overlap struct {
 	formerOverlap
 }
 
-// Add completes a step with the parts of all shards, which have panels.
+// Add completes a round by merging the contributions of all shards, each of which must have a panel.
 func (c *Common) Add(shards []*Overlap) {
 	var liked, disliked []recommend.Part
 	for _, o := range shards {
@@ -40,13 +41,14 @@ func (c *Common) Add(shards []*Overlap) {
 	c.Disliked.Add(disliked...)
 }
 
-// Personal reports, after the first step, whether the user has shown the interest or the dislike that a personal feed needs.
+// Personal reports whether the user has any interests or dislikes to personalize a feed with. It is valid
+// after the first round.
 func (c *Common) Personal() bool {
 	return len(c.Liked.Weights) > 0 || len(c.Disliked.Weights) > 0
 }
 
-// OverlapOf returns the part of a copy of a shard in the next step of r.Common. A member of an earlier version gets an empty
-// one, as if the user had no items here.
+// OverlapOf returns a shard replica's contribution to the next round of r.Common. A request from an older
+// member gets an empty result, as if the user had no items in this shard.
 func OverlapOf(view *state.View, c entity.Collection, r FeedRequest) (out Overlap, err error) {
 	if r.Shards == 0 || r.Common == nil {
 		return out, nil
@@ -88,7 +90,8 @@ func questionOf(items *corpus.Corpus, r *FeedRequest) (rank.Question, error) {
 	return rank.AskFor(requester, r.Shards), nil
 }
 
-// These are the fields with which versions without panels compare a sample of users. They are ignored, and their names stay reserved.
+// Versions without panels used these fields to compare a sample of users. They are ignored, but their names
+// remain reserved.
 type (
 	formerCommon struct {
 		Users []struct {

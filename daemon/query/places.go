@@ -8,14 +8,15 @@ import (
 	"github.com/tidaldb/tidal/daemon/state"
 )
 
-// Spellings says how the items in a scope write their places. Members exchange it as JSON, so the names of its fields never change.
+// Spellings describes the location formats that the items in a scope use. Members exchange it as JSON, so its
+// field names must not change.
 type Spellings struct {
-	// Used has those of the candidates in which any item has a place.
+	// Used lists the candidate formats that at least one item uses.
 	Used     filter.Place `json:"Used,omitempty"`
 	HasItems bool         `json:"HasItems,omitempty"`
 }
 
-// SpellingsOf returns the Spellings of the items of c in a view. They depend on no item outside of the scope. Errors: those of the store.
+// SpellingsOf reports which of candidates c's items use. Items outside scope do not affect the result.
 func SpellingsOf(view *state.View, c entity.Collection, scope Scope, candidates filter.Place) (out Spellings, err error) {
 	items := corpus.Open(view, &c)
 	defer items.Close(&err)

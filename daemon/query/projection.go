@@ -8,7 +8,7 @@ import (
 	"github.com/tidaldb/tidal/daemon/entity"
 )
 
-// Projection chooses attributes of items.
+// Projection selects a subset of an item's attributes.
 type Projection []projected
 
 // projected is a member of an object that a Projection may choose.

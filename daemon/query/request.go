@@ -10,65 +10,73 @@ import (
 	"github.com/tidaldb/tidal/daemon/filter"
 )
 
-// SearchRequest asks for the items of a collection that match a text and a filter. Its own fields are the question. The protocol between
-// shards is in Round, and what depends on the releases of the members is in Switches. In JSON, all three are one object.
+// SearchRequest requests the items in a collection that match a query and a filter. Round holds the
+// inter-shard protocol state, and Switches holds the behaviour that depends on the members' releases. In
+// JSON, all three form one object.
 type SearchRequest struct {
 	Collection string `json:"Collection"`
 
-	// These fields say which items match.
+	// These fields determine which items match.
 
-	Text string `json:"Text"` // empty: all items match, and are ordered by signal score
+	Text string `json:"Text"` // if empty, all items match and are ordered by signal score
 	// Whole is what the user has typed, if that differs from Text. See SetInput.
 	Whole string `json:"Whole,omitempty"`
-	// Phrases are those that items must have or lack, see Parse. The words of the former are in Text too.
+	// Phrases lists the required and excluded phrases (see Parse). The words of required phrases also appear
+	// in Text.
 	Phrases []Phrase `json:"Phrases,omitempty"`
 	NoTypos bool     `json:"NoTypos,omitempty"` // no word is corrected
-	// AllWords admits only the items that contain every word, also to the list by Vector.
+	// AllWords requires every word to match, even in the vector search results.
 	AllWords bool          `json:"AllWords,omitempty"`
 	Filter   filter.Filter `json:"Filter"`
 	Without  []string      `json:"Without"`          // ids of items to leave out
-	User     string        `json:"User"`             // items that this user hides are left out; empty: no user
+	User     string        `json:"User"`             // optional; items that this user hides are left out
 	Unseen   bool          `json:"Unseen,omitempty"` // also leave out the items that User has interacted with
 	Scope    Scope         `json:"-"`                // a shard gets it once for all queries
 
-	// These fields put them in order.
+	// These fields determine the order.
 
-	// Vector has 32-bit floats, like entity.Embedding; empty: none. Items are ordered by the similarity of their embeddings. If
-	// there is a text too, the best items of both orders are merged.
+	// Vector is an optional query vector of 32-bit floats, encoded like entity.Embedding. Items are ordered
+	// by embedding similarity. If Text is set too, the search is hybrid and fuses both rankings.
 	Vector []byte `json:"Vector"`
-	// Depth is the length of the list by Vector, and of the list by text that is merged with it; 0: see ListDepth.
+	// Depth is the number of vector results, and of full-text results fused with them. See ListDepth for the
+	// default.
 	Depth int `json:"Depth,omitempty"`
-	// Sort replaces the order by scores. With a text, only the items that Matches counts are hits. Not with Vector or Diversity.
+	// Sort replaces ordering by score. With Text, it returns only the items counted in Matches. It cannot be
+	// combined with Vector or Diversity.
 	Sort Sort `json:"Sort,omitempty"`
 	// Boosts multiply the scores, if the order has any. In a shard, they and Personal need ident.CapAnalyses.
 	Boosts []Boost `json:"Boosts,omitempty"`
-	// Personal multiplies the scores by what the neighbours of User say about each item. Not with Sort.
+	// Personal personalizes the scores for User with collaborative filtering. It cannot be combined with
+	// Sort.
 	Personal bool `json:"Personal,omitempty"`
 
-	// These fields choose the page, and what the result has besides.
+	// These fields select the page and the optional parts of the result.
 
-	Limit int `json:"Limit"` // maximum number of hits; 0 or less: none
-	// Skip is the number of first hits that the caller discards. They count towards Limit, and may be empty. Not with Diversity.
+	Limit int `json:"Limit"` // maximum number of hits; none if 0 or less
+	// Skip is the number of leading hits that the caller discards. They count towards Limit and may be empty.
+	// It cannot be combined with Diversity.
 	Skip int `json:"-"`
-	// Shown are the items of earlier pages. They are no hits, and count for everything else. It needs ident.CapLasting in a shard.
+	// Shown holds the items from earlier pages. They are excluded from the hits, but count for everything
+	// else. On a shard it requires ident.CapLasting.
 	Shown      Shown     `json:"Shown,omitzero"`
 	Diversity  Diversity `json:"Diversity"`
 	Facets     []string  `json:"Facets"` // attributes
-	FacetLimit int       `json:"-"`      // values of each facet; 0: api.DefaultFacetLimit
+	FacetLimit int       `json:"-"`      // values per facet; defaults to api.DefaultFacetLimit
 	// Bounds are attributes whose lowest and highest numbers among the matches are returned.
 	Bounds    []string `json:"Bounds,omitempty"`
-	Highlight []string `json:"Highlight,omitempty"` // attributes in which the places of matches are returned
+	Highlight []string `json:"Highlight,omitempty"` // attributes to highlight
 	AllPlaces bool     `json:"AllPlaces,omitempty"` // highlights are not cut at api.MaxHighlights
 	Explain   bool     `json:"Explain"`
 
-	// These fields say which state is read.
+	// These fields determine which state is read.
 
 	Now      int64   `json:"Now"`      // Unix ms, for scores without a text
-	Pending  Pending `json:"Pending"`  // of the collection, and of User
+	Pending  Pending `json:"Pending"`  // for the collection and User
 	Complete bool    `json:"Complete"` // fail with an *IndexBehindError if items are pending
 	// HasWaited reports that the read has waited for its Backlog, so its result is complete without later writes.
 	HasWaited bool `json:"-"`
-	// ExactPanel and PanelIndex apply to Personal. They are Exact and MinIndex of a FeedRequest.
+	// ExactPanel and PanelIndex apply to Personal. They correspond to FeedRequest.Exact and
+	// FeedRequest.MinIndex.
 	ExactPanel bool   `json:"ExactPanel,omitempty"`
 	PanelIndex uint64 `json:"-"`
 
@@ -76,7 +84,7 @@ type SearchRequest struct {
 	Switches
 }
 
-// SetInput sets the fields of r that follow from what a user has typed.
+// SetInput parses the user's input into r.Text, r.Phrases and r.Whole.
 func (r *SearchRequest) SetInput(typed string) {
 	r.Text, r.Phrases = Parse(typed)
 	r.Whole = ""
@@ -95,7 +103,7 @@ func (r *SearchRequest) ListDepth() int { return cmp.Or(r.Depth, max(FusedItems,
 
 func (r *SearchRequest) facetLimit() int { return cmp.Or(r.FacetLimit, api.DefaultFacetLimit) }
 
-// Truncated names the parts of a result that a limit has cut, in order and each once. See api.SearchAnswer.Truncated.
+// Truncated is the sorted set of result parts that hit a limit. See api.SearchAnswer.Truncated.
 type Truncated []string
 
 // Add adds parts.
@@ -110,19 +118,20 @@ func (t *Truncated) Add(parts ...string) {
 // SearchResult is the result of SearchOf.
 type SearchResult struct {
 	Hits []Hit `json:"Hits"`
-	// Matches is the number of items that contain all words but the small ones or, if there is none, those of the best item or more; -1:
-	// not known, because a member without ident.CapFinding has searched a shard with a range. With a vector, it is the length of the list.
+	// Matches is the number of items that contain all words other than stop words. If there are none, it
+	// counts the items with the same words as the best item, or with more words. With a vector, it is the
+	// length of the list. It is -1 if a member without ident.CapFinding searched a shard with a range filter.
 	Matches int `json:"Matches"`
-	// Partial is the number of other items that the list has besides the Matches.
+	// Partial is the number of partial matches, which are listed in addition to Matches.
 	Partial int        `json:"Partial,omitempty"`
-	Words   int        `json:"-"` // of the text
+	Words   int        `json:"-"` // number of query words
 	Relaxed Relaxation `json:"Relaxed,omitzero"`
-	// Bests describes the best items of a shard that has none with all words, and was not told about the others. Its Matches are then
-	// only the items that have all words by anticipation.
+	// Bests describes the best items of a shard in which no item contains all words, if the request had no
+	// Bests. Matches then counts only the items that match all words through anticipated terms.
 	Bests *Bests `json:"Bests,omitempty"`
-	// Front describes the first items of a shard that was not told the Cutoff.
+	// Front describes a shard's top items if the request had no Cutoff.
 	Front *Front `json:"Front,omitempty"`
-	// Full reports that Matches counts the items that contain all words but the small ones.
+	// Full reports that Matches counts items that contain all words other than stop words.
 	Full bool `json:"Full"`
 	// Exhausted reports that there are fewer hits than Limit because the scan for diverse items reached its bound,
 	// although there may be more.
@@ -130,14 +139,15 @@ type SearchResult struct {
 	Passed      bool         `json:"-"` // Diversity has left out an item
 	Corrections []Correction `json:"Corrections"`
 	Facets      []Facet      `json:"Facets"` // in the order of the request
-	// Bounds lacks the attributes in which no match has a number.
+	// Bounds omits attributes for which no match has a numeric value.
 	Bounds    map[string]api.Bounds `json:"Bounds,omitempty"`
 	Truncated Truncated             `json:"Truncated,omitempty"`
-	// Unindexed is about how many items are not indexed yet, or with former settings.
+	// Unindexed is the approximate number of items that are unindexed or were indexed with previous settings.
 	Unindexed uint64 `json:"Unindexed"`
-	// Whole reports that there are such items, and that the result lacks none of them, because it was found in the columns.
+	// Whole reports that the result is complete despite unindexed items, because it was computed from the
+	// columns.
 	Whole bool `json:"-"`
-	// Building reports that a personal search lacks what other users have done, because their panel is being built.
+	// Building reports that a search could not be personalized, because the user panel is still being built.
 	Building bool `json:"Building,omitempty"`
 }
 
@@ -166,7 +176,7 @@ func (e *IndexBehindError) Problem() *api.Problem {
 	return api.NewProblem(api.CodeIndexBehind, e.Error()).Exceeds(float64(e.Unindexed), 0, "items")
 }
 
-// DimensionError refuses a vector.
+// DimensionError reports a query vector with the wrong dimension.
 type DimensionError struct {
 	Collection string
 	Have, Want int

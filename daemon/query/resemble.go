@@ -14,11 +14,12 @@ import (
 	"github.com/tidaldb/tidal/daemon/text"
 )
 
-// This file finds the items that resemble the latest interests of a user, for a feed that the neighbours do not fill. It takes the same
-// three steps in one store and in shards: the traits of the interests, the rarity of their words, and the lists of similar items.
+// This file finds items similar to a user's latest interests, for feeds that collaborative filtering cannot
+// fill. It takes the same three steps with or without shards: read the interests' words and vectors, count
+// the words' document frequencies, and search for similar items.
 
-// ResembleRequest asks one store for its part of the first step or, with Probes, of the last one. Members exchange it and ResemblePart as
-// JSON, so the names of their fields never change.
+// ResembleRequest asks one store for the user's interests or, if Probes is set, for similar items. Members
+// exchange it and ResemblePart as JSON, so their field names must not change.
 type ResembleRequest struct {
 	User    string        `json:"User"`
 	Filter  filter.Filter `json:"Filter,omitempty"`
@@ -27,7 +28,7 @@ type ResembleRequest struct {
 	NoWords bool          `json:"NoWords,omitempty"` // as in a FeedRequest
 
 	Probes []rank.Probe `json:"Probes,omitempty"` // for each interest
-	Stats  text.Stats   `json:"Stats,omitzero"`   // of all stores
+	Stats  text.Stats   `json:"Stats,omitzero"`   // across all stores
 }
 
 // ResemblePart is the result of one store.
@@ -43,13 +44,13 @@ type Interest struct {
 	Traits Traits `json:"Traits"`
 }
 
-// compareInterests puts the latest interest first. The signals of one request have the same time, and no shard knows their order among
-// those of other shards, so the ids decide.
+// compareInterests orders interests latest first. Signals from one request share a timestamp, and their order
+// across shards is not recorded, so ties are broken by id.
 func compareInterests(a, b Interest) int {
 	return cmp.Or(cmp.Compare(b.At, a.At), cmp.Compare(a.ID, b.ID))
 }
 
-// Stores are those that have the items of a collection.
+// Stores represents all the stores that hold a collection's items.
 type Stores interface {
 	// Resemble returns the result of ResemblePartOf in each store.
 	Resemble(ResembleRequest) ([]ResemblePart, error)
@@ -57,7 +58,7 @@ type Stores interface {
 	Count(terms []string) (Statistics, error)
 }
 
-// FindResembling returns the items in all stores that resemble the latest interests of r.User. Errors: those of stores.
+// FindResembling returns the items in stores that are similar to r.User's latest interests.
 func FindResembling(stores Stores, r ResembleRequest) ([]Resemblance, error) {
 	parts, err := stores.Resemble(r)
 	if err != nil {
@@ -123,7 +124,7 @@ func probesOf(stores Stores, interests []Interest) (probes []rank.Probe, _ text.
 	return probes, common.Stats, nil
 }
 
-// ResemblePartOf returns the part of a copy of a shard. Errors: those of the store.
+// ResemblePartOf runs r on one shard replica.
 func ResemblePartOf(view *state.View, c entity.Collection, scope Scope, r ResembleRequest) (_ ResemblePart, err error) {
 	items := corpus.Open(view, &c)
 	defer items.Close(&err)
@@ -139,7 +140,7 @@ func ResemblePartOf(view *state.View, c entity.Collection, scope Scope, r Resemb
 	return oneStore{index: index}.part(r)
 }
 
-// oneStore is the Stores of a replicated collection, and one of those of a sharded one.
+// oneStore implements Stores for a replicated collection or a single shard.
 type oneStore struct {
 	index *corpus.Index
 	hides map[string]entity.HardNeg // see Pending
@@ -163,7 +164,8 @@ func (s oneStore) part(r ResembleRequest) (out ResemblePart, err error) {
 	return out, err
 }
 
-// interests returns the latest ones in the scope. Items like a hidden one would tell of its words.
+// interests returns the user's latest interests within the scope. Recommending items similar to an
+// out-of-scope item would leak its words.
 func (s oneStore) interests(r ResembleRequest) (latest []Interest, _ error) {
 	requester, err := panel.Read(s.index.View, s.index.Schema.ID, r.User)
 	if err != nil {
@@ -221,13 +223,14 @@ func (s oneStore) similar(r ResembleRequest) ([]rank.Similar, error) {
 	return similar, nil
 }
 
-// ResembleRequest returns the first step towards r.Resembling.
+// ResembleRequest returns the first request needed to compute r.Resembling.
 func (r *FeedRequest) ResembleRequest() ResembleRequest {
 	return ResembleRequest{User: r.User, Filter: r.Filter, Without: r.Without, Boosts: r.Boosts, NoWords: r.NoWords}
 }
 
-// resemble gives the affinity of a personal feed the items that resemble interests, if the neighbours have too few of the selected items.
-// A shard cannot decide that. It returns Ranking.Voted instead, until it is given the items.
+// resemble adds content-based recommendations to affinity if the neighbours voted for too few of the unseen
+// items. A shard cannot make that decision alone, so unless r.Resembling is set it returns its count for
+// Ranking.Voted instead.
 func resemble(items *corpus.Corpus, unseen *selection.Selection, affinity *rank.Affinity, r *FeedRequest) (voted *int, _ error) {
 	if len(r.Resembling) > 0 {
 		return nil, affinity.Resemble(items, r.Resembling)

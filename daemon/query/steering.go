@@ -8,14 +8,14 @@ import (
 	"github.com/tidaldb/tidal/daemon/query/selection"
 )
 
-// steering is what multiplies the scores of one search. It must be released.
+// steering holds the boosts and personalization of one search. Call release when done.
 type steering struct {
-	*rank.Steering                // nil: nothing does
-	affinity       *rank.Affinity // nil: the panel was not asked
+	*rank.Steering                // nil if there are none
+	affinity       *rank.Affinity // nil if the panel was not queried
 	building       bool           // see SearchResult.Building
 }
 
-// steeringOf returns the steering of a search. Errors: those of the store.
+// steeringOf prepares r's boosts and personalization.
 func steeringOf(index *corpus.Index, q *interpret.Query, r *SearchRequest) (out steering, _ error) {
 	boosts, err := selection.BoostsOf(index.Corpus, r.Boosts)
 	out.Steering = rank.Steer(boosts, nil)
@@ -27,7 +27,7 @@ func steeringOf(index *corpus.Index, q *interpret.Query, r *SearchRequest) (out 
 	if err != nil {
 		return out, err
 	}
-	// In a shard, the other shards may have the interests of the user, and the items of their neighbours.
+	// The user's interests may be in other shards, so a shard relies on the common neighbours.
 	var common *rank.Neighbours
 	if r.Neighbours != nil {
 		common = &rank.Neighbours{Liked: &r.Neighbours.Liked, Disliked: &r.Neighbours.Disliked}
@@ -50,7 +50,8 @@ func steeringOf(index *corpus.Index, q *interpret.Query, r *SearchRequest) (out 
 
 func (s steering) release() { s.affinity.Release() }
 
-// steered returns the ranking that order makes with a steering. If defers is set, the ranking is that without it, and only has the factors.
+// steered calls order with steering. If defers is set, it ranks without steering and only attaches the
+// factors.
 func steered(steering *rank.Steering, defers bool, order func(*rank.Steering) (rank.Ranking, error)) (rank.Ranking, error) {
 	if !defers {
 		return order(steering)
@@ -59,7 +60,8 @@ func steered(steering *rank.Steering, defers bool, order func(*rank.Steering) (r
 	return steering.Defer(ranking), err
 }
 
-// HighestFactor returns a product of factors that no item exceeds in a request with these boosts, which may be a personal search.
+// HighestFactor returns an upper bound on any item's combined factor, given a request's boosts and whether it
+// is personalized.
 func HighestFactor(boosts []Boost, personal bool) float64 {
 	highest := 1.0
 	if personal {
@@ -76,10 +78,11 @@ func (r *SearchRequest) Steers() bool {
 	return len(r.Boosts) > 0 || r.Personal || r.Sort.Closest() || r.Filter.HasCircle()
 }
 
-// Steers is as for a SearchRequest.
+// Steers reports whether r uses boosts or a radius filter, which a member without ident.CapAnalyses would
+// ignore.
 func (r *FeedRequest) Steers() bool { return len(r.Boosts) > 0 || r.Filter.HasCircle() }
 
-// Examined returns how many first items of a fused list a search can depend on.
+// Examined returns how many of a fused list's top items r's result can depend on.
 func (r *SearchRequest) Examined() int {
 	if len(r.Facets)+len(r.Bounds) > 0 {
 		return 2 * r.ListDepth()
@@ -87,5 +90,5 @@ func (r *SearchRequest) Examined() int {
 	return Examined(r.Limit, r.Diversity, r.Shown)
 }
 
-// Examined returns how many first items of a fused list a page can depend on.
+// Examined returns how many of a fused list's top items a page can depend on.
 func Examined(limit int, d Diversity, shown Shown) int { return d.Scan(limit) + shown.Len() }

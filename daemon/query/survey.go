@@ -15,18 +15,18 @@ import (
 	"github.com/tidaldb/tidal/daemon/text"
 )
 
-// This file finds out whether the items have the attributes that a request names. Members exchange its types as JSON, so the names of
-// their fields never change.
+// This file checks whether any items have the attributes that a request refers to. Members exchange these
+// types as JSON, so their field names must not change.
 
-// Need is what a parameter needs in order to work: an item with a value of one of some kinds at a path.
+// Need is a request parameter's precondition: some item must have a value of one of Kinds at Path.
 type Need struct {
 	Path  string       `json:"Path"`
 	Kinds filter.Kinds `json:"Kinds"`
 }
 
-// Survey says which of a list of needs the items in a scope do not meet.
+// Survey lists the needs that no item in a scope meets.
 type Survey struct {
-	Unmet    []int `json:"Unmet,omitempty"` // indexes of the list, ascending
+	Unmet    []int `json:"Unmet,omitempty"` // indexes into the list of needs, ascending
 	HasItems bool  `json:"HasItems,omitempty"`
 }
 
@@ -43,9 +43,9 @@ func Sample[T any](results []T, attrsOf func(*T) []byte) (sample [][]byte) {
 	return sample
 }
 
-// SurveyOf returns the Survey of the items of c in a view, which depends on no item outside of the scope. It returns nil while the
-// columns lack items. sample has the attributes of some items in the scope. They usually meet all needs, and then nothing is read.
-// Errors: those of the store.
+// SurveyOf checks needs against c's items in scope. Items outside the scope do not affect the result. It
+// returns nil while the columns are incomplete. sample holds the attributes of a few in-scope items, which
+// usually meet all needs, so that nothing has to be read.
 func SurveyOf(view *state.View, c *entity.Collection, scope Scope, needs []Need, sample [][]byte) (_ *Survey, err error) {
 	out := &Survey{HasItems: len(sample) > 0}
 	for i, need := range needs {
@@ -84,7 +84,7 @@ func (n Need) isMetBy(attrs []byte) bool {
 	return false
 }
 
-// storesItems reports whether a view has any item of a collection, with or without a number. Errors: those of the store.
+// storesItems reports whether view contains any item of collection c, numbered or not.
 func storesItems(view *state.View, c entity.CollectionID) (_ bool, err error) {
 	it := view.Iter(entity.AppendItemKey(nil, c, ""), entity.AppendItemKey(nil, c, "\xff")) // An id is UTF-8.
 	defer closing.Into(&err, it)
@@ -96,7 +96,7 @@ type scopedItems struct {
 	corpus *corpus.Corpus
 	filter filter.Filter
 
-	set text.Set // nil: not needed yet
+	set text.Set // nil until needed
 	err error
 }
 

@@ -8,16 +8,17 @@ import (
 	"unicode/utf8"
 )
 
-// Parse divides what a user has typed into the text by which items are ranked, and the phrases that they must have or lack. Every
-// input has a meaning, because it comes from a search box:
+// Parse splits the user's input into the text used for ranking and the required and excluded phrases. The
+// input comes from a search box, so there are no syntax errors:
 //
-//   - A quote opens a phrase unless it follows a letter or digit, as in 12" vinyl. The phrase ends at the next quote of any kind, or
-//     with the input.
-//   - A hyphen negates if it follows a space or begins the input, and a quote or a word with letters follows it. So spider-man, a - b,
-//     --force, -5 and -20C are ordinary text. It negates everything up to the next space, as a phrase.
-//   - The signs × and * between two measures stand for the x of 2x4.
+//   - A quote opens a phrase unless it follows a letter or digit, as in 12" vinyl. The phrase ends at the
+//     next quote of any kind, or at the end of the input.
+//   - A hyphen negates if it follows a space or starts the input, and is followed by a quote or a word with
+//     letters. So spider-man, a - b, --force, -5 and -20C are ordinary text. Everything up to the next space
+//     is negated as a phrase.
+//   - Between two dimensions, × and * are equivalent to the x in 2x4.
 //
-// Without any of these, the text is the input.
+// Input that uses none of this syntax is returned unchanged.
 func Parse(input string) (ranked string, phrases []Phrase) {
 	input = withPlainTimes(input)
 
@@ -62,11 +63,13 @@ var (
 	times = regexp.MustCompile(`(\d\pL{0,3})(?:\s*×\s*|\*)`)
 	// measure matches a number with the letters that follow it.
 	measure = regexp.MustCompile(`^\d+(?:[.,/]\d+)?(\pL+)`)
-	// signedUnits are those of quantities that are often negative, such as the temperature for which a sleeping bag is made.
+	// signedUnits lists the units of quantities that are often negative, such as a sleeping bag's temperature
+	// rating.
 	signedUnits = []string{"c", "f", "º", "ºc", "ºf", "deg", "db", "dba", "dbi", "dbm", "dpt"}
 )
 
-// withPlainTimes replaces the signs between measures by an x, also the one at the end of an input that is still being typed.
+// withPlainTimes replaces multiplication signs between dimensions with x, including a trailing × in input
+// that is still being typed.
 func withPlainTimes(input string) string {
 	if !strings.ContainsAny(input, "×*") {
 		return input
@@ -85,7 +88,8 @@ func withPlainTimes(input string) string {
 	return b.String() + input[copied:]
 }
 
-// beginsWithMeasure reports whether s begins with a word such as 2x4 or 18V, which a hyphen excludes and does not make negative.
+// beginsWithMeasure reports whether s starts with a word such as 2x4 or 18V, before which a hyphen means
+// exclusion rather than a minus sign.
 func beginsWithMeasure(s string) bool {
 	parts := measure.FindStringSubmatch(s)
 	return parts != nil && !slices.Contains(signedUnits, strings.ToLower(parts[1]))

@@ -9,7 +9,8 @@ import (
 	"github.com/tidaldb/tidal/daemon/state"
 )
 
-// The first reader of a collection below these sizes makes what it needs within milliseconds.
+// Collections below these sizes need no warming, because their first read loads what it needs in
+// milliseconds.
 const (
 	warmItems        = 20_000
 	warmHistoryBytes = 256 << 10
@@ -17,17 +18,18 @@ const (
 
 // WarmOptions describe the store that Warm is given.
 type WarmOptions struct {
-	// Shards is the number of shards, of which the store has one; 0: it has the whole collection.
+	// Shards is the total number of shards if the store holds one, or 0 if it holds the whole collection.
 	Shards int
-	// Growing says that a load is under way. Warm then leaves out the top of the ranking, which the next few thousand signals would
-	// displace. Reading it would also have all the ranks sorted that the store has in memory.
+	// Growing means that a bulk load is in progress. Warm then skips the top of the popularity ranking, which
+	// the next few thousand signals would invalidate. Reading it would also force the store to sort all its
+	// in-memory rank keys.
 	Growing bool
 }
 
-// Warm loads what the reads of a large collection keep in memory and cannot load in small parts: the signals of its items, the codes of
-// their embeddings, and the panel of its users. It also has the dictionary listed, for which it does not wait.
-// Call it with a new view until it is done, which includes that the columns of an earlier release are converted.
-// Errors: those of the store.
+// Warm preloads the caches that reads of a large collection cannot fill incrementally: item signals,
+// embedding codes and the user panel. It also starts loading the term dictionary, without waiting for it.
+// Call it repeatedly, with a new view each time, until it reports done. It is not done until any columns from
+// an earlier release have been converted.
 func Warm(view *state.View, c entity.Collection, o WarmOptions) (done bool, err error) {
 	table := columns.Open(view, &c)
 	defer table.Close(&err)
@@ -37,7 +39,7 @@ func Warm(view *state.View, c entity.Collection, o WarmOptions) (done bool, err 
 		return done, err
 	}
 
-	table.Scores.HasMasses() // This starts their task.
+	table.Scores.HasMasses() // This starts the background scan.
 	ordered, err := codes.Warm(view, c.ID, c.Dimension)
 	if !done || !ordered || !table.Converted() {
 		return false, err
@@ -57,7 +59,8 @@ func Warm(view *state.View, c entity.Collection, o WarmOptions) (done bool, err 
 
 // warmPanel is the part of Warm for the panel.
 func warmPanel(view *state.View, c *entity.Collection, shards int) (done bool, err error) {
-	// Measuring the histories has the store sort those that it has in memory, so a panel that exists already is asked first.
+	// Measuring the histories forces the store to sort its in-memory keys, so check for an existing panel
+	// first.
 	watched, err := panel.IsWatched(view, c.ID)
 	if err != nil {
 		return false, err

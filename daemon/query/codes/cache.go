@@ -9,47 +9,49 @@ import (
 	"github.com/tidaldb/tidal/daemon/vector"
 )
 
-// slotBytes is about the memory of a slot without its segment.
+// slotBytes is the approximate size of a slot, excluding its segment.
 const slotBytes = 8*segmentBlocks + 256
 
 // cache holds the segments of one store.
 type cache struct {
-	// account guards the rest, the collections and the slots. Commits need it, so it is never held while the store is read.
+	// account guards the other fields, the collections and the slots. Commits need it, so it is never held
+	// while reading the store.
 	account     *memory.Account
-	revision    uint64 // of the last commit
+	revision    uint64 // revision of the last commit
 	collections map[entity.CollectionID]*collection
 }
 
-// collection is what a cache has of one collection.
+// collection holds the cached segments and centres of one collection.
 type collection struct {
 	dimension int
-	slots     map[uint32]*slot // by the number of the first item
+	slots     map[uint32]*slot // keyed by the segment's first item number
 
-	// All revisions from centresSince on have the same centres. If known, these are those.
+	// The centres have not changed since revision centresSince. The centres field is valid only if known is
+	// set.
 	centresSince uint64
 	known        bool
 	centres      *vector.Centres
 }
 
-// slot holds the newest version of a segment, and knows when each of its blocks has changed.
+// slot holds the newest version of a segment and tracks when each of its blocks last changed.
 type slot struct {
-	since   uint64                // all commits after this revision were noted
-	changed [segmentBlocks]uint64 // the revision of the last one that changed each block
-	latest  uint64                // the highest of those
-	segment *segment              // nil: not loaded yet
+	since   uint64                // all commits after this revision are tracked
+	changed [segmentBlocks]uint64 // revision of the last commit to each block
+	latest  uint64                // maximum of changed
+	segment *segment              // nil until loaded
 	entry   memory.Entry
-	wasted  int // how many blocks searches have read from the store because segment is stale
+	wasted  int // blocks that searches had to read from the store because segment is stale
 
-	// busy reports that a search makes the next version. That search owns ordering.
+	// busy is set while a search is building the next version. That search owns ordering.
 	busy     bool
 	ordering ordering
 }
 
-// part is a segment as one view has it.
+// part is a segment as seen by one view.
 type part struct {
 	first   uint32   // item number
-	segment *segment // nil: it is not in memory
-	stale   blockSet // what must be read from the view instead
+	segment *segment // nil if not in memory
+	stale   blockSet // blocks that must be read from the view instead
 }
 
 func cacheOf(view *state.View) (*cache, error) {
@@ -93,10 +95,10 @@ func (c *cache) drop(id entity.CollectionID) {
 	delete(c.collections, id)
 }
 
-// use returns the entry of a collection, and begins one if there is none. REQUIRES: account held.
+// use returns the collection's cache entry, creating it if necessary. REQUIRES: account held.
 func (c *cache) use(from source) *collection {
 	id := from.collection
-	if x := c.collections[id]; x != nil && x.dimension != from.dimension { // a collection without embeddings takes any dimension
+	if x := c.collections[id]; x != nil && x.dimension != from.dimension { // A collection without embeddings accepts any dimension.
 		c.drop(id)
 	}
 	x := c.collections[id]
@@ -107,8 +109,9 @@ func (c *cache) use(from source) *collection {
 	return x
 }
 
-// useSlot returns the slot of the segment that begins with the item first, and adds it if it is missing; nil: it does not fit. Item
-// numbers are below next. The collection, with its centres, is removed with its last slot. REQUIRES: account held.
+// useSlot returns the slot for the segment that starts at item number first, creating it if necessary. It
+// returns nil if the segment does not fit in the cache. All item numbers are below next. Evicting a
+// collection's last slot also removes the collection and its centres. REQUIRES: account held.
 func (c *cache) useSlot(from source, first, next uint32) *slot {
 	x := c.use(from)
 	if s := x.slots[first]; s != nil {
@@ -133,8 +136,8 @@ func (c *cache) useSlot(from source, first, next uint32) *slot {
 	return s
 }
 
-// centres returns the centres by which searches of a view use lists; nil: they use none. Views that have the same centres get the
-// same pointer, unless they are older than what the cache knows.
+// centres returns the centroids that searches of the view use to choose lists, or nil if they do not use
+// lists. Views with the same centroids get the same pointer, unless they are older than the cached state.
 func (c *cache) centres(from source) (*vector.Centres, error) {
 	c.account.Lock()
 	x, revision := c.use(from), from.view.Revision()
@@ -161,8 +164,9 @@ func (c *cache) centres(from source) (*vector.Centres, error) {
 	return x.centres, nil
 }
 
-// parts returns the segments of the item numbers below next for a view with these centres. It loads the segments that are missing
-// and fit, and takes at most one further step towards segments that are current and ordered.
+// parts returns the segments that cover the item numbers below next, for a view with the given centres. It
+// loads missing segments if they fit, and does at most one additional step of work towards refreshing and
+// ordering the others.
 func (c *cache) parts(from source, next uint32, centres *vector.Centres) ([]part, error) {
 	parts, revision := make([]part, (next-1)/segmentItems+1), from.view.Revision()
 	c.account.Lock()
@@ -183,18 +187,19 @@ func (c *cache) parts(from source, next uint32, centres *vector.Centres) ([]part
 		if step == nil {
 			continue
 		}
-		stepped = stepped || s.segment != nil && (centres != nil || s.segment.centres != nil) // then it has assigned codes to lists
+		stepped = stepped || s.segment != nil && (centres != nil || s.segment.centres != nil) // Such a step assigns codes to lists.
 		if err := c.advance(x, s, p.first, step); err != nil {
 			return nil, err
 		}
-		if x.slots[p.first] == s { // otherwise commits may have passed it by
+		if x.slots[p.first] == s { // An evicted slot may have missed commits.
 			s.fill(p, revision)
 		}
 	}
 	return parts, nil
 }
 
-// fill sets the segment of p, and which of its blocks may differ in a view. REQUIRES: cache.account held; revision >= s.since.
+// fill sets p's segment and marks the blocks that may differ at revision. REQUIRES: cache.account held;
+// revision >= s.since.
 func (s *slot) fill(p *part, revision uint64) {
 	if s.segment == nil {
 		return
@@ -209,8 +214,8 @@ func (s *slot) fill(p *part, revision uint64) {
 	}
 }
 
-// step returns what makes the next version of the segment of p; nil: none is due. newest: no later centres are known.
-// REQUIRES: cache.account held; s is not busy.
+// step returns a function that builds the next version of p's segment, or nil if none is needed. newest
+// reports whether centres are the latest known centres. REQUIRES: cache.account held; s is not busy.
 func (s *slot) step(from source, p part, centres *vector.Centres, newest bool) func() (*segment, error) {
 	g := p.segment
 	if g == nil {
@@ -232,13 +237,15 @@ func (s *slot) step(from source, p part, centres *vector.Centres, newest bool) f
 		if err := from.view.Err(); err != nil {
 			return nil, err
 		}
-		// One segment is one step, so that searches with short deadlines also make progress.
+		// Loading a segment counts as a single step, so that even searches with short deadlines make
+		// progress.
 		defer from.view.Charge(from.view.Charge(nil))
 		return g.refreshed(from, p.first, p.stale)
 	}
 }
 
-// advance takes a step for a slot, and keeps the result if it fits. REQUIRES: account held, which it releases during the step.
+// advance runs step for slot s and caches the result if it fits. REQUIRES: account held. It is released while
+// step runs.
 func (c *cache) advance(x *collection, s *slot, first uint32, step func() (*segment, error)) error {
 	g, err := func() (*segment, error) {
 		s.busy = true

@@ -1,15 +1,17 @@
-// Package codes finds the embeddings of a collection whose codes have the highest estimates for a query.
+// Package codes implements approximate nearest neighbour search over a collection's quantized embeddings
+// (codes), using an inverted file (IVF) index.
 //
-// If the state has centres for the collection, a search considers only the codes in the lists of the nearest ones. The centres
-// come from the log (train.go), and the list of a code follows from the code and the centres. So the result is a function of the
-// view alone, and what is in memory only decides how fast it is found.
+// If the collection has centres (centroids), a search probes only the lists of the nearest ones. The centres
+// are replicated through the log (train.go), and a code's list is determined by the code and the centres. The
+// result therefore depends only on the view; the cache affects only how fast it is found.
 //
-// In memory the codes are kept in segments of consecutive item numbers, ordered by list (segment.go). Commits only note which
-// blocks they change (cache.go). A search reads those blocks, and segments that are not in memory, from its view. Where codes
-// are not ordered by the view's centres, it estimates all of them, and computes the lists of the few that are good enough.
-// Searches load, refresh and order the segments in bounded steps, so the package has no goroutines. Warm takes these steps in advance.
+// In memory, codes are kept in segments of consecutive item numbers, ordered by list (segment.go). Commits
+// only record which blocks they change (cache.go). A search reads those blocks, and any uncached segments,
+// from its view. Where codes are not yet ordered by the view's centres, it scores all of them and computes
+// list assignments for the few that score high enough.
 //
-// Callers: query (searches, warming), member (training).
+// Searches load, refresh and order the segments in bounded steps, so the package needs no goroutines. Warm
+// does this work in advance.
 package codes
 
 import (
@@ -26,13 +28,15 @@ import (
 )
 
 const (
-	// usualLimit is the limit up to which a search probes as many lists as the centres say. Above it, it probes more.
+	// usualLimit is the largest result limit for which a search probes Centres.Probes lists. Larger limits
+	// probe proportionally more.
 	usualLimit = 200
-	// fewItems is the number of items up to which a search with a filter estimates all of them.
+	// fewItems is the largest number of selected items that a filtered search scores exhaustively.
 	fewItems = 10_000
-	// lookupCost is how many codes that follow each other are estimated in the time of one that is found by its number.
+	// lookupCost is the cost of looking up and scoring one code by item number, relative to scoring it in a
+	// sequential scan.
 	lookupCost = 4
-	// shareSample is how many item numbers are tried to learn which share of the items a search selects.
+	// shareSample is the number of item numbers sampled to estimate a filter's selectivity.
 	shareSample = 256
 )
 
@@ -43,16 +47,16 @@ type Request struct {
 	Query      *vector.Query
 	Limit      int // at least 1
 
-	// Selects reports whether a filter selects an item, and is cheap; nil: there is no filter.
+	// Selects reports whether the filter selects an item. It must be cheap, and is nil if there is no filter.
 	Selects func(number uint32) bool
-	// Only lists the items that Selects selects; nil: they are not listed.
+	// Only optionally holds the items that Selects accepts, as a set.
 	Only text.Set
-	// Admits has the last word on the selected items that are good enough; nil: it admits all.
+	// Admits, if not nil, is a final check on selected items that score high enough.
 	Admits func(number uint32) (bool, error)
 }
 
-// Search returns the items with the highest estimates, the best one first, and by rising number among equal ones. There are fewer
-// than r.Limit only if the collection has no more that r admits. Errors: those of the store and of r.Admits.
+// Search returns the items with the highest estimated similarity, best first, with ties broken by ascending
+// item number. It returns fewer than r.Limit only if no more items qualify.
 func Search(view *state.View, r Request) ([]vector.Estimated, error) {
 	index, next, err := readIndex(view, r.Collection)
 	if err != nil || next == 0 {
@@ -80,7 +84,8 @@ func Search(view *state.View, r Request) ([]vector.Estimated, error) {
 	return s.inAll(r.Only != nil && only*lookupCost < items)
 }
 
-// readIndex returns the index of a collection, and a bound of its item numbers; 0: it has none.
+// readIndex returns the collection's index record and an upper bound on its item numbers, which is 0 if it
+// has none.
 func readIndex(view *state.View, c entity.CollectionID) (index entity.Index, next uint32, err error) {
 	record, ok, err := columns.Get(view, entity.IndexKey(c))
 	if err == nil && ok {
@@ -89,7 +94,7 @@ func readIndex(view *state.View, c entity.CollectionID) (index entity.Index, nex
 	switch {
 	case err != nil:
 		return index, 0, fmt.Errorf("read the index: %w", err)
-	case !ok: // then only the codes themselves tell
+	case !ok: // Derive the bound from the codes themselves.
 		it := view.Iter(entity.CodesBounds(c))
 		if it.Last() {
 			next = uint32(min((uint64(entity.CodesBlock(it.Key()))+1)*vector.BlockItems, math.MaxUint32))
@@ -105,29 +110,30 @@ func readIndex(view *state.View, c entity.CollectionID) (index entity.Index, nex
 type search struct {
 	Request
 	source  source
-	centres *vector.Centres // nil: there are no lists
+	centres *vector.Centres // nil if there are no lists
 	parts   []part
 
 	best     *vector.Best
-	probed   []bool           // by list; nil: all codes are considered
-	assigner *vector.Assigner // nil: not used yet
-	err      error            // the first one of Admits
+	probed   []bool           // indexed by list; nil if all codes are considered
+	assigner *vector.Assigner // created on first use
+	err      error            // first error from Admits
 	buffer   [vector.BlockItems]int64
 }
 
-// probes returns in how many lists to look; 0: at all codes. The collection has so many items, and s.Only so many of them.
+// probes returns the number of lists to probe, or 0 for an exhaustive scan. items is the size of the
+// collection, and only is the size of s.Only.
 func (s *search) probes(next uint32, items, only int) int {
 	if s.centres == nil {
 		return 0
 	}
-	// The fewer items are selected, the farther away are the nearest ones.
+	// The more selective the filter, the farther away the nearest matches are.
 	selected := items
 	if s.Only != nil {
 		selected = only
 	} else if s.Selects != nil {
 		hits := 0
 		for i := range uint32(shareSample) {
-			if n, _ := bits.Mul32((i+1)*0x9e3779b9, next); s.Selects(n) { // the golden ratio spreads them, and meets no period
+			if n, _ := bits.Mul32((i+1)*0x9e3779b9, next); s.Selects(n) { // Fibonacci hashing spreads the samples and avoids periodic patterns.
 				hits++
 			}
 		}
@@ -144,7 +150,7 @@ func (s *search) probes(next uint32, items, only int) int {
 	return int(probes)
 }
 
-// inLists returns the best codes of some lists, of which the first ones are the most promising.
+// inLists returns the best codes in lists, which are ordered most promising first.
 func (s *search) inLists(lists []uint32) ([]vector.Estimated, error) {
 	s.best, s.probed = vector.NewBest(s.Limit), make([]bool, s.centres.Lists())
 	for _, list := range lists {
@@ -164,7 +170,7 @@ func (s *search) inLists(lists []uint32) ([]vector.Estimated, error) {
 	return s.finish()
 }
 
-// inAll returns the best of all codes. With lookup, it looks up those of s.Only instead of estimating the others too.
+// inAll returns the best codes from an exhaustive scan. If lookup is set, it scores only the items in s.Only.
 func (s *search) inAll(lookup bool) ([]vector.Estimated, error) {
 	s.best, s.probed = vector.NewBest(s.Limit), nil
 	for i := range s.parts {
@@ -179,7 +185,8 @@ func (s *search) inAll(lookup bool) ([]vector.Estimated, error) {
 	return s.finish()
 }
 
-// sweep offers the codes at the positions [from, to) of a segment. listed: they are known to be among those to consider.
+// sweep offers the codes at positions [from, to) of p's segment. listed means that they are known to be in a
+// probed list.
 func (s *search) sweep(p *part, from, to uint32, listed bool) {
 	g := p.segment
 	for ; from < to && s.err == nil; from += vector.BlockItems {
@@ -195,12 +202,12 @@ func (s *search) sweep(p *part, from, to uint32, listed bool) {
 			}
 		}
 		if !listed {
-			s.err = errors.Join(s.err, s.source.view.Err()) // computing lists takes long enough to meet a deadline
+			s.err = errors.Join(s.err, s.source.view.Err()) // Assigning lists is slow enough to hit a deadline.
 		}
 	}
 }
 
-// lookUp offers the codes that a segment has of s.Only.
+// lookUp offers the codes in p's segment that belong to items in s.Only.
 func (s *search) lookUp(p *part) {
 	g, words := p.segment, s.Only[min(len(s.Only), int(p.first/64)):]
 	for i, word := range words[:min(len(words), segmentItems/64)] {
@@ -214,7 +221,7 @@ func (s *search) lookUp(p *part) {
 	}
 }
 
-// finish offers the codes that are not in memory as the view has them, and returns the result.
+// finish offers the codes of stale and uncached blocks, reading them from the view, and returns the result.
 func (s *search) finish() ([]vector.Estimated, error) {
 	for i := range s.parts {
 		p := &s.parts[i]
@@ -233,7 +240,8 @@ func (s *search) finish() ([]vector.Estimated, error) {
 	return s.best.Sorted(), s.err
 }
 
-// offer adds an item to the best ones if it belongs there. Unless it is listed, that also depends on the list of its code.
+// offer adds x to the top results if it qualifies. Unless listed is set, it first checks that code is in a
+// probed list.
 func (s *search) offer(x vector.Estimated, code []byte, listed bool) {
 	if s.err != nil || !s.best.Wants(x) || s.Selects != nil && !s.Selects(x.Number) {
 		return

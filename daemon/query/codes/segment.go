@@ -9,32 +9,35 @@ import (
 )
 
 const (
-	// segmentItems is the number of item numbers of a segment. The place of an item is its number within its segment.
+	// segmentItems is the number of item numbers that a segment covers. An item's place is its offset within
+	// the segment.
 	segmentItems  = 1 << 16
 	segmentBlocks = segmentItems / vector.BlockItems
 
 	// stepCodes is how many codes of an unordered segment a search assigns to lists for the benefit of later ones.
 	stepCodes = segmentItems / 16
-	// mostFresh is the number of changed codes that a search assigns to lists in order to keep a segment ordered.
+	// mostFresh is the maximum number of changed codes that a search assigns to lists to keep a segment
+	// ordered.
 	mostFresh = segmentItems / 8
 
-	// noList is the list of a code that is to be left out.
+	// noList marks a code that should be dropped.
 	noList = math.MaxUint16
 )
 
-// segment has the codes of segmentItems consecutive item numbers at one revision, in the order of their lists. It does not change
-// once it is made.
+// segment holds the codes of segmentItems consecutive item numbers at one revision, ordered by list. It is
+// immutable.
 type segment struct {
 	revision  uint64
-	centres   *vector.Centres // nil: all codes are in list 0
-	size      int             // of a code, in bytes
+	centres   *vector.Centres // if nil, all codes are in list 0
+	size      int             // bytes per code
 	codes     []byte          // by position
 	places    []uint16        // by position
 	positions []uint16        // by place; arbitrary for a place without a code
 	starts    []uint32        // the first position of each list, and the end of the last one
 }
 
-// segmentBytes returns the memory of a segment with so many codes, also while it is being ordered anew.
+// segmentBytes returns the memory needed for a segment with the given number of codes, including scratch
+// space for reordering.
 func segmentBytes(codes, size int) int64 { return int64(codes) * int64(size+2+2+2) }
 
 func (g *segment) bytes() int64 {
@@ -43,7 +46,7 @@ func (g *segment) bytes() int64 {
 
 func (g *segment) code(position int) []byte { return g.codes[position*g.size:][:g.size] }
 
-// position returns where the code of a place is; false: there is none.
+// position returns the position of the code for place, or false if there is none.
 func (g *segment) position(place uint16) (int, bool) {
 	if int(place) >= len(g.positions) {
 		return 0, false
@@ -52,13 +55,14 @@ func (g *segment) position(place uint16) (int, bool) {
 	return at, g.places[at] == place
 }
 
-// listed are codes in any order, with the place and the list of each.
+// listed holds unordered codes, with the place and list of each.
 type listed struct {
 	codes         []byte
 	places, lists []uint16
 }
 
-// newSegment returns a segment with the codes of all that are in a list.
+// newSegment builds a segment from the codes in all, using a counting sort by list. It skips codes marked
+// noList.
 func newSegment(revision uint64, centres *vector.Centres, size int, all ...listed) *segment {
 	lists, places := 1, 0
 	if centres != nil {
@@ -91,8 +95,8 @@ func newSegment(revision uint64, centres *vector.Centres, size int, all ...liste
 	return g
 }
 
-// refreshed returns the segment that begins with the item first as the view has it, given that only the stale blocks differ from
-// g. If more than mostFresh codes have changed, the result has no lists.
+// refreshed returns a copy of g with its stale blocks reread from the view. The segment starts at item number
+// first. If more than mostFresh codes have changed, the result is not ordered by list.
 func (g *segment) refreshed(s source, first uint32, stale blockSet) (*segment, error) {
 	kept := listed{g.codes, g.places, make([]uint16, len(g.places))}
 	for list := range len(g.starts) - 1 {
@@ -134,7 +138,7 @@ func (g *segment) refreshed(s source, first uint32, stale blockSet) (*segment, e
 	return newSegment(s.view.Revision(), centres, g.size, kept, fresh), nil
 }
 
-// assign appends the lists of codes to lists.
+// assign appends the list number of each code to lists.
 func assign(lists []uint16, centres *vector.Centres, codes []byte, size int) []uint16 {
 	a := centres.NewAssigner()
 	for code := range slices.Chunk(codes, size) {
@@ -143,13 +147,14 @@ func assign(lists []uint16, centres *vector.Centres, codes []byte, size int) []u
 	return lists
 }
 
-// ordering is the progress of putting a segment in the order of other centres.
+// ordering tracks the progress of reordering a segment for new centres.
 type ordering struct {
 	centres *vector.Centres
-	lists   []uint16 // of the first positions
+	lists   []uint16 // assignments so far, by position
 }
 
-// step assigns further codes of g to lists, and returns g in the new order once all are assigned; until then it returns g.
+// step assigns the next batch of g's codes to lists. It returns a reordered segment once all are assigned,
+// and g until then.
 func (o *ordering) step(g *segment) *segment {
 	done := len(o.lists)
 	o.lists = assign(o.lists, o.centres, g.codes[done*g.size:min(done+stepCodes, len(g.places))*g.size], g.size)

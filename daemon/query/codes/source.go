@@ -19,7 +19,7 @@ type source struct {
 	dimension  int
 }
 
-// size returns that of a code, in bytes.
+// size returns the size of a code in bytes.
 func (s source) size() int { return vector.CodeBytes(s.dimension) }
 
 // centres returns nil if the collection has none.
@@ -47,7 +47,7 @@ var allBlocks = func() (all blockSet) {
 
 func (b *blockSet) add(block int) { b[block/64] |= 1 << (block % 64) }
 
-// has reports whether b has the block of the item at a place of the segment.
+// has reports whether b contains the block of the item at place.
 func (b *blockSet) has(place uint16) bool {
 	block := place / vector.BlockItems
 	return b[block/64]>>(block%64)&1 == 1
@@ -60,8 +60,8 @@ func (b *blockSet) len() (n int) {
 	return n
 }
 
-// blocks calls do with those of some blocks that have codes, and the number of the first item of each. The segment of the blocks
-// begins with the item first. A block is valid, and only until do returns.
+// blocks calls do for each non-empty block in some, passing the block's first item number. The segment starts
+// at item number first. Each block has been validated, and must not be used after do returns.
 func (s source) blocks(first uint32, some blockSet, do func(first uint32, block []byte) error) (err error) {
 	if some == (blockSet{}) {
 		return nil

@@ -12,28 +12,29 @@ import (
 )
 
 const (
-	// ListsFrom is about the number of embeddings from which on a collection has centres. It loses them below half of that.
+	// ListsFrom is the approximate number of embeddings at which a collection gets centres. They are dropped
+	// below half that number.
 	ListsFrom = 30_000
 
-	// A survey reads so many blocks, and keeps so many codes of each.
+	// A survey reads surveyBlocks blocks and samples surveyCodes codes from each.
 	surveyBlocks = 128
 	surveyCodes  = 8
-	// fitLoss is by how much the fit must have fallen until new centres are made.
+	// fitLoss is the drop in fit that triggers retraining.
 	fitLoss = vector.FitOne / 25
 	// trialCodes is the number of searches that measure how many lists must be probed.
 	trialCodes = 200
 )
 
-// Plan is what a collection needs for its centres to suit its embeddings.
+// Plan describes the retraining that a collection's centres need.
 type Plan struct {
 	source source
-	codes  int    // about how many there are
-	sample []byte // of codes from all over the collection
+	codes  int    // estimated total
+	sample []byte // codes from across the collection
 }
 
-// Survey reads a sample of the codes of a collection, which takes milliseconds. It returns nil if the centres may stay as they
-// are. New ones are due when the collection has grown by half, has shrunk to a third, or its embeddings have moved away from the
-// centres. least is ListsFrom, or another number above 1,000. Errors: those of the store.
+// Survey samples a collection's codes, which takes milliseconds, and returns nil if the centres need no
+// change. They are retrained when the collection has grown by half or shrunk to a third, or when its
+// embeddings have drifted away from them. least is ListsFrom, or another number above 1,000.
 func Survey(view *state.View, c *entity.Collection, least int) (*Plan, error) {
 	if c.Sharded || c.Dimension == 0 {
 		return nil, nil
@@ -61,7 +62,7 @@ func Survey(view *state.View, c *entity.Collection, least int) (*Plan, error) {
 	return p, nil
 }
 
-// survey sets the codes and the sample of p from blocks at even distances.
+// survey sets p.codes and p.sample from evenly spaced blocks.
 func (p *Plan) survey() (err error) {
 	s := p.source
 	it := s.view.Iter(entity.CodesBounds(s.collection))
@@ -95,8 +96,8 @@ func (p *Plan) survey() (err error) {
 	return nil
 }
 
-// Train returns the Data of the command.Centres that carries out p. It reads all codes twice, and computes for seconds. The view of
-// the survey must still be open. Errors: that of ctx, and those of the store.
+// Train carries out p and returns the Data for a command.Centres. It reads all codes twice and takes seconds
+// of CPU time. The view passed to Survey must still be open.
 func (p *Plan) Train(ctx context.Context) ([]byte, error) {
 	if p.codes == 0 {
 		return nil, nil
@@ -116,12 +117,12 @@ func (p *Plan) Train(ctx context.Context) ([]byte, error) {
 	if err := p.scan(ctx, trial.Add); err != nil {
 		return nil, err
 	}
-	// The figures are those of the survey, so that the next survey of the same codes asks for nothing.
+	// Record the survey's figures, so that surveying the same codes again does not trigger retraining.
 	centres.Probes, centres.Codes, centres.Fit = trial.Probes(), uint32(p.codes), centres.FitOf(p.sample)
 	return centres.Append(nil), nil
 }
 
-// draw returns n random codes in random order, or all if there are fewer.
+// draw returns a shuffled reservoir sample of n codes, or all codes if there are fewer.
 func (p *Plan) draw(ctx context.Context, n int) ([]byte, error) {
 	random, size := rand.New(rand.NewPCG(1, 2)), p.source.size()
 	sample, seen := make([]byte, 0, n*size), 0

@@ -5,9 +5,9 @@ import (
 	"github.com/tidaldb/tidal/daemon/state"
 )
 
-// Warm takes one of the steps that are otherwise left to the first searches: it loads a segment, or puts stepCodes codes in order.
-// Call it with a new view each time, until it is done. Then all codes that fit are in memory, and in the order of their lists.
-// Errors: those of the store.
+// Warm does one step of the work that would otherwise fall to the first searches: it loads a segment or
+// orders stepCodes codes. Call it repeatedly, with a new view each time. Once it reports done, all codes that
+// fit are cached and ordered by list.
 func Warm(view *state.View, collection entity.CollectionID, dimension int) (done bool, err error) {
 	if dimension == 0 {
 		return true, nil

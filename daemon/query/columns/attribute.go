@@ -8,7 +8,7 @@ import (
 	"github.com/tidaldb/tidal/daemon/text"
 )
 
-// Attribute is one column in the view of its Columns.
+// Attribute reads one column in the view that its Columns was opened on.
 type Attribute struct {
 	c      *Columns
 	source column.Source
@@ -22,16 +22,16 @@ type Attribute struct {
 	misses uint32 // how many times a block or a part was read from the store
 }
 
-// heldBlock is what BlockOf has loaded of the block that it was asked for last.
+// heldBlock holds the data that BlockOf loaded for the most recently requested block.
 type heldBlock struct {
-	index   uint32 // of the block, plus 1
+	index   uint32 // block number plus 1
 	stored  *column.Block
 	derived column.Bits // the items whose values are not in stored
 	parts   [column.BlockParts]*column.Block
-	bytes   int // of the blocks
+	bytes   int // total size of stored and parts
 }
 
-// maxHeldBytes is the size of a heldBlock from which on it takes no further parts.
+// maxHeldBytes is the size at which a heldBlock stops keeping additional parts.
 const maxHeldBytes = 4 << 20
 
 // noValues is an empty block.
@@ -40,7 +40,7 @@ var noValues = &column.Block{}
 // Attribute returns the column of the values at a path, as filter.Values finds them. It reads nothing.
 func (c *Columns) Attribute(path string) *Attribute { return c.attribute(column.SourceOf(path)) }
 
-// Tested returns the column that a condition is about, which is no group.
+// Tested returns the column that condition tests. The condition must not be a group.
 func (c *Columns) Tested(condition filter.Condition) *Attribute {
 	if condition.Attribute == filter.ID {
 		return c.IDs()
@@ -48,7 +48,7 @@ func (c *Columns) Tested(condition filter.Condition) *Attribute {
 	return c.Attribute(condition.Attribute)
 }
 
-// IDs returns the column of the ids of the items, as JSON strings.
+// IDs returns the column of item ids, as JSON strings.
 func (c *Columns) IDs() *Attribute { return c.attribute(column.Source{Column: column.IDs}) }
 
 // Created returns the column of entity.Item.Created, as JSON numbers.
@@ -73,8 +73,9 @@ func (a *Attribute) shared() *cachedColumn {
 	return a.cached
 }
 
-// Blocks iterates over the values of some items of a block. Each column.Block comes with those of the items whose values it has, and
-// every item comes once. Usually there is only one. The caller must not change them, nor keep them beyond their turn.
+// Blocks iterates over the values of the given items in block. It yields each column.Block with the subset of
+// items that it covers, and every item is covered exactly once. Usually there is only one. The caller must
+// not modify them or retain them past the iteration.
 func (a *Attribute) Blocks(block uint32, items *column.Bits) iter.Seq2[*column.Block, *column.Bits] {
 	return func(yield func(*column.Block, *column.Bits) bool) {
 		offer := func(b *column.Block, items *column.Bits) bool {
@@ -107,8 +108,8 @@ func (a *Attribute) Blocks(block uint32, items *column.Bits) iter.Seq2[*column.B
 	}
 }
 
-// BlockOf returns a block that has the values of item n. The caller must not change it. Only the blocks of the item's neighbours are held
-// for the reader, so visit the items of one block together.
+// BlockOf returns a block that contains the values of item n. The caller must not modify it. Only the most
+// recent block is retained, so visit the items of a block together.
 func (a *Attribute) BlockOf(n uint32) *column.Block {
 	block, offset := n/column.BlockItems, n%column.BlockItems
 	h := &a.held
@@ -142,8 +143,9 @@ func (a *Attribute) BlockOf(n uint32) *column.Block {
 	return h.parts[part]
 }
 
-// InMemory returns, for each block, what the store has of it if that is in memory, and otherwise nil. It reads nothing. A block lacks the
-// values of its Referring items, and those of any item if its Bounds are column.Unbounded. The caller must not change them.
+// InMemory returns the cached stored blocks, indexed by block number, with nil for uncached ones. It does not
+// read the store. A block lacks the values of its Referring items, and may lack any item's values if its
+// Bounds are column.Unbounded. The caller must not modify the blocks.
 func (a *Attribute) InMemory() []*column.Block {
 	if a.c.Err() != nil {
 		return make([]*column.Block, a.c.Blocks())
@@ -151,7 +153,7 @@ func (a *Attribute) InMemory() []*column.Block {
 	return a.c.cache.blocks(a.shared(), a.c.Blocks(), a.c.view.Revision())
 }
 
-// stored returns a block as the store has it, which is empty if it is not converted.
+// stored returns a block as it is stored, or an empty block if it has not been converted yet.
 func (a *Attribute) stored(block uint32) *column.Block {
 	c := a.c
 	if c.Err() != nil || block >= min(c.Blocks(), c.storedBlocks()) {

@@ -8,7 +8,8 @@ import (
 	"github.com/tidaldb/tidal/daemon/state"
 )
 
-// bounds is the summary of the bounds of a column. Its versions share the groups that they have in common.
+// bounds is a summary that holds a column's per-block minimum and maximum (its zone map). Versions share
+// unchanged groups.
 type bounds struct{ groups []*column.Group }
 
 func (b *bounds) bytes() int { return len(b.groups) * (8 + 16*column.GroupBlocks) }
@@ -37,7 +38,8 @@ func (b *bounds) write(w state.Write) error {
 	return group.Widen(w.Value)
 }
 
-// Bounds returns those of a block. It reads the block only if that has spilled items, and the result is not cached.
+// Bounds returns the value range of a block. It reads the block only if it has spilled items and the result
+// is not cached.
 func (a *Attribute) Bounds(block uint32) column.Bounds {
 	if a.spilledIn(block) != (column.Bits{}) {
 		return column.Unbounded

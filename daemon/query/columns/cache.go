@@ -12,20 +12,22 @@ import (
 )
 
 const (
-	// entryBytes is about the memory of an entry besides its content.
+	// entryBytes is the approximate memory overhead of a cache entry.
 	entryBytes = 384
-	// prefixBytes is the length of the table and the collection, with which all keys that the caches follow begin.
+	// prefixBytes is the length of the table and collection prefix of every key that the caches track.
 	prefixBytes = 1 + 4
 )
 
 // cache holds the blocks and the summaries of one store.
 type cache struct {
-	// account guards the rest, and all that it refers to. Commits need it, so it is never held while the store is read.
+	// account guards the other fields and everything they refer to. Commits need it, so it is never held
+	// while reading the store.
 	account  *memory.Account
-	revision uint64 // of the last commit
+	revision uint64 // revision of the last commit
 	columns  map[columnKey]*cachedColumn
 
-	// A commit finds the only tracker that a write can concern by the beginning of its key, however many there are. See trackersOf.
+	// Trackers are keyed by key prefix, so a commit finds the one that a write affects in constant time. See
+	// trackersOf.
 	tableTrackers, boundsTrackers map[string]*tracker
 }
 
@@ -34,19 +36,20 @@ type columnKey struct {
 	column     column.ID
 }
 
-// cachedColumn has what readers have loaded of a column or computed from it, and when each of its blocks has changed.
+// cachedColumn holds the data that readers have loaded or computed from a column, and tracks when each block
+// last changed.
 type cachedColumn struct {
 	entry      memory.Entry
-	since      uint64 // all commits after this revision were noted; never: it was dropped
+	since      uint64 // all commits after this revision are tracked; never once dropped
 	blocks     []cachedBlock
 	selections map[string]*selection    // by condition
 	parts      map[uint32]*derivedPart  // by partKey.index
-	ordinals   *ordinals                // nil: no facet has been counted
+	ordinals   *ordinals                // nil until a facet is counted
 	places     map[string]*cachedPlaces // by spelling
 }
 
 type cachedBlock struct {
-	changed uint64 // the revision of the last commit that has written the block; 0: there was none
+	changed uint64 // revision of the last commit that wrote the block, or 0
 	loaded  *loadedBlock
 }
 
@@ -55,17 +58,17 @@ type loadedBlock struct {
 	block *column.Block
 }
 
-// selection has, by block, the items for which a condition holds. A nil element is not known.
+// selection caches the items that match a condition, by block. A nil result has not been computed.
 type selection struct {
 	entry   memory.Entry
 	results []*result
 	known   int
 }
 
-// result is what a condition selects in a block of the view with a revision. It does not change.
+// result holds the items that a condition selects in one block at a revision. It is immutable.
 //
-// Neither a result nor a derivedPart serves an earlier view. They lack the items that were deleted meanwhile, which no write to their
-// columns shows.
+// Neither a result nor a derivedPart can be used by an older view. They omit items that were deleted in
+// between, and a deletion does not write to their columns.
 type result struct {
 	revision uint64
 	items    column.Bits
@@ -101,7 +104,7 @@ func (c *cache) Committing(revision uint64, writes iter.Seq[state.Write]) {
 	}
 }
 
-// dropWithin drops what depends on the keys in a deleted range.
+// dropWithin drops the entries that depend on keys in a deleted range.
 func (c *cache) dropWithin(w state.Write) {
 	if part, _, _ := entity.ParseIndexKey(w.Key); part == entity.PartOlder && bytes.HasPrefix(w.Value, w.Key[:prefixBytes]) {
 		return // A merge of postings deletes many such ranges.
@@ -121,7 +124,8 @@ func (c *cache) dropWithin(w state.Write) {
 	}
 }
 
-// column returns the cachedColumn with a key, and begins one if there is none. It has at least so many blocks.
+// column returns the cachedColumn for key, creating it if necessary and growing it to at least the given
+// number of blocks.
 func (c *cache) column(key columnKey, blocks uint32) *cachedColumn {
 	c.account.Lock()
 	defer c.account.Unlock()
@@ -139,7 +143,7 @@ func (c *cache) column(key columnKey, blocks uint32) *cachedColumn {
 	return x
 }
 
-// reach makes room for so many blocks. REQUIRES: account held.
+// reach grows x to at least the given number of blocks. REQUIRES: account held.
 func (x *cachedColumn) reach(blocks uint32) {
 	if missing := int(blocks) - len(x.blocks); missing > 0 {
 		x.blocks = append(x.blocks, make([]cachedBlock, missing)...)
@@ -180,12 +184,12 @@ func (x *cachedColumn) note(block uint32, revision uint64) {
 	}
 }
 
-// current reports whether a block is now as it was at a revision. REQUIRES: account held.
+// current reports whether block is unchanged since revision. REQUIRES: account held.
 func (x *cachedColumn) current(block uint32, revision uint64) bool {
 	return max(x.since, x.blocks[block].changed) <= revision
 }
 
-// block returns a block of x as the view with a revision has it; nil: it is not in memory.
+// block returns a block of x as of revision, or nil if it is not cached.
 func (c *cache) block(x *cachedColumn, block uint32, revision uint64) *column.Block {
 	c.account.Lock()
 	defer c.account.Unlock()
@@ -197,7 +201,7 @@ func (c *cache) block(x *cachedColumn, block uint32, revision uint64) *column.Bl
 	return loaded.block
 }
 
-// blocks is block for the first so many blocks at once.
+// blocks is like block, but returns the first count blocks at once.
 func (c *cache) blocks(x *cachedColumn, count uint32, revision uint64) []*column.Block {
 	all := make([]*column.Block, count)
 	c.account.Lock()
@@ -211,7 +215,7 @@ func (c *cache) blocks(x *cachedColumn, count uint32, revision uint64) []*column
 	return all
 }
 
-// keepBlock offers a block from the view with a revision to later readers.
+// keepBlock caches b, which was read at revision, if it is still current.
 func (c *cache) keepBlock(x *cachedColumn, block uint32, revision uint64, b *column.Block) {
 	c.account.Lock()
 	defer c.account.Unlock()
@@ -224,13 +228,13 @@ func (c *cache) keepBlock(x *cachedColumn, block uint32, revision uint64, b *col
 	loaded.entry.Resize(int64(entryBytes + b.Bytes()))
 }
 
-// inputs are the columns from which the result of a condition follows. It is kept in the column own.
+// inputs are the columns that a condition's result depends on. The result is cached in own.
 type inputs struct {
 	own, spilled *cachedColumn
-	others       []*cachedColumn // of a group
+	others       []*cachedColumn // the other columns of a group
 }
 
-// current reports whether a block of all columns is now as it was at a revision. REQUIRES: account held.
+// current reports whether block is unchanged since revision in all input columns. REQUIRES: account held.
 func (in inputs) current(block uint32, revision uint64) bool {
 	for _, x := range in.others {
 		if !x.current(block, revision) {
@@ -240,7 +244,8 @@ func (in inputs) current(block uint32, revision uint64) bool {
 	return in.own.current(block, revision) && in.spilled.current(block, revision)
 }
 
-// recall calls do with each of blocks for which the result of a condition is known, and returns the others.
+// recall calls do for each of blocks that has a cached result for condition, and returns the remaining
+// blocks.
 func (c *cache) recall(in inputs, condition string, blocks []uint32, revision uint64, do func(uint32, *column.Bits)) []uint32 {
 	c.account.Lock()
 	defer c.account.Unlock()
@@ -263,7 +268,7 @@ func (c *cache) recall(in inputs, condition string, blocks []uint32, revision ui
 	})
 }
 
-// remember offers the results of a condition for the first of blocks to later readers.
+// remember caches the results of condition for the first len(results) blocks.
 func (c *cache) remember(in inputs, condition string, blocks []uint32, results []*result) {
 	c.account.Lock()
 	defer c.account.Unlock()
@@ -293,8 +298,9 @@ func (c *cache) remember(in inputs, condition string, blocks []uint32, results [
 	s.entry.Resize(int64(entryBytes + len(condition) + 8*cap(s.results) + resultBytes*s.known))
 }
 
-// derivedPart has the values of some items in a part of a block. It is valid in the view with its revision, and in later ones in
-// which these items have the same stamp. So commits need not concern themselves with it. It does not change.
+// derivedPart holds the values of some items in one part of a block. It is valid at its revision, and at
+// later revisions in which those items have the same stamp, so commits do not need to invalidate it. It is
+// immutable.
 type derivedPart struct {
 	entry memory.Entry
 	partKey
@@ -305,11 +311,11 @@ type derivedPart struct {
 // partKey identifies the content of a derivedPart within its column.
 type partKey struct {
 	index uint32 // block * column.BlockParts + part
-	items uint64 // their word of column.Bits
+	items uint64 // the part's word of column.Bits
 	stamp uint64 // see column.Stamp
 }
 
-// part returns the values of a part of x for the view with a revision; nil: they are not in memory.
+// part returns the values of part k as of revision, or nil if they are not cached.
 func (c *cache) part(x *cachedColumn, k partKey, revision uint64) *column.Block {
 	c.account.Lock()
 	defer c.account.Unlock()
@@ -321,7 +327,7 @@ func (c *cache) part(x *cachedColumn, k partKey, revision uint64) *column.Block 
 	return p.values
 }
 
-// keepPart offers the values of a part of x from the view with a revision to later readers.
+// keepPart caches the values of part k, which were read at revision.
 func (c *cache) keepPart(x *cachedColumn, k partKey, revision uint64, values *column.Block) {
 	c.account.Lock()
 	defer c.account.Unlock()

@@ -1,21 +1,23 @@
-// Package columns gives searches and feeds what they need of many items by item number, exactly as their view has it. No read depends
-// on what is in memory, so less memory only makes reads slower.
+// Package columns gives searches and feeds columnar access to items by item number, consistent with their
+// view. Results never depend on what is cached, so less memory only makes reads slower.
 //
-//   - Ids and the values of attributes are stored by package filter/column. Their blocks are cached and evicted one by one (attribute.go),
-//     and so is what a condition selects in them (condition.go), also one on the elements of an array (element.go).
-//   - The values that a block lacks are derived from the items, and cached in smaller parts (derived.go).
-//   - The places of items are parsed from their values, and cached by block (places.go).
-//   - The bounds of blocks, the sets of existing and of pending items (sets.go), and the most popular items (top.go) are small summaries.
-//     They are read once, and then follow the commits (tracker.go).
-//   - Masses change with every signal, so they are stored only in the rows. One scan copies them into memory in the background, and
-//     commits keep them current (signals.go). Until then they are read from the rows. Only trends wait for that scan (trends.go).
-//   - The records of the items, embeddings and collections that were read last are cached too (records.go).
+//   - Ids and attribute values are stored by package filter/column. Their blocks are cached and evicted
+//     individually (attribute.go), as are the results of filter conditions (condition.go), including
+//     conditions on array elements (element.go).
+//   - Values missing from a block are derived from the items and cached in smaller parts (derived.go).
+//   - Locations are parsed from attribute values and cached by block (places.go).
+//   - Block bounds, the sets of existing and pending items (sets.go) and the most popular items (top.go) are
+//     small summaries. They are read once and then updated incrementally from commits (tracker.go).
+//   - Masses (decayed signal totals) change with every signal, so they are stored only in rows. A background
+//     scan loads them into memory, and commits keep them current (signals.go). Until then they are read from
+//     the rows. Only trends wait for the scan (trends.go).
+//   - Recently read item, embedding and collection records are cached too (records.go).
 //
-// A deleted item may still have values in the column of an attribute, so readers begin with a set of items that exist.
+// A deleted item may still have values in an attribute column, so readers start from a set of items that
+// exist.
 //
-// An item without a number is in no column. An older binary has created it, and it counts as not indexed yet.
-//
-// Callers: query.
+// An item without a number, which an older binary created, is not in any column and counts as not yet
+// indexed.
 package columns
 
 import (
@@ -30,10 +32,10 @@ import (
 	"github.com/tidaldb/tidal/daemon/text"
 )
 
-// Columns are the columns of one collection in one view. They are owned by the goroutine of the view.
+// Columns reads the columns of one collection in one view. It is owned by the view's goroutine.
 //
-// Their methods are called in inner loops, and return no errors. After an error of the store they return empty results, and Err and
-// Close report it.
+// Its methods are called in inner loops and do not return errors. After a store error they return empty
+// results, and Err and Close report the error.
 type Columns struct {
 	Scores Scores
 
@@ -46,7 +48,7 @@ type Columns struct {
 	stored, current uint32 // see column.Status
 	storedKnown     bool
 
-	attributes map[column.ID]*Attribute // those used so far
+	attributes map[column.ID]*Attribute // columns used so far
 	sets       []*text.Set              // see NewSet
 
 	held, charged int // bytes, see Hold
@@ -73,7 +75,8 @@ func Open(view *state.View, schema *entity.Collection) *Columns {
 	return c
 }
 
-// Close ends the use of the sets. If a read has failed, it replaces *err, because any later result or error may follow from that.
+// Close releases all sets. If a read failed, its error replaces *err, because any later result or error may
+// be a consequence of it.
 func (c *Columns) Close(err *error) {
 	for _, set := range c.sets {
 		idleSets.Put(set)
@@ -86,7 +89,8 @@ func (c *Columns) Close(err *error) {
 	}
 }
 
-// Err returns the first error of a read. It is a step of the view's turn, so long loops call it.
+// Err returns the first read error. It also counts a step against the view's budget.Turn, so long loops
+// should call it.
 func (c *Columns) Err() error {
 	if c.err == nil {
 		c.fail(c.view.Err())
@@ -102,11 +106,12 @@ func (c *Columns) fail(err error) bool {
 	return c.err != nil
 }
 
-// unchargedBytes is the working memory that a reader has without asking its budget. The blocks of ordinary attributes need far less.
+// unchargedBytes is the working memory that a reader may use without charging its budget. Blocks of ordinary
+// attributes need far less.
 const unchargedBytes = 1 << 20
 
-// Hold records that the reader keeps so many bytes more in memory, or fewer if the number is negative. The most that it has kept at once
-// is charged to its turn until Close. If the budget refuses that, the read fails.
+// Hold adds bytes, which may be negative, to the reader's memory usage. Peak usage is charged to the reader's
+// budget.Turn until Close. The read fails if it exceeds the budget.
 func (c *Columns) Hold(bytes int) {
 	c.held += bytes
 	if c.err != nil || c.held <= unchargedBytes+c.charged {
@@ -121,13 +126,13 @@ func (c *Columns) Hold(bytes int) {
 // Index returns the state of the collection's index.
 func (c *Columns) Index() entity.Index { return c.index }
 
-// Items returns about how many items have a number.
+// Items returns the approximate number of numbered items.
 func (c *Columns) Items() int { return int(c.index.Items) + int(c.index.Pending) }
 
 // Numbered reports whether every item is sure to have a number.
 func (c *Columns) Numbered() bool { return c.index.Next != 0 && c.index.Left == 0 }
 
-// Blocks returns the number of blocks that a column or a set has.
+// Blocks returns the number of blocks in a column or set.
 func (c *Columns) Blocks() uint32 { return c.index.Next/column.BlockItems + 1 }
 
 // Converted reports whether all blocks are stored. The others are derived from the items for each reader.
@@ -145,40 +150,41 @@ func (c *Columns) storedBlocks() uint32 {
 	return c.stored
 }
 
-// isCurrent reports whether a block is stored as this release writes it.
+// isCurrent reports whether block is stored in the current format.
 func (c *Columns) isCurrent(block uint32) bool { return block < c.storedBlocks() && block < c.current }
 
-// idleSets has the sets of closed Columns. A set of ten million items takes a megabyte, which the collector would otherwise pay for.
+// idleSets pools the sets of closed Columns to reduce garbage: a set of ten million items takes a megabyte.
 var idleSets = sync.Pool{New: func() any { return new(text.Set) }}
 
 const blockWords = len(column.Bits{})
 
-// NewSet returns an empty set of items that is valid until Close. Its capacity has whole blocks.
+// NewSet returns an empty item set that is valid until Close. Its capacity is a whole number of blocks.
 func (c *Columns) NewSet() text.Set {
 	set := idleSets.Get().(*text.Set)
 	c.sets = append(c.sets, set)
 
 	words := int(c.Blocks()) * blockWords
 	if cap(*set) < words {
-		*set = make(text.Set, words, words+words/8) // It then still fits when the collection has grown.
+		*set = make(text.Set, words, words+words/8) // Leave space for the collection to grow.
 	} else {
 		clear((*set)[:words])
 	}
 	return (*set)[:c.index.Next/64+1]
 }
 
-// BitsOf returns the part of a set of NewSet that is in a block. Changing it changes the set.
+// BitsOf returns one block's bits in set, which must come from NewSet. The result aliases set.
 func BitsOf(set text.Set, block uint32) *column.Bits {
 	first := int(block) * blockWords
 	return (*column.Bits)(set[first : first+blockWords])
 }
 
-// idBytes is about the memory that an item takes in the column of ids.
+// idBytes is the approximate memory per item in the id column.
 const idBytes = 40
 
-// ID returns the id of item n; empty: there is no such item.
+// ID returns the id of item n, or "" if there is no such item.
 //
-// A block of ids pays off if it is used again. So the ids of a large collection are looked up one by one, unless neighbours are needed.
+// Loading a block of ids pays off only if it is reused, so in a large collection ids are looked up
+// individually unless access is sequential.
 func (c *Columns) ID(n uint32) string {
 	if c.err != nil {
 		return ""
@@ -203,5 +209,5 @@ func (c *Columns) ID(n uint32) string {
 	return string(id)
 }
 
-// never is the revision of something that is in no view.
+// never is a revision that no view reaches.
 const never = math.MaxUint64

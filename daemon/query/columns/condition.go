@@ -9,12 +9,13 @@ import (
 	"github.com/tidaldb/tidal/daemon/text"
 )
 
-// test decides a condition on an attribute, without regard to its Not.
+// test evaluates a condition on an attribute, ignoring its Not field.
 type test struct {
 	a     *Attribute
 	sieve filter.Sieve
 	exact func(raw []byte) bool
-	// long has the column.Beginning of each long value and bound of the condition. A cut value that equals one decides nothing.
+	// long holds the column.Beginning of each long value and bound in the condition. A truncated value equal
+	// to one of them is inconclusive.
 	long map[string]bool
 }
 
@@ -42,12 +43,12 @@ func (a *Attribute) testOf(condition filter.Condition) *test {
 	return t
 }
 
-// needsItem reports whether the value with a code is cut before the place that decides the condition.
+// needsItem reports whether the value for code is truncated too early to evaluate the condition.
 func (t *test) needsItem(b *column.Block, code uint32) bool {
 	return t.long != nil && t.long[string(b.Value(code))]
 }
 
-// holds reports whether the value with a code surely satisfies the condition.
+// holds reports whether the value for code definitely satisfies the condition.
 func (t *test) holds(b *column.Block, code uint32) bool {
 	if holds, sure := t.sieve.Decide(b.Abbreviation(code)); sure {
 		return holds
@@ -81,8 +82,9 @@ func (t *test) excludes(bounds column.Bounds) bool {
 	return bounds.Empty() || t.sieve.Excludes(bounds.Low, bounds.High)
 }
 
-// Test returns a function that reports whether a condition holds for an item, without regard to its Not. It is for a few items in any
-// order. If the cache does not keep their blocks, it costs at most two passes over the column.
+// Test returns a predicate that evaluates condition for an item, ignoring its Not field. It is meant for
+// random access to a few items. Even if their blocks are not cached, it costs at most two passes over the
+// column.
 func (a *Attribute) Test(condition filter.Condition) func(n uint32) bool {
 	condition.Not = false
 	t := a.testOf(condition)
@@ -103,8 +105,9 @@ func (a *Attribute) Test(condition filter.Condition) func(n uint32) bool {
 	}
 }
 
-// Keep removes the items that do not satisfy a condition from a set of NewSet. It reads only the blocks in which the set has items, whose
-// bounds allow a match, and which have changed since a reader has decided the same condition.
+// Keep removes the items that do not satisfy condition from items, which must come from NewSet. It skips
+// blocks that contain none of the items, whose bounds rule out a match, or that have a cached result for the
+// same condition.
 func (a *Attribute) Keep(condition filter.Condition, items text.Set) {
 	t := a.testOf(condition)
 	s := selector{
@@ -119,7 +122,8 @@ func (a *Attribute) Keep(condition filter.Condition, items text.Set) {
 	a.c.keep(&s, condition.Not, items)
 }
 
-// having returns the items of a block that have any value. A reference shows that, so its item need not be read.
+// having returns the items in block that have any value. A reference implies a value, so its item need not be
+// read.
 func (a *Attribute) having(block uint32) column.Bits {
 	having := a.stored(block).Having()
 	others := having.Not()

@@ -11,16 +11,17 @@ import (
 )
 
 const (
-	// translatedItems is the number of items of a block from which a count has the whole block translated to ordinals. For fewer, it would
-	// take too many further counts until that has paid off.
+	// translatedItems is the minimum number of matches in a block for Count to translate the whole block to
+	// ordinals. With fewer, the translation would take too long to pay off.
 	translatedItems = 4
-	// translatedBlocks is how many blocks one count translates at most. That takes some milliseconds, so no read pays for a whole column.
+	// translatedBlocks is the maximum number of blocks that one Count translates. That takes a few
+	// milliseconds, so no single read pays for a whole column.
 	translatedBlocks = 64
 )
 
-// Counts says how many items of a set have each value of an attribute.
+// Counts holds the facet counts of an attribute over a set of items.
 type Counts struct {
-	Values []ValueCount // in no order
+	Values []ValueCount // unordered
 	// Long reports that items have values of more than entity.MaxValueBytes, which are not counted.
 	Long bool
 }
@@ -31,9 +32,10 @@ type ValueCount struct {
 	Items uint32
 }
 
-// Count counts the values of the items of a set of NewSet. It reports false if they have more than so many values.
+// Count returns the facet counts for items, which must come from NewSet. It returns false if there are more
+// than mostValues distinct values.
 //
-// The blocks that have ordinals cost one addition for each item. The others are counted by the texts of their values.
+// Blocks that have ordinals cost one increment per item. The others are counted in a map keyed by value.
 func (a *Attribute) Count(items text.Set, mostValues int) (_ Counts, ok bool) {
 	c := a.c
 	var shared *ordinals
@@ -75,19 +77,19 @@ func (a *Attribute) Count(items text.Set, mostValues int) (_ Counts, ok bool) {
 	return counts, len(counts.Values) <= mostValues
 }
 
-// isCheap reports whether a block has all its values itself, and not more than could get ordinals. Translating another one would read
-// items that a count does not need, or be in vain.
+// isCheap reports whether block stores all its values inline, and has few enough for each to get an ordinal.
+// Translating any other block would either read items that the count does not need, or fail.
 func (a *Attribute) isCheap(block uint32) bool {
 	b := a.stored(block)
 	return b.Len() <= maxOrdinals && a.derivedIn(block, b) == column.Bits{}
 }
 
-// ordinalCounts has the number of items with each ordinal.
+// ordinalCounts holds the item count for each ordinal.
 type ordinalCounts [maxOrdinals]uint32
 
 var idleCounts = sync.Pool{New: func() any { return new(ordinalCounts) }}
 
-// release gives counts to later readers. They have only ordinals of shared, which may be nil.
+// release returns counts to the pool. Only the ordinals of shared, which may be nil, need clearing.
 func (counts *ordinalCounts) release(shared *ordinals) {
 	if shared != nil {
 		shared.mu.Lock()
@@ -114,7 +116,7 @@ func (counts *ordinalCounts) add(b *ordinalBlock, offsets *column.Bits) {
 	}
 }
 
-// merge returns counts together with those by text.
+// merge combines counts with byText.
 func (counts *ordinalCounts) merge(shared *ordinals, byText *textCounts) Counts {
 	all := Counts{Long: counts[longOrdinal] > 0 || byText.long}
 	if shared == nil {
@@ -139,16 +141,16 @@ func (counts *ordinalCounts) merge(shared *ordinals, byText *textCounts) Counts 
 	return all
 }
 
-// textCounts counts values by their texts.
+// textCounts counts values in a map keyed by their text.
 type textCounts struct {
 	all    []textCount
-	places map[string]int // in all, by value
-	most   int            // Once there are more values, further ones are ignored.
+	places map[string]int // index into all, by value
+	most   int            // new values are ignored once this limit is exceeded
 	long   bool
-	byCode []int32 // scratch: the places of the codes of a block plus 1; 0: not known yet
+	byCode []int32 // scratch: index into all plus 1 for each code in a block, or 0 if unknown
 }
 
-// idleTexts has the textCounts of finished readers. Growing one to thousands of values leaves megabytes of garbage.
+// idleTexts pools textCounts, because growing one to thousands of values leaves megabytes of garbage.
 var idleTexts = sync.Pool{New: func() any { return &textCounts{places: map[string]int{}} }}
 
 func newTextCounts(most int) *textCounts {
@@ -169,7 +171,7 @@ type textCount struct {
 	last uint32 // the item that was counted last
 }
 
-// add adds the values that some items of a block have in b.
+// add counts the values in b of the items at offsets.
 func (t *textCounts) add(b *column.Block, block uint32, offsets *column.Bits) {
 	t.byCode = append(t.byCode[:0], make([]int32, b.Len())...)
 	for offset := range offsets.All {
@@ -189,7 +191,7 @@ func (t *textCounts) add(b *column.Block, block uint32, offsets *column.Bits) {
 	}
 }
 
-// place returns the place of the count of a scalar; -1: it is too long, or one too many.
+// place returns the index in t.all for the scalar raw, or -1 if it is too long or there are too many values.
 func (t *textCounts) place(raw []byte) int {
 	value, _, _ := entity.Value(raw)
 	if len(value) > entity.MaxValueBytes {

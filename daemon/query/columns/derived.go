@@ -17,7 +17,8 @@ func (a *Attribute) derivedIn(block uint32, stored *column.Block) column.Bits {
 	return spilled.Or(stored.Referring())
 }
 
-// spills returns column.Spilled, on which the values of an attribute depend beside its own column.
+// spills returns the column.Spilled column, which an attribute's values depend on in addition to its own
+// column.
 func (a *Attribute) spills() *Attribute {
 	if a.spilled == nil {
 		a.spilled = a.c.attribute(column.Source{Column: column.Spilled})
@@ -25,10 +26,10 @@ func (a *Attribute) spills() *Attribute {
 	return a.spilled
 }
 
-// candidatesName is the name under which spilledIn caches its results. No condition has it.
+// candidatesName is the cache key for spilledIn's results. It cannot collide with a condition's name.
 const candidatesName = ""
 
-// spilledIn returns the items of a stored block that have no cell in the column, and may have values all the same.
+// spilledIn returns the items in a stored block that have no cell in the column but may still have values.
 func (a *Attribute) spilledIn(block uint32) (candidates column.Bits) {
 	c := a.c
 	if !a.source.Column.IsAttribute() || block >= min(c.Blocks(), c.storedBlocks()) || a.spills().storedBounds(block).Empty() {
@@ -61,15 +62,15 @@ func (a *Attribute) spilledIn(block uint32) (candidates column.Bits) {
 	return candidates
 }
 
-// inputs returns the columns whose changes outdate what was computed from the values of a.
+// inputs returns the columns whose changes invalidate results computed from a.
 func (a *Attribute) inputs() inputs { return inputs{own: a.shared(), spilled: a.spills().shared()} }
 
 func (a *Attribute) signatures(part uint32) *Attribute {
 	return a.c.attribute(column.Source{Column: column.Signatures(part)})
 }
 
-// partKey returns the key under which the cache may have some items of a part, or false if it must not. Commits write no signatures for
-// a block that is not converted, so nothing would show its changes.
+// partKey returns the cache key for the given items of a part, or false if they must not be cached. Commits
+// write no signatures for an unconverted block, so changes to it could not be detected.
 func (a *Attribute) partKey(block, part uint32, items uint64) (partKey, bool) {
 	if block >= min(a.c.Blocks(), a.c.storedBlocks()) {
 		return partKey{}, false
@@ -97,7 +98,7 @@ func (a *Attribute) part(block, part uint32, items uint64) *column.Block {
 	return b
 }
 
-// cachedPart is part without reading any item; nil: the part is not in memory.
+// cachedPart is like part, but returns nil instead of reading items if the part is not cached.
 func (a *Attribute) cachedPart(block, part uint32, items uint64) *column.Block {
 	if key, cacheable := a.partKey(block, part, items); cacheable {
 		return a.c.cache.part(a.shared(), key, a.c.view.Revision())
@@ -117,13 +118,13 @@ func (a *Attribute) derive(block uint32, items *column.Bits) *column.Block {
 	return b
 }
 
-// MayBeCut reports whether a value of a may be only the beginning of a text. See column.MayBeCut.
+// MayBeCut reports whether value may be a truncated string. See column.MayBeCut.
 func (a *Attribute) MayBeCut(value []byte) bool {
 	return column.MayBeCut(value) && a.source.Column.IsAttribute()
 }
 
-// Whole iterates over the values of item n that a cut value may stand for. It reads the item, so it is for those that their blocks do not
-// decide. The caller must not change them.
+// Whole iterates over the full versions of item n's possibly truncated values. It reads the item, so use it
+// only when the block is inconclusive. The caller must not modify the values.
 func (a *Attribute) Whole(n uint32) iter.Seq[[]byte] {
 	return func(yield func([]byte) bool) {
 		id, item, ok := a.c.item(n)

@@ -9,13 +9,14 @@ import (
 	"github.com/tidaldb/tidal/daemon/text"
 )
 
-// element decides conditions that must hold for one element of an array. The layouts of the items say which values belong together.
-// It reads only those items for which they cannot tell, and which satisfy each condition with some element.
+// element evaluates conditions that must all hold for the same array element. Item layouts record which
+// values belong together. An item is read only if its layout is inconclusive and each condition matches at
+// least one of its elements.
 type element struct {
 	c       *Columns
 	path    string
 	flat    filter.Filter
-	tests   []*test // of flat
+	tests   []*test // one per condition in flat
 	layouts *Attribute
 	matches func(id string, attrs []byte) bool
 
@@ -108,7 +109,7 @@ func (e *element) selectIn(block uint32) (selected column.Bits) {
 }
 
 func (e *element) selectByLayouts(block uint32) (selected, undecided column.Bits) {
-	var lacking column.Bits // the items of which a block lacks values, or has too little of them
+	var lacking column.Bits // items whose values are missing or truncated in a block
 	for i, t := range e.tests {
 		b := t.a.stored(block)
 		derived := t.a.derivedIn(block, b)

@@ -8,10 +8,11 @@ import (
 	"github.com/tidaldb/tidal/daemon/state/memory"
 )
 
-// This file finds the records of items by their numbers. A search reads up to a hundred items, and the way through the column of the ids
-// misses the processor's caches three times as often.
+// This file looks up cached item records by item number. A search reads up to a hundred items, and going
+// through the id column causes three times as many CPU cache misses.
 //
-// An item keeps its number until it is deleted, which writes its key. So the number leads to the record for as long as that is valid.
+// An item keeps its number until it is deleted, and deletion writes its key, so the mapping is valid as long
+// as the cached record is.
 
 // itemNumber identifies an item in a store.
 type itemNumber struct {
@@ -19,10 +20,10 @@ type itemNumber struct {
 	number     uint32
 }
 
-// itemPrefixBytes is the length of the key of an item without its id.
+// itemPrefixBytes is the length of an item key, excluding the id.
 var itemPrefixBytes = len(entity.AppendItemKey(nil, 0, ""))
 
-// Item returns the id and the record of the item with a number, as Get returns it; nil: the item is deleted. Errors: those of the store.
+// Item returns the id and record of item n, as Get would. The record is nil if the item was deleted.
 func (c *Columns) Item(n uint32) (id string, record []byte, _ error) {
 	if err := c.Err(); err != nil {
 		return "", nil, err
@@ -46,7 +47,7 @@ func (c *Columns) Item(n uint32) (id string, record []byte, _ error) {
 	return id, record, err
 }
 
-// getItem returns the id and the record of an item for the view with a revision; nil: the number leads to no record.
+// getItem returns the id and record of item as of revision, or a nil record on a cache miss.
 func (s *records) getItem(item itemNumber, revision uint64) (id string, value []byte) {
 	s.account.Lock()
 	defer s.account.Unlock()
@@ -58,7 +59,7 @@ func (s *records) getItem(item itemNumber, revision uint64) (id string, value []
 	return r.key[itemPrefixBytes:], slices.Clip(r.value)
 }
 
-// noteNumber notes the number that the item with a key has in the view with a revision.
+// noteNumber records that the item stored under key has the given number at revision.
 func (s *records) noteNumber(key []byte, item itemNumber, revision uint64) {
 	s.account.Lock()
 	defer s.account.Unlock()

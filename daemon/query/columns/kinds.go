@@ -10,8 +10,9 @@ import (
 // ExistingIn returns the part of Exists that is in a block, without the cost of the whole set. REQUIRES: c is Converted.
 func (c *Columns) ExistingIn(block uint32) column.Bits { return c.Created().stored(block).Having() }
 
-// HasKinds reports whether any of some items has a value of one of the kinds. items returns those in a block, and is called only if the
-// bounds of the block allow such a value. So an absent attribute costs only its bounds, and a usual one a single cached block.
+// HasKinds reports whether any of the given items has a value of one of kinds. The items callback returns the
+// candidates in a block, and is called only if the block's bounds allow such a value. An absent attribute
+// therefore costs only a bounds check, and a common one a single cached block.
 func (a *Attribute) HasKinds(kinds filter.Kinds, items func(block uint32) column.Bits) (found bool) {
 	if a.isEmpty() {
 		return false

@@ -12,45 +12,47 @@ import (
 const (
 	// maxOrdinals bounds the ordinals of a column. It is a power of two above the number of values that a facet may have.
 	maxOrdinals = 1 << 14
-	// ordinalBytes is about the memory of an ordinal besides its value.
+	// ordinalBytes is the approximate memory overhead of an ordinal.
 	ordinalBytes = 64
 )
 
-// The ordinals that stand for no value of their own.
+// Reserved ordinals.
 const (
 	noOrdinal   = iota // The item has no value.
 	longOrdinal        // Its value is longer than entity.MaxValueBytes.
 	firstOrdinal
 )
 
-// ordinals numbers the values of a column throughout a collection, like the global ordinals of Lucene. The codes of a block mean nothing
-// outside of it, so a facet would otherwise look up the text of nearly every match.
+// ordinals numbers a column's values across the whole collection, like Lucene's global ordinals. Dictionary
+// codes are local to a block, so a facet would otherwise have to look up the text of nearly every match.
 type ordinals struct {
-	// The account of the cache guards these.
+	// These fields are guarded by the cache's account.
 	entry  memory.Entry
-	blocks []*ordinalBlock // nil: not made yet
-	size   int             // of the blocks, in bytes
+	blocks []*ordinalBlock // nil where not built yet
+	size   int             // total size of blocks in bytes
 
 	mu        sync.Mutex // guards the rest
 	byValue   map[string]uint16
 	values    []string // by ordinal; elements never change
 	textBytes int
-	full      bool // A value got no ordinal, so no further blocks are made.
+	full      bool // ordinals have run out, so no more blocks are built
 }
 
-// ordinalBlock has the ordinals of the items of a block in the view with a revision. Like a result, it serves no earlier view. It does
-// not change.
+// ordinalBlock holds the ordinals of a block's items at a revision. Like a result, it is immutable and cannot
+// be used by an older view.
 type ordinalBlock struct {
 	revision uint64
 	first    [column.BlockItems]uint16
-	// The further ordinals of the item at an offset are rest[ends[offset]:ends[offset+1]]. ends is nil if no item has several.
+	// An item's additional ordinals are rest[ends[offset]:ends[offset+1]]. ends is nil if no item has more
+	// than one.
 	ends []uint32
 	rest []uint16
 }
 
 func (b *ordinalBlock) bytes() int { return 64 + 2*len(b.first) + 4*cap(b.ends) + 2*cap(b.rest) }
 
-// ordinalsOf returns the ordinals of a column, and the blocks that hold for the view with a revision; nil: they are not kept.
+// ordinalsOf returns a column's ordinals and the blocks that are valid at revision, or nil if they cannot be
+// cached.
 func (c *cache) ordinalsOf(in inputs, blocks uint32, revision uint64) (_ *ordinals, current []*ordinalBlock) {
 	c.account.Lock()
 	defer c.account.Unlock()
@@ -78,7 +80,7 @@ func (c *cache) ordinalsOf(in inputs, blocks uint32, revision uint64) (_ *ordina
 	return o, current
 }
 
-// keepOrdinals offers a block to later readers. It reports whether there is room for more.
+// keepOrdinals caches b and reports whether there is space for more blocks.
 func (c *cache) keepOrdinals(in inputs, o *ordinals, block uint32, b *ordinalBlock) bool {
 	valueBytes := o.valueBytes()
 	c.account.Lock()
@@ -112,7 +114,7 @@ func (o *ordinals) valueBytes() int {
 	return o.textBytes + ordinalBytes*len(o.values)
 }
 
-// translate returns the ordinals of all items of a block; nil: the column has too many values.
+// translate returns the ordinals of all items in block, or nil if the column has too many distinct values.
 func (o *ordinals) translate(a *Attribute, block uint32) *ordinalBlock {
 	if o.isFull() {
 		return nil
@@ -165,7 +167,7 @@ func (o *ordinals) isFull() bool {
 	return o.full
 }
 
-// assign returns the ordinal of each code that some items of a block have, or false if there are not enough ordinals.
+// assign returns an ordinal for each code that items use in b, or false if ordinals have run out.
 func (o *ordinals) assign(b *column.Block, items *column.Bits) (byCode []uint16, ok bool) {
 	o.mu.Lock()
 	defer o.mu.Unlock()
@@ -180,8 +182,8 @@ func (o *ordinals) assign(b *column.Block, items *column.Bits) (byCode []uint16,
 	return byCode, !o.full
 }
 
-// ordinalOf returns the ordinal of a scalar. The spellings that a filter takes for one value, such as 1 and "1", have the same one.
-// REQUIRES: mu held.
+// ordinalOf returns the ordinal of the scalar raw. Spellings that filters treat as equal, such as 1 and "1",
+// share an ordinal. REQUIRES: mu held.
 func (o *ordinals) ordinalOf(raw []byte) uint16 {
 	value, _, _ := entity.Value(raw)
 	if len(value) > entity.MaxValueBytes {

@@ -5,8 +5,8 @@ import (
 	"github.com/tidaldb/tidal/daemon/filter/column"
 )
 
-// paired returns items of a block in which a latitude and a longitude surely belong together. The cells alone do not tell
-// [{"lat":1,"lon":2}] from [{"lat":1},{"lon":2}].
+// paired returns the items in block whose latitude and longitude are known to belong together. The cells
+// alone cannot distinguish [{"lat":1,"lon":2}] from [{"lat":1},{"lon":2}].
 func (p *placeColumn) paired(block uint32) column.Bits {
 	parent, lat, lon := p.spelling.Parent()
 	switch {

@@ -2,23 +2,26 @@ package columns
 
 import "github.com/tidaldb/tidal/daemon/state/memory"
 
-// spotBytes is the memory of a spot.
+// spotBytes is the size of a spot.
 const spotBytes = 24
 
-// cachedPlaces has the blocks of a placeColumn that readers have made. It belongs to the column of the first path of its spelling.
+// cachedPlaces holds the cached blocks of a placeColumn. It belongs to the column for the spelling's first
+// path.
 type cachedPlaces struct {
 	entry  memory.Entry
-	blocks []*placeBlock // nil: not made yet
+	blocks []*placeBlock // nil where not built yet
 }
 
-// placeBlock has the places of a block in the view with a revision. Like a result, it serves no earlier view. It does not change.
+// placeBlock holds a block's locations at a revision. Like a result, it is immutable and cannot be used by an
+// older view.
 type placeBlock struct {
 	entry    memory.Entry
 	revision uint64
 	spots    []spot
 }
 
-// placesOf returns, for each of so many blocks, the places with a name that hold for the view with a revision; nil: they are not kept.
+// placesOf returns the locations cached under name that are valid at revision, indexed by block, with nil for
+// cache misses.
 func (c *cache) placesOf(in inputs, name string, blocks uint32, revision uint64) []*placeBlock {
 	current := make([]*placeBlock, blocks)
 	c.account.Lock()
@@ -38,7 +41,7 @@ func (c *cache) placesOf(in inputs, name string, blocks uint32, revision uint64)
 	return current
 }
 
-// keepPlaces offers a block to later readers.
+// keepPlaces caches b if it is still current.
 func (c *cache) keepPlaces(in inputs, name string, block uint32, b *placeBlock) {
 	c.account.Lock()
 	defer c.account.Unlock()
@@ -66,7 +69,7 @@ func (c *cache) keepPlaces(in inputs, name string, block uint32, b *placeBlock) 
 	places.entry.Resize(int64(entryBytes + len(name) + 8*cap(places.blocks)))
 }
 
-// beginPlaces adds empty places to a column. REQUIRES: account held.
+// beginPlaces adds an empty location cache to x. REQUIRES: account held.
 func (c *cache) beginPlaces(x *cachedColumn, name string) *cachedPlaces {
 	places := &cachedPlaces{}
 	places.entry = c.account.NewEntry(func() {

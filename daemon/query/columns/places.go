@@ -13,34 +13,34 @@ import (
 	"github.com/tidaldb/tidal/daemon/text"
 )
 
-// This file finds items by their places. No index of places is stored. A reader parses the places of a block once, sorts them from south
-// to north, and leaves them in the cache (placecache.go). A circle then costs a binary search in each block, and three multiplications for
-// each place in its band of latitudes.
+// This file implements geo search. No spatial index is stored. A reader parses a block's locations once,
+// sorts them from south to north and caches them (placecache.go). A radius filter then costs a binary search
+// per block, plus three multiplications for each location in its latitude band.
 
-// spot is one place of an item.
+// spot is one of an item's locations.
 type spot struct {
 	vector geo.Vector
 	point  geo.Point
 	offset uint32
 }
 
-// band returns those of some spots, which are in order, that may be within a chord of a centre.
+// band returns the subslice of the sorted spots whose latitude allows them to be within chord of centre.
 func band(spots []spot, centre geo.Vector, chord float32) []spot {
 	spots = spots[sort.Search(len(spots), func(i int) bool { return spots[i].vector.Z >= centre.Z-chord }):]
 	return spots[:sort.Search(len(spots), func(i int) bool { return spots[i].vector.Z > centre.Z+chord })]
 }
 
-// placeColumn has the places that items write in one spelling.
+// placeColumn reads the locations that are written in one filter.Spelling.
 type placeColumn struct {
 	c        *Columns
 	spelling filter.Spelling
-	values   []*Attribute // at the paths of the spelling
-	name     string       // in the cache
+	values   []*Attribute // one per path of the spelling
+	name     string       // cache key
 	inputs   inputs
-	cached   []*placeBlock // by block; nil: not in memory
+	cached   []*placeBlock // by block; nil where not cached
 }
 
-// placeColumns returns the columns of those spellings of a place that any item may have.
+// placeColumns returns a column for each spelling of place that may be in use.
 func (c *Columns) placeColumns(place filter.Place) (all []*placeColumn) {
 	for _, spelling := range place {
 		if p := c.placeColumn(spelling); p != nil {
@@ -50,7 +50,7 @@ func (c *Columns) placeColumns(place filter.Place) (all []*placeColumn) {
 	return all
 }
 
-// placeColumn returns the column of a spelling; nil: no item has it.
+// placeColumn returns the column for spelling, or nil if no item uses it.
 func (c *Columns) placeColumn(spelling filter.Spelling) *placeColumn {
 	var values []*Attribute
 	for _, path := range spelling.Paths() {
@@ -78,7 +78,8 @@ func (a *Attribute) isEmpty() bool {
 	return a.c.Converted() && len(a.bounds.groups) == 0 && len(a.spills().bounds.groups) == 0
 }
 
-// spots returns the places in a block from south to north. Deleted items may be among them. The caller must not change them.
+// spots returns the locations in block from south to north, possibly including deleted items. The caller must
+// not modify them.
 func (p *placeColumn) spots(block uint32) []spot {
 	if b := p.cached[block]; b != nil {
 		return b.spots
@@ -96,8 +97,8 @@ func (p *placeColumn) spots(block uint32) []spot {
 	return spots
 }
 
-// read returns the places in a block, in no order. A cell has only the set of an item's values, so it reads the items in which their
-// order or their objects matter.
+// read returns the locations in block, unordered. A cell holds only the set of an item's values, so the item
+// itself is read when their order or grouping matters.
 func (p *placeColumn) read(block uint32) []spot {
 	spots := make([]spot, 0, column.BlockItems)
 	add := func(offset uint32, point geo.Point) { spots = append(spots, spot{point.Vector(), point, offset}) }
@@ -119,7 +120,7 @@ func (p *placeColumn) read(block uint32) []spot {
 			}
 		}))
 	}
-	return slices.Clone(spots) // The cache should not pay for unused room.
+	return slices.Clone(spots) // Do not cache unused capacity.
 }
 
 func (p *placeColumn) readTexts(block uint32, add func(offset uint32, point geo.Point)) {
@@ -134,8 +135,8 @@ func (p *placeColumn) readTexts(block uint32, add func(offset uint32, point geo.
 	}
 }
 
-// readPairs adds the places of the items with one latitude and one longitude. It returns the items that have more, or in which
-// the two may not belong together.
+// readPairs calls add for each item with exactly one latitude and one longitude. It returns the items that
+// have more, or whose two values may not belong together.
 func (p *placeColumn) readPairs(block uint32, add func(offset uint32, point geo.Point)) (several column.Bits) {
 	paired := p.paired(block)
 	for lats, items := range p.values[0].Blocks(block, new(new(column.Bits).Not())) {
@@ -156,7 +157,7 @@ func (p *placeColumn) readPairs(block uint32, add func(offset uint32, point geo.
 	return several
 }
 
-// HasPlace reports whether any item of a set of NewSet has a place in a spelling.
+// HasPlace reports whether any of items, which must come from NewSet, has a location in the given spelling.
 func (c *Columns) HasPlace(spelling filter.Spelling, items text.Set) bool {
 	p := c.placeColumn(spelling)
 	if p == nil {
@@ -172,7 +173,7 @@ func (c *Columns) HasPlace(spelling filter.Spelling, items text.Set) bool {
 	return false
 }
 
-// keepWithin removes the items that are not in a circle from a set of NewSet.
+// keepWithin removes everything outside circle from items, which must come from NewSet.
 func (c *Columns) keepWithin(circle *filter.Circle, items text.Set) {
 	places, centre := c.placeColumns(circle.Place), circle.Point.Vector()
 	inner, outer := circle.Radius.Chords()
@@ -200,15 +201,17 @@ func (c *Columns) keepWithin(circle *filter.Circle, items text.Set) {
 	}
 }
 
-// circleTest is Attribute.Test for a circle. It decides about all items at once, because the places of a block are not kept by number.
+// circleTest is like Attribute.Test for a radius filter. It evaluates all items up front, because locations
+// are not indexed by item number.
 func (c *Columns) circleTest(circle *filter.Circle) func(n uint32) bool {
 	inside := c.Exists()
 	c.keepWithin(circle, inside)
 	return inside.Has
 }
 
-// Approach calls offer with the places of the items in a set of NewSet, in no order. offer returns its reach, which never grows, and is
-// then called only with places that are at most so far from the origin.
+// Approach calls offer for the locations of items, in no particular order. items must come from NewSet. offer
+// returns the maximum distance from origin that is still of interest, which must never grow, and farther
+// locations are skipped.
 func (c *Columns) Approach(origin *filter.Origin, items text.Set, offer func(n uint32, distance geo.Distance) (reach geo.Distance)) {
 	places, centre := c.placeColumns(origin.Place), origin.Point.Vector()
 	reach := geo.Farthest

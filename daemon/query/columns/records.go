@@ -12,20 +12,20 @@ import (
 )
 
 const (
-	// recordBytes is the memory of a record besides its key and value.
+	// recordBytes is the memory overhead of a record.
 	recordBytes = 232
 	// stripes is the number of groups of keys for which the last write is remembered.
 	stripes = 1024
 )
 
-// recordTables are the first bytes of the keys that Get keeps. Signals write none of them.
+// recordTables lists the tables (first key bytes) that Get caches. Signals do not write to any of them.
 var recordTables = []byte{
 	byte(entity.DataItem), byte(entity.DataCollection), byte(entity.DataEmbedding),
 	entity.IndexKey(0)[0], entity.AppendNumberKey(nil, 0, 0)[0], entity.ColumnStatusKey()[0], entity.FeaturesKey()[0],
 }
 
-// Get is view.Get for the key of an item, a number, an embedding, a collection, the features or an entity.Index, with the last results
-// in memory, also if a key was absent. The value stays valid, and the caller must not change it. Errors: those of the view.
+// Get is a caching view.Get for item, number, embedding, collection, features and entity.Index keys. It also
+// caches missing keys. The value remains valid indefinitely, and the caller must not modify it.
 func Get(view *state.View, key []byte) (value []byte, ok bool, err error) {
 	return GetThrough(view, view.Get, key)
 }
@@ -59,29 +59,29 @@ func GetThrough(view *state.View, read func(key []byte) ([]byte, bool, error), k
 
 func isKept(key []byte) bool { return len(key) > 0 && slices.Contains(recordTables, key[0]) }
 
-// records holds the current values of the keys that were read last. A commit removes those that it writes.
+// records caches the current values of recently read keys. A commit invalidates the keys that it writes.
 type records struct {
 	account *memory.Account // guards the rest
 	byKey   map[string]*record
-	// byNumber has those of the items among them that Columns.Item has read.
+	// byNumber indexes the item records that Columns.Item has read.
 	byNumber map[itemNumber]*record
-	// floor is the revision at which any key may have been written last. Earlier records are outdated, and stay until they are
-	// evicted, because removing all of them would delay the commit.
+	// floor is the last revision that may have written any key. Older records are invalid, but stay until
+	// they are evicted, because removing them all would delay the commit.
 	floor uint64
 
-	// written has, by the hash of a key, a revision after which the key was not written. So a reader can tell whether the value in
-	// its view is still the current one.
+	// written holds the revision of the last write to each stripe of keys. It lets a reader check whether the
+	// value in its view is still current.
 	written [stripes]uint64
 	seed    maphash.Seed
 }
 
 type record struct {
 	entry memory.Entry
-	value []byte // nil: the key is absent
-	since uint64 // views from this revision on have the value
+	value []byte // nil if the key is absent
+	since uint64 // first revision for which value is valid
 
 	key    string
-	number itemNumber // zero: it is not in byNumber
+	number itemNumber // zero if not in byNumber
 }
 
 func newRecords(account *memory.Account, revision uint64) *records {
@@ -101,12 +101,12 @@ func (s *records) get(key []byte, revision uint64) (value []byte, ok bool) {
 	return slices.Clip(r.value), true
 }
 
-// holds reports whether a record, which may be nil, has the value of the view with a revision. REQUIRES: account held.
+// holds reports whether r, which may be nil, is valid at revision. REQUIRES: account held.
 func (s *records) holds(r *record, revision uint64) bool {
 	return r != nil && s.floor <= r.since && r.since <= revision
 }
 
-// add keeps the value that a view has, unless a later commit may have written its key.
+// add caches a value that was read at revision, unless a later commit may have written its key.
 func (s *records) add(key, value []byte, revision uint64) {
 	s.account.Lock()
 	defer s.account.Unlock()

@@ -7,13 +7,13 @@ import (
 	"github.com/tidaldb/tidal/daemon/entity"
 )
 
-// Scores has what the signals of a collection have given its items: their masses, their ranking and their trends. It is a part of Columns,
-// which report its errors.
+// Scores provides the signal-based scores of a collection's items: their masses, ranking and trends. It is
+// part of Columns, which reports its errors.
 type Scores struct {
 	columns *Columns
 
-	top          *top     // nil: not used yet
-	signals      *signals // nil: masses are read from the rows
+	top          *top     // nil until first use
+	signals      *signals // if nil, masses are read from rows
 	signalsKnown bool
 
 	row entity.Row // scratch
@@ -28,12 +28,12 @@ func (sc *Scores) Rank(n uint32) entity.Mass {
 	return x.mass.Rank(x.rounded)
 }
 
-// Masses returns the Mass of each item. It is several times as fast as asking for each.
+// Masses returns the Mass of each item in numbers. It is several times faster than calling Mass in a loop.
 func (sc *Scores) Masses(numbers []uint32) []entity.Mass {
 	return sc.ofSlots(numbers, func(x *slot) entity.Mass { return x.mass })
 }
 
-// Ranks is Masses for the Rank of each item.
+// Ranks is like Masses, but returns each item's Rank.
 func (sc *Scores) Ranks(numbers []uint32) []entity.Mass {
 	return sc.ofSlots(numbers, func(x *slot) entity.Mass { return x.mass.Rank(x.rounded) })
 }
@@ -52,7 +52,7 @@ func (sc *Scores) ofSlots(numbers []uint32, of func(*slot) entity.Mass) []entity
 	return masses
 }
 
-// MassAt returns entity.Row.Mass of the item at a place of the ranking, which may have no number.
+// MassAt returns entity.Row.Mass for the ranking entry p, whose item may not have a number.
 func (sc *Scores) MassAt(p *Place) entity.Mass {
 	if p.Rank == (entity.Mass{}) {
 		return p.Rank

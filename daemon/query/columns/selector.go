@@ -8,7 +8,7 @@ import (
 	"github.com/tidaldb/tidal/daemon/text"
 )
 
-// Keep is Attribute.Keep for any condition, also a group.
+// Keep is like Attribute.Keep, but accepts any condition, including a group.
 func (c *Columns) Keep(condition filter.Condition, items text.Set) {
 	switch {
 	case condition.Within != nil:
@@ -58,16 +58,16 @@ func (c *Columns) Test(condition filter.Condition) func(n uint32) bool {
 	return func(n uint32) bool { return holds(n) != condition.Not }
 }
 
-// selector finds the items for which a condition holds, without regard to its Not, a block at a time.
+// selector finds the items that satisfy a condition one block at a time, ignoring its Not field.
 type selector struct {
-	name   string // tells the condition from the others in its own column
+	name   string // cache key, unique within the condition's column
 	inputs func() inputs
 
-	excludes func(block uint32) bool // cheaply: no item of the block is selected
+	excludes func(block uint32) bool // cheap check that nothing in the block matches
 	selectIn func(block uint32) column.Bits
 }
 
-// keep removes the items that s does not select from a set or, with not, those that it does.
+// keep restricts items to those that s selects or, if not is set, those that it does not select.
 func (c *Columns) keep(s *selector, not bool, items text.Set) {
 	keep := func(block uint32, having *column.Bits) {
 		bits := BitsOf(items, block)
@@ -91,7 +91,8 @@ func (c *Columns) keep(s *selector, not bool, items text.Set) {
 	c.selectEach(s, blocks, keep)
 }
 
-// selectEach calls do with what s selects in each of some blocks, from the cache if possible. It changes blocks.
+// selectEach calls do with the matches in each of blocks, using cached results where possible. It modifies
+// blocks.
 func (c *Columns) selectEach(s *selector, blocks []uint32, do func(block uint32, selected *column.Bits)) {
 	if c.Err() != nil || len(blocks) == 0 {
 		return

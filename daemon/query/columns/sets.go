@@ -9,13 +9,14 @@ import (
 	"github.com/tidaldb/tidal/daemon/text"
 )
 
-// maxEdits bounds the edits of the trackers of sets and bounds. A load of items makes about as many in two seconds.
+// maxEdits limits the edits buffered by set and bounds trackers. A bulk load makes about this many in two
+// seconds.
 const maxEdits = 1 << 15
 
-// itemSet is the summary of keys that end with an item number. Its versions share the blocks that they have in common.
+// itemSet is a summary of keys that end with an item number. Versions share unchanged blocks.
 type itemSet struct {
-	blocks []*column.Bits // nil: no item
-	// includes reports whether the item with a key that has this value is in the set.
+	blocks []*column.Bits // nil where a block is empty
+	// includes reports, given the value stored under an item's key, whether the item is in the set.
 	includes func(value []byte) bool
 }
 
@@ -66,7 +67,7 @@ func (c *Columns) readSet(lower, upper []byte, includes func(value []byte) bool)
 	})
 }
 
-// copySet returns s, which may be nil, as a set of NewSet.
+// copySet copies s, which may be nil, into a set from NewSet.
 func (c *Columns) copySet(s *itemSet) text.Set {
 	set := c.NewSet()
 	if s == nil {
@@ -104,8 +105,8 @@ func (c *Columns) Exists() text.Set {
 	}))
 }
 
-// Outdated returns a new set of the pending items whose values in a column may differ from those that the search index has. Items
-// that were created or deleted differ in all columns. It returns nil if there is none.
+// Outdated returns a new set of the pending items whose values in column id may have changed since they were
+// indexed, or nil if there are none. Created and deleted items count as changed in every column.
 func (c *Columns) Outdated(id column.ID) text.Set {
 	s := c.outdated(id)
 	if s == nil {
@@ -114,7 +115,7 @@ func (c *Columns) Outdated(id column.ID) text.Set {
 	return c.copySet(s)
 }
 
-// AnyOutdated reports whether Outdated has an item.
+// AnyOutdated reports whether Outdated would return any items.
 func (c *Columns) AnyOutdated(id column.ID) bool { return c.outdated(id) != nil }
 
 func (c *Columns) outdated(id column.ID) *itemSet {

@@ -14,23 +14,24 @@ import (
 	"github.com/tidaldb/tidal/daemon/state/memory"
 )
 
-// The memory of a slot, and of a page without its slots.
+// The sizes of a slot and of an empty page.
 const (
 	slotBytes = 32
 	pageBytes = 64 + 2*column.BlockItems
 )
 
-// signals has what the rows of one collection say about their signals, for the items that have any.
+// signals is an in-memory summary of a collection's rows, covering the items that have signals.
 //
-// There are no versions. A commit changes a slot in place and stamps it with its tick, which is its revision minus since. A reader
-// whose view is older than a slot reads that item's row instead. So one scan of any views from since on completes the slots.
+// It is not versioned. A commit updates a slot in place and stamps it with a tick, which is its revision
+// minus since. A reader whose view is older than a slot reads the item's row instead. A single pass over the
+// rows therefore fills all slots, even if it spans several views, as long as none is older than since.
 type signals struct {
 	schema entity.Collection
-	since  uint64 // all commits after this revision were noted
+	since  uint64 // all commits after this revision are tracked
 
-	// The account of the cache guards these.
+	// These fields are guarded by the cache's account.
 	entry   memory.Entry
-	started bool // a task scans the rows, or has done so
+	started bool // the background scan is running or done
 
 	scanning chan struct{} // held during a scan; it guards from
 	from     []byte        // the ids below this one have been read
@@ -43,18 +44,18 @@ type signals struct {
 	emptied  int // how many times a slot has lost its signals
 }
 
-// page has the slots of the items of a block.
+// page holds the slots for one block of items.
 type page struct {
-	places *[column.BlockItems]uint16 // of each item in slots, plus 1; nil: there are no slots
+	places *[column.BlockItems]uint16 // each item's index in slots, plus 1; nil if there are no slots
 	slots  []slot
 
-	// These are at least the highest values of the slots.
+	// Upper bounds over all slots.
 	tick   uint32
 	latest int64
 	heat   float64 // see signals.heat, at the time 0
 }
 
-// slot is a row in short.
+// slot is a compact summary of a row.
 type slot struct {
 	mass    entity.Mass
 	latest  int64 // entity.Recent.Latest
@@ -66,11 +67,11 @@ type slot struct {
 
 // signalCache holds the signals of one store.
 type signalCache struct {
-	// account guards the rest. Commits need it, so it is never held while the store is read.
+	// account guards the other fields. Commits need it, so it is never held while reading the store.
 	account     *memory.Account
-	revision    uint64 // of the last commit
+	revision    uint64 // revision of the last commit
 	collections map[entity.CollectionID]*signals
-	// sizes has the memory that the signals of a collection needed when they were evicted.
+	// sizes records how much memory each collection's signals used when they were evicted.
 	sizes map[entity.CollectionID]int64
 
 	row entity.Row // scratch
@@ -99,7 +100,7 @@ func (c *signalCache) Committing(revision uint64, writes iter.Seq[state.Write]) 
 		case w.Op == state.OpDeleteRange:
 			c.dropWithin(w)
 		case w.Op == state.OpSet && isRow, w.Op == state.OpDelete && entity.IsNumber(w.Key):
-			// A row that is deleted, or loses its number, takes the key of the number with it.
+			// When a row is deleted or loses its number, the number's key is deleted too.
 			c.note(w, isRow)
 		}
 	}
@@ -153,7 +154,8 @@ func (s *signals) slotOf(row *entity.Row) slot {
 	return x
 }
 
-// set gives item n a slot, which a scan has read if its tick is 0. It returns the memory of s, and whether deleted items take most of it.
+// set stores x for item n. A tick of 0 means that x comes from a scan. It returns the size of s, and whether
+// most of it is wasted on deleted items.
 func (s *signals) set(n uint32, x slot) (size int64, wasteful bool) {
 	s.mu.Lock()
 	defer s.mu.Unlock()
@@ -161,7 +163,7 @@ func (s *signals) set(n uint32, x slot) (size int64, wasteful bool) {
 	former := s.find(n)
 	switch {
 	case n == 0:
-	case former == nil && empty && (s.complete || x.tick == 0): // During a scan, an empty slot keeps the scan's older one out.
+	case former == nil && empty && (s.complete || x.tick == 0): // During a scan, an empty slot is stored to mask the scan's older value.
 	case former == nil:
 		s.add(n, x)
 	case x.tick != 0 && *former != x.at(former.tick):
@@ -213,7 +215,7 @@ func (s *signals) add(n uint32, x slot) {
 	s.raise(n, x)
 }
 
-// raise makes the page of item n cover its new slot. REQUIRES: mu held.
+// raise updates the upper bounds of item n's page to cover x. REQUIRES: mu held.
 func (s *signals) raise(n uint32, x slot) {
 	p := &s.pages[n/column.BlockItems]
 	p.tick = max(p.tick, x.tick)
@@ -223,7 +225,7 @@ func (s *signals) raise(n uint32, x slot) {
 	}
 }
 
-// get returns the slot of item n in the view with a revision; false: it has changed since. REQUIRES: s is complete.
+// get returns item n's slot as of revision, or false if it has changed since. REQUIRES: s is complete.
 func (s *signals) get(n uint32, revision uint64) (x slot, ok bool) {
 	s.mu.RLock()
 	if found := s.find(n); found != nil {
@@ -233,16 +235,17 @@ func (s *signals) get(n uint32, revision uint64) (x slot, ok bool) {
 	return x, s.since+uint64(x.tick) <= revision
 }
 
-// slotsAtOnce is the most items for which a reader holds the lock that commits need.
+// slotsAtOnce limits how many slots a reader reads while holding the lock that commits need.
 const slotsAtOnce = 128
 
-// gather sets masses to what of returns for the slots of at most slotsAtOnce items, in the view with a revision; false: one of them has
-// changed since. REQUIRES: s is complete, and masses has zeros.
+// gather fills masses by applying of to the slots of numbers, at most slotsAtOnce of them. It returns false
+// if any has changed since revision. REQUIRES: s is complete, and masses is zeroed.
 func (s *signals) gather(masses []entity.Mass, numbers []uint32, of func(*slot) entity.Mass, revision uint64) bool {
 	s.mu.RLock()
 	defer s.mu.RUnlock()
 
-	// Nearly every place and every slot misses the processor's cache. In loops without branches on them, these loads overlap.
+	// Nearly every access misses the CPU cache. Separate loops that do not branch on the loaded values let
+	// the loads overlap.
 	var places [slotsAtOnce]uint16
 	for i, n := range numbers {
 		if block := int(n / column.BlockItems); block < len(s.pages) && s.pages[block].places != nil {
@@ -299,8 +302,8 @@ func (s *signals) scanLocked(view *state.View) error {
 	return err
 }
 
-// open returns the signals of the collection of c, and makes a task complete them. It returns nil if they do not cover the view of c, or
-// would displace entries that are in use.
+// open returns the signals of reader's collection and starts a background scan to fill them. It returns nil
+// if they do not cover reader's view, or would evict entries that are in use.
 func (c *signalCache) open(reader *Columns) *signals {
 	c.account.Lock()
 	defer c.account.Unlock()
@@ -327,9 +330,11 @@ func (c *signalCache) open(reader *Columns) *signals {
 	return s
 }
 
-// begin makes commits note the signals of a collection with so many items; nil: they would not fit. REQUIRES: account held.
+// begin starts tracking the signals of a collection with the given number of items. It returns nil if they
+// would not fit. REQUIRES: account held.
 func (c *signalCache) begin(schema *entity.Collection, items int) *signals {
-	// Usually less than half of the items have signals. The margin keeps what barely fits from being read and evicted in turns.
+	// Usually fewer than half of the items have signals. The margin prevents thrashing when the signals
+	// barely fit.
 	id := schema.ID
 	if !c.account.Admits(max(int64(items)*slotBytes/2+pageBytes, c.sizes[id]+c.sizes[id]/8)) {
 		return nil
@@ -349,12 +354,13 @@ func (c *signalCache) begin(schema *entity.Collection, items int) *signals {
 	return s
 }
 
-// startScan starts the task that scans the rows, and reports whether it runs. The task holds s.scanning from this moment on, so a read
-// that needs all masses waits for it without a core, and never does its work. REQUIRES: account held.
+// startScan starts the background row scan and reports whether it did. The task holds s.scanning from this
+// point, so a read that needs all masses waits for it without occupying a core, and never does the scan
+// itself. REQUIRES: account held.
 func (c *signalCache) startScan(s *signals, tasks state.Tasks) bool {
 	select {
 	case s.scanning <- struct{}{}:
-	default: // A read scans, because an earlier task has failed.
+	default: // A read is scanning, because an earlier task failed.
 		return false
 	}
 
@@ -394,8 +400,8 @@ func (sc *Scores) signalCache() *signalCache {
 	return cache
 }
 
-// HasMasses reports whether Mass and Rank take their results from memory. Otherwise each reads a row, and a task reads all rows for
-// later readers if there is room.
+// HasMasses reports whether Mass and Rank are served from memory. If not, each call reads a row, and a
+// background task loads all rows for later readers if they fit in the cache.
 func (sc *Scores) HasMasses() bool {
 	if !sc.signalsKnown {
 		sc.signalsKnown = true
@@ -415,7 +421,8 @@ func (sc *Scores) sharedSignals() *signals {
 	return nil
 }
 
-// ReadMasses makes HasMasses true, and reads all rows if that is necessary. Without room in the cache, it does so for c alone.
+// ReadMasses makes HasMasses true, reading all rows if necessary. If they do not fit in the cache, it builds
+// a private copy.
 func (sc *Scores) ReadMasses() {
 	if sc.HasMasses() || sc.columns.err != nil {
 		return

@@ -12,25 +12,26 @@ import (
 const (
 	// MaxPopular is the number of items that count as popular in a search.
 	MaxPopular = 2000
-	// TopItems is the most that Scores.Top returns. It leaves room for items that are deleted, so that the ranking is rarely read again.
+	// TopItems is the maximum length of Scores.Top. It includes slack for deleted items, so that the ranking
+	// rarely has to be reread.
 	TopItems = MaxPopular + MaxPopular/4
-	// placeBytes is about the memory of a Place.
+	// placeBytes is the approximate size of a Place.
 	placeBytes = 112
 )
 
-// Place is an item in the ranking by signals.
+// Place is an entry in the popularity ranking.
 type Place struct {
 	Rank   entity.Mass
-	Number uint32 // 0: the item has none
+	Number uint32 // 0 if the item has no number
 
-	idAt int32 // in key
+	idAt int32 // offset of the id in key
 	key  []byte
 }
 
 // ID returns the id of the item. The caller must not change it.
 func (p *Place) ID() []byte { return p.key[p.idAt:] }
 
-// placeOf returns the place with a rank key and its value. It keeps the key.
+// placeOf decodes a rank key and its value. It retains key.
 func placeOf(key, value []byte) (Place, error) {
 	rank, id, err := entity.ParseRankKey(key)
 	if err != nil {
@@ -43,7 +44,7 @@ func placeOf(key, value []byte) (Place, error) {
 // top is the summary of the first rank keys of a collection.
 type top struct {
 	places []*Place // at most TopItems
-	upper  []byte   // places has all keys below it
+	upper  []byte   // places contains every key below upper
 	all    bool     // no key follows
 }
 
@@ -84,7 +85,8 @@ func (t *top) with(edits []edit) (*top, bool, error) {
 	return &next, next.all || len(next.places) >= MaxPopular, nil
 }
 
-// Top returns the first items by falling rank and then by rising id: at least MaxPopular, or all. The caller must not change them.
+// Top returns the highest-ranked items, with ties broken by ascending id. It returns at least MaxPopular
+// items if there are that many. The caller must not modify them.
 func (sc *Scores) Top() []*Place {
 	if sc.top != nil {
 		return sc.top.places
@@ -120,7 +122,7 @@ func (sc *Scores) Ranking(yield func(*Place) bool) {
 	}
 }
 
-// eachPlace reads the rank keys from a key on, until do returns false.
+// eachPlace calls do for each rank key, starting at from, until do returns false.
 func (sc *Scores) eachPlace(from []byte, do func(*Place) bool) (err error) {
 	_, upper := entity.RankBounds(sc.columns.schema.ID)
 	it := sc.columns.view.Iter(from, upper)

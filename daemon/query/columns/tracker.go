@@ -11,47 +11,50 @@ import (
 )
 
 const (
-	// keptVersions is how many versions a tracker keeps, for readers whose views are a few commits older than those of others.
+	// keptVersions is the number of versions that a tracker keeps, for readers whose views are a few commits
+	// behind.
 	keptVersions = 3
-	// editBytes is about the memory of an edit.
+	// editBytes is the approximate size of an edit.
 	editBytes = 112
 )
 
-// summary is a small value that follows from the keys in a range. It does not change once it is made.
+// summary is a small immutable value derived from a key range.
 type summary[T any] interface {
-	// with returns the summary after edits; false: the range must be read again.
+	// with returns the summary with edits applied, or false if the range must be reread.
 	with(edits []edit) (T, bool, error)
 	bytes() int
 }
 
-// narrowed is a summary that does not depend on the keys from end on. It must be the only one of its range.
+// narrowed is a summary that depends only on keys below end. It must be the only summary of its range.
 type narrowed interface{ end() []byte }
 
-// edit is a write of a commit.
+// edit is a committed write.
 type edit struct {
 	state.Write
 	revision uint64
 }
 
-// keyRange is the keys from which summaries follow. They belong to one table and collection, and to one column if they are its bounds.
+// keyRange is the range that summaries are derived from. It lies within one table and collection and, for
+// bounds, one column.
 type keyRange struct {
 	lower, upper []byte
-	maxEdits     int // how many writes to them are kept for readers
+	maxEdits     int // maximum number of buffered writes
 }
 
-// tracker collects the writes in a range of keys, from which readers make new versions of their summaries. All summaries of a range
-// share it, so their number does not matter to a write. If no reader comes for too long, it is dropped, and writes cost nothing again.
+// tracker buffers the writes to a key range, which readers apply to bring their summaries up to date. All
+// summaries of a range share one tracker, so their number does not affect write cost. A tracker that goes
+// unread for too long is dropped.
 type tracker struct {
 	entry memory.Entry
 	keyRange
 
-	since     uint64 // edits has all writes after this revision; never: the tracker was dropped
+	since     uint64 // edits holds all writes after this revision; never once dropped
 	edits     []edit // Elements never change, so readers use them without the lock.
 	lastRead  uint64 // the revision of the newest version
 	summaries map[string]*history
 }
 
-// history has the last versions of one summary, by ascending revision.
+// history holds the latest versions of one summary, oldest first.
 type history struct {
 	entry    memory.Entry
 	versions []version
@@ -63,7 +66,7 @@ type version struct {
 	bytes    int
 }
 
-// trackersOf returns the map that has the tracker for a key, and the beginning of the key under which it does.
+// trackersOf returns the map that holds key's tracker, and the key prefix to look it up by.
 func (c *cache) trackersOf(key []byte) (trackers map[string]*tracker, prefix []byte) {
 	if prefix, ok := column.GroupPrefix(key); ok {
 		return c.boundsTrackers, prefix
@@ -71,7 +74,7 @@ func (c *cache) trackersOf(key []byte) (trackers map[string]*tracker, prefix []b
 	return c.tableTrackers, key[:prefixBytes]
 }
 
-// noteEdit gives a write to the tracker that needs it, and appends that to noted if it had none of this commit yet.
+// noteEdit passes w to its tracker, and appends the tracker to noted on its first write in this commit.
 func (c *cache) noteEdit(w state.Write, noted []*tracker) []*tracker {
 	trackers, prefix := c.trackersOf(w.Key)
 	t := trackers[string(prefix)]
@@ -92,15 +95,15 @@ func (c *cache) noteEdit(w state.Write, noted []*tracker) []*tracker {
 	return noted
 }
 
-// shorten drops the older half of the edits, and with them the versions that need those, but never the newest version. It reports
-// whether that has made room. REQUIRES: account held.
+// shorten drops the older half of the edits, which invalidates the versions that need them, but never the
+// newest version. It reports whether the buffer is now within its limit. REQUIRES: account held.
 func (t *tracker) shorten() bool {
 	middle := t.edits[len(t.edits)/2].revision
 	t.forgetUntil(min(middle, t.lastRead))
 	return len(t.edits) <= t.maxEdits
 }
 
-// forgetUntil drops the edits that a view with a revision reflects. REQUIRES: account held.
+// forgetUntil drops the edits up to and including revision. REQUIRES: account held.
 func (t *tracker) forgetUntil(revision uint64) {
 	t.since = max(t.since, revision)
 	t.edits = t.edits[t.editsUntil(t.since):]
@@ -113,7 +116,7 @@ func (t *tracker) resize() {
 	}
 }
 
-// editsUntil returns how many edits a view with a revision reflects.
+// editsUntil returns the number of edits up to and including revision.
 func (t *tracker) editsUntil(revision uint64) int {
 	return sort.Search(len(t.edits), func(i int) bool { return t.edits[i].revision > revision })
 }
@@ -126,8 +129,8 @@ func dropTrackersWithin(trackers map[string]*tracker, w state.Write) {
 	}
 }
 
-// find returns the tracker of a range, which it begins if there is none. It also returns the newest version of a summary up to a
-// revision, if there is one, and the edits from there to that revision.
+// find returns the tracker for keys, creating it if necessary. It also returns the newest version of the
+// named summary at or before revision, if any, and the edits that bring it up to revision.
 func (c *cache) find(keys keyRange, name string, revision uint64) (t *tracker, from any, edits []edit) {
 	c.account.Lock()
 	defer c.account.Unlock()
@@ -151,7 +154,7 @@ func (c *cache) find(keys keyRange, name string, revision uint64) (t *tracker, f
 	return t, nil, nil
 }
 
-// begin makes commits note their writes to a range. REQUIRES: account held.
+// begin starts tracking writes to keys. REQUIRES: account held.
 func (c *cache) begin(trackers map[string]*tracker, prefix string, keys keyRange) *tracker {
 	t := &tracker{keyRange: keys, since: c.revision, summaries: map[string]*history{}}
 	t.entry = c.account.NewEntry(func() {
@@ -166,7 +169,7 @@ func (c *cache) begin(trackers map[string]*tracker, prefix string, keys keyRange
 	return t
 }
 
-// keepVersion offers a version of a summary to later readers.
+// keepVersion caches a version of the named summary.
 func (c *cache) keepVersion(t *tracker, name string, v version) {
 	c.account.Lock()
 	defer c.account.Unlock()
@@ -208,8 +211,8 @@ func (c *cache) drop(t *tracker) {
 	}
 }
 
-// follow returns a summary of a range of keys in the view of c. name tells the summaries of one range apart, and read makes this one
-// from the view. After an error it returns the zero T.
+// follow returns a summary of keys in c's view. name distinguishes summaries of the same range, and read
+// builds the summary from scratch on a cache miss. After an error it returns the zero T.
 func follow[T summary[T]](c *Columns, keys keyRange, name string, read func() (T, error)) (s T) {
 	if c.Err() != nil {
 		return s

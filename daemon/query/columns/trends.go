@@ -8,14 +8,16 @@ import (
 	"github.com/tidaldb/tidal/daemon/filter/column"
 )
 
-// The score of a trend is highest at the item's latest signal, and falls at a known least rate from then on. So a slot has that score, and
-// a reader needs only the rows of the few items whose bound is above its results. The heat of an item is the binary logarithm of that
-// bound. It involves floats that differ between architectures, and so never decides an order.
+// A trend score peaks at the item's latest signal and then falls at a known minimum rate. Each slot stores
+// the peak, which gives an upper bound, so a reader needs only the rows of the few items whose bound beats
+// its current results. An item's heat is the base-2 logarithm of that bound. It uses floating-point results
+// that differ between architectures, so it is never used for ordering.
 
-// trend is the binary logarithm of the score of a trend in units of 1 / trendUnits, rounded up.
+// trend is the base-2 logarithm of a trend score, in units of 1/trendUnits, rounded up.
 type trend int16
 
-// life is after how many half-lives a trend has ended in units of 1 / trendUnits, rounded up; 0: there is no trend.
+// life is a trend's lifetime in half-lives, in units of 1/trendUnits, rounded up. It is 0 if there is no
+// trend.
 type life uint8
 
 const (
@@ -35,12 +37,13 @@ func trendOf(schema *entity.Collection, row *entity.Row) (trend, life) {
 		return 0, 0
 	}
 
-	// The further unit covers the rounding of times to ticks.
+	// The extra unit covers the rounding of times to ticks.
 	units := func(x, least, most float64) float64 { return min(max(math.Ceil(x*trendUnits)+1, least), most) }
 	return trend(units(math.Log2(score), math.MinInt16, math.MaxInt16)), life(units(t.Lifetime(), 1, endless))
 }
 
-// age returns how many half-lives before the Unix time now, in milliseconds, the trend of x was taken. See entity.Collection.TrendsAt.
+// age returns the age of x's trend in half-lives at now, in Unix milliseconds. See
+// entity.Collection.TrendsAt.
 func (s *signals) age(x *slot, now int64) float64 {
 	return float64(now-s.trendTime(x.latest)) / float64(s.schema.HalfLife.Milliseconds())
 }
@@ -52,7 +55,7 @@ func (s *signals) trendTime(latest int64) int64 {
 	return min(max(latest, entity.MinMillis), entity.MaxMillis)
 }
 
-// heat returns that of a slot with a trend at the Unix time now, in milliseconds.
+// heat returns the heat of x, which must have a trend, at now, in Unix milliseconds.
 func (s *signals) heat(x *slot, now int64) float64 {
 	if x.trend == math.MaxInt16 {
 		return math.Inf(1)
@@ -64,7 +67,7 @@ func (s *signals) heat(x *slot, now int64) float64 {
 type Trends struct {
 	c    *Columns
 	s    *signals
-	tick uint32 // of the view
+	tick uint32 // the view's tick
 }
 
 // Trends returns the trends of the collection. It calls ReadMasses.
@@ -101,10 +104,10 @@ func (t Trends) Latest() (latest int64) {
 	return latest
 }
 
-// Hot is an item or a block with its heat: no item of it has a trend whose score is above 2 to that power.
+// Hot is an item or a block whose trend scores are at most 2^Heat.
 type Hot struct {
 	Heat    float64
-	Number  uint32 // of the item or the block
+	Number  uint32 // item or block number
 	IsBlock bool
 }
 
@@ -125,7 +128,8 @@ func (t Trends) Blocks(latest int64) []Hot {
 	return hot
 }
 
-// AppendItems appends those of some items of a block that may trend with a heat from least on. See Blocks for latest.
+// AppendItems appends to hot each of the given items in block that may be trending with a heat of least or
+// more. See Blocks for latest.
 func (t Trends) AppendItems(hot []Hot, block uint32, items *column.Bits, latest int64, least float64) []Hot {
 	now := t.s.trendTime(latest)
 	t.s.mu.RLock()

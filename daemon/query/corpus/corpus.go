@@ -1,10 +1,8 @@
-// Package corpus is one collection in one view, as the stages of a search or a feed read it: its items, their columns, and the part of
-// its search index that the request may see.
+// Package corpus gives the stages of a search or feed access to one collection in one view: its items, their
+// columns, and the part of the search index that the request may see.
 //
-// It has no results of a stage, so a stage can change nothing through it that another one depends on. All of it is owned by the goroutine
-// of the view.
-//
-// Callers: query and its stages.
+// It holds no intermediate results, so stages cannot affect each other through it. Everything in it is owned
+// by the view's goroutine.
 package corpus
 
 import (
@@ -19,7 +17,7 @@ import (
 	"github.com/tidaldb/tidal/daemon/text"
 )
 
-// Corpus is the items of a collection with their columns and their postings.
+// Corpus provides a collection's items, columns and postings.
 type Corpus struct {
 	Items
 	Columns *columns.Columns
@@ -29,12 +27,12 @@ type Corpus struct {
 	analyzer *text.Analyzer
 }
 
-// Open returns the corpus of a collection whose items the view has. It must be closed before the view.
+// Open returns the corpus of a collection whose items are stored in view. It must be closed before the view.
 func Open(view *state.View, schema *entity.Collection) *Corpus {
 	return &Corpus{Items: Items{View: view, Schema: schema}, Columns: columns.Open(view, schema)}
 }
 
-// Close ends the use of all sets, and of the analyzer. If a read of the columns has failed, it replaces *err.
+// Close releases all sets and the analyzer. If a column read failed, its error replaces *err.
 func (c *Corpus) Close(err *error) {
 	c.Columns.Close(err)
 	if c.analyzer != nil {
@@ -46,14 +44,14 @@ func (c *Corpus) Close(err *error) {
 // NewSet returns an empty set of items that is valid until Close.
 func (c *Corpus) NewSet() text.Set { return c.Columns.NewSet() }
 
-// CopySet returns a new set with the items of another one.
+// CopySet returns a copy of items.
 func (c *Corpus) CopySet(items text.Set) text.Set {
 	set := c.NewSet()
 	copy(set, items)
 	return set
 }
 
-// Blocks iterates over the blocks of the columns in which a set of NewSet has items.
+// Blocks iterates over the non-empty blocks of set, which must come from NewSet.
 func (c *Corpus) Blocks(set text.Set) iter.Seq2[uint32, *column.Bits] {
 	return func(yield func(uint32, *column.Bits) bool) {
 		for block := range c.Columns.Blocks() {
@@ -64,11 +62,13 @@ func (c *Corpus) Blocks(set text.Set) iter.Seq2[uint32, *column.Bits] {
 	}
 }
 
-// checkedPending is the most pending items of which Unindexed looks at the changes. More are a load, which brings new words anyway.
+// checkedPending is the maximum number of pending items whose changes Unindexed inspects. More than that
+// indicates a bulk load, which adds new words anyway.
 const checkedPending = 200_000
 
-// Unindexed returns about how many items are not indexed yet, or with former settings. It is 0 if no result depends on that: an item
-// whose words have stayed the same is found and scored as ever, and its columns have its new values.
+// Unindexed returns the approximate number of items that are unindexed or were indexed with previous
+// settings. It returns 0 if that cannot affect results: an item whose text is unchanged is found and scored
+// as before, and its columns already hold the new values.
 func (c *Corpus) Unindexed() uint64 {
 	stored := c.Columns.Index()
 	if stored.Left == 0 && stored.Pending <= checkedPending && !c.Columns.AnyOutdated(column.Words) {
@@ -77,7 +77,7 @@ func (c *Corpus) Unindexed() uint64 {
 	return stored.Unindexed()
 }
 
-// AllPostings returns the postings of all items, whatever the scope of the request is. Errors: that of the view.
+// AllPostings returns the postings of all items, regardless of the request's scope.
 func (c *Corpus) AllPostings() (_ *postings.Cached, err error) {
 	if c.postings == nil {
 		c.postings, err = postings.NewCached(c.View, c.Schema.ID)
@@ -93,13 +93,14 @@ func (c *Corpus) Analyzer() *text.Analyzer {
 	return c.analyzer
 }
 
-// Attrs returns the attributes of the item with a number; nil: it is deleted. The caller must not change them. Errors: those of the store.
+// Attrs returns the attributes of the item with the given number, or nil if it was deleted. The caller must
+// not modify them.
 func (c *Corpus) Attrs(number uint32) ([]byte, error) {
 	_, item, _, err := c.ItemAt(number)
 	return item.Attrs, err
 }
 
-// ItemAt is Item for the item with a number, and also returns its id.
+// ItemAt is like Item, but looks up the item by number and also returns its id.
 func (c *Corpus) ItemAt(number uint32) (id string, _ entity.Item, exists bool, _ error) {
 	id, record, err := c.Columns.Item(number)
 	if err != nil || record == nil {
@@ -112,7 +113,8 @@ func (c *Corpus) ItemAt(number uint32) (id string, _ entity.Item, exists bool, _
 	return id, item, true, nil
 }
 
-// Numbered returns a new set of the items with these ids, as far as they exist and have numbers. Errors: those of the store.
+// Numbered returns a new set of the items with the given ids, skipping any that do not exist or have no
+// number.
 func (c *Corpus) Numbered(ids []string) (text.Set, error) {
 	items := c.NewSet()
 	var row entity.Row
@@ -128,7 +130,7 @@ func (c *Corpus) Numbered(ids []string) (text.Set, error) {
 	return items, nil
 }
 
-// Terms returns the terms with which the index has an item. They are valid until the next read of the view. Errors: those of the store.
+// Terms returns the terms that an item is indexed under. They are valid until the next read from the view.
 func (c *Corpus) Terms(number uint32) ([]text.Term, error) {
 	record, _, err := c.View.Get(entity.AppendTermsKey(nil, c.Schema.ID, number))
 	if err != nil {

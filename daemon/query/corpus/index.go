@@ -15,12 +15,14 @@ import (
 	"github.com/tidaldb/tidal/daemon/text"
 )
 
-// Scope is the part of a collection that exists for a request. A query with a Scope takes its dictionary and its statistics from
-// that part alone, so that no correction, completion or score tells of the rest. The caller must also add Filter to the filter of
-// the query, which selects the items. The zero Scope is the whole collection.
+// Scope is the part of a collection that a request may see. A scoped query takes its dictionary and
+// statistics from that part alone, so that corrections, completions and scores leak nothing about the rest.
+// The caller must also add Filter to the query's own filter, which selects the items. The zero Scope is the
+// whole collection.
 type Scope struct {
 	Filter filter.Filter `json:"Filter,omitempty"`
-	// SomeAttributes says that attributes are hidden. The settings in force search none of them, but former settings may have.
+	// SomeAttributes is set if some attributes are hidden. The current settings search none of them, but
+	// previous settings may have.
 	SomeAttributes bool `json:"SomeAttributes,omitempty"`
 	NoSKU          bool `json:"NoSKU,omitempty"` // items are not found by entity.SKUAttribute
 }
@@ -28,34 +30,34 @@ type Scope struct {
 // IsZero reports whether s is the whole collection.
 func (s Scope) IsZero() bool { return len(s.Filter) == 0 && !s.SomeAttributes && !s.NoSKU }
 
-// Confines reports whether s hides words that the index of c has.
+// Confines reports whether s hides any words in c's index.
 func (s Scope) Confines(c *Corpus) bool {
 	return len(s.Filter) > 0 || s.SomeAttributes && c.Unindexed() > 0
 }
 
-// Index is the search index of a Corpus as a scope shows it.
+// Index is the search index of a Corpus, restricted to a scope.
 type Index struct {
 	*Corpus
 	Scope    Scope
-	Postings *postings.Cached // of the Visible items
-	// Visible has the items whose words the scope shows; nil: all. Do not change it.
+	Postings *postings.Cached // restricted to Visible
+	// Visible holds the items whose words the scope may see, or nil for all items. Do not modify it.
 	Visible text.Set
-	// Stats are those by which items are scored.
+	// Stats are the collection statistics used for scoring.
 	Stats text.Stats
-	// Shards is nil if the view has all items of the collection.
+	// Shards is nil if the view contains the whole collection.
 	Shards *Shards
 
 	dropped text.Set // the items of the scope that are not Visible
 }
 
-// Shards is what all shards of a collection have together.
+// Shards holds statistics aggregated over all shards of a collection.
 type Shards struct {
 	Stats       text.Stats
-	MostPopular entity.Mass // the rank of that item
+	MostPopular entity.Mass // rank of the most popular item
 }
 
-// Index returns the index for a scope. If that Confines it, inScope is a set of the items that its filter selects, which Index keeps.
-// shards may be nil. Errors: those of the store.
+// Index returns the index restricted to scope. If scope.Confines(c), inScope must hold the items that match
+// the scope's filter, and Index takes ownership of it. shards may be nil.
 func (c *Corpus) Index(scope Scope, inScope text.Set, shards *Shards) (*Index, error) {
 	all, err := c.AllPostings()
 	if err != nil {
@@ -85,8 +87,8 @@ func (c *Corpus) Index(scope Scope, inScope text.Set, shards *Shards) (*Index, e
 // Shows reports whether the scope shows the words of an item.
 func (x *Index) Shows(number uint32) bool { return x.Visible == nil || x.Visible.Has(number) }
 
-// Withheld returns how many items of the scope are in the index with words that the scope does not show. No text finds these items until
-// they are indexed again. Errors: those of the store.
+// Withheld returns the number of in-scope items whose indexed words the scope may not see. Full-text search
+// cannot find these items until they are reindexed.
 func (x *Index) Withheld() (uint64, error) {
 	if x.dropped.IsEmpty() {
 		return 0, nil
@@ -106,7 +108,8 @@ func (x *Index) Withheld() (uint64, error) {
 	return uint64(withheld.Len()), nil
 }
 
-// dropOutdated removes the items from visible whose words in the index the scope may hide, and returns them; nil: there are none.
+// dropOutdated removes from visible the items whose indexed words may be out of scope, and returns them. It
+// returns nil if the index is up to date.
 func (c *Corpus) dropOutdated(scope Scope, visible text.Set) (dropped text.Set) {
 	if c.Unindexed() == 0 {
 		return nil
@@ -117,9 +120,9 @@ func (c *Corpus) dropOutdated(scope Scope, visible text.Set) (dropped text.Set) 
 	return dropped
 }
 
-// keepCurrent leaves the items in visible whose words in the index the scope surely shows.
+// keepCurrent restricts visible to the items whose indexed words are known to be in scope.
 func (c *Corpus) keepCurrent(scope Scope, visible text.Set) {
-	if stored := c.Columns.Index(); stored.Left > 0 && scope.SomeAttributes { // The walk has not replaced the words of former settings yet.
+	if stored := c.Columns.Index(); stored.Left > 0 && scope.SomeAttributes { // Reindexing has not yet replaced the words from previous settings.
 		for n := range visible.All() {
 			if c.Columns.ID(n) > stored.After {
 				visible.Delete(n)
@@ -127,8 +130,9 @@ func (c *Corpus) keepCurrent(scope Scope, visible text.Set) {
 		}
 	}
 
-	// The former words of a pending item are no secret if it still has them, or if it was in the scope when it had them. That is
-	// sure if nothing has changed that the scope tests. All columns of a new or unknown item count as changed, even its id.
+	// A pending item's indexed words are safe to reveal if they are unchanged, or if the item was in scope
+	// when it had them. The latter is certain if no attribute that the scope tests has changed. All columns
+	// of a new or unknown item count as changed, even its id.
 	reworded := c.Columns.Outdated(column.Words)
 	if reworded == nil {
 		return
@@ -148,8 +152,8 @@ func (c *Corpus) keepCurrent(scope Scope, visible text.Set) {
 	}
 }
 
-// lengthSample is the number of items from which the mean length of the texts in a scope is taken. The index has only the sum for
-// the whole collection, and each length is a read from the store.
+// lengthSample is the number of items sampled to estimate the average document length in a scope. The index
+// stores only the total for the whole collection, and each length costs a store read.
 const lengthSample = 1000
 
 // statsOf returns the statistics of the visible items of a scope.

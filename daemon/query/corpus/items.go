@@ -13,7 +13,7 @@ import (
 	"github.com/tidaldb/tidal/daemon/text"
 )
 
-// Items reads the records of a collection by the ids of its items. All errors of its methods are those of the store.
+// Items reads a collection's records by item id.
 type Items struct {
 	View   *state.View
 	Schema *entity.Collection
@@ -60,7 +60,8 @@ func (c Items) Row(id string, row *entity.Row) error {
 	return err
 }
 
-// Embedding returns the vector of an item; nil: it has none. The result is valid until the next read of the view.
+// Embedding returns an item's vector, or nil if it has none. The result is valid until the next read from the
+// view.
 func (c Items) Embedding(id string) ([]byte, error) {
 	record, found, err := c.View.Get(entity.AppendEmbeddingKey(nil, c.Schema.ID, id))
 	if err != nil || !found {
@@ -73,8 +74,8 @@ func (c Items) Embedding(id string) ([]byte, error) {
 	return e.Vector, nil
 }
 
-// Each calls do with the attributes of each item of a set that is not deleted. They are valid until do returns. It reads numbers and
-// items in the order of their keys, which is several times as fast as one by one.
+// Each calls do with the attributes of each item in set, skipping deleted items. attrs is valid until do
+// returns. It reads in key order, which is several times faster than point lookups.
 func (c Items) Each(set text.Set, do func(number uint32, attrs []byte) error) (err error) {
 	all, err := c.idsOf(set)
 	if err != nil {

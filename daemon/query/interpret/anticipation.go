@@ -10,14 +10,15 @@ import (
 	"github.com/tidaldb/tidal/daemon/text"
 )
 
-// This file keeps an item in the results while the user types a word that the item divides differently. "blue tooth" finds "Bluetooth",
-// so "blue toot" anticipates that word, and "starwa" anticipates "star wars".
+// This file keeps an item in autocomplete results while the user is typing a word that the item splits
+// differently. "blue tooth" finds "Bluetooth", so "blue toot" anticipates that word, and "starwa" anticipates
+// "star wars".
 //
-// Anticipated terms only add items. They have no say in the corrections of a word, in its rarity, or in which item is the best one, because
-// each of those could take a match away.
+// Anticipated terms only add items. They do not affect a word's corrections, its IDF or the choice of the
+// best item, because any of those could remove a match.
 
 const (
-	// anticipatedWeight is that of a word that is both joined and unfinished.
+	// anticipatedWeight is the weight of a match that is both joined and a prefix match.
 	anticipatedWeight = joinedWeight * beginsWeight / text.Full
 	// anticipatedHalvesWeight is below every correction, because a single letter may stand for the second half.
 	anticipatedHalvesWeight = 250
@@ -57,7 +58,7 @@ func (e *expander) withAnticipated(i int, all []Term) (_ []Term, err error) {
 	return append(all, anticipated...), nil
 }
 
-// uncorrected returns the terms that are no corrections. The result may be the same slice.
+// uncorrected returns the terms that are not typo corrections. The result may alias terms.
 func uncorrected(terms []Term) []Term {
 	isCorrection := func(t Term) bool { return t.Typos > 0 }
 	if !slices.ContainsFunc(terms, isCorrection) {
@@ -66,7 +67,8 @@ func uncorrected(terms []Term) []Term {
 	return slices.DeleteFunc(slices.Clone(terms), isCorrection)
 }
 
-// begunFrom returns begunTogether for the words from one on, which each of them needs.
+// begunFrom returns begunTogether(e.words[first:]). The result is memoized, because each of those words needs
+// it.
 func (e *expander) begunFrom(first int) (_ []Term, err error) {
 	begun := &e.begun[len(e.words)-1-first]
 	if !begun.isKnown {
@@ -76,7 +78,8 @@ func (e *expander) begunFrom(first int) (_ []Term, err error) {
 	return begun.terms, err
 }
 
-// begunTogether returns the terms of the words that begin with the last words of the text, if those are written as one.
+// begunTogether concatenates words, the last words of the query, and returns the terms that start with the
+// result.
 func (e *expander) begunTogether(words []typedWord) ([]Term, error) {
 	beginning := ""
 	for i, w := range words {
@@ -97,7 +100,7 @@ func (e *expander) begunTogether(words []typedWord) ([]Term, error) {
 	return e.begunWords(beginning)
 }
 
-// begunWords returns the terms of the single words that begin with a folded text.
+// begunWords returns the single-word terms that start with the folded prefix beginning.
 func (d *dictionary) begunWords(beginning string) ([]Term, error) {
 	stems, err := d.withBegun(nil, beginning, completions)
 	if err != nil {
@@ -115,7 +118,7 @@ func (d *dictionary) begunWords(beginning string) ([]Term, error) {
 	return append(stems, slices.DeleteFunc(forms, isJoined)...), nil
 }
 
-// begunHalves is divided for a word whose second half is unfinished. Its terms are guesses.
+// begunHalves is like divided, but treats the second half of w as a prefix. Its terms are guesses.
 func (e *expander) begunHalves(w typedWord) (all []Term, _ error) {
 	const leastLetters = 2
 	plain := e.analyzer.Fold(w.word)
@@ -148,7 +151,8 @@ func (e *expander) begunHalves(w typedWord) (all []Term, _ error) {
 	return all, nil
 }
 
-// havingBegunHalves returns a new set of the items that have a term, and another word that begins with a folded text.
+// havingBegunHalves returns a new set of the items that contain the term left and another word with the
+// folded prefix beginning.
 func (d *dictionary) havingBegunHalves(left, beginning string) (text.Set, error) {
 	longer, err := d.begunWords(beginning)
 	if err != nil {
@@ -170,7 +174,7 @@ func (d *dictionary) havingBegunHalves(left, beginning string) (text.Set, error)
 	return items, nil
 }
 
-// cutAnticipated separates the anticipated terms of a word from its own ones. It changes the slice.
+// cutAnticipated separates a word's anticipated terms from its regular terms. It modifies all.
 func cutAnticipated(all []Term) (own, anticipated []Term) {
 	for i := range all {
 		if all[i].Anticipated {
@@ -183,7 +187,7 @@ func cutAnticipated(all []Term) (own, anticipated []Term) {
 	return slices.DeleteFunc(all, func(t Term) bool { return t.Anticipated }), anticipated
 }
 
-// chooseAnticipated returns those of the anticipated terms of a word that are searched beside its own ones.
+// chooseAnticipated selects the anticipated terms to search for in addition to the word's own terms.
 func chooseAnticipated(own, anticipated []Term) (terms []Term, truncated []string) {
 	if len(anticipated) == 0 {
 		return nil, nil
@@ -209,7 +213,7 @@ func chooseAnticipated(own, anticipated []Term) (terms []Term, truncated []strin
 	return terms, nil
 }
 
-// anticipate gives word i of q further terms, which are in the order of Term.compare. Errors: those of the store.
+// anticipate adds terms, which must be sorted by Term.compare, to word i of q.
 func (q *Query) anticipate(index *corpus.Index, i int, terms []Term) error {
 	if q.unanticipated == nil {
 		q.unanticipated = &Query{Words: slices.Clone(q.Words), Refined: q.Refined}
@@ -257,7 +261,7 @@ func (q *Query) anticipate(index *corpus.Index, i int, terms []Term) error {
 	return nil
 }
 
-// Unanticipated returns the words of q without their anticipated terms. It returns q itself if that has none.
+// Unanticipated returns q's words without their anticipated terms, or q itself if it has none.
 func (q *Query) Unanticipated() *Query {
 	if q.unanticipated == nil {
 		return q

@@ -8,14 +8,15 @@ import (
 	"github.com/tidaldb/tidal/daemon/text"
 )
 
-// This file prefers the matches that write the possessives and the elisions of a text as it does, such as "Baker's" and "L'Eau". The
-// "s" and the "L" do not decide which items match. But before version 3 of the analysis they make an item longer, and no term stands
-// for a whole title, so "Baker Apron" would precede "Baker's Apron".
+// This file boosts matches that spell possessives and elisions as the query does, such as "Baker's" and
+// "L'Eau". The "s" and the "L" do not affect which items match. Before analyzer version 3, however, they make
+// an item longer and there is no term for a whole title, so "Baker Apron" would rank above "Baker's Apron".
 
-// preferredTerms is how many terms of a word are raised, the best ones first. Each needs postings of its own.
+// preferredTerms is the number of a word's best terms that are boosted. Each needs its own posting list.
 const preferredTerms = 4
 
-// apostropheTerms returns a term for each possessive and each elision of the text, which the items have that write it so.
+// apostropheTerms returns, for each possessive and elision in the query, a term that matches items with the
+// same spelling.
 func (e *expander) apostropheTerms(q *Query) (terms []string) {
 	if e.schema.Analysis >= text.Version3 {
 		return nil
@@ -39,8 +40,8 @@ func (e *expander) apostropheTerms(q *Query) (terms []string) {
 	return terms
 }
 
-// writingAlike returns the items that have all words of q and some further terms. Items that lack a word must keep their scores, because
-// those decide the matches if no item has all words.
+// writingAlike returns the items that contain all of q's words and all of terms. Items that lack a word must
+// keep their scores, which determine the matches when no item contains every word.
 func (e *expander) writingAlike(q *Query, terms []string) (text.Set, error) {
 	items, err := e.having(strings.Join(terms, termSeparator))
 	if err != nil {
@@ -63,7 +64,7 @@ func (e *expander) writingAlike(q *Query, terms []string) (text.Set, error) {
 	return items, nil
 }
 
-// preferApostrophes multiplies the scores of the words of q in the items that write its apostrophes. Errors: those of the store.
+// preferApostrophes boosts q's words in the items that use the same apostrophes as the query.
 func (e *expander) preferApostrophes(q *Query) error {
 	terms := e.apostropheTerms(q)
 	if len(terms) == 0 {
@@ -93,8 +94,8 @@ func (e *expander) preferApostrophes(q *Query) error {
 	return nil
 }
 
-// raise returns the best matches of a word again, confined to some items and with their scores multiplied by a factor in text.Full. The
-// items all have the term mark.
+// raise returns copies of a word's best matches, restricted to items and with their scores multiplied by
+// factor/text.Full. All of items contain the term mark.
 func (e *expander) raise(matches []Match, items text.Set, mark string, factor uint64) (raised []Match, _ error) {
 	for _, m := range matches {
 		if len(raised) == preferredTerms {
@@ -117,7 +118,7 @@ func (e *expander) raise(matches []Match, items text.Set, mark string, factor ui
 	return raised, nil
 }
 
-// postingsAmong returns the postings of a match in some items.
+// postingsAmong returns m's postings, restricted to items.
 func postingsAmong(index *corpus.Index, m *Match, items text.Set) (all []text.Posting, _ error) {
 	l, err := m.Postings(index)
 	if err != nil {

@@ -10,27 +10,29 @@ import (
 )
 
 const (
-	// requestScan bounds the terms of the dictionary that a search compares with its unknown words; each word has an equal share.
-	// It counts terms and not time, so every member stops at the same term.
+	// requestScan limits the dictionary terms that a search compares with its unknown words, divided equally
+	// among the words. It limits terms rather than time, so every member stops at the same term.
 	requestScan = 400_000
-	// firstLetterWords is the length from which the first letter of a word is corrected. Shorter words have too many rhymes.
+	// firstLetterWords is the minimum word length for correcting the first letter. Shorter words have too
+	// many rhymes.
 	firstLetterWords = 5
-	// begunWords is the length from which the last word may be an unfinished one with an error.
+	// begunWords is the minimum length at which the last word may be treated as a prefix with a typo.
 	begunWords = 5
-	// alphabetSpan is how far the letters of one alphabet are from each other in Unicode.
+	// alphabetSpan is the maximum code point distance between letters that are assumed to be in the same
+	// alphabet.
 	alphabetSpan = 40
 )
 
-// corrector is the search for the corrections of one word.
+// corrector finds typo corrections for one word.
 type corrector struct {
 	*dictionary
 	found []Term
 	left  int // how many more terms may be compared
 
-	rival      bool     // see Term.Rival: of the terms that are added next
-	unfinished bool     // the word may be the beginning of another
-	beginnings []string // of terms, which differ from the word by one error
-	guesses    []string // beginnings with another first letter, which terms may have
+	rival      bool     // Term.Rival for the terms added next
+	unfinished bool     // the word may be a prefix
+	beginnings []string // term prefixes within one edit of the word
+	guesses    []string // candidate prefixes with a different first letter
 }
 
 func (e *expander) newCorrector(plain string, last bool) *corrector {
@@ -38,8 +40,9 @@ func (e *expander) newCorrector(plain string, last bool) *corrector {
 	return &corrector{dictionary: e.dictionary, left: requestScan / len(e.words), rival: long, unfinished: last && long}
 }
 
-// similar returns the corrections of a folded word with its term, which no item has. It tries the kinds of errors by falling
-// weight, and stops at the first one that explains the word, so the common single error is also the cheapest.
+// similar returns corrections for the folded word plain, whose term is not in the index. It tries each kind
+// of typo in order of decreasing weight and stops at the first that explains the word, so the common single
+// typo is also the cheapest.
 func (e *expander) similar(plain, term string, typos int, last bool) ([]Term, error) {
 	if e.noTypos || typos == 0 {
 		return nil, nil
@@ -60,7 +63,7 @@ func (e *expander) similar(plain, term string, typos int, last bool) ([]Term, er
 	if err == nil {
 		err = c.complete(c.beginnings, mayRival)
 	}
-	if err == nil && len(c.found) == known { // The beginnings cannot decide this: they may be those of terms that a scope hides.
+	if err == nil && len(c.found) == known { // Do not test c.beginnings instead: they may come from terms that the scope hides.
 		err = c.complete(c.guesses, false)
 	}
 
@@ -73,8 +76,8 @@ func (e *expander) similar(plain, term string, typos int, last bool) ([]Term, er
 	return c.found, err
 }
 
-// likelier returns the corrections of a folded word that the terms in exact match, if so few items have those that it may be
-// mistyped there too. choose compares their frequencies, because a shard knows only its own.
+// likelier returns corrections for the folded word plain if its exact matches are so rare that they may be
+// typos themselves. Comparing frequencies is left to choose, because a shard has only its own counts.
 func (e *expander) likelier(plain string, exact []Term, last bool) ([]Term, error) {
 	isDoubtful := itemsOf(exact) <= doubtfulItems || last && !e.unweighted && mayBeMistyped(exact)
 	if e.noTypos || text.HasDigit(plain) || utf8.RuneCountInString(plain) < begunWords || !isDoubtful {
@@ -89,7 +92,7 @@ func (e *expander) likelier(plain string, exact []Term, last bool) ([]Term, erro
 	return slices.DeleteFunc(c.found, func(t Term) bool { return hasTerm(exact, t.Term) }), err
 }
 
-// complete adds the most frequent words that have one of the corrected beginnings.
+// complete adds the most frequent completions of the corrected prefixes in beginnings.
 func (c *corrector) complete(beginnings []string, rival bool) error {
 	for _, beginning := range beginnings {
 		begun, err := c.withBegun(nil, beginning, completions)
@@ -115,7 +118,7 @@ func (c *corrector) complete(beginnings []string, rival bool) error {
 	return nil
 }
 
-// note keeps a beginning of a term that differs from the word by one error. A longer one adds nothing to a shorter one.
+// note records a term prefix within one edit of the word, unless a shorter prefix already covers it.
 func (c *corrector) note(beginning string) {
 	if !slices.ContainsFunc(c.beginnings, func(other string) bool { return strings.HasPrefix(beginning, other) }) {
 		c.beginnings = append(c.beginnings, beginning)
@@ -127,7 +130,8 @@ func (c *corrector) goesOn(err error) bool {
 	return err == nil && !slices.ContainsFunc(c.found, func(t Term) bool { return t.Weight != dividedWeight })
 }
 
-// asWritten compares word with the words of items as they are written. The index has each of them as a term or as a form.
+// asWritten compares word with the unstemmed words of items, each of which is indexed as either a term or a
+// form.
 func (c *corrector) asWritten(word string, typos int, weight uint64) error {
 	if err := c.walk(word, false, typos, weight); err != nil {
 		return err
@@ -135,8 +139,9 @@ func (c *corrector) asWritten(word string, typos int, weight uint64) error {
 	return c.walk(word, true, typos, weight)
 }
 
-// walk adds the terms, or the forms, that have the first letter of word and differ from it by at most so many typos. It intersects the
-// dictionary with a Levenshtein automaton, and so skips the terms whose beginning is too far from the word.
+// walk adds the terms (or surface forms, if forms is set) that share word's first letter and are within typos
+// edits of it. It intersects the dictionary with a Levenshtein automaton, skipping prefixes that cannot
+// match.
 func (c *corrector) walk(word string, forms bool, typos int, weight uint64) error {
 	_, initial := utf8.DecodeRuneInString(word)
 	prefix := word[:initial]
@@ -236,7 +241,7 @@ func (c *corrector) addWord(word string, typos int, weight uint64) error {
 	return nil
 }
 
-// add adds a term if items have it.
+// add adds term if any item contains it.
 func (c *corrector) add(term string, typos int, weight uint64) error {
 	h, err := c.indexed(term)
 	if err == nil && h.Items > 0 && !hasTerm(c.found, term) {

@@ -12,16 +12,17 @@ import (
 	"github.com/tidaldb/tidal/daemon/text"
 )
 
-// dictionary looks up terms in the index for one text. It also answers for the terms that the index does not have, whose postings it
-// derives: identifiers, and several terms together.
+// dictionary looks up terms in the index for one query. It also derives postings for terms that are not
+// indexed: identifiers and combinations of terms.
 type dictionary struct {
 	Lexer
 	index *corpus.Index
-	// analyzers has that of the Lexer and, while a change of the language is under way, those by which some items are still indexed.
+	// analyzers holds the Lexer's analyzer and, during a language change, the previous analyzers that some
+	// items are still indexed with.
 	analyzers []*text.Analyzer
 
 	titles    titles
-	spaced    []spacing            // of all words of the text
+	spaced    []spacing            // for all words of the query
 	derived   map[string]text.Head // by Term.Term
 	truncated []string
 
@@ -36,7 +37,8 @@ func newDictionary(index *corpus.Index) *dictionary {
 	return d
 }
 
-// stems returns the terms that the index may have for a word, from version 2 of the analysis on. One may be there twice.
+// stems returns the terms that word may be indexed under, in analyzer version 2 and later. The result may
+// contain duplicates.
 func (d *dictionary) stems(word string) (terms []string) {
 	for _, a := range d.analyzers {
 		terms = append(terms, a.Term(word))
@@ -55,7 +57,7 @@ func (d *dictionary) truncate(parts ...string) {
 	}
 }
 
-// indexed returns the head of a term of the Analyzer.
+// indexed returns the posting list head for a term produced by the analyzer.
 func (d *dictionary) indexed(term string) (text.Head, error) {
 	h, err := d.index.Postings.Head(text.AppendWordTerm(nil, term))
 	if err != nil {
@@ -64,7 +66,8 @@ func (d *dictionary) indexed(term string) (text.Head, error) {
 	return h, nil
 }
 
-// head returns the head of a Term.Term. That of several terms holds the postings of the first one in the items that have all.
+// head returns the posting list head for a Term.Term. For a compound term, it holds the first part's
+// postings, restricted to the items that contain all parts.
 func (d *dictionary) head(term string) (text.Head, error) {
 	if typed, ok := strings.CutPrefix(term, identifierMark); ok {
 		return d.identified(typed)
@@ -92,7 +95,7 @@ func (d *dictionary) head(term string) (text.Head, error) {
 	return d.derive(term, all), nil
 }
 
-// derive makes and keeps the head of a term that the index does not have.
+// derive builds and memoizes the head for a term that is not in the index.
 func (d *dictionary) derive(term string, all []text.Posting) text.Head {
 	if d.derived == nil {
 		d.derived = map[string]text.Head{}
@@ -103,7 +106,7 @@ func (d *dictionary) derive(term string, all []text.Posting) text.Head {
 	return d.derived[term]
 }
 
-// having returns the items that have several terms, which are joined by termSeparator.
+// having returns the items that match a compound term, whose parts are joined by termSeparator.
 func (d *dictionary) having(term string) (text.Set, error) {
 	if i := slices.IndexFunc(d.spaced, func(way spacing) bool { return way.term == term }); i >= 0 {
 		return d.havingSpaced(d.spaced[i])
@@ -120,7 +123,7 @@ func (d *dictionary) having(term string) (text.Set, error) {
 	return d.havingAll(tokens)
 }
 
-// havingAll returns a new set of the items that have all tokens, of which there is at least one.
+// havingAll returns a new set of the items that contain all of tokens, which must not be empty.
 func (d *dictionary) havingAll(tokens []Token) (text.Set, error) {
 	all := d.index.NewSet()
 	if err := d.addItems(all, d.termsOfToken(tokens[0])...); err != nil || len(tokens) == 1 {
@@ -145,7 +148,7 @@ func (d *dictionary) termsOfToken(t Token) []string {
 	return d.stems(t.Word)
 }
 
-// addItems adds the items that have any of some terms of the Analyzer to a set.
+// addItems adds the items that contain any of terms to set.
 func (d *dictionary) addItems(set text.Set, terms ...string) error {
 	for _, term := range slices.Compact(terms) {
 		l, err := d.index.Postings.ListOf(text.AppendWordTerm(nil, term))
@@ -157,7 +160,7 @@ func (d *dictionary) addItems(set text.Set, terms ...string) error {
 	return nil
 }
 
-// withBegun adds to all at most so many other terms that begin with prefix, those of more items first.
+// withBegun appends up to most new terms that start with prefix to all, most frequent first.
 func (d *dictionary) withBegun(all []Term, prefix string, most int) ([]Term, error) {
 	begun, err := d.scan("begun", prefix, func([]byte) uint64 { return beginsWeight })
 	known := len(all)
@@ -170,8 +173,9 @@ func (d *dictionary) withBegun(all []Term, prefix string, most int) ([]Term, err
 	return all, err
 }
 
-// forms returns the terms of joined words that equal a folded word. For the last word it also returns at most so many forms that
-// begin with it: a stem may be shorter than what was typed so far.
+// forms returns the joined-word terms that equal the folded word plain. If last is set, it also returns
+// surface forms that start with plain, because a stem may be shorter than what has been typed. It returns no
+// more than most terms.
 func (d *dictionary) forms(plain string, last bool, most int) ([]Term, error) {
 	if utf8.RuneCountInString(plain) == 1 { // Ordinary terms cover every first letter.
 		return nil, nil
@@ -199,8 +203,9 @@ type scanned struct {
 	cut   bool
 }
 
-// scan returns those of the first completionScan terms that begin with prefix to which weigh gives a weight above 0, in the order of
-// Term.compare. Searches share the result: kind and prefix determine weigh, and callers change nothing.
+// scan reads the first completionScan terms that start with prefix, and returns the ones that weigh gives a
+// positive weight, sorted by Term.compare. The result is cached across searches, so kind and prefix must
+// determine weigh, and callers must not modify it.
 func (d *dictionary) scan(kind, prefix string, weigh func(term []byte) uint64) ([]Term, error) {
 	key := text.AppendWordTerm(nil, prefix)
 	s, err := postings.Remember(d.index.Postings, kind, key, func() (s scanned, size int, err error) {
@@ -234,7 +239,7 @@ func (d *dictionary) scan(kind, prefix string, weigh func(term []byte) uint64) (
 	return s.terms, err
 }
 
-// hides reports whether no item in the scope has a term of the index.
+// hides reports whether term occurs only outside the scope.
 func (d *dictionary) hides(term []byte) (bool, error) {
 	if d.index.Visible == nil {
 		return false, nil

@@ -7,17 +7,19 @@ import (
 	"github.com/tidaldb/tidal/daemon/text"
 )
 
-// This file prefers the items that have exactly what was typed: a word before other words with its stem, and the whole text as their
-// title. It needs version 3 of the analysis.
+// This file boosts exact matches: the word as typed ranks above other words with the same stem, and an item
+// whose title is the whole query ranks first. It requires analyzer version 3.
 
 const (
-	// maxSpelledWords is the most words that a text may have for their spellings to count. More words tell the items apart without that.
+	// maxSpelledWords is the maximum query length, in words, for which exact spellings are boosted. Longer
+	// queries distinguish items well enough without the boost.
 	maxSpelledWords = 4
-	// maxInflectedWords is the same for their singulars and plurals, which matter only while a spelling counts much.
+	// maxInflectedWords is the corresponding limit for boosting singulars and plurals, which matter only when
+	// the spelling boost is large.
 	maxInflectedWords = 2
 )
 
-// plurals has for each language the usual endings of a singular and its plural.
+// plurals lists the common singular and plural suffix pairs of each language.
 var plurals = map[string][][2]string{
 	"danish":     {{"", "r"}, {"", "er"}, {"", "e"}},
 	"dutch":      {{"", "s"}, {"", "en"}},
@@ -32,7 +34,8 @@ var plurals = map[string][][2]string{
 	"swedish":    {{"a", "or"}, {"", "ar"}, {"", "er"}},
 }
 
-// spelledWeight returns the weight of a word that an item writes as it was typed: twice that of its stem if it is the only word.
+// spelledWeight returns the weight of an exact spelling. In a single-word query it is twice the weight of a
+// stem match.
 func (e *expander) spelledWeight() uint64 {
 	words := e.countingWords()
 	if e.schema.Analysis < text.Version3 || words > maxSpelledWords {
@@ -41,8 +44,9 @@ func (e *expander) spelledWeight() uint64 {
 	return text.Full + text.Full/uint64(words)
 }
 
-// highestWeight is spelledWeight for a word from which the stemmer cuts an ending. If that is the only word, nothing else keeps the other
-// words with its stem away, so a mention in a long description must outweigh those in a title.
+// highestWeight is like spelledWeight, for a word that the stemmer shortens. In a single-word query nothing
+// else demotes other words with the same stem, so an exact match in a long description must outweigh a stem
+// match in a title.
 func (e *expander) highestWeight() uint64 {
 	weight := e.spelledWeight()
 	if weight > text.Full && e.countingWords() == 1 {
@@ -51,8 +55,8 @@ func (e *expander) highestWeight() uint64 {
 	return weight
 }
 
-// withSpellings adds the terms of the items that write word i as it was typed, or in its other number. A shopper who types "candle" wants
-// candles, and one who types "university" does not want the universe.
+// withSpellings adds terms for word i exactly as typed, and for its singular or plural. A shopper who types
+// "candle" wants candles, but one who types "university" does not want the universe.
 func (e *expander) withSpellings(i int, all []Term) (_ []Term, err error) {
 	w, weight := e.words[i], e.spelledWeight()
 	if w.small || weight == text.Full {
@@ -89,7 +93,7 @@ func (e *expander) withSpellings(i int, all []Term) (_ []Term, err error) {
 	return all, nil
 }
 
-// withSpelling adds the term of a spelling if items have it. It replaces the same term as a completion.
+// withSpelling adds the term spelling if any item contains it, replacing a completion with the same term.
 func (e *expander) withSpelling(all []Term, spelling string, weight uint64) ([]Term, error) {
 	h, err := e.indexed(spelling)
 	if err != nil || h.Items == 0 {
@@ -101,7 +105,7 @@ func (e *expander) withSpelling(all []Term, spelling string, weight uint64) ([]T
 	return append(slices.DeleteFunc(all, func(t Term) bool { return t.Term == spelling }), t), nil
 }
 
-// otherNumbers returns what may be the plural of a word in lower case, or its singular.
+// otherNumbers returns the candidate plurals or singulars of a lower-case word.
 func otherNumbers(word, language string) (all []string) {
 	for _, endings := range plurals[language] {
 		singular, plural := endings[0], endings[1]
@@ -118,17 +122,18 @@ func otherNumbers(word, language string) (all []string) {
 
 // To the rest of the search, a title that is the whole input is one more term of each word, as an identifier is.
 const (
-	// sameTitle is the Term.Term of the items whose title also has the accents and the punctuation of the input, and similarTitle that of
-	// the others. No term of an Analyzer begins like them.
+	// sameTitle is the Term.Term for items whose title matches the input including accents and punctuation,
+	// and similarTitle is for other title matches. No analyzer term starts with these prefixes.
 	sameTitle, similarTitle = "^=", "^~"
-	// titleStep is by how much the weight of each exceeds the next lower one.
+	// titleStep is the weight difference between the tiers of title matches.
 	titleStep = 100
 )
 
-// titles has the items whose title is the input.
+// titles holds the items whose title matches the whole input.
 type titles struct {
 	same, similar []text.Posting
-	// literal has the items among both that show the hyphens and quotes of the input to be text, and no syntax.
+	// literal lists the matching items whose titles show that the input's hyphens and quotes are literal
+	// text, not query syntax.
 	literal []uint32
 }
 

@@ -11,10 +11,10 @@ import (
 	"github.com/tidaldb/tidal/daemon/text"
 )
 
-// maxDividedBytes bounds the words that are divided.
+// maxDividedBytes is the maximum length of a word that may be split in two.
 const maxDividedBytes = 32
 
-// expander finds the terms that match each word of a text. The field calls that query expansion.
+// expander performs query expansion: it finds the terms that match each word of a query.
 type expander struct {
 	*dictionary
 	text       string
@@ -22,14 +22,14 @@ type expander struct {
 	noTypos    bool
 	unweighted bool             // see Input.Unweighted
 	refined    bool             // see Input.Refined
-	synonyms   map[int][]string // by the place of a word
+	synonyms   map[int][]string // by word position
 	finished   bool             // A space ends the last word.
 	numbers    []groupedNumber
 
 	begun [text.MaxJoined]begunTerms // by how many words precede the last one
 }
 
-// newExpander divides a text into its words. Errors: those of the store.
+// newExpander splits in into words and returns an expander for them.
 func newExpander(index *corpus.Index, in Input, noTypos bool) (*expander, error) {
 	e := &expander{dictionary: newDictionary(index), noTypos: noTypos, unweighted: in.Unweighted, refined: in.Refined}
 	var cut bool
@@ -52,7 +52,7 @@ func newExpander(index *corpus.Index, in Input, noTypos bool) (*expander, error)
 	return e, e.findTitles(cmp.Or(in.Whole, in.Text))
 }
 
-// termsOf returns the terms that are searched for word i. In a shard, those are the chosen ones of all shards.
+// termsOf returns the terms to search for word i. A shard uses chosen, which was selected across all shards.
 func (e *expander) termsOf(i int, chosen [][]Term) (terms []Term, err error) {
 	if e.index.Shards == nil {
 		all, err := e.candidates(i, completions)
@@ -71,7 +71,7 @@ func (e *expander) termsOf(i int, chosen [][]Term) (terms []Term, err error) {
 	return terms, nil
 }
 
-// candidates returns the terms of this store that match word i, with at most so many longer ones.
+// candidates returns this store's terms that match word i. longer limits the number of completions.
 func (e *expander) candidates(i, longer int) ([]Term, error) {
 	spellings := e.spellings
 	if !e.knowsForms() {
@@ -112,7 +112,7 @@ func (e *expander) candidates(i, longer int) ([]Term, error) {
 // isLast reports whether word i is the last one, and may still be being typed.
 func (e *expander) isLast(i int) bool { return i == len(e.words)-1 && !e.finished }
 
-// withTerm adds a term to all if items have it.
+// withTerm appends term to all if any item contains it.
 func (e *expander) withTerm(all []Term, term string, weight uint64) ([]Term, error) {
 	h, err := e.head(term)
 	if err != nil || h.Items == 0 {
@@ -121,8 +121,8 @@ func (e *expander) withTerm(all []Term, term string, weight uint64) ([]Term, err
 	return append(all, found(term, h, weight)), nil
 }
 
-// spellingsInVersion1 returns the own term of word i; for the last word also longer ones that begin with it; and if there is none, those
-// that differ by few typos.
+// spellingsInVersion1 returns the term for word i, plus its completions if it is the last word. If there are
+// none, it returns typo corrections.
 func (e *expander) spellingsInVersion1(i, longer int) ([]Term, error) {
 	w, plain := e.words[i], text.Fold(e.words[i].word)
 	all, err := e.withTerm(nil, w.term, text.Full)
@@ -135,7 +135,7 @@ func (e *expander) spellingsInVersion1(i, longer int) ([]Term, error) {
 	return e.similar(w.term, w.term, text.Typos(utf8.RuneCountInString(plain)), false)
 }
 
-// spellings returns the ways in which items write word i, and its corrections if they hardly do.
+// spellings returns the indexed spellings of word i, plus corrections if they are rare or absent.
 func (e *expander) spellings(i, longer int) ([]Term, error) {
 	w, plain := e.words[i], e.analyzer.Fold(e.words[i].word)
 	all, err := e.asTyped(i, plain, longer)
@@ -158,7 +158,7 @@ func (e *expander) spellings(i, longer int) ([]Term, error) {
 	return append(all, corrected...), err
 }
 
-// asTyped returns the terms that match word i, which is plain if it is folded, without any correction.
+// asTyped returns the terms that match word i without typo correction. plain is the folded word.
 func (e *expander) asTyped(i int, plain string, longer int) (all []Term, err error) {
 	for term, weight := range e.equivalents(i) {
 		h, err := e.indexed(term)
@@ -169,7 +169,7 @@ func (e *expander) asTyped(i int, plain string, longer int) (all []Term, err err
 			all = append(all, found(term, h, weight))
 		}
 	}
-	if e.words[i].possessive { // "men's" does not begin "mentor".
+	if e.words[i].possessive { // "men's" is not a prefix of "mentor".
 		plain += "s"
 	}
 	if e.isLast(i) {
@@ -219,7 +219,7 @@ func (e *expander) equivalents(i int) map[string]uint64 {
 		}
 	}
 
-	if e.index.Columns.Index().Left > 0 { // The walk may not have reached all items that version 1 has indexed.
+	if e.index.Columns.Index().Left > 0 { // Some items may still be indexed with analyzer version 1.
 		for whole, term := range text.NewAnalyzer(e.schema.Searched().Language).Terms(e.text) {
 			if whole == word || text.Unspaced(word) && strings.Contains(whole, word) || whole == strings.TrimRight(word, "#+") {
 				weights[term] = text.Full
@@ -232,8 +232,8 @@ func (e *expander) equivalents(i int) map[string]uint64 {
 	return weights
 }
 
-// joined returns neighbours in the text as one word, if an item may have them so: any two, and more if they look like a part
-// number or an abbreviation, or have hyphens between them.
+// joined concatenates adjacent query words and reports whether an item might write them as one. Any two words
+// qualify. More do only if they are hyphenated or look like a part number or an abbreviation.
 func (e *expander) joined(words []typedWord) (joined string, ok bool) {
 	parts := make([]string, len(words))
 	hasDigit, onlyInitials, endsInDigit := false, true, false
@@ -258,8 +258,9 @@ func (e *expander) joined(words []typedWord) (joined string, ok bool) {
 	return strings.Join(parts, ""), len(parts) == 2 || hasDigit || onlyInitials || strings.Contains(e.text, strings.Join(parts, "-"))
 }
 
-// divided returns a correction for each way to cut a folded word without digits in two words that an item has. Only names are indexed
-// with their neighbouring words joined, so this is how "starwars" finds a description.
+// divided returns a correction for each way to split plain, a folded word without digits, into two words that
+// occur in the same item. Adjacent words are indexed in joined form only in names, so this is how "starwars"
+// matches a description.
 func (e *expander) divided(plain string) (all []Term, err error) {
 	if len(plain) > maxDividedBytes {
 		return nil, nil
@@ -287,7 +288,7 @@ func (e *expander) divided(plain string) (all []Term, err error) {
 	return all, nil
 }
 
-// halves returns the term for two words together, if items have each of them.
+// halves returns the compound term for left and right, if both are in the index.
 func (e *expander) halves(a *text.Analyzer, left, right string) (term string, known bool, _ error) {
 	const leastLetters = 2
 	if min(utf8.RuneCountInString(left), utf8.RuneCountInString(right)) < leastLetters {

@@ -11,10 +11,11 @@ import (
 	"github.com/tidaldb/tidal/daemon/text"
 )
 
-// The index has no terms for ids, so a search looks its text up as an id and as a value of entity.SKUAttribute. To the rest of the
-// search, an identifier that it finds is one more term of each word that spells it.
+// Ids are not in the full-text index, so a search also looks up its query as an id and as a value of
+// entity.SKUAttribute. The rest of the search treats a matching identifier as an extra term for each word in
+// it.
 
-// maxWeights bounds the sum of the weights of all words, so that no score exceeds what a list.Clause may have.
+// maxWeights limits the total weight of all words, so that scores stay within the limit of a list.Clause.
 const maxWeights = 140 * text.Full
 
 // codeParts matches the letters and the digits of a code.
@@ -31,7 +32,7 @@ func identifierSpellings(typed string) (all []string) {
 	if text.HasDigit(typed) && strings.ContainsFunc(typed, unicode.IsLetter) {
 		parts := codeParts.FindAllString(typed, -1)
 		forms = append(forms, strings.Join(parts, ""), strings.Join(parts, "-"), strings.ReplaceAll(typed, " ", "-"))
-	} else if strings.Contains(typed, " ") { // most searches are such words, and pay for one lookup
+	} else if strings.Contains(typed, " ") { // Most queries end here, at the cost of one lookup.
 		return forms
 	}
 	for _, form := range forms {
@@ -41,7 +42,7 @@ func identifierSpellings(typed string) (all []string) {
 	return slices.Compact(all)
 }
 
-// identified returns a head with the items whose id or SKU typed spells.
+// identified returns a head for the items whose id or SKU matches typed.
 func (d *dictionary) identified(typed string) (text.Head, error) {
 	if h, ok := d.derived[identifierMark+typed]; ok || len(typed) > entity.MaxIDBytes {
 		return h, nil
@@ -60,7 +61,7 @@ func (d *dictionary) identified(typed string) (text.Head, error) {
 			add(number, 0)
 		}
 
-		if !text.HasDigit(id) || d.index.Scope.NoSKU { // Without a digit it is a text, which is searched like any other.
+		if !text.HasDigit(id) || d.index.Scope.NoSKU { // An SKU without a digit is searched as ordinary text.
 			continue
 		}
 		withSKU, err := d.index.Postings.ListOf(text.AppendValueTerm(nil, []byte(entity.SKUAttribute), filter.Key(id)))
@@ -72,9 +73,10 @@ func (d *dictionary) identified(typed string) (text.Head, error) {
 	return d.derive(identifierMark+typed, all), nil
 }
 
-// numberOf returns the number of the item with an id; 0: there is none.
+// numberOf returns the item number for id, or 0 if there is none.
 func (d *dictionary) numberOf(id string) (uint32, error) {
-	// Few texts are ids. The absence of an item is remembered, which that of a row cannot be, because signals write rows.
+	// Few queries are ids, so check the item first: a missing item is cached, whereas rows cannot be, because
+	// signals write them.
 	if _, exists, err := d.index.Item(id); !exists {
 		return 0, err
 	}
@@ -86,8 +88,9 @@ func (d *dictionary) numberOf(id string) (uint32, error) {
 // identifierPosting is the weight with the highest score.
 var identifierPosting = text.MakeWeight(entity.MaxFieldWeight, 1)
 
-// withIdentifiers adds to the terms of word i the whole text, and the code that the word is part of, if they identify items.
-// An item that a code identifies precedes those that only mention the code, however popular they are.
+// withIdentifiers adds terms to word i for the whole query and for the code that contains the word, if they
+// identify any items. An item identified by a code ranks above items that merely mention it, however popular
+// they are.
 func (e *expander) withIdentifiers(i int, all []Term) (_ []Term, err error) {
 	for _, typed := range slices.Compact([]string{strings.TrimSpace(e.text), e.words[i].code}) {
 		if typed == "" {

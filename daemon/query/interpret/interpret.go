@@ -1,11 +1,9 @@
-// Package interpret is the first stage of a search. It turns what a user has typed into a Query: words with the terms of the index that
-// match them, and phrases.
+// Package interpret is the first stage of a search. It parses and expands the user's input into a Query,
+// which consists of phrases and of words with their matching index terms.
 //
-// A word is matched by its own term, by the longer words that it begins if it is the last one, by its spellings together and apart, by
-// synonyms, by ids, SKUs and whole titles, and by corrections. The result depends on the text and on the visible part of the index, and never on a
-// filter, so a filter cannot change what a word means.
-//
-// Callers: query, and its later stages for the Query.
+// A word matches its own term, its completions (if it is the last word), its joined and split spellings,
+// synonyms, ids, SKUs, whole titles and typo corrections. The result depends only on the input and the
+// visible part of the index, so a filter cannot change what a word means.
 package interpret
 
 import (
@@ -19,10 +17,11 @@ import (
 	"github.com/tidaldb/tidal/daemon/text"
 )
 
-// MaxWords is how many words of a text are searched. It is also the most words that its phrases may have together.
+// MaxWords is the maximum number of query words that are searched. It also limits the total number of words
+// in phrases.
 const MaxWords = 64
 
-// TooManyWordsError refuses the phrases of a text.
+// TooManyWordsError reports that a query's phrases contain more than MaxWords words.
 type TooManyWordsError struct{ Words int }
 
 func (e *TooManyWordsError) Error() string {
@@ -37,55 +36,58 @@ func (e *TooManyWordsError) Problem() *api.Problem {
 // Input is the part of a request that decides which terms match its words.
 type Input struct {
 	Text string
-	// Whole is all that the user has typed, with its quotes and excluded words; empty: Text.
+	// Whole is the complete input, including quotes and excluded words. It defaults to Text.
 	Whole string
-	// Unweighted makes all words count the same, small ones and the "s" of possessives too. Members without ident.CapTitles do that,
-	// and all shards of a collection must agree.
+	// Unweighted treats all words equally, including stop words and the "s" of possessives. Members without
+	// ident.CapTitles behave this way, and all shards of a collection must agree.
 	Unweighted bool
-	// Refined anticipates words that items divide differently, makes the items with more words than the best one matches too, and raises
-	// items for the order of their words. Members without ident.CapAnalyses do none of that, and all members must agree.
+	// Refined enables anticipated terms and phrase proximity, and counts items with more words than the best
+	// item as matches too. Members without ident.CapAnalyses support none of these, and all members must
+	// agree.
 	Refined bool
 }
 
 // Request is what a user has typed.
 type Request struct {
 	Input
-	Phrases  []Phrase // The words of those that are not negated are in Text too.
-	NoTypos  bool     // No word is corrected.
-	AllWords bool     // No word is small.
-	// Chosen has the terms of each word, if the index is that of a shard. See Choose.
+	Phrases  []Phrase // Words of phrases that are not negated also appear in Text.
+	NoTypos  bool     // Disable typo correction.
+	AllWords bool     // Require all words, including stop words.
+	// Chosen holds each word's terms when searching a shard. See Choose.
 	Chosen [][]Term
 }
 
-// Query is the meaning of a text. Nothing in it changes after Text has returned it.
+// Query is an interpreted full-text query. It is immutable once Text has returned it.
 type Query struct {
 	Words   []Word
 	Phrases []Constraint
 	// OnlySymbols reports that the text has no word although it is not blank.
 	OnlySymbols bool
-	// Truncated names what a limit has cut, see api.SearchAnswer.Truncated.
+	// Truncated lists the limits that were hit. See api.SearchAnswer.Truncated.
 	Truncated []string
-	// Refined is as in the Input.
+	// Refined is copied from Input.Refined.
 	Refined bool
 
-	unanticipated *Query // nil: no word has an anticipated term
+	unanticipated *Query // nil if no word has an anticipated term
 }
 
-// Word is a word of the text.
+// Word is one word of a query.
 type Word struct {
 	Typed    string
-	Stem     string    // its own term, whether or not items have it
+	Stem     string    // the word's own term, even if it is not indexed
 	Matches  []Match   // the most similar one first
-	Postings list.Word // of all Matches together
-	// Sure is nil, or the part of Postings without guesses. An item needs one of these to have all words. See Term.Guess.
+	Postings list.Word // union of all Matches
+	// Sure is Postings without the guesses, or nil if there are no guesses. Only these postings count towards
+	// matching all words. See Term.Guess.
 	Sure list.Word
-	// Small reports that the word adds to scores, but does not decide which items match. Some word of each text is not small.
+	// Small marks a stop word, which adds to scores but does not affect which items match. Every query has at
+	// least one other word.
 	Small bool
 	// Possessive reports that "'s" follows the word.
 	Possessive bool
 }
 
-// Postings returns those of each word.
+// Postings returns each word's postings.
 func (q *Query) Postings() []list.Word {
 	all := make([]list.Word, len(q.Words))
 	for i := range q.Words {
@@ -94,7 +96,7 @@ func (q *Query) Postings() []list.Word {
 	return all
 }
 
-// Text interprets a request. Errors: *TooManyWordsError, or those of the store.
+// Text interprets r against index. It returns a *TooManyWordsError if the phrases are too long.
 func Text(index *corpus.Index, r Request) (*Query, error) {
 	e, err := newExpander(index, r.Input, r.NoTypos)
 	if err != nil {
@@ -157,7 +159,7 @@ func Text(index *corpus.Index, r Request) (*Query, error) {
 	return q, nil
 }
 
-// Candidates returns for each word of a text all terms of a shard that match it, and what a limit has cut. Errors: those of the store.
+// Candidates returns all of a shard's matching terms for each word of in, and the limits that were hit.
 func Candidates(index *corpus.Index, in Input) (words [][]Term, truncated []string, err error) {
 	e, err := newExpander(index, in, false)
 	if err != nil {

@@ -10,16 +10,17 @@ import (
 // Kernighan et al., 1990). A word has one way to lose, double or swap the letter at a place, and twenty-five ways to get a wrong one. So
 // "chadne" is more likely the beginning of "chandelier" than that of "channel".
 
-// The shares of the score that such corrections give, in text.Full.
+// Score multipliers for single-typo corrections, relative to text.Full.
 const (
 	slipShare        = oneTypoWeight
 	wrongLetterShare = 560
-	// begunDiscount is all that a longer word loses. While a word is typed, the words that a correction begins are as likely meant as the
-	// correction itself, and with any real distance between them the latter would fill the page.
+	// begunDiscount is the small penalty for a completion of a correction. During autocomplete, a completion
+	// is as likely to be intended as the correction itself, which would fill the page if the penalty were
+	// larger.
 	begunDiscount = 10
 )
 
-// shareOf returns the share of the score that a term of a folded word gives, in text.Full.
+// shareOf returns the score multiplier, relative to text.Full, for term t of the folded word plain.
 func shareOf(t *Term, plain string) uint64 {
 	if t.Typos == 0 || t.Weight != oneTypoWeight && !t.CompletesCorrection() {
 		return t.Weight
@@ -38,8 +39,8 @@ func shareOf(t *Term, plain string) uint64 {
 	return share
 }
 
-// isSlip reports whether typed lacks a letter of a word, doubles one, or swaps two. Either may end before the other: the word may be a
-// stem, and typed a beginning.
+// isSlip reports whether typed omits, doubles or transposes letters of word. Either may be shorter than the
+// other, because word may be a stem and typed a prefix.
 func isSlip(typed, word []rune) bool {
 	agree := func(a, b []rune) bool { return slices.Equal(a[:min(len(a), len(b))], b[:min(len(a), len(b))]) }
 	for i := range min(len(typed), len(word)) {

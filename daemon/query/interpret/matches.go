@@ -12,19 +12,20 @@ import (
 	"github.com/tidaldb/tidal/daemon/text"
 )
 
-// separateTerms is the most terms with the same scores that keep their own lists. The lists of more are united.
+// separateTerms is the maximum number of equally scored terms that keep separate posting lists. Beyond that,
+// their lists are merged.
 const separateTerms = 4
 
-// Match is a term with the score that each of its weights gives an item.
+// Match is a term together with a table of scores indexed by posting weight.
 type Match struct {
 	Term
 	Scores *[256]uint32
 
-	share     uint64 // of the score, in text.Full
-	frequency uint64 // the number of items by which the term counts as rare
+	share     uint64 // score multiplier, relative to text.Full
+	frequency uint64 // document frequency used for IDF
 }
 
-// Postings returns the visible items that have the term. Errors: those of the store.
+// Postings returns the visible items that contain the term.
 func (m *Match) Postings(index *corpus.Index) (list.List, error) {
 	l, err := index.Postings.List(text.AppendWordTerm(nil, m.Term.Term), m.head)
 	if err != nil {
@@ -39,13 +40,14 @@ func (m *Match) Form() (written string, ok bool) {
 	return string(form.Text), ok
 }
 
-// Parts returns the terms that an item has if it has m, which is no form. Most matches have one.
+// Parts returns the index terms that make up m, which must not be a form. Most matches have only one.
 func (m *Match) Parts() []string { return strings.Split(m.Term.Term, termSeparator) }
 
-// weigh gives the terms of a word their scores by BM25, and orders them by those.
+// weigh computes BM25 scores for a word's terms and orders the terms by them.
 //
-// All terms are as rare as the most frequent one, as in Lucene's blended term query: otherwise "warlock" would precede "war". But a
-// correction does not make a rare word common.
+// All terms use the document frequency of the most frequent one, as in Lucene's blended term query. Otherwise
+// "warlock" would rank above "war". Corrections do not raise the frequency of uncorrected terms, so a rare
+// word stays rare.
 func weigh(terms []Term, stats text.Stats, shareOf func(*Term) uint64) []Match {
 	var items, uncorrected uint32
 	matches := make([]Match, len(terms))
@@ -61,7 +63,7 @@ func weigh(terms []Term, stats text.Stats, shareOf func(*Term) uint64) []Match {
 	}
 
 	var scores *[256]uint32
-	var full [256]uint32 // for a whole share
+	var full [256]uint32 // scores at weight text.Full
 	for i := range matches {
 		m := &matches[i]
 		m.frequency = uint64(items)
@@ -79,7 +81,8 @@ func weigh(terms []Term, stats text.Stats, shareOf func(*Term) uint64) []Match {
 	return matches
 }
 
-// shareOfScores returns text.Stats.MatchScores, given the scores for a whole share. It saves a division for each of them.
+// shareOfScores computes text.Stats.MatchScores by scaling the full-weight scores, which saves a division per
+// score.
 func shareOfScores(full *[256]uint32, share uint64) *[256]uint32 {
 	var scores [256]uint32
 	for i, score := range full {
@@ -98,7 +101,8 @@ func surePostings(index *corpus.Index, matches []Match) (list.Word, error) {
 	return append(list.Word{}, sure...), err // It is not nil even if only other shards have these terms.
 }
 
-// postingsOf returns the postings of the matches of a word. However many they are, it has few clauses.
+// postingsOf returns the combined postings of a word's matches. The result has only a few clauses, however
+// many matches there are.
 func postingsOf(index *corpus.Index, matches []Match) (word list.Word, err error) {
 	for len(matches) > 0 {
 		alike := 1
@@ -116,7 +120,8 @@ func postingsOf(index *corpus.Index, matches []Match) (word list.Word, err error
 
 // appendClauses appends the clauses for matches that have the same scores.
 func appendClauses(word list.Word, index *corpus.Index, matches []Match) (list.Word, error) {
-	// Stems and forms lie in different parts of the dictionary. Their own unions have longer common prefixes, which fewer writes outdate.
+	// Stems and forms lie in different parts of the dictionary. Separate unions have longer common prefixes,
+	// so fewer writes invalidate them.
 	var stems, forms, separate []*Match
 	for i := range matches {
 		switch m := &matches[i]; {

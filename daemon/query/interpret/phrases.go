@@ -7,23 +7,26 @@ import (
 	"github.com/tidaldb/tidal/daemon/text"
 )
 
-// Phrase is words that follow each other in one text of an item. Members exchange it as JSON, so the names of its fields never change.
+// Phrase is a sequence of words that must be adjacent in one of an item's strings. Members exchange it as
+// JSON, so its field names must not change.
 type Phrase struct {
 	Text string `json:"Text"`
-	// Not says that items with the phrase are left out. Otherwise only they are found.
+	// Not excludes items that contain the phrase, instead of requiring it.
 	Not bool `json:"Not,omitempty"`
-	// Open says that the phrase is still being typed: its last word also matches the words that begin with it.
+	// Open means that the phrase is still being typed, so its last word is matched as a prefix.
 	Open bool `json:"Open,omitempty"`
 }
 
-// Constraint is a Phrase with what the index knows about it. Callers must not change its sets.
+// Constraint is a Phrase that has been looked up in the index. Callers must not modify its sets.
 type Constraint struct {
 	Not bool
-	// Possible has the items with all its words. If NeedsItems, only their texts tell whether they have the phrase.
+	// Possible holds the items that contain all of the phrase's words. If NeedsItems is true, their text must
+	// be checked for the phrase.
 	Possible text.Set
-	// Certain has the items that it identifies, and those that have it as one word, also divided as in "Spider-Man".
+	// Certain holds the items that the phrase identifies, and items that contain it as one word, including
+	// hyphenated ones like "Spider-Man".
 	Certain text.Set
-	// Spared has the items that satisfy it anyway, because the whole input is their title.
+	// Spared lists the items that are exempt because their title is the whole input.
 	Spared []uint32
 
 	tokens []Token
@@ -34,8 +37,8 @@ type Constraint struct {
 // NeedsItems reports whether the index alone cannot decide c.
 func (c *Constraint) NeedsItems() bool { return len(c.tokens) > 1 || c.begun != "" }
 
-// constraints returns the phrases that demand something, and the words in quotes. Errors: *TooManyWordsError, or those of the
-// store.
+// constraints returns a Constraint for each phrase that restricts the results, and the set of quoted words.
+// It returns a *TooManyWordsError if the phrases are too long.
 func (d *dictionary) constraints(phrases []Phrase) (all []Constraint, quoted map[string]bool, err error) {
 	if len(phrases) == 0 {
 		return nil, nil, nil
@@ -96,7 +99,7 @@ func (d *dictionary) havingOtherwise(p Phrase, tokens []Token) (text.Set, error)
 	return items, nil
 }
 
-// addOneWord adds the items that have a folded word to a set, whether they write it together or apart.
+// addOneWord adds to items every item that contains the folded word, whether joined or split.
 func (d *dictionary) addOneWord(items text.Set, word string) error {
 	if err := d.addItems(items, d.stems(word)...); err != nil {
 		return err
@@ -145,7 +148,7 @@ func (l Lexer) asOneWord(written string, tokens []Token) (joined string) {
 	return joined
 }
 
-// PhraseFinder finds the phrases of constraints in the texts of items.
+// PhraseFinder searches the text of items for phrases.
 type PhraseFinder struct {
 	lexer       Lexer
 	constraints []Constraint
@@ -153,7 +156,7 @@ type PhraseFinder struct {
 	tokens      []Token // scratch
 }
 
-// NewPhraseFinder returns a PhraseFinder for some constraints.
+// NewPhraseFinder returns a PhraseFinder for the given constraints.
 func NewPhraseFinder(l Lexer, constraints []Constraint) *PhraseFinder {
 	f := &PhraseFinder{lexer: l, constraints: constraints}
 	for _, c := range constraints {
@@ -168,7 +171,7 @@ func NewPhraseFinder(l Lexer, constraints []Constraint) *PhraseFinder {
 	return f
 }
 
-// Find calls found with the place of each constraint whose phrase an item has, once or several times.
+// Find calls found, possibly more than once, with the index of each constraint whose phrase occurs in attrs.
 func (f *PhraseFinder) Find(attrs []byte, found func(constraint int)) {
 	for value := range f.lexer.schema.Texts(attrs) {
 		f.tokens = f.lexer.appendPossible(f.tokens[:0], value, &f.initials)

@@ -7,8 +7,8 @@ import (
 	"github.com/tidaldb/tidal/daemon/text"
 )
 
-// This file has what version 4 of the analysis adds to the text of a search: a space ends a word, and a long number is the same however its
-// digits are grouped.
+// This file implements the query rules added in analyzer version 4: a trailing space finishes a word, and a
+// long number matches however its digits are grouped.
 
 // endsLastWord reports whether what a user has typed shows that its last word is finished.
 func (l Lexer) endsLastWord(typed string) bool {
@@ -18,13 +18,13 @@ func (l Lexer) endsLastWord(typed string) bool {
 // leastNationalDigits is the length of the shortest telephone number with its area code.
 const leastNationalDigits = 8
 
-// groupedNumber is a long number whose groups are the words of the text from first up to end.
+// groupedNumber is a long number whose digit groups are the query words [first, end).
 type groupedNumber struct {
 	first, end int
 	digits     string
 }
 
-// groupedNumbers returns those in the text.
+// groupedNumbers returns the grouped numbers in the query.
 func (e *expander) groupedNumbers() (all []groupedNumber) {
 	for n := range e.analyzer.Numbers(e.text) {
 		first := 0
@@ -37,7 +37,7 @@ func (e *expander) groupedNumbers() (all []groupedNumber) {
 		}
 		all = append(all, groupedNumber{first: first, end: end, digits: n.Digits()})
 
-		// An item may leave out the code of the country.
+		// An item may omit the country code.
 		if national := (text.Number{Groups: n.Groups[1:]}).Digits(); strings.HasSuffix(e.text[:n.Start], "+") && len(national) >= leastNationalDigits {
 			all = append(all, groupedNumber{first: first, end: end, digits: national})
 		}
@@ -45,8 +45,8 @@ func (e *expander) groupedNumbers() (all []groupedNumber) {
 	return all
 }
 
-// withNumber adds the terms of the items that have the number of which word i is a group, without separators or with other ones. If the
-// number is unfinished, it also adds at most so many longer numbers of either kind.
+// withNumber adds terms for the number that word i is part of, written with different separators or none. If
+// the number is still being typed, it also adds up to longer completions of each kind.
 func (e *expander) withNumber(i, longer int, all []Term) ([]Term, error) {
 	for _, n := range e.numbers {
 		if i < n.first || i >= n.end {

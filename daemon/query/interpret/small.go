@@ -7,13 +7,14 @@ import (
 	"unicode/utf8"
 )
 
-// A small word is indexed, scored and highlighted like any other. It only does not decide which items match, as long as the text has
-// another word.
+// smallWords lists each language's stop words. They are indexed, scored and highlighted like any other word,
+// but do not affect which items match as long as the query has another word.
 //
-// Rarity weighs all other words, but it cannot find these. In a shop for clothes, about as many items have "for" as have "men", and a
-// search for "jacket for men" must ignore the one and insist on the other. What tells them apart is grammar, so this file lists the
-// articles, prepositions and conjunctions that only connect the words around them. Those that change the meaning, such as "without",
-// are not among them. They are listed with and without their accents, because "thé" is not "the".
+// IDF cannot identify them. In a clothing shop, about as many items contain "for" as "men", yet a search for
+// "jacket for men" must ignore one and require the other. The difference is grammatical, so the lists contain
+// the articles, prepositions and conjunctions that merely connect other words. Words that change the meaning,
+// such as "without", are not included. Accented and unaccented spellings are listed explicitly, because
+// "thé" is not "the".
 var smallWords = map[string][]string{
 	"arabic":     strings.Fields("أو او إلى الى على عن في مع من و"),
 	"danish":     strings.Fields("af at de den det eller en er et for fra i med og om pa på som til"),
@@ -34,7 +35,7 @@ var smallWords = map[string][]string{
 	"turkish":    strings.Fields("bir icin için ile ve veya"),
 }
 
-// markSmall marks the small words of a text in a language, unless it has no others.
+// markSmall marks the stop words in words, unless all of them are stop words.
 func (l Lexer) markSmall(words []typedWord) {
 	language, others := l.schema.Searched().Language, 0
 	hasLowerCase := slices.ContainsFunc(words, func(w typedWord) bool { return strings.ContainsFunc(w.word, unicode.IsLower) })
@@ -61,7 +62,7 @@ func (l Lexer) markSmall(words []typedWord) {
 	}
 }
 
-// countingWords returns how many words of the text are not small.
+// countingWords returns the number of query words that are not stop words.
 func (e *expander) countingWords() (n int) {
 	for _, w := range e.words {
 		if !w.small {

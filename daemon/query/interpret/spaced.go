@@ -14,22 +14,23 @@ import (
 const (
 	// maxSpacedParts bounds the parts of such a word.
 	maxSpacedParts = 8
-	// maxSpacedItems bounds the items that are read. Further ones count because they have the parts anywhere.
+	// maxSpacedItems limits how many items are read. Any further items match if they contain the parts
+	// anywhere.
 	maxSpacedItems = 2000
 )
 
-// The digits that make one number with the beginning or the end of a word, as in 1.5v and m8x1.25.
+// These match digits that form one number with the start or end of a word, as in 1.5v and m8x1.25.
 var (
 	numberBefore = regexp.MustCompile(`\d+[./]$`)
 	numberAfter  = regexp.MustCompile(`^[./]\d+`)
 )
 
-// spacing is a way to write the parts of a word apart.
+// spacing is one way of splitting a word into separately written parts.
 type spacing struct {
 	term          string // as a Term.Term
 	parts         []string
 	before, after string // see numberBefore
-	open          bool   // The word is still being typed, so its last part may go on.
+	open          bool   // The word is still being typed, so its last part is a prefix.
 }
 
 // openMark ends the term of an open spacing.
@@ -42,7 +43,7 @@ func (w spacing) weight() uint64 {
 	return joinedWeight
 }
 
-// unfinished returns the ways to write a word apart that begins like one with these spacings: "2x4x1" begins "2 in. x 4 in. x 12 ft.".
+// unfinished returns prefix-matching versions of ways, so that "2x4x1" matches "2 in. x 4 in. x 12 ft.".
 func unfinished(ways []spacing) (all []spacing) {
 	for _, w := range ways {
 		if w.after == "" {
@@ -53,8 +54,8 @@ func unfinished(ways []spacing) (all []spacing) {
 	return all
 }
 
-// spacings returns the ways to write a word apart that stands between two texts without spaces: in all its parts and, as in "M8 x 40"
-// and "10mm x 20mm", only around the signs between measures.
+// spacings returns the ways to split word: into all its parts, and only around multiplication signs, as in
+// "M8 x 40" and "10mm x 20mm". before and after are the text that adjoins the word, up to the nearest spaces.
 func (l Lexer) spacings(before, word, after string) (all []spacing) {
 	if !text.HasDigit(word) || !l.knowsForms() || text.Unspaced(word) {
 		return nil
@@ -80,7 +81,7 @@ func (l Lexer) spacings(before, word, after string) (all []spacing) {
 	return all
 }
 
-// measures returns the parts of a word with those between two signs joined.
+// measures rejoins parts so that they are split only at multiplication signs.
 func measures(parts []string) (all []string) {
 	measure := ""
 	for i, part := range parts {
@@ -93,7 +94,7 @@ func measures(parts []string) (all []string) {
 	return append(all, measure)
 }
 
-// isTimes reports whether part number i of a word is the sign between two measures.
+// isTimes reports whether part i is the multiplication sign between two dimensions.
 func (w spacing) isTimes(i int) bool {
 	return w.parts[i] == "x" && i > 0 && (i < len(w.parts)-1 || w.open)
 }
@@ -108,7 +109,7 @@ func (d *dictionary) havingSpaced(w spacing) (text.Set, error) {
 	read := 0
 	for n := range items.All() {
 		read++
-		if read > maxSpacedItems && w.open { // A beginning says too little for that.
+		if read > maxSpacedItems && w.open { // A prefix is too weak a match to accept unchecked.
 			items.Delete(n)
 			d.truncate(api.TruncatedCompletions)
 			continue
@@ -136,10 +137,10 @@ type spacedItem struct {
 
 func (w spacing) of(number uint32) spacedItem { return spacedItem{number, w.term, w.before, w.after} }
 
-// writesApart reports whether a text of an item has the parts of a word in order. Errors: those of the store.
+// writesApart reports whether one of the item's strings contains w's parts in order.
 //
-// Finding the texts of an item costs more than searching them, and the last word usually needs the same items for its open spacing. So
-// that is searched at once.
+// Extracting an item's strings costs more than searching them, and the last word's open spacing usually needs
+// the same items, so that spacing is checked in the same pass.
 func (d *dictionary) writesApart(number uint32, w spacing) (bool, error) {
 	if inOrder, isKnown := d.writingApart[w.of(number)]; isKnown {
 		return inOrder, nil
@@ -173,7 +174,7 @@ func (d *dictionary) writesApart(number uint32, w spacing) (bool, error) {
 func (d *dictionary) havingParts(w spacing) (text.Set, error) {
 	var needed []Token
 	for i, part := range w.parts {
-		if term := d.analyzer.Term(part); !w.isTimes(i) { // The sign × is no word.
+		if term := d.analyzer.Term(part); !w.isTimes(i) { // The × sign is not indexed as a word.
 			needed = append(needed, Token{Word: part, Term: term, Variant: term})
 		}
 	}

@@ -6,13 +6,14 @@ import (
 	"unicode/utf8"
 )
 
-// This file finds the parts of a spacing in a text. A regular expression would take a hundred times as long, because it cannot skip to
-// the places at which the first part is.
+// This file searches a string for the parts of a spacing. A regular expression would be a hundred times
+// slower, because it cannot skip ahead to occurrences of the first part.
 
-// maxUnitLetters bounds the unit before the sign between two measures.
+// maxUnitLetters is the maximum length of a unit before a multiplication sign.
 const maxUnitLetters = 6
 
-// isIn reports whether a text in lower case has the parts in order, and not within a longer word or number. The 2 of "1/2" or "1.2" is no 2.
+// isIn reports whether the lower-case string s contains the parts in order, and not inside a longer word or
+// number. For example, 2 does not match in "1/2" or "1.2".
 func (w spacing) isIn(s string) bool {
 	first := w.before + w.parts[0]
 	for at := 0; ; at++ {
@@ -28,7 +29,7 @@ func (w spacing) isIn(s string) bool {
 	}
 }
 
-// goesOn reports whether s begins with the parts from number i on, and with what stands before that one.
+// goesOn reports whether s starts with w.parts[i:], after any separators.
 func (w spacing) goesOn(s string, i int) bool {
 	if i == len(w.parts) {
 		rest, ok := strings.CutPrefix(s, w.after)
@@ -45,7 +46,7 @@ func (w spacing) goesOn(s string, i int) bool {
 	return ok && w.goesOn(rest, i+1)
 }
 
-// goesOnWithUnit is goesOn for the sign between two measures, before which a unit may stand.
+// goesOnWithUnit implements goesOn for a multiplication sign, which may be preceded by a unit.
 func (w spacing) goesOnWithUnit(s string, i int) bool {
 	if w.goesOnWithSign(s, i) {
 		return true
@@ -75,22 +76,22 @@ func (w spacing) goesOnWithSign(s string, i int) bool {
 	return strings.ContainsRune("x×*", sign) && w.goesOn(skipSpaces(s[size:]), i+1)
 }
 
-// endsWord reports whether no word or number goes on after the end of s.
+// endsWord reports whether s ends with a word boundary.
 func endsWord(s string) bool {
 	last, size := utf8.DecodeLastRuneInString(s)
 	beyond, _ := utf8.DecodeLastRuneInString(s[:len(s)-size])
 	return isBoundary(last, beyond)
 }
 
-// beginsWord reports whether no word or number goes on into the beginning of s.
+// beginsWord reports whether s starts with a word boundary.
 func beginsWord(s string) bool {
 	first, size := utf8.DecodeRuneInString(s)
 	beyond, _ := utf8.DecodeRuneInString(s[size:])
 	return isBoundary(first, beyond)
 }
 
-// isBoundary reports whether a word ends at the character next to it, which has another one beyond it. Either is utf8.RuneError at the end
-// of the text.
+// isBoundary reports whether next, the character adjacent to a word, is a word boundary. beyond is the
+// character after that. Either is utf8.RuneError past the end of the text.
 func isBoundary(next, beyond rune) bool {
 	if next == '.' || next == '/' {
 		return !isDigit(beyond)

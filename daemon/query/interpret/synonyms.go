@@ -12,8 +12,8 @@ import (
 // maxSynonymTerms bounds the terms of all synonyms that one search uses.
 const maxSynonymTerms = 128
 
-// withSynonyms adds the synonyms that items have to the terms that match word i. A synonym of several words of the text matches each
-// of them.
+// withSynonyms adds word i's indexed synonyms to all. A synonym for a multi-word expression matches each of
+// its words.
 func (e *expander) withSynonyms(i int, all []Term) ([]Term, error) {
 	if e.schema.Synonyms == "" {
 		return all, nil
@@ -39,7 +39,7 @@ func (e *expander) withSynonyms(i int, all []Term) ([]Term, error) {
 	return all, nil
 }
 
-// findSynonyms returns the synonyms of the collection for each word of the text, by its place.
+// findSynonyms returns the collection's synonyms for each query word, keyed by word position.
 func (e *expander) findSynonyms() map[int][]string {
 	typed := make([]string, len(e.words))
 	for i, w := range e.words {
@@ -72,7 +72,7 @@ func (e *expander) findSynonyms() map[int][]string {
 	return synonyms
 }
 
-// fitting returns a Term.Term for each of some synonyms, as long as there is room for their terms.
+// fitting returns a Term.Term for each synonym that fits in the remaining term budget, room.
 func (e *expander) fitting(synonyms []string, room *int) (all []string) {
 	for _, synonym := range synonyms {
 		terms := e.terms(e.analyzer, synonym)
@@ -89,7 +89,7 @@ func (e *expander) fitting(synonyms []string, room *int) (all []string) {
 	return all
 }
 
-// terms returns the terms of the words of a text.
+// terms analyzes words with a and returns the terms.
 func (e *expander) terms(a *text.Analyzer, words string) (terms []string) {
 	for w := range NewLexer(e.schema, a).wordsIn(words, e.unweighted) {
 		terms = append(terms, w.term)

@@ -10,20 +10,21 @@ import (
 	"github.com/tidaldb/tidal/daemon/text"
 )
 
-// The weights of the kinds of matches, in text.Full.
+// Weights for each kind of match, relative to text.Full.
 const (
-	// synonymWeight is below the word itself, and above a word that begins with it.
+	// synonymWeight ranks a synonym below an exact match and above a prefix match.
 	synonymWeight = 900
-	// joinedWeight is that of a word that is joined in the item and divided in the text, or the reverse.
+	// joinedWeight applies to a word that is joined in the item and split in the query, or vice versa.
 	joinedWeight = 900
 	beginsWeight = 800
-	// dividedWeight is that of an item that has both halves of an unknown word, wherever they are.
+	// dividedWeight applies when an item contains both halves of an unknown word, in any position.
 	dividedWeight = 500
-	// plainWeight is that of an identifier that may as well be meant as a word or a year.
+	// plainWeight applies to an identifier that could equally be an ordinary word or a year.
 	plainWeight = 500
 
 	oneTypoWeight = 600
-	// These single errors are less likely: in the first letter, together with another ending, and in the beginning of a longer word.
+	// These single typos are less likely: in the first letter, combined with a different suffix, and in a
+	// prefix.
 	firstLetterWeight = 450
 	stemTypoWeight    = 400
 	begunTypoWeight   = 350
@@ -32,41 +33,46 @@ const (
 
 // Bounds on the terms of one word.
 const (
-	// completionScan is how many terms of the dictionary are read to complete a word, among stems and among forms. All of them are used,
-	// or a rare word would vanish.
+	// completionScan is the number of stems, and also of forms, that are read to complete a word. All of them
+	// are used, so that rare words are not lost.
 	completionScan = 1_000
 	completions    = 2 * completionScan
 	unlimited      = math.MaxInt
 
-	// MaxCorrections bounds the corrections of a whole word, and begunCorrections those of a beginning.
+	// MaxCorrections limits the corrections for a whole word, and begunCorrections limits them for a prefix.
 	MaxCorrections   = 20
 	begunCorrections = 50
 
-	// A word that at most doubtfulItems have may be mistyped in these too. A correction counts if likelierFactor times as many have it.
+	// A word found in at most doubtfulItems items may be a typo in those items too. A correction is used if
+	// it is likelierFactor times as frequent.
 	doubtfulItems  = 3
 	likelierFactor = 20
-	// A beginning that at most guessedItems have, which is a page, may be the mistyped one of other words. See Term.Guess.
+	// A prefix that matches at most guessedItems items, or one page, may be a mistyped prefix of other words.
+	// See Term.Guess.
 	guessedItems = 20
 )
 
 const (
-	// termSeparator joins several terms to one Term, which the items with all of them have. No term of an Analyzer contains it.
+	// termSeparator joins terms into a compound Term, which matches items that contain all of them. No
+	// analyzer term contains it.
 	termSeparator = " "
-	// identifierMark begins the Term of an identifier. No term of an Analyzer begins with it.
+	// identifierMark is the prefix of an identifier's Term. No analyzer term starts with it.
 	identifierMark = "#"
 )
 
-// Term is a term of the dictionary that matches a word of a text. Members exchange it as JSON, so the names of its fields never change.
+// Term is a dictionary term that matches a query word. Members exchange it as JSON, so its field names must
+// not change.
 type Term struct {
-	Term   string `json:"Term"` // of an Analyzer
+	Term   string `json:"Term"` // as produced by an Analyzer
 	Typos  int    `json:"Typos"`
-	Weight uint64 `json:"Weight"` // in text.Full: of the term itself, text.Full
-	Items  uint32 `json:"Items"`  // that have the term
+	Weight uint64 `json:"Weight"` // text.Full for the word's own term
+	Items  uint32 `json:"Items"`  // document frequency
 	// Rival marks the kinds of corrections that may be searched although a few items have the word. A shard that lacks the word also
 	// reports other kinds.
 	Rival bool `json:"Rival,omitempty"`
-	// Guess marks a correction of an unfinished word that begins some words as it is. Its items follow the matches as partial ones, so
-	// a user who has mistyped finds the item, and one who has not gets the right count. Among candidates, it marks those that may be one.
+	// Guess marks a correction of an unfinished word that is also a valid prefix as typed. Its items are
+	// listed after the matches, as partial matches, so a user who mistyped still finds the item and one who
+	// did not gets the right count. In the result of Candidates, it marks terms that may become guesses.
 	Guess bool `json:"Guess,omitempty"`
 	// Spelled marks a term that only raises the score of some of the items that have another term of the word.
 	Spelled bool `json:"Spelled,omitempty"`
@@ -79,7 +85,7 @@ type Term struct {
 // termBytes is the size of a Term.
 const termBytes = 96
 
-// found returns the Term for what the index has of a term.
+// found returns the Term for an indexed term with the given head and weight.
 func found(term string, head text.Head, weight uint64) Term {
 	return Term{Term: term, Weight: weight, Items: head.Items, head: head}
 }
@@ -87,10 +93,10 @@ func found(term string, head text.Head, weight uint64) Term {
 // IsWholeCorrection reports whether t is a correction that is one term of the index.
 func (t *Term) IsWholeCorrection() bool { return t.Typos > 0 && t.Weight != dividedWeight }
 
-// CompletesCorrection reports whether t is a longer word that a correction begins.
+// CompletesCorrection reports whether t is a completion of a corrected prefix.
 func (t *Term) CompletesCorrection() bool { return t.Weight == begunTypoWeight }
 
-// IsIdentifier reports whether t stands for the items with an id, an SKU or a title.
+// IsIdentifier reports whether t matches items by id, SKU or whole title.
 func (t *Term) IsIdentifier() bool { return strings.HasPrefix(t.Term, identifierMark) || t.IsTitle() }
 
 // IsTitle reports whether t stands for the items whose title is the whole input.
@@ -112,10 +118,11 @@ func isForm(term string) bool {
 	return ok
 }
 
-// isIndexed reports whether the index has postings for t itself. Those of the others are derived for each search.
+// isIndexed reports whether the index stores postings for t. Other terms' postings are derived for each
+// search.
 func (t *Term) isIndexed() bool { return !t.IsIdentifier() && t.Scored() == t.Term }
 
-// compare orders terms that match a word: those with fewer typos first, then the word's own term, then those of more items.
+// compare orders a word's terms by fewest typos, then highest weight, then highest document frequency.
 func (t Term) compare(o Term) int {
 	if order := cmp.Or(cmp.Compare(t.Typos, o.Typos), cmp.Compare(o.Weight, t.Weight), cmp.Compare(o.Items, t.Items)); order != 0 {
 		return order
@@ -127,7 +134,7 @@ func hasTerm(terms []Term, term string) bool {
 	return slices.ContainsFunc(terms, func(t Term) bool { return t.Term == term })
 }
 
-// itemsOf returns how many postings terms have together, without those that only say how an item writes the word.
+// itemsOf returns the total number of postings of terms, excluding exact-spelling and title terms.
 func itemsOf(terms []Term) (postings int) {
 	for i := range terms {
 		if t := &terms[i]; !t.Spelled && !t.IsTitle() {
@@ -137,14 +144,14 @@ func itemsOf(terms []Term) (postings int) {
 	return postings
 }
 
-// Choose returns the terms that all shards search for a word, given the Candidates of each in one slice, which it changes. It also
-// returns what a limit has cut.
+// Choose selects the terms that all shards will search for a word, and also returns the limits that were hit.
+// candidates is the concatenation of every shard's Candidates for the word, and is modified.
 func Choose(candidates []Term) (terms []Term, truncated []string) {
 	own, anticipated := cutAnticipated(candidates)
 	return choose(append(addUp(own), addUp(anticipated)...))
 }
 
-// addUp returns each of the terms of several shards once, with the sum of their items. It changes the slice.
+// addUp merges duplicate terms from different shards in place, summing their document frequencies.
 func addUp(candidates []Term) []Term {
 	slices.SortFunc(candidates, func(x, y Term) int { return cmp.Or(cmp.Compare(x.Term, y.Term), x.compare(y)) })
 	distinct := candidates[:0]
@@ -158,7 +165,7 @@ func addUp(candidates []Term) []Term {
 	return distinct
 }
 
-// choose returns those of the terms that match a word which are searched. The anticipated ones come last.
+// choose selects which of a word's matching terms to search. Anticipated terms come last.
 func choose(all []Term) (terms []Term, truncated []string) {
 	own, anticipated := cutAnticipated(all)
 	terms, truncated = chooseOwn(own)
@@ -166,9 +173,9 @@ func choose(all []Term) (terms []Term, truncated []string) {
 	return append(terms, anticipated...), append(truncated, cut...)
 }
 
-// chooseOwn is choose for the terms that are not anticipated. It returns the word's own term, the most frequent ones that begin
-// with it, and corrections that are far more frequent. If there are only corrections, it returns those with the likeliest kind of
-// typo, and the words that these begin.
+// chooseOwn implements choose for terms that are not anticipated. It returns the word's own term, its most
+// frequent completions, and any corrections that are far more frequent. If there are only corrections, it
+// returns the likeliest kind and their completions.
 func chooseOwn(all []Term) (terms []Term, truncated []string) {
 	slices.SortFunc(all, Term.compare)
 	first := func(terms []Term, most int, what string) []Term {
@@ -190,7 +197,7 @@ func chooseOwn(all []Term) (terms []Term, truncated []string) {
 	return terms, truncated
 }
 
-// besides returns those of some corrections that are searched together with the terms of the word itself. It changes the slice.
+// besides filters corrections in place, keeping the ones worth searching alongside the exact terms.
 func besides(exact, corrections []Term) []Term {
 	items, kept := itemsOf(exact), corrections[:0]
 	for _, t := range corrections {
@@ -205,13 +212,13 @@ func besides(exact, corrections []Term) []Term {
 	return kept
 }
 
-// mayBeMistyped reports whether a word with these terms is only the beginning of other words, and those do not fill a page.
+// mayBeMistyped reports whether exact contains only prefix matches, and no more than a page of items.
 func mayBeMistyped(exact []Term) bool {
 	return itemsOf(exact) <= guessedItems && !slices.ContainsFunc(exact, func(t Term) bool { return t.Weight != beginsWeight })
 }
 
-// likeliest returns the corrections of the likeliest kind, and the longer words that corrections begin. Each shard has stopped at its
-// own likeliest kind, so there may be others.
+// likeliest returns the corrections of the likeliest kind, and the completions of corrections. The input may
+// contain other kinds, because each shard stopped at its own likeliest kind.
 func likeliest(corrections []Term) (whole, begun []Term) {
 	var highest uint64
 	for _, t := range corrections {

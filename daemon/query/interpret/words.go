@@ -13,19 +13,20 @@ import (
 // typedWord is a word of the text, before anything is looked up.
 type typedWord struct {
 	word, term string
-	code       string // the part of the text between spaces that has the word, if that is a code
+	code       string // the whitespace-delimited field containing the word, if it looks like a code
 	spacings   []spacing
 
 	possessive  bool // "'s" follows it.
 	elided      bool // It is the "l" of "l'eau".
-	standsAlone bool // It is not connected to another word, but for the apostrophe of "l'eau".
+	standsAlone bool // It is not attached to another word, except by an elision as in "l'eau".
 	small       bool // see smallWords
 }
 
-// placedWord is a word in a part of a text between spaces.
+// placedWord is a word with its context in a whitespace-delimited field.
 type placedWord struct{ before, word, after, term string }
 
-// wordsIn iterates over the words in a part of a text between spaces. It leaves out the "s" of possessives, unless they are kept.
+// wordsIn iterates over the words in a whitespace-delimited field. It omits the "s" of possessives unless
+// keepsPossessives is set.
 func (l Lexer) wordsIn(field string, keepsPossessives bool) iter.Seq[placedWord] {
 	return func(yield func(placedWord) bool) {
 		rest := field
@@ -40,7 +41,8 @@ func (l Lexer) wordsIn(field string, keepsPossessives bool) iter.Seq[placedWord]
 	}
 }
 
-// split finds the first MaxWords words of an input, and returns the part of its text that has them. cut reports that there are more.
+// split returns the first MaxWords words of in and the prefix of its text that contains them. cut reports
+// whether there were more.
 func split(l Lexer, in Input) (words []typedWord, typed string, cut bool) {
 	typed = l.decoded(in.Text)
 	for rest := typed; !cut; {
@@ -87,7 +89,7 @@ func (l Lexer) typedWord(field string, w placedWord, in Input) typedWord {
 
 func isWordly(r rune) bool { return unicode.IsLetter(r) || unicode.IsDigit(r) }
 
-// decoded returns what a user has typed as the index would see it. A title that is pasted from an export may have entities.
+// decoded decodes HTML entities in typed, as indexing does. A title pasted from an export may contain them.
 func (l Lexer) decoded(typed string) string {
 	if l.schema.Analysis < text.Version3 || l.schema.Plain {
 		return typed
@@ -95,7 +97,7 @@ func (l Lexer) decoded(typed string) string {
 	return text.WithoutEntities(typed)
 }
 
-// Words returns the words of an input in a collection, as they were typed.
+// Words splits in with c's analyzer and returns the words as they were typed.
 func Words(c *entity.Collection, in Input) (all []string) {
 	words, _, _ := split(Lexer{c, c.Analyzer()}, in)
 	for _, w := range words {
@@ -104,13 +106,14 @@ func Words(c *entity.Collection, in Input) (all []string) {
 	return all
 }
 
-// Token is a word of a text with its terms. Its Variant is its Term, unless it has another one when it is typed without accents.
+// Token is a word with its terms. Variant is the term for the word typed without accents, which usually
+// equals Term.
 type Token struct{ Word, Term, Variant string }
 
 func (t Token) matches(o Token) bool { return t.Term == o.Term || t.Variant == o.Variant }
 
-// Lexer finds the words in the texts of items as the index does. The index has no positions, so whatever depends on the place of a word
-// reads the item with a Lexer.
+// Lexer tokenizes item text the same way as the index. The index stores no positions, so anything that
+// depends on word positions has to read the item with a Lexer.
 type Lexer struct {
 	schema   *entity.Collection
 	analyzer *text.Analyzer
@@ -135,7 +138,7 @@ func (l Lexer) token(word, term string) Token {
 	return t
 }
 
-// Append appends the tokens of a text.
+// Append appends the tokens of value to tokens.
 func (l Lexer) Append(tokens []Token, value string) []Token {
 	for word, term := range l.analyzer.Terms(value) {
 		tokens = append(tokens, l.token(word, term))
@@ -143,11 +146,11 @@ func (l Lexer) Append(tokens []Token, value string) []Token {
 	return tokens
 }
 
-// initials has the first bytes of the terms that a reader looks for.
+// initials is the set of first bytes of the terms being searched for.
 type initials [256]bool
 
-// appendPossible is Append, but leaves those tokens empty that cannot have one of the initials. Few stemmers change a first letter from
-// a to z, so most words need none.
+// appendPossible is like Append, but leaves a token empty if its term cannot start with a byte in first. Few
+// stemmers change an initial ASCII letter, so this avoids stemming most words.
 func (l Lexer) appendPossible(tokens []Token, value string, first *initials) []Token {
 	if !l.knowsForms() || !l.analyzer.KeepsInitials() {
 		return l.Append(tokens, value)
@@ -167,7 +170,7 @@ func (l Lexer) appendPossible(tokens []Token, value string, first *initials) []T
 	return tokens
 }
 
-// Written returns how an item with these attributes writes a Term.Term, in lower case; the term itself if the item does not have it.
+// Written returns the lower-case spelling of a Term.Term in attrs, or term itself if it does not occur there.
 func (l Lexer) Written(attrs []byte, term string) string {
 	if typed, ok := strings.CutPrefix(term, identifierMark); ok {
 		return typed
@@ -187,9 +190,9 @@ func (l Lexer) Written(attrs []byte, term string) string {
 	return term
 }
 
-// find returns the first word of a text that has a term.
+// find returns the first word in value that analyzes to term.
 func (l Lexer) find(value, term string) (word string, found bool) {
-	isPlain := term[0] >= 'a' && term[0] <= 'z' // It is no form, and of no script without spaces.
+	isPlain := term[0] >= 'a' && term[0] <= 'z' // neither a form nor in a script without spaces
 	switch {
 	case !l.knowsForms():
 		for word, t := range l.analyzer.Terms(value) {

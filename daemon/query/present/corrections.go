@@ -8,15 +8,15 @@ import (
 	"github.com/tidaldb/tidal/daemon/query/interpret"
 )
 
-// Correction has the words that were found instead of a word that no item contains, the most similar ones first. Members exchange it as
-// JSON, so the names of its fields never change.
+// Correction lists the words that were searched in place of an unknown word, most similar first. Members
+// exchange it as JSON, so its field names must not change.
 type Correction struct {
 	Word  string   `json:"Word"`
 	Terms []string `json:"Terms"`
 	Since []uint64 `json:"Since"` // for each of Terms, the entry that created the first item with it
 }
 
-// Distinct leaves out terms that are there before.
+// Distinct removes duplicate terms, keeping the first of each.
 func (c *Correction) Distinct() {
 	n := 0
 	for i, t := range c.Terms {
@@ -28,7 +28,7 @@ func (c *Correction) Distinct() {
 	c.Terms, c.Since = c.Terms[:n], c.Since[:n]
 }
 
-// Corrections returns what was searched instead of the unknown words of a query. Errors: those of the store.
+// Corrections returns the typo corrections that were used for q's unknown words.
 func Corrections(index *corpus.Index, q *interpret.Query) (all []Correction, _ error) {
 	for _, w := range q.Words {
 		if len(w.Matches) == 0 || w.Matches[0].Typos == 0 {
@@ -38,7 +38,7 @@ func Corrections(index *corpus.Index, q *interpret.Query) (all []Correction, _ e
 		if err != nil {
 			return nil, err
 		}
-		if index.Shards == nil { // The terms of shards are merged by their places.
+		if index.Shards == nil { // Shard results are merged by position, so they keep duplicates.
 			c.Distinct()
 		}
 		all = append(all, c)
@@ -46,7 +46,7 @@ func Corrections(index *corpus.Index, q *interpret.Query) (all []Correction, _ e
 	return all, nil
 }
 
-// correction returns the words that were found instead of w, as the first item that has each writes it.
+// correction returns the corrections for w, each spelled as in the first item that contains it.
 func correction(index *corpus.Index, w interpret.Word) (Correction, error) {
 	c, lexer := Correction{Word: w.Typed}, interpret.NewLexer(index.Schema, index.Analyzer())
 	for i := 0; i < len(w.Matches) && len(c.Terms) < interpret.MaxCorrections; i++ {
@@ -54,7 +54,7 @@ func correction(index *corpus.Index, w interpret.Word) (Correction, error) {
 		if m.Anticipated {
 			break
 		}
-		if m.CompletesCorrection() && !w.Matches[0].CompletesCorrection() { // What a corrected word begins is no further correction.
+		if m.CompletesCorrection() && !w.Matches[0].CompletesCorrection() { // Completions of a correction are not listed separately.
 			continue
 		}
 		postings, err := m.Postings(index)

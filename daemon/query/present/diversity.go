@@ -17,7 +17,7 @@ type Diversity struct {
 // diversityScan bounds how many items a diverse page examines, as a multiple of its limit. It may therefore have fewer items.
 const diversityScan = 50
 
-// Scan returns how many items may be examined to fill a page with so many places.
+// Scan returns the number of items that may be examined to fill a page of limit items.
 func (d Diversity) Scan(limit int) int {
 	if d == (Diversity{}) {
 		return limit
@@ -25,11 +25,11 @@ func (d Diversity) Scan(limit int) int {
 	return diversityScan * limit
 }
 
-// Shares counts the items of a list by the values of the attribute of a Diversity.
+// Shares counts the items on a page by their values for the diversity attribute.
 type Shares struct {
 	name   []byte // the attribute, as a JSON string
 	path   []byte // its filter.Key
-	most   int    // 0: there is no limit
+	most   int    // 0 means no limit
 	counts map[string]int
 }
 

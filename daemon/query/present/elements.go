@@ -8,8 +8,8 @@ import (
 	"github.com/tidaldb/tidal/daemon/filter"
 )
 
-// elementsAt iterates over the values at a path that filter.Values finds, each with its index in the array that has it. So it also counts
-// the elements that are null or lack the rest of the path. Arrays within arrays count as one flat array.
+// elementsAt iterates over the values that filter.Values finds at path, with their array indexes. Elements
+// that are null or lack the rest of the path still take up an index. Nested arrays are flattened.
 func elementsAt(attrs []byte, path string) iter.Seq2[int, []byte] {
 	return func(yield func(int, []byte) bool) {
 		w := elementWalk{yield: yield}
@@ -23,8 +23,8 @@ type elementWalk struct {
 	stopped bool
 }
 
-// walk yields the values below value at a path, which is a filter.Key. A nil path has ended at value. It reports whether it has found
-// the end of the path, or any element on the way.
+// walk yields the values at path, a filter.Key, below value. A nil path refers to value itself. It reports
+// whether it reached the end of the path or an array along the way.
 func (w *elementWalk) walk(value, path []byte) (found bool) {
 	switch {
 	case w.stopped || len(value) == 0:

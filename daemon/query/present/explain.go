@@ -7,17 +7,19 @@ import (
 	"github.com/tidaldb/tidal/daemon/text"
 )
 
-// TextExplanation has the parts of a score, which add up to it. Members exchange it as JSON, so the names of its fields never change.
+// TextExplanation breaks a score into its components. Members exchange it as JSON, so its field names must
+// not change.
 type TextExplanation struct {
 	Words      []WordScore `json:"Words"` // in the order of the text, without words that the item does not contain
 	Popularity float64     `json:"Popularity"`
-	// Text and Vector are the item's ranks, from 1, in the orders from which the result is merged; 0: it is not in this one.
-	// Then the score follows from them, and the parts above add up to the score of the text.
+	// Text and Vector are the item's 1-based ranks in the lists of a hybrid search, or 0 if it is not in that
+	// list. In a hybrid search the score is computed from these ranks, and the components above add up to the
+	// full-text score.
 	Text   int `json:"Text"`
 	Vector int `json:"Vector"`
 }
 
-// WordScore is what a word of the text adds to a score, including its share of what the order of the words adds.
+// WordScore is a query word's contribution to a score, including its share of the proximity bonus.
 type WordScore struct {
 	Word  string  `json:"Word"` // as in the text
 	Term  string  `json:"Term"` // the word of the item that matches
@@ -25,8 +27,8 @@ type WordScore struct {
 	Score float64 `json:"Score"`
 }
 
-// explain returns the parts of the score of an entry whose item has these attributes. The lists of a word no longer tell its terms
-// apart, so it takes the weights from the terms of the item.
+// explain breaks down the score of x, whose attributes are attrs. A word's merged posting lists no longer
+// distinguish its terms, so the weights are read from the item's own terms.
 func explain(index *corpus.Index, q *interpret.Query, x *rank.Entry, attrs []byte) (*TextExplanation, error) {
 	terms, err := index.Terms(x.Number)
 	if err != nil {
@@ -42,7 +44,7 @@ func explain(index *corpus.Index, q *interpret.Query, x *rank.Entry, attrs []byt
 	lexer := interpret.NewLexer(index.Schema, index.Analyzer())
 	e := &TextExplanation{Popularity: float64(x.Popularity) / text.ScoreUnit, Text: x.Ranks.Text, Vector: x.Ranks.Vector}
 
-	// The order of the words raises each by the same factor. Shares of the running sum leave no remainder.
+	// Proximity scales every word by the same factor. Scaling the running sum avoids a rounding remainder.
 	var plain, raised uint64
 	for _, w := range q.Words {
 		best, score, err := bestMatch(index, w.Matches, x.Number, weights)
@@ -63,7 +65,8 @@ func explain(index *corpus.Index, q *interpret.Query, x *rank.Entry, attrs []byt
 	return e, nil
 }
 
-// bestMatch returns the first match that gives an item with these weights its highest score; nil: it has none.
+// bestMatch returns the first of matches with the highest score for an item with the given term weights, or
+// nil if none matches.
 func bestMatch(index *corpus.Index, matches []interpret.Match, number uint32, weights map[string]text.Weight) (best *interpret.Match, score uint32, _ error) {
 	for i := range matches {
 		m := &matches[i]

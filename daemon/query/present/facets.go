@@ -39,7 +39,8 @@ func (f *Facet) Sum() {
 	f.Values = f.Values[:n]
 }
 
-// Cut orders the values by falling count and then by their texts, and keeps at most limit. It reports whether there were more.
+// Cut sorts the values by descending count, then by value, and keeps at most limit. It reports whether any
+// were dropped.
 func (f *Facet) Cut(limit int) bool {
 	slices.SortFunc(f.Values, func(x, y FacetValue) int {
 		if x.Count != y.Count {
@@ -52,8 +53,9 @@ func (f *Facet) Cut(limit int) bool {
 	return more
 }
 
-// CountFacet counts the values of an attribute among items. The facet has the most frequent values, at least so many, in no order. long
-// reports that items have values that are too long to be counted. Errors: a *api.Problem for too many values, or that of the budget.
+// CountFacet counts the values of attribute among items. The result is unordered, and is limited to the top
+// most values plus any ties. long reports whether some values were too long to count. It fails with an
+// *api.Problem if there are too many distinct values, and also if the query budget is exceeded.
 func CountFacet(c *corpus.Corpus, attribute string, items text.Set, most int) (_ Facet, long bool, _ error) {
 	counts, ok := c.Columns.Attribute(attribute).Count(items, api.MaxFacetLimit)
 	if !ok {
@@ -70,7 +72,7 @@ func CountFacet(c *corpus.Corpus, attribute string, items text.Set, most int) (_
 	return f, counts.Long, c.View.Turn().Hold(resultBytes * min(len(f.Values), most))
 }
 
-// leastCount returns the count of the last of the most frequent values.
+// leastCount returns the lowest count among the top most values, or 0 if there are no more values than that.
 func leastCount(values []columns.ValueCount, most int) uint32 {
 	if len(values) <= most {
 		return 0

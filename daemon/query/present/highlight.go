@@ -15,19 +15,19 @@ import (
 	"github.com/tidaldb/tidal/daemon/text"
 )
 
-// PlaceBytes is the memory of an api.Highlight.
+// PlaceBytes is the size of an api.Highlight.
 const PlaceBytes = 40
 
-// highlighter finds in items what a query has matched in the index.
+// highlighter locates a query's matches in the text of items.
 type highlighter struct {
 	corpus *corpus.Corpus
 	lexer  interpret.Lexer
 	paths  []string
-	most   int // places in one attribute
+	most   int // maximum highlights per attribute
 
 	terms      map[string]bool
-	forms      map[string]bool // the texts of forms: words as they are written, and joined ones
-	characters []string        // the terms of single characters of scripts without spaces
+	forms      map[string]bool // surface forms and joined words
+	characters []string        // single-character terms in scripts without spaces
 
 	tokens []interpret.Token // scratch
 }
@@ -63,7 +63,7 @@ func (h *highlighter) expect(w interpret.Word) {
 		h.characters = append(h.characters, own)
 	}
 
-	if own == "" { // The index may still have the word by another language.
+	if own == "" { // The word may still be indexed under a previous language.
 		h.terms[w.Stem] = true
 	}
 	for _, m := range w.Matches {
@@ -77,7 +77,7 @@ func (h *highlighter) expect(w interpret.Word) {
 		for _, term := range m.Parts() {
 			switch {
 			case utf8.RuneCountInString(own) == 1 && strings.HasPrefix(term, own):
-				// The index has the character together with the next one, which was not asked for.
+				// The term is a bigram whose second character is not in the query.
 			case h.isCharacter(term): // a synonym
 				h.characters = append(h.characters, term)
 			default:
@@ -87,7 +87,7 @@ func (h *highlighter) expect(w interpret.Word) {
 	}
 }
 
-// mark gives a hit the places of its words that match.
+// mark adds highlights to hit.
 func (h *highlighter) mark(hit *Hit) error {
 	for _, path := range h.paths {
 		if err := h.corpus.View.Err(); err != nil {
@@ -112,7 +112,8 @@ func (h *highlighter) mark(hit *Hit) error {
 	return nil
 }
 
-// placesAt returns the places in the texts at a path. It reads no further text once it has more than h.most.
+// placesAt returns the highlights in the strings at path. It skips further strings once it has more than
+// h.most.
 func (h *highlighter) placesAt(attrs []byte, path string) (all []api.Highlight) {
 	for element, v := range elementsAt(attrs, path) {
 		if part, isText, _ := entity.Value(v); isText && len(all) <= h.most {
@@ -128,10 +129,10 @@ func (h *highlighter) placesAt(attrs []byte, path string) (all []api.Highlight) 
 	return all
 }
 
-// placesIn returns where a text has what is expected, in bytes, in any order.
+// placesIn returns the byte ranges of the matches in value, unordered.
 func (h *highlighter) placesIn(value string) (all [][2]int) {
 	analyzer := h.corpus.Analyzer()
-	var starts []int // of the words so far, if there are forms
+	var starts []int // word offsets so far, if there are forms
 	var folded []string
 	for start, end := range text.Places(value) {
 		word := value[start:end]
@@ -166,7 +167,7 @@ func (h *highlighter) placesIn(value string) (all [][2]int) {
 	return all
 }
 
-// appendHighlights appends places in value, in order. Those that overlap become one.
+// appendHighlights appends the byte ranges in places as sorted highlights, merging any that overlap.
 func appendHighlights(all []api.Highlight, value string, element int, places [][2]int) []api.Highlight {
 	at, units := 0, 0
 	unitsTo := func(end int) int {

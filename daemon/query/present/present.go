@@ -1,10 +1,8 @@
-// Package present is the last stage of a search or a feed. It reads the items of a ranking until the page is full, and adds what the
-// request asks for: explanations, highlights, facets, bounds, and the spellings of corrections.
+// Package present is the last stage of a search or feed. It reads ranked items until the page is full, and
+// adds any requested explanations, highlights, facets, numeric bounds and typo corrections.
 //
-// It never changes an order, and leaves out only the items that were shown before or that Diversity passes over. What it returns is charged
-// to the budget of the request.
-//
-// Callers: query.
+// It never reorders items, and omits only the ones that were already shown or that Diversity skips. Its
+// results are charged to the request's budget.
 package present
 
 import (
@@ -18,13 +16,14 @@ import (
 	"github.com/tidaldb/tidal/daemon/query/selection"
 )
 
-// resultBytes is about the memory of a result beside its attributes, or of a value of a facet.
+// resultBytes is the approximate size of a facet value, or of a result excluding its attributes.
 const resultBytes = 256
 
-// Request says which part of a ranking is the page.
+// Request selects a page from a ranking.
 type Request struct {
-	Limit int // 0 or less: the page is empty
-	// Skip is the number of first items that the caller discards. They count towards Limit, and lack their attributes.
+	Limit int // the page is empty if 0 or less
+	// Skip is the number of leading items that the caller discards. They count towards Limit, and their
+	// attributes are not read.
 	Skip      int
 	Shown     selection.Shown
 	Diversity Diversity
@@ -32,7 +31,7 @@ type Request struct {
 	Scan int
 }
 
-// Page is the items that a request gets.
+// Page is one page of results.
 type Page[T any] struct {
 	Items []T
 	// Passed reports that Diversity has left out an item.
@@ -41,8 +40,8 @@ type Page[T any] struct {
 	Exhausted bool
 }
 
-// fill takes the entries of a ranking until the page is full. complete makes the result for an entry with its item, which lacks its
-// attributes if it is skipped.
+// fill consumes ranking until the page is full. complete builds the result for an entry and its item, which
+// has no attributes if it is skipped.
 func fill[T any](c *corpus.Corpus, ranking rank.Ranking, r Request, complete func(x *rank.Entry, item rank.Item) (T, error)) (page Page[T], _ error) {
 	shares := r.Diversity.Shares()
 	examined, unshown := 0, ranking.Total
@@ -84,7 +83,8 @@ func fill[T any](c *corpus.Corpus, ranking rank.Ranking, r Request, complete fun
 	return page, nil
 }
 
-// read gives the item with a number its attributes, and its id if it lacks that. It reports whether its shares leave room for it.
+// read loads item's attributes, and its id if missing. It reports whether the diversity limits in shares
+// allow the item.
 func read(c *corpus.Corpus, number uint32, item *rank.Item, shares Shares) (taken bool, err error) {
 	var stored entity.Item
 	var exists bool
@@ -103,7 +103,7 @@ func read(c *corpus.Corpus, number uint32, item *rank.Item, shares Shares) (take
 	return true, c.View.Turn().Hold(resultBytes + len(item.Attrs))
 }
 
-// Feed returns the page of a feed. explain is nil, or explains the score of an entry. Errors: those of the store and of the budget.
+// Feed returns a page of a feed. If explain is not nil, it is called to explain each entry's score.
 func Feed(c *corpus.Corpus, ranking rank.Ranking, r Request, explain func(*rank.Entry) *rank.Explanation) (Page[rank.Item], error) {
 	return fill(c, ranking, r, func(x *rank.Entry, item rank.Item) (rank.Item, error) {
 		if explain != nil {
@@ -119,30 +119,30 @@ type Ranked = rank.Item
 // Hit is an item that a search has found. Members exchange it as JSON, so the names of its fields never change.
 type Hit struct {
 	Ranked
-	Explanation *TextExplanation `json:"Explanation"` // nil: not requested, or there is no text
-	// Highlights has the places of matches by attribute; nil: not requested, or there are none.
+	Explanation *TextExplanation `json:"Explanation"` // nil unless requested for a full-text query
+	// Highlights holds the match positions by attribute. It is nil if none were requested or found.
 	Highlights map[string][]api.Highlight `json:"Highlights,omitempty"`
-	MorePlaces bool                       `json:"MorePlaces,omitempty"` // Highlights is cut
-	// Order ranks hits of shards that have equal scores, the highest first. See rank.Entry.
+	MorePlaces bool                       `json:"MorePlaces,omitempty"` // Highlights is truncated
+	// Order breaks score ties between hits from different shards, highest first. See rank.Entry.
 	Order uint8 `json:"Order,omitempty"`
-	// In a search by text, Full reports that the item contains all words that are not small.
+	// Full reports that the item contains all query words other than stop words.
 	Full bool `json:"Full"`
-	// Leads reports that it precedes other items although it does not, because no item is a better match.
+	// Leads reports that the item is in the top tier although it is not Full, because no item matches better.
 	Leads bool `json:"Leads,omitempty"`
-	// Words is its grade, see selection.Relaxation, in a stepwise search with a sort.
+	// Words is the item's grade in a sorted stepwise search. See selection.Relaxation.
 	Words int `json:"Words,omitempty"`
-	// Trend explains the score in the order rank.Trending; nil: not requested.
+	// Trend explains a rank.Trending score. It is nil unless requested.
 	Trend *entity.Trend `json:"Trend,omitempty"`
 }
 
-// Details says what a hit has besides its item.
+// Details selects the optional parts of a hit.
 type Details struct {
 	Explain   bool
-	Highlight []string // attributes in which the places of matches are returned
-	AllPlaces bool     // They are not cut at api.MaxHighlights.
+	Highlight []string // attributes to highlight
+	AllPlaces bool     // Do not truncate at api.MaxHighlights.
 }
 
-// Hits returns the page of a search for a query. Errors: those of the store and of the budget.
+// Hits returns a page of search results for q.
 func Hits(index *corpus.Index, q *interpret.Query, ranking rank.Ranking, r Request, details Details) (Page[Hit], error) {
 	highlighter := newHighlighter(index.Corpus, q, details)
 	return fill(index.Corpus, ranking, r, func(x *rank.Entry, item rank.Item) (_ Hit, err error) {

@@ -6,29 +6,30 @@ import (
 	"github.com/tidaldb/tidal/daemon/recommend"
 )
 
-// Explanation says how the score of an item in a personal feed came about: it is Personal + Popularity, before any Factors. Members
-// exchange it as JSON, so the names of its fields never change.
+// Explanation breaks down an item's score in a personalized feed. The score is Personal + Popularity, before
+// any Factors. Members exchange it as JSON, so its field names must not change.
 type Explanation struct {
-	Because    []string `json:"Because"`    // the items of the user, or the given ones, that contributed most
+	Because    []string `json:"Because"`    // the user's items, or the seed items, that contributed most
 	Neighbours int      `json:"Neighbours"` // similar users who interacted with the item
 	Personal   float64  `json:"Personal"`
 	Popularity float64  `json:"Popularity"`
-	// Ranks has the item's ranks, from 1, in the lists that a feed of items like others is fused from; 0: it is not in a
-	// list.
+	// Ranks holds the item's 1-based rank in each list that a similar-items feed is fused from, or 0 if it is
+	// not in that list.
 	Ranks Ranks `json:"Ranks"`
 	// Reasons is what a shard returns instead of Because, for recommend.Neighbours.Because.
 	Reasons []int `json:"Reasons,omitempty"`
-	// Users is what the shards of versions without panels return.
+	// Users is returned by shards that run a version without panels.
 	Users []int `json:"Users,omitempty"`
 }
 
-// Question is what a feed asks of the panel of users. The zero Question has no items.
+// Question is a feed's collaborative filtering query to the user panel. The zero Question has no items.
 type Question struct {
 	Liked, Disliked recommend.Request
-	numbers         []uint32 // of Liked.Given
+	numbers         []uint32 // item numbers of Liked.Given
 }
 
-// AskFor returns the question of a personal feed, in one of so many shards; 0: the collection is replicated.
+// AskFor returns the Question for requester's personalized feed. shards is the number of shards, or 0 for a
+// replicated collection.
 func AskFor(requester *panel.Requester, shards int) Question {
 	most := recommend.Share(recommend.MaxGiven, shards)
 	q := Question{
@@ -42,7 +43,7 @@ func AskFor(requester *panel.Requester, shards int) Question {
 	return q
 }
 
-// AskLike returns the question of a feed of items like the given ones. Its Liked.Own has their numbers.
+// AskLike returns the Question for a feed of items similar to given. Liked.Own holds their item numbers.
 func AskLike(requester *panel.Requester, given []panel.Given) Question {
 	q := Question{
 		Liked:    recommend.Request{Like: true},
@@ -72,19 +73,21 @@ func (q *Question) Name(c *corpus.Corpus) {
 // Neighbours are the users who are most similar by what they like, and by what they dislike.
 type Neighbours struct{ Liked, Disliked *recommend.Neighbours }
 
-// Affinity has what similar users say for items and against them. The zero Affinity says nothing. It must be released.
+// Affinity holds the collaborative filtering scores for and against items. The zero Affinity scores nothing.
+// Call Release when done.
 type Affinity struct {
 	liked, disliked *recommend.Ranking
-	reasons         *recommend.Neighbours // nil: another member names the reasons
-	ofGiven         bool                  // The question was about given items, whose feed has no part for popularity.
+	reasons         *recommend.Neighbours // nil if another member resolves the reasons
+	ofGiven         bool                  // This is a similar-items feed, which has no popularity component.
 
 	// These are zero unless the neighbours have too few items. See Resemble.
-	resembling map[uint32]*Resemblance // of the items without votes
-	lead       uint64                  // of the items with votes
+	resembling map[uint32]*Resemblance // for items without votes
+	lead       uint64                  // bonus for items with votes
 }
 
-// Ask puts a question to the panel. In a shard, common has the neighbours in all shards; otherwise it is nil, and the panel finds them.
-// Without ready, the panel is being built, and the affinity says nothing. Errors: those of panel.Use.
+// Ask runs q against the user panel. On a shard, common holds the neighbours found across all shards.
+// Otherwise it is nil, and the panel finds them. If ready is false, the panel is still being built and the
+// Affinity is empty.
 func Ask(c *corpus.Corpus, q Question, options panel.Options, common *Neighbours) (_ *Affinity, ready bool, _ error) {
 	a := &Affinity{ofGiven: q.Liked.Like}
 	if common == nil {
@@ -101,7 +104,7 @@ func Ask(c *corpus.Corpus, q Question, options panel.Options, common *Neighbours
 	return a, ready, err
 }
 
-// Release ends the use of a, which may be nil.
+// Release frees a's resources. It is safe to call on nil.
 func (a *Affinity) Release() {
 	if a != nil {
 		a.liked.Release()

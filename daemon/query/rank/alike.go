@@ -12,35 +12,38 @@ import (
 )
 
 const (
-	// likeCandidates bounds the words of the given items whose rarity is looked up: those that they contain most often.
+	// likeCandidates is the number of the seed items' most frequent words whose document frequency is looked
+	// up.
 	likeCandidates = 256
-	// likeWords is how many of these words are compared with other items: the rarest ones.
+	// likeWords is the number of candidate words, rarest first, that are searched.
 	likeWords = 32
-	// Beyond the likeLeastWords rarest ones, words are only compared while they have at most likePostings items together. In a large
-	// collection, the most common words would otherwise take nine tenths of the time, and say the least.
+	// After the likeLeastWords rarest words, more are added only while the total number of postings is at
+	// most likePostings. In a large collection, the most common and least informative words would otherwise
+	// take 90% of the time.
 	likeLeastWords = 6
 	likePostings   = 30_000
-	// rareTitleWord is the most items that may have a word of a title, for that word alone to make two items alike. It is about
-	// the length of a long series.
+	// rareTitleWord is the highest document frequency at which a shared title word alone makes two items
+	// similar. It is about the length of a long series.
 	rareTitleWord = 10
 )
 
-// AlikeWord is a word by which items like others are found. Members exchange it as JSON, so the names of its fields never change.
+// AlikeWord is a term used to find similar items. Members exchange it as JSON, so its field names must not
+// change.
 type AlikeWord struct {
-	Term  string `json:"Term"`            // of the index
-	Items uint32 `json:"Items"`           // that have it
-	Worth uint32 `json:"Worth"`           // what it adds to the score of the given item that has it most often
-	Title bool   `json:"Title,omitempty"` // the title of a given item has it, and it may be weak
+	Term  string `json:"Term"`            // index term
+	Items uint32 `json:"Items"`           // document frequency
+	Worth uint32 `json:"Worth"`           // its score in the seed item where it is most frequent
+	Title bool   `json:"Title,omitempty"` // it occurs in a seed item's title, and may be weak
 
-	weight text.Weight // in that item
+	weight text.Weight // its highest weight in a seed item
 }
 
-// isWeak reports whether w makes two items alike only together with another word.
+// isWeak reports whether w counts only if the items share another word too.
 func (w AlikeWord) isWeak() bool { return w.Title && w.Items > rareTitleWord }
 
-// ByLikeWords returns the selected items that have the highest scores for words, of which the rarest one is the first. Of the first
-// limit, it leaves out those that are deleted and still indexed. This is Lucene's "more like this": a search for the rarest words of
-// the given items, each of which counts the more the rarer it is. REQUIRES: the selection is not lazy. Errors: those of the store.
+// ByLikeWords returns the limit selected items that score highest for words, minus any that are deleted but
+// still indexed. words must be ordered rarest first. This is Lucene's "more like this": a search for the seed
+// items' rarest words, weighted by rarity. REQUIRES: the selection is not lazy.
 func ByLikeWords(index *corpus.Index, selected *selection.Selection, words []AlikeWord, limit int) (Ranking, error) {
 	alike, err := findAlike(index, selected, words)
 	if err != nil {
@@ -49,7 +52,7 @@ func ByLikeWords(index *corpus.Index, selected *selection.Selection, words []Ali
 	return alike.best(alike.items, limit), nil
 }
 
-// alikeItems are the selected items that some words make alike.
+// alikeItems holds the selected items that match a "more like this" query.
 type alikeItems struct {
 	index    *corpus.Index
 	postings []list.Word
@@ -80,7 +83,7 @@ func findAlike(index *corpus.Index, selected *selection.Selection, words []Alike
 	return alikeItems{index, postings, alike}, selected.Keep(alike)
 }
 
-// best is ByLikeWords for some of the items.
+// best implements ByLikeWords for the items in among.
 func (a alikeItems) best(among text.Set, limit int) Ranking {
 	top := list.NewTop(limit)
 	top.OfferSums(a.postings, among)
@@ -91,12 +94,12 @@ func (a alikeItems) best(among text.Set, limit int) Ranking {
 	}
 	entries := entriesOf(best)
 	for i := range entries {
-		entries[i].Full = true // Members without ident.CapTitles merge the lists of shards by that.
+		entries[i].Full = true // Members without ident.CapTitles use this to merge shard results.
 	}
 	return Ranking{Entries: entries, Total: len(best), ByText: true}
 }
 
-// TitleWords returns the terms of the titles of items. Errors: those of the store.
+// TitleWords returns the terms in the titles of the items with the given ids.
 func TitleWords(c *corpus.Corpus, ids []string) (words []string, err error) {
 	var titles text.Document
 	for _, id := range ids {
@@ -120,8 +123,7 @@ func TitleWords(c *corpus.Corpus, ids []string) (words []string, err error) {
 	return words, err
 }
 
-// WordsOf returns the words that an index shows of items, each with its weight in the item that has it most often. Errors: those of
-// the store.
+// WordsOf returns the stems of the visible items in numbers, each with its highest weight in any of them.
 func WordsOf(index *corpus.Index, numbers []uint32) (map[string]text.Weight, error) {
 	most := map[string]text.Weight{}
 	for _, n := range numbers {
@@ -141,7 +143,8 @@ func WordsOf(index *corpus.Index, numbers []uint32) (map[string]text.Weight, err
 	return most, nil
 }
 
-// Frequent returns those of the results of WordsOf and TitleWords that the items contain most often, without their Items.
+// Frequent returns the most frequent words in most, a result of WordsOf, and marks the ones that occur in
+// titles. It leaves their Items unset.
 func Frequent(most map[string]text.Weight, titles []string) (words []AlikeWord) {
 	for term, weight := range most {
 		words = append(words, AlikeWord{Term: term, weight: weight})
@@ -157,7 +160,7 @@ func Frequent(most map[string]text.Weight, titles []string) (words []AlikeWord) 
 	return words
 }
 
-// Rarest returns the rarest of words that others have, too, the rarest one first.
+// Rarest returns the rarest of words that occur in more than one item, rarest first.
 func Rarest(words []AlikeWord, s text.Stats) []AlikeWord {
 	for i := range words {
 		w := &words[i]

@@ -9,20 +9,21 @@ import (
 	"github.com/tidaldb/tidal/daemon/query/selection"
 )
 
-// Scores is the items with the highest scores for a text, which decide its matches if no item has all words.
+// Scores holds a query's top-scoring items, which determine the matches when no item contains all words.
 type Scores struct {
 	Best  selection.Best
 	first []list.Scored // nil, or as many as ByRelevance needs, so that no item is scored twice
 }
 
-// Score scores the items of the tiers for a query of several words. Neither has anticipated terms. A window that is zero asks only for
-// Scores.Best.
+// Score scores the items in t for the multi-word query q. Neither may include anticipated terms. If w is
+// zero, only Scores.Best is computed.
 func Score(index *corpus.Index, q *interpret.Query, t selection.Tiers, w Window) (s Scores) {
 	if !t.All.IsEmpty() {
 		return Scores{Best: selection.BestOfComplete(q)}
 	}
 
-	// Small words must not decide this either, so with any of them the scores are of no use for the order.
+	// Stop words must not affect the best item, so if there are any, these scores cannot be reused for
+	// ranking.
 	counting := &interpret.Query{Words: slices.DeleteFunc(slices.Clone(q.Words), func(w interpret.Word) bool { return w.Small })}
 	hasSmall, limit := len(counting.Words) < len(q.Words), maxTied
 	if !hasSmall {
@@ -49,7 +50,7 @@ func Score(index *corpus.Index, q *interpret.Query, t selection.Tiers, w Window)
 	return s
 }
 
-// bestOf describes the first of some items, which are in order, and those with the same score.
+// bestOf describes the items that tie for first place in scored, which must be sorted.
 func bestOf(q *interpret.Query, scored []list.Scored) (best selection.Best) {
 	for _, x := range scored {
 		if x.Score < best.Score {

@@ -10,14 +10,14 @@ import (
 	"github.com/tidaldb/tidal/daemon/text"
 )
 
-// Closest orders items by the rising distance of their nearest places from SortKey.Origin, then by rising id. Items without a place come
-// last. It is the only key of its Sort.
+// Closest orders items by the distance from SortKey.Origin to their nearest location, then by id. Items
+// without a location come last. It must be the only key in its Sort.
 var Closest = SortKey{Near: true}
 
 // Closest reports whether s is the order by distance.
 func (s Sort) Closest() bool { return len(s) == 1 && s[0].Near }
 
-// placed is one place of an item.
+// placed is one of an item's locations.
 type placed struct {
 	sortable
 	distance geo.Distance
@@ -30,9 +30,10 @@ func (a *placed) compare(b *placed) int {
 	return cmp.Compare(a.name(), b.name())
 }
 
-// closest returns the first items of a set in the order Closest, at most limit, which is at least 1. Errors: those of the store.
+// closest returns up to limit of items in Closest order. limit must be at least 1.
 //
-// It collects places until it has twice the limit, and then keeps the closer half. The last of that half bounds the reach of later ones.
+// It collects twice that many locations and then keeps the closer half, whose farthest entry bounds the rest
+// of the search.
 func closest(c *corpus.Corpus, items text.Set, origin *filter.Origin, limit int) ([]*sortable, error) {
 	var places []*placed
 	reach := geo.Farthest
@@ -65,7 +66,7 @@ func closest(c *corpus.Corpus, items text.Set, origin *filter.Origin, limit int)
 	return append(top, others...), err
 }
 
-// closestOnce returns the first places in order, at most limit, and only the nearest one of each item.
+// closestOnce returns up to limit of the nearest places, keeping only one per item.
 func closestOnce(places []*placed, limit int) []*placed {
 	slices.SortFunc(places, (*placed).compare)
 	known := make(map[uint32]bool, len(places))

@@ -6,14 +6,16 @@ import (
 	"github.com/tidaldb/tidal/daemon/text"
 )
 
-// The contenders are the first items of a search by their texts and their popularity. Only they are raised for the order of their words,
-// so that changes nothing but their order among each other. Which items they are depends neither on the page nor on the shards.
+// The contenders are the rescoring window: the top results by text score and popularity. Only they get the
+// phrase proximity bonus, so it can only reorder them among themselves. The set of contenders does not depend
+// on the page or on sharding.
 
 const (
-	// usualContenders is their number, unless the items are so long that they would have more than contenderWords together.
+	// usualContenders is the number of contenders, unless the items are so long that they would exceed
+	// contenderWords words in total.
 	usualContenders = 100
 	contenderWords  = 50_000
-	// leastContenders is their number for the longest items.
+	// leastContenders is the minimum number of contenders, however long the items are.
 	leastContenders = 32
 
 	// Items with equal scores are all contenders, or none is. If such a tie crosses the last place, they are contenders only if it begins
@@ -22,10 +24,11 @@ const (
 	maxContenders = popularText
 )
 
-// Standing orders items before the order of their words counts, the highest first. Members exchange it, so its format never changes.
+// Standing is an item's sort key before the proximity bonus; higher is better. Members exchange it, so its
+// format must not change.
 type Standing uint64
 
-// leadsBit is in the Standing of the best matches, above any score.
+// leadsBit is set in the Standing of top-tier matches. It is larger than any score.
 const leadsBit Standing = 1 << 52
 
 func (c candidate) standing() Standing {
@@ -36,15 +39,15 @@ func (c candidate) standing() Standing {
 	return standing
 }
 
-// contenderPlaces returns how many places of an order the contenders have in an index with these statistics.
+// contenderPlaces returns the number of contenders for an index with the given statistics.
 func contenderPlaces(stats text.Stats) int {
 	const lengthUnit = 64 // see text.Weight.Length
 	meanWords := max(stats.Length/max(stats.Items, 1)/lengthUnit, 1)
 	return int(max(min(contenderWords/meanWords, usualContenders), leastContenders))
 }
 
-// cutoffOf returns the lowest Standing of a contender. standings has those of the first items in order, for one more than their places
-// unless there are no further items.
+// cutoffOf returns the lowest Standing of a contender. standings must be in descending order and cover at
+// least places+1 items, if there are that many.
 func cutoffOf(standings []Standing, places int) Standing {
 	if len(standings) <= places {
 		return 0
@@ -59,8 +62,9 @@ func cutoffOf(standings []Standing, places int) Standing {
 // textPlaces returns how many of the best items by text a window needs.
 func textPlaces(w Window) int { return max(w.Places, popularText) }
 
-// withContenders returns the first candidates with their popularity, of which the first so many are contenders. It also returns the
-// standings from which cutoffOf decides. byText has the best candidates by text for textPlaces.
+// withContenders applies the popularity boost and returns the top candidates, of which best[:contenders] are
+// the contenders. It also returns the standings for cutoffOf. byText must hold the top textPlaces(w)
+// candidates by text score.
 func (r *relevance) withContenders(byText []candidate, w Window) (best []candidate, standings []Standing, contenders int) {
 	eligible := len(byText)
 	switch {
@@ -94,11 +98,12 @@ func (r *relevance) withContenders(byText []candidate, w Window) (best []candida
 	return best, standings, contenders
 }
 
-// Front describes the first items of a shard that has ranked without the cutoff of all shards. Its own cutoff is never higher than that, so it
-// may have raised too many items, but not too few. Members exchange it as JSON, so the names of its fields never change.
+// Front describes the top items of a shard that ranked without the global cutoff. A shard's own cutoff is
+// never higher than the global one, so it may have given the proximity bonus to too many items, but not too
+// few. Members exchange it as JSON, so its field names must not change.
 type Front struct {
 	Standings []Standing `json:"Standings"` // in order
-	// LowestRaised is the lowest Standing of an item in the window that was raised; 0: none was.
+	// LowestRaised is the lowest Standing among the items in the window that got a bonus, or 0 if none did.
 	LowestRaised Standing `json:"LowestRaised,omitempty"`
 	// Undecided reports that the shard has returned no items, because it would have had to read too many.
 	Undecided bool `json:"Undecided,omitempty"`
@@ -118,7 +123,8 @@ func (f *Front) Holds(cutoff Standing) bool {
 	return !f.Undecided && (f.LowestRaised == 0 || f.LowestRaised >= cutoff)
 }
 
-// CutoffOf returns the lowest Standing of a contender in all shards, which have these fronts and these statistics together.
+// CutoffOf returns the lowest Standing of a contender across all shards, given their fronts and combined
+// statistics.
 func CutoffOf(fronts []*Front, stats text.Stats) Standing {
 	var standings []Standing
 	for _, f := range fronts {

@@ -10,13 +10,15 @@ import (
 	"github.com/tidaldb/tidal/daemon/entity"
 )
 
-// This file measures the order of words in long texts. To find what a reader sees of a whole manual would cost a hundred times as much as
-// the rest of a search. So it looks for two words near each other in the stored bytes, and reads only the excerpts around them.
+// This file measures phrase proximity in long texts. Extracting the visible text of a whole manual would cost
+// a hundred times as much as the rest of the search, so it scans the stored bytes for two words near each
+// other and analyzes only the excerpts around them.
 
 const (
-	// wholeBytes is how much of an item is read whole. Its titles always are.
+	// wholeBytes is the amount of an item's text that is analyzed in full. Titles always are.
 	wholeBytes = 2048
-	// nearBytes is how far from one word of a pair the other one is looked for. That covers an ending and some punctuation.
+	// nearBytes is the maximum distance between the words of a pair. It allows for a suffix and some
+	// punctuation.
 	nearBytes = 24
 	// mostExcerpts bounds the excerpts of one text that are read for each pair.
 	mostExcerpts = 8
@@ -27,7 +29,7 @@ const (
 // clue is a part of a word that nearly all of its spellings have. It lacks the first letter, whose case varies, and the ending.
 type clue struct{ lower, upper []byte }
 
-// clueOf returns the clue of a word that has a term.
+// clueOf returns the clue for word, whose index term is term.
 func clueOf(word, term string) clue {
 	word = strings.ToLower(word)
 	common := 0
@@ -47,15 +49,16 @@ func clueOf(word, term string) clue {
 
 func (c clue) isIn(s []byte) bool { return bytes.Contains(s, c.lower) || bytes.Contains(s, c.upper) }
 
-// lead says how a pair is looked for: by the longer clue of its words, which is probably the rarer one.
+// lead describes how to find a word pair: by scanning for the longer of its two clues, which is probably the
+// rarer.
 type lead struct {
 	pair          pairs
 	sought, other clue
 	isFirst       bool     // sought belongs to the first word
-	spellings     []needle // of sought
+	spellings     []needle // case variants of sought
 }
 
-// leadsOf returns the leads for the words of a search that have these clues, the most selective first.
+// leadsOf returns a lead for each adjacent pair of clues, most selective first.
 func leadsOf(clues []clue) (leads []lead) {
 	for i := 1; i < len(clues); i++ {
 		l := lead{pair: 1 << i, sought: clues[i-1], other: clues[i], isFirst: true}
@@ -79,8 +82,9 @@ func leadsOf(clues []clue) (leads []lead) {
 	return leads
 }
 
-// readExcerpts notes the wanted pairs in a text as JSON stores it. It gives up at the first one that the item lacks, because each pair
-// takes a pass over the text, and a part of a phrase adds little to a score.
+// readExcerpts records which of the wanted pairs occur in the JSON-escaped string stored. It gives up at the
+// first missing pair, because each pair costs a pass over the text and a partial phrase adds little to the
+// score.
 func (m *orderMeter) readExcerpts(stored []byte, wanted pairs) {
 	for i := range m.leads {
 		l := &m.leads[i]
@@ -119,7 +123,7 @@ func (m *orderMeter) readAround(stored []byte, sought needle, l *lead) {
 	}
 }
 
-// excerptOf returns the text of a range of stored bytes, with the rest of the words at its ends.
+// excerptOf unescapes stored[from:to], extended to whole words.
 func excerptOf(stored []byte, from, to int) string {
 	for least := max(from-nearBytes, 0); from > least && stored[from-1] != ' '; {
 		from--

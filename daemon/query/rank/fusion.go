@@ -6,19 +6,21 @@ import (
 )
 
 const (
-	// FusedItems is the number of items of each list that are fused, and of candidates of a search by vector.
+	// FusedItems is the number of items fused from each list, and the number of vector search candidates.
 	FusedItems = 200
-	// LikeTextDivisor is how many times less a rank by text counts than one by users or by vector, in a feed of items like others.
-	// What people do with items says more about them than words in common, which fill the feed where there is little else.
+	// LikeTextDivisor reduces the weight of text similarity relative to collaborative and vector similarity
+	// in a similar-items feed. User behaviour is more informative than shared words, which fill the feed when
+	// there is little else.
 	LikeTextDivisor = 4
 
 	// fusedOffset is added to the ranks of items in fused lists: the larger it is, the less the first ranks matter.
 	fusedOffset = 10
-	// fusedOne is a score of 1 of a fused list.
+	// fusedOne is the fixed-point representation of a fused score of 1.
 	fusedOne = 1_000_000
 )
 
-// Ranks are the ranks of an item in several lists, from 1; 0: it is not in a list. Members exchange them as JSON.
+// Ranks holds an item's 1-based rank in each list, or 0 if it is not in that list. Members exchange it as
+// JSON.
 type Ranks struct {
 	Users  int `json:"Users"`
 	Vector int `json:"Vector"`
@@ -28,15 +30,15 @@ type Ranks struct {
 // Lists are ranked lists, each with the best item first.
 type Lists[T any] struct{ Users, Texts, Vectors []T }
 
-// Fusion says how Lists are fused.
+// Fusion holds the parameters for fusing Lists.
 type Fusion struct {
-	// TextDivisor divides the part of the list by text.
+	// TextDivisor divides the contribution of the text list.
 	TextDivisor int
 	// Depth is the length at which a list was cut.
 	Depth int
-	// Examined is how many first items of the result the caller depends on.
+	// Examined is the number of top results that the caller uses.
 	Examined int
-	// Highest is a product of Factors that no item exceeds.
+	// Highest is an upper bound on the product of any item's Factors.
 	Highest float64
 }
 
@@ -54,17 +56,19 @@ func (x Fused[T]) Sum() float64 { return float64(x.rating) / fusedOne }
 // Score returns the product that orders the list.
 func (x Fused[T]) Score() float64 { return x.Sum() * x.Factors.Product() }
 
-// Fuse merges ranked lists by reciprocal rank fusion (G. Cormack et al., 2009): an item's score is the sum of 1/(fusedOffset + rank) over
-// the lists, with ranks from 1, times its factors. At equal scores and factors, items are ordered by their first place in the lists.
-// identify returns the factors of an item, and a key that is the same in all lists.
+// Fuse merges ranked lists by reciprocal rank fusion (G. Cormack et al., 2009). An item's score is the sum of
+// 1/(fusedOffset + rank) over the lists, with 1-based ranks, multiplied by its factors. Items with equal
+// scores and factors are ordered by first appearance. identify returns an item's factors and a key that is
+// the same in all lists.
 //
-// boosted is nil, or returns the lists as the boosts order them. Those of their items that are in no plain list continue these beyond their
-// depth, and may displace the last items of the result. So no boost changes a sum, or the length of the result. Errors: those of boosted.
+// boosted, if not nil, returns the lists in boosted order. Items that appear only there are ranked as if they
+// followed the plain lists, and may displace the last results. A boost therefore never changes an item's sum
+// or the length of the result. Fuse fails only if boosted does.
 func Fuse[T any, K comparable](f Fusion, plain Lists[T], identify func(*T) (K, Factors), boosted func() (Lists[T], error)) ([]Fused[T], error) {
 	all := make([]Fused[T], 0, len(plain.Users)+len(plain.Texts)+len(plain.Vectors))
 	places := make(map[K]int, cap(all))
 
-	// add gives the items of a list the ranks after a first one. It passes over those that are among the first so many of all.
+	// add assigns ranks from rank+1 to the items in list, skipping any that are in all[:settled].
 	add := func(list []T, rank, divisor, settled int, note func(*Ranks, int)) {
 		for i := range list {
 			key, factors := identify(&list[i])
@@ -108,7 +112,8 @@ func Fuse[T any, K comparable](f Fusion, plain Lists[T], identify func(*T) (K, F
 	return all[:length], nil
 }
 
-// bestBeyond returns a sum that no item beyond the depth of the lists reaches; 0: none of them was cut.
+// bestBeyond returns an upper bound on the sum of any item beyond the lists' depth, or 0 if no list was
+// truncated.
 func bestBeyond[T any](f Fusion, lists Lists[T]) (sum float64) {
 	for i, list := range [][]T{lists.Texts, lists.Users, lists.Vectors} {
 		part := 1 / float64(fusedOffset+f.Depth)
@@ -122,8 +127,8 @@ func bestBeyond[T any](f Fusion, lists Lists[T]) (sum float64) {
 	return sum
 }
 
-// fuse is Fuse for the entries that lists returns without a steering and with s, which may be nil. Each keeps what it has in its first
-// list, but for its score.
+// fuse calls Fuse with lists(nil) as the plain lists and lists(s) as the boosted ones. s may be nil. Apart
+// from its score, each entry keeps the fields from the first list it appears in.
 func (s *Steering) fuse(f Fusion, lists func(*Steering) (Lists[Entry], error)) (Ranking, error) {
 	plain, err := lists(nil)
 	if err != nil {
@@ -149,8 +154,9 @@ func (s *Steering) fuse(f Fusion, lists func(*Steering) (Lists[Entry], error)) (
 	return Ranking{Entries: entries, Total: len(entries)}, err
 }
 
-// Hybrid fuses the best items by text with those by vector, which lists returns without a steering and with s, which may be nil. allWords
-// says that the latter have all words of the text too. Errors: those of lists.
+// Hybrid fuses full-text and vector rankings. It calls lists with nil for the plain rankings and with s,
+// which may be nil, for the boosted ones. allWords means that the vector results also contain all query
+// words.
 func (s *Steering) Hybrid(depth, examined int, allWords bool, lists func(*Steering) (byText, byVector Ranking, err error)) (Ranking, error) {
 	ranking, err := s.fuse(Fusion{TextDivisor: 1, Depth: depth, Examined: examined}, func(s *Steering) (Lists[Entry], error) {
 		byText, byVector, err := lists(s)

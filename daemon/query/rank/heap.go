@@ -1,8 +1,8 @@
 package rank
 
-// A heap is a slice in which no item comes after its parent, so the last item is at the root. An order is a function as for
-// slices.SortFunc. Packages vector and recommend have heaps of their own, because they compare integers, for which a call of such a
-// function is measurably slower.
+// The heaps here are max-heaps: the root is the item that sorts last under order, a comparison function as
+// for slices.SortFunc. Packages vector and recommend have their own heaps, because for integers a comparison
+// callback is measurably slower.
 
 // keep adds x to top, which has at most limit items and is a heap once it has that many. If top is full, x replaces the last item,
 // top[0], which x must precede. limit is at least 1.

@@ -11,8 +11,8 @@ import (
 	"github.com/tidaldb/tidal/daemon/vector"
 )
 
-// ByUsers returns the selected items that enough users have interacted with besides the given ones, best first: at most limit. It reads
-// no ids. REQUIRES: the selection is not lazy. Errors: those of the store.
+// ByUsers returns up to limit selected items that enough users of the seed items also interacted with, best
+// first. It does not read ids. REQUIRES: the selection is not lazy.
 func ByUsers(c *corpus.Corpus, selected *selection.Selection, affinity *Affinity, limit int) (Ranking, error) {
 	var entries []Entry
 	exists := c.Columns.Exists()
@@ -35,17 +35,17 @@ func ByUsers(c *corpus.Corpus, selected *selection.Selection, affinity *Affinity
 	return Ranking{Entries: entries, Total: len(entries)}, nil
 }
 
-// Given are the items that others are to be like.
+// Given holds the seed items of a similar-items feed.
 type Given struct {
 	IDs     []string
 	Numbers []uint32
-	// ByTitles chooses their words by Telling, and not by Rarest.
+	// ByTitles selects their words with Telling instead of Rarest.
 	ByTitles bool
 }
 
-// Like fuses three lists of the selected items: those that users have interacted with besides the given ones, those with the most similar
-// embeddings, and those with the most similar texts. The caller examines only so many first items. s may be nil. REQUIRES: the selection is
-// not lazy. Errors: those of the store.
+// Like ranks the selected items by similarity to given. It fuses three lists: collaborative filtering,
+// embedding similarity and text similarity. The caller uses only the first examined items. s may be nil.
+// REQUIRES: the selection is not lazy.
 func (s *Steering) Like(index *corpus.Index, selected *selection.Selection, affinity *Affinity, given Given, examined int) (Ranking, error) {
 	mean, err := meanDirection(index.Items, given.IDs)
 	if err != nil {
@@ -74,7 +74,8 @@ func (s *Steering) Like(index *corpus.Index, selected *selection.Selection, affi
 	})
 }
 
-// meanDirection returns the mean of the embeddings of items; nil: none has a direction.
+// meanDirection returns the mean embedding of the items with the given ids, or nil if none has a non-zero
+// embedding.
 func meanDirection(items corpus.Items, ids []string) ([]byte, error) {
 	var directions [][]byte
 	for _, id := range ids {
@@ -92,7 +93,7 @@ func meanDirection(items corpus.Items, ids []string) ([]byte, error) {
 	return vector.Mean(directions), nil
 }
 
-// nearestOf returns the selected items with the highest cosines for a vector, at most limit.
+// nearestOf returns up to limit selected items with the highest cosine similarity to v.
 func nearestOf(c *corpus.Corpus, selected *selection.Selection, v []byte, limit int) (Ranking, error) {
 	around, err := Around(c, selected, v, limit)
 	if err != nil {
@@ -101,7 +102,7 @@ func nearestOf(c *corpus.Corpus, selected *selection.Selection, v []byte, limit 
 	return around.Nearest(0)
 }
 
-// Direction returns a copy of the embedding of an item; nil: it has none, or one without a direction. Errors: those of the store.
+// Direction returns a copy of an item's embedding, or nil if it is missing or the zero vector.
 func Direction(items corpus.Items, id string) ([]byte, error) {
 	v, err := items.Embedding(id)
 	if err != nil || !(vector.Dot(v, v) > 0) {
@@ -110,7 +111,7 @@ func Direction(items corpus.Items, id string) ([]byte, error) {
 	return bytes.Clone(v), nil
 }
 
-// likeWordsOf returns the words by which items like the given ones are found.
+// likeWordsOf returns the words to search for to find items similar to given.
 func likeWordsOf(index *corpus.Index, given Given) ([]AlikeWord, error) {
 	most, err := WordsOf(index, given.Numbers)
 	if err != nil {
@@ -135,7 +136,7 @@ func likeWordsOf(index *corpus.Index, given Given) ([]AlikeWord, error) {
 	return Rarest(words, index.Stats), nil
 }
 
-// Unshown returns the first entries of r that were on no earlier page, at most limit, with their ids.
+// Unshown returns the first limit entries of r that were not on an earlier page, with their ids filled in.
 func (r Ranking) Unshown(c *corpus.Corpus, shown selection.Shown, limit int) Ranking {
 	var entries []Entry
 	for _, x := range r.Entries {

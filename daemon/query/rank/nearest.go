@@ -18,7 +18,7 @@ import (
 	"github.com/tidaldb/tidal/daemon/vector"
 )
 
-// Neighbourhood has the items whose codes give the highest estimates for a vector.
+// Neighbourhood holds a vector's approximate nearest neighbours, as estimated from their quantized codes.
 type Neighbourhood struct {
 	corpus     *corpus.Corpus
 	vector     []byte
@@ -28,8 +28,8 @@ type Neighbourhood struct {
 	More bool
 }
 
-// Around returns the neighbourhood of a vector among the selected items, at most limit. REQUIRES: the selection is not lazy. Errors:
-// those of the store.
+// Around returns up to limit approximate nearest neighbours of v among the selected items. REQUIRES: the
+// selection is not lazy.
 func Around(c *corpus.Corpus, selected *selection.Selection, v []byte, limit int) (Neighbourhood, error) {
 	if len(v) == 0 {
 		return Neighbourhood{}, nil
@@ -53,7 +53,7 @@ func Around(c *corpus.Corpus, selected *selection.Selection, v []byte, limit int
 	return Neighbourhood{c, v, q, candidates[:min(len(candidates), limit)], len(candidates) > limit}, nil
 }
 
-// Numbers returns those of the items.
+// Numbers returns the neighbours' item numbers.
 func (n Neighbourhood) Numbers() []uint32 {
 	numbers := make([]uint32, len(n.candidates))
 	for i, x := range n.candidates {
@@ -62,11 +62,13 @@ func (n Neighbourhood) Numbers() []uint32 {
 	return numbers
 }
 
-// Nearest returns the first few items by their cosines, which are their scores; 0: all of them. Errors: those of the store.
+// Nearest rescores the candidates by exact cosine similarity and returns the top few, or all of them if few
+// is 0.
 //
-// Reading embeddings is most of the cost of a search, so it stops where the ceilings of the estimates show that no further
-// candidate is among the first ones. The rare item whose cosine is above its ceiling is ordered by the ceiling. That makes the
-// result for any few the beginning of one and the same list, so pages neither repeat nor skip an item.
+// Reading embeddings dominates the cost of a search, so it stops once the ceilings on the estimates show that
+// no remaining candidate can make the top. The rare item whose cosine exceeds its ceiling is ordered by the
+// ceiling. The result is thus a prefix of the same list for every value of few, so pages never repeat or skip
+// an item.
 func (n Neighbourhood) Nearest(few int) (_ Ranking, err error) {
 	candidates := slices.Clone(n.candidates)
 	if len(candidates) == 0 {
@@ -102,7 +104,7 @@ type near struct {
 	id     string
 	number uint32
 	cosine float64
-	rank   float64 // what it is ordered by: its cosine, unless that is above the ceiling of its estimate
+	rank   float64 // sort key: the cosine, capped at the estimate's ceiling
 }
 
 func (a near) compare(b near) int {
@@ -112,7 +114,7 @@ func (a near) compare(b near) int {
 	return strings.Compare(a.id, b.id)
 }
 
-// comparer compares the embeddings of items with a vector exactly.
+// comparer computes the exact similarity between item embeddings and a vector.
 type comparer struct {
 	corpus     *corpus.Corpus
 	angles     vector.Angles
@@ -120,8 +122,8 @@ type comparer struct {
 	key        []byte // scratch
 }
 
-// compare appends the candidates to all, and reorders them. It reads the embeddings that are not in memory in the order of
-// their keys, which is much cheaper than a search of the store for each.
+// compare scores candidates, which it reorders, and appends them to all. It reads uncached embeddings in key
+// order, which is much cheaper than point lookups.
 func (c *comparer) compare(all []near, candidates []vector.Estimated, ceiling func(vector.Estimated) float64) ([]near, error) {
 	slices.SortFunc(candidates, func(a, b vector.Estimated) int { return cmp.Compare(a.Number, b.Number) })
 	all = slices.Grow(all, len(candidates))

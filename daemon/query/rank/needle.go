@@ -8,26 +8,26 @@ import (
 	"unicode/utf8"
 )
 
-// needle is a short text that is looked for in long ones.
+// needle is a short pattern prepared for substring search in long texts.
 //
-// bytes.Index stops at each occurrence of the first byte, which for most letters is every twentieth byte of a text. A needle stops only
-// where its rarest byte is or, if even that is common, where its two rarest bytes both are.
+// bytes.Index stops at each occurrence of the first byte, which for most letters is every twentieth byte. A
+// needle stops only at its rarest byte or, if even that is common, where its two rarest bytes both match.
 type needle struct {
 	text           []byte
-	rarest, second int // places in text
+	rarest, second int // offsets in text
 	isRare         bool
 }
 
-// The bytes by their frequency in texts. Those from rareRank on are at most one of a hundred.
+// Letters in descending order of frequency. From rareRank on, each makes up at most 1% of typical text.
 const (
 	byFrequency = "etaoinsrlhdcumfpgwybvkxjqz"
 	rareRank    = len("etaoinsrlhdcumfpgwyb")
 )
 
-// rarityOf returns a rank that is the higher the less often texts probably have a byte.
+// rarityOf estimates how rare b is in text. Higher is rarer.
 func rarityOf(b byte) int {
 	switch {
-	case b >= utf8.RuneSelf && utf8.RuneStart(b): // It is the same for most of its alphabet.
+	case b >= utf8.RuneSelf && utf8.RuneStart(b): // Most letters of an alphabet share their leading byte.
 		return 0
 	case b >= utf8.RuneSelf:
 		return rareRank / 2
@@ -59,9 +59,9 @@ func needleOf(text []byte) needle {
 	return n
 }
 
-// indexIn returns what bytes.Index does.
+// indexIn is equivalent to bytes.Index(s, n.text).
 func (n needle) indexIn(s []byte) int {
-	starts := len(s) - len(n.text) + 1 // how many places the needle may begin at
+	starts := len(s) - len(n.text) + 1 // number of possible start offsets
 	for at := 0; at < starts; at++ {
 		var next int
 		if n.isRare {
@@ -81,7 +81,8 @@ func (n needle) indexIn(s []byte) int {
 	return -1
 }
 
-// indexOfBoth returns the first place at which a has the byte x and b has the byte y, or -1. Both slices have the same length.
+// indexOfBoth returns the first index i at which a[i] == x and b[i] == y, or -1. The slices must have the
+// same length.
 func indexOfBoth(a, b []byte, x, y byte) int {
 	const (
 		stride      = 32
@@ -89,7 +90,8 @@ func indexOfBoth(a, b []byte, x, y byte) int {
 	)
 	xs, ys := ones*uint64(x), ones*uint64(y)
 
-	// The lowest bit of the result is in the first of eight bytes that matches in both. This is the known test for a zero byte in a word.
+	// This is the standard SWAR test for a zero byte. The lowest set bit is in the first of the eight bytes
+	// that matches in both slices.
 	matches := func(a, b *[stride]byte, at int) uint64 {
 		differences := (binary.LittleEndian.Uint64(a[at:]) ^ xs) | (binary.LittleEndian.Uint64(b[at:]) ^ ys)
 		return (differences - ones) &^ differences & highs

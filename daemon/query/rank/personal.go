@@ -11,8 +11,8 @@ import (
 	"github.com/tidaldb/tidal/daemon/text"
 )
 
-// ForUser returns the first selected items, at most limit, by what similar users and popularity give them. most is the mass of the most
-// popular item. Errors: those of the store.
+// ForUser returns the top limit selected items for a personalized feed, scored by collaborative filtering and
+// popularity. most is the mass of the most popular item.
 func ForUser(table *columns.Columns, selected *selection.Selection, affinity *Affinity, most entity.Mass, limit int) (Ranking, error) {
 	top, err := first(table, selected, limit, personalOrder{table, affinity, most})
 	entries := make([]Entry, len(top))
@@ -22,7 +22,7 @@ func ForUser(table *columns.Columns, selected *selection.Selection, affinity *Af
 	return Ranking{Entries: entries, Total: len(entries)}, err
 }
 
-// ForUser is the function ForUser with the boosts.
+// ForUser is like the ForUser function, but applies s's boosts.
 func (s *Steering) ForUser(table *columns.Columns, selected *selection.Selection, affinity *Affinity, most entity.Mass, limit int) (Ranking, error) {
 	if s == nil {
 		return ForUser(table, selected, affinity, most, limit)
@@ -36,7 +36,7 @@ func (s *Steering) ForUser(table *columns.Columns, selected *selection.Selection
 	return Ranking{Entries: entries, Total: len(entries)}, err
 }
 
-// personalOrder is the order of a personal feed.
+// personalOrder is the order of a personalized feed.
 type personalOrder struct {
 	table    *columns.Columns
 	affinity *Affinity
@@ -48,9 +48,10 @@ func (o personalOrder) popularity(m entity.Mass) uint64 {
 	return m.Share(o.most) * (recommend.One / 100 * recommend.PopularityPercent) >> 32
 }
 
-// walk reads two lists in turn: the items of similar users, and all items by rank. It ends when the next items of both together cannot
-// have the rating of the last one found, or with the second list, which has all items. That is the threshold algorithm of R. Fagin et al.,
-// Optimal aggregation algorithms for middleware, 2003.
+// walk implements the threshold algorithm (R. Fagin et al., Optimal aggregation algorithms for middleware,
+// 2003). It reads two lists in step: similar users' items, and all items by popularity. It stops when the sum
+// of the next two scores cannot beat the last result, or at the end of the second list, which contains every
+// item.
 func (o personalOrder) walk(l *leaders, patience int) error {
 	similar := o.affinity.liked
 	examined := make(map[uint32]bool, 256)
@@ -61,10 +62,10 @@ func (o personalOrder) walk(l *leaders, patience int) error {
 		}
 	}
 
-	next := 0 // in similar
+	next := 0 // index into similar
 	for place := range o.table.Scores.Ranking {
 		threshold, ended := o.popularity(place.Rank), next == similar.Len()
-		var number uint32 // 0 is the number of no item.
+		var number uint32 // 0 is never a valid item number.
 		if !ended {
 			x := similar.At(next)
 			threshold += o.affinity.lead + x.Score
@@ -108,7 +109,8 @@ func (o personalOrder) rate(l *leaders, members text.Set) error {
 	return nil
 }
 
-// examine offers the item with a number, if it still exists. place is nil if it is not known.
+// examine offers item number to l if it still exists. place is its popularity ranking entry, or nil if
+// unknown.
 func (o personalOrder) examine(l *leaders, number uint32, place *columns.Place) error {
 	if l.selected.IsSeen(number) {
 		return nil

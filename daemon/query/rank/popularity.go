@@ -16,10 +16,10 @@ const (
 	popularItems = columns.MaxPopular
 )
 
-// boost raises the score of a text by the popularity of its item. The zero boost raises nothing.
+// boost raises a text score according to the item's popularity. The zero boost has no effect.
 type boost struct {
 	most        entity.Mass // the rank of the most popular item
-	thousandths int         // by how much the score of that item is raised
+	thousandths int         // relative boost for that item
 }
 
 func boostOf(index *corpus.Index) boost {
@@ -31,13 +31,13 @@ func boostOf(index *corpus.Index) boost {
 	return boost{}
 }
 
-// raise returns c with the score that it has at a rank.
+// raise returns c with its score boosted for the popularity rank.
 func (b boost) raise(c candidate, rank entity.Mass) candidate {
 	c.score = uint64(c.text) + uint64(c.text)*uint64(rank.Popularity(b.most))*uint64(b.thousandths)/(entity.MilliPerWeight<<16)
 	return c
 }
 
-// podium has the best candidates while popularity raises some of them.
+// podium holds the top candidates while the popularity boost is applied.
 type podium struct {
 	boost
 	best []candidate // in order
@@ -45,12 +45,12 @@ type podium struct {
 
 func (p *podium) last() candidate { return p.best[len(p.best)-1] }
 
-// mayEnter reports whether c would have a place at a rank.
+// mayEnter reports whether c would make the podium if its popularity were rank.
 func (p *podium) mayEnter(c candidate, rank entity.Mass) bool {
 	return p.raise(c, rank).compare(p.last()) <= 0
 }
 
-// promote moves c, which has not been raised yet, to the place that its rank gives it.
+// promote boosts c, which must not be boosted yet, and moves it to its new position.
 func (p *podium) promote(c candidate, rank entity.Mass) {
 	if rank == (entity.Mass{}) {
 		return
@@ -69,8 +69,9 @@ func (p *podium) promote(c candidate, rank entity.Mass) {
 	p.best[to] = raised
 }
 
-// withPopularity returns the first candidates, at most so many places, once popularity has raised their scores. byText has the best ones
-// without it, in order: at least places and popularText of them, or all. It does not change byText.
+// withPopularity applies the popularity boost and returns the top places candidates. byText, which is not
+// modified, must be sorted by text score and hold at least max(places, popularText) candidates, if there are
+// that many.
 func (r *relevance) withPopularity(byText []candidate, places int) []candidate {
 	p := podium{boost: boostOf(r.index), best: slices.Clone(byText[:min(len(byText), places)])}
 	if p.boost == (boost{}) {
@@ -86,7 +87,8 @@ func (r *relevance) withPopularity(byText []candidate, places int) []candidate {
 		p.promote(first[i], rank)
 	}
 
-	// No other match has a better text than cut, so the walk ends where even that would not be raised far enough.
+	// No remaining match has a higher text score than cut, so stop once even that score could not be boosted
+	// onto the podium.
 	cut := first[len(first)-1]
 	bound := cut
 	bound.number = 0
@@ -97,7 +99,7 @@ func (r *relevance) withPopularity(byText []candidate, places int) []candidate {
 		if !r.found.Any.Has(number) {
 			continue
 		}
-		// No other item passes one of the best matches.
+		// A lower-tier item cannot overtake a top-tier match.
 		if mayPass := !p.last().leads || r.found.Leading.Has(number); mayPass {
 			if c := r.candidate(number); c.compare(cut) > 0 {
 				p.promote(c, rank)
@@ -110,7 +112,7 @@ func (r *relevance) withPopularity(byText []candidate, places int) []candidate {
 	return p.best
 }
 
-// MostPopular returns the rank of the most popular item that an index shows, in any shard.
+// MostPopular returns the rank of the most popular visible item across all shards.
 func MostPopular(index *corpus.Index) entity.Mass {
 	if index.Shards != nil {
 		return index.Shards.MostPopular
@@ -121,7 +123,8 @@ func MostPopular(index *corpus.Index) entity.Mass {
 	return entity.Mass{}
 }
 
-// mostPopularItems iterates over the numbers and the ranks of the popularItems that an index shows, in the order of the ranking.
+// mostPopularItems iterates over the numbers and ranks of the top popularItems visible items, most popular
+// first.
 func mostPopularItems(index *corpus.Index) iter.Seq2[uint32, entity.Mass] {
 	return func(yield func(uint32, entity.Mass) bool) {
 		if index.Visible != nil {
@@ -137,9 +140,10 @@ func mostPopularItems(index *corpus.Index) iter.Seq2[uint32, entity.Mass] {
 	}
 }
 
-// visibleTop is mostPopularItems for a scope. It leaves out the items without signals.
+// visibleTop implements mostPopularItems for a scoped index. It omits items without signals.
 //
-// It walks along the ranking until that has cost as much as ranking all items of the scope, and takes the remaining ones from those.
+// It scans the popularity ranking until that has cost as much as ranking every item in the scope, and then
+// does that for the rest.
 func visibleTop(index *corpus.Index, yield func(number uint32, rank entity.Mass) bool) {
 	left, yielded := max(patience(index.Columns, index.Visible.Len(), 1), 0), 0
 	for p := range index.Columns.Scores.Ranking {

@@ -7,28 +7,30 @@ import (
 	"github.com/tidaldb/tidal/daemon/query/interpret"
 )
 
-// This file raises the items that have the words of a search in its order, and most of all those that have them next to each other. The
-// index has no positions, so only the contenders are raised, and a contender is read only if that may change the page.
+// This file implements phrase proximity. It boosts items that contain the query words in order, especially if
+// they are adjacent. The index stores no positions, so only the contenders are boosted, and a contender is
+// read only if that could change the page.
 
 const (
-	// gainUnit is a gain of the whole score.
+	// gainUnit is the fixed-point representation of a 100% bonus.
 	gainUnit = 1 << 16
-	// phraseGain is that of an item that has the whole text as a phrase.
+	// phraseGain is the proximity bonus for an exact phrase match.
 	phraseGain = 2 * gainUnit
-	// smallGain replaces it if only one word is not small. A description with "the kettle" must not pass the title "Steel Kettle".
+	// smallGain replaces phraseGain if all words but one are stop words. A description with "the kettle" must
+	// not outrank the title "Steel Kettle".
 	smallGain = gainUnit / 4
 
-	// spareReads is how many items beyond its window a shard reads without the cutoff of all shards. If it needs more, most of them are
-	// probably no contenders, and another round is cheaper.
+	// spareReads is the number of items beyond its window that a shard reads without the global cutoff. If it
+	// needs more, most are probably not contenders, and another round is cheaper.
 	spareReads = 24
 )
 
-// proximity raises the contenders of one search.
+// proximity applies the proximity bonus to the contenders of one search.
 type proximity struct {
 	*relevance
 	every      pairs
-	gain       uint64      // for all points
-	hasSmall   bool        // An item with all words may lack some.
+	gain       uint64      // bonus for a perfect match
+	hasSmall   bool        // A full match may still lack stop words.
 	identified []list.List // the items whose title, id or SKU was typed
 }
 
@@ -69,9 +71,11 @@ func (o wordOrder) points() uint64 {
 	return uint64(o.later.count() + 3*o.next.count() + o.typed.count())
 }
 
-// raise returns c with the score that an order gives it. A higher score stays higher, and each point adds something.
+// raise returns c with the proximity bonus for o added. The result increases with both the score and the
+// points.
 func (p *proximity) raise(c candidate, o wordOrder) candidate {
-	// A part of the phrase counts far less than its share, the more so the longer the text is: items have some pairs of a sentence by chance.
+	// A partial phrase gets much less than a proportional bonus, especially in a long query, because some
+	// word pairs occur by chance.
 	gain, points, most := p.gain, o.points(), p.every.perfect().points()
 	for range len(p.words) + 1 {
 		gain = gain * points / most
@@ -81,7 +85,7 @@ func (p *proximity) raise(c candidate, o wordOrder) candidate {
 	return c
 }
 
-// pairsOf returns the pairs of which the index has both words for an item.
+// pairsOf returns the word pairs for which the item contains both words, according to the index.
 func (p *proximity) pairsOf(number uint32) pairs {
 	if !p.found.Several.Has(number) {
 		return 0
@@ -99,8 +103,8 @@ func (p *proximity) pairsOf(number uint32) pairs {
 	return has & (has << 1)
 }
 
-// isIdentified reports whether the text is the title of an item, or has its id or SKU. Such an item gets all points, so that it stays
-// before those that only mention the text.
+// isIdentified reports whether the query is the item's title or contains its id or SKU. Such an item gets the
+// full bonus, so that it stays ahead of items that merely mention the query.
 func (p *proximity) isIdentified(number uint32) bool {
 	return slices.ContainsFunc(p.identified, func(items list.List) bool {
 		_, has := items.Find(number)
@@ -108,8 +112,10 @@ func (p *proximity) isIdentified(number uint32) bool {
 	})
 }
 
-// reorder raises the first candidates, which are so many contenders, as far as that decides the first places. It reports false if that
-// would take more than so many reads. Errors: those of the store.
+// reorder adds the proximity bonus to best[:contenders] and re-sorts them in place, stopping once
+// best[:places] can no longer change.
+//
+// Each bonus may cost an item read. If more than reads are needed, reorder gives up and returns false.
 func (p *proximity) reorder(best []candidate, contenders, places, reads int) (done bool, err error) {
 	for i := range contenders {
 		c := best[i]
@@ -142,8 +148,8 @@ func (p *proximity) reorder(best []candidate, contenders, places, reads int) (do
 	return true, nil
 }
 
-// withProximity returns the first candidates of a window, and maybe further ones. front is nil unless a shard has yet to learn the cutoff.
-// Errors: those of the store.
+// withProximity returns at least the top candidates for w, with the proximity bonus applied. front is nil
+// except on a shard that has not been given the cutoff.
 func (r *relevance) withProximity(scores Scores, w Window) (best []candidate, front *Front, _ error) {
 	byText := r.bestByText(textPlaces(w), scores.first)
 	best, standings, contenders := r.withContenders(byText, w)
@@ -175,7 +181,8 @@ func (r *relevance) withProximity(scores Scores, w Window) (best []candidate, fr
 	return best, front, nil
 }
 
-// anyIsOnPage reports whether any of the first candidates follows those that are skipped or were shown. Otherwise their order is of no use.
+// anyIsOnPage reports whether any of first remains after dropping skipped and already shown items. If not,
+// their order does not matter.
 func (r *relevance) anyIsOnPage(first []candidate, w Window) bool {
 	skip := w.Skip
 	for _, c := range first {
@@ -190,7 +197,7 @@ func (r *relevance) anyIsOnPage(first []candidate, w Window) bool {
 	return false
 }
 
-// raisedContenders returns all contenders that the order of their words raises, by their numbers. The rest is as for withProximity.
+// raisedContenders is like withProximity, but returns all contenders that get a bonus, keyed by item number.
 func (r *relevance) raisedContenders(cutoff *Standing) (map[uint32]candidate, *Front, error) {
 	best, front, err := r.withProximity(Scores{}, Window{Places: maxContenders, Cutoff: cutoff})
 	raised := map[uint32]candidate{}

@@ -17,11 +17,11 @@ type candidate struct {
 	leads  bool  // see Entry.Leads
 	order  uint8 // see Entry.Order
 	text   uint32
-	near   uint32 // the part of score that the order of the words has added
+	near   uint32 // the proximity bonus included in score
 	score  uint64 // with popularity
 }
 
-// compare orders candidates: the best matches first, then by falling score, then by rising number.
+// compare orders top-tier matches first, then by descending score, then by ascending item number.
 func (c candidate) compare(o candidate) int {
 	if c.leads != o.leads {
 		if c.leads {
@@ -37,7 +37,7 @@ func (c candidate) compare(o candidate) int {
 
 func (c candidate) entry() Entry {
 	x := Entry{Number: c.number, Score: float64(c.score) / text.ScoreUnit, Leads: c.leads, Order: c.order, Text: uint64(c.text)}
-	if c.near > 0 { // It has raised the popularity too.
+	if c.near > 0 { // The bonus also scaled the popularity component.
 		x.Proximity = x.Text * uint64(c.near) / (c.score - uint64(c.near))
 	}
 	x.Popularity = c.score - x.Text - x.Proximity
@@ -58,16 +58,16 @@ type relevance struct {
 	query *interpret.Query
 	found *selection.Matches
 	words []list.Word
-	meter *orderMeter // nil: no item has been read
+	meter *orderMeter // nil until an item is read
 }
 
 func newRelevance(index *corpus.Index, q *interpret.Query, found *selection.Matches) *relevance {
 	return &relevance{index: index, query: q, found: found, words: q.Postings()}
 }
 
-// ByRelevance returns the best of the items that a search has found. The matches precede the others. Within both, items are
-// ordered by their score, which includes their popularity and the order of their words, and then by age. scores is zero, or what Score
-// has returned for these items and this window. Errors: those of the store.
+// ByRelevance returns the most relevant items in found. Matches come before partial matches. Within each
+// tier, items are ordered by score, including popularity and phrase proximity, and then by age. scores is
+// either zero or the result of Score for the same items and window.
 func ByRelevance(index *corpus.Index, q *interpret.Query, found *selection.Matches, scores Scores, w Window) (_ Ranking, err error) {
 	ranking := Ranking{Total: found.Items, ByText: true}
 	if w.Places <= 0 || found.Items == 0 {
@@ -92,8 +92,8 @@ func ByRelevance(index *corpus.Index, q *interpret.Query, found *selection.Match
 	return ranking, nil
 }
 
-// bestByText returns the best items without regard to popularity, at most limit, in order. It scores no other item while the matches fill
-// the list. scored is nil, or has at least limit of the best items, or all.
+// bestByText returns the top limit items by text score alone. It scores partial matches only if the top tier
+// does not fill the list. If scored is not nil, it must hold at least the top limit items, or all of them.
 func (r *relevance) bestByText(limit int, scored []list.Scored) []candidate {
 	found := r.found
 	best := make([]candidate, 0, min(limit, found.Items))
@@ -111,8 +111,8 @@ func (r *relevance) bestByText(limit int, scored []list.Scored) []candidate {
 	return appendCandidates(best, others[:min(len(others), limit-len(best))], false)
 }
 
-// topOf returns the best of some items of the tiers. Those with several words are few, and get their sums. Those with one word are many,
-// but the ceilings of the postings rule out most of them unread.
+// topOf returns the top limit of items. The few items that contain several words are scored exhaustively.
+// Items with only one word are numerous, but the posting lists' score ceilings prune most of them.
 func topOf(index *corpus.Index, q *interpret.Query, t selection.Tiers, items text.Set, limit int) []list.Scored {
 	top := list.NewTop(limit)
 	switch {
@@ -147,7 +147,7 @@ func appendCandidates(all []candidate, scored []list.Scored, leads bool) []candi
 	return all
 }
 
-// candidate returns an item that was found, with the score of its text.
+// candidate returns item number as a candidate with its text score.
 func (r *relevance) candidate(number uint32) candidate {
 	c := candidate{number: number, leads: r.found.Leading.Has(number)}
 	for _, word := range r.words {

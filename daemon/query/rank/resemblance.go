@@ -11,44 +11,46 @@ import (
 	"github.com/tidaldb/tidal/daemon/recommend"
 )
 
-// This file fills a personal feed for which the neighbours have too few items, as on a new site. Such a feed has three groups: the items of
-// the neighbours, those that resemble the latest interests of the user, and those that are merely popular. Members exchange its types as
-// JSON, so the names of their fields never change.
+// This file handles cold start: it fills a personalized feed with content-based recommendations when
+// collaborative filtering finds too few items, as on a new site. Such a feed has three tiers: the neighbours'
+// items, items similar to the user's latest interests, and items that are merely popular. Members exchange
+// these types as JSON, so their field names must not change.
 
 const (
-	// EnoughVoted is the number of items with which the neighbours fill a feed. It is that of a usual page and not that of the request,
-	// because an order must not depend on how it is divided into pages.
+	// EnoughVoted is the number of collaborative filtering results at which no fallback is needed. It is the
+	// default page size rather than the request's, because the order must not depend on pagination.
 	EnoughVoted = api.DefaultFeedLimit
 	// ResembledInterests is how many of the latest interests count.
 	ResembledInterests = 3
 
-	// similarItems is the length of each list of items like one interest.
+	// similarItems is the number of similar items listed per interest.
 	similarItems = 100
-	// An item with less than one of faintShare parts of the best score in its list shares only a word by chance.
+	// An item that scores below 1/faintShare of the best in its list is treated as a chance match.
 	faintShare = 4
 
-	// The ratings of the items that resemble are between the highest one for popularity and votedLead, which the items of the neighbours get
-	// on top of their votes.
+	// Content-based ratings lie between mostPopular, the highest popularity rating, and votedLead, which is
+	// added to the rating of the neighbours' items.
 	mostPopular = recommend.One / 100 * recommend.PopularityPercent
 	votedLead   = recommend.One
 )
 
-// interestPercents weighs the lists of the interests, from the latest one on. They are close, so that a page has items like each.
+// interestPercents weights the interests, latest first. The weights are close together, so that each interest
+// is represented on a page.
 var interestPercents = [ResembledInterests]float64{100, 90, 80}
 
-// Probe is what the items like one interest are found by.
+// Probe is the query for items similar to one interest.
 type Probe struct {
 	Words  []AlikeWord `json:"Words,omitempty"`
 	Vector []byte      `json:"Vector,omitempty"`
 }
 
-// Similar has the items like one interest, in no order.
+// Similar holds the items similar to one interest, unordered.
 type Similar struct {
 	ByText   []SimilarItem `json:"ByText,omitempty"`
 	ByVector []SimilarItem `json:"ByVector,omitempty"`
 }
 
-// SimilarItem is an item of a list by text or by vector.
+// SimilarItem is an item found by text or vector similarity.
 type SimilarItem struct {
 	ID    string      `json:"ID"`
 	Score float64     `json:"Score"` // without Boost
@@ -63,7 +65,7 @@ type Resemblance struct {
 	Because []string `json:"Because"` // the interests, the most similar one first
 }
 
-// Voted returns for how many of the selected items the neighbours have voted, up to EnoughVoted. Errors: those of the store.
+// Voted counts the selected items that the neighbours voted for, stopping at EnoughVoted.
 func (a *Affinity) Voted(c *corpus.Corpus, selected *selection.Selection) (count int, err error) {
 	note := func(x recommend.Scored) (more bool) {
 		if x.Score == 0 || selected.IsSeen(x.Number) || !selected.Has(x.Number) {
@@ -90,8 +92,8 @@ func (a *Affinity) Voted(c *corpus.Corpus, selected *selection.Selection) (count
 	return count, err
 }
 
-// SimilarTo returns the selected items that are most like a probe, and the best ones with the boosts. REQUIRES: the selection is not
-// lazy. Errors: those of the store.
+// SimilarTo returns the selected items most similar to probe, plus the top items after boosting. REQUIRES:
+// the selection is not lazy.
 func (s *Steering) SimilarTo(index *corpus.Index, selected *selection.Selection, probe Probe) (out Similar, _ error) {
 	if len(probe.Words) > 0 {
 		alike, err := findAlike(index, selected, probe.Words)
@@ -147,8 +149,8 @@ func (s *Steering) similarIn(c *corpus.Corpus, selected *selection.Selection, of
 	return items, err
 }
 
-// Resembling fuses the lists of all stores for each of some interests, of which the latest one is the first. An item gets from each
-// list its share of the best score there, divided as in Fuse by its rank.
+// Resembling fuses the similar items that all stores found for interests, which are ordered latest first.
+// Each list contributes an item's score relative to the list's best, discounted by rank as in Fuse.
 func Resembling(interests []string, similar []Similar) []Resemblance {
 	parts := map[string]*[ResembledInterests]uint64{}
 	var ids []string
@@ -177,7 +179,7 @@ func Resembling(interests []string, similar []Similar) []Resemblance {
 	return all
 }
 
-// resemblanceOf returns an item with the sum of its parts for each interest.
+// resemblanceOf returns the Resemblance for id, given each interest's contribution in parts.
 func resemblanceOf(id string, interests []string, parts []uint64) Resemblance {
 	x := Resemblance{ID: id}
 	for i, part := range parts {
@@ -191,8 +193,8 @@ func resemblanceOf(id string, interests []string, parts []uint64) Resemblance {
 	return x
 }
 
-// clearlySimilar puts the list of all stores in order, and keeps the first items without the boosts and the first ones with them. Among
-// equally similar items, the popular ones come first.
+// clearlySimilar sorts the combined list from all stores, drops weak matches, and keeps the top items both
+// with and without boosts. Ties are broken by popularity.
 func clearlySimilar(list []SimilarItem) []SimilarItem {
 	slices.SortFunc(list, func(a, b SimilarItem) int {
 		return cmp.Or(cmp.Compare(b.Score, a.Score), b.Mass.Compare(a.Mass), cmp.Compare(a.ID, b.ID))
@@ -214,8 +216,8 @@ func clearlySimilar(list []SimilarItem) []SimilarItem {
 	return list[:similarItems+len(further)]
 }
 
-// Resemble adds the items that resemble interests of the user, as far as the corpus has them. The items of the neighbours then precede
-// them, also if none is here. Errors: those of the store.
+// Resemble adds the content-based recommendations in items that exist in c. From then on the neighbours'
+// items get a lead over them, even if c contains none of them.
 func (a *Affinity) Resemble(c *corpus.Corpus, items []Resemblance) error {
 	if len(items) == 0 {
 		return nil

@@ -13,21 +13,21 @@ import (
 	"github.com/tidaldb/tidal/daemon/text"
 )
 
-// The costs of ranking, in multiples of looking at one item in memory.
+// Ranking costs, relative to examining one item in memory.
 const (
-	stepCost = 4   // passing over an item of the ranking that is read from the store
+	stepCost = 4   // skipping a ranking entry read from the store
 	rowCost  = 256 // reading a row from the store
 )
 
-// rated is an item of an order by signals or for a user.
+// rated is an item in a popularity or personalized ranking.
 type rated struct {
 	id     string
 	number uint32
 	mass   entity.Mass
-	rating uint64 // see Entry; 0 in an order by signals
+	rating uint64 // see Entry; 0 in a popularity ranking
 }
 
-// compare orders items by falling rating, then by falling mass, then by rising id.
+// compare orders items by descending rating, then descending mass, then ascending id.
 func (x rated) compare(y rated) int {
 	if x.rating != y.rating {
 		return cmp.Compare(y.rating, x.rating)
@@ -38,19 +38,19 @@ func (x rated) compare(y rated) int {
 	return cmp.Compare(x.id, y.id)
 }
 
-// precedesAllFrom reports whether x precedes every item from a place of the ranking on. A rank is an upper bound for the item's mass,
-// and equal ranks are ordered by rising id.
+// precedesAllFrom reports whether x sorts before p and every later entry in the popularity ranking. A rank is
+// an upper bound on an item's mass, and equal ranks are ordered by ascending id.
 func (x rated) precedesAllFrom(p *columns.Place) bool {
 	order := x.mass.Compare(p.Rank)
 	return order > 0 || order == 0 && x.id < string(p.ID())
 }
 
-// leaders collects the first of the selected items that it is offered.
+// leaders is a top-k collector for selected items.
 type leaders struct {
 	selected *selection.Selection
 	limit    int
 	top      []rated // a heap once it is full
-	// steered collects the items instead of top; nil: the order is not steered.
+	// steered, if not nil, collects the items instead of top.
 	steered *steeredLeaders
 }
 
@@ -66,7 +66,7 @@ func (l *leaders) isFull() bool {
 	return len(l.top) == l.limit
 }
 
-// last returns what the next item must precede. REQUIRES: l is full.
+// last returns the item that a new item must beat. REQUIRES: l is full.
 func (l *leaders) last() rated {
 	if l.steered != nil {
 		return l.steered.bar
@@ -74,7 +74,8 @@ func (l *leaders) last() rated {
 	return l.top[0]
 }
 
-// dismisses reports whether x comes too late. An x without its id is not dismissed by a tie, because no id is below the empty one.
+// dismisses reports whether x cannot make the top k. If x's id has not been read yet, it survives a tie,
+// because the empty id sorts first.
 func (l *leaders) dismisses(x rated) bool { return l.isFull() && x.compare(l.last()) > 0 }
 
 func (l *leaders) offer(x rated) error {
@@ -91,19 +92,19 @@ func (l *leaders) offer(x rated) error {
 	return err
 }
 
-// errImpatient ends a walk along the ranking that has passed over too many items.
+// errImpatient aborts a scan of the popularity ranking that has skipped too many items.
 var errImpatient = errors.New("the walk along the ranking was abandoned")
 
-// order has two ways to the same leaders.
+// order provides two strategies for finding the same top items.
 type order interface {
-	// walk goes along the ranking of all items until it has met enough selected ones. It may pass over so many others. Errors:
-	// errImpatient, or those of the store.
+	// walk scans the popularity ranking until it has found enough selected items. It returns errImpatient
+	// after skipping more than patience unselected items.
 	walk(l *leaders, patience int) error
-	// rate looks at each of the selected items, which costs the same for all of them.
+	// rate examines every item in members, at a constant cost per item.
 	rate(l *leaders, members text.Set) error
 }
 
-// first returns the first of the selected items in an order, at most limit, by whichever way is cheaper.
+// first returns the top limit selected items in order o, using whichever strategy is cheaper.
 func first(table *columns.Columns, selected *selection.Selection, limit int, o order) ([]rated, error) {
 	if limit <= 0 {
 		return nil, nil
@@ -137,8 +138,9 @@ func firstDecided(table *columns.Columns, selected *selection.Selection, limit i
 	return l, o.rate(l, members)
 }
 
-// patience returns over how many other items a walk along the ranking may pass, until it has cost as much as rating so many members. It
-// is negative if a walk for limit items is expected to take more, given that the members are as popular as other items.
+// patience returns how many unselected items a scan of the ranking may skip before it costs as much as rating
+// all members selected items. The result is negative if finding limit items is expected to cost more than
+// that, assuming that the selected items are of average popularity.
 func patience(table *columns.Columns, members, limit int) int {
 	if members == 0 {
 		return -1
@@ -155,8 +157,8 @@ func patience(table *columns.Columns, members, limit int) int {
 	return steps
 }
 
-// BySignals returns the first selected items by falling mass, then by rising id, at most limit. Items without signals come last. Their
-// scores are those at now, a Unix time in milliseconds. Errors: those of the store.
+// BySignals returns the top limit selected items by descending mass, then ascending id. Items without signals
+// come last. Scores are computed as of now, in Unix milliseconds.
 func BySignals(c *corpus.Corpus, selected *selection.Selection, pending corpus.Pending, limit int, now int64) (Ranking, error) {
 	top, err := first(c.Columns, selected, limit, signalOrder{c, pending})
 	entries := make([]Entry, len(top))
@@ -166,7 +168,7 @@ func BySignals(c *corpus.Corpus, selected *selection.Selection, pending corpus.P
 	return Ranking{Entries: entries, Total: len(entries)}, err
 }
 
-// BySignals is the function BySignals with the factors.
+// BySignals is like the BySignals function, but applies s's factors.
 func (s *Steering) BySignals(c *corpus.Corpus, selected *selection.Selection, pending corpus.Pending, limit int, now int64) (Ranking, error) {
 	if s == nil {
 		return BySignals(c, selected, pending, limit, now)
@@ -180,7 +182,7 @@ func (s *Steering) BySignals(c *corpus.Corpus, selected *selection.Selection, pe
 	return Ranking{Entries: entries, Total: len(entries)}, err
 }
 
-// HighestMass returns the mass of the most popular of the selected items. Errors: those of the store.
+// HighestMass returns the mass of the most popular selected item.
 func HighestMass(c *corpus.Corpus, selected *selection.Selection) (entity.Mass, error) {
 	top, err := first(c.Columns, selected, 1, signalOrder{corpus: c})
 	if len(top) == 0 {
@@ -189,7 +191,7 @@ func HighestMass(c *corpus.Corpus, selected *selection.Selection) (entity.Mass, 
 	return top[0].mass, err
 }
 
-// signalOrder is the order by signals.
+// signalOrder orders items by popularity.
 type signalOrder struct {
 	corpus  *corpus.Corpus
 	pending corpus.Pending
@@ -225,7 +227,7 @@ func (o signalOrder) walk(l *leaders, patience int) error {
 	return nil
 }
 
-// rate takes the members by falling mass, so that it needs the ids of few others.
+// rate visits members in descending order of mass, so that it reads few ids unnecessarily.
 func (o signalOrder) rate(l *leaders, members text.Set) error {
 	if err := o.offerPending(l); err != nil {
 		return err

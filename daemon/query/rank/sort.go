@@ -14,7 +14,7 @@ import (
 	"github.com/tidaldb/tidal/daemon/query/columns"
 )
 
-// Sort orders items by its first key, those that are equal in it by the second, and so on, and finally by rising id.
+// Sort orders items by each key in turn, and finally by ascending id.
 type Sort []SortKey
 
 // SortKey orders items by the values of an attribute, in a value.Order. An item with several values is placed by the
@@ -26,7 +26,8 @@ type SortKey struct {
 	HighestFirst bool `json:"HighestFirst,omitempty"`
 	// Literal makes api.SortByScore the name of an attribute. That needs ident.CapGroups in a shard.
 	Literal bool `json:"Literal,omitempty"`
-	// Trend is set in the key Trending. In a shard, Latest is the time of the latest signal in all shards, Unix ms.
+	// Trend is set in the Trending key. On a shard, Latest is the time of the latest signal across all
+	// shards, in Unix milliseconds.
 	Trend  bool  `json:"Trend,omitempty"`
 	Latest int64 `json:"Latest,omitempty"`
 	// Near is set in the key Closest, which needs its Origin before it is used.
@@ -51,8 +52,8 @@ func (k SortKey) IsAttribute() bool {
 	return k.Attribute != "" && k.Attribute != sortByID && !k.isScore()
 }
 
-// In returns s as it applies to a collection. Only its titles and the attributes that it names as searched are known to be texts. In any
-// other attribute, a text among numbers stands for one that is missing.
+// In returns s adjusted for collection c. Only titles and explicitly searched attributes are known to hold
+// text. In any other attribute, a string among numbers is treated as a placeholder for a missing value.
 func (s Sort) In(c *entity.Collection) Sort {
 	s = slices.Clone(s)
 	for i, k := range s {
@@ -71,13 +72,13 @@ func (k SortKey) order() value.Order {
 	return value.Descending
 }
 
-// compareShort orders two abbreviations, and returns 0 if they decide nothing.
+// compareShort compares two abbreviated keys, and returns 0 if they are inconclusive.
 func (k SortKey) compareShort(a, b value.Abbreviation) int {
 	order := k.order()
 	return cmp.Compare(order.Rank(b), order.Rank(a))
 }
 
-// direct turns the result of an ascending comparison into that of k.
+// direct applies k's direction to the result of an ascending comparison.
 func (k SortKey) direct(order int) int {
 	if k.Descending {
 		return -order
@@ -96,7 +97,7 @@ func (k SortKey) compare(a, b []byte) int {
 	return k.order().Compare(a, b)
 }
 
-// first returns the one of two raw scalars by which an item with both is placed. best is nil if there is none yet.
+// first returns whichever of the raw scalars best and raw sorts first. best may be nil.
 func (k SortKey) first(best, raw []byte) []byte {
 	if raw[0] != 'n' && k.compare(raw, best) < 0 {
 		return raw
@@ -104,15 +105,15 @@ func (k SortKey) first(best, raw []byte) []byte {
 	return best
 }
 
-// sortable is an item with what a Sort compares.
+// sortable is an item with its sort keys.
 type sortable struct {
-	id     string           // empty: not read yet, see name
-	table  *columns.Columns // has the id
-	values [][]byte         // for each key; empty: it has none
-	texts  *cutTexts        // nil: the values are whole
-	wholes [][]byte         // for each key, see cutTexts; empty: not read yet
+	id     string           // read lazily by name
+	table  *columns.Columns // for looking up id
+	values [][]byte         // one per key; empty if the item has no value
+	texts  *cutTexts        // nil if values are never truncated
+	wholes [][]byte         // full values by key, read lazily by cutTexts
 	number uint32
-	lead   value.Abbreviation // of values[0]; 0: not known, or there is no value
+	lead   value.Abbreviation // abbreviation of values[0]; 0 if unknown or missing
 
 	// These decide the key api.SortByScore, in this order.
 	relevance float64

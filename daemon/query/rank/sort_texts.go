@@ -6,22 +6,23 @@ import (
 	"github.com/tidaldb/tidal/daemon/query/columns"
 )
 
-// maxWholeBytes bounds the whole texts that a sort keeps, at half of what a request may hold. That is a thousand of the longest.
+// maxWholeBytes limits the full strings that a sort caches to half of a request's memory budget, or a
+// thousand maximum-length strings.
 const maxWholeBytes = 64 << 20
 
-// cutTexts decides between the items of a sort whose texts are equal as far as their columns have them.
+// cutTexts breaks ties between strings whose truncated column values are equal.
 type cutTexts struct {
-	columns []*columns.Attribute // of each key; nil: it has none
-	bytes   int                  // in sortable.wholes of all items
+	columns []*columns.Attribute // one per key; nil for keys without a column
+	bytes   int                  // total size of all sortable.wholes
 }
 
-// isCut reports whether an item's value for key i may be only the beginning of a text. t may be nil.
+// isCut reports whether item's value for key i may be truncated. t may be nil.
 func (t *cutTexts) isCut(item *sortable, i int) bool {
 	return t != nil && t.columns[i] != nil && t.columns[i].MayBeCut(item.values[i])
 }
 
-// whole returns the text by which k, which is key i, places an item. An item is compared many times, so it keeps a copy of the text
-// while there is room for that, and is read only once.
+// whole returns item's full sort value for k, which is key i. An item is compared many times, so the value is
+// cached while memory allows.
 func (t *cutTexts) whole(item *sortable, i int, k SortKey) (first []byte) {
 	if item.wholes == nil {
 		item.wholes = make([][]byte, len(t.columns))

@@ -9,21 +9,21 @@ import (
 	"github.com/tidaldb/tidal/daemon/text"
 )
 
-// scorer gives the items of a sorted list their scores, which a Sort may also have as a key.
+// scorer computes scores for the items of a sorted list. The score may also be a sort key.
 type scorer interface {
-	// key sets what the key api.SortByScore compares.
+	// key sets the fields that api.SortByScore compares.
 	key(item *sortable)
 	entry(number uint32) Entry
 }
 
-// Sorted returns the first items of a set in the order of keys, without those that were shown. Their scores are those of their signals at
-// now, a Unix time in milliseconds. Errors: those of the store.
+// Sorted returns the top of items in the order of keys, excluding any that were already shown. Entries carry
+// their popularity scores as of now, in Unix milliseconds.
 func Sorted(c *corpus.Corpus, items text.Set, keys Sort, w Window, now int64) (Ranking, error) {
 	return sorted(c, items, keys, w, signalScorer{c, now})
 }
 
-// SortedMatches is Sorted for the matches of a text, with the scores of their relevance. These include popularity and the order of the
-// words only if the score is a key.
+// SortedMatches is like Sorted for full-text matches, and entries carry their relevance scores. These include
+// popularity and phrase proximity only if the score is a sort key.
 func SortedMatches(index *corpus.Index, q *interpret.Query, matches *selection.Matches, keys Sort, w Window) (Ranking, error) {
 	scores := textScorer{relevance: newRelevance(index, q, matches), words: matches.Relaxed.Selected}
 	if keys.HasScore() {
@@ -105,7 +105,7 @@ type textScorer struct {
 	relevance *relevance
 	boost     boost
 	words     int                  // see Entry.Words
-	raised    map[uint32]candidate // for the order of their words, by their numbers
+	raised    map[uint32]candidate // items with a proximity bonus, by number
 }
 
 func (s textScorer) candidate(number uint32) candidate {

@@ -13,23 +13,24 @@ import (
 	"github.com/tidaldb/tidal/daemon/text"
 )
 
-// sorter finds the first items in the order of a Sort.
+// sorter finds the top items in the order of a Sort.
 //
-// It collects items until it has twice the limit, and then keeps the better half. The last item of that half is a bar that later
-// items must pass. It visits the blocks by the bounds of the first key, so most blocks are never read.
+// It collects twice the limit and then keeps the better half, whose last item becomes the bar that later
+// items must beat. It visits blocks in order of their bounds for the first key, so most blocks are never
+// read.
 type sorter struct {
 	keys       Sort
-	order      value.Order // of the first key
+	order      value.Order // for the first key
 	limit      int
 	corpus     *corpus.Corpus
 	table      *columns.Columns
-	attributes []*columns.Attribute // of each key; nil: it is the id or the score
+	attributes []*columns.Attribute // one per key; nil for the id and the score
 	score      func(*sortable)      // sets the score of an item
 	texts      cutTexts
 
-	inMemory    []*column.Block // of the first key, while the promises are made
+	inMemory    []*column.Block // the first key's cached blocks, while computing promises
 	top, unused []*sortable
-	bar         *sortable // nil: there is none yet
+	bar         *sortable // nil until there are limit items
 	hopeful     []promise // scratch
 }
 
@@ -47,7 +48,7 @@ func newSorter(c *corpus.Corpus, keys Sort, limit int, score func(*sortable)) *s
 	return x
 }
 
-// first returns the first items of a set. Errors: those of the store.
+// first returns the top of items, sorted.
 func (x *sorter) first(items text.Set) ([]*sortable, error) {
 	promises := make([]promise, 0, x.table.Blocks())
 	if x.attributes[0] != nil {
@@ -68,16 +69,16 @@ func (x *sorter) first(items text.Set) ([]*sortable, error) {
 	return x.top[:min(len(x.top), x.limit)], nil
 }
 
-// sortablesAtOnce is how many items a sorter allocates room for at a time.
+// sortablesAtOnce is a sorter's allocation batch size.
 const sortablesAtOnce = 64
 
-// promise is a block or an item, with the best that its first key can be.
+// promise is a block or item with an upper bound on its first sort key.
 type promise struct {
 	number uint32
 	best   value.Rank
 }
 
-// inOrder iterates over the numbers of promises from the best one on, until the bar dismisses the rest.
+// inOrder iterates over the numbers in promises, best first, until the rest cannot beat the bar.
 func (x *sorter) inOrder(promises []promise) iter.Seq[uint32] {
 	return func(yield func(uint32) bool) {
 		q := makeQueue(promises, func(a, b promise) int {
@@ -94,7 +95,7 @@ func (x *sorter) inOrder(promises []promise) iter.Seq[uint32] {
 	}
 }
 
-// promise returns that of some items of a block.
+// promise returns an upper bound for the given items of block.
 func (x *sorter) promise(block uint32, items *column.Bits) promise {
 	if x.attributes[0] == nil {
 		return promise{block, math.MaxUint64}
@@ -116,7 +117,7 @@ func (x *sorter) promise(block uint32, items *column.Bits) promise {
 	return promise{block, best}
 }
 
-// dismisses reports that an item whose first key is at best so high comes after the bar.
+// dismisses reports whether an item whose first key ranks no higher than best sorts after the bar.
 func (x *sorter) dismisses(best value.Rank) bool {
 	return x.bar != nil && x.bar.lead != 0 && best < x.order.Rank(x.bar.lead)
 }
@@ -134,7 +135,8 @@ func (x *sorter) visit(block uint32, items *column.Bits) {
 
 // visitIn offers some items of a block, whose values for the first key are in first.
 func (x *sorter) visitIn(first *column.Block, block uint32, items *column.Bits) {
-	// Once the bar is high, it dismisses all items of a block but those at its end, and their values need not be loaded.
+	// Once the bar is high, only the block's most extreme items can beat it, so the others' values need not
+	// be loaded.
 	if x.bar != nil {
 		if tail := first.Tail(x.order); x.dismisses(tail.Others) {
 			items = new(items.And(&tail.Items))
@@ -187,7 +189,7 @@ func (x *sorter) offer(first *column.Block, n uint32) {
 	}
 }
 
-// trim keeps the first limit items, if there are so many, and makes the last of them the bar.
+// trim keeps the top limit items, if there are that many, and makes the last one the bar.
 func (x *sorter) trim() {
 	if len(x.top) >= x.limit {
 		slices.SortFunc(x.top, x.keys.compare)
@@ -197,7 +199,7 @@ func (x *sorter) trim() {
 	}
 }
 
-// read fills item with the item that has the number n, and its values for the first key in first.
+// read loads item n's sort keys into item. first holds its values for the first key.
 func (x *sorter) read(item *sortable, first *column.Block, n uint32) {
 	*item = sortable{table: x.table, texts: &x.texts, number: n, values: item.values, wholes: item.wholes}
 	for i := range item.wholes {
@@ -230,7 +232,8 @@ func (x *sorter) read(item *sortable, first *column.Block, n uint32) {
 	}
 }
 
-// firstIn returns the value by which k places an item of a block, and its abbreviation. They are nil and 0 if the item has no value.
+// firstIn returns the sort value and abbreviation for the item at offset in b, or nil and 0 if it has no
+// value.
 func (k SortKey) firstIn(b *column.Block, offset uint32) (first []byte, short value.Abbreviation) {
 	for _, code := range b.Codes(offset) {
 		// Abbreviations decide most comparisons within a long list.

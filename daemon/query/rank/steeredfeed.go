@@ -12,20 +12,21 @@ import (
 	"github.com/tidaldb/tidal/daemon/recommend"
 )
 
-// This file steers the orders by signals and for a user, exactly. Their walks stay as they are, and know no factors: they are shown a
-// bar, which is the last of the leaders divided by the highest factor that a further item can have. If that lets too many items
-// through, the items are divided by the boosts, which lowers that factor for one half and makes the other one small.
+// This file applies boosts exactly to popularity and personalized feeds. Their scans are unaware of factors.
+// Instead they are given a bar: the lowest score in the top k, divided by the highest factor that a remaining
+// item can have. If that lets too many items through, the items are partitioned by boost, which lowers the
+// highest factor for one part and makes the other part small.
 
-// scale says which score the factors multiply.
+// scale identifies the score that the factors multiply.
 type scale uint8
 
 const (
 	byMass   scale = iota
-	byRating       // of a personal feed
+	byRating       // in a personalized feed
 	byFactor       // All scores are 0.
 )
 
-// steeredItem is a rated item with its product.
+// steeredItem is a rated item with its boosted score.
 type steeredItem struct {
 	rated
 	factors Factors
@@ -41,7 +42,7 @@ func (x *steeredItem) compare(y *steeredItem) int {
 	return x.rated.compare(y.rated)
 }
 
-// steeredLeaders collects the first items of a steered order, over several walks.
+// steeredLeaders collects the top items of a boosted ranking across several scans.
 type steeredLeaders struct {
 	*Steering
 	table *columns.Columns
@@ -51,9 +52,9 @@ type steeredLeaders struct {
 	top  []*steeredItem  // a heap once it is full
 	kept map[string]bool // the ids that have ever been in top, because another walk may offer them again
 
-	ceiling float64 // of the factors of the items that are being offered
+	ceiling float64 // upper bound on the factors of the items being offered
 	bar     rated   // No such item enters unless it precedes bar. It is valid once top is full.
-	offers  int     // that are left until the walk is abandoned
+	offers  int     // offers left before the scan is abandoned
 }
 
 // afterAllIDs sorts after any id, because those are UTF-8.
@@ -61,7 +62,7 @@ const afterAllIDs = "\xff"
 
 func (l *steeredLeaders) isFull() bool { return len(l.top) == l.limit }
 
-// expect announces items whose factors are at most ceiling.
+// expect adjusts the bar for items whose factors are at most ceiling.
 func (l *steeredLeaders) expect(ceiling float64) {
 	l.ceiling = ceiling
 	if l.isFull() {
@@ -69,7 +70,8 @@ func (l *steeredLeaders) expect(ceiling float64) {
 	}
 }
 
-// barOf returns what an item with a factor of at most ceiling must precede, without that factor, to displace last.
+// barOf returns the unboosted rating that an item with a factor of at most ceiling must beat to displace
+// last.
 func barOf(last *steeredItem, ceiling float64, scale scale) rated {
 	const belowRounding = 1 - 1.0/(1<<40)
 
@@ -92,7 +94,8 @@ func barOf(last *steeredItem, ceiling float64, scale scale) rated {
 	return rated{rating: uint64(max(min(float64(last.rating)*ratio, 1<<62), 1)), id: afterAllIDs}
 }
 
-// offer is leaders.offer for an item that the bar does not dismiss. Errors: errImpatient, or those of the store.
+// offer implements leaders.offer for an item that has passed the bar. It returns errImpatient when no offers
+// are left.
 func (l *steeredLeaders) offer(selected *selection.Selection, x rated) (err error) {
 	l.offers--
 	if l.offers < 0 {
@@ -125,17 +128,18 @@ func (l *steeredLeaders) offer(selected *selection.Selection, x rated) (err erro
 	return err
 }
 
-// among returns leaders through which a walk offers some items, at most so many times.
+// among returns a collector that feeds l and accepts at most the given number of offers.
 func (l *steeredLeaders) among(selected *selection.Selection, ceiling float64, offers int) *leaders {
 	l.offers = offers
 	l.expect(ceiling)
 	return &leaders{selected: selected, limit: l.limit, steered: l}
 }
 
-// try offers all selected items that may enter, unless they are too many and can be divided. uniform says that they cannot.
+// try offers every selected item that could make the top k. If there are too many, it returns true to have
+// them partitioned instead. uniform means that they cannot be partitioned further.
 func (l *steeredLeaders) try(o order, selected *selection.Selection, ceiling float64, uniform bool) (divide bool, _ error) {
-	// A page takes three offers for each place if a third of the items have the highest factor. The further offers cost about as much as a
-	// division, whose sets have a bit for every item.
+	// If a third of the items have the highest factor, a page takes three offers per result. The additional
+	// offers cost about as much as a partitioning step, whose bitmaps cover every item.
 	const offersPerPlace, itemsPerOffer = 3, 10_000
 
 	offers := offersPerPlace*l.limit + l.table.Items()/itemsPerOffer
@@ -162,7 +166,7 @@ func (l *steeredLeaders) try(o order, selected *selection.Selection, ceiling flo
 	return true, nil
 }
 
-// collect offers the selected items that may enter by their boosts alone. Errors: those of the store.
+// collect offers the selected items that could make the top k on their boosts alone.
 func (l *steeredLeaders) collect(o order, selected *selection.Selection) error {
 	if !l.table.Numbered() { // Only a walk finds the items without a number.
 		return o.walk(l.among(selected.Decided(), l.boosts.Highest(), math.MaxInt), math.MaxInt)
@@ -178,7 +182,7 @@ func (l *steeredLeaders) collect(o order, selected *selection.Selection) error {
 	})
 }
 
-// collectLiked offers the selected items that a Taste raises. Errors: those of the store.
+// collectLiked offers the selected items that the Taste boosts.
 func (l *steeredLeaders) collectLiked(o signalOrder, selected *selection.Selection) error {
 	top := l.table.Scores.Top()
 	if l.taste == nil || len(top) == 0 {
@@ -213,7 +217,7 @@ func (l *steeredLeaders) collectLiked(o signalOrder, selected *selection.Selecti
 	return nil
 }
 
-// first is the function first for a steered order. Only one by signals may have a Taste. Errors: those of the store.
+// first is like the first function, but applies s's factors. s may have a Taste only if o is a signalOrder.
 func (s *Steering) first(table *columns.Columns, selected *selection.Selection, limit int, o order, scale scale) ([]*steeredItem, error) {
 	if limit <= 0 {
 		return nil, nil

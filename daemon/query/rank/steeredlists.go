@@ -7,13 +7,14 @@ import (
 	"github.com/tidaldb/tidal/daemon/query/selection"
 )
 
-// This file steers the lists that have a bounded number of candidates: those by vector, by users and by like words. Their candidates
-// include the best items of each class of boosts that can reach the page.
+// This file applies boosts to lists with a bounded number of candidates: vector search, collaborative
+// filtering and "more like this". The candidates include the top items for each combination of boosts that
+// can reach the page.
 
-// Nearest is Neighbourhood.Nearest with the factors. n is the result of Around for the selected items and depth. A Taste only changes
-// the order of the list. Errors: those of the store.
+// Nearest is like Neighbourhood.Nearest, but applies s's factors. n must be the result of Around for selected
+// and depth. A Taste only reorders the list.
 func (s *Steering) Nearest(n Neighbourhood, selected *selection.Selection, depth, few int) (Ranking, error) {
-	// With so many cosines for each place, those beyond them are usually too low to pass by a mild boost.
+	// With this much oversampling, a mild boost can rarely lift any further item onto the page.
 	const cosinesPerPlace = 3
 
 	if s == nil {
@@ -46,7 +47,7 @@ func (s *Steering) Nearest(n Neighbourhood, selected *selection.Selection, depth
 	return Ranking{Entries: entries, Total: len(entries), Cut: n.More}, err
 }
 
-// ByUsers is the function ByUsers with the boosts.
+// ByUsers is like the ByUsers function, but applies s's boosts.
 func (s *Steering) ByUsers(c *corpus.Corpus, selected *selection.Selection, affinity *Affinity, limit int) (Ranking, error) {
 	if s == nil {
 		return ByUsers(c, selected, affinity, limit)
@@ -57,7 +58,7 @@ func (s *Steering) ByUsers(c *corpus.Corpus, selected *selection.Selection, affi
 	return Ranking{Entries: entries, Total: len(entries)}, err
 }
 
-// ByLikeWords is the function ByLikeWords with the boosts.
+// ByLikeWords is like the ByLikeWords function, but applies s's boosts.
 func (s *Steering) ByLikeWords(index *corpus.Index, selected *selection.Selection, words []AlikeWord, limit int) (Ranking, error) {
 	if s == nil {
 		return ByLikeWords(index, selected, words, limit)
@@ -80,7 +81,7 @@ type steeredScorer struct {
 	*Steering
 }
 
-// scorerFor returns scores with the factors, if they are a key of the sort.
+// scorerFor wraps scores to apply s's factors if the score is one of keys.
 func (s *Steering) scorerFor(keys Sort, scores scorer) scorer {
 	if s == nil || !keys.HasScore() {
 		return scores

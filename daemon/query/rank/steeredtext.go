@@ -11,11 +11,12 @@ import (
 	"github.com/tidaldb/tidal/daemon/text"
 )
 
-// This file steers the order by relevance, exactly: each item has the score that it has without steering, times its factors. The items are
-// offered in groups, beginning with those whose scores are more than their texts. Each group ends where even the highest factor would not
-// reach the window, so a mild boost usually needs nothing but the best items by text.
+// This file applies boosts and personalization exactly to relevance ranking: each item's score is its
+// unboosted score times its factors. Items are offered in groups, starting with those that get bonuses on top
+// of their text scores. Each group stops once even the highest factor could not reach the window, so a mild
+// boost usually needs only the top items by text score.
 
-// steeredCandidate is a candidate with its product.
+// steeredCandidate is a candidate with its boosted score.
 type steeredCandidate struct {
 	candidate
 	factors Factors
@@ -37,7 +38,7 @@ func (c steeredCandidate) compare(o steeredCandidate) int {
 	return c.candidate.compare(o.candidate)
 }
 
-// steeredRelevance collects the first items of one search.
+// steeredRelevance collects the top items of one boosted search.
 type steeredRelevance struct {
 	*relevance
 	*Steering
@@ -45,10 +46,11 @@ type steeredRelevance struct {
 	places int
 
 	top     []steeredCandidate // a heap once it is full
-	offered text.Set           // with their final scores
+	offered text.Set           // items already offered with their final scores
 }
 
-// ByRelevance is the function ByRelevance with the factors. The matches still precede the other items.
+// ByRelevance is like the ByRelevance function, but applies s's factors. Matches still come before partial
+// matches.
 func (s *Steering) ByRelevance(index *corpus.Index, q *interpret.Query, found *selection.Matches, scores Scores, w Window) (Ranking, error) {
 	if s == nil || w.Places <= 0 || found.Items == 0 {
 		return ByRelevance(index, q, found, scores, w)
@@ -76,7 +78,7 @@ func (s *Steering) ByRelevance(index *corpus.Index, q *interpret.Query, found *s
 	return ranking, nil
 }
 
-// collect offers every item that may enter. byText has the best candidates by text. Errors: those of the store.
+// collect offers every item that could reach the window. byText holds the top candidates by text score.
 func (r *steeredRelevance) collect(byText []candidate, w Window) (front *Front, _ error) {
 	var contenders []candidate
 	reads := maxContenders
@@ -137,7 +139,8 @@ func (r *steeredRelevance) offer(c candidate) {
 	}
 }
 
-// offerBeyond scores and adds an item whose text is no better than that of cut. raise gives a candidate what it has besides its text.
+// offerBeyond scores and adds an item whose text score is no higher than cut's. raise applies any bonus to a
+// candidate.
 func (r *steeredRelevance) offerBeyond(number uint32, cut candidate, raise func(candidate) candidate) {
 	if !r.found.Any.Has(number) || r.offered.Has(number) {
 		return
@@ -169,7 +172,7 @@ func (r *steeredRelevance) offerFirst(first []candidate) {
 	}
 }
 
-// offerContenders is proximity.reorder with the factors.
+// offerContenders is like proximity.reorder, but applies the factors.
 func (r *steeredRelevance) offerContenders(contenders []candidate, reads int) (done bool, _ error) {
 	if len(contenders) == 0 {
 		return true, nil
@@ -211,7 +214,7 @@ func (r *steeredRelevance) offerContenders(contenders []candidate, reads int) (d
 	return true, nil
 }
 
-// offerPopular offers the other items to which popularity applies. None of them has a better text than cut.
+// offerPopular offers the remaining items that get a popularity boost. None has a higher text score than cut.
 func (r *steeredRelevance) offerPopular(cut candidate) {
 	popularity := boostOf(r.index)
 	if popularity == (boost{}) {
@@ -256,7 +259,8 @@ func (r *steeredRelevance) offerLiked(cut candidate) {
 	}
 }
 
-// offerOthers offers the items that have nothing but their texts and their boosts: first the matches, and then the rest.
+// offerOthers offers the items whose scores depend only on text and boosts: first the matches, then the
+// partial matches.
 func (r *steeredRelevance) offerOthers(cut candidate) error {
 	if !r.mayEnter(cut, Factors{Boost: r.best.Boost, Personal: r.taste.ceiling(0)}) {
 		return nil
@@ -265,7 +269,7 @@ func (r *steeredRelevance) offerOthers(cut candidate) error {
 		if err := r.offerTier(r.found.Leading, cut); err != nil {
 			return err
 		}
-		cut = candidate{score: math.MaxUint32} // Nothing is known about the texts of the rest.
+		cut = candidate{score: math.MaxUint32} // There is no bound on the next tier's text scores.
 	}
 	if !r.mayEnter(cut, r.best) {
 		return nil
@@ -276,7 +280,8 @@ func (r *steeredRelevance) offerOthers(cut candidate) error {
 	return r.offerTier(rest, cut)
 }
 
-// offerTier is offerOthers for items that all lead, or of which none does. Those that are left come after cut by their texts.
+// offerTier implements offerOthers for the items of one tier. Any that have not been offered yet sort after
+// cut by text score.
 func (r *steeredRelevance) offerTier(items text.Set, cut candidate) error {
 	offerAll := func(items text.Set, personal float64) error {
 		return r.boosts.Divide(items, func(part selection.Part) (bool, error) {
@@ -301,7 +306,8 @@ func (r *steeredRelevance) offerTier(items text.Set, cut candidate) error {
 	return offerAll(some, 1)
 }
 
-// offerClass offers the best texts among items that have the factors in ceiling. One round is enough, unless dislikes lower some of them.
+// offerClass offers the top of items by text score, all of which have the factors in ceiling. One round is
+// enough unless dislikes lower some of them.
 func (r *steeredRelevance) offerClass(items text.Set, leads bool, ceiling Factors) {
 	const growth = 8
 	for limit := r.places; ; limit *= growth {

@@ -10,17 +10,18 @@ import (
 	"github.com/tidaldb/tidal/daemon/query/selection"
 )
 
-// Factors are what multiplies the score of an item. The zero Factors belong to a request that is not steered. Members exchange them as
-// JSON, so the names of their fields never change.
+// Factors holds the multipliers for an item's score. It is zero for a request without boosts or
+// personalization. Members exchange it as JSON, so its field names must not change.
 type Factors struct {
-	Boost     float64             `json:"Boost,omitempty"` // 0: the request has no boosts
+	Boost     float64             `json:"Boost,omitempty"` // 0 if the request has no boosts
 	Satisfied selection.Satisfied `json:"Satisfied,omitempty"`
-	Personal  float64             `json:"Personal,omitempty"` // 0: the search is not personal
-	// Deferred reports that the factors have changed neither the score nor the order. They are for a list that is fused from this one.
+	Personal  float64             `json:"Personal,omitempty"` // 0 if the search is not personalized
+	// Deferred means that the factors have not been applied to the score or order. They are applied after
+	// this list is fused with others.
 	Deferred bool `json:"Deferred,omitempty"`
 }
 
-// Product returns all factors together.
+// Product returns the product of all factors.
 func (f Factors) Product() float64 { return cmp.Or(f.Boost, 1) * cmp.Or(f.Personal, 1) }
 
 // Applied returns the factor that the score of the item includes.
@@ -39,10 +40,12 @@ func (f Factors) Compare(o Factors) int {
 	return cmp.Compare(o.Applied(), f.Applied())
 }
 
-// Steering gives each item its Factors. A nil Steering gives none, and an order then takes its usual way.
+// Steering applies boosts and personalization by assigning Factors to each item. A nil Steering leaves
+// rankings unchanged.
 //
-// A steered order is by the falling product of score and factors, then by the falling factors, and then as without them. Products are
-// floats or masses. They involve no sum, so IEEE 754 defines them, and they are the same on every member.
+// A steered ranking is ordered by descending score times factors, then by descending factors, then by the
+// original order. The products are floats or masses. They involve no addition, so IEEE 754 fully defines them
+// and they are the same on every member.
 type Steering struct {
 	boosts *selection.Boosts
 	taste  *Taste
@@ -56,7 +59,7 @@ func Steer(boosts *selection.Boosts, taste *Taste) *Steering {
 	return &Steering{boosts: boosts, taste: taste}
 }
 
-// factorsOf returns those of an item with a number.
+// factorsOf returns the Factors for the given item number.
 func (s *Steering) factorsOf(number uint32) (f Factors) {
 	if s.boosts != nil {
 		f.Boost, f.Satisfied = s.boosts.Of(number)
@@ -65,12 +68,12 @@ func (s *Steering) factorsOf(number uint32) (f Factors) {
 	return f
 }
 
-// highest returns the factors of the best item that there can be.
+// highest returns the highest factors that any item can have.
 func (s *Steering) highest() Factors {
 	return Factors{Boost: s.boosts.Highest(), Personal: s.taste.ceiling(maxVotes)}
 }
 
-// Defer returns a ranking whose entries have their factors, and keep their scores and their order. It changes the entries.
+// Defer attaches factors to r's entries in place, without changing their scores or order, and returns r.
 func (s *Steering) Defer(r Ranking) Ranking {
 	if s == nil {
 		return r
@@ -83,7 +86,8 @@ func (s *Steering) Defer(r Ranking) Ranking {
 	return r
 }
 
-// multiplied returns a score with a factor. A negative cosine is divided, so that a factor above 1 never lowers an item.
+// multiplied applies factor to score. A negative cosine is divided instead, so that a factor above 1 never
+// demotes an item.
 func multiplied(score, factor float64) float64 {
 	if score < 0 {
 		return score / factor
@@ -106,18 +110,19 @@ func multipliedMass(m entity.Mass, factor float64) entity.Mass {
 	return entity.Mass{Exp: m.Exp + int64(exponent), Mant: high}
 }
 
-// SteeredMass returns the mass of an item times its factors. It determines an order by signals.
+// SteeredMass returns x's mass times its factors, which is its sort key in a popularity feed.
 func (x *Item) SteeredMass() entity.Mass { return multipliedMass(x.Mass, x.Factors.Applied()) }
 
-// boostedList is a list of which only the first items can be computed, such as that by vector.
+// boostedList is a ranking of which only the top items can be computed, such as a vector search.
 type boostedList struct {
 	selected *selection.Selection
-	// of returns the first entries of the list for some of the selected items, without factors.
+	// of returns the unboosted top entries for a subset of the selected items.
 	of func(*selection.Selection) (Ranking, error)
 }
 
-// first returns the first entries of a list with the boosts, at most limit. plain is its result for all selected items, and isCut says
-// that further items follow. None of those scores above the last one, so only the classes that could still pass get a list of their own.
+// first returns the top limit entries after boosting. plain is the unboosted result for all selected items,
+// and isCut reports whether it was truncated. No omitted item scores above plain's last entry, so only the
+// boost combinations that could still make the top are searched separately.
 func (l boostedList) first(boosts *selection.Boosts, plain []Entry, isCut bool, limit int) (best []Entry, err error) {
 	if boosts == nil || len(plain) == 0 {
 		return plain[:min(len(plain), limit)], nil
@@ -156,7 +161,7 @@ func (l boostedList) first(boosts *selection.Boosts, plain []Entry, isCut bool, 
 	return best, err
 }
 
-// compareSteered orders the entries of a boostedList. Those by vector have their ids, and the others have none.
+// compareSteered orders the entries of a boostedList. Only vector search entries have their ids set.
 func compareSteered(a, b Entry) int {
 	if a.Score != b.Score {
 		return cmp.Compare(b.Score, a.Score)

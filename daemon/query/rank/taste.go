@@ -10,25 +10,27 @@ import (
 )
 
 const (
-	// tasteWeight is what the highest personal part of a feed adds to the factor of an item in a search.
+	// tasteWeight is the amount that the highest collaborative filtering score adds to an item's factor in a
+	// personalized search.
 	tasteWeight = 4
 	// exactFactor is for the items whose title or id was typed. It equals the highest factor of any other item, so they keep their lead.
 	exactFactor = 1 + tasteWeight
-	// MaxPersonalFactor is that of an exact item with the most votes.
+	// MaxPersonalFactor is the factor for an exact match with the maximum number of votes.
 	MaxPersonalFactor = exactFactor * (1 + tasteWeight)
 
 	maxVotes = recommend.One
 )
 
-// Taste makes a search personal. It has what the neighbours of a user say about each item. A nil Taste says nothing.
+// Taste personalizes a search with the votes of a user's neighbours. A nil Taste has no effect.
 type Taste struct {
 	affinity *Affinity
-	// own has the items that the user has seen. The neighbours were chosen for having them, so their votes say nothing new.
+	// own holds the items that the user has seen. The neighbours were chosen because they share these items,
+	// so their votes for them carry no information.
 	own   text.Set
-	exact text.Set // nil: the text is no title and no id
+	exact text.Set // nil unless the query is a title or an id
 }
 
-// TasteOf returns the Taste of a user with an affinity and their own items, for a query. Errors: those of the store.
+// TasteOf returns the Taste for query q, given a user's affinity and the numbers of their own items.
 func TasteOf(index *corpus.Index, q *interpret.Query, affinity *Affinity, own []uint32) (*Taste, error) {
 	t := &Taste{affinity: affinity, own: index.NewSet()}
 	for _, number := range own {
@@ -71,7 +73,7 @@ func (t *Taste) factorOf(number uint32) float64 {
 	return float64(points) / recommend.One
 }
 
-// ceiling returns the highest factor of an item with at most so many votes; 0 for a nil Taste.
+// ceiling returns the highest factor that an item with the given votes can have, or 0 if t is nil.
 func (t *Taste) ceiling(votes uint64) float64 {
 	if t == nil {
 		return 0
@@ -84,7 +86,8 @@ func (t *Taste) ceiling(votes uint64) float64 {
 	return float64(points) / recommend.One
 }
 
-// liked iterates over the items with votes, the best one first, with a factor that neither it nor a later one exceeds.
+// liked iterates over the items with votes, best first, with an upper bound on the factor of that item and
+// all later ones.
 func (t *Taste) liked() iter.Seq2[uint32, float64] {
 	return func(yield func(uint32, float64) bool) {
 		if t == nil {
@@ -98,5 +101,5 @@ func (t *Taste) liked() iter.Seq2[uint32, float64] {
 	}
 }
 
-// HasNeighbours reports whether similar users say anything for or against any item.
+// HasNeighbours reports whether similar users voted for or against any item.
 func (a *Affinity) HasNeighbours() bool { return a.liked.Len()+a.disliked.Len() > 0 }

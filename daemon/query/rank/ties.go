@@ -5,13 +5,14 @@ import (
 	"slices"
 )
 
-// This file has the order of members without ident.CapAnalyses, in which the order of the words only breaks ties. All members must agree
-// on it while one of them may serve the next page.
+// This file implements the ranking of members without ident.CapAnalyses, in which phrase proximity only
+// breaks ties. All members must use it as long as such a member might serve the next page.
 
-// maxTied is how many items with one score are ordered by the order of their words. The index has no positions, so they are read.
+// maxTied is the maximum number of tied items that are ordered by phrase proximity. The index stores no
+// positions, so each one costs a read.
 const maxTied = 200
 
-// withTiesBroken returns the first candidates of a window, and maybe further ones. Errors: those of the store.
+// withTiesBroken returns at least the top candidates for w, with ties broken by phrase proximity.
 func (r *relevance) withTiesBroken(scores Scores, w Window) ([]candidate, error) {
 	// A tie that crosses the last place needs the items after it. It is rare, and raising them costs more than finding them.
 	byText := r.bestByText(w.Places+maxTied, scores.first)
@@ -27,8 +28,8 @@ func (r *relevance) tied(a, b candidate) bool {
 	return a.leads == b.leads && a.score == b.score && r.found.Several.Has(a.number) && r.found.Several.Has(b.number)
 }
 
-// breakTies orders tied candidates by falling candidate.order, as far as that decides the window. A shard also measures the candidates
-// without a tie, because another shard may have one.
+// breakTies sorts tied candidates by descending candidate.order, where that affects w. A shard also measures
+// untied candidates, because they may tie with an item in another shard.
 func (r *relevance) breakTies(candidates []candidate, w Window) error {
 	unshown := func(c candidate) bool { return w.Shown.Len() == 0 || !w.Shown.Has(r.index.Columns.ID(c.number)) }
 
@@ -50,7 +51,7 @@ func (r *relevance) breakTies(candidates []candidate, w Window) error {
 	return nil
 }
 
-// orderGroup sorts tied candidates, of which only so many places matter.
+// orderGroup sorts a group of tied candidates, of which only the first places matter.
 func (r *relevance) orderGroup(group []candidate, places int) error {
 	// No later candidate can pass those whose order is perfect.
 	every := everyPair(len(r.words))

@@ -7,22 +7,25 @@ import (
 	"github.com/tidaldb/tidal/daemon/text"
 )
 
-// This file weighs the title of a given item against its other words. A description has many rare words by chance, such as those that a
-// company repeats in all its advertisements. Together they would outweigh any title, and even displace its words from the comparison.
+// This file weights a seed item's title against its other words. A description contains many incidental rare
+// words, such as the boilerplate in a company's advertisements. Together they would outweigh any title, and
+// even push its words out of the comparison.
 
 const (
-	// descriptionWords is the number of words beside its title from which on an item has a description, and not only attributes such as a
-	// brand and a genre.
+	// descriptionWords is the minimum number of non-title words for an item to count as having a description,
+	// rather than just attributes such as brand and genre.
 	descriptionWords = 13
-	// titleLead is how many times a whole title counts as much as a whole description, at least.
+	// titleLead is the minimum weight of a whole title relative to a whole description.
 	titleLead = 2
 	// likeTitleWords bounds the words of titles that are compared.
 	likeTitleWords = 12
-	// A word with less than one of slightShare parts of its title, such as "the", is not worth its postings.
+	// A word that carries less than 1/slightShare of its title's weight, such as "the", is not worth
+	// searching for.
 	slightShare = 16
 )
 
-// bearing returns what a word adds to the score of an item that has it as the given one does, apart from a common factor.
+// bearing returns, up to a constant factor, w's contribution to the score of an item in which it has the same
+// weight as in the seed item.
 func (w AlikeWord) bearing() uint64 { return uint64(w.Worth) * uint64(w.Worth) }
 
 func bearingOf(words []AlikeWord) (sum uint64) {
@@ -34,7 +37,8 @@ func bearingOf(words []AlikeWord) (sum uint64) {
 
 func byFallingWorth(a, b AlikeWord) int { return cmp.Compare(b.Worth, a.Worth) }
 
-// Telling is Rarest for the words of so many given items, but lets their titles lead. It changes words.
+// Telling is like Rarest, but gives priority to title words. given is the number of seed items. It modifies
+// words.
 func Telling(words []AlikeWord, given int, s text.Stats) []AlikeWord {
 	var titles, others []AlikeWord
 	for _, w := range words {
@@ -67,7 +71,8 @@ func Telling(words []AlikeWord, given int, s text.Stats) []AlikeWord {
 	return telling
 }
 
-// withMainWords lets a word that is at least two thirds of a title make items alike alone, as Nurse does in Senior Nurse.
+// withMainWords makes a word sufficient for similarity if it carries at least two thirds of a title's weight,
+// as "Nurse" does in "Senior Nurse".
 func withMainWords(words []AlikeWord, oneTitle uint64) []AlikeWord {
 	for i, w := range words {
 		words[i].Title = w.Title && 3*w.bearing() < 2*oneTitle
@@ -75,7 +80,7 @@ func withMainWords(words []AlikeWord, oneTitle uint64) []AlikeWord {
 	return words
 }
 
-// EachAlone lets each of some words make items alike alone, also a common one of a title. It changes words.
+// EachAlone makes each of words sufficient for similarity, even a common title word. It modifies words.
 func EachAlone(words []AlikeWord) []AlikeWord {
 	for i := range words {
 		words[i].Title = false

@@ -12,16 +12,18 @@ import (
 	"github.com/tidaldb/tidal/daemon/text"
 )
 
-// Trending orders items by the falling score of their entity.Trend, then by falling mass. It is the only key of its Sort.
+// Trending orders items by descending entity.Trend score, then by descending mass. It must be the only key in
+// its Sort.
 //
-// Unlike the order by signals, this one changes with time. It is evaluated at the time of the collection's latest signal, and not
-// by a clock, so that it is the same on every member, and from one page to the next while the data does not change.
+// Unlike popularity, this order changes with time. It is evaluated at the time of the collection's latest
+// signal rather than the current time, so it is the same on every member, and stable across pages while the
+// data is unchanged.
 var Trending = SortKey{Trend: true, Descending: true}
 
 // Trending reports whether s is the order by trends.
 func (s Sort) Trending() bool { return len(s) == 1 && s[0].Trend }
 
-// trending is an item with what the order Trending compares.
+// trending is an item with its sort keys for Trending.
 type trending struct {
 	sortable
 	score  float64 // with factor
@@ -36,7 +38,7 @@ func (a *trending) compare(b *trending) int {
 	return cmp.Compare(a.name(), b.name())
 }
 
-// trendOrder is the order Trending at one moment.
+// trendOrder evaluates Trending at one point in time.
 type trendOrder struct {
 	corpus *corpus.Corpus
 	trends columns.Trends
@@ -52,7 +54,7 @@ func newTrendOrder(c *corpus.Corpus, key SortKey, steering *Steering) *trendOrde
 	return &trendOrder{corpus: c, trends: trends, latest: latest, moment: c.Schema.TrendsAt(latest), steering: steering}
 }
 
-// first returns the first items of a set, at most limit, which is at least 1.
+// first returns the top limit of items. limit must be at least 1.
 func (o *trendOrder) first(items text.Set, limit int) (best []*sortable, err error) {
 	for _, x := range o.rising(items, limit) {
 		best = append(best, &x.sortable)
@@ -81,7 +83,8 @@ func (o *trendOrder) first(items text.Set, limit int) (best []*sortable, err err
 	return best, err
 }
 
-// rising is first for the items whose score is above 0. It reads their rows by falling heat, until no other one can reach the last of them.
+// rising is like first, but returns only items with a positive score. It reads rows in descending order of
+// heat until no remaining item can make the top.
 func (o *trendOrder) rising(items text.Set, limit int) (top []*trending) {
 	table, least := o.corpus.Columns, math.Inf(-1)
 	highest := 1.0

@@ -14,25 +14,25 @@ import (
 // knownWords bounds the cache of an orderMeter.
 const knownWords = 1024
 
-// pairs has bit i for the words i-1 and i of a search.
+// pairs is a set of adjacent query words. Bit i represents words i-1 and i.
 type pairs uint64
 
-// everyPair returns the pairs of a search with so many words, of which there is at least one.
+// everyPair returns all pairs of a query with the given number of words, which must be at least 1.
 func everyPair(words int) pairs { return pairs(uint64(math.MaxUint64)>>(64-words)) &^ 1 }
 
 func (p pairs) count() int { return bits.OnesCount64(uint64(p)) }
 
-// wordOrder says how an item has the pairs of a search. Each set contains the following ones.
+// wordOrder records how closely an item matches each word pair. Each set is a superset of the next.
 type wordOrder struct {
-	later pairs // The second word follows the first one in one text.
-	next  pairs // It does so directly.
+	later pairs // The second word comes after the first in the same string.
+	next  pairs // The words are adjacent.
 	typed pairs // Both are written as they were typed, and no punctuation ends a clause between them.
 }
 
 // perfect returns the best order that an item can have for p.
 func (p pairs) perfect() wordOrder { return wordOrder{p, p, p} }
 
-// measure reads an item, and returns its order for some pairs. Errors: those of the store.
+// measure reads an item and returns its wordOrder for the wanted pairs.
 func (r *relevance) measure(number uint32, wanted pairs) (wordOrder, error) {
 	attrs, err := r.index.Attrs(number)
 	if err != nil {
@@ -44,10 +44,10 @@ func (r *relevance) measure(number uint32, wanted pairs) (wordOrder, error) {
 	return r.meter.measure(attrs, wanted), nil
 }
 
-// orderMeter compares the order of the words in items with that in the text of a search.
+// orderMeter compares the word order in items with the query's.
 //
-// Finding the term of each word of an item would be nearly all of its cost, so it looks only at the words whose first letters are those
-// of a term of the search.
+// Stemming every word of an item would dominate the cost, so it analyzes only the words whose first letters
+// match a query term.
 type orderMeter struct {
 	schema   *entity.Collection
 	analyzer *text.Analyzer
@@ -57,30 +57,33 @@ type orderMeter struct {
 	// measuring it, so read looks for them only around the words that may match.
 	hasLinks bool
 	terms    map[string]termUse
-	typed    []string // each word; empty: it has been corrected, so any match counts as typed
+	typed    []string // by query word; empty if it was corrected, so any match counts as typed
 	leads    []lead
-	// possessives has a bit for each word that was typed with one.
+	// possessives has a bit for each query word that is followed by "'s".
 	possessives uint64
 
-	// seconds has, for the first byte of each term in either case, the letterBit of its second one. It has all bits for bytes beyond ASCII.
+	// seconds maps the first byte of each term, in either case, to the letterBit of its second byte. All bits
+	// are set for non-ASCII first bytes.
 	seconds [256]uint32
 	thirds  [256]uint32 // see thirdsOf
-	// initials has the first letters of the terms, and beginnings caches mayMatch by the first two letters of a word.
+	// initials holds the terms' non-ASCII first letters, and beginnings caches mayMatch by a word's first two
+	// letters.
 	initials   map[rune]bool
 	beginnings map[string]bool
 
 	known  map[string]wordUse // caches useOf
-	found  wordOrder          // of the item that is being measured
+	found  wordOrder          // for the current item
 	tokens []interpret.Token  // scratch
 }
 
-// termUse has a bit for each word of a search that a term matches, and for each word whose own term it is.
+// termUse holds bitmaps of the query words that a term matches, and of the words for which it is the stem.
 type termUse struct{ matches, own uint64 }
 
-// wordUse has a bit for each word of a search that a word of an item matches, and for those among them that it writes as they were typed.
+// wordUse holds bitmaps of the query words that an item's word matches, and of the ones it spells exactly as
+// typed.
 type wordUse struct {
 	matches, typed uint64
-	// joins has the pairs for which it stands as a whole, as "Bluetooth" does for "blue tooth".
+	// joins holds the pairs that the word matches on its own, as "Bluetooth" matches "blue tooth".
 	joins pairs
 }
 
@@ -151,7 +154,7 @@ func letterBit(b byte) uint32 { return 1 << (b % 32) }
 // thirdsOf returns the letterBit of each third byte that a matching word may have after its first two. Several beginnings share one set.
 func (m *orderMeter) thirdsOf(first, second byte) *uint32 { return &m.thirds[first%32*8+second%8] }
 
-// expect notes how a word or a term in lower case begins.
+// expect adds the first letters of a lower-case word or term to the prefilter.
 func (m *orderMeter) expect(word string) {
 	if word == "" {
 		return
@@ -187,7 +190,7 @@ func (m *orderMeter) expect(word string) {
 	}
 }
 
-// measure returns the order of an item for some pairs.
+// measure returns the wordOrder of attrs for the wanted pairs.
 func (m *orderMeter) measure(attrs []byte, wanted pairs) wordOrder {
 	m.found = wordOrder{}
 	texts := m.schema.Texts(attrs)
@@ -204,9 +207,10 @@ func (m *orderMeter) measure(attrs []byte, wanted pairs) wordOrder {
 	return wordOrder{m.found.later & wanted, m.found.next & wanted, m.found.typed & wanted}
 }
 
-// read notes the pairs in one text, until the wanted ones are perfect.
+// read records the pairs that occur in value, stopping once all wanted pairs match perfectly.
 func (m *orderMeter) read(value string, omitsLinks bool, wanted pairs) {
-	// These have a bit for each word of the search: that the text has so far, that its last word matches, and that this one spells.
+	// Bitmaps of query words: seen so far, matched by the previous word, and spelled exactly by the previous
+	// word.
 	var seen, last, lastTyped uint64
 	lastEnd := 0
 
@@ -262,7 +266,8 @@ func endsClause(gap string) bool {
 	return len(gap) > 1 && strings.ContainsAny(gap, ".,;:!?()|")
 }
 
-// spelledBy returns those of the words that a word of an item matches which it also writes as they were typed. The last one may go on.
+// spelledBy returns the subset of the matched query words that word spells exactly as typed. The last query
+// word is compared as a prefix.
 func (m *orderMeter) spelledBy(word string, matched uint64) (spelled uint64) {
 	for ; matched != 0; matched &= matched - 1 {
 		i := bits.TrailingZeros64(matched)
@@ -278,8 +283,8 @@ func (m *orderMeter) spelledBy(word string, matched uint64) (spelled uint64) {
 	return spelled
 }
 
-// nextField returns the range of the first part of s between spaces in which a word may match, from a space or the beginning on. The range
-// is empty if there is none.
+// nextField returns the range of the next space-delimited field in s that may contain a match, or an empty
+// range. start must be 0 or the offset of a space.
 func (m *orderMeter) nextField(s string, start int) (from, to int) {
 	for at := start; at < len(s); at++ {
 		if m.seconds[s[at]]&letterBit(byteAt(s, at+1)) == 0 || !m.mayBeginAt(s, at) {
@@ -316,7 +321,7 @@ func byteAt(s string, at int) byte {
 
 func isLowerCase(b byte) bool { return b >= 'a' && b <= 'z' }
 
-// useOf returns what a word of an item is to the search.
+// useOf returns the query words that word matches.
 func (m *orderMeter) useOf(word string) wordUse {
 	if word[0] >= utf8.RuneSelf && !m.mayMatch(word) {
 		return wordUse{}
@@ -354,7 +359,7 @@ func (m *orderMeter) useOf(word string) wordUse {
 // arabicArticle is optional, so a word that begins with it may have a term with any initial.
 const arabicArticle = "ال"
 
-// mayMatch reports whether a word that begins beyond ASCII has the initial of a term.
+// mayMatch reports whether word, which starts with a non-ASCII letter, has the same initial as a query term.
 func (m *orderMeter) mayMatch(word string) bool {
 	// The second character may be an accent of the first one.
 	_, first := utf8.DecodeRuneInString(word)

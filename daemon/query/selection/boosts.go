@@ -15,23 +15,23 @@ type Boost struct {
 	Factor float64       `json:"Factor"` // above 0
 }
 
-// Satisfied has a bit for each Boost of a request whose filter an item satisfies, from the lowest one on.
+// Satisfied is a bitmap in which bit i is set if an item matches the filter of the request's Boost i.
 type Satisfied uint8
 
 // Has reports whether the item satisfies the filter of boost i.
 func (s Satisfied) Has(i int) bool { return s>>i&1 == 1 }
 
-// Boosts says which items the boosts of a request apply to. It selects no item, and only divides those that are selected. A nil Boosts
-// gives every item the factor 1.
+// Boosts determines which of a request's boosts apply to each item. It only partitions the selected items,
+// and never selects any itself. A nil Boosts gives every item a factor of 1.
 //
-// Factors are multiplied in one fixed order, so a product is the same on every member, and a Part's Highest is exactly that of its best
-// items.
+// Factors are multiplied in a fixed order, so products are the same on every member, and Part.Highest exactly
+// equals the factor of the part's best items.
 type Boosts struct {
 	corpus *corpus.Corpus
 	all    []boosted // the strongest one first
 }
 
-// boosted is the items of one boost.
+// boosted holds one boost and the items that it applies to.
 type boosted struct {
 	factor float64
 	bit    Satisfied
@@ -41,7 +41,7 @@ type boosted struct {
 	set, scratch text.Set
 }
 
-// BoostsOf returns the Boosts for at most api.MaxBoosts boosts; nil: there are none. Errors: those of the store.
+// BoostsOf prepares boosts, of which there may be at most api.MaxBoosts. It returns nil if there are none.
 func BoostsOf(c *corpus.Corpus, boosts []Boost) (*Boosts, error) {
 	if len(boosts) == 0 {
 		return nil, nil
@@ -61,12 +61,12 @@ func BoostsOf(c *corpus.Corpus, boosts []Boost) (*Boosts, error) {
 	return b, nil
 }
 
-// Of returns the factor of an item with a number, and the boosts that it follows from.
+// Of returns the combined factor for an item number, and the boosts that apply to it.
 func (b *Boosts) Of(number uint32) (factor float64, satisfied Satisfied) {
 	return b.product(func(x *boosted) bool { return x.items.Has(number) })
 }
 
-// OfUnnumbered is Of for an item that has no number yet. Errors: those of the store.
+// OfUnnumbered is like Of, for an item that has no number yet.
 func (b *Boosts) OfUnnumbered(id string) (factor float64, satisfied Satisfied, _ error) {
 	if b == nil {
 		return 1, 0, nil
@@ -97,19 +97,20 @@ func (b *Boosts) product(applies func(*boosted) bool) (factor float64, satisfied
 	return factor, satisfied
 }
 
-// Part is the items of a set that agree in some of the boosts.
+// Part is a subset of items that behave the same under the boosts considered so far.
 type Part struct {
 	// Items is not empty. It is valid until the visit ends, and must not be changed.
 	Items text.Set
 	// Highest is a factor that none of them exceeds.
 	Highest float64
-	// Uniform reports that they agree in all boosts, so each has that factor.
+	// Uniform reports that the same boosts apply to all Items, so each has the factor Highest.
 	Uniform bool
 }
 
-// Divide visits the two halves of a set of NewSet by the strongest boost, the one with the higher factors first. If a visit asks for it,
-// and its part is not uniform, that is divided by the next boost. This is branch and bound: a caller that knows which score it takes to
-// reach the page leaves most of the 2^n classes alone. Without boosts, the set is the only part. Errors: those of visit and of the store.
+// Divide partitions items, which must come from NewSet, by the strongest boost and visits both parts, the
+// higher factor first. If visit returns true for a part that is not uniform, that part is divided by the next
+// boost. This is branch and bound: given the score needed to reach the page, a caller can prune most of the
+// 2^n combinations. Without boosts, the whole set is the only part.
 func (b *Boosts) Divide(items text.Set, visit func(Part) (divide bool, err error)) error {
 	if b != nil {
 		return b.divide(items, 0, 1, visit)
@@ -121,7 +122,7 @@ func (b *Boosts) Divide(items text.Set, visit func(Part) (divide bool, err error
 	return err
 }
 
-// divide is Divide for items that have the factor known from the boosts before next.
+// divide implements Divide from boost next on. known is the items' combined factor from the earlier boosts.
 func (b *Boosts) divide(items text.Set, next int, known float64, visit func(Part) (bool, error)) error {
 	x := &b.all[next]
 	if x.set == nil {
@@ -157,7 +158,8 @@ func (b *Boosts) divide(items text.Set, next int, known float64, visit func(Part
 	return nil
 }
 
-// Part returns s with only the items of a part of its Set, which it keeps and does not change. REQUIRES: s is not lazy.
+// Part returns s restricted to items, a subset of s.Set that it retains but does not modify. REQUIRES: s is
+// not lazy.
 func (s *Selection) Part(items text.Set) *Selection {
 	part := *s
 	part.only, part.closed = items, true

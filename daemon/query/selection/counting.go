@@ -8,10 +8,11 @@ import (
 	"github.com/tidaldb/tidal/daemon/text"
 )
 
-// This file has the matches of earlier releases. The shards of a collection must agree on them while a member of such a release may hold
-// one.
+// This file implements the matching rules of earlier releases. All shards of a collection must use them as
+// long as a member running such a release may hold one.
 
-// WithAnyWord returns m with the matches of members without ident.CapLasting: if no item has all words, those with any.
+// WithAnyWord relaxes m as members without ident.CapLasting do: if no item contains all words, any word is
+// enough.
 func (m *Matches) WithAnyWord() *Matches {
 	relaxed := *m
 	if m.Complete == 0 {
@@ -20,8 +21,8 @@ func (m *Matches) WithAnyWord() *Matches {
 	return &relaxed
 }
 
-// WithMostWords returns m with the matches of members without ident.CapTitles: the items with the most words. The grade of an item is
-// their number. REQUIRES: no word is small. Errors: those of Of.
+// WithMostWords relaxes m as members without ident.CapTitles do: the items with the most words match, and
+// their grade is that word count. REQUIRES: the query has no stop words.
 func (m *Matches) WithMostWords(allWords bool) (*Matches, error) {
 	c, q, words := m.index.Corpus, m.query, len(m.query.Words)
 	switch {
@@ -43,7 +44,8 @@ func (m *Matches) WithMostWords(allWords bool) (*Matches, error) {
 	return m.with(items, most, unfiltered), nil
 }
 
-// mostWords returns the most words that an item of the tiers has, and the items with so many. REQUIRES: the query has several words.
+// mostWords returns the items in t that contain the most query words, and how many they contain. REQUIRES:
+// the query has several words.
 func mostWords(c *corpus.Corpus, q *interpret.Query, t Tiers) (items text.Set, words int) {
 	switch {
 	case !t.All.IsEmpty():
@@ -54,7 +56,7 @@ func mostWords(c *corpus.Corpus, q *interpret.Query, t Tiers) (items text.Set, w
 		return t.Any, 1
 	}
 
-	// The highest count has each bit, from the top one down, that any of the remaining items has.
+	// Find the maximum of the bit-sliced counts, starting with the most significant bit.
 	items = c.CopySet(t.Several)
 	for bit, digit := range slices.Backward(countWords(c, q.Postings())) {
 		if items.Meets(digit) {

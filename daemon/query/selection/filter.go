@@ -7,21 +7,22 @@ import (
 	"github.com/tidaldb/tidal/daemon/text"
 )
 
-// A value that more than one of broadShare items have is broad, unless fewer than broadItems have it. Its column then decides a
-// condition faster than its postings, because the result is cached by block.
+// A value is broad if it occurs in more than 1/broadShare of the items, and in more than broadItems. Its
+// column then evaluates a condition faster than its postings, because results are cached by block.
 const (
 	broadShare = 32
 	broadItems = 4096
 )
 
-// undecided is a condition that the sets of a Selection do not reflect.
+// undecided is a condition that has not been applied to a Selection's sets.
 type undecided struct {
 	filter.Condition
-	// granted has the items that satisfy those alternatives that were taken out of the condition; nil: there are none.
+	// granted, if not nil, holds the items that match alternatives already evaluated and removed from the
+	// condition.
 	granted text.Set
 }
 
-// filterPosted applies the conditions of the filter that name few items, and leaves the others undecided.
+// filterPosted applies the filter's selective conditions using postings, and leaves the others undecided.
 func (s *Selection) filterPosted() error {
 	for _, condition := range s.filter {
 		if len(condition.Either) > 0 {
@@ -76,7 +77,7 @@ func (s *Selection) filterEither(alternatives filter.Filter) error {
 	return nil
 }
 
-// decide applies the undecided conditions, by their columns.
+// decide applies the undecided conditions using their columns.
 func (s *Selection) decide() {
 	if s.only == nil && len(s.undecided) > 0 {
 		s.only = s.corpus.Columns.Exists()
@@ -103,13 +104,13 @@ func (u undecided) test(c *corpus.Corpus) func(number uint32) bool {
 	return func(number uint32) bool { return u.granted.Has(number) || holds(number) }
 }
 
-// posted returns a new set of the items for which a condition holds, without regard to its Not; nil: the index cannot find them, or
-// its column is faster.
+// posted returns a new set of the items that satisfy condition, ignoring its Not field. It returns nil if the
+// index cannot evaluate the condition, or if the column would be faster.
 func posted(c *corpus.Corpus, condition filter.Condition) (text.Set, error) {
 	if condition.Attribute == filter.ID && len(condition.Ranges) == 0 && !condition.Any {
 		return c.Numbered(condition.Values)
 	}
-	if !condition.Indexed() || c.Columns.Index().Left > 0 { // A walk may not have reached all items.
+	if !condition.Indexed() || c.Columns.Index().Left > 0 { // Reindexing may not have reached all items.
 		return nil, nil
 	}
 	postings, err := c.AllPostings()
@@ -147,7 +148,8 @@ func posted(c *corpus.Corpus, condition filter.Condition) (text.Set, error) {
 	return having, nil
 }
 
-// correct lets the column decide a condition for the outdated items, of which the postings have the former values. It changes both sets.
+// correct re-evaluates condition from the column for the outdated items, whose postings still reflect their
+// old values. It modifies both sets.
 func correct(c *corpus.Corpus, condition filter.Condition, having, outdated text.Set) {
 	having.Remove(outdated)
 	outdated.Keep(c.Columns.Exists())

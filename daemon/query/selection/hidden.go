@@ -9,14 +9,15 @@ import (
 	"github.com/tidaldb/tidal/daemon/state"
 )
 
-// hiddenItems tells which items a user hides. The zero hiddenItems hides none.
+// hiddenItems looks up the items that a user has hidden. The zero value hides nothing.
 type hiddenItems struct {
 	view    *state.View
-	prefix  []byte // of the keys of the user's hard negatives; empty: the store has none
+	prefix  []byte // key prefix of the user's hard negatives; empty if none are stored
 	pending map[string]entity.HardNeg
 }
 
-// hiddenBy returns what a user hides, who may be empty. Most users hide nothing; for them the only cost is one lookup.
+// hiddenBy returns the items hidden by user, which may be empty. Most users hide nothing, which costs a
+// single lookup.
 func hiddenBy(items corpus.Items, user string, pending map[string]entity.HardNeg) (h hiddenItems, err error) {
 	h = hiddenItems{view: items.View, pending: pending}
 	if user == "" {

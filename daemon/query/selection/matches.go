@@ -7,12 +7,12 @@ import (
 	"github.com/tidaldb/tidal/daemon/text"
 )
 
-// Tiers has items by how many words of a text they have. Any contains the other sets, and two may be the same. Callers must not change
-// them.
+// Tiers groups items by how many query words they contain. Any is a superset of the other sets, which may
+// alias each other. Callers must not modify them.
 type Tiers struct {
-	Any     text.Set // at least one word that is not small
-	Several text.Set // such a word and any other one; nil for a text of one word
-	All     text.Set // all words that are not small
+	Any     text.Set // at least one word that is not a stop word
+	Several text.Set // such a word plus any other; nil for a single-word query
+	All     text.Set // all words other than stop words
 }
 
 // tiersOf returns the tiers of all visible items for a query with words. It needs only the numbers in the postings, and combines 64
@@ -49,7 +49,7 @@ func tiersOf(c *corpus.Corpus, q *interpret.Query) Tiers {
 	return t
 }
 
-// countingTiers is tiersOf for words that are not small.
+// countingTiers implements tiersOf for the words that are not stop words.
 func countingTiers(c *corpus.Corpus, words []list.Word) Tiers {
 	first := c.NewSet()
 	words[0].AddTo(first)
@@ -108,7 +108,7 @@ func (t Tiers) among(s *Selection) Tiers {
 // isOne reports whether Any and All are the same set, as they are for most texts of one word.
 func (t Tiers) isOne() bool { return &t.Any[0] == &t.All[0] }
 
-// complete returns the tiers of only the items with all words, of which none is small or guessed.
+// complete restricts t to the items that contain all words. The query must have no stop words or guesses.
 func (t Tiers) complete() Tiers {
 	if t.Several == nil {
 		return t
@@ -116,16 +116,18 @@ func (t Tiers) complete() Tiers {
 	return Tiers{Any: t.All, Several: t.All, All: t.All}
 }
 
-// Matches is the selected items that have words of a text. Callers must not change its sets.
+// Matches holds the selected items that contain query words. Callers must not modify its sets.
 type Matches struct {
 	Tiers
-	// Items is the size of Any, and Complete that of All. Complete is 0 if the matches have been relaxed.
+	// Items and Complete are the sizes of Any and All. Complete is 0 if the matches have been relaxed.
 	Items, Complete int
 
-	// Set has the items that counts, facets and sorted lists describe. It is All, unless that is empty and the matches have been relaxed.
+	// Set holds the items that counts, facets and sorted lists are based on. It equals All unless the matches
+	// have been relaxed.
 	Set   text.Set
-	Count int // of Set
-	// Leading has the items that precede all others by relevance. It is All, Set, or a part of Set.
+	Count int // size of Set
+	// Leading holds the top tier, whose items rank before all others by relevance. It is All, Set or a subset
+	// of Set.
 	Leading text.Set
 	Relaxed Relaxation
 
@@ -150,8 +152,8 @@ func newMatches(index *corpus.Index, q *interpret.Query, visible Tiers, s *Selec
 	return m
 }
 
-// ByText returns the items that satisfy conditions and have any word of a query or, with allWords, all of them. REQUIRES: the query has
-// words. Errors: those of Of.
+// ByText returns the items that satisfy conditions and contain any word of q, or all of them if allWords is
+// set. It fails in the same cases as Of. REQUIRES: q has words.
 func ByText(index *corpus.Index, q *interpret.Query, conditions Conditions, allWords bool) (*Matches, error) {
 	visible := tiersOf(index.Corpus, q)
 	s, err := within(index.Corpus, visible.Any, conditions)
@@ -164,7 +166,7 @@ func ByText(index *corpus.Index, q *interpret.Query, conditions Conditions, allW
 	return m, nil
 }
 
-// Find is ByText for a caller that has the Selection of its conditions, which is not lazy.
+// Find is like ByText, for a caller that already has s, the non-lazy Selection for conditions.
 func Find(index *corpus.Index, q *interpret.Query, conditions Conditions, s *Selection, allWords bool) *Matches {
 	existing := *s
 	if s.only == nil && s.without != nil {
@@ -177,10 +179,10 @@ func Find(index *corpus.Index, q *interpret.Query, conditions Conditions, s *Sel
 	return m
 }
 
-// IsFiltered reports whether the request has a filter besides that of its scope.
+// IsFiltered reports whether the request has a filter in addition to its scope's.
 func (m *Matches) IsFiltered() bool { return len(m.conditions.Filter) > len(m.index.Scope.Filter) }
 
-// Unfiltered returns the tiers as they would be without that filter. Errors: those of Of.
+// Unfiltered returns the tiers without the request's own filter. The scope's filter still applies.
 func (m *Matches) Unfiltered() (Tiers, error) {
 	conditions := m.conditions
 	conditions.Filter = m.index.Scope.Filter
@@ -200,7 +202,7 @@ func (m *Matches) Unanticipated(t Tiers) Tiers {
 	return tiersOf(m.index.Corpus, q).among(Exactly(m.index.Corpus, t.Any))
 }
 
-// with returns m with another Set, whose items have a grade. See Relaxation.
+// with returns a copy of m whose Set is items, with the given grades. See Relaxation.
 func (m *Matches) with(items text.Set, grade, unfiltered int) *Matches {
 	relaxed := *m
 	relaxed.Set = items

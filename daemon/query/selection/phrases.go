@@ -13,13 +13,14 @@ const (
 	maxPhraseBytes = 64 << 20
 )
 
-// tooCommon refuses phrases for which too many items or bytes would have to be read.
+// tooCommon returns the error for phrases that would require reading too many items or bytes.
 func tooCommon(have, limit int, unit string) error {
 	const detail = "the words of its phrases are too common: at least %d %s would have to be read, limit %d; add a rarer word to the phrase, or a filter"
 	return api.BadField("q", detail, have, unit, limit).Exceeds(float64(have), float64(limit), unit)
 }
 
-// keepPhrases narrows s to the items that have the phrases, and lack the negated ones. Errors: that of tooCommon, or those of the store.
+// keepPhrases restricts s to the items that contain the required phrases and none of the excluded ones. It
+// may return a tooCommon error.
 func (s *Selection) keepPhrases(phrases []interpret.Constraint) error {
 	var open []interpret.Constraint
 	for _, p := range phrases {
@@ -45,7 +46,8 @@ func (s *Selection) keepPhrases(phrases []interpret.Constraint) error {
 	return nil
 }
 
-// demand narrows s by a phrase. having is a set of the items whose texts have it, which s may keep and change.
+// demand applies phrase p to s. having holds the items whose text contains the phrase, and s takes ownership
+// of it.
 func (s *Selection) demand(p interpret.Constraint, having text.Set) {
 	having.AddAll(p.Certain)
 	for _, number := range p.Spared {
@@ -58,7 +60,8 @@ func (s *Selection) demand(p interpret.Constraint, having text.Set) {
 	s.narrow(having, p.Not)
 }
 
-// findPhrases returns for each phrase a new set of the items in whose texts it is. It reads an item once, and only if it may be found.
+// findPhrases returns, for each phrase, a new set of the items that contain it. It reads each item at most
+// once, and only if the item is still selected.
 func (s *Selection) findPhrases(phrases []interpret.Constraint) ([]text.Set, error) {
 	c := s.corpus
 	read, found := c.NewSet(), make([]text.Set, len(phrases))

@@ -12,28 +12,32 @@ import (
 	"github.com/tidaldb/tidal/daemon/text"
 )
 
-// If no item has all words of a text, the matches are the items with the words of the best one, and those with more words than it has. The
-// best item is that with the highest score, so matching and ranking have one definition of it, and a word weighs in both by its rarity.
+// This file implements query relaxation. If no item contains all query words, the matches are the items that
+// contain the best item's words, plus items with more words than that. The best item is the one with the
+// highest score, so matching and ranking agree on it, and both weight words by rarity.
 
-// The grades of matches. Those of the shards with the highest one are the matches of a collection.
+// Match grades. A collection's matches come from the shards with the highest grade.
 const (
-	// gradeLeft is that of the items with the words of the best one that the filter has left, if it has removed all matches.
+	// gradeLeft applies when the filter has removed all matches. It marks the items with the same words as
+	// the best remaining item.
 	gradeLeft = 1 + iota
 	gradeBest
 	gradeComplete
 )
 
-// maxKeywords is the most words that a text may have, without the small ones, for all of its matches to precede the other items. A longer
-// text is a sentence, of which long items have many words by chance. Those items count as matches, but are ranked by their scores alone.
+// maxKeywords is the maximum query length, excluding stop words, for which all matches rank before other
+// items. A longer query is a sentence, and long items contain many of its words by chance. Such items count
+// as matches, but are ranked by score alone.
 const maxKeywords = 5
 
-// Relaxation says how good the matches are. Members exchange it as JSON, so the names of its fields never change.
+// Relaxation describes how far a query had to be relaxed. Members exchange it as JSON, so its field names
+// must not change.
 type Relaxation struct {
-	// Selected is the grade of the matches; 0: there are none.
+	// Selected is the grade of the matches, or 0 if there are none.
 	Selected int `json:"Selected"`
-	// Unfiltered is the same without the filter of the request.
+	// Unfiltered is the grade without the request's filter.
 	Unfiltered int `json:"Unfiltered"`
-	// Dropped has the places in the text of the words that a match lacks, ascending.
+	// Dropped lists, in ascending order, the positions of the query words that some match lacks.
 	Dropped []int `json:"Dropped,omitempty"`
 }
 
@@ -48,7 +52,7 @@ func (x *Relaxation) Add(shard Relaxation) {
 	}
 }
 
-// Words returns those of an input in a collection that were dropped, each once.
+// Words returns the distinct words of in that were dropped.
 func (x *Relaxation) Words(c *entity.Collection, in interpret.Input) (dropped []string) {
 	if len(x.Dropped) == 0 {
 		return nil
@@ -62,7 +66,7 @@ func (x *Relaxation) Words(c *entity.Collection, in interpret.Input) (dropped []
 	return dropped
 }
 
-// WordSet has a bit for some of the words of a text, by their places. Small words are never among them.
+// WordSet is a bitmap of query word positions. It never includes stop words.
 type WordSet uint64
 
 // MaxWordSets bounds Best.Words.
@@ -70,8 +74,8 @@ const MaxWordSets = interpret.MaxWords
 
 // Best describes the items with the highest score for a text. Members exchange it as JSON, so the names of its fields never change.
 type Best struct {
-	Score uint32    `json:"Score"` // without popularity and small words; 0: no item has a word
-	Words []WordSet `json:"Words"` // that each of them has, ascending and each once
+	Score uint32    `json:"Score"` // excluding popularity and stop words; 0 if nothing matches
+	Words []WordSet `json:"Words"` // the words of each such item, sorted and deduplicated
 }
 
 // BestOfComplete returns the Best of items with all words, which is better than any score.
@@ -96,7 +100,7 @@ func (b *Best) Add(other Best) {
 	}
 }
 
-// Having returns a new set of those of some items that have the words of any of the best ones.
+// Having returns a new set of the items in among that contain all the words of at least one best item.
 func (b *Best) Having(c *corpus.Corpus, q *interpret.Query, among text.Set) text.Set {
 	all, having, word := c.NewSet(), c.NewSet(), c.NewSet()
 	for _, words := range b.Words {
@@ -113,8 +117,8 @@ func (b *Best) Having(c *corpus.Corpus, q *interpret.Query, among text.Set) text
 	return all
 }
 
-// Bests has the best items of a collection with and without the filter of a request. Members exchange it as JSON, so the names of its
-// fields never change.
+// Bests describes a collection's best items with and without the request's filter. Members exchange it as
+// JSON, so its field names must not change.
 type Bests struct {
 	Selected   Best `json:"Selected"`
 	Unfiltered Best `json:"Unfiltered"`
@@ -129,8 +133,9 @@ func (m *Matches) graded(grade int) *Matches {
 	return &complete
 }
 
-// WithWordsOf returns m with the items that are as good as the best ones. Those without the filter decide, or adding a filter could
-// raise the count. If it has removed them all, the others are only partial matches; see query.SearchResult.Settle.
+// WithWordsOf relaxes m to the items that match as well as the best ones. It uses the unfiltered best items,
+// because otherwise adding a filter could raise the count. If the filter removes all such matches, the rest
+// are only partial matches; see query.SearchResult.Settle.
 func (m *Matches) WithWordsOf(best Bests) *Matches {
 	if items, leading := m.asGoodAs(best.Unfiltered); !items.IsEmpty() {
 		relaxed := m.with(items, gradeBest, gradeBest)
@@ -143,8 +148,9 @@ func (m *Matches) WithWordsOf(best Bests) *Matches {
 	return m
 }
 
-// asGoodAs returns a new set of the items that have the words of any of the best ones, or more words than it has. Otherwise the one item
-// with a rare word would displace all that have two common ones. leading has those of them that precede all other items.
+// asGoodAs returns a new set of the items that contain a best item's words, or more words than it does.
+// Without the second rule, one item with a rare word would displace every item with two common ones. leading
+// is the subset that ranks before all other items.
 func (m *Matches) asGoodAs(best Best) (items, leading text.Set) {
 	having := best.Having(m.index.Corpus, m.query, m.Any)
 	if !m.query.Refined || m.Several.IsEmpty() {
@@ -162,7 +168,7 @@ func (m *Matches) asGoodAs(best Best) (items, leading text.Set) {
 		fewest = min(fewest, bits.OnesCount64(uint64(words)))
 	}
 
-	// An item with all words has those of the best one anyway.
+	// An item with all words already contains the best item's words.
 	if fewest+1 >= len(counting) {
 		return having, having
 	}
@@ -174,7 +180,8 @@ func (m *Matches) asGoodAs(best Best) (items, leading text.Set) {
 	return items, items
 }
 
-// lacking returns the places of the words that any of some items lacks. areComplete says that only small words can be.
+// lacking returns the positions of the words that are missing from any of items. areComplete means that only
+// stop words can be missing.
 func lacking(c *corpus.Corpus, q *interpret.Query, items text.Set, areComplete bool) (places []int) {
 	var having text.Set
 	for i, w := range q.Words {

@@ -1,9 +1,9 @@
-// Package selection is the second stage of a search or a feed. It decides which items may be in the result: those that satisfy the
-// filter and the phrases, that the user does not hide and, with a text, that have its words.
+// Package selection is the second stage of a search or feed. It determines which items may appear in the
+// result: they must satisfy the filter and phrases, not be hidden by the user, and contain the query words,
+// if there are any.
 //
-// It computes no score and no order. Counts, facets and sorted lists describe what it selects, so they are exact whatever the page is.
-//
-// Callers: query, and its later stages for the results.
+// It does no scoring or ordering. Counts, facets and sorted lists are computed from the selection, so they
+// are exact on every page.
 package selection
 
 import (
@@ -20,33 +20,35 @@ import (
 	"github.com/tidaldb/tidal/daemon/text"
 )
 
-// Conditions are what a request demands of an item besides its words.
+// Conditions holds a request's constraints other than its query words.
 type Conditions struct {
 	Filter  filter.Filter
 	Phrases []interpret.Constraint
 	Without []string // ids of items to leave out
 
-	User    string                    // the items that this user hides are left out; empty: no user
+	User    string                    // optional; items that this user hides are left out
 	Pending map[string]entity.HardNeg // see corpus.Pending.Hides
-	Unseen  bool                      // also those that User has interacted with
+	Unseen  bool                      // also leave out items that User has interacted with
 }
 
-// Selection is the items that satisfy Conditions. No method changes it.
+// Selection is an immutable set of the items that satisfy Conditions.
 //
-// A search needs all of them, as sets. A feed usually ends among the most popular items, so its Selection is lazy: it tests those one by
-// one, and reads whole columns only if that turns out to be cheaper.
+// A search needs all of them as bitmaps. A feed is usually filled from the most popular items, so its
+// Selection is lazy: it tests items one at a time, and reads whole columns only if that turns out to be
+// cheaper.
 type Selection struct {
 	corpus *corpus.Corpus
 
-	only    text.Set // nil: all items; it has none of without
-	without text.Set // nil: none
-	closed  bool     // only also decides about the items without a number
+	only    text.Set // nil means all items; disjoint from without
+	without text.Set // may be nil
+	closed  bool     // unnumbered items are excluded
 
-	filter    filter.Filter // All of it decides about the items without a number.
+	filter    filter.Filter // the whole filter, for testing unnumbered items
 	undecided []undecided
 	tests     []func(number uint32) bool
 
-	// These are tested for each item that is about to be admitted, unless the sets reflect them.
+	// hidden and ids are checked for each item before it is admitted, unless listed reports that the sets
+	// already exclude them.
 	listed bool
 	hidden hiddenItems
 	ids    []string // ascending
@@ -56,12 +58,14 @@ type Selection struct {
 	shown Shown
 }
 
-// Of returns the items that satisfy conditions. Errors: a *api.Problem for phrases that are too common, or those of the store.
+// Of returns the items that satisfy conditions. It returns an *api.Problem if a phrase's words are too
+// common.
 func Of(c *corpus.Corpus, conditions Conditions) (*Selection, error) {
 	return within(c, nil, conditions)
 }
 
-// within is Of for the items of a set from the postings, which it does not change; nil: for all.
+// within is like Of, but needs to be correct only for matches, a set taken from the postings that it does not
+// modify. A nil set means all items.
 func within(c *corpus.Corpus, matches text.Set, conditions Conditions) (*Selection, error) {
 	s, err := begin(c, conditions)
 	if err != nil {
@@ -86,14 +90,14 @@ func within(c *corpus.Corpus, matches text.Set, conditions Conditions) (*Selecti
 	return s, nil
 }
 
-// Lazily is Of for a caller that tests items one by one. It ignores Phrases and Unseen. Errors: those of the store.
+// Lazily is like Of, for a caller that tests items one at a time. It ignores Phrases and Unseen.
 func Lazily(c *corpus.Corpus, conditions Conditions) (*Selection, error) {
 	s, err := begin(c, conditions)
 	if err != nil {
 		return nil, err
 	}
 
-	// A circle is decided for whole blocks anyway.
+	// A radius filter is evaluated for whole blocks anyway.
 	areFew := s.only != nil && len(s.undecided) > 0 && s.only.Len() <= columns.MaxPopular
 	if areFew || conditions.Filter.HasCircle() {
 		s.decide()
@@ -105,12 +109,12 @@ func Lazily(c *corpus.Corpus, conditions Conditions) (*Selection, error) {
 	return s, nil
 }
 
-// Exactly returns the Selection of the items of a set, which it keeps.
+// Exactly returns a Selection of exactly items, which it retains.
 func Exactly(c *corpus.Corpus, items text.Set) *Selection {
 	return &Selection{corpus: c, only: items, closed: true, listed: true}
 }
 
-// begin returns a Selection whose sets reflect the conditions that name few items.
+// begin returns a Selection with only the selective conditions applied.
 func begin(c *corpus.Corpus, conditions Conditions) (_ *Selection, err error) {
 	s := &Selection{corpus: c, filter: conditions.Filter, ids: slices.Sorted(slices.Values(conditions.Without))}
 	s.hidden, err = hiddenBy(c.Items, conditions.User, conditions.Pending)
@@ -120,7 +124,7 @@ func begin(c *corpus.Corpus, conditions Conditions) (_ *Selection, err error) {
 	return s, s.filterPosted()
 }
 
-// narrow keeps only the given items or, with not, only the others. It may keep and change the set.
+// narrow intersects s with items, or subtracts them if not is set. It takes ownership of items.
 func (s *Selection) narrow(items text.Set, not bool) {
 	switch {
 	case not && s.without == nil:
@@ -134,7 +138,7 @@ func (s *Selection) narrow(items text.Set, not bool) {
 	}
 }
 
-// settle ends the making of s.
+// settle finishes building s.
 func (s *Selection) settle() {
 	if s.only != nil && s.without != nil {
 		s.only.Remove(s.without)
@@ -163,7 +167,7 @@ func (s *Selection) listExcluded(conditions Conditions) error {
 	return err
 }
 
-// excludedByID returns a new set of the items that are hidden or left out; nil: there are none.
+// excludedByID returns a new set of the hidden and explicitly excluded items, or nil if there are none.
 func (s *Selection) excludedByID() (text.Set, error) {
 	hidden, err := s.hidden.all()
 	if err != nil || len(hidden)+len(s.ids) == 0 {
@@ -190,7 +194,7 @@ func (s *Selection) Decided() *Selection {
 	return &decided
 }
 
-// ExceptSeen returns s without some more items.
+// ExceptSeen returns a copy of s that also excludes numbers.
 func (s *Selection) ExceptSeen(numbers []uint32) *Selection {
 	rest := *s
 	rest.seen = make(map[uint32]bool, len(s.seen)+len(numbers))
@@ -211,8 +215,8 @@ func (s *Selection) ExceptShown(shown Shown) *Selection {
 // Restricts reports whether Has is false for any item.
 func (s *Selection) Restricts() bool { return s.only != nil || s.without != nil || s.IsLazy() }
 
-// Has reports whether an item is selected as far as its number tells. It is cheap; Admits has the last word. The number 0 stands for an
-// item that has none yet.
+// Has is a cheap check of whether an item is selected, based only on its number. Admits is the definitive
+// check. The number 0 represents an unnumbered item.
 func (s *Selection) Has(number uint32) bool {
 	if number == 0 {
 		return !s.closed
@@ -231,7 +235,7 @@ func (s *Selection) Has(number uint32) bool {
 // IsSeen reports whether an item was given to ExceptSeen.
 func (s *Selection) IsSeen(number uint32) bool { return s.seen[number] }
 
-// Admits reports whether an item may be in the result. Errors: those of the store.
+// Admits reports whether an item may appear in the result.
 func (s *Selection) Admits(id string, number uint32) (bool, error) {
 	if s.seen[number] || s.shown.Has(id) || !s.Has(number) {
 		return false, nil
@@ -256,8 +260,8 @@ func (s *Selection) Admits(id string, number uint32) (bool, error) {
 	return !hidden, nil
 }
 
-// AdmitsNumber is Admits for an item for which Has is true. It reads the id only if the user hides any items, so the caller must have
-// given those of Conditions.Without to ExceptSeen.
+// AdmitsNumber is like Admits, for an item for which Has is true. It reads the id only if the user hides any
+// items, so the caller must have passed the items in Conditions.Without to ExceptSeen.
 func (s *Selection) AdmitsNumber(number uint32) (bool, error) {
 	if s.listed || s.hidden.isEmpty() {
 		return !s.seen[number], nil
@@ -265,7 +269,8 @@ func (s *Selection) AdmitsNumber(number uint32) (bool, error) {
 	return s.Admits(s.corpus.Columns.ID(number), number)
 }
 
-// Members returns the items for which Has is true, if a set has them all; otherwise nil. The caller must not change it.
+// Members returns the items for which Has is true, or nil if they are not materialized as a set. The caller
+// must not modify it.
 func (s *Selection) Members() text.Set {
 	mayLackNumbers := !s.closed && !s.corpus.Columns.Numbered() // Only a walk finds such items.
 	if s.IsLazy() || mayLackNumbers {
@@ -286,7 +291,7 @@ func (s *Selection) Set() text.Set {
 	return all
 }
 
-// Keep removes the items that s does not admit from a set. It ignores ExceptShown. REQUIRES: s is not lazy. Errors: those of the store.
+// Keep removes everything that s does not admit from items. It ignores ExceptShown. REQUIRES: s is not lazy.
 func (s *Selection) Keep(items text.Set) error {
 	s.keepListed(items)
 	for number := range s.seen {
@@ -312,7 +317,7 @@ func (s *Selection) keepListed(items text.Set) {
 	}
 }
 
-// Narrowed returns s without the items that are not in a set. REQUIRES: s is not lazy.
+// Narrowed returns the intersection of s and items. REQUIRES: s is not lazy.
 func (s *Selection) Narrowed(items text.Set) *Selection {
 	rest := *s
 	rest.only = s.corpus.CopySet(items)

@@ -2,10 +2,11 @@ package selection
 
 import "slices"
 
-// Shown has short hashes of the ids on the earlier pages of a list. The next page is the best of the other items, however the list
-// has changed. The zero Shown has no items.
+// Shown holds short hashes of the ids on earlier pages. The next page consists of the best remaining items,
+// however the ranking has changed in between. The zero Shown is empty.
 //
-// An item with the hash of an earlier one is left out with it. That happens in one of 8,600 lists that are read to their thousandth item.
+// A hash collision wrongly omits an item. That happens in one in 8,600 lists that are read to their
+// thousandth item.
 type Shown struct {
 	Seed   uint64   `json:"Seed"`   // differs between lists, so that no two ids collide in all of them
 	Hashes []uint32 `json:"Hashes"` // ascending
@@ -33,7 +34,7 @@ func (s Shown) Has(id string) bool {
 	return found
 }
 
-// With returns s with further items.
+// With returns a copy of s with ids added.
 func (s Shown) With(ids []string) Shown {
 	hashes := append(make([]uint32, 0, len(s.Hashes)+len(ids)), s.Hashes...)
 	for _, id := range ids {

@@ -9,8 +9,8 @@ import (
 	"github.com/tidaldb/tidal/daemon/text"
 )
 
-// countWords returns how many words each item has, as a bit-sliced index (P. O'Neil and D. Quass, 1997): set i has the items whose count
-// has bit i.
+// countWords counts the words that each item contains, as a bit-sliced index (P. O'Neil and D. Quass, 1997):
+// set i holds the items whose count has bit i set.
 func countWords(c *corpus.Corpus, words []list.Word) []text.Set {
 	digits := make([]text.Set, bits.Len(uint(len(words))))
 	for i := range digits {
@@ -30,7 +30,8 @@ func countWords(c *corpus.Corpus, words []list.Word) []text.Set {
 	return digits
 }
 
-// withMoreWords returns a new set of those of some items that have more than so many of the words, which is fewer than all.
+// withMoreWords returns a new set of the items in among that contain more than count of words. count must be
+// less than len(words).
 func withMoreWords(c *corpus.Corpus, words []list.Word, count int, among text.Set) text.Set {
 	// Two counts are compared from their top bits down. The first bit that differs decides.
 	more, equal := c.NewSet(), c.CopySet(among)
