@@ -9,9 +9,9 @@ import (
 	"github.com/tidaldb/tidal/daemon/datadir"
 )
 
-// Adopt lets New open a data directory that was moved, which it otherwise refuses with a *datadir.CopiedError. The
-// caller states that the original is gone. Errors: *copies.RefusedError for a directory of another user, and those of
-// datadir.Adopt.
+// Adopt marks dataDir as moved rather than copied, so that New no longer rejects it with a
+// *datadir.CopiedError. The caller must be sure that the original directory is gone. Adopt returns a
+// *copies.RefusedError if another user owns the directory.
 func Adopt(fs vfs.FS, dataDir string) error {
 	if refused, ok := errors.AsType[*copies.RefusedError](ownedByCaller(dataDir)); ok && fs == vfs.Default {
 		return refused

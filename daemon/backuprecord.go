@@ -6,14 +6,15 @@ import (
 	"github.com/tidaldb/tidal/daemon/api"
 )
 
-// keepBackupRecord saves this member's record of backups, and keeps it in step with those of the other members.
+// keepBackupRecord starts the task that persists this member's backup record and syncs it with the other
+// members' records.
 func (d *Daemon) keepBackupRecord() {
 	d.backups.Export(d.registry)
 	d.runUntilStopped("record of backups", func(ctx context.Context) { d.backups.Run(ctx, d.backupRecordsOfPeers) })
 }
 
-// backupRecordsOfPeers returns the records in the status of each member. The result is false if this member is in no cluster yet, or
-// if it has peers and none of them responds.
+// backupRecordsOfPeers collects the backup record from each member's status. asked is false if this member
+// has not joined a cluster yet, or if it has peers and none of them responds.
 func (d *Daemon) backupRecordsOfPeers(ctx context.Context) (records []api.BackupRecord, asked bool) {
 	if d.member.Roster().Version == 0 {
 		return nil, false

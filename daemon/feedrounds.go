@@ -8,7 +8,7 @@ import (
 	"github.com/tidaldb/tidal/daemon/status"
 )
 
-// makeFeedRounds makes what publishes the condition of the named change feeds.
+// makeFeedRounds creates the monitor that publishes the health of the named change feeds.
 func (d *Daemon) makeFeedRounds(feeds *feed.Source, cluster *status.Cluster) {
 	d.feedRounds = &round.Monitor{Cluster: status.Feeds{Cluster: cluster, Measure: feeds.Report}, Feeds: feeds, Logger: d.log}
 	d.registry.MustRegister(d.feedRounds)
@@ -21,7 +21,7 @@ func (d *Daemon) makeFeedRounds(feeds *feed.Source, cluster *status.Cluster) {
 	}
 }
 
-// runFeedRounds publishes rounds until the daemon stops.
+// runFeedRounds runs the change feed monitor until the daemon stops.
 func (d *Daemon) runFeedRounds() {
 	ctx, cancel := context.WithCancel(context.Background())
 	d.run("rounds of change feeds", func() error {

@@ -10,7 +10,9 @@ import (
 	"github.com/tidaldb/tidal/daemon/lifecycle"
 )
 
-// advanceIdleFeeds keeps the checkpoints of change feeds without changes from expiring or delaying an erasure, while this member leads.
+// advanceIdleFeeds starts a task that, while this member is the leader, advances the checkpoints of change
+// feeds that have no new changes. Otherwise an idle feed would expire, or would retain the log and delay the
+// erasure of deleted users.
 func (d *Daemon) advanceIdleFeeds() {
 	d.runUntilStopped("idle change feeds", func(ctx context.Context) {
 		for range d.beat.Ticks(ctx, time.Second) {
@@ -33,7 +35,7 @@ func (d *Daemon) advanceCheckpoints(ctx context.Context) error {
 		before = time.Now().Add(-step)
 	}
 
-	ctx, cancel := context.WithTimeout(ctx, 5*time.Second) // The checkpoints of consumers wait meanwhile.
+	ctx, cancel := context.WithTimeout(ctx, 5*time.Second) // Consumers cannot save checkpoints while the lock is held.
 	defer cancel()
 	d.feeds.Writing.Lock()
 	defer d.feeds.Writing.Unlock()

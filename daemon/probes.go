@@ -10,7 +10,8 @@ import (
 	"github.com/tidaldb/tidal/daemon/replica/progress"
 )
 
-// probes returns what the member measures its links with. They are used only once it has started.
+// probes returns the functions that the member uses to measure its links. They are only called after it has
+// started.
 func (d *Daemon) probes() progress.Probes {
 	return progress.Probes{
 		Streams: func(id ident.MemberID) progress.Streams {
@@ -30,8 +31,9 @@ func (d *Daemon) probes() progress.Probes {
 	}
 }
 
-// probeWrite sends an empty write to the member at addr. One with padding has a connection of its own, because it blocks that
-// connection on a link with a wrong MTU, where the small writes of clients still pass.
+// probeWrite sends an empty write with padding bytes to the member at addr. Padded probes use a separate
+// connection, because on a link with a wrong MTU they would block the connection that small client writes
+// still get through.
 func (d *Daemon) probeWrite(ctx context.Context, addr string, padding int) error {
 	client := d.proxy
 	if padding > 0 {

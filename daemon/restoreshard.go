@@ -20,24 +20,27 @@ import (
 	"github.com/tidaldb/tidal/daemon/state"
 )
 
-// deskPatience is how long RestoreShard waits for the member, which looks for its files every second.
+// deskPatience is how long RestoreShard waits for the running member, which polls for request files every
+// second.
 const deskPatience = time.Minute
 
-// ShardRestore says which shard RestoreShard makes, from what and for whom.
+// ShardRestore holds the options for RestoreShard.
 type ShardRestore struct {
-	Shard   int // from 1
+	Shard   int // shard number, starting at 1
 	From    backup.Store
-	DataDir string // of a voter that is running
-	// DryRun makes and checks the copy, and then deletes it.
+	DataDir string // a running voter's data directory
+	// DryRun rebuilds and verifies the shard, then discards the result.
 	DryRun bool
-	// Say is called with a sentence about each step.
+	// Say is called with a progress message at each step.
 	Say func(string)
 }
 
-// RestoreShard makes a copy of a shard that has none, from a backup and the log in its store, and hands it to a running member.
-// That continues it from the logs of the cluster, so the shard has every acknowledged write. RestoreShard does not wait for this.
+// RestoreShard rebuilds a shard that has lost all its replicas from a backup and its archived log, and passes
+// the result to a running member. The member then replays the rest from the cluster's logs, so that no
+// acknowledged write is lost. RestoreShard does not wait for that replay.
 //
-// Errors: *copies.RefusedError, *restore.UnfitError, *backup.DamagedError, those of the store and the disk.
+// It returns a *copies.RefusedError if the restore is not allowed, a *restore.UnfitError if the store cannot
+// provide the shard, and a *backup.DamagedError if the store is corrupt.
 func RestoreShard(ctx context.Context, o ShardRestore) (err error) {
 	fs := vfs.Default
 	desk := copies.Desk{FS: fs, Dir: datadir.ShardsDirOf(fs, o.DataDir), Shard: o.Shard}
@@ -87,7 +90,8 @@ func RestoreShard(ctx context.Context, o ShardRestore) (err error) {
 	return desk.HandOver(handing, to.Dir)
 }
 
-// ownedByCaller refuses the directory of another user, whose member could not open the files that this process makes.
+// ownedByCaller returns an error if another user owns dir, because a member running as that user could not
+// open the files that this process creates.
 func ownedByCaller(dir string) error {
 	info, err := os.Stat(dir)
 	if err != nil {

@@ -32,7 +32,7 @@ func (d *Daemon) setup() api.Setup {
 func (d *Daemon) checkRestart(ctx context.Context, cluster *status.Cluster) (*api.RestartCheck, error) {
 	check := &api.RestartCheck{Connections: d.connectAgain(ctx, cluster)}
 
-	// A read of a disk that hangs cannot be canceled, so only one request reads at a time.
+	// A read from a hung disk cannot be canceled, so only one request reads at a time.
 	select {
 	case d.readingFiles <- struct{}{}:
 		defer func() { <-d.readingFiles }()
@@ -50,7 +50,8 @@ func (d *Daemon) checkRestart(ctx context.Context, cluster *status.Cluster) (*ap
 	return check, nil
 }
 
-// editionBeside returns the edition of the bundle that has brought a topology file; empty: it is unknown.
+// editionBeside returns the edition of the bundle that installed the given topology file, or "" if it is
+// unknown.
 func editionBeside(file string) string {
 	if file == "" {
 		return ""
@@ -83,14 +84,15 @@ func (d *Daemon) readFiles() (_ *Daemon, err error) {
 	return next, next.readSecrets()
 }
 
-// connectAgain sends a request to each other member over a new connection. Those that are open outlast an expired
-// certificate, a lost name or a new firewall rule.
+// connectAgain sends a request to each peer over a new connection, and returns the error messages by member
+// name. Existing connections prove nothing about a restart, because they survive an expired certificate, a
+// deleted DNS record or a new firewall rule.
 func (d *Daemon) connectAgain(ctx context.Context, cluster *status.Cluster) map[string]string {
 	others := slices.DeleteFunc(slices.Clone(d.member.Roster().Members), func(m membership.Member) bool {
 		return m.Name == d.opts.Config.Name
 	})
 
-	// A process that has just started remembers no address.
+	// Use a new resolver, because a restarted process has no cached addresses.
 	resolver := peer.NewResolver(d.opts.LookupHost)
 	defer resolver.Close()
 	lookUp(ctx, resolver, others)
@@ -112,8 +114,8 @@ func (d *Daemon) connectAgain(ctx context.Context, cluster *status.Cluster) map[
 	return results
 }
 
-// lookUp lets a resolver find the addresses of members, so that a slow name server does not use up the time for connecting. It leaves
-// half of the time of ctx for that.
+// lookUp primes resolver with the members' addresses, so that a slow DNS server does not use up the
+// connection timeout. It spends at most half of the time remaining in ctx.
 func lookUp(ctx context.Context, resolver *peer.Resolver, members []membership.Member) {
 	if until, ends := ctx.Deadline(); ends {
 		var cancel context.CancelFunc

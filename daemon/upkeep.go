@@ -32,7 +32,8 @@ func (d *Daemon) reportUpkeep() *api.Upkeep {
 	return &u
 }
 
-// sampleUpkeep follows the trend of the disk, the share of failed requests, the use of limits and the memory of reads.
+// sampleUpkeep starts the tasks that track disk growth, the request error rate, the usage of fixed limits,
+// and read cache memory.
 func (d *Daemon) sampleUpkeep() {
 	d.runUntilStopped("upkeep", func(ctx context.Context) { d.upkeep.Run(ctx, d.self.Vitals().Samples) })
 	d.upkeep.ExportLimits(d.registry)

@@ -2,14 +2,15 @@ package api
 
 import "time"
 
-// KindApplied is a line with one element in Change.Applied. Only a request with applied=true gets such lines.
+// KindApplied is the kind of a change feed line that carries one element in Change.Applied. These lines are
+// only sent with applied=true.
 const KindApplied = "applied"
 
-// CapabilityApplied is among the capabilities of a member that knows lines of KindApplied.
+// CapabilityApplied is advertised by members that support KindApplied lines.
 const CapabilityApplied = "applied"
 
-// Applied is one fact about the writes that a collection has applied. A copy needs these facts, so that repeating those writes
-// there changes nothing. Exactly one field is set.
+// Applied is one piece of a collection's deduplication state. A copy of the collection needs this state so
+// that retrying an already applied write against the copy has no effect. Exactly one field is set.
 type Applied struct {
 	Key         *AppliedKey      `json:"key,omitempty"`
 	Source      *AppliedSource   `json:"source,omitempty"`
@@ -20,27 +21,30 @@ type Applied struct {
 
 // AppliedKey is the receipt of an idempotency key.
 type AppliedKey struct {
-	Hash string `json:"hash"` // of the key and the name of its API key, 32 hex digits
-	// Body is the hash of the request, 32 hex digits. Without it, every request with the key counts as a repetition.
+	Hash string `json:"hash"` // hash of the idempotency key and the API key's secret, 32 hex digits
+	// Body is the hash of the request, as 32 hex digits. If it is empty, every request with this key is
+	// treated as a retry.
 	Body    string    `json:"body,omitempty"`
 	Expires time.Time `json:"expires"`
-	// FirstUsed is missing if an earlier version has stored the receipt, which then holds for all collections.
+	// FirstUsed is zero if an earlier version stored the receipt, in which case it applies to all
+	// collections.
 	FirstUsed time.Time `json:"first_used,omitzero"`
-	Created   bool      `json:"created,omitempty"` // the request has created an item
-	// Refused has the numbers of the refused records, from 0, by error code.
+	Created   bool      `json:"created,omitempty"` // whether the request created an item
+	// Refused lists the zero-based indexes of the rejected records, by error code.
 	Refused map[string][]int `json:"refused,omitempty"`
 }
 
-// AppliedSource is the position of a source. Without lines, the source does not exist.
+// AppliedSource is a source's import position. If Lines is zero, the source does not exist.
 type AppliedSource struct {
 	Name string `json:"name"`
 	SourcePosition
-	Refused uint64 `json:"refused,omitempty"` // lines; only a snapshot counts them
-	// From is the number of lines before the part that has advanced the source. It is set only if changes of that part follow.
+	Refused uint64 `json:"refused,omitempty"` // number of rejected lines; only set in snapshots
+	// From is the line count before the batch that advanced the source. It is set only if that batch's
+	// changes follow.
 	From *uint64 `json:"from,omitempty"`
 }
 
-// AppliedDeletion says when a user was deleted.
+// AppliedDeletion records when a user was deleted.
 type AppliedDeletion struct {
 	UserHash   string    `json:"user_hash"`      // 32 hex digits
 	Salt       string    `json:"salt,omitempty"` // 32 hex digits; missing if the cluster had none

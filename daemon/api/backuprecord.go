@@ -2,75 +2,76 @@ package api
 
 import "time"
 
-// HeaderBackupReports of a request for a snapshot or the log says that the caller sends a BackupReport once its store has the data.
-// Without the header, a member records what it serves as backed up.
+// HeaderBackupReports is set on a snapshot or log request by a caller that will send a BackupReport once the
+// data is in its store. Without the header, a member assumes that whatever it serves has been backed up.
 const HeaderBackupReports = "Tidal-Backup-Reports"
 
-// The limits after which backups count as stopped.
+// Thresholds for detecting that backups have stopped.
 const (
-	// BackupAgeLimit is the age of a nightly backup that shows that a night was missed.
+	// BackupAgeLimit is the backup age that indicates a missed nightly run.
 	BackupAgeLimit = 24*time.Hour + backupJobGrace
-	// BackupLogLimit is how far the copy of the log may be behind.
+	// BackupLogLimit is the maximum lag of the archived log.
 	BackupLogLimit = time.Minute
-	// BackupFollowerRetired is how long after the end of the copied log a full backup shows that the cluster does without a follower now.
+	// BackupFollowerRetired is used to detect that a backup follower was retired. If a full backup completes
+	// this long after the follower's last report, no follower is expected any longer.
 	BackupFollowerRetired = 24 * time.Hour
-	// MaxBackupPeriod is the longest period of a job.
+	// MaxBackupPeriod is the maximum interval between scheduled backups.
 	MaxBackupPeriod = 366 * 24 * time.Hour
 
-	// backupJobGrace allows for a job that begins late, or takes longer than the last time.
+	// backupJobGrace allows for a job that starts late or runs longer than it did last time.
 	backupJobGrace = 2 * time.Hour
-	// backupClockGrace is how far the clock of another member may be ahead before its times count as wrong.
+	// backupClockGrace is how far ahead another member's clock may be before its timestamps are distrusted.
 	backupClockGrace = 5 * time.Minute
 )
 
-// BackupReport is the body of POST /cluster/backups, with which a backup command says what its store has accepted. An absent field
-// leaves that part of the BackupRecord as it is.
+// BackupReport is the body of POST /cluster/backups, in which a backup command reports what it has written to
+// its store. An absent field leaves that part of the BackupRecord unchanged.
 type BackupReport struct {
-	// Saved says that a whole backup has just been stored.
+	// Saved is set if a full backup has just been stored.
 	Saved bool `json:"saved,omitempty"`
-	// LogUntil is the latest moment that the store can restore with its log.
+	// LogUntil is the latest point in time that can be restored from the store's log.
 	LogUntil time.Time `json:"log_until,omitzero"`
-	// EveryMS is the period of the job that saves full backups; 0: that job was turned off on purpose.
+	// EveryMS is the interval of the scheduled full backup job, or 0 if the job was deliberately turned off.
 	EveryMS *int64 `json:"every_ms,omitempty"`
 	// Following is true while a backup follower runs, and false once it was turned off on purpose.
 	Following *bool `json:"following,omitempty"`
-	// Directory is the path of a store in a directory, and MountPoint the place at which its file system is mounted.
+	// Directory is the store's path if it is a directory, and MountPoint is where its file system is mounted.
 	Directory  string `json:"directory,omitempty"`
 	MountPoint string `json:"mount_point,omitempty"`
 }
 
-// BackupRecord is what a member stores about the backups of its cluster. It is not replicated by the log. Each part has its own time,
-// so members merge their records in any order.
+// BackupRecord is a member's record of its cluster's backups. It is not replicated through the log. Instead,
+// each part carries a timestamp and the last writer wins, so members can merge their records in any order.
 type BackupRecord struct {
-	// SavedAt is when the last whole backup was completed; absent: none is known.
+	// SavedAt is when the last full backup completed, or zero if none is known.
 	SavedAt time.Time `json:"saved_at,omitzero"`
-	// LogUntil is the moment up to which the log was copied; absent: no copy is known.
+	// LogUntil is the time up to which the log has been archived, or zero if no archive is known.
 	LogUntil time.Time       `json:"log_until,omitzero"`
 	Job      BackupJob       `json:"job,omitzero"`
 	Follower BackupFollower  `json:"follower,omitzero"`
 	Store    BackupDirectory `json:"store,omitzero"`
 }
 
-// BackupJob is the last report of the job that saves full backups.
+// BackupJob is the last report from the scheduled full backup job.
 type BackupJob struct {
 	At      time.Time `json:"at"`
-	EveryMS int64     `json:"every_ms"` // 0: it was turned off on purpose
+	EveryMS int64     `json:"every_ms"` // 0 if the job was deliberately turned off
 }
 
-// BackupFollower is the last report of a backup follower.
+// BackupFollower is the last report from a backup follower.
 type BackupFollower struct {
 	At        time.Time `json:"at"`
-	Following bool      `json:"following"` // false: it was turned off on purpose
+	Following bool      `json:"following"` // false if the follower was deliberately turned off
 }
 
-// BackupDirectory is the last store in a directory that was reported with a mount point.
+// BackupDirectory is the last directory store that was reported with a mount point.
 type BackupDirectory struct {
 	At         time.Time `json:"at"`
 	Directory  string    `json:"directory"`
 	MountPoint string    `json:"mount_point"`
 }
 
-// With returns the record after a report that has arrived at now.
+// With returns r updated with a report that arrived at time now.
 func (r BackupRecord) With(report BackupReport, now time.Time) BackupRecord {
 	var news BackupRecord
 	if report.Saved {
@@ -90,11 +91,11 @@ func (r BackupRecord) With(report BackupReport, now time.Time) BackupRecord {
 		news.Store = BackupDirectory{At: now, Directory: report.Directory, MountPoint: report.MountPoint}
 	}
 
-	return news.Merge(r, now) // Of two reports at the same time, the later one counts.
+	return news.Merge(r, now) // On equal timestamps, the new report wins.
 }
 
-// Merge returns the later one of each part of two records. A time in the future gives way to any that is not, or else one wrong clock
-// would hide all later reports.
+// Merge combines r and other, keeping the newer version of each part. A timestamp in the future loses to one
+// that is not, because otherwise a single wrong clock would hide all later reports.
 func (r BackupRecord) Merge(other BackupRecord, now time.Time) BackupRecord {
 	horizon := now.Add(backupClockGrace)
 	replaces := func(theirs, ours time.Time) bool {
@@ -123,7 +124,7 @@ func (r BackupRecord) Merge(other BackupRecord, now time.Time) BackupRecord {
 	return r
 }
 
-// FullDue returns the time after which the job has missed a backup; zero: no job has announced itself.
+// FullDue returns when the next full backup becomes overdue, or the zero time if no job is scheduled.
 func (r BackupRecord) FullDue() time.Time {
 	if r.Job.EveryMS == 0 {
 		return time.Time{}
@@ -137,7 +138,8 @@ func (r BackupRecord) FullDue() time.Time {
 	return since.Add(max(period+backupJobGrace, BackupAgeLimit))
 }
 
-// LogDue returns the time after which the backup follower has stopped or is behind; zero: no follower is expected.
+// LogDue returns when the backup follower starts to count as stopped or lagging, or the zero time if no
+// follower is expected.
 func (r BackupRecord) LogDue() time.Time {
 	since := r.LogUntil
 	if since.IsZero() { // The follower is saving its first full backup.
@@ -151,7 +153,7 @@ func (r BackupRecord) LogDue() time.Time {
 	return since.Add(BackupLogLimit)
 }
 
-// BackupRecord merges the records of all members that have responded. The result is false if none of them keeps one.
+// BackupRecord merges the records of all responding members. kept is false if none of them has a record.
 func (s Status) BackupRecord() (merged BackupRecord, kept bool) {
 	for _, r := range s.Regions {
 		if r.Upkeep != nil && r.Upkeep.Backups != nil {

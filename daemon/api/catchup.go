@@ -6,7 +6,7 @@ const (
 	CatchUpReseed = "reseed"
 )
 
-// The phases of a catch-up, in their order.
+// The phases of a catch-up, in order.
 const (
 	CatchUpRequest  = "request"  // the member waits for its admission, or for the first bytes of a snapshot
 	CatchUpSnapshot = "snapshot" // it receives the snapshot
@@ -16,33 +16,35 @@ const (
 
 // The conditions of a catch-up.
 const (
-	CatchUpAdvancing     = "advancing"      // it ends without help if it continues like this
+	CatchUpAdvancing     = "advancing"      // it will finish without intervention at this rate
 	CatchUpFollowing     = "following"      // the member is within BehindEntries of the leader, and does not get closer
 	CatchUpFallingBehind = "falling_behind" // it is further behind, and applies entries no faster than they are written
-	CatchUpStalled       = "stalled"        // it has made no step for much longer than its steps take
+	CatchUpStalled       = "stalled"        // it has made no progress for much longer than usual
 )
 
-// CatchUp is the progress of a member that joins or is reseeded, until it is in step with the leader.
+// CatchUp is the progress of a member that is joining or being reseeded, until it has caught up with the
+// leader.
 type CatchUp struct {
 	Cause     string `json:"cause"`
 	Phase     string `json:"phase"`
 	Condition string `json:"condition"`
-	// Done and Total count entries in the phase log, and otherwise the bytes of the snapshot.
+	// Done and Total count entries in the log phase, and snapshot bytes otherwise.
 	Done  uint64 `json:"done"`
 	Total uint64 `json:"total"`
-	// Rate is how fast Done has grown lately, per second; 0: not known yet.
+	// Rate is the recent increase in Done per second, or 0 if it is not known yet.
 	Rate float64 `json:"rate"`
-	// ETAMS is the time until the phase ends; null: not known, or never.
+	// ETAMS is the estimated time until the phase ends. It is nil if that is unknown, or if the phase would
+	// never end at this rate.
 	ETAMS *int64 `json:"eta_ms"`
-	// IdleMS is the time since the last step.
+	// IdleMS is the time since the member last made progress.
 	IdleMS int64 `json:"idle_ms"`
 }
 
-// Advances reports whether there is a catch-up that goes well.
+// Advances reports whether a catch-up is in progress and on course to finish. c may be nil.
 func (c *CatchUp) Advances() bool { return c != nil && c.Condition == CatchUpAdvancing }
 
-// Gains reports whether there is a catch-up that goes well, and has reached the log.
+// Gains reports whether a catch-up is on course to finish and has reached the log phase. c may be nil.
 func (c *CatchUp) Gains() bool { return c.Advances() && c.Phase == CatchUpLog }
 
-// Left returns the bytes or entries that the phase still needs.
+// Left returns the bytes or entries remaining in the current phase.
 func (c *CatchUp) Left() uint64 { return c.Total - min(c.Done, c.Total) }

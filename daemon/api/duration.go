@@ -10,8 +10,8 @@ import (
 // longUnit matches a number of days or weeks at the beginning of a duration.
 var longUnit = regexp.MustCompile(`^([0-9]+(?:\.[0-9]*)?|\.[0-9]+)([dw])`)
 
-// ParseDuration is time.ParseDuration with two more units before the others: d is 24 hours, and w is 7 days. It reads 30d, 1w, 1d12h
-// and 1.5d.
+// ParseDuration is like time.ParseDuration, but also accepts the units d (24 hours) and w (7 days), which
+// must come before any others. Examples are 30d, 1w, 1d12h and 1.5d.
 func ParseDuration(text string) (time.Duration, error) {
 	invalid := fmt.Errorf("%q is not a duration; expected a value like 30d, 1w, 168h or 90m", Shortened(text))
 	var sum time.Duration

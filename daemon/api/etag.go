@@ -2,12 +2,13 @@ package api
 
 import "fmt"
 
-// ParamConditional is the query parameter that says that a request has If-Match or If-None-Match. Its value is "true". Members of
-// 0.2.0 and earlier ignore these headers, but they refuse the parameter.
+// ParamConditional is a query parameter that clients set to "true" when they send If-Match or If-None-Match.
+// Members running 0.2.0 or earlier would silently ignore these headers, but they reject the unknown
+// parameter.
 const ParamConditional = "conditional"
 
-// ETag returns the entity tag of the item, with its quotes. It changes with the version, the number of signals and the dimension of
-// the embedding, but not while the scores decay. The condition of a change compares only the version.
+// ETag returns the item's quoted entity tag. It changes with the version, the signal count and the embedding
+// dimension, but not as scores decay. Conditional writes compare only the version.
 func (a ItemAnswer) ETag() string {
 	var signals uint64
 	for _, s := range a.Signals {
@@ -16,8 +17,8 @@ func (a ItemAnswer) ETag() string {
 	return entityTag(a.Version, signals, a.Dimension)
 }
 
-// ETag returns the entity tag of the collection's settings, with its quotes. It changes with the version, InUse and the dimension.
-// The condition of a change compares only the version.
+// ETag returns the quoted entity tag of the collection's settings. It changes with the version, InUse and the
+// dimension. Conditional writes compare only the version.
 func (a CollectionAnswer) ETag() string {
 	var inUse uint64
 	if a.InUse {
@@ -26,7 +27,8 @@ func (a CollectionAnswer) ETag() string {
 	return entityTag(a.Version, inUse, a.Dimension)
 }
 
-// entityTag returns the version in quotes. What can change without a new version follows a dot, if there is any.
+// entityTag returns version in quotes. use and dimension can change without a new version, so they are
+// appended after dots if set.
 func entityTag(version, use uint64, dimension *int) string {
 	switch {
 	case dimension != nil:

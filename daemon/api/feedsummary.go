@@ -2,24 +2,27 @@ package api
 
 import "time"
 
-// FeedSummary is the condition of the named change feeds in the newest round of reports. Its size does not depend on their number.
+// FeedSummary summarizes the health of the named change feeds as of the latest round of reports. Its size
+// does not depend on the number of feeds.
 type FeedSummary struct {
-	Feeds int `json:"feeds"` // how many there are
-	// Index is the highest log index that a member of the round had applied.
+	Feeds int `json:"feeds"` // number of feeds
+	// Index is the highest applied index reported in the round.
 	Index    uint64    `json:"index,omitempty"`
 	Expired  FeedCount `json:"expired,omitzero"`
 	Failing  FeedCount `json:"failing,omitzero"`  // in the state failing or failed
 	Expiring FeedCount `json:"expiring,omitzero"` // see Feed.Expiring
-	// LagMS is the largest checkpoint lag of a feed that is not paused, and Laggard is that feed. LagAt is the time of the
-	// complete round that measured it; absent: there was none yet.
+	// LagMS is the largest checkpoint lag among the feeds that are not paused, and Laggard is the feed with
+	// that lag. LagAt is the time of the complete round that measured it, or nil if no round has completed
+	// yet.
 	LagMS   int64      `json:"lag_ms,omitempty"`
 	Laggard string     `json:"laggard,omitempty"`
 	LagAt   *time.Time `json:"lag_at,omitempty"`
-	// Unreported are the members that are missing from the newest round, which therefore has not renewed the lag.
+	// Unreported lists the members missing from the latest round. If there are any, that round did not update
+	// the lag.
 	Unreported []string `json:"unreported,omitempty"`
 }
 
-// FeedCount counts the change feeds with one kind of trouble, and names the first of them with its cause.
+// FeedCount counts the change feeds that have a particular problem, and gives the first one's name and cause.
 type FeedCount struct {
 	Count int    `json:"count"`
 	First string `json:"first"`
@@ -33,7 +36,7 @@ func (s *Status) FeedSummary() (newest *FeedSummary) {
 		if r.Upkeep == nil || r.Upkeep.Feeds == nil {
 			continue
 		}
-		if r.IsLeader { // The others have its round, or an earlier one.
+		if r.IsLeader { // Followers only have the leader's round or an older one.
 			return r.Upkeep.Feeds
 		}
 		if newest == nil || r.Upkeep.Feeds.Index > newest.Index {

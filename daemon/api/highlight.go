@@ -1,19 +1,20 @@
 package api
 
-// Limits of highlights.
+// Highlighting limits.
 const (
 	MaxHighlighted = 16  // attributes in a request
-	MaxHighlights  = 100 // places in one attribute of a result; later ones are left out unless the limit of the search is 1
+	MaxHighlights  = 100 // matches per attribute of a result; further ones are omitted unless the search has limit=1
 )
 
-// Highlight is the place of a word that matches a search, in a text of an item. Ends are exclusive.
+// Highlight is the position of a matching word in one of an item's strings. End offsets are exclusive.
 type Highlight struct {
-	// Element says which of the attribute's values has the word, from 0. It is 0 unless the attribute is an array.
+	// Element is the zero-based index of the string that contains the word. It is 0 unless the attribute is
+	// an array.
 	Element int `json:"element"`
-	// Start and End count UTF-16 code units, by which JavaScript, Java and C# index a string.
+	// Start and End are offsets in UTF-16 code units, as used by JavaScript, Java and C#.
 	Start int `json:"start"`
 	End   int `json:"end"`
-	// ByteStart and ByteEnd count the bytes of UTF-8, by which Go and Rust index a string.
+	// ByteStart and ByteEnd are offsets in UTF-8 bytes, as used by Go and Rust.
 	ByteStart int `json:"byte_start"`
 	ByteEnd   int `json:"byte_end"`
 }

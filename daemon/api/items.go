@@ -5,7 +5,7 @@ import (
 	"time"
 )
 
-// Limits of the routes that list and delete items, and of the history of a user.
+// Limits for listing and deleting items, and for reading a user's history.
 const (
 	DefaultListLimit = 100
 	MaxListLimit     = 1000   // items of GET /items; interactions and hidden items of GET /users/{id}
@@ -15,8 +15,9 @@ const (
 
 // ItemList is the body of GET /items.
 type ItemList struct {
-	Items []ListedItem `json:"items"` // ascending by the bytes of their ids
-	// Next is the cursor of the next page; left out: this page is the last one. A page with a cursor can be short, or empty.
+	Items []ListedItem `json:"items"` // in ascending byte order of their ids
+	// Next is the cursor for the next page, and is empty on the last page. A page can be short or empty even
+	// if it has a cursor.
 	Next string `json:"next,omitempty"`
 	Reflects
 }
@@ -28,7 +29,7 @@ type ListedItem struct {
 	Attrs   json.RawMessage `json:"attrs"`
 }
 
-// DeletionRequest is the body of POST /deletions. It has either IDs or Filter.
+// DeletionRequest is the body of POST /deletions. Set either IDs or Filter.
 type DeletionRequest struct {
 	Collection string   `json:"collection,omitempty"` // default: "default"
 	IDs        []string `json:"ids,omitempty"`        // 1 to 1,000
@@ -37,16 +38,18 @@ type DeletionRequest struct {
 	DryRun     bool     `json:"dry_run,omitempty"`    // count the items, and delete nothing
 }
 
-// Deletion is the response of POST /deletions.
+// Deletion is the response to POST /deletions.
 type Deletion struct {
 	DryRun bool `json:"dry_run"`
-	// Matched counts the items that this request found: those of IDs that existed, or those that matched the filter.
+	// Matched is the number of requested ids that existed, or the number of items that matched the filter.
 	Matched int `json:"matched"`
-	// Deleted counts those of them that were deleted; 0 in a dry run. A filter leaves an item that was written during the request.
+	// Deleted is the number of matched items that were deleted, and is 0 in a dry run. Deleting by filter
+	// skips items that were written during the request.
 	Deleted int `json:"deleted"`
-	// Next is the cursor with which the same request continues; left out: all items were examined.
+	// Next is the cursor to send with the same request to continue. It is empty once all items have been
+	// examined.
 	Next string `json:"next,omitempty"`
-	// Index is the min_index of a read that must reflect this request.
+	// Index is the value to pass as min_index for a read that must reflect this deletion.
 	Index uint64 `json:"index"`
 }
 
@@ -61,26 +64,26 @@ const (
 type UserHistory struct {
 	User       string `json:"user"`
 	Collection string `json:"collection"`
-	// Interests, Seen and Dislikes count the interactions of all pages by their meaning.
+	// Interests, Seen and Dislikes count the interactions of each kind across all pages.
 	Interests int `json:"interests"`
 	Seen      int `json:"seen"`
 	Dislikes  int `json:"dislikes"`
-	// Interactions has one element for each item, the latest first.
+	// Interactions holds one interaction per item, newest first.
 	Interactions []UserInteraction `json:"interactions"`
 	Hidden       []HiddenItem      `json:"hidden"` // ascending by item
-	// Next is the cursor of the next page of both lists; left out: this page is the last one.
+	// Next is the cursor for the next page of both lists, and is empty on the last page.
 	Next string `json:"next,omitempty"`
 	Reflects
 }
 
-// UserInteraction is the signal that holds for a user and an item.
+// UserInteraction is a user's effective interaction with an item.
 type UserInteraction struct {
 	Item  string     `json:"item"`
-	TS    *time.Time `json:"ts"`    // of the signal; null: it was stored without its time
+	TS    *time.Time `json:"ts"`    // the signal's timestamp, or nil if it was stored without one
 	Means string     `json:"means"` // interest, seen or dislike
 }
 
-// HiddenItem is an item that a user hides.
+// HiddenItem is an item that a user has hidden.
 type HiddenItem struct {
 	Item string    `json:"item"`
 	TS   time.Time `json:"ts"` // when it was hidden

@@ -1,77 +1,87 @@
 package api
 
-// LinkMeasurements are what a member measures of its link with one voter. The zero value is that of a link that works.
+// LinkMeasurements holds a member's measurements of its link with one voter. The zero value describes a
+// healthy link.
 type LinkMeasurements struct {
-	// Closed is set while the member has no stream for Raft to the voter.
+	// Closed is set while the member has no open Raft stream to the voter.
 	Closed bool `json:"closed,omitempty"`
-	// Forward is the time of an empty write to the voter.
+	// Forward is the latency of an empty write to the voter.
 	Forward Timing `json:"forward,omitzero"`
-	// NewFailure says why new connections to the voter fail although the stream is open, mostly with a code of RowError.
+	// NewFailure is the reason why new connections to the voter fail although the stream is open. It is
+	// usually a RowError code.
 	NewFailure string `json:"new_failure,omitempty"`
-	// DropsLarge is set from when an empty write with padding has got no response, just after one without it had, until one arrives.
+	// DropsLarge is set when a padded probe gets no response right after an unpadded one succeeded, and is
+	// cleared when a padded probe gets through.
 	DropsLarge bool `json:"drops_large,omitempty"`
-	// BytesPerSecond is what the link to the voter has carried in a test, at least. Followers test it while there are many
-	// writes. 0: not known.
+	// BytesPerSecond is a lower bound on the link's bandwidth, or 0 if unknown. Followers test the bandwidth
+	// while the write load is high.
 	BytesPerSecond float64 `json:"bytes_per_second,omitempty"`
-	// Failures counts how often the messages of the voter have stopped within minutes. It is 0 once they have arrived for a minute.
+	// Failures counts the interruptions in the voter's messages over the last few minutes. It is 0 once the
+	// link has been stable for a minute.
 	Failures int `json:"failures,omitempty"`
 }
 
-// BadLink is a direction of a link that does not work as it should. Both of its ends run. At least one of its faults is set.
+// BadLink is one direction of a faulty link between two running members. At least one of its fault fields is
+// set.
 type BadLink struct {
 	From string `json:"from"`
 	To   string `json:"to"`
 
-	// Down is set if it does not carry the messages of Raft.
+	// Down is set if Raft messages are not getting through.
 	Down bool `json:"down,omitempty"`
-	// DropsLarge is set beside Down if small packets arrive and large ones do not, as on a path with a wrong MTU.
+	// DropsLarge is set along with Down if small packets arrive and large ones do not, as on a path with a
+	// wrong MTU.
 	DropsLarge bool `json:"drops_large,omitempty"`
 	// NoForwarding is set if forwarded writes do not arrive.
 	NoForwarding bool `json:"no_forwarding,omitempty"`
-	// NewFailure says why new connections fail while the present ones work, mostly with a code of RowError.
+	// NewFailure is the reason why new connections fail while existing ones work. It is usually a RowError
+	// code.
 	NewFailure string `json:"new_failure,omitempty"`
-	// Failures is the number of its recent failures, if these are so many that it is not trusted in between.
+	// Failures is the number of recent failures, if there are enough for the link to count as flapping.
 	Failures int `json:"failures,omitempty"`
-	// Slow is set if even an empty request takes much longer than on the other links, and Thin if only the writes do.
+	// Slow indicates high latency: even an empty request takes much longer than on other links. Thin
+	// indicates low bandwidth: only writes take much longer.
 	Slow bool `json:"slow,omitempty"`
 	Thin bool `json:"thin,omitempty"`
-	// DelayMS is the time that a slow or thin link takes; 0: not known.
+	// DelayMS is the latency of a slow or thin link, or 0 if unknown.
 	DelayMS float64 `json:"delay_ms,omitempty"`
 
-	// Drill is set if the fault of a drill is the cause.
+	// Drill is set if the cause is a fault injected by a drill.
 	Drill bool `json:"drill,omitempty"`
 }
 
 // Broken reports whether the link fails to carry Raft or forwarded writes now.
 func (l BadLink) Broken() bool { return l.Down || l.NoForwarding }
 
-// Touches reports whether a member is one of the ends of the link.
+// Touches reports whether member is at either end of the link.
 func (l BadLink) Touches(member string) bool { return l.From == member || l.To == member }
 
-// Forecast compares a cluster with what it will be after a change, if its links stay as they are.
+// Forecast compares a cluster's current state with its predicted state after a change, assuming that its
+// links stay the same.
 type Forecast struct {
 	Now   Outlook `json:"now"`
 	After Outlook `json:"after"`
-	// Repair says which links to repair, if they make the change harmful; absent otherwise.
+	// Repair describes the links to repair if they make the change harmful, and is empty otherwise.
 	Repair string `json:"repair,omitempty"`
 }
 
-// Outlook says how a cluster works.
+// Outlook describes a cluster's availability in a current or predicted state.
 type Outlook struct {
 	// Leader is null if writes stop, or if an election decides between several Candidates.
 	Leader     *string  `json:"leader"`
 	Candidates []string `json:"candidates,omitempty"`
-	// Writers are the members that take the writes of clients. It is empty if writes stop.
+	// Writers lists the members that accept client writes. It is empty if writes stop.
 	Writers []string `json:"writers"`
-	// Quorum counts the voters that work together with the leader or, without one, those of the largest side.
+	// Quorum counts the voters on the leader's side or, if there is no leader, on the largest side.
 	Quorum Quorum `json:"quorum"`
 	// Late is set if every majority needs a slow member or a slow link, so that writes may time out.
 	Late bool `json:"late,omitempty"`
-	// LostShards are the shards of which these members reach no copy.
+	// LostShards lists the shards that have no reachable replica.
 	LostShards []int `json:"lost_shards,omitempty"`
-	// Text says all this to people.
+	// Text is a human-readable summary.
 	Text string `json:"text"`
 }
 
-// CheckLinks is the check that the links between the members permit a change: a majority remains, and no fewer members take writes.
+// CheckLinks is the code of the check that a change is safe given the current links: the cluster keeps its
+// quorum, and at least as many members accept writes.
 const CheckLinks = "links"

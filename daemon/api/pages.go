@@ -1,30 +1,32 @@
 package api
 
-// Limits of the pages of a search or a feed.
+// Pagination limits for searches and feeds.
 const (
-	MaxOffset = 10_000 // of the parameter offset; a cursor has no such limit
-	// MaxRemembered is the number of results within which the pages of a cursor repeat and skip nothing, whatever is written.
+	MaxOffset = 10_000 // maximum offset; cursors have no such limit
+	// MaxRemembered is the number of results for which cursor pagination neither repeats nor skips an item,
+	// regardless of concurrent writes.
 	MaxRemembered = 1000
-	MaxSortKeys   = 4    // attributes in the parameter sort
-	MaxFields     = 100  // attributes in the parameter fields
-	MaxExclude    = 1000 // ids in the parameter exclude
+	MaxSortKeys   = 4    // attributes in the sort parameter
+	MaxFields     = 100  // attributes in the fields parameter
+	MaxExclude    = 1000 // ids in the exclude parameter
 )
 
-// SortByScore stands for the score in the parameter sort: that of the words or, without words, that of the signals.
+// SortByScore is the sort key for an item's score: its text relevance or, if there is no query, its signal
+// score.
 const SortByScore = "_score"
 
 // The orders that do not depend on scores.
 const (
 	OrderNew    = "new"    // the items that were created last come first
-	OrderSorted = "sorted" // only in responses: by the attributes of the parameter sort
+	OrderSorted = "sorted" // only in responses: ordered by the sort parameter
 )
 
-// OrderTrending puts the items first whose recent signals exceed what their earlier ones explain.
+// OrderTrending ranks items by how far their recent signals exceed what their history predicts.
 const OrderTrending = "trending"
 
-// TrendExplanation says how a score of order=trending came about: it is (Recent - Expected) / sqrt(Expected + 1), and at least 0.
-// Both are taken at the time of the collection's latest signal.
+// TrendExplanation holds the inputs to an order=trending score, which is (Recent - Expected) / sqrt(Expected
+// + 1), and at least 0. Both are evaluated at the time of the collection's latest signal.
 type TrendExplanation struct {
-	Recent   float64 `json:"recent"`   // the score by signals with an eighth of the half-life
-	Expected float64 `json:"expected"` // a quarter of the score by signals, which is twice what steady signals give
+	Recent   float64 `json:"recent"`   // the signal score computed with an eighth of the half-life
+	Expected float64 `json:"expected"` // a quarter of the regular signal score, or twice Recent under steady traffic
 }

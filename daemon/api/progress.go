@@ -8,7 +8,7 @@ const (
 	StageApply     = "apply"     // into a member's state
 )
 
-// Stages returns the stages in the order in which a write passes them.
+// Stages returns the stages of a write, in order.
 func Stages() []string { return []string{StageForward, StageSync, StageReplicate, StageApply} }
 
 // The conditions of a member.
@@ -18,103 +18,115 @@ const (
 	ConditionStuck = "stuck" // work has waited so long that writes time out, or the member's reports have stopped
 )
 
-// Timing is how long the work of one stage takes, by the monotonic clock of the member that measures it.
+// Timing is the latency of one stage, measured with the member's monotonic clock.
 type Timing struct {
-	// UsualMS is the time that the work took in three of the last ten seconds, at least. It is 0 if there was too little work.
+	// UsualMS is the latency reached in at least three of the last ten seconds. It is 0 if there was too
+	// little work to measure.
 	UsualMS float64 `json:"usual_ms"`
-	// HighMS is the time that it took in two of them. Other members are compared with it, so that none is blamed for noticing
-	// a common delay first.
+	// HighMS is the latency reached in at least two of the last ten seconds. Other members are compared
+	// against this value, so that a member is not blamed just for being the first to measure a shared
+	// slowdown.
 	HighMS float64 `json:"high_ms,omitempty"`
-	// LeastMS is the shortest time in these ten seconds. Over the network, it shows the distance.
+	// LeastMS is the lowest latency in the last ten seconds. For network stages it approximates the base
+	// round-trip time.
 	LeastMS float64 `json:"least_ms,omitempty"`
-	// WaitingMS is how long unfinished work has waited; 0: none waits.
+	// WaitingMS is how long unfinished work has been waiting, or 0 if there is none.
 	WaitingMS float64 `json:"waiting_ms"`
 }
 
-// LongestMS returns the greater of the usual time and the wait.
+// LongestMS returns the greater of UsualMS and WaitingMS.
 func (t Timing) LongestMS() float64 { return max(t.UsualMS, t.WaitingMS) }
 
-// WorstMS returns the greatest of the times.
+// WorstMS returns the greatest of UsualMS, HighMS and WaitingMS.
 func (t Timing) WorstMS() float64 { return max(t.LongestMS(), t.HighMS) }
 
-// Measurements are what a member measures of its own progress. Members send them to each other every second.
+// Measurements holds a member's measurements of its own progress. Members send them to each other every
+// second.
 type Measurements struct {
 	// Forward is measured with an empty request to the leader. It is zero on the leader, and while none is known.
 	Forward Timing `json:"forward"`
 	Sync    Timing `json:"sync"`
 	Apply   Timing `json:"apply"`
-	// Tick is how late the ticks of Raft are, which shows that the process is starved or blocked.
+	// Tick is how late Raft ticks fire, which reveals a starved or blocked process.
 	Tick Timing `json:"tick"`
-	// RoundTripMS is the time in which pings reach a majority of the voters and return; 0: not known.
+	// RoundTripMS is the round-trip time for pings to a majority of the voters, or 0 if unknown.
 	RoundTripMS float64 `json:"round_trip_ms"`
-	// Unheard are the ids of the voters whose messages do not arrive.
+	// Unheard lists the ids of the voters whose messages are not arriving.
 	Unheard []string `json:"unheard,omitempty"`
-	// Links has the link with each other voter, by id. Members of earlier versions leave it out.
+	// Links describes the link with each other voter, by id. Earlier versions omit it.
 	Links map[string]LinkMeasurements `json:"links,omitzero"`
-	// Drilled is set while the member applies the fault of a drill, and for a few seconds afterwards.
+	// Drilled is set while the member is injecting a fault for a drill, and for a few seconds afterwards.
 	Drilled bool `json:"drilled,omitempty"`
-	// Stalls counts how often the member's disk or state has stalled lately, if that is too often to rely on it.
+	// Stalls is the number of recent disk or state stalls, if there are enough to make the member unreliable.
 	Stalls int `json:"stalls,omitempty"`
-	// Trouble is absent if the member has been well since its start.
+	// Trouble is the member's latest incident, or nil if it has been healthy since it started.
 	Trouble *Trouble `json:"trouble,omitempty"`
-	// Reseeds is set while the member waits for new data. As the leader, it would hand over for that at once.
+	// Reseeds is set while the member is waiting for a reseed. If it became the leader, it would immediately
+	// transfer leadership.
 	Reseeds bool `json:"reseeds,omitempty"`
-	// Slow is set if the member was slow at its own last judgement.
+	// Slow is set if the member's last self-assessment found it slow.
 	Slow bool `json:"slow,omitempty"`
-	// Full is set while all connections for clients are in use, so that new clients are refused.
+	// Full is set while the member is at its client connection limit and rejects new clients.
 	Full bool `json:"full,omitempty"`
-	// NextID is above the id of every member in the roster that this one has applied. It has no connection to a later member.
-	// 0: not reported.
+	// NextID is greater than every member id in this member's applied roster, or 0 if not reported. The
+	// member has no connections to members that joined later.
 	NextID uint64 `json:"next_id,omitempty"`
-	// BytesPerSecond is the most payload that the member has applied in one of the last twelve seconds.
+	// BytesPerSecond is the highest payload volume that the member applied in any of the last twelve seconds.
 	BytesPerSecond float64 `json:"bytes_per_second,omitempty"`
-	// Acks are, on the leader, the times until the other voters, and the non-voters in Behind, have stored an entry, by id.
-	// A member whose disk is full, or that has not responded for five seconds, is left out.
+	// Acks is set by the leader, and holds the acknowledgement latency of each other voter and of each
+	// non-voter in Behind, by id. It omits members whose disk is full or that have not responded for five
+	// seconds.
 	Acks map[string]Timing `json:"acks,omitempty"`
-	// Behind are, on the leader, the ids of the members that lack an entry which was committed five seconds ago. Unlike Acks, it
-	// covers the time in which a member did not respond.
+	// Behind is set by the leader, and lists the ids of the members that still lack an entry committed five
+	// seconds ago. Unlike Acks, it accounts for periods in which a member did not respond.
 	Behind []string `json:"behind,omitempty"`
-	// Withdrawn is, on the leader, the id of the follower that fails /readyz/writes because bad links leave no voter to lose.
+	// Withdrawn is set by the leader to the id of the follower that fails /readyz/writes because bad links
+	// leave no spare voter.
 	Withdrawn string `json:"withdrawn,omitempty"`
-	// Restarts count the recent crashes of other members that are in a crash loop, by id.
+	// Restarts counts the recent crashes of other members that are in a crash loop, by id.
 	Restarts map[string]int `json:"restarts,omitempty"`
-	// Boot is the boot epoch of the process. Stopping is set once that has been asked to end.
+	// Boot is the process's boot epoch. Stopping is set once the process has been asked to stop.
 	Boot     uint64 `json:"boot"`
 	Stopping bool   `json:"stopping,omitempty"`
-	// Draining is set while it lets its clients leave before that.
+	// Draining is set while the member drains client connections before it stops.
 	Draining bool `json:"draining,omitempty"`
-	// Closed is set while the member has no open replica. Its times are 0 then.
+	// Closed is set while the member has no open replica, in which case its timings are 0.
 	Closed bool `json:"closed,omitempty"`
 
-	// TransfersAgoMS are the times since this member gave up the leadership because it was not well, within the last hour.
+	// TransfersAgoMS holds the time since each leadership transfer that this member made in the last hour
+	// because it was unhealthy.
 	TransfersAgoMS []int64 `json:"transfers_ago_ms,omitempty"`
-	// Recovering is set from such a transfer until the member has been well for a minute.
+	// Recovering is set after the member gives up leadership for health reasons, until it has been healthy
+	// for a minute.
 	Recovering bool `json:"recovering,omitempty"`
 }
 
-// MemberProgress is the judgement of a member's measurements beside those of the others.
+// MemberProgress is an assessment of a member's measurements, compared with its peers'.
 type MemberProgress struct {
 	Condition string `json:"condition"`
-	// Stage is where the member is slow or stuck; absent if it is well.
+	// Stage is where the member is slow or stuck, and is empty if it is healthy.
 	Stage string `json:"stage,omitempty"`
 
-	// Forward is zero on the leader, unless it is the cause of what the followers measure.
+	// Forward is zero on the leader, unless the leader is the cause of the followers' forwarding delays.
 	Forward Timing `json:"forward"`
 	Sync    Timing `json:"sync"`
-	// Replicate includes the sync of the follower. On the leader, it is the time until a majority has stored an entry.
+	// Replicate includes the follower's disk sync. On the leader, it is the time until a majority has stored
+	// an entry.
 	Replicate Timing `json:"replicate"`
 	Apply     Timing `json:"apply"`
 
-	// Restarts is the number of recent restarts, if they are so many that the member cannot be relied on; otherwise absent.
+	// Restarts is the number of recent restarts if the member is in a crash loop, and 0 otherwise.
 	Restarts int `json:"restarts,omitempty"`
-	// Relapses is the number of recent failures of any kind, if they are so many that the member is not trusted in between: crashes,
-	// stalls, and failures of the links for which it is blamed.
+	// Relapses is the number of recent crashes, stalls and link failures attributed to the member, if there
+	// are enough for it to count as flapping.
 	Relapses int `json:"relapses,omitempty"`
-	// Full is that of Measurements.
+	// Full is set while the member is at its client connection limit.
 	Full bool `json:"full,omitempty"`
-	// Draining is set while the member lets its clients leave before it stops. It is not InTime then.
+	// Draining is set while the member drains client connections before it stops. A draining member is never
+	// InTime.
 	Draining bool `json:"draining,omitempty"`
-	// InTime is set if writes would continue in time if they depended on this member. Only then it counts in Quorum.Spare.
+	// InTime is set if writes would still complete promptly if they depended on this member. Only such
+	// members count towards Quorum.Spare.
 	InTime bool `json:"in_time"`
 	// Serves is set unless clients should send their writes to another member.
 	Serves bool `json:"serves"`

@@ -5,24 +5,27 @@ import (
 	"time"
 )
 
-// HeaderRequestID names a request in its response, in its problem and in the log. A client may choose the id: up to 128
-// letters, digits and characters of "-_.:/+=@". Otherwise it is the trace id of the header traceparent, or else random.
+// HeaderRequestID carries the id that identifies a request in its response, its error and the log. A client
+// may supply an id of up to 128 letters, digits and characters from "-_.:/+=@". Otherwise the member uses the
+// trace id from the traceparent header, or a random id.
 const HeaderRequestID = "X-Request-Id"
 
-// Other stands for the collections or the routes that have no row of their own, because a member's table is full.
+// Other is the label for collections or routes that have no row of their own because a member's statistics
+// table is full.
 const Other = "(other)"
 
 // RequestKind is the key by which a member counts requests.
 type RequestKind struct {
-	Route      string `json:"route"`                // the method and the pattern, as in "GET /items/{id}"; "none": an unknown path
-	Collection string `json:"collection,omitempty"` // of an array of records, the last one that it names
-	Key        string `json:"key,omitempty"`        // the name of the API key; absent: the request had no valid one
-	Status     int    `json:"status,omitempty"`     // absent: the request succeeded
-	Code       Code   `json:"code,omitempty"`       // likewise
-	Tool       bool   `json:"tool,omitempty"`       // the header User-Agent names tidalctl
+	Route      string `json:"route"`                // method and pattern, as in "GET /items/{id}", or "none" for an unknown path
+	Collection string `json:"collection,omitempty"` // for an array of records, the last collection in it
+	Key        string `json:"key,omitempty"`        // the API key's name, or empty if there was no valid key
+	Status     int    `json:"status,omitempty"`     // 0 if the request succeeded
+	Code       Code   `json:"code,omitempty"`       // empty if the request succeeded
+	Tool       bool   `json:"tool,omitempty"`       // whether the User-Agent header identifies tidalctl
 }
 
-// Request is one request of a client. It has no path, parameters or error detail, which may contain the data of users.
+// Request describes one client request. It omits the path, parameters and error detail, because they may
+// contain user data.
 type Request struct {
 	RequestKind
 	ID     string    `json:"id"`
@@ -36,21 +39,22 @@ type RequestRow struct {
 	RequestKind
 	Count     uint64    `json:"count"`
 	LastAt    time.Time `json:"last_at"`
-	Histogram []uint32  `json:"histogram,omitempty"` // of their latencies, as in Sample; it has no streams
+	Histogram []uint32  `json:"histogram,omitempty"` // latencies, encoded as in Sample; excludes streams
 	Slowest   Request   `json:"slowest,omitzero"`
 }
 
 // Requests is the body of GET /cluster/requests: the requests that clients sent to one member.
 type Requests struct {
-	// Seconds is the time that Rows cover. It is up to ten seconds more than was asked for, and less after a start.
+	// Seconds is the period that Rows covers. It can be up to ten seconds longer than requested, or shorter
+	// just after startup.
 	Seconds float64      `json:"seconds"`
-	Rows    []RequestRow `json:"rows,omitempty"`   // in no order
+	Rows    []RequestRow `json:"rows,omitempty"`   // unordered
 	Latest  []Request    `json:"latest,omitempty"` // the latest that failed or were slow, oldest first
 }
 
 // Logs is the body of GET /cluster/logs: the last lines of one member's log. Lines are numbered from 1 after each start.
 type Logs struct {
-	Started time.Time         `json:"started"`         // of the process
+	Started time.Time         `json:"started"`         // when the process started
 	Last    uint64            `json:"last"`            // the number of the newest line
 	Lines   []json.RawMessage `json:"lines,omitempty"` // as --log-format json writes them, oldest first; they end with line Last
 }

@@ -8,30 +8,36 @@ import (
 
 // Limits of scoped tokens.
 const (
-	// MinSigningKeyBytes is the shortest key that signs tokens. Whoever has a token can try keys against it without a request.
+	// MinSigningKeyBytes is the minimum length of a key that signs tokens, because anyone who holds a token
+	// can brute-force its key offline.
 	MinSigningKeyBytes = 32
-	// MaxTokenBytes is the size of the longest token. Common proxies pass on a header of that size.
+	// MaxTokenBytes is the maximum token size, chosen to fit within the header limits of common proxies.
 	MaxTokenBytes = 7 << 10
-	// MaxPageSignals is the number of signals in a request with the role signal.
+	// MaxPageSignals is the maximum number of signals in a request made with the signal role.
 	MaxPageSignals = 100
 )
 
-// Scope is what a scoped token limits its key to. The token is a JWT with HS256, HS384 or HS512, whose header has the name of the key
-// as kid, and whose claims are these fields and exp.
+// Scope holds the restrictions in a scoped token (tenant token). The token is a JWT signed with HS256, HS384
+// or HS512. Its kid header is the signing API key's name, and its claims are these fields plus exp.
 type Scope struct {
-	// Collections are those that the token may use, at least one.
+	// Collections lists the collections that the token may use. At least one is required.
 	Collections []string `json:"collections"`
-	// User is the claim sub: the one user whom the token may name. Empty: it may name none.
+	// User is the sub claim: the only user that the token may act for. If it is empty, the token cannot act
+	// for any user.
 	User string `json:"-"`
-	// Filter selects the items that exist for the token, in the syntax of the parameter filter. Empty: all do.
+	// Filter selects the items that are visible to the token, using the syntax of the filter parameter. If it
+	// is empty, all items are visible.
 	Filter string `json:"filter,omitempty"`
-	// Attributes are the attributes or paths that the token may see, at most MaxFields. nil: it sees all; empty: none.
+	// Attributes lists up to MaxFields attributes or paths that the token may see. A nil slice allows all,
+	// and an empty slice allows none.
 	Attributes []string `json:"attributes,omitzero"`
-	// Signals are the signal types that the token may send. nil: all; empty: none.
+	// Signals lists the signal types that the token may send. A nil slice allows all, and an empty slice
+	// allows none.
 	Signals []string `json:"signals,omitzero"`
 }
 
-// Check returns an error that names the claim if s lacks collections or has a name that is no id. It does not parse the filter.
+// Check returns an error that identifies the claim if s has no collections, too many attributes or an invalid
+// name. It does not parse the filter.
 func (s Scope) Check() error {
 	if len(s.Collections) == 0 {
 		return BadField("collections", "is missing; list the collections that the token may use")
@@ -55,7 +61,7 @@ func (s Scope) Check() error {
 	return err
 }
 
-// Shows reports whether a token with these Attributes sees all that a path stands for.
+// Shows reports whether the token may see the attribute at path, including everything nested under it.
 func (s Scope) Shows(path string) bool {
 	return s.Attributes == nil || slices.ContainsFunc(s.Attributes, func(a string) bool { return strings.HasPrefix(path+".", a+".") })
 }

@@ -5,11 +5,11 @@ import (
 	"time"
 )
 
-// Setup is the settings and the credentials of one member. It contains no secret.
+// Setup describes one member's settings and credentials. It contains no secrets.
 type Setup struct {
 	// Settings are the values in effect, defaults included, by their keys in the topology file.
 	Settings map[string]string `json:"settings,omitempty"`
-	// Chain is the member's certificate, followed by its issuers up to a trusted authority; absent: it does not use TLS.
+	// Chain is the member's certificate, followed by its issuers up to a trusted CA. It is empty without TLS.
 	Chain             []Certificate `json:"chain,omitempty"`
 	Authorities       []Certificate `json:"authorities,omitempty"`        // in tls.ca_file
 	ClientAuthorities []Certificate `json:"client_authorities,omitempty"` // in tls.client_ca_file
@@ -18,19 +18,22 @@ type Setup struct {
 	// PeerKeys are the fingerprints of the peer keys. The member sends the first key, and accepts all.
 	PeerKeys []string `json:"peer_keys,omitempty"`
 	APIKeys  []APIKey `json:"api_keys,omitempty"`
-	// FormerSecrets are those in the key file. nil: the member has no API keys, or runs a release that knows no former secrets.
+	// FormerSecrets lists the previous secrets in the key file. It is nil if the member has no API keys, or
+	// if its release does not support previous secrets.
 	FormerSecrets []FormerSecret `json:"former_secrets,omitzero"`
 }
 
-// FormerSecret describes a line of the key file that keeps a replaced secret of an API key.
+// FormerSecret describes a key file entry that retains an API key's previous secret.
 type FormerSecret struct {
-	Fingerprint string    `json:"fingerprint"` // of the line
+	Fingerprint string    `json:"fingerprint"` // identifies the entry
 	Until       time.Time `json:"until"`
-	// Key is the name of the API key. Absent: the line had expired when the member read it, or belongs to no key of the member.
+	// Key is the API key's name. It is empty if the entry had expired when the member read it, or matches
+	// none of the member's keys.
 	Key string `json:"key,omitempty"`
 }
 
-// HasFormerSecret reports whether the member has the line with this fingerprint, and whether it reports such lines at all.
+// HasFormerSecret reports whether the member has the entry with the given fingerprint. known is false if the
+// member does not report previous secrets at all.
 func (s Setup) HasFormerSecret(fingerprint string) (has, known bool) {
 	has = slices.ContainsFunc(s.FormerSecrets, func(f FormerSecret) bool { return f.Fingerprint == fingerprint })
 	return has, s.FormerSecrets != nil
@@ -41,7 +44,7 @@ type Certificate struct {
 	Fingerprint string    `json:"fingerprint"` // its SHA-256, in hex
 	Subject     string    `json:"subject"`
 	ExpiresAt   time.Time `json:"expires_at"`
-	ValidFrom   time.Time `json:"valid_from,omitzero"` // absent: an earlier release does not report it
+	ValidFrom   time.Time `json:"valid_from,omitzero"` // not reported by earlier releases
 }
 
 // APIKey describes an API key without its secret.
@@ -50,27 +53,30 @@ type APIKey struct {
 	Roles []string `json:"roles"`
 	// Fingerprint can be compared among members that send the same peer key: see auth.APIKeyFingerprint. It may be absent.
 	Fingerprint string `json:"fingerprint,omitempty"`
-	// IdleMS is the time since this secret, or a token that it has signed, was last used on the member, and may be a second too long.
-	// Absent: it was not used since the member started, or an earlier release does not report it.
+	// IdleMS is the time since this secret, or a token signed with it, was last used on the member. It may be
+	// overstated by a second. It is nil if the secret has not been used since the member started, or if the
+	// member's release does not report it.
 	IdleMS *int64 `json:"idle_ms,omitempty"`
 }
 
-// ManifestFile is the file beside the topology file in which tidalctl describes the bundle that it has installed. A member only reports its
-// field "edition", by which tidalctl recognizes an outdated copy of the operator's files.
+// ManifestFile is the file next to the topology file in which tidalctl describes the installed bundle. A
+// member only reports its "edition" field, which tidalctl uses to detect an outdated copy of the cluster
+// directory.
 const ManifestFile = "member.json"
 
-// SetupReport is the body of GET /cluster/config: the setup that one member runs with.
+// SetupReport is the body of GET /cluster/config, and describes one member's running configuration.
 type SetupReport struct {
 	Setup
-	Restart *RestartCheck `json:"restart,omitempty"` // only with the parameter check
+	Restart *RestartCheck `json:"restart,omitempty"` // only with the check parameter
 }
 
 // RestartCheck is what a member would find if it restarted now, with the same flags and environment.
 type RestartCheck struct {
-	Problems []string `json:"problems,omitempty"` // that would keep it from starting
-	Setup    *Setup   `json:"setup,omitempty"`    // in its files; absent if there are problems
-	// Connections has an entry for each other member: why a new connection to it has failed, or "".
+	Problems []string `json:"problems,omitempty"` // errors that would prevent it from starting
+	Setup    *Setup   `json:"setup,omitempty"`    // the configuration on disk; nil if there are problems
+	// Connections maps each peer's name to the reason why a new connection to it failed, or to "" if it
+	// succeeded.
 	Connections map[string]string `json:"connections"`
-	// Edition is that of the ManifestFile beside the topology file; absent: no bundle with an edition is installed.
+	// Edition is the installed bundle's edition from ManifestFile, or empty if there is none.
 	Edition string `json:"edition,omitempty"`
 }

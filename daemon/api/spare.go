@@ -2,9 +2,10 @@ package api
 
 import "slices"
 
-// CanLose returns how many members a cluster can lose, whichever they are, before writes stop or a shard has no copy. log is
-// how many voters the log can lose, and copies has the number of ready copies of each shard. So seven voters with three copies
-// can lose two members, although their log can lose three.
+// CanLose returns a cluster's failure tolerance: how many arbitrary members it can lose before writes stop or
+// a shard has no replica. log is the number of voters that the Raft log can lose, and copies holds each
+// shard's number of ready replicas. For example, seven voters with a replication factor of three can lose two
+// members, although their log could lose three.
 func CanLose(log int, copies []int) int {
 	if len(copies) > 0 {
 		log = min(log, slices.Min(copies)-1)

@@ -2,36 +2,38 @@ package api
 
 import "fmt"
 
-// The conditions of a Trouble beside ConditionSlow and ConditionStuck.
+// Values of Trouble.Condition, in addition to ConditionSlow and ConditionStuck.
 const (
 	TroubleDiskFull  = "disk_full"
 	TroubleUnsteady  = "unsteady" // it or its links keep failing
 	TroubleLinks     = "links"    // it is to blame for bad links
 	TroubleBehind    = "behind"   // it lacks entries that are five seconds old
 	TroubleNoClients = "connections_full"
-	TroubleSilent    = "silent" // a peer hears nothing from it, although its connection is open
+	TroubleSilent    = "silent" // a peer receives nothing from it, although the connection is open
 )
 
-// Trouble is the latest change of a member's condition, by its own judgement. Its peers record it too, so that the event outlasts a
-// restart of the member.
+// Trouble is the start or end of a member's latest incident, according to its own assessment. Its peers
+// record it too, so that the event survives a restart of the member.
 type Trouble struct {
-	// Number counts the changes since the member has started, from 1.
+	// Number counts the condition changes since the member started, beginning at 1.
 	Number uint64 `json:"number"`
-	// Condition is what has begun or, if Over is set, the worst that there was.
+	// Condition is the condition that began or, if Over is set, the worst one during the incident.
 	Condition string `json:"condition"`
-	// Stage and TookMS say where the member is slow or stuck.
+	// Stage is where the member is slow or stuck, and TookMS is that stage's latency.
 	Stage  string  `json:"stage,omitempty"`
 	TookMS float64 `json:"took_ms,omitempty"`
 	// Peers are the ids of some of the members at the other ends of its bad links.
 	Peers []string `json:"peers,omitempty"`
 
-	// Over is set once the member is well again. It was in trouble for DurationMS, in which that came so many Times.
+	// Over is set once the member has recovered. DurationMS is then the length of the incident, and Times is
+	// how often the condition occurred during it.
 	Over       bool  `json:"over,omitempty"`
 	DurationMS int64 `json:"duration_ms,omitempty"`
 	Times      int   `json:"times,omitempty"`
 }
 
-// StageText says how a member is that is slow or stuck at a stage, which takes ms: "slow: a sync of its disk takes 812 ms".
+// StageText describes a member that is slow or stuck at stage with a latency of ms, as in "slow: syncing its
+// disk takes 812 ms".
 func StageText(condition, stage string, ms float64) string {
 	work := map[string]string{
 		StageForward: "forwarding a write", StageSync: "syncing its disk", StageReplicate: "replicating a write", StageApply: "applying a write",

@@ -1,18 +1,20 @@
 package api
 
-// CapabilityHold is among the capabilities of a member that is set to hold upgrades back.
+// CapabilityHold is advertised by a member that is configured to hold back new capabilities until an upgrade
+// is finalized.
 const CapabilityHold = "hold"
 
 // FinalizeRequest is the body of POST /cluster/upgrade/finalize. It has no fields, and a member refuses unknown ones, so a request
 // for a dry run cannot finalize an upgrade.
 type FinalizeRequest struct{}
 
-// Upgrade says which capabilities a cluster uses, as one member has applied its log. It is also the response to
-// POST /cluster/upgrade/finalize.
+// Upgrade describes the capabilities that a cluster uses, according to one member's applied log. It is also
+// the response to POST /cluster/upgrade/finalize.
 type Upgrade struct {
-	// Active are those that the log uses. A version that lacks one of them cannot run in the cluster.
+	// Active lists the capabilities that the log uses. A version that lacks any of them cannot run in the
+	// cluster.
 	Active []string `json:"active"`
-	// Waiting are those of this member's version that wait until all members have them and, if a member holds upgrades back, until
-	// the upgrade is finalized.
+	// Waiting lists the capabilities that this member supports but that are not active yet. They activate
+	// once all members support them and, if a member holds upgrades back, the upgrade is finalized.
 	Waiting []string `json:"waiting"`
 }

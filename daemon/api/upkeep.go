@@ -2,41 +2,47 @@ package api
 
 import "time"
 
-// Upkeep is the part of a member's condition that does not affect the health of the cluster yet, but will if it is left
-// alone. `tidalctl doctor` compares it with the limits of the alerts.
+// Upkeep describes conditions on a member that do not affect the cluster's health yet, but will unless they
+// are addressed. `tidalctl doctor` compares them with the alert thresholds.
 type Upkeep struct {
-	// RefusedFiles are the files with keys or certificates that have changed and cannot be used. The member continues
-	// with their previous content until it restarts.
+	// RefusedFiles lists the key or certificate files that changed but could not be reloaded. The member
+	// keeps using their previous contents until it restarts.
 	RefusedFiles []RefusedFile `json:"refused_files,omitempty"`
-	// SnapshotFailure is why the member could not make its last snapshot, of its state or of a copy of a shard; absent: it could.
+	// SnapshotFailure is the error from the member's last snapshot of its state or of a shard, or empty if it
+	// succeeded.
 	SnapshotFailure string `json:"snapshot_failure,omitempty"`
-	// CertificateExpiresAt is the earliest expiry in the chain of the certificate in use; absent: the member does not use TLS.
+	// CertificateExpiresAt is the earliest expiry in the active certificate chain, or nil without TLS.
 	CertificateExpiresAt *time.Time `json:"certificate_expires_at,omitempty"`
-	// CertificateValidFrom is when the certificate with that expiry became valid. It is absent for an authority that ends no later than the
-	// member's own certificate, and an earlier release does not report it.
+	// CertificateValidFrom is when the earliest-expiring certificate became valid. It is zero if that is a CA
+	// certificate which expires no later than the member's own, and on earlier releases.
 	CertificateValidFrom time.Time `json:"certificate_valid_from,omitzero"`
-	// DiskBytesPerHour is how fast the free space of the disk has shrunk in up to six hours; negative: it has grown.
-	// It is absent in the first hour after a start.
+	// DiskBytesPerHour is the rate at which free disk space has shrunk, measured over up to six hours. It is
+	// negative if free space has grown, and nil for the first hour after startup.
 	DiskBytesPerHour *int64 `json:"disk_bytes_per_hour,omitempty"`
-	// ScrapeAgeMS is the time since Prometheus last scraped the member; absent: it has not since the start.
+	// ScrapeAgeMS is the time since Prometheus last scraped the member, or nil if there has been no scrape
+	// since startup.
 	ScrapeAgeMS *int64 `json:"scrape_age_ms,omitempty"`
-	// Minutes count the reads and writes that clients sent to the member in each of the last five minutes, newest first.
-	// They are up to ten seconds old.
+	// Minutes counts the client reads and writes in each of the last five minutes, newest first. The counts
+	// are up to ten seconds old.
 	Minutes []RequestCount `json:"minutes,omitempty"`
-	// Failing are the up to eight kinds of requests that failed most often in the last minute, those with a status of 500 or more
-	// first. They have no latencies.
+	// Failing lists up to eight kinds of request that failed most often in the last minute, with 5xx errors
+	// first. The rows omit latencies.
 	Failing []RequestRow `json:"failing,omitempty"`
-	// Succeeded counts the requests that had no error in the same time. Neither includes the routes below /cluster.
+	// Succeeded counts the successful requests in the last minute. Like Failing, it excludes routes under
+	// /cluster.
 	Succeeded uint64 `json:"succeeded,omitempty"`
-	// Limits are up to ten seconds old. They are absent while the replica of the member is closed, and on members of earlier versions.
+	// Limits reports the usage of fixed limits, and is up to ten seconds old. It is absent while the member's
+	// replica is closed, and on earlier versions.
 	Limits []Limit `json:"limits,omitempty"`
 	// HubSource is absent unless the member is configured to copy clusters from MySQL.
 	HubSource *HubSource `json:"hub_source,omitempty"`
-	// EraseWithinMS is the setting replication.erase_within; absent: the member does not limit how long its log keeps a deleted user.
+	// EraseWithinMS is the replication.erase_within setting, or 0 if there is no limit on how long the log
+	// retains a deleted user.
 	EraseWithinMS int64 `json:"erase_within_ms,omitempty"`
-	// OverdueErasures are the causes for which a user who was deleted more than EraseWithinMS ago may still be stored.
+	// OverdueErasures lists the reasons why a user who was deleted more than EraseWithinMS ago may still be
+	// stored.
 	OverdueErasures []ErasureHold `json:"overdue_erasures,omitempty"`
-	// Feeds is absent while the replica of the member is closed, and on members of earlier versions.
+	// Feeds is absent while the member's replica is closed, and on earlier versions.
 	Feeds *FeedSummary `json:"feeds,omitempty"`
 	// ReadMemory is absent on members of earlier versions.
 	ReadMemory *ReadMemory `json:"read_memory,omitempty"`
@@ -44,23 +50,24 @@ type Upkeep struct {
 	Backups *BackupRecord `json:"backups,omitempty"`
 }
 
-// ReadMemory says whether the caches of reads on a member have enough memory.
+// ReadMemory reports whether a member's read caches have enough memory.
 type ReadMemory struct {
-	LimitBytes int64 `json:"limit_bytes"` // the setting state.columns
-	// ShortMinutes counts the minutes, of the last five, in which the caches evicted or refused more than LimitBytes, or more than an
-	// eighth of it in entries that take seconds to build.
+	LimitBytes int64 `json:"limit_bytes"` // the state.columns setting
+	// ShortMinutes is how many of the last five minutes the caches spent thrashing. A minute counts if they
+	// evicted or rejected more than LimitBytes, or more than an eighth of that in entries that take seconds
+	// to rebuild.
 	ShortMinutes int64 `json:"short_minutes"`
 }
 
 // Limit is a count in the replicated state that cannot exceed a fixed number.
 type Limit struct {
 	Name       string `json:"name"`
-	Collection string `json:"collection,omitempty"` // that has used the most, if each has its own count
+	Collection string `json:"collection,omitempty"` // for per-collection limits, the collection with the highest usage
 	Used       uint64 `json:"used"`
 	Limit      uint64 `json:"limit"`
 }
 
-// The names of limits. The first two end with the capability applied.
+// Limit names. The first two limits no longer apply once the applied capability is active.
 const (
 	LimitKeys        = "idempotency_keys"
 	LimitSources     = "sources"
@@ -73,18 +80,18 @@ const (
 // ErasureHold is something that delays the erasure of a deleted user.
 type ErasureHold struct {
 	Cause string `json:"cause"`          // one of the constants below
-	Name  string `json:"name,omitempty"` // of the feed, the member or the directory
+	Name  string `json:"name,omitempty"` // the feed, member or directory responsible
 }
 
 // Causes of an ErasureHold.
 const (
-	HeldByFeed     = "feed"     // the checkpoint of a change feed keeps the log
+	HeldByFeed     = "feed"     // a change feed's checkpoint retains the log
 	HeldByMember   = "member"   // another member is down, quarantined or behind; only the leader reports it
-	HeldByShards   = "shards"   // a copy of a shard needs the log
-	HeldBySnapshot = "snapshot" // a snapshot, or a backup that follows the log, keeps the log
-	HeldByRead     = "read"     // a scrub or a long read keeps files of the state
-	HeldByDisk     = "disk"     // the disk has no room to rewrite files
-	HeldByKept     = "kept"     // a directory from before a quarantine or a reset of a shard
+	HeldByShards   = "shards"   // a shard replica still needs the log
+	HeldBySnapshot = "snapshot" // a snapshot or a backup follower retains the log
+	HeldByRead     = "read"     // a scrub or a long read pins state files
+	HeldByDisk     = "disk"     // there is not enough disk space to rewrite files
+	HeldByKept     = "kept"     // a directory was retained after a quarantine or a shard reset
 	HeldByBacklog  = "backlog"  // the cause has ended, and the erasure has not finished yet
 )
 
@@ -100,9 +107,10 @@ type RefusedFile struct {
 	Detail string `json:"detail"` // the path and the cause
 }
 
-// HubSource says how well the event hub keeps up with MySQL.
+// HubSource reports how well the event hub is keeping up with MySQL.
 type HubSource struct {
-	// OverdueMS is how long the next poll for new events has been due; absent: the member does not lead, so it does not poll.
+	// OverdueMS is how long the next poll has been overdue. It is nil on followers, because only the leader
+	// polls.
 	OverdueMS *int64 `json:"overdue_ms,omitempty"`
-	Error     string `json:"error,omitempty"` // of the last attempt
+	Error     string `json:"error,omitempty"` // error from the last attempt
 }

@@ -8,17 +8,18 @@ import (
 	"github.com/tidaldb/tidal/daemon/ident"
 )
 
-// The records that need the capability applied.
+// Record kinds that require the "applied" capability.
 const (
 	RecordApplied         RecordKind = 26
-	RecordTimedHardNeg    RecordKind = 27 // a RecordHardNeg that ends with its time
-	RecordTimedDeleteUser RecordKind = 28 // a RecordDeleteUser that ends with its time, and with whether it holds everywhere
+	RecordTimedHardNeg    RecordKind = 27 // a RecordHardNeg followed by a timestamp
+	RecordTimedDeleteUser RecordKind = 28 // a RecordDeleteUser followed by a timestamp and an all-collections flag
 )
 
-// Carried gives a restored or copied collection one fact about the writes that its original had applied.
+// Carried transfers one piece of deduplication state from the original collection to a restored or copied
+// one.
 //
 //	applied 26 | collection | fact |
-//	fact       | 1 u8 | period u32 | hash 16 | length uvarint, a receipt of package entity |
+//	fact       | 1 u8 | period u32 | hash 16 | length uvarint, an entity.Receipt |
 //	           | 2 u8 | source | lines uvarint | mark | refused uvarint |
 //	           | 3 u8 | salt 16 | user 16 | stamp u64 | everywhere u8 |
 //	           | 4 u8 | origin |
@@ -46,19 +47,19 @@ type UsedKey struct {
 	Receipt entity.Receipt
 }
 
-// LoadedSource replaces the position of a source. A position without lines deletes the source.
+// LoadedSource replaces a source's position. A position with zero lines deletes the source.
 type LoadedSource struct {
 	Name string
 	entity.SourcePosition
 	Refused uint64 // the number of refused lines
 }
 
-// DeletedUser adds a deletion to the tombstone of a user. It removes no data.
+// DeletedUser records a deletion in a user's tombstone. It does not remove any data.
 type DeletedUser struct {
-	Salt       entity.Salt // with which User was hashed; it may be zero
+	Salt       entity.Salt // the salt that User was hashed with; may be zero
 	User       entity.User
 	Stamp      ident.Stamp
-	Everywhere bool // the deletion holds in all collections
+	Everywhere bool // whether the deletion applies to all collections
 }
 
 // Origin is the name that a collection had before it was restored under another one, see entity.Collection.Origin.
@@ -121,9 +122,9 @@ func (d *decoder) applied() Carried {
 	return a
 }
 
-// CopiedKey returns the key of a copied record whose original had the idempotency key with this hash. It leaves no receipt, and needs
-// the capability applied.
+// CopiedKey returns the key for a copied record, given the hash of the original's idempotency key. Such a key
+// leaves no receipt, and requires the "applied" capability.
 func CopiedKey(hash [16]byte) Key { return Key{Hash: hash, Body: [16]byte([]byte("a copied request"))} }
 
-// KeyLastCopied gives the last added record the CopiedKey with this hash.
+// KeyLastCopied attaches CopiedKey(hash) to the most recently added record.
 func (w *Builder) KeyLastCopied(hash [16]byte) { w.keyLast(CopiedKey(hash)) }

@@ -1,9 +1,10 @@
 package command
 
-// Centres replaces the centres by which searches divide the embeddings of a replicated collection into lists.
+// Centres replaces the centroids of a replicated collection's inverted file (IVF) index, which partitions its
+// embeddings into lists.
 type Centres struct {
 	Collection string // empty is DefaultCollection; decoding always gives a name
-	Data       []byte // see vector.DecodeCentres; empty: the collection has no centres from now on
+	Data       []byte // see vector.DecodeCentres; empty removes the centroids
 }
 
 func (c Centres) append(b []byte) []byte {

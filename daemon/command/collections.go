@@ -2,16 +2,16 @@ package command
 
 import "encoding/binary"
 
-// DeleteCollection deletes a collection with all its data, if it exists. DefaultCollection is made again at once, with the settings
-// that it has in a new cluster.
+// DeleteCollection deletes a collection and all its data, if it exists. DefaultCollection is immediately
+// recreated with its initial settings.
 //
 //	delete collection 22 | collection |
 type DeleteCollection struct {
 	Name string // empty is DefaultCollection; decoding always gives a name
 }
 
-// Sweep makes members remove keys of deleted collections, at most Most of them. Like Index, it takes effect before the other records
-// of its entry; if an entry has several, only the largest number counts.
+// Sweep garbage-collects up to Most keys of deleted collections. Like Index, it takes effect before the other
+// records in its entry. If an entry contains several, only the largest applies.
 //
 //	sweep 23 | most uvarint, not 0 |
 type Sweep struct{ Most uint64 }
@@ -21,16 +21,20 @@ type Sweep struct{ Most uint64 }
 //	amend 24 | version uvarint | at svarint, Unix ms | reweigh u8 | as collection, without its kind |
 type Amend struct {
 	Collection Collection // Sharded is not stored
-	// Version is that of the schema from which the new one was computed. If the collection has another one, the record is refused
-	// with CodeSchemaChanged. 0: it applies to any.
+	// Version is the schema version that the new schema was derived from, which makes the change a
+	// compare-and-swap. If the collection's version differs, the record is rejected with CodeSchemaChanged.
+	// Zero matches any version.
 	Version uint64
-	// Reweigh lets the half-life and the weights change although there are signals, see entity.Collection.Reweigh.
+	// Reweigh allows the half-life and weights to change even if the collection has signals. See
+	// entity.Collection.Reweigh.
 	Reweigh bool
-	// At is the Unix time in milliseconds of that change, if it is copied from another cluster; 0 means the stamp of the entry.
+	// At is when the change originally happened, in Unix milliseconds, if it is copied from another cluster.
+	// Zero means the entry's stamp.
 	At int64
 }
 
-// CodeSchemaChanged refuses an Amend whose Version is outdated. No client sees this code, because the leader computes the schema again.
+// CodeSchemaChanged rejects an Amend whose Version is outdated. Clients never see this code, because the
+// leader recomputes the schema and retries.
 const CodeSchemaChanged = "schema_changed"
 
 func (x DeleteCollection) append(b []byte) []byte {

@@ -1,6 +1,7 @@
 package command
 
-// deletes reports whether a record of this kind only removes data. A hard negative that shows an item again does not: it is stored.
+// deletes reports whether records of kind k only remove data. Unhiding an item does not qualify, because the
+// unhide is stored.
 func (k RecordKind) deletes() bool {
 	switch k {
 	case RecordDelete, RecordDeleteUser, RecordTimedDeleteUser, RecordEventTrim, RecordEventForget, RecordOutboxForget, RecordDeleteCollection, RecordSweep:
@@ -9,7 +10,8 @@ func (k RecordKind) deletes() bool {
 	return false
 }
 
-// OnlyDeletes reports whether all records of a validated write remove data. A disk that is almost full still takes such a write.
+// OnlyDeletes reports whether all records in a validated write remove data. Such writes are accepted even
+// when the disk is almost full.
 func OnlyDeletes(write []byte) bool { return onlyDeletes(MakeRecords(write)) }
 
 func onlyDeletes(r Records) bool {
@@ -21,8 +23,8 @@ func onlyDeletes(r Records) bool {
 	return true
 }
 
-// AddsData reports whether the entry with this payload has a write that does not only delete. It is true for a payload that is not
-// valid.
+// AddsData reports whether a log entry's payload contains any write other than deletions. It returns true for
+// an invalid payload.
 func AddsData(payload []byte) bool {
 	e, err := Decode(payload)
 	if err != nil {

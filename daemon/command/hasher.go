@@ -2,17 +2,19 @@ package command
 
 import "bytes"
 
-// Hasher hashes the idempotency keys of one write, for a client that has other secrets besides the one that it has sent. A nil Hasher
-// is that of a client without other secrets. A Hasher is not safe for concurrent use.
+// Hasher hashes one write's idempotency keys for a client whose API key has several secrets, as during a
+// rotation. A nil Hasher is valid, and represents a client with a single secret. A Hasher is not safe for
+// concurrent use.
 type Hasher struct {
 	secrets []string
 
-	// hashes has a run for each key that was hashed, with an element for each of the secrets. runs has their beginnings.
+	// hashes holds len(secrets) consecutive elements for each hashed key. runs maps the key's own hash to the
+	// index of the first.
 	hashes [][16]byte
 	runs   map[[16]byte]int
 }
 
-// NewHasher returns a Hasher for a client with these other secrets, or nil if there are none.
+// NewHasher returns a Hasher for a client that also has otherSecrets, or nil if there are none.
 func NewHasher(otherSecrets []string) *Hasher {
 	if len(otherSecrets) == 0 {
 		return nil
@@ -20,7 +22,7 @@ func NewHasher(otherSecrets []string) *Hasher {
 	return &Hasher{secrets: otherSecrets, runs: map[[16]byte]int{}}
 }
 
-// Hash is HashKey, and notes the hashes that the key has with the other secrets.
+// Hash returns HashKey(principal, key), and records the key's hash under each of the other secrets.
 func (h *Hasher) Hash(principal, key string) [16]byte {
 	own := HashKey(principal, key)
 	if h == nil {
@@ -34,8 +36,8 @@ func (h *Hasher) Hash(principal, key string) [16]byte {
 	return own
 }
 
-// Others returns what a result of Hash would have been with each of the other secrets. It returns nil for any other hash. The caller must
-// not change the result.
+// Others returns a key's hashes under the other secrets, given the value own that Hash returned for it. It
+// returns nil for any other value. The caller must not modify the result.
 func (h *Hasher) Others(own [16]byte) [][16]byte {
 	if h == nil {
 		return nil
@@ -48,8 +50,8 @@ func (h *Hasher) Others(own [16]byte) [][16]byte {
 	return h.hashes[start : start+len(h.secrets)]
 }
 
-// AddOtherKeys returns a write of a Builder with the OtherKeys of all its keys whose hashes are from h. The argument does
-// not change, and is itself the result if it has no such key.
+// AddOtherKeys returns a copy of write, which must come from a Builder, with OtherKeys added for every key
+// that h hashed. If there are no such keys, it returns write itself.
 func (h *Hasher) AddOtherKeys(write []byte) []byte {
 	if h == nil || len(h.runs) == 0 {
 		return write
@@ -75,8 +77,8 @@ func (h *Hasher) AddOtherKeys(write []byte) []byte {
 	return withOtherKeys(write, others)
 }
 
-// bodyWith returns the Body that the key of a write would have with one of the other secrets. The Body covers the hashes of the
-// records' own keys, so it can depend on the secret.
+// bodyWith returns the Body that the write's key would have under h.secrets[secret]. The Body covers the
+// hashes of the records' own keys, so it can depend on the secret.
 func (h *Hasher) bodyWith(secret int, write []byte) [16]byte {
 	write = bytes.Clone(write)
 	records := MakeRecords(write)

@@ -6,21 +6,23 @@ import (
 	"github.com/tidaldb/tidal/daemon/entity"
 )
 
-// Interaction makes an item the newest one that a user has interacted with, as a signal does, but counts nothing. It comes from
-// another cluster, which knows only the hash of the user. A cluster that has no salt yet takes over Salt, so that it finds the
-// same record for the user's id; one with another salt refuses the record.
+// Interaction adds an item to a user's history as the newest entry, like a signal, but without affecting any
+// totals. It is copied from another cluster, which only stores a hash of the user id. A cluster that has no
+// salt yet adopts Salt, so that the user's id hashes to the same record. A cluster with a different salt
+// rejects the record.
 type Interaction struct {
 	Collection string // empty is DefaultCollection; decoding always gives a name
 	Item       string
 	Salt       entity.Salt
 	User       entity.User
-	At         int64 // Unix time in milliseconds, which determines the generation; 0: the stamp of the entry
+	At         int64 // Unix milliseconds, which determine the generation; 0 means the entry's stamp
 
-	// Observed is the time of the signal, as ObservedAt returns it. With it, the item takes its place among those of the user by
-	// that time, and the record needs the capability finding. 0: it is not known, and the fields below are not stored.
+	// Observed is the signal's time, as returned by ObservedAt. If it is set, the item is ordered by this
+	// time in the user's history, and the record requires the "finding" capability. If it is 0, the time is
+	// unknown and the fields below are not stored.
 	Observed int64
 	Meaning  entity.Meaning
-	Type     string // of the signal, if it is known; its meaning then replaces Meaning
+	Type     string // the signal type, if known; its meaning then overrides Meaning
 }
 
 func (i Interaction) append(b []byte) []byte {

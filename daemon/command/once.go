@@ -2,23 +2,24 @@ package command
 
 import "fmt"
 
-// The signal of a token counts once. Its record has a key whose receipt shows that it was counted. Unlike an idempotency key, this
-// key does not keep a repetition from the history of its user. It needs the capability once.
+// A signal sent with a scoped token is counted only once. Its record carries a key whose receipt shows that
+// it was already counted. Unlike with an idempotency key, a duplicate still updates the user's history. These
+// keys require the "once" capability.
 //
 //	hash | sender 8 | signal 8 |
 //
-// The receipts of a user are adjacent in the state, so the deletion of the user finds them without an index.
+// A user's receipts are adjacent in the state, so deleting the user can find them without an index.
 
-// onceBody is the Body of every key of OnceKey.
+// onceBody is the Body of every key that OnceKey returns.
 var onceBody = [16]byte([]byte("a signal of page"))
 
-// SenderPrefix is the beginning of the hash in all keys of OnceKey with the same sender.
+// SenderPrefix is the hash prefix shared by all of a sender's OnceKey keys.
 type SenderPrefix [8]byte
 
-// UserPrefix returns the prefix of the signals of a user.
+// UserPrefix returns the prefix for signals sent by user.
 func UserPrefix(user string) SenderPrefix { return senderPrefix("user", user) }
 
-// TokenPrefix returns the prefix of the signals of a token that has no user.
+// TokenPrefix returns the prefix for signals sent with a token that has no user.
 func TokenPrefix(token string) SenderPrefix { return senderPrefix("token", token) }
 
 func senderPrefix(kind, name string) SenderPrefix {
@@ -26,7 +27,7 @@ func senderPrefix(kind, name string) SenderPrefix {
 	return SenderPrefixOf(hash)
 }
 
-// SenderPrefixOf returns the prefix in the hash of a key.
+// SenderPrefixOf extracts the sender prefix from a key's hash.
 func SenderPrefixOf(hash [16]byte) SenderPrefix { return SenderPrefix(hash[:len(SenderPrefix{})]) }
 
 // Bounds returns the lowest and the highest hash with the prefix p.
@@ -39,7 +40,8 @@ func (p SenderPrefix) Bounds() (lowest, highest [16]byte) {
 	return lowest, highest
 }
 
-// OnceKey returns the key with which s counts once for its sender, collection, item and type. REQUIRES: s names its collection.
+// OnceKey returns the key that deduplicates s by sender, collection, item and type. REQUIRES: s.Collection is
+// set.
 func OnceKey(sender SenderPrefix, s Signal) Key {
 	hash := hash16(fmt.Appendf(sender[:], "%q %q %q", s.Collection, s.Item, s.Type))
 	copy(hash[:], sender[:])
@@ -49,5 +51,5 @@ func OnceKey(sender SenderPrefix, s Signal) Key {
 // IsOnceBody reports whether a key or a receipt with this body is from OnceKey.
 func IsOnceBody(body [16]byte) bool { return body == onceBody }
 
-// KeyLastOnce gives the last added record, which is s, the key of OnceKey.
+// KeyLastOnce attaches OnceKey(sender, s) to the most recently added record, which must be s.
 func (w *Builder) KeyLastOnce(sender SenderPrefix, s Signal) { w.keyLast(OnceKey(sender, s)) }

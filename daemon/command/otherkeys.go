@@ -9,22 +9,26 @@ import (
 	"github.com/tidaldb/tidal/daemon/fields"
 )
 
-// The secret of an API key is part of the hash of an idempotency key. While an API key has several secrets, a write therefore also
-// says which keys it would have had with the other secrets, and the state takes the write for a repetition if one of those was used for
-// the same request. Only the state can decide that, because the first attempt may still be on its way into the log.
+// An idempotency key is hashed together with the API key's secret. While an API key has several secrets, a
+// write therefore also carries the keys that it would have had under the other secrets. The state machine
+// treats the write as a retry if any of them was used for the same request. This can only be decided at apply
+// time, because the first attempt may still be on its way into the log.
 //
-// Receipts stay under the hash of the secret that sent the request. A hash of the API key's name would need no other keys, but copies
-// between clusters and members of earlier releases rely on the secret, and unrelated clusters have API keys with equal names.
+// Receipts are stored under the hash for the secret that sent the request. Hashing the API key's name instead
+// would avoid the extra keys, but cross-cluster copies and earlier releases rely on the secret, and unrelated
+// clusters can have API keys with the same name.
 
-// OtherKeys are the idempotency keys of a write as other secrets of its client give them. They need the capability secrets.
+// OtherKeys holds a write's idempotency keys as hashed with the client's other secrets. It requires the
+// "secrets" capability.
 type OtherKeys struct {
-	// OfWrite has the key of the whole write for each other secret. Its Body covers the keys of the records, so that can differ too.
+	// OfWrite holds the whole write's key under each other secret. A key's Body covers the records' keys, so
+	// it can differ too.
 	OfWrite []Key
-	// OfRecords is in the order of Own after decoding.
+	// OfRecords holds the alternative hashes for per-record keys. After decoding, it is sorted by Own.
 	OfRecords []OtherHash
 }
 
-// OtherHash is the Hash that the key of a record has with another secret.
+// OtherHash pairs a record key's own hash with its hash under another secret.
 type OtherHash struct{ Own, Other [16]byte }
 
 const otherHashBytes = 32
@@ -36,14 +40,14 @@ func compareOtherHashes(a, b OtherHash) int {
 	return bytes.Compare(a.Other[:], b.Other[:])
 }
 
-// withOtherKeys returns a copy of a valid write with others, or the write itself if there are none. It reorders others.OfRecords.
-// REQUIRES: the write has no other keys yet.
+// withOtherKeys returns a copy of a valid write with others added, or write itself if others is empty. It
+// reorders others.OfRecords. REQUIRES: the write has no other keys yet.
 func withOtherKeys(write []byte, others OtherKeys) []byte {
 	if len(others.OfWrite)+len(others.OfRecords) == 0 {
 		return write
 	}
 
-	// Any number of records can have the same key, whose lookup must not return its hashes that often.
+	// Many records can share a key. Deduplicate, so that a lookup returns each of its hashes only once.
 	slices.SortFunc(others.OfRecords, compareOtherHashes)
 	others.OfRecords = slices.Compact(others.OfRecords)
 
@@ -67,7 +71,7 @@ func withOtherKeys(write []byte, others OtherKeys) []byte {
 	return append(out, write[section:]...)
 }
 
-// otherHashes is the encoded OfRecords of a write, without their count.
+// otherHashes is a write's encoded OtherKeys.OfRecords, without the count prefix.
 type otherHashes []byte
 
 func (o otherHashes) len() int { return len(o) / otherHashBytes }
@@ -77,14 +81,15 @@ func (o otherHashes) at(i int) OtherHash {
 	return OtherHash{Own: [16]byte(pair), Other: [16]byte(pair[16:])}
 }
 
-// otherKeys reads the section of a write with its other keys, and returns its two parts without their counts.
+// otherKeys reads a write's OtherKeys section, and returns its two parts without their count prefixes.
 func (d *decoder) otherKeys() (ofWrite []byte, ofRecords otherHashes) {
 	ofWrite = d.Take(d.Count(keyBytes) * keyBytes)
 	ofRecords = d.Take(d.Count(otherHashBytes) * otherHashBytes)
 	return ofWrite, ofRecords
 }
 
-// checkOtherKeys validates that section, which has only one encoding.
+// checkOtherKeys verifies that a write's OtherKeys section is in canonical form: non-empty, sorted and free
+// of duplicates.
 func (d *decoder) checkOtherKeys() {
 	ofWrite, ofRecords := d.otherKeys()
 	if d.Err() == nil && len(ofWrite)+len(ofRecords) == 0 {
@@ -99,7 +104,7 @@ func (d *decoder) checkOtherKeys() {
 	}
 }
 
-// splitOthers returns the two parts of the other keys of the write, which are empty for most writes.
+// splitOthers returns the two parts of the write's OtherKeys section. Both are empty for most writes.
 func (r *Records) splitOthers() (ofWrite []byte, ofRecords otherHashes) {
 	if r.others == nil {
 		return nil, nil
@@ -108,7 +113,7 @@ func (r *Records) splitOthers() (ofWrite []byte, ofRecords otherHashes) {
 	return d.otherKeys()
 }
 
-// OtherWriteKeys returns the result of WriteKey for each other secret of the client.
+// OtherWriteKeys returns what WriteKey would return under each of the client's other secrets.
 func (r *Records) OtherWriteKeys() (keys []Key) {
 	ofWrite, _ := r.splitOthers()
 	for ; len(ofWrite) > 0; ofWrite = ofWrite[keyBytes:] {
@@ -118,7 +123,7 @@ func (r *Records) OtherWriteKeys() (keys []Key) {
 	return keys
 }
 
-// OtherKeys returns the result of Key for each other secret of the client.
+// OtherKeys returns what Key would return under each of the client's other secrets.
 func (r *Records) OtherKeys() (keys []Key) {
 	if r.others == nil || r.key == nil {
 		return nil
@@ -143,13 +148,14 @@ func (r *Records) AllOtherKeys() OtherKeys {
 	return all
 }
 
-// Exceeds reports whether a write has more than limit bytes. Other keys do not count, so that a request which fits at other times also
-// fits during a rotation. The write need not be valid.
+// Exceeds reports whether write is larger than limit bytes. OtherKeys are not counted, so that a request that
+// normally fits still fits during a key rotation. The write need not be valid.
 func Exceeds(write []byte, limit int) bool {
 	return len(write) > limit && (CheckWrite(write) != nil || ownLen(write) > limit)
 }
 
-// ownLen returns the bytes of a valid write without its other keys, and without those of the operations that it delivers.
+// ownLen returns the size of a valid write, excluding its OtherKeys and those in any outbox operations that
+// it delivers.
 func ownLen(write []byte) int {
 	r := MakeRecords(write)
 	own := len(write) - len(r.others)

@@ -6,23 +6,24 @@ import (
 	"github.com/tidaldb/tidal/daemon/entity"
 )
 
-// The records of sources.
+// Record kinds for sources.
 const (
 	RecordPart         RecordKind = 20 // the other records of the write are the next lines of a source
 	RecordSourceForget RecordKind = 21
 )
 
-// CodeSourceMoved refuses a Part or a SourceForget that expects another position than the stored one.
+// CodeSourceMoved rejects a Part or a SourceForget whose expected position differs from the stored one.
 const CodeSourceMoved = "source_moved"
 
-// Part is the first record of a write whose other records come from consecutive lines of a source. If the source is at From, they
-// are applied and the source advances to To. Otherwise the whole write is denied. The refusals of its outcome count the
-// records after the Part, from 0.
+// Part is the first record of a write whose other records come from consecutive lines of a source. If the
+// source is at From, they are applied and the source advances to To. Otherwise the whole write is denied. In
+// the outcome's refusals, record 0 is the first record after the Part.
 type Part struct {
-	Collection string // that stores the position; empty is DefaultCollection; decoding always gives a name
+	Collection string // stores the position; empty means DefaultCollection, and decoding always sets it
 	Source     string
 	From, To   entity.SourcePosition
-	// Omitted has the lines that did not become records, ascending. A line without a Code was not refused: it is empty, for example.
+	// Omitted lists the lines that did not become records, in ascending order. A line without a Code was
+	// skipped rather than rejected, for example because it was empty.
 	Omitted []entity.LineRefusal
 }
 
@@ -30,7 +31,7 @@ type Part struct {
 type SourceForget struct {
 	Collection string // empty is DefaultCollection; decoding always gives a name
 	Source     string
-	Index      uint64 // the record is refused if another entry advanced the source last; 0: no condition
+	Index      uint64 // if not 0, the log entry that must have advanced the source last
 }
 
 func (p Part) append(b []byte) []byte {
@@ -59,10 +60,10 @@ func (p Part) Write(lines *Builder) []byte {
 	return w.Bytes()
 }
 
-// Refusals returns all refused lines of p in their order, given the refusals of its records.
+// Refusals merges the rejected lines in p.Omitted with the rejected records, and returns them in line order.
 func (p Part) Refusals(records []Refusal) (all []entity.LineRefusal) {
 	omitted := p.Omitted
-	line := p.From.Lines + 1 // of record 0, if the omitted lines that were passed came before it
+	line := p.From.Lines + 1 // offset from record index to line number; grows with each omitted line
 	for len(records) > 0 || len(omitted) > 0 {
 		if len(omitted) > 0 && (len(records) == 0 || omitted[0].Line <= line+uint64(records[0].Record)) {
 			if omitted[0].Code != "" {

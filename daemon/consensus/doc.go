@@ -16,6 +16,4 @@
 //     happened. If a token gets no answer, the outcome is unknown, and the caller's deadline has to end the wait.
 //   - If an assertion about the replica's own state fails, raft's included, the result is Effects.Fatal, never a
 //     panic. After that the machine does nothing.
-//
-// Callers: replica and testenv/sim only.
 package consensus

@@ -12,6 +12,4 @@
 //
 // A member may have a table of faults, for drills: Faults, enforced here and in package proxy. A fault drops or
 // delays what is sent. Streams stay open and become silent, as in a network that loses packets.
-//
-// Callers: replica (Send, behind its own interface), member (everything else).
 package peer

@@ -11,10 +11,12 @@ import (
 	"github.com/tidaldb/tidal/daemon/state/layer"
 )
 
-// maxErased bounds the ranges that wait for CompactVacated. Beyond it, whole tables take their place.
+// maxErased is the maximum number of ranges queued for CompactVacated. Beyond it, the ranges are widened to
+// whole tables.
 const maxErased = 1 << 12
 
-// These keys are local: they are in no digest, and earlier releases ignore them. Snapshots and backups include them.
+// These keys are local to a replica: they are excluded from digests, and earlier releases ignore them.
+// Snapshots and backups include them.
 var (
 	// erasingKey holds the tables with an unfinished erasure, one byte each. It does not hold the ranges, which contain erased data.
 	erasingKey = []byte{table, 'e'}
@@ -22,20 +24,21 @@ var (
 	erasingSinceKey = []byte{table, 'w'}
 )
 
-// backlog describes deleted keys that the files may still have.
+// backlog describes deleted keys that may still be present in files on disk.
 type backlog struct {
 	ranges []piece
-	tables []byte      // of the ranges
+	tables []byte      // the tables that contain the ranges
 	urgent bool        // a range is from Batch.Vacate
-	since  ident.Stamp // of the first range from Batch.Erase; 0: there is none
+	since  ident.Stamp // time of the first Batch.Erase range, or 0 if there is none
 	index  uint64      // no entry before this one has called Batch.Erase
 }
 
-// Vacate notes that no key in [lower, upper) exists after this batch, so that CompactVacated erases the former keys from the files. The
-// range lies within one table. The batch keeps both slices.
+// Vacate records that [lower, upper) is empty after this batch, so that CompactVacated erases the deleted
+// keys from disk. The range must lie within one table. The batch retains both slices.
 func (b *Batch) Vacate(lower, upper []byte) { b.Erase(lower, upper, 0) }
 
-// Erase is Vacate for the few keys of a user who was deleted at a stamp. They free little space, so their erasure can wait for others.
+// Erase is like Vacate, but for the keys of a user who was deleted at the given stamp. They free little
+// space, so their erasure can wait to be batched with others.
 func (b *Batch) Erase(lower, upper []byte, deleted ident.Stamp) {
 	if b.vacated == nil {
 		b.vacated = &backlog{}
@@ -47,16 +50,16 @@ func (b *Batch) Erase(lower, upper []byte, deleted ident.Stamp) {
 
 // Unerased describes the work that is left for CompactVacated.
 type Unerased struct {
-	Urgent bool      // an erasure is under way, or would free the space of Batch.Vacate
-	Since  time.Time // of the first deletion that Batch.Erase has noted, also before a restart; zero: there is none
-	HeldBy string    // api.HeldByRead or api.HeldByDisk, if that has stopped the last attempt
+	Urgent bool      // an erasure is in progress, or would free space after Batch.Vacate
+	Since  time.Time // time of the oldest pending Batch.Erase, or zero; survives restarts
+	HeldBy string    // api.HeldByRead or api.HeldByDisk, if that blocked the last attempt
 
-	// Retained is the time of the first deletion of a user who may still be in the replaced tables that an open view keeps, although
-	// the store and its checkpoints lack the user. Zero: there is none.
+	// Retained is the deletion time of the earliest user who is gone from the store and its checkpoints, but
+	// may still be in obsolete SSTables that an open view pins. It is zero if there is no such user.
 	Retained time.Time
 }
 
-// Unerased does not block.
+// Unerased returns the outstanding erasure work. It does not block.
 func (s *Store) Unerased() (u Unerased) {
 	pending := cmp.Or(s.erasure.pending.Load(), &backlog{})
 	u.Urgent = pending.urgent
@@ -66,7 +69,7 @@ func (s *Store) Unerased() (u Unerased) {
 	return u
 }
 
-// firstDeletion returns since as a time; zero: b has no deleted user.
+// firstDeletion returns b.since as a time, or the zero time if b contains no deleted user.
 func (b *backlog) firstDeletion() time.Time {
 	if b.since == 0 {
 		return time.Time{}
@@ -93,7 +96,7 @@ func (b *backlog) add(later backlog) {
 	}
 }
 
-// widen replaces the ranges by their whole tables.
+// widen replaces the ranges with the whole tables that contain them.
 func (b *backlog) widen() {
 	b.ranges = nil
 	for _, t := range b.tables {
@@ -101,7 +104,7 @@ func (b *backlog) widen() {
 	}
 }
 
-// publish updates pending, and appends the writes that store it. REQUIRES: Store.write held.
+// publish updates e.pending, and appends the writes that persist it to w. REQUIRES: Store.write held.
 func (e *erasure) publish(w layer.Writes) layer.Writes {
 	sum := &backlog{urgent: e.running.ranges != nil}
 	for _, b := range []backlog{e.running, e.waiting} {
@@ -128,7 +131,7 @@ func (s *Store) loadBacklog() error {
 		return err
 	}
 
-	b := backlog{tables: tables, urgent: len(since) != 8, since: s.Position().Stamp} // Earlier releases have stored only the tables.
+	b := backlog{tables: tables, urgent: len(since) != 8, since: s.Position().Stamp} // Earlier releases stored only the tables.
 	if len(since) >= 8 {
 		b.since = ident.Stamp(binary.LittleEndian.Uint64(since))
 	}

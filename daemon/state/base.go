@@ -11,20 +11,22 @@ import (
 	"github.com/cockroachdb/pebble/v2"
 )
 
-// base is Pebble after a checkpoint. Nothing is written to Pebble until the next one, so the newest base keeps no garbage.
+// base is a Pebble snapshot taken after a checkpoint. Nothing is written to Pebble until the next checkpoint,
+// so the newest base pins no garbage.
 //
-// An earlier base does. Compactions preserve every version that its snapshot can see, so a view that stays open for minutes
-// would keep deleted keys in the current tables, and thus in every backup. detach ends that without disturbing the view: it trades
-// the snapshot for a reference to the tables of that moment, as Pebble's file-only snapshots do. Compactions then drop the keys,
-// and the replaced tables stay on the disk, outside the store, until the last view of the base is closed.
+// An older base does. Compactions preserve every version that its snapshot can see, so a view that stays open
+// for minutes would keep deleted keys in the live SSTables, and therefore in every backup. detach avoids this
+// without disturbing the view: it trades the snapshot for a reference to the current set of SSTables, as
+// Pebble's file-only snapshots do. Compactions can then drop the keys, and the obsolete SSTables stay on
+// disk, outside the store, until the base's last view is closed.
 type base struct {
 	moment
 
 	// heads.mu guards these.
-	users    int       // the views, and the newest head
-	retained time.Time // of the first deletion of a user who was erased while the base was detached; zero: none was
+	users    int       // reference count: open views, plus the newest head
+	retained time.Time // deletion time of the first user erased while detached, or zero
 
-	// roomWanted is set once the disk needs the space of the tables that the detached base keeps.
+	// roomWanted is set when the disk space pinned by this detached base is needed.
 	roomWanted atomic.Bool
 
 	// mu guards source, which detach replaces. detach also holds heads.mu.
@@ -41,7 +43,8 @@ func (b *base) detach() error {
 		return nil
 	}
 
-	// An iterator keeps its tables and its sequence number although the snapshot is closed, and passes both on to its clones.
+	// An iterator pins its SSTables and sequence number even after the snapshot is closed, and its clones
+	// inherit both.
 	tables, err := snapshot.NewIter(nil)
 	if err != nil {
 		return err
@@ -56,14 +59,14 @@ func (b *base) detached() bool {
 	return detached
 }
 
-// newIter is source.newIter.
+// newIter returns an unpositioned iterator over the base's keys in [lower, upper).
 func (b *base) newIter(lower, upper []byte) (diskIter, error) {
 	b.mu.RLock()
 	defer b.mu.RUnlock()
 	return b.source.newIter(lower, upper)
 }
 
-// get is source.get.
+// get looks up key in the base. See source.get for the results.
 func (b *base) get(key []byte) ([]byte, io.Closer, error) {
 	b.mu.RLock()
 	defer b.mu.RUnlock()
@@ -73,7 +76,7 @@ func (b *base) get(key []byte) ([]byte, io.Closer, error) {
 // close releases the snapshot or the tables. REQUIRES: the base has no users.
 func (b *base) close() error { return b.source.Close() }
 
-// source is one of the two ways to read a base.
+// source reads a base, either through a Pebble snapshot or through a pinned set of SSTables.
 type source interface {
 	// newIter returns an unpositioned iterator over the keys in [lower, upper). nil means no bound.
 	newIter(lower, upper []byte) (diskIter, error)
@@ -85,7 +88,7 @@ type source interface {
 // snapshotSource reads a base that is not detached.
 type snapshotSource struct{ *pebble.Snapshot }
 
-// snapshotOf returns the present content of db.
+// snapshotOf returns a snapshot of the current contents of db.
 func snapshotOf(db *pebble.DB) source { return snapshotSource{db.NewSnapshot()} }
 
 func (s snapshotSource) newIter(lower, upper []byte) (diskIter, error) {
@@ -96,7 +99,7 @@ func (s snapshotSource) get(key []byte) ([]byte, io.Closer, error) { return get(
 
 // tablesSource reads a detached base.
 type tablesSource struct {
-	tables *pebble.Iterator // is only cloned, and never moves
+	tables *pebble.Iterator // only ever cloned, never positioned
 }
 
 func (s tablesSource) newIter(lower, upper []byte) (diskIter, error) {

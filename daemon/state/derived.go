@@ -10,18 +10,18 @@ import (
 	"github.com/tidaldb/tidal/daemon/state/memory"
 )
 
-// Derived is what readers have derived from a store and keep in memory. It lives as long as the store is open.
+// Derived is an in-memory cache that readers build from a store. It lives as long as the store is open.
 type Derived interface {
 	// Committing is called with the writes of each commit, in order, before any view can show them. Commits wait for it, and
 	// it must not call the store. It may iterate over writes several times, until it returns.
 	Committing(revision uint64, writes iter.Seq[Write])
 }
 
-// Write is one call of a Batch. Its slices are valid until Derived.Committing returns.
+// Write is one operation in a Batch. Its slices are valid until Derived.Committing returns.
 type Write struct {
 	Op    Op
 	Key   []byte
-	Value []byte // of OpDeleteRange: the upper bound
+	Value []byte // for OpDeleteRange, the upper bound
 }
 
 // DeletesWithin reports whether w is an OpDeleteRange that overlaps the keys in [lower, upper).
@@ -32,7 +32,7 @@ func (w Write) DeletesWithin(lower, upper []byte) bool {
 // Op is the kind of a Write.
 type Op uint8
 
-// The kinds, by the method of Batch.
+// Each Op corresponds to a Batch method.
 const (
 	OpSet Op = iota
 	OpAppend
@@ -46,8 +46,8 @@ type derived struct {
 	caches [memory.Kinds]atomic.Value // the results of CacheOf, so that a hit need not take mu
 
 	mu        sync.Mutex
-	values    []keyedDerived    // those that readers have asked for; elements never change
-	accounts  []*memory.Account // of the caches
+	values    []keyedDerived    // created on demand; append-only
+	accounts  []*memory.Account // the caches' memory accounts
 	announced uint64            // the revision of the commit that began last
 }
 
@@ -56,12 +56,13 @@ type keyedDerived struct {
 	value Derived
 }
 
-// Revision identifies the content of the view among those of the same open store. It grows with every commit.
+// Revision identifies the view's contents. It increases with every commit, and is only comparable between
+// views of the same open store.
 func (v *View) Revision() uint64 { return v.revision }
 
-// CacheOf returns one of the caches of the view's store. The first call makes it with create, which is given the account of the cache
-// and the revision after which it will learn of every commit. That may be later than the view's. The store closes the account.
-// Errors: that of the view.
+// CacheOf returns the cache of the given kind for v's store. The first call builds it with create, which
+// receives the cache's memory account and the revision after which it will be notified of every commit. That
+// revision may be later than v's. The store closes the account. CacheOf fails only if v has failed.
 func CacheOf[T Derived](v *View, kind memory.Kind, create func(account *memory.Account, revision uint64) T) (cache T, err error) {
 	if v.err != nil {
 		return cache, v.err
@@ -79,18 +80,18 @@ func CacheOf[T Derived](v *View, kind memory.Kind, create func(account *memory.A
 	return value.(T), nil
 }
 
-// Derived returns the Derived of the view's store. The first call makes it with create, which is given the size of the budget
-// in bytes and a revision as by CacheOf. Errors: that of the view.
+// Derived returns the store's Derived value. The first call builds it with create, which receives the budget
+// in bytes and a revision, as described for CacheOf. Derived fails only if v has failed.
 //
-// Deprecated: Use CacheOf. The memory of this value does not count in the budget.
+// Deprecated: Use CacheOf. This value's memory does not count towards the budget.
 func (v *View) Derived(create func(budget int64, revision uint64) Derived) (Derived, error) {
 	return v.DerivedFor(nil, create)
 }
 
-// DerivedFor is Derived for a further cache of the store. As with the values of a context, key is comparable and of a type of
-// the caller's package.
+// DerivedFor is like Derived, but returns a separate cache for each key. As with context values, key must be
+// comparable and should have a type defined in the caller's package.
 //
-// Deprecated: Use CacheOf. The memory of this value does not count in the budget.
+// Deprecated: Use CacheOf. This value's memory does not count towards the budget.
 func (v *View) DerivedFor(key any, create func(budget int64, revision uint64) Derived) (Derived, error) {
 	if v.err != nil {
 		return nil, v.err
@@ -98,7 +99,7 @@ func (v *View) DerivedFor(key any, create func(budget int64, revision uint64) De
 	return v.s.derived.valueFor(key, create), nil
 }
 
-// valueFor returns the Derived with a key. If there is none, it calls create with mu held.
+// valueFor returns the Derived for key. If there is none, it calls create with mu held.
 func (d *derived) valueFor(key any, create func(budget int64, revision uint64) Derived) Derived {
 	d.mu.Lock()
 	defer d.mu.Unlock()
@@ -112,7 +113,7 @@ func (d *derived) valueFor(key any, create func(budget int64, revision uint64) D
 	return value
 }
 
-// announce passes the writes of a commit to all Derived.
+// announce passes a commit's writes to every Derived.
 func (d *derived) announce(revision uint64, writes layer.Writes) {
 	d.mu.Lock()
 	d.announced = revision
@@ -123,7 +124,8 @@ func (d *derived) announce(revision uint64, writes layer.Writes) {
 	}
 }
 
-// release frees the memory of the Derived, because others may keep a pointer to a closed store. REQUIRES: no view is open.
+// release frees the caches explicitly, because callers may keep a pointer to a closed store. REQUIRES: no
+// view is open.
 func (d *derived) release() {
 	d.mu.Lock()
 	defer d.mu.Unlock()

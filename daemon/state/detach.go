@@ -5,11 +5,13 @@ import (
 	"time"
 )
 
-// An erasure does not wait for the views that were opened before it. It detaches their bases, see base. The price is disk space: a
-// detached base keeps the tables that compactions replace, at most as many bytes as the store had when it was detached.
+// An erasure does not wait for older views to close. Instead it detaches their bases (see base). This costs
+// disk space, because a detached base pins the SSTables that compactions replace, up to the size of the store
+// at the time that it was detached.
 
-// detachEarlier detaches every base but the newest one, and reports whether there is any. deleted is the time of the first deletion
-// of a user whom their tables may contain; zero: the caller erases no user.
+// detachEarlier detaches every base except the newest, and reports whether there were any. deleted is the
+// deletion time of the earliest user that their SSTables may contain, or zero if the caller is not erasing
+// users.
 func (h *heads) detachEarlier(deleted time.Time) (found bool, err error) {
 	h.mu.Lock()
 	defer h.mu.Unlock()
@@ -22,7 +24,8 @@ func (h *heads) detachEarlier(deleted time.Time) (found bool, err error) {
 	return len(h.earlier) > 0, err
 }
 
-// retainedSince returns the time of the first deletion of an erased user whom a detached base may still have; zero: there is none.
+// retainedSince returns the deletion time of the earliest erased user that a detached base may still contain,
+// or zero if there is none.
 func (h *heads) retainedSince() (first time.Time) {
 	h.mu.Lock()
 	defer h.mu.Unlock()
@@ -37,8 +40,8 @@ func (h *heads) retainedSince() (first time.Time) {
 	return first
 }
 
-// RequestRoom asks the readers of detached views to close them, because the disk needs the space of their tables. See
-// View.RoomWanted. It does not wait for that, and does not affect other views.
+// RequestRoom asks the readers of detached views to close them and release their disk space. See
+// View.RoomWanted. It does not wait for them, and does not affect other views.
 func (s *Store) RequestRoom() {
 	s.heads.mu.Lock()
 	defer s.heads.mu.Unlock()
@@ -49,6 +52,6 @@ func (s *Store) RequestRoom() {
 	}
 }
 
-// RoomWanted reports whether the view keeps replaced tables on a disk that needs their space. The view still works. A reader that
-// takes minutes and can begin again should close it.
+// RoomWanted reports whether the view pins obsolete SSTables whose disk space is needed. The view still
+// works, but a long-running reader that can restart should close it.
 func (v *View) RoomWanted() bool { return v.head != nil && v.head.base.roomWanted.Load() }

@@ -2,17 +2,19 @@ package state
 
 import "github.com/cockroachdb/pebble/v2"
 
-// No field and no method of this package's types may name a type of package pebble, even if it is unexported.
+// The fields and methods of this package's types, even unexported ones, must not refer to types from package
+// pebble.
 //
-// To compile a package that mentions a type, the compiler loads all types that the fields and methods of that type lead to, and
-// compiles the methods of each generic type among them again. From Pebble's DB, that takes over a second, for each importer and for
-// each of its tests. So Pebble's values are kept in interfaces, and its types appear only in the bodies and signatures of plain functions,
-// and in types that nothing exported leads to. A test in testenv/lint checks the result.
+// To compile a package that mentions a type, the compiler loads every type reachable through its fields and
+// methods, and recompiles the methods of the generic types among them. For Pebble's DB, that takes over a
+// second per importing package and per test binary. Pebble's values are therefore stored in interfaces, and
+// its types appear only in plain functions and in types that are not reachable from anything exported. A test
+// in testenv/lint enforces this.
 
 // pebbleOf returns the database of an open store.
 func pebbleOf(s *Store) *pebble.DB { return s.engine.(*pebble.DB) }
 
-// diskIter has the methods of Pebble's iterator that a view uses.
+// diskIter is the subset of Pebble's iterator methods that a view uses.
 type diskIter interface {
 	First() bool
 	Last() bool

@@ -20,31 +20,33 @@ import (
 	"github.com/tidaldb/tidal/daemon/state/layer"
 )
 
-// A deleted key stays in Pebble's files in three forms: as the pair, as its tombstone, and in the manifest if it has ever been the first
-// or the last key of a file. CompactVacated removes all three.
+// A deleted key can remain in Pebble's files in three forms: as the key-value pair, as its tombstone, and in
+// the manifest if it was ever a file's first or last key. CompactVacated removes all three.
 
 const (
-	// maxRewrites bounds how often an erasure rewrites files of the lowest level. In a busy store they keep getting other tombstones.
+	// maxRewrites limits how often an erasure rewrites bottom-level files. In a busy store, they keep
+	// receiving unrelated tombstones.
 	maxRewrites = 2
-	// maxRotationFlushes bounds the flushes that one call of CompactVacated spends on getting a new manifest.
+	// maxRotationFlushes limits the flushes that one CompactVacated call performs to force a manifest
+	// rotation.
 	maxRotationFlushes = 32
 
 	manifestPrefix = "MANIFEST-"
 )
 
-// ErrNoRoomToErase reports that the disk has no room for the compactions of an erasure.
+// ErrNoRoomToErase is returned if there is not enough disk space for an erasure's compactions.
 var ErrNoRoomToErase = api.NewError(api.CodeDiskFull, "the disk has no room to erase deleted users from the files; free some space")
 
 // erasure is the progress of CompactVacated.
 type erasure struct {
-	// Store.write guards changes of these. Only the holder of turn changes running.
-	waiting backlog // of the next erasure
-	running backlog // of the erasure under way
-	// pending is the sum of both, without ranges.
+	// Store.write guards changes to these fields. Only the holder of turn changes running.
+	waiting backlog // queued for the next erasure
+	running backlog // being erased now
+	// pending is the union of waiting and running, without the ranges.
 	pending atomic.Pointer[backlog]
 
-	turn     chan struct{} // has an element while a call erases or reclaims, and guards the rest of this group
-	left     []piece       // those that are still to be compacted
+	turn     chan struct{} // semaphore held while erasing or reclaiming; guards the rest of this group
+	left     []piece       // ranges still to be compacted
 	flushed  uint64        // Snapshots below this sequence number keep the keys in left alive.
 	rewrites int
 	tainted  string // the path of a manifest that may contain erased keys
@@ -58,17 +60,22 @@ type erasure struct {
 // Erasures counts the erasures that CompactVacated has finished since Open. An earlier checkpoint may contain their keys.
 func (s *Store) Erasures() uint64 { return s.erasure.done.Load() }
 
-// CompactVacated erases the deleted keys in the ranges of Batch.Vacate and Batch.Erase from all files of the store, which also frees their space.
-// Pebble would do that only when enough new data has arrived. A call does what it can without waiting, and the next one continues:
-// an erasure needs room for its compactions. Ranges that arrive meanwhile share the next erasure. An erasure that a restart has
-// interrupted begins again, for its whole tables. Open views keep their content, and the replaced files, see Unerased.Retained.
+// CompactVacated physically erases the deleted keys in the ranges passed to Batch.Vacate and Batch.Erase from
+// all of the store's files, which also frees their space. Pebble alone would only do so once enough new data
+// had arrived.
+//
+// Compactions need disk space, so each call does what it can without waiting, and the next call continues.
+// Ranges added in the meantime are batched into the next erasure. An erasure that was interrupted by a
+// restart starts over on the whole of the affected tables. Open views keep their contents and pin the
+// obsolete files; see Unerased.Retained.
 func (s *Store) CompactVacated(ctx context.Context) error {
 	return s.inTurn(ctx, func() error { return s.erase(ctx) })
 }
 
-// EraseThrough erases at once what Batch.Erase has noted up to an applied index, so that later checkpoints lack it. If it returns false,
-// the erasure waits for a flush, a compaction or the space that a view keeps, and the caller should retry.
-// Error: ErrNoRoomToErase, those of the store.
+// EraseThrough immediately erases everything that Batch.Erase recorded up to the given applied index, so that
+// later checkpoints do not contain it. If done is false, the erasure is waiting for a flush, a compaction or
+// disk space pinned by a view, and the caller should retry. It returns ErrNoRoomToErase if the disk is too
+// full.
 func (s *Store) EraseThrough(ctx context.Context, index uint64) (done bool, err error) {
 	erased := func() bool {
 		pending := s.erasure.pending.Load()
@@ -143,7 +150,7 @@ func (s *Store) erase(ctx context.Context) error {
 		if err != nil || ctx.Err() != nil || s.closing() {
 			return err
 		}
-		if !complete && detached { // The tables that the views keep may take the missing room.
+		if !complete && detached { // The SSTables pinned by the views may be using the space that is needed.
 			s.RequestRoom()
 			heldBy = api.HeldByRead
 			return nil
@@ -153,7 +160,7 @@ func (s *Store) erase(ctx context.Context) error {
 			return nil
 		}
 	}
-	// Pebble begins a new manifest only when the changes in the current one outnumber the files.
+	// Pebble only rotates its manifest once the edits in it outnumber the files, so add edits by flushing.
 	for n := 0; e.manifest.Load() == e.tainted; n++ {
 		if n == maxRotationFlushes || s.sublevels() >= urgentSublevels {
 			return nil
@@ -173,12 +180,13 @@ func (s *Store) erase(ctx context.Context) error {
 	return nil
 }
 
-// compactLeft brings the tombstones of the erasure down to the lowest level, where a compaction drops them. They survive that if
-// Pebble has moved their file instead of rewriting it, or has compacted them earlier, while a view needed them. Pebble rewrites a file
-// of the lowest level only together with a newer key, so compactLeft writes one for each such file, and leaves it to the next call.
+// compactLeft pushes the erasure's tombstones down to the bottom level, where a compaction drops them. They
+// survive if Pebble moved their file instead of rewriting it, or compacted them earlier while a view still
+// needed them. Pebble only rewrites a bottom-level file when a newer key overlaps it, so compactLeft writes
+// such a key for each of these files, and leaves the rewrite to the next call.
 func (s *Store) compactLeft(ctx context.Context) (complete bool, err error) {
 	e := &s.erasure
-	s.removeObsolete(ctx) // A view that was just closed may have kept the room that the compactions need.
+	s.removeObsolete(ctx) // A recently closed view may have pinned space that the compactions need.
 	levels, err := pebbleOf(s).SSTables()
 	if err != nil {
 		return false, err
@@ -212,7 +220,7 @@ func (s *Store) compactLeft(ctx context.Context) (complete bool, err error) {
 	return true, nil
 }
 
-// flushErased writes the keys again as they are, which no view can notice, and flushes.
+// flushErased rewrites keys with their current values, which is invisible to views, and then flushes.
 func (s *Store) flushErased(keys [][]byte) error {
 	for _, key := range keys {
 		s.write.Lock()
@@ -256,13 +264,14 @@ func (s *Store) manifestHas(path string, ranges []piece) bool {
 	}
 }
 
-// removeOldManifests removes the manifests before the current one, of which Pebble keeps one.
+// removeOldManifests removes every manifest older than the current one. Pebble would otherwise keep the
+// previous one.
 func (s *Store) removeOldManifests() error {
 	s.erasure.copying.Lock()
 	defer s.erasure.copying.Unlock()
 	current := s.fs.PathBase(s.erasure.manifest.Load().(string))
 	names, err := s.fs.List(s.dir)
-	if err := errors.Join(err, s.fuse.error()); err != nil { // After a failure, the marker on the disk may name an earlier one.
+	if err := errors.Join(err, s.fuse.error()); err != nil { // After a failure, the marker on disk may still point to an older manifest.
 		return err
 	}
 	for _, name := range names {

@@ -11,22 +11,25 @@ import (
 )
 
 const (
-	// A flush begins when the layer that gets the commits has reached its limit, which is from flushBytes to mostFlushBytes. One flush
-	// runs at a time, so two layers bound the data that is not on disk yet, and the log that a start has to apply again.
+	// A flush starts when the active layer reaches its limit, which is between flushBytes and mostFlushBytes.
+	// Only one flush runs at a time, so at most two layers of data are not on disk yet. This also bounds the
+	// log replay at startup.
 	flushBytes     = 7 << 20
 	mostFlushBytes = 64 << 20
 )
 
-// layerLimit returns the size of a layer at which a flush begins. A larger layer saves more writes, flushes and compactions, but two
-// of them must fit well into the reserve of the disk.
+// layerLimit returns the layer size that triggers a flush. A larger layer saves writes, flushes and
+// compactions, but two of them must fit comfortably in the disk's reserved space.
 func layerLimit(cacheBytes int64, diskBytes uint64) int64 {
 	return max(min(cacheBytes, int64(diskBytes>>7), mostFlushBytes), flushBytes)
 }
 
-// LayerBytes returns how much memory the commits may take before they are flushed. Work in the background sizes its own memory by it.
+// LayerBytes returns how much memory commits may use before they are flushed. Background work uses it to size
+// its own buffers.
 func (s *Store) LayerBytes() int { return int(s.background.limit) }
 
-// writeOut gives a layer that ends at m to Pebble as one batch, and returns when that is durable or the fuse has blown.
+// writeOut writes layer l, which ends at m, to Pebble as one batch. It returns when the batch is durable or
+// the fuse has blown.
 func (s *Store) writeOut(l *layer.Layer, m moment) {
 	defer s.headroom.lend()()
 	err := s.hand(l)
@@ -67,7 +70,7 @@ func (s *Store) hand(l *layer.Layer) (err error) {
 	return errors.Join(pebbleOf(s).Apply(b, pebble.NoSync), b.Close())
 }
 
-// flush is the way of one layer to the disk.
+// flush tracks one layer while it is being written to disk.
 type flush struct {
 	done  chan struct{} // closed when writeOut has returned; the layer is durable only if the fuse is intact afterwards
 	index uint64        // applied index that is then durable
@@ -127,8 +130,8 @@ func (s *Store) flushLocked() error {
 	return s.awaitFlushLocked()
 }
 
-// startFlushLocked begins a flush once the previous one has ended and compactions keep up. Beside
-// awaitRoom, this is the only place where commits wait for the disk. REQUIRES: write held.
+// startFlushLocked starts a flush once the previous one has finished and compactions have caught up. Apart
+// from awaitRoom, this is the only place where commits wait for the disk. REQUIRES: write held.
 func (s *Store) startFlushLocked() error {
 	defer s.background.hurry()()
 	if err := s.awaitFlushLocked(); err != nil {
@@ -147,15 +150,15 @@ func (s *Store) startFlushLocked() error {
 		defer close(begun.done)
 		s.writeOut(full, at)
 	})
-	if s.obsolete != nil { // In the foreground, nothing runs beside the caller.
+	if s.obsolete != nil { // In foreground mode, nothing may run concurrently with the caller.
 		<-begun.done
 	}
 	s.background.unflushed.Store(0)
 	return nil
 }
 
-// awaitCompactionsLocked waits as long as throttle says, and returns the number of overlapping layers of new tables and the size
-// of all tables after that. REQUIRES: write held.
+// awaitCompactionsLocked stalls writes for the duration that throttle returns. It then returns the number of
+// L0 sublevels and the total size of all SSTables. REQUIRES: write held.
 func (s *Store) awaitCompactionsLocked() (sublevels int32, tableBytes int64, err error) {
 	for began := time.Now(); ; {
 		m := pebbleOf(s).Metrics()
@@ -172,7 +175,7 @@ func (s *Store) awaitCompactionsLocked() (sublevels int32, tableBytes int64, err
 	}
 }
 
-// sublevels returns the number of overlapping layers of new tables.
+// sublevels returns the number of L0 sublevels.
 func (s *Store) sublevels() int { return int(pebbleOf(s).Metrics().Levels[0].Sublevels) }
 
 // awaitFlushLocked waits for the flush that began last. REQUIRES: write held.

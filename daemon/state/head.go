@@ -12,9 +12,10 @@ import (
 	"github.com/tidaldb/tidal/daemon/state/layer"
 )
 
-// head is the store at one moment: layers in memory above what Pebble had at the last checkpoint. It never changes.
+// head is an immutable version of the store: in-memory layers on top of Pebble's contents at the last
+// checkpoint.
 type head struct {
-	layers layer.Stack // the one that gets commits, and the one that is on its way to Pebble, as far as they exist
+	layers layer.Stack // the active layer and the one being flushed, if they exist
 	base   *base
 	moment
 }
@@ -25,16 +26,17 @@ type moment struct {
 	revision uint64 // see View.Revision
 }
 
-// heads has the newest head, and knows which earlier ones are still read.
+// heads holds the newest head, and tracks which older ones still have readers.
 type heads struct {
 	mu   sync.Mutex
 	now  *head
-	open list.List // of *head, one for each view with layers, the oldest one first
+	open list.List // one *head per view that has layers, oldest first
 
-	earlier []*base // those before the base of now that are still read
+	earlier []*base // older bases that still have readers
 }
 
-// acquire returns the newest head or, without layers, its base. The element is nil then.
+// acquire takes a reference to the newest head, and returns it with its element in h.open. If layers is
+// false, the head contains only the base and the element is nil.
 func (h *heads) acquire(layers bool) (*head, *list.Element) {
 	h.mu.Lock()
 	defer h.mu.Unlock()
@@ -45,7 +47,7 @@ func (h *heads) acquire(layers bool) (*head, *list.Element) {
 	return h.now, h.open.PushBack(h.now)
 }
 
-// release ends a use of a base. open may be nil.
+// release drops a reference to b, and closes b if it was the last. open may be nil.
 func (h *heads) release(b *base, open *list.Element) error {
 	h.mu.Lock()
 	if open != nil {
@@ -63,7 +65,8 @@ func (h *heads) release(b *base, open *list.Element) error {
 	return nil
 }
 
-// oldest returns the oldest version that anybody reads of the newest layer of a head that is open.
+// oldest returns the oldest version of the given head's top layer that any open view still reads. The head
+// must be open.
 func (h *heads) oldest(of *head) layer.Stack {
 	if len(of.layers) == 0 {
 		return nil
@@ -77,7 +80,7 @@ func (h *heads) oldest(of *head) layer.Stack {
 	}
 }
 
-// publish shows a commit to new views.
+// publish makes a commit visible to new views.
 func (h *heads) publish(v layer.Version, m moment) {
 	h.mu.Lock()
 	defer h.mu.Unlock()
@@ -88,7 +91,8 @@ func (h *heads) publish(v layer.Version, m moment) {
 	h.now = &head{layers: append(layer.Stack{v}, below...), base: h.now.base, moment: m}
 }
 
-// rebase puts a new snapshot of Pebble in the place of the base and of the layer that Pebble has got since, which ends at m.
+// rebase replaces both the base and the flushed layer, written, with the new Pebble snapshot now, which is at
+// m.
 func (h *heads) rebase(now source, written layer.Version, m moment) error {
 	next := &base{source: now, moment: m, users: 1}
 	h.mu.Lock()
@@ -99,8 +103,8 @@ func (h *heads) rebase(now source, written layer.Version, m moment) error {
 	return h.release(was.base, nil)
 }
 
-// beginHeads makes the content of Pebble the first head. Its position is zero if Pebble has none under positionKey. heads.close must
-// follow, also after an error.
+// beginHeads creates the first head from Pebble's contents. Its position is zero if positionKey does not
+// exist. The caller must call heads.close, even after an error.
 func (s *Store) beginHeads() (err error) {
 	db := pebbleOf(s)
 	b := &base{source: snapshotOf(db), users: 1}
@@ -120,7 +124,7 @@ func (h *heads) close() error {
 	return h.release(b, nil)
 }
 
-// positionIn returns the position that db has under a key, and whether there is one.
+// positionIn returns the position stored under key in db, and whether there is one.
 func positionIn(db *pebble.DB, key []byte) (Position, bool, error) {
 	value, closer, err := get(db, key)
 	if closer == nil {

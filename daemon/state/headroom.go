@@ -2,20 +2,21 @@ package state
 
 import "github.com/cockroachdb/pebble/v2"
 
-// headroom is a part of the block cache that only a flush uses.
+// headroom is extra block cache capacity that is only available during a flush.
 //
-// Pebble takes the size of a large batch out of its cache until that batch is flushed. A layer can be as large as the cache. Without any
-// cache, each lookup would read the Bloom filter of a whole table again, and a merge of postings makes thousands of lookups.
+// Pebble subtracts a large batch's size from its cache until the batch is flushed, and a layer can be as
+// large as the whole cache. With no cache left, each lookup would reread an SSTable's entire Bloom filter,
+// and merging posting lists performs thousands of lookups.
 type headroom struct {
 	cache interface {
 		Reserve(bytes int) (release func())
 	}
 	bytes   int
-	release func() // ends the reservation that keeps blocks out of it; nil: there is no headroom
+	release func() // releases the reservation that keeps it empty; nil if there is no headroom
 }
 
-// newBlockCache returns the block cache of a store whose layers have up to layerBytes, and makes h its headroom.
-// The caller owns its reference.
+// newBlockCache creates the block cache for a store whose layers hold up to layerBytes, and initializes h as
+// its headroom. The caller owns the cache's reference.
 func newBlockCache(h *headroom, o Options, layerBytes int64) *pebble.Cache {
 	if o.Foreground { // Nothing reads during a flush.
 		return pebble.NewCache(o.CacheBytes)

@@ -13,10 +13,10 @@ import (
 // Iter iterates over keys in order. The methods that move it report whether it is now at a key; if not,
 // Error distinguishes the end from a failure. It is owned by one goroutine.
 type Iter struct {
-	it  *merged // nil: err is set
+	it  *merged // nil if the iterator is closed or could not be created
 	err error
 
-	turn *budget.Turn // of the view
+	turn *budget.Turn // the view's turn
 }
 
 // First moves to the first key.
@@ -39,8 +39,9 @@ func (i *Iter) SeekLT(key []byte) bool {
 	return i.movable() && len(key) > 0 && i.it.seek(key, layer.Backward)
 }
 
-// Get returns the value under key, valid until the iterator moves; ok is false if the key does not exist. For keys that are
-// near each other, and above all ascending ones, it is several times as fast as View.Get. Next and Prev must not follow it.
+// Get returns the value under key, valid until the iterator moves; ok is false if the key does not exist. For
+// nearby keys, especially in ascending order, it is several times faster than View.Get. Do not call Next or
+// Prev after it.
 func (i *Iter) Get(key []byte) (value []byte, ok bool, err error) {
 	ok = i.movable() && i.it.find(key)
 	if ok {
@@ -91,7 +92,7 @@ func (i *Iter) Close() error {
 	return i.err
 }
 
-// merged moves over the keys of Pebble and of the layers above it.
+// merged is a merging iterator over Pebble and the in-memory layers above it.
 type merged struct {
 	disk         diskIter
 	layers       layer.Stack
@@ -101,13 +102,13 @@ type merged struct {
 	direction layer.Direction
 	diskValid bool
 
-	key              []byte // the present one; nil: there is none
+	key              []byte // the current key, or nil
 	onDisk, inLayers bool   // which of disk and cursor are at that key
 	known            layer.Result
-	value            []byte // as far as the layers have it
+	value            []byte // the part of the value that is in the layers
 }
 
-// seek is Cursor.Seek.
+// seek positions the iterator as layer.Cursor.Seek does, and reports whether it is at a key.
 func (m *merged) seek(key []byte, d layer.Direction) bool {
 	m.direction = d
 	m.cursor.Seek(key, d)
@@ -143,7 +144,7 @@ func (m *merged) step(d layer.Direction) bool {
 	return m.settle()
 }
 
-// pass moves both sources past the present key.
+// pass moves both sources past the current key.
 func (m *merged) pass() {
 	if m.inLayers {
 		m.cursor.Step()
@@ -155,7 +156,7 @@ func (m *merged) pass() {
 	}
 }
 
-// settle finds the first key that exists, from those at which the sources are.
+// settle advances from the sources' current positions to the first key that is not deleted.
 func (m *merged) settle() bool {
 	for {
 		m.key = m.cursor.Key()
@@ -188,7 +189,8 @@ func (m *merged) settle() bool {
 	}
 }
 
-// find makes key the present one without sorting anything, and reports whether it exists.
+// find does a point lookup, which avoids sorting the layers. It makes key the current key, and reports
+// whether it exists.
 func (m *merged) find(key []byte) bool {
 	if !layer.Within(key, m.lower, m.upper) {
 		return false

@@ -20,17 +20,18 @@ func (p piece) meets(o piece) bool {
 	return bytes.Compare(o.first, p.last) <= 0 && bytes.Compare(p.first, o.last) <= 0
 }
 
-// Reclaim gives the space of deleted keys and of replaced values back to the file system. Pebble does that only when enough new data has
-// arrived, and a full disk takes none. Commits continue meanwhile. Without writes since the last call, it does nothing.
+// Reclaim returns the space used by deleted keys and overwritten values to the file system. Pebble alone only
+// does so once enough new data has arrived, which never happens on a full disk. Commits continue in the
+// meantime. If nothing was written since the last call, Reclaim does nothing.
 //
-// A compaction needs room for its output before it frees its input, so Reclaim compacts one table of the lowest level at a time. It leaves
-// out those for which the disk has no room, and the next call tries them again. It returns early when ctx ends or the store is being
-// closed. Keys that an open view still shows keep their space.
+// A compaction needs space for its output before it frees its input, so Reclaim compacts one bottom-level
+// SSTable at a time. It skips those that do not fit, and the next call retries them. It returns early when
+// ctx ends or the store is closing. Keys that are still visible to an open view are not reclaimed.
 func (s *Store) Reclaim(ctx context.Context) error { return s.reclaimInTurn(ctx, false) }
 
-// ReclaimUrgently is Reclaim for a disk that is full, be it this member's or that of a member that needs a snapshot. It also drops
-// the keys that open views show, by detaching these views. Checkpoints lack the keys at once, and the space is free when the views are
-// closed, see RequestRoom.
+// ReclaimUrgently is like Reclaim, for use when a disk is full, either on this member or on one that needs a
+// snapshot. It detaches open views so that it can also drop the keys visible to them. Checkpoints omit those
+// keys immediately, and the space is freed when the views close; see RequestRoom.
 func (s *Store) ReclaimUrgently(ctx context.Context) error { return s.reclaimInTurn(ctx, true) }
 
 func (s *Store) reclaimInTurn(ctx context.Context, detach bool) error {
@@ -54,7 +55,7 @@ func (s *Store) BulkDeletions() uint64 { return s.bulkDeletions.Load() }
 // BulkDeleted reports whether there were any BulkDeletions.
 func (s *Store) BulkDeleted() bool { return s.BulkDeletions() > 0 }
 
-// Reclaiming reports whether Reclaim is at work.
+// Reclaiming reports whether Reclaim is running.
 func (s *Store) Reclaiming() bool { return s.background.pieces.Load() != nil }
 
 func (s *Store) reclaim(ctx context.Context, detach bool) (complete bool, err error) {
@@ -90,7 +91,8 @@ func (s *Store) reclaim(ctx context.Context, detach bool) (complete bool, err er
 	return s.compactPieces(ctx, pieces, func(p piece) bool { return slices.ContainsFunc(newer, p.meets) })
 }
 
-// compactPieces compacts the wanted pieces for which the disk has room, and reports whether these were all.
+// compactPieces compacts each wanted piece for which there is enough disk space, and reports whether it
+// compacted them all.
 func (s *Store) compactPieces(ctx context.Context, pieces []piece, wanted func(piece) bool) (complete bool, err error) {
 	complete = true
 	for _, p := range pieces {
@@ -104,7 +106,7 @@ func (s *Store) compactPieces(ctx context.Context, pieces []piece, wanted func(p
 		if err != nil {
 			return false, err
 		}
-		// A quarter of the free space stays for the log and for flushes.
+		// Leave a quarter of the free space for the log and for flushes.
 		if usage, err := s.fs.GetDiskUsage(s.dir); err == nil && largestStep(levels, p) > usage.AvailBytes/4*3 {
 			complete = false
 			continue
@@ -113,14 +115,14 @@ func (s *Store) compactPieces(ctx context.Context, pieces []piece, wanted func(p
 		if err := s.fuse.error(); err != nil {
 			return false, err
 		}
-		s.removeObsolete(ctx) // The next piece needs the room.
+		s.removeObsolete(ctx) // The next piece needs the space.
 	}
 	return complete, nil
 }
 
-// AwaitCompactions returns when the compactions that are under way have ended and their input is deleted, or after limit. Stores that
-// share a nearly full disk take turns this way, because each compaction needs room for its output. It returns at once in the
-// foreground, and early if the store fails or is being closed.
+// AwaitCompactions waits up to limit for the running compactions to finish and their input files to be
+// deleted. Stores that share a nearly full disk use it to take turns, because each compaction needs space for
+// its output. It returns immediately in foreground mode, and early if the store fails or is closing.
 func (s *Store) AwaitCompactions(limit time.Duration) {
 	if s.obsolete != nil || s.enter() != nil {
 		return
@@ -135,8 +137,8 @@ func (s *Store) AwaitCompactions(limit time.Duration) {
 	})
 }
 
-// removeObsolete returns when the tables that Pebble no longer needs are removed, or early as await does. It does not wait for
-// tables that a view still reads.
+// removeObsolete waits until Pebble's obsolete SSTables are removed, or returns early under the same
+// conditions as await. It does not wait for SSTables that a view still reads.
 func (s *Store) removeObsolete(ctx context.Context) {
 	s.await(ctx, func() int64 { return pebbleOf(s).Metrics().Table.ObsoleteCount })
 	if s.obsolete != nil {
@@ -159,7 +161,8 @@ func (s *Store) await(ctx context.Context, pending func() int64) {
 	}
 }
 
-// piecesOf divides all keys into pieces, each of which overlaps at most one of the tables of a level, which are ascending.
+// piecesOf splits the key space into pieces that each overlap at most one SSTable in level, which must be
+// sorted.
 func piecesOf(level []pebble.SSTableInfo) []piece {
 	pieces := []piece{{first: []byte{table}}}
 	for _, t := range level[:max(len(level)-1, 0)] {
@@ -172,7 +175,7 @@ func piecesOf(level []pebble.SSTableInfo) []piece {
 	return pieces
 }
 
-// nextPiece returns the first key of the piece after the one that contains key; nil: there is none.
+// nextPiece returns the first key of the piece after the one that contains key, or nil if there is none.
 func nextPiece(pieces []piece, key []byte) []byte {
 	if i := sort.Search(len(pieces), func(i int) bool { return bytes.Compare(pieces[i].first, key) > 0 }); i < len(pieces) {
 		return pieces[i].first
@@ -180,11 +183,11 @@ func nextPiece(pieces []piece, key []byte) []byte {
 	return nil
 }
 
-// largestStep returns about how many bytes the largest of the compactions reads that bring p down to the lowest level. Each of them
-// takes whole tables of one level, and those of the next level that overlap them.
+// largestStep estimates the input size of the largest compaction needed to push p down to the bottom level.
+// Each compaction reads whole SSTables from one level, plus the overlapping ones from the next.
 func largestStep(levels [][]pebble.SSTableInfo, p piece) (most uint64) {
 	var above uint64 // the input from the level above
-	reach := p       // of that input
+	reach := p       // that input's key range
 	for n, level := range levels {
 		_, here := cover(level, reach)
 		if above > 0 {
@@ -194,7 +197,7 @@ func largestStep(levels [][]pebble.SSTableInfo, p piece) (most uint64) {
 			continue
 		}
 		reach, above = cover(level, p)
-		for n == 0 { // its tables overlap each other
+		for n == 0 { // L0 tables overlap each other.
 			wider, size := cover(level, reach)
 			if size == above {
 				break
@@ -205,7 +208,7 @@ func largestStep(levels [][]pebble.SSTableInfo, p piece) (most uint64) {
 	return most
 }
 
-// cover returns the range of p together with the tables that overlap it, and their size in bytes.
+// cover extends p to span the SSTables in level that overlap it, and also returns their total size in bytes.
 func cover(level []pebble.SSTableInfo, p piece) (all piece, size uint64) {
 	all = p
 	for _, t := range level {
@@ -232,7 +235,7 @@ func (s *Store) compact(p piece) {
 	}
 }
 
-// closing reports whether Close waits for the calls that are under way.
+// closing reports whether Close has been called and is waiting for in-flight calls.
 func (s *Store) closing() bool {
 	s.users.Lock()
 	defer s.users.Unlock()

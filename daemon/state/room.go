@@ -11,30 +11,32 @@ import (
 	"github.com/golang/snappy"
 )
 
-// A commit needs disk space only later: once when it is flushed, and again while a compaction holds both its input and its output.
-// The size of a log entry says little about either, because an entry of a few bytes can index many items. So a commit waits until
-// the disk has room for both.
+// A commit uses disk space only later: once when it is flushed, and again while a compaction holds both its
+// input and its output. A log entry's size is a poor predictor of either, because an entry of a few bytes can
+// index many items. A commit therefore waits until there is enough disk space for both.
 const (
 	// measureBytes is how much is committed between two measurements of the free space.
 	measureBytes = 128 << 10
-	// inputFactor is how many times its own size a batch needs at most for the other input of its compaction.
+	// inputFactor caps the space that a batch must reserve for other compaction input, as a multiple of its
+	// own size.
 	inputFactor = 8
-	// roomPoll is how often a commit that waits for room measures again.
+	// roomPoll is how often a waiting commit rechecks the free space.
 	roomPoll = 50 * time.Millisecond
-	// roomPatience is how long a commit waits for room before the owner is told. Most waits end with the running compaction.
+	// roomPatience is how long a commit waits for disk space before Options.OnWait is called. Most waits end
+	// when the running compaction does.
 	roomPatience = time.Second
-	// newTableBytes is the size beyond which Pebble does not widen a compaction of new tables.
+	// newTableBytes is the size beyond which Pebble does not expand an L0 compaction.
 	newTableBytes = 100 << 20
 )
 
 // ErrStopped is returned by a commit that waited for disk space when StopWaiting was called. Nothing was committed.
 var ErrStopped = errors.New("state: stopped while it waited for disk space")
 
-// room is what a store knows about its disk.
+// room holds a store's disk space accounting.
 type room struct {
 	keep      int64        // see Options.KeepFreeBytes
 	onWait    func(uint64) // see Options.OnWait
-	baseBytes int64        // the size up to which Pebble lets the level below the new tables grow
+	baseBytes int64        // the target size of Pebble's base level, below L0
 
 	stopped chan struct{} // closed by StopWaiting
 	stop    func()
@@ -47,13 +49,15 @@ func newRoom(o Options) room {
 	return room{keep: int64(o.KeepFreeBytes), onWait: o.OnWait, stopped: stopped, stop: sync.OnceFunc(func() { close(stopped) })}
 }
 
-// needs returns the free space in which a batch and unflushed bytes can be flushed and then compacted together with input, so that keep
-// bytes stay free. A small batch answers for only a part of the input: most deletions are small, and they may use the reserve up.
+// needs returns the free space required to flush batch and unflushed bytes and compact them with input bytes,
+// while leaving keep bytes free. A small batch is only charged for part of the input, because most deletions
+// are small, and deletions are allowed to use up the reserve.
 func needs(keep, input, unflushed, batch int64) int64 {
 	return keep + min(input, inputFactor*batch) + 2*(unflushed+batch)
 }
 
-// compactionInput returns the sizes of what a compaction of new tables may read: these tables, and the next level that has any.
+// compactionInput returns the sizes of the possible inputs to an L0 compaction: L0 itself, and the next
+// non-empty level.
 func compactionInput(m *pebble.Metrics) (newest, below int64) {
 	for _, level := range m.Levels[1:] {
 		below = level.TablesSize
@@ -64,7 +68,7 @@ func compactionInput(m *pebble.Metrics) (newest, below int64) {
 	return m.Levels[0].TablesSize, below
 }
 
-// freeBytes measures the free space of the disk; math.MaxInt64 if the file system does not say.
+// freeBytes returns the free disk space, or math.MaxInt64 if the file system does not report it.
 func (s *Store) freeBytes() int64 {
 	usage, err := s.fs.GetDiskUsage(s.dir)
 	if err != nil || usage.TotalBytes == 0 {
@@ -73,10 +77,11 @@ func (s *Store) freeBytes() int64 {
 	return int64(min(usage.AvailBytes, math.MaxInt64))
 }
 
-// HasSpareRoom reports whether the disk has room for writes that can wait: sixteen times Options.KeepFreeBytes.
+// HasSpareRoom reports whether there is enough disk space for deferrable writes, which require sixteen times
+// Options.KeepFreeBytes.
 func (s *Store) HasSpareRoom() bool { return s.room.keep == 0 || s.freeBytes()/16 >= s.room.keep }
 
-// Bytes returns about the size of a checkpoint; 0 if the store is closed.
+// Bytes returns the approximate size of a checkpoint, or 0 if the store is closed.
 func (s *Store) Bytes() uint64 {
 	if s.enter() != nil {
 		return 0
@@ -97,12 +102,12 @@ func (s *Store) TableBytes() uint64 {
 // UnflushedBytes returns the size in memory of what was committed since the last flush began.
 func (s *Store) UnflushedBytes() uint64 { return uint64(s.background.unflushed.Load()) }
 
-// StopWaiting ends the wait of a commit for disk space with ErrStopped, and all later ones. The owner calls it before it waits for the
-// goroutine that commits.
+// StopWaiting makes current and future waits for disk space fail with ErrStopped. Call it before waiting for
+// the committing goroutine to exit.
 func (s *Store) StopWaiting() { s.room.stop() }
 
-// awaitRoom returns when the disk has room for b. It holds no lock, so that reads, flushes and Reclaim continue. Errors: ErrStopped,
-// ErrClosed, that of the fuse.
+// awaitRoom blocks until there is enough disk space for batch b. It holds no lock, so that reads, flushes and
+// Reclaim can continue. It returns ErrStopped after StopWaiting, and ErrClosed if the store is closing.
 func (s *Store) awaitRoom(b []byte) error {
 	r := &s.room
 	size := int64(len(b))
@@ -117,17 +122,17 @@ func (s *Store) awaitRoom(b []byte) error {
 	need := func() int64 {
 		m := pebbleOf(s).Metrics()
 		newest, below := compactionInput(m)
-		// What a running compaction has written is missing from the free space already.
+		// A running compaction's output has already been subtracted from the free space.
 		input := max(min(newest, newTableBytes)+min(below, r.baseBytes)-m.Compact.InProgressBytes, 0)
 		return needs(r.keep, input, s.background.unflushed.Load(), size)
 	}
 	if s.freeBytes() >= need() {
 		return nil
 	}
-	// A batch that repeats the name of an attribute in each term is many times as large as its table, and must not wait for room
-	// that it does not need.
+	// Use the compressed size. A batch that repeats an attribute name in every term is many times larger than
+	// its SSTable, and should not wait for space that it does not need.
 	size = int64(len(snappy.Encode(nil, b)))
-	if err := s.flush(); err != nil { // which also lets the log be shortened
+	if err := s.flush(); err != nil { // Flushing also allows the log to be truncated.
 		return err
 	}
 	defer s.background.hurry()()

@@ -1,10 +1,11 @@
 package state
 
-// smallRange is the size up to which Size reads a range.
+// smallRange is the size up to which Size measures a range by reading it.
 const smallRange = 16 << 10
 
-// Size estimates the bytes that the keys in [lower, upper) take on the disk, from the indexes of the tables. Writes that are not flushed
-// yet count only in a small range, which Size reads: a block of a table would overstate it.
+// Size estimates the disk space used by the keys in [lower, upper) from the SSTable indexes. It reads small
+// ranges instead, because rounding up to a block would overstate them. Unflushed writes are only counted in
+// small ranges.
 func (v *View) Size(lower, upper []byte) (bytes uint64, err error) {
 	it := v.Iter(lower, upper)
 	for ok := it.First(); ok && bytes < smallRange; ok = it.Next() {

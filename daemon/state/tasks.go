@@ -2,18 +2,18 @@ package state
 
 import "time"
 
-// Tasks runs the background work of the caches of a store. Store.Close ends that work and waits for it.
+// Tasks runs background work for a store's caches. Store.Close cancels that work and waits for it.
 type Tasks struct{ s *Store }
 
-// Tasks returns those of the view's store. They outlive the view.
+// Tasks returns the task runner for the view's store. It remains valid after the view is closed.
 func (v *View) Tasks() Tasks { return Tasks{v.s} }
 
-// Start calls task with a new view after a delay, on a goroutine of its own. The view fails with ErrClosed once the store is being
-// closed. Start does nothing if that is so already, with Options.Foreground, or in a copy that is read once.
-// Derived.Committing may call it.
+// Start calls task with a new view on its own goroutine, after delay. The view fails with ErrClosed once the
+// store starts closing. Start does nothing if the store is already closing, uses Options.Foreground, or is a
+// copy opened for a single read. It is safe to call from Derived.Committing.
 func (t Tasks) Start(delay time.Duration, task func(*View)) { t.start(delay, task) }
 
-// Go is Start without a delay, for a caller that must know whether the task is called.
+// Go is like Start with no delay, but reports whether the task was started.
 func (t Tasks) Go(task func(*View)) (started bool) { return t.start(0, task) }
 
 func (t Tasks) start(delay time.Duration, task func(*View)) bool {
@@ -26,14 +26,14 @@ func (t Tasks) start(delay time.Duration, task func(*View)) bool {
 			return
 		}
 		view := t.s.NewView()
-		defer func() { _ = view.Close() }() // The fuse keeps the errors of the store.
+		defer func() { _ = view.Close() }() // The fuse records any store error.
 		view.Charge(t.s.reads.Background(t.s.tasks))
 		task(view)
 	}()
 	return true
 }
 
-// wait reports false if the store is being closed before a delay has passed.
+// wait sleeps for delay, and returns false if the store starts closing first.
 func (t Tasks) wait(delay time.Duration) bool {
 	timer := time.NewTimer(delay)
 	defer timer.Stop()

@@ -7,8 +7,9 @@ import (
 	"github.com/cockroachdb/pebble/v2/vfs"
 )
 
-// unnamedTables are the new tables that the manifest on the disk certainly does not name. Pebble closes a table before it adds it to the
-// manifest, so these are the tables that were not closed yet when the manifest was last written.
+// unnamedTables tracks the new SSTables that the on-disk manifest cannot reference yet. Pebble closes an
+// SSTable before adding it to the manifest, so these are the ones that had not been closed when the manifest
+// was last written.
 type unnamedTables struct {
 	mu     sync.Mutex
 	closed map[string]bool // by path
@@ -32,7 +33,7 @@ func (u *unnamedTables) manifestWritten() {
 	maps.DeleteFunc(u.closed, func(_ string, closed bool) bool { return closed })
 }
 
-// take forgets a file that is about to be removed, and reports whether it was one of the tables.
+// take stops tracking a file that is about to be removed, and reports whether it was tracked.
 func (u *unnamedTables) take(name string) bool {
 	u.mu.Lock()
 	defer u.mu.Unlock()

@@ -4,9 +4,9 @@ package state
 //
 // Deprecated: Use memory.Budget.Usage.
 type Usage struct {
-	Bytes int64 // of memory, now
-	// Builds counts the times that it has read a whole collection, and Evictions the times that it has dropped the result for lack
-	// of memory, both since it reported last.
+	Bytes int64 // current memory usage
+	// Builds counts reads of a whole collection, and Evictions counts the times that the result was dropped
+	// for lack of memory. Both are deltas since the last report.
 	Builds, Evictions uint64
 }
 
@@ -15,9 +15,10 @@ type Usage struct {
 // Deprecated: Use CacheOf, whose caches report to their memory.Budget.
 type Measured interface{ TakeUsage() Usage }
 
-// TakeUsage returns the sum over the Derived values of the store that are Measured. It does not read the store, which may be closed.
+// TakeUsage sums the usage of the store's Derived values that implement Measured. It is safe to call on a
+// closed store.
 //
-// Deprecated: Use memory.Budget.Usage. The caches of CacheOf are not Measured.
+// Deprecated: Use memory.Budget.Usage. Caches created by CacheOf do not implement Measured.
 func (s *Store) TakeUsage() (sum Usage) {
 	s.derived.mu.Lock()
 	values := s.derived.values

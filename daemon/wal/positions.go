@@ -2,11 +2,12 @@ package wal
 
 import "encoding/binary"
 
-// markEvery is the number of positions from one mark to the next.
+// markEvery is the number of positions between seek points in positions.marks.
 const markEvery = 64
 
-// positions lists where the entries of a segment are. A log that waits for a change feed has tens of millions of small entries, so
-// each is packed into two uvarints: the gap after the previous entry, and its length.
+// positions is a delta-encoded index of the entries in a segment. A log that is retained for a change feed
+// can hold tens of millions of small entries, so each is packed into two uvarints: the gap after the previous
+// entry, and its length.
 type positions struct {
 	packed []byte
 	marks  []cursor
@@ -14,9 +15,9 @@ type positions struct {
 	end    uint32 // offset after the last entry
 }
 
-// cursor is the place before a position.
+// cursor is the decoder state just before a position.
 type cursor struct {
-	at  uint32 // in positions.packed
+	at  uint32 // offset in positions.packed
 	end uint32 // offset after the previous entry
 }
 
@@ -50,7 +51,7 @@ func (ps *positions) next(c *cursor) position {
 	return p
 }
 
-// read returns n positions from c on.
+// read returns n positions, starting at c.
 func (ps *positions) read(c cursor, n uint64) []position {
 	all := make([]position, n)
 	for i := range all {
