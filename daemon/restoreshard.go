@@ -20,24 +20,27 @@ import (
 	"github.com/tidaldb/tidal/daemon/state"
 )
 
-// deskPatience is how long RestoreShard waits for the member, which looks for its files every second.
+// deskPatience is how long RestoreShard waits for the running member, which polls for request files every
+// second.
 const deskPatience = time.Minute
 
-// ShardRestore says which shard RestoreShard makes, from what and for whom.
+// ShardRestore holds the options for RestoreShard.
 type ShardRestore struct {
-	Shard   int // from 1
+	Shard   int // shard number, starting at 1
 	From    backup.Store
-	DataDir string // of a voter that is running
-	// DryRun makes and checks the copy, and then deletes it.
+	DataDir string // a running voter's data directory
+	// DryRun rebuilds and verifies the shard, then discards the result.
 	DryRun bool
-	// Say is called with a sentence about each step.
+	// Say is called with a progress message at each step.
 	Say func(string)
 }
 
-// RestoreShard makes a copy of a shard that has none, from a backup and the log in its store, and hands it to a running member.
-// That continues it from the logs of the cluster, so the shard has every acknowledged write. RestoreShard does not wait for this.
+// RestoreShard rebuilds a shard that has lost all its replicas from a backup and its archived log, and passes
+// the result to a running member. The member then replays the rest from the cluster's logs, so that no
+// acknowledged write is lost. RestoreShard does not wait for that replay.
 //
-// Errors: *copies.RefusedError, *restore.UnfitError, *backup.DamagedError, those of the store and the disk.
+// It returns a *copies.RefusedError if the restore is not allowed, a *restore.UnfitError if the store cannot
+// provide the shard, and a *backup.DamagedError if the store is corrupt.
 func RestoreShard(ctx context.Context, o ShardRestore) (err error) {
 	fs := vfs.Default
 	desk := copies.Desk{FS: fs, Dir: datadir.ShardsDirOf(fs, o.DataDir), Shard: o.Shard}
@@ -61,7 +64,7 @@ func RestoreShard(ctx context.Context, o ShardRestore) (err error) {
 		return err
 	}
 	b, last := lost.Plan.Backup, lost.Plan.Range.LastIndex
-	o.Say(fmt.Sprintf("Backup %s has index %d, the store's log leads from there to index %d, and the members have the rest.", b.Short(), b.Index, last))
+	o.Say(fmt.Sprintf("Backup %s ends at index %d, the store's log continues to index %d, and the members have the rest.", b.Short(), b.Index, last))
 
 	if err := fs.RemoveAll(desk.WorkDir()); err != nil {
 		return fmt.Errorf("remove what an earlier attempt left: %w", err)
@@ -82,19 +85,20 @@ func RestoreShard(ctx context.Context, o ShardRestore) (err error) {
 		return err
 	}
 	handing, cancel := context.WithTimeoutCause(ctx, deskPatience, fmt.Errorf(
-		"the member has not taken the copy for %s, and will once a leader of this version gives it the shard; see tidalctl shards", deskPatience))
+		"the member has not accepted the restored shard after %s; it will once a leader running this version assigns it the shard; see tidalctl shards", deskPatience))
 	defer cancel()
 	return desk.HandOver(handing, to.Dir)
 }
 
-// ownedByCaller refuses the directory of another user, whose member could not open the files that this process makes.
+// ownedByCaller returns an error if another user owns dir, because a member running as that user could not
+// open the files that this process creates.
 func ownedByCaller(dir string) error {
 	info, err := os.Stat(dir)
 	if err != nil {
 		return fmt.Errorf("this is not the data directory of a member with shards: %w", err)
 	}
 	if s, ok := info.Sys().(*syscall.Stat_t); ok && int(s.Uid) != os.Geteuid() {
-		return &copies.RefusedError{Reason: fmt.Sprintf("%s belongs to user %d, and this is user %d; run the command as the user of the member", dir, s.Uid, os.Geteuid())}
+		return &copies.RefusedError{Reason: fmt.Sprintf("%s belongs to user %d, but you are user %d; run the command as the user that tidald runs as", dir, s.Uid, os.Geteuid())}
 	}
 	return nil
 }

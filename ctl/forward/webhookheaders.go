@@ -10,7 +10,8 @@ import (
 	"strings"
 )
 
-// ownHeaders are those that the signature, the body or the connection decide.
+// ownHeaders lists the headers that users cannot set, because they depend on the signature, the body or the
+// connection.
 var ownHeaders = []string{"Webhook-Id", "Webhook-Timestamp", "Webhook-Signature",
 	"Content-Length", "Content-Encoding", "Transfer-Encoding", "Trailer", "Connection", "Upgrade"}
 
@@ -20,26 +21,26 @@ var (
 	headerHost  = regexp.MustCompile(`^[\w.:\[\]-]+$`)
 )
 
-// checkHeader refuses a header that cannot be sent. Its errors repeat neither the value nor a wrong name, which may be a
-// secret in the wrong place.
+// checkHeader rejects a header that cannot be sent. Its errors include neither the value nor an invalid name,
+// which may be a misplaced secret.
 func checkHeader(name, value string) error {
 	canonical := http.CanonicalHeaderKey(name)
 	switch {
 	case !headerName.MatchString(name):
-		return errors.New("the name of a header is empty, or has a space or another character that HTTP does not allow")
+		return errors.New("a header name is empty, or contains a space or another character that HTTP does not allow")
 	case slices.Contains(ownHeaders, canonical):
-		return fmt.Errorf("the header %s cannot be set, because the forwarder decides it", canonical)
+		return fmt.Errorf("the header %s cannot be set, because the forwarder controls it", canonical)
 	case canonical == "Proxy-Authorization":
 		return errors.New("the header Proxy-Authorization would reach the receiver; put a proxy's credentials in HTTPS_PROXY or HTTP_PROXY")
 	case !headerValue.MatchString(value):
-		return fmt.Errorf("the value of the header %s has a line break or another control character", canonical)
+		return fmt.Errorf("the value of the header %s contains a line break or another control character", canonical)
 	case canonical == "Host" && !headerHost.MatchString(value):
 		return errors.New("the value of the header Host is not a host name with an optional port")
 	}
 	return nil
 }
 
-// ParseHeader reads a line like "Name: value" for WebhookOptions.Header. Its errors do not repeat the value.
+// ParseHeader parses a "Name: value" line for WebhookOptions.Header. Its errors never include the value.
 func ParseHeader(line string) (name, value string, err error) {
 	name, value, ok := strings.Cut(line, ":")
 	if !ok {
@@ -49,7 +50,8 @@ func ParseHeader(line string) (name, value string, err error) {
 	return name, value, checkHeader(name, value)
 }
 
-// header returns the headers of a request without those of Standard Webhooks. Those of a file replace others of their name.
+// header returns a request's headers, except for the Standard Webhooks ones. A header from a file overrides
+// earlier headers with the same name.
 func (w *webhook) header() (http.Header, error) {
 	h := http.Header{"Content-Type": {"application/cloudevents-batch+json; charset=UTF-8"}, "User-Agent": {"tidalctl"}}
 	maps.Copy(h, w.fixed)
@@ -71,7 +73,7 @@ func (w *webhook) header() (http.Header, error) {
 			read.Add(name, value)
 		}
 		if len(read) == 0 { // perhaps it is being replaced
-			return nil, fmt.Errorf(`--header-file %s: it has no header, expected lines like "Name: value"`, file.path)
+			return nil, fmt.Errorf(`--header-file %s: it contains no headers, expected lines like "Name: value"`, file.path)
 		}
 		maps.Copy(h, read)
 	}

@@ -10,11 +10,11 @@ import (
 	"github.com/tidaldb/tidal/daemon/auth/keyfile"
 )
 
-// parseWebhookURL parses the URL of a webhook. Its error does not repeat text, which may be a secret.
+// parseWebhookURL parses a webhook URL. Its error does not quote text, which may be a secret.
 func parseWebhookURL(text string) (*url.URL, error) {
 	u, err := url.Parse(text)
 	if err != nil || u.Hostname() == "" || u.Scheme != "http" && u.Scheme != "https" {
-		return nil, errors.New("the URL of a webhook must begin with http:// or https:// and a host")
+		return nil, errors.New("a webhook URL must begin with http:// or https:// and a host")
 	}
 	return u, nil
 }
@@ -33,7 +33,7 @@ func (w *webhook) loadURL() error {
 		lines = append(lines, line)
 	}
 	if len(lines) != 1 || strings.ContainsFunc(lines[0], unicode.IsSpace) {
-		return fmt.Errorf("--url-file: %s must have one URL, without spaces", w.urlFile.path)
+		return fmt.Errorf("--url-file: %s must contain one URL, without spaces", w.urlFile.path)
 	}
 	text := lines[0]
 	if last := len(text) - 1; last > 0 && text[0] == text[last] && (text[0] == '"' || text[0] == '\'') {
@@ -47,7 +47,8 @@ func (w *webhook) loadURL() error {
 	return nil
 }
 
-// name returns how errors call the receiver. Of a URL in a file even the host is secret, because some services put the token there.
+// name returns the receiver's name for error messages. If the URL comes from a file, even the host is treated
+// as secret, because some services put the token there.
 func (w *webhook) name() string {
 	if w.urlFile != nil {
 		return "the webhook"
@@ -55,7 +56,7 @@ func (w *webhook) name() string {
 	return w.url.Host
 }
 
-// withoutHost returns an error of the transport without the host, if that is secret.
+// withoutHost redacts the host from a transport error if the host is secret.
 func (w *webhook) withoutHost(err error) error {
 	if w.urlFile == nil {
 		return err

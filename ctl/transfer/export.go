@@ -34,13 +34,13 @@ type header struct {
 	Version int       `json:"version"`
 	At      time.Time `json:"at"`
 	Applied bool      `json:"applied,omitempty"` // the source could send facts
-	// Analyses has the number of the analysis of each collection. Earlier releases neither write nor read it.
+	// Analyses holds each collection's analyzer version. Earlier releases neither write nor read it.
 	Analyses map[string]int `json:"analyses,omitempty"`
 }
 
 type end struct {
 	Kind  string `json:"kind"`
-	Lines uint64 `json:"lines"` // between the header and this one
+	Lines uint64 `json:"lines"` // number of lines between the header and the end line
 }
 
 // Export writes the data to w, and returns the number of lines between the header and the end line. It calls progress with that
@@ -82,16 +82,16 @@ func (s *Source) Export(ctx context.Context, w io.Writer, progress func(uint64))
 	return lines, json.NewEncoder(w).Encode(end{kindEnd, lines})
 }
 
-// FormatError reports that a file is not a whole export.
+// FormatError reports that a file is not a complete, valid export.
 type FormatError struct{ Detail string }
 
 func (e *FormatError) Error() string { return e.Detail }
 
 func malformed(format string, args ...any) error { return &FormatError{fmt.Sprintf(format, args...)} }
 
-// ReadExport reads a whole export, which may be compressed with gzip, and returns it as an input with its number of lines. The input
-// reads file again. Its name in a target is a hash of its lines, so a copy of the file is the same input. Errors: *FormatError, those
-// of file.
+// ReadExport validates the export in file, which may be gzipped, and returns it as an Input along with its
+// line count. It returns a *FormatError if the export is malformed. The Input rereads file when it is
+// applied. Its name in the target is a hash of its lines, so a copy of the file is the same input.
 func ReadExport(ctx context.Context, file io.ReadSeeker) (in Input, lines uint64, err error) {
 	in.sharded, in.deletes = map[string]bool{}, map[string]bool{}
 	analyses := newExportAnalyses()
@@ -109,7 +109,7 @@ func ReadExport(ctx context.Context, file io.ReadSeeker) (in Input, lines uint64
 		if _, known := in.sharded[l.Collection]; !known && l.Schema != nil {
 			in.sharded[l.Collection] = l.Schema.Sharded
 		} else if !known {
-			return Input{}, 0, malformed("line %d is of the collection %q, whose settings are not in a line before it", lines+1, l.Collection)
+			return Input{}, 0, malformed("line %d belongs to the collection %q, but no earlier line contains its settings", lines+1, l.Collection)
 		}
 		if deletion := l.Kind == api.KindDeleteCollection; deletion || in.deletes[l.Collection] {
 			in.deletes[l.Collection] = deletion
@@ -125,12 +125,12 @@ func ReadExport(ctx context.Context, file io.ReadSeeker) (in Input, lines uint64
 	return in, lines, nil
 }
 
-// linesAfter returns the lines of an export after a cursor, which is their number.
+// linesAfter returns an export's lines after the cursor after, which is a line number.
 func linesAfter(ctx context.Context, file io.ReadSeeker, after string) iter.Seq2[Line, error] {
 	return func(yield func(Line, error) bool) {
 		done, err := strconv.ParseUint(after, 10, 64)
 		if err != nil && after != "" {
-			yield(Line{}, fmt.Errorf("the target has stored the position %q, which is not the number of a line", after))
+			yield(Line{}, fmt.Errorf("the target has stored the position %q, which is not a line number", after))
 			return
 		}
 		var n uint64
@@ -148,7 +148,7 @@ func linesAfter(ctx context.Context, file io.ReadSeeker, after string) iter.Seq2
 	}
 }
 
-// exportLine has the fields of any line of an export that are not left to the target.
+// exportLine holds the fields of an export line that this package inspects. The target parses the rest.
 type exportLine struct {
 	Kind       string          `json:"kind"`
 	Version    int             `json:"version"`
@@ -161,10 +161,10 @@ type exportLine struct {
 	Applied    json.RawMessage `json:"applied"`
 
 	text   []byte
-	header *header // of the export
+	header *header // the export's header
 }
 
-// position returns the position of a source that the line has, or nil.
+// position returns the source position that the line carries, or nil.
 func (l exportLine) position() *api.AppliedSource {
 	var facts []api.Applied
 	if l.Kind != api.KindApplied || json.Unmarshal(l.Applied, &facts) != nil || len(facts) == 0 { // The target refuses a bad fact.
@@ -173,8 +173,8 @@ func (l exportLine) position() *api.AppliedSource {
 	return facts[0].Source
 }
 
-// dated returns the text of the line. A hidden item without a time gets that of the export, so that it does not bring back a user
-// who was deleted since.
+// dated returns the line's text. A hidden item without a timestamp is given the export's timestamp, so that
+// it cannot resurrect a user who has since been deleted.
 func (l exportLine) dated() []byte {
 	if l.Kind != api.KindHardNeg || l.At != nil || l.header.At.IsZero() {
 		return l.text
@@ -214,15 +214,15 @@ func scanExport(ctx context.Context, file io.ReadSeeker, yield func(exportLine) 
 		err := json.Unmarshal(l.text, &l)
 		switch {
 		case n == 1 && (err != nil || l.Kind != kindHeader):
-			return malformed(`the first line is not the header of an export; "tidalctl import items" reads tables, also exported CSV`)
+			return malformed(`the first line is not an export header; use "tidalctl import items" for tables, including exported CSV`)
 		case n == 1 && l.Version > exportVersion:
-			return malformed("the export has version %d, and this tidalctl reads up to %d; upgrade tidalctl", l.Version, exportVersion)
+			return malformed("the export has version %d, but this tidalctl only supports up to %d; upgrade tidalctl", l.Version, exportVersion)
 		case n == 1:
 			_ = json.Unmarshal(l.text, &first) // Its other fields are optional.
 		case ended:
 			return malformed("line %d follows the end line; import one export at a time", n)
 		case err != nil:
-			return malformed("line %d is cut or damaged: %v", n, err)
+			return malformed("line %d is truncated or corrupt: %v", n, err)
 		case l.Kind == kindEnd && l.Lines != n-2:
 			return malformed("the end line says that the export has %d lines of data, but it has %d", l.Lines, n-2)
 		case l.Kind == kindEnd:
@@ -233,18 +233,18 @@ func scanExport(ctx context.Context, file io.ReadSeeker, yield func(exportLine) 
 	}
 	switch err := lines.Err(); {
 	case errors.Is(err, bufio.ErrTooLong):
-		return malformed("line %d is longer than %d bytes, so it is not of an export", n+1, maxLineBytes)
+		return malformed("line %d is longer than %d bytes, so the file is not an export", n+1, maxLineBytes)
 	case errors.Is(err, gzip.ErrChecksum), errors.Is(err, io.ErrUnexpectedEOF):
-		return malformed("the compressed file is cut or damaged: %v", err)
+		return malformed("the compressed file is truncated or corrupt: %v", err)
 	case err != nil:
 		return err
 	case !ended:
-		return malformed("the file is cut: it has %d lines, and no end line", n)
+		return malformed("the file is truncated: it has %d lines, and no end line", n)
 	}
 	return nil
 }
 
-// uncompressed returns the text of a file from its beginning.
+// uncompressed rewinds file and returns its contents, decompressing them if they are gzipped.
 func uncompressed(file io.ReadSeeker) (io.Reader, error) {
 	if _, err := file.Seek(0, io.SeekStart); err != nil {
 		return nil, err
@@ -255,7 +255,7 @@ func uncompressed(file io.ReadSeeker) (io.Reader, error) {
 	}
 	text, err := gzip.NewReader(r)
 	if err != nil {
-		return nil, malformed("the compressed file is cut or damaged: %v", err)
+		return nil, malformed("the compressed file is truncated or corrupt: %v", err)
 	}
 	return text, nil
 }

@@ -11,7 +11,7 @@ import (
 	"github.com/tidaldb/tidal/tui/words"
 )
 
-// The geometry of the chart, in the units of its view box. The panel of the writes is above that of the latency.
+// Chart geometry, in SVG viewBox units. The throughput panel is above the latency panel.
 const (
 	chartWidth                = 960
 	axisHeight                = 30.0
@@ -70,15 +70,15 @@ func (p *page) chart(r runbooks.Report) {
 	p.marks(t, r.Steps, panels)
 	p.stop(t, r, bottom)
 	p.add(`</svg></div><p class="legend"><span class="acked">acknowledged</span><span class="failed">failed</span>` +
-		`<span class="p99">p99</span><span class="p50">median</span><span class="fault">fault, until its repair</span>`)
+		`<span class="p99">p99</span><span class="p50">median</span><span class="fault">fault active</span>`)
 	if len(r.Probes) > 0 {
 		p.add(`<span class="passes">probe passes</span>`)
 	}
 	p.add(`</p></section>`)
 }
 
-// coarser merges neighbouring intervals of a long series, which would be drawn as noise. A merged interval has the worst latencies of
-// its parts, so no spike disappears.
+// coarser downsamples a long series, which would otherwise look like noise. Each merged interval keeps its
+// worst latencies, so that spikes remain visible.
 func coarser(series []runbooks.Interval) (merged []runbooks.Interval) {
 	const mostPoints = 128
 	parts := (len(series) + mostPoints - 1) / mostPoints
@@ -167,7 +167,7 @@ func (p *page) timeAxis(t timeline, bottom float64) {
 	}
 }
 
-// roundUp returns the least 1, 2 or 5 times a power of ten that is at least v, which must be positive.
+// roundUp rounds v, which must be positive, up to 1, 2 or 5 times a power of ten.
 func roundUp(v float64) float64 {
 	power := math.Pow10(int(math.Floor(math.Log10(v))))
 	for _, factor := range []float64{1, 2, 5} {
@@ -222,7 +222,7 @@ func (p *page) latency(t timeline, series []runbooks.Interval) {
 	y := func(ms float64) float64 {
 		return latencyBottom - (latencyBottom-latencyTop)*(math.Log10(max(least, ms))-low)/(high-low)
 	}
-	p.add(`<text class="title" x="%.0f" y="%.0f">Latency of a write, with its retries</text>`, left, latencyTop-12)
+	p.add(`<text class="title" x="%.0f" y="%.0f">Write latency, including retries</text>`, left, latencyTop-12)
 	for power := low; power <= high; power++ {
 		ms := math.Pow10(int(power))
 		p.gridLine(y(ms), span(ms))
@@ -231,8 +231,8 @@ func (p *page) latency(t timeline, series []runbooks.Interval) {
 	p.add(`<path class="p99" d="%s"/>`, outline(t, series, func(x runbooks.Interval) (float64, bool) { return y(x.P99MS), x.Acknowledged > 0 }))
 }
 
-// outline returns a path through the middles of the intervals. It has a gap where an interval has no value, and reaches the edges of
-// the intervals beside a gap, so that a single one shows too.
+// outline returns an SVG path through the intervals' midpoints, with gaps where y has no value. Next to a
+// gap, the path extends to the interval's edge, so that an isolated interval is still visible.
 func outline(t timeline, series []runbooks.Interval, y func(runbooks.Interval) (float64, bool)) string {
 	var path []byte
 	drawing := false
