@@ -1,9 +1,9 @@
 # Generated from ctl/doctor/symptoms.go by go generate ./ctl/doctor.
-# Alerts for Tidal. A job of Prometheus is one cluster. "page" stops writes, or is one failure away from that;
-# "ticket" can wait until the morning. The annotation "command" is where to look first.
-# Summaries look up the names of members, and fall back to the address or the id for a version that exports none. A join in the
-# expression would instead drop those members, and would restart an alert with each upgrade.
-# The trouble of a non-voter alone is never a page. A member that exports no role counts as a voter.
+# Alerting rules for Tidal. Each Prometheus job is one cluster. Severity "page" means that writes have stopped or are one failure
+# away from stopping; "ticket" can wait until the morning. The "command" annotation shows where to look first.
+# Summaries look up member names, and fall back to the address or id for versions that do not export a name. A join in the
+# expression would drop those members instead, and would reset the alert on every upgrade.
+# A problem that affects only a non-voter never pages. A member that does not export a role counts as a voter.
 groups:
   - name: tidal
     rules:
@@ -14,7 +14,7 @@ groups:
         labels: {severity: page}
         annotations:
           summary: >-
-            {{ $labels.job }} has no leader: it takes no writes.
+            {{ $labels.job }} has no leader and is not accepting writes.
           command: tidalctl status
 
       - alert: TidalRequestsFail
@@ -27,17 +27,17 @@ groups:
         labels: {severity: page}
         annotations:
           summary: >-
-            {{ $labels.job }} fails {{ $value | humanizePercentage }} of its requests.
+            {{ $value | humanizePercentage }} of the requests to {{ $labels.job }} are failing.
           command: tidalctl requests
 
-      - alert: TidalNoneToSpare   # always so in a cluster of one or two voters, or with shards.copies 1: silence it for those
+      - alert: TidalNoneToSpare   # always fires for a cluster with one or two voters, or with shards.copies 1, so silence it there
         expr: |
           max by (namespace, job) (tidal_membership_spare_voters) == 0
         for: 5m
         labels: {severity: page}
         annotations:
           summary: >-
-            One more failure stops the writes of {{ $labels.job }}, or leaves a shard without a copy.
+            One more failure would stop writes to {{ $labels.job }} or leave a shard without a replica.
           command: tidalctl status
 
       - alert: TidalOtherCluster
@@ -47,7 +47,7 @@ groups:
         labels: {severity: page}
         annotations:
           summary: >-
-            {{ $labels.job }} meets another cluster at the address of a member: clients may write to both.
+            {{ $labels.job }} has found another cluster at a member's address. Clients may be writing to both.
           command: tidalctl explain other_cluster
 
       - alert: TidalUnresolved
@@ -67,8 +67,8 @@ groups:
         labels: {severity: page}
         annotations:
           summary: >-
-            The disk of {{ with printf "tidal_member_info{job=%q,instance=%q}" $labels.job $labels.instance | query -}}
-            {{ label "member" (first .) }} (version {{ label "version" (first .) }}){{ else }}{{ $labels.instance }}{{ end }} is full: it takes no writes.
+            The disk on {{ with printf "tidal_member_info{job=%q,instance=%q}" $labels.job $labels.instance | query -}}
+            {{ label "member" (first .) }} (version {{ label "version" (first .) }}){{ else }}{{ $labels.instance }}{{ end }} is full, so the member is not accepting writes.
           command: tidalctl status
 
       - alert: TidalShardUnavailable
@@ -78,10 +78,10 @@ groups:
         labels: {severity: page}
         annotations:
           summary: >-
-            No copy of some shards of {{ $labels.job }} responds: feeds and searches lack their items.
+            Some shards of {{ $labels.job }} have no available replica, so feeds and searches omit their items.
           command: tidalctl shards
 
-      - alert: TidalNotMeasured   # a cluster that was there within a day: the other alerts need at least one of its members
+      - alert: TidalNotMeasured   # covers clusters seen within the last day; the other alerts need at least one member to be scraped
         expr: |
           (group by (namespace, job) (last_over_time(tidal_replica_is_leader[1d])) unless group by (namespace, job) (tidal_replica_is_leader))
             or on () absent(tidal_replica_is_leader)
@@ -103,18 +103,18 @@ groups:
             {{ label "peer_name" (first .) }}{{ else }}member {{ $labels.peer }}{{ end }}.
           command: tidalctl status
 
-      - alert: TidalUnreachable   # one alert for the member that all bad links share, or else one for each end
+      - alert: TidalUnreachable   # fires once for the member that all bad links have in common, or otherwise once for each end
         expr: |
           tidal_member_links_blamed == 1
         for: 10m
         labels: {severity: ticket, cause: links}
         annotations:
           summary: >-
-            Links of {{ with printf "tidal_member_info{job=%q,instance=%q}" $labels.job $labels.instance | query -}}
-            {{ label "member" (first .) }} (version {{ label "version" (first .) }}){{ else }}{{ $labels.instance }}{{ end }} are down, are slow, or refuse new connections.
+            Network links to {{ with printf "tidal_member_info{job=%q,instance=%q}" $labels.job $labels.instance | query -}}
+            {{ label "member" (first .) }} (version {{ label "version" (first .) }}){{ else }}{{ $labels.instance }}{{ end }} are down, slow or refusing new connections.
           command: tidalctl status
 
-      - alert: TidalUnreachable   # of the StatefulSet in deploy/kubernetes: its replicas were lowered, and the members were not removed
+      - alert: TidalUnreachable   # for the StatefulSet in deploy/kubernetes, when it was scaled down without removing the members
         expr: |
           count by (namespace) (group by (namespace, peer_name) (tidal_peer_info{peer_name=~"tidal-[0-9]+"}))
             - max by (namespace) (kube_statefulset_replicas{statefulset="tidal"}) > 0
@@ -122,7 +122,7 @@ groups:
         labels: {severity: ticket, cause: scaled_down}
         annotations:
           summary: >-
-            The cluster in namespace {{ $labels.namespace }} has more members than replicas, and its majority may depend on absent ones. Raise the replicas again, or remove the members with tidalctl members scale.
+            The cluster in namespace {{ $labels.namespace }} has more members than pods, and its quorum may depend on the missing ones. Scale the StatefulSet back up, or remove the members with tidalctl members scale.
           command: tidalctl status
 
       - alert: TidalStuckMember
@@ -133,10 +133,10 @@ groups:
         annotations:
           summary: >-
             {{ with printf "tidal_member_info{job=%q,instance=%q}" $labels.job $labels.instance | query -}}
-            {{ label "member" (first .) }} (version {{ label "version" (first .) }}){{ else }}{{ $labels.instance }}{{ end }} is stuck at the stage {{ $labels.stage }} of a write.
+            {{ label "member" (first .) }} (version {{ label "version" (first .) }}){{ else }}{{ $labels.instance }}{{ end }} is stuck at the {{ $labels.stage }} stage of the write path.
           command: tidalctl why {member}
 
-      - alert: TidalSlowMember   # also a member that is slow and stuck in turns
+      - alert: TidalSlowMember   # also covers a member that alternates between slow and stuck
         expr: |
           tidal_member_progress_condition > 0 unless min_over_time(tidal_member_progress_condition[2m]) == 2
         for: 5m
@@ -144,10 +144,10 @@ groups:
         annotations:
           summary: >-
             {{ with printf "tidal_member_info{job=%q,instance=%q}" $labels.job $labels.instance | query -}}
-            {{ label "member" (first .) }} (version {{ label "version" (first .) }}){{ else }}{{ $labels.instance }}{{ end }} is much slower than the other members at the stage {{ $labels.stage }} of a write.
+            {{ label "member" (first .) }} (version {{ label "version" (first .) }}){{ else }}{{ $labels.instance }}{{ end }} is much slower than the other members at the {{ $labels.stage }} stage of the write path.
           command: tidalctl why {member}
 
-      - alert: TidalRestartsOften   # sees only the starts that a scrape has met
+      - alert: TidalRestartsOften   # counts only the restarts that a scrape has observed
         expr: |
           changes(process_start_time_seconds[10m]) >= 4 and on (namespace, job, instance) tidal_member_role
         labels: {severity: ticket}
@@ -157,7 +157,7 @@ groups:
             {{ label "member" (first .) }} (version {{ label "version" (first .) }}){{ else }}{{ $labels.instance }}{{ end }} has restarted {{ $value }} times within ten minutes.
           command: tidalctl events
 
-      - alert: TidalKeepsFailing   # a member that crashes is not scraped reliably, and has TidalRestartsOften
+      - alert: TidalKeepsFailing   # a crashing member is not scraped reliably, so TidalRestartsOften covers it
         expr: |
           max_over_time(tidal_member_relapses[1m]) > 0
         for: 2m
@@ -176,7 +176,7 @@ groups:
         annotations:
           summary: >-
             {{ with printf "tidal_member_info{job=%q,instance=%q}" $labels.job $labels.instance | query -}}
-            {{ label "member" (first .) }} (version {{ label "version" (first .) }}){{ else }}{{ $labels.instance }}{{ end }} refuses new clients, because all its connections are in use.
+            {{ label "member" (first .) }} (version {{ label "version" (first .) }}){{ else }}{{ $labels.instance }}{{ end }} is refusing new clients because it has reached its connection limit.
           command: tidalctl requests
 
       - alert: TidalQuarantined
@@ -187,7 +187,7 @@ groups:
         annotations:
           summary: >-
             {{ with printf "tidal_member_info{job=%q,instance=%q}" $labels.job $labels.instance | query -}}
-            {{ label "member" (first .) }} (version {{ label "version" (first .) }}){{ else }}{{ $labels.instance }}{{ end }} is quarantined ({{ $labels.cause }}) and has not been given new data.
+            {{ label "member" (first .) }} (version {{ label "version" (first .) }}){{ else }}{{ $labels.instance }}{{ end }} is quarantined ({{ $labels.cause }}) and has not been reseeded.
           command: tidalctl quarantine show
 
       - alert: TidalShardShort
@@ -197,7 +197,7 @@ groups:
         labels: {severity: ticket}
         annotations:
           summary: >-
-            Some shards of {{ $labels.job }} have fewer copies than they should.
+            Some shards of {{ $labels.job }} are under-replicated.
           command: tidalctl shards
 
       - alert: TidalShardDiffers
@@ -207,10 +207,10 @@ groups:
         labels: {severity: ticket}
         annotations:
           summary: >-
-            Copies of a shard of {{ $labels.job }} differ.
+            The replicas of a shard in {{ $labels.job }} differ.
           command: tidalctl verify
 
-      - alert: TidalClockSkew   # by the clocks of all others: of two that differ, the third one tells which is wrong. Half of the round trip is the error of a measurement.
+      - alert: TidalClockSkew   # compares with all other clocks, because it takes a third clock to tell which of two is wrong. The measurement error is half the round-trip time.
         expr: |
           min by (namespace, job, peer) (abs(tidal_peer_clock_skew_seconds) - (tidal_peer_rtt_seconds / 2 or 0 * tidal_peer_clock_skew_seconds))
           > on (namespace, job) group_left ()
@@ -219,11 +219,11 @@ groups:
         labels: {severity: ticket}
         annotations:
           summary: >-
-            The clock of {{ with printf "tidal_peer_info{job=%q,peer=%q}" $labels.job $labels.peer | query -}}
-            {{ label "peer_name" (first .) }}{{ else }}member {{ $labels.peer }}{{ end }} of {{ $labels.job }} is wrong by {{ $value | humanizeDuration }}.
+            The clock on {{ with printf "tidal_peer_info{job=%q,peer=%q}" $labels.job $labels.peer | query -}}
+            {{ label "peer_name" (first .) }}{{ else }}member {{ $labels.peer }}{{ end }} in {{ $labels.job }} is off by {{ $value | humanizeDuration }}.
           command: tidalctl explain clock_skew
 
-      - alert: TidalBehind   # no write waits for a non-voter, so nothing else shows that one cannot keep up
+      - alert: TidalBehind   # writes never wait for a non-voter, so this is the only sign that it cannot keep up
         expr: |
           max by (namespace, job) (tidal_replica_commit_index) - on (namespace, job) group_right () tidal_replica_applied_index > 1024
         for: 10m
@@ -231,21 +231,21 @@ groups:
         annotations:
           summary: >-
             {{ with printf "tidal_member_info{job=%q,instance=%q}" $labels.job $labels.instance | query -}}
-            {{ label "member" (first .) }} (version {{ label "version" (first .) }}){{ else }}{{ $labels.instance }}{{ end }} is {{ $value }} entries behind, so reads from it are old.
+            {{ label "member" (first .) }} (version {{ label "version" (first .) }}){{ else }}{{ $labels.instance }}{{ end }} is {{ $value }} entries behind, so reads from it are stale.
           command: tidalctl why {member}
 
-      - alert: TidalNonVoterReads   # in the place of TidalDiskFull
+      - alert: TidalNonVoterReads   # replaces TidalDiskFull for non-voters
         expr: |
           tidal_member_disk_full == 1 and on (namespace, job, instance) tidal_member_role{role="non_voter"}
         for: 1m
         labels: {severity: ticket, cause: disk_full}
         annotations:
           summary: >-
-            The disk of the non-voter {{ with printf "tidal_member_info{job=%q,instance=%q}" $labels.job $labels.instance | query -}}
-            {{ label "member" (first .) }} (version {{ label "version" (first .) }}){{ else }}{{ $labels.instance }}{{ end }} is full. This affects its clients, not the majority.
+            The disk on the non-voter {{ with printf "tidal_member_info{job=%q,instance=%q}" $labels.job $labels.instance | query -}}
+            {{ label "member" (first .) }} (version {{ label "version" (first .) }}){{ else }}{{ $labels.instance }}{{ end }} is full. This affects its clients, but not quorum.
           command: tidalctl status
 
-      - alert: TidalNonVoterReads   # in the place of TidalRequestsFail
+      - alert: TidalNonVoterReads   # replaces TidalRequestsFail for non-voters
         expr: |
           sum by (namespace, job, instance) (rate(tidal_httpd_requests_total{status=~"5..", route!~"GET /readyz.*"}[5m]))
             / sum by (namespace, job, instance) (rate(tidal_httpd_requests_total{route!~"GET /readyz.*"}[5m])) > 0.05
@@ -254,11 +254,11 @@ groups:
         labels: {severity: ticket, cause: requests_fail}
         annotations:
           summary: >-
-            The non-voter {{ with printf "tidal_member_info{job=%q,instance=%q}" $labels.job $labels.instance | query -}}
-            {{ label "member" (first .) }} (version {{ label "version" (first .) }}){{ else }}{{ $labels.instance }}{{ end }} fails {{ $value | humanizePercentage }} of its requests.
+            {{ $value | humanizePercentage }} of the requests to the non-voter {{ with printf "tidal_member_info{job=%q,instance=%q}" $labels.job $labels.instance | query -}}
+            {{ label "member" (first .) }} (version {{ label "version" (first .) }}){{ else }}{{ $labels.instance }}{{ end }} are failing.
           command: tidalctl status
 
-      - alert: TidalWritesSlow   # by the longest stage of the leader
+      - alert: TidalWritesSlow   # based on the leader's slowest stage
         expr: |
           max by (namespace, job) (tidal_member_progress_usual_seconds
               and on (namespace, job, instance) tidal_replica_is_leader == 1) > 0.5
@@ -276,7 +276,7 @@ groups:
         labels: {severity: ticket}
         annotations:
           summary: >-
-            The change feed {{ $labels.feed }} of {{ $labels.job }} has expired: its consumer has missed changes, and must begin again with a snapshot.
+            The change feed {{ $labels.feed }} in {{ $labels.job }} has expired. Its consumer has missed changes and must start over from a snapshot.
           command: tidalctl feeds list
 
       - alert: TidalFeedFailing
@@ -286,7 +286,7 @@ groups:
         labels: {severity: ticket}
         annotations:
           summary: >-
-            The change feed {{ $labels.feed }} of {{ $labels.job }} is failing: its consumer reports an error, or a member cannot read it.
+            The change feed {{ $labels.feed }} in {{ $labels.job }} is failing: its consumer reports an error, or a member cannot read it.
           command: tidalctl feeds list
 
       - alert: TidalFeedExpiring
@@ -296,7 +296,7 @@ groups:
         labels: {severity: ticket}
         annotations:
           summary: >-
-            The change feed {{ $labels.feed }} of {{ $labels.job }} is about to expire. Let its consumer catch up, or raise feeds.retain_bytes.
+            The change feed {{ $labels.feed }} in {{ $labels.job }} is about to expire. Let its consumer catch up, or raise feeds.retain_bytes.
           command: tidalctl feeds list
 
       - alert: TidalFeedBehind
@@ -306,7 +306,7 @@ groups:
         labels: {severity: ticket}
         annotations:
           summary: >-
-            The change feed {{ $labels.feed }} of {{ $labels.job }} has changes that its consumer has not confirmed for over ten minutes.
+            The consumer of the change feed {{ $labels.feed }} in {{ $labels.job }} is more than ten minutes behind.
           command: tidalctl feeds list
 
       - alert: TidalDiskFillsInADay
@@ -316,7 +316,7 @@ groups:
         labels: {severity: ticket}
         annotations:
           summary: >-
-            The disk of {{ with printf "tidal_member_info{job=%q,instance=%q}" $labels.job $labels.instance | query -}}
+            The disk on {{ with printf "tidal_member_info{job=%q,instance=%q}" $labels.job $labels.instance | query -}}
             {{ label "member" (first .) }} (version {{ label "version" (first .) }}){{ else }}{{ $labels.instance }}{{ end }} will be full within a day.
           command: tidalctl status
 
@@ -327,7 +327,7 @@ groups:
         labels: {severity: ticket}
         annotations:
           summary: >-
-            {{ $labels.job }} is near its limit of {{ $labels.limit }}.
+            {{ $labels.job }} is near its limit on {{ $labels.limit }}.
           command: tidalctl explain limit_near
 
       - alert: TidalReadsLackMemory
@@ -338,7 +338,7 @@ groups:
         annotations:
           summary: >-
             Reads on {{ with printf "tidal_member_info{job=%q,instance=%q}" $labels.job $labels.instance | query -}}
-            {{ label "member" (first .) }} (version {{ label "version" (first .) }}){{ else }}{{ $labels.instance }}{{ end }} lack memory. Raise its memory limit, or state.columns.
+            {{ label "member" (first .) }} (version {{ label "version" (first .) }}){{ else }}{{ $labels.instance }}{{ end }} need more memory. Raise its memory limit or state.columns.
           command: tidalctl explain reads_lack_memory
 
       - alert: TidalErasureOverdue
@@ -348,7 +348,7 @@ groups:
         labels: {severity: ticket}
         annotations:
           summary: >-
-            {{ $labels.job }} keeps a deleted user beyond replication.erase_within; the cause is: {{ $labels.cause }}. tidalctl doctor has the details.
+            {{ $labels.job }} has retained a deleted user for longer than replication.erase_within (cause: {{ $labels.cause }}). Run tidalctl doctor for details.
           command: tidalctl explain erasure_overdue
 
       - alert: TidalReloadFailed
@@ -359,7 +359,7 @@ groups:
         annotations:
           summary: >-
             {{ with printf "tidal_member_info{job=%q,instance=%q}" $labels.job $labels.instance | query -}}
-            {{ label "member" (first .) }} (version {{ label "version" (first .) }}){{ else }}{{ $labels.instance }}{{ end }} cannot use its changed {{ $labels.what }}, and uses the previous one. Its log says why.
+            {{ label "member" (first .) }} (version {{ label "version" (first .) }}){{ else }}{{ $labels.instance }}{{ end }} cannot reload its {{ $labels.what }} and is still using the previous version. See its log for the reason.
           command: tidalctl explain reload_failed
 
       - alert: TidalSnapshotFails
@@ -369,10 +369,10 @@ groups:
         annotations:
           summary: >-
             {{ with printf "tidal_member_info{job=%q,instance=%q}" $labels.job $labels.instance | query -}}
-            {{ label "member" (first .) }} (version {{ label "version" (first .) }}){{ else }}{{ $labels.instance }}{{ end }} has failed to make a snapshot within the last hour.
+            {{ label "member" (first .) }} (version {{ label "version" (first .) }}){{ else }}{{ $labels.instance }}{{ end }} failed to create a snapshot within the last hour.
           command: tidalctl explain snapshot_fails
 
-      - alert: TidalCertificateExpires   # members of earlier releases have only the second metric
+      - alert: TidalCertificateExpires   # earlier releases export only the second metric
         expr: |
           0 < (tidal_auth_chain_expiry_timestamp_seconds or tidal_auth_certificate_expiry_timestamp_seconds) < time() + 1209600
             unless tidal_auth_chain_expiry_timestamp_seconds - time()
@@ -380,11 +380,11 @@ groups:
         labels: {severity: ticket}
         annotations:
           summary: >-
-            The certificate of {{ with printf "tidal_member_info{job=%q,instance=%q}" $labels.job $labels.instance | query -}}
-            {{ label "member" (first .) }} (version {{ label "version" (first .) }}){{ else }}{{ $labels.instance }}{{ end }} expires within two weeks. A new file is used without a restart.
+            The certificate on {{ with printf "tidal_member_info{job=%q,instance=%q}" $labels.job $labels.instance | query -}}
+            {{ label "member" (first .) }} (version {{ label "version" (first .) }}){{ else }}{{ $labels.instance }}{{ end }} expires within two weeks. You can replace the file without a restart.
           command: tidalctl explain certificate_expires
 
-      - alert: TidalHubNotCopied   # only members that copy MySQL have this metric, and only the leader reads
+      - alert: TidalHubNotCopied   # only members that copy from MySQL export this metric, and only the leader polls
         expr: |
           time() - max by (namespace, job) (tidal_events_poll_timestamp_seconds) > 60 +
           (max by (namespace, job) (tidal_events_poll_interval_seconds) or 0 * group by (namespace, job) (tidal_events_poll_timestamp_seconds))
@@ -392,20 +392,20 @@ groups:
         labels: {severity: ticket}
         annotations:
           summary: >-
-            The event hub of {{ $labels.job }} has read nothing from MySQL for {{ $value | humanizeDuration }}, and shows an old state. The log of its leader says why.
+            The event hub in {{ $labels.job }} has not read from MySQL for {{ $value | humanizeDuration }}, so its data is stale. See the leader's log for the reason.
           command: tidalctl fleet status
 
-      - alert: TidalBackupAge   # of the CronJob in deploy/kubernetes; kube-state-metrics has these metrics
+      - alert: TidalBackupAge   # for the CronJob in deploy/kubernetes; these metrics come from kube-state-metrics
         expr: |
           time() - (kube_cronjob_status_last_successful_time{cronjob="tidal-backup"}
             or kube_cronjob_created{cronjob="tidal-backup"}) > 93600
         labels: {severity: ticket}
         annotations:
           summary: >-
-            The last backup in namespace {{ $labels.namespace }} was saved {{ $value | humanizeDuration }} ago. The log of its job says why.
+            The last backup in namespace {{ $labels.namespace }} was saved {{ $value | humanizeDuration }} ago. See the backup job's log for the reason.
           command: tidalctl backup save {store}
 
-      - alert: TidalRecoveryPoint   # of the Deployment in deploy/kubernetes: it has no pod, or no member has sent it any log
+      - alert: TidalRecoveryPoint   # for the Deployment in deploy/kubernetes, when it has no pod or no member has sent it any log
         expr: |
           max by (namespace) (kube_deployment_spec_replicas{deployment="tidal-backup-follow"}) > 0
           and on (namespace) (
@@ -416,10 +416,10 @@ groups:
         labels: {severity: ticket}
         annotations:
           summary: >-
-            The log of the cluster in namespace {{ $labels.namespace }} is not being copied. The log of the Deployment that runs backup follow says why.
+            The cluster's log in namespace {{ $labels.namespace }} is not being copied. See the output of the Deployment that runs backup follow for the reason.
           command: tidalctl backup follow {store}
 
-      - alert: TidalRecoveryPoint   # of a backup follower with --metrics-addr, anywhere; a sample may be a minute old. The value of one that is dead ages like that of one that cannot write. After a day only the name of its job shows that it is missing, so that name should end with tidal-backup-follow.
+      - alert: TidalRecoveryPoint   # for any backup follower that runs with --metrics-addr; a sample may be a minute old. The value ages in the same way whether the follower is dead or cannot write. After a day, a missing follower can only be detected by its job name, which should therefore end with tidal-backup-follow.
         expr: |
           time() - max by (namespace, job) (last_over_time(tidal_backup_recovery_point_timestamp_seconds[1d])) > 60 + 60
           or max by (namespace, job) (up{job=~".*tidal-backup-follow"}) == 0
@@ -427,7 +427,7 @@ groups:
         labels: {severity: ticket, source: follower}
         annotations:
           summary: >-
-            The backup store of {{ $labels.job }} lacks the latest writes: the backup follower is down, or cannot copy the log. Its log says why.
+            The backup store for {{ $labels.job }} is missing the latest writes: the backup follower is down or cannot copy the log. See its output for the reason.
           command: tidalctl backup follow {store}
 
       - alert: TidalBackupsStopped   # a member that has missed a report fetches it from the others within 5 minutes
@@ -437,7 +437,7 @@ groups:
         labels: {severity: ticket, kind: full}
         annotations:
           summary: >-
-            The job that saves the backups of {{ $labels.job }} has missed one.
+            The backup job for {{ $labels.job }} has missed a backup.
           command: tidalctl explain backups_stopped
 
       - alert: TidalBackupsStopped
@@ -447,5 +447,5 @@ groups:
         labels: {severity: ticket, kind: log}
         annotations:
           summary: >-
-            The backup follower of {{ $labels.job }} has stopped, or cannot copy the log.
+            The backup follower for {{ $labels.job }} has stopped or cannot copy the log.
           command: tidalctl explain backups_stopped

@@ -11,89 +11,89 @@ export type Vector = readonly number[] | Float32Array | Float64Array;
 /** The attributes of an item whose type is not declared. */
 export type Attrs = Record<string, unknown>;
 
-/** An event on an item, such as a view. */
+/** A user interaction with an item, such as a view. */
 export interface Signal {
   /** The id of the item, which need not exist yet. */
   item: Id;
-  /** An idempotency key for this record alone: 1 to 256 bytes. */
+  /** An idempotency key for this individual record: 1 to 256 bytes. */
   key?: Id | null | undefined;
-  /** A signal type of the collection. */
+  /** One of the collection's signal types. */
   signal: string;
-  /** The time of the event, as RFC 3339, as a date with an optional time (UTC unless it has a zone), or as a Unix time, whose size gives its unit: seconds from 1e8, milliseconds from 1e11, then microseconds and nanoseconds. It is at most clock.max_drift in the future. The default is the time of arrival. */
+  /** When the event happened, as an RFC 3339 timestamp, a date with an optional time (UTC unless it includes a zone), or a Unix time. The unit of a Unix time is inferred from its magnitude: seconds from 1e8, milliseconds from 1e11, then microseconds and nanoseconds. It can be at most clock.max_drift in the future. The default is the time of arrival. */
   ts?: Time | null | undefined;
-  /** The user, for personal feeds. */
+  /** The user who interacted with the item, for personalized feeds. */
   user?: Id | null | undefined;
-  /** The weight, which is kept to 0.001; default 1. */
+  /** The weight, stored with a precision of 0.001; default 1. */
   weight?: number | null | undefined;
 }
 
-/** The vector of an item. */
+/** An item's embedding vector. */
 export interface Embedding {
   /** The id of the item, which need not exist yet. */
   item: Id;
-  /** An idempotency key for this record alone: 1 to 256 bytes. */
+  /** An idempotency key for this individual record: 1 to 256 bytes. */
   key?: Id | null | undefined;
   /** Finite numbers, each stored as the nearest 32-bit float. All embeddings of a collection have the same dimension. */
   vector: Vector;
 }
 
-/** How the items of a collection are searched. */
+/** A collection's full-text search settings. */
 export interface SearchSettings {
-  /** The searched attributes, and how often each of their words counts: 1 to 100. The default is all, with 3 for titles. */
+  /** The searchable attributes and their weights, from 1 to 100. By default all attributes are searched, and titles have a weight of 3. */
   fields?: Record<string, number> | undefined;
-  /** The language of the stemmer, or none; default english. */
+  /** The stemming language, or none; default english. */
   language?: "arabic" | "danish" | "dutch" | "english" | "finnish" | "french" | "german" | "hungarian" | "irish" | "italian" | "none" | "norwegian" | "portuguese" | "romanian" | "russian" | "spanish" | "swedish" | "tamil" | "turkish" | undefined;
-  /** Whether links are searched like other words. The default is only those in titles, and in fields whose whole text is one. */
+  /** Whether URLs are searched like other words. By default they are only searched in titles, and in fields that contain nothing but a URL. */
   links?: boolean | undefined;
-  /** Whether texts have no markup, so that what looks like a tag or an entity is searched as it is written. */
+  /** Whether to treat strings as plain text, so that anything resembling an HTML tag or entity is searched literally. */
   plain?: boolean | undefined;
-  /** How much more the most popular item scores; default 1. */
+  /** The relative score boost that the most popular item receives; default 1. */
   popularity?: number | undefined;
-  /** For words of a search, other words that it also finds. An entry works in one direction. */
+  /** Maps a query word to other words that it also matches. Each entry is a one-way synonym. */
   synonyms?: Record<string, ReadonlyArray<string>> | undefined;
 }
 
 /** A kind of signal. */
 export interface SignalType {
-  /** seen if the signal shows no interest of its user, dislike if similar items are to fall in their feed. The default is interest, unless the weight is 0. */
+  /** Use seen if the signal does not indicate interest, or dislike if similar items should rank lower in the user's feed. The default is interest, unless the weight is 0. */
   means?: "seen" | "dislike" | undefined;
-  /** What a signal of this type adds to the score of its item, kept to 0.001. It is required unless means is given. */
+  /** The amount that a signal of this type adds to its item's score, with a precision of 0.001. Required unless means is set. */
   weight?: number | undefined;
 }
 
-/** The settings of a collection. Give both half_life and signals, or neither to get those of the default collection. */
+/** A collection's settings. Set both half_life and signals, or omit both to use the default collection's. */
 export interface Schema {
-  /** The version of the analysis of texts, from 1. Another one than the present indexes the items again. The default is the present one, and the latest for a new collection. */
+  /** The analyzer version, starting at 1. Changing it reindexes the items. By default an existing collection keeps its version, and a new one gets the latest. */
   analysis?: number | undefined;
   /** The types of declared attributes by name: at most 64. An item with a value of another type is refused. */
   attributes?: Record<string, "string" | "number" | "bool" | "strings"> | undefined;
-  /** The dimension of embeddings. The default is that of the first one. */
+  /** The embedding dimension. By default, the first embedding determines it. */
   dimension?: number | undefined;
-  /** The time in which a signal loses half of its value, as a duration such as "168h". */
+  /** How long a signal takes to decay to half its value, as a duration such as "168h". */
   half_life?: string | undefined;
-  /** The duration for which those items are kept at least. The default is the present one; a new collection gets 365d, or eight half-lives if that is longer. */
+  /** The minimum retention period for interaction histories. By default an existing collection keeps its setting, and a new one gets 365d, or eight half-lives if that is longer. */
   history_retention?: string | undefined;
-  /** The number of users that an item needs to be like others by their interests; default 2. */
+  /** The minimum number of users that an item needs before collaborative filtering relates it to other items; default 2. */
   like_min_users?: number | undefined;
-  /** The score with which an item begins, and which fades with the half-life; default 0. */
+  /** A new item's initial score, which decays with the half-life; default 0. */
   new_item_score?: number | undefined;
-  /** The number of interests of users from which personal feeds are made; default 4000000. */
+  /** The number of user interactions sampled for collaborative filtering in personalized feeds; default 4000000. */
   panel_entries?: number | undefined;
-  /** Whether the items that each user has interacted with are stored; default true. */
+  /** Whether to store each user's interaction history, which personalized feeds need; default true. */
   personal_feeds?: boolean | undefined;
-  /** How the items are searched. */
+  /** The full-text search settings. */
   search?: SearchSettings | undefined;
-  /** Whether only some members store each item. It is decided when the collection is created. */
+  /** Whether the collection is sharded, so that only some members store each item. This is fixed when the collection is created. */
   sharded?: boolean | undefined;
   /** The signal types by name: at most 64. */
   signals?: Record<string, SignalType> | undefined;
 }
 
-/** The lowest and the highest number of an attribute. */
+/** The minimum and maximum of a numeric attribute. */
 export interface Bounds {
-  /** The highest number, with the precision of a 64-bit float. */
+  /** The maximum, with the precision of a 64-bit float. */
   max: number;
-  /** The lowest number, with the precision of a 64-bit float. */
+  /** The minimum, with the precision of a 64-bit float. */
   min: number;
 }
 
@@ -103,85 +103,85 @@ export interface Indexing {
   pending: number;
 }
 
-/** What the boosts of a request have done to a score. */
+/** The effect of a request's boosts on a score. */
 export interface BoostExplanation {
-  /** For each boost of the request, its factor if the item satisfies its filter, and otherwise 1. */
+  /** For each boost in the request, its factor if the item matches its filter, and otherwise 1. */
   each: Array<number> | null;
-  /** The product by which the score was multiplied. */
+  /** The combined factor that the score was multiplied by. */
   factor: number;
 }
 
-/** The ranks of an item, from 1, if it is within the depth of the search. The score is the sum of 1 / (10 + rank). */
+/** An item's rank, starting at 1, in each list where it is within the search depth. The score is the sum of 1 / (10 + rank). */
 export interface SearchRanks {
-  /** The rank by the words. */
+  /** The rank in the full-text search. */
   text?: number;
-  /** The rank by the vector. */
+  /** The rank in the vector search. */
   vector?: number;
 }
 
 /** A trending score is (recent - expected) / sqrt(expected + 1), and at least 0. */
 export interface TrendExplanation {
-  /** A quarter of the score by signals. */
+  /** A quarter of the regular signal score. */
   expected: number;
-  /** The score by signals with an eighth of the half-life. */
+  /** The signal score computed with an eighth of the half-life. */
   recent: number;
 }
 
-/** What a word of a search adds to a score. */
+/** A query word's contribution to a score. */
 export interface WordScore {
-  /** Its part of the score. */
+  /** Its contribution to the score. */
   score: number;
-  /** The word of the item that matches it. */
+  /** The word in the item that it matched. */
   term: string;
   /** The number of typos between the two. */
   typos: number;
-  /** The word of the search. */
+  /** The query word. */
   word: string;
 }
 
-/** How the score of a result came about. */
+/** A breakdown of a search result's score. */
 export interface SearchExplanation {
-  /** What the boosts have done to the sum of the parts. */
+  /** The effect of the boosts on the sum of the other parts. */
   boost?: BoostExplanation;
-  /** With order=personal, the factor by which the taste of the user has multiplied the score. */
+  /** With order=personal, the factor by which personalization multiplied the score. */
   personal_factor?: number;
   /** The part that comes from the item's signals. */
   popularity: number;
-  /** In a search for words and a vector, the ranks from which the score follows. */
+  /** In a hybrid search, the ranks that the score is computed from. */
   rank?: SearchRanks;
-  /** With order=trending, the values from which the score follows. */
+  /** With order=trending, the inputs to the trending score. */
   trend?: TrendExplanation;
-  /** The part of each word of the search. */
+  /** Each query word's contribution. */
   words: Array<WordScore> | null;
 }
 
-/** The place of a matching word in a text. Ends are exclusive. */
+/** The position of a matching word in a string. End offsets are exclusive. */
 export interface Highlight {
-  /** The end in bytes of UTF-8. */
+  /** The end offset in UTF-8 bytes. */
   byte_end: number;
-  /** The start in bytes of UTF-8, as in Go and Rust. */
+  /** The start offset in UTF-8 bytes, as in Go and Rust. */
   byte_start: number;
-  /** The position of the text in an array, from 0; otherwise 0. */
+  /** The string's zero-based index if the attribute is an array; otherwise 0. */
   element: number;
-  /** The end in UTF-16 code units. */
+  /** The end offset in UTF-16 code units. */
   end: number;
-  /** The start in UTF-16 code units, as in JavaScript, Java and C#. */
+  /** The start offset in UTF-16 code units, as in JavaScript, Java and C#. */
   start: number;
 }
 
-/** An item that was found. */
+/** A search result. */
 export interface SearchItem<T = Attrs> {
   /** The attributes of the item, as a JSON object. */
   attrs: T;
-  /** With near, the distance of the nearest place of the item in metres; left out if it has none. */
+  /** With near, the distance to the item's nearest location in metres; absent if it has no location. */
   distance?: number;
-  /** The parts of the score, with explain=true. */
+  /** The score breakdown, with explain=true. */
   explanation?: SearchExplanation;
-  /** The places of matching words, by attribute. */
+  /** The offsets of the matching words, by attribute. */
   highlights?: Record<string, Array<Highlight>>;
   /** The id of the item. */
   id: string;
-  /** Whether the item lacks a word of q, other than a small one such as "for". */
+  /** Whether the item is missing a query word, other than a stop word such as "for". */
   partial?: boolean;
   /** The relevance of the item. */
   score: number;
@@ -191,75 +191,75 @@ export interface SearchItem<T = Attrs> {
 export interface UnavailableShard {
   /** The members that hold it. */
   members: Array<string> | null;
-  /** The number of the shard. */
+  /** The shard number. */
   shard: number;
 }
 
-/** A page of the results of a search. */
+/** A page of search results. */
 export interface SearchAnswer<T = Attrs> {
   /** The time since the member's last contact with the leader; 0 on the leader, null if it never had any. */
   age_ms: number | null;
   /** The log index up to which the response includes all writes. */
   applied_index: number;
-  /** The lowest and highest number among the matches, by attribute. Attributes without a number are left out. */
+  /** The minimum and maximum across the matches, by attribute. Attributes without numeric values are omitted. */
   bounds?: Record<string, Bounds>;
-  /** For words that no item contains, the words that were found instead. */
+  /** The typo corrections: for each query word that no item contains, the words that were matched instead. */
   corrections?: Record<string, Array<string>>;
-  /** Whether items may be missing; indexing, unavailable_shards and lag_events say why. */
+  /** Whether items may be missing; see indexing, unavailable_shards and lag_events for the reason. */
   degraded: boolean;
-  /** The words of q that a match lacks or, without matches, one of the first results. */
+  /** The query words that are missing from a match or, if there are no matches, from one of the top results. */
   dropped_words?: Array<string>;
-  /** Whether the page is short because diversity passed over too many items. */
+  /** Whether the page is short because the diversity limit skipped too many items. */
   exhausted: boolean;
   /** The number of matches by attribute and value, for the most frequent values up to facet_limit. */
   facets?: Record<string, Record<string, number>>;
-  /** The parameters that had no effect on this page, which are sort.ATTRIBUTE and diversity if no result has the attribute, highlight and explain if no result has one, vector without embeddings, and depth, facet_limit and selectable without what they refine. It also has filter.ATTRIBUTE, boost.ATTRIBUTE, facets.ATTRIBUTE and bounds.ATTRIBUTE if no item has a value there of the kind that the parameter needs. Such a condition still applies. */
+  /** The parameters that had no effect on this page: sort.ATTRIBUTE and diversity if no result has the attribute, highlight and explain if no result has one, vector if there are no embeddings, and depth, facet_limit and selectable without the parameter that they refine. It also lists filter.ATTRIBUTE, boost.ATTRIBUTE, facets.ATTRIBUTE and bounds.ATTRIBUTE if no item has a value of the type that the parameter needs, although such a condition is still applied. */
   ignored?: Array<string>;
   /** Present while some items are not indexed yet. */
   indexing?: Indexing;
   /** The number of log entries that the member is behind; null if it never had contact with a leader. */
   lag_events: number | null;
-  /** The number of items that contain every word but the small ones or, if there is none, the words of the best item; with a vector, the length of the list; null if that is unknown. */
+  /** The number of items that contain every query word apart from stop words or, if no item does, the words that the best item matches. With a vector, it is the number of candidates. Null if unknown. */
   matches: number | null;
-  /** The cursor of the next page, for the parameter next; absent on the last page. */
+  /** The cursor to send as the next parameter to get the following page; absent on the last page. */
   next?: string;
-  /** The number of other items that the list has besides the matches. */
+  /** The number of results in addition to those counted in matches. */
   partial_matches?: number;
-  /** Whether a result on this page, or an item that matches counts, lacks a word. */
+  /** Whether a query word is missing from a result on this page, or from an item counted in matches. */
   relaxed?: boolean;
-  /** The items, the best first. */
+  /** The items, best first. */
   results: Array<SearchItem<T>>;
-  /** The parts that a limit has cut: results, facets.ATTRIBUTE, completions, corrections, synonyms, highlights or words. */
+  /** The parts that were truncated by a limit: results, facets.ATTRIBUTE, completions, corrections, synonyms, highlights or words. */
   truncated?: Array<string>;
   /** The shards that did not respond in time, and whose items are missing. */
   unavailable_shards: Array<UnavailableShard> | null;
 }
 
-/** The ranks of an item, from 1, in the lists that contain it. Each adds to the score by reciprocal rank fusion. */
+/** An item's rank, starting at 1, in each list that contains it. The ranks are combined by reciprocal rank fusion. */
 export interface FeedRanks {
-  /** The rank by similar texts. */
+  /** The rank by text similarity. */
   text?: number;
-  /** The rank by the other items that users interacted with. */
+  /** The rank by collaborative filtering, which uses the other items that users interacted with. */
   users?: number;
-  /** The rank by similar embeddings. */
+  /** The rank by embedding similarity. */
   vector?: number;
 }
 
-/** How the score of a ranked item came about. */
+/** A breakdown of a ranked item's score. */
 export interface FeedExplanation {
-  /** The items of the user, or of like, that led to this one, the most important first. */
+  /** The items from the user's history, or from like, that led to this recommendation, most important first. */
   because: Array<string> | null;
-  /** What the boosts have done to the sum of the parts. */
+  /** The effect of the boosts on the sum of the other parts. */
   boost?: BoostExplanation;
   /** The number of similar users who interacted with the item. */
   neighbours: number;
-  /** The part of the score that comes from similar users, or from the resemblance to the items in because. */
+  /** The part of the score that comes from similar users, or from similarity to the items listed in because. */
   personal: number;
   /** The part of the score that comes from the item's signals. */
   popularity: number;
-  /** With like, the ranks in the lists that were merged. */
+  /** With like, the item's rank in each of the merged lists. */
   rank?: FeedRanks;
-  /** With order=trending, the values from which the score follows. */
+  /** With order=trending, the inputs to the trending score. */
   trend?: TrendExplanation;
 }
 
@@ -267,13 +267,13 @@ export interface FeedExplanation {
 export interface FeedItem<T = Attrs> {
   /** The attributes of the item, as a JSON object. */
   attrs: T;
-  /** With near, the distance of the nearest place of the item in metres; left out if it has none. */
+  /** With near, the distance to the item's nearest location in metres; absent if it has no location. */
   distance?: number;
-  /** The parts of the score, with explain=true. The orders score, new, near and sorted have none, unless a boost applies. */
+  /** The score breakdown, with explain=true. The orders score, new, near and sorted have none unless a boost applies. */
   explanation?: FeedExplanation;
   /** The id of the item. */
   id: string;
-  /** The score in the order of the response. */
+  /** The item's score under the ranking that was used. */
   score: number;
 }
 
@@ -283,23 +283,23 @@ export interface FeedAnswer<T = Attrs> {
   age_ms: number | null;
   /** The log index up to which the response includes all writes. */
   applied_index: number;
-  /** Whether items may be missing: those of unavailable shards or, with filter or like, those that are not indexed yet. Also true while the order lacks what other users have done, and if all copies of a shard are behind. */
+  /** Whether items may be missing, because their shard is unavailable or, with filter or like, because they are not indexed yet. It is also true while the ranking cannot use other users' activity, and if all replicas of a shard are behind. */
   degraded: boolean;
-  /** Whether the page is short because diversity passed over too many items. */
+  /** Whether the page is short because the diversity limit skipped too many items. */
   diversity_exhausted: boolean;
-  /** The parameters that had no effect on this page, which are sort.ATTRIBUTE and diversity if no result has the attribute, explain if no result has an explanation, order beside like, boost if the order has no score, and seen without a user. It also has filter.ATTRIBUTE and boost.ATTRIBUTE if no item has a value there of the kind that a condition needs. Such a condition still applies. */
+  /** The parameters that had no effect on this page: sort.ATTRIBUTE and diversity if no result has the attribute, explain if no result has an explanation, order when combined with like, boost if the order has no score, and seen without a user. It also lists filter.ATTRIBUTE and boost.ATTRIBUTE if no item has a value of the type that the condition needs, although the condition is still applied. */
   ignored?: Array<string>;
   /** The number of log entries that the member is behind; null if it never had contact with a leader. */
   lag_events: number | null;
-  /** The cursor of the next page, for the parameter next; absent on the last page. */
+  /** The cursor to send as the next parameter to get the following page; absent on the last page. */
   next?: string;
   /** The order that was used: score, personal, like, new, trending, near or sorted. Scores of different orders are not comparable. */
   order: string;
-  /** The items, the best first. */
+  /** The items, best first. */
   results: Array<FeedItem<T>>;
   /** The shards that did not respond in time, and whose items are missing. */
   unavailable_shards: Array<UnavailableShard> | null;
-  /** The ids in like that no item has. The feed is that for the other ones. */
+  /** The ids in like that do not exist. The feed is based on the remaining ids. */
   unknown_like?: Array<string>;
 }
 
@@ -313,17 +313,17 @@ export interface ListedItem<T = Attrs> {
   version: number;
 }
 
-/** A page of the items of a collection. A page with a cursor can be short or empty. */
+/** A page of a collection's items. A page can be short or empty even if it has a cursor. */
 export interface ItemList<T = Attrs> {
   /** The time since the member's last contact with the leader; 0 on the leader, null if it never had any. */
   age_ms: number | null;
   /** The log index up to which the response includes all writes. */
   applied_index: number;
-  /** The items, ascending by the bytes of their ids. */
+  /** The items, in ascending byte order of their ids. */
   items: Array<ListedItem<T>>;
   /** The number of log entries that the member is behind; null if it never had contact with a leader. */
   lag_events: number | null;
-  /** The cursor of the next page, for the parameter next; absent on the last page. */
+  /** The cursor to send as the next parameter to get the following page; absent on the last page. */
   next?: string;
 }
 
@@ -337,7 +337,7 @@ export interface SignalTotals {
   weight: number;
 }
 
-/** An item with the totals of its signals. */
+/** An item with its signal totals. */
 export interface ItemAnswer<T = Attrs> {
   /** The time since the member's last contact with the leader; 0 on the leader, null if it never had any. */
   age_ms: number | null;
@@ -345,7 +345,7 @@ export interface ItemAnswer<T = Attrs> {
   applied_index: number;
   /** The attributes of the item, as a JSON object. */
   attrs: T;
-  /** The collection. In a request, the default is "default", or "sharded" below /sharded. */
+  /** The collection name. In a request, the default is "default", or "sharded" for routes under /sharded. */
   collection: string;
   /** The dimension of its embedding; null if it has none. */
   dimension: number | null;
@@ -353,9 +353,9 @@ export interface ItemAnswer<T = Attrs> {
   id: string;
   /** The number of log entries that the member is behind; null if it never had contact with a leader. */
   lag_events: number | null;
-  /** The part of the score that is left of the collection's new_item_score. */
+  /** The part of the score that remains from the collection's new_item_score after decay. */
   new_item_score?: number;
-  /** The sum of the scores of its signals, and of new_item_score. */
+  /** The sum of its signal scores and new_item_score. */
   score: number;
   /** The totals by signal type. */
   signals: Record<string, SignalTotals> | null;
@@ -363,7 +363,7 @@ export interface ItemAnswer<T = Attrs> {
   version: number;
 }
 
-/** An item that a user hides. */
+/** An item that a user has hidden. */
 export interface HiddenItem {
   /** The id of the item. */
   item: string;
@@ -371,37 +371,37 @@ export interface HiddenItem {
   ts: string;
 }
 
-/** The signal that holds for a user and an item. */
+/** A user's effective interaction with an item. */
 export interface UserInteraction {
   /** The id of the item. */
   item: string;
-  /** One of interest, seen and dislike. */
+  /** One of interest, seen or dislike. */
   means: string;
-  /** The time of the signal; null if it was stored without one. */
+  /** The signal's timestamp; null if it was stored without one. */
   ts: string | null;
 }
 
-/** A page of what a collection stores about a user. */
+/** A page of the data that a collection stores about a user. */
 export interface UserHistory {
   /** The time since the member's last contact with the leader; 0 on the leader, null if it never had any. */
   age_ms: number | null;
   /** The log index up to which the response includes all writes. */
   applied_index: number;
-  /** The collection. In a request, the default is "default", or "sharded" below /sharded. */
+  /** The collection name. In a request, the default is "default", or "sharded" for routes under /sharded. */
   collection: string;
-  /** The number of interactions that mean dislike. */
+  /** The number of interactions that are dislikes. */
   dislikes: number;
-  /** The items that the user hides, ascending by id. */
+  /** The items that the user has hidden, in ascending id order. */
   hidden: Array<HiddenItem>;
-  /** One element for each item, the latest first. */
+  /** One interaction per item, newest first. */
   interactions: Array<UserInteraction>;
-  /** The number of interactions that show interest, on all pages. */
+  /** The number of interactions that indicate interest, across all pages. */
   interests: number;
   /** The number of log entries that the member is behind; null if it never had contact with a leader. */
   lag_events: number | null;
-  /** The cursor of the next page, for the parameter next; absent on the last page. */
+  /** The cursor to send as the next parameter to get the following page; absent on the last page. */
   next?: string;
-  /** The number of interactions that only mean seen. */
+  /** The number of interactions that only mark an item as seen. */
   seen: number;
   /** The user. */
   user: string;
@@ -409,7 +409,7 @@ export interface UserHistory {
 
 /** A collection and its size. */
 export interface CollectionSize {
-  /** An estimate of the disk space of one copy of its data and indexes. */
+  /** The estimated disk space used by one copy of its data and indexes. */
   bytes?: number;
   /** Present while some items are not indexed yet. */
   indexing?: Indexing;
@@ -417,7 +417,7 @@ export interface CollectionSize {
   items: number;
   /** The name of the collection. */
   name: string;
-  /** Whether only some members store each item. */
+  /** Whether the collection is sharded, so that only some members store each item. */
   sharded: boolean;
   /** The shards that did not respond in time, and whose items are missing. */
   unavailable_shards: Array<UnavailableShard> | null;
@@ -439,45 +439,45 @@ export interface Collections {
 export interface CollectionAnswer {
   /** The time since the member's last contact with the leader; 0 on the leader, null if it never had any. */
   age_ms: number | null;
-  /** The version of the analysis of texts, from 1. */
+  /** The analyzer version, starting at 1. */
   analysis?: number;
   /** The log index up to which the response includes all writes. */
   applied_index: number;
   /** The types of declared attributes by name. */
   attributes: Record<string, string> | null;
-  /** The dimension of embeddings; null until the first one fixes it. */
+  /** The embedding dimension; null until the first embedding determines it. */
   dimension: number | null;
-  /** The time in which a signal loses half of its value, as a duration. */
+  /** How long a signal takes to decay to half its value, as a duration. */
   half_life: string;
   /** The half-life in milliseconds. */
   half_life_ms: number;
-  /** The duration for which those items are kept at least; absent if the collection is from an earlier version, and has eight half-lives. */
+  /** The minimum retention period for interaction histories; absent if the collection was created by an earlier version and uses eight half-lives. */
   history_retention?: string;
-  /** A number that differs between collections that have had the same name. */
+  /** A number that distinguishes this collection from earlier ones with the same name. */
   id?: number;
-  /** Whether the collection has or had signals. */
+  /** Whether the collection has ever received a signal. */
   in_use: boolean;
   /** The number of log entries that the member is behind; null if it never had contact with a leader. */
   lag_events: number | null;
-  /** The number of users that an item needs to be like others; absent if it is not set. */
+  /** The minimum number of users that an item needs before collaborative filtering relates it to other items; absent if not set. */
   like_min_users?: number;
   /** The name of the collection. */
   name: string;
-  /** The score with which an item begins; absent if it is 0. */
+  /** A new item's initial score; absent if it is 0. */
   new_item_score?: number;
-  /** The number of interests from which personal feeds are made; absent if it is not set. */
+  /** The number of user interactions sampled for collaborative filtering; absent if not set. */
   panel_entries?: number;
-  /** Whether the items that each user has interacted with are stored. */
+  /** Whether each user's interaction history is stored, for personalized feeds. */
   personal_feeds: boolean;
-  /** The log index of the last reset of a shard that may have given up writes to the collection; absent if there was none. */
+  /** The log index of the last shard reset that may have discarded writes to the collection; absent if there was none. */
   reset_index?: number;
-  /** How the items are searched. */
+  /** The full-text search settings. */
   search: SearchSettings;
-  /** Whether only some members store each item. */
+  /** Whether the collection is sharded, so that only some members store each item. */
   sharded: boolean;
   /** The signal types by name. */
   signals: Record<string, SignalType> | null;
-  /** The log index of the last change of its settings. */
+  /** The log index at which its settings last changed. */
   version: number;
 }
 
@@ -485,7 +485,7 @@ export interface CollectionAnswer {
 export interface AppliedDeletion {
   /** The time of the deletion. */
   at: string;
-  /** Whether the deletion holds in all collections. */
+  /** Whether the deletion applies to all collections. */
   everywhere?: boolean;
   /** The salt of that hash, if the cluster had one. */
   salt?: string;
@@ -495,27 +495,27 @@ export interface AppliedDeletion {
 
 /** The receipt of an idempotency key. */
 export interface AppliedKey {
-  /** The hash of the request. Without it, every request with the key counts as a repetition. */
+  /** The hash of the request. If absent, every request with this key is treated as a retry. */
   body?: string;
-  /** Whether the request has created an item. */
+  /** Whether the request created an item. */
   created?: boolean;
   /** When the key expires. */
   expires: string;
-  /** When the key was first used. Without it, the receipt holds for all collections. */
+  /** When the key was first used. If absent, the receipt applies to all collections. */
   first_used?: string;
-  /** The hash of the key and of the name of its API key, in 32 hex digits. */
+  /** The hash of the idempotency key and the API key's secret, as 32 hex digits. */
   hash: string;
-  /** The numbers of the refused records, from 0, by error code. */
+  /** The zero-based indexes of the rejected records, by error code. */
   refused?: Record<string, Array<number>>;
 }
 
-/** The position of a source. Without lines, the source does not exist. */
+/** A source's import position. If lines is absent, the source does not exist. */
 export interface AppliedSource {
-  /** The lines before the part that has advanced the source, if changes of that part follow. */
+  /** The line count before the batch that advanced the source; present if that batch's changes follow. */
   from?: number;
   /** The lines that were applied or refused. */
   lines: number;
-  /** The client's own text about these lines. */
+  /** A client-defined string that describes these lines. */
   mark: string;
   /** The name of the source. */
   name: string;
@@ -523,9 +523,9 @@ export interface AppliedSource {
   refused?: number;
 }
 
-/** A fact about the writes that a collection has applied. It has exactly one field. */
+/** Deduplication state for the writes that a collection has applied. Exactly one field is set. */
 export interface Applied {
-  /** The deletion of a user. */
+  /** A record of a user's deletion. */
   deleted_user?: AppliedDeletion;
   /** The receipt of an idempotency key. */
   key?: AppliedKey;
@@ -539,7 +539,7 @@ export interface Applied {
 export interface Check {
   /** The name of the check. */
   code: string;
-  /** An explanation for people. Its wording may change. */
+  /** A human-readable explanation. Its wording may change. */
   detail: string;
   /** The measured value; null unless the check compares numbers. */
   measured: number | null;
@@ -551,45 +551,45 @@ export interface Check {
   threshold: number | null;
   /** The unit of measured and threshold. */
   unit?: string;
-  /** Whether the check passed but predicts harm. */
+  /** Whether the check passed with a warning about harmful effects. */
   warning?: boolean;
 }
 
-/** An error, as in RFC 9457. */
+/** An error in the RFC 9457 problem details format. */
 export interface Problem {
   /** The checks that were made, with their results. */
   checks?: Array<Check>;
   /** The stable name of the error. */
   code: string;
-  /** An explanation for people. Its wording may change. */
+  /** A human-readable explanation. Its wording may change. */
   detail: string;
-  /** What became of the request: none (nothing changed), applied (something else changed) or unknown (retry only with the same idempotency key or operation id). */
+  /** The request's effect: none (nothing changed), applied (something else changed) or unknown (retry only with the same idempotency key or operation id). */
   effect: string;
-  /** With restart, the present epoch of the event hub. */
+  /** For the code restart, the event hub's current epoch. */
   epoch?: string;
-  /** The parameter, header or field that was refused. In an array it begins with the record: [3].weight. */
+  /** The parameter, header or field that was rejected. For an array, it starts with the record's index, as in [3].weight. */
   field?: string;
-  /** With compacted or history_changed, the earliest position after which everything can be read. */
+  /** For the codes compacted and history_changed, the earliest position after which everything can be read. */
   floor?: string;
   /** The member that would have accepted the request, if one is known. */
   leader?: string;
   /** The value that exceeded a limit. */
   measured?: number;
-  /** The id of the request, as in the header X-Request-Id and in the log. */
+  /** The request id, which also appears in the X-Request-Id header and in the log. */
   request_id?: string;
   /** How long to wait before a retry. */
   retry_after_ms?: number;
   /** Whether the same request may succeed later. */
   retryable: boolean;
-  /** With restart, the present snapshot of the event hub. */
+  /** For the code restart, the event hub's current snapshot. */
   snapshot?: string;
   /** The HTTP status. */
   status: number;
   /** The limit that was exceeded. */
   threshold?: number;
-  /** What the code means, for people. */
+  /** A human-readable summary of the code. */
   title: string;
-  /** A tidalctl command for the next step. */
+  /** A suggested tidalctl command to run next. */
   try?: string;
   /** The unit of measured and threshold. */
   unit?: string;
@@ -601,43 +601,43 @@ export interface Total {
   at?: string;
   /** The number of signals. */
   count: number;
-  /** With include=all, the digits of the score that the rounding of the time loses, in hexadecimal. */
+  /** With include=all, the digits of the score that are lost by rounding the timestamp, in hexadecimal. */
   mantissa?: string;
   /** The sum of their weights. */
   weight: number;
 }
 
-/** A line of a change feed. Its kind decides which fields it has. */
+/** One line of a change feed. Its kind determines which fields are present. */
 export interface Change<T = Attrs> {
-  /** Of resolved, the position of the previous such line, or where the stream began. */
+  /** For a resolved line, the position of the previous resolved line, or of the start of the stream. */
   after?: string;
-  /** The fact of a line of that kind, or the receipts of the idempotency keys of another change. */
+  /** On an applied line, the deduplication state; on other changes, the receipts for their idempotency keys. */
   applied?: Array<Applied>;
-  /** Of a row of a snapshot, the log index up to which it includes all changes. */
+  /** For a snapshot row, the log index up to which it includes all changes. */
   as_of?: number;
-  /** The ts of a signal that has one, or else the time of the log entry. */
+  /** The signal's ts if it has one, and otherwise the log entry's timestamp. */
   at?: string;
   /** The attributes of the item, as a JSON object. */
   attrs?: T;
-  /** The collection. In a request, the default is "default", or "sharded" below /sharded. */
+  /** The collection name. In a request, the default is "default", or "sharded" for routes under /sharded. */
   collection?: string;
-  /** Of resolved, the number of other lines since then. */
+  /** For a resolved line, the number of other lines since the previous one. */
   events?: number;
   /** The position after this line, which is the same on every member. */
   id: string;
   /** The id of the item. */
   item?: string;
-  /** The hash of the idempotency key of a signal, or else of that of its request. */
+  /** The hash of a signal's idempotency key or, if it has none, of its request's key. */
   key_hash?: string;
   /** The kind of the change, or one of resolved, snapshot and end. */
   kind: string;
-  /** Of an interaction, seen or dislike unless it shows interest. */
+  /** For an interaction, seen or dislike; absent if it indicates interest. */
   means?: string;
-  /** Of a hard negative, hide or unhide. */
+  /** For a hard negative, hide or unhide. */
   op?: string;
-  /** Of a snapshot, begin or end. */
+  /** For a snapshot, begin or end. */
   phase?: string;
-  /** Of end, why the stream ends. If it is retryable, continue after the last id on any member. */
+  /** For an end line, why the stream ended. If the error is retryable, resume after the last id on any member. */
   problem?: Problem;
   /** Whether schema changes the half-life or a weight of a collection that has signals. */
   reweigh?: boolean;
@@ -651,13 +651,13 @@ export interface Change<T = Attrs> {
   sub?: string;
   /** The totals of an item's signals, by type. */
   totals?: Record<string, Total>;
-  /** Of an interaction, the time of its signal, if that is known. */
+  /** For an interaction, the signal's timestamp, if known. */
   ts?: string;
   /** The user. */
   user?: string;
-  /** Of an interaction, the hash of the user's id: 32 hex digits. */
+  /** For an interaction, the hash of the user id: 32 hex digits. */
   user_hash?: string;
-  /** The numbers of an embedding. */
+  /** The embedding vector. */
   vector?: Array<number>;
   /** The weight of a signal. */
   weight?: number;
@@ -665,184 +665,184 @@ export interface Change<T = Attrs> {
 
 /** The parameters of a search. */
 export interface SearchParams {
-  /** Up to 8 boosts such as in_stock:true^2. Each multiplies the scores of the items that satisfy its filter by a factor from 0.01 to 100. */
+  /** Up to 8 boosts such as in_stock:true^2. Each multiplies the scores of the items that match its filter by a factor from 0.01 to 100. */
   boost?: ReadonlyArray<string> | null | undefined;
-  /** The attributes whose lowest and highest numbers among all matches are returned. */
+  /** The numeric attributes whose minimum and maximum across all matches are returned. */
   bounds?: ReadonlyArray<string> | null | undefined;
   /** local (default) reads the member's own state; linearizable includes every acknowledged write. */
   consistency?: "local" | "linearizable" | null | undefined;
-  /** The length of the list by vector, and of the list by text that is merged with it; default 200, or limit if that is more. */
+  /** The number of candidates from the vector search, and from the full-text search in a hybrid search; default 200, or limit if that is larger. */
   depth?: number | null | undefined;
   /** ATTRIBUTE:N allows at most N results with the same value. */
   diversity?: string | null | undefined;
-  /** The ids of items to leave out. */
+  /** The ids of items to exclude. */
   exclude?: ReadonlyArray<Id> | null | undefined;
-  /** Whether to return the parts of each score. */
+  /** Whether to include a breakdown of each score. */
   explain?: boolean | null | undefined;
-  /** The largest number of values of each facet; default 100. */
+  /** The maximum number of values per facet; default 100. */
   facet_limit?: number | null | undefined;
-  /** The attributes whose values are counted among all matches. */
+  /** The attributes whose values are counted across all matches. */
   facets?: ReadonlyArray<string> | null | undefined;
   /** The attributes to return; default all. */
   fields?: ReadonlyArray<string> | null | undefined;
   /** Up to 16 conditions on attributes, separated by commas: genre:Drama|Comedy,rating:7..,-studio:"Warner, Bros.". */
   filter?: string | null | undefined;
-  /** The attributes in which the places of matching words are returned. */
+  /** The attributes to return match offsets for. */
   highlight?: ReadonlyArray<string> | null | undefined;
-  /** The largest number of results; default 20. */
+  /** The maximum number of results; default 20. */
   limit?: number | null | undefined;
-  /** all finds only the items with every word. With any (default), items that lack words follow them. */
+  /** With all, items must contain every query word. With any (the default), partial matches are returned after the full matches. */
   match?: "any" | "all" | null | undefined;
-  /** A duration, such as 5s. The response includes every write that was acknowledged longer ago, or is 503 too_stale. */
+  /** The maximum staleness, such as 5s. The response includes every write acknowledged longer ago than this, or the request fails with 503 too_stale. */
   max_lag?: string | null | undefined;
   /** The response includes the write with this log index, and all earlier ones. */
   min_index?: number | null | undefined;
-  /** LAT,LON in degrees. Each result gets its distance from this point. */
+  /** The centre of a geo search, as LAT,LON in degrees. Each result includes its distance from this point. */
   near?: string | null | undefined;
-  /** The cursor from the response with the previous page of the same search. */
+  /** The cursor returned with the previous page of the same search. */
   next?: string | null | undefined;
-  /** The number of results that precede the page. It cannot be combined with next. */
+  /** The number of results to skip. It cannot be combined with next. */
   offset?: number | null | undefined;
-  /** new puts the newest items first, trending those whose signals rise, personal those that suit the user, and near the closest ones. */
+  /** The ranking: new (newest first), trending (rising activity), personal (personalized for the user) or near (closest first). */
   order?: "new" | "trending" | "personal" | "near" | null | undefined;
-  /** PATH or LATPATH,LONPATH says where items have their places; default the usual attributes, such as latitude and longitude, or location. */
+  /** The attributes that hold an item's location, as PATH or LATPATH,LONPATH. By default, common names are used, such as latitude and longitude, or location. */
   place?: string | null | undefined;
-  /** the member that answers; default: the one that is asked */
+  /** the member that should serve the request; default: the member that receives it */
   region?: string | null | undefined;
-  /** complete fails the search unless all items are indexed and all shards respond. */
+  /** With complete, the search fails unless all items are indexed and all shards respond. */
   require?: "complete" | null | undefined;
-  /** Whether each facet and bound ignores the filter's conditions on its own attribute, except negated ones. */
+  /** Whether each facet and bound ignores the filter's conditions on its own attribute, except negated ones (disjunctive facets). */
   selectable?: boolean | null | undefined;
-  /** Orders by up to 4 attributes instead of scores: price:asc,year:desc. */
+  /** Sorts by up to 4 attributes instead of by score, such as price:asc,year:desc. */
   sort?: string | null | undefined;
   /** Whether typos are corrected; default true. */
   typos?: boolean | null | undefined;
-  /** The user whose hidden items are left out, and for whom order=personal ranks. */
+  /** The user whose hidden items are excluded, and for whom order=personal personalizes the results. */
   user?: Id | null | undefined;
-  /** Orders the items by the similarity of their embeddings to this vector. */
+  /** The query vector. Items are ranked by the similarity of their embeddings to it. */
   vector?: Vector | null | undefined;
-  /** Only the items at most so far from near are found: 500m, 25km or 10mi. */
+  /** A radius filter around near, such as 500m, 25km or 10mi. */
   within?: string | null | undefined;
 }
 
 /** The parameters of a ranked feed. */
 export interface FeedParams {
-  /** FILTER^FACTOR, such as in_stock:true^2: multiplies the scores of the items that satisfy the filter by a factor from 0.01 to 100; repeat the parameter for up to 8 boosts */
+  /** FILTER^FACTOR, such as in_stock:true^2: multiplies the score of each item that matches the filter by a factor from 0.01 to 100; repeat the parameter for up to 8 boosts */
   boost?: ReadonlyArray<string> | null | undefined;
-  /** what state the answer must reflect */
+  /** the read consistency: local reads the member's own state, and linearizable includes every acknowledged write */
   consistency?: "local" | "linearizable" | null | undefined;
-  /** ATTRIBUTE:N: at most N results of a page share a value */
+  /** ATTRIBUTE:N allows at most N results per page with the same value of the attribute */
   diversity?: string | null | undefined;
-  /** items to leave out: ids, separated by commas */
+  /** ids of items to exclude, separated by commas */
   exclude?: ReadonlyArray<Id> | null | undefined;
-  /** say how each score came about */
+  /** whether to include a breakdown of each score */
   explain?: boolean | null | undefined;
   /** the attributes to return, separated by commas; default: all */
   fields?: ReadonlyArray<string> | null | undefined;
   /** conditions on attributes, separated by commas: genre:Drama|Comedy,rating:7..,-distributor:Paramount */
   filter?: string | null | undefined;
-  /** rank items by how well they go with these: item ids, separated by commas */
+  /** recommend items related to these (more like this): item ids, separated by commas */
   like?: ReadonlyArray<Id> | null | undefined;
-  /** the largest number of results; default 20 */
+  /** the maximum number of results; default 20 */
   limit?: number | null | undefined;
-  /** a duration, such as 5s: the response includes every write that was acknowledged longer ago, or is 503 too_stale */
+  /** the maximum staleness, such as 5s: the response includes every write acknowledged longer ago than this, or the request fails with 503 too_stale */
   max_lag?: string | null | undefined;
-  /** wait until this index is applied here */
+  /** wait until the member has applied this log index (read-your-writes) */
   min_index?: number | null | undefined;
-  /** LAT,LON in degrees: each result gets its distance from this point, in metres */
+  /** the centre of a geo search, as LAT,LON in degrees; each result includes its distance from this point in metres */
   near?: string | null | undefined;
-  /** the cursor from the response with the previous page of the same query */
+  /** the cursor returned with the previous page of the same query */
   next?: string | null | undefined;
-  /** how many results precede the page */
+  /** the number of results to skip */
   offset?: number | null | undefined;
-  /** rank for the user, by signals alone, the newest items first, those whose signals rise, or the closest ones to near; default: personal, if the user has shown interest in an item or disliked one */
+  /** the ranking: personal (personalized for the user), score (by signals only), new (newest first), trending (rising activity) or near (closest first); default: personal if the user has shown interest in an item or disliked one */
   order?: "personal" | "score" | "new" | "trending" | "near" | null | undefined;
-  /** PATH or LATPATH,LONPATH: where items have their places; default: the usual attributes, such as latitude and longitude, or location */
+  /** the attributes that hold an item's location, as PATH or LATPATH,LONPATH; default: common names such as latitude and longitude, or location */
   place?: string | null | undefined;
-  /** the member that answers; default: the one that is asked */
+  /** the member that should serve the request; default: the member that receives it */
   region?: string | null | undefined;
-  /** wait until the items that were written before are indexed, and fail if the time runs out or a shard is missing */
+  /** wait until all previously written items are indexed, and fail on a timeout or if a shard is unavailable */
   require?: "complete" | null | undefined;
   /** whether to leave out the items that the user has interacted with; default: exclude */
   seen?: "exclude" | "include" | null | undefined;
-  /** order by attributes instead of scores: price:asc,year:desc */
+  /** sort by attributes instead of by score, such as price:asc,year:desc */
   sort?: string | null | undefined;
-  /** for whom the items are ranked, without those that the user hides; of a change feed: only changes by this user */
+  /** the user to personalize the feed for, whose hidden items are excluded; in a change feed, selects only this user's changes */
   user?: Id | null | undefined;
-  /** only items at most so far from near: 500m, 25km or 10mi */
+  /** a radius filter around near, such as 500m, 25km or 10mi */
   within?: string | null | undefined;
 }
 
 /** The parameters of a list of items. */
 export interface ListParams {
-  /** what state the answer must reflect */
+  /** the read consistency: local reads the member's own state, and linearizable includes every acknowledged write */
   consistency?: "local" | "linearizable" | null | undefined;
   /** the attributes to return, separated by commas; default: all */
   fields?: ReadonlyArray<string> | null | undefined;
   /** conditions on attributes, separated by commas: genre:Drama|Comedy,rating:7..,-distributor:Paramount */
   filter?: string | null | undefined;
-  /** the largest number of items; default 100 */
+  /** the maximum number of items; default 100 */
   limit?: number | null | undefined;
-  /** a duration, such as 5s: the response includes every write that was acknowledged longer ago, or is 503 too_stale */
+  /** the maximum staleness, such as 5s: the response includes every write acknowledged longer ago than this, or the request fails with 503 too_stale */
   max_lag?: string | null | undefined;
-  /** wait until this index is applied here */
+  /** wait until the member has applied this log index (read-your-writes) */
   min_index?: number | null | undefined;
-  /** the cursor from the response with the previous page of the same query */
+  /** the cursor returned with the previous page of the same query */
   next?: string | null | undefined;
-  /** the member that answers; default: the one that is asked */
+  /** the member that should serve the request; default: the member that receives it */
   region?: string | null | undefined;
 }
 
 /** The parameters of the history of a user. */
 export interface UserParams {
-  /** what state the answer must reflect */
+  /** the read consistency: local reads the member's own state, and linearizable includes every acknowledged write */
   consistency?: "local" | "linearizable" | null | undefined;
-  /** the largest number of items; default 100 */
+  /** the maximum number of items; default 100 */
   limit?: number | null | undefined;
-  /** a duration, such as 5s: the response includes every write that was acknowledged longer ago, or is 503 too_stale */
+  /** the maximum staleness, such as 5s: the response includes every write acknowledged longer ago than this, or the request fails with 503 too_stale */
   max_lag?: string | null | undefined;
-  /** wait until this index is applied here */
+  /** wait until the member has applied this log index (read-your-writes) */
   min_index?: number | null | undefined;
-  /** the cursor from the response with the previous page of the same query */
+  /** the cursor returned with the previous page of the same query */
   next?: string | null | undefined;
-  /** the member that answers; default: the one that is asked */
+  /** the member that should serve the request; default: the member that receives it */
   region?: string | null | undefined;
 }
 
 /** The parameters of every read. */
 export interface ReadParams {
-  /** what state the answer must reflect */
+  /** the read consistency: local reads the member's own state, and linearizable includes every acknowledged write */
   consistency?: "local" | "linearizable" | null | undefined;
-  /** a duration, such as 5s: the response includes every write that was acknowledged longer ago, or is 503 too_stale */
+  /** the maximum staleness, such as 5s: the response includes every write acknowledged longer ago than this, or the request fails with 503 too_stale */
   max_lag?: string | null | undefined;
-  /** wait until this index is applied here */
+  /** wait until the member has applied this log index (read-your-writes) */
   min_index?: number | null | undefined;
-  /** the member that answers; default: the one that is asked */
+  /** the member that should serve the request; default: the member that receives it */
   region?: string | null | undefined;
 }
 
 /** The parameters of a change feed. */
 export interface FollowParams {
-  /** only what came after this id, or after the log line with this number */
+  /** return only entries after this id or log line number */
   after?: string | null | undefined;
-  /** also the receipts of idempotency keys, the positions of sources and the deletions of users, with which a copy can catch up */
+  /** also include idempotency receipts, source positions and user deletions, which a copy of the cluster needs to catch up */
   applied?: boolean | null | undefined;
-  /** only changes of this collection; default: all */
+  /** only changes to this collection; default: all */
   collection?: string | null | undefined;
-  /** leave out the data, and say only what changed */
+  /** with none, report what changed but omit the data */
   data?: "none" | null | undefined;
-  /** interactions: also what users have interacted with, which a copy of the cluster needs for personal feeds; all: that, and the exact scores in totals */
+  /** interactions adds users' interaction histories, which a copy of the cluster needs for personalized feeds; all adds those and the exact scores in totals */
   include?: "interactions" | "all" | null | undefined;
-  /** only changes of the item with this id */
+  /** only changes to the item with this id */
   item?: Id | null | undefined;
   /** only changes of these kinds, separated by commas: item, embedding, signal, hardneg, delete, schema, totals, delete_user, delete_collection */
   kind?: ReadonlyArray<string> | null | undefined;
   /** send changes in batches, or each as soon as it is applied */
   mode?: "throughput" | "low-latency" | null | undefined;
-  /** only changes of one part of the ids of items, like 2/4 */
+  /** only changes in one partition of the item ids, such as 2/4 */
   part?: string | null | undefined;
-  /** only changes of items whose ids begin with this */
+  /** only changes to items whose ids start with this prefix */
   prefix?: string | null | undefined;
-  /** for whom the items are ranked, without those that the user hides; of a change feed: only changes by this user */
+  /** the user to personalize the feed for, whose hidden items are excluded; in a change feed, selects only this user's changes */
   user?: Id | null | undefined;
 }

@@ -19,95 +19,95 @@ Vector: TypeAlias = Iterable[SupportsFloat]
 
 
 class Signal(TypedDict):
-    """An event on an item, such as a view."""
+    """A user interaction with an item, such as a view."""
 
     item: Id
     """The id of the item, which need not exist yet."""
     key: NotRequired[Id | None]
-    """An idempotency key for this record alone: 1 to 256 bytes."""
+    """An idempotency key for this individual record: 1 to 256 bytes."""
     signal: str
-    """A signal type of the collection."""
+    """One of the collection's signal types."""
     ts: NotRequired[Time | None]
-    """The time of the event, as RFC 3339, as a date with an optional time (UTC unless it has a zone), or as a Unix time, whose size gives its unit: seconds from 1e8, milliseconds from 1e11, then microseconds and nanoseconds. It is at most clock.max_drift in the future. The default is the time of arrival."""
+    """When the event happened, as an RFC 3339 timestamp, a date with an optional time (UTC unless it includes a zone), or a Unix time. The unit of a Unix time is inferred from its magnitude: seconds from 1e8, milliseconds from 1e11, then microseconds and nanoseconds. It can be at most clock.max_drift in the future. The default is the time of arrival."""
     user: NotRequired[Id | None]
-    """The user, for personal feeds."""
+    """The user who interacted with the item, for personalized feeds."""
     weight: NotRequired[float | None]
-    """The weight, which is kept to 0.001; default 1."""
+    """The weight, stored with a precision of 0.001; default 1."""
 
 
 class Embedding(TypedDict):
-    """The vector of an item."""
+    """An item's embedding vector."""
 
     item: Id
     """The id of the item, which need not exist yet."""
     key: NotRequired[Id | None]
-    """An idempotency key for this record alone: 1 to 256 bytes."""
+    """An idempotency key for this individual record: 1 to 256 bytes."""
     vector: Vector
     """Finite numbers, each stored as the nearest 32-bit float. All embeddings of a collection have the same dimension."""
 
 
 class SearchSettings(TypedDict):
-    """How the items of a collection are searched."""
+    """A collection's full-text search settings."""
 
     fields: NotRequired[Mapping[str, int]]
-    """The searched attributes, and how often each of their words counts: 1 to 100. The default is all, with 3 for titles."""
+    """The searchable attributes and their weights, from 1 to 100. By default all attributes are searched, and titles have a weight of 3."""
     language: NotRequired[Literal["arabic", "danish", "dutch", "english", "finnish", "french", "german", "hungarian", "irish", "italian", "none", "norwegian", "portuguese", "romanian", "russian", "spanish", "swedish", "tamil", "turkish"]]
-    """The language of the stemmer, or none; default english."""
+    """The stemming language, or none; default english."""
     links: NotRequired[bool]
-    """Whether links are searched like other words. The default is only those in titles, and in fields whose whole text is one."""
+    """Whether URLs are searched like other words. By default they are only searched in titles, and in fields that contain nothing but a URL."""
     plain: NotRequired[bool]
-    """Whether texts have no markup, so that what looks like a tag or an entity is searched as it is written."""
+    """Whether to treat strings as plain text, so that anything resembling an HTML tag or entity is searched literally."""
     popularity: NotRequired[float]
-    """How much more the most popular item scores; default 1."""
+    """The relative score boost that the most popular item receives; default 1."""
     synonyms: NotRequired[Mapping[str, Sequence[str]]]
-    """For words of a search, other words that it also finds. An entry works in one direction."""
+    """Maps a query word to other words that it also matches. Each entry is a one-way synonym."""
 
 
 class SignalType(TypedDict):
     """A kind of signal."""
 
     means: NotRequired[Literal["seen", "dislike"]]
-    """seen if the signal shows no interest of its user, dislike if similar items are to fall in their feed. The default is interest, unless the weight is 0."""
+    """Use seen if the signal does not indicate interest, or dislike if similar items should rank lower in the user's feed. The default is interest, unless the weight is 0."""
     weight: NotRequired[float]
-    """What a signal of this type adds to the score of its item, kept to 0.001. It is required unless means is given."""
+    """The amount that a signal of this type adds to its item's score, with a precision of 0.001. Required unless means is set."""
 
 
 class Schema(TypedDict):
-    """The settings of a collection. Give both half_life and signals, or neither to get those of the default collection."""
+    """A collection's settings. Set both half_life and signals, or omit both to use the default collection's."""
 
     analysis: NotRequired[int]
-    """The version of the analysis of texts, from 1. Another one than the present indexes the items again. The default is the present one, and the latest for a new collection."""
+    """The analyzer version, starting at 1. Changing it reindexes the items. By default an existing collection keeps its version, and a new one gets the latest."""
     attributes: NotRequired[Mapping[str, Literal["string", "number", "bool", "strings"]]]
     """The types of declared attributes by name: at most 64. An item with a value of another type is refused."""
     dimension: NotRequired[int]
-    """The dimension of embeddings. The default is that of the first one."""
+    """The embedding dimension. By default, the first embedding determines it."""
     half_life: NotRequired[str]
-    """The time in which a signal loses half of its value, as a duration such as \"168h\"."""
+    """How long a signal takes to decay to half its value, as a duration such as \"168h\"."""
     history_retention: NotRequired[str]
-    """The duration for which those items are kept at least. The default is the present one; a new collection gets 365d, or eight half-lives if that is longer."""
+    """The minimum retention period for interaction histories. By default an existing collection keeps its setting, and a new one gets 365d, or eight half-lives if that is longer."""
     like_min_users: NotRequired[int]
-    """The number of users that an item needs to be like others by their interests; default 2."""
+    """The minimum number of users that an item needs before collaborative filtering relates it to other items; default 2."""
     new_item_score: NotRequired[float]
-    """The score with which an item begins, and which fades with the half-life; default 0."""
+    """A new item's initial score, which decays with the half-life; default 0."""
     panel_entries: NotRequired[int]
-    """The number of interests of users from which personal feeds are made; default 4000000."""
+    """The number of user interactions sampled for collaborative filtering in personalized feeds; default 4000000."""
     personal_feeds: NotRequired[bool]
-    """Whether the items that each user has interacted with are stored; default true."""
+    """Whether to store each user's interaction history, which personalized feeds need; default true."""
     search: NotRequired[SearchSettings]
-    """How the items are searched."""
+    """The full-text search settings."""
     sharded: NotRequired[bool]
-    """Whether only some members store each item. It is decided when the collection is created."""
+    """Whether the collection is sharded, so that only some members store each item. This is fixed when the collection is created."""
     signals: NotRequired[Mapping[str, SignalType]]
     """The signal types by name: at most 64."""
 
 
 class Bounds(TypedDict):
-    """The lowest and the highest number of an attribute."""
+    """The minimum and maximum of a numeric attribute."""
 
     max: float
-    """The highest number, with the precision of a 64-bit float."""
+    """The maximum, with the precision of a 64-bit float."""
     min: float
-    """The lowest number, with the precision of a 64-bit float."""
+    """The minimum, with the precision of a 64-bit float."""
 
 
 class Indexing(TypedDict):
@@ -118,92 +118,92 @@ class Indexing(TypedDict):
 
 
 class BoostExplanation(TypedDict):
-    """What the boosts of a request have done to a score."""
+    """The effect of a request's boosts on a score."""
 
     each: list[float] | None
-    """For each boost of the request, its factor if the item satisfies its filter, and otherwise 1."""
+    """For each boost in the request, its factor if the item matches its filter, and otherwise 1."""
     factor: float
-    """The product by which the score was multiplied."""
+    """The combined factor that the score was multiplied by."""
 
 
 class SearchRanks(TypedDict):
-    """The ranks of an item, from 1, if it is within the depth of the search. The score is the sum of 1 / (10 + rank)."""
+    """An item's rank, starting at 1, in each list where it is within the search depth. The score is the sum of 1 / (10 + rank)."""
 
     text: NotRequired[int]
-    """The rank by the words."""
+    """The rank in the full-text search."""
     vector: NotRequired[int]
-    """The rank by the vector."""
+    """The rank in the vector search."""
 
 
 class TrendExplanation(TypedDict):
     """A trending score is (recent - expected) / sqrt(expected + 1), and at least 0."""
 
     expected: float
-    """A quarter of the score by signals."""
+    """A quarter of the regular signal score."""
     recent: float
-    """The score by signals with an eighth of the half-life."""
+    """The signal score computed with an eighth of the half-life."""
 
 
 class WordScore(TypedDict):
-    """What a word of a search adds to a score."""
+    """A query word's contribution to a score."""
 
     score: float
-    """Its part of the score."""
+    """Its contribution to the score."""
     term: str
-    """The word of the item that matches it."""
+    """The word in the item that it matched."""
     typos: int
     """The number of typos between the two."""
     word: str
-    """The word of the search."""
+    """The query word."""
 
 
 class SearchExplanation(TypedDict):
-    """How the score of a result came about."""
+    """A breakdown of a search result's score."""
 
     boost: NotRequired[BoostExplanation]
-    """What the boosts have done to the sum of the parts."""
+    """The effect of the boosts on the sum of the other parts."""
     personal_factor: NotRequired[float]
-    """With order=personal, the factor by which the taste of the user has multiplied the score."""
+    """With order=personal, the factor by which personalization multiplied the score."""
     popularity: float
     """The part that comes from the item's signals."""
     rank: NotRequired[SearchRanks]
-    """In a search for words and a vector, the ranks from which the score follows."""
+    """In a hybrid search, the ranks that the score is computed from."""
     trend: NotRequired[TrendExplanation]
-    """With order=trending, the values from which the score follows."""
+    """With order=trending, the inputs to the trending score."""
     words: list[WordScore] | None
-    """The part of each word of the search."""
+    """Each query word's contribution."""
 
 
 class Highlight(TypedDict):
-    """The place of a matching word in a text. Ends are exclusive."""
+    """The position of a matching word in a string. End offsets are exclusive."""
 
     byte_end: int
-    """The end in bytes of UTF-8."""
+    """The end offset in UTF-8 bytes."""
     byte_start: int
-    """The start in bytes of UTF-8, as in Go and Rust."""
+    """The start offset in UTF-8 bytes, as in Go and Rust."""
     element: int
-    """The position of the text in an array, from 0; otherwise 0."""
+    """The string's zero-based index if the attribute is an array; otherwise 0."""
     end: int
-    """The end in UTF-16 code units."""
+    """The end offset in UTF-16 code units."""
     start: int
-    """The start in UTF-16 code units, as in JavaScript, Java and C#."""
+    """The start offset in UTF-16 code units, as in JavaScript, Java and C#."""
 
 
 class SearchItem(TypedDict):
-    """An item that was found."""
+    """A search result."""
 
     attrs: dict[str, Any]
     """The attributes of the item, as a JSON object."""
     distance: NotRequired[float]
-    """With near, the distance of the nearest place of the item in metres; left out if it has none."""
+    """With near, the distance to the item's nearest location in metres; absent if it has no location."""
     explanation: NotRequired[SearchExplanation]
-    """The parts of the score, with explain=true."""
+    """The score breakdown, with explain=true."""
     highlights: NotRequired[dict[str, list[Highlight]]]
-    """The places of matching words, by attribute."""
+    """The offsets of the matching words, by attribute."""
     id: str
     """The id of the item."""
     partial: NotRequired[bool]
-    """Whether the item lacks a word of q, other than a small one such as \"for\"."""
+    """Whether the item is missing a query word, other than a stop word such as \"for\"."""
     score: float
     """The relevance of the item."""
 
@@ -214,78 +214,78 @@ class UnavailableShard(TypedDict):
     members: list[str] | None
     """The members that hold it."""
     shard: int
-    """The number of the shard."""
+    """The shard number."""
 
 
 class SearchAnswer(TypedDict):
-    """A page of the results of a search."""
+    """A page of search results."""
 
     age_ms: int | None
     """The time since the member's last contact with the leader; 0 on the leader, null if it never had any."""
     applied_index: int
     """The log index up to which the response includes all writes."""
     bounds: NotRequired[dict[str, Bounds]]
-    """The lowest and highest number among the matches, by attribute. Attributes without a number are left out."""
+    """The minimum and maximum across the matches, by attribute. Attributes without numeric values are omitted."""
     corrections: NotRequired[dict[str, list[str]]]
-    """For words that no item contains, the words that were found instead."""
+    """The typo corrections: for each query word that no item contains, the words that were matched instead."""
     degraded: bool
-    """Whether items may be missing; indexing, unavailable_shards and lag_events say why."""
+    """Whether items may be missing; see indexing, unavailable_shards and lag_events for the reason."""
     dropped_words: NotRequired[list[str]]
-    """The words of q that a match lacks or, without matches, one of the first results."""
+    """The query words that are missing from a match or, if there are no matches, from one of the top results."""
     exhausted: bool
-    """Whether the page is short because diversity passed over too many items."""
+    """Whether the page is short because the diversity limit skipped too many items."""
     facets: NotRequired[dict[str, dict[str, int]]]
     """The number of matches by attribute and value, for the most frequent values up to facet_limit."""
     ignored: NotRequired[list[str]]
-    """The parameters that had no effect on this page, which are sort.ATTRIBUTE and diversity if no result has the attribute, highlight and explain if no result has one, vector without embeddings, and depth, facet_limit and selectable without what they refine. It also has filter.ATTRIBUTE, boost.ATTRIBUTE, facets.ATTRIBUTE and bounds.ATTRIBUTE if no item has a value there of the kind that the parameter needs. Such a condition still applies."""
+    """The parameters that had no effect on this page: sort.ATTRIBUTE and diversity if no result has the attribute, highlight and explain if no result has one, vector if there are no embeddings, and depth, facet_limit and selectable without the parameter that they refine. It also lists filter.ATTRIBUTE, boost.ATTRIBUTE, facets.ATTRIBUTE and bounds.ATTRIBUTE if no item has a value of the type that the parameter needs, although such a condition is still applied."""
     indexing: NotRequired[Indexing]
     """Present while some items are not indexed yet."""
     lag_events: int | None
     """The number of log entries that the member is behind; null if it never had contact with a leader."""
     matches: int | None
-    """The number of items that contain every word but the small ones or, if there is none, the words of the best item; with a vector, the length of the list; null if that is unknown."""
+    """The number of items that contain every query word apart from stop words or, if no item does, the words that the best item matches. With a vector, it is the number of candidates. Null if unknown."""
     next: NotRequired[str]
-    """The cursor of the next page, for the parameter next; absent on the last page."""
+    """The cursor to send as the next parameter to get the following page; absent on the last page."""
     partial_matches: NotRequired[int]
-    """The number of other items that the list has besides the matches."""
+    """The number of results in addition to those counted in matches."""
     relaxed: NotRequired[bool]
-    """Whether a result on this page, or an item that matches counts, lacks a word."""
+    """Whether a query word is missing from a result on this page, or from an item counted in matches."""
     results: list[SearchItem]
-    """The items, the best first."""
+    """The items, best first."""
     truncated: NotRequired[list[str]]
-    """The parts that a limit has cut: results, facets.ATTRIBUTE, completions, corrections, synonyms, highlights or words."""
+    """The parts that were truncated by a limit: results, facets.ATTRIBUTE, completions, corrections, synonyms, highlights or words."""
     unavailable_shards: list[UnavailableShard] | None
     """The shards that did not respond in time, and whose items are missing."""
 
 
 class FeedRanks(TypedDict):
-    """The ranks of an item, from 1, in the lists that contain it. Each adds to the score by reciprocal rank fusion."""
+    """An item's rank, starting at 1, in each list that contains it. The ranks are combined by reciprocal rank fusion."""
 
     text: NotRequired[int]
-    """The rank by similar texts."""
+    """The rank by text similarity."""
     users: NotRequired[int]
-    """The rank by the other items that users interacted with."""
+    """The rank by collaborative filtering, which uses the other items that users interacted with."""
     vector: NotRequired[int]
-    """The rank by similar embeddings."""
+    """The rank by embedding similarity."""
 
 
 class FeedExplanation(TypedDict):
-    """How the score of a ranked item came about."""
+    """A breakdown of a ranked item's score."""
 
     because: list[str] | None
-    """The items of the user, or of like, that led to this one, the most important first."""
+    """The items from the user's history, or from like, that led to this recommendation, most important first."""
     boost: NotRequired[BoostExplanation]
-    """What the boosts have done to the sum of the parts."""
+    """The effect of the boosts on the sum of the other parts."""
     neighbours: int
     """The number of similar users who interacted with the item."""
     personal: float
-    """The part of the score that comes from similar users, or from the resemblance to the items in because."""
+    """The part of the score that comes from similar users, or from similarity to the items listed in because."""
     popularity: float
     """The part of the score that comes from the item's signals."""
     rank: NotRequired[FeedRanks]
-    """With like, the ranks in the lists that were merged."""
+    """With like, the item's rank in each of the merged lists."""
     trend: NotRequired[TrendExplanation]
-    """With order=trending, the values from which the score follows."""
+    """With order=trending, the inputs to the trending score."""
 
 
 class FeedItem(TypedDict):
@@ -294,13 +294,13 @@ class FeedItem(TypedDict):
     attrs: dict[str, Any]
     """The attributes of the item, as a JSON object."""
     distance: NotRequired[float]
-    """With near, the distance of the nearest place of the item in metres; left out if it has none."""
+    """With near, the distance to the item's nearest location in metres; absent if it has no location."""
     explanation: NotRequired[FeedExplanation]
-    """The parts of the score, with explain=true. The orders score, new, near and sorted have none, unless a boost applies."""
+    """The score breakdown, with explain=true. The orders score, new, near and sorted have none unless a boost applies."""
     id: str
     """The id of the item."""
     score: float
-    """The score in the order of the response."""
+    """The item's score under the ranking that was used."""
 
 
 class FeedAnswer(TypedDict):
@@ -311,23 +311,23 @@ class FeedAnswer(TypedDict):
     applied_index: int
     """The log index up to which the response includes all writes."""
     degraded: bool
-    """Whether items may be missing: those of unavailable shards or, with filter or like, those that are not indexed yet. Also true while the order lacks what other users have done, and if all copies of a shard are behind."""
+    """Whether items may be missing, because their shard is unavailable or, with filter or like, because they are not indexed yet. It is also true while the ranking cannot use other users' activity, and if all replicas of a shard are behind."""
     diversity_exhausted: bool
-    """Whether the page is short because diversity passed over too many items."""
+    """Whether the page is short because the diversity limit skipped too many items."""
     ignored: NotRequired[list[str]]
-    """The parameters that had no effect on this page, which are sort.ATTRIBUTE and diversity if no result has the attribute, explain if no result has an explanation, order beside like, boost if the order has no score, and seen without a user. It also has filter.ATTRIBUTE and boost.ATTRIBUTE if no item has a value there of the kind that a condition needs. Such a condition still applies."""
+    """The parameters that had no effect on this page: sort.ATTRIBUTE and diversity if no result has the attribute, explain if no result has an explanation, order when combined with like, boost if the order has no score, and seen without a user. It also lists filter.ATTRIBUTE and boost.ATTRIBUTE if no item has a value of the type that the condition needs, although the condition is still applied."""
     lag_events: int | None
     """The number of log entries that the member is behind; null if it never had contact with a leader."""
     next: NotRequired[str]
-    """The cursor of the next page, for the parameter next; absent on the last page."""
+    """The cursor to send as the next parameter to get the following page; absent on the last page."""
     order: str
     """The order that was used: score, personal, like, new, trending, near or sorted. Scores of different orders are not comparable."""
     results: list[FeedItem]
-    """The items, the best first."""
+    """The items, best first."""
     unavailable_shards: list[UnavailableShard] | None
     """The shards that did not respond in time, and whose items are missing."""
     unknown_like: NotRequired[list[str]]
-    """The ids in like that no item has. The feed is that for the other ones."""
+    """The ids in like that do not exist. The feed is based on the remaining ids."""
 
 
 class ListedItem(TypedDict):
@@ -342,18 +342,18 @@ class ListedItem(TypedDict):
 
 
 class ItemList(TypedDict):
-    """A page of the items of a collection. A page with a cursor can be short or empty."""
+    """A page of a collection's items. A page can be short or empty even if it has a cursor."""
 
     age_ms: int | None
     """The time since the member's last contact with the leader; 0 on the leader, null if it never had any."""
     applied_index: int
     """The log index up to which the response includes all writes."""
     items: list[ListedItem]
-    """The items, ascending by the bytes of their ids."""
+    """The items, in ascending byte order of their ids."""
     lag_events: int | None
     """The number of log entries that the member is behind; null if it never had contact with a leader."""
     next: NotRequired[str]
-    """The cursor of the next page, for the parameter next; absent on the last page."""
+    """The cursor to send as the next parameter to get the following page; absent on the last page."""
 
 
 class SignalTotals(TypedDict):
@@ -368,7 +368,7 @@ class SignalTotals(TypedDict):
 
 
 class ItemAnswer(TypedDict):
-    """An item with the totals of its signals."""
+    """An item with its signal totals."""
 
     age_ms: int | None
     """The time since the member's last contact with the leader; 0 on the leader, null if it never had any."""
@@ -377,7 +377,7 @@ class ItemAnswer(TypedDict):
     attrs: dict[str, Any]
     """The attributes of the item, as a JSON object."""
     collection: str
-    """The collection. In a request, the default is \"default\", or \"sharded\" below /sharded."""
+    """The collection name. In a request, the default is \"default\", or \"sharded\" for routes under /sharded."""
     dimension: int | None
     """The dimension of its embedding; null if it has none."""
     id: str
@@ -385,9 +385,9 @@ class ItemAnswer(TypedDict):
     lag_events: int | None
     """The number of log entries that the member is behind; null if it never had contact with a leader."""
     new_item_score: NotRequired[float]
-    """The part of the score that is left of the collection's new_item_score."""
+    """The part of the score that remains from the collection's new_item_score after decay."""
     score: float
-    """The sum of the scores of its signals, and of new_item_score."""
+    """The sum of its signal scores and new_item_score."""
     signals: dict[str, SignalTotals] | None
     """The totals by signal type."""
     version: int
@@ -395,7 +395,7 @@ class ItemAnswer(TypedDict):
 
 
 class HiddenItem(TypedDict):
-    """An item that a user hides."""
+    """An item that a user has hidden."""
 
     item: str
     """The id of the item."""
@@ -404,39 +404,39 @@ class HiddenItem(TypedDict):
 
 
 class UserInteraction(TypedDict):
-    """The signal that holds for a user and an item."""
+    """A user's effective interaction with an item."""
 
     item: str
     """The id of the item."""
     means: str
-    """One of interest, seen and dislike."""
+    """One of interest, seen or dislike."""
     ts: str | None
-    """The time of the signal; null if it was stored without one."""
+    """The signal's timestamp; null if it was stored without one."""
 
 
 class UserHistory(TypedDict):
-    """A page of what a collection stores about a user."""
+    """A page of the data that a collection stores about a user."""
 
     age_ms: int | None
     """The time since the member's last contact with the leader; 0 on the leader, null if it never had any."""
     applied_index: int
     """The log index up to which the response includes all writes."""
     collection: str
-    """The collection. In a request, the default is \"default\", or \"sharded\" below /sharded."""
+    """The collection name. In a request, the default is \"default\", or \"sharded\" for routes under /sharded."""
     dislikes: int
-    """The number of interactions that mean dislike."""
+    """The number of interactions that are dislikes."""
     hidden: list[HiddenItem]
-    """The items that the user hides, ascending by id."""
+    """The items that the user has hidden, in ascending id order."""
     interactions: list[UserInteraction]
-    """One element for each item, the latest first."""
+    """One interaction per item, newest first."""
     interests: int
-    """The number of interactions that show interest, on all pages."""
+    """The number of interactions that indicate interest, across all pages."""
     lag_events: int | None
     """The number of log entries that the member is behind; null if it never had contact with a leader."""
     next: NotRequired[str]
-    """The cursor of the next page, for the parameter next; absent on the last page."""
+    """The cursor to send as the next parameter to get the following page; absent on the last page."""
     seen: int
-    """The number of interactions that only mean seen."""
+    """The number of interactions that only mark an item as seen."""
     user: str
     """The user."""
 
@@ -445,7 +445,7 @@ class CollectionSize(TypedDict):
     """A collection and its size."""
 
     bytes: NotRequired[int]
-    """An estimate of the disk space of one copy of its data and indexes."""
+    """The estimated disk space used by one copy of its data and indexes."""
     indexing: NotRequired[Indexing]
     """Present while some items are not indexed yet."""
     items: int
@@ -453,7 +453,7 @@ class CollectionSize(TypedDict):
     name: str
     """The name of the collection."""
     sharded: bool
-    """Whether only some members store each item."""
+    """Whether the collection is sharded, so that only some members store each item."""
     unavailable_shards: list[UnavailableShard] | None
     """The shards that did not respond in time, and whose items are missing."""
 
@@ -477,45 +477,45 @@ class CollectionAnswer(TypedDict):
     age_ms: int | None
     """The time since the member's last contact with the leader; 0 on the leader, null if it never had any."""
     analysis: NotRequired[int]
-    """The version of the analysis of texts, from 1."""
+    """The analyzer version, starting at 1."""
     applied_index: int
     """The log index up to which the response includes all writes."""
     attributes: dict[str, str] | None
     """The types of declared attributes by name."""
     dimension: int | None
-    """The dimension of embeddings; null until the first one fixes it."""
+    """The embedding dimension; null until the first embedding determines it."""
     half_life: str
-    """The time in which a signal loses half of its value, as a duration."""
+    """How long a signal takes to decay to half its value, as a duration."""
     half_life_ms: int
     """The half-life in milliseconds."""
     history_retention: NotRequired[str]
-    """The duration for which those items are kept at least; absent if the collection is from an earlier version, and has eight half-lives."""
+    """The minimum retention period for interaction histories; absent if the collection was created by an earlier version and uses eight half-lives."""
     id: NotRequired[int]
-    """A number that differs between collections that have had the same name."""
+    """A number that distinguishes this collection from earlier ones with the same name."""
     in_use: bool
-    """Whether the collection has or had signals."""
+    """Whether the collection has ever received a signal."""
     lag_events: int | None
     """The number of log entries that the member is behind; null if it never had contact with a leader."""
     like_min_users: NotRequired[int]
-    """The number of users that an item needs to be like others; absent if it is not set."""
+    """The minimum number of users that an item needs before collaborative filtering relates it to other items; absent if not set."""
     name: str
     """The name of the collection."""
     new_item_score: NotRequired[float]
-    """The score with which an item begins; absent if it is 0."""
+    """A new item's initial score; absent if it is 0."""
     panel_entries: NotRequired[int]
-    """The number of interests from which personal feeds are made; absent if it is not set."""
+    """The number of user interactions sampled for collaborative filtering; absent if not set."""
     personal_feeds: bool
-    """Whether the items that each user has interacted with are stored."""
+    """Whether each user's interaction history is stored, for personalized feeds."""
     reset_index: NotRequired[int]
-    """The log index of the last reset of a shard that may have given up writes to the collection; absent if there was none."""
+    """The log index of the last shard reset that may have discarded writes to the collection; absent if there was none."""
     search: SearchSettings
-    """How the items are searched."""
+    """The full-text search settings."""
     sharded: bool
-    """Whether only some members store each item."""
+    """Whether the collection is sharded, so that only some members store each item."""
     signals: dict[str, SignalType] | None
     """The signal types by name."""
     version: int
-    """The log index of the last change of its settings."""
+    """The log index at which its settings last changed."""
 
 
 class AppliedDeletion(TypedDict):
@@ -524,7 +524,7 @@ class AppliedDeletion(TypedDict):
     at: str
     """The time of the deletion."""
     everywhere: NotRequired[bool]
-    """Whether the deletion holds in all collections."""
+    """Whether the deletion applies to all collections."""
     salt: NotRequired[str]
     """The salt of that hash, if the cluster had one."""
     user_hash: str
@@ -535,17 +535,17 @@ class AppliedKey(TypedDict):
     """The receipt of an idempotency key."""
 
     body: NotRequired[str]
-    """The hash of the request. Without it, every request with the key counts as a repetition."""
+    """The hash of the request. If absent, every request with this key is treated as a retry."""
     created: NotRequired[bool]
-    """Whether the request has created an item."""
+    """Whether the request created an item."""
     expires: str
     """When the key expires."""
     first_used: NotRequired[str]
-    """When the key was first used. Without it, the receipt holds for all collections."""
+    """When the key was first used. If absent, the receipt applies to all collections."""
     hash: str
-    """The hash of the key and of the name of its API key, in 32 hex digits."""
+    """The hash of the idempotency key and the API key's secret, as 32 hex digits."""
     refused: NotRequired[dict[str, list[int]]]
-    """The numbers of the refused records, from 0, by error code."""
+    """The zero-based indexes of the rejected records, by error code."""
 
 
 AppliedSource = TypedDict("AppliedSource", {
@@ -558,10 +558,10 @@ AppliedSource = TypedDict("AppliedSource", {
 
 
 class Applied(TypedDict):
-    """A fact about the writes that a collection has applied. It has exactly one field."""
+    """Deduplication state for the writes that a collection has applied. Exactly one field is set."""
 
     deleted_user: NotRequired[AppliedDeletion]
-    """The deletion of a user."""
+    """A record of a user's deletion."""
     key: NotRequired[AppliedKey]
     """The receipt of an idempotency key."""
     origin: NotRequired[str]
@@ -576,7 +576,7 @@ class Check(TypedDict):
     code: str
     """The name of the check."""
     detail: str
-    """An explanation for people. Its wording may change."""
+    """A human-readable explanation. Its wording may change."""
     measured: float | None
     """The measured value; null unless the check compares numbers."""
     ok: bool
@@ -588,7 +588,7 @@ class Check(TypedDict):
     unit: NotRequired[str]
     """The unit of measured and threshold."""
     warning: NotRequired[bool]
-    """Whether the check passed but predicts harm."""
+    """Whether the check passed with a warning about harmful effects."""
 
 
 Problem = TypedDict("Problem", {
@@ -621,44 +621,44 @@ class Total(TypedDict):
     count: int
     """The number of signals."""
     mantissa: NotRequired[str]
-    """With include=all, the digits of the score that the rounding of the time loses, in hexadecimal."""
+    """With include=all, the digits of the score that are lost by rounding the timestamp, in hexadecimal."""
     weight: float
     """The sum of their weights."""
 
 
 class Change(TypedDict):
-    """A line of a change feed. Its kind decides which fields it has."""
+    """One line of a change feed. Its kind determines which fields are present."""
 
     after: NotRequired[str]
-    """Of resolved, the position of the previous such line, or where the stream began."""
+    """For a resolved line, the position of the previous resolved line, or of the start of the stream."""
     applied: NotRequired[list[Applied]]
-    """The fact of a line of that kind, or the receipts of the idempotency keys of another change."""
+    """On an applied line, the deduplication state; on other changes, the receipts for their idempotency keys."""
     as_of: NotRequired[int]
-    """Of a row of a snapshot, the log index up to which it includes all changes."""
+    """For a snapshot row, the log index up to which it includes all changes."""
     at: NotRequired[str]
-    """The ts of a signal that has one, or else the time of the log entry."""
+    """The signal's ts if it has one, and otherwise the log entry's timestamp."""
     attrs: NotRequired[dict[str, Any]]
     """The attributes of the item, as a JSON object."""
     collection: NotRequired[str]
-    """The collection. In a request, the default is \"default\", or \"sharded\" below /sharded."""
+    """The collection name. In a request, the default is \"default\", or \"sharded\" for routes under /sharded."""
     events: NotRequired[int]
-    """Of resolved, the number of other lines since then."""
+    """For a resolved line, the number of other lines since the previous one."""
     id: str
     """The position after this line, which is the same on every member."""
     item: NotRequired[str]
     """The id of the item."""
     key_hash: NotRequired[str]
-    """The hash of the idempotency key of a signal, or else of that of its request."""
+    """The hash of a signal's idempotency key or, if it has none, of its request's key."""
     kind: str
     """The kind of the change, or one of resolved, snapshot and end."""
     means: NotRequired[str]
-    """Of an interaction, seen or dislike unless it shows interest."""
+    """For an interaction, seen or dislike; absent if it indicates interest."""
     op: NotRequired[str]
-    """Of a hard negative, hide or unhide."""
+    """For a hard negative, hide or unhide."""
     phase: NotRequired[str]
-    """Of a snapshot, begin or end."""
+    """For a snapshot, begin or end."""
     problem: NotRequired[Problem]
-    """Of end, why the stream ends. If it is retryable, continue after the last id on any member."""
+    """For an end line, why the stream ended. If the error is retryable, resume after the last id on any member."""
     reweigh: NotRequired[bool]
     """Whether schema changes the half-life or a weight of a collection that has signals."""
     salt: NotRequired[str]
@@ -672,13 +672,13 @@ class Change(TypedDict):
     totals: NotRequired[dict[str, Total]]
     """The totals of an item's signals, by type."""
     ts: NotRequired[str]
-    """Of an interaction, the time of its signal, if that is known."""
+    """For an interaction, the signal's timestamp, if known."""
     user: NotRequired[str]
     """The user."""
     user_hash: NotRequired[str]
-    """Of an interaction, the hash of the user's id: 32 hex digits."""
+    """For an interaction, the hash of the user id: 32 hex digits."""
     vector: NotRequired[list[float]]
-    """The numbers of an embedding."""
+    """The embedding vector."""
     weight: NotRequired[float]
     """The weight of a signal."""
 
@@ -687,187 +687,187 @@ class SearchParams(TypedDict):
     """The parameters of a search."""
 
     boost: NotRequired[Sequence[str] | None]
-    """Up to 8 boosts such as in_stock:true^2. Each multiplies the scores of the items that satisfy its filter by a factor from 0.01 to 100."""
+    """Up to 8 boosts such as in_stock:true^2. Each multiplies the scores of the items that match its filter by a factor from 0.01 to 100."""
     bounds: NotRequired[Sequence[str] | None]
-    """The attributes whose lowest and highest numbers among all matches are returned."""
+    """The numeric attributes whose minimum and maximum across all matches are returned."""
     consistency: NotRequired[Literal["local", "linearizable"] | None]
     """local (default) reads the member's own state; linearizable includes every acknowledged write."""
     depth: NotRequired[int | None]
-    """The length of the list by vector, and of the list by text that is merged with it; default 200, or limit if that is more."""
+    """The number of candidates from the vector search, and from the full-text search in a hybrid search; default 200, or limit if that is larger."""
     diversity: NotRequired[str | None]
     """ATTRIBUTE:N allows at most N results with the same value."""
     exclude: NotRequired[Sequence[Id] | None]
-    """The ids of items to leave out."""
+    """The ids of items to exclude."""
     explain: NotRequired[bool | None]
-    """Whether to return the parts of each score."""
+    """Whether to include a breakdown of each score."""
     facet_limit: NotRequired[int | None]
-    """The largest number of values of each facet; default 100."""
+    """The maximum number of values per facet; default 100."""
     facets: NotRequired[Sequence[str] | None]
-    """The attributes whose values are counted among all matches."""
+    """The attributes whose values are counted across all matches."""
     fields: NotRequired[Sequence[str] | None]
     """The attributes to return; default all."""
     filter: NotRequired[str | None]
     """Up to 16 conditions on attributes, separated by commas: genre:Drama|Comedy,rating:7..,-studio:\"Warner, Bros.\"."""
     highlight: NotRequired[Sequence[str] | None]
-    """The attributes in which the places of matching words are returned."""
+    """The attributes to return match offsets for."""
     limit: NotRequired[int | None]
-    """The largest number of results; default 20."""
+    """The maximum number of results; default 20."""
     match: NotRequired[Literal["any", "all"] | None]
-    """all finds only the items with every word. With any (default), items that lack words follow them."""
+    """With all, items must contain every query word. With any (the default), partial matches are returned after the full matches."""
     max_lag: NotRequired[str | None]
-    """A duration, such as 5s. The response includes every write that was acknowledged longer ago, or is 503 too_stale."""
+    """The maximum staleness, such as 5s. The response includes every write acknowledged longer ago than this, or the request fails with 503 too_stale."""
     min_index: NotRequired[int | None]
     """The response includes the write with this log index, and all earlier ones."""
     near: NotRequired[str | None]
-    """LAT,LON in degrees. Each result gets its distance from this point."""
+    """The centre of a geo search, as LAT,LON in degrees. Each result includes its distance from this point."""
     next: NotRequired[str | None]
-    """The cursor from the response with the previous page of the same search."""
+    """The cursor returned with the previous page of the same search."""
     offset: NotRequired[int | None]
-    """The number of results that precede the page. It cannot be combined with next."""
+    """The number of results to skip. It cannot be combined with next."""
     order: NotRequired[Literal["new", "trending", "personal", "near"] | None]
-    """new puts the newest items first, trending those whose signals rise, personal those that suit the user, and near the closest ones."""
+    """The ranking: new (newest first), trending (rising activity), personal (personalized for the user) or near (closest first)."""
     place: NotRequired[str | None]
-    """PATH or LATPATH,LONPATH says where items have their places; default the usual attributes, such as latitude and longitude, or location."""
+    """The attributes that hold an item's location, as PATH or LATPATH,LONPATH. By default, common names are used, such as latitude and longitude, or location."""
     region: NotRequired[str | None]
-    """the member that answers; default: the one that is asked"""
+    """the member that should serve the request; default: the member that receives it"""
     require: NotRequired[Literal["complete"] | None]
-    """complete fails the search unless all items are indexed and all shards respond."""
+    """With complete, the search fails unless all items are indexed and all shards respond."""
     selectable: NotRequired[bool | None]
-    """Whether each facet and bound ignores the filter's conditions on its own attribute, except negated ones."""
+    """Whether each facet and bound ignores the filter's conditions on its own attribute, except negated ones (disjunctive facets)."""
     sort: NotRequired[str | None]
-    """Orders by up to 4 attributes instead of scores: price:asc,year:desc."""
+    """Sorts by up to 4 attributes instead of by score, such as price:asc,year:desc."""
     typos: NotRequired[bool | None]
     """Whether typos are corrected; default true."""
     user: NotRequired[Id | None]
-    """The user whose hidden items are left out, and for whom order=personal ranks."""
+    """The user whose hidden items are excluded, and for whom order=personal personalizes the results."""
     vector: NotRequired[Vector | None]
-    """Orders the items by the similarity of their embeddings to this vector."""
+    """The query vector. Items are ranked by the similarity of their embeddings to it."""
     within: NotRequired[str | None]
-    """Only the items at most so far from near are found: 500m, 25km or 10mi."""
+    """A radius filter around near, such as 500m, 25km or 10mi."""
 
 
 class FeedParams(TypedDict):
     """The parameters of a ranked feed."""
 
     boost: NotRequired[Sequence[str] | None]
-    """FILTER^FACTOR, such as in_stock:true^2: multiplies the scores of the items that satisfy the filter by a factor from 0.01 to 100; repeat the parameter for up to 8 boosts"""
+    """FILTER^FACTOR, such as in_stock:true^2: multiplies the score of each item that matches the filter by a factor from 0.01 to 100; repeat the parameter for up to 8 boosts"""
     consistency: NotRequired[Literal["local", "linearizable"] | None]
-    """what state the answer must reflect"""
+    """the read consistency: local reads the member's own state, and linearizable includes every acknowledged write"""
     diversity: NotRequired[str | None]
-    """ATTRIBUTE:N: at most N results of a page share a value"""
+    """ATTRIBUTE:N allows at most N results per page with the same value of the attribute"""
     exclude: NotRequired[Sequence[Id] | None]
-    """items to leave out: ids, separated by commas"""
+    """ids of items to exclude, separated by commas"""
     explain: NotRequired[bool | None]
-    """say how each score came about"""
+    """whether to include a breakdown of each score"""
     fields: NotRequired[Sequence[str] | None]
     """the attributes to return, separated by commas; default: all"""
     filter: NotRequired[str | None]
     """conditions on attributes, separated by commas: genre:Drama|Comedy,rating:7..,-distributor:Paramount"""
     like: NotRequired[Sequence[Id] | None]
-    """rank items by how well they go with these: item ids, separated by commas"""
+    """recommend items related to these (more like this): item ids, separated by commas"""
     limit: NotRequired[int | None]
-    """the largest number of results; default 20"""
+    """the maximum number of results; default 20"""
     max_lag: NotRequired[str | None]
-    """a duration, such as 5s: the response includes every write that was acknowledged longer ago, or is 503 too_stale"""
+    """the maximum staleness, such as 5s: the response includes every write acknowledged longer ago than this, or the request fails with 503 too_stale"""
     min_index: NotRequired[int | None]
-    """wait until this index is applied here"""
+    """wait until the member has applied this log index (read-your-writes)"""
     near: NotRequired[str | None]
-    """LAT,LON in degrees: each result gets its distance from this point, in metres"""
+    """the centre of a geo search, as LAT,LON in degrees; each result includes its distance from this point in metres"""
     next: NotRequired[str | None]
-    """the cursor from the response with the previous page of the same query"""
+    """the cursor returned with the previous page of the same query"""
     offset: NotRequired[int | None]
-    """how many results precede the page"""
+    """the number of results to skip"""
     order: NotRequired[Literal["personal", "score", "new", "trending", "near"] | None]
-    """rank for the user, by signals alone, the newest items first, those whose signals rise, or the closest ones to near; default: personal, if the user has shown interest in an item or disliked one"""
+    """the ranking: personal (personalized for the user), score (by signals only), new (newest first), trending (rising activity) or near (closest first); default: personal if the user has shown interest in an item or disliked one"""
     place: NotRequired[str | None]
-    """PATH or LATPATH,LONPATH: where items have their places; default: the usual attributes, such as latitude and longitude, or location"""
+    """the attributes that hold an item's location, as PATH or LATPATH,LONPATH; default: common names such as latitude and longitude, or location"""
     region: NotRequired[str | None]
-    """the member that answers; default: the one that is asked"""
+    """the member that should serve the request; default: the member that receives it"""
     require: NotRequired[Literal["complete"] | None]
-    """wait until the items that were written before are indexed, and fail if the time runs out or a shard is missing"""
+    """wait until all previously written items are indexed, and fail on a timeout or if a shard is unavailable"""
     seen: NotRequired[Literal["exclude", "include"] | None]
     """whether to leave out the items that the user has interacted with; default: exclude"""
     sort: NotRequired[str | None]
-    """order by attributes instead of scores: price:asc,year:desc"""
+    """sort by attributes instead of by score, such as price:asc,year:desc"""
     user: NotRequired[Id | None]
-    """for whom the items are ranked, without those that the user hides; of a change feed: only changes by this user"""
+    """the user to personalize the feed for, whose hidden items are excluded; in a change feed, selects only this user's changes"""
     within: NotRequired[str | None]
-    """only items at most so far from near: 500m, 25km or 10mi"""
+    """a radius filter around near, such as 500m, 25km or 10mi"""
 
 
 class ListParams(TypedDict):
     """The parameters of a list of items."""
 
     consistency: NotRequired[Literal["local", "linearizable"] | None]
-    """what state the answer must reflect"""
+    """the read consistency: local reads the member's own state, and linearizable includes every acknowledged write"""
     fields: NotRequired[Sequence[str] | None]
     """the attributes to return, separated by commas; default: all"""
     filter: NotRequired[str | None]
     """conditions on attributes, separated by commas: genre:Drama|Comedy,rating:7..,-distributor:Paramount"""
     limit: NotRequired[int | None]
-    """the largest number of items; default 100"""
+    """the maximum number of items; default 100"""
     max_lag: NotRequired[str | None]
-    """a duration, such as 5s: the response includes every write that was acknowledged longer ago, or is 503 too_stale"""
+    """the maximum staleness, such as 5s: the response includes every write acknowledged longer ago than this, or the request fails with 503 too_stale"""
     min_index: NotRequired[int | None]
-    """wait until this index is applied here"""
+    """wait until the member has applied this log index (read-your-writes)"""
     next: NotRequired[str | None]
-    """the cursor from the response with the previous page of the same query"""
+    """the cursor returned with the previous page of the same query"""
     region: NotRequired[str | None]
-    """the member that answers; default: the one that is asked"""
+    """the member that should serve the request; default: the member that receives it"""
 
 
 class UserParams(TypedDict):
     """The parameters of the history of a user."""
 
     consistency: NotRequired[Literal["local", "linearizable"] | None]
-    """what state the answer must reflect"""
+    """the read consistency: local reads the member's own state, and linearizable includes every acknowledged write"""
     limit: NotRequired[int | None]
-    """the largest number of items; default 100"""
+    """the maximum number of items; default 100"""
     max_lag: NotRequired[str | None]
-    """a duration, such as 5s: the response includes every write that was acknowledged longer ago, or is 503 too_stale"""
+    """the maximum staleness, such as 5s: the response includes every write acknowledged longer ago than this, or the request fails with 503 too_stale"""
     min_index: NotRequired[int | None]
-    """wait until this index is applied here"""
+    """wait until the member has applied this log index (read-your-writes)"""
     next: NotRequired[str | None]
-    """the cursor from the response with the previous page of the same query"""
+    """the cursor returned with the previous page of the same query"""
     region: NotRequired[str | None]
-    """the member that answers; default: the one that is asked"""
+    """the member that should serve the request; default: the member that receives it"""
 
 
 class ReadParams(TypedDict):
     """The parameters of every read."""
 
     consistency: NotRequired[Literal["local", "linearizable"] | None]
-    """what state the answer must reflect"""
+    """the read consistency: local reads the member's own state, and linearizable includes every acknowledged write"""
     max_lag: NotRequired[str | None]
-    """a duration, such as 5s: the response includes every write that was acknowledged longer ago, or is 503 too_stale"""
+    """the maximum staleness, such as 5s: the response includes every write acknowledged longer ago than this, or the request fails with 503 too_stale"""
     min_index: NotRequired[int | None]
-    """wait until this index is applied here"""
+    """wait until the member has applied this log index (read-your-writes)"""
     region: NotRequired[str | None]
-    """the member that answers; default: the one that is asked"""
+    """the member that should serve the request; default: the member that receives it"""
 
 
 class FollowParams(TypedDict):
     """The parameters of a change feed."""
 
     after: NotRequired[str | None]
-    """only what came after this id, or after the log line with this number"""
+    """return only entries after this id or log line number"""
     applied: NotRequired[bool | None]
-    """also the receipts of idempotency keys, the positions of sources and the deletions of users, with which a copy can catch up"""
+    """also include idempotency receipts, source positions and user deletions, which a copy of the cluster needs to catch up"""
     collection: NotRequired[str | None]
-    """only changes of this collection; default: all"""
+    """only changes to this collection; default: all"""
     data: NotRequired[Literal["none"] | None]
-    """leave out the data, and say only what changed"""
+    """with none, report what changed but omit the data"""
     include: NotRequired[Literal["interactions", "all"] | None]
-    """interactions: also what users have interacted with, which a copy of the cluster needs for personal feeds; all: that, and the exact scores in totals"""
+    """interactions adds users' interaction histories, which a copy of the cluster needs for personalized feeds; all adds those and the exact scores in totals"""
     item: NotRequired[Id | None]
-    """only changes of the item with this id"""
+    """only changes to the item with this id"""
     kind: NotRequired[Sequence[str] | None]
     """only changes of these kinds, separated by commas: item, embedding, signal, hardneg, delete, schema, totals, delete_user, delete_collection"""
     mode: NotRequired[Literal["throughput", "low-latency"] | None]
     """send changes in batches, or each as soon as it is applied"""
     part: NotRequired[str | None]
-    """only changes of one part of the ids of items, like 2/4"""
+    """only changes in one partition of the item ids, such as 2/4"""
     prefix: NotRequired[str | None]
-    """only changes of items whose ids begin with this"""
+    """only changes to items whose ids start with this prefix"""
     user: NotRequired[Id | None]
-    """for whom the items are ranked, without those that the user hides; of a change feed: only changes by this user"""
+    """the user to personalize the feed for, whose hidden items are excluded; in a change feed, selects only this user's changes"""
