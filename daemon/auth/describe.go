@@ -42,7 +42,7 @@ func APIKeyFingerprint(peerKey, secret string) string {
 	return hex.EncodeToString(mac.Sum(nil)[:8])
 }
 
-// Describe returns the keys without their secrets, as a member reports them that sends peerKey.
+// Describe returns the keys without their secrets, as reported by a member that uses peerKey.
 func (k *Keys) Describe(peerKey string) (all []api.APIKey) {
 	for _, key := range k.all {
 		all = append(all, api.APIKey{

@@ -11,15 +11,15 @@ import (
 	"github.com/tidaldb/tidal/daemon/auth/keyfile"
 )
 
-// formerLine is a line of the key file with a former secret.
+// formerLine is a key file line that holds a previous secret.
 type formerLine struct {
 	former.Secret
-	line int    // from 1
-	key  string // the name of the API key that it belongs to; empty: it has expired, or no secret of this member opens it
+	line int    // 1-based
+	key  string // name of its API key; empty if it has expired or cannot be decrypted
 }
 
-// readFormer reads the former secrets in the text of the key file. A wrong line is only a doubt, because it is a comment for earlier
-// releases, and because the file may revoke a key.
+// readFormer reads the previous secrets from the key file's text. An invalid line is only a warning, because
+// earlier releases treat it as a comment, and because rejecting the file could block a key revocation.
 func (k *Keys) readFormer(text []byte, now time.Time) {
 	for i, line := range strings.Split(string(keyfile.Text(text)), "\n") {
 		if !former.IsLine(line) {
@@ -49,7 +49,7 @@ func (k *Keys) readFormer(text []byte, now time.Time) {
 	}
 }
 
-// openFormer opens the lines that have not expired.
+// openFormer decrypts the lines that have not expired.
 func (k *Keys) openFormer(now time.Time) {
 	sealed := map[former.ID][]*formerLine{}
 	for i := range k.formerLines {
@@ -58,7 +58,7 @@ func (k *Keys) openFormer(now time.Time) {
 		}
 	}
 
-	// A former secret can itself be the successor of an older one.
+	// A previous secret can itself be the successor of an older one.
 	type successor struct{ key, secret string }
 	var queue []successor
 	for _, key := range k.all {
@@ -80,7 +80,8 @@ func (k *Keys) openFormer(now time.Time) {
 	}
 }
 
-// predecessors returns what the key file has under these secrets, under the secrets that it has there, and so on.
+// predecessors returns all previous secrets in the key file that are sealed under secrets, directly or
+// transitively.
 func (k *Keys) predecessors(secrets []string) (all []formerSecret) {
 	visited := map[string]bool{}
 	for queue := slices.Clone(secrets); len(queue) > 0; queue = queue[1:] {
@@ -97,7 +98,7 @@ func (k *Keys) predecessors(secrets []string) (all []formerSecret) {
 	return all
 }
 
-// describeFormer returns the lines with former secrets as a member reports them. The result is not nil.
+// describeFormer describes the #former-secret lines for the API. The result is never nil.
 func (k *Keys) describeFormer() []api.FormerSecret {
 	all := []api.FormerSecret{}
 	for _, f := range k.formerLines {
@@ -106,11 +107,11 @@ func (k *Keys) describeFormer() []api.FormerSecret {
 	return all
 }
 
-// FormerDoubts returns those of Doubts that are about former secrets.
+// FormerDoubts returns the subset of Doubts that concerns previous secrets.
 func (k *Keys) FormerDoubts() []string { return k.formerDoubts }
 
-// SecretsOf returns all secrets with which the clients of a key may have sent writes lately: the valid ones, and the former ones in the
-// file. It returns nil if no key has that name.
+// SecretsOf returns every secret that clients of the named key may have used recently: the valid ones, and
+// the previous ones in the file. It returns nil if there is no such key.
 func (k *Keys) SecretsOf(name string) []string {
 	secrets := k.secretsByName()[name]
 	for _, f := range k.predecessors(secrets) {

@@ -5,18 +5,19 @@ import (
 	"time"
 )
 
-// lastUse records when a secret has last authenticated a request. The counts of requests go by the name of a key, so they cannot show
-// whether clients still send the old one of its two secrets.
+// lastUse records when a secret last authenticated a request. Request counts are kept per key name, so during
+// a rotation they cannot show whether clients still use the old secret.
 type lastUse struct{ at atomic.Pointer[time.Time] }
 
-// record is called for every request, so it writes at most once in a second.
+// record is called for every request, so it writes at most once per second.
 func (u *lastUse) record() {
 	if at := u.at.Load(); at == nil || time.Since(*at) >= time.Second {
 		u.at.Store(new(time.Now()))
 	}
 }
 
-// idleMS returns the milliseconds since the last use, which may be up to a second too many; nil: there was none.
+// idleMS returns the milliseconds since the last use, overestimated by up to a second, or nil if the secret
+// was never used.
 func (u *lastUse) idleMS() *int64 {
 	at := u.at.Load()
 	if at == nil {
@@ -25,7 +26,7 @@ func (u *lastUse) idleMS() *int64 {
 	return new(time.Since(*at).Milliseconds())
 }
 
-// keepUses takes over the last uses of the secrets that former has too. former may be nil.
+// keepUses carries over the last-use times of secrets that are also in former, which may be nil.
 func (k *Keys) keepUses(former *Keys) {
 	if former == nil {
 		return

@@ -20,12 +20,12 @@ var (
 	decorated       = regexp.MustCompile(`^(?:` +
 		`[-=*_~+]{2,}` + words + `:?[-=*_~+]{2,}|[-=*]{3,}` + words + `|` + // ==clients==
 		words + `:|` + // clients:
-		`(?://+|;+|/\*+|<!--|\|)` + words + `(?:\*+/|-->|\|)?)$`) // a comment of another language, or one cell
+		`(?://+|;+|/\*+|<!--|\|)` + words + `(?:\*+/|-->|\|)?)$`) // another language's comment syntax, or a table cell
 	remark = regexp.MustCompile(`^(?:https?://.*|` + words + `@` + words + `\.[a-z]{2,4}|\d{4}-\d\d-\d\d[T_]\d\d:\d\d[0-9:.+Z-]*)$`)
 )
 
-// notAKey says what a field in the place of a key plainly is instead; empty: it may be a key. alone reports that the line has no
-// other field.
+// notAKey describes what field is if it is clearly not a key, and returns "" otherwise. alone means that it
+// is the only field on its line.
 func notAKey(field string, alone bool) string {
 	if what := placeholder(field); what != "" {
 		return what
@@ -49,7 +49,8 @@ func notAKey(field string, alone bool) string {
 	return ""
 }
 
-// isTableRow reports whether a line without blanks has three cells or more, and either a role or the titles of columns in them.
+// isTableRow reports whether line, which has no spaces, consists of three or more cells that include a role
+// or column headings.
 func isTableRow(line string) bool {
 	cells := strings.FieldsFunc(strings.ToLower(line), func(c rune) bool { return strings.ContainsRune(`,;|"`, c) })
 	has := func(names ...string) bool {

@@ -7,13 +7,13 @@ import (
 	"github.com/tidaldb/tidal/daemon/auth/former"
 )
 
-// formerSecret is a secret that an API key has had. It authenticates nobody.
+// formerSecret is a previous secret of an API key. It is never used for authentication.
 type formerSecret struct {
 	secret string
-	until  time.Time // from then on it is ignored
+	until  time.Time // expiry time
 }
 
-// otherSecrets are those of an API key besides the one that a client has sent.
+// otherSecrets holds an API key's secrets other than the one that the client sent.
 type otherSecrets struct {
 	valid  []string
 	former []formerSecret // the newest first
@@ -33,8 +33,9 @@ func (k *Keys) secretsByName() map[string][]string {
 	return secrets
 }
 
-// keepReplaced remembers the secrets that before has, or remembers, and that k has replaced. before may be nil. That serves a key file
-// without lines for former secrets, until the member restarts. A key that is deleted is forgotten, so a later key with its name is a new one.
+// keepReplaced retains the current and previous secrets from before that k has replaced. before may be nil.
+// This covers key files without #former-secret lines, until the member restarts. A deleted key's secrets are
+// dropped, so a later key with the same name starts afresh.
 func (k *Keys) keepReplaced(before *Keys, now time.Time) {
 	if before == nil {
 		return
@@ -51,7 +52,7 @@ func (k *Keys) keepReplaced(before *Keys, now time.Time) {
 		var candidates []formerSecret
 		for _, secret := range earlier[name] {
 			candidates = append(candidates, formerSecret{secret: secret, until: now.Add(former.Lifetime)})
-			if !isValid[secret] { // The lines of its own former secrets can no longer be opened.
+			if !isValid[secret] { // The lines sealed under it can no longer be decrypted.
 				candidates = append(candidates, before.others[secret].former...)
 			}
 		}

@@ -5,15 +5,16 @@ import (
 	"sync"
 )
 
-// Outbound returns a transport for servers outside the cluster. It trusts the member's authority beside those of the system,
-// and shows the member's certificate to a server that asks for one. When the files change, it makes new connections.
+// Outbound returns a transport for servers outside the cluster. It trusts the member's CA in addition to the
+// system's, and presents the member's certificate if the server requests one. It opens new connections when
+// the files change.
 func (t *TLS) Outbound() http.RoundTripper { return &outbound{tls: t} }
 
 type outbound struct {
 	tls *TLS
 
 	mu        sync.Mutex
-	of        *material // that transport uses
+	of        *material // the TLS material that transport was built from
 	transport *http.Transport
 }
 

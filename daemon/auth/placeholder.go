@@ -25,13 +25,14 @@ var (
 		`tidal|api|key|secret|token|password|value|goes|before|use|production)[-_.!]*)+)$`)
 	prompt          = regexp.MustCompile(`(?i:` + prompts + `)`)
 	instructionForm = regexp.MustCompile(`^(?i:replace[-_]with[-_](?:[a-z]+[-_])*(?:key|secret|token)|(?:[a-z]+[-_])+(?:key|secret|token)[-_](?:goes[-_])?here)$`)
-	// reminder may also be a part of a passphrase, or stand before a random key.
+	// reminder matches words that could also be part of a passphrase, or a prefix of a random key.
 	reminder = regexp.MustCompile(`(?i:(?:change|replace)[-_]?me|placeholder)`)
 )
 
 const prompts = `replace|change|insert|paste|your|here|placeholder|todo|fixme`
 
-// placeholder says which kind of placeholder a field is, within quotes or not; empty: it may be a key.
+// placeholder describes the kind of placeholder that field is, ignoring quotes, or returns "" if it may be a
+// key.
 func placeholder(field string) string {
 	field = unquoted(field)
 	switch {
@@ -53,8 +54,8 @@ func unquoted(field string) string {
 	return field
 }
 
-// doubt says why a key is probably not what its author meant; empty: there is no reason to think so. Such a key stays
-// valid, because clients may send it as it is written. alone reports that the line has no other field.
+// doubt returns a warning if key is probably not what its author intended, and "" otherwise. Such a key stays
+// valid, because clients may be sending it as written. alone means that it is the only field on its line.
 func doubt(key string, alone bool) string {
 	isRoles := func(cell string) bool {
 		_, err := parseRoles(strings.ToLower(cell))

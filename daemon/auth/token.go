@@ -20,13 +20,14 @@ func IsToken(credential string) bool {
 	return strings.HasPrefix(credential, "ey") && strings.Count(credential, ".") == 2
 }
 
-// claims are those of a scoped token.
+// claims holds a scoped token's JWT claims.
 type claims struct {
 	jwt.RegisteredClaims
 	api.Scope
 }
 
-// UnmarshalJSON refuses unknown claims and those that an unset variable has left empty, because they would hide nothing.
+// UnmarshalJSON rejects unknown claims, and empty ones such as an unset variable would produce, because they
+// would silently restrict nothing.
 func (c *claims) UnmarshalJSON(b []byte) error {
 	var given map[string]any
 	_ = json.Unmarshal(b, &given) // The decoder below reports the error.
@@ -46,16 +47,18 @@ func (c *claims) UnmarshalJSON(b []byte) error {
 // latestExpiry is in Unix seconds. JavaScript counts in milliseconds, and such a token would never expire.
 const latestExpiry = 1e11
 
-// earlyBy is how far nbf may be ahead. Libraries set it to the present of the backend, whose clock may be fast.
+// earlyBy is the leeway for nbf. Libraries set that claim to the backend's current time, and its clock may be
+// fast.
 const earlyBy = time.Minute
 
 var tokenParser = jwt.NewParser(jwt.WithValidMethods([]string{"HS256", "HS384", "HS512"}), jwt.WithExpirationRequired(), jwt.WithLeeway(earlyBy))
 
-// errSignature does not say whether a key has the name, because anybody may ask.
+// errSignature does not reveal whether the named key exists, because the caller is unauthenticated.
 var errSignature = fmt.Errorf("it is not signed with HS256, HS384 or HS512 using the key named by its kid header, which must be at least %d bytes long", api.MinSigningKeyBytes)
 
-// Verify returns the scope of a token, and the key that has signed it. Of the roles of that key, the token has only Search, which
-// Read includes, and Signal. The error says why the token is not valid now, and contains no secret.
+// Verify returns the key that signed token, and the token's scope. A token inherits only the key's Search
+// role (which Read implies) and Signal role. The error explains why the token is invalid, and contains no
+// secrets.
 func (k *Keys) Verify(token string) (Principal, api.Scope, error) {
 	if len(token) > api.MaxTokenBytes {
 		return Principal{}, api.Scope{}, fmt.Errorf("it has %d bytes, limit %d", len(token), api.MaxTokenBytes)
@@ -106,7 +109,7 @@ func signerOf(token *jwt.Token, candidates []apiKey) apiKey {
 	return candidates[0]
 }
 
-// checkSigned has the checks of a token that the parser leaves out.
+// checkSigned performs the token checks that the parser omits.
 func checkSigned(header map[string]any, expires time.Time) error {
 	switch _, critical := header["crit"]; {
 	case critical:

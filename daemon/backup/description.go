@@ -9,7 +9,8 @@ import (
 	"github.com/zeebo/blake3"
 )
 
-// checksumField is the field of a description that has the sum of all others. Descriptions of version 0.1.0 lack it.
+// checksumField is the description field that holds the checksum of all the others. Version 0.1.0 did not
+// write it.
 const checksumField = "checksum"
 
 // encodeDescription returns the file that describes b.
@@ -28,7 +29,7 @@ func encodeDescription(b Backup) ([]byte, error) {
 	}{descriptionOf(b), sum}, "", "  ")
 }
 
-// decodeDescription returns the backup that a file describes, or what is wrong with it.
+// decodeDescription parses and validates a backup description.
 func decodeDescription(text []byte) (Backup, error) {
 	var b description
 	if err := json.Unmarshal(text, &b); err != nil {

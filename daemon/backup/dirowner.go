@@ -10,10 +10,12 @@ import (
 	"github.com/tidaldb/tidal/daemon/durable/owner"
 )
 
-// admitOwner makes a new file or directory usable for the user to whom the store belongs. inherited is the result of owner.Inherit.
+// admitOwner makes a new file or directory usable by the store's owner. inherited is the result of
+// owner.Inherit.
 //
-// Root cannot give files away in a container without CAP_CHOWN, or on a share with root_squash. It then lends them. If that is
-// impossible too, the file is refused only if that user has saved backups here, whose next save or prune it would break.
+// Root cannot chown files in a container without CAP_CHOWN, or on a share with root_squash, so it falls back
+// to owner.Lend. If that fails too, it is an error only if the owner has saved backups here, because the file
+// would break their next save or prune.
 func (d Dir) admitOwner(file *os.File, inherited error) error {
 	if _, notGiven := errors.AsType[*owner.Error](inherited); inherited != nil && !notGiven {
 		return inherited
@@ -22,7 +24,7 @@ func (d Dir) admitOwner(file *os.File, inherited error) error {
 		return nil
 	}
 
-	// The parent of the file may be a directory that root has only lent, so the top of the store decides.
+	// The file's parent may itself still belong to root, so use the owner of the store's top directory.
 	path := d.Path
 	if filepath.Base(path) == "encrypted" {
 		path = filepath.Dir(path)
@@ -34,7 +36,8 @@ func (d Dir) admitOwner(file *os.File, inherited error) error {
 	return inherited
 }
 
-// hasBackupsOf reports whether the owner of a directory also owns a description in the store. It reports true if root may not list those.
+// hasBackupsOf reports whether top's owner also owns a backup description in the store. It returns true if
+// root is not allowed to list them.
 func (d Dir) hasBackupsOf(top fs.FileInfo) bool {
 	entries, err := os.ReadDir(d.file(backups))
 	return errors.Is(err, fs.ErrPermission) || slices.ContainsFunc(entries, func(e fs.DirEntry) bool {

@@ -9,32 +9,34 @@ import (
 	"github.com/tidaldb/tidal/daemon/api"
 )
 
-// EncryptedMarker begins the name of the file by which a store says that it is encrypted. It lies among the descriptions
-// and is not a valid one, so versions that know no encryption refuse to read or prune the store.
+// EncryptedMarker is the name prefix of the file that marks a store as encrypted. The file is kept among the
+// backup descriptions but is not a valid one, so versions without encryption support refuse to read or prune
+// the store.
 const EncryptedMarker = backups + "/encrypted-"
 
 // ErrEncrypted reports that an encrypted store was read as a plain one, as a member does.
 var ErrEncrypted = errors.New("the backup store is encrypted, and members have no keys; run tidalctl backup copy --identity FILE STORE DIRECTORY first, and restore from that directory")
 
-// Encrypting is a store that may encrypt its files, and may lack the key to read them again. Package crypt implements it,
-// which the daemon does not link.
+// Encrypting is a store that may encrypt its files, possibly without having the key to read them back.
+// Package crypt implements it.
 type Encrypting interface {
 	Store
-	// Prepare does what the first Put would do first, which takes several calls: it finds out whether the store is
-	// encrypted, and if write is set, makes it so where that is asked for.
+	// Prepare does the setup that would otherwise delay the first Put by several requests. It detects whether
+	// the store is encrypted and, if write is set, initializes encryption if that was requested.
 	Prepare(ctx context.Context, write bool) error
-	// Check reads the file name, which should have the contents of f, and returns a *DamagedError if it is not sound.
-	// False: the store is not encrypted, and nothing was read.
+	// Check verifies that the named file matches f, and returns a *DamagedError if not. It returns false
+	// without reading anything if the store is not encrypted.
 	Check(ctx context.Context, name string, f api.SnapshotFile) (bool, error)
-	// Adopt copies the file name, of size bytes before its encryption, from another store without decrypting it. False: the two
-	// are not encrypted for the same recipients, and nothing was copied.
+	// Adopt copies the named file from another store without decrypting it. size is the plaintext size. It
+	// returns false without copying anything unless both stores are encrypted for the same recipients.
 	Adopt(ctx context.Context, from Store, name string, size int64) (bool, error)
-	// Beneath returns the store that has the files as they are kept, under the same names.
+	// Beneath returns the underlying store, which holds the raw files under the same names.
 	Beneath(ctx context.Context) (Store, error)
 }
 
-// ReadFile copies the file name of a store to w. A *DamagedError reports that it is missing, or lacks the size or the sum of
-// f: what w has then is of no use. If w is io.Discard, an encrypted store needs no identity.
+// ReadFile copies the named file from s to w. It returns a *DamagedError if the file is missing or does not
+// match f's size and checksum, in which case the output must be discarded. If w is io.Discard, an encrypted
+// store needs no identity.
 func ReadFile(ctx context.Context, s Store, name string, f api.SnapshotFile, w io.Writer) (err error) {
 	if e, ok := s.(Encrypting); ok && w == io.Discard {
 		if checked, err := e.Check(ctx, name, f); checked || err != nil {

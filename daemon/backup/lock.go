@@ -14,32 +14,34 @@ import (
 	"time"
 )
 
-// Commands that change a store announce themselves with a file in locks/, and then look at those of the others. Of two
-// commands, at least one therefore sees the other, on any store that lists a file once it has accepted it.
+// A command that modifies a store first writes a lock file in locks/ and then lists the other locks. On any
+// store with list-after-write consistency, at least one of two concurrent commands therefore sees the other.
 //
-//   - A writer's lock has the sums of the files that it needs. It waits for the prunes that it finds before it looks at any file.
-//   - A prune's lock is empty, so that it fits on a full disk. A prune waits for nobody, and spares the files of the writers
-//     that it finds. Thus a writer may run for any time without holding up a prune.
+//   - A writer's lock lists the checksums of the files that it needs. The writer waits for any running prunes
+//     before it examines a file.
+//   - A prune's lock is empty, so that it fits on a full disk. A prune never waits, and keeps the files that
+//     running writers need. A writer can thus run for any length of time without blocking a prune.
 //
-// A writer renews its lock under a new name each time, because a store may forbid overwriting. The old names stay for longer than
-// they are respected, since a prune takes a lock that vanishes after its listing for a writer that has ended. A prune cannot change
-// its name, because a writer waits only for the names that it found first. If its lock cannot be overwritten, it lapses, and the
-// caller begins another prune.
+// A writer renews its lock under a new name each time, because a store may forbid overwriting. Old names are
+// kept until well after they expire, since a prune assumes that a lock that vanishes after being listed
+// belongs to a finished writer. A prune cannot rename its lock, because a writer waits only for the names
+// that it saw first. If a prune's lock cannot be overwritten, it lapses and the caller starts another prune.
 //
-// The age of a lock is the difference between two times of the store, so the clocks of the commands need not agree.
+// A lock's age is computed from two of the store's own timestamps, so the commands' clocks need not agree.
 const (
 	locks     = "locks"
 	lockWrite = locks + "/write-"
 	lockPrune = locks + "/prune-"
 
-	// A lock is written again every lockRenew. Its owner relies on it for lockValid after that, and the others respect it
-	// for lockExpiry. The difference is the time that a call may still be on its way.
+	// A lock is a lease, renewed every lockRenew. Its owner relies on it for lockValid after each renewal,
+	// and other commands respect it for lockExpiry. The difference allows for requests that are still in
+	// flight.
 	lockRenew  = 20 * time.Second
 	lockValid  = 2 * time.Minute
 	lockExpiry = 5 * time.Minute
 	// lockNames is how many of its names a writer keeps.
 	lockNames = int(2 * lockExpiry / lockRenew)
-	// lockPoll is how often a writer looks whether a prune has ended.
+	// lockPoll is how often a writer checks whether a prune has finished.
 	lockPoll = time.Second
 	// unlockTimeout bounds the removal of a lock, which also follows an interrupt.
 	unlockTimeout = 10 * time.Second
@@ -47,7 +49,7 @@ const (
 
 var lockName = regexp.MustCompile(`^locks/(write|prune)-[A-Z2-7]{26,}$`)
 
-// ErrLockLost reports that a command has ended because it could not renew its lock.
+// ErrLockLost reports that a command stopped because it could not renew its lock.
 var ErrLockLost = fmt.Errorf("the lock in the backup store was not renewed for %s, so other commands may have ignored it; run the command again", lockValid)
 
 // lock is a file in locks/ that this process keeps fresh until release.
@@ -58,7 +60,7 @@ type lock struct {
 	renewer sync.WaitGroup
 
 	mu      sync.Mutex
-	name    string    // of the last write that succeeded in time
+	name    string    // name used by the last timely renewal
 	renewed time.Time // when the last write that succeeded in time began
 }
 
@@ -101,7 +103,7 @@ func acquire(ctx context.Context, s Store, kind string, text []byte) (*lock, err
 	return l, nil
 }
 
-// held returns nil if the others have had to respect the lock all the time since it was acquired.
+// held returns nil if the lock has been valid continuously since it was acquired.
 func (l *lock) held() error {
 	l.mu.Lock()
 	defer l.mu.Unlock()
@@ -184,7 +186,7 @@ func (l *lock) awaitPrunes(ctx context.Context, waiting func(lock string)) error
 	return nil
 }
 
-// claimed returns the sums of the files that the writers among the locks need.
+// claimed returns the checksums of the files claimed by the writer locks in live.
 func claimed(ctx context.Context, s Store, live []string) (sums []string, err error) {
 	for _, name := range live {
 		if !strings.HasPrefix(name, lockWrite) {

@@ -10,11 +10,12 @@ import (
 	"github.com/tidaldb/tidal/daemon/api"
 )
 
-// A partial backup lacks shards that were unavailable. It has an empty file for each of them, missing.shard-3, because the
-// names of the files survive a copy by any version.
+// A partial backup omits shards that were unavailable. It contains an empty marker file for each, such as
+// missing.shard-3, because file names survive a copy by any version.
 //
-// Version 0.1.0 knows no partial backups, and would prune whole ones in their favour. So the description has its time in
-// partial_at, and a taken_at of the year 1, which makes it the oldest backup for that version.
+// Version 0.1.0 does not recognize partial backups, and would prune complete ones in their favour. The
+// description therefore stores its time in partial_at and sets taken_at to the year 1, so that version 0.1.0
+// treats it as the oldest backup.
 const partMissing = "missing"
 
 // missingFile returns the file that stands for a part that is left out.
@@ -33,7 +34,7 @@ func MissingShards(s api.Snapshot) (numbers []int) {
 	return numbers
 }
 
-// description is a backup as its JSON file has it.
+// description is the JSON representation of a backup.
 type description struct {
 	Backup
 	PartialAt time.Time `json:"partial_at,omitzero"`
@@ -72,7 +73,8 @@ func (c *Catalog) setPartialApart() {
 	})
 }
 
-// expendablePartial returns the partial backups that keep newer backups of either kind replace.
+// expendablePartial returns the partial backups that are superseded by at least keep newer backups of either
+// kind.
 func (c Catalog) expendablePartial(keep int, has map[string]Entry) (old []Backup) {
 	for _, b := range c.All() {
 		if len(b.MissingShards) > 0 && keep <= 0 {

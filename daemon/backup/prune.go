@@ -17,18 +17,18 @@ type Pruned struct {
 	Bytes   int64
 }
 
-// Prune removes all backups but the newest keep, the files that no other backup contains and no running command needs,
-// and what killed commands have left. A backup that lacks files does not count as one of the newest. Files that are younger
-// than a day stay, and so do those of other programs, damaged descriptions, and the files that these still name.
-// dry: it only says what it would do.
+// Prune removes all but the newest keep backups, any files that no remaining backup or running command needs,
+// and leftovers from killed commands. A backup with missing files does not count towards keep. Prune never
+// removes files less than a day old, other programs' files, corrupt descriptions, or the files that those
+// still refer to. If dry is set, it only reports what it would do.
 //
-// Deprecated: Use Pruner, which can also remove the log that continues the backups.
+// Deprecated: Use Pruner, which can also remove the archived log.
 func Prune(ctx context.Context, s Store, keep int, now time.Time, dry bool) (Pruned, error) {
 	return (&Pruner{Store: s, Keep: keep, Dry: dry}).Prune(ctx, now)
 }
 
-// expendable returns the backups after the newest keep that are complete, and the files of has that neither another
-// backup nor spared names.
+// expendable returns the backups that are older than the newest keep complete ones, and the files in has that
+// are neither used by a remaining backup nor listed in spared.
 func expendable(all []Backup, keep int, has map[string]Entry, spared []string) (old []Backup, unused []Entry) {
 	left := maps.Clone(has)
 	for _, sum := range spared {

@@ -19,18 +19,18 @@ type Pruner struct {
 	Progress func(Progress)
 }
 
-// Retention decides about files of a store that are written after a backup and are of no use without it.
+// Retention manages additional files that are written after a backup and are useless without it.
 type Retention interface {
 	// List is called with the lock held and before the descriptions are read, so that Decide gets the backup of every file
 	// that List has found.
 	List(ctx context.Context) error
-	// Decide gets the backups that Keep does not keep. It returns those of them that are to go, and its own files that go
-	// with them. complete reports whether the store has all files of a backup.
+	// Decide is given the backups that Keep does not retain. It returns the ones to remove, and its own files
+	// to remove with them. complete reports whether the store contains all of a backup's files.
 	Decide(c Catalog, old []Backup, complete func(Backup) bool) ([]Backup, []Entry)
 }
 
-// Prune removes the descriptions first and then the files, so an interruption leaves every remaining backup whole. After an
-// error, the result has what was removed until then.
+// Prune removes descriptions before files, so an interruption leaves every remaining backup intact. After an
+// error, the result lists what had been removed so far.
 func (p *Pruner) Prune(ctx context.Context, now time.Time) (Pruned, error) {
 	var l *lock
 	if !p.Dry {
@@ -86,7 +86,7 @@ func (p *Pruner) Prune(ctx context.Context, now time.Time) (Pruned, error) {
 	return out, nil
 }
 
-// choose returns the backups and the files to remove. live has the locks of the commands that are running.
+// choose returns the backups and files to remove. live lists the locks of running commands.
 func (p *Pruner) choose(ctx context.Context, live []string, now time.Time) (old []Backup, files []Entry, err error) {
 	spared, err := claimed(ctx, p.Store, live)
 	if err != nil {

@@ -16,7 +16,7 @@ import (
 	"github.com/tidaldb/tidal/daemon/api"
 )
 
-// checks is how many files of the store are read at the same time before they are reused.
+// checks is the number of existing files that are verified concurrently before reuse.
 const checks = 4
 
 // Save is Saver.Save for a caller that needs only the backup.
@@ -38,23 +38,24 @@ type Saver struct {
 	// copiedFiles and copiedBytes count what all calls of Save have put into the store.
 	copiedFiles int
 	copiedBytes int64
-	// unusable has the sums of the stored files that failed their check and are not replaced yet, with true for damage and
-	// false for an error of the store. A snapshot may expire during the checks; the next call then copies these at once.
+	// unusable holds the checksums of stored files that failed verification and have not been replaced yet.
+	// The value is true for corruption and false for a store error. If the snapshot expires during
+	// verification, the next call copies these files first.
 	unusable map[string]bool
 }
 
 // Saved is a backup, and what it took to save it.
 type Saved struct {
 	Backup
-	// CheckedBytes is the size of the files that the store had already, and that were read and found to be sound.
+	// CheckedBytes is the size of the files that were already in the store and passed verification.
 	CheckedBytes int64
-	// Repaired has the names of the store's files that were damaged, and were replaced from the source.
+	// Repaired lists the corrupt files in the store that were replaced from the source.
 	Repaired []string
 }
 
-// Save stores a snapshot as a backup. Every file of it has had its sum compared when Save returns nil: a new one on its way
-// into the store, and one that is there already by reading it. Sound files are not transferred again, so that after an
-// error another call goes on where this one ended. Save waits for a prune that is running.
+// Save stores snapshot s as a backup. On success, every file's checksum has been verified: new files during
+// upload, and existing files by reading them back. Intact files are not transferred again, so after an error
+// another call resumes where this one stopped. Save waits for any running prune.
 func (v *Saver) Save(ctx context.Context, s api.Snapshot, from Source, now time.Time) (Saved, error) {
 	if err := check(s); err != nil {
 		return Saved{}, err
@@ -87,7 +88,7 @@ func (v *Saver) Save(ctx context.Context, s api.Snapshot, from Source, now time.
 	if err := v.To.Sync(ctx, names); err != nil {
 		return Saved{}, err
 	}
-	// Older versions prune without a look at the locks.
+	// Older versions ignore locks when they prune.
 	has, err := contents(ctx, v.To)
 	if err != nil {
 		return Saved{}, err
@@ -102,10 +103,11 @@ func (v *Saver) Save(ctx context.Context, s api.Snapshot, from Source, now time.
 	return out, nil
 }
 
-// describe writes the description, which makes the files a backup, and returns the backup as the store has it.
+// describe commits the backup by writing its description, and returns the backup as stored.
 //
-// An idle cluster offers the same snapshot again. Its description then keeps the earliest Until, since a later one would drop the
-// moments between the two from the range that begins with the backup. If the store refuses to overwrite it, all of it stays.
+// An idle cluster offers the same snapshot again. The description then keeps the earliest Until, since a
+// later one would drop the time in between from the backup's recovery window. If the store forbids
+// overwriting, the old description is kept unchanged.
 func describe(ctx context.Context, l *lock, b Backup) (Backup, error) {
 	name := descriptionName(b.ID)
 	text, err := readText(ctx, l.store, name)
@@ -136,7 +138,7 @@ func describe(ctx context.Context, l *lock, b Backup) (Backup, error) {
 	return b, l.held()
 }
 
-// store sees to it that the store has a sound copy of each file.
+// store ensures that the store contains an intact copy of each file.
 func (v *Saver) store(ctx context.Context, from Source, files []api.SnapshotFile, out *Saved) error {
 	has, err := contents(ctx, v.To)
 	if err != nil {
@@ -224,7 +226,8 @@ func (v *Saver) transfer(ctx context.Context, from Source, files []api.SnapshotF
 	})
 }
 
-// Copied returns how many files, of how many bytes, all calls of Save have put into the store. They stay there after a failure.
+// Copied returns the number and total size of the files that all calls to Save have uploaded. They remain in
+// the store after a failure.
 func (v *Saver) Copied() (files int, bytes int64) {
 	v.mu.Lock()
 	defer v.mu.Unlock()

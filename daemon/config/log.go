@@ -6,11 +6,12 @@ import (
 	"time"
 )
 
-// Log says what a member logs, and how. It has no keys in the topology file, because an operator changes it for one member.
+// Log holds a member's logging settings. They are not in the topology file, because operators change them per
+// member.
 type Log struct {
-	JSON  bool // one JSON object in each line; otherwise key=value
+	JSON  bool // one JSON object per line; otherwise key=value
 	Level slog.Level
-	Slow  time.Duration // a request that takes this long is logged; 0: the default of package httpd
+	Slow  time.Duration // slow request threshold; 0 uses package httpd's default
 }
 
 func logOptions(flags Flags, getenv func(string) string, ps *problems) (l Log) {

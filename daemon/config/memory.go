@@ -1,7 +1,7 @@
 package config
 
-// state returns the settings of the store. Their defaults follow limit, the bytes of memory that the member may use; 0: it has
-// no limit.
+// state returns the state store's settings. The defaults scale with limit, the member's memory limit in
+// bytes, which is 0 if there is none.
 func (d *document) state(limit int64, ps *problems) State {
 	var cache, columns size = 32 << 20, 512 << 20
 	if limit > 0 {
@@ -15,6 +15,6 @@ func (d *document) state(limit int64, ps *problems) State {
 	}
 }
 
-// wholeMiB rounds to the nearest MiB. A limit that follows from a rounded GOMEMLIMIT then gives the same defaults as that of the
-// container.
+// wholeMiB rounds to the nearest MiB, so that a limit derived from a rounded GOMEMLIMIT gives the same
+// defaults as the container's limit.
 func wholeMiB(bytes int64) size { return size((bytes + 1<<19) >> 20 << 20) }

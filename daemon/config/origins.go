@@ -9,26 +9,26 @@ import (
 	"time"
 )
 
-// EnvCORSOrigins names the variable that replaces http.cors_origins. Its origins are separated by commas.
+// EnvCORSOrigins is the environment variable that overrides http.cors_origins with a comma-separated list.
 const EnvCORSOrigins = "TIDAL_CORS_ORIGINS"
 
-// AnyOrigin, among the origins, allows the pages of every site.
+// AnyOrigin is the wildcard that allows every origin.
 const AnyOrigin = "*"
 
-// HTTP configures the API of clients.
+// HTTP configures the client API.
 type HTTP struct {
-	// CORSOrigins are the sites whose pages may call the API, as browsers write them in the header Origin, or AnyOrigin.
-	// Empty: none may.
+	// CORSOrigins lists the origins that may call the API, as browsers write them in the Origin header, or
+	// AnyOrigin. If it is empty, none may.
 	CORSOrigins []string
 	// IdleTimeout is how long a connection may wait for its next request: 1 s to 24 h.
 	IdleTimeout time.Duration
-	// Drain is how long a member that is told to stop lets its clients leave first, at most: 0 to 10 minutes.
+	// Drain is the maximum time that a stopping member spends draining client connections: 0 to 10 minutes.
 	Drain time.Duration
-	// Rates are the requests per second that API keys may send to this member, by their names: 1 to 1,000,000.
+	// Rates holds this member's rate limits by API key name, in requests per second: 1 to 1,000,000.
 	Rates map[string]int
 }
 
-// http returns the settings of the API. hasKeys says whether clients need a key.
+// http returns the API settings. hasKeys reports whether API keys are required.
 func (doc *document) http(getenv func(string) string, hasKeys bool, ps *problems) HTTP {
 	origins := doc.HTTP.CORSOrigins.value
 	where := Problem{File: ps.file, Line: doc.HTTP.CORSOrigins.line, Key: "http.cors_origins"}

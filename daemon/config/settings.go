@@ -5,7 +5,8 @@ import (
 	"strings"
 )
 
-// Settings returns the values in effect as text, by their keys in the file. It has no secret.
+// Settings returns the effective settings as strings, keyed as in the configuration file. It includes no
+// secrets.
 func (c *Config) Settings() map[string]string {
 	r, m, e, db := c.Replication, c.Membership, c.Events, c.Events.MySQL
 	blocks := map[string]map[string]any{

@@ -14,7 +14,7 @@ import (
 	"github.com/tidaldb/tidal/daemon/ident"
 )
 
-// applied adds the record of a line of that kind.
+// applied decodes a line of kind "applied" and adds its record.
 func (d *Decoder) applied() error {
 	if !d.KeepsApplied {
 		return api.NewProblem(api.CodeCapabilityMissing, "a line of kind applied needs the applied capability, which the log does not use yet")
@@ -115,7 +115,7 @@ func parseHash(field, text string) ([16]byte, error) {
 	return [16]byte(b), nil
 }
 
-// optionalHash is parseHash, and returns zeros for an empty text.
+// optionalHash is like parseHash, but returns zeros for an empty string.
 func optionalHash(field, text string) ([16]byte, error) {
 	if text == "" {
 		return [16]byte{}, nil
@@ -123,7 +123,7 @@ func optionalHash(field, text string) ([16]byte, error) {
 	return parseHash(field, text)
 }
 
-// keyedSignal adds the record of a line that has the field key_hash.
+// keyedSignal decodes a signal line with a key_hash field and adds its record.
 func (d *Decoder) keyedSignal(kind string, key field) error {
 	if kind != api.KindSignal || has(d.found, "key") {
 		return api.BadField(key.name, "only a signal without a key can have it")

@@ -7,7 +7,7 @@ import (
 	"github.com/tidaldb/tidal/daemon/command"
 )
 
-// deleteCollection adds the record for a line of a change feed that deletes a collection.
+// deleteCollection adds the record for a change feed line that deletes a collection.
 func (d *Decoder) deleteCollection(fields []field) error {
 	c, err := d.only(fields, "collection")
 	if err != nil {
@@ -20,8 +20,8 @@ func (d *Decoder) deleteCollection(fields []field) error {
 	return nil
 }
 
-// reweigh adds the record for a line of a change feed that changes the half-life or weights. It keeps the time of the change, so that
-// earlier signals have the same scores in both clusters.
+// reweigh adds the record for a change feed line that changes the half-life or signal weights. It preserves
+// the time of the change, so that earlier signals have the same scores in both clusters.
 func (d *Decoder) reweigh(fields []field) (err error) {
 	if !slices.ContainsFunc(fields, func(f field) bool { return f.name == "schema" }) {
 		return d.missing("schema")

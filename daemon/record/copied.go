@@ -9,29 +9,30 @@ import (
 	"github.com/tidaldb/tidal/daemon/entity"
 )
 
-// copied is what the rows of a snapshot contain, so that no change is applied twice.
+// copied tracks which changes a snapshot's rows already include, so that no change is applied twice.
 //
-// A snapshot is read in pieces, each from a newer state: as_of. The changes since the first piece follow, and some are
-// in the rows of later pieces. The rows come in the order of their keys: by kind, in the order of rowKinds, then by
-// collection and item. So few numbers say for each item which state its row shows. Where there is no row, an older state
-// is assumed: then all changes of the item are applied, its deletion included.
+// A snapshot is read in pieces, each from a newer state, identified by as_of. It is followed by all changes
+// since the first piece, some of which are already included in later pieces. Rows arrive in key order: by
+// kind, as in rowKinds, then by collection and item. A few boundaries are therefore enough to determine the
+// state that any item's row was read from. For an item without a row, an older state is assumed, so all its
+// changes are applied, including its deletion.
 type copied struct {
-	whole bool             // the snapshot is known from its beginning
-	rows  bool             // others than schemas have come
+	whole bool             // the snapshot has been seen from its start
+	rows  bool             // rows other than schemas have been seen
 	views map[place][]view // by kind and collection, ascending by item
 	last  uint64           // as_of of the last row
 	// passed is the as_of of the last row that is not a schema: the keys after that row were read from this state or a later one.
 	// A schema that is sent again says nothing about the keys without a row that the snapshot passed before it.
 	passed uint64
-	// schemas has the half-life and the weights in the last row of each collection's schema.
+	// schemas holds the half-life and weights from each collection's latest schema row.
 	schemas map[string]entity.Schema
-	// deleted has the items whose deletion was not left out. What the snapshot contains of them
-	// is gone from the copy, so that every later change counts.
+	// deleted holds the items whose deletion was applied. Their snapshot data is gone from the copy, so all
+	// later changes must be applied too.
 	deleted map[place]bool
-	salt    entity.Salt // of the interactions in the snapshot; zero: it has none
+	salt    entity.Salt // salt of the snapshot's interactions; zero if there are none
 }
 
-// view says which state the rows show, from an item on.
+// view records that the rows starting at item from were read at log index asOf.
 type view struct {
 	from string
 	asOf uint64
@@ -40,12 +41,12 @@ type view struct {
 // maxDeleted bounds the memory for items that are deleted while they are copied.
 const maxDeleted = 100_000
 
-// rowKinds are the kinds of rows in the order in which a snapshot contains them, without hard negatives: the newest one
-// of these decides, however often they are applied.
+// rowKinds lists the row kinds in snapshot order. It omits hard negatives, for which the last write wins and
+// replays are harmless.
 var rowKinds = []string{api.KindSchema, api.KindItem, api.KindTotals, api.KindEmbedding}
 
-// row notes a row of a snapshot. It returns false if the row must be left out: its collection was created after the
-// schemas were sent, and all changes of it follow.
+// row records a snapshot row. It returns false if the row must be skipped because its collection was created
+// after the schemas were sent, in which case all of the collection's changes follow.
 func (c *copied) row(p place, asOf uint64) bool {
 	if c.views == nil {
 		c.views, c.deleted, c.schemas = map[place][]view{}, map[place]bool{}, map[string]entity.Schema{}
@@ -70,8 +71,9 @@ func (c *copied) row(p place, asOf uint64) bool {
 	return true
 }
 
-// reweighs notes the schema in a row, and reports whether it has another half-life or weight than the row that was sent before.
-// The copy may have totals by now, which would prevent a plain declaration; and the rows that follow need the new schema.
+// reweighs records a schema row and reports whether its half-life or weights differ from the previous one.
+// The copy may have signal totals by now, which rules out a plain declaration, but the following rows need
+// the new schema.
 func (c *copied) reweighs(collection string, s entity.Schema) bool {
 	before, sent := c.schemas[collection]
 	kept := entity.Schema{HalfLife: s.HalfLife}
@@ -82,26 +84,27 @@ func (c *copied) reweighs(collection string, s entity.Schema) bool {
 	return sent && c.rows && before.Reweighs(&s)
 }
 
-// skips reports whether the snapshot contains a change.
+// skips reports whether the snapshot already includes the change to p at index.
 func (c *copied) skips(p place, index uint64) (bool, error) {
-	if index > c.last { // as are all later ones
+	if index > c.last { // This and all later changes are newer than the snapshot.
 		*c = copied{}
 		return false, nil
 	}
 	item := place{collection: p.collection, item: p.item}
-	if p.kind == api.KindDeleteCollection { // its rows are gone from the copy, as are those of a later collection with the name
+	if p.kind == api.KindDeleteCollection { // This also removes the rows of any later collection with the same name.
 		c.deleted[place{collection: strings.Clone(p.collection)}] = true
 	}
 	if c.deleted[item] || c.deleted[place{collection: p.collection}] {
 		return false, nil
 	}
 	switch p.kind {
-	case api.KindHardNeg, api.KindDeleteUser, api.KindInteraction: // whose order in the log decides
+	case api.KindHardNeg, api.KindDeleteUser, api.KindInteraction: // These must be replayed in log order.
 		return false, nil
 	case api.KindSignal:
 		return index <= c.shown(api.KindTotals, p), nil
 	case api.KindDelete:
-		// With a salt, the interactions of earlier signals were repeated, and only the deletion takes them back.
+		// With a salt, the interactions of earlier signals were replayed, and only the deletion removes them
+		// again.
 		if index <= c.shown(api.KindItem, p) && c.salt == (entity.Salt{}) {
 			return true, nil
 		}
@@ -115,8 +118,8 @@ func (c *copied) skips(p place, index uint64) (bool, error) {
 	return index <= c.shown(p.kind, p), nil
 }
 
-// shown returns up to which log entry the snapshot contains the changes of a kind of p. Later kinds are read from later
-// states.
+// shown returns the log index up to which the snapshot includes p's changes of the given kind. Later kinds
+// are read from later states.
 func (c *copied) shown(kind string, p place) (asOf uint64) {
 	for _, k := range rowKinds {
 		all := c.views[place{kind: k, collection: p.collection}]
@@ -124,7 +127,7 @@ func (c *copied) shown(kind string, p place) (asOf uint64) {
 		switch {
 		case k != api.KindSchema:
 			i = sort.Search(len(all), func(i int) bool { return all[i].from > p.item })
-		case kind != api.KindSchema: // the first time: a schema that changes is sent again
+		case kind != api.KindSchema: // Use the first schema row, since a changed schema is sent again.
 			i = min(i, 1)
 		}
 		if i > 0 {

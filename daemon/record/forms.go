@@ -14,9 +14,10 @@ import (
 	"github.com/tidaldb/tidal/daemon/api"
 )
 
-// This file has the forms in which clients write a value, besides the plain one, and the causes of texts that are no JSON.
+// This file handles the alternative ways in which clients write values, and explains why input is not valid
+// JSON.
 
-// TrimBOM removes the byte order mark of UTF-8, with which programs on Windows begin a file.
+// TrimBOM removes the UTF-8 byte order mark that Windows programs put at the start of a file.
 func TrimBOM(text []byte) []byte { return bytes.TrimPrefix(text, []byte("\ufeff")) }
 
 // Blank reports whether a line of a stream is empty, except for white space and a byte order mark.
@@ -24,7 +25,7 @@ func Blank(line []byte) bool {
 	return len(line) == 0 || line[0] != '{' && len(bytes.TrimSpace(TrimBOM(line))) == 0
 }
 
-// null reports whether the value of f is null, which leaves an optional field out.
+// null reports whether f is null, which is equivalent to omitting an optional field.
 func (f field) null() bool { return f.value[0] == 'n' }
 
 // exactFloatDigits is the number of decimal digits that survive in a 64-bit float.
@@ -32,8 +33,8 @@ const exactFloatDigits = 15
 
 var errInexactID = errors.New("a numeric id must be an integer, written with all its digits; or send it as a string")
 
-// numericID returns the id that a JSON number stands for: its digits, however many. A client that holds its ids in floats
-// writes 7.0, which is the id 7 unless the float may have lost digits. The result is a part of v.
+// numericID converts a JSON number to an id, keeping all its digits. A client that stores ids as floats
+// writes 7.0, which is accepted as 7 unless the float may have lost precision. The result aliases v.
 func numericID(v jsontext.Value) (string, error) {
 	if whole, ok := bytes.CutSuffix(v, []byte(".0")); ok && len(whole) <= exactFloatDigits {
 		v = whole
@@ -44,7 +45,7 @@ func numericID(v jsontext.Value) (string, error) {
 	return unsafe.String(unsafe.SliceData(v), len(v)), nil
 }
 
-// numberIn returns the JSON number that text consists of.
+// numberIn returns text as a JSON number, or false if it is not one.
 func numberIn(text string) (jsontext.Value, bool) {
 	v := jsontext.Value(strings.TrimSpace(text))
 	return v, v.Kind() == '0' && v.IsValid()
@@ -94,8 +95,8 @@ func unmarshalTime(dec *jsontext.Decoder, t *time.Time) error {
 	return err
 }
 
-// OtherFormat returns a refusal that names the format of a text that is evidently no JSON in UTF-8, and nil for any other text.
-// The error of a parser would only name the first byte of it.
+// OtherFormat returns an error that identifies the format of text if it is clearly not UTF-8 JSON, and nil
+// otherwise. A parser error would only point at the first byte.
 func OtherFormat(text []byte) error {
 	start := bytes.TrimSpace(TrimBOM(text))
 	start = start[:min(len(start), 256)]
@@ -113,7 +114,8 @@ func OtherFormat(text []byte) error {
 	return nil
 }
 
-// NoLine returns a refusal that says why the beginning of a line cannot be that of a record, and nil if it can.
+// NoLine returns an error that explains why start cannot be the beginning of a record line, or nil if it can
+// be.
 func NoLine(start []byte) error {
 	if err := OtherFormat(start); err != nil {
 		return err
@@ -124,7 +126,7 @@ func NoLine(start []byte) error {
 	return nil
 }
 
-// lineRefusal explains the error of a line that is not one JSON object.
+// lineRefusal returns a more helpful version of err for a line that is not a single JSON object.
 func lineRefusal(line []byte, err error) error {
 	if cause := NoLine(line); cause != nil {
 		return cause
@@ -141,7 +143,7 @@ func lineRefusal(line []byte, err error) error {
 	return refusal(err)
 }
 
-// bodyRefusal explains the error of a body that was refused.
+// bodyRefusal returns a more helpful version of err for an invalid request body.
 func bodyRefusal(body []byte, err error) error {
 	if err == nil {
 		return nil

@@ -27,7 +27,7 @@ func (ids *IDs) UnmarshalJSON(text []byte) error {
 		if err != nil {
 			return err
 		}
-		*ids = append(*ids, strings.Clone(id)) // id is a part of text, which the caller may reuse
+		*ids = append(*ids, strings.Clone(id)) // id aliases text, which the caller may reuse
 	}
 	return nil
 }

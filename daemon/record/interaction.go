@@ -6,7 +6,7 @@ import (
 	"github.com/tidaldb/tidal/daemon/entity"
 )
 
-// interaction adds the record of a line of that kind.
+// interaction decodes a line of kind "interaction" and adds its record.
 func (d *Decoder) interaction(fields []field) (err error) {
 	var i command.Interaction
 	var others []field
@@ -57,8 +57,9 @@ func (d *Decoder) hash(f field) ([16]byte, error) {
 	return parseHash(f.name, text)
 }
 
-// interactAgain handles a change that the snapshot contains. Of a signal, the interaction is repeated: the changes before it that
-// were not left out may have deleted the user, created the item, or made another item the newest one.
+// interactAgain handles a change that the snapshot already includes. For a signal, it replays the
+// interaction, because earlier replayed changes may have deleted the user, created the item, or made another
+// item the most recent.
 func (d *Decoder) interactAgain(of place) error {
 	if of.kind != api.KindSignal || d.copied.salt == (entity.Salt{}) {
 		return nil

@@ -68,8 +68,8 @@ func (d *Decoder) item(fields []field, size int, nested bool) (err error) {
 	return nil
 }
 
-// namesChecked is for a value that was read before, which has refused repeated names. Looking for them again would take a map of all
-// keys of each object, which is most of the memory that an item with a large map needs.
+// namesChecked skips the duplicate name check for values that have already passed it. The check needs a map
+// of every object's keys, which dominates the memory used for an item with a large map.
 var namesChecked = jsontext.AllowDuplicateNames(true)
 
 // canonical writes fields to d.attrs as one object in the form in which attributes are stored: see

@@ -7,11 +7,12 @@ import (
 	"github.com/tidaldb/tidal/daemon/entity"
 )
 
-// Patch is a JSON Merge Patch (RFC 7396) for the attributes of an item, in canonical form.
+// Patch is a JSON Merge Patch (RFC 7396) for an item's attributes, in canonical form.
 type Patch []byte
 
-// Patch reads the body of a request that patches the item id. As in an item, the fields id and collection are no attributes: id
-// must be that of the item, and collection replaces an empty d.Collection or must equal it. With d.Nested, the patch is in attrs.
+// Patch decodes the body of a request to patch item id. As in an item, the id and collection fields are not
+// attributes: id must match the item's, and collection must match d.Collection, or sets it if it is empty. If
+// d.Nested is set, the patch is in the attrs field.
 func (d *Decoder) Patch(body []byte, id string) (_ Patch, err error) {
 	d.reset(body)
 	d.found, err = d.fields(d.found[:0])
@@ -61,7 +62,8 @@ func (d *Decoder) Patch(body []byte, id string) (_ Patch, err error) {
 	return d.attrs, nil
 }
 
-// Apply returns the attributes of an item after the patch. Both are in canonical form. Error: *api.Problem if they are too large.
+// Apply returns attrs with the patch applied. Both input and output are in canonical form. It returns an
+// *api.Problem if the result is too large.
 func (p Patch) Apply(attrs []byte) ([]byte, error) {
 	var d Decoder
 	d.reset(appendMerged(nil, attrs, p))
@@ -79,7 +81,8 @@ func (p Patch) Apply(attrs []byte) ([]byte, error) {
 	return d.attrs, nil
 }
 
-// appendMerged appends target after patch, with the members of objects in no order. A target that is no object has no members.
+// appendMerged applies patch to target and appends the result to b, with object members unsorted. A target
+// that is not an object is treated as empty.
 func appendMerged(b, target, patch []byte) []byte {
 	if patch[0] != '{' {
 		return append(b, patch...)
@@ -92,7 +95,7 @@ func appendMerged(b, target, patch []byte) []byte {
 		}
 		b = append(append(append(b, '"'), key...), '"', ':')
 	}
-	patched := map[string][]byte{} // the former value of each member of patch; nil: there is none
+	patched := map[string][]byte{} // previous value of each patched member, or nil
 	for key := range entity.Members(patch) {
 		patched[string(key)] = nil
 	}

@@ -15,7 +15,7 @@ func PatchSchema(have *api.Schema, patch []byte) (s entity.Schema, sharded bool,
 	var r reader
 	r.reset(patch)
 	_, err = r.fields(nil)
-	if err == nil { // for the same errors as a whole schema has, such as for a name that is given twice
+	if err == nil { // Report the same errors as for a full schema, such as duplicate names.
 		err = r.end()
 	}
 	if err != nil {
@@ -41,7 +41,7 @@ func PatchSchema(have *api.Schema, patch []byte) (s entity.Schema, sharded bool,
 	}
 
 	s, sharded, err = Schema(text)
-	if have.HistoryRetention != "" && s.Retention == 0 { // A declaration without it would keep it.
+	if have.HistoryRetention != "" && s.Retention == 0 { // Omitting the setting would keep its current value.
 		s.Retention = entity.DefaultRetention(s.HalfLife)
 	}
 	return s, sharded, err
@@ -63,7 +63,7 @@ func generic(text []byte) (object map[string]any, err error) {
 	return object, err
 }
 
-// mergeSettings changes target, which may be nil, as patch says.
+// mergeSettings applies the merge patch to target, which may be nil, and returns it.
 func mergeSettings(target, patch map[string]any) map[string]any {
 	if target == nil {
 		target = map[string]any{}

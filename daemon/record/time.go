@@ -20,7 +20,8 @@ var (
 	maxTime = time.Date(9999, 12, 31, 23, 59, 59, 999_000_000, time.UTC).UnixMilli()
 )
 
-// The size of a Unix time gives its unit. Seconds and milliseconds begin in March 1973, the finer units in September 2001.
+// The unit of a Unix timestamp is inferred from its magnitude. The ranges for seconds and milliseconds start
+// in March 1973, and the finer units in September 2001.
 const (
 	leastSeconds      = 1e8
 	leastMilliseconds = 1e11
@@ -36,7 +37,7 @@ var (
 	errTooEarly  = errors.New("is too small for a Unix time: it would be before March 1973; write a date like 2026-03-01T12:00:00Z")
 )
 
-// time reads the time of a signal, in Unix milliseconds.
+// time parses a signal's timestamp into Unix milliseconds.
 func (d *Decoder) time(f field) (int64, error) {
 	if k := f.value.Kind(); k != '"' && k != '0' {
 		return 0, wants(d.named(f.name), "a timestamp", f.value)
@@ -61,8 +62,9 @@ func parseTime(v jsontext.Value) (ms int64, err error) {
 	return ms, err
 }
 
-// unixTime converts a JSON number to milliseconds. A small positive number is more likely a year, a date like 20260301 or the
-// day number of a spreadsheet than a moment of 1970, so it is refused. Zero and negative numbers are milliseconds.
+// unixTime converts a JSON number to milliseconds. It rejects small positive numbers, which are more likely a
+// year, a date like 20260301 or a spreadsheet serial date than a time in 1970. Zero and negative numbers are
+// treated as milliseconds.
 func unixTime(number []byte) (int64, error) {
 	n, err := strconv.ParseInt(string(number), 10, 64)
 	var fraction float64
@@ -94,7 +96,8 @@ var spelledTime = regexp.MustCompile(`(?i)^(\d{4})[-/]?(\d\d)[-/]?(\d\d)` +
 	`(?:[T ](\d\d):?(\d\d)(?::?(\d\d)([.,]\d+)?)?` +
 	` ?(?:Z|UTC|GMT|([+-]\d\d)(?::?(\d\d))?(?: [A-Z]{3,5}| [+-]\d{2,4})?)?(?:\[[\w/+-]+\])?)?$`)
 
-// textTime converts the text of a time to milliseconds. A time without a zone is in UTC, never in the zone of a member.
+// textTime parses a timestamp string into Unix milliseconds. A timestamp without a zone is in UTC, never in
+// the member's local zone.
 func textTime(text string) (int64, error) {
 	if t, err := time.Parse(time.RFC3339, text); err == nil {
 		return t.UnixMilli(), nil
@@ -103,7 +106,7 @@ func textTime(text string) (int64, error) {
 	if number, ok := numberIn(text); ok {
 		return unixTime(number)
 	}
-	layout := "Mon, 02 Jan 2006 15:04:05 GMT" // of HTTP, and of JavaScript's toUTCString
+	layout := "Mon, 02 Jan 2006 15:04:05 GMT" // used by HTTP and JavaScript's toUTCString
 	if m := spelledTime.FindStringSubmatch(text); m != nil {
 		for i, missing := range [...]string{4: "00", 5: "00", 6: "00", 8: "+00", 9: "00"} {
 			if m[i] == "" {

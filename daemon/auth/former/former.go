@@ -1,19 +1,20 @@
-// Package former writes and reads the lines of a key file that keep a replaced secret of an API key.
+// Package former reads and writes the key file lines that preserve an API key's previous secret after a
+// rotation.
 //
-// The secret is part of the hash of an idempotency key. So a member needs the replaced secret to recognize a write that a client
-// repeats with the new one, and the key file is what every member has after a restart or a join.
+// The secret is part of an idempotency key's hash, so a member needs the previous secret to recognize a write
+// that a client retries with the new one. It is kept in the key file because every member has that file after
+// a restart or a join.
 //
 //	#former-secret until=2027-01-04T08:30:00Z SEALED
 //
-// The line is a comment for releases that do not know it, and has three fields like a key, for scripts that split every line.
-// SEALED is in unpadded base64url:
+// Older releases treat the line as a comment. It has three fields, like a key line, for the sake of scripts
+// that split every line. SEALED is unpadded base64url:
 //
-//	| id of the successor 8 | nonce 12 | the former secret, under AES-256-GCM | tag 16 |
+//	| successor id 8 | nonce 12 | previous secret, encrypted with AES-256-GCM | tag 16 |
 //
-// The id and the cipher's key are derived from the secret that took over, the successor. Thus the line reveals nothing by itself,
-// cannot be turned back into a key by an edit, and has no effect once its API key is revoked.
-//
-// Callers: auth reads the lines, and tidalctl writes them.
+// The id and the encryption key are derived from the new secret, called the successor. The line therefore
+// reveals nothing on its own, cannot be edited back into a valid key, and has no effect once its API key is
+// revoked.
 package former
 
 import (
@@ -29,12 +30,13 @@ import (
 	"github.com/zeebo/blake3"
 )
 
-// Lifetime is how long a replaced secret is needed. It is twice the longest life of an idempotency key, because a repetition can renew
-// a receipt that the replaced secret has left, and a member can get the new key file late.
+// Lifetime is how long a previous secret is needed. It is twice the maximum lifetime of an idempotency key,
+// because a retry can renew a receipt created with the previous secret, and a member may receive the new key
+// file late.
 const Lifetime = 48 * time.Hour
 
-// MaxPerKey is how many former secrets of one API key a member uses. Each adds 32 bytes to a write for every idempotency key, and the
-// largest operation of an outbox must still fit into a frame.
+// MaxPerKey is the maximum number of previous secrets that a member uses per API key. Each adds 32 bytes to a
+// write for every idempotency key, and the largest outbox operation must still fit in a frame.
 const MaxPerKey = 8
 
 const (
@@ -44,7 +46,7 @@ const (
 	keyBytes = 32
 )
 
-// ErrForm reports a line that begins like that of a former secret, and is none. It contains nothing of the line.
+// ErrForm reports a malformed #former-secret line. It does not quote the line.
 var ErrForm = errors.New("expected " + marker + " until=TIME TEXT on a line of its own, as \"tidalctl keys former\" prints it")
 
 // ID identifies a successor, so that a reader need not try every secret on every line.
@@ -60,14 +62,14 @@ type Secret struct {
 	sealed []byte
 }
 
-// derive returns the id of a successor, and the key under which its former secrets are sealed.
+// derive returns successor's id and the key that encrypts its previous secrets.
 func derive(successor string) (id ID, key []byte) {
 	material := make([]byte, idBytes+keyBytes)
 	blake3.DeriveKey("tidal former secret 1", []byte(successor), material)
 	return ID(material[:idBytes]), material[idBytes:]
 }
 
-// IDOf returns the Successor of all that is sealed under this secret.
+// IDOf returns the Successor id of any Secret sealed under successor.
 func IDOf(successor string) ID {
 	id, _ := derive(successor)
 	return id
@@ -80,12 +82,12 @@ func newCipher(key []byte) cipher.AEAD {
 	}
 	gcm, err := cipher.NewGCMWithRandomNonce(block)
 	if err != nil {
-		panic(err) // The block is one of AES.
+		panic(err) // AES has the block size that GCM needs.
 	}
 	return gcm
 }
 
-// Seal returns the secret that successor replaces at the time now.
+// Seal encrypts secret under successor, which replaces it at now.
 func Seal(secret, successor string, now time.Time) Secret {
 	id, key := derive(successor)
 	return Secret{
@@ -114,13 +116,13 @@ func (s Secret) Line() string {
 	return fmt.Sprintf("%s until=%s %s", marker, s.Until.Format(time.RFC3339), text)
 }
 
-// IsLine reports whether a line of a key file is meant to have a former secret. That includes one that was appended to a comment
+// IsLine reports whether line is meant to be a #former-secret line, even if it was appended to a comment
 // without a line feed.
 func IsLine(line string) bool {
 	return strings.HasPrefix(strings.TrimSpace(line), marker) || strings.Contains(line, marker+" until=")
 }
 
-// Parse reads what Line has returned. Error: ErrForm.
+// Parse is the inverse of Secret.Line. It returns ErrForm if line is malformed.
 func Parse(line string) (Secret, error) {
 	fields := strings.Fields(line)
 	if len(fields) != 3 || fields[0] != marker {

@@ -1,7 +1,8 @@
-// Package keyfile reads files with keys, tokens, passwords and certificates, for tidald and tidalctl.
+// Package keyfile reads files that contain keys, tokens, passwords and certificates.
 //
-// It accepts what the editors and shells of Windows save: a byte order mark, UTF-16 with such a mark, and any line endings.
-// Errors name the file, and contain nothing of its content. Package auth checks the permissions of a member's files.
+// It accepts the output of Windows editors and shells: a byte order mark, UTF-16 with a byte order mark, and
+// any line endings. Errors include the file name but never its contents. File permissions are checked by
+// package auth.
 package keyfile
 
 import (
@@ -19,12 +20,14 @@ import (
 	"unicode/utf16"
 )
 
-// MaxBytes is the limit for files that have no smaller one. Any bundle of certificates fits, and a wrong path does not fill the memory.
+// MaxBytes is the default file size limit. It fits any certificate bundle, but prevents a wrong path from
+// exhausting memory.
 const MaxBytes = 16 << 20
 
 const byteOrderMark = "\ufeff"
 
-// Read returns the Text of a file, which may be a pipe. Errors are *fs.PathError, also for more than maxBytes.
+// Read reads a file or pipe and normalizes it with Text. All errors, including exceeding maxBytes, are of
+// type *fs.PathError.
 func Read(path string, maxBytes int64) ([]byte, error) {
 	content, err := readBytes(path, maxBytes)
 	return Text(content), err
@@ -33,8 +36,8 @@ func Read(path string, maxBytes int64) ([]byte, error) {
 // asciiRun is part of every key that is written as text. Random bytes that are decoded as UTF-16 practically never have it.
 var asciiRun = regexp.MustCompile(`[[:ascii:]]{4}`)
 
-// ReadSecret is Read for a file that may be one secret of arbitrary bytes. It keeps line endings, and it does not take random
-// bytes for UTF-16 because of the first two.
+// ReadSecret is like Read, for a file that may hold a binary secret. It preserves line endings, and does not
+// treat random bytes as UTF-16 just because they start with a byte order mark.
 func ReadSecret(path string, maxBytes int64) ([]byte, error) {
 	content, err := readBytes(path, maxBytes)
 	if text, ok := fromUTF16(content); ok && !asciiRun.Match(text) {
@@ -81,7 +84,7 @@ func Decode(content []byte) []byte {
 	return bytes.TrimPrefix(content, []byte(byteOrderMark))
 }
 
-// fromUTF16 converts content to UTF-8 if it begins with a byte order mark of UTF-16.
+// fromUTF16 converts content to UTF-8 if it starts with a UTF-16 byte order mark.
 func fromUTF16(content []byte) (text []byte, ok bool) {
 	for _, order := range []binary.ByteOrder{binary.LittleEndian, binary.BigEndian} {
 		if len(content) < 2 || order.Uint16(content) != 0xfeff {
@@ -99,7 +102,8 @@ func fromUTF16(content []byte) (text []byte, ok bool) {
 // unmarkedUTF16 matches ASCII in UTF-16, in either byte order.
 var unmarkedUTF16 = regexp.MustCompile(`(?:[ -~]\x00){3}`)
 
-// CheckEncoding returns an error for a Text, or a line of it, that is still UTF-16 because no byte order mark began the file.
+// CheckEncoding returns an error if text, all or part of a result of Text, is still UTF-16 because the file
+// had no byte order mark.
 func CheckEncoding(text string) error {
 	if unmarkedUTF16.MatchString(text) {
 		return errors.New("the text is in UTF-16, but the file does not begin with a UTF-16 byte order mark; save the whole file as UTF-8")
@@ -107,15 +111,17 @@ func CheckEncoding(text string) error {
 	return nil
 }
 
-// Text is Decode for a file of lines. It ends them with line feeds, and removes the byte order marks that joined files have in the
-// middle. A lone carriage return ends a line too, because otherwise a comment would swallow the key after it.
+// Text is like Decode, for line-oriented files. It normalizes line endings and removes the embedded byte
+// order marks left by concatenating files. A lone carriage return also ends a line, because otherwise a
+// comment would swallow the key after it.
 func Text(content []byte) []byte {
 	plain := strings.NewReplacer(byteOrderMark, "", "\r\n", "\n", "\r", "\n")
 	return []byte(plain.Replace(string(Decode(content))))
 }
 
-// ClientKey returns the API key in the text of a client's file. That has the key alone, or one line NAME ROLES KEY as "tidalctl keys new"
-// prints it. Any other text is returned without the spaces around it, for the caller to refuse.
+// ClientKey extracts the API key from a client's key file, which contains either the key alone or one NAME
+// ROLES KEY line as printed by "tidalctl keys new". Anything else is returned trimmed, for the caller to
+// reject.
 func ClientKey(text []byte) string {
 	var lines []string
 	for _, line := range Lines(text) {
@@ -130,11 +136,12 @@ func ClientKey(text []byte) string {
 	return strings.TrimSpace(string(Text(text)))
 }
 
-// roleList tells the second field of a line with a key from that of a header or an assignment, as in "Authorization: Bearer KEY".
+// roleList distinguishes the second field of a key line from a header or an assignment, such as
+// "Authorization: Bearer KEY".
 var roleList = regexp.MustCompile(`^[a-z]+(,[a-z]+)*$`)
 
-// Lines yields the lines in the Text of content, with their numbers from 1 and without the spaces around them. It skips empty
-// lines, and comments, which begin with #.
+// Lines yields the trimmed lines of Text(content) with their 1-based numbers. It skips blank lines and #
+// comments.
 func Lines(content []byte) iter.Seq2[int, string] {
 	return func(yield func(int, string) bool) {
 		for i, line := range strings.Split(string(Text(content)), "\n") {

@@ -6,13 +6,15 @@ import (
 	"strings"
 )
 
-// VariablesFile is the file beside a topology file from which tidald.service and "tidalctl start" take variables for tidald.
+// VariablesFile is the environment file, next to the topology file, that tidald.service and "tidalctl start"
+// load for tidald.
 const VariablesFile = "tidald.env"
 
 var assignment = regexp.MustCompile(`^([A-Za-z_]\w*)\s*=\s*(?:"([^"\\]*)"|'([^']*)'|([^"'\\][^\\]*))?$`)
 
-// AddVariables adds the lines NAME=VALUE of an environment file to env. It refuses the escapes and continued lines that systemd also
-// has, instead of reading them differently. Its errors contain no value, which may be a secret.
+// AddVariables adds the NAME=VALUE lines of an environment file to env. It rejects systemd's escapes and
+// continuation lines rather than interpreting them differently. Errors never include values, which may be
+// secrets.
 func AddVariables(text []byte, env map[string]string) error {
 	for number, line := range Lines(text) {
 		if strings.HasPrefix(line, ";") {

@@ -9,8 +9,8 @@ import (
 	"github.com/tidaldb/tidal/daemon/backup"
 )
 
-// inFlight is how much of the log after a moment a restore to it needs. An entry is stamped before it is committed, so it may be
-// in a later segment than the first that covers its stamp.
+// inFlight is how far past its target time a point-in-time restore may need to read. An entry is timestamped
+// before it is committed, so it may be in a later segment than the first one that covers its timestamp.
 const inFlight = time.Minute
 
 // To returns the plan without the segments that a restore to t does not read. The plan must lead to t.
@@ -36,21 +36,22 @@ func (p Plan) LogBytes() (n int64) {
 	return n
 }
 
-// Copied is the log that CopyLog has brought into a store.
+// Copied is the result of CopyLog.
 type Copied struct {
 	Plan
-	// NewBytes were transferred. The store had CheckedBytes already, and they were read and found to be sound.
+	// NewBytes is the amount transferred. CheckedBytes is the amount that was already in the store and passed
+	// verification.
 	NewBytes, CheckedBytes int64
-	// Repaired has the names of the segments that were damaged, and were replaced.
+	// Repaired lists the corrupt segments that were replaced.
 	Repaired []string
 }
 
 // mergeAttempts bounds how often the log is listed again because a follower has merged segments that were about to be read.
 const mergeAttempts = 5
 
-// CopyLog copies the segments that a restore to t needs from p, which Choose has returned for the source. The caller has copied
-// p.Backup before, so that a prune spares them. The sum of every segment has been compared when CopyLog returns nil. waiting is as
-// in backup.AwaitPrunes; progress may be nil.
+// CopyLog copies the segments needed for a restore to t. p must be the result of Choose for the source, and
+// the caller must already have copied p.Backup, so that a prune keeps the segments. On success, every
+// segment's checksum has been verified. waiting is as in backup.AwaitPrunes, and progress may be nil.
 func CopyLog(ctx context.Context, to, from backup.Store, p Plan, t Target, waiting func(lock string), progress func(backup.Progress)) (Copied, error) {
 	if len(p.To(t).Segments) == 0 {
 		return Copied{Plan: p.To(t)}, nil
@@ -87,14 +88,15 @@ func CopyLog(ctx context.Context, to, from backup.Store, p Plan, t Target, waiti
 	return out, err
 }
 
-// Check reads the segments that a restore to t needs from p. Error: *backup.DamagedError. progress may be nil.
+// Check verifies the segments of p that a restore to t needs, and returns a *backup.DamagedError if one is
+// corrupt or missing. progress may be nil.
 func Check(ctx context.Context, from backup.Store, p Plan, t Target, progress func(backup.Progress)) error {
 	_, err := walk(ctx, from, p, t, progress, func(s Segment, meter io.Writer) error { return verify(ctx, from, s, meter) })
 	return err
 }
 
-// walk calls do once for each segment that leads from the backup of p to t, and returns that plan. If a segment has gone, it goes on
-// with the segments that have replaced it. do writes what it reads to meter.
+// walk calls do once for each segment between p's backup and t, and returns the resulting plan. If a segment
+// has been merged away, it continues with its replacements. do must write what it reads to meter.
 func walk(ctx context.Context, from backup.Store, p Plan, t Target, progress func(backup.Progress), do func(s Segment, meter io.Writer) error) (Plan, error) {
 	p = p.To(t)
 	done := map[string]bool{}
@@ -153,8 +155,8 @@ func copySegment(ctx context.Context, to, from backup.Store, s Segment, meter io
 // meter reports the bytes that are written to it as the progress of a series of segments.
 type meter struct {
 	backup.Progress
-	report func(backup.Progress) // nil: no report
-	end    int64                 // of the current segment, which may be read twice
+	report func(backup.Progress) // may be nil
+	end    int64                 // end offset of the current segment, which may be read twice
 }
 
 func (m *meter) begin(s Segment) { m.Bytes, m.end = m.end, m.end+s.Bytes }

@@ -13,37 +13,38 @@ import (
 	"github.com/tidaldb/tidal/daemon/ident"
 )
 
-// A segment, and the file with the log entries of a backup, little-endian. The store has its checksum.
+// The format of a segment, and of the log file in a backup. Integers are little-endian. The checksum is kept
+// by the store.
 //
 //	| "tidalENT" | 1 u8 | entry … |
 //	entry | term u64 | index u64 | type u8 | bytes u32 | data |
 const (
 	EntriesHeader = "tidalENT\x01"
 	EntryFixed    = 8 + 8 + 1 + 4
-	// EntriesBytes is about how much of the entries is in memory at a time.
+	// EntriesBytes is the approximate amount of entry data held in memory at a time.
 	EntriesBytes = 1 << 20
 
 	entriesName = "entries-%d-%d"
 )
 
-// Entry is an entry of the log, as a segment stores it.
+// Entry is a log entry as stored in a segment.
 type Entry struct {
 	Term, Index uint64
-	Type        byte // 0: a command, see package command
+	Type        byte // 0 for a command; see package command
 	Data        []byte
 }
 
-// Doubt says how the time of a write may differ from its stamp.
+// Doubt describes how the actual time of a write may differ from its timestamp.
 type Doubt = ident.Doubt
 
-// The doubts, by rising size.
+// Doubt values, in order of increasing uncertainty.
 const (
 	Exact      = ident.Exact
 	MayBeLater = ident.MayBeLater
 	MayDiffer  = ident.MayDiffer
 )
 
-// Stamp returns the time that the leader gave the writes of e; false: e has no writes.
+// Stamp returns the timestamp that the leader assigned to e's writes, or false if e contains none.
 func (e Entry) Stamp() (time.Time, ident.Doubt, bool) {
 	stamp, ok := command.StampOf(e.Data)
 	if e.Type != 0 || !ok {
@@ -55,7 +56,7 @@ func (e Entry) Stamp() (time.Time, ident.Doubt, bool) {
 // Entries is the file with the committed log entries in (After, Last].
 type Entries struct{ After, Last uint64 }
 
-// ParseEntries returns the entries that a file with this name has; false: it is another file.
+// ParseEntries parses the name of a log file. It returns false for any other name.
 func ParseEntries(name string) (e Entries, ok bool) {
 	_, err := fmt.Sscanf(name, entriesName, &e.After, &e.Last)
 	return e, err == nil && e.After <= e.Last && name == e.Name()
@@ -101,7 +102,7 @@ func readEntry(r io.Reader) (Entry, error) {
 	if _, err := io.ReadFull(r, b[:]); err != nil {
 		return Entry{}, err
 	}
-	var data bytes.Buffer // grows with what is there, whatever the length says
+	var data bytes.Buffer // Grow with the data, rather than trusting the length field.
 	_, err := io.CopyN(&data, r, int64(binary.LittleEndian.Uint32(b[17:])))
 	return Entry{Term: binary.LittleEndian.Uint64(b[:]), Index: binary.LittleEndian.Uint64(b[8:]), Type: b[16], Data: data.Bytes()}, err
 }

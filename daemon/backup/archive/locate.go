@@ -11,14 +11,15 @@ import (
 	"github.com/tidaldb/tidal/daemon/backup"
 )
 
-// Location is where the data for a target is in a store.
+// Location identifies the data in a store that is needed to restore a target.
 type Location struct {
 	// Plan has no segments if the target is a full backup.
 	Plan
-	// Target is the one that was asked for, except that a number which begins no id has become an index.
+	// Target is the requested target, except that a number that is not a backup id prefix has been converted
+	// to an index.
 	Target Target
-	// Backups and Log have all that the store had, in the order of backup.Scan and of List. They are empty if the target is a
-	// full backup.
+	// Backups and Log list the store's contents, ordered as by backup.Scan and List. They are empty if the
+	// target is a full backup.
 	Backups []backup.Backup
 	Log     []Segment
 }
@@ -33,8 +34,8 @@ func (e *GapError) Error() string {
 	return fmt.Sprintf("%s/%s is missing the segment with entries %d to %d", directory, e.History, e.After+1, e.Last)
 }
 
-// GapAfter returns the first gap that follows index after in a history; nil: the log ends there, or goes on. segments must be
-// in the order of List.
+// GapAfter returns the gap in history that directly follows index after, or nil if the log ends or continues
+// there. segments must be ordered as by List.
 func GapAfter(segments []Segment, history string, after uint64) *GapError {
 	i := slices.IndexFunc(segments, func(s Segment) bool { return s.History == history && s.Last > after })
 	if i < 0 || segments[i].After <= after {
@@ -43,9 +44,9 @@ func GapAfter(segments []Segment, history string, after uint64) *GapError {
 	return &GapError{History: history, After: after, Last: segments[i].After}
 }
 
-// Locate finds a target in a store. It reads the descriptions and the names of the segments. Errors: those of backup.Find; an
-// *UncoveredError, together with a *GapError if a missing segment is the cause. Latest is refused if the store has data that is
-// newer than what can be restored.
+// Locate finds t in a store, reading only backup descriptions and segment names. Besides the errors of
+// backup.Find, it may return an *UncoveredError, joined with a *GapError if a missing segment is the cause. A
+// Latest target fails if the store contains newer data than can be restored.
 func Locate(ctx context.Context, from backup.Store, t Target) (Location, error) {
 	if t.NeedsLog() {
 		return locateInLog(ctx, from, t)
@@ -59,7 +60,7 @@ func Locate(ctx context.Context, from backup.Store, t Target) (Location, error) 
 	if errLog != nil {
 		return Location{}, fmt.Errorf("%w; and %w", err, errLog)
 	}
-	if slices.ContainsFunc(l.Backups, func(b backup.Backup) bool { return strings.HasPrefix(b.ID, t.ID) }) { // several ids begin with it
+	if slices.ContainsFunc(l.Backups, func(b backup.Backup) bool { return strings.HasPrefix(b.ID, t.ID) }) { // The id prefix is ambiguous.
 		return Location{}, err
 	}
 	return l, nil
@@ -79,7 +80,7 @@ func locateInLog(ctx context.Context, from backup.Store, t Target) (Location, er
 	return Location{Plan: p, Target: t, Backups: c.Backups, Log: log}, err
 }
 
-// chooseWhole is Choose, with an error that says what is damaged or missing.
+// chooseWhole is like Choose, but its error explains what is corrupt or missing.
 func chooseWhole(c backup.Catalog, log []Segment, t Target) (Plan, error) {
 	p, err := Choose(c.Backups, log, t)
 	if err == nil && t.Latest && (len(c.Damaged) > 0 || slices.ContainsFunc(log, p.lacks)) {
@@ -112,7 +113,8 @@ func (p Plan) lacks(s Segment) bool {
 	return s.Until.After(p.end())
 }
 
-// Further returns the range that continues the full backup b; false: the store has no later entry that can be restored.
+// Further returns the restorable range that starts at the full backup b, or false if no later entry can be
+// restored.
 func Further(ctx context.Context, from backup.Store, b backup.Backup) (Range, bool, error) {
 	log, err := List(ctx, from)
 	p, _ := Continue(b, log)

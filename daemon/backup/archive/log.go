@@ -10,7 +10,7 @@ import (
 	"github.com/tidaldb/tidal/daemon/backup"
 )
 
-// errEnough ends the reading of a file whose remaining entries are not needed.
+// errEnough stops reading a file whose remaining entries are not needed.
 var errEnough = errors.New("enough entries")
 
 // LogReader reads the log that continues a full backup: the part in the backup itself, and then the segments in the store. It
@@ -19,7 +19,7 @@ type LogReader struct {
 	From     backup.Store
 	Base     backup.Backup
 	Segments []Segment // in the order of List; they are listed again if one cannot be read
-	// damaged has the errors of the segments that could not be read, in the order of the attempts.
+	// damaged lists the segments that could not be read, in the order they were tried.
 	damaged []damagedSegment
 }
 
@@ -28,7 +28,7 @@ type damagedSegment struct {
 	err error
 }
 
-// UnreadableError reports that a store has no sound copy of the entry that follows an index.
+// UnreadableError reports that a store has no intact copy of the next log entry.
 type UnreadableError struct {
 	after uint64
 	cause error
@@ -50,8 +50,8 @@ func StateIndex(b backup.Backup) uint64 {
 	return b.Index
 }
 
-// Read calls each with the entries in (after, upto], in order and at least one at a time. It never passes on an entry of a file
-// with a wrong checksum. Errors: *UnreadableError, those of the store, and those of each.
+// Read calls each with non-empty batches of the entries in (after, upto], in order. It never delivers entries
+// from a file with a bad checksum. It returns an *UnreadableError if there is no intact copy of an entry.
 func (l *LogReader) Read(ctx context.Context, after, upto uint64, each func([]Entry) error) error {
 	next := func(entries []Entry) error {
 		entries = slices.DeleteFunc(entries, func(e Entry) bool { return e.Index <= after || e.Index > upto })
@@ -86,7 +86,7 @@ func (l *LogReader) Read(ctx context.Context, after, upto uint64, each func([]En
 	return nil
 }
 
-// readOwn reads the log in a backup with parts.
+// readOwn reads the log contained in a multi-part backup.
 func (l *LogReader) readOwn(ctx context.Context, each func([]Entry) error) error {
 	files := l.Base.Part(backup.PartLog)
 	log, _ := ParseEntries(files[0].Name)
@@ -135,7 +135,8 @@ func (l *LogReader) chain(after, upto uint64) (chain []Segment) {
 	return chain
 }
 
-// Reaches reports whether the names of the files promise the entries from index after up to the replicated state of the backup.
+// Reaches reports whether, judging by file names, the store contains the entries from index after up to the
+// backup's replicated state.
 func (l *LogReader) Reaches(after uint64) bool {
 	own := StateIndex(l.Base)
 	chain := l.chain(after, own)

@@ -8,11 +8,13 @@ import (
 	"github.com/tidaldb/tidal/daemon/backup"
 )
 
-// Policy says what a prune keeps. A backup stays if either field keeps it, and with it all of the log after it.
+// Policy is a retention policy. A backup is kept if either field keeps it, along with all of the log after
+// it.
 type Policy struct {
-	// Keep is how many of the newest complete backups stay. One stays in any case.
+	// Keep is the number of most recent complete backups to keep. At least one is always kept.
 	Keep int
-	// Within, unless it is 0, keeps the backups of that period before now, and those that its moments are restored from.
+	// Within, if not 0, keeps the backups taken in that period before now, and any older ones needed to
+	// restore to a point within it.
 	Within time.Duration
 }
 
@@ -20,15 +22,17 @@ type Policy struct {
 type Pruned struct {
 	backup.Pruned
 	Segments int
-	// Lost could be restored before and no longer can. Ranges is what remains. Both have the newest first.
+	// Lost lists the ranges that can no longer be restored, and Ranges the ones that remain. Both are ordered
+	// newest first.
 	Lost, Ranges []Range
 }
 
-// Prune removes the backups that the policy does not keep, and the segments that follow none of the others. While a
-// description is damaged it removes no segment, because any of them may follow that backup. dry: it only reports what it would
-// do. progress may be nil.
+// Prune removes the backups that policy does not keep, and the segments that follow no remaining backup. If a
+// backup description is corrupt, it removes no segments, because any of them might follow that backup. If dry
+// is set, it only reports what it would do. progress may be nil.
 //
-// A follower needs no lock against it, as long as it stores a full backup before the segments that continue it.
+// A follower needs no lock against Prune, as long as it stores a full backup before the segments that follow
+// it.
 func Prune(ctx context.Context, s backup.Store, policy Policy, now time.Time, dry bool, progress func(backup.Progress)) (Pruned, error) {
 	r := &retention{store: s}
 	if policy.Within > 0 {
@@ -42,7 +46,7 @@ func Prune(ctx context.Context, s backup.Store, policy Policy, now time.Time, dr
 // retention implements backup.Retention for the log.
 type retention struct {
 	store    backup.Store
-	since    time.Time // zero: no period is kept
+	since    time.Time // zero if Policy.Within is not set
 	segments []Segment
 	out      Pruned
 }
@@ -70,8 +74,8 @@ func (r *retention) Decide(c backup.Catalog, old []backup.Backup, complete func(
 	return old, files
 }
 
-// neededSince returns the backups that were taken since a time, and the older ones without which a moment since then would be
-// lost. backups has the newest first.
+// neededSince returns the backups taken at or after since, plus any older ones needed to restore to a point
+// after it. backups must be ordered newest first.
 func neededSince(backups []backup.Backup, segments []Segment, since time.Time, complete func(backup.Backup) bool) (needed []backup.Backup) {
 	var covered []Range
 	for _, b := range backups {

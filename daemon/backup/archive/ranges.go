@@ -9,7 +9,8 @@ import (
 	"github.com/tidaldb/tidal/daemon/backup"
 )
 
-// Range is a part of the history of a cluster in which every moment and index can be restored. Both ends belong to it.
+// Range is a recovery window: an inclusive span of a cluster's history that can be restored to any time or
+// index.
 type Range struct {
 	ClusterID  string    `json:"cluster_id"`
 	History    string    `json:"history"`
@@ -60,7 +61,8 @@ func (p *Plan) add(s Segment) {
 	p.Segments, p.Range.LastIndex, p.Range.To = append(p.Segments, s), s.Last, later(p.Range.To, s.Until)
 }
 
-// end returns the time that the plan reaches. A backup of version 0.1.0 has only the time at which it was taken.
+// end returns the latest time that the plan covers. A backup from version 0.1.0 records only when it was
+// taken.
 func (p Plan) end() time.Time {
 	if p.Range.To.IsZero() {
 		return p.Backup.TakenAt
@@ -68,7 +70,8 @@ func (p Plan) end() time.Time {
 	return p.Range.To
 }
 
-// Follows reports whether s has entries or moments after b, in the same history. There may be a gap between the two.
+// Follows reports whether s covers entries or times after b in the same history. There may be a gap between
+// them.
 func (s Segment) Follows(b backup.Backup) bool {
 	return s.History == b.History && (s.Last > b.Index || s.Last == b.Index && s.Until.After(later(b.Until, b.Stamp)))
 }
@@ -80,8 +83,8 @@ func later(a, b time.Time) time.Time {
 	return a
 }
 
-// Continue returns b with all of the log that follows it without a gap. segments must be in the order of List. False: no
-// segment continues b.
+// Continue returns a plan with b and all of the contiguous log after it, and reports whether any segment
+// follows b. segments must be ordered as by List.
 func Continue(b backup.Backup, segments []Segment) (Plan, bool) {
 	p := begin(b)
 	if b.History == "" || p.Range.From.IsZero() {
@@ -164,8 +167,8 @@ func subtract(ranges, others []Range) []Range {
 type UncoveredError struct {
 	Target Target
 	Ranges []Range // the newest first
-	// Twice says that the target is a moment which all of Ranges cover. They are of different histories, such as those of a cluster
-	// and of its restored copy.
+	// Twice means that the target time is ambiguous, because all of Ranges cover it. They belong to different
+	// histories, such as a cluster and its restored copy.
 	Twice bool
 
 	hasLog bool // The store has segments, even if Ranges is empty.
@@ -188,8 +191,8 @@ func (e *UncoveredError) Error() string {
 	return fmt.Sprintf("%s cannot be restored: the store covers %s", e.Target, strings.Join(each, ", and "))
 }
 
-// Choose returns the plan with the newest backup that leads to a target, which must be one that needs the log. backups has
-// the newest first, and segments is in the order of List. Error: *UncoveredError.
+// Choose returns a plan that reaches t from the newest possible backup, or an *UncoveredError. t.NeedsLog
+// must be true, backups must be ordered newest first, and segments ordered as by List.
 func Choose(backups []backup.Backup, segments []Segment, t Target) (Plan, error) {
 	if !t.Moment.IsZero() {
 		covering := slices.DeleteFunc(Ranges(backups, segments), func(r Range) bool { return !r.covers(t) })

@@ -15,12 +15,13 @@ type Resolved struct {
 	Location
 	// Upto is the last entry that a restore applies.
 	Upto uint64
-	// Unread has the errors of damaged segments, whose entries other segments have.
+	// Unread holds the errors for corrupt segments whose entries were available from other segments.
 	Unread []error
 }
 
-// Resolve decides what a restore to t contains. It is Locate, and then reads and verifies the log up to the target, so an encrypted
-// store needs its identity. Errors: those of Locate and of LogReader.Read, and *DoubtError.
+// Resolve determines which entries a restore to t includes. It calls Locate, then reads and verifies the log
+// up to the target, so an encrypted store needs its identity. Besides the errors of Locate and
+// LogReader.Read, it may return a *DoubtError.
 func Resolve(ctx context.Context, from backup.Store, t Target) (Resolved, error) {
 	l, err := Locate(ctx, from, t)
 	r := Resolved{Location: l, Upto: l.Backup.Index}
@@ -44,12 +45,12 @@ func Resolve(ctx context.Context, from backup.Store, t Target) (Resolved, error)
 	return r, err
 }
 
-// DoubtError refuses a moment because some writes may have been made before it or after it: their leader could not confirm its time
-// with the clocks of a majority.
+// DoubtError reports that some writes could be on either side of the target time, because their leader could
+// not confirm its clock with a majority.
 type DoubtError struct {
 	Moment time.Time
-	// Before is the last entry that is surely before the moment; 0: the log that was read has none. The entries after it, up to
-	// Through at least, are in doubt.
+	// Before is the last entry known to precede Moment, or 0 if none was read. The entries after it, up to at
+	// least Through, are in doubt.
 	Before, Through uint64
 }
 
@@ -61,13 +62,15 @@ func (e *DoubtError) Error() string {
 	return fmt.Sprintf("%s cannot be restored exactly: the voters' clocks disagreed, so the time of the writes around it is uncertain; %s", Target{Moment: e.Moment}, choice)
 }
 
-// errLater ends the search for a moment at the first write that follows it.
+// errLater stops the scan at the first write after the target time.
 var errLater = errors.New("the entry is later than the moment")
 
-// indexAt returns the last write that was stamped up to a moment. end is the last index that the store has. Entries without a stamp
-// that follow this write are left out, so that the result does not depend on how much of the later log a member finds in the store.
+// indexAt returns the index of the last write timestamped at or before moment. end is the last index in the
+// store. Later entries without a timestamp are excluded, so that the result does not depend on how much of
+// the log a member finds in the store.
 //
-// The log is in the order of time. So the result is exact if that write was not made later than its stamp, and the next one not earlier.
+// The log is in time order, so the result is exact if that write happened no later than its timestamp, and
+// the next write no earlier than its own.
 func (l *LogReader) indexAt(ctx context.Context, moment time.Time, end uint64) (uint64, error) {
 	// Every write that was acknowledged before the moment is at or below the index certain.
 	certain := end

@@ -1,9 +1,10 @@
-// Package archive keeps the log of a cluster in a backup store, and decides what can be restored from it.
+// Package archive stores a cluster's log in a backup store and plans point-in-time recovery from it.
 //
-//	log/HISTORY/AFTER-LAST-UNTIL-BLAKE3    one segment: the entries after index AFTER, up to LAST
+//	log/HISTORY/AFTER-LAST-UNTIL-BLAKE3  one segment: the entries after index AFTER, up to LAST
 //
-// The name says all that is needed to plan a restore, so one listing replaces a description for each segment. A full
-// backup and the segments that continue it make a range, each moment of which can be restored.
+// The name contains everything needed to plan a restore, so a single listing is enough and segments need no
+// metadata files. A full backup and the segments that follow it form a Range, which can be restored to any
+// point in time.
 package archive
 
 import (
@@ -23,14 +24,15 @@ import (
 	"github.com/tidaldb/tidal/daemon/backup"
 )
 
-// directory has the segments of a store.
+// directory is where a store keeps its segments.
 const directory = "log"
 
 // Segment is a file with the committed log entries in (After, Last], which may be none.
 type Segment struct {
 	History     string // see api.Snapshot
 	After, Last uint64
-	// Until is a time of the cluster, in whole milliseconds. No write that was acknowledged before it follows Last.
+	// Until is a cluster timestamp, in whole milliseconds. Every write acknowledged before it has an index of
+	// at most Last.
 	Until time.Time
 	Sum   string // BLAKE3, in 64 hex digits
 	Bytes int64
@@ -47,7 +49,7 @@ func (s Segment) file() api.SnapshotFile {
 
 var segmentName = regexp.MustCompile(`^log/([0-9a-f]{8,64})/([0-9]{20})-([0-9]{20})-([0-9]{13})-([0-9a-f]{64})$`)
 
-// parseName returns the segment with a name, without its size; false: it is the file of another program.
+// parseName parses a segment name, leaving the size unset. It returns false for other programs' files.
 func parseName(name string) (Segment, bool) {
 	m := segmentName.FindStringSubmatch(name)
 	if m == nil {
@@ -109,8 +111,8 @@ func compare(a, b Segment) int {
 	return cmp.Or(strings.Compare(a.History, b.History), cmp.Compare(a.After, b.After), cmp.Compare(a.Last, b.Last), a.Until.Compare(b.Until), strings.Compare(a.Sum, b.Sum))
 }
 
-// Put stores a segment, which is durable then. If r does not have its size and sum, the store does not change, and the
-// error is a *backup.DamagedError.
+// Put stores a segment durably. If r does not match the segment's size and checksum, it returns a
+// *backup.DamagedError and leaves the store unchanged.
 func Put(ctx context.Context, to backup.Store, s Segment, r io.Reader) error {
 	name := s.Name()
 	if _, ok := parseName(name); !ok || s.Bytes <= 0 {
@@ -122,8 +124,8 @@ func Put(ctx context.Context, to backup.Store, s Segment, r io.Reader) error {
 	return to.Sync(ctx, []string{name})
 }
 
-// Read copies a segment to w. A *backup.DamagedError reports that it is missing, or not what it was: what w has then is of
-// no use. If w is io.Discard, an encrypted store needs no identity.
+// Read copies a segment to w. It returns a *backup.DamagedError if the segment is missing or corrupt, in
+// which case the output must be discarded. If w is io.Discard, an encrypted store needs no identity.
 func Read(ctx context.Context, from backup.Store, s Segment, w io.Writer) (err error) {
 	if w == io.Discard && s.Bytes > 0 {
 		return backup.ReadFile(ctx, from, s.Name(), s.file(), w)

@@ -9,15 +9,15 @@ import (
 	"github.com/tidaldb/tidal/daemon/backup"
 )
 
-// Target is what a restore is to reach. At most one field is set; the zero Target is the newest full backup.
+// Target is a recovery target. At most one field is set, and the zero Target means the newest full backup.
 type Target struct {
-	ID     string    // the beginning of the id of a full backup
+	ID     string    // a prefix of a full backup's id
 	Moment time.Time // every entry that was stamped up to it
 	Index  uint64    // every entry up to it
 	Latest bool      // the end of the newest range
 }
 
-// NeedsLog reports whether t is more than a full backup.
+// NeedsLog reports whether restoring t requires the archived log.
 func (t Target) NeedsLog() bool { return !t.Moment.IsZero() || t.Index > 0 || t.Latest }
 
 // String returns what follows the @ in STORE@TARGET.

@@ -9,18 +9,18 @@ import (
 	"github.com/tidaldb/tidal/daemon/backup"
 )
 
-// Damage is a segment that is not what it was, or a part of the log that is missing.
+// Damage describes a corrupt segment or a gap in the log.
 type Damage struct {
 	backup.DamagedError
-	// Spoils has the moments whose restore fails because of it, the newest first.
+	// Spoils lists the ranges that cannot be restored as a result, newest first.
 	Spoils []Range
 }
 
-// Verify reads the segments of a store that follow one of the backups, and looks for gaps before them. It returns how many
-// it has read, and the damage. progress may be nil.
+// Verify reads the segments that follow any of backups and checks for gaps. It returns the number of segments
+// read and the problems found. progress may be nil.
 func Verify(ctx context.Context, from backup.Store, backups []backup.Backup, progress func(backup.Progress)) (int, []Damage, error) {
 	wanted := func(s Segment) bool { return slices.ContainsFunc(backups, s.Follows) }
-	found := map[string]*backup.DamagedError{} // by name; nil: sound
+	found := map[string]*backup.DamagedError{} // by name; nil if intact
 	var segments []Segment
 	// A segment that has gone was pruned or merged, so a failure is followed by another listing, whose new segments are read too.
 	for attempt, failed := 0, true; failed; attempt++ {
@@ -75,7 +75,8 @@ func Verify(ctx context.Context, from backup.Store, backups []backup.Backup, pro
 	return count, all, nil
 }
 
-// spoils returns the moments for which Choose returns a plan that needs s. backups has the newest first.
+// spoils returns the ranges for which Choose would return a plan that needs s. backups must be ordered newest
+// first.
 func spoils(backups []backup.Backup, segments []Segment, s Segment) (spoiled []Range) {
 	var newer []Range
 	for _, b := range backups {
@@ -95,17 +96,17 @@ func spoils(backups []backup.Backup, segments []Segment, s Segment) (spoiled []R
 	return spoiled
 }
 
-// gap is a part of a history, (After, Last], that no segment has although one begins after it.
+// gap is a range (After, Last] of a history that no segment covers, although a later segment exists.
 type gap struct {
 	History     string
 	After, Last uint64
 }
 
-// missing returns the gaps that follow a backup. A gap that ends with another backup is none: the follower has begun again
-// there. segments is in the order of List.
+// missing returns the gaps that follow a backup. A gap that ends at another backup does not count, because
+// the follower restarted there. segments must be ordered as by List.
 func missing(backups []backup.Backup, segments []Segment) (all []gap) {
 	var history string
-	var reached uint64 // by a backup or by the log after it; 0: there is no backup so far
+	var reached uint64 // last index covered by a backup or its log; 0 before the first backup
 	for _, s := range segments {
 		if s.History != history {
 			history, reached = s.History, 0

@@ -8,7 +8,7 @@ import (
 	"github.com/tidaldb/tidal/daemon/backup"
 )
 
-// below is the subtree of a store, as a store.
+// below presents a store's encrypted subtree as a store.
 type below struct{ root backup.Store }
 
 func (b below) Put(ctx context.Context, name string, r io.Reader, size int64) error {

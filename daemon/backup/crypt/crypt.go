@@ -1,11 +1,11 @@
-// Package crypt encrypts the files of a backup store with age. Only tidalctl links it.
+// Package crypt encrypts the files in a backup store with age. It runs on the client; the daemon has no keys.
 //
-//	backups/encrypted-ID.json         the marker, which names the recipients
-//	encrypted/backups/recipients-ID   a copy of it
-//	encrypted/…                       a store of the usual layout, with all but backups/ and locks/ encrypted
+//	backups/encrypted-ID.json        the marker, which lists the recipients
+//	encrypted/backups/recipients-ID  a copy of the marker
+//	encrypted/…                      the usual store layout, with all but backups/ and locks/ encrypted
 //
-// Files keep the names of their plaintexts, so a save finds those that the store has. The recipients of a store never
-// change, so each of them can restore every backup in it.
+// Files keep the names of their plaintexts, so deduplication still works. A store's recipients never change,
+// so each of them can restore every backup in it.
 package crypt
 
 import (
@@ -22,22 +22,25 @@ import (
 	"github.com/tidaldb/tidal/daemon/backup"
 )
 
-// subtree has the files of an encrypted store, where a version without encryption neither replaces nor removes them.
+// subtree is the prefix for an encrypted store's files. Versions without encryption support neither replace
+// nor remove files under it.
 const subtree = "encrypted/"
 
-// Keys is what a command knows of the encryption of a store. Every field may be nil.
+// Keys holds a command's encryption settings. Every field may be nil.
 type Keys struct {
-	// Recipients are those that the store must have. An empty store gets them with its first file.
+	// Recipients are the recipients that the store must be encrypted for. An empty store adopts them on its
+	// first write.
 	Recipients *Recipients
 	// Default is for an empty store if Recipients is nil.
 	Default *Recipients
 	// Identities decrypt the files. One of them must belong to a recipient, unless the store is plain.
 	Identities *Identities
-	// Warn is told what is wrong with a store that can still be used.
+	// Warn is called for problems that do not prevent using the store.
 	Warn func(string)
 }
 
-// Store is a backup.Store that is encrypted if the one beneath it says so, and plain otherwise. It finds out with its first call.
+// Store is a backup.Store that encrypts its files if the underlying store is marked as encrypted. It checks
+// the marker on first use.
 type Store struct {
 	root backup.Store
 	keys Keys
@@ -46,9 +49,9 @@ type Store struct {
 
 var _ backup.Encrypting = (*Store)(nil)
 
-// mode is what a store has turned out to be.
+// mode is a store's detected encryption state.
 type mode struct {
-	recipients *Recipients  // nil: it is plain
+	recipients *Recipients  // nil if unencrypted
 	files      backup.Store // the root, or its subtree
 	empty      bool
 	// settled is set once this command may write without another look at the markers.
@@ -145,7 +148,7 @@ func (s *Store) resolveEncrypted(ctx context.Context, v survey, m *mode) error {
 	return nil
 }
 
-// Recipients returns those for which the store is encrypted, or will be; nil: it is plain.
+// Recipients returns the recipients that the store is or will be encrypted for, or nil if it is unencrypted.
 func (s *Store) Recipients(ctx context.Context) (*Recipients, error) {
 	m, err := s.resolve(ctx)
 	if err != nil {
@@ -188,7 +191,7 @@ func (s *Store) Put(ctx context.Context, name string, r io.Reader, size int64) e
 	return s.put(ctx, m, name, r, size)
 }
 
-// put stores a file as it is to be kept.
+// put stores a file that has already been encrypted, if it needs to be.
 func (s *Store) put(ctx context.Context, m *mode, name string, r io.Reader, size int64) error {
 	switch {
 	case m.settled.Load() || strings.HasPrefix(name, "locks/prune-"): // A prune must work on a full disk.
@@ -224,8 +227,9 @@ func (s *Store) put(ctx context.Context, m *mode, name string, r io.Reader, size
 	return nil
 }
 
-// Open implements backup.Store. An encrypted file needs an identity, or the error is a *NoIdentityError. Since age authenticates
-// what it decrypts, the sum of the ciphertext is not compared: its damage alone does not prevent a restore.
+// Open implements backup.Store. It returns a *NoIdentityError if the file is encrypted and there is no
+// identity. age authenticates what it decrypts, so the ciphertext checksum is not verified, and a corrupt
+// checksum alone does not prevent a restore.
 func (s *Store) Open(ctx context.Context, name string) (io.ReadCloser, error) {
 	m, err := s.resolve(ctx)
 	if err != nil {
@@ -258,7 +262,7 @@ func (e *NoIdentityError) Error() string {
 	return fmt.Sprintf("the backup store is encrypted for %s; pass --identity with a matching secret key file", e.Recipients)
 }
 
-// openStored opens a file that must be there, as it is kept.
+// openStored opens a file without decrypting it. A missing file is reported as a *backup.DamagedError.
 func (m *mode) openStored(ctx context.Context, name string) (io.ReadCloser, error) {
 	file, err := m.files.Open(ctx, name)
 	if errors.Is(err, fs.ErrNotExist) {
@@ -267,7 +271,8 @@ func (m *mode) openStored(ctx context.Context, name string) (io.ReadCloser, erro
 	return file, err
 }
 
-// Check implements backup.Encrypting. It compares the sum of the ciphertext, and with an identity that of the plaintext too.
+// Check implements backup.Encrypting. It verifies the ciphertext checksum and, given an identity, the
+// plaintext checksum too.
 func (s *Store) Check(ctx context.Context, name string, f api.SnapshotFile) (_ bool, err error) {
 	m, err := s.resolve(ctx)
 	if err != nil || !m.encrypts(name) {
@@ -323,7 +328,7 @@ func (s *Store) Beneath(ctx context.Context) (backup.Store, error) {
 	return m.files, nil
 }
 
-// List implements backup.Store. The sizes are those of the plaintexts.
+// List implements backup.Store. It reports plaintext sizes.
 func (s *Store) List(ctx context.Context, prefix string) ([]backup.Entry, error) {
 	m, err := s.resolve(ctx)
 	if err != nil {

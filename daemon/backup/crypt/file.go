@@ -12,9 +12,9 @@ import (
 	"github.com/tidaldb/tidal/daemon/backup"
 )
 
-// An encrypted file is a file of age, followed by a BLAKE3 of the id of the recipients, the file's name and that ciphertext.
-// The sum is in the same file so that one Put writes both, and it covers the name and the recipients so that a sound file
-// in the wrong place counts as damage.
+// An encrypted file is an age file followed by a BLAKE3 checksum of the recipients' id, the file name and the
+// ciphertext. The checksum is in the same file so that one Put writes both. It covers the name and recipients
+// so that an intact file in the wrong place is detected as corrupt.
 const (
 	sumBytes = 32
 	// age divides the plaintext into chunks, and adds a tag to each.
@@ -23,7 +23,7 @@ const (
 	readBytes = 128 << 10
 )
 
-// storedSize returns the size in the store of a plaintext. A negative size is unknown.
+// storedSize returns the encrypted size for a plaintext size. A negative size means unknown.
 func (r *Recipients) storedSize(plain int64) int64 {
 	if plain < 0 {
 		return plain
@@ -31,7 +31,7 @@ func (r *Recipients) storedSize(plain int64) int64 {
 	return r.overhead + plain + max(plain-1, 0)/chunkBytes*tagBytes
 }
 
-// plainSize is the inverse of storedSize. It returns 0 for a size that no sound file has.
+// plainSize is the inverse of storedSize. It returns 0 if stored is not a valid encrypted size.
 func (r *Recipients) plainSize(stored int64) int64 {
 	n := stored - r.overhead
 	n -= max(n-1, 0) / (chunkBytes + tagBytes) * tagBytes
@@ -52,8 +52,8 @@ type readerFunc func([]byte) (int, error)
 
 func (f readerFunc) Read(b []byte) (int, error) { return f(b) }
 
-// withSum returns ciphertext followed by its sum. If sound returns an error at the end of the ciphertext, that comes in
-// place of the sum, so that no store gets a whole file.
+// withSum returns ciphertext followed by its checksum. It calls sound at the end of the ciphertext, and any
+// error is returned instead of the checksum, so that the store never receives a complete file.
 func (r *Recipients) withSum(name string, ciphertext io.Reader, sound func() error) io.Reader {
 	h := r.hasher(name)
 	var sum io.Reader
@@ -68,7 +68,7 @@ func (r *Recipients) withSum(name string, ciphertext io.Reader, sound func() err
 	}))
 }
 
-// encrypt returns the file for size bytes of plain.
+// encrypt returns the encrypted file for size bytes read from plain.
 func (r *Recipients) encrypt(name string, plain io.Reader, size int64) (io.Reader, error) {
 	// The error is kept here, because io.ReadFull drops one that comes with the last bytes, and a broken connection
 	// gives io.ErrUnexpectedEOF, which age may take for the end.
@@ -93,13 +93,13 @@ func (r *Recipients) encrypt(name string, plain io.Reader, size int64) (io.Reade
 	}), nil
 }
 
-// ciphertext reads an encrypted file without the sum at its end.
+// ciphertext reads an encrypted file, excluding its trailing checksum.
 type ciphertext struct {
 	name string
 	from *bufio.Reader
 	hash *blake3.Hasher
 	read int64
-	err  error // of from, io.EOF included
+	err  error // last read error, including io.EOF
 }
 
 func (r *Recipients) ciphertext(name string, file io.Reader) *ciphertext {
@@ -120,7 +120,8 @@ func (c *ciphertext) Read(b []byte) (int, error) {
 	return n, nil
 }
 
-// finish reads the rest, and returns a *backup.DamagedError unless the file has size bytes and the sum at its end.
+// finish reads the rest of the file, and returns a *backup.DamagedError unless its size and checksum are
+// correct.
 func (c *ciphertext) finish(size int64) error {
 	if _, err := io.Copy(io.Discard, c); err != nil {
 		return err
@@ -135,7 +136,8 @@ func (c *ciphertext) finish(size int64) error {
 	return nil
 }
 
-// decrypt returns the plaintext. Whatever age objects to is damage, unless the store has failed.
+// decrypt returns the plaintext. Errors from age are reported as corruption, unless they were caused by a
+// store error.
 func (c *ciphertext) decrypt(ids *Identities) (io.Reader, error) {
 	explain := func(err error) error {
 		switch {

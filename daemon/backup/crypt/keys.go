@@ -13,10 +13,10 @@ import (
 	"github.com/tidaldb/tidal/daemon/auth/keyfile"
 )
 
-// maxKeysBytes bounds a file of recipients. A post-quantum one has about 2 kB.
+// maxKeysBytes limits the size of a recipients file. A post-quantum recipient takes about 2 kB.
 const maxKeysBytes = 1 << 20
 
-// Recipients is a set of public keys of age.
+// Recipients is a set of age public keys.
 type Recipients struct {
 	names []string // sorted
 	keys  []age.Recipient
@@ -25,8 +25,8 @@ type Recipients struct {
 	overhead int64
 }
 
-// ParseRecipients returns the set of the keys among lines, which may also be empty or comments; nil if there are none. An error
-// never repeats a line that may be a secret.
+// ParseRecipients parses the keys in lines, skipping blank lines and comments. It returns nil if there are
+// none. Errors never quote a line that might be a secret.
 func ParseRecipients(lines []string) (*Recipients, error) {
 	r := &Recipients{}
 	for _, line := range lines {
@@ -63,7 +63,7 @@ func ParseRecipients(lines []string) (*Recipients, error) {
 	return r, err
 }
 
-// ReadRecipients returns the lines of a file of recipients, which must have at least one.
+// ReadRecipients returns the lines of a recipients file, which must contain at least one key.
 func ReadRecipients(path string) ([]string, error) {
 	lines, err := readKeys(path)
 	if err != nil {
@@ -89,7 +89,7 @@ func (r *Recipients) Names() []string {
 
 func (r *Recipients) String() string { return listKeys(r.names) }
 
-// listKeys returns keys for a message. Those of X25519 are whole, and post-quantum ones are cut.
+// listKeys formats keys for a message. X25519 keys are shown in full, and post-quantum keys are truncated.
 func listKeys(names []string) string {
 	names = slices.Clone(names)
 	for i, name := range names {
@@ -100,13 +100,13 @@ func listKeys(names []string) string {
 	return strings.Join(names, ", ")
 }
 
-// Identities has the secret keys of a file.
+// Identities holds the secret keys from an identity file.
 type Identities struct {
 	keys   []age.Identity
 	public []string
 }
 
-// ReadIdentities reads a file of age-keygen. An error never repeats a part of it.
+// ReadIdentities reads an identity file written by age-keygen. Errors never quote its contents.
 func ReadIdentities(path string) (*Identities, error) {
 	lines, err := readKeys(path)
 	if err != nil {

@@ -15,8 +15,9 @@ import (
 	"github.com/tidaldb/tidal/daemon/backup"
 )
 
-// marker is the file that names the recipients of a store. Its name has their id, which serves as its checksum, and keeps
-// two commands that begin a store with different recipients from replacing each other's.
+// marker is the file that lists a store's recipients. Its name contains their id, which serves as a checksum
+// and prevents two commands that initialize a store with different recipients from overwriting each other's
+// markers.
 type marker struct {
 	// ID is what a version without encryption prints when it refuses the marker as a description.
 	ID         string   `json:"id"`
@@ -35,7 +36,7 @@ func (r *Recipients) markers() []string {
 	return []string{fmt.Sprintf("%s%x.json", backup.EncryptedMarker, r.id[:16]), fmt.Sprintf("%sbackups/recipients-%x", subtree, r.id[:16])}
 }
 
-// survey is what the descriptions and markers of a store show.
+// survey summarizes the descriptions and markers in a store.
 type survey struct {
 	markers   []string
 	plain     []string // descriptions
@@ -63,12 +64,12 @@ func look(ctx context.Context, s backup.Store) (survey, error) {
 	return v, nil
 }
 
-// only reports whether there are no markers but those of r.
+// only reports whether all markers belong to r.
 func (v survey) only(r *Recipients) bool {
 	return !slices.ContainsFunc(v.markers, func(name string) bool { return !slices.Contains(r.markers(), name) })
 }
 
-// readMarker returns the recipients in a marker; nil if it is damaged or has gone.
+// readMarker returns the recipients in a marker, or nil if it is corrupt or missing.
 func readMarker(ctx context.Context, s backup.Store, name string) (*Recipients, error) {
 	f, err := s.Open(ctx, name)
 	if errors.Is(err, fs.ErrNotExist) {
@@ -101,9 +102,9 @@ func writeMarker(ctx context.Context, s backup.Store, name string, r *Recipients
 	return s.Sync(ctx, []string{name})
 }
 
-// plainFile returns the name of a file that a command without encryption has written or is writing; empty: there is none.
+// plainFile returns the name of any file that was written without encryption, or "" if there is none.
 func plainFile(ctx context.Context, s backup.Store) (string, error) {
-	// A writer has a lock before it has other files, and until it has them.
+	// Check locks first: a writer holds its lock from before it writes other files until they exist.
 	for _, dir := range []string{"locks/", "objects/", "log/"} {
 		all, err := s.List(ctx, dir)
 		if err != nil {
@@ -118,7 +119,8 @@ func plainFile(ctx context.Context, s backup.Store) (string, error) {
 	return "", nil
 }
 
-// RecipientsError refuses recipients for a store that is plain, or encrypted for others. Nothing was written to the store.
+// RecipientsError reports that recipients were given for a store that is unencrypted, or encrypted for
+// different recipients. Nothing was written.
 type RecipientsError struct{ detail string }
 
 func (e *RecipientsError) Error() string { return e.detail }
@@ -127,8 +129,9 @@ func notEmpty(name string) error {
 	return &RecipientsError{fmt.Sprintf("the backup store is not encrypted and already contains %s, so recipients cannot be added; use an empty store, and move backups there with tidalctl backup copy --recipient", name)}
 }
 
-// mark makes an empty store an encrypted one, or repairs the markers of one. It writes before it looks, as a plain
-// writer does with its lock, so of two commands that disagree at least one sees the other.
+// mark marks an empty store as encrypted, or repairs an encrypted store's markers. It writes before it checks
+// for conflicts, as an unencrypted writer does with its lock, so at least one of two conflicting commands
+// sees the other.
 func mark(ctx context.Context, s backup.Store, m *mode) error {
 	names := m.recipients.markers()
 	if err := writeMarker(ctx, s, names[0], m.recipients); err != nil {
@@ -148,8 +151,8 @@ func mark(ctx context.Context, s backup.Store, m *mode) error {
 		}
 	}
 	if _, ok := s.(backup.Dir); ok {
-		// Version 0.1.0 saves without a look at the descriptions, but fails on a file where it wants a directory. If that
-		// directory is there already, Keys.Warn tells of what gets into it.
+		// Version 0.1.0 saves without reading the descriptions, but fails if it finds a file where it expects
+		// a directory. If the directory already exists, Keys.Warn reports anything saved there.
 		_ = s.Put(ctx, "objects", strings.NewReader(refusal+"\n"), int64(len(refusal)+1))
 	}
 	return writeMarker(ctx, s, names[1], m.recipients)

@@ -10,18 +10,18 @@ import (
 	"strings"
 )
 
-// Mounts are the file systems that a machine has, and those that it is configured to have. Only Linux lists them; elsewhere they are empty.
+// Mounts describes a machine's mounted and configured file systems. It is empty on systems other than Linux.
 type Mounts struct {
 	mounted    []string // mount points
 	configured []string // mount points
-	private    []string // the temporary directories that systemd removes when the service of this process ends
+	private    []string // temporary directories that systemd removes when this service stops
 	volatile   []string // the mount points of file systems in memory
 }
 
 // ReadMounts returns the mounts of this machine, as far as this process may read them.
 func ReadMounts() Mounts {
 	read := func(file string) string {
-		text, _ := os.ReadFile(file) // Without the file, less is known.
+		text, _ := os.ReadFile(file) // A missing file only makes the checks less complete.
 		return string(text)
 	}
 
@@ -38,7 +38,7 @@ func ReadMounts() Mounts {
 	return m
 }
 
-// ParseMounts returns the mounts in the texts of /proc/self/mountinfo, /etc/fstab and the mount units of systemd.
+// ParseMounts parses the contents of /proc/self/mountinfo, /etc/fstab and systemd mount units.
 func ParseMounts(mountinfo, fstab string, units []string) Mounts {
 	var m Mounts
 	entries := parseMountinfo(mountinfo)
@@ -95,8 +95,8 @@ func parseMountinfo(text string) (entries []mountEntry) {
 	return entries
 }
 
-// bindsItself reports whether a mount shows the same directory that it covers. ReadWritePaths= of systemd makes such mounts, so in a
-// service the mount point of a share is listed although the share is missing.
+// bindsItself reports whether e bind-mounts a directory onto itself. systemd's ReadWritePaths= creates such
+// mounts, so inside a service a share's mount point is listed even when the share is not mounted.
 func (e mountEntry) bindsItself(all []mountEntry) bool {
 	i := slices.IndexFunc(all, func(other mountEntry) bool { return other.id == e.parent && other.id != e.id })
 	if i < 0 || all[i].device != e.device {
@@ -108,7 +108,7 @@ func (e mountEntry) bindsItself(all []mountEntry) bool {
 
 var octalEscape = regexp.MustCompile(`\\[0-3][0-7]{2}`)
 
-// unescape replaces the escapes with which both tables write spaces.
+// unescape decodes the octal escapes that mountinfo and fstab use for spaces.
 func unescape(field string) string {
 	return octalEscape.ReplaceAllStringFunc(field, func(escape string) string {
 		value, _ := strconv.ParseUint(escape[1:], 8, 8) // The pattern admits only valid numbers.
@@ -116,12 +116,12 @@ func unescape(field string) string {
 	})
 }
 
-// PointOf returns the mount point of the file system that has a directory; empty: that is the root file system, or unknown.
-// The directory must be a RealPath, here and in the other methods.
+// PointOf returns the mount point of the file system that contains dir, or "" if that is the root file system
+// or unknown. Here and in the other methods, dir must be a result of RealPath.
 func (m Mounts) PointOf(dir string) string { return innermost(m.mounted, dir) }
 
-// Missing returns the mount point above a directory at which no file system is mounted, although one should be; empty: there is none.
-// former is a further mount point at which one is expected, or empty.
+// Missing returns the mount point above dir that should be mounted but is not, or "" if there is none. former
+// is an optional additional mount point that is expected to be mounted.
 func (m Mounts) Missing(dir, former string) string {
 	if len(m.mounted) == 0 {
 		return ""
@@ -134,13 +134,13 @@ func (m Mounts) Missing(dir, former string) string {
 	return ""
 }
 
-// IsPrivate reports whether systemd removes a directory when the service of this process ends.
+// IsPrivate reports whether systemd removes dir when this process's service stops.
 func (m Mounts) IsPrivate(dir string) bool {
 	point := innermost(m.private, dir)
 	return point != "" && point == m.PointOf(dir)
 }
 
-// InMemory reports whether a directory is on a file system that ends with the next boot.
+// InMemory reports whether dir is on an in-memory file system, which does not survive a reboot.
 func (m Mounts) InMemory(dir string) bool {
 	point := innermost(m.volatile, dir)
 	return point != "" && len(point) >= len(m.PointOf(dir))

@@ -1,9 +1,8 @@
-// Package place decides where a backup store is, from the text that an operator has written.
+// Package place parses the location of a backup store, as written by an operator.
 //
-// A store is a bucket or a directory. Almost any text is a valid name of a directory, so the package refuses those that other tools
-// read as a remote place, such as nas:/orders, and finds the directories whose file system is not mounted.
-//
-// Callers: every command, flag and file that names a store.
+// A store is a bucket or a directory. Almost any string is a valid directory name, so the package rejects the
+// ones that other tools treat as remote locations, such as nas:/orders. It also detects directories whose
+// file system is not mounted.
 package place
 
 import (
@@ -15,10 +14,10 @@ import (
 	"strings"
 )
 
-// BucketScheme begins the name of a bucket.
+// BucketScheme is the prefix of a bucket URL.
 const BucketScheme = "s3://"
 
-// Place is where a store is. Exactly one field is set.
+// Place is the location of a store. Exactly one field is set.
 type Place struct {
 	Bucket string // s3://BUCKET/PREFIX
 	Dir    string // an absolute path
@@ -27,14 +26,15 @@ type Place struct {
 // String returns the place in a form that means the same in any working directory.
 func (p Place) String() string { return p.Bucket + p.Dir }
 
-// Origin is what the meaning of a text depends on.
+// Origin is the context in which a location is interpreted.
 type Origin struct {
-	Base   string                 // the directory in which a relative path begins; empty: the working directory
-	Home   string                 // for ~ and $HOME; empty: there is none
+	Base   string                 // base for relative paths; defaults to the working directory
+	Home   string                 // for ~ and $HOME; empty if there is none
 	Exists func(path string) bool // reports whether there is a directory at an absolute path
 }
 
-// Here returns the origin of a text that this process has read in the directory base, or on its command line if base is empty.
+// Here returns the Origin for a location read from a file in the directory base, or from the command line if
+// base is empty.
 func Here(base string) Origin {
 	home, _ := os.UserHomeDir() // A service may have none.
 	return Origin{Base: base, Home: home, Exists: isDir}
@@ -45,7 +45,8 @@ func isDir(path string) bool {
 	return err == nil && info.IsDir()
 }
 
-// MistakeError refuses a text that would become a directory on this machine, although it was meant as something else.
+// MistakeError reports a location that would be treated as a local directory, but was probably meant as
+// something else.
 type MistakeError struct {
 	Text   string
 	Reason string // what the text looks like, and what to write instead
@@ -55,7 +56,7 @@ func (e *MistakeError) Error() string {
 	return fmt.Sprintf("the store %q %s; for a directory of that name, begin the path with ./", e.Text, e.Reason)
 }
 
-// SchemeError refuses a URL that is not that of a bucket.
+// SchemeError reports a URL with an unsupported scheme.
 type SchemeError struct{ Scheme string }
 
 func (e *SchemeError) Error() string {
@@ -63,8 +64,9 @@ func (e *SchemeError) Error() string {
 	return fmt.Sprintf("the store begins with %q; expected a directory or %sBUCKET/PREFIX. To use other storage, mount it and specify the directory", e.Scheme+"://", BucketScheme)
 }
 
-// Parse returns the place that a text names. A directory that exists keeps its meaning, however it is spelled, because earlier releases
-// have put stores there. Errors: *MistakeError, *SchemeError, and one for an empty text.
+// Parse parses a store location, which must not be empty. It may return a *MistakeError or a *SchemeError. An
+// existing directory is accepted however unlikely its name, because earlier releases may have created a store
+// there.
 func (o Origin) Parse(text string) (Place, error) {
 	if text == "" {
 		return Place{}, errors.New("no backup directory was given")
@@ -93,8 +95,8 @@ func (o Origin) Parse(text string) (Place, error) {
 	return Place{}, &MistakeError{Text: text, Reason: reason}
 }
 
-// Resolve is Parse for a file that has other uses too. It returns a text that Parse refuses as it is, so that only the commands that
-// open the store fail.
+// Resolve is like Parse, for a location in a file that has other uses too. It returns invalid text unchanged,
+// so that only the commands that open the store fail.
 func (o Origin) Resolve(text string) string {
 	p, err := o.Parse(text)
 	if err != nil {
@@ -103,7 +105,7 @@ func (o Origin) Resolve(text string) string {
 	return p.String()
 }
 
-// IsBucket reports whether a text names a bucket.
+// IsBucket reports whether text is a bucket URL.
 func IsBucket(text string) bool { return strings.HasPrefix(text, BucketScheme) }
 
 func (o Origin) absolute(path string) (string, error) {
@@ -123,13 +125,13 @@ func cutHome(text string) (rest string, found bool) {
 var (
 	bucketTypo = regexp.MustCompile(`(?i)^\s*(s3[an]?|arn):|\.amazonaws\.com$`)
 	drive      = regexp.MustCompile(`^([A-Za-z]:($|\\)|\\\\)`)
-	// A variable of a shell, of Kubernetes or of Windows, or the home directory of another user.
+	// A shell, Kubernetes or Windows variable, or another user's home directory.
 	unexpanded = regexp.MustCompile(`^(\$[A-Za-z_{(]|%\w+%|~)`)
 	// The colon of a time of day, as in backup-2026-12-25T14:02, does not follow the name of a host.
 	timeOfDay = regexp.MustCompile(`^[^:]*\d\d:\d\d($|\D)`)
 )
 
-// mistakeIn says why a text is probably not meant as a directory on this machine; empty: it is.
+// mistakeIn returns the reason why text is probably not meant as a local directory, or "" if it looks fine.
 func (o Origin) mistakeIn(text string) string {
 	const mountIt = "; mount the share and specify its directory"
 	if filepath.VolumeName(text) != "" { // Only on Windows.
@@ -171,5 +173,6 @@ func (p Place) Doubt() string {
 	return ""
 }
 
-// HasStore reports whether a directory has the descriptions of backups. An encrypted store has its recipients in their place.
+// HasStore reports whether dir contains a backups directory, which holds the descriptions or, in an encrypted
+// store, the marker.
 func HasStore(dir string) bool { return isDir(filepath.Join(dir, "backups")) }

@@ -10,14 +10,14 @@ import (
 	"github.com/minio/minio-go/v7/pkg/credentials"
 )
 
-// source is a place that may have credentials.
+// source is a possible source of credentials.
 type source struct {
 	credentials.Provider
 	name     string
-	optional bool // Nothing says that it exists, so its failure does not end a command.
+	optional bool // It was not explicitly configured, so its failure is not fatal.
 }
 
-// chooseSources returns the places to ask for credentials, in order. It asks none of them.
+// chooseSources returns the credential sources in order of precedence, without querying them.
 func chooseSources(getenv func(string) string, p profile) ([]source, error) {
 	id := cmp.Or(getenv("AWS_ACCESS_KEY_ID"), getenv("AWS_ACCESS_KEY"))
 	secret := cmp.Or(getenv("AWS_SECRET_ACCESS_KEY"), getenv("AWS_SECRET_KEY"))

@@ -23,9 +23,9 @@ const (
 	abortTimeout = 10 * time.Second
 )
 
-// Put implements backup.Store. The object becomes visible only after r has given size bytes and then io.EOF, so a reader
-// that checks a sum may fail as late as with its last bytes. A negative size is unknown. Each call holds one part in
-// memory, from which a request that fails is repeated.
+// Put implements backup.Store. The object becomes visible only after r has returned size bytes and io.EOF, so
+// a verifying reader may fail as late as its last read. A negative size means unknown. Each call buffers one
+// part in memory, so that failed requests can be retried.
 func (s *Store) Put(ctx context.Context, name string, r io.Reader, size int64) error {
 	return s.explain("write", name, s.put(ctx, s.key(name), newParts(r, size)))
 }
@@ -64,7 +64,7 @@ func (s *Store) put(ctx context.Context, key string, from *parts) (err error) {
 		if err != nil {
 			ctx, cancel := context.WithTimeout(context.WithoutCancel(ctx), abortTimeout)
 			defer cancel()
-			_ = core.AbortMultipartUpload(ctx, s.bucket, key, upload) // Parts that stay are no object; they only take space.
+			_ = core.AbortMultipartUpload(ctx, s.bucket, key, upload) // Leftover parts are not visible as an object; they only use space.
 		}
 	}()
 	var sent []minio.CompletePart
@@ -86,8 +86,8 @@ func (s *Store) put(ctx context.Context, key string, from *parts) (err error) {
 	return err
 }
 
-// checksums returns the sums of a body: MD5, which a bucket with Object Lock demands, and, where no TLS protects the
-// body, SHA-256, which the signature covers.
+// checksums returns body's MD5, which buckets with Object Lock require. Without TLS it also returns the
+// SHA-256, which the signature covers.
 func (s *Store) checksums(body []byte) minio.PutObjectPartOptions {
 	sum := md5.Sum(body)
 	sums := minio.PutObjectPartOptions{Md5Base64: base64.StdEncoding.EncodeToString(sum[:]), DisableContentSha256: true}
@@ -98,7 +98,7 @@ func (s *Store) checksums(body []byte) minio.PutObjectPartOptions {
 	return sums
 }
 
-// parts divides a file into the bodies of requests.
+// parts splits a file into request bodies.
 type parts struct {
 	r          io.Reader
 	size, read int64

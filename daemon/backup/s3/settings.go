@@ -13,10 +13,10 @@ import (
 	"gopkg.in/ini.v1"
 )
 
-// awsHost is the endpoint of AWS, which leads to buckets in all regions.
+// awsHost is the global AWS endpoint, which serves buckets in all regions.
 const awsHost = "s3.amazonaws.com"
 
-// profile is what the files of the AWS tools say of the profile in use.
+// profile holds the active profile's settings from the AWS config and credentials files.
 type profile struct {
 	name            string
 	found           bool
@@ -104,10 +104,11 @@ func chooseEndpoint(getenv func(string) string, p profile) (*url.URL, error) {
 	return aws, nil
 }
 
-// chooseRegion returns the region for which requests are signed; empty: the bucket is asked for it.
+// chooseRegion returns the region to sign requests for, or "" to look it up from the bucket.
 //
-// For AWS itself the profile's region does not count. It is the default for new resources, and a bucket may be in any other:
-// the AWS tools then follow a redirect, but minio keeps to a region that it was given.
+// For AWS itself, the profile's region is ignored. It is only the default for new resources, and a bucket may
+// be in any region. The AWS tools follow the redirect in that case, but minio sticks to the region it was
+// given.
 func chooseRegion(getenv func(string) string, p profile, endpoint *url.URL) string {
 	if endpoint.Host == awsHost {
 		return getenv("AWS_REGION")

@@ -9,8 +9,8 @@ import (
 	"github.com/minio/minio-go/v7/pkg/signer"
 )
 
-// belowPath sends requests below the path of an endpoint, for which minio has no option. A signature covers the path,
-// so each request is signed again.
+// belowPath prefixes request paths with the endpoint's path, which minio has no option for. The signature
+// covers the path, so each request is signed again.
 type belowPath struct {
 	path string
 	keys *credentials.Credentials

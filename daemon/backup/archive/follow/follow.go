@@ -1,8 +1,9 @@
-// Package follow keeps copying the log of a cluster to a backup store, and saves the full backups that the log continues.
+// Package follow implements continuous backup. It archives a cluster's log to a backup store, and saves the
+// full backups that serve as its base.
 //
-// The store is the only state. Each round continues where the log in it ends, so a follower may be killed at any
-// time, and two of them only write some entries twice. Full backups are saved beside the rounds: the log after a backup is
-// in the store by the time that the backup is, however long that takes.
+// The store is the only state. Each round resumes where the archived log ends, so a follower can be killed at
+// any time, and running two only duplicates some entries. Full backups run concurrently with the rounds, so
+// however long one takes, the log after it is already archived when it completes.
 package follow
 
 import (
@@ -22,24 +23,24 @@ import (
 )
 
 const (
-	// Every is the time from one round to the next. It leaves room to give up a member within 10 seconds.
+	// Every is the interval between rounds. It leaves time to give up on a member within 10 seconds.
 	Every = 4 * time.Second
 	// hurry replaces Every after an error, and while the log grows quickly.
 	hurry = time.Second
-	// relistEvery is how often the follower looks at what others have done to the store.
+	// relistEvery is how often the follower lists the store to pick up changes made by other processes.
 	relistEvery = 5 * time.Minute
-	// stopWithin bounds the last rounds.
+	// stopWithin limits the time spent on the final rounds during shutdown.
 	stopWithin = 10 * time.Second
-	// remindEvery is how often a failure that lasts is logged.
+	// remindEvery is how often a persistent failure is logged.
 	remindEvery = time.Minute
-	// maxAhead is how far the time of a member may be ahead of this machine's and still be believed.
+	// maxAhead is how far a member's clock may be ahead of the local clock and still be trusted.
 	maxAhead = time.Minute
 )
 
-// ErrGap reports that no member that responds has the entries after an index.
+// ErrGap reports that no reachable member still has the requested entries.
 var ErrGap = errors.New("the members no longer have that part of the log")
 
-// FatalError is an error that trying again does not mend. It ends Run.
+// FatalError is an error that retrying cannot fix. It stops Run.
 type FatalError struct{ Err error }
 
 func (e *FatalError) Error() string { return e.Err.Error() }
@@ -47,17 +48,19 @@ func (e *FatalError) Error() string { return e.Err.Error() }
 // Unwrap returns the cause.
 func (e *FatalError) Unwrap() error { return e.Err }
 
-// Cluster is what a follower reads. Save is called while the other methods are. Any error may be a *FatalError.
+// Cluster is the source of a continuous backup. Save is called concurrently with the other methods. Any
+// method may return a *FatalError.
 type Cluster interface {
 	// End returns the end of the log, as a snapshot without entries.
 	End(ctx context.Context) (api.Snapshot, error)
-	// Log returns the log after an index and its file, which ends early with the entry that brings it to maxBytes. Error: ErrGap.
+	// Log returns the description and contents of the log after the given index, stopping at the entry that
+	// reaches maxBytes. It returns ErrGap if those entries are no longer available.
 	Log(ctx context.Context, after uint64, maxBytes int64) (api.Snapshot, []byte, error)
 	// Save saves a full backup in the store.
 	Save(ctx context.Context) (backup.Backup, error)
 }
 
-// Watch looks at a store more cheaply than a listing does. Any error may be a *FatalError.
+// Watch monitors a store more cheaply than listing it. Any method may return a *FatalError.
 type Watch interface {
 	// Changed is called before each round, with the backup that the log continues, which may be zero. It reports whether the
 	// store has to be listed again.
@@ -68,18 +71,21 @@ type Watch interface {
 	Confirm(ctx context.Context, r archive.Range) error
 }
 
-// Options configures Run. Every field without a remark is required.
+// Options configures Run. Fields are required unless noted otherwise.
 type Options struct {
 	Cluster Cluster
-	// Store has to give up transfers that stall.
+	// Store must time out stalled transfers.
 	Store backup.Store
-	// Watch notices what others do to the store; nil: only the listing every 5 minutes does.
+	// Watch detects changes that other processes make to the store. If it is nil, they are detected only by
+	// the listing every 5 minutes.
 	Watch Watch
-	// Accept returns an error, which ends Run, if a cluster must not write to a store with these backups, the newest first.
+	// Accept is given the store's backups, newest first, and returns an error if cluster must not write
+	// there. The error stops Run.
 	Accept func(cluster string, backups []backup.Backup) error
-	// FullEvery is the age of the newest usable backup at which another one is saved; 0: none is saved for its age.
+	// FullEvery is the age of the newest usable backup at which a new one is saved. Zero disables periodic
+	// full backups.
 	FullEvery time.Duration
-	// Log gets each line for the operator.
+	// Log receives status lines for the operator.
 	Log func(line string)
 }
 
@@ -88,16 +94,16 @@ type follower struct {
 	full fullBackups
 
 	view   view
-	listed time.Time // when view was read; zero: it has to be read again
+	listed time.Time // when view was read; zero forces a reload
 	wrote  bool      // the store has accepted a segment
 
-	unremoved time.Time // when a segment could last not be removed
+	unremoved time.Time // when removing a segment last failed
 
-	failing, reminded time.Time // since when rounds fail, and when that was logged; zero: they succeed
+	failing, reminded time.Time // when rounds started failing (zero if healthy), and when that was last logged
 }
 
-// Run follows the log until ctx ends. Then it copies what has been written meanwhile, and returns nil if the store can restore it. It returns
-// earlier only with a *FatalError.
+// Run archives the log until ctx is done. It then copies any remaining entries, and returns nil if they can
+// be restored from the store. It returns earlier only with a *FatalError.
 func Run(ctx context.Context, o Options) error {
 	f := &follower{Options: o}
 	defer f.full.stop()
@@ -131,7 +137,8 @@ func Run(ctx context.Context, o Options) error {
 	return f.finish(ctx)
 }
 
-// isFatal reports whether err ends Run. A store that has never taken a segment for lack of permission was named by mistake.
+// isFatal reports whether err should stop Run. A permission error before the first successful write means
+// that the store is misconfigured.
 func (f *follower) isFatal(err error) bool {
 	_, fatal := errors.AsType[*FatalError](err)
 	return fatal || !f.wrote && (errors.Is(err, fs.ErrPermission) || errors.Is(err, syscall.ENOTDIR))
@@ -181,7 +188,8 @@ func (f *follower) report(err error) {
 	}
 }
 
-// round copies one segment, and returns the time from its beginning to the next round; 0: there is more to do at once.
+// round copies one segment. It returns the interval from its start to the next round, or 0 to continue
+// immediately.
 func (f *follower) round(ctx context.Context) (time.Duration, error) {
 	if f.Watch != nil {
 		changed, err := f.Watch.Changed(ctx, f.view.base)
@@ -239,7 +247,7 @@ func (f *follower) round(ctx context.Context) (time.Duration, error) {
 	return Every, nil
 }
 
-// relist reads the store, and finds the history that the cluster has now.
+// relist reloads the view from the store, for the cluster's current history.
 func (f *follower) relist(ctx context.Context) error {
 	segments, err := archive.List(ctx, f.Store)
 	if err != nil {
@@ -290,9 +298,9 @@ func (f *follower) relist(ctx context.Context) error {
 	return nil
 }
 
-// usable returns the newest backup of a history whose files are all there; the zero Backup if there is none.
+// usable returns the newest complete backup in history, or the zero Backup if there is none.
 func usable(ctx context.Context, s backup.Store, all []backup.Backup, history string) (backup.Backup, error) {
-	// The order is that of the log, because the clocks of those who save may differ.
+	// Sort by log index, because the machines that saved the backups may have different clocks.
 	all = slices.Clone(all)
 	slices.SortStableFunc(all, func(a, b backup.Backup) int { return cmp.Compare(b.Index, a.Index) })
 	for _, b := range all {
@@ -317,7 +325,8 @@ func indexes(all []backup.Backup, history string) (sorted []uint64) {
 	return sorted
 }
 
-// skipGap goes on at the next backup, or else at the end of the log, after the members have refused what follows index last.
+// skipGap handles the members no longer having the log after index last. It resumes at the next backup if
+// there is one, and otherwise at the end of the log.
 func (f *follower) skipGap(ctx context.Context, last uint64) error {
 	end, err := f.Cluster.End(ctx)
 	if err != nil {
@@ -330,7 +339,7 @@ func (f *follower) skipGap(ctx context.Context, last uint64) error {
 		f.Log(fmt.Sprintf(skipped, last, next.Range.LastIndex))
 		return nil
 	}
-	f.listed = time.Time{} // Somebody else may have saved a backup since.
+	f.listed = time.Time{} // Another process may have saved a backup since.
 	switch {
 	case end.History != f.view.history:
 	case end.Index <= last:

@@ -10,20 +10,21 @@ import (
 )
 
 const (
-	// The pause after a full backup that failed doubles from hurry up to maxRetry.
+	// Failed full backups are retried with exponential backoff from hurry to maxRetry.
 	maxRetry = 5 * time.Minute
-	// A follower that is slower than the writes has one gap after the other. After freeBackups in a series, the pause between
-	// two doubles from a minute up to maxPause. A series ends with twice that time without a backup.
+	// A follower that cannot keep up with writes hits one gap after another, and each needs a full backup.
+	// After freeBackups in a row, it backs off exponentially from a minute to maxPause. The count resets
+	// after 2*maxPause without a backup.
 	freeBackups = 3
 	maxPause    = 16 * time.Minute
 )
 
-// fullBackups runs one full backup at a time beside the rounds.
+// fullBackups runs full backups in the background, one at a time.
 type fullBackups struct {
-	done   chan fullResult // nil: none is running
+	done   chan fullResult // nil if none is running
 	cancel context.CancelFunc
 
-	next     time.Time // none begins earlier
+	next     time.Time // earliest start of the next one
 	saved    time.Time // when the last one succeeded
 	series   int       // how many succeeded without a long pause
 	failures int       // since the last success
@@ -34,7 +35,7 @@ type fullResult struct {
 	err error
 }
 
-// stop ends the backup that is running, and reports whether there was one.
+// stop cancels the running backup and reports whether there was one.
 func (b *fullBackups) stop() bool {
 	if b.done == nil {
 		return false
@@ -45,7 +46,7 @@ func (b *fullBackups) stop() bool {
 	return true
 }
 
-// needsFull returns why a full backup is needed; empty: none is.
+// needsFull returns the reason why a full backup is needed, or "" if none is.
 func (v *view) needsFull(every time.Duration, now time.Time) string {
 	switch _, based := v.chain(); {
 	case v.base.ID == "":
@@ -60,7 +61,7 @@ func (v *view) needsFull(every time.Duration, now time.Time) string {
 	return ""
 }
 
-// tendFull begins a full backup if one is needed and may begin, and takes note of one that has ended.
+// tendFull handles a finished full backup, or starts one if it is needed and the backoff has elapsed.
 func (f *follower) tendFull(ctx context.Context) error {
 	select {
 	case result := <-f.full.done:
@@ -89,7 +90,7 @@ func (f *follower) tendFull(ctx context.Context) error {
 	return nil
 }
 
-// endFull takes note of the result of a full backup. Error: *FatalError.
+// endFull records the result of a full backup. It returns an error only if it is a *FatalError.
 func (f *follower) endFull(r fullResult) error {
 	b, now := &f.full, time.Now()
 	b.cancel()

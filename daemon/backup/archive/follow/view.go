@@ -23,20 +23,21 @@ const (
 	keepEmpty    = 2 * Every
 )
 
-// view is what a follower knows of one history in the store.
+// view is the follower's cached state of one history in the store.
 type view struct {
 	history  string
-	base     backup.Backup     // the newest usable one; zero: there is none
+	base     backup.Backup     // newest usable backup, or zero
 	backups  []uint64          // the indexes of all backups, in ascending order
 	segments []archive.Segment // in the order of archive.List
 
-	start       uint64 // the log is copied after this index while it continues no backup
-	lost        uint64 // an entry that the members no longer have; 0: none is known
+	start       uint64 // index to archive from while there is no base backup
+	lost        uint64 // an entry that the members no longer have, or 0
 	sealed      uint64 // the segments up to this index are not merged
 	shardsBegan uint64 // see api.Snapshot
 }
 
-// chain returns the segments that continue the base. False: there is none, or a gap follows it, so they continue start.
+// chain returns the segments that follow the base backup. If there is no base, or a gap follows it, it
+// returns the segments that follow v.start and false.
 func (v *view) chain() (p archive.Plan, based bool) {
 	if v.base.ID != "" {
 		p, _ = archive.Continue(v.base, v.segments)
@@ -50,9 +51,10 @@ func (v *view) chain() (p archive.Plan, based bool) {
 	return p, false
 }
 
-// next returns the segments that the next one is to continue. That is the chain, unless the base is ahead of the log in the
-// store: to go on after the base would then leave out the moments before it. The plan has only a last index in that case, which
-// is the end of that log, or else the first later backup whose log the members may still have.
+// next returns the plan that the next segment should extend. That is normally the chain. But if the base
+// backup is ahead of the archived log, resuming after the base would leave the time before it unrestorable.
+// In that case behind is true and the plan holds only a last index: the end of the archived log or, failing
+// that, the first later backup whose log the members may still have.
 func (v *view) next() (p archive.Plan, behind bool) {
 	p, based := v.chain()
 	if !based || len(v.segments) == 0 {
@@ -80,9 +82,9 @@ func (v *view) add(s archive.Segment) {
 	}
 }
 
-// mergeFrom returns the index after which the next segment begins. That is the end of p, unless it is time to merge the small
-// segments there: the next one then has their entries again, from the log of a member. A merge crosses neither the backup of p
-// nor sealed.
+// mergeFrom returns the index after which the next segment starts. That is the end of p, unless the small
+// segments there are due to be merged, which is done by fetching their entries from a member again. A merge
+// never crosses p's backup or sealed.
 func mergeFrom(p archive.Plan, sealed uint64) uint64 {
 	count, size, after := 0, int64(0), p.Range.LastIndex
 	for _, s := range slices.Backward(p.Segments) {
@@ -99,14 +101,14 @@ func mergeFrom(p archive.Plan, sealed uint64) uint64 {
 	return p.Range.LastIndex
 }
 
-// replacement is a segment that is no longer needed, because another one has all its entries and moments.
+// replacement pairs a redundant segment with one that covers all its entries and its time range.
 type replacement struct{ old, by archive.Segment }
 
 // replaced returns the segments that were replaced long enough before now. segments is in the order of archive.List. The relation
 // is a strict order, so followers that act on different listings never remove each other's replacements without having a better
 // one.
 func replaced(segments []archive.Segment, now time.Time) (all []replacement) {
-	var open []archive.Segment // begin at or before the current segment, and do not end before it begins
+	var open []archive.Segment // segments that span the start of the current one
 	next := 0
 	for _, s := range segments {
 		for ; next < len(segments) && segments[next].After <= s.After; next++ {
@@ -124,7 +126,7 @@ func replaced(segments []archive.Segment, now time.Time) (all []replacement) {
 	return all
 }
 
-// covers reports whether a has everything that b has, and more.
+// covers reports whether a is a strict superset of b.
 func covers(a, b archive.Segment) bool {
 	return a.After <= b.After && a.Last >= b.Last && !a.Until.Before(b.Until) && (a.After < b.After || a.Last > b.Last || a.Until.After(b.Until))
 }
@@ -141,7 +143,7 @@ func (f *follower) removeReplaced(ctx context.Context, due time.Time) {
 	if len(all) == 0 {
 		return
 	}
-	// Whoever wrote a replacement may have been killed before it was durable.
+	// The process that wrote a replacement may have been killed before it was durable.
 	var names []string
 	for _, r := range all {
 		names = append(names, r.by.Name())
