@@ -8,10 +8,11 @@ import (
 	"github.com/tidaldb/tidal/tui/words"
 )
 
-// stoppedBackups counts the kinds of backups, full and continuous, that have stopped according to the members' own records.
+// stoppedBackups counts how many kinds of backup (full and continuous) have stopped, according to the
+// members' own records.
 //
-// Only a job or a follower that has announced itself can make the check fail. A backup that is merely old may have been the only one that
-// the operator wanted, so it is a warning.
+// The check can fail only for a job or follower that has registered itself. A backup that is merely old may
+// have been a one-off, so it produces only a warning.
 func stoppedBackups(s Input) measured {
 	record, kept := s.BackupRecord()
 	if !kept {
@@ -43,11 +44,11 @@ func stoppedBackups(s Input) measured {
 	return m
 }
 
-// backupKind is the condition of the full backups, or that of the copied log.
+// backupKind is the state of either the full backups or the continuous log backup.
 type backupKind struct {
-	missed bool   // a backup that was announced has not come
-	old    bool   // there is no recent one, but none is overdue
-	detail string // empty: there is no such backup
+	missed bool   // a scheduled backup is overdue
+	old    bool   // there is no recent backup, but none is overdue
+	detail string // empty if there is no backup of this kind
 }
 
 func fullBackups(r api.BackupRecord, now time.Time) backupKind {

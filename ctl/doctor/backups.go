@@ -10,21 +10,21 @@ import (
 	"github.com/tidaldb/tidal/tui/words"
 )
 
-// Backups is what is known of the cluster's backups.
+// Backups summarizes the cluster's backup store.
 type Backups struct {
-	Store   string    // empty: no context names it
-	Newest  time.Time // when the newest whole backup was taken; zero: there is none
+	Store   string    // empty if the context does not set a store
+	Newest  time.Time // time of the newest complete backup, or zero
 	Err     error     // the store cannot be read, which fails the check
 	Pending bool      // the store has not been read yet
 
-	Until   time.Time     // up to which the newest whole backup has every write; zero: Newest
-	LogEnd  time.Time     // of the newest range; zero: no follower has copied the log
+	Until   time.Time     // the newest complete backup contains every write up to this time; defaults to Newest
+	LogEnd  time.Time     // end of the newest log range, or zero if the log was never copied
 	ReadAgo time.Duration // how long before the status the store was read
-	Other   string        // the cluster of the store's newest backup, if that is not this one
-	Damaged []string      // the descriptions that cannot be understood
+	Other   string        // the cluster that owns the store's newest backup, if it is a different one
+	Damaged []string      // backups with corrupt metadata
 }
 
-// RecoveryPoint returns the latest moment to which the cluster can be restored; zero: there is none.
+// RecoveryPoint returns the latest time that the cluster can be restored to, or zero if there is no backup.
 func (b Backups) RecoveryPoint() time.Time {
 	if full := cmp.Or(b.Until, b.Newest); full.After(b.LogEnd) {
 		return full
@@ -32,7 +32,7 @@ func (b Backups) RecoveryPoint() time.Time {
 	return b.LogEnd
 }
 
-// unread says why nothing is known of the store; empty: it was read.
+// unread explains why the store's contents are unknown. It returns "" if the store was read.
 func (b Backups) unread() string {
 	switch {
 	case b.Pending:
@@ -59,8 +59,9 @@ func backupAge(s Input) measured {
 	return measured{value: new(max(s.At.Sub(b.Newest).Milliseconds(), 0)), detail: b.Store}
 }
 
-// recoveryPoint measures how far the log in the store was behind the cluster when the store was read. Without a follower it only
-// names the recovery point, because backupAge limits the age of a full backup.
+// recoveryPoint measures how far the copied log lagged behind the cluster when the store was read. Without a
+// backup follower, it only reports the recovery point, because backupAge already checks the age of full
+// backups.
 func recoveryPoint(s Input) measured {
 	b := s.Backups
 	point := b.RecoveryPoint().UTC().Format(time.RFC3339)
@@ -83,7 +84,8 @@ func recoveryPoint(s Input) measured {
 	return m
 }
 
-// backupStore counts the damaged descriptions, and a newest backup of another cluster, which a restore would choose.
+// backupStore counts the backups with corrupt metadata. It adds one if the newest backup belongs to another
+// cluster, because a restore would choose it.
 func backupStore(s Input) measured {
 	b := s.Backups
 	if b.unread() != "" {

@@ -8,8 +8,8 @@ import (
 	"github.com/tidaldb/tidal/daemon/ident"
 )
 
-// A member of an earlier version does not say how long its steps take. It may receive nothing for chunkTime, and then install its
-// snapshot for installTime.
+// Earlier versions do not report how long their catch-up phases take. Allow them chunkTime between snapshot
+// chunks, and installTime to install the snapshot.
 const (
 	chunkTime   = 10 * time.Second
 	installTime = time.Minute
@@ -21,8 +21,9 @@ func CatchUpOf(r api.Region) *api.CatchUp {
 		return r.CatchUp
 	}
 
-	// Of a member or an observer of an earlier version, the row has the snapshot and the time of its last part. That time came with
-	// CapApplied; before, it is always 0.
+	// If the member or the observer runs an earlier version, derive the progress from the snapshot transfer
+	// and the time since its last chunk. That time was added with CapApplied, and is always 0 in older
+	// versions.
 	if !slices.Contains(r.Capabilities, ident.CapApplied.Names()[0]) {
 		return nil
 	}
@@ -47,8 +48,8 @@ func CatchUpOf(r api.Region) *api.CatchUp {
 	return &c
 }
 
-// GetsNowhere reports whether a catch-up will not end as things are. A member that has received nothing yet cannot tell that, because
-// its source may still be preparing the snapshot.
+// GetsNowhere reports whether a catch-up has stalled or is falling behind. It returns false if the member has
+// not received anything yet, because the source may still be preparing the snapshot.
 func GetsNowhere(c *api.CatchUp) bool {
 	if c == nil || c.Phase == api.CatchUpRequest {
 		return false

@@ -8,14 +8,14 @@ import (
 	"github.com/tidaldb/tidal/daemon/api"
 )
 
-// expiring is a certificate that a member needs. The subject is empty if only its time is known.
+// expiring is a certificate that a member depends on. Subject is empty if only the validity period is known.
 type expiring struct {
-	member string // empty: it is the caller's own
+	member string // empty for the caller's own client certificate
 	api.Certificate
 }
 
-// noticeShare is the share of its lifetime for which a short-lived certificate is reported: the last quarter. Tools that renew
-// certificates begin at the last third, so they come first.
+// noticeShare makes a short-lived certificate due in the last quarter of its lifetime. Renewal tools start in
+// the last third, so they get to act first.
 const noticeShare = 4
 
 // notice returns for how many milliseconds before its expiry a certificate is reported.
@@ -26,8 +26,9 @@ func (c expiring) notice() int64 {
 	return max(min(certificateNotice, c.ExpiresAt.Sub(c.ValidFrom).Milliseconds()/noticeShare), 1)
 }
 
-// certificates measures the time until the first certificate expires on which connections depend, of those that are due if there are any.
-// Every member that has one within its limit is named, because certificates that were issued together differ by seconds.
+// certificates measures the time until the first required certificate expires, preferring those that are
+// already due for renewal. It lists every member with a certificate that is due, because certificates that
+// were issued together expire seconds apart.
 func certificates(s Input) measured {
 	all, unknown := neededCertificates(s)
 	if len(all) == 0 {
@@ -38,7 +39,7 @@ func certificates(s Input) measured {
 	due := func(c expiring) bool { return left(c) < c.notice() }
 
 	first := all[max(slices.IndexFunc(all, due), 0)]
-	if first.member != "" { // A certificate often ends with its authority, and then renewing it does not help. Issuers come later.
+	if first.member != "" { // If a certificate expires with its CA, renewing it does not help. Report the issuer, which sorts later.
 		for _, c := range all {
 			if c.member == first.member && c.ExpiresAt.Equal(first.ExpiresAt) && c.notice() >= first.notice() {
 				first = c
@@ -70,8 +71,9 @@ func certificates(s Input) measured {
 	return measured{value: new(left(first)), limit: first.notice(), members: found.members, detail: detail}
 }
 
-// neededCertificates also returns the members with TLS that were asked for their chains and have not reported them. The
-// time in the status of an earlier release is only that of the member's own certificate.
+// neededCertificates returns the certificates that connections depend on, and the TLS members that were asked
+// for their chains but did not report them. In earlier releases, the expiry in the status covers only the
+// member's own certificate.
 func neededCertificates(s Input) (all []expiring, unknown []string) {
 	for _, r := range s.Regions {
 		switch end := r.Upkeep.CertificateExpiresAt; {
@@ -79,8 +81,9 @@ func neededCertificates(s Input) (all []expiring, unknown []string) {
 		case s.Setups.has(r.Name):
 			m := drift.Member{Name: r.Name, Setup: s.Setups.Reports[r.Name].Setup}
 			for i, c := range drift.Needed(m, s.Setups.members()) {
-				// The chain comes first. No renewal of the member's certificate helps if an issuer ends no later than it does, so
-				// that one gets the full notice, however short its life is.
+				// The chain comes first in the list. Renewing the member's certificate does not help if an
+				// issuer expires no later than it does, so such an issuer gets the full notice period,
+				// however short its lifetime.
 				if isIssuer := i > 0 && i < len(m.Chain); isIssuer && !c.ExpiresAt.After(m.Chain[0].ExpiresAt) {
 					c.ValidFrom = time.Time{}
 				}

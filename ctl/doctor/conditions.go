@@ -8,34 +8,34 @@ import (
 	"github.com/tidaldb/tidal/daemon/api/forecast"
 )
 
-// Condition is the one thing that is most wrong with a member. A greater one is worse.
+// Condition is a member's most serious problem. Higher values are worse.
 type Condition int
 
 // The conditions.
 const (
-	Removed      Condition = iota // from the roster
+	Removed      Condition = iota // no longer in the roster
 	Well                          // nothing is wrong
-	Drilled                       // it keeps up the fault of a drill that cuts no member off
-	NoNewLinks                    // it is to blame for new connections between members that fail
-	SlowLink                      // it is to blame for a slow link
-	WrongClock                    // by the clocks of the others
-	Behind                        // the leader
-	Joining                       // it is new, and catches up without help
-	NotPromoted                   // it is a learner that will not become a voter without help
-	NotReady                      // for clients
+	Drilled                       // enforcing a drill fault that does not isolate any member
+	NoNewLinks                    // blamed for failures to open new peer connections
+	SlowLink                      // blamed for a slow link
+	WrongClock                    // clock is skewed relative to the others
+	Behind                        // lagging behind the leader
+	Joining                       // new, and catching up normally
+	NotPromoted                   // a learner whose promotion is blocked
+	NotReady                      // not ready to serve clients
 	Reseeding                     // its data is being replaced
-	OutboxFailed                  // it takes no writes with ack=local
-	NoClients                     // all its connections for clients are in use
+	OutboxFailed                  // rejecting writes with ack=local
+	NoClients                     // at its client connection limit
 	Slow                          // one stage of a write takes much longer than on the other voters
-	Unlinked                      // it is to blame for a link that is down
+	Unlinked                      // blamed for a link that is down
 	Unsteady                      // it or its links keep failing
-	Crashing                      // again and again
-	FullDisk                      // it takes no writes of clients
-	Diverged                      // its state differs from others, and no majority says which is right
-	LearnerDown                   // it does not respond, and has no vote
-	CutOff                        // from the leader
+	Crashing                      // in a crash loop
+	FullDisk                      // rejecting client writes for lack of disk space
+	Diverged                      // state differs from the others, and no majority agrees
+	LearnerDown                   // an unreachable learner
+	CutOff                        // partitioned from the leader
 	Stuck                         // writes time out at one stage
-	Down                          // it does not respond, and no member hears it
+	Down                          // unreachable, and not in contact with any member
 	Quarantined                   // its data cannot be trusted
 )
 
@@ -46,8 +46,9 @@ const (
 	settleTime = time.Minute
 )
 
-// Conditions returns the condition of each row of a status, in their order. It adds no judgement to that of the members, so every
-// observer comes to the same result, and no member is in trouble while the health is ok and all checks pass.
+// Conditions returns the condition of each member in s.Regions, in the same order. It relies only on the
+// members' own assessments, so all observers agree, and no member appears unhealthy while the health is ok
+// and all checks pass.
 func Conditions(s *api.Status) []Condition {
 	named := namedConditions(s)
 	all := make([]Condition, len(s.Regions))
@@ -57,7 +58,7 @@ func Conditions(s *api.Status) []Condition {
 	return all
 }
 
-// conditionOf returns the condition of a row. named is what the rest of the status says about the member.
+// conditionOf returns r's condition. named is r's entry from namedConditions.
 func conditionOf(s *api.Status, r api.Region, named Condition) Condition {
 	switch {
 	case r.Role == api.RoleRemoved:
@@ -86,7 +87,8 @@ func conditionOf(s *api.Status, r api.Region, named Condition) Condition {
 	return max(named, Well)
 }
 
-// namedConditions returns what a status says about members beside their rows.
+// namedConditions returns each member's worst condition according to the health reasons, links, views, faults
+// and crash counts in s.
 func namedConditions(s *api.Status) map[string]Condition {
 	byReason := map[string]Condition{
 		api.ReasonClockSkew: WrongClock, api.ReasonBehind: Behind, api.ReasonOutbox: OutboxFailed, api.ReasonNoClients: NoClients,
@@ -123,27 +125,29 @@ func namedConditions(s *api.Status) map[string]Condition {
 	return named
 }
 
-// cutsOff reports whether the fault of a drill has cut a member off. The other side may keep the fault up too, and nothing is wrong with it.
+// cutsOff reports whether the drill fault with the given id has isolated a member. Members on the other side
+// may enforce the same fault while being healthy.
 func cutsOff(s *api.Status, fault string) bool {
 	return slices.ContainsFunc(s.Regions, func(r api.Region) bool {
 		return r.Reachable && r.Partitioned && slices.ContainsFunc(r.Faults, func(f api.Fault) bool { return f.ID == fault })
 	})
 }
 
-// isCutOff reports whether a member that runs does not work together with the others. Without a leader, no member has contact with one,
-// which says nothing about its network. Then the voters outside the largest side are cut off.
+// isCutOff reports whether r is running but partitioned from the others. When there is no leader, lack of
+// leader contact says nothing about a member's network, so the voters outside the largest connected group
+// count as cut off.
 func isCutOff(s *api.Status, r api.Region, named Condition) bool {
 	if r.Partitioned && r.Reachable && (s.Leader != nil || r.Role != api.RoleVoter && len(r.Faults) > 0) {
 		return true
 	}
 
-	// A voter may also be left out because it stores nothing, and then that is its condition.
+	// A voter may also be excluded because it cannot store entries, in which case that is its condition.
 	leftOut := r.Up != nil && !*r.Up && (r.AppliedIndex != nil || r.Heard)
 	awaitsSnapshot := r.Reseed != nil && (r.Reseed.Reason == api.ReseedCompacted || r.Reseed.NeedBytes > 0)
 	return leftOut && !awaitsSnapshot && named != FullDisk && named != Stuck
 }
 
-// joins reports whether a member is new, and nothing is wrong with it but that it has yet to catch up.
+// joins reports whether r is a new member whose only problem is that it has not caught up yet.
 func joins(s *api.Status, r api.Region, named Condition) bool {
 	age := Uptime(r)
 	connecting := r.UptimeMS != nil && age < ConnectTime && len(r.Faults) == 0
@@ -173,7 +177,7 @@ func joins(s *api.Status, r api.Region, named Condition) bool {
 		return first && (r.Reseed == nil || r.Reseed.Reason == api.ReseedCompacted)
 	}
 
-	// The founders of a cluster have their first start too, but at the same time as their leader.
+	// The initial members are also on their first boot, but they started at the same time as the leader.
 	newer := slices.ContainsFunc(s.Regions, func(other api.Region) bool { return other.IsLeader && Uptime(other) > age+ConnectTime })
 	return first && newer && age < settleTime && (unready || named == Behind)
 }
@@ -183,7 +187,8 @@ func PromotionProgresses(reason string) bool {
 	return slices.Contains([]string{api.PendingInstalling, api.PendingBehind, api.PendingChangeInFlight, api.PendingUnverified}, reason)
 }
 
-// Joiners returns the members whose join is all that the health complains of; none if it has any other reason, or no reason.
+// Joiners returns the joining members if they are the only reason why the cluster is degraded. It returns nil
+// if the cluster is healthy or has any other problem.
 func Joiners(s *api.Status) (names []string) {
 	for i, c := range Conditions(s) {
 		if c == Joining {
@@ -200,10 +205,11 @@ func Joiners(s *api.Status) (names []string) {
 	return names
 }
 
-// BadLinks returns the bad links between the members that run. For a status of an earlier version, those are the links that are down.
+// BadLinks returns the bad links between running members. Earlier versions report only the links that are
+// down.
 func BadLinks(s *api.Status) forecast.Links { return forecast.PictureOf(*s).LiveLinks() }
 
-// Uptime returns how long the process of a member has run; 0 if that is not known.
+// Uptime returns the uptime of r's process, or 0 if it is unknown.
 func Uptime(r api.Region) time.Duration {
 	if r.UptimeMS == nil {
 		return 0

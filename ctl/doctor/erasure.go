@@ -8,7 +8,7 @@ import (
 	"github.com/tidaldb/tidal/tui/words"
 )
 
-// erasureCauses words the causes of api.ErasureHold.
+// erasureCauses maps each api.ErasureHold cause to a message template.
 var erasureCauses = map[string]string{
 	api.HeldByFeed:     "the change feed {name} is retaining the log",
 	api.HeldByMember:   "{name} is down, quarantined or behind",
@@ -20,7 +20,7 @@ var erasureCauses = map[string]string{
 	api.HeldByBacklog:  "the erasure is catching up after a delay",
 }
 
-// overdueErasures counts the causes that keep deleted users beyond replication.erase_within.
+// overdueErasures counts the reasons why deleted users are being retained beyond replication.erase_within.
 func overdueErasures(s Input) measured {
 	var found tally
 	for _, r := range s.Regions {

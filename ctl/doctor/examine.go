@@ -9,11 +9,12 @@ import (
 	"github.com/tidaldb/tidal/tui/words"
 )
 
-// Input is what checks are made of.
+// Input is the data that the checks examine.
 type Input struct {
 	api.Status
 	Backups Backups
-	// Setups is nil if the caller has not asked for them, which makes the members read files and open connections.
+	// Setups is nil unless the caller has requested them. They are optional because collecting them makes
+	// members read files and open connections.
 	Setups *Setups
 }
 
@@ -21,12 +22,12 @@ type Input struct {
 type Finding struct {
 	Check    string   `json:"check"`
 	Severity string   `json:"severity"`
-	OK       *bool    `json:"ok"`       // null: not known
-	Measured *int64   `json:"measured"` // null: not known, or there is nothing to measure
+	OK       *bool    `json:"ok"`       // null if unknown
+	Measured *int64   `json:"measured"` // null if unknown or not applicable
 	Limit    int64    `json:"limit"`
-	Least    bool     `json:"least"` // the limit is the lowest good value, not the highest
+	Least    bool     `json:"least"` // Limit is a minimum rather than a maximum
 	Unit     string   `json:"unit"`
-	Members  []string `json:"members"` // that have the worst value
+	Members  []string `json:"members"` // members with the worst value
 	Detail   string   `json:"detail"`
 	Command  string   `json:"command"` // the remedy, or else where to look first
 
@@ -34,20 +35,21 @@ type Finding struct {
 	brief bool
 }
 
-// Bad reports whether the check found something.
+// Bad reports whether the check found a problem, including a warning.
 func (f Finding) Bad() bool { return f.OK != nil && !*f.OK }
 
-// Fails reports whether the check found something that is more than a warning.
+// Fails reports whether the check found a problem more severe than a warning.
 func (f Finding) Fails() bool { return f.Bad() && f.Severity != Warning }
 
-// ByUrgency orders findings for people: pages, tickets, warnings, unknown results, and then the checks that pass.
+// ByUrgency orders findings for display: pages, tickets, warnings, unknown results, and then passing checks.
 func ByUrgency(a, b Finding) int { return a.rank() - b.rank() }
 
 func (f Finding) rank() int {
 	return slices.Index([]bool{f.Bad() && f.Severity == Page, f.Fails(), f.Bad(), f.OK == nil, true}, true)
 }
 
-// Examine checks for all symptoms, except those that need Setups if there are none and the status does not show them.
+// Examine runs all checks. If in.Setups is nil, it omits the checks that need them, unless the status alone
+// shows a problem.
 func Examine(in Input) []Finding {
 	var all []Finding
 	for _, s := range symptoms {
@@ -59,7 +61,7 @@ func Examine(in Input) []Finding {
 	return all
 }
 
-// RequestErrors returns the finding request_errors of a status, without making the other checks.
+// RequestErrors runs only the request_errors check on s.
 func RequestErrors(s api.Status) Finding { return Named("request_errors").Check(Input{Status: s}) }
 
 // Check looks for the symptom. One member can make a check fail, but it passes only if all members that it needs have reported.
@@ -107,13 +109,13 @@ func (s Symptom) check(in Input) Finding {
 		f.OK = nil
 		f.Members = []string{}
 		f.Detail = missing
-	case s.from == upkeepOfMembers, s.from == setupOfMembers: // No other check names the members that respond without that report.
+	case s.from == upkeepOfMembers, s.from == setupOfMembers: // No other check lists members that respond but omit this report.
 		f.Detail += "; " + missing
 	}
 	return f
 }
 
-// silentMembers returns the members whose reports the check needs and lacks.
+// silentMembers returns the members that have not provided a report that the check needs.
 func (s Symptom) silentMembers(in Input) (names []string) {
 	for _, r := range in.Regions {
 		var silent bool

@@ -9,7 +9,7 @@ import (
 	"github.com/tidaldb/tidal/tui/words"
 )
 
-// ofFeeds makes a measurement of the summary of the named change feeds.
+// ofFeeds turns measure, a function of the named change feeds' summary, into a check.
 func ofFeeds(measure func(*api.FeedSummary) measured) func(Input) measured {
 	return func(s Input) measured {
 		switch summary := s.FeedSummary(); {

@@ -11,8 +11,9 @@ import (
 // limitPercent is how much of a fixed limit may be used.
 const limitPercent = 80
 
-// limits measures the count that is nearest to its limit. Users choose how many collections and clusters they have, and may stay
-// near those limits for years. These give only a warning, which must not hide a count that grows automatically.
+// limits measures the usage that is closest to its hard limit. Users choose how many collections and clusters
+// they have, and may stay near those limits for years. Those two therefore produce only a warning, which must
+// not mask a count that grows automatically.
 func limits(s Input) measured {
 	growing := nearestLimit(s, func(name string) bool { return name != api.LimitCollections && name != api.LimitHubClusters })
 	if growing.value != nil && *growing.value > limitPercent {
@@ -24,7 +25,7 @@ func limits(s Input) measured {
 	return m
 }
 
-// nearestLimit measures the used share of the limits that count.
+// nearestLimit returns the highest percentage used among the limits that counts selects.
 func nearestLimit(s Input, counts func(name string) bool) measured {
 	m := measured{detail: "no member reports it", brief: true}
 	for _, r := range s.Regions {

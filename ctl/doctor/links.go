@@ -7,7 +7,7 @@ import (
 	"github.com/tidaldb/tidal/daemon/api/forecast"
 )
 
-// Successor returns the voter to which the leadership should go; empty if none would lead well.
+// Successor returns the best voter to transfer leadership to, or "" if none is suitable.
 func Successor(s *api.Status) string {
 	if fit := forecast.PictureOf(*s).FitLeaders(); len(fit) > 0 {
 		return fit[0]
@@ -15,8 +15,8 @@ func Successor(s *api.Status) string {
 	return ""
 }
 
-// Culprits returns the members to look at for a symptom that these members have. If bad links explain it, they are the members that
-// are to blame for those.
+// Culprits returns the members to investigate when members show a symptom. If bad links explain it, they are
+// the members blamed for those links.
 func Culprits(s *api.Status, members []string) []string {
 	links := forecast.Links(s.BadLinks)
 	unexplained := func(name string) bool {

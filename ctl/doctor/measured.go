@@ -7,20 +7,20 @@ import (
 	"github.com/tidaldb/tidal/daemon/api"
 )
 
-// measured is what a status says of a symptom.
+// measured is a check's raw result, before it is compared with the limit.
 type measured struct {
-	value   *int64 // of the member with the worst one; nil: not known
-	limit   int64  // as the members have it configured; 0: that of the symptom
-	fails   bool   // whatever the value is, for example because there is no backup to measure
-	passes  bool   // whatever the value is, for example because the cluster does not use the feature
-	certain bool   // no report of another member could change the result
+	value   *int64 // worst value across members, or nil if unknown
+	limit   int64  // the members' configured limit, or 0 for the symptom's default
+	fails   bool   // fail regardless of value, for example if there is no backup to measure
+	passes  bool   // pass regardless of value, for example if the feature is unused
+	certain bool   // missing reports could not change the result
 	minor   bool   // if the check fails, that is only a warning
 	members []string
-	row     api.Region // of the first member, if worst or least has found it
-	name    string     // of the one case that was counted, if that is no member
+	row     api.Region // the first member's status; set by worst and least
+	name    string     // name of the single affected object, if it is not a member
 	detail  string
-	brief   bool   // the detail adds nothing to the sentence of a check that passes
-	command string // in the place of that of the symptom, if the check fails
+	brief   bool   // omit detail from the sentence if the check passes
+	command string // overrides the symptom's command if the check fails
 }
 
 // tally collects what a check counts. A member or a detail is listed once, however often it is found.
@@ -40,7 +40,7 @@ func (t *tally) add(member, detail string) {
 	}
 }
 
-// blame names members without counting a case.
+// blame adds members without incrementing the count.
 func (t *tally) blame(members []string) {
 	for _, member := range members {
 		if !slices.Contains(t.members, member) {
@@ -53,7 +53,7 @@ func (t *tally) measured() measured {
 	return measured{value: &t.count, members: t.members, detail: strings.Join(t.details, "; ")}
 }
 
-// worst returns the highest value that a member has; value returns nil where it is not known.
+// worst returns the highest value across members. value returns nil for members whose value is unknown.
 func worst(s Input, value func(api.Region) *int64) measured {
 	var m measured
 	for _, r := range s.Regions {

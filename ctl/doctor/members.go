@@ -18,8 +18,8 @@ func leaders(s Input) measured {
 	return measured{value: new(int64(1)), members: []string{*s.Leader}}
 }
 
-// spare counts the voters that can fail before writes stop or a shard has no copy. A healthy cluster without one to spare
-// was configured that way, so no repair helps.
+// spare counts the voters that can fail before writes stop or a shard loses its last replica. If a healthy
+// cluster has none to spare, it was configured that way, so the result is only a warning.
 func spare(s Input) measured {
 	q := s.Quorum
 	detail := fmt.Sprintf("%d of %d voters up, need %d", q.Up, q.Voters, q.Needed)
@@ -29,7 +29,7 @@ func spare(s Input) measured {
 	return measured{value: new(int64(q.Spare)), detail: detail, minor: s.Level() == api.HealthOK}
 }
 
-// reasons counts what the members themselves found, and gave as a reason for the cluster's health.
+// reasons returns a check that counts the reported health reasons with the given codes.
 func reasons(codes ...string) func(Input) measured {
 	return func(s Input) measured {
 		if s.Health.Level == api.HealthUnknown {
@@ -73,7 +73,8 @@ func slowMembers(s Input) measured {
 	return m
 }
 
-// quarantines counts the quarantined members. It names the reseed if a quarantine waits for an operator to start one.
+// quarantines counts the quarantined members. It suggests the reseed command if one of them needs a manual
+// reseed.
 func quarantines(s Input) measured {
 	m := reasons("member_quarantined")(s)
 	for _, r := range s.Regions {
@@ -85,8 +86,9 @@ func quarantines(s Input) measured {
 	return m
 }
 
-// clocks measures the largest skew of a clock. The members allow for the error of their measurement, so their judgement counts.
-// If they name clocks as wrong, only those are measured: another skew may be larger, and within its error.
+// clocks measures the largest clock skew. It defers to the members' assessment, which accounts for
+// measurement error. If they flag particular clocks, only those are measured, because another skew may be
+// larger yet within its error.
 func clocks(s Input) measured {
 	wrong := reasons(api.ReasonClockSkew)(s).members
 	m := worst(s, func(r api.Region) *int64 {
@@ -109,8 +111,8 @@ func differingCopies(s Input) measured {
 	return m
 }
 
-// lag measures how many entries a member lacks. On a quiet cluster, few entries can be a long time, so the check also fails for
-// a member that is slow or stuck, and does not pass while a member is not up.
+// lag measures replication lag in log entries. On a quiet cluster, a few entries can span a long time, so the
+// check also fails for a slow or stuck member, and does not pass while a member is not up.
 func lag(s Input) measured {
 	m := worst(s, func(r api.Region) *int64 {
 		if r.LagEvents == nil || r.AppliedIndex == nil { // the lag of a member that does not respond is a guess
@@ -145,10 +147,10 @@ func lag(s Input) measured {
 	return m
 }
 
-// disks measures the free share of the fullest disk.
+// disks measures the percentage of free space on the fullest disk.
 func disks(s Input) measured { return least(s, FreePercent) }
 
-// FreePercent returns the free share of a member's disk; nil if it is not known.
+// FreePercent returns the percentage of free space on r's disk, or nil if it is unknown.
 func FreePercent(r api.Region) *int64 {
 	if r.Disk == nil || r.Disk.TotalBytes == 0 {
 		return nil
@@ -156,7 +158,7 @@ func FreePercent(r api.Region) *int64 {
 	return new(int64(float64(r.Disk.FreeBytes) / float64(r.Disk.TotalBytes) * 100))
 }
 
-// reseeds counts the members that need new data and do not get it without an operator, or have failed to get it.
+// reseeds counts the members whose reseed was refused or has failed.
 func reseeds(s Input) measured {
 	var found tally
 	for _, r := range s.Regions {
@@ -170,8 +172,8 @@ func reseeds(s Input) measured {
 	return found.measured()
 }
 
-// settling counts the voters that a change of the voters waits for, and that do not respond. Without them, it takes
-// less than a second.
+// settling counts the unreachable voters that are blocking a reconfiguration, which otherwise takes less than
+// a second.
 func settling(s Input) measured {
 	if s.Leader == nil {
 		return measured{detail: "only a leader reports it"}

@@ -20,7 +20,7 @@ func (s Input) WithoutNonVoters() Input {
 	return s
 }
 
-// nonVoterReads counts the non-voters that serve no reads, or old ones.
+// nonVoterReads counts the non-voters whose reads fail or are stale.
 func nonVoterReads(s Input) measured {
 	var impaired tally
 	found := false
@@ -43,10 +43,10 @@ func nonVoterReads(s Input) measured {
 	return m
 }
 
-// ServesCurrentReads reports whether a non-voter passes the check non_voter_reads.
+// ServesCurrentReads reports whether the non-voter r passes the non_voter_reads check.
 func ServesCurrentReads(s *api.Status, r api.Region) bool { return impairment(s, r) == "" }
 
-// impairment says why reads from a member fail or are old. It is empty if they are not.
+// impairment explains why reads from r fail or are stale. It returns "" if they are fine.
 func impairment(s *api.Status, r api.Region) string {
 	switch {
 	case !r.Reachable:

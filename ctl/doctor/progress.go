@@ -11,15 +11,15 @@ import (
 )
 
 const (
-	// slowWriteMS is the limit for the time of a write. Between distant members, it is raised so that workMS remain beside the two round
-	// trips of a write, which count up to farthestMS each.
+	// slowWriteMS is the write latency limit. For distant members, it is raised to workMS plus a write's two
+	// round trips, each capped at farthestMS.
 	slowWriteMS = 500
 	workMS      = 300
 	farthestMS  = 300
 )
 
-// Impeded reports whether the health names a member as slow or stuck. The condition in its row is not enough: the members
-// leave out the reason if another one explains the delay, such as a full disk.
+// Impeded reports whether the health reasons list r as slow or stuck. r's own condition is not enough,
+// because the members omit that reason if another one, such as a full disk, explains the delay.
 func Impeded(s *api.Status, r api.Region) bool {
 	if r.Progress == nil || r.Progress.Condition == api.ConditionWell {
 		return false
@@ -31,7 +31,7 @@ func Impeded(s *api.Status, r api.Region) bool {
 	})
 }
 
-// Hindrance says in which way a member is not well, such as "slow to sync" or "stuck at apply".
+// Hindrance describes a member's condition and stage, such as "slow to sync" or "stuck at apply".
 func Hindrance(p api.MemberProgress) string {
 	if p.Condition == api.ConditionSlow {
 		return "slow to " + p.Stage
@@ -39,10 +39,10 @@ func Hindrance(p api.MemberProgress) string {
 	return p.Condition + " at " + p.Stage
 }
 
-// Impediment is Hindrance with the time, such as "slow to sync (702ms)".
+// Impediment is like Hindrance, but includes the latency, as in "slow to sync (702ms)".
 func Impediment(p api.MemberProgress) string {
 	text := Hindrance(p)
-	if ms := p.Of(p.Stage).LongestMS(); ms > 0 { // A member whose reports have stopped has no time.
+	if ms := p.Of(p.Stage).LongestMS(); ms > 0 { // The latency is unknown if the member has stopped reporting.
 		text += " (" + words.Quantity(ms, MS) + ")"
 	}
 	return text
@@ -51,7 +51,7 @@ func Impediment(p api.MemberProgress) string {
 // Crashes reports whether a member is in a crash loop.
 func Crashes(r api.Region) bool { return r.Progress != nil && r.Progress.Restarts > 0 }
 
-// IsStopping reports whether a member lets its clients leave before it stops.
+// IsStopping reports whether r is draining its clients before it shuts down.
 func IsStopping(r api.Region) bool { return r.Reachable && r.Progress != nil && r.Progress.Draining }
 
 // CanTakeOver reports whether the leadership may be transferred to a member. A member of an earlier version only has to be up.
@@ -62,8 +62,8 @@ func CanTakeOver(r api.Region) bool {
 	return follows && up && well
 }
 
-// LateVoters returns the voters with which writes would not continue in time, while a majority without them is in time. The
-// restart of any other voter can then make writes wait for one of them.
+// LateVoters returns the voters that are too slow to keep writes on time, provided that the others form a
+// quorum. Restarting any other voter could then make writes wait for one of them.
 func LateVoters(s *api.Status) (names []string) {
 	for _, r := range s.Regions {
 		if r.Role == api.RoleVoter && r.Progress != nil && !r.Progress.InTime {
@@ -76,7 +76,7 @@ func LateVoters(s *api.Status) (names []string) {
 	return names
 }
 
-// Level returns the level of the health, which is degraded also while a voter restarts too often to be relied on.
+// Level returns the health level. It also counts the cluster as degraded while a voter is in a crash loop.
 func (s Input) Level() string {
 	unreliable := slices.ContainsFunc(s.Regions, func(r api.Region) bool { return r.Role == api.RoleVoter && Crashes(r) })
 	if unreliable && s.Health.Level == api.HealthOK {
@@ -89,15 +89,16 @@ func (s Input) Level() string {
 type StageTime struct {
 	Stage string
 	MS    float64
-	// DistanceMS is the shortest round trip in which a majority reaches the leader. Only the stage forward has it.
+	// DistanceMS is the shortest round-trip time within which a majority can reach the leader. It is set only
+	// for the forward stage.
 	DistanceMS float64
 }
 
-// WritePath is the time of a write in each of its four stages, in their order.
+// WritePath breaks write latency down into its four stages: forward, sync, replicate and apply.
 type WritePath []StageTime
 
-// WritePathOf returns the times of a write; nil if no leader reports them. Forward is the time in which a majority of the voters
-// reaches the leader. The other stages are those of the leader.
+// WritePathOf returns the write latency breakdown, or nil if no leader reports one. The forward stage is the
+// median across voters, and the other stages are measured on the leader.
 func WritePathOf(s *api.Status) WritePath {
 	i := slices.IndexFunc(s.Regions, func(r api.Region) bool { return r.IsLeader && r.Progress != nil })
 	if i < 0 || s.Leader == nil {
@@ -126,8 +127,8 @@ func WritePathOf(s *api.Status) WritePath {
 	return path
 }
 
-// stageMS returns the time of a stage on a member. Waiting work counts only where the member is not well, because a single
-// pause says nothing about the next write.
+// stageMS returns a member's latency for stage. The age of pending work counts only if that stage is
+// unhealthy, because a single pause does not predict the next write.
 func stageMS(p *api.MemberProgress, stage string) float64 {
 	if p.Stage == stage {
 		return p.Of(stage).LongestMS()
@@ -135,23 +136,23 @@ func stageMS(p *api.MemberProgress, stage string) float64 {
 	return p.Of(stage).UsualMS
 }
 
-// TotalMS returns the time of the whole write, without its waits between the stages. The leader syncs while it replicates, so
-// only the longer of the two counts.
+// TotalMS returns the total write latency, excluding queueing between stages. The leader syncs and replicates
+// in parallel, so only the longer of the two counts.
 func (w WritePath) TotalMS() float64 {
 	forward, sync, replicate, apply := w[0], w[1], w[2], w[3]
 	return forward.MS + max(sync.MS, replicate.MS) + apply.MS
 }
 
-// Slow reports whether a write takes longer than the check writes_slow allows.
+// Slow reports whether write latency exceeds the writes_slow check's limit.
 func (w WritePath) Slow() bool { return int64(w.TotalMS()) > w.limitMS() }
 
-// limitMS returns how long a write may take at the distance of its members.
+// limitMS returns the write latency limit, allowing for the distance between members.
 func (w WritePath) limitMS() int64 {
 	return max(slowWriteMS, workMS+2*int64(min(w[0].DistanceMS, farthestMS)))
 }
 
-// Longest returns the stage that holds a write up most. Replication includes the sync of a follower, so it counts only with the
-// time that it takes beyond a sync.
+// Longest returns the bottleneck stage. Replication includes a follower's sync, so the sync time is
+// subtracted from it for this comparison.
 func (w WritePath) Longest() StageTime {
 	sync := w[1]
 	own := func(t StageTime) float64 {
@@ -172,7 +173,7 @@ func (w WritePath) String() string {
 	return strings.Join(parts, ", ")
 }
 
-// Time returns the time for people; "-" if the stage had too little work to measure.
+// Time formats the stage's latency. It returns "-" if there was too little work to measure.
 func (t StageTime) Time() string {
 	if t.MS == 0 {
 		return "-"
@@ -203,20 +204,22 @@ func frequentRestarts(s Input) measured {
 	return found.measured()
 }
 
-// fallsBehind reports whether a member receives or applies new entries late, however few of them it lacks.
+// fallsBehind reports whether r is slow to receive or apply new entries, even if it is only a few entries
+// behind.
 func fallsBehind(s *api.Status, r api.Region) bool {
 	return Impeded(s, r) && !r.IsLeader && r.Progress.Stage != api.StageForward
 }
 
 const secondsBehind = "more than 5s behind"
 
-// lacksOldEntries reports whether a member is behind by the age of the entries that it lacks, however few they are.
+// lacksOldEntries reports whether r is lagging in terms of time, even if it is only a few entries behind.
 func lacksOldEntries(s *api.Status, r api.Region) bool {
 	named := func(x api.Reason) bool { return x.Code == api.ReasonBehind && x.Member == r.Name }
 	return r.Progress != nil && !r.Progress.InTime && slices.ContainsFunc(s.Health.Reasons, named)
 }
 
-// unready counts the members that fail a readiness probe: that for all requests, or that for writes because they are stuck.
+// unready counts the members that fail the general readiness probe, or that fail the write readiness probe
+// because they are stuck.
 func unready(s Input) measured {
 	if s.Health.Level == api.HealthUnknown {
 		return measured{}

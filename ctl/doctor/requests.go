@@ -11,21 +11,23 @@ import (
 )
 
 const (
-	// errorsLast is how long after its last request a kind of errors counts as continuing.
+	// errorsLast is how long an error counts as ongoing after its last occurrence.
 	errorsLast = 10 * time.Second
 
-	// leastErrors keeps an operator's few mistakes on an idle cluster from being a finding.
+	// leastErrors is the minimum error count for a finding, so that a few operator typos on an idle cluster
+	// do not trigger one.
 	leastErrors = 10
 )
 
-// cause is the kind of requests that failed most often in the last minute.
+// cause describes the kind of request that failed most often in the last minute.
 type cause struct {
-	words   string // the row and the code; empty: no request failed
+	words   string // error code and request source; empty if no request failed
 	members []string
 	total   uint64 // the failed requests of all kinds
 }
 
-// causeAmong finds the cause among the failing requests for which counts returns true. now is the time by the member's clock.
+// causeAmong finds the most common failure among the rows that counts selects. The now passed to counts is
+// adjusted for the member's clock skew.
 func causeAmong(s Input, counts func(row api.RequestRow, now time.Time) bool) (c cause) {
 	var members []traffic.Member
 	for _, r := range s.Regions {
@@ -33,7 +35,7 @@ func causeAmong(s Input, counts func(row api.RequestRow, now time.Time) bool) (c
 			continue
 		}
 		now := s.At
-		if r.ClockSkewMS != nil { // Only a late clock could hide errors.
+		if r.ClockSkewMS != nil { // Only a clock that is behind could hide errors.
 			now = now.Add(-(time.Duration(*r.ClockSkewMS) * time.Millisecond).Abs())
 		}
 		rows := slices.DeleteFunc(slices.Clone(r.Upkeep.Failing), func(row api.RequestRow) bool { return !counts(row, now) })
@@ -48,8 +50,8 @@ func causeAmong(s Input, counts func(row api.RequestRow, now time.Time) bool) (c
 	return c
 }
 
-// requestErrors measures the share of the last minute's requests that got an error which still occurs, whether the fault is
-// the client's or the cluster's. Unlike requests_fail it reacts within seconds, in both directions.
+// requestErrors measures the percentage of the last minute's requests that failed with an ongoing client or
+// server error. Unlike requests_fail, it both fires and clears within seconds.
 func requestErrors(s Input) measured {
 	c := causeAmong(s, func(row api.RequestRow, now time.Time) bool {
 		return !traffic.Expected(row.Code) && now.Sub(row.LastAt) <= errorsLast

@@ -12,13 +12,13 @@ import (
 
 // Setups are the members' reports of their settings, credentials and next restart.
 type Setups struct {
-	// Reports has the members that have responded, by name. Each has its api.RestartCheck.
+	// Reports holds the members' responses, keyed by name. Each includes an api.RestartCheck.
 	Reports map[string]api.SetupReport
-	// Errors says why other members have not reported. It lacks those that do not respond at all.
+	// Errors explains why other members did not report. It omits unreachable members.
 	Errors map[string]string
-	// Own is the client certificate of the caller, with its issuers; empty: it has none.
+	// Own is the caller's client certificate chain, if any.
 	Own []api.Certificate
-	// Rotations are those that the caller's directory of init knows, if it has one.
+	// Rotations lists the rotations recorded in the caller's cluster directory, if there is one.
 	Rotations []Rotation
 }
 
@@ -54,7 +54,7 @@ func (s *Setups) missing(members []string) string {
 	return text
 }
 
-// members returns the setups in use, ordered by the names of their members.
+// members returns the running setups, sorted by member name.
 func (s *Setups) members() (all []drift.Member) {
 	for _, name := range slices.Sorted(maps.Keys(s.Reports)) {
 		all = append(all, drift.Member{Name: name, Setup: s.Reports[name].Setup})
@@ -62,7 +62,7 @@ func (s *Setups) members() (all []drift.Member) {
 	return all
 }
 
-// isNonVoter reports whether a member never leads, and serves only its own clients.
+// isNonVoter reports whether member is a non-voter, which never leads and so affects only its own clients.
 func (s Input) isNonVoter(member string) bool {
 	return slices.ContainsFunc(s.Regions, func(r api.Region) bool { return r.Name == member && r.Role == api.RoleNonVoter })
 }
@@ -116,7 +116,8 @@ func failingConnections(s Input) measured {
 	return m
 }
 
-// differingKeys counts the keys and authorities that only some members accept. A non-voter may be meant to accept fewer.
+// differingKeys counts the keys and CAs that only some members accept. A non-voter may intentionally accept
+// fewer.
 func differingKeys(s Input) measured {
 	var found tally
 	minor := true
@@ -139,7 +140,7 @@ func differingKeys(s Input) measured {
 	return m
 }
 
-// describeCredential names c so that it differs from the others in all.
+// describeCredential describes c in enough detail to distinguish it from the other credentials in all.
 func describeCredential(c drift.Credential, all []drift.Credential) string {
 	parts := []string{"the", strings.NewReplacer("api", "API", "_", " ").Replace(c.Kind), c.Name}
 	namesake := func(other drift.Credential) bool {
@@ -194,7 +195,7 @@ func RestartGates() []string { return []string{"restart_fails", "connections_fai
 // BeforeRollingRestart returns the findings of RestartGates, and others that the operator should see before a restart.
 // in.Setups must not be nil.
 func BeforeRollingRestart(in Input) []Finding {
-	// The restart ends the differences between the settings in use, so only those between the files count.
+	// The restart replaces the running settings, so only differences between the files matter.
 	restarted := Input{Status: in.Status, Setups: in.Setups.AfterRestart()}
 	return []Finding{
 		Named("restart_fails").Check(in),

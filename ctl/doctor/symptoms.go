@@ -14,7 +14,7 @@ var stageSteps = []string{
 	"for apply: check the member's disk and CPU",
 }
 
-// symptoms has the most urgent symptom first, which is also the order in which remedies are advised.
+// symptoms lists all checks, most urgent first. Remedies are suggested in the same order.
 var symptoms = []Symptom{
 	{
 		Name: "no_leader", Severity: Page, Limit: 1, Least: true,

@@ -12,7 +12,7 @@ import (
 	"github.com/tidaldb/tidal/tui/words"
 )
 
-// refusedFiles counts the changed files with keys or certificates that members cannot use.
+// refusedFiles counts the key and certificate files that members have failed to reload.
 func refusedFiles(s Input) measured {
 	var found tally
 	for _, r := range s.Regions {
@@ -71,7 +71,7 @@ func scrapes(s Input) measured {
 	return measured{value: m.value, certain: true, command: "tidalctl explain not_measured"}
 }
 
-// hubSource measures how long the leader of an event hub is overdue with reading MySQL.
+// hubSource measures how overdue an event hub's leader is in polling MySQL.
 func hubSource(s Input) measured {
 	if !slices.ContainsFunc(s.Regions, func(r api.Region) bool { return r.Upkeep.HubSource != nil }) {
 		return measured{passes: true, detail: "no member copies from MySQL"}
@@ -90,8 +90,9 @@ func hubSource(s Input) measured {
 	return m
 }
 
-// failingMinutes counts the minutes, of the last five, in which more than failedPercent of the requests failed. A share
-// over all five minutes would blame a quiet cluster for one election or drill, which the alert does not.
+// failingMinutes counts how many of the last five minutes had an error rate above failedPercent. A single
+// rate over all five minutes would flag a quiet cluster for one election or drill, which the alert does not
+// do.
 func failingMinutes(s Input) measured {
 	m := measured{value: new(int64(0))}
 	var minutes [api.VitalsSeconds / 60]api.RequestCount
@@ -122,13 +123,14 @@ func failingMinutes(s Input) measured {
 	return m
 }
 
-// failingMinutesLimit is in how many of the last five minutes too many requests may have failed.
+// failingMinutesLimit is how many of the last five minutes may have a high error rate.
 const failingMinutesLimit = 2
 
-// shortMinutesLimit is in how many of the last five minutes reads may have lacked memory. One large export is no reason to add some.
+// shortMinutesLimit is how many of the last five minutes the read caches may spend thrashing. A single large
+// export is no reason to add memory.
 const shortMinutesLimit = 2
 
-// shortMinutes counts the minutes, of the last five, in which the reads on a member lacked memory.
+// shortMinutes counts how many of the last five minutes the worst member's read caches were too small.
 func shortMinutes(s Input) measured {
 	m := worst(s, func(r api.Region) *int64 {
 		if r.Upkeep.ReadMemory == nil {

@@ -9,7 +9,7 @@ import (
 	"github.com/tidaldb/tidal/tui/words"
 )
 
-// Claim says in a short sentence what the check has found.
+// Claim summarizes the finding in a short sentence.
 func (f Finding) Claim() string {
 	if f.name != "" {
 		return fillIn(Named(f.Check).named, f) + "."
@@ -17,7 +17,7 @@ func (f Finding) Claim() string {
 	return claim(f) + "."
 }
 
-// Sentence is Claim with the evidence of the finding.
+// Sentence is like Claim, but includes the supporting detail.
 func (f Finding) Sentence() string {
 	text := claim(f)
 	detail := strings.TrimSuffix(f.Detail, ".")
@@ -26,7 +26,7 @@ func (f Finding) Sentence() string {
 	case detail == "", passed && f.brief:
 	case passed && full != "":
 		text = fillIn(full, f)
-	case passed && f.Measured == nil: // The cluster lacks what the check is about, and the detail says so.
+	case passed && f.Measured == nil: // The check does not apply to this cluster, and the detail says why.
 		text = capital(detail)
 	default:
 		text += ": " + detail
@@ -37,7 +37,8 @@ func (f Finding) Sentence() string {
 	return text + "."
 }
 
-// Bound says which values pass, such as "at most 500ms". It is empty for a check that only counts what must not be there.
+// Bound describes the values that pass, such as "at most 500ms". It is empty if the check passes only with a
+// count of zero.
 func (f Finding) Bound() string {
 	switch {
 	case f.Least:
@@ -63,10 +64,10 @@ func claim(f Finding) string {
 	return capital(w.holds)
 }
 
-// numberForms matches {one|many} in a wording.
+// numberForms matches {singular|plural} in a message template.
 var numberForms = regexp.MustCompile(`\{([^{}|]*)\|([^{}]*)\}`)
 
-// fillIn replaces the parts of a wording that stand in braces.
+// fillIn expands the placeholders in text with values from f.
 func fillIn(text string, f Finding) string {
 	many := f.Measured != nil && *f.Measured != 1
 	if strings.Contains(text, "{members}") {
@@ -85,7 +86,7 @@ func fillIn(text string, f Finding) string {
 	return strings.NewReplacer("{members}", members, "{value}", Quantity(f.Measured, f.Unit), "{name}", f.name, "{detail}", f.Detail).Replace(text)
 }
 
-// Quantity prints a value or a limit of a finding.
+// Quantity formats a finding's value or limit in the given unit.
 func Quantity(n *int64, unit string) string {
 	switch {
 	case n == nil:
@@ -102,5 +103,5 @@ func Quantity(n *int64, unit string) string {
 	return words.Count(uint64(*n))
 }
 
-// capital capitalizes a text of this package, which begins with an ASCII character.
+// capital capitalizes text, which must start with an ASCII character.
 func capital(text string) string { return strings.ToUpper(text[:1]) + text[1:] }

@@ -15,29 +15,31 @@ const (
 	PeerKey         = "peer_key"
 	Authority       = "authority"
 	ClientAuthority = "client_authority"
-	Certificate     = "certificate" // of a member, or an issuer that it sends with it
+	Certificate     = "certificate" // a member's certificate, or an issuer in its chain
 )
 
-// kinds has the order of a list.
+// kinds defines the display order.
 var kinds = []string{APIKey, PeerKey, Authority, ClientAuthority, Certificate}
 
 // Credential is a key or a certificate, and the members that use it.
 type Credential struct {
 	Kind        string    `json:"kind"`
-	Name        string    `json:"name,omitempty"`        // of an API key, or the subject of a certificate
-	Roles       []string  `json:"roles,omitempty"`       // of an API key, sorted
-	Fingerprint string    `json:"fingerprint,omitempty"` // absent: the secrets of this API key cannot be compared
+	Name        string    `json:"name,omitempty"`        // API key name or certificate subject
+	Roles       []string  `json:"roles,omitempty"`       // API key roles, sorted
+	Fingerprint string    `json:"fingerprint,omitempty"` // omitted if this API key's secrets cannot be compared
 	ExpiresAt   time.Time `json:"expires_at,omitzero"`
 	Members     []string  `json:"members"`
-	// Lacking are the other members. A Certificate has none, because each member may have its own.
+	// Lacking lists the members that do not have the credential. It is empty for a Certificate, because each
+	// member may have its own.
 	Lacking []string `json:"lacking,omitempty"`
-	SentBy  []string `json:"sent_by,omitempty"` // of a peer key
-	// IdleMS is the time since the secret of an API key was last used; absent: no member knows of a use.
+	SentBy  []string `json:"sent_by,omitempty"` // members that send this peer key
+	// IdleMS is the time since the API key's secret was last used. It is omitted if no member has recorded a
+	// use.
 	IdleMS *int64 `json:"idle_ms,omitempty"`
 }
 
-// Credentials returns the credentials of the members, ordered by kind and name. API keys of one name are separate
-// credentials if their roles or secrets differ.
+// Credentials returns the members' credentials, sorted by kind and name. API keys with the same name are
+// listed separately if their roles or secrets differ.
 func Credentials(members []Member) []Credential {
 	withSecrets := sendOnePeerKey(members)
 	all := []Credential{}
@@ -102,7 +104,8 @@ func credentialsOf(m Member, withSecrets bool) (all []Credential) {
 	return all
 }
 
-// Uncompared returns why the members may have different secrets for an API key that Credentials lists once; empty: they do not.
+// Uncompared explains why some API key secrets could not be compared across members, so that a key that
+// Credentials lists once may have several. It returns "" if all were compared.
 func Uncompared(members []Member) string {
 	unidentified := func(c Credential) bool { return c.Kind == APIKey && c.Fingerprint == "" && len(c.Members) > 1 }
 	switch {
@@ -114,7 +117,8 @@ func Uncompared(members []Member) string {
 	return "API key secrets are not compared while members send different peer keys"
 }
 
-// sendOnePeerKey reports whether the fingerprints of API keys, which depend on that key, can be compared.
+// sendOnePeerKey reports whether all members send the same peer key. API key fingerprints depend on it, so
+// only then are they comparable.
 func sendOnePeerKey(members []Member) bool {
 	return !slices.ContainsFunc(members, func(m Member) bool { return sentPeerKey(m.Setup) != sentPeerKey(members[0].Setup) })
 }
@@ -126,7 +130,8 @@ func sentPeerKey(s api.Setup) string {
 	return s.PeerKeys[0]
 }
 
-// Refusal returns why members with the setups a and b cannot connect to each other; empty: their credentials do not show it.
+// Refusal explains why members with setups a and b cannot connect to each other. It returns "" if their
+// credentials appear compatible.
 func Refusal(a, b api.Setup) string {
 	switch {
 	case (len(a.Chain) == 0) != (len(b.Chain) == 0):
@@ -143,16 +148,17 @@ func acceptsPeerKey(receiver, sender api.Setup) bool {
 	return len(receiver.PeerKeys) == 0 || slices.Contains(receiver.PeerKeys, sentPeerKey(sender))
 }
 
-// trusts compares subjects, because an authority that was renewed with the same key has another fingerprint. The authorities
-// of the system are unknown.
+// trusts reports whether verifier trusts other's certificate chain. It compares subjects, because a CA that
+// was renewed with the same key has a different fingerprint. The system trust store is unknown, so it is
+// assumed to trust the chain.
 func trusts(verifier, other api.Setup) bool {
 	return len(verifier.Authorities) == 0 || slices.ContainsFunc(verifier.Authorities, func(authority api.Certificate) bool {
 		return slices.ContainsFunc(other.Chain, func(c api.Certificate) bool { return c.Subject == authority.Subject })
 	})
 }
 
-// Needed returns the certificates without which some connections of m fail: its chain, its copies of the authorities of
-// the members, and the authorities of its clients. Of several authorities with one subject, the one that lasts longest counts.
+// Needed returns the certificates that m's connections depend on: its own chain, its copies of the members'
+// CAs, and its client CAs. If several CAs share a subject, only the one that expires last is included.
 func Needed(m Member, members []Member) []api.Certificate {
 	needed := slices.Clone(m.Chain)
 	for _, other := range members {
@@ -166,7 +172,7 @@ func Needed(m Member, members []Member) []api.Certificate {
 	return needed
 }
 
-// longest returns the certificate with a subject that expires last, if there is one.
+// longest returns the last-expiring certificate that has the given subject, if any.
 func longest(certificates []api.Certificate, subject string) (found []api.Certificate) {
 	for _, c := range certificates {
 		if c.Subject == subject && (found == nil || c.ExpiresAt.After(found[0].ExpiresAt)) {
@@ -176,5 +182,5 @@ func longest(certificates []api.Certificate, subject string) (found []api.Certif
 	return found
 }
 
-// Short returns the beginning of a fingerprint, which is enough for a reader.
+// Short abbreviates a fingerprint for display.
 func Short(fingerprint string) string { return fingerprint[:min(len(fingerprint), 8)] }

@@ -7,15 +7,17 @@ import (
 	"github.com/tidaldb/tidal/daemon/api"
 )
 
-// FormerSecret is a line of the key file with a replaced secret, and the members that have that line.
+// FormerSecret is a key file entry for a previous secret, and the members that have that entry.
 type FormerSecret struct {
 	api.FormerSecret
 	Members []string `json:"members"`
-	// Lacking are the other members, on which a write that is repeated with the new secret can count twice.
+	// Lacking lists the other members. On them, a write that is retried with the new secret may be applied
+	// twice.
 	Lacking []string `json:"lacking,omitempty"`
 }
 
-// FormerSecrets returns the former secrets that still have an effect at the time now. It leaves out the members of releases that know none.
+// FormerSecrets returns the previous secrets that have not expired by now. It ignores members whose release
+// does not support them.
 func FormerSecrets(members []Member, now time.Time) (all []FormerSecret) {
 	for _, m := range members {
 		for _, secret := range m.FormerSecrets {

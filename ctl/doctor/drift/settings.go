@@ -1,6 +1,5 @@
-// Package drift compares the settings and the credentials that members report. It is pure.
-//
-// Callers: doctor, for its checks, and the commands "config show" and "keys list".
+// Package drift detects configuration drift by comparing the settings and credentials that members report. It
+// does no I/O.
 package drift
 
 import (
@@ -22,12 +21,12 @@ type Rule string
 
 // The rules.
 const (
-	MustAgree   Rule = "must_agree"   // a difference changes data or guarantees, depending on the member that leads or is asked
+	MustAgree   Rule = "must_agree"   // a difference makes data or guarantees depend on which member leads or receives a request
 	ShouldAgree Rule = "should_agree" // a difference makes the members behave differently, and can be intended
 	MayDiffer   Rule = "may_differ"   // addresses, paths, and the resources of a machine
 )
 
-// rules has the keys of each rule but MayDiffer.
+// rules lists the keys that each rule applies to. All other keys may differ.
 var rules = map[Rule][]string{
 	MustAgree: {
 		"shards.count", "shards.copies", "shards.recopy_after",
@@ -56,7 +55,7 @@ func RuleOf(key string) Rule {
 	return MayDiffer
 }
 
-// Setting is one key with the values that the members have.
+// Setting is a configuration key and its values across the members.
 type Setting struct {
 	Key    string  `json:"key"`
 	Rule   Rule    `json:"rule"`
@@ -89,7 +88,7 @@ func (s Setting) String() string {
 	return s.Key + " is " + strings.Join(parts, " and ")
 }
 
-// Shown returns a value as a sentence or a table has it.
+// Shown formats a setting's value for display.
 func Shown(value string) string {
 	if value == "" {
 		return "unset"
@@ -119,7 +118,7 @@ func Settings(members []Member) []Setting {
 	return all
 }
 
-// Change is a setting whose value in the files of a member is not the one that the member runs with.
+// Change is a setting whose value in a member's files differs from its running value.
 type Change struct {
 	Member string `json:"member"`
 	Key    string `json:"key"`
@@ -127,7 +126,7 @@ type Change struct {
 	To     string `json:"to"`
 }
 
-// Pending returns what the next restart of a member changes, ordered by key.
+// Pending returns the settings that will change when member next restarts, sorted by key.
 func Pending(member string, report api.SetupReport) (changes []Change) {
 	if report.Restart == nil || report.Restart.Setup == nil {
 		return nil

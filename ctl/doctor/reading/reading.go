@@ -1,8 +1,7 @@
-// Package reading finds out whether searches would find the items of a collection better with the latest analysis of texts.
+// Package reading estimates whether the latest analyzer version would improve search on a collection.
 //
-// It compares the words that both versions find in a sample of the items. The package is pure.
-//
-// Callers: the command doctor.
+// It compares the words that the collection's analyzer and the latest one extract from a sample of items. It
+// does no I/O.
 package reading
 
 import (
@@ -16,21 +15,23 @@ import (
 	"github.com/tidaldb/tidal/daemon/text"
 )
 
-// Gains counts the items of a sample for which the latest analysis changes something.
+// Gains counts the sampled items that the latest analyzer version would index differently.
 type Gains struct {
 	Sampled int `json:"sampled"`
-	// HiddenWords have words that a reader sees and that no search finds.
+	// HiddenWords counts items with visible words that are not currently searchable.
 	HiddenWords int `json:"hidden_words"`
-	// Times have times whose numbers match searches.
+	// Times counts items with timestamps whose digits currently match searches.
 	Times int `json:"times"`
-	// Compounds have names such as NullPointerException, or long numbers in groups.
+	// Compounds counts items with compound names such as NullPointerException, or with long numbers written
+	// in groups.
 	Compounds int `json:"compounds"`
 }
 
-// Any reports whether the latest analysis would help.
+// Any reports whether the latest analyzer version would help.
 func (g Gains) Any() bool { return g.HiddenWords+g.Times+g.Compounds > 0 }
 
-// Compare returns the gains for some items of a collection, given by their attributes.
+// Compare returns the gains for a sample of a collection's items. Each element of items holds one item's
+// attributes.
 func Compare(settings api.CollectionAnswer, items []json.RawMessage) (g Gains) {
 	version, isKnown := text.VersionOf(settings.Analysis)
 	if !isKnown || version == text.Latest {
@@ -40,7 +41,7 @@ func Compare(settings api.CollectionAnswer, items []json.RawMessage) (g Gains) {
 	analyzer := latest.Analyzer()
 
 	for _, attrs := range items {
-		var compact bytes.Buffer // The texts of an item are read from JSON without spaces.
+		var compact bytes.Buffer // Text extraction expects compact JSON.
 		if !bytes.HasPrefix(attrs, []byte("{")) || json.Compact(&compact, attrs) != nil {
 			continue
 		}
@@ -75,7 +76,7 @@ func textsOf(c *entity.Collection, attrs []byte) (all []string) {
 	return all
 }
 
-// hasFurtherWord reports whether some texts have a word that the others lack.
+// hasFurtherWord reports whether texts contain a word that others do not.
 func hasFurtherWord(texts, others []string) bool {
 	known := map[string]bool{}
 	for _, s := range others {
@@ -86,7 +87,8 @@ func hasFurtherWord(texts, others []string) bool {
 
 	for _, s := range texts {
 		for start, end := range text.Places(s) {
-			// Before version 3, a word with an entity is indexed in pieces. It is a gain as well.
+			// Before version 3, a word that contains an HTML entity is indexed in pieces, so it counts as a
+			// gain too.
 			if !known[strings.ToLower(s[start:end])] {
 				return true
 			}

@@ -20,17 +20,17 @@ type Line struct {
 	Level   string    `json:"level"` // DEBUG, INFO, WARN or ERROR
 	Message string    `json:"message"`
 	Fields  []Field   `json:"fields"` // in the order of the line
-	// Notice is set if the line is not from the log, but says that the member has restarted or that lines are missing.
+	// Notice marks a synthetic line, which reports a restart or a gap in the log.
 	Notice bool `json:"notice,omitempty"`
 }
 
-// Field is a named value of a line. A value that is not a string is written as JSON.
+// Field is a key-value pair in a log line. Non-string values are kept as JSON.
 type Field struct {
 	Name  string `json:"name"`
 	Value string `json:"value"`
 }
 
-// ParseLine reads an element of api.Logs.Lines. One that is not a JSON object becomes the message.
+// ParseLine parses an element of api.Logs.Lines. If raw is not a JSON object, all of it becomes the message.
 func ParseLine(member string, raw []byte) Line {
 	l := Line{Member: member, Fields: []Field{}}
 	d := json.NewDecoder(bytes.NewReader(raw))
@@ -44,7 +44,7 @@ func ParseLine(member string, raw []byte) Line {
 		_ = d.Decode(&value)
 		text := string(value)
 		_ = json.Unmarshal(value, &text) // Other values stay JSON.
-		// A field may have the name of one of the three that begin every line.
+		// An ordinary field may also be named time, level or msg, so only the first of each is special.
 		switch name, _ := key.(string); {
 		case name == "time" && l.Time.IsZero():
 			l.Time, _ = time.Parse(time.RFC3339Nano, text)
@@ -59,7 +59,7 @@ func ParseLine(member string, raw []byte) Line {
 	return l
 }
 
-// Field returns the value of a field; empty: the line has none.
+// Field returns the value of the named field, or "" if it is absent.
 func (l Line) Field(name string) string {
 	for _, f := range l.Fields {
 		if f.Name == name {
@@ -69,10 +69,10 @@ func (l Line) Field(name string) string {
 	return ""
 }
 
-// RequestID returns the id of the request that the line is about; empty: it is about none.
+// RequestID returns the line's request id, or "" if it has none.
 func (l Line) RequestID() string { return l.Field("request_id") }
 
-// Source returns the row of the request that the line is about.
+// Source returns the route, collection and key of the logged request.
 func (l Line) Source() Source { return Source{l.Field("route"), l.Field("collection"), l.Field("key")} }
 
 // Text returns the message and the fields that have a value, in one line without control characters.
@@ -90,20 +90,20 @@ func (l Line) Text() string {
 	return words.Clean(text, false)
 }
 
-// OldestFirst sorts lines by their times, each according to the clock of its member.
+// OldestFirst sorts lines by timestamp, without correcting for clock skew between members.
 func OldestFirst(lines []Line) {
 	slices.SortStableFunc(lines, func(a, b Line) int { return a.Time.Compare(b.Time) })
 }
 
-// Reader is how far the logs of members have been read. The zero value is at their beginnings.
+// Reader tracks a read position in each member's log. The zero value starts at the beginning.
 type Reader struct {
-	After   map[string]uint64 // by member, the number of the last line that was read
+	After   map[string]uint64 // number of the last line read, keyed by member
 	started map[string]time.Time
 }
 
-// Advance returns the lines of logs, which a member has sent for r.After, and moves r behind them. A notice stands for lines
-// that the member has dropped since the last read. After a restart, Advance returns only a notice, and the next read begins
-// with the first line of the new log.
+// Advance parses logs, member's response to a read from r.After, and moves the read position past it. It
+// inserts a notice if the member has dropped lines since the last read. After a restart, it returns only a
+// notice, and the next read starts at the first line of the new log.
 func (r *Reader) Advance(member string, logs api.Logs) []Line {
 	notice := func(at time.Time, text string) Line {
 		return Line{Member: member, Time: at, Level: "WARN", Message: text, Fields: []Field{}, Notice: true}

@@ -8,11 +8,11 @@ import (
 	"github.com/tidaldb/tidal/daemon/api"
 )
 
-// WithoutOwn returns the reports without the requests that tidalctl sends to watch, operate and drill a cluster, which would
-// bury those of applications. The data that it writes for a user stays, and so does a row in which its requests fail.
-// WithoutOwn does not change members.
+// WithoutOwn returns a copy of members without the requests that tidalctl sends to monitor, operate and drill
+// the cluster, which would drown out application traffic. It keeps data writes made on a user's behalf, and
+// any row in which tidalctl's requests are failing.
 func WithoutOwn(members []Member) []Member {
-	// A failing row also keeps its successes, so that the share of failures is right.
+	// A failing row also keeps its successes, so that its error rate is correct.
 	failing := map[Source]bool{}
 	for _, m := range members {
 		for _, row := range m.Rows {
@@ -32,7 +32,7 @@ func WithoutOwn(members []Member) []Member {
 	return kept
 }
 
-// isOwn reports whether requests serve to watch, operate or drill the cluster.
+// isOwn reports whether k is monitoring, administrative or drill traffic.
 func isOwn(k api.RequestKind) bool {
 	// These are also recognized on members of earlier releases, which do not set Tool.
 	if strings.HasPrefix(k.Route, "GET /cluster/") || strings.HasPrefix(k.Collection, api.DrillPrefix) {
@@ -44,7 +44,7 @@ func isOwn(k api.RequestKind) bool {
 	return k.Tool && !writesRecords && !writesStream
 }
 
-// needsAttention reports whether requests of tidalctl have failed in a way that is worth a row.
+// needsAttention reports whether k, a kind of tidalctl request, is a failure worth showing.
 func needsAttention(k api.RequestKind) bool {
 	switch {
 	case strings.HasPrefix(k.Collection, api.DrillPrefix): // A drill provokes errors, and reports them itself.

@@ -25,7 +25,7 @@ func (r Request) Result() string {
 	return "ok"
 }
 
-// Took prints how long the request took.
+// Took formats the request's latency.
 func (r Request) Took() string {
 	if r.TookMS == 0 {
 		return "-"
@@ -33,8 +33,8 @@ func (r Request) Took() string {
 	return words.Quantity(r.TookMS, "ms")
 }
 
-// Singles returns the requests that the members keep singly and that match, the newest first: the latest failed or slow ones, and
-// the slowest of each kind.
+// Singles returns the individually recorded requests that satisfy match, newest first. Members record the
+// latest failed or slow requests, and the slowest of each kind.
 func Singles(members []Member, match func(Request) bool) []Request {
 	all := []Request{}
 	for _, m := range members {

@@ -1,6 +1,4 @@
-// Package traffic merges what the members keep about the requests of their clients, and reads the lines of their logs.
-//
-// It is pure. Callers: the commands requests and logs, the console's tab Requests, and the checks of package doctor.
+// Package traffic merges the members' request statistics and parses their log lines. It does no I/O.
 package traffic
 
 import (
@@ -17,23 +15,23 @@ import (
 	"github.com/tidaldb/tidal/tui/words"
 )
 
-// Member is the report of one member.
+// Member holds one member's request statistics.
 type Member struct {
 	Name string
 	api.Requests
 }
 
-// Source names a row: what was asked, and by which client.
+// Source identifies a row by route, collection and API key.
 type Source struct {
 	Route      string `json:"route"`
-	Collection string `json:"collection"` // empty: none, or the request was refused before it was known
-	Key        string `json:"key"`        // empty: the requests had no valid key
+	Collection string `json:"collection"` // empty if there is none, or if the request was rejected before it was known
+	Key        string `json:"key"`        // empty if the requests had no valid key
 }
 
-// SourceOf returns the row that counts a kind of requests.
+// SourceOf returns the Source that requests of kind k are counted under.
 func SourceOf(k api.RequestKind) Source { return Source{k.Route, k.Collection, k.Key} }
 
-// String returns words like "GET /feed in films with the key storefront".
+// String describes s, as in "GET /feed in films with the key storefront".
 func (s Source) String() string {
 	text := s.Route
 	if s.Collection != "" {
@@ -45,19 +43,19 @@ func (s Source) String() string {
 	return text
 }
 
-// Row has the requests of one source, on all members.
+// Row aggregates one source's requests across all members.
 type Row struct {
 	Source
 	Count     uint64   `json:"count"`
-	Failed    uint64   `json:"failed"` // whether the fault was the client's or the cluster's
+	Failed    uint64   `json:"failed"` // includes both client and server errors
 	PerSecond float64  `json:"per_second"`
-	P50MS     *float64 `json:"p50_ms"` // null: the requests were streams
+	P50MS     *float64 `json:"p50_ms"` // null for streaming requests
 	P99MS     *float64 `json:"p99_ms"`
 	Errors    []Error  `json:"errors"`  // the most frequent first
-	Members   []string `json:"members"` // that received the requests
+	Members   []string `json:"members"` // members that received the requests
 }
 
-// Error counts the requests of a row that ended with one code.
+// Error counts a row's requests that failed with a particular code.
 type Error struct {
 	Code    api.Code  `json:"code"`
 	Status  int       `json:"status"`
@@ -69,15 +67,17 @@ type Error struct {
 // Name returns the code or, for a response without one, the status.
 func (e Error) Name() string { return cmp.Or(string(e.Code), fmt.Sprint(e.Status)) }
 
-// Expected reports whether an error is an ordinary result for a client that works: an item does not exist, or has changed.
+// Expected reports whether code is a normal result for a correct client: the item does not exist or has
+// changed.
 func Expected(code api.Code) bool {
 	return code == api.CodeNotFound || code == api.CodePreconditionFailed
 }
 
-// Merge returns the rows of all members together. Those with the most unexpected errors come first, and then the busiest.
+// Merge aggregates all members' rows. It sorts them by the number of unexpected errors and then by request
+// count, both descending.
 func Merge(members []Member) []Row {
 	rows := []Row{}
-	var latencies []latency.Histogram // of each row
+	var latencies []latency.Histogram // parallel to rows
 	index := map[Source]int{}
 	for _, m := range members {
 		for _, from := range m.Rows {
@@ -149,13 +149,14 @@ func ServerFault(status int) bool {
 	return status >= http.StatusInternalServerError || status == http.StatusTooManyRequests
 }
 
-// Routine reports whether the row has only requests that tools for operators make, and none with an unexpected error.
-// Watching a cluster causes such rows, which would bury those of applications.
+// Routine reports whether the row contains only monitoring requests without unexpected errors. Such rows
+// would drown out application traffic.
 func (r *Row) Routine() bool {
 	return strings.HasPrefix(r.Route, "GET /cluster/") && r.Unexpected() == 0
 }
 
-// Cells returns the texts of the columns route, collection, key, per s, p99, failed and most often.
+// Cells formats the row's route, collection, key, request rate, p99 latency, error rate and most frequent
+// error.
 func (r *Row) Cells() []string {
 	rate, p99, failed, often := words.Count(uint64(math.Round(r.PerSecond))), "-", "-", ""
 	switch {
@@ -173,7 +174,7 @@ func (r *Row) Cells() []string {
 	return []string{r.Route, cmp.Or(r.Collection, "-"), cmp.Or(r.Key, "-"), rate, p99, failed, often}
 }
 
-// Share prints a part of a whole in percent. It rounds neither to nothing nor to everything.
+// Share formats part/whole as a percentage. It never rounds to 0% or 100%.
 func Share(part, whole uint64) string {
 	percent := 100 * float64(part) / float64(max(whole, 1))
 	switch {

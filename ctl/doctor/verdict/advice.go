@@ -16,56 +16,60 @@ type Kind string
 // The kinds of advice.
 const (
 	Wait    Kind = "wait"    // the cluster heals automatically, within a bound
-	Run     Kind = "run"     // a command of tidalctl cures it
-	Outside Kind = "outside" // a person has to do what tidalctl cannot
+	Run     Kind = "run"     // a tidalctl command fixes the problem
+	Outside Kind = "outside" // an operator has to act outside tidalctl
 )
 
-// Advice is the next step towards a healthy cluster. After it, there may be another.
+// Advice is the next step towards a healthy cluster. More steps may follow.
 type Advice struct {
 	Kind Kind `json:"kind"`
-	// Code names the symptom, and with it what has to be done. docs/operate/troubleshooting.md has all codes.
+	// Code identifies the symptom and its remedy. docs/operate/troubleshooting.md lists all codes.
 	Code    string   `json:"code"`
-	Members []string `json:"members"` // that have the symptom
-	// Text is for people, and introduces Command.
+	Members []string `json:"members"` // affected members
+	// Text is the human-readable advice. It ends by introducing Command.
 	Text string `json:"text"`
 	// Action is the part of Text that can stand without Command. It has no full stop.
 	Action string `json:"-"`
-	// Command is the cure if Kind is Run. Otherwise it waits, shows more, or is IfGone.
+	// Command is the fix if Kind is Run. Otherwise it waits, shows details, or equals IfGone.
 	Command string `json:"command"`
-	// WithinMS bounds a Wait. By then the advice has changed, unless the status shows progress.
+	// WithinMS is the time limit for a Wait. The advice changes after that time, unless the status shows
+	// progress.
 	WithinMS int64 `json:"within_ms,omitempty"`
 	// IfGone is the command to run instead if none of Members will ever be back.
 	IfGone string `json:"if_gone,omitempty"`
-	// Runbook names the runbook of which this advice is a step.
+	// Runbook is the name of the runbook that this advice belongs to.
 	Runbook string `json:"runbook,omitempty"`
-	// How is what to run on the machines of Members.
+	// How is a command to run on the affected members' machines.
 	How string `json:"how,omitempty"`
 }
 
-// IsUpkeep reports whether the advice is for a check that can fail while all members work, such as that of the disks.
+// IsUpkeep reports whether the advice concerns a check that can fail while all members are working, such as
+// low disk space.
 func (a Advice) IsUpkeep() bool {
 	return slices.ContainsFunc(upkeep(), func(r Remedy) bool { return r.Code == a.Code })
 }
 
-// A Remedy is a row of the table of advice. In its texts, {members} stands for the members that have the symptom, {member} for the
-// first of them, and {value} for what else was found, such as an amount of space.
+// A Remedy is an entry in the advice table. In its templates, {members} expands to the affected members,
+// {member} to the first of them, and {value} to a symptom-specific detail, such as an amount of disk space.
 type Remedy struct {
 	Code    string
 	Kind    Kind
 	Symptom string // as an operator sees it
 	Action  string // what to do, or what is happening, without a full stop
-	Lead    string // introduces Command, with a colon; empty: Action does
+	Lead    string // introduces Command and ends with a colon; if empty, Action introduces it
 	Command string
 	IfGone  string
-	// LaterAction and LaterLead apply once the members have been away for long. They introduce IfGone, which then is the command.
+	// LaterAction and LaterLead replace Action and Lead once the members have been down for a long time.
+	// IfGone then becomes the command.
 	LaterAction, LaterLead string
 
 	Runbook string
 	How     string
-	Within  time.Duration // of a Wait, unless the case has its own bound
+	Within  time.Duration // default time limit for a Wait
 	Example string        // stands for {value} in the manual
 
-	// timed is set for a Wait that ends by the clock alone. Any other Wait is replaced by overdue once its bound has passed.
+	// timed marks a Wait that ends simply because time passes. Any other Wait is replaced by overdue once it
+	// exceeds its time limit.
 	timed bool
 
 	find func(*situation) *found
@@ -79,19 +83,19 @@ func (r Remedy) Text() string {
 	return r.Action + ". " + r.Lead
 }
 
-// found is a case of a symptom.
+// found describes an occurrence of a symptom.
 type found struct {
 	members []string
 	value   string
 	within  time.Duration
-	late    bool // the members have been away for long
+	late    bool // the members have been down for a long time
 
-	// These take the place of those of the remedy.
+	// If set, these override the remedy's fields.
 	kind          Kind
 	lead, command string
 }
 
-// among returns the case of a symptom that these members have; nil if there are none.
+// among returns an occurrence that affects members, or nil if members is empty.
 func among(members []string) *found {
 	if len(members) == 0 {
 		return nil
@@ -107,7 +111,7 @@ func when(condition bool, f *found) *found {
 	return f
 }
 
-// advice returns the first remedy whose symptom the cluster has. A non-voter is repaired after all other members.
+// advice returns the first remedy that matches. Non-voters are repaired after all other members.
 func (s *situation) advice() Advice {
 	voters := s.about(s.WithoutNonVoters().Regions)
 	for _, pass := range []struct {
@@ -123,7 +127,8 @@ func (s *situation) advice() Advice {
 	return Advice{}
 }
 
-// adviceFor returns the advice for a case of a remedy, or overdue if that is a wait which has not helped.
+// adviceFor builds the advice for f from r. If r is a Wait that has stopped making progress, it uses overdue
+// instead.
 func (s *situation) adviceFor(r Remedy, f found) Advice {
 	advice := r.apply(f)
 	if r.Kind != Wait || r.timed {

@@ -13,7 +13,7 @@ import (
 	"github.com/tidaldb/tidal/tui/words"
 )
 
-// Faults returns the faults that members keep up for drills.
+// Faults returns the injected faults that are active on any member.
 func Faults(s *api.Status) (all []api.Fault) {
 	for _, r := range s.Regions {
 		all = append(all, r.Faults...)
@@ -26,7 +26,7 @@ func Longest(faults []api.Fault) api.Fault {
 	return slices.MaxFunc(faults, func(a, b api.Fault) int { return cmp.Compare(a.LeftMS, b.LeftMS) })
 }
 
-// drillFault finds the fault of a drill that lasts longest.
+// drillFault finds the injected fault that expires last.
 func drillFault(s *situation) *found {
 	faults := Faults(&s.Status)
 	if len(faults) == 0 {
@@ -56,8 +56,8 @@ func secondCluster(s *situation) *found {
 	return when(len(others) > 0, &found{members: others, value: s.ClusterID})
 }
 
-// awaitedCluster finds members with empty disks of which none has reached the cluster that they belong to. If a member of that
-// cluster has called, the command asks it.
+// awaitedCluster finds members with empty disks that have not reached their existing cluster. If a member of
+// that cluster has contacted them, the suggested command queries it.
 func awaitedCluster(s *situation) (f *found) {
 	for _, r := range s.Regions {
 		if s.ClusterID != "" || r.Identity == nil || !r.Identity.AwaitsCluster() {
@@ -72,8 +72,8 @@ func awaitedCluster(s *situation) (f *found) {
 	return f
 }
 
-// unpermittedCluster finds the members of a cluster that nothing but a permission keeps from beginning: all respond with empty disks,
-// and no member with data has called them.
+// unpermittedCluster finds members that only lack permission to bootstrap: all of them respond with empty
+// disks, and no member with data has contacted them.
 func unpermittedCluster(s *situation) *found {
 	knowsNoCluster := func(_ *situation, r api.Region) bool { return r.Identity != nil && r.Identity.Awaited == "" }
 	joinsOnly := func(_ *situation, r api.Region) bool { return r.Identity.JoinsOnly && r.Identity.Declared }
@@ -83,8 +83,8 @@ func unpermittedCluster(s *situation) *found {
 	return among(s.members(joinsOnly))
 }
 
-// loopbackBesideOthers finds the voters with a loopback address for which the voters at other addresses wait, all with empty disks.
-// The value is the first such address.
+// loopbackBesideOthers finds voters with a loopback address while all other voters are waiting for them with
+// empty disks. The value is the first such address.
 func loopbackBesideOthers(s *situation) *found {
 	onLoopback := func(_ *situation, r api.Region) bool { return loopback.Is(r.GRPCAddr) }
 	isVoter := func(_ *situation, r api.Region) bool { return r.Role == api.RoleVoter }
@@ -116,7 +116,7 @@ func needlessLearner(s *situation) *found {
 	return nil
 }
 
-// scheme returns the beginning of the URLs in the cluster of a member.
+// scheme returns the URL prefix for r's cluster, depending on whether it uses TLS.
 func scheme(r api.Region) string {
 	if r.Upkeep != nil && r.Upkeep.CertificateExpiresAt != nil {
 		return "https://"
@@ -124,8 +124,8 @@ func scheme(r api.Region) string {
 	return "http://"
 }
 
-// silentMajority finds the voters that do not respond, if there is no majority without them. It is late once those that have been
-// away for a minute are enough for that.
+// silentMajority finds the unreachable voters if quorum is lost without them. It sets late once the voters
+// that have been down for a minute are enough to break quorum.
 func silentMajority(s *situation) *found {
 	f := when(s.outvoted(silent, lost) && len(s.members(refusesKey)) == 0, among(s.voters(silent)))
 	if f != nil {
@@ -134,8 +134,9 @@ func silentMajority(s *situation) *found {
 	return f
 }
 
-// absentees finds the members that have not responded for longer than a restart takes. It is late once the first has been away for goneTime.
-// Members that went away later follow them, so that the advice does not hide how many are missing.
+// absentees finds the members that have been unreachable for longer than a restart takes. It sets late once
+// the first has been down for goneTime. Members that went down more recently are appended, so that the advice
+// shows how many are missing.
 func absentees(s *situation) *found {
 	f := among(s.members(silent, not(restarting)))
 	if f != nil {
@@ -145,8 +146,8 @@ func absentees(s *situation) *found {
 	return f
 }
 
-// givenUp finds the members that were removed in their absence, if the remaining voters can lose none. A recovery leaves that state.
-// The value is a seed for them.
+// givenUp finds the members that were removed while they were down, if fewer than three voters remain, as
+// happens after a recovery. The value is a seed URL for rejoining.
 func givenUp(s *situation) *found {
 	var names []string
 	for _, t := range s.Tombstones {
@@ -174,8 +175,8 @@ func wrongKey(s *situation) *found {
 	return &found{members: names}
 }
 
-// refusedLinks is wrongKey for the connections between the other members. A member that has missed a new key or authority still
-// reaches all of them, so it finds no refusal when it is the observer.
+// refusedLinks finds authentication failures on any member's peer connections. A member that has missed a new
+// key or CA can still reach all the others, so it sees no rejection when it is the observer.
 func refusedLinks(s *situation) *found {
 	var names []string
 	for _, caller := range s.Regions {
@@ -207,7 +208,7 @@ func tlsDiffers(s *situation) *found {
 	return f
 }
 
-// keptData finds a full member that has kept the data of a quarantine.
+// keptData finds a member whose full disk still holds data from an earlier quarantine.
 func keptData(s *situation) *found {
 	for _, name := range s.members(full) {
 		var bytes int64
@@ -242,7 +243,7 @@ func lackOfRoom(s *situation) *found {
 	return f
 }
 
-// failedDisks returns the function that finds members whose disks have failed in the way p says.
+// failedDisks returns a finder for members whose disk failure matches p.
 func failedDisks(p property) func(*situation) *found {
 	return func(s *situation) *found {
 		f := among(s.members(p))
@@ -253,8 +254,8 @@ func failedDisks(p property) func(*situation) *found {
 	}
 }
 
-// silentHolders finds the members that do not respond and hold a shard without a ready copy. A shard that the log has needs
-// no advice of its own, because the leader rebuilds it on other members.
+// silentHolders finds the unreachable members that hold a shard with no ready replica. It skips shards that
+// are still fully in the log, because the leader rebuilds those on other members.
 func silentHolders(s *situation) *found {
 	away := s.about(s.Regions).members(silent)
 	for i, ready := range api.ReadyCopies(s.Shards) {
@@ -271,9 +272,9 @@ func silentHolders(s *situation) *found {
 	return nil
 }
 
-// lostShard finds a shard of which no member has a copy or is making one. A reset loses writes, so it is not advised while a member
-// that may have a copy of any missing shard could come back, nor for a shard that is rebuilt from the log. Only a leader reports
-// the latter, and only a leader can reset a shard.
+// lostShard finds a shard that no member holds or is fetching. A reset loses writes, so it is not suggested
+// while a member that may hold any missing shard could still return, or for a shard that can be rebuilt from
+// the log. It requires a leader, because only the leader reports the latter and can reset a shard.
 func lostShard(s *situation) *found {
 	if s.Leader == nil {
 		return nil
@@ -299,7 +300,7 @@ func lostShard(s *situation) *found {
 	return f
 }
 
-// warming reports whether a member is not ready only because its caches of reads are cold.
+// warming reports whether r is unready only because its read caches are cold.
 func warming(_ *situation, r api.Region) bool { return r.Warming }
 
 // outrun reports whether a member is a learner that applies entries no faster than they are written. Waiting does not help it.
@@ -308,7 +309,8 @@ func outrun(_ *situation, r api.Region) bool {
 	return fallsBehind && r.PromotionPending != nil && r.PromotionPending.Reason == api.PendingFallingBehind
 }
 
-// catchingUp finds the members that only need time. If a snapshot is on its way, the bound covers it.
+// catchingUp finds the members that only need time. If a snapshot transfer is in progress, it extends the
+// time limit to cover it.
 func catchingUp(s *situation) *found {
 	notWarming := func(s *situation, r api.Region) bool { return !warming(s, r) }
 	f := among(s.members(because(api.ReasonEmpty, api.ReasonNotReady, api.ReasonBehind), notWarming, not(outrun)))
@@ -321,7 +323,8 @@ func catchingUp(s *situation) *found {
 	return f
 }
 
-// failing returns the function that finds a check of doctor that fails. The command is that of the finding.
+// failing returns a finder that matches if the named doctor check fails, and that suggests the finding's
+// command.
 func failing(check string) func(*situation) *found {
 	return func(s *situation) *found {
 		i := slices.IndexFunc(s.failed, func(f doctor.Finding) bool { return f.Check == check })
@@ -332,7 +335,8 @@ func failing(check string) func(*situation) *found {
 	}
 }
 
-// pastFailures finds members on which requests have failed in the last minutes, if none has failed in the newest one.
+// pastFailures finds members that had failed requests in the last few minutes, provided that none failed in
+// the latest minute.
 func pastFailures(s *situation) *found {
 	f := cmp.Or(failing("requests_fail")(s), failing("non_voter_reads")(s))
 	failsNow := func(r api.Region) bool {

@@ -6,22 +6,22 @@ import (
 	"github.com/tidaldb/tidal/tui/words"
 )
 
-// The runbooks that advice can belong to. Each has a page in the directory runbooks.
+// Runbooks that advice can refer to. Each has a page in the runbooks directory.
 const (
 	recoverMajority = "recover-a-lost-majority"
 	replaceMember   = "replace-a-lost-member"
 	turnOnTLS       = "turn-on-tls"
 )
 
-// Step is a command of a cure.
+// Step is one command in a fix.
 type Step struct {
 	Name    string // in the imperative
 	Command string
 }
 
-// Cure returns the commands with which tidalctl can end the symptom, in their order. Unless Kind is Run, they are only right if
-// Members will never be back. It returns nothing if the cure is to wait, or is outside of tidalctl. planFile is a new file, in
-// which the steps can keep a plan.
+// Cure returns the tidalctl commands that fix the symptom, in order. Unless Kind is Run, they are appropriate
+// only if Members are never coming back. It returns nil if the fix is to wait or to act outside tidalctl.
+// planFile is a new path where the steps can save a recovery plan.
 func (a Advice) Cure(planFile string) []Step {
 	command := a.IfGone
 	if a.Kind == Run {

@@ -12,7 +12,8 @@ import (
 
 func (s *situation) links() forecast.Links { return s.BadLinks }
 
-// blaming returns the case of a symptom of the network that these members have. It names those that are to blame; nil if there are none.
+// blaming returns an occurrence that lists the members to blame for a network symptom seen on members, or nil
+// if there are none.
 func (s *situation) blaming(members []string) *found {
 	return among(doctor.Culprits(&s.Status, members))
 }
@@ -23,12 +24,14 @@ func cutOff(s *situation) *found {
 		return nil
 	}
 
-	// The members for which the links have no explanation come first, so that they do not hide who is to blame for the others.
+	// Report members that bad links do not explain first and separately, so that they do not obscure which
+	// member is to blame for the rest.
 	members := s.members(disconnected)
 	unexplained := slices.DeleteFunc(slices.Clone(members), func(name string) bool { return len(s.links().Of(name)) > 0 })
 	f := cmp.Or(among(unexplained), s.blaming(members))
 
-	// The leader waits longer after each handover, and one of an earlier version does not hand over at all.
+	// Suggest a manual transfer, because automatic ones back off, and earlier versions do not make them at
+	// all.
 	if relief := forecast.PictureOf(s.Status).Relief(); f != nil && relief != "" {
 		f.lead = "Meanwhile:"
 		f.command = "tidalctl promote " + words.Quote(relief)
@@ -49,14 +52,14 @@ func relapsing(s *situation) *found {
 	return f
 }
 
-// blamedAlone reports whether nothing speaks against the member itself being the cause of its slowness.
+// blamedAlone reports whether the evidence is consistent with r being the sole cause of its slowness.
 func blamedAlone(s *situation, r api.Region) bool {
 	if slices.Equal(doctor.Culprits(&s.Status, []string{r.Name}), []string{r.Name}) {
 		return true
 	}
 
-	// A link that loses packets is slow at some moments only. If a follower is late for the leader, and its link with another follower
-	// is slow, it is what two symptoms have in common.
+	// A lossy link is only intermittently slow. If a follower lags behind the leader and also has a slow link
+	// to another follower, it is the common factor.
 	elsewhere := func(l api.BadLink) bool { return !l.Slow || l.From != r.Name && l.To != r.Name }
 	withLeader := s.Leader == nil || slices.Contains(s.links().Ends(), *s.Leader)
 	return !withLeader && !slices.ContainsFunc(s.links(), elsewhere)

@@ -8,14 +8,14 @@ import (
 	"github.com/tidaldb/tidal/tui/words"
 )
 
-// overdue takes the place of a wait whose bound has passed.
+// overdue replaces a Wait that has exceeded its time limit.
 var overdue = Remedy{
 	Code: "overdue", Kind: Outside, Symptom: "The expected wait is over, and the members are making no progress.", Example: "TIME",
 	Action: "{member} has made no progress for {value}. Fix the cause or restart it", Lead: "Why:", Command: "tidalctl why {member}",
 }
 
-// stalled returns the case of overdue if the members that a wait depends on have not changed within its bound; otherwise nil.
-// A wait that names no member depends on all members together.
+// stalled returns an occurrence for overdue if the members that wait depends on have made no progress within
+// its time limit, and nil otherwise. If wait lists no members, progress on any member counts.
 func (s *situation) stalled(wait Advice) *found {
 	bound := time.Duration(wait.WithinMS) * time.Millisecond
 	for _, name := range wait.Members {

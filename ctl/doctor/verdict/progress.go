@@ -10,7 +10,7 @@ import (
 	"github.com/tidaldb/tidal/tui/words"
 )
 
-// suspects says for each stage which parts of a member can delay it.
+// suspects maps each write stage to the resources that can slow it down.
 var suspects = map[string]string{
 	api.StageForward:   "network and peer key",
 	api.StageSync:      "disk",
@@ -31,7 +31,7 @@ func remote(s *situation, r api.Region) bool {
 	return !disconnected(s, r) && !recovers(s, r)
 }
 
-// recovers reports whether a member is late only because it is making up for an absence.
+// recovers reports whether r is lagging only because it is catching up after being down.
 func recovers(s *situation, r api.Region) bool {
 	if empty(s, r) || r.Reseed != nil || r.Install != nil || r.CatchUp.Gains() {
 		return true
@@ -41,7 +41,7 @@ func recovers(s *situation, r api.Region) bool {
 	if because(api.ReasonNotReady)(s, r) {
 		return gains || doctor.Uptime(r) < restartTime
 	}
-	// A member that is ready has caught up since its start, which therefore explains no lag.
+	// A ready member has already caught up once, so a recent restart does not explain its lag.
 	return because(api.ReasonBehind)(s, r) && (gains || doctor.Uptime(r) < doctor.ConnectTime)
 }
 
@@ -55,8 +55,8 @@ func tooSlowToReport(s *situation, r api.Region) bool {
 // leads reports whether a member is the leader.
 func leads(_ *situation, r api.Region) bool { return r.IsLeader }
 
-// slowMember finds one member that is slow or stuck. If there are several, it is the one that most likely delays the others:
-// a member that is late on its own machine comes first, and then the leader.
+// slowMember finds one slow or stuck member. If there are several, it picks the one most likely to be
+// delaying the others, preferring a member with a local bottleneck and then the leader.
 func slowMember(s *situation) *found {
 	for _, all := range [][]property{{local, leads}, {local}, {remote, blamedAlone, leads}, {remote, blamedAlone}} {
 		names := s.members(all...)

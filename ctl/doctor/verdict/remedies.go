@@ -18,17 +18,17 @@ const (
 	removeMember  = "tidalctl members remove {member}"
 )
 
-// with returns the function that finds the members that have all these properties.
+// with returns a finder for members that have all the given properties.
 func with(all ...property) func(*situation) *found {
 	return func(s *situation) *found { return among(s.members(all...)) }
 }
 
-// reason returns the function that finds any of these reasons of the health, which concern the whole cluster.
+// reason returns a finder that matches if any of the given cluster-wide health reasons is present.
 func reason(codes ...string) func(*situation) *found {
 	return func(s *situation) *found { return when(slices.ContainsFunc(codes, s.Health.Has), &found{}) }
 }
 
-// blockers are the symptoms beside which no other repair makes sense.
+// blockers returns the remedies for problems that must be resolved before any other repair makes sense.
 func blockers() []Remedy {
 	return []Remedy{
 		{
@@ -90,7 +90,7 @@ func blockers() []Remedy {
 			Code: "majority_lost", Kind: Run, Runbook: recoverMajority, Symptom: "A majority of the voters has lost its data.",
 			Action: "The data on {members} is lost, so manual recovery is needed", Command: planRecovery,
 			find: func(s *situation) *found {
-				// A recovery gives up every member that does not respond, so those are repaired first.
+				// A recovery abandons every unreachable member, so repair those first.
 				all := len(s.members(refusesKey)) == 0 && len(s.members(silent)) == 0 && len(s.members(disconnected)) == 0
 				return when(s.outvoted(lost) && all, among(s.voters(lost)))
 			},
@@ -106,7 +106,7 @@ func blockers() []Remedy {
 	}
 }
 
-// repairs are the symptoms of single members that do not end without an operator.
+// repairs returns the remedies for problems on individual members that need an operator.
 func repairs() []Remedy {
 	return []Remedy{
 		{
@@ -219,7 +219,8 @@ func repairs() []Remedy {
 	}
 }
 
-// recoveries are what is left once the machines work: commands, and the waits for what the cluster does automatically.
+// recoveries returns the remedies that apply once the machines are working: commands to run, and waits for
+// automatic recovery.
 func recoveries() []Remedy {
 	return []Remedy{
 		{
@@ -316,7 +317,7 @@ func recoveries() []Remedy {
 	}
 }
 
-// upkeep are the checks of doctor that can fail while all members work.
+// upkeep returns the remedies for doctor checks that can fail while all members are working.
 func upkeep() []Remedy {
 	all := []Remedy{{
 		Code: "requests_failed", Kind: Wait, Symptom: "Requests failed in the last few minutes, but are succeeding again.", Within: 5 * time.Minute,
@@ -324,7 +325,7 @@ func upkeep() []Remedy {
 		find: pastFailures, timed: true,
 	}}
 	for _, s := range doctor.Symptoms() {
-		if s.Action != "" && s.Reason == "" { // A reason of the health has its place among the repairs and recoveries.
+		if s.Action != "" && s.Reason == "" { // Symptoms with a health reason are covered by repairs and recoveries.
 			all = append(all, remedyOf(s, s.Name, failing(s.Name)))
 		}
 	}

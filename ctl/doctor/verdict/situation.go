@@ -17,11 +17,11 @@ const (
 	goneTime = time.Hour
 )
 
-// situation is a status with the checks that fail on it.
+// situation combines a status with its failing checks.
 type situation struct {
 	doctor.Input
 	failed []doctor.Finding
-	// concerned are the rows that remedies look at.
+	// concerned lists the members that remedies consider.
 	concerned []api.Region
 }
 
@@ -30,7 +30,7 @@ func newSituation(in doctor.Input) *situation {
 	return &situation{Input: in, failed: failed, concerned: in.Regions}
 }
 
-// about returns the situation in which remedies look at these rows.
+// about returns a copy of s in which remedies consider only rows.
 func (s situation) about(rows []api.Region) *situation {
 	s.concerned = rows
 	return &s
@@ -50,17 +50,18 @@ func (s *situation) members(all ...property) (names []string) {
 	return names
 }
 
-// voters is members for the voters alone.
+// voters returns the names of the voters that have property p.
 func (s *situation) voters(p property) []string {
 	return s.members(p, func(_ *situation, r api.Region) bool { return r.Role == api.RoleVoter })
 }
 
-// first returns the first row that has a property, which must exist. A name would not do: a member and its replacement share it.
+// first returns the first row with property p, which must exist. A lookup by name would be ambiguous, because
+// a member and its replacement share one.
 func (s *situation) first(p property) api.Region {
 	return s.concerned[slices.IndexFunc(s.concerned, func(r api.Region) bool { return p(s, r) })]
 }
 
-// row returns the row of a member. Of two with one name, it is that of the process that responds.
+// row returns the named member's status. If two members share the name, it prefers the reachable one.
 func (s *situation) row(name string) (row api.Region) {
 	for _, r := range s.Regions {
 		if r.Name == name && !row.Reachable {
@@ -70,7 +71,7 @@ func (s *situation) row(name string) (row api.Region) {
 	return row
 }
 
-// acceptsWrites reports whether there is a leader that can take a write, with a majority.
+// acceptsWrites reports whether the cluster has a quorum and a leader that can accept writes.
 func (s *situation) acceptsWrites() bool {
 	if s.Leader == nil || s.Quorum.Up < s.Quorum.Needed {
 		return false
@@ -82,7 +83,8 @@ func (s *situation) acceptsWrites() bool {
 	return leader.Quarantine == nil && !full(s, leader) && !leaderIsStuck(leader)
 }
 
-// outvoted reports whether the voters that have one of these properties leave no majority.
+// outvoted reports whether quorum is lost, and cannot be reached without the voters that have any of the
+// given properties.
 func (s *situation) outvoted(some ...property) bool {
 	missing := s.voters(func(s *situation, r api.Region) bool {
 		return slices.ContainsFunc(some, func(p property) bool { return p(s, r) })
@@ -103,7 +105,7 @@ func (s *situation) absence(member api.Region) time.Duration {
 	return longest
 }
 
-// because returns the property of the members that a reason of the health names with one of these codes.
+// because returns a property that matches members listed in a health reason with one of codes.
 func because(codes ...string) property {
 	return func(s *situation, r api.Region) bool {
 		return slices.ContainsFunc(s.Health.Reasons, func(x api.Reason) bool { return x.Member == r.Name && slices.Contains(codes, x.Code) })
@@ -112,12 +114,12 @@ func because(codes ...string) property {
 
 func not(p property) property { return func(s *situation, r api.Region) bool { return !p(s, r) } }
 
-// failsWith returns the property of the members whose row has an error with this code.
+// failsWith returns a property that matches members whose status request failed with code.
 func failsWith(code string) property {
 	return func(_ *situation, r api.Region) bool { return r.Error != nil && r.Error.Code == code }
 }
 
-// endsWith returns the property of the members whose quarantine ends in this way.
+// endsWith returns a property that matches members whose quarantine is resolved in the given way.
 func endsWith(way string) property {
 	return func(_ *situation, r api.Region) bool { return r.Quarantine != nil && r.Quarantine.EndsWith == way }
 }
@@ -132,12 +134,12 @@ func failsTLS(s *situation, r api.Region) bool { return failsWith(string(reach.T
 // stopped reports whether no process listens at the address of a member.
 func stopped(s *situation, r api.Region) bool { return failsWith(string(reach.Refused))(s, r) }
 
-// silent reports whether nothing is known of a member's process: it may have ended, hang, or be cut off.
+// silent reports whether nothing is known about r's process, which may have exited, hung or been partitioned.
 func silent(s *situation, r api.Region) bool {
 	return !r.Reachable && !r.Heard && !refusesKey(s, r) && !s.row(r.Name).Reachable && !empty(s, r)
 }
 
-// empty reports whether a member of the roster runs with another disk.
+// empty reports whether r is in the roster but is running with a new, empty disk.
 func empty(s *situation, r api.Region) bool { return because(api.ReasonEmpty)(s, r) }
 
 // lost reports whether a member can vote again only with data from a leader.
@@ -160,7 +162,8 @@ func full(s *situation, r api.Region) bool {
 	return r.Disk != nil && r.Disk.Full || because(api.ReasonDiskFull)(s, r) || r.Reseed != nil && r.Reseed.NeedBytes > 0
 }
 
-// freesSpace reports whether a member leads and is removing deleted data. The snapshots that it sends are smaller afterwards.
+// freesSpace reports whether r is the leader and is reclaiming deleted data, which will make its snapshots
+// smaller.
 func freesSpace(_ *situation, r api.Region) bool {
 	return r.IsLeader && r.Disk != nil && r.Disk.Freeing
 }
@@ -170,7 +173,7 @@ func restarting(s *situation, r api.Region) bool {
 	return silent(s, r) && s.absence(r) < restartTime && s.Quorum.Up >= s.Quorum.Needed && !s.Health.Has(api.ReasonNoCopy)
 }
 
-// disconnected reports whether a member runs, and the network between it and other members does not work.
+// disconnected reports whether r is running but has lost network connectivity to other members.
 func disconnected(s *situation, r api.Region) bool {
 	// Without a leader, no member has contact with one, which says nothing about its network.
 	onOtherSide := len(s.Views) > 1 && !slices.Contains(s.Views[0].Members, r.Name)

@@ -1,8 +1,9 @@
-// Package verdict judges a cluster, and says what to do next. Every command and screen that shows the health of a cluster,
-// or acts on it, calls Of.
+// Package verdict assesses a cluster's health and advises what to do next. Every command and screen that
+// shows or acts on cluster health uses Of, so they all agree.
 //
-// A verdict is a prediction, and its advice is meant to cure: testenv/operator checks both on drawn incidents. The advice comes
-// from the causes of incidents that this package tells apart, and then from the symptoms of package doctor. The package is pure.
+// A verdict predicts how the cluster will behave, and following its advice should restore health;
+// testenv/operator tests both claims on randomized incidents. Advice comes first from the root causes that
+// this package distinguishes, and then from package doctor's symptoms. The package does no I/O.
 package verdict
 
 import (
@@ -12,10 +13,11 @@ import (
 	"github.com/tidaldb/tidal/daemon/api"
 )
 
-// Attention is the level between api.HealthOK and api.HealthDegraded: all members work, and a check of doctor fails.
+// Attention is the level between api.HealthOK and api.HealthDegraded: all members are working, but a doctor
+// check is failing.
 const Attention = "attention"
 
-// Joining is the Word for a cluster that waits for nothing but its new members.
+// Joining is the Word for a cluster that is degraded only because new members are catching up.
 const Joining = "joining"
 
 // Verdict is the state of a cluster.
@@ -24,20 +26,22 @@ type Verdict struct {
 	Level string `json:"level"`
 	// Healthy is set if the cluster has all the redundancy that it is configured for.
 	Healthy bool `json:"healthy"`
-	// AcceptsWrites is set if a write succeeds now. It still does after any CanLose more members have stopped.
+	// AcceptsWrites is set if a write would succeed now. That remains true if any CanLose more members fail.
 	AcceptsWrites bool `json:"accepts_writes"`
 	CanLose       int  `json:"can_lose"`
-	// MinorityView is set if the voters that do not respond are a majority, so that they may be working.
+	// MinorityView is set if the unreachable voters form a majority, and so may still be working on the other
+	// side of a partition.
 	MinorityView bool `json:"minority_view"`
-	// Joining are the new members whose catching up is all that keeps the cluster from being healthy.
+	// Joining lists the new members that are catching up, if they are the only reason why the cluster is not
+	// healthy.
 	Joining []string `json:"joining,omitempty"`
-	// Failed are the checks of doctor that fail, the most urgent first.
+	// Failed lists the failing doctor checks, most urgent first.
 	Failed []doctor.Finding `json:"failed_checks"`
-	// Next is the zero Advice if there is nothing to do. In JSON, it stands beside the verdict.
+	// Next is the zero Advice if there is nothing to do. In JSON output, it is a sibling of the verdict.
 	Next Advice `json:"-"`
 }
 
-// Of judges a status, and the backups as far as they are known.
+// Of returns the verdict for in's status and any backup information that it contains.
 func Of(in doctor.Input) Verdict {
 	in.Health.Level = in.Level()
 	s := newSituation(in)
@@ -61,7 +65,7 @@ func Of(in doctor.Input) Verdict {
 	return v
 }
 
-// Word returns the level as people read it. A join takes nothing from the cluster, so it does not read as degraded.
+// Word returns the level to display. A join does not weaken the cluster, so it is not shown as degraded.
 func (v Verdict) Word() string {
 	if len(v.Joining) > 0 {
 		return Joining
@@ -69,10 +73,10 @@ func (v Verdict) Word() string {
 	return v.Level
 }
 
-// OfStatus is Of for a caller that has not read the backups.
+// OfStatus returns the verdict for s, without information from the backup store.
 func OfStatus(s api.Status) Verdict { return Of(doctor.Input{Status: s}) }
 
-// Pages reports whether a check fails that must not wait until the morning.
+// Pages reports whether any failing check is severe enough to page an operator.
 func (v Verdict) Pages() bool {
 	return slices.ContainsFunc(v.Failed, func(f doctor.Finding) bool { return f.Severity == doctor.Page })
 }

@@ -1,4 +1,5 @@
-// Command page writes the alerts, the page Troubleshooting and the explanations of package api from the symptoms and the remedies.
+// Command page generates the Prometheus alerting rules, the troubleshooting guide and package api's
+// explanations from the symptom and remedy tables.
 package main
 
 import (
@@ -16,7 +17,7 @@ import (
 	"github.com/tidaldb/tidal/tui/words"
 )
 
-// root is that of the repository, seen from this directory.
+// root is the repository root, relative to this directory.
 const root = "../../../../"
 
 //go:embed troubleshooting.txt
@@ -32,7 +33,7 @@ groups:
   - name: tidal
     rules:`
 
-// The templates with which the summary of an alert looks up a name.
+// Prometheus templates that look up member names for alert summaries.
 const (
 	memberName = `{{ with printf "tidal_member_info{job=%q,instance=%q}" $labels.job $labels.instance | query -}}
             {{ label "member" (first .) }} (version {{ label "version" (first .) }}){{ else }}{{ $labels.instance }}{{ end }}`
@@ -114,7 +115,7 @@ func rules() string {
 	return strings.Join(lines, "\n")
 }
 
-// generic replaces the placeholders of a text for a reader without a cluster.
+// generic replaces the placeholders in text with generic values for use in documentation.
 func generic(text, value string) string {
 	return strings.NewReplacer("{members}", "NAME", "{member}", "NAME", "{value}", value, "{store}", "STORE").Replace(text)
 }
@@ -128,7 +129,7 @@ func bound(s doctor.Symptom) string {
 	return text
 }
 
-// remedyRows lists the remedies that checkRows does not have.
+// remedyRows renders the remedies that checkRows does not cover.
 func remedyRows() (rows string) {
 	for _, r := range verdict.Remedies() {
 		if slices.ContainsFunc(doctor.Symptoms(), func(s doctor.Symptom) bool { return s.Name == r.Code && s.Action != "" }) {
