@@ -9,20 +9,20 @@ import (
 	"github.com/tidaldb/tidal/tui/words"
 )
 
-// Attachment is a text in a recording that no tab shows, such as the logs in a report.
+// Attachment is text that is stored in a recording but not shown in any tab, such as a report's logs.
 type Attachment struct {
 	Name  string   `json:"name"`
 	Lines []string `json:"lines"`
 }
 
-// An attachment is shown like the output of a command that has ended.
+// attachmentJob presents an attachment as the output of a finished command.
 type attachmentJob []string
 
 func (attachmentJob) Run(context.Context) {}
 
 func (j attachmentJob) Progress() Progress { return Progress{State: viewmodel.StepPassed, Lines: j} }
 
-// logsAttachment is the name of the attachment that the key for logs shows.
+// logsAttachment is the name of the attachment that the l key opens.
 const logsAttachment = "logs"
 
 func (a Attachment) show(c console) (console, tea.Cmd) {

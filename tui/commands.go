@@ -7,10 +7,10 @@ import (
 	tea "github.com/charmbracelet/bubbletea"
 )
 
-// commander makes a command of a function. The context of that function ends with the program.
+// commander turns a function into a tea.Cmd. The function's context is cancelled when the program exits.
 type commander func(func(context.Context) tea.Msg) tea.Cmd
 
-// noteMsg is the result of a command, which the footer shows until the next key.
+// noteMsg is a command's result, which the footer shows until the next keypress.
 type noteMsg string
 
 // after returns a command that sends msg after d, unless the program has ended by then.
@@ -23,7 +23,7 @@ func (do commander) after(d time.Duration, msg tea.Msg) tea.Cmd {
 	})
 }
 
-// cancellable returns a command whose context also ends when the returned function is called.
+// cancellable returns a command that calls run, and a function that cancels run's context.
 func (do commander) cancellable(run func(context.Context) tea.Msg) (tea.Cmd, context.CancelFunc) {
 	cancelled, cancel := context.WithCancel(context.Background())
 	return do(func(ctx context.Context) tea.Msg {
@@ -34,7 +34,7 @@ func (do commander) cancellable(run func(context.Context) tea.Msg) (tea.Cmd, con
 	}), cancel
 }
 
-// wait returns after d, or at once and false when ctx ends.
+// wait sleeps for d. It returns false as soon as ctx is done.
 func wait(ctx context.Context, d time.Duration) bool {
 	if d <= 0 {
 		return ctx.Err() == nil

@@ -10,22 +10,22 @@ import (
 	"github.com/tidaldb/tidal/tui/view"
 )
 
-// console is the model of the program: the tabs, which only look, and above them all that acts.
+// console is the top-level Bubble Tea model. It layers menus, dialogs and jobs over the read-only tabs.
 type console struct {
 	tabs          model
 	width, height int
 
-	overlay overlay // has the keys; nil: the tabs have them
+	overlay overlay // receives keyboard input; if nil, the tabs do
 	jobs    []job   // oldest first
 	guide   guide
 	history []string
 
 	// serial numbers dialogs and jobs, so that a late message reaches only the one that it was meant for.
 	serial  int
-	ticking bool // a spinMsg is on its way
+	ticking bool // a spinMsg is scheduled
 
 	frame    string
-	switchTo string // the context that was chosen, which ends the program
+	switchTo string // context to switch to after the program exits
 }
 
 // overlay is a menu, a dialog, the command line or the output of a command. Like the model, it is a value.
@@ -34,7 +34,7 @@ type overlay interface {
 	draw(c console, screen string) string
 }
 
-// spinMsg says that it is time to draw what is running again.
+// spinMsg triggers a redraw of the progress indicators.
 type spinMsg struct{}
 
 // spinEvery is the pause between two spinMsgs.
@@ -85,7 +85,8 @@ func (c console) toTabs(msg tea.Msg) (console, tea.Cmd) {
 	return c, cmd
 }
 
-// onKeys takes a message of keys. A slow line brings several letters in one, and the first may open an overlay for the others.
+// onKeys handles a key message one rune at a time. A slow connection can deliver several runes at once, and
+// the first may open an overlay that should receive the rest.
 func (c console) onKeys(msg tea.KeyMsg) (console, tea.Cmd) {
 	if msg.Type != tea.KeyRunes || msg.Paste || msg.Alt || len(msg.Runes) == 1 {
 		return c.onKey(msg)
@@ -143,7 +144,7 @@ func (c console) say(message string) (console, tea.Cmd) {
 	return c, nil
 }
 
-// barred says why no change can be made from this screen; empty: it can.
+// barred explains why changes are currently disabled, or returns "" if they are allowed.
 func (c console) barred() string {
 	switch {
 	case c.tabs.replay.on():
@@ -156,7 +157,8 @@ func (c console) barred() string {
 	return ""
 }
 
-// spin keeps one spinMsg on its way while something runs, and none otherwise: an idle console costs nothing.
+// spin keeps one spinMsg scheduled while something is running, and none otherwise, so that an idle console
+// does not redraw.
 func (c console) spin() (console, tea.Cmd) {
 	d, _ := c.overlay.(dialog)
 	if c.ticking || !d.waiting && !slices.ContainsFunc(c.jobs, func(j job) bool { return j.running }) {
@@ -170,7 +172,7 @@ func (c console) canvas() view.Canvas {
 	return view.Canvas{Width: c.width, Height: c.height, Theme: c.tabs.theme}
 }
 
-// draw makes the frame. The lines of a job stand above the footer, and the tabs get the rest of the height.
+// draw renders the frame. Job lines go just above the footer, and the tabs get the remaining height.
 func (c console) draw() (console, tea.Cmd) {
 	var cmd tea.Cmd
 	lines := c.jobLines()

@@ -11,36 +11,37 @@ import (
 	"github.com/tidaldb/tidal/tui/viewmodel"
 )
 
-// rehearseEvery is the shortest pause between two dry runs of a dialog. A dry run that takes long is repeated less often.
+// rehearseEvery is the minimum interval between a dialog's dry runs. Slow dry runs are repeated less often.
 const rehearseEvery = 2 * time.Second
 
-// dialog shows a command that changes something. It is the only way to run one. While it is open, it repeats the dry run.
+// dialog asks the user to confirm a mutating command, and is the only way to run one. It repeats the dry run
+// for as long as it is open.
 type dialog struct {
 	id     int
-	action Action // its line is as it was chosen or typed
+	action Action // holds the line as originally chosen or typed
 
-	rehearse func(context.Context) Plan // nil: the command is refused without a dry run
-	round    int                        // counts the dry runs: the result of an older one is void
-	cancel   context.CancelFunc         // of the dry run under way; nil: none is
-	since    time.Time                  // it began
-	due      time.Time                  // the next one begins
-	shape    string                     // of the cluster, when the dry run began
+	rehearse func(context.Context) Plan // nil if the command is refused without a dry run
+	round    int                        // dry run sequence number, used to discard stale results
+	cancel   context.CancelFunc         // cancels the dry run in progress; nil if there is none
+	since    time.Time                  // start of the latest dry run
+	due      time.Time                  // when the next dry run is due
+	shape    string                     // the cluster's shape at the start of the dry run
 
-	waiting bool // for a plan that fits the cluster as it is
+	waiting bool // there is no plan for the cluster's current shape yet
 	plan    Plan
-	changed bool   // the plan is not the first that was shown, and the user has not acknowledged that
+	changed bool   // the plan has changed, and the user has not acknowledged that
 	named   int    // how many of plan.Names were typed
-	typed   []rune // of the next one
+	typed   []rune // input so far for the next name
 	hint    string // why the last key did nothing
 }
 
-// plannedMsg brings the result of a dry run of a dialog.
+// plannedMsg carries the result of a dialog's dry run.
 type plannedMsg struct {
 	id, round int
 	plan      Plan
 }
 
-// open begins an action. A command that only reads runs at once, and any other gets a dialog.
+// open starts an action. Read-only commands run immediately, and all others open a dialog.
 func (c console) open(a Action) (console, tea.Cmd) {
 	if strings.HasSuffix(a.Line, " ") {
 		return c.ask(a.Line)
@@ -70,7 +71,7 @@ func (c console) open(a Action) (console, tea.Cmd) {
 	return c, nil
 }
 
-// dryRun makes d the overlay, and begins a dry run in place of the one that is under way.
+// dryRun shows d and starts a new dry run, cancelling any that is in progress.
 func (d dialog) dryRun(c console) (console, tea.Cmd) {
 	if d.cancel != nil {
 		d.cancel()
@@ -83,7 +84,8 @@ func (d dialog) dryRun(c console) (console, tea.Cmd) {
 	return c, cmd
 }
 
-// keepDialogLive repeats the dry run when that is due. If the cluster has changed, it withdraws the checks at once.
+// keepDialogLive repeats the dry run when it is due. If the cluster has changed, it clears the displayed
+// checks immediately.
 func (c console) keepDialogLive() (console, tea.Cmd) {
 	d, ok := c.overlay.(dialog)
 	switch {
@@ -100,7 +102,7 @@ func (c console) keepDialogLive() (console, tea.Cmd) {
 	return c, nil
 }
 
-// disarmed returns d without any part of its confirmation.
+// disarmed returns d with any partial confirmation reset.
 func (d dialog) disarmed() dialog {
 	d.changed, d.named, d.typed, d.hint = true, 0, nil, ""
 	return d
@@ -121,7 +123,7 @@ func (c console) onPlan(msg plannedMsg) console {
 	return c
 }
 
-// name returns what must be typed next; empty: nothing.
+// name returns the next name that the user must type, or "" if there is none.
 func (d dialog) name() string {
 	if d.plan.Job == nil || d.named >= len(d.plan.Names) {
 		return ""
@@ -142,7 +144,7 @@ func (d dialog) onKey(c console, msg tea.KeyMsg) (console, tea.Cmd) {
 	d.hint = ""
 	switch key := msg.String(); {
 	case key == "esc":
-		if d.action.guided && !d.waiting && d.plan.Job == nil { // The earlier steps may have caused the refusal, as an old plan does.
+		if d.action.guided && !d.waiting && d.plan.Job == nil { // Start over, because an earlier step's result, such as a stale plan, may have caused the refusal.
 			c.guide.passed = nil
 		}
 		c.overlay = nil
@@ -152,10 +154,10 @@ func (d dialog) onKey(c console, msg tea.KeyMsg) (console, tea.Cmd) {
 	case key == "ctrl+y", key == d.copyKey() && !d.waiting:
 		c.overlay = nil
 		return c, c.tabs.do.copy(c.tabs.opts.Out, d.plan.Line)
-	case d.plan.Job == nil, !fits: // Keys confirm nothing before the command and its checks can be seen.
+	case d.plan.Job == nil, !fits: // Do not accept a confirmation until the command and its checks are visible.
 	case msg.Paste:
 		d.hint = "Type it; pasting does not confirm."
-	case d.changed: // A key that was meant for the old checks must not confirm the new ones, so this takes another one.
+	case d.changed: // Require a different key, so that a keypress meant for the old checks cannot confirm the new ones.
 		d.changed = key != "ctrl+r"
 	case key != "enter":
 		if d.name() != "" {

@@ -6,7 +6,7 @@ import (
 	"github.com/tidaldb/tidal/tui/viewmodel"
 )
 
-// onKeys takes a message of keys.
+// onKeys handles each key in msg.
 func (m *fleetModel) onKeys(msg tea.KeyMsg) tea.Cmd {
 	var cmds []tea.Cmd
 	for _, key := range keysOf(msg, m.Typing) {
@@ -15,7 +15,8 @@ func (m *fleetModel) onKeys(msg tea.KeyMsg) tea.Cmd {
 	return tea.Batch(cmds...)
 }
 
-// onKey gives each key the meaning that it has on the screen of a cluster. The wheel arrives as up and down.
+// onKey handles a key, using the same bindings as the cluster screen. Mouse wheel events arrive as up and
+// down.
 func (m *fleetModel) onKey(key string) tea.Cmd {
 	m.Message = ""
 	if m.Typing && key != "ctrl+c" && key != "up" && key != "down" {
@@ -77,11 +78,11 @@ func (m *fleetModel) enter() tea.Cmd {
 }
 
 func (m *fleetModel) toggleDetail() {
-	m.move(0) // the detail must not change to another cluster while it is read
+	m.move(0) // Pin the selection, so that the detail does not jump to another cluster.
 	m.ShowDetail, m.showHelp = !m.ShowDetail && !m.layout().Large, false
 }
 
-// back undoes the newest thing that hides another. It never quits.
+// back closes the help or the detail, or else clears the filter. It never quits.
 func (m *fleetModel) back() {
 	switch {
 	case m.showHelp:
@@ -93,7 +94,7 @@ func (m *fleetModel) back() {
 	}
 }
 
-// footer lists the keys of the current place, the most useful first.
+// footer lists the currently available keys, most useful first.
 func (m *fleetModel) footer() []viewmodel.Key {
 	var keys []viewmodel.Key
 	add := func(key, word string) { keys = append(keys, viewmodel.Key{Key: key, Word: word}) }

@@ -14,24 +14,25 @@ import (
 	"github.com/tidaldb/tidal/tui/viewmodel"
 )
 
-// maxGuideSteps bounds the past steps of a guide, beside which the cluster may change its state for days.
+// maxGuideSteps limits a guide's history, because it may stay open for days while the cluster keeps changing.
 const maxGuideSteps = 50
 
-// guide leads through a runbook. It has no steps of its own: the present step is always the advice of the verdict, so the guide
-// also notices what happens without it, such as a member that returns. The zero value is closed.
+// guide walks the user through a runbook. It has no steps of its own: the current step is always the
+// verdict's advice, so the guide also reacts to outside events, such as a member coming back. The zero value
+// is closed.
 type guide struct {
 	runbook string
 	past    []viewmodel.Step
-	healthy bool // the runbook has ended
+	healthy bool // the runbook is complete
 
 	advice verdict.Advice
-	since  time.Time // that advice is given
+	since  time.Time // when the current advice first appeared
 
-	// The commands of the advice's cure.
+	// Progress through the commands returned by advice.Cure.
 	planFile string
-	passed   []viewmodel.Step // the first ones
-	job      int              // that runs the next one; 0: none does
-	problem  string           // why the next one has failed
+	passed   []viewmodel.Step // commands that have succeeded
+	job      int              // id of the job that is running the next command, or 0
+	problem  string           // why the last attempt at the next command failed
 }
 
 func (g guide) open() bool { return g.runbook != "" }
@@ -40,7 +41,7 @@ func (g guide) cure() []verdict.Step { return g.cureOf(g.advice) }
 
 func (g guide) cureOf(a verdict.Advice) []verdict.Step { return a.Cure(cmp.Or(g.planFile, "FILE")) }
 
-// follow returns the guide after a new verdict on s.
+// follow updates the guide for v, the latest verdict on s.
 func (g guide) follow(v verdict.Verdict, s *api.Status, now time.Time) guide {
 	// A cluster counts as healthy while its new members are learners, but it cannot yet lose as many members as before.
 	joining := slices.ContainsFunc(s.Regions, func(r api.Region) bool { return r.Role == api.RoleLearner })
@@ -72,7 +73,7 @@ func (g guide) follow(v verdict.Verdict, s *api.Status, now time.Time) guide {
 	return next
 }
 
-// ended returns the guide after the end of a job.
+// ended updates the guide with the result of j, if j is the guide's job.
 func (g guide) ended(j job) guide {
 	if j.id != g.job {
 		return g
@@ -84,7 +85,7 @@ func (g guide) ended(j job) guide {
 	return g
 }
 
-// shown returns the guide as it is drawn.
+// shown returns the guide's view model.
 func (g guide) shown(now time.Time) viewmodel.Guide {
 	shown := viewmodel.Guide{Name: g.runbook, Steps: slices.Clone(g.past), Problem: g.problem}
 	last := viewmodel.Step{Name: "The cluster is healthy"}
@@ -110,7 +111,7 @@ func (g guide) shown(now time.Time) viewmodel.Guide {
 	switch {
 	case len(cure) == 0:
 		shown.Text, shown.How, shown.Command = g.advice.Text, g.advice.How, g.advice.Command
-		if g.advice.How != "" { // The guide itself waits, so it does not need the command that does.
+		if g.advice.How != "" { // The guide does the waiting itself, so omit the wait command.
 			shown.Text, shown.Command = g.advice.Action+".", ""
 		}
 	case len(g.passed) == len(cure):
@@ -133,7 +134,7 @@ func (m model) verdict() (verdict.Verdict, bool) {
 	return verdict.OfStatus(*m.state.Good().Status), true
 }
 
-// runbook returns the name of the runbook that "next" belongs to; empty: it belongs to none.
+// runbook returns the name of the runbook that the current advice belongs to, or "".
 func (m model) runbook() string {
 	if m.screen.Next.Command == "" {
 		return ""
@@ -142,7 +143,7 @@ func (m model) runbook() string {
 	return v.Next.Runbook
 }
 
-// fix handles the key x. It continues a runbook that is open, and otherwise opens what is suggested.
+// fix handles the x key. It continues the open runbook or, if there is none, opens the suggested command.
 func (c console) fix() (console, tea.Cmd) {
 	line := c.tabs.suggested()
 	switch {
@@ -174,7 +175,7 @@ func (c console) followVerdict() console {
 	return c
 }
 
-// continueGuide opens the next command of the guide, with the checks and the confirmation that it has anywhere else.
+// continueGuide opens the guide's next command, with the usual checks and confirmation.
 func (c console) continueGuide() (console, tea.Cmd) {
 	g := &c.guide
 	switch {
@@ -197,8 +198,8 @@ func (c console) guideRuns(line string) console {
 	return c
 }
 
-// planFile returns a new name for a plan in dir. If no file can be created there, as in many containers, the name is in the
-// directory for temporary files.
+// planFile returns a new path in dir for a recovery plan. If dir is not writable, as in many containers, it
+// uses the temporary directory instead.
 func planFile(dir string, now time.Time) string {
 	name := "plan-" + now.UTC().Format("20060102T150405.000Z") + ".json"
 	probe, err := os.CreateTemp(filepath.Clean(dir), ".plan-*")

@@ -14,16 +14,17 @@ import (
 const (
 	// maxJobs is how many commands may run at the same time.
 	maxJobs = 4
-	// showSuccess is how long the line of a command that succeeded stays. A failure and a drill stay until they are dismissed.
+	// showSuccess is how long a successful command's status line stays visible. Failures and drills stay
+	// until they are dismissed.
 	showSuccess = 8 * time.Second
 )
 
-// job is a command that runs, or the last one that has ended.
+// job is a running or recently finished command.
 type job struct {
 	Job
 	id    int
 	title string
-	reads bool // it changes nothing, and ends when its output is closed
+	reads bool // read-only; stopped when its output is closed
 	stop  context.CancelFunc
 	began time.Time
 
@@ -33,13 +34,13 @@ type job struct {
 	dismissed bool
 }
 
-// The messages name a job by its id.
+// These messages carry a job id.
 type (
 	endedMsg   int
 	dismissMsg int
 )
 
-// start runs the job of an action. The output of one that only reads is shown at once.
+// start runs a's job. If the job is read-only, its output opens immediately.
 func (c console) start(a Action, run Job, reads bool) (console, tea.Cmd) {
 	jobs := slices.DeleteFunc(slices.Clone(c.jobs), func(j job) bool { return !j.running && (j.reads || !reads) })
 	if running := len(slices.DeleteFunc(slices.Clone(jobs), func(j job) bool { return !j.running })); running >= maxJobs {
@@ -79,7 +80,7 @@ func (c console) watchJobs() console {
 	})
 }
 
-// onEnd takes the result of a job, and reads everything again that the job can have changed.
+// onEnd records a job's result and refreshes everything that the job may have changed.
 func (c console) onEnd(id int) (console, tea.Cmd) {
 	c = c.watchJobs().changeJobs(func(j *job) { j.running = j.running && j.id != id })
 	c.guide = c.guide.ended(c.job(id))
@@ -102,7 +103,7 @@ func (c console) dismissLater(id int) tea.Cmd {
 	return nil
 }
 
-// drilling reports whether a drill is running, whose end takes some seconds.
+// drilling reports whether a drill is running. Stopping one takes a few seconds.
 func (c console) drilling() bool {
 	return slices.ContainsFunc(c.jobs, func(j job) bool { return j.running && j.progress.Drill != nil })
 }
@@ -117,7 +118,8 @@ func (c console) job(id int) job {
 	return job{}
 }
 
-// shownJob returns the newest job that has a line at the bottom or, with false, the newest of all.
+// shownJob returns the newest job that has not been dismissed. If there is none, it returns the newest job
+// and false.
 func (c console) shownJob() (newest job, shown bool) {
 	for _, j := range c.jobs {
 		if !j.dismissed || !shown {

@@ -9,7 +9,8 @@ import (
 	"github.com/tidaldb/tidal/tui/viewmodel"
 )
 
-// menu is a list of actions or contexts. Its entries are made when it opens, so they stay bound to the name that was selected then.
+// menu is a list of actions or contexts. Its entries are built when it opens, so they keep their target even
+// if the selection moves.
 type menu struct {
 	title, empty string
 	entries      []menuEntry
@@ -33,7 +34,7 @@ func (c console) offerActions() (console, tea.Cmd) {
 		actions = append([]Action{{Title: "Fix it", About: line, Line: line}}, actions...)
 	}
 	m := menuOf(strings.TrimSpace(kind+" "+name), actions)
-	// The runbook comes first for the members that it is about, and for all if writes have stopped.
+	// Offer the runbook first for the affected members, or for any selection if writes have stopped.
 	if v, _ := c.tabs.verdict(); v.Next.Runbook != "" && (!v.AcceptsWrites || kind == "finding" || kind == "member" && slices.Contains(v.Next.Members, name)) {
 		m.entries = slices.Insert(m.entries, 0, menuEntry{viewmodel.Choice{Name: "Follow the runbook", About: v.Next.Runbook}, console.openGuide})
 	}
@@ -118,7 +119,7 @@ func (m menu) onKey(c console, msg tea.KeyMsg) (console, tea.Cmd) {
 		m.cursor = max(0, min(m.cursor+1, len(entries)-1))
 	case key == "up", key == "shift+tab", key == "k" && !typing:
 		m.cursor = max(0, m.cursor-1)
-	case key == "/" && !typing: // The habit of the tabs; a menu filters without it.
+	case key == "/" && !typing: // Users may type / out of habit, but menus filter without it.
 	default:
 		if edited := editRunes(m.filter, msg); !slices.Equal(edited, m.filter) {
 			m.filter, m.cursor = edited, 0
@@ -147,7 +148,7 @@ func (m menu) draw(c console, screen string) string {
 // maxTyped bounds a filter, a name and a command line, in characters.
 const maxTyped = 1024
 
-// editRunes returns a short text after a key, as a new slice. Pasted text is left out.
+// editRunes applies a keypress to text without modifying the original. It ignores pasted text.
 func editRunes(text []rune, msg tea.KeyMsg) []rune {
 	switch {
 	case msg.Paste, msg.Alt:

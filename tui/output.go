@@ -11,14 +11,14 @@ import (
 	"github.com/tidaldb/tidal/tui/words"
 )
 
-// output is the pager for what a job has printed, which can be the logs of members.
+// output is the pager for a job's output, including member logs.
 type output struct {
 	viewmodel.Output
 	job     int
 	top     place
-	follows bool // it shows the end of the output, while that grows
-	// held are the lines at the time when the user scrolled or paused; nil: the lines are live. A job drops its oldest
-	// lines, which would move the text while it is read.
+	follows bool // scrolls automatically as the output grows
+	// held is a snapshot of the lines, taken when the user scrolled or paused, or nil while the view is live.
+	// Jobs drop their oldest lines, which would otherwise shift the text being read.
 	held []string
 }
 
@@ -46,7 +46,7 @@ func (c console) showLogs(all bool) (console, tea.Cmd) {
 	return c.say("this recording has no logs")
 }
 
-// pager is an output during one key or one frame.
+// pager is an output's layout, computed for a single keypress or frame.
 type pager struct {
 	output
 	lines  []string
@@ -79,7 +79,7 @@ func (o output) pager(c console) pager {
 	return p
 }
 
-// move returns the place that is a number of rows below another one, or above it if the number is negative.
+// move returns the position rows below at, or above it if rows is negative.
 func (p pager) move(at place, rows int) place {
 	at.row += rows
 	for at.row < 0 && at.line > 0 {
@@ -98,7 +98,7 @@ func (p pager) move(at place, rows int) place {
 	return at
 }
 
-// follow moves with the end of the output from now on, or holds the present lines.
+// follow turns automatic scrolling on or off. Turning it off freezes the current lines.
 func (p *pager) follow(on bool) {
 	p.follows = on
 	p.held = p.lines

@@ -8,8 +8,8 @@ import (
 	"github.com/tidaldb/tidal/daemon/api"
 )
 
-// Change says how a later dry run differs from p, so that a confirmation of p does not cover it; empty: it does not differ.
-// Measurements that move all the time, such as a lag, only count when they change the result of their check.
+// Change describes how later differs from p in a way that invalidates a confirmation of p, or returns "" if
+// it does not. Measurements that vary constantly, such as lag, count only if they change a check's result.
 func (p Plan) Change(later Plan) string {
 	for _, check := range later.Checks {
 		if !slices.ContainsFunc(p.Checks, func(old api.Check) bool { return gist(old) == gist(check) }) {
@@ -40,8 +40,8 @@ func gist(c api.Check) string {
 	return text
 }
 
-// shape returns the facts about a cluster on which the safety of any change depends, as text. A dialog compares it after each
-// sample, which is sooner than its next dry run.
+// shape returns a fingerprint of the cluster state that determines whether changes are safe. A dialog
+// compares it after each sample, to notice a change before its next dry run.
 func (m model) shape() string {
 	s := m.state.Good().Status
 	if s == nil || m.screen.Old {

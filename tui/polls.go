@@ -11,39 +11,41 @@ import (
 	"github.com/tidaldb/tidal/tui/viewmodel"
 )
 
-// Poller fetches what the tabs show beyond the status.
+// Poller fetches the data that tabs need in addition to the status.
 type Poller interface {
-	// Poll answers a query in bounded time. Polls of different tabs run concurrently, and a poll may begin before
-	// the cancelled one of the same tab has returned.
+	// Poll runs a query and must return in bounded time. Polls for different tabs run concurrently, and a
+	// tab's next poll may start before its cancelled one has returned.
 	Poll(context.Context, viewmodel.Query) viewmodel.Report
 }
 
-// mostReports bounds the reports that are kept of one tab. Typing polls faster than the clock does.
+// mostReports limits the reports kept per tab. An age limit is not enough, because typing triggers extra
+// polls.
 const mostReports = 600
 
-// polls is what one tab has asked and received.
+// polls holds one tab's polling state and results.
 type polls struct {
-	query  viewmodel.Query    // the newest
-	began  time.Time          // when it was asked
-	number int                // counts the polls: the report of an older one is void
-	cancel context.CancelFunc // nil: no poll is under way
+	query  viewmodel.Query    // most recent query
+	began  time.Time          // when it was sent
+	number int                // sequence number, used to discard stale reports
+	cancel context.CancelFunc // nil unless a poll is in flight
 
 	good, failed reports
 }
 
-// reports are oldest first. shown has the time of the sample that each was first shown with.
+// reports is a history of poll results, oldest first. shown[i] is the time of the sample that all[i] was
+// first displayed with.
 type reports struct {
 	all   []viewmodel.Report
 	shown []time.Time
 }
 
-// reportMsg ends a poll.
+// reportMsg carries a poll's result.
 type reportMsg struct {
 	tab, number int
 	report      viewmodel.Report
 }
 
-// upTo returns the reports that had been shown at a time; the zero time is now.
+// upTo returns the reports that had been shown by t, or all of them if t is zero.
 func (r reports) upTo(t time.Time) []viewmodel.Report {
 	n := len(r.all)
 	for !t.IsZero() && n > 0 && r.shown[n-1].After(t) {
@@ -57,7 +59,8 @@ func (r reports) add(x viewmodel.Report, shown time.Time) reports {
 	return reports{append(r.all, x), append(r.shown, shown)}
 }
 
-// trim drops the reports that no moment of the past five minutes shows, but not the one of a paused screen.
+// trim drops the reports that are not needed to display the last five minutes, but keeps the one on a paused
+// screen.
 func (r reports) trim(paused time.Time) reports {
 	n := len(r.all)
 	first := max(0, n-mostReports)
@@ -70,7 +73,7 @@ func (r reports) trim(paused time.Time) reports {
 	return reports{r.all[first:], r.shown[first:]}
 }
 
-// upTo returns TabInput.Reports and TabInput.Failure as of a time; the zero time is now.
+// upTo returns TabInput.Reports and TabInput.Failure as of t. A zero t means now.
 func (p polls) upTo(t time.Time) (good []viewmodel.Report, failure viewmodel.Report) {
 	good = p.good.upTo(t)
 	var newest time.Time
@@ -85,8 +88,8 @@ func (p polls) upTo(t time.Time) (good []viewmodel.Report, failure viewmodel.Rep
 	return good, failure
 }
 
-// poll begins the polls that are due, or those of all tabs if now is set. A tab has one poll at a time: a new one
-// cancels the old one.
+// poll starts the polls that are due, or polls all tabs if now is set. Each tab has at most one poll in
+// flight, and a new one cancels the old one.
 func (m model) poll(now bool) (model, tea.Cmd) {
 	if m.opts.Poller == nil || m.replay.on() || !m.state.Known() {
 		return m, nil
@@ -96,7 +99,7 @@ func (m model) poll(now bool) (model, tea.Cmd) {
 		t := m.tabs[i]
 		q, period := t.Query(m.input(i, true))
 		q.Tab, q.Detail = strings.ToLower(t.Title()), i == m.current
-		// Polls begin with samples, which are not exactly an interval apart.
+		// Allow some slack, because polls are triggered by samples, whose timing jitters.
 		due := m.now.Sub(t.began) >= max(period, m.opts.Interval)*9/10
 		changed := now || q != t.query && (q.Detail || t.number == 0)
 		if period <= 0 || !changed && (!due || t.cancel != nil) {
@@ -119,7 +122,7 @@ func (m model) poll(now bool) (model, tea.Cmd) {
 	return m, tea.Batch(cmds...)
 }
 
-// onReport takes the result of a poll.
+// onReport handles a poll's result.
 func (m model) onReport(msg reportMsg) (tea.Model, tea.Cmd) {
 	if t := m.tabs[msg.tab]; msg.number != t.number || t.cancel == nil {
 		return m, nil
@@ -136,7 +139,7 @@ func (m model) onReport(msg reportMsg) (tea.Model, tea.Cmd) {
 	return m.withReport(msg.report, shown).draw().poll(false)
 }
 
-// withReport keeps a report for its tab. A report of a tab that this version does not have is left out.
+// withReport stores r in its tab's history. It ignores reports for tabs that this version does not have.
 func (m model) withReport(r viewmodel.Report, shown time.Time) model {
 	i := slices.IndexFunc(m.tabs, func(t tab) bool { return t.Tab != nil && strings.EqualFold(t.Title(), r.Query.Tab) })
 	if i < 0 {
@@ -148,7 +151,7 @@ func (m model) withReport(r viewmodel.Report, shown time.Time) model {
 			kept = &t.failed
 		}
 		*kept = kept.add(r, shown)
-		if !m.replay.on() { // a recording goes back to its beginning
+		if !m.replay.on() { // A replay can be rewound to its start, so it keeps everything.
 			*kept = kept.trim(m.moment.at)
 		}
 	})

@@ -13,34 +13,34 @@ import (
 	"github.com/tidaldb/tidal/tui/words"
 )
 
-// maxHistory is how many command lines the up key reaches.
+// maxHistory is the length of the command history.
 const maxHistory = 100
 
 // prompt is the command line. textinput edits it, and package view draws it.
 type prompt struct {
 	input   textinput.Model
 	problem string
-	back    int // how far the line is from the history; 0: it is new
+	back    int // how many entries back in the history the line is; 0 for a new line
 
-	// The completions are asked for once for each word, and filtered here while it is typed.
+	// Completions are fetched once per word and filtered locally as the user types.
 	asked   string
 	offered []viewmodel.Choice
-	// While tab goes through the completions, cycle has them, and chosen is the index of the one in the line.
+	// While the user tabs through completions, cycle holds the candidates and chosen is the current index.
 	cycle  []viewmodel.Choice
 	chosen int
 }
 
-// completedMsg brings the words that can follow a line.
+// completedMsg carries the completions for a line.
 type completedMsg struct {
 	line    string
 	choices []viewmodel.Choice
 }
 
-// ask opens the command line with a text.
+// ask opens the command prompt, prefilled with line.
 func (c console) ask(line string) (console, tea.Cmd) {
-	p := prompt{input: textinput.New(), asked: "\n"} // No line has a line break, so the first completions are asked for.
+	p := prompt{input: textinput.New(), asked: "\n"} // No line equals "\n", so this forces the first completion request.
 	p.input.CharLimit = maxTyped
-	p.input.KeyMap.Paste.SetEnabled(false) // It would run a program to read the clipboard of the machine, also over SSH.
+	p.input.KeyMap.Paste.SetEnabled(false) // It would run a program to read the host's clipboard, even over SSH.
 	p.input.Cursor.SetMode(cursor.CursorStatic)
 	p.input.Focus()
 	return p.set(withoutProgram(line)).show(c)
@@ -150,7 +150,7 @@ func (p prompt) enter(c console) (console, tea.Cmd) {
 		c.overlay = nil
 		return c, nil
 	}
-	if slices.Contains([]string{"q", "qa", "wq", "x", "quit", "exit"}, strings.TrimSuffix(line, "!")) { // The habits of vi and k9s.
+	if slices.Contains([]string{"q", "qa", "wq", "x", "quit", "exit"}, strings.TrimSuffix(line, "!")) { // Accept the quit commands of vi and k9s.
 		c.overlay = nil
 		return c, tea.Quit
 	}

@@ -7,24 +7,24 @@ import (
 	tea "github.com/charmbracelet/bubbletea"
 )
 
-// settleTime is how long after a change everything is read a second time, because the member that responds may apply the
-// change later than the leader.
+// settleTime is the delay before a second refresh after a change. The responding member may apply the change
+// later than the leader.
 const settleTime = 2 * time.Second
 
-// refreshMsg says that it is time for that second reading.
+// refreshMsg triggers the delayed refresh that follows a change.
 type refreshMsg struct{}
 
 type notBeforeKey struct{}
 
-// NotBefore returns, for the context of a Poller's Poll, when the user last asked for new data or a command last ended. The
-// poller must not answer with data that it began to read before then.
+// NotBefore returns when the user last requested a refresh or a command last finished. ctx must be the
+// context passed to Poller.Poll, which must not return data that it started reading before that time.
 func NotBefore(ctx context.Context) time.Time {
 	at, _ := ctx.Value(notBeforeKey{}).(time.Time)
 	return at
 }
 
-// refresh reads everything again: the status, and the polls of all tabs, however slow their period is. Requests that are under
-// way do not count, because they may have begun before the change.
+// refresh reloads the status and polls every tab, regardless of its period. Requests in flight do not count,
+// because they may have started before the change.
 func (m model) refresh() (model, tea.Cmd) {
 	if m.replay.on() {
 		return m, nil

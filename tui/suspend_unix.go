@@ -16,10 +16,11 @@ import (
 // stopWithin is how long the stop signal may take. If the process is still running then, the signal was ignored.
 const stopWithin = 300 * time.Millisecond
 
-// suspend handles Ctrl-Z. It replaces tea.Suspend, which waits forever for a continuation if the process was not stopped.
+// suspend handles Ctrl-Z. It replaces tea.Suspend, which waits forever for SIGCONT if the process was not
+// stopped.
 func (do commander) suspend() tea.Cmd {
-	// Under ssh -t or kubectl exec -it, the process group is the first of its terminal. Under the init process of a container
-	// it would be stopped, but never continued.
+	// Under ssh -t or kubectl exec -it, this process group leads the session, so there is no shell. Under a
+	// container's init process, it would be stopped but never resumed.
 	own, _ := unix.Getpgid(0) // Neither call fails for the calling process.
 	first, _ := unix.Getsid(0)
 	if own == first || os.Getppid() <= 1 {

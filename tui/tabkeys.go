@@ -26,10 +26,10 @@ func (m model) switchTab(key string) (model, bool) {
 	return m, true
 }
 
-// onTabKey takes a key in a tab other than the first.
+// onTabKey handles a key on any tab other than Cluster.
 func (m model) onTabKey(key string) (model, command) {
 	in := m.input(m.current, false)
-	in.Open = m.page.Open // it closes when its row is gone
+	in.Open = m.page.Open // The detail closes when its row disappears.
 	c, taken := in.TabChoices, false
 	if taker, ok := m.tabs[m.current].Tab.(viewmodel.KeyTaker); ok && key != "ctrl+c" && !c.Filtering && !m.choices.Help && in.Status != nil {
 		if next, ok := taker.Key(in, key); ok {
@@ -80,10 +80,10 @@ func (m model) navigate(c *viewmodel.TabChoices, key string) bool {
 	return true
 }
 
-// takesL reports whether the key l moves to the right in the visible tab, so that only L opens the logs.
+// takesL reports whether the visible tab uses l to move right, in which case only L opens the logs.
 func (m model) takesL() bool { return m.page.Selected().Focus > 0 }
 
-// tabBindings returns the table of keys as the footer and the help of the visible tab show it.
+// tabBindings returns the key bindings for the visible tab's footer and help.
 func (m model) tabBindings() []binding {
 	var table []binding
 	for _, b := range m.table {

@@ -15,7 +15,8 @@ import (
 	"github.com/tidaldb/tidal/tui/viewmodel/shards"
 )
 
-// newTabs returns the tabs in the order of their keys. The first is the cluster's, which view.Frame draws.
+// newTabs returns the tabs in the order of their number keys. The first is the Cluster tab, which view.Frame
+// draws.
 func newTabs(o Options) []tab {
 	return []tab{
 		{},
@@ -42,7 +43,7 @@ func (m model) changeTab(i int, change func(*tab)) model {
 	return m
 }
 
-// input returns what tab i is computed from: as of the moment on the screen or, if live, as of now.
+// input returns the input for tab i, as of the displayed time or, if live is set, as of now.
 func (m model) input(i int, live bool) viewmodel.TabInput {
 	t := &m.tabs[i]
 	in := viewmodel.TabInput{TabChoices: t.choices, Visible: i == m.current, Now: m.now, Status: m.state.Good().Status}
@@ -65,8 +66,9 @@ func (m model) input(i int, live bool) viewmodel.TabInput {
 	return in
 }
 
-// selectedLast moves the report about the selected row to the end, if it is as new as the last one. A recording cannot be asked
-// for the details of a row, so "tidalctl report" writes those of several.
+// selectedLast moves the report for the selected row to the end, if it has the same timestamp as the last
+// report. A recording cannot be queried for a row's details, so "tidalctl report" stores them for several
+// rows.
 func selectedLast(reports []viewmodel.Report, row string) []viewmodel.Report {
 	last := len(reports) - 1
 	for i := last - 1; i >= 0 && reports[i].At.Equal(reports[last].At); i-- {
@@ -77,7 +79,7 @@ func selectedLast(reports []viewmodel.Report, row string) []viewmodel.Report {
 	return reports
 }
 
-// labels returns the tabs for the bar, with their dots.
+// labels returns the tab bar's titles and problem indicators.
 func (m model) labels() []viewmodel.TabLabel {
 	labels := make([]viewmodel.TabLabel, len(m.tabs))
 	labels[0].Title = "Cluster"
@@ -93,7 +95,8 @@ func (m model) labels() []viewmodel.TabLabel {
 	return labels
 }
 
-// checks returns the input of the tab Checks, which polls the backups; false while there is no status.
+// checks returns the input for the Checks tab, which polls the backup store. known is false until there is a
+// status.
 func (m model) checks() (in viewmodel.TabInput, known bool) {
 	for i, t := range m.tabs {
 		if _, ok := t.Tab.(checks.Tab); ok {
@@ -103,7 +106,7 @@ func (m model) checks() (in viewmodel.TabInput, known bool) {
 	return in, in.Status != nil
 }
 
-// bodyHeight is the height below the bar of tabs.
+// bodyHeight returns the height below the tab bar.
 func (m model) bodyHeight() int {
 	if view.HasTabBar(m.height) {
 		return m.height - 1
@@ -126,8 +129,8 @@ func (m model) selection() (kind, name string, args []string) {
 	return "", "", nil
 }
 
-// suggested returns the command that the selected row names or else the one of "next", as it is shown: with the
-// flags that Options.Commands adds. It is empty if there is none.
+// suggested returns the selected row's suggested command, falling back to the cluster's current advice, or ""
+// if there is neither. It includes the flags that Options.Commands adds.
 func (m model) suggested() string {
 	if command := m.page.Selected().Next.Command; m.current > 0 && command != "" {
 		return m.page.Commands(command)
@@ -143,7 +146,7 @@ func (m model) canGoBack() bool {
 	return m.choices.Help || m.choices.Pane != viewmodel.PaneEvents || m.choices.Filter != ""
 }
 
-// typing reports whether keys are text for a filter or a search.
+// typing reports whether a filter or search field has keyboard focus.
 func (m model) typing() bool {
 	if m.current == 0 {
 		return m.choices.Filtering

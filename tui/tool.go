@@ -7,13 +7,14 @@ import (
 	"github.com/tidaldb/tidal/tui/viewmodel"
 )
 
-// Tool is tidalctl, as the console uses it. The console has no logic of its own about changes: an action is a command line,
-// with the checks, the confirmation, the operation id and the audit event of that command.
+// Tool is the console's interface to tidalctl. The console never changes the cluster itself: every action is
+// a command line, and gets that command's checks, confirmation, operation id and audit event.
 //
-// Methods without a context return at once.
+// Methods that do not take a context return immediately.
 type Tool interface {
-	// Actions returns what can be done with the selection. kind is "member", "shard", "feed" and so on, and args name the
-	// selection in a command. It leaves out what makes no sense in the state s, unless that is nil.
+	// Actions returns the actions for the selection. kind is "member", "shard", "feed" and so on, and args
+	// identify the selection on a command line. If s is not nil, actions that do not apply in that state are
+	// omitted.
 	Actions(kind, name string, args []string, s *api.Status) []Action
 	Drills() []Action
 	// PastDrills returns the verdicts of the last drills on the cluster, the newest first.
@@ -22,7 +23,7 @@ type Tool interface {
 	// Complete returns the words that can follow a line. They are not filtered, except that flags are only offered if the
 	// line ends with "-".
 	Complete(ctx context.Context, line string) []viewmodel.Choice
-	// Parse reads a command line, with or without the name of the program.
+	// Parse parses a command line, with or without the program name.
 	Parse(line string) (Command, error)
 }
 
@@ -31,38 +32,38 @@ type Action struct {
 	Title, About string
 	// Line is the command. If it ends with a space, the user must complete it.
 	Line string
-	// NotFor is the role of the members for which the action is not offered; empty: it is offered for all.
+	// NotFor, if set, hides the action for members with this role.
 	NotFor string
 
 	guided bool // it is a step of the guide
-	logs   bool // its output is the logs of members
+	logs   bool // its output consists of member logs
 }
 
-// Context is a cluster with a name.
+// Context is a named cluster.
 type Context struct {
 	Name      string
 	Endpoints []string
 	Err       error // why it cannot be used
 }
 
-// Command is a command line that tidalctl understands. It has either a Job or Rehearse.
+// Command is a parsed tidalctl command line. Exactly one of Job and Rehearse is set.
 type Command struct {
 	Title string // the command without its flags
 	// Line can be pasted into any terminal, and reaches the same cluster there.
 	Line string
-	// Job runs a command that changes nothing.
+	// Job runs a read-only command.
 	Job Job
-	// Rehearse does the dry run of a command that changes something.
+	// Rehearse performs a mutating command's dry run.
 	Rehearse func(context.Context) Plan
 }
 
 // Plan is the result of a dry run.
 type Plan struct {
-	Line   string // with the flag that confirms it
+	Line   string // includes the confirmation flag
 	Checks []api.Check
 	// Forecast is nil for a command that has none.
 	Forecast *api.Forecast
-	// Danger says in words that the command stops the cluster; empty: it does not.
+	// Danger is a warning that the command will stop the cluster. It is empty otherwise.
 	Danger string
 	// Names must be typed, one after the other, before Job may run.
 	Names []string
@@ -73,7 +74,7 @@ type Plan struct {
 
 // Job is one run of a command.
 type Job interface {
-	// Run returns when the command has ended. The end of the context interrupts it, as Ctrl-C would.
+	// Run blocks until the command finishes. Cancelling the context interrupts it, as Ctrl-C would.
 	Run(context.Context)
 	// Progress may be called at any time, from any goroutine.
 	Progress() Progress
@@ -82,12 +83,12 @@ type Job interface {
 // Progress is what a job has done so far.
 type Progress struct {
 	State viewmodel.StepState
-	Said  string   // its newest note, or its error
-	Lines []string // that it has printed; of a long output, the newest
+	Said  string   // latest progress message or error
+	Lines []string // output, limited to the newest lines
 	Drill *viewmodel.Drill
 }
 
-// SwitchError ends Run when the user has chosen another context.
+// SwitchError is returned by Run when the user switches to another context.
 type SwitchError struct{ Context string }
 
 func (e *SwitchError) Error() string { return "switch to the context " + e.Context }

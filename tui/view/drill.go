@@ -7,7 +7,7 @@ import (
 	"github.com/tidaldb/tidal/tui/words"
 )
 
-// DrillHeight returns how many lines Drill draws; 0: the screen is too small for it.
+// DrillHeight returns the number of lines that Drill draws, or 0 if the screen is too small.
 func (c Canvas) DrillHeight() int {
 	switch {
 	case c.Width < narrow || c.Height < 20:
@@ -33,7 +33,7 @@ func (c Canvas) Drill(d viewmodel.Drill, keys []viewmodel.Key) []string {
 	return filled(beside(f.box(steps, left, height), f.box(writes, c.Width-left, height)), c.Width)
 }
 
-// drillSteps lists the steps around the one that runs, or that decided the drill, and below them the result.
+// drillSteps lists the steps around the running or deciding step, followed by the result.
 func (f *frame) drillSteps(d viewmodel.Drill, width, height int) []string {
 	var result []string
 	for i, sentence := range d.Result {
@@ -74,7 +74,7 @@ func (f *frame) drillChart(d viewmodel.Drill, width, height int) []string {
 	for i, m := range d.Marks {
 		at := max(used, min(int(m.At*1000/d.Span())*columns/1000, columns-1))
 		label := f.Slow + " " + m.Name
-		if size := len(m.Name) + 2; (i == 0 || at+size > columns) && at-size+1 >= used { // The marks are close, so the names stand outside.
+		if size := len(m.Name) + 2; (i == 0 || at+size > columns) && at-size+1 >= used { // The marks are close together, so put the labels on their outer sides.
 			at, label = at-size+1, m.Name+" "+f.Slow
 		}
 		marks, used = marks+blank(at-used)+f.Warn.Render(label), at+len(m.Name)+2

@@ -14,18 +14,18 @@ import (
 
 // gauge is a chart with everything that is needed to draw it in any size.
 type gauge struct {
-	title, short string // in a panel, and where there is little room
-	now, brief   string // the present value, styled; brief is for where now does not fit
+	title, short string // full and abbreviated titles
+	now, brief   string // styled current value, in full and abbreviated
 	note         string // what the values leave out
 	chart        viewmodel.Chart
-	median       *viewmodel.Chart // drawn within chart, which has the 99th percentile then
-	least        float64          // the axis ends there or higher
-	noise        float64          // values that differ by no more are a constant
+	median       *viewmodel.Chart // if set, drawn over chart, which then holds the 99th percentile
+	least        float64          // minimum top of the y axis
+	noise        float64          // variation up to this amount counts as constant
 	label        func(float64) string
 	colors       []theme.Style
 }
 
-// gauges returns the charts of the cluster in two rows of three. Each latency stands below its rate.
+// gauges returns the cluster's charts in two rows of three, with each latency below its rate.
 func (f *frame) gauges() [2][3]gauge {
 	partial := without(f.Unreported)
 	rate := func(name string, c viewmodel.Chart, colors []theme.Style, note string) gauge {
@@ -44,7 +44,7 @@ func (f *frame) gauges() [2][3]gauge {
 	}
 }
 
-// without returns the note of a figure that leaves out so many members; empty for none.
+// without returns a note that a figure excludes the given number of members, or "" if that is 0.
 func without(members int) string {
 	if members == 0 {
 		return ""
@@ -73,7 +73,7 @@ func (f *frame) lagGauge() gauge {
 	return g
 }
 
-// value is the present value of a chart.
+// value renders c's current value.
 func (f *frame) value(c viewmodel.Chart) string {
 	if c.Severity != viewmodel.Info {
 		return f.severity(c.Severity).Render(c.Now)
@@ -81,7 +81,7 @@ func (f *frame) value(c viewmodel.Chart) string {
 	return f.Strong.Render(c.Now)
 }
 
-// plot draws a gauge, with or without an axis. A text stands in the place of a chart that would show nothing.
+// plot draws g, with or without an axis. An empty or constant chart is replaced by text.
 func (f *frame) plot(g gauge, width, height int, withAxis bool) (rows []string) {
 	columns := width
 	if withAxis {
@@ -105,12 +105,13 @@ func (f *frame) plot(g gauge, width, height int, withAxis bool) (rows []string) 
 	return rows
 }
 
-// axisEnd returns the top of a gauge with so many columns. The columns of the cluster's first load may be higher, and are cut off.
+// axisEnd returns the top of g's y axis for the given width. It ignores the cluster's initial data load,
+// whose peaks are clipped.
 func (f *frame) axisEnd(g gauge, columns int) float64 {
 	return ceiling(g.chart.AfterFirstLoad().Last(f.Span).Columns(columns), g.least)
 }
 
-// overflow names the highest value of a gauge if that is cut off; otherwise it is empty.
+// overflow returns a label for g's peak if the peak is clipped, and "" otherwise.
 func (f *frame) overflow(g gauge, columns int) string {
 	highest := levelOf(g.chart.Last(f.Span).Columns(columns)).high
 	if highest <= f.axisEnd(g, columns) {
@@ -119,7 +120,7 @@ func (f *frame) overflow(g gauge, columns int) string {
 	return g.label(highest) + " at the start"
 }
 
-// gaugePanel draws a gauge with its axis in a border, whose lower edge says how far back it reaches.
+// gaugePanel draws g and its axis in a box, with the time range on the bottom border.
 func (f *frame) gaugePanel(g gauge, width, height int) []string {
 	p := pane{g.title, g.now, f.plot(g, width-4, height-2, true)}
 	if len(g.title)+textWidth(g.now)+8 > width {
@@ -138,7 +139,7 @@ func (f *frame) gaugePanel(g gauge, width, height int) []string {
 	return lines
 }
 
-// ago names the left edge of a chart.
+// ago returns the label for a chart's left edge.
 func ago(span time.Duration) string { return "-" + spanText(span) }
 
 func spanText(span time.Duration) string {

@@ -8,8 +8,8 @@ import (
 	"github.com/tidaldb/tidal/tui/viewmodel"
 )
 
-// Guide draws the steps of a runbook beside what has to be done now, in DrillHeight lines. A screen that is too small for that
-// gets one line with the present step.
+// Guide draws a runbook's steps beside the current instruction, in DrillHeight lines. On a screen that is too
+// small, it draws only the current step, on one line.
 func (c Canvas) Guide(g viewmodel.Guide) []string {
 	f, height := c.frame(), c.DrillHeight()
 	if height == 0 {

@@ -6,10 +6,10 @@ import (
 	"github.com/tidaldb/tidal/tui/viewmodel"
 )
 
-// opened reports whether the screen shows everything about the member at the cursor.
+// opened reports whether the selected member's detail view is open.
 func (f *frame) opened() bool { return f.Pane == viewmodel.PaneDetail && len(f.Detail) > 0 }
 
-// detail has the facts about the member at the cursor.
+// detail returns the pane that lists the selected member's properties.
 func (f *frame) detail(width int) pane {
 	if len(f.Detail) == 0 {
 		return pane{title: "no member"}
@@ -22,7 +22,7 @@ func (f *frame) detail(width int) pane {
 	return p
 }
 
-// fields draws each value after its label, in the lines that wrap breaks it into.
+// fields draws each value after its label, using wrap to break long values into lines.
 func (f *frame) fields(all []viewmodel.Field, width int, wrap func(text string, width int) []string) (lines []string) {
 	const label = 9
 	for _, field := range all {
@@ -35,7 +35,8 @@ func (f *frame) fields(all []viewmodel.Field, width int, wrap func(text string, 
 	return lines
 }
 
-// whyPane has the checks of the member at the cursor. If they do not fit into height lines, those that hold are left out.
+// whyPane returns the pane with the selected member's checks. It omits the passing checks if they do not all
+// fit in height lines.
 func (f *frame) whyPane(width, height int) pane {
 	const name = 18
 	p := pane{title: "checks"}
@@ -70,14 +71,14 @@ func (f *frame) whyPane(width, height int) pane {
 	return p
 }
 
-// ownEvents has the events that concern the member at the cursor.
+// ownEvents returns the pane with the selected member's events.
 func (f *frame) ownEvents(width, height int) pane {
 	name := f.Members[f.Cursor].Name
 	own := slices.DeleteFunc(slices.Clone(f.Events), func(e viewmodel.Event) bool { return !e.Concerns(name) })
 	return pane{title: "its events", lines: f.eventLines(own, width, height)}
 }
 
-// memberPanels draws everything about the member at the cursor in panels, in height lines.
+// memberPanels draws the selected member's detail view as panels, in height lines.
 func (f *frame) memberPanels(height int) []string {
 	const leastChart, leastEvents = 5, 4
 	m := &f.Members[f.Cursor]
@@ -109,7 +110,8 @@ func (f *frame) memberPanels(height int) []string {
 	return beside(append(column, f.box(events, left, rest-charts)...), other)
 }
 
-// memberSections draws the same under rules, for a small screen.
+// memberSections draws the selected member's detail view for a small screen, with horizontal rules instead of
+// panels.
 func (f *frame) memberSections(height int) []string {
 	width := f.width - 2
 	facts := f.detail(width)

@@ -8,16 +8,17 @@ import (
 	"github.com/tidaldb/tidal/tui/words"
 )
 
-// leastName is the width below which a name is not shortened for the sake of the sentence around it.
+// leastName is the minimum width to which a name is shortened to make a sentence fit.
 const leastName = 10
 
-// nameSet is names that a reader must be able to tell apart, with their short forms as far as a frame has needed them.
+// nameSet is a set of names that must remain distinguishable when shortened. It caches their short forms by
+// width.
 type nameSet struct {
-	all   []string // harmless
+	all   []string // sanitized
 	short map[int]map[string]string
 }
 
-// nameSetOf returns the set of some names from elsewhere.
+// nameSetOf sanitizes names and returns them as a set.
 func (f *frame) nameSetOf(names []string) *nameSet {
 	set := &nameSet{short: map[int]map[string]string{}}
 	for _, name := range names {
@@ -27,7 +28,7 @@ func (f *frame) nameSetOf(names []string) *nameSet {
 	return set
 }
 
-// shorten returns a name of the set in at most width columns.
+// shorten fits name, which must be in set, into width columns.
 func (f *frame) shorten(set *nameSet, name string, width int) string {
 	if set.short[width] == nil {
 		set.short[width] = words.ShortNames(set.all, width, f.More)
@@ -35,8 +36,8 @@ func (f *frame) shorten(set *nameSet, name string, width int) string {
 	return set.short[width][name]
 }
 
-// setWith returns the set that has a harmless name, or nil. The members are a set in every frame, so that a member has the same
-// short name wherever it has the same room.
+// setWith returns the set that contains the sanitized name, or nil. Member names form a set in every frame,
+// so that a member is always abbreviated in the same way at a given width.
 func (f *frame) setWith(name string) *nameSet {
 	if f.memberNames == nil {
 		var names []string
@@ -56,8 +57,8 @@ func (f *frame) setWith(name string) *nameSet {
 	return nil
 }
 
-// name returns a name in at most width columns. Unless the frame has it in a set already, it is told apart from others, which
-// is only called then and may be nil.
+// name fits s into width columns. If s is not in one of the frame's sets, it is kept distinct from the names
+// in others, which is called only in that case and may be nil.
 func (f *frame) name(s string, width int, others func() *nameSet) string {
 	s, w := f.clean(s)
 	if w <= width {
@@ -73,8 +74,8 @@ func (f *frame) name(s string, width int, others func() *nameSet) string {
 	return f.shorten(set, s, width)
 }
 
-// looksLikeName reports whether a word is a long name, such as that of a feed in the headline or of a member in the title of a dialog.
-// Times, paths and addresses are not.
+// looksLikeName reports whether word appears to be a long name, such as a feed or member name in a headline.
+// Timestamps, paths and addresses do not count.
 func looksLikeName(word string) bool {
 	const longestWord, longestName = 16, 255
 	foreign := func(r rune) bool {
@@ -83,8 +84,8 @@ func looksLikeName(word string) bool {
 	return len(word) <= longestName && textWidth(word) > longestWord && strings.ContainsAny(word, "-_.0123456789") && !strings.ContainsFunc(word, foreign)
 }
 
-// squeeze shortens the names in a harmless text, all to the same width, so that the text has room in width columns. It may
-// remain wider, because a name in a sentence keeps least columns.
+// squeeze shortens the names in sanitized text to a common width, so that it fits in width columns. The
+// result may still be too wide, because a name within a sentence is never made narrower than least.
 func (f *frame) squeeze(text string, width, least int) string {
 	if set := f.setWith(text); set != nil {
 		return f.shorten(set, text, width)
@@ -102,7 +103,7 @@ func (f *frame) squeeze(text string, width, least int) string {
 		return text
 	}
 	room := (width - rest) / len(places)
-	if rest > 3 { // more than a shape, or a word such as "to"
+	if rest > 3 { // more than a symbol or a short word such as "to"
 		room = max(room, least)
 	}
 	for _, i := range places {

@@ -25,7 +25,7 @@ func (c Canvas) OutputLine(line string, o viewmodel.Output) []string {
 	var style theme.Style
 	if head := logHead.FindStringSubmatch(line); head != nil {
 		style = map[string]theme.Style{"DEBUG": f.Dim, "WARN": f.Warn, "ERROR": f.Crit}[head[3]]
-		if o.Logs && c.Width < besideWidth { // The whole head would take half of the row.
+		if o.Logs && c.Width < besideWidth { // The full prefix would take up half the row.
 			line = logHead.ReplaceAllString(line, "$1 $2$3")
 		}
 	}
@@ -33,12 +33,12 @@ func (c Canvas) OutputLine(line string, o viewmodel.Output) []string {
 	if !o.Wrap {
 		return []string{style.Render(ansi.Truncate(ansi.TruncateLeft(line, o.Left, ""), width, f.More))}
 	}
-	const indent = "  " // of the rows after the first
+	const indent = "  " // for continuation rows
 	rows := f.styled(style, "", line, width-len(indent))
 	return strings.Split(strings.Join(rows, "\n"+indent), "\n")
 }
 
-// Output draws what a command has printed above the screen. Logs take all of it but the top line.
+// Output draws a command's output over screen. Logs cover everything except the top line.
 func (c Canvas) Output(screen string, o viewmodel.Output) string {
 	f := c.frame()
 	width := c.inner()

@@ -14,8 +14,8 @@ import (
 	"github.com/tidaldb/tidal/tui/words"
 )
 
-// Canvas draws what lies above a screen: menus, dialogs, the command line and running commands. Like Frame, it never returns
-// more lines than Height, nor one that is wider than Width.
+// Canvas draws overlays: menus, dialogs, the command prompt and running commands. Like Frame, it never
+// exceeds Height or Width.
 type Canvas struct {
 	Width, Height int
 	Theme         theme.Theme
@@ -28,10 +28,10 @@ func (c Canvas) frame() *frame {
 	return &frame{Screen: &viewmodel.Screen{}, Theme: c.Theme, width: c.Width, height: c.Height}
 }
 
-// inner returns the room for text in a dialog.
+// inner returns the width available for text in a dialog.
 func (c Canvas) inner() int { return max(8, min(dialogWidth, c.Width-4)-4) }
 
-// Menu draws a menu above the screen.
+// Menu draws m over screen.
 func (c Canvas) Menu(screen string, m viewmodel.Menu) string {
 	f, w := c.frame(), c.inner()
 	lines := f.choices(m.Choices, m.Cursor, w, c.Height-6)
@@ -84,7 +84,7 @@ func (c Canvas) Prompt(screen string, p viewmodel.Prompt) string {
 	return c.above(screen, pane{"command", keys, lines}, w, true)
 }
 
-// Dialog draws a command with its checks above the screen.
+// Dialog draws a command and its checks over screen.
 func (c Canvas) Dialog(screen string, d viewmodel.Dialog) string {
 	f, w := c.frame(), c.inner()
 	if !c.Fits(d) {
@@ -177,7 +177,7 @@ func (f *frame) dialogChecks(checks []api.Check, width int) []string {
 	return append(failed, passed...)
 }
 
-// Job returns the line of a command that runs or has ended.
+// Job renders the status line of a running or finished command.
 func (c Canvas) Job(j viewmodel.Job) string {
 	f := c.frame()
 	keys := f.keyLine(j.Keys) + " "
@@ -186,8 +186,8 @@ func (c Canvas) Job(j viewmodel.Job) string {
 	return spread(left+f.tone(stepTone(j.State)).Render(said), keys, c.Width)
 }
 
-// above lays a pane with width columns of text over the screen, which loses its colours: the keys now belong to the pane.
-// The top line stays as it is, because it names the cluster that a command would change.
+// above draws p, with width columns of text, over screen, and dims the rest to show that p has the focus. The
+// top line is left unchanged, because it identifies the cluster that a command would affect.
 func (c Canvas) above(screen string, p pane, width int, bottom bool) string {
 	f := c.frame()
 	f.Rule = f.OK
@@ -215,7 +215,7 @@ func (c Canvas) above(screen string, p pane, width int, bottom bool) string {
 	return strings.Join(lines, "\n")
 }
 
-// choices returns at most height rows, among them that of the cursor. The names can take two thirds of the width.
+// choices draws up to height rows of list, keeping the cursor visible. Names may use two thirds of the width.
 func (f *frame) choices(list []viewmodel.Choice, cursor, width, height int) []string {
 	t := viewmodel.Table{Columns: []viewmodel.Column{{}, {Flex: true, Want: width/3 - 4}}}
 	for _, choice := range list {
@@ -239,7 +239,8 @@ func (f *frame) keyLine(keys []viewmodel.Key) string {
 	return strings.Join(parts, f.Dim.Render(f.Dot))
 }
 
-// caret draws the cursor on a character. Without colours, it takes the place of a blank and otherwise stands before the character.
+// caret draws the cursor on the character under. Without colour, it draws an underscore, which replaces a
+// space or precedes any other character.
 func (f *frame) caret(under string) string {
 	if marked := f.BadgeOK.Render(under); marked != under {
 		return marked
@@ -247,7 +248,7 @@ func (f *frame) caret(under string) string {
 	return "_" + strings.TrimSpace(under)
 }
 
-// stepCell is the state of a step as a shape.
+// stepCell returns the symbol for a step's state.
 func (f *frame) stepCell(s viewmodel.StepState, took time.Duration) viewmodel.Cell {
 	switch s {
 	case viewmodel.StepRuns:
@@ -283,7 +284,7 @@ func (f *frame) spinner(since time.Duration) string {
 	return string(turns[int(max(0, since)/(100*time.Millisecond))%len(turns)])
 }
 
-// seconds prints a time that is watched while it grows.
+// seconds formats the elapsed time for a running timer.
 func seconds(d time.Duration) string {
 	if d < time.Minute {
 		return fmt.Sprintf("%.1fs", d.Seconds())

@@ -6,8 +6,8 @@ import (
 	"github.com/tidaldb/tidal/tui/viewmodel"
 )
 
-// stages says in one line where a write spends its time. Only a stage that holds writes up stands out. It is empty if the
-// members measure nothing.
+// stages renders the write latency breakdown on one line, highlighting only a bottleneck stage. It returns ""
+// if there are no measurements.
 func (f *frame) stages() string {
 	if len(f.Stages) == 0 {
 		return ""

@@ -7,7 +7,8 @@ import (
 	"github.com/tidaldb/tidal/tui/viewmodel"
 )
 
-// A chart of a constant says no more than a number does, so the layout writes the number. This file has that rule.
+// A flat chart says no more than a number does. This file detects such charts, so that they can be replaced
+// or omitted.
 
 // level is the range of the known values of a chart. If there are none, low is above high.
 type level struct{ low, high float64 }
@@ -27,7 +28,7 @@ func (l level) known() bool { return l.low <= l.high }
 // steady reports whether the values differ by no more than noise, or than the rounding of a rate.
 func (l level) steady(noise float64) bool { return l.high-l.low <= max(noise, l.high/1e6) }
 
-// text prints the value, or the range if its ends read differently.
+// text formats the level as a single value, or as a range if its ends have different labels.
 func (l level) text(label func(float64) string) string {
 	if low, high := label(l.low), label(l.high); low != high {
 		return low + " to " + high
@@ -35,10 +36,11 @@ func (l level) text(label func(float64) string) string {
 	return label(l.high)
 }
 
-// plotSamples is in how many columns a chart is examined: one for each second of its five minutes.
+// plotSamples is the resolution at which a chart is examined: one sample per second for five minutes.
 const plotSamples = 300
 
-// withoutFiller returns the sections without the charts of constants and of nothing. The list of the tab has the present values.
+// withoutFiller removes the sections whose charts are constant or empty. The tab's list already shows the
+// current values.
 func withoutFiller(sections []viewmodel.Section) []viewmodel.Section {
 	return slices.DeleteFunc(slices.Clone(sections), func(s viewmodel.Section) bool {
 		if s.Plot == nil {
@@ -54,7 +56,7 @@ func withoutFiller(sections []viewmodel.Section) []viewmodel.Section {
 	})
 }
 
-// insteadOf returns the text that takes the place of a gauge's chart with these values; empty: the chart is drawn.
+// insteadOf returns the text to show instead of a chart of values, or "" if the chart should be drawn.
 func (f *frame) insteadOf(g gauge, values []float64) string {
 	switch l := levelOf(values); {
 	case !l.known() && g.chart.Now == "-":

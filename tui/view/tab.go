@@ -13,20 +13,21 @@ import (
 	"github.com/tidaldb/tidal/tui/viewmodel"
 )
 
-// The size from which the list and the detail of a tab are side by side, in panels.
+// The minimum screen size for showing a tab's list and detail side by side.
 const (
 	besideWidth  = 120
 	besideHeight = 20
 )
 
-// The least height of a chart, on a small and on a large screen, and the height above which a text has better use for the lines.
+// The minimum chart heights on small and large screens, and the height beyond which spare lines go to text
+// instead.
 const (
 	leastPlot      = 3
 	leastBoxedPlot = 6
 	amplePlot      = 10
 )
 
-// tabFrame is the frame of a tab in the making.
+// tabFrame holds the state for rendering one frame of a tab.
 type tabFrame struct {
 	frame
 	tab    *viewmodel.TabScreen
@@ -34,19 +35,19 @@ type tabFrame struct {
 	extent Extent
 }
 
-// Extent is what the keys need to know about a drawn tab.
+// Extent describes a rendered tab's dimensions, for paging and scrolling.
 type Extent struct {
 	Page   int // rows or lines that a page key moves
 	Scroll int // the highest TabChoices.Scroll that shows more
 }
 
-// Tab draws a tab below the bar: the sentence of the cluster, the page or the help, and the footer. It returns at
-// most height lines, none wider than width.
+// Tab draws everything below the tab bar: the cluster headline, the page or help, and the footer. The result
+// fits within width and height.
 func Tab(s viewmodel.Screen, tab viewmodel.TabScreen, width, height int, t theme.Theme) (string, Extent) {
 	if width <= 0 || height <= 0 {
 		return "", Extent{}
 	}
-	s.Old = tab.Old // The values on this screen are those of the tab.
+	s.Old = tab.Old // On this screen, staleness depends on the tab's data.
 	tab.Sections = withoutFiller(tab.Sections)
 	f := tabFrame{frame: newFrame(&s, t, width, height), tab: &tab}
 	var names []string
@@ -64,7 +65,7 @@ func Tab(s viewmodel.Screen, tab viewmodel.TabScreen, width, height int, t theme
 	return strings.Join(filled(lines[:min(len(lines), height)], width), "\n"), f.extent
 }
 
-// sentence is the line that every tab shares. It says so when the screen is not live.
+// sentence renders the headline that all tabs share, with an indicator if the screen is not live.
 func (f *tabFrame) sentence() string {
 	left, right := " "+f.badge()+" ", ""
 	switch {
@@ -95,8 +96,8 @@ func (f *tabFrame) body(height int) []string {
 	return f.listed(slices.Concat(t.Urgent, essential(t.Sections), t.Below), w, height)
 }
 
-// panels draws the list and the summaries beside the detail. A list whose texts would be cut there gets the whole width if it is
-// short, and else as much as the detail can spare.
+// panels draws the list and the summaries beside the detail. If that would truncate the list's text, a short
+// list gets the full width, and a long one gets as much as the detail can spare.
 func (f *tabFrame) panels(height int) []string {
 	const leastDetail = 52
 	t, w := f.tab, f.width
@@ -153,7 +154,8 @@ func (f *tabFrame) listHeight() int {
 	return need
 }
 
-// listed draws the list, and sections in the lines that it leaves. A long list leaves a third.
+// listed draws the list, followed by the sections in below. A long list leaves them up to a third of the
+// height.
 func (f *tabFrame) listed(below []viewmodel.Section, width, height int) []string {
 	border, sides := f.chrome()
 	need := f.listHeight()
@@ -208,7 +210,7 @@ func (f *tabFrame) list(width, height int) pane {
 	return p
 }
 
-// opened draws the detail on the whole screen. If it is higher than that, it scrolls.
+// opened draws the detail full-screen, scrolling if it is too tall.
 func (f *tabFrame) opened(height int) []string {
 	_, needs := f.measure(essential(f.tab.Sections), f.width)
 	all := f.stack(f.tab.Sections, f.width, max(height, total(needs)))
@@ -233,7 +235,7 @@ func (f *tabFrame) measure(sections []viewmodel.Section, width int) (panes []pan
 	return panes, needs
 }
 
-// textsFirst returns the sections without those charts, the last ones first, that would take the lines of an essential text.
+// textsFirst drops charts from sections, starting at the end, until the essential text fits.
 func (f *tabFrame) textsFirst(sections []viewmodel.Section, width, height int) []viewmodel.Section {
 	_, needs := f.measure(sections, width)
 	end := len(sections)
@@ -249,8 +251,8 @@ func (f *tabFrame) textsFirst(sections []viewmodel.Section, width, height int) [
 	return sections
 }
 
-// stack draws sections below each other in exactly height lines. Spare lines go to the charts until they are ample, and then to
-// the last section. Where lines are short, the first sections come first.
+// stack draws sections vertically in exactly height lines. Spare lines go to the charts, up to amplePlot, and
+// then to the last section. If space is short, earlier sections take priority.
 func (f *tabFrame) stack(sections []viewmodel.Section, width, height int) []string {
 	if height <= 0 {
 		return nil
@@ -353,7 +355,7 @@ func (f *tabFrame) plot(p *viewmodel.Plot, width, height int) []string {
 		colors = []theme.Style{f.Dim}
 	}
 	var above []string
-	if height > leastPlot && height%2 == 1 { // the middle of an even axis is a round number
+	if height > leastPlot && height%2 == 1 { // An even height puts a round number at the axis midpoint.
 		above, height = []string{""}, height-1
 	}
 	return append(above, f.area(columns, height, max(1, p.Least), label, colors)...)

@@ -9,18 +9,18 @@ import (
 	"github.com/tidaldb/tidal/tui/viewmodel"
 )
 
-// HasTabBar reports whether a screen of that height can spare a line for the bar of tabs.
+// HasTabBar reports whether a screen of the given height has room for the tab bar.
 func HasTabBar(height int) bool { return height > 1 }
 
-// labelling is how much room the tabs take in the bar.
+// labelling is a tab bar layout.
 type labelling struct {
-	tight    bool  // one blank is between two tabs
-	packed   bool  // and none before a dot
+	tight    bool  // only one space between tabs
+	packed   bool  // no space before a problem indicator
 	untitled []int // the tabs that have only their number
 }
 
-// labellings returns the ways to draw the tabs, the widest first. A part of a title would be a riddle, so the tabs give up their whole
-// titles: from the right, and those with a problem last.
+// labellings returns the possible tab bar layouts, widest first. Truncated titles would be cryptic, so titles
+// are dropped whole, from right to left, and tabs with a problem lose theirs last.
 func labellings(tabs []viewmodel.TabLabel, current int) []labelling {
 	all := []labelling{{}, {tight: true}, {tight: true, packed: true}}
 	var untitled []int
@@ -35,8 +35,9 @@ func labellings(tabs []viewmodel.TabLabel, current int) []labelling {
 	return all
 }
 
-// TabBar draws the first line of the console: the tabs, the name of the cluster and, as far as there is room, the member that
-// was asked and the time. The tabs give way to the name, which is only shortened if it is wider than the line.
+// TabBar draws the console's first line: the tabs, the cluster name and, if there is room, the responding
+// member and the time. The name takes priority over the tabs, and is shortened only if it is wider than the
+// line.
 func TabBar(s viewmodel.Screen, tabs []viewmodel.TabLabel, current, width int, t theme.Theme) string {
 	f := newFrame(&s, t, width, 1)
 	cluster := f.context(width - 2)

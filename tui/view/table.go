@@ -119,7 +119,7 @@ func (f *frame) contentWidth(t viewmodel.Table, column int) int {
 	return most
 }
 
-// marked returns the text of a cell after its shape.
+// marked returns c's text, prefixed with its status symbol.
 func (f *frame) marked(c viewmodel.Cell) string {
 	if c.Mark == viewmodel.MarkNone {
 		return c.Text
@@ -127,12 +127,12 @@ func (f *frame) marked(c viewmodel.Cell) string {
 	return strings.TrimSuffix(f.mark(c.Mark)+" "+c.Text, " ")
 }
 
-// firstRow returns the first of n rows that is shown in room lines, so that the cursor is as near to their middle as it can be.
+// firstRow returns the scroll offset that best centres cursor when n rows are shown in room lines.
 func firstRow(n, cursor, room int) int { return max(0, min(cursor-room/2, n-room)) }
 
-// table draws the titles and as many rows as fit into height lines, around the cursor. The cursor is the index of the
-// selected row, -1 while none is selected, or noCursor. The selected row has a pointer and a bar behind it, and the first of
-// its cells that has a text and no tone is bold.
+// table draws the header and as many rows around cursor as fit in height lines. cursor is the selected row's
+// index, -1 if no row is selected, or noCursor. The selected row gets a pointer and a highlight bar, and its
+// first non-empty plain cell is bold.
 func (f *frame) table(t viewmodel.Table, cursor, width, height int) (lines []string) {
 	widths := f.widths(t, cursor, width)
 	join := func(cell func(i int, c viewmodel.Column) string) (line string) {
@@ -187,8 +187,8 @@ func (f *frame) table(t viewmodel.Table, cursor, width, height int) (lines []str
 	return lines
 }
 
-// onBar returns the tone of a text in the selected row. Grey is hard to read there, and in inverse video each colour would be a
-// patch in the bar, which only a problem deserves.
+// onBar adjusts t for the selected row. Grey is hard to read on the highlight bar, and in inverse video every
+// colour becomes a solid patch, so only problems keep their colour there.
 func (f *frame) onBar(t viewmodel.Tone) viewmodel.Tone {
 	if t == viewmodel.ToneDim || f.Inverse && t != viewmodel.ToneWarn && t != viewmodel.ToneCrit {
 		return viewmodel.TonePlain
@@ -196,7 +196,7 @@ func (f *frame) onBar(t viewmodel.Tone) viewmodel.Tone {
 	return t
 }
 
-// columnNames returns a function that makes the set of the texts in a column, once.
+// columnNames returns a function that lazily builds the nameSet for a column's cells.
 func (f *frame) columnNames(rows []viewmodel.Row, column int) func() *nameSet {
 	return sync.OnceValue(func() *nameSet {
 		var names []string
@@ -270,7 +270,7 @@ func (f *frame) picture(c viewmodel.Cell, width int) string {
 	return f.tone(c.Tone).Render(repeat(f.Done, n)) + f.Rule.Render(repeat(f.To, width-n))
 }
 
-// tone is the style of a role. Old values are all grey.
+// tone returns the style for t. Stale values are always grey.
 func (f *frame) tone(t viewmodel.Tone) theme.Style {
 	if f.Old {
 		return f.Dim
@@ -278,5 +278,5 @@ func (f *frame) tone(t viewmodel.Tone) theme.Style {
 	return [...]theme.Style{{}, f.Dim, f.OK, f.Warn, f.Crit, f.Strong, f.Command, f.Lead, f.Theme.Reads[len(f.Theme.Reads)*2/3]}[t]
 }
 
-// dated is the style of a value with a severity, which is grey too while the values are old.
+// dated returns the style for severity s, or grey if the values are stale.
 func (f *frame) dated(s viewmodel.Severity) theme.Style { return f.tone(viewmodel.ToneOf(s)) }

@@ -14,7 +14,8 @@ import (
 	"github.com/tidaldb/tidal/tui/words"
 )
 
-// activity says what a member is doing, or what is most wrong with it. At 80 columns, there is room for about 25 characters.
+// activity describes what r is doing, or its worst problem. An 80-column screen has room for about 25
+// characters.
 func (b *builder) activity(r *api.Region, t *track) string {
 	switch t.now {
 	case doctor.Behind, doctor.NotReady:
@@ -52,7 +53,7 @@ func (b *builder) activity(r *api.Region, t *track) string {
 	return cmp.Or(conditionWords[t.now].row, Waiting(*r))
 }
 
-// absence says in which way a member does not respond, and for how long it has not.
+// absence describes why r is unreachable, and for how long.
 func (b *builder) absence(r *api.Region, t *track) string {
 	var code string
 	if r.Error != nil {
@@ -110,7 +111,7 @@ func promotion(r *api.Region) string {
 	return text
 }
 
-// plainCode is a code as words.
+// plainCode replaces the underscores in code with spaces.
 func plainCode(code string) string { return strings.ReplaceAll(code, "_", " ") }
 
 func reseed(r *api.Region) string {
@@ -126,7 +127,7 @@ func reseed(r *api.Region) string {
 	return "reseed " + installed(r.Install)
 }
 
-// installed says how much of a snapshot has arrived, which must have a size.
+// installed formats a snapshot transfer's progress. i.Total must not be zero.
 func installed(i *api.Install) string {
 	text := fmt.Sprintf("%d%%", 100*min(i.Bytes, i.Total)/i.Total)
 	if i.ETAMS != nil && i.Bytes < i.Total {
@@ -145,7 +146,7 @@ func clock(skewMS *int64) string {
 	return "clock " + words.AgeOf(skewMS) + " ahead"
 }
 
-// removal describes how far the notification of a removed member got.
+// removal describes a removed member, noting if it has not been notified yet.
 func removal(s *api.Status, id string) string {
 	for _, t := range s.Tombstones {
 		if t.ID == id && !t.Notified && !t.Expired {
@@ -155,7 +156,7 @@ func removal(s *api.Status, id string) string {
 	return "removed"
 }
 
-// left is how much longer a fault lasts, by the clock of the member that keeps it up and the age of the sample.
+// left formats f's remaining time, as reported by the member that enforces it, minus the sample's age.
 func (b *builder) left(f api.Fault) string {
 	left := time.Duration(f.LeftMS)*time.Millisecond - b.age
 	return words.WholeSeconds(left.Truncate(time.Second))

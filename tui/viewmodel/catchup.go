@@ -9,8 +9,8 @@ import (
 	"github.com/tidaldb/tidal/tui/words"
 )
 
-// catchUpRow says in about 25 characters in which phase a catch-up is, how far, and for how much longer. It is empty if there is no
-// catch-up, or the member has nothing left to do.
+// catchUpRow summarizes c's phase, progress and remaining time in about 25 characters. It returns "" if c is
+// nil or the member has caught up.
 func catchUpRow(c *api.CatchUp) string {
 	if c == nil {
 		return ""
@@ -43,7 +43,7 @@ func catchUpRow(c *api.CatchUp) string {
 	return fmt.Sprintf("%s %d%%, %s left", noun, percent(c), estimate(*c.ETAMS))
 }
 
-// CatchUpText says how far the present phase of a catch-up is, how fast, and about how long it will take.
+// CatchUpText describes the progress, rate and estimated remaining time of c's current phase.
 func CatchUpText(c *api.CatchUp) string {
 	var text string
 	switch c.Phase {
@@ -77,7 +77,7 @@ func CatchUpText(c *api.CatchUp) string {
 	return text
 }
 
-// catchUpNote is CatchUpText after the name of the phase. It is empty if a row has no catch-up with anything left to do.
+// catchUpNote returns r's CatchUpText, prefixed with the phase, or "" if r is not catching up.
 func catchUpNote(r api.Region) string {
 	c := doctor.CatchUpOf(r)
 	switch {
@@ -89,7 +89,7 @@ func catchUpNote(r api.Region) string {
 	return "snapshot: " + CatchUpText(c)
 }
 
-// onlyCatchesUp reports whether the catch-up of a member goes well, and its row has nothing more important.
+// onlyCatchesUp reports whether r is catching up normally and has no more important problem.
 func onlyCatchesUp(r api.Region) bool {
 	p := r.PromotionPending
 	awaitsItself := p == nil || p.Reason == api.PendingNoContact || p.Reason == api.PendingInstalling || p.Reason == api.PendingBehind
@@ -100,7 +100,7 @@ func onlyCatchesUp(r api.Region) bool {
 // percent returns how much of its phase a catch-up has done. It is 100 only at the end.
 func percent(c *api.CatchUp) uint64 { return 100 * min(c.Done, c.Total) / max(c.Total, 1) }
 
-// estimate prints a remaining time without a precision that it does not have.
+// estimate formats a remaining time, rounding it to avoid false precision.
 func estimate(ms int64) string {
 	d := max(time.Duration(ms)*time.Millisecond, time.Second)
 	if d >= 90*time.Second && d < 59*time.Minute {

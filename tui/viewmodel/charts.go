@@ -10,25 +10,26 @@ import (
 	"github.com/tidaldb/tidal/tui/words"
 )
 
-// rateWindow is how far back the present rate looks: long enough to be steady, short enough to be of now.
+// rateWindow is the averaging window for the current rate. It is long enough to smooth out jitter and short
+// enough to stay responsive.
 const rateWindow = 5 * time.Second
 
-// Chart is a value over time, to be drawn with as many columns as there is room for.
+// Chart is a time series that can be drawn at any width.
 type Chart struct {
 	Now      string
 	Severity Severity
 	readings []reading
 	sum      func([]float64) float64
-	span     time.Duration // 0: the whole window
+	span     time.Duration // 0 means the whole window
 
-	firstLoadEnd time.Time // zero: the readings have no first load
+	firstLoadEnd time.Time // zero if the readings do not include the initial data load
 }
 
 // Columns returns the last five minutes, or the span given to Last, in n columns, oldest first; a column is negative
 // where nothing is known.
 func (c Chart) Columns(n int) []float64 { return columns(c.readings, n, cmp.Or(c.span, window), c.sum) }
 
-// Last returns the chart of the newest span of time.
+// Last limits the chart to the most recent span.
 func (c Chart) Last(span time.Duration) Chart {
 	c.span = span
 	return c
@@ -37,15 +38,15 @@ func (c Chart) Last(span time.Duration) Chart {
 // WorstLag is the lag of the member that is furthest behind, in entries.
 type WorstLag struct {
 	Chart
-	Member  string // empty: the lag is small
+	Member  string // empty if the lag is small
 	Without int    // members whose lag is not known
 }
 
-// Latency is the time that requests take, in milliseconds. Now is "-" while there are no requests.
+// Latency holds request latency charts, in milliseconds. Their Now is "-" while there are no requests.
 type Latency struct{ P50, P99 Chart }
 
-// charts makes the charts from the vitals of the members. Writes and lag can also be derived from the statuses, which is
-// all that earlier versions of tidald, and recordings of them, offer.
+// charts builds the charts from the members' vitals. The write rate and lag can also be derived from status
+// samples, which are all that earlier tidald versions and their recordings provide.
 func (b *builder) charts() {
 	o := &b.out
 	o.Writes = b.rate(splice(b.vitals.readings("", writesOf), b.writes))
@@ -73,7 +74,8 @@ func (b *builder) charts() {
 	}
 }
 
-// splice returns the vitals, with the readings of statuses for the time before them and, if they have ended, after them.
+// splice extends vitals with looks, the readings derived from status samples, to cover the time before the
+// vitals start and after they stop.
 func splice(vitals, looks []reading) []reading {
 	if len(vitals) == 0 {
 		return looks
@@ -86,7 +88,8 @@ func splice(vitals, looks []reading) []reading {
 	return slices.Concat(before, vitals, slices.DeleteFunc(slices.Clone(looks), func(r reading) bool { return !r.at.After(last) }))
 }
 
-// series returns the readings of one value up to the newest look, so that vitals that have ended move to the left.
+// series returns one metric's readings, extended to the latest sample so that the chart keeps scrolling if
+// the vitals stop.
 func (b *builder) series(member string, pick measure) []reading {
 	return untilNow(b.vitals.readings(member, pick), b.tried.At)
 }
@@ -98,7 +101,7 @@ func untilNow(readings []reading, now time.Time) []reading {
 	return readings
 }
 
-// present returns the vitals that have the present value of a measure, or nil.
+// present returns the vitals that contain member's current value for pick, or nil.
 func (b *builder) present(member string, pick measure) *api.Vitals {
 	if b.out.Old {
 		return nil
@@ -147,11 +150,11 @@ func Milliseconds(ms float64) string {
 	return words.Age(time.Duration(ms+0.5) * time.Millisecond)
 }
 
-// Usage is what a member uses of its machine. An unknown value is "?".
+// Usage is a member's resource usage. Unknown values are "?".
 type Usage struct {
 	CPU, Memory, Reads string
 	DiskFree           string
-	DiskUsed           float64 // the part of the disk, 0 to 1; negative: unknown
+	DiskUsed           float64 // fraction from 0 to 1, or negative if unknown
 	DiskSeverity       Severity
 }
 
@@ -178,7 +181,7 @@ func (b *builder) usage(r *api.Region) Usage {
 	return u
 }
 
-// CPUChart returns the member's processor time, in percent of one core.
+// CPUChart returns the member's CPU usage, as a percentage of one core.
 func (m *Member) CPUChart() Chart { return m.chart(m.CPU, cpuOf) }
 
 // MemoryChart returns the member's resident memory, in MiB.
@@ -190,15 +193,17 @@ func (m *Member) chart(now string, pick measure) Chart {
 	return Chart{Now: now, readings: untilNow(m.history.vitals.readings(m.Name, pick), m.history.now), sum: mean, span: m.history.span}
 }
 
-// Lags returns the member's lag over Screen.Span as n columns, oldest first; a column is negative where nothing is known.
-// The lag is in milliseconds. Before the first look it is in entries, because the vitals of a member have no other.
+// Lags returns the member's lag over Screen.Span as n columns, oldest first. Unknown columns are negative.
+// The lag is in milliseconds, except before the first sample, where it is in entries because vitals record
+// only that.
 func (m *Member) Lags(n int) []float64 {
 	looks, earlier := m.history.past.of(m.Name, m.row), m.history.vitals.readings(m.Name, lagOf)
 	earlier = slices.DeleteFunc(earlier, func(r reading) bool { return len(looks) > 0 && !r.at.Before(looks[0].at) })
 	return columns(append(earlier, looks...), n, m.history.span, highest)
 }
 
-// history is what the charts of members are made of when they are drawn, for most rows of a large cluster are not.
+// history holds the data for building member charts lazily, since most rows of a large cluster are never
+// drawn.
 type history struct {
 	past   past
 	vitals vitals

@@ -7,14 +7,14 @@ import (
 	"github.com/tidaldb/tidal/tui/words"
 )
 
-// conditionWords says how each condition of a member reads.
+// conditionWords holds the display text for each member condition.
 var conditionWords = map[doctor.Condition]struct {
-	one, many string // follow the names of the members in a headline
-	headline  string // instead, without names
-	row       string // in the row of a member, unless that has the particulars
-	symptom   string // of package doctor, which has the meaning
-	means     string // if no symptom is the same as the condition
-	nonVoter  string // the meaning for a non-voter, if it differs
+	one, many string // singular and plural phrases that follow member names in a headline
+	headline  string // complete headline, used instead of one and many
+	row       string // fallback text for the member's row
+	symptom   string // doctor symptom that supplies the explanation
+	means     string // explanation, if there is no matching symptom
+	nonVoter  string // explanation for a non-voter, if it differs
 }{
 	doctor.Quarantined: {
 		one: "is in quarantine", many: "are in quarantine",

@@ -6,7 +6,7 @@ import (
 	"time"
 )
 
-// Drill is a drill while it runs, and after it.
+// Drill is the display state of a running or finished drill.
 type Drill struct {
 	Name  string
 	Steps []Step
@@ -32,7 +32,7 @@ type Tally struct {
 	Count uint64
 }
 
-// Moment names a time since the start of a drill.
+// Moment labels a time, measured from the start of a drill.
 type Moment struct {
 	At   time.Duration
 	Name string
@@ -49,8 +49,8 @@ func (d Drill) Span() time.Duration {
 	return max(shortestSpan, d.Acknowledged[len(d.Acknowledged)-1].At)
 }
 
-// Rates returns the acknowledged writes per second in n columns that divide Span. A column is negative where no client wrote
-// yet, or any longer.
+// Rates divides Span into n columns and returns the acknowledged writes per second in each. Columns before
+// the clients started or after they stopped are negative.
 func (d Drill) Rates(n int) []float64 {
 	rates := slices.Repeat([]float64{unknown}, max(0, n))
 	if len(d.Acknowledged) < 2 {

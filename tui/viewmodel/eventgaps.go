@@ -6,23 +6,24 @@ import (
 )
 
 const (
-	// shortestOutage is longer than an ordinary election. The members record their outages after the same time.
+	// shortestOutage is the threshold for reporting an outage. It is longer than a normal election, and
+	// matches the members' own threshold.
 	shortestOutage = 3 * time.Second
 
 	// noticeTime is how long a member may take to notice that it has no leader, or to record that.
 	noticeTime = 5 * time.Second
 )
 
-// gap is a time in which one member took no writes.
+// gap is a period during which one member accepted no writes.
 type gap struct {
 	member     string
 	start, end time.Time // end is zero while the gap lasts
-	key        string    // of the report with which it begins
+	key        string    // key of the report that opened the gap
 
-	// restart is set if the gap begins with the start of the process, so that the true beginning is not known.
+	// restart is set if the gap opens at process startup, so its true start is unknown.
 	restart bool
 
-	// Only the outage events of a member have the rest, and members of earlier versions record none.
+	// The remaining fields come from outage events, which earlier versions do not record.
 	recorded bool
 	cause    string
 	away     []string
@@ -31,7 +32,7 @@ type gap struct {
 
 func (g *gap) lasts() bool { return g.end.IsZero() }
 
-// diskFull reports whether the gap is that of a leader without room for writes.
+// diskFull reports whether the gap was recorded by a leader that had no disk space for writes.
 func (g *gap) diskFull() bool { return g.cause == "disk_full" }
 
 // memberGaps finds the gaps in the reports of one member.
@@ -40,7 +41,7 @@ type memberGaps struct {
 	closed []*gap
 }
 
-// take takes the next report of the member.
+// take processes the member's next report.
 func (m *memberGaps) take(r *report) {
 	switch r.Kind {
 	case "started":
@@ -94,7 +95,8 @@ func (m *memberGaps) findLeader(r *report) {
 	m.open = nil
 }
 
-// end takes the end of an outage. That is recorded a moment after the election, which has usually closed the gap already.
+// end handles an outage_ended report. It is recorded shortly after the election, which has usually closed the
+// gap already.
 func (m *memberGaps) end(r *report) {
 	justClosed := len(m.closed) > 0 && r.At.Sub(m.closed[len(m.closed)-1].end) < noticeTime
 	fullDisk := m.open != nil && m.open.diskFull()
@@ -110,8 +112,8 @@ func (m *memberGaps) end(r *report) {
 	m.closed[len(m.closed)-1].atMost = time.Duration(r.fields.AtMost) * time.Millisecond
 }
 
-// gaps returns the gaps of all members, in the order of their beginnings. now reveals the lasting gaps of members that record no
-// outages; it may be zero.
+// gaps returns all members' gaps, sorted by start time. now, which may be zero, is used to detect ongoing
+// gaps on members that do not record outages.
 func (j journal) gaps(now time.Time) []*gap {
 	var members []*memberGaps
 	byName := map[string]*memberGaps{}

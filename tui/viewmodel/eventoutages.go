@@ -10,10 +10,11 @@ import (
 // WholeCluster is the Member of an Event that is about all members.
 const WholeCluster = "cluster"
 
-// outageLines returns the lines for the times without writes.
+// outageLines returns the timeline entries for write outages.
 //
-// A member that is cut off and one that has outlived its majority report the same gap. So a gap counts for the whole cluster only if
-// it ends as an outage does, and if no report shows that there was a leader meanwhile. Any other gap is told as that of its member.
+// A partitioned member reports the same gap as one that has survived the loss of quorum. A gap is therefore
+// attributed to the whole cluster only if it ends the way an outage does, and no report shows that there was
+// a leader in the meantime. Any other gap is attributed to its member.
 func (j journal) outageLines(st *api.Status, now time.Time) []Event {
 	gaps := j.gaps(now)
 	if len(gaps) == 0 {
@@ -61,7 +62,7 @@ func (j journal) outageLines(st *api.Status, now time.Time) []Event {
 	return lines
 }
 
-// endsOf returns the ends of the gaps in order, and then a zero time for those that last.
+// endsOf returns the gaps' end times in order, followed by a zero time that represents ongoing gaps.
 func endsOf(gaps []*gap) []time.Time {
 	var ends []time.Time
 	for _, g := range gaps {
@@ -73,7 +74,8 @@ func endsOf(gaps []*gap) []time.Time {
 	return append(ends, time.Time{})
 }
 
-// gapsUntil returns the gaps without a leader that are open just before end, or that still last if end is zero.
+// gapsUntil returns the leaderless gaps that were open just before end or, if end is zero, that are still
+// open.
 func gapsUntil(gaps []*gap, end time.Time) (found []*gap) {
 	for _, g := range gaps {
 		open := g.lasts()
@@ -87,8 +89,8 @@ func gapsUntil(gaps []*gap, end time.Time) (found []*gap) {
 	return found
 }
 
-// timesWithLeader returns, in order, the times at which the reports show that the cluster had a leader: a member has found one, or has
-// noticed the trouble of another member and kept its leader.
+// timesWithLeader returns, in order, the times at which the cluster is known to have had a leader: a member
+// either learned of one, or reported a problem with a peer without losing its leader.
 func (j journal) timesWithLeader() (times []time.Time) {
 	leaderless := map[string]bool{}
 	for i := range j {
@@ -109,7 +111,8 @@ func (j journal) timesWithLeader() (times []time.Time) {
 	return times
 }
 
-// latestBefore returns the last of the ordered times that is not a part of the election at end, or a zero time. A zero end is no limit.
+// latestBefore returns the last of the sorted times that precedes the election at end, or zero if there is
+// none. A zero end means no limit.
 func latestBefore(times []time.Time, end time.Time) time.Time {
 	n := len(times)
 	if !end.IsZero() {
@@ -128,8 +131,9 @@ func later(a, b time.Time) time.Time {
 	return a
 }
 
-// firstOfOutage returns the gap with which an outage has begun. That is the gap of the last member to lose its leader, because an
-// earlier one was cut off. A member that was frozen has noticed its loss late, and one that was restarted does not have its time.
+// firstOfOutage returns the gap that marks the start of an outage. It belongs to the last member to lose its
+// leader, because any earlier one was merely partitioned. Frozen members are skipped because they noticed
+// late, and restarted members because their start time is unknown.
 func (j journal) firstOfOutage(gaps []*gap, end time.Time) *gap {
 	during := j.between(gaps[0].start.Add(-oneLoss), end)
 	for _, g := range slices.Backward(gaps) {
@@ -141,14 +145,15 @@ func (j journal) firstOfOutage(gaps []*gap, end time.Time) *gap {
 	return gaps[max(0, slices.IndexFunc(gaps, func(g *gap) bool { return !g.restart }))]
 }
 
-// wasSilent reports whether another member has found a member connected and silent, as a frozen process is.
+// wasSilent reports whether a peer found member connected but unresponsive, which indicates a frozen process.
 func (j journal) wasSilent(member string) bool {
 	return j.find("trouble_begun", func(r *report) bool {
 		return r.fields.Name == member && r.fields.Condition == api.TroubleSilent
 	}) != nil
 }
 
-// endsOutage reports whether the gaps that are open before end, of which first is the beginning, were those of the whole cluster.
+// endsOutage reports whether sharing, the gaps that were open just before end, amount to a cluster-wide
+// outage that started with first.
 func (j journal) endsOutage(first *gap, sharing []*gap, end time.Time) bool {
 	if !first.restart && end.Sub(first.start) < shortestOutage {
 		return false
@@ -169,7 +174,7 @@ func (j journal) endsOutage(first *gap, sharing []*gap, end time.Time) bool {
 	return witness == nil
 }
 
-// thawed reports whether a gap has ended because members were frozen and run again, which needs no election. Such a member has
+// thawed reports whether g ended because frozen members resumed, which needs no election. Such a member has
 // reports from before the gap, and timesWithLeader has found none from within it.
 func (j journal) thawed(g *gap, during journal) bool {
 	before := j.between(time.Time{}, g.start)
@@ -179,7 +184,7 @@ func (j journal) thawed(g *gap, during journal) bool {
 	}) != nil
 }
 
-// isFirstLeader reports whether the leader that r reports is the first one since the start of its member.
+// isFirstLeader reports whether r announces the first leader that its member has seen since starting.
 func (j journal) isFirstLeader(r *report) bool {
 	for _, x := range slices.Backward(j.between(time.Time{}, r.At.Add(-time.Nanosecond))) {
 		if x.Member == r.Member && slices.Contains([]string{"started", "leader_elected", "leader_lost"}, x.Kind) {
@@ -189,7 +194,7 @@ func (j journal) isFirstLeader(r *report) bool {
 	return false
 }
 
-// clusterLines tells an outage that has begun with the gap first. end is zero while it lasts.
+// clusterLines describes a cluster-wide outage that started with the gap first. end is zero if it is ongoing.
 func clusterLines(first *gap, sharing []*gap, end time.Time) []Event {
 	why := "there is no leader"
 	switch first.cause {
@@ -226,7 +231,8 @@ func clusterLines(first *gap, sharing []*gap, end time.Time) []Event {
 	return []Event{resumed}
 }
 
-// shortestBound returns the best upper bound that restarted members have for the duration of an outage; 0: they have none.
+// shortestBound returns the tightest upper bound on the outage's duration that restarted members have
+// reported, or 0 if there is none.
 func shortestBound(gaps []*gap) (bound time.Duration) {
 	for _, g := range gaps {
 		if g.atMost > 0 && (bound == 0 || g.atMost < bound) {
@@ -236,7 +242,7 @@ func shortestBound(gaps []*gap) (bound time.Duration) {
 	return bound
 }
 
-// memberLines tells a gap of one member, during which the others may have worked.
+// memberLines describes one member's gap, during which the others may have kept working.
 func memberLines(g *gap) []Event {
 	e := Event{Severity: Warn, Member: g.member, topic: "gap/" + g.member}
 	switch {
@@ -257,5 +263,5 @@ func memberLines(g *gap) []Event {
 	return []Event{e}
 }
 
-// lasted prints a duration in whole seconds, and at least one.
+// lasted formats d in whole seconds, with a minimum of one.
 func lasted(d time.Duration) string { return max(time.Second, d.Round(time.Second)).String() }

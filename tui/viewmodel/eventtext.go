@@ -11,8 +11,9 @@ import (
 	"github.com/tidaldb/tidal/tui/words"
 )
 
-// line returns a report in an operator's words: it stands under the member that it is about, with names instead of
-// member ids and sizes in binary units. ok is false if an operator needs no line. Unknown kinds keep their text.
+// line converts r to a timeline entry. The entry is attributed to the member that it concerns, and uses names
+// instead of ids and binary units for sizes. ok is false if the report is not worth showing. Unknown kinds
+// keep their original text.
 func (j journal) line(r *report, st *api.Status) (e Event, ok bool) {
 	e = Event{At: r.At, Member: r.Member, Text: r.Text, Kind: r.Kind, Key: r.key(), fact: r.Fact}
 	switch r.Level {
@@ -29,7 +30,7 @@ func (j journal) line(r *report, st *api.Status) (e Event, ok bool) {
 		}
 	}
 	switch r.Kind {
-	case "state_changed", "outage_begun", "outage_ended": // outageLines tells the outages.
+	case "state_changed", "outage_begun", "outage_ended": // outageLines handles outages.
 		return e, false
 	case "leader_lost", "peer_lost":
 		about("")
@@ -50,7 +51,7 @@ func (j journal) line(r *report, st *api.Status) (e Event, ok bool) {
 		e.Severity = Warn
 	case "trouble_begun", "trouble_ended":
 		about(strings.TrimPrefix(r.Text, f.Name+" "))
-		switch silent := f.Condition == api.TroubleSilent; { // Several members may report that, each for itself.
+		switch silent := f.Condition == api.TroubleSilent; { // Several members may report this independently.
 		case silent && r.Kind == "trouble_begun":
 			return e.lostBy(r.Member), true
 		case silent:
@@ -92,7 +93,7 @@ func (j journal) line(r *report, st *api.Status) (e Event, ok bool) {
 			e.Text = "needs a reseed: " + plainCode(f.Reason)
 		}
 	case "member_added":
-		about("was added as a " + RoleName(cmp.Or(f.Role, api.RoleLearner))) // An earlier version names no role.
+		about("was added as a " + RoleName(cmp.Or(f.Role, api.RoleLearner))) // Earlier versions omit the role.
 		if f.Replaces != "" && f.Replaces != "0" {
 			e.Text += ", to replace " + j.nameOf(f.Replaces, st)
 		}
@@ -126,10 +127,10 @@ func (j journal) line(r *report, st *api.Status) (e Event, ok bool) {
 	return e, true
 }
 
-// shutdownFact is the same for a member's own report of its end, and for those of the others.
+// shutdownFact returns the deduplication key for a shutdown, which both the member and its peers report.
 func shutdownFact(member, boot string) string { return "shutdown/" + member + "/" + boot }
 
-// firstReturn returns the first report of another member that it has reached the member of a start again, or nil.
+// firstReturn returns the first report of a peer reconnecting to the member that logged start, or nil.
 func (j journal) firstReturn(start *report) *report {
 	after := j.between(start.At.Add(-clockSlack), time.Time{})
 	for i := range after {
@@ -141,27 +142,27 @@ func (j journal) firstReturn(start *report) *report {
 	return nil
 }
 
-// endsAtOnce reports whether the outcome of an operation follows its start so closely that one line tells both.
+// endsAtOnce reports whether an operation finished so soon after start that one line can describe both.
 func (j journal) endsAtOnce(start *report) bool {
 	return j.between(start.At, start.At.Add(transferTime)).find("operation_ended", func(r *report) bool {
 		return r.Member == start.Member && r.fields.Op == start.fields.Op && r.fields.Verb == start.fields.Verb
 	}) != nil
 }
 
-// operationOf returns the member under which an operation is told, and its name there.
+// operationOf returns the member that an operation is listed under, and a description of the operation.
 func operationOf(r *report, st *api.Status) (member, what string) {
 	f := &r.fields
 	isMember := st != nil && slices.ContainsFunc(st.Regions, func(m api.Region) bool { return m.Name == f.Name })
 	switch {
 	case f.Verb == "promote":
 		return f.Name, "leadership transfer"
-	case isMember || strings.HasPrefix(f.Verb, "members "): // The status no longer has a member that was removed.
+	case isMember || strings.HasPrefix(f.Verb, "members "): // A removed member no longer appears in the status.
 		return f.Name, f.Verb
 	}
 	return r.Member, strings.TrimSpace(f.Verb + " " + f.Name)
 }
 
-// byKey names the API key that has caused a report, if there is one.
+// byKey returns " by KEY" if r was caused by an API key, and "" otherwise.
 func byKey(r *report) string {
 	if r.KeyName == "" {
 		return ""

@@ -7,19 +7,22 @@ import (
 	"github.com/tidaldb/tidal/ctl/doctor"
 )
 
-// A cluster is often filled right after its start, as by `tidald dev --load`. An axis that had room for that burst would flatten the
-// usual traffic for five minutes. Later bursts do set the axis, because the fall after one may be an incident.
+// A cluster is often bulk-loaded right after it starts, for example by `tidald dev --load`. Scaling the axis
+// to that burst would flatten normal traffic for five minutes. Later bursts do affect the scale, because the
+// drop after one may indicate an incident.
 const (
-	// firstLoadTime is how long after the start of a cluster a burst counts as its first load.
+	// firstLoadTime is the period after cluster startup in which a burst counts as the initial load.
 	firstLoadTime = time.Minute
-	// A burst has burstFactor times the writes that follow it, and at least leastBurst per second.
+	// A burst is a write rate above both leastBurst per second and burstFactor times the rate that follows
+	// it.
 	burstFactor = 5
 	leastBurst  = 50
 	// calmReadings are needed after a burst to show that it is over.
 	calmReadings = 3
 )
 
-// firstLoadEnd returns the time of the last reading of the first load; zero if there is none. started is when the cluster began to run.
+// firstLoadEnd returns the time of the initial load's last reading, or zero if there was no such load.
+// started is the cluster's start time.
 func firstLoadEnd(writes []reading, started time.Time) time.Time {
 	early := slices.DeleteFunc(slices.Clone(writes), func(r reading) bool { return r.value < 0 || r.at.Sub(started) > firstLoadTime })
 	if len(early) <= calmReadings {
@@ -38,7 +41,7 @@ func firstLoadEnd(writes []reading, started time.Time) time.Time {
 	return time.Time{}
 }
 
-// discountFirstLoad keeps the first load of a cluster from setting the axes of the charts that it raises.
+// discountFirstLoad excludes the initial load from the scale of the charts that it affects.
 func (b *builder) discountFirstLoad() {
 	if !b.Known() {
 		return
@@ -55,7 +58,7 @@ func (b *builder) discountFirstLoad() {
 	}
 }
 
-// AfterFirstLoad returns the chart of the readings for which an axis must have room.
+// AfterFirstLoad returns c without the readings from the initial load, for scaling the axis.
 func (c Chart) AfterFirstLoad() Chart {
 	c.readings = slices.DeleteFunc(slices.Clone(c.readings), func(r reading) bool { return !r.at.After(c.firstLoadEnd) })
 	return c

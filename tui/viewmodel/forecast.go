@@ -2,7 +2,7 @@ package viewmodel
 
 import "github.com/tidaldb/tidal/daemon/api"
 
-// The labels of the lines of a forecast. They have the same width.
+// Labels for a forecast's two lines, padded to the same width.
 const (
 	NowLabel   = "now    "
 	AfterLabel = "after  "

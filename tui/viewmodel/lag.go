@@ -7,19 +7,20 @@ import (
 	"github.com/tidaldb/tidal/tui/words"
 )
 
-// notableLag is the number of entries from which the worst lag names its member. Below it, the name would change in every frame.
+// notableLag is the lag, in entries, at which the chart starts naming the worst member. Below it, the name
+// would change in every frame.
 const notableLag = 100
 
 // worstLag is the lag of the member that is furthest behind, as the rows show it.
 type worstLag struct {
-	entries float64 // unknown: no row has a lag
-	row     int     // of that member
-	// unknown counts the members whose rows have none.
+	entries float64 // unknown if no member's lag is known
+	row     int     // index of the worst member
+	// unknown counts the members whose lag is not known.
 	unknown int
 }
 
-// entriesBehind returns how many entries a member lacks. If it does not report that, the number comes from its last report, or from
-// what the leader knows about its log, and is not exact.
+// entriesBehind returns r's replication lag in entries. If r does not report it, the lag is estimated from
+// its last report or from the leader's view of its log, and exact is false.
 func entriesBehind(st *api.Status, r *api.Region, t *track) (entries uint64, exact, known bool) {
 	switch {
 	case r.Role == api.RoleRemoved, r.ReseedRequired && r.Install != nil:
@@ -50,8 +51,8 @@ func worstLagOf(st *api.Status, tracks []track) worstLag {
 	return worst
 }
 
-// worstLag makes the chart of the worst lag. The vitals lack the members that are cut off, so they only serve for the time before the
-// first look.
+// worstLag builds the worst lag chart. Vitals omit partitioned members, so they are used only for the time
+// before the first status sample.
 func (b *builder) worstLag() {
 	earlier := b.vitals.readings("", lagOf)
 	earlier = slices.DeleteFunc(earlier, func(r reading) bool { return len(b.worst) > 0 && !r.at.Before(b.worst[0].at) })
@@ -72,7 +73,8 @@ func (b *builder) worstLag() {
 	}
 }
 
-// lag is how far a member is behind the leader, in entries and in time. A number that is not exact is marked as old.
+// lag formats how far r is behind the leader, in entries and in time. An estimated count is prefixed with
+// "~".
 func (b *builder) lag(r *api.Region, t *track) (behind, delay string) {
 	entries, exact, known := entriesBehind(b.good.Status, r, t)
 	switch {
@@ -102,7 +104,7 @@ func shortCount(n uint64) string {
 	return words.Count(n)
 }
 
-// delay says for how long the leader has had an entry that a member lacks which has applied an index.
+// delay formats how long the leader has had the first entry after index applied.
 func (b *builder) delay(applied uint64) string {
 	d, exact := b.ends.delay(applied)
 	switch {

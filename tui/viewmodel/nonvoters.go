@@ -8,7 +8,7 @@ import (
 	"github.com/tidaldb/tidal/tui/words"
 )
 
-// RoleName is a role of the API as tables and sentences show it.
+// RoleName returns the display name for a member's role.
 func RoleName(role string) string {
 	if role == api.RoleNonVoter {
 		return "non-voter"
@@ -33,7 +33,7 @@ func roleOf(st *api.Status, name string) string {
 	return ""
 }
 
-// NonVoters counts the non-voters of a status, and those of them that serve reads and have contact with the leader.
+// NonVoters returns how many of st's non-voters are serving current reads, and how many there are in total.
 func NonVoters(st *api.Status) (serving, all int) {
 	for i := range st.Regions {
 		if r := &st.Regions[i]; r.Role == api.RoleNonVoter {
@@ -51,8 +51,8 @@ func isNonVoter(st *api.Status, name string) bool {
 	return roleOf(st, name) == api.RoleNonVoter
 }
 
-// onlyNonVoters reports whether every reason of the health, if there is any, is about a non-voter. A drill does not count:
-// the voters keep up their side of its fault.
+// onlyNonVoters reports whether all health reasons concern non-voters. It ignores injected faults, because
+// the voters enforce their side of them too.
 func onlyNonVoters(st *api.Status) bool {
 	return !slices.ContainsFunc(st.Health.Reasons, func(r api.Reason) bool { return r.Code != "fault_injected" && !isNonVoter(st, r.Member) })
 }

@@ -9,11 +9,11 @@ import (
 // Choice is one row of a menu or of a list of completions.
 type Choice struct{ Name, About string }
 
-// Menu is a list to choose from, above the screen.
+// Menu is a pop-up list of choices.
 type Menu struct {
 	Title   string
 	Filter  string
-	Choices []Choice // that match the filter
+	Choices []Choice // only those that match the filter
 	Cursor  int      // index in Choices
 	Empty   string   // shown if there is no choice
 	Past    []PastDrill
@@ -27,25 +27,25 @@ type PastDrill struct {
 	Result string
 }
 
-// Prompt is a command line while it is typed.
+// Prompt is the command line being edited.
 type Prompt struct {
 	Before, After string // the text on either side of the cursor
 	Choices       []Choice
-	Cursor        int // index in Choices; -1: none was chosen
+	Cursor        int // index in Choices, or -1
 	Problem       string
 }
 
 // Dialog shows a command and the result of its dry run, and asks for the confirmation.
 type Dialog struct {
 	Title, Line string
-	Waiting     time.Duration // for how long the dry run has been running; negative: it has ended, or there is none
+	Waiting     time.Duration // elapsed time of the dry run; negative if none is running
 	Checks      []api.Check
-	Forecast    *api.Forecast // nil: the command has none
-	Danger      string        // says that the command stops the cluster; empty: it does not
-	Refusal     []string      // why the command cannot be run; empty: it can
+	Forecast    *api.Forecast // nil if the command has no forecast
+	Danger      string        // warning that the command would stop the cluster, if it would
+	Refusal     []string      // why the command cannot run; empty if it can
 	Try         []string      // commands that would help
 
-	Name, Typed string // what must be typed, and what was; Name is empty if enter is enough
+	Name, Typed string // required and current input; Name is empty if enter is enough
 	Hint        string // why the last key did nothing
 	Keys        []Key
 }
@@ -53,22 +53,22 @@ type Dialog struct {
 // Output is what a command has printed.
 type Output struct {
 	Job
-	Rows  []string // that are visible, as view.Canvas.OutputLine has finished them
-	Place string   // which part of the output they are; empty: all of it
+	Rows  []string // visible rows, as rendered by view.Canvas.OutputLine
+	Place string   // scroll position; empty if everything is visible
 
 	Logs      bool // the lines are the logs of members
 	Wrap      bool
 	Left      int    // the first column that is shown, unless the lines are wrapped
-	Filter    string // as Matcher takes it
+	Filter    string // in Matcher syntax
 	Filtering bool   // the filter is being typed
 }
 
-// Job is a command that runs or has ended.
+// Job is a running or finished command.
 type Job struct {
 	Title string
 	Took  time.Duration
 	State StepState
-	Said  string // its newest note, or its error
+	Said  string // latest progress message or error
 	Keys  []Key
 }
 

@@ -1,12 +1,12 @@
 package viewmodel
 
-// Page is the content of a tab: a list, the detail of the selected row, and summaries. Like Screen it holds text
-// that is not yet safe for a terminal.
+// Page is a tab's content: a list, the selected row's detail, and summaries. As in Screen, its text has not
+// yet been sanitized for the terminal.
 type Page struct {
-	Title, Remark string // of the list
+	Title, Remark string // heading of the list
 	Table
 
-	// Detail describes a row. It is called for the selected row alone. nil: rows have no detail.
+	// Detail describes a row, and is called only for the selected one. It is nil if rows have no detail.
 	Detail func(Row) []Section
 
 	// Urgent are sections under the list that a small screen shows before the detail.
@@ -19,12 +19,12 @@ type Page struct {
 	Purpose, Create string
 	Intro           bool // show them above the rows too
 
-	// Missing says why the list is incomplete; empty: it is complete.
+	// Missing explains why the list is incomplete. It is empty if the list is complete.
 	Missing string
-	// FromStatus says that the rows are as new as the status, however old the polls are.
+	// FromStatus means that the rows come from the status, so they are current even if the polls are stale.
 	FromStatus bool
 
-	// Prompt labels a line of input above the list, which shows TabChoices.Input. Empty: there is none.
+	// Prompt, if set, labels an input line above the list that shows TabChoices.Input.
 	Prompt string
 
 	// Keys are the tab's own keys, for the footer and the help.
@@ -49,14 +49,15 @@ func (t *Table) AddRow(cells []Cell) { t.Rows = append(t.Rows, Row{Cells: cells}
 // Column is one column of a table. It is as wide as its widest cell.
 type Column struct {
 	Title string
-	Width int  // the least width; give one to cells that change often, and to bars and sparklines
-	Want  int  // the width that it gets while there is room
-	Right bool // for numbers
-	Names bool // cells are names even if they have blanks; a long name keeps what tells it from the others
+	Width int  // minimum width; set it for cells that change often, and for bars and sparklines
+	Want  int  // preferred width
+	Right bool // right-align, as for numbers
+	Names bool // abbreviate cells as names, keeping them distinct, even if they contain spaces
 	Flex  bool // takes the remaining width, and is cut first
-	Tight int  // how many of the two blanks before the column are left out
-	From  int  // the width of the table from which the column is shown
-	// Drop orders the columns that are left out of a narrow table, the empty ones and then the highest first. 0: the column always stays.
+	Tight int  // how many of the two spaces before the column to omit
+	From  int  // minimum table width at which the column is shown
+	// Drop is the priority for hiding the column in a narrow table. Empty columns are hidden first, then
+	// those with the highest Drop. A column with Drop 0 is never hidden.
 	Drop int
 }
 
@@ -65,16 +66,16 @@ type Row struct {
 	Kind  string   // "shard", "feed", "operation", ...
 	Name  string   // unique among the rows of its kind
 	Args  []string // the arguments and flags that name it in a command
-	Next  Advice   // what helps, if the row has a problem
-	Words string   // that the filter matches, beside the name and the cells
-	Focus int      // index of a cell that is highlighted while the row is selected; 0: none
+	Next  Advice   // suggested fix, if the row has a problem
+	Words string   // extra text for the filter to match
+	Focus int      // index of the cell to highlight while the row is selected, or 0 for none
 	Cells []Cell
 }
 
 // Key identifies the row for the cursor, which stays with it when rows move.
 func (r Row) Key() string { return r.Kind + "/" + r.Name }
 
-// Cell is a text, after an optional shape, bar or sparkline.
+// Cell is text, optionally preceded by a symbol, bar or sparkline.
 type Cell struct {
 	Text string
 	Tone Tone
@@ -82,13 +83,13 @@ type Cell struct {
 
 	Bar   bool      // draw Done as a progress bar
 	Done  float64   // 0 to 1
-	Spark []float64 // oldest first; the newest that fit are drawn; negative: not known
+	Spark []float64 // oldest first, and negative where unknown; only the newest that fit are drawn
 }
 
-// Dim returns a cell with a text of little importance.
+// Dim returns a cell with de-emphasized text.
 func Dim(text string) Cell { return Cell{Text: text, Tone: ToneDim} }
 
-// Tone is the role of a text, which the theme turns into a colour.
+// Tone is a semantic text style, which the theme maps to a colour.
 type Tone int
 
 // The tones.
@@ -101,7 +102,7 @@ const (
 	ToneStrong
 	ToneCommand // to paste into a shell; Setting.Commands is applied to it
 	ToneLead    // the leader, and other things that stand out without being a problem
-	ToneChart   // a picture that has no severity
+	ToneChart   // a chart with no severity
 )
 
 // ToneOf returns the tone of a severity.
@@ -152,12 +153,12 @@ type Line struct {
 	Cell
 }
 
-// Unknown is the value of a Plot or of a sparkline that is not known.
+// Unknown marks a missing value in a Plot or a sparkline.
 const Unknown = unknown
 
 // Plot is a chart that takes the height which the other sections leave. If its values are constant, its section is left out.
 type Plot struct {
-	Columns      func(n int) []float64 // returns exactly n values, from left to right; negative: not known
+	Columns      func(n int) []float64 // returns exactly n values from left to right, negative where unknown
 	Least        float64               // the axis reaches at least this value
 	Milliseconds bool                  // the values are durations, not counts
 }

@@ -10,10 +10,11 @@ import (
 	"github.com/tidaldb/tidal/tui/words"
 )
 
-// ballot returns the rows of the voters, and how many of the first of them count towards the majority.
+// ballot returns the voters, ordered so that voters[:up] are the ones that count towards quorum.
 //
-// That number is always Status.Quorum.Up, which the sentence and `tidalctl status` print too. The rows only decide which
-// voters these are, so the picture cannot contradict the text, whichever version of tidald has counted.
+// up always comes from Status.Quorum.Up, which the headline and `tidalctl status` also print. The rows only
+// determine which voters those are, so the graphic cannot contradict the text, whichever tidald version did
+// the counting.
 func ballot(st *api.Status) (voters []*api.Region, up int) {
 	for i := range st.Regions {
 		if r := &st.Regions[i]; r.Role == api.RoleVoter {
@@ -26,7 +27,7 @@ func ballot(st *api.Status) (voters []*api.Region, up int) {
 		}
 		return r.Reachable && (r.AppliedIndex != nil || st.ClusterID == "") && (st.Leader == nil || !r.Partitioned)
 	}
-	// Without a leader, the status counts the side of the voter that most of the others reach.
+	// Without a leader, the status counts the group around the best-connected voter.
 	var side []*api.Region
 	for _, pivot := range voters {
 		if !able(pivot) {

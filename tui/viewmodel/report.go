@@ -5,7 +5,7 @@ import (
 	"time"
 )
 
-// Query is what a tab of the console asks the cluster, beyond the status. A tab is polled again at once when its
+// Query describes the data that a tab needs in addition to the status. A tab is polled again as soon as its
 // query changes.
 type Query struct {
 	Tab string `json:"tab"` // its title in lower case
@@ -19,21 +19,21 @@ type Query struct {
 	Text string `json:"text,omitempty"`
 }
 
-// Report is the result of one poll of a tab. A recording keeps it with the next sample.
+// Report is the result of polling a tab. A recording stores it with the next sample.
 type Report struct {
 	Query Query     `json:"query"`
-	At    time.Time `json:"at"`              // when the poll ended, on the clock of this machine
+	At    time.Time `json:"at"`              // local time at which the poll finished
 	Data  any       `json:"data,omitempty"`  // must survive encoding as JSON; read it with DataOf
 	Error string    `json:"error,omitempty"` // why there is no Data
 }
 
-// recorded is the data of a report from a recording. It is decoded on first use, when its type is known.
+// recorded holds a recorded report's data. It is decoded on first use, when its type is known.
 type recorded struct {
 	json.RawMessage
 	value any
 }
 
-// UnmarshalJSON reads a report of a recording.
+// UnmarshalJSON decodes a recorded report.
 func (r *Report) UnmarshalJSON(b []byte) error {
 	type plain Report
 	var in struct {

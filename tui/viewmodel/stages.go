@@ -8,7 +8,7 @@ import (
 	"github.com/tidaldb/tidal/tui/words"
 )
 
-// stages says where a write spends its time, and marks the stage that holds it up.
+// stages builds the write latency breakdown and marks the bottleneck stage.
 func (b *builder) stages() {
 	st := b.good.Status
 	if !slices.ContainsFunc(st.Regions, func(r api.Region) bool { return r.Progress != nil }) {
@@ -47,7 +47,8 @@ func lateStage(st *api.Status, path doctor.WritePath) string {
 	return ""
 }
 
-// atStage names the stage at which a member is slow or stuck. A member of an earlier version is only ever stuck at sync.
+// atStage describes the stage at which r is slow or stuck. Earlier versions can only report being stuck at
+// sync.
 func atStage(r *api.Region) string {
 	if r.Progress == nil {
 		return "stuck at " + api.StageSync
@@ -55,7 +56,7 @@ func atStage(r *api.Region) string {
 	return doctor.Hindrance(*r.Progress)
 }
 
-// impediment is atStage with the time of the stage.
+// impediment is like atStage, but includes the stage's latency.
 func impediment(r *api.Region) string {
 	if r.Progress == nil {
 		return atStage(r)
@@ -63,10 +64,10 @@ func impediment(r *api.Region) string {
 	return doctor.Impediment(*r.Progress)
 }
 
-// late reports whether writes would not continue in time if they depended on a member.
+// late reports whether writes would be delayed if they had to wait for r.
 func late(r *api.Region) bool { return r.Progress != nil && !r.Progress.InTime }
 
-// stagesText lists the usual times of one member.
+// stagesText lists a member's typical latency for each stage.
 func stagesText(p *api.MemberProgress) string {
 	var path doctor.WritePath
 	for _, stage := range api.Stages() {

@@ -9,25 +9,27 @@ import (
 )
 
 const (
-	// shortStory is the most lines that are told in full. They fit on a screen, so a series among them hides nothing.
+	// shortStory is the length up to which a timeline is shown in full. That many lines fit on a screen, so
+	// repetition hides nothing.
 	shortStory = 20
 
-	// mostAlike is how many lines of one topic are told singly, if each follows the previous one within samePhase.
+	// mostAlike is the longest series of lines on one topic that is shown in full. A gap longer than
+	// samePhase starts a new series.
 	mostAlike = 3
 	samePhase = time.Hour
 
-	// together is how far apart the lines of several members may be that say the same.
+	// together is the window within which identical lines from different members are merged.
 	together = 10 * time.Second
 )
 
-// Story returns the lines of the console for the events of any members, oldest first. st may be nil, but an outage that still lasts is
-// then harder to tell from a member that is cut off.
+// Story merges events from any members into the console's timeline, oldest first. st may be nil, but an
+// ongoing outage is then harder to distinguish from a partitioned member.
 func Story(events []api.Event, st *api.Status, now time.Time) []Event {
 	return journal(nil).with(events).story(st, now)
 }
 
-// Condense shortens a story. Members that do the same at one moment share a line, and of something that keeps happening, only the first
-// and the last line stay in a long story.
+// Condense shortens a timeline. It merges identical, simultaneous events from different members and, if the
+// timeline is long, keeps only the first and last line of each recurring event.
 func Condense(lines []Event) []Event {
 	if whole := joinMembers(lines); len(whole) <= shortStory {
 		return whole
@@ -35,7 +37,7 @@ func Condense(lines []Event) []Event {
 	return joinMembers(dropRepetitions(lines))
 }
 
-// dropRepetitions leaves the first and the last line of each long series.
+// dropRepetitions keeps only the first and last line of each long series.
 func dropRepetitions(lines []Event) []Event {
 	var all []*[]int
 	current := map[string]*[]int{} // The series of each topic, as indexes of lines.
@@ -77,7 +79,7 @@ func dropRepetitions(lines []Event) []Event {
 	return kept
 }
 
-// joinMembers makes one line of neighbours that differ only in their member.
+// joinMembers merges adjacent lines that differ only in their member.
 func joinMembers(lines []Event) (joined []Event) {
 	var members []string
 	for _, e := range lines {
@@ -98,8 +100,8 @@ func joinMembers(lines []Event) (joined []Event) {
 	return joined
 }
 
-// topicOf returns what the lines have in common that a member which flaps, or a regular job, causes again and again. It is empty for a
-// line that is always told.
+// topicOf returns a key that groups recurring events, such as those from a flapping member or a scheduled
+// job. It returns "" for events that are always shown.
 func topicOf(e Event, r *report) string {
 	// Either end of a link may be the first to report it.
 	link := func(a, b string) string { return min(a, b) + "/" + max(a, b) }

@@ -9,38 +9,39 @@ import (
 	"github.com/tidaldb/tidal/tui/words"
 )
 
-// Tab is a tab of the console other than the first. Its methods are pure functions, so pausing, going back in time
-// and replaying need no code in a tab.
+// Tab is any console tab other than Cluster. Its methods are pure functions, so a tab needs no code for
+// pausing, stepping back in time or replaying.
 type Tab interface {
-	// Title is the name in the bar of tabs.
+	// Title returns the name shown in the tab bar.
 	Title() string
 
 	// Query says what to poll and how often; a period of 0 polls nothing. The console sets Query.Tab and
 	// Query.Detail. A hidden tab polls slowly, and only if its Problem needs more than the status.
 	Query(in TabInput) (q Query, period time.Duration)
 
-	// Problem is the tab's dot. It is called for every frame, also while the tab is hidden.
+	// Problem determines whether the tab is flagged in the tab bar. It is called for every frame, even while
+	// the tab is hidden.
 	Problem(in TabInput) Problem
 
 	// Page is called while the tab is visible. The console filters the rows and moves the cursor.
 	Page(in TabInput) Page
 }
 
-// KeyTaker is a Tab with keys of its own.
+// KeyTaker is a Tab with its own key bindings.
 type KeyTaker interface {
-	// Key gets each key before the console does, named as bubbletea names it, and returns the new choices and
-	// whether it took the key. While Typing is set, the console edits Input with the keys that the tab leaves,
-	// and ends the typing at enter or esc.
+	// Key receives each key, by its Bubble Tea name, before the console does. It returns the new choices and
+	// whether it handled the key. While Typing is set, the console uses unhandled keys to edit Input, and
+	// clears Typing on enter or esc.
 	Key(in TabInput, key string) (TabChoices, bool)
 }
 
-// TabChoices is what the user chose in one tab.
+// TabChoices is one tab's user-controlled state.
 type TabChoices struct {
-	Cursor    string // Row.Key; empty: the first row
-	Filter    string // rows that contain it; "!x": that do not
+	Cursor    string // Row.Key of the selected row; empty selects the first
+	Filter    string // substring to match; a leading "!" negates it
 	Filtering bool   // the filter is being typed
 	Open      bool   // the detail fills the screen
-	Scroll    int    // lines of the open detail that are above the screen
+	Scroll    int    // scroll offset of the open detail, in lines
 
 	// These belong to a KeyTaker.
 	Mode, Subject string
@@ -52,11 +53,11 @@ type TabChoices struct {
 type TabInput struct {
 	TabChoices
 	Visible  bool
-	Selected Row // as of the last frame; the zero Row: none
+	Selected Row // selection in the previous frame, or the zero Row
 
 	Now     time.Time
 	Status  *api.Status // the newest; never nil
-	Samples []Sample    // that the screen can go back to, oldest first
+	Samples []Sample    // retained history, oldest first
 	Cluster *Screen     // the first tab; never nil
 
 	// Reports are the successful polls of the last five minutes, oldest first. The newest one is kept however old
@@ -73,7 +74,7 @@ func (in TabInput) Report() Report {
 	return in.Reports[len(in.Reports)-1]
 }
 
-// Problem is why a tab has a dot. The zero value is no problem.
+// Problem explains why a tab is flagged with a dot. The zero value means that there is no problem.
 type Problem struct {
 	Severity Severity
 	Sentence string // replaces "All is well."
@@ -85,7 +86,7 @@ type TabLabel struct {
 	Problem
 }
 
-// Admit makes the headline name the worst problem of the tabs, where it would say that all is well.
+// Admit replaces an "All is well" headline with the worst problem among tabs, if there is one.
 func (s *Screen) Admit(tabs []TabLabel) {
 	var worst Problem
 	for _, t := range tabs {
@@ -103,11 +104,11 @@ type TabScreen struct {
 	Page
 	TabChoices
 	Known    int       // rows before the filter
-	At       int       // index of the selected row; -1: none
+	At       int       // index of the selected row, or -1
 	Sections []Section // the detail of the selected row
 
 	Old     bool   // the values may be out of date
-	Notice  string // why: a poll failed, or the values are old
+	Notice  string // explains a failed poll or stale values
 	Waiting bool   // the first poll has not ended, so an empty list means nothing
 
 	// Commands is Setting.Commands, and never nil.
@@ -122,7 +123,8 @@ func (s TabScreen) Selected() Row {
 	return s.Rows[s.At]
 }
 
-// BuildTab makes the screen of a visible tab. cluster is the screen of the same moment.
+// BuildTab builds the screen for the visible tab t. cluster is the Cluster tab's screen for the same point in
+// time.
 func BuildTab(t Tab, in TabInput, cluster *Screen, e Setting) TabScreen {
 	s := TabScreen{TabChoices: in.TabChoices, At: -1, Commands: e.Commands}
 	if s.Commands == nil {
@@ -140,7 +142,7 @@ func BuildTab(t Tab, in TabInput, cluster *Screen, e Setting) TabScreen {
 	}
 	if len(s.Rows) > 0 {
 		s.At = slices.IndexFunc(s.Rows, func(r Row) bool { return r.Key() == in.Cursor })
-		s.Open = s.Open && s.At >= 0 // never show another row in the place of one that is gone
+		s.Open = s.Open && s.At >= 0 // If the open row has disappeared, do not show another in its place.
 		s.At = max(0, s.At)
 		if s.Detail != nil {
 			s.Sections = s.Detail(s.Rows[s.At])
@@ -152,7 +154,7 @@ func BuildTab(t Tab, in TabInput, cluster *Screen, e Setting) TabScreen {
 	return s
 }
 
-// date says how far the values can be trusted.
+// date sets Old, Waiting and Notice according to how fresh the data is.
 func (s *TabScreen) date(in TabInput, statusOld bool, period, interval time.Duration) {
 	last := in.Report().At
 	age := max(0, in.Now.Sub(last))

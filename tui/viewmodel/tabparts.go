@@ -25,8 +25,8 @@ func (s Series) Section(title string, plot Plot) Section {
 	return Section{Title: title, Remark: "last " + words.WholeSeconds(chart.span), Plot: &plot}
 }
 
-// HistorySection charts a value of the status over the recent samples, with an axis that reaches at least least. A sample
-// without a status is a gap, and so is a negative value.
+// HistorySection charts value over the recent status samples. least is the minimum top of the y axis. Samples
+// without a status and negative values appear as gaps.
 func (in TabInput) HistorySection(title string, least float64, value func(*api.Status) float64) Section {
 	var series Series
 	for _, x := range in.Samples {
@@ -47,5 +47,5 @@ func (in TabInput) HistorySection(title string, least float64, value func(*api.S
 // TitleRunes is how many characters of an item's title a report keeps.
 const TitleRunes = 80
 
-// TitleOf returns the beginning of the title of an item with these attributes; empty: it has none.
+// TitleOf returns the title in an item's attrs, shortened to TitleRunes, or "" if there is none.
 func TitleOf(attrs json.RawMessage) string { return words.Shorten(words.Title(attrs), TitleRunes) }

@@ -7,17 +7,18 @@ import (
 	"github.com/tidaldb/tidal/daemon/api"
 )
 
-// tripsTime is how long a round trip is remembered. Single ones vary with how busy the members are, and the lowest of a few is that of
-// the network.
+// tripsTime is how long round-trip samples are kept. Individual samples vary with load, so the minimum over
+// this window is used as the network latency.
 const tripsTime = 3 * time.Second
 
-// trips are the recent round trips between a member and the leader, in milliseconds.
+// trips holds recent round-trip times between a member and the leader, in milliseconds.
 type trips struct {
 	leader   string
 	readings []reading
 }
 
-// add returns the round trips of r after another status. They are forgotten if it has none, or has another leader.
+// add returns t updated with r's round-trip time from st. The history is reset if st has no measurement or
+// the leader has changed.
 func (t trips) add(st *api.Status, r *api.Region, at time.Time) trips {
 	leader := slices.IndexFunc(st.Regions, func(other api.Region) bool { return other.IsLeader })
 	if leader < 0 || r.IsLeader {

@@ -9,17 +9,17 @@ import (
 	"github.com/tidaldb/tidal/daemon/api"
 )
 
-// vitalsDelay is how old the newest second of vitals may be and still describe the present.
+// vitalsDelay is the maximum age at which vitals still count as current.
 const vitalsDelay = 5 * time.Second
 
 // second holds the vitals of one second. A nil or missing value is unknown.
 type second struct {
-	end     time.Time // on the clock of this machine
+	end     time.Time // local time
 	cluster *api.Vitals
 	members map[string]*api.Vitals
 }
 
-// vitals are the seconds of the last five minutes, oldest first.
+// vitals holds the last five minutes of per-second metrics, oldest first.
 type vitals []second
 
 // add returns v with a series that was received at the given time, as a new value.
@@ -28,7 +28,7 @@ func (v vitals) add(series *api.VitalsSeries, at time.Time) vitals {
 		return v
 	}
 	end := series.End
-	if at.Sub(end).Abs() >= vitalsDelay { // The clocks differ, and the charts follow that of this machine.
+	if at.Sub(end).Abs() >= vitalsDelay { // The clocks are skewed, and the charts use local time.
 		end = at
 	}
 	end = end.Truncate(time.Second)
@@ -69,7 +69,7 @@ func (v vitals) merge(other vitals, limit time.Time) vitals {
 	return slices.DeleteFunc(out, func(s second) bool { return s.end.After(limit) || limit.Sub(s.end) > window+vitalsDelay })
 }
 
-// of returns the vitals of a member in this second, or those of the cluster for "".
+// of returns member's vitals for this second, or the cluster's if member is "".
 func (s second) of(member string) *api.Vitals {
 	if member == "" {
 		return s.cluster
@@ -80,7 +80,7 @@ func (s second) of(member string) *api.Vitals {
 // measure picks one value from vitals; it returns unknown if they lack it.
 type measure func(*api.Vitals) float64
 
-// readings returns one value of a member, or of the cluster for "", from the first known second to the last.
+// readings returns the time series that pick selects for member, or for the whole cluster if member is "".
 func (v vitals) readings(member string, pick measure) []reading {
 	out := make([]reading, 0, len(v))
 	for _, s := range v {
@@ -88,7 +88,7 @@ func (v vitals) readings(member string, pick measure) []reading {
 		if x == nil {
 			continue
 		}
-		if n := len(out); n > 0 && s.end.Sub(out[n-1].at) > time.Second { // A reading would cover the gap before it.
+		if n := len(out); n > 0 && s.end.Sub(out[n-1].at) > time.Second { // Mark the gap, which the next reading would otherwise cover.
 			out = append(out, reading{s.end.Add(-time.Second), unknown})
 		}
 		out = append(out, reading{s.end, pick(x)})
@@ -96,8 +96,8 @@ func (v vitals) readings(member string, pick measure) []reading {
 	return out
 }
 
-// latest returns the newest vitals of a member, or of the cluster for "", that still describe the time now and have the
-// given value. It returns nil if there are none.
+// latest returns member's newest vitals that contain pick's value and are still current at now, or nil. An
+// empty member means the whole cluster.
 func (v vitals) latest(member string, now time.Time, pick measure) *api.Vitals {
 	for i := len(v) - 1; i >= 0 && now.Sub(v[i].end) <= vitalsDelay; i-- {
 		if x := v[i].of(member); x != nil && pick(x) >= 0 {

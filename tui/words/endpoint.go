@@ -2,8 +2,8 @@ package words
 
 import "net/url"
 
-// OtherEndpoint returns the pattern of a URL for another member of the cluster that has endpoint, such as https://HOST:9500. The members
-// of a cluster have one scheme, and usually one port.
+// OtherEndpoint returns a URL template, such as https://HOST:9500, for another member of endpoint's cluster.
+// All members use the same scheme and usually the same port.
 func OtherEndpoint(endpoint string) string {
 	u, err := url.Parse(endpoint)
 	if err != nil || u.Scheme != "http" && u.Scheme != "https" {

@@ -7,7 +7,7 @@ import (
 	"unicode/utf8"
 )
 
-// HelpWidth is the number of columns that every help fits.
+// HelpWidth is the maximum width of help text, in columns.
 const HelpWidth = 80
 
 var (
@@ -49,7 +49,8 @@ func FitHelp(text string) string {
 	return strings.Join(out, "\n")
 }
 
-// continues reports whether a line belongs to the text of the previous one. A break after a short line is intended.
+// continues reports whether line continues the paragraph in previous. A break after a short line is assumed
+// to be intentional.
 func continues(previous, line, hang string) bool {
 	const shortLine = 60
 	aligned := line != "" && helpLead.FindString(line) == hang

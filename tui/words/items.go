@@ -30,14 +30,15 @@ func Attributes(raw json.RawMessage) map[string]string {
 	return attrs
 }
 
-// Title returns the title of an item with these attributes; empty: it has none.
+// Title returns the title in an item's raw attributes, or "" if there is none.
 func Title(raw json.RawMessage) string {
 	attrs := Attributes(raw)
 	return attrs[TitleAttribute(attrs)]
 }
 
-// TitleAttribute returns the name of the attribute that has the title of an item. That is "title" or else "name", in any letter
-// case, and preferably in lower case; or else the same for a product, such as "product_name". If none has a value, it returns "title".
+// TitleAttribute returns the name of the attribute that holds an item's title. It tries "title", then "name",
+// then product variants such as "product_name". Matching is case-insensitive but prefers lower case. If none
+// has a value, it returns "title".
 func TitleAttribute(attrs map[string]string) string {
 	names := slices.Sorted(maps.Keys(attrs))
 	for _, wanted := range []string{"title", "name", "product_title", "product_name", "product name", "productName"} {
@@ -50,7 +51,7 @@ func TitleAttribute(attrs map[string]string) string {
 	return "title"
 }
 
-// Shorten returns text in at most n characters, of which the last three say if it was cut. n is at least 3.
+// Shorten truncates text to at most n characters, ending it with "..." if it was cut. n must be at least 3.
 func Shorten(text string, n int) string {
 	if runes := []rune(text); len(runes) > n {
 		return string(runes[:n-3]) + "..."
@@ -58,7 +59,8 @@ func Shorten(text string, n int) string {
 	return text
 }
 
-// Score prints a score with enough digits to compare it, also when its signals have almost faded: 1,200, 1.25, 0.250, 0.0012.
+// Score formats score with enough digits for comparison, even if its signals have almost decayed: 1,200,
+// 1.25, 0.250, 0.0012.
 func Score(score float64) string {
 	switch {
 	case score >= 100:

@@ -9,17 +9,18 @@ import (
 	"github.com/charmbracelet/x/ansi"
 )
 
-// ShortNames returns, for each of the names, a form that is at most width columns wide. A name that fits stays as it is. A
-// longer one keeps the parts in which it differs from the others, then its end, then its beginning, and has more in the
-// place of what is left out: tidal…eu-0.
+// ShortNames maps each name to a form that is at most width columns wide. Names that fit are unchanged. A
+// longer name keeps, in order of priority, the parts that distinguish it from the others, its end and its
+// beginning. Omitted parts are replaced by more, an ellipsis that must be one column wide: tidal…eu-0.
 //
-// Where the differences do not fit, a number takes their place: ti…#2. So distinct names stay distinct if width has room
-// for "#" and the number of names. The order of the names does not matter. They must be Clean, and more is one column wide.
+// If the distinguishing parts do not fit, a number is used instead: ti…#2. Distinct names therefore stay
+// distinct as long as width has room for "#" and that number. The names may be in any order, and must have
+// been passed through Clean.
 func ShortNames(names []string, width int, more string) map[string]string {
 	sorted := slices.Compact(slices.Sorted(slices.Values(names)))
 	short, uses := make(map[string]string, len(sorted)), map[string]int{}
 	letters := make([][]rune, len(sorted))
-	shared := make([]int, len(sorted)) // characters with which a name and the one before it both begin
+	shared := make([]int, len(sorted)) // length of the prefix shared with the previous name
 	for i, name := range sorted {
 		letters[i] = []rune(name)
 		for i > 0 && shared[i] < min(len(letters[i-1]), len(letters[i])) && letters[i-1][shared[i]] == letters[i][shared[i]] {
@@ -49,7 +50,8 @@ func ShortNames(names []string, width int, more string) map[string]string {
 	return short
 }
 
-// forks returns the positions at which the name i of a sorted list first differs from each of the others, the last one first.
+// forks returns, in descending order, the positions at which the ith sorted name first differs from each of
+// the others. shared is the list's longest common prefix (LCP) array.
 func forks(shared []int, i int) []int {
 	var found []int
 	note := func(position int) {
@@ -72,7 +74,7 @@ func forks(shared []int, i int) []int {
 	return slices.Compact(found)
 }
 
-// abridgement is a name of which some characters are kept.
+// abridgement tracks which characters of a name are kept.
 type abridgement struct {
 	name  []rune
 	kept  []bool
@@ -80,7 +82,7 @@ type abridgement struct {
 	more  string
 }
 
-// abridge chooses the characters of a name, the most telling ones first, for as long as they fit.
+// abridge shortens name to width, keeping its most distinctive characters first.
 func abridge(name []rune, forks []int, width int, more string) string {
 	if width <= 0 || len(name) == 0 {
 		return ""
@@ -88,7 +90,7 @@ func abridge(name []rune, forks []int, width int, more string) string {
 	a := abridgement{name, make([]bool, len(name)), width, more}
 	last := len(name) - 1
 	for i := range forks {
-		forks[i] = min(forks[i], last) // A name that is the beginning of another one differs by ending.
+		forks[i] = min(forks[i], last) // A name that is a prefix of another is distinguished by its end.
 		a.keep(forks[i], forks[i]+1)
 	}
 	for _, at := range forks {
@@ -96,7 +98,7 @@ func abridge(name []rune, forks []int, width int, more string) string {
 			a.grow(at, min(to, at+width/2))
 		}
 	}
-	// The last two words and the first one place a name, also among names that are not on the screen.
+	// The last two words and the first help to identify a name, even among names that are not on the screen.
 	from, _ := a.word(last)
 	if a.keep(from, len(name)) && from > 1 {
 		before, _ := a.word(from - 2)

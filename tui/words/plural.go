@@ -2,8 +2,8 @@ package words
 
 import "strings"
 
-// Plural prints a number of things: "1 write", "1,200 writes", "2 log entries". noun is in the singular, and its plural must be
-// regular. A negative number is printed as 0.
+// Plural formats a count: "1 write", "1,200 writes", "2 log entries". noun must be singular and have a
+// regular plural. A negative n is shown as 0.
 func Plural[N int | int64 | uint64](n N, noun string) string {
 	if n == 1 {
 		return "1 " + noun

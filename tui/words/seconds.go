@@ -5,7 +5,7 @@ import (
 	"time"
 )
 
-// Seconds writes a number of seconds like Age, but with tenths below one second; Unknown for nil.
+// Seconds formats s like Age, but uses tenths below one second. It returns Unknown if s is nil.
 func Seconds(s *float64) string {
 	switch {
 	case s == nil:
@@ -16,7 +16,8 @@ func Seconds(s *float64) string {
 	return Age(time.Duration(*s * float64(time.Second)))
 }
 
-// WholeSeconds prints a duration without the fractions that would make a screen restless. A negative one is 0s.
+// WholeSeconds formats d without fractions of a second, which would make the screen flicker. A negative
+// duration is shown as 0s.
 func WholeSeconds(d time.Duration) string {
 	d = max(0, d).Round(time.Second)
 	if d < 10*time.Second {

@@ -2,7 +2,7 @@ package words
 
 import "fmt"
 
-// ShardCopies says how many ready copies the shard with the fewest has.
+// ShardCopies describes n, the number of ready replicas of the least replicated shard.
 func ShardCopies(n int) string {
 	switch n {
 	case 0:

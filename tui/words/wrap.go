@@ -6,8 +6,8 @@ import (
 	"github.com/charmbracelet/x/ansi"
 )
 
-// Wrap breaks lines between words and cuts nothing. The wrapping of package ansi also breaks at hyphens, which would
-// divide flags and names.
+// Wrap wraps text to width, breaking only at spaces. Package ansi also breaks at hyphens, which would split
+// flags and names.
 func Wrap(text string, width int) string {
 	var b strings.Builder
 	used := 0

@@ -26,7 +26,7 @@ const (
 	runDrill       = "drill run"
 )
 
-// needsLeader are the commands of the menus that the members refuse without a leader and its majority.
+// needsLeader lists the menu commands that require a leader and a quorum.
 var needsLeader = []string{
 	makeLeader, makeVoter, makeNonVoter, drain, verify, reconcile, isolate, reseed, replace, remove, runDrill,
 	"feeds pause", "feeds resume", "feeds rewind", "feeds remove",
@@ -57,8 +57,8 @@ func memberCommands(s *api.Status, r api.Region) []string {
 	})
 }
 
-// fitting returns the actions that make sense in the state s for the selection, the most useful first. An action about which
-// it has no rule follows the others.
+// fitting filters actions to those that apply to the selection in status s, and puts the most useful first.
+// Actions that it has no rule for come last.
 func fitting(actions []tui.Action, kind, name string, s *api.Status) []tui.Action {
 	var first, unfit []string
 	if slices.ContainsFunc(s.Regions, func(r api.Region) bool { return len(r.Faults) > 0 }) {
@@ -92,12 +92,12 @@ func fitting(actions []tui.Action, kind, name string, s *api.Status) []tui.Actio
 	return append(fit, rest...)
 }
 
-// runs reports whether the line of an action begins with a command.
+// runs reports whether a invokes command.
 func runs(a tui.Action, command string) bool {
 	return strings.HasPrefix(a.Line+" ", "tidalctl "+command+" ")
 }
 
-// questions returns the actions that only read about a member.
+// questions returns the read-only actions for the named member.
 func questions(name string) []tui.Action {
 	ask := func(title, command string) tui.Action {
 		line := command + " " + joinLine([]string{name})

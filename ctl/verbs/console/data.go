@@ -17,17 +17,18 @@ import (
 )
 
 const (
-	listedItems  = "50" // enough for a high screen
+	listedItems  = "50" // enough for a tall screen
 	similarItems = "30"
 	fewItems     = 30 // A shorter list leaves room for another one.
 
-	// The titles of the items that explain a user's feed: how many one poll reads, how many at once, and how many are cached.
+	// Limits on fetching the item titles that explain a user's feed: reads per poll, concurrent reads, and
+	// cache size.
 	titlesPerPoll = 48
 	titleReaders  = 4
 	cachedTitles  = 1024
 )
 
-// dataPoller answers the queries of the tab Data.
+// dataPoller fetches the contents of the Data tab.
 type dataPoller struct {
 	mu     sync.Mutex
 	feed   [2]string         // the collection and the user that titles belongs to
@@ -72,7 +73,7 @@ func (p *dataPoller) fetch(ctx context.Context, c *client.Client, q data.Query) 
 	return report, nil
 }
 
-// fetchItem adds an item and those that are like it to a report.
+// fetchItem adds the item with the given id, and items similar to it, to report.
 func fetchItem(ctx context.Context, c *client.Client, collection, id string, report *data.Report) error {
 	item, _, err := c.LocalItem(ctx, collection, id)
 	if err != nil {

@@ -1,5 +1,3 @@
-// Package console has the commands with a full screen, top and fleet top. It connects package tui to a cluster: it fetches what
-// the tabs show, and runs the command lines that the user chooses.
-//
-// Caller: package verbs.
+// Package console implements the full-screen commands, top and fleet top, and the report command. It connects
+// package tui to a cluster by fetching the tabs' data and running the commands that the user chooses.
 package console

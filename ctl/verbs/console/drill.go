@@ -17,11 +17,11 @@ import (
 const (
 	// drillCalm is how long the chart of a drill shows undisturbed writes on either side of the fault.
 	drillCalm = 2 * time.Second
-	// maxTallies bounds the readings of a chart. Beyond it, every second one is dropped.
+	// maxTallies limits the samples in a drill's chart. When it is reached, every other sample is dropped.
 	maxTallies = 1024
 )
 
-// runDrill runs a drill that the job has started, and collects what the console shows of it.
+// runDrill runs a drill for the job and records its progress for display.
 func (j *consoleJob) runDrill(ctx context.Context, run *runbooks.Run) runbooks.Report {
 	w := watchDrill(run)
 	j.mu.Lock()
@@ -32,16 +32,16 @@ func (j *consoleJob) runDrill(ctx context.Context, run *runbooks.Run) runbooks.R
 	return report
 }
 
-// drillWatch collects what the console shows of a drill.
+// drillWatch records a drill's progress for display.
 type drillWatch struct {
 	book  runbooks.Runbook
 	began time.Time
 
 	mu      sync.Mutex
 	ended   []viewmodel.Step
-	coming  []string  // the first one runs
-	since   time.Time // it began
-	seen    string    // by it
+	coming  []string  // remaining steps, starting with the current one
+	since   time.Time // start of the current step
+	seen    string    // the current step's latest observation
 	clients runbooks.Writes
 	tallies []viewmodel.Tally
 	marks   []viewmodel.Moment
@@ -86,7 +86,8 @@ func watchDrill(run *runbooks.Run) *drillWatch {
 	return w
 }
 
-// mark names this moment in the chart, depending on whether the drill causes a fault.
+// mark labels the current time in the chart, using withFault if the drill injects a fault and without
+// otherwise.
 func (w *drillWatch) mark(withFault, without string) {
 	if w.book.Fault == 0 {
 		withFault = without
@@ -104,7 +105,7 @@ func (w *drillWatch) end(r runbooks.Result) {
 	if len(w.marks) == 1 && r.Verdict == runbooks.Pass && (r.Name == runbooks.StepHeal || r.Name == runbooks.StepHealthyAgain) {
 		w.mark("healed", "done")
 	}
-	if len(w.coming) <= 1 && w.clients != nil { // The audit stops the clients, which is no pause of the cluster.
+	if len(w.coming) <= 1 && w.clients != nil { // The audit stops the clients, which must not look like an outage.
 		w.tally()
 		w.clients = nil
 	}
@@ -124,7 +125,7 @@ func (w *drillWatch) tally() {
 	w.tallies = append(w.tallies, viewmodel.Tally{At: time.Since(w.began), Count: w.clients.Acknowledged()})
 }
 
-// shown takes a reading for the chart, and returns the drill as it is now.
+// shown adds a sample to the chart and returns the drill's current state.
 func (w *drillWatch) shown() *viewmodel.Drill {
 	w.mu.Lock()
 	defer w.mu.Unlock()
@@ -159,7 +160,7 @@ func stepState(v runbooks.Verdict) viewmodel.StepState {
 	return viewmodel.StepFailed
 }
 
-// drillResult says how a drill has ended. It gives a count of lost writes only if the audit has compared them.
+// drillResult summarizes a finished drill. It reports the number of lost writes only if the audit completed.
 func drillResult(r runbooks.Report) []string {
 	verdict := map[runbooks.Verdict]string{
 		runbooks.Pass: "Passed", runbooks.Inconclusive: "Inconclusive", runbooks.Aborted: "Stopped", runbooks.Fail: "Failed", runbooks.FaultsRemain: "Faults may remain",

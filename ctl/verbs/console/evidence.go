@@ -24,13 +24,14 @@ import (
 	"github.com/tidaldb/tidal/tui/words"
 )
 
-// The bounds of a report, with which its lines fit those of a recording. Of events and log lines, the newest are kept.
+// Size limits that keep a report within a recording's maximum line length. The newest events and log lines
+// are kept.
 const (
-	reportedEvents      = 200     // of each member
-	reportedEventsInAll = 3000    // so that a large cluster has fewer of each
-	reportedLogBytes    = 4 << 20 // of all members
-	reportedRows        = 10      // of requests, that have their single requests
-	reportedCollections = 200     // that have their settings
+	reportedEvents      = 200     // per member
+	reportedEventsInAll = 3000    // in total, so a large cluster gets fewer per member
+	reportedLogBytes    = 4 << 20 // across all members
+	reportedRows        = 10      // request rows that include individual requests
+	reportedCollections = 200     // collections whose settings are included
 )
 
 // evidence is the content of a report. All of it passes through a redactor as JSON, so every field is exported.
@@ -44,7 +45,8 @@ type evidence struct {
 	Missing     []string
 }
 
-// gatherer reads the parts of a report concurrently, because each waits for the members that do not respond.
+// gatherer collects the parts of a report concurrently, because each part may have to wait for unreachable
+// members.
 type gatherer struct {
 	client *client.Client
 	parts  sync.WaitGroup
@@ -53,7 +55,7 @@ type gatherer struct {
 	found evidence
 }
 
-// gather reads everything that the members still have. It only fails if there is no status.
+// gather collects all available diagnostics. It fails only if it cannot read the status or ctx is cancelled.
 func gather(ctx context.Context, f *kit.Factory, c *client.Client) (evidence, error) {
 	status, source, err := c.Status(ctx)
 	if err != nil {
@@ -64,7 +66,7 @@ func gather(ctx context.Context, f *kit.Factory, c *client.Client) (evidence, er
 	limited, cancel := context.WithTimeout(ctx, f.Timeout(pollTimeout))
 	defer cancel()
 	poller := newTabPoller(f, c)
-	for _, tab := range []string{"feeds", "operations", "checks"} { // A query without a name reads no changes of a feed.
+	for _, tab := range []string{"feeds", "operations", "checks"} { // Without a name, the query does not read any feed's changes.
 		g.parts.Go(func() {
 			q := viewmodel.Query{Tab: tab, Detail: true}
 			polled, err := poller.fetch(limited, q)
@@ -105,7 +107,7 @@ func (g *gatherer) vitals(ctx context.Context) {
 	g.add("the charts", err, func(e *evidence) { e.Sample.Vitals = fitVitals(series) })
 }
 
-// collections reads their list and their settings, but no items.
+// collections reads the list of collections and their settings, but no items.
 func (g *gatherer) collections(ctx context.Context) {
 	all, _, err := g.client.Collections(ctx)
 	g.report(viewmodel.Query{Tab: "data", Detail: true}, data.Report{Collections: all.Collections}, err)
@@ -119,7 +121,7 @@ func (g *gatherer) collections(ctx context.Context) {
 	}
 }
 
-// members reads what each member keeps for itself: events, log lines and requests.
+// members reads each member's events, log lines and request statistics.
 func (g *gatherer) members(ctx context.Context) {
 	places, err := g.client.Places(ctx)
 	g.add("events, logs and requests", err, nil)
@@ -141,7 +143,8 @@ func (g *gatherer) members(ctx context.Context) {
 	g.requests(counted, lines)
 }
 
-// requests adds the table of requests, once for each of its first rows, because a report of that tab has the details of one row.
+// requests adds one copy of the request table for each of its top rows, because a Requests tab report holds
+// the details of only one row.
 func (g *gatherer) requests(counted []client.MemberRequests, lines []traffic.Line) {
 	var members []traffic.Member
 	var silent []string
@@ -165,7 +168,7 @@ func (g *gatherer) requests(counted []client.MemberRequests, lines []traffic.Lin
 	}
 }
 
-// newestLines returns the end of lines that has at most about this size.
+// newestLines returns the longest suffix of lines that fits in roughly the given number of bytes.
 func newestLines(lines []traffic.Line, bytes int) []traffic.Line {
 	const prefix = 64 // the time, the member and the level
 	for i, l := range slices.Backward(lines) {
@@ -177,7 +180,8 @@ func newestLines(lines []traffic.Line, bytes int) []traffic.Line {
 	return lines
 }
 
-// recording returns the evidence as a recording with one sample. What no tab shows becomes an attachment.
+// recording converts e to a recording with a single sample. Data that no tab displays is stored in
+// attachments.
 func (e evidence) recording() tui.Recording {
 	events := e.Sample.Events
 	slices.SortStableFunc(events, func(a, b api.Event) int { return a.At.Compare(b.At) })

@@ -22,13 +22,13 @@ const (
 	tailPages = 3
 )
 
-// feedsPoller answers the queries of the tab Feeds. It keeps the newest changes of the selected feed, so that each poll
-// reads only what is new.
+// feedsPoller fetches the contents of the Feeds tab. It keeps the selected feed's newest changes, so that
+// each poll reads only what is new.
 type feedsPoller struct {
 	mu       sync.Mutex
 	tail     feeds.Tail
 	selects  string // the settings with which tail was read
-	position string // after which the next poll continues; empty: near the end of the log
+	position string // where the next poll resumes; if empty, near the end of the log
 }
 
 func (p *feedsPoller) fetch(ctx context.Context, c *client.Client, q viewmodel.Query) (feeds.Report, error) {
@@ -47,8 +47,8 @@ func (p *feedsPoller) fetch(ctx context.Context, c *client.Client, q viewmodel.Q
 	return report, nil
 }
 
-// advance reads the changes that f has had since the last poll. It reads them from the default feed, with the selection
-// of f, because f itself sends nothing while it is paused or blocked.
+// advance reads f's changes since the last poll. It applies f's filters to the default feed, because f itself
+// returns nothing while it is paused or blocked.
 func (p *feedsPoller) advance(ctx context.Context, c *client.Client, f api.Feed) feeds.Tail {
 	query := kit.Selection(f.FeedSettings)
 	query.Set("limit", strconv.Itoa(tailPage))
@@ -76,7 +76,7 @@ func (p *feedsPoller) advance(ctx context.Context, c *client.Client, f api.Feed)
 			page, err = seekNewest(read, p.position, f.Newest)
 		}
 		if err != nil {
-			// The position may be what was refused, after a compaction or a recovery.
+			// A compaction or a recovery may have invalidated the position.
 			p.tail.Error, p.position = err.Error(), f.Newest
 			return p.tail
 		}

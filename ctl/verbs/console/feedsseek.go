@@ -17,10 +17,10 @@ type tailRead struct {
 	full     bool   // more changes may follow
 }
 
-// logPlace is a place in the log: within an entry, after so many of its records.
+// logPlace is a log position, given as an entry index and the number of that entry's records to skip.
 type logPlace struct{ entry, records uint64 }
 
-// logPlaceOf returns the place of a position of a feed.
+// logPlaceOf parses the change feed position id.
 func logPlaceOf(id string) (position.History, logPlace, error) {
 	p, err := position.Parse(id)
 	place := logPlace{entry: p.Next()}
@@ -48,9 +48,11 @@ func placeBetween(early, late logPlace) logPlace {
 	return logPlace{entry: (early.entry + late.entry) / 2}
 }
 
-// seekNewest returns a page with the newest changes, all of them after from. end is a recent end of the log. A feed can only
-// be read forwards, and an entry has any number of changes, so it bisects for a place from which one page reaches the end
-// and still fills the screen. The page is full only if changes arrive too fast for any page to reach the end.
+// seekNewest returns a page of the newest changes after from. end is a recent end-of-log position.
+//
+// A feed can only be read forwards, and an entry can hold any number of changes, so seekNewest
+// binary-searches for a position from which one page reaches the end and still fills the screen. The page is
+// full only if changes arrive too fast for any page to reach the end.
 func seekNewest(read func(after string) (tailRead, error), from, end string) (tailRead, error) {
 	history, early, err := logPlaceOf(from)
 	if err != nil {

@@ -21,7 +21,7 @@ import (
 	"github.com/tidaldb/tidal/tui/viewmodel/fleet"
 )
 
-// NewFleetTopCmd makes "tidalctl fleet top".
+// NewFleetTopCmd returns the "tidalctl fleet top" command.
 func NewFleetTopCmd(f *kit.Factory) *cobra.Command {
 	o := &topOptions{f: f, Speed: 1}
 	var match string
@@ -52,7 +52,7 @@ their age. It also shows whether the hub's own data is stale, and since when.`,
 			if err != nil {
 				return ctl.Failed("could not read the fleet status", err)
 			}
-			names, _ := f.ContextNames() // Client has refused a broken file, unless the hub is named without it
+			names, _ := f.ContextNames() // Connect has already rejected a broken contexts file, unless the hub was given without one.
 			contexts := map[string]bool{}
 			for _, name := range names {
 				contexts[name] = true
@@ -75,8 +75,8 @@ their age. It also shows whether the hub's own data is stale, and since when.`,
 	return cmd
 }
 
-// openCluster runs "tidalctl top" for a context, as a command line of its own: neither the endpoints nor the key of the hub
-// reach it. It inherits the flags that are about the screen.
+// openCluster runs "tidalctl top" for the named context as a separate invocation, so that it does not inherit
+// the hub's endpoints or key. It does inherit the console's flags.
 func openCluster(ctx context.Context, f *kit.Factory, flags *pflag.FlagSet, name string) error {
 	line := []string{"top", "--context=" + name}
 	flags.Visit(func(flag *pflag.Flag) {
@@ -86,7 +86,7 @@ func openCluster(ctx context.Context, f *kit.Factory, flags *pflag.FlagSet, name
 	})
 	var said bytes.Buffer
 	streams := *f.IO
-	streams.Err, streams.ErrTTY = &said, false // the screen of the fleet would hide an error at once
+	streams.Err, streams.ErrTTY = &said, false // The fleet screen would immediately overwrite an error.
 	switch ctl.Run(ctx, &ctl.Factory{IO: &streams, Env: f.Env, Build: f.Build, Transport: f.Transport}, f.Tree, line) {
 	case ctl.ExitOK:
 		return nil
@@ -96,7 +96,8 @@ func openCluster(ctx context.Context, f *kit.Factory, flags *pflag.FlagSet, name
 	return errors.New(strings.Join(strings.Fields(said.String()), " "))
 }
 
-// clusterMatcher reads --match as the hub does for "fleet status". The feed of changes has no such parameter.
+// clusterMatcher evaluates --match on the client, in the same way as the hub does for "fleet status". The
+// hub's change feed has no such filter.
 func clusterMatcher(match string) (func(api.ClusterEvent) bool, error) {
 	var terms []string
 	if match != "" {
@@ -118,8 +119,8 @@ func clusterMatcher(match string) (func(api.ClusterEvent) bool, error) {
 	}, nil
 }
 
-// fleetSource reads the whole fleet once, and then only its changes. It is the event source of its own mirror, so that it
-// sees which clusters have changed.
+// fleetSource loads the whole fleet once and then follows its changes. It acts as the event source for its
+// own mirror, so that it can see which clusters have changed.
 type fleetSource struct {
 	*client.Client
 	match   string
@@ -131,8 +132,8 @@ type fleetSource struct {
 
 	// These describe the pages that were read since list was made.
 	changed  map[string]bool
-	reloaded bool // the mirror began again with all clusters, so removals may be missing from changed
-	advanced bool // the mirror shows the state that these pages lead to
+	reloaded bool // the mirror did a full reload, so changed may be missing removals
+	advanced bool // the mirror has applied these pages
 	full     bool
 }
 

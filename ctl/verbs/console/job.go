@@ -15,7 +15,7 @@ import (
 	"github.com/tidaldb/tidal/tui/viewmodel"
 )
 
-// The bounds of what the console keeps of a command's output.
+// Limits on the command output that the console keeps.
 const (
 	maxOutputLines = 5000
 	maxOutputLine  = 4 << 10 // bytes
@@ -26,7 +26,8 @@ type consoleJob struct {
 	tool    *consoleTool
 	args    []string
 	changes bool
-	// outdated repeats the dry run, and says how it differs from the one that was confirmed. nil: there was none.
+	// outdated repeats the dry run and describes how it differs from the one that the user confirmed. It is
+	// nil if there was no dry run.
 	outdated func(context.Context) string
 
 	mu    sync.Mutex
@@ -34,11 +35,12 @@ type consoleJob struct {
 	notes []string // the newest lines of stderr
 	ended bool
 	exit  int
-	drill *drillWatch // nil: it runs no runbook
+	drill *drillWatch // nil unless the command runs a runbook
 }
 
 func (j *consoleJob) Run(ctx context.Context) {
-	// The command must see an interrupt, so that it says what continues without it.
+	// Turn cancellation into an interrupt, so that the command reports which operations will continue without
+	// it.
 	interruptible, interrupt := context.WithCancelCause(kit.WithDrillRunner(context.WithoutCancel(ctx), j.runDrill))
 	defer interrupt(nil)
 	defer context.AfterFunc(ctx, func() { interrupt(&ctl.InterruptedError{Signal: os.Interrupt}) })()
@@ -65,7 +67,7 @@ func (j *consoleJob) Run(ctx context.Context) {
 	}
 }
 
-// change says why the confirmation no longer covers the command; empty: it does.
+// change explains why the user's confirmation is out of date, or returns "" if it is still valid.
 func (j *consoleJob) change(ctx context.Context) string {
 	if j.outdated == nil {
 		return ""
@@ -89,7 +91,7 @@ func (j *consoleJob) Progress() tui.Progress {
 	return p
 }
 
-// jobResult says in one line how a command has ended.
+// jobResult summarizes a command's outcome in one line.
 func jobResult(exit int, notes []string) (viewmodel.StepState, string) {
 	state := viewmodel.StepFailed
 	switch exit {
@@ -116,7 +118,7 @@ func jobResult(exit int, notes []string) (viewmodel.StepState, string) {
 type lineWriter struct {
 	job   *consoleJob
 	notes bool
-	begun []byte // a line without its end; guarded by job.mu
+	begun []byte // incomplete line; guarded by job.mu
 }
 
 func (w *lineWriter) Write(p []byte) (int, error) {

@@ -8,12 +8,12 @@ import (
 	"github.com/tidaldb/tidal/tui/words"
 )
 
-// splitLine divides a command line into words as a shell does, with quotes and backslashes. It refuses what only a shell
-// could carry out, so that no line means something else in the console than in a terminal.
+// splitLine splits line into words using shell quoting rules. It rejects syntax that only a shell could
+// evaluate, so that a line never means one thing in the console and another in a terminal.
 func splitLine(line string) ([]string, error) {
 	var all []string
 	var word strings.Builder
-	var quote rune // the one that is open
+	var quote rune // the open quote character, or 0
 	begun, escaped := false, false
 	for _, r := range line {
 		switch {

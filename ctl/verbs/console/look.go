@@ -14,11 +14,12 @@ import (
 	"github.com/tidaldb/tidal/tui/viewmodel"
 )
 
-// looker is where top gets its samples: the status of the cluster, and what members report between two looks.
+// looker produces top's samples. Each contains the cluster status and the events received since the previous
+// sample.
 type looker struct {
 	client *client.Client
 
-	// ctx ends the following; nil: no events are followed, and no vitals are read.
+	// ctx bounds the lifetime of the event streams. If it is nil, neither events nor vitals are read.
 	ctx       context.Context
 	following sync.WaitGroup
 
@@ -27,20 +28,20 @@ type looker struct {
 		followed []string // names of members
 		events   []api.Event
 
-		vitalsAt    time.Time // when the last vitals that arrived were requested; zero: never
-		vitalsRetry time.Time // vitals are not requested before
+		vitalsAt    time.Time // start of the last successful vitals request, or zero
+		vitalsRetry time.Time // earliest time for the next vitals request
 	}
 }
 
 const (
-	// mostFollowed bounds the members whose events are followed. Voters come first in a roster, and have events about
-	// the other members.
+	// mostFollowed limits the number of event streams. Voters come first in the roster, and their events also
+	// cover the other members.
 	mostFollowed = 16
 
-	// recentEvents is how many events of before the start each member is asked for.
+	// recentEvents is the number of past events to fetch from each member at startup.
 	recentEvents = 40
 
-	// extrasGrace is how long a status is held back for the vitals and the checks.
+	// extrasGrace is how long to wait for the vitals and checks after the status has arrived.
 	extrasGrace = time.Second
 
 	// checksRoundTrips is how many round trips the checks of a member take, most of them for the leader's new connections to the voters.
@@ -53,7 +54,8 @@ const (
 	vitalsPause = 10 * time.Second
 )
 
-// Look asks once. The vitals and the checks are requested beside the status, and their failure does not fail the look.
+// Look takes one sample. It requests the vitals and checks concurrently with the status, and tolerates their
+// failure.
 func (l *looker) Look(ctx context.Context) (viewmodel.Sample, error) {
 	var sample viewmodel.Sample
 	var extras sync.WaitGroup
@@ -87,7 +89,8 @@ func (l *looker) Look(ctx context.Context) (viewmodel.Sample, error) {
 	return sample, nil
 }
 
-// graceAfter returns how long a status is held back. The checks take longer than extrasGrace if the members are far apart.
+// graceAfter returns how long to wait for the vitals and checks after receiving s. The checks take longer
+// than extrasGrace if the members are far apart.
 func graceAfter(s api.Status) time.Duration {
 	grace := extrasGrace
 	for _, r := range s.Regions {
@@ -100,7 +103,8 @@ func graceAfter(s api.Status) time.Duration {
 	return min(grace, client.ReadTimeout)
 }
 
-// vitals returns the seconds since the last vitals that were received, or all that the members keep; nil if that fails.
+// vitals returns the per-second metrics since the last successful request, up to the members' full history.
+// It returns nil on error.
 func (l *looker) vitals(ctx context.Context) *api.VitalsSeries {
 	l.mu.Lock()
 	since, notBefore := time.Since(l.mu.vitalsAt), l.mu.vitalsRetry
@@ -122,8 +126,8 @@ func (l *looker) vitals(ctx context.Context) *api.VitalsSeries {
 	return fitVitals(series)
 }
 
-// fitVitals keeps only the last seconds of all but the first members. The past of hundreds of members would not fit into a line of
-// a recording.
+// fitVitals trims the history of all but the first mostFollowed members to a few seconds. The full history of
+// hundreds of members would not fit on one line of a recording.
 func fitVitals(series api.VitalsSeries) *api.VitalsSeries {
 	for i := mostFollowed; i < len(series.Members); i++ {
 		m := &series.Members[i]
@@ -144,7 +148,7 @@ func (l *looker) why(ctx context.Context, member string) (_ *api.Why, failure st
 	return nil, err.Error()
 }
 
-// failures says why each endpoint was of no use.
+// failures extracts each endpoint's failure from err.
 func failures(err error) []viewmodel.Failure {
 	if e, ok := errors.AsType[*client.UnreachableError](err); ok {
 		var out []viewmodel.Failure
@@ -177,7 +181,7 @@ func (l *looker) follow(members []api.Region) {
 	}
 	l.following.Go(func() {
 		places, err := l.client.Places(l.ctx)
-		if err != nil { // the next look says why
+		if err != nil { // The next sample will report the error.
 			l.forget(names)
 			return
 		}
@@ -189,8 +193,8 @@ func (l *looker) follow(members []api.Region) {
 	})
 }
 
-// listen keeps the events of one member until it refuses or ctx ends. FollowEvents tries again while the member
-// does not answer; the status says that it does not.
+// listen collects p's events until p rejects the request or l.ctx is done. FollowEvents retries while the
+// member is unreachable. Those errors are ignored, because the status already shows them.
 func (l *looker) listen(p client.Place) {
 	_ = l.client.FollowEvents(l.ctx, p, client.EventQuery{Limit: recentEvents}, func(e api.Event) error {
 		l.mu.Lock()
@@ -200,7 +204,7 @@ func (l *looker) listen(p client.Place) {
 	}, func(error) {})
 }
 
-// forget has members followed at the next look.
+// forget marks the named members as not followed, so that the next Look tries again.
 func (l *looker) forget(names []string) {
 	l.mu.Lock()
 	defer l.mu.Unlock()

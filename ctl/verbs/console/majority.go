@@ -7,16 +7,16 @@ import (
 )
 
 const (
-	// keepQuorum is the flag with which a command that may cost the majority has the members refuse that. The other commands are
-	// always refused then.
+	// keepQuorum is the flag that makes members reject a command if it would break quorum. Commands that lack
+	// this flag are always rejected in that case.
 	keepQuorum = "keep-quorum"
 
-	// stopWrites must be typed before a command that costs the majority.
+	// stopWrites is the phrase that the user must type to confirm a command that breaks quorum.
 	stopWrites = "stop writes"
 )
 
-// keepingMajority returns the command line with --keep-quorum, unless the user has decided on that flag. The members evaluate it
-// when they receive the command, so it also covers a failure after the last dry run.
+// keepingMajority adds --keep-quorum to in, unless the user has set that flag explicitly. The members
+// evaluate it when they receive the command, so it also covers failures that happen after the last dry run.
 func keepingMajority(in invocation) invocation {
 	if flag := in.cmd.Flags().Lookup(keepQuorum); flag != nil && !flag.Changed {
 		in.args = in.with("--" + keepQuorum)
@@ -25,7 +25,7 @@ func keepingMajority(in invocation) invocation {
 	return in
 }
 
-// costsMajority reports whether a check counts fewer voters after the command than are needed.
+// costsMajority reports whether any check predicts that too few voters would remain for a quorum.
 func costsMajority(checks []api.Check) bool {
 	return slices.ContainsFunc(checks, func(c api.Check) bool {
 		return c.Unit == "voters" && c.Measured != nil && c.Threshold != nil && *c.Measured < *c.Threshold

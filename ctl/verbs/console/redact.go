@@ -10,18 +10,18 @@ import (
 	"strings"
 )
 
-// removed stands for what a report leaves out.
+// removed replaces redacted values.
 const removed = "(removed)"
 
 var (
-	// private are the JSON fields that hold the data of users, or a text of an application.
+	// private lists the JSON fields that hold user data or application-supplied text.
 	private = []string{"user", "item", "prefix", "note", "last_error", "checkpoint.error", "failing.cause", "synonyms"}
 
-	// prose are the JSON fields that hold sentences, which can cite such data.
+	// prose lists the JSON fields that hold messages, which may quote private data.
 	prose = []string{"text", "detail", "held_by", "error", "message", "value", "title", "log_error", "Missing"}
 
-	// loggedFields are the fields of a log line whose text is kept. A field that a later release adds is left out until it is
-	// listed here.
+	// loggedFields is the allowlist of log fields whose text is kept. Fields added in later releases are
+	// redacted until they are listed here.
 	loggedFields = []string{
 		"addr", "artifact", "backup", "cause", "cluster", "code", "collection", "dir", "err", "error", "feed", "file", "for", "group", "grpc",
 		"http", "interval", "key", "kind", "leader", "member", "mode", "name", "node", "op", "origin", "pause", "peer", "reason", "request_id",
@@ -34,13 +34,13 @@ var (
 	anyURL = regexp.MustCompile(`\b([a-zA-Z][a-zA-Z0-9+]*)://(?:[^\s"]*@)?([^\s"/?#]*)([^\s"?#]*)[^\s"]*`)
 )
 
-// redactor removes secrets and the data of users from values that are meant for a ticket.
+// redactor removes secrets and user data from a diagnostic report.
 type redactor struct {
-	secrets []string // are removed wherever they stand
-	cited   []string // the values of private fields so far, which sentences may repeat
+	secrets []string // removed wherever they appear
+	cited   []string // private values seen so far, which messages may quote
 }
 
-// apply changes the value that v points to, by way of its JSON.
+// apply redacts the value that v points to by round-tripping it through JSON.
 func (r *redactor) apply(v any) error {
 	encoded, err := json.Marshal(v)
 	if err != nil {
@@ -61,7 +61,7 @@ func (r *redactor) apply(v any) error {
 	return json.Unmarshal(encoded, v)
 }
 
-// walk replaces each value of a tree, from the root down. The elements of an array have the name of the array.
+// walk applies edit to each value in a JSON tree, in pre-order. Array elements inherit the array's name.
 func walk(parent, name string, v any, edit func(parent, name string, v any) any) any {
 	v = edit(parent, name, v)
 	switch v := v.(type) {
@@ -100,7 +100,8 @@ func (r *redactor) dropPrivate(parent, name string, v any) any {
 	return v
 }
 
-// dropLogFields leaves in a traffic.Line only the fields that are listed, and numbers.
+// dropLogFields redacts the fields of a decoded traffic.Line, except for numbers, booleans, event text and
+// loggedFields.
 func dropLogFields(line map[string]any) {
 	fields, _ := line["fields"].([]any)
 	for _, f := range fields {
@@ -148,7 +149,8 @@ func (r *redactor) clean(_, name string, v any) any {
 	})
 }
 
-// withoutAddress removes a word that is an IP address. Those of clients stand alone, and those of members have a port.
+// withoutAddress redacts word if it is a bare IP address, as client addresses are. Member addresses include a
+// port and are kept.
 func withoutAddress(word string) string {
 	if _, err := netip.ParseAddr(word); err == nil {
 		return removed

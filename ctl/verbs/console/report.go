@@ -17,7 +17,7 @@ import (
 	"github.com/tidaldb/tidal/tui/words"
 )
 
-// NewReportCmd makes "tidalctl report".
+// NewReportCmd returns the "tidalctl report" command.
 func NewReportCmd(f *kit.Factory) *cobra.Command {
 	f.Prints("report", "The diagnostic file written by report.", reportAnswer{})
 	var file string

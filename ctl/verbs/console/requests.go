@@ -19,13 +19,14 @@ import (
 // keptRequestLines bounds the log lines about requests that the console keeps.
 const keptRequestLines = 4096
 
-// requestsPoller answers the queries of the tab Requests. It keeps the log lines about requests, so that each poll reads only
-// the new ones.
+// requestsPoller fetches the contents of the Requests tab. It caches request log lines, so that each poll
+// reads only new ones.
 type requestsPoller struct {
 	mu     sync.Mutex
 	reader traffic.Reader
 	lines  []traffic.Line // oldest first
-	// denied is set once the key has proved to lack the role for logs. Asking again would add failing requests to the table.
+	// denied is set once the key has been refused access to the logs. Retrying would add failed requests to
+	// the table.
 	denied error
 }
 

@@ -21,10 +21,10 @@ import (
 // pollTimeout bounds one poll of a tab.
 const pollTimeout = 20 * time.Second
 
-// storeFresh is how long a read of the backup store answers the polls. A bucket charges for each listing.
+// storeFresh is how long a backup store listing is cached. Object stores charge for each listing.
 const storeFresh = 50 * time.Second
 
-// tabPoller fetches what the tabs of top show beyond the status.
+// tabPoller fetches the data that top's tabs need in addition to the status.
 type tabPoller struct {
 	f      *kit.Factory
 	client *client.Client
@@ -32,9 +32,10 @@ type tabPoller struct {
 	feeds    feedsPoller
 	data     dataPoller
 	requests requestsPoller
-	// storeRead has an element while the store of the backups is being read, so that reads that hang do not pile up.
+	// storeRead is a semaphore that is held while reading the backup store, so that hung reads do not pile
+	// up.
 	storeRead  chan struct{}
-	stored     checks.BackupsReport // the last read; it belongs to the sender of that element
+	stored     checks.BackupsReport // result of the last read; guarded by storeRead
 	storedFrom time.Time            // when that read began
 }
 
@@ -42,7 +43,7 @@ func newTabPoller(f *kit.Factory, c *client.Client) *tabPoller {
 	return &tabPoller{f: f, client: c, storeRead: make(chan struct{}, 1)}
 }
 
-// Poll answers the query of a tab.
+// Poll fetches the data for a tab's query.
 func (p *tabPoller) Poll(ctx context.Context, q viewmodel.Query) viewmodel.Report {
 	ctx, cancel := context.WithTimeout(ctx, pollTimeout)
 	defer cancel()
@@ -69,7 +70,7 @@ func (p *tabPoller) fetch(ctx context.Context, q viewmodel.Query) (any, error) {
 	return nil, fmt.Errorf("unknown tab %q", q.Tab)
 }
 
-// shownOperations bounds the operations of a report, of which the screen keeps five minutes.
+// shownOperations limits the operations in each report, because the console keeps five minutes of reports.
 const shownOperations = 50
 
 func (p *tabPoller) operations(ctx context.Context) (operations.Report, error) {
@@ -82,7 +83,8 @@ func (p *tabPoller) operations(ctx context.Context) (operations.Report, error) {
 	}, err
 }
 
-// backups lists the store of the context. An error is part of the report, because the findings are valid without it.
+// backups lists the context's backup store. Errors are returned inside the report, because the other findings
+// remain valid.
 func (p *tabPoller) backups(ctx context.Context) checks.BackupsReport {
 	place := p.f.Backups()
 	if place == "" {
@@ -95,10 +97,11 @@ func (p *tabPoller) backups(ctx context.Context) checks.BackupsReport {
 		return late
 	}
 	read := make(chan checks.BackupsReport, 1)
-	go func() { // It ends after pollTimeout or, if the server of a mounted directory is gone, with the process.
+	go func() { // This exits after pollTimeout, unless it is blocked on a dead network mount.
 		defer func() { <-p.storeRead }()
 		if p.stored.Store != place || time.Since(p.stored.ReadAt) >= storeFresh || p.storedFrom.Before(tui.NotBefore(ctx)) {
-			// A change of the tab cancels the poll. The read continues, so that the next poll need not begin another.
+			// Switching tabs cancels the poll. Let the read continue, so that the next poll can use its
+			// result.
 			ctx, cancel := context.WithTimeout(context.WithoutCancel(ctx), pollTimeout)
 			defer cancel()
 			p.storedFrom = time.Now()

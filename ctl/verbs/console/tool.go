@@ -21,18 +21,18 @@ import (
 	"github.com/tidaldb/tidal/tui/viewmodel"
 )
 
-// consoleTool runs the commands of the console in this process. They have no terminal, so a command that lacks its
-// confirmation refuses to run, as it does in a script.
+// consoleTool runs the console's commands in-process. They have no terminal, so an unconfirmed command
+// refuses to run, as it would in a script.
 type consoleTool struct {
 	f *kit.Factory
-	// cluster are the flags that make a command reach the cluster on the screen.
+	// cluster holds the flags that point a command at the displayed cluster.
 	cluster []string
 
 	mu          sync.Mutex
-	interrupted []string // what the changes said that the end of the console interrupted
+	interrupted []string // output of mutating commands that were interrupted when the console exited
 }
 
-// tree returns new commands. Each command line needs its own, because flags keep their values.
+// tree returns a fresh command tree. Each invocation needs its own, because flags retain their values.
 func (t *consoleTool) tree() *cobra.Command {
 	streams, _, _ := iostreams.Test()
 	return ctl.NewRoot(t.f.Fork(streams), t.f.Tree)
@@ -87,7 +87,7 @@ func (t *consoleTool) Contexts() ([]tui.Context, error) {
 	return contexts, err
 }
 
-// completeWithin bounds a completion, which may ask the cluster.
+// completeWithin is the timeout for tab completion, which may query the cluster.
 const completeWithin = 3 * time.Second
 
 func (t *consoleTool) Complete(ctx context.Context, line string) []viewmodel.Choice {
@@ -124,11 +124,11 @@ func (t *consoleTool) Complete(ctx context.Context, line string) []viewmodel.Cho
 // invocation is a command line whose flags were parsed.
 type invocation struct {
 	cmd  *cobra.Command
-	args []string // without the name of the program
-	end  int      // of the flags in args
+	args []string // excludes the program name
+	end  int      // index in args where the flags end
 }
 
-// with returns the arguments with more flags, which take precedence over those that are there.
+// with returns the arguments with flags added after the existing flags, so that they take precedence.
 func (in invocation) with(flags ...string) []string {
 	return slices.Insert(slices.Clone(in.args), in.end, flags...)
 }
@@ -194,7 +194,8 @@ func (t *consoleTool) Parse(line string) (tui.Command, error) {
 	return c, nil
 }
 
-// rehearse does the dry run of a command, and returns the command with the confirmation that it asked for.
+// rehearse performs a dry run of in, and returns a plan whose command line includes the required confirmation
+// flag.
 func (t *consoleTool) rehearse(ctx context.Context, in invocation) tui.Plan {
 	streams, out, errs := iostreams.Test()
 	f, asked := t.f.Fork(streams), ""
@@ -227,7 +228,7 @@ func (t *consoleTool) rehearse(ctx context.Context, in invocation) tui.Plan {
 	_ = json.NewDecoder(out).Decode(&dry) // A command line that was not understood prints nothing.
 	plan.Checks, plan.Forecast = dry.Checks, dry.Forecast
 	switch {
-	case exit == ctl.ExitOK, exit == ctl.ExitDiffers && !failed && kit.AllPass(dry.Checks): // What differs is the reason to reconcile.
+	case exit == ctl.ExitOK, exit == ctl.ExitDiffers && !failed && kit.AllPass(dry.Checks): // For reconcile, differences are the reason to run it.
 		if costsMajority(dry.Checks) {
 			plan.Danger, plan.Names = "The cluster will lose quorum: all writes will stop.", append(plan.Names, stopWrites)
 		}
@@ -247,7 +248,7 @@ func (t *consoleTool) rehearse(ctx context.Context, in invocation) tui.Plan {
 	return plan
 }
 
-// whyRefused says what would help a command whose checks failed.
+// whyRefused explains that checks have failed and, where possible, how to override them.
 func whyRefused(in invocation, checks []api.Check) []string {
 	var failed, overrides []string
 	for _, check := range checks {
@@ -271,7 +272,7 @@ func whyRefused(in invocation, checks []api.Check) []string {
 	return why
 }
 
-// report prints what became of the changes that were running when the console ended.
+// report prints the outcome of any mutating commands that were still running when the console exited.
 func (t *consoleTool) report() {
 	t.mu.Lock()
 	defer t.mu.Unlock()

@@ -11,14 +11,14 @@ import (
 	"github.com/tidaldb/tidal/tui/words"
 )
 
-// BackupsReport is what a backup store contains. It is the result of a poll of the tab Checks.
+// BackupsReport lists a backup store's contents. It is the Checks tab's poll result.
 type BackupsReport struct {
-	Store   string          `json:"store,omitempty"`   // empty: the context names none
+	Store   string          `json:"store,omitempty"`   // empty if the context has no store
 	Error   string          `json:"error,omitempty"`   // why the store was not read
-	ReadAt  time.Time       `json:"read_at,omitzero"`  // on the clock of this machine; polls in between repeat a report
-	Backups []BackupSummary `json:"backups"`           // the whole ones, newest first
+	ReadAt  time.Time       `json:"read_at,omitzero"`  // local time of the read; later polls may return a cached report
+	Backups []BackupSummary `json:"backups"`           // complete backups, newest first
 	Logs    []LogSummary    `json:"logs,omitempty"`    // newest first
-	Damaged []string        `json:"damaged,omitempty"` // the names of descriptions
+	Damaged []string        `json:"damaged,omitempty"` // names of corrupt metadata files
 }
 
 // BackupSummary is a backup without its files.
@@ -32,7 +32,7 @@ type BackupSummary struct {
 	NewBytes  int64     `json:"new_bytes"`
 }
 
-// LogSummary is a range of moments that can be restored.
+// LogSummary is a time range that point-in-time recovery can restore.
 type LogSummary struct {
 	ClusterID string    `json:"cluster_id"`
 	From      time.Time `json:"from"`
@@ -53,7 +53,7 @@ func (r BackupsReport) logOf(cluster string) LogSummary {
 	return LogSummary{}
 }
 
-// For returns what the checks of a cluster need.
+// For converts the report to doctor's input for the given cluster.
 func (r BackupsReport) For(cluster string) doctor.Backups {
 	b := doctor.Backups{Store: r.Store}
 	if r.Error != "" {
@@ -70,7 +70,7 @@ func (r BackupsReport) For(cluster string) doctor.Backups {
 	return b
 }
 
-// backupsOf returns what the last poll found of the cluster on the screen.
+// backupsOf returns the displayed cluster's backups, as of the last poll.
 func backupsOf(in viewmodel.TabInput) doctor.Backups {
 	report, polled := viewmodel.DataOf[BackupsReport](in.Report())
 	if !polled {
@@ -84,8 +84,8 @@ func backupsOf(in viewmodel.TabInput) doctor.Backups {
 // Backups returns what the last poll found, for the verdict.
 func (Tab) Backups(in viewmodel.TabInput) doctor.Backups { return backupsOf(in) }
 
-// recoveryAge says how old the recovery point is. The end of a copied log moves on between two reads of the store, so its age
-// is that at the last read.
+// recoveryAge formats the recovery point's age. A copied log keeps advancing between reads of the store, so
+// its age is given as of the last read.
 func recoveryAge(b doctor.Backups, now time.Time) string {
 	age := now.Sub(b.RecoveryPoint())
 	if b.RecoveryPoint().Equal(b.LogEnd) {
@@ -94,8 +94,8 @@ func recoveryAge(b doctor.Backups, now time.Time) string {
 	return words.WholeSeconds(age) + " ago"
 }
 
-// RecoveryPoint returns the recovery point for the first tab. Its text is empty if the context names no store, or that has not
-// been read yet.
+// RecoveryPoint returns the recovery point for the Cluster tab. Its text is empty if the context has no store
+// or the store has not been read yet.
 func (Tab) RecoveryPoint(in viewmodel.TabInput) viewmodel.Cell {
 	switch b := backupsOf(in); {
 	case b.Store == "":
@@ -113,7 +113,7 @@ func (Tab) RecoveryPoint(in viewmodel.TabInput) viewmodel.Cell {
 	}
 }
 
-// backupsSection lists the backups of this cluster, after the point to which it can be restored.
+// backupsSection shows the cluster's recovery point, followed by its backups.
 func backupsSection(in viewmodel.TabInput) viewmodel.Section {
 	const moment = "2006-01-02 15:04:05Z"
 	s := viewmodel.Section{Title: "backups"}

@@ -6,7 +6,7 @@ import (
 	"github.com/tidaldb/tidal/tui/words"
 )
 
-// The checks that need nobody's attention share a row for each result, so that they do not bury those that do.
+// Passing and unknown checks are each collapsed into one row, so that they do not bury the failing ones.
 const (
 	foldKind   = "checks"
 	passedRow  = "passed"

@@ -12,8 +12,8 @@ import (
 	"github.com/tidaldb/tidal/tui/words"
 )
 
-// Tab shows the findings of doctor and the backups. The findings are computed from the status on the screen,
-// so they cannot contradict it; only the store of the backups is polled.
+// Tab shows doctor's findings and the backups. The findings are computed from the displayed status, so they
+// cannot contradict it. Only the backup store is polled.
 type Tab struct{}
 
 // Title implements viewmodel.Tab.
@@ -27,10 +27,11 @@ func (Tab) Query(in viewmodel.TabInput) (viewmodel.Query, time.Duration) {
 	return viewmodel.Query{}, time.Minute
 }
 
-// Problem implements viewmodel.Tab. A warning makes no dot, as it does not change the exit code of doctor.
+// Problem implements viewmodel.Tab. Warnings do not mark the tab, just as they do not affect doctor's exit
+// code.
 func (Tab) Problem(in viewmodel.TabInput) viewmodel.Problem {
 	for _, f := range examine(in) {
-		// The first tab tells a planned transfer of leadership from a failure.
+		// Defer to the Cluster tab, which can tell a planned leadership transfer from a failure.
 		planned := (f.Check == "no_leader" || f.Check == "leaders_disagree") && findingSeverity(f) > in.Cluster.Severity
 		if f.Fails() && !planned && !isOfJoin(in.Status, f) {
 			return viewmodel.Problem{Severity: findingSeverity(f), Sentence: f.Claim()}
@@ -90,7 +91,7 @@ func (Tab) Page(in viewmodel.TabInput) viewmodel.Page {
 			passed = append(passed, f)
 		}
 
-		// A filter looks for single checks, so it unfolds them.
+		// Filtering applies to individual checks, so it expands the collapsed rows.
 		if f.Bad() || in.Filter != "" {
 			p.Rows = append(p.Rows, findingRow(f))
 		}
@@ -141,7 +142,8 @@ func findingResult(f doctor.Finding) viewmodel.Cell {
 	return viewmodel.Cell{Mark: viewmodel.MarkUp, Text: "ok", Tone: viewmodel.ToneOK}
 }
 
-// findingSection puts the command early, so that it is visible in the few lines below the list of a small screen.
+// findingSection returns f's detail. The command comes early, so that it is visible in the few lines below
+// the list on a small screen.
 func findingSection(f doctor.Finding) viewmodel.Section {
 	s := viewmodel.Section{Title: f.Check}
 	if bound := f.Bound(); bound != "" {
@@ -160,7 +162,7 @@ func findingSection(f doctor.Finding) viewmodel.Section {
 	return s
 }
 
-// findingHistory charts the value that a check measures, as far as the statuses of the past have it.
+// findingHistory charts the check's measured value across past status samples.
 func findingHistory(in viewmodel.TabInput, f doctor.Finding) viewmodel.Section {
 	symptom := doctor.Named(f.Check)
 	s := in.HistorySection("measured value", 2, func(st *api.Status) float64 {
@@ -173,7 +175,7 @@ func findingHistory(in viewmodel.TabInput, f doctor.Finding) viewmodel.Section {
 	return s
 }
 
-// measuredSection shows the values of each member, of which a finding has only the worst.
+// measuredSection shows every member's values, whereas a finding reports only the worst.
 func measuredSection(st *api.Status) viewmodel.Section {
 	s := viewmodel.Section{Title: "members", Extra: true, Table: viewmodel.Table{Columns: []viewmodel.Column{
 		{Title: "MEMBER", Flex: true, Want: 8}, {Title: "BEHIND", Right: true}, {Title: "CLOCK", Width: 6, Right: true}, {Title: "DISK FREE", Right: true}, {Title: "VERSION", Drop: 1},

@@ -1,5 +1,3 @@
-// Package data is the tab Data of the console: the collections, a search, and the feed of a user. It is computed from the
-// reports of polls, with pure functions.
-//
-// Callers: tui shows the Tab, and ctl/verbs answers each Query with a Report.
+// Package data implements the console's Data tab, which shows collections, search results and a user's
+// personalized feed. The tab is a pure function of the poll results.
 package data

@@ -13,13 +13,13 @@ import (
 	"github.com/tidaldb/tidal/tui/words"
 )
 
-// Items is the response to a search or a ranking, reduced to what a list shows. An item can have 64 KiB, and the
-// console keeps the reports of five minutes.
+// Items is a search or feed response, reduced to what the list displays. This saves memory, because an item
+// can be 64 KiB and the console keeps five minutes of reports.
 type Items struct {
-	Columns    []string `json:"columns,omitempty"` // names of attributes
+	Columns    []string `json:"columns,omitempty"` // attribute names
 	Items      []Item   `json:"items"`
-	Summary    string   `json:"summary,omitempty"`    // of a search: its matches and corrections
-	Personal   bool     `json:"personal,omitempty"`   // a ranking is for one user
+	Summary    string   `json:"summary,omitempty"`    // a search's match count and typo corrections
+	Personal   bool     `json:"personal,omitempty"`   // the feed is personalized
 	Incomplete string   `json:"incomplete,omitempty"` // what the result lacks
 }
 
@@ -28,9 +28,9 @@ type Item struct {
 	ID     string   `json:"id"`
 	Title  string   `json:"title,omitempty"`
 	Score  float64  `json:"score"`
-	Values []string `json:"values,omitempty"` // by Items.Columns
+	Values []string `json:"values,omitempty"` // parallel to Items.Columns
 	Reason string   `json:"reason,omitempty"`
-	Parts  []Share  `json:"parts,omitempty"` // of the score
+	Parts  []Share  `json:"parts,omitempty"` // score breakdown
 }
 
 // Share is a part of a score.
@@ -39,13 +39,13 @@ type Share struct {
 	Score float64 `json:"score"`
 }
 
-// The limits of a list: its columns of attributes, and the characters of a value other than the title.
+// The maximum number of attribute columns, and the maximum length of values other than the title.
 const (
 	itemColumns = 4
 	valueRunes  = 20
 )
 
-// ItemsFound reduces the response to a search.
+// ItemsFound converts a search response to Items.
 func ItemsFound(a api.SearchAnswer) Items {
 	var list Items
 	var attrs []json.RawMessage
@@ -76,7 +76,8 @@ func ItemsFound(a api.SearchAnswer) Items {
 	return list
 }
 
-// ItemsRanked reduces the response to a ranking. titles has the titles of the items that are reasons, as far as known.
+// ItemsRanked converts a feed response to Items. titles maps the ids of items cited in explanations to their
+// titles, where known.
 func ItemsRanked(a api.FeedAnswer, titles map[string]string) Items {
 	list := Items{Incomplete: resultLacks(a.Degraded, nil, a.UnavailableShards), Personal: a.Order == api.OrderPersonal}
 	var attrs []json.RawMessage
@@ -96,7 +97,7 @@ func ItemsRanked(a api.FeedAnswer, titles map[string]string) Items {
 	return list
 }
 
-// resultLacks says what a result lacks; empty: nothing.
+// resultLacks describes what is missing from a result, or returns "" if it is complete.
 func resultLacks(degraded bool, indexing *api.Indexing, missing []api.UnavailableShard) string {
 	var parts []string
 	if len(missing) > 0 {
@@ -143,7 +144,8 @@ func (list *Items) describe(raw []json.RawMessage) {
 	}
 }
 
-// table lists the items. A column of reasons with the given title takes the place of the attributes, if there are reasons.
+// table lists the items. If they have explanations, a single column with the given title shows those instead
+// of the attributes.
 func (list Items) table(reasons string) viewmodel.Table {
 	t := viewmodel.Table{Columns: []viewmodel.Column{{Title: "ITEM"}, {Title: "TITLE", Width: 24, Flex: true}, {Title: "SCORE", Right: true}}}
 	explained := reasons != "" && slices.ContainsFunc(list.Items, func(x Item) bool { return x.Reason != "" })

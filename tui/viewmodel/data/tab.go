@@ -13,30 +13,31 @@ import (
 	"github.com/tidaldb/tidal/tui/words"
 )
 
-// Tab lists the collections, and in one of them the results of a search or the feed of a user.
+// Tab lists the collections, and shows search results or a user's feed for one of them.
 type Tab struct{}
 
-// Query is what a viewmodel.Query of this tab asks for. An empty Collection or Item stands for the first of its list.
+// Query is the decoded form of this tab's viewmodel.Query. An empty Collection or Item selects the first in
+// the list.
 type Query struct {
-	Mode       string // empty: the list of collections
+	Mode       string // empty for the collection list
 	Collection string
-	Text       string // the words of a search, or a user
+	Text       string // search query or user id
 	Item       string // the selected one
 }
 
-// QueryOf reads a query of this tab.
+// QueryOf decodes q, a query from this tab.
 func QueryOf(q viewmodel.Query) Query {
 	mode, item, _ := strings.Cut(q.Kind, "/")
 	return Query{Mode: mode, Collection: q.Name, Text: q.Text, Item: item}
 }
 
-// The modes of Tab beside the list of collections.
+// The tab's modes, other than the default collection list.
 const (
 	ModeSearch = "search"
 	ModeUser   = "user"
 )
 
-// The kinds of its rows.
+// Row kinds.
 const (
 	collectionKind = "collection"
 	itemKind       = "item"
@@ -44,21 +45,21 @@ const (
 
 const period = 2 * time.Second
 
-// Report is the data of a poll of Tab.
+// Report is the Data tab's poll result.
 type Report struct {
-	// Collections and Schema, of the selected collection, are only in the report for the list of collections.
+	// Collections and Schema are set only for the collection list. Schema describes the selected collection.
 	Collections []api.CollectionSize  `json:"collections,omitempty"`
-	Uncounted   bool                  `json:"uncounted,omitempty"` // the member is too old to list and count collections
+	Uncounted   bool                  `json:"uncounted,omitempty"` // the member's version cannot list or count collections
 	Schema      *api.CollectionAnswer `json:"schema,omitempty"`
 
-	List Items `json:"list"` // the results, or the top of the selected collection
+	List Items `json:"list"` // the results, or the selected collection's top items
 
-	// Top is the top of the collection, below a list that leaves room for it.
+	// Top holds the collection's top items, which are shown below a short result list.
 	Top *Items `json:"top,omitempty"`
 
 	Item    *api.ItemAnswer `json:"item,omitempty"`
 	Similar *Items          `json:"similar,omitempty"`
-	// DetailError says why the parts about the selected row are missing.
+	// DetailError explains why the selected row's details are missing.
 	DetailError string `json:"detail_error,omitempty"`
 }
 
@@ -76,8 +77,8 @@ func (Tab) Problem(in viewmodel.TabInput) viewmodel.Problem {
 	return viewmodel.Problem{}
 }
 
-// shownData returns the report for the page. While a response is on its way, that is the one before, but never one of
-// another mode or collection.
+// shownData returns the newest report for the current mode and collection, so that the previous results stay
+// visible while a request is in flight.
 func shownData(in viewmodel.TabInput) viewmodel.Report {
 	for _, r := range slices.Backward(in.Reports) {
 		if q := QueryOf(r.Query); q.Mode == in.Mode && (in.Mode == "" || q.Collection == in.Subject) {
@@ -135,7 +136,7 @@ func (Tab) Page(in viewmodel.TabInput) viewmodel.Page {
 	p.Keys = []viewmodel.Key{{Key: "/", Word: "search"}, {Key: "u", Word: "user's feed"}}
 	switch {
 	case in.Open:
-		p.Keys = nil // The footer needs the room for the way back.
+		p.Keys = nil // Leave room in the footer for the esc key.
 	case in.Mode == "":
 		p.Keys = append(p.Keys, viewmodel.Key{Key: "enter", Word: "items"})
 	default:
@@ -189,7 +190,8 @@ func collectionsPage(r viewmodel.Report) viewmodel.Page {
 	return p
 }
 
-// unreadSection stands for a detail that is on its way, or that was not read for a reason.
+// unreadSection returns a placeholder for a detail that is still loading or, if reason is set, has failed to
+// load.
 func unreadSection(title, reason string) viewmodel.Section {
 	s := viewmodel.Section{Title: title}
 	if reason != "" {

@@ -1,5 +1,3 @@
-// Package feeds is the tab Feeds of the console: the change feeds with their lag, and the newest changes of the selected one.
-// It is computed from the reports of polls, with pure functions.
-//
-// Callers: tui shows the Tab, and ctl/verbs makes each Report.
+// Package feeds implements the console's Feeds tab, which shows the change feeds, their consumer lag and the
+// selected feed's newest changes. The tab is a pure function of the poll results.
 package feeds

@@ -18,7 +18,7 @@ import (
 // viewmodel.Query.Name is that feed.
 type Tab struct{}
 
-// Report is the data of a poll of Tab.
+// Report is the Feeds tab's poll result.
 type Report struct {
 	Feeds []api.Feed `json:"feeds"`
 	Tail  Tail       `json:"tail,omitzero"` // only while the tab is visible
@@ -41,7 +41,8 @@ func (Tab) Query(in viewmodel.TabInput) (viewmodel.Query, time.Duration) {
 	return viewmodel.Query{Name: in.Selected.Name}, period
 }
 
-// Problem implements viewmodel.Tab. A paused feed is no problem, because an operator has decided it.
+// Problem implements viewmodel.Tab. A paused feed is not a problem, because an operator paused it
+// deliberately.
 func (Tab) Problem(in viewmodel.TabInput) (worst viewmodel.Problem) {
 	report, _ := viewmodel.DataOf[Report](in.Report())
 	for _, f := range report.Feeds {
@@ -157,7 +158,7 @@ func feedState(f api.Feed) viewmodel.Cell {
 	return viewmodel.Cell{Text: f.State, Tone: viewmodel.ToneOf(severity), Mark: [...]viewmodel.Mark{viewmodel.Info: viewmodel.MarkUp, viewmodel.Warn: viewmodel.MarkSlow, viewmodel.Crit: viewmodel.MarkDown}[severity]}
 }
 
-// feedLag returns the lag as a time. A member of an earlier version does not report one.
+// feedLag formats f's lag as a duration, which earlier versions do not report.
 func feedLag(f api.Feed) string {
 	switch {
 	case f.Lag == nil:
@@ -201,7 +202,7 @@ func feedFacts(f api.Feed, now time.Time) viewmodel.Section {
 		state.Text += ": " + f.HeldBy
 	}
 	s.AddCell("state", state)
-	if f.State != api.FeedFailing { // Otherwise the state has it.
+	if f.State != api.FeedFailing { // A failing feed's state already includes the error.
 		s.Add("last error", f.LastError)
 	}
 	s.Add("expiring", f.Expiring)
@@ -268,7 +269,7 @@ func feedLagValue(f api.Feed) float64 {
 func feedChart(f api.Feed, reports []viewmodel.Report) viewmodel.Section {
 	var lag, growth viewmodel.Series
 	var before time.Time
-	var end float64 // of the log, at the time before
+	var end float64 // last log index in the previous report
 	for _, r := range reports {
 		report, _ := viewmodel.DataOf[Report](r)
 		i := slices.IndexFunc(report.Feeds, func(x api.Feed) bool { return x.Name == f.Name })

@@ -12,7 +12,7 @@ import (
 	"github.com/tidaldb/tidal/tui/viewmodel"
 )
 
-// tailChanges is how many changes a Tail keeps: enough for a high screen.
+// tailChanges is how many changes a Tail keeps, which is enough to fill a tall screen.
 const tailChanges = 64
 
 // Tail is the newest changes of a feed.
@@ -36,7 +36,7 @@ type TailChange struct {
 	What       string    `json:"what,omitempty"`
 }
 
-// Add returns the tail with further changes, which are in the order of the log. It does not change t.
+// Add returns a copy of t that includes changes, which must be in log order.
 func (t Tail) Add(changes []api.Change) Tail {
 	var all []TailChange
 	for _, c := range slices.Backward(changes[max(0, len(changes)-tailChanges):]) {
@@ -99,7 +99,7 @@ func changeTone(kind string) viewmodel.Tone {
 	return viewmodel.ToneStrong
 }
 
-// summaries says what the changes consist of, if there are any.
+// summaries breaks the changes down by kind and by item. It returns nil if there are none.
 func (t Tail) summaries() []viewmodel.Section {
 	if len(t.Changes) == 0 {
 		return nil

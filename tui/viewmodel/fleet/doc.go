@@ -1,8 +1,7 @@
-// Package fleet is the screen of `tidalctl fleet top`: the clusters that report to an event hub, the worst first.
+// Package fleet is the view model for `tidalctl fleet top`, which lists the clusters that report to an event
+// hub, least healthy first.
 //
-// An Index makes each List from the one before, a Query chooses its Rows, and Build makes the Screen of those that are visible.
-// Only the first two steps depend on the number of clusters, so the caller runs them in the background. The package reads no
-// clock and starts no goroutine.
-//
-// Callers: ctl/verbs makes the lists, tui chooses the rows, and tui/view draws the screen.
+// An Index builds each List incrementally, a Query selects Rows from it, and Build turns the visible rows
+// into a Screen. Only the first two steps get slower as the fleet grows, so callers should run them in the
+// background. The package does not read the clock or start goroutines.
 package fleet

@@ -10,10 +10,10 @@ import (
 	"github.com/tidaldb/tidal/tui/viewmodel"
 )
 
-// healthOrder are the healths of clusters, the worst first, as the hub orders them.
+// healthOrder lists the health levels from worst to best, in the same order as the hub.
 var healthOrder = [...]string{api.HealthCritical, api.HealthUnknown, api.HealthDegraded, api.HealthOK}
 
-// healthCounts are numbers of clusters, in the order of healthOrder.
+// healthCounts holds the number of clusters at each level in healthOrder.
 type healthCounts [len(healthOrder)]int
 
 func (c healthCounts) total() int { return c[0] + c[1] + c[2] + c[3] }
@@ -22,7 +22,7 @@ func (c healthCounts) total() int { return c[0] + c[1] + c[2] + c[3] }
 type cluster struct {
 	api.ClusterEvent
 	rank   int    // index in healthOrder
-	values string // of its labels, in the order of their names
+	values string // label values, sorted by label name
 	text   string // what a filter searches, in lower case
 }
 
@@ -44,17 +44,17 @@ func clustersByHealth(a, b *cluster) int {
 	return cmp.Or(cmp.Compare(a.rank, b.rank), b.Since.Compare(a.Since), clustersByName(a, b))
 }
 
-// List is one state of a fleet. It never changes, so a screen can read it while the next one is made.
+// List is an immutable snapshot of a fleet, so the screen can read it while the next one is being built.
 type List struct {
 	byName, byHealth       []*cluster
 	counts                 healthCounts
 	groups                 []labelGroup // the worst first
-	nameBytes, valuesBytes int          // of the longest so far, so that columns keep their width while the list scrolls
+	nameBytes, valuesBytes int          // longest lengths seen, so that columns keep their width while scrolling
 	full                   bool
 	stale                  *api.FleetStale
 }
 
-// Stale returns the list with the reason why it may lack changes; with nil, the list itself.
+// Stale returns a copy of l that is marked stale for the reason why. If why is nil, it returns l.
 func (l *List) Stale(why *api.FleetStale) *List {
 	if why == nil {
 		return l
@@ -64,16 +64,16 @@ func (l *List) Stale(why *api.FleetStale) *List {
 	return &marked
 }
 
-// labelGroup counts the clusters that have one value of a label.
+// labelGroup counts the clusters that share a label value.
 type labelGroup struct {
 	label  string // name=value
 	counts healthCounts
 }
 
-// maxGroups is more than a screen has lines for.
+// maxGroups limits the label groups that are kept. It is more than fit on a screen.
 const maxGroups = 100
 
-// Worst returns a list that counts all clusters of a status, but has only its rows.
+// Worst returns a partial list that contains only the rows in s, but has the whole fleet's counts.
 func Worst(s api.FleetStatus) *List {
 	l := new(Index).Apply(s.Rows, s.Full)
 	if s.More > 0 {
@@ -104,15 +104,16 @@ func (l *List) find(name string) *cluster {
 	return l.byName[at]
 }
 
-// Index makes each list of a fleet from the one before, without sorting all clusters again. The zero value is an empty
-// fleet. It is not safe for concurrent use.
+// Index builds each List incrementally from the previous one, without re-sorting all clusters. The zero value
+// is an empty fleet. It is not safe for concurrent use.
 type Index struct {
 	list   *List
 	labels map[string]healthCounts // by name=value
 }
 
-// Apply returns the list after the changes, which has at most one event for each cluster. An event with Removed set removes
-// its cluster. full says that the hub refuses further clusters. If nothing has changed, the list is the same as before.
+// Apply returns the list that results from changes, which must contain at most one event per cluster. An
+// event with Removed set removes its cluster. full means that the hub is rejecting new clusters. If nothing
+// has changed, Apply returns the previous list.
 func (x *Index) Apply(changes []api.ClusterEvent, full bool) *List {
 	if x.list == nil {
 		x.list, x.labels = &List{}, map[string]healthCounts{}
@@ -155,8 +156,8 @@ func (x *Index) count(l *List, c *cluster, by int) {
 	}
 }
 
-// worstGroups returns the values of labels with the most clusters in trouble. In a large fleet it leaves out values that
-// only one cluster has, such as host names, which say nothing that the row of that cluster does not.
+// worstGroups returns the label values with the most unhealthy clusters. In a large fleet, it omits values
+// that are unique to one cluster, such as host names, because they add nothing to that cluster's row.
 func (x *Index) worstGroups(clusters int) []labelGroup {
 	var groups []labelGroup
 	for label, counts := range x.labels {
@@ -170,7 +171,8 @@ func (x *Index) worstGroups(clusters int) []labelGroup {
 	return slices.Clone(groups[:min(len(groups), maxGroups)])
 }
 
-// patchClusters returns a copy of sorted without gone and with added. It sorts these two.
+// patchClusters returns a copy of sorted with gone removed and added merged in. It sorts gone and added in
+// place.
 func patchClusters(sorted, gone, added []*cluster, order func(a, b *cluster) int) []*cluster {
 	slices.SortFunc(gone, order)
 	slices.SortFunc(added, order)
@@ -195,9 +197,9 @@ func patchClusters(sorted, gone, added []*cluster, order func(a, b *cluster) int
 
 // Query chooses and orders the rows of a list. Equal queries have equal rows.
 type Query struct {
-	List   *List  // nil: none was read yet
-	Filter string // a part of the name, health, text or name=value of a label; after "!", the other clusters
-	ByName bool   // otherwise the worst come first, and among equals the one whose health changed last
+	List   *List  // nil until the first list has loaded
+	Filter string // substring of the name, health, text or a name=value label; a leading "!" negates it
+	ByName bool   // if false, sort worst first, then by most recent health change
 }
 
 // Rows are the clusters that a query has chosen.

@@ -13,36 +13,36 @@ import (
 	"github.com/tidaldb/tidal/tui/words"
 )
 
-// State is what the screen of a fleet is made from.
+// State is the input for building the fleet screen.
 type State struct {
 	Rows   Rows
 	ReadAt time.Time // when the hub last responded
-	Failed error     // of the newest attempt to read the fleet
+	Failed error     // error from the latest attempt to read the fleet
 
 	Cursor, Top int // the selected row, and the first one on the screen
 
-	History       api.ClusterHistory // of any cluster; it is only shown if that is the selected one
+	History       api.ClusterHistory // shown only if it belongs to the selected cluster
 	HistoryFailed error
 
 	Contexts map[string]bool     // the names of the contexts
-	Commands func(string) string // makes commands ready to be pasted; nil: they are
+	Commands func(string) string // optional; rewrites commands so that they can be pasted
 
-	Filter             string // as it is typed; Rows may still be of an earlier one
+	Filter             string // current input; Rows may still reflect an earlier filter
 	Typing             bool
 	ShowDetail, Paused bool
 	Message            string
 	Keys               []viewmodel.Key
-	Help               []string // empty: it is closed
+	Help               []string // empty while the help is closed
 }
 
-// Command returns the command that shows the events of the selected cluster; empty: there is none.
+// Command returns the command that shows the selected cluster's events, or "" if none is selected.
 func (s State) Command() string {
 	name := s.Rows.At(s.Cursor).Cluster
 	if name == "" {
 		return ""
 	}
 	command := "tidalctl fleet events "
-	if s.Commands != nil { // without the name, which it must not edit
+	if s.Commands != nil { // Rewrite before appending the name, which must not be altered.
 		command = s.Commands(command)
 	}
 	if name[0] == '-' {
@@ -51,33 +51,33 @@ func (s State) Command() string {
 	return command + words.Quote(name)
 }
 
-// Screen is what the screen of a fleet shows.
+// Screen is the content of the fleet screen.
 type Screen struct {
-	// Shared has the parts that this screen has in common with that of a cluster: badge, clock, footer and help.
+	// Shared holds the parts that the cluster screen also has: the badge, clock, footer and help.
 	Shared viewmodel.Screen
 
 	Total   string   // like "3 clusters"
 	Healths []Health // the worst first
-	Notice  string   // why the values are old or incomplete; empty: they are neither
+	Notice  string   // why the values are stale or incomplete, if they are
 
-	Known                  int             // clusters, whether they match the filter or not
-	Rows                   []viewmodel.Row // those on the screen: name, context, health, since, labels, why
+	Known                  int             // number of clusters before filtering
+	Rows                   []viewmodel.Row // visible rows: name, context, health, since, labels, why
 	At                     int             // index in Rows of the selected row
 	NameWidth, LabelsWidth int             // enough for every cluster
-	Place                  string          // of the cursor, like "3 of 100 match eu"
+	Place                  string          // cursor position, such as "3 of 100 that match eu"
 	Order                  string
-	Hidden                 string // the critical clusters that the filter hides; empty: none
+	Hidden                 string // warning that the filter hides critical clusters, if it does
 	Empty                  string // why there are no rows
 
 	ShowDetail  bool
-	Selected    string // the name of the cluster; empty: none
+	Selected    string // name of the selected cluster, if any
 	Detail      []viewmodel.Field
 	History     viewmodel.Table // the newest event first
 	HistoryNote string          // why there is no history
 	Groups      []Group
 }
 
-// Health is how many clusters have a health.
+// Health is the number of clusters at one health level.
 type Health struct {
 	Name     string
 	Severity viewmodel.Severity
@@ -85,13 +85,14 @@ type Health struct {
 	Count    int
 }
 
-// Group is the clusters that have one value of a label.
+// Group summarizes the clusters that share a label value.
 type Group struct {
 	Label   string // name=value
 	Healths []Health
 }
 
-// Build makes the screen at a time, with up to height rows. Its cost does not depend on the number of clusters.
+// Build returns the screen as of now, with up to height rows. Its cost does not depend on the number of
+// clusters.
 func Build(s State, now time.Time, height int) Screen {
 	f := Screen{
 		Shared: viewmodel.Screen{
@@ -135,7 +136,7 @@ func Build(s State, now time.Time, height int) Screen {
 	return f
 }
 
-// StaleNotice says since when the data of a hub is stale, and why.
+// StaleNotice describes when and why a hub's data became stale.
 func StaleNotice(s api.FleetStale, now time.Time) string {
 	if s.Since == nil {
 		return "stale for an unknown time: " + s.Detail
@@ -143,7 +144,7 @@ func StaleNotice(s api.FleetStale, now time.Time) string {
 	return fmt.Sprintf("stale since %s (%s ago): %s", s.Since.UTC().Format(time.RFC3339), words.Age(now.Sub(*s.Since)), s.Detail)
 }
 
-// healths returns the healths that any cluster has, the worst first.
+// healths returns the non-zero counts, worst level first.
 func (c healthCounts) healths() []Health {
 	var all []Health
 	for rank, name := range healthOrder {
@@ -231,7 +232,7 @@ func (f *Screen) addSelection(s State, now time.Time) {
 	}
 }
 
-// healthCell is a health as a shape.
+// healthCell returns the symbol for a health level.
 func healthCell(health string) viewmodel.Cell {
 	return viewmodel.Cell{Mark: healthMark(health), Tone: viewmodel.ToneOf(severityOf(health))}
 }

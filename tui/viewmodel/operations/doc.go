@@ -1,5 +1,3 @@
-// Package operations is the tab Operations of the console: the faults in force, the operations of all members, and the drills
-// that can be run. It is computed from the status and the reports of polls, with pure functions.
-//
-// Callers: tui shows the Tab, and ctl/verbs makes each Report and DrillPlan.
+// Package operations implements the console's Operations tab, which shows active faults, all members'
+// operations and the available drills. The tab is a pure function of the status and the poll results.
 package operations

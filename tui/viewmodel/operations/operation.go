@@ -16,7 +16,7 @@ import (
 	"github.com/tidaldb/tidal/tui/words"
 )
 
-// operationRow is an operation in the list. now is on the clock of the cluster, as the times of the operation are.
+// operationRow returns the list row for op. Like op's timestamps, now must come from the cluster's clock.
 func operationRow(op api.Operation, now time.Time) viewmodel.Row {
 	row := viewmodel.Row{Kind: "operation", Name: op.Op, Args: []string{op.Op}, Words: op.Member + " " + op.KeyName}
 	result := viewmodel.Dim("on " + words.Or(op.Member))
@@ -113,8 +113,8 @@ func operationDetail(op api.Operation) []viewmodel.Section {
 	return sections
 }
 
-// addResult adds the fields of an operation's result to s, whatever its kind, with those of nested objects. Fields that
-// the detail shows elsewhere, and empty ones, are left out.
+// addResult flattens the fields of any operation's result into s. It omits empty fields and those that the
+// detail already shows.
 func addResult(s *viewmodel.Section, result json.RawMessage) {
 	var fields map[string]json.RawMessage
 	if json.Unmarshal(result, &fields) != nil {

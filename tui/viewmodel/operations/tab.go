@@ -12,9 +12,10 @@ import (
 	"github.com/tidaldb/tidal/tui/words"
 )
 
-// Tab lists the faults in force, the operations of all members and the drills.
+// Tab lists the active faults, all members' operations and the drills.
 type Tab struct {
-	// Drills returns the drills with their steps for a cluster. It must be pure. nil: there are none.
+	// Drills returns the available drills and their steps for a cluster. It must be a pure function, and may
+	// be nil.
 	Drills func(api.Status) []DrillPlan
 }
 
@@ -22,20 +23,20 @@ type Tab struct {
 type DrillPlan struct {
 	Name, Goal string
 	Steps      []PlannedStep
-	Refusal    string // why it cannot run on this cluster; empty: it can
+	Refusal    string // why it cannot run on this cluster; empty if it can
 }
 
 // PlannedStep is one step of a DrillPlan.
 type PlannedStep struct{ Name, Command string }
 
-// Report is the result of a poll of the tab.
+// Report is the Operations tab's poll result.
 type Report struct {
 	Operations []api.Operation `json:"operations"`       // newest first, without dry runs
 	Older      int             `json:"older,omitempty"`  // operations that were left out
 	Silent     []string        `json:"silent,omitempty"` // members whose operations are missing
 }
 
-// troubleLasts is for how long after its end an operation that may have left something undone gives the tab a dot.
+// troubleLasts is how long the tab stays flagged after an operation that may not have completed.
 const troubleLasts = 5 * time.Minute
 
 // Title implements viewmodel.Tab.
@@ -49,8 +50,9 @@ func (Tab) Query(in viewmodel.TabInput) (viewmodel.Query, time.Duration) {
 	return viewmodel.Query{}, 10 * time.Second
 }
 
-// Problem implements viewmodel.Tab: a fault is in force, or an operation of the last five minutes may have left something
-// undone. A refusal changed nothing, and a later success of the same operation settles a failure.
+// Problem implements viewmodel.Tab. It reports an active fault, or an operation in the last five minutes that
+// may not have completed. It ignores refused operations, which changed nothing, and failures that were later
+// retried successfully.
 func (Tab) Problem(in viewmodel.TabInput) viewmodel.Problem {
 	if slices.ContainsFunc(in.Status.Regions, func(r api.Region) bool { return len(r.Faults) > 0 }) {
 		return viewmodel.Problem{Severity: viewmodel.Warn, Sentence: "An injected fault is active."}
@@ -129,7 +131,7 @@ func (t Tab) Page(in viewmodel.TabInput) viewmodel.Page {
 	return p
 }
 
-// faultGroup is the faults of one partition, on all members.
+// faultGroup collects the per-member faults that make up one partition.
 type faultGroup struct {
 	id          string
 	faults      []api.Fault

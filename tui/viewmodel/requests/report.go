@@ -1,7 +1,5 @@
-// Package requests is the console's tab Requests: which requests fail or are slow, and the single requests and log lines
-// behind each row.
-//
-// It is pure. Callers: tui shows the tab, and ctl/verbs/console answers its queries.
+// Package requests implements the console's Requests tab, which shows failing and slow requests, with the
+// individual requests and log lines behind each row. It does no I/O.
 package requests
 
 import (
@@ -13,7 +11,7 @@ import (
 	"github.com/tidaldb/tidal/tui/viewmodel"
 )
 
-// The bounds of a report, of which the console keeps five minutes.
+// Size limits for a report. The console keeps five minutes of reports.
 const (
 	mostRows    = 200
 	mostFailed  = 8
@@ -21,7 +19,7 @@ const (
 	mostLines   = 20
 )
 
-// lastMinute is the mode of the tab, and the kind of its query, that leaves out older requests.
+// lastMinute is the tab mode and query kind that shows only the last minute's requests.
 const lastMinute = "minute"
 
 // Seconds returns the period that a query asks for.
@@ -36,10 +34,10 @@ func Seconds(q viewmodel.Query) int {
 type Report struct {
 	Seconds float64       `json:"seconds"`
 	Rows    []traffic.Row `json:"rows"`
-	Omitted int           `json:"omitted,omitempty"` // rows beyond the bound
+	Omitted int           `json:"omitted,omitempty"` // number of rows beyond mostRows
 	Silent  []string      `json:"silent,omitempty"`  // the members whose requests are missing, each with the reason
 
-	// The rest describes the row that is called Selected.
+	// The remaining fields describe the row named by Selected.
 	Selected string            `json:"selected,omitempty"`
 	Failed   []traffic.Request `json:"failed,omitempty"` // newest first
 	Slowest  []traffic.Request `json:"slowest,omitempty"`
@@ -47,15 +45,16 @@ type Report struct {
 	LogError string            `json:"log_error,omitempty"`
 }
 
-// nameOf returns the name of a row, which no other row has.
+// nameOf returns a unique row name for s.
 func nameOf(s traffic.Source) string { return fmt.Sprintf("%s %q %q", s.Route, s.Collection, s.Key) }
 
-// QueryFor returns the query whose report has the single requests of a row.
+// QueryFor returns the query that fetches the individual requests for s.
 func QueryFor(s traffic.Source) viewmodel.Query {
 	return viewmodel.Query{Tab: "requests", Detail: true, Name: nameOf(s)}
 }
 
-// NewReport answers a query with what the members have reported. lines are those of their logs, oldest first.
+// NewReport builds the report for q from the members' statistics and their log lines, which must be oldest
+// first.
 func NewReport(q viewmodel.Query, members []traffic.Member, lines []traffic.Line) (r Report) {
 	for _, m := range members {
 		r.Seconds = max(r.Seconds, m.Seconds)
@@ -81,7 +80,7 @@ func NewReport(q viewmodel.Query, members []traffic.Member, lines []traffic.Line
 	traffic.SlowestFirst(singles)
 	r.Slowest = slices.Clone(singles[:min(len(singles), mostSlowest)])
 	for i := len(lines) - 1; i >= 0 && len(r.Lines) < mostLines; i-- {
-		// The line with the cause of an internal error has only the id.
+		// The line that explains an internal error carries only the request id.
 		if l := lines[i]; l.Source() == source || l.Level == "ERROR" && ids[l.RequestID()] {
 			r.Lines = append(r.Lines, l)
 		}

@@ -12,7 +12,7 @@ import (
 	"github.com/tidaldb/tidal/tui/words"
 )
 
-// recent is how long after its last error a row keeps the colour of a problem.
+// recent is how long a row stays highlighted after its last error.
 const recent = 10 * time.Second
 
 // Tab shows the requests of all members by route, collection and key.
@@ -21,7 +21,7 @@ type Tab struct{}
 // Title implements viewmodel.Tab.
 func (Tab) Title() string { return "Requests" }
 
-// Query implements viewmodel.Tab. The hidden tab polls nothing, because the status has what its dot needs.
+// Query implements viewmodel.Tab. The tab does not poll while hidden, because Problem needs only the status.
 func (Tab) Query(in viewmodel.TabInput) (viewmodel.Query, time.Duration) {
 	if !in.Visible {
 		return viewmodel.Query{}, 0
@@ -78,7 +78,7 @@ func (Tab) Page(in viewmodel.TabInput) viewmodel.Page {
 		p.Missing = "Excludes requests to " + strings.Join(report.Silent, ", ") + "."
 	}
 	if !slices.ContainsFunc(report.Rows, func(r traffic.Row) bool { return r.Failed > 0 }) {
-		p.Columns = p.Columns[:len(p.Columns)-1] // The names get the room of the error codes.
+		p.Columns = p.Columns[:len(p.Columns)-1] // Give the error column's width to the names.
 	}
 	for i := range report.Rows {
 		p.Rows = append(p.Rows, listRow(&report.Rows[i], in.Status.At))
@@ -86,7 +86,7 @@ func (Tab) Page(in viewmodel.TabInput) viewmodel.Page {
 	p.Detail = func(r viewmodel.Row) []viewmodel.Section {
 		row := &report.Rows[slices.IndexFunc(report.Rows, func(row traffic.Row) bool { return nameOf(row.Source) == r.Name })]
 		sections := []viewmodel.Section{summary(row, in.Status.At)}
-		if report.Selected != r.Name { // The next poll has the rest.
+		if report.Selected != r.Name { // The next poll will fetch the rest.
 			return sections
 		}
 		lists := []viewmodel.Section{singles("slowest", report.Slowest)}
@@ -101,7 +101,7 @@ func (Tab) Page(in viewmodel.TabInput) viewmodel.Page {
 	return p
 }
 
-// toneOf returns the colour of errors: none if they are expected or have ended.
+// toneOf returns the tone for errors, which is plain if they are all expected or no longer occurring.
 func toneOf(now time.Time, errors ...traffic.Error) viewmodel.Tone {
 	tone := viewmodel.TonePlain
 	for _, e := range errors {
@@ -133,7 +133,8 @@ func listRow(r *traffic.Row, now time.Time) viewmodel.Row {
 	return row
 }
 
-// summary puts the errors first, so that they are visible in the few lines below the list of a small screen.
+// summary describes r. Errors come first, so that they are visible in the few lines below the list on a small
+// screen.
 func summary(r *traffic.Row, now time.Time) viewmodel.Section {
 	s := viewmodel.Section{Title: r.String()}
 	for _, e := range r.Errors {
@@ -167,7 +168,7 @@ func logLines(r Report) viewmodel.Section {
 		s.Say(viewmodel.ToneDim, "None of these requests was logged. Members log failed and slow requests.")
 	}
 	for _, l := range r.Lines {
-		l.Fields = slices.DeleteFunc(slices.Clone(l.Fields), func(f traffic.Field) bool { // The detail of the row has these.
+		l.Fields = slices.DeleteFunc(slices.Clone(l.Fields), func(f traffic.Field) bool { // The row's detail already shows these.
 			return slices.Contains([]string{"route", "collection", "key", "status"}, f.Name)
 		})
 		s.Add(l.Time.UTC().Format(time.TimeOnly), l.Member+" "+l.Level+" "+l.Text())

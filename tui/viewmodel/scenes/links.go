@@ -24,7 +24,7 @@ func Unlink(s *api.Status, a, b string) {
 	s.Quorum.Spare = max(0, s.Quorum.Spare-1)
 }
 
-// brokenLink is a cluster of three whose followers have lost each other.
+// brokenLink simulates a three-member cluster whose followers cannot reach each other.
 func brokenLink(look int, s *api.Status) {
 	Measure(s)
 	if look >= looks-6 {
@@ -32,7 +32,7 @@ func brokenLink(look int, s *api.Status) {
 	}
 }
 
-// Join makes a voter a learner that has fetched a part of its snapshot, in percent.
+// Join turns the named voter into a learner that has fetched the given percentage of its snapshot.
 func Join(s *api.Status, name string, percent int64) {
 	r := Row(s, name)
 	r.Role, r.Ready, r.BootEpoch = api.RoleLearner, new(false), new(uint64(1))
@@ -52,13 +52,13 @@ func countVoters(s *api.Status, voters int) {
 	s.Quorum = api.Quorum{Voters: voters, Up: voters, Needed: needed, Spare: voters - needed}
 }
 
-// join is a cluster of three that gets a fourth member.
+// join simulates a fourth member joining a three-member cluster.
 func join(look int, s *api.Status) {
 	Measure(s)
 	Join(s, "eu-west", int64(look))
 }
 
-// seven is a cluster of seven voters. The last one is behind, and two others have lost each other.
+// seven simulates a seven-voter cluster in which the last voter lags and two others cannot reach each other.
 func seven(look int, s *api.Status) {
 	names := append(Members(6), "af-south")
 	*s = Status(names, look)

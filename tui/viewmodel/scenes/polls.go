@@ -11,10 +11,10 @@ import (
 	"github.com/tidaldb/tidal/tui/viewmodel/feeds"
 )
 
-// clearsTheScreen is what a user has stored as a title or a note.
+// clearsTheScreen is user-supplied text that contains terminal escape sequences.
 const clearsTheScreen = "x\x1b[2J\x1b]0;y\a\nz"
 
-// Feeds returns two minutes of polls of the tab Feeds, from begin on.
+// Feeds returns two minutes of Feeds tab reports, starting at begin.
 func Feeds(begin time.Time, trouble bool) (reports []viewmodel.Report) {
 	var tail []api.Change
 	for i := range 70 {
@@ -61,7 +61,7 @@ func filmAttrs(i int) json.RawMessage {
 	return raw
 }
 
-// Data returns a poll of the tab Data for the given choices.
+// Data returns a Data tab report for the given choices.
 func Data(c viewmodel.TabChoices, trouble bool) []viewmodel.Report {
 	found := api.SearchAnswer{Matches: new(50), Corrections: map[string][]string{"tokio": {"tokyo"}}}
 	ranked := api.FeedAnswer{Order: api.OrderPersonal}

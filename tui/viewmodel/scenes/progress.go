@@ -2,7 +2,7 @@ package scenes
 
 import "github.com/tidaldb/tidal/daemon/api"
 
-// Measure gives each member that responds the progress of a member that is well.
+// Measure gives each reachable member in s healthy write latencies.
 func Measure(s *api.Status) {
 	for i := range s.Regions {
 		r := &s.Regions[i]
@@ -20,7 +20,7 @@ func Measure(s *api.Status) {
 	}
 }
 
-// Impede makes a member slow or stuck at a stage, which then takes ms. The status must have been given to Measure.
+// Impede makes the named member slow or stuck at stage, with a latency of ms. Call Measure on s first.
 func Impede(s *api.Status, name, condition, stage string, ms float64) {
 	r := Row(s, name)
 	p := r.Progress

@@ -8,7 +8,7 @@ import (
 	"github.com/tidaldb/tidal/tui/viewmodel"
 )
 
-// Renamed returns a sample in which the five voters have the names of a StatefulSet: a prefix and their number.
+// Renamed returns x with the five voters named like StatefulSet pods: prefix followed by an ordinal.
 func Renamed(x viewmodel.Sample, prefix string) viewmodel.Sample {
 	var pairs []string
 	for i, name := range Members(5) {

@@ -8,7 +8,8 @@ import (
 	"github.com/tidaldb/tidal/tui/viewmodel"
 )
 
-// measure adds to each sample the vitals of the seconds since the one before, in keeping with its status.
+// measure adds vitals to each sample that cover the time since the previous one and are consistent with its
+// status.
 func measure(samples []viewmodel.Sample) {
 	for look := range samples {
 		if st := samples[look].Status; st != nil {
@@ -17,7 +18,8 @@ func measure(samples []viewmodel.Sample) {
 	}
 }
 
-// Vitals returns the given number of seconds before a look, for a cluster that was as st says throughout.
+// Vitals generates the given number of seconds of vitals, ending at sample number look, for a cluster that
+// stayed in state st.
 func Vitals(st *api.Status, look, seconds int) *api.VitalsSeries {
 	out := &api.VitalsSeries{End: st.At, Members: make([]api.MemberVitals, len(st.Regions))}
 	for ago := seconds - 1; ago >= 0; ago-- {

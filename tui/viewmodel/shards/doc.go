@@ -1,5 +1,3 @@
-// Package shards is the tab Shards of the console: a grid of shards by members, the copies that move, and how many disks
-// each shard can lose. It is computed from the status alone, with pure functions.
-//
-// Callers: tui.
+// Package shards implements the console's Shards tab, which shows a grid of shards and members, the replicas
+// being moved, and how many disks each shard can lose. The tab is a pure function of the status.
 package shards

@@ -12,11 +12,11 @@ import (
 	"github.com/tidaldb/tidal/tui/words"
 )
 
-// Tab is the grid of shards by members. The status has all that it shows. TabChoices.Subject is the member
-// whose copy is chosen.
+// Tab shows the grid of shards and members, using only the status. TabChoices.Subject is the member whose
+// replica is selected.
 type Tab struct{}
 
-// gridMembers is the most members that get a column each. With more, each copy gets a column and names its member.
+// gridMembers is the maximum number of member columns. Larger clusters get one column per replica instead.
 const gridMembers = 9
 
 // Title implements viewmodel.Tab.
@@ -25,7 +25,8 @@ func (Tab) Title() string { return "Shards" }
 // Query implements viewmodel.Tab.
 func (Tab) Query(viewmodel.TabInput) (viewmodel.Query, time.Duration) { return viewmodel.Query{}, 0 }
 
-// Problem implements viewmodel.Tab. It repeats the verdict of the status, for which a planned move is no problem.
+// Problem implements viewmodel.Tab. It follows the status's health reasons, so a planned move is not a
+// problem.
 func (Tab) Problem(in viewmodel.TabInput) viewmodel.Problem {
 	var p viewmodel.Problem
 	for _, r := range in.Status.Health.Reasons {
@@ -69,7 +70,7 @@ func shardNamed(st *api.Status, name string) (api.Shard, bool) {
 	return api.Shard{}, false
 }
 
-// copiesInOrder returns the copies in the order of the roster, which is that of the columns.
+// copiesInOrder returns s's replicas in roster order, which matches the columns.
 func copiesInOrder(st *api.Status, s api.Shard) []api.ShardCopy {
 	position := func(c api.ShardCopy) uint { // a member outside the roster is last
 		return uint(slices.IndexFunc(st.Regions, func(r api.Region) bool { return r.Name == c.Member }))
@@ -134,8 +135,8 @@ func allCopies(st *api.Status) (n int) {
 	return n
 }
 
-// shardHolders returns the members of the roster and any other member that has a copy. Of a large roster it returns
-// only those with copies.
+// shardHolders returns the roster's members, plus any others that hold a replica. For a large roster, it
+// returns only the members that hold replicas.
 func shardHolders(st *api.Status) []string {
 	var names, holders []string
 	for _, s := range st.Shards {
@@ -195,7 +196,7 @@ func shardGrid(st *api.Status, holders []string, ready []int, chosen string) vie
 	return t
 }
 
-// copyCell is the state of a copy as a shape and a word.
+// copyCell shows a replica's state as a symbol and a word.
 func copyCell(c api.ShardCopy) viewmodel.Cell {
 	switch {
 	case c.State == api.CopyReady && c.Differs:
@@ -214,7 +215,7 @@ func copyCell(c api.ShardCopy) viewmodel.Cell {
 	return viewmodel.Cell{Mark: viewmodel.MarkUnknown, Text: c.State, Tone: viewmodel.ToneWarn}
 }
 
-// canLoseCell says how many disks a shard can lose. The log does not limit that: the voters have their own count.
+// canLoseCell shows how many disks a shard can lose. It ignores the Raft quorum, which is shown separately.
 func canLoseCell(ready, placed int) viewmodel.Cell {
 	switch n := api.CanLose(placed, []int{ready}); {
 	case ready == 0:
@@ -237,7 +238,8 @@ func shardLag(s api.Shard) float64 {
 	return lag
 }
 
-// shardAdvice never suggests `shards reset`: it gives up writes, and a member with a copy may come back.
+// shardAdvice returns the suggested fix for s. It never suggests `shards reset`, because that discards writes
+// and a member with a replica may still come back.
 func shardAdvice(s api.Shard) viewmodel.Advice {
 	for _, c := range s.Copies {
 		member := words.Quote(c.Member)
@@ -254,7 +256,7 @@ func shardAdvice(s api.Shard) viewmodel.Advice {
 	return viewmodel.Advice{}
 }
 
-// copiesTable lists the copies of shards with their indexes. Those of the chosen member stand out.
+// copiesTable lists the shards' replicas and their log indexes, highlighting the chosen member.
 func copiesTable(st *api.Status, shards []api.Shard, chosen string) viewmodel.Table {
 	t := viewmodel.Table{Columns: []viewmodel.Column{
 		{Title: "SHARD", Right: true, Drop: 3}, {Title: "COPY", Flex: true, Want: 8}, {Title: "STATE", Want: 9}, {Title: "APPLIED", Right: true},
@@ -314,7 +316,7 @@ func shardDetail(in viewmodel.TabInput, r viewmodel.Row) []viewmodel.Section {
 	return append(sections, lag, in.HistorySection("ready copies", float64(allCopies(in.Status)), readyCopies))
 }
 
-// movesSection lists the copies that are on their way.
+// movesSection lists the replicas that are being transferred.
 func movesSection(st *api.Status) viewmodel.Section {
 	s := viewmodel.Section{Title: "moves", Table: viewmodel.Table{Columns: []viewmodel.Column{{}, {}, {Flex: true}, {Right: true}}}}
 	for _, shard := range st.Shards {
