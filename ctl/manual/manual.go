@@ -1,7 +1,7 @@
-// Package manual turns a tree of cobra commands into manual pages with the text of their help.
+// Package manual generates man pages from the help text of a cobra command tree.
 //
-// Both programs link it, so it imports nothing but cobra. The generator of cobra itself would add a Markdown parser to
-// them, and would fill the lines of the help, whose breaks and columns are set by hand.
+// It is linked into both tidald and tidalctl, so it depends only on cobra. Cobra's own generator would pull
+// in a Markdown parser, and would reflow help text whose line breaks and columns are laid out by hand.
 package manual
 
 import (
@@ -16,26 +16,28 @@ import (
 	"github.com/spf13/pflag"
 )
 
-// Page is one page of the manual, section 1.
+// Page is a section 1 man page.
 type Page struct {
 	File string // "tidalctl-members.1"
 	Text string // roff with the man macros
 }
 
-// Section is a titled text whose line breaks are kept.
+// Section is a titled block of preformatted text.
 type Section struct{ Title, Text string }
 
-// Options has the parts of a manual that the commands do not contain.
+// Options supplies the parts of the manual that do not come from the commands.
 type Options struct {
 	Version  string
-	Sections []Section // They end the page of the root command.
-	// RootHas completes the reference to the root's page on the other pages: "tidald(1), for exit status".
+	Sections []Section // appended to the root command's page
+	// RootHas describes the root page in the SEE ALSO section of the others, like "exit status" in
+	// "tidald(1), for exit status".
 	RootHas string
-	// Note returns a line below the description of a command, or "". It may be nil.
+	// Note, if not nil, returns an extra line to print below a command's description, or "".
 	Note func(*cobra.Command) string
 }
 
-// Pages returns one page for root and one for each command below it, which includes its sub-commands.
+// Pages returns one page for root and one for each top-level command. Subcommands appear on their parent's
+// page.
 func Pages(root *cobra.Command, o Options) []Page {
 	var pages []Page
 	for _, cmd := range append([]*cobra.Command{root}, root.Commands()...) {
@@ -82,10 +84,10 @@ func Write(dir string, pages []Page) error {
 	return nil
 }
 
-// Description returns the long text of a command, or else its short one as a sentence.
+// Description returns cmd.Long, or cmd.Short as a sentence if there is no long text.
 func Description(cmd *cobra.Command) string { return cmp.Or(cmd.Long, cmd.Short+".") }
 
-// Usage returns the placeholder for the value of a flag, which may be empty, and its meaning with the default.
+// Usage returns f's value placeholder, which may be empty, and its help text including the default.
 func Usage(f *pflag.Flag) (value, usage string) {
 	value, usage = pflag.UnquoteUsage(f)
 	if !slices.Contains([]string{"", "false", "0", "0s", "[]"}, f.DefValue) {
@@ -99,7 +101,7 @@ func pageName(cmd *cobra.Command) string { return strings.ReplaceAll(cmd.Command
 // man writes one page.
 type man struct {
 	b    strings.Builder
-	note func(*cobra.Command) string // nil: no command has a note
+	note func(*cobra.Command) string // may be nil
 }
 
 func (m *man) line(format string, args ...any) {
@@ -109,7 +111,7 @@ func (m *man) line(format string, args ...any) {
 func (m *man) section(title string)    { m.line(".SH %s", quote(title)) }
 func (m *man) subsection(title string) { m.line(".SS %s", quote(title)) }
 
-// command writes what the help of one command says, each part under a head.
+// command writes cmd's help, calling head to start each part.
 func (m *man) command(cmd *cobra.Command, head func(string)) {
 	head("SYNOPSIS")
 	m.verbatim(cmd.UseLine())
@@ -132,7 +134,7 @@ func (m *man) command(cmd *cobra.Command, head func(string)) {
 	}
 }
 
-// commands lists what is below the root.
+// commands lists the top-level commands.
 func (m *man) commands(root *cobra.Command) {
 	m.section("COMMANDS")
 	for _, cmd := range root.Commands() {
@@ -161,7 +163,7 @@ func (m *man) flag(f *pflag.Flag) {
 	m.line("%s", roff(usage))
 }
 
-// verbatim shows text with its line breaks and columns.
+// verbatim writes text, preserving its line breaks and alignment.
 func (m *man) verbatim(text string) {
 	m.line(".nf")
 	for line := range strings.Lines(strings.Trim(text, "\n") + "\n") {
@@ -170,7 +172,8 @@ func (m *man) verbatim(text string) {
 	m.line(".fi")
 }
 
-// roff escapes a line: what it shows can be pasted, and nothing in it is a request.
+// roff escapes s so that it cannot be taken for a roff request, and so that the rendered text can be pasted
+// into a shell.
 func roff(s string) string {
 	s = strings.NewReplacer(`\`, `\e`, `-`, `\-`, "`", `\(ga`, `'`, `\(aq`, `^`, `\(ha`, `~`, `\(ti`).Replace(s)
 	if s == "" || strings.HasPrefix(s, ".") {
@@ -179,7 +182,7 @@ func roff(s string) string {
 	return s
 }
 
-// quote makes one argument of a request.
+// quote quotes s as a single argument to a roff request.
 func quote(s string) string { return `"` + strings.ReplaceAll(roff(s), `"`, `\(dq`) + `"` }
 
 func lowerFirst(s string) string { return strings.ToLower(s[:1]) + s[1:] }

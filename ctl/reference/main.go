@@ -1,4 +1,4 @@
-// Command reference writes docs/reference/tidalctl.md, the reference page of tidalctl, from the help of its commands.
+// Command reference generates docs/reference/tidalctl.md from tidalctl's help text.
 package main
 
 import (
@@ -17,7 +17,7 @@ import (
 
 //go:generate go run .
 
-// file is the path of the page, seen from this directory.
+// file is the output path, relative to this directory.
 const file = "../../docs/reference/tidalctl.md"
 
 func main() {

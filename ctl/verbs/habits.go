@@ -8,8 +8,9 @@ import (
 	"github.com/tidaldb/tidal/ctl/verbs/kit"
 )
 
-// foreignWords has, for a command, the words that other tools and other people have for it. They do not run it, because they do
-// not mean quite the same, but the error suggests it. Plain synonyms, which do run a command, are a rule of package ctl.
+// foreignWords maps each command to the names that other tools use for something similar. Typing one does not
+// run the command, since the meaning is not quite the same, but the error suggests it. True synonyms, which
+// do run the command, are handled by package ctl.
 var foreignWords = map[string]string{
 	"status":             "health healthz ps ls info cluster cluster-info endpoint ping ready all lag",
 	"top":                "console dashboard ui tui monitor stats metrics watch",
@@ -60,7 +61,8 @@ var foreignWords = map[string]string{
 	"upgrade finalize":   "finish",
 }
 
-// suggest sets the foreign words of commands and of all below them. path is that of their parent, with a space at its end.
+// suggest registers foreignWords as suggestions for commands and all their subcommands. path is the parent
+// command's path, with a trailing space.
 func suggest(path string, commands []*cobra.Command) {
 	for _, cmd := range commands {
 		cmd.SuggestFor = append(cmd.SuggestFor, strings.Fields(foreignWords[path+cmd.Name()])...)
@@ -68,12 +70,13 @@ func suggest(path string, commands []*cobra.Command) {
 	}
 }
 
-// fullScreen makes a command that draws on the whole terminal refuse -v, unless the requests are written elsewhere.
+// fullScreen makes a full-screen command reject -v unless the request log is redirected away from the
+// terminal.
 func fullScreen(f *kit.Factory, cmd *cobra.Command) *cobra.Command {
 	run := cmd.RunE
 	cmd.RunE = func(cmd *cobra.Command, args []string) error {
 		verbose, _ := cmd.Flags().GetBool("verbose")
-		once, _ := cmd.Flags().GetBool("once") // Without the flag, it is false.
+		once, _ := cmd.Flags().GetBool("once") // false if cmd has no such flag
 		if verbose && !once && f.IO.ErrTTY && f.IO.OutTTY {
 			return kit.BadArgument("-v would write over the screen; redirect standard error to a file", cmd.CommandPath()+" -v 2>requests.log")
 		}

@@ -8,15 +8,16 @@ import (
 	"github.com/tidaldb/tidal/daemon/api"
 )
 
-// What the codes are about that only tidalctl has.
+// Categories for the codes that only tidalctl defines.
 const (
-	aboutAdvice  = "advice"  // the line "next" of a status
-	aboutCommand = "command" // an error of a command
+	aboutAdvice  = "advice"  // the "next" line in status output
+	aboutCommand = "command" // a command error
 )
 
 const foundByCommand = "This error comes from tidalctl itself. See its \"why\" and \"state\" lines for details."
 
-// explanations returns the codes of the members, then those of advice and of commands. Of two with one code, the first counts.
+// explanations returns the server's codes, followed by the advice and command error codes. If a code appears
+// twice, the first entry wins.
 func explanations() []api.Explanation {
 	all := api.Explanations()
 	add := func(x api.Explanation) {
@@ -45,7 +46,7 @@ func explainAdvice(r verdict.Remedy) api.Explanation {
 	return x
 }
 
-// commandCodes are the errors that tidalctl finds itself.
+// commandCodes lists the errors that originate in tidalctl.
 var commandCodes = []struct{ code, title, try string }{
 	{"authority_ends", "A certificate is due for renewal, but a new one would expire just as soon", "tidalctl rotate authority --install"},
 	{"bad_argument", "An argument or flag value is invalid", "tidalctl help COMMAND"},

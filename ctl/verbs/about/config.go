@@ -17,7 +17,7 @@ import (
 	"github.com/tidaldb/tidal/tui/words"
 )
 
-// NewConfigCmd makes "tidalctl config". changes are its commands that reach the hosts.
+// NewConfigCmd returns the "tidalctl config" command. changes are the subcommands that modify the hosts.
 func NewConfigCmd(f *kit.Factory, changes ...*cobra.Command) *cobra.Command {
 	return kit.Noun(&cobra.Command{
 		Use:     "config",
@@ -27,12 +27,12 @@ func NewConfigCmd(f *kit.Factory, changes ...*cobra.Command) *cobra.Command {
 	}, append(changes, newConfigShowCmd(f))...)
 }
 
-// configAnswer is what config show prints.
+// configAnswer is the output of "config show".
 type configAnswer struct {
 	Settings []drift.Setting `json:"settings"`
-	// Pending are the values in the members' files that take effect with a restart.
+	// Pending lists changes in the members' files that will take effect on restart.
 	Pending []drift.Change `json:"pending"`
-	// Problems has what would keep a member from starting, by its name.
+	// Problems lists the errors that would prevent each member from starting, keyed by member name.
 	Problems map[string][]string `json:"problems"`
 	reporters
 }
@@ -98,7 +98,7 @@ func (a *configAnswer) keep(wanted func(drift.Setting) bool) {
 	a.Pending = slices.DeleteFunc(a.Pending, func(c drift.Change) bool { return !slices.Contains(a.keys(), c.Key) })
 }
 
-// keepBlock keeps one setting, or those of a block.
+// keepBlock keeps only the setting or block of settings called name.
 func (a *configAnswer) keepBlock(name string) error {
 	known := a.keys()
 	a.keep(func(s drift.Setting) bool {
@@ -116,7 +116,8 @@ func (a *configAnswer) keepBlock(name string) error {
 	return &ctl.NotFoundError{Kind: "setting", Name: name, Nearest: api.Nearest(name, known), Try: []string{"tidalctl config show"}}
 }
 
-// isNotable leaves out the addresses and the paths of the members, which differ as a rule.
+// isNotable reports whether --differences shows s. Addresses and paths are expected to differ between
+// members, so they count only if a change is pending.
 func (a *configAnswer) isNotable(s drift.Setting) bool {
 	isPlace := slices.Contains([]string{"grpc_addr", "http_addr", "metrics.bind"}, s.Key) || strings.HasSuffix(s.Key, "_file")
 	return s.Differs() && !isPlace || slices.ContainsFunc(a.Pending, func(c drift.Change) bool { return c.Key == s.Key })
@@ -159,7 +160,7 @@ func configDocument(a configAnswer) output.Document {
 	}}
 }
 
-// note returns the remarks about one value of a setting.
+// note returns the NOTE cell for value v of setting s.
 func (a *configAnswer) note(s drift.Setting, v drift.Value) string {
 	var notes []string
 	switch {

@@ -13,7 +13,7 @@ import (
 	"github.com/tidaldb/tidal/daemon/api"
 )
 
-// NewContextCmd makes "tidalctl context".
+// NewContextCmd returns the "tidalctl context" command.
 func NewContextCmd(f *kit.Factory) *cobra.Command {
 	return kit.Noun(&cobra.Command{
 		Use:     "context",

@@ -115,7 +115,8 @@ files are not affected. Removing a protected context also requires -c NAME.`,
 	})
 }
 
-// noteDefault says that a context has become the default, and reports whether this terminal follows the default.
+// noteDefault prints that name is now the default context. It returns false if an environment variable
+// overrides the default.
 func noteDefault(f *kit.Factory, name string) bool {
 	f.Note(name + " is the default context")
 	variable := f.Overriding()

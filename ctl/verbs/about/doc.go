@@ -1,4 +1,3 @@
-// Package about has the commands about tidalctl itself: its version, its contexts, and the codes that it explains.
-//
-// Caller: package verbs.
+// Package about implements the version, context and explain commands, and the parts of config and keys that
+// do not modify the hosts.
 package about

@@ -21,7 +21,7 @@ import (
 	"github.com/tidaldb/tidal/daemon/auth/keyfile"
 )
 
-// NewKeysCmd makes "tidalctl keys". changes are its commands that reach the hosts.
+// NewKeysCmd returns the "tidalctl keys" command. changes are the subcommands that modify the hosts.
 func NewKeysCmd(f *kit.Factory, changes ...*cobra.Command) *cobra.Command {
 	return kit.Noun(&cobra.Command{
 		Use:   "keys",
@@ -70,7 +70,7 @@ install a key in one step.`,
 	return cmd
 }
 
-// scopedToken is a token and its end.
+// scopedToken is a signed token and its expiry time.
 type scopedToken struct {
 	Token   string    `json:"token"`
 	Expires time.Time `json:"expires"`
@@ -98,7 +98,7 @@ FILE is either the output of "keys new" or the members' key file.`,
 			if lasts < time.Second {
 				return kit.BadArgument(fmt.Sprintf("--for is %v; a token must be valid for at least 1s", lasts))
 			}
-			// An empty variable in a script must not make a token that sees everything.
+			// An unset variable in a script must not produce an unrestricted token.
 			if cmd.Flags().Changed("filter") && strings.TrimSpace(scope.Filter) == "" {
 				return kit.BadArgument("--filter is empty; leave it out if the token may see every item")
 			}
@@ -138,8 +138,8 @@ FILE is either the output of "keys new" or the members' key file.`,
 	return cmd
 }
 
-// signingKey returns the key called name in the text of a key file or, without a name, its only key. A file with a key alone needs
-// the name. The errors contain no key.
+// signingKey finds the key called name in text, the contents of a key file. name may be empty if the file has
+// exactly one named key, and is required if it holds a bare secret. Errors never include a secret.
 func signingKey(text []byte, name string) (signer, key string, err error) {
 	keys := map[string]string{}
 	for _, line := range keyfile.Lines(text) {

@@ -16,7 +16,7 @@ import (
 	"github.com/tidaldb/tidal/daemon/auth/keyfile"
 )
 
-// formerLines are lines of the key file that keep replaced secrets, and their end.
+// formerLines holds the key file lines for previous secrets, and their expiry time.
 type formerLines struct {
 	Lines []string  `json:"lines"`
 	Until time.Time `json:"until"`
@@ -51,7 +51,7 @@ including any from a recent or unfinished rotation.`,
 				return err
 			}
 
-			// The lines are meant for a file, so they get none of the layout of a table.
+			// The output is meant to be appended to a file, so skip the table formatting.
 			out := *f.Printer()
 			if out.Format.Name == output.Table || out.Format.Name == output.Wide {
 				out.Format = output.Format{Name: output.Name}
@@ -94,7 +94,7 @@ func (o formerOptions) seal(now time.Time) (a formerLines, err error) {
 	return a, nil
 }
 
-// readOld returns the secrets that are replaced. The errors contain no secret.
+// readOld returns the secrets being replaced. Errors never include a secret.
 func (o formerOptions) readOld() ([]string, error) {
 	if o.name == "" {
 		secret, err := readClientKey("old", o.oldFile)
@@ -117,7 +117,7 @@ func (o formerOptions) readOld() ([]string, error) {
 	return secrets, nil
 }
 
-// readClientKey returns the secret in the file of a flag. The errors contain no secret.
+// readClientKey reads the secret in file. flag is used in errors, which never include the secret.
 func readClientKey(flag, file string) (string, error) {
 	text, err := keyfile.Read(file, keyfile.MaxBytes)
 	if err != nil {

@@ -19,12 +19,13 @@ import (
 	"github.com/tidaldb/tidal/tui/words"
 )
 
-// keysAnswer is what keys list prints.
+// keysAnswer is the output of "keys list".
 type keysAnswer struct {
 	Credentials []drift.Credential `json:"credentials"`
-	// Uncompared says why API keys that are listed once may still have different secrets.
+	// Uncompared explains why the secrets could not be compared. If it is set, a key that is listed once may
+	// still differ between members.
 	Uncompared string `json:"uncompared,omitempty"`
-	// FormerSecrets are the replaced secrets with which members still recognize repeated writes.
+	// FormerSecrets are the previous secrets that members keep in order to recognize retried writes.
 	FormerSecrets []drift.FormerSecret `json:"former_secrets,omitempty"`
 	reporters
 }

@@ -10,7 +10,7 @@ import (
 	"github.com/tidaldb/tidal/ctl/doctor/drift"
 )
 
-// reporters says which members a comparison covers.
+// reporters records which members a comparison covers.
 type reporters struct {
 	Members    []string     `json:"members"`
 	Unreported []unreported `json:"unreported"`
@@ -30,7 +30,7 @@ func (r reporters) Incomplete() (reasons []string) {
 	return reasons
 }
 
-// cell returns some of the members for a table.
+// cell formats members for a table cell, abbreviating the full set to "all".
 func (r reporters) cell(members []string) string {
 	if len(members) > 1 && len(members) == len(r.Members) && len(r.Unreported) == 0 {
 		return "all"
@@ -38,7 +38,8 @@ func (r reporters) cell(members []string) string {
 	return strings.Join(members, ",")
 }
 
-// reported returns the setups that are known. It fails if none is, with a refusal rather than the silence of a member.
+// reported returns the setups of the members that reported one. If none did, it returns an error, preferring
+// an error response to a connection failure.
 func reported(setups []client.MemberSetup) ([]drift.Member, reporters, error) {
 	var members []drift.Member
 	r := reporters{Unreported: []unreported{}}

@@ -32,14 +32,14 @@ type backupOptions struct {
 
 	Keys    stores.Keys
 	Partial bool
-	Every   string // the period of the job that runs the command
+	Every   string // the interval between scheduled backups
 
-	Override []string // checks
+	Override []string // checks to override
 
-	noting sync.Mutex // Several files are transferred at the same time.
+	noting sync.Mutex // serializes notes from concurrent transfers
 }
 
-// NewBackupCmd makes "tidalctl backup".
+// NewBackupCmd returns the "tidalctl backup" command.
 func NewBackupCmd(f *kit.Factory) *cobra.Command {
 	cmd := &cobra.Command{
 		Use:   "backup",
@@ -68,14 +68,16 @@ covered and prints the steps.`,
 	return cmd
 }
 
-// run returns what carries out a command with a store, and a backup or another store, and prints the document.
+// run returns a RunE function that calls do and prints the resulting document. The first argument is stored
+// in o.Store, and the second, a backup id or another store, in o.ID.
 func (o *backupOptions) run(notDone string, do func(context.Context, *backupOptions) (output.Document, error)) func(*cobra.Command, []string) error {
 	return func(cmd *cobra.Command, args []string) error {
 		o.Store, o.ID = args[0], strings.Join(args[1:], "")
 		ctx, cancel := o.f.Within(cmd.Context(), 0)
 		defer cancel()
 
-		// A store in a directory sends no requests that would be reported, and its file system can hang.
+		// A directory store makes no HTTP requests that could be reported as slow, but its file system can
+		// still hang.
 		end := waits.Begin(ctx, "the backup store "+o.Store)
 		d, err := do(ctx, o)
 		end()
@@ -86,14 +88,15 @@ func (o *backupOptions) run(notDone string, do func(context.Context, *backupOpti
 	}
 }
 
-// saver returns what saves in a store, shows its progress, and keeps that in done.
+// saver returns a Saver for the store to that prints its progress and records the byte count in *done.
 func (o *backupOptions) saver(to backup.Store, done *int64) *backup.Saver {
 	return &backup.Saver{To: metered(to, o.note), Progress: o.progress(done), Waiting: func(lock string) {
 		o.f.Note("waiting for a prune of the store to finish; if it was killed, " + lock + " expires within 5 minutes")
 	}}
 }
 
-// progress shows how far a transfer is, now and then, and keeps it in done.
+// progress returns a callback that periodically prints a transfer's progress and records the byte count in
+// *done.
 func (o *backupOptions) progress(done *int64) func(backup.Progress) {
 	last := time.Now()
 	return func(p backup.Progress) {
@@ -105,14 +108,15 @@ func (o *backupOptions) progress(done *int64) func(backup.Progress) {
 	}
 }
 
-// note is Factory.Note for any goroutine.
+// note is like Factory.Note, but is safe for concurrent use.
 func (o *backupOptions) note(line string) {
 	o.noting.Lock()
 	defer o.noting.Unlock()
 	o.f.Note(line)
 }
 
-// scan opens a store that has at least one description, which may be damaged, and reads them.
+// scan opens the store and reads its backup manifests. It fails if there are none at all, not even corrupt
+// ones.
 func (o *backupOptions) scan(ctx context.Context) (backup.Store, backup.Catalog, error) {
 	store, err := o.Keys.OpenSource(o.f, o.Store)
 	if err != nil {
@@ -125,16 +129,17 @@ func (o *backupOptions) scan(ctx context.Context) (backup.Store, backup.Catalog,
 	return store, c, err
 }
 
-// noteDamage names the backups that a command leaves out.
+// noteDamage prints a note for each backup that is skipped because its manifest is corrupt.
 func (o *backupOptions) noteDamage(c backup.Catalog) {
 	for _, d := range c.Damaged {
 		o.f.Note(d.Name + " is corrupt and was skipped; replace it with a good copy, or remove it")
 	}
 }
 
-// explain adds to the headline of a command that has compared sums that its store is encrypted, and what it could check there.
+// explain extends the headline of a save, copy or verify on an encrypted store to show how the files were
+// verified.
 func (o *backupOptions) explain(ctx context.Context, d output.Document) output.Document {
-	r, _ := stores.RecipientsOf(ctx, o.Keys.Checked) // The command has used the store, so the answer is known.
+	r, _ := stores.RecipientsOf(ctx, o.Keys.Checked) // Already cached, since the command has used the store.
 	if r == nil || d.View == nil || d.Kind != "backup" && d.Kind != "backup-verify" {
 		return d
 	}

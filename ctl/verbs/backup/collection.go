@@ -23,7 +23,7 @@ import (
 	"github.com/tidaldb/tidal/tui/words"
 )
 
-// maxShownRefusals bounds the notes about refused rows.
+// maxShownRefusals limits how many rejected rows are printed.
 const maxShownRefusals = 20
 
 // collectionRestore is one run of "backup restore --collection".
@@ -32,7 +32,7 @@ type collectionRestore struct {
 	collection, as  string
 	noPersonalFeeds bool
 
-	// prepare sets the other fields.
+	// The remaining fields are set by prepare.
 	cluster   *transfer.Cluster
 	clusterID string
 	to        *transfer.Destination
@@ -41,7 +41,8 @@ type collectionRestore struct {
 	meter     *kit.Meter
 }
 
-// addTo gives the command the flags for one collection, with which it runs r instead of printing steps.
+// addTo adds the single-collection flags to cmd. With --collection, the command runs r instead of printing
+// the restore steps.
 func (r *collectionRestore) addTo(cmd *cobra.Command) {
 	r.f.Prints("collection-restore", "A collection that was restored: backup restore --collection.", restoredCollection{})
 	flags := cmd.Flags()
@@ -85,10 +86,10 @@ func (r *collectionRestore) checkFlags(given func(flag string) bool) error {
 	return nil
 }
 
-// name returns the name that the collection gets in the cluster.
+// name returns the name to restore the collection under.
 func (r *collectionRestore) name() string { return cmp.Or(r.as, r.collection) }
 
-// prepare makes all checks that need no temporary member, which takes long to start.
+// prepare runs every check that does not need the temporary member, which is slow to start.
 func (r *collectionRestore) prepare(ctx context.Context, argument string) error {
 	place, asked, err := splitTarget(argument)
 	if err != nil {
@@ -135,7 +136,8 @@ func (r *collectionRestore) prepare(ctx context.Context, argument string) error 
 	return err
 }
 
-// locate finds the data in the store. If an earlier run with the same target is unfinished, the target means what it meant then.
+// locate resolves asked to a backup and log range in store. If an unfinished run asked for the same target,
+// such as "latest", it reuses what that run resolved it to.
 func (r *collectionRestore) locate(ctx context.Context, store backup.Store, asked archive.Target) error {
 	t := asked
 	if begun, ok := r.to.Unfinished(); ok && begun.Collection == r.collection && begun.Asked == asked.String() {
@@ -160,7 +162,8 @@ func (r *collectionRestore) locate(ctx context.Context, store backup.Store, aske
 		return err
 	}
 	r.from = transfer.Origin{Collection: r.collection, Cluster: p.Backup.ClusterID, History: p.Backup.History, Target: t.String(), Asked: asked.String()}
-	// The key keeps other users of this machine from the data, and the key of the cluster from the temporary member.
+	// A random key keeps other local users away from the data, without exposing the cluster's key to the
+	// temporary member.
 	r.data = local.Backup{Store: store, Plan: p, Target: t, Env: r.f.Env, Within: local.RestoreWithin, Key: rand.Text(),
 		Downloading: r.progress(new(int64))}
 	return nil
@@ -192,12 +195,13 @@ func (r *collectionRestore) open(ctx context.Context) (job *transfer.Restore, st
 	return job, member.Stop, nil
 }
 
-// startError looks for damaged files after the temporary member has failed to start, because it reports only a text.
+// startError checks for corrupt files after the temporary member has failed to start, since the member
+// reports only an unstructured message.
 func (r *collectionRestore) startError(ctx context.Context, cause error) error {
 	if ctx.Err() != nil {
 		return context.Cause(ctx)
 	}
-	damaged, _ := r.checkRestore(ctx, r.data.Store, r.data.Plan, r.data.Target, true) // Without a finding, the cause stands.
+	damaged, _ := r.checkRestore(ctx, r.data.Store, r.data.Plan, r.data.Target, true) // If nothing is found, report the original error.
 	if len(damaged) == 0 {
 		return cause
 	}
@@ -209,7 +213,7 @@ func (r *collectionRestore) notRestored() string {
 	return "the collection " + words.Quote(r.collection) + " was not restored"
 }
 
-// explain gives an error of package transfer its exit code and its remedies.
+// explain converts an error from package transfer to one with an exit code and suggested commands.
 func (r *collectionRestore) explain(err error) error {
 	if e, ok := errors.AsType[*transfer.UnknownCollectionError](err); ok {
 		known := slices.DeleteFunc(e.Known, func(name string) bool { return strings.HasPrefix(name, api.ReservedPrefix) })
@@ -242,7 +246,7 @@ func (r *collectionRestore) besideCommand() string {
 	return line
 }
 
-// unchanged returns the error of a run that has written nothing.
+// unchanged wraps err for a run that has not written anything.
 func (r *collectionRestore) unchanged(err error) error {
 	err = r.explain(err)
 	if _, explained := errors.AsType[*ctl.ActionError](err); explained {
@@ -267,7 +271,7 @@ func (r *collectionRestore) preview(ctx context.Context, args []string) ([]api.C
 	}, nil
 }
 
-// destination says what the cluster has under the name.
+// destination describes the current state of the target collection.
 func (r *collectionRestore) destination() string {
 	if _, ok := r.to.Unfinished(); ok {
 		return fmt.Sprintf("%q is partly restored, and the restore will resume", r.name())
@@ -301,7 +305,7 @@ func (r *collectionRestore) run(ctx context.Context, argument string) error {
 	work := kit.Work{Unit: "rows", Total: job.Lines}
 	result, err := job.Run(ctx, transfer.Observer{
 		Progress: func(rows uint64) {
-			if !begun { // The first call has the rows of earlier runs.
+			if !begun { // The first call reports the rows restored by earlier runs.
 				begun, work.Earlier = true, rows
 			}
 			work.Done = rows
@@ -325,13 +329,13 @@ func (r *collectionRestore) run(ctx context.Context, argument string) error {
 	return r.f.Finish(r.report(job, result).document())
 }
 
-// stopped returns the error of a run that has begun to write.
+// stopped wraps err for a run that had already started writing.
 func (r *collectionRestore) stopped(err error) error {
 	what := "the restore of " + words.Quote(r.name()) + " has stopped"
 	stopped := &ctl.ActionError{What: what + "; run the same command to resume it", Err: r.explain(err), Effect: api.EffectUnknown,
 		State: "the collection may be incomplete; no other collection has changed"}
 	if _, conflict := errors.AsType[*transfer.ConflictError](err); conflict {
-		stopped.What, stopped.Exit = what, ctl.ExitFailed // ExitRefused would say that nothing has changed.
+		stopped.What, stopped.Exit = what, ctl.ExitFailed // ExitRefused would imply that nothing changed.
 	}
 	return stopped
 }

@@ -11,8 +11,8 @@ import (
 	"github.com/tidaldb/tidal/tui/words"
 )
 
-// deletedUsersNote says what becomes of the users who were deleted after the target. recorded is false if the cluster is known to
-// keep no tombstones.
+// deletedUsersNote explains what happens to users who were deleted after the restore target. recorded is
+// false if the cluster is known not to keep tombstones.
 func (r *collectionRestore) deletedUsersNote(recorded bool) string {
 	if !recorded || r.from.Cluster != r.clusterID {
 		return "users who were deleted after the target may come back with the collection, and must be deleted again"
@@ -20,23 +20,24 @@ func (r *collectionRestore) deletedUsersNote(recorded bool) string {
 	return "deleted users stay deleted, except those deleted before an upgrade from 0.3.0 or earlier was finalized"
 }
 
-// restoredCollection is what backup restore --collection prints.
+// restoredCollection is the output of "backup restore --collection".
 type restoredCollection struct {
-	Collection string   `json:"collection"` // in the backup
-	As         string   `json:"as"`         // in the cluster
-	Target     string   `json:"target"`     // for after the @; never "latest"
+	Collection string   `json:"collection"` // the name in the backup
+	As         string   `json:"as"`         // the name in the cluster
+	Target     string   `json:"target"`     // the pinned TARGET in STORE@TARGET; never "latest"
 	Backup     string   `json:"backup"`     // the id of the full backup
 	Sharded    bool     `json:"sharded"`
 	Items      uint64   `json:"items"`
 	Rows       uint64   `json:"rows"`    // items, totals, embeddings, hidden items and interactions
-	Refused    uint64   `json:"refused"` // rows, also of the earlier runs
-	Resumed    bool     `json:"resumed"` // an earlier run had begun
+	Refused    uint64   `json:"refused"` // rejected rows, including those from earlier runs
+	Resumed    bool     `json:"resumed"` // this run resumed an earlier one
 	Warnings   []string `json:"warnings"`
 
-	inDoubt bool // signals that clients sent during the restore may not count once
+	inDoubt bool // signals sent during the restore may not be counted exactly once
 }
 
-// report describes a restore that has ended, with all in which the collection may differ from the backup.
+// report describes a finished restore, with a warning for each way in which the collection may differ from
+// the backup.
 func (r *collectionRestore) report(job *transfer.Restore, result transfer.Result) restoredCollection {
 	out := restoredCollection{Collection: r.collection, As: r.name(), Target: r.from.Target, Backup: r.data.Plan.Backup.ID, Sharded: job.Schema.Sharded,
 		Items: job.Items, Rows: job.Rows, Refused: result.Refused, Resumed: job.Resumes, Warnings: []string{r.deletedUsersNote(job.CarriedFacts())}}
@@ -58,7 +59,8 @@ func (r *collectionRestore) report(job *transfer.Restore, result transfer.Result
 	return out
 }
 
-// meanwhileWarning says what has become of the signals that clients have sent during a restore. It is empty if there were none.
+// meanwhileWarning explains what happened to signals that clients sent during the restore. It returns "" if
+// there were none.
 func meanwhileWarning(m transfer.Meanwhile) string {
 	switch {
 	case !m.Kept:

@@ -8,23 +8,24 @@ import (
 	"github.com/tidaldb/tidal/daemon/backup/archive"
 )
 
-// detour finds another way to a target after files have turned out to be damaged, as a member does: through overlapping segments,
-// from an earlier full backup, or without the segments after a moment.
+// detour finds an alternative restore plan when files turn out to be corrupt. Like a restoring member, it can
+// use overlapping segments, start from an earlier full backup, or drop the segments after the target time.
 type detour struct {
 	store   backup.Store
 	target  archive.Target
-	avoided map[string]bool // the names of segments, and the ids of backups
+	avoided map[string]bool // segment names and backup ids
 }
 
 // newDetour returns the detour for the plan p, which leads to t.
 func newDetour(store backup.Store, p archive.Plan, t archive.Target) *detour {
-	if t.Latest { // Otherwise the latest entry would be the one before the damage.
+	if t.Latest { // Pin the index, or "latest" would come to mean the last entry before the corruption.
 		t = archive.Target{Index: p.Range.LastIndex}
 	}
 	return &detour{store: store, target: t, avoided: map[string]bool{}}
 }
 
-// around returns a plan that needs neither the damaged file of p nor one that was damaged before; false: there is none.
+// around returns a replacement for p that avoids file and every file previously reported as corrupt. It
+// returns false if there is none.
 func (d *detour) around(ctx context.Context, p archive.Plan, file string) (archive.Plan, bool) {
 	if !d.target.NeedsLog() {
 		return p, false
@@ -34,7 +35,7 @@ func (d *detour) around(ctx context.Context, p archive.Plan, file string) (archi
 	}
 	d.avoided[file] = true
 	l, err := archive.Locate(ctx, d.store, d.target)
-	if err != nil { // The caller reports the damage.
+	if err != nil { // The caller reports the corruption.
 		return p, false
 	}
 	backups := slices.DeleteFunc(l.Backups, func(b backup.Backup) bool { return d.avoided[b.ID] || b.History != p.Backup.History })

@@ -18,7 +18,7 @@ import (
 	"github.com/tidaldb/tidal/daemon/api"
 )
 
-// takeoverWithin is the longest time between two reports of a follower that works.
+// takeoverWithin is the longest interval between reports from a healthy backup follower.
 const takeoverWithin = 20 * time.Second
 
 func newBackupDisableCmd(f *kit.Factory) *cobra.Command {
@@ -66,8 +66,8 @@ func effectsOfDisabling(units []string) []string {
 	return effects
 }
 
-// ownUnits returns the backup units that root can disable on this host. It returns none if the command is about another cluster than
-// that of the host.
+// ownUnits returns the backup units that can be disabled on this host. It returns none unless the command
+// runs as root, or if it targets a different cluster from the host's.
 func ownUnits(ctx context.Context, f *kit.Factory, s api.Status) []string {
 	if _, err := os.Stat(settingsFile); err != nil || os.Geteuid() != 0 || !systemd.Runs() {
 		return []string{}
@@ -106,7 +106,7 @@ func disableBackups(ctx context.Context, f *kit.Factory, yes bool) (jobs backupJ
 		}
 	}
 
-	// The backups may have moved to another host, whose jobs must stay under watch.
+	// Backups may have moved to another host, whose jobs must still be monitored.
 	if len(units) > 0 {
 		end := waits.Begin(ctx, "a report from another backup follower")
 		jobs.Enabled = anotherFollowerReports(ctx, c.Status)
@@ -126,7 +126,8 @@ func disableBackups(ctx context.Context, f *kit.Factory, yes bool) (jobs backupJ
 	return jobs, err
 }
 
-// anotherFollowerReports reports whether the members get a report of a running follower within takeoverWithin.
+// anotherFollowerReports reports whether a running backup follower checks in with the members within
+// takeoverWithin.
 func anotherFollowerReports(ctx context.Context, status func(context.Context) (api.Status, client.Source, error)) bool {
 	ctx, cancel := context.WithTimeout(ctx, takeoverWithin)
 	defer cancel()
@@ -150,11 +151,11 @@ func anotherFollowerReports(ctx context.Context, status func(context.Context) (a
 	}
 }
 
-// backupJobs is what backup enable and backup disable print.
+// backupJobs is the output of "backup enable" and "backup disable".
 type backupJobs struct {
 	Enabled bool     `json:"enabled"`
 	Store   string   `json:"store,omitempty"`
-	Units   []string `json:"units"` // of this host, which the command has enabled or disabled
+	Units   []string `json:"units"` // the systemd units enabled or disabled on this host
 }
 
 func jobsDocument(j backupJobs) output.Document {

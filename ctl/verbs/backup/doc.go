@@ -1,4 +1,3 @@
-// Package backup has the commands that save, list, verify, copy and prune backups, follow the log, and prepare a restore.
-//
-// Caller: package verbs.
+// Package backup implements the commands that schedule, save, list, verify, copy, prune and restore backups,
+// and that archive the log for point-in-time recovery.
 package backup

@@ -73,14 +73,16 @@ members.`,
 
 type enableOptions struct{ backupOptions }
 
-// apply carries out a plan. The first backup is saved by the unit itself, so it proves that the user, the sandbox, the key and the store fit.
+// apply carries out p. The first backup runs through the systemd unit itself, which proves that the user,
+// sandbox, key and store all work together.
 func (o *enableOptions) apply(ctx context.Context, p enablePlan) error {
 	if err := o.awaitKey(ctx, p); err != nil {
 		return ctl.Failed(notEnabled, err)
 	}
 
 	if p.store.Dir != "" {
-		// A share may deny root everything, and admit the user. The first backup shows that.
+		// A network share may deny root but allow the service user, so only warn. The first backup is the
+		// real test.
 		if err := giveStore(p.store.Dir, p.user, p.group); err != nil {
 			o.f.Note(fmt.Sprintf("warning: root cannot change the store's owner to %s (uid %d): %v", serviceUser, p.user, err))
 		}
@@ -100,7 +102,7 @@ func (o *enableOptions) apply(ctx context.Context, p enablePlan) error {
 	}
 
 	for _, unit := range enabledUnits() {
-		// A follower that is running still has the former settings.
+		// Restart rather than start, because a running follower still has the previous settings.
 		if err := errors.Join(systemd.Do(ctx, unit, "enable"), systemd.Do(ctx, unit, "restart")); err != nil {
 			return kit.Halfway(notEnabled, err, "a backup was saved; "+written)
 		}
@@ -108,7 +110,7 @@ func (o *enableOptions) apply(ctx context.Context, p enablePlan) error {
 	return nil
 }
 
-// awaitKey waits until every member that responds accepts the key of the jobs. A backup may come from any of them.
+// awaitKey waits until every reachable member accepts the backup key, since any of them may serve a backup.
 func (o *enableOptions) awaitKey(ctx context.Context, p enablePlan) error {
 	credentials, err := p.host.Credentials()
 	if err != nil {

@@ -30,17 +30,17 @@ import (
 
 // enablePlan is what backup enable is about to do on this host.
 type enablePlan struct {
-	host        *ctl.Factory // reaches the member of this host as its operator
+	host        *ctl.Factory // connects to this host's member with operator credentials
 	store       stores.Destination
 	user, group int
 	endpoints   []string
 
 	keyName, key string
-	recipients   string // the text of recipientsFile; empty: the command names none
-	settings     string // the text of settingsFile
+	recipients   string // the contents of recipientsFile, or empty if none were given
+	settings     string // the contents of settingsFile
 }
 
-// plan checks all that can be checked without changing the host.
+// plan runs every check that is possible without changing the host, and returns the changes to make.
 func (o *enableOptions) plan(ctx context.Context, store string) (p enablePlan, err error) {
 	o.Store = store
 	if _, err := stores.Parse(store); err != nil {
@@ -98,7 +98,8 @@ func (o *enableOptions) plan(ctx context.Context, store string) (p enablePlan, e
 	return p, nil
 }
 
-// checkHost returns the ids of the user of the units, or an error if this process cannot enable them.
+// checkHost returns the service user's uid and gid, or an error if this process cannot enable the backup
+// units.
 func checkHost(ctx context.Context) (uid, gid int, err error) {
 	noUnits := &ctl.RefusedError{Code: "no_units", Detail: "this machine lacks systemd or the backup units; run the command on a member's host, where the package is installed"}
 	if !systemd.Runs() {
@@ -120,7 +121,7 @@ func checkHost(ctx context.Context) (uid, gid int, err error) {
 	return uid, gid, errors.Join(badUser, badGroup)
 }
 
-// readBackupKey returns the key for the jobs from the member's own file of API keys.
+// readBackupKey picks a key for the backup jobs from the local member's API key file.
 func readBackupKey(topology []byte) (name, secret string, err error) {
 	file := inHostDir(cmp.Or(bundle.LayoutOf(topology)[bundle.APIKeys], bundle.APIKeys))
 	text, err := keyfile.Read(file, keyfile.MaxBytes)
@@ -139,8 +140,8 @@ func readBackupKey(topology []byte) (name, secret string, err error) {
 	return name, secret, nil
 }
 
-// chooseBackupKey returns a key with the role backup that cannot change the cluster. During a rotation, it returns the secret that will
-// remain. The secret is empty if there is no such key.
+// chooseBackupKey returns a key that has the backup role but cannot change the cluster. During a rotation it
+// returns the new secret. secret is empty if there is no such key.
 func chooseBackupKey(keys []byte) (name, secret string) {
 	for _, line := range keyfile.Lines(keys) {
 		fields := strings.Fields(line)
@@ -165,7 +166,8 @@ func chooseBackupKey(keys []byte) (name, secret string) {
 	return name, secret
 }
 
-// checkDirectory refuses a directory that the units cannot use, or that root must not give to their user. dir is empty for a bucket.
+// checkDirectory rejects a directory that the units cannot use, or that is not safe to chown to the service
+// user. dir is empty for a bucket.
 func (o *enableOptions) checkDirectory(ctx context.Context, dir, cluster string) error {
 	if dir == "" {
 		return nil
@@ -183,7 +185,7 @@ func (o *enableOptions) checkDirectory(ctx context.Context, dir, cluster string)
 
 	var catalog backup.Catalog
 	if store, err := stores.Open(dir); err == nil {
-		catalog, _ = backup.Scan(ctx, store) // If root cannot read the store, it cannot give it away either.
+		catalog, _ = backup.Scan(ctx, store) // If root cannot read the store, it cannot chown it either.
 	}
 	all := catalog.All()
 	if foreign := foreignEntry(dir); foreign != "" && len(all) == 0 {
@@ -200,7 +202,7 @@ func (o *enableOptions) checkDirectory(ctx context.Context, dir, cluster string)
 	return nil
 }
 
-// endpointsOf returns the URLs of the members, so that backups continue while that of this host is down.
+// endpointsOf returns every member's URL, so that backups continue while the local member is down.
 func endpointsOf(s api.Status, secure bool) (endpoints []string) {
 	scheme := "http://"
 	if secure {
@@ -219,7 +221,8 @@ func endpointsOf(s api.Status, secure bool) (endpoints []string) {
 	return endpoints
 }
 
-// connectionVariables returns the variables with which the units reach the members. They name the member's own files, which rotations renew.
+// connectionVariables returns the environment variables that the units need to connect to the cluster. The
+// TLS variables point to the member's own files, so that rotations keep them current.
 func connectionVariables(topology []byte, endpoints []string) map[string]string {
 	variables := map[string]string{ctl.EnvEndpoints: strings.Join(endpoints, ","), "TIDALCTL_TOKEN_FILE": keyFile}
 	if bundle.LayoutOf(topology)[bundle.Certificate] != "" {
@@ -233,7 +236,7 @@ func connectionVariables(topology []byte, endpoints []string) map[string]string 
 	return variables
 }
 
-// inHostDir returns the file that a path in the member's settings names.
+// inHostDir resolves a path from the member's settings relative to hostDir.
 func inHostDir(path string) string {
 	if filepath.IsAbs(path) {
 		return path

@@ -61,7 +61,8 @@ Each store belongs to one cluster, and a restored cluster counts as a new one. P
 			return nil
 		},
 	}
-	// A nightly backup then keeps the follower from saving its own, and without one doctor's limit is still met.
+	// With 25h, the follower never duplicates a nightly backup, but still meets doctor's age limit if there
+	// is no nightly job.
 	cmd.Flags().DurationVar(&o.FullEvery, "full-every", 25*time.Hour, "save a full backup when the newest one reaches this `age`; 0 disables this")
 	cmd.Flags().StringVar(&o.MetricsAddr, "metrics-addr", "", "serve the recovery point to Prometheus at this `address`, such as :9510")
 	cmd.Flags().StringArrayVar(&o.Override, "override", nil, "continue even if this `check` fails: "+otherCluster)
@@ -139,7 +140,7 @@ func (o *backupFollowOptions) follow(ctx context.Context) error {
 		Accept: o.acceptsCluster, Watch: stores.NewWatch(o.Store, store, reached),
 		Log: func(line string) { o.note(time.Now().UTC().Format(time.RFC3339) + " " + line) },
 	})
-	if err != nil { // It may have run for a long time.
+	if err != nil { // The follower may already have copied a lot.
 		return &ctl.ActionError{What: "the log is not being copied", Err: err, State: "nothing changed in the cluster; the store keeps what was copied"}
 	}
 	return err
@@ -173,8 +174,8 @@ func (o *backupFollowOptions) startReports(ctx context.Context, c *client.Client
 	}
 }
 
-// checkRecipients returns an error if the store responds and is not for the recipients that were named. A store that does not
-// respond is for the follower to wait for.
+// checkRecipients returns an error if the store is reachable but its recipients do not match the requested
+// ones. An unreachable store is not an error, because the follower waits for it.
 func (o *backupFollowOptions) checkRecipients(ctx context.Context, store backup.Store) error {
 	ctx, cancel := context.WithTimeout(ctx, time.Minute)
 	defer cancel()
@@ -202,7 +203,7 @@ type followedCluster struct {
 	log   *client.LogReader
 	store backup.Store
 	saver *backup.Saver
-	saved api.BackupReport // of each full backup
+	saved api.BackupReport // sent after each full backup
 
 	responded bool // a member has served a request for the log
 }
@@ -217,7 +218,8 @@ func (c *followedCluster) Log(ctx context.Context, after uint64, maxBytes int64)
 	return s, file, c.translate(err)
 }
 
-// Save leaves it to the requests for the log to tell whether an error is fatal: they ask every member.
+// Save saves a full backup. It never marks an error as fatal, and leaves that to the log requests, which try
+// every member.
 func (c *followedCluster) Save(ctx context.Context) (backup.Backup, error) {
 	s, err := c.c.Snapshot(ctx)
 	if err != nil {
@@ -236,8 +238,9 @@ func (c *followedCluster) Save(ctx context.Context) (backup.Backup, error) {
 	return saved.Backup, err
 }
 
-// translate translates the result of a client.LogReader. A bad certificate is a mistake in the configuration only until a member has
-// responded: a follower runs for months, and has to outlast a renewal.
+// translate converts a client.LogReader error for package follow. A certificate error is fatal only before
+// the first successful response, when it points to a misconfiguration. After that, a follower that runs for
+// months must survive certificate renewals.
 func (c *followedCluster) translate(err error) error {
 	_, unreachable := errors.AsType[*client.UnreachableError](err)
 	switch {

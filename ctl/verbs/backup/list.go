@@ -36,10 +36,10 @@ func newBackupListCmd(f *kit.Factory) *cobra.Command {
 	}
 }
 
-// backupList is what backup list prints.
+// backupList is the output of "backup list".
 type backupList struct {
 	Backups []backup.Backup `json:"backups"`
-	Ranges  []archive.Range `json:"ranges"` // the newest first
+	Ranges  []archive.Range `json:"ranges"` // newest first
 }
 
 func runBackupList(ctx context.Context, o *backupOptions) (output.Document, error) {

@@ -73,18 +73,19 @@ Exit 0: the log was read. 12: part of it is missing or unreadable; the rest is l
 	return o.Keys.AddIdentity(cmd)
 }
 
-// parseSince returns the time that a period before now, or a moment as in a target, stands for; zero: the text is neither.
+// parseSince parses text as either a period before now or a timestamp in restore target syntax. It returns
+// the zero time if it is neither.
 func parseSince(text string, now time.Time) time.Time {
 	if period := parsePeriod(text); period > 0 {
 		return now.Add(-period)
 	}
-	_, t, _ := archive.Split("STORE@" + text) // An invalid target has no moment.
+	_, t, _ := archive.Split("STORE@" + text) // An invalid target has a zero Moment.
 	return t.Moment
 }
 
-// backupLog is what backup log prints.
+// backupLog is the output of "backup log".
 type backupLog struct {
-	OK bool `json:"ok"` // There are no holes.
+	OK bool `json:"ok"` // the log has no gaps
 	backuplog.Report
 }
 
@@ -119,7 +120,7 @@ func runBackupLog(ctx context.Context, o *backupOptions, selection backuplog.Opt
 	if err != nil {
 		return output.Document{}, err
 	}
-	if len(report.Others) > 0 { // It is no error: the collection may exist, and have no writes in this part of the log.
+	if len(report.Others) > 0 { // Not an error: the collection may exist but have no writes in this part of the log.
 		hint := "it has: " + strings.Join(report.Others[:min(len(report.Others), 10)], ", ")
 		if near := api.Nearest(selection.Collection, report.Others); len(near) > 0 {
 			hint = "did you mean: " + strings.Join(near, ", ")
@@ -178,7 +179,7 @@ func (l backupLog) view(wide bool) output.View {
 	return v
 }
 
-// notes says what was read, and explains the marks that the rows have.
+// notes describes which parts of the log were read, and explains the markers used in the table.
 func (l backupLog) notes() (notes []string) {
 	for _, s := range l.Read {
 		notes = append(notes, "read "+describeStretch(s))

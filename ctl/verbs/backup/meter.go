@@ -10,10 +10,10 @@ import (
 	"github.com/tidaldb/tidal/tui/words"
 )
 
-// metered returns the store, with a note now and then for each file that takes long to read or write. The progress of a
-// backup counts only whole files.
+// metered wraps store to print periodic progress for files that are slow to read or write. A backup's overall
+// progress counts only completed files.
 func metered(store backup.Store, note func(string)) backup.Store {
-	if s, ok := store.(backup.Encrypting); ok { // Every store that a command opens is one.
+	if s, ok := store.(backup.Encrypting); ok { // true for every store that a command opens
 		return meteredStore{s, note}
 	}
 	return store

@@ -11,7 +11,7 @@ import (
 	"golang.org/x/net/netutil"
 )
 
-// These bound the connections to the metric: their time, their number, and the size of a request.
+// Limits for the metrics endpoint.
 const (
 	scrapeTimeout  = 10 * time.Second
 	maxScrapes     = 8
@@ -23,8 +23,8 @@ const recoveryPointText = `# HELP tidal_backup_recovery_point_timestamp_seconds 
 tidal_backup_recovery_point_timestamp_seconds %d
 `
 
-// recoveryPoint is the metric of a follower. Members cannot export it, because they do not learn whether the store has accepted
-// the log that they sent.
+// recoveryPoint is the backup follower's Prometheus gauge. The follower exports it because a member that
+// serves the log cannot tell whether it reached the store.
 type recoveryPoint struct{ seconds atomic.Int64 }
 
 func (p *recoveryPoint) set(t time.Time) { p.seconds.Store(max(t.Unix(), 0)) }

@@ -15,7 +15,8 @@ import (
 // storeDirs returns the names of the directories that a store can have.
 func storeDirs() []string { return []string{"backups", "encrypted", "locks", "log", "objects"} }
 
-// foreignEntry returns the name of something in dir that is no part of a store; empty: there is none, or dir cannot be read.
+// foreignEntry returns the name of an entry in dir that is not part of a backup store. It returns "" if there
+// is none or dir is unreadable.
 func foreignEntry(dir string) string {
 	entries, _ := os.ReadDir(dir)
 	for _, e := range entries {
@@ -27,8 +28,8 @@ func foreignEntry(dir string) string {
 	return ""
 }
 
-// giveStore creates the directory of a store if it is missing, and gives the store to a user. On a new host, that user can have another
-// id than the one that has saved the files.
+// giveStore creates dir if necessary, and recursively chowns the store to user and group. On a new host, the
+// service user's uid may differ from the one that wrote the files.
 func giveStore(dir string, user, group int) error {
 	if err := mkdirAllOpen(dir); err != nil {
 		return err
@@ -40,7 +41,7 @@ func giveStore(dir string, user, group int) error {
 	for _, name := range storeDirs() {
 		path := filepath.Join(dir, name)
 		info, err := os.Lstat(path)
-		if errors.Is(err, fs.ErrNotExist) || err == nil && !info.IsDir() { // A link could lead root anywhere.
+		if errors.Is(err, fs.ErrNotExist) || err == nil && !info.IsDir() { // Never follow a symbolic link as root.
 			continue
 		}
 		if _, err := owner.Give(path, user, group); err != nil {
@@ -50,8 +51,8 @@ func giveStore(dir string, user, group int) error {
 	return nil
 }
 
-// mkdirAllOpen creates a directory and those above it, so that everybody can enter them whatever the umask is. The directories inside a
-// store protect its files.
+// mkdirAllOpen is like os.MkdirAll with mode 0755, but ignores the umask. The store's files are protected by
+// its subdirectories' permissions.
 func mkdirAllOpen(dir string) error {
 	if _, err := os.Stat(dir); !errors.Is(err, fs.ErrNotExist) {
 		return err

@@ -60,7 +60,8 @@ needs them, if they are less than a day old, or if they belong to another progra
 	return cmd
 }
 
-// parsePeriod returns a period of at least a second; 0: the text is none. A day has 24 hours.
+// parsePeriod parses a duration in which a day is 24 hours. It returns 0 if text is invalid or less than a
+// second.
 func parsePeriod(text string) time.Duration {
 	period, err := api.ParseDuration(text)
 	if err != nil || period < time.Second {
@@ -69,16 +70,16 @@ func parsePeriod(text string) time.Duration {
 	return period
 }
 
-// prunedBackups is what backup prune prints.
+// prunedBackups is the output of "backup prune".
 type prunedBackups struct {
 	DryRun   bool            `json:"dry_run"`
 	Removed  []backup.Backup `json:"removed"`
 	Files    int             `json:"files"`
 	Bytes    int64           `json:"bytes"`
-	Segments int             `json:"segments"`         // how many of the files are of the log
-	Lost     []archive.Range `json:"lost"`             // could be restored before
-	Ranges   []archive.Range `json:"ranges"`           // can be restored afterwards
-	Checks   []api.Check     `json:"checks,omitempty"` // of a dry run
+	Segments int             `json:"segments"`         // how many of Files are log segments
+	Lost     []archive.Range `json:"lost"`             // ranges that are no longer restorable
+	Ranges   []archive.Range `json:"ranges"`           // ranges that remain restorable
+	Checks   []api.Check     `json:"checks,omitempty"` // set only in a dry run
 }
 
 func runBackupPrune(ctx context.Context, o *backupOptions, policy archive.Policy) (output.Document, error) {
@@ -88,7 +89,7 @@ func runBackupPrune(ctx context.Context, o *backupOptions, policy archive.Policy
 	}
 	o.noteDamage(c)
 	all := len(c.All())
-	now := time.Now() // The period that the question describes is the one that is kept.
+	now := time.Now() // Use the same cutoff for the prompt and for the prune itself.
 	p, err := archive.Prune(ctx, store, policy, now, true, nil)
 	if err != nil {
 		return output.Document{}, err
@@ -119,19 +120,19 @@ func runBackupPrune(ctx context.Context, o *backupOptions, policy archive.Policy
 	return prunedDocument(out), nil
 }
 
-// pruneAll prunes a store. If the store forbids overwriting, the lock of a prune cannot be renewed. Another prune then takes a new
-// lock and decides again, for as long as each removes something.
+// pruneAll prunes store. If the store forbids overwrites, the prune lock cannot be renewed, so pruneAll
+// starts over with a new lock for as long as each attempt removes something.
 func pruneAll(ctx context.Context, store backup.Store, policy archive.Policy, now time.Time, progress func(backup.Progress)) (archive.Pruned, error) {
 	all, err := archive.Prune(ctx, store, policy, now, false, progress)
 	for p := all; errors.Is(err, backup.ErrLockLost) && len(p.Backups)+p.Files > 0; {
 		p, err = archive.Prune(ctx, store, policy, now, false, progress)
-		// The segments and the ranges are those of the first decision, which covers all of the work.
+		// Keep the segments and ranges from the first attempt, whose plan covers all the work.
 		all.Backups, all.Files, all.Bytes = append(all.Backups, p.Backups...), all.Files+p.Files, all.Bytes+p.Bytes
 	}
 	return all, err
 }
 
-// unpruned is the error of a prune that has removed p before it failed.
+// unpruned wraps err for a prune that removed p before it failed.
 func unpruned(p archive.Pruned, err error) error {
 	if len(p.Backups)+p.Files == 0 {
 		return err

@@ -23,21 +23,24 @@ func splitTarget(argument string) (string, archive.Target, error) {
 	return place, t, nil
 }
 
-// planRestore returns the backup and the log that lead to a target in the store at place, and the target as the store understands
-// it. A full backup has no segments. It refuses what a member would refuse. Only the log shows whether the time of the writes around a
-// moment is certain, so that is left to the member unless read is set and the log can be decrypted.
+// planRestore returns the backup and log segments needed to restore to t, along with the resolved target. If
+// the target is a full backup, the plan has no segments.
+//
+// It rejects the same targets as a member would, with one exception. Only the log shows whether clock skew
+// makes a timestamp ambiguous, so that check is left to the member unless read is set and the log can be
+// decrypted.
 func (o *backupOptions) planRestore(ctx context.Context, store backup.Store, place string, t archive.Target, read bool) (archive.Plan, archive.Target, error) {
 	l, err := archive.Locate(ctx, store, t)
 	if err == nil && !t.Moment.IsZero() {
 		if !read || o.Keys.MustDecrypt(ctx, store) != nil {
 			o.f.Note("the log was not read, so the members may still refuse this target if the cluster's clocks disagreed at that time")
-		} else if _, unresolved := archive.Resolve(ctx, store, t); !isDamage(unresolved) { // The caller reports damage with the files.
+		} else if _, unresolved := archive.Resolve(ctx, store, t); !isDamage(unresolved) { // The caller reports corruption when it checks the files.
 			err = unresolved
 		}
 	}
 	_, uncovered := errors.AsType[*archive.UncoveredError](err)
 	_, doubtful := errors.AsType[*archive.DoubtError](err)
-	if doubtful || uncovered && (!t.Latest || !isDamage(err)) { // A damaged description may be that of the latest backup.
+	if doubtful || uncovered && (!t.Latest || !isDamage(err)) { // A corrupt manifest may belong to the latest backup.
 		err = &ctl.RefusedError{Code: "not_covered", Detail: err.Error(), Try: []string{"tidalctl backup list " + words.Quote(place)}}
 	}
 	if err != nil || !l.Target.NeedsLog() {
@@ -51,7 +54,8 @@ func isDamage(err error) bool {
 	return damaged
 }
 
-// restoreError gives damage in the store at place the exit code that backup restore has for damage. It returns other errors as they are.
+// restoreError gives a corruption error the exit code ctl.ExitDiffers, and suggests verifying the store at
+// place. It returns other errors unchanged.
 func restoreError(notDone, place string, err error) error {
 	if !isDamage(err) {
 		return err
@@ -59,7 +63,7 @@ func restoreError(notDone, place string, err error) error {
 	return &ctl.ActionError{What: notDone, Err: err, Effect: api.EffectNone, Exit: ctl.ExitDiffers, Try: []string{"tidalctl backup verify " + words.Quote(place)}}
 }
 
-// rangesTable shows ranges with times that can be given after the @.
+// rangesTable lists ranges, formatting the times so that they can be used as restore targets.
 func rangesTable(title string, ranges []archive.Range) output.Section {
 	t := kit.Table("from", "to", "first index>", "last index>", "cluster")
 	t.Title, t.Remark = title, true
@@ -70,7 +74,7 @@ func rangesTable(title string, ranges []archive.Range) output.Section {
 	return t
 }
 
-// rangeLines returns a line for each range, between two texts.
+// rangeLines returns one line per range, with before as its prefix and after as its suffix.
 func rangeLines(before string, ranges []archive.Range, after string) []string {
 	return kit.NamesOf(ranges, func(r archive.Range) string { return before + r.String() + after })
 }

@@ -15,23 +15,25 @@ import (
 )
 
 const (
-	// reportWithin bounds one report to the members.
+	// reportWithin is the timeout for sending one report to the members.
 	reportWithin = 10 * time.Second
-	// reportEvery is how often a follower reports. Two reports in a row may be lost within api.BackupLogLimit.
+	// reportEvery is how often a follower reports. It can miss two reports in a row without exceeding
+	// api.BackupLogLimit.
 	reportEvery = 12 * time.Second
 )
 
-// checkDestination checks the store of a command that saves the data of the cluster. The members have recorded on which file system the
+// checkDestination checks that the store's file system is mounted, using the members' record of where the
 // last backup was saved.
 func (o *backupOptions) checkDestination(ctx context.Context, c *client.Client) (stores.Destination, error) {
 	return stores.CheckDestination(o.f, o.Store, func() api.BackupDirectory {
-		s, _, _ := c.Status(ctx) // The requests for the data report a cluster that does not respond.
+		s, _, _ := c.Status(ctx) // If the cluster is unreachable, the backup itself will report that.
 		record, _ := s.BackupRecord()
 		return record.Store
 	})
 }
 
-// report sends a report to the members, even if the command has just been interrupted. A failure does not undo the backup, so it is a warning.
+// report sends r to the members, even if the command was just interrupted. The backup is valid either way, so
+// a failure is only a warning.
 func (o *backupOptions) report(ctx context.Context, c *client.Client, r api.BackupReport) {
 	ctx, cancel := context.WithTimeout(context.WithoutCancel(ctx), reportWithin)
 	defer cancel()
@@ -41,14 +43,14 @@ func (o *backupOptions) report(ctx context.Context, c *client.Client, r api.Back
 	}
 }
 
-// savedIn returns the report of a whole backup.
+// savedIn returns the report for a complete backup saved to d.
 func savedIn(d stores.Destination) api.BackupReport {
 	mount := d.Mount()
 	return api.BackupReport{Saved: true, Directory: mount.Directory, MountPoint: mount.MountPoint}
 }
 
-// stoppedOnPurpose reports whether a follower has ended by Ctrl-C or by its --timeout. SIGTERM does not count: a service gets it too
-// when its host is shut down for good, or its package is removed.
+// stoppedOnPurpose reports whether the follower was stopped by Ctrl-C or --timeout. SIGTERM does not count,
+// because a service also receives it when its host is decommissioned or its package is removed.
 func stoppedOnPurpose(cause error) bool {
 	if interrupted, ok := errors.AsType[*ctl.InterruptedError](cause); ok {
 		return interrupted.Signal == os.Interrupt
@@ -56,10 +58,11 @@ func stoppedOnPurpose(cause error) bool {
 	return errors.Is(cause, context.DeadlineExceeded)
 }
 
-// earlierFollower is what the members have expected before the first report of this follower.
+// earlierFollower records whether the members already expected a backup follower before this one first
+// reported.
 type earlierFollower struct{ known, expected bool }
 
-// look asks the members, unless it has succeeded before.
+// look fills in e from the cluster status, unless it has already done so.
 func (e *earlierFollower) look(ctx context.Context, c *client.Client) error {
 	if e.known {
 		return nil
@@ -74,8 +77,9 @@ func (e *earlierFollower) look(ctx context.Context, c *client.Client) error {
 	return nil
 }
 
-// afterDeparture returns api.BackupReport.Following for a follower that is ended on purpose. That withdraws only its own announcement,
-// and not that of a service which has stopped.
+// afterDeparture returns the api.BackupReport.Following value for a follower that is stopped deliberately. It
+// clears the members' expectation only if this follower created it, so that a manual run cannot silence the
+// alert for a stopped service.
 func (e earlierFollower) afterDeparture() *bool {
 	if e.expected {
 		return nil
@@ -83,7 +87,8 @@ func (e earlierFollower) afterDeparture() *bool {
 	return new(false)
 }
 
-// followerReports sends the progress of a follower to the members, beside the copying, which a slow member must not delay.
+// followerReports sends a follower's progress to the members in the background, so that a slow member cannot
+// delay log archiving.
 type followerReports struct {
 	send    func(context.Context, api.BackupReport) error
 	reached chan struct{}
@@ -98,7 +103,8 @@ func newFollowerReports(send func(context.Context, api.BackupReport) error) *fol
 	return &followerReports{send: send, reached: make(chan struct{}, 1)}
 }
 
-// reach takes the latest moment that the store can restore, or the zero time if there is none.
+// reach records the latest restorable time, which is zero if there is none, and triggers a report if one is
+// due.
 func (r *followerReports) reach(until time.Time) {
 	r.mu.Lock()
 	defer r.mu.Unlock()
@@ -111,14 +117,15 @@ func (r *followerReports) reach(until time.Time) {
 	r.reported = true
 }
 
-// latest returns the report of the present state. The result is false if the store has accepted nothing yet.
+// latest returns a report of the current state, and whether the store has accepted anything yet.
 func (r *followerReports) latest() (api.BackupReport, bool) {
 	r.mu.Lock()
 	defer r.mu.Unlock()
 	return api.BackupReport{LogUntil: r.until, Following: new(true)}, r.reported
 }
 
-// run sends reports until ctx ends. It sends none while the store accepts nothing, which is how the members learn of that.
+// run sends reports until ctx is cancelled. It sends none while writes to the store are failing, which is how
+// the members detect the failure.
 func (r *followerReports) run(ctx context.Context) {
 	for {
 		select {
@@ -132,7 +139,7 @@ func (r *followerReports) run(ctx context.Context) {
 		err := r.send(attempt, report)
 		cancel()
 
-		// After a failure, the next segment leads to another attempt.
+		// After a failure, the next segment triggers a retry.
 		if err == nil || errors.Is(err, client.ErrNoBackupRecord) {
 			r.mu.Lock()
 			r.sent = time.Now()

@@ -20,7 +20,7 @@ import (
 	"github.com/tidaldb/tidal/tui/words"
 )
 
-// rosterTimeout bounds the request for the members, because a cluster that is to be restored is often down.
+// rosterTimeout keeps the member list request short, because a cluster that needs restoring is often down.
 const rosterTimeout = 3 * time.Second
 
 func newBackupRestoreCmd(f *kit.Factory) *cobra.Command {
@@ -65,21 +65,21 @@ log, or the collection contains data. 12: a file is corrupt, or is missing from 
 
 const noSteps = "the restore could not be planned"
 
-// restorePlan is what backup restore prints.
+// restorePlan is the output of "backup restore".
 type restorePlan struct {
 	OK        bool   `json:"ok"`
 	Store     string `json:"store"`
-	Target    string `json:"target"` // for after the @; never "latest"
+	Target    string `json:"target"` // the pinned TARGET in STORE@TARGET; never "latest"
 	Backup    string `json:"backup"` // the id of the full backup
 	ClusterID string `json:"cluster_id"`
 	Segments  int    `json:"segments"`
-	Bytes     int64  `json:"bytes"` // of the backup and the segments
-	Read      bool   `json:"read"`  // the sums of the files were compared
+	Bytes     int64  `json:"bytes"` // total size of the backup and the log segments
+	Read      bool   `json:"read"`  // the files' checksums were verified
 
-	Members  []string      `json:"members"` // of the context's cluster; none if it does not respond
+	Members  []string      `json:"members"` // the current cluster's members; empty if it is unreachable
 	Warnings []string      `json:"warnings"`
 	Damaged  []damagedFile `json:"damaged"`
-	Steps    []restoreStep `json:"steps"` // none unless OK
+	Steps    []restoreStep `json:"steps"` // empty unless OK
 }
 
 func runBackupRestore(ctx context.Context, o *backupOptions, read bool) (output.Document, error) {
@@ -109,7 +109,7 @@ func runBackupRestore(ctx context.Context, o *backupOptions, read bool) (output.
 	if err != nil {
 		return output.Document{}, err
 	}
-	place = parsed.String() // Members have another working directory.
+	place = parsed.String() // Make the path absolute, since the members have a different working directory.
 	damaged, err := o.checkRestore(ctx, store, p, t, read)
 	warnings := []string{}
 	for other := newDetour(store, p, t); err == nil && len(damaged) > 0; {
@@ -146,14 +146,15 @@ func runBackupRestore(ctx context.Context, o *backupOptions, read bool) (output.
 		}
 	}
 	identity := ""
-	if r, _ := stores.RecipientsOf(ctx, store); r != nil { // The store was used, so the answer is known.
+	if r, _ := stores.RecipientsOf(ctx, store); r != nil { // Already cached, since the store has been used.
 		identity = cmp.Or(o.Keys.Identity, "IDENTITY-FILE")
 	}
 	out.Steps = restoreSteps(out, identity, o.f.Commands)
 	return restoreDocument(out), nil
 }
 
-// laterLog returns how far the log in the store continues the backup of p, if the target is that backup alone.
+// laterLog returns the log range that follows p's backup in store. The result is zero unless t is just a full
+// backup.
 func laterLog(ctx context.Context, store backup.Store, p archive.Plan, t archive.Target) (archive.Range, error) {
 	if t.NeedsLog() {
 		return archive.Range{}, nil
@@ -163,7 +164,7 @@ func laterLog(ctx context.Context, store backup.Store, p archive.Plan, t archive
 	return continued.Range, err
 }
 
-// pinTarget returns a target that means the end of p even after the store has grown.
+// pinTarget returns a target that keeps referring to the end of p even after the store has grown.
 func pinTarget(ctx context.Context, store backup.Store, p archive.Plan, t archive.Target) (archive.Target, error) {
 	switch {
 	case !t.NeedsLog(), t.Latest && len(p.Segments) == 0:
@@ -173,13 +174,14 @@ func pinTarget(ctx context.Context, store backup.Store, p archive.Plan, t archiv
 	}
 	t = archive.Target{Index: p.Range.LastIndex}
 	same, err := archive.Locate(ctx, store, t)
-	if err == nil && same.Backup.History != p.Backup.History { // A recovery has used the index again.
+	if err == nil && same.Backup.History != p.Backup.History { // The index was reused after a recovery.
 		t = archive.Target{Moment: p.Range.To}
 	}
 	return t, err
 }
 
-// checkRestore returns the files of a plan that are damaged. Unless read is set, it finds only those that are missing.
+// checkRestore returns the corrupt or missing files in p. Unless read is set, it does not verify their
+// contents.
 func (o *backupOptions) checkRestore(ctx context.Context, store backup.Store, p archive.Plan, t archive.Target, read bool) ([]damagedFile, error) {
 	found, ids := []damagedFile{}, []string{p.Backup.ID}
 	if !read {

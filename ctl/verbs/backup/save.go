@@ -71,7 +71,7 @@ func runBackupSave(ctx context.Context, o *backupOptions) (output.Document, erro
 	if err != nil {
 		return output.Document{}, err
 	}
-	if _, err := stores.RecipientsOf(ctx, store); err != nil { // before a member makes a snapshot in vain
+	if _, err := stores.RecipientsOf(ctx, store); err != nil { // Fail before a member wastes work on a snapshot.
 		return output.Document{}, err
 	}
 	c, err := o.f.Client(client.ReadTimeout)
@@ -123,7 +123,7 @@ func runBackupSave(ctx context.Context, o *backupOptions) (output.Document, erro
 	return d, nil
 }
 
-// parseEvery returns the value of --every; 0: the command is not run by a job.
+// parseEvery parses --every. It returns 0 if the backup is not scheduled.
 func parseEvery(text string) (time.Duration, error) {
 	if text == "" || text == "0" {
 		return 0, nil
@@ -135,10 +135,10 @@ func parseEvery(text string) (time.Duration, error) {
 	return every, nil
 }
 
-// snapshot has the members make the snapshot that is saved. It retries until the cluster serves the request, but does not wait for a
-// shard: the operator decides whether to save the rest.
+// snapshot asks the cluster for a snapshot to save. It retries transient failures, but does not wait for an
+// unavailable shard, since the operator must decide whether to save a partial backup.
 func (o *backupOptions) snapshot(ctx context.Context, c *client.Client) (*client.SnapshotReader, error) {
-	// The attempts may each be too short to be reported, and the store must not be blamed for them.
+	// Each attempt may be too short to be reported as slow, and the wait would then be blamed on the store.
 	end := waits.Begin(ctx, "the cluster to make a snapshot")
 	defer end()
 
@@ -164,7 +164,7 @@ func (o *backupOptions) snapshot(ctx context.Context, c *client.Client) (*client
 			return nil, failure
 		}
 		err := retry.Pause(ctx, failure)
-		if errors.Is(err, context.DeadlineExceeded) { // The failure says more than the end of --timeout.
+		if errors.Is(err, context.DeadlineExceeded) { // The last failure is more informative than a timeout.
 			return nil, failure
 		}
 		if err != nil {
@@ -173,7 +173,7 @@ func (o *backupOptions) snapshot(ctx context.Context, c *client.Client) (*client
 	}
 }
 
-// lacks says which shards a partial backup lacks; empty: it is whole.
+// lacks describes the shards missing from b, or returns "" if b is complete.
 func lacks(b backup.Backup) string {
 	if len(b.MissingShards) == 0 {
 		return ""
@@ -185,7 +185,7 @@ func lacks(b backup.Backup) string {
 	return what + strings.Join(kit.NamesOf(b.MissingShards, strconv.Itoa), ", ")
 }
 
-// partialNotes has a line for each partial backup among all.
+// partialNotes returns a note for each partial backup in all.
 func partialNotes(all []backup.Backup) (notes []string) {
 	for _, b := range all {
 		if what := lacks(b); what != "" {
@@ -195,20 +195,21 @@ func partialNotes(all []backup.Backup) (notes []string) {
 	return notes
 }
 
-// otherCluster is the check that a store has no newer backup of another cluster.
+// otherCluster is the name of the check that a store's newest backup belongs to this cluster.
 const otherCluster = "other_cluster"
 
-// sameCluster refuses a store whose newest backup is of another cluster: it would hide those of that cluster, which a restore and
-// "backup prune" then leave out.
+// sameCluster returns an error unless the store's newest backup belongs to cluster id. A new backup would
+// shadow the other cluster's backups, so that restores would pass over them and "backup prune" would
+// eventually remove them.
 func (o *backupOptions) sameCluster(ctx context.Context, store backup.Store, id string) error {
 	c, err := backup.Scan(ctx, store)
 	if err != nil {
-		return nil // a store that cannot be read at all is an error of what follows
+		return nil // The next step reports an unreadable store.
 	}
 	return o.acceptsCluster(id, c.All())
 }
 
-// acceptsCluster is sameCluster for the backups of a store, the newest first.
+// acceptsCluster is like sameCluster, but takes the store's backups, newest first.
 func (o *backupOptions) acceptsCluster(id string, all []backup.Backup) error {
 	if len(all) == 0 || all[0].ClusterID == id || slices.Contains(o.Override, otherCluster) {
 		return nil
@@ -220,12 +221,12 @@ func (o *backupOptions) acceptsCluster(id string, all []backup.Backup) error {
 	}
 }
 
-// savedBackup is what backup save prints.
+// savedBackup is the output of "backup save".
 type savedBackup struct {
 	backup.Backup
 	TookMS       int64    `json:"took_ms"`
-	CheckedBytes int64    `json:"checked_bytes"`      // of the files that the store had, and that were read again
-	Repaired     []string `json:"repaired,omitempty"` // files of the store
+	CheckedBytes int64    `json:"checked_bytes"`      // size of the existing files that were read back and verified
+	Repaired     []string `json:"repaired,omitempty"` // corrupt files that were replaced
 }
 
 // Incomplete implements kit.Partial.
@@ -253,7 +254,8 @@ func backupDocument(saved backup.Saved, took time.Duration) output.Document {
 	}}
 }
 
-// previewSave has no snapshot made, which would read all data of a member.
+// previewSave is the dry run for "backup save". It does not request a snapshot, which would read all of a
+// member's data.
 func (o *backupOptions) previewSave(ctx context.Context, args []string) ([]api.Check, error) {
 	if _, err := parseEvery(o.Every); err != nil {
 		return nil, err
@@ -261,7 +263,7 @@ func (o *backupOptions) previewSave(ctx context.Context, args []string) ([]api.C
 	return o.previewWrite(ctx, args, stores.WriteBackups)
 }
 
-// previewWrite is the dry run of a command that saves the data of the cluster.
+// previewWrite runs the dry-run checks shared by "backup save" and "backup follow".
 func (o *backupOptions) previewWrite(ctx context.Context, args []string, access stores.Access) ([]api.Check, error) {
 	o.Store = args[0]
 	store, err := o.Keys.OpenTarget(o.f, o.Store)
@@ -301,12 +303,12 @@ func (o *backupOptions) previewWrite(ctx context.Context, args []string, access 
 	return kit.WithEffect(checks, kit.AllPass(checks), "a backup would be saved in %s; only new files would be copied", o.Store), nil
 }
 
-// unwritable is the failed check of a dry run whose probe of a store has returned err.
+// unwritable returns the failed check for an error from stores.Probe.
 func unwritable(place string, err error) api.Check {
 	return api.Check{Code: "store", Detail: fmt.Sprintf("%s cannot be changed: %v", place, err)}
 }
 
-// unsaved is the error of a save or a copy, with the files that saver has put into the store before.
+// unsaved wraps err for a failed save or copy, mentioning any files that saver had already stored.
 func unsaved(what string, err error, saver *backup.Saver) error {
 	files, bytes := saver.Copied()
 	if files == 0 {

@@ -8,23 +8,23 @@ import (
 	"github.com/tidaldb/tidal/tui/words"
 )
 
-// restoreStep is one step of a restore by hand.
+// restoreStep is one step of a manual restore.
 type restoreStep struct {
 	Platform string   `json:"platform"` // systemd or kubernetes
-	Number   int      `json:"number"`   // from 1 for each platform
+	Number   int      `json:"number"`   // starts at 1 for each platform
 	Title    string   `json:"title"`
-	Commands []string `json:"commands"` // for a shell; a line that begins with # is text for a file
+	Commands []string `json:"commands"` // shell commands; lines starting with # are text to put in a file
 }
 
-// The paths of deploy/systemd.
+// Paths used by the service in deploy/systemd.
 const (
 	serviceData     = "/var/lib/tidal"
 	serviceSettings = "/etc/tidal/tidald.env"
 	serviceRestore  = "/var/lib/tidal-restore"
 )
 
-// restoreSteps returns the steps that restore r. identity is the file that decrypts the store; empty: it is plain. connect gives a
-// command the context of this command line.
+// restoreSteps returns the manual steps for r. identity is the age identity file, or "" if the store is not
+// encrypted. connect adds the current connection flags to a suggested command.
 func restoreSteps(r restorePlan, identity string, connect func(string) string) []restoreStep {
 	var steps []restoreStep
 	var platform string
@@ -51,7 +51,7 @@ func restoreSteps(r restorePlan, identity string, connect func(string) string) [
 		if identity != "" {
 			fetch += "--identity " + words.Quote(identity) + " "
 		}
-		if !bucket { // Only the service and root can read a directory, and only the operator has the credentials of a bucket.
+		if !bucket { // A directory store needs root, whereas a bucket needs the operator's own credentials.
 			fetch = "sudo " + fetch
 		}
 		add("On "+each+", copy the backup to a directory that the service can read:",
@@ -95,11 +95,11 @@ func restoreSteps(r restorePlan, identity string, connect func(string) string) [
 	return steps
 }
 
-// environmentEscaper escapes a value between double quotes in an EnvironmentFile of systemd.
+// environmentEscaper escapes a double-quoted value in a systemd EnvironmentFile.
 var environmentEscaper = strings.NewReplacer(`\`, `\\`, `"`, `\"`, "`", "\\`", `$`, `\$`)
 
-// podString returns s as a string of YAML in which Kubernetes expands no $(VARIABLE).
+// podString quotes s as a YAML string, and escapes it so that Kubernetes does not expand $(VARIABLE).
 func podString(s string) string {
-	text, _ := json.Marshal(strings.ReplaceAll(s, "$", "$$")) // A string always has an encoding.
+	text, _ := json.Marshal(strings.ReplaceAll(s, "$", "$$")) // Marshalling a string cannot fail.
 	return string(text)
 }

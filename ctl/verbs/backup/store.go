@@ -14,11 +14,12 @@ import (
 	"github.com/tidaldb/tidal/ctl/verbs/kit"
 )
 
-// backupID matches an id of a backup, or its beginning.
+// backupID matches a backup id or a prefix of one.
 var backupID = regexp.MustCompile(`^[0-9a-f]{1,32}$`)
 
-// defaultToContextStore makes the first argument of a backup command optional, if it is a store. The command and its dry run
-// still get all their arguments, so a new command needs no code for the default.
+// defaultToContextStore makes cmd's leading STORE argument optional, defaulting to the context's backup
+// store. The argument is filled in before the command or its dry run sees it, so commands need no code of
+// their own for this.
 func defaultToContextStore(f *kit.Factory, cmd *cobra.Command) {
 	name, operands, _ := strings.Cut(cmd.Use, " ")
 	if rest, ok := strings.CutPrefix(operands, "STORE"); ok {
@@ -47,7 +48,7 @@ func defaultToContextStore(f *kit.Factory, cmd *cobra.Command) {
 		case store == "":
 			_, err := f.ContextInUse()
 			if _, none := errors.AsType[*ctl.ActionError](err); err != nil && !none {
-				return err // The file of contexts is unusable, or lacks the one that was named.
+				return err // The contexts file is invalid, or lacks the requested context.
 			}
 			return kit.BadArgument("want tidalctl backup "+name+" STORE, or a context with a backup store", "tidalctl help contexts")
 		}
@@ -58,7 +59,7 @@ func defaultToContextStore(f *kit.Factory, cmd *cobra.Command) {
 	}
 }
 
-// withStore returns the arguments of a backup command, with store where they leave it out.
+// withStore returns args with store filled in if the user omitted it.
 func withStore(command, store string, args []string) []string {
 	if len(args) == 0 {
 		return []string{store}
@@ -70,7 +71,7 @@ func withStore(command, store string, args []string) []string {
 		return []string{store, first[1:]}
 	case command == "verify" && alone && backupID.MatchString(first) && !onDisk(first):
 		return []string{store, first}
-	case command == "copy" && alone && !strings.Contains(first, "@"): // With an @, it is a source that lacks its destination.
+	case command == "copy" && alone && !strings.Contains(first, "@"): // An argument with an @ is a source, so the destination is what is missing.
 		return []string{store, first}
 	case target && (command == "copy" || command == "restore"):
 		return append([]string{store + first}, args[1:]...)
@@ -78,7 +79,7 @@ func withStore(command, store string, args []string) []string {
 	return args
 }
 
-// onDisk reports whether a file has the name. A directory that is called like an id remains a store.
+// onDisk reports whether name exists, so that a directory named like a backup id is still treated as a store.
 func onDisk(name string) bool {
 	_, err := os.Lstat(name)
 	return !errors.Is(err, fs.ErrNotExist)

@@ -14,7 +14,7 @@ import (
 	"github.com/tidaldb/tidal/ctl/setup/bundle"
 )
 
-// The files and the user of the backup units in deploy/systemd.
+// Paths and names used by the backup units in deploy/systemd.
 const (
 	hostDir        = bundle.SystemDir
 	settingsFile   = hostDir + "/backup.env"
@@ -33,7 +33,8 @@ func enabledUnits() []string {
 	return []string{followUnit, "tidal-backup-save.timer", "tidal-backup-prune.timer"}
 }
 
-// hiddenFromUnits returns the directory above dir that the sandbox of the units hides or discards; empty: there is none.
+// hiddenFromUnits returns the ancestor of dir that the units' sandbox hides or discards, or "" if there is
+// none.
 func hiddenFromUnits(dir string) string {
 	for _, hidden := range []string{"/home", "/root", "/run/user", "/tmp", "/var/tmp", serviceData} {
 		if strings.HasPrefix(dir+"/", hidden+"/") {
@@ -43,8 +44,8 @@ func hiddenFromUnits(dir string) string {
 	return ""
 }
 
-// withVariables returns the text of an EnvironmentFile in which some variables have new values. All other lines stay, such as the
-// credentials of a bucket.
+// withVariables sets values in text, the contents of an EnvironmentFile, and returns the result. Other lines,
+// such as bucket credentials, are preserved.
 func withVariables(text string, values map[string]string) string {
 	var out strings.Builder
 	for line := range strings.Lines(text) {
@@ -72,14 +73,15 @@ func quotedValue(value string) string {
 	return `"` + environmentEscaper.Replace(value) + `"`
 }
 
-// storeDropIn returns the settings with which a unit may write in a directory. It has no RequiresMountsFor=, with which systemd would
-// not start the follower again after a mount has failed once. The commands refuse a missing file system themselves.
+// storeDropIn returns a systemd drop-in that lets a unit write to dir. It deliberately omits
+// RequiresMountsFor=, which would stop systemd from restarting the follower after a single mount failure. The
+// commands check for a missing mount themselves.
 func storeDropIn(dir string) string {
 	quoted := `"-` + strings.ReplaceAll(dir, "%", "%%") + `"`
 	return fmt.Sprintf("# tidalctl backup enable writes this file.\n[Service]\nReadWritePaths=%s\n", quoted)
 }
 
-// writeDropIns gives each service the drop-in for a directory, or removes it if dir is empty.
+// writeDropIns installs the drop-in for dir in each backup service, or removes it if dir is empty.
 func writeDropIns(dir string) error {
 	for _, unit := range []string{followUnit, saveUnit, pruneUnit} {
 		file := filepath.Join(dropInRoot, unit+".d", "tidal-store.conf")

@@ -37,19 +37,19 @@ Exit 0: all files are intact. 12: a file is corrupt or missing.`,
 	})
 }
 
-// verifiedBackups is what backup verify prints.
+// verifiedBackups is the output of "backup verify".
 type verifiedBackups struct {
 	OK       bool          `json:"ok"`
 	Backups  int           `json:"backups"`
 	Damaged  []damagedFile `json:"damaged"`
-	Segments int           `json:"segments"` // of the log
+	Segments int           `json:"segments"` // number of log segments
 }
 
 type damagedFile struct {
 	File    string          `json:"file"`
 	Detail  string          `json:"detail"`
-	Backups []string        `json:"backups"`           // the ids of all that it spoils
-	Moments []archive.Range `json:"moments,omitempty"` // that a segment of the log spoils
+	Backups []string        `json:"backups"`           // ids of the affected backups
+	Moments []archive.Range `json:"moments,omitempty"` // affected time ranges, if the file is a log segment
 }
 
 func runBackupVerify(ctx context.Context, o *backupOptions) (output.Document, error) {
@@ -78,7 +78,7 @@ func runBackupVerify(ctx context.Context, o *backupOptions) (output.Document, er
 	whole := c.Backups
 	damaged, err := backup.Verify(ctx, metered(store, o.note), c.All(), o.progress(&done))
 	if err == nil && len(damaged) > 0 {
-		c, err = backup.Scan(ctx, store) // A file may spoil other backups too, or have been pruned with its own meanwhile.
+		c, err = backup.Scan(ctx, store) // Rescan: the file may affect other backups too, or its backup may have just been pruned.
 	}
 	if err != nil {
 		return output.Document{}, err

@@ -1,5 +1,4 @@
-// Package cluster has the commands that show and change a cluster: its health and events, its members and leadership, upgrades
-// and repairs. It also has those of the event hub, which shows the health of many clusters.
-//
-// Caller: package verbs.
+// Package cluster implements the commands that inspect and manage a cluster: health, events, membership,
+// leadership, upgrades and repairs. It also implements the fleet commands, which monitor many clusters
+// through an event hub.
 package cluster

@@ -21,7 +21,7 @@ import (
 	"github.com/tidaldb/tidal/tui/words"
 )
 
-// NewDoctorCmd makes "tidalctl doctor".
+// NewDoctorCmd returns the "tidalctl doctor" command.
 func NewDoctorCmd(f *kit.Factory) *cobra.Command {
 	f.Prints("doctor", "Health checks and their thresholds: doctor.", doctorAnswer{})
 	return &cobra.Command{
@@ -74,7 +74,7 @@ health is critical or unknown.`,
 			}
 			a.Advice = adviseOnAnalyses(ctx, f, c, &s)
 			for i := range a.Checks {
-				a.Checks[i].Command = f.Commands(a.Checks[i].Command) // in JSON, too
+				a.Checks[i].Command = f.Commands(a.Checks[i].Command) // Done here so that it also applies to JSON output.
 			}
 			d := doctorDocument(a, &s, f.Printer().RowsOnly)
 			d.Exit = healthExit(a.Verdict.Level)
@@ -86,18 +86,20 @@ health is critical or unknown.`,
 	}
 }
 
-// doctorAnswer is what doctor prints.
+// doctorAnswer is the output of "doctor".
 type doctorAnswer struct {
 	Checks []doctor.Finding `json:"checks"`
-	// RecoveryPoint is the latest moment to which the context's store can restore the cluster.
+	// RecoveryPoint is the latest restorable time in the context's backup store.
 	RecoveryPoint time.Time `json:"recovery_point,omitzero"`
-	// Advice has the collections whose searches would gain from the latest analysis of texts. It never changes the exit code.
+	// Advice lists the collections that would benefit from the latest analyzer version. It never affects the
+	// exit code.
 	Advice []analysisAdvice `json:"advice,omitempty"`
 	kit.Observed
 	kit.Judgement
 }
 
-// doctorDocument folds the checks without a finding, unless the table is wide or rowsOnly says that a script reads its rows.
+// doctorDocument returns doctor's output. Passing and unknown checks are collapsed into a summary, except in
+// wide output or when rowsOnly indicates that a script is reading the rows.
 func doctorDocument(a doctorAnswer, s *api.Status, rowsOnly bool) output.Document {
 	var bad []string
 	for _, f := range a.Checks {
@@ -144,7 +146,7 @@ func doctorDocument(a doctorAnswer, s *api.Status, rowsOnly bool) output.Documen
 		if folded {
 			v.Sections = append(v.Sections, foldedChecks(a.Checks))
 		}
-		v.Level = words.Or(a.Verdict.Word()) // with the backups
+		v.Level = words.Or(a.Verdict.Word()) // Unlike Head's verdict, this one covers the backups.
 		if next := a.Verdict.Next; next.Command != "" {
 			v.Notes = []string{"next: " + next.Text + " " + next.Command}
 		}
@@ -155,10 +157,10 @@ func doctorDocument(a doctorAnswer, s *api.Status, rowsOnly bool) output.Documen
 	}}
 }
 
-// mostUnknown bounds how many checks without a result are named.
+// mostUnknown limits how many checks with unknown results are listed by name.
 const mostUnknown = 4
 
-// foldedChecks counts the checks that have no finding.
+// foldedChecks summarizes the checks that passed or have no result.
 func foldedChecks(checks []doctor.Finding) output.Section {
 	passed := 0
 	var unknown []string

@@ -17,10 +17,11 @@ import (
 	"github.com/tidaldb/tidal/tui/words"
 )
 
-// doctor reads so many items each of at most so many collections.
+// doctor samples sampledItems items from each of up to sampledCollections collections.
 const sampledItems, sampledCollections = 50, 20
 
-// analysisAdvice is a collection whose searches would gain from the latest analysis. It is no finding, because to keep an analysis is no fault.
+// analysisAdvice describes a collection that would benefit from the latest analyzer version. It is advice
+// rather than a finding, because staying on an older version is a valid choice.
 type analysisAdvice struct {
 	Collection string `json:"collection"`
 	Analysis   int    `json:"analysis"`
@@ -28,8 +29,8 @@ type analysisAdvice struct {
 	Command string `json:"command"`
 }
 
-// adviseOnAnalyses samples the collections with an earlier analysis, once they can be moved. It leaves out whatever it cannot read in time, or
-// with the key of the caller.
+// adviseOnAnalyses samples the collections that use an older analyzer version, provided that the cluster
+// supports the latest one. It skips any that it cannot read in time or with the caller's API key.
 func adviseOnAnalyses(ctx context.Context, f *kit.Factory, c *client.Client, s *api.Status) (all []analysisAdvice) {
 	isUnfit := func(r api.Region) bool {
 		return r.Role != api.RoleRemoved && r.Reachable && !slices.Contains(r.Capabilities, ident.CapProse.String())
@@ -80,7 +81,7 @@ func adviseOnAnalysis(ctx context.Context, c *client.Client, name string) (analy
 	}, nil
 }
 
-// note returns the advice as a line for people.
+// note formats the advice for display.
 func (a analysisAdvice) note() string {
 	var gains []string
 	add := func(items int, what string) {

@@ -19,11 +19,11 @@ import (
 )
 
 const (
-	// drainTimeout bounds a drain where --timeout is not given.
+	// drainTimeout is the default timeout for a drain.
 	drainTimeout = time.Minute
-	// drainPoll is how often a drain that has to wait looks at the cluster.
+	// drainPoll is how often a waiting drain polls the cluster status.
 	drainPoll = 500 * time.Millisecond
-	// mostTransfers bounds how often one drain takes the leadership from its member, to which an election may return it.
+	// mostTransfers limits the leadership transfers in one drain, in case the member keeps being re-elected.
 	mostTransfers = 3
 )
 
@@ -34,9 +34,9 @@ type drain struct {
 	dryRun, yes bool
 
 	client    *client.Client
-	restart   []api.Check // a warning if the member would not start again; its files are read once
+	restart   []api.Check // a warning if the member would fail to restart; computed only once
 	transfers int
-	movedTo   string // the member to which this run has last transferred the leadership
+	movedTo   string // the target of this run's latest leadership transfer
 }
 
 func newDrainCmd(f *kit.Factory) *cobra.Command {
@@ -98,12 +98,14 @@ func (d *drain) run(ctx context.Context) (err error) {
 	return d.f.Finish(d.document(look))
 }
 
-// await returns the first look in which the member does not lead and can be stopped.
+// await polls the cluster, transferring leadership if necessary, until the member is not the leader and is
+// safe to stop. It returns that final state.
 func (d *drain) await(ctx context.Context) (drainLook, error) {
 	progress := d.f.Progress("waiting until " + d.name + " can be stopped")
 	defer progress.End()
 
-	// A look that the end of the time has cut short would say nothing, so each has its own limit.
+	// The deadline is not put on ctx, because a poll that it cut short could not report what is blocking the
+	// drain. Each poll has its own timeout.
 	for end := time.Now().Add(d.f.Timeout(drainTimeout)); ; {
 		look, err := d.look(ctx)
 		if err != nil {
@@ -145,7 +147,8 @@ func (d *drain) transfer(ctx context.Context, look drainLook) error {
 	to := look.result.Successor
 	req := api.PromoteRequest{Region: to, OperationID: client.NewOperationID(), TimeoutMS: api.DefaultPromoteTimeoutMS}
 
-	// The leader judges a transfer as if it were to keep running, and may then be the better one. An earlier version has no such check.
+	// The leader's link check assumes that it will keep running, and may reject a successor with worse
+	// connectivity. Override the check only when it would fail, since earlier versions do not have it.
 	if !forecast.Of(look.picture, forecast.Change{Leader: to}).LinksCheck().OK && len(look.status.BadLinks) > 0 {
 		req.OverrideLinks = true
 	}
@@ -158,7 +161,7 @@ func (d *drain) transfer(ctx context.Context, look drainLook) error {
 	return err
 }
 
-// failed returns the error of the command, which says so if the leadership has moved.
+// failed wraps err for the command, mentioning any leadership transfer that already happened.
 func (d *drain) failed(err error) error {
 	what := d.name + " was not drained"
 	if d.movedTo != "" {
@@ -167,7 +170,7 @@ func (d *drain) failed(err error) error {
 	return ctl.Failed(what, err)
 }
 
-// drainLook is a status, with the forecast for stopping a member.
+// drainLook is a cluster status together with a forecast of what stopping the member would do.
 type drainLook struct {
 	member  string
 	status  api.Status
@@ -198,8 +201,8 @@ func (d *drain) look(ctx context.Context) (drainLook, error) {
 	return look, nil
 }
 
-// startWarning returns a warning if a member would not start with its present files. It is no refusal, because a member may be stopped
-// in order to repair them, or for good.
+// startWarning returns a warning if member would fail to start with its current files. This does not block
+// the drain, because the member may be stopping so that they can be fixed, or for good.
 func startWarning(member string, in doctor.Input) []api.Check {
 	found := doctor.Named("restart_fails").Check(in)
 	if !found.Bad() || !slices.Contains(found.Members, member) {
@@ -208,7 +211,8 @@ func startWarning(member string, in doctor.Input) []api.Check {
 	return []api.Check{{Code: found.Check, OK: true, Warning: true, Detail: found.Sentence()}}
 }
 
-// restartWarning returns a warning if a member would not get all its links back after a restart, which needs new connections.
+// restartWarning returns a warning if new connections between member and a peer are failing, since a restart
+// would drop the existing ones.
 func restartWarning(member string, s api.Status) []api.Check {
 	closed := forecast.Links(s.BadLinks).Of(member).Where(func(l api.BadLink) bool { return l.NewFailure != "" })
 	if len(closed) == 0 {
@@ -228,7 +232,7 @@ func (l drainLook) obstacle() (api.Check, bool) {
 	return l.checks[failed], true
 }
 
-// hopeless reports whether the member could not be stopped even if all members and links were well.
+// hopeless reports whether stopping the member would be unsafe even if all members and links were healthy.
 func (l drainLook) hopeless() bool {
 	// A learner is about to become a voter.
 	if slices.ContainsFunc(l.picture.Members, func(m forecast.Member) bool { return m.Learner }) {
@@ -246,7 +250,8 @@ func (l drainLook) hopeless() bool {
 	return !kit.AllPass(stopChecks(l.member, forecast.Of(well, forecast.Stop(l.member)), sharesOf(l.member, l.status)))
 }
 
-// sharesOf returns the numbers of the shards of which a member may have a copy that can be read. The observer may not see it.
+// sharesOf returns the shards of which member may hold a readable replica. It ignores the replicas' reported
+// state, because the observer may be unable to reach the member.
 func sharesOf(member string, s api.Status) (shards []int) {
 	runs := slices.ContainsFunc(s.Regions, func(r api.Region) bool { return r.Name == member && (r.Reachable || r.Heard) })
 	for _, shard := range s.Shards {
@@ -257,7 +262,8 @@ func sharesOf(member string, s api.Status) (shards []int) {
 	return shards
 }
 
-// stopChecks returns the checks by which a member with copies of these shards may be stopped.
+// stopChecks returns the checks that decide whether member is safe to stop. r is the forecast without it, and
+// held lists the shards that it holds.
 func stopChecks(member string, r forecast.Result, held []int) []api.Check {
 	q := r.After.Quorum
 	majority := api.Check{
@@ -292,15 +298,15 @@ func stopChecks(member string, r forecast.Result, held []int) []api.Check {
 	return append(checks, shards)
 }
 
-// drainAnswer is what a drain prints.
+// drainAnswer is the output of "members drain".
 type drainAnswer struct {
-	OK     bool   `json:"ok"` // the member can be stopped; in a dry run: once the leadership has moved
+	OK     bool   `json:"ok"` // the member can be stopped (in a dry run, after a leadership transfer)
 	DryRun bool   `json:"dry_run,omitempty"`
 	Name   string `json:"name"`
-	// TransferredTo is the member to which the command has transferred the leadership; absent if it did not have to.
+	// TransferredTo is the new leader. It is omitted if no transfer was needed.
 	TransferredTo string       `json:"transferred_to,omitempty"`
 	Checks        []api.Check  `json:"checks"`
-	Forecast      api.Forecast `json:"forecast"` // its "after" is the cluster once the member has stopped
+	Forecast      api.Forecast `json:"forecast"` // "after" describes the cluster once the member has stopped
 	kit.Observed
 }
 

@@ -17,28 +17,29 @@ import (
 )
 
 const (
-	// tellEvery is how long a new line waits for the events of other members that may explain it.
+	// tellEvery is how long a new line is held back, in case other members' events explain it.
 	tellEvery = time.Second
 
-	// settleTime is how long after the last event the mere passing of time can add a line.
+	// settleTime is how long after the last event the timeline can still gain lines without new events.
 	settleTime = 10 * time.Second
 
-	// contextTime is how far back the events reach that explain a line.
+	// contextTime is how far back to look for events that explain a line.
 	contextTime = time.Minute
 
-	// sameOutage is how far the time of an outage can move when the events of another member arrive.
+	// sameOutage is how far an outage's timestamp may shift when another member's events arrive.
 	sameOutage = 3 * time.Second
 
-	// mostFollowed bounds the events that are kept while following.
+	// mostFollowed limits the number of events kept in memory by --follow.
 	mostFollowed = 2 * api.MaxEventsLimit
 )
 
-// tellsStory reports whether the command prints sentences instead of single events. --after continues a list of single events.
+// tellsStory reports whether to print the summarized timeline rather than raw events. --after always implies
+// raw events.
 func (o *eventsOptions) tellsStory() bool {
 	return o.Out.Format.Name == output.Table && len(o.After) == 0
 }
 
-// selectLines returns the newest lines that --since and --limit allow. An outage that still lasts is always recent.
+// selectLines applies --since and --limit to lines. --since never hides an ongoing outage.
 func (o *eventsOptions) selectLines(lines []viewmodel.Event, now time.Time) []viewmodel.Event {
 	if o.Since > 0 {
 		lines = slices.DeleteFunc(slices.Clone(lines), func(e viewmodel.Event) bool { return !e.Lasts && e.At.Before(now.Add(-o.Since)) })
@@ -48,12 +49,13 @@ func (o *eventsOptions) selectLines(lines []viewmodel.Event, now time.Time) []vi
 	return lines[max(0, len(lines)-o.Limit):]
 }
 
-// lineOf returns the line for an event that stands for missing ones.
+// lineOf converts a gap marker event to a timeline line.
 func lineOf(e api.Event) viewmodel.Event {
 	return viewmodel.Event{At: e.At, Member: e.Member, Kind: e.Kind, Text: e.Text}
 }
 
-// missingLine returns the line for a member whose events were not read. The warning on stderr has the failure of each address.
+// missingLine returns the line for a member whose events could not be read. It shows only the first address's
+// error, since the warning on stderr lists them all.
 func missingLine(e api.Event, err error) viewmodel.Event {
 	line := lineOf(e)
 	if silent, ok := errors.AsType[*client.UnreachableError](err); ok && len(silent.Tried) > 0 {
@@ -62,8 +64,8 @@ func missingLine(e api.Event, err error) viewmodel.Event {
 	return line
 }
 
-// isRestart reports whether events are missing only because a new process has begun its own, whose first event says so. The id of
-// such an event is that before the first one of a boot.
+// isRestart reports whether the gap marker lost is only due to a restart, which the new process reports in
+// its first event. Such a marker has sequence number 0.
 func isRestart(lost api.Event) bool { return strings.HasSuffix(lost.ID, "-0") }
 
 // printLines prints a table with fixed columns, so that rows can be added later.
@@ -89,21 +91,22 @@ func (o *eventsOptions) printLines(lines []viewmodel.Event, places []client.Plac
 	return p.Print(output.Document{View: func(bool) output.View { return output.View{Sections: []output.Section{table}} }})
 }
 
-// narrator decides which lines of a growing story to print. The streams of the members arrive in any order, and a printed line cannot
-// be taken back. So a line is only told if it is still there in the round after its first.
+// narrator decides which lines of a growing timeline to print. Members' events arrive in any order, and a
+// printed line cannot be taken back, so a line is printed only after it has appeared in two consecutive
+// rounds.
 type narrator struct {
 	events []api.Event
 	status *api.Status
 
 	newsAt  time.Time // when the last event arrived
-	hasNews bool      // since the last round
+	hasNews bool      // an event has arrived since the last round
 	horizon time.Time // earlier lines may lack their explanation, because old events were dropped
 
-	told    map[string]viewmodel.Event // by key
+	told    map[string]viewmodel.Event // printed lines, by key
 	waiting map[string]bool            // the keys of the lines that were new in the last round
 }
 
-// newNarrator returns a narrator that goes on after the lines that the events have so far.
+// newNarrator returns a narrator that starts from events and treats lines as already printed.
 func newNarrator(events []api.Event, status *api.Status, lines []viewmodel.Event, now time.Time) *narrator {
 	n := &narrator{events: events, status: status, newsAt: now, told: map[string]viewmodel.Event{}}
 	for _, e := range lines {
@@ -118,7 +121,7 @@ func (n *narrator) add(e api.Event, now time.Time) {
 	n.hasNews = true
 }
 
-// round returns the lines to print now. In the last round, no line waits.
+// round returns the lines that are ready to print. If last is set, it also flushes those being held back.
 func (n *narrator) round(now time.Time, last bool) (due []viewmodel.Event) {
 	idle := !n.hasNews && len(n.waiting) == 0 && now.Sub(n.newsAt) > settleTime
 	if idle {
@@ -142,7 +145,8 @@ func (n *narrator) round(now time.Time, last bool) (due []viewmodel.Event) {
 	return due
 }
 
-// hasTold reports whether a line was printed. An outage can get another key, from the member that has noticed it last.
+// hasTold reports whether e was already printed. Outages are also matched by time, because their key can
+// change when another member reports them.
 func (n *narrator) hasTold(e viewmodel.Event) bool {
 	if _, told := n.told[e.Key]; told || e.Member != viewmodel.WholeCluster {
 		return told
@@ -165,7 +169,7 @@ func (n *narrator) forget() {
 	slices.SortStableFunc(n.events, func(a, b api.Event) int { return a.At.Compare(b.At) })
 	n.events = slices.Clone(n.events[len(n.events)-mostFollowed/2:])
 
-	// Even in a flood of events, the newer half must be told.
+	// Even in a flood of events, the newer half must still be printed.
 	n.horizon = n.events[0].At.Add(contextTime)
 	if middle := n.events[len(n.events)/2].At; middle.Before(n.horizon) {
 		n.horizon = middle

@@ -9,22 +9,23 @@ import (
 	"github.com/tidaldb/tidal/daemon/api"
 )
 
-// handoverWatch notices that a command which takes the vote of the leader has moved the leadership, and has then been refused. The
-// forecast prevents that unless the cluster changes between the two steps. The new leader, which refuses, knows nothing of the first one.
+// handoverWatch detects when removing or demoting the leader transferred leadership, but was then rejected.
+// The forecast prevents this unless the cluster changes between the two steps. The rejection comes from the
+// new leader, so it does not mention the transfer.
 type handoverWatch struct {
 	member  string
-	unseats bool // the command takes its vote
-	led     bool // before any attempt
+	unseats bool // the command removes or demotes the member
+	led     bool // the member was the leader before one of the attempts
 }
 
-// before is called before each attempt.
+// before records whether the member is the leader. Call it before each attempt.
 func (w *handoverWatch) before(ctx context.Context, c *client.Client) {
 	if w.unseats && !w.led {
 		w.led = leaderOf(ctx, c) == w.member
 	}
 }
 
-// after returns the error of an attempt, which says so if the leadership has moved.
+// after returns an attempt's err, wrapped to mention the leadership transfer if there was one.
 func (w *handoverWatch) after(ctx context.Context, c *client.Client, notDone string, err error) error {
 	refused, ok := errors.AsType[*client.ProblemError](err)
 	if !w.led || !ok || refused.Problem.Effect != api.EffectNone {
@@ -37,7 +38,7 @@ func (w *handoverWatch) after(ctx context.Context, c *client.Client, notDone str
 	return err
 }
 
-// leaderOf returns the name of the leader; empty if it is not known.
+// leaderOf returns the leader's name, or "" if it is unknown.
 func leaderOf(ctx context.Context, c *client.Client) string {
 	m, _, err := c.Members(ctx)
 	if err != nil || m.Leader == nil {

@@ -12,7 +12,7 @@ import (
 	"github.com/tidaldb/tidal/daemon/api"
 )
 
-// NewHistoryCmd makes "tidalctl history".
+// NewHistoryCmd returns the "tidalctl history" command.
 func NewHistoryCmd(f *kit.Factory) *cobra.Command {
 	f.Prints("history", "Leadership and membership changes: history.", historyAnswer{})
 	return kit.AcceptList(&cobra.Command{
@@ -21,7 +21,7 @@ func NewHistoryCmd(f *kit.Factory) *cobra.Command {
 		Long: `Show leadership and membership changes since the members started, oldest first. A change
 recorded by several members appears once. The output lists any members that did not
 respond.`,
-		Hidden:      true, // "events" tells more. Scripts still use this command.
+		Hidden:      true, // superseded by "events", but kept for scripts
 		Example:     "  tidalctl history\n  tidalctl history -o json",
 		Annotations: ctl.ImpactRead.Annotation(),
 		RunE: func(cmd *cobra.Command, _ []string) error {
@@ -30,7 +30,7 @@ respond.`,
 	})
 }
 
-// historyAnswer is what history prints, with the health of the cluster.
+// historyAnswer is the output of "history".
 type historyAnswer struct {
 	api.History
 	kit.ClusterHealth

@@ -19,13 +19,13 @@ import (
 	"github.com/tidaldb/tidal/tui/words"
 )
 
-// stallTimeout is how long a join may make no progress before joining is given up watching.
+// stallTimeout is the default for how long the command watches a join that makes no progress.
 const stallTimeout = 5 * time.Minute
 
-// startsWithin is how long a member on this machine may take to answer at all.
+// startsWithin is how long to wait for the local member's first response.
 const startsWithin = 10 * time.Second
 
-// joinPoll is the pause between two looks at a member that joins.
+// joinPoll is how often the joining member's status is polled.
 const joinPoll = 200 * time.Millisecond
 
 // phaseRemoved is the phase of a member that was removed from its cluster.
@@ -35,22 +35,22 @@ type joinOptions struct {
 	f *kit.Factory
 
 	Seeds  []string
-	Name   string // that the member must have; empty: any
+	Name   string // the expected member name, or empty for any
 	Rejoin bool
 	Yes    bool
 	NoWait bool
 	Stall  time.Duration
 
 	NonVoter   bool
-	HoldShards bool // although it does not vote
+	HoldShards bool // let a non-voter hold shard replicas
 	// ShardsGiven is set if --hold-shards is on the command line, true or false. Otherwise the member keeps its setting.
 	ShardsGiven bool
 
-	// moved is when the join has last made progress, or the operator has confirmed it.
+	// moved is when the join last made progress, or when the operator confirmed it.
 	moved time.Time
 }
 
-// NewJoinCmd makes "tidalctl join".
+// NewJoinCmd returns the "tidalctl join" command.
 func NewJoinCmd(f *kit.Factory) *cobra.Command {
 	f.Prints("join", "A member that has joined or is joining: join.", joinAnswer{})
 	o := &joinOptions{f: f}
@@ -103,18 +103,18 @@ cluster rejects, or is unreachable from the leader.`,
 	return f.WithPreview(cmd, o.preview)
 }
 
-// joinAnswer is a member that joined.
+// joinAnswer is the output of "join".
 type joinAnswer struct {
 	Name      string `json:"name"`
 	ID        string `json:"id"`
 	ClusterID string `json:"cluster_id"`
-	Role      string `json:"role"`  // empty: not admitted yet
+	Role      string `json:"role"`  // empty until the member is admitted
 	Phase     string `json:"phase"` // admit, snapshot, catch up, promote, done
 	Detail    string `json:"detail"`
 	TookMS    int64  `json:"took_ms"`
 }
 
-// inspect finds the joining member, and compares it with the flags.
+// inspect finds the joining member and validates the flags against its status.
 func (o *joinOptions) inspect(ctx context.Context) (c *client.Client, s api.LocalStatus, err error) {
 	const notDone = "no member joined"
 	if o.HoldShards && !o.NonVoter {
@@ -190,7 +190,7 @@ func (o *joinOptions) preview(ctx context.Context, _ []string) ([]api.Check, err
 	return kit.WithEffect(checks, kit.AllPass(checks), "%s would ask %s to admit it %s", s.Name, strings.Join(o.Seeds, ", "), o.admission(s)), err
 }
 
-// admission says in which role the member joins.
+// admission describes the role in which the member will join.
 func (o *joinOptions) admission(s api.LocalStatus) string {
 	switch {
 	case o.HoldShards, s.JoinsWithShards:
@@ -201,7 +201,7 @@ func (o *joinOptions) admission(s api.LocalStatus) string {
 	return "as a learner, and become a voter automatically"
 }
 
-// admitted reports whether a member that joins needs no more seeds.
+// admitted reports whether a joining member has been admitted, and so no longer needs seeds.
 func admitted(s api.LocalStatus) bool { return s.Phase == api.PhaseJoining && s.ID != "" }
 
 func noSeed(member *client.Client) error {
@@ -229,9 +229,8 @@ func runJoin(ctx context.Context, o *joinOptions) error {
 	return o.watch(ctx, c, s.Name, start)
 }
 
-// compare refuses a seed that is the local member itself, or that belongs to another cluster than that member already
-// does. If the local member is to join, a seed that does not respond is accepted, because that member will try it
-// anyway.
+// compare rejects a seed that is the local member itself, or that belongs to a different cluster. If joins is
+// set, an unreachable seed is accepted, because the member will keep trying it anyway.
 func (o *joinOptions) compare(ctx context.Context, here api.LocalStatus, seed string, joins bool) error {
 	c, err := o.f.At(seed, client.EndpointTimeout)
 	if err != nil {
@@ -254,8 +253,9 @@ func (o *joinOptions) compare(ctx context.Context, here api.LocalStatus, seed st
 	return nil
 }
 
-// candidates returns the addresses at which the joining member may be, the most likely first. If no setting names it, it may use the
-// port of the seed, as the members of one cluster usually do.
+// candidates returns clients for the addresses where the joining member might be listening, most likely
+// first. If no address is configured, it also guesses the seed's port, since a cluster's members usually
+// share one.
 func (o *joinOptions) candidates() ([]*client.Client, error) {
 	c, err := o.f.Local(client.EndpointTimeout)
 	if err != nil {
@@ -271,7 +271,7 @@ func (o *joinOptions) candidates() ([]*client.Client, error) {
 	return all, nil
 }
 
-// find returns the first candidate that responds, and waits a little for a member that is just being started.
+// find returns the first candidate that responds, retrying briefly in case the member is still starting.
 func (o *joinOptions) find(ctx context.Context, candidates []*client.Client) (*client.Client, api.LocalStatus, error) {
 	p := o.f.Progress("waiting for the member on this machine")
 	defer p.End()
@@ -282,7 +282,7 @@ func (o *joinOptions) find(ctx context.Context, candidates []*client.Client) (*c
 		for _, c := range candidates {
 			s, _, err := c.LocalStatus(ctx)
 			_, isMember := errors.AsType[*client.ProblemError](err)
-			counts := err == nil || isMember || c == candidates[0] // Another program may have the port that was guessed.
+			counts := err == nil || isMember || c == candidates[0] // Another program may be listening on the guessed port.
 			if counts && !client.Retryable(err) {
 				return c, s, err
 			}
@@ -318,7 +318,7 @@ func (o *joinOptions) invite(ctx context.Context, c *client.Client, s api.LocalS
 	return err
 }
 
-// watch shows the progress of the member until it votes or, as a non-voter, serves.
+// watch shows the member's progress until it becomes a voter or, for a non-voter, until it is ready.
 func (o *joinOptions) watch(ctx context.Context, c *client.Client, name string, start time.Time) error {
 	p := o.f.Progress("joining " + name)
 	p.Start = start
@@ -368,14 +368,14 @@ func (o *joinOptions) watch(ctx context.Context, c *client.Client, name string, 
 			}
 			return ctl.Doubtful(name+" has not joined yet, and is still trying", late, "tidalctl why "+name, "tidalctl join")
 		}
-		_ = client.Sleep(ctx, joinPoll) // the next round reports the end of ctx
+		_ = client.Sleep(ctx, joinPoll) // The next iteration handles cancellation.
 	}
 }
 
 // joinDone is the last phase.
 const joinDone = "done"
 
-// step is joinStep with the phases counted for the role: a non-voter has no promotion.
+// step is like joinStep, but renumbers the phases for a non-voter, which is never promoted.
 func (o *joinOptions) step(s api.LocalStatus) joinAnswer {
 	a := joinStep(s)
 	if o.asNonVoter(s) || a.Role == api.RoleNonVoter {
@@ -384,7 +384,7 @@ func (o *joinOptions) step(s api.LocalStatus) joinAnswer {
 	return a
 }
 
-// joinStep says how far a member is on its way to be a voter, or a non-voter that serves.
+// joinStep derives the current join phase from a member's status.
 func joinStep(s api.LocalStatus) joinAnswer {
 	a := joinAnswer{Name: s.Name, ID: s.ID, ClusterID: s.ClusterID}
 	var g api.GroupStatus
@@ -424,7 +424,7 @@ func joinStep(s api.LocalStatus) joinAnswer {
 	return a
 }
 
-// joinPhase returns what deserves a line of its own whenever it changes: the phase, with the part of it in which the member is.
+// joinPhase returns the phase and sub-phase of a join. Whenever it changes, a new progress line is printed.
 func joinPhase(s api.LocalStatus, a joinAnswer) string {
 	if s.CatchUp != nil {
 		return a.Phase + " " + s.CatchUp.Phase
@@ -432,9 +432,9 @@ func joinPhase(s api.LocalStatus, a joinAnswer) string {
 	return a.Phase
 }
 
-// notReady is what a member says of itself that does not serve.
+// notReady returns the member's own explanation of why it is not ready.
 func notReady(s api.LocalStatus) string {
-	for _, c := range s.Checks[min(1, len(s.Checks)):] { // the first says that it has not joined
+	for _, c := range s.Checks[min(1, len(s.Checks)):] { // The first check only reports that it has not joined.
 		if !c.OK && c.Detail != "" {
 			return c.Detail
 		}
@@ -442,7 +442,8 @@ func notReady(s api.LocalStatus) string {
 	return s.Phase
 }
 
-// installText says how much of an artifact has arrived at a member of an earlier version, by tenths, and how long the rest takes.
+// installText formats the snapshot progress reported by members that run an earlier version, in steps of 10%
+// and with an ETA.
 func installText(i api.Install) string {
 	if i.Total == 0 {
 		return "requested"

@@ -24,11 +24,11 @@ import (
 )
 
 const (
-	// seedWithin is how long the member may take for the dry run with one seed.
+	// seedWithin is the timeout for a join dry run, per seed.
 	seedWithin = 12 * time.Second
 	// dryRunAttempts keeps one slow connection from failing the dry run. The join would try again too.
 	dryRunAttempts = 3
-	// diagnoseWithin is how long a join that gives up may take to find out why.
+	// diagnoseWithin limits the time spent diagnosing a join that has timed out.
 	diagnoseWithin = 2 * time.Second
 )
 
@@ -36,7 +36,8 @@ func (o *joinOptions) request() api.SeedRequest {
 	return api.SeedRequest{Seeds: o.Seeds, Rejoin: o.Rejoin, NonVoter: o.NonVoter, HoldShards: o.HoldShards}
 }
 
-// checkSeeds refuses a seed that is not the URL of one member. Whether the cluster has TLS is not known yet, so both schemes are offered.
+// checkSeeds rejects any seed that is not a single member URL. The error suggests both schemes, since it is
+// not yet known whether the cluster uses TLS.
 func (o *joinOptions) checkSeeds() error {
 	for _, seed := range o.Seeds {
 		u, err := url.Parse(seed)
@@ -55,7 +56,7 @@ func (o *joinOptions) checkSeeds() error {
 	return nil
 }
 
-// addressIn returns the address that a seed without a scheme names, with placeholders for what is missing.
+// addressIn returns the HOST:PORT in a seed that has no scheme, with placeholders for any missing parts.
 func addressIn(seed string) string {
 	u, err := url.Parse("//" + seed)
 	switch {
@@ -67,7 +68,8 @@ func addressIn(seed string) string {
 	return seed
 }
 
-// checkSchemes refuses a seed without TLS for a member with TLS, before a key is sent to that seed as plain text.
+// checkSchemes rejects an http seed if the joining member uses TLS, before an API key is sent to that seed in
+// plain text.
 func (o *joinOptions) checkSchemes(member *client.Client) error {
 	if !strings.HasPrefix(member.Endpoints()[0], "https://") {
 		return nil
@@ -80,7 +82,8 @@ func (o *joinOptions) checkSchemes(member *client.Client) error {
 	return nil
 }
 
-// dryRun returns the checks of the first attempt that passes, or else those of the last one.
+// dryRun tries the join dry run up to dryRunAttempts times. It returns the checks from the first attempt that
+// passes, or from the last one.
 func (o *joinOptions) dryRun(ctx context.Context, member *client.Client, name string) (checks []api.Check, err error) {
 	for range dryRunAttempts {
 		checks, err = o.trySeeds(ctx, member, name)
@@ -91,8 +94,8 @@ func (o *joinOptions) dryRun(ctx context.Context, member *client.Client, name st
 	return checks, err
 }
 
-// trySeeds has the member go through its join without changing anything, and returns a check for each seed. One seed is enough for
-// a join, so the failures beside a check that has passed are warnings.
+// trySeeds asks the member for a dry run of its join, and returns one check per seed. A join needs only one
+// working seed, so if any check passes, the failures become warnings.
 func (o *joinOptions) trySeeds(ctx context.Context, member *client.Client, name string) ([]api.Check, error) {
 	ctx, cancel := o.f.Within(ctx, seedWithin*time.Duration(len(o.Seeds)))
 	defer cancel()
@@ -117,7 +120,8 @@ func (o *joinOptions) trySeeds(ctx context.Context, member *client.Client, name 
 		checks[i].Warning = possible && !checks[i].OK
 		checks[i].OK = possible
 
-		// The seed takes a member whose peer key it does not know for a client without a key.
+		// A seed that does not recognize the peer key responds as if to a client with no API key, which is
+		// misleading.
 		if checks[i].Code == string(api.CodeUnauthorized) {
 			checks[i].Detail = "the cluster refuses the peer key of " + name + "; after a rotation, install its current bundle with tidalctl bundle install"
 		}
@@ -125,7 +129,7 @@ func (o *joinOptions) trySeeds(ctx context.Context, member *client.Client, name 
 	return checks, nil
 }
 
-// askSeeds checks what it can for a member whose version has no dry run.
+// askSeeds checks the seeds directly, as a fallback for members that are too old to support a join dry run.
 func (o *joinOptions) askSeeds(ctx context.Context, name string) (checks []api.Check) {
 	for _, seed := range o.Seeds {
 		var there api.LocalStatus
@@ -149,8 +153,9 @@ func (o *joinOptions) askSeeds(ctx context.Context, name string) (checks []api.C
 	return checks
 }
 
-// refuseHopeless returns an error if the join needs an operator first. The member retries after all other failures, such as a seed
-// that is still starting. A member that the leader cannot connect to would be admitted, and then be reported as down.
+// refuseHopeless returns an error if the join cannot succeed without the operator's help. The member retries
+// all other failures itself, such as a seed that is still starting. Without this check, a member that the
+// leader cannot reach would be admitted and then reported as down.
 func (o *joinOptions) refuseHopeless(ctx context.Context, member *client.Client, name string) error {
 	p := o.f.Progress("running join checks for " + name)
 	defer p.End()
@@ -158,7 +163,7 @@ func (o *joinOptions) refuseHopeless(ctx context.Context, member *client.Client,
 	// A new host name or firewall rule may need a moment.
 	deadline := time.Now().Add(min(startsWithin, o.Stall))
 	for {
-		// Seeds that do not respond must not use up more than the time that the operator has given. The join reports them.
+		// Unreachable seeds must not take longer than --stall-timeout. The join itself reports them.
 		bounded, cancel := context.WithTimeout(ctx, o.Stall)
 		checks, _ := o.trySeeds(bounded, member, name)
 		failed, found := o.hopeless(bounded, checks)
@@ -177,7 +182,7 @@ func (o *joinOptions) refuseHopeless(ctx context.Context, member *client.Client,
 	}
 }
 
-// hopeless returns the check of a dry run that no further attempt will pass, or false if there is none.
+// hopeless returns a failed check that retrying will not fix, or false if there is none.
 func (o *joinOptions) hopeless(ctx context.Context, checks []api.Check) (api.Check, bool) {
 	if len(checks) == 0 || kit.AllPass(checks) {
 		return api.Check{}, false
@@ -188,7 +193,7 @@ func (o *joinOptions) hopeless(ctx context.Context, checks []api.Check) (api.Che
 		return checks[i], true
 	}
 
-	// A check has no code for a failed handshake, so this command tries one itself.
+	// There is no check code for a failed TLS handshake, so attempt one from here.
 	connects := slices.ContainsFunc(checks, func(c api.Check) bool { return c.Code != api.CheckSeed })
 	if connects || slices.ContainsFunc(o.Seeds, func(seed string) bool { return !o.failsTLS(ctx, seed) }) {
 		return api.Check{}, false
@@ -198,7 +203,8 @@ func (o *joinOptions) hopeless(ctx context.Context, checks []api.Check) (api.Che
 	return failed, true
 }
 
-// failsTLS reports whether a seed responds, and no secure connection to it comes about with the authorities of the member's bundle.
+// failsTLS reports whether seed is reachable but the TLS handshake fails with the CAs from the member's
+// bundle.
 func (o *joinOptions) failsTLS(ctx context.Context, seed string) bool {
 	c, err := o.f.AtHost(o.f.HostDir()).At(seed, client.EndpointTimeout)
 	if _, notInstalled := bundle.Installed(o.f.HostDir()); err != nil || notInstalled != nil {
@@ -209,7 +215,7 @@ func (o *joinOptions) failsTLS(ctx context.Context, seed string) bool {
 	return ok && silent.Tried[0].Code == string(reach.TLS)
 }
 
-// diagnose returns what a dry run has against the join now; empty: nothing, or it takes too long.
+// diagnose uses a dry run to explain why the join is stuck. It returns "" if the dry run passes or times out.
 func (o *joinOptions) diagnose(ctx context.Context, member *client.Client, name string) string {
 	if len(o.Seeds) == 0 {
 		return ""
@@ -217,7 +223,7 @@ func (o *joinOptions) diagnose(ctx context.Context, member *client.Client, name 
 	ctx, cancel := context.WithTimeout(ctx, diagnoseWithin)
 	defer cancel()
 
-	checks, _ := o.trySeeds(ctx, member, name) // The caller has the member's own words.
+	checks, _ := o.trySeeds(ctx, member, name) // On error, the caller falls back to the member's own status.
 	var reasons []string
 	for _, c := range checks {
 		if !c.OK {
@@ -227,8 +233,8 @@ func (o *joinOptions) diagnose(ctx context.Context, member *client.Client, name 
 	return strings.Join(reasons, "; ")
 }
 
-// checkHost refuses to take another host's member for the one on this machine. That happens with a bundle on the wrong host, whose
-// address leads to the real member: it has data, and this machine has none.
+// checkHost detects a bundle that was installed on the wrong host. Its address then leads to the real member
+// on another machine, which is serving even though the local data directory is empty.
 func (o *joinOptions) checkHost(member *client.Client, s api.LocalStatus) error {
 	m, err := bundle.Installed(o.f.HostDir())
 	dataDir := bundle.StartedWith(o.f.HostDir())
@@ -245,8 +251,8 @@ func (o *joinOptions) checkHost(member *client.Client, s api.LocalStatus) error 
 	}
 }
 
-// checkBundle refuses a member that accepts a credential which the cluster has revoked since the member was started. Nobody gives new
-// bundles to a member that is not in the roster.
+// checkBundle rejects a joining member that still accepts a credential revoked since it was started. This can
+// happen because members receive no new bundles until they are in the roster.
 func (o *joinOptions) checkBundle(ctx context.Context, s api.LocalStatus) error {
 	b, err := bundle.InUse(o.f.HostDir())
 	if hasBundle := err == nil && b.Member.Name == s.Name; !hasBundle || !joins(s) || admitted(s) {
@@ -274,7 +280,7 @@ func (o *joinOptions) checkBundle(ctx context.Context, s api.LocalStatus) error 
 	return nil
 }
 
-// seedsOfBundle returns the seeds in the bundle of the member on this machine, if that has this name.
+// seedsOfBundle returns the seeds from the locally installed bundle, if it belongs to the named member.
 func (o *joinOptions) seedsOfBundle(name string) []string {
 	if m, err := bundle.Installed(o.f.HostDir()); err != nil || m.Member.Name != name {
 		return nil
@@ -282,7 +288,8 @@ func (o *joinOptions) seedsOfBundle(name string) []string {
 	return bundle.InstalledSeeds(o.f.HostDir())
 }
 
-// completeSeed offers the seeds of the bundle on this machine. A shell completes the words after sudo as the operator, who has no bundle.
+// completeSeed offers the seeds from the locally installed bundle. It falls back to the system directory,
+// because completion for a sudo command runs as the operator, who has no bundle.
 func (o *joinOptions) completeSeed(*cobra.Command, []string, string) ([]cobra.Completion, cobra.ShellCompDirective) {
 	seeds := bundle.InstalledSeeds(o.f.HostDir())
 	if len(seeds) == 0 {

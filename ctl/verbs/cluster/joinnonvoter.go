@@ -10,12 +10,13 @@ import (
 	"github.com/tidaldb/tidal/tui/words"
 )
 
-// capabilityNonVoters is the capability of a tidald that has non-voters.
+// capabilityNonVoters is advertised by versions of tidald that support non-voters.
 const capabilityNonVoters = "non_voters"
 
 const usageHoldShards = "let the non-voter hold shard replicas, as a voter does"
 
-// canBeNonVoter refuses a joining member that would vote, or already does. It must be called before the member receives a seed.
+// canBeNonVoter returns an error if the member is too old to be a non-voter, or has already joined in another
+// role. It must be called before the member receives a seed.
 func canBeNonVoter(s api.LocalStatus) error {
 	if !slices.Contains(s.Capabilities, capabilityNonVoters) {
 		return tooOldForNonVoters(s.Name + " runs tidald " + words.Or(s.Version) + ", which does not support non-voters; upgrade it first")
@@ -26,8 +27,9 @@ func canBeNonVoter(s api.LocalStatus) error {
 	return nil
 }
 
-// admitsNonVoters refuses the cluster of seed if one of its members has no non-voters. The leader would refuse as well, but
-// the joining member would then try forever. An earlier member under the name of the joining one does not count.
+// admitsNonVoters returns an error if any member of seed's cluster does not support non-voters. The leader
+// would reject the join too, but the joining member would then retry forever. A previous member with the
+// joining member's name is ignored.
 func admitsNonVoters(seed api.LocalStatus, joining string) error {
 	var old []string
 	if !slices.Contains(seed.Capabilities, capabilityNonVoters) {
@@ -51,7 +53,7 @@ func tooOldForNonVoters(detail string) error {
 	return &ctl.RefusedError{Code: string(api.CodeCapabilityMissing), Detail: detail, Try: []string{"tidalctl version"}}
 }
 
-// joinedAsVoter is the error of a member that was to join as a non-voter and votes.
+// joinedAsVoter returns the error for a member that became a voter despite --non-voter.
 func joinedAsVoter(name string) error {
 	return &ctl.ActionError{
 		What: name + " has joined, but as a voter", Err: errors.New("it replaced a voter with the same name, or was admitted earlier without --non-voter"),
@@ -59,12 +61,12 @@ func joinedAsVoter(name string) error {
 	}
 }
 
-// asNonVoter reports whether the member is to join as a non-voter, by the flag of this command or by its own.
+// asNonVoter reports whether --non-voter was passed, either to this command or to the member itself.
 func (o *joinOptions) asNonVoter(s api.LocalStatus) bool {
 	return o.NonVoter || s.JoinsAs == api.RoleNonVoter
 }
 
-// inRoster returns the entry of a member in its own roster; false: it was not admitted yet.
+// inRoster returns a member's entry in its own roster, or false if it has not been admitted yet.
 func inRoster(s api.LocalStatus) (api.Member, bool) {
 	if s.Roster != nil {
 		for _, m := range s.Roster.Members {
@@ -76,7 +78,7 @@ func inRoster(s api.LocalStatus) (api.Member, bool) {
 	return api.Member{}, false
 }
 
-// nonVoterWith names the role of a non-voter that holds shards, or holds none.
+// nonVoterWith describes a non-voter with or without shards.
 func nonVoterWith(shards bool) string {
 	if shards {
 		return "a non-voter with shards"
@@ -84,13 +86,14 @@ func nonVoterWith(shards bool) string {
 	return "a non-voter without shards"
 }
 
-// shardsDiffer reports whether the member was admitted as a non-voter with another setting than --hold-shards gives.
+// shardsDiffer reports whether the member was admitted as a non-voter with a setting that contradicts
+// --hold-shards.
 func (o *joinOptions) shardsDiffer(s api.LocalStatus) bool {
 	own, _ := inRoster(s)
 	return o.ShardsGiven && own.Role == api.RoleNonVoter && own.HoldShards != o.HoldShards
 }
 
-// setShards returns the command that gives a non-voter the setting of --hold-shards.
+// setShards returns the command that applies the requested --hold-shards setting to an existing non-voter.
 func (o *joinOptions) setShards(name string) []string {
 	command := "tidalctl members demote " + words.Quote(name)
 	if o.HoldShards {
@@ -99,8 +102,8 @@ func (o *joinOptions) setShards(name string) []string {
 	return []string{command}
 }
 
-// canHaveShards refuses a --hold-shards that would have no effect: the roster decides once it has the member, and until
-// then the member keeps what it has asked for.
+// canHaveShards rejects a --hold-shards value that would have no effect. After admission the roster's setting
+// applies, and before it a member that has asked for shards keeps asking for them.
 func (o *joinOptions) canHaveShards(s api.LocalStatus) error {
 	var detail string
 	switch {
@@ -114,7 +117,8 @@ func (o *joinOptions) canHaveShards(s api.LocalStatus) error {
 	return &ctl.RefusedError{Code: "other_role", Detail: detail, Try: o.setShards(s.Name)}
 }
 
-// joinedWithOtherShards is the error of a non-voter that has joined with another setting than --hold-shards gives.
+// joinedWithOtherShards returns the error for a non-voter that joined with a setting that contradicts
+// --hold-shards.
 func (o *joinOptions) joinedWithOtherShards(s api.LocalStatus) error {
 	return &ctl.ActionError{
 		What: s.Name + " has joined, but as " + nonVoterWith(!o.HoldShards), Err: errors.New("it replaced a non-voter with the same name and inherited its setting, or was admitted before this command"),

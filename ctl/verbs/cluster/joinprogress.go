@@ -2,22 +2,23 @@ package cluster
 
 import "github.com/tidaldb/tidal/daemon/api"
 
-// The stages of a join, in their order.
+// The stages of a join, in order.
 const (
 	stageAdmit = iota
 	stageSnapshot
 	stageCatchUp
 )
 
-// joinProgress is how far a join has come. It goes by numbers, because the text of a member that is stuck keeps changing: it names
-// another seed, or a longer time. The zero joinProgress has not begun.
+// joinProgress tracks a join in order to detect stalls. It compares numbers rather than status text, because
+// a stuck member's text keeps changing as it tries other seeds and time passes. The zero value is a join that
+// has not started.
 type joinProgress struct {
 	stage    int
-	received int64   // of the snapshot that is being sent
-	lag      *uint64 // the fewest entries by which the member was behind; nil: it has had no leader
+	received int64   // bytes of the current snapshot received so far
+	lag      *uint64 // the lowest lag seen, in entries; nil until there is a leader
 }
 
-// advance takes in the status of the member, and reports whether the join has made progress.
+// advance updates p from the member's status and reports whether the join has made progress.
 func (p *joinProgress) advance(s api.LocalStatus) (moved bool) {
 	stage := stageAdmit
 	switch {
@@ -39,10 +40,12 @@ func (p *joinProgress) advance(s api.LocalStatus) (moved bool) {
 		p.received = g.Install.Bytes
 	}
 
-	// A member may gain on the leader for long before its lag is lower than just after its snapshot.
+	// A member can be catching up for a long time before its lag drops below what it was right after the
+	// snapshot.
 	moved = moved || s.CatchUp.Gains() && s.CatchUp.Rate > 0 && s.CatchUp.Left() > api.BehindEntries
 
-	// Under load a member applies entries all the time, also while it falls behind or cannot be promoted.
+	// Track the lag rather than the applied index. Under load, the index keeps rising even while the member
+	// falls behind or cannot be promoted.
 	if g.LeaderLast != nil && stage == stageCatchUp {
 		if lag := *g.LeaderLast - min(g.AppliedIndex, *g.LeaderLast); p.lag == nil || lag < *p.lag {
 			p.lag, moved = &lag, true

@@ -17,7 +17,7 @@ import (
 	"github.com/tidaldb/tidal/tui/words"
 )
 
-// memberVerb is one verb about one member, in words.
+// memberVerb defines the text and flags of a subcommand that changes one member.
 type memberVerb struct {
 	name     string
 	short    string
@@ -25,12 +25,12 @@ type memberVerb struct {
 	example  string
 	impact   ctl.Impact
 	notDone  string // "was not removed"
-	effect   string // what is said before the question
+	effect   string // shown above the confirmation prompt
 	fits     kit.Fit
-	override bool     // it has --override
-	checks   []string // the values that the completion of --override offers
-	shards   bool     // it has --hold-shards
-	byID     bool     // it has --id
+	override bool     // supports --override
+	checks   []string // completions for --override
+	shards   bool     // supports --hold-shards
+	byID     bool     // supports --id
 	action   ctl.Action
 }
 
@@ -95,13 +95,13 @@ is still responding. You can start the new process before or after running it.`,
 	}
 }
 
-// demotable fits where a member is made a non-voter.
+// demotable is the completion filter for "members demote". It selects voters.
 func demotable(m kit.Candidate) (string, bool) {
 	description, _ := kit.AnyMember(m)
 	return description, m.Role == api.RoleVoter
 }
 
-// promotable fits where a member is made a voter.
+// promotable is the completion filter for "members promote". It selects learners and non-voters.
 func promotable(m kit.Candidate) (string, bool) {
 	if m.Role == api.RoleNonVoter {
 		return kit.AnyMember(m)
@@ -201,7 +201,7 @@ Exit 0: done. 6: a check failed, and nothing changed. 9: the outcome is unknown.
 	return ctl.Offer(cmd, v.action)
 }
 
-// seenIn returns the role and the id of the member if the roster is as was asked for, and otherwise nothing.
+// seenIn returns the member's role and id if the roster m already reflects req, and empty strings otherwise.
 func (v memberVerb) seenIn(m api.Members, req api.MemberRequest) (role, id string) {
 	name := req.Name
 	i := slices.IndexFunc(m.Members, func(m api.Member) bool { return m.Name == name && (req.ID == "" || m.ID == req.ID) })
@@ -221,7 +221,7 @@ func (v memberVerb) seenIn(m api.Members, req api.MemberRequest) (role, id strin
 	return role, id
 }
 
-// removedText names the members of a removal.
+// removedText lists the removed members with their ids and roles.
 func removedText(removed []api.RemovedMember) string {
 	var names []string
 	for _, m := range removed {
@@ -230,11 +230,11 @@ func removedText(removed []api.RemovedMember) string {
 	return strings.Join(names, " and ")
 }
 
-// noSpareVoter ends the result of votersAfter if no voter can fail.
+// noSpareVoter is the suffix of votersAfter's result when the cluster could not tolerate any voter failure.
 const noSpareVoter = "any failure stops writes"
 
-// votersAfter ends a sentence with the number of voters after a promotion or a demotion, and how many of them can fail.
-// It is empty if the voters stay, or s is nil.
+// votersAfter returns a clause that gives the voter count and fault tolerance after a promotion or demotion.
+// It returns "" if the count does not change or s is nil.
 func votersAfter(s *api.Status, verb, name string) string {
 	has := func(role string) bool {
 		return s != nil && slices.ContainsFunc(s.Regions, func(r api.Region) bool { return r.Name == name && r.Role == role })
@@ -254,7 +254,8 @@ func votersAfter(s *api.Status, verb, name string) string {
 	return fmt.Sprintf(": of %d voters, %d can fail", voters, (voters-1)/2)
 }
 
-// copiesAfter warns if a demotion or a removal leaves fewer members that hold shards than a shard has copies. It is empty otherwise, or if s is nil.
+// copiesAfter returns a warning if a demotion or removal would leave too few members to maintain the
+// replication factor. It returns "" otherwise, or if s is nil.
 func copiesAfter(s *api.Status, verb, name string, holdShards bool) string {
 	if s == nil || verb != "demote" && verb != "remove" || holdShards {
 		return ""
@@ -268,7 +269,7 @@ func copiesAfter(s *api.Status, verb, name string, holdShards bool) string {
 		}
 	}
 	for _, shard := range s.Shards {
-		// The placement names a removed member until its copies are replaced.
+		// A removed member stays in the placement until its replicas have been rebuilt.
 		placed := slices.DeleteFunc(slices.Clone(shard.Copies), func(c api.ShardCopy) bool { return !members[c.Member] })
 		counts = append(counts, len(placed))
 		for _, c := range placed {
@@ -276,7 +277,7 @@ func copiesAfter(s *api.Status, verb, name string, holdShards bool) string {
 		}
 	}
 	if len(counts) > 0 {
-		copies = slices.Min(counts) // A shard has one more while a copy moves.
+		copies = slices.Min(counts) // A shard has an extra replica while one is being moved.
 	}
 	if delete(holders, name); len(holders) >= copies {
 		return ""
@@ -288,7 +289,7 @@ func copiesAfter(s *api.Status, verb, name string, holdShards bool) string {
 	return warning
 }
 
-// memberChangeAnswer is the output of a change of the membership: the response, and the member that sent it.
+// memberChangeAnswer is the output of a membership change: the response, and the member that sent it.
 type memberChangeAnswer struct {
 	api.MemberChanged
 	kit.Observed
@@ -296,7 +297,7 @@ type memberChangeAnswer struct {
 
 func memberChangeDocument(c api.MemberChanged, holdShards bool, source client.Source, s *api.Status) output.Document {
 	role := viewmodel.RoleName(c.Role)
-	if c.Verb == "demote" { // For a non-voter, the shards are all that changes.
+	if c.Verb == "demote" { // Mention shards, since nothing else changes if it is already a non-voter.
 		role = nonVoterWith(holdShards)
 	}
 	does := map[string]string{"promote": "be a voter", "demote": "be " + role, "remove": "leave the cluster permanently", "replace": "be replaced by a member with the same name and an empty data directory"}

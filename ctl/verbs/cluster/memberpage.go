@@ -15,7 +15,8 @@ import (
 	"github.com/tidaldb/tidal/tui/words"
 )
 
-// memberPage is what "members show" and "why" print for people. It leaves out the parts whose source is nil.
+// memberPage is the human-readable output of "members show" and "why". Sections whose source field is nil are
+// omitted.
 type memberPage struct {
 	name   string
 	leader *string
@@ -25,10 +26,10 @@ type memberPage struct {
 	roster []api.Member
 	status *api.Status
 
-	rowsOnly bool // A script reads the rows, so it gets only the table of the command that it has run.
+	rowsOnly bool // a script is reading the rows, so print only the command's own table
 }
 
-// printsTable reports whether the output is for people.
+// printsTable reports whether the output format is human-readable.
 func printsTable(out *output.Printer) bool {
 	return out.Format.Name == output.Table || out.Format.Name == output.Wide
 }
@@ -36,7 +37,7 @@ func printsTable(out *output.Printer) bool {
 // printsPage reports whether the output needs all parts of a memberPage.
 func printsPage(out *output.Printer) bool { return printsTable(out) && !out.RowsOnly }
 
-// member returns the entry of the roster for a name.
+// member returns the named member's roster entry.
 func (p memberPage) member(name string) (api.Member, bool) {
 	i := slices.IndexFunc(p.roster, func(m api.Member) bool { return m.Name == name })
 	if i < 0 {
@@ -58,7 +59,7 @@ func (p memberPage) row(name string) *api.Region {
 	return &p.status.Regions[i]
 }
 
-// view puts the findings first, and the details last.
+// view renders the page, with findings first and details last.
 func (p memberPage) view(wide bool) output.View {
 	health := kit.HealthOf(p.status)
 	v := kit.HealthView(health.Health, health.Quorum, p.leader, p.term)
@@ -117,7 +118,8 @@ func (p memberPage) answers(wide bool) (notes []string, sections []output.Sectio
 	return notes, sections
 }
 
-// links returns a row for each other member, the bad links first. It has the addresses that a firewall has to let through.
+// links returns a table of the member's connections to its peers, failing ones first. It includes the peer
+// addresses to help with checking firewall rules.
 func (p memberPage) links() output.Section {
 	t := kit.Table("peer", "peer address", "round trip>", "link")
 	t.Title = "links"
@@ -159,7 +161,7 @@ func (p memberPage) links() output.Section {
 
 const linkWorks = "up"
 
-// linkTo returns what a member reports of its connection to a peer, or nil.
+// linkTo returns r's report on its connection to peer, or nil.
 func linkTo(r api.Region, peer string) *api.Link {
 	i := slices.IndexFunc(r.Links, func(l api.Link) bool { return l.Peer == peer })
 	if i < 0 {
@@ -168,8 +170,9 @@ func linkTo(r api.Region, peer string) *api.Link {
 	return &r.Links[i]
 }
 
-// linkState describes the link between two members, from its faults and from the report of each end. It is empty if nothing is known
-// of the link. A member that is down has no faults of links, so only its peers report that they cannot reach it.
+// linkState describes the link between a and b, based on faults and on each end's own report. It returns ""
+// if nothing is known. No link faults are recorded for a member that is down, so in that case only its peer's
+// report shows the problem.
 func linkState(a, b api.Region, faults forecast.Links) string {
 	var down forecast.Links
 	known := false
@@ -198,7 +201,7 @@ func linkState(a, b api.Region, faults forecast.Links) string {
 	return ""
 }
 
-// details returns the values of the member. Those that only Raft needs are left out, unless all is set.
+// details returns a table of the member's properties. Raft internals are included only if all is set.
 func (p memberPage) details(m api.Member, all bool) output.Section {
 	t := kit.Table("what", "value")
 	add := func(what, value string) { kit.AddRow(&t, what, value) }

@@ -15,7 +15,7 @@ import (
 	"github.com/tidaldb/tidal/tui/words"
 )
 
-// NewOpsCmd makes "tidalctl ops".
+// NewOpsCmd returns the "tidalctl ops" command.
 func NewOpsCmd(f *kit.Factory) *cobra.Command {
 	return kit.Noun(&cobra.Command{
 		Use:   "ops",
@@ -62,8 +62,8 @@ func newOpsShowCmd(f *kit.Factory, use, short string, get func(*client.Client, c
 	}
 }
 
-// waitForOperation repeats the request until the operation has ended, also while the members that may know of it do not
-// respond.
+// waitForOperation polls until the operation finishes. It keeps trying even while the members that might be
+// running it are unreachable.
 func waitForOperation(ctx context.Context, f *kit.Factory, c kit.Cluster, id string) (api.Operation, client.Source, error) {
 	within := f.Timeout(waitTimeout)
 	deadline, cancel := context.WithTimeout(ctx, within)
@@ -113,10 +113,10 @@ func newOpsListCmd(f *kit.Factory) *cobra.Command {
 	}
 }
 
-// operationsAnswer is what ops list prints.
+// operationsAnswer is the output of "ops list".
 type operationsAnswer struct {
 	Operations []api.Operation  `json:"operations"`
-	Failed     []client.Attempt `json:"failed"` // members without a response
+	Failed     []client.Attempt `json:"failed"` // members that did not respond
 	kit.ClusterHealth
 }
 

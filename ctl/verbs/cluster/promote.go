@@ -18,13 +18,13 @@ import (
 )
 
 const (
-	// promoteTimeout bounds a promote where --timeout is not given; answerReserve of it is left for the
-	// members to confirm and for the answer to travel.
+	// promoteTimeout is the default timeout for a leadership transfer. The last answerReserve of it is set
+	// aside for the members' confirmations and the response.
 	promoteTimeout = time.Minute
 	answerReserve  = 3 * time.Second
 )
 
-// NewPromoteCmd makes `tidalctl promote NAME`.
+// NewPromoteCmd returns the "tidalctl promote" command.
 func NewPromoteCmd(f *kit.Factory) *cobra.Command {
 	cmd := newTransferCmd(f)
 	cmd.Use = "promote NAME"
@@ -32,7 +32,8 @@ func NewPromoteCmd(f *kit.Factory) *cobra.Command {
 	return ctl.Offer(cmd, ctl.Action{On: "member", Rank: 10, Title: "Make {} the leader", Args: "{}", NotFor: api.RoleNonVoter})
 }
 
-// NewLeaderCmd makes `tidalctl leader transfer NAME`, which is the same.
+// NewLeaderCmd returns the "tidalctl leader" command. Its transfer subcommand is the same as "tidalctl
+// promote".
 func NewLeaderCmd(f *kit.Factory) *cobra.Command {
 	return kit.Noun(&cobra.Command{
 		Use:     "leader",
@@ -83,7 +84,7 @@ leadership away from a member, use "tidalctl members drain".`,
 						}
 						return append(lines, fmt.Sprintf("Leadership moves from %s to %s. Writes wait for less than an election timeout. To undo: tidalctl promote %[1]s", *s.Leader, name))
 					},
-					// A member that is cut off knows no leader, and would campaign.
+					// A partitioned member has no leader, and would start an election.
 					NeedsLeader: true,
 					Do:          kit.Sending(c.Promote, req),
 					Begin:       kit.Sending(c.BeginPromote, req),
@@ -110,7 +111,7 @@ leadership away from a member, use "tidalctl members drain".`,
 	return cmd
 }
 
-// overrideLinksFlag adds --override to a command of which only the check of the links can be overridden.
+// overrideLinksFlag adds an --override flag that accepts only the links check.
 func overrideLinksFlag(cmd *cobra.Command, override *[]string) {
 	cmd.Flags().StringArrayVar(override, "override", nil, "continue even if this `check` fails: "+api.CheckLinks)
 	kit.FlagWords(cmd, "override", api.CheckLinks)
@@ -125,7 +126,8 @@ func overrideLinksFlag(cmd *cobra.Command, override *[]string) {
 	}
 }
 
-// membersTimeout is how long the members may take, so that the answer comes within the time limit of the command.
+// membersTimeout returns the server-side timeout in milliseconds, leaving time for the response to arrive
+// before the command times out.
 func membersTimeout(f *kit.Factory) int64 {
 	return min(max((f.Timeout(promoteTimeout)-answerReserve).Milliseconds(), api.MinPromoteTimeoutMS), api.MaxPromoteTimeoutMS)
 }
@@ -171,7 +173,8 @@ func promotedNote(p api.Promoted) string {
 	return note
 }
 
-// nextLeader fits where leadership is moved: a voter that does not lead and, as far as is known, could.
+// nextLeader is the completion filter for a leadership transfer. It selects the other voters that appear able
+// to take over.
 func nextLeader(m kit.Candidate) (string, bool) {
 	if m.Role != api.RoleVoter || m.IsLeader {
 		return "", false

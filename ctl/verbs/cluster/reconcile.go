@@ -17,10 +17,11 @@ import (
 	"github.com/tidaldb/tidal/tui/words"
 )
 
-// reconcileTimeout bounds a reconcile where --timeout is not given: longer than the members try.
+// reconcileTimeout is the default timeout for "reconcile". It is slightly longer than the server-side
+// timeout.
 const reconcileTimeout = api.ReconcileTimeoutMS*time.Millisecond + 5*time.Second
 
-// NewReconcileCmd makes "tidalctl reconcile".
+// NewReconcileCmd returns the "tidalctl reconcile" command.
 func NewReconcileCmd(f *kit.Factory) *cobra.Command {
 	f.Prints("reconcile", "An exchange of queued writes: reconcile.", reconciledAnswer{})
 	o := f.ChangeFlags(reconcileTimeout)
@@ -74,7 +75,8 @@ members hold conflicting writes, which were not exchanged.`,
 	return ctl.Offer(cmd, ctl.Action{On: "member", Rank: 40, Title: "Reconcile {}", Args: "{}"})
 }
 
-// reconcileWith returns the function that sends a request to the member called with, or to any if that is empty.
+// reconcileWith returns a function that sends a reconcile request to the member given by --with, or to any
+// member if with is empty.
 func reconcileWith(c *client.Client, with string) func(context.Context, api.ReconcileRequest) (api.Reconciled, client.Source, error) {
 	if with == "" {
 		return c.Reconcile
@@ -94,7 +96,8 @@ func reconcileWith(c *client.Client, with string) func(context.Context, api.Reco
 	}
 }
 
-// leftOut returns a note for each member outside of an exchange that holds writes which wait for a leader. s may be nil.
+// leftOut returns a note for each member that has queued writes but did not take part in the exchange. s may
+// be nil.
 func leftOut(s *api.Status, one, other string) (notes []string) {
 	if s == nil {
 		return nil

@@ -28,10 +28,11 @@ import (
 	"github.com/tidaldb/tidal/tui/words"
 )
 
-// recoverTimeout bounds an apply: the survivor asks the lost members once more, and then opens its replica again.
+// recoverTimeout is the default timeout for "recover apply". The survivor needs time to try the lost members
+// once more and to reopen its replica.
 const recoverTimeout = time.Minute
 
-// NewRecoverCmd makes `tidalctl recover plan|apply`.
+// NewRecoverCmd returns the "tidalctl recover" command.
 func NewRecoverCmd(f *kit.Factory) *cobra.Command {
 	return kit.Noun(&cobra.Command{
 		Use:   "recover",
@@ -137,7 +138,7 @@ func runRecoverPlan(ctx context.Context, f *kit.Factory, file string, inspection
 		return ctl.Failed(notMade, err)
 	}
 	found, err := c.RecoverViews(ctx)
-	if err != nil && (len(views) == 0 || len(found) > 0) { // inspections replace members that are down, not those that run
+	if err != nil && (len(views) == 0 || len(found) > 0) { // Inspections can stand in only for members that are down.
 		return ctl.Failed(notMade, err)
 	}
 	p, err := recovery.Plan(append(views, found...), nonce(), time.Now())
@@ -155,7 +156,7 @@ func runRecoverPlan(ctx context.Context, f *kit.Factory, file string, inspection
 	return f.Printer().Print(planDocument(p))
 }
 
-// nonce makes the history that a plan begins unique.
+// nonce returns a random value that makes the plan's new history id unique.
 func nonce() uint64 {
 	var b [8]byte
 	_, _ = rand.Read(b[:]) // never fails
@@ -198,9 +199,9 @@ func writePlan(stdout io.Writer, path string, p api.RecoverPlan) error {
 	return err
 }
 
-// readInspections reads what tidald inspect printed of members that cannot be started. Of a directory that
-// is in use its process has to be asked; one that is broken, or fenced, is not counted on: its member is
-// given up, unless it answers.
+// readInspections reads "tidald inspect" output for members that cannot be started. It rejects a data
+// directory that was in use, because the running process must be queried instead. It also rejects one that is
+// corrupt or fenced: the plan must give up that member unless it responds.
 func readInspections(streams *iostreams.Streams, files []string) ([]api.RecoverView, error) {
 	var views []api.RecoverView
 	for _, path := range files {
@@ -219,7 +220,7 @@ func readInspections(streams *iostreams.Streams, files []string) ([]api.RecoverV
 	return views, nil
 }
 
-// nextInspection decodes one inspection of the input called name.
+// nextInspection decodes and validates one inspection from d. name identifies the input in errors.
 func nextInspection(d *json.Decoder, name string) (api.RecoverView, error) {
 	var v struct {
 		State   string `json:"state"`
@@ -258,7 +259,7 @@ func runRecoverApply(ctx context.Context, f *kit.Factory, file, confirmed string
 		f.Note("the response was lost; sending the plan again, which is safe")
 		answer, err = c.Recover(ctx, p)
 	}
-	if lost && err != nil { // That the second request has failed says nothing about the first.
+	if lost && err != nil { // The first request may have succeeded even though the retry failed.
 		return &ctl.ActionError{
 			What: "it is unknown whether the cluster was recovered", Err: err, Effect: api.EffectUnknown, Exit: ctl.ExitUnknown,
 			Try: []string{"tidalctl recover apply " + words.Quote(file)},
@@ -270,7 +271,7 @@ func runRecoverApply(ctx context.Context, f *kit.Factory, file, confirmed string
 	return f.Printer().Print(recoveredDocument(answer, p))
 }
 
-// readPlan reads a plan as strictly as the survivor does, which has the last word.
+// readPlan parses a plan as strictly as the survivor will. The survivor still does the final validation.
 func readPlan(streams *iostreams.Streams, path string) (api.RecoverPlan, error) {
 	b, name, err := readInput(streams, path)
 	if err != nil {
@@ -291,10 +292,10 @@ func readPlan(streams *iostreams.Streams, path string) (api.RecoverPlan, error) 
 	return p, nil
 }
 
-// mayBeLost is the line above what a recovery can lose.
+// mayBeLost is the heading for the list of possible data loss.
 const mayBeLost = "What may be lost:"
 
-// feedsExpire is the consequence of a new history for change feeds, whose positions belong to the old one.
+// feedsExpire warns that a recovery starts a new history, which invalidates all change feed positions.
 const feedsExpire = "Every change feed expires: its consumer has to read the data again."
 
 // planSummary describes what the plan does.
@@ -330,7 +331,8 @@ func planDocument(p api.RecoverPlan) output.Document {
 	}}
 }
 
-// planAnswer is the plan that was written; its own schema is that of the file.
+// planAnswer is the output of "recover plan". The plan is nested because it has a schema field of its own,
+// for the file format.
 type planAnswer struct {
 	Plan api.RecoverPlan `json:"plan"`
 }
@@ -374,7 +376,7 @@ func previewRecover(f *kit.Factory) kit.Preview {
 	}
 }
 
-// planChecks compares a plan with what the members report now, by the rules that its survivor applies.
+// planChecks checks p against the members' current views, using the same rules as the survivor.
 func planChecks(p api.RecoverPlan, views []api.RecoverView) []api.Check {
 	i := slices.IndexFunc(views, func(v api.RecoverView) bool { return v.Name == p.Survivor.Name })
 	if i < 0 {

@@ -21,11 +21,11 @@ import (
 )
 
 const (
-	// scaleTimeout bounds "members scale" where --timeout is not given.
+	// scaleTimeout is the default timeout for "members scale".
 	scaleTimeout = 10 * time.Minute
 	// scalePause is the pause before the status is read again.
 	scalePause = 200 * time.Millisecond
-	// scalePatience outlasts a restart of the DNS servers, or of a member.
+	// scalePatience is long enough to ride out a restart of the DNS servers or of a member.
 	scalePatience = 20 * time.Second
 	// maxSetSize bounds --voters and --non-voters, far above the size of any cluster.
 	maxSetSize = 1000
@@ -90,7 +90,7 @@ Exit 0: done. 6: a change was refused. 124: the command timed out.`,
 	return cmd
 }
 
-// goal checks the flags, and returns what they ask for.
+// goal validates the flags and returns the desired state.
 func (o *scaleOptions) goal(name string, withNonVoters bool) (scaleGoal, error) {
 	const try = "tidalctl members scale tidal --voters 3 --dry-run"
 	g := scaleGoal{sets: []memberSet{{name, o.voters, true}}, prepare: o.prepare, anyHealth: len(o.override) > 0}
@@ -113,7 +113,8 @@ func (o *scaleOptions) goal(name string, withNonVoters bool) (scaleGoal, error) 
 
 func (o *scaleOptions) run(ctx context.Context, name string, goal scaleGoal) error {
 	answer := scaleAnswer{Name: name, DryRun: o.dryRun, Prepare: o.prepare, Steps: []scaleStep{}}
-	// The look-up comes before the client, whose key and certificates may not exist before the first installation either.
+	// Resolve the name before creating the client, because its key and certificates may not exist before the
+	// first installation either.
 	if o.ifResolves != "" {
 		err := resolve(ctx, net.DefaultResolver.LookupHost, o.ifResolves, o.patience())
 		if ctx.Err() != nil {
@@ -157,13 +158,13 @@ func (o *scaleOptions) run(ctx context.Context, name string, goal scaleGoal) err
 	return o.f.Printer().Print(scaleDocument(answer, s))
 }
 
-// patience returns how long the command tries before it concludes that no member runs.
+// patience returns how long to keep trying before concluding that no member is running.
 func (o *scaleOptions) patience() time.Duration {
 	return min(scalePatience, o.f.Timeout(scaleTimeout)/2)
 }
 
-// resolve returns why a host has no address, or nil. Resolvers report a missing name in many ways, some of which are also those
-// of a short outage, so it tries again after every error but "no such host" until its patience ends.
+// resolve returns an error if host does not resolve. Resolvers report a missing name in many ways, some of
+// which look like a brief outage, so every error except "no such host" is retried for up to patience.
 func resolve(ctx context.Context, lookup func(context.Context, string) ([]string, error), host string, patience time.Duration) error {
 	ctx, cancel := context.WithTimeout(ctx, patience)
 	defer cancel()
@@ -180,7 +181,7 @@ func resolve(ctx context.Context, lookup func(context.Context, string) ([]string
 	}
 }
 
-// read returns the state of a cluster that the goal fits.
+// read returns the cluster's current state, and checks that g applies to that cluster.
 func (g scaleGoal) read(ctx context.Context, c *client.Client) (scaleState, error) {
 	s, _, err := c.Status(ctx)
 	if err != nil {
@@ -197,7 +198,8 @@ func (g scaleGoal) read(ctx context.Context, c *client.Client) (scaleState, erro
 	return state, g.fits(s)
 }
 
-// fits refuses a goal whose voters have no member in the cluster, which is a wrong name or a wrong cluster.
+// fits returns an error if no member belongs to g's voter set, which indicates a wrong name or the wrong
+// cluster.
 func (g scaleGoal) fits(s api.Status) error {
 	voters := g.sets[0]
 	if len(s.Regions) == 0 || slices.ContainsFunc(s.Regions, func(r api.Region) bool { return voters.ordinal(r.Name) >= 0 }) {
@@ -206,9 +208,9 @@ func (g scaleGoal) fits(s api.Status) error {
 	return kit.BadArgument(fmt.Sprintf("no member has a name like %q", voters.name+"-0"), "tidalctl members list")
 }
 
-// reach takes one step after the other until none is left, adds the changes to the answer, and returns the last status.
-// Each step follows from a new status, so a change whose response was lost needs no look-up. The status is nil if the goal
-// needs no response of a member, and there was none.
+// reach is a reconciliation loop. It takes one step at a time until the cluster matches goal, records the
+// changes in answer, and returns the final status. Each step is planned from a fresh status, so lost
+// responses need no special handling. The status is nil if no member responded and goal allows that.
 func (o *scaleOptions) reach(ctx context.Context, c *client.Client, goal scaleGoal, answer *scaleAnswer) (*api.Status, error) {
 	within := o.f.Timeout(scaleTimeout)
 	deadline, cancel := context.WithTimeout(ctx, within)
@@ -255,14 +257,14 @@ func (o *scaleOptions) reach(ctx context.Context, c *client.Client, goal scaleGo
 	if ctx.Err() != nil {
 		return nil, scaleFailed(began, context.Cause(ctx))
 	}
-	if awaitsNewMember { // In an ordinary growth that passes, so the advice comes only now.
+	if awaitsNewMember { // Waiting for a join is normal when scaling up, so give this hint only on timeout.
 		seen += "; if it was removed earlier, it needs an empty volume"
 	}
 	return nil, scaleFailed(began, &ctl.TimeoutError{After: within, Last: seen, Try: []string{"tidalctl status"}})
 }
 
-// progressOf describes the first step. If that waits for health, the members that are awaited follow, because they may be
-// the cause.
+// progressOf describes the first step. If that step is waiting for the cluster to become healthy, it also
+// lists the members being waited for, since they may be the cause.
 func progressOf(steps []scaleStep) string {
 	text := steps[0].Detail
 	for _, step := range steps[1:] {
@@ -273,13 +275,14 @@ func progressOf(steps []scaleStep) string {
 	return text
 }
 
-// mayPass reports whether a later attempt may succeed without an operator.
+// mayPass reports whether err is transient, so that a retry may succeed.
 func mayPass(err error) bool {
 	_, lost := errors.AsType[*client.LostError](err)
 	return lost || client.Transient(err) || client.HasCode(err, api.CodeChangeInProgress)
 }
 
-// scaleFailed returns the error of a run that did not reach its goal. began reports whether it may have changed a member.
+// scaleFailed wraps err for a run that did not reach its goal. began is true if the run may have changed the
+// membership.
 func scaleFailed(began bool, err error) error {
 	if began {
 		return ctl.Doubtful("the members were only partly scaled; run the same command to resume", err, "tidalctl members list")
@@ -292,11 +295,11 @@ type scaleAnswer struct {
 	Name    string `json:"name"`
 	DryRun  bool   `json:"dry_run"`
 	Prepare bool   `json:"prepare"`
-	// Skipped says why the cluster was not asked.
+	// Skipped is the reason why the command did nothing, if it was skipped.
 	Skipped string `json:"skipped,omitempty"`
-	// Steps are the changes that were made, or in a dry run the steps that are due.
+	// Steps lists the changes made or, in a dry run, the planned steps.
 	Steps []scaleStep `json:"steps"`
-	// Checks has the effect of a dry run, as in that of every command.
+	// Checks holds a dry run's effect, for consistency with other commands.
 	Checks []api.Check `json:"checks,omitempty"`
 	kit.ClusterHealth
 }

@@ -11,14 +11,14 @@ import (
 	"github.com/tidaldb/tidal/tui/viewmodel"
 )
 
-// memberSet is the wanted size of a set of members that are numbered like the pods of a StatefulSet: name-0, name-1 and so on.
+// memberSet is the desired size of a group of members named like StatefulSet pods: name-0, name-1 and so on.
 type memberSet struct {
 	name   string
 	count  int
 	voters bool
 }
 
-// ordinal returns the number of a member in the set, or -1 if its name is not of the set.
+// ordinal returns member's index in the set, or -1 if it does not belong to the set.
 func (set memberSet) ordinal(member string) int {
 	digits, ok := strings.CutPrefix(member, set.name+"-")
 	n, err := strconv.Atoi(digits)
@@ -28,10 +28,10 @@ func (set memberSet) ordinal(member string) int {
 	return n
 }
 
-// scaleGoal is the state that "members scale" leads to.
+// scaleGoal is the desired state for "members scale".
 type scaleGoal struct {
 	sets []memberSet
-	// prepare is set while the scheduler still runs the old numbers of members, so none is expected to start or to stop.
+	// prepare is set before the replica count changes, when no member is expected to start or stop yet.
 	prepare bool
 	// anyHealth is set if the cluster need not be healthy.
 	anyHealth bool
@@ -40,25 +40,26 @@ type scaleGoal struct {
 // scaleState is the cluster as "members scale" sees it.
 type scaleState struct {
 	api.Status
-	// holders are the non-voters that should hold copies of shards, by name.
+	// holders is the set of non-voters that are configured to hold shard replicas.
 	holders map[string]bool
 }
 
-// scaleWait is the action of a step that changes nothing. The other actions are the changes of the membership.
+// scaleWait is the action for a step that only waits. All other actions are membership changes.
 const scaleWait = "wait"
 
-// scaleStep is a change of one member, or something to wait for.
+// scaleStep is a change to one member, or a condition to wait for.
 type scaleStep struct {
 	Action string `json:"action"` // demote, promote, remove or wait
 	Member string `json:"member,omitempty"`
 	Detail string `json:"detail"`
 }
 
-// steps returns what is left to do in the cluster that state describes. Only the first step may be taken before the status is
-// read again. No steps are left once the goal is reached.
+// steps returns the steps needed to get from state to the goal, or none if it has been reached. The caller
+// must reread the status after taking the first step.
 //
-// A member that still responds is never removed, because it would refuse the requests that a load balancer sends to it
-// until its next probe. As a non-voter it keeps serving them, and the majority no longer depends on it.
+// A member that is still reachable is never removed, because it would reject the requests that a load
+// balancer keeps sending until its next probe. It is demoted instead: a non-voter still serves requests, and
+// the quorum no longer depends on it.
 func (g scaleGoal) steps(state scaleState) []scaleStep {
 	s := state.Status
 	if s.Leader == nil || !s.Consistent {
@@ -99,7 +100,7 @@ func (g scaleGoal) steps(state scaleState) []scaleStep {
 			}
 		}
 	}
-	// Stopped members are removed whatever the health is, because their absence is what degrades it.
+	// Remove stopped members even if the cluster is unhealthy, because their absence is what degrades it.
 	steps := removals
 	if v := verdict.OfStatus(s); !v.Healthy && !g.anyHealth {
 		why := cmp.Or(strings.Join(viewmodel.Reasons(s.Health.Reasons), "; "), viewmodel.Voters(s.Quorum))
@@ -113,7 +114,7 @@ func awaitJoin(name string) scaleStep {
 	return scaleStep{scaleWait, name, name + " has not joined yet"}
 }
 
-// hasSurplus reports whether a member's number is beyond the size of its set.
+// hasSurplus reports whether any member's ordinal is beyond its set's desired size.
 func (g scaleGoal) hasSurplus(s api.Status) bool {
 	for _, set := range g.sets {
 		for _, r := range s.Regions {

@@ -16,7 +16,7 @@ import (
 	"github.com/tidaldb/tidal/tui/words"
 )
 
-// NewShardsCmd makes "tidalctl shards".
+// NewShardsCmd returns the "tidalctl shards" command.
 func NewShardsCmd(f *kit.Factory) *cobra.Command {
 	f.Prints("shards", "The shards of sharded collections, and the members that hold them: shards.", shardsAnswer{})
 	cmd := &cobra.Command{
@@ -94,8 +94,8 @@ old replica move it to shards/kept in their data directory, where it stays until
 	return cmd
 }
 
-// checkShard refuses the number of a shard that the cluster does not have, before the operator is asked to type it. If the
-// status does not show the shards, the member that gets the request decides.
+// checkShard rejects an unknown shard number before the operator is asked to confirm it. If the status does
+// not list the shards, validation is left to the server.
 func checkShard(ctx context.Context, f *kit.Factory, number int) error {
 	c, err := f.Client(client.EndpointTimeout)
 	if err != nil {
@@ -110,12 +110,13 @@ func checkShard(ctx context.Context, f *kit.Factory, number int) error {
 	return kit.Refusal(source, p)
 }
 
-// restoreInstead points to the way that gives up no writes.
+// restoreInstead suggests restoring the shard from a backup, which loses no writes.
 func restoreInstead(number int) string {
 	return fmt.Sprintf("If a backup store has these writes, and a backup taken after any recovery, you can keep them all by running this on a voter's host instead: tidald restore-shard %d STORE", number)
 }
 
-// heldBy names the members that have copies of a shard, if s says it.
+// heldBy returns a clause that lists the members holding the shard's replicas, or "" if s does not include
+// the shard.
 func heldBy(s *api.Status, number int) string {
 	if s == nil || number < 1 || number > len(s.Shards) {
 		return ""
@@ -123,10 +124,10 @@ func heldBy(s *api.Status, number int) string {
 	return ", even if " + strings.Join(holdersOf(s.Shards[number-1]), " or ") + " comes back"
 }
 
-// shardResetAnswer is what shards reset prints.
+// shardResetAnswer is the output of "shards reset".
 type shardResetAnswer struct {
 	api.ShardReset
-	Checks []api.Check `json:"checks,omitempty"` // of a dry run
+	Checks []api.Check `json:"checks,omitempty"` // set only in a dry run
 	kit.Observed
 }
 
@@ -154,7 +155,7 @@ func shardResetDocument(r api.ShardReset, source client.Source, s *api.Status) o
 	}}
 }
 
-// shardsAnswer is what shards prints.
+// shardsAnswer is the output of "shards".
 type shardsAnswer struct {
 	Shards []api.Shard `json:"shards"`
 	kit.Observed
@@ -199,7 +200,7 @@ func shardsDocument(s api.Status, source client.Source) output.Document {
 	}}
 }
 
-// copyText is the name of a member, and what is wrong with its copy.
+// copyText formats a replica as its member's name, followed by any problem.
 func copyText(c api.ShardCopy) string {
 	switch {
 	case c.State == api.CopyReady && c.Differs:
@@ -214,7 +215,7 @@ func copyText(c api.ShardCopy) string {
 	return fmt.Sprintf("%s (%s)", c.Member, c.State)
 }
 
-// shardsNote says in a line how the shards are.
+// shardsNote summarizes shard availability in one line.
 func shardsNote(all []api.Shard) string {
 	served, fetching := 0, 0
 	for _, s := range all {
@@ -243,7 +244,7 @@ func shardNames(ctx context.Context, c *client.Client) ([]kit.Offer, error) {
 	}), err
 }
 
-// holdersOf returns the members that have a copy of a shard.
+// holdersOf returns the members that hold a replica of s.
 func holdersOf(s api.Shard) []string {
 	return kit.NamesOf(s.Copies, func(c api.ShardCopy) string { return c.Member })
 }

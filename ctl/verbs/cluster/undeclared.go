@@ -6,8 +6,8 @@ import (
 	"github.com/tidaldb/tidal/daemon/api"
 )
 
-// clusterIDAdvice recommends the setting cluster_id if a demotion leaves no voter that the topology file declares, and a
-// declared member lacks the setting. It is empty otherwise, or if s is nil.
+// clusterIDAdvice recommends setting cluster_id if a demotion would leave none of the topology file's members
+// as a voter, and one of them does not have it set. It returns "" otherwise, or if s is nil.
 func clusterIDAdvice(s *api.Status, verb, name string) string {
 	if s == nil || verb != "demote" {
 		return ""

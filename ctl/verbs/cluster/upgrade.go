@@ -16,7 +16,7 @@ import (
 	"github.com/tidaldb/tidal/tui/words"
 )
 
-// NewUpgradeCmd makes "tidalctl upgrade".
+// NewUpgradeCmd returns the "tidalctl upgrade" command.
 func NewUpgradeCmd(f *kit.Factory) *cobra.Command {
 	return kit.Noun(&cobra.Command{
 		Use:   "upgrade",
@@ -70,17 +70,17 @@ const (
 	upgradeUnknown    = "unknown"
 )
 
-// upgradeAnswer is what upgrade status and upgrade finalize print.
+// upgradeAnswer is the output of "upgrade status" and "upgrade finalize".
 type upgradeAnswer struct {
 	State string `json:"state"`
-	Held  bool   `json:"held"` // capabilities wait for upgrade finalize, whatever versions the members run
+	Held  bool   `json:"held"` // activation waits for "upgrade finalize", even once all members are upgraded
 	api.Upgrade
 	Members []upgradeMember `json:"members"`
-	// Remaining are the steps that remain to do, in their order. Only upgrade status looks for them.
+	// Remaining lists the remaining steps in order. Only "upgrade status" sets it.
 	Remaining []upgradeStep `json:"remaining,omitempty"`
 	kit.Observed
 
-	leader bool // the cluster has one
+	leader bool // the cluster has a leader
 	status api.Status
 }
 
@@ -88,11 +88,12 @@ type upgradeAnswer struct {
 type upgradeMember struct {
 	Name      string  `json:"name"`
 	Reachable bool    `json:"reachable"`
-	Version   *string `json:"version"` // null: it did not respond
-	Holds     *bool   `json:"holds"`   // it runs with TIDAL_HOLD_UPGRADE; null: it did not respond
-	// Lacks are the active and waiting capabilities that it does not have, or did not have when it responded last; null: unknown.
+	Version   *string `json:"version"` // null if unreachable
+	Holds     *bool   `json:"holds"`   // runs with TIDAL_HOLD_UPGRADE; null if unreachable
+	// Lacks lists the active and pending capabilities that the member did not support when it last responded.
+	// It is null if unknown.
 	Lacks []string `json:"lacks"`
-	// TooOld says that its version cannot run in the cluster.
+	// TooOld is set if the member's version can no longer run in this cluster.
 	TooOld bool `json:"too_old"`
 }
 
@@ -105,11 +106,11 @@ func readUpgrade(c *client.Client, ctx context.Context) (upgradeAnswer, client.S
 	return upgradeOf(s, best), source, err
 }
 
-// upgradeOf judges an upgrade. best is the result of client.UpgradeStatus.
+// upgradeOf derives the upgrade state from s and best, the result of client.UpgradeStatus.
 func upgradeOf(s api.Status, best api.LocalStatus) upgradeAnswer {
 	a := upgradeAnswer{Upgrade: api.Upgrade{Active: []string{}, Waiting: []string{}}, Members: []upgradeMember{}, leader: s.Leader != nil, status: s}
 	known := best.Upgrade != nil
-	recorded := map[string][]string{} // capabilities, by id
+	recorded := map[string][]string{} // capabilities by member id
 	if known {
 		a.Upgrade = *best.Upgrade
 		for _, m := range best.Roster.Members {
@@ -119,7 +120,7 @@ func upgradeOf(s api.Status, best api.LocalStatus) upgradeAnswer {
 	for _, row := range s.Regions {
 		has, member := recorded[row.ID]
 		if known && !member {
-			continue // The member that gave the status has missed a removal.
+			continue // The status came from a member that has not seen this removal yet.
 		}
 		m := upgradeMember{Name: row.Name, Reachable: row.Reachable, Version: row.Version}
 		m.TooOld = row.Quarantine != nil && row.Quarantine.Cause == "upgrade_required"
@@ -156,7 +157,7 @@ func lackedOf(want, has []string) []string {
 	return slices.DeleteFunc(append([]string{}, want...), func(name string) bool { return slices.Contains(has, name) })
 }
 
-// named lists the members for which is holds; empty: there are none.
+// named returns a comma-separated list of the members that satisfy the predicate.
 func (a upgradeAnswer) named(is func(upgradeMember) bool) string {
 	var names []string
 	for _, m := range a.Members {
@@ -171,7 +172,7 @@ func (a upgradeAnswer) lacking() string {
 	return a.named(func(m upgradeMember) bool { return len(m.Lacks) > 0 })
 }
 
-// notes say what is waiting, whether there is a way back, and what to do next.
+// notes describes what is pending, whether a downgrade is still possible, and what to do next.
 func (a upgradeAnswer) notes() (notes []string) {
 	if len(a.Waiting) > 0 {
 		notes = append(notes, "waiting: "+strings.Join(a.Waiting, ", "))

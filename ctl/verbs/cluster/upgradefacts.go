@@ -15,13 +15,14 @@ import (
 )
 
 const (
-	// latestAnalysis is the one that a new collection gets once the capability prose is active.
+	// latestAnalysis is the analyzer version that new collections get once the prose capability is active.
 	latestAnalysis = 4
-	// collectionsWithin bounds the search for collections with an earlier analysis, which is only an optional step.
+	// collectionsWithin limits the time spent looking for collections with an older analyzer version, since
+	// upgrading them is optional.
 	collectionsWithin = 2 * time.Second
 )
 
-// readRemaining is readUpgrade with the steps that remain.
+// readRemaining is like readUpgrade, but also computes the remaining steps.
 func readRemaining(ctx context.Context, f *kit.Factory, c *client.Client) (upgradeAnswer, client.Source, error) {
 	a, source, err := readUpgrade(c, ctx)
 	if err != nil {
@@ -41,14 +42,14 @@ func readRemaining(ctx context.Context, f *kit.Factory, c *client.Client) (upgra
 	return a, source, nil
 }
 
-// isHostWithBundle reports whether the context is that of this host, and its files come from a bundle.
+// isHostWithBundle reports whether this host has a bundle installed for the current context's cluster.
 func isHostWithBundle(f *kit.Factory) bool {
 	installed, err := bundle.Installed(f.HostDir())
 	return err == nil && installed.Cluster == f.Context()
 }
 
-// membersWithOldBundles returns the members whose bundle has no edition. Only those of 0.5.0 and later, which have the capability
-// titles, report editions.
+// membersWithOldBundles returns the members whose bundle has no edition. Only 0.5.0 and later report
+// editions, so members without that release's titles capability are skipped.
 func membersWithOldBundles(ctx context.Context, c *client.Client, s api.Status) (names []string) {
 	reportsEdition := map[string]bool{}
 	for _, r := range s.Regions {
@@ -57,7 +58,7 @@ func membersWithOldBundles(ctx context.Context, c *client.Client, s api.Status) 
 		}
 	}
 
-	places, _ := c.Places(ctx) // The status has just been read, and names the members that do not respond.
+	places, _ := c.Places(ctx) // Unreachable members are already reported from the status.
 	places = slices.DeleteFunc(places, func(p client.Place) bool { return !reportsEdition[p.Member] })
 	for _, m := range c.CheckRestartAt(ctx, places) {
 		if m.Err == nil && m.Restart != nil && m.Restart.Edition == "" {
@@ -67,7 +68,8 @@ func membersWithOldBundles(ctx context.Context, c *client.Client, s api.Status) 
 	return names
 }
 
-// collectionsWithOldAnalysis returns the collections with items whose analysis is not the latest, as far as they can be read in time.
+// collectionsWithOldAnalysis returns the non-empty collections that use an older analyzer version. It skips
+// any that it cannot read in time.
 func collectionsWithOldAnalysis(ctx context.Context, c *client.Client) (names []string) {
 	ctx, cancel := context.WithTimeout(ctx, collectionsWithin)
 	defer cancel()
@@ -89,7 +91,7 @@ func collectionsWithOldAnalysis(ctx context.Context, c *client.Client) (names []
 			return err
 		})
 	}
-	_ = reading.Wait() // A collection that was not read is left out.
+	_ = reading.Wait() // Unreadable collections are skipped.
 
 	for i, size := range all.Collections {
 		if isOld[i] {

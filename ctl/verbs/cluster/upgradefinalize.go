@@ -14,7 +14,7 @@ import (
 	"github.com/tidaldb/tidal/daemon/api"
 )
 
-// checkResponding is the check of a finalization that an operator may override.
+// checkResponding is the only "upgrade finalize" check that can be overridden.
 const checkResponding = "responding"
 
 func newUpgradeFinalizeCmd(f *kit.Factory) *cobra.Command {
@@ -76,7 +76,8 @@ capabilities are pending, the command does nothing.`,
 	return cmd
 }
 
-// finalization is the change that finalizes the upgrade before.
+// finalization returns the Change that finalizes the upgrade. before is the state to show in the confirmation
+// prompt.
 func finalization(c *client.Client, before upgradeAnswer, override []string) kit.Change[upgradeAnswer] {
 	return kit.Change[upgradeAnswer]{
 		Doubt:    "it is unknown whether the upgrade was finalized",
@@ -85,7 +86,7 @@ func finalization(c *client.Client, before upgradeAnswer, override []string) kit
 			return []string{"The cluster can then use " + strings.Join(before.Waiting, ", ") + ". No member can return to the previous version."}
 		},
 		Do: func(ctx context.Context) (upgradeAnswer, client.Source, error) {
-			// The question may have been open for long, and a member may have begun to return meanwhile.
+			// Check again, because a member may have started a downgrade while the prompt was open.
 			now, source, err := readUpgrade(c, ctx)
 			if err != nil {
 				return now, source, err

@@ -10,7 +10,8 @@ import (
 	"github.com/tidaldb/tidal/tui/words"
 )
 
-// restartCommand returns the command that restarts the members of the packages. The directory of init says how their hosts are reached.
+// restartCommand returns the rolling restart command for a package installation. It needs no --exec if there
+// is a cluster directory, which records how to reach the hosts.
 func restartCommand(hasDirectory bool) string {
 	if hasDirectory {
 		return "tidalctl rolling restart"
@@ -18,29 +19,29 @@ func restartCommand(hasDirectory bool) string {
 	return "tidalctl rolling restart --exec 'ssh {host} sudo systemctl restart tidald'"
 }
 
-// upgradeStep is something that remains to do after, or for, an upgrade.
+// upgradeStep is a remaining task during or after an upgrade.
 type upgradeStep struct {
 	Code    string `json:"code"`
 	Detail  string `json:"detail"`
 	Command string `json:"command,omitempty"`
-	// Optional says that the upgrade is complete without the step.
+	// Optional is set if the upgrade is complete without this step.
 	Optional bool `json:"optional"`
 }
 
-// upgradeFacts are what the steps depend on, besides the capabilities.
+// upgradeFacts holds the inputs to remainingSteps, other than the cluster's capabilities.
 type upgradeFacts struct {
 	status api.Status
-	// version and capabilities are those of this tidalctl.
+	// version and capabilities describe this tidalctl binary.
 	version      string
 	capabilities []string
-	// hasDirectory is set if the context has a directory of init.
+	// hasDirectory is set if the context has a cluster directory.
 	hasDirectory bool
 
-	oldBundles  []string // the members whose hosts have a bundle of 0.4.0
-	oldAnalysis []string // the collections with an analysis before the latest
+	oldBundles  []string // members whose bundle was written by 0.4.0
+	oldAnalysis []string // collections with an older analyzer version
 }
 
-// remainingSteps returns all that remains to do, in the order in which to do it. The result is not nil.
+// remainingSteps returns the remaining upgrade steps in order. The result is never nil.
 func remainingSteps(a upgradeAnswer, facts upgradeFacts) []upgradeStep {
 	steps := []upgradeStep{}
 	add := func(code, command, format string, args ...any) {
@@ -108,7 +109,7 @@ func isBehind(m upgradeMember, newest string, facts upgradeFacts) bool {
 	})
 }
 
-// versionsOf returns the different versions of the members that respond.
+// versionsOf returns the distinct versions of the reachable members.
 func versionsOf(members []upgradeMember) (versions []string) {
 	for _, m := range members {
 		if m.Reachable && m.Version != nil {
@@ -119,7 +120,7 @@ func versionsOf(members []upgradeMember) (versions []string) {
 	return slices.Compact(versions)
 }
 
-// newestVersion returns the highest version number of a member; empty: none has a number.
+// newestVersion returns the highest release version among members, or "" if none runs a numbered release.
 func newestVersion(members []upgradeMember) (newest string) {
 	for _, version := range versionsOf(members) {
 		if slices.Compare(releaseOf(version), releaseOf(newest)) > 0 {
@@ -129,12 +130,13 @@ func newestVersion(members []upgradeMember) (newest string) {
 	return newest
 }
 
-// isOlder reports whether both versions have numbers, and those of the first are lower.
+// isOlder reports whether version and other are both numbered releases, and version is the earlier one.
 func isOlder(version, other string) bool {
 	return releaseOf(version) != nil && slices.Compare(releaseOf(version), releaseOf(other)) < 0
 }
 
-// releaseOf returns the three numbers of a version; nil: it is a build without a release, such as dev or 0.0.0-20261225-abcdef.
+// releaseOf returns version's major, minor and patch numbers. It returns nil for an unreleased build, such as
+// dev or 0.0.0-20261225-abcdef.
 func releaseOf(version string) []int {
 	numbers := make([]int, 3)
 	_, err := fmt.Sscanf(strings.TrimPrefix(version, "v"), "%d.%d.%d", &numbers[0], &numbers[1], &numbers[2])
@@ -144,7 +146,8 @@ func releaseOf(version string) []int {
 	return numbers
 }
 
-// loadingMembers returns the members that respond and are not ready, as one is while it converts its data.
+// loadingMembers returns the members that are reachable but not ready, for example because they are migrating
+// their data.
 func loadingMembers(s api.Status) (names []string) {
 	for _, r := range s.Regions {
 		if r.Reachable && r.Role != api.RoleRemoved && r.Quarantine == nil && r.Ready != nil && !*r.Ready {
@@ -161,7 +164,7 @@ func hasSilentFollower(s api.Status) bool {
 	return !record.LogUntil.IsZero() && isRecent(record.LogUntil) && !isRecent(record.Follower.At)
 }
 
-// fewOf lists the first names, and counts the others.
+// fewOf lists the first few names and counts the rest.
 func fewOf(names []string) string {
 	const shown = 5
 	if len(names) <= shown {
@@ -170,7 +173,7 @@ func fewOf(names []string) string {
 	return fmt.Sprintf("%s and %d more", strings.Join(names[:shown], ", "), len(names)-shown)
 }
 
-// stepNotes returns the steps as people read them.
+// stepNotes formats steps for display.
 func stepNotes(steps []upgradeStep) (notes []string) {
 	required := 0
 	for _, step := range steps {

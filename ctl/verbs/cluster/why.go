@@ -21,7 +21,7 @@ import (
 	"github.com/tidaldb/tidal/tui/words"
 )
 
-// NewWhyCmd makes "tidalctl why".
+// NewWhyCmd returns the "tidalctl why" command.
 func NewWhyCmd(f *kit.Factory) *cobra.Command {
 	f.Prints("why", "A member's readiness and eligibility checks: why.", whyAnswer{})
 	return &cobra.Command{
@@ -57,7 +57,7 @@ func explainMember(ctx context.Context, c *client.Client, name string, out *outp
 
 	page := memberPage{rowsOnly: out.RowsOnly}
 
-	// The roster only adds to the page, so that is printed without it if it cannot be read.
+	// The roster is optional, so the page is still printed if it cannot be read.
 	var asking sync.WaitGroup
 	if printsPage(out) {
 		asking.Go(func() {
@@ -73,7 +73,7 @@ func explainMember(ctx context.Context, c *client.Client, name string, out *outp
 	return whyDocument(w, page), nil
 }
 
-// whyAnswer is what why prints, with the health of the cluster.
+// whyAnswer is the output of "why".
 type whyAnswer struct {
 	api.Why
 	kit.ClusterHealth
@@ -90,7 +90,8 @@ func whyDocument(w api.Why, page memberPage) output.Document {
 	return output.Document{Kind: "why", Value: whyAnswer{w, kit.HealthOf(page.status)}, Names: []string{w.Member}, View: page.view}
 }
 
-// nextFor says what to do about the reasons for the cluster's health that concern one member, or all of them.
+// nextFor returns the health problems that concern member or the whole cluster, followed by the suggested
+// next step.
 func nextFor(s *api.Status, member string) []string {
 	if s == nil {
 		return nil
@@ -98,7 +99,7 @@ func nextFor(s *api.Status, member string) []string {
 	about := *s
 	about.Health.Reasons = slices.DeleteFunc(slices.Clone(s.Health.Reasons), func(r api.Reason) bool { return r.Member != "" && r.Member != member })
 
-	// A crash loop is no reason of the health, but a part of a row.
+	// Crash loops appear in the member rows rather than in Health.Reasons, so they are filtered separately.
 	crashes := false
 	about.Regions = slices.Clone(s.Regions)
 	for i, r := range about.Regions {
@@ -128,7 +129,7 @@ func nextFor(s *api.Status, member string) []string {
 	return append(viewmodel.Reasons(about.Health.Reasons), "next: "+advice)
 }
 
-// pendingText says why a learner is no voter yet, with what is measured.
+// pendingText explains why a learner is not a voter yet, with its lag, rate and ETA if known.
 func pendingText(p api.Pending) string {
 	parts := []string{p.Reason}
 	if p.Lag != nil {

@@ -21,7 +21,7 @@ import (
 	"github.com/tidaldb/tidal/tui/words"
 )
 
-// NewCollectionsCmd makes "tidalctl collections".
+// NewCollectionsCmd returns the "tidalctl collections" command.
 func NewCollectionsCmd(f *kit.Factory) *cobra.Command {
 	return kit.Noun(&cobra.Command{
 		Use:   "collections",
@@ -47,7 +47,7 @@ size of one replica, including indexes but not the log, and may not reflect the 
 	}
 }
 
-// collectionsAnswer is what collections list prints.
+// collectionsAnswer is the output of "collections list".
 type collectionsAnswer struct {
 	api.Collections
 	kit.ClusterHealth
@@ -71,7 +71,7 @@ func diskOfCollection(c api.CollectionSize) string {
 	return words.Bytes(int64(*c.Bytes))
 }
 
-// noteOfCollection says why the size of a collection is incomplete; empty: it is not.
+// noteOfCollection explains why c's reported size is incomplete, or returns "" if it is complete.
 func noteOfCollection(c api.CollectionSize) string {
 	var notes []string
 	if c.Indexing != nil {
@@ -105,7 +105,7 @@ func newCollectionsShowCmd(f *kit.Factory) *cobra.Command {
 	}
 }
 
-// oneCollection accepts one argument, which would reach a member as the name of a collection.
+// oneCollection requires exactly one argument, which must be a valid collection name.
 func oneCollection(cmd *cobra.Command, args []string) error {
 	if err := cobra.ExactArgs(1)(cmd, args); err != nil {
 		return err
@@ -119,10 +119,11 @@ func oneCollection(cmd *cobra.Command, args []string) error {
 // sizedCollection is a collection with its size.
 type sizedCollection struct {
 	api.CollectionAnswer
-	Size *api.CollectionSize `json:"size"` // null: it was not read
+	Size *api.CollectionSize `json:"size"` // null if it could not be read
 }
 
-// withSize adds the size that list returns. The settings are of use without it, so an error leaves it out.
+// withSize adds the collection's size, as returned by list, to settings. The settings are useful on their
+// own, so an error just leaves the size unset.
 func withSize(ctx context.Context, list func(context.Context) (api.Collections, client.Source, error), settings api.CollectionAnswer) sizedCollection {
 	c := sizedCollection{CollectionAnswer: settings}
 	if all, _, err := list(ctx); err == nil {
@@ -133,7 +134,7 @@ func withSize(ctx context.Context, list func(context.Context) (api.Collections, 
 	return c
 }
 
-// collectionAnswer is what collections show prints, and the other commands for the collection that they changed.
+// collectionAnswer is the output of "collections show", and of the commands that modify a collection.
 type collectionAnswer struct {
 	sizedCollection
 	kit.ClusterHealth
@@ -179,7 +180,7 @@ func collectionDocument(c sizedCollection, _ client.Source, s *api.Status) outpu
 	}}
 }
 
-// analysisOf returns the version of the analysis of a collection, if that is not the latest.
+// analysisOf returns c's analyzer version with an upgrade hint, or "" if it is the latest or unknown.
 func analysisOf(c api.CollectionAnswer) string {
 	latest := text.Latest.Number()
 	if c.Analysis == 0 || c.Analysis >= latest {
@@ -188,7 +189,7 @@ func analysisOf(c api.CollectionAnswer) string {
 	return fmt.Sprintf("%d; \"collections set %s --analysis %d\" reindexes it with the latest version", c.Analysis, words.Quote(c.Name), latest)
 }
 
-// countIfSet returns the text of a setting, which is empty if it has its default.
+// countIfSet formats a numeric setting, or returns "" for 0, which selects the default.
 func countIfSet(n int) string {
 	if n == 0 {
 		return ""
@@ -196,7 +197,7 @@ func countIfSet(n int) string {
 	return words.Count(uint64(n))
 }
 
-// settingPairs lists the entries of a map as NAME=VALUE, by name.
+// settingPairs formats a map as NAME=VALUE pairs, sorted by name.
 func settingPairs[V any](all map[string]V, text func(V) string) string {
 	var pairs []string
 	for _, name := range slices.Sorted(maps.Keys(all)) {
@@ -205,7 +206,7 @@ func settingPairs[V any](all map[string]V, text func(V) string) string {
 	return strings.Join(pairs, ", ")
 }
 
-// halfLifeText returns a half-life exactly, in a form that --half-life takes.
+// halfLifeText formats a half-life without rounding, in a form that --half-life accepts.
 func halfLifeText(ms int64) string {
 	const day = 24 * time.Hour
 	d := time.Duration(ms) * time.Millisecond

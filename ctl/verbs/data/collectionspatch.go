@@ -12,12 +12,13 @@ import (
 	"github.com/tidaldb/tidal/daemon/text"
 )
 
-// tryPatch applies a patch to a copy of a collection, with the code of the members. It returns the problem with which they would
-// refuse the patch, or else whether signals that exist would be followed by another half-life or weight.
+// tryPatch applies patch to a copy of the collection now, using the server's own validation code. It returns
+// the problem that the server would report, if any. reweighs is true if the patch changes the half-life or a
+// weight in a collection that already has signals.
 func tryPatch(now api.CollectionAnswer, patch json.RawMessage, at time.Time) (reweighs bool, _ *api.Problem) {
 	settings, have, err := settingsOf(now)
 	if err != nil {
-		return false, nil // The members are of a later release, whose rules this program lacks.
+		return false, nil // The members run a newer release, so this tidalctl cannot validate the patch.
 	}
 
 	want, sharded, err := record.PatchSchema(&settings, patch)
@@ -37,7 +38,7 @@ func tryPatch(now api.CollectionAnswer, patch json.RawMessage, at time.Time) (re
 	return reweighs, nil
 }
 
-// settingsOf returns the settings of a collection as a request has them, and as the members store them.
+// settingsOf returns c's settings in both their API and stored forms.
 func settingsOf(c api.CollectionAnswer) (settings api.Schema, stored entity.Schema, err error) {
 	body, err := json.Marshal(c)
 	if err != nil {
@@ -51,14 +52,15 @@ func settingsOf(c api.CollectionAnswer) (settings api.Schema, stored entity.Sche
 	return settings, stored, err
 }
 
-// patchReindexes reports whether a patch that tryPatch has accepted changes the terms of a collection.
+// patchReindexes reports whether patch would cause the collection to be reindexed. The patch must have passed
+// tryPatch.
 func patchReindexes(now api.CollectionAnswer, patch json.RawMessage) bool {
 	var want struct {
 		Analysis *int
 		Search   api.SearchSettings
 	}
 	want.Search = api.SearchSettings{Fields: maps.Clone(now.Search.Fields), Language: now.Search.Language, Links: now.Search.Links, Plain: now.Search.Plain}
-	_ = json.Unmarshal(patch, &want) // The member refuses values of other types.
+	_ = json.Unmarshal(patch, &want) // The server rejects values of the wrong type.
 
 	moves := want.Analysis != nil && *want.Analysis != now.Analysis
 	hidesMarkup := now.Analysis >= text.Version3.Number() // Earlier versions search all links and markup.

@@ -127,7 +127,8 @@ func (o *collectionSettings) patch(cmd *cobra.Command) (json.RawMessage, error) 
 	return text, nil
 }
 
-// cutSetting divides NAME=VALUE at the last equals sign, because only a name can contain one. The name is empty if there is none.
+// cutSetting splits NAME=VALUE at the last equals sign, because only the name can contain one. If there is no
+// equals sign, name is empty.
 func cutSetting(text string) (name, value string) {
 	i := strings.LastIndexByte(text, '=')
 	return text[:max(i, 0)], text[i+1:]
@@ -153,12 +154,13 @@ func (o *collectionSettings) schema(cmd *cobra.Command) (s api.Schema, err error
 		}
 	}
 	if d, err := api.ParseDuration(s.HalfLife); err == nil {
-		s.HalfLife = d.String() // older members do not read days
+		s.HalfLife = d.String() // Older members cannot parse durations in days.
 	}
 	return s, nil
 }
 
-// changeCollection runs a command that creates or changes a collection. It asks nothing, but a protected cluster must be named.
+// changeCollection calls do to create or modify a collection and prints the result. It does not prompt, but a
+// protected cluster must be selected explicitly.
 func changeCollection(cmd *cobra.Command, f *kit.Factory, notDone string, do func(*client.Client, context.Context) (api.CollectionAnswer, client.Source, error)) error {
 	if err := f.MayChange(); err != nil {
 		return ctl.Failed(notDone, err)
@@ -172,7 +174,8 @@ func changeCollection(cmd *cobra.Command, f *kit.Factory, notDone string, do fun
 	}, collectionDocument)
 }
 
-// previewCollection makes the preview of a command that creates or changes a collection. Unlike OnLeader, it does not need the role operate.
+// previewCollection returns the dry run for a command that creates or modifies a collection. Unlike OnLeader,
+// it does not require the operate role.
 func previewCollection(f *kit.Factory, look func(ctx context.Context, c *client.Client, name string) (api.Check, error)) kit.Preview {
 	return func(ctx context.Context, args []string) ([]api.Check, error) {
 		c, err := f.Connect()
@@ -250,7 +253,8 @@ settings. Use "collections set" to change them.`,
 	}))
 }
 
-// checkCollectionIsNew returns an error unless the cluster has no collection with this name. It also returns the member that has responded.
+// checkCollectionIsNew returns an error if the named collection already exists. It also returns the member
+// that responded.
 func checkCollectionIsNew(ctx context.Context, c *client.Client, name string) (client.Source, error) {
 	_, source, err := c.CurrentCollection(ctx, name)
 	if refused, ok := errors.AsType[*client.ProblemError](err); ok && refused.Problem.Code == api.CodeUnknownCollection {

@@ -1,5 +1,3 @@
-// Package data has the commands that read and change what a cluster stores: collections, items and users, searches and ranked
-// feeds. It also has bench, which measures them.
-//
-// Caller: package verbs.
+// Package data implements the commands for working with a cluster's data: collections, items, users, search
+// and recommend. It also implements the bench load generator command.
 package data

@@ -11,14 +11,15 @@ import (
 	"github.com/tidaldb/tidal/tui/words"
 )
 
-// erasure says when a deleted user has left the files of all members.
+// erasure describes when a deleted user's data will be gone from every member's disk.
 type erasure struct {
-	// ErasedBy holds unless something in HeldBy lasts; null: a member has no limit, or none has reported its limit.
+	// ErasedBy is the deadline, provided that nothing in HeldBy persists. It is null if any member has no
+	// time limit, or if none reported one.
 	ErasedBy *time.Time    `json:"erased_by"`
 	HeldBy   []erasureHold `json:"held_by"`
 }
 
-// erasureHold is something that keeps the data of a deleted user for as long as it lasts.
+// erasureHold is a condition that prevents a deleted user's data from being erased.
 type erasureHold struct {
 	Kind   string `json:"kind"` // member, shard, feed, or unknown if the cluster could not be asked
 	Name   string `json:"name"`
@@ -29,8 +30,8 @@ func (e *erasure) hold(kind, name, format string, args ...any) {
 	e.HeldBy = append(e.HeldBy, erasureHold{kind, name, fmt.Sprintf(format, args...)})
 }
 
-// askErasure asks the cluster about the deletion in the log entry at index. The deletion has succeeded, so a failure is only a part
-// of the result.
+// askErasure determines when the deletion at log index will be erased from disk. The deletion has already
+// succeeded, so errors are recorded in the result rather than returned.
 func askErasure(ctx context.Context, c *client.Client, index uint64) erasure {
 	ctx, cancel := context.WithTimeout(ctx, client.ReadTimeout)
 	defer cancel()
@@ -46,7 +47,7 @@ func askErasure(ctx context.Context, c *client.Client, index uint64) erasure {
 	return e
 }
 
-// foreseeErasure works out the erasure of the deletion at index from a status that was taken after it.
+// foreseeErasure predicts the erasure of the deletion at index. s must have been read after the deletion.
 func foreseeErasure(s api.Status, feeds []api.Feed, index uint64) erasure {
 	e := erasure{HeldBy: []erasureHold{}}
 	var longest int64
@@ -75,12 +76,13 @@ func foreseeErasure(s api.Status, feeds []api.Feed, index uint64) erasure {
 		}
 	}
 	for _, f := range feeds {
-		if f.Checkpoint == nil || f.Lag == nil { // Without a lag it has expired.
+		if f.Checkpoint == nil || f.Lag == nil { // A nil Lag means that the feed has expired.
 			continue
 		}
 
-		// The leader advances the checkpoint of a feed without changes, also of a paused one. But if the member that responds
-		// has not applied the deletion, the feed may still get it, and then needs a consumer.
+		// The leader advances an idle feed's checkpoint, even if the feed is paused. But if the responding
+		// member has not applied the deletion yet, the feed may still receive it, and will then need a
+		// consumer to advance.
 		advances := *f.Lag == 0 && (f.State == api.FeedNormal || position.Passed(f.Newest, index))
 		if !advances && !position.Passed(f.Checkpoint.After, index) {
 			e.hold("feed", f.Name, "all members keep the log until its checkpoint has passed the deletion; it is %s, with a lag of %s", f.State, words.Count(*f.Lag))
@@ -89,7 +91,7 @@ func foreseeErasure(s api.Status, feeds []api.Feed, index uint64) erasure {
 	return e
 }
 
-// checkFiles adds what keeps files of a member that responds.
+// checkFiles adds a hold for each condition that stops the reachable member m from erasing its files.
 func (e *erasure) checkFiles(m api.Region) {
 	if m.Quarantine != nil {
 		e.hold("member", m.Name, "it is quarantined, and does not change its files")

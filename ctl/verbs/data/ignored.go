@@ -5,7 +5,8 @@ import (
 	"strings"
 )
 
-// attributeNotes has the notes for the entries PARAMETER.ATTRIBUTE of the field ignored, by parameter.
+// attributeNotes maps a parameter to the note for a PARAMETER.ATTRIBUTE entry in a response's "ignored"
+// field.
 var attributeNotes = map[string]string{
 	"filter": "--filter: no item has a suitable value in %q; check the name, and whether the values are numbers, timestamps or strings",
 	"boost":  "--boost: no item has a suitable value in %q; check the name, and whether the values are numbers, timestamps or strings",
@@ -14,7 +15,7 @@ var attributeNotes = map[string]string{
 	"sort":   "--sort: no item on this page has a value in %q",
 }
 
-// ignoredNotes explains the parameters that a search or a feed names as ignored.
+// ignoredNotes explains the parameters that a search or feed response lists as ignored.
 func ignoredNotes(ignored []string) (notes []string) {
 	for _, entry := range ignored {
 		parameter, attribute, hasAttribute := strings.Cut(entry, ".")

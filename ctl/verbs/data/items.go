@@ -18,7 +18,7 @@ import (
 	"github.com/tidaldb/tidal/tui/words"
 )
 
-// NewItemsCmd makes "tidalctl items".
+// NewItemsCmd returns the "tidalctl items" command.
 func NewItemsCmd(f *kit.Factory) *cobra.Command {
 	return kit.Noun(&cobra.Command{
 		Use:     "items",
@@ -74,7 +74,8 @@ the output includes a cursor for the next page.`,
 	})
 }
 
-// itemsDocument has a column for each of fields, or one with all attributes.
+// itemsDocument returns the output of "items list", with one column per field. If fields is nil, a single
+// column holds all attributes.
 func itemsDocument(list api.ItemList, fields []string) output.Document {
 	return output.Document{Kind: "items", Value: list, Names: kit.NamesOf(list.Items, func(i api.ListedItem) string { return i.ID }), View: func(bool) output.View {
 		t := kit.Table("item")
@@ -117,7 +118,7 @@ func newItemsShowCmd(f *kit.Factory) *cobra.Command {
 	})
 }
 
-// itemDocument reads an item from a state that has the entry index.
+// itemDocument reads the item id for display, from a replica that has applied the log at least up to index.
 func (s itemScope) itemDocument(ctx context.Context, id string, index uint64) (output.Document, error) {
 	stored, err := s.After(index).Item(ctx, id)
 	item := stored.ItemAnswer

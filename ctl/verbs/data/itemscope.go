@@ -22,11 +22,12 @@ type itemScope struct {
 	*client.Collection[json.RawMessage]
 	client   *client.Client
 	settings api.CollectionAnswer
-	source   client.Source // of the settings
+	source   client.Source // the member that returned the settings
 }
 
-// scopeFlag gives cmd the flag --collection, and returns the function that opens the collection. That function reads the
-// settings, so a wrong name or address fails at once, and not after the retries of a client.Collection.
+// scopeFlag adds --collection to cmd and returns a function that opens that collection. The function reads
+// the settings first, so that a wrong name or address fails immediately instead of after client.Collection's
+// retries.
 func scopeFlag(f *kit.Factory, cmd *cobra.Command) func(context.Context) (itemScope, error) {
 	name := cmd.Flags().String("collection", "", "the collection (default \"default\")")
 	f.OfferCollections().Complete(cmd, "collection")
@@ -48,7 +49,7 @@ func scopeFlag(f *kit.Factory, cmd *cobra.Command) func(context.Context) (itemSc
 	}
 }
 
-// showIn makes a command that prints a document about a collection.
+// showIn sets up cmd to open the --collection, call ask, and print the resulting document.
 func showIn(f *kit.Factory, cmd *cobra.Command, notDone string, ask func(context.Context, itemScope, []string) (output.Document, error)) *cobra.Command {
 	open := scopeFlag(f, cmd)
 	cmd.RunE = func(cmd *cobra.Command, args []string) error {

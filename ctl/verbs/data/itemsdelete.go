@@ -38,7 +38,7 @@ point. If the command is interrupted or reports concurrent writes, run it again.
 	cmd.Flags().StringVar(&confirmed, "confirm", "", "confirm with the collection's `name` instead of typing it")
 	f.OfferCollections().Complete(cmd, "confirm")
 	open := scopeFlag(f, cmd)
-	// plan counts the items. The sentence describes them.
+	// plan counts the matching items and describes them for the prompt.
 	plan := func(ctx context.Context, ids []string) (s itemScope, sentence string, err error) {
 		if (len(ids) > 0) == (strings.TrimSpace(filter) != "") || len(ids) > 0 && cmd.Flags().Changed("filter") {
 			return s, "", kit.BadArgument("give either item ids or a non-empty --filter", "tidalctl items delete --help")
@@ -82,14 +82,15 @@ point. If the command is interrupted or reports concurrent writes, run it again.
 	})
 }
 
-// deletedItems is what items delete prints.
+// deletedItems is the output of "items delete".
 type deletedItems struct {
 	Collection string `json:"collection"`
 	Matched    int    `json:"matched"`
-	Deleted    int    `json:"deleted"` // less than Matched if items were written meanwhile
+	Deleted    int    `json:"deleted"` // less than Matched if there were concurrent writes
 }
 
-// deleteAll divides req into requests, each of which may take timeout. After an error, the result counts those before it.
+// deleteAll sends req in batches, applying timeout to each one. On error, the result covers the batches that
+// succeeded.
 func (s itemScope) deleteAll(ctx context.Context, timeout time.Duration, req api.DeletionRequest) (deletedItems, error) {
 	sum := deletedItems{Collection: s.settings.Name}
 	ids := slices.Compact(slices.Sorted(slices.Values(req.IDs)))

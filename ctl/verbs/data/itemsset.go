@@ -70,7 +70,7 @@ upsert), leaving it with only the given attributes.`,
 			return ctl.Failed(notDone, err)
 		}
 		d, err := c.itemDocument(ctx, c.id, written.Index)
-		if err != nil { // the change stands, so this is no failure
+		if err != nil { // The write succeeded, so do not fail the command.
 			f.Note("the item " + c.id + " was changed, but could not be read afterwards: " + err.Error())
 			return nil
 		}
@@ -85,7 +85,8 @@ upsert), leaving it with only the given attributes.`,
 	})
 }
 
-// parseAssignments returns the attributes of NAME=VALUE arguments, and null for those in unset. declared has the types by name.
+// parseAssignments parses NAME=VALUE arguments into attributes, and sets the names in unset to null. declared
+// maps attribute names to their declared types.
 func parseAssignments(args, unset []string, declared map[string]string) (map[string]json.RawMessage, error) {
 	attrs := map[string]json.RawMessage{}
 	for _, name := range unset {
@@ -101,13 +102,13 @@ func parseAssignments(args, unset []string, declared map[string]string) (map[str
 		case json.Valid([]byte(value)) && (declared[name] != "string" || value[0] == '"'):
 			attrs[name] = json.RawMessage(strings.TrimSpace(value))
 		default:
-			attrs[name], _ = json.Marshal(value) // a string cannot fail
+			attrs[name], _ = json.Marshal(value) // Marshalling a string cannot fail.
 		}
 	}
 	return attrs, nil
 }
 
-// itemChange is a patch of an item, or its replacement.
+// itemChange is a partial update or a replacement of an item.
 type itemChange struct {
 	itemScope
 	id      string
@@ -130,9 +131,10 @@ func (c itemChange) describe(verb string) string {
 	return fmt.Sprintf("the item %s in %s %s have %s, and %s", c.id, c.settings.Name, verb, strings.Join(changes, ", "), others)
 }
 
-// check returns the error that members would return for the key, for a missing item, or for a value of another type than declared.
+// check returns the error that the server would return for an unauthorized key, a missing item or a value of
+// the wrong type.
 func (c itemChange) check(ctx context.Context) error {
-	found, err := c.DeleteItems(ctx, api.DeletionRequest{IDs: []string{c.id}, DryRun: true}) // it needs the same role and a leader
+	found, err := c.DeleteItems(ctx, api.DeletionRequest{IDs: []string{c.id}, DryRun: true}) // Like the write, this needs the write role and a leader.
 	if err != nil {
 		return err
 	}
@@ -140,7 +142,7 @@ func (c itemChange) check(ctx context.Context) error {
 		return kit.Refusal(c.source, api.NewProblem(api.CodeNotFound, fmt.Sprintf("there is no item %q", c.id)))
 	}
 	for name, value := range c.attrs {
-		var of any // a pointer to the declared type, into which null fits, too
+		var of any // a pointer to the declared type; null also unmarshals into it
 		declared := c.settings.Attributes[name]
 		switch declared {
 		case "string":

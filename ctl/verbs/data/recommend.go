@@ -19,7 +19,7 @@ import (
 	"github.com/tidaldb/tidal/tui/words"
 )
 
-// NewRecommendCmd makes "tidalctl recommend".
+// NewRecommendCmd returns the "tidalctl recommend" command.
 func NewRecommendCmd(f *kit.Factory) *cobra.Command {
 	f.Prints("recommendation", "A ranked feed with explanations: recommend.", recommendation{})
 	var user, filter, order, next string
@@ -93,7 +93,8 @@ with a breakdown of each score.`,
 	})
 }
 
-// namedItems returns the ids in the values of a flag. A value is a list with commas, unless an item has exactly that id.
+// namedItems returns the item ids in a repeated flag's values. Each value is split at commas, unless an item
+// has exactly that id.
 func (s itemScope) namedItems(ctx context.Context, values []string) (ids []string, _ error) {
 	for _, value := range values {
 		named := listed([]string{value})
@@ -109,7 +110,8 @@ func (s itemScope) namedItems(ctx context.Context, values []string) (ids []strin
 	return ids, nil
 }
 
-// likeParam returns the parameter of GET /feed that names ids. It is like if possible, which members of every release know.
+// likeParam encodes ids as a GET /feed parameter. It prefers "like", which every release supports, and uses
+// "like_ids" only if an id contains a comma.
 func likeParam(ids []string) (name, value string) {
 	if !slices.ContainsFunc(ids, func(id string) bool { return strings.Contains(id, ",") }) {
 		return "like", strings.Join(ids, ",")
@@ -118,7 +120,7 @@ func likeParam(ids []string) (name, value string) {
 	return "like_ids", string(text)
 }
 
-// whyNotPersonal returns the reason why a feed has the order by signals.
+// whyNotPersonal explains why the feed fell back to popular items.
 func (s itemScope) whyNotPersonal(ctx context.Context, r recommendation) string {
 	switch {
 	case r.User == "":
@@ -142,16 +144,16 @@ func (s itemScope) whyNotPersonal(ctx context.Context, r recommendation) string 
 	return "this user's signals refer to items that the collection does not have; import the items, or check that the ids match"
 }
 
-// recommendation is what recommend prints.
+// recommendation is the output of "recommend".
 type recommendation struct {
 	Collection string   `json:"collection"`
 	User       string   `json:"user,omitempty"`
 	Like       []string `json:"like,omitempty"`
 	Filter     string   `json:"filter,omitempty"`
 	api.FeedAnswer
-	// NotPersonal says why the feed has the order score, unless that was asked for.
+	// NotPersonal explains why the feed fell back to popular items. It is empty if that order was requested.
 	NotPersonal string `json:"not_personal,omitempty"`
-	// Titles has those of the items in like and because, by id.
+	// Titles maps the item ids in "like" and "because" to their titles.
 	Titles map[string]string `json:"titles"`
 	Notes  []string          `json:"notes,omitempty"`
 
@@ -191,7 +193,7 @@ func recommendationDocument(r recommendation) output.Document {
 	}}
 }
 
-// describe says whose feed r is, and how it is ranked.
+// describe returns the feed's headline and a description of how it is ranked.
 func (r recommendation) describe() (headline, ranking string) {
 	where := " in " + r.Collection
 	if r.User != "" {
@@ -220,7 +222,8 @@ func (r recommendation) describe() (headline, ranking string) {
 	return "Popular items" + where, "Ranked by all users' signals, with recent ones counting most:"
 }
 
-// resemblesInterest reports whether an item is in a personal feed for its resemblance to an interest of the user, and not by any votes.
+// resemblesInterest reports whether item was recommended for its similarity to one of the user's interests,
+// rather than by collaborative filtering.
 func resemblesInterest(item api.FeedItem) bool {
 	e := item.Explanation
 	return e != nil && e.Rank == nil && e.Neighbours == 0 && len(e.Because) > 0
@@ -272,7 +275,7 @@ func (r recommendation) table() output.Section {
 	return t
 }
 
-// about returns the reasons for an item, with its factors and its distance.
+// about explains why item was recommended, including any boost factor and its distance.
 func (r recommendation) about(item api.FeedItem) string {
 	var facts []string
 	if e := item.Explanation; e != nil {

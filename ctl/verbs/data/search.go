@@ -14,7 +14,7 @@ import (
 	"github.com/tidaldb/tidal/daemon/api"
 )
 
-// NewSearchCmd makes "tidalctl search".
+// NewSearchCmd returns the "tidalctl search" command.
 func NewSearchCmd(f *kit.Factory) *cobra.Command {
 	f.Prints("search", "Search results: search.", api.SearchAnswer{})
 	var filter, user, collection, sort, order, next, match string
@@ -102,7 +102,7 @@ that contain it. Wrap such queries in single quotes to protect them from the she
 	return cmd
 }
 
-// listed returns the names in the values of a flag that may be repeated, and whose values are lists with commas.
+// listed flattens the comma-separated values of a repeated flag.
 func listed(values []string) (names []string) {
 	for name := range strings.SplitSeq(strings.Join(values, ","), ",") {
 		name = strings.TrimSpace(name)

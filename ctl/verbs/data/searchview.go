@@ -16,14 +16,14 @@ import (
 	"github.com/tidaldb/tidal/tui/words"
 )
 
-// searchColumns says which attributes the table of a search shows.
+// searchColumns selects the attributes shown in the search results table.
 type searchColumns struct {
-	chosen    bool // fields replaces the title, also if it is empty
+	chosen    bool // --fields was given, so hide the default title column even if fields is empty
 	fields    []string
 	highlight []string
 }
 
-// attributes returns the paths that get a column, each once.
+// attributes returns the attribute paths to show as columns, without duplicates.
 func (c searchColumns) attributes() (paths []string) {
 	for _, path := range slices.Concat(c.fields, c.highlight) {
 		if !slices.Contains(paths, path) {
@@ -33,7 +33,7 @@ func (c searchColumns) attributes() (paths []string) {
 	return paths
 }
 
-// searchAnswer is what search prints.
+// searchAnswer is the output of "search".
 type searchAnswer api.SearchAnswer
 
 // Incomplete implements kit.Partial.
@@ -93,7 +93,7 @@ func searchDocument(found api.SearchAnswer, columns searchColumns) output.Docume
 	}}
 }
 
-// truncatedNote says what a limit has cut, and how to get the rest.
+// truncatedNote explains which part of a search was truncated, and how to get the rest.
 func truncatedNote(part string) string {
 	if attribute, ok := strings.CutPrefix(part, api.TruncatedFacet); ok {
 		return fmt.Sprintf("%s has more values; raise --facet-limit to see them, except for values over 128 bytes", attribute)
@@ -109,7 +109,7 @@ func truncatedNote(part string) string {
 	return fmt.Sprintf("the %s are incomplete; use fewer or more specific words", part)
 }
 
-// boundsTable lists the lowest and the highest number of each attribute.
+// boundsTable lists each attribute's minimum and maximum.
 func boundsTable(bounds map[string]api.Bounds) output.Section {
 	t := kit.Table("attribute", "lowest>", "highest>")
 	t.Verbatim = true
@@ -172,7 +172,7 @@ func facetsTable(facets map[string]map[string]int) output.Section {
 	return t
 }
 
-// attributeCell returns the values at a path, with brackets around the places of matches.
+// attributeCell formats the values at path in attrs, with brackets around the highlighted ranges in places.
 func attributeCell(attrs json.RawMessage, path string, places []api.Highlight) string {
 	var texts []string
 	for element, value := range valuesAt(attrs, path) {
@@ -188,8 +188,9 @@ func attributeCell(attrs json.RawMessage, path string, places []api.Highlight) s
 	return strings.Join(texts, ", ")
 }
 
-// valuesAt returns the values at a path as a filter finds them: a key with a dot wins over an object, and arrays are flattened.
-// An element that lacks the path has the value nil, because highlights count it.
+// valuesAt returns the values at path, resolved as in filters: a literal dotted key takes precedence over a
+// nested object, and arrays are flattened. Array elements that lack the path yield nil, so that the indexes
+// line up with the highlights.
 func valuesAt(value json.RawMessage, path string) (all []json.RawMessage) {
 	var elements []json.RawMessage
 	var object map[string]json.RawMessage
@@ -202,7 +203,7 @@ func valuesAt(value json.RawMessage, path string) (all []json.RawMessage) {
 			}
 			all = append(all, values...)
 		}
-		return append([]json.RawMessage{}, all...) // An empty array lacks nothing.
+		return append([]json.RawMessage{}, all...) // Non-nil, so that an empty array does not count as a missing path.
 	case path == "":
 		return []json.RawMessage{value}
 	case json.Unmarshal(value, &object) != nil:
@@ -223,7 +224,8 @@ func valuesAt(value json.RawMessage, path string) (all []json.RawMessage) {
 	return all
 }
 
-// bracketed puts brackets around the places in one element of an attribute. It skips places that do not fit the text.
+// bracketed puts brackets around the highlights in places that belong to element, whose value is text. It
+// skips ranges that overlap or are out of bounds.
 func bracketed(text string, element int, places []api.Highlight) string {
 	var b strings.Builder
 	done := 0
@@ -247,7 +249,7 @@ func becauseOf(e *api.SearchExplanation) string {
 	if e.Popularity > 0 {
 		parts = append(parts, fmt.Sprintf("popularity %.1f", e.Popularity))
 	}
-	if e.Trend != nil { // the other parts do not count then
+	if e.Trend != nil { // The trending order ignores the other parts.
 		parts = []string{fmt.Sprintf("recent %.1f, expected %.1f", e.Trend.Recent, e.Trend.Expected)}
 	}
 	return strings.Join(append(parts, factorTexts(e.Boost, e.PersonalFactor)...), ", ")

@@ -9,7 +9,7 @@ import (
 	"github.com/tidaldb/tidal/daemon/api"
 )
 
-// steeringFlags are the flags for boosts and places that search and recommend have in common.
+// steeringFlags holds the boosting and geo search flags shared by search and recommend.
 type steeringFlags struct {
 	boosts              []string
 	near, within, place string
@@ -35,7 +35,7 @@ func (s *steeringFlags) addTo(query url.Values) {
 	}
 }
 
-// distanceText returns a distance in metres for people; nil: the item has no place.
+// distanceText formats a distance for display. metres is nil if the item has no location.
 func distanceText(metres *float64) string {
 	switch {
 	case metres == nil:
@@ -46,7 +46,7 @@ func distanceText(metres *float64) string {
 	return fmt.Sprintf("%.1f km", *metres/1000)
 }
 
-// factorTexts names the factors that have changed a score. boost may be nil, and personal 0.
+// factorTexts describes the multipliers applied to a score. boost may be nil, and personal may be 0.
 func factorTexts(boost *api.BoostExplanation, personal float64) (texts []string) {
 	if boost != nil && boost.Factor != 1 {
 		texts = append(texts, fmt.Sprintf("boost ×%.3g", boost.Factor))

@@ -18,7 +18,7 @@ import (
 	"github.com/tidaldb/tidal/tui/words"
 )
 
-// NewUsersCmd makes "tidalctl users".
+// NewUsersCmd returns the "tidalctl users" command.
 func NewUsersCmd(f *kit.Factory) *cobra.Command {
 	return kit.Noun(&cobra.Command{
 		Use:   "users",
@@ -63,11 +63,11 @@ once, with its current state: interest, seen or dislike.`,
 	})
 }
 
-// userAnswer is what users show prints.
+// userAnswer is the output of "users show".
 type userAnswer struct {
 	api.UserHistory
 	PersonalFeeds bool              `json:"personal_feeds"` // the collection stores interactions
-	Titles        map[string]string `json:"titles"`         // of the items, by id
+	Titles        map[string]string `json:"titles"`         // item titles by id
 }
 
 func userDocument(u userAnswer, ids []string) output.Document {
@@ -105,16 +105,19 @@ func historySummary(h api.UserHistory) string {
 	return fmt.Sprintf("interest in %s, %d seen, %d disliked", words.Plural(h.Interests, "item"), h.Seen, h.Dislikes)
 }
 
-// deletedUser is what users delete prints.
+// deletedUser is the output of "users delete".
 type deletedUser struct {
 	User       string `json:"user"`
-	Collection string `json:"collection"` // "*" also with --all-collections
-	Index      uint64 `json:"index"`      // of the log entry
+	Collection string `json:"collection"` // "*" with --all-collections, or for a collection with that name
+	Index      uint64 `json:"index"`      // the deletion's log index
 	erasure
 }
 
-// deleteUser deletes a user in the collection or everywhere, and returns the log index of that. What "*" means to DELETE /users/{id}
-// depends on whether a collection has that name, so lines of /ingest, where it is only a name, are sent if one has.
+// deleteUser deletes user from this collection, or from all of them if everywhere is set, and returns the
+// deletion's log index.
+//
+// In DELETE /users/{id}, "*" is ambiguous if a collection actually has that name. In that case deleteUser
+// uses /ingest, where names are always literal.
 func (s itemScope) deleteUser(ctx context.Context, user string, everywhere bool) (uint64, error) {
 	route, names := s.settings.Name, []string{s.settings.Name}
 	if everywhere {
@@ -196,7 +199,7 @@ erasure. Existing backups still contain the data.`,
 		if err != nil {
 			return nil, err
 		}
-		// This dry run needs what the deletion needs: the role write, and a leader.
+		// This dry run has the same requirements as the real deletion: the write role and a leader.
 		if _, err := s.DeleteItems(ctx, api.DeletionRequest{IDs: args, DryRun: true}); err != nil {
 			return nil, err
 		}

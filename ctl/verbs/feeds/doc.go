@@ -1,4 +1,3 @@
-// Package feeds has the commands that manage change feeds, follow them, and forward them to other systems.
-//
-// Caller: package verbs.
+// Package feeds implements the commands that manage change feeds, follow them, and forward them to other
+// systems.
 package feeds

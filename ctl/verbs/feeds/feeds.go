@@ -18,7 +18,7 @@ import (
 	"github.com/tidaldb/tidal/tui/words"
 )
 
-// NewFeedsCmd makes "tidalctl feeds".
+// NewFeedsCmd returns the "tidalctl feeds" command.
 func NewFeedsCmd(f *kit.Factory) *cobra.Command {
 	return kit.Noun(&cobra.Command{
 		Use:   "feeds",
@@ -56,7 +56,7 @@ log, and its consumer must then read all the data again.`,
 	}
 }
 
-// feedsAnswer is what feeds list prints, and the other commands for the feed that they changed.
+// feedsAnswer is the output of "feeds list", and of the commands that modify a feed.
 type feedsAnswer struct {
 	api.Feeds
 	kit.ClusterHealth
@@ -93,7 +93,8 @@ func feedsDocument(all api.Feeds, _ client.Source, s *api.Status) output.Documen
 	}}
 }
 
-// changeFeed runs a command that changes the feed called name. It asks nothing, but a protected cluster must be named.
+// changeFeed calls do to modify the named feed and prints the result. It does not prompt, but a protected
+// cluster must be selected explicitly.
 func changeFeed(cmd *cobra.Command, f *kit.Factory, name string, do func(*client.Client, context.Context) (api.Feed, client.Source, error)) error {
 	notDone := "the feed " + name + " was not changed"
 	if err := checkFeedName(name); err != nil {
@@ -108,7 +109,7 @@ func changeFeed(cmd *cobra.Command, f *kit.Factory, name string, do func(*client
 	}, feedsDocument)
 }
 
-// checkFeedName refuses a name that would not reach a member as the name of a feed.
+// checkFeedName rejects feed names that are invalid or would not survive as a URL path segment.
 func checkFeedName(name string) error {
 	if name == "." || name == ".." {
 		return kit.BadArgument(fmt.Sprintf("a feed cannot be called %q, because its name is part of a path", name))
@@ -177,7 +178,7 @@ If you omit the flag, an existing feed keeps its consumers; --consumer= clears t
 	}))
 }
 
-// editFeed changes a part of the settings of a feed.
+// editFeed reads the named feed's settings, applies edit, and writes them back.
 func editFeed(cmd *cobra.Command, f *kit.Factory, name string, edit func(*api.FeedRequest)) error {
 	return changeFeed(cmd, f, name, func(c *client.Client, ctx context.Context) (api.Feed, client.Source, error) {
 		now, source, err := c.CurrentFeed(ctx, name)
@@ -247,8 +248,9 @@ func newFeedsRemoveCmd(f *kit.Factory) *cobra.Command {
 	}))
 }
 
-// previewFeed makes the preview of a command that changes the feed in its first argument. req has the new settings. does
-// describes the change of a feed that exists. If none exists, the command creates it if creates is set, and otherwise fails.
+// previewFeed returns the dry run for a command that modifies the feed in its first argument. req holds the
+// new settings, and does describes the change to an existing feed. A missing feed is an error unless creates
+// is set.
 func previewFeed(f *kit.Factory, req *api.FeedRequest, creates bool, does func(api.Feed) string) kit.Preview {
 	return f.OnLeader(func(ctx context.Context, c *client.Client, _ api.Status, args []string) (api.Check, error) {
 		name := args[0]
@@ -284,7 +286,7 @@ func previewFeed(f *kit.Factory, req *api.FeedRequest, creates bool, does func(a
 	})
 }
 
-// checkpointOf returns the position of a feed's checkpoint, for a sentence.
+// checkpointOf returns feed's checkpoint position, or "none".
 func checkpointOf(feed api.Feed) string {
 	if feed.Checkpoint == nil {
 		return "none"
@@ -297,7 +299,8 @@ func feedNames(ctx context.Context, c *client.Client) ([]kit.Offer, error) {
 	return kit.Offers(all.Feeds, func(f api.Feed) (string, string) { return f.Name, f.State }), err
 }
 
-// ownFeeds returns the names of the feeds without the default one, which cannot be changed, followed by more.
+// ownFeeds completes the names of user-created feeds, followed by more. The default feed is excluded because
+// it cannot be changed.
 func ownFeeds(f *kit.Factory, more ...kit.Offer) kit.Names {
 	return func(ctx context.Context) []kit.Offer {
 		own := slices.DeleteFunc(f.FromCluster(feedNames)(ctx), func(o kit.Offer) bool { return o.Name == api.DefaultFeed })

@@ -80,7 +80,7 @@ func followFeed(ctx context.Context, f *kit.Factory, q client.FeedQuery) error {
 	}
 	out := json.NewEncoder(output.JSONLines(f.IO.Out))
 	out.SetEscapeHTML(false)
-	lost := false // once a member is lost, until another one responds
+	lost := false // true from a connection failure until the next batch arrives
 	q.Stranded = func(err error) {
 		f.Report(ctl.Failed("no member can send the newest changes; still trying", err), ctl.ImpactRead)
 	}
@@ -111,15 +111,16 @@ func followFeed(ctx context.Context, f *kit.Factory, q client.FeedQuery) error {
 		return nil
 	}
 	err = c.Follow(ctx, q, printBatch)
-	if implied && client.HasCode(err, api.CodeBadRequest) { // 0.1.0 does not know the parameter
+	if implied && client.HasCode(err, api.CodeBadRequest) { // 0.1.0 does not support the parameter.
 		q.Only.Del("include")
 		err = c.Follow(ctx, q, printBatch)
 	}
 	return ctl.Failed(notRead, err)
 }
 
-// isWholeSnapshot reports whether q begins or resumes a snapshot with all data of its collections, and says nothing of interactions.
-// Such output is written to other clusters, which would lose their personal feeds without them.
+// isWholeSnapshot reports whether q starts or resumes a snapshot of entire collections, and does not set
+// "include". Such output gets loaded into other clusters, which need the interactions for their personalized
+// feeds.
 func isWholeSnapshot(q client.FeedQuery) bool {
 	for name := range q.Only {
 		if name != "collection" && name != "mode" {

@@ -67,7 +67,7 @@ exited with status 0, and its child processes have exited too.`,
 				return nil
 			}
 			if hook.options.URLFile != "" {
-				if len(args) != 1 { // the usual error would repeat the URL
+				if len(args) != 1 { // The standard error message would echo a secret URL.
 					return kit.BadArgument("with --url-file, the feed is the only argument", "tidalctl feeds forward --help")
 				}
 				return nil
@@ -80,7 +80,7 @@ exited with status 0, and its child processes have exited too.`,
 			if err != nil {
 				return kit.BadArgument(err.Error(), "tidalctl feeds forward --help")
 			}
-			if err := f.MayChange(); err != nil { // it moves the checkpoint
+			if err := f.MayChange(); err != nil { // Forwarding moves the checkpoint.
 				return ctl.Failed("the feed "+args[0]+" was not forwarded", err)
 			}
 			notDone := "the feed " + args[0] + " is no longer forwarded"
@@ -123,7 +123,8 @@ func namesCommand(cmd *cobra.Command, args []string) bool {
 	return !ok || scheme != "http" && scheme != "https" && scheme != "file"
 }
 
-// previewForward contacts no target, because a webhook cannot tell a trial from a delivery.
+// previewForward returns the dry run for "feeds forward". It never contacts the target, because a webhook
+// could not tell a test from a real delivery.
 func previewForward(f *kit.Factory, target func(args []string) (forward.Target, error)) kit.Preview {
 	return func(ctx context.Context, args []string) ([]api.Check, error) {
 		if _, err := target(args); err != nil {

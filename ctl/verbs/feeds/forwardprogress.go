@@ -11,13 +11,14 @@ import (
 	"github.com/tidaldb/tidal/tui/words"
 )
 
-// forwardProgress is the client of a forwarder. It notes what became of the batches, so that an error can say what is left.
+// forwardProgress wraps a forwarder's client to track delivery, so that an error can report how far
+// forwarding got.
 type forwardProgress struct {
 	*client.Client
 
-	offered  atomic.Bool  // the target was given changes
-	moved    atomic.Bool  // a batch was accepted that moves the checkpoint
-	accepted atomic.Int64 // changes
+	offered  atomic.Bool  // changes were sent to the target
+	moved    atomic.Bool  // an accepted batch advanced the checkpoint
+	accepted atomic.Int64 // number of changes that the target accepted
 }
 
 // Follow implements forward.Follower.
@@ -46,10 +47,10 @@ func (p *forwardProgress) Follow(ctx context.Context, q client.FeedQuery, handle
 	})
 }
 
-// failed is ctl.Failed with the state of the target and the checkpoint.
+// failed is like ctl.Failed, but also describes the state of the target and the checkpoint.
 func (p *forwardProgress) failed(what string, err error) error {
 	e := &ctl.ActionError{What: what, Err: err}
-	_, refused := errors.AsType[*ctl.RefusedError](err) // The target has said that it takes nothing.
+	_, refused := errors.AsType[*ctl.RefusedError](err) // The target explicitly rejected the delivery.
 	switch n := p.accepted.Load(); {
 	case n > 0:
 		e.Effect, e.State = api.EffectApplied, "changed, but nothing is lost: the target has accepted at least "+words.Plural(n, "change")+"; forwarding resumes at the checkpoint"

@@ -19,7 +19,7 @@ import (
 
 const usageSkip = "skip unread changes without prompting"
 
-// countFor bounds the time in which skipped changes are counted.
+// countFor limits the time spent counting skipped changes.
 const countFor = 10 * time.Second
 
 func newFeedsRewindCmd(f *kit.Factory) *cobra.Command {
@@ -59,7 +59,8 @@ confirmation. --after snapshot does not prompt, because the snapshot includes th
 	}))
 }
 
-// confirmSkip asks before the checkpoint of the feed called name moves to after, if that skips unread changes.
+// confirmSkip asks for confirmation if moving the named feed's checkpoint to the position after would skip
+// unread changes.
 func confirmSkip(ctx context.Context, f *kit.Factory, name, after string, yes bool) error {
 	if err := checkFeedName(name); err != nil || after == "" {
 		return err
@@ -71,7 +72,7 @@ func confirmSkip(ctx context.Context, f *kit.Factory, name, after string, yes bo
 	}
 	now, _, err := c.Feed(ctx, name)
 	if client.HasCode(err, api.CodeNotFound) {
-		return nil // It has nothing to skip.
+		return nil // A new feed has nothing to skip.
 	}
 	if err == nil {
 		err = c.CheckFeed(ctx, api.FeedRequest{After: after})
@@ -92,13 +93,15 @@ func confirmSkip(ctx context.Context, f *kit.Factory, name, after string, yes bo
 	return nil
 }
 
-// skippedBy describes what the consumer of a feed would never get if its checkpoint moved to after; empty: nothing.
+// skippedBy describes the changes that feed's consumer would miss if the checkpoint moved to the position
+// after. It returns "" if there are none.
 func skippedBy(ctx context.Context, c *client.Client, feed api.Feed, after string) (string, error) {
 	if after == "" || feed.Checkpoint == nil {
 		return "", nil
 	}
 	if after == api.AfterSnapshot {
-		// A snapshot has the result of the unread changes, but not each signal or deletion. An expired feed has lost them already.
+		// A snapshot includes the effects of the unread changes, but not each signal or deletion. An expired
+		// feed has already lost them.
 		if feed.State == api.FeedExpired || position.RowOf(feed.Checkpoint.After) != "" {
 			return "", nil
 		}
@@ -130,8 +133,8 @@ func skippedBy(ctx context.Context, c *client.Client, feed api.Feed, after strin
 	return unread, nil
 }
 
-// countChanges counts the changes that settings select after from, up to to. all is false if time ran out. It reads the
-// default feed, since the feed itself may be paused or wait at a schema change.
+// countChanges counts the changes in (from, to] that match settings. all is false if it ran out of time. It
+// reads the default feed, because the feed itself may be paused or held at a schema change.
 func countChanges(ctx context.Context, c *client.Client, settings api.FeedSettings, from, to position.Position) (n int, all bool, err error) {
 	only := kit.Selection(settings)
 	only.Set("data", "none")
@@ -161,8 +164,8 @@ func countChanges(ctx context.Context, c *client.Client, settings api.FeedSettin
 	return n, all, err
 }
 
-// warnOfCollections names those of collections that do not exist, since a feed of a misspelled one is silent forever. It is no
-// error: a feed may be created before the first write.
+// warnOfCollections warns about collections that do not exist, since a feed with a misspelled name would stay
+// silent forever. This is not an error, because a feed may be created before the first write.
 func warnOfCollections(ctx context.Context, f *kit.Factory, c *client.Client, collections []string) {
 	for _, name := range collections {
 		if _, _, err := c.Collection(ctx, name); client.HasCode(err, api.CodeUnknownCollection, api.CodeNotFound) {

@@ -36,7 +36,8 @@ stores. "feeds rewind" accepts any position in that range.`,
 	}
 }
 
-// checkpointLag returns the lag on which the members agree or, until there is one, that of the member that has responded.
+// checkpointLag returns the cluster-wide checkpoint lag or, until that is available, the lag seen by the
+// responding member.
 func checkpointLag(f api.Feed) string {
 	if f.CheckpointLagSeconds != nil {
 		return words.Seconds(f.CheckpointLagSeconds)
@@ -44,7 +45,7 @@ func checkpointLag(f api.Feed) string {
 	return words.AgeOf(f.LagMS)
 }
 
-// feedTrouble returns the consumer's last error and the warning of an expiry; empty: there is neither.
+// feedTrouble returns the expiry warning and the consumer's last error, or "" if there is neither.
 func feedTrouble(f api.Feed) string {
 	if f.Expiring == "" {
 		return f.LastError
@@ -52,7 +53,7 @@ func feedTrouble(f api.Feed) string {
 	return strings.TrimSuffix("about to expire; "+f.LastError, "; ")
 }
 
-// feedAnswer is what feeds show prints.
+// feedAnswer is the output of "feeds show".
 type feedAnswer struct {
 	api.Feed
 	kit.Observed

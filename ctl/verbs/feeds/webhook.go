@@ -13,7 +13,7 @@ import (
 	"github.com/tidaldb/tidal/ctl/forward"
 )
 
-// webhookFlags are the flags of feeds forward for a webhook.
+// webhookFlags holds the webhook flags of "feeds forward".
 type webhookFlags struct {
 	options            forward.WebhookOptions
 	headers, variables []string
@@ -34,7 +34,8 @@ func (w *webhookFlags) addTo(flags *pflag.FlagSet) {
 	flags.AddFlagSet(w.set)
 }
 
-// refuse returns an error if a flag was given that another target would ignore: any but those used. --secret-file has always been accepted.
+// refuse returns an error if any webhook flag not listed in used was given, since a non-webhook target would
+// ignore it. --secret-file is exempt for backward compatibility.
 func (w *webhookFlags) refuse(used ...string) (err error) {
 	w.set.VisitAll(func(flag *pflag.Flag) {
 		if flag.Changed && flag.Name != "secret-file" && !slices.Contains(used, flag.Name) {
@@ -44,7 +45,8 @@ func (w *webhookFlags) refuse(used ...string) (err error) {
 	return err
 }
 
-// variableName is narrower than what a system allows, so that a token in the place of a variable's name is not printed.
+// variableName is stricter than the OS, so that a token passed by mistake as a variable name is not echoed in
+// an error.
 var variableName = regexp.MustCompile(`^[A-Z_][A-Z0-9_]*$`)
 
 // target returns the webhook at a URL. env reads the environment.
@@ -85,7 +87,7 @@ func (w *webhookFlags) target(feed, url string, env func(string) string) (forwar
 // checkLimits refuses a limit of 0.
 func (w *webhookFlags) checkLimits() error {
 	o := w.options
-	switch { // 0 would mean the default
+	switch { // Package forward would treat 0 as the default.
 	case o.Timeout == 0:
 		return fmt.Errorf("--request-timeout %s: expected a positive duration", o.Timeout)
 	case o.BatchSize == 0:

@@ -13,7 +13,8 @@ import (
 	"github.com/tidaldb/tidal/daemon/api"
 )
 
-// Show asks the cluster for a document and prints it.
+// Show connects to the cluster, calls ask, and prints the document it returns. notDone is the headline of any
+// error.
 func (f *Factory) Show(cmd *cobra.Command, notDone string, ask func(*client.Client, context.Context) (output.Document, error)) error {
 	c, err := f.Connect()
 	if err != nil {
@@ -26,7 +27,7 @@ func (f *Factory) Show(cmd *cobra.Command, notDone string, ask func(*client.Clie
 	return f.Finish(d)
 }
 
-// withNearest adds similar names to the refusal of a member that does not exist.
+// withNearest adds "did you mean" suggestions to an error about an unknown member.
 func withNearest(cmd *cobra.Command, c *client.Client, err error) error {
 	refused, ok := errors.AsType[*client.ProblemError](err)
 	if !ok || refused.Problem.Code != api.CodeNotFound || refused.Problem.Try != "tidalctl members list" {
@@ -40,13 +41,14 @@ func withNearest(cmd *cobra.Command, c *client.Client, err error) error {
 	return err
 }
 
-// Partial is implemented by the value of a document that can be incomplete.
+// Partial is implemented by document values that may be incomplete.
 type Partial interface {
-	// Incomplete returns what the value lacks, one reason a line; nothing if it is complete.
+	// Incomplete returns one line for each missing part, or nil if the value is complete.
 	Incomplete() []string
 }
 
-// Finish prints a document and, if its value is Partial, what it lacks. It returns the error that has the document's exit code.
+// Finish prints d and, if its value is Partial, reports what is missing. The returned error carries d's exit
+// code.
 func (f *Factory) Finish(d output.Document) error {
 	if err := f.Printer().Print(d); err != nil {
 		return err
@@ -57,7 +59,8 @@ func (f *Factory) Finish(d output.Document) error {
 	return ExitWith(d.Exit)
 }
 
-// FinishBesideFile is Finish for a command that has written a file to standard output. The document goes to standard error.
+// FinishBesideFile is like Finish, but prints d to standard error because the command has written a file to
+// standard output.
 func (f *Factory) FinishBesideFile(d output.Document) error {
 	printer := f.Printer()
 	printer.Out = f.IO.Notes
@@ -67,7 +70,8 @@ func (f *Factory) FinishBesideFile(d output.Document) error {
 	return ExitWith(d.Exit)
 }
 
-// Read asks the cluster for something and prints it below the cluster's health.
+// Read fetches a value with get and prints it below the cluster's health line. notRead is the headline of any
+// error.
 func Read[T any](cmd *cobra.Command, f *Factory, notRead string, get func(*client.Client, context.Context) (T, client.Source, error), document func(T, client.Source, *api.Status) output.Document) error {
 	return f.Show(cmd, notRead, func(c *client.Client, ctx context.Context) (output.Document, error) {
 		value, source, err := get(c, ctx)
@@ -78,7 +82,8 @@ func Read[T any](cmd *cobra.Command, f *Factory, notRead string, get func(*clien
 	})
 }
 
-// AcceptList lets a noun that prints a list by itself take the words "list" and "ls", as the nouns with sub-commands do.
+// AcceptList makes a listing command accept and ignore a leading "list" or "ls", for consistency with
+// commands that have a list subcommand.
 func AcceptList(cmd *cobra.Command) *cobra.Command {
 	rest := func(args []string) []string {
 		if len(args) > 0 && (args[0] == "list" || args[0] == "ls") {
@@ -95,7 +100,7 @@ func AcceptList(cmd *cobra.Command) *cobra.Command {
 	return cmd
 }
 
-// Noun returns cmd as a command that has sub-commands, and changes nothing itself.
+// Noun adds commands to cmd as subcommands, marks cmd itself as read-only, and returns it.
 func Noun(cmd *cobra.Command, commands ...*cobra.Command) *cobra.Command {
 	cmd.Annotations = ctl.ImpactRead.Annotation()
 	cmd.AddCommand(commands...)

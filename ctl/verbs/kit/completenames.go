@@ -14,20 +14,21 @@ import (
 	"github.com/tidaldb/tidal/tui/words"
 )
 
-// Offer is a word that a completion suggests, with its description.
+// Offer is a shell completion candidate and its description.
 type Offer struct{ Name, About string }
 
-// Names returns the names of one kind; none after an error. ctx ends with the budget of a completion.
+// Names returns the completion candidates for one kind of object, or nil on error. ctx expires when the
+// completion's time budget runs out.
 type Names func(ctx context.Context) []Offer
 
-// plainWord matches the names that are offered. Users choose many of them, and the scripts of shells expand what they get, so
-// a name with a character that means something to a shell or a terminal is left out.
+// plainWord matches names that are safe to offer. Many names are user-supplied, and completion scripts expand
+// their input, so names with shell metacharacters or terminal control characters are excluded.
 var plainWord = regexp.MustCompile(`^[\pL\pN_./][\pL\pN_.:@/=,+-]*$`)
 
-// Offerable reports whether a completion may suggest a name.
+// Offerable reports whether name is safe to offer as a completion.
 func Offerable(name string) bool { return plainWord.MatchString(name) }
 
-// Suggest returns the result of a completion: the names that are not taken, each after prefix.
+// Suggest returns the names that are not in taken as completions, each with prefix prepended.
 func (n Names) Suggest(cmd *cobra.Command, prefix string, taken ...string) (all []cobra.Completion, _ cobra.ShellCompDirective) {
 	ctx, cancel := context.WithTimeout(cmd.Context(), completionBudget)
 	defer cancel()
@@ -51,10 +52,10 @@ func (n Names) First(cmd *cobra.Command, args []string, _ string) ([]cobra.Compl
 	return n.Suggest(cmd, "")
 }
 
-// Complete offers the names as the values of flags that cmd has.
+// Complete registers the names as completions for the given flags of cmd.
 func (n Names) Complete(cmd *cobra.Command, flags ...string) { n.CompleteList(cmd, "", flags...) }
 
-// CompleteList is Complete for flags whose values are lists, with any of the separators between two names.
+// CompleteList is like Complete for flags that take a list, delimited by any of the characters in separators.
 func (n Names) CompleteList(cmd *cobra.Command, separators string, flags ...string) {
 	for _, flag := range flags {
 		CompleteFlag(cmd, flag, func(cmd *cobra.Command, _ []string, typed string) ([]cobra.Completion, cobra.ShellCompDirective) {
@@ -74,24 +75,24 @@ func FirstArgument(complete cobra.CompletionFunc) cobra.CompletionFunc {
 	}
 }
 
-// Files leaves the completion to the shell, which offers the names of files.
+// Files falls back to the shell's own file name completion.
 func Files(*cobra.Command, []string, string) ([]cobra.Completion, cobra.ShellCompDirective) {
 	return nil, cobra.ShellCompDirectiveDefault
 }
 
-// FlagFiles lets the shell complete flags that cmd has with the names of files.
+// FlagFiles enables file name completion for the given flags of cmd.
 func FlagFiles(cmd *cobra.Command, flags ...string) {
 	for _, flag := range flags {
 		CompleteFlag(cmd, flag, Files)
 	}
 }
 
-// FlagWords offers the values of a flag that cmd has.
+// FlagWords registers a fixed set of values as the completions for flag.
 func FlagWords(cmd *cobra.Command, flag string, values ...cobra.Completion) {
 	CompleteFlag(cmd, flag, cobra.FixedCompletions(values, cobra.ShellCompDirectiveNoFileComp))
 }
 
-// CompleteFlag sets the completion of a flag that cmd has.
+// CompleteFlag registers offer as the completion function for flag. It panics if cmd has no such flag.
 func CompleteFlag(cmd *cobra.Command, flag string, offer cobra.CompletionFunc) {
 	if err := cmd.RegisterFlagCompletionFunc(flag, offer); err != nil {
 		panic(err) // there is no such flag
@@ -150,7 +151,7 @@ func (f *Factory) OfferCollections() Names {
 // OfferContexts returns the names of the contexts.
 func (f *Factory) OfferContexts() Names {
 	return func(context.Context) []Offer {
-		all, _ := f.Contexts() // a file that cannot be read has none
+		all, _ := f.Contexts() // If the file is unreadable, offer nothing.
 		return Offers(all.Contexts, func(c ctl.ContextInfo) (string, string) { return c.Name, "" })
 	}
 }

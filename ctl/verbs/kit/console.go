@@ -6,18 +6,19 @@ import (
 	"github.com/tidaldb/tidal/runbooks"
 )
 
-// The keys of the values with which the console observes a command that it has started.
+// Context keys through which the console observes a command that it started.
 type (
 	askedKey struct{}
 	drillKey struct{}
 )
 
-// WithAsked returns a context for a dry run, in which WouldAsk stores its name in asked.
+// WithAsked returns a dry-run context in which WouldAsk stores its argument in *asked.
 func WithAsked(ctx context.Context, asked *string) context.Context {
 	return context.WithValue(ctx, askedKey{}, asked)
 }
 
-// WouldAsk tells the console, if it runs this dry run, which name must be typed to confirm the command. Empty means none.
+// WouldAsk records the name that the user must type to confirm the command, so that the console can prompt
+// for it after the dry run. An empty name means that none is needed. Outside the console it does nothing.
 func WouldAsk(ctx context.Context, name string) {
 	if asked, ok := ctx.Value(askedKey{}).(*string); ok {
 		*asked = name
@@ -32,7 +33,8 @@ func WithDrillRunner(ctx context.Context, do DrillRunner) context.Context {
 	return context.WithValue(ctx, drillKey{}, do)
 }
 
-// DoDrill runs a drill, and lets the console watch it if that has started the command.
+// DoDrill runs a drill. If the console started the command, the drill goes through the console's DrillRunner
+// so that it can show progress.
 func DoDrill(ctx context.Context, run *runbooks.Run) runbooks.Report {
 	if do, ok := ctx.Value(drillKey{}).(DrillRunner); ok {
 		return do(ctx, run)

@@ -1,12 +1,13 @@
-// Package kit has what every command of tidalctl is made with.
+// Package kit provides the building blocks shared by all tidalctl commands.
 //
-// A command gets a Factory. Read and Factory.Show ask the cluster, print a document and set the exit code. Perform confirms a
-// change, sends it once, and finds out what came of it. Factory.WithPreview adds a dry run, Factory.Prints declares a schema,
-// Names completes arguments and flags, and Progress shows a wait. A command prints data through the printer, and progress to
-// the notes. What a document shows is made by pure functions of api values.
+// Every command is constructed with a Factory. Read and Factory.Show query the cluster, print a document and
+// set the exit code. Perform confirms a change, sends it once, and determines its outcome.
+// Factory.WithPreview adds a dry run, Factory.Prints declares an output schema, Names completes arguments and
+// flags, and Progress reports on a wait. Commands write data through the printer, and progress to the notes
+// stream. Documents are rendered by pure functions of api values.
 //
-// ctl.Offer puts a command into a menu of the console. If the command needs a name as its confirmation, its dry run says so with
-// WouldAsk; Perform does that itself.
+// ctl.Offer adds a command to a console menu. If the user must type a name to confirm the command, its dry
+// run reports that name with WouldAsk. Perform does this automatically.
 //
-// Callers: package verbs and its groups of commands. The kit imports none of them.
+// This package must not import any of the command packages.
 package kit

@@ -16,11 +16,11 @@ import (
 	"github.com/tidaldb/tidal/tui/viewmodel"
 )
 
-// A Preview is the dry run of a command whose request has none on the members. It only reads. It returns the checks, of which
-// the last is the effect, or the error that the command would return.
+// A Preview is a read-only, client-side dry run for a command that has no server-side one. It returns either
+// a list of checks that ends with the command's Effect, or the error that the command would return.
 type Preview func(ctx context.Context, args []string) ([]api.Check, error)
 
-// WithPreview gives cmd the flag --dry-run, with which p runs instead of the command.
+// WithPreview adds a --dry-run flag to cmd, which runs p instead of the command.
 func (f *Factory) WithPreview(cmd *cobra.Command, p Preview) *cobra.Command {
 	return f.WithForecast(cmd, func(ctx context.Context, args []string) ([]api.Check, *api.Forecast, error) {
 		checks, err := p(ctx, args)
@@ -28,7 +28,7 @@ func (f *Factory) WithPreview(cmd *cobra.Command, p Preview) *cobra.Command {
 	})
 }
 
-// WithForecast is WithPreview for a preview that also returns a forecast, or nil.
+// WithForecast is like WithPreview, but p also returns a forecast, which may be nil.
 func (f *Factory) WithForecast(cmd *cobra.Command, p func(context.Context, []string) ([]api.Check, *api.Forecast, error)) *cobra.Command {
 	dry, run := cmd.Flags().Bool("dry-run", false, UsageDryRun), cmd.RunE
 	cmd.RunE = func(cmd *cobra.Command, args []string) error {
@@ -44,8 +44,9 @@ func (f *Factory) WithForecast(cmd *cobra.Command, p func(context.Context, []str
 	return cmd
 }
 
-// ApplyDryRunContract adds to cmd and the commands below it what all those with a dry run have in common. They accept --yes,
-// so that a script can pass it to each. And if a dry run ends with an error, programs get the reason as a failed check, too.
+// ApplyDryRunContract adds common behaviour to every command under cmd, including cmd itself, that has a
+// --dry-run flag. They all accept --yes, so scripts can pass it unconditionally. If a dry run fails with an
+// error, JSON and YAML output also report the reason as a failed check.
 func (f *Factory) ApplyDryRunContract(cmd *cobra.Command) {
 	for _, sub := range cmd.Commands() {
 		f.ApplyDryRunContract(sub)
@@ -77,7 +78,7 @@ func (f *Factory) ApplyDryRunContract(cmd *cobra.Command) {
 	}
 }
 
-// checksOf returns the checks of a refusal. At least one of them has failed.
+// checksOf converts err to a list of checks, at least one of which has failed.
 func checksOf(err error) (checks []api.Check) {
 	if refused, ok := errors.AsType[*client.ProblemError](err); ok {
 		checks = refused.Problem.Checks
@@ -102,10 +103,10 @@ func Passed(code, format string, args ...any) api.Check {
 	return api.Check{Code: code, OK: true, Detail: fmt.Sprintf(format, args...)}
 }
 
-// Effect returns the last check of a dry run that passes, which says what the command would do.
+// Effect returns the final check of a successful dry run, which describes what the command would do.
 func Effect(format string, args ...any) api.Check { return Passed("effect", format, args...) }
 
-// WithEffect adds the effect to the checks of a member if the change is possible.
+// WithEffect appends an Effect to checks if possible is true.
 func WithEffect(checks []api.Check, possible bool, format string, args ...any) []api.Check {
 	if !possible {
 		return checks
@@ -113,7 +114,8 @@ func WithEffect(checks []api.Check, possible bool, format string, args ...any) [
 	return append(slices.Clip(checks), Effect(format, args...))
 }
 
-// RequireLeader reads the status for a change that needs a leader. Without one, the error is that which the members would return.
+// RequireLeader reads the cluster status and checks that there is a leader. If there is none, it returns the
+// same error as a member would.
 func RequireLeader(ctx context.Context, c *client.Client) (api.Status, api.Check, error) {
 	s, source, err := c.Status(ctx)
 	switch {
@@ -125,22 +127,24 @@ func RequireLeader(ctx context.Context, c *client.Client) (api.Status, api.Check
 	return s, Passed("leader", "%s is the leader", *s.Leader), nil
 }
 
-// pathOf returns the words of a command after the name of the program.
+// pathOf returns cmd's path without the program name.
 func pathOf(cmd *cobra.Command) string {
 	return strings.TrimPrefix(cmd.CommandPath(), cmd.Root().Name()+" ")
 }
 
-// dryRunAnswer is what a dry run prints if its command has no document for it, or if it ends with an error.
+// dryRunAnswer is the generic dry-run output, used when the command has no document of its own for a dry run
+// or the dry run fails with an error.
 type dryRunAnswer struct {
-	OK      bool        `json:"ok"` // the command is possible
+	OK      bool        `json:"ok"` // all checks passed
 	DryRun  bool        `json:"dry_run"`
 	Command string      `json:"command"` // "feeds pause"
 	Checks  []api.Check `json:"checks"`
-	// Forecast is present for a fault.
+	// Forecast is set for commands that inject a fault.
 	Forecast *api.Forecast `json:"forecast,omitempty"`
 }
 
-// DryRunDocument returns the document of a dry run of cmd. Its exit code is ctl.ExitRefused if a check has failed.
+// DryRunDocument returns the output for a dry run of cmd. Its exit code is ctl.ExitRefused if any check
+// failed.
 func DryRunDocument(cmd *cobra.Command, checks []api.Check) output.Document {
 	return forecastDocument(cmd, checks, nil)
 }
@@ -156,7 +160,8 @@ func forecastDocument(cmd *cobra.Command, checks []api.Check, f *api.Forecast) o
 	return d
 }
 
-// OnLeader makes the preview of a change that needs a leader.
+// OnLeader returns a Preview that checks for a leader and for the operate role, and then calls look to
+// describe the change.
 func (f *Factory) OnLeader(look func(ctx context.Context, c *client.Client, s api.Status, args []string) (api.Check, error)) Preview {
 	return func(ctx context.Context, args []string) ([]api.Check, error) {
 		c, err := f.Connect()
@@ -175,8 +180,8 @@ func (f *Factory) OnLeader(look func(ctx context.Context, c *client.Client, s ap
 	}
 }
 
-// mayOperate returns an error if the key lacks the role operate. A preview only reads, so it asks for the cheapest dry run that
-// needs this role: that of making the leader the leader.
+// mayOperate returns an error if the API key lacks the operate role. Reads alone would not reveal that, so it
+// sends the cheapest dry run that needs the role: a leadership transfer to the current leader.
 func mayOperate(ctx context.Context, c *client.Client, leader string) error {
 	_, _, err := c.Promote(ctx, api.PromoteRequest{Region: leader, DryRun: true})
 	if refused, ok := errors.AsType[*client.ProblemError](err); ok && refused.Problem.Code == api.CodeNotAllowed {
@@ -186,7 +191,7 @@ func mayOperate(ctx context.Context, c *client.Client, leader string) error {
 	return nil
 }
 
-// DryRunNote says whether a change would be possible.
+// DryRunNote returns the summary line for a dry run. what is a noun for the change, such as "drain".
 func DryRunNote(what string, ok bool) string {
 	if ok {
 		return "dry run: the " + what + " is possible; nothing changed"

@@ -6,12 +6,13 @@ import (
 	"github.com/tidaldb/tidal/daemon/api"
 )
 
-// BadArgument refuses a command line, with lines that are right.
+// BadArgument returns a usage error. try lists command lines to suggest instead.
 func BadArgument(detail string, try ...string) error {
 	return &ctl.UsageError{Code: "bad_argument", Detail: detail, Try: try}
 }
 
-// ExitWith sets the exit code of a command that has printed its data.
+// ExitWith returns an error that only sets the exit code, for a command that has already printed its output.
+// It returns nil for ctl.ExitOK.
 func ExitWith(code int) error {
 	if code == ctl.ExitOK {
 		return nil
@@ -19,7 +20,7 @@ func ExitWith(code int) error {
 	return &ctl.ConditionError{Exit: code}
 }
 
-// RefusedUnless returns the exit code for a change, or a dry run, whose checks failed.
+// RefusedUnless returns nil if ok is true, and otherwise an error that sets the exit code to ctl.ExitRefused.
 func RefusedUnless(ok bool) error {
 	if ok {
 		return nil
@@ -27,12 +28,13 @@ func RefusedUnless(ok bool) error {
 	return ExitWith(ctl.ExitRefused)
 }
 
-// Refusal is the error of a request that the member at source would refuse with p.
+// Refusal returns the error that the client would report if the member at source had responded with p.
 func Refusal(source client.Source, p *api.Problem) error {
 	return &client.ProblemError{Endpoint: source.Endpoint, Member: source.Member, Problem: p}
 }
 
-// Halfway is ctl.Failed for a command that has changed something before it failed. done says what.
+// Halfway is like ctl.Failed for a command that failed partway through. done describes the changes it had
+// already made.
 func Halfway(what string, err error, done string) error {
 	return &ctl.ActionError{What: what, Err: err, Effect: api.EffectApplied, State: "changed, but not completely: " + done}
 }

@@ -8,13 +8,13 @@ import (
 	"github.com/tidaldb/tidal/ctl/client"
 )
 
-// Factory is what a command is made with: a ctl.Factory, and what the commands of one tree share.
+// Factory extends ctl.Factory with the state shared by all commands in one command tree.
 type Factory struct {
 	*ctl.Factory
 
-	// Tree makes all commands. The console and the drills run command lines with it.
+	// Tree builds the command tree. The console and drills use it to run command lines.
 	Tree ctl.Verbs
-	// Schemas has the kinds of documents that the commands have declared with Prints, by kind.
+	// Schemas holds the output schemas declared with Prints, keyed by document kind.
 	Schemas map[string]Schema
 }
 
@@ -24,7 +24,7 @@ type Schema struct {
 	Value any    // a value of its Go type
 }
 
-// NewFactory returns the factory for the commands that tree makes with f.
+// NewFactory wraps f for use by the commands that tree builds.
 func NewFactory(f *ctl.Factory, tree ctl.Verbs) *Factory {
 	return &Factory{Factory: f, Tree: tree, Schemas: map[string]Schema{
 		"dry-run": {"Dry-run checks, for a command that would fail or has no document of its own for them: --dry-run.", dryRunAnswer{}},
@@ -40,10 +40,12 @@ func (f *Factory) InContext(name string) *Factory {
 	return &Factory{f.Factory.InContext(name), f.Tree, f.Schemas}
 }
 
-// Connect returns a client whose reads have the time limit of --timeout, or else their default. It does not dial.
+// Connect returns a client whose reads time out after --timeout, or after the client's default. It does not
+// dial.
 func (f *Factory) Connect() (*client.Client, error) { return f.Client(f.Timeout(0)) }
 
-// Within returns a context that ends after --timeout, or else after limit. A limit of 0 is none.
+// Within returns a context that expires after --timeout, or after limit if the flag is not set. Zero means no
+// timeout.
 func (f *Factory) Within(ctx context.Context, limit time.Duration) (context.Context, context.CancelFunc) {
 	if f.Timeout(limit) == 0 {
 		return ctx, func() {}

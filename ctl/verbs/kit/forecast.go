@@ -8,7 +8,8 @@ import (
 	"github.com/tidaldb/tidal/tui/viewmodel"
 )
 
-// DryRunNotes returns the notes of a dry run: its forecast, which may be nil, why it would be refused, and whether it is possible.
+// DryRunNotes returns the notes for a dry run: the forecast f, which may be nil, the reason for any refusal,
+// and a summary line.
 func DryRunNotes(what string, ok bool, f *api.Forecast, checks []api.Check) []string {
 	notes := viewmodel.Forecast(f)
 	failed := slices.IndexFunc(checks, func(c api.Check) bool { return !c.OK })
@@ -25,7 +26,7 @@ func DryRunNotes(what string, ok bool, f *api.Forecast, checks []api.Check) []st
 	return append(notes, DryRunNote(what, ok))
 }
 
-// ForecastSummary returns the lines of a confirmation that come from a dry run: its forecast, and the checks that fail.
+// ForecastSummary formats a dry run's forecast, failed checks and warnings for a confirmation prompt.
 func ForecastSummary(f *api.Forecast, checks []api.Check) []string {
 	lines := viewmodel.Forecast(f)
 	for _, c := range checks {

@@ -13,7 +13,7 @@ import (
 	"github.com/tidaldb/tidal/tui/words"
 )
 
-// ReadHealth reads the status for the first line; nil if it cannot be read.
+// ReadHealth reads the cluster status for the health line. It returns nil on error.
 func ReadHealth(ctx context.Context, c Cluster) *api.Status {
 	s, _, err := c.Status(ctx)
 	if err != nil {
@@ -22,13 +22,13 @@ func ReadHealth(ctx context.Context, c Cluster) *api.Status {
 	return &s
 }
 
-// ClusterHealth is the health of the cluster, in an output about something else.
+// ClusterHealth is embedded in a command's output to add the cluster's health.
 type ClusterHealth struct {
-	Health *api.Health `json:"health"` // null: the status was not read
+	Health *api.Health `json:"health"` // null if the status could not be read
 	Quorum *api.Quorum `json:"quorum"`
 }
 
-// HealthOf returns the health in a status. s is nil if the status was not read.
+// HealthOf extracts the health from s, which is nil if the status could not be read.
 func HealthOf(s *api.Status) ClusterHealth {
 	if s == nil {
 		return ClusterHealth{}
@@ -36,7 +36,8 @@ func HealthOf(s *api.Status) ClusterHealth {
 	return ClusterHealth{&s.Health, &s.Quorum}
 }
 
-// Observed is the end of an output with data of one member: its name, and the health of the cluster.
+// Observed is embedded in output that came from a single member. It adds that member's name and the cluster's
+// health.
 type Observed struct {
 	Observer string `json:"observer"`
 	ClusterHealth
@@ -58,7 +59,7 @@ func Head(s *api.Status, sections ...output.Section) output.View {
 	return v
 }
 
-// HealthView is Head for data that knows its leader and term itself.
+// HealthView is like Head for responses that carry their own leader and term.
 func HealthView(h *api.Health, q *api.Quorum, leader *string, term uint64) output.View {
 	if h == nil || q == nil {
 		h, q = &api.Health{Level: api.HealthUnknown}, &api.Quorum{}
@@ -66,8 +67,8 @@ func HealthView(h *api.Health, q *api.Quorum, leader *string, term uint64) outpu
 	return output.View{Level: words.Or(h.Level), Headline: Headline(*q, leader, term)}
 }
 
-// Headline returns the rest of the first line, after the health: voters that are up, how many more may fail, and the
-// leader.
+// Headline returns the part of the health line that follows the level: how many voters are up, how many more
+// can fail, the leader and the term.
 func Headline(q api.Quorum, leader *string, term uint64) string {
 	s := viewmodel.Voters(q) + "  no leader"
 	if leader != nil {
@@ -79,12 +80,13 @@ func Headline(q api.Quorum, leader *string, term uint64) string {
 	return s + "  term " + fmt.Sprint(term)
 }
 
-// HealthLine describes the health of the cluster, for the first line above a question.
+// HealthLine summarizes the cluster's health for the first line of a confirmation prompt.
 func HealthLine(s api.Status) string {
 	return verdict.OfStatus(s).Word() + ", " + Headline(s.Quorum, s.Leader, s.Term)
 }
 
-// StateOf is one word for what is wrong with a member, worst first. leader is that of the cluster.
+// StateOf returns a one-word description of r's most serious problem, or "up". leader is the cluster's
+// current leader.
 func StateOf(r api.Region, leader *string) string {
 	switch {
 	case r.Role == api.RoleRemoved:
@@ -115,7 +117,7 @@ func StateOf(r api.Region, leader *string) string {
 	return "up"
 }
 
-// StatusOf reads the status for package runbooks.
+// StatusOf adapts c.Status to the signature that package runbooks expects.
 func StatusOf(c *client.Client) func(context.Context) (api.Status, error) {
 	return func(ctx context.Context) (api.Status, error) {
 		s, _, err := c.Status(ctx)
@@ -128,5 +130,5 @@ func RegionNames(regions []api.Region) []string {
 	return NamesOf(regions, func(r api.Region) string { return r.Name })
 }
 
-// StatusNotRead says what has failed if a command cannot read the status.
+// StatusNotRead is the error headline for a command that cannot read the cluster status.
 const StatusNotRead = "the cluster status could not be read"

@@ -23,13 +23,14 @@ import (
 )
 
 const (
-	// hostTimeout bounds one command on a host, unless --timeout is longer. It leaves time to answer a question of ssh.
+	// hostTimeout limits each command run on a host, unless --timeout is longer. It leaves time to answer an
+	// ssh prompt.
 	hostTimeout = 2 * time.Minute
-	// MembersTimeout bounds the wait for the members to read their files, where --timeout is not given.
+	// MembersTimeout is the default time to wait for the members to reload their files.
 	MembersTimeout = 30 * time.Second
 )
 
-// Hosts returns the runner that reaches the hosts as "tidalctl hosts set" has said for a directory.
+// Hosts returns a runner that connects to d's hosts as configured by "tidalctl hosts set".
 func (f *Factory) Hosts(d *setup.Dir) (*reach.Runner, error) {
 	ways, err := reach.Load(d)
 	if err != nil {
@@ -39,7 +40,7 @@ func (f *Factory) Hosts(d *setup.Dir) (*reach.Runner, error) {
 	return f.HostsBy(ways), nil
 }
 
-// HostsBy returns the runner for some ways.
+// HostsBy returns a runner that connects to hosts using the settings in ways.
 func (f *Factory) HostsBy(ways reach.Ways) *reach.Runner {
 	r := &reach.Runner{Ways: ways, Timeout: max(hostTimeout, f.Timeout(0))}
 	if f.CanAsk() {
@@ -48,7 +49,7 @@ func (f *Factory) HostsBy(ways reach.Ways) *reach.Runner {
 	return r
 }
 
-// askPassword reads a line from the terminal without showing it.
+// askPassword prompts for the sudo password on m's host, with echo turned off.
 func (f *Factory) askPassword(ctx context.Context, m bundle.Member) (string, error) {
 	terminal, ok := f.IO.In.(*os.File)
 	if !ok {
@@ -69,7 +70,7 @@ func (f *Factory) askPassword(ctx context.Context, m bundle.Member) (string, err
 		err      error
 	}
 	typed := make(chan answer, 1)
-	go func() { // It ends with its line, or with the process.
+	go func() { // runs until a line is entered or the process exits
 		password, err := term.ReadPassword(terminal.Fd())
 		typed <- answer{password, err}
 	}()
@@ -82,7 +83,8 @@ func (f *Factory) askPassword(ctx context.Context, m bundle.Member) (string, err
 	}
 }
 
-// ConnectTo returns a client with the keys of the context, which also asks the members that the directory has gained since.
+// ConnectTo returns a client for the current context that also tries any members of d that the context does
+// not list yet.
 func (f *Factory) ConnectTo(d *setup.Dir) (*client.Client, error) {
 	endpoints, _, err := f.Target()
 	if err != nil {
@@ -98,7 +100,7 @@ func (f *Factory) ConnectTo(d *setup.Dir) (*client.Client, error) {
 	return f.On(endpoints, f.IO).Client(0)
 }
 
-// JobOptions returns the options of a job that reaches the hosts with a runner.
+// JobOptions returns the options for a job that runs its commands through hosts.
 func (f *Factory) JobOptions(hosts *reach.Runner, dryRun bool) job.Options {
 	return job.Options{
 		Runner: hosts, DryRun: dryRun, Timeout: f.Timeout(MembersTimeout), Note: f.Note,
@@ -106,14 +108,15 @@ func (f *Factory) JobOptions(hosts *reach.Runner, dryRun bool) job.Options {
 	}
 }
 
-// OpenJob is job.Open with the errors of a command. It reads the directory again, because the caller has taken the lock since.
+// OpenJob calls job.Open and converts its errors to command errors. It rereads the cluster directory, which
+// may have changed before the caller acquired the lock.
 func (f *Factory) OpenJob(ctx context.Context, d *setup.Dir, o job.Options) (*job.Job, error) {
 	current, err := setup.Open(d.Path)
 	if err != nil {
 		return nil, &ctl.ConfigError{Where: d.Path, Err: err}
 	}
 
-	// On a terminal, a line about the wait would cover a question of ssh.
+	// On a terminal, a progress line would overwrite an ssh prompt.
 	if !f.CanAsk() {
 		end := waits.Begin(ctx, "the hosts")
 		defer end()
@@ -131,8 +134,9 @@ func (f *Factory) OpenJob(ctx context.Context, d *setup.Dir, o job.Options) (*jo
 	return j, err
 }
 
-// FollowDir gives the contexts of a directory the endpoints of its members, after a job has refreshed it. former are the members that
-// it had before. The directory is written by then, so a failure is only noted.
+// FollowDir updates the endpoints of the contexts that use d, after a job has refreshed d. former is the
+// previous member list. The directory has already been written at this point, so a failure only prints a
+// note.
 func (f *Factory) FollowDir(d *setup.Dir, former []bundle.Member) {
 	before := NamesOf(former, bundle.Member.URL)
 	after := NamesOf(d.Members, bundle.Member.URL)
@@ -142,8 +146,8 @@ func (f *Factory) FollowDir(d *setup.Dir, former []bundle.Member) {
 	f.UpdateContexts(d, left, joined)
 }
 
-// UpdateContexts takes some endpoints out of the contexts that use d, and puts others in. A context never loses all its endpoints.
-// A failure is only noted.
+// UpdateContexts removes and adds endpoints in every context that uses d, but never leaves a context without
+// endpoints. A failure only prints a note.
 func (f *Factory) UpdateContexts(d *setup.Dir, removed, added []string) {
 	update := func(former []string) []string {
 		endpoints := slices.DeleteFunc(slices.Clone(former), func(url string) bool { return slices.Contains(removed, url) })
@@ -170,7 +174,7 @@ func (f *Factory) UpdateContexts(d *setup.Dir, removed, added []string) {
 	}
 }
 
-// MemberOf returns a member of the roster as a directory would have it.
+// MemberOf converts a status row to the cluster directory's member type.
 func MemberOf(r api.Region) bundle.Member {
 	return bundle.Member{Name: r.Name, HTTPAddr: r.HTTPAddr, GRPCAddr: r.GRPCAddr}
 }

@@ -6,24 +6,25 @@ import (
 	"github.com/tidaldb/tidal/daemon/api"
 )
 
-// Judgement is the verdict and the advice, as programs get them.
+// Judgement is the machine-readable form of the health verdict and the suggested next step.
 type Judgement struct {
 	Verdict verdict.Verdict `json:"verdict"`
-	Next    *verdict.Advice `json:"next"` // null: there is nothing to do
+	Next    *verdict.Advice `json:"next"` // null if there is nothing to do
 }
 
-// Judged is what status and top --once print.
+// Judged is the output of "status" and "top --once".
 type Judged struct {
 	api.Status
 	Judgement
 }
 
-// Judge returns a status with its verdict. The commands in it reach the cluster of this command line.
+// Judge returns s together with its verdict. Suggested commands are adjusted to target the same cluster as
+// the current command line.
 func (f *Factory) Judge(s api.Status, backups doctor.Backups) Judged {
 	return f.JudgeInput(doctor.Input{Status: s, Backups: backups})
 }
 
-// JudgeInput is Judge for a caller that knows more than the status and the backups.
+// JudgeInput is like Judge, but takes a complete doctor.Input.
 func (f *Factory) JudgeInput(in doctor.Input) Judged {
 	v := verdict.Of(in)
 	for i := range v.Failed {

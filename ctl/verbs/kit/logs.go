@@ -7,7 +7,8 @@ import (
 	"github.com/tidaldb/tidal/ctl/doctor/traffic"
 )
 
-// ReadLogs returns the lines that members have logged since r last read them, oldest first, and the members that were not read.
+// ReadLogs returns the lines logged since r last read them, oldest first, and the members whose logs could
+// not be read.
 func ReadLogs(ctx context.Context, c *client.Client, places []client.Place, r *traffic.Reader) (lines []traffic.Line, failed []client.MemberLogs) {
 	for _, m := range c.LogsAt(ctx, places, r.After) {
 		if m.Err != nil {

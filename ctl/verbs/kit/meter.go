@@ -9,17 +9,18 @@ import (
 	"github.com/tidaldb/tidal/tui/words"
 )
 
-// Work is how far a long task is.
+// Work describes the progress of a long-running task.
 type Work struct {
-	Unit  string // in the plural, such as "rows"; empty: bytes
+	Unit  string // a plural noun such as "rows", or empty for bytes
 	Done  uint64
-	Total uint64 // 0: unknown
-	// Earlier is the part of Done that an earlier run has done. It counts for the percentage, but not for the rate.
+	Total uint64 // 0 if unknown
+	// Earlier is the part of Done that a previous run completed. It counts towards the percentage but not the
+	// rate.
 	Earlier uint64
 }
 
-// Describe returns a line about work for which this run has needed took. It has a percentage only if the total is known, and a total
-// that Done has passed is not.
+// Describe formats w as a progress line, where took is the time this run has spent on it. The percentage and
+// the optional bar are omitted if Total is unknown or Done exceeds it.
 func (w Work) Describe(took time.Duration, bar bool) string {
 	const width = 16
 	amount, unit := words.Count, " "+w.Unit
@@ -45,18 +46,19 @@ func (w Work) Describe(took time.Duration, bar bool) string {
 	return line + ", " + amount(uint64(rate)) + "/s"
 }
 
-// Meter shows Work now and then, between notes. It is safe for concurrent use.
+// Meter periodically displays progress, interleaved with notes. It is safe for concurrent use.
 type Meter struct {
 	f     *Factory
 	every time.Duration
 
 	mu       sync.Mutex
 	progress *Progress
-	since    time.Time // when this run began to do work of its own
+	since    time.Time // when this run got past the work of earlier runs
 	shownAt  time.Time
 }
 
-// Meter returns the display of a task that begins now. Without a terminal, it writes a line after each period of every.
+// Meter returns a progress meter labelled doing for a task that starts now. every is the interval between
+// lines when stderr is not a terminal.
 func (f *Factory) Meter(doing string, every time.Duration) *Meter {
 	if f.IO.ErrTTY {
 		every = 200 * time.Millisecond
@@ -65,7 +67,7 @@ func (f *Factory) Meter(doing string, every time.Duration) *Meter {
 	return &Meter{f: f, every: every, progress: f.Progress(doing), since: now, shownAt: now}
 }
 
-// Update reports the state of the work, and shows it if that is due.
+// Update displays w if the refresh interval has elapsed.
 func (m *Meter) Update(w Work) {
 	m.mu.Lock()
 	defer m.mu.Unlock()
@@ -78,14 +80,14 @@ func (m *Meter) Update(w Work) {
 	}
 }
 
-// Complete shows the last state of the work although it is not due, so that a log does not end in the middle.
+// Complete displays w unconditionally, so that a log file ends with the final state.
 func (m *Meter) Complete(w Work) {
 	m.mu.Lock()
 	defer m.mu.Unlock()
 	m.progress.Show(w.Describe(time.Since(m.since), m.f.IO.ErrTTY))
 }
 
-// Note writes a remark in the place of a redrawn line. The next update draws that again.
+// Note replaces the progress line with text. The next update redraws the line.
 func (m *Meter) Note(text string) {
 	m.mu.Lock()
 	defer m.mu.Unlock()
@@ -93,7 +95,7 @@ func (m *Meter) Note(text string) {
 	m.f.Note(text)
 }
 
-// Clear removes a redrawn line, so that no outdated percentage stays above the result.
+// Clear erases the progress line, so that a stale percentage is not left above the result.
 func (m *Meter) Clear() {
 	m.mu.Lock()
 	defer m.mu.Unlock()

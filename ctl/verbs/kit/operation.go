@@ -11,11 +11,12 @@ import (
 	"github.com/tidaldb/tidal/tui/words"
 )
 
-// pollInterval is the pause between two looks at an operation.
+// pollInterval is how often an operation's state is polled.
 const pollInterval = 250 * time.Millisecond
 
-// AwaitOperation asks until the operation has ended. Where it runs, or the question failed, look says whether to
-// ask on. When ctx ends first, the error is its cause, and the operation as it was last seen.
+// AwaitOperation polls the operation id until it finishes. Whenever it is still running or a poll fails, look
+// decides whether to keep polling. If ctx is cancelled first, AwaitOperation returns the last state it saw
+// and the cause.
 func AwaitOperation(ctx context.Context, c Cluster, id string, look func(api.Operation, error) bool) (last api.Operation, source client.Source, err error) {
 	for {
 		op, from, err := c.Operation(ctx, id)
@@ -43,7 +44,8 @@ func OperationDocument(op api.Operation) output.Document {
 	}}
 }
 
-// OperationsTable shows operations; if wide, also the name of the API key that asked for each.
+// OperationsTable returns a table of ops. If wide is set, it includes the name of the API key that requested
+// each one.
 func OperationsTable(ops []api.Operation, wide bool) output.Section {
 	t := Table("operation", "verb", "target", "state", "member", "started", "finished")
 	if wide {

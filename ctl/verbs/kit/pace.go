@@ -2,16 +2,17 @@ package kit
 
 import "time"
 
-// numbersEvery is how often a line is written in which only the numbers are new.
+// numbersEvery is the minimum interval between progress lines within one phase.
 const numbersEvery = 5 * time.Second
 
-// Pace thins out the lines about work in phases: it lets one pass for each phase, and one every few seconds. The zero Pace is ready.
+// Pace rate-limits progress lines. It allows one whenever the phase changes, and otherwise one every few
+// seconds. The zero value is ready to use.
 type Pace struct {
 	phase string
-	at    time.Time // of the last line
+	at    time.Time // when the last line was written
 }
 
-// Due reports whether a line about a phase should be written now, and assumes that it then is.
+// Due reports whether a line for phase should be written now. If so, it assumes that the caller writes it.
 func (p *Pace) Due(now time.Time, phase string) bool {
 	if phase == p.phase && now.Sub(p.at) < numbersEvery {
 		return false
@@ -22,7 +23,8 @@ func (p *Pace) Due(now time.Time, phase string) bool {
 	return true
 }
 
-// ShowPhase is Show for a state whose numbers change all the time. Without a terminal, its lines follow a Pace.
+// ShowPhase is like Show for progress whose numbers change constantly. When stderr is not a terminal, a Pace
+// limits the output.
 func (p *Progress) ShowPhase(phase, seen string) {
 	if p.io.ErrTTY || p.pace.Due(time.Now(), phase) {
 		p.Show(seen)

@@ -9,8 +9,8 @@ import (
 	"github.com/tidaldb/tidal/runbooks/past"
 )
 
-// PastDrills returns the verdicts of the last drills that the user has run on the cluster of f, the newest first. It reads only local
-// files. Drills with --local are not among them, because they say nothing about that cluster.
+// PastDrills returns the results of the user's recent drills on f's cluster, newest first. It reads only
+// local files. Drills run with --local are excluded, since they did not test that cluster.
 func (f *Factory) PastDrills() []past.Drill {
 	dir, cluster, ok := f.drillVerdicts()
 	if !ok {
@@ -19,20 +19,22 @@ func (f *Factory) PastDrills() []past.Drill {
 	return past.List(dir, cluster)
 }
 
-// RememberDrill adds a verdict to those of PastDrills, if the state directory can be written.
+// RememberDrill records r for PastDrills, if the state directory is writable.
 func (f *Factory) RememberDrill(r runbooks.Report) {
 	if dir, cluster, ok := f.drillVerdicts(); ok {
-		_ = past.Add(dir, cluster, r) // The verdict was printed, and a container often has no home to write to.
+		_ = past.Add(dir, cluster, r) // The result was already printed, and containers often have no writable home.
 	}
 }
 
-// DrillsDir returns the directory for package past. It reports false if the user has no home directory.
+// DrillsDir returns the directory where drill results are stored. ok is false if the user has no home
+// directory.
 func (f *Factory) DrillsDir() (dir string, ok bool) {
 	dir = filepath.Join(f.StateDir(), "drills")
 	return dir, filepath.IsAbs(dir)
 }
 
-// drillVerdicts returns where verdicts are stored, and what identifies the cluster there: its context, or else its endpoints.
+// drillVerdicts returns the directory for drill results and the key that identifies the cluster in it: the
+// context name if there is one, and otherwise the endpoints.
 func (f *Factory) drillVerdicts() (dir, cluster string, ok bool) {
 	dir, ok = f.DrillsDir()
 	if !ok {

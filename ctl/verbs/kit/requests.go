@@ -13,8 +13,8 @@ import (
 	"github.com/tidaldb/tidal/daemon/api"
 )
 
-// ReadAttributes reads the attributes of items, by id, with at most parallel requests at a time. It leaves out the items that cannot be
-// read, for whatever reason.
+// ReadAttributes fetches the attributes of the given items, keyed by id, using up to parallel concurrent
+// requests. Items that cannot be read for any reason are omitted.
 func ReadAttributes(ctx context.Context, c *client.Client, collection string, ids []string, parallel int) map[string]json.RawMessage {
 	var mu sync.Mutex
 	found := map[string]json.RawMessage{}
@@ -46,7 +46,8 @@ func Query(parameters map[string]string) url.Values {
 	return query
 }
 
-// Selection returns the parameters with which the default feed has the changes of another feed, apart from its collections.
+// Selection returns query parameters that apply feed's filters, other than its collections, to the default
+// change feed.
 func Selection(feed api.FeedSettings) url.Values {
 	return Query(map[string]string{"kind": strings.Join(feed.Kinds, ","), "item": feed.Item, "prefix": feed.Prefix, "user": feed.User, "part": feed.Part})
 }

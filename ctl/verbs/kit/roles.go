@@ -14,13 +14,13 @@ func keyRoles() []string {
 	return NamesOf(auth.Roles(), func(r auth.Role) string { return string(r) })
 }
 
-// FlagRoles gives cmd the flag --roles for a new API key.
+// FlagRoles adds the --roles flag for a new API key to cmd.
 func FlagRoles(cmd *cobra.Command, roles *[]string) {
 	cmd.Flags().StringSliceVar(roles, "roles", nil, "the `LIST` of roles to grant: "+strings.Join(keyRoles(), ", "))
 	Fixed(keyRoles()...).CompleteList(cmd, ",", "roles")
 }
 
-// CheckNewKey refuses a name or the value of FlagRoles that no API key can have.
+// CheckNewKey validates the name and roles of a new API key.
 func CheckNewKey(name string, roles []string) error {
 	if !auth.IsKeyName(name) {
 		return BadArgument(fmt.Sprintf("invalid key name %q; use up to 63 letters, digits, dashes, dots and underscores", name))

@@ -18,10 +18,11 @@ import (
 	"github.com/tidaldb/tidal/tui/words"
 )
 
-// UsageSetupDir is the help of the flag whose value SetupDir takes.
+// UsageSetupDir is the help text for the --dir flag, whose value is passed to SetupDir.
 const UsageSetupDir = "the cluster `directory` created by init (default: from the context)"
 
-// SetupDir opens the directory that "tidalctl init" has written: path, or else the one that has the authorities of the context.
+// SetupDir opens the cluster directory at path. If path is empty, it opens the directory that contains the
+// current context's CA file.
 func (f *Factory) SetupDir(path string) (*setup.Dir, error) {
 	if path != "" {
 		d, err := setup.Open(path)
@@ -51,36 +52,37 @@ func (f *Factory) SetupDir(path string) (*setup.Dir, error) {
 	return d, nil
 }
 
-// ForDir returns a factory whose notes are about the cluster of d. The commands in a note name the context in use, which belongs to
-// another cluster if d was given as --dir, or has only just been made.
+// ForDir returns a factory whose suggested commands target d's cluster. Suggestions normally use the current
+// context, which may belong to a different cluster if d was given with --dir or has just been created.
 func (f *Factory) ForDir(d *setup.Dir) *Factory {
 	if f.Context() == "" || f.FindsDir(d) {
 		return f
 	}
 
-	contexts, _ := f.Contexts() // The context in use shows that they can be read.
+	contexts, _ := f.Contexts() // A context is in use, so the file is readable.
 	for _, c := range contexts.Contexts {
 		if c.CAFile == d.File(bundle.Authorities) {
 			return f.InContext(c.Name)
 		}
 	}
 
-	// On the hosts, the context has the name of the cluster.
+	// On the hosts, the context is named after the cluster.
 	return f.InContext(d.Name)
 }
 
-// FindsDir reports whether a command without --dir opens d, as all commands under hosts must.
+// FindsDir reports whether a command would find d without --dir, which all the hosts subcommands rely on.
 func (f *Factory) FindsDir(d *setup.Dir) bool {
-	authorities, _ := f.AuthorityFile() // A context that cannot be read leads to no directory.
+	authorities, _ := f.AuthorityFile() // An unreadable context has no cluster directory.
 	found, errFound := os.Stat(filepath.Dir(authorities))
 	wanted, errWanted := os.Stat(d.Path)
 	return authorities != "" && errFound == nil && errWanted == nil && os.SameFile(found, wanted)
 }
 
-// CodeStaleDirectory refuses a copy of the operator's files that does not know the last change of the cluster.
+// CodeStaleDirectory is the error code for a cluster directory that is missing the cluster's latest change.
 const CodeStaleDirectory = "stale_directory"
 
-// RefreshFrom returns the command that makes the directory of a cluster from the files of a host. Either name may be empty.
+// RefreshFrom returns a shell command that rebuilds the cluster directory from a host's files. An empty host
+// or cluster becomes a placeholder.
 func RefreshFrom(host, cluster string) string {
 	return copyCommand(host) + " | tidalctl init " + words.Quote(cmp.Or(cluster, "NAME")) + " --from -"
 }
@@ -89,7 +91,7 @@ func copyCommand(host string) string {
 	return "ssh " + words.Quote(cmp.Or(host, "HOST")) + " sudo tar -chC " + bundle.SystemDir + " ."
 }
 
-// RefreshFromAll returns the commands that make the directory of a cluster from the files of several hosts.
+// RefreshFromAll is like RefreshFrom, but combines the files from several hosts.
 func RefreshFromAll(hosts []string, cluster string) []string {
 	if len(hosts) < 2 {
 		return []string{RefreshFrom(cmp.Or(hosts...), cluster)}
@@ -102,7 +104,7 @@ func RefreshFromAll(hosts []string, cluster string) []string {
 	return []string{line + "  # in bash or zsh"}
 }
 
-// RefreshCommand is RefreshFrom for a directory that exists. Without a host, it names that of the first member.
+// RefreshCommand is like RefreshFrom for the existing directory d. host defaults to the first member's host.
 func RefreshCommand(d *setup.Dir, host string) string {
 	if host == "" && len(d.Members) > 0 {
 		host = d.Members[0].Host()
@@ -110,7 +112,7 @@ func RefreshCommand(d *setup.Dir, host string) string {
 	return RefreshFrom(host, d.Name) + " --dir " + words.Quote(d.Path)
 }
 
-// Outdated is the refusal of a command that would write bundles from an old copy of the directory.
+// Outdated returns the error for a command that would write bundles from a stale cluster directory.
 func Outdated(d *setup.Dir, stale *judge.Refusal) error {
 	return &ctl.RefusedError{
 		Code: CodeStaleDirectory, Detail: stale.Error(),
@@ -118,7 +120,8 @@ func Outdated(d *setup.Dir, stale *judge.Refusal) error {
 	}
 }
 
-// RotationRefusal gives a *rotation.RefusedError the exit code of a refusal, and returns other errors as they are.
+// RotationRefusal converts a *rotation.RefusedError to a *ctl.RefusedError, and returns other errors
+// unchanged.
 func RotationRefusal(err error) error {
 	refused, ok := errors.AsType[*rotation.RefusedError](err)
 	if !ok {
@@ -132,7 +135,8 @@ func RotationRefusal(err error) error {
 	return e
 }
 
-// SharedNames checks the values of a flag with further names of certificates, and returns each once, in its usual spelling.
+// SharedNames validates the subject alternative names given with flag, and returns them normalized and
+// deduplicated.
 func SharedNames(flag string, values []string) (names []string, _ error) {
 	for _, value := range values {
 		name, err := bundle.ParseSharedName(strings.TrimSpace(value))

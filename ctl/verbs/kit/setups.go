@@ -14,7 +14,8 @@ import (
 	"github.com/tidaldb/tidal/daemon/auth"
 )
 
-// ReadSetups has the members that respond in s check their next restart. A member that fails to is left out, with the cause.
+// ReadSetups asks each reachable member in s to check whether it could restart. Members that fail to report
+// are listed in the result's Errors.
 func (f *Factory) ReadSetups(ctx context.Context, c *client.Client, s api.Status) *doctor.Setups {
 	setups := &doctor.Setups{Reports: map[string]api.SetupReport{}, Errors: map[string]string{}, Own: f.ownCertificates(), Rotations: f.rotations()}
 	var responding []string
@@ -43,7 +44,8 @@ func (f *Factory) ReadSetups(ctx context.Context, c *client.Client, s api.Status
 	}
 	ask(func(member string) bool { return slices.Contains(responding, member) })
 
-	// A packet can be lost, and a file can be read while it is replaced, so a failure has to repeat.
+	// Retry failed checks once, since a lost packet or a file that is being replaced can cause a spurious
+	// failure.
 	ask(func(member string) bool {
 		check := setups.Reports[member].Restart
 		if check == nil {
@@ -54,7 +56,7 @@ func (f *Factory) ReadSetups(ctx context.Context, c *client.Client, s api.Status
 	return setups
 }
 
-// rotations returns those that the context's directory of init has begun, if it has one.
+// rotations returns the unfinished rotations in the context's cluster directory, if there is one.
 func (f *Factory) rotations() (all []doctor.Rotation) {
 	dir, err := f.SetupDir("")
 	if err != nil {
@@ -68,7 +70,8 @@ func (f *Factory) rotations() (all []doctor.Rotation) {
 	return all
 }
 
-// briefly leaves out the addresses that were tried, because several findings repeat the text.
+// briefly describes err without listing the addresses that were tried, because the text appears in several
+// findings.
 func briefly(err error) string {
 	if _, ok := errors.AsType[*client.UnreachableError](err); ok {
 		return "no response to tidalctl"
@@ -76,12 +79,12 @@ func briefly(err error) string {
 	return err.Error()
 }
 
-// ownCertificates describes the client certificate of this command line, and the issuers in its file.
+// ownCertificates describes tidalctl's own client certificate chain.
 func (f *Factory) ownCertificates() []api.Certificate {
 	credentials, err := f.Credentials()
 	if err != nil || credentials.TLS == nil || len(credentials.TLS.Certificates) == 0 {
 		return nil
 	}
-	chain, _ := x509.ParseCertificates(slices.Concat(credentials.TLS.Certificates[0].Certificate...)) // Members have accepted them.
+	chain, _ := x509.ParseCertificates(slices.Concat(credentials.TLS.Certificates[0].Certificate...)) // The members accepted the chain, so it parses.
 	return auth.DescribeCertificates(chain)
 }

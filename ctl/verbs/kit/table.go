@@ -8,15 +8,15 @@ import (
 	"github.com/tidaldb/tidal/tui/words"
 )
 
-// Table begins a section with these columns, as AddColumns takes them.
+// Table returns an empty table with the given column titles. See AddColumns for their syntax.
 func Table(titles ...string) output.Section {
 	var t output.Section
 	AddColumns(&t, titles...)
 	return t
 }
 
-// AddColumns adds columns to a table. A title that ends with ">" is that of numbers, which are right-aligned, so a title must not
-// come from the data.
+// AddColumns adds columns to t. A trailing ">" in a title right-aligns the column, so titles must not come
+// from user data.
 func AddColumns(t *output.Section, titles ...string) {
 	for _, title := range titles {
 		name, right := strings.CutSuffix(title, ">")
@@ -27,7 +27,7 @@ func AddColumns(t *output.Section, titles ...string) {
 // AddRow adds a row with a cell for each column.
 func AddRow(t *output.Section, cells ...string) { t.Rows = append(t.Rows, cells) }
 
-// ChecksTable shows checks; without any, there is no table.
+// ChecksTable returns a table of checks, or nil if there are none.
 func ChecksTable(checks []api.Check) []output.Section {
 	if len(checks) == 0 {
 		return nil
@@ -55,7 +55,7 @@ func ChecksTable(checks []api.Check) []output.Section {
 	return []output.Section{t}
 }
 
-// Details makes a table of pairs of a name and a value, without those whose value is empty.
+// Details returns a two-column table from alternating names and values, skipping empty values.
 func Details(pairs ...string) output.Section {
 	t := Table("what", "value")
 	for i := 0; i < len(pairs); i += 2 {
@@ -66,7 +66,7 @@ func Details(pairs ...string) output.Section {
 	return t
 }
 
-// YesOrDash returns the cell for a flag that is usually not set.
+// YesOrDash formats a boolean that is usually false as "yes" or "-".
 func YesOrDash(yes bool) string {
 	if yes {
 		return "yes"
@@ -74,7 +74,7 @@ func YesOrDash(yes bool) string {
 	return "-"
 }
 
-// NamesOf returns a text for each element of a list, such as what -o name prints.
+// NamesOf maps each element of list to a string, for example for -o name.
 func NamesOf[T any](list []T, name func(T) string) []string {
 	names := make([]string, len(list))
 	for i, one := range list {
@@ -91,5 +91,5 @@ func OrUnknown(name *string) string {
 	return words.Or(*name)
 }
 
-// Age prints milliseconds.
+// Age formats a duration given in milliseconds.
 func Age(ms int64) string { return words.AgeOf(&ms) }

@@ -19,7 +19,7 @@ type copyFlags struct {
 	follow      bool
 }
 
-// NewCopyCmd makes "tidalctl copy".
+// NewCopyCmd returns the "tidalctl copy" command.
 func NewCopyCmd(f *kit.Factory) *cobra.Command {
 	f.Prints("transfer", "Collections that were loaded: import export, copy.", transferAnswer{})
 	var o copyFlags
@@ -65,7 +65,7 @@ either cluster makes no progress for --timeout (2m by default, or unlimited with
 	})
 }
 
-// plan checks both clusters, and changes neither.
+// plan checks both clusters and prepares the copy, without changing either.
 func (o *copyFlags) plan(ctx context.Context, f *kit.Factory) (job transferJob, err error) {
 	if o.to == "" {
 		return job, kit.BadArgument("--to is missing; expected the target cluster's context", "tidalctl context list")

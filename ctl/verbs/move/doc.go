@@ -1,4 +1,3 @@
-// Package move has the commands that move data in bulk: import, export, and copy to another cluster.
-//
-// Caller: package verbs.
+// Package move implements the bulk data commands: import, export and copy. It also implements evaluate, which
+// reads the same files as import.
 package move

@@ -25,11 +25,11 @@ import (
 const (
 	defaultTrials = 1000
 	maxTrials     = 100_000
-	// memberStart is how long the temporary member may take until it is ready.
+	// memberStart is the startup timeout for the temporary member.
 	memberStart = time.Minute
 )
 
-// evaluation is the command line of evaluate.
+// evaluation holds the options for "evaluate".
 type evaluation struct {
 	tableImport
 	f                   *kit.Factory
@@ -37,14 +37,14 @@ type evaluation struct {
 	trials              int
 }
 
-// variant is one of the settings that are compared.
+// variant is one of the configurations being compared.
 type variant struct {
 	name   string
-	patch  []byte // a JSON Merge Patch of the settings that an import gives a new collection
+	patch  []byte // a JSON Merge Patch, applied to the settings that an import would create
 	schema api.Schema
 }
 
-// NewEvaluateCmd makes "tidalctl evaluate".
+// NewEvaluateCmd returns the "tidalctl evaluate" command.
 func NewEvaluateCmd(f *kit.Factory) *cobra.Command {
 	f.Prints("evaluation", "How often each kind of feed predicted a user's next item: evaluate.", evaluationAnswer{})
 	e := &evaluation{f: f, tableImport: tableImport{kind: importer.Signals}}
@@ -135,7 +135,8 @@ func (e *evaluation) run(ctx context.Context, path string) error {
 	return e.f.Finish(evaluationDocument(describeEvaluation(r, &plan, variants, outcomes, warnings)))
 }
 
-// variants checks the flags, and returns the settings that they ask for, without their schemas.
+// variants validates the flags and returns the configurations to compare. Their schemas are filled in later
+// by applyTo.
 func (e *evaluation) variants() (all []variant, err error) {
 	if e.trials < 1 || e.trials > maxTrials {
 		return nil, kit.BadArgument(fmt.Sprintf("--trials is %d; expected 1 to %d", e.trials, maxTrials))
@@ -147,7 +148,8 @@ func (e *evaluation) variants() (all []variant, err error) {
 		all = append(all, variant{name: "half-life " + text, patch: fmt.Appendf(nil, `{"half_life":%q}`, text)})
 	}
 
-	// The others concern no list here, or depend on the time of a write, which a replay does not reproduce.
+	// The other settings either do not affect these feeds, or depend on when a write arrived, which a replay
+	// does not reproduce.
 	replayable := []string{"half_life", "signals", "like_min_users", "panel_entries"}
 	for _, text := range e.settings {
 		var given map[string]json.RawMessage
@@ -168,7 +170,8 @@ func (e *evaluation) variants() (all []variant, err error) {
 	return all, nil
 }
 
-// applyTo sets the schema of v from that of an import. The error names the setting that a member would refuse.
+// applyTo sets v.schema by applying v's patch to imported. It returns an error for any setting that the
+// server would reject.
 func (v *variant) applyTo(imported api.Schema) error {
 	s, _, err := record.PatchSchema(&imported, v.patch)
 	if err != nil {
@@ -188,7 +191,7 @@ func (v *variant) applyTo(imported api.Schema) error {
 	return nil
 }
 
-// replay runs the plan on a member of its own.
+// replay runs plan on a fresh temporary member.
 func (e *evaluation) replay(ctx context.Context, plan *evaluate.Plan, schema api.Schema, meter *kit.Meter) ([]evaluate.Outcome, error) {
 	members, stop, err := local.Start(ctx, e.f.Env, 1, memberStart, "--restart", "off")
 	if err != nil {
@@ -207,7 +210,7 @@ func (e *evaluation) replay(ctx context.Context, plan *evaluate.Plan, schema api
 	return plan.Replay(ctx, collection, func(done int) { meter.Update(kit.Work{Unit: "steps", Done: uint64(done), Total: uint64(plan.Steps())}) })
 }
 
-// surveyEvents is the first pass over a file of signals for a new collection.
+// surveyEvents makes the first pass over the events file, as if importing it into a new collection.
 func (r *importRun) surveyEvents(ctx context.Context) (err error) {
 	if err := r.openFile(ctx); err != nil {
 		return err
@@ -226,7 +229,7 @@ func (r *importRun) surveyEvents(ctx context.Context) (err error) {
 	return err
 }
 
-// readEvents is the second pass. The warnings say which rows it has left out.
+// readEvents makes the second pass and returns the events, with warnings about any rows that it skipped.
 func (r *importRun) readEvents(ctx context.Context) (events []evaluate.Event, warnings []string, err error) {
 	file, err := r.reopen(ctx)
 	if err != nil {
@@ -242,7 +245,8 @@ func (r *importRun) readEvents(ctx context.Context) (events []evaluate.Event, wa
 		if signal.Time.IsZero() {
 			signal.Time = now.Add(time.Duration(latest.Seen-int(r.survey.Events)) * time.Second)
 		}
-		// An impression would keep the item that follows it out of all lists.
+		// An impression marks its item as seen, which would exclude the very item being predicted from every
+		// feed.
 		if means := r.types.Used[signal.Type].Means; means == "seen" {
 			impressions++
 		} else if !signal.Time.After(now) {

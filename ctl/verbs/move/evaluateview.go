@@ -11,18 +11,18 @@ import (
 	"github.com/tidaldb/tidal/tui/words"
 )
 
-// evaluationAnswer is what evaluate prints.
+// evaluationAnswer is the output of "evaluate".
 type evaluationAnswer struct {
 	File    string            `json:"file"`
-	Columns map[string]string `json:"columns"` // the column of each role, such as "user"
+	Columns map[string]string `json:"columns"` // maps each role, such as "user", to its column
 	Events  int               `json:"events"`
 	Items   int               `json:"items"`
 	Trials  int               `json:"trials"`
-	Users   int               `json:"users"` // in the trials
-	// UnknownItems counts the trials whose item had no earlier event, so that no list could have it.
+	Users   int               `json:"users"` // distinct users in the trials
+	// UnknownItems counts the trials whose item had no earlier event, and so could not have been recommended.
 	UnknownItems int                 `json:"unknown_items"`
 	Settings     []evaluatedSettings `json:"settings"`
-	// BestSettings has, for each list, the names of the settings that the best one does not exceed by more than the noise.
+	// BestSettings maps each list to the best settings and any that are statistically tied with them.
 	BestSettings map[string][]string `json:"best_settings"`
 	Warnings     []string            `json:"warnings"`
 }
@@ -32,19 +32,19 @@ type evaluatedSettings struct {
 	Name   string          `json:"name"`
 	Schema api.Schema      `json:"schema"`
 	Lists  []evaluatedList `json:"lists"`
-	// BestLists has the lists that the best one does not exceed by more than the noise.
+	// BestLists holds the best list and any that are statistically tied with it.
 	BestLists []string `json:"best_lists"`
 }
 
-// evaluatedList has shares from 0 to 1.
+// evaluatedList holds the metrics for one kind of feed, as fractions from 0 to 1.
 type evaluatedList struct {
 	List     string  `json:"list"`     // personal, popular, trending or similar
-	HitRate  float64 `json:"hit_rate"` // of the trials in which the first ten had the next item
-	Margin   float64 `json:"margin"`   // of HitRate, at 95 % confidence
-	Coverage float64 `json:"coverage"` // of the items that were among the first ten in any trial
+	HitRate  float64 `json:"hit_rate"` // fraction of trials with the next item in the top ten
+	Margin   float64 `json:"margin"`   // HitRate's margin of error, at 95% confidence
+	Coverage float64 `json:"coverage"` // fraction of items that made the top ten in any trial
 }
 
-// describeEvaluation returns the answer for the outcomes of the lists with each variant.
+// describeEvaluation builds the command's output. outcomes is indexed by variant and then by list.
 func describeEvaluation(r *importRun, plan *evaluate.Plan, variants []variant, outcomes [][]evaluate.Outcome, warnings []string) evaluationAnswer {
 	a := evaluationAnswer{
 		File: r.in.name, Columns: map[string]string{}, Events: len(plan.Events), Items: plan.Items, Trials: len(plan.Trials), Users: plan.Users(),
@@ -114,7 +114,7 @@ func evaluationDocument(a evaluationAnswer) output.Document {
 	}}
 }
 
-// winner names the only leader, or says that there is none.
+// winner returns the single entry in leaders, or describes the tie.
 func winner(leaders []string) string {
 	if len(leaders) == 1 {
 		return leaders[0]

@@ -20,7 +20,7 @@ import (
 	"github.com/tidaldb/tidal/tui/words"
 )
 
-// NewExportCmd makes "tidalctl export".
+// NewExportCmd returns the "tidalctl export" command.
 func NewExportCmd(f *kit.Factory) *cobra.Command {
 	f.Prints("export", "A file that was written: export.", exportAnswer{})
 	var collections []string
@@ -90,7 +90,7 @@ func formatOfExport(path string) string {
 type exportAnswer struct {
 	File    string `json:"file"`
 	Format  string `json:"format"`  // ndjson or csv
-	Records uint64 `json:"records"` // lines of data, or items
+	Records uint64 `json:"records"` // data lines for NDJSON, items for CSV
 }
 
 // export writes the file, and counts its records.
@@ -118,7 +118,7 @@ func (a *exportAnswer) export(ctx context.Context, f *kit.Factory, collections [
 		return write(f.IO.Out)
 	}
 	count = func(uint64) {}
-	if a.Format == "csv" { // CSV has no escapes for what a terminal would obey
+	if a.Format == "csv" { // CSV cannot escape terminal control characters.
 		return kit.BadArgument("CSV is not written to a terminal; specify a file or use a pipe", "tidalctl export items.csv")
 	}
 	return write(output.JSONLines(f.IO.Out))

@@ -7,7 +7,7 @@ import (
 	"github.com/tidaldb/tidal/ctl/verbs/kit"
 )
 
-// NewImportCmd makes "tidalctl import".
+// NewImportCmd returns the "tidalctl import" command.
 func NewImportCmd(f *kit.Factory) *cobra.Command {
 	cmd := &cobra.Command{
 		Use:   "import",

@@ -53,7 +53,7 @@ again resumes an interrupted import, and does nothing after a complete one.`,
 	})
 }
 
-// withExport checks the export at path, and the cluster, and calls use while the file is open.
+// withExport validates the export at path against the cluster, and calls use while the file is still open.
 func withExport(ctx context.Context, f *kit.Factory, path string, o transfer.Options, use func(job transferJob)) error {
 	job := transferJob{target: f, meter: f.Meter("importing", showEvery)}
 	target, _, err := transferCluster(ctx, f, job.meter, "the cluster")
@@ -78,7 +78,8 @@ func withExport(ctx context.Context, f *kit.Factory, path string, o transfer.Opt
 	return nil
 }
 
-// openTwice opens a file that is read twice. Standard input and pipes are copied to a temporary file for that.
+// openTwice opens path so that it can be read twice. Standard input and pipes are spooled to a temporary
+// file.
 func openTwice(ctx context.Context, f *kit.Factory, path string) (io.ReadSeekCloser, error) {
 	input, err := f.IO.Open(path)
 	if err != nil {
@@ -90,7 +91,7 @@ func openTwice(ctx context.Context, f *kit.Factory, path string) (io.ReadSeekClo
 	defer input.Close()
 
 	from := input.Reader
-	if !input.Typed { // A user who types needs no reminder.
+	if !input.Typed { // Do not print wait messages while the user is typing.
 		from = waits.Reader(ctx, from, moreInput)
 	}
 	spool, err := transfer.NewSpool()
@@ -98,7 +99,7 @@ func openTwice(ctx context.Context, f *kit.Factory, path string) (io.ReadSeekClo
 		return nil, err
 	}
 	copied := make(chan error, 1)
-	go func() { // ends with its input, or with the process
+	go func() { // runs until EOF or process exit
 		_, err := io.Copy(spool, from)
 		copied <- err
 	}()

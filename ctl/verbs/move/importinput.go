@@ -13,17 +13,17 @@ import (
 	"github.com/tidaldb/tidal/ctl/waits"
 )
 
-// tableInput is the file of an import. It is read more than once.
+// tableInput is an import's input file, which is read in several passes.
 type tableInput struct {
 	name string
 	size int64 // -1 while it is unknown
 
 	file   *os.File       // nil for standard input
 	stream *io.PipeReader // nil for a regular file
-	spool  *os.File       // the copy of a stream that is read twice
+	spool  *os.File       // a temporary copy of stream, for later passes
 }
 
-// moreInput is what a command waits for while the writer of a pipe sends nothing.
+// moreInput describes the wait on an idle pipe in progress messages.
 const moreInput = "more input from the pipe"
 
 // openTableInput opens a path, or standard input for "-".
@@ -48,17 +48,17 @@ func openTableInput(ctx context.Context, f *kit.Factory, path string) (*tableInp
 		source = waits.Reader(ctx, source, moreInput)
 	}
 
-	// A read of standard input cannot be interrupted, but a read of a pipe can.
+	// Reads from standard input cannot be interrupted, but reads from an io.Pipe can.
 	r, w := io.Pipe()
 	in.stream = r
-	go func() { // It ends with its input, at its first write after close, or with the process.
+	go func() { // runs until EOF, the first write after close, or process exit
 		_, err := io.Copy(w, source)
 		w.CloseWithError(err)
 	}()
 	return in, nil
 }
 
-// first returns the bytes for the first pass. A stream is copied to a temporary file as it is read.
+// first returns a reader for the first pass. A stream is spooled to a temporary file as it is read.
 func (in *tableInput) first() (_ io.Reader, err error) {
 	if in.stream == nil {
 		return io.NewSectionReader(in.file, 0, in.size), nil
@@ -67,11 +67,11 @@ func (in *tableInput) first() (_ io.Reader, err error) {
 	if err != nil {
 		return nil, fmt.Errorf("keep a copy of %s: %w", in.name, err)
 	}
-	_ = os.Remove(in.spool.Name()) // Where an open file cannot be removed, close does it.
+	_ = os.Remove(in.spool.Name()) // On systems that cannot remove an open file, close removes it.
 	return io.TeeReader(in.stream, in.spool), nil
 }
 
-// second returns the bytes again, after the first pass has read them all.
+// second returns a reader for a later pass. The first pass must have read to EOF.
 func (in *tableInput) second() (_ io.Reader, err error) {
 	if in.spool == nil {
 		return io.NewSectionReader(in.file, 0, in.size), nil
@@ -80,7 +80,7 @@ func (in *tableInput) second() (_ io.Reader, err error) {
 	return io.NewSectionReader(in.spool, 0, in.size), err
 }
 
-// is reports whether path names the input.
+// is reports whether path refers to the input file.
 func (in *tableInput) is(path string) bool {
 	other, err := os.Stat(path)
 	if err != nil || in.file == nil {
@@ -90,7 +90,7 @@ func (in *tableInput) is(path string) bool {
 	return err == nil && os.SameFile(info, other)
 }
 
-// interrupt ends a read that waits for a stream.
+// interrupt unblocks any pending read from the stream.
 func (in *tableInput) interrupt() {
 	if in.stream != nil {
 		_ = in.stream.Close() // It never fails.
@@ -109,14 +109,16 @@ func (in *tableInput) close() {
 	}
 }
 
-// tableMeter shows how far a pass over a file is, once it is started. Its reads fail when ctx has ended.
+// tableMeter is a reader that displays the progress of a pass over the file, once start has been called.
+// Reads fail after ctx is cancelled.
 type tableMeter struct {
 	ctx  context.Context
 	r    io.Reader
-	size int64 // of the bytes that r has, which may be compressed; -1: unknown
-	// total is the number of rows, or 0 if it is unknown. It is the better measure, because the reader is ahead of the cluster.
+	size int64 // r's length in bytes, before any decompression, or -1 if unknown
+	// total is the number of rows, or 0 if unknown. Rows measure progress better than bytes, because the
+	// reader runs ahead of the cluster.
 	total uint64
-	// failed is set after a read has failed, for a reason other than the content.
+	// failed is set after an I/O error or cancellation, as opposed to a parse error.
 	failed bool
 
 	meter *kit.Meter // nil until start
@@ -136,13 +138,14 @@ func (m *tableMeter) Read(b []byte) (int, error) {
 	return n, err
 }
 
-// start begins to show the progress. No read may run at the same time.
+// start turns on the progress display. It must not be called concurrently with Read.
 func (m *tableMeter) start(f *kit.Factory, phase string) { m.meter = f.Meter(phase, showEvery) }
 
-// settled sets the rows that the cluster has decided, in this import or in an earlier one.
+// settled updates the display with the rows that the cluster has accepted or rejected, including in earlier
+// imports.
 func (m *tableMeter) settled(so load.Result) {
 	m.meter.Update(kit.Work{Unit: "rows", Done: so.Lines, Total: m.total, Earlier: so.Skipped})
 }
 
-// clear removes a redrawn line. The next update draws it again.
+// clear erases the progress line. The next update redraws it.
 func (m *tableMeter) clear() { m.meter.Clear() }

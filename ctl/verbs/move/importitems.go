@@ -21,15 +21,16 @@ import (
 )
 
 const (
-	// readsPerPage is about how many reads of single items cost as much as a page of a list.
+	// readsPerPage is the approximate cost of listing one page, in single-item reads.
 	readsPerPage = 32
-	// itemReaders is the number of single items that are read at a time.
+	// itemReaders is the number of concurrent single-item reads.
 	itemReaders = 8
-	// typeSample is the number of values from which the type of a rare attribute is taken.
+	// typeSample is the number of values sampled to infer a rare attribute's type.
 	typeSample = 50
 )
 
-// earlierTypes returns the types that the columns of a delimited file have in the collection, whose sample it keeps.
+// earlierTypes infers the types of a delimited file's columns from the items already in the collection. It
+// keeps the sampled items in r.sample.
 func (r *importRun) earlierTypes(ctx context.Context, have *api.CollectionAnswer) (map[string]tabular.Type, error) {
 	stock := &r.sample
 	sample := func(q client.ListQuery) (more bool, _ error) {
@@ -52,10 +53,10 @@ func (r *importRun) earlierTypes(ctx context.Context, have *api.CollectionAnswer
 	return stock.Types(columns, have.Attributes), err
 }
 
-// hasWrappers reports whether the items of the collection have values of MongoDB's Extended JSON, as earlier releases have imported them.
-// Their filters name paths into those objects.
+// hasWrappers reports whether the collection's items contain MongoDB Extended JSON wrappers, which earlier
+// releases imported as plain objects. If so, existing filters rely on paths into those objects.
 func (r *importRun) hasWrappers(ctx context.Context) (bool, error) {
-	// The first items need not have any, so the paths at which the file has such values are asked for too.
+	// The first page may not contain any, so also query the paths where the file has wrappers.
 	queries := []client.ListQuery{{Limit: api.MaxListLimit}}
 	for _, path := range r.file.WrapperPaths() {
 		queries = append(queries, client.ListQuery{Filter: client.Quote(path) + ":*", Limit: 1})
@@ -65,7 +66,7 @@ func (r *importRun) hasWrappers(ctx context.Context) (bool, error) {
 		page, err := r.collection.List(ctx, q)
 		switch {
 		case cannotList(err):
-			return true, nil // Only an earlier release can have imported its items.
+			return true, nil // The items must have been imported by an earlier release.
 		case err != nil:
 			return false, err
 		}
@@ -78,13 +79,14 @@ func (r *importRun) hasWrappers(ctx context.Context) (bool, error) {
 	return false, nil
 }
 
-// cannotList reports that a member is of a release that does not list items.
+// cannotList reports whether err means that the member is too old to list items.
 func cannotList(err error) bool {
 	return client.HasCode(err, api.CodeNoRoute, api.CodeMethodNotAllowed)
 }
 
-// compare compares the file with the items of the collection. It lists them, until that has cost as much as reading the items of
-// the file one by one. So a short file does not take longer with a large collection.
+// compare compares the file with the collection's items. It pages through the collection until that has cost
+// as much as fetching the file's items individually, and then switches to individual reads. A small file is
+// therefore quick even with a large collection. --delete-missing always needs the full listing.
 func (r *importRun) compare(ctx context.Context) error {
 	meter := r.f.Meter("phase 1 of 2, comparing", showEvery)
 	defer meter.Clear()
@@ -159,7 +161,8 @@ func (r *importRun) checkCatalog(ctx context.Context) (warnings []string, _ erro
 	return r.comparison.Warnings(), nil
 }
 
-// checkComplete refuses --delete-missing for a file that may list more items than could be read.
+// checkComplete rejects --delete-missing if the file is empty or has unreadable rows, whose items would be
+// deleted by mistake.
 func (r *importRun) checkComplete() error {
 	cause := "the file has no rows"
 	switch c := r.catalog; {
@@ -171,7 +174,8 @@ func (r *importRun) checkComplete() error {
 	return &ctl.RefusedError{Code: "file_incomplete", Detail: "--delete-missing needs a complete file, but " + cause}
 }
 
-// confirmDeletion asks for the number of the missing items, so that a script with a file that was cut off deletes nothing.
+// confirmDeletion requires the number of items to delete as confirmation, so that a script given a truncated
+// file deletes nothing.
 func (r *importRun) confirmDeletion(ctx context.Context, summary ctl.Summary) error {
 	n := len(r.comparison.Missing)
 	sentence := fmt.Sprintf("%s missing from the file will be deleted permanently, with signals and embeddings", words.Plural(n, "item"))
@@ -185,7 +189,7 @@ func (r *importRun) confirmDeletion(ctx context.Context, summary ctl.Summary) er
 	return err
 }
 
-// deleteMissing deletes the items that the collection had at the comparison and that the file lacks.
+// deleteMissing deletes the items that compare found in the collection but not in the file.
 func (r *importRun) deleteMissing(ctx context.Context) error {
 	meter, total := r.f.Meter("deleting", showEvery), uint64(len(r.comparison.Missing))
 	defer meter.Clear()
@@ -204,18 +208,18 @@ func (r *importRun) deleteMissing(ctx context.Context) error {
 	return nil
 }
 
-// importItems is what a file of items does to the collection.
+// importItems summarizes the effect of an item import on the collection.
 type importItems struct {
 	Rows      uint64 `json:"rows"`
-	Continued uint64 `json:"continued"` // rows that continue the item above them
+	Continued uint64 `json:"continued"` // continuation rows of the preceding item
 	Repeated  uint64 `json:"repeated"`  // other rows with the id of an earlier row
 	Merge     bool   `json:"merge"`
 
 	New      uint64            `json:"new"`
-	Existing uint64            `json:"existing"` // they are replaced, or merged
+	Existing uint64            `json:"existing"` // items that are replaced or merged
 	Losing   uint64            `json:"losing"`   // existing items that lose an attribute
 	Dropped  map[string]uint64 `json:"dropped"`  // the number of items that lose each attribute
-	// Missing counts the items that --delete-missing deletes, and FirstMissing has the first of their ids.
+	// Missing counts the items that --delete-missing deletes. FirstMissing lists the first few ids.
 	Missing      uint64   `json:"missing"`
 	FirstMissing []string `json:"first_missing"`
 }

@@ -28,11 +28,11 @@ import (
 const (
 	// previewRows is the number of rows in the preview of an import.
 	previewRows = 3
-	// sampleRows is the number of rows that the hints of the preview are taken from.
+	// sampleRows is the number of rows sampled for the preview's hints.
 	sampleRows = 100
 )
 
-// importRun is one import: the file as it was understood, and the collection.
+// importRun holds the state of one import: the parsed file and the target collection.
 type importRun struct {
 	*tableImport
 	f          *kit.Factory
@@ -45,18 +45,18 @@ type importRun struct {
 	survey  *importer.Survey // nil unless the file has signals
 	types   importer.Types
 	plan    importer.Plan
-	earlier api.Source // the import that this one continues; zero: there is none
+	earlier api.Source // the import being resumed, or zero
 	answer  importAnswer
 
 	catalog    *importer.Catalog    // nil if the file has signals
 	comparison *importer.Comparison // nil unless the file has items that were compared with the collection
-	sample     importer.Stock       // of the collection, for a delimited file of items
+	sample     importer.Stock       // existing items, sampled when importing a delimited item file
 	kept       map[string]tabular.Type
-	wrapped    bool             // values of Extended JSON stay objects
-	guesses    importer.Guesses // those of earlier files and of this one
+	wrapped    bool             // keep Extended JSON values as objects
+	guesses    importer.Guesses // guesses about the format, from this file and earlier ones
 }
 
-// run understands the file, shows the preview, and imports the file if that is confirmed.
+// run analyses the file at path, shows a preview, and imports the file once the user confirms.
 func (t *tableImport) run(ctx context.Context, f *kit.Factory, path string) (err error) {
 	r := &importRun{tableImport: t, f: f}
 	r.client, err = f.Connect()
@@ -109,14 +109,14 @@ func (t *tableImport) run(ctx context.Context, f *kit.Factory, path string) (err
 	return f.Finish(importDocument(r.answer))
 }
 
-// printsRefused reports whether the refused rows go to standard output as CSV. A program that has asked for a document with -o gets them
-// within that document instead.
+// printsRefused reports whether rejected rows are written to standard output as CSV. With a machine-readable
+// -o format, they are included in the document instead.
 func (r *importRun) printsRefused() bool {
 	format := r.f.Printer().Format.Name
 	return r.refused == iostreams.Standard && (format == output.Table || format == output.Wide)
 }
 
-// refusedFile returns the destination of the refused rows of the file at path.
+// refusedFile returns the destination for rows rejected from the file at path.
 func (r *importRun) refusedFile(path string) *importer.RefusedFile {
 	switch {
 	case r.printsRefused():
@@ -191,8 +191,8 @@ func (r *importRun) understand(ctx context.Context) error {
 	return r.checkItems(ctx)
 }
 
-// checkUntimedUsers warns of a file that may catch up on events from before the deletion of their users. Without a time, an event
-// counts as new, so no tombstone holds it back.
+// checkUntimedUsers warns if replaying the file could bring back deleted users. An event without a timestamp
+// is treated as new, so the user's tombstone does not suppress it.
 func (r *importRun) checkUntimedUsers(ctx context.Context) error {
 	hasUsers := r.file.Columns[importer.User] != ""
 	hasRowsLeft := r.earlier.Lines < r.survey.Events
@@ -211,7 +211,7 @@ func (r *importRun) checkUntimedUsers(ctx context.Context) error {
 
 // makePlan decides the signal types and the settings, after the first pass.
 func (r *importRun) makePlan(ctx context.Context) error {
-	// The plan replaces all settings, so it must not start from those before a long survey.
+	// Reread the settings. The plan replaces all of them, and they may have changed during a long first pass.
 	have, err := r.settings(ctx)
 	if err != nil {
 		return err
@@ -227,7 +227,7 @@ func (r *importRun) makePlan(ctx context.Context) error {
 	return err
 }
 
-// open begins the first pass. The file is read as the earlier files of the collection were.
+// open starts the first pass, interpreting the file consistently with earlier imports into the collection.
 func (r *importRun) open(ctx context.Context) error {
 	have, err := r.settings(ctx)
 	if err == nil && have != nil {
@@ -252,7 +252,7 @@ func (r *importRun) open(ctx context.Context) error {
 	return err
 }
 
-// keepForms makes a file give its values the forms that those of the collection have.
+// keepForms makes file produce the same value types as the collection's existing items.
 func (r *importRun) keepForms(file *importer.File) {
 	file.KeepTypes(r.kept)
 	if r.wrapped {
@@ -260,7 +260,7 @@ func (r *importRun) keepForms(file *importer.File) {
 	}
 }
 
-// openFile begins the first pass with the choices as they are.
+// openFile starts the first pass using the current r.choices.
 func (r *importRun) openFile(ctx context.Context) error {
 	bytes, err := r.in.first()
 	if err != nil {
@@ -289,7 +289,8 @@ func (r *importRun) reopen(ctx context.Context) (*importer.File, error) {
 	return file, err
 }
 
-// checkOverlap warns of events in the periods of earlier files. Those files may have them too, and signals cannot be taken back.
+// checkOverlap warns about events that fall within the time ranges of previously imported files. They may be
+// duplicates, and signals cannot be undone.
 func (r *importRun) checkOverlap(ctx context.Context) error {
 	if r.plan.Create || r.survey.Newest.IsZero() || r.earlier.Lines >= r.survey.Events {
 		return nil
@@ -317,7 +318,8 @@ func (r *importRun) checkOverlap(ctx context.Context) error {
 
 func (r *importRun) cluster() *transfer.Cluster { return &transfer.Cluster{Client: r.client} }
 
-// findPosition is findEarlier, and refuses a file whose position may disagree with the events that the collection has.
+// findPosition calls findEarlier to find where to resume. It returns an error if the stored position might
+// not match the events that are actually in the collection.
 func (r *importRun) findPosition(ctx context.Context) error {
 	if err := r.cluster().CheckSettled(ctx, r.choices.Collection); err != nil {
 		return transferError(err)
@@ -339,7 +341,8 @@ func (r *importRun) findPosition(ctx context.Context) error {
 	return transferError(r.cluster().CheckKnown(ctx, r.choices.Collection, r.survey.Oldest))
 }
 
-// findEarlier compares a file of signals with earlier imports. With --source, the user has said which one it continues.
+// findEarlier sets r.earlier to the previous import that this signals file continues, if any. It matches by
+// content unless --source was given.
 func (r *importRun) findEarlier(ctx context.Context) error {
 	file, err := r.reopen(ctx)
 	if err != nil {
@@ -358,8 +361,9 @@ func (r *importRun) findEarlier(ctx context.Context) error {
 	return r.checkAppended(ctx)
 }
 
-// findEarlierWithNotSet reads the file as releases did that took "(not set)" for an id, if one of them has imported it. All its events
-// would otherwise count twice. It returns plain, the error of findEarlier, if there is no such import.
+// findEarlierWithNotSet checks whether the file was imported by a release that treated "(not set)" as an id.
+// If so, it keeps that interpretation, since every event would otherwise be counted twice. If not, it returns
+// plain, the error from findEarlier.
 func (r *importRun) findEarlierWithNotSet(ctx context.Context, plain error) error {
 	r.choices.NotSetIsID = true
 	file, err := r.reopen(ctx)
@@ -387,7 +391,8 @@ func (r *importRun) findEarlierWithNotSet(ctx context.Context, plain error) erro
 	return r.findEarlier(ctx)
 }
 
-// checkAppended refuses a file whose further events are in the place of rows that the earlier import has refused.
+// checkAppended returns an error if the file's new events replace rows that the earlier import rejected,
+// rather than being appended.
 func (r *importRun) checkAppended(ctx context.Context) error {
 	tail, err := importer.StoredTail(ctx, r.client, r.earlier)
 	if err != nil || tail.Refused == 0 {
@@ -404,13 +409,14 @@ func (r *importRun) checkAppended(ctx context.Context) error {
 	return sourceDiffers(fmt.Errorf("line %d replaces a row that was refused in an earlier import of this file", line))
 }
 
-// sourceDiffers explains an error about a file that does not continue an earlier import of it.
+// sourceDiffers wraps err with advice for a file that no longer matches its earlier import.
 func sourceDiffers(err error) error {
 	return &ctl.RefusedError{Code: "source_differs", Detail: err.Error() + "; either rows were changed, or different flags changed how they are read" +
 		"; import only the new or corrected rows, import everything into a new --collection, pass --source with a new name if all rows are new events, or pass --again to count them all again"}
 }
 
-// unreadable makes a usage error of a file whose form is unknown or ambiguous. The text of err names the flag that helps.
+// unreadable converts an error about an unknown or ambiguous file format to a usage error. err already
+// mentions the flag to use.
 func (r *importRun) unreadable(err error) error {
 	if _, columns := errors.AsType[*importer.ColumnError](err); columns || r.meter.failed {
 		return err
@@ -429,8 +435,8 @@ func (r *importRun) settings(ctx context.Context) (*api.CollectionAnswer, error)
 	return &have, err
 }
 
-// checkItems warns if most of a sample of signals name items that do not exist. Such signals are taken, so ids that are
-// spelled differently in two files would otherwise only show as an empty feed.
+// checkItems warns if most sampled signals refer to items that do not exist. The cluster accepts such
+// signals, so an id mismatch between two files would otherwise show up only as an empty feed.
 func (r *importRun) checkItems(ctx context.Context) error {
 	exists, missing, example := map[string]bool{}, 0, ""
 	for _, id := range r.survey.Items {
@@ -453,7 +459,7 @@ func (r *importRun) checkItems(ctx context.Context) error {
 	return nil
 }
 
-// withRemedy gives the errors of the importer their exit codes and commands.
+// withRemedy converts an importer error to one with an exit code and suggested commands.
 func (r *importRun) withRemedy(err error) error {
 	if e, ok := errors.AsType[*importer.ColumnError](err); ok {
 		return kit.BadArgument(r.in.name + ": " + e.Detail)
@@ -494,7 +500,7 @@ func (r *importRun) send(ctx context.Context, path string) error {
 	if r.survey != nil {
 		job.Source, job.Aliases, r.meter.total = cmp.Or(r.source, r.earlier.Name, load.ByContent), r.survey.Aliases, r.survey.Events
 	} else {
-		if r.choices.Merge { // Otherwise only the last row of an id is sent.
+		if r.choices.Merge { // Without --merge, only the last row for each id is sent.
 			repeated = r.catalog.Repeated.Count
 		}
 		r.meter.total = r.catalog.Len() + repeated
@@ -529,7 +535,7 @@ func (r *importRun) send(ctx context.Context, path string) error {
 	return nil
 }
 
-// unwritten explains an error of the file of refused rows. It returns nil for nil.
+// unwritten wraps an error from writing the rejected rows. It returns nil if err is nil.
 func unwritten(err error) error {
 	if err != nil {
 		return fmt.Errorf("write the refused rows (use --refused to choose another file): %w", err)
@@ -537,8 +543,8 @@ func unwritten(err error) error {
 	return nil
 }
 
-// prepare declares the collection, and stores what later files are compared with. It precedes the rows, so that they are also
-// compared with an import that was interrupted.
+// prepare declares the collection and stores the metadata that later imports are checked against. It runs
+// before any rows are sent, so that the metadata exists even if this import is interrupted.
 func (r *importRun) prepare(ctx context.Context) error {
 	if r.plan.Declare {
 		if _, err := r.collection.Declare(ctx, r.plan.Schema); err != nil {
@@ -556,7 +562,7 @@ func (r *importRun) prepare(ctx context.Context) error {
 	return r.guesses.Store(ctx, r.client, r.choices.Collection, r.kind)
 }
 
-// stopped explains an import that ended early.
+// stopped wraps err for an import that stopped partway through.
 func (r *importRun) stopped(err error, result load.Result, refused *importer.RefusedFile) error {
 	if _, differs := errors.AsType[*load.DiffersError](err); differs {
 		return sourceDiffers(err)
@@ -569,12 +575,13 @@ func (r *importRun) stopped(err error, result load.Result, refused *importer.Ref
 	if result.Applied > 0 || r.plan.Declare {
 		stopped.Effect = api.EffectApplied
 	} else if _, signaled := errors.AsType[*ctl.InterruptedError](err); signaled {
-		stopped.Effect = api.EffectUnknown // Rows may be on their way.
+		stopped.Effect = api.EffectUnknown // Rows may be in flight.
 	}
 	return stopped
 }
 
-// refusedName returns the default name of the file of refused rows: ratings.refused.csv for data/ratings.csv.gz.
+// refusedName returns the default file name for rejected rows, such as ratings.refused.csv for
+// data/ratings.csv.gz.
 func refusedName(path string, kind importer.Kind) string {
 	if path == iostreams.Standard {
 		path = string(kind)

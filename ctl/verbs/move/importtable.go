@@ -59,12 +59,12 @@ numbered column per component, such as d0 and d1.` + refused,
 	}
 }
 
-// tableImport is the command line of one import.
+// tableImport holds the options for one import command.
 type tableImport struct {
 	kind     importer.Kind
 	form     tabular.Options
 	choices  importer.Choices
-	halfLife time.Duration // 0: not given
+	halfLife time.Duration // 0 if not given
 
 	source, refused, confirmed string
 	again, dryRun, yes         bool
@@ -111,7 +111,7 @@ func newImportTableCmd(f *kit.Factory, kind importer.Kind, cmd *cobra.Command) *
 	return cmd
 }
 
-// addReadingFlags adds the flags that say how a file is read.
+// addReadingFlags adds the flags that control how the file is parsed.
 func (t *tableImport) addReadingFlags(cmd *cobra.Command) {
 	flags, kind := cmd.Flags(), t.kind
 	for i, role := range kind.Roles() {
@@ -159,7 +159,7 @@ func (t *tableImport) addReadingFlags(cmd *cobra.Command) {
 	}
 }
 
-// readFlags checks and converts the flags that have no field of their own type.
+// readFlags validates the flags, and converts those that are not bound directly to a field.
 func (t *tableImport) readFlags(cmd *cobra.Command) (err error) {
 	flags := cmd.Flags()
 	value := func(name string) string { return flags.Lookup(name).Value.String() }
@@ -181,7 +181,7 @@ func (t *tableImport) readFlags(cmd *cobra.Command) (err error) {
 		return kit.BadArgument("--confirm is for --delete-missing; other imports take --yes")
 	}
 	if !flags.Changed("list-separator") {
-		t.form.ListSeparator = "" // That of earlier files holds.
+		t.form.ListSeparator = "" // Use the separator from earlier imports.
 	}
 	t.choices.Columns = map[importer.Role]string{}
 	for _, role := range t.kind.Roles() {
@@ -207,7 +207,7 @@ func parseHalfLife(text string) (time.Duration, error) {
 	return d, nil
 }
 
-// timeZone returns the zone of --time-zone.
+// timeZone parses --time-zone.
 func timeZone(name string) (*time.Location, error) {
 	zone, err := time.LoadLocation(name)
 	if err != nil {

@@ -17,7 +17,7 @@ import (
 	"github.com/tidaldb/tidal/tui/words"
 )
 
-// importAnswer is how a file was understood, and what became of its rows.
+// importAnswer is the output of an import: how the file was interpreted, and the outcome for its rows.
 type importAnswer struct {
 	OK         bool        `json:"ok"` // no row was refused, or the dry run has passed
 	DryRun     bool        `json:"dry_run"`
@@ -29,10 +29,10 @@ type importAnswer struct {
 	HalfLifeMS int64       `json:"half_life_ms"`
 
 	Form    tabular.Description `json:"form"`
-	Columns map[string]string   `json:"columns"` // the column of each role, such as "user"
+	Columns map[string]string   `json:"columns"` // maps each role, such as "user", to its column
 	Unused  []string            `json:"unused"`  // columns that are not imported
 	Sample  []string            `json:"sample"`  // the first rows as they are sent, each a JSON object
-	// Notes say how the rows are read, and Changes what changes in the settings of the collection.
+	// Notes describes how the rows are interpreted. Changes lists the changes to the collection's settings.
 	Notes    []string `json:"notes"`
 	Changes  []string `json:"changes"`
 	Warnings []string `json:"warnings"`
@@ -44,12 +44,13 @@ type importAnswer struct {
 // importResult counts the rows of an import.
 type importResult struct {
 	Imported uint64 `json:"imported"`
-	Skipped  uint64 `json:"skipped"` // an earlier import has sent them
+	Skipped  uint64 `json:"skipped"` // already sent by an earlier import
 	Refused  uint64 `json:"refused"`
-	Deleted  uint64 `json:"deleted"` // by --delete-missing
-	// RefusedEarlier counts the skipped rows that the cluster refused then. RefusedFile has those that the cluster still knows.
+	Deleted  uint64 `json:"deleted"` // items deleted by --delete-missing
+	// RefusedEarlier counts the skipped rows that were rejected in the earlier import. RefusedFile includes
+	// the ones that the cluster still has a record of.
 	RefusedEarlier uint64             `json:"refused_earlier"`
-	RefusedFile    *string            `json:"refused_file"` // null: there is none
+	RefusedFile    *string            `json:"refused_file"` // null if no file was written
 	FirstRefused   []importer.Refusal `json:"first_refused"`
 	Index          uint64             `json:"index"` // a read with this min_index includes the import
 	TookMS         int64              `json:"took_ms"`
@@ -57,7 +58,8 @@ type importResult struct {
 	listedAgain uint64 // the rows of RefusedEarlier that are in RefusedFile
 }
 
-// describe returns the answer of a dry run. rows are the first ones of the file, and sample the first lines that are sent.
+// describe builds the import preview. rows are the file's first rows, and sample holds the first lines that
+// would be sent.
 func (r *importRun) describe(rows []tabular.Row, sample, warnings []string) importAnswer {
 	m, s := r.file.Mapping, r.survey
 	a := importAnswer{
@@ -152,7 +154,7 @@ func (a *importAnswer) complete(sent load.Result, refused *importer.RefusedFile,
 	a.OK = a.Result.Refused+a.Result.RefusedEarlier == 0
 }
 
-// columns says which column has which role, and the types of attributes.
+// columns describes each column's role and the attributes' types.
 func (a *importAnswer) columns() string {
 	var parts, attributes []string
 	kind := importer.Kind(a.Kind)
@@ -180,7 +182,7 @@ func (a *importAnswer) columns() string {
 	return s
 }
 
-// preview returns the lines that say what was understood.
+// preview returns the lines that show how the file was interpreted.
 func (a *importAnswer) preview() (lines []string) {
 	part := func(label string, texts ...string) {
 		for _, text := range texts {

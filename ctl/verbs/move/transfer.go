@@ -20,13 +20,14 @@ import (
 	"github.com/tidaldb/tidal/tui/words"
 )
 
-// showEvery is the period of the lines of progress without a terminal.
+// showEvery is the interval between progress lines when stderr is not a terminal.
 const showEvery = 10 * time.Second
 
-// maxShownRefusals bounds the notes about refused lines.
+// maxShownRefusals limits how many rejected lines are printed.
 const maxShownRefusals = 20
 
-// transferCluster returns the cluster of f and its id. side names the cluster in notes.
+// transferCluster connects to f's cluster and returns it with its id. side is its label in messages, such as
+// "the source".
 func transferCluster(ctx context.Context, f *kit.Factory, meter *kit.Meter, side string) (*transfer.Cluster, string, error) {
 	c, err := f.Client(0)
 	if err != nil {
@@ -38,7 +39,7 @@ func transferCluster(ctx context.Context, f *kit.Factory, meter *kit.Meter, side
 	return cluster, id, err
 }
 
-// transferError gives an error of package transfer its exit code.
+// transferError converts an error from package transfer to one with the right exit code.
 func transferError(err error) error {
 	if e, ok := errors.AsType[*transfer.UnknownCollectionError](err); ok {
 		return &ctl.NotFoundError{Kind: "collection", Name: e.Name, Nearest: api.Nearest(e.Name, e.Known)}
@@ -55,7 +56,7 @@ func transferError(err error) error {
 	return err
 }
 
-// transferFlags are the flags of the commands that write a transfer to a cluster.
+// transferFlags holds the flags shared by "copy" and "import export".
 type transferFlags struct {
 	transfer.Options
 	yes bool
@@ -69,16 +70,16 @@ func (t *transferFlags) addTo(cmd *cobra.Command) {
 	flags.BoolVar(&t.yes, "yes", false, "do not ask before --merge replaces data")
 }
 
-// transferJob is an input that was checked against its target.
+// transferJob is a transfer that has been validated against its target and is ready to run.
 type transferJob struct {
 	plan        *transfer.Plan
 	collections []string
 	target      *kit.Factory
 	meter       *kit.Meter
-	lines       uint64 // of a file; 0 for a cluster, whose number of lines is not known
+	lines       uint64 // the file's line count, or 0 if the source is a cluster
 }
 
-// effect says what the job would do with what.
+// effect describes the job for a dry run. what is "the copy" or "the import".
 func (j transferJob) effect(what string) api.Check {
 	names := strings.Join(j.collections, ", ")
 	switch {
@@ -97,8 +98,8 @@ func (j transferJob) count(lines uint64) {
 	}
 }
 
-// reached shows the progress in a file, whose cursors are the numbers of its lines. They include the lines of earlier runs, and those
-// that are left out.
+// reached shows progress through a file, where cursors are line numbers. The count includes skipped lines and
+// lines loaded by earlier runs.
 func (j transferJob) reached(first, cursor string) {
 	earlier, _ := strconv.ParseUint(first, 10, 64) // A new import has no cursor.
 	if done, err := strconv.ParseUint(cursor, 10, 64); err == nil && j.lines > 0 {
@@ -106,15 +107,16 @@ func (j transferJob) reached(first, cursor string) {
 	}
 }
 
-// transferAnswer is what import export and copy print.
+// transferAnswer is the output of "import export" and "copy".
 type transferAnswer struct {
 	Collections []string `json:"collections"`
-	Resumed     bool     `json:"resumed"` // an earlier run had stored a part, or all
-	Lines       uint64   `json:"lines"`   // of this run
-	Refused     uint64   `json:"refused"` // lines, also of the earlier runs
+	Resumed     bool     `json:"resumed"` // an earlier run had loaded some or all of the data
+	Lines       uint64   `json:"lines"`   // lines loaded by this run
+	Refused     uint64   `json:"refused"` // rejected lines, including those from earlier runs
 }
 
-// run asks if data would be replaced, applies the input, and prints the result. what is "the copy" or "the import".
+// run asks for confirmation if data would be replaced, applies the input, and prints the result. what is "the
+// copy" or "the import".
 func (j transferJob) run(ctx context.Context, f *kit.Factory, yes bool, what string) error {
 	replaces := !j.plan.Resumes && len(j.plan.Filled) > 0
 	summary := ctl.Lines("The settings of "+strings.Join(j.plan.Filled, ", ")+" will be replaced, as will items with the same ids and their signal totals.",
@@ -156,7 +158,7 @@ func (j transferJob) run(ctx context.Context, f *kit.Factory, yes bool, what str
 	return f.Finish(d)
 }
 
-// transferStopped returns the error of a job that has begun to write.
+// transferStopped wraps err for a job that had already started writing.
 func transferStopped(what string, err error) error {
 	stopped := &ctl.ActionError{What: what + " has stopped; run the same command to resume it", Err: transferError(err), Effect: api.EffectUnknown}
 	if client.HasCode(err, api.CodeCompacted, api.CodeHistoryChanged) {
@@ -166,7 +168,7 @@ func transferStopped(what string, err error) error {
 	conflict, ok := errors.AsType[*transfer.ConflictError](err)
 	if ok {
 		stopped.What = what + " has stopped"
-		stopped.Exit = ctl.ExitFailed // ExitRefused would say that nothing has changed
+		stopped.Exit = ctl.ExitFailed // ExitRefused would imply that nothing changed.
 		stopped.Effect = api.EffectApplied
 		stopped.State = "the target keeps what was written so far"
 	}

@@ -10,8 +10,8 @@ import (
 	"github.com/tidaldb/tidal/tui/words"
 )
 
-// shortenNames shortens the routes, collections and keys in the table of rows until it fits the terminal. Otherwise the
-// printer would cut the ends of the lines, which have the numbers.
+// shortenNames abbreviates the route, collection and key columns of t until it fits the terminal. Otherwise
+// the printer would truncate the rightmost columns, which hold the numbers.
 func shortenNames(t output.Section, p *output.Printer) {
 	const nameColumns, leastWidth, gap = 3, 10, 2
 

@@ -16,7 +16,7 @@ import (
 	"github.com/tidaldb/tidal/ctl/verbs/kit"
 )
 
-// followEvery is the pause between two reads of --follow.
+// followEvery is the polling interval for --follow.
 const followEvery = 500 * time.Millisecond
 
 var levels = []string{"debug", "info", "warn", "error"}
@@ -29,7 +29,7 @@ type logsOptions struct {
 	level  string
 }
 
-// NewLogsCmd makes "tidalctl logs".
+// NewLogsCmd returns the "tidalctl logs" command.
 func NewLogsCmd(f *kit.Factory) *cobra.Command {
 	f.Prints("logs", "One line of a member's log: logs.", traffic.Line{})
 	o := &logsOptions{f: f}
@@ -150,7 +150,7 @@ func (o *logsOptions) print(lines []traffic.Line, places []client.Place) error {
 	return nil
 }
 
-// lineText returns a line with its time, its level and its member, whose name is padded to width.
+// lineText formats l with its time, member and level. The member name is padded to width.
 func lineText(l traffic.Line, width int) string {
 	return fmt.Sprintf("%s  %-*s  %-5s  %s", l.Time.UTC().Format("2006-01-02T15:04:05.000Z"), width, l.Member, l.Level, l.Text())
 }

@@ -27,8 +27,8 @@ func placesOf(ctx context.Context, c *client.Client, names []string) ([]client.P
 	return slices.DeleteFunc(places, func(p client.Place) bool { return !slices.Contains(names, p.Member) }), nil
 }
 
-// worse returns the error to show if no member can be read: that of the first member which responded, because a refusal says
-// more than a member that is down.
+// worse chooses between first and err as the error to show if no member can be read. It keeps the first error
+// response, which is more informative than a connection failure.
 func worse(first error, member string, err error) error {
 	if _, down := errors.AsType[*client.UnreachableError](first); first != nil && !down {
 		return first

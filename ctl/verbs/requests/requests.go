@@ -1,6 +1,5 @@
-// Package requests has the commands that lead from failing requests to their cause: requests and logs.
-//
-// Callers: verbs.All.
+// Package requests implements the requests and logs commands, which help trace failing requests to their
+// cause.
 package requests
 
 import (
@@ -36,7 +35,7 @@ type requestsOptions struct {
 	only              traffic.Source // an empty field matches everything
 }
 
-// NewRequestsCmd makes "tidalctl requests".
+// NewRequestsCmd returns the "tidalctl requests" command.
 func NewRequestsCmd(f *kit.Factory) *cobra.Command {
 	f.Prints("requests", "Request statistics by route, collection and key, or individual requests: requests.", answer{})
 	o := requestsOptions{f: f}
@@ -91,18 +90,18 @@ restarts. The output lists any members that did not respond.`,
 	return kit.AcceptList(cmd)
 }
 
-// answer is what requests prints.
+// answer is the output of "requests".
 type answer struct {
-	Seconds  float64           `json:"seconds"` // the longest time that the report of a member covers
+	Seconds  float64           `json:"seconds"` // the longest period covered by any member's report
 	Rows     []traffic.Row     `json:"rows"`
-	Requests []traffic.Request `json:"requests"` // with --failed, --slow or an id
-	Lines    []traffic.Line    `json:"lines"`    // of the logs, with an id
+	Requests []traffic.Request `json:"requests"` // set with --failed, --slow or a request id
+	Lines    []traffic.Line    `json:"lines"`    // log lines that match the request id
 	Missing  []missing         `json:"missing"`
 
-	withoutOwn bool // the requests of tidalctl are left out
+	withoutOwn bool // tidalctl's own requests are excluded
 }
 
-// missing is a member whose requests or log were not read.
+// missing is a member whose requests or log could not be read.
 type missing struct {
 	Member string `json:"member"`
 	Detail string `json:"detail"`
@@ -114,12 +113,12 @@ func (a answer) Incomplete() []string {
 }
 
 func (o *requestsOptions) matches(s traffic.Source) bool {
-	is := func(want, have string) bool { return want == "" || want == cmp.Or(have, "-") } // as the table shows it
+	is := func(want, have string) bool { return want == "" || want == cmp.Or(have, "-") } // The table shows an empty value as "-".
 	return strings.Contains(s.Route, o.only.Route) && is(o.only.Collection, s.Collection) && is(o.only.Key, s.Key)
 }
 
-// hidesOwn reports whether the requests of tidalctl are left out. That is only done in an overview for people: a script, or a
-// user who asks for certain requests, may be looking for them.
+// hidesOwn reports whether to hide tidalctl's own requests. They are hidden only in the unfiltered table,
+// because a script or a user with a filter may be looking for them.
 func (o *requestsOptions) hidesOwn() bool {
 	format := o.f.Printer().Format.Name
 	selects := o.id != "" || o.failed || o.only != traffic.Source{}
@@ -173,7 +172,7 @@ func (o *requestsOptions) read(c *client.Client, ctx context.Context) (output.Do
 	return d, nil
 }
 
-// lookUp finds the requests and the log lines with the id.
+// lookUp finds the requests and log lines that match o.id.
 func (o *requestsOptions) lookUp(a answer, members []traffic.Member, logs []client.MemberLogs) (output.Document, error) {
 	a.Rows, a.Requests = []traffic.Row{}, traffic.Singles(members, func(q traffic.Request) bool { return q.ID == o.id })
 	for _, m := range logs {

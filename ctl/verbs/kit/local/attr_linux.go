@@ -2,8 +2,8 @@ package local
 
 import "syscall"
 
-// Attr keeps a terminal's Ctrl-C away from the local cluster, so that a drill can end its faults first, and has
-// the kernel stop the cluster when tidalctl is killed.
+// Attr returns the process attributes for local members. A separate process group shields them from Ctrl-C,
+// so that a drill can heal its faults first. The kernel terminates them if tidalctl is killed.
 func Attr() *syscall.SysProcAttr {
 	return &syscall.SysProcAttr{Setpgid: true, Pdeathsig: syscall.SIGTERM}
 }

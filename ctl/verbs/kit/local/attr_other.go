@@ -4,5 +4,6 @@ package local
 
 import "syscall"
 
-// Attr keeps a terminal's Ctrl-C away from the local cluster, so that a drill can end its faults first.
+// Attr returns the process attributes for local members. A separate process group shields them from Ctrl-C,
+// so that a drill can heal its faults first.
 func Attr() *syscall.SysProcAttr { return &syscall.SysProcAttr{Setpgid: true} }

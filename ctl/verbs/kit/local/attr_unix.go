@@ -4,7 +4,7 @@ package local
 
 import "syscall"
 
-// detachedAttr lets a process outlast tidalctl, its process group and its terminal.
+// detachedAttr lets a process outlive tidalctl, its process group and its terminal.
 func detachedAttr() *syscall.SysProcAttr { return &syscall.SysProcAttr{Setsid: true} }
 
 // The signals that pause and resume a process.

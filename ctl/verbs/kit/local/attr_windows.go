@@ -7,7 +7,7 @@ func Attr() *syscall.SysProcAttr { return nil }
 
 func detachedAttr() *syscall.SysProcAttr { return nil }
 
-// Windows has no signals that pause and resume a process. It refuses these.
+// Windows has no signals to pause or resume a process. Sending these placeholders fails.
 const (
 	pauseSignal  = syscall.Signal(-1)
 	resumeSignal = syscall.Signal(-1)

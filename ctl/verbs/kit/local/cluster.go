@@ -20,7 +20,7 @@ import (
 	"github.com/tidaldb/tidal/runbooks/faults"
 )
 
-// StartWithin bounds the start of a local cluster without data, and that of one member.
+// StartWithin is the startup timeout for an empty local cluster or a single member.
 const StartWithin = time.Minute
 
 // Spec describes a Cluster.
@@ -28,56 +28,57 @@ type Spec struct {
 	Env       func(string) string
 	Members   int // voters, 1 to 7; 0 means 3
 	NonVoters int
-	// Backup has the data to begin with; nil: none. Its Env and Key are not used.
+	// Backup, if not nil, provides the initial data. Its Env and Key fields are ignored.
 	Backup *Backup
 	// Secure gives the members TLS and an API key; see Cluster.Credentials.
 	Secure bool
-	// DefaultTimeouts keeps the election timeout of production. Otherwise it is as short as under tidald dev.
+	// DefaultTimeouts uses the production election timeout instead of the short one that tidald dev uses.
 	DefaultTimeouts bool
 	// ShortLog makes the members compact their logs after a few writes.
 	ShortLog bool
-	// Supervise starts a member again whose process has ended without an Action, as tidald dev does.
+	// Supervise restarts members that exit other than through an Action, as tidald dev does.
 	Supervise bool
 }
 
-// Cluster is a cluster on this machine whose members can be killed, paused, emptied and made sick. They are children of this
-// process. Its exported methods are safe for concurrent use.
+// Cluster is a local cluster for fault injection. Its members are child processes that can be killed, paused,
+// wiped and degraded. Its exported methods are safe for concurrent use.
 //
-// It deletes only through root, a directory that it has created itself, so no symbolic link can lead it to other data.
+// Data directories are deleted through root, a directory that the Cluster created itself, so a symbolic link
+// cannot make it delete other data.
 type Cluster struct {
 	scratch *scratch
 	root    *os.Root
 	secure  bool
 	probes  http.Transport // for /readyz
 
-	life    context.Context // ends with Stop
+	life    context.Context // cancelled by Stop
 	end     context.CancelFunc
-	helpers sync.WaitGroup // the goroutines that end with life
+	helpers sync.WaitGroup // goroutines that exit when life is cancelled
 
-	mu         sync.Mutex // held during a whole fault
+	mu         sync.Mutex // held while a fault is being applied
 	members    []*clusterMember
 	ports      []portBlock
 	sicknesses []sickness
-	tendErr    error // the last failure of tend, which Repair reports
+	tendErr    error // tend's most recent error, reported by Repair
 }
 
 // clusterMember is a member with its current process.
 type clusterMember struct {
 	api.DevMember
 	httpAddr string   // DevMember.HTTP without its scheme
-	flags    []string // of tidald serve, beside those that all members have
-	process  *process // nil: it was killed
+	flags    []string // extra flags for tidald serve
+	process  *process // nil if the member was killed
 	paused   bool
 
 	starver faults.Starver
-	crashed bool      // its crash loop has killed it, and will start it
-	loopDue time.Time // of the next kill or start in its crash loop
+	crashed bool      // killed by a crash loop, which will restart it
+	loopDue time.Time // when the crash loop next kills or starts the member
 }
 
-// StartCluster starts a cluster in a new directory in $TMPDIR, and returns when all members are ready. Nothing is left after an
-// error. Errors: those of FindTidald and of the store; others say why a member did not start.
+// StartCluster starts a cluster in a new directory under $TMPDIR and waits until all members are ready. On
+// error, it cleans up all processes and files.
 func StartCluster(ctx context.Context, spec Spec) (*Cluster, error) {
-	if _, err := FindTidald(); err != nil { // before a long download
+	if _, err := FindTidald(); err != nil { // Fail before starting a long download.
 		return nil, err
 	}
 	s, err := newScratch(spec.Env("TMPDIR"), "tidal-drill-")
@@ -136,7 +137,7 @@ func (c *Cluster) begin(ctx context.Context, spec Spec) (err error) {
 	return nil
 }
 
-// startVoters creates the cluster, with flags for this start alone, and waits until it is ready.
+// startVoters bootstraps the cluster and waits until it is ready. flags apply only to this first start.
 func (c *Cluster) startVoters(ctx context.Context, spec Spec, flags []string) error {
 	names := runbooks.Local{Members: spec.Members}.Names()
 	base, err := c.reserve(len(names))
@@ -159,7 +160,7 @@ func (c *Cluster) startVoters(ctx context.Context, spec Spec, flags []string) er
 	end := waits.Begin(ctx, membersStarting)
 	defer end()
 
-	// One member that has ended can keep all others from becoming ready.
+	// If any member exits, the others may never become ready.
 	ended := func(m *clusterMember) bool { return !m.runs() }
 	for _, m := range c.members {
 		err := Poll(ctx, func() bool { return slices.ContainsFunc(c.members, ended) || isReady(ctx, &c.probes, m.HTTP) })
@@ -173,7 +174,8 @@ func (c *Cluster) startVoters(ctx context.Context, spec Spec, flags []string) er
 	return nil
 }
 
-// reserve returns the base of the ports for some members. The ports belong to c until Stop.
+// reserve reserves ports for the given number of members and returns the base port. They stay reserved until
+// Stop.
 func (c *Cluster) reserve(members int) (base int, err error) {
 	block, err := reservePorts(2 * members)
 	if err != nil {
@@ -196,7 +198,8 @@ func (c *Cluster) addMember(name string, base int) *clusterMember {
 	return m
 }
 
-// Add starts one more process of tidald on free ports, with flags that say how it joins. It returns its URL once it listens.
+// Add starts another tidald on free ports and returns its URL once it is listening. flags control how it
+// joins.
 func (c *Cluster) Add(ctx context.Context, name string, flags ...string) (url string, err error) {
 	c.mu.Lock()
 	defer c.mu.Unlock()
@@ -209,8 +212,8 @@ func (c *Cluster) Add(ctx context.Context, name string, flags ...string) (url st
 	return m.HTTP, c.start(ctx, m)
 }
 
-// Members returns the voters with which the cluster began, then the non-voters, then those that were added. The PID of one that
-// was killed is 0.
+// Members returns the initial voters, then the non-voters, then any members added later. A killed member has
+// PID 0.
 func (c *Cluster) Members() (all []api.DevMember) {
 	c.mu.Lock()
 	defer c.mu.Unlock()
@@ -225,7 +228,7 @@ func (c *Cluster) Members() (all []api.DevMember) {
 	return all
 }
 
-// Endpoints returns the URLs of the Members. They stay the same after every fault.
+// Endpoints returns the members' URLs, which do not change across faults.
 func (c *Cluster) Endpoints() (urls []string) {
 	for _, m := range c.Members() {
 		urls = append(urls, m.HTTP)
@@ -233,7 +236,8 @@ func (c *Cluster) Endpoints() (urls []string) {
 	return urls
 }
 
-// AwaitReady returns as soon as the /readyz of a member responds with 200, or its process has ended.
+// AwaitReady waits until the named member's /readyz responds with 200. It returns an error if the process
+// exits first.
 func (c *Cluster) AwaitReady(ctx context.Context, name string) error {
 	c.mu.Lock()
 	m, err := c.member(name)
@@ -255,7 +259,7 @@ func (c *Cluster) AwaitReady(ctx context.Context, name string) error {
 	return nil
 }
 
-// member returns the member of that name. Errors: *ctl.NotFoundError.
+// member returns the named member, or a *ctl.NotFoundError.
 func (c *Cluster) member(name string) (*clusterMember, error) {
 	var names []string
 	for _, m := range c.members {
@@ -267,14 +271,14 @@ func (c *Cluster) member(name string) (*clusterMember, error) {
 	return nil, &ctl.NotFoundError{Kind: "local member", Name: name, Nearest: api.Nearest(name, names)}
 }
 
-// Stop ends all members and removes their data.
+// Stop kills all members and removes their data.
 func (c *Cluster) Stop() {
 	c.end()
 	c.helpers.Wait()
 	c.mu.Lock()
 	defer c.mu.Unlock()
 	for _, m := range c.members {
-		_ = m.end(context.Background(), os.Kill) // Nothing is stronger than this signal.
+		_ = m.end(context.Background(), os.Kill) // If SIGKILL fails, there is nothing else to try.
 	}
 	for _, block := range c.ports {
 		block.release()

@@ -11,7 +11,7 @@ import (
 	"github.com/tidaldb/tidal/ctl/setup/bundle"
 )
 
-// MaxFault is the longest time of a partition or a sickness in a Cluster.
+// MaxFault is the maximum duration of a partition or other timed fault in a Cluster.
 const MaxFault = 24 * time.Hour
 
 // settings returns the configuration that all members share.
@@ -39,7 +39,7 @@ func settings(spec Spec, voters []*clusterMember) []byte {
 	return text
 }
 
-// configure writes the settings and the credentials. The members of c must be its first voters.
+// configure writes the settings and credentials. c.members must contain only the initial voters.
 func (c *Cluster) configure(spec Spec) error {
 	files := map[string][]byte{bundle.Settings: settings(spec, c.members), bundle.PeerKeys: setup.NewPeerKey()}
 	if spec.Secure {
@@ -59,7 +59,8 @@ func (c *Cluster) configure(spec Spec) error {
 	return nil
 }
 
-// addCredentials adds an authority, an API key, and a certificate for the host of addr, on which all members run.
+// addCredentials adds a CA, an API key and a certificate to files. The certificate is for addr's host, which
+// all members share.
 func addCredentials(files map[string][]byte, addr string) error {
 	now := time.Now()
 	authority, err := setup.NewAuthority("drill", now)
@@ -79,8 +80,8 @@ func addCredentials(files map[string][]byte, addr string) error {
 	return nil
 }
 
-// Credentials returns the paths of the authority that clients must trust, and of an API key with all roles. Both are empty unless
-// the cluster is secure.
+// Credentials returns the paths to the CA certificate and to an API key with full access. Both are empty
+// unless Spec.Secure was set.
 func (c *Cluster) Credentials() (caFile, tokenFile string) {
 	if !c.secure {
 		return "", ""
@@ -88,5 +89,5 @@ func (c *Cluster) Credentials() (caFile, tokenFile string) {
 	return c.file(bundle.Authorities), c.file(bundle.OperatorKey)
 }
 
-// file returns the absolute path of a file of the cluster.
+// file returns the absolute path of name in the cluster's temporary directory.
 func (c *Cluster) file(name string) string { return filepath.Join(c.root.Name(), name) }

@@ -17,26 +17,28 @@ import (
 	"github.com/tidaldb/tidal/daemon/beat"
 )
 
-// EnvControl is the variable in which the commands of a local drill find the socket of its Cluster.
+// EnvControl is the environment variable that passes the Cluster's control socket to the commands in a local
+// drill.
 const EnvControl = "TIDALCTL_DRILL_SOCKET"
 
 const (
-	// maxSocketPath is the shortest limit of the supported systems, that of macOS.
+	// maxSocketPath is the Unix socket path limit on macOS, the lowest among the supported systems.
 	maxSocketPath   = 103
 	maxRequestBytes = 64 << 10
 	requestWithin   = 5 * time.Second
 )
 
-// Request asks the process that owns a Cluster for an Action.
+// Request asks the process that owns a Cluster to perform an Action.
 type Request struct {
 	Action  Action   `json:"action"`
 	Members []string `json:"members"`
-	All     bool     `json:"all"`     // instead of Members
+	All     bool     `json:"all"`     // apply to all members
 	DryRun  bool     `json:"dry_run"` // change nothing
 
-	// For is how long a sickness lasts, at most MaxFault.
+	// For is the duration of a timed fault (faults.Sickness), at most MaxFault.
 	For time.Duration `json:"for"`
-	// ID chooses the sicknesses for Heal; empty: all. Heal does nothing unless one of Endpoints is that of a member.
+	// ID selects the faults to heal, or all of them if it is empty. Heal does nothing unless one of Endpoints
+	// belongs to this cluster.
 	ID        string   `json:"id"`
 	Endpoints []string `json:"endpoints"`
 }
@@ -44,7 +46,7 @@ type Request struct {
 // Result is what a Request has changed, or would change.
 type Result struct {
 	Members []string    `json:"members"`
-	Faults  []api.Fault `json:"faults"` // the sicknesses that have begun or ended
+	Faults  []api.Fault `json:"faults"` // timed faults that were injected or healed
 }
 
 type response struct {
@@ -54,8 +56,9 @@ type response struct {
 	Error    string             `json:"error"`
 }
 
-// Serve lets other processes of this user Send requests, until Stop. It returns the path of the socket, which is in a directory that
-// no other user can enter. A connection carries one request and one response, as JSON.
+// Serve listens on a Unix socket for requests from Send until Stop is called, and returns the socket's path.
+// The socket is in a directory that only the current user can access. Each connection carries one JSON
+// request and one JSON response.
 func (c *Cluster) Serve() (string, error) {
 	path, remove := filepath.Join(c.scratch.dir, "control"), func() {}
 	if len(path) > maxSocketPath {
@@ -103,12 +106,12 @@ func (c *Cluster) respond(conn net.Conn) {
 		res.Refused, _ = errors.AsType[*ctl.RefusedError](err)
 		res.Error = err.Error()
 	}
-	_ = json.NewEncoder(conn).Encode(res) // A client that has left needs no response.
+	_ = json.NewEncoder(conn).Encode(res) // The client may have disconnected.
 }
 
 func (c *Cluster) carryOut(req Request) (Result, error) {
 	if req.Action == Heal {
-		// A step may address another cluster.
+		// A drill step may be targeting a different cluster.
 		if !slices.ContainsFunc(c.Endpoints(), func(url string) bool { return slices.Contains(req.Endpoints, url) }) {
 			return Result{}, nil
 		}
@@ -142,11 +145,12 @@ func (c *Cluster) carryOut(req Request) (Result, error) {
 	return res, err
 }
 
-// ErrNoDrill says that no local drill listens on the socket.
+// ErrNoDrill is returned when no local drill is listening on the socket.
 var ErrNoDrill = errors.New("no local drill is running")
 
-// Send has the Cluster behind a socket carry out a request. Errors: ErrNoDrill, *ctl.RefusedError, those of
-// Cluster.Do, and the cause of ctx.
+// Send sends req to the Cluster listening on socket and waits for the result. It returns ErrNoDrill if
+// nothing is listening, a *ctl.NotFoundError for an unknown member, and a *ctl.RefusedError if drills are
+// disabled.
 func Send(ctx context.Context, socket string, req Request) (Result, error) {
 	if socket == "" {
 		return Result{}, ErrNoDrill

@@ -17,34 +17,36 @@ import (
 	"github.com/tidaldb/tidal/runbooks/faults"
 )
 
-// Action is something that is done to the process of a member. Its value is the command below "tidalctl faults".
-// An action whose result is already there does nothing.
+// Action is an operation on a member's process. Its value is the name of the "tidalctl faults" subcommand. An
+// action does nothing if the member is already in the resulting state.
 type Action string
 
 // The actions.
 const (
-	Kill    Action = "kill"    // with SIGKILL; the member stays down
-	Revive  Action = "start"   // start it again with the data that it has; done when it listens
-	Restart Action = "restart" // end it with SIGTERM, and start it again
-	Pause   Action = "pause"   // with SIGSTOP; an error if it does not run
-	Resume  Action = "resume"  // with SIGCONT
-	// Empty kills it and deletes its data. It is started again, unless it had been killed before.
+	Kill    Action = "kill"    // send SIGKILL; the member stays down
+	Revive  Action = "start"   // start with the existing data, and wait until it listens
+	Restart Action = "restart" // send SIGTERM, then start again
+	Pause   Action = "pause"   // send SIGSTOP; fails if the member is not running
+	Resume  Action = "resume"  // send SIGCONT
+	// Empty kills the member and deletes its data. It then restarts the member, unless it had already been
+	// killed.
 	Empty Action = "empty"
 
-	// Heal ends sicknesses. Like the commands of the sicknesses, it is only for a Request.
+	// Heal ends timed faults. Like the actions that inject them, it is valid only in a Request, and not in
+	// Cluster.Do.
 	Heal Action = "heal"
 	// Shutdown is the first half of a Restart, and has no command.
 	Shutdown Action = "shutdown"
 )
 
-// Sickness returns the sickness that an action begins, if any.
+// Sickness returns the timed fault that a injects, if any.
 func (a Action) Sickness() (faults.Fault, bool) {
 	fault, _ := faults.ByCommand(string(a))
 	return fault, fault.Class == faults.Sickness
 }
 
-// Do does something to members, in order, and returns when it has taken effect. Nothing protects the majority. Errors:
-// *ctl.NotFoundError, before any member is touched; others say why the action failed.
+// Do applies a to the named members in order, and returns once it has taken effect. It makes no attempt to
+// preserve quorum. If a name is unknown, it returns a *ctl.NotFoundError without touching any member.
 func (c *Cluster) Do(ctx context.Context, a Action, names ...string) error {
 	c.mu.Lock()
 	defer c.mu.Unlock()
@@ -91,7 +93,7 @@ func (c *Cluster) do(ctx context.Context, a Action, m *clusterMember) error {
 		if !m.runs() {
 			return errors.New("it is not running")
 		}
-		m.starver.Stop() // It would resume the process.
+		m.starver.Stop() // The starver would otherwise resume the process.
 		m.paused = true
 		return m.process.Signal(pauseSignal)
 	case Resume:
@@ -109,8 +111,8 @@ func (c *Cluster) do(ctx context.Context, a Action, m *clusterMember) error {
 	return errors.New("there is no such action")
 }
 
-// Repair ends all sicknesses, resumes the members that were paused and starts those that were killed. A member that has ended by
-// itself stays down, so that a drill notices it.
+// Repair heals all timed faults, resumes paused members and restarts killed ones. A member that exited on its
+// own stays down, so that the drill notices.
 func (c *Cluster) Repair(ctx context.Context) error {
 	c.mu.Lock()
 	defer c.mu.Unlock()
@@ -125,7 +127,7 @@ func (c *Cluster) Repair(ctx context.Context) error {
 	return errors.Join(errs...)
 }
 
-// superviseEvery is how long a member that has ended by itself stays down at most, if the cluster is supervised.
+// superviseEvery is how often a supervised cluster restarts members that exited on their own.
 const superviseEvery = 2 * time.Second
 
 func (c *Cluster) supervise() {
@@ -140,7 +142,7 @@ func (c *Cluster) supervise() {
 	}
 }
 
-// changesWith reports whether the result of an action is not there already.
+// changesWith reports whether a would change m's state.
 func (m *clusterMember) changesWith(a Action) bool {
 	switch a {
 	case Kill:
@@ -166,7 +168,7 @@ func (m *clusterMember) resume() error {
 	return nil
 }
 
-// end sends a signal to the process, and waits until that has ended.
+// end sends signal to m's process and waits for it to exit.
 func (m *clusterMember) end(ctx context.Context, signal os.Signal) error {
 	m.starver.Stop()
 	if m.process == nil {
@@ -175,7 +177,7 @@ func (m *clusterMember) end(ctx context.Context, signal os.Signal) error {
 	if err := m.process.Signal(signal); err != nil && !errors.Is(err, os.ErrProcessDone) {
 		return err
 	}
-	if signal == os.Kill { // It is certain to end, so an interrupted drill must still record that it was killed.
+	if signal == os.Kill { // The process will exit regardless, so record the kill even if the drill is interrupted.
 		ctx = context.WithoutCancel(ctx)
 	}
 	ctx, cancel := context.WithTimeout(ctx, StartWithin)
@@ -187,7 +189,7 @@ func (m *clusterMember) end(ctx context.Context, signal os.Signal) error {
 	return nil
 }
 
-// killAfter kills a process that has not ended after another signal.
+// killAfter escalates to SIGKILL after signal has failed to stop the process.
 func (m *clusterMember) killAfter(ctx context.Context, signal os.Signal) error {
 	if signal == os.Kill {
 		return nil
@@ -195,17 +197,17 @@ func (m *clusterMember) killAfter(ctx context.Context, signal os.Signal) error {
 	return m.end(ctx, os.Kill)
 }
 
-// start starts a member unless it runs, and waits until it listens. It runs on after the end of ctx: a drill that is stopped still
-// audits its members.
+// start starts m if it is not running, and waits until it listens. The process outlives ctx, because an
+// interrupted drill still audits its members.
 func (c *Cluster) start(ctx context.Context, m *clusterMember, flags ...string) error {
 	if m.runs() {
 		return nil
 	}
 	m.crashed = false
-	m.starver.Stop() // It belongs to the former process.
+	m.starver.Stop() // The starver refers to the previous process.
 
 	args := []string{"serve", "--config", c.file(bundle.Settings), "--name", m.Name, "--data-dir", m.Dir}
-	env := []string{"TMPDIR=" + c.scratch.dir, api.EnvThrottleFile + "=" + m.throttleFile()} // no key of another cluster
+	env := []string{"TMPDIR=" + c.scratch.dir, api.EnvThrottleFile + "=" + m.throttleFile()} // Do not inherit another cluster's keys.
 	p, err := startProcess(slices.Concat(args, m.flags, flags), env, m.log(), c.scratch.inherited())
 	if err != nil {
 		return err
@@ -226,12 +228,12 @@ func (c *Cluster) start(ctx context.Context, m *clusterMember, flags ...string) 
 	return err
 }
 
-// log is the file with the output of the member.
+// log returns the path of the member's log file.
 func (m *clusterMember) log() string { return m.Dir + ".log" }
 
-// ended describes a member whose process has ended by itself.
+// ended returns an error for a member that exited on its own, quoting the last line of its log.
 func (m *clusterMember) ended() error {
-	said, _ := os.ReadFile(m.log()) // Without its log, the error only lacks the cause.
+	said, _ := os.ReadFile(m.log()) // If the log is unreadable, the error just omits the cause.
 	text := strings.TrimSpace(string(said))
 	return fmt.Errorf("%s has exited: %s", m.Name, text[strings.LastIndexByte(text, '\n')+1:])
 }

@@ -1,7 +1,5 @@
-// Package local starts members of tidald on this machine, for the duration of a command. A Cluster can also kill, pause and
-// empty them, and make them sick.
-//
-// Callers: the drills, and the restore of a collection.
+// Package local runs temporary tidald members on this machine for the duration of a command. A Cluster also
+// supports fault injection: it can kill, pause, wipe and degrade its members.
 package local
 
 import (
@@ -23,17 +21,17 @@ import (
 	"github.com/tidaldb/tidal/daemon/api"
 )
 
-// membersStarting is what a command waits for until its own cluster is ready.
+// membersStarting describes the wait for a local cluster in progress messages.
 const membersStarting = "the temporary members on this machine to start"
 
-// Start starts `tidald dev` on free ports, with nodes members and more flags, and returns its members once they are
-// ready. within bounds that. stop ends it.
+// Start runs `tidald dev` on free ports with the given number of nodes and extra flags, and returns the
+// members once they are ready. within is the startup timeout. The caller must call stop to shut them down.
 func Start(ctx context.Context, getenv func(string) string, nodes int, within time.Duration, flags ...string) (members []api.DevMember, stop func(), err error) {
-	env := []string{"PATH=" + getenv("PATH"), "TMPDIR=" + getenv("TMPDIR")} // no key of another cluster
+	env := []string{"PATH=" + getenv("PATH"), "TMPDIR=" + getenv("TMPDIR")} // Do not inherit another cluster's keys.
 	return start(ctx, env, nil, nodes, within, flags...)
 }
 
-// start is Start with the whole environment of the processes, and with files that they inherit.
+// start is like Start, but takes the complete environment and the files for the processes to inherit.
 func start(ctx context.Context, env []string, files []*os.File, nodes int, within time.Duration, flags ...string) (members []api.DevMember, stop func(), err error) {
 	exe, err := FindTidald()
 	if err != nil {
@@ -57,10 +55,10 @@ func start(ctx context.Context, env []string, files []*os.File, nodes int, withi
 
 	started, ended := make(chan error, 1), make(chan struct{})
 	first := make(chan api.DevReady, 1)
-	go func() { // ends with the cluster
+	go func() { // runs until the cluster exits
 		defer close(ended)
 		defer ports.release()
-		runtime.LockOSThread() // the kernel ends a child with the thread that started it
+		runtime.LockOSThread() // Pdeathsig fires when the thread that started the child exits.
 		err := cmd.Start()
 		if started <- err; err != nil {
 			return
@@ -69,13 +67,13 @@ func start(ctx context.Context, env []string, files []*os.File, nodes int, withi
 		if json.NewDecoder(out).Decode(&ready) == nil {
 			first <- ready
 		}
-		_ = cmd.Wait() // how it ended does not matter: it was stopped, or said why
+		_ = cmd.Wait() // Either we stopped it, or the reason is on its stderr.
 	}()
 	if err := <-started; err != nil {
 		return nil, nil, fmt.Errorf("start %s: %w", exe, err)
 	}
 	stop = func() {
-		_ = cmd.Process.Signal(syscall.SIGTERM) // it has ended if this fails
+		_ = cmd.Process.Signal(syscall.SIGTERM) // This fails only if it has already exited.
 		<-ended
 	}
 	end := waits.Begin(ctx, membersStarting)
@@ -86,7 +84,7 @@ func start(ctx context.Context, env []string, files []*os.File, nodes int, withi
 	case ready := <-first:
 		return ready.Members, stop, nil
 	case <-ended:
-		lines := strings.Split(strings.TrimSpace(said.String()), "\n") // the last one is the cause
+		lines := strings.Split(strings.TrimSpace(said.String()), "\n") // The last line gives the cause.
 		return nil, nil, fmt.Errorf("tidald dev exited: %s", lines[len(lines)-1])
 	case <-limit.C:
 		err = fmt.Errorf("tidald dev was not ready after %s", within)
@@ -97,7 +95,8 @@ func start(ctx context.Context, env []string, files []*os.File, nodes int, withi
 	return nil, nil, err
 }
 
-// FindTidald looks beside this program, then in PATH. Errors: *ctl.RefusedError.
+// FindTidald looks for tidald next to the running executable and then in PATH. It returns a *ctl.RefusedError
+// if there is none.
 func FindTidald() (string, error) {
 	if own, err := os.Executable(); err == nil {
 		beside := filepath.Join(filepath.Dir(own), "tidald")

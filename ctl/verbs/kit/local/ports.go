@@ -8,23 +8,24 @@ import (
 	"strconv"
 )
 
-// Local members listen in blocks of ports, which are below those that the system gives to outgoing connections.
+// Local members listen on blocks of ports below the ephemeral port range.
 const (
 	firstPort     = 10000
 	portsPerBlock = 20
 	portBlocks    = 1000
 )
 
-// portBlock reserves the ports after base against the local clusters of all processes.
+// portBlock reserves the ports after base, so that no other local cluster uses them, even in another process.
 //
-// That a port is free does not reserve it: a member listens only some time after its start, and not at all while a drill has
-// killed it. So the first port of a block serves as a lock, which the system releases even if tidalctl is killed.
+// Checking that a port is free is not enough, because a member takes a while to start listening, and stops
+// when a drill kills it. A listener on the block's first port therefore acts as a lock, which the OS releases
+// even if tidalctl is killed.
 type portBlock struct {
 	base int
-	lock net.Listener // at base
+	lock net.Listener // listens on base
 }
 
-// reservePorts returns a block in which no process listens on the n ports from base+1 on. The caller must release it.
+// reservePorts reserves a block with n free ports, starting at base+1. The caller must release it.
 func reservePorts(n int) (portBlock, error) {
 	if n >= portsPerBlock {
 		return portBlock{}, fmt.Errorf("a local cluster needs %d ports, limit %d", n, portsPerBlock-1)
@@ -54,9 +55,9 @@ func reserveFirst(bases []int, n int) (portBlock, error) {
 	return portBlock{}, errors.New("no free ports were found for a local cluster")
 }
 
-// release lets other clusters use the block. Its members must have ended.
+// release makes the block available to other clusters. The members that used it must have exited.
 func (b portBlock) release() {
-	_ = b.lock.Close() // The listener has accepted no connection.
+	_ = b.lock.Close() // The listener never accepted a connection.
 }
 
 func portsAreFree(from, n int) bool {

@@ -11,13 +11,13 @@ import (
 	"github.com/tidaldb/tidal/ctl/client"
 )
 
-// process is a process of tidald.
+// process is a tidald child process.
 type process struct {
 	*os.Process
-	ended chan struct{} // closed when it has ended
+	ended chan struct{} // closed when the process exits
 }
 
-// startProcess starts tidald, which appends its output to the file log and inherits files.
+// startProcess starts tidald, appending its output to the file at log. The child inherits files.
 func startProcess(args, env []string, log string, files []*os.File) (*process, error) {
 	exe, err := FindTidald()
 	if err != nil {
@@ -31,12 +31,12 @@ func startProcess(args, env []string, log string, files []*os.File) (*process, e
 	cmd := exec.Command(exe, args...)
 	cmd.SysProcAttr, cmd.Env, cmd.Stdout, cmd.Stderr, cmd.ExtraFiles = Attr(), env, out, out, files
 	started, ended := make(chan error), make(chan struct{})
-	go func() { // ends with the process
+	go func() { // runs until the child exits
 		defer close(ended)
-		runtime.LockOSThread() // The kernel ends a child with the thread that started it.
+		runtime.LockOSThread() // Pdeathsig fires when the thread that started the child exits.
 		err := cmd.Start()
 		if started <- err; err == nil {
-			_ = cmd.Wait() // Its log says why it has ended.
+			_ = cmd.Wait() // The reason for the exit is in its log.
 		}
 	}()
 	if err := <-started; err != nil {
@@ -59,10 +59,10 @@ func (p *process) setPaused(paused bool) {
 	if paused {
 		signal = pauseSignal
 	}
-	_ = p.Signal(signal) // It may have ended.
+	_ = p.Signal(signal) // The process may have exited.
 }
 
-// Poll returns when done reports true, or the cause of ctx.
+// Poll calls done repeatedly until it returns true. If ctx is cancelled first, Poll returns the cause.
 func Poll(ctx context.Context, done func() bool) error {
 	for !done() {
 		if err := client.Sleep(ctx, 20*time.Millisecond); err != nil {
@@ -72,7 +72,7 @@ func Poll(ctx context.Context, done func() bool) error {
 	return nil
 }
 
-// isReady asks a member as the readiness probe of a scheduler does.
+// isReady checks a member's /readyz endpoint, as a Kubernetes readiness probe would.
 func isReady(ctx context.Context, transport http.RoundTripper, endpoint string) bool {
 	req, err := http.NewRequestWithContext(ctx, http.MethodGet, endpoint+"/readyz", nil)
 	if err != nil {

@@ -12,27 +12,27 @@ import (
 	"github.com/tidaldb/tidal/daemon/backup/archive"
 )
 
-// RestoreWithin is the usual bound for the start of a member with a backup.
+// RestoreWithin is the default startup timeout for a member that restores a backup.
 const RestoreWithin = 2 * time.Hour
 
-// Backup says with which data a member begins, and how it is started.
+// Backup specifies the data that a member restores, and how to start that member.
 type Backup struct {
 	// Store is a directory or a bucket. If it is encrypted, it must have been opened with an identity.
 	Store backup.Store
 	Plan  archive.Plan
-	// Target must mean the same data while the store grows.
+	// Target must be pinned, so that it refers to the same data even as the store grows.
 	Target archive.Target
 
 	Env    func(string) string
-	Within time.Duration // bounds the start, without the download
-	// Key is the API key that the member requires; empty: it serves every process of this machine.
+	Within time.Duration // startup timeout, not counting the download
+	// Key is the API key that the member requires. If it is empty, any local process can access the member.
 	Key string
-	// Downloading receives the progress of the full backup, and then that of the log, unless the member can read the store itself.
-	// It may be nil.
+	// Downloading, if not nil, receives download progress for the full backup and then for the log. It is not
+	// called if the member can read the store directly.
 	Downloading func(backup.Progress)
 }
 
-// Member is a cluster of one member that has the data of a backup.
+// Member is a single-member cluster restored from a backup.
 type Member struct {
 	Endpoint string
 
@@ -40,16 +40,16 @@ type Member struct {
 	scratch *scratch
 }
 
-// Stop ends the member and removes its data.
+// Stop shuts down the member and removes its data.
 func (m *Member) Stop() {
 	m.end()
 	m.scratch.remove()
 }
 
-// Restore starts a member with a backup, in a new directory in $TMPDIR. Nothing is left after an error. Errors: those of FindTidald
-// and of the store; others say why the member did not start.
+// Restore starts a member from b in a new directory under $TMPDIR. On error, it cleans up all processes and
+// files.
 func Restore(ctx context.Context, b Backup) (*Member, error) {
-	if _, err := FindTidald(); err != nil { // before a long download
+	if _, err := FindTidald(); err != nil { // Fail before starting a long download.
 		return nil, err
 	}
 	s, err := newScratch(b.Env("TMPDIR"), "tidal-restore-")
@@ -73,7 +73,8 @@ func Restore(ctx context.Context, b Backup) (*Member, error) {
 	return &Member{Endpoint: members[0].HTTP, end: end, scratch: s}, nil
 }
 
-// plainDir returns the store if it is a plain directory, as members need it. Otherwise it copies the data to the new directory spare.
+// plainDir returns an unencrypted directory that a member can restore from. If the store is not one already,
+// plainDir creates spare and copies the data there.
 func (b Backup) plainDir(ctx context.Context, spare string) (backup.Dir, error) {
 	if dir, ok := stores.PlainDir(ctx, b.Store); ok {
 		return dir, nil

@@ -6,20 +6,21 @@ import (
 	"path/filepath"
 )
 
-// cleanerScript removes the directory $1 once its standard input has ended.
+// cleanerScript removes the directory $1 when its standard input reaches EOF.
 const cleanerScript = `trap '' HUP INT TERM; read -r line; rm -rf -- "$1"`
 
-// scratch is a temporary directory that is removed even if tidalctl is killed, because it holds a whole backup in plain text.
+// scratch is a temporary directory that is removed even if tidalctl is killed. This matters because it may
+// hold an entire unencrypted backup.
 //
-// A shell waits for the end of a pipe, and then removes the directory. The kernel ends the pipe when tidalctl and all processes
-// that have inherited it have exited.
+// A detached shell waits for EOF on a pipe and then removes the directory. EOF arrives once tidalctl and
+// every process that inherited the pipe have exited.
 type scratch struct {
 	dir     string
-	pipe    *os.File  // the end for writing
-	cleaner *exec.Cmd // nil: this machine has no shell
+	pipe    *os.File  // the write end
+	cleaner *exec.Cmd // nil if this machine has no shell
 }
 
-// newScratch makes a directory in parent, which only this user can read.
+// newScratch creates a directory under parent that only the current user can read.
 func newScratch(parent, prefix string) (*scratch, error) {
 	dir, err := os.MkdirTemp(parent, prefix)
 	if err != nil {
@@ -44,14 +45,14 @@ func newScratch(parent, prefix string) (*scratch, error) {
 	return s, nil
 }
 
-// inherited returns the files that a process must inherit so that the directory outlasts it.
+// inherited returns the files that a child must inherit to keep the directory alive until it exits.
 func (s *scratch) inherited() []*os.File { return []*os.File{s.pipe} }
 
-// remove removes the directory, and ends the shell.
+// remove deletes the directory and stops the cleanup shell.
 func (s *scratch) remove() {
-	_ = os.RemoveAll(s.dir) // What stays is in the directory for temporary files.
+	_ = os.RemoveAll(s.dir) // Any leftovers are in the temporary directory anyway.
 	if s.cleaner != nil {
-		_ = s.cleaner.Process.Kill() // It fails only if the shell has ended.
+		_ = s.cleaner.Process.Kill() // This fails only if the shell has exited.
 		_ = s.cleaner.Wait()
 	}
 	_ = s.pipe.Close()

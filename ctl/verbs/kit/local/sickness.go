@@ -15,10 +15,11 @@ import (
 	"github.com/tidaldb/tidal/runbooks/faults"
 )
 
-// tendEvery is the precision of the ends of sicknesses, and of the rhythm of crash loops.
+// tendEvery is how often tend expires faults and advances crash loops.
 const tendEvery = 50 * time.Millisecond
 
-// sickness is a fault of the class faults.Sickness on one member. It stands for a bad machine, so it outlasts the member's process.
+// sickness is a timed fault (class faults.Sickness) on one member. It simulates a bad machine, so it persists
+// across restarts of the member.
 type sickness struct {
 	faults.Fault
 	id     string
@@ -33,8 +34,8 @@ func (s sickness) describe() api.Fault {
 	}
 }
 
-// sicken gives members a sickness, in the place of an earlier one of its kind. Errors:
-// *ctl.NotFoundError and *ctl.RefusedError, before any member is touched; others say why it did not take effect.
+// sicken injects fault into the named members for the duration lasts, replacing any earlier fault of the same
+// kind. If it returns a *ctl.NotFoundError or *ctl.RefusedError, no member was touched.
 func (c *Cluster) sicken(fault faults.Fault, names []string, lasts time.Duration, dryRun bool) (begun []api.Fault, _ error) {
 	c.mu.Lock()
 	defer c.mu.Unlock()
@@ -56,7 +57,8 @@ func (c *Cluster) sicken(fault faults.Fault, names []string, lasts time.Duration
 	return begun, c.applySicknesses()
 }
 
-// checkDrillsEnabled refuses a cluster in which a member would ignore its throttle, because the drill would pass without a fault.
+// checkDrillsEnabled returns an error if any member would ignore its throttle file. The drill would otherwise
+// pass without having injected a fault.
 func (c *Cluster) checkDrillsEnabled() error {
 	for _, m := range c.members {
 		if _, err := os.Stat(m.throttleFile()); err != nil {
@@ -70,7 +72,7 @@ func (c *Cluster) checkDrillsEnabled() error {
 	return nil
 }
 
-// heal ends the sicknesses with an id, or all if it is empty, and returns them.
+// heal ends and returns the timed faults with the given id, or all of them if id is empty.
 func (c *Cluster) heal(id string, dryRun bool) (healed []api.Fault, _ error) {
 	c.mu.Lock()
 	defer c.mu.Unlock()
@@ -87,7 +89,7 @@ func (c *Cluster) heal(id string, dryRun bool) (healed []api.Fault, _ error) {
 	return healed, c.cure(matches)
 }
 
-// cure ends the sicknesses that match.
+// cure ends the timed faults for which matches returns true.
 func (c *Cluster) cure(matches func(sickness) bool) error {
 	if !slices.ContainsFunc(c.sicknesses, matches) {
 		return nil
@@ -96,7 +98,7 @@ func (c *Cluster) cure(matches func(sickness) bool) error {
 	return c.applySicknesses()
 }
 
-// tend ends sicknesses at their time and drives crash loops, until Stop.
+// tend expires timed faults and drives crash loops until Stop is called.
 func (c *Cluster) tend() {
 	for client.Sleep(c.life, tendEvery) == nil {
 		c.mu.Lock()
@@ -108,7 +110,7 @@ func (c *Cluster) tend() {
 	}
 }
 
-// applySicknesses brings the members into the state that c.sicknesses describes.
+// applySicknesses reconciles the members with c.sicknesses.
 func (c *Cluster) applySicknesses() error {
 	var errs []error
 	for _, m := range c.members {
@@ -117,8 +119,8 @@ func (c *Cluster) applySicknesses() error {
 	return errors.Join(append(errs, c.disturbProcesses())...)
 }
 
-// throttleOf returns the part that m has in the sicknesses. A connection is throttled by the member that has dialled it, so a thin
-// link concerns all members.
+// throttleOf returns the throttle that m must apply for the given faults. A connection is throttled by the
+// member that dialled it, so a bandwidth limit on one member also involves all its peers.
 func throttleOf(m *clusterMember, members []*clusterMember, sicknesses []sickness) api.Throttle {
 	limits := api.Throttle{BytesPerSecond: map[string]int{}}
 	for _, s := range sicknesses {
@@ -150,7 +152,8 @@ func (c *Cluster) has(m *clusterMember, kind faults.Kind) bool {
 	return slices.ContainsFunc(c.sicknesses, func(s sickness) bool { return s.member == m && s.Kind == kind })
 }
 
-// disturbProcesses does what is due in the sicknesses that work with signals. A member that an Action has killed or paused stays so.
+// disturbProcesses advances the signal-based faults: crash loops and CPU starvation. It leaves alone any
+// member that an Action has killed or paused.
 func (c *Cluster) disturbProcesses() error {
 	var errs []error
 	for _, m := range c.members {
@@ -165,7 +168,8 @@ func (c *Cluster) disturbProcesses() error {
 	return errors.Join(errs...)
 }
 
-// advanceCrashLoop kills or starts a member if its crash loop demands that now, and starts it if the loop has ended.
+// advanceCrashLoop kills or starts m when the next step of its crash loop is due. If the loop ended while m
+// was down, it restarts m.
 func (c *Cluster) advanceCrashLoop(ctx context.Context, m *clusterMember) error {
 	if !c.has(m, faults.CrashLoop) {
 		m.loopDue = time.Time{}

@@ -17,8 +17,8 @@ import (
 	"github.com/tidaldb/tidal/daemon/backup/s3"
 )
 
-// bucket is a store in a bucket whose transfers are continued if they stall or break. The S3 client repeats a request that has
-// failed, so an upload continues with the same part, and a listing with the same page.
+// bucket is an S3 store that resumes stalled or broken transfers. The S3 client retries failed requests, so
+// an upload resumes at the same part and a listing at the same page.
 type bucket struct{ *s3.Store }
 
 func openBucket(place string) (backup.Store, error) {
@@ -53,19 +53,22 @@ func (b bucket) Remove(ctx context.Context, name string) error {
 	return resume.Call(ctx, func(ctx context.Context) error { return b.Store.Remove(ctx, name) })
 }
 
-// Put implements backup.Store. A request whose response was lost has had its effect, and its repetition is refused if it completes
-// a multipart upload or if the bucket forbids overwriting. So a refusal counts as a success if the bucket has exactly these bytes.
+// Put implements backup.Store.
+//
+// If a request succeeds but its response is lost, the retry may be rejected, either because the multipart
+// upload is already complete or because the bucket forbids overwrites. Put therefore treats a rejection as
+// success if the bucket holds exactly these bytes.
 func (b bucket) Put(ctx context.Context, name string, r io.Reader, size int64) error {
 	sent := &summedReader{r: r, sum: blake3.New()}
 	err := resume.Call(ctx, func(ctx context.Context) error { return b.Store.Put(ctx, name, sent, size) })
-	// The lock of a prune is written again for the sake of its time, which equal bytes do not prove.
+	// A prune lock is rewritten to refresh its timestamp, so matching contents prove nothing.
 	if _, refused := refusal(err); refused && sent.whole && !strings.Contains(name, "locks/prune-") && b.has(ctx, name, sent.sum.Sum(nil)) {
 		return nil
 	}
 	return err
 }
 
-// has reports whether the file name can be read and has a BLAKE3.
+// has reports whether the named file is readable and its BLAKE3 hash equals sum.
 func (b bucket) has(ctx context.Context, name string, sum []byte) bool {
 	r, err := b.Open(ctx, name)
 	if err != nil {
@@ -79,7 +82,7 @@ func (b bucket) has(ctx context.Context, name string, sum []byte) bool {
 type summedReader struct {
 	r     io.Reader
 	sum   *blake3.Hasher
-	whole bool // r has ended without an error
+	whole bool // r was read to EOF
 }
 
 func (s *summedReader) Read(p []byte) (int, error) {
@@ -89,7 +92,7 @@ func (s *summedReader) Read(p []byte) (int, error) {
 	return n, err
 }
 
-// refusal returns the code of S3 with which a bucket has responded; false: err is no response of a bucket.
+// refusal returns the S3 error code in err. ok is false if err is not an S3 error response.
 func refusal(err error) (code string, ok bool) {
 	r, ok := errors.AsType[minio.ErrorResponse](err)
 	return r.Code, ok

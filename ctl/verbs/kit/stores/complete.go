@@ -17,14 +17,15 @@ func BackupNames(place string) kit.Names {
 		if err != nil {
 			return nil
 		}
-		all, _ := backup.List(ctx, store) // what can be read is offered
+		all, _ := backup.List(ctx, store) // Offer whatever could be read.
 		return kit.Offers(all, func(b backup.Backup) (string, string) {
 			return b.Short(), "taken " + b.TakenAt.UTC().Format("2006-01-02 15:04Z")
 		})
 	}
 }
 
-// CompleteStore offers the store of the context while it fits what was typed, and otherwise files.
+// CompleteStore offers the context's backup store if it matches what was typed so far, and file names
+// otherwise.
 func CompleteStore(f *kit.Factory) cobra.CompletionFunc {
 	return func(cmd *cobra.Command, args []string, typed string) ([]cobra.Completion, cobra.ShellCompDirective) {
 		if store := f.Backups(); kit.Offerable(store) && strings.HasPrefix(store, typed) {

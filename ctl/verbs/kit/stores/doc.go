@@ -1,4 +1,3 @@
-// Package stores opens the backup stores that a command line names: directories and buckets, with their keys.
-//
-// Callers: the commands that save and read backups, the restore drill, doctor and the console.
+// Package stores opens the backup stores given on the command line, whether directories or S3 buckets, and
+// handles their encryption keys.
 package stores

@@ -12,17 +12,17 @@ import (
 	"github.com/tidaldb/tidal/daemon/backup/crypt"
 )
 
-// Keys has the flags for encrypted stores.
+// Keys holds the flags for encrypted stores.
 type Keys struct {
 	Recipients      []string
 	RecipientsFiles []string
-	Identity        string // a file
+	Identity        string // path to an age identity file
 
-	identityGiven func() bool  // nil: the command has no such flag
-	Checked       backup.Store // the store that was opened last, which is the one whose files the command checks
+	identityGiven func() bool  // nil if the command has no --identity flag
+	Checked       backup.Store // the most recently opened store, whose files the command verifies
 }
 
-// AddRecipients gives a command that writes to a store the flags that name its recipients.
+// AddRecipients adds the --recipient and --recipients-file flags to a command that writes to a store.
 func (k *Keys) AddRecipients(cmd *cobra.Command) *cobra.Command {
 	cmd.Flags().StringArrayVar(&k.Recipients, "recipient", nil, "encrypt a new store for this age public `key`; an existing store must already have exactly these recipients")
 	cmd.Flags().StringArrayVar(&k.RecipientsFiles, "recipients-file", nil, "like --recipient, but read the keys from a `file`, one per line")
@@ -30,7 +30,7 @@ func (k *Keys) AddRecipients(cmd *cobra.Command) *cobra.Command {
 	return cmd
 }
 
-// AddIdentity gives a command that reads a store the flag with which it decrypts.
+// AddIdentity adds the --identity flag to a command that reads from a store.
 func (k *Keys) AddIdentity(cmd *cobra.Command) *cobra.Command {
 	cmd.Flags().StringVar(&k.Identity, "identity", "", "decrypt the store with this age identity `file`")
 	kit.FlagFiles(cmd, "identity")
@@ -38,7 +38,8 @@ func (k *Keys) AddIdentity(cmd *cobra.Command) *cobra.Command {
 	return cmd
 }
 
-// recipients returns those of the flags, or else those of the context if inherit is set; nil: none are named.
+// recipients returns the age recipients given by the flags, falling back to the context's if inherit is set.
+// It returns nil if there are none.
 func (k *Keys) recipients(f *kit.Factory, inherit bool) (*crypt.Recipients, error) {
 	keys, files, where := k.Recipients, k.RecipientsFiles, "--recipient or --recipients-file"
 	if len(keys)+len(files) == 0 && inherit {
@@ -49,7 +50,7 @@ func (k *Keys) recipients(f *kit.Factory, inherit bool) (*crypt.Recipients, erro
 		}
 		where = "the context's backup_recipients"
 	}
-	// An unset variable in a script must not lead to a plain store, or to one that lacks a recipient.
+	// An unset variable in a script must not silently disable encryption or drop a recipient.
 	for _, key := range keys {
 		if r, err := crypt.ParseRecipients([]string{key}); r == nil && err == nil {
 			return nil, badKeys(where + ": a recipient is empty; expected an age public key")
@@ -70,7 +71,8 @@ func (k *Keys) recipients(f *kit.Factory, inherit bool) (*crypt.Recipients, erro
 	return r, nil
 }
 
-// NamedRecipients returns the public keys that the flags or the context name for the data of a cluster.
+// NamedRecipients returns the public keys that backups should be encrypted for, from the flags or else the
+// context.
 func (k *Keys) NamedRecipients(f *kit.Factory) ([]string, error) {
 	r, err := k.recipients(f, true)
 	return r.Names(), err
@@ -90,7 +92,7 @@ func (k *Keys) open(place string, keys crypt.Keys) (backup.Store, error) {
 	return k.Checked, nil
 }
 
-// OpenSource opens a store to read it, with the identity if there is one.
+// OpenSource opens the store at place for reading, using the identity if one was given.
 func (k *Keys) OpenSource(f *kit.Factory, place string) (backup.Store, error) {
 	keys := crypt.Keys{Warn: f.Note}
 	if k.Identity == "" && k.identityGiven != nil && k.identityGiven() { // An unset variable in a script must not skip the decryption.
@@ -106,7 +108,8 @@ func (k *Keys) OpenSource(f *kit.Factory, place string) (backup.Store, error) {
 	return k.open(place, keys)
 }
 
-// OpenTarget opens a store for the data of a cluster. The recipients of the context count wherever that goes.
+// OpenTarget opens the store at place for saving the cluster's data. The context's recipients apply whichever
+// store that is.
 func (k *Keys) OpenTarget(f *kit.Factory, place string) (backup.Store, error) {
 	r, err := k.recipients(f, true)
 	if err != nil {
@@ -115,8 +118,9 @@ func (k *Keys) OpenTarget(f *kit.Factory, place string) (backup.Store, error) {
 	return k.open(place, crypt.Keys{Recipients: r, Warn: f.Note})
 }
 
-// OpenCopy opens the store that a copy goes to. The recipients of the context count only for its own store, since a copy is
-// also how a backup is decrypted. Without an identity, an empty store gets the recipients of the source.
+// OpenCopy opens the destination of a copy. The context's recipients apply only to the context's own store,
+// because copying is also how you decrypt a backup. Without an identity, an empty destination inherits the
+// source's recipients.
 func (k *Keys) OpenCopy(ctx context.Context, f *kit.Factory, from backup.Store, place string) (backup.Store, error) {
 	if _, err := CheckDestination(f, place, nil); err != nil {
 		return nil, err
@@ -145,7 +149,7 @@ func (k *Keys) OpenCopy(ctx context.Context, f *kit.Factory, from backup.Store, 
 	return to, err
 }
 
-// sameStore reports whether two places are one, however a directory or the end of a prefix is written.
+// sameStore reports whether a and b refer to the same store once their paths are normalized.
 func sameStore(a, b string) bool {
 	clean := func(place string) string {
 		if p, err := Parse(place); err == nil && p.Dir != "" {
@@ -156,7 +160,7 @@ func sameStore(a, b string) bool {
 	return clean(a) == clean(b)
 }
 
-// RecipientsOf returns those for which a store is encrypted; nil: it is plain.
+// RecipientsOf returns the recipients that store is encrypted for, or nil if it is not encrypted.
 func RecipientsOf(ctx context.Context, store backup.Store) (*crypt.Recipients, error) {
 	if s, ok := store.(*crypt.Store); ok {
 		return s.Recipients(ctx)
@@ -164,17 +168,18 @@ func RecipientsOf(ctx context.Context, store backup.Store) (*crypt.Recipients, e
 	return nil, nil
 }
 
-// PlainDir returns the directory of a store if a member can be restored from it.
+// PlainDir returns store as a backup.Dir if it is an unencrypted directory, which is what members restore
+// from.
 func PlainDir(ctx context.Context, store backup.Store) (backup.Dir, bool) {
 	if r, err := RecipientsOf(ctx, store); r != nil || err != nil {
 		return backup.Dir{}, false
 	}
-	kept, _ := backup.Beneath(ctx, store) // It fails only where RecipientsOf does.
+	kept, _ := backup.Beneath(ctx, store) // This cannot fail once RecipientsOf has succeeded.
 	dir, ok := kept.(backup.Dir)
 	return dir, ok
 }
 
-// MustDecrypt returns an error that names the recipients if a store is encrypted and there is no identity.
+// MustDecrypt returns an error listing the recipients if store is encrypted and no identity was given.
 func (k *Keys) MustDecrypt(ctx context.Context, store backup.Store) error {
 	r, err := RecipientsOf(ctx, store)
 	if r != nil && k.Identity == "" {

@@ -11,25 +11,25 @@ import (
 	"github.com/tidaldb/tidal/tui/words"
 )
 
-// codeNotMounted refuses to begin a store on the wrong file system.
+// codeNotMounted is the error code for an attempt to create a store on the wrong file system.
 const codeNotMounted = "not_mounted"
 
 // Destination is a store that a command is about to write to, and the file system that it is on.
 type Destination struct {
 	place.Place
-	realDir  string // Dir without symbolic links
+	realDir  string // Dir with symbolic links resolved
 	hasStore bool
 	mounts   place.Mounts
 }
 
-// Locate looks at the place that a text names.
+// Locate parses a store argument and, for a directory, inspects the file system that it is on.
 func Locate(text string) (Destination, error) {
 	p, err := Parse(text)
 	if err != nil || p.Dir == "" {
 		return Destination{Place: p}, err
 	}
 
-	// The directory is looked at first, which makes an automounter mount it.
+	// Access the directory before reading the mount table, to trigger any automounter.
 	d := Destination{Place: p, realDir: place.RealPath(p.Dir), hasStore: place.HasStore(p.Dir)}
 	d.mounts = place.ReadMounts()
 	return d, nil
@@ -38,7 +38,8 @@ func Locate(text string) (Destination, error) {
 // IsNew reports whether the destination is a directory without a store.
 func (d Destination) IsNew() bool { return d.Dir != "" && !d.hasStore }
 
-// Mount returns the directory with the mount point of its file system. It is zero for a bucket, and for the root file system.
+// Mount returns the directory and its mount point. The result is zero for a bucket or a directory on the root
+// file system.
 func (d Destination) Mount() api.BackupDirectory {
 	point := d.mounts.PointOf(d.realDir)
 	if point == "" {
@@ -47,8 +48,9 @@ func (d Destination) Mount() api.BackupDirectory {
 	return api.BackupDirectory{Directory: d.realDir, MountPoint: point}
 }
 
-// Check refuses to begin a store on the disk of this machine in the place of a file system that is not mounted. former is where an earlier
-// backup went, or zero. A store that exists keeps working, so there the findings are only warnings.
+// Check returns an error if a new store would be created on the local disk because the expected file system
+// is not mounted. former is the previous backup's location, or zero. For an existing store such problems are
+// only warnings, so that it keeps working.
 func (d Destination) Check(former api.BackupDirectory) (warnings []string, _ error) {
 	if d.Dir == "" {
 		return nil, nil
@@ -89,8 +91,8 @@ func (d Destination) mountProblem(former api.BackupDirectory) string {
 	return fmt.Sprintf("this machine is configured to mount a file system at %s, which is not mounted, so a backup in %s goes to the underlying disk", point, d.Dir)
 }
 
-// CheckDestination is Locate and Check for a command, which prints the warnings. former is called only for a directory without a store,
-// and may be nil.
+// CheckDestination calls Locate and Check, and prints any warnings. former may be nil, and is called only for
+// a directory that has no store yet.
 func CheckDestination(f *kit.Factory, text string, former func() api.BackupDirectory) (Destination, error) {
 	d, err := Locate(text)
 	if err != nil {

@@ -8,7 +8,7 @@ import (
 	"github.com/tidaldb/tidal/daemon/backup/place"
 )
 
-// Parse returns the place that a command line names.
+// Parse parses a store argument, reporting mistakes as usage errors.
 func Parse(text string) (place.Place, error) {
 	p, err := place.Here("").Parse(text)
 	if mistake, ok := errors.AsType[*place.MistakeError](err); ok {
@@ -17,7 +17,7 @@ func Parse(text string) (place.Place, error) {
 	return p, err
 }
 
-// OpenRoot opens a directory or a bucket, with its files as they are kept.
+// OpenRoot opens a directory or bucket directly, without the encryption layer.
 func OpenRoot(text string) (backup.Store, error) {
 	p, err := Parse(text)
 	switch {

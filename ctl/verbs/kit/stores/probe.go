@@ -16,23 +16,23 @@ import (
 	"github.com/tidaldb/tidal/daemon/backup"
 )
 
-// cleanupTimeout bounds the removal of a probe, which also follows an interrupt.
+// cleanupTimeout limits the removal of a probe object, which runs even after an interrupt.
 const cleanupTimeout = 10 * time.Second
 
-// Access is what a command does to a store.
+// Access is the kind of access that a command needs to a store.
 type Access int
 
 const (
-	// WriteBackups is the access of a command that saves full backups.
+	// WriteBackups is needed to save full backups.
 	WriteBackups Access = iota
-	// WriteLog is the access of a command that saves full backups and the log.
+	// WriteLog is needed to save both full backups and the log.
 	WriteLog
-	// RemoveFiles is the access of a prune, which writes only its lock.
+	// RemoveFiles is needed to prune, which writes nothing but its lock.
 	RemoveFiles
 )
 
-// Probe returns why the store at place, which was opened as store, would refuse an access; nil: it would not. It tries each
-// directory that the command changes, since their permissions may differ, and leaves no file and no directory behind.
+// Probe returns an error if store, which was opened at place, does not permit access. It tests every
+// directory that the command would modify, since their permissions may differ, and leaves nothing behind.
 func Probe(ctx context.Context, place string, store backup.Store, access Access) error {
 	root, err := OpenRoot(place)
 	if err != nil {
@@ -48,7 +48,7 @@ func Probe(ctx context.Context, place string, store backup.Store, access Access)
 	}
 	text := "probe\n"
 	if access == RemoveFiles {
-		text = "" // A prune works on a full disk.
+		text = "" // Pruning must work on a full disk.
 	}
 	for _, dir := range dirs {
 		write := access != RemoveFiles || dir == "locks"
@@ -68,11 +68,12 @@ func Probe(ctx context.Context, place string, store backup.Store, access Access)
 	return nil
 }
 
-// probeName returns a name that no command takes for a file of a store.
+// probeName returns a name that cannot be mistaken for one of the store's files.
 func probeName() string { return ".probe-" + rand.Text() }
 
-// probe tries to write and to remove name, which does not exist. A locked bucket would keep an object forever, so the upload has
-// a wrong checksum: a bucket checks the permission first, and then discards the body.
+// probe tests write and delete permissions on name, which must not exist. A bucket with Object Lock would
+// retain a test object, so the upload deliberately has a bad checksum: S3 checks permissions first, and then
+// discards the body.
 func (b bucket) probe(ctx context.Context, name string, write, remove bool) error {
 	if write {
 		err := resume.Call(ctx, func(ctx context.Context) error { return b.PutDamaged(ctx, name) })
@@ -91,8 +92,8 @@ func (b bucket) probe(ctx context.Context, name string, write, remove bool) erro
 	return nil
 }
 
-// probeDir writes and removes a file with text in dir and in each directory in it. If dir does not exist and the command would create it,
-// the nearest directory above it is tried instead.
+// probeDir writes and removes a test file in dir and in each of the store's subdirectories there. If dir does
+// not exist and create is set, it tests the nearest existing ancestor instead.
 func probeDir(ctx context.Context, dir string, create bool, text string) error {
 	entries, err := os.ReadDir(dir)
 	if errors.Is(err, fs.ErrNotExist) {
@@ -121,7 +122,8 @@ func probeDir(ctx context.Context, dir string, create bool, text string) error {
 	return nil
 }
 
-// probeFile writes and removes a file with text in dir, which keeps its time of modification if this user may set that.
+// probeFile writes text to a test file in dir and removes it. It restores dir's modification time if
+// permitted.
 func probeFile(ctx context.Context, dir, text string) error {
 	before, err := os.Stat(dir)
 	if err != nil {

@@ -8,17 +8,18 @@ import (
 	"github.com/tidaldb/tidal/tui/viewmodel/checks"
 )
 
-// Grace is how long a command that shows the status waits for the store after the status has arrived.
+// Grace is how much longer a status command waits for the backup store once the cluster has responded.
 const Grace = time.Second
 
-// Reading is a Report that is made while a command asks the cluster.
+// Reading is a Report being built in the background while the command queries the cluster.
 type Reading struct {
 	place  string
 	done   chan struct{}
 	report checks.BackupsReport // valid once done is closed
 }
 
-// Read begins to read a store. The read ends with ctx or, if the server of a mounted directory is gone, with the process.
+// Read starts reading the store at place in the background. Cancelling ctx stops it, except on a hung network
+// mount, where it may block until the process exits.
 func Read(ctx context.Context, place string) *Reading {
 	r := &Reading{place: place, done: make(chan struct{})}
 	go func() {
@@ -28,7 +29,8 @@ func Read(ctx context.Context, place string) *Reading {
 	return r
 }
 
-// Within returns the backups of a cluster. They are Pending if the store is not read within limit.
+// Within waits up to limit for the report and returns the given cluster's backups. On timeout, the result has
+// Pending set.
 func (r *Reading) Within(limit time.Duration, cluster string) doctor.Backups {
 	select {
 	case <-r.done:

@@ -9,7 +9,8 @@ import (
 	"github.com/tidaldb/tidal/tui/viewmodel/checks"
 )
 
-// Report reads what doctor and the console show of a store. An error is part of the report. An empty place is no store.
+// Report summarizes the store at place for doctor and the console. Errors are recorded in the report. An
+// empty place means that no store is configured.
 func Report(ctx context.Context, place string) checks.BackupsReport {
 	report := checks.BackupsReport{Store: place, ReadAt: time.Now()}
 	if place == "" {
@@ -22,7 +23,7 @@ func Report(ctx context.Context, place string) checks.BackupsReport {
 		c, err = backup.Scan(ctx, store)
 	}
 	if err == nil {
-		report.ReadAt = time.Now() // The end of the log is compared with this time, and the descriptions may have taken long.
+		report.ReadAt = time.Now() // The log's age is measured from ReadAt, and the scan may have been slow.
 		segments, err = archive.List(ctx, store)
 	}
 	if err != nil {

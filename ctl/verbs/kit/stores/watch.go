@@ -20,13 +20,14 @@ import (
 )
 
 const (
-	// lookEvery is how often a Watch looks for the full backup and for the recipients.
+	// lookEvery is how often a Watch checks that the base backup and the recipients file still exist.
 	lookEvery = 20 * time.Second
-	// confirmWithin bounds the last listing of the store, for which a service manager is waiting.
+	// confirmWithin limits the final listing of the store, since a service manager is waiting for the process
+	// to exit.
 	confirmWithin = 15 * time.Second
 )
 
-// errReplaced reports that a follower cannot continue in the store that is now at its place.
+// errReplaced means that the store changed underneath the backup follower, which cannot continue.
 var errReplaced = errors.New("the backup store was emptied, moved or replaced")
 
 // Watch implements follow.Watch. It notices that a store was emptied, moved or replaced, with two requests for each segment and
@@ -36,24 +37,26 @@ type Watch struct {
 	store   backup.Store
 	reached func(time.Time)
 
-	mount   api.BackupDirectory // where a directory was at the first look
-	root    backup.Store        // nil until the first look
-	looked  time.Time           // zero: the place has never been listed
-	markers []string            // the files that named the recipients of an encrypted store at the last look
-	last    string              // the segment that the store has accepted last; empty: none is known
+	mount   api.BackupDirectory // the directory's mount point at the first check
+	root    backup.Store        // nil until the first check
+	looked  time.Time           // when the store was last listed, or zero
+	markers []string            // the recipients files seen at the last check
+	last    string              // the most recently stored segment, if known
 	changed bool                // a file has vanished, and Changed has not reported that yet
 }
 
-// NewWatch returns a Watch of a store that was opened at place. reached gets the latest moment that can be restored, or the zero
-// time if there is none.
+// NewWatch returns a Watch for store, which was opened at place. reached is called with the latest restorable
+// time, or with the zero time if there is none.
 func NewWatch(place string, store backup.Store, reached func(time.Time)) *Watch {
 	return &Watch{place: place, store: store, reached: reached}
 }
 
-// Stored implements follow.Watch. A store that was replaced at any time before s was written lacks the previous segment.
+// Stored implements follow.Watch. If the store was replaced at any point before s was written, the previous
+// segment will be missing.
 func (w *Watch) Stored(ctx context.Context, s archive.Segment, r archive.Range) {
 	if w.lostLast(ctx) {
-		// In the store of another cluster, the segment would look like the latest data. If it stays, a prune removes it.
+		// In another cluster's store, this segment would look like the latest data. If the removal fails, a
+		// prune cleans it up.
 		_ = w.store.Remove(ctx, s.Name())
 		return
 	}
@@ -86,7 +89,7 @@ func (w *Watch) Changed(ctx context.Context, base backup.Backup) (bool, error) {
 	return changed, nil
 }
 
-// Confirm implements follow.Watch. It finds the latest data as a restore does.
+// Confirm implements follow.Watch. It locates the latest data the same way a restore would.
 func (w *Watch) Confirm(ctx context.Context, r archive.Range) error {
 	ctx, cancel := context.WithTimeout(ctx, confirmWithin)
 	defer cancel()
@@ -114,7 +117,7 @@ func (w *Watch) restorable(ctx context.Context, r archive.Range) error {
 	return err
 }
 
-// has reports whether the description of b is among names, and the store has the first file of b.
+// has reports whether b's manifest is in names and b's first non-empty file is in the store.
 func (w *Watch) has(ctx context.Context, names []string, b backup.Backup) bool {
 	if !slices.ContainsFunc(names, func(name string) bool { return strings.Contains(name, b.ID) }) {
 		return false
@@ -123,7 +126,8 @@ func (w *Watch) has(ctx context.Context, names []string, b backup.Backup) bool {
 	return i < 0 || !w.lacks(ctx, func(kept backup.Store) (io.ReadCloser, error) { return backup.Stored(kept).Open(ctx, b.Files[i]) })
 }
 
-// lacks reports whether open finds that a file is missing. It gets the files as they are kept, since a follower has no identity.
+// lacks reports whether open fails because a file is missing. open is given the raw store, since the follower
+// has no identity to decrypt with.
 func (w *Watch) lacks(ctx context.Context, open func(kept backup.Store) (io.ReadCloser, error)) bool {
 	kept, err := backup.Beneath(ctx, w.store)
 	if err != nil {
@@ -137,9 +141,11 @@ func (w *Watch) lacks(ctx context.Context, open func(kept backup.Store) (io.Read
 	return missing || errors.Is(err, fs.ErrNotExist)
 }
 
-// look returns the names of the descriptions and of the files that name the recipients. The error is fatal if the bucket or the
-// directory can no longer exist, or if an encrypted store has lost its recipients: the open store has read them only once, and
-// would go on writing files that no command finds. A plain store notices by itself that it has become encrypted.
+// look lists the backup manifests and recipients files.
+//
+// It returns a fatal error if the bucket or directory is gone for good, or if an encrypted store has lost its
+// recipients file. The open store reads that file only once, and would keep writing files that no command can
+// find. An unencrypted store detects on its own that it has become encrypted.
 func (w *Watch) look(ctx context.Context) ([]string, error) {
 	if err := w.checkMount(); err != nil {
 		return nil, &follow.FatalError{Err: err}
@@ -161,7 +167,8 @@ func (w *Watch) look(ctx context.Context) ([]string, error) {
 	return names, nil
 }
 
-// checkMount returns an error if the file system of a directory was unmounted, so that the follower would begin a store on the disk below it.
+// checkMount returns an error if the store's file system was unmounted, in which case the follower would
+// start a new store on the underlying disk.
 func (w *Watch) checkMount() error {
 	d, err := Locate(w.place)
 	if err != nil {
@@ -170,7 +177,7 @@ func (w *Watch) checkMount() error {
 	if w.looked.IsZero() {
 		w.mount = d.Mount()
 	}
-	_, err = d.Check(w.mount) // The command has printed the warnings at its start.
+	_, err = d.Check(w.mount) // The warnings were already printed at startup.
 	return err
 }
 
@@ -182,7 +189,8 @@ func (w *Watch) list(ctx context.Context) (names []string, err error) {
 		}
 		w.root = root
 	}
-	// A new store gets its recipients before the first look, so that there is no time in which their loss would go unnoticed.
+	// Write a new store's recipients before the first check, so that there is no window in which their loss
+	// would go unnoticed.
 	if e, ok := w.store.(backup.Encrypting); ok && w.looked.IsZero() {
 		if err := e.Prepare(ctx, true); err != nil {
 			return nil, err
