@@ -8,7 +8,8 @@ import (
 	"github.com/tidaldb/tidal/daemon/entity"
 )
 
-// alias gives the item of r an alias, unless it has one, or a number that records of interactions can hold.
+// alias assigns an alias to r's item, unless it already has one or has a number that fits in interaction
+// records.
 func (t *txn) alias(r *cachedRow) error {
 	if r.row.Alias != 0 || r.row.Number != 0 && r.row.Number < entity.FirstAlias {
 		return nil
@@ -25,7 +26,7 @@ func (t *txn) alias(r *cachedRow) error {
 	return nil
 }
 
-// aliasPair returns the value of the count or of a block, to be changed in place.
+// aliasPair returns the batch's mutable copy of the alias counter or alias block stored under key.
 func (t *txn) aliasPair(key []byte, size int) ([]byte, error) {
 	if value, ok := t.aliases.get(string(key)); ok {
 		return value, nil
@@ -43,7 +44,7 @@ func (t *txn) aliasPair(key []byte, size int) ([]byte, error) {
 	return value, nil
 }
 
-// bind makes an alias stand for the item with this number; 0: for none.
+// bind maps alias to the item with the given number, or unmaps it if number is 0.
 func (t *txn) bind(c entity.CollectionID, alias, number uint32) error {
 	block, offset := entity.AliasPlace(alias)
 	numbers, err := t.aliasPair(entity.AliasBlockKey(c, block), entity.AliasBlockBytes)
@@ -53,7 +54,7 @@ func (t *txn) bind(c entity.CollectionID, alias, number uint32) error {
 	return err
 }
 
-// commitAliases writes what follows from the aliases and numbers of the changed rows. REQUIRES: rerank was not called yet.
+// commitAliases writes the alias mappings for the changed rows. REQUIRES: rerank has not been called yet.
 func (t *txn) commitAliases() error {
 	for _, r := range t.dirty {
 		c, was, is := r.key.collection, r.alias, r.row.Alias

@@ -10,10 +10,10 @@ import (
 	"github.com/tidaldb/tidal/daemon/text"
 )
 
-// analysis returns the version of the analysis that the log has come to.
+// analysis returns the latest analyzer version that the log supports.
 func (m *Machine) analysis() text.Version { return latestAnalysis(m.features) }
 
-// latestAnalysis returns the version of the analysis for the new collections of a log with some features.
+// latestAnalysis returns the analyzer version that new collections get when features are active.
 func latestAnalysis(features ident.Capabilities) text.Version {
 	switch {
 	case features.Has(ident.CapProse):
@@ -26,8 +26,8 @@ func latestAnalysis(features ident.Capabilities) text.Version {
 	return text.Version1
 }
 
-// upgradeAnalysis moves collections after the log has added to the features before. Copies of shards see the change in the schemas that
-// they follow.
+// upgradeAnalysis upgrades collections' analyzer versions after new capabilities are activated. before is the
+// previous set of capabilities. Shard replicas pick up the change from the schemas.
 func (t *txn) upgradeAnalysis(before ident.Capabilities) {
 	for _, name := range slices.Sorted(maps.Keys(t.m.collections)) {
 		c := t.m.collections[name]
@@ -40,19 +40,20 @@ func (t *txn) upgradeAnalysis(before ident.Capabilities) {
 	}
 }
 
-// upgradedAnalysis returns the version of the analysis that a collection has after a change of the features. x is its index, or nil.
+// upgradedAnalysis returns the analyzer version that c should have when the capabilities change from before
+// to now. x is its index, or nil.
 func upgradedAnalysis(c *entity.Collection, x *index, before, now ident.Capabilities) text.Version {
 	latest := latestAnalysis(now)
 	isEmpty := !c.Sharded && !x.hasItems()
 	if !now.Has(ident.CapAnalyses) {
-		// Members of earlier releases apply the same log, and move these collections.
+		// Earlier releases apply the same log and upgrade these collections, so this must match them.
 		if c.Analysis == text.Version1 || isEmpty {
 			return max(c.Analysis, latest)
 		}
 		return c.Analysis
 	}
 
-	// The bootstrap has created the default collection before the log could say which versions it knows.
+	// The default collection is created at bootstrap, before any capability is active.
 	isUntouched := c.Version == 1 && x == nil
 	wasOnlyVersion := latestAnalysis(before) == text.Version1
 	switch {
@@ -60,17 +61,17 @@ func upgradedAnalysis(c *entity.Collection, x *index, before, now ident.Capabili
 		return c.Analysis
 	case isUntouched, wasOnlyVersion && isEmpty:
 		return latest
-	case wasOnlyVersion: // Version 2 finds all that version 1 has found.
+	case wasOnlyVersion: // Version 2 matches everything that version 1 did.
 		return text.Version2
 	}
 	return c.Analysis
 }
 
-// hasItems reports whether an index, which may be nil, has or awaits any item.
+// hasItems reports whether x contains any indexed or pending items. x may be nil.
 func (x *index) hasItems() bool { return x != nil && uint64(x.Items)+x.Unindexed() > 0 }
 
-// analyseAgain begins a walk through a collection that has items, if their terms differ from those with its former schema. Until the walk
-// reaches an item, that is found by its former terms.
+// analyseAgain starts reindexing a non-empty collection if the change from schema was affects its terms.
+// Until an item is reindexed, it is still found by its old terms.
 func (t *txn) analyseAgain(was *entity.Schema, now *entity.Collection) {
 	if was.AnalysesAlike(&now.Schema) || !t.m.indexes[now.ID].hasItems() {
 		return
@@ -87,8 +88,8 @@ func (t *txn) analyseAgain(was *entity.Schema, now *entity.Collection) {
 	x.Former = strings.Join(slices.Compact(former), " ")
 }
 
-// notesFormerLanguages reports whether the index of c may list its former languages. Members of earlier releases may read that record, or
-// compare it with their own.
+// notesFormerLanguages reports whether c's index record may list its previous languages. It must not while
+// earlier releases may read that record or compare it with their own.
 func (t *txn) notesFormerLanguages(c *entity.Collection) bool {
 	if c.Analysis != text.Version2 {
 		return c.Analysis >= text.Version3

@@ -7,8 +7,8 @@ import (
 	"github.com/tidaldb/tidal/daemon/vector"
 )
 
-// replaceCentres stores the centres of a collection's embeddings. Readers derive the lists from them, so neither this record nor
-// a later embedding costs apply any work on lists.
+// replaceCentres stores the IVF centroids for a collection's embeddings. Readers build the inverted lists
+// from them, so the apply path never has to maintain the lists.
 func (w *writer) replaceCentres(x command.Centres) done {
 	c, refused := w.collection(x.Collection)
 	switch {

@@ -14,7 +14,7 @@ import (
 // convertRetry is how long the conversion pauses while the disk is short of space.
 const convertRetry = 10 * time.Second
 
-// loadColumns loads the writer of the columns, which deletes those of an earlier release that it cannot use.
+// loadColumns loads the column writer, which deletes any incompatible columns left by an earlier release.
 func (m *Machine) loadColumns() (err error) {
 	indexes := map[entity.CollectionID]entity.Index{}
 	for c, x := range m.indexes {
@@ -24,8 +24,9 @@ func (m *Machine) loadColumns() (err error) {
 	return err
 }
 
-// ConvertInBackground stores the columns of the items that an earlier release has written, until they are complete or the store is
-// closed. Each member does that at its own pace, between its entries. An error makes the next call of Apply fail.
+// ConvertInBackground backfills the columns for items written by an earlier release, until they are complete
+// or the store is closed. Each member does this at its own pace, between log entries. An error makes the next
+// Apply call fail.
 func (m *Machine) ConvertInBackground() {
 	view := m.store.NewView()
 	tasks := view.Tasks()
@@ -51,8 +52,8 @@ func (m *Machine) unconverted() (c entity.CollectionID, block uint32, ok bool) {
 	return c, block, ok && m.failed == nil
 }
 
-// Convert is one step of ConvertInBackground, with a view that is newer than the step before it. It reports whether another step should
-// follow. It may be called while another goroutine applies entries, which only waits for the commit.
+// Convert performs one step of ConvertInBackground, and reports whether another should follow. view must be
+// newer than the previous step. It can run concurrently with Apply, which it only blocks while committing.
 func (m *Machine) Convert(view *state.View) (more bool) {
 	c, block, ok := m.unconverted()
 	if !ok {

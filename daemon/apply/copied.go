@@ -40,8 +40,9 @@ func (w *writer) interaction(i command.Interaction) (done, error) {
 	return done{}, nil
 }
 
-// storeInteraction is interaction for an accepted record. The generations advance only as far as those of the other cluster had,
-// so that a copy of a quiet collection does not forget what its source still knows.
+// storeInteraction stores a copied interaction that has been accepted. Generations only advance as far as
+// they had on the source cluster, so that a copy of an idle collection does not expire history that the
+// source still has.
 func (w *writer) storeInteraction(c *entity.Collection, i command.Interaction) (done, error) {
 	r, err := w.row(c.ID, i.Item)
 	if err != nil {
@@ -72,7 +73,8 @@ func (w *writer) storeInteraction(c *entity.Collection, i command.Interaction) (
 	return done{}, w.remind(c, userKey{c.ID, generation, i.User}, x)
 }
 
-// adoptSalt makes salt, which is not zero, that of the cluster. It reports false if the cluster has another one.
+// adoptSalt sets the cluster's salt to the non-zero salt if it has none. It returns false if the cluster has
+// a different one.
 func (t *txn) adoptSalt(salt entity.Salt) bool {
 	if t.m.interactions.salt == (entity.Salt{}) {
 		t.m.interactions.salt = salt
@@ -81,7 +83,7 @@ func (t *txn) adoptSalt(salt entity.Salt) bool {
 	return t.m.interactions.salt == salt
 }
 
-// adoptFact stores a fact that has travelled with the data of a collection.
+// adoptFact stores deduplication state that was copied along with a collection.
 func (w *writer) adoptFact(a command.Carried) (done, error) {
 	c, refused := w.collection(a.Collection)
 	if refused != nil {

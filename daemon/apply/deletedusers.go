@@ -10,10 +10,10 @@ import (
 	"github.com/tidaldb/tidal/daemon/state"
 )
 
-// deletedUsers summarizes the tombstones of users, so that few writes have to read one.
+// deletedUsers summarizes the user tombstones, so that most writes do not have to read one.
 type deletedUsers struct {
 	count  uint64
-	latest ident.Stamp // of all deletions
+	latest ident.Stamp // time of the most recent deletion
 	filter *hashFilter
 }
 
@@ -30,7 +30,8 @@ func (m *Machine) loadDeletedUsers(view *state.View) error {
 	})
 }
 
-// tombstone returns the tombstone of a user, with the changes of the batch. It is zero if the user was never deleted.
+// tombstone returns user's tombstone, including uncommitted changes. It is zero if the user was never
+// deleted.
 func (t *txn) tombstone(user entity.User) (entity.DeletedUser, error) {
 	if pending, ok := t.tombstones.get(user); ok {
 		return pending, nil
@@ -43,13 +44,14 @@ func (t *txn) tombstone(user entity.User) (entity.DeletedUser, error) {
 	return entity.DecodeDeletedUser(record)
 }
 
-// buryUser leaves the tombstone of a user who is deleted in c, if the log allows that.
+// buryUser writes a tombstone for a user deleted from c, if the "applied" capability is active.
 func (w *writer) buryUser(c *entity.Collection, d command.DeleteUser) error {
 	if !w.m.features.Has(ident.CapApplied) {
 		return nil
 	}
 
-	// A deletion that is copied or replayed keeps its time, so that the writes that followed it are not taken for earlier ones.
+	// A copied or replayed deletion keeps its original time, so that later writes are not mistaken for
+	// earlier ones.
 	stamp := w.stamp
 	if made := w.madeAt(d.At); made < stamp {
 		stamp = ident.MakeStamp(made.Millis())
@@ -58,8 +60,8 @@ func (w *writer) buryUser(c *entity.Collection, d command.DeleteUser) error {
 	return w.recordDeletion(c, command.DeletedUser{Salt: salt, User: salt.User(d.User), Stamp: stamp, Everywhere: d.Everywhere})
 }
 
-// recordDeletion adds a deletion in c to the tombstone of its user. The stamp is limited to that of the entry, in case the clock
-// of another cluster was ahead.
+// recordDeletion adds a deletion from c to the user's tombstone. Its stamp is capped at the entry's, in case
+// the source cluster's clock was ahead.
 func (w *writer) recordDeletion(c *entity.Collection, d command.DeletedUser) error {
 	tombstone, err := w.tombstone(d.User)
 	if err != nil {
@@ -81,8 +83,9 @@ func (w *writer) recordDeletion(c *entity.Collection, d command.DeletedUser) err
 	return nil
 }
 
-// madeAt returns a stamp by which the current record is known to have existed. at is its own time in Unix milliseconds, or 0.
-// If nothing is known, the record follows all that the log has before it, and the result is the highest stamp.
+// madeAt returns an upper bound on when the current record was created. at is the record's own time in Unix
+// milliseconds, or 0. With no information, the record is treated as newer than everything before it in the
+// log, and madeAt returns the maximum stamp.
 func (w *writer) madeAt(at int64) ident.Stamp {
 	made := ident.Stamp(math.MaxUint64)
 	if !w.origin.IsZero() {
@@ -101,7 +104,8 @@ func (w *writer) madeAt(at int64) ident.Stamp {
 	return made
 }
 
-// predatesDeletion reports whether the current record was made before its user was deleted in c. at is as for madeAt.
+// predatesDeletion reports whether the current record was created before user was deleted from c. at is the
+// record's own time in Unix milliseconds, or 0.
 func (w *writer) predatesDeletion(c *entity.Collection, user string, at int64) (bool, error) {
 	made := w.madeAt(at)
 	if user == "" || made > w.m.deletedUsers.latest {
@@ -110,8 +114,8 @@ func (w *writer) predatesDeletion(c *entity.Collection, user string, at int64) (
 	return w.deletedSince(c, made, w.m.interactions.salt.TombstoneHashes(user)...)
 }
 
-// deletedSince reports whether the user with one of these hashes was deleted in c at or after a stamp. The current entry has then
-// brought the user into the log again, so it is erased as the deletion was.
+// deletedSince reports whether the user with any of the given hashes was deleted from c at or after made. If
+// so, the current entry has put that user's data back in the log, so the entry is scheduled for erasure too.
 func (w *writer) deletedSince(c *entity.Collection, made ident.Stamp, hashes ...entity.User) (bool, error) {
 	for _, hash := range hashes {
 		tombstone, err := w.tombstone(hash)

@@ -15,13 +15,13 @@ import (
 const (
 	// SweepKeysPerItem is how many keys a sweep removes in about the time that it takes to index an item.
 	SweepKeysPerItem = 64
-	// maxSweepKeys bounds a step of a sweep, whatever its record says.
+	// maxSweepKeys caps a sweep step, regardless of the number in its record.
 	maxSweepKeys = StepItems * SweepKeysPerItem
-	// sweepKeyBytes is the average size of the pairs above which a step ends earlier.
+	// sweepKeyBytes is the byte budget per key. A step with larger values ends early.
 	sweepKeyBytes = 256
 )
 
-// deleteCollection frees the name of a collection. Sweeps remove its keys.
+// deleteCollection frees a collection's name. Its keys are garbage-collected by later sweeps.
 func (w *writer) deleteCollection(d command.DeleteCollection) done {
 	c, exists := w.m.collections[d.Name]
 	if !exists {
@@ -107,7 +107,8 @@ func Sweeps(view *state.View) (int, error) {
 	return len(all), err
 }
 
-// sweep removes up to most keys of the deleted collection with the lowest id. REQUIRES: the batch has no change of a deleted collection.
+// sweep removes up to most keys from the deleted collection with the lowest id. REQUIRES: the batch contains
+// no changes to a deleted collection.
 func (t *txn) sweep(most uint64) (err error) {
 	view := t.m.store.NewView()
 	it := view.Iter(entity.SweepBounds())
@@ -139,8 +140,8 @@ func (t *txn) sweep(most uint64) (err error) {
 	return nil
 }
 
-// dropDerived removes the keys of a collection that need not be read, and the records that describe them. They go together, because a
-// scrub compares them with each other.
+// dropDerived removes a collection's derived keys, which can be dropped without reading them, and the records
+// that describe them. They must be removed together, because a scrub compares them with each other.
 func (t *txn) dropDerived(id entity.CollectionID) error {
 	for _, r := range entity.DerivedRanges(id) {
 		t.batch.DeleteRange(r.Lower, r.Upper)
@@ -158,8 +159,9 @@ func (t *txn) dropDerived(id entity.CollectionID) error {
 	return nil
 }
 
-// dropPrimary removes pairs of a collection from the key from on, and returns the first key that is left; nil: there is none. It reads
-// each pair, because the digest has its sum.
+// dropPrimary removes a collection's primary data starting at from, until the allowance runs out. It returns
+// the first remaining key, or nil if none remains. Each value has to be read so that it can be subtracted
+// from the digest.
 func (t *txn) dropPrimary(view *state.View, id entity.CollectionID, from []byte, left allowance) (next []byte, err error) {
 	for _, r := range entity.PrimaryRanges(id) {
 		if bytes.Compare(from, r.Upper) >= 0 {
@@ -193,8 +195,9 @@ func (t *txn) dropPrimary(view *state.View, id entity.CollectionID, from []byte,
 	return next, nil
 }
 
-// LoadShardSchemas is LoadSchemas for copies of shards, which apply entries later than the replicated state does. It has the last
-// collection of each name even if that is deleted, and the earlier ones through Collection.Former.
+// LoadShardSchemas is like LoadSchemas, but for shard replicas, which lag behind the replicated state. The
+// result contains the latest collection with each name even if it has been deleted, and links to earlier ones
+// through Collection.Former.
 func LoadShardSchemas(view *state.View) (Schemas, error) {
 	live, err := LoadSchemas(view)
 	if err != nil {
@@ -222,7 +225,8 @@ func LoadShardSchemas(view *state.View) (Schemas, error) {
 	return all, nil
 }
 
-// at returns the collection that a name stands for in an accepted record at a place of the log; nil: there is none.
+// at returns the collection that name refers to in an accepted record at log position p, or nil if there is
+// none.
 func (s Schemas) at(name string, p entity.Place) *entity.Collection {
 	c := s[name]
 	for c != nil && c.Former != nil && !p.After(c.Former.Deleted) {
@@ -231,7 +235,8 @@ func (s Schemas) at(name string, p entity.Place) *entity.Collection {
 	return c
 }
 
-// nextSharded returns the first sharded collection of a name that is not deleted before a place of the log; nil: there is none.
+// nextSharded returns the earliest sharded collection called name that was not deleted before log position p,
+// or nil if there is none.
 func (s Schemas) nextSharded(name string, p entity.Place) (first *entity.Collection) {
 	for c := s[name]; c != nil && (c.Deleted == entity.Place{} || !p.After(c.Deleted)); c = c.Former {
 		if c.Sharded {

@@ -10,9 +10,9 @@ import (
 )
 
 const (
-	// A filter grows by filterGrowth once its blocks have more than blockKeys keys each, at which it lets about 0.1 % of the absent keys
-	// pass. Each of those costs as much as five keyed signals. At maxFilterBlocks, which is 32 MiB for 17 million keys, it stops growing
-	// and gradually lets more pass.
+	// A filter grows by filterGrowth once it has more than blockKeys keys per block, where its false positive
+	// rate is about 0.1%. Each false positive costs as much as five keyed signals. At maxFilterBlocks, which
+	// is 32 MiB for 17 million keys, it stops growing and the rate gradually rises.
 	blockKeys       = 32
 	filterGrowth    = 8
 	minFilterBlocks = 1 << 7
@@ -31,7 +31,7 @@ type hashFilter struct {
 	prefix, upper []byte // the bounds of the range
 
 	blocks  [][8]uint64 // A block is one cache line.
-	unread  []byte      // the first key that the filter may lack; nil: it is complete
+	unread  []byte      // the first key not loaded yet, or nil once the filter is complete
 	lookups int
 }
 
@@ -60,7 +60,7 @@ func (f *hashFilter) get(store *state.Store, hash [16]byte, keys uint64) (value 
 	return store.Get(slices.Concat(f.prefix, hash[:]))
 }
 
-// grow begins again with more blocks if the filter is too small for this number of keys.
+// grow replaces the filter with a larger, empty one if it is too small for the given number of keys.
 func (f *hashFilter) grow(keys uint64) {
 	size := max(len(f.blocks), minFilterBlocks)
 	for size < maxFilterBlocks && keys > uint64(size)*blockKeys {
@@ -72,7 +72,7 @@ func (f *hashFilter) grow(keys uint64) {
 	}
 }
 
-// fill adds the next keys of the store.
+// fill loads up to fillKeys more keys from store.
 func (f *hashFilter) fill(store *state.Store) (err error) {
 	view := store.NewView()
 	defer closing.Into(&err, view)
@@ -94,7 +94,8 @@ func (f *hashFilter) fill(store *state.Store) (err error) {
 	return it.Error()
 }
 
-// add records a key. REQUIRES: the store has the key before the next call of get, which may rebuild the filter from the store.
+// add records a key. REQUIRES: the key is committed before the next call to get, which may rebuild the filter
+// from the store.
 func (f *hashFilter) add(hash [16]byte) {
 	if f.blocks == nil {
 		return
@@ -120,7 +121,8 @@ func (f *hashFilter) mayHave(hash [16]byte) bool {
 func (f *hashFilter) place(hash [16]byte) (block *[8]uint64, bits [8]byte) {
 	index := uint64(binary.BigEndian.Uint32(hash[:])) * uint64(len(f.blocks)) >> 32
 
-	// The keys of one sender's signals begin alike, see command.OnceKey, and would saturate a single block.
+	// One sender's signal keys share a prefix (see command.OnceKey), and would otherwise saturate a single
+	// block.
 	index ^= uint64(hash[14]^hash[15]) % minFilterBlocks
 
 	return &f.blocks[index], [8]byte(hash[8:])

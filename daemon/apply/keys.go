@@ -13,18 +13,20 @@ import (
 // keyUse is one use of an idempotency key.
 type keyUse struct {
 	command.Key
-	others  []command.Key        // the same use with other secrets of the client
+	others  []command.Key        // the same key under the client's other secrets
 	named   []*entity.Collection // the existing collections that the request writes to
 	isFence bool                 // only set if there are others
 
-	// recall sets the other fields. It replaces Key with one of others if the request came with that secret first.
-	stored   *receipt        // nil: the state has none
-	earlier  *entity.Receipt // of an earlier use for the same request; nil: there was none
-	repeated bool            // all named collections have the request already
+	// recall sets the remaining fields. It replaces Key with one of others if the request was first sent with
+	// that secret.
+	stored   *receipt        // nil if the key has no receipt
+	earlier  *entity.Receipt // the receipt from an earlier attempt of the same request, or nil
+	repeated bool            // whether all named collections have already applied the request
 	denied   *command.Refusal
 }
 
-// keyedWrite applies a write to the collections that do not have it yet. If all have it, it returns the earlier outcome.
+// keyedWrite applies a write to the collections that have not applied it yet. If they all have, it returns
+// the original outcome.
 func (w *writer) keyedWrite(key command.Key, records command.Records) (command.Outcome, error) {
 	use := keyUse{Key: key, others: records.OtherWriteKeys()}
 	use.isFence = len(use.others) > 0 && w.isFence(records)
@@ -57,7 +59,8 @@ func (w *writer) keyedWrite(key command.Key, records command.Records) (command.O
 	return out, nil
 }
 
-// nextRecord applies record n of a write, unless the key of the write or its own shows that its collection has it already.
+// nextRecord applies record n of a write, unless its own idempotency key or the write's shows that it is a
+// duplicate.
 func (w *writer) nextRecord(n int, records *command.Records) (done, error) {
 	if w.replaying != nil {
 		if c := w.collectionOf(*records); c == nil || w.replaying.Covers(c) {
@@ -78,8 +81,9 @@ func (w *writer) nextRecord(n int, records *command.Records) (done, error) {
 	}
 }
 
-// copiedRecord applies a record that another cluster has received with an idempotency key, unless a client has sent its request here
-// too. A carried receipt does not count, because it precedes the records of its own request.
+// copiedRecord applies a record that another cluster received with an idempotency key, unless a client has
+// also sent the same request to this cluster. Copied receipts are ignored, because they arrive before the
+// records that they belong to.
 func (w *writer) copiedRecord(hash [16]byte, records *command.Records) (done, error) {
 	stored, err := w.find(hash)
 	if err != nil {
@@ -97,7 +101,7 @@ func (w *writer) copiedRecord(hash [16]byte, records *command.Records) (done, er
 	return w.record(records)
 }
 
-// keyedRecord applies a record, or returns its earlier result if its collection has it already.
+// keyedRecord applies a record, or returns its original result if its collection has already applied it.
 func (w *writer) keyedRecord(key command.Key, records *command.Records) (done, error) {
 	use := keyUse{Key: key, others: records.OtherKeys()}
 	use.name(w.collectionOf(*records))
@@ -128,7 +132,8 @@ func (w *writer) keyedRecord(key command.Key, records *command.Records) (done, e
 	return d, nil
 }
 
-// repeat skips the current record, and returns the result in a receipt, with the element of Refused at index refusal if that exists.
+// repeat skips the current record as a duplicate, and returns the result stored in earlier. The result
+// includes earlier.Refused[refusal] if that index is valid.
 func (w *writer) repeat(records *command.Records, earlier *entity.Receipt, refusal int) done {
 	w.count(records.CurrentChanges(), false)
 	d := done{created: earlier.Created, first: earlier.ID}
@@ -186,8 +191,9 @@ func (m *Machine) orphaned(r *entity.Receipt) bool {
 	return len(r.Scopes) > 0
 }
 
-// checkKeyLimit refuses a new key where the releases without the capability applied do, which may still take part. An operation of
-// an outbox is not refused, because its client has the acknowledgement.
+// checkKeyLimit enforces the idempotency key limit until the "applied" capability is active, because earlier
+// releases may be applying the same log. Outbox operations are exempt, because they have already been
+// acknowledged.
 func (w *writer) checkKeyLimit() *command.Refusal {
 	limited := !w.m.features.Has(ident.CapApplied) && w.origin.IsZero()
 	kept := w.m.receipts.Now + w.m.receipts.Earlier
@@ -216,7 +222,7 @@ func (w *writer) remember(use *keyUse, created bool, refused []entity.Refusal) {
 	w.putReceipt(receiptID{w.m.receipts.Period, use.Hash}, r, use.stored)
 }
 
-// adoptKey stores a receipt that has travelled with the data of c.
+// adoptKey stores a receipt that was copied along with c.
 func (w *writer) adoptKey(c *entity.Collection, key command.UsedKey) (done, error) {
 	id := receiptID{min(key.Period, w.m.receipts.Period), key.Hash}
 	if id.period+1 < w.m.receipts.Period {

@@ -14,35 +14,36 @@ import (
 )
 
 const (
-	// lookaheadItems is the number of pending items from which their terms are found ahead of the index records.
+	// lookaheadItems is the minimum number of pending items for which lookahead is used.
 	lookaheadItems = 8192
-	// lookaheadLots is how many lots there are at a time: one is used while the next one is made.
+	// lookaheadLots is the number of lots in memory: one is consumed while the next is built.
 	lookaheadLots = 2
-	// usualTermsBytes is the size of the terms of an item that is assumed until a lot has shown theirs.
+	// usualTermsBytes is the assumed size of an item's terms until a lot has been measured.
 	usualTermsBytes = 1024
-	// analysedBytes is the memory of an analysed item besides its terms.
+	// analysedBytes is an analysed item's memory overhead, excluding its terms.
 	analysedBytes = 64
 )
 
-// lookahead finds the terms of pending items on another core, before the index records reach them.
+// lookahead tokenizes pending items on another core, before the index records reach them.
 //
-// Items are indexed by their numbers, and stored by their ids, so reading them is a quarter of all that indexing costs. A lot has tens of
-// thousands of items, which a task reads in the order of their ids. Like any cache, it decides only how fast a member is: an item that no
-// lot has, or that has changed since, is read as ever.
+// Items are indexed in number order but stored in id order, so the random reads account for a quarter of the
+// indexing cost. A background task instead reads a batch (a lot) of tens of thousands of items in id order.
+// Like any cache, this only affects speed: an item that is not in a lot, or that has changed since, is read
+// as usual.
 //
-// It serves one collection at a time, and is owned by the goroutine of the Machine.
+// It serves one collection at a time, and is owned by the Machine's goroutine.
 type lookahead struct {
-	schema     entity.Collection // with which the lots are analysed
+	schema     entity.Collection // the schema that the lots are analysed with
 	lots       []*lot            // by ascending numbers
-	termsBytes int               // of an average item
+	termsBytes int               // average size of an item's terms
 }
 
-// lot has the terms of the items that were pending in a range of numbers.
+// lot holds the terms of the pending items with numbers in [from, to).
 type lot struct {
 	from, to uint32
 	changed  text.Set // by number − from: the items that were written since the task was started
 
-	items     atomic.Pointer[[]analysed] // by ascending number; nil: the task has not finished
+	items     atomic.Pointer[[]analysed] // sorted by number; nil until the task finishes
 	abandoned atomic.Bool
 }
 
@@ -53,7 +54,8 @@ type analysed struct {
 	terms      []byte
 }
 
-// advance prepares the lots for a step that begins at the item number next. REQUIRES: the store has all changes of items so far.
+// advance prepares the lots for an indexing step that starts at item number next. REQUIRES: all item changes
+// so far are committed.
 func (l *lookahead) advance(store *state.Store, tasks state.Tasks, c *entity.Collection, x *index, next uint32) {
 	if len(l.lots) > 0 && l.schema.ID != c.ID {
 		return
@@ -68,11 +70,11 @@ func (l *lookahead) advance(store *state.Store, tasks state.Tasks, c *entity.Col
 		return
 	}
 
-	// Pending items are as dense in a lot as among all remaining numbers, as far as anyone knows.
+	// Assume that pending items are evenly spread over the remaining numbers.
 	memory := store.LayerBytes()
 	items := uint64(memory / (cmp.Or(l.termsBytes, usualTermsBytes) + analysedBytes))
 	span := max(items*uint64(x.Next-next)/uint64(x.Pending), 1)
-	from := uint64(next) + min(span, lookaheadItems)/2 // The records do not wait for the first lot, and will have come so far by then.
+	from := uint64(next) + min(span, lookaheadItems)/2 // Indexing does not wait for the first lot, so skip what it will have done by then.
 	if len(l.lots) > 0 {
 		from = uint64(l.lots[len(l.lots)-1].to)
 	}
@@ -102,14 +104,14 @@ func (l *lookahead) drop(n int) {
 	l.lots = slices.Delete(l.lots, 0, n)
 }
 
-// release drops all lots unless their collection still has pending items. indexes are those of the Machine.
+// release drops all lots unless their collection still has pending items according to indexes.
 func (l *lookahead) release(indexes map[entity.CollectionID]*index) {
 	if x := indexes[l.schema.ID]; x == nil || x.Pending == 0 {
 		l.drop(len(l.lots))
 	}
 }
 
-// lotOf returns the lot whose range has an item, or nil.
+// lotOf returns the lot whose range contains item, or nil.
 func (l *lookahead) lotOf(item numbered) *lot {
 	for _, candidate := range l.lots {
 		if item.collection == l.schema.ID && candidate.from <= item.number && item.number < candidate.to {
@@ -126,7 +128,7 @@ func (l *lookahead) noteWrite(item numbered) {
 	}
 }
 
-// find returns the present terms of an item, if a lot has them. REQUIRES: advance was called for the step.
+// find returns item's terms if a lot has an up-to-date copy. REQUIRES: advance was called for this step.
 func (l *lookahead) find(item numbered) (_ analysed, found bool) {
 	having := l.lotOf(item)
 	if having == nil || having.changed.Has(item.number-having.from) {
@@ -144,8 +146,8 @@ func (l *lookahead) find(item numbered) (_ analysed, found bool) {
 	return (*items)[at], true
 }
 
-// analyse is the task of a lot. It ends early once the terms take so many bytes. After an error the lot stays empty, and the index
-// records meet the same error.
+// analyse fills the lot, stopping early once it has used memory bytes. On error the lot stays empty, and
+// indexing later runs into the same error.
 func (lot *lot) analyse(view *state.View, c *entity.Collection, memory int) {
 	pending, err := lot.pendingIn(view, c.ID, memory/analysedBytes)
 	if err != nil {
@@ -182,7 +184,7 @@ type namedItem struct {
 	number uint32
 }
 
-// pendingIn returns the first pending items of the lot that exist, at most so many.
+// pendingIn returns up to most pending items in the lot's range, skipping deleted ones.
 func (lot *lot) pendingIn(view *state.View, c entity.CollectionID, most int) (all []namedItem, err error) {
 	pending := view.Iter(entity.AppendPendingKey(nil, c, lot.from), entity.AppendPendingKey(nil, c, lot.to))
 	numbers := view.Iter(entity.NumberBounds(c))

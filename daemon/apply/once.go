@@ -10,24 +10,26 @@ import (
 	"github.com/tidaldb/tidal/daemon/ident"
 )
 
-// The signal of a token counts once in the totals while the receipt of its command.OnceKey is kept. The history of the user cannot
-// replace that receipt: it has one meaning for each item instead of each type, some collections store none, and that of a sharded
-// collection is not in the replicated state, which decides for change feeds and copies of shards.
+// A token's signal is counted once in the totals for as long as the receipt for its command.OnceKey is kept.
+// The user's history cannot replace that receipt, for three reasons. It stores one meaning per item rather
+// than one per signal type, and some collections do not store it at all. For sharded collections it is also
+// outside the replicated state, which determines what change feeds and shard replicas receive.
 
-// countsOnce reports whether the key or the receipt with this body is that of a token's signal.
+// countsOnce reports whether a key or receipt with the given body belongs to a token's signal.
 func (m *Machine) countsOnce(body [16]byte) bool {
 	return command.IsOnceBody(body) && m.features.Has(ident.CapOnce)
 }
 
-// onceRecord applies the current record, which is a signal with a key of command.OnceKey.
+// onceRecord applies the current record, which is a signal with a command.OnceKey.
 func (w *writer) onceRecord(key command.Key, records *command.Records) (done, error) {
 	c := w.collectionOf(*records)
 	if c == nil {
 		return w.record(records) // It is refused.
 	}
 
-	// A signal that arrives after the deletion of its user must leave no receipt of that user. All such signals share one sender,
-	// so the repetitions that were waiting in an outbox still do not count.
+	// A signal that arrives after its user was deleted must not leave a receipt that identifies the user. All
+	// such signals share one anonymous sender, so duplicates that were waiting in an outbox are still not
+	// counted.
 	peek := *records
 	s := peek.Signal()
 	late, err := w.predatesDeletion(c, s.User, s.At)
@@ -54,7 +56,8 @@ func (w *writer) onceRecord(key command.Key, records *command.Records) (done, er
 	return d, nil
 }
 
-// recordUncounted applies the current record, which is a signal that the totals have already, to the history of its user.
+// recordUncounted applies the current record, a signal that is already included in the totals, to its user's
+// history only.
 func (w *writer) recordUncounted(records *command.Records) (done, error) {
 	w.uncounted = true
 	d, err := w.record(records)
@@ -62,9 +65,9 @@ func (w *writer) recordUncounted(records *command.Records) (done, error) {
 	return d, err
 }
 
-// mayBeOfDeletedUser reports whether a receipt that has travelled with a collection may be from before the deletion of its user.
-// The hash of a tombstone cannot be computed from a receipt, so any later deletion counts. Without its receipt, a signal can
-// count one more time.
+// mayBeOfDeletedUser reports whether the copied receipt r may predate its user's deletion. A tombstone's hash
+// cannot be derived from a receipt, so any later deletion of any user counts. The cost of dropping a receipt
+// is that its signal can be counted once more.
 func (m *Machine) mayBeOfDeletedUser(r *entity.Receipt) bool {
 	return m.countsOnce(r.Body) && r.FirstUsed <= m.deletedUsers.latest.Millis()
 }
@@ -105,7 +108,7 @@ func (w *writer) forgetCounted(c *entity.Collection, user string) error {
 	return nil
 }
 
-// receiptsOf returns the receipts of a sender in a period, with the changes of the batch.
+// receiptsOf returns sender's receipts in period, including uncommitted changes.
 func (t *txn) receiptsOf(sender command.SenderPrefix, period uint32) (all []pair[receiptID, *receipt], err error) {
 	for _, p := range t.receipts.pairs {
 		ofSender := p.key.period == period && command.SenderPrefixOf(p.key.hash) == sender

@@ -9,8 +9,9 @@ import (
 
 // A client whose API key has several secrets may have used its idempotency key with any of them. See command.OtherKeys.
 
-// findUse sets use.stored. If that is the receipt of another secret, the request goes on as if it had come with that secret. Such a receipt
-// counts only for the same request, because earlier releases accept one key for different requests with different secrets.
+// findUse sets use.stored. If the receipt was stored under another secret, the request continues as if it had
+// been sent with that secret. Such a receipt only applies to an identical request, because earlier releases
+// allow a key to be reused for a different request under a different secret.
 func (w *writer) findUse(use *keyUse) (err error) {
 	use.stored, err = w.find(use.Hash)
 	if err != nil || len(use.others) == 0 {
@@ -39,8 +40,8 @@ func (w *writer) findUse(use *keyUse) (err error) {
 	return nil
 }
 
-// withScopesOf returns a copy of r that also covers those of the collections which other covers. One request has two receipts if a
-// collection was restored from a cluster that got the request with another secret.
+// withScopesOf returns a copy of r extended to each of collections that other covers. A request can have two
+// receipts if a collection was restored from a cluster that received it with a different secret.
 func withScopesOf(r, other *receipt, collections []*entity.Collection) *receipt {
 	merged := *r
 	for _, c := range collections {
@@ -53,8 +54,9 @@ func withScopesOf(r, other *receipt, collections []*entity.Collection) *receipt 
 	return &merged
 }
 
-// isFence reports whether a write is the fence of the Go client, which has the key of a lost request and changes nothing. If the key is
-// refused, that request was applied, and otherwise it never will be. Both must hold whichever secret the request had.
+// isFence reports whether a write is the Go client's fence: a no-op that reuses the idempotency key of a
+// request whose outcome is unknown. If the fence is rejected as a key mismatch, that request was applied, and
+// otherwise it never will be. Both guarantees must hold whichever secret the request used.
 func (t *txn) isFence(records command.Records) bool {
 	if records.Len() != 1 || !records.Next() || records.Kind() != command.RecordSignal {
 		return false
@@ -65,7 +67,7 @@ func (t *txn) isFence(records command.Records) bool {
 	return s.Item == name && s.Type == name && t.m.collections[s.Collection] == nil
 }
 
-// useUpKeys gives a fence its receipt under those of keys that have none.
+// useUpKeys stores a fence's receipt under each of keys that does not have a receipt yet.
 func (w *writer) useUpKeys(keys []command.Key, refused []entity.Refusal) error {
 	for _, key := range keys {
 		stored, err := w.find(key.Hash)

@@ -11,11 +11,13 @@ import (
 	"github.com/tidaldb/tidal/daemon/state"
 )
 
-// pending has the value of an item's pending key, in the store and after the batch; nil: the item is not pending.
+// pending holds the value of an item's pending key before and after the batch. A nil value means that the
+// item is not pending.
 type pending struct{ was, is column.Changes }
 
-// reindex updates the columns and the index after a write of an item with a number. before is nil if the item is new, and after if it
-// is deleted. The item becomes pending if the entry has indexed enough others, or in a bulk write.
+// reindex updates the columns and the search index after a numbered item is written. before is nil for a new
+// item, and after is nil for a deleted one. Indexing is deferred in a bulk write, or once the entry has used
+// up its indexing allowance.
 func (t *txn) reindex(c *entity.Collection, r *cachedRow, before, after *entity.Item) error {
 	created := before == nil
 	updated := before != nil && after != nil
@@ -47,7 +49,7 @@ func (t *txn) reindex(c *entity.Collection, r *cachedRow, before, after *entity.
 		t.setPending(item, p, column.Changes{})
 		return nil
 	}
-	// During a walk the index may have texts that only former settings search.
+	// During a reindex, the index may still contain attributes that only the previous settings searched.
 	if t.m.indexes[c.ID].Left > 0 || !sameWords(c, before.Attrs, attrs, changed) {
 		changed = append(changed, column.Words)
 	}
@@ -59,7 +61,8 @@ func (t *txn) reindex(c *entity.Collection, r *cachedRow, before, after *entity.
 	return nil
 }
 
-// changeColumns is the part of reindex for the columns. For an update it returns the result of column.Writer.Update.
+// changeColumns applies an item's creation, update or deletion to the columns. For an update, it returns the
+// changed columns.
 func (t *txn) changeColumns(r *cachedRow, before, after *entity.Item) (changed []column.ID, err error) {
 	c, number := r.key.collection, r.row.Number
 	switch {
@@ -75,7 +78,8 @@ func (t *txn) changeColumns(r *cachedRow, before, after *entity.Item) (changed [
 // skuColumn is the column of entity.SKUAttribute.
 var skuColumn = column.Of(entity.SKUAttribute)
 
-// sameWords reports whether a search finds two versions of an item by the same words. They differ in the columns changed.
+// sameWords reports whether the attributes before and after have the same searchable text. changed lists the
+// columns in which they differ.
 func sameWords(c *entity.Collection, before, after []byte, changed []column.ID) bool {
 	texts := func(attrs []byte) (all []string) {
 		for text := range c.Texts(attrs) {
@@ -86,7 +90,7 @@ func sameWords(c *entity.Collection, before, after []byte, changed []column.ID) 
 	return !slices.Contains(changed, skuColumn) && slices.Equal(texts(before), texts(after))
 }
 
-// pendingOf returns whether an item is pending. created says that the item is new, so it is not.
+// pendingOf returns item's pending state. If created is set, the item is new and the store is not consulted.
 func (t *txn) pendingOf(item numbered, created bool) (pending, error) {
 	p, ok := t.pending.get(item)
 	if ok || created || t.m.indexes[item.collection].Pending == 0 {
@@ -110,7 +114,7 @@ func storedPending(record []byte) pending {
 	return pending{was: changes, is: changes}
 }
 
-// setPending replaces p.is, the present changes of an item.
+// setPending sets item's unindexed changes, given its current state p, and updates the index's pending count.
 func (t *txn) setPending(item numbered, p pending, changes column.Changes) {
 	switch {
 	case p.is == nil && changes == nil:

@@ -12,18 +12,19 @@ import (
 	"github.com/tidaldb/tidal/daemon/state"
 )
 
-// A change that ends a quiet stretch of the log stores the place of the change before it. If the log is later cut within that
-// stretch, or begins there after a snapshot, the state still shows which readers of change feeds have missed nothing.
+// The first change after an idle stretch of the log stores the position of the previous change. If the log is
+// later truncated within that stretch, or starts there after a snapshot, the state can still prove that a
+// change feed consumer has missed nothing.
 
 const (
 	// nextChange is the index under which the newest change is stored.
 	nextChange = math.MaxInt64
-	// quietMillis is the time between two adjacent entries from which they have a quiet stretch between them.
+	// quietMillis is the minimum gap between adjacent entries that counts as an idle stretch.
 	quietMillis = 1000
 )
 
-// QuietSince returns a place after which the log had no change up to and including the entry at index. It is zero if none is
-// known, and it may be after that entry.
+// QuietSince returns a position such that the log has no changes after it, up to and including index. The
+// result is zero if no such position is known, and may be beyond index.
 func QuietSince(view *state.View, index uint64) (since entity.Place, err error) {
 	it := view.Iter(entity.QuietKey(index+1), entity.QuietKey(nextChange+1))
 	defer closing.Into(&err, it)
@@ -46,7 +47,7 @@ func (w *writer) noteChange() {
 	w.m.lastChange = entity.Place{Index: w.id.Index, Record: w.changes}
 }
 
-// isInternal reports whether the current record is one that no change feed shows. A wrong false is safe.
+// isInternal reports whether the current record is hidden from all change feeds. False negatives are safe.
 func isInternal(r command.Records) bool {
 	switch r.Kind() {
 	case command.RecordIndex, command.RecordSweep, command.RecordCentres, command.RecordOutboxForget,

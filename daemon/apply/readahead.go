@@ -13,10 +13,11 @@ import (
 // maxReadAheadBytes bounds the items that a bulk write reads ahead. Large items have blocks of their own, and gain nothing from it.
 const maxReadAheadBytes = 1 << 20
 
-// readAhead reads the rows and the present items for the item records of a bulk write, from the current one on, which was not read yet.
+// readAhead prefetches the rows and existing items for a bulk write's item records, starting with the current
+// record, which must be unread.
 //
-// One iterator in the order of the keys keeps its tables and their indexes open, and takes half as long as a lookup for each record.
-// The results are what those lookups would find, so the state does not depend on it.
+// A single iterator in key order keeps its SSTables and their indexes open, and takes half as long as one
+// lookup per record. It finds the same values as those lookups would, so it does not affect the state.
 func (t *txn) readAhead(records command.Records) (err error) {
 	var keys []rowKey
 	for ok := true; ok; ok = records.Next() {
@@ -57,7 +58,7 @@ func (t *txn) readAhead(records command.Records) (err error) {
 	return nil
 }
 
-// storedItem returns the record that the store has of the item of r, and whether it has one.
+// storedItem returns the stored record for r's item, and whether it exists.
 func (t *txn) storedItem(r *cachedRow) ([]byte, bool, error) {
 	t.key = entity.AppendItemKey(t.key[:0], r.key.collection, r.key.id)
 	if record, ok := t.itemsAhead[r]; ok {

@@ -10,16 +10,17 @@ import (
 	"github.com/tidaldb/tidal/daemon/state"
 )
 
-// After a recovery, copies of shards may reflect entries that the replicated state never gets. This file makes both agree again.
+// After a recovery from quorum loss, shard replicas may include entries that the replicated state has lost.
+// This file reconciles the two.
 
 const (
-	// skippedIDs is how many ids of collections a recovery leaves out, because lost entries may have used them.
+	// skippedIDs is how many collection ids a recovery skips, because lost entries may have used them.
 	skippedIDs = 1 << 20
-	// skipName is the name in the tombstone of the last id that was left out. No collection can have it.
+	// skipName is the name in the tombstone for the last skipped id. It is not a valid collection name.
 	skipName = ""
 )
 
-// enterHistory leaves out ids of collections if h is a new history.
+// enterHistory records the current history h, and skips a range of collection ids if it has changed.
 func (t *txn) enterHistory(h ident.History) {
 	recovered := h != t.m.history
 	t.m.history = h
@@ -34,8 +35,8 @@ func (t *txn) enterHistory(h ident.History) {
 	}
 }
 
-// Salvage returns the payloads of entries that repeat the deletions and schema changes which a copy of a shard has applied after
-// the entry at index last. They need ident.CapApplied.
+// Salvage returns log entry payloads that replay the collection deletions and schema changes that the shard
+// replica copied applied after index last. They require ident.CapApplied.
 func Salvage(copied *state.View, last uint64, now ident.Stamp) (payloads [][]byte, err error) {
 	schemas, err := LoadShardSchemas(copied)
 	if err != nil {
@@ -56,8 +57,9 @@ func Salvage(copied *state.View, last uint64, now ident.Stamp) (payloads [][]byt
 	return payloads, nil
 }
 
-// salvage gives a collection the schema that a copy has, because the copy's rows depend on the numbers of its signal types, on its
-// decay and on its dimension. A declaration could not reproduce the first two.
+// salvage adopts a shard replica's schema for a collection, because the replica's rows depend on that
+// schema's signal type numbers, decay and dimension. An ordinary declaration could not reproduce the first
+// two.
 func (t *txn) salvage(s command.Salvaged, index uint64) error {
 	found, err := entity.DecodeCollection(s.Name, s.Record)
 	c := t.m.collections[s.Name]
@@ -76,8 +78,8 @@ func (t *txn) salvage(s command.Salvaged, index uint64) error {
 	return nil
 }
 
-// dropOrphans deletes the collections of a copy that are from before the last recovery, and that the replicated state does not
-// have at the position of the copy. Their creation or their deletion was in a lost entry.
+// dropOrphans deletes a shard replica's collections that predate the last recovery but do not exist in the
+// replicated state at the replica's position. They were created or deleted in a lost entry.
 func (t *txn) dropOrphans(schemas Schemas) error {
 	skip := schemas[skipName]
 	if skip == nil {
@@ -98,7 +100,8 @@ func (t *txn) dropOrphans(schemas Schemas) error {
 	return nil
 }
 
-// buryOnce is bury for a copy, which may have applied the same deletion before a recovery.
+// buryOnce is an idempotent bury for shard replicas, which may have applied the same deletion before a
+// recovery.
 func (t *txn) buryOnce(c *entity.Collection, at entity.Place) error {
 	_, buried, err := t.m.store.Get(entity.TombstoneKey(c.ID))
 	if buried {

@@ -50,9 +50,9 @@ func (w *writer) part(records command.Records) (command.Outcome, error) {
 	if err != nil {
 		return command.Outcome{}, err
 	}
-	out.First = ident.EntryID{} // this entry has advanced the source, also if its only record was repeated
+	out.First = ident.EntryID{} // This entry advanced the source, even if its only record was a duplicate.
 
-	if w.m.collections[p.Collection] != c { // a record of the part has deleted it
+	if w.m.collections[p.Collection] != c { // A record in the part deleted the collection.
 		return out, nil
 	}
 	source.Advance(p.To, p.Refusals(out.Refused))
@@ -72,7 +72,7 @@ func (w *writer) putSource(c *entity.Collection, key string, source entity.Sourc
 	return nil
 }
 
-// adoptSource stores a position that has travelled with the data of c.
+// adoptSource stores a source position that was copied along with c.
 func (w *writer) adoptSource(c *entity.Collection, s command.LoadedSource) (done, error) {
 	if s.Lines == 0 {
 		return w.forgetSource(command.SourceForget{Collection: c.Name, Source: s.Name})
@@ -103,7 +103,7 @@ func (w *writer) forgetSource(f command.SourceForget) (done, error) {
 	return done{void: !w.m.features.Has(ident.CapApplied)}, nil
 }
 
-// source returns the source under key, with the changes of the batch.
+// source returns the source under key, including uncommitted changes.
 func (t *txn) source(key string) (s entity.Source, exists bool, err error) {
 	record, changed := t.sources.get(key)
 	exists = record != nil
@@ -128,7 +128,7 @@ type agedSource struct {
 	index uint64
 }
 
-// sourcesOf returns the sources of a collection, with the changes of the batch, in no particular order.
+// sourcesOf returns c's sources in no particular order, including uncommitted changes.
 func (t *txn) sourcesOf(c entity.CollectionID) (all []agedSource, err error) {
 	add := func(key string, record []byte) error {
 		index, err := entity.SourceIndex(record)
@@ -154,8 +154,9 @@ func (t *txn) sourcesOf(c entity.CollectionID) (all []agedSource, err error) {
 	return all, nil
 }
 
-// evictSource makes room for a new source of a collection: at the limit, it deletes the one that advanced least recently.
-// The lines of that source can then count twice, so the limit holds only while releases without the capability applied may take part.
+// evictSource deletes c's least recently advanced source if c is at the source limit. That source's lines
+// could then be applied twice, so the limit is only enforced until the "applied" capability is active, to
+// match earlier releases.
 func (t *txn) evictSource(c entity.CollectionID) error {
 	if t.m.features.Has(ident.CapApplied) {
 		return nil

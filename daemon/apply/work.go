@@ -7,18 +7,18 @@ import (
 	"github.com/tidaldb/tidal/daemon/state"
 )
 
-// Most work of a record follows its size, so bounds in bytes of the log also bound work. The exception is a record that deletes or
-// replaces an item: in a dozen bytes it can make a member read 64 KiB, and take thousands of terms out of the index. This file has
-// the bounds for that.
+// The cost of applying a record is mostly proportional to its size, so byte limits on the log also limit
+// work. The exception is a record that deletes or replaces an item: a dozen bytes can make a member read 64
+// KiB and remove thousands of terms from the index. This file limits that work.
 const (
-	// maxShrunkBytes is by how many bytes the encoded terms of the items may shrink in one entry, which is about 100 ms of work. Further
-	// items become pending. The bound is part of the replicated state.
+	// maxShrunkBytes limits the encoded terms that one entry may remove from the index, to about 100 ms of
+	// work. Further items become pending. The replicated state depends on this value.
 	maxShrunkBytes = 2 << 20
-	// maxReplacedBytes is the size of the former items after which a batch takes no further entry.
+	// maxReplacedBytes is the total size of replaced items at which a batch stops accepting entries.
 	maxReplacedBytes = 8 << 20
 )
 
-// mayShrink reports whether the current entry may still change the terms of an item that has some.
+// mayShrink reports whether the current entry may still reindex an already indexed item.
 func (t *txn) mayShrink() bool {
 	bounded := t.m.isCopy || t.m.features.Has(ident.CapWork)
 	return !bounded || t.shrunk < maxShrunkBytes
@@ -27,8 +27,9 @@ func (t *txn) mayShrink() bool {
 // sampledRecords is how many records of a write Replaced looks up.
 const sampledRecords = 8
 
-// Replaced estimates the bytes of the items that a validated write deletes or replaces, from an even sample of its records in a new view.
-// It is for pacing, so it returns 0 for a write with few records, and takes an item that it cannot read for absent.
+// Replaced estimates the total size of the items that a validated write deletes or replaces, by looking up an
+// evenly spaced sample in a new view. It is only used for pacing, so it returns 0 for small writes and treats
+// unreadable items as absent.
 func Replaced(newView func() *state.View, write []byte) int {
 	records := command.MakeRecords(write)
 	stride := records.Len() / sampledRecords

@@ -23,7 +23,7 @@ func UserPrefix(user string) SenderPrefix { return senderPrefix("user", user) }
 func TokenPrefix(token string) SenderPrefix { return senderPrefix("token", token) }
 
 func senderPrefix(kind, name string) SenderPrefix {
-	hash := HashKey("a page's "+kind, name) // The name of an API key has no space, so no client has this principal.
+	hash := HashKey("a page's "+kind, name) // API keys contain no spaces, so no client has this principal.
 	return SenderPrefixOf(hash)
 }
 

@@ -15,11 +15,11 @@ import (
 	"github.com/tidaldb/tidal/daemon/text"
 )
 
-// This file lets clients write back the settings that they have read while an upgrade is not final. The log cannot name an analysis
-// before version 3 until it uses ident.CapAnalyses.
+// This file lets clients write back the settings that they have read while an upgrade is not finalized. The
+// log cannot record an analyzer version below 3 until ident.CapAnalyses is active.
 
-// omitEarlyAnalysis removes such a name from a declaration if the log cannot have it, and reports whether it did. Errors: those of a
-// linearizable read.
+// omitEarlyAnalysis removes an analyzer version below 3 from declared if the log cannot record it yet, and
+// reports whether it did. It may perform a linearizable read.
 func (s *writes) omitEarlyAnalysis(ctx context.Context, declared *entity.Schema) (omitted bool, _ error) {
 	if !declared.NamesEarlyAnalysis {
 		return false, nil
@@ -33,7 +33,8 @@ func (s *writes) omitEarlyAnalysis(ctx context.Context, declared *entity.Schema)
 	return true, nil
 }
 
-// declareAtEarlierLeader repeats a declaration that the leader has refused, without the fields that an earlier release does not take.
+// declareAtEarlierLeader retries a declaration that the leader rejected, without the fields that earlier
+// releases do not accept.
 func (s *writes) declareAtEarlierLeader(r *request, c command.Collection, send sendToLeader) (*proxy.Response, error) {
 	body, err := record.DeclarationForEarlier(r.body)
 	if err != nil {
@@ -53,8 +54,8 @@ func (s *writes) declareAtEarlierLeader(r *request, c command.Collection, send s
 	return response, err
 }
 
-// hasOtherAnalysis reports whether a collection is known to have another analysis than wanted after the entry with an index. A failed read
-// is no error, because the write has succeeded.
+// hasOtherAnalysis reports whether the named collection is known to have an analyzer version other than
+// wanted, once index is applied. It ignores read errors, because the write has already succeeded.
 func (s *writes) hasOtherAnalysis(ctx context.Context, name string, index uint64, wanted text.Version) bool {
 	now, _, err := s.data.Collection(ctx, name, data.Read{MinIndex: index})
 	return err == nil && now.Analysis != wanted.Number()

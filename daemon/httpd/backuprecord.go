@@ -32,7 +32,7 @@ func decodeBackupReport(body []byte) (report api.BackupReport, err error) {
 	return report, nil
 }
 
-// postBackups adds a report to this member's record of backups.
+// postBackups merges a report into this member's backup record.
 func (s *Server) postBackups(w http.ResponseWriter, r *request) error {
 	report, err := decodeBackupReport(r.body)
 	if err != nil {

@@ -19,19 +19,21 @@ import (
 	"github.com/tidaldb/tidal/daemon/record"
 )
 
-// patchAttempts is how often a patch is merged with the settings. An attempt fails only because another change has succeeded.
+// patchAttempts limits the compare-and-swap attempts for a settings patch. An attempt only fails because a
+// concurrent change succeeded.
 const patchAttempts = 100
 
 // collectionName returns the collection in the path of a request that changes it.
 func (r *request) collectionName() (string, error) {
 	name := r.PathValue("name")
-	if r.Method != http.MethodPut && r.Header.Get("Idempotency-Key") != "" { // Ignoring it would let a repetition delete a new collection of that name.
+	if r.Method != http.MethodPut && r.Header.Get("Idempotency-Key") != "" { // Ignoring it would let a retry delete a new collection with the same name.
 		return name, api.BadField("Idempotency-Key", "is not supported when changing or deleting a collection; read the collection before you retry")
 	}
 	return name, cmp.Or(api.CheckID("name", name), api.CheckWritable("name", name))
 }
 
-// deleteCollection runs on the leader. A name that does not exist is an error, because it is more likely mistyped than repeated.
+// deleteCollection runs on the leader. An unknown name is an error, because it is more likely to be a typo
+// than a retry.
 func (s *writes) deleteCollection(w http.ResponseWriter, r *request) error {
 	name, err := r.collectionName()
 	if err != nil {
@@ -51,8 +53,8 @@ func (s *writes) deleteCollection(w http.ResponseWriter, r *request) error {
 	return writeJSON(w, http.StatusOK, was)
 }
 
-// patchCollection runs on the leader. It merges the patch with the present settings and writes the result on the condition that they are
-// still the same, so the state machine needs no JSON.
+// patchCollection runs on the leader. It merges the patch into the current settings and writes the result
+// with a compare-and-swap, so that the state machine does not have to process JSON.
 func (s *writes) patchCollection(w http.ResponseWriter, r *request) error {
 	name, err := r.collectionName()
 	if err != nil {
@@ -85,7 +87,7 @@ func (s *writes) patchCollection(w http.ResponseWriter, r *request) error {
 	return api.NewProblem(api.CodeOverloaded, fmt.Sprintf("other requests changed collection %q %d times while this patch was being merged", name, patchAttempts))
 }
 
-// amendment returns the record that applies a patch to a collection. usesTitles says that the log uses ident.CapTitles.
+// amendment returns the record that applies patch to c. usesTitles is whether ident.CapTitles is active.
 func amendment(c *entity.Collection, patch []byte, usesTitles bool) (command.Amend, error) {
 	want, sharded, err := record.PatchSchema(change.Settings(c), patch)
 	if err != nil {
@@ -95,8 +97,9 @@ func amendment(c *entity.Collection, patch []byte, usesTitles bool) (command.Ame
 		return command.Amend{}, api.NewProblem(api.CodeSchemaInUse, fmt.Sprintf("collection %q: the sharded setting cannot be changed", c.Name))
 	}
 
-	// The record has a condition, so it need not name the present analysis, which takes a capability. But without that capability, the
-	// log of release 0.5.0 moves a collection whose texts are indexed again. Such a record keeps the name, and is refused instead.
+	// The record is conditional on the schema version, so it can omit an unchanged analyzer version, which
+	// would require a capability. Without that capability, however, a 0.5.0 log upgrades a collection's
+	// analyzer when it is reindexed. In that case keep the version, so that the record is rejected instead.
 	mayMove := usesTitles && !c.SearchesAlike(&want)
 	if v, named := want.NamedAnalysis(); named && v == c.Analysis && !mayMove {
 		want.OmitAnalysis()
@@ -104,8 +107,8 @@ func amendment(c *entity.Collection, patch []byte, usesTitles bool) (command.Ame
 	return command.Amend{Collection: command.Collection{Name: c.Name, Schema: want}, Version: c.Version, Reweigh: c.Reweighs(&want)}, nil
 }
 
-// manage writes a record that needs the capability manage, on the leader. It always waits for a majority, because the response depends
-// on the outcome.
+// manage writes record x, which requires the "manage" capability, on the leader. It always waits for a
+// quorum, because the response depends on the outcome.
 func (s *writes) manage(w http.ResponseWriter, r *request, x command.Record) (res proxy.Written, err error) {
 	if err := s.activate(r.Context(), ident.CapManage); err != nil {
 		return proxy.Written{}, err
@@ -123,9 +126,9 @@ func (s *writes) manage(w http.ResponseWriter, r *request, x command.Record) (re
 	return res, err
 }
 
-// pointToPatch adds the remedy to the refusal of a PUT that would change the half-life or a weight. The code of the refusal is part of
-// the replicated state and has other causes too, so it tries on a copy of the settings whether a PATCH would be refused as well. If this
-// member cannot read the settings, it assumes the usual cause.
+// pointToPatch adds a hint to use PATCH to the error for a PUT that would change the half-life or a weight.
+// The error code is part of the replicated state and has other causes too, so it first checks on a copy of
+// the settings that a PATCH would succeed. If this member cannot read the settings, it adds the hint anyway.
 func (s *writes) pointToPatch(ctx context.Context, refusal error, want command.Collection) error {
 	p := api.ProblemOf(refusal)
 	if p.Code != api.CodeSchemaInUse || want.Sharded {
@@ -140,7 +143,7 @@ func (s *writes) pointToPatch(ctx context.Context, refusal error, want command.C
 	return api.NewProblem(p.Code, fmt.Sprintf("%s; use PATCH /collections/%s to change it from now on", p.Detail, want.Name))
 }
 
-// operates reports whether the client of r has the role operate. A member that forwards a request passes its key on.
+// operates reports whether r's API key has the operate role. Forwarded requests include the client's key.
 func (a Access) operates(r *http.Request) bool {
 	if a.Key == nil {
 		return true

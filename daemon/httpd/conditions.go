@@ -14,11 +14,12 @@ var (
 	// tagList matches the value of If-Match or If-None-Match (RFC 9110, section 13.1), and listedTag one element of it.
 	tagList   = regexp.MustCompile(`^\*$|^[ \t,]*((W/)?"[^\x00- "\x7f]*"[ \t]*(,[ \t,]*|$))+$`)
 	listedTag = regexp.MustCompile(`^\*$|(W/)?"[^"]*"`)
-	// versionTag matches an entity tag of a member, also as proxies change it when they compress a response, and has its version.
+	// versionTag matches one of Tidal's entity tags, even after a compressing proxy has altered it, and
+	// captures the version.
 	versionTag = regexp.MustCompile(`(?:W/)?"(\d+)(?:\.[\d.]+)?(?:-(?:gzip|br|zstd|deflate))?"`)
 )
 
-// condition has the entity tags of If-Match and If-None-Match as they were sent. A header that is absent is nil.
+// condition holds the entity tags from If-Match and If-None-Match. A field is nil if its header is absent.
 type condition struct{ match, noneMatch []string }
 
 // given reports whether the request has a condition.
@@ -27,14 +28,15 @@ func (c condition) given() bool { return c.match != nil || c.noneMatch != nil }
 // reads reports whether the method of the request is GET or HEAD.
 func (r *request) reads() bool { return r.Method == http.MethodGet || r.Method == http.MethodHead }
 
-// readCondition sets r.condition. It refuses a condition that the route would ignore: routes that evaluate conditions are those with
-// the parameter api.ParamConditional.
+// readCondition sets r.condition. It rejects a condition that the route would ignore. Only routes that accept
+// api.ParamConditional evaluate conditions.
 func (r *request) readCondition(rt route) (err error) {
 	r.condition.match, err = r.entityTags("If-Match", rt)
 	if err != nil {
 		return err
 	}
-	// A read may always respond in full to tags that it cannot compare, because none of them matches.
+	// A read can safely ignore tags that it cannot compare: none of them matches, so the full response is
+	// correct.
 	r.condition.noneMatch, err = r.entityTags("If-None-Match", rt)
 	if err != nil && (!r.reads() || r.Header.Get("If-None-Match") == "*") {
 		return err
@@ -43,8 +45,8 @@ func (r *request) readCondition(rt route) (err error) {
 	return err
 }
 
-// entityTags returns the elements of the header called name. Those of a change are reduced to their versions, so that neither
-// signals nor proxies make it fail.
+// entityTags returns the tags in the named header. For writes, each tag is reduced to its version, so that
+// neither new signals nor proxies cause the precondition to fail.
 func (r *request) entityTags(name string, rt route) ([]string, error) {
 	text := strings.Join(r.Header[name], ",")
 	switch {
@@ -79,7 +81,8 @@ func (c condition) evaluate(current string) (unchanged bool, err error) {
 	return false, nil
 }
 
-// check refuses a change of an item or a collection that has this version, unless c holds. Version 0 means that there is none.
+// check returns an error if c forbids changing an item or collection at the given version. Version 0 means
+// that it does not exist.
 func (c condition) check(version uint64) error {
 	current := absent
 	if version != 0 {
@@ -89,8 +92,8 @@ func (c condition) check(version uint64) error {
 	return err
 }
 
-// unmet sets the entity tag of the response to a read, and reports whether the condition of the read fails. The caller then returns
-// err, which is nil if the response is 304.
+// unmet sets a read's ETag header to current, and reports whether the precondition fails. If so, the caller
+// should return the error, which is nil if a 304 was written.
 func (c condition) unmet(w http.ResponseWriter, current string) (bool, error) {
 	w.Header().Set("ETag", current)
 	unchanged, err := c.evaluate(current)

@@ -13,9 +13,10 @@ const (
 	drainPoll     = 100 * time.Millisecond
 )
 
-// Drain lets the clients leave before Stop. The probes fail from now on, and each response closes its connection. Idle connections stay
-// open, because a client that does not retry would fail on one that was closed unannounced. It returns after limit, or earlier once
-// balancers have noticed and no connection is idle.
+// Drain moves clients away gracefully before Stop. From now on, readiness probes fail and each response
+// closes its connection. Idle connections are left open, because closing one without notice would break a
+// client that does not retry. Drain returns after limit, or earlier once load balancers have had time to
+// react and no idle connections remain.
 func (s *Server) Drain(ctx context.Context, limit time.Duration) {
 	s.reports.leaving.Store(true)
 	ctx, cancel := context.WithTimeout(ctx, limit)

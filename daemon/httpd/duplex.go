@@ -17,22 +17,24 @@ import (
 	"github.com/tidaldb/tidal/daemon/proxy"
 )
 
-// headerDuplex of a request says whether its sender reads the response while it sends the body: full or half.
+// headerDuplex is the request header that declares whether the client reads the response while still sending
+// the body: full or half.
 const headerDuplex = "Tidal-Duplex"
 
 const (
-	// senderPause is how long the body must pause until its sender is taken to wait for the response. A proxy that has
-	// buffered a body sends it without a pause.
+	// senderPause is how long the body must pause before the client is assumed to be waiting for the
+	// response. A proxy that has buffered the body sends it without pausing.
 	senderPause = time.Second
-	// maxPlainHeld is how much of a held response is kept as it is; the rest is compressed. Only refusals make it that long,
-	// and they repeat each other.
+	// maxPlainHeld is how much of a buffered response is stored uncompressed. Only rejected lines make a
+	// response longer than this, and they compress well.
 	maxPlainHeld = 256 << 10
-	// maxHeld bounds the memory of a held response. At this size the response begins, whoever the sender is.
+	// maxHeld limits the memory for a buffered response. At this size the response is sent regardless of the
+	// duplex mode.
 	maxHeld = 8 << 20
 )
 
-// duplex says when the response to a stream may begin. nginx and other proxies stop sending the body of a request as soon as
-// the response begins.
+// duplex determines when the response to a stream may start. nginx and other proxies stop sending the request
+// body as soon as the response starts.
 type duplex uint8
 
 const (
@@ -41,8 +43,8 @@ const (
 	halfUntilPause               // when the body has ended or pauses
 )
 
-// duplexOf chooses the duplex for a client's request. A proxy need not identify itself, but one that buffers the body
-// always knows its length, and has answered the header Expect itself.
+// duplexOf chooses the duplex mode for a client request. A proxy need not identify itself, but one that
+// buffers the body always sends its length, and has already handled the Expect header.
 func duplexOf(r *http.Request) (duplex, error) {
 	switch v := r.Header.Get(headerDuplex); {
 	case v == "full":
@@ -59,8 +61,9 @@ func duplexOf(r *http.Request) (duplex, error) {
 	return halfUntilPause, nil
 }
 
-// enableFullDuplex lets a handler respond while it reads the body. From then on, net/http keeps the connection although a part of the
-// body may stay unread, and would take that part for the next request. So the connection ends with the response, even if that is a refusal.
+// enableFullDuplex lets a handler respond while it reads the body. In that mode net/http reuses the
+// connection even if part of the body is unread, and would parse the remainder as the next request. The
+// connection is therefore closed after every response, including errors.
 func enableFullDuplex(w http.ResponseWriter) (*http.ResponseController, error) {
 	control := http.NewResponseController(w)
 	if err := control.EnableFullDuplex(); err != nil {
@@ -71,8 +74,8 @@ func enableFullDuplex(w http.ResponseWriter) (*http.ResponseController, error) {
 	return control, nil
 }
 
-// anyDuplex is h, which responds while it reads, for senders that cannot receive while they send, too. It holds back only the
-// response: h works on the body as it arrives.
+// anyDuplex adapts the full-duplex handler h for half-duplex clients. It only buffers the response: h still
+// processes the body as it arrives.
 func (s *Server) anyDuplex(h handler) handler {
 	return func(w http.ResponseWriter, r *request) error {
 		if _, ofMember := proxy.CallerOf(r.Context()); ofMember || r.marked {
@@ -86,7 +89,7 @@ func (s *Server) anyDuplex(h handler) handler {
 			return h(w, r)
 		}
 		held, body := &heldResponse{ResponseWriter: w}, r.Body
-		r.Request = r.WithContext(r.Context()) // a copy, because net/http inspects the body of its own
+		r.Request = r.WithContext(r.Context()) // Copy the request, because net/http inspects the original's body.
 		r.Body = &releasingBody{ReadCloser: body, response: held, onPause: mode == halfUntilPause}
 		err = h(held, r)
 		held.finish(s.draining, body)
@@ -94,11 +97,11 @@ func (s *Server) anyDuplex(h handler) handler {
 	}
 }
 
-// releasingBody releases a response when it ends.
+// releasingBody is a request body that releases the buffered response at EOF.
 type releasingBody struct {
 	io.ReadCloser
 	response *heldResponse
-	onPause  bool // also when a read takes senderPause
+	onPause  bool // also release it when a read blocks for senderPause
 }
 
 func (b *releasingBody) Read(p []byte) (int, error) {
@@ -112,17 +115,17 @@ func (b *releasingBody) Read(p []byte) (int, error) {
 	return n, err
 }
 
-// heldResponse keeps a response in memory until it is released, and then passes everything on.
+// heldResponse buffers a response until it is released, and then writes through.
 type heldResponse struct {
 	http.ResponseWriter
 	released atomic.Bool // changes under mu
 
 	mu     sync.Mutex
-	status int // 0: the response has not begun
-	size   int // of the body so far
+	status int // 0 until WriteHeader is called
+	size   int // body bytes written so far
 	plain  bytes.Buffer
-	packed bytes.Buffer  // follows plain
-	packer *flate.Writer // into packed; nil: that is empty
+	packed bytes.Buffer  // compressed continuation of plain
+	packer *flate.Writer // writes to packed; nil until it is needed
 }
 
 // Unwrap is for http.ResponseController.
@@ -171,14 +174,14 @@ func (h *heldResponse) FlushError() error {
 	return http.NewResponseController(h.ResponseWriter).Flush()
 }
 
-// release sends what was held.
+// release sends the buffered response.
 func (h *heldResponse) release() {
 	h.mu.Lock()
 	defer h.mu.Unlock()
 	_ = h.send() // the next write fails, too
 }
 
-// finish sends a response that is complete, although the body of the request has not ended.
+// finish sends a response that was completed before the request body ended.
 func (h *heldResponse) finish(ctx context.Context, body io.Reader) {
 	h.mu.Lock()
 	defer h.mu.Unlock()
@@ -190,7 +193,7 @@ func (h *heldResponse) finish(ctx context.Context, body io.Reader) {
 	linger(ctx, h.ResponseWriter, body, func() { _ = h.send() }) // an error means that the client is gone
 }
 
-// send ends the holding, and writes what was held. REQUIRES: mu is locked.
+// send stops buffering and writes the buffered response. REQUIRES: mu is locked.
 func (h *heldResponse) send() error {
 	if h.released.Swap(true) || h.status == 0 {
 		return nil

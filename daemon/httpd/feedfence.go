@@ -18,11 +18,11 @@ import (
 	"github.com/tidaldb/tidal/daemon/proxy"
 )
 
-// feedLocks put the writes about one feed in order. Feeds share them by the hash of their names.
+// feedLocks serializes the writes to each feed, using locks striped by feed name.
 type feedLocks [64]sync.Mutex
 
-// lock lets the leader compute a write from the state of a feed: that state is the newest, also just after an election, and
-// remains so until unlock.
+// lock lets the leader do a read-modify-write on the named feed. It ensures that the feed's state is current,
+// even just after an election, and stays so until unlock is called.
 func (s *changeFeeds) lock(ctx context.Context, name string) (unlock func(), err error) {
 	mu := &s.locks[int(crc32.ChecksumIEEE([]byte(name))%uint32(len(s.locks)))]
 	mu.Lock()
@@ -62,8 +62,9 @@ func (s *changeFeeds) checkpoint(ctx context.Context, name string, c api.Checkpo
 	return res, s.source.Within(fence) // A rewind whose request timed out may have taken effect first.
 }
 
-// takeUp tells the leader that the client of r reads a rewound feed from its checkpoint, so that its checkpoints count although
-// they name no epoch. If that fails, the reading goes on: the client's checkpoint is refused, and it reads again.
+// takeUp notifies the leader that r's client has resumed a rewound feed from its checkpoint, so that its
+// checkpoints are accepted even without an epoch. Errors are ignored, because the client's next checkpoint is
+// then rejected and it reads again.
 func (s *changeFeeds) takeUp(ctx context.Context, r *request, name string, fence feed.Fence) {
 	c := api.Checkpoint{Epoch: fence.Epoch()}
 	_ = s.router.OnLeader(ctx, false, func() error {
@@ -87,7 +88,7 @@ type guardedReader struct {
 	feeds  *changeFeeds
 	reader *feed.Reader
 	fence  feed.Fence
-	cutOff bool // when the request arrived
+	cutOff bool // whether the member was cut off when the request arrived
 
 	first []*change.Line // read by begin
 }
@@ -115,7 +116,7 @@ func (g *guardedReader) next(ctx context.Context) (lines []*change.Line, more bo
 	if done {
 		err = nil
 	}
-	// The epoch is checked after the reading, so that no line is from after the rewind.
+	// Check the epoch after reading, so that no line from after a rewind is sent.
 	over := g.feeds.source.Within(g.fence)
 	if rewound, ok := errors.AsType[*feed.RewoundError](over); ok {
 		return []*change.Line{rewound.Line()}, false

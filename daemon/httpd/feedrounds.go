@@ -6,7 +6,7 @@ import (
 	"github.com/tidaldb/tidal/daemon/status"
 )
 
-// getFeedReport gives another member the report of this one on the change feeds.
+// getFeedReport serves this member's change feed report to a peer.
 func (s *Server) getFeedReport(w http.ResponseWriter, r *request) error {
 	if !r.marked {
 		return noRoute(r)
@@ -18,7 +18,7 @@ func (s *Server) getFeedReport(w http.ResponseWriter, r *request) error {
 	return writeJSON(w, http.StatusOK, report)
 }
 
-// getFeedRound gives another member the round that this one has gathered.
+// getFeedRound serves the round of reports that this member has gathered to a peer.
 func (s *Server) getFeedRound(w http.ResponseWriter, r *request) error {
 	if !r.marked || s.opts.Feeds.Rounds == nil {
 		return noRoute(r)

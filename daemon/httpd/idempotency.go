@@ -10,7 +10,7 @@ import (
 	"github.com/tidaldb/tidal/daemon/record"
 )
 
-// idempotencyKey returns the header's key; empty: there is none.
+// idempotencyKey returns r's validated Idempotency-Key header, or "" if there is none.
 func idempotencyKey(r *http.Request) (string, error) {
 	values := r.Header["Idempotency-Key"]
 	switch {
@@ -24,13 +24,14 @@ func idempotencyKey(r *http.Request) (string, error) {
 	return values[0], nil
 }
 
-// principal returns the owner of the idempotency keys of a request: the secret of its API key.
+// principal returns the namespace for r's idempotency keys, which is its API key's secret.
 func principal(r *http.Request) string {
 	_, key, _ := strings.Cut(r.Header.Get("Authorization"), " ")
 	return strings.TrimSpace(key)
 }
 
-// newHasher returns the hasher for the idempotency keys of one write of r. It is nil unless the API key is being rotated, or has just been.
+// newHasher returns the idempotency key hasher for one of r's writes. It is nil unless the API key is being
+// rotated or was rotated recently.
 func (s *writes) newHasher(r *request) *command.Hasher {
 	if s.access.OtherSecrets == nil {
 		return nil
@@ -51,7 +52,8 @@ func useHasher(d *record.Decoder, h *command.Hasher) {
 	}
 }
 
-// encodeWrite returns the records in b as the write of r, which has the idempotency key key unless that is empty.
+// encodeWrite encodes the records in b as r's write. If key is not empty, it becomes the write's idempotency
+// key.
 func (r *request) encodeWrite(b *command.Builder, key string) []byte {
 	if key == "" {
 		return r.hasher.AddOtherKeys(b.Bytes())

@@ -13,7 +13,7 @@ import (
 	"github.com/tidaldb/tidal/daemon/record"
 )
 
-// listParams are the parameters that the lists of items and of a user's history have in common.
+// listParams holds the parameters shared by GET /items and GET /users/{id}.
 type listParams struct {
 	collection string
 	limit      int
@@ -56,8 +56,8 @@ func (s *reads) getUser(w http.ResponseWriter, r *request) error {
 	return writeRead(w, history, ref, err)
 }
 
-// whole returns the handler of a write that reads first, and that the leader must therefore run as a whole. It always waits for
-// a majority, whichever ack is asked for.
+// whole wraps the read-modify-write handler h so that the entire request runs on the leader. It always waits
+// for a quorum, regardless of the ack parameter.
 func (s *writes) whole(h handler) handler {
 	return func(w http.ResponseWriter, r *request) error {
 		if _, err := r.params.ack(s.ack); err != nil {
@@ -67,8 +67,8 @@ func (s *writes) whole(h handler) handler {
 	}
 }
 
-// writeOnLeader is onLeader for a handler that waits for a majority. The client's next read of a shard through this member reflects
-// the write, also if it was forwarded.
+// writeOnLeader is like onLeader, for a handler that waits for a quorum. It ensures that the client's next
+// shard read through this member reflects the write, even if the write was forwarded.
 func (s *writes) writeOnLeader(w http.ResponseWriter, r *request, h handler) error {
 	if err := s.onLeader(w, r, h); err != nil {
 		return err
@@ -79,7 +79,8 @@ func (s *writes) writeOnLeader(w http.ResponseWriter, r *request, h handler) err
 	return nil
 }
 
-// acknowledgeAll is acknowledge for a write whose records are refused for the same reason, if at all.
+// acknowledgeAll is like acknowledge, but returns the first rejected record as an error. It is for writes
+// whose records all succeed or fail for the same reason.
 func (s *writes) acknowledgeAll(h http.Header, res proxy.Written) error {
 	if err := s.acknowledge(h, res); err != nil || len(res.Refused) == 0 {
 		return err
@@ -131,7 +132,7 @@ func (s *writes) deleteItems(w http.ResponseWriter, r *request) error {
 	return writeJSON(w, http.StatusOK, out)
 }
 
-// deletionOf decodes a request of POST /deletions.
+// deletionOf decodes a POST /deletions request.
 func (s *writes) deletionOf(r *request) (req data.DeletionRequest, err error) {
 	var body struct {
 		api.DeletionRequest
@@ -161,7 +162,7 @@ func (s *writes) deletionOf(r *request) (req data.DeletionRequest, err error) {
 	case key != "":
 		return req, api.BadField("Idempotency-Key", "is not supported when deleting by filter: a retry deletes the items that still match")
 	}
-	// The cursor of a dry run is beyond items that were not deleted, so a deletion must not take it.
+	// A dry run's cursor skips items that were not deleted, so a real deletion must not accept it.
 	list := params{"collection": req.Collection, "filter": body.Filter, "dry_run": strconv.FormatBool(body.DryRun)}.list("deletion", nil)
 	req.Page = data.Page{Next: body.Next, List: list}
 	return req, nil

@@ -9,9 +9,9 @@ import (
 	"github.com/tidaldb/tidal/daemon/proxy"
 )
 
-// A connection that is closed with unread data is reset. Most clients read only after they have sent their whole body, so they
-// would get a broken pipe instead of the response. Therefore a member reads on after an early response (a lingering close, RFC
-// 9112 section 9.6), within these bounds.
+// Closing a connection with unread data resets it. Most clients only read after sending their whole body, so
+// they would get a broken pipe instead of the response. A member therefore keeps reading after an early
+// response (a lingering close, RFC 9112 section 9.6), within these limits.
 const (
 	lingerBytes = 256 << 20
 	lingerTime  = readTimeout

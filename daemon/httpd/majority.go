@@ -10,29 +10,30 @@ import (
 )
 
 const (
-	// confirmEvery is how often a member with readers of feeds asks the majority.
+	// confirmEvery is how often a member with change feed clients confirms that it can reach a quorum.
 	confirmEvery = time.Second
-	// confirmWait is how long a request waits for the majority. It is less than the Go client lets a stream be silent.
+	// confirmWait is how long a request waits for that confirmation from a quorum. It is shorter than the Go
+	// client's stream idle timeout.
 	confirmWait = 4 * time.Second
-	// cutOffElections is after how many election timeouts without a majority a member is cut off. An election with one split
-	// vote takes up to four.
+	// cutOffElections is the number of election timeouts without a quorum after which a member counts as cut
+	// off. An election with one split vote takes up to four.
 	cutOffElections = 5
 )
 
-// majority finds out whether this member is cut off. It asks with linearizable reads, which a deposed leader cannot complete
-// either. All readers share one probe, and none runs without readers.
+// majority detects whether this member is cut off from the quorum. It probes with linearizable reads, which
+// also fail on a deposed leader. All callers share one probe, and probes only run on demand.
 type majority struct {
 	ctx     context.Context // ends the probe
 	catchUp func(context.Context) error
-	limit   time.Duration // of a probe
+	limit   time.Duration // probe timeout
 
 	watching sync.Once
-	first    <-chan struct{} // the probe that watch waits for; nil: none was needed
+	first    <-chan struct{} // the probe that watch waits for, or nil
 
 	mu      sync.Mutex
-	probing chan struct{} // closed when the probe ends; nil: none runs
-	began   time.Time     // of the last probe that succeeded
-	ended   time.Time     // of the last probe
+	probing chan struct{} // closed when the running probe ends; nil if there is none
+	began   time.Time     // start of the last successful probe
+	ended   time.Time     // end of the last probe
 	failed  bool
 }
 
@@ -78,13 +79,14 @@ func (m *majority) probe() {
 	m.probing = nil
 }
 
-// lost reports whether the majority has been away for longer than an election takes. It does not wait.
+// lost reports whether the quorum has been unreachable for longer than an election takes. It does not block.
 func (m *majority) lost() bool {
 	cutOff, _ := m.look()
 	return cutOff
 }
 
-// watch is lost for callers that ask seldom. The first calls wait for a probe, and from then on probes run until m.ctx ends.
+// watch is like lost, for infrequent callers. The first calls wait for a probe, and after that probes run in
+// the background until m.ctx ends.
 func (m *majority) watch() (lost bool) {
 	m.watching.Do(func() {
 		go func() {
@@ -115,7 +117,8 @@ func (m *majority) reached(ctx context.Context) bool {
 	return false
 }
 
-// cutOff is what the readers of feeds are told. Its status makes every released client continue on another member.
+// cutOff returns the error that change feed clients get from a partitioned member. Its status makes every
+// released client fail over to another member.
 func cutOff(member string) *api.Problem {
 	return api.NewProblem(api.CodeCutOff, member+" cannot confirm with a majority that it has the newest changes; continue on another member")
 }

@@ -13,7 +13,7 @@ import (
 	"github.com/tidaldb/tidal/daemon/query"
 )
 
-// pageParams are the parameters for sorting and for pages that searches and feeds have in common.
+// pageParams lists the sorting and pagination parameters shared by searches and feeds.
 var pageParams = []string{"sort", "offset", "next", "fields", "exclude"}
 
 // presentationParams may change between the pages of a list. All other parameters select or order its items.
@@ -22,15 +22,15 @@ var presentationParams = []string{
 	"require", "consistency", "min_index", "max_lag", "region",
 }
 
-// listing is what a request says about sorting and pages.
+// listing holds a request's sorting and pagination options.
 type listing struct {
 	page    data.Page
 	sort    query.Sort
 	without []string
 }
 
-// listing reads the parameters for sorting and for pages. kind distinguishes the cursors of searches and feeds. body is that of
-// POST /search, and empty for any other request.
+// listing parses the sorting and pagination parameters. kind distinguishes search cursors from feed cursors.
+// body is the POST /search body, and is empty for other requests.
 func (p params) listing(kind string, body *api.SearchRequest) (listing, error) {
 	sort, badSort := p.sort()
 	without := append(p.names("exclude", nil), body.Exclude...) // the ids in a body may contain commas
@@ -54,8 +54,8 @@ func (p params) listing(kind string, body *api.SearchRequest) (listing, error) {
 	return listing{page, sort, without}, cmp.Or(badSort, badExclude, badOffset, badFields)
 }
 
-// names returns the names in a parameter or, without it, those in the array of a body; nil: there are none. As in the parameter,
-// a comma in an element of the array separates names.
+// names returns the comma-separated names in param or, if that is empty, in the request body's array. Commas
+// also separate names within an array element. The result is nil if there are no names.
 func (p params) names(param string, array []string) (names []string) {
 	if list := p[param]; list != "" {
 		return splitNames(list)
@@ -69,7 +69,7 @@ func (p params) names(param string, array []string) (names []string) {
 	return names
 }
 
-// splitNames divides a list at its commas. Spaces around a name are ignored, as in a filter.
+// splitNames splits list at commas, and trims spaces around each name as filters do.
 func splitNames(list string) []string {
 	names := strings.Split(list, ",")
 	for i := range names {
@@ -78,8 +78,8 @@ func splitNames(list string) []string {
 	return names
 }
 
-// checkNames refuses more than limit names, and any name that is no id. The problem counts them in unit; without one, its detail
-// counts ids.
+// checkNames returns an error if there are more than limit names, or if a name is not a valid id. unit is the
+// noun used in the error message, and defaults to "ids".
 func checkNames(param string, names []string, limit int, unit string) error {
 	if n := len(names); n > limit {
 		return api.BadField(param, "has %d %s, limit %d", n, cmp.Or(unit, "ids"), limit).Exceeds(float64(n), float64(limit), unit)
@@ -115,7 +115,8 @@ func (p params) list(kind string, without []string) uint64 {
 	return h.Sum64()
 }
 
-// sort returns the order that the parameter sort, order=new, order=trending or order=near asks for; nil: none is given.
+// sort returns the sort keys requested by the sort parameter or by order=new, order=trending or order=near.
+// It returns nil if none of these is set.
 func (p params) sort() (keys query.Sort, err error) {
 	field, what := "sort", "sort"
 	switch {

@@ -9,8 +9,9 @@ import (
 // predecessorWait is how long a part waits for the part before it.
 const predecessorWait = 2 * time.Second
 
-// partOrder puts the parts of a source into the log in their order, although they arrive on several connections and are decoded
-// concurrently. It only saves repetitions: the state refuses a part that is out of order. The zero value is ready for use.
+// partOrder proposes a source's parts in order, even though they arrive on several connections and are
+// decoded concurrently. It is only an optimization that avoids retries, because the state machine rejects
+// out-of-order parts anyway. The zero value is ready to use.
 type partOrder struct {
 	mu     sync.Mutex
 	active map[[2]string]*partTurn // by collection and source; only while a request is running
@@ -21,7 +22,7 @@ type partTurn struct {
 	order    *partOrder
 	key      [2]string
 	requests int
-	passed   uint64        // the parts up to this line were offered to the log
+	passed   uint64        // the parts up to this line have been proposed
 	changed  chan struct{} // closed and replaced when passed grows
 }
 
@@ -51,7 +52,7 @@ func (t *partTurn) leave() {
 	}
 }
 
-// await returns when the parts up to line from were offered to the log, when ctx ends, or after predecessorWait.
+// await blocks until the parts up to line from have been proposed, ctx ends, or predecessorWait has passed.
 func (t *partTurn) await(ctx context.Context, from uint64) {
 	ctx, cancel := context.WithTimeout(ctx, predecessorWait)
 	defer cancel()
@@ -70,7 +71,7 @@ func (t *partTurn) await(ctx context.Context, from uint64) {
 	}
 }
 
-// pass lets the part that begins after line to proceed.
+// pass records that the lines up to the given one have been proposed, which unblocks the next part.
 func (t *partTurn) pass(to uint64) {
 	t.order.mu.Lock()
 	defer t.order.mu.Unlock()

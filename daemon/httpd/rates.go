@@ -8,15 +8,16 @@ import (
 	"github.com/tidaldb/tidal/daemon/api"
 )
 
-// rates limits the requests of API keys. A key may use the requests of one second at once.
+// rates enforces per-key rate limits with the generic cell rate algorithm (GCRA). A key may burst up to one
+// second's worth of requests.
 type rates struct {
-	perSecond map[string]int // by the name of a key
+	perSecond map[string]int // by key name
 
 	mu   sync.Mutex
-	paid map[string]time.Time // when the requests so far would have ended, had they come evenly
+	paid map[string]time.Time // each key's theoretical arrival time
 }
 
-// admit counts a request of a key, or refuses it.
+// admit charges one request to key, or returns an error if that would exceed its rate limit.
 func (r *rates) admit(key string, now time.Time) error {
 	rate := r.perSecond[key]
 	if rate == 0 {

@@ -8,10 +8,12 @@ import (
 	"github.com/tidaldb/tidal/daemon/proxy"
 )
 
-// releaseClient closes the connection after the response, if another member would serve the client better. A balancer of TCP
-// chooses a member only for a new connection, so a failing readiness probe does not move a client that keeps its connection.
+// releaseClient closes the connection after the response if another member would serve the client better. A
+// TCP load balancer only picks a member for new connections, so a failing readiness probe does not move a
+// client that uses keep-alive.
 //
-// refusal is the error of the request, or nil before its handler runs. Stop and Dismiss close all connections themselves.
+// refusal is the request's error, or nil before its handler runs. Stop and Dismiss close all connections
+// themselves.
 func (s *Server) releaseClient(w http.ResponseWriter, r *request, refusal error) {
 	if _, ofMember := proxy.CallerOf(r.Context()); ofMember || r.marked {
 		return // Another member has chosen this one, and would only connect again.
@@ -36,8 +38,8 @@ func dependsOnMember(err error) bool {
 		api.CodeReadTimeout, api.CodeIndexTimeout, api.CodeTooStale:
 		return true
 	case api.CodeOutcomeUnknown:
-		// A wait of this member ends with an error of its own type. A bare problem is the leader's response, or the result of
-		// a command.
+		// A local timeout has its own error type. A bare problem is the leader's response or a command's
+		// result.
 		_, bare := errors.AsType[*api.Problem](err)
 		return !bare
 	}

@@ -17,8 +17,8 @@ import (
 	"github.com/tidaldb/tidal/daemon/data"
 )
 
-// mostLogged is how many requests of one row are logged in ten seconds, so that a client cannot flood the log. Further ones
-// have the level debug.
+// mostLogged limits how many requests of one kind are logged in ten seconds, so that a client cannot flood
+// the log. Further requests are logged at debug level.
 const mostLogged = 10
 
 var (
@@ -45,7 +45,8 @@ func (r *request) note(p *api.Problem) {
 	}
 }
 
-// collection returns the collection that r is about; empty: none, or the request was refused before its body was decoded.
+// collection returns the collection that r refers to. It is empty if there is none, or if r was rejected
+// before its body was decoded.
 func (r *request) collection(rt *route) string {
 	name := cmp.Or(r.seen.Collection, r.params["collection"])
 	switch {
@@ -62,8 +63,8 @@ func (r *request) collection(rt *route) string {
 	return strings.Clone(name) // It may share its memory with the whole query.
 }
 
-// count adds a request that has ended to the member's table, and logs it. A request of another member was counted there,
-// and a probe is no request of a client.
+// count adds a finished request to the member's statistics, and logs it. Health probes are not counted, nor
+// are forwarded requests, which the forwarding member has already counted.
 func (s *Server) count(rt *route, w *recorder, start time.Time, took time.Duration) {
 	r := &w.request
 	q := r.seen

@@ -11,11 +11,12 @@ import (
 	"github.com/tidaldb/tidal/daemon/api"
 )
 
-// Feeds and searches encode their results here, byte for byte as writeJSON would. Package json checks each byte of the attributes,
-// which the state has in canonical form already, and that costs more than finding the items.
+// This file is a fast JSON encoder for feed and search results, whose output is identical to writeJSON's.
+// Package json would validate every byte of the attributes, which are already stored in canonical form, and
+// that costs more than finding the items.
 
-// maxPooledBytes keeps rare large answers from holding their memory. A larger page is sent in pieces of about this size, so that it
-// is not in memory twice.
+// maxPooledBytes is the largest buffer that is returned to the pool, so that rare large responses do not pin
+// memory. A larger page is sent in chunks of about this size, to avoid holding it in memory twice.
 const maxPooledBytes = 256 << 10
 
 // answer is a response that is being encoded.
@@ -59,8 +60,8 @@ func writeFound(w http.ResponseWriter, found api.SearchAnswer) error {
 	})
 }
 
-// writeResults writes the object rest, whose first member is results and nil, with these results. plain encodes one of them, or
-// returns false to leave that to package json.
+// writeResults writes the JSON object rest with results spliced in. The first field of rest must be a nil
+// "results". plain encodes one result, or returns false to fall back to package json.
 func writeResults[T any](w http.ResponseWriter, rest any, results []T, plain func(*answer, *T) bool) error {
 	if results == nil {
 		return writeJSON(w, http.StatusOK, rest)
@@ -74,7 +75,7 @@ func writeResults[T any](w http.ResponseWriter, rest any, results []T, plain fun
 			w.Header().Set("Content-Type", "application/json")
 			begun = true
 			if _, err := a.WriteTo(w); err != nil {
-				return nil // The caller is gone, or has asked for the header alone.
+				return nil // The client has disconnected, or sent a HEAD request.
 			}
 		}
 		if i > 0 {
@@ -105,7 +106,8 @@ func writeResults[T any](w http.ResponseWriter, rest any, results []T, plain fun
 	return nil
 }
 
-// result encodes an item that has no other fields, unless one of them needs more than copying.
+// result encodes an item with only an id, a score and attributes. It returns false, writing nothing, if a
+// value needs escaping or other special handling.
 func (a *answer) result(id string, score float64, attrs []byte) bool {
 	for i := range len(id) {
 		if c := id[i]; c < ' ' || c > '~' || c == '"' || c == '\\' {

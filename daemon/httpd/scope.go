@@ -17,12 +17,12 @@ import (
 	"github.com/tidaldb/tidal/daemon/record"
 )
 
-// notAllowed refuses what a key or a token may not do.
+// notAllowed returns the error for an action that an API key or token does not permit.
 func notAllowed(format string, args ...any) error {
 	return api.NewProblem(api.CodeNotAllowed, fmt.Sprintf(format, args...))
 }
 
-// acceptToken returns the key of a scoped token, and gives r its scope.
+// acceptToken validates a scoped token, sets r.scope, and returns the API key that signed it.
 func (a Access) acceptToken(r *request, token string) (auth.Principal, error) {
 	key, claims, err := a.Token(token)
 	r.scope = &data.Scope{Scope: claims}
@@ -32,14 +32,14 @@ func (a Access) acceptToken(r *request, token string) (auth.Principal, error) {
 	if err != nil {
 		return auth.Principal{}, api.NewProblem(api.CodeUnauthorized, "the token is not valid: "+err.Error())
 	}
-	// The member that gets a forwarded request does not check its key, and may be of a version that knows no scopes.
+	// A member does not authorize forwarded requests, and may run a version that does not support scopes.
 	if targetOf(r.Request) != "" || r.URL.Query().Has("region") {
 		return key, notAllowed("a token cannot choose which member handles its request; leave out region and %sNAME", api.PathRelay)
 	}
 	return key, nil
 }
 
-// checkNamed refuses a collection or a user that the token of r may not name.
+// checkNamed returns an error if r's token does not allow the given collection or user.
 func (r *request) checkNamed(collection, user string) error {
 	switch {
 	case r.scope == nil:
@@ -51,8 +51,8 @@ func (r *request) checkNamed(collection, user string) error {
 	return nil
 }
 
-// confine limits a search or a feed to the scope of the token of r, if there is one. asked has what the request names. Naming an
-// attribute that the token may not see is refused, whether or not an item has it.
+// confine restricts the search or feed request asked to the scope of r's token, if there is one. Referring to
+// an attribute that the token may not see is an error, whether or not any item has it.
 func (r *request) confine(asked *query.SearchRequest, read *data.Read, page *data.Page) error {
 	if err := r.checkNamed(asked.Collection, asked.User); err != nil || r.scope == nil {
 		return err
@@ -87,8 +87,9 @@ func (r *request) confine(asked *query.SearchRequest, read *data.Read, page *dat
 	return nil
 }
 
-// limitWrites makes d take only what r may write. With the role signal, a page chooses neither how much a signal counts nor when it
-// was, and the signal of a token counts once while its receipt is kept.
+// limitWrites configures d to accept only the records that r may write. With the signal role, a browser
+// cannot set a signal's weight or timestamp, and a token's signal counts only once for as long as its receipt
+// is kept.
 func (s *writes) limitWrites(r *request, d *record.Decoder) {
 	d.CheckSignal, d.CheckHardNeg, d.SignalKey = nil, nil, nil
 	d.Sender = nil
@@ -103,19 +104,19 @@ func (s *writes) limitWrites(r *request, d *record.Decoder) {
 	case r.scope == nil:
 	case s.data.Uses(r.Context(), ident.CapOnce):
 		d.Sender = new(page.sender())
-	case s.data.Uses(r.Context(), ident.CapApplied): // Before that, the keys of pages could use up those of all writers.
+	case s.data.Uses(r.Context(), ident.CapApplied): // Without it, browsers could exhaust the cluster's idempotency key limit.
 		d.SignalKey = page.signalKey
 	}
 }
 
-// pageWrite checks the records of a request with the role signal.
+// pageWrite validates the records in a request made with the signal role, typically by a browser.
 type pageWrite struct {
 	*request
 	records int
 	signals map[command.Signal]bool
 }
 
-// checkRecord checks what all records have in common, and gives them the user of the token.
+// checkRecord runs the checks common to all record kinds, and sets *user to the token's user.
 func (w *pageWrite) checkRecord(what string, collection, user *string, key string) error {
 	*collection = cmp.Or(*collection, api.DefaultCollection)
 	if err := w.checkNamed(*collection, *user); err != nil {
@@ -157,7 +158,8 @@ func (w *pageWrite) checkHardNeg(h *command.HardNeg, key string) error {
 	return w.checkRecord("hard negative", &h.Collection, &h.User, key)
 }
 
-// sender is the same for all tokens of a user. A token without a user stands for one itself.
+// sender returns the prefix under which signals are deduplicated. All of a user's tokens share one, and a
+// token without a user has its own.
 func (w *pageWrite) sender() command.SenderPrefix {
 	if w.scope.User == "" {
 		return command.TokenPrefix(w.unsignedToken())
@@ -165,18 +167,19 @@ func (w *pageWrite) sender() command.SenderPrefix {
 	return command.UserPrefix(w.scope.User)
 }
 
-// unsignedToken returns the token without its signature, which has several spellings.
+// unsignedToken returns the token without its signature, which has several valid encodings.
 func (w *pageWrite) unsignedToken() string {
 	_, token, _ := strings.Cut(w.Header.Get("Authorization"), " ")
 	return strings.TrimSpace(token[:strings.LastIndexByte(token, '.')])
 }
 
-// signalKey returns the idempotency key that release 0.4.0 gives a signal. Members must agree on it while that release can take part.
+// signalKey returns the idempotency key that release 0.4.0 derives for s. All members must use it for as long
+// as that release can run in the cluster.
 func (w *pageWrite) signalKey(s command.Signal) [16]byte {
 	sender := "user " + s.User
 	if s.User == "" {
 		sender = "token " + w.unsignedToken()
 	}
-	const principal = "a page" // The name of a key has no space.
+	const principal = "a page" // API keys contain no spaces, so this cannot collide with one.
 	return command.HashKey(principal, fmt.Sprintf("%q %q %q %q", sender, s.Collection, s.Item, s.Type))
 }

@@ -7,14 +7,14 @@ import (
 	"github.com/tidaldb/tidal/daemon/api"
 )
 
-// forSearches reports whether the role search permits a route, too.
+// forSearches reports whether the search role also grants access to rt.
 func (rt route) forSearches() bool {
 	path := strings.TrimPrefix(rt.path, pathSharded)
 	return path == "/search" || path == "/feed"
 }
 
-// checkSearchScope keeps a key with the role search out of the cluster's own collections, which describe change feeds and the
-// fleet. It runs before a request is forwarded, because the member that gets it no longer checks the key.
+// checkSearchScope denies the search role access to the system collections, which describe change feeds and
+// the fleet. It runs before forwarding, because the receiving member does not check the key again.
 func checkSearchScope(r *request) error {
 	inBody := ""
 	if r.Method == http.MethodPost {

@@ -6,7 +6,8 @@ import (
 	"github.com/tidaldb/tidal/daemon/api"
 )
 
-// getSetup returns the settings and the credentials of this member and, with the parameter check, what a restart would find.
+// getSetup serves this member's settings and credentials. With the check parameter, it also reports what a
+// restart would find.
 func (s *Server) getSetup(w http.ResponseWriter, r *request) error {
 	check, err := r.params.flag("check")
 	var report api.SetupReport

@@ -7,8 +7,9 @@ import (
 	"strings"
 )
 
-// withSlashID serves the requests whose last path segment is an escaped slash, such as that for the item "/", and passes all
-// others to next. The mux takes such a segment for a trailing slash, which matches no wildcard.
+// withSlashID serves requests whose last path segment is an escaped slash, such as a request for the item
+// "/", and passes all others to next. The mux would treat that segment as a trailing slash, which matches no
+// wildcard.
 func withSlashID(mux *http.ServeMux, next http.Handler) http.Handler {
 	return http.HandlerFunc(func(w http.ResponseWriter, r *http.Request) {
 		if dir, last := path.Split(r.URL.EscapedPath()); strings.EqualFold(last, "%2F") {

@@ -26,11 +26,11 @@ const (
 	sourcesPage = 1000
 	// maxSourceLines keeps positions within the integers that every JSON parser reads exactly.
 	maxSourceLines = 1 << 53
-	// overloadWait is how long a part waits for room in the queue of the log, before the client gets 429.
+	// overloadWait is how long a part waits for space in the proposal queue before the client gets 429.
 	overloadWait = 2 * time.Second
 )
 
-// sources serves loads that apply each line exactly once.
+// sources serves the routes for exactly-once imports.
 type sources struct {
 	*writes
 	order partOrder
@@ -89,7 +89,8 @@ func refuseKey(r *request) error {
 	return nil
 }
 
-// post takes the next lines of a source. The leader decodes them, because it checks their times, as it does for a stream.
+// post accepts a source's next lines. As with a stream, they are decoded on the leader, because it validates
+// their timestamps.
 func (s *sources) post(w http.ResponseWriter, r *request) error {
 	return s.writeOnLeader(w, r, s.postOnLeader)
 }
@@ -105,9 +106,9 @@ func (s *sources) postOnLeader(w http.ResponseWriter, r *request) error {
 	if err != nil {
 		return err
 	}
-	// The position is read after join: a part that has left by then is applied.
+	// Read the position after join, so that any part whose request has already left is reflected in it.
 	stored, _, err := s.data.Source(r.Context(), p.Collection, p.Source, data.Read{})
-	if err != nil || stored.Lines < p.From.Lines { // the log decides about errors too
+	if err != nil || stored.Lines < p.From.Lines { // On error, let the state machine decide.
 		turn.await(r.Context(), p.From.Lines)
 	}
 	wait, err := s.begin(r.Context(), write)
@@ -185,7 +186,8 @@ func (s *sources) decodePart(r *request, p *command.Part) ([]byte, error) {
 	return r.hasher.AddOtherKeys(p.Write(&d.Out)), nil
 }
 
-// begin puts a write into the log of this member, which leads. It activates the capabilities that the write needs.
+// begin proposes write on this member, which must be the leader, after activating the capabilities that it
+// needs.
 func (s *sources) begin(ctx context.Context, write []byte) (wait func() (proxy.Written, error), err error) {
 	if err := s.activate(ctx, command.Inspect(write).Needs&(ident.CapManage|ident.CapCopies)); err != nil {
 		return nil, err
@@ -201,7 +203,8 @@ func (s *sources) begin(ctx context.Context, write []byte) (wait func() (proxy.W
 	}
 }
 
-// settled waits for a write that was begun, and sets the header of the response. A denial is the error.
+// settled waits for a proposed write and sets the response headers. If the write was denied, it returns that
+// as an error.
 func settled(w http.ResponseWriter, wait func() (proxy.Written, error)) (proxy.Written, error) {
 	res, err := wait()
 	if err != nil {

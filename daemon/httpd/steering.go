@@ -13,14 +13,15 @@ import (
 	"github.com/tidaldb/tidal/daemon/query"
 )
 
-// steeringParams are the parameters for boosts and places that searches and feeds have in common. An empty value counts as none, because
-// forms send those.
+// steeringParams lists the boosting and geo search parameters shared by searches and feeds. An empty value is
+// treated as absent, because HTML forms submit empty fields.
 var steeringParams = []string{"boost", "near", "within", "place"}
 
-// boostSeparator is between the values of the parameter boost. It is no UTF-8, so it is in no valid filter.
+// boostSeparator joins multiple boost values. It is invalid UTF-8, so it cannot appear in a valid filter.
 const boostSeparator = "\xff"
 
-// joinBoosts returns the values of the parameter or the field boost as one value of params. A cursor then depends on all of them.
+// joinBoosts combines the boost values from a query or body into a single params value, so that a cursor
+// depends on all of them.
 func joinBoosts(values []string) string {
 	var given []string
 	for _, value := range values {
@@ -31,7 +32,7 @@ func joinBoosts(values []string) string {
 	return strings.Join(given, boostSeparator)
 }
 
-// boosts returns those of the parameter boost.
+// boosts parses the boost parameter.
 func (p params) boosts() (boosts []query.Boost, _ error) {
 	joined := p["boost"]
 	if joined == "" {
@@ -55,7 +56,8 @@ func (p params) boosts() (boosts []query.Boost, _ error) {
 }
 
 var (
-	// furtherFactor matches the factor of an earlier boost in a list such as a:1^2,b:2^3. As a part of a value, it would select nothing.
+	// furtherFactor detects a mistaken comma-separated list of boosts, such as a:1^2,b:2^3. The first factor
+	// would be parsed as part of a filter value, and silently match nothing.
 	furtherFactor = regexp.MustCompile(`\^\s*[0-9.]+\s*,`)
 	inQuotes      = regexp.MustCompile(`"(?:[^"\\]|\\.)*"`)
 )
@@ -87,14 +89,15 @@ func parseBoost(text string) (query.Boost, error) {
 	return query.Boost{Filter: conditions, Factor: factor}, nil
 }
 
-// parseDecimal reads a finite decimal number. It ignores spaces around it, because a plus in a URL arrives as one.
+// parseDecimal parses a finite decimal number. It ignores surrounding spaces, because a plus sign in a URL is
+// decoded as a space.
 func parseDecimal(text string) (float64, bool) {
 	text = strings.TrimSpace(text)
 	number, err := strconv.ParseFloat(text, 64)
 	return number, err == nil && strings.Trim(text, "0123456789+-.eE") == ""
 }
 
-// near returns what the parameters near, within and place ask for; nil: near is not given.
+// near parses the near, within and place parameters. It returns nil if near is not set.
 func (p params) near() (*data.Near, error) {
 	if p["near"] == "" {
 		return nil, p.checkWithoutNear()
@@ -122,7 +125,7 @@ func (p params) near() (*data.Near, error) {
 	return near, nil
 }
 
-// checkWithoutNear refuses what has no meaning without the parameter near.
+// checkWithoutNear rejects the parameters that require near.
 func (p params) checkWithoutNear() error {
 	const needs = "%s needs near=LAT,LON, the point from which distances are measured"
 	for _, name := range []string{"within", "place"} {
@@ -154,7 +157,8 @@ func parsePoint(text string) (geo.Point, error) {
 	return point, nil
 }
 
-// radiusUnits are those of the parameter within. A unit precedes those that it ends with.
+// radiusUnits lists the units for the within parameter. They are matched as suffixes, so "km" comes before
+// "m".
 var radiusUnits = []struct {
 	name   string
 	metres float64

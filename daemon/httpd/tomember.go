@@ -16,13 +16,15 @@ import (
 	"github.com/tidaldb/tidal/daemon/proxy"
 )
 
-// maxRelayed bounds the requests that a member relays at a time. Each may hold a window of gRPC's flow control.
+// maxRelayed limits the requests that a member relays concurrently. Each can buffer a full gRPC flow control
+// window.
 const maxRelayed = 256
 
 type targetKey struct{}
 
-// withoutRelayPrefix returns a request for /relay/NAME/PATH as one for /PATH, for which targetOf returns NAME. It removes
-// one prefix, and none from the request of a member: the rest is no route, so a request is relayed at most once.
+// withoutRelayPrefix rewrites a request for /relay/NAME/PATH to /PATH, and stores NAME for targetOf. It
+// strips only one prefix, and none from a peer's request. A remaining prefix matches no route, so a request
+// is relayed at most once.
 func withoutRelayPrefix(r *http.Request) *http.Request {
 	rest, ok := strings.CutPrefix(r.URL.EscapedPath(), api.PathRelay)
 	if !ok {
@@ -39,13 +41,13 @@ func withoutRelayPrefix(r *http.Request) *http.Request {
 	return r
 }
 
-// targetOf returns the member on which the client wants r to run; empty: it names none.
+// targetOf returns the name of the member that r should be relayed to, or "" if there is none.
 func targetOf(r *http.Request) string {
 	name, _ := r.Context().Value(targetKey{}).(string)
 	return name
 }
 
-// memberRelay passes requests on to the member that their path names, for clients that cannot reach that member.
+// memberRelay proxies requests to the member given in their path, for clients that cannot reach it directly.
 type memberRelay struct {
 	*forwarder
 	client    *proxy.Client
@@ -53,8 +55,8 @@ type memberRelay struct {
 	running   atomic.Int64
 }
 
-// to runs r on the member called name, which is another one, and writes the response as it arrives. The caller has checked
-// that the client may use rt. With follow, the response is a stream without an end.
+// to relays r to the named peer, and streams the response back. The caller must have authorized the client
+// for rt. If follow is set, the response is an unbounded stream.
 func (s *memberRelay) to(w http.ResponseWriter, r *request, rt route, name string, follow bool) error {
 	switch {
 	case r.marked:

@@ -7,7 +7,7 @@ import (
 	"github.com/tidaldb/tidal/daemon/record"
 )
 
-// finalizeUpgrade runs on the leader. Repeating it changes nothing, so it needs no operation id.
+// finalizeUpgrade runs on the leader. It is idempotent, so it needs no operation id.
 func (s *Server) finalizeUpgrade(w http.ResponseWriter, r *request) error {
 	if err := record.Object(r.body, &api.FinalizeRequest{}); err != nil {
 		return err

@@ -8,8 +8,8 @@ import (
 	"github.com/tidaldb/tidal/daemon/status/vitals"
 )
 
-// recordVitals counts a request of a client, if it reads or writes data. Requests that another member has forwarded were
-// counted there.
+// recordVitals counts a client request that reads or writes data. It skips forwarded requests, which the
+// forwarding member has counted.
 func recordVitals(to *vitals.Recorder, rt *route, response *recorder, took time.Duration) {
 	o := outcomeOf(response.status)
 	switch {
@@ -56,7 +56,7 @@ func (s *reports) getVitals(w http.ResponseWriter, r *request) error {
 	return writeJSON(w, http.StatusOK, s.cluster.Vitals(r.Context(), seconds))
 }
 
-// getSamples gives another member the samples of this one.
+// getSamples serves this member's samples to a peer.
 func (s *reports) getSamples(w http.ResponseWriter, r *request) error {
 	if !r.marked {
 		return noRoute(r)

@@ -2,17 +2,19 @@ package httpd
 
 import "time"
 
-// A part of a stream waits for all parts before it, and fails after the quorum timeout. So where members apply slowly, a stream has
-// fewer parts under way, or it would time out behind its own lines.
+// Each part of a stream waits for all earlier parts, and fails after the quorum timeout. When members apply
+// entries slowly, a stream must therefore keep fewer parts in flight, or it would time out behind its own
+// backlog.
 const (
-	// widestWindow is the parts that wait to be settled, the one that is being settled, and the one that was just begun.
+	// widestWindow allows for the queued parts, the part being settled, and the part that was just proposed.
 	widestWindow    = partsMax + 2
 	narrowestWindow = 2
-	// slowPart is the time from the beginning of a part to its result above which the window narrows.
+	// slowPart is the part latency above which the window shrinks.
 	slowPart = 600 * time.Millisecond
 )
 
-// resized returns the size of a window after a part took so long.
+// resized returns the new window size after a part completed with latency took, using additive increase and
+// multiplicative decrease (AIMD).
 func resized(size int, took time.Duration) int {
 	switch {
 	case took > slowPart:
@@ -23,13 +25,13 @@ func resized(size int, took time.Duration) int {
 	return size
 }
 
-// window bounds the parts of a stream that are begun and not settled. The reading goroutine owns size and open.
+// window limits the number of a stream's parts that are in flight. The reading goroutine owns size and open.
 type window struct {
 	size, open int
-	took       chan time.Duration // by each settled part; it has room for all open ones
+	took       chan time.Duration // latencies of settled parts; buffered for a full window
 }
 
-// newWindow begins narrow, because nothing is known yet about the cost of the lines.
+// newWindow returns a window of the minimum size, because the cost of the lines is not known yet.
 func newWindow() *window {
 	return &window{size: narrowestWindow, took: make(chan time.Duration, widestWindow)}
 }

@@ -1,5 +1,5 @@
-// Package applytest provides a committed log with a sharded collection, and the replicated state that results from it, for the tests
-// of code that feeds copies of shards.
+// Package applytest provides a committed log with a sharded collection, and the resulting replicated state,
+// for testing code that feeds shard replicas.
 package applytest
 
 import (
@@ -40,7 +40,7 @@ func Genesis() (g membership.Genesis) {
 	return g
 }
 
-// Log is a log whose entries are applied to State as they are appended. Its methods fail the test after an error.
+// Log is a log whose entries are applied to State as they are appended. Its methods fail the test on error.
 type Log struct {
 	State *state.Store
 
@@ -49,7 +49,8 @@ type Log struct {
 	entries []*pb.Entry
 }
 
-// NewLog returns a log of the cluster of Genesis with two entries: the placement p, and the declaration of Collection.
+// NewLog returns a log for the Genesis cluster with two entries: the placement p, and the declaration of
+// Collection.
 func NewLog(t testing.TB, p shard.Placement) *Log {
 	l := &Log{t: t}
 	l.State = l.create(ident.EntryID{Term: Term, Index: FirstIndex - 1}, func(b *state.Batch) error { return apply.Bootstrap(b, Genesis().Roster()) })
@@ -99,8 +100,8 @@ func (l *Log) Write(records ...command.Record) {
 	l.Append(command.EncodeWrites(stamp, [][]byte{command.EncodeWrite(command.Write{Records: records})}))
 }
 
-// Fill appends entries with signals for many items, so that a copy that skips or repeats an entry has another digest. Each entry
-// also has a void record for each item.
+// Fill appends entries with signals for many items, so that a shard replica that skips or repeats an entry
+// gets a different digest. Each entry also contains a void record for each item.
 func (l *Log) Fill(entries int) {
 	for range entries {
 		var records []command.Record
@@ -113,7 +114,7 @@ func (l *Log) Fill(entries int) {
 	}
 }
 
-// Placement returns the placement in force.
+// Placement returns the current shard placement.
 func (l *Log) Placement() shard.Placement {
 	view := l.State.NewView()
 	p, err := apply.Placement(view)
@@ -121,7 +122,7 @@ func (l *Log) Placement() shard.Placement {
 	return p
 }
 
-// Schemas returns the present collections.
+// Schemas returns the current collections.
 func (l *Log) Schemas() apply.Schemas {
 	view := l.State.NewView()
 	schemas, err := apply.LoadShardSchemas(view)
@@ -137,7 +138,7 @@ func (l *Log) Voids() map[uint64]entity.Void {
 	return voids
 }
 
-// EmptyCopy returns a copy of a shard as it begins, and its store.
+// EmptyCopy returns a new, empty replica of the given shard, and its store.
 func (l *Log) EmptyCopy(number int) (*apply.Copy, *state.Store) {
 	store := l.create(l.Placement().Shards[number-1].Begin(), func(*state.Batch) error { return nil })
 	c, err := apply.NewCopy(store)
@@ -145,7 +146,8 @@ func (l *Log) EmptyCopy(number int) (*apply.Copy, *state.Store) {
 	return c, store
 }
 
-// Sum returns the digest that a copy of a shard must have at index. It does not use package feeder, so that it can judge that.
+// Sum returns the digest that a replica of the given shard must have at index. It does not use package
+// feeder, so that it can serve as a test oracle for it.
 func (l *Log) Sum(number int, index uint64) state.Sum {
 	c, store := l.EmptyCopy(number)
 	p, schemas, voids := l.Placement(), l.Schemas(), l.Voids()

@@ -1,10 +1,10 @@
-// Package feeder applies the replicated log to copies of shards. It is the only way in which entries reach a copy, whether that is
-// live, catches up from the log of another member, or is restored from a backup.
+// Package feeder applies the replicated log to shard replicas. It is the only path by which entries reach a
+// replica, whether the replica is live, catching up from another member's log, or being restored from a
+// backup.
 //
-// Guarantees: each entry is decoded once, for all copies. A copy gets the records of its slots that had an effect in the replicated
-// state, and none from an entry that it already reflects. It commits them in one batch, together with its new position.
-//
-// Callers: copies and restore, which find the entries and own the stores.
+// Each entry is decoded once for all replicas. A replica receives the records for its slots that took effect
+// in the replicated state, and none from entries that it has already applied. It commits them in one batch,
+// together with its new position. The caller supplies the entries and owns the stores.
 package feeder
 
 import (
@@ -21,24 +21,25 @@ import (
 	"github.com/tidaldb/tidal/daemon/state"
 )
 
-// Copy is an open copy of a shard. Only one Feeder at a time may feed it.
+// Copy is an open shard replica. Only one Feeder at a time may feed it.
 type Copy struct {
 	*apply.Copy
 	Shard int // the number of the shard, from 1
 
-	effects []apply.Effect // of the present batch; its memory is reused for the next one
+	effects []apply.Effect // the current batch; reused for the next one
 }
 
 // Feeder applies entries to some copies. The first three fields are required.
 type Feeder struct {
 	Copies    []*Copy
 	Placement shard.Placement
-	// Schemas has the collections at the last entry or later, as apply.LoadShardSchemas returns them.
+	// Schemas holds the collections as of the last entry or later, as returned by apply.LoadShardSchemas.
 	Schemas apply.Schemas
 
 	// Parallel is how many copies may apply their batches at the same time. If it is 0, they do so in order, on the caller's goroutine.
 	Parallel int
-	// MaxDeletions ends a batch with the entry that brings its deletions of items, in all shards, to this number. 0 means no limit.
+	// MaxDeletions ends a batch after the entry that brings its item deletions, across all shards, to this
+	// number. 0 means no limit.
 	MaxDeletions uint64
 	// SkipIdle leaves a copy at its position if the batch has no record for it, which saves a commit.
 	SkipIdle bool
@@ -47,11 +48,12 @@ type Feeder struct {
 	Done func(shard int, err error) error
 }
 
-// Feed applies one batch of entries, and returns how many these were: all of them, unless MaxDeletions was reached. The entries must be
-// consecutive and applied to the replicated state, and there must be at least one. voids has their void records by index. No copy
-// may lack an earlier entry with records of its shard.
+// Feed applies entries as one batch, and returns how many it applied: all of them, unless MaxDeletions was
+// reached. entries must be non-empty, consecutive and already applied to the replicated state. voids holds
+// their void records by index. Every copy must already have all earlier entries that affect its shard.
 //
-// If an entry cannot be decoded, no copy changes. If a copy fails, the others still apply the batch, and Feed returns the first error.
+// If an entry cannot be decoded, no copy changes. If a copy fails, the others still apply the batch, and Feed
+// returns the first error.
 func (f Feeder) Feed(entries []*pb.Entry, voids map[uint64]entity.Void) (fed int, err error) {
 	defer func() {
 		for _, c := range f.Copies {
@@ -67,7 +69,8 @@ func (f Feeder) Feed(entries []*pb.Entry, voids map[uint64]entity.Void) (fed int
 	return fed, f.commit(ident.EntryID{Term: last.GetTerm(), Index: last.GetIndex()})
 }
 
-// FeedFrom is Feed with the void records in replicated, a view of the replicated state that reflects the entries.
+// FeedFrom is like Feed, but reads the void records from replicated, a view of the replicated state that
+// includes the entries.
 func (f Feeder) FeedFrom(replicated *state.View, entries []*pb.Entry) (fed int, err error) {
 	first := entries[0].GetIndex()
 	voids, err := apply.Voids(replicated, first, first+uint64(len(entries)))
@@ -103,7 +106,7 @@ func (f Feeder) route(entries []*pb.Entry, voids map[uint64]entity.Void) (int, e
 	return len(entries), nil
 }
 
-// commit has the copies apply their effects of a batch that ends with the entry at.
+// commit applies each copy's collected effects. at is the batch's last entry.
 func (f Feeder) commit(at ident.EntryID) (err error) {
 	var others errgroup.Group
 	others.SetLimit(f.Parallel)

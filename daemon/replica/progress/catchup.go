@@ -9,47 +9,55 @@ import (
 )
 
 const (
-	// A catch-up has stalled once it has made no step for patientSteps times as long as its steps take, within these bounds.
+	// A catch-up has stalled once it has made no progress for patientSteps times its longest recent step.
+	// That timeout is clamped between leastPatience and mostPatience.
 	patientSteps  = 3
 	leastPatience = 10 * time.Second
 	mostPatience  = 5 * time.Minute
 
-	// batchBytes is the size of a full message with entries. Nothing else arrives from the leader while one is on its way.
+	// batchBytes is the size of a full append message. Nothing else arrives from the leader while one is in
+	// transit.
 	batchBytes = 1 << 20
 
-	// firstBatches is the time for the first step in the log, in batches. The leader may send several before it finds the right index.
+	// firstBatches is the timeout for the first step of the log phase, in batch transfer times. The leader
+	// may send several batches before it finds the matching index.
 	firstBatches = 8
 
-	// An install has few steps that can be counted. It may take installTime, and the time to read the snapshot at installRate.
+	// An install reports little progress, so it is allowed installTime plus the time needed to read the
+	// snapshot at installRate.
 	installTime = time.Minute
 	installRate = 8 << 20
 
-	// A rate counts once the steps cover this time. That of the log decides a condition, so it has to be more certain.
+	// A rate is only reported once the samples span this long. The log rate determines the condition, so it
+	// needs more samples.
 	snapshotRateAfter = 2 * time.Second
 	logRateAfter      = 10 * time.Second
 
 	// leastLead is how many times faster than the leader a member must apply entries to count as gaining.
 	leastLead = 1.05
 
-	// After mostSetbacks, such as a snapshot that begins again, only what goes further than all earlier attempts is a step.
+	// After mostSetbacks setbacks, such as a restarted snapshot, only getting further than all earlier
+	// attempts counts as progress.
 	mostSetbacks = 3
 
-	// inStepFor is how long a member must be in step for its catch-up to end. It is longer than the contact after a single batch.
+	// inStepFor is how long a member must stay caught up before its catch-up ends. It is long enough that a
+	// single batch from the leader does not suffice.
 	inStepFor = 3 * time.Second
 )
 
-// Position is where a member is on its way to the state of the leader.
+// Position describes how far a member has got in catching up with the leader.
 type Position struct {
-	// Phase is that of api.CatchUp; empty if the member neither has data nor fetches any.
+	// Phase is one of the api.CatchUp phases, or empty if the member has no data and is not fetching any.
 	Phase string
-	// At is the received bytes of the snapshot, the entries that were fetched for its install, or the applied index. Goal is the size
-	// of the snapshot or, in the phase log, the last index of the leader.
+	// At depends on the phase: it is the snapshot bytes received, the entries fetched for the install, or the
+	// applied index. Goal is the snapshot's size or, in the log phase, the leader's last index.
 	At, Goal uint64
-	// Opens is set at the end of the phase install, when the snapshot is in place. At and Goal are no longer known then.
+	// Opens is set at the end of the install phase, when the snapshot is in place. At and Goal are unknown at
+	// that point.
 	Opens bool
 	// Joins is set while the member has no data yet, or is a learner.
 	Joins bool
-	// InContact is set if a message of the leader has just arrived.
+	// InContact is set if a message from the leader arrived recently.
 	InContact bool
 	// InStep is set if the member is ready, has its final role, and is not late.
 	InStep bool
@@ -61,26 +69,28 @@ func (p Position) compare(other Position) int {
 	return cmp.Or(cmp.Compare(slices.Index(phases, p.Phase), slices.Index(phases, other.Phase)), cmp.Compare(p.At, other.At))
 }
 
-// CatchUp follows a join or a reseed by the steps that the member makes. The zero CatchUp is ready. It is not safe for concurrent use.
+// CatchUp tracks the progress of a join or a reseed. The zero value is ready to use. It is not safe for
+// concurrent use.
 type CatchUp struct {
-	cause      string // empty: none is under way
+	cause      string // empty if no catch-up is in progress
 	last, best Position
 	setbacks   int
 
 	began   uint64 // the first position of the phase
-	steps   trail  // of the phase
+	steps   trail  // progress within the current phase
 	movedAt time.Time
-	// batchTime is how long a full batch of entries takes at the rate of the snapshot.
+	// batchTime is the transfer time for a full batch of entries, estimated from the snapshot's transfer
+	// rate.
 	batchTime time.Duration
 
-	inStepSince time.Time // zero: the member is not in step
+	inStepSince time.Time // zero unless the member is caught up
 }
 
 // Phase returns the phase of the last observation; empty if no catch-up is under way.
 func (c *CatchUp) Phase() string { return c.last.Phase }
 
-// Observe takes the position of the member, at least once a second, and returns its report; nil if it is not catching up. growth is
-// that of the leader's log, in entries per second.
+// Observe records the member's position p and returns a progress report, or nil if the member is not catching
+// up. Call it at least once a second. growth is the growth rate of the leader's log, in entries per second.
 func (c *CatchUp) Observe(now time.Time, p Position, growth float64) *api.CatchUp {
 	if !p.InStep {
 		c.inStepSince = time.Time{}
@@ -104,7 +114,7 @@ func (c *CatchUp) Observe(now time.Time, p Position, growth float64) *api.CatchU
 	return new(c.report(now, growth))
 }
 
-// move records a position, and whether it is a step.
+// move records position p, and updates movedAt if it counts as progress.
 func (c *CatchUp) move(now time.Time, p Position) {
 	if p.Opens {
 		p.Goal = c.last.Goal
@@ -123,7 +133,7 @@ func (c *CatchUp) move(now time.Time, p Position) {
 		c.steps.add(now, p.At)
 	}
 
-	// A small snapshot shows the delays of its start, and not the width of the link.
+	// A small snapshot's rate reflects startup delays rather than the link's bandwidth.
 	if rate := c.steps.rate(); p.Phase == api.CatchUpSnapshot && p.At >= batchBytes && rate > 0 {
 		c.batchTime = time.Duration(batchBytes / rate * float64(time.Second))
 	}
@@ -140,7 +150,7 @@ func (c *CatchUp) move(now time.Time, p Position) {
 	c.last = p
 }
 
-// patience returns how long the member may make no step.
+// patience returns how long the member may go without progress before it counts as stalled.
 func (c *CatchUp) patience() time.Duration {
 	patience := patientSteps * max(c.steps.longestStep(), c.batchTime)
 	if c.last.Phase == api.CatchUpLog && len(c.steps) < 2 {
@@ -182,10 +192,12 @@ func (c *CatchUp) report(now time.Time, growth float64) api.CatchUp {
 	return out
 }
 
-// Against judges a catch-up in the phase log beside a leader that is lag entries ahead, and whose log grows by growth entries a second.
-// On a thin link, a member receives these numbers late, so an observer that has them from the leader judges again.
+// Against evaluates c, which is in the log phase, against a leader that is lag entries ahead and whose log
+// grows by growth entries per second. On a low-bandwidth link the member receives these numbers late, so an
+// observer with fresh numbers from the leader re-evaluates the report.
 //
-// It compares rates and not lags: entries arrive in batches, and between two batches every lag grows.
+// It compares rates rather than lags, because entries arrive in batches and the lag always grows between
+// batches.
 func Against(c api.CatchUp, lag uint64, growth float64) api.CatchUp {
 	c.Total = c.Done + lag
 	c.ETAMS = nil
@@ -204,7 +216,7 @@ func Against(c api.CatchUp, lag uint64, growth float64) api.CatchUp {
 	return c
 }
 
-// etaMS returns the time for an amount at a rate per second; nil if it is never done.
+// etaMS returns the milliseconds needed to process amount at rate per second, or nil if rate is not positive.
 func etaMS(amount uint64, rate float64) *int64 {
 	if rate <= 0 {
 		return nil

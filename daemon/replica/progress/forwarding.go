@@ -11,18 +11,20 @@ import (
 )
 
 const (
-	// A member sends an empty write to the leader every second, and to each other voter this often. That also keeps the connection
-	// open which its writes will need if that voter becomes the leader.
+	// A member sends an empty write to the leader every second, and to each other voter at this interval.
+	// This also keeps a connection warm in case that voter becomes the leader.
 	forwardEvery = 5 * time.Second
 
-	// A few probes show little. So while one end of a link has a bad link, it gets burstProbes empty writes a second. That gives the
-	// second opinion which tells the two ends apart, as the indirect probes of SWIM do. The link with the leader gets as many after
-	// one was late, because most probes pass a link that loses packets.
+	// Occasional probes are weak evidence, so while either end of a link has a bad link, the link gets
+	// burstProbes probes a second. Like SWIM's indirect probes, this provides a second opinion on which end
+	// is at fault. The link to the leader also gets bursts after a late probe, because most probes get
+	// through a lossy link.
 	burstProbes = 4
 	burstPause  = 150 * time.Millisecond
 
-	// An empty write fits into a small packet, and real writes fill large ones. So one with largePadding follows it now and then. That
-	// fills a jumbo frame, and a new connection of TCP still sends it at once.
+	// An empty write fits in a small packet, whereas real writes fill large ones, so it is periodically
+	// followed by a probe with largePadding. That size fills a jumbo frame but still fits in TCP's initial
+	// congestion window.
 	largePadding       = 9 << 10
 	largeEvery         = 10 * time.Second
 	largeToLeaderEvery = 5 * time.Second
@@ -35,12 +37,12 @@ type forwardProber struct {
 	id ident.MemberID
 
 	done   uint64    // probes that have succeeded
-	next   time.Time // when one is due, if nothing is wrong
+	next   time.Time // when the next probe is due on a healthy link
 	wasCut bool      // a probe has failed since the last success, while the link was down
-	lateAt time.Time // when one last took much longer than the distance explains
+	lateAt time.Time // when a probe last took much longer than the base round trip
 
-	largeAt     time.Time // when the last large probe that has arrived was sent
-	largeFailed bool      // one has failed since
+	largeAt     time.Time // when the last successful large probe was sent
+	largeFailed bool      // whether a large probe has failed since largeAt
 }
 
 // probeForwarding probes the link with a voter until ctx ends.
@@ -67,7 +69,7 @@ func (m *Monitor) probeForwarding(ctx context.Context, id ident.MemberID) {
 	})
 }
 
-// burst sends as many of burstProbes as begin within a second.
+// burst sends up to burstProbes probes, starting no more after one second.
 func (p *forwardProber) burst(ctx context.Context, largePeriod time.Duration) {
 	began := time.Now()
 	p.probe(ctx, largePeriod)
@@ -76,7 +78,8 @@ func (p *forwardProber) burst(ctx context.Context, largePeriod time.Duration) {
 	}
 }
 
-// probe sends an empty write, and then a large one if the last of those has failed or is older than largePeriod.
+// probe sends an empty write. It follows up with a large probe if the last large probe failed or is older
+// than largePeriod.
 func (p *forwardProber) probe(ctx context.Context, largePeriod time.Duration) {
 	began := time.Now()
 	p.next = time.Time{}
@@ -99,8 +102,8 @@ func (p *forwardProber) probe(ctx context.Context, largePeriod time.Duration) {
 	}
 }
 
-// probeLarge sends an empty write with padding, just after one without it has taken smallTook. Only a failure counts in the meter,
-// because the time depends on the bandwidth.
+// probeLarge sends a padded probe, just after an unpadded one that took smallTook. Only failures are recorded
+// in the meter, because a large probe's latency depends on the bandwidth.
 func (p *forwardProber) probeLarge(ctx context.Context, smallTook time.Duration) {
 	began := time.Now()
 	err := p.send(ctx, largePadding)
@@ -123,7 +126,8 @@ func (p *forwardProber) probeLarge(ctx context.Context, smallTook time.Duration)
 	p.begin(began)
 	p.largeFailed = true
 
-	// A refusal comes at once, and a link that is merely slow or thin has delayed the small probe too.
+	// Rule out other causes: a rejection is immediate, and a merely slow link would have delayed the small
+	// probe too.
 	vanished := time.Since(began) >= max(time.Second, Ratio*smallTook)
 	if vanished && smallTook < time.Second && p.m.carries(p.id) && !p.m.isCut(p.id) {
 		p.m.change(p.id, func(r *peerRecord) { r.dropsLarge = true })
@@ -142,16 +146,17 @@ func (p *forwardProber) send(ctx context.Context, padding int) error {
 	return err
 }
 
-// begin makes the meter wait for a probe since a time, unless it waits for an earlier one.
+// begin records that a probe has been outstanding since at, unless an earlier one is still outstanding.
 func (p *forwardProber) begin(at time.Time) {
 	p.m.change(p.id, func(r *peerRecord) { r.forward.Follow(at.Sub(p.m.started), p.done, p.done+1) })
 }
 
-// finish ends the wait of the meter after a probe that has taken a time.
+// finish records that the outstanding probe succeeded with latency took.
 func (p *forwardProber) finish(took time.Duration) {
 	p.done++
 	p.m.change(p.id, func(r *peerRecord) {
-		// The length of an outage says nothing about the speed of the link. Two of them would make it slow just after its repair.
+		// An outage's length is not a latency sample. Two outages would otherwise make the link look slow
+		// just after it was repaired.
 		if p.wasCut {
 			r.forward.Abandon()
 		}

@@ -8,41 +8,44 @@ import (
 	"github.com/tidaldb/tidal/daemon/api/forecast"
 )
 
-// The limits of the judgement, in milliseconds.
+// Health thresholds, in milliseconds.
 const (
-	// StuckMS is how long work may wait. By then its writes have timed out.
+	// StuckMS is how long work must wait for a member to count as stuck. By then its writes have timed out.
 	StuckMS = 5000
-	// inTimeMS is the usual time of a stage from which on writes cannot rely on a member.
+	// inTimeMS is the typical stage latency at which writes can no longer rely on a member.
 	inTimeMS = forecast.LateMS
-	// Below floorMS, no member is slow, however fast the others are. Over the network, the floor rises with the distance, up to
-	// farthestFloorMS, which allows for other continents.
+	// A member is never slow below floorMS, however fast the others are. For network stages the floor rises
+	// with the base round-trip time, up to farthestFloorMS, which allows for intercontinental links.
 	floorMS         = 150
 	farthestFloorMS = 500
-	// So much of a round trip may be distance, which is not multiplied by Ratio. It is the greatest distance that the defaults are
-	// made for, so a leader at 700 ms is slow beside members that are that far apart.
+	// mostDistanceMS caps the part of a round trip that is attributed to distance, which is not multiplied by
+	// Ratio. It is the largest base round trip that the default settings support, so a leader at 700 ms still
+	// counts as slow among members that far apart.
 	mostDistanceMS = 300
 )
 
-// Ratio is how many times longer than on the other voters a stage takes on a slow member.
+// Ratio is how many times slower than the other voters a member must be to count as slow.
 const Ratio = 4
 
-// recovered is the share of its limit that a slow link must get below. Without this hysteresis, a lossy link whose times hover around
-// the limit would be well at some readings.
+// recovered is the fraction of its threshold that a slow link must fall below to count as healthy again.
+// Without this hysteresis, a lossy link whose latency hovers around the threshold would flap.
 const recovered = 2.0 / 3
 
-// Member is what Judge knows of one member.
+// Member is the input to Judge for one member.
 type Member struct {
 	ID            string
 	Voter, Leader bool
-	// Measured is nil for a member that reports nothing, such as one of an earlier version. It is judged to be well.
+	// Measured is nil for a member that sends no reports, such as one running an earlier version. Such a
+	// member is assumed to be healthy.
 	Measured *api.Measurements
-	// Silent is set if the reports of the member have stopped.
+	// Silent is set if the member's reports have stopped.
 	Silent bool
-	// Absent is set if it is known not to run, or to have no open replica.
+	// Absent is set if the member is known to be down or to have no open replica.
 	Absent bool
-	// CutOff is set if it has no contact with the leader. Its links count, but its times say nothing about it or about the others.
+	// CutOff is set if the member has no contact with the leader. Its link reports are used, but its timings
+	// are ignored.
 	CutOff bool
-	// CatchesUp is set if it is late because it makes up for an absence.
+	// CatchesUp is set if the member is lagging because it is catching up after an absence.
 	CatchesUp bool
 }
 
@@ -50,21 +53,21 @@ func (m Member) measures() bool { return m.Measured != nil && !m.Measured.Closed
 
 func (m Member) reports() bool { return m.measures() && !m.Silent }
 
-// Well is the progress of a member of which nothing is known.
+// Well returns a healthy assessment, which is the default for a member with no measurements.
 func Well() api.MemberProgress {
 	return api.MemberProgress{Condition: api.ConditionWell, InTime: true, Serves: true}
 }
 
 // Assessment is the result of Judge.
 type Assessment struct {
-	Progress []api.MemberProgress // of each member, in the same order
-	Links    forecast.Links       // between ids
+	Progress []api.MemberProgress // one per member, in input order
+	Links    forecast.Links       // bad links, with member ids as their ends
 
 	cluster *cluster
 }
 
-// Judge returns the progress of the members, of which at most one is the leader, and their bad links. known are bad links that
-// their measurements may not show.
+// Judge assesses the health of members, at most one of which may be the leader, and finds their bad links.
+// known lists additional bad links that the measurements may not reveal.
 func Judge(members []Member, known ...api.BadLink) Assessment {
 	c := newCluster(members)
 	c.links = append(c.badLinks(members), known...)
@@ -79,9 +82,10 @@ func Judge(members []Member, known ...api.BadLink) Assessment {
 	return Assessment{Progress: all, Links: c.links, cluster: c}
 }
 
-// sendClientsAway clears Serves for the members whose clients are better off elsewhere, and for all if writes have stopped.
+// sendClientsAway clears Serves for members whose clients would be better off elsewhere, and for all members
+// if writes have stopped.
 func sendClientsAway(members []Member, all []api.MemberProgress, majority int) {
-	// A balancer notices a crash by itself, but not a link that fails while the process runs.
+	// A load balancer detects a crash on its own, but not a link that fails while the process keeps running.
 	unsteady := func(p api.MemberProgress) bool { return p.Relapses > 0 && p.Restarts == 0 && !p.InTime }
 	unfit := func(p api.MemberProgress) bool { return p.Condition == api.ConditionStuck || p.Full || unsteady(p) }
 
@@ -108,7 +112,8 @@ func sendClientsAway(members []Member, all []api.MemberProgress, majority int) {
 	}
 }
 
-// writesHaveStopped reports whether the leader stands still, or so many voters that the others are no majority.
+// writesHaveStopped reports whether the leader is stalled, or too many voters are stalled to leave a
+// majority.
 func writesHaveStopped(members []Member, majority int) bool {
 	moving := 0
 	for _, m := range members {
@@ -122,8 +127,9 @@ func writesHaveStopped(members []Member, majority int) bool {
 	return moving < majority
 }
 
-// standsStill reports whether writes have waited for m twice as long as makes it stuck, while m has applied nothing. No load
-// explains that. Writes do not wait for the state of a follower, which acknowledges an entry before it applies it.
+// standsStill reports whether writes have waited on m for twice StuckMS while m has applied nothing, which
+// load alone cannot explain. The apply stage only counts on the leader, because a follower acknowledges an
+// entry before applying it.
 func (m Member) standsStill() bool {
 	if !m.reports() || m.Measured.BytesPerSecond > 0 {
 		return false
@@ -131,23 +137,26 @@ func (m Member) standsStill() bool {
 	return m.Measured.Sync.WaitingMS >= 2*StuckMS || m.Leader && m.Measured.Apply.WaitingMS >= 2*StuckMS
 }
 
-// cluster has what the judgement of each member needs of the others.
+// cluster holds the cluster-wide context that is needed to assess each member.
 type cluster struct {
-	voters   []Member // that report
+	voters   []Member // the voters that are reporting
 	majority int
-	acks     map[string]api.Timing // of the leader
-	restarts map[string]int        // the most that any member has seen
-	// behind are the members that lack old entries. A link that breaks again and again has no long times, and shows only here.
+	acks     map[string]api.Timing // acknowledgement latencies, as measured by the leader
+	restarts map[string]int        // the highest crash count that any voter has observed, by id
+	// behind lists the members that lack old entries. A link that keeps breaking produces no high latencies,
+	// and only shows up here.
 	behind []string
 
-	voterIDs []string // of all voters
-	leader   *Member  // nil: none is known that measures
+	voterIDs []string // all voters, reporting or not
+	leader   *Member  // nil if there is no leader with measurements
 	load     load
-	// leaderIsStarved is set if the timers of the leader are late, or if it is silent.
+	// leaderIsStarved is set if the leader's timers are late or its reports have stopped.
 	leaderIsStarved bool
-	// slowForMost are the stages over the network that are too slow for a majority, so that their followers are not the cause.
+	// slowForMost lists the network stages that are slow for a majority, which rules out the followers as the
+	// cause.
 	slowForMost []stage
-	// filled is set if these would be too slow, but the load explains that.
+	// filled is set if network stages are slow for a majority, but only because the write load saturates the
+	// links.
 	filled bool
 
 	flapping map[string]bool // the ends of the links that have failed too often
@@ -194,14 +203,15 @@ func newCluster(members []Member) *cluster {
 
 func (c *cluster) isVoter(id string) bool { return slices.Contains(c.voterIDs, id) }
 
-// stage is one timing of a member, with what it is compared to.
+// stage is one of a member's timings, together with the baseline that it is compared against.
 type stage struct {
 	name    string
 	timing  api.Timing
 	floorMS float64
-	// othersMS is what the same work takes elsewhere; negative: there is nothing to compare with.
+	// othersMS is the latency of the same work on other members, or negative if there is no baseline.
 	othersMS float64
-	// distanceMS is the part of the time that the distance explains. othersMS does not include that of the others.
+	// distanceMS is the part of the latency that is due to network distance. othersMS excludes the other
+	// members' distances.
 	distanceMS float64
 }
 
@@ -211,7 +221,7 @@ func (s stage) slow() bool { return s.othersMS >= 0 && s.timing.UsualMS > s.limi
 
 func (s stage) limitMS() float64 { return max(s.floorMS, s.distanceMS+Ratio*s.othersMS) }
 
-// excess returns how many times its limit the stage takes.
+// excess returns the stage's latency as a multiple of its threshold.
 func (s stage) excess() float64 { return s.timing.LongestMS() / s.limitMS() }
 
 func (c *cluster) judge(m Member) api.MemberProgress {
@@ -245,8 +255,8 @@ func (c *cluster) judge(m Member) api.MemberProgress {
 	return p
 }
 
-// leaderIsToBlame reports whether the leader's side is the cause of what a follower measures over the network. Acknowledgements alone do
-// not show that, because a follower that catches up is late with them too.
+// leaderIsToBlame reports whether follower's network delays originate on the leader's side. Late
+// acknowledgements alone are not evidence, because a follower that is catching up acknowledges late too.
 func (c *cluster) leaderIsToBlame(follower Member) bool {
 	if c.leader == nil || !slices.Equal(c.blamed, []string{c.leader.ID}) {
 		return false
@@ -254,8 +264,8 @@ func (c *cluster) leaderIsToBlame(follower Member) bool {
 	return slices.ContainsFunc(c.links.Of(follower.ID), func(l api.BadLink) bool { return !l.Thin })
 }
 
-// countRelapses sets the recent failures of m in p, and reports whether m can be trusted. Both ends of a single link that keeps failing
-// can: it is the link that is not relied on.
+// countRelapses records m's recent failures in p, and reports whether m can be trusted. If only a single link
+// is flapping, the link is distrusted but both of its ends are still trusted.
 func (c *cluster) countRelapses(m Member, p *api.MemberProgress) (trusted bool) {
 	p.Restarts = c.restarts[m.ID]
 	p.Relapses = max(p.Restarts, m.Measured.Stalls)
@@ -271,14 +281,16 @@ func (c *cluster) countRelapses(m Member, p *api.MemberProgress) (trusted bool) 
 	return trusted
 }
 
-// stalls reports whether the disk or the state of m has made work wait for a time that counts as a failure, and much longer than elsewhere.
+// stalls reports whether work has waited on m's disk or state for at least leastMS, and much longer than on
+// other members.
 func (c *cluster) stalls(m Member, leastMS float64) bool {
 	return m.reports() && slices.ContainsFunc(c.localStages(m)[1:], func(s stage) bool {
 		return s.othersMS >= 0 && s.timing.WaitingMS >= max(leastMS, Ratio*s.othersMS)
 	})
 }
 
-// setCondition sets the condition and the stage of p. The stages are in the order of causes: a starved process is late at all of them.
+// setCondition sets p's condition and stage from the first stuck stage, or else the first slow one. stages
+// must list root causes first: a starved process, for example, is late at every stage.
 func setCondition(p *api.MemberProgress, stages []stage) {
 	stuck, slow := slices.IndexFunc(stages, stage.stuck), slices.IndexFunc(stages, stage.slow)
 
@@ -291,7 +303,7 @@ func setCondition(p *api.MemberProgress, stages []stage) {
 	}
 	p.Stage = s.name
 
-	// The times for which a member is blamed are not always its own timing of the stage.
+	// The timing that a member is blamed for is not always its own measurement of that stage.
 	switch {
 	case s.name == api.StageForward:
 		p.Forward = s.timing
@@ -300,7 +312,7 @@ func setCondition(p *api.MemberProgress, stages []stage) {
 	}
 }
 
-// localStages are the stages that depend on m alone: its timers, its disk and its state.
+// localStages returns the stages that depend only on m: its timers, its disk and its state.
 func (c *cluster) localStages(m Member) []stage {
 	local := func(name string, of func(Member) api.Timing) stage {
 		return stage{name: name, timing: of(m), floorMS: floorMS, othersMS: c.without(m, of)}
@@ -312,13 +324,15 @@ func (c *cluster) localStages(m Member) []stage {
 	}
 }
 
-// followerStages are the stages between m and the leader. They count against m if the other followers are faster.
+// followerStages returns the network stages between m and the leader. They count against m if the other
+// followers are faster.
 func (c *cluster) followerStages(m Member) []stage {
 	if c.leaderIsStarved || len(c.slowForMost) > 0 || c.filled {
 		return nil
 	}
 
-	// When all links become longer at once, the quickest probe of another follower may show that a moment earlier.
+	// When latency rises on all links at once, another follower's fastest probe may reflect that slightly
+	// earlier.
 	othersLeastMS := c.ranked(m, c.majority, func(other Member) float64 { return forward(other).LeastMS })
 	leastMS := max(forward(m).LeastMS, min(m.Measured.RoundTripMS, othersLeastMS))
 
@@ -338,27 +352,29 @@ func (c *cluster) followerStages(m Member) []stage {
 	// A probe queues behind the writes that its member forwards, and an import may all go through one member.
 	stages[1].floorMS = min(limitMS+c.load.allowanceMS()+c.load.slowStartMS(leastMS), StuckMS)
 
-	// An acknowledgement waits for a sync, and for others in the loop of Raft, so a disk that takes a third of its time explains it.
+	// An acknowledgement waits for its own sync and for others in the Raft loop, so the disk explains it if a
+	// sync takes a third as long.
 	if 3*m.Measured.Sync.WorstMS() >= c.ack(m).LongestMS() {
 		return stages[1:]
 	}
 	return stages
 }
 
-// networkFloorMS returns the floor of a link. The quickest probe shows the distance: a long link delays all probes alike, while
-// a lossy one lets some pass quickly.
+// networkFloorMS returns the latency below which a link never counts as slow. leastMS, the fastest probe,
+// estimates the distance: a long link delays all probes equally, while a lossy one lets some through quickly.
 func networkFloorMS(leastMS float64) float64 { return min(floorMS+2*leastMS, farthestFloorMS) }
 
-// distanceMS returns the part of the time of probes that the distance explains.
+// distanceMS returns the part of the probes' latency that is attributed to network distance.
 func distanceMS(probes api.Timing) float64 { return min(probes.LeastMS, mostDistanceMS) }
 
-// beyondDistanceMS returns how long a stage between m and the leader takes at worst, without their distance.
+// beyondDistanceMS returns the worst latency of a stage between m and the leader, minus the part due to
+// distance.
 func beyondDistanceMS(m Member, of func(Member) api.Timing) float64 {
 	return max(of(m).WorstMS()-distanceMS(forward(m)), 0)
 }
 
-// leaderStages are the stages between the leader and its followers. They count against the leader if a majority suffers from
-// them, and neither the disks nor the processors of these voters, nor the distances between them, explain that.
+// leaderStages returns the network stages that count against the leader. A stage does if it is slow for a
+// majority, and those voters' disks, CPUs and distances do not explain it.
 func (c *cluster) leaderStages(leader Member) []stage {
 	others := len(c.voters) - 1
 	if others < c.majority {
@@ -385,7 +401,8 @@ func (c *cluster) leaderStages(leader Member) []stage {
 	return stages
 }
 
-// stagesWithLeader returns the stages replicate and forward of a follower, compared with what a majority would take without the leader.
+// stagesWithLeader returns follower's replicate and forward stages. Their baseline is the latency that a
+// majority would achieve without the leader.
 func (c *cluster) stagesWithLeader(follower Member) []stage {
 	explainedMS := c.ranked(*c.leader, c.majority, func(m Member) float64 {
 		roundTripMS := max(m.Measured.RoundTripMS-distanceMS(forward(m)), 0)
@@ -394,7 +411,7 @@ func (c *cluster) stagesWithLeader(follower Member) []stage {
 
 	probes := forward(follower)
 	compared := func(name string, timing api.Timing, allowanceMS float64) stage {
-		if timing.WaitingMS >= StuckMS { // It finishes nothing, and so has no usual time.
+		if timing.WaitingMS >= StuckMS { // Nothing completes, so there is no typical latency.
 			timing.UsualMS = timing.LongestMS()
 		}
 
@@ -402,13 +419,13 @@ func (c *cluster) stagesWithLeader(follower Member) []stage {
 		return stage{name: name, timing: timing, floorMS: limitMS, othersMS: explainedMS, distanceMS: distanceMS(probes)}
 	}
 
-	// The probes do not queue behind the entries, so a light load that leaves room on the links does not delay them.
+	// Probes do not queue behind entries, so a light load that leaves spare bandwidth does not delay them.
 	probeAllowanceMS := c.load.allowanceMS()
 	if c.load.isLight() && !c.load.fills() {
 		probeAllowanceMS = 0
 	}
 
-	// The slow start of TCP delays only the entries. If probes are late too, the link loses packets.
+	// TCP slow start only delays the entries. If the probes are late too, the link is losing packets.
 	ackAllowanceMS := c.load.allowanceMS()
 	if probes.HighMS <= networkFloorMS(probes.LeastMS) {
 		ackAllowanceMS += c.load.slowStartMS(probes.LeastMS)
@@ -420,7 +437,7 @@ func (c *cluster) stagesWithLeader(follower Member) []stage {
 	}
 }
 
-// ack returns the time until m has stored an entry of the leader.
+// ack returns the time that m takes to store an entry from the leader.
 func (c *cluster) ack(m Member) api.Timing {
 	if m.Leader {
 		return m.Measured.Sync
@@ -430,16 +447,16 @@ func (c *cluster) ack(m Member) api.Timing {
 
 func forward(m Member) api.Timing { return m.Measured.Forward }
 
-// without returns how long a majority without m takes at worst, or all other voters if they are fewer. It is negative if
-// no other voter reports.
+// without returns the worst latency within the fastest majority that excludes m, or among all other voters if
+// they are fewer than a majority. It is negative if no other voter reports.
 func (c *cluster) without(m Member, of func(Member) api.Timing) float64 {
 	return c.ranked(m, c.majority, func(other Member) float64 { return of(other).WorstMS() })
 }
 
-// ofFollowers returns the times that the fastest n voters beside the leader stay within.
+// ofFollowers returns the timing that the n fastest voters other than leader all stay within.
 func (c *cluster) ofFollowers(leader Member, n int, of func(Member) api.Timing) api.Timing {
 	usual := func(m Member) float64 {
-		if t := of(m); t.WaitingMS >= StuckMS { // It finishes nothing, and so has no usual time.
+		if t := of(m); t.WaitingMS >= StuckMS { // Nothing completes, so there is no typical latency.
 			return t.LongestMS()
 		}
 		return of(m).UsualMS

@@ -9,24 +9,24 @@ import (
 	"github.com/tidaldb/tidal/daemon/ident"
 )
 
-// Judgement is the result of one round of a Monitor. It is never changed.
+// Judgement is the immutable result of one Monitor round.
 type Judgement struct {
 	self     ident.MemberID
-	order    []ident.MemberID // that of the roster
+	order    []ident.MemberID // in roster order
 	members  map[ident.MemberID]Member
 	progress map[ident.MemberID]api.MemberProgress
-	links    forecast.Links // between ids
-	// saturated is set while the writes fill all links.
+	links    forecast.Links // bad links, with member ids as their ends
+	// saturated is set while the write load saturates all links.
 	saturated bool
 	withdrawn string // see chooseWithdrawn
 	isHearsay bool   // see the type hearsay
 }
 
-// Own returns the progress of the member that has judged.
+// Own returns the local member's assessment.
 func (j *Judgement) Own() api.MemberProgress { return j.Of(j.self) }
 
-// Late reports whether writes would not continue in time with a member. If its reports have stopped, its acknowledgements decide,
-// because they show sooner whether it has returned.
+// Late reports whether writes would be too slow if they depended on member id. If its reports have stopped,
+// its acknowledgement latency is used instead, because that shows sooner when it is back.
 func (j *Judgement) Late(id ident.MemberID) bool {
 	if j.members[id].Silent {
 		return j.Of(id).Replicate.LongestMS() >= inTimeMS
@@ -34,7 +34,7 @@ func (j *Judgement) Late(id ident.MemberID) bool {
 	return !j.Of(id).InTime
 }
 
-// Of returns the progress of a member, which is Well if nothing is known of it.
+// Of returns the assessment of member id, or Well() if the member is unknown.
 func (j *Judgement) Of(id ident.MemberID) api.MemberProgress {
 	if p, ok := j.progress[id]; ok {
 		return p
@@ -42,7 +42,8 @@ func (j *Judgement) Of(id ident.MemberID) api.MemberProgress {
 	return Well()
 }
 
-// Unwell reports whether a member reports, and is slow, stuck or keeps failing. Its silence may be the fault of this member's link.
+// Unwell reports whether member id is slow, stuck or flapping. It returns false if the member's reports have
+// stopped, because the local member's own link may be at fault.
 func (j *Judgement) Unwell(id ident.MemberID) bool {
 	p := j.Of(id)
 	return !j.members[id].Silent && (p.Condition != api.ConditionWell || p.Relapses > 0)
@@ -56,7 +57,8 @@ func (j *Judgement) Measured(id ident.MemberID) api.Measurements {
 	return api.Measurements{}
 }
 
-// Heard returns the measurements of a member whose reports arrive; otherwise nil. They are read-only.
+// Heard returns the measurements of member id, or nil if its reports are not arriving. The caller must not
+// modify them.
 func (j *Judgement) Heard(id ident.MemberID) *api.Measurements {
 	if m := j.members[id]; !m.Silent {
 		return m.Measured
@@ -64,14 +66,15 @@ func (j *Judgement) Heard(id ident.MemberID) *api.Measurements {
 	return nil
 }
 
-// Unaskable reports whether a question of this member to a peer may fail because of their link, although Raft works between them.
+// Unaskable reports whether requests to peer id may fail because of a bad link, even though Raft messages get
+// through.
 func (j *Judgement) Unaskable(id ident.MemberID) bool {
 	links := j.links.Of(j.self.String()).Of(id.String())
 	hinders := func(l api.BadLink) bool { return l.Slow || l.NewFailure != "" }
 	return slices.ContainsFunc(links, hinders) && !links.Apart(j.self.String(), id.String())
 }
 
-// suspects reports whether this member or a peer is an end of any bad link.
+// suspects reports whether the local member or peer id is at either end of a bad link.
 func (j *Judgement) suspects(id ident.MemberID) bool {
 	return slices.ContainsFunc(j.links, func(l api.BadLink) bool {
 		betweenVoters := j.isVoter(l.From) && j.isVoter(l.To)
@@ -84,13 +87,13 @@ func (j *Judgement) isVoter(name string) bool {
 	return err == nil && j.members[id].Voter
 }
 
-// Blamed reports whether the member that has judged is to blame for bad links.
+// Blamed reports whether the local member is the likely cause of bad links.
 func (j *Judgement) Blamed() bool {
 	return slices.Contains(forecast.Answerable(j.links, j.isVoter), j.self.String())
 }
 
-// LeaderPicture returns the picture of the member that has judged, which leads these followers. Each member has its id as its name,
-// and there are no shards.
+// LeaderPicture returns the cluster model as seen by the local member, which is the leader of followers. The
+// model uses ids as member names, and has no shards.
 func (j *Judgement) LeaderPicture(followers []consensus.Progress) forecast.Picture {
 	stores := func(id ident.MemberID) bool {
 		return id == j.self || slices.ContainsFunc(followers, func(p consensus.Progress) bool { return p.ID == id && p.TakesWrites() })
@@ -117,7 +120,7 @@ func (j *Judgement) LeaderPicture(followers []consensus.Progress) forecast.Pictu
 	return p
 }
 
-// RosterLacks reports whether the member that has measured m has yet to apply the admission of another one.
+// RosterLacks reports whether the member that reported m has yet to apply the admission of other.
 func RosterLacks(m api.Measurements, other ident.MemberID) bool {
 	return m.NextID != 0 && uint64(other) >= m.NextID
 }

@@ -8,23 +8,23 @@ import (
 	"github.com/tidaldb/tidal/daemon/ident"
 )
 
-// gaining is how many times the load of the leader a follower must apply to be catching up.
+// gaining is how many times the leader's throughput a follower must apply to count as catching up.
 const gaining = 1.25
 
-// link returns what m reports of its link with a voter.
+// link returns m's measurements of its link with voter.
 func (m Member) link(voter Member) api.LinkMeasurements {
 	if !m.tells() {
 		return api.LinkMeasurements{}
 	}
 
 	link := m.Measured.Links[voter.ID]
-	if voter.Leader && m.Measured.Links == nil { // An earlier version measures only this one.
+	if voter.Leader && m.Measured.Links == nil { // Earlier versions only measure the link to the leader.
 		link.Forward = m.Measured.Forward
 	}
 	return link
 }
 
-// tells reports whether the reports of m about its links are current.
+// tells reports whether m's link measurements are current.
 func (m Member) tells() bool { return m.Measured != nil && !m.Measured.Closed && !m.Silent }
 
 func (m Member) misses(voter Member) bool {
@@ -36,7 +36,8 @@ func (m Member) lacks(other Member) bool {
 	return err == nil && m.Measured != nil && RosterLacks(*m.Measured, id)
 }
 
-// running returns the members that have an open replica, and are heard by any member. What is wrong with the others is no fault of a link.
+// running returns the members that have an open replica and are in contact with at least one member. The
+// others' problems are not link faults.
 func running(members []Member) []Member {
 	return slices.DeleteFunc(slices.Clone(members), func(m Member) bool {
 		if m.Absent || m.Measured != nil && m.Measured.Closed {
@@ -130,8 +131,8 @@ func (c *cluster) direction(from, to Member) api.BadLink {
 	return link
 }
 
-// catchesUp reports whether a follower is late because it makes up for an absence, and not because of its link. It then applies more
-// than the leader does, or nothing while it fetches a snapshot.
+// catchesUp reports whether follower is late because it is catching up, rather than because of its link. In
+// that case it applies more than the leader does, or nothing at all while it fetches a snapshot.
 func (c *cluster) catchesUp(follower Member) bool {
 	if follower.CatchesUp || len(c.slowForMost) > 0 {
 		return follower.CatchesUp
@@ -141,8 +142,9 @@ func (c *cluster) catchesUp(follower Member) bool {
 	return applied == 0 || applied > gaining*c.leader.Measured.BytesPerSecond
 }
 
-// failures returns how often a link has failed lately, if that is too often. The links of one member do not all reach the limit at the
-// same moment, so half as many failures count if another link of one of its ends has reached it.
+// failures returns a link's recent failure count if the link is flapping, and otherwise 0. A member's links
+// do not all reach the threshold at once, so the threshold is halved if either end already has a flapping
+// link.
 func (c *cluster) failures(from, to Member) int {
 	failures := to.link(from).Failures
 	if failures >= relapseCount || 2*failures >= relapseCount && (c.flapping[from.ID] || c.flapping[to.ID]) {
@@ -168,7 +170,8 @@ func flappingEnds(members []Member) map[string]bool {
 	return ends
 }
 
-// delayMS returns the time of a stage between a follower and the leader if their link makes it too long, and otherwise 0.
+// delayMS returns the latency of the named stage between follower and the leader if their link makes it too
+// slow, and otherwise 0.
 func (c *cluster) delayMS(follower Member, name string) float64 {
 	if c.leader == nil || !follower.reports() || c.leaderIsStarved {
 		return 0
@@ -178,7 +181,7 @@ func (c *cluster) delayMS(follower Member, name string) float64 {
 	if name == api.StageForward {
 		timing = forward(follower)
 	}
-	if timing.LongestMS() <= recovered*floorMS || c.lateByItself(follower) { // Nearly all links end here, before the costly comparisons.
+	if timing.LongestMS() <= recovered*floorMS || c.lateByItself(follower) { // Fast path: nearly all links skip the costly comparisons.
 		return 0
 	}
 
@@ -203,8 +206,9 @@ func (c *cluster) lateByItself(m Member) bool {
 	return slices.ContainsFunc(c.localStages(m), func(s stage) bool { return s.stuck() || s.slow() })
 }
 
-// idleLink judges a link between two followers, which carries nothing but probes. It counts by itself only if it is very slow. If one
-// of its ends also has a bad link with the leader, less is enough to show that this end is the cause of both.
+// idleLink assesses a link between two followers, which carries only probes. On its own, it is only reported
+// if it is very slow. If one end also has a bad link with the leader, a lower threshold applies, because that
+// identifies this end as the cause of both.
 func (c *cluster) idleLink(from, to Member) (slow, thin bool) {
 	out := from.link(to)
 	narrow := out.BytesPerSecond > 0 && out.BytesPerSecond < c.load.bytesPerSecond

@@ -6,26 +6,26 @@ import (
 )
 
 const (
-	// assumedWidth is how many bytes a second a link is taken to carry until a follower has tested it.
+	// assumedWidth is a link's assumed bandwidth, in bytes per second, until a follower has tested it.
 	assumedWidth = 4 << 20
 	// While the leader sends less than lightLoad bytes a second, the load is light.
 	lightLoad = assumedWidth / Ratio
-	// initialWindow is how many bytes TCP sends at once after a pause.
+	// initialWindow is TCP's initial congestion window in bytes, which also applies after an idle period.
 	initialWindow = 14_480
 )
 
-// load compares the writes with what the links can carry. Only the leader's links carry them, so their times cannot show whether another
-// leader would do better. The tests of the followers can.
+// load compares write throughput with link bandwidth. Only the leader's links carry the writes, so their
+// latencies cannot show whether another leader would do better. The followers' bandwidth tests can.
 type load struct {
-	bytesPerSecond float64 // that one follower gets
-	sent           float64 // to all followers together, which may share the leader's port
-	// widest is what the links of the best connected voter to its majority carry in a second; 0: they have not been tested.
+	bytesPerSecond float64 // throughput to one follower
+	sent           float64 // total throughput to all followers, which may share the leader's uplink
+	// widest is the best-connected voter's bandwidth to a majority, in bytes per second, or 0 if untested.
 	widest float64
 }
 
 func (l load) isLight() bool { return l.sent < lightLoad }
 
-// fills reports whether the writes would fill the links of any leader, or come near that.
+// fills reports whether the writes would saturate, or nearly saturate, any leader's links.
 func (l load) fills() bool {
 	if l.widest == 0 {
 		return !l.isLight()
@@ -33,8 +33,8 @@ func (l load) fills() bool {
 	return l.share() >= 1
 }
 
-// share returns the part of the tested links that the writes may take at their peaks. A light load gets no such margin, so that a single
-// test that has met a lost packet does not make it the excuse of a leader.
+// share returns the fraction of the tested bandwidth that the writes may use at their peaks. A light load
+// gets no margin for peaks, so that one test that happened to lose a packet cannot excuse a slow leader.
 func (l load) share() float64 {
 	if l.isLight() {
 		return l.sent / l.widest
@@ -42,11 +42,12 @@ func (l load) share() float64 {
 	return Ratio * l.sent / l.widest
 }
 
-// saturates is fills for links that have been tested, so that the load is known to be the cause even of long waits.
+// saturates is like fills, but requires a measured bandwidth, so that even long waits can safely be
+// attributed to the load.
 func (l load) saturates() bool { return l.widest > 0 && l.fills() }
 
-// crowds reports whether the writes may leave no room on a link for the packets that open a connection. The port of the leader carries
-// them for all followers, and that of a follower only its own.
+// crowds reports whether the writes may congest a link enough to make connection attempts fail. The leader's
+// interface carries the traffic for all followers, while a follower's carries only its own.
 func (l load) crowds(from, to Member) bool {
 	if from.Leader || to.Leader {
 		return l.saturates()
@@ -54,7 +55,7 @@ func (l load) crowds(from, to Member) bool {
 	return l.saturates() && Ratio*l.bytesPerSecond >= l.widest
 }
 
-// allowanceMS returns by how much the load may lengthen the usual time of a sound link.
+// allowanceMS returns how much latency the load may add to a healthy link.
 func (l load) allowanceMS() float64 {
 	switch {
 	case l.fills():
@@ -65,8 +66,9 @@ func (l load) allowanceMS() float64 {
 	return 0
 }
 
-// slowStartMS returns how much longer than a probe the writes of a second take on a sound link if they come at once. TCP needs a round
-// trip for each doubling of its window. A link beyond the floor is not sound, whatever the load is.
+// slowStartMS returns the extra latency that TCP slow start adds on a healthy link if one second's writes
+// arrive in a burst. Each doubling of the congestion window costs a round trip. A link slower than
+// farthestFloorMS is unhealthy regardless of load, and gets no allowance.
 func (l load) slowStartMS(roundTripMS float64) float64 {
 	if roundTripMS >= farthestFloorMS {
 		return 0
@@ -74,7 +76,7 @@ func (l load) slowStartMS(roundTripMS float64) float64 {
 	return roundTripMS * math.Floor(math.Log2(1+l.bytesPerSecond/initialWindow))
 }
 
-// measureLoad returns the load of a cluster with so many members.
+// measureLoad computes the load for a cluster with the given number of members.
 func (c *cluster) measureLoad(members int) (l load) {
 	for _, m := range c.voters {
 		l.bytesPerSecond = max(l.bytesPerSecond, m.Measured.BytesPerSecond)
@@ -96,7 +98,8 @@ func (c *cluster) measureLoad(members int) (l load) {
 	return l
 }
 
-// widthBetween returns what the narrower direction of a link carries in a second; 0 if neither has been tested.
+// widthBetween returns the bandwidth of the slower direction between a and b, or 0 if neither has been
+// tested.
 func widthBetween(a, b Member) float64 {
 	there, back := a.link(b).BytesPerSecond, b.link(a).BytesPerSecond
 	if there == 0 || back == 0 {

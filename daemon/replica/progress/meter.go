@@ -1,7 +1,8 @@
-// Package progress is the one measure of a member's health. A Meter times a stage of the writes, Judge turns the times of
-// all members into well, slow or stuck, and a Monitor does so continuously for one member.
+// Package progress detects slow, stuck and flapping members and links (grey failures).
 //
-// Callers: replica measures; member runs the Monitor; leadership, status and data read the result.
+// A Meter measures the latency of one stage of the write path. Judge compares all members' measurements and
+// classifies each member as well, slow or stuck. A Monitor runs on each member, where it probes the links,
+// collects the peers' reports and calls Judge continuously.
 package progress
 
 import (
@@ -12,25 +13,27 @@ import (
 	"github.com/tidaldb/tidal/daemon/api"
 )
 
-// window is the number of seconds that a Meter remembers.
+// window is the length of a Meter's sliding window, in seconds.
 const window = 10
 
-// Meter times the work of one stage. It does not allocate, and is not safe for concurrent use. Its times are those of a
-// monotonic clock with any origin, and not negative. The zero value has seen no work.
+// Meter measures one stage's latency over a sliding window. It does not allocate, and is not safe for
+// concurrent use. Timestamps must be non-negative readings of a monotonic clock with any origin. The zero
+// value is ready to use.
 type Meter struct {
 	seconds [window]second
 
-	// The meter times only samples of the work, as TCP does, so its cost does not depend on the load. next is the first work that has
-	// queued behind the oldest sample. Without it, the wait for the work that is under way would be missed.
+	// Like TCP's round-trip estimator, the meter only times samples of the work, so its cost does not depend
+	// on the load. next is the first work that queued behind oldest. Without it, the time spent queuing
+	// behind in-flight work would be missed.
 	oldest, next sample
 	given        uint64 // at the last call of Follow
-	// before is the time of the previous sample, if more was waiting at its end.
+	// before is the previous sample's latency, if more work was waiting when it finished.
 	before time.Duration
 }
 
 // sample is a piece of work that is timed.
 type sample struct {
-	target uint64        // the position at which it is done; 0: there is none
+	target uint64        // the position at which it is done, or 0 for no sample
 	queued time.Duration // when it was handed to the stage
 }
 
@@ -40,9 +43,10 @@ type second struct {
 	sum, squares, least float64
 }
 
-// Follow takes the positions of a queue: the work up to given was handed to the stage, and that up to done is finished.
+// Follow updates the meter from a queue's positions: work up to given has been submitted, and work up to done
+// has finished.
 func (m *Meter) Follow(now time.Duration, done, given uint64) {
-	// A log that a new leader has shortened never reaches the targets.
+	// If a new leader truncated the log, the old targets will never be reached.
 	m.oldest.target = min(m.oldest.target, given)
 	if m.next.target > given {
 		m.next = sample{}
@@ -65,22 +69,23 @@ func (m *Meter) Follow(now time.Duration, done, given uint64) {
 	m.given = given
 }
 
-// Abandon forgets the work that is under way, so that its time is not recorded when it ends.
+// Abandon discards the in-flight samples, so that their latency is not recorded when they finish.
 func (m *Meter) Abandon() { m.oldest, m.next, m.before = sample{}, sample{}, 0 }
 
-// Add records work that has ended now.
+// Add records work that finished at now with latency took.
 func (m *Meter) Add(now, took time.Duration) {
 	number := int64(now / time.Second)
 	m.addTo(number, took)
 
-	// Long work is rare by its nature. It counts twice, so that it is usual if it repeats, and a single stall is not.
+	// Slow operations necessarily yield few samples. Count each in two buckets, so that two stalls affect
+	// UsualMS but one does not.
 	if took >= time.Second && number > 0 {
 		m.addTo(number-1, took)
 	}
 }
 
 func (m *Meter) addTo(number int64, took time.Duration) {
-	ms := milliseconds(max(took, 1)) // Work that is quicker than the clock counts too.
+	ms := milliseconds(max(took, 1)) // Count work that finished within the clock's resolution too.
 	s := &m.seconds[number%window]
 	if s.number != number || s.sum == 0 {
 		*s = second{number: number, least: ms}
@@ -91,7 +96,7 @@ func (m *Meter) addTo(number int64, took time.Duration) {
 	s.squares += ms * ms
 }
 
-// Timing returns the times of the stage.
+// Timing returns the stage's latency statistics as of now.
 func (m *Meter) Timing(now time.Duration) api.Timing {
 	// Each time is weighted by itself, which gives the wait of a write that arrives at a random moment. A plain mean would
 	// hide one long pause behind the many quick writes that follow it.

@@ -7,7 +7,7 @@ import (
 	"github.com/tidaldb/tidal/daemon/metric"
 )
 
-// export registers the progress of this member, by stage.
+// export registers this member's health metrics.
 func (m *Monitor) export() {
 	levels := map[string]float64{api.ConditionSlow: 1, api.ConditionStuck: 2}
 	own := func() api.MemberProgress { return m.Judged().Own() }

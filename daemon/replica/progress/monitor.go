@@ -22,29 +22,32 @@ import (
 
 const (
 	judgeEvery = 500 * time.Millisecond
-	// silentAfter is when the reports of a member, which come every second, have stopped.
+	// silentAfter is how long without a report makes a member count as silent. Reports are normally sent
+	// every second.
 	silentAfter = 3 * time.Second
-	// drilledFor is how long after the fault of a drill the end of an interruption is still its doing.
+	// drilledFor is how long after an injected fault an interruption is still attributed to the drill.
 	drilledFor = 5 * time.Second
-	// transferWindow is how long a handover lengthens the pause before the next one.
+	// transferWindow is how long a leadership transfer counts towards the backoff before the next one.
 	transferWindow = time.Hour
 )
 
-// Options configures NewMonitor. Every field without a remark is required.
+// Options configures NewMonitor. All fields are required unless noted otherwise.
 type Options struct {
 	Self   func() ident.MemberID
 	Boot   uint64 // grows at every start of the process
 	Roster func() membership.Roster
-	// Replica returns what the replica has measured, and the leader that it knows, or zero values. It must not block.
+	// Replica returns the replica's measurements and its current leader, or zero values. It must not block.
 	Replica func() (api.Measurements, ident.MemberID)
 	Probes  Probes
-	// Record gets each change of a member's condition; nil: they are not recorded. DiskFull is needed for that. They must not block.
+	// Record, if set, is called for each change in a member's condition, and then DiskFull is required too.
+	// Neither may block.
 	Record   func(Change)
 	DiskFull func() bool
-	// OnStopping is called when a peer first announces the end of its process. It may be nil, and must not block.
+	// OnStopping is called when a peer first announces that it is shutting down. It may be nil, and must not
+	// block.
 	OnStopping func(peer ident.MemberID, boot uint64)
 	Beat       beat.Beat
-	Metrics    prometheus.Registerer // nil: none are exported
+	Metrics    prometheus.Registerer // if nil, no metrics are exported
 }
 
 // Monitor collects the measurements of all members, and judges them twice a second. Its lock is never held during I/O, or
@@ -60,42 +63,43 @@ type Monitor struct {
 	mu        sync.Mutex
 	peers     map[ident.MemberID]*peerRecord
 	hearsay   hearsay
-	transfers []time.Time // of this member's handovers, oldest first
-	givenUp   uint64      // the term of the last one
-	// unwellAt is when this member was last not well since its last handover; zero: it has recovered.
+	transfers []time.Time // times of this member's leadership transfers, oldest first
+	givenUp   uint64      // the term of the last transfer
+	// unwellAt is when this member was last unhealthy since its last leadership transfer, or zero once it has
+	// recovered.
 	unwellAt time.Time
 
 	watchedAt time.Time // when the last round of watch began
-	awakeAt   time.Time // since when these rounds have not been late
-	drilledAt time.Time // when this member last applied the fault of a drill
-	full      uint8     // has a bit for each of the last rounds in which a new client would have been refused
-	stalled   bool      // its disk or its state
+	awakeAt   time.Time // start of the current run of on-time watch rounds
+	drilledAt time.Time // when this member last had an injected fault
+	full      uint8     // one bit per recent round, set if the client connection limit was reached
+	stalled   bool      // whether this member's disk or state is stalled
 	stalls    relapses
 	troubles  troubles
 }
 
-// peerRecord is what a Monitor knows of another member.
+// peerRecord is a Monitor's state for one peer.
 type peerRecord struct {
-	measured   *api.Measurements // nil: it reports none
-	boot       uint64            // the highest that it has reported
+	measured   *api.Measurements // nil if the peer sends no measurements
+	boot       uint64            // the highest boot epoch that it has reported
 	reportedAt time.Time
 	roundTrip  time.Duration
 
 	failures    relapses
 	interrupted bool   // its messages have stopped since its last report
-	breaks      uint64 // of its streams, at its last report
-	// unnoticed are the troubles of the peer that it cannot see itself.
+	breaks      uint64 // Streams.Breaks at its last report
+	// unnoticed tracks the peer's incidents that it cannot detect itself.
 	unnoticed troubles
 
-	// The probes of a voter have found these.
+	// Probe results, which only exist for voters.
 	forward    Meter
 	dropsLarge bool
 	newFailure string
-	width      float64 // in bytes a second
+	width      float64 // bandwidth in bytes per second
 	widthAt    time.Time
 }
 
-// NewMonitor returns a monitor for which all members are well until it runs.
+// NewMonitor returns a Monitor that considers all members healthy until it runs.
 func NewMonitor(o Options) *Monitor {
 	m := &Monitor{opts: o, started: time.Now(), peers: map[ident.MemberID]*peerRecord{}}
 	m.judged.Store(&Judgement{})
@@ -106,8 +110,8 @@ func NewMonitor(o Options) *Monitor {
 // Judged returns the newest judgement. It takes no lock.
 func (m *Monitor) Judged() *Judgement { return m.judged.Load() }
 
-// SetGaining records whether this member works off the backlog of a join or a reseed, and gains on the leader. The waits that a backlog
-// causes are no failures of its links or its state.
+// SetGaining records whether this member is working through the backlog from a join or reseed and gaining on
+// the leader. Delays caused by such a backlog do not count as link or state failures.
 func (m *Monitor) SetGaining(gaining bool) { m.gaining.Store(gaining) }
 
 // Run judges the members and probes the links until ctx ends.
@@ -128,7 +132,7 @@ func (m *Monitor) Run(ctx context.Context) {
 
 func (m *Monitor) measuresLinks() bool { return m.opts.Probes.Streams != nil }
 
-// record returns what is known of a peer. REQUIRES: m.mu held.
+// record returns the record for peer id, creating it if necessary. REQUIRES: m.mu held.
 func (m *Monitor) record(id ident.MemberID) *peerRecord {
 	p := m.peers[id]
 	if p == nil {
@@ -138,7 +142,8 @@ func (m *Monitor) record(id ident.MemberID) *peerRecord {
 	return p
 }
 
-// watch notes what lasts too briefly for a report to show: voters whose messages have stopped, drills, and a full table of connections.
+// watch samples conditions that may be too brief to appear in a report: gaps in a voter's messages, injected
+// faults, and reaching the client connection limit.
 func (m *Monitor) watch() {
 	roster, probes := m.opts.Roster(), m.opts.Probes
 	drilled, full := probes.Drilled(), probes.Full()
@@ -146,7 +151,8 @@ func (m *Monitor) watch() {
 	m.mu.Lock()
 	defer m.mu.Unlock()
 
-	// A member that has not run itself does not hold the silence against its peers, as in Lifeguard. They hold it against this one.
+	// As in Lifeguard, a member that was itself paused does not blame its peers for the silence. They
+	// attribute it to this member.
 	now := time.Now()
 	if now.Sub(m.watchedAt) > 2*judgeEvery {
 		m.awakeAt = now
@@ -185,7 +191,7 @@ func (m *Monitor) every(ctx context.Context, period time.Duration, do func()) {
 	}
 }
 
-// Judge judges the members now. For a nil monitor, all are well.
+// Judge assesses the members immediately. A nil Monitor considers all members healthy.
 func (m *Monitor) Judge() *Judgement {
 	if m == nil {
 		return &Judgement{}
@@ -244,7 +250,7 @@ func (m *Monitor) Judge() *Judgement {
 	return j
 }
 
-// Measure returns the present measurements of this member.
+// Measure returns this member's current measurements.
 func (m *Monitor) Measure() api.Measurements {
 	own, leader := m.opts.Replica()
 	own.Boot, own.Stopping = m.opts.Boot, m.stopping.Load()
@@ -259,7 +265,7 @@ func (m *Monitor) Measure() api.Measurements {
 	m.mu.Lock()
 	defer m.mu.Unlock()
 	own.Drilled = m.drilled()
-	own.Full = bits.OnesCount8(m.full) >= 4 // Under a load that fills the table, a place is free now and then.
+	own.Full = bits.OnesCount8(m.full) >= 4 // Even at the limit, a connection slot is occasionally free.
 	own.Stalls = m.stalls.count()
 	if latest := m.troubles.latest; latest.Number > 0 {
 		own.Trouble = &latest
@@ -326,7 +332,7 @@ func (m *Monitor) measureLink(own *api.Measurements, id ident.MemberID, p *peerR
 	}
 }
 
-// drilled reports whether this member has lately applied the fault of a drill. REQUIRES: m.mu held.
+// drilled reports whether this member recently had an injected fault. REQUIRES: m.mu held.
 func (m *Monitor) drilled() bool { return time.Since(m.drilledAt) < drilledFor }
 
 // within drops the times that are older than age.
@@ -334,13 +340,14 @@ func within(times []time.Time, age time.Duration) []time.Time {
 	return slices.DeleteFunc(times, func(at time.Time) bool { return time.Since(at) > age })
 }
 
-// Report returns the measurements of this member for Reported of its peers.
+// Report returns this member's encoded measurements, which its peers pass to Reported.
 func (m *Monitor) Report() []byte {
 	report, _ := json.Marshal(m.Measure()) // All its numbers are finite.
 	return report
 }
 
-// Reported takes the report of a peer, which is empty if the peer runs an earlier version, and the time of the last ping to it.
+// Reported records a peer's report and the round-trip time of the last ping to it. report is empty if the
+// peer runs an earlier version.
 func (m *Monitor) Reported(from ident.MemberID, report []byte, roundTrip time.Duration) {
 	measured := &api.Measurements{}
 	if json.Unmarshal(report, measured) != nil {
@@ -359,7 +366,7 @@ func (m *Monitor) Reported(from ident.MemberID, report []byte, roundTrip time.Du
 	}
 }
 
-// take stores the measurements of a peer, and returns those before them.
+// take stores a peer's measurements, and returns its previous ones.
 func (m *Monitor) take(from ident.MemberID, measured *api.Measurements, roundTrip time.Duration) (before *api.Measurements) {
 	var breaks uint64
 	if m.measuresLinks() {
@@ -370,7 +377,7 @@ func (m *Monitor) take(from ident.MemberID, measured *api.Measurements, roundTri
 	defer m.mu.Unlock()
 	p := m.record(from)
 
-	// On a thin link, the last reports of a process can arrive between those of the next one.
+	// On a congested link, a process's last reports can be interleaved with its successor's.
 	restarted := measured != nil && measured.Boot > p.boot
 	if restarted {
 		p.boot = measured.Boot
@@ -388,19 +395,23 @@ func (m *Monitor) take(from ident.MemberID, measured *api.Measurements, roundTri
 	return before
 }
 
-// excuses reports whether an interruption that a report ends is no failure: a drill or the load may be the cause, or the peer runs an
-// earlier version, which does not say. REQUIRES: m.mu held.
+// excuses reports whether the interruption that ended with report should not count as a failure. That is the
+// case if a drill or the load may have caused it, or if the peer's version is too old to report drills.
+// REQUIRES: m.mu held.
 func (m *Monitor) excuses(report *api.Measurements) bool {
 	return report == nil || report.Links == nil || report.Drilled || m.drilled() || m.Judged().saturated
 }
 
-// Stopping makes the reports announce the end of this process, so that the peers do not count it as a crash.
+// Stopping announces in future reports that this process is shutting down, so that peers do not count it as a
+// crash.
 func (m *Monitor) Stopping() { m.stopping.Store(true) }
 
-// Draining makes the reports say that this process will end soon, so that nobody counts on it.
+// Draining announces in future reports that this process will stop soon, so that it no longer counts as a
+// spare voter.
 func (m *Monitor) Draining() { m.draining.Store(true) }
 
-// HandedOver records that this member has given up the leadership of a term because it is not well. A term counts once.
+// HandedOver records that this member gave up leadership in term because it was unhealthy. Each term is
+// counted once.
 func (m *Monitor) HandedOver(term uint64) {
 	m.mu.Lock()
 	defer m.mu.Unlock()

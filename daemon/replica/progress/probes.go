@@ -11,42 +11,43 @@ import (
 )
 
 const (
-	// A voter makes a new connection to each other one this often.
+	// connectEvery is how often a voter tests a new connection to each other voter.
 	connectEvery = 10 * time.Second
-	// While one of the two has a bad link, it does so this often.
+	// connectAgain replaces connectEvery while either end has a bad link.
 	connectAgain = 2 * time.Second
 
-	// A follower tests how much a link carries while the writes have leastLoad bytes a second or more. It sends a second's worth of
-	// them, and mostPadding at most.
+	// A follower tests a link's bandwidth while the write load is at least leastLoad bytes per second. It
+	// sends one second's worth of data, up to mostPadding.
 	leastLoad   = 32 << 10
 	mostPadding = 1 << 20
-	// The test is repeated when the load or the time of the acknowledgements has doubled, and after testEvery, or after testAgain if one
-	// of the ends has a bad link.
+	// The bandwidth test is repeated every testEvery, or every testAgain if either end has a bad link. It is
+	// also repeated when the load or the acknowledgement latency doubles.
 	testEvery = time.Minute
 	testAgain = 10 * time.Second
 )
 
-// ErrNotSent is the error of an empty write that has not left this member, mostly because no connection could be opened.
+// ErrNotSent means that a probe never left this member, usually because no connection could be opened.
 var ErrNotSent = errors.New("the probe was not sent")
 
-// Probes show a Monitor the network of its member. With the zero value, it measures no links.
+// Probes gives a Monitor access to its member's network. With the zero value, links are not measured.
 type Probes struct {
-	// Streams returns the state of the streams of Raft to and from a peer. It must not block.
+	// Streams returns the state of the Raft streams to and from a peer. It must not block.
 	Streams func(ident.MemberID) Streams
-	// Forward sends an empty write with so many bytes of padding to the member at addr. Its error may be ErrNotSent.
+	// Forward sends an empty write with padding extra bytes to the member at addr. It may return ErrNotSent.
 	Forward func(ctx context.Context, addr string, padding int) error
-	// Connect makes a new connection to the member at addr, and sends so many bytes. It returns how many it has carried in a second, or
-	// else a code for its failure.
+	// Connect opens a new connection to the member at addr and sends the given number of bytes. It returns
+	// the measured bandwidth, or a failure code.
 	Connect func(ctx context.Context, addr string, bytes int) (bytesPerSecond float64, failure string)
-	// Drilled reports whether the member applies the fault of a drill, and Full whether it would refuse a new client. They must not block.
+	// Drilled reports whether the member has an injected fault, and Full whether it would reject a new
+	// client. They must not block.
 	Drilled, Full func() bool
 }
 
-// Streams is the state of the two streams of Raft between this member and a peer.
+// Streams is the state of the two Raft streams between this member and a peer.
 type Streams struct {
-	Open         bool      // the stream to the peer
-	LastReceived time.Time // on the stream from the peer
-	Breaks       uint64    // of the stream from the peer
+	Open         bool      // whether the outgoing stream is open
+	LastReceived time.Time // time of the last incoming message
+	Breaks       uint64    // how often the incoming stream has broken
 }
 
 // probeLinks keeps two goroutines for each other voter, because one probe must not wait for another.
@@ -80,14 +81,14 @@ func (m *Monitor) probeLinks(ctx context.Context) {
 	m.every(ctx, time.Second, follow)
 }
 
-// carries reports whether Raft works between this member and a voter. If it does not, further probes would tell nothing, and their
-// failures would outlast the repair.
+// carries reports whether Raft messages flow between this member and voter id. If they do not, further probes
+// would add no information, and their failures would linger after the link is repaired.
 func (m *Monitor) carries(id ident.MemberID) bool {
 	streams := m.opts.Probes.Streams(id)
 	return streams.Open && time.Since(streams.LastReceived) < failAfter
 }
 
-// isCut reports whether the stream to a voter is closed, or this member applies the fault of a drill.
+// isCut reports whether the stream to voter id is closed, or this member has an injected fault.
 func (m *Monitor) isCut(id ident.MemberID) bool {
 	isDrilled := m.opts.Probes.Drilled != nil && m.opts.Probes.Drilled()
 	return isDrilled || m.measuresLinks() && !m.opts.Probes.Streams(id).Open
@@ -98,18 +99,19 @@ func (m *Monitor) address(id ident.MemberID) string {
 	return x.GRPCAddr
 }
 
-// change changes what is known of a peer.
+// change calls do with the record for peer id, while holding m.mu.
 func (m *Monitor) change(id ident.MemberID, do func(*peerRecord)) {
 	m.mu.Lock()
 	defer m.mu.Unlock()
 	do(m.record(id))
 }
 
-// probeConnecting makes new connections to a voter. The open ones outlast a new rule of a firewall, a full table of connections, an expired
-// certificate and a lost name, and a member that restarts has none.
+// probeConnecting periodically opens a new connection to voter id. Established connections survive a new
+// firewall rule, a full connection table, an expired certificate or a deleted DNS record, so these would
+// otherwise go unnoticed until a member restarts.
 func (m *Monitor) probeConnecting(ctx context.Context, id ident.MemberID) {
 	var test widthTest
-	var failed bool // the last attempt has
+	var failed bool // whether the last attempt failed
 	last := time.Now()
 
 	m.every(ctx, time.Second, func() {
@@ -126,7 +128,7 @@ func (m *Monitor) probeConnecting(ctx context.Context, id ident.MemberID) {
 		ackMS := judged.Measured(leader).Acks[self.ID.String()].WorstMS()
 
 		padding := 0
-		if leader != self.ID { // The links of the leader carry the writes themselves.
+		if leader != self.ID { // The leader's links are already exercised by the writes.
 			padding = test.due(own.BytesPerSecond, ackMS, suspect)
 		}
 
@@ -145,7 +147,8 @@ func (m *Monitor) probeConnecting(ctx context.Context, id ident.MemberID) {
 		}
 
 		m.change(id, func(p *peerRecord) {
-			// A single attempt may meet a lost packet. Two may each meet a partition of a drill that is too short to stop Raft.
+			// Require two failures in a row, because one may be a lost packet. Ignore failures during drills,
+			// whose partitions can be too short to interrupt Raft but still fail both attempts.
 			drilled := m.drilled() || p.measured != nil && p.measured.Drilled
 			counts := failure != "" && !drilled
 			if failure == "" || counts && failed {
@@ -160,14 +163,15 @@ func (m *Monitor) probeConnecting(ctx context.Context, id ident.MemberID) {
 	})
 }
 
-// widthTest is the last test of how much a link carries.
+// widthTest describes a link's last bandwidth test.
 type widthTest struct {
 	at    time.Time
 	bytes int
-	ackMS float64 // how long the leader has waited for this member then
+	ackMS float64 // this member's acknowledgement latency at the time
 }
 
-// due returns how many bytes a test has to send now, under a load in bytes a second; 0: none is due.
+// due returns how many bytes to send in a bandwidth test, or 0 if no test is due. load is in bytes per
+// second.
 func (t widthTest) due(load, ackMS float64, suspect bool) int {
 	period := testEvery
 	if suspect {

@@ -5,24 +5,27 @@ import (
 	"time"
 )
 
-// What has failed relapseCount times within relapseWindow is not trusted until it has worked for recoverAfter.
+// A member or link that fails relapseCount times within relapseWindow is flapping. It is not trusted again
+// until it has been stable for recoverAfter.
 const (
 	relapseCount  = 4
 	relapseWindow = 5 * time.Minute
 	recoverAfter  = time.Minute
 
-	// failAfter is how long messages must stay away, or work must wait, to count as a failure. It is twice the time between two pings.
+	// failAfter is how long a gap in messages or a stall must last to count as a failure. It is twice the
+	// ping interval.
 	failAfter = 2 * time.Second
-	// mostRelapses bounds the failures that are remembered.
+	// mostRelapses is the maximum number of failures kept.
 	mostRelapses = 256
 )
 
-// relapses are the recent failures of a member or a link, the oldest first. A failure counts when it is over, whatever its cause was.
+// relapses lists a member's or link's recent failures, oldest first. A failure is recorded when it ends,
+// regardless of its cause.
 type relapses []relapse
 
 type relapse struct {
 	at    time.Time
-	crash bool // a new process has ended it
+	crash bool // whether it ended with a process restart
 }
 
 // add records a failure that is over now.
@@ -31,7 +34,7 @@ func (r *relapses) add(crash bool) {
 	*r = append(recent[max(len(recent)-mostRelapses+1, 0):], relapse{time.Now(), crash})
 }
 
-// recent returns the number of the failures; 0 once it has worked for recoverAfter.
+// recent returns the number of failures, or 0 if there has been none for recoverAfter.
 func (r relapses) recent() int {
 	if len(r) == 0 || time.Since(r[len(r)-1].at) >= recoverAfter {
 		return 0
@@ -39,7 +42,7 @@ func (r relapses) recent() int {
 	return len(r)
 }
 
-// count returns the number of the failures if they are too many to trust, and otherwise 0.
+// count returns the number of failures if it reaches the flapping threshold, and otherwise 0.
 func (r relapses) count() int {
 	if r.recent() < relapseCount {
 		return 0
@@ -47,7 +50,7 @@ func (r relapses) count() int {
 	return len(r)
 }
 
-// crashes is count for the crashes alone. They show which end of a link is at fault.
+// crashes is like count, but only considers crashes, which show which end of a link is at fault.
 func (r relapses) crashes() int {
 	return slices.DeleteFunc(slices.Clone(r), func(x relapse) bool { return !x.crash }).count()
 }

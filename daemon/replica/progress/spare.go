@@ -11,15 +11,17 @@ import (
 	"github.com/tidaldb/tidal/daemon/ident"
 )
 
-// With the link between the two followers of three voters down, all take writes, but they could not elect a successor of the leader. A
-// disruption budget only counts ready members, and would let a drain take that leader. So one follower is withdrawn: it says that it is not
-// ready. The leader never is, because a budget permits the eviction of a member that is not ready.
+// Suppose that the link between the two followers in a three-voter cluster is down. All three members accept
+// writes, but the followers could not elect a new leader. A Kubernetes PodDisruptionBudget only counts ready
+// pods, so it would let a drain evict the leader. To prevent that, one follower withdraws by reporting that
+// it is not ready. The leader never withdraws, because the budget allows an unready pod to be evicted.
 
-// IsWithdrawn reports whether the member that has judged is that follower. It judges its own links, and learns from the leader
-// of those between members that it does not hear.
+// IsWithdrawn reports whether the local member should report itself as unready, because bad links leave no
+// spare voter. It assesses its own links, and relies on the leader for links between members that it cannot
+// reach.
 func (j *Judgement) IsWithdrawn() bool { return j.isChosen() && !j.isHearsay }
 
-// isChosen reports whether the member that has judged, or the leader, has chosen that member to withdraw.
+// isChosen reports whether the local member was chosen to withdraw, by itself or by the leader.
 func (j *Judgement) isChosen() bool {
 	self := j.self.String()
 	namesSelf := func(id ident.MemberID) bool {
@@ -29,18 +31,19 @@ func (j *Judgement) isChosen() bool {
 	return j.withdrawn == self || slices.ContainsFunc(j.order, namesSelf)
 }
 
-// hearsay delays the withdrawal of a member. The reports of the others lag by up to two seconds. Meanwhile a link that has opened still
-// looks closed, and a member that has gone looks as if only the link to it were down. So each start, each crash and each repair would
-// take a healthy member out.
+// hearsay debounces a member's withdrawal. Peer reports lag by up to two seconds. During that time a link
+// that has just opened still looks closed, and a member that has just crashed looks like a broken link.
+// Without the delay, every start, crash and repair would take a healthy member out of service.
 type hearsay struct {
-	since     time.Time // from when the member has been chosen, with no repair of its links in between
-	linked    bool      // it has reached and heard all voters at the last judgement
-	wasLinked bool      // at any judgement
+	since     time.Time // when the member was chosen, or its links were last repaired
+	linked    bool      // whether all its links with voters worked in the last round
+	wasLinked bool      // whether linked has ever been true
 }
 
-// follow takes a judgement, and reports whether a member that is chosen should not withdraw yet.
+// follow records one round, and reports whether a chosen member should wait before withdrawing.
 func (h *hearsay) follow(now time.Time, own api.Measurements, isChosen bool) bool {
-	// If only what it sends is lost, its streams stay open, and nothing but its empty writes shows the fault and the repair.
+	// If only outgoing packets are lost, the streams stay open, and only the probes reveal the fault and its
+	// repair.
 	fails := func(l api.LinkMeasurements) bool { return l.Closed || l.Forward.WaitingMS >= milliseconds(silentAfter) }
 	linked := len(own.Links) > 0 && len(own.Unheard) == 0 && !slices.ContainsFunc(slices.Collect(maps.Values(own.Links)), fails)
 	if isRepaired := linked && !h.linked; isRepaired || !isChosen {
@@ -52,8 +55,8 @@ func (h *hearsay) follow(now time.Time, own api.Measurements, isChosen bool) boo
 	return h.wasLinked && now.Sub(h.since) < silentAfter
 }
 
-// chooseWithdrawn returns the id of a follower with bad links, if these are why the cluster cannot lose a voter; otherwise it is empty.
-// names has the names of the members by id.
+// chooseWithdrawn returns the id of the follower to withdraw if bad links are the reason why the cluster has
+// no spare voter, and otherwise "". names maps member ids to names.
 func (j *Judgement) chooseWithdrawn(names map[string]string) string {
 	links := j.links.Where(func(l api.BadLink) bool { return j.isVoter(l.From) && j.isVoter(l.To) })
 	if len(links) == 0 {
@@ -74,13 +77,14 @@ func (j *Judgement) chooseWithdrawn(names map[string]string) string {
 		return ""
 	}
 
-	// A leader that alone is to blame hands over, and its followers need not leave for that.
+	// If only the leader is at fault, it transfers leadership, and no follower needs to withdraw.
 	followers := slices.DeleteFunc(links.Blame(), func(id string) bool { return id == sound.Leader })
 	if len(followers) == 0 {
 		return ""
 	}
 
-	// All choose the last name. A StatefulSet rolls from its last pod down, and waits only for those that it has passed.
+	// Every member picks the last name. A StatefulSet rolls out from its highest ordinal down, and only waits
+	// for the pods that it has already updated.
 	return slices.MaxFunc(followers, func(a, b string) int {
 		return cmp.Or(cmp.Compare(len(names[a]), len(names[b])), cmp.Compare(names[a], names[b]))
 	})

@@ -6,15 +6,17 @@ import (
 )
 
 const (
-	// trailTime is how far back a rate looks. It covers enough batches of a thin link to even them out.
+	// trailTime is the window for computing a rate. It is long enough to smooth out the batches on a
+	// low-bandwidth link.
 	trailTime = time.Minute
 	// recentTime is the part of a trail that shows whether a burst of writes is over.
 	recentTime = 10 * time.Second
-	// markEvery is the least time between two marks. It is below the second between two samples, which may come early.
+	// markEvery is the minimum time between marks. It is slightly less than the one-second sampling interval,
+	// to allow for jitter.
 	markEvery = 900 * time.Millisecond
 )
 
-// trail has the recent values of a counter, the oldest first.
+// trail holds a counter's recent values, oldest first.
 type trail []mark
 
 type mark struct {
@@ -22,7 +24,7 @@ type mark struct {
 	value uint64
 }
 
-// add records a value. One that is lower than the last belongs to another counter, and begins a new trail.
+// add records a value. A decrease is treated as a counter reset, and starts a new trail.
 func (t *trail) add(now time.Time, value uint64) {
 	if n := len(*t); n > 0 {
 		last := (*t)[n-1]
@@ -70,7 +72,8 @@ func (t trail) longestStep() (longest time.Duration) {
 	return longest
 }
 
-// Growth measures how fast the log of the leader grows. The zero Growth is ready. It is not safe for concurrent use.
+// Growth measures the growth rate of the leader's log. The zero value is ready to use. It is not safe for
+// concurrent use.
 type Growth struct{ indexes trail }
 
 // Observe records the last index of the log, or 0 if that is unknown, and returns the entries per second. A burst that has ended does

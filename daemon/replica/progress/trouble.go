@@ -10,39 +10,40 @@ import (
 )
 
 const (
-	// A condition counts once it has lasted this long. When a peer fails, the members notice that a few seconds apart, and until then
-	// its links look like a fault of the others too.
+	// A condition must last this long to count as an incident. Link conditions need longer, because members
+	// detect a peer's failure a few seconds apart, and in the meantime its links look like the other members'
+	// fault too.
 	troubleAfter = time.Second
 	linksAfter   = 5 * time.Second
-	// The leader leaves a late follower the time to find the cause by itself.
+	// The leader waits slightly longer, so that a lagging follower can diagnose the cause first.
 	lateAfter = linksAfter + time.Second
 
-	// A trouble has ended once the member has been well for firstCalm. That time doubles with each trouble of the last hour, as in the
-	// flap damping of BGP, so the troubles of a member that flaps run together into a few events.
+	// An incident ends once the member has been healthy for firstCalm. As in BGP flap damping, that time
+	// doubles with each incident in the last hour, so a flapping member produces only a few events.
 	firstCalm     = 3 * time.Second
 	mostCalm      = 15 * time.Minute
 	dampingWindow = time.Hour
 
-	// mostPeers bounds the members that a trouble names.
+	// mostPeers is the maximum number of peers listed in an incident.
 	mostPeers = 6
 )
 
-// Change is a change of the condition of a member, in one of its boots.
+// Change is a change in a member's condition during one boot.
 type Change struct {
 	api.Trouble
 	Member ident.MemberID
 	Boot   uint64
-	// ByPeer is set if this member has seen what that one has not, and does not report.
+	// ByPeer is set if a peer observed the change, and the affected member does not report it.
 	ByPeer bool
 }
 
-// symptom returns what is most wrong with the member that has judged. Its Condition is empty if nothing is.
+// symptom returns the local member's most serious problem. Its Condition is empty if the member is healthy.
 func (j *Judgement) symptom(diskFull bool) api.Trouble {
 	self, own := j.members[j.self], j.Own()
 	atStage := api.Trouble{Condition: own.Condition, Stage: own.Stage, TookMS: own.Of(own.Stage).LongestMS()}
 	unwell := own.Condition != api.ConditionWell
 
-	// The fault of a drill has its own events.
+	// Injected faults have their own events.
 	var links forecast.Links
 	if j.Blamed() && !j.Measured(j.self).Drilled {
 		links = j.links.Of(self.ID)
@@ -50,7 +51,8 @@ func (j *Judgement) symptom(diskFull bool) api.Trouble {
 	peers := links.Peers(self.ID)
 	peers = peers[:min(len(peers), mostPeers)]
 
-	// Any member is late while it catches up, and no write waits for one that has no vote.
+	// Lag only counts for voters: every joining member lags while it catches up, and writes never wait for a
+	// non-voter.
 	behind := slices.ContainsFunc(j.order, func(id ident.MemberID) bool { return slices.Contains(j.Measured(id).Behind, self.ID) })
 	switch {
 	case diskFull:
@@ -71,8 +73,8 @@ func (j *Judgement) symptom(diskFull bool) api.Trouble {
 	return api.Trouble{}
 }
 
-// symptomOf returns what this member sees of another one, which cannot see that itself. known is false if the other one is not well, and
-// other events say so. REQUIRES: m.mu held.
+// symptomOf returns a problem with peer id that the peer cannot detect itself. known is false if the peer is
+// unhealthy but other events already report that. REQUIRES: m.mu held.
 func (m *Monitor) symptomOf(j *Judgement, id ident.MemberID, p *peerRecord) (_ api.Trouble, known bool) {
 	follower, progress := j.members[id], j.Of(id)
 	connected := m.measuresLinks() && m.opts.Probes.Streams(id).Open
@@ -88,36 +90,38 @@ func (m *Monitor) symptomOf(j *Judgement, id ident.MemberID, p *peerRecord) (_ a
 	case follower.Silent || told && !wasSilent:
 		return api.Trouble{}, false
 	case late && j.members[j.self].Leader && !drilled && !told:
-		// On a link that is too thin, the reports that would tell a follower how late it is wait behind the entries.
+		// On a congested link, the reports that would show the follower its own lag are queued behind the
+		// entries.
 		return api.Trouble{Condition: progress.Condition, Stage: progress.Stage, TookMS: progress.Replicate.LongestMS()}, true
 	}
 	return api.Trouble{}, true
 }
 
-// troubles turns the symptoms of a member into the few changes that are worth recording. It is not safe for concurrent use.
+// troubles debounces a member's symptoms into the few incident events that are worth recording. It is not
+// safe for concurrent use.
 type troubles struct {
 	latest api.Trouble // the last change
 
-	ofFollower bool // the symptoms are those of another member
+	ofFollower bool // whether the symptoms are a peer's
 
-	// The symptom of the last round, and since when the member has had it.
+	// The symptom in the last round, and when it began.
 	symptom string
 	since   time.Time
 
-	// The present trouble. began is zero if there is none.
+	// The current incident. began is zero if there is none.
 	began, last time.Time
 	recorded    []api.Trouble
 	times       int
-	present     bool // in the last round
+	present     bool // whether it was active in the last round
 
-	ended []time.Time // of the recent troubles
+	ended []time.Time // end times of recent incidents
 
-	// The leader of the last round, which is 0 if there was none, and since when.
+	// The leader in the last round (0 for none), and when that last changed.
 	leader      ident.MemberID
 	leaderSince time.Time
 }
 
-// follow takes the leader of a round.
+// follow records the current round's leader.
 func (t *troubles) follow(now time.Time, leader ident.MemberID) {
 	if leader != t.leader {
 		t.leader = leader
@@ -125,14 +129,15 @@ func (t *troubles) follow(now time.Time, leader ident.MemberID) {
 	}
 }
 
-// awaitsMeasures reports whether it is too soon to say that a trouble has ended. The times over the network are those with the leader,
-// so a member that has just handed over seems to be well until its links have been measured again.
+// awaitsMeasures reports whether it is too early to declare an incident over. Network latencies are measured
+// against the leader, so a member that has just transferred leadership looks healthy until its links have
+// been measured again.
 func (t *troubles) awaitsMeasures(now time.Time, trouble api.Trouble) bool {
 	overNetwork := trouble.Condition == api.TroubleLinks || trouble.Stage == api.StageReplicate || trouble.Stage == api.StageForward
 	return overNetwork && now.Sub(t.leaderSince) < window*time.Second
 }
 
-// observe takes the symptom of a round, and reports whether latest has changed.
+// observe records the current round's symptom s, and reports whether t.latest changed.
 func (t *troubles) observe(now time.Time, s api.Trouble) (changed bool) {
 	if kind := s.Condition + s.Stage; kind != t.symptom {
 		t.symptom, t.since = kind, now
@@ -146,7 +151,7 @@ func (t *troubles) observe(now time.Time, s api.Trouble) (changed bool) {
 		wait = lateAfter
 	}
 
-	// One symptom that gives way to another does not interrupt the trouble.
+	// A change from one symptom to another does not interrupt the incident.
 	counts := s.Condition != "" && now.Sub(t.since) >= wait
 	if !counts {
 		t.present = t.present && s.Condition != ""
@@ -155,7 +160,7 @@ func (t *troubles) observe(now time.Time, s api.Trouble) (changed bool) {
 
 	if t.began.IsZero() {
 		t.began = t.since
-		if s.Condition == api.ConditionStuck || s.Condition == api.TroubleSilent { // That had lasted for seconds by then.
+		if s.Condition == api.ConditionStuck || s.Condition == api.TroubleSilent { // These are only detected after several seconds.
 			t.began = now.Add(-time.Duration(s.TookMS) * time.Millisecond)
 		}
 	}
@@ -174,7 +179,7 @@ func (t *troubles) observe(now time.Time, s api.Trouble) (changed bool) {
 	return true
 }
 
-// end ends the present trouble if the member has been well for long enough, and reports whether it has done so.
+// end closes the current incident if the member has been healthy for long enough, and reports whether it did.
 func (t *troubles) end(now time.Time) bool {
 	t.ended = slices.DeleteFunc(t.ended, func(at time.Time) bool { return now.Sub(at) > dampingWindow })
 	if t.began.IsZero() || now.Sub(t.last) < min(firstCalm<<len(t.ended), mostCalm) {
@@ -195,7 +200,7 @@ func (t *troubles) end(now time.Time) bool {
 	return true
 }
 
-// gravity orders the conditions, the worst first.
+// gravity returns the severity rank of t's condition, where 0 is the worst.
 func gravity(t api.Trouble) int {
 	return slices.Index([]string{
 		api.TroubleDiskFull, api.ConditionStuck, api.TroubleSilent, api.TroubleUnsteady, api.TroubleLinks, api.ConditionSlow,
@@ -203,7 +208,7 @@ func gravity(t api.Trouble) int {
 	}, t.Condition)
 }
 
-// noteTrouble records the changes of conditions that a judgement shows.
+// noteTrouble passes the condition changes in j to Options.Record.
 func (m *Monitor) noteTrouble(j *Judgement) {
 	if m.opts.Record == nil {
 		return
@@ -214,7 +219,8 @@ func (m *Monitor) noteTrouble(j *Judgement) {
 	}
 }
 
-// changes returns the change of this member's condition and those that other members cannot notice themselves.
+// changes returns any change in this member's condition, and the changes that its peers cannot detect
+// themselves.
 func (m *Monitor) changes(j *Judgement, diskFull bool) (changes []Change) {
 	m.mu.Lock()
 	defer m.mu.Unlock()
@@ -230,7 +236,7 @@ func (m *Monitor) changes(j *Judgement, diskFull bool) (changes []Change) {
 		changes = append(changes, Change{Trouble: m.troubles.latest, Member: j.self, Boot: m.opts.Boot})
 	}
 
-	// Without a leader, nobody else would tell which voters have stopped the writes.
+	// Without a leader, the voters watch each other, or no event would show which of them stopped the writes.
 	self := j.members[j.self]
 	leaderless := leader == 0
 
@@ -240,7 +246,7 @@ func (m *Monitor) changes(j *Judgement, diskFull bool) (changes []Change) {
 			continue
 		}
 
-		// A trouble that has begun is followed to its end, whoever leads by then.
+		// Keep tracking an open incident until it ends, even if the leader changes.
 		watches := self.Leader || leaderless && self.Voter && other.Voter
 		if !watches && p.unnoticed.began.IsZero() {
 			p.unnoticed.symptom = ""
@@ -258,8 +264,8 @@ func (m *Monitor) changes(j *Judgement, diskFull bool) (changes []Change) {
 	return changes
 }
 
-// newTrouble reports whether a report has a change that happened since the one before it. What a peer reports at the first contact
-// may be days old.
+// newTrouble reports whether now contains a condition change that happened after the report before. It
+// returns false for a peer's first report, whose incident may be days old.
 func newTrouble(before, now *api.Measurements) bool {
 	if before == nil || now == nil || now.Trouble == nil || now.Boot < before.Boot {
 		return false
