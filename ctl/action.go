@@ -8,15 +8,15 @@ import (
 	"github.com/spf13/cobra"
 )
 
-// Action puts a command into the console's menu for a kind of selection.
+// Action adds a command to the console's menu for one kind of selected object.
 type Action struct {
 	On    string // "member", "shard", "feed", "operation", "fault", "drill" or "finding"
-	Rank  int    // the menu is sorted by it; harmless actions come first
+	Rank  int    // sort order in the menu; harmless actions come first
 	Title string // "{}" stands for the name of the selection
 	// Args follow the command; "{}" stands for the arguments that name the selection. If they end with a space, the console
 	// opens the command line, so that the user can complete them.
 	Args string
-	// NotFor is the role of the members for which the action is not offered; empty: it is offered for all.
+	// NotFor, if set, hides the action for members with this role.
 	NotFor string
 
 	// Command is set by ActionsOn.
@@ -32,7 +32,8 @@ func Offer(cmd *cobra.Command, actions ...Action) *cobra.Command {
 	return cmd
 }
 
-// ActionsOn returns the actions of cmd and all commands below it for a kind of selection, by rank.
+// ActionsOn returns the actions that cmd and its subcommands offer for the given kind of selection, sorted by
+// rank.
 func ActionsOn(cmd *cobra.Command, kind string) []Action {
 	var actions []Action
 	_ = json.Unmarshal([]byte(cmd.Annotations[actionsKey]), &actions) // Most commands have none.

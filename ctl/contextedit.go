@@ -20,11 +20,11 @@ import (
 // EndpointFlags returns the values of --endpoint.
 func (f *Factory) EndpointFlags() []string { return slices.Clone(f.flags.endpoints) }
 
-// NamesContext reports whether -c has this name.
+// NamesContext reports whether name was passed with -c.
 func (f *Factory) NamesContext(name string) bool { return f.flags.context == name }
 
-// Prepare checks a context that is to be added, and returns it with absolute paths. Its errors repeat no value that may be a
-// secret. Errors: *UsageError, *RefusedError, *ConfigError.
+// Prepare validates a new context and returns it with absolute paths. It fails with a *UsageError,
+// *RefusedError or *ConfigError, which never quotes a value that may be a secret.
 func (c Contexts) Prepare(one ContextInfo) (ContextInfo, error) {
 	refuse := func(format string, args ...any) (ContextInfo, error) {
 		return one, &UsageError{Code: "bad_argument", Detail: fmt.Sprintf(format, args...), Try: []string{"tidalctl context add --help"}}
@@ -55,7 +55,7 @@ func (c Contexts) Prepare(one ContextInfo) (ContextInfo, error) {
 		if *file.path == "" {
 			continue
 		}
-		// A value that names no file may be the key itself.
+		// A value that is not a file may be the key itself.
 		path, err := filepath.Abs(*file.path)
 		if info, missing := os.Stat(path); err != nil || missing != nil || !info.Mode().IsRegular() {
 			return refuse("--%s is not an existing file; expected the file's path, not its contents", file.flag)
@@ -63,7 +63,8 @@ func (c Contexts) Prepare(one ContextInfo) (ContextInfo, error) {
 		*file.path = path
 	}
 	if one.Backup != "" {
-		// A URL of another kind never becomes a directory, so the commands that open it can refuse it.
+		// A URL with another scheme is never mistaken for a directory, so leave it to the commands that open
+		// it to reject it.
 		_, err := place.Here("").Parse(one.Backup)
 		if _, isURL := errors.AsType[*place.SchemeError](err); err != nil && !isURL {
 			return refuse("--backup: %v", err)
@@ -76,7 +77,7 @@ func (c Contexts) Prepare(one ContextInfo) (ContextInfo, error) {
 	return one, nil
 }
 
-// hasCredentials reports whether a text is a URL with a user, or would be one with a scheme.
+// hasCredentials reports whether address, with or without a scheme, contains a user name.
 func hasCredentials(address string) bool {
 	if u, err := url.Parse(address); err == nil && u.Opaque == "" {
 		return u.User != nil
@@ -88,8 +89,9 @@ func contextExists(name string) error {
 	return &RefusedError{Code: "context_exists", Detail: "the context " + name + " already exists", Try: []string{"tidalctl context show " + name, "tidalctl context remove " + name}}
 }
 
-// Add appends a context that Prepare has returned, and makes it current_context if use is set. It changes the file as Use does.
-// A new file is readable only by its owner. Errors: *RefusedError, *ConfigError.
+// Add appends a context returned by Prepare, and makes it current_context if use is set. It updates the file
+// in the same way as Use, and a new file is readable only by its owner. It fails with a *RefusedError or a
+// *ConfigError.
 func (c Contexts) Add(one ContextInfo, use bool) error {
 	entry := clusterContext{Name: one.Name, Endpoints: one.Endpoints, TokenFile: one.TokenFile, Backup: one.Backup, Protected: one.Protected}
 	entry.TLS.CAFile, entry.TLS.CertFile, entry.TLS.KeyFile = one.CAFile, one.CertFile, one.KeyFile
@@ -102,8 +104,8 @@ func (c Contexts) Add(one ContextInfo, use bool) error {
 	})
 }
 
-// Remove removes a context, and unsets current_context if that names it. It changes the file as Use does. Errors: *NotFoundError,
-// *ConfigError.
+// Remove removes the named context, and unsets current_context if it refers to that context. It updates the
+// file in the same way as Use, and fails with a *NotFoundError or a *ConfigError.
 func (c Contexts) Remove(name string) error {
 	return c.edit(func(text []byte, now contextsFile) ([]byte, error) {
 		if !slices.Contains(now.names(), name) {
@@ -117,7 +119,8 @@ func (c Contexts) Remove(name string) error {
 	})
 }
 
-// edit changes the file. change gets the present text and contents, which another command may have changed since c was read.
+// edit updates the file. change receives its current text and parsed contents, which another command may have
+// changed since c was read.
 func (c Contexts) edit(change func(text []byte, now contextsFile) ([]byte, error)) error {
 	err := editFile(c.File, func(text []byte) ([]byte, error) {
 		var now contextsFile
@@ -135,8 +138,9 @@ func (c Contexts) edit(change func(text []byte, now contextsFile) ([]byte, error
 	return &ConfigError{c.File, err}
 }
 
-// contextsDraft is a file of contexts that is being changed. An encoder would lose its blank lines and its alignment, so a change
-// is first made in its lines. Only if that does not give the wanted contents, the nodes are encoded again, with their comments.
+// contextsDraft is a contexts file that is being edited. Re-encoding would lose its blank lines and
+// alignment, so each change is first tried as a text edit. The YAML nodes, with their comments, are
+// re-encoded only if that gives the wrong result.
 type contextsDraft struct {
 	lines    []string // each with its line break
 	document yaml.Node
@@ -148,7 +152,7 @@ func newDraft(text []byte) (*contextsDraft, error) {
 	return d, errors.Join(yaml.Unmarshal(text, &d.document), yaml.Unmarshal(text, &d.want))
 }
 
-// top returns the keys and the values of the file, alternating.
+// top returns the file's top-level keys and values, alternating.
 func (d *contextsDraft) top() []*yaml.Node {
 	if len(d.document.Content) == 0 {
 		return nil
@@ -182,7 +186,7 @@ func (d *contextsDraft) end(first int, next []*yaml.Node) int {
 	return last
 }
 
-// isRight reports whether a text has the wanted contents.
+// isRight reports whether text parses to the expected contents.
 func (d *contextsDraft) isRight(text []byte) bool {
 	var got contextsFile
 	if yaml.Unmarshal(text, &got) != nil {
@@ -194,7 +198,7 @@ func (d *contextsDraft) isRight(text []byte) bool {
 	return reflect.DeepEqual(got, d.want)
 }
 
-// finish returns edited if that is right, and otherwise the nodes after a change.
+// finish returns edited if it is correct. Otherwise it calls changeNodes and re-encodes the document.
 func (d *contextsDraft) finish(edited []byte, changeNodes func()) ([]byte, error) {
 	if d.isRight(edited) {
 		return edited, nil
@@ -216,7 +220,7 @@ func encodeYAML(value any) ([]byte, error) {
 	return b.Bytes(), err
 }
 
-// withContext returns the text of a file with one more context, after the others.
+// withContext returns text with entry appended to its contexts.
 func withContext(text []byte, entry clusterContext) ([]byte, error) {
 	if len(bytes.TrimSpace(text)) == 0 {
 		text = fmt.Appendf(nil, "version: %d\n", contextsVersion)
@@ -259,14 +263,14 @@ func withContext(text []byte, entry clusterContext) ([]byte, error) {
 		}
 		list := d.top()[at+1]
 		if len(list.Content) == 0 {
-			d.top()[at].LineComment += list.LineComment // A list of several lines cannot have one.
+			d.top()[at].LineComment += list.LineComment // A block sequence cannot have a line comment.
 			*list = yaml.Node{Kind: yaml.SequenceNode, FootComment: list.FootComment}
 		}
 		list.Content = append(list.Content, &node)
 	})
 }
 
-// withoutContext returns the text of a file without a context.
+// withoutContext returns text without the named context.
 func withoutContext(text []byte, name string) ([]byte, error) {
 	d, err := newDraft(text)
 	if err != nil {

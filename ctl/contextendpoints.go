@@ -8,8 +8,8 @@ import (
 	"go.yaml.in/yaml/v3"
 )
 
-// ChangeEndpoints gives a context the endpoints that change returns for its present ones. It changes the file as Use does.
-// Errors: *NotFoundError, *ConfigError.
+// ChangeEndpoints replaces the named context's endpoints with the result of calling change on them. It
+// updates the file in the same way as Use, and fails with a *NotFoundError or a *ConfigError.
 func (c Contexts) ChangeEndpoints(name string, change func([]string) []string) error {
 	return c.edit(func(text []byte, now contextsFile) ([]byte, error) {
 		index := slices.Index(now.names(), name)
@@ -20,7 +20,7 @@ func (c Contexts) ChangeEndpoints(name string, change func([]string) []string) e
 	})
 }
 
-// withEndpoints returns the text of a file in which a context has other endpoints.
+// withEndpoints returns text with the named context's endpoints replaced.
 func withEndpoints(text []byte, name string, endpoints []string) ([]byte, error) {
 	d, err := newDraft(text)
 	if err != nil {
@@ -53,7 +53,7 @@ func withEndpoints(text []byte, name string, endpoints []string) ([]byte, error)
 	return d.finish([]byte(strings.Join(lines, "")), func() { list.Content = replacement.Content })
 }
 
-// endpointsNode returns the list of endpoints of the context at an index; nil: there is none.
+// endpointsNode returns the endpoint list of the context at index, or nil if it has none.
 func (d *contextsDraft) endpointsNode(index int) *yaml.Node {
 	at := d.find("contexts")
 	if at < 0 || index < 0 || index >= len(d.top()[at+1].Content) {

@@ -20,17 +20,17 @@ import (
 	"github.com/tidaldb/tidal/daemon/api"
 )
 
-// Contexts describes the file of contexts.
+// Contexts describes the contexts file.
 type Contexts struct {
 	File     string        `json:"file"`
-	Current  string        `json:"current_context"` // as the file has it; empty: none
+	Current  string        `json:"current_context"` // as set in the file; may be empty
 	Contexts []ContextInfo `json:"contexts"`
 }
 
-// ContextInfo describes a context. It has the paths of keys, never their contents.
+// ContextInfo describes a context. It holds the paths of keys, never their contents.
 type ContextInfo struct {
 	Name      string   `json:"name"`
-	InUse     bool     `json:"in_use"` // this command line uses it, which flags and the environment decide, too
+	InUse     bool     `json:"in_use"` // used by this command, after applying flags and the environment
 	Protected bool     `json:"protected"`
 	Endpoints []string `json:"endpoints"`
 	TokenFile string   `json:"token_file,omitempty"`
@@ -40,7 +40,7 @@ type ContextInfo struct {
 	Backup    string   `json:"backup,omitempty"`
 }
 
-// Contexts reads the file of contexts. A file that does not exist has none. Errors: *ConfigError.
+// Contexts reads the contexts file, treating a missing file as empty. Any error is a *ConfigError.
 func (f *Factory) Contexts() (Contexts, error) {
 	path := f.contextsPath()
 	file, err := readContexts(path)
@@ -57,7 +57,7 @@ func (f *Factory) Contexts() (Contexts, error) {
 	return all, nil
 }
 
-// Named returns the context with a name, or a *NotFoundError.
+// Named returns the named context, or a *NotFoundError.
 func (c Contexts) Named(name string) (ContextInfo, error) {
 	var names []string
 	for _, one := range c.Contexts {
@@ -73,7 +73,8 @@ func noSuchContext(name string, names []string) error {
 	return &NotFoundError{Kind: "context", Name: name, Nearest: api.Nearest(name, names), Try: []string{"tidalctl context list", "tidalctl help contexts"}}
 }
 
-// Overriding returns the variable of the environment that takes precedence over current_context; empty: none is set.
+// Overriding returns the name of the environment variable that overrides current_context, or an empty string
+// if none is set.
 func (f *Factory) Overriding() string {
 	for _, name := range []string{EnvEndpoints, envContext} {
 		if f.Env(name) != "" {
@@ -83,8 +84,8 @@ func (f *Factory) Overriding() string {
 	return ""
 }
 
-// Use stores name as current_context. It replaces the file atomically, and keeps its comments, its mode, and a symbolic
-// link to it. Errors: *NotFoundError, *ConfigError.
+// Use stores name as current_context. It replaces the file atomically, preserving its comments, its mode and
+// any symlink to it. It fails with a *NotFoundError or a *ConfigError.
 func (c Contexts) Use(name string) error {
 	if _, err := c.Named(name); err != nil || c.Current == name {
 		return err
@@ -100,15 +101,15 @@ func (c Contexts) Use(name string) error {
 const currentKey = "current_context"
 
 var (
-	// plainName matches names that YAML reads as the same text without quotes, in block style and in flow style.
+	// plainName matches names that need no quotes in YAML, in either block or flow style.
 	plainName = regexp.MustCompile(`^[A-Za-z][\w.-]*$`)
 	// contextName matches the names of new contexts, which need no quotes in a shell.
 	contextName = regexp.MustCompile(`^[A-Za-z0-9][\w.-]{0,63}$`)
-	// currentEntry matches the key, and a value on the same line, at the beginning of a text.
+	// currentEntry matches a leading current_context key, and its value if that is on the same line.
 	currentEntry = regexp.MustCompile(`^(["']?` + currentKey + `["']?[ \t]*:)(?:([ \t]*)(?:"(?:[^"\\]|\\.)*"|'(?:[^']|'')*'|[^\s#,}](?:[ \t]*[^\s#,}])*))?`)
 )
 
-// withCurrent returns the text of a file with another current_context.
+// withCurrent returns text with current_context set to name.
 func withCurrent(text []byte, name string) ([]byte, error) {
 	d, err := newDraft(text)
 	if err != nil {
@@ -133,7 +134,7 @@ func setInLine(text []byte, key *yaml.Node, flow bool, name string) []byte {
 		name = strconv.Quote(name)
 	}
 	lines := strings.SplitAfter(string(text), "\n")
-	if key.Line > len(lines) { // YAML knows more kinds of line breaks
+	if key.Line > len(lines) { // YAML recognizes more kinds of line breaks
 		return nil
 	}
 	line := []rune(lines[key.Line-1])
@@ -155,8 +156,8 @@ func setInLine(text []byte, key *yaml.Node, flow bool, name string) []byte {
 	return []byte(strings.Join(lines, ""))
 }
 
-// editFile replaces or creates the file that path leads to, completely or not at all. Commands that do so at once take turns, so
-// edit must base its decisions on the text that it gets.
+// editFile atomically creates or replaces the file at path, following symlinks. Concurrent edits are
+// serialized, so edit must rely only on the text that it receives.
 func editFile(path string, edit func([]byte) ([]byte, error)) error {
 	target, mode, err := fileToEdit(path)
 	if err != nil {
@@ -176,7 +177,8 @@ func editFile(path string, edit func([]byte) ([]byte, error)) error {
 	})
 }
 
-// fileToEdit returns the file that path leads to, and its mode. For a file that does not exist, it creates the directory.
+// fileToEdit resolves path and returns the target file and its mode. If the file does not exist, it creates
+// the parent directory.
 func fileToEdit(path string) (target string, mode fs.FileMode, err error) {
 	if _, err := os.Lstat(path); errors.Is(err, fs.ErrNotExist) {
 		return path, 0o600, os.MkdirAll(filepath.Dir(path), 0o700)
@@ -213,6 +215,6 @@ func replaceFile(path string, text []byte, mode fs.FileMode) error {
 		if err == nil || runtime.GOOS != "windows" || time.Now().After(deadline) {
 			return err
 		}
-		_ = client.Sleep(context.Background(), 10*time.Millisecond) // That context does not end.
+		_ = client.Sleep(context.Background(), 10*time.Millisecond) // This context is never cancelled.
 	}
 }

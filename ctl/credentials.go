@@ -14,21 +14,21 @@ import (
 	"github.com/tidaldb/tidal/daemon/auth/keyfile"
 )
 
-// credentialFiles follows the files with the API key, the authorities and the client certificate. A command that runs for
-// months outlives all of them, so they are read again for each request.
+// credentialFiles tracks the API key, CA and client certificate files. A command that runs for months
+// outlives all of these credentials, so the files are reread for each request.
 type credentialFiles struct {
 	mu sync.Mutex
 
-	// usable has the last key and the last TLS configuration that could be used.
+	// usable holds the last valid key and TLS configuration.
 	usable client.Credentials
 	// tlsFiles are the contents from which usable.TLS was made.
 	tlsFiles [][]byte
-	// pipes has the contents of the files that can be read only once, by path.
+	// pipes caches the contents of files that can be read only once, by path.
 	pipes map[string][]byte
 }
 
-// Credentials reads the files that the context or the environment names. If one cannot be used, the error is a
-// *ConfigError, and the result has the last usable value in its place. Nothing of a file is ever shown.
+// Credentials reads the files specified by the context or the environment. If one is unusable, it returns a
+// *ConfigError along with the last usable value. Errors never quote file contents.
 func (f *Factory) Credentials() (client.Credentials, error) {
 	files := &f.credentials
 	files.mu.Lock()
@@ -93,8 +93,8 @@ func (f *Factory) loadToken(files *credentialFiles) error {
 	return nil
 }
 
-// memberKey returns the key that a member on this machine has from the same environment, as in its container. It is not
-// used with a context or with other machines, which may belong to another cluster.
+// memberKey returns the key that a local member reads from the same environment, as inside its container. It
+// is not used with a context or with remote endpoints, which may belong to another cluster.
 func (f *Factory) memberKey() string {
 	endpoints, _ := f.endpoints()
 	if f.Context() != "" || slices.ContainsFunc(endpoints, elsewhere) {
@@ -103,7 +103,8 @@ func (f *Factory) memberKey() string {
 	return strings.TrimSpace(f.Env(envMemberKey))
 }
 
-// loadTLS makes a new configuration only if a file has changed, because that costs the client its connections.
+// loadTLS builds a new TLS configuration only if a file has changed, because doing so drops the client's
+// connections.
 func (f *Factory) loadTLS(files *credentialFiles) error {
 	caPath := f.setting(envCAFile)
 	certPath := f.setting(envCertFile)
@@ -147,7 +148,8 @@ func (f *Factory) loadTLS(files *credentialFiles) error {
 		if err != nil {
 			return &ConfigError{f.where(envCertFile), err}
 		}
-		// The certificate is shown even if the member does not list its authority, so that the member's error names the cause.
+		// Present the certificate even if the member does not list its CA, so that the member's error shows
+		// the real cause.
 		config.Certificates = []tls.Certificate{pair}
 		config.GetClientCertificate = func(*tls.CertificateRequestInfo) (*tls.Certificate, error) { return &pair, nil }
 	}

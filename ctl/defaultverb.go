@@ -10,8 +10,9 @@ import (
 
 const defaultVerbKey = "default-verb"
 
-// WithDefaultVerb makes "tidalctl NOUN ARGUMENT" mean "tidalctl NOUN VERB ARGUMENT", for a noun below the root. The argument must
-// be a path, or resemble a completion of the verb; any other word stays an unknown command.
+// WithDefaultVerb makes "tidalctl NOUN ARGUMENT" mean "tidalctl NOUN VERB ARGUMENT" for a top-level noun. The
+// argument must be a path or resemble one of the verb's completions; any other word is still an unknown
+// command.
 func WithDefaultVerb(noun *cobra.Command, verb string) *cobra.Command {
 	noun.Annotations[defaultVerbKey] = verb
 	return noun
@@ -44,7 +45,8 @@ func isArgumentOf(verb *cobra.Command, word string) bool {
 	return word != "" && len(api.Nearest(word, names)) > 0
 }
 
-// firstArgument returns the first word that is neither a flag of cmd nor its value, or "--"; empty: there is none.
+// firstArgument returns the first word that is "--", or is neither one of cmd's flags nor a flag's value. It
+// returns an empty string if there is none.
 func firstArgument(cmd *cobra.Command, words []string) string {
 	cmd.InheritedFlags() // This adds them to Flags.
 	for i := 0; i < len(words); i++ {
@@ -63,7 +65,8 @@ func firstArgument(cmd *cobra.Command, words []string) string {
 	return ""
 }
 
-// CheckLine says why a command line, without the program's name, has no command or wrong flags. It runs nothing.
+// CheckLine returns an error if args, a command line without the program name, has an unknown command or
+// invalid flags. It does not run the command.
 func CheckLine(f *Factory, verbs Verbs, args []string) error {
 	root := NewRoot(f, verbs)
 	cmd, rest, err := root.Find(addDefaultVerb(root, args))

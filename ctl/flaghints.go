@@ -10,8 +10,8 @@ import (
 	"github.com/spf13/pflag"
 )
 
-// foreignFlags say what replaces the flags of other tools. The first row that has the name, and whose flag the command has,
-// decides. A row without a flag holds for every command.
+// foreignFlags maps other tools' flags to hints about their tidalctl equivalents. The first row that lists
+// the name, and whose flag the command supports, wins. A row without a flag applies to every command.
 var foreignFlags = []struct{ names, flag, hint string }{
 	{"yes y confirm force f", "confirm", "this command needs the name of its target: --confirm=NAME"},
 	{"yes y confirm force f", "yes", "this command takes --yes"},
@@ -46,7 +46,7 @@ func (f *Factory) flagError(cmd *cobra.Command, err error) error {
 	if !ok {
 		return e
 	}
-	// The flag may well be one of the command that was meant.
+	// The flag may be valid for the command that the user meant.
 	if first, ok := errors.AsType[*UsageError](cmd.ValidateArgs(cmd.Flags().Args())); ok && first.Code == "unknown_command" {
 		return first
 	}
@@ -63,7 +63,8 @@ func (f *Factory) flagError(cmd *cobra.Command, err error) error {
 	return e
 }
 
-// flagHint says what to type instead of an unknown flag in line, for a command with the flags names; empty: it is not known.
+// flagHint suggests a replacement for the unknown flag in line, given the names of the command's flags. It
+// returns an empty string if it has no suggestion.
 func flagHint(unknown string, names, line []string) string {
 	for _, word := range line {
 		word, _, _ = strings.Cut(word, "=")
@@ -82,7 +83,8 @@ func flagHint(unknown string, names, line []string) string {
 	return ""
 }
 
-// detachedValue explains a stray argument that was probably meant for a flag, as in "--watch 5s"; empty: there is no such flag.
+// detachedValue returns a hint if arg was probably meant as a flag's value, as in "--watch 5s", and otherwise
+// an empty string.
 func detachedValue(cmd *cobra.Command, arg string) (hint string) {
 	cmd.Flags().Visit(func(flag *pflag.Flag) {
 		switch {
@@ -95,7 +97,7 @@ func detachedValue(cmd *cobra.Command, arg string) (hint string) {
 	return hint
 }
 
-// wantOf says what a flag of a type takes.
+// wantOf describes the values that a flag of type kind accepts.
 func wantOf(kind string) string {
 	switch kind {
 	case "duration":

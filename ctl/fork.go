@@ -10,7 +10,7 @@ func (f *Factory) Fork(io *iostreams.Streams) *Factory {
 	return &Factory{IO: io, Env: f.Env, Build: f.Build, Transport: f.Transport, ReportWaits: f.ReportWaits, trace: f.trace}
 }
 
-// InContext returns a factory like f for the cluster of another context.
+// InContext returns a copy of f that uses the named context.
 func (f *Factory) InContext(name string) *Factory {
 	other := f.Fork(f.IO)
 	other.flags, other.asking, other.format = f.flags, f.asking, output.Format{Name: output.Table}
@@ -18,8 +18,8 @@ func (f *Factory) InContext(name string) *Factory {
 	return other
 }
 
-// ClusterFlags returns the flags with which another command line in the same environment reaches the cluster of f, even if
-// the current context is changed meanwhile.
+// ClusterFlags returns the flags that make another command in the same environment connect to f's cluster,
+// even if the current context changes in the meantime.
 func (f *Factory) ClusterFlags() []string {
 	var flags []string
 	if name := f.Context(); name != "" {
@@ -36,7 +36,7 @@ func (f *Factory) ClusterFlags() []string {
 	return flags
 }
 
-// ContextNames returns the names in the file of contexts.
+// ContextNames returns the names in the contexts file.
 func (f *Factory) ContextNames() ([]string, error) {
 	file, err := readContexts(f.contextsPath())
 	return file.names(), err

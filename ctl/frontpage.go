@@ -8,7 +8,8 @@ import (
 	"github.com/spf13/cobra"
 )
 
-// frontCommands are the commands that tidalctl shows if it is run alone. The page must fit a terminal of 24 lines.
+// frontCommands lists the commands that tidalctl shows when it is run without arguments. The page must fit a
+// 24-line terminal.
 var frontCommands = []struct {
 	title string
 	paths []string
@@ -40,14 +41,14 @@ connect to your cluster. Each command has its own --help.
 
 const sameAsKey = "same-as"
 
-// ListedWith leaves a command below the root out of the list in the help, because the one with that name does the same job, and
-// mentions it. The command keeps its help, its completion and its page in the manual.
+// ListedWith omits the top-level command cmd from the help's command list, and mentions it next to the
+// equivalent command name instead. cmd keeps its own help, completion and manual page.
 func ListedWith(name string, cmd *cobra.Command) *cobra.Command {
 	cmd.Annotations[sameAsKey] = name
 	return cmd
 }
 
-// withoutDuplicates removes the commands of ListedWith from the usage of the root.
+// withoutDuplicates removes the commands marked by ListedWith from the root's usage text.
 func withoutDuplicates(root *cobra.Command, usage string) string {
 	for _, cmd := range root.Commands() {
 		other := cmd.Annotations[sameAsKey]

@@ -12,7 +12,8 @@ import (
 	"github.com/tidaldb/tidal/daemon/api"
 )
 
-// synonyms are the words that other tools have for the same action. A command that has one of a row accepts them all.
+// synonyms lists the words that other tools use for the same action. The names in each row are
+// interchangeable.
 var synonyms = [][]string{
 	{"list", "ls"},
 	{"show", "get", "describe", "inspect", "view"},
@@ -21,13 +22,13 @@ var synonyms = [][]string{
 	{"delete", "remove", "rm", "del"},
 }
 
-// flagSynonyms are other names of flags. The first row of a name whose flag the command has decides.
+// flagSynonyms lists flag aliases. For each alias, the first row whose flag the command supports wins.
 var flagSynonyms = []struct{ name, flag string }{
 	{"y", "yes"}, {"f", "follow"}, {"w", "watch"}, {"w", "follow"}, {"watch", "follow"}, {"tail", "limit"},
 }
 
-// acceptHabits makes cmd and all commands below it accept what people type in other tools. It never changes the meaning of a
-// name or a flag that a command has declared.
+// acceptHabits adds aliases that are familiar from other tools to cmd and its subcommands. It never overrides
+// a name or flag that a command has declared.
 func acceptHabits(cmd *cobra.Command) {
 	acceptDays(cmd.Flags())
 	acceptDays(cmd.PersistentFlags())
@@ -68,7 +69,7 @@ func otherNames(cmd *cobra.Command) (names []string) {
 	return names
 }
 
-// child returns the command below cmd that a word runs; nil: there is none.
+// child returns the subcommand of cmd that word runs, or nil if there is none.
 func child(cmd *cobra.Command, word string) *cobra.Command {
 	for _, sub := range cmd.Commands() {
 		if sub.Name() == word || sub.HasAlias(word) {
@@ -78,7 +79,7 @@ func child(cmd *cobra.Command, word string) *cobra.Command {
 	return nil
 }
 
-// children returns the command below cmd that a word runs, or else those that are suggested for it.
+// children returns the subcommand of cmd that word runs, or else the subcommands that are suggested for it.
 func children(cmd *cobra.Command, word string) (found []*cobra.Command) {
 	if sub := child(cmd, word); sub != nil {
 		return []*cobra.Command{sub}
@@ -91,7 +92,7 @@ func children(cmd *cobra.Command, word string) (found []*cobra.Command) {
 	return found
 }
 
-// listOf returns the command that a noun stands for if it is typed alone; nil: there is none. That command only reads.
+// listOf returns the read-only command that runs when noun is typed on its own, or nil if there is none.
 func listOf(noun *cobra.Command) *cobra.Command {
 	for _, word := range []string{"list", "status"} {
 		if sub := child(noun, word); sub != nil {
@@ -103,20 +104,20 @@ func listOf(noun *cobra.Command) *cobra.Command {
 	return nil
 }
 
-// acceptDays makes the durations among flags accept days and weeks.
+// acceptDays makes all duration flags in flags accept days and weeks.
 func acceptDays(flags *pflag.FlagSet) {
 	flags.VisitAll(func(f *pflag.Flag) {
 		if f.Value.Type() != "duration" {
 			return
 		}
 		f.Value = longDuration{f.Value}
-		if f.DefValue == "0s" { // The help omits "0s" only for the type of pflag.
+		if f.DefValue == "0s" { // The help omits "0s" only for pflag's own duration type.
 			f.DefValue = "0"
 		}
 	})
 }
 
-// longDuration is a duration of pflag that also takes the units d and w.
+// longDuration wraps a pflag duration to also accept the units d and w.
 type longDuration struct{ pflag.Value }
 
 // Set implements pflag.Value.
@@ -152,7 +153,7 @@ type flagSynonym struct {
 // Set implements pflag.Value.
 func (v flagSynonym) Set(text string) error { return v.flags.Set(v.name, text) }
 
-// jsonFlag is --json. It sets the value of -o, so the later of the two flags decides.
+// jsonFlag implements --json. It sets the value of -o, so whichever flag comes last wins.
 type jsonFlag struct{ format *string }
 
 // Type implements pflag.Value.

@@ -17,7 +17,7 @@ type guess struct {
 	used int // how many of the typed words stand for it; the others are its arguments
 }
 
-// noSuchCommand accepts no argument: what cobra left of the line is a sub-command it does not know.
+// noSuchCommand rejects any positional argument as an unknown subcommand, and suggests alternatives.
 func (f *Factory) noSuchCommand(cmd *cobra.Command, args []string) error {
 	if len(args) == 0 {
 		return nil
@@ -26,7 +26,7 @@ func (f *Factory) noSuchCommand(cmd *cobra.Command, args []string) error {
 	e := &UsageError{Code: "unknown_command", Detail: fmt.Sprintf("%s has no command %q", cmd.CommandPath(), args[0])}
 	guesses := guessCommands(cmd, args)
 
-	// A noun after the verb, as in "restart faults", says more than the verb alone.
+	// A noun after the verb, as in "restart faults", is stronger evidence than the verb alone.
 	explained := slices.ContainsFunc(guesses, func(g guess) bool { return g.used > 1 })
 	absent, isAbsent := absentCommand(cmd, args[0])
 	if isAbsent && !explained {
@@ -58,8 +58,9 @@ func (f *Factory) noSuchCommand(cmd *cobra.Command, args []string) error {
 	return e
 }
 
-// withArguments returns the line of a command with what the user has typed: these arguments, and rest, which also has the flags.
-// If the command does not take that, it returns the command alone, and complete is false.
+// withArguments returns a command line for cmd that reuses what the user typed. args holds the positional
+// arguments, and rest holds them together with the flags. If cmd would not accept them, it returns the bare
+// command and complete is false.
 func withArguments(cmd *cobra.Command, args, rest []string) (line string, complete bool) {
 	if !hasFlags(cmd, rest) {
 		return cmd.CommandPath(), false
@@ -86,24 +87,25 @@ const (
 	verbsTakeFileKey = "verbs-take-file"
 )
 
-// VerbsTakeFile says that a file right after a noun was meant for one of its commands.
+// VerbsTakeFile marks noun so that a file name directly after it produces suggestions for its subcommands.
 func VerbsTakeFile(noun *cobra.Command) *cobra.Command {
 	noun.Annotations[verbsTakeFileKey] = "true"
 	return noun
 }
 
-// ArgumentMeans says that a stray argument of a command was meant as the value of a flag, so that the error can show that line.
-// required is another flag with a value that the line needs, such as "--for 20s"; it may be empty.
+// ArgumentMeans declares that a stray argument to cmd was probably meant as flag's value, so that the error
+// can suggest the corrected line. required is another flag and value that the line needs, such as "--for
+// 20s", and may be empty.
 func ArgumentMeans(cmd *cobra.Command, flag, required string) {
 	cmd.Annotations[argumentFlagKey], cmd.Annotations[requiredFlagKey] = flag, required
 }
 
-// absent says why tidalctl lacks a command that other tools have.
+// absent explains why tidalctl lacks a command that other tools have.
 type absent struct {
-	parent  string // the noun before it; empty: there is none
+	parent  string // the parent noun, if any
 	names   string
 	why     string
-	instead []string // the commands that do a part of its job; of these, only those are offered that take its arguments
+	instead []string // related commands; only the ones that accept the user's arguments are suggested
 }
 
 var absentCommands = []absent{
@@ -118,7 +120,7 @@ var absentCommands = []absent{
 	{"config", "edit apply reload", `each member reads its settings from tidal.yaml when it starts; "tidalctl config set" changes that file and restarts the members`, nil},
 }
 
-// absentCommand returns the row for a word after cmd.
+// absentCommand looks up word, typed after cmd, in absentCommands.
 func absentCommand(cmd *cobra.Command, word string) (_ absent, found bool) {
 	parent := strings.TrimSpace(strings.TrimPrefix(cmd.CommandPath(), cmd.Root().Name()))
 	for _, row := range absentCommands {
@@ -139,7 +141,8 @@ func (a absent) guesses(root *cobra.Command, args []string) (guesses []guess) {
 	return guesses
 }
 
-// harmlessExample is firstExample for a user who has named something. An example that changes something else would mislead.
+// harmlessExample is like firstExample, for when the user has named a target. An example that changes a
+// different target would be misleading.
 func harmlessExample(cmd *cobra.Command) []string {
 	example := firstExample(cmd)
 	if example == nil {
@@ -153,7 +156,7 @@ func harmlessExample(cmd *cobra.Command) []string {
 	return example
 }
 
-// firstExample returns the first example in the help of cmd, as a line to try; nil: there is none.
+// firstExample returns the first example from cmd's help as a suggestion, or nil if there is none.
 func firstExample(cmd *cobra.Command) []string {
 	example, _, _ := strings.Cut(strings.TrimSpace(cmd.Example), "\n")
 	if !strings.HasPrefix(example, "tidalctl ") || strings.HasSuffix(example, `\`) {
@@ -165,7 +168,7 @@ func firstExample(cmd *cobra.Command) []string {
 	return []string{example}
 }
 
-// hasFlags reports whether cmd has all flags among the words of a line.
+// hasFlags reports whether cmd supports every flag in line.
 func hasFlags(cmd *cobra.Command, line []string) bool {
 	for _, word := range line {
 		name, _, _ := strings.Cut(word, "=")
@@ -184,7 +187,7 @@ func hasFlags(cmd *cobra.Command, line []string) bool {
 	return true
 }
 
-// restOfLine returns the words of line from args[0] on, with their flags, but without the first used of args.
+// restOfLine returns line from args[0] onwards, including flags, but without the words in args[:used].
 func restOfLine(line, args []string, used int) []string {
 	start := slices.Index(line, args[0])
 	if start < 0 { // The console parses lines that it does not run.
@@ -199,7 +202,7 @@ func restOfLine(line, args []string, used int) []string {
 	return rest
 }
 
-// afterCommand returns the words of line that follow the name of cmd. Those are args, and flags.
+// afterCommand returns the arguments and flags that follow cmd's name in line.
 func afterCommand(cmd *cobra.Command, line, args []string) []string {
 	if i := slices.Index(line, cmd.CalledAs()); i >= 0 {
 		return line[i+1:]
@@ -207,8 +210,9 @@ func afterCommand(cmd *cobra.Command, line, args []string) []string {
 	return args
 }
 
-// guessCommands returns what the words may stand for, of which the first is no command below cmd. The rules are ordered by how
-// much they explain: the right word in another place is a better guess than a word that only looks similar.
+// guessCommands returns the commands that the user may have meant when args[0] is not a subcommand of cmd.
+// The rules run from the strongest evidence to the weakest: the right word in the wrong place beats a word
+// that only looks similar.
 func guessCommands(cmd *cobra.Command, args []string) []guess {
 	word := strings.ToLower(args[0])
 	if found := verbFirst(cmd, args); len(found) > 0 {
@@ -217,7 +221,7 @@ func guessCommands(cmd *cobra.Command, args []string) []guess {
 	found := children(cmd, word)
 	if len(found) == 0 {
 		found = anywhere(cmd, word)
-		// Where the word is the name of a command, it is not suggested for others.
+		// Exact name matches take precedence over suggestions.
 		if named := slices.DeleteFunc(slices.Clone(found), func(c *cobra.Command) bool { return child(c.Parent(), word) != c }); len(named) > 0 {
 			found = named
 		}
@@ -263,7 +267,7 @@ func guessCommands(cmd *cobra.Command, args []string) []guess {
 	return guesses
 }
 
-// verbFirst reads words in the order of kubectl, such as "get members" and "delete collection films".
+// verbFirst interprets args in kubectl's word order, such as "get members" and "delete collection films".
 func verbFirst(cmd *cobra.Command, args []string) (found []guess) {
 	if len(args) < 2 {
 		return nil
@@ -289,7 +293,7 @@ func onlyReads(word string) bool {
 	return slices.Contains(synonyms[0], word) || slices.Contains(synonyms[1], word)
 }
 
-// anywhere returns the commands at any depth below cmd that a word stands for.
+// anywhere returns the commands at any depth under cmd that match word.
 func anywhere(cmd *cobra.Command, word string) []*cobra.Command {
 	found := children(cmd, word)
 	for _, sub := range cmd.Commands() {
@@ -300,8 +304,8 @@ func anywhere(cmd *cobra.Command, word string) []*cobra.Command {
 	return found
 }
 
-// belowNamesakes returns the commands that a word stands for below the nouns which other tools call by the name of cmd. For
-// example, the "config" of kubectl is "context".
+// belowNamesakes looks up word under the nouns that other tools call by cmd's name. For example, kubectl's
+// "config" is tidalctl's "context".
 func belowNamesakes(cmd *cobra.Command, word string) (found []*cobra.Command) {
 	for _, noun := range cmd.Root().Commands() {
 		if cmd.Parent() == cmd.Root() && slices.Contains(noun.SuggestFor, cmd.Name()) {
@@ -311,7 +315,7 @@ func belowNamesakes(cmd *cobra.Command, word string) (found []*cobra.Command) {
 	return found
 }
 
-// similar returns the commands below cmd of which a word may be a misspelling.
+// similar returns the subcommands of cmd that word may be a misspelling of.
 func similar(cmd *cobra.Command, word string) (found []*cobra.Command) {
 	for _, name := range nearest(word, subcommands(cmd)) {
 		found = append(found, child(cmd, name))
@@ -352,10 +356,10 @@ func (f *Factory) usageArgs(check cobra.PositionalArgs) cobra.PositionalArgs {
 			return e
 		}
 		detail := err.Error()
-		if strings.HasPrefix(detail, "unknown command ") { // cobra takes it for one
+		if strings.HasPrefix(detail, "unknown command ") { // cobra treats the argument as a subcommand
 			detail = fmt.Sprintf("%s takes no arguments; got %q", cmd.CommandPath(), args[0])
 		}
-		if strings.HasPrefix(detail, "accepts ") || strings.HasPrefix(detail, "requires ") { // it counts; what is wanted has a name
+		if strings.HasPrefix(detail, "accepts ") || strings.HasPrefix(detail, "requires ") { // cobra gives only a count, so name the arguments
 			detail = fmt.Sprintf("expected %s; got %d arguments", strings.TrimSuffix(cmd.UseLine(), " [flags]"), len(args))
 		}
 		if len(args) > 0 {
@@ -365,14 +369,14 @@ func (f *Factory) usageArgs(check cobra.PositionalArgs) cobra.PositionalArgs {
 	}
 }
 
-// insteadOf returns command lines for a command that has refused its arguments.
+// insteadOf suggests command lines to try after cmd has rejected args.
 func (f *Factory) insteadOf(cmd *cobra.Command, args []string) []string {
 	if !cmd.HasParent() {
 		return nil
 	}
 	list, show := child(cmd.Parent(), "list"), child(cmd.Parent(), "show")
 	switch {
-	case len(args) == 0 && list != nil && list != cmd && cmd.Parent().HasParent(): // The list has the missing name.
+	case len(args) == 0 && list != nil && list != cmd && cmd.Parent().HasParent(): // The list shows the names to choose from.
 		return []string{list.CommandPath()}
 	case len(args) == 1 && cmd == list && show != nil && show != cmd:
 		return []string{show.CommandPath() + quoteWords(args)}

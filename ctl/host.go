@@ -21,11 +21,11 @@ func (f *Factory) HostDir() string { return bundle.Locate(f.Env, os.Geteuid() ==
 // UnderSudo reports whether an operator runs the command with sudo.
 func (f *Factory) UnderSudo() bool { return f.Env("SUDO_USER") != "" }
 
-// PreferHost makes the command prefer the context of the member on this machine to current_context. It must be called before the
-// command connects.
+// PreferHost makes the local member's context take precedence over current_context. It must be called before
+// the command connects.
 func (f *Factory) PreferHost() { f.prefersHost = true }
 
-// AtHost returns a factory for the member whose bundle is in dir, whatever the command line and the environment name.
+// AtHost returns a factory for the member whose bundle is in dir, regardless of flags and the environment.
 func (f *Factory) AtHost(dir string) *Factory {
 	other := f.Fork(f.IO)
 	other.Env = func(name string) string {
@@ -37,8 +37,8 @@ func (f *Factory) AtHost(dir string) *Factory {
 	return other
 }
 
-// hostContextFor returns the context of the member on this machine if the command is to use it, and otherwise nil. name is the
-// context that the command line or the environment asks for, if any.
+// hostContextFor returns the local member's context if the command should use it, and otherwise nil. name is
+// the context requested by the command line or the environment, if any.
 func (f *Factory) hostContextFor(name string, file contextsFile) (*clusterContext, error) {
 	named := slices.Contains(file.names(), name)
 	hasDefault := name == "" && file.Current != ""
@@ -47,7 +47,7 @@ func (f *Factory) hostContextFor(name string, file contextsFile) (*clusterContex
 	}
 
 	host, err := f.hostContext()
-	if err != nil && (named || !f.prefersHost) { // An ordinary user of a server can still reach other clusters.
+	if err != nil && (named || !f.prefersHost) { // An unprivileged user on a server can still reach other clusters.
 		return nil, nil
 	}
 	if host == nil || name != "" && name != host.Name {
@@ -59,7 +59,8 @@ func (f *Factory) hostContextFor(name string, file contextsFile) (*clusterContex
 	return host, nil
 }
 
-// hostContext reads the context that the bundle of this machine has brought; nil: there is none.
+// hostContext reads the context that was installed with this machine's bundle, or returns nil if there is
+// none.
 func (f *Factory) hostContext() (*clusterContext, error) {
 	dirs := []string{f.HostDir()}
 	if f.Env("TIDAL_CONFIG") == "" {
@@ -95,8 +96,8 @@ func (f *Factory) hostEndpoints() []string {
 	return host.Endpoints
 }
 
-// LocalLike returns a client of this machine with the scheme and the port of a member elsewhere. It returns nil if Local has an
-// address that was set, and not just the default, or if endpoint is on this machine.
+// LocalLike returns a loopback client that uses the same scheme and port as the remote endpoint. It returns
+// nil if Local has an explicitly configured address, or if endpoint is on this machine.
 func (f *Factory) LocalLike(endpoint string, timeout time.Duration) *client.Client {
 	endpoints, fromEnv := f.endpoints()
 	setHere := fromEnv && slices.ContainsFunc(endpoints, func(e string) bool { return !elsewhere(e) })
@@ -112,7 +113,8 @@ func (f *Factory) LocalLike(endpoint string, timeout time.Duration) *client.Clie
 	return c
 }
 
-// AuthorityFile returns the path of the file with the authorities that the command trusts; empty: those of the system.
+// AuthorityFile returns the path of the command's CA file, or an empty string if it uses the system trust
+// store.
 func (f *Factory) AuthorityFile() (string, error) {
 	_, err := f.context()
 	return f.setting(envCAFile), err

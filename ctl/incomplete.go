@@ -7,8 +7,9 @@ import (
 	"github.com/tidaldb/tidal/daemon/api"
 )
 
-// Incomplete says on Err what a result lacks; without any reason, it says nothing. With -o json, the warning has the form of
-// an error with the exit code 0, because programs rely on Err having no other lines.
+// Incomplete warns on Err that a result is incomplete. It prints nothing if there are no reasons. With -o
+// json, the warning is formatted as an error with exit code 0, because programs rely on Err containing only
+// errors.
 func (f *Factory) Incomplete(reasons ...string) {
 	const what = "the result is incomplete"
 	if f.format.Name == output.JSON && len(reasons) > 0 {

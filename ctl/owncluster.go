@@ -1,7 +1,7 @@
 package ctl
 
-// OnOwnCluster returns a factory like f, without a context, for a cluster that the command has started. Unless caFile is empty,
-// the two files replace all credentials of f.
+// OnOwnCluster returns a copy of f, without a context, for a cluster that the command has started. If caFile
+// is not empty, caFile and tokenFile replace all of f's credentials.
 func (f *Factory) OnOwnCluster(endpoints []string, caFile, tokenFile string) *Factory {
 	var credentials map[string]string
 	if caFile != "" {

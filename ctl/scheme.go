@@ -7,7 +7,8 @@ import (
 	"strings"
 )
 
-// isAddress reports whether an endpoint is HOST:PORT, as the status shows the address of a member.
+// isAddress reports whether endpoint is a bare HOST:PORT, the form in which the status shows members'
+// addresses.
 func isAddress(endpoint string) bool {
 	host, port, err := net.SplitHostPort(endpoint)
 	if err != nil || host == "" || strings.ContainsAny(host, "/@") {
@@ -17,8 +18,9 @@ func isAddress(endpoint string) bool {
 	return err == nil
 }
 
-// withSchemes turns the addresses among endpoints into URLs, if the cluster that the command would use without them says which scheme.
-// The client refuses those that are left, so a key is never sent in plain text because of a guess.
+// withSchemes turns bare addresses in endpoints into URLs, using the scheme of the cluster that the command
+// would otherwise connect to. The client rejects any that remain, so a guess can never send a key in plain
+// text.
 func (f *Factory) withSchemes(endpoints []string) []string {
 	if !slices.ContainsFunc(endpoints, isAddress) {
 		return endpoints
@@ -40,7 +42,8 @@ func (f *Factory) withSchemes(endpoints []string) []string {
 	return urls
 }
 
-// schemeFor returns the scheme of the URL that has an address, or else the one that all URLs have; empty: there is none.
+// schemeFor returns the scheme of the URL in urls that matches address, or else the scheme that they all
+// share, or else an empty string.
 func schemeFor(address string, urls []string) string {
 	var schemes []string
 	for _, url := range urls {
@@ -66,8 +69,8 @@ func splitURL(url string) (scheme, address string) {
 	return scheme, strings.TrimSuffix(rest, "/")
 }
 
-// contextOfAddresses returns the default context if every --endpoint is the address of one of its own endpoints, which get its keys
-// anyway; otherwise nil.
+// contextOfAddresses returns the default context if every --endpoint is the address of one of its endpoints,
+// and otherwise nil. This is safe because those endpoints receive the context's keys anyway.
 func (f *Factory) contextOfAddresses() *clusterContext {
 	if !slices.ContainsFunc(f.flags.endpoints, isAddress) {
 		return nil

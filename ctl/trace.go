@@ -18,7 +18,7 @@ type trace struct {
 	to io.Writer // nil after the end of the command
 }
 
-// Traced returns a transport that shows the requests of next on Err if -v is given, and otherwise next.
+// Traced wraps next to log its requests on Err if -v is given. Otherwise it returns next.
 func (f *Factory) Traced(next http.RoundTripper) http.RoundTripper {
 	if f.trace == nil {
 		return next
@@ -26,7 +26,7 @@ func (f *Factory) Traced(next http.RoundTripper) http.RoundTripper {
 	return tracedTransport{next, f.trace}
 }
 
-// end drops the lines of requests that are still running, such as hedged ones that have lost.
+// end stops logging, so that requests still in flight, such as losing hedged requests, print nothing.
 func (t *trace) end() {
 	t.mu.Lock()
 	defer t.mu.Unlock()
@@ -50,8 +50,8 @@ type tracedTransport struct {
 	trace *trace
 }
 
-// RoundTrip implements http.RoundTripper. Keys travel in headers and bodies, of which the line has only the id of the request.
-// The time is that until the headers of the response.
+// RoundTrip implements http.RoundTripper. Headers and bodies can contain keys, so only the request id is
+// logged from them. The logged duration is the time until the response headers arrived.
 func (t tracedTransport) RoundTrip(req *http.Request) (*http.Response, error) {
 	start := time.Now()
 	resp, err := t.next.RoundTrip(req)

@@ -11,8 +11,8 @@ import (
 	"github.com/tidaldb/tidal/tui/words"
 )
 
-// explainUnreachable fills f for requests that no member has responded to, and returns the reasons. Its hints follow from the endpoints
-// that were tried, so they fit that cluster.
+// explainUnreachable fills in f for a request that no member responded to, and returns the reasons. Its hints
+// are derived from the endpoints that were tried, so they apply to the same cluster.
 func explainUnreachable(f *Fault, e *client.UnreachableError) (why []string) {
 	f.Exit, f.Code, f.Retryable = ExitUnreachable, "no_endpoint", client.Retryable(e)
 	f.Details = map[string]any{"endpoints": e.Tried}
@@ -20,7 +20,7 @@ func explainUnreachable(f *Fault, e *client.UnreachableError) (why []string) {
 	endpoint, remark := otherEndpoint(e)
 	askAnother := "tidalctl --endpoint " + endpoint + " status"
 	why, f.Try = []string{"no endpoint responded:"}, []string{askAnother + remark}
-	if e.At(defaultEndpoints()) { // None was named.
+	if e.At(defaultEndpoints()) { // The user specified no endpoint.
 		f.Try = append(f.Try, "tidald dev  # starts a cluster on this machine, to try it out")
 	}
 	if e.Member != "" {
@@ -59,8 +59,8 @@ func otherEndpoint(e *client.UnreachableError) (endpoint, remark string) {
 	return "URL", ""
 }
 
-// commandsAfter returns Commands for the hints of an error. If that error shows a mistake in the endpoints of this command line, the
-// hints get the corrected endpoint instead.
+// commandsAfter returns a function like Commands for err's hints. If err reveals a mistake in this command's
+// endpoints, the hints use the corrected endpoint.
 func (f *Factory) commandsAfter(err error) func(string) string {
 	endpoints, _ := f.endpoints()
 

@@ -20,31 +20,32 @@ import (
 )
 
 const (
-	// DefaultLifetime is how long the certificate of a member is valid.
+	// DefaultLifetime is the default validity period of a member's certificate.
 	DefaultLifetime   = 365 * 24 * time.Hour
 	authorityLifetime = 10 * DefaultLifetime
 	// backdate lets a host whose clock is behind, or in the wrong time zone, accept a new certificate.
 	backdate = 24 * time.Hour
 )
 
-// Authority signs the certificates of members.
+// Authority is the certificate authority (CA) that signs the members' certificates.
 type Authority struct {
-	// Chain begins with the certificate that signs. Those above it follow, if it is an intermediate authority.
+	// Chain starts with the signing certificate. For an intermediate CA, its issuers follow.
 	Chain []*x509.Certificate
 
 	key crypto.Signer
-	// keyPath names the key of an authority of the user's own, which is never copied. It is empty for a generated key.
+	// keyPath is the path of a user-supplied CA key, which is never copied. It is empty for a generated key.
 	keyPath string
 }
 
-// NewAuthority generates an authority for a cluster, which is valid for ten years.
+// NewAuthority generates a CA for cluster that is valid for ten years.
 func NewAuthority(cluster string, now time.Time) (*Authority, error) {
 	key, err := ecdsa.GenerateKey(elliptic.P256(), rand.Reader)
 	if err != nil {
 		return nil, err
 	}
 
-	// The subject is unique because some clients try only the first authority of a name, and a rotation trusts two.
+	// The subject must be unique, because two CAs are trusted during a rotation and some clients try only the
+	// first with a given name.
 	template := &x509.Certificate{
 		Subject:               pkix.Name{Organization: []string{cluster}, CommonName: "Tidal authority " + rand.Text()[:8]},
 		NotBefore:             now.Add(-backdate),
@@ -61,7 +62,7 @@ func NewAuthority(cluster string, now time.Time) (*Authority, error) {
 	return &Authority{Chain: []*x509.Certificate{cert}, key: key}, nil
 }
 
-// LoadAuthority reads an authority from files in PEM format. The first certificate must be that of the key.
+// LoadAuthority reads a CA from PEM files. The first certificate in certPath must match the key in keyPath.
 func LoadAuthority(certPath, keyPath string) (*Authority, error) {
 	pair, err := readPair(certPath, keyPath)
 	if err != nil {
@@ -79,12 +80,12 @@ func LoadAuthority(certPath, keyPath string) (*Authority, error) {
 	return &Authority{Chain: chain, key: key, keyPath: keyPath}, nil
 }
 
-// Trust returns the certificate that members and clients must trust, in PEM format. It is the signing certificate even if that
-// is an intermediate one, so that the other authorities below the same root cannot sign members.
+// Trust returns the PEM-encoded trust anchor for members and clients. This is the signing certificate, even
+// for an intermediate CA, so that other CAs under the same root cannot issue member certificates.
 func (a *Authority) Trust() []byte { return EncodeCertificates(a.Chain[0]) }
 
-// Issue returns a new certificate for m as a server and as a client, followed by its chain and its private key, in PEM format.
-// The certificate is valid for the host of m and for the further names, and does not outlast the authority.
+// Issue returns a new server and client certificate for m, followed by its chain and private key, all
+// PEM-encoded. The certificate is valid for m's host and for names, and never outlives the CA.
 func (a *Authority) Issue(m bundle.Member, now time.Time, lifetime time.Duration, names ...string) ([]byte, error) {
 	issuer := a.Chain[0]
 	if now.After(issuer.NotAfter) {
@@ -119,7 +120,7 @@ func (a *Authority) Issue(m bundle.Member, now time.Time, lifetime time.Duration
 	return slices.Concat(EncodeCertificates(cert), EncodeCertificates(a.Chain...), keyText), err
 }
 
-// readPair reads a chain and its key, and names the files in its errors.
+// readPair reads a certificate chain and its key. Its errors include the file names.
 func readPair(certPath, keyPath string) (tls.Certificate, error) {
 	pair, err := keyfile.ReadPair(certPath, keyPath)
 	if err == nil {

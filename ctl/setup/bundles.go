@@ -24,7 +24,7 @@ import (
 // writeLock keeps two commands from writing bundles at once. It is held only for the writes.
 const writeLock = ".write.lock"
 
-// WriteBundles is TakeEdits and Publish.
+// WriteBundles calls TakeEdits and then Publish.
 func (d *Dir) WriteBundles() error {
 	if err := d.TakeEdits(); err != nil {
 		return err
@@ -67,8 +67,9 @@ func (d *Dir) Publish() error {
 	}
 	d.stage(ClientTrust, d.clientTrust())
 
-	// The operator's files are first: if the record were ahead of them after a crash, a revoked key would count as an edit. The serial
-	// number comes before the bundles, so that no two different bundles of a member have the same one.
+	// Write the operator's files first: if the record were ahead of them after a crash, a revoked key would
+	// look like an edit. Save the serial number before the bundles, so that it is never reused for a
+	// different bundle.
 	if err := d.writeAll(d.staged); err != nil {
 		return err
 	}
@@ -104,7 +105,8 @@ func (d *Dir) deleteLeftovers() (err error) {
 	return err
 }
 
-// lock takes writeLock, and fails if another command has written bundles since Open, whose changes d would undo.
+// lock acquires writeLock. It fails if another command has written bundles since Open, because d would undo
+// those changes.
 func (d *Dir) lock() (io.Closer, error) {
 	file, err := os.OpenFile(d.File(writeLock), os.O_CREATE|os.O_RDWR, 0o600)
 	if err != nil {
@@ -122,7 +124,7 @@ func (d *Dir) lock() (io.Closer, error) {
 	return file, nil
 }
 
-// whileLocked calls write, which saves the state of d, under the conditions of lock.
+// whileLocked calls write, which saves d's state, while holding the lock from d.lock.
 func (d *Dir) whileLocked(write func() error) error {
 	lock, err := d.lock()
 	if err != nil {
@@ -162,7 +164,7 @@ func (d *Dir) Bundle(m bundle.Member) (*bundle.Bundle, error) {
 	}
 	b.List = string(list)
 
-	// The first members create the cluster without the later ones, which wait for "tidalctl join".
+	// The initial members bootstrap the cluster without the later ones, which wait for "tidalctl join".
 	b.Files[bundle.Settings], err = memberlist.Remove(b.Files[bundle.Settings], d.record.Later...)
 	if err != nil {
 		return nil, fmt.Errorf("%s: %w", d.File(bundle.Settings), err)
@@ -191,7 +193,7 @@ func (d *Dir) settingsOf(m bundle.Member, text []byte) (*config.Config, error) {
 // Check returns an error if a member would refuse the settings, the keys or the certificate of its next bundle.
 func (d *Dir) Check(now time.Time) error {
 	for _, m := range d.Members {
-		// The whole list has the lines of the operator's file, which an error names.
+		// Check the full file, so that line numbers in errors match the operator's copy.
 		if _, err := d.settingsOf(m, d.Written(bundle.Settings)); err != nil {
 			return err
 		}
@@ -206,7 +208,7 @@ func (d *Dir) Check(now time.Time) error {
 	return d.checkKeys()
 }
 
-// checkKeys returns an error if a member would refuse the files with keys, or the key of the operator.
+// checkKeys returns an error if a member would reject the key files or the operator's key.
 func (d *Dir) checkKeys() error {
 	if size := len(d.Written(bundle.PeerKeys)); size == 0 || size%auth.PeerKeyBytes != 0 {
 		return fmt.Errorf("%s has %d bytes; expected %d for each key", d.File(bundle.PeerKeys), size, auth.PeerKeyBytes)
@@ -220,9 +222,10 @@ func (d *Dir) checkKeys() error {
 	return nil
 }
 
-// CheckKeyFiles returns an error if others can read the operator's files with keys, or if a member would find them too large.
+// CheckKeyFiles returns an error if the operator's key files are readable by others, or too large for a
+// member.
 func (d *Dir) CheckKeyFiles() error {
-	if runtime.GOOS == "windows" { // Package auth refuses the modes that all files have there.
+	if runtime.GOOS == "windows" { // Package auth would reject the modes that Windows reports for all files.
 		return nil
 	}
 

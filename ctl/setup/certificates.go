@@ -17,11 +17,12 @@ import (
 	"github.com/tidaldb/tidal/daemon/auth"
 )
 
-// ErrNoAuthority is returned for a directory whose certificates are issued elsewhere, or that was made without the key of the authority.
+// ErrNoAuthority is returned for a directory whose certificates are issued externally, or that was created
+// without the CA's key.
 var ErrNoAuthority = errors.New("the directory has no CA key; if certificates are issued elsewhere, pass a directory with " +
 	"NAME.pem and NAME.key in --certs; if the key is lost, tidalctl rotate authority creates a new one")
 
-// Authority returns the authority that signs, or ErrNoAuthority.
+// Authority returns the signing CA, or ErrNoAuthority.
 func (d *Dir) Authority() (*Authority, error) {
 	if _, err := os.Stat(d.File(AuthorityCert)); errors.Is(err, fs.ErrNotExist) {
 		return nil, ErrNoAuthority
@@ -35,8 +36,9 @@ func (d *Dir) Authority() (*Authority, error) {
 	return a, nil
 }
 
-// SetAuthority makes a the authority that signs. It does not change the authorities that are trusted. After an error, it must be
-// called again. The key of an authority from LoadAuthority stays in its file, unless that is in the directory.
+// SetAuthority makes a the signing CA, without changing the set of trusted CAs. After an error, it must be
+// called again. A key from LoadAuthority stays in its original file, unless that file is inside the
+// directory.
 func (d *Dir) SetAuthority(a *Authority) error {
 	keyPath, err := filepath.Abs(a.keyPath)
 	if err != nil {
@@ -63,15 +65,16 @@ func (d *Dir) WriteAuthority(a *Authority, certName, keyName string) error {
 	return errors.Join(d.Write(keyName, key), d.Write(certName, EncodeCertificates(a.Chain...)))
 }
 
-// StoredAuthority is the authority that signs, as a directory stores it.
+// StoredAuthority is the signing CA in the form in which a directory stores it.
 type StoredAuthority struct {
 	Chain []byte `json:"chain"`
-	// Key is in PEM format. It is empty if OwnKey names the file of the key.
+	// Key is PEM-encoded. It is empty if the key is in the file OwnKey.
 	Key    []byte `json:"key,omitempty"`
 	OwnKey string `json:"own_key,omitempty"`
 }
 
-// StoredAuthority returns the authority that signs, without reading a key outside the directory; nil: there is none.
+// StoredAuthority returns the signing CA, or nil if there is none. It does not read a key outside the
+// directory.
 func (d *Dir) StoredAuthority() *StoredAuthority {
 	chain, err := d.Read(AuthorityCert)
 	if err != nil {
@@ -88,7 +91,7 @@ func (d *Dir) StoredAuthority() *StoredAuthority {
 	return &StoredAuthority{Chain: chain, Key: key}
 }
 
-// RestoreAuthority makes a the authority that signs again. After an error, it must be called again.
+// RestoreAuthority reinstates a as the signing CA. After an error, it must be called again.
 func (d *Dir) RestoreAuthority(a *StoredAuthority) error {
 	return d.whileLocked(func() error {
 		d.OwnKey = a.OwnKey
@@ -109,20 +112,23 @@ func (d *Dir) PutCertificate(member string, text []byte) {
 	d.record.Spare = slices.DeleteFunc(d.record.Spare, func(name string) bool { return name == member })
 }
 
-// NoteReplaced tells the hosts that a certificate is replaced on purpose, even if its successor ends sooner. Publish stores that.
+// NoteReplaced marks a certificate as deliberately replaced, so that its host accepts a successor that
+// expires sooner. Publish stores the mark.
 func (d *Dir) NoteReplaced(fingerprint string) {
-	const most = 64 // A host that has missed that many keeps the certificate which lasts longer, and says so.
+	const most = 64 // A host that misses this many keeps the longer-lived certificate, with a warning.
 	all := union(d.record.ReplacedCertificates, []string{fingerprint})
 	d.record.ReplacedCertificates = all[max(len(all)-most, 0):]
 }
 
-// IsSpare reports whether the directory lacks the certificate that a member uses, because it was made from the files of another host.
+// IsSpare reports whether the directory lacks the certificate that member is using, because the directory was
+// rebuilt from another host's files.
 func (d *Dir) IsSpare(member string) bool { return slices.Contains(d.record.Spare, member) }
 
 func (d *Dir) lifetime() time.Duration { return time.Duration(d.LifetimeHours) * time.Hour }
 
-// NewCertificate returns a chain and a private key for m, which the members trust, and which is valid for the Names. It reads NAME.pem and
-// NAME.key of the directory certs. If certs is empty, the authority that signs issues them, and also for the names in keep.
+// NewCertificate returns a chain and private key for m that the members trust and that covers d.Names. It
+// reads them from NAME.pem and NAME.key in the directory certs. If certs is empty, the signing CA issues a
+// certificate, which also covers the names in keep.
 func (d *Dir) NewCertificate(m bundle.Member, certs string, keep []string, now time.Time) (_ []byte, err error) {
 	source := certificateSource{certs: certs, trusted: d.Written(bundle.Authorities), lifetime: d.lifetime(), names: d.record.Names}
 	if certs == "" {
@@ -143,16 +149,17 @@ func (d *Dir) Certificate(member string) (*x509.Certificate, error) {
 	return chain[0], nil
 }
 
-// certificateSource issues certificates with an authority or, without one, reads them from the directory certs.
+// certificateSource issues certificates from a CA or, without one, reads them from the directory certs.
 type certificateSource struct {
 	authority *Authority
 	lifetime  time.Duration
 	certs     string
 	trusted   []byte
-	names     []string // that all members share
+	names     []string // SANs that all members share
 }
 
-// certificate returns a chain and a private key that the other members would accept from m. One that it issues is also valid for keep.
+// certificate returns a chain and private key that the other members would accept from m. A newly issued
+// certificate also covers the names in keep.
 func (s certificateSource) certificate(m bundle.Member, keep []string, now time.Time) (text []byte, err error) {
 	if s.authority != nil {
 		text, err = s.authority.Issue(m, now, s.lifetime, union(s.names, keep)...)
@@ -172,7 +179,7 @@ func (s certificateSource) certificate(m bundle.Member, keep []string, now time.
 	return text, nil
 }
 
-// Uncovered returns those of some names for which the first certificate in text is not valid.
+// Uncovered returns the subset of names that the first certificate in text is not valid for.
 func Uncovered(names []string, text []byte) []string {
 	has := bundle.NamesIn(text)
 	chain := certificatesIn(text)

@@ -22,18 +22,19 @@ import (
 // The limits of common clients.
 const (
 	minRSABits = 2048
-	// appleLifetime is the longest validity that macOS and iOS accept of a server's certificate, whoever has signed it.
+	// appleLifetime is the longest validity period that macOS and iOS accept for a server certificate,
+	// regardless of its issuer.
 	appleLifetime = 825 * 24 * time.Hour
 )
 
-// KnowIssuers tells the directory about certificates in PEM format that may be above one of its authorities.
+// KnowIssuers registers the PEM certificates in text as possible issuers of the directory's CAs.
 func (d *Dir) KnowIssuers(text []byte) { d.issuers = append(d.issuers, certificatesIn(text)...) }
 
 // clientTrust returns the content of ClientTrust.
 func (d *Dir) clientTrust() []byte { return EncodeCertificates(d.clientAuthorities()...) }
 
-// clientAuthorities returns the authorities of the members, followed by those above them as far as they are known. Members trust an
-// intermediate authority alone, but OpenSSL by default accepts only a chain that ends in a root.
+// clientAuthorities returns the members' CAs, followed by their known issuers. Members can trust an
+// intermediate CA directly, but by default OpenSSL accepts only a chain that ends in a root.
 func (d *Dir) clientAuthorities() []*x509.Certificate {
 	known := slices.Clone(d.issuers)
 	for _, name := range []string{ClientTrust, AuthorityCert} {
@@ -53,16 +54,16 @@ func (d *Dir) clientAuthorities() []*x509.Certificate {
 	return all
 }
 
-// certificatesIn returns none for a text that cannot be parsed.
+// certificatesIn returns the certificates in text, or none if it cannot be parsed.
 func certificatesIn(text []byte) []*x509.Certificate {
 	certificates, _ := credential.ParseCertificates(keyfile.Text(text))
 	return certificates
 }
 
-// issuerOf returns the one of some certificates that has signed c, which for a root is c itself; nil: none has.
+// issuerOf returns the certificate in some that signed c, or nil if there is none. A root is its own issuer.
 func issuerOf(c *x509.Certificate, some []*x509.Certificate) *x509.Certificate {
 	for _, issuer := range some {
-		// The signature of a root is never checked, and may be of an algorithm that Go no longer verifies.
+		// A root's signature is never checked, and may use an algorithm that Go no longer verifies.
 		if bytes.Equal(issuer.RawSubject, c.RawIssuer) && (issuer.Equal(c) || c.CheckSignatureFrom(issuer) == nil) {
 			return issuer
 		}
@@ -70,7 +71,7 @@ func issuerOf(c *x509.Certificate, some []*x509.Certificate) *x509.Certificate {
 	return nil
 }
 
-// HasIntermediate reports whether clients need more than the authorities of the members.
+// HasIntermediate reports whether clients need more certificates than the CAs that the members trust.
 func (d *Dir) HasIntermediate() bool {
 	return len(d.clientAuthorities()) > len(certificatesIn(d.Written(bundle.Authorities)))
 }
@@ -114,8 +115,8 @@ func (d *Dir) ClientWarnings() (warnings []string) {
 	return warnings
 }
 
-// flawsOf returns what common clients have against a certificate, as predicates. Python refuses the flaws of RFC 5280, because it sets
-// X509_V_FLAG_X509_STRICT of OpenSSL.
+// flawsOf returns the reasons why common clients would reject c, as phrases such as "has no keyUsage". Python
+// rejects violations of RFC 5280, because it sets OpenSSL's X509_V_FLAG_X509_STRICT.
 func flawsOf(c *x509.Certificate) (flaws []string) {
 	add := func(has bool, flaw, client string) {
 		if has {

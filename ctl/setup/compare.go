@@ -26,10 +26,11 @@ func (d *Dir) Compare(members survey.Members) survey.Changes {
 	return changes
 }
 
-// KindSettings is the kind of a change of the settings.
+// KindSettings is the credential.Change kind for a settings change.
 const KindSettings = "settings"
 
-// ReplacesCertificate reports whether the next bundle gives another certificate to a member that reports s.
+// ReplacesCertificate reports whether member's next bundle would replace the certificate that it reports in
+// s.
 func (d *Dir) ReplacesCertificate(member string, s api.Setup) bool {
 	own, err := d.Certificate(member)
 	if err != nil || d.IsSpare(member) || len(s.Chain) == 0 {
@@ -43,8 +44,9 @@ func (d *Dir) ReplacesCertificate(member string, s api.Setup) bool {
 	return has.Fingerprint != offered.Fingerprint && !hostKeeps
 }
 
-// Uninstalled returns the changes that bundles which were written earlier would make, and that the next ones would therefore make
-// too. A member that has the edition of the directory gets none: where it differs, its host has edits, which it keeps.
+// Uninstalled returns the changes in earlier bundles that have not been installed yet, and that the next
+// bundles would therefore carry too. Members that already have the directory's edition are skipped, because
+// any differences there are local edits, which their hosts keep.
 func (d *Dir) Uninstalled(members survey.Members) survey.Changes {
 	behind := members.Where(func(m survey.Member) bool { return m.Edition != d.record.Edition })
 	return slices.DeleteFunc(d.Compare(behind), func(c credential.Change) bool { return c.Kind == credential.Certificate })
@@ -69,14 +71,15 @@ func (d *Dir) Judge(purpose judge.Purpose, members survey.Members, surveyErr err
 	return nil
 }
 
-// Vouch tells CheckCurrent that some credentials are new, so that it is no wonder if no member accepts them.
+// Vouch marks the credentials in fresh as new, so that CheckCurrent does not mistake them for revoked ones
+// when no member accepts them.
 func (d *Dir) Vouch(fresh credential.Set) {
 	for _, grant := range fresh.Beyond(credential.Set{}) {
 		d.record.Imported = slices.DeleteFunc(d.record.Imported, func(id string) bool { return id == grant.ID })
 	}
 }
 
-// inFiles returns the credentials in the next bundles, also those that the settings do not use.
+// inFiles returns the credentials in the next bundles, including any that the settings do not use.
 func (d *Dir) inFiles() credential.Set {
 	return credential.Parse(d.Written(bundle.Authorities), d.Written(bundle.PeerKeys), d.Written(bundle.APIKeys))
 }
@@ -87,7 +90,7 @@ func (d *Dir) Difference() (granted, revoked []credential.Grant) {
 	return after.CredentialsBeyond(d.before), d.before.CredentialsBeyond(after)
 }
 
-// Returning returns those grants of a set that the last bundles lack because they were revoked.
+// Returning returns the grants in set that are absent from the last bundles because they were revoked.
 func (d *Dir) Returning(set credential.Set) []credential.Grant {
 	return slices.DeleteFunc(set.CredentialsBeyond(d.before), func(g credential.Grant) bool { return !slices.Contains(d.record.Revoked, g.ID) })
 }

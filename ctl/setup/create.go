@@ -26,7 +26,7 @@ const (
 	CreateWindow = 24 * time.Hour
 )
 
-// ErrExists is wrapped by the error of Plan and Create if the directory has content.
+// ErrExists is wrapped by the error that Plan and Create return if the directory is not empty.
 var ErrExists = errors.New("exists and is not an empty directory, and init never overwrites files")
 
 // Options describes a new cluster.
@@ -34,22 +34,22 @@ type Options struct {
 	Path    string
 	Name    string
 	Members []bundle.Member
-	// Lifetime is how long certificates are valid, in whole hours; 0: DefaultLifetime.
+	// Lifetime is the certificates' validity period, in whole hours. Zero means DefaultLifetime.
 	Lifetime time.Duration
-	// Names are those for which the certificates of all members are valid, beside their own.
+	// Names lists additional names (SANs) for every member's certificate.
 	Names []string
-	// Former is a cluster whose API keys and settings the new one takes over; nil: there is none.
+	// Former, if not nil, is a previous cluster whose API keys and settings the new one inherits.
 	Former *Truth
 
-	// CAFile is the user's own authority; empty: one is generated. It needs either CAKeyFile, with which the certificates are issued,
-	// or Certs, a directory with NAME.pem and NAME.key of each member.
+	// CAFile is the user's own CA certificate. If it is empty, a CA is generated. It requires either
+	// CAKeyFile, to issue the certificates, or Certs, a directory with each member's NAME.pem and NAME.key.
 	CAFile, CAKeyFile, Certs string
 }
 
-// Draft is an operator's directory that was checked and not yet written.
+// Draft is a cluster directory that has been validated but not yet written.
 type Draft struct {
 	dir       Dir
-	authority *Authority // nil: the certificates are issued elsewhere
+	authority *Authority // nil if the certificates are issued externally
 }
 
 // Plan checks the options, and generates the credentials. It writes nothing.
@@ -130,7 +130,8 @@ func (o Options) certificateSource(now time.Time) (s certificateSource, err erro
 	return s, nil
 }
 
-// ReadAuthorities returns the certificates of a file in PEM format. It leaves out a private key, which must not reach the hosts.
+// ReadAuthorities returns the certificates in the PEM file at path. It strips any private key, which must not
+// reach the hosts.
 func ReadAuthorities(path string) ([]byte, error) {
 	text, err := keyfile.Read(path, keyfile.MaxBytes)
 	if err != nil {
@@ -154,7 +155,7 @@ func (draft *Draft) Create() (*Dir, error) {
 		return nil, err
 	}
 
-	// Of two commands that run at once, only one creates this directory.
+	// If two commands race, only one of them creates this directory.
 	if err := os.Mkdir(d.File(membersDir), 0o700); err != nil {
 		return nil, err
 	}
@@ -199,8 +200,8 @@ func checkEmpty(path string) error {
 	return err
 }
 
-// CheckDistinct returns an error if two members have the same name or share an address. Names that differ only in case are the
-// same, because they name files.
+// CheckDistinct returns an error if two members share a name or an address. Names are compared
+// case-insensitively, because they are used as file names.
 func CheckDistinct(members []bundle.Member) error {
 	names := map[string]bundle.Member{}
 	addresses := map[string]bundle.Member{}
@@ -233,7 +234,7 @@ func random(n int) []byte {
 	return b
 }
 
-// settings returns the first tidal.yaml of a cluster.
+// settings returns a cluster's initial tidal.yaml.
 func settings(cluster string, members []bundle.Member) []byte {
 	const text = `# The settings of the cluster %s. Edit them in the directory of tidalctl init, and run tidalctl bundle write.
 

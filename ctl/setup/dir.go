@@ -1,21 +1,21 @@
-// Package setup maintains the operator's directory of a cluster, which "tidalctl init" creates.
+// Package setup maintains the cluster directory, which "tidalctl init" creates on the operator's machine.
 //
 //	cluster.json     the members, and the serial number of their bundles
-//	written.json     the files as the bundles have them, and the editions that they replace
-//	tidal.yaml       the settings of all members
-//	ca.pem           every authority that members trust, and clients.pem, which also has their roots
-//	authority.pem    the authority that signs, and authority.key, which is in no bundle
-//	peer.key         the keys of the members
-//	api.keys         the keys of clients, and operator.key, the one that tidalctl sends
-//	members/NAME.pem the certificate and private key of a member
-//	NAME.bundle      all that the host of a member needs
+//	written.json     the files in the last bundles, and the editions that they replace
+//	tidal.yaml       the settings that all members share
+//	ca.pem           every CA that the members trust; clients.pem adds their roots
+//	authority.pem    the signing CA; its key, authority.key, is never put in a bundle
+//	peer.key         the keys that members use to authenticate each other
+//	api.keys         the clients' API keys; operator.key is the one that tidalctl sends
+//	members/NAME.pem a member's certificate and private key
+//	NAME.bundle      everything that a member's host needs
 //
-// The directory is only a copy: the hosts have the truth, and all of it but the key of the authority can be made again from their files.
-// A command changes a Dir in memory, and Publish stores the result. Each file is replaced atomically.
+// The hosts are the source of truth, and the directory is only a copy: everything but the CA's key can be
+// rebuilt from their files. A command changes a Dir in memory, and Publish stores the result. Each file is
+// replaced atomically.
 //
-// DESIGN.md says how the directory, the bundles and the hosts keep a revoked credential from returning.
-//
-// Callers: the commands "init", "bundle", "rotate" and "doctor".
+// DESIGN.md explains how the directory, the bundles and the hosts prevent a revoked credential from coming
+// back.
 package setup
 
 import (
@@ -33,18 +33,18 @@ import (
 	"github.com/tidaldb/tidal/daemon/auth/keyfile"
 )
 
-// The files that only the operator has. Package bundle names those that the hosts get too.
+// These files exist only in the cluster directory. Package bundle defines the ones that the hosts also get.
 const (
 	StateFile     = "cluster.json"
 	AuthorityCert = "authority.pem"
 	AuthorityKey  = "authority.key"
 	RecordFile    = "written.json"
-	// ClientTrust has the authorities for applications.
+	// ClientTrust is the CA file for applications.
 	ClientTrust = "clients.pem"
-	// KeysDir has the secrets that rotations have made for clients.
+	// KeysDir holds the secrets that rotations have generated for clients.
 	KeysDir = "keys"
 
-	// These have a generated authority while its rotation is unfinished.
+	// These files hold a newly generated CA until its rotation finishes.
 	NextAuthorityCert = "next-authority.pem"
 	NextAuthorityKey  = "next-authority.key"
 
@@ -53,13 +53,13 @@ const (
 	gitignore     = "# This directory has secrets.\n*\n"
 )
 
-// ErrNeedsRefresh is wrapped by the error of Open if the files of the directory do not fit together.
+// ErrNeedsRefresh is wrapped by the error that Open returns if the directory's files are inconsistent.
 var ErrNeedsRefresh = errors.New("refresh it from a host's files with tidalctl init --from")
 
 // stateVersion is the newest version of StateFile that this program reads.
 const stateVersion = 1
 
-// Dir is an operator's directory. Its fields are stored by Save and Publish.
+// Dir is a cluster directory. Its fields are stored by Save and Publish.
 type Dir struct {
 	Path string `json:"-"` // absolute
 
@@ -70,18 +70,20 @@ type Dir struct {
 	Serial      uint64    `json:"serial"`
 	CreateUntil time.Time `json:"create_until"`
 
-	// Members are those that get bundles. The roster of the cluster may have more or fewer.
+	// Members lists the members that get bundles. The cluster's roster may have more or fewer.
 	Members []bundle.Member `json:"members"`
 
 	// LifetimeHours is how long a new certificate is valid.
 	LifetimeHours int64 `json:"lifetime_hours"`
-	// OwnKey is the absolute path of the key of the user's own authority; empty: the key is AuthorityKey, or there is none.
+	// OwnKey is the absolute path of a user-supplied CA key. It is empty if the key is in AuthorityKey, or if
+	// there is none.
 	OwnKey string `json:"own_key,omitempty"`
-	// Recorded is set if RecordFile has the last bundles. An earlier version drops the field when it stores this file.
+	// Recorded is set if RecordFile describes the last bundles. Earlier versions drop this field when they
+	// rewrite the file.
 	Recorded bool `json:"recorded,omitempty"`
 
 	record record
-	before credential.Set // of the last bundles
+	before credential.Set // the credentials in the last bundles
 
 	// These are the changes that Publish stores.
 	staged       map[string][]byte // the operator's files, by name
@@ -95,7 +97,8 @@ type Dir struct {
 	aside         string              // see Aside
 }
 
-// Open reads an operator's directory. The error wraps fs.ErrNotExist if path is not one.
+// Open reads the cluster directory at path. The error wraps fs.ErrNotExist if path is not a cluster
+// directory.
 func Open(path string) (*Dir, error) {
 	d, err := openState(path)
 	if err != nil {
@@ -140,24 +143,24 @@ func (d *Dir) Save() error {
 	return d.Write(StateFile, append(text, '\n'))
 }
 
-// File returns the absolute path of a file of the directory.
+// File returns the absolute path of the named file in the directory.
 func (d *Dir) File(name string) string { return filepath.Join(d.Path, name) }
 
-// Read returns the content of a file of the directory.
+// Read returns the contents of the named file in the directory.
 func (d *Dir) Read(name string) ([]byte, error) { return os.ReadFile(d.File(name)) }
 
-// Write replaces or creates a file of the directory atomically. Only its owner can read it.
+// Write atomically creates or replaces the named file in the directory. Only its owner can read it.
 func (d *Dir) Write(name string, content []byte) error {
 	return bundle.WriteFile(d.File(name), content, 0o600, bundle.NoGroup)
 }
 
-// CertificateFile returns the name of the file with the chain and the private key of a member.
+// CertificateFile returns the name of the file that holds member's chain and private key.
 func CertificateFile(member string) string { return filepath.Join(membersDir, member+".pem") }
 
-// BundlePath returns the absolute path of the bundle of a member.
+// BundlePath returns the absolute path of member's bundle.
 func (d *Dir) BundlePath(member string) string { return d.File(member + ".bundle") }
 
-// Delete removes a file of the directory, if it exists.
+// Delete removes the named file from the directory, if it exists.
 func (d *Dir) Delete(name string) error { return removeIfExists(d.File(name)) }
 
 func removeIfExists(path string) error {

@@ -13,7 +13,7 @@ import (
 	"github.com/tidaldb/tidal/daemon/api"
 )
 
-// Member returns the member with a name.
+// Member returns the named member.
 func (d *Dir) Member(name string) (bundle.Member, bool) {
 	i := slices.IndexFunc(d.Members, func(m bundle.Member) bool { return m.Name == name })
 	if i < 0 {
@@ -22,8 +22,9 @@ func (d *Dir) Member(name string) (bundle.Member, bool) {
 	return d.Members[i], true
 }
 
-// Add gives m a bundle with a certificate, and enters it in the list of members. If a member has that name, it gets the address of m.
-// Without a certificate, its host must have one or need none. Publish stores the change.
+// Add adds m to the member list and gives it a bundle with certificate. An existing member with the same name
+// is moved to m's address. If certificate is empty, the host must already have one or not need one. Publish
+// stores the change.
 func (d *Dir) Add(m bundle.Member, certificate []byte) error {
 	m.Plain = d.Plain()
 	if i := slices.IndexFunc(d.Members, func(other bundle.Member) bool { return other.Name == m.Name }); i >= 0 {
@@ -40,7 +41,7 @@ func (d *Dir) Add(m bundle.Member, certificate []byte) error {
 		d.record.Spare = append(d.record.Spare, m.Name)
 	}
 
-	// An operator who has entered the member in the list wants it among the first ones.
+	// If the operator has already listed the member by hand, it is meant to be an initial member.
 	draft, err := d.Draft(bundle.Settings)
 	if err != nil {
 		return err
@@ -57,14 +58,14 @@ func (d *Dir) markLater(name string) {
 	}
 }
 
-// enter gives a list of members the addresses of m.
+// enter sets m's addresses in the member list in text.
 func enter(text []byte, m bundle.Member) ([]byte, error) {
 	entry, _ := memberlist.Find(text, m.Name)
 	return memberlist.Set(text, memberlist.Entry{Name: m.Name, GRPCAddr: m.GRPCAddr, HTTPAddr: m.HTTPAddr, NonVoter: entry.NonVoter})
 }
 
-// SetRole notes in the list whether a member that was added later votes, so that it has the same role in a new cluster. The role of a
-// first member is a setting, which only the operator changes.
+// SetRole records whether a member that was added later is a non-voter, so that it keeps its role in a new
+// cluster. An initial member's role is a setting, which only the operator changes.
 func (d *Dir) SetRole(name string, nonVoter bool) error {
 	written, _ := memberlist.Find(d.Written(bundle.Settings), name)
 	if !slices.Contains(d.record.Later, name) || written.NonVoter == nonVoter {
@@ -81,7 +82,7 @@ func (d *Dir) SetRole(name string, nonVoter bool) error {
 	})
 }
 
-// FollowRoles is SetRole for every member of a roster whose role is settled.
+// FollowRoles calls SetRole for every member in roster whose role is settled.
 func (d *Dir) FollowRoles(roster survey.Members) (err error) {
 	for _, m := range roster {
 		if m.Role == api.RoleVoter || m.Role == api.RoleNonVoter {
@@ -111,7 +112,8 @@ func (d *Dir) forget(name string) {
 	d.obsolete = append(d.obsolete, filepath.Base(d.BundlePath(name)), CertificateFile(name))
 }
 
-// followMembers makes the list in tidal.yaml that of the members with bundles. An earlier version has left it as it was at init.
+// followMembers updates the list in tidal.yaml to match the members that have bundles. Earlier versions never
+// updated it after init.
 func (d *Dir) followMembers() {
 	for _, m := range d.Members {
 		if _, listed := memberlist.Find(d.Written(bundle.Settings), m.Name); !listed {
@@ -134,7 +136,7 @@ func (d *Dir) followMembers() {
 		return text, err
 	}
 
-	// If the operator has edited the list, that version stands, and the next TakeEdits takes it.
+	// If the operator has edited the list, keep that version for the next TakeEdits.
 	draft, err := d.Draft(bundle.Settings)
 	drafted, _ := memberlist.Entries(draft)
 	written, _ := memberlist.Entries(d.Written(bundle.Settings))
@@ -146,12 +148,12 @@ func (d *Dir) followMembers() {
 	}
 }
 
-// Plain reports whether the settings of the next bundles have no TLS.
+// Plain reports whether TLS is disabled in the next bundles.
 func (d *Dir) Plain() bool {
 	return bundle.LayoutOf(d.Written(bundle.Settings))[bundle.Certificate] == ""
 }
 
-// followScheme gives the endpoints of the members the scheme that the settings ask for.
+// followScheme switches the members' endpoints between http and https to match the settings.
 func (d *Dir) followScheme() error {
 	if _, err := memberlist.Entries(d.Written(bundle.Settings)); err != nil {
 		return fmt.Errorf("%s: %w", d.File(bundle.Settings), err)

@@ -20,21 +20,21 @@ import (
 	"github.com/tidaldb/tidal/daemon/auth/keyfile"
 )
 
-// Truth is what the copies of some hosts say about their cluster.
+// Truth is a cluster's configuration, as reconstructed from copies of its hosts' files.
 type Truth struct {
-	// Bundle has the shared files. Its lineage has the editions of all the hosts.
+	// Bundle holds the shared files. Its lineage includes every host's edition.
 	*bundle.Bundle
-	// Merged is set if the hosts had changes that did not know of each other.
+	// Merged is set if the hosts had diverged.
 	Merged bool
-	// Notes say what the operator should know about the result.
+	// Notes holds messages about the result for the operator.
 	Notes []string
 
-	certificates [][]byte   // of the hosts
+	certificates [][]byte   // the hosts' certificates
 	generated    *Authority // for a cluster that was set up without TLS
 }
 
-// Combine returns the files of the host that has the latest edition. If two hosts have changes that were made without knowing of each other,
-// it keeps only the credentials that both accept, because either change may have been a revocation.
+// Combine returns the files from the source with the latest edition. If two sources have diverged, it keeps
+// only the credentials that both accept, because either side's change may have been a revocation.
 func Combine(name string, sources []Source, now time.Time) (*Truth, error) {
 	t := &Truth{}
 	for _, s := range sources {
@@ -83,7 +83,8 @@ func Combine(name string, sources []Source, now time.Time) (*Truth, error) {
 	return t, t.intersect(latest[1:])
 }
 
-// latestOf returns one source for each edition that no other source replaces, and those with edits, the highest serial number first.
+// latestOf returns one source for each edition that no other source replaces, plus any sources with local
+// edits, in descending serial number order.
 func latestOf(sources []Source) (latest []Source) {
 	sorted := slices.Clone(sources)
 	slices.SortStableFunc(sorted, func(a, b Source) int { return cmp.Compare(b.Serial, a.Serial) })
@@ -98,14 +99,14 @@ func latestOf(sources []Source) (latest []Source) {
 		})
 		listed := slices.ContainsFunc(latest, func(other Source) bool { return other.Edition == s.Edition && len(other.Edited()) == 0 })
 
-		// An edit of the credentials on a host may be a revocation too, of which no edition knows.
+		// A local edit to the credentials may be a revocation that no edition records.
 		edited := slices.ContainsFunc(s.Edited(), func(name string) bool { return name != bundle.Settings })
 		if edited || !replaced && !listed {
 			latest = append(latest, s)
 		}
 	}
 
-	// The files name the editions of an earlier version, so two of them can replace each other.
+	// An earlier version's editions are content hashes, so two of them can replace each other.
 	if len(latest) == 0 {
 		return sorted[:1]
 	}
@@ -139,8 +140,8 @@ func (t *Truth) intersect(others []Source) error {
 	return nil
 }
 
-// adopt completes the files of a cluster that was set up by hand. Those that its settings do not name are generated, and are not used until
-// the settings name them.
+// adopt fills in the missing files for a cluster that was set up by hand. Files that its settings do not
+// refer to are generated, and remain unused until the settings do.
 func (t *Truth) adopt(name string, now time.Time) (err error) {
 	t.Adopted = maps.Clone(t.Sums)
 	t.CreateUntil = time.Unix(0, 0).UTC()
@@ -160,12 +161,13 @@ func (t *Truth) adopt(name string, now time.Time) (err error) {
 		t.Files[bundle.Authorities] = t.generated.Trust()
 	}
 
-	// The key of the authority must not reach the other hosts.
+	// The CA's key must not reach the other hosts.
 	if bytes.Contains(keyfile.Text(t.Files[bundle.Authorities]), []byte("PRIVATE KEY")) {
 		t.Files[bundle.Authorities] = EncodeCertificates(certificatesIn(t.Files[bundle.Authorities])...)
 	}
 
-	// For the same reason, the files name the first edition, which the bundles then carry as their own.
+	// Like the origin, the first edition is derived from the files. The bundles then carry it as a regular
+	// edition.
 	t.Seal()
 	t.Convert()
 	t.Inferred = false

@@ -19,37 +19,39 @@ import (
 // recordVersion is the newest version of RecordFile that this program reads.
 const recordVersion = 1
 
-// record is the content of RecordFile: all that the bundles were last written from. The files beside it are for the operator to edit,
-// and an edit reaches no bundle until TakeEdits or TakeRevocations. It has a file of its own because an earlier version would drop it
-// from StateFile.
+// record is the content of RecordFile: everything that the last bundles were built from. The files next to it
+// are the operator's working copies, and edits to them reach the bundles only through TakeEdits or
+// TakeRevocations. It is a separate file because earlier versions would drop it from StateFile.
 type record struct {
 	Version int    `json:"version"`
 	Serial  uint64 `json:"serial"`
 	edition.Lineage
 	bundle.Traits
 
-	// Files are by their names in the directory.
+	// Files is keyed by file name within the directory.
 	Files map[string][]byte `json:"files"`
-	// Spare has the members whose certificates in Files are not those in use. See bundle.Manifest.
+	// Spare lists the members whose certificates in Files are not the ones in use. See bundle.Manifest.
 	Spare []string `json:"spare,omitempty"`
 	// Revoked is as in bundle.Manifest.
 	Revoked []string `json:"revoked,omitempty"`
-	// Imported has the ids of the grants in the last bundles of an earlier version, until members were seen to accept them.
+	// Imported lists the ids of grants imported from an earlier version's bundles, until members are seen to
+	// accept them.
 	Imported []string `json:"imported,omitempty"`
-	// SettingsSince is the edition that has last changed the settings; empty: none is known to.
+	// SettingsSince is the edition that last changed the settings, or empty if it is unknown.
 	SettingsSince string `json:"settings_since,omitempty"`
-	// Renewal is zero once the members were seen with the certificates in Files.
+	// Renewal is reset once the members are seen using the certificates in Files.
 	Renewal Renewal `json:"renewal,omitzero"`
 }
 
 // Renewal describes certificates that were issued for all members.
 type Renewal struct {
 	At time.Time `json:"at"`
-	// Expired is set if the former certificates had expired, so that the members may be unreachable until they have the new ones.
+	// Expired is set if the previous certificates had expired, so the members may be unreachable until they
+	// have the new ones.
 	Expired bool `json:"expired,omitempty"`
 }
 
-// loadRecord reads RecordFile, or makes up for it if an earlier version has written the bundles.
+// loadRecord reads RecordFile, or reconstructs it if an earlier version wrote the bundles.
 func (d *Dir) loadRecord() error {
 	text, err := d.Read(RecordFile)
 	if errors.Is(err, fs.ErrNotExist) {
@@ -79,7 +81,8 @@ func (d *Dir) loadRecord() error {
 	return nil
 }
 
-// importRecord takes the files from the bundles in the directory. If they were deleted, the files beside them have to do.
+// importRecord rebuilds the record from the bundles in the directory. If they were deleted, it falls back to
+// the operator's files.
 func (d *Dir) importRecord() error {
 	former := d.record
 	d.record = record{Traits: former.Traits, Revoked: former.Revoked, Files: map[string][]byte{}}
@@ -107,7 +110,7 @@ func (d *Dir) importRecord() error {
 		}
 	}
 	if newest == nil {
-		// These files may have edits, so a host with the last serial number need not have the same.
+		// These files may have been edited, so they need not match a host with the last serial number.
 		newest = &bundle.Bundle{Manifest: bundle.Manifest{Serial: d.Serial + 1}, Files: map[string][]byte{}}
 		for _, name := range bundle.SharedFiles() {
 			content, err := d.Read(name)
@@ -128,8 +131,8 @@ func (d *Dir) importRecord() error {
 		return nil
 	}
 
-	// The files may have returned to an earlier content. If their hash became the edition of the hosts again, every copy that knows
-	// that hash could undo the revocations since.
+	// The files may have returned to an earlier state. If their hash became the hosts' edition again, any
+	// copy with that hash in its lineage could undo later revocations.
 	if former.Edition != "" {
 		d.record.Lineage = former.Next(d.record.Lineage)
 	}
@@ -137,7 +140,8 @@ func (d *Dir) importRecord() error {
 	return nil
 }
 
-// readBundle returns the bundle of a member that is in the directory; nil: there is no whole one of this cluster.
+// readBundle returns member's bundle from the directory, or nil if it is missing, incomplete or from another
+// cluster.
 func (d *Dir) readBundle(member string) *bundle.Bundle {
 	archive, err := os.ReadFile(d.BundlePath(member))
 	if err != nil {
@@ -151,13 +155,13 @@ func (d *Dir) readBundle(member string) *bundle.Bundle {
 	return b
 }
 
-// take gives r the shared files and the lineage of a bundle.
+// take copies b's shared files and lineage into r.
 func (r *record) take(b *bundle.Bundle) (err error) {
 	r.Lineage = b.Lineage
 	for _, name := range bundle.SharedFiles() {
 		r.Files[name] = b.Files[name]
 	}
-	if b.Inferred { // It has no other traits, so those of the record stay.
+	if b.Inferred { // A 0.4.0 bundle has no other traits, so keep the record's.
 		r.FormerSettings = b.FormerSettings
 		return nil
 	}
@@ -178,13 +182,14 @@ func (d *Dir) saveRecord() error {
 	return d.Write(RecordFile, append(text, '\n'))
 }
 
-// Lineage returns the edition of the last bundles, and those that it replaces.
+// Lineage returns the last bundles' edition and its ancestors.
 func (d *Dir) Lineage() edition.Lineage { return d.record.Lineage }
 
-// Written returns a file as the bundles have it, with the changes that were made since Open; nil: they have no such file.
+// Written returns the bundles' version of the named file, including changes made since Open, or nil if there
+// is none.
 func (d *Dir) Written(name string) []byte { return d.record.Files[name] }
 
-// Draft returns a file as the operator has it, with the changes that were made since Open.
+// Draft returns the operator's working copy of the named file, including changes made since Open.
 func (d *Dir) Draft(name string) ([]byte, error) {
 	if content, staged := d.staged[name]; staged {
 		return content, nil
@@ -198,11 +203,11 @@ func (d *Dir) Put(name string, content []byte) {
 	d.setWritten(name, content)
 }
 
-// PutOwn replaces a file that is in no bundle. Publish stores it.
+// PutOwn replaces a file that is not part of the bundles. Publish stores it.
 func (d *Dir) PutOwn(name string, content []byte) { d.stage(name, content) }
 
-// Edit makes the same change to a file as the bundles have it, and as the operator has it, whose own edits thus stay out of the bundles.
-// Publish stores both.
+// Edit applies change separately to the bundles' version of the named file and to the operator's working
+// copy, so that the operator's own edits stay out of the bundles. Publish stores both.
 func (d *Dir) Edit(name string, change func([]byte) ([]byte, error)) error {
 	draft, err := d.Draft(name)
 	if err != nil {
@@ -231,7 +236,7 @@ func (d *Dir) stage(name string, content []byte) {
 	d.staged[name] = content
 }
 
-// setWritten changes a file of the record, and notes whether that makes a new edition.
+// setWritten updates a file in the record, and notes whether that requires a new edition.
 func (d *Dir) setWritten(name string, content []byte) {
 	former := d.record.Files[name]
 	d.record.Files[name] = content
@@ -286,14 +291,15 @@ func (d *Dir) TakeEdits() error {
 	return d.followScheme()
 }
 
-// Absorb lets the next bundles replace files that were edited on a host, because the directory has taken those edits. Their names are
-// those of bundle.Bundle.Edits. Publish stores them.
+// Absorb records that the directory has adopted some hosts' local edits, so that the next bundles may
+// overwrite them. edits holds ids from bundle.Bundle.Edits. Publish stores them.
 func (d *Dir) Absorb(edits []string) {
 	d.record.Absorbed = union(d.record.Absorbed, edits)
 	d.changed = true
 }
 
-// Reconfigures reports whether the next bundles change the settings for a member that has the bundle of an edition, which may be empty.
+// Reconfigures reports whether the next bundles change the settings of a member whose current edition is
+// installed, which may be empty.
 func (d *Dir) Reconfigures(installed string) bool {
 	if d.reconfigured {
 		return true

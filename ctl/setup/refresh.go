@@ -20,18 +20,20 @@ import (
 	"github.com/tidaldb/tidal/daemon/auth/keyfile"
 )
 
-// Refresh is an operator's directory that was made from the files of hosts, and is not yet written.
+// Refresh is a cluster directory that has been rebuilt from hosts' files but not yet written.
 type Refresh struct {
 	*Dir
-	// Former is the directory that is at the path now; nil: there is none. Its record is empty if that could not be read.
+	// Former is the existing directory at the same path, or nil if there is none. Its record is empty if it
+	// could not be read.
 	Former *Dir
 
 	truth     *Truth
-	authority *Authority // nil: its key is not at hand
+	authority *Authority // nil if the CA's key is unavailable
 }
 
-// PlanRefresh returns the directory that has the files of t, with the members that those list. Of o, it takes Path, Name, Lifetime,
-// CAFile and CAKeyFile. The path may have an outdated directory of the same cluster, whose authority is kept. It writes nothing.
+// PlanRefresh builds a directory from t's files and member list, without writing anything. It uses only the
+// Path, Name, Lifetime, CAFile and CAKeyFile fields of o. If the path holds an outdated directory for the
+// same cluster, its CA is kept.
 func PlanRefresh(o Options, t *Truth) (*Refresh, error) {
 	path, err := filepath.Abs(o.Path)
 	if err != nil {
@@ -76,7 +78,7 @@ func (r *Refresh) openFormer(path string) error {
 		return fmt.Errorf("%s belongs to another cluster; it %w", path, ErrExists)
 	}
 
-	if former.loadRecord() != nil { // This is how such a directory is mended.
+	if former.loadRecord() != nil { // A refresh is how an unreadable record is repaired.
 		former.record = record{}
 	}
 	former.before = former.inFiles()
@@ -89,7 +91,8 @@ func (r *Refresh) takeList() error {
 	t := r.truth
 	list := []byte(t.List)
 
-	// Hosts get a changed list only with their next bundles, so a directory that knows their edition may know better.
+	// Hosts get a changed list only with their next bundles, so a directory that descends from their edition
+	// may have a newer one.
 	if f := r.Former; f != nil && f.record.Knows(t.Edition) && f.Serial > t.Serial {
 		list = f.Written(bundle.Settings)
 		r.record.Later = f.record.Later
@@ -108,7 +111,8 @@ func (r *Refresh) takeList() error {
 		r.Members = append(r.Members, bundle.Member{Name: e.Name, HTTPAddr: e.HTTPAddr, GRPCAddr: e.GRPCAddr})
 	}
 
-	// The hosts of an earlier version have only the list of init, which may lack their own member or have its former address.
+	// Hosts set up by an earlier version have only the list from init, which may omit their own member or
+	// give its previous address.
 	if len(list) == 0 && r.Former != nil {
 		r.Members = slices.Clone(r.Former.Members)
 	} else if len(list) == 0 && t.Member.Name != "" {
@@ -122,7 +126,8 @@ func (r *Refresh) takeList() error {
 	return r.followScheme()
 }
 
-// chooseAuthority takes the authority that the options name, or else one of the former directory that the members still trust.
+// chooseAuthority selects the CA given in o, or else a CA from the existing directory that the members still
+// trust.
 func (r *Refresh) chooseAuthority(o Options) (err error) {
 	trusted := certificatesIn(r.Written(bundle.Authorities))
 	isTrusted := func(a *Authority) bool {
@@ -149,14 +154,15 @@ func (r *Refresh) chooseAuthority(o Options) (err error) {
 			continue
 		}
 
-		// The next authority of a rotation signs nothing until the clients trust it, which the host's certificate shows.
+		// A rotation's new CA must not sign until the clients trust it. If it signed the host's certificate,
+		// they do.
 		hasSigned := len(own) > 0 && issuerOf(own[0], a.Chain[:1]) != nil
 		if hasSigned || a == current {
 			r.authority = a
 		}
 	}
 
-	// The key of an authority of one's own may be locked away.
+	// A user-supplied CA key may be kept offline.
 	if stored := r.Former.StoredAuthority(); r.authority == nil && stored != nil && isTrusted(&Authority{Chain: certificatesIn(stored.Chain)}) {
 		r.OwnKey = stored.OwnKey
 	}
@@ -166,13 +172,14 @@ func (r *Refresh) chooseAuthority(o Options) (err error) {
 // HasAuthority reports whether the directory can issue certificates.
 func (r *Refresh) HasAuthority() bool { return r.authority != nil || r.OwnKey != "" }
 
-// IsBehindFormer reports whether the former directory has written bundles that replace the files of the hosts.
+// IsBehindFormer reports whether the existing directory has written bundles that supersede the hosts' files.
 func (r *Refresh) IsBehindFormer() bool {
 	return r.Former != nil && slices.Contains(r.Former.record.Replaces, r.record.Edition)
 }
 
-// DropsBundles reports whether the former directory has bundles with other keys or settings, which the files of the hosts do not know.
-// Unless IsBehindFormer, those may also be outdated bundles of a version without editions.
+// DropsBundles reports whether the existing directory's bundles have different keys or settings, and are not
+// in the hosts' lineage. Unless IsBehindFormer is true, they may just be outdated bundles from a version
+// without editions.
 func (r *Refresh) DropsBundles() bool {
 	if r.Former == nil || r.Former.record.Edition == "" || r.record.Knows(r.Former.record.Edition) {
 		return false
@@ -180,7 +187,8 @@ func (r *Refresh) DropsBundles() bool {
 	return slices.ContainsFunc(bundle.SharedFiles(), func(name string) bool { return !bytes.Equal(r.Written(name), r.Former.Written(name)) })
 }
 
-// Unrevoked returns the credentials and roles that those bundles have revoked, and that the directory therefore has again.
+// Unrevoked returns the credentials and roles that the dropped bundles revoked, and that the refresh
+// therefore brings back.
 func (r *Refresh) Unrevoked() []credential.Grant {
 	switch {
 	case !r.DropsBundles():
@@ -191,8 +199,9 @@ func (r *Refresh) Unrevoked() []credential.Grant {
 	return r.Former.Returning(r.inFiles()) // The hosts may have further keys from another operator.
 }
 
-// Unexplained returns the other credentials and roles that the directory gains while it drops bundles. Another operator may have
-// added them. But they may also have been revoked by an earlier version, which has kept no record of that.
+// Unexplained returns the credentials and roles, other than the Unrevoked ones, that the directory gains when
+// it drops bundles. Another operator may have added them, or an earlier version may have revoked them without
+// keeping a record.
 func (r *Refresh) Unexplained() []credential.Grant {
 	if !r.DropsBundles() {
 		return nil
@@ -204,7 +213,7 @@ func (r *Refresh) Unexplained() []credential.Grant {
 	})
 }
 
-// FollowRoster makes the members of the directory those of the cluster, and returns a sentence for each difference.
+// FollowRoster updates the directory's members to match roster, and returns a message for each difference.
 func (r *Refresh) FollowRoster(roster survey.Members, now time.Time) (notes []string, err error) {
 	r.NoteCreated(now)
 	for _, m := range slices.Clone(r.Members) {
@@ -225,7 +234,7 @@ func (r *Refresh) FollowRoster(roster survey.Members, now time.Time) (notes []st
 	return notes, errors.Join(err, r.FollowRoles(roster))
 }
 
-// sharedNames returns the names that are in the certificates of all members, and are not the host of one of them.
+// sharedNames returns the names that appear in every member's certificate, excluding the members' own hosts.
 func sharedNames(roster survey.Members) []string {
 	reporting := roster.Reporting()
 	if len(reporting) < 2 {
@@ -265,18 +274,18 @@ func (r *Refresh) Complete(now time.Time) error {
 		}
 	}
 
-	// The edition is that of the hosts, whatever has become of the list and the spare certificates.
+	// Keep the hosts' edition, regardless of changes to the list and the spare certificates.
 	r.changed = false
 	return errors.Join(CheckDistinct(r.Members), r.Check(now))
 }
 
-// spareOf returns a certificate with which m could start on a new machine; nil: there is none.
+// spareOf returns a certificate with which m could start on a new machine, or nil if there is none.
 func (r *Refresh) spareOf(m bundle.Member, now time.Time) []byte {
 	trusted := r.Written(bundle.Authorities)
 	candidates := slices.Clone(r.truth.certificates)
 	if r.authority != nil {
 		source := certificateSource{authority: r.authority, lifetime: r.lifetime(), names: r.record.Names, trusted: trusted}
-		issued, _ := source.certificate(m, nil, now) // An authority that has expired leaves the member without.
+		issued, _ := source.certificate(m, nil, now) // An expired CA yields no certificate.
 		candidates = append(candidates, issued)
 	}
 	if r.Former != nil {
@@ -293,7 +302,7 @@ func (r *Refresh) spareOf(m bundle.Member, now time.Time) []byte {
 		return ofMember && subject != m.Name
 	})
 
-	// A host's certificate that has expired stays, because it shows a rotation why no member responds.
+	// Keep a host's expired certificate, so that a rotation can detect why no member responds.
 	for _, text := range candidates {
 		ofHost := slices.ContainsFunc(r.truth.certificates, func(own []byte) bool { return bytes.Equal(own, text) })
 		if ofHost || m.Verify(text, trusted, now) == nil {
@@ -303,7 +312,8 @@ func (r *Refresh) spareOf(m bundle.Member, now time.Time) []byte {
 	return nil
 }
 
-// Write writes the directory with its bundles. What it replaces and only the former directory had, it keeps in the directory of SetAside.
+// Write writes the directory and its bundles. Any replaced content that existed only in the previous
+// directory is saved in the Aside directory.
 func (r *Refresh) Write() error {
 	if err := os.MkdirAll(r.File(membersDir), 0o700); err != nil {
 		return err
@@ -316,8 +326,8 @@ func (r *Refresh) Write() error {
 	return r.Publish()
 }
 
-// keepDrafts keeps the operator's files if the hosts may never have had them: an edit must not be lost, and neither may a key
-// that an application was given.
+// keepDrafts backs up any of the operator's files that may never have reached the hosts, so that neither an
+// edit nor a key that was given to an application is lost.
 func (r *Refresh) keepDrafts() error {
 	if r.Former == nil {
 		return nil
@@ -336,7 +346,7 @@ func (r *Refresh) keepDrafts() error {
 	return nil
 }
 
-// refreshHandedOut gives the files that rotations have written for clients the present secrets of their keys.
+// refreshHandedOut updates the client key files in KeysDir with their keys' current secrets.
 func (r *Refresh) refreshHandedOut() error {
 	entries, err := os.ReadDir(r.File(KeysDir))
 	if errors.Is(err, fs.ErrNotExist) {
@@ -356,7 +366,8 @@ func (r *Refresh) refreshHandedOut() error {
 }
 
 func (r *Refresh) replaceAuthority() error {
-	// The key of an authority that the hosts do not trust may still be the right one, if their copy is the outdated part.
+	// A CA key that the hosts do not trust may still be the right one, if it is the hosts' copy that is
+	// outdated.
 	former, _ := r.Read(AuthorityCert)
 	stays := r.OwnKey != "" || r.authority != nil && bytes.HasPrefix(former, r.authority.Trust())
 	if !stays {
@@ -371,7 +382,7 @@ func (r *Refresh) replaceAuthority() error {
 	return r.SetAuthority(r.authority)
 }
 
-// SetAside moves a file of the directory, if it exists, to where Aside says.
+// SetAside moves the named file, if it exists, to the Aside directory.
 func (d *Dir) SetAside(name string) error {
 	content, err := d.Read(name)
 	if errors.Is(err, fs.ErrNotExist) {
@@ -386,7 +397,8 @@ func (d *Dir) SetAside(name string) error {
 	return d.Delete(name)
 }
 
-// Aside returns the absolute path of the directory with the files that were replaced since Open; empty: there are none.
+// Aside returns the absolute path of the directory that holds the files replaced since Open, or an empty
+// string if there are none.
 func (d *Dir) Aside() string { return d.aside }
 
 func (d *Dir) keep(name string, content []byte) (err error) {
@@ -399,7 +411,7 @@ func (d *Dir) keep(name string, content []byte) (err error) {
 	return bundle.WriteFile(filepath.Join(d.aside, name), content, 0o600, bundle.NoGroup)
 }
 
-// union returns the names of all lists, each once and in their order.
+// union concatenates lists, dropping duplicates and preserving order.
 func union(lists ...[]string) (all []string) {
 	for _, name := range slices.Concat(lists...) {
 		if !slices.Contains(all, name) {

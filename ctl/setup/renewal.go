@@ -7,8 +7,8 @@ import (
 	"time"
 )
 
-// CheckAuthority checks that every member can get a certificate from the authority that the fields CAFile, CAKeyFile and Certs of o
-// name. It returns the certificates that members would have to trust, in PEM format, and writes nothing.
+// CheckAuthority checks that every member can get a certificate from the CA given by o.CAFile, o.CAKeyFile
+// and o.Certs. It returns the PEM certificates that the members would have to trust, and writes nothing.
 func (d *Dir) CheckAuthority(o Options, now time.Time) ([]byte, error) {
 	o.Names = d.record.Names
 	source, err := o.certificateSource(now)
@@ -24,8 +24,8 @@ func (d *Dir) CheckAuthority(o Options, now time.Time) ([]byte, error) {
 	return source.trusted, nil
 }
 
-// CheckCertificates returns an error unless the certificate of every member is valid under the authorities in trusted. A host checks a
-// spare one itself.
+// CheckCertificates checks that every member's certificate is valid under the CAs in trusted. Spare
+// certificates are left for their hosts to check.
 func (d *Dir) CheckCertificates(trusted []byte, now time.Time) error {
 	for _, m := range d.Members {
 		if d.IsSpare(m.Name) {
@@ -38,7 +38,8 @@ func (d *Dir) CheckCertificates(trusted []byte, now time.Time) error {
 	return nil
 }
 
-// RemoveAuthority deletes the authority that signs, so that certificates must be issued elsewhere. A key outside the directory stays.
+// RemoveAuthority deletes the signing CA, so that certificates must be issued externally. It never deletes a
+// key outside the directory.
 func (d *Dir) RemoveAuthority() error {
 	return d.whileLocked(func() error {
 		d.OwnKey = ""
@@ -46,19 +47,19 @@ func (d *Dir) RemoveAuthority() error {
 	})
 }
 
-// Names returns the names for which the certificates of all members are valid, beside their own.
+// Names returns the additional names (SANs) in every member's certificate.
 func (d *Dir) Names() []string { return slices.Clone(d.record.Names) }
 
 // SetNames sets the Names of the certificates that are issued from now on. Publish stores them.
 func (d *Dir) SetNames(names []string) { d.record.Names = names }
 
-// Renewal returns the last renewal if nobody has seen the members with its certificates, and otherwise the zero value.
+// Renewal returns the last renewal, or the zero value once the members have been seen using its certificates.
 func (d *Dir) Renewal() Renewal { return d.record.Renewal }
 
-// SetRenewal sets what Renewal returns. Publish stores it.
+// SetRenewal records r as the pending renewal. Publish stores it.
 func (d *Dir) SetRenewal(r Renewal) { d.record.Renewal = r }
 
-// ConfirmRenewal stores that the members use the certificates of the directory.
+// ConfirmRenewal records that the members are using the directory's certificates.
 func (d *Dir) ConfirmRenewal() error {
 	if d.record.Renewal == (Renewal{}) {
 		return nil

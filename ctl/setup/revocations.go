@@ -10,14 +10,14 @@ import (
 	"github.com/tidaldb/tidal/daemon/auth"
 )
 
-// TakeRevocations puts into the next bundles those edits of the API keys that take a secret or a role away, and returns what they revoke.
-// An operator who has deleted a key must not see a command succeed and leave that key working. All other edits stay out, and so do
-// those of the key named except, which may be empty.
+// TakeRevocations applies the operator's edits that remove an API key's secret or role to the next bundles,
+// and returns the revoked grants. This ensures that a command cannot succeed while leaving a deleted key
+// working. All other edits are left out, as are edits to the key named except, which may be empty.
 //
-// After an error, the bundles are unchanged, and still have the keys that were deleted.
+// After an error, the bundles are unchanged and still contain the deleted keys.
 func (d *Dir) TakeRevocations(except string) ([]credential.Grant, error) {
 	text, err := d.Draft(bundle.APIKeys)
-	if err != nil { // A file that cannot be read asks for nothing.
+	if err != nil { // An unreadable file revokes nothing.
 		return nil, nil
 	}
 
@@ -42,8 +42,9 @@ func (d *Dir) TakeRevocations(except string) ([]credential.Grant, error) {
 	return revoked, nil
 }
 
-// NoteRevoked records grants as revoked that no bundle has had, such as a key that was added on one host. It ignores those that the next
-// bundles have, and reports whether any of the others is new. Publish stores them.
+// NoteRevoked marks grants that were never in a bundle as revoked, such as a key that was added on one host.
+// It ignores grants that the next bundles contain, and reports whether any revocation is new. Publish stores
+// them.
 func (d *Dir) NoteRevoked(grants []credential.Grant) (isNew bool) {
 	granted := d.inFiles().Beyond(credential.Set{})
 	for _, g := range grants {
@@ -57,7 +58,8 @@ func (d *Dir) NoteRevoked(grants []credential.Grant) (isNew bool) {
 	return isNew
 }
 
-// checkRemaining returns an error if the API keys that would remain after a revocation must not reach the members unasked.
+// checkRemaining returns an error if keys, the API keys left after a revocation, are not safe to deploy
+// without an explicit request.
 func (d *Dir) checkRemaining(keys credential.KeyFile) error {
 	if !keys.Has(d.OperatorKey()) {
 		return fmt.Errorf("the members would then refuse %s", bundle.OperatorKey)

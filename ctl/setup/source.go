@@ -23,33 +23,35 @@ import (
 	"github.com/tidaldb/tidal/daemon/auth/keyfile"
 )
 
-// The limits of an archive. It may also have the member's data, whose large files are skipped.
+// These limits apply to an archive of a host's files. It may also include the member's data, whose large
+// files are skipped.
 const (
 	maxSourceFile  = 4 << 20
 	maxSourceBytes = 64 << 20
 )
 
-// A Source is a copy of the files of one host. Its Sums are those of the bundle that the host has installed, so they differ from
-// its Files where those were edited. A cluster that was set up by hand has no Origin, and lacks the files that it does not use.
+// A Source is a copy of one host's files. Its Sums come from the installed bundle, so they do not match any
+// Files that were edited. A cluster that was set up by hand has no Origin, and lacks the files that it does
+// not use.
 type Source struct {
 	Path string
 	*bundle.Bundle
 }
 
-// IncompleteError says that a copy has the manifest of a bundle, and lacks one of its files.
+// IncompleteError reports that a copy contains a bundle's manifest but lacks one of its files.
 type IncompleteError struct {
 	Err  error
-	Rest *bundle.Bundle // with the other files
+	Rest *bundle.Bundle // holds the remaining files
 }
 
 func (e *IncompleteError) Error() string { return e.Err.Error() }
 func (e *IncompleteError) Unwrap() error { return e.Err }
 
-// hostFiles reads a file of a copy, by a path with slashes.
+// hostFiles reads a file from a copy, given its slash-separated path.
 type hostFiles func(name string) ([]byte, error)
 
-// ReadSource reads a directory, or a tar archive of one, which may be gzipped. For the path "-", the archive comes from stdin. A bundle
-// is such an archive. The errors contain nothing of the files.
+// ReadSource reads a directory, or an optionally gzipped tar archive such as a bundle. If where is "-", it
+// reads the archive from stdin. Its errors never quote file contents.
 func ReadSource(where string, stdin io.Reader) (Source, error) {
 	read, err := openSource(where, stdin)
 	if err != nil {
@@ -67,7 +69,7 @@ func openSource(where string, stdin io.Reader) (hostFiles, error) {
 
 	file, err := os.Open(where)
 	if err != nil {
-		return nil, errors.Unwrap(err) // The caller names the path.
+		return nil, errors.Unwrap(err) // The caller adds the path.
 	}
 	defer func() { _ = file.Close() }()
 
@@ -142,7 +144,8 @@ func below(files map[string][]byte) hostFiles {
 	}
 }
 
-// named reads a file by a path in the settings. An absolute path is one of the host, whose end leads to the file in the copy.
+// named reads the file that a setting refers to. An absolute path is a path on the host, so its suffixes are
+// tried within the copy.
 func (read hostFiles) named(setting string) ([]byte, error) {
 	rest := strings.TrimPrefix(path.Clean("/"+setting), "/")
 	for {

@@ -12,11 +12,12 @@ import (
 	"github.com/tidaldb/tidal/daemon/auth/keyfile"
 )
 
-// clusterIDLine matches the setting that names the former cluster, with which no member would create another one.
+// clusterIDLine matches the setting that pins the previous cluster's id, which would keep members from
+// creating a new cluster.
 var clusterIDLine = regexp.MustCompile(`(?m)^cluster_id:.*\n?`)
 
-// inherit gives the files of a new cluster the API keys and the settings of a former one. The list of members, the paths of the
-// credentials and the guard against a second cluster stay those of init.
+// inherit copies a previous cluster's API keys and settings into a new cluster's files. The member list, the
+// credential paths and the guard against bootstrapping a second cluster keep the values from init.
 func inherit(files map[string][]byte, former *Truth) error {
 	settings, err := memberlist.Paste(keyfile.Text(former.Files[bundle.Settings]), files[bundle.Settings])
 	if err == nil {
@@ -32,7 +33,8 @@ func inherit(files map[string][]byte, former *Truth) error {
 	return nil
 }
 
-// withSettingsOfInit sets what bundles depend on. A text that has it all stays as it is.
+// withSettingsOfInit applies the settings that bundles depend on. It returns text unchanged if they are
+// already set.
 func withSettingsOfInit(text []byte) ([]byte, error) {
 	var doc yaml.Node
 	if err := yaml.Unmarshal(text, &doc); err != nil {
@@ -64,7 +66,8 @@ func withSettingsOfInit(text []byte) ([]byte, error) {
 	return out.Bytes(), err
 }
 
-// child returns the value of a key, which it adds if the mapping lacks it. Any other node becomes a mapping.
+// child returns key's value in mapping, adding the key if necessary. If mapping is another kind of node, it
+// is turned into a mapping.
 func child(mapping *yaml.Node, key string) *yaml.Node {
 	if mapping.Kind != yaml.MappingNode {
 		*mapping = yaml.Node{Kind: yaml.MappingNode}

@@ -12,14 +12,16 @@ import (
 	"github.com/tidaldb/tidal/daemon/durable/owner"
 )
 
-// Apply writes the files. The members of group may read those that tidald needs; with NoGroup, only the owner may. A member that
-// runs takes the credentials within seconds. After an error, Plan and Apply can be repeated.
+// Apply writes the files. The ones that tidald needs are readable by group or, with NoGroup, only by their
+// owner. A running member reloads its credentials within seconds. After an error, it is safe to retry Plan
+// and Apply.
 func (in *Installation) Apply(group int) error {
 	if err := makeDir(in.Dir); err != nil {
 		return err
 	}
 
-	// Only an archive can lack its certificate, so every version of tidalctl can read the manifest of a host.
+	// Only an archive can lack its certificate, so a host's manifest can use the version that every tidalctl
+	// reads.
 	in.Bundle.Version = versionWhole
 	manifest, err := in.Bundle.encode()
 	if err != nil {
@@ -31,7 +33,8 @@ func (in *Installation) Apply(group int) error {
 	maps.Copy(files, in.Bundle.Files)
 	files[manifestFile] = manifest
 
-	// The context of the host names the authorities by their usual path, which a host that was set up by hand may lack.
+	// The host's context refers to the CA file by its standard path, which may not exist on a host that was
+	// set up by hand.
 	usual := filepath.Join(in.Dir, Authorities)
 	if _, err := os.Stat(usual); err != nil && files[Authorities] != nil {
 		if err := WriteFile(usual, files[Authorities], modeOf(Authorities, group), group); err != nil {
@@ -39,7 +42,7 @@ func (in *Installation) Apply(group int) error {
 		}
 	}
 
-	// The manifest is last, because it says which versions of the other files the host has.
+	// Write the manifest last, because it records which versions of the other files the host has.
 	for _, name := range names {
 		for _, path := range in.targets(name) {
 			if err := errors.Join(makeDir(filepath.Dir(path)), WriteFile(path, files[name], modeOf(name, group), group)); err != nil {
@@ -50,8 +53,8 @@ func (in *Installation) Apply(group int) error {
 	return nil
 }
 
-// clientCertificate returns the keys with which the context of the host shows the member's certificate, if the settings ask every client
-// for one. Otherwise it is empty.
+// clientCertificate returns the YAML fields that make the host's context present the member's certificate. It
+// returns an empty string unless the settings require client certificates.
 func (in *Installation) clientCertificate() string {
 	settings := in.Bundle.Files[Settings]
 	if !slices.Contains(in.Changed, Settings) {
@@ -64,7 +67,8 @@ func (in *Installation) clientCertificate() string {
 	return fmt.Sprintf(", cert_file: %q, key_file: %q", in.path(Certificate), in.path(PrivateKey))
 }
 
-// makeDir creates a directory that the service can enter, whatever the umask is. It leaves one that exists as it is.
+// makeDir creates a directory that the service can enter, regardless of the umask. An existing directory is
+// left unchanged.
 func makeDir(path string) error {
 	if _, err := os.Stat(path); !errors.Is(err, fs.ErrNotExist) {
 		return err

@@ -1,10 +1,8 @@
-// Package bundle is the file that carries the settings and credentials of one member to its host, and the directory into which
-// the host unpacks it.
+// Package bundle reads, writes and installs bundles. A bundle is the file that carries one member's settings
+// and credentials to its host, where it is unpacked into the member's configuration directory.
 //
-// A bundle is a gzipped tar archive of a manifest and the files in Files. It has secrets, but never the key of the authority.
-//
-// Callers: package setup writes bundles, the commands "start" and "bundle install" unpack them, and package ctl finds the member
-// on this machine with Locate.
+// A bundle is a gzipped tar archive of a manifest and the files listed by Files. It contains secrets, but
+// never the CA's private key.
 package bundle
 
 import (
@@ -28,7 +26,7 @@ import (
 
 // The files of a bundle. They have the same names on the host.
 const (
-	Authorities = "ca.pem"       // every authority that the members trust
+	Authorities = "ca.pem"       // every CA that the members trust
 	Certificate = "member.pem"   // the chain and its private key, in one file so that one rename replaces both
 	PeerKeys    = "peer.key"     // the first key is sent, and all are accepted
 	APIKeys     = "api.keys"     // a line for each client
@@ -38,8 +36,8 @@ const (
 	manifestFile = api.ManifestFile
 )
 
-// Files returns the files of a bundle in the order of their installation: the host trusts an authority before it shows a
-// certificate of that authority, and accepts a key before it sends that key.
+// Files returns a bundle's file names in installation order. The order ensures that a host trusts a CA before
+// presenting a certificate from it, and accepts a key before sending it.
 func Files() []string {
 	return []string{Authorities, Certificate, PeerKeys, APIKeys, OperatorKey, Settings}
 }
@@ -50,22 +48,22 @@ func SharedFiles() []string {
 }
 
 const (
-	// versionWhole is the version of a manifest that every release reads. They ignore the fields that they do not know.
+	// versionWhole is the manifest version that every release can read. Unknown fields are ignored.
 	versionWhole = 1
-	// version is the newest version that this program reads. It marks a bundle without a certificate, with which an earlier release
-	// would overwrite that of the host.
+	// version is the newest manifest version that this program reads. It marks a bundle without a
+	// certificate, which earlier releases must reject because they would overwrite the host's certificate.
 	version = 2
 	// maxBytes bounds a bundle after decompression.
 	maxBytes = 8 << 20
 )
 
-// Manifest says whose bundle this is.
+// Manifest describes a bundle, and identifies the cluster and member that it belongs to.
 type Manifest struct {
 	Version int    `json:"version"`
 	Cluster string `json:"cluster"` // the name that was given to init
-	// Origin is random, and tells apart two runs of init with the same name.
+	// Origin is a random id that distinguishes two runs of init with the same name.
 	Origin string `json:"origin"`
-	// Serial grows each time that the bundles of the cluster are written.
+	// Serial increases each time the cluster's bundles are written.
 	Serial uint64 `json:"serial"`
 	edition.Lineage
 	// Inferred is set if the manifest had no edition, and Convert has given it one.
@@ -78,48 +76,54 @@ type Manifest struct {
 	Seed string `json:"seed,omitempty"`
 	// Seeds are the endpoints of the other members, which a join uses unless it is given one. They begin with Seed.
 	Seeds []string `json:"seeds,omitempty"`
-	// CreateUntil ends the time in which the first start on a host lets the member create the cluster.
+	// CreateUntil is the deadline until which a member's first start on a host may bootstrap the cluster.
 	CreateUntil time.Time `json:"create_until"`
-	// Sums has the SHA-256 of each file. The host uses them to recognize the files that were edited there.
+	// Sums holds each file's SHA-256, which the host uses to detect local edits.
 	Sums map[string]string `json:"sums"`
-	// SettingsSum identifies the values of the settings, without the list of members.
+	// SettingsSum is a hash of the settings' values, excluding the member list.
 	SettingsSum string `json:"settings_sum,omitempty"`
-	// Spare is set if the operator's directory does not have the certificate that the member uses. The host then keeps its own, and
-	// takes that of the bundle, which may be absent, only if it has no valid one.
+	// Spare is set if the cluster directory lacks the certificate that the member is using. The host then
+	// keeps its own certificate, and installs the bundle's, if there is one, only when it has no valid
+	// certificate.
 	Spare bool `json:"spare,omitempty"`
-	// List is a topology file with only the members that would begin a new cluster. Unlike tidal.yaml, it has those that were added later.
+	// List is a topology file that contains only the list of members that would bootstrap a new cluster.
+	// Unlike tidal.yaml, it includes members that were added later.
 	List string `json:"list,omitempty"`
 	// LifetimeHours is how long a new certificate is valid.
 	LifetimeHours int64 `json:"lifetime_hours,omitempty"`
 	Traits
 
-	// Revoked has the ids of the grants that the cluster has revoked, the oldest first. A host adds those that it has seen itself.
+	// Revoked lists the ids of the grants that the cluster has revoked, oldest first. A host adds the
+	// revocations that it has seen itself.
 	Revoked []string `json:"revoked,omitempty"`
 }
 
-// Traits are the facts about a cluster that are in none of its files. Every bundle has them, so that the files of any host can replace
-// the operator's directory.
+// Traits holds the cluster metadata that is not in any of its files. Every bundle carries it, so that the
+// cluster directory can be rebuilt from any host.
 type Traits struct {
-	// Later has the members that were added after init. They wait for "tidalctl join", so tidal.yaml on the hosts does not list them.
+	// Later lists the members that were added after init. They wait for "tidalctl join", so tidal.yaml on the
+	// hosts omits them.
 	Later []string `json:"later,omitempty"`
-	// Names are the host names and the IP addresses for which the certificates of all members are valid, beside their own.
+	// Names lists the additional host names and IP addresses (SANs) in every member's certificate.
 	Names []string `json:"names,omitempty"`
-	// Adopted has the Sums of the files with which the cluster was set up by hand; nil: init has made it. The hosts of such a cluster
-	// keep their own paths.
+	// Adopted holds the Sums of the original files of a cluster that was set up by hand, whose hosts keep
+	// their own paths. It is nil for a cluster created by init.
 	Adopted map[string]string `json:"adopted,omitempty"`
-	// FormerSettings is the SHA-256 of the tidal.yaml that hosts had before their first edition, as long as it has the same values.
+	// FormerSettings is the SHA-256 of the tidal.yaml that hosts had before their first edition. It is kept
+	// for as long as the settings' values are unchanged.
 	FormerSettings string `json:"former_settings,omitempty"`
-	// Absorbed names the files that were edited on a host, and from which the directory was then refreshed. That host may give them up.
+	// Absorbed identifies the host edits that have been merged into the cluster directory, and that a bundle
+	// may therefore overwrite.
 	Absorbed []string `json:"absorbed,omitempty"`
-	// ReplacedCertificates has the fingerprints of the last certificates that were replaced on purpose. A host gives up one of those even
-	// for a certificate that is older and ends sooner.
+	// ReplacedCertificates lists the fingerprints of recent certificates that were replaced deliberately. A
+	// host replaces such a certificate even with one that is older and expires sooner.
 	ReplacedCertificates []string `json:"replaced_certificates,omitempty"`
 }
 
 // Bundle is the content of a bundle.
 type Bundle struct {
 	Manifest
-	Files map[string][]byte // by the names in Files
+	Files map[string][]byte // keyed by the names in Files
 }
 
 // Seal fills in Version, Sums and SettingsSum from the files.
@@ -136,7 +140,7 @@ func (b *Bundle) Seal() {
 	b.SettingsSum = sum(memberlist.Rest(b.Files[Settings]))
 }
 
-// Edited returns the shared files of b that do not have the content which its manifest names.
+// Edited returns the names of b's shared files that do not match its manifest.
 func (b *Bundle) Edited() (names []string) {
 	for _, name := range SharedFiles() {
 		sameValues := name == Settings && b.SettingsSum == sum(memberlist.Rest(b.Files[name]))
@@ -147,7 +151,7 @@ func (b *Bundle) Edited() (names []string) {
 	return names
 }
 
-// Edits returns the names under which Absorbed has the Edited files of a host.
+// Edits returns an id for each Edited file, in the form used by Absorbed.
 func (b *Bundle) Edits() (edits []string) {
 	for _, name := range b.Edited() {
 		edits = append(edits, b.editOf(b.Files[name]))
@@ -155,8 +159,8 @@ func (b *Bundle) Edits() (edits []string) {
 	return edits
 }
 
-// EditOfComments returns the name under which Absorbed has the settings of a host, if an edit has changed none of their values;
-// otherwise it is empty. Edited leaves such a file out, but the host refuses to replace it.
+// EditOfComments returns the Absorbed id of an edit to a host's settings that changed no values, or an empty
+// string if there is no such edit. Edited omits such a file, but the host still refuses to replace it.
 func (b *Bundle) EditOfComments() string {
 	if b.Sums[Settings] == sum(b.Files[Settings]) || slices.Contains(b.Edited(), Settings) {
 		return ""
@@ -164,7 +168,8 @@ func (b *Bundle) EditOfComments() string {
 	return b.editOf(b.Files[Settings])
 }
 
-// editOf names the edit of a file. It has the edition, because the same edit may be made again later, for another reason.
+// editOf returns the id of an edit that resulted in content. The id includes the edition, because the same
+// edit may be made again later for a different reason.
 func (m Manifest) editOf(content []byte) string { return m.Edition + ":" + sum(content)[:16] }
 
 func (b *Bundle) clone() *Bundle {
@@ -198,7 +203,7 @@ func (b *Bundle) Encode() ([]byte, error) {
 	return out.Bytes(), errors.Join(errs...)
 }
 
-// Read reads a bundle, and checks that it is complete. Its errors contain nothing of the files.
+// Read reads a bundle and checks that it is complete. Its errors never quote file contents.
 func Read(r io.Reader) (*Bundle, error) {
 	files, err := unpack(r)
 	if err != nil {
@@ -226,7 +231,7 @@ func unpack(r io.Reader) (map[string][]byte, error) {
 		return nil, err
 	}
 
-	// The checksum of gzip is only verified at the end of the stream, which a reader of tar does not reach.
+	// gzip verifies its checksum only at the end of the stream, which a tar reader never reaches.
 	content, err := io.ReadAll(io.LimitReader(compressed, maxBytes+1))
 	if err != nil {
 		return nil, err
@@ -261,7 +266,8 @@ func (m Manifest) encode() ([]byte, error) {
 	return append(text, '\n'), err
 }
 
-// DecodeManifest reads the file api.ManifestFile of a bundle or a host, and converts that of an earlier release.
+// DecodeManifest parses the api.ManifestFile from a bundle or a host, converting it if an earlier release
+// wrote it.
 func DecodeManifest(text []byte) (m Manifest, err error) {
 	if err := json.Unmarshal(text, &m); err != nil {
 		return m, fmt.Errorf("%s is missing or corrupt: %w", manifestFile, err)

@@ -14,7 +14,8 @@ import (
 	"github.com/tidaldb/tidal/daemon/auth/keyfile"
 )
 
-// Verify returns an error unless members that trust the authorities would accept the chain and the key in text from m.
+// Verify checks that members who trust authorities would accept the PEM chain and key in text as m's
+// certificate.
 func (m Member) Verify(text, authorities []byte, now time.Time) error {
 	pair, err := tls.X509KeyPair(text, text)
 	if err != nil {
@@ -35,7 +36,7 @@ func (m Member) Verify(text, authorities []byte, now time.Time) error {
 	return nil
 }
 
-// IsNamedIn reports whether the first certificate in text is for the host of m.
+// IsNamedIn reports whether the first certificate in text is for m's host.
 func (m Member) IsNamedIn(text []byte) bool {
 	leaf := leafIn(text)
 	return leaf != nil && leaf.VerifyHostname(m.Host()) == nil
@@ -50,7 +51,7 @@ func NamesIn(text []byte) []string {
 	return auth.CertificateNames(leaf)
 }
 
-// leafIn returns the first certificate in text; nil: there is none.
+// leafIn returns the first certificate in text, or nil if there is none.
 func leafIn(text []byte) *x509.Certificate {
 	chain, err := credential.ParseCertificates(keyfile.Text(text))
 	if err != nil {
@@ -59,7 +60,7 @@ func leafIn(text []byte) *x509.Certificate {
 	return chain[0]
 }
 
-// namesBeyond returns the names of the first certificate in text that the first one in other lacks.
+// namesBeyond returns the names that are in text's leaf certificate but not in other's.
 func namesBeyond(text, other []byte) []string {
 	has := NamesIn(other)
 	return slices.DeleteFunc(NamesIn(text), func(name string) bool { return slices.Contains(has, name) })
@@ -90,7 +91,8 @@ func (in *Installation) keepsCertificate(current map[string][]byte, overwrite bo
 	return false, &ConflictError{CodeNoCertificate, fmt.Sprintf("neither %s nor the bundle has a valid certificate for %s", in.Dir, b.Member.Host())}
 }
 
-// undoesRenewal reports whether own is a renewal of the certificate of b: it has the same issuer and all the names, and lasts longer.
+// undoesRenewal reports whether own is a renewal of b's certificate, meaning that it has the same issuer,
+// covers the same names, and expires later.
 func (b *Bundle) undoesRenewal(own []byte) bool {
 	has, offered := leafIn(own), leafIn(b.Files[Certificate])
 	if has == nil || offered == nil {
@@ -102,7 +104,7 @@ func (b *Bundle) undoesRenewal(own []byte) bool {
 	return servesAsWell && credential.UndoesRenewal(described[0], described[1], b.ReplacedCertificates)
 }
 
-// weighCertificate notes what the member loses with the certificate of the bundle.
+// weighCertificate records what the member would lose by switching to the bundle's certificate.
 func (in *Installation) weighCertificate(h host) {
 	has, offered := leafIn(h.files[Certificate]), leafIn(in.Bundle.Files[Certificate])
 	if has == nil || offered == nil {

@@ -7,8 +7,9 @@ import (
 	"github.com/tidaldb/tidal/ctl/setup/memberlist"
 )
 
-// Convert gives a manifest without an edition the fields that later releases write, so that no reader needs a second way to get them.
-// DecodeManifest calls it. So must the maker of a manifest for files that never were in a bundle.
+// Convert upgrades a manifest without an edition by filling in the fields that later releases write, so that
+// readers need only one code path. DecodeManifest calls it. Code that builds a manifest for files that were
+// never in a bundle must call it too.
 func (m *Manifest) Convert() {
 	if len(m.Seeds) == 0 && m.Seed != "" {
 		m.Seeds = []string{m.Seed}
@@ -27,9 +28,9 @@ func (m *Manifest) Convert() {
 	m.FormerSettings = m.Sums[Settings]
 }
 
-// inEditionOf returns a bundle of 0.4.0 as one of the edition that a host has, if it brings that host nothing but a certificate which is
-// no older and has the same names. A timer with that release can thus go on renewing, and the host keeps all that protects it.
-// Any other bundle is returned as it is.
+// inEditionOf relabels a 0.4.0 bundle with host's edition if its only change is a certificate that is no
+// older and has the same names. This lets a renewal timer keep running 0.4.0 without the host losing its
+// rollback protection. Any other bundle is returned unchanged.
 func (b *Bundle) inEditionOf(host *Bundle) *Bundle {
 	if !b.Inferred || host.Inferred || b.Origin != host.Origin || b.Member != host.Member {
 		return b

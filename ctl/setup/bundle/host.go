@@ -9,21 +9,23 @@ import (
 	"github.com/tidaldb/tidal/ctl/setup/memberlist"
 )
 
-// SystemDir is the directory of the packages, which tidald.service reads.
+// SystemDir is the configuration directory that the OS packages create and tidald.service reads.
 const SystemDir = "/etc/tidal"
 
 // The files that the host derives from the manifest.
 const (
-	// ContextFile is a file of contexts, with which tidalctl reaches the member on this machine.
+	// ContextFile is the contexts file that tidalctl uses to connect to the local member.
 	ContextFile = "tidalctl.yaml"
-	// EnvFile has the variables that tell tidald which member it is.
+	// EnvFile contains the environment variables that set tidald's member identity.
 	EnvFile = "member.env"
-	// seedsFile has Manifest.Seeds, one in a line. Anybody may read it, because a shell completes the words after sudo as the operator.
+	// seedsFile contains Manifest.Seeds, one per line. It is world-readable, because shell completion runs as
+	// the operator even after sudo.
 	seedsFile = "seeds"
 )
 
-// Locate returns the directory of the member on this machine: that of TIDAL_CONFIG, or SystemDir for root, or else one in the user's
-// configuration. It need not exist. It is empty if there is no home directory.
+// Locate returns the local member's configuration directory, which need not exist. This is the directory
+// containing TIDAL_CONFIG if that is set, SystemDir for root, and otherwise a per-user directory. It is empty
+// if there is no home directory.
 func Locate(env func(string) string, root bool) string {
 	if config := env("TIDAL_CONFIG"); config != "" {
 		return filepath.Dir(config)
@@ -34,8 +36,8 @@ func Locate(env func(string) string, root bool) string {
 	return UserDir(env, "XDG_CONFIG_HOME", ".config")
 }
 
-// UserDir returns Tidal's directory below a base directory of the XDG specification, or below its default in the home directory.
-// It is empty if neither is set.
+// UserDir returns Tidal's directory under the XDG base directory in variable, or else under fallback in the
+// home directory. It returns an empty string if neither is available.
 func UserDir(env func(string) string, variable, fallback string) string {
 	if base := env(variable); filepath.IsAbs(base) {
 		return filepath.Join(base, "tidal")
@@ -79,7 +81,8 @@ func (m Manifest) JoinsAsNonVoter() bool {
 	return m.Joins && entry.NonVoter
 }
 
-// InstalledSeeds returns the endpoints of the other members that the bundle in dir knows; nil: there is no such bundle.
+// InstalledSeeds returns the other members' endpoints from the bundle installed in dir, or nil if there is no
+// bundle.
 func InstalledSeeds(dir string) []string {
 	if text, err := os.ReadFile(filepath.Join(dir, seedsFile)); err == nil {
 		return strings.Fields(string(text))
@@ -88,7 +91,8 @@ func InstalledSeeds(dir string) []string {
 	return m.Seeds
 }
 
-// derived returns the contents of the files that the host derives. moreTLS has further keys for the block tls of the context.
+// derived returns the contents of the files that a host generates from m. moreTLS holds extra fields for the
+// context's tls block.
 func (m Manifest) derived(moreTLS string) map[string][]byte {
 	const (
 		heading = "# tidalctl writes this file from the bundle. Do not edit it.\n"

@@ -26,7 +26,7 @@ const (
 	CodeFileElsewhere = "file_elsewhere"
 )
 
-// ConflictError refuses a bundle that would overwrite something of value.
+// ConflictError reports that a bundle was refused because it would overwrite something important.
 type ConflictError struct{ Code, Detail string }
 
 func (e *ConflictError) Error() string { return e.Detail }
@@ -35,44 +35,47 @@ func (e *ConflictError) Error() string { return e.Detail }
 type Installation struct {
 	Dir     string
 	Bundle  *Bundle  // with the manifest that the host gets
-	Changed []string // the files that get another content
+	Changed []string // the files whose content changes
 	Kept    []string // the files that were edited on the host, and that the bundle does not change
 
-	// Fresh is set if the directory has no files of this cluster, and so may know nothing of its revocations.
+	// Fresh is set if the directory contains no files from this cluster, and so may have no record of its
+	// revocations.
 	Fresh bool
 	// Gains is set if the member would accept a credential that it does not accept now.
 	Gains bool
-	// Revokes is set if it would stop accepting a credential or a role.
+	// Revokes is set if the member would stop accepting a credential or a role.
 	Revokes bool
 	// Regained are the credentials that the member accepts again, because an edit on this host is overwritten.
 	Regained []credential.Grant
-	// Revived are the credentials of another cluster's bundle that were revoked on this host before.
+	// Revived lists the credentials in another cluster's bundle that were previously revoked on this host.
 	Revived []credential.Grant
-	// LostNames are those for which the member's certificate would no longer be valid.
+	// LostNames lists the names that the member's certificate would no longer cover.
 	LostNames []string
-	// KeepsRenewal is set if the member keeps its certificate, because that of the bundle is from before its last renewal. Shortens is
-	// set if it gets a certificate that ends sooner than its own. The two expiries are those of the host and of the bundle.
+	// KeepsRenewal is set if the member keeps its certificate because the bundle's predates its last renewal.
+	// Shortens is set if the new certificate expires sooner than the current one. The expiry fields refer to
+	// the host's and the bundle's certificates.
 	KeepsRenewal, Shortens   bool
 	OwnExpiry, OfferedExpiry time.Time
-	// Reconfigures is set if the settings change in a way that a running member takes only at a restart.
+	// Reconfigures is set if the settings change in a way that requires a restart.
 	Reconfigures bool
 
 	paths    map[string]string // see followLayout
 	discards bool              // an edit is overwritten
-	hearing  judge.Case        // without the members
+	hearing  judge.Case        // the judge's input, without the members' reports
 }
 
-// host is a directory before an installation.
+// host is the state of a host's directory before an installation.
 type host struct {
 	Manifest
 	files map[string][]byte // see readCurrent
 
 	installed bool // it has a manifest
-	byHand    bool // it has none, but the files of a cluster that the bundle has adopted
+	byHand    bool // it has no manifest, but belongs to an adopted cluster
 }
 
-// Plan compares a bundle with a directory, and changes nothing. The error may be a *ConflictError. With overwrite, the bundle replaces
-// whatever is there, unless that would undo a revocation.
+// Plan works out how b would be installed in dir, without changing anything. It returns a *ConflictError if
+// the bundle is refused. With overwrite, the bundle replaces whatever is there, unless that would undo a
+// revocation.
 func Plan(dir string, b *Bundle, overwrite bool) (*Installation, error) {
 	if inUse, err := InUse(dir); err == nil { // readHost reports a directory that cannot be read.
 		b = b.inEditionOf(inUse)
@@ -94,8 +97,9 @@ func Plan(dir string, b *Bundle, overwrite bool) (*Installation, error) {
 		ownerConflict = in.checkOwner(h)
 	}
 
-	// The other conflicts advise --overwrite, which would not help a stale bundle. But "start" goes on after an older bundle, which
-	// must therefore be of this member.
+	// Report staleness first, because the other conflicts suggest --overwrite, which would not help. The
+	// exception is another member's older bundle: "start" continues after an older bundle, so the owner
+	// conflict must win.
 	if refusal := in.Judge(nil, nil); refusal != nil && (refusal.Reason != judge.Older || ownerConflict == nil) {
 		return nil, &ConflictError{CodeOf(refusal), refusal.Detail}
 	}
@@ -105,7 +109,7 @@ func Plan(dir string, b *Bundle, overwrite bool) (*Installation, error) {
 	return in, nil
 }
 
-// readHost reads the directory. With overwrite, a damaged manifest counts as none.
+// readHost reads the directory. With overwrite, a corrupt manifest is treated as missing.
 func (in *Installation) readHost(overwrite bool) (host, error) {
 	manifest, err := Installed(in.Dir)
 	if err != nil && !overwrite && !errors.Is(err, fs.ErrNotExist) {
@@ -118,7 +122,8 @@ func (in *Installation) readHost(overwrite bool) (host, error) {
 		return host{}, err
 	}
 
-	// Such a host counts as if its files had come from a bundle. Every host has its own certificate.
+	// Treat a host that was set up by hand as if its files had come from a bundle. Every host has its own
+	// certificate.
 	h.byHand = !h.installed && in.Bundle.Adopted != nil && h.files[Settings] != nil
 	if h.byHand {
 		h.Manifest = Manifest{Sums: maps.Clone(in.Bundle.Adopted)}
@@ -127,7 +132,8 @@ func (in *Installation) readHost(overwrite bool) (host, error) {
 	return h, nil
 }
 
-// InUse returns the manifest of a host, with the files as its member has them now. The error wraps fs.ErrNotExist if it has no bundle.
+// InUse returns the manifest installed in dir, together with the member's current files. The error wraps
+// fs.ErrNotExist if no bundle is installed.
 func InUse(dir string) (*Bundle, error) {
 	manifest, err := Installed(dir)
 	if err != nil {
@@ -139,7 +145,7 @@ func InUse(dir string) (*Bundle, error) {
 	return in.Bundle, err
 }
 
-// readCurrent returns the files that the member uses now. It lacks those that do not exist.
+// readCurrent returns the files that the member currently uses, omitting any that do not exist.
 func (in *Installation) readCurrent() (map[string][]byte, error) {
 	current := map[string][]byte{}
 	for _, name := range slices.Concat([]string{Settings}, Files(), []string{PrivateKey}) {
@@ -162,7 +168,7 @@ func (in *Installation) readCurrent() (map[string][]byte, error) {
 	return current, nil
 }
 
-// chooseFiles sets Changed and Kept. It returns the first conflict, and leaves the file of a conflict out of both.
+// chooseFiles sets Changed and Kept, and returns the first conflict. Conflicting files are in neither list.
 func (in *Installation) chooseFiles(h host, overwrite bool) (conflict error) {
 	b := in.Bundle
 	for _, name := range Files() {
@@ -206,7 +212,7 @@ func (m Manifest) sameSettingsAs(previous Manifest) bool {
 	return m.FormerSettings != "" && m.FormerSettings == previous.Sums[Settings]
 }
 
-// weigh finds out what the changed files mean for the member, and puts that into the case for the judge.
+// weigh determines how the changed files affect the member, and records that in the judge's input.
 func (in *Installation) weigh(h host, overwrite bool) {
 	next := maps.Clone(h.files)
 	for _, name := range in.Changed {
@@ -237,7 +243,8 @@ func (in *Installation) weigh(h host, overwrite bool) {
 	}
 }
 
-// reconfigures leaves out the list of members if the member has data, because its roster has taken the place of that list.
+// reconfigures reports whether changing the settings from current to next requires a restart. The member list
+// is ignored once the member has data, because its roster supersedes that list.
 func (in *Installation) reconfigures(current, next []byte) bool {
 	if !bytes.Equal(memberlist.Rest(current), memberlist.Rest(next)) {
 		return true
@@ -251,8 +258,8 @@ func (in *Installation) reconfigures(current, next []byte) bool {
 	return err != nil || !bytes.Equal(listed, current)
 }
 
-// Declare gives the settings the whole list of members, also those that were added later, so that all of them can begin a new cluster.
-// It does nothing for a member that is not in that list.
+// Declare writes the full member list into the settings, including members that were added later, so that
+// they can all bootstrap a new cluster. It does nothing if this member is not in that list.
 func (in *Installation) Declare() error {
 	b := in.Bundle
 	if _, listed := memberlist.Find([]byte(b.List), b.Member.Name); !listed {

@@ -10,14 +10,14 @@ import (
 	"github.com/tidaldb/tidal/ctl/setup/credential"
 )
 
-// PrivateKey stands in a Layout for tls.key_file. A bundle has that key in its Certificate.
+// PrivateKey is the Layout key for tls.key_file. In a bundle, the private key is part of Certificate.
 const PrivateKey = "member.key"
 
-// Layout has the paths from which a member reads its credentials, as its settings spell them, by the names of the files of a bundle.
-// A path is empty if the member does not use that credential.
+// Layout maps bundle file names to the paths from which a member reads its credentials, as written in its
+// settings. A path is empty if the member does not use that credential.
 type Layout map[string]string
 
-// LayoutOf returns the layout of a topology file. That of a text which is not YAML has no paths.
+// LayoutOf returns the layout in the topology file settings. Invalid YAML yields a layout without paths.
 func LayoutOf(settings []byte) Layout {
 	var doc struct {
 		Auth struct {
@@ -38,7 +38,8 @@ func LayoutOf(settings []byte) Layout {
 	}
 }
 
-// RequiresClientCertificates reports whether a topology file refuses a client without a certificate. That of a member will do then.
+// RequiresClientCertificates reports whether settings requires mTLS for clients. A member's certificate is
+// then accepted as a client certificate.
 func RequiresClientCertificates(settings []byte) bool {
 	var doc struct {
 		TLS struct {
@@ -48,7 +49,8 @@ func RequiresClientCertificates(settings []byte) bool {
 	return yaml.Unmarshal(settings, &doc) == nil && doc.TLS.Required
 }
 
-// Credentials returns what the member accepts from b. It leaves out a file that the settings do not name.
+// Credentials returns the credentials that a member would accept with b installed. It ignores files that the
+// settings do not refer to.
 func (b *Bundle) Credentials() credential.Set {
 	layout := LayoutOf(b.Files[Settings])
 	used := func(name string) []byte {
@@ -61,8 +63,8 @@ func (b *Bundle) Credentials() credential.Set {
 	return credential.Parse(used(Authorities), used(PeerKeys), used(APIKeys))
 }
 
-// followLayout makes the installation use the paths in the host's own settings. A member that was set up by hand then takes its
-// bundles without a restart.
+// followLayout makes the installation use the paths in the host's own settings, so that a member that was set
+// up by hand picks up bundles without a restart.
 func (in *Installation) followLayout(settings []byte) {
 	in.paths = map[string]string{}
 	for name, path := range LayoutOf(settings) {
@@ -75,7 +77,7 @@ func (in *Installation) followLayout(settings []byte) {
 	}
 }
 
-// path returns the file from which the member reads a file of the bundle, or PrivateKey.
+// path returns the path from which the member reads name, which is a bundle file or PrivateKey.
 func (in *Installation) path(name string) string {
 	if path := in.paths[name]; path != "" {
 		return path
@@ -98,9 +100,11 @@ func (in *Installation) checkPaths() error {
 	return nil
 }
 
-// targets returns the paths that get a file of the bundle. The usual one is always among them, because the context of the host names it.
-// The private key is first, because the next Plan takes the certificate for the sign that both were written. A member that reads the
-// pair in between keeps the former one, and tries again.
+// targets returns the paths to which the bundle file name is written. They always include the standard path,
+// because the host's context refers to it.
+//
+// The private key comes first, because the next Plan treats the certificate as proof that both were written.
+// A member that reads a mismatched pair in between keeps its previous pair and retries.
 func (in *Installation) targets(name string) []string {
 	targets := []string{filepath.Join(in.Dir, name), in.path(name)}
 	if name == Certificate {

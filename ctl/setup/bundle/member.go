@@ -11,9 +11,9 @@ import (
 )
 
 const (
-	// DefaultPort is the port for clients, unless a host is given with another one.
+	// DefaultPort is the default client port.
 	DefaultPort = 9500
-	// peerPortOffset is the distance from the port for clients to the port for the other members.
+	// peerPortOffset is added to the client port to get the default peer port.
 	peerPortOffset = 100
 	maxPort        = 65535
 	maxHostBytes   = 253
@@ -25,12 +25,12 @@ var (
 	digitsOnly  = regexp.MustCompile(`^[0-9.]+$`)
 )
 
-// Member is the name of a member, and the addresses at which others reach it.
+// Member holds a member's name and advertised addresses.
 type Member struct {
 	Name     string `json:"name"`
 	HTTPAddr string `json:"http_addr"`
 	GRPCAddr string `json:"grpc_addr"`
-	// Plain is set if the settings have no TLS.
+	// Plain is set if TLS is disabled.
 	Plain bool `json:"plain,omitempty"`
 }
 
@@ -163,7 +163,8 @@ func nameOf(host string) string {
 	return label
 }
 
-// ParseSharedName returns a further name of a certificate in its usual spelling. It is an IP address, or a host name that may begin with "*.".
+// ParseSharedName validates and normalizes a subject alternative name, which is an IP address or a host name
+// that may begin with "*.".
 func ParseSharedName(name string) (string, error) {
 	if ip, err := netip.ParseAddr(name); err == nil && checkHost(name) == nil {
 		return ip.Unmap().String(), nil
@@ -176,7 +177,8 @@ func ParseSharedName(name string) (string, error) {
 	return lower, nil
 }
 
-// CheckName returns an error if name cannot be that of a cluster or a member. A valid name is safe as a file name and in a shell.
+// CheckName validates a cluster or member name. kind appears in the error. A valid name is safe to use as a
+// file name and in a shell.
 func CheckName(kind, name string) error {
 	if !namePattern.MatchString(name) {
 		return fmt.Errorf("invalid %s name %q; expected up to 63 letters, digits, dots, dashes and underscores, with a letter or digit at each end", kind, name)

@@ -9,8 +9,9 @@ import (
 	"github.com/tidaldb/tidal/daemon/durable/owner"
 )
 
-// Mend lets a group read the files in dir that tidald needs, keeps others from reading the keys and from writing, and returns the paths
-// that it has changed. Any other file keeps its mode, and so does one behind a link. With NoGroup, Mend does nothing.
+// Mend fixes the permissions of the files in dir that tidald needs, and returns the paths that it changed.
+// Afterwards group can read them, and other users can neither write them nor read the keys. Other files and
+// symlink targets keep their modes. With NoGroup, Mend does nothing.
 func Mend(dir string, group int) (mended []string, err error) {
 	if group == NoGroup {
 		return nil, nil

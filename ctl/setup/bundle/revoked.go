@@ -7,8 +7,9 @@ import (
 	"github.com/tidaldb/tidal/ctl/setup/edition"
 )
 
-// noteRevocations gives the next manifest of a host what it remembers as revoked, and what the installation revokes. The credentials of
-// another cluster that had this host do not count as revoked, so that its bundle can be installed again after a mistake.
+// noteRevocations adds the host's recorded revocations, and any made by this installation, to its next
+// manifest. Credentials from another cluster that used this host do not count as revoked, so that its bundle
+// can be reinstalled after a mistake.
 func (in *Installation) noteRevocations(h host, before, after credential.Set) {
 	if in.Fresh {
 		before = after
@@ -16,7 +17,8 @@ func (in *Installation) noteRevocations(h host, before, after credential.Set) {
 	in.Bundle.Revoked = Revoke(slices.Concat(h.Revoked, in.Bundle.Revoked), before, after)
 }
 
-// Revoke returns the ids of revoked grants after a change of the credentials, each once. One that is granted again no longer counts.
+// Revoke returns the deduplicated revocation list after the credentials change from before to after. A grant
+// that is granted again is removed from the list.
 func Revoke(revoked []string, before, after credential.Set) (all []string) {
 	skip := map[string]bool{}
 	for _, granted := range after.Beyond(credential.Set{}) {

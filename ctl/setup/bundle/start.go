@@ -14,25 +14,29 @@ import (
 )
 
 const (
-	// OwnEnvFile has the variables that the operator sets on a host. No bundle changes it.
+	// OwnEnvFile contains the environment variables that the operator sets on a host. Bundles never change
+	// it.
 	OwnEnvFile = keyfile.VariablesFile
-	// startedFile records that the member was started on this host, and has the path of its data directory.
+	// startedFile records that the member was started on this host, and contains the path of its data
+	// directory.
 	startedFile = "started"
 )
 
-// MayCreate reports whether a start without data lets the member create the cluster. A host that has started it before has lost its
-// disk. A new host cannot know that, so an old bundle is taken for one that replaces a lost machine.
+// MayCreate reports whether a member that starts without data may bootstrap the cluster. If it was started on
+// this host before, it must have lost its disk. A new host has no such record, so an old bundle is assumed to
+// be replacing a lost machine.
 func (m Manifest) MayCreate(startedBefore bool, now time.Time) bool {
 	return !m.Joins && !startedBefore && now.Before(m.CreateUntil)
 }
 
-// StartedWith returns the data directory with which the member in dir was last started; empty: it never was.
+// StartedWith returns the data directory that the member in dir was last started with, or an empty string if
+// it was never started.
 func StartedWith(dir string) string {
 	text, _ := os.ReadFile(filepath.Join(dir, startedFile)) // MarkStarted reports a directory that cannot be used.
 	return strings.TrimSuffix(string(text), "\n")
 }
 
-// MarkStarted stores what StartedWith returns.
+// MarkStarted records that the member in dir was started with dataDir.
 func MarkStarted(dir, dataDir string) error {
 	if StartedWith(dir) == dataDir { // The directory may have become read-only.
 		return nil
@@ -46,7 +50,8 @@ func HasData(dataDir string) bool {
 	return len(groups) > 0
 }
 
-// MakeDataDir creates a data directory that only its owner can enter, below directories that anybody can.
+// MakeDataDir creates dataDir, accessible only to its owner. Any parent directories that it creates are
+// accessible to everyone.
 func MakeDataDir(dataDir string) error {
 	if err := makeDir(filepath.Dir(dataDir)); err != nil {
 		return err
@@ -54,7 +59,8 @@ func MakeDataDir(dataDir string) error {
 	return owner.MkdirAll(dataDir, 0o700)
 }
 
-// PermitNewCluster lets the member of dataDir create a cluster, until it belongs to one.
+// PermitNewCluster allows the member that uses dataDir to bootstrap a cluster. The permission lasts until it
+// belongs to one.
 func PermitNewCluster(dataDir string) error {
 	if err := MakeDataDir(dataDir); err != nil {
 		return err

@@ -6,7 +6,8 @@ import (
 	"slices"
 )
 
-// Former returns the installation that puts back what Apply would replace, or nil if the directory has no whole one to return to.
+// Former returns an installation that rolls back Apply, or nil if the directory has no complete installation
+// to return to. It must be called before Apply.
 func (in *Installation) Former() *Installation {
 	manifest, err := Installed(in.Dir)
 	if err != nil {
@@ -21,7 +22,8 @@ func (in *Installation) Former() *Installation {
 		}
 	}
 
-	// A host that was set up by hand has the private key in a file of its own, and gets both parts back in each.
+	// A host that was set up by hand keeps its private key in a separate file. The rollback writes the chain
+	// and the key to both files.
 	if key := in.path(PrivateKey); b.Files[Certificate] != nil && key != in.path(Certificate) && !bytes.Contains(b.Files[Certificate], []byte("PRIVATE KEY")) {
 		text, err := os.ReadFile(key)
 		if err != nil {

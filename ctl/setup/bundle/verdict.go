@@ -8,17 +8,18 @@ import (
 	"github.com/tidaldb/tidal/ctl/setup/survey"
 )
 
-// ToJudge returns b as package judge takes it. name is the subject of a refusal.
+// ToJudge converts b to a judge.Bundle. name is what a refusal calls it.
 func (b *Bundle) ToJudge(name string) judge.Bundle {
 	return judge.Bundle{Name: name, Version: b.place(), Credentials: b.Credentials()}
 }
 
-// place returns the place of the bundle in the history of its cluster.
+// place returns the bundle's position in its cluster's history.
 func (m Manifest) place() edition.Version {
 	return edition.Version{Lineage: m.Lineage, Serial: m.Serial, Inferred: m.Inferred}
 }
 
-// Judge returns the verdict on the installation, with the result of a survey of the cluster. Plan has asked for one without members.
+// Judge checks the installation against a survey of the cluster, and returns a refusal or nil. Plan has
+// already run the same check without the members.
 func (in *Installation) Judge(members survey.Members, surveyErr error) *judge.Refusal {
 	c := in.hearing
 	c.Members = members.Where(func(m survey.Member) bool { return m.Name != in.Bundle.Member.Name })
@@ -34,7 +35,7 @@ func CodeOf(refusal *judge.Refusal) string {
 	return CodeStaleBundle
 }
 
-// checkOwner refuses a bundle for the directory of another member, or of another cluster.
+// checkOwner refuses the bundle if the directory belongs to another member or cluster.
 func (in *Installation) checkOwner(h host) error {
 	b := in.Bundle
 	switch {

@@ -13,7 +13,8 @@ import (
 // NoGroup makes WriteFile leave the file to the owner of its directory.
 const NoGroup = -1
 
-// WriteFile replaces or creates a file durably, and completely or not at all. The file never has a wider mode than the given one.
+// WriteFile atomically and durably creates or replaces the file at path. Its permissions are never wider than
+// mode.
 func WriteFile(path string, content []byte, mode fs.FileMode, group int) error {
 	temp, err := os.CreateTemp(filepath.Dir(path), "."+filepath.Base(path)+".*")
 	if err != nil {

@@ -12,27 +12,29 @@ import (
 const (
 	Add     = "add"
 	Remove  = "remove"
-	Send    = "send"    // another one of the peer keys
+	Send    = "send"    // switch to sending a different peer key
 	Replace = "replace" // a certificate, or the settings
 )
 
-// Change is one thing that a member would do differently with the files of a bundle.
+// Change is one difference that installing a bundle would make to a member.
 type Change struct {
 	Action string `json:"action"`
 	Kind   string `json:"kind"`
 	Key    string `json:"key,omitempty"` // the name of an API key
 	What   string `json:"what"`          // as in "the API key shop"
 
-	// Grant is the ID of what is added.
+	// Grant is the ID of the grant being added.
 	Grant string `json:"-"`
 
-	// Members are those that it concerns.
+	// Members lists the affected members.
 	Members []string `json:"members"`
-	// IdleMS is the time since an API key that loses something was last used; absent: no member knows of a use.
+	// IdleMS is the time since the API key was last used, if the change reduces its access. It is absent if
+	// no member has recorded a use.
 	IdleMS *int64 `json:"idle_ms,omitempty"`
 }
 
-// Compare returns what would change for a member that reports has, if it took s. The changes have no Members.
+// Compare returns the changes that switching to s would make for a member whose current setup is has. Their
+// Members field is not set.
 func (s Set) Compare(has api.Setup) []Change {
 	return slices.Concat(s.compareAuthorities(has), s.comparePeerKeys(has), s.compareAPIKeys(has))
 }
@@ -79,8 +81,9 @@ func (s Set) comparePeerKeys(has api.Setup) (changes []Change) {
 	return changes
 }
 
-// Fingerprint returns the fingerprint under which a member would report the secret of an API key. It is empty if that is unknown,
-// because it depends on the peer key that the member sends.
+// Fingerprint returns the fingerprint that a member with the given setup would report for an API key's
+// secret. Fingerprints depend on the peer key that the member sends, so the result is empty if that key is
+// unknown.
 func (s Set) Fingerprint(secret string, of api.Setup) string {
 	if len(of.PeerKeys) == 0 {
 		return auth.APIKeyFingerprint("", secret)
@@ -93,7 +96,8 @@ func (s Set) Fingerprint(secret string, of api.Setup) string {
 	return auth.APIKeyFingerprint(s.peerKeys[sent], secret)
 }
 
-// compareAPIKeys goes by the names alone where a fingerprint is unknown. A suffix makes no difference to a client, so it does not count.
+// compareAPIKeys compares the API keys by fingerprint, or by name if the fingerprint is unknown. It ignores
+// rotation suffixes, which make no difference to clients.
 func (s Set) compareAPIKeys(has api.Setup) (changes []Change) {
 	if len(s.apiKeys) == 0 {
 		return nil
@@ -103,7 +107,7 @@ func (s Set) compareAPIKeys(has api.Setup) (changes []Change) {
 		return name
 	}
 
-	// No file has the key of the environment.
+	// A key from the environment is not in any file.
 	unmatched := slices.DeleteFunc(slices.Clone(has.APIKeys), func(key api.APIKey) bool { return key.Name == auth.EnvKey })
 	for _, line := range s.apiKeys {
 		fingerprint := s.Fingerprint(line.secret, has)

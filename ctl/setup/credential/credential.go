@@ -1,6 +1,5 @@
-// Package credential reads what the files of a bundle make a member accept, and compares that with what a member reports. It is pure.
-//
-// Callers: packages setup, bundle, judge, survey and rotation.
+// Package credential parses the credentials in a bundle's files, and compares them with the ones that a
+// member reports. It does no I/O.
 package credential
 
 import (
@@ -22,17 +21,19 @@ const (
 	APIKey      = "api_key"
 	PeerKey     = "peer_key"
 	Authority   = "authority"
-	Certificate = "certificate" // of a member
+	Certificate = "certificate" // a member's certificate
 )
 
-// Set is the authorities, the peer keys and the API keys that a member accepts. A kind of which it has none is not compared.
+// Set holds the CAs, peer keys and API keys that a member accepts. Comparisons skip any kind that is empty in
+// the set.
 type Set struct {
 	authorities []api.Certificate
 	peerKeys    []string // the first one is sent
 	apiKeys     []keyLine
 }
 
-// Parse reads the contents of the three files. It skips what a member would refuse.
+// Parse builds a Set from the contents of the three credential files, skipping anything that a member would
+// reject.
 func Parse(authorities, peerKeys, apiKeys []byte) Set {
 	certificates, _ := ParseCertificates(keyfile.Text(authorities)) // The file may be absent.
 	return Set{authorities: auth.DescribeCertificates(certificates), peerKeys: PeerKeys(peerKeys), apiKeys: KeyFileOf(apiKeys).lines()}
@@ -54,7 +55,7 @@ type Grant struct {
 	key string // for a role, the ID of its API key
 }
 
-// Describe returns the descriptions of some grants, with commas.
+// Describe returns a comma-separated description of grants.
 func Describe(grants []Grant) string {
 	var all []string
 	for _, g := range grants {
@@ -114,7 +115,8 @@ func describeRole(role, name string) string {
 	return "the role " + role + " of " + describeAPIKey(name)
 }
 
-// ParseCertificates returns the certificates of a text in PEM format, and skips its private keys. A text without any is an error.
+// ParseCertificates returns the certificates in the PEM data text, skipping private keys. It fails if there
+// are no certificates.
 func ParseCertificates(text []byte) ([]*x509.Certificate, error) {
 	var der []byte
 	for block, rest := pem.Decode(text); block != nil; block, rest = pem.Decode(rest) {

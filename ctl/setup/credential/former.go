@@ -8,8 +8,8 @@ import (
 	"github.com/tidaldb/tidal/daemon/auth/former"
 )
 
-// WithFormer returns f with the line of a replaced secret, after the key whose secret successor has taken over. It drops the lines that
-// have expired at the time now, and an earlier line for the same replacement, which an interrupted command may have left.
+// WithFormer returns f with a line for the replaced secret, inserted after the key whose secret is successor.
+// It drops lines that have expired by now, and any duplicate left by an interrupted command.
 func (f KeyFile) WithFormer(replaced former.Secret, successor string, now time.Time) KeyFile {
 	secret, _ := replaced.Open(successor)
 
@@ -31,8 +31,8 @@ func (f KeyFile) WithFormer(replaced former.Secret, successor string, now time.T
 	return KeyFile(out.String())
 }
 
-// WithFormersOf returns f with the lines of other that keep a former secret of one of the keys in f. Those lines are comments, which a
-// merge of two files would otherwise lose.
+// WithFormersOf returns f plus the lines in other that record previous secrets of f's keys. Those lines are
+// comments, so merging two files would otherwise lose them.
 func (f KeyFile) WithFormersOf(other KeyFile) KeyFile {
 	successors := map[former.ID]bool{}
 	for _, line := range f.lines() {
@@ -48,7 +48,7 @@ func (f KeyFile) WithFormersOf(other KeyFile) KeyFile {
 	return f
 }
 
-// HasFormerBeyond reports whether f has a former secret that a member with this setup has not read yet.
+// HasFormerBeyond reports whether f records a previous secret that member has not loaded yet.
 func (f KeyFile) HasFormerBeyond(member api.Setup) bool {
 	for text := range strings.Lines(string(f)) {
 		secret, err := former.Parse(text)

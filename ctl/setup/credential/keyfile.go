@@ -10,10 +10,10 @@ import (
 	"github.com/tidaldb/tidal/daemon/auth/keyfile"
 )
 
-// KeyFile is the text of a file of API keys, with line feeds.
+// KeyFile is the text of an API key file, with LF line endings.
 type KeyFile string
 
-// KeyFileOf returns the text of a file, however it was saved.
+// KeyFileOf returns content as a KeyFile, normalizing its encoding and line endings.
 func KeyFileOf(content []byte) KeyFile { return KeyFile(keyfile.Text(content)) }
 
 // keyLine is a line of the form NAME ROLES KEY.
@@ -22,7 +22,7 @@ type keyLine struct{ name, suffix, roles, secret string }
 // unnamed is the name under which members report a line that has only a key.
 const unnamed = "unnamed"
 
-// parseKeyLine returns false for a comment. A key without a name has all roles.
+// parseKeyLine parses one line of a key file, and returns false for a comment. An unnamed key has all roles.
 func parseKeyLine(text string) (keyLine, bool) {
 	fields := strings.Fields(text)
 	if len(fields) == 1 && !strings.HasPrefix(fields[0], "#") {
@@ -49,7 +49,7 @@ func (f KeyFile) lines() (lines []keyLine) {
 	return lines
 }
 
-// Names returns the names of the keys that have one, sorted and without suffixes.
+// Names returns the sorted names of the named keys, without rotation suffixes.
 func (f KeyFile) Names() (names []string) {
 	for _, line := range f.lines() {
 		if line.name != unnamed {
@@ -60,7 +60,7 @@ func (f KeyFile) Names() (names []string) {
 	return slices.Compact(names)
 }
 
-// Secrets returns the secrets of a key, by the suffix of their name: "", auth.NextSuffix or auth.OldSuffix.
+// Secrets returns the named key's secrets, indexed by suffix: "", auth.NextSuffix or auth.OldSuffix.
 func (f KeyFile) Secrets(name string) map[string]string {
 	secrets := map[string]string{}
 	for _, line := range f.lines() {
@@ -87,7 +87,8 @@ func (f KeyFile) WithRoles(roles ...auth.Role) (name, secret string, found bool)
 	return "", "", false
 }
 
-// With replaces the lines of a key with one for each suffix, in the place and with the roles of the first. All other lines stay.
+// With returns f with the named key's lines replaced by one line per entry in bySuffix. The new lines take
+// the position and roles of the key's first line. Other lines are unchanged.
 func (f KeyFile) With(name string, bySuffix map[string]string) KeyFile {
 	var out []byte
 	replaced := false
@@ -128,7 +129,7 @@ func (f KeyFile) Intersect(other KeyFile) KeyFile {
 		}
 	}
 
-	// A secret that has lost its partner is no longer a part of a rotation.
+	// A secret whose counterpart was removed is no longer part of a rotation.
 	result := KeyFile(out)
 	for _, name := range result.Names() {
 		secrets := result.Secrets(name)

@@ -7,8 +7,9 @@ import (
 	"github.com/tidaldb/tidal/daemon/auth"
 )
 
-// WithRevocationsOf returns f with those edits of a draft that take a secret or a role from a key. Such a key gets all the lines that
-// the draft has for it, so that a secret which was replaced has its successor. Every other line stays, and so does the key named except.
+// WithRevocationsOf returns f with only those edits from draft that remove a key's secret or role. All of
+// draft's lines for such a key are copied, so that a replaced secret gets its successor. Other lines, and the
+// key named except, are unchanged.
 func (f KeyFile) WithRevocationsOf(draft KeyFile, except string) KeyFile {
 	reduced := map[string]bool{}
 	for _, line := range f.lines() {
@@ -38,7 +39,8 @@ func (f KeyFile) WithRevocationsOf(draft KeyFile, except string) KeyFile {
 	return KeyFile(out.String()).WithFormersOf(draft)
 }
 
-// takesFrom reports whether f lacks the secret of a line, or one of its roles. A line that only has a typo takes nothing.
+// takesFrom reports whether f removes before's secret or one of its roles. A line that merely has a typo does
+// not count as a removal.
 func (f KeyFile) takesFrom(before keyLine) bool {
 	for text := range strings.Lines(string(f)) {
 		fields := strings.Fields(text)

@@ -1,6 +1,5 @@
-// Package edition names the versions of a cluster's files, and says which version was made from which. It is pure but for the random names.
-//
-// Callers: packages setup, bundle, survey and judge.
+// Package edition identifies the versions of a cluster's files and tracks their ancestry. It does no I/O,
+// apart from generating random ids.
 package edition
 
 import (
@@ -8,23 +7,24 @@ import (
 	"slices"
 )
 
-// MaxRemembered bounds the editions that a bundle names, and the revocations that a host remembers. A daily change reaches it after
-// 27 years.
+// MaxRemembered limits the number of editions that a bundle lists, and of revocations that a host records. At
+// one change a day, it lasts 27 years.
 const MaxRemembered = 10_000
 
-// Lineage says which files a bundle has, and which ones its author knew. A serial number cannot say that, because every copy of the
-// operator's directory counts for itself. Neither can a hash of the files, because a revocation returns them to an earlier content.
+// Lineage identifies a bundle's edition and its ancestors, that is, its causal history. A serial number would
+// not work, because each copy of the cluster directory counts independently. Nor would a content hash,
+// because a revocation returns the files to an earlier state.
 type Lineage struct {
-	// Edition is the same for all bundles of a cluster, until its keys, its certificates or its settings change. The list of members
-	// does not count, because a new member gets a bundle that the others do not need.
+	// Edition is shared by all of a cluster's bundles, and changes with its keys, certificates or settings.
+	// The member list does not affect it, because adding a member requires no new bundles for the others.
 	Edition string `json:"edition,omitempty"`
-	// Replaces has the editions from which this one descends, the oldest first.
+	// Replaces lists this edition's ancestors, oldest first.
 	Replaces []string `json:"replaces,omitempty"`
-	// Earlier is the serial number of the last bundles without an edition from which this one descends.
+	// Earlier is the serial number of the latest ancestor that had no edition.
 	Earlier uint64 `json:"earlier_serial,omitempty"`
 }
 
-// Knows reports whether an edition is this one, or one that it replaces.
+// Knows reports whether edition is l's edition or one of its ancestors.
 func (l Lineage) Knows(edition string) bool {
 	return edition == l.Edition || slices.Contains(l.Replaces, edition)
 }

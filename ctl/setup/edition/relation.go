@@ -1,24 +1,25 @@
 package edition
 
-// Version is the place of a bundle in the history of its cluster.
+// Version is a bundle's position in its cluster's history.
 type Version struct {
 	Lineage
-	// Serial grows each time that a copy of the operator's directory writes bundles.
+	// Serial increases each time a copy of the cluster directory writes bundles.
 	Serial uint64
-	// Inferred is set if 0.4.0 has written the bundle, whose edition is then a hash of its files. That proves nothing about what its
-	// author knew, because a revocation returns the files to an earlier content.
+	// Inferred is set if 0.4.0 wrote the bundle, in which case its edition is a hash of its files. Such an
+	// edition proves nothing about ancestry, because a revocation returns the files to an earlier state.
 	Inferred bool
 }
 
-// Relation is how a bundle relates to other files of its cluster.
+// Relation is the causal order between a bundle and another version of its cluster's files.
 type Relation int
 
-// The relations. Only Descends proves that the author of the bundle knew every revocation in the other files.
+// Of these relations, only Descends proves that the bundle accounts for every revocation in the other
+// version.
 const (
-	Descends Relation = iota // it was made from them, or is of their edition
-	Possible                 // it may descend from them, but one side has no edition that could confirm it
-	Precedes                 // they were made from it
-	Diverges                 // it was made without knowing them
+	Descends Relation = iota // the bundle is the same edition or a descendant
+	Possible                 // it may be a descendant, but one side has no edition to confirm that
+	Precedes                 // it is an ancestor
+	Diverges                 // it was written independently
 )
 
 // RelationTo returns how v relates to the bundle that a host has installed.
@@ -29,7 +30,8 @@ func (v Version) RelationTo(installed Version) Relation {
 	case v.Inferred && v.Serial < installed.Serial:
 		return Precedes
 	case v.Inferred:
-		// 0.4.0 raises the serial number of any copy each time it writes, so a high number shows nothing against an edition.
+		// 0.4.0 increments the serial number of any copy on every write, so a high number cannot outrank an
+		// edition.
 		return Diverges
 	case installed.Inferred:
 		return v.relationToInferred(installed)
@@ -53,7 +55,7 @@ func (v Version) relationBySerial(installed Version) Relation {
 	return Possible
 }
 
-// relationToInferred goes by the last bundles of 0.4.0 that the author of v had.
+// relationToInferred compares v with an installed 0.4.0 bundle, using v's latest 0.4.0 ancestor.
 func (v Version) relationToInferred(installed Version) Relation {
 	hadTheseFiles := v.Knows(installed.Edition)
 	switch {

@@ -16,14 +16,14 @@ import (
 
 const pollInterval = 250 * time.Millisecond
 
-// State says how far a member has come.
+// State is a member's progress in a job.
 type State string
 
 // The states of a member.
 const (
-	Current   State = "current"    // it uses the files of the directory
+	Current   State = "current"    // it is using the directory's files
 	Installed State = "installed"  // its host has them, but the member does not respond
-	Started   State = "started"    // its service runs
+	Started   State = "started"    // its service is running
 	Behind    State = "behind"     // its host has earlier files
 	Ahead     State = "ahead"      // its host has a change that the directory lacks
 	NotInUse  State = "not_in_use" // its host has the files, but the member was not seen to use them
@@ -41,11 +41,12 @@ type Outcome struct {
 	// Changed is set if this run has changed the host.
 	Changed bool   `json:"changed"`
 	Detail  string `json:"detail,omitempty"`
-	// Edited has the files that were edited on the host.
+	// Edited lists the files that were edited on the host.
 	Edited []string `json:"edited,omitempty"`
 }
 
-// Done reports whether nothing is left to do for the member. One that does not run reads its files when it starts.
+// Done reports whether nothing is left to do for the member. A stopped member counts as done, because it
+// reads its files when it starts.
 func (o Outcome) Done() bool { return o.State == Current || o.State == Installed || o.State == Started }
 
 func (o *Outcome) fail(err error) {
@@ -83,9 +84,9 @@ func (j *Job) States() (all []Outcome) {
 	return all
 }
 
-// Deliver stores the change, installs a bundle on each host that is behind, and waits until the members use their files. A host that
-// fails does not keep the change from the others, and is among the outcomes. They are also valid after an interruption.
-// It may be called again after a further change.
+// Deliver stores the change, installs a bundle on each host that is behind, and waits until the members are
+// using their files. A failure on one host is reported in its outcome and does not stop the others. The
+// outcomes are valid even after an interruption. Deliver may be called again after another change.
 func (j *Job) Deliver(ctx context.Context) ([]Outcome, error) {
 	j.absorbComments()
 
@@ -93,12 +94,12 @@ func (j *Job) Deliver(ctx context.Context) ([]Outcome, error) {
 	var behind []bundle.Member
 	for i, o := range outcomes {
 		if o.State == Behind {
-			m, _ := j.Dir.Member(j.targets[i].Name) // FollowRoster has entered it.
+			m, _ := j.Dir.Member(j.targets[i].Name) // FollowRoster has added it.
 			behind = append(behind, m)
 		}
 	}
 
-	// The directory comes first, so that it has the change for the next run, whatever becomes of this one.
+	// Update the directory first, so that the next run has the change even if this one fails.
 	if j.changed || len(behind) > 0 {
 		if err := j.Dir.Publish(); err != nil {
 			return nil, err
@@ -165,7 +166,7 @@ func (j *Job) archive(m bundle.Member) ([]byte, error) {
 	return b.Encode()
 }
 
-// relay shows the warnings of the hosts.
+// relay prints the hosts' warnings.
 func (j *Job) relay(members []bundle.Member, warnings [][]string) {
 	for i, m := range members {
 		for _, warning := range warnings[i] {
@@ -174,7 +175,8 @@ func (j *Job) relay(members []bundle.Member, warnings [][]string) {
 	}
 }
 
-// await waits until the members whose hosts have the files use them, and corrects the outcomes of those that do not.
+// await waits until the members are using the installed files, and updates the outcome of any member that is
+// not.
 func (j *Job) await(ctx context.Context, outcomes []Outcome) error {
 	cluster, err := j.Connect(j.Dir)
 	if err != nil {
@@ -212,7 +214,8 @@ func (j *Job) await(ctx context.Context, outcomes []Outcome) error {
 	return context.Cause(ctx)
 }
 
-// judge returns the state of a member whose host has the files of the directory. err is that of the survey.
+// judge returns the state of a member whose host has the directory's files. members and err are the result of
+// a survey.
 func (j *Job) judge(o Outcome, members survey.Members, err error) (State, string) {
 	if _, silent := errors.AsType[*client.UnreachableError](err); silent {
 		return NotInUse, "its host has the files, but no member responds to this machine"
@@ -221,7 +224,7 @@ func (j *Job) judge(o Outcome, members survey.Members, err error) (State, string
 		return NotInUse, "its host has the files, but the members could not be queried: " + err.Error()
 	}
 
-	// Such a member runs with other keys than those of its files.
+	// Such a member is running with different keys than its files contain.
 	if m, _ := members.Named(o.Member); survey.RefusesKey(m.Err) {
 		return NotInUse, "its host has the files, but the member refuses this tidalctl's key"
 	}
@@ -242,7 +245,7 @@ func (j *Job) judge(o Outcome, members survey.Members, err error) (State, string
 	return Current, ""
 }
 
-// lacking says what a member does not use yet; empty: nothing.
+// lacking describes what m has not loaded yet. It returns an empty string if m is up to date.
 func (j *Job) lacking(o Outcome, m survey.Member) string {
 	if j.lacks != nil {
 		if lacking := j.lacks(m); lacking != "" {
@@ -250,14 +253,14 @@ func (j *Job) lacking(o Outcome, m survey.Member) string {
 		}
 	}
 
-	// A certificate that was put on the host by hand stays there, so only one that the bundle has brought is waited for.
+	// A manually installed certificate is left in place, so wait only for one that came from the bundle.
 	own, err := j.Dir.Certificate(m.Name)
 	brought := o.Changed && err == nil && !j.Dir.IsSpare(m.Name) && len(m.Setup.Chain) > 0 && own.NotBefore.After(m.Setup.Chain[0].ValidFrom)
 	if brought && m.Setup.Chain[0].Fingerprint != auth.CertificateFingerprint(own) {
 		return "it still presents its previous certificate"
 	}
 
-	// A host with edited credentials differs from the directory for good.
+	// A host with edited credentials will never match the directory.
 	if slices.ContainsFunc(o.Edited, func(name string) bool { return name != bundle.Settings }) {
 		return ""
 	}

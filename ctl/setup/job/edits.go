@@ -17,7 +17,7 @@ import (
 	"github.com/tidaldb/tidal/daemon/auth"
 )
 
-// edits returns the files that were edited on a host, and that the directory has not taken.
+// edits returns the files on h with local edits that the directory has not adopted.
 func (j *Job) edits(h *host) []string {
 	if h.err != nil || h.files.Origin == "" {
 		return nil
@@ -30,7 +30,8 @@ func (j *Job) edits(h *host) []string {
 	return slices.DeleteFunc(h.files.Edited(), func(name string) bool { return h.files.Files[name] == nil })
 }
 
-// absorbComments lets the bundles replace settings in which only comments were edited, on the hosts that have to get other values.
+// absorbComments lets the bundles overwrite comment-only edits to the settings, on hosts that need new
+// values.
 func (j *Job) absorbComments() {
 	own := j.Dir.Shared()
 	own.Seal()
@@ -46,7 +47,7 @@ func (j *Job) absorbComments() {
 	}
 }
 
-// hostToTake returns the host that TakeEdits names; nil: there is none, or it has no edits.
+// hostToTake returns the host selected by TakeEdits, or nil if there is none or it has no edits.
 func (j *Job) hostToTake() *host {
 	at := slices.IndexFunc(j.targets, func(h *host) bool { return h.Name == j.TakeEdits && len(j.edits(h)) > 0 })
 	if at < 0 {
@@ -55,7 +56,7 @@ func (j *Job) hostToTake() *host {
 	return j.targets[at]
 }
 
-// takeEdits changes the directory as the files on one host were edited. The directory must be up to date.
+// takeEdits applies one host's local edits to the directory, which must be up to date.
 func (j *Job) takeEdits(now time.Time) error {
 	h := j.hostToTake()
 	if h == nil {
@@ -90,10 +91,11 @@ func (j *Job) takeEdits(now time.Time) error {
 	return nil
 }
 
-// withEdit returns a file of the directory with the edit on a host.
+// withEdit returns the directory's version of the named file, merged with h's local edit.
 //
-// A host keeps only a hash of the file from before the edit. If it has also missed a change of that file, what it lacks may therefore be
-// either missed or deleted. That stays, because the applications on the other hosts may depend on it.
+// A three-way merge is impossible, because a host keeps only a hash of the original. If h has also missed a
+// change to the file, an entry that it lacks may have been either missed or deleted. Such entries are kept,
+// because applications on the other hosts may depend on them.
 func (j *Job) withEdit(h *host, name string) ([]byte, error) {
 	own := j.Dir.Shared()
 	own.Seal()
@@ -117,7 +119,7 @@ func (j *Job) withEditedKeys(h *host, hasMissed bool) ([]byte, error) {
 		return nil, err
 	}
 
-	// The host may have been out of reach when a key was revoked, with a secret of its own under that name.
+	// The host may have been unreachable when a key was revoked, and may have its own secret under that name.
 	edited := without(onHost, j.Dir.Shared().Revoked)
 	for _, name := range edited.Names() {
 		if j.wasRevoked(name) {
@@ -126,7 +128,7 @@ func (j *Job) withEditedKeys(h *host, hasMissed bool) ([]byte, error) {
 		}
 	}
 
-	// A file with a revoked key may be an old copy, which lacks all that came later.
+	// A file that contains a revoked key may be an old copy that lacks all later changes.
 	mayBeOld := hasMissed || edited != onHost
 	if !mayBeOld {
 		if deleted := apiKeysIn(j.keys()).CredentialsBeyond(apiKeysIn(edited)); len(deleted) > 0 {
@@ -163,11 +165,11 @@ func (j *Job) withEditedSettings(h *host, hasMissed bool) ([]byte, error) {
 
 const diversion = "refers to different key or certificate files than the bundles do"
 
-// credentialFiles returns the files that say what a member accepts.
+// credentialFiles returns the files that determine which credentials a member accepts.
 func credentialFiles() []string { return []string{bundle.Authorities, bundle.PeerKeys, bundle.APIKeys} }
 
-// divertsFiles reports whether the settings on a host have another path for one of some files, which no bundle then changes. The hosts of
-// an adopted cluster have their own paths, which the bundles follow.
+// divertsFiles reports whether h's settings point any of the named files to a different path, which bundles
+// would not update. This does not apply to an adopted cluster, whose bundles follow the hosts' own paths.
 func (j *Job) divertsFiles(h *host, names []string) bool {
 	own := bundle.LayoutOf(j.Dir.Written(bundle.Settings))
 	theirs := bundle.LayoutOf(h.files.Files[bundle.Settings])
@@ -182,8 +184,9 @@ func (j *Job) divertsFiles(h *host, names []string) bool {
 	return j.Dir.Shared().Adopted == nil && slices.ContainsFunc(names, differs)
 }
 
-// harmOfEdits says how the edits on a host can undo a revocation; empty: they cannot. It judges the files, because a member that is
-// stopped reports nothing, and one that runs may accept other keys after its next start.
+// harmOfEdits describes how h's local edits could undo a revocation, or returns an empty string if they
+// cannot. It inspects the files, because a stopped member reports nothing and a running one may accept
+// different keys after a restart.
 func (j *Job) harmOfEdits(h *host) string {
 	// A bundle replaces the other files.
 	kept := &bundle.Bundle{Files: map[string][]byte{}}
@@ -205,7 +208,7 @@ func (j *Job) harmOfEdits(h *host) string {
 	return ""
 }
 
-// failHarmfulEdits corrects the outcomes of the hosts that have kept such an edit.
+// failHarmfulEdits marks a host's outcome as failed if it kept an edit that could undo a revocation.
 func (j *Job) failHarmfulEdits(outcomes []Outcome) {
 	for i, h := range j.targets {
 		o := &outcomes[i]
@@ -234,7 +237,7 @@ func (j *Job) EditWarnings() (warnings []string) {
 	return warnings
 }
 
-// credentialsOf returns the credentials in the files of a bundle, also those that its settings do not use.
+// credentialsOf returns the credentials in b's files, including any that its settings do not use.
 func credentialsOf(b *bundle.Bundle) credential.Set {
 	return credential.Parse(b.Files[bundle.Authorities], b.Files[bundle.PeerKeys], b.Files[bundle.APIKeys])
 }

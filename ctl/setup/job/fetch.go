@@ -12,8 +12,8 @@ import (
 	"github.com/tidaldb/tidal/ctl/setup/reach"
 )
 
-// Latest returns an archive from which a directory can be made. It begins with the archive of one host, which may have missed a change,
-// and so also reads the other hosts that this one lists.
+// Latest returns an up-to-date archive from which to build a cluster directory. archive comes from a single
+// host, which may have missed a change, so Latest also reads the other hosts that it lists.
 func Latest(ctx context.Context, runner *reach.Runner, archive []byte) ([]byte, error) {
 	first, err := setup.ReadSource("-", bytes.NewReader(archive))
 	if err != nil || first.Origin == "" {
@@ -21,7 +21,7 @@ func Latest(ctx context.Context, runner *reach.Runner, archive []byte) ([]byte, 
 	}
 
 	var others []bundle.Member
-	entries, _ := memberlist.Entries([]byte(first.List)) // A host of an earlier version has no list.
+	entries, _ := memberlist.Entries([]byte(first.List)) // Earlier versions store no list.
 	for _, e := range entries {
 		if e.Name != first.Member.Name {
 			others = append(others, bundle.Member{Name: e.Name, HTTPAddr: e.HTTPAddr, GRPCAddr: e.GRPCAddr})

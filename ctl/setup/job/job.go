@@ -1,15 +1,15 @@
-// Package job makes one change on all hosts of a cluster.
+// Package job applies one change to all of a cluster's hosts.
 //
-// Every job has the same three steps. Open reads the files of the hosts, and refreshes the operator's directory if they have a change that
-// it lacks. One of the methods IssueKey, RevokeKey, Configure and Renew then changes the directory in memory. Deliver stores the change,
-// installs a bundle on each host that is behind, and waits until the members use it.
+// Every job has the same three steps. Open reads the hosts' files, and refreshes the cluster directory if it
+// is missing a change. IssueKey, RevokeKey, Configure or Renew then changes the directory in memory. Finally,
+// Deliver stores the change, installs a bundle on each host that is behind, and waits until the members are
+// using it.
 //
-// A job has no state of its own. The directory has what is wanted, the hosts have what was done, and each change can be made twice. So a
-// job that was interrupted is completed by running it again.
+// A job keeps no state of its own. The directory holds the desired state, the hosts hold the actual state,
+// and every change is idempotent, so an interrupted job is completed by running it again.
 //
-// The hosts still judge each bundle as they do for "tidalctl bundle install", so a mistake here cannot bring a revoked key back.
-//
-// Callers: the commands "hosts", "keys issue", "keys revoke", "config set", "certificates renew" and "rotate".
+// The hosts still check each bundle as they do for "tidalctl bundle install", so a bug here cannot bring back
+// a revoked key.
 package job
 
 import (
@@ -30,54 +30,58 @@ import (
 	"github.com/tidaldb/tidal/ctl/setup/survey"
 )
 
-// maxRefreshes bounds the rounds of Open. A refresh can lead to further members, whose hosts are read in the next round.
+// maxRefreshes limits the number of rounds in Open. A refresh can discover more members, whose hosts are read
+// in the next round.
 const maxRefreshes = 4
 
 // Options configures a job. Runner, Connect, Timeout and Note are required.
 type Options struct {
 	Runner *reach.Runner
-	// Connect returns a client of the members of a directory, with the credentials that the directory has on its disk.
+	// Connect returns a client for a directory's members that uses the directory's on-disk credentials.
 	Connect func(*setup.Dir) (survey.Cluster, error)
 	// Timeout bounds the wait for the members, which read their files every five seconds.
 	Timeout time.Duration
 
 	// DryRun keeps a refresh in memory. Deliver must not be called then.
 	DryRun bool
-	// TakeEdits names a member whose edited files become those of the directory. Any other edit stays on its host.
+	// TakeEdits is the name of a member whose local edits the directory should adopt. Any other edit stays on
+	// its host.
 	TakeEdits string
 	// Overwrite makes the bundles replace the files that were edited on a host.
 	Overwrite bool
 	// Rotating names an API key whose edits are left to its rotation.
 	Rotating string
 
-	// Note shows a remark, and Waiting the members that Deliver waits for. Waiting may be nil.
+	// Note prints a message. Waiting, which may be nil, receives the members that Deliver is waiting for.
 	Note    func(string)
 	Waiting func(members []string)
 }
 
-// Job is one run of a command. It is not safe for concurrent use. The caller holds the lock of package rotation, unless it is a dry run.
+// Job is one run of a command. It is not safe for concurrent use. Except in a dry run, the caller must hold
+// rotation.Lock.
 type Job struct {
 	Options
 	// Dir is the directory. A refresh replaces it.
 	Dir *setup.Dir
 
-	// Roster has the members of the cluster. It is empty if RosterErr says why none has responded.
+	// Roster lists the cluster's members. If none responded, it is empty and RosterErr holds the reason.
 	Roster    survey.Members
 	RosterErr error
 
-	// hosts has those that were read, by their members.
+	// hosts caches the hosts that have been read, by member.
 	hosts map[bundle.Member]*host
-	// targets are the hosts of the present members.
+	// targets lists the current members' hosts.
 	targets []*host
 	// changed is set if Dir has a change that Deliver has to store.
 	changed bool
-	// lacks says what a member does not use yet of the change of this job; empty: nothing. It may be nil.
+	// lacks, if not nil, describes the part of this job's change that a member has not loaded yet, or returns
+	// an empty string.
 	lacks func(survey.Member) string
 	// needsAll is set if a member that does not respond leaves the job unfinished.
 	needsAll bool
 }
 
-// host is what was read from the host of a member.
+// host holds the files that were read from a member's host.
 type host struct {
 	bundle.Member
 	files setup.Source
@@ -86,12 +90,12 @@ type host struct {
 	incomplete bool
 }
 
-// RefusedError says why a job cannot be done. No host was changed.
+// RefusedError reports why a job cannot be done. No host was changed.
 type RefusedError struct{ Code, Detail string }
 
 func (e *RefusedError) Error() string { return e.Detail }
 
-// The codes of a RefusedError, beside those of the packages bundle and rotation.
+// These are the RefusedError codes, in addition to the ones in packages bundle and rotation.
 const (
 	CodeKeyExists     = "key_exists"
 	CodeOperatorKey   = "operator_key"
@@ -105,8 +109,8 @@ func Look(ctx context.Context, d *setup.Dir, o Options) (*Job, error) {
 	return j, j.read(ctx)
 }
 
-// Open is Look, and then brings the directory up to date. The error is a *judge.Refusal if a member has a change that none of the
-// hosts which were read has.
+// Open is like Look, but also brings the directory up to date. It returns a *judge.Refusal if a member has a
+// change that is not on any host that could be read.
 func Open(ctx context.Context, d *setup.Dir, o Options) (*Job, error) {
 	j, err := Look(ctx, d, o)
 	if err != nil {
@@ -139,8 +143,8 @@ func Open(ctx context.Context, d *setup.Dir, o Options) (*Job, error) {
 	return j, j.takeEdits(time.Now())
 }
 
-// takeRevocations revokes the keys that the operator has deleted from the key file, as every command does that writes bundles. They are
-// stored before a refresh, which would set that file aside.
+// takeRevocations revokes the keys that the operator deleted from the key file, like every command that
+// writes bundles. The revocations are stored before a refresh, which would set that file aside.
 func (j *Job) takeRevocations() error {
 	revoked, err := j.Dir.TakeRevocations(j.Rotating)
 	if err != nil {
@@ -181,8 +185,9 @@ func (j *Job) read(ctx context.Context) error {
 	return context.Cause(ctx)
 }
 
-// members returns those whose hosts take part. A host that has left the cluster must get no new secrets, and its files do not count.
-// Only if no member responds, as after the certificates have expired, does the list of the directory have to do.
+// members returns the members whose hosts take part in the job. It uses the roster, because a host that has
+// left the cluster must neither get new secrets nor contribute files. It falls back to the directory's list
+// only if no member responds, for example after the certificates have expired.
 func (j *Job) members() (all []bundle.Member) {
 	if j.RosterErr != nil {
 		return slices.Clone(j.Dir.Members)
@@ -191,7 +196,7 @@ func (j *Job) members() (all []bundle.Member) {
 	for _, s := range j.Roster {
 		m := bundle.Member{Name: s.Name, HTTPAddr: s.HTTPAddr, GRPCAddr: s.GRPCAddr, Plain: j.Dir.Plain()}
 
-		// The directory may have the next address of a member that is gone.
+		// The directory may already have a lost member's new address.
 		if listed, ok := j.Dir.Member(s.Name); ok && s.Err != nil {
 			m = listed
 		}
@@ -200,7 +205,7 @@ func (j *Job) members() (all []bundle.Member) {
 	return all
 }
 
-// readHost reads the files of a host, and checks that the way leads to its member.
+// readHost reads h's files, and checks that they belong to the expected member.
 func (j *Job) readHost(ctx context.Context, h *host) error {
 	m := h.Member
 	archive, runErr := j.Runner.Archive(ctx, m)
@@ -238,10 +243,10 @@ func (j *Job) readHost(ctx context.Context, h *host) error {
 	return nil
 }
 
-// errEmpty is the error of a host that was reached, and is new.
+// errEmpty means that a host is reachable but has no member yet.
 var errEmpty = errors.New("no member was started on this host")
 
-// lacksSettings reports whether a tar archive is whole, and has no topology file.
+// lacksSettings reports whether archive is a complete tar archive without a topology file.
 func lacksSettings(archive []byte) bool {
 	files := tar.NewReader(bytes.NewReader(archive))
 	for {
@@ -257,11 +262,11 @@ func (j *Job) Reached() bool {
 	return slices.ContainsFunc(j.targets, func(h *host) bool { return h.err == nil })
 }
 
-// Changed reports whether the job has changed the directory, and not only found its change there.
+// Changed reports whether the job changed the directory, as opposed to finding the change already made.
 func (j *Job) Changed() bool { return j.changed }
 
-// FollowRoster gives a bundle to each member that another operator has added or moved. That makes no new edition, so no refresh has
-// done it. It must come before the change of the job.
+// FollowRoster creates a bundle for each member that another operator has added or moved. Such changes create
+// no new edition, so they do not trigger a refresh. It must be called before the job makes its own change.
 func (j *Job) FollowRoster() error {
 	differs := false
 	for _, h := range j.targets {

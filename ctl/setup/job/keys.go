@@ -18,14 +18,15 @@ import (
 )
 
 const (
-	// revokedPrefix begins the comment that a revoked key leaves in the key file. It reaches every host and operator with that file, and
-	// tells the repetition of a revocation from a mistyped name.
+	// revokedPrefix starts the tombstone comment that a revoked key leaves in the key file. The comment
+	// reaches every host and operator with that file, and distinguishes a repeated revocation from a mistyped
+	// name.
 	revokedPrefix = "# revoked: "
-	// maxRevokedComments bounds those comments. The oldest ones go.
+	// maxRevokedComments limits the number of tombstone comments. The oldest are dropped first.
 	maxRevokedComments = 100
 )
 
-// UnknownKeyError says that no host has, or is known to have had, a key of this name.
+// UnknownKeyError reports that no host has, or is known to have had, a key with this name.
 type UnknownKeyError struct {
 	Name  string
 	Known []string
@@ -35,7 +36,7 @@ func (e *UnknownKeyError) Error() string { return fmt.Sprintf("there is no API k
 
 func (j *Job) keys() credential.KeyFile { return credential.KeyFileOf(j.Dir.Written(bundle.APIKeys)) }
 
-// editKeys changes the key file of the bundles, and in the same way that of the operator.
+// editKeys applies change to both the bundles' key file and the operator's copy.
 func (j *Job) editKeys(change func(credential.KeyFile) credential.KeyFile) error {
 	j.changed = true
 	return j.Dir.Edit(bundle.APIKeys, func(text []byte) ([]byte, error) { return []byte(change(credential.KeyFileOf(text))), nil })
@@ -76,7 +77,7 @@ func (j *Job) IssueKey(name string, roles []string) error {
 	return err
 }
 
-// handOut is IssueKey for a key that exists.
+// handOut implements IssueKey for a key that already exists.
 func (j *Job) handOut(name string, roles []string, secrets map[string]string) error {
 	if has := rolesOf(j.keys(), name); !slices.Equal(has, roles) {
 		detail := fmt.Sprintf("the key %s exists with the roles %s; choose another name, or revoke that key first", name, strings.Join(has, ","))
@@ -126,7 +127,8 @@ func (j *Job) RevokeKey(name, token string, now time.Time) error {
 		return &UnknownKeyError{Name: name, Known: j.keys().Names()}
 	}
 
-	// A secret that only an edit on a host has is revoked too, so that no command takes it to the other hosts.
+	// Also revoke secrets that exist only in a host's local edit, so that no command copies them to the other
+	// hosts.
 	onlyEdited := j.revokeEdited(name)
 	if len(secrets) == 0 && !onlyEdited {
 		return nil
@@ -137,7 +139,8 @@ func (j *Job) RevokeKey(name, token string, now time.Time) error {
 	})
 }
 
-// revokeEdited records the secrets of a key that are on a host and not in the directory as revoked. It reports whether any of them is new.
+// revokeEdited marks the named key's secrets as revoked if they exist on a host but not in the directory. It
+// reports whether any revocation is new.
 func (j *Job) revokeEdited(name string) (found bool) {
 	for _, h := range j.targets {
 		if h.err != nil {
@@ -151,7 +154,7 @@ func (j *Job) revokeEdited(name string) (found bool) {
 	return found
 }
 
-// wasRevoked reports whether RevokeKey has removed the key of a name, and no key has got that name since.
+// wasRevoked reports whether RevokeKey removed the named key, and the name has not been reused since.
 func (j *Job) wasRevoked(name string) bool {
 	hasComment := strings.Contains("\n"+string(j.keys()), "\n"+revokedPrefix+name+" ")
 	return hasComment && len(j.keys().Secrets(name)) == 0
@@ -181,7 +184,7 @@ func (j *Job) DiscardKey(ctx context.Context, name string) error {
 	return err
 }
 
-// LastUse returns the time in milliseconds since a member of the roster has seen a key; nil: none has.
+// LastUse returns the number of milliseconds since any member last saw the named key, or nil if none has.
 func (j *Job) LastUse(name string) (idleMS *int64) {
 	for _, m := range j.Roster.Reporting() {
 		for _, key := range m.Setup.APIKeys {
@@ -202,7 +205,8 @@ func isNamed(key api.APIKey, name string) bool {
 	return base == name
 }
 
-// forgetRevocations removes the comment on one key, and leaves room for one more comment.
+// forgetRevocations removes the named key's tombstone comment, and trims the others to make room for a new
+// one.
 func forgetRevocations(keys credential.KeyFile, name string) credential.KeyFile {
 	excess := strings.Count("\n"+string(keys), "\n"+revokedPrefix) - maxRevokedComments + 1
 

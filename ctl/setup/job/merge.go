@@ -11,15 +11,16 @@ import (
 	"github.com/tidaldb/tidal/daemon/auth/keyfile"
 )
 
-// mergeKeys corrects the API keys of a refresh in two ways, because no person reads its warnings in time. own is the manifest of the
-// directory that is replaced.
+// mergeKeys makes two corrections to the API keys in an automatic refresh, whose warnings no operator would
+// read in time. own is the manifest of the directory being replaced.
 //
-// Where hosts have gone different ways, setup.Combine keeps only the keys that all of them have. That would end a key which one operator
-// has just issued, so such a key comes back unless the other way has revoked it.
+// First, if the hosts have diverged, setup.Combine keeps only the keys that they all have. That would drop a
+// key that one operator has just issued, so such a key is restored unless the other branch revoked it.
 //
-// And the revocations of the directory count even if no host has received them.
+// Second, the directory's own revocations apply even if no host has received them.
 func mergeKeys(truth *setup.Truth, sources []setup.Source, own bundle.Manifest) {
-	// A key that was revoked and then given back on purpose is still on the lists of earlier editions, so only the last ones count.
+	// A key that was revoked and then deliberately restored is still on earlier editions' lists, so only the
+	// heads count.
 	heads := headsOf(sources)
 	var revoked []string
 	for _, s := range heads {
@@ -38,10 +39,11 @@ func mergeKeys(truth *setup.Truth, sources []setup.Source, own bundle.Manifest) 
 		}
 	}
 
-	// This also holds for a line that was written back on a host by hand.
+	// This also removes a revoked key that was restored on a host by hand.
 	keys = without(keys, revoked)
 
-	// The last step of a rotation of the operator's own key is left to that rotation, because the hosts send that key too.
+	// If the operator's own key is being rotated, leave its revocation to the rotation, because the hosts
+	// send that key too.
 	operator := keyfile.ClientKey(truth.Files[bundle.OperatorKey])
 	if rest := without(keys, pending); rest.Has(operator) {
 		keys = rest
@@ -61,15 +63,16 @@ func headsOf(sources []setup.Source) []setup.Source {
 	})
 }
 
-// recordAllRevocations reports whether a key that one of the heads lacks is either on its list of revocations, or unknown to it. Neither
-// an edit on a host nor a version without editions keeps such a list.
+// recordAllRevocations reports whether the heads' revocation lists are complete, so that a key that a head
+// neither has nor lists must be new to it. Local edits and versions without editions do not maintain those
+// lists.
 func recordAllRevocations(heads, sources []setup.Source) bool {
 	edited := slices.ContainsFunc(sources, func(s setup.Source) bool { return slices.Contains(s.Edited(), bundle.APIKeys) })
 	unlisted := slices.ContainsFunc(heads, func(s setup.Source) bool { return s.Inferred || s.Earlier != heads[0].Earlier })
 	return !edited && !unlisted
 }
 
-// without returns a key file without the secrets and the roles that have these ids.
+// without returns keys minus the secrets and roles whose ids are in revoked.
 func without(keys credential.KeyFile, revoked []string) credential.KeyFile {
 	var permitted strings.Builder
 	affected := false
@@ -97,13 +100,14 @@ func without(keys credential.KeyFile, revoked []string) credential.KeyFile {
 	return keys.Intersect(credential.KeyFile(permitted.String()))
 }
 
-// hasAny reports whether a line of a key file grants something that has one of the ids.
+// hasAny reports whether a key file line contains a grant whose id is in ids.
 func hasAny(line string, ids []string) bool {
 	grants := credential.Parse(nil, nil, []byte(line)).Beyond(credential.Set{})
 	return slices.ContainsFunc(grants, func(g credential.Grant) bool { return slices.Contains(ids, g.ID) })
 }
 
-// withMissing appends the lines of those keys in other of which keys has neither the name nor the secret, and the missing former secrets.
+// withMissing returns keys plus each key in other whose name and secret are both new, and any missing records
+// of previous secrets.
 func withMissing(keys, other credential.KeyFile) credential.KeyFile {
 	present := keys.Names()
 	for line := range strings.Lines(string(other)) {

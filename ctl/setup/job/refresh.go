@@ -11,8 +11,8 @@ import (
 	"github.com/tidaldb/tidal/ctl/setup/rotation"
 )
 
-// nextSources returns the files from which the directory has to be refreshed; nil: it is up to date. A needless refresh would cost the
-// operator's drafts, and the bundles of a job that was interrupted.
+// nextSources returns the files to refresh the directory from, or nil if it is up to date. An unnecessary
+// refresh would discard the operator's drafts and an interrupted job's bundles.
 func (j *Job) nextSources() []setup.Source {
 	// An edit may be meant for its host alone, such as fewer keys on a non-voter, so it goes to the others only on request.
 	var unedited []setup.Source
@@ -25,7 +25,8 @@ func (j *Job) nextSources() []setup.Source {
 		return unedited
 	}
 
-	// If only a host with an edit has the last change, the directory takes both at once. Otherwise the edit is left to takeEdits.
+	// If the latest change exists only on a host with an edit, the directory adopts both at once. Otherwise
+	// takeEdits handles the edit.
 	h := j.hostToTake()
 	if h == nil || j.Dir.Lineage().Knows(h.files.Edition) {
 		return nil
@@ -38,7 +39,8 @@ func (j *Job) nextSources() []setup.Source {
 	return append([]setup.Source{edited}, others...)
 }
 
-// EditedError says that a host has a change which the directory lacks, and that its files cannot be taken without their edits.
+// EditedError reports that a host has a change that the directory lacks, but that cannot be separated from
+// the host's local edits.
 type EditedError struct {
 	Member string
 	Files  []string
@@ -48,7 +50,7 @@ func (e *EditedError) Error() string {
 	return fmt.Sprintf("%s has a change that the directory lacks, but %s was also edited on that host", e.Member, strings.Join(e.Files, " and "))
 }
 
-// checkEditedHosts refuses to go on if the last change of the cluster is only on hosts that also have an edit.
+// checkEditedHosts fails if the cluster's latest change exists only on hosts that also have local edits.
 func (j *Job) checkEditedHosts() error {
 	for _, h := range j.targets {
 		if edits := j.edits(h); len(edits) > 0 && !j.Dir.Lineage().Knows(h.files.Edition) {
@@ -58,7 +60,7 @@ func (j *Job) checkEditedHosts() error {
 	return nil
 }
 
-// refresh makes the directory again from the files of some hosts.
+// refresh rebuilds the directory from sources.
 func (j *Job) refresh(sources []setup.Source, now time.Time) error {
 	truth, err := setup.Combine(j.Dir.Name, sources, now)
 	if err != nil {
@@ -98,7 +100,7 @@ func (j *Job) refresh(sources []setup.Source, now time.Time) error {
 	return nil
 }
 
-// remarksOn returns what the operator may not expect of a refresh.
+// remarksOn returns warnings about effects of r that the operator may not expect.
 func remarksOn(r *setup.Refresh, truth *setup.Truth) (notes []string) {
 	if truth.Merged {
 		notes = append(notes, "warning: the hosts have changes that were made independently of each other; every revocation is kept, "+

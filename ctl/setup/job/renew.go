@@ -14,17 +14,18 @@ import (
 	"github.com/tidaldb/tidal/daemon/auth"
 )
 
-// dueShare is the part of its lifetime for which a certificate is due: the last third. Doctor and the alert begin in the last quarter
-// at the earliest, so they report only a renewal that has failed.
+// dueShare makes a certificate due for renewal in the last third of its lifetime. Doctor and the expiry alert
+// start no earlier than the last quarter, so they fire only if a renewal has failed.
 const dueShare = 3
 
-// Renewal is what Renew has decided.
+// Renewal is the result of Renew.
 type Renewal struct {
-	// Renewed has the members that get a new certificate.
+	// Renewed lists the members that get a new certificate.
 	Renewed []string
-	// NextDue is when the first certificate is due, once those members have theirs.
+	// NextDue is when the next certificate is due after this renewal.
 	NextDue time.Time
-	// Limited is set if a certificate is due, but a new one would end no later, because the authority ends then.
+	// Limited is set if a certificate is due, but the CA's own expiry keeps a new one from lasting any
+	// longer.
 	Limited *RefusedError
 }
 
@@ -33,15 +34,15 @@ func dueAt(notBefore, notAfter time.Time) time.Time {
 	return notAfter.Add(-notAfter.Sub(notBefore) / dueShare)
 }
 
-// Renew issues a certificate for each member whose present one is due, or has a shorter lifetime than the one that is asked for.
-// A lifetime of 0 is that of the last certificates.
+// Renew issues a certificate for each member whose current one is due or has a shorter lifetime than
+// requested. A lifetime of 0 keeps the previous lifetime.
 func (j *Job) Renew(lifetime time.Duration, now time.Time) (Renewal, error) {
 	var r Renewal
 	if j.Dir.Plain() {
 		return r, &RefusedError{rotation.CodeNotUsed, "the members do not use TLS"}
 	}
 
-	// A timer without the authority must fail today, and not on the day when a certificate is due.
+	// A scheduled run without the CA's key must fail now, rather than on the day that a certificate is due.
 	if _, err := j.Dir.Authority(); err != nil {
 		return r, err
 	}
@@ -81,7 +82,8 @@ func (j *Job) Renew(lifetime time.Duration, now time.Time) (Renewal, error) {
 	return r, nil
 }
 
-// certificateOf returns the certificate that a member has once its host has the last bundle; nil: there is none.
+// certificateOf returns the certificate that h will have once the latest bundle is installed, or nil if there
+// is none.
 func (j *Job) certificateOf(h *host) *x509.Certificate {
 	text := j.Dir.Written(setup.CertificateFile(h.Name))
 	if h.err == nil && (j.Dir.IsSpare(h.Name) || h.files.Edition == j.Dir.Lineage().Edition) {
@@ -95,7 +97,8 @@ func (j *Job) certificateOf(h *host) *x509.Certificate {
 	return chain[0]
 }
 
-// renewOne gives a member a certificate with the names of its present one, which may be nil. It returns nil if that would gain no time.
+// renewOne issues a certificate for h with the same names as present, which may be nil. It returns nil if the
+// new certificate would not expire any later.
 func (j *Job) renewOne(h *host, present *x509.Certificate, now time.Time) (*x509.Certificate, error) {
 	var names []string
 	if present != nil {
@@ -118,7 +121,8 @@ func (j *Job) renewOne(h *host, present *x509.Certificate, now time.Time) (*x509
 	return chain[0], nil
 }
 
-// showsDueCertificate also finds a member that has not taken the certificate which an earlier run has installed.
+// showsDueCertificate returns a message if m still presents a certificate that is due. This also catches a
+// member that has not loaded a certificate installed by an earlier run.
 func showsDueCertificate(m survey.Member, now time.Time) string {
 	if len(m.Setup.Chain) == 0 || m.Setup.Chain[0].ValidFrom.IsZero() {
 		return ""

@@ -14,17 +14,19 @@ import (
 	"github.com/tidaldb/tidal/daemon/config"
 )
 
-// Setting is a key such as shards.copies with its new value in YAML. An empty value gives the setting its default.
+// Setting is a key, such as shards.copies, and its new value in YAML. An empty value restores the default.
 type Setting struct{ Key, Value string }
 
-// SettingError says why the members would refuse a setting.
+// SettingError reports why the members would reject a setting.
 type SettingError struct{ Err error }
 
 func (e *SettingError) Error() string { return e.Err.Error() }
 
-// Configure changes settings. It returns a function that takes the change back, after which Deliver has to be called again;
-// nil: the directory had these values already.
-// hasCertificate says whether this tidalctl shows a client certificate.
+// Configure applies settings to the directory. hasCertificate indicates whether this tidalctl presents a
+// client certificate.
+//
+// The returned function reverts the change, after which Deliver must be called again. It is nil if the
+// directory already had these values.
 func (j *Job) Configure(settings []Setting, hasCertificate bool) (undo func(), _ error) {
 	// A restart is safe only while all members run.
 	j.needsAll = true
@@ -87,8 +89,8 @@ func checkRolling(former, next []byte, hasCertificate bool) error {
 	return nil
 }
 
-// Overridden returns a sentence for each member whose files would give a setting another value than the directory does. inFiles has
-// the settings that the members have reported, by their names.
+// Overridden returns a warning for each member on which one of settings would differ from the directory's
+// value. inFiles holds the settings that each member reported, by member name.
 func (j *Job) Overridden(settings []Setting, inFiles map[string]map[string]string) (warnings []string) {
 	for _, m := range j.Dir.Members {
 		flags := config.Flags{Name: m.Name, AdvertiseHTTP: m.HTTPAddr, AdvertiseGRPC: m.GRPCAddr}
@@ -118,18 +120,18 @@ func SettingKeys() []string {
 		return nil
 	}
 
-	// The addresses of a member are in the list of members, and a key in capitals is a variable.
+	// A member's addresses belong in the member list, and upper-case keys are environment variables.
 	return slices.DeleteFunc(slices.Sorted(maps.Keys(defaults.Settings())), func(key string) bool {
 		return key == "grpc_addr" || key == "http_addr" || key != strings.ToLower(key)
 	})
 }
 
-// IsSetting reports whether a key is that of a setting, of a block of settings, or of an entry of a setting.
+// IsSetting reports whether key refers to a setting, a block of settings, or an entry within a setting.
 func IsSetting(key string) bool {
 	return slices.ContainsFunc(SettingKeys(), Setting{Key: key}.Concerns)
 }
 
-// Concerns reports whether s changes the setting with a key, or a part of it.
+// Concerns reports whether s changes all or part of the setting key.
 func (s Setting) Concerns(key string) bool {
 	return strings.HasPrefix(key+".", s.Key+".") || strings.HasPrefix(s.Key+".", key+".")
 }

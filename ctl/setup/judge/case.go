@@ -14,41 +14,44 @@ const (
 	Update    Purpose = iota // install it on a host of its cluster
 	NewHost                  // install it on a machine that has no files of its cluster
 	Join                     // let the member that has it join the cluster
-	Write                    // write it from the operator's directory
-	AddMember                // write it for a member that is to join
-	Refresh                  // make the operator's directory from it
+	Write                    // write it from the cluster directory
+	AddMember                // write it for a new member
+	Refresh                  // rebuild the cluster directory from it
 	Inherit                  // give its API keys to a new cluster
 )
 
-// Case is all that a verdict depends on.
+// Case holds all of the inputs to Judge.
 type Case struct {
 	Purpose Purpose
 	// Overwrite is set if the operator has asked to replace whatever the host has.
 	Overwrite bool
 	Bundle    Bundle
 
-	// Host is the host that would install the bundle; nil: there is none, or it has no files of this cluster.
+	// Host is the host that would install the bundle. It is nil if there is none, or if it has no files from
+	// this cluster.
 	Host *Host
 
-	// Members are those that were asked with the credentials of the bundle, and SurveyErr is why none has reported. Both may be empty.
+	// Members is the result of surveying the cluster with the bundle's credentials, and SurveyErr is the
+	// error if no member reported. Both may be empty.
 	Members   survey.Members
 	SurveyErr error
 
-	// NewerDirectory is the path of an operator's directory which the bundle would replace, and which has bundles that were made from
-	// it; empty: there is none.
+	// NewerDirectory, if set, is the path of a cluster directory that the bundle would replace even though
+	// the directory descends from it.
 	NewerDirectory string
 }
 
-// Bundle is the files that are judged. They may also be those of a host, or of the operator's directory.
+// Bundle describes the files being judged, which may also come from a host or from the cluster directory.
 type Bundle struct {
-	// Name is the subject of a refusal, as in "this bundle".
+	// Name is what a refusal calls the files, as in "this bundle".
 	Name string
 	edition.Version
 	Credentials credential.Set
 
-	// Imported has the ids of the grants that the operator's directory has from bundles of 0.4.0, and that no member was seen with since.
+	// Imported lists the ids of grants that the cluster directory imported from 0.4.0 bundles, and that no
+	// member has reported since.
 	Imported []string
-	// Merged is set if the files combine those of hosts that differ, so that they need not equal those of any member.
+	// Merged is set if the files were merged from diverged hosts, and so need not match any one member.
 	Merged bool
 }
 
@@ -56,9 +59,9 @@ type Bundle struct {
 type Host struct {
 	Dir string
 	edition.Version
-	// Revoked has the ids of the grants that the host remembers as revoked.
+	// Revoked lists the ids of the grants that the host has recorded as revoked.
 	Revoked []string
-	// Gains are the grants that its member would accept, and does not accept now.
+	// Gains lists the grants that the host's member would newly accept.
 	Gains []credential.Grant
 }
 
@@ -68,22 +71,22 @@ type Reason int
 // The reasons.
 const (
 	Older    Reason = iota + 1 // the host has a bundle that was made from this one
-	Outdated                   // the bundle does not know a change, and could undo it
+	Outdated                   // the bundle lacks a change, and could undo it
 	Unproven                   // a new member would accept more than members that report no edition
-	Rejected                   // the members do not accept the operator's key in the bundle, or have another authority
+	Rejected                   // the members reject the bundle's operator key, or use a different CA
 )
 
-// Refusal is the verdict against a bundle.
+// Refusal explains why a bundle must not be used.
 type Refusal struct {
 	Reason Reason
 	Detail string
-	// Ahead are the members that have better files; empty: the refusal rests on no member.
+	// Ahead lists the members that have newer files. It is empty if the refusal is not based on any member.
 	Ahead survey.Members
 }
 
 func (r *Refusal) Error() string { return r.Detail }
 
-// Source returns a host from which the operator's directory can be refreshed; empty: none is better than another.
+// Source returns a host from which to refresh the cluster directory, or an empty string if any host will do.
 func (r *Refusal) Source() string {
 	if len(r.Ahead) == 0 {
 		return ""

@@ -1,7 +1,5 @@
-// Package judge decides whether a bundle is too old to be used. No other package does. It is pure, and ../DESIGN.md has the invariant
-// that it keeps.
-//
-// Callers: packages bundle and setup, and the commands "init", "bundle", "start" and "join".
+// Package judge decides whether a bundle is too stale to use, and is the only package that does. It does no
+// I/O. See ../DESIGN.md for the invariant that it maintains.
 package judge
 
 import (
@@ -16,7 +14,8 @@ func Judge(c Case) *Refusal {
 	}
 
 	for _, w := range c.witnesses() {
-		// The author of the bundle knew all that this witness has revoked, so whatever the bundle adds is meant.
+		// The bundle accounts for everything that this witness has revoked, so anything that it adds is
+		// intentional.
 		if w.relation == edition.Descends {
 			continue
 		}
@@ -35,7 +34,8 @@ func Judge(c Case) *Refusal {
 	return nil
 }
 
-// isRejected reports whether the members have refused the survey in a way that shows the credentials of the bundle to be retired.
+// isRejected reports whether the survey failed in a way that shows that the bundle's credentials have been
+// retired.
 func (c Case) isRejected() bool {
 	refusesKey := survey.RefusesKey(c.SurveyErr)
 	hasOtherAuthority := survey.HasOtherAuthority(c.SurveyErr)
@@ -45,7 +45,7 @@ func (c Case) isRejected() bool {
 		// The operator may be replacing those very credentials. The hosts judge the bundles again.
 		return false
 	case NewHost:
-		// To begin another cluster on the hosts of one that runs, each of them needs --overwrite.
+		// Starting a new cluster on a running cluster's hosts requires --overwrite on each of them.
 		return refusesKey || hasOtherAuthority && !c.Overwrite
 	case Refresh, Inherit:
 		return refusesKey || hasOtherAuthority

@@ -10,21 +10,22 @@ import (
 	"github.com/tidaldb/tidal/ctl/setup/survey"
 )
 
-// witness is a holder of the cluster's files with which the bundle is compared: a host, some members, or a directory. The zero value has
-// nothing against the bundle.
+// witness is a holder of the cluster's files that the bundle is compared with: a host, a group of members, or
+// a directory. The zero value accepts any bundle.
 type witness struct {
-	relation edition.Relation // of the bundle to the files of the witness
-	// excuses is set if the bundle may precede those files or diverge from them.
+	relation edition.Relation // how the bundle relates to the witness's files
+	// excuses is set if the bundle is allowed to precede the witness's files or diverge from them.
 	excuses bool
 
-	// behind is the refusal for those two relations.
+	// behind is the refusal to return if the bundle precedes or diverges.
 	behind *Refusal
-	// revives is the refusal for a credential that the bundle would add, and that counts as revoked; nil: there is none.
+	// revives is the refusal to return if the bundle would add a credential that counts as revoked. It is nil
+	// otherwise.
 	revives *Refusal
 }
 
-// witnesses returns those that the purpose calls for. Hosts and members with editions always count. The others stand in for editions
-// that are missing.
+// witnesses returns the witnesses that c.Purpose requires. Hosts and members with editions always count. The
+// others compensate for missing editions.
 func (c Case) witnesses() []witness {
 	all := []witness{c.host(), c.membersAhead()}
 	switch c.Purpose {
@@ -40,7 +41,7 @@ func (c Case) witnesses() []witness {
 	return all
 }
 
-// host is the host that would install the bundle.
+// host returns the witness for the host that would install the bundle.
 func (c Case) host() witness {
 	h := c.Host
 	if h == nil {
@@ -51,14 +52,14 @@ func (c Case) host() witness {
 	unaware := c.Bundle.Name + " is not based on the current files in " + h.Dir
 	w.behind = outdated(unaware + ", so it could undo a change")
 
-	// With such a bundle the host would lose its edition, and so its protection against the next one.
+	// A 0.4.0 bundle would erase the host's edition, and with it the protection against later stale bundles.
 	if c.Bundle.Inferred && !h.Inferred {
 		w.excuses = false
 		w.behind = outdated("tidalctl 0.4.0 or earlier wrote " + c.Bundle.Name + ", and it does more than renew the certificate with all its names, " +
 			"so it could undo a change in " + h.Dir + "; upgrade tidalctl where you write bundles")
 	}
 
-	// "start" goes on with the installed files after this refusal, which --overwrite has not asked for.
+	// After this refusal, "start" continues with the installed files, which would be wrong with --overwrite.
 	if w.relation == edition.Precedes && !c.Overwrite {
 		w.behind = &Refusal{Reason: Older, Detail: h.Dir + " has a newer bundle than this one"}
 	}
@@ -68,13 +69,14 @@ func (c Case) host() witness {
 	switch {
 	case len(remembered) > 0:
 		w.revives = outdated(c.Bundle.Name + " would bring back " + remembered[0].What + ", which was revoked in " + h.Dir)
-	case isAhead && len(h.Gains) > 0: // The list of the host lacks what 0.4.0 has revoked.
+	case isAhead && len(h.Gains) > 0: // The host's list lacks revocations made by 0.4.0.
 		w.revives = outdated(unaware + ", and would add credentials that may have been revoked: " + credential.Describe(h.Gains))
 	}
 	return w
 }
 
-// membersAhead are the members with an edition that the bundle does not know. Whatever they lack counts as revoked.
+// membersAhead returns the witness for members whose edition is not in the bundle's lineage. Any credential
+// that they lack counts as revoked.
 func (c Case) membersAhead() witness {
 	ahead := c.Members.Ahead(c.Bundle.Lineage)
 	if len(ahead) == 0 {
@@ -87,7 +89,8 @@ func (c Case) membersAhead() witness {
 		detail += ", and would " + changes.String()
 	}
 
-	// A member gets no bundles until it has joined, and a bundle of 0.4.0 knows no edition, so neither can be expected to be current.
+	// A member gets no new bundles until it has joined, and a 0.4.0 bundle has no lineage, so neither can be
+	// expected to be current.
 	w := witness{relation: edition.Diverges, excuses: c.Purpose == Join || c.Bundle.Inferred, behind: outdated(detail, ahead...)}
 	if added := additions(changes); len(added) > 0 {
 		detail = fmt.Sprintf("%s is outdated: it still has %s, which %s no longer accept", c.Bundle.Name, added[0].What, strings.Join(added[0].Members, ", "))
@@ -96,8 +99,9 @@ func (c Case) membersAhead() witness {
 	return w
 }
 
-// membersWithoutEdition are the members whose edition cannot be compared with the bundle. For a new member, whatever they lack counts as
-// revoked, because its host has no files that could tell.
+// membersWithoutEdition returns the witness for members whose edition cannot be compared with the bundle. For
+// a new member, any credential that they lack counts as revoked, because its own host has no history to
+// check.
 func (c Case) membersWithoutEdition() witness {
 	members := c.Members.Where(func(m survey.Member) bool { return m.Edition == "" || c.Bundle.Inferred })
 	added := additions(members.Compare(c.Bundle.Credentials))
@@ -110,7 +114,8 @@ func (c Case) membersWithoutEdition() witness {
 	return witness{relation: edition.Possible, revives: &Refusal{Reason: Unproven, Detail: detail}}
 }
 
-// membersAgainstImport are all members. A credential from bundles of 0.4.0 that none of them accepts counts as revoked.
+// membersAgainstImport returns a witness for all members. A credential imported from 0.4.0 bundles counts as
+// revoked if none of them accepts it.
 func (c Case) membersAgainstImport() witness {
 	members := c.Members.Reporting()
 	unaccepted := additions(members.Compare(c.Bundle.Credentials)).Where(func(added credential.Change) bool {
@@ -124,7 +129,8 @@ func (c Case) membersAgainstImport() witness {
 	return witness{relation: edition.Possible, revives: outdated(detail, members...)}
 }
 
-// membersAgainstCopy are all members, if none has an edition. The copy of a host's files must then have the credentials of one of them.
+// membersAgainstCopy returns a witness for all members if none has an edition. A copy of a host's files must
+// then match at least one member's credentials.
 func (c Case) membersAgainstCopy() witness {
 	differing := c.Members.Where(func(m survey.Member) bool {
 		return m.Edition == "" && len(c.Bundle.Credentials.Compare(m.Setup)) > 0
@@ -138,7 +144,8 @@ func (c Case) membersAgainstCopy() witness {
 	return witness{relation: edition.Diverges, behind: outdated(detail)}
 }
 
-// newerDirectory is the directory that a refresh would replace. It counts only if no member can say whether its bundles were installed.
+// newerDirectory returns the witness for the directory that a refresh would replace. It counts only if no
+// member can confirm whether that directory's bundles were installed.
 func (c Case) newerDirectory() witness {
 	if c.NewerDirectory == "" || len(c.Members.Reporting()) > 0 {
 		return witness{}

@@ -1,7 +1,5 @@
-// Package memberlist reads and changes the list "members" in the text of a topology file. The rest of the text stays as its author wrote
-// it, and so do the comments and the further keys of each entry. The package is pure.
-//
-// Callers: package setup keeps the list current, and package bundle gives it to the members of a new cluster.
+// Package memberlist reads and edits the "members" list in a topology file. It preserves the rest of the
+// text, as well as each entry's comments and extra keys. It does no I/O.
 package memberlist
 
 import (
@@ -26,7 +24,7 @@ type Entry struct {
 	NonVoter bool   `yaml:"non_voter"`
 }
 
-// Entries returns the list of a topology file.
+// Entries returns the member list in the topology file text.
 func Entries(text []byte) ([]Entry, error) {
 	var doc struct {
 		Members []Entry `yaml:"members"`
@@ -35,9 +33,9 @@ func Entries(text []byte) ([]Entry, error) {
 	return doc.Members, err
 }
 
-// Find returns the entry with a name, or false if the text has none or is not YAML.
+// Find returns the named entry. It returns false if there is none, or if text is not valid YAML.
 func Find(text []byte, name string) (Entry, bool) {
-	entries, _ := Entries(text) // The result says so.
+	entries, _ := Entries(text) // Invalid YAML has no entries.
 	i := slices.IndexFunc(entries, func(e Entry) bool { return e.Name == name })
 	if i < 0 {
 		return Entry{}, false
@@ -45,7 +43,7 @@ func Find(text []byte, name string) (Entry, bool) {
 	return entries[i], true
 }
 
-// Set gives the entry with the name of e the values of e, or appends e.
+// Set updates the entry named e.Name, or appends e if there is none.
 func Set(text []byte, e Entry) ([]byte, error) {
 	former, listed := Find(text, e.Name)
 	if former == e {
@@ -77,7 +75,7 @@ func Set(text []byte, e Entry) ([]byte, error) {
 	})
 }
 
-// Remove takes members out of the list. It ignores those that are not in it.
+// Remove removes the named members from the list, ignoring any that are not in it.
 func Remove(text []byte, names ...string) ([]byte, error) {
 	listed := func(name string) bool {
 		_, found := Find(text, name)
@@ -92,7 +90,7 @@ func Remove(text []byte, names ...string) ([]byte, error) {
 	})
 }
 
-// Cut returns a topology file that has only the list of text.
+// Cut returns a topology file that contains only text's member list.
 func Cut(text []byte) ([]byte, error) {
 	top, err := parse(text)
 	if err != nil {
@@ -101,7 +99,8 @@ func Cut(text []byte) ([]byte, error) {
 	return encodeList(listOf(top))
 }
 
-// Paste gives text the list of the topology file from. If it has the same entries already, it stays as it is.
+// Paste replaces text's member list with the one in from. It returns text unchanged if the entries already
+// match.
 func Paste(text, from []byte) ([]byte, error) {
 	source, err := parse(from)
 	if err != nil {
@@ -113,8 +112,8 @@ func Paste(text, from []byte) ([]byte, error) {
 	return edit(text, func(list *yaml.Node) { *list = *listOf(source) })
 }
 
-// Rest returns the values of all settings but the list, in a form that comments and layout do not change. For a text that is not YAML,
-// it returns the text.
+// Rest returns all settings except the member list, in a canonical form that ignores comments and formatting.
+// Invalid YAML is returned as is.
 func Rest(text []byte) []byte {
 	all := values(text)
 	if all == nil {
@@ -129,7 +128,7 @@ func Rest(text []byte) []byte {
 	return canonical
 }
 
-// values returns nil for a text that is empty, or is not YAML.
+// values decodes text, and returns nil if it is empty or not valid YAML.
 func values(text []byte) (all map[string]any) {
 	if yaml.Unmarshal(text, &all) != nil {
 		return nil
@@ -137,8 +136,8 @@ func values(text []byte) (all map[string]any) {
 	return all
 }
 
-// edit lets change work on the list, and writes only the lines of the list again. If that does not give the wanted values, as for a
-// file in the form of JSON, it encodes the whole file.
+// edit applies change to the list and rewrites only the list's lines. If that does not yield the expected
+// values, as in a JSON-style file, it re-encodes the whole file.
 func edit(text []byte, change func(list *yaml.Node)) ([]byte, error) {
 	windows := bytes.Contains(text, []byte("\r\n"))
 	text = keyfile.Text(text)
@@ -195,7 +194,7 @@ func span(top *yaml.Node, lines []string) (first, end int) {
 	return first, end
 }
 
-// parse returns the mapping at the top of a file.
+// parse returns the top-level mapping in text.
 func parse(text []byte) (*yaml.Node, error) {
 	var doc yaml.Node
 	if err := yaml.Unmarshal(text, &doc); err != nil {

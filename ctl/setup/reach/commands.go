@@ -7,9 +7,11 @@ import (
 	"github.com/tidaldb/tidal/ctl/setup/bundle"
 )
 
-// This file has all commands that run on the hosts. They are released ones, so a host may have an earlier tidalctl.
+// This file contains all the commands that run on the hosts. They use only released features, so a host may
+// run an earlier tidalctl.
 
-// Archive returns a tar archive of the member's files. If tar fails for one file, such as a broken link, the result has the others.
+// Archive returns a tar archive of m's files. If tar fails on one file, such as a broken link, the archive
+// still contains the others.
 func (r *Runner) Archive(ctx context.Context, m bundle.Member) ([]byte, error) {
 	result, err := r.Run(ctx, m, nil, "tar", "-chf", "-", "-C", r.Ways.To(m.Name).Dir, ".")
 	return result.Stdout, err
@@ -38,7 +40,7 @@ func (r *Runner) Restart(ctx context.Context, m bundle.Member) error {
 	return err
 }
 
-// RestartLine returns the command of Restart, for a person to read.
+// RestartLine returns the command line that Restart runs, for display.
 func (r *Runner) RestartLine(m bundle.Member) string {
 	via := strings.NewReplacer("{name}", m.Name, "{host}", m.Host()).Replace(r.Ways.To(m.Name).Via)
 	return via + " " + strings.Join(r.restartCommand(m), " ")

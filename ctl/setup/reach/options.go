@@ -6,13 +6,14 @@ import (
 	"strings"
 )
 
-// is reports whether a word names a program.
+// is reports whether word invokes program.
 func is(word, program string) bool {
 	return strings.TrimSuffix(filepath.Base(word), ".exe") == program
 }
 
-// withSSHOptions makes ssh give up on a dead host, and pass archives unchanged. Unless a person attends, ssh must not ask a question
-// either. An option that the operator has given stays. Other programs than ssh get no options.
+// withSSHOptions adds options that make ssh time out on a dead host and pass binary data unchanged. Unless
+// attended is set, they also disable prompts. The operator's own options are kept, and commands other than
+// ssh are left unchanged.
 func withSSHOptions(words []string, attended bool) []string {
 	if !is(words[0], "ssh") {
 		return words
@@ -46,10 +47,10 @@ func withSudoOptions(words []string, hasPassword bool) []string {
 	switch {
 	case at < 0:
 	case hasPassword:
-		// With a cached login, sudo would leave the line to the command. -k ignores the cache.
+		// With cached credentials, sudo would pass the password line on to the command. -k ignores the cache.
 		added = []string{"-S", "-k", "--prompt="}
 	case at == 0:
-		// Only on this machine does sudo have a terminal on which it could ask.
+		// Only a local sudo has a terminal to prompt on.
 		added = []string{"-n"}
 	}
 	return slices.Concat(words[:at+1], added, words[at+1:])

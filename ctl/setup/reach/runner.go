@@ -15,15 +15,15 @@ import (
 )
 
 const (
-	// maxOutputBytes bounds what is kept of each stream of a command.
+	// maxOutputBytes limits how much of a command's stdout or stderr is kept.
 	maxOutputBytes = 80 << 20
-	// maxQuotedLines bounds the output that an error repeats.
+	// maxQuotedLines limits how many lines of output an error includes.
 	maxQuotedLines = 4
-	// passwordAttempts is how often the operator is asked for the password of one host.
+	// passwordAttempts is how many times the operator is prompted for one host's password.
 	passwordAttempts = 2
 )
 
-// Result is what a command has left.
+// Result holds a command's output and exit code.
 type Result struct {
 	Stdout []byte
 	Stderr string
@@ -35,17 +35,18 @@ type Runner struct {
 	Ways Ways
 	// Timeout bounds each command.
 	Timeout time.Duration
-	// AskPassword asks the operator for the password of sudo on a host. nil: there is no terminal, so ssh may not ask either.
+	// AskPassword prompts the operator for the sudo password on m's host. It is nil if there is no terminal,
+	// in which case ssh may not prompt either.
 	AskPassword func(ctx context.Context, m bundle.Member) (string, error)
 
 	mu sync.Mutex
-	// passwords has those that sudo has accepted, by member. They are only in memory.
+	// passwords caches the passwords that sudo accepted, by member. They are kept only in memory.
 	passwords map[string]string
 	// lastPassword is tried on the next host before the operator is asked again.
 	lastPassword string
 }
 
-// Error is the failure of a command for a host.
+// Error reports that a command failed on a host.
 type Error struct {
 	// Unreached is set if the command was not run as root on the host, or if that is unknown.
 	Unreached bool
@@ -54,14 +55,15 @@ type Error struct {
 
 func (e *Error) Error() string { return e.Detail }
 
-// IsUnreached reports whether err says that a host was not reached.
+// IsUnreached reports whether err means that a host could not be reached.
 func IsUnreached(err error) bool {
 	failed, ok := errors.AsType[*Error](err)
 	return ok && failed.Unreached
 }
 
-// Each calls do for all members, with their index. While a person attends, it takes one after the other, so that the questions of ssh
-// and sudo do not mix. Otherwise a dead host does not delay the others.
+// Each calls do with each member and its index. In an interactive session the calls are sequential, so that
+// ssh and sudo prompts do not interleave. Otherwise they are concurrent, so that a dead host does not delay
+// the others.
 func (r *Runner) Each(members []bundle.Member, do func(int, bundle.Member)) {
 	var running sync.WaitGroup
 	for i, m := range members {
@@ -74,8 +76,8 @@ func (r *Runner) Each(members []bundle.Member, do func(int, bundle.Member)) {
 	running.Wait()
 }
 
-// Run runs a command on the host of a member. Its words must need no quotes in a shell. The error is an *Error, unless ctx has ended.
-// The result is also valid after a command that has failed.
+// Run runs command on m's host. The arguments must not need shell quoting. Any error is an *Error, unless ctx
+// is done. The Result is valid even if the command failed.
 func (r *Runner) Run(ctx context.Context, m bundle.Member, stdin []byte, command ...string) (Result, error) {
 	via, err := r.Ways.To(m.Name).Words(m)
 	if err != nil {
@@ -91,7 +93,8 @@ func (r *Runner) Run(ctx context.Context, m bundle.Member, stdin []byte, command
 		return result, errorOf(result, err)
 	}
 
-	// The words of sudo depend on the locale. If it runs another command, what it has lacked is no password.
+	// sudo's messages are localized, so probe instead of parsing them. If it can run another command, a
+	// missing password was not the problem.
 	probe, err := r.attempt(ctx, via, "", nil, []string{"true"})
 	if err != nil || probe.Exit == 0 {
 		return result, errorOf(result, err)
@@ -110,8 +113,8 @@ func isOfSudo(via []string, result Result) bool {
 	return sudoAt(via) >= 0 && result.Exit == 1 && strings.Contains("\n"+result.Stderr, "\nsudo")
 }
 
-// authenticate returns a password that sudo accepts on a host. It tries each with a command that has no input, because sudo would
-// take the lines after a wrong password for further attempts.
+// authenticate returns a password that sudo accepts on m's host. It tests each candidate with a command that
+// has no input, because after a wrong password sudo would treat the following lines as further attempts.
 func (r *Runner) authenticate(ctx context.Context, m bundle.Member, via []string, refusal Result) (string, error) {
 	if r.AskPassword == nil {
 		return "", &Error{Unreached: true, Detail: lastLines(refusal.Stderr) + "; if sudo needs a password, run the command on a terminal, " +
@@ -151,7 +154,7 @@ func (r *Runner) authenticate(ctx context.Context, m bundle.Member, via []string
 	return password, nil
 }
 
-// attempt runs a command once. The error is for one that has no exit code.
+// attempt runs command once. It returns an error only if the command produced no exit code.
 func (r *Runner) attempt(ctx context.Context, via []string, password string, stdin []byte, command []string) (Result, error) {
 	words := withSSHOptions(withSudoOptions(via, password != ""), r.AskPassword != nil)
 	if password != "" {
@@ -174,7 +177,7 @@ func (r *Runner) attempt(ctx context.Context, via []string, password string, std
 	return result, nil
 }
 
-// errorOf returns err, or else the error of an exit code other than 0.
+// errorOf returns err if it is not nil, and otherwise converts a non-zero exit code to an error.
 func errorOf(result Result, err error) error {
 	if err != nil || result.Exit == 0 {
 		return err
@@ -185,13 +188,14 @@ func errorOf(result Result, err error) error {
 		detail = fmt.Sprintf("the command exited with %d", result.Exit)
 	}
 
-	// From 126 on, a code is that of a shell that could not run the command, of a signal, or of ssh itself.
+	// Exit codes of 126 and above come from a shell that could not run the command, from a signal, or from
+	// ssh itself.
 	notRun := result.Exit >= 126 || result.Exit < 0
 	return &Error{Unreached: notRun, Detail: detail}
 }
 
-// lastLines returns the reason in the output of a command as one line. The advice of tidalctl is left out, because it is for a person
-// on that host.
+// lastLines condenses a failed command's output into a one-line reason. It drops tidalctl's advice, which is
+// meant for someone logged in to that host.
 func lastLines(output string) string {
 	output, _, _ = strings.Cut(output, "\n  state ")
 	var lines []string
@@ -204,7 +208,7 @@ func lastLines(output string) string {
 	return strings.Join(lines[max(len(lines)-maxQuotedLines, 0):], "; ")
 }
 
-// execute runs a program on this machine. The error is only for one that was not started.
+// execute runs a program locally. It returns an error only if the program could not be started.
 func execute(ctx context.Context, words []string, stdin []byte) (Result, error) {
 	var stdout, stderr boundedBuffer
 	cmd := exec.CommandContext(ctx, words[0], words[1:]...)
@@ -212,7 +216,7 @@ func execute(ctx context.Context, words []string, stdin []byte) (Result, error) 
 	cmd.Stdout = &stdout
 	cmd.Stderr = &stderr
 
-	// A master connection of ssh stays in the background, and may keep the streams open.
+	// An ssh ControlMaster process stays in the background, and may keep the streams open.
 	cmd.WaitDelay = time.Second
 
 	err := cmd.Run()

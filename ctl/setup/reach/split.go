@@ -7,8 +7,9 @@ import (
 	"unicode"
 )
 
-// split returns the words of a command. Single and double quotes keep spaces within a word. A backslash is an ordinary character, as
-// in a path on Windows. The text of an error continues a sentence that begins with the command.
+// split splits command into words. Single and double quotes protect spaces. A backslash is an ordinary
+// character, so that Windows paths work. Error messages are worded to follow the command, as in "has an
+// unterminated quote".
 func split(command string) ([]string, error) {
 	var words []string
 	var word strings.Builder

@@ -1,9 +1,8 @@
-// Package reach runs commands as root on the hosts of a cluster.
+// Package reach runs commands as root on a cluster's hosts, usually over SSH.
 //
-// The operator names one command, such as "ssh {host} sudo", to which the words of a remote command are appended. No shell runs on this
-// machine. A shell may run on the host, so every appended word is plain, and files travel on stdin and stdout.
-//
-// Callers: package job, and the commands that reach the hosts.
+// The operator configures a command prefix, such as "ssh {host} sudo", to which the remote command is
+// appended. No shell runs locally, but one may run on the host, so the appended words never need quoting, and
+// files are passed on stdin and stdout.
 package reach
 
 import (
@@ -21,9 +20,10 @@ import (
 )
 
 const (
-	// File has the Ways in the operator's directory. It is in no bundle, because each operator has a login of their own.
+	// File stores the Ways in the cluster directory. It is not included in bundles, because each operator has
+	// their own login.
 	File = "hosts.json"
-	// DefaultVia is the command for a host about which the operator has said nothing.
+	// DefaultVia is the default command prefix.
 	DefaultVia = "ssh {host} sudo"
 
 	// fileVersion is the newest version of File that this program reads.
@@ -33,23 +33,24 @@ const (
 // plainPath matches an absolute path that a remote shell leaves as it is.
 var plainPath = regexp.MustCompile(`^/[\w./+-]*$`)
 
-// Way says how a host is reached. An empty field has its default.
+// Way holds the connection settings for a host. Empty fields use their defaults.
 type Way struct {
-	// Via runs the command that is appended to it, on the host. In it, {name} is the member and {host} its host.
+	// Via is a command prefix that runs its arguments on the host. {name} is replaced with the member's name,
+	// and {host} with its host.
 	Via string `json:"via,omitempty"`
 	// Dir is the directory of the member's files on the host.
 	Dir string `json:"dir,omitempty"`
 }
 
-// Ways has the way to all hosts, and the exceptions.
+// Ways holds the connection settings for all hosts, and any per-member overrides.
 type Ways struct {
 	Version int `json:"version"`
 	Way
-	// Members has the exceptions, by the names of the members.
+	// Members holds the overrides, by member name.
 	Members map[string]Way `json:"members,omitempty"`
 }
 
-// Load reads the ways of a directory. Without the file, all hosts are reached in the default way.
+// Load reads d's connection settings. If File does not exist, it returns the defaults.
 func Load(d *setup.Dir) (Ways, error) {
 	var w Ways
 	text, err := d.Read(File)
@@ -74,8 +75,8 @@ func Load(d *setup.Dir) (Ways, error) {
 	return w, err
 }
 
-// Update stores the ways that change returns, and returns them too. Commands that do so at once take turns, so change must Load
-// the ways itself.
+// Update saves and returns the result of change. Concurrent updates are serialized, so change must call Load
+// itself to see the latest settings.
 func Update(d *setup.Dir, change func() (Ways, error)) (w Ways, err error) {
 	err = filelock.Edit(d.File(File), func() error {
 		w, err = change()
@@ -87,7 +88,7 @@ func Update(d *setup.Dir, change func() (Ways, error)) (w Ways, err error) {
 	return w, err
 }
 
-// Save stores the ways in a directory, whichever ways it had.
+// Save stores w in d, replacing any existing connection settings.
 func (w Ways) Save(d *setup.Dir) error {
 	w.Version = fileVersion
 	text, err := json.MarshalIndent(w, "", "  ")
@@ -97,13 +98,13 @@ func (w Ways) Save(d *setup.Dir) error {
 	return d.Write(File, append(text, '\n'))
 }
 
-// To returns the way to the host of a member, with the defaults filled in.
+// To returns the connection settings for member's host, with defaults filled in.
 func (w Ways) To(member string) Way {
 	own := w.Members[member]
 	return Way{Via: cmp.Or(own.Via, w.Via, DefaultVia), Dir: cmp.Or(own.Dir, w.Dir, bundle.SystemDir)}
 }
 
-// Check returns an error if the way cannot be used.
+// Check returns an error if w is invalid.
 func (w Way) Check() error {
 	if w.Dir != "" && !plainPath.MatchString(w.Dir) {
 		return fmt.Errorf("the directory on the host is %q; expected an absolute path of letters, digits and the characters . _ + -", w.Dir)
@@ -128,9 +129,11 @@ func (w Way) NamesHost() bool {
 	return strings.Contains(w.Via, "{host}") || strings.Contains(w.Via, "{name}")
 }
 
-// Words returns the command for one member. The names are filled in after the command was split, so each stays within its word.
+// Words returns the command prefix for m. Placeholders are replaced after splitting, so a value cannot add
+// arguments.
 func (w Way) Words(m bundle.Member) ([]string, error) {
-	// A name may come from a member or from the files of a host, and must be neither an option of ssh nor syntax of a remote shell.
+	// A name may come from a member or a host's files, so it must not be able to inject ssh options or shell
+	// syntax.
 	if err := m.Check(); err != nil {
 		return nil, err
 	}
@@ -146,7 +149,7 @@ func (w Way) Words(m bundle.Member) ([]string, error) {
 	return words, nil
 }
 
-// Tidalctl returns the remote command that runs a command of tidalctl for the member in the directory of the way.
+// Tidalctl returns the remote command that runs tidalctl with args for the member in w.Dir.
 func (w Way) Tidalctl(args ...string) []string {
 	command := append([]string{"tidalctl"}, args...)
 	if w.Dir != bundle.SystemDir {

@@ -8,7 +8,7 @@ import (
 	"github.com/tidaldb/tidal/ctl/setup/survey"
 )
 
-// CheckAbandon returns a *RefusedError unless the rotation can go back.
+// CheckAbandon returns a *RefusedError unless the rotation can be rolled back.
 func (r *Rotation) CheckAbandon() error {
 	switch {
 	case !r.begun:
@@ -30,8 +30,8 @@ func (r *Rotation) needsWayBack() bool {
 	return r.state.Step > 0 || len(r.members.Where(usesNew)) > 0
 }
 
-// turnBack makes the rotation one from the new credential to the old one, which has come as far as both being accepted. The caller must
-// have called CheckAbandon.
+// turnBack reverses the rotation, so that it runs from the new credential to the old one, starting from the
+// point at which both are accepted. The caller must have called CheckAbandon.
 func (r *Rotation) turnBack(ctx context.Context, o Options, now time.Time) error {
 	if r.state.Abandoned {
 		return nil

@@ -18,7 +18,8 @@ import (
 	"github.com/tidaldb/tidal/daemon/auth/former"
 )
 
-// KeyFile returns the name of the file of the directory that gets the new secret of an API key, once all members accept it.
+// KeyFile returns the file in the cluster directory that receives the named API key's new secret once all
+// members accept it.
 func KeyFile(name string) string { return path.Join(setup.KeysDir, name+".key") }
 
 func apiKeyProcedure(name string) procedure {
@@ -39,7 +40,8 @@ func apiKeyProcedure(name string) procedure {
 	}
 }
 
-// prepareAPIKey takes up a rotation that the lines of the key show, which another copy of the directory has begun, or an operator by hand.
+// prepareAPIKey prepares an API key rotation. If the key file shows one in progress, started by hand or from
+// another copy of the directory, it resumes that one.
 func prepareAPIKey(r *Rotation, now time.Time) error {
 	name := r.state.Key
 	draft, err := r.dir.Draft(bundle.APIKeys)
@@ -72,7 +74,7 @@ func prepareAPIKey(r *Rotation, now time.Time) error {
 		return nil
 	}
 
-	// Nobody knows how old the second secret is.
+	// The second secret's age is unknown.
 	r.begun = true
 	r.state.Written = r.state.Step == 0
 	r.state.Forgotten = true
@@ -84,8 +86,9 @@ func acceptBothKeys(r *Rotation, _ time.Time) error {
 	return r.writeSecrets(map[string]string{"": string(r.state.Old), auth.NextSuffix: string(r.state.New)})
 }
 
-// handOutKey changes the bundles only for the operator's key, which tidalctl on the hosts sends too. The suffixes then change with
-// it, so that the report of a member shows whether its host has that bundle.
+// handOutKey writes the new secret to its KeyFile. It changes the bundles only for the operator's key, which
+// tidalctl also sends on the hosts. In that case the suffixes change too, so that a member's report shows
+// whether its host has the new bundle.
 func handOutKey(r *Rotation, _ time.Time) error {
 	line := []byte(string(r.state.New) + "\n")
 	r.dir.PutOwn(KeyFile(r.state.Key), line)
@@ -115,9 +118,10 @@ func revokeOldKey(r *Rotation, now time.Time) error {
 	return r.keepFormerSecret(now)
 }
 
-// keepFormerSecret lets every member, also one that restarts or joins, recognize the writes that clients have sent with the revoked secret.
+// keepFormerSecret records the revoked secret, so that every member, even one that restarts or joins later,
+// can recognize retries of writes that were sent with it.
 func (r *Rotation) keepFormerSecret(now time.Time) error {
-	// Sealing is random, and the operator's file must get the same line as the bundles.
+	// Seal only once: sealing is randomized, and the operator's file must get the same line as the bundles.
 	replaced := former.Seal(string(r.state.Old), string(r.state.New), now)
 	return r.dir.Edit(bundle.APIKeys, func(text []byte) ([]byte, error) {
 		return []byte(credential.KeyFileOf(text).WithFormer(replaced, string(r.state.New), now)), nil
@@ -131,7 +135,7 @@ func (r *Rotation) writeSecrets(bySuffix map[string]string) error {
 		return err
 	}
 
-	// An operator who has begun to delete a secret of the key, or to replace it, must not get it back.
+	// If the operator has started deleting or replacing one of the key's secrets, do not bring it back.
 	written := setOf(slices.Collect(maps.Values(r.keyFile().Secrets(r.state.Key))))
 	drafted := setOf(slices.Collect(maps.Values(credential.KeyFileOf(draft).Secrets(r.state.Key))))
 	repeated := slices.Equal(drafted, setOf(slices.Collect(maps.Values(bySuffix)))) // The last attempt was interrupted.
@@ -169,7 +173,8 @@ func (r *Rotation) keyFile() credential.KeyFile {
 	return credential.KeyFileOf(r.dir.Written(bundle.APIKeys))
 }
 
-// checkRevocation has the caller confirm the last step of an API key if a client has just used the secret that it revokes.
+// checkRevocation asks the caller to confirm the last step of an API key rotation if a client recently used
+// the secret being revoked.
 func (r *Rotation) checkRevocation(ctx context.Context, o Options) error {
 	if r.state.Kind != APIKey {
 		return nil
@@ -191,8 +196,8 @@ func (r *Rotation) checkRevocation(ctx context.Context, o Options) error {
 	return nil
 }
 
-// InUse returns the revocation that ends the rotation of an API key, or its abandonment, if the members of CheckStart have recently seen
-// that secret. Otherwise it returns nothing.
+// InUse returns the revocation that would complete an API key rotation, or roll it back if abandon is set,
+// provided that the members surveyed by CheckStart recently saw that secret. Otherwise it returns nothing.
 func (r *Rotation) InUse(abandon bool) survey.Changes {
 	switch {
 	case r.state.Kind != APIKey, r.void:
@@ -216,7 +221,8 @@ func (r *Rotation) usesOf(secret []byte, members survey.Members) (used survey.Ch
 				continue
 			}
 
-			// This tidalctl has itself sent the operator's key, until the last step gave it the other secret.
+			// Ignore our own use: this tidalctl was sending the operator's key until the previous step
+			// switched secrets.
 			const latency = time.Second
 			idle := time.Duration(*key.IdleMS) * time.Millisecond
 			own := r.isOperatorKey() && idle+latency > time.Since(r.state.Moved)

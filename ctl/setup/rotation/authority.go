@@ -67,13 +67,13 @@ func prepareAuthority(r *Rotation, now time.Time) error {
 	return err
 }
 
-// warnOfLastingTrust says if the new authority would go on to accept what the old one signs. To renew an authority that is about to expire,
-// that is as it should be, so it is no refusal.
+// warnOfLastingTrust warns if certificates signed by the old CA would remain valid under the new one. This is
+// not an error, because it is expected when renewing a CA that is about to expire.
 func (r *Rotation) warnOfLastingTrust() {
 	old, _ := credential.ParseCertificates(r.state.Old) // The state was written from certificates.
 	next, _ := credential.ParseCertificates(r.state.New)
 
-	// The authorities between an intermediate one and its root are in the file for clients.
+	// The CAs between an intermediate and its root are in the clients' CA file.
 	text, _ := r.dir.Read(setup.ClientTrust)
 	above, _ := credential.ParseCertificates(text)
 	options := x509.VerifyOptions{Roots: x509.NewCertPool(), Intermediates: x509.NewCertPool(), KeyUsages: []x509.ExtKeyUsage{x509.ExtKeyUsageAny}}
@@ -138,7 +138,7 @@ func switchAuthority(r *Rotation, now time.Time) error {
 	return r.issueUnder("", now)
 }
 
-// issueUnder gives every member a certificate under the authorities that remain at the end.
+// issueUnder gives every member a certificate from the CAs that remain after the rotation.
 func (r *Rotation) issueUnder(certs string, now time.Time) error {
 	if err := issueCertificates(r, certs, now); err != nil {
 		return err
@@ -146,8 +146,8 @@ func (r *Rotation) issueUnder(certs string, now time.Time) error {
 	return r.dir.CheckCertificates(r.state.New, now)
 }
 
-// rememberAuthority keeps the old authority and its certificates in the state before they are replaced, so that the rotation can still
-// be abandoned.
+// rememberAuthority saves the old CA and its certificates in the state before they are replaced, so that the
+// rotation can still be rolled back.
 func (r *Rotation) rememberAuthority() error {
 	if r.state.Former == nil && r.signsUnder(r.state.Old) {
 		r.state.Former = r.dir.StoredAuthority()
@@ -158,7 +158,8 @@ func (r *Rotation) rememberAuthority() error {
 	return r.save()
 }
 
-// formerCertificates returns the certificates under some authorities that the state or the directory has, by the names of their members.
+// formerCertificates returns, by member name, the certificates in the state or the directory that chain to
+// authorities.
 func (r *Rotation) formerCertificates(authorities []byte) map[string][]byte {
 	all := map[string][]byte{}
 	for _, m := range r.dir.Members {
@@ -171,7 +172,7 @@ func (r *Rotation) formerCertificates(authorities []byte) map[string][]byte {
 	return all
 }
 
-// signsUnder reports whether the authority of the directory is one of some, in PEM format.
+// signsUnder reports whether the directory's signing CA is among the PEM-encoded authorities.
 func (r *Rotation) signsUnder(authorities []byte) bool {
 	stored := r.dir.StoredAuthority()
 	if stored == nil {
@@ -180,7 +181,7 @@ func (r *Rotation) signsUnder(authorities []byte) bool {
 	return slices.ContainsFunc(authorityFingerprints(stored.Chain), func(f string) bool { return slices.Contains(authorityFingerprints(authorities), f) })
 }
 
-// canSwitchBack reports whether every member can get a valid certificate of the old authority again.
+// canSwitchBack reports whether every member can get a valid certificate from the old CA again.
 func (r *Rotation) canSwitchBack() bool {
 	old, _ := credential.ParseCertificates(r.state.Old) // The state was written from certificates.
 	valid := slices.ContainsFunc(old, func(c *x509.Certificate) bool { return time.Now().Before(c.NotAfter) })
@@ -188,7 +189,8 @@ func (r *Rotation) canSwitchBack() bool {
 	return canSign || len(r.formerCertificates(r.state.Old)) == len(r.dir.Members)
 }
 
-// switchBack runs after Old and New have changed places.
+// switchBack returns the members to certificates from the original CA. It runs after Old and New have been
+// swapped.
 func switchBack(r *Rotation, now time.Time) error {
 	if r.state.Former != nil {
 		if err := r.dir.RestoreAuthority(r.state.Former); err != nil {
@@ -210,7 +212,7 @@ func switchBack(r *Rotation, now time.Time) error {
 }
 
 func trustOnlyNew(r *Rotation, now time.Time) error {
-	// A member that was added meanwhile may have brought a certificate of the old authority.
+	// A member that was added in the meantime may have a certificate from the old CA.
 	if err := r.dir.CheckCertificates(r.state.New, now); err != nil {
 		return fmt.Errorf("the other CA is still needed: %w", err)
 	}
@@ -225,7 +227,7 @@ func authorityDiffers(r *Rotation, member string, s api.Setup) (string, error) {
 		return difference, err
 	}
 
-	// The directory may lack the certificate of a member, and must still not go on to drop its authority.
+	// Even if the directory lacks a member's certificate, the rotation must not drop the CA that issued it.
 	if r.state.Step > 0 && r.dir.IsSpare(member) && !chainsTo(s, r.state.New) {
 		return "its certificate is from the CA that is being retired", nil
 	}
@@ -239,13 +241,13 @@ func trustDiffers(r *Rotation, _ string, s api.Setup) (string, error) {
 	return "", nil
 }
 
-// chainsTo reports whether the certificate of a member is under one of some authorities, in PEM format.
+// chainsTo reports whether the certificate in s chains to one of the PEM-encoded authorities.
 func chainsTo(s api.Setup, authorities []byte) bool {
 	trusted := authorityFingerprints(authorities)
 	return slices.ContainsFunc(s.Chain, func(c api.Certificate) bool { return slices.Contains(trusted, c.Fingerprint) })
 }
 
-// trusted returns the authorities of the bundles.
+// trusted returns the CAs in the bundles.
 func (r *Rotation) trusted() ([]*x509.Certificate, error) {
 	certificates, err := credential.ParseCertificates(keyfile.Text(r.dir.Written(bundle.Authorities)))
 	if err != nil {
@@ -254,9 +256,9 @@ func (r *Rotation) trusted() ([]*x509.Certificate, error) {
 	return certificates, nil
 }
 
-// authorityFingerprints returns the set of fingerprints in a text in PEM format, sorted.
+// authorityFingerprints returns the sorted set of certificate fingerprints in the PEM data text.
 func authorityFingerprints(text []byte) []string {
-	certificates, _ := credential.ParseCertificates(keyfile.Text(text)) // A text without any has none.
+	certificates, _ := credential.ParseCertificates(keyfile.Text(text)) // No certificates, no fingerprints.
 	return fingerprints(auth.DescribeCertificates(certificates))
 }
 

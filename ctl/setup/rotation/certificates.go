@@ -23,8 +23,9 @@ func certificatesProcedure() procedure {
 	}
 }
 
-// openCertificates needs no state file, because to issue certificates again does no harm. A command only goes on with the last ones if
-// they are new and nobody has seen all members with them, as when an operator installs the bundles by hand.
+// openCertificates opens a certificate rotation. It needs no state file, because reissuing certificates is
+// harmless. It resumes with the last certificates only if they are recent and not yet confirmed on all
+// members, as when an operator installs the bundles by hand.
 func (r *Rotation) openCertificates(now time.Time) error {
 	renewal := r.dir.Renewal()
 	r.state.Expired = renewal.Expired
@@ -41,7 +42,7 @@ func (r *Rotation) openCertificates(now time.Time) error {
 	return nil
 }
 
-// hasCertificatesAskedFor reports whether the flags of the request are those of the last renewal, or absent.
+// hasCertificatesAskedFor reports whether the request's flags are absent or match the last renewal.
 func (r *Rotation) hasCertificatesAskedFor(now time.Time) bool {
 	q := r.state.Request
 	if q.ValidDays > 0 && 24*int64(q.ValidDays) != r.dir.LifetimeHours || !slices.Equal(r.sharedNames(), r.dir.Names()) {
@@ -80,7 +81,8 @@ func (r *Rotation) sharedNames() []string {
 	return names
 }
 
-// namesOf returns the names in the certificate of a member, as it has reported them or else as the directory has them.
+// namesOf returns the names in member's certificate, from its own report if possible and otherwise from the
+// directory.
 func (r *Rotation) namesOf(member string) []string {
 	if m, ok := r.members.Reporting().Named(member); ok && len(m.Setup.Names) > 0 {
 		return m.Setup.Names
@@ -112,7 +114,8 @@ func (r *Rotation) newCertificates(certs string, now time.Time) (map[string][]by
 	return all, nil
 }
 
-// warnOfReuse says if a certificate that was issued elsewhere is not as new as a rotation promises.
+// warnOfReuse warns if an externally issued certificate reuses member's current private key, or is older than
+// its current certificate.
 func (r *Rotation) warnOfReuse(member string, text []byte) {
 	present, err := r.dir.Certificate(member)
 	offered, _ := credential.ParseCertificates(text) // NewCertificate has verified it.
@@ -143,7 +146,7 @@ func prepareCertificates(r *Rotation, _ time.Time) error {
 	return err
 }
 
-// checkCertificates refuses a renewal that cannot do what it is asked for. It needs the reports of the members.
+// checkCertificates refuses a renewal that cannot do what was requested. It needs the members' reports.
 func (r *Rotation) checkCertificates(now time.Time) error {
 	known := r.dir.Names()
 	for _, m := range r.dir.Members {
@@ -202,7 +205,7 @@ func certificateDiffers(r *Rotation, member string, s api.Setup) (string, error)
 	return "", nil
 }
 
-// hasExpiredCertificate reports whether the certificate of a member has expired, as far as the directory knows.
+// hasExpiredCertificate reports whether any member's certificate in the directory has expired.
 func (r *Rotation) hasExpiredCertificate(now time.Time) bool {
 	return slices.ContainsFunc(r.dir.Members, func(m bundle.Member) bool {
 		c, err := r.dir.Certificate(m.Name)
@@ -210,7 +213,7 @@ func (r *Rotation) hasExpiredCertificate(now time.Time) bool {
 	})
 }
 
-// FirstExpiry returns when the first certificate of a member of the directory expires; nil: that is unknown.
+// FirstExpiry returns the earliest expiry among the members' certificates, or nil if it is unknown.
 func (r *Rotation) FirstExpiry() *time.Time {
 	var first *time.Time
 	for _, m := range r.dir.Members {
@@ -225,7 +228,7 @@ func (r *Rotation) FirstExpiry() *time.Time {
 	return first
 }
 
-// EndsWithAuthority reports whether the authority that signs expires no later than a certificate with this expiry.
+// EndsWithAuthority reports whether the signing CA expires no later than expiry.
 func (r *Rotation) EndsWithAuthority(expiry time.Time) bool {
 	a, err := r.dir.Authority()
 	return err == nil && !a.Chain[0].NotAfter.After(expiry)

@@ -22,7 +22,7 @@ type Cluster interface {
 	UpgradeStatus(ctx context.Context) (api.LocalStatus, error)
 }
 
-// Lag is a member that does not report the credential of the directory.
+// Lag describes a member whose reported credential does not match the directory.
 type Lag struct {
 	Member string `json:"member"`
 	Reason string `json:"reason"`
@@ -45,7 +45,7 @@ func (lags Lags) Members() (names []string) {
 	return names
 }
 
-// String returns the members with their reasons. Members with the same reason share it.
+// String lists the members, grouped by reason.
 func (lags Lags) String() string {
 	var reasons []string
 	members := map[string][]string{}
@@ -65,8 +65,8 @@ func (lags Lags) String() string {
 
 type comparison func(r *Rotation, member string, s api.Setup) (string, error)
 
-// orDirectory returns the members of the directory in the place of a roster that an expired certificate hides. That list is the last
-// resort, because a host that has left should get no new secrets.
+// orDirectory falls back to the directory's member list if an expired certificate makes the roster
+// unavailable. This is a last resort, because a host that has left should get no new secrets.
 func (r *Rotation) orDirectory(members survey.Members, err error) (survey.Members, error) {
 	if _, unreachable := errors.AsType[*client.UnreachableError](err); !unreachable || !r.state.Expired {
 		return members, err
@@ -106,7 +106,7 @@ func (r *Rotation) lagging(members survey.Members, differs comparison) (lags Lag
 	return lags, nil
 }
 
-// Lagging returns the members that do not report the credential as the directory has it now.
+// Lagging returns the members whose reported credential does not match the directory's current one.
 func (r *Rotation) Lagging(ctx context.Context, c Cluster) (Lags, error) {
 	if err := r.reopen(); err != nil {
 		return nil, err
@@ -123,11 +123,12 @@ func (r *Rotation) Lagging(ctx context.Context, c Cluster) (Lags, error) {
 	return r.unrevoked(ctx, c)
 }
 
-// Members returns the members as CheckStart has found them.
+// Members returns the members that CheckStart surveyed.
 func (r *Rotation) Members() survey.Members { return r.members }
 
-// CheckStart compares the directory with the members. It returns a *judge.Refusal if the directory is outdated. It returns a
-// *RefusedError if the bundles have a change that the rotation must not carry, or if the members are not where a new rotation begins.
+// CheckStart compares the directory with the members. It returns a *judge.Refusal if the directory is
+// outdated. It returns a *RefusedError if the bundles contain a change that the rotation must not carry, or
+// if the members are not ready for a new rotation.
 func (r *Rotation) CheckStart(ctx context.Context, c Cluster) (err error) {
 	now := time.Now()
 	r.members, err = survey.InFiles(ctx, c)
@@ -165,7 +166,8 @@ func (r *Rotation) CheckStart(ctx context.Context, c Cluster) (err error) {
 	return r.checkCertificates(now)
 }
 
-// warnOfUnfinishedUpgrade notes that the cluster does not yet recognize a write that is repeated with another secret.
+// warnOfUnfinishedUpgrade warns if the cluster cannot yet deduplicate a write that is retried with a
+// different secret.
 func (r *Rotation) warnOfUnfinishedUpgrade(ctx context.Context, c Cluster) {
 	if r.state.Kind != APIKey {
 		return
@@ -178,13 +180,13 @@ func (r *Rotation) warnOfUnfinishedUpgrade(ctx context.Context, c Cluster) {
 	}
 }
 
-// warnOfLimits notes what the rotation does not achieve, or cannot know.
+// warnOfLimits warns about anything that the rotation does not achieve or cannot verify.
 func (r *Rotation) warnOfLimits() {
 	if r.state.Kind == Authority && !r.state.Abandoned {
 		r.warnOfLastingTrust()
 	}
 
-	// A release that reports the use of secrets also reports when certificates begin.
+	// Releases that report secret usage also report a certificate's start date.
 	silent := r.members.Where(func(m survey.Member) bool { return len(m.Setup.Chain) > 0 && m.Setup.Chain[0].ValidFrom.IsZero() })
 	if r.state.Kind == APIKey && len(silent) > 0 {
 		r.warn("an earlier version runs on " + strings.Join(silent.Names(), ", ") + ", and does not report whether clients still use a secret")
@@ -204,7 +206,7 @@ func (r *Rotation) newCredential() credential.Set {
 // renews reports whether the rotation gives the members new certificates.
 func (r *Rotation) renews() bool { return r.state.Kind == Certificates || r.state.Kind == Authority }
 
-// concerns reports whether a change is one of the credential of the rotation.
+// concerns reports whether c affects the credential being rotated.
 func (r *Rotation) concerns(c credential.Change) bool {
 	switch r.state.Kind {
 	case Authority:
@@ -229,7 +231,8 @@ func (r *Rotation) checkMembers() error {
 		return err
 	}
 
-	// A member that is down must not keep new certificates from the others, and one with an expired certificate cannot be asked.
+	// A member that is down must not block new certificates for the others, and one with an expired
+	// certificate cannot be queried.
 	if r.state.Kind == Certificates || r.state.Expired {
 		lags = slices.DeleteFunc(lags, func(lag Lag) bool { return lag.unknown })
 	}

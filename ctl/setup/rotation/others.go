@@ -10,15 +10,16 @@ import (
 	"github.com/tidaldb/tidal/daemon/api"
 )
 
-// others is what the bundles of a rotation change beside its credential.
+// others holds the changes in a rotation's bundles that are unrelated to the credential being rotated.
 type others struct {
-	// deleted are the grants that the operator has taken out of the file of API keys, and that the last bundles still have.
+	// deleted lists the grants that the operator removed from the API key file, but that the last bundles
+	// still contain.
 	deleted []credential.Grant
-	// uninstalled are the changes of bundles that were written before.
+	// uninstalled lists changes from earlier bundles that were never installed.
 	uninstalled survey.Changes
 }
 
-// OtherChanges returns a phrase for each change that the bundles make beside the rotation, as CheckStart has found them.
+// OtherChanges describes each unrelated change that CheckStart found in the bundles.
 func (r *Rotation) OtherChanges() []string {
 	phrases := r.others.uninstalled.Lines()
 	for _, grant := range r.others.deleted {
@@ -43,8 +44,8 @@ func (r *Rotation) checkOthers() (err error) {
 	return nil
 }
 
-// mustNotCarry reports whether the operator has to install a change first. Any other one was asked for with "bundle write", by a
-// directory that knows what the members have.
+// mustNotCarry reports whether the operator must install c before rotating. Any other change is safe to
+// carry, because it was requested with "bundle write" from an up-to-date directory.
 func (r *Rotation) mustNotCarry(c credential.Change) bool {
 	// Members that differ in these can refuse each other, so their changes need steps of their own.
 	if c.Kind == credential.Authority || c.Kind == credential.PeerKey {
@@ -93,7 +94,7 @@ func (r *Rotation) unrevoked(ctx context.Context, c Cluster) (Lags, error) {
 		return nil, err
 	}
 
-	// Where a member with the last edition differs, its host has an edit, which no bundle takes away.
+	// If a member with the latest edition differs, its host has a local edit, which no bundle removes.
 	behind := members.Where(func(m survey.Member) bool { return m.Edition != r.dir.Lineage().Edition })
 	return r.lagging(behind, func(r *Rotation, _ string, s api.Setup) (string, error) {
 		changes := r.dir.Shared().Credentials().Compare(s)

@@ -1,12 +1,11 @@
-// Package rotation replaces a credential of a running cluster in steps, of which none makes a request fail.
+// Package rotation replaces a running cluster's credentials in steps, none of which causes a request to fail.
 //
-// A step changes one credential in the operator's directory, and writes the bundles. Of the operator's edits, they get only revocations.
-// The next step begins only when every member reports the credential as the directory has it. The new secrets and the position are stored
-// before any other file changes, and every step can be repeated, so a rotation continues after a crash at any moment.
+// Each step changes one credential in the cluster directory and writes the bundles, leaving out all of the
+// operator's edits except revocations. The next step begins only once every member reports the directory's
+// version of the credential. The new secrets and the current step are stored before any other file changes,
+// and every step is idempotent, so a rotation can resume after a crash at any point.
 //
-// Each credential has its own state file. A rotation that waits for clients therefore does not hold up another one.
-//
-// Callers: the commands "rotate", "init" and "doctor", and package runbooks for the titles of the steps.
+// Each credential has its own state file, so a rotation that is waiting for clients does not block another.
 package rotation
 
 import (
@@ -21,7 +20,7 @@ import (
 	"github.com/tidaldb/tidal/daemon/api"
 )
 
-// Kind is a type of credential, by the name of its command.
+// Kind is a type of credential, named after its rotate subcommand.
 type Kind string
 
 // The credentials that can be rotated.
@@ -32,7 +31,7 @@ const (
 	APIKey       Kind = "api-key"
 )
 
-// Request says what to rotate.
+// Request specifies what to rotate.
 type Request struct {
 	Kind Kind `json:"kind"`
 	// Key is the name of the API key.
@@ -42,37 +41,40 @@ type Request struct {
 	CAFile    string `json:"ca_file,omitempty"`
 	CAKeyFile string `json:"ca_key_file,omitempty"`
 	Certs     string `json:"certs,omitempty"`
-	// ValidDays is the lifetime of the new certificates, and of later ones; 0: as before.
+	// ValidDays is the lifetime of the new certificates and of future ones. Zero keeps the current lifetime.
 	ValidDays int `json:"valid_days,omitempty"`
-	// AddNames and DropNames change the names of the certificates, in a rotation of those alone. They are lists with commas.
+	// AddNames and DropNames are comma-separated SANs to add and remove. They apply only to a certificate
+	// rotation.
 	AddNames, DropNames string `json:"-"`
 }
 
-// Step is one change of the directory.
+// Step is one step of a rotation, which makes one change to the directory.
 type Step struct {
 	Title string // in the imperative
-	// Clients says what clients must do before this step; empty: nothing.
+	// Clients describes what clients must do before this step, if anything.
 	Clients string
 	// Local is set if the step usually changes no bundle.
 	Local bool
 
-	// back is the title of the step while the rotation is abandoned.
+	// back is the step's title during a rollback.
 	back string
-	// write changes the directory in memory. It can be repeated.
+	// write changes the directory in memory. It is idempotent.
 	write func(r *Rotation, now time.Time) error
 }
 
-// procedure is what differs between the kinds.
+// procedure holds the logic that is specific to one Kind.
 type procedure struct {
 	// prepare checks the request, and fills in the new secrets of the state. It writes nothing.
 	prepare func(r *Rotation, now time.Time) error
 	steps   []Step
-	// differs says how a member's credential differs from that of the directory; empty: it is the same.
+	// differs describes how a member's credential differs from the directory's, or returns an empty string if
+	// they match.
 	differs func(r *Rotation, member string, s api.Setup) (string, error)
 
 	// These are nil for the certificates, whose rotation has no state.
 
-	// parts returns a string for each credential in Old or New of the state, and written one for each in the bundles.
+	// parts returns a string for each credential in the state's Old or New. written does the same for the
+	// bundles.
 	parts   func(content []byte) []string
 	written func(r *Rotation) []string
 	// usesNew reports whether a member depends on the new credential.
@@ -95,7 +97,7 @@ func (q Request) procedure() procedure {
 // Steps returns the steps of the rotation.
 func (q Request) Steps() []Step { return q.procedure().steps }
 
-// Rotation is one rotation in an operator's directory. It is not safe for concurrent use.
+// Rotation is one rotation in a cluster directory. It is not safe for concurrent use.
 type Rotation struct {
 	dir   *setup.Dir
 	state state
@@ -103,14 +105,14 @@ type Rotation struct {
 	// void is set if the operator has changed the credential by hand since the rotation began.
 	void bool
 
-	// generated is the new authority until begin has stored it.
+	// generated holds the new CA until begin has stored it.
 	generated *setup.Authority
 	members   survey.Members // see CheckStart
 	others    others
 	warnings  []string
 }
 
-// RefusedError says why a rotation cannot begin or go on. Nothing was changed.
+// RefusedError reports why a rotation cannot begin or continue. Nothing was changed.
 type RefusedError struct{ Code, Detail string }
 
 func (e *RefusedError) Error() string { return e.Detail }
@@ -123,7 +125,7 @@ const (
 	CodeUnknownKey    = "unknown_key"
 	CodeUnknownName   = "unknown_name"
 	CodeUnwritten     = "unwritten_edit"
-	CodeNotRenewed    = "not_renewed" // Only 0.5.0 refuses with it.
+	CodeNotRenewed    = "not_renewed" // Only 0.5.0 returns this code.
 	CodeNotUsed       = "not_used"
 	CodeNoRotation    = "no_rotation"
 	CodeTooLate       = "rotation_too_far"
@@ -147,7 +149,7 @@ func Open(dir *setup.Dir, q Request, now time.Time) (*Rotation, error) {
 	r.begun = true
 	r.state = stored
 
-	// An operator who has revoked the old credential by hand has left only the last step.
+	// If the operator has revoked the old credential by hand, only the last step remains.
 	if r.holding() == holdsNew && !r.atLastStep() {
 		r.state.Step = len(r.Steps()) - 1
 		r.state.Written = false
@@ -200,14 +202,15 @@ func (r *Rotation) Begun() bool { return r.begun }
 // Began returns when the new credential was made.
 func (r *Rotation) Began() time.Time { return r.state.Began }
 
-// Forgotten reports whether the rotation has lain idle for a day or more, or for a time that is unknown. To finish it then replaces no
-// credential that clients or members have used since.
+// Forgotten reports whether the rotation has been idle for at least a day, or for an unknown time. Finishing
+// it would then not replace the credential that clients or members have been using in the meantime.
 func (r *Rotation) Forgotten() bool { return r.state.Forgotten && !r.state.Abandoned }
 
-// Void reports whether the operator has changed the credential by hand, so that to abandon the rotation changes no bundle.
+// Void reports whether the operator has changed the credential by hand, in which case abandoning the rotation
+// changes no bundles.
 func (r *Rotation) Void() bool { return r.void }
 
-// Abandoned reports whether the rotation goes back to the old credential.
+// Abandoned reports whether the rotation is rolling back to the old credential.
 func (r *Rotation) Abandoned() bool { return r.state.Abandoned }
 
 // Dir returns the directory, as it was last read.
@@ -216,7 +219,7 @@ func (r *Rotation) Dir() *setup.Dir { return r.dir }
 // Request returns the request with which the rotation was begun.
 func (r *Rotation) Request() Request { return r.state.Request }
 
-// Steps returns the steps of the request, with the titles that they have in the direction of the rotation.
+// Steps returns the rotation's steps, with their rollback titles if it was abandoned.
 func (r *Rotation) Steps() []Step {
 	steps := r.state.Steps()
 	for i := range steps {
@@ -231,10 +234,10 @@ func (r *Rotation) Steps() []Step {
 // Step returns the index of the current step. All earlier steps are complete.
 func (r *Rotation) Step() int { return r.state.Step }
 
-// Written reports whether the bundles have the current step.
+// Written reports whether the bundles for the current step have been written.
 func (r *Rotation) Written() bool { return r.state.Written }
 
-// Warnings returns what the operator may not expect of the certificates that the rotation has checked or written.
+// Warnings returns warnings about the certificates that the rotation has checked or written.
 func (r *Rotation) Warnings() []string { return r.warnings }
 
 func (r *Rotation) warn(text string) {

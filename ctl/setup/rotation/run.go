@@ -24,24 +24,28 @@ type Options struct {
 	Cluster Cluster
 	// Timeout bounds each wait for the members, which read their files every five seconds.
 	Timeout time.Duration
-	// Install installs the bundle of a member on its host. nil: the operator does, so Run ends when it has written new bundles.
+	// Install installs a member's bundle on its host. If it is nil, Run returns after writing new bundles,
+	// for the operator to install.
 	Install func(context.Context, Lag) error
 
-	// ClientsReady says that the clients have done what Step.Clients asks. Without it, Run ends before such a step.
+	// ClientsReady confirms that the clients have done what Step.Clients requires. Without it, Run stops
+	// before such a step.
 	ClientsReady bool
-	// Abandon makes the rotation go back to the old credential.
+	// Abandon rolls back to the old credential.
 	Abandon bool
-	// Revoking is called before a secret is revoked that clients have just used. Its error ends the run. It may be nil.
+	// Revoking, if not nil, is called before revoking a secret that clients recently used. Returning an error
+	// stops the run.
 	Revoking func(context.Context, survey.Changes) error
 	// Token is the API key that Cluster sends now. It may be nil.
 	Token func() string
 
-	// Waiting is called with the members that a step waits for, and Done when every member has taken it. Both may be nil.
+	// Waiting is called with the members that a step is waiting for, and Done once every member has completed
+	// it. Both may be nil.
 	Waiting func(Lags)
 	Done    func(step int)
 }
 
-// Outcome says where a run has ended.
+// Outcome indicates where a run stopped.
 type Outcome string
 
 // The outcomes of a run without an error.
@@ -52,7 +56,7 @@ const (
 	AwaitingClients Outcome = "awaiting_clients" // the clients must prepare for the next step
 )
 
-// TimeoutError reports the members that have not taken a step in time.
+// TimeoutError reports the members that did not complete a step in time.
 type TimeoutError struct{ Lags Lags }
 
 func (e *TimeoutError) Error() string { return e.Lags.String() }
@@ -127,7 +131,8 @@ func (r *Rotation) start(ctx context.Context, o Options) error {
 		return r.turnBack(ctx, o, time.Now())
 	}
 
-	// A command that installs the bundles itself is never just a check. If all members have the last certificates, it brings new ones.
+	// A command that installs bundles is never just a status check, so if all members already have the last
+	// certificates, issue new ones.
 	if r.state.Kind == Certificates && r.state.Written && o.Install != nil && r.state.Certs == "" {
 		lags, err := r.lagging(r.members, certificateDiffers)
 		if err != nil {
@@ -151,12 +156,12 @@ func (r *Rotation) needsClients(ctx context.Context, o Options) bool {
 		return true
 	}
 
-	// Only the publishers of an event hub have keys that are derived from the peer key.
+	// Only an event hub's publishers have keys that are derived from the peer key.
 	fleet, _, err := o.Cluster.FleetStatus(ctx, client.FleetQuery{Limit: 1})
 	return err != nil || len(fleet.Rows) > 0
 }
 
-// runStep returns no members once all have taken the current step.
+// runStep runs the current step, and returns the members that have not completed it.
 func (r *Rotation) runStep(ctx context.Context, o Options) (Lags, error) {
 	fresh := !r.state.Written
 	if fresh {
@@ -165,7 +170,8 @@ func (r *Rotation) runStep(ctx context.Context, o Options) (Lags, error) {
 		}
 	}
 
-	// No connection can be made under an expired authority, so the first step has nothing to protect and cannot be checked.
+	// No connection works with an expired CA, so the first step has nothing to protect and cannot be
+	// verified.
 	if r.state.Kind == Authority && r.state.Expired && r.state.Step == 0 {
 		return nil, nil
 	}
@@ -184,7 +190,8 @@ func (r *Rotation) runStep(ctx context.Context, o Options) (Lags, error) {
 	return nil, r.await(ctx, o)
 }
 
-// install goes on after a failure, so that one dead host does not keep new certificates from the others.
+// install installs the lagging members' bundles. It continues after a failure, so that one dead host does not
+// block new certificates for the others.
 func install(ctx context.Context, lags Lags, o Options) error {
 	var errs []error
 	for _, lag := range lags {
@@ -203,7 +210,8 @@ func install(ctx context.Context, lags Lags, o Options) error {
 	return errors.Join(errs...)
 }
 
-// await returns when every member has taken the current step. It reads the roster each time, so a member that joins counts too.
+// await waits until every member has completed the current step. It rereads the roster on each poll, so that
+// new members count too.
 func (r *Rotation) await(ctx context.Context, o Options) error {
 	deadline := time.Now().Add(o.Timeout)
 	for {

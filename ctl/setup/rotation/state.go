@@ -16,14 +16,16 @@ import (
 const (
 	// stateVersion is the version of a state file that every release reads.
 	stateVersion = 1
-	// abandonedVersion is the newest version that this program reads. An earlier release would take an abandonment for a rotation.
+	// abandonedVersion is the newest version that this program reads. It marks a rollback, which an earlier
+	// release would mistake for a rotation.
 	abandonedVersion = 2
 
-	// forgottenAfter is the time without progress after which a command is taken to ask for a new rotation.
+	// forgottenAfter is how long a rotation can be idle before rerunning the command is treated as a request
+	// for a new one.
 	forgottenAfter = 24 * time.Hour
 )
 
-// state is the content of the state file. The rotation of the certificates has none.
+// state is the content of the state file. Certificate rotations do not have one.
 type state struct {
 	Version int `json:"version"`
 	Request
@@ -32,24 +34,28 @@ type state struct {
 	Step    int  `json:"step"`
 	Written bool `json:"written"`
 
-	// Old and New are the credential before and after: the trusted authorities, the peer keys, or the secret of an API key.
+	// Old and New are the credential before and after the rotation: the trusted CAs, the peer keys, or an API
+	// key's secret.
 	Old []byte `json:"old,omitempty"`
 	New []byte `json:"new,omitempty"`
-	// Expired is set if the authority or a certificate had expired at the beginning. Members may then be unreachable until they have
-	// their new certificates.
+	// Expired is set if the CA or a certificate had already expired when the rotation began. Members may then
+	// be unreachable until they have their new certificates.
 	Expired bool `json:"expired,omitempty"`
 
 	// Began is when the new credential was made, and Moved when the last step was written. An earlier release has stored neither.
 	Began time.Time `json:"began,omitzero"`
 	Moved time.Time `json:"moved,omitzero"`
-	// Forgotten is set if the rotation has lain idle, so that its new credential may itself be due by now.
+	// Forgotten is set if the rotation has been idle for so long that its new credential may itself be due
+	// for rotation.
 	Forgotten bool `json:"forgotten,omitempty"`
 
-	// Abandoned is set if the rotation goes back. Old and New have then changed places, and the same steps remove what it had added.
+	// Abandoned is set during a rollback. Old and New are then swapped, so the same steps remove what the
+	// rotation had added.
 	Abandoned bool `json:"abandoned,omitempty"`
-	// Former is the authority that signed before the rotation replaced it; nil: it was not replaced, or the directory had none.
+	// Former is the previous signing CA. It is nil if the CA has not been replaced, or if the directory had
+	// none.
 	Former *setup.StoredAuthority `json:"former,omitempty"`
-	// FormerCertificates are those that the rotation of the authority has replaced, by the names of their members.
+	// FormerCertificates holds the certificates that a CA rotation replaced, by member name.
 	FormerCertificates map[string][]byte `json:"former_certificates,omitempty"`
 }
 
@@ -109,7 +115,7 @@ func (r *Rotation) save() error {
 	return r.dir.Write(r.state.stateFile(), append(text, '\n'))
 }
 
-// holding says which credentials of a rotation the bundles have.
+// holding indicates which of a rotation's credentials the bundles contain.
 type holding int
 
 const (
@@ -139,8 +145,8 @@ func setOf(lists ...[]string) []string {
 	return slices.Compact(slices.Sorted(slices.Values(slices.Concat(lists...))))
 }
 
-// overtaken reports whether the bundles have a credential that is not a stage of this rotation. To go on would then bring back what the
-// operator has revoked.
+// overtaken reports whether the credential in the bundles matches no stage of this rotation. Continuing would
+// then bring back something that the operator has revoked.
 func (r *Rotation) overtaken() bool {
 	switch r.holding() {
 	case holdsBoth:
@@ -155,13 +161,13 @@ func (r *Rotation) overtaken() bool {
 
 func (r *Rotation) atLastStep() bool { return r.state.Step == len(r.Steps())-1 }
 
-// Pending is a rotation that a directory has begun.
+// Pending describes an unfinished rotation.
 type Pending struct {
 	Request
 	Began time.Time
 	// Last is set if the bundles of the last step are written, so that only the members can tell whether it is finished.
 	Last bool
-	// Trusted has the fingerprints of the authorities that remain at the end of their rotation.
+	// Trusted lists the fingerprints of the CAs that remain after a CA rotation.
 	Trusted []string
 }
 
@@ -188,8 +194,9 @@ func requestsIn(dir *setup.Dir) []Request {
 	return all
 }
 
-// Reconcile fits the unfinished rotations to a directory that was just refreshed from the hosts. One that the hosts are in the middle
-// of repeats its steps, because the directory may have been ahead of them. Any other one is over, and its files are set aside.
+// Reconcile updates the unfinished rotations after dir has been refreshed from the hosts. A rotation that is
+// still in progress on the hosts repeats its steps, because the directory may have been ahead of them. Any
+// other rotation is over, and its files are set aside.
 func Reconcile(dir *setup.Dir) (continuing []Request, err error) {
 	for _, q := range requestsIn(dir) {
 		r := &Rotation{dir: dir}

@@ -9,7 +9,8 @@ import (
 	"github.com/tidaldb/tidal/daemon/auth/keyfile"
 )
 
-// Overlay gives text the value of each setting in over, and returns the keys of those that this changes. A setting that only text has stays.
+// Overlay copies each setting in over into text, and returns the result and the keys that changed. Settings
+// that appear only in text are kept.
 func Overlay(text, over []byte) (_ []byte, changed []string, _ error) {
 	var doc yaml.Node
 	if err := yaml.Unmarshal(keyfile.Text(over), &doc); err != nil {
@@ -37,7 +38,8 @@ type setting struct {
 	value *yaml.Node
 }
 
-// settingsBelow returns the settings in a mapping and in its blocks, down to a depth. It leaves out a key without a value.
+// settingsBelow returns the settings in mapping and its nested blocks, down to depth. It omits keys without a
+// value.
 func settingsBelow(mapping *yaml.Node, prefix string, depth int) (all []setting) {
 	for i := 0; i+1 < len(mapping.Content); i += 2 {
 		key := prefix + mapping.Content[i].Value

@@ -1,7 +1,5 @@
-// Package settingsfile changes one setting in the text of a topology file. Only the lines of the block with that setting are written
-// again, and its comments stay. The package is pure.
-//
-// Callers: package job.
+// Package settingsfile edits individual settings in a topology file. It rewrites only the block that contains
+// the setting, and preserves comments. It does no I/O.
 package settingsfile
 
 import (
@@ -20,7 +18,7 @@ import (
 // maxDepth is the depth of an entry such as auth.rates.shop. The name of that entry may have dots of its own.
 const maxDepth = 3
 
-// Set gives a key such as shards.copies a value, which is in YAML.
+// Set returns text with key, such as shards.copies, set to the YAML value.
 func Set(text []byte, key, value string) ([]byte, error) {
 	var doc yaml.Node
 	if err := yaml.Unmarshal([]byte(value), &doc); err != nil {
@@ -32,10 +30,10 @@ func Set(text []byte, key, value string) ([]byte, error) {
 	return edit(text, key, doc.Content[0])
 }
 
-// Unset removes a key, so that it has its default. It ignores one that the text does not have.
+// Unset returns text without key, so that the default applies. A missing key is ignored.
 func Unset(text []byte, key string) ([]byte, error) { return edit(text, key, nil) }
 
-// edit gives a key a value; nil removes it.
+// edit sets key to value, or removes it if value is nil.
 func edit(original []byte, key string, value *yaml.Node) ([]byte, error) {
 	path := strings.SplitN(key, ".", maxDepth)
 	if slices.Contains(path, "") {
@@ -79,7 +77,7 @@ func edit(original []byte, key string, value *yaml.Node) ([]byte, error) {
 		before = strings.TrimRight(before, "\n") + "\n\n"
 	}
 
-	// In a file in the form of JSON, a block has no lines of its own.
+	// In a JSON-style file, a block may not have lines of its own.
 	result := []byte(before + string(block) + strings.Join(lines[end:], ""))
 	if got, _ := values(result); !reflect.DeepEqual(got, wanted) {
 		result = whole
@@ -90,7 +88,7 @@ func edit(original []byte, key string, value *yaml.Node) ([]byte, error) {
 	return result, nil
 }
 
-// put sets or removes a value below a mapping. A block that loses its last key goes too.
+// put sets or removes the value at path under mapping. A block that becomes empty is removed too.
 func put(mapping *yaml.Node, path []string, value *yaml.Node) error {
 	at := indexOf(mapping, path[0])
 	if at < 0 && value == nil {
@@ -123,7 +121,8 @@ func put(mapping *yaml.Node, path []string, value *yaml.Node) error {
 	return nil
 }
 
-// span returns the lines [first, end) of a key at the top with its value. The blank lines and the comments after it are not among them.
+// span returns the lines [first, end) of a top-level key and its value, excluding trailing blank lines and
+// comments.
 func span(top *yaml.Node, key string, lines []string) (first, end int) {
 	at := indexOf(top, key)
 	if at < 0 {
@@ -147,7 +146,8 @@ func isFiller(line string) bool {
 	return line == "" || line[0] == '#'
 }
 
-// encodeBlock returns the text of one key at the top with its value, without the comments around it, which stay in the file.
+// encodeBlock encodes a top-level key and its value. It omits the surrounding comments, which stay in the
+// file.
 func encodeBlock(top *yaml.Node, key string) ([]byte, error) {
 	at := indexOf(top, key)
 	if at < 0 {
@@ -173,7 +173,7 @@ func encode(node *yaml.Node) ([]byte, error) {
 	return out.Bytes(), err
 }
 
-// values returns the settings of a text, and whether it is a mapping in YAML.
+// values decodes text, and reports whether it is a YAML mapping.
 func values(text []byte) (map[string]any, bool) {
 	all := map[string]any{}
 	err := yaml.Unmarshal(text, &all)

@@ -9,13 +9,13 @@ import (
 	"github.com/tidaldb/tidal/tui/words"
 )
 
-// Recently is the time within which the use of a key means that a client still depends on it.
+// Recently is how long after its last use a key is assumed to be still needed by a client.
 const Recently = 5 * time.Minute
 
 // Changes are the differences between a bundle and some members.
 type Changes []credential.Change
 
-// With adds a change for one member. Members with the same change share it.
+// With adds c for member, merging it with the same change for other members.
 func (changes Changes) With(c credential.Change, member string) Changes {
 	i := slices.IndexFunc(changes, func(other credential.Change) bool { return other.Action == c.Action && other.What == c.What })
 	if i < 0 {
@@ -38,7 +38,7 @@ func (changes Changes) Where(keep func(credential.Change) bool) Changes {
 	return slices.DeleteFunc(slices.Clone(changes), func(c credential.Change) bool { return !keep(c) })
 }
 
-// InUse returns the changes that take something from a key which was used within the time Recently.
+// InUse returns the changes that reduce the access of a Recently used key.
 func (changes Changes) InUse() Changes {
 	return changes.Where(func(c credential.Change) bool { return c.IdleMS != nil && *c.IdleMS < Recently.Milliseconds() })
 }
@@ -55,7 +55,7 @@ func (changes Changes) Lines() (lines []string) {
 	return lines
 }
 
-// String returns the first of the Lines, for an error.
+// String summarizes the first few Lines, for an error message.
 func (changes Changes) String() string {
 	const most = 8
 	lines := changes.Lines()

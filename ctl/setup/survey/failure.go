@@ -7,16 +7,17 @@ import (
 	"github.com/tidaldb/tidal/daemon/api"
 )
 
-// RefusesKey reports whether a survey has failed because the members do not know the key that was sent.
+// RefusesKey reports whether a survey failed because the members rejected its API key.
 func RefusesKey(err error) bool { return client.HasCode(err, api.CodeUnauthorized) }
 
-// HasOtherAuthority reports whether a survey has failed because a member has responded, with a certificate of an authority that is not trusted.
+// HasOtherAuthority reports whether a survey failed because a member presented a certificate from an
+// untrusted CA.
 func HasOtherAuthority(err error) bool {
 	silent, ok := errors.AsType[*client.UnreachableError](err)
 	return ok && silent.UnknownAuthority()
 }
 
-// WhyFailed says in few words why a survey has failed.
+// WhyFailed briefly describes why a survey failed.
 func WhyFailed(err error) string {
 	silent, unreachable := errors.AsType[*client.UnreachableError](err)
 	switch {

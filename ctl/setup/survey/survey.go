@@ -1,7 +1,5 @@
-// Package survey asks the members of a cluster which credentials they have, and compares bundles with their answers. The cluster is
-// the truth: any copy of the operator's directory may be older.
-//
-// Callers: packages judge and rotation, and the commands that write or install bundles.
+// Package survey queries a cluster's members for their credentials, and compares bundles with the results.
+// The cluster is the source of truth, because any copy of the cluster directory may be outdated.
 package survey
 
 import (
@@ -31,7 +29,8 @@ type Member struct {
 	Name, Role         string
 	HTTPAddr, GRPCAddr string
 
-	// Setup is what it accepts, and Edition that of its bundle, which is empty if it has not reported one.
+	// Setup holds the credentials that the member accepts. Edition is its bundle's edition, or empty if it
+	// did not report one.
 	Setup   api.Setup
 	Edition string
 	Err     error // why both are unknown
@@ -43,11 +42,11 @@ func (m Member) Host() string {
 	return host
 }
 
-// Members is the roster. It lacks the processes that respond at an endpoint but are no members, because one that was removed must
-// get no new secrets.
+// Members is the roster. It excludes processes that respond at an endpoint but are not members, because a
+// removed member must get no new secrets.
 type Members []Member
 
-// ErrNoCluster is the error of a survey that has reached a member without data.
+// ErrNoCluster is returned if a survey reaches a member without data.
 var ErrNoCluster = errors.New("the member that responded does not belong to a cluster yet")
 
 // InUse returns the members with the credentials that they use now.
@@ -61,8 +60,8 @@ func InUse(ctx context.Context, c Cluster) (Members, error) {
 	return membersOf(status, reports), err
 }
 
-// InFiles returns the members with the credentials in their files, which they use within seconds, and with the editions of their bundles.
-// That costs them more than InUse does.
+// InFiles returns the members with their bundle editions and the credentials in their files, which they load
+// within seconds. It is more expensive for the members than InUse.
 func InFiles(ctx context.Context, c Cluster) (Members, error) {
 	status, err := readStatus(ctx, c)
 	if err != nil {
@@ -85,7 +84,7 @@ func readStatus(ctx context.Context, c Cluster) (api.Status, error) {
 
 func membersOf(status api.Status, reports []client.MemberSetup) (members Members) {
 	for _, r := range status.Regions {
-		// During a replacement, a voter and a learner have one name.
+		// During a replacement, a voter and a learner share a name.
 		listed := slices.ContainsFunc(members, func(m Member) bool { return m.Name == r.Name })
 		if listed || r.Role == api.RoleRemoved {
 			continue
@@ -101,8 +100,8 @@ func membersOf(status api.Status, reports []client.MemberSetup) (members Members
 	return members
 }
 
-// nextSetup returns the setup in the files of a member if it has reported them, with the last uses of the keys that it has now.
-// It also returns the edition of those files.
+// nextSetup returns the setup in a member's files, if report includes it, annotated with when its current
+// keys were last used. It also returns the files' edition.
 func nextSetup(report api.SetupReport) (api.Setup, string) {
 	check := report.Restart
 	if check == nil {
@@ -157,7 +156,7 @@ func (members Members) OnePerEdition() Members {
 	})
 }
 
-// Named returns the member with a name.
+// Named returns the named member.
 func (members Members) Named(name string) (Member, bool) {
 	i := slices.IndexFunc(members, func(m Member) bool { return m.Name == name })
 	if i < 0 {
@@ -166,13 +165,13 @@ func (members Members) Named(name string) (Member, bool) {
 	return members[i], true
 }
 
-// Ahead returns the members that have a bundle which the author of l did not know.
+// Ahead returns the members whose edition is not in the lineage l.
 func (members Members) Ahead(l edition.Lineage) Members {
 	return members.Where(func(m Member) bool { return m.Edition != "" && !l.Knows(m.Edition) })
 }
 
-// Compare returns what would change for the members that have reported, if they took set. A non-voter may be meant to accept fewer API
-// keys than the others, so those that only non-voters lack are left out.
+// Compare returns the changes that switching to set would make for the members that reported. It ignores API
+// keys that only non-voters lack, because a non-voter may deliberately accept fewer keys.
 func (members Members) Compare(set credential.Set) (changes Changes) {
 	for _, m := range members.Reporting() {
 		for _, c := range set.Compare(m.Setup) {
@@ -189,7 +188,7 @@ func (members Members) Compare(set credential.Set) (changes Changes) {
 	})
 }
 
-// Silence says which members have not reported, and why; empty: all have.
+// Silence describes which members did not report, and why. It returns an empty string if they all did.
 func (members Members) Silence() string {
 	var parts []string
 	for _, m := range members {

@@ -6,17 +6,18 @@ import (
 	"strings"
 )
 
-// Process is how a process was started.
+// Process describes how a process was started.
 type Process struct {
 	Parent, User, Group int
 	Command             []string
 	Environment         map[string]string
 }
 
-// ProcessOf returns a process, or false if it has ended, or this user or this system cannot see it.
+// ProcessOf describes the process pid. It returns false if the process has exited, or cannot be inspected by
+// this user or on this system.
 func ProcessOf(pid int) (p Process, ok bool) {
 	read := func(name string) string {
-		text, _ := os.ReadFile(fmt.Sprintf("/proc/%d/%s", pid, name)) // An empty file says the same.
+		text, _ := os.ReadFile(fmt.Sprintf("/proc/%d/%s", pid, name)) // An unreadable file is treated as empty.
 		return string(text)
 	}
 
@@ -37,7 +38,7 @@ func ProcessOf(pid int) (p Process, ok bool) {
 	return p, len(p.Environment) > 0
 }
 
-// Has reports whether a process is the main process of the unit, or descends from it, as below a script.
+// Has reports whether pid is the unit's main process or one of its descendants, as with a wrapper script.
 func (u Unit) Has(pid int) bool {
 	for pid > 1 && pid != u.PID {
 		p, _ := ProcessOf(pid) // A process that has ended has no parent.

@@ -1,7 +1,5 @@
-// Package systemd asks systemd how it runs a unit, and has it start and stop that. It goes by what systemd reports, because drop-ins
-// can change anything that the file of a unit says.
-//
-// Callers: "tidalctl start".
+// Package systemd inspects, starts and stops systemd units. It relies on what systemd reports instead of
+// reading unit files, because drop-ins can override anything in them.
 package systemd
 
 import (
@@ -19,13 +17,13 @@ import (
 	"github.com/tidaldb/tidal/ctl/waits"
 )
 
-// Runs reports whether systemd is the init of this machine, as sd_booted(3) does.
+// Runs reports whether this machine was booted with systemd, like sd_booted(3).
 func Runs() bool {
 	_, err := os.Stat("/run/systemd/system")
 	return err == nil
 }
 
-// Unit is a service at one moment.
+// Unit is a snapshot of a service's configuration and state.
 type Unit struct {
 	Name string
 	// Loaded is false if the unit is not installed.
@@ -33,25 +31,27 @@ type Unit struct {
 	Masked      bool
 	User, Group string
 
-	// Environment has the variables of Environment=. Those of the files take their place, and a later file has the last word.
+	// Environment holds the variables from Environment=. Environment files override them, and later files
+	// take precedence.
 	Environment      map[string]string
 	EnvironmentFiles []string
-	// DropIns are the paths of the files that change the unit, as those of systemctl edit.
+	// DropIns lists the paths of the unit's drop-in files, such as the ones that systemctl edit creates.
 	DropIns []string
-	// Command is that of ExecStart=, split at spaces: systemd does not report its quotes.
+	// Command is the ExecStart= command line. It is split at spaces, because systemd does not report its
+	// quoting.
 	Command []string
 
-	PID int // of its main process; 0: there is none
-	// Ended is set if it has no process although it was started, whether or not systemd will try again.
+	PID int // the main process, or 0 if there is none
+	// Ended is set if the unit was started but has no process, whether or not systemd will restart it.
 	Ended bool
-	// started is when the main process began, on the monotonic clock; 0: unknown.
+	// started is the main process's start time on the monotonic clock, or 0 if it is unknown.
 	started time.Duration
 }
 
 const properties = "LoadState,User,Group,Environment,EnvironmentFiles,DropInPaths,ExecStart," +
 	"MainPID,SubState,ExecMainStartTimestampMonotonic"
 
-// Show returns a unit as it is now.
+// Show returns the named unit's current state.
 func Show(ctx context.Context, name string) (Unit, error) {
 	text, err := systemctl(ctx, "show", "--property="+properties, name)
 	if err != nil {
@@ -78,7 +78,7 @@ func parse(name, text string) Unit {
 		property, value, _ := strings.Cut(strings.TrimSuffix(line, "\n"), "=")
 		switch property {
 		case "LoadState":
-			u.Loaded = value != "not-found" // For a unit that is invalid, the start has the better message.
+			u.Loaded = value != "not-found" // For an invalid unit, starting it gives a better error.
 			u.Masked = value == "masked"
 		case "DropInPaths":
 			u.DropIns = unquotedWords(value)
@@ -139,13 +139,13 @@ func (u Unit) StartedAt() (time.Time, bool) {
 	return time.Now().Add(u.started - now), ok && u.started > 0
 }
 
-// Reload makes systemd read the files of all units again.
+// Reload makes systemd reread all unit files.
 func Reload(ctx context.Context) error {
 	_, err := systemctl(ctx, "daemon-reload")
 	return err
 }
 
-// Do runs a verb of systemctl, such as "stop", for a unit.
+// Do runs a systemctl command, such as "stop", on the named unit.
 func Do(ctx context.Context, name string, verb ...string) error {
 	_, err := systemctl(ctx, append(verb, name)...)
 	return err
@@ -164,14 +164,16 @@ func systemctl(ctx context.Context, args ...string) (string, error) {
 	return string(out), nil
 }
 
-// LastWords returns, as one line, the last that the processes of a unit have written since a moment; empty: the journal has none.
+// LastWords returns the end of the named unit's output since the given time, as a single line. It is empty if
+// the journal has none.
 func LastWords(ctx context.Context, name string, since time.Time) string {
-	// The journal may still be reading the output of a process that has just ended. Without either call, the caller has less to show.
+	// The journal may still be reading the output of a process that has just exited. If either call fails,
+	// the caller merely has less to show.
 	_ = exec.CommandContext(ctx, "journalctl", "--sync").Run()
 	out, _ := exec.CommandContext(ctx, "journalctl", "--quiet", "--output=cat", "--lines=5",
 		fmt.Sprintf("--since=@%d.%06d", since.Unix(), since.Nanosecond()/1000), "_SYSTEMD_UNIT="+name).Output()
 
-	// The lines of the log before a final error would only distract from it.
+	// Log lines before a final error would only distract from it.
 	said := "\n" + strings.TrimSpace(string(out))
 	said = said[max(strings.LastIndex(said, "\nerror: "), 0):]
 	return strings.ReplaceAll(said[1:], "\n", "; ")

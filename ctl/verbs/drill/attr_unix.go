@@ -10,8 +10,9 @@ import (
 	"syscall"
 )
 
-// terminateOnCancel sends SIGTERM to cmd and its descendants when its context ends. With group, they run in a process group of their
-// own. killRest may be called after cmd has ended, and kills those that got the signal.
+// terminateOnCancel sends SIGTERM to cmd and its descendants when its context is done. If group is set, they
+// run in their own process group. After cmd has exited, killRest may be called to kill any signalled
+// processes that remain.
 func terminateOnCancel(cmd *exec.Cmd, group bool) (killRest func()) {
 	var targets []int
 	send := func(signal syscall.Signal) {
@@ -50,19 +51,20 @@ func processTree(root int) []int {
 	return tree
 }
 
-// killGroup kills what is left of the process group of a command that has ended.
+// killGroup kills the remaining processes in cmd's group after cmd has exited.
 func killGroup(cmd *exec.Cmd) {
 	if cmd.Process != nil {
 		_ = syscall.Kill(-cmd.Process.Pid, syscall.SIGKILL) // It fails if nothing is left.
 	}
 }
 
-// guardScript leaves a process that kills the command, with its process group if it has one, when descriptor 3 ends without a line.
-// It then becomes the command.
+// guardScript starts a watchdog and then execs the command. If file descriptor 3 reaches EOF without a line,
+// the watchdog kills the command, along with its process group if it has one.
 const guardScript = `( (trap '' TERM; read -r line <&3 || kill -KILL -$$ || kill -KILL $$) >/dev/null 2>&1 & ); exec "$@" 3<&-`
 
-// guard makes cmd and its process group end even if tidalctl is killed, because the kernel then closes a pipe. When cmd has ended,
-// the caller calls either release, which kills the rest of its process group, or spare.
+// guard ensures that cmd and its process group die even if tidalctl is killed, by watching a pipe that the
+// kernel then closes. Once cmd has exited, the caller must call either release, which kills the rest of the
+// group, or spare, which leaves it running.
 func guard(cmd *exec.Cmd) (release, spare func(), err error) {
 	r, w, err := os.Pipe()
 	if err != nil {

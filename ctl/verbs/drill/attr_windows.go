@@ -20,5 +20,5 @@ func terminateOnCancel(cmd *exec.Cmd, _ bool) (killRest func()) {
 // killGroup does nothing: Windows has no process groups that outlast their first process.
 func killGroup(*exec.Cmd) {}
 
-// guard does nothing, for the same reason.
+// guard does nothing, because Windows has no process groups that outlast their first process.
 func guard(*exec.Cmd) (release, spare func(), err error) { return func() {}, func() {}, nil }

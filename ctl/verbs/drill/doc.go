@@ -1,5 +1,3 @@
-// Package drill has the commands that run runbooks, which are the drills, the rolling restart and the rotations, and those that
-// begin and end faults. It also starts the local clusters of drills.
-//
-// Caller: package verbs.
+// Package drill implements the commands that run runbooks (drills, rolling restarts and rotations), and the
+// commands that inject and heal faults. It also starts the drills' local clusters.
 package drill

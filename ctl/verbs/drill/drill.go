@@ -22,19 +22,19 @@ type drillOptions struct {
 
 	Drills  []runbooks.Runbook
 	Local   bool
-	JUnit   string // a directory; empty: none
-	Report  string // likewise
+	JUnit   string // optional directory for JUnit files
+	Report  string // optional directory for all reports
 	Restart string // the command that restarts a member
-	Backup  string // STORE or STORE@TARGET; empty: for restore, the store of the context
+	Backup  string // STORE or STORE@TARGET; the restore drill defaults to the context's store
 	Keys    stores.Keys
 	Yes     bool
 	overrides
 	randomOptions
 
 	script bool                     // the drill is a command after "--"
-	files  map[string]runbooks.File // of the drills that come from one, by their names
+	files  map[string]runbooks.File // the parsed drill files, by drill name
 
-	evidence []exhibit // of the drill that has run last
+	evidence []exhibit // collected from the most recent drill
 }
 
 // NewDrillCmd makes "tidalctl drill".
@@ -101,7 +101,7 @@ Exit 0: pass. 20: fail. 21: inconclusive. 22: stopped. 23: faults may remain.`,
 	})
 }
 
-// choose sets the drills that the arguments name, as the flags change them.
+// choose selects the drills named in args, and applies the flags to them.
 func (o *drillOptions) choose(args []string, dash int) (err error) {
 	if o.Local {
 		o.f.Detach()
@@ -125,8 +125,8 @@ func (o *drillOptions) choose(args []string, dash int) (err error) {
 	return o.checkOverrides()
 }
 
-// chooseDrills returns the drills that the arguments name. dash is the number of arguments before "--"; -1: there is
-// no "--".
+// chooseDrills returns the drills named in args. dash is the number of arguments before "--", or -1 if there
+// is no "--".
 func (o *drillOptions) chooseDrills(args []string, dash int) ([]runbooks.Runbook, error) {
 	drills, restore, scale, disks := runbooks.Drills(), runbooks.Restore(), runbooks.Scale(), runbooks.ReplaceDisks()
 	moment, collection := runbooks.RestoreToMoment(), runbooks.RestoreCollection()
@@ -185,7 +185,7 @@ func (o *drillOptions) chooseDrills(args []string, dash int) ([]runbooks.Runbook
 	return chosen, nil
 }
 
-// quote makes a command line of arguments for a shell.
+// quote joins args into a shell command line.
 func quote(args []string) string {
 	quoted := make([]string, len(args))
 	for i, a := range args {
@@ -194,7 +194,7 @@ func quote(args []string) string {
 	return strings.Join(quoted, " ")
 }
 
-// check refuses drills that lack a flag.
+// check returns an error if a drill needs a flag that was not given.
 func (o *drillOptions) check() error {
 	switch d := o.Drills[0]; {
 	case o.Local:
@@ -287,7 +287,7 @@ func (o *drillOptions) firstStage(ctx context.Context) (*stage, error) {
 // begin writes the line above the steps of a drill.
 func (o *drillOptions) begin(d runbooks.Runbook) { o.f.Note(d.Name + ": " + d.Goal) }
 
-// finishOne keeps and prints the report of a drill that runs alone.
+// finishOne saves and prints the report of a drill that runs on its own.
 func (o *drillOptions) finishOne(r runbooks.Report) error {
 	if err := o.keep(&r); err != nil {
 		return err
@@ -295,7 +295,7 @@ func (o *drillOptions) finishOne(r runbooks.Report) error {
 	return o.finish(drillAnswer{[]runbooks.Report{r}})
 }
 
-// finish prints what came of the drills.
+// finish prints the drills' results.
 func (o *drillOptions) finish(a drillAnswer) error {
 	if err := o.f.Printer().Print(drillDocument(a)); err != nil {
 		return err
@@ -308,7 +308,7 @@ type drillAnswer struct {
 	Drills []runbooks.Report `json:"drills"`
 }
 
-// exit is that of the worst drill.
+// exit returns the error, and thus the exit code, for the worst verdict in a.
 func (o *drillOptions) exit(a drillAnswer) error {
 	worst := slices.MaxFunc(a.Drills, func(a, b runbooks.Report) int { return a.Verdict.Compare(b.Verdict) })
 	switch worst.Verdict {

@@ -15,7 +15,7 @@ import (
 	"github.com/tidaldb/tidal/runbooks/harm"
 )
 
-// commandSeparator matches what stands between two commands of a script.
+// commandSeparator matches the separator between two commands in a script.
 var commandSeparator = regexp.MustCompile(`&&|&\s|[;|\n]`)
 
 // afterArguments matches a redirection or a comment.
@@ -24,8 +24,8 @@ var afterArguments = regexp.MustCompile(`\s\d?[<>]+\s*\S+|\s#.*`)
 // alternative matches a command that would end a fault or take time, and that runs only if another one fails.
 var alternative = regexp.MustCompile(`\|\|\s*(tidalctl|sleep)\s`)
 
-// effectsOf reads what the commands of a script do to a cluster with these members. It is no shell: it assumes that every command
-// runs, and the effect of a substitution or an alternative is unknown.
+// effectsOf predicts how script affects a cluster with the given members. It is not a shell: it assumes that
+// every command runs, and treats the effect of a substitution or an || branch as unknown.
 func effectsOf(f *kit.Factory, script string, members []string) (effects []harm.Effect) {
 	plain := strings.NewReplacer("\\\n", " ", `"`, "", "'", "").Replace(script)
 	if alternative.MatchString(plain) {
@@ -80,7 +80,7 @@ func effectsOfTidalctl(f *kit.Factory, args, members []string) []harm.Effect {
 	return []harm.Effect{{Unknown: true}}
 }
 
-// effectsOnMembers returns the effects of a command below "tidalctl faults".
+// effectsOnMembers returns the effects of a "tidalctl faults" subcommand.
 func effectsOnMembers(cmd *cobra.Command, members []string) (effects []harm.Effect) {
 	row, causes := faults.ByCommand(cmd.Name())
 	for _, name := range members {
@@ -102,7 +102,8 @@ func effectsOnMembers(cmd *cobra.Command, members []string) (effects []harm.Effe
 	return effects
 }
 
-// cutOf returns the partition that a parsed command describes. A cut in one direction harms as much as one in both.
+// cutOf returns the partition that the parsed cmd describes. A one-way partition is considered as harmful as
+// a full one.
 func cutOf(cmd *cobra.Command) cut {
 	isolate, _ := cmd.Flags().GetStringSlice("isolate") // The flag exists.
 	return cut{
@@ -111,7 +112,7 @@ func cutOf(cmd *cobra.Command) cut {
 	}
 }
 
-// valueOf returns the value of a flag; empty if the command lacks it.
+// valueOf returns the named flag's value, or an empty string if cmd has no such flag.
 func valueOf(cmd *cobra.Command, name string) string {
 	if flag := cmd.Flag(name); flag != nil {
 		return flag.Value.String()

@@ -19,7 +19,7 @@ import (
 )
 
 const (
-	// mostLogBytes are kept of the end of each log.
+	// mostLogBytes is how much of each log's tail is kept.
 	mostLogBytes = 4 << 20
 	// evidenceWithin bounds the requests for evidence, because members may hang.
 	evidenceWithin = 20 * time.Second
@@ -40,7 +40,7 @@ func needsEvidence(r runbooks.Report) bool {
 	return r.Writes != nil && r.Verdict != runbooks.Pass && r.Verdict != runbooks.Aborted
 }
 
-// gatherEvidence returns the output of the load, a recording for the console, and the logs of the members.
+// gatherEvidence returns the load command's output, a console recording and the members' logs.
 func (s *stage) gatherEvidence(ctx context.Context, book runbooks.Runbook, load *tail) (all []exhibit) {
 	ctx, cancel := context.WithTimeout(context.WithoutCancel(ctx), evidenceWithin)
 	defer cancel()
@@ -54,7 +54,7 @@ func (s *stage) gatherEvidence(ctx context.Context, book runbooks.Runbook, load 
 	if s.cluster == nil {
 		return append(all, s.fetchLogs(ctx)...)
 	}
-	for _, m := range s.cluster.Members() { // The files also have the lines of processes that were killed.
+	for _, m := range s.cluster.Members() { // The files also include output from processes that were killed.
 		text, err := endOfFile(m.Dir + ".log")
 		all = append(all, logOf(m.Name, text, err))
 	}
@@ -101,7 +101,8 @@ func (s *stage) fetchLogs(ctx context.Context) (logs []exhibit) {
 	return logs
 }
 
-// writeEvidence replaces the evidence beside the page of a drill in dir, and sets r.Evidence. It returns the files for the page.
+// writeEvidence replaces the evidence next to the drill's report in dir, and sets r.Evidence. It returns the
+// files for the report.
 func (o *drillOptions) writeEvidence(dir string, r *runbooks.Report) (files []report.File, err error) {
 	name := r.Name + ".evidence"
 	path := filepath.Join(dir, name)
@@ -133,7 +134,8 @@ func (o *drillOptions) writeEvidence(dir string, r *runbooks.Report) (files []re
 	return files, err
 }
 
-// removeEvidence removes the files of an earlier run, which would be taken for those of this one. It leaves the user's own files.
+// removeEvidence removes an earlier run's files, which could be mistaken for this run's. It leaves the user's
+// own files alone.
 func removeEvidence(dir string) {
 	entries, _ := os.ReadDir(dir) // Usually, there is none.
 	for _, e := range entries {

@@ -21,19 +21,19 @@ import (
 	"github.com/tidaldb/tidal/runbooks"
 )
 
-// isFile reports whether an argument that names no built-in drill is meant as a file.
+// isFile reports whether arg, which is not a built-in drill, is meant as a file name.
 func isFile(arg string) bool {
 	info, err := os.Stat(arg)
 	return err == nil && !info.IsDir() || arg == iostreams.Standard || filepath.Ext(arg) != "" || strings.ContainsAny(arg, `/\`)
 }
 
-// readFile reads and checks the file of a drill; "-" is the standard input.
+// readFile reads and validates the drill file at path, or standard input if path is "-".
 func (o *drillOptions) readFile(path string) (runbooks.File, error) {
 	data, dir, err := o.read(path)
 	if err != nil {
 		return runbooks.File{}, kit.BadArgument("cannot read the drill file: "+err.Error(), "tidalctl drill show leader-loss")
 	}
-	checked := map[string]error{} // A drawn drill repeats a few commands many times.
+	checked := map[string]error{} // A random drill repeats a few commands many times.
 	file, err := runbooks.ParseFile(data, func(command string) error {
 		if _, known := checked[command]; !known {
 			checked[command] = o.checkCommand(command)
@@ -58,7 +58,7 @@ func (o *drillOptions) readFile(path string) (runbooks.File, error) {
 	return file, err
 }
 
-// read returns the content of a file, and its directory; empty for a pipe.
+// read returns a file's contents and its directory. dir is empty for a pipe.
 func (o *drillOptions) read(path string) (data []byte, dir string, err error) {
 	in, err := o.f.IO.Open(path)
 	if err != nil {
@@ -73,7 +73,7 @@ func (o *drillOptions) read(path string) (data []byte, dir string, err error) {
 	return data, dir, err
 }
 
-// checkCommand says why a command line cannot run, as far as that is known without running it.
+// checkCommand returns an error if it can tell, without running line, that it cannot run.
 func (o *drillOptions) checkCommand(line string) error {
 	if action := localActionIn(line); action != "" && !o.Local && o.f.Env(local.EnvControl) == "" {
 		return fmt.Errorf(`"tidalctl faults %s" needs a cluster that the drill has started; run it with --local`, action)
@@ -101,7 +101,7 @@ func (o *drillOptions) checkMembers(d runbooks.Runbook) error {
 	return nil
 }
 
-// localActionIn returns the first action on local members that a command line has; empty: none.
+// localActionIn returns the first local fault action in line, or an empty action if there is none.
 func localActionIn(line string) local.Action {
 	line = strings.Join(strings.Fields(line), " ") + " "
 	faults := localFaults()

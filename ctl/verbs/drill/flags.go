@@ -13,14 +13,14 @@ import (
 	"github.com/tidaldb/tidal/runbooks"
 )
 
-// overrides are the flags that replace, or add to, what a drill says.
+// overrides holds the flags that override or extend a drill's definition.
 type overrides struct {
 	given *pflag.FlagSet
 
 	Hold               time.Duration
 	Load               string
 	Probes             []string
-	Probe              runbooks.Probe // what all Probes have in common
+	Probe              runbooks.Probe // settings shared by all Probes
 	Members, NonVoters int
 	Secure             bool
 	StartWithin        time.Duration
@@ -46,7 +46,7 @@ func (v *overrides) addFlags(cmd *cobra.Command) {
 	flags.BoolVar(&v.Secure, "secure", false, "use TLS and keys, for --local")
 }
 
-// firstGiven returns the first of these flags that the command line has; empty: none.
+// firstGiven returns the first of flags that was set on the command line, or an empty string.
 func (v *overrides) firstGiven(flags ...string) string {
 	if i := slices.IndexFunc(flags, v.given.Changed); i >= 0 {
 		return "--" + flags[i]
@@ -54,7 +54,7 @@ func (v *overrides) firstGiven(flags ...string) string {
 	return ""
 }
 
-// checkOverrides refuses values that cannot be, and flags that would have no effect.
+// checkOverrides rejects invalid values, and flags that would have no effect.
 func (o *drillOptions) checkOverrides() error {
 	d := o.Drills[0]
 	restores := d.Runs == runbooks.Restore().Runs

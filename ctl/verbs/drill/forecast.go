@@ -28,12 +28,12 @@ func (o *drillOptions) plan(d runbooks.Runbook, s api.Status) ([]runbooks.Step, 
 	return d.Steps(s, runbooks.Args{Restart: fillIn(o.Restart), Hold: o.Hold, TLS: !o.Local && usesTLS(endpoints)})
 }
 
-// forecast returns the checks that say whether the steps of a drill would cost the majority or a shard. harmful says for each
-// step whether it may.
+// forecast returns checks that predict whether steps would cause the loss of quorum or of a shard. harmful
+// indicates, for each step, whether it may.
 func (o *drillOptions) forecast(d runbooks.Runbook, s api.Status, steps []runbooks.Step) (checks []api.Check, harmful []bool) {
 	harmful = make([]bool, len(steps))
 	f := harm.NewForecast(s)
-	read := map[string][]harm.Effect{} // A drawn drill repeats a few commands many times.
+	read := map[string][]harm.Effect{} // A random drill repeats a few commands many times.
 	var withoutUndo []string
 	var typos []api.Check
 	for i, step := range steps {
@@ -85,7 +85,7 @@ func (o *drillOptions) forecast(d runbooks.Runbook, s api.Status, steps []runboo
 	return checks, harmful
 }
 
-// probeChecks say what the probes of a drill add to its faults.
+// probeChecks describes how d's probes extend its faults.
 func probeChecks(d runbooks.Runbook, s api.Status, steps []runbooks.Step) (checks []api.Check) {
 	needed := d.FaultForProbes()
 	if needed == 0 || d.Fault == 0 {
@@ -102,14 +102,14 @@ func probeChecks(d runbooks.Runbook, s api.Status, steps []runbooks.Step) (check
 	return append(checks, warning("probes", fmt.Sprintf(longer, needed)))
 }
 
-// strangers returns the names in a fault that are not those of members.
+// strangers returns the names in fault that are not members.
 func strangers(s api.Status, fault harm.Fault) []string {
 	members := memberNames(s)
 	names := append(slices.Concat(fault.Sides...), fault.Members...)
 	return slices.DeleteFunc(names, func(name string) bool { return slices.Contains(members, name) })
 }
 
-// restartedBy returns the member that a step of a built-in drill restarts with the command of --exec; empty: none.
+// restartedBy returns the member that a built-in drill's step restarts with --exec, or an empty string.
 func restartedBy(d runbooks.Runbook, step runbooks.Step) string {
 	for _, condition := range step.Until {
 		if member, _, found := strings.Cut(condition, ":boot="); found && d.Runs != "" {
@@ -119,7 +119,7 @@ func restartedBy(d runbooks.Runbook, step runbooks.Step) string {
 	return ""
 }
 
-// harmOf is forecast for a drill that is not planned yet.
+// harmOf plans d's steps and returns their forecast.
 func (o *drillOptions) harmOf(d runbooks.Runbook, s api.Status) []api.Check {
 	steps, err := o.plan(d, s)
 	if err != nil {
@@ -181,7 +181,8 @@ func (o *drillOptions) localHarmOf(d runbooks.Runbook) []api.Check {
 	return checks
 }
 
-// unplacedShardsCheck judges shards whose copies may come to lie on any voters, from the check of the majority.
+// unplacedShardsCheck derives the shard check from the quorum check majority, for shards whose replicas may
+// be placed on any voters.
 func unplacedShardsCheck(voters int, majority api.Check) api.Check {
 	copies := min(2, voters) // the default of shards.copies
 	if voters >= 5 {

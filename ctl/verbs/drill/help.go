@@ -7,7 +7,8 @@ import (
 	"github.com/tidaldb/tidal/runbooks"
 )
 
-// drillHelp is the help of "tidalctl drill". It has the details for which that of "drill run" has no room.
+// drillHelp returns the help for "tidalctl drill", including the details that do not fit in the help for
+// "drill run".
 func drillHelp() string {
 	var list strings.Builder
 	for _, d := range append(runbooks.Drills(), drillsAlone()...) {

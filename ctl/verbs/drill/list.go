@@ -32,7 +32,7 @@ type drillRow struct {
 	Name    string `json:"name"`
 	Goal    string `json:"goal"`
 	InAll   bool   `json:"in_all"`  // drill run all runs it
-	Command string `json:"command"` // that runs it
+	Command string `json:"command"` // the command line that runs it
 }
 
 func drillsDocument() output.Document {

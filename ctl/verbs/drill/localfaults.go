@@ -43,21 +43,22 @@ func localFaults() []localFault {
 // localFaultAnswer is what the commands of localFaults print.
 type localFaultAnswer struct {
 	Action  string   `json:"action"`
-	Members []string `json:"members"` // without those that were in that state already
-	// Faults has a sickness for each member; absent for other actions.
+	Members []string `json:"members"` // excludes members that were already in that state
+	// Faults lists the sickness (such as a slow disk) injected into each member. It is absent for other
+	// actions.
 	Faults []api.Fault `json:"faults,omitempty"`
 }
 
-// harmWithin is how long the check of harm may delay a fault. The steps of a drill have time limits.
+// harmWithin limits how long the impact check may delay a fault, because drill steps have time limits.
 const harmWithin = 500 * time.Millisecond
 
-// localFaultOptions is a command of localFaults with its flags.
+// localFaultOptions holds one of localFaults together with its flags.
 type localFaultOptions struct {
 	localFault
 	f *kit.Factory
 
 	All bool
-	For time.Duration // of a sickness, or of the absence in a restart
+	For time.Duration // how long a sickness lasts, or a restarted member stays down
 }
 
 func newLocalFaultCmd(f *kit.Factory, x localFault) *cobra.Command {
@@ -133,7 +134,8 @@ func (o *localFaultOptions) send(ctx context.Context, action local.Action, args 
 	return done, err
 }
 
-// warn announces harm to a reader. A step that is one command runs with JSON and shows no notes, so its fault is not delayed.
+// warn prints a warning if the fault is predicted to cause harm. A step that is a single command runs with
+// JSON output and shows no notes, so its fault is not delayed.
 func (o *localFaultOptions) warn(ctx context.Context, args []string) {
 	if o.f.Printer().Format.Name == output.JSON {
 		return
@@ -147,7 +149,8 @@ func (o *localFaultOptions) warn(ctx context.Context, args []string) {
 	}
 }
 
-// carryOut causes the fault. The wait of a slow restart is here, so that the cluster takes other requests meanwhile.
+// carryOut injects the fault. A slow restart waits here, in the client, so that the cluster can handle other
+// requests in the meantime.
 func (o *localFaultOptions) carryOut(ctx context.Context, args []string) (local.Result, error) {
 	if o.action != local.Restart || o.For == 0 {
 		return o.send(ctx, o.action, args, false)
@@ -201,7 +204,7 @@ func (o *localFaultOptions) preview(ctx context.Context, args []string) ([]api.C
 	return append(harm.ChecksOf(result), effect), &result.Forecast, nil
 }
 
-// forecast predicts what a fault costs together with the present sicknesses, which the status may not show yet.
+// forecast predicts the combined impact of next and the active sicknesses, which the status may not show yet.
 func (o *localFaultOptions) forecast(ctx context.Context, next harm.Fault) (result forecast.Result, known bool) {
 	sicknesses, err := listSicknesses(ctx, o.f)
 	if err != nil {
@@ -236,7 +239,8 @@ func (o *localFaultOptions) forecast(ctx context.Context, next harm.Fault) (resu
 
 func listOrNone(members []string) string { return cmp.Or(strings.Join(members, ", "), "no member") }
 
-// namesIn also splits at commas, which the value of {minority} has.
+// namesIn returns the member names in args. It also splits at commas, because {minority} expands to a
+// comma-separated list.
 func namesIn(args []string) []string {
 	return strings.FieldsFunc(strings.Join(args, ","), func(r rune) bool { return r == ',' })
 }

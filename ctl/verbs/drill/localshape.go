@@ -9,15 +9,16 @@ import (
 	"github.com/tidaldb/tidal/runbooks"
 )
 
-// localShape is all that a drill demands of its local cluster. Drills with the same shape can share one.
+// localShape holds a drill's requirements for its local cluster. Drills with the same shape can share a
+// cluster.
 type localShape struct {
 	runbooks.Local
 	secure          bool
 	defaultTimeouts bool
 }
 
-// shapeOf returns the local cluster of a drill. A sick member is rehearsed on a cluster like one in production. Other drills get
-// TLS and keys only if they ask for them, because their commands may use plain HTTP.
+// shapeOf returns the shape of d's local cluster. Drills that degrade a member get a production-like cluster.
+// Other drills get TLS and keys only on request, because their commands may use plain HTTP.
 func (o *drillOptions) shapeOf(d runbooks.Runbook) localShape {
 	sick := slices.ContainsFunc(o.writtenSteps(d), func(s runbooks.Step) bool { return namesSickness(s.Command) })
 
@@ -26,12 +27,13 @@ func (o *drillOptions) shapeOf(d runbooks.Runbook) localShape {
 		shape.secure = d.Local.Security == runbooks.SecurityOn
 	}
 
-	// A check of linearizability finds more with many elections.
+	// Frequent elections make a linearizability check more likely to find bugs.
 	shape.defaultTimeouts = (sick || shape.secure) && !d.Linearizable
 	return shape
 }
 
-// writtenSteps returns the steps of a drill that may name a sickness, as they are before there is a cluster.
+// writtenSteps returns d's steps as written, before a cluster exists, so that they can be searched for
+// sicknesses.
 func (o *drillOptions) writtenSteps(d runbooks.Runbook) []runbooks.Step {
 	switch {
 	case o.script:

@@ -35,7 +35,7 @@ func (o *drillOptions) runWithArchive(ctx context.Context, s *stage) (runbooks.R
 	defer func() {
 		a.stopFollower()
 		a.stopRestored()
-		_ = os.RemoveAll(dir) // what stays is in the directory for temporary files
+		_ = os.RemoveAll(dir) // any leftovers are in the temporary directory
 	}()
 	m := &runbooks.Mistake{Client: s.client, Archive: a}
 	loss := &runbooks.Loss{Client: s.client, Archive: a, Restore: a.restoreCollection}
@@ -110,7 +110,7 @@ func (a *localArchive) Restore(ctx context.Context, moment time.Time) (*client.C
 	return a.f.On(endpoints, a.f.IO).Client(0)
 }
 
-// restoreCollection is the Restore of a runbooks.Loss.
+// restoreCollection implements runbooks.Loss.Restore.
 func (a *localArchive) restoreCollection(ctx context.Context, name string, index uint64) error {
 	place := a.store.Path + "@" + archive.Target{Index: index}.String()
 	return a.own(ctx, []string{"backup", "restore", place, "--collection", name, "--yes"})

@@ -17,13 +17,14 @@ import (
 	"github.com/tidaldb/tidal/runbooks"
 )
 
-// This file lets a rolling restart and a rotation reach the hosts as "tidalctl hosts set" has said, in the place of --exec.
+// This file lets rolling restarts and rotations use the connection settings from "tidalctl hosts set" instead
+// of --exec.
 
 // restartOnHosts makes a rolling restart run its restarts on the hosts. Its other commands run as before.
 func restartOnHosts(run *runbooks.Run, c *client.Client, hosts *reach.Runner) {
 	hosts.Timeout += run.Args.Down
 
-	// The line of a step is only shown, and no shell runs it.
+	// A step's command line is only for display; no shell runs it.
 	members := map[string]bundle.Member{}
 	run.Args.Restart = func(region api.Region) string {
 		m := kit.MemberOf(region)
@@ -47,7 +48,8 @@ func restartOnHosts(run *runbooks.Run, c *client.Client, hosts *reach.Runner) {
 	}
 }
 
-// chooseHosts uses the way to the hosts if the command line has no --exec, and the context has a directory of init.
+// chooseHosts uses the hosts' connection settings if --exec was not given and the context has a cluster
+// directory.
 func (o *rollingOptions) chooseHosts(hasExec bool) error {
 	d, err := o.f.SetupDir("")
 	if hasExec || err != nil {
@@ -58,7 +60,7 @@ func (o *rollingOptions) chooseHosts(hasExec bool) error {
 	return err
 }
 
-// RestartMembers is a rolling restart of some members, for a command that has asked for its confirmation already.
+// RestartMembers performs a rolling restart of members. The caller must already have asked for confirmation.
 func RestartMembers(ctx context.Context, f *kit.Factory, c *client.Client, hosts *reach.Runner, members []string) error {
 	s, _, err := c.Status(ctx)
 	if err != nil {
@@ -73,7 +75,7 @@ func RestartMembers(ctx context.Context, f *kit.Factory, c *client.Client, hosts
 		f.Note("warning: " + healthy.Detail)
 	}
 
-	// That the restart changes settings is its purpose here.
+	// Applying pending settings is the point of this restart, so do not warn about it.
 	for _, line := range warnings(slices.DeleteFunc(checks, func(c api.Check) bool { return c.Code == "restart_pending" })...) {
 		f.Note(line)
 	}
@@ -91,7 +93,7 @@ func RestartMembers(ctx context.Context, f *kit.Factory, c *client.Client, hosts
 	return stopped(ctx, report)
 }
 
-// refresh returns the directory once it has the last change of the hosts.
+// refresh returns dir after updating it with the hosts' latest change.
 func (o *rotateOptions) refresh(ctx context.Context, dir *setup.Dir) (_ *setup.Dir, err error) {
 	o.hosts, err = o.f.Hosts(dir)
 	if err != nil {
@@ -116,7 +118,7 @@ func (o *rotateOptions) refresh(ctx context.Context, dir *setup.Dir) (_ *setup.D
 	return j.Dir, nil
 }
 
-// install installs the bundle of a member that a step of a rotation waits for.
+// install installs the bundle of a member that a rotation step is waiting for.
 func (o *rotateOptions) install(ctx context.Context, dir *setup.Dir, lag rotation.Lag) error {
 	archive, err := os.ReadFile(lag.Bundle)
 	if err != nil {

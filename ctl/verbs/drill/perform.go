@@ -18,7 +18,7 @@ import (
 // undoGrace replaces stepGrace in a drill with undo commands, which cannot begin before the stopped command has ended.
 const undoGrace = time.Second
 
-// perform runs a drill with a journal, and keeps its evidence while the cluster of s still exists.
+// perform runs a drill with an undo journal, and collects its evidence while s's cluster still exists.
 func (o *drillOptions) perform(ctx context.Context, s *stage, run *runbooks.Run) runbooks.Report {
 	undoes := slices.ContainsFunc(o.files[run.Book.Name].Steps, func(step runbooks.Step) bool { return step.Undo != "" })
 	sh := s.shell
@@ -64,13 +64,14 @@ func (s *stage) relieve(ctx context.Context) {
 	repairing.Wait()
 }
 
-// endsSeries reports whether the drills after this one must not run. On the operator's cluster, they would add to its harm.
+// endsSeries reports whether the remaining drills must be skipped after r. On the operator's cluster, they
+// would make things worse.
 func (o *drillOptions) endsSeries(r runbooks.Report) bool {
 	harmed := r.StoppedBy != "" || r.Verdict != runbooks.Pass && len(r.Changes) > 0
 	return r.Verdict == runbooks.Aborted || r.Verdict == runbooks.FaultsRemain || harmed && !o.Local
 }
 
-// tellRest names the drills that a series has left out.
+// tellRest lists the drills that were skipped.
 func (o *drillOptions) tellRest(rest []runbooks.Runbook) {
 	if len(rest) > 0 {
 		o.f.Note("not run: " + strings.Join(kit.NamesOf(rest, func(d runbooks.Runbook) string { return d.Name }), ", "))
@@ -96,8 +97,9 @@ func (o *drillOptions) outlastInterruptions() (release func()) {
 	}
 }
 
-// outliveTerminal keeps the process alive for the undo commands if its output goes away. A hangup, as after a lost ssh connection,
-// interrupts the returned context. A broken pipe, as when Ctrl-C has ended "| tee", only loses the output.
+// outliveTerminal keeps the process alive to run the undo commands if its output goes away. A SIGHUP, as
+// after a lost SSH connection, cancels the returned context. A broken pipe, as when Ctrl-C has killed "|
+// tee", only loses the output.
 func outliveTerminal(ctx context.Context) (_ context.Context, release func()) {
 	hangups := make(chan os.Signal, 1)
 	if !signal.Ignored(syscall.SIGHUP) { // as under nohup

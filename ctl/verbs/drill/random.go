@@ -16,15 +16,15 @@ import (
 	"github.com/tidaldb/tidal/runbooks/random"
 )
 
-// randomOptions are the flags of the drill random, and what was drawn from them.
+// randomOptions holds the random drill's flags, and the drill generated from them.
 type randomOptions struct {
 	Seed uint64
 	For  time.Duration
 
-	drawn *runbooks.File // nil: other drills run
+	drawn *runbooks.File // nil unless the random drill was selected
 }
 
-// randomDrill describes the drill for lists. Its steps exist only once they are drawn.
+// randomDrill describes the random drill for listings. It has no steps until they are generated.
 func randomDrill() runbooks.Runbook {
 	return runbooks.Runbook{Name: random.Name, Goal: random.Goal, Runs: "tidalctl drill run random --local"}
 }
@@ -34,7 +34,7 @@ func (r *randomOptions) addRandomFlags(flags *pflag.FlagSet) {
 	flags.DurationVar(&r.For, "for", time.Minute, "`duration` of the random drill")
 }
 
-// chooseRandom draws the drill if the arguments name random. Otherwise it returns nil.
+// chooseRandom generates the random drill if args selects it, and otherwise returns nil.
 func (o *drillOptions) chooseRandom(args []string) ([]runbooks.Runbook, error) {
 	bad := func(format string, args ...any) ([]runbooks.Runbook, error) {
 		return nil, kit.BadArgument(fmt.Sprintf(format, args...), randomDrill().Runs+" --seed 1 --for 10m")
@@ -71,13 +71,13 @@ func (o *drillOptions) chooseRandom(args []string) ([]runbooks.Runbook, error) {
 	draw := random.Draw
 	if len(o.Probes) > 0 {
 		draw = random.DrawForProbes
-		o.Probe.NeedsWrites = true // An incident may cost the majority.
+		o.Probe.NeedsWrites = true // An incident may break quorum.
 	}
 	o.drawn = new(draw(o.Seed, cluster, o.For))
 	return []runbooks.Runbook{o.drawn.Runbook()}, nil
 }
 
-// keepDrawn writes the faults of a drawn drill that has not passed as a file, with what the flags have added to it.
+// keepDrawn saves a random drill that did not pass as a drill file, including anything that the flags added.
 func (o *drillOptions) keepDrawn(d runbooks.Runbook, r runbooks.Report) error {
 	if o.drawn == nil || r.Verdict == runbooks.Pass || r.Verdict == runbooks.Aborted {
 		return nil

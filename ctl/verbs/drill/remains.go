@@ -21,7 +21,8 @@ func (o *drillOptions) ownsCluster() bool {
 	return o.Local || len(o.Drills) > 0 && o.Drills[0].Runs == runbooks.Restore().Runs
 }
 
-// journal leaves out the undo commands that only concern a local cluster, because that ends with its drill.
+// journal wraps past.Journal to omit undo commands that affect only a local cluster, which does not outlive
+// its drill.
 type journal struct{ *past.Journal }
 
 func (j journal) Add(u runbooks.Undo) {
@@ -50,13 +51,15 @@ func (o *drillOptions) finishJournal(j *past.Journal) {
 	}
 }
 
-// remains is what earlier drills have left on a cluster. No other process can take it until close.
+// remains holds the cleanup that earlier drills left unfinished on a cluster. It is locked against other
+// processes until close.
 type remains struct {
 	journals []*past.Journal // the newest first
-	status   *api.Status     // nil: the cluster was a local one, or does not respond
+	status   *api.Status     // nil if the cluster was local or does not respond
 }
 
-// findRemains returns what drills have left on the cluster of s or, with --local, on this machine. s may be nil then.
+// findRemains returns the unfinished cleanup on s's cluster or, with --local, on this machine, in which case
+// s may be nil.
 func (o *drillOptions) findRemains(ctx context.Context, s *stage) *remains {
 	r := &remains{}
 	dir, ok := o.f.DrillsDir()
@@ -80,8 +83,9 @@ func (o *drillOptions) findRemains(ctx context.Context, s *stage) *remains {
 	return r
 }
 
-// sameCluster prefers the id, because one cluster has many addresses, and a forwarded port can lead to many clusters. The addresses
-// decide if no member responds, which may be the very thing to undo.
+// sameCluster reports whether the journal with header h belongs to this cluster. It prefers the cluster id,
+// because a cluster has many addresses and a forwarded port can lead to many clusters. It falls back to the
+// addresses if no member responds, which may be the very fault to undo.
 func sameCluster(h past.Header, status *api.Status, endpoints []string) bool {
 	if status != nil && status.ClusterID != "" {
 		return status.ClusterID == h.Baseline.ClusterID
@@ -119,7 +123,7 @@ func (r *remains) undos() (all []runbooks.Undo) {
 	return all
 }
 
-// checks names what is left, as warnings.
+// checks describes the unfinished cleanup as warnings.
 func (r *remains) checks() (checks []api.Check) {
 	const code = "left_behind"
 	for _, j := range r.journals {
@@ -138,7 +142,7 @@ func (r *remains) checks() (checks []api.Check) {
 	return checks
 }
 
-// offer names the remains, and asks the question if there is something to undo.
+// offer describes r, and prompts with question if there is anything to undo.
 func (o *drillOptions) offer(ctx context.Context, r *remains, question string) error {
 	lines := warnings(r.checks()...)
 	asked := false
@@ -201,7 +205,8 @@ func (o *drillOptions) undoRemains(ctx context.Context, s *stage, r *remains) er
 		return o.notUndone("faults from an earlier drill may remain", "this command failed: "+failed[0].Command)
 	}
 	if undoes && r.status != nil {
-		// The next question should show the cluster after its recovery. A drill judges the health itself.
+		// The next prompt should show the cluster after it has recovered. The error is ignored because drills
+		// check health themselves.
 		_ = s.own(ctx, []string{"wait", "healthy", "--timeout", "10s"})
 	}
 	return nil

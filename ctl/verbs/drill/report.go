@@ -25,8 +25,8 @@ func (o *drillOptions) makeReportDirs() error {
 	return nil
 }
 
-// keep stores the verdict of one of the drills, and writes the files that the flags ask for. One that fails does not keep the others
-// from being written.
+// keep records a drill's verdict and writes the reports that the flags request. A failure to write one report
+// does not prevent the others.
 func (o *drillOptions) keep(r *runbooks.Report) error {
 	if !o.Local {
 		o.f.RememberDrill(*r)
@@ -47,8 +47,8 @@ func (o *drillOptions) keep(r *runbooks.Report) error {
 	return nil
 }
 
-// keepPage writes the page of a drill with its evidence. A failure is seldom expected, so without --report they go to the state
-// directory.
+// keepPage writes a drill's HTML report and evidence. Users rarely expect a failure, so without --report
+// these go to the state directory.
 func (o *drillOptions) keepPage(d runbooks.Runbook, r *runbooks.Report) error {
 	if o.Report != "" {
 		return o.writePage(o.Report, d, r)

@@ -15,7 +15,8 @@ import (
 	"github.com/tidaldb/tidal/tui/words"
 )
 
-// findBackup returns the data to restore, and its store. where is STORE or STORE@TARGET; empty: the store of the context.
+// findBackup returns the data to restore, and its store. where is STORE or STORE@TARGET, and defaults to the
+// context's store.
 func (o *drillOptions) findBackup(ctx context.Context, where string) (backup.Store, archive.Location, error) {
 	place, target, err := archive.Split(where)
 	if err != nil {
@@ -41,7 +42,7 @@ func (o *drillOptions) findBackup(ctx context.Context, where string) (backup.Sto
 	return store, l, nil
 }
 
-// pinned returns a target that stays the data at l while the store grows.
+// pinned returns a target that keeps referring to the data at l as the store grows.
 func pinned(l archive.Location) archive.Target {
 	switch {
 	case len(l.Segments) == 0:
@@ -52,7 +53,8 @@ func pinned(l archive.Location) archive.Target {
 	return l.Target
 }
 
-// restore starts a member with a backup and runs the drill on it. An error says why there is nothing to restore.
+// restore starts a member from a backup and runs the drill on it. It returns an error if there is nothing to
+// restore.
 func (o *drillOptions) restore(ctx context.Context, book runbooks.Runbook) (runbooks.Report, error) {
 	store, l, err := o.findBackup(ctx, o.Backup)
 	if err != nil {

@@ -26,7 +26,7 @@ import (
 	"github.com/tidaldb/tidal/tui/words"
 )
 
-// fillIn returns the command that an operator's template makes for a member.
+// fillIn returns a function that expands the operator's command template for a member.
 func fillIn(template string) func(api.Region) string {
 	return func(m api.Region) string {
 		host, _, err := net.SplitHostPort(m.HTTPAddr)
@@ -37,12 +37,12 @@ func fillIn(template string) func(api.Region) string {
 	}
 }
 
-// tellAfter is how long a step may wait before what it sees is shown.
+// tellAfter is how long a step may wait before its progress is shown.
 const tellAfter = 2 * time.Second
 
 // newRun prepares a runbook for a cluster. The result of each step is written to the notes.
 func newRun(f *kit.Factory, endpoints []string, c *client.Client, book runbooks.Runbook, args runbooks.Args) *runbooks.Run {
-	var p *kit.Progress // of the step that runs; nil: it has seen nothing
+	var p *kit.Progress // the current step's progress; nil until it has something to report
 	sh := shell{f: f, endpoints: endpoints}
 	args.TLS = usesTLS(endpoints)
 	return &runbooks.Run{
@@ -76,7 +76,7 @@ func usesTLS(endpoints []string) bool {
 	return len(endpoints) > 0 && strings.HasPrefix(endpoints[0], "https://")
 }
 
-// tellResult writes the line of a step that has ended.
+// tellResult prints a finished step's result.
 func tellResult(f *kit.Factory, r runbooks.Result) {
 	sign := mark(r.Verdict)
 	if r.Warning {
@@ -111,13 +111,13 @@ type rollingOptions struct {
 	f *kit.Factory
 
 	Exec    string // the command that restarts a member
-	Version string // that it must run afterwards; empty: any
+	Version string // the version expected after the restart, if any
 	DryRun  bool
 	Yes     bool
-	// Override has the checks that may fail.
+	// Override lists the checks that are allowed to fail.
 	Override []string
 
-	hosts *reach.Runner // nil: Exec restarts the members
+	hosts *reach.Runner // nil if Exec restarts the members
 }
 
 // NewRollingCmd makes "tidalctl rolling".
@@ -247,7 +247,8 @@ func runRolling(ctx context.Context, o *rollingOptions) error {
 	return stopped(ctx, report)
 }
 
-// longestDrain returns the highest http.drain of the members. A step that ended during a drain would leave its member down.
+// longestDrain returns the members' highest http.drain setting. A step that timed out during a drain would
+// leave its member down.
 func longestDrain(setups *doctor.Setups) (longest time.Duration) {
 	for _, report := range setups.Reports {
 		drain, _ := time.ParseDuration(report.Settings["http.drain"]) // An earlier release has none.
@@ -256,7 +257,8 @@ func longestDrain(setups *doctor.Setups) (longest time.Duration) {
 	return longest
 }
 
-// worstRestart returns the forecast for the member whose restart costs most. Of equal ones, it prefers the leader.
+// worstRestart returns the forecast for the member whose restart has the greatest impact. Ties go to the
+// leader.
 func worstRestart(s api.Status) *api.Forecast {
 	picture := forecast.PictureOf(s)
 	var worst *api.Forecast
@@ -279,7 +281,7 @@ func worse(a, b api.Outlook) bool {
 	) < 0
 }
 
-// stopped is the error of a restart that began and did not reach the last member.
+// stopped returns the error for a rolling restart that stopped partway.
 func stopped(ctx context.Context, r runbooks.Report) error {
 	failed := r.Steps[r.Decisive()]
 	e := &ctl.ActionError{
@@ -298,8 +300,8 @@ func stopped(ctx context.Context, r runbooks.Report) error {
 // rollingAnswer is what rolling restart prints.
 type rollingAnswer struct {
 	runbooks.Report
-	Checks []api.Check `json:"checks,omitempty"` // of a dry run
-	// Forecast is that of a dry run. Its "after" is the worst moment, at which one member is stopped.
+	Checks []api.Check `json:"checks,omitempty"` // set in a dry run
+	// Forecast is set in a dry run. Its "after" describes the worst moment, when one member is stopped.
 	Forecast *api.Forecast `json:"forecast,omitempty"`
 }
 
@@ -320,7 +322,7 @@ func rollingDocument(r runbooks.Report, worst *api.Forecast, checks ...api.Check
 	}}
 }
 
-// healthCheck is what a runbook waits for before its first step.
+// healthCheck evaluates the condition that a runbook waits for before its first step.
 func healthCheck(s api.Status) api.Check {
 	v := verdict.OfStatus(s)
 	check := api.Check{Code: "healthy", OK: v.Healthy, Detail: strings.ReplaceAll(kit.HealthLine(s), "  ", ", ")}
@@ -341,8 +343,8 @@ func healthCheck(s api.Status) api.Check {
 	return check
 }
 
-// restartChecks returns the checks of doctor that concern a restart, or the refusal for those that fail and are not
-// overridden. An unknown result is only a warning, because a rolling restart upgrades the members that cannot report.
+// restartChecks returns doctor's restart checks, or a refusal if one fails and is not overridden. An unknown
+// result is only a warning, because a rolling restart is how members that are too old to report get upgraded.
 func restartChecks(in doctor.Input, override []string) ([]api.Check, error) {
 	var checks []api.Check
 	var refusal *ctl.RefusedError
@@ -378,7 +380,7 @@ func warnings(checks ...api.Check) (lines []string) {
 	return lines
 }
 
-// notHealthy refuses a rolling restart for now.
+// notHealthy returns a retryable refusal of a rolling restart.
 func notHealthy(detail string) error {
 	return &ctl.RefusedError{Code: "not_healthy", Detail: detail, Try: []string{"tidalctl status"}, Retryable: true}
 }

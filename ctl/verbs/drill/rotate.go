@@ -19,7 +19,7 @@ import (
 	"github.com/tidaldb/tidal/runbooks"
 )
 
-// maxValidDays is the lifetime of a generated authority.
+// maxValidDays is the lifetime of a generated CA.
 const maxValidDays = 3650
 
 const rotateHelp = `
@@ -81,8 +81,8 @@ type rotateOptions struct {
 
 	rotation.Request
 	Dir                    string
-	Exec                   string // the command that installs a bundle; empty: the operator does
-	Install                bool   // the bundles are installed in the way of "hosts set"
+	Exec                   string // the command that installs a bundle; if empty, the operator installs it
+	Install                bool   // install the bundles using the settings from "hosts set"
 	ClientsReady           bool
 	Now                    bool
 	Abandon                bool
@@ -97,7 +97,7 @@ type rotateOptions struct {
 	revokedInUse        bool // see rotationAnswer
 }
 
-// newRotateKindCmd completes cmd, which has the texts of one kind.
+// newRotateKindCmd sets up cmd, which holds the help text, as the rotate subcommand for kind.
 func newRotateKindCmd(f *kit.Factory, kind rotation.Kind, cmd *cobra.Command) *cobra.Command {
 	o := &rotateOptions{f: f, Request: rotation.Request{Kind: kind}}
 	example := "  " + runbooks.RotateCommand(rotation.Request{Kind: kind, Key: "gateway"})
@@ -212,7 +212,7 @@ func (o *rotateOptions) completeNames() error {
 	return nil
 }
 
-// keyNames offers the keys of the directory.
+// keyNames completes the names of the keys in the cluster directory.
 func (o *rotateOptions) keyNames(ctx context.Context) []kit.Offer {
 	dir, err := o.f.SetupDir(o.Dir)
 	if err != nil {

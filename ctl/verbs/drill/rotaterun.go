@@ -22,7 +22,7 @@ import (
 )
 
 const (
-	// stepTimeout bounds the wait for the members after a step, where --timeout is not given.
+	// stepTimeout is how long to wait for the members after a step, unless --timeout is given.
 	stepTimeout = 30 * time.Second
 	// installTimeout bounds one run of --exec, unless --timeout is longer. It leaves time to type a password.
 	installTimeout = 2 * time.Minute
@@ -79,7 +79,8 @@ func runRotate(ctx context.Context, o *rotateOptions) error {
 		return err
 	}
 
-	// The command may have been meant to begin a rotation, and has so far only cleared away an earlier one.
+	// The operator may have meant to start a new rotation, but so far the command has only finished an
+	// earlier one.
 	forgotten := a.State == string(rotation.Finished) && r.Forgotten()
 	takenBack := a.State == string(rotation.Abandoned) && !o.Abandon && (o.Now || !o.ClientsReady)
 	if (forgotten || takenBack) && (o.Yes || o.f.CanAsk()) {
@@ -133,14 +134,14 @@ func (o *rotateOptions) open(ctx context.Context, c *client.Client, dir *setup.D
 	return r, nil
 }
 
-// outdatedOr returns the error of an outdated directory if dir is one, and otherwise err. What else is wrong with such a directory is
-// beside the point.
+// outdatedOr returns a staleness error if dir is outdated, and otherwise err. Any other problem with an
+// outdated directory is beside the point.
 func outdatedOr(ctx context.Context, c *client.Client, dir *setup.Dir, err error) error {
 	members, _ := survey.InFiles(ctx, c) // Without members, err stands.
 	return cmp.Or(dir.CheckCurrent(members), err)
 }
 
-// confirm asks before a rotation begins or turns back, and otherwise says what the command continues.
+// confirm prompts before a rotation is started or rolled back. Otherwise, it prints what is being resumed.
 func (o *rotateOptions) confirm(ctx context.Context, r *rotation.Rotation) (err error) {
 	o.continues = r.Begun()
 	remarks := o.remarks(r)
@@ -170,7 +171,7 @@ func (o *rotateOptions) confirm(ctx context.Context, r *rotation.Rotation) (err 
 	return err
 }
 
-// runAgain begins a new rotation after an earlier one has ended with the answer finished.
+// runAgain starts a new rotation after earlier has completed with the result finished.
 func (o *rotateOptions) runAgain(ctx context.Context, c *client.Client, earlier *rotation.Rotation, finished rotationAnswer) error {
 	o.f.Note("that completed an earlier rotation, whose credential may have been in use for a long time; starting a new rotation")
 	dir, err := setup.Open(earlier.Dir().Path)
@@ -198,7 +199,7 @@ func (o *rotateOptions) runAgain(ctx context.Context, c *client.Client, earlier 
 	return o.f.Finish(o.document(r, a))
 }
 
-// notBegun is the error of a command that has changed nothing.
+// notBegun returns the error for a command that has changed nothing.
 func notBegun(dir *setup.Dir, err error) error {
 	e := &ctl.ActionError{What: notRotated, Err: kit.RotationRefusal(err), Effect: api.EffectNone}
 	if stale, ok := errors.AsType[*judge.Refusal](err); ok {
@@ -210,7 +211,7 @@ func notBegun(dir *setup.Dir, err error) error {
 	return e
 }
 
-// summary returns the lines above the question.
+// summary returns the lines to show above the confirmation prompt.
 func (o *rotateOptions) summary(r *rotation.Rotation) []string {
 	lines := []string{"directory " + r.Dir().Path}
 	if r.Void() {
@@ -321,7 +322,8 @@ func (o *rotateOptions) run(ctx context.Context, c *client.Client, r *rotation.R
 	return a, nil
 }
 
-// ask is Factory.Confirm with a word on a secret that clients have just used. used may be empty.
+// ask is like Factory.Confirm, but adds a warning about the recently used secrets in used, which may be
+// empty.
 func (o *rotateOptions) ask(ctx context.Context, question string, lines []string, used survey.Changes) error {
 	if len(used) == 0 {
 		return o.f.Confirm(ctx, o.Yes, question, ctl.Lines(lines...))
@@ -340,8 +342,9 @@ func (o *rotateOptions) describeUse(used survey.Changes) string {
 		o.Key, words.AgeOf(used[0].IdleMS), strings.Join(used[0].Members, ", "))
 }
 
-// confirmRevocation asks a person before a secret is revoked that clients have just used. A script only gets a warning: a use before it has
-// switched its clients shows no harm, and it has said that they are ready. The flag --now says itself that clients may fail.
+// confirmRevocation prompts an interactive user before revoking a secret that clients recently used. A script
+// only gets a warning, because it has declared the clients ready, and the use may predate their switch. --now
+// already accepts that clients may fail.
 func (o *rotateOptions) confirmRevocation(ctx context.Context, used survey.Changes) error {
 	if o.Yes || o.Now || o.revocationConfirmed || !o.f.CanAsk() {
 		o.f.Note("warning: " + o.describeUse(used))
@@ -368,7 +371,8 @@ func (o *rotateOptions) installer(endpoints []string) func(context.Context, rota
 			return fmt.Errorf("--exec did not finish within %s", limit)
 		}
 
-		// The whole output has been shown. The end of a refusal is its advice, which must not stand there without its beginning.
+		// The full output has already been shown. Quoting only its end would repeat a refusal's advice
+		// without its reason.
 		if failed, ok := errors.AsType[*runbooks.CommandError](err); ok {
 			failed.Why = strings.Join(strings.Fields(failed.Why), " ")
 			if failed.Exit == ctl.ExitRefused {
@@ -379,7 +383,7 @@ func (o *rotateOptions) installer(endpoints []string) func(context.Context, rota
 	}
 }
 
-// interrupted is the error of a rotation that has stopped at a step.
+// interrupted returns the error for a rotation that stopped at step.
 func (o *rotateOptions) interrupted(r *rotation.Rotation, step string, err error) error {
 	if !r.Begun() {
 		return notBegun(r.Dir(), err)
@@ -416,7 +420,7 @@ func (o *rotateOptions) again(clientsReady bool) string {
 		line += " --clients-ready"
 	}
 
-	// Without a state file, the command has to say again what it asks for.
+	// There is no state file, so the command must repeat its flags.
 	if o.Kind == rotation.Certificates {
 		for _, flag := range [][2]string{{"--certs", o.Certs}, {"--alt-name", o.AddNames}} {
 			if flag[1] != "" {

@@ -12,13 +12,13 @@ import (
 	"github.com/tidaldb/tidal/daemon/api"
 )
 
-// The states of a dry run. Those of other runs are the values of rotation.Outcome.
+// These are the states reported by a dry run. Real runs report a rotation.Outcome.
 const (
 	statePlanned    = "planned"
 	stateUnfinished = "unfinished"
 )
 
-// rotationAnswer is what rotate prints. It has no secret.
+// rotationAnswer is the output of rotate. It contains no secrets.
 type rotationAnswer struct {
 	Kind    string         `json:"kind"`
 	Key     string         `json:"key,omitempty"`
@@ -29,15 +29,15 @@ type rotationAnswer struct {
 	ClientFile string `json:"client_file,omitempty"`
 	// ExpiresAt is when the first of the new certificates expires.
 	ExpiresAt *time.Time `json:"expires_at,omitempty"`
-	// Warnings say what clients would notice of the new certificates.
+	// Warnings describes how the new certificates may affect clients.
 	Warnings []string `json:"warnings,omitempty"`
-	// OtherChanges say what the bundles change beside the credential of the rotation.
+	// OtherChanges describes what the bundles change besides the credential being rotated.
 	OtherChanges []string `json:"other_changes,omitempty"`
 	// RevokedInUse is set if the command has revoked a secret that was used in the five minutes before.
 	RevokedInUse bool `json:"revoked_in_use,omitempty"`
 
 	DryRun bool        `json:"dry_run"`
-	Checks []api.Check `json:"checks,omitempty"` // of a dry run
+	Checks []api.Check `json:"checks,omitempty"` // set in a dry run
 }
 
 type rotationStep struct {

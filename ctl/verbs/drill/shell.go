@@ -21,27 +21,27 @@ import (
 	"github.com/tidaldb/tidal/runbooks"
 )
 
-// shell runs the command lines of steps as an operator would, on one cluster and without questions.
+// shell runs steps' command lines against one cluster, as an operator would but without prompts.
 type shell struct {
 	f         *kit.Factory
 	endpoints []string
-	control   string // the socket of a local cluster; empty: that of the environment, if any
-	dir       string // the working directory of the steps; empty: that of the process
-	// leftovers owns the processes that the steps of a file leave running. nil: they outlive the drill, as a member must that a
-	// step has started on the operator's cluster.
+	control   string // a local cluster's control socket; defaults to the one in the environment, if any
+	dir       string // the steps' working directory; defaults to this process's
+	// leftovers tracks the processes that a drill file's steps leave running. If it is nil, they outlive the
+	// drill, which is necessary when a step starts a member of the operator's cluster.
 	leftovers *leftovers
 	// grace is how long the command of a step has between SIGTERM and SIGKILL; 0 means stepGrace.
 	grace time.Duration
-	// guarded ends a running command if tidalctl is killed.
+	// guarded makes a running command die if tidalctl is killed.
 	guarded bool
 	// loadOutput receives the output of the load. It may be nil.
 	loadOutput *tail
 }
 
-// stepGrace leaves a script the time to clean up in a trap.
+// stepGrace gives a script time to clean up in a trap.
 const stepGrace = 5 * time.Second
 
-// leftovers has a function for each step, which kills what is left of its processes.
+// leftovers holds one function per step, which kills that step's remaining processes.
 type leftovers []func()
 
 func (l *leftovers) kill() {
@@ -51,7 +51,8 @@ func (l *leftovers) kill() {
 	*l = nil
 }
 
-// tidalctlArgs returns the arguments of a line that is one command of tidalctl, and in which a shell would only split words.
+// tidalctlArgs returns line's arguments if it is a single tidalctl command that needs no shell features
+// beyond word splitting.
 func tidalctlArgs(line string) (args []string, plain bool) {
 	args = strings.Fields(line)
 	if len(args) < 2 || args[0] != "tidalctl" || slices.Contains(args, "--") || strings.ContainsAny(strings.TrimSpace(line), "|&;<>()$`\\\"'*?[#~{\n") {
@@ -60,7 +61,8 @@ func tidalctlArgs(line string) (args []string, plain bool) {
 	return args[1:], true
 }
 
-// run runs one command line. Errors: *runbooks.CommandError, or why it was not run.
+// run runs one command line. It returns a *runbooks.CommandError if the command fails, and another error if
+// it could not be run.
 func (s shell) run(ctx context.Context, line string) error {
 	// This process cannot change its directory, so for a file it runs only the commands that take no paths.
 	args, plain := tidalctlArgs(line)
@@ -69,8 +71,8 @@ func (s shell) run(ctx context.Context, line string) error {
 	}
 	said := &tail{echo: s.f.IO.Notes}
 	cmd := s.command(ctx, line, s.dir, said)
-	// A terminal sends Ctrl-C to all that it runs, and lets only these ask for a password. Elsewhere, the command has
-	// its own process group, so that processes that it started end with it.
+	// On a terminal, only the foreground process group receives Ctrl-C and can prompt for a password.
+	// Elsewhere, the command gets its own process group, so that its children are terminated with it.
 	owned := s.leftovers != nil && s.dir != ""
 	killRest := terminateOnCancel(cmd, owned || !s.f.IO.InTTY)
 	cmd.WaitDelay = cmp.Or(s.grace, stepGrace)
@@ -93,7 +95,8 @@ func (s shell) run(ctx context.Context, line string) error {
 	return err
 }
 
-// isForeign reports whether the exit code of a line has a meaning of its own: neither the shell nor tidalctl has chosen it.
+// isForeign reports whether line's exit code came from a program other than the shell or tidalctl, and so has
+// its own meaning.
 func isForeign(line string, exit int) bool {
 	line = strings.TrimSpace(line)
 	return exit < 126 && (!strings.HasPrefix(line, "tidalctl ") || strings.ContainsAny(line, "|&;\n"))
@@ -102,11 +105,12 @@ func isForeign(line string, exit int) bool {
 // besideGrace is how long the processes of a load or a probe have between SIGTERM and SIGKILL.
 const besideGrace = 2 * time.Second
 
-// beside runs a load or one attempt of a probe, as runbooks.Run.Beside. It shows no output, and leaves no process behind.
+// beside implements runbooks.Run.Beside, running a load command or one probe attempt. It shows no output, and
+// leaves no processes behind.
 func (s shell) beside(ctx context.Context, line, dir string) error {
 	said := &tail{}
 	cmd := s.command(ctx, line, dir, said)
-	terminateOnCancel(cmd, true) // Ctrl-C must reach only the drill, which would take the end of its load for a failure.
+	terminateOnCancel(cmd, true) // Ctrl-C must reach only the drill, which would otherwise treat the load's exit as a failure.
 	cmd.WaitDelay = besideGrace
 	if _, brief := ctx.Deadline(); !brief {
 		if s.loadOutput != nil {
@@ -126,7 +130,7 @@ func (s shell) beside(ctx context.Context, line, dir string) error {
 // command prepares a shell for a line, with the environment in which tidalctl finds the cluster.
 func (s shell) command(ctx context.Context, line, dir string, out io.Writer) *exec.Cmd {
 	flag := "-c"
-	if strings.Contains(strings.TrimSpace(line), "\n") { // A line that fails ends a script, as in a CI job.
+	if strings.Contains(strings.TrimSpace(line), "\n") { // A failing line aborts a script, as in a CI job.
 		flag = "-ec"
 	}
 	cmd := exec.CommandContext(ctx, "sh", flag, line)
@@ -135,14 +139,14 @@ func (s shell) command(ctx context.Context, line, dir string, out io.Writer) *ex
 	if s.control != "" {
 		cmd.Env = append(cmd.Env, local.EnvControl+"="+s.control)
 	}
-	if exe, err := os.Executable(); err == nil { // scripts call tidalctl: this one, if they have no other
+	if exe, err := os.Executable(); err == nil { // let scripts fall back to this tidalctl
 		cmd.Env = append(cmd.Env, "PATH="+os.Getenv("PATH")+string(os.PathListSeparator)+filepath.Dir(exe))
 	}
 	return cmd
 }
 
 func commandError(err error, said *tail) error {
-	if errors.Is(err, exec.ErrWaitDelay) { // It ended with 0, and a process that it had started kept its output open.
+	if errors.Is(err, exec.ErrWaitDelay) { // It exited with 0, but a child kept its output open.
 		return nil
 	}
 	if ended, ok := errors.AsType[*exec.ExitError](err); ok {
@@ -151,16 +155,16 @@ func commandError(err error, said *tail) error {
 	return err
 }
 
-// own runs a command of tidalctl in this process.
+// own runs a tidalctl command in this process.
 func (s shell) own(ctx context.Context, args []string) error {
 	_, err := s.output(ctx, args)
 	return err
 }
 
-// output is own, and returns what the command has printed.
+// output is like own, but also returns what the command printed.
 func (s shell) output(ctx context.Context, args []string) (string, error) {
 	streams, out, errs := iostreams.Test()
-	ctx = kit.WithAsked(ctx, new(string)) // The confirmation of a step is not that of the drill.
+	ctx = kit.WithAsked(ctx, new(string)) // A step's confirmation is separate from the drill's.
 	f := s.f.On(s.endpoints, streams)
 	if env := f.Env; s.control != "" {
 		f.Env = func(name string) string {
@@ -186,7 +190,7 @@ func (s shell) output(ctx context.Context, args []string) (string, error) {
 		failed.Why, failed.Until = strings.ReplaceAll(fault.Message+": "+fault.Why, "\n", "; "), fault.Details.Until
 		return "", failed
 	}
-	var partial struct { // the command printed its data, which says why
+	var partial struct { // the command's output contains the reason
 		Errors []api.MemberError
 		Checks []api.Check
 	}

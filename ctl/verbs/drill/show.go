@@ -13,7 +13,7 @@ import (
 	"github.com/tidaldb/tidal/runbooks"
 )
 
-// drillFileAnswer is what drill show prints for programs.
+// drillFileAnswer is the structured output of drill show.
 type drillFileAnswer struct {
 	Name string `json:"name"`
 	File string `json:"file"` // YAML
@@ -85,7 +85,7 @@ the drill began, and {leader-now} is the leader when the step begins. {leader.ho
 	}
 }
 
-// drillsAlone returns the built-in drills that are not part of all.
+// drillsAlone returns the built-in drills that "drill run all" excludes.
 func drillsAlone() []runbooks.Runbook {
 	return []runbooks.Runbook{runbooks.SlowLeader(), runbooks.Scale(), runbooks.ReplaceDisks(), runbooks.Restore(), runbooks.RestoreToMoment(), runbooks.RestoreCollection(), randomDrill()}
 }

@@ -15,7 +15,7 @@ import (
 	"github.com/tidaldb/tidal/runbooks/faults"
 )
 
-// sicknessCommands describes a command for each sickness of the table.
+// sicknessCommands returns a command for each sickness, a fault that degrades a member, such as a slow disk.
 func sicknessCommands() (all []localFault) {
 	const ends = `The fault ends after --for, on "tidalctl heal", or when the drill's steps finish. It survives
 a restart. "tidalctl faults list" shows it; the status shows only its symptoms.`
@@ -29,7 +29,7 @@ a restart. "tidalctl faults list" shows it; the status shows only its symptoms.`
 	return all
 }
 
-// checkSickFor refuses a value of --for.
+// checkSickFor validates lasts, the value of --for.
 func checkSickFor(lasts time.Duration, example string) error {
 	const least = api.MinFaultMS * time.Millisecond
 	switch {
@@ -41,7 +41,7 @@ func checkSickFor(lasts time.Duration, example string) error {
 	return nil
 }
 
-// namesSickness reports whether a command line makes a member sick, as far as its words show.
+// namesSickness reports whether line appears to inject a sickness.
 func namesSickness(line string) bool {
 	words := strings.Fields(strings.NewReplacer(`'`, "", `"`, "").Replace(line))
 	for i := 1; i < len(words); i++ {
@@ -52,8 +52,9 @@ func namesSickness(line string) bool {
 	return false
 }
 
-// healSicknesses ends the sicknesses with an id, or all, if the command runs in a local drill and addresses its cluster. The drill
-// keeps them, because a member can neither starve nor start itself.
+// healSicknesses ends the sicknesses with the given id, or all of them, if the command runs inside a local
+// drill and targets its cluster. The drill process manages these faults, because a member cannot starve or
+// restart itself.
 func healSicknesses(ctx context.Context, f *kit.Factory, id string, dryRun bool) ([]api.Fault, error) {
 	endpoints, _, err := f.Target()
 	if err != nil {
@@ -72,7 +73,8 @@ func listSicknesses(ctx context.Context, f *kit.Factory) ([]api.Fault, error) {
 	return healSicknesses(ctx, f, "", true)
 }
 
-// healWithSicknesses returns c.Heal, extended to sicknesses. These end first, because a sick member may not respond.
+// healWithSicknesses wraps c.Heal to also end sicknesses. It ends them first, because a degraded member may
+// not respond.
 func healWithSicknesses(f *kit.Factory, c *client.Client) func(context.Context, api.HealRequest) (api.Healed, client.Source, error) {
 	return func(ctx context.Context, req api.HealRequest) (api.Healed, client.Source, error) {
 		cured, err := healSicknesses(ctx, f, req.ID, req.DryRun)

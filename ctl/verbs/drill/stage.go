@@ -12,16 +12,16 @@ import (
 	"github.com/tidaldb/tidal/runbooks/harm"
 )
 
-// localNodes is the number of voters of a local cluster whose drill names none.
+// localNodes is the default number of voters in a local cluster.
 const localNodes = 3
 
 // stage is the cluster on which drills run: the operator's, or one that was started for them.
 type stage struct {
 	shell
 	client  *client.Client
-	cluster *local.Cluster // nil: it is the operator's
+	cluster *local.Cluster // nil for the operator's cluster
 	args    runbooks.Args
-	// restarts is set if members are restarted with localRestart, and not with a command of the operator.
+	// restarts is set if members are restarted with localRestart rather than with the operator's command.
 	restarts bool
 }
 
@@ -40,9 +40,10 @@ func (o *drillOptions) connect() (*stage, error) {
 
 // startLocal starts the cluster that a drill asks for. The caller stops it.
 func (o *drillOptions) startLocal(ctx context.Context, d runbooks.Runbook) (*stage, error) {
-	// A command of the operator may end a member without "faults kill", and then relies on its return, as under tidald dev.
+	// The operator's command may stop a member without "faults kill", and expect it to be restarted, as under
+	// tidald dev.
 	spec := local.Spec{Env: o.f.Env, Members: d.Local.Members, NonVoters: d.Local.NonVoters, Supervise: o.script || o.Restart != ""}
-	spec.ShortLog = d.DeletesData // The items of the drill are then soon only in the copies of their shards.
+	spec.ShortLog = d.DeletesData // The drill's items then soon exist only in their shard replicas.
 	shape := o.shapeOf(d)
 	spec.Secure = shape.secure
 	spec.DefaultTimeouts = shape.defaultTimeouts

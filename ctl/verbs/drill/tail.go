@@ -8,7 +8,7 @@ import (
 	"github.com/charmbracelet/x/ansi"
 )
 
-// tail keeps the end of what is written to it.
+// tail is a writer that keeps only the most recent output.
 type tail struct {
 	most int       // bytes; 0 means enough for String
 	echo io.Writer // also receives everything; may be nil

@@ -63,7 +63,7 @@ func (o *undoOptions) outcome() string {
 	return "undone"
 }
 
-// find returns the remains, and the operator's cluster unless they are those of local drills.
+// find returns the unfinished cleanup and, unless --local is given, a stage for the operator's cluster.
 func (o *undoOptions) find(ctx context.Context) (*stage, *remains, error) {
 	if o.Local {
 		o.f.Detach()

@@ -11,24 +11,25 @@ import (
 	"github.com/tidaldb/tidal/ctl/verbs/kit"
 )
 
-// answer is what the commands of this package print. It has no secret.
+// answer is the output of this package's commands. It contains no secrets.
 type answer struct {
 	// Done is set if nothing is left to do.
 	Done    bool          `json:"done"`
 	Members []job.Outcome `json:"members"`
 
-	// KeyFile is the absolute path of the file with the secret of a key that was issued.
+	// KeyFile is the absolute path of the file that holds a newly issued key's secret.
 	KeyFile string `json:"key_file,omitempty"`
-	// Renewed has the members that have got a new certificate, and NextDue is when the first one is due again.
+	// Renewed lists the members that got a new certificate. NextDue is when the next renewal is due.
 	Renewed []string   `json:"renewed,omitempty"`
 	NextDue *time.Time `json:"next_due,omitempty"`
-	// Restarted has the members that were restarted, and RestartPending those whose files have settings that they do not run with.
+	// Restarted lists the members that were restarted. RestartPending lists the members that still need a
+	// restart to apply their settings.
 	Restarted      []string `json:"restarted,omitempty"`
 	RestartPending []string `json:"restart_pending,omitempty"`
 
-	// headline says what is true once the command is done.
+	// headline summarizes the result once the command is done.
 	headline string
-	// showsWays gives the table a column for the ways to the hosts.
+	// showsWays adds a column with each host's connection command to the table.
 	showsWays bool
 }
 

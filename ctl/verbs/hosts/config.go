@@ -24,7 +24,7 @@ Once all hosts have the new file, each member checks that it could start with it
 fails, the previous file is restored on all hosts. Otherwise, the members whose settings changed
 restart as in "tidalctl rolling restart": one at a time, and only while the cluster is healthy.`
 
-// Restart restarts some members, one after the other.
+// Restart restarts the given members one at a time.
 type Restart func(ctx context.Context, f *kit.Factory, c *client.Client, hosts *reach.Runner, members []string) error
 
 type configOptions struct {
@@ -35,9 +35,9 @@ type configOptions struct {
 	Yes       bool
 
 	settings []job.Setting
-	// undo takes the change back; nil: this run has not made it.
+	// undo reverts the change. It is nil if this run did not make it.
 	undo func()
-	// before is what the members have reported before the change.
+	// before holds the members' reports from before the change.
 	before restarts
 }
 
@@ -141,7 +141,7 @@ func (o *configOptions) change(ctx context.Context, j *job.Job) (_ string, err e
 	return effect, o.f.Confirm(ctx, o.Yes, "Change the settings?", ctl.Lines(append(lines, effect)...))
 }
 
-// describe returns the present value of each setting, and the other changes that a restart would apply too.
+// describe returns each setting's current value, and any other changes that a restart would apply.
 func (o *configOptions) describe() (lines []string) {
 	for _, s := range drift.Settings(o.before.running) {
 		if o.concerns(s.Key) {
@@ -165,7 +165,8 @@ func (o *configOptions) deliver(ctx context.Context, t *task, j *job.Job, a *ans
 		return err
 	}
 
-	// A file with which a member would not start must not wait on the hosts for the next reboot, even if one host is left.
+	// Check even if a host was missed: a file that keeps a member from starting must not be left on the hosts
+	// until the next reboot.
 	after, err := readRestarts(ctx, o.f, j)
 	if problems := after.problemsBeyond(o.before); o.undo != nil && len(problems) > 0 {
 		return o.takeBack(ctx, t, j, a, problems)
@@ -196,7 +197,7 @@ func (o *configOptions) deliver(ctx context.Context, t *task, j *job.Job, a *ans
 	return o.restartPending(ctx, j, a)
 }
 
-// restartPending restarts the members in a.RestartPending, and leaves there those that it has not reached.
+// restartPending restarts the members in a.RestartPending. Any that it does not get to remain in that list.
 func (o *configOptions) restartPending(ctx context.Context, j *job.Job, a *answer) error {
 	c, err := o.f.ConnectTo(j.Dir)
 	if err != nil {
@@ -210,7 +211,7 @@ func (o *configOptions) restartPending(ctx context.Context, j *job.Job, a *answe
 		return nil
 	}
 
-	// The members show how far the restart has come. One that does not report counts as left.
+	// Query the members to see how far the restart got. One that does not report counts as pending.
 	rest, _ := readRestarts(ctx, o.f, j)
 	isDone := func(member string) bool { return rest.next[member] != nil && !slices.Contains(rest.members, member) }
 	for _, member := range a.RestartPending {
@@ -225,7 +226,7 @@ func (o *configOptions) restartPending(ctx context.Context, j *job.Job, a *answe
 	return err
 }
 
-// takeBack gives the hosts their former settings again.
+// takeBack restores the previous settings on the hosts.
 func (o *configOptions) takeBack(ctx context.Context, t *task, j *job.Job, a *answer, problems []string) error {
 	o.undo()
 	refused := &ctl.ActionError{

@@ -1,5 +1,4 @@
-// Package hosts has the commands that reach the hosts of a cluster: hosts, keys issue and revoke, config set and unset, and
-// certificates renew. Package job does their work, and task.go has what they share.
-//
-// Callers: package verbs.
+// Package hosts implements the commands that connect to a cluster's hosts: hosts, keys issue and revoke,
+// config set and unset, and certificates renew. Package job does the work, and task.go contains the code that
+// they share.
 package hosts

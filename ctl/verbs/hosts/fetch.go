@@ -84,15 +84,15 @@ func (o *fetchOptions) run(ctx context.Context, name string, hosts []string) err
 		return err
 	}
 
-	// Another command may have changed the ways while the files were fetched.
+	// Another command may have changed the connection settings while the files were being fetched.
 	if _, err := reach.Update(d, func() (reach.Ways, error) { return o.waysOf(name, members), nil }); err != nil {
 		return kit.Halfway(notStored, err, "the directory was written; it is safe to rerun the command")
 	}
 	return list(ctx, o.f, d, f.JobOptions(runner, true))
 }
 
-// fetch gives the files of a host to "tidalctl init --from", and returns the runner that has reached it, and the
-// members that hosts names.
+// fetch passes a host's files to "tidalctl init --from". It returns the runner that it connected with, and
+// the members parsed from hosts.
 func (o *fetchOptions) fetch(ctx context.Context, name string, hosts []string, flags ...string) (*reach.Runner, []bundle.Member, error) {
 	if err := errors.Join(bundle.CheckName("cluster", name), o.Check()); err != nil {
 		return nil, nil, kit.BadArgument(err.Error())
@@ -126,7 +126,7 @@ func (o *fetchOptions) fetch(ctx context.Context, name string, hosts []string, f
 	return runner, members, root.ExecuteContext(ctx)
 }
 
-// waysOf returns the ways of the flags. A directory that exists keeps those that the flags do not replace.
+// waysOf returns the connection settings from the flags, applied on top of an existing directory's settings.
 func (o *fetchOptions) waysOf(name string, members []bundle.Member) (ways reach.Ways) {
 	if former, err := o.f.InContext(name).SetupDir(o.Path); err == nil {
 		if stored, err := reach.Load(former); err == nil {
@@ -140,7 +140,7 @@ func (o *fetchOptions) waysOf(name string, members []bundle.Member) (ways reach.
 		return ways
 	}
 
-	// A command such as sudo leads to one host, and says nothing about the others.
+	// A command such as sudo reaches only one host, so it must not apply to the others.
 	if ways.Members == nil {
 		ways.Members = map[string]reach.Way{}
 	}
@@ -148,7 +148,7 @@ func (o *fetchOptions) waysOf(name string, members []bundle.Member) (ways reach.
 	return ways
 }
 
-// firstArchive returns the files of the first host that has those of a member.
+// firstArchive returns an archive from the first host that has a member's files.
 func firstArchive(ctx context.Context, runner *reach.Runner, members []bundle.Member) ([]byte, error) {
 	var reasons []string
 	for _, m := range members {

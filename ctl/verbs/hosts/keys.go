@@ -127,7 +127,7 @@ func revocationError(name string, err error) error {
 	return err
 }
 
-// offerKeys completes the keys of the directory.
+// offerKeys completes the names of the keys in the cluster directory.
 func offerKeys(f *kit.Factory) kit.Names {
 	return func(ctx context.Context) []kit.Offer {
 		d, err := f.SetupDir("")

@@ -18,7 +18,7 @@ import (
 )
 
 const (
-	// maxValidDays is the lifetime of a generated authority.
+	// maxValidDays is the lifetime of a generated CA.
 	maxValidDays = 3650
 	day          = 24 * time.Hour
 )

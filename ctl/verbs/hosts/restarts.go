@@ -13,19 +13,20 @@ import (
 	"github.com/tidaldb/tidal/ctl/verbs/kit"
 )
 
-// restarts is what the members say about their next restart.
+// restarts holds the members' reports on what their next restart would do.
 type restarts struct {
-	// running has the setups in use, and next the settings in the files, by member.
+	// running holds the setups in use, and next holds the settings in each member's files.
 	running []drift.Member
 	next    map[string]map[string]string
-	// changes are those that a restart applies, and members are those that have any.
+	// changes lists the changes that a restart would apply, and members lists the affected members.
 	changes []drift.Change
 	members []string
-	// problems has what would keep a member from starting.
+	// problems lists, by member, the errors that would keep it from starting.
 	problems map[string][]string
 }
 
-// readRestarts asks each member. The error names those that have not reported, and the result then has the others.
+// readRestarts queries each member. If some do not report, the error lists them and the result covers the
+// rest.
 func readRestarts(ctx context.Context, f *kit.Factory, j *job.Job) (restarts, error) {
 	r := restarts{next: map[string]map[string]string{}, problems: map[string][]string{}}
 	c, err := f.ConnectTo(j.Dir)

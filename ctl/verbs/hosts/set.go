@@ -24,7 +24,7 @@ type setOptions struct {
 	Reset bool
 }
 
-// addWayFlags gives cmd the flags that describe a way.
+// addWayFlags adds the --via and --host-dir flags to cmd.
 func addWayFlags(cmd *cobra.Command, way *reach.Way) {
 	cmd.Flags().StringVar(&way.Via, "via", "", "`command` prefix that runs its arguments as root on a host; default: "+reach.DefaultVia)
 	cmd.Flags().StringVar(&way.Dir, "host-dir", "", "the member's configuration `directory` on a host; default: /etc/tidal")
@@ -93,7 +93,7 @@ These settings are saved in the cluster directory and not in the bundles, so eac
 	})
 }
 
-// openDir checks the flags, and opens the directory of init.
+// openDir validates the flags and opens the cluster directory.
 func (o *setOptions) openDir() (*setup.Dir, error) {
 	if given := (o.Way != reach.Way{}); given == o.Reset {
 		return nil, kit.BadArgument("pass --via or --host-dir, or else --reset on its own", "tidalctl hosts set --via '"+reach.DefaultVia+"'")
@@ -104,7 +104,7 @@ func (o *setOptions) openDir() (*setup.Dir, error) {
 	return o.f.SetupDir("")
 }
 
-// plan returns the ways of a directory with the change of the command line.
+// plan returns d's connection settings with the command line's change applied.
 func (o *setOptions) plan(d *setup.Dir, args []string) (reach.Ways, error) {
 	hosts, err := o.f.Hosts(d)
 	if err != nil {
@@ -140,7 +140,7 @@ func (o *setOptions) appliedTo(former reach.Way) reach.Way {
 	return reach.Way{Via: cmp.Or(o.Via, former.Via), Dir: cmp.Or(o.Dir, former.Dir)}
 }
 
-// checkShared refuses a way for all hosts that leads to only one.
+// checkShared rejects a cluster-wide command prefix that always connects to the same host.
 func checkShared(way reach.Way, members int) error {
 	if way.Via == "" || way.NamesHost() || members < 2 {
 		return nil

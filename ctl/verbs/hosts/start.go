@@ -53,7 +53,8 @@ func startTask(f *kit.Factory, names []string) *task {
 	return t
 }
 
-// membersToStart returns the named members. Without names, it leaves out those that are not in the roster, because they may have left.
+// membersToStart returns the named members. If names is empty, it returns all members except any that are
+// missing from the roster, because they may have left.
 func membersToStart(j *job.Job, names []string) (members []bundle.Member, _ error) {
 	if len(names) == 0 {
 		return slices.DeleteFunc(slices.Clone(j.Dir.Members), func(m bundle.Member) bool {
@@ -74,7 +75,8 @@ func membersToStart(j *job.Job, names []string) (members []bundle.Member, _ erro
 	return members, nil
 }
 
-// nextStepOf says what a member that was added later waits for; empty: nothing.
+// nextStepOf returns the operator's next step for a member that was added later, or an empty string if there
+// is none.
 func nextStepOf(j *job.Job, m bundle.Member) string {
 	b, err := j.Dir.Bundle(m)
 	if _, serves := j.Roster.Reporting().Named(m.Name); err != nil || serves || !b.Joins {

@@ -64,8 +64,9 @@ func (o *syncOptions) task() *task {
 	return t
 }
 
-// confirm asks before an edit on a host spreads or ends, because either can change what clients may do. It looks at a dry run, because
-// a directory that had taken the edit would give it to the hosts with the next change.
+// confirm prompts before a host's edit is propagated or discarded, because either can change what clients may
+// do. It works from a dry run, because once the directory has adopted an edit, the next change would deliver
+// it to the hosts.
 func (o *syncOptions) confirm(ctx context.Context, planned *job.Job) error {
 	if o.TakeEdits != "" {
 		if _, err := memberNamed(planned.Dir, o.TakeEdits); err != nil {

@@ -33,7 +33,7 @@ Exit 0: done on all hosts. 3: done on only some hosts. 6: refused; nothing chang
 7: no host was reachable; nothing changed. 124: a member did not load its new files in time
 (30s, or --timeout).`
 
-// The codes of the errors with the exit codes 3 and 7.
+// These are the error codes for exit codes 3 and 7.
 const (
 	codeHostsLeft = "hosts_left"
 	codeNoHost    = "no_host"
@@ -45,7 +45,7 @@ const lockInterval = 250 * time.Millisecond
 type task struct {
 	f *kit.Factory
 
-	// notDone is the first line of an error after which nothing has changed, and unfinished that of any other one.
+	// notDone is the error headline if nothing has changed, and unfinished is the headline otherwise.
 	notDone, unfinished string
 	// again is the command line that completes the task, without the name of the program.
 	again []string
@@ -54,15 +54,15 @@ type task struct {
 	configure func(*job.Options)
 	// confirm is called with a dry run of the job, before even the directory changes. It may be nil.
 	confirm func(context.Context, *job.Job) error
-	// change makes the change in memory, and says what it would do.
+	// change makes the change in memory, and returns a description of its effect.
 	change func(context.Context, *job.Job) (effect string, _ error)
-	// deliver takes the change to the hosts, and fills in the answer.
+	// deliver installs the change on the hosts, and fills in the answer.
 	deliver func(context.Context, *job.Job, *answer) error
 	// first is set if the hosts may have no member yet.
 	first bool
 }
 
-// newTaskCmd completes cmd, whose arguments make a task.
+// newTaskCmd sets up cmd to run the task that plan builds from its arguments.
 func newTaskCmd(f *kit.Factory, cmd *cobra.Command, plan func(args []string) (*task, error)) *cobra.Command {
 	cmd.Annotations = ctl.ImpactChange.Annotation()
 	cmd.RunE = func(cmd *cobra.Command, args []string) error {
@@ -131,7 +131,8 @@ func (t *task) run(ctx context.Context) error {
 	return t.finish(a, err)
 }
 
-// lock waits for a while if another command uses the directory, because that may be the timer.
+// lock locks the directory. It waits for a while if another command holds the lock, because that may be a
+// scheduled renewal.
 func (t *task) lock(ctx context.Context, d *setup.Dir) (io.Closer, error) {
 	end := waits.Begin(ctx, "another command in "+d.Path)
 	defer end()
@@ -214,7 +215,7 @@ func (t *task) preview(ctx context.Context) ([]api.Check, error) {
 	return append(checks, kit.Effect("%s", effect)), nil
 }
 
-// install is Job.Deliver with a display of its wait.
+// install calls Job.Deliver while showing progress.
 func (t *task) install(ctx context.Context, j *job.Job, a *answer) error {
 	progress := t.f.Progress("waiting for the members")
 	defer progress.Clear()
@@ -225,7 +226,7 @@ func (t *task) install(ctx context.Context, j *job.Job, a *answer) error {
 	return err
 }
 
-// finish prints the answer, and returns the error that says what is left. err is that of deliver.
+// finish prints a, and returns an error that describes any remaining work. err is the error from t.deliver.
 func (t *task) finish(a answer, err error) error {
 	if a.Members == nil {
 		return err
@@ -248,7 +249,8 @@ func (t *task) finish(a answer, err error) error {
 		cause := ctl.Explain(err, ctl.ImpactChange)
 		e.Try = append(cause.Try, e.Try...)
 
-		// A later step, such as the restart, was refused. That exit code would say that nothing has changed.
+		// A later step, such as the restart, was refused. ExitRefused would wrongly imply that nothing
+		// changed.
 		if cause.Exit == ctl.ExitRefused {
 			e.Exit = ctl.ExitPartial
 		}
@@ -272,7 +274,7 @@ func (t *task) finish(a answer, err error) error {
 	return e
 }
 
-// advise returns the commands that remove what keeps some members from a change.
+// advise suggests commands to unblock the members in left.
 func advise(left []job.Outcome) (try []string) {
 	for _, o := range left {
 		switch {
@@ -289,7 +291,8 @@ func advise(left []job.Outcome) (try []string) {
 	return try
 }
 
-// adviseOnEdit offers to take an edit only for the files that an operator writes. The others have secrets that rotations replace.
+// adviseOnEdit suggests how to resolve a host's local edit. It offers --take-edits only for files that
+// operators write, because the other files contain secrets that rotations replace.
 func adviseOnEdit(o job.Outcome) []string {
 	files := strings.Join(o.Edited, " and ")
 	try := []string{"tidalctl hosts sync --overwrite  # discards the edit of " + files}
@@ -301,13 +304,13 @@ func adviseOnEdit(o job.Outcome) []string {
 	return try
 }
 
-// noHost is the error of a command that has read the files of no host.
+// noHost returns the error for a command that could not read any host.
 func noHost(what, reasons, try string) error {
 	unread := &ctl.RefusedError{Code: codeNoHost, Detail: "no host could be read: " + reasons, Try: []string{try}, Retryable: true}
 	return &ctl.ActionError{What: what, Err: unread, Exit: ctl.ExitUnreachable}
 }
 
-// explained gives the errors of package job their exit codes, and returns other errors as they are.
+// explained maps package job's errors to exit codes, and returns other errors unchanged.
 func explained(err error) error {
 	if refused, ok := errors.AsType[*job.RefusedError](err); ok {
 		return &ctl.RefusedError{Code: refused.Code, Detail: refused.Detail}
@@ -327,7 +330,7 @@ func commandLine(args []string) string {
 	return line
 }
 
-// memberNamed returns a member of the directory.
+// memberNamed looks up the named member in d.
 func memberNamed(d *setup.Dir, name string) (bundle.Member, error) {
 	m, listed := d.Member(name)
 	if !listed {
@@ -337,7 +340,7 @@ func memberNamed(d *setup.Dir, name string) (bundle.Member, error) {
 	return m, nil
 }
 
-// offerMembers completes the members of the directory, which need not run.
+// offerMembers completes member names from the cluster directory, so the members need not be running.
 func offerMembers(f *kit.Factory) kit.Names {
 	return func(ctx context.Context) []kit.Offer {
 		d, err := f.SetupDir("")

@@ -15,11 +15,12 @@ import (
 	"github.com/tidaldb/tidal/daemon/reach/loopback"
 )
 
-// resolveWithin bounds the lookup of the member's own host name, which only decides about a warning.
+// resolveWithin is the timeout for resolving the member's own host name. The result only affects a warning.
 const resolveWithin = 2 * time.Second
 
-// checkAddress notices a bundle that was copied to the wrong host, before it is unpacked. A member cannot listen at an IP address
-// of another machine. A host name that leads elsewhere may be that of a gateway, so it causes only a warning.
+// checkAddress detects a bundle that was copied to the wrong host, before it is unpacked. Another machine's
+// IP address is an error, because the member cannot listen on it. A host name that resolves elsewhere may
+// belong to a gateway, so it causes only a warning.
 func (o *startOptions) checkAddress(ctx context.Context, l *launch) error {
 	listensElsewhere := cmp.Or(l.env["TIDAL_HTTP"], o.f.Env("TIDAL_HTTP")) != ""
 	// A member with data has been reached at its address before.

@@ -27,13 +27,14 @@ on a host. They compare the files with the running members, but also work if non
 	}, newBundleAddCmd(f), newBundleWriteCmd(f), newBundleRemoveCmd(f), newBundleInstallCmd(f))
 }
 
-// dirFlag gives cmd the flag --dir for the directory of init.
+// dirFlag adds the --dir flag for the cluster directory to cmd.
 func dirFlag(cmd *cobra.Command, path *string) {
 	cmd.Flags().StringVar(path, "dir", "", kit.UsageSetupDir)
 	kit.FlagFiles(cmd, "dir")
 }
 
-// report says what the next bundles change, for a command that takes only the revocations among the edits.
+// report prints what the next bundles change. It is for commands that ignore all of the operator's edits
+// except revocations.
 func report(f *kit.Factory, d *setup.Dir, compared *comparison) {
 	for _, line := range compared.lines(d) {
 		f.Note(line)
@@ -47,7 +48,7 @@ func memberNames(d *setup.Dir) []string {
 	return kit.NamesOf(d.Members, func(m bundle.Member) string { return m.Name })
 }
 
-// unusable gives an error about the files of d the exit code of a wrong configuration. It returns nil for nil.
+// unusable wraps an error about d's files as a configuration error. It returns nil if err is nil.
 func unusable(d *setup.Dir, err error) error {
 	if err == nil {
 		return nil
@@ -55,25 +56,29 @@ func unusable(d *setup.Dir, err error) error {
 	return badFile("no bundle was written", "the cluster "+d.Name, err, "tidalctl bundle write --dry-run  # checks the files again")
 }
 
-// badFile is the error of a file that cannot be used. The usual advice for such an error is about the variables of tidalctl.
+// badFile returns the error for an unusable file. try replaces the default advice, which is about tidalctl's
+// environment variables.
 func badFile(what, where string, err error, try string) error {
 	return &ctl.ActionError{What: what, Err: &ctl.ConfigError{Where: where, Err: err}, Try: []string{try}}
 }
 
-// bundlesAnswer lists bundles in the directory of a cluster.
+// bundlesAnswer lists bundles in the cluster directory.
 type bundlesAnswer struct {
 	Cluster string       `json:"cluster"`
 	Dir     string       `json:"dir"`
 	Serial  uint64       `json:"serial"`
 	Bundles []bundleInfo `json:"bundles"`
 
-	// Changes are what the bundles change for the members that have responded. Uncompared says why others have not.
+	// Changes lists what the bundles change for the members that responded. Uncompared explains why any
+	// others did not.
 	Changes    []credential.Change `json:"changes,omitempty"`
 	Uncompared string              `json:"uncompared,omitempty"`
-	// ClientFile has the authorities for applications, and Warnings say what common clients would refuse.
+	// ClientFile is the CA file for applications. Warnings lists reasons why common clients would reject the
+	// certificates.
 	ClientFile string   `json:"client_file"`
 	Warnings   []string `json:"warnings,omitempty"`
-	// Notes say what a refresh has found, such as a revocation that it has undone, and which edits the bundles have taken unasked.
+	// Notes lists a refresh's findings, such as a revocation that it undid, and any edits that were included
+	// automatically.
 	Notes []string `json:"notes,omitempty"`
 }
 

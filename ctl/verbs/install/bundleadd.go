@@ -28,11 +28,11 @@ type addOptions struct {
 	NonVoter bool
 }
 
-// addition is a member that was checked, and is not yet stored in its directory.
+// addition is a new member that has been validated but not yet stored in the directory.
 type addition struct {
 	dir       *setup.Dir
 	member    bundle.Member
-	formerURL string // of a member that moves
+	formerURL string // the previous URL, if the member is moving
 	compared  *comparison
 }
 
@@ -106,11 +106,11 @@ func (o *addOptions) plan(ctx context.Context, host string) (*addition, error) {
 	return a, unusable(d, o.add(a, former))
 }
 
-// add enters the member in the directory. former is the member at its last address, if it moves.
+// add adds the member to the directory. If the member is moving, former holds its previous address.
 func (o *addOptions) add(a *addition, former bundle.Member) error {
 	d := a.dir
 
-	// A member that moves keeps its further names.
+	// A member that moves keeps its additional SANs.
 	keep := slices.DeleteFunc(bundle.NamesIn(d.Written(setup.CertificateFile(former.Name))), func(name string) bool { return name == former.Host() })
 	certificate, err := d.NewCertificate(a.member, o.Certs, keep, time.Now())
 	if unneeded := errors.Is(err, setup.ErrNoAuthority) && d.Plain(); err != nil && !unneeded {

@@ -60,7 +60,8 @@ func (o *hostOptions) runInstall(ctx context.Context, path string) error {
 		return err
 	}
 
-	// The files stay: the member runs, a revocation must not wait, and the operator may be about to supply what is missing.
+	// Keep the files anyway: the member is still running, a revocation must not wait, and the operator may be
+	// about to supply what is missing.
 	if l.unfit != nil {
 		o.warn(l, "the member would not start with these files; correct that before it restarts: "+l.unfit.Error())
 	} else if in.Reconfigures && !in.Fresh {
@@ -72,8 +73,9 @@ func (o *hostOptions) runInstall(ctx context.Context, path string) error {
 	return o.f.Finish(hostDocument(l, "installed"))
 }
 
-// nextStart returns how the member would be started after an installation. If that is unknown, as on a host that has never run it, or if
-// no file changes, the result has no tidald that could check the files.
+// nextStart returns how the member would be started after the installation. The result's tidald is empty,
+// which skips the configuration check, if no file changes or the start method is unknown, as on a host that
+// has never run the member.
 func (o *hostOptions) nextStart(ctx context.Context, in *bundle.Installation) *launch {
 	l := &launch{Installation: in, unpack: true}
 	if in.Dir == bundle.SystemDir && systemd.Runs() {
@@ -119,7 +121,8 @@ type hostAnswer struct {
 	Serial   uint64   `json:"serial"`
 	State    string   `json:"state"`   // "installed" if the command starts nothing, or else the phase of the member
 	Changed  []string `json:"changed"` // names of files
-	// Warnings say what the operator may not expect of the files, such as that the member would not start with them.
+	// Warnings lists effects that the operator may not expect, such as files that would keep the member from
+	// starting.
 	Warnings []string `json:"warnings,omitempty"`
 }
 

@@ -21,7 +21,7 @@ type removeOptions struct {
 	Path string
 }
 
-// removal is a directory without a member, which is not yet stored.
+// removal is a directory from which a member has been removed in memory only.
 type removal struct {
 	dir      *setup.Dir
 	member   bundle.Member

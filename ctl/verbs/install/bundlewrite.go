@@ -74,7 +74,8 @@ func (o *writeOptions) plan(ctx context.Context) (*setup.Dir, *comparison, error
 		return nil, nil, unusable(d, err)
 	}
 
-	// An old copy may also have certificates that have expired, and to renew those is not the cure.
+	// Check for staleness first. An old copy may also have expired certificates, but renewing them is not the
+	// fix.
 	if err := compared.check(ctx, d, judge.Write); err != nil {
 		return nil, nil, err
 	}
@@ -92,7 +93,7 @@ func (o *writeOptions) run(ctx context.Context) error {
 
 	lines := append(compared.lines(d), remarksOnEdits(d, compared)...)
 
-	// A script that revokes a stolen key must not stop at a question, so only a person is asked.
+	// A script that revokes a stolen key must not block on a prompt, so ask only in interactive sessions.
 	question := ""
 	if len(compared.changes.InUse()) > 0 {
 		question = "Clients that still use that key will fail. Write the bundles?"
@@ -122,7 +123,8 @@ func (o *writeOptions) run(ctx context.Context) error {
 	return printBundles(o.f, d, d.Members, compared)
 }
 
-// remarksOnEdits returns what the operator may not have meant, and what the edits do if no member could say so.
+// remarksOnEdits returns warnings about edits that may be unintended. If no member responded, it also
+// describes their effect.
 func remarksOnEdits(d *setup.Dir, compared *comparison) (lines []string) {
 	if keys, err := auth.ParseKeys(d.Written(bundle.APIKeys)); err == nil {
 		for _, doubt := range keys.FormerDoubts() {

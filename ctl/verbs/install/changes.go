@@ -13,13 +13,15 @@ import (
 
 func (l *launch) settingsPath() string { return filepath.Join(l.Dir, bundle.Settings) }
 
-// isScripted reports whether the unit runs a script. That can start tidald in any way, so its process says nothing about the unit.
+// isScripted reports whether the unit runs a wrapper script. A script can start tidald in any way, so the
+// process cannot be compared with the unit.
 func (l *launch) isScripted() bool {
 	return l.unit != nil && len(l.unit.Command) > 0 && l.unit.Command[0] != l.tidald
 }
 
-// filesOfStart returns the files whose changes the process of the member does not show. The unit of the package is left out: after an
-// upgrade, the operator decides when each member restarts.
+// filesOfStart returns the startup files whose changes cannot be detected by inspecting the member's process.
+// It excludes the packaged unit file, because after an upgrade the operator decides when each member
+// restarts.
 func (l *launch) filesOfStart() []string {
 	files := []string{l.settingsPath()}
 	if l.unit != nil {
@@ -31,8 +33,9 @@ func (l *launch) filesOfStart() []string {
 	return files
 }
 
-// changedSince returns what has changed since a process of the member was started; empty: nothing that counts only at a start.
-// shown is false if that is a file which was written since, and whose former content is unknown.
+// changedSince describes a change that requires restarting the process pid, or returns an empty string if
+// there is none. shown is false if the change is unconfirmed: a file was written after started, but its
+// previous content is unknown.
 func (o *startOptions) changedSince(ctx context.Context, l *launch, pid int, started time.Time) (what string, shown bool) {
 	if l.Reconfigures {
 		return bundle.Settings, true
@@ -54,10 +57,11 @@ func (o *startOptions) changedSince(ctx context.Context, l *launch, pid int, sta
 	return written, false
 }
 
-// changedInProcess returns in what a process of the member differs from one that would be started now; empty: in nothing that is visible.
+// changedInProcess describes how the process pid differs from one that would be started now. It returns an
+// empty string if there is no visible difference.
 func (l *launch) changedInProcess(pid int) string {
 	p, visible := systemd.ProcessOf(pid)
-	if l.hadData { // They are ignored then. A restore ends by removing the first, and the next bundle after it brings back the second.
+	if l.hadData { // Both variables are ignored once there is data. A restore ends by removing the first, and the next bundle brings back the second.
 		p.Environment[envRestore] = l.env[envRestore]
 		p.Environment[envAwaitJoin] = l.env[envAwaitJoin]
 	}
@@ -72,7 +76,8 @@ func (l *launch) changedInProcess(pid int) string {
 	return changedVariable(p.Environment, l.env)
 }
 
-// changedVariable returns the name of a variable in want that has lacks; empty: there is none.
+// changedVariable returns the name of a variable whose value in want is missing from has, or an empty string
+// if there is none.
 func changedVariable(has, want map[string]string) string {
 	for name, value := range want {
 		if has[name] != value {
@@ -82,20 +87,21 @@ func changedVariable(has, want map[string]string) string {
 	return ""
 }
 
-// differsFromUnit returns in what the main process of the service differs from one that systemd would start now; empty: in nothing.
+// differsFromUnit describes how the service's main process p differs from one that systemd would start now,
+// or returns an empty string if it does not.
 func (l *launch) differsFromUnit(p systemd.Process) string {
 	if uid, gid, known := idsOf(l.unit); known && (p.User != uid || p.Group != gid) {
 		return "the service's user or group"
 	}
 
-	// systemd sets variables of its own, so only those of Tidal and of the Go runtime count as removed.
+	// systemd sets its own variables, so only Tidal's and the Go runtime's can count as removed.
 	for name, value := range p.Environment {
 		if l.env[name] != value && (strings.HasPrefix(name, "TIDAL_") || strings.HasPrefix(name, "GO")) {
 			return name
 		}
 	}
 
-	// systemd replaces a word with a variable or an escape.
+	// systemd expands variables and escapes, so such a command cannot be compared literally.
 	command := l.unit.Command
 	literal := len(command) > 0 && !strings.ContainsAny(strings.Join(command, ""), `$%\`)
 	if literal && !slices.Equal(p.Command, command) {

@@ -24,8 +24,8 @@ import (
 
 const codeMembersDiffer = "members_differ"
 
-// askMembers asks the members at some endpoints with the credentials in the files of a bundle. The context of the command may be that
-// of another cluster, or may not exist yet.
+// askMembers surveys the members at endpoints using the credentials in a bundle's files. It avoids the
+// command's context, which may belong to another cluster or not exist yet.
 func askMembers(ctx context.Context, f *kit.Factory, endpoints []string, files map[string][]byte) (survey.Members, error) {
 	if len(endpoints) == 0 {
 		return nil, errors.New("no member is known")
@@ -47,16 +47,17 @@ func askMembers(ctx context.Context, f *kit.Factory, endpoints []string, files m
 	return survey.InFiles(ctx, c)
 }
 
-// comparison is what the members have said about an operator's directory.
+// comparison is the result of comparing a cluster directory with the running members.
 type comparison struct {
 	members survey.Members
-	err     error // why none has said anything
+	err     error // set if no member reported
 	changes survey.Changes
 	// warnings are about the keys that the operator has deleted. See takeRevocations.
 	warnings []string
 }
 
-// askAbout asks the members of a directory. It must come before the changes of the command, which may replace the credentials.
+// askAbout surveys d's members. It must be called before the command changes d, because that may replace the
+// credentials.
 func askAbout(ctx context.Context, f *kit.Factory, d *setup.Dir) *comparison {
 	files := d.Shared().Files
 	for _, m := range d.Members {
@@ -65,9 +66,9 @@ func askAbout(ctx context.Context, f *kit.Factory, d *setup.Dir) *comparison {
 		}
 	}
 
-	// A context of this directory may know a way to the members that their own addresses are not.
+	// A context for this directory may reach the members at endpoints other than their advertised addresses.
 	endpoints := kit.NamesOf(d.Members, bundle.Member.URL)
-	contexts, _ := f.Contexts() // The addresses of the members remain.
+	contexts, _ := f.Contexts() // On error, fall back to the members' addresses.
 	for _, c := range contexts.Contexts {
 		if c.CAFile == d.File(bundle.Authorities) {
 			endpoints = append(endpoints, slices.DeleteFunc(slices.Clone(c.Endpoints), func(e string) bool { return slices.Contains(endpoints, e) })...)
@@ -89,8 +90,8 @@ func (c *comparison) takeRevocations(d *setup.Dir) {
 	}
 }
 
-// check finds what the next bundles of d would change, and refuses them if d is too old for a purpose. It also takes over the roles of
-// the members.
+// check determines what d's next bundles would change, and refuses them if d is too stale for purpose. It
+// also records the members' current roles in d.
 func (c *comparison) check(ctx context.Context, d *setup.Dir, purpose judge.Purpose) error {
 	if err := context.Cause(ctx); err != nil {
 		return err
@@ -111,7 +112,8 @@ func (c *comparison) check(ctx context.Context, d *setup.Dir, purpose judge.Purp
 	return unusable(d, d.FollowRoles(c.members))
 }
 
-// uncompared says with which members the directory was not compared, and why; empty: it was with all.
+// uncompared describes which members could not be compared with the directory, and why. It is empty if all
+// were compared.
 func (c *comparison) uncompared() string {
 	if c.err != nil {
 		return "could not compare with the members: " + survey.WhyFailed(c.err)

@@ -17,19 +17,20 @@ import (
 	"github.com/tidaldb/tidal/ctl/setup/memberlist"
 )
 
-// contentsFile, in the member's directory, has the contents of its last start.
+// contentsFile, in the member's directory, stores the contents record from its last start.
 const contentsFile = "started.json"
 
-// contents identifies the files that count only at a start, as they were when the command last left the member running with them.
-// Their times are not enough, because tools write files again that they do not change.
+// contents holds hashes of the files that are read only at startup, as of the last time this command left the
+// member running. Modification times are not enough, because tools rewrite files without changing them.
 type contents struct {
 	At time.Time `json:"at"`
-	// Sums are by path. That of the settings leaves out their comments and the list of members, which has MembersSum.
+	// Sums is keyed by path. The settings' hash excludes comments and the member list, which is hashed
+	// separately in MembersSum.
 	Sums       map[string]string `json:"sums"`
 	MembersSum string            `json:"members_sum"`
 }
 
-// finding says how a file compares with the one that a process has read.
+// finding is the result of comparing a file with the version that a process read.
 type finding int
 
 const (
@@ -38,13 +39,13 @@ const (
 	different
 )
 
-// contentsNow reads the files.
+// contentsNow hashes the current files.
 func (l *launch) contentsNow() contents {
 	c := contents{At: time.Now(), Sums: map[string]string{}}
 	for _, path := range l.filesOfStart() {
 		text, _ := os.ReadFile(path) // A file that is missing sets nothing, like an empty one.
 		if path == l.settingsPath() {
-			list, _ := memberlist.Cut(text) // Rest has all of a text that is not YAML.
+			list, _ := memberlist.Cut(text) // If text is not valid YAML, Rest covers all of it.
 			c.MembersSum = sumOf(list)
 			text = memberlist.Rest(text)
 		}
@@ -66,7 +67,7 @@ func (l *launch) recordContents() {
 	}
 }
 
-// recordedContents returns the zero value if there is no whole record.
+// recordedContents reads contentsFile, and returns the zero value if it is missing or incomplete.
 func (l *launch) recordedContents() (c contents) {
 	text, err := os.ReadFile(filepath.Join(l.Dir, contentsFile))
 	if err != nil || json.Unmarshal(text, &c) != nil {
@@ -75,8 +76,8 @@ func (l *launch) recordedContents() (c contents) {
 	return c
 }
 
-// compareFile compares a file with the one that the process has read which began at started. askMember returns what the member says of
-// its settings.
+// compareFile compares the file at path with the version that the running process read when it started.
+// askMember returns the member's own comparison of its settings.
 func (l *launch) compareFile(path string, started time.Time, askMember func() finding) finding {
 	if info, err := os.Stat(path); err != nil || !info.ModTime().After(started) {
 		return same

@@ -1,3 +1,3 @@
-// Package install has the commands that set up a cluster: init, bundle and start. They work on files of this machine, which
-// packages setup and bundle describe.
+// Package install implements the commands that set up a cluster: init, bundle and start. They operate on
+// local files, which packages setup and bundle describe.
 package install

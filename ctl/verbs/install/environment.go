@@ -16,7 +16,7 @@ import (
 	"github.com/tidaldb/tidal/daemon/auth/keyfile"
 )
 
-// The variables that say which member a process is, and where its data comes from.
+// These environment variables determine a process's member identity and where its data comes from.
 const (
 	envConfig    = "TIDAL_CONFIG"
 	envName      = "TIDAL_NAME"
@@ -51,8 +51,8 @@ func (o *hostOptions) defaultDataDir(dir string) string {
 	return inside
 }
 
-// takeEnvironmentOfUnit gives l the variables that the service will have once the files are unpacked, and refuses a service that would
-// run another member.
+// takeEnvironmentOfUnit sets l's environment to the one that the service will have once the files are
+// unpacked. It fails if the service would run a different member.
 func (o *hostOptions) takeEnvironmentOfUnit(l *launch) error {
 	if reported := len(l.unit.EnvironmentFiles)+len(l.unit.Environment) > 0; reported {
 		l.env = maps.Clone(l.unit.Environment)
@@ -72,7 +72,7 @@ func (o *hostOptions) takeEnvironmentOfUnit(l *launch) error {
 		}
 	}
 
-	// A service begins in the root directory.
+	// A service's default working directory is /.
 	l.dataDir = filepath.Join("/", cmp.Or(l.setting(envDataDir), systemDataDir))
 	if o.DataDir != "" && filepath.Clean(o.DataDir) != l.dataDir {
 		return kit.BadArgument(fmt.Sprintf("%s keeps its data in %s; for another directory, set %s in %s, and add ReadWritePaths= with systemctl edit tidald",
@@ -91,7 +91,8 @@ func (o *hostOptions) takeEnvironmentOfUnit(l *launch) error {
 	return nil
 }
 
-// setting returns the value that tidald takes for a variable. A flag in the command of the service goes before it.
+// setting returns the value that tidald will use for variable. A flag on the service's command line takes
+// precedence.
 func (l *launch) setting(variable string) string {
 	value := l.env[variable]
 	if l.unit == nil {
@@ -109,12 +110,12 @@ func (l *launch) setting(variable string) string {
 	return value
 }
 
-// expand replaces the variables in a word of the command of the service.
+// expand expands the variables in one word of the service's command line.
 func (l *launch) expand(word string) string {
 	return os.Expand(word, func(name string) string { return l.env[name] })
 }
 
-// environ returns the environment of tidald. A service does not get that of this process.
+// environ returns tidald's environment. A service does not inherit this process's environment.
 func (l *launch) environ() (all []string) {
 	for _, pair := range os.Environ() {
 		name, _, _ := strings.Cut(pair, "=")

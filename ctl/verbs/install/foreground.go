@@ -8,8 +8,8 @@ import (
 	"github.com/tidaldb/tidal/ctl"
 )
 
-// checkForeground finds a member that runs and waits for the permission of --new-cluster. It refuses one with outdated settings, which
-// could begin an empty cluster in the place of a restore.
+// checkForeground detects a running member that is waiting for --new-cluster. It refuses if that member's
+// settings are outdated, because it could bootstrap an empty cluster instead of restoring a backup.
 func (o *startOptions) checkForeground(ctx context.Context, l *launch) error {
 	if !o.NewCluster {
 		return nil

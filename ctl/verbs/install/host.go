@@ -82,8 +82,9 @@ func (o *hostOptions) read(path string) (*bundle.Bundle, error) {
 	return bundle.Read(source)
 }
 
-// checkWithOthers has a bundle judged again with the reports of the other members, if it adds a credential. A new machine has never seen
-// that credential revoked, and neither has a host that was down for its whole life. If no member responds, the bundle passes.
+// checkWithOthers checks a bundle that adds a credential against the other members' reports. The local check
+// is not enough: a new machine has no record of a revocation, nor does a host that was down for the
+// credential's whole lifetime. If no member responds, the bundle passes.
 func (o *hostOptions) checkWithOthers(ctx context.Context, in *bundle.Installation) error {
 	b := in.Bundle
 	if !in.Gains || len(b.Seeds) == 0 {
@@ -110,8 +111,8 @@ func (o *hostOptions) checkWithOthers(ctx context.Context, in *bundle.Installati
 	return nil
 }
 
-// install is the one way in which start and bundle install change a host. It writes the files, gives them their group and their modes,
-// and has tidald check them, which sets l.unfit.
+// install is the single code path through which start and bundle install change a host. It writes the files,
+// sets their group and permissions, and has tidald validate them, which sets l.unfit.
 func (o *hostOptions) install(ctx context.Context, l *launch) error {
 	group := groupOf(l.Dir, l.unit)
 	if l.unpack {
@@ -141,7 +142,7 @@ func (o *hostOptions) install(ctx context.Context, l *launch) error {
 	return nil
 }
 
-// warn shows a warning, and keeps it for the document of the command.
+// warn prints a warning, and saves it for the command's structured output.
 func (o *hostOptions) warn(l *launch, text string) {
 	o.f.Note("warning: " + text)
 	l.warnings = append(l.warnings, text)
@@ -172,7 +173,7 @@ func warningsOf(in *bundle.Installation) (warnings []string) {
 	return warnings
 }
 
-// refusal gives a conflict the exit code of a refusal, and returns other errors as they are.
+// refusal converts a bundle conflict to a refusal, and returns other errors unchanged.
 func refusal(err error, b *bundle.Bundle) error {
 	conflict, ok := errors.AsType[*bundle.ConflictError](err)
 	if !ok {
@@ -196,7 +197,8 @@ func refusal(err error, b *bundle.Bundle) error {
 	return refused
 }
 
-// refreshAdvice returns the advice for an outdated bundle. host has the files from which its directory can be refreshed; empty: any host has.
+// refreshAdvice returns the advice for an outdated bundle. host is the host to refresh the cluster directory
+// from, or empty if any will do.
 func refreshAdvice(b *bundle.Bundle, host string) []string {
 	return []string{kit.RefreshFrom(host, b.Cluster) + "  # where the bundle was written, unless a newer bundle is there; if the hosts differ, pass --from for each; then repeat your change"}
 }

@@ -133,7 +133,7 @@ func (o *initOptions) plan(ctx context.Context, args []string) (*setup.Draft, er
 	return draft, err
 }
 
-// elsewhere returns the advice for a directory that exists.
+// elsewhere returns the advice to show if the directory already exists.
 func (o *initOptions) elsewhere() []string {
 	if len(o.From) > 0 {
 		return []string{"tidalctl init OTHER HOST... --from DIR  # a new cluster needs a name and a directory of its own"}
@@ -141,14 +141,15 @@ func (o *initOptions) elsewhere() []string {
 	return []string{"tidalctl bundle add HOST  # to add a member"}
 }
 
-// lostContext returns the context of the former cluster if the new one has its name, and its directory is gone.
+// lostContext returns the previous cluster's context if the new cluster reuses its name and its directory is
+// gone.
 func (o *initOptions) lostContext() (ctl.ContextInfo, bool) {
 	contexts, _ := o.f.Contexts() // The caller has read them.
 	former, err := contexts.Named(o.Name)
 	return former, err == nil && len(o.From) > 0 && former.CAFile != "" && !exists(former.CAFile)
 }
 
-// checkValidDays refuses a lifetime that no authority could give.
+// checkValidDays rejects a certificate lifetime that is out of range.
 func (o *initOptions) checkValidDays() error {
 	if o.ValidDays < 1 || o.ValidDays > maxValidDays {
 		return kit.BadArgument(fmt.Sprintf("--valid-days is %d; expected 1 to %d", o.ValidDays, maxValidDays))
@@ -254,7 +255,8 @@ func (o *initOptions) run(ctx context.Context, args []string) error {
 	return nil
 }
 
-// storeContext gives c the files of d, and adds it as the default. If it replaces a context of a cluster that goes on, the default stays.
+// storeContext points c at d's files and saves it as the default context. If it replaces the context of a
+// cluster that still exists, the default is left unchanged.
 func (o *initOptions) storeContext(d *setup.Dir, c ctl.ContextInfo, replaces bool) error {
 	contexts, err := o.f.Contexts()
 	if err != nil {
@@ -263,7 +265,7 @@ func (o *initOptions) storeContext(d *setup.Dir, c ctl.ContextInfo, replaces boo
 	c.TokenFile = cmp.Or(c.TokenFile, d.File(bundle.OperatorKey))
 	c.CAFile = d.File(bundle.Authorities)
 
-	// The context is checked as if it were new, before the former one goes.
+	// Validate the context as if it were new before removing the previous one.
 	c, err = ctl.Contexts{File: contexts.File}.Prepare(c)
 	if err != nil {
 		return err

@@ -24,18 +24,18 @@ import (
 
 const (
 	notRefreshed = "the directory was not written"
-	// theCopy is the subject of a refusal of --from.
+	// theCopy is what a refusal calls the files given with --from.
 	theCopy = "the copy in --from"
 )
 
-// refresh is "init --from" for the cluster of the hosts, checked and not yet written.
+// refresh is a validated but unwritten "init --from" for an existing cluster.
 type refresh struct {
 	*setup.Refresh
 	compared *comparison
 	notes    []string
 }
 
-// readSources reads the copies of --from.
+// readSources reads the copies given with --from.
 func (o *initOptions) readSources(now time.Time) (*setup.Truth, error) {
 	var sources []setup.Source
 	for _, path := range o.From {
@@ -122,7 +122,8 @@ func (o *initOptions) planRefresh(ctx context.Context) (*refresh, error) {
 	return r, err
 }
 
-// dirOfContext returns the directory of init that the context with the name of the cluster uses; empty: there is none.
+// dirOfContext returns the cluster directory used by the context named o.Name, or an empty string if there is
+// none.
 func (o *initOptions) dirOfContext() string {
 	contexts, _ := o.f.Contexts() // contextOf reports a file that cannot be read.
 	c, err := contexts.Named(o.Name)
@@ -132,7 +133,7 @@ func (o *initOptions) dirOfContext() string {
 	return filepath.Dir(c.CAFile)
 }
 
-// checkCopy refuses the copy of a host that is itself outdated, because it would take the place of better files.
+// checkCopy refuses a copy from a host that is itself outdated, because it would replace newer files.
 func (r *refresh) checkCopy(truth *setup.Truth) error {
 	c := judge.Case{Purpose: judge.Refresh, Bundle: r.Shared().ToJudge(theCopy), Members: r.compared.members, SurveyErr: r.compared.err}
 	c.Bundle.Merged = truth.Merged
@@ -145,7 +146,7 @@ func (r *refresh) checkCopy(truth *setup.Truth) error {
 		return nil
 	}
 
-	// Members that are ahead may also have gone another way than those that the copy knows, and then both count.
+	// The members that are ahead may have diverged from the copy, in which case both sides are needed.
 	var hosts []string
 	if len(refusal.Ahead) > 0 {
 		hosts = c.Members.OnePerEdition().Hosts()
@@ -156,7 +157,8 @@ func (r *refresh) checkCopy(truth *setup.Truth) error {
 	return &ctl.RefusedError{Code: kit.CodeStaleDirectory, Detail: refusal.Detail, Try: kit.RefreshFromAll(hosts, r.Name)}
 }
 
-// contextOf returns the context for the directory, and whether it takes the place of one that has this name.
+// contextOf returns the context for the directory, and whether it replaces an existing one with the same
+// name.
 func (o *initOptions) contextOf(r *refresh) (_ ctl.ContextInfo, replaces bool, _ error) {
 	contexts, err := o.f.Contexts()
 	if err != nil {
@@ -181,7 +183,8 @@ func (o *initOptions) contextOf(r *refresh) (_ ctl.ContextInfo, replaces bool, _
 		return c, false, err
 	}
 
-	// Further endpoints, such as that of a balancer, stay unless they are known to be of members that have left.
+	// Keep extra endpoints, such as a load balancer, unless they are known to belong to members that have
+	// left.
 	for _, endpoint := range former.Endpoints {
 		hasLeft := r.Former == nil || slices.Contains(kit.NamesOf(r.Former.Members, bundle.Member.URL), endpoint)
 		if !isMember(endpoint) && !hasLeft {
@@ -257,7 +260,7 @@ func (o *initOptions) reportRefresh(r *refresh, continuing []rotation.Request) {
 		o.f.Note("its previous files are in " + aside + "; redo any edits that you still want, but do not copy files back, because they may contain revoked keys")
 	}
 
-	// The default context may be that of another cluster.
+	// The default context may belong to another cluster.
 	rotate := func(q rotation.Request) string {
 		return strings.Replace(runbooks.RotateCommand(q), "tidalctl ", "tidalctl -c "+o.Name+" ", 1)
 	}
@@ -272,7 +275,7 @@ func (o *initOptions) reportRefresh(r *refresh, continuing []rotation.Request) {
 	}
 }
 
-// inherit makes the new cluster take the API keys and the settings of the one in --from.
+// inherit makes the new cluster inherit the API keys and settings of the cluster in --from.
 func (o *initOptions) inherit(ctx context.Context) (err error) {
 	o.Former, err = o.readSources(time.Now())
 	if err != nil {
@@ -285,7 +288,7 @@ func (o *initOptions) inherit(ctx context.Context) (err error) {
 		o.Lifetime = time.Duration(o.Former.LifetimeHours) * time.Hour
 	}
 
-	// The former cluster is usually gone. If it still runs, it knows which keys it has revoked.
+	// The previous cluster is usually gone. If it is still running, check which keys it has revoked.
 	endpoints := slices.Clone(o.Former.Seeds)
 	if o.Former.Member.Name != "" {
 		endpoints = append(endpoints, o.Former.Member.URL())

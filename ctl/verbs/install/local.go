@@ -16,8 +16,8 @@ import (
 	"github.com/tidaldb/tidal/daemon/config"
 )
 
-// localClient returns a client that connects to the address at which the member listens on this machine. Its advertised name could lead
-// to a gateway, through a proxy or, with the bundle of another host, to that host.
+// localClient returns a client for the member's local listen address. Its advertised name could lead to a
+// gateway or a proxy or, if the bundle is on the wrong machine, to another host.
 func (o *startOptions) localClient(l *launch) (*client.Client, error) {
 	host := o.f.AtHost(l.Dir)
 	credentials, err := host.Credentials()
@@ -32,7 +32,7 @@ func (o *startOptions) localClient(l *launch) (*client.Client, error) {
 		}
 		return o.f.Env(name)
 	}
-	if c, err := config.Load(config.Flags{}, getenv); err == nil { // tidald has checked the settings, and may be of a later version.
+	if c, err := config.Load(config.Flags{}, getenv); err == nil { // tidald has validated the settings, and may be a newer version.
 		address = c.HTTPBind
 	}
 

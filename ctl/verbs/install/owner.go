@@ -13,8 +13,8 @@ import (
 // serviceUser is the user and the group that tidald.service runs as.
 const serviceUser = "tidal"
 
-// groupOf returns the group that reads the files in dir: that of the service if they are in its directory, or else bundle.NoGroup.
-// unit may be nil.
+// groupOf returns the group that must be able to read the files in dir: the service's group if dir is its
+// directory, and otherwise bundle.NoGroup. unit may be nil.
 func groupOf(dir string, unit *systemd.Unit) int {
 	if _, gid, ok := idsOf(unit); ok && dir == bundle.SystemDir {
 		return gid
@@ -22,15 +22,15 @@ func groupOf(dir string, unit *systemd.Unit) int {
 	return bundle.NoGroup
 }
 
-// idsOf returns the user and the group of a service, if they exist and this process may give files to them. Without a unit, they are
-// those of the package.
+// idsOf returns the service's user and group ids, if they exist and this process may chown files to them. If
+// unit is nil, it uses the package's defaults.
 func idsOf(unit *systemd.Unit) (uid, gid int, ok bool) {
 	name, group := serviceUser, ""
 	if unit != nil {
 		name, group = unit.User, unit.Group
 	}
 
-	// A unit may have names or numbers.
+	// A unit may specify names or numeric ids.
 	if u, err := user.Lookup(name); err == nil {
 		name, group = u.Uid, cmp.Or(group, u.Gid)
 	}

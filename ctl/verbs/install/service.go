@@ -80,7 +80,8 @@ func (o *startOptions) chooseService(ctx context.Context, l *launch) error {
 	return nil
 }
 
-// programOf returns the path of the tidald that a unit runs; empty: there is no unit, or it runs a script.
+// programOf returns the path of the tidald that unit runs, or an empty string if unit is nil or runs a
+// script.
 func programOf(unit *systemd.Unit) string {
 	if unit == nil || len(unit.Command) == 0 || filepath.Base(unit.Command[0]) != "tidald" {
 		return ""
@@ -128,7 +129,8 @@ func (o *startOptions) checkService(ctx context.Context, l *launch) error {
 		return nil
 	}
 
-	// Tools run this command on all hosts at once, so no check of the others could make a restart safe.
+	// Automation runs this command on all hosts at once, so checking the other members could not make a
+	// restart safe.
 	refusal := &ctl.RefusedError{
 		Code:   codeRestartNeeded,
 		Detail: fmt.Sprintf("%s has changed since %s was started, but serving members are restarted only with --restart, one at a time", changed, s.Name),
@@ -158,7 +160,7 @@ func (o *startOptions) isNeeded(ctx context.Context, l *launch) bool {
 	}
 
 	serves := slices.ContainsFunc(s.Regions, func(r api.Region) bool {
-		isUp := r.Role == api.RoleVoter && (r.Up == nil || *r.Up) // An earlier version does not say.
+		isUp := r.Role == api.RoleVoter && (r.Up == nil || *r.Up) // Earlier versions do not report Up.
 		return r.Name == l.Bundle.Member.Name && (isUp || r.Role == api.RoleNonVoter)
 	})
 	return serves && s.Leader != nil && s.Quorum.Voters >= 3
@@ -166,8 +168,8 @@ func (o *startOptions) isNeeded(ctx context.Context, l *launch) bool {
 
 // startService makes the unit run with the files, now and at every boot.
 func (o *startOptions) startService(ctx context.Context, l *launch) error {
-	// A member with former settings must be gone before it could use a permission. A unit that waits for its next attempt starts at once
-	// after a stop.
+	// Stop a member with outdated settings before it can use the permission to bootstrap. Stopping also lets
+	// a unit skip its restart delay.
 	if l.restarts || l.unit.PID == 0 {
 		if err := systemd.Do(ctx, serviceUnit, "stop"); err != nil {
 			return l.halfway(err)
@@ -195,8 +197,9 @@ func (o *startOptions) startService(ctx context.Context, l *launch) error {
 	return o.f.Finish(hostDocument(l, s.Phase))
 }
 
-// giveData makes sure that the data directory exists, and belongs to the user of the service with all that is in it.
-// REQUIRES: tidald has accepted the directory, which therefore has no files of other programs.
+// giveData ensures that the data directory exists, and that it and its contents belong to the service's user.
+//
+// REQUIRES: tidald has accepted the directory, which therefore contains no other program's files.
 func (o *startOptions) giveData(l *launch) error {
 	uid, gid, ok := idsOf(l.unit)
 	if !ok {
@@ -213,7 +216,8 @@ func (o *startOptions) giveData(l *launch) error {
 	return err
 }
 
-// awaitService returns the status of the member as soon as the process of the unit responds. No other process counts.
+// awaitService returns the member's status as soon as the unit's process responds. It ignores responses from
+// any other process.
 func (o *startOptions) awaitService(ctx context.Context, l *launch, began time.Time) (api.LocalStatus, error) {
 	waiting, cancel := o.f.Within(ctx, respondsWithin)
 	defer cancel()
@@ -242,7 +246,8 @@ func (o *startOptions) awaitService(ctx context.Context, l *launch, began time.T
 	}
 }
 
-// notRunning is the error of a service that has failed since it began. Its own last words go before cause.
+// notRunning returns the error for a service that failed after began. The service's last output takes
+// precedence over cause.
 func notRunning(ctx context.Context, began time.Time, cause error) error {
 	if said := systemd.LastWords(ctx, serviceUnit, began); said != "" {
 		cause = errors.New(said)

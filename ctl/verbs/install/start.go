@@ -35,27 +35,28 @@ type startOptions struct {
 	previewing bool // nothing may change
 }
 
-// launch is a start that was checked. For "bundle install", it is the next start, which that command leaves to others.
+// launch is a validated plan for starting the member. For "bundle install", it describes the next start,
+// which that command does not perform.
 type launch struct {
 	*bundle.Installation
-	unpack bool // false: the files in Dir stay as they are
+	unpack bool // if false, the files in Dir are left unchanged
 
-	unit    *systemd.Unit     // nil: the member runs in the foreground
+	unit    *systemd.Unit     // nil if the member runs in the foreground
 	tidald  string            // the path of the program
-	env     map[string]string // of tidald, beside that of this process
+	env     map[string]string // tidald's variables, in addition to this process's
 	dataDir string
 	hadData bool
 	// permit is set if the member may create the cluster together with the others.
 	permit bool
 
-	unfit    error    // why tidald refuses the installed files; nil: it accepts them, or was not asked
-	warnings []string // for the document
+	unfit    error    // why tidald rejects the installed files; nil if it accepts them or did not check
+	warnings []string // for the structured output
 
-	// restartRefusal ends the command once the files are installed; nil: the command goes on.
+	// restartRefusal, if not nil, is returned once the files are installed.
 	restartRefusal error
 
-	restarts bool             // the service runs, and is stopped first
-	waiting  *api.LocalStatus // of a member that runs in the foreground, and needs only the permission; nil: there is none
+	restarts bool             // the service is running, and must be stopped first
+	waiting  *api.LocalStatus // set if a foreground member is only waiting for permission to bootstrap
 }
 
 // NewStartCmd makes "tidalctl start".
@@ -146,13 +147,13 @@ func (o *startOptions) run(ctx context.Context, args []string) error {
 	return o.startInForeground(l)
 }
 
-// halfway is the error of a start that has unpacked its files.
+// halfway returns the error for a start that failed after unpacking its files.
 func (l *launch) halfway(err error) error {
 	return kit.Halfway(notStarted, err, "its files are in "+l.Dir+"; it is safe to rerun the command")
 }
 
-// unusable is the error of a start whose files tidald refuses. It puts the former files back, if there are any, because the member would
-// not survive its next restart with the new ones.
+// unusable returns the error for a start whose files tidald rejects. It restores the previous files, if there
+// are any, because the member would not survive its next restart with the new ones.
 func (o *startOptions) unusable(l *launch, former *bundle.Installation) error {
 	err := l.unfit
 	again := l.commandPrefix(o.f) + "tidalctl start"
@@ -227,7 +228,7 @@ func (o *startOptions) check(ctx context.Context, args []string) (*launch, error
 	return l, o.checkForeground(ctx, l)
 }
 
-// files returns a launch with the bundle of the arguments, or with the one that is installed.
+// files returns a launch for the bundle in args, or else for the installed bundle.
 func (o *startOptions) files(ctx context.Context, args []string) (*launch, error) {
 	if len(args) > 0 {
 		in, err := o.plan(ctx, args[0])
@@ -236,7 +237,7 @@ func (o *startOptions) files(ctx context.Context, args []string) (*launch, error
 			return &launch{Installation: in, unpack: true}, err
 		}
 
-		// The command of the first day still starts the member after a rotation.
+		// The original start command must keep working after a rotation has made its bundle outdated.
 		o.f.Note(conflict.Detail + "; keeping the newer files")
 	}
 
@@ -255,7 +256,8 @@ func (o *startOptions) files(ctx context.Context, args []string) (*launch, error
 	return &launch{Installation: &bundle.Installation{Dir: dir, Bundle: &bundle.Bundle{Manifest: manifest}}}, err
 }
 
-// permitNewCluster gives the member its permission, if it gets one, and records that this host has had its first start.
+// permitNewCluster allows the member to bootstrap if l.permit is set, and records that it has been started on
+// this host.
 func (l *launch) permitNewCluster() error {
 	if l.permit {
 		if err := bundle.PermitNewCluster(l.dataDir); err != nil {
@@ -265,7 +267,7 @@ func (l *launch) permitNewCluster() error {
 	return bundle.MarkStarted(l.Dir, l.dataDir)
 }
 
-// adviseNext says what a member without data waits for.
+// adviseNext prints what a member without data is waiting for.
 func (o *startOptions) adviseNext(l *launch) {
 	switch {
 	case l.hadData:
@@ -281,7 +283,7 @@ func (o *startOptions) adviseNext(l *launch) {
 	}
 }
 
-// commandPrefix returns the words with which another command finds this member.
+// commandPrefix returns the prefix that a suggested command needs in order to find this member.
 func (l *launch) commandPrefix(f *kit.Factory) string {
 	switch {
 	case l.Dir != f.HostDir():
