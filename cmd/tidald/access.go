@@ -6,8 +6,8 @@ import (
 	"syscall"
 )
 
-// accessRemedy returns what to do about a file or a directory that the system has refused, or "" for other errors. In a
-// container, nothing else shows the user of the process.
+// accessRemedy returns advice for a permission error, or "" for other errors. It includes uid and gid,
+// because in a container it is hard to find out which user the process runs as.
 func accessRemedy(err error, uid, gid int) string {
 	if !errors.Is(err, syscall.EACCES) || uid == 0 {
 		return ""

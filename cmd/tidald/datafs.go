@@ -10,8 +10,9 @@ import (
 	"github.com/cockroachdb/pebble/v2/vfs"
 )
 
-// dataFS returns the operating system's file system for a process that writes below dir. If that is root and dir belongs to another user,
-// the new files belong to that user too, so that a member which root has run by hand still starts as a service.
+// dataFS returns the file system to use for writing under dir. If the process is root and another user owns
+// dir, new files are chowned to that user, so that a member that root once ran by hand can still start as a
+// service.
 func dataFS(dir string) vfs.FS {
 	info, err := os.Stat(dir)
 	if err != nil || os.Geteuid() != 0 {
@@ -23,8 +24,8 @@ func dataFS(dir string) vfs.FS {
 	return vfs.Default
 }
 
-// givingFS gives away what it creates. Root may lack the right to that, as in some containers, where it is the only user that ever
-// opens the files. So a refusal is no error.
+// givingFS chowns the files that it creates to the directory's owner. Failures are ignored, because in some
+// containers root lacks that privilege but is the only user that ever opens the files.
 type givingFS struct {
 	vfs.FS
 	user, group int

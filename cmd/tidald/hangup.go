@@ -8,15 +8,16 @@ import (
 	"syscall"
 )
 
-// catchHangups keeps SIGHUP from ending the process, and returns the channel that gets it instead. It is never undone, so a member
-// that is stopping is not killed either.
+// catchHangups stops SIGHUP from terminating the process, and returns a channel that receives it instead. The
+// handler is never removed, so SIGHUP cannot kill a member during shutdown either.
 func catchHangups() <-chan os.Signal {
 	hangups := make(chan os.Signal, 1)
 	signal.Notify(hangups, syscall.SIGHUP)
 	return hangups
 }
 
-// logHangups writes a line for each hangup until ctx ends. The sender usually expects a reload, so the line says how changes take effect.
+// logHangups logs each SIGHUP until ctx ends. The sender usually expects a reload, so the message explains
+// how changes take effect.
 func logHangups(ctx context.Context, hangups <-chan os.Signal, log *slog.Logger) {
 	for {
 		select {

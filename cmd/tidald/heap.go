@@ -7,25 +7,27 @@ import (
 	"runtime/metrics"
 )
 
-// By default the heap grows to twice what is live before it is collected. Most of a large heap is the caches of reads and the
-// recent writes, which make little garbage, so doubling it would only waste memory.
+// By default the heap grows to twice its live size between garbage collections. A large heap consists mostly
+// of read caches and recent writes, which produce little garbage, so doubling it would only waste memory.
 const (
-	// garbageBytes is the room for garbage in a heap that is larger than this.
+	// garbageBytes is the target headroom for garbage once the live heap exceeds this size.
 	garbageBytes = 64 << 20
-	// leastGCPercent keeps the cost of collections in proportion if the caches are configured to be very large.
+	// leastGCPercent is the minimum GOGC, which bounds the collector's CPU cost when the caches are very
+	// large.
 	leastGCPercent = 30
 )
 
-// gcPercent returns the value of GOGC for a heap with so many live bytes.
+// gcPercent returns the GOGC value for a live heap of the given size in bytes.
 func gcPercent(live uint64) int {
 	if live <= garbageBytes {
 		return 100
 	}
-	// Steps of ten, because each change stops the world.
+	// Round to multiples of ten, because each change stops the world.
 	return max(int(garbageBytes*10/live)*10, leastGCPercent)
 }
 
-// paceCollections sets gcPercent after each collection until ctx ends. It does not poll, so an idle member stays idle.
+// paceCollections adjusts GOGC after each garbage collection until ctx ends. It does not poll, so an idle
+// member stays idle.
 func paceCollections(ctx context.Context) {
 	sample := []metrics.Sample{{Name: "/gc/heap/live:bytes"}}
 	collected, set := make(chan struct{}, 1), 100

@@ -28,7 +28,7 @@ func newLogger(c config.Log, out io.Writer) (*slog.Logger, *logTail) {
 	return slog.New(slog.NewMultiHandler(newHandler(asJSON, tail), newHandler(c, out))), tail
 }
 
-// newHandler returns a handler that writes to out, with the format and the level of c.
+// newHandler returns a handler that writes to out, using the format and level in c.
 func newHandler(c config.Log, out io.Writer) slog.Handler {
 	options := &slog.HandlerOptions{Level: c.Level, ReplaceAttr: readableDurations}
 	if c.JSON {
@@ -37,7 +37,8 @@ func newHandler(c config.Log, out io.Writer) slog.Handler {
 	return slog.NewTextHandler(out, options)
 }
 
-// readableDurations gives a duration its unit in JSON too, where it would be a bare number of nanoseconds.
+// readableDurations formats durations with a unit, which the JSON handler would otherwise write as bare
+// nanoseconds.
 func readableDurations(_ []string, a slog.Attr) slog.Attr {
 	if a.Value.Kind() == slog.KindDuration {
 		return slog.String(a.Key, a.Value.Duration().String())
@@ -51,11 +52,11 @@ type logTail struct {
 
 	mu    sync.Mutex
 	lines []json.RawMessage // oldest first
-	bytes int               // of lines
+	bytes int               // total size of lines
 	last  uint64            // the number of the newest line
 }
 
-// Write keeps one line, which is what a handler of slog writes in each call.
+// Write stores one line. slog handlers write exactly one line per call.
 func (t *logTail) Write(line []byte) (int, error) {
 	t.mu.Lock()
 	defer t.mu.Unlock()

@@ -10,11 +10,11 @@ import (
 	"github.com/KimMachineGun/automemlimit/memlimit"
 )
 
-// envHeapLimit names the variable with which the Go runtime limits its memory.
+// envHeapLimit is the environment variable that sets the Go runtime's soft memory limit.
 const envHeapLimit = "GOMEMLIMIT"
 
-// containerLimit returns the lowest limit of memory in the cgroup of this process and those above it, in bytes; 0: there is none, or
-// it cannot be read.
+// containerLimit returns the lowest memory limit, in bytes, of this process's cgroup and its ancestors. It
+// returns 0 if there is no limit or it cannot be read.
 func containerLimit() (int64, error) {
 	lowest := memoryHigh(os.DirFS("/"))
 	hard, err := memlimit.FromCgroup()
@@ -33,8 +33,8 @@ func containerLimit() (int64, error) {
 // heapShare returns how much of a memory limit the Go runtime may take. The rest is for the program's code and for the kernel.
 func heapShare(limit int64) int64 { return limit / 10 * 9 }
 
-// memoryLimit returns the bytes of memory that a member may use, given the limit of its container and that of the Go runtime.
-// 0 means no limit, and so does math.MaxInt64 for the runtime.
+// memoryLimit returns how many bytes a member may use, given the container's limit and the Go runtime's heap
+// limit. 0 means no limit, as does math.MaxInt64 for heap.
 func memoryLimit(container, heap int64) int64 {
 	if heap == 0 || heap >= heapShare(math.MaxInt64) {
 		return container
@@ -47,8 +47,9 @@ func memoryLimit(container, heap int64) int64 {
 	return min(container, implied)
 }
 
-// limitMemory keeps the Go runtime within the limit of the container, unless GOMEMLIMIT is set, and returns the memoryLimit of
-// this process. The result is valid in spite of an error, which says why it ignores the container.
+// limitMemory keeps the Go runtime within the container's memory limit, unless GOMEMLIMIT is set, and returns
+// this process's memoryLimit. The result is valid even with an error, which explains why the container's
+// limit was ignored.
 func limitMemory() (int64, error) {
 	container, err := containerLimit()
 	if container > 0 && os.Getenv(envHeapLimit) == "" {
@@ -57,7 +58,8 @@ func limitMemory() (int64, error) {
 	return memoryLimit(container, debug.SetMemoryLimit(-1)), err
 }
 
-// shareMemory divides the limit of the container among the members that this process starts, unless GOMEMLIMIT is set.
+// shareMemory divides the container's memory limit among the members that this process starts, unless
+// GOMEMLIMIT is set.
 func shareMemory(members int) error {
 	container, _ := containerLimit() // The members log the error.
 	if container == 0 || members < 1 || os.Getenv(envHeapLimit) != "" {

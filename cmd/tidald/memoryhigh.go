@@ -8,8 +8,9 @@ import (
 	"strings"
 )
 
-// memoryHigh returns the lowest memory.high of the cgroup of this process and those above it, in bytes; math.MaxInt64: there is none.
-// Above that limit, which is systemd's MemoryHigh=, the kernel stalls a process. Only cgroup v2 has it. root is the file system.
+// memoryHigh returns the lowest memory.high, in bytes, of this process's cgroup and its ancestors, or
+// math.MaxInt64 if there is none. The kernel throttles a process above this limit, which is systemd's
+// MemoryHigh= and only exists in cgroup v2. root is the root file system.
 func memoryHigh(root fs.FS) int64 {
 	// A file that cannot be read sets no limit. The search for memory.max reports it.
 	read := func(name string) string {

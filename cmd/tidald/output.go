@@ -17,23 +17,25 @@ import (
 	"github.com/tidaldb/tidal/daemon/journal/logqueue"
 )
 
-// flushWithin bounds the wait for an output at exit. Together with stopWithin, it is less than the 10 s that Docker allows.
+// flushWithin limits how long the process waits at exit to flush its output. Together with stopWithin, it
+// stays below Docker's 10 s grace period.
 const flushWithin = time.Second
 
-// newQueue returns a queue in front of out, whose notices have the format of the log.
+// newQueue returns a log queue in front of out, which reports dropped lines in the format configured in c.
 func newQueue(c config.Log, out io.Writer) *logqueue.Queue {
 	return logqueue.NewQueue(out, newHandler(c, out))
 }
 
-// queueStderr keeps a long-running command independent of the reader of its standard error. What the command and the libraries
-// write there goes through the returned queue, which flushStderr closes. It must be called before gRPC is used.
+// queueStderr prevents a slow reader of standard error from blocking a long-running command. Output from the
+// command and its libraries goes through the returned queue, which flushStderr closes. It must be called
+// before gRPC is used.
 func queueStderr(cmd *cobra.Command, c config.Log) *logqueue.Queue {
 	// By default, a write to a closed pipe on descriptor 1 or 2 ends the process. Child processes would inherit signal.Ignore.
 	signal.Notify(make(chan os.Signal, 1), syscall.SIGPIPE)
 
 	queue := newQueue(c, os.Stderr)
 	cmd.SetErr(queue)
-	log.SetOutput(queue) // The default logger of slog writes there, too.
+	log.SetOutput(queue) // slog's default logger writes there too.
 	grpclog.SetLoggerV2(newGRPCLogger(queue))
 	return queue
 }
@@ -45,7 +47,8 @@ func flushStderr(cmd *cobra.Command) {
 	}
 }
 
-// newGRPCLogger returns a logger that writes to out, at the levels that the environment sets for the default logger of gRPC.
+// newGRPCLogger returns a logger that writes to out, and honours the same environment variables as gRPC's
+// default logger.
 func newGRPCLogger(out io.Writer) grpclog.LoggerV2 {
 	verbosity, _ := strconv.Atoi(os.Getenv("GRPC_GO_LOG_VERBOSITY_LEVEL")) // An invalid value means 0.
 

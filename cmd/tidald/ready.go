@@ -22,7 +22,8 @@ import (
 	"github.com/tidaldb/tidal/daemon/reach"
 )
 
-// readyWithin bounds the request. It is less than the timeout of the image's health check, so that the error is ours.
+// readyWithin is the request timeout. It is shorter than the image's health check timeout, so that this
+// command gets to report the error.
 const readyWithin = 4 * time.Second
 
 func newReady() *cobra.Command {
@@ -50,7 +51,8 @@ The exit code is 0 if the member is ready, and 1 if it is not ready or does not 
 	}
 }
 
-// configOfProcess loads the configuration as the process pid has done. It changes to the working directory of that process.
+// configOfProcess loads the same configuration as process pid. As a side effect, it changes to that process's
+// working directory.
 func configOfProcess(pid int) (*config.Config, error) {
 	dir := "/proc/" + strconv.Itoa(pid)
 	line, err := os.ReadFile(dir + "/cmdline")
@@ -76,7 +78,8 @@ func configOfProcess(pid int) (*config.Config, error) {
 	return config.Load(flags, func(name string) string { return env[name] })
 }
 
-// serveFlags returns the flags of a command line of serve. It may begin with a wrapper, as with docker run --init.
+// serveFlags parses the flags in a "tidald serve" command line. args may start with a wrapper, as with docker
+// run --init.
 func serveFlags(args []string) (flags config.Flags, err error) {
 	at := slices.Index(args, "serve")
 	if at < 0 {
@@ -89,7 +92,8 @@ func serveFlags(args []string) (flags config.Flags, err error) {
 	return flags, err
 }
 
-// askReady copies the response of /readyz to out, and returns an error unless the member of c is ready.
+// askReady copies the /readyz response to out, and returns an error unless the member configured by c is
+// ready.
 func askReady(ctx context.Context, c *config.Config, out io.Writer) error {
 	host, port, err := net.SplitHostPort(cmp.Or(c.MetricsBind, c.HTTPBind))
 	if err != nil {

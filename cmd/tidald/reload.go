@@ -10,8 +10,8 @@ import (
 	"github.com/tidaldb/tidal/daemon/config"
 )
 
-// reloader returns the function that loads the configuration as the next start would. That start gets the variables which
-// tidald.env has by then, unless this process shows that its environment does not come from that file.
+// reloader returns a function that loads the configuration as the next start would. It rereads tidald.env,
+// unless this process's environment evidently did not come from that file.
 func reloader(flags config.Flags, topology string, getenv func(string) string) func() (*config.Config, error) {
 	path := filepath.Join(filepath.Dir(topology), keyfile.VariablesFile)
 	first, err := readVariables(path)

@@ -6,7 +6,7 @@ import (
 	"time"
 )
 
-// Ticks yields the ticks of a pulse of the period d, which is positive, until ctx ends. It drops ticks if the loop is slow.
+// Ticks yields a tick every d until ctx ends. d must be positive. Ticks are dropped if the loop is slow.
 func (b Beat) Ticks(ctx context.Context, d time.Duration) iter.Seq[time.Time] {
 	return func(yield func(time.Time) bool) {
 		pulse := b.Every(d)
@@ -35,7 +35,8 @@ func Sleep(ctx context.Context, d time.Duration) bool {
 	}
 }
 
-// Wake wakes the goroutine that receives from c, which has the capacity 1. It does not block: one pending signal is enough.
+// Wake signals the goroutine that receives from c, which must have a capacity of 1. It does not block,
+// because one pending signal is enough.
 func Wake(c chan<- struct{}) {
 	select {
 	case c <- struct{}{}:

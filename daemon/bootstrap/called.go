@@ -8,8 +8,9 @@ import (
 	"github.com/tidaldb/tidal/daemon/peer"
 )
 
-// Called records that a member of an existing cluster has called this one, which belongs to none, by its name. From
-// then on this member creates no cluster, also after a restart, and the caller is one of its seeds.
+// Called records that a member of an existing cluster connected to this uninitialized member and addressed it
+// by name. From then on, even after a restart, this member will not bootstrap a cluster, and it uses the
+// caller as a seed.
 func (s *Seeker) Called(h peer.Hello) {
 	s.mu.Lock()
 	s.mu.calledBy = cmp.Or(s.mu.calledBy, h.Cluster)
@@ -41,7 +42,8 @@ func (s *Seeker) JoinsOnly() bool {
 	return s.opts.Manual && !s.joins() && !s.permitted.Load()
 }
 
-// readPermission looks at the directory, so that a permission needs no restart, and so that JoinsOnly never waits for a disk.
+// readPermission checks the data directory for the bootstrap permission file and caches the result. Granting
+// permission therefore needs no restart, and JoinsOnly never waits for the disk.
 func (s *Seeker) readPermission() {
 	s.permitted.Store(s.opts.Manual && s.opts.Dir.PermitsNewCluster())
 }

@@ -10,7 +10,7 @@ import (
 	"github.com/tidaldb/tidal/daemon/entity"
 )
 
-// appliedChange returns the line of a fact.
+// appliedChange returns the change feed line for a piece of deduplication state.
 func appliedChange(a command.Carried) api.Change {
 	return api.Change{Kind: api.KindApplied, Collection: a.Collection, Applied: []api.Applied{describeFact(a.Fact)}}
 }
@@ -58,7 +58,7 @@ func optionalHex(hash [16]byte) string {
 	return hex.EncodeToString(hash[:])
 }
 
-// usedKey returns a receipt as it travels with the collection c.
+// usedKey converts receipt r to the form in which it is copied along with collection c.
 func usedKey(period uint32, hash [16]byte, r entity.Receipt, c *entity.Collection) command.UsedKey {
 	if scope, _ := r.ScopeOf(c.ID); scope.Renamed {
 		r.Body = [16]byte{}
@@ -66,8 +66,8 @@ func usedKey(period uint32, hash [16]byte, r entity.Receipt, c *entity.Collectio
 	return command.UsedKey{Period: period, Hash: hash, Receipt: r}
 }
 
-// facts returns the facts that a receipt, a source or the tombstone of a user has for the given collections. A fact that holds for
-// all collections is returned once, with the first of them.
+// facts returns the deduplication state that p, a receipt, source or user tombstone, holds for the given
+// collections. State that applies to all collections is returned once, for the first.
 func (p Pair) facts(collections []*entity.Collection, salt entity.Salt) (all []command.Carried, err error) {
 	if period, hash, ok := entity.ParseReceiptKey(p.Key); ok {
 		receipt, err := entity.DecodeReceipt(p.Value)
@@ -108,8 +108,9 @@ func deletionFacts(user entity.User, tombstone entity.DeletedUser, collections [
 	return all
 }
 
-// AppendFacts is AppendRows for a receipt, a source or the tombstone of a user. For a source, collections has only that of the source.
-// All rows but the last keep the position at, so a reader that resumes between them gets them again.
+// AppendFacts is like AppendRows, for a receipt, source or user tombstone. For a source, collections must
+// contain only the source's collection. All rows but the last keep the position at, so a consumer that
+// resumes between them receives them again.
 func (p Pair) AppendFacts(rows []*Line, at Position, collections []*entity.Collection, salt entity.Salt) ([]*Line, Position, error) {
 	facts, err := p.facts(collections, salt)
 	after := at
@@ -125,8 +126,9 @@ func (p Pair) AppendFacts(rows []*Line, at Position, collections []*entity.Colle
 	return rows, after, err
 }
 
-// AttachReceipts replaces each line of the log that had idempotency keys by one with their receipts. Of consecutive lines of one
-// write and collection, only the first gets the receipt of the write. collections has those of the state, by name.
+// AttachReceipts replaces each line that had idempotency keys with one that includes their receipts. Among
+// consecutive lines from the same write and collection, only the first gets the write's receipt. collections
+// holds the state's collections by name.
 func AttachReceipts(lines []*Line, state entity.Getter, collections map[string]*entity.Collection) error {
 	previous := &Line{}
 	for i, line := range lines {

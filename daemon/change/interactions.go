@@ -11,15 +11,16 @@ import (
 	"github.com/tidaldb/tidal/daemon/state"
 )
 
-// The record of a user becomes one row for each item, so that lines stay short and each belongs to one shard. The Position.Row of
-// these rows is the key of the record and a counter; that of the last one is the key and afterUser. The record may have another
-// order when a consumer resumes within it, so it is sent again from its beginning, which does no harm. The counter goes on.
+// A user's history record is sent as one row per item, so that lines stay short and each belongs to a single
+// shard. A row's Position.Row is the record's key plus a counter, or plus afterUser for the last row. The
+// record may have been reordered by the time that a consumer resumes within it, so it is resent from the
+// start, which is harmless. The counter keeps increasing.
 const (
 	counterBytes = 4
 	afterUser    = "\xff"
 )
 
-// withinUser returns the parts of a Position.Row within the record of a user; false for any other.
+// withinUser splits a Position.Row that points into a user's record. ok is false for any other row.
 func withinUser(row string) (key []byte, counter uint32, ok bool) {
 	if len(row) != entity.InteractionsKeyBytes+counterBytes {
 		return nil, 0, false
@@ -46,7 +47,7 @@ func (p Pair) appendInteractions(rows []*Line, at Position, c entity.Collection,
 		}
 		if i < len(p.Details) {
 			p.Details[i].describe(&row)
-			// The generations of a cluster that takes the row may be longer, or begin at other times.
+			// The receiving cluster's generations may have a different length or start time.
 			row.At = new(time.UnixMilli(max(began, p.Details[i].At)).UTC())
 		}
 		counter++
@@ -59,7 +60,7 @@ func (p Pair) appendInteractions(rows []*Line, at Position, c entity.Collection,
 	return rows, end
 }
 
-// interaction returns a line of that kind; at is in Unix milliseconds.
+// interaction returns an interaction line. at is in Unix milliseconds.
 func interaction(collection, item string, salt entity.Salt, user entity.User, at int64) api.Change {
 	return api.Change{
 		At: new(time.UnixMilli(at).UTC()), Kind: api.KindInteraction, Collection: collection, Item: item,
@@ -67,7 +68,7 @@ func interaction(collection, item string, salt entity.Salt, user entity.User, at
 	}
 }
 
-// interactionOf returns the line for a signal that has only reached the history of its user.
+// interactionOf returns the line for a signal that updated its user's history but was not counted.
 func interactionOf(signal api.Change, salt entity.Salt) api.Change {
 	c := interaction(signal.Collection, signal.Item, salt, salt.User(signal.User), signal.At.UnixMilli())
 	c.TS = signal.At
@@ -75,7 +76,7 @@ func interactionOf(signal api.Change, salt entity.Salt) api.Change {
 	return c
 }
 
-// hashes reports whether c is an interaction of the user with this id.
+// hashes reports whether c is an interaction whose user hash matches user.
 func hashes(c *api.Change, user string) bool {
 	salt, err := hex.DecodeString(c.Salt)
 	if err != nil || len(salt) != len(entity.Salt{}) {
@@ -87,11 +88,11 @@ func hashes(c *api.Change, user string) bool {
 
 // Detail is the time and the meaning of an interaction.
 type Detail struct {
-	At      int64          `json:"at"` // Unix milliseconds; 0: not known
+	At      int64          `json:"at"` // Unix milliseconds, or 0 if unknown
 	Meaning entity.Meaning `json:"meaning,omitempty"`
 }
 
-// detailBytes is about the size of a Detail between members.
+// detailBytes is the approximate wire size of a Detail.
 const detailBytes = 24
 
 func (d Detail) describe(c *api.Change) {
@@ -100,7 +101,7 @@ func (d Detail) describe(c *api.Change) {
 	}
 }
 
-// itemsIn returns the ids of the items in a record of interactions that were not deleted, oldest first.
+// itemsIn returns the ids of the items in a user's history record, oldest first, skipping deleted items.
 func itemsIn(view *state.View, c entity.CollectionID, record []byte) (ids []string, details []Detail, err error) {
 	r, err := entity.ReadInteractions(record)
 	if err != nil {

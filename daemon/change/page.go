@@ -17,24 +17,25 @@ type Range struct {
 	Upper []byte `json:"upper"`
 }
 
-// Page is the first pairs of a Range, ascending by key.
+// Page holds the first key-value pairs in a Range, in key order.
 type Page struct {
 	Pairs []Pair `json:"pairs"`
-	More  bool   `json:"more,omitempty"` // the range has others
+	More  bool   `json:"more,omitempty"` // whether the range has more pairs
 }
 
-// Pair is a pair of the replicated state or of a shard, from which rows of a snapshot are made.
+// Pair is a key-value pair from the replicated state or a shard. Snapshot rows are built from pairs.
 type Pair struct {
 	Key   []byte `json:"key"`
 	Value []byte `json:"value,omitempty"`
-	// Items stands for the Value of a user's interactions, whose numbers mean nothing elsewhere: the ids, oldest first.
+	// Items replaces Value for a user's history, because its item numbers are local to one store. It lists
+	// the item ids, oldest first.
 	Items []string `json:"items,omitempty"`
 	// Details has one element for each of Items, or none if the record has no times.
 	Details []Detail `json:"details,omitempty"`
 	AsOf    uint64   `json:"as_of"` // the log index that the pair reflects
 }
 
-// Bytes returns about the size of p.
+// Bytes returns the approximate size of p.
 func (p Pair) Bytes() int {
 	n := len(p.Key) + len(p.Value) + len(p.Details)*detailBytes
 	for _, id := range p.Items {
@@ -43,7 +44,7 @@ func (p Pair) Bytes() int {
 	return n
 }
 
-// After returns the part of r that a snapshot has not sent at a Position.Row; false if there is none.
+// After returns the part of r that remains to be sent when a snapshot is at row, or false if nothing remains.
 func (r Range) After(row string) (Range, bool) {
 	next := append([]byte(row), 0)
 	if key, _, ok := withinUser(row); ok {
@@ -55,7 +56,8 @@ func (r Range) After(row string) (Range, bool) {
 	return r, bytes.Compare(r.Lower, r.Upper) < 0
 }
 
-// ReadPage returns the first pairs in a range: at most limit, and no more once they have room bytes, but at least one.
+// ReadPage returns the first pairs in keys. It stops after limit pairs or room bytes, but returns at least
+// one pair if the range is not empty.
 func ReadPage(view *state.View, keys Range, limit, room int) (page Page, err error) {
 	asOf := view.Position().Applied.Index
 	it := view.Iter(keys.Lower, keys.Upper)
@@ -79,8 +81,8 @@ func ReadPage(view *state.View, keys Range, limit, room int) (page Page, err err
 	return page, it.Error()
 }
 
-// AppendRows appends the rows of p that match all filters, and returns the position after them. at is the position before.
-// collections has the schemas by id, and salt is that of the cluster.
+// AppendRows appends p's rows that match all filters, starting from position at, and returns the position
+// after them. collections holds the schemas by id, and salt is the cluster's salt.
 func (p Pair) AppendRows(rows []*Line, at Position, collections map[entity.CollectionID]entity.Collection, salt entity.Salt, filters ...Filter) ([]*Line, Position, error) {
 	if c, generation, ok := entity.ParseInteractionsKey(p.Key); ok {
 		rows, at = p.appendInteractions(rows, at, collections[c], generation, salt, filters)

@@ -16,25 +16,26 @@ import (
 )
 
 const (
-	// The suffixes of directories beside those of the copies: a copy is created, rebuilt or received in one of the first three,
-	// and complete in the fourth, which then takes the place of the copy.
+	// Suffixes for the temporary directories next to the shard copies. A copy is created, rebuilt or received
+	// under one of the first three. Once complete, it moves to the fourth, and then replaces the live copy.
 	beginning = ".new"
 	replaying = ".replaying"
 	receiving = ".incoming"
 	received  = ".next"
-	// staging is the directory of what other members fetch.
+	// staging is the directory for snapshots that other members fetch.
 	staging = "staged"
 	// kept is the directory of copies from before a reset. Only an operator deletes them.
 	kept = "kept"
 )
 
-// dir is the directory of a copy.
+// dir returns the directory for the given shard's copy.
 func (o *Options) dir(number int) string { return o.FS.PathJoin(o.Dir, strconv.Itoa(number)) }
 
-// size returns about how many bytes the files of a copy have: they come and go meanwhile.
+// size returns the total size of a copy's files. It is approximate, because files come and go during the
+// scan.
 func (o *Options) size(number int) (bytes int64) {
 	names, _ := o.FS.List(o.dir(number))
-	slices.Sort(names) // a simulation repeats its calls
+	slices.Sort(names) // Keep simulations deterministic.
 	for _, name := range names {
 		if info, err := o.FS.Stat(o.FS.PathJoin(o.dir(number), name)); err == nil {
 			bytes += info.Size()
@@ -43,7 +44,7 @@ func (o *Options) size(number int) (bytes int64) {
 	return bytes
 }
 
-// load opens the copies on the disk, once. Fetched copies that are complete take their place; what is not is removed.
+// load opens the copies on disk, once. It installs completely fetched copies, and removes incomplete ones.
 func (m *Manager) load() (err error) {
 	if m.loaded {
 		return nil
@@ -85,8 +86,8 @@ func (m *Manager) load() (err error) {
 	return nil
 }
 
-// attempt calls change, which moves or deletes the directory of the closed copy of shard n. If it fails, finish repeats it, and no
-// other copy of the shard is put there until it has succeeded. REQUIRES: turn is held.
+// attempt calls change, which moves or deletes the directory of shard n's closed copy. If it fails, finish
+// retries it, and no other copy of the shard is installed until it succeeds. REQUIRES: turn is held.
 func (m *Manager) attempt(n int, change func() error) error {
 	err := change()
 	if delete(m.unfinished, n); err != nil {
@@ -95,7 +96,7 @@ func (m *Manager) attempt(n int, change func() error) error {
 	return err
 }
 
-// finish repeats the changes that have failed, and returns the shards whose change has failed again.
+// finish retries the failed directory changes, and returns the shards for which they failed again.
 func (m *Manager) finish() (left []int, err error) {
 	m.turn.Lock()
 	defer m.turn.Unlock()
@@ -110,7 +111,7 @@ func (m *Manager) finish() (left []int, err error) {
 	return left, err
 }
 
-// exists reports whether path exists. An error of the disk is not taken for either.
+// exists reports whether path exists. A disk error is returned rather than treated as either result.
 func (o *Options) exists(path string) (bool, error) {
 	_, err := o.FS.Stat(path)
 	if errors.Is(err, os.ErrNotExist) {
@@ -119,7 +120,8 @@ func (o *Options) exists(path string) (bool, error) {
 	return err == nil, err
 }
 
-// create makes an empty copy. Its directory has its name only once it is complete. After an error it can be called again.
+// create makes an empty copy of shard n. The directory is only renamed into place once it is complete, so it
+// is safe to retry.
 func (o *Options) create(n int, at state.Position) error {
 	renamed, err := o.exists(o.dir(n))
 	if err != nil {
@@ -137,7 +139,7 @@ func (o *Options) create(n int, at state.Position) error {
 	return durable.SyncDir(o.FS, o.Dir)
 }
 
-// createIn makes an empty store in dir, in place of what an earlier attempt has left.
+// createIn makes an empty store in dir, replacing anything left by an earlier attempt.
 func (o *Options) createIn(dir string, at state.Position) error {
 	if err := durable.MkdirAll(o.FS, o.Dir, 0o700); err != nil {
 		return err
@@ -148,8 +150,8 @@ func (o *Options) createIn(dir string, at state.Position) error {
 	return state.Create(o.store(dir), at, func(*state.Batch) error { return nil })
 }
 
-// discard deletes the closed copy of shard n. It renames the directory first, because load would take a half-deleted copy
-// for a damaged one. After an error it can be called again.
+// discard deletes shard n's closed copy. It renames the directory first, because load would mistake a
+// half-deleted copy for a corrupt one. It is safe to retry.
 func (o *Options) discard(n int) error {
 	temp := o.dir(n) + beginning
 	there, err := o.exists(o.dir(n))
@@ -198,7 +200,8 @@ func (o *Options) moveAside(n int, reset uint64) error {
 	return o.discard(n)
 }
 
-// linkAll makes the directory to, in place of what an earlier attempt has left, with durable links to the files of a closed store.
+// linkAll creates the directory to with durable hard links to the files of the closed store in from,
+// replacing anything left by an earlier attempt.
 func (o *Options) linkAll(from, to string) error {
 	names, err := o.FS.List(from)
 	if err != nil {
@@ -210,7 +213,7 @@ func (o *Options) linkAll(from, to string) error {
 	if err := o.FS.MkdirAll(to, 0o700); err != nil {
 		return err
 	}
-	slices.Sort(names) // a simulation repeats its calls
+	slices.Sort(names) // Keep simulations deterministic.
 	for _, name := range names {
 		if err := durable.LinkOrCopy(o.FS, o.FS.PathJoin(from, name), o.FS.PathJoin(to, name)); err != nil {
 			return err

@@ -6,20 +6,20 @@ import (
 	"github.com/tidaldb/tidal/daemon/snapshot"
 )
 
-// The reserve of a disk is sized for one store. The copies together must therefore not hold more unflushed data than it can take,
-// nor compact all at once when the disk is nearly full.
+// The disk's reserved space is sized for one store. The shard copies must therefore keep their combined
+// unflushed data within it, and must not all compact at once when the disk is nearly full.
 const (
-	// flushShare is the part of Options.Reserve that the copies may apply between two flushes.
+	// flushShare limits what the copies apply between flushes to Options.Reserve divided by this value.
 	flushShare = 4
 	// tightReserves is how many times Options.Reserve must be free for copies to compact at the same time.
 	tightReserves = 8
-	// fullReserves is how many times Options.Reserve must be free for the disk to be certainly not full.
+	// fullReserves is the multiple of Options.Reserve above which the disk is certainly not full.
 	fullReserves = 3
-	// compactionTurn is how long the flush of the next copy waits for the compactions of one.
+	// compactionTurn is how long a copy's flush waits for the previous copy's compactions.
 	compactionTurn = 2 * time.Second
 )
 
-// Flush makes durable what the copies have applied.
+// Flush makes everything that the copies have applied durable.
 func (m *Manager) Flush() {
 	m.flushing.Lock()
 	defer m.flushing.Unlock()
@@ -38,14 +38,14 @@ func (m *Manager) Flush() {
 			}
 			h.bytes.Store(m.opts.size(h.number))
 		}
-		h.stager.Pinned(snapshot.Following{Full: m.opts.below(fullReserves)}) // removes what no member has fetched for long
+		h.stager.Pinned(snapshot.Following{Full: m.opts.below(fullReserves)}) // removes snapshots that have not been fetched for a long time
 	}
 }
 
-// flushDue reports whether the copies have applied so much that they must flush before they go on.
+// flushDue reports whether the copies must flush before they apply more.
 func (m *Manager) flushDue() bool {
 	limit := m.opts.Reserve() / flushShare
-	var inMemory uint64 // with the terms of items, which the entries do not have
+	var inMemory uint64 // includes index terms, which the log entries do not contain
 	for _, h := range m.all() {
 		if h.alive() {
 			inMemory += h.store.UnflushedBytes()

@@ -8,8 +8,8 @@ import (
 	"github.com/tidaldb/tidal/daemon/datadir"
 )
 
-// Kept lists the copies from before a reset. Name is the path of each, and Since is the time of its oldest file: a member that
-// returns writes to its outdated copy before it moves that aside.
+// Kept lists the copies retained from before a shard reset. Name is each copy's path. Since is the time of
+// its oldest file, because a returning member writes to its outdated copy before moving it aside.
 func (m *Manager) Kept() ([]datadir.Kept, error) {
 	disk := m.opts.FS
 	root := disk.PathJoin(m.opts.Dir, kept)

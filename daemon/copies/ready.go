@@ -14,28 +14,29 @@ import (
 	"github.com/tidaldb/tidal/daemon/state"
 )
 
-// A scheduler such as Kubernetes takes the next disk away as soon as a member is ready, and looks at nothing else. So a member
-// is not ready while a shard is short of a copy because of this member's disk.
+// An orchestrator such as Kubernetes moves on to replace the next disk as soon as a member is ready, and
+// checks nothing else. A member therefore stays unready while its disk is the reason why a shard is
+// under-replicated.
 
-// settledName is an empty file beside the copies. It records that the disk no longer makes up for a lost one, so that a restart
-// does not wait for the repair of later losses on other members.
+// settledName is an empty marker file next to the copies. It records that this disk has finished replacing a
+// lost one, so that a restart does not wait for later losses on other members to be repaired.
 const settledName = "settled"
 
 // newcomer is the state of a disk that may be replacing a lost one.
 type newcomer struct {
 	expected atomic.Bool            // the replicated state has shards
-	waits    atomic.Pointer[string] // why the disk is not settled; nil: it is, or there are no shards
+	waits    atomic.Pointer[string] // why the disk is not settled; nil if it is, or if there are no shards
 	// Manager.turn guards these. looked is set once the file was looked for.
 	looked, settled bool
 }
 
-// Expect records that the replicated state has shards, and has the reader look at them. It does not block.
+// Expect records that the replicated state has shards, and wakes the log reader. It does not block.
 func (m *Manager) Expect() {
 	m.newcomer.expected.Store(true)
 	m.Poke()
 }
 
-// settle decides whether this disk still makes up for a lost one, given the placement p in view.
+// settle determines whether this disk is still replacing a lost one, given the placement p in view.
 func (m *Manager) settle(view *state.View, p shard.Placement) error {
 	c, fs := &m.newcomer, m.opts.FS
 	path := fs.PathJoin(m.opts.Dir, settledName)
@@ -66,9 +67,9 @@ func (m *Manager) settle(view *state.View, p shard.Placement) error {
 	return nil
 }
 
-// unsettled returns why the copies of a lost disk have not been replaced yet; empty: they have. The placement drops a removed
-// member only when all other copies of the shard are up to date. A shard that has only removed members is left out, because
-// waiting does not bring it back.
+// unsettled explains why a lost disk's copies have not been replaced yet, or returns "" if they have. The
+// placement only drops a removed member once all other copies of the shard are up to date. A shard held only
+// by removed members is ignored, because waiting would not bring it back.
 func unsettled(p shard.Placement, roster membership.Roster, self ident.MemberID) string {
 	me, ok := roster.Member(self)
 	if !ok {
@@ -89,9 +90,9 @@ func unsettled(p shard.Placement, roster membership.Roster, self ident.MemberID)
 	return ""
 }
 
-// NotReady returns why the next disk must not be taken away yet, one line for each reason. wanted is the number of copies that a
-// shard should have. wasReady says that this member has been ready since its start: a copy that it has not fetched yet is
-// then a new one, not one that it has lost. NotReady does not block.
+// NotReady returns the reasons why it is not yet safe to replace the next disk. wanted is the replication
+// factor. wasReady is whether this member has already been ready since it started, in which case a missing
+// copy is newly assigned rather than lost. NotReady does not block.
 func (m *Manager) NotReady(wanted int, wasReady bool) (why []string) {
 	p, self := m.Placement(), m.opts.Self()
 	if p.Version == 0 && !wasReady && m.newcomer.expected.Load() {

@@ -16,13 +16,13 @@ import (
 	"github.com/tidaldb/tidal/daemon/state"
 )
 
-// A copy does not depend on the log of its own member. Members drop their logs at different times, so another one may still have
-// the entries that an old copy lacks, or even all entries since a shard began.
+// A shard copy can catch up from any member's log. Members truncate their logs at different times, so a peer
+// may still have the entries that a stale copy lacks, or even the shard's entire history.
 
-// errNoLog reports that no member that responds has the next entry for a copy.
+// errNoLog means that no responding member has the next entry that a copy needs.
 var errNoLog = errors.New("no log reaches back to the copy")
 
-// LongestLog returns the earliest entry after which the log of a member that responds begins.
+// LongestLog returns the entry just before the start of the longest log among the responding members.
 func (m *Manager) LongestLog(ctx context.Context) (base ident.EntryID, err error) {
 	var errs []error
 	for _, id := range m.opts.Members() {
@@ -39,8 +39,8 @@ func (m *Manager) LongestLog(ctx context.Context) (base ident.EntryID, err error
 	return base, nil
 }
 
-// replay calls each with the entries in (after, upto] and their void records, in order, from whichever logs have them. Errors:
-// errNoLog, the cause of ctx, those of each.
+// replay calls each with the entries in (after, upto] and their void records, in order, from whichever logs
+// have them. It returns errNoLog if no log does.
 func (o *Options) replay(ctx context.Context, after, upto uint64, each func([]*pb.Entry, map[uint64]entity.Void) error) error {
 	read := func(from ident.MemberID, upto uint64) (peer.LogReply, bool) {
 		reply, err := o.ReadLog(ctx, from, peer.LogRequest{After: after, Upto: upto})
@@ -79,17 +79,17 @@ func (o *Options) replay(ctx context.Context, after, upto uint64, each func([]*p
 	return nil
 }
 
-// behind reports whether the copy is sound, but the log of this member no longer has its next entry.
+// behind reports whether the copy is intact, but its next entry is no longer in this member's log.
 func (h *held) behind() bool {
 	err := h.failed.Load()
 	return err != nil && errors.Is(*err, errBehind)
 }
 
-// catchUp brings a copy that is behind up to date from the logs of other members, and puts it back in service. Progress survives
-// an error. Errors: as of replay.
+// catchUp updates the stale copy h from other members' logs, and puts it back in service. Progress is kept
+// after an error. It returns errNoLog if no log has the entries.
 func (m *Manager) catchUp(ctx context.Context, h *held) error {
 	was := h.applied()
-	// The copy must not pass an entry whose placement was not compared with it yet, because that one may reset its shard.
+	// Stop at the last entry whose placement has been checked, because a later one may reset the shard.
 	err := m.opts.replay(ctx, was, m.applied.Load(), func(entries []*pb.Entry, voids map[uint64]entity.Void) error {
 		return m.whileHeld(h, func() error {
 			_, err := m.feeder(h).Feed(entries, voids)
@@ -100,7 +100,7 @@ func (m *Manager) catchUp(ctx context.Context, h *held) error {
 		return err
 	}
 	return m.whileHeld(h, func() error {
-		if _, err := h.store.Flush(); err != nil { // after a crash, no log on this disk could bring it here again
+		if _, err := h.store.Flush(); err != nil { // After a crash, the local log could not replay these entries.
 			return err
 		}
 		h.failed.Store(nil)
@@ -109,7 +109,8 @@ func (m *Manager) catchUp(ctx context.Context, h *held) error {
 	})
 }
 
-// whileHeld calls change with the present schemas loaded, unless the copy was closed. An error of change fails the copy.
+// whileHeld loads the current schemas and calls change, unless h has been closed. If change fails, the copy
+// is marked as failed.
 func (m *Manager) whileHeld(h *held, change func() error) error {
 	m.turn.Lock()
 	defer m.turn.Unlock()
@@ -129,7 +130,8 @@ func (m *Manager) whileHeld(h *held, change func() error) error {
 	return err
 }
 
-// rebuild makes a copy of shard n from the logs alone, and leaves it where a fetched copy arrives. Errors: as of replay.
+// rebuild builds a copy of shard n from the logs alone, and stages it like a fetched copy. It returns
+// errNoLog if no log reaches back far enough.
 func (m *Manager) rebuild(ctx context.Context, r Replica, n int) error {
 	view := r.View()
 	now := view.Position()
@@ -149,7 +151,7 @@ func (m *Manager) rebuild(ctx context.Context, r Replica, n int) error {
 	var store *state.Store
 	c := &feeder.Copy{Shard: n}
 	f := feeder.Feeder{Copies: []*feeder.Copy{c}, Placement: p, Schemas: schemas}
-	open := func() (err error) { // only once a log was found, because this is tried every second for a shard that is lost
+	open := func() (err error) { // Open lazily, because a lost shard is retried every second.
 		if store != nil {
 			return nil
 		}

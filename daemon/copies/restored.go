@@ -22,16 +22,16 @@ import (
 	"github.com/tidaldb/tidal/daemon/shard"
 )
 
-// A shard without copies can be made from a backup by another process on the machine of a running member. The two talk through
-// the directory of the copies, so neither needs the credentials of the other:
+// A lost shard can be rebuilt from a backup by a separate process on a running member's host. The two
+// communicate through files in the shard directory, so neither needs the other's credentials:
 //
-//	N.asked       the process asks about shard N
-//	N.answer      the member's reply
-//	N.restoring   the process works here
-//	N.restored    a complete copy, which the member takes over like a fetched one and continues from the logs
+//	N.asked      the process's request for shard N
+//	N.answer     the member's response
+//	N.restoring  the process's work directory
+//	N.restored   a complete copy, which the member installs and updates from the logs
 //
-// If the placement does not name the member for the shard, it offers the copy to the leader, as a report without an index.
-// A member that starts removes all of these files.
+// If the placement does not assign the shard to the member, the member offers the copy to the leader, in a
+// report without an index. A member removes all of these files when it starts.
 const (
 	asked     = ".asked"
 	answered  = ".answer"
@@ -48,7 +48,7 @@ type answer struct {
 	Loss    shard.Loss
 }
 
-// serveDesk replies to questions, and takes over, offers or deletes restored copies.
+// serveDesk responds to restore requests, and installs, offers or deletes restored copies.
 func (m *Manager) serveDesk(ctx context.Context, r Replica) error {
 	o, p := &m.opts, m.Placement()
 	if p.Version == 0 {
@@ -81,7 +81,8 @@ func (m *Manager) serveDesk(ctx context.Context, r Replica) error {
 	return err
 }
 
-// dropRestored deletes a restored copy. It renames it first, so that no later round takes what is left of it for a copy.
+// dropRestored deletes shard n's restored copy. It renames it first, so that a later round cannot mistake the
+// remains for a complete copy.
 func (o *Options) dropRestored(n int) error {
 	temp := o.dir(n) + restored + beginning
 	if err := o.FS.RemoveAll(temp); err != nil {
@@ -93,7 +94,7 @@ func (o *Options) dropRestored(n int) error {
 	return o.FS.RemoveAll(temp)
 }
 
-// responding returns a member with a sound copy of a shard; 0: none responds.
+// responding returns a responding member with an intact copy of shard n, or 0 if there is none.
 func (k *known) responding(p shard.Placement, n int) ident.MemberID {
 	for _, h := range k.Holders(p, n) {
 		if !h.Late {
@@ -117,7 +118,7 @@ func (m *Manager) reply(ctx context.Context, r Replica, n int) error {
 	return errors.Join(err, m.opts.FS.RemoveAll(m.opts.dir(n)+asked))
 }
 
-// loss describes a shard without copies, or returns why this member takes no restored copy of it.
+// loss describes the lost shard n, or returns the reason why this member would reject a restored copy.
 func (m *Manager) loss(ctx context.Context, r Replica, n int) (shard.Loss, error) {
 	view := r.View()
 	p, errPlacement := apply.Placement(view)
@@ -139,8 +140,8 @@ func (m *Manager) loss(ctx context.Context, r Replica, n int) (shard.Loss, error
 	return shard.Loss{Number: n, Cluster: m.opts.Cluster().String(), History: roster.History.String(), Placement: p, LogAfter: base}, err
 }
 
-// offered returns the reports by which this member offers restored copies. No member takes them for those of a sound copy,
-// because they are before the first entry of every shard.
+// offered returns the reports that advertise this member's restored copies. They cannot be mistaken for live
+// copies, because their index precedes every shard's first entry.
 func (m *Manager) offered() (reports []peer.CopyReport) {
 	if offers := m.offers.Load(); offers != nil {
 		for _, n := range *offers {
@@ -150,7 +151,7 @@ func (m *Manager) offered() (reports []peer.CopyReport) {
 	return reports
 }
 
-// Offers reports whether a member has a restored copy of a shard, and waits for the placement to name it.
+// Offers reports whether member has a restored copy of the given shard, and is waiting to be assigned it.
 func (k *known) Offers(member ident.MemberID, number int) bool {
 	offer := func(r peer.CopyReport) bool { return r.Shard == number && r.Applied == 0 }
 	if member == k.self() {
@@ -162,10 +163,11 @@ func (k *known) Offers(member ident.MemberID, number int) bool {
 	return k.now().Sub(r.at) <= lateAfter && slices.ContainsFunc(r.copies, offer)
 }
 
-// Desk is where another process hands a restored copy of a shard to a running member. One process at a time may use it.
+// Desk is the file-based mailbox through which another process passes a restored shard to a running member.
+// Only one process may use it at a time.
 type Desk struct {
 	FS    vfs.FS
-	Dir   string // as in Options
+	Dir   string // same as Options.Dir
 	Shard int
 }
 
@@ -174,12 +176,13 @@ func (d Desk) path(suffix string) string { return d.FS.PathJoin(d.Dir, strconv.I
 // WorkDir returns a directory in which the process may make the copy. The caller creates and removes it.
 func (d Desk) WorkDir() string { return d.path(restoring) }
 
-// RefusedError is the reason for which a member takes no restored copy.
+// RefusedError explains why a member will not accept a restored copy.
 type RefusedError struct{ Reason string }
 
 func (e *RefusedError) Error() string { return e.Reason }
 
-// Ask waits until the member has said what a copy must fit. Errors: *RefusedError, the cause of ctx, those of the disk.
+// Ask requests a description of the lost shard from the member, and waits for the response. It returns a
+// *RefusedError if the member would not accept a restored copy.
 func (d Desk) Ask(ctx context.Context) (_ shard.Loss, err error) {
 	tidy := func() error { return errors.Join(d.FS.RemoveAll(d.path(asked)), d.FS.RemoveAll(d.path(answered))) }
 	if err := tidy(); err != nil {
@@ -203,8 +206,9 @@ func (d Desk) Ask(ctx context.Context) (_ shard.Loss, err error) {
 	return a.Loss, err
 }
 
-// HandOver gives the member the complete and durable copy in dir, and waits until it has taken it, or has deleted it because
-// another copy responds. After the cause of ctx, the member may still take it.
+// HandOver passes the complete, durable copy in dir to the member. It waits until the member has installed
+// it, or has deleted it because another copy is responding. If ctx ends first, the member may still install
+// it.
 func (d Desk) HandOver(ctx context.Context, dir string) error {
 	// A copy that an earlier process has left here is as good.
 	if err := d.FS.Rename(dir, d.path(restored)); err != nil && !errors.Is(err, os.ErrExist) {

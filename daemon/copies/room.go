@@ -8,18 +8,21 @@ import (
 	"github.com/tidaldb/tidal/daemon/ident"
 )
 
-// Copies apply entries after these were accepted, and index their items at once. So they stop before the disk overflows; the log keeps
-// what they need meanwhile.
+// Shard copies apply entries that have already been accepted, and index their items immediately. They
+// therefore pause before the disk fills up, and the log retains the entries that they still need.
 const (
-	// deletionBytes is the free space for each deletion of an item in a batch: the index notes the removal of each of its terms.
+	// deletionBytes is the free space required per item deletion in a batch, because the index records the
+	// removal of each term.
 	deletionBytes = 2 << 20
-	// indexReserves is how many times Options.Reserve must be free for indexing that no entry waits for. Clients need as much to write.
+	// indexReserves is the multiple of Options.Reserve that must be free for background indexing. Client
+	// writes need the same amount.
 	indexReserves = 2
 )
 
 var errNoRoom = errors.New("the disk is almost full")
 
-// LagBytes returns about the size of the entries that the replica has applied and the copies have not.
+// LagBytes returns the approximate size of the entries that the replica has applied but the shard copies have
+// not.
 func (m *Manager) LagBytes() uint64 {
 	if !slices.ContainsFunc(m.all(), (*held).alive) {
 		return 0
@@ -40,7 +43,8 @@ func (m *Manager) Bytes() (bytes uint64) {
 	return bytes
 }
 
-// GiveUp deletes the copies on this member. Those that the placement names are fetched again. REQUIRES: the replica is closed.
+// GiveUp deletes this member's shard copies. Any that are still assigned to it are fetched again. REQUIRES:
+// the replica is closed.
 func (m *Manager) GiveUp() (err error) {
 	m.turn.Lock()
 	defer m.turn.Unlock()
@@ -52,13 +56,15 @@ func (m *Manager) GiveUp() (err error) {
 	return err
 }
 
-// Awaited reports whether another member has no room for a copy that it wants from this one, see snapshot.Stager.Awaited.
+// Awaited reports whether a peer lacks the disk space for a copy that it wants from this member. See
+// snapshot.Stager.Awaited.
 func (m *Manager) Awaited() bool {
 	return slices.ContainsFunc(m.all(), func(h *held) bool { return h.alive() && h.stager.Awaited() })
 }
 
-// Covered reports whether each shard has a copy on a sound member that can continue with a log that begins at first. Copies that
-// were given up could not, or the placement no longer names them, so their last reports do not count.
+// Covered reports whether every shard has a copy, on a member in sound, that can catch up from a log starting
+// at first. Stale reports of deleted copies do not count, because such copies are either too far behind or no
+// longer in the placement.
 func (m *Manager) Covered(sound map[ident.MemberID]bool, first uint64) bool {
 	p := m.Placement()
 	for i := range p.Shards {
@@ -69,7 +75,7 @@ func (m *Manager) Covered(sound map[ident.MemberID]bool, first uint64) bool {
 	return true
 }
 
-// free returns the free space of the disk in bytes; math.MaxUint64 if the file system does not say.
+// free returns the free disk space in bytes, or math.MaxUint64 if the file system does not report it.
 func (o *Options) free() uint64 {
 	disk, err := o.FS.GetDiskUsage(o.FS.PathDir(o.Dir))
 	if err != nil || disk.TotalBytes == 0 {
@@ -78,5 +84,5 @@ func (o *Options) free() uint64 {
 	return disk.AvailBytes
 }
 
-// below reports whether the disk has less than so many times Options.Reserve free.
+// below reports whether the free disk space is less than reserves times Options.Reserve.
 func (o *Options) below(reserves uint64) bool { return o.free() < reserves*o.Reserve() }

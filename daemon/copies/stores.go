@@ -2,7 +2,7 @@ package copies
 
 import "github.com/tidaldb/tidal/daemon/state"
 
-// Stores returns the stores of the copies that work. Any of them may be closed at any time.
+// Stores returns the stores of the healthy copies. Any of them may be closed at any time.
 func (m *Manager) Stores() []*state.Store {
 	var stores []*state.Store
 	for _, h := range m.all() {

@@ -9,7 +9,7 @@ import (
 )
 
 const (
-	// backupRecordName names the file with the member's api.BackupRecord. Earlier releases ignore it.
+	// backupRecordName is the file that holds the member's api.BackupRecord. Earlier releases ignore it.
 	backupRecordName     = "backup-record"
 	maxBackupRecordBytes = durable.EnvelopeBytes + 1<<20
 )
@@ -17,8 +17,8 @@ const (
 // backupRecordFormat is the envelope around the record in JSON.
 func backupRecordFormat() durable.Format { return durable.Format{Magic: "tidalBKR", Version: 1} }
 
-// BackupRecord returns the record that was saved last, or the zero record if there is none. The file may be lost, because the other
-// members have the record too.
+// BackupRecord returns the last saved record, or the zero record if there is none. Losing the file is
+// harmless, because the other members have the record too.
 func (d *Dir) BackupRecord() (api.BackupRecord, error) {
 	content, found, err := maybeRead(d.path, backupRecordName, maxBackupRecordBytes)
 	if err != nil || !found {

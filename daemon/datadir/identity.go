@@ -10,7 +10,7 @@ import (
 	"github.com/tidaldb/tidal/daemon/ident"
 )
 
-// awaitedName names the file with the id of the cluster that called this member while it had no data.
+// awaitedName is the file that holds the id of the cluster that contacted this member while it had no data.
 const awaitedName = "awaited"
 
 func awaitedFormat() durable.Format { return durable.Format{Magic: "tidalAWT", Version: 1} }
@@ -24,7 +24,7 @@ func (d *Dir) Awaited() (id ident.ClusterID) {
 	return id
 }
 
-// SetAwaited stores that a member of an existing cluster has called this one. After an error it may be tried again.
+// SetAwaited durably records that a member of cluster id has contacted this member. It is safe to retry.
 func (d *Dir) SetAwaited(id ident.ClusterID) error {
 	return d.replace(awaitedName, awaitedFormat().Encode(id[:]))
 }
@@ -38,8 +38,8 @@ func (d *Dir) PermitsNewCluster() bool {
 // DropPermission removes api.NewClusterFile.
 func (d *Dir) DropPermission() error { return d.opts.FS.Remove(d.path.of(api.NewClusterFile)) }
 
-// Since returns when the directory first got data, in Unix milliseconds, or 0 if that is not known. The directory of
-// the groups is modified only then.
+// Since returns when the directory first received data, in Unix milliseconds, or 0 if unknown. It uses the
+// modification time of the groups directory, which only changes at that point.
 func (d *Dir) Since() int64 {
 	info, err := d.opts.FS.Stat(d.path.of(groupsName))
 	if err != nil {
@@ -48,17 +48,18 @@ func (d *Dir) Since() int64 {
 	return max(info.ModTime().UnixMilli(), 0)
 }
 
-// WrongClusterError says that the directory belongs to another cluster than the configured one.
+// WrongClusterError means that the directory does not belong to the configured cluster.
 type WrongClusterError struct{ Cluster, Asked ident.ClusterID }
 
 func (e *WrongClusterError) Error() string {
 	return fmt.Sprintf("it belongs to cluster %s, but cluster_id is %s: correct the setting, or move the directory away", e.Cluster, e.Asked)
 }
 
-// Adopt makes a copy of a data directory the original, so that Open no longer refuses it with a *CopiedError. It needs
-// no Options.Name. The error is os.ErrNotExist if the directory never had a member, or one of the other refusals of Open.
+// Adopt marks a copied data directory as the original, so that Open no longer rejects it with a *CopiedError.
+// Options.Name is not required. It returns os.ErrNotExist if the directory never belonged to a member, and
+// can fail for any other reason that Open can.
 //
-// The boot epoch stays as it is, so peers still recognize a copy that is older than the original.
+// The boot epoch is unchanged, so peers can still detect a copy that is older than the original.
 func Adopt(o Options) (err error) {
 	x, err := Examine(o.FS, o.Path)
 	if err != nil || !x.Named {

@@ -7,11 +7,11 @@ import (
 	"github.com/tidaldb/tidal/daemon/durable"
 )
 
-// stampBytes bounds the file of a Stamp.
+// stampBytes is the maximum size of a Stamp's file.
 const stampBytes = 64
 
-// Stamp is a file with a time in RFC 3339. It only saves work, so a member does without it if it is missing or damaged. Earlier releases
-// ignore it.
+// Stamp is a file that holds an RFC 3339 timestamp. It is only an optimization, so a missing or corrupt file
+// is ignored. Earlier releases ignore it too.
 type Stamp struct {
 	group *Group
 	name  string
@@ -20,7 +20,7 @@ type Stamp struct {
 // StateScrubbed returns the stamp of the last complete scrub of the group's state.
 func (g *Group) StateScrubbed() Stamp { return Stamp{g, "state.scrubbed"} }
 
-// CopiesScrubbed returns the stamp of the last complete scrub of the member's copies of shards.
+// CopiesScrubbed returns the stamp of the last complete scrub of the member's shard replicas.
 func (g *Group) CopiesScrubbed() Stamp { return Stamp{g, "copies.scrubbed"} }
 
 // Load returns the time, or the zero time if there is none.
@@ -33,7 +33,7 @@ func (s Stamp) Load() time.Time {
 	return at
 }
 
-// Store replaces the time. Errors: those of the file system.
+// Store replaces the stored time with at.
 func (s Stamp) Store(at time.Time) error {
 	return durable.WriteFile(s.group.d.opts.FS, s.group.path(s.name), []byte(at.UTC().Format(time.RFC3339Nano)+"\n"))
 }

@@ -43,8 +43,8 @@ func (l *load) consume(ctx context.Context) {
 	}
 }
 
-// readChanges reads the feed at a URL from its checkpoint on. It returns the last resolved position and the number of
-// changes before it, also together with an error.
+// readChanges reads the change feed at the URL feed, starting from its checkpoint. It returns the last
+// resolved position and the number of changes before it, even on error.
 func (l *load) readChanges(ctx context.Context, feed string) (position string, changes int, err error) {
 	ctx, cancel := context.WithTimeout(ctx, consumeTimeout)
 	defer cancel()

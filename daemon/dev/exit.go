@@ -17,7 +17,7 @@ const (
 	maxCauseRunes = 600
 )
 
-// endedError reports that a member ended before the cluster was ready, and is not started again.
+// endedError means that a member exited before the cluster was ready, and will not be restarted.
 type endedError struct {
 	text     string
 	hasCause bool // text includes the cause from the member's log

@@ -17,9 +17,9 @@ import (
 )
 
 const (
-	loadCollection = "trailers"  // is sharded
-	loadFeed       = "analytics" // is a change feed with a checkpoint
-	trailers       = 400         // items of loadCollection
+	loadCollection = "trailers"  // a sharded collection
+	loadFeed       = "analytics" // a change feed with a checkpoint
+	trailers       = 400         // number of items in loadCollection
 
 	// The rates are averages in requests per second, for all clients together.
 	writeRate = 8.0
@@ -33,11 +33,12 @@ const (
 	stayFor = 20
 )
 
-// load is the traffic of `tidald dev --load`: the users of the sample view films, read feeds and search, and a consumer
-// reads a change feed. Failed requests are expected during drills, and are neither repeated nor reported.
+// load generates the traffic for `tidald dev --load`: the sample users view films, read feeds and search, and
+// a consumer reads a change feed. Failed requests are expected during drills, and are neither retried nor
+// reported.
 type load struct {
 	client *client
-	views  []api.Signal // of drawUsers; repeating them preserves the taste of each user
+	views  []api.Signal // from drawUsers; replaying them preserves each user's taste
 	titles []string
 	films  []film
 }
@@ -102,12 +103,13 @@ func (l *load) start(ctx context.Context) (stop func()) {
 	}
 }
 
-// send is one client. It sends the requests of next until ctx ends, at first to the given member, at about rate per second.
-// The phase shifts its swell, so that reads and writes do not peak together.
+// send runs one client. It sends the requests that next generates at about rate per second until ctx ends,
+// starting with the given member. phase shifts its traffic wave, so that reads and writes do not peak
+// together.
 func (l *load) send(ctx context.Context, member int, rate float64, phase time.Duration, next func() request) {
 	members, start := l.client.members, time.Now()
 	for {
-		// The jitter is narrower than that of a Poisson process, whose noise would hide the swell at these rates.
+		// Use less jitter than a Poisson process, whose noise would hide the wave at these rates.
 		pause := (0.5 + rand.Float64()) / (rate * swell(time.Since(start)+phase))
 		if !beat.Sleep(ctx, time.Duration(pause*float64(time.Second))) {
 			return
@@ -122,14 +124,15 @@ func (l *load) send(ctx context.Context, member int, rate float64, phase time.Du
 	}
 }
 
-// swell returns the factor on the rate after the load has run for t: between 0.5 and 1.5, and 1 on average. The periods
-// of the two waves are coprime, so that a chart of five minutes does not repeat.
+// swell returns the rate multiplier at elapsed time t. It is between 0.5 and 1.5, and averages 1. The two
+// waves have coprime periods, so that a five-minute chart does not repeat.
 func swell(t time.Duration) float64 {
 	turn := 2 * math.Pi * t.Seconds()
 	return 1 + 0.35*math.Sin(turn/71) + 0.15*math.Sin(turn/19)
 }
 
-// write draws a view of a film or of a trailer. No write adds an item or a user, so the data does not grow.
+// write returns a random view of a film or a trailer. It never adds an item or a user, so the data does not
+// grow.
 func (l *load) write() request {
 	view := pick(l.views)
 	if rand.N(4) == 0 {
@@ -138,7 +141,7 @@ func (l *load) write() request {
 	return request{http.MethodPost, "/signals", view}
 }
 
-// read draws a read. The cheap kinds are the most frequent.
+// read returns a random read request, favouring the cheap kinds.
 func (l *load) read() request {
 	get := func(path string) request { return request{method: http.MethodGet, path: path} }
 	switch n := rand.N(20); {

@@ -6,8 +6,9 @@ import (
 	"strconv"
 )
 
-// metricsAddrs returns where each member serves its metrics, or nil if dev does not choose that. The members share one
-// configuration file, so a port in metrics.bind becomes that of the first member, and the others take the following ones.
+// metricsAddrs returns each member's metrics address, or nil if dev does not assign them. The members share
+// one configuration file, so the port in metrics.bind goes to the first member, and the others use
+// consecutive ports.
 func (o Options) metricsAddrs() ([]string, error) {
 	settings, err := o.settings()
 	if err != nil {

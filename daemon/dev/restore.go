@@ -10,9 +10,9 @@ import (
 	"github.com/tidaldb/tidal/daemon/backup/archive"
 )
 
-// pinRestore returns the value of --restore for the members. It replaces latest by its index, because a follower may add to the
-// store while they start, and it tells the user if a full backup is not the end of the store. The members report all errors: those
-// that have data ignore the flag.
+// pinRestore returns the --restore value to pass to the members. It resolves "latest" to a fixed index,
+// because a backup follower may add to the store while they start. It also warns if the store has writes
+// after the chosen full backup. Errors are left to the members, because those that have data ignore the flag.
 func pinRestore(ctx context.Context, place string, notes io.Writer) string {
 	dir, target, err := archive.Split(place)
 	if plain := target == (archive.Target{}); place == "" || err != nil || !plain && !target.Latest {
@@ -36,11 +36,11 @@ func pinRestore(ctx context.Context, place string, notes io.Writer) string {
 	return place
 }
 
-// restoreWarning matches a warning that has the attribute backup, in a log of text or of JSON.
+// restoreWarning matches a warning with a "backup" attribute, in a text or JSON log.
 var restoreWarning = regexp.MustCompile(`(?:level=WARN msg=|"level":"WARN","msg":)"([^"]*)".*(?: backup=|,"backup":)`)
 
-// repeatRestoreWarnings tells the user once what the logs of the members warn about the backup, such as that it was ignored
-// or is partial.
+// repeatRestoreWarnings prints each backup warning in the members' logs once, such as that the backup was
+// ignored or is partial.
 func repeatRestoreWarnings(logs string, notes io.Writer) {
 	said := map[string]bool{}
 	for _, m := range restoreWarning.FindAllStringSubmatch(logs, -1) {

@@ -13,8 +13,8 @@ import (
 )
 
 const (
-	// A member rebuilds a generation of another one if at most rebuildChanges changes have followed it, the first of them at
-	// most rebuildAge ago. It keeps rebuiltGenerations of them.
+	// A member can rebuild another member's generation if it is at most rebuildChanges changes behind, and
+	// the first of those is no older than rebuildAge. It caches rebuiltGenerations of them.
 	rebuildChanges     = 250_000
 	rebuildAge         = 10 * time.Minute
 	rebuiltGenerations = 2 * generations
@@ -23,8 +23,8 @@ const (
 	catchUpFor = time.Second
 )
 
-// AwaitPage is Page, but gives a member that lags a second to catch up. A client behind a load balancer cannot choose
-// another member.
+// AwaitPage is like Page, but gives a lagging member a second to catch up, because a client behind a load
+// balancer cannot choose another member.
 func (h *Hub) AwaitPage(ctx context.Context, q PageQuery) (Page, error) {
 	ctx, cancel := context.WithTimeout(ctx, catchUpFor)
 	defer cancel()
@@ -37,8 +37,9 @@ func (h *Hub) AwaitPage(ctx context.Context, q PageQuery) (Page, error) {
 	}
 }
 
-// foreign returns a generation that this member has not begun. Revisions are equal on all members, so the epoch and the
-// revision name one state everywhere. Errors: api.CodeRestart, *BehindError, those of Options.State. REQUIRES: mu held.
+// foreign returns a generation that another member created. Revisions are the same on all members, so an
+// epoch and a revision identify the same state everywhere. It fails with api.CodeRestart if that state is
+// gone, and with a *BehindError if this member has not reached it. REQUIRES: mu held.
 func (h *Hub) foreign(epoch, snapshot string) (*generation, error) {
 	for i, g := range h.mu.rebuilt {
 		if g.epoch.String() == epoch && g.snapshot() == snapshot {
@@ -79,14 +80,15 @@ func (h *Hub) foreign(epoch, snapshot string) (*generation, error) {
 	return g, nil
 }
 
-// rebuild returns the state at an earlier revision of this epoch, by taking back the changes since; nil if that is too long
-// ago, or a row of that time is no longer stored. The window must be in the state s.
+// rebuild reconstructs the state at an earlier revision of this epoch by undoing the changes since then. It
+// returns nil if the revision is too old, or if one of its rows is no longer stored. The window must reflect
+// s.
 func (w *window) rebuild(s State, revision uint64, now time.Time) (*generation, error) {
 	if revision < w.hub.Floor || revision+1 < w.hub.First || w.hub.Revision-revision > rebuildChanges {
 		return nil, nil
 	}
-	before := map[string]uint64{}    // by changed cluster: the revision of its row at that time; 0: it had none
-	lowest := uint64(math.MaxUint64) // of the ids that have appeared since
+	before := map[string]uint64{}    // each changed cluster's row revision at that time, or 0
+	lowest := uint64(math.MaxUint64) // lowest event id added since
 	for next := revision + 1; next <= w.hub.Revision; next++ {
 		old := false
 		err := s.Change(next, func(c entity.EventChange) {
@@ -120,7 +122,7 @@ func (w *window) rebuild(s State, revision uint64, now time.Time) (*generation, 
 			g.rows = append(g.rows, r)
 		}
 	}
-	// The watermark and the bound must not promise events that this state lacks.
+	// The watermark and the bound must not cover events that this state lacks.
 	g.hub.Revision, g.hub.Clusters = revision, uint64(len(g.rows))
 	switch {
 	case lowest == math.MaxUint64:
@@ -132,8 +134,8 @@ func (w *window) rebuild(s State, revision uint64, now time.Time) (*generation, 
 	return g, nil
 }
 
-// rowAt returns the row that a revision has written; nil if it is no longer stored. The window keeps replaced rows for a
-// while, also those that are older than the history.
+// rowAt returns the row written at revision, or nil if it is no longer stored. The window keeps replaced rows
+// for a while, even if they are older than the history.
 func (w *window) rowAt(s State, revision uint64) (r *row, err error) {
 	if i, found := slices.BinarySearchFunc(w.recent, revision, func(r *row, want uint64) int { return cmp.Compare(r.revision, want) }); found {
 		return w.recent[i], nil

@@ -14,20 +14,22 @@ import (
 )
 
 const (
-	// auditEvery is how often a sender asks about the clusters that need no heartbeats.
+	// auditEvery is how often a sender checks that the other hub still has the clusters that need no
+	// heartbeats.
 	auditEvery = 30 * time.Second
-	// futileFor is how long a sender does not repeat an event that the other hub did not take the last time.
+	// futileFor is how long a sender waits before resending an event that the other hub rejected.
 	futileFor = 10 * time.Minute
 )
 
-// lack is an event that was sent, and that the other hub does not have: it has lost its data or was restored, has refused the
-// event, or receives the cluster from elsewhere.
+// lack describes an event that was sent but is missing from the other hub. That hub may have lost its data,
+// been restored, rejected the event, or be receiving the cluster from elsewhere.
 type lack struct {
 	revision uint64
 	unknown  bool // the other hub has no event of the cluster at all
 }
 
-// probe sends heartbeats, and returns by cluster what the other hub lacks. Heartbeats are not written to its log.
+// probe sends heartbeats, and returns the events that the other hub is missing, by cluster. Heartbeats are
+// not written to its log.
 func (s *sender) probe(ctx context.Context, beats []api.PublishedEvent) (map[string]lack, error) {
 	last, unknown := map[string]uint64{}, map[string]bool{}
 	for part := range slices.Chunk(beats, batch) {
@@ -53,7 +55,7 @@ func (s *sender) probe(ctx context.Context, beats []api.PublishedEvent) (map[str
 	return lacks, err
 }
 
-// repair sends the latest event of each cluster again that the other hub lacks.
+// repair resends the latest event for each cluster in lacks.
 func (s *sender) repair(ctx context.Context, lacks map[string]lack, now time.Time) error {
 	if now.Sub(s.retried) >= futileFor {
 		s.futile, s.retried = map[string]lack{}, now
@@ -80,8 +82,8 @@ func (s *sender) repair(ctx context.Context, lacks map[string]lack, now time.Tim
 	return err
 }
 
-// resend sends the rows that are wanted, and returns a heartbeat for each. It leaves out those that still wait in the queue,
-// because they must not overtake earlier events.
+// resend sends the rows selected by want, and returns a heartbeat for each. It skips rows that are still
+// queued, because they must not overtake earlier events.
 func (s *sender) resend(ctx context.Context, want func(entity.EventRow) bool) ([]api.PublishedEvent, error) {
 	beats, err := s.clusters(func(r entity.EventRow) bool { return r.Revision < s.next && want(r) })
 	for rest := beats; err == nil && len(rest) > 0; {

@@ -10,35 +10,36 @@ import (
 	"github.com/tidaldb/tidal/daemon/beat"
 )
 
-// staleAfter is how long data may be unconfirmed before responses say so. An election takes less.
+// staleAfter is how long data may go unconfirmed before responses are marked as stale. It is longer than an
+// election.
 const staleAfter = 5 * time.Second
 
-// inFlight is how many entries a member that has just found its leader may lack without being stale. Writes that are under
-// way account for them.
+// inFlight is how many entries a member that has just found its leader may lack without being stale. It
+// allows for writes in flight.
 const inFlight = 100
 
-// Contact is what a member knows of the leader.
+// Contact describes a member's last contact with the leader.
 type Contact struct {
-	At      time.Time // of the leader's last message, or the present on the leader; zero: there was none
+	At      time.Time // time of the leader's last message (now, on the leader), or zero
 	Last    uint64    // log index that the leader had then
 	Applied uint64    // log index that this member has applied
 }
 
-// age is what a member knows about how current its state is.
+// age tracks how stale a member's state may be.
 type age struct {
 	sync.Mutex
 	current time.Time // the member has applied all that the leader had at this time
-	goal    Contact   // once its Last is applied, its At is current
+	goal    Contact   // once goal.Last is applied, current advances to goal.At
 
-	// These are about the source, which only the leader reads.
-	asked   time.Time // when the leader last said how it keeps up
+	// These fields describe the MySQL source, which only the leader reads.
+	asked   time.Time // when the leader last reported on it
 	read    time.Time // when the leader was last known to keep up
 	keepsUp bool
 	failure string
 }
 
-// contact notes a contact. Under steady writes a member never has all that the leader has, so it is measured against an
-// earlier contact.
+// contact records c. Under steady writes a member is never fully caught up, so its staleness is measured
+// against an earlier contact.
 func (a *age) contact(c Contact) {
 	for _, reached := range []Contact{a.goal, c} {
 		if c.Applied >= reached.Last && reached.At.After(a.current) {
@@ -50,7 +51,7 @@ func (a *age) contact(c Contact) {
 	}
 }
 
-// source notes what the leader says about the source in a status of the cluster.
+// source records the leader's report on the MySQL source from the cluster status s.
 func (a *age) source(s api.Status, now time.Time) {
 	for _, r := range s.Regions {
 		if s.Leader == nil || r.Name != *s.Leader || r.Version == nil { // only a member that responds has a version
@@ -59,7 +60,7 @@ func (a *age) source(s api.Status, now time.Time) {
 		var overdue time.Duration
 		failure := ""
 		switch {
-		case r.Upkeep == nil: // an earlier version does not tell
+		case r.Upkeep == nil: // Earlier versions do not report it.
 		case r.Upkeep.HubSource == nil:
 			failure = "the leader is not configured for it"
 		case r.Upkeep.HubSource.OverdueMS == nil: // it has just been elected
@@ -76,7 +77,8 @@ func (a *age) source(s api.Status, now time.Time) {
 	}
 }
 
-// watchAge keeps the age up to date until ctx ends. It is no part of Tick, whose writes block when the member is cut off.
+// watchAge keeps the staleness up to date until ctx ends. It runs separately from Tick, whose writes block
+// when the member is cut off.
 func (h *Hub) watchAge(ctx context.Context) {
 	for {
 		h.Stale()
@@ -92,7 +94,7 @@ func (h *Hub) watchAge(ctx context.Context) {
 	}
 }
 
-// Stale returns why the state of this member may lack changes; nil: it is current.
+// Stale returns why this member's state may be out of date, or nil if it is current.
 func (h *Hub) Stale() *api.FleetStale {
 	if h.opts.Contact == nil {
 		return nil

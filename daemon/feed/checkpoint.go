@@ -12,28 +12,31 @@ import (
 	"github.com/tidaldb/tidal/daemon/state"
 )
 
-// Each creation and each rewind of a feed begins an epoch. It is an item of its own, which consumers never write. A checkpoint
-// of another epoch does not count, so one that was on its way into the log during a rewind cannot undo it.
+// Creating or rewinding a feed starts a new epoch, which acts as a fencing token. The epoch is stored as a
+// separate item that consumers never write. Checkpoints from other epochs are ignored, so a checkpoint that
+// was in flight during a rewind cannot undo it.
 const epochs = api.ReservedPrefix + "epochs"
 
 const (
-	// firstEpoch is that of a feed from a release without epochs.
+	// firstEpoch is the epoch of a feed created by a release without epochs.
 	firstEpoch = 1
-	// removedFor is how long the name of a removed feed is remembered at least, to fence its consumer if it is created again.
+	// removedFor is the minimum time that a removed feed's tombstone is kept, to fence its consumer if the
+	// feed is recreated.
 	removedFor = 24 * time.Hour
 )
 
-// progress is a checkpoint as it is stored. The item of an epoch is the progress that it began with.
+// progress is the stored form of a checkpoint. An epoch's item holds the progress at the start of that epoch.
 type progress struct {
 	api.Checkpoint
-	// Fenced: no consumer has taken up this epoch yet, so a checkpoint that names no epoch comes from an earlier one.
+	// Fenced is set until a consumer starts reading in this epoch. Until then, a checkpoint without an epoch
+	// must be from an earlier one.
 	Fenced bool `json:"fenced,omitempty"`
 	// Removed marks the epoch of a feed that no longer exists.
 	Removed bool  `json:"removed,omitempty"`
 	Quiet   quiet `json:"quiet,omitzero"`
 }
 
-// progressOf returns the checkpoint that counts for the feed called name, which exists.
+// progressOf returns the effective checkpoint of the named feed, which must exist.
 func progressOf(view *state.View, name string) (progress, error) {
 	var p progress
 	if _, err := read(view, checkpoints, name, &p); err != nil {
@@ -50,7 +53,8 @@ func progressOf(view *state.View, name string) (progress, error) {
 	return p, nil
 }
 
-// nextEpoch returns an epoch above all that the name has had, and whether one of them is remembered.
+// nextEpoch returns an epoch greater than any that name has had. known reports whether an earlier epoch is
+// still stored.
 func nextEpoch(l log, name string) (epoch uint64, known bool, err error) {
 	var last progress
 	known, err = read(l.view, epochs, name, &last)
@@ -62,7 +66,7 @@ func addEpoch(b *command.Builder, name string, p progress) {
 	add(b, epochs, name, p)
 }
 
-// beginEpoch adds to b what puts the checkpoint of a feed at a position, whatever its consumer does.
+// beginEpoch adds the records to b that start a new epoch, and force the named feed's checkpoint to after.
 func (s *Source) beginEpoch(b *command.Builder, l log, name, after string, exists bool) error {
 	epoch, known, err := nextEpoch(l, name)
 	p := progress{Checkpoint: api.Checkpoint{After: after, Epoch: epoch, At: new(time.Now().UTC())}}
@@ -72,7 +76,7 @@ func (s *Source) beginEpoch(b *command.Builder, l log, name, after string, exist
 	return err
 }
 
-// endEpoch adds to b the mark that a feed was removed, and drops the marks that have served their time.
+// endEpoch adds a tombstone for the named feed to b, and deletes expired tombstones.
 func endEpoch(b *command.Builder, l log, name string) error {
 	if err := forgetRemoved(b, l.view); err != nil {
 		return err
@@ -83,7 +87,7 @@ func endEpoch(b *command.Builder, l log, name string) error {
 }
 
 func forgetRemoved(b *command.Builder, view *state.View) (err error) {
-	const atOnce = 16 // Each removal adds one mark.
+	const atOnce = 16 // Each removal adds only one tombstone.
 	c, ok, err := collection(view, epochs)
 	if err != nil || !ok {
 		return err
@@ -105,7 +109,7 @@ func forgetRemoved(b *command.Builder, view *state.View) (err error) {
 	return nil
 }
 
-// RewoundError refuses a checkpoint, or ends a stream, from before the last rewind of its feed.
+// RewoundError rejects a checkpoint, or ends a stream, that predates the feed's last rewind.
 type RewoundError struct {
 	Name string
 	To   string // the checkpoint
@@ -124,13 +128,14 @@ func (e *RewoundError) Line() *change.Line {
 	return change.MakeLine(api.Change{Kind: api.KindEnd, Problem: e.Problem()}, to)
 }
 
-// Fence is the epoch of a feed at one moment. The zero Fence is that of the default feed, which is never rewound.
+// Fence captures a feed's epoch at one moment. The zero Fence belongs to the default feed, which is never
+// rewound.
 type Fence struct {
 	name string
 	at   progress
 }
 
-// Fence returns the present epoch of a feed. Errors: *NotFoundError, those of the replica.
+// Fence returns the named feed's current epoch, or a *NotFoundError.
 func (s *Source) Fence(name string) (Fence, error) {
 	if name == api.DefaultFeed {
 		return Fence{}, nil
@@ -152,8 +157,9 @@ func (s *Source) Fence(name string) (Fence, error) {
 // Epoch returns the number of the epoch; 0 for the default feed.
 func (f Fence) Epoch() uint64 { return f.at.Epoch }
 
-// TakenUpBy reports whether a reader that begins after a position is the first of this epoch. It has to store a checkpoint with
-// the epoch and no position, or those without an epoch are refused.
+// TakenUpBy reports whether a reader that starts at position after is the first in this epoch. If so, the
+// caller must store a checkpoint with the epoch and no position, or checkpoints without an epoch will be
+// rejected.
 func (f Fence) TakenUpBy(after string) bool {
 	if after == api.AfterSnapshot {
 		p, err := change.ParsePosition(f.at.After)
@@ -162,7 +168,7 @@ func (f Fence) TakenUpBy(after string) bool {
 	return f.at.Fenced && (after == "" || after == f.at.After)
 }
 
-// Within returns a *RewoundError if the epoch of f is over. Other errors: those of Fence.
+// Within returns a *RewoundError if f's epoch has ended, and a *NotFoundError if the feed was removed.
 func (s *Source) Within(f Fence) error {
 	if f.name == "" {
 		return nil
@@ -174,8 +180,9 @@ func (s *Source) Within(f Fence) error {
 	return err
 }
 
-// Checkpoint returns the write that stores the progress of a consumer; nil if that can wait: the checkpoint passes no
-// change, and is not far from the stored one. It returns a *RewoundError for a consumer of an earlier epoch.
+// Checkpoint returns the write that stores a consumer's position. It returns nil if the write can be skipped,
+// because c moves past no change and is close to the stored checkpoint. A consumer from an earlier epoch gets
+// a *RewoundError.
 func (s *Source) Checkpoint(name string, c api.Checkpoint) (write []byte, err error) {
 	log, err := s.look()
 	if err != nil {
@@ -220,7 +227,7 @@ func (s *Source) Checkpoint(name string, c api.Checkpoint) (write []byte, err er
 		to = from // Both confirm the same changes, and the log may have only the later one.
 	}
 
-	// A leader with a new disk has a short log, while the consumer reads that of another member.
+	// A leader with a new disk has a short log, and the consumer may be reading another member's.
 	err = log.covers(to)
 	_, compacted := errors.AsType[*CompactedError](err)
 	readElsewhere := compacted && to.History == from.History && to.Compare(from) >= 0

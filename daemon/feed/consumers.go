@@ -22,8 +22,9 @@ func checkConsumers(names []string) error {
 	return nil
 }
 
-// MayCheckpoint returns nil if the API key called keyName may store the checkpoint of a feed; an empty keyName is a request
-// without a key. Errors: *NotFoundError, an *api.Problem with the code not_allowed, those of the replica.
+// MayCheckpoint returns nil if the API key keyName may save the named feed's checkpoint. keyName is empty for
+// a request without a key. Otherwise it returns a not_allowed problem, or a *NotFoundError if the feed does
+// not exist.
 func (s *Source) MayCheckpoint(name, keyName string) error {
 	log, err := s.look()
 	if err != nil {

@@ -9,19 +9,21 @@ import (
 )
 
 const (
-	// maxAdvanced bounds the checkpoints in one write of AdvanceIdle, and maxIdleReads the reads of catchUpBytes that it passes.
+	// maxAdvanced limits the checkpoints that one AdvanceIdle call moves, and maxIdleReads limits its log
+	// reads of catchUpBytes each.
 	maxAdvanced  = 100
 	maxIdleReads = 1024
-	// idlePercent is how much of the log that is kept for it a feed without changes may use.
+	// idlePercent is the share of its log retention that an idle feed may use before its checkpoint is
+	// advanced.
 	idlePercent = 25
 )
 
-// AdvanceIdle returns the write that moves checkpoints over entries without a change of their feeds, or nil if none is due. The
-// caller leads, and holds Writing. A checkpoint is due if
+// AdvanceIdle returns a write that moves checkpoints past entries with no changes for their feeds, or nil if
+// none is due. The caller must be the leader and hold Writing. A checkpoint is due if any of these applies:
 //
-//   - it was stored before the given time, because it would keep deleted users in the log forever;
-//   - it keeps much of the log, because it would expire while its consumer is away;
-//   - the log of some member begins after it, because it would expire when the other disks are replaced too.
+//   - It was stored earlier than before, so it could keep deleted users in the log forever.
+//   - It retains a large part of the log, so it could expire while its consumer is away.
+//   - Some member's log starts after it, so it would expire once the other disks are replaced too.
 func (s *Source) AdvanceIdle(before time.Time) (write []byte, err error) {
 	log, err := s.look()
 	if err != nil {
@@ -55,7 +57,7 @@ func (s *Source) AdvanceIdle(before time.Time) (write []byte, err error) {
 		if to == log.end { // Otherwise At still shows how long the consumer is away.
 			p.At = new(time.Now().UTC())
 		}
-		add(&b, checkpoints, f.Name, p) // It names its epoch, so it cannot undo a rewind.
+		add(&b, checkpoints, f.Name, p) // It includes its epoch, so it cannot undo a rewind.
 	}
 	if b.Count() == 0 {
 		return nil, nil
@@ -69,8 +71,8 @@ func (s *Source) isDue(f api.Feed, checkpoint change.Position, before time.Time)
 	return old || far || s.Rounds.Published().Partial(f)
 }
 
-// quietAfter returns the position up to which f has no change after from, as far as maxReads reads of the log show, and how many
-// of them found no change. REQUIRES: l covers from.
+// quietAfter scans forward from the position from, using at most maxReads log reads. It returns the position
+// up to which f has no changes, and the number of reads that found none. REQUIRES: l covers from.
 func (l *log) quietAfter(f api.Feed, from change.Position, maxReads int) (to change.Position, reads int) {
 	to = l.skipCut(from)
 	for ; reads < maxReads && to.Next() <= l.end.Index; reads++ {

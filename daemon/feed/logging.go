@@ -11,14 +11,15 @@ import (
 	"github.com/tidaldb/tidal/daemon/change"
 )
 
-// failuresEvery is how often at most a failed scan is logged. A broken log fails every client at each attempt.
+// failuresEvery is the minimum interval between log messages about failed scans. A broken log fails every
+// attempt by every client.
 const failuresEvery = 10 * time.Second
 
 // failures limits the rate of the log lines about failed scans.
 type failures struct {
 	mu         sync.Mutex
 	logged     time.Time
-	suppressed int // since then
+	suppressed int // messages skipped since the last one logged
 }
 
 func (s *Source) logNewStream(r *Reader) {
@@ -33,7 +34,7 @@ func (s *Source) logNewStream(r *Reader) {
 		"interval", interval, "index", r.at.Index, "snapshot", r.InSnapshot())
 }
 
-// logFailedScan logs err unless it is the client's concern.
+// logFailedScan logs err unless it is a client error.
 func (s *Source) logFailedScan(r *Reader, err error) {
 	if _, refused := errors.AsType[api.ClientError](err); refused || s.Logger == nil {
 		return
@@ -49,7 +50,8 @@ func (s *Source) logFailedScan(r *Reader, err error) {
 	f.logged, f.suppressed = time.Now(), 0
 }
 
-// spanOf describes what a stream selects. It leaves out the id of a user, since deleting the user cannot reach a log.
+// spanOf describes a stream's filter for logging. It omits the user id, because deleting a user cannot erase
+// log messages.
 func spanOf(f change.Filter) string {
 	var parts []string
 	for _, p := range [...]struct{ name, value string }{

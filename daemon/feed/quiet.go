@@ -9,10 +9,11 @@ import (
 	"github.com/tidaldb/tidal/daemon/change"
 )
 
-// quiet is the stretch of the log before a checkpoint in which its feed had no change. A reader can continue from anywhere in it.
+// quiet is the stretch of log before a checkpoint in which the feed had no changes. A reader can resume from
+// anywhere in it.
 type quiet struct {
 	After string `json:"after"`
-	// Selection is selectionOf the settings for which that holds.
+	// Selection is the selectionOf hash of the feed settings under which the stretch has no changes.
 	Selection uint64 `json:"selection,string"`
 }
 
@@ -23,7 +24,8 @@ func selectionOf(s api.FeedSettings) uint64 {
 	return h.Sum64()
 }
 
-// stretch returns the checkpoint, and the earliest position from which a feed with these settings is known to have no change up to it.
+// stretch returns the checkpoint, and the start of the stretch before it in which a feed with settings s is
+// known to have no changes.
 func (p progress) stretch(s api.FeedSettings) (from, checkpoint change.Position) {
 	checkpoint, _ = change.ParsePosition(p.After) // It was checked when it was stored.
 	from, err := change.ParsePosition(p.Quiet.After)
@@ -84,8 +86,8 @@ func (l *log) skipCut(p change.Position) change.Position {
 	return l.oldest
 }
 
-// quietBefore returns the earliest position in [from, to] from which it finds no change of f up to the position to. It reads the log
-// backwards, which ends at once for a busy feed.
+// quietBefore returns the earliest position in [from, to] after which f has no changes up to to. It scans the
+// log backwards, so it returns quickly for a busy feed.
 func (l *log) quietBefore(f api.Feed, from, to change.Position) change.Position {
 	if from.History != to.History || from.InSnapshot() || to.InSnapshot() || to.Compare(from) < 0 {
 		return to

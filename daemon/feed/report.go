@@ -32,7 +32,8 @@ func (s *Source) AnyNamed() (found bool, changed func(context.Context), err erro
 	return found, changed, it.Close()
 }
 
-// Report returns what this member knows about the named feeds, with their lags as of now. The caller adds who it is.
+// Report returns this member's view of the named feeds, with their current lags. The caller fills in the
+// member's identity.
 func (s *Source) Report() (round.Report, error) {
 	l, err := s.look()
 	if err != nil {
@@ -73,18 +74,18 @@ func ageMS(at time.Time) int64 {
 	return max(0, time.Since(at).Milliseconds())
 }
 
-// backlog is what is known about the log after the checkpoint of a feed.
+// backlog caches the result of scanning the log after a feed's checkpoint.
 type backlog struct {
 	after    string // the checkpoint
 	settings api.FeedSettings
 
 	idleTo change.Position // The feed has no change up to here.
-	first  uint64          // the entry of its first change; 0: none was found
+	first  uint64          // index of the first change, or 0 if none was found
 	at     time.Time       // when that entry was written
 }
 
-// backlogs remember a backlog for each feed, so that a report reads only the log that is new since the last one, and none
-// for a feed whose first change is known.
+// backlogs caches a backlog for each feed, so that a report only reads the entries added since the last
+// report, and none for a feed whose first change is already known.
 type backlogs struct {
 	mu sync.Mutex
 	of map[string]backlog
@@ -105,7 +106,7 @@ func (b *backlogs) set(name string, to backlog) {
 	b.of[name] = to
 }
 
-// keep forgets the feeds that were removed.
+// keep drops the entries for feeds that are not in all.
 func (b *backlogs) keep(all []api.Feed) {
 	exists := make(map[string]bool, len(all))
 	for _, f := range all {
@@ -116,8 +117,9 @@ func (b *backlogs) keep(all []api.Feed) {
 	maps.DeleteFunc(b.of, func(name string, _ backlog) bool { return !exists[name] })
 }
 
-// oldestChange returns when the first change of f after its checkpoint, from, was written, or idle if there is none. The
-// time is zero if it is not known. Like firstChange, it looks at no more than idleEntries entries.
+// oldestChange returns when f's first change after the checkpoint from was written, or the zero time if that
+// is unknown. idle is true if there is no such change. Like firstChange, it examines at most idleEntries
+// entries.
 func (s *Source) oldestChange(l log, f api.Feed, from change.Position) (at time.Time, idle bool, err error) {
 	b := s.backlogs.get(f.Name)
 	if b.after != f.Checkpoint.After || !reflect.DeepEqual(b.settings, f.FeedSettings) {

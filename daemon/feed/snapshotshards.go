@@ -17,9 +17,10 @@ import (
 
 // readShards returns the first pairs in a range of a sharded collection, as if they came from one store.
 //
-// Consumers rely on as_of never decreasing, and take that of a row for the keys after it that have no row. But each shard is
-// read at an index of its own, at or after the end of the log. So a pair that has not changed since the end of the log gets that
-// index, and the page ends with the first pair that has: the next page is read after its index.
+// Consumers rely on as_of never decreasing, and apply a row's as_of to the absent keys that follow it.
+// However, each shard is read at its own index, at or after the end of l. A pair that has not changed since
+// the end of l is therefore given that index, and the page ends at the first pair that has changed. The next
+// page is read at a later index.
 func (r *Reader) readShards(l log, c entity.Collection, keys change.Range, limit int) (change.Page, error) {
 	pages, err := r.source.Snapshots.Shards(c.Name, keys, l.end.Index, limit)
 	if err != nil {
@@ -53,8 +54,8 @@ func merge(pages []change.Page) (all change.Page) {
 	return all
 }
 
-// joinUsers makes one pair of the records that several shards have of a user. It has the lowest of their indexes: an
-// interaction can be applied twice.
+// joinUsers merges each user's records from different shards into one pair. It uses the lowest of their
+// indexes, which is safe because applying an interaction twice is harmless.
 func joinUsers(page change.Page) change.Page {
 	joined := page.Pairs[:0]
 	for _, p := range page.Pairs {
@@ -80,7 +81,7 @@ func joinRecords(a, b change.Pair) change.Pair {
 	return a
 }
 
-// touched is what some entries of the log have changed in a collection.
+// touched records what a range of log entries changed in a collection.
 type touched struct {
 	items  map[string]bool
 	users  map[string]bool // by id, and by hash in hex
@@ -105,12 +106,12 @@ func (t touched) cut(page change.Page, asOf uint64) change.Page {
 	return page
 }
 
-// changedSince returns what has changed in a collection after the end of l, up to an index at least.
+// changedSince returns the changes to collection from the end of l up to at least index upto.
 func (r *Reader) changedSince(l log, collection string, upto uint64) (touched, error) {
 	t := touched{items: map[string]bool{}, users: map[string]bool{}}
 	ctx, cancel := context.WithTimeout(context.Background(), aheadWait)
 	defer cancel()
-	_ = l.replica.WaitApplied(ctx, upto) // whatever ends it, look says what is there now
+	_ = l.replica.WaitApplied(ctx, upto) // However the wait ends, look returns the current state.
 	now, err := r.source.look()
 	if err != nil {
 		return t, err

@@ -13,7 +13,7 @@ import (
 	"github.com/tidaldb/tidal/daemon/command"
 )
 
-// expiringPercent is how much of the log that is kept for it a feed may use before it counts as about to expire.
+// expiringPercent is the share of its log retention at which a feed counts as about to expire.
 const expiringPercent = 80
 
 // atRisk returns the log index below which a checkpoint is about to expire.
@@ -60,7 +60,8 @@ func (s *Source) Show(name string) (api.Feed, error) {
 	return f, nil
 }
 
-// describe adds to f what follows from the log and the streams of this member. risk is the result of atRisk.
+// describe fills in the fields of f that depend on this member's log and streams. risk is the result of
+// atRisk.
 func (s *Source) describe(l log, f *api.Feed, risk uint64) {
 	var read bool
 	f.State, f.HeldBy, read = s.streams.state(f.Name)
@@ -130,8 +131,9 @@ func (s *Source) firstChange(f api.Feed, to change.Position) (index uint64, idle
 	return 0, true, nil
 }
 
-// firstWrite returns the time of the first write in the log from an index on. It is zero if the next entries have
-// none, or if the log has dropped them meanwhile. The time of a change cannot serve instead, because a client may date a signal back.
+// firstWrite returns the time of the first write at or after index. It returns zero if the next few entries
+// contain no write, or have been truncated. A change's own timestamp cannot be used instead, because clients
+// can backdate signals.
 func (l *log) firstWrite(index uint64) (time.Time, error) {
 	const entries, bytes = 64, 16 << 10 // Entries without writes are rare and small.
 	if index > l.end.Index {

@@ -12,25 +12,28 @@ import (
 )
 
 const (
-	// nearEntries is how far before the end of the log a reader may begin and still have its first scan there.
+	// nearEntries is how far behind the end of the log a new reader may start and still count as up to date
+	// for its first scan.
 	nearEntries = 64
 	// behindAfter is how long a reader may fail to reach the end of the log before it counts as catching up. A burst of
 	// writes does not cost a reader its priority.
 	behindAfter = 3 * time.Second
-	// catchUpBytes replaces scanBytes for a reader that catches up, so that it takes a processor for milliseconds at a time.
+	// catchUpBytes replaces scanBytes for a reader that is catching up, so that it only uses a CPU for
+	// milliseconds at a time.
 	catchUpBytes = 64 << 10
 )
 
-// turns is what a Reader knows about its scans.
+// turns is a Reader's scan scheduling state.
 type turns struct {
 	dispatcher scan.Dispatcher
 	near       bool      // it began near the end of the log, and has not scanned yet
 	atEnd      time.Time // when a scan last reached the end of the log
-	behind     bool      // the last scan was one that catches up
+	behind     bool      // the last scan was a catch-up scan
 	idle       bool      // the last scan left nothing to read
 }
 
-// scan is Read in the reader's turn. If ctx ends before that, ran is false and nothing was read. Then more is true.
+// scan calls Read once the scheduler allows it. If ctx ends first, nothing is read, ran is false and more is
+// true.
 func (r *Reader) scan(ctx context.Context, limit int) (lines []*change.Line, more, ran bool, err error) {
 	t, s := &r.turns, r.source
 	read := func() scan.Result {
@@ -66,14 +69,13 @@ func (r *Reader) scan(ctx context.Context, limit int) (lines []*change.Line, mor
 	} else if !more && !r.stopped {
 		t.atEnd = time.Now()
 		if t.behind {
-			s.past.clear() // or it would stay ahead of all who catch up later
+			s.past.clear() // Otherwise it would stay ahead of readers that catch up later.
 		}
 	}
 	return lines, more, true, err
 }
 
-// scanUntilDue is scan for a stream. It waits for its turn only until a resolved line is due. Errors: those of Read, the
-// cause of ctx.
+// scanUntilDue is like scan, but stops waiting for the scheduler when the stream's next resolved line is due.
 func (r *Reader) scanUntilDue(ctx context.Context) (lines []*change.Line, more bool, err error) {
 	due := r.sent.Add(resolvedEvery)
 	if r.sent.IsZero() { // the first lines should be the changes, if there are any

@@ -15,13 +15,13 @@ type Stamp interface {
 	Store(time.Time) error
 }
 
-// Schedule says when the passes of a scrub begin.
+// Schedule determines when scrubs start.
 type Schedule struct {
-	Pace Pace // with its defaults
+	Pace Pace // with defaults applied
 	// Nth is the position of the member among Members, see Pace.First.
 	Nth, Members int
-	// Last has the end of the last complete pass. A scrub takes half a core for minutes, which a member that has just started needs for
-	// its reads. nil: every start begins with a pass.
+	// Last stores when the last complete scrub finished. It avoids a scrub after every restart, which would
+	// use half a core for minutes just when reads need it. If Last is nil, every start triggers a scrub.
 	Last   Stamp
 	Now    func() time.Time
 	Logger *slog.Logger

@@ -14,14 +14,14 @@ const (
 	KindDataDownloaded Kind = "data_downloaded"
 )
 
-// RequestRefused: this member has refused requests because of their API key or their origin. It has nothing that the client
-// has sent, which could contain a secret.
+// RequestRefused records that this member rejected requests because of their API key or origin. It contains
+// no client-supplied text, which could include a secret.
 type RequestRefused struct {
 	Code     api.Code `json:"code"`
-	Key      string   `json:"key"`      // its name; empty: there was none, or the member does not know it
-	Route    string   `json:"route"`    // of the last request, as the method and the pattern of the path
-	Client   string   `json:"client"`   // IP address of the last request; empty: another member forwarded it
-	Requests int      `json:"requests"` // since the previous event with this key and code
+	Key      string   `json:"key"`      // the API key's name; empty if it was missing or unknown
+	Route    string   `json:"route"`    // the last request's method and path pattern
+	Client   string   `json:"client"`   // the last request's IP address; empty if it was forwarded
+	Requests int      `json:"requests"` // count since the previous event with this key and code
 }
 
 // Kind implements Fact.
@@ -38,13 +38,14 @@ const (
 	DownloadFeed   = "feed"
 )
 
-// DataDownloaded: a client reads all data, as a snapshot for a backup or as the beginning of a change feed.
+// DataDownloaded records that a client is reading all data, as a backup snapshot or as a change feed's
+// initial snapshot.
 type DataDownloaded struct {
 	What     string `json:"what"`
 	Name     string `json:"name"`     // the id of the snapshot, or the name of the feed
-	Key      string `json:"key"`      // its name; empty: there are no API keys
-	Client   string `json:"client"`   // IP address of the last request; empty: another member forwarded it
-	Requests int    `json:"requests"` // since the previous event about this download
+	Key      string `json:"key"`      // the API key's name; empty if there are no API keys
+	Client   string `json:"client"`   // the last request's IP address; empty if it was forwarded
+	Requests int    `json:"requests"` // count since the previous event for this download
 }
 
 // Kind implements Fact.
@@ -74,11 +75,13 @@ const (
 	// doubles while they continue, so that a client that retries for days does not push the other events out of the journal.
 	firstWindow = time.Minute
 	lastWindow  = time.Hour
-	// maxSubjects bounds the subjects that are counted apart. Beyond it, there is one subject for each code or kind of download.
+	// maxSubjects limits the subjects that are counted separately. Further requests are grouped only by code
+	// or kind of download.
 	maxSubjects = 128
 )
 
-// Audit records what clients do, at a limited rate. It is safe for concurrent use, and its owner closes it.
+// Audit records rate-limited audit events about client requests. It is safe for concurrent use, and must be
+// closed.
 type Audit struct {
 	journal *Journal
 
@@ -89,7 +92,7 @@ type Audit struct {
 	}
 }
 
-// subject is what requests have in common that are counted together.
+// subject is the key by which requests are aggregated.
 type subject struct{ class, key, name string }
 
 // window counts the requests of a subject since its last event.

@@ -7,7 +7,7 @@ import (
 	"github.com/tidaldb/tidal/daemon/ident"
 )
 
-// The kinds for times without writes, and for members that leave on purpose.
+// Event kinds for write outages and planned shutdowns.
 const (
 	KindOutageBegun  Kind = "outage_begun"
 	KindOutageEnded  Kind = "outage_ended"
@@ -18,12 +18,13 @@ const (
 const (
 	CauseNoMajority = "no_majority" // The member has no leader, and is not connected to a majority of the voters.
 	CauseNoLeader   = "no_leader"   // The member has no leader, although it is connected to a majority.
-	CauseDiskFull   = "disk_full"   // The member leads, and its own disk or those of too many voters are full.
+	CauseDiskFull   = "disk_full"   // The member leads, and its own disk or too many voters' disks are full.
 	CauseRestart    = "restart"     // The member has not had a leader since it was restarted.
 )
 
-// OutageBegun is a member that has not been able to take writes for some seconds. A member that is cut off records it too, so only the
-// events of all members show whether the writes of the cluster have stopped.
+// OutageBegun records that a member has been unable to accept writes for several seconds. A partitioned
+// member records it too, so only the events from all members together show whether the whole cluster was
+// affected.
 type OutageBegun struct {
 	Cause      string   `json:"cause"`
 	Away       []string `json:"away"`        // the voters to which the member has no connection
@@ -45,11 +46,12 @@ func (f OutageBegun) Text() string {
 	return "has accepted no writes for " + seconds(f.DurationMS) + ", because " + why
 }
 
-// OutageEnded is a member that can take writes again.
+// OutageEnded records that a member can accept writes again.
 type OutageEnded struct {
 	Cause      string `json:"cause"`
 	DurationMS int64  `json:"duration_ms"` // after a restart, it counts from the start of the process
-	// AtMostMS is set if the outage began before this process. It is the age of the last entry that the member had by then.
+	// AtMostMS is an upper bound on an outage that began before this process started. It is the age of the
+	// member's last entry from before the restart.
 	AtMostMS int64 `json:"at_most_ms"`
 }
 
@@ -64,12 +66,12 @@ func (f OutageEnded) Text() string {
 	return "accepts writes again, after " + seconds(f.DurationMS)
 }
 
-// PeerStopping is another member that has announced its end. Its own events end with its process, so only this event shows later that
-// the member did not crash.
+// PeerStopping records that a peer announced its shutdown. The peer's own events are lost when it exits, so
+// this is the only lasting evidence that it did not crash.
 type PeerStopping struct {
 	ID   ident.MemberID `json:"id,string"`
 	Name string         `json:"name"`
-	Boot uint64         `json:"boot"` // of that member
+	Boot uint64         `json:"boot"` // the peer's boot epoch
 }
 
 // Kind implements Fact.
@@ -78,5 +80,5 @@ func (PeerStopping) Kind() Kind { return KindPeerStopping }
 // Text implements Fact.
 func (f PeerStopping) Text() string { return who(f.ID, f.Name) + " is shutting down, as requested" }
 
-// Same is equal on all members that receive the announcement.
+// Same returns a deduplication key that is equal on all members that receive the announcement.
 func (f PeerStopping) Same() string { return fmt.Sprintf("%s/%s/%d", KindPeerStopping, f.ID, f.Boot) }

@@ -15,7 +15,7 @@ type OperationEnded struct {
 	Verb       string `json:"verb"`
 	Name       string `json:"name"`
 	State      string `json:"state"` // done, failed or unknown, as in GET /cluster/ops
-	Code       string `json:"code"`  // of the problem; empty: it is done
+	Code       string `json:"code"`  // the error code; empty on success
 	Detail     string `json:"detail"`
 	DurationMS int64  `json:"duration_ms"`
 }

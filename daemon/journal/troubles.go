@@ -9,24 +9,24 @@ import (
 	"github.com/tidaldb/tidal/daemon/ident"
 )
 
-// The kinds for the condition of members.
+// Event kinds for member health.
 const (
 	KindTroubleBegun Kind = "trouble_begun"
 	KindTroubleEnded Kind = "trouble_ended"
 	KindHandedOver   Kind = "handed_over"
 )
 
-// TroubleBegun is a member that runs, and does not work well.
+// TroubleBegun records the start of an incident, in which a member is running but unhealthy.
 type TroubleBegun struct {
 	ID        ident.MemberID `json:"id,string"`
 	Name      string         `json:"name"`
-	Boot      uint64         `json:"boot"`   // of that member
-	Number    uint64         `json:"number"` // of the change within that boot
+	Boot      uint64         `json:"boot"`   // the affected member's boot epoch
+	Number    uint64         `json:"number"` // sequence number within that boot
 	Condition string         `json:"condition"`
-	Stage     string         `json:"stage"`   // at which it is slow or stuck
-	TookMS    int64          `json:"took_ms"` // of that stage
+	Stage     string         `json:"stage"`   // the stage that is slow or stuck
+	TookMS    int64          `json:"took_ms"` // that stage's latency
 	Peers     []string       `json:"peers"`   // the names at the other ends of its bad links
-	// ByPeer is set if the member that records it has seen it from the outside. Number then counts what that member has seen.
+	// ByPeer is set if a peer observed the incident. Number then counts that peer's observations.
 	ByPeer bool `json:"by_peer"`
 }
 
@@ -54,21 +54,21 @@ func (f TroubleBegun) Text() string {
 	return who(f.ID, f.Name) + " " + text
 }
 
-// Same is equal on all members that record the change.
+// Same returns a deduplication key that is equal on all members that record the change.
 func (f TroubleBegun) Same() string {
 	return sameTrouble(KindTroubleBegun, f.ID, f.Boot, f.Number, f.ByPeer)
 }
 
-// TroubleEnded is a member that is well again.
+// TroubleEnded records that a member has recovered from an incident.
 type TroubleEnded struct {
 	ID         ident.MemberID `json:"id,string"`
 	Name       string         `json:"name"`
 	Boot       uint64         `json:"boot"`
 	Number     uint64         `json:"number"`
-	Condition  string         `json:"condition"` // the worst that it has had
+	Condition  string         `json:"condition"` // the worst condition during the incident
 	Stage      string         `json:"stage"`
-	DurationMS int64          `json:"duration_ms"` // from the first sign of the trouble to the last
-	Times      int            `json:"times"`       // that the trouble has come in that time
+	DurationMS int64          `json:"duration_ms"` // from the first symptom to the last
+	Times      int            `json:"times"`       // number of occurrences during the incident
 	ByPeer     bool           `json:"by_peer"`
 }
 
@@ -77,7 +77,7 @@ func (TroubleEnded) Kind() Kind { return KindTroubleEnded }
 
 // Text implements Fact.
 func (f TroubleEnded) Text() string {
-	if f.Condition == api.TroubleSilent && f.Times <= 1 { // It may have other troubles.
+	if f.Condition == api.TroubleSilent && f.Times <= 1 { // It may still have other problems.
 		return who(f.ID, f.Name) + " responds again, after " + seconds(f.DurationMS)
 	}
 
@@ -102,7 +102,7 @@ func (f TroubleEnded) Text() string {
 	return who(f.ID, f.Name) + " has recovered; " + had + how + seconds(f.DurationMS)
 }
 
-// Same is equal on all members that record the change.
+// Same returns a deduplication key that is equal on all members that record the change.
 func (f TroubleEnded) Same() string {
 	return sameTrouble(KindTroubleEnded, f.ID, f.Boot, f.Number, f.ByPeer)
 }
@@ -114,13 +114,13 @@ func sameTrouble(k Kind, id ident.MemberID, boot, number uint64, byPeer bool) st
 	return fmt.Sprintf("%s/%s/%d/%d", k, id, boot, number)
 }
 
-// HandedOver is a leader that gives up its leadership by itself, because something is wrong with it.
+// HandedOver records that a leader automatically gave up leadership because it is unhealthy.
 type HandedOver struct {
 	Term       uint64         `json:"term"`
-	ID         ident.MemberID `json:"id,string"` // of the successor; 0: the leader steps down, and the others elect one
+	ID         ident.MemberID `json:"id,string"` // the successor, or 0 if the leader steps down and forces an election
 	Name       string         `json:"name"`
 	Reason     string         `json:"reason"` // as in the metric tidal_member_handovers_total
-	Stage      string         `json:"stage"`  // at which it is slow or stuck
+	Stage      string         `json:"stage"`  // the stage that is slow or stuck
 	DurationMS int64          `json:"duration_ms"`
 }
 
@@ -145,7 +145,7 @@ func (f HandedOver) Text() string {
 	return text + ", because " + why
 }
 
-// seconds prints a time for people, in whole seconds and at least one.
+// seconds formats ms as a duration in whole seconds, with a minimum of one.
 func seconds(ms int64) string {
 	return max(time.Second, (time.Duration(ms) * time.Millisecond).Round(time.Second)).String()
 }

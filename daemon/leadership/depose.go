@@ -12,20 +12,22 @@ import (
 )
 
 const (
-	// deposeAfter is how long the followers leave a leader that they cannot reach to hand over by itself.
+	// deposeAfter is how long followers wait for an unreachable leader to transfer leadership on its own.
 	deposeAfter = 3 * time.Second
-	// ignoreTimeouts is for how many election timeouts they then ignore it, which is enough for an election with a split vote.
+	// ignoreTimeouts is the number of election timeouts for which followers ignore a deposed leader. It is
+	// enough for an election with a split vote.
 	ignoreTimeouts = 5
 )
 
-// deposal replaces a leader to which a majority cannot forward. Such a leader may have stepped down long ago, while its
-// heartbeats still trickle out of a choked link and keep the followers from an election.
+// deposal forces an election when a majority cannot forward to the leader. Such a leader may have stepped
+// down long ago, while its queued heartbeats still trickle out of a congested link and stop the followers
+// from campaigning.
 type deposal struct {
-	ignored atomic.Uint64 // the member whose messages are dropped; 0: none
+	ignored atomic.Uint64 // the member whose messages are dropped, or 0
 
 	// Only Run uses these.
-	since   time.Time   // when the majority was first seen to be stuck; zero: it is not
-	deposed []time.Time // when this member has begun to ignore a leader, oldest first
+	since   time.Time   // when a majority was first seen to be stuck, or zero
+	deposed []time.Time // times at which this member started ignoring a leader, oldest first
 }
 
 // Ignores reports whether the Raft messages of a member have to be dropped. It takes no lock.
@@ -67,7 +69,7 @@ func (l *Leadership) watchLeader(leader ident.MemberID) {
 	d.ignored.Store(uint64(leader))
 }
 
-// mostVoters reports whether a majority of the voters has a property.
+// mostVoters reports whether has is true for a majority of the voters in r.
 func mostVoters(r membership.Roster, has func(ident.MemberID) bool) bool {
 	voters, with := 0, 0
 	for _, m := range r.Members {

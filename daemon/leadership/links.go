@@ -8,16 +8,17 @@ import (
 	"github.com/tidaldb/tidal/daemon/replica"
 )
 
-// blame is a time in which another voter has better links than this leader.
+// blame is a period during which another voter has better links than this leader.
 type blame struct {
-	term        uint64 // 0: there is none
+	term        uint64 // 0 if there is no such period
 	began, last time.Time
 }
 
-// relief returns the voter to which this leader, whose status is s, has to hand over now because of its links; 0: there is none.
+// relief returns the voter that this leader, whose status is s, should transfer to now because of its bad
+// links, or 0.
 //
-// It waits for slowFor. When a follower fails, the other members notice that a few seconds apart, and until then its link with the
-// leader looks like the only bad one.
+// The condition must last for slowFor. Members detect a follower's failure a few seconds apart, and in the
+// meantime its link with the leader looks like the only bad one.
 func (l *Leadership) relief(s replica.Status) ident.MemberID {
 	judged := l.opts.Monitor.Judged()
 	picture := judged.LeaderPicture(s.Progress)

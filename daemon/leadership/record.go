@@ -9,15 +9,15 @@ import (
 	"github.com/tidaldb/tidal/daemon/journal"
 )
 
-// handovers remembers the handovers that were recorded in a term, because one that does not arrive is tried again every few seconds.
-// It is safe for concurrent use.
+// handovers deduplicates the leadership transfer events in a term, because a failed transfer is retried every
+// few seconds. It is safe for concurrent use.
 type handovers struct {
 	mu   sync.Mutex
 	term uint64
 	to   []ident.MemberID
 }
 
-// first reports whether this is the first handover of a term to a member.
+// first reports whether this is the first transfer attempt in term to the given member.
 func (h *handovers) first(term uint64, to ident.MemberID) bool {
 	h.mu.Lock()
 	defer h.mu.Unlock()
@@ -32,7 +32,7 @@ func (h *handovers) first(term uint64, to ident.MemberID) bool {
 	return true
 }
 
-// record adds the event for a handover that d has decided. If to is 0, the leader steps down.
+// record adds the event for a leadership transfer decided by d. If to is 0, the leader steps down.
 func (l *Leadership) record(d decision, term uint64, to ident.MemberID) {
 	if !l.handovers.first(term, to) {
 		return

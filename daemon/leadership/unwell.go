@@ -8,31 +8,33 @@ import (
 )
 
 const (
-	// A leader hands over once it has been stuck, too slow to be in time, or slow for this long. A burst of slow work stays in the measure for up to
-	// eight seconds, so a leader that is slow for longer has been so repeatedly.
+	// These are how long a leader must be stuck, too slow for writes, or merely slow before it transfers
+	// leadership. One burst of slow work affects the measurements for up to eight seconds, so being slow for
+	// longer implies repeated bursts.
 	stuckFor = 500 * time.Millisecond
 	lateFor  = 3 * time.Second
 	slowFor  = 8 * time.Second
 
-	// relapseWithin keeps a leader whose times hover around a limit from beginning its wait again and again.
+	// relapseWithin stops the wait from restarting each time that a leader's latency dips below the
+	// threshold.
 	relapseWithin = 5 * time.Second
 
-	// The pause after a handover doubles with each one that the cluster has had within an hour.
+	// The backoff after a leadership transfer doubles with each transfer in the cluster during the last hour.
 	firstPause   = 30 * time.Second
 	mostDoubling = 5
 )
 
-// health is what a leader knows of its own progress. The zero value is that of a leader that is well.
+// health is a leader's view of its own health. The zero value describes a healthy leader.
 type health struct {
 	progress api.MemberProgress
-	lasted   time.Duration // since its spell began
-	// transfersAgoMS are the times since the recent handovers of all voters.
+	lasted   time.Duration // how long it has been unhealthy
+	// transfersAgoMS holds the time since each recent transfer by any voter.
 	transfersAgoMS []int64
-	// returned is set if the last of these was its own, so that it has not cured anything.
+	// returned is set if the last transfer was this leader's own, which means that it did not help.
 	returned bool
 	// tried is set once it has asked a voter to take over.
 	tried bool
-	// staysWhenSlow is set if the operator has turned off handovers for slowness.
+	// staysWhenSlow is set if the operator has disabled leadership transfers for slowness.
 	staysWhenSlow bool
 }
 
@@ -42,7 +44,8 @@ func (h health) reason() string {
 	persists := h.lasted >= slowFor || h.lasted >= lateFor && !h.progress.InTime
 	slow := h.progress.Condition == api.ConditionSlow && persists && !h.staysWhenSlow
 
-	// A network that fails for every leader looks like a fault of each. A disk or a state that hangs is this member's own.
+	// A cluster-wide network problem looks like the fault of every leader in turn. A hung disk or state is
+	// certainly local.
 	hangs := stuck && (h.progress.Stage == api.StageSync || h.progress.Stage == api.StageApply)
 	switch {
 	case paused(h.transfersAgoMS) && !hangs && !h.tried && !h.returned:
@@ -55,7 +58,7 @@ func (h health) reason() string {
 	return ""
 }
 
-// paused reports whether the last handover is too recent for another one.
+// paused reports whether the backoff after the last leadership transfer is still running.
 func paused(transfersAgoMS []int64) bool {
 	for _, ago := range transfersAgoMS {
 		if ago < (firstPause << min(len(transfersAgoMS)-1, mostDoubling)).Milliseconds() {
@@ -82,7 +85,7 @@ func (h decision) betterOff(c candidate, reason string) bool {
 	return true
 }
 
-// replaceable reports whether a majority without this leader is well and can take writes.
+// replaceable reports whether the other voters include a healthy majority that can accept writes.
 func (h decision) replaceable() bool {
 	fit := 0
 	for _, c := range h.voters {
@@ -93,8 +96,8 @@ func (h decision) replaceable() bool {
 	return fit > (len(h.voters)+1)/2
 }
 
-// stepsDown reports whether this leader stops leading without a successor: its transfer has not arrived, or would not
-// because no target catches up in time, and the others can elect one of them.
+// stepsDown reports whether this leader should step down without a successor. It does so if the others can
+// elect a leader, and a transfer either has failed or would fail because no target can catch up in time.
 func (h decision) stepsDown() bool {
 	reason := h.reason()
 	unwell := reason == becauseStuck || reason == becauseSlow
@@ -102,7 +105,7 @@ func (h decision) stepsDown() bool {
 	return unwell && (h.health.tried || hopeless) && h.target() != 0 && h.replaceable()
 }
 
-// overNetwork reports whether this leader hands over because of a stage between it and the others.
+// overNetwork reports whether the reason for the transfer is a network stage.
 func (h decision) overNetwork() bool {
 	reason, stage := h.reason(), h.health.progress.Stage
 	unwell := reason == becauseStuck || reason == becauseSlow

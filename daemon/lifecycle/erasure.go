@@ -13,24 +13,25 @@ import (
 )
 
 const (
-	// An erasure rewrites at most the whole state, at about 10 ms of processor time for each MiB. It waits a thousand times as long, but
-	// not for the first promptMiB.
+	// In the worst case an erasure rewrites the whole state, at about 10 ms of CPU time per MiB. To amortize
+	// that, it is delayed a thousand times as long, not counting the first promptMiB.
 	delayPerMiB = 10 * time.Second
 	promptMiB   = 4
 	// maxErasureDelay leaves the rest of a day for the erasure itself.
 	maxErasureDelay = 20 * time.Hour
 
-	// maxNamedFeeds bounds the feeds that a status names.
+	// maxNamedFeeds limits the feeds listed in a status.
 	maxNamedFeeds = 8
 )
 
-// ErasureDelay returns how long a deleted user waits for others before they are erased from stores with so many bytes.
+// ErasureDelay returns how long user deletions are batched before they are erased from stores with the given
+// total size.
 func (r Retention) ErasureDelay(bytes uint64) time.Duration {
 	delay := time.Duration(max(bytes>>20, promptMiB)-promptMiB) * delayPerMiB
 	return min(delay, maxErasureDelay, cmp.Or(r.ErasureStep(), maxErasureDelay))
 }
 
-// LogHolds returns what keeps the entry at index in the log of o, which is sound.
+// LogHolds returns the reasons why the entry at index is retained in o's log. o must be healthy.
 func (s *supplier) LogHolds(o *Opening, index uint64) (holds []api.ErasureHold, err error) {
 	if index < o.Log.FirstIndex() {
 		return nil, nil
@@ -54,16 +55,18 @@ func (s *supplier) LogHolds(o *Opening, index uint64) (holds []api.ErasureHold, 
 	return holds, err
 }
 
-// ErasureStep is how long each of the two steps may wait that take a deleted user out of the log: sealing the segment with the
-// deletion, and dropping it. The last third of EraseWithin is a margin.
+// ErasureStep returns the time allowed for each of the two steps that remove a deleted user from the log:
+// sealing the segment that contains the deletion, and dropping it. The last third of EraseWithin is a safety
+// margin.
 func (r Retention) ErasureStep() time.Duration { return r.EraseWithin / 3 }
 
-// erasable returns the index below which the log should be dropped because of the deletion of a user, the latest of which is in the
-// entry at index deletion. These are the segments up to that entry whose entries are all older than the time before. So members and
-// readers that are a little behind keep their log, however often users are deleted.
+// erasable returns the index below which the log should be truncated to erase deleted users. deletion is the
+// index of the latest user deletion. Segments up to that entry qualify only if all their entries are older
+// than before, so slightly lagging members and consumers keep their log however often users are deleted.
 //
-// If the log has a single segment, erasable seals it once its first entry is that old. A log that something holds back therefore gets
-// no further segments, each of which would reserve its full size on the disk.
+// If the log has a single segment, erasable seals it once its first entry is that old. A log that is being
+// retained for another reason therefore gets no extra segments, each of which would preallocate its full
+// size.
 func erasable(log *wal.Log, deletion uint64, before time.Time, maySeal bool) (keep uint64, err error) {
 	first := log.FirstIndex()
 	for keep = first; keep <= deletion; {
@@ -86,7 +89,7 @@ func erasable(log *wal.Log, deletion uint64, before time.Time, maySeal bool) (ke
 	return keep, nil
 }
 
-// writtenAt returns the time of the last write in the log up to index; zero: there is none.
+// writtenAt returns the time of the last write at or before index, or zero if there is none.
 func writtenAt(log *wal.Log, index uint64) (time.Time, error) {
 	for ; index >= log.FirstIndex(); index-- {
 		entries, err := log.Entries(index, index+1, 0)

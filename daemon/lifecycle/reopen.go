@@ -9,33 +9,34 @@ import (
 	"github.com/tidaldb/tidal/daemon/peer"
 )
 
-// The backoff of a reopener is counted in rounds of the maintainer, one a second, so a wall clock that is set back does not
-// prolong it.
+// A reopener counts its backoff in maintainer rounds, one per second, so that setting the wall clock back
+// does not prolong it.
 const (
-	// MaxReopenRounds is the longest wait between two attempts to open a replica again after a failure of its disk.
+	// MaxReopenRounds is the maximum backoff between attempts to reopen a replica after a disk failure.
 	MaxReopenRounds = 16
 	// calmRounds is how long a replica must work before its next failure starts with the shortest backoff again.
 	calmRounds = 60
 	// reopenPatience is the number of attempts before a reseed is tried too. A reseed writes to new files, so it also helps
 	// if the errors come from a part of the old ones.
 	reopenPatience = 4
-	// permitPatience is how many rounds a replica stays open because the leader needs its log. Then writes pause for the
-	// reopening: without this member's state no change of the membership settles, so a lost voter would never be replaced.
+	// permitPatience is how many rounds a replica stays open because the leader needs its log. After that it
+	// reopens even though writes pause, because no membership change can complete without this member's
+	// state, and a lost voter would never be replaced.
 	permitPatience = 5
 )
 
 // errReopens is why a reseed waits while it is likely to be unnecessary.
 var errReopens = errors.New("the member first tries to open its own data again, as soon as its disk works")
 
-// reopener opens the replica again after a failure of the disk, as a restart of the process does. Nothing in memory is used
-// again: the log continues on a copy of its tail and must contain every entry that was durable, and the state is read completely.
-// It needs no other member, so a cluster also heals if a majority has failed.
+// reopener reopens the replica after a disk failure, just as a process restart would. Nothing in memory is
+// reused: the log continues on a copy of its tail and must contain every entry that was durable, and the
+// state is read in full. It needs no other member, so a cluster recovers even if a majority has failed.
 //
 // Only the maintainer's goroutine uses it.
 type reopener struct {
 	m *Maintainer
 
-	attempts int    // since the replica has last worked for calmRounds
+	attempts int    // attempts since the replica last worked for calmRounds
 	wait     int    // rounds until the next attempt
 	refused  int    // rounds in a row in which the leader has refused the permit
 	calm     int    // rounds since the last failure
@@ -43,7 +44,7 @@ type reopener struct {
 	failure  string // the last one that was logged
 }
 
-// reopenBackoff returns the number of rounds to skip after so many attempts.
+// reopenBackoff returns the number of rounds to skip after the given number of attempts.
 func reopenBackoff(attempts int) int { return min(1<<min(attempts, 16), MaxReopenRounds) - 1 }
 
 // goesFirst reports whether a reseed of o has to wait for more attempts.
@@ -86,8 +87,9 @@ func (r *reopener) round(ctx context.Context) {
 	}
 }
 
-// reseedAdvances reports whether a part of an incomplete snapshot has arrived since the last call. A complete one that is still here
-// could not be installed, as without the leader's permit. Each attempt then fetches another, which is no progress even if it is larger.
+// reseedAdvances reports whether more of an incomplete snapshot has arrived since the last call. A complete
+// snapshot that is still here could not be installed, for example without the leader's permit. Each attempt
+// then fetches a new one, which does not count as progress even if it is larger.
 func (r *reopener) reseedAdvances() bool {
 	was := r.fetched
 	r.fetched = 0
@@ -97,8 +99,8 @@ func (r *reopener) reseedAdvances() bool {
 	return r.fetched > was
 }
 
-// prepare returns an error if the replica should stay as it is for now: the disk does not even take a small file, or the cluster
-// needs the acknowledgements of its log.
+// prepare returns an error if the replica should not be reopened yet, because the disk cannot even store a
+// small file, or because the cluster needs this member's acknowledgements.
 func (r *reopener) prepare(ctx context.Context, o *Opening) error {
 	d, dir := &r.m.decision, r.m.opts.Dir
 	if err := d.expelled(); err != nil {

@@ -16,7 +16,7 @@ import (
 	"github.com/tidaldb/tidal/daemon/wal"
 )
 
-// starved reports whether the replica is behind its leader, and has no room for the entries that it lacks.
+// starved reports whether the replica is behind its leader and lacks the disk space for the missing entries.
 func (r *reseeder) starved() bool {
 	s, _ := r.m.Status()
 	return r.m.opts.Space.Now().Exhausted && s.Replica.LeaderLast > s.Replica.Last
@@ -31,16 +31,16 @@ func (r *reseeder) room() uint64 {
 	return max(disk.FreeBytes, reserve+1) - reserve
 }
 
-// tidy deletes the part of a snapshot that did not fit, and what earlier quarantines kept.
+// tidy deletes a partial snapshot that did not fit, and the data retained from earlier quarantines.
 func (r *reseeder) tidy() error {
 	r.endFetch()
 	_, err := r.m.ClearKept()
 	return err
 }
 
-// makeRoom gives up the state if a snapshot fits in its place and the leader permits that. The copies of shards go too if that is
-// necessary, see copiesMayGo. need is the free space for the snapshot; 0: it is estimated. If the
-// snapshot would not fit anyway, the data stays, and the error is a *snapshot.NoRoomError.
+// makeRoom deletes the state if a snapshot would then fit and the leader permits it. If necessary it also
+// deletes the shard replicas; see copiesMayGo. need is the space required for the snapshot, or 0 to estimate
+// it. If the snapshot would still not fit, nothing is deleted and makeRoom returns a *snapshot.NoRoomError.
 func (r *reseeder) makeRoom(ctx context.Context, leader source, need uint64) error {
 	m, opts := r.m, &r.m.opts
 	tidied := r.tidy()
@@ -88,16 +88,17 @@ func (r *reseeder) makeRoom(ctx context.Context, leader source, need uint64) err
 	return err
 }
 
-// reportLack tells the leader that this member waits for a smaller snapshot, so that it gives back the space of deleted data. An open
-// replica reports its full disk in its responses. A closed one can only ask for a snapshot that does not fit.
+// reportLack notifies the leader that this member needs a smaller snapshot, so that the leader reclaims the
+// space of deleted data. An open replica reports a full disk in its Raft responses, but a closed one can only
+// signal it by requesting a snapshot that does not fit.
 func (r *reseeder) reportLack(ctx context.Context, leader source) {
 	if _, err := snapshot.Needed(ctx, leader, snapshot.Request{Always: true, Room: r.room()}); err != nil {
 		r.m.log.Debug("lack of room not reported", slog.Any("err", err)) // The next attempt reports it again.
 	}
 }
 
-// unblock is makeRoom for a quarantined replica whose disk does not even take the file of its reseed. Nothing else would ever free
-// that disk: the replica can neither be opened again nor apply deletions.
+// unblock is like makeRoom, for a quarantined replica whose disk is too full even to record the pending
+// reseed. Nothing else would ever free that disk, because the replica can neither reopen nor apply deletions.
 func (r *reseeder) unblock(ctx context.Context, o *Opening) error {
 	d := &r.m.decision
 	heals := o.Quarantine != nil && o.Quarantine.Cause.Conduct().Heals && d.expelled() == nil
@@ -113,20 +114,22 @@ func (r *reseeder) unblock(ctx context.Context, o *Opening) error {
 	return r.makeRoom(ctx, leader, 0)
 }
 
-// copiesMayGo reports whether the copies of shards may be given up. holders are the members that the leader's placement names; a
-// leader of an earlier release sends none.
+// copiesMayGo reports whether the shard replicas may be deleted. holders lists the members in the leader's
+// placement; earlier releases do not send it.
 //
-// A copy that the log can still update protects its shard against the loss of a disk. So it stays until the placement has dropped it,
-// which happens only when its replacement is ready. This member has no room to apply that entry, and therefore asks the leader.
+// A replica that can still catch up from the log protects its shard against a disk loss. It is therefore kept
+// until the placement drops it, which only happens once its replacement is ready. This member lacks the space
+// to apply that entry, so it relies on the leader's placement.
 func (r *reseeder) copiesMayGo(holders []ident.MemberID) bool {
 	replaced := len(holders) > 0 && !slices.Contains(holders, r.m.opts.Self)
 	return r.compacted || replaced
 }
 
-// maxEntryBytes returns the value of replica.Options.MaxEntryBytes for a log and its state.
+// maxEntryBytes returns replica.Options.MaxEntryBytes for the given log and store.
 //
-// The log of a stand-in is never shortened. If it could grow, the leader's backlog would take the space that the state has left for
-// the snapshot, and no deletion would free it again. So it gets only the space that a transfer leaves for entries.
+// While the state is a placeholder, the log is never truncated. If it could grow freely, the leader's backlog
+// would permanently consume the space that was freed for the snapshot. It is therefore limited to the space
+// that a transfer sets aside for entries.
 func (m *Maintainer) maxEntryBytes(log *wal.Log, store *state.Store) int64 {
 	allowed := int64(m.opts.Space.EntryRoom())
 	if !store.IsStandIn() || allowed == 0 {
@@ -136,9 +139,10 @@ func (m *Maintainer) maxEntryBytes(log *wal.Log, store *state.Store) int64 {
 	return max(allowed-stored, 1)
 }
 
-// giveUp closes the replica and deletes its state in dir. If o, which may be nil, can still be read, a stand-in with the position and the
-// roster takes the place of the state, so that the replica continues to vote. After a crash the directory has the old state, the
-// stand-in, or a state that does not open, which a reseed replaces like any damaged one.
+// giveUp closes the replica and deletes its state in dir. If o is non-nil and still readable, the state is
+// replaced by a placeholder with only the position and the roster, so that the replica can keep voting. A
+// crash leaves the old state, the placeholder, or a state that does not open, which is reseeded like any
+// corrupt state.
 func (r *reseeder) giveUp(o *Opening, dir string) error {
 	var at state.Position
 	var roster []byte
@@ -164,9 +168,9 @@ func (r *reseeder) giveUp(o *Opening, dir string) error {
 	})
 }
 
-// dispensable reports, on the leader, whether a majority has everything and each shard has a copy without asker. A member with a pending
-// reseed does not count. Its reseed is pending before it asks and is probed after the other has asked, so two members never count on
-// each other.
+// dispensable runs on the leader, and reports whether, without asker, a majority has all data and every shard
+// has a replica. Members with a pending reseed do not count. A member marks its reseed as pending before it
+// asks, and the others are probed afterwards, so two members can never rely on each other.
 func (s *supplier) dispensable(ctx context.Context, now replica.Status, asker ident.MemberID) bool {
 	sound := map[ident.MemberID]bool{s.opts.Self: s.current.Sound() != nil}
 	for _, x := range s.opts.Cluster.Roster().Members {

@@ -14,9 +14,10 @@ import (
 	"github.com/tidaldb/tidal/daemon/wal"
 )
 
-// A snapshot has nothing of the shards. Until enough copies have stored a write to a shard, only the logs have it, and Raft
-// keeps it on a majority only if no member skips it. So a member whose log is replaced by a snapshot also fetches the tail: the
-// entries from the release index up to the snapshot. Then every log reaches back to the release index, also after joins.
+// A snapshot contains no shard data. Until enough shard replicas have stored a write, it exists only in the
+// logs, and Raft only keeps it on a majority if no member skips it. A member whose log is replaced by a
+// snapshot therefore also fetches the tail: the entries from the release index up to the snapshot. As a
+// result every log reaches back to the release index, even after joins.
 
 // ReadLog returns applied entries of this member's log with their void records, see peer.LogRequest. Any replica that is
 // open and sound serves them, because they are committed.
@@ -55,7 +56,7 @@ func (s *supplier) ReadLog(r peer.LogRequest) (reply peer.LogReply, err error) {
 	return reply, err
 }
 
-// tailBytes returns about the size of the tail that a member would fetch now.
+// tailBytes returns the approximate size of the tail that a member would fetch now.
 func (s *supplier) tailBytes(o *Opening) uint64 {
 	first := s.forShards.Load()
 	if first == 0 {
@@ -66,7 +67,7 @@ func (s *supplier) tailBytes(o *Opening) uint64 {
 
 // tail is the log that leads up to a fetched snapshot. It belongs to the reseeder.
 type tail struct {
-	of   snapshot.ID // the snapshot for which there is a log in tailDir; zero: there is none
+	of   snapshot.ID // the snapshot that the log in tailDir belongs to, or zero
 	last uint64      // the last index of that log
 }
 
@@ -89,8 +90,8 @@ func (r *reseeder) dropTail() error {
 	return r.m.opts.FS.RemoveAll(r.tailDir())
 }
 
-// fetchTail fetches the entries that shards need up to a snapshot from the member that has sent it, or continues where the
-// last attempt has ended. It does nothing if the log of this member stays.
+// fetchTail fetches the entries before snapshot a that the shards still need, from the member that sent it.
+// It resumes an interrupted attempt, and does nothing if this member keeps its own log.
 func (r *reseeder) fetchTail(ctx context.Context, from source, a *snapshot.Artifact) (err error) {
 	at := a.Manifest.Position.Applied
 	if o := r.m.Participating(); o != nil {
@@ -136,11 +137,11 @@ func (r *reseeder) fetchTail(ctx context.Context, from source, a *snapshot.Artif
 // tailWriter writes a tail. After an error it does nothing, and close returns that error.
 type tailWriter struct {
 	opts wal.Options
-	log  *wal.Log // nil: not open
+	log  *wal.Log // nil until opened
 	err  error
 }
 
-// begin replaces the log by an empty one that the entries of reply continue.
+// begin replaces the log with an empty one that starts just before reply's entries.
 func (w *tailWriter) begin(reply peer.LogReply) {
 	if w.close() == nil {
 		w.err = w.opts.FS.RemoveAll(w.opts.Dir)

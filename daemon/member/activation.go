@@ -22,7 +22,7 @@ const (
 	activationPoll = 5 * time.Millisecond
 )
 
-// errActivating refuses a write that has waited in vain for the first capabilities.
+// errActivating rejects a write that timed out waiting for the initial capabilities.
 var errActivating = api.NewError(api.CodeNotReady, "the cluster has not activated its capabilities yet; try again in a moment")
 
 // activation tracks whether the log uses the eager capabilities that all members support. Until then the member is not ready
@@ -35,11 +35,12 @@ type activation struct {
 	book  *AddressBook
 	now   func() time.Time
 
-	done  atomic.Bool               // sticky within one boot, so that writes pay for one load
+	done  atomic.Bool               // stays set until restart, so that writes only pay for one atomic load
 	since atomic.Pointer[time.Time] // when this member first waited while it knew a leader
 }
 
-// active returns the open replica and the capabilities that its log uses; false: there is none, or it fails and reports that itself.
+// active returns the open replica and its active capabilities. It returns false if the replica is closed or
+// has failed, which the replica reports itself.
 func (a *activation) active() (*replica.Replica, ident.Capabilities, bool) {
 	r, err := a.local.Replica()
 	if err != nil {
@@ -50,8 +51,8 @@ func (a *activation) active() (*replica.Replica, ident.Capabilities, bool) {
 	return r, active, errors.Join(err, view.Close()) == nil
 }
 
-// Upgrade returns the capabilities that the log uses, and those of this binary that wait for other members or for an operator. It
-// returns nil while the replica is closed.
+// Upgrade returns the active capabilities, and this binary's capabilities that are waiting for other members
+// or an operator. It returns nil while the replica is closed.
 func (m *Member) Upgrade() *api.Upgrade {
 	_, active, ok := m.activation.active()
 	if !ok {
@@ -82,7 +83,8 @@ func (a *activation) pending() bool {
 	return false
 }
 
-// awaited returns the eager capabilities that a member waits for when the log uses active, and it has waited so long.
+// awaited returns the eager capabilities that a member should still wait for, given the active ones and how
+// long it has waited.
 func awaited(r membership.Roster, active ident.Capabilities, waited time.Duration) ident.Capabilities {
 	certain, possible := r.Common(ident.Eager &^ active &^ r.Held(active))
 	if waited < foundersWait {

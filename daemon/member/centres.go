@@ -20,24 +20,26 @@ import (
 )
 
 const (
-	// centresEvery is how often the leader checks whether the centres of collections still suit their embeddings.
+	// centresEvery is how often the leader checks whether any collection's IVF centroids need retraining.
 	centresEvery = 5 * time.Second
-	// centresRest is how many times as long as a round has taken the trainer rests after it, up to centresLongestRest.
+	// centresRest is the pause after a training round, as a multiple of the round's duration. It is capped at
+	// centresLongestRest.
 	centresRest        = 3
 	centresLongestRest = 15 * time.Second
 )
 
-// trainer gives large collections centres for their embeddings, while this member leads. A new leader needs nothing of the former
-// one: what is due follows from the state.
+// trainer computes the IVF centroids for large collections' embeddings while this member is the leader. The
+// pending work is derived from the state, so a new leader needs nothing from the previous one.
 type trainer struct {
-	leads func() *lifecycle.Opening // nil: this member does not lead
+	leads func() *lifecycle.Opening // returns nil unless this member is the leader
 	log   *slog.Logger
 
-	// settled has the sums of the embeddings and of the indexes in the last state in which nothing was due. Signals leave them alone.
+	// settled holds the digests of the embeddings and the indexes when no training was last due. Signals do
+	// not change them.
 	settled [2]state.Sum
 }
 
-// run appends the records of centres until ctx ends.
+// run trains centroids and proposes them until ctx ends.
 func (t *trainer) run(ctx context.Context, b beat.Beat) {
 	var rested time.Time
 	for range b.Ticks(ctx, centresEvery) {
@@ -56,8 +58,8 @@ func (t *trainer) run(ctx context.Context, b beat.Beat) {
 	}
 }
 
-// next computes the centres of the first collection for which new ones are due, and appends their record. applied waits until this
-// member has applied it; nil: there was nothing to append.
+// next trains and proposes centroids for the first collection that needs them. applied waits until this
+// member has applied the record, and is nil if there was nothing to propose.
 func (t *trainer) next(ctx context.Context) (applied func(context.Context) error, err error) {
 	o := t.leads()
 	if o == nil || o.Quarantine != nil {
@@ -88,7 +90,7 @@ func (t *trainer) next(ctx context.Context) (applied func(context.Context) error
 	}, nil
 }
 
-// due returns the first collection that needs other centres; a nil plan if there is none.
+// due returns the first collection that needs new centroids. plan is nil if there is none.
 func (t *trainer) due(view *state.View) (name string, plan *codes.Plan, err error) {
 	features, err := apply.Features(view)
 	sums := view.Position().Digest.Sums
@@ -115,8 +117,8 @@ func (t *trainer) due(view *state.View) (name string, plan *codes.Plan, err erro
 	return "", nil, nil
 }
 
-// train carries out a plan, and gives up when o no longer leads: only a leader can append the result, and the view of the plan
-// keeps the replica from closing.
+// train executes plan, and aborts if o loses leadership. Only a leader can propose the result, and the plan's
+// view would prevent the replica from closing.
 func (t *trainer) train(ctx context.Context, o *lifecycle.Opening, plan *codes.Plan) (data []byte, err error) {
 	ctx, cancel := context.WithCancel(ctx)
 	defer cancel()

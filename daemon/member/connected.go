@@ -10,15 +10,15 @@ import (
 	"github.com/tidaldb/tidal/daemon/membership"
 )
 
-// A peer that flaps would push everything else out of the journal within a night. Once mostLosses of it have been recorded within
-// lossWindow, another one is only recorded when it has lasted for longLoss.
+// A flapping peer would push everything else out of the journal overnight. After mostLosses disconnects
+// within lossWindow, further ones are only recorded if they last for longLoss.
 const (
 	mostLosses = 30
 	lossWindow = time.Hour
 	longLoss   = time.Minute
 )
 
-// connected has the state of the stream to each peer that has ever been reached. It is safe for concurrent use.
+// connected tracks the stream to each peer that has ever been reached. It is safe for concurrent use.
 type connected struct {
 	mu    sync.Mutex
 	peers map[ident.MemberID]*connection
@@ -26,13 +26,13 @@ type connected struct {
 
 type connection struct {
 	open       bool
-	recordedUp bool        // the last event about it says that it is open
-	lostAt     time.Time   // when it was last lost; zero: never
-	losses     []time.Time // that were recorded lately
+	recordedUp bool        // whether the last recorded event was a connect
+	lostAt     time.Time   // time of the last disconnect, or zero
+	losses     []time.Time // recently recorded disconnects
 }
 
-// set stores whether a peer is connected, from which nothing has arrived for silence. It returns whether that is worth an event and,
-// if the peer is back, how long it was away.
+// set records whether the stream to peer id is open. silence is the time since the peer's last message. It
+// returns whether the change warrants an event and, on a reconnect, how long the peer was away.
 func (c *connected) set(id ident.MemberID, open bool, now time.Time, silence time.Duration) (news bool, away time.Duration) {
 	c.mu.Lock()
 	defer c.mu.Unlock()

@@ -13,7 +13,7 @@ import (
 // meetingLasts is how long a member of another cluster is reported after the last contact. Callers try every second.
 const meetingLasts = 10 * time.Second
 
-// meetings has the members of other clusters that have called this member, or were called by it.
+// meetings tracks recent contacts, in either direction, with members of other clusters.
 type meetings struct {
 	mu  sync.Mutex
 	all []meeting
@@ -24,7 +24,8 @@ type meeting struct {
 	at time.Time
 }
 
-// add records a contact. Only a call shows that a cluster is the original, so a response does not take that back.
+// add records a contact. Only an incoming call can show that the other cluster is the original, so a later
+// response does not clear that flag.
 func (m *meetings) add(other api.OtherCluster, now time.Time) {
 	m.mu.Lock()
 	defer m.mu.Unlock()

@@ -16,28 +16,29 @@ const (
 	// outageAfter is longer than an ordinary election, which has its own events.
 	outageAfter = 3 * time.Second
 
-	// outageEvery is the period of the monitor too, so an idle process wakes once for both.
+	// outageEvery matches the health monitor's period, so that an idle process wakes once for both.
 	outageEvery = 500 * time.Millisecond
 )
 
-// obstacle is why a member takes no writes. Its cause is empty if the member does take them.
+// obstacle is the reason why a member cannot accept writes. Its cause is empty if it can.
 type obstacle struct {
 	cause string
 	away  []string // the voters to which the member has no connection
 }
 
-// outages turns what a member observes into the beginning and the end of each time in which it took no writes. It is safe for
-// concurrent use.
+// outages turns a member's observations into events for the start and end of each write outage. It is safe
+// for concurrent use.
 type outages struct {
-	sawElection atomic.Bool // of the latest leader
+	sawElection atomic.Bool // whether this member saw the latest leader being elected
 
 	mu sync.Mutex
 
-	// restartedAt is the start of a process that has data from an earlier one. It is zero once that process has had a leader.
+	// restartedAt is when the process started, if it found existing data. It is reset to zero once the
+	// process has a leader.
 	restartedAt time.Time
 
-	since time.Time // zero: the member takes writes
-	cause string    // with which the beginning was recorded; empty: it was not
+	since time.Time // start of the current outage, or zero
+	cause string    // the cause in its start event; empty if none was recorded
 }
 
 // closed notes that the member has no replica. Other events explain that, so the time does not count towards a new outage.
@@ -49,7 +50,8 @@ func (o *outages) closed() {
 	}
 }
 
-// blocked notes that the member takes no writes now. It returns the event for that once it has lasted long enough, and otherwise nil.
+// blocked records that the member cannot accept writes. It returns the start event once the outage has lasted
+// long enough, and otherwise nil.
 func (o *outages) blocked(now time.Time, why obstacle) journal.Fact {
 	o.mu.Lock()
 	defer o.mu.Unlock()
@@ -69,8 +71,9 @@ func (o *outages) blocked(now time.Time, why obstacle) journal.Fact {
 	return journal.OutageBegun{Cause: why.cause, Away: why.away, DurationMS: lasted.Milliseconds()}
 }
 
-// cleared notes that the member takes writes now, and returns the event for the end of an outage, or nil. elected is set if the
-// member has just seen its leader being elected. lastEntry is the stamp of the last entry from before the start, or 0.
+// cleared records that the member can accept writes, and returns the outage's end event, or nil. elected is
+// whether the member has just seen its leader being elected. lastEntry is the stamp of the last entry from
+// before the restart, or 0.
 func (o *outages) cleared(now time.Time, elected bool, lastEntry ident.Stamp) journal.Fact {
 	o.mu.Lock()
 	defer o.mu.Unlock()

@@ -18,14 +18,15 @@ import (
 	"github.com/tidaldb/tidal/daemon/state"
 )
 
-// maxAbsence bounds how long the leader waits before it counts a member that lacks a deletion, which may just be starting or joining.
+// maxAbsence caps the grace period before the leader reports a member that has not applied a deletion. It may
+// just be starting or joining.
 const maxAbsence = 30 * time.Minute
 
-// overdue has the causes that keep deleted users beyond replication.erase_within.
+// overdue tracks the reasons why deleted users are retained beyond replication.erase_within.
 type overdue struct {
 	holds  atomic.Value // []api.ErasureHold
 	gauges *prometheus.GaugeVec
-	absent map[ident.MemberID]time.Time // since when; it belongs to watchErasures
+	absent map[ident.MemberID]time.Time // when each member went missing; owned by watchErasures
 }
 
 func (o *overdue) export(reg prometheus.Registerer) {
@@ -64,7 +65,8 @@ func (m *Member) watchErasures(ctx context.Context) {
 	}
 }
 
-// findOverdue compares each place that stores users with the last deletion whose time is up. Later deletions do not affect the result.
+// findOverdue checks everything that stores user data against the latest deletion whose deadline has passed.
+// Later deletions do not affect the result.
 func (m *Member) findOverdue() ([]api.ErasureHold, error) {
 	o, maintainer := m.sound(), m.maintainer()
 	if o == nil || maintainer == nil {

@@ -11,7 +11,7 @@ import (
 	"github.com/tidaldb/tidal/daemon/replica/progress"
 )
 
-// announceTime is the most time for which a member keeps its streams open after it has announced its end.
+// announceTime is the maximum time that a member keeps its streams open after announcing its shutdown.
 const announceTime = 50 * time.Millisecond
 
 func (m *Member) newMonitor() *progress.Monitor {
@@ -27,7 +27,7 @@ func (m *Member) newMonitor() *progress.Monitor {
 	})
 }
 
-// measured returns the measurements of the replica, and the leader that it knows.
+// measured returns the replica's measurements and its current leader.
 func (l *Local) measured() (api.Measurements, ident.MemberID) {
 	r := l.Participating()
 	if r == nil {
@@ -41,16 +41,17 @@ func (l *Local) measured() (api.Measurements, ident.MemberID) {
 	return measured, r.Status().Leader
 }
 
-// Monitor judges the progress of this member and of its peers.
+// Monitor returns the monitor that assesses the health of this member and its peers.
 func (m *Member) Monitor() *progress.Monitor { return m.monitor }
 
-// Progress returns how this member judges itself. It takes no lock.
+// Progress returns this member's assessment of its own health. It takes no lock.
 func (m *Member) Progress() api.MemberProgress { return m.monitor.Judged().Own() }
 
-// ProgressOf returns how this member judges any member. One that reports nothing is well. It takes no lock.
+// ProgressOf returns this member's assessment of member id, which counts as healthy if it sends no reports.
+// It takes no lock.
 func (m *Member) ProgressOf(id ident.MemberID) api.MemberProgress { return m.monitor.Judged().Of(id) }
 
-// Resign announces the end of this process to the peers, and transfers the leadership if this member has it.
+// Resign announces this member's shutdown to its peers, and transfers leadership if it is the leader.
 func (m *Member) Resign(ctx context.Context) {
 	m.monitor.Stopping()
 	m.net.Report()

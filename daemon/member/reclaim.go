@@ -19,22 +19,24 @@ import (
 const (
 	// reclaimEvery is how often a member checks whether it is short of space.
 	reclaimEvery = time.Second
-	// reclaimPause is how many times as long as a pass has taken the next one waits, unless the disk is full. Ordinary writes delete keys
-	// too, and the compactions would otherwise never end.
+	// reclaimPause is the pause between passes, as a multiple of the last pass's duration, unless the disk is
+	// full. Ordinary writes delete keys too, so without a pause the compactions would never end.
 	reclaimPause = 10
-	// idleReclaimPause takes the place of reclaimPause if only other members lack room and no items were deleted. Such a pass rarely
-	// frees much, and a member may wait for days. The pause is at least minIdleReclaimPause.
+	// idleReclaimPause replaces reclaimPause if only other members lack disk space and no items were deleted.
+	// Such a pass rarely frees much, and a member may wait for days. The pause is at least
+	// minIdleReclaimPause.
 	idleReclaimPause    = 100
 	minIdleReclaimPause = time.Minute
-	// largeDeletion is the number of keys below which deletions are taken for ordinary traffic.
+	// largeDeletion is the number of keys below which deletions count as ordinary traffic.
 	largeDeletion = 1000
-	// reclaimAfterFull is how long passes continue after the disk was full: an operator deletes more than what makes room for a moment.
+	// reclaimAfterFull is how long passes continue after the disk was full, because an operator usually
+	// deletes more than the bare minimum.
 	reclaimAfterFull = 10 * time.Minute
-	// maxErasePause bounds the pause after a pass that has erased deleted collections or users, which is otherwise as for reclaimPause.
+	// maxErasePause caps the reclaimPause after a pass that erased deleted collections or users.
 	maxErasePause = 5 * time.Minute
 )
 
-// shortage is what a member knows about the lack of space in its cluster.
+// shortage describes the disk pressure on this member and its peers.
 type shortage struct {
 	full   bool // its own disk is full
 	short  bool // its own disk is short of space, or was full a while ago
@@ -43,14 +45,14 @@ type shortage struct {
 	deletions uint64
 }
 
-// pass is a pass of Reclaim over all stores that has ended.
+// pass describes a completed Reclaim pass over all stores.
 type pass struct {
 	took          time.Duration
 	deletions     uint64 // shortage.deletions at its beginning
-	before, after uint64 // the bytes of the stores
+	before, after uint64 // total size of the stores
 }
 
-// passDue reports whether it is time for a pass of Reclaim. The last one ended so long ago.
+// passDue reports whether another Reclaim pass is due. ago is the time since last finished.
 func (s shortage) passDue(last pass, ago time.Duration) bool {
 	switch {
 	case s.full, s.others && s.continuesDeletion(last):
@@ -63,16 +65,18 @@ func (s shortage) passDue(last pass, ago time.Duration) bool {
 	return false
 }
 
-// continuesDeletion reports whether the last pass has met only the beginning of a large deletion. The rest must not wait for a pause,
-// during which the operator would be told to delete more. Neither sign can hold for long, because each is a geometric series.
+// continuesDeletion reports whether the last pass only saw the start of a large deletion. The rest must be
+// reclaimed without a pause, during which the operator would be advised to delete even more. Neither
+// condition can hold for long, because each requires geometric change.
 func (s shortage) continuesDeletion(last pass) bool {
 	shrinks := s.deletions > 0 && last.after < last.before-last.before/10
 	surges := s.deletions >= largeDeletion && s.deletions > 2*last.deletions
 	return shrinks || surges
 }
 
-// runReclaim gives back the space of deleted data until ctx ends: that of deleted collections at once, that of deleted users when
-// it is due, and any other while this member or another one is short of it.
+// runReclaim frees the space used by deleted data until ctx ends. Deleted collections are reclaimed
+// immediately, deleted users when their erasure is due, and everything else while this member or a peer is
+// low on disk space.
 func (m *Member) runReclaim(ctx context.Context) {
 	var ended, nextErase, shortUntil, othersUntil time.Time
 	var last pass
@@ -117,8 +121,8 @@ func (m *Member) runReclaim(ctx context.Context) {
 	}
 }
 
-// othersLackRoom reports whether a follower is full, or a member has no room for a snapshot that it wants from this one. Their
-// snapshots only get smaller once this member has given back the space of deleted data.
+// othersLackRoom reports whether a follower's disk is full, or a peer lacks the space for a snapshot from
+// this member. That snapshot only shrinks once this member reclaims its deleted data.
 func (m *Member) othersLackRoom() bool {
 	o := m.sound()
 	return o != nil && (o.Replica.Status().Rooms != nil || o.Stager.Awaited() || m.copies.Awaited())
@@ -145,7 +149,7 @@ func (m *Member) freesCollections(disk space.Disk) bool {
 	return err == nil && sweeps > 0
 }
 
-// reclaim makes one pass over the state and the copies of shards.
+// reclaim runs pass on the state and on each shard replica.
 func (m *Member) reclaim(ctx context.Context, pass func(*state.Store, context.Context) error) {
 	for _, store := range m.stores() {
 		if err := pass(store, ctx); err != nil && !errors.Is(err, state.ErrClosed) {
@@ -154,10 +158,10 @@ func (m *Member) reclaim(ctx context.Context, pass func(*state.Store, context.Co
 	}
 }
 
-// requestRoom ends the scrubs that keep replaced files, if the disk is nearly full. It does not block.
+// requestRoom aborts the scrubs that pin obsolete files, if the disk is nearly full. It does not block.
 func (m *Member) requestRoom() {
-	// The log of change feeds may grow until the disk is short of space, so that alone is no reason. Half of the remaining margin is
-	// left for the compactions that run until the scrubs have ended.
+	// Low disk space alone is not a reason, because the log retained for change feeds may grow to that point.
+	// Half of the remaining margin is left for the compactions that run until the scrubs have stopped.
 	disk := m.space.Now()
 	nearlyFull := disk.Full || disk.ShortBytes() > disk.ReserveBytes/2
 	if !nearlyFull {
@@ -168,8 +172,9 @@ func (m *Member) requestRoom() {
 	}
 }
 
-// expireKeys makes all members delete the receipts of expired idempotency keys, if this member leads. Any write does that, but a disk
-// that the receipts have filled admits only deletions. So it appends a deletion of nothing, which every release can apply.
+// expireKeys makes all members delete expired idempotency receipts, if this member is the leader. Any write
+// triggers that, but a disk filled by receipts only accepts deletions, so it proposes a no-op deletion that
+// every release can apply.
 func (m *Member) expireKeys() {
 	o := m.leadership.Leads()
 	if o == nil || o.Quarantine != nil {
@@ -189,8 +194,8 @@ func (m *Member) expireKeys() {
 	}
 }
 
-// eraseIfDue returns a pass that erases a store unless its deleted users can wait for more. The delay depends on the size of all
-// stores, so that the cost does not grow with the number of shards.
+// eraseIfDue returns a pass that erases a store's deleted users once their batching delay has expired. The
+// delay depends on the total size of all stores, so that the cost does not grow with the number of shards.
 func (m *Member) eraseIfDue() func(*state.Store, context.Context) error {
 	delay := sync.OnceValue(func() time.Duration {
 		return m.opts.Retention.ErasureDelay(m.sumOfStores((*state.Store).Bytes))
@@ -212,7 +217,7 @@ func (m *Member) sumOfStores(measure func(*state.Store) uint64) (sum uint64) {
 	return sum
 }
 
-// stores returns the state and the copies of shards; none unless the replica is sound.
+// stores returns the state and the shard replicas, or nothing if the replica is not healthy.
 func (m *Member) stores() []*state.Store {
 	if o := m.sound(); o != nil {
 		return append(m.copies.Stores(), o.Store)

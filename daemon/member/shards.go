@@ -13,7 +13,7 @@ import (
 	"github.com/tidaldb/tidal/daemon/snapshot"
 )
 
-// newCopies makes the manager of this member's copies of shards.
+// newCopies creates the manager for this member's shard replicas.
 func (m *Member) newCopies() *copies.Manager {
 	o := m.opts
 	return copies.New(copies.Options{
@@ -71,7 +71,8 @@ func (m *Member) addrOf(id ident.MemberID) (string, error) {
 	return x.GRPCAddr, nil
 }
 
-// copiesNotReady returns why the copies of shards keep a member from being ready. s.Ready is whether it was ready before.
+// copiesNotReady returns the shard-related reasons why the member is not ready. s.Ready is whether it was
+// ready before.
 func (m *Member) copiesNotReady(s Status) []string {
 	if s.Phase != PhaseServing || s.Data == nil {
 		return nil
@@ -88,8 +89,8 @@ func (s *Handler) ReadLog(_ context.Context, r peer.LogRequest) (peer.LogReply, 
 	return k.ReadLog(r)
 }
 
-// writeLoad returns what measures the writes of clients, to which transfers of copies give way; nil where the clock is not the
-// machine's.
+// writeLoad returns a function that measures the client write load, which shard transfers yield to. It
+// returns nil under a simulated clock.
 func (m *Member) writeLoad() func() snapshot.Load {
 	if m.opts.Foreground {
 		return nil

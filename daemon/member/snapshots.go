@@ -2,7 +2,8 @@ package member
 
 import "cmp"
 
-// SnapshotFailure returns why this member could not make its last snapshot, of its state or of a copy of a shard; nil: it could.
+// SnapshotFailure returns the error from this member's last snapshot of its state or of a shard, or nil if it
+// succeeded.
 func (m *Member) SnapshotFailure() error {
 	o := m.sound()
 	if o == nil {

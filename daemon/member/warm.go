@@ -22,28 +22,29 @@ import (
 )
 
 const (
-	// warmFromBytes is the size from which a store is warmed. The first read of a smaller one builds all that it needs in a moment.
+	// warmFromBytes is the minimum store size for cache warming. In a smaller store, the first read builds
+	// its caches almost instantly.
 	warmFromBytes = 4 << 20
 	// warmEvery is how often the warmer looks for cold stores, and warmPoll how often it checks the builds that it has started.
 	warmEvery = time.Second
 	warmPoll  = 50 * time.Millisecond
-	// A store is warmed again once it has grown by one of growthShare parts, because a load brings collections that no read has met. What
-	// is in memory already stays current, so that costs little, and the parts form a geometric series.
+	// A store is warmed again after growing by 1/growthShare, because an import adds collections that have
+	// never been read. This is cheap: existing caches stay current, and the intervals grow geometrically.
 	growthShare = 16
 )
 
-// warmer has the caches of reads built before requests need them. It only reads, and gives up a view when its store is being
-// closed, so it delays neither writes nor votes.
+// warmer builds the read caches before requests need them. It only reads, and releases its view when the
+// store is closing, so it delays neither writes nor votes.
 type warmer struct {
 	disabled bool
 	caughtUp func() bool           // reports whether the member is ready apart from warming
-	stores   func() []*state.Store // that are open
+	stores   func() []*state.Store // returns the open stores
 	// step advances the warming of a store, and reports whether it is complete. It skips the collections in warm, and adds to them.
 	step func(ctx context.Context, store *state.Store, warm map[entity.CollectionID]bool) (bool, error)
 	size func(*state.Store) uint64
 	log  *slog.Logger
 
-	// warmedAt has the size of each open store when its last warming began. Only run uses it.
+	// warmedAt holds each open store's size when its last warming began. Only run uses it.
 	warmedAt map[*state.Store]uint64
 
 	mu struct {
@@ -97,7 +98,7 @@ func (w *warmer) delaysReadiness() bool {
 	return !w.mu.released
 }
 
-// first returns the store to warm next; nil: none is cold.
+// first returns the next store to warm, or nil if none is cold.
 func (w *warmer) first() *state.Store {
 	w.mu.Lock()
 	defer w.mu.Unlock()
@@ -157,8 +158,9 @@ func (w *warmer) warmGrown(ctx context.Context) {
 	w.warmedAt = sizes
 }
 
-// warmAll warms one store after the other, until none is cold or the replica is opened again. It gives up a store after an error,
-// and all stores after api.MaxWarming, because a member with slow reads is better than one that never becomes ready.
+// warmAll warms the stores one at a time, until none is cold or the replica is reopened. It skips a store
+// after an error, and stops after api.MaxWarming, because a member with slow reads is better than one that
+// never becomes ready.
 func (w *warmer) warmAll(ctx context.Context) {
 	start := time.Now()
 	limited, cancel := context.WithTimeout(ctx, api.MaxWarming)
@@ -243,7 +245,8 @@ func (m *Member) warmStep(ctx context.Context, store *state.Store, warm map[enti
 	return true, nil
 }
 
-// unconverted reports whether a collection has items of an earlier release whose columns are not stored yet.
+// unconverted reports whether c has items written by an earlier release whose columns have not been
+// backfilled yet.
 func unconverted(view *state.View, c *entity.Collection) (_ bool, err error) {
 	table := columns.Open(view, c)
 	defer table.Close(&err)

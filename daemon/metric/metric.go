@@ -3,9 +3,10 @@ package metric
 
 import "github.com/prometheus/client_golang/prometheus"
 
-// Set makes the metrics of one owner. Its methods panic if the registry has a metric already. It is not safe for concurrent use.
+// Set creates and registers one component's metrics. Its methods panic on duplicate registration. It is not
+// safe for concurrent use.
 type Set struct {
-	Registerer prometheus.Registerer // nil: the metrics work, but nobody collects them
+	Registerer prometheus.Registerer // if nil, the metrics work but are not exported
 	Labels     prometheus.Labels     // the constant labels of the metrics that the set makes
 
 	all []prometheus.Collector
@@ -19,8 +20,9 @@ func (s *Set) Register(c prometheus.Collector) {
 	s.all = append(s.all, c)
 }
 
-// Export registers all metrics of a set that was made without a Registerer, or none of them. It is for an owner that is opened
-// again and again, and must fail instead of panicking while its predecessor is not closed. reg may be nil.
+// Export registers either all or none of the metrics in a Set that was created without a Registerer. It is
+// for components that are reopened, which need an error rather than a panic if the previous instance is still
+// registered. reg may be nil.
 func (s *Set) Export(reg prometheus.Registerer) error {
 	if reg == nil {
 		return nil
@@ -35,7 +37,7 @@ func (s *Set) Export(reg prometheus.Registerer) error {
 	return nil
 }
 
-// Unregister removes all metrics from the registry, so that a successor of the owner can register its own.
+// Unregister removes all of the set's metrics from the registry, so that a new instance can register its own.
 func (s *Set) Unregister() {
 	if s.Registerer == nil {
 		return
@@ -50,7 +52,7 @@ func (s *Set) Counter(name, help string) prometheus.Counter {
 	return add(s, prometheus.NewCounter(prometheus.CounterOpts(s.options(name, help))))
 }
 
-// Counters returns a new family of counters, which differ in the values of labels.
+// Counters returns a new counter vector with the given labels.
 func (s *Set) Counters(name, help string, labels ...string) *prometheus.CounterVec {
 	return add(s, prometheus.NewCounterVec(prometheus.CounterOpts(s.options(name, help)), labels))
 }
@@ -60,7 +62,7 @@ func (s *Set) Gauge(name, help string) prometheus.Gauge {
 	return add(s, prometheus.NewGauge(prometheus.GaugeOpts(s.options(name, help))))
 }
 
-// Gauges returns a new family of gauges, which differ in the values of labels.
+// Gauges returns a new gauge vector with the given labels.
 func (s *Set) Gauges(name, help string, labels ...string) *prometheus.GaugeVec {
 	return add(s, prometheus.NewGaugeVec(prometheus.GaugeOpts(s.options(name, help)), labels))
 }
@@ -84,7 +86,7 @@ func add[C prometheus.Collector](s *Set, c C) C {
 	return c
 }
 
-// Truth is the value of a gauge that says yes or no.
+// Truth converts b to a gauge value: 1 for true, and 0 for false.
 func Truth(b bool) float64 {
 	if b {
 		return 1

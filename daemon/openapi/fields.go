@@ -30,7 +30,8 @@ func parseTexts(table string) texts {
 	return all
 }
 
-// describe adds the descriptions to the schema of the struct t. A missing one fails a test, and not the request for the document.
+// describe adds descriptions to s, the schema of struct t. A missing description fails a test rather than the
+// request for the document.
 func (all texts) describe(t reflect.Type, s *schema.Schema) {
 	s.Description = all[schema.Name(t)]
 	for _, p := range *s.Properties {
@@ -38,7 +39,8 @@ func (all texts) describe(t reflect.Type, s *schema.Schema) {
 	}
 }
 
-// ofField returns the description of a field of t, or of a struct that t embeds; empty: there is none.
+// ofField returns the description of the named field of t or of a struct that t embeds, or "" if there is
+// none.
 func (all texts) ofField(t reflect.Type, name string) string {
 	text := all[schema.Name(t)+"."+name]
 	for f := range t.Fields() {

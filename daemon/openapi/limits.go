@@ -12,7 +12,7 @@ import (
 	"github.com/tidaldb/tidal/daemon/text"
 )
 
-// rule adds to the schema of a field what a Go type cannot say.
+// rule adds constraints that a Go type cannot express to a field's schema.
 type rule func(*schema.Schema)
 
 func decimal(n float64) json.Number { return json.Number(strconv.FormatFloat(n, 'f', -1, 64)) }
@@ -32,10 +32,11 @@ func elements(least, most float64) rule {
 // values applies r to the values of a map.
 func values(r rule) rule { return func(s *schema.Schema) { r(s.Values.(*schema.Schema)) } }
 
-// name is the rule of an id. JSON Schema counts characters and members count bytes, so only the limit of ASCII ids is exact.
+// name is the rule for ids. JSON Schema counts characters while members count bytes, so the limit is only
+// exact for ASCII ids.
 func name(s *schema.Schema) { s.MinLength, s.MaxLength = "1", decimal(api.MaxIDBytes) }
 
-// id is name for a field that also takes an integer.
+// id is like name, for a field that also accepts an integer.
 func id(s *schema.Schema) {
 	name(s)
 	s.Type = schema.Types{"string", "integer"}
@@ -43,8 +44,8 @@ func id(s *schema.Schema) {
 
 func timestamp(s *schema.Schema) { s.Type = schema.Types{"string", "number"} }
 
-// rules has the limits and enumerations of fields, by "Schema.field". TestOpenAPI_BodiesAreAccepted in package httpd sends each of
-// them to a member.
+// rules returns the fields' limits and enumerations, keyed by "Schema.field". TestOpenAPI_BodiesAreAccepted
+// in package httpd checks each of them against a member.
 func rules() map[string]rule {
 	return map[string]rule{
 		"Item.id": id,
@@ -115,7 +116,8 @@ func applyRules(all map[string]*schema.Schema) error {
 		all[owner].Required = slices.DeleteFunc(all[owner].Required, func(name string) bool { return name == field })
 	}
 	fieldOf(all, "Schema.signals").Type = schema.Types{"object"}
-	// In these bodies, null is the same as leaving a field out. An enumeration would have to list it, and generators make a constant of that.
+	// In these bodies, null is the same as omitting a field. An enumeration would have to list null, and code
+	// generators would turn it into a constant.
 	for _, owner := range []string{"Item", "Signal", "Embedding", "HardNeg", "SearchRequest"} {
 		for _, p := range *all[owner].Properties {
 			if !slices.Contains(all[owner].Required, p.Name) && p.Schema.Enum == nil {

@@ -11,17 +11,17 @@ import (
 // sourcesPage is the size of a page of GET /sources.
 const sourcesPage = 1000
 
-// anyText describes a parameter or a header that takes any text.
+// anyText describes a parameter or header that accepts any string.
 func anyText(description string) object {
 	return object{"description": description, "schema": object{"type": "string"}}
 }
 
-// repeatable describes a parameter that may be given several times, each with any text.
+// repeatable describes a string parameter that may be repeated.
 func repeatable(description string) object {
 	return object{"description": description, "schema": object{"type": "array", "items": object{"type": "string"}}}
 }
 
-// choice describes a parameter that takes one of some words.
+// choice describes a parameter that must be one of words.
 func choice(description string, words ...string) object {
 	return object{"description": description, "schema": object{"type": "string", "enum": words}}
 }
@@ -40,8 +40,9 @@ func inHeader(name string, p object) object {
 	return p
 }
 
-// parameterOf describes a query parameter of a route: as parameters does, unless this route takes other values or gives it another
-// meaning. TestOpenAPI_ParametersAreAccepted in package httpd sends each limit and word to a member.
+// parameterOf describes rt's query parameter name. It uses the shared description in known, unless the values
+// or the meaning differ for this route. TestOpenAPI_ParametersAreAccepted in package httpd checks each limit
+// and value against a member.
 func parameterOf(rt Route, name string, known map[string]object) (object, bool) {
 	limit := func(what string, least, most, def uint64) object {
 		return number(fmt.Sprintf("the maximum number of %s; default %d", what, def), least, most)
@@ -90,7 +91,7 @@ func parameterOf(rt Route, name string, known map[string]object) (object, bool) 
 	return p, ok
 }
 
-// headersOf returns the components of the request headers that only some routes take.
+// headersOf returns the component names of rt's route-specific request headers.
 func headersOf(rt Route) []string {
 	switch rt.Method + " " + rt.Like {
 	case "POST /items", "POST /signals", "POST /embeddings", "POST /hardnegs", "PATCH /items/{id}", "DELETE /items/{id}", "POST /deletions",
@@ -104,7 +105,7 @@ func headersOf(rt Route) []string {
 	return nil
 }
 
-// details returns the description of an operation, which follows from the tables.
+// details generates an operation's description from the route tables.
 func details(rt Route, d described) string {
 	all := []string{d.summary + "."}
 	if d.array {

@@ -18,7 +18,7 @@ const (
 	healPoll = 200 * time.Millisecond
 )
 
-// picture returns the picture of the cluster. It takes half of the time that ctx has left at most.
+// picture returns a model of the cluster for forecasting. It uses at most half of the time remaining in ctx.
 func (s *shared) picture(ctx context.Context) forecast.Picture {
 	wait := healWait
 	if until, ends := ctx.Deadline(); ends {
@@ -30,14 +30,15 @@ func (s *shared) picture(ctx context.Context) forecast.Picture {
 	for began := time.Now(); ; {
 		p, healing := s.opts.Cluster.Picture(ctx)
 
-		// The last look must not be cut short, because members that respond too late would be missing from it.
+		// The last poll must not be cut short, or slow members would be missing from it.
 		if !healing || time.Since(began)+healPoll > wait || !beat.Sleep(ctx, healPoll) {
 			return p
 		}
 	}
 }
 
-// firstFailure returns the position of the first check that prevents a command, or -1. Only the check of the links can be overridden.
+// firstFailure returns the index of the first check that blocks a command, or -1. Only the links check can be
+// overridden.
 func firstFailure(checks []api.Check, override []string) int {
 	return slices.IndexFunc(checks, func(c api.Check) bool {
 		overridden := c.Code == api.CheckLinks && c.Overridable && slices.Contains(override, c.Code)
@@ -45,7 +46,7 @@ func firstFailure(checks []api.Check, override []string) int {
 	})
 }
 
-// overridden returns the checks that may fail in a request that can override only that of the links.
+// overridden converts a request's override_links flag to a list of overridden checks.
 func overridden(links bool) []string {
 	if !links {
 		return nil

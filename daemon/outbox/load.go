@@ -9,7 +9,7 @@ import (
 	"github.com/tidaldb/tidal/daemon/ident"
 )
 
-// maxReopenWait is the largest number of calls of Tidy that a failed outbox skips between two attempts to open again.
+// maxReopenWait is the maximum number of Tidy calls that a failed outbox skips between attempts to reopen.
 const maxReopenWait = 7
 
 // load adds the operations in the newest file to those in memory, and writes all of them to a new file. REQUIRES: io held, or
@@ -31,14 +31,15 @@ func (b *Box) load() error {
 	return b.rewrite()
 }
 
-// adopt stores the operations of runs that are neither stored nor delivered. REQUIRES: as load.
+// adopt stores the operations in runs that are neither stored nor delivered yet. REQUIRES: io held, or
+// exclusive access to b.
 func (b *Box) adopt(runs []command.Outbox) error {
 	b.mu.Lock()
 	defer b.mu.Unlock()
 	for _, run := range runs {
 		c, ops := b.chainLocked(run.Origin, run.Owner), opsOf(run)
 		fresh, forked := novel(run.Origin, c.ops, ops, b.mu.delivered[run.Origin])
-		if forked != nil || c.forked != "" { // the log has other operations at these places: all of them are kept
+		if forked != nil || c.forked != "" { // The log has different operations at these positions, so keep them all.
 			var err error
 			fresh, err = novel(run.Origin, c.ops, ops, entity.Delivered{})
 			if err != nil {
@@ -58,9 +59,9 @@ func (b *Box) adopt(runs []command.Outbox) error {
 	return nil
 }
 
-// reopen does for an outbox that refuses operations with the error failed what a restart does, if an attempt is due. It never
-// appends to the old file, whose content may be in the page cache only. Later operations get a new origin, because the failed write
-// may have stored operations under the next sequence numbers of the old one. REQUIRES: io held.
+// reopen recovers the outbox from the error failed, as a restart would, if an attempt is due. It never
+// appends to the old file, whose contents may exist only in the page cache. Later operations get a new
+// origin, because the failed write may have used the old origin's next sequence numbers. REQUIRES: io held.
 func (b *Box) reopen(failed error) {
 	if errors.Is(failed, ErrClosed) {
 		return

@@ -10,12 +10,14 @@ import (
 	"github.com/tidaldb/tidal/daemon/peer/peerpb"
 )
 
-// slowStartTrips is more round trips than a new connection of TCP needs until it sends a megabyte at once.
+// slowStartTrips is an upper bound on the round trips that TCP slow start needs to reach a one-megabyte
+// window.
 const slowStartTrips = 16
 
-// Check makes a new connection to the member at addr, which the streams that are open say nothing about. If padding is positive, it then
-// sends so many bytes, and returns how many the link has carried in a second; if they do not arrive in time, that is an upper bound.
-// The distance does not lower the rate. It is 0 for a member of an earlier version. An error is a *ConnectError.
+// Check tests whether a new connection to the member at addr succeeds, which existing streams cannot show. If
+// padding is positive, it then sends that many bytes and returns the measured bandwidth, corrected for
+// latency. If the transfer times out, the result is an upper bound. It is 0 if the member runs an earlier
+// version. Errors are of type *ConnectError.
 func (n *Network) Check(ctx context.Context, addr string, padding int) (bytesPerSecond float64, _ error) {
 	c, failed := n.dialer.connect(ctx, addr)
 	if failed != nil {
@@ -42,13 +44,13 @@ func (n *Network) Check(ctx context.Context, addr string, padding int) (bytesPer
 		return 0, nil
 	}
 
-	// The first call has included the handshakes.
+	// The first call included the handshakes.
 	roundTrip, err := send(0)
 	if err != nil {
 		return 0, c.Explain(ctx, err, nil)
 	}
 
-	// If the slow start of TCP may explain the time, only a second transfer shows the bandwidth.
+	// If TCP slow start could explain the duration, only a second transfer reveals the bandwidth.
 	took, err := send(padding)
 	if err == nil && took < slowStartTrips*roundTrip {
 		took, err = send(padding)
@@ -59,14 +61,14 @@ func (n *Network) Check(ctx context.Context, addr string, padding int) (bytesPer
 	return bandwidth(padding, took, roundTrip), nil
 }
 
-// bandwidth returns how many bytes a second a link carries if a transfer has taken a time. One round trip of that is the distance, and TCP
-// spreads the packets of a window over a part of another one.
+// bandwidth estimates a link's bytes per second from a transfer of the given size that lasted took. It
+// discounts one round trip for latency, and part of another because TCP paces a window's packets.
 func bandwidth(bytes int, took, roundTrip time.Duration) float64 {
 	sending := max(took-3*roundTrip/2, min(took, time.Millisecond), time.Microsecond)
 	return float64(bytes) / sending.Seconds()
 }
 
-// Check answers a caller that has the key.
+// Check responds to an authenticated peer's connection test.
 func (s *server) Check(context.Context, *peerpb.CheckRequest) (*peerpb.CheckReply, error) {
 	return &peerpb.CheckReply{}, nil
 }

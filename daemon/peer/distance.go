@@ -7,32 +7,35 @@ import (
 )
 
 const (
-	// MaxRoundTrip is the longest round trip between members for which the default settings are made.
+	// MaxRoundTrip is the longest round-trip time between members that the default settings are designed for.
 	MaxRoundTrip = 300 * time.Millisecond
 
 	// requestRoundTrips is how many round trips a request may take. On a new connection it needs four: TCP, TLS, HTTP/2 and the
 	// request itself. The others are for a large response or a lost packet.
 	requestRoundTrips = 6
 
-	// heardWithin is how recent the last message of a member must be to show that it runs. It sends one every second.
+	// heardWithin is how recent a member's last message must be for it to count as running. Members send one
+	// every second.
 	heardWithin = 1500 * time.Millisecond
 
-	// openingLasts is how long the handshake of TCP says how far a member is: until a request on that connection has had its time.
+	// openingLasts is how long a TCP handshake's round-trip time is used as the estimate: long enough for one
+	// request on that connection.
 	openingLasts = requestRoundTrips * MaxRoundTrip
 )
 
-// Distance is what is known of the way to a member at this moment. It is zero for a member that is silent, so the limits of time that
-// grow with it do not delay the report of a dead member.
+// Distance is the current estimate of the network latency to a member. It is zero for a silent member, so
+// that timeouts that scale with it do not delay the detection of a dead member.
 type Distance struct {
 	RoundTrip time.Duration
-	// Heard is set if the streams of Raft work, and messages of the member arrive.
+	// Heard is set if the Raft streams work and the member's messages are arriving.
 	Heard bool
 }
 
-// Patience returns how long a request to the member may take because of the distance alone.
+// Patience returns the time to allow a request for network latency alone.
 func (d Distance) Patience() time.Duration { return requestRoundTrips * d.RoundTrip }
 
-// Distance returns the distance of the member at addr. Pings measure it, or else the connection that has just been made.
+// Distance returns the latency estimate for the member at addr, from pings or else from a recent TCP
+// handshake.
 func (n *Network) Distance(addr string) Distance {
 	for id, l := range *n.links.Load() {
 		if l.peer.Addr != addr && l.peer.Also != addr {
@@ -50,7 +53,7 @@ func (n *Network) Distance(addr string) Distance {
 	return Distance{RoundTrip: latest.roundTrip}
 }
 
-// DistanceOf returns the distance of a member as pings measure it.
+// DistanceOf returns the latency estimate for member id, from pings.
 func (n *Network) DistanceOf(id ident.MemberID) Distance {
 	p := n.Peer(id)
 	if !p.Connected || time.Since(p.LastContact) >= heardWithin {

@@ -12,17 +12,18 @@ import (
 	"github.com/tidaldb/tidal/daemon/peer/peerpb"
 )
 
-// A member that moves to another IP address keeps its name, for which name servers have the former address for a while. A lead is an
-// address at which it may be meanwhile: the one from which it calls, or the one at which a third member reaches it. The second kind is for
-// two members that have both moved.
+// When a member moves to a new IP address, DNS keeps returning the old one for a while. A lead is a hint
+// about its new address: either the address that it connects from, or the address at which a third member
+// reaches it. The second kind helps when both ends have moved.
 //
-// Behind NAT or the proxy of a service mesh, a lead is wrong. So a link follows one only after the name has failed, its failure is
-// not reported, and no other connection uses it before the handshake has shown the right member.
+// Behind NAT or a service mesh proxy, leads are wrong. A link therefore only tries a lead after the host name
+// has failed, and does not report the lead's failure. Other connections only use it once a handshake has
+// confirmed the member's identity.
 
 // reachedHeader is in the response to a handshake. Each value is the id of a member and the IP address at which it is reached.
 const reachedHeader = "tidal-reached"
 
-// hostName returns the host of the peer's address; empty: it is an IP address.
+// hostName returns the host name in the peer's address, or "" if it is an IP address.
 func (l *link) hostName() string {
 	host, _, err := net.SplitHostPort(l.peer.Addr)
 	if err != nil || net.ParseIP(host) != nil {
@@ -38,7 +39,7 @@ func (l *link) offerLead(ip string) {
 	}
 }
 
-// takeLead returns the latest lead that was not followed yet; empty: there is none.
+// takeLead returns the latest untried lead, or "" if there is none.
 func (l *link) takeLead() string {
 	if ip := l.lead.Swap(nil); ip != nil {
 		return *ip
@@ -46,8 +47,9 @@ func (l *link) takeLead() string {
 	return ""
 }
 
-// isAt reports whether the peer responds at a lead. It asks with a probe, because a member of an earlier release that is there instead
-// would take a handshake for a new session, and drop the one that it has with this member.
+// isAt reports whether the peer responds at ip. It uses a probe rather than a handshake: if a different
+// member running an earlier release were at that address, a handshake would make it drop its existing session
+// with this member.
 func (l *link) isAt(ip string) bool {
 	reply, err := call(l.life, l.net.dialer.at(ip), l.peer.Addr, openTimeout, peerpb.PeerClient.Probe, encodeProbeRequest(ProbeRequest{}))
 	if err != nil {
@@ -88,7 +90,7 @@ func (n *Network) reachedPeers() metadata.MD {
 	return header
 }
 
-// takeLeads reads the header of reachedPeers.
+// takeLeads extracts leads from a header built by reachedPeers.
 func (n *Network) takeLeads(header metadata.MD) {
 	for _, value := range header.Get(reachedHeader) {
 		member, ip, _ := strings.Cut(value, " ")
@@ -99,7 +101,7 @@ func (n *Network) takeLeads(header metadata.MD) {
 	}
 }
 
-// callerIP returns the IP address from which a call comes; empty: it has none.
+// callerIP returns the caller's IP address, or "" if it has none.
 func callerIP(ctx context.Context) string {
 	if p, ok := grpcpeer.FromContext(ctx); ok {
 		return ipOf(p.Addr)
@@ -108,6 +110,6 @@ func callerIP(ctx context.Context) string {
 }
 
 func ipOf(addr net.Addr) string {
-	ip, _, _ := net.SplitHostPort(addr.String()) // Another kind of address is no lead.
+	ip, _, _ := net.SplitHostPort(addr.String()) // Other address types yield no lead.
 	return ip
 }

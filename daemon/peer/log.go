@@ -15,9 +15,9 @@ import (
 )
 
 const (
-	// LogReplyBytes is about how much of a log one LogReply carries. A single larger entry is sent whole.
+	// LogReplyBytes is the approximate size limit of a LogReply. A single larger entry is sent whole.
 	LogReplyBytes = 4 << 20
-	// readLogTimeout lets a reply pass a link of 1 Mbit/s.
+	// readLogTimeout is long enough for a full reply on a 1 Mbit/s link.
 	readLogTimeout = time.Minute
 )
 
@@ -27,17 +27,18 @@ type LogRequest struct {
 	After, Upto uint64
 }
 
-// LogReply has the first of the requested entries.
+// LogReply holds a prefix of the requested entries.
 type LogReply struct {
 	// Prev is the entry before Entries. Its index is above LogRequest.After if the log begins later.
 	Prev ident.EntryID
 	// Entries is empty if the member has applied no entry of the range after Prev.
 	Entries []*pb.Entry
-	// Voids has the encoded void records of Entries, by index.
+	// Voids holds the encoded void records for Entries, by index.
 	Voids map[uint64][]byte
 }
 
-// ReadLog asks the member at addr for entries of its log. Errors are *ConnectError, also from a binary without this call.
+// ReadLog fetches log entries from the member at addr. Errors are of type *ConnectError, including when its
+// version does not support the call.
 func (n *Network) ReadLog(ctx context.Context, addr string, r LogRequest) (LogReply, error) {
 	request := &peerpb.LogRequest{Hello: encodeHello(r.Hello), After: r.After, Upto: r.Upto}
 	p, err := call(ctx, n.dialer, addr, readLogTimeout, peerpb.PeerClient.ReadLog, request)
@@ -54,7 +55,7 @@ func (n *Network) ReadLog(ctx context.Context, addr string, r LogRequest) (LogRe
 	return reply, nil
 }
 
-// ReadLog passes a request of a peer to Options.Snapshots.
+// ReadLog passes a peer's request to Options.Snapshots.
 func (s *server) ReadLog(ctx context.Context, p *peerpb.LogRequest) (*peerpb.LogReply, error) {
 	hello, err := caller(ctx, p.GetHello())
 	if err != nil {

@@ -6,8 +6,8 @@ import (
 	"time"
 )
 
-// Paths remembers how the latest connection to each member came about, so that an IP address that drops packets delays only the first
-// one. The zero value is ready for use. It is safe for concurrent use.
+// Paths caches the IP address used for the latest connection to each member, so that an address that drops
+// packets only delays the first connection. The zero value is ready to use. It is safe for concurrent use.
 type Paths struct {
 	mu sync.Mutex
 	to map[string]path // by host:port
@@ -16,9 +16,9 @@ type Paths struct {
 // path is the latest connection to a member.
 type path struct {
 	ip        string
-	roundTrip time.Duration // of the handshake of TCP
+	roundTrip time.Duration // duration of the TCP handshake
 	at        time.Time
-	misleads  bool // the member was not at this IP address, although something has accepted the connection
+	misleads  bool // something other than the member accepted the connection
 }
 
 // order returns the IP addresses of a name in the order in which they are tried.

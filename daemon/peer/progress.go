@@ -7,11 +7,13 @@ import (
 	"github.com/tidaldb/tidal/daemon/peer/peerpb"
 )
 
-// Progress has the measurements that members send to each other. Its methods must not block. *progress.Monitor implements it.
+// Progress supplies and receives the health measurements that members exchange. Its methods must not block.
+// *progress.Monitor implements it.
 type Progress interface {
 	// Report returns the measurements of this member.
 	Report() []byte
-	// Reported takes those of a peer, which are empty if it runs an earlier version, and the time of the last ping to it, or 0.
+	// Reported receives a peer's measurements, which are empty if it runs an earlier version, and the
+	// round-trip time of the last ping to it, or 0.
 	Reported(from ident.MemberID, report []byte, roundTrip time.Duration)
 }
 
@@ -22,7 +24,8 @@ func (n *Network) progress() []byte {
 	return n.opts.Progress.Report()
 }
 
-// progressed hands on the measurements in a frame. A ping without any shows that the peer measures nothing.
+// progressed delivers the measurements in f. A ping without measurements means that the peer does not support
+// them.
 func (s *server) progressed(from ident.MemberID, f *peerpb.Frame) {
 	isReport := f.GetPing() != 0 || len(f.GetProgress()) > 0
 	if !isReport || s.net.opts.Progress == nil {

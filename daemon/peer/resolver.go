@@ -9,18 +9,21 @@ import (
 )
 
 const (
-	// freshWithin is how long a caller waits for a look-up before it takes the last answer. A name server that is well responds sooner.
+	// freshWithin is how long a caller waits for a lookup before using the cached result. A healthy DNS
+	// server responds sooner.
 	freshWithin = 100 * time.Millisecond
-	// maxNames bounds the names that a Resolver remembers. A cluster has far fewer, but members that ask to join bring their own.
+	// maxNames limits the names that a Resolver caches. A cluster has far fewer, but each join request can
+	// add one.
 	maxNames = 4096
 )
 
 // LookupFunc returns the IP addresses of a host name, as net.Resolver.LookupHost does.
 type LookupFunc = func(ctx context.Context, host string) ([]string, error)
 
-// Resolver gives all connections of a member the same patience for a look-up, whatever their own time limits are. A look-up outlasts the
-// caller that has begun it, and later callers get its answer while the name server is slow or silent ("serve-stale", RFC 8767). An address
-// that is out of date does no harm, because every connection checks who responds. It is safe for concurrent use.
+// Resolver is a caching DNS resolver shared by all of a member's connections. A lookup has its own timeout
+// and outlives the caller that started it. While the DNS server is slow or down, callers get the cached
+// result (serve-stale, RFC 8767). A stale address is harmless, because every connection verifies the peer's
+// identity. It is safe for concurrent use.
 type Resolver struct {
 	lookup LookupFunc
 
@@ -33,20 +36,21 @@ type Resolver struct {
 	moved map[string]string // see Move
 }
 
-// name is what a Resolver knows of a host name. Its fields are guarded by Resolver.mu.
+// name is a Resolver's cache entry for one host name. Its fields are guarded by Resolver.mu.
 type name struct {
-	last    []string // nil: it was never resolved
-	pending *lookup  // nil: none is running
+	last    []string // nil if it has never been resolved
+	pending *lookup  // nil unless a lookup is running
 }
 
-// lookup is one question to the name server. Its result is set once done is closed.
+// lookup is one DNS query. Its result is valid once done is closed.
 type lookup struct {
 	done chan struct{}
 	ips  []string
 	err  error
 }
 
-// NewResolver returns a resolver that asks lookup; nil: the system. Its owner closes it.
+// NewResolver returns a Resolver that uses lookup, or the system resolver if lookup is nil. The caller must
+// close it.
 func NewResolver(lookup LookupFunc) *Resolver {
 	if lookup == nil {
 		lookup = net.DefaultResolver.LookupHost
@@ -64,7 +68,8 @@ func (r *Resolver) Close() {
 	r.running.Wait()
 }
 
-// Move makes ip the address of host, whatever the name server says. An empty one ends that. It suits Options.OnMoved.
+// Move overrides DNS so that host resolves to ip. An empty ip removes the override. It can be used as
+// Options.OnMoved.
 func (r *Resolver) Move(host, ip string) {
 	r.mu.Lock()
 	defer r.mu.Unlock()
@@ -77,9 +82,9 @@ func (r *Resolver) Move(host, ip string) {
 
 // Resolve returns the IP addresses of host. The caller must not modify them.
 //
-// If the name server denies a name that it has had, Resolve returns the last addresses together with that error, which is the reason to
-// report if none of them works. A denial proves little: while the server fails for the search domain, the system goes on to the bare
-// name, and reports that this does not exist.
+// If a previously resolved name gets NXDOMAIN, Resolve returns the cached addresses together with that error,
+// which the caller should report if none of them works. NXDOMAIN proves little: while the server is failing
+// for the search domain, the system falls back to the bare name and reports that it does not exist.
 func (r *Resolver) Resolve(ctx context.Context, host string) ([]string, error) {
 	r.mu.Lock()
 	ip, hasMoved := r.moved[host]
@@ -116,7 +121,7 @@ func (r *Resolver) Resolve(ctx context.Context, host string) ([]string, error) {
 	}
 }
 
-// begin returns the look-up of host that is running, which it starts if there is none, and the last answer.
+// begin returns the running lookup for host, starting one if necessary, and the cached addresses.
 func (r *Resolver) begin(host string) (_ *lookup, last []string, _ error) {
 	r.mu.Lock()
 	defer r.mu.Unlock()
@@ -139,7 +144,7 @@ func (r *Resolver) begin(host string) (_ *lookup, last []string, _ error) {
 	return n.pending, n.last, nil
 }
 
-// makeRoom forgets one name if there are too many, and prefers one that has no address. REQUIRES: r.mu held.
+// makeRoom evicts one name if the cache is full, preferring one without addresses. REQUIRES: r.mu held.
 func (r *Resolver) makeRoom() {
 	if len(r.names) < maxNames {
 		return
@@ -169,7 +174,7 @@ func (r *Resolver) ask(host string, n *name, l *lookup) {
 	close(l.done)
 }
 
-// isDenial reports whether a name server has said that a name does not exist, and has not just failed.
+// isDenial reports whether err means that the name does not exist (NXDOMAIN), as opposed to a server failure.
 func isDenial(err error) bool {
 	failed, ok := errors.AsType[*net.DNSError](err)
 	return ok && failed.IsNotFound

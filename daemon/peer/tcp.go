@@ -12,8 +12,9 @@ import (
 	"github.com/tidaldb/tidal/daemon/reach"
 )
 
-// lastChance is how long IP addresses are still tried once the member is most likely gone. The rest of tcpTimeout would only delay the
-// election, and turn a clear reason into a timeout of the caller.
+// lastChance is how long the remaining IP addresses are tried once the member is most likely gone. Waiting
+// for the rest of tcpTimeout would only delay the election, and replace a clear error with the caller's
+// timeout.
 const lastChance = MaxRoundTrip + 100*time.Millisecond
 
 // dial resolves the host of addr now, and connects to the first of its IP addresses that accepts.
@@ -53,7 +54,8 @@ func (d *Dialer) resolve(ctx context.Context, host string) ([]string, error) {
 	return ips, err
 }
 
-// race connects to one of the IP addresses of addr. denied is set if the name server no longer has them.
+// race dials the IP addresses of addr concurrently, and returns the first connection. denied is set if they
+// are no longer in DNS.
 func (d *Dialer) race(ctx context.Context, addr, port string, ips []string, denied bool) (net.Conn, *ConnectError) {
 	latest := d.opts.Paths.latest(addr)
 	ips = latest.order(ips)

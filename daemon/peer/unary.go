@@ -15,8 +15,8 @@ import (
 // unaryMethod is a method of peerpb.PeerClient with one request and one response.
 type unaryMethod[Request, Reply any] func(peerpb.PeerClient, context.Context, *Request, ...grpc.CallOption) (*Reply, error)
 
-// call calls a method of the member at addr, on a connection of its own. The timeout begins once TCP has connected. Errors are
-// *ConnectError.
+// call invokes method on the member at addr, over a dedicated connection. The timeout starts once TCP has
+// connected. Errors are of type *ConnectError.
 func call[Request, Reply any](ctx context.Context, d *Dialer, addr string, timeout time.Duration, method unaryMethod[Request, Reply], request *Request) (*Reply, error) {
 	c, failed := d.connect(ctx, addr)
 	if failed != nil {

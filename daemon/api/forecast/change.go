@@ -6,27 +6,27 @@ import (
 	"github.com/tidaldb/tidal/daemon/api"
 )
 
-// Change is what a command does to a cluster. The zero value does nothing.
+// Change describes a command's effect on a cluster. The zero value changes nothing.
 type Change struct {
-	// Leader gets the leadership.
+	// Leader is the member that leadership is transferred to.
 	Leader string
-	// Resigns gives the leadership to the best successor, if it has it.
+	// Resigns is a member that, if it is the leader, transfers leadership to the best successor.
 	Resigns string
 
-	// Stopped members no longer run, and Slowed ones are no longer in time.
+	// Stopped lists the members that stop, and Slowed those that become too slow for writes to rely on.
 	Stopped, Slowed []string
-	// Links become bad.
+	// Links lists the links that become bad.
 	Links Links
 
 	// Removed leaves the cluster. RemovedID chooses one of two members with that name.
 	Removed, RemovedID string
-	// Demoted becomes a non-voter. Its copies of shards move to other members, unless it HoldsShards.
+	// Demoted becomes a non-voter. Its shard replicas move to other members unless HoldsShards is set.
 	Demoted     string
 	HoldsShards bool
 	// Promoted becomes a voter.
 	Promoted string
 
-	// Reseeded fetches data over new connections, and needs the permission of the leader for that.
+	// Reseeded is a member that fetches new data, which requires new connections and the leader's permission.
 	Reseeded string
 }
 
@@ -41,7 +41,7 @@ func Demotion(name string, holdsShards bool) Change {
 // Reseed is the change that replaces the data of a member.
 func Reseed(name string) Change { return Change{Resigns: name, Reseeded: name} }
 
-// Stop is the change that stops a member in an orderly way.
+// Stop returns the change that gracefully stops the named member.
 func Stop(name string) Change { return Change{Resigns: name, Stopped: []string{name}} }
 
 // apply returns the members, links and shards after the change. The leader is still the same.
@@ -64,7 +64,7 @@ func (c Change) apply(p Picture) Picture {
 		after.Members = append(after.Members, m)
 	}
 
-	// A learner that becomes a voter takes the place of the member of its name.
+	// A promoted learner replaces the member with the same name.
 	if c.Promoted != "" && after.member(c.Promoted).Runs {
 		after.Members = slices.DeleteFunc(after.Members, func(m Member) bool { return m.Name == c.Promoted && !m.Runs })
 	}
@@ -78,7 +78,7 @@ func (c Change) apply(p Picture) Picture {
 	return after
 }
 
-// shardsWithout returns the shards once the voters have taken over the copies of a member, as far as they can.
+// shardsWithout returns the shards after the voters have taken over as many of member's replicas as they can.
 func (p Picture) shardsWithout(member string) []Shard {
 	shards := slices.Clone(p.Shards)
 	for i, s := range shards {

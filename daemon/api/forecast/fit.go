@@ -2,8 +2,8 @@ package forecast
 
 import "slices"
 
-// FitLeaders returns the voters that advice may name for a transfer of the leadership, the best first. They would lead well, and the
-// links permit the transfer.
+// FitLeaders returns the voters that can be recommended as targets for a leadership transfer, best first.
+// They would make good leaders, and the links allow the transfer.
 func (p Picture) FitLeaders() []string {
 	return slices.DeleteFunc(p.Successors(), func(name string) bool {
 		m, r := p.member(name), Of(p, Change{Leader: name})

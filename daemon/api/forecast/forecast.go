@@ -7,24 +7,25 @@ import (
 	"github.com/tidaldb/tidal/daemon/api"
 )
 
-// Result is the forecast of a change, with what its command needs to act on it.
+// Result is a change's forecast, along with the details that its command needs.
 type Result struct {
 	api.Forecast
-	// Successor is the voter to which a leader that resigns has to transfer its leadership; empty: there is none, or it does not resign.
+	// Successor is the voter that a resigning leader should transfer leadership to. It is empty if there is
+	// none, or if the leader does not resign.
 	Successor string
-	// Side are the members that work together afterwards, even if they are no majority.
+	// Side lists the members that can work together after the change, even if they are not a majority.
 	Side []string
-	// Risk says what writes would depend on that is slow or keeps failing, if they do not now; otherwise it is empty.
+	// Risk describes the slow or flapping member or link that writes would newly depend on, if any.
 	Risk string
 	// Largest counts the voters of the largest side afterwards. A leader stays as long as its own side is a majority.
 	Largest api.Quorum
-	// Shards is the number of all shards.
+	// Shards is the total number of shards.
 	Shards int
 
-	harm string // what the links make of the change; empty: no harm
+	harm string // the harm that bad links would cause, if any
 }
 
-// Of returns how a cluster will work after a change, if its links stay as they are.
+// Of predicts how cluster p will behave after change c, assuming that its links stay the same.
 func Of(p Picture, c Change) Result {
 	now := p.settle(p.Leader, false)
 	after, successor := p.after(c)
@@ -39,11 +40,12 @@ func Of(p Picture, c Change) Result {
 	if r.After.Late && !r.Now.Late {
 		r.Risk = after.risk()
 	}
-	if len(c.Links) > 0 { // It is meant to do harm.
+	if len(c.Links) > 0 { // An injected fault is meant to do harm.
 		return r
 	}
 
-	// What would also happen with good links is a matter of the members, which the command has other checks for.
+	// Only report harm caused by links. The command has other checks for harm that would also occur with
+	// healthy links.
 	ideal := p
 	ideal.Links = nil
 	best, _ := ideal.after(c)
@@ -58,7 +60,8 @@ func Of(p Picture, c Change) Result {
 	case after.needs(c.Reseeded) && r.After.Quorum.Up < r.After.Quorum.Voters:
 		r.After.Text += "; " + after.reseedWait()
 	case relief != "" && c.Reseeded != "" && successor != "" && r.harm == "":
-		// The leader of a reseed keeps its vote, and gets the leadership back if its links are better than those of its successor.
+		// A reseeded leader keeps its vote, and regains leadership if its links are better than its
+		// successor's.
 		r.After = after.settle(relief, true).outlook()
 	case relief != "" && c.Leader != "":
 		r.After.Text += "; then " + relief + " takes over, because of the links"
@@ -66,7 +69,8 @@ func Of(p Picture, c Change) Result {
 	return r
 }
 
-// reseedWait says what a reseed waits for. The leader lets a voter close its replica only while the others are a majority.
+// reseedWait describes what a reseed would wait for. The leader only lets a voter close its replica while the
+// others form a majority.
 func (s settled) reseedWait() string {
 	// A voter that runs and reaches the leader may only lag because of its link to the previous one.
 	lagging := s.having(func(m Member) bool { return m.Voter && m.Runs && !m.Stores && !s.Links.Apart(m.Name, s.Leader) })
@@ -92,7 +96,7 @@ func (p Picture) after(c Change) (_ settled, successor string) {
 		return later.settle(c.Leader, true), ""
 	}
 
-	// The leader stays if only the learner of its name is removed.
+	// The leader stays if only the learner with the same name is removed.
 	staysWithNamesake := c.RemovedID != "" && later.member(c.Removed).Voter
 	if c.Resigns != "" && c.Resigns == p.Leader && !staysWithNamesake {
 		if successors := p.successorsIn(later); len(successors) > 0 {
@@ -101,14 +105,16 @@ func (p Picture) after(c Change) (_ settled, successor string) {
 		}
 	}
 
-	// A successor would hand over again only after a pause, in which its links do their harm. A leader that should have handed over
-	// already is in such a pause, or runs an earlier version.
+	// A successor would only transfer leadership again after a backoff, during which its bad links still do
+	// harm. A leader that should already have transferred is either in that backoff or runs an earlier
+	// version.
 	s := later.settle(later.Leader, successor != "")
 	prompt := successor == "" && p.Relief() == "" && !p.Earlier
 	if relief := s.Relief(); relief != "" && len(s.candidates) == 0 && prompt {
 		s = later.settle(relief, true)
 
-		// A delay begins with a gap in the heartbeats, in which the voters may elect a leader before the present one hands over.
+		// An injected delay starts with a gap in the heartbeats, so the voters may hold an election before
+		// the leader can transfer.
 		if slices.ContainsFunc(c.Links, func(l api.BadLink) bool { return l.Slow }) {
 			s.candidates = later.equalsOf(relief)
 		}
@@ -116,7 +122,8 @@ func (p Picture) after(c Change) (_ settled, successor string) {
 	return s, successor
 }
 
-// equalsOf returns a voter and the others that would lead as well as it; none if there are no others.
+// equalsOf returns voter together with the voters that would be equally good leaders, or nothing if there are
+// no others.
 func (p Picture) equalsOf(voter string) []string {
 	others := names(p.having(func(m Member) bool { return m.Name != voter && p.canLead(m) && p.Compare(m.Name, voter) == 0 }))
 	if len(others) == 0 {
@@ -125,15 +132,17 @@ func (p Picture) equalsOf(voter string) []string {
 	return append([]string{voter}, others...)
 }
 
-// settled is a picture whose leadership has come to rest. If Leader cannot lead, writes stop, and it is the pivot of the side that
-// is counted.
+// settled is a Picture after leadership has stabilized. If Leader cannot lead, writes stop, and Leader only
+// identifies the side that is counted.
 type settled struct {
 	Picture
-	// candidates are the voters of which an election chooses one, if there are several. Leader is the best of them.
+	// candidates lists the voters that could win an election, if there are several. Leader is the best of
+	// them.
 	candidates []string
 }
 
-// settle returns the cluster under a leader. If that cannot lead and has not been chosen by a command, the voters elect another one.
+// settle returns the cluster under the given leader. If that member cannot lead and was not explicitly
+// chosen, the voters elect another.
 func (p Picture) settle(leader string, chosen bool) settled {
 	s := settled{Picture: p}
 	s.Leader = leader
@@ -161,8 +170,8 @@ func (s settled) side() []string {
 	return names(s.having(func(m Member) bool { return s.Leader != "" && m.Runs && !s.Links.Apart(m.Name, s.Leader) }))
 }
 
-// late reports whether writes go on, but every majority has a member or a link that is slow or keeps failing. A leader that is slow
-// hands over, so any voter may be the one with a majority that is in time.
+// late reports whether writes continue, but every majority includes a slow or flapping member or link. It
+// considers every voter as a possible leader, because a slow leader transfers leadership.
 func (s settled) late() bool {
 	timely := func(m Member) bool {
 		return m.Stores && m.InTime && s.reliableWith(m.Name, s.Up(m.Name)) > len(s.voters())/2
@@ -170,7 +179,7 @@ func (s settled) late() bool {
 	return len(s.writing()) > 0 && !slices.ContainsFunc(s.voters(), timely)
 }
 
-// slowed reports whether the leader has a majority only with a voter behind a slow link.
+// slowed reports whether the leader's majority depends on a slow link.
 func (s settled) slowed() bool {
 	quick := count(s.Up(s.Leader), func(m Member) bool {
 		return !s.Links.between(m.Name, s.Leader, func(l api.BadLink) bool { return l.Slow })
@@ -178,8 +187,8 @@ func (s settled) slowed() bool {
 	return len(s.writing()) > 0 && quick <= len(s.voters())/2
 }
 
-// closedLinksInUse returns the links of the leader on which new connections fail, if it has no majority without them. Writes then stop
-// when a connection that is open ends.
+// closedLinksInUse returns the leader's links on which new connections fail, if its majority depends on them.
+// Writes would stop as soon as an existing connection closed.
 func (s settled) closedLinksInUse() Links {
 	closed := s.LiveLinks().Of(s.Leader).Where(func(l api.BadLink) bool {
 		return l.NewFailure != "" && s.isVoter(l.From) && s.isVoter(l.To)
@@ -223,7 +232,8 @@ func (s settled) outlook() api.Outlook {
 	return o
 }
 
-// harmOf returns what the links make of a change, and which of them are the cause. best is the cluster after the change with good links.
+// harmOf describes the harm that c does because of bad links, and returns the links responsible. best is the
+// outcome of the same change with healthy links.
 func harmOf(c Change, now, after, best settled) (harm string, causes Links) {
 	writers, possible := after.writing(), best.writing()
 	broken := after.LiveLinks().Where(api.BadLink.Broken)
@@ -259,8 +269,9 @@ func harmOf(c Change, now, after, best settled) (harm string, causes Links) {
 	return strandedCopy(c, now, after)
 }
 
-// strandedCopy returns the harm if a member that leaves has a copy of a shard which a voter could not take over. The command waits for
-// that, and a copy is fetched over a new connection. Which voter gets it is not known in advance.
+// strandedCopy describes the harm if a departing member holds a shard replica that some voter could not
+// fetch. The command waits for that transfer, which needs a new connection, and the receiving voter is not
+// known in advance.
 func strandedCopy(c Change, now, after settled) (harm string, causes Links) {
 	leaving := c.Removed
 	if c.Demoted != "" && !c.HoldsShards {
@@ -288,7 +299,7 @@ func strandedCopy(c Change, now, after settled) (harm string, causes Links) {
 	return "", nil
 }
 
-// needs reports whether the leader has a majority only with a member.
+// needs reports whether the leader's majority depends on member.
 func (s settled) needs(member string) bool {
 	q := s.Side(s.Leader)
 	return q.Up == q.Needed && slices.Contains(names(s.Up(s.Leader)), member)

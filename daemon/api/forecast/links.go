@@ -6,10 +6,10 @@ import (
 	"github.com/tidaldb/tidal/daemon/api"
 )
 
-// Links are the directions of links that do not work as they should. One direction may be there several times.
+// Links is a list of faulty links, each in one direction. The same direction may appear more than once.
 type Links []api.BadLink
 
-// Where returns the links that have a property.
+// Where returns the links for which has returns true.
 func (links Links) Where(has func(api.BadLink) bool) (found Links) {
 	for _, l := range links {
 		if has(l) {
@@ -24,7 +24,7 @@ func (links Links) Of(member string) Links {
 	return links.Where(func(l api.BadLink) bool { return l.Touches(member) })
 }
 
-// Ends returns the members at the ends of the links, in the order of their names.
+// Ends returns the members at the ends of the links, sorted by name.
 func (links Links) Ends() (ends []string) {
 	for _, l := range links {
 		ends = append(ends, l.From, l.To)
@@ -33,13 +33,13 @@ func (links Links) Ends() (ends []string) {
 	return slices.Compact(ends)
 }
 
-// Peers returns the members with which a member has any of the links.
+// Peers returns the members at the other end of member's links.
 func (links Links) Peers(member string) []string {
 	return slices.DeleteFunc(links.Of(member).Ends(), func(end string) bool { return end == member })
 }
 
-// Blame returns the member that all links share. If there is none, or if the links join only two members, nothing shows which end is
-// at fault, and it returns all ends. Position and role decide nothing.
+// Blame returns the member that all links have in common. If there is none, or if the links involve only two
+// members, the fault cannot be located and Blame returns all ends. It ignores the members' order and roles.
 func (links Links) Blame() []string {
 	ends := links.Ends()
 	if len(ends) <= 2 {
@@ -54,8 +54,9 @@ func (links Links) Blame() []string {
 	return ends
 }
 
-// Blame is Links.Blame for the links between voters or, if those work, for the others. A cluster may have many distant non-voters,
-// and their links must not hide a voter that is at fault. They can still show which end of a single link that is.
+// Blame applies Links.Blame to the links between voters or, if those are healthy, to the rest. A cluster may
+// have many distant non-voters, whose links must not mask a faulty voter. They can still reveal which end of
+// a single bad link is at fault.
 func Blame(links Links, isVoter func(member string) bool) []string {
 	if shared := links.Blame(); len(shared) == 1 {
 		return shared
@@ -68,10 +69,11 @@ func Blame(links Links, isVoter func(member string) bool) []string {
 	return links.Blame()
 }
 
-// Answerable returns the members whose condition the links count against. It blames the links between voters and the others apart from
-// each other. A voter does not answer for its link with a single non-voter, because writes do not depend on that link.
+// Answerable returns the members whose health the links count against. Links between voters are evaluated
+// separately from the rest. A bad link with a single non-voter does not count against a voter, because writes
+// do not depend on it.
 func Answerable(links Links, isVoter func(member string) bool) []string {
-	// The non-voters see a voter that is at fault too, and are no further cause then.
+	// A faulty voter also explains its bad links with non-voters.
 	if shared := links.Blame(); len(shared) == 1 {
 		return shared
 	}
@@ -91,7 +93,7 @@ func (p Picture) Blamed() []string { return Blame(p.LiveLinks(), p.isVoter) }
 
 func (p Picture) isVoter(name string) bool { return p.member(name).Voter }
 
-// LiveLinks returns the links between members that run. The absence of the others is no fault of a link.
+// LiveLinks returns the bad links between running members. A member that is down is not a link fault.
 func (p Picture) LiveLinks() Links {
 	runs := map[string]bool{}
 	for _, m := range p.Members {
@@ -100,7 +102,7 @@ func (p Picture) LiveLinks() Links {
 	return p.Links.Where(func(l api.BadLink) bool { return runs[l.From] && runs[l.To] })
 }
 
-// between reports whether either direction between two members has a property.
+// between reports whether has is true for a link between a and b, in either direction.
 func (links Links) between(a, b string, has func(api.BadLink) bool) bool {
 	return a != b && slices.ContainsFunc(links, func(l api.BadLink) bool { return l.Touches(a) && l.Touches(b) && has(l) })
 }
@@ -115,8 +117,9 @@ func (links Links) unreliable(a, b string) bool {
 	return links.between(a, b, func(l api.BadLink) bool { return l.Down || l.Failures > 0 || l.DelayMS >= LateMS })
 }
 
-// distrusting returns the links with those made unreliable that lose forwarded writes and do not touch the leader. Only the small
-// messages of an idle link show that they carry Raft, so entries may not pass either.
+// distrusting returns links, additionally marking as unreliable those that lose forwarded writes and do not
+// touch leader. Such links are idle, so only small Raft messages are known to get through, and log entries
+// may not.
 func (links Links) distrusting(leader string) Links {
 	links = slices.Clone(links)
 	for i, l := range links {
@@ -135,7 +138,7 @@ func (links Links) longestDelayMS() (longest float64) {
 	return longest
 }
 
-// forwards reports whether the writes of a member get to the leader, and the member gets their entries.
+// forwards reports whether member can forward writes to leader and receive the resulting entries.
 func (links Links) forwards(member, leader string) bool {
 	refused := slices.ContainsFunc(links, func(l api.BadLink) bool { return l.From == member && l.To == leader && l.NoForwarding })
 	return !refused && !links.Apart(member, leader)

@@ -1,10 +1,9 @@
-// Package forecast has one picture of a cluster's members and links, and what follows from it: which members are to blame for bad
-// links, who should lead, and how the cluster will work after a change.
+// Package forecast models a cluster's members and links. From that model it derives which members are the
+// likely cause of bad links, which voter should lead, and how available the cluster will be after a change.
 //
-// It is the one place that counts sides and majorities over links. The package is pure, so the members and tidalctl come to the
-// same result from the same status. testenv/operator compares its forecasts with what then happens.
-//
-// Callers: status, progress, leadership, membership and ops in the daemon; the verdict, the commands and the drills of tidalctl.
+// All reasoning about partitions and quorums over links belongs here. The package is pure, so the members and
+// tidalctl reach the same result from the same status. The tests in testenv/operator compare its forecasts
+// with what actually happens.
 package forecast
 
 import (
@@ -13,34 +12,37 @@ import (
 	"github.com/tidaldb/tidal/daemon/api"
 )
 
-// LateMS is the usual time of a stage or a link from which on writes cannot rely on it.
+// LateMS is the typical latency at which writes can no longer rely on a stage or link.
 const LateMS = 1000
 
-// Picture is what is known of a cluster at one moment. No function changes it.
+// Picture is an immutable model of a cluster at one moment.
 type Picture struct {
-	Leader  string   // empty: there is none
-	Members []Member // in the order of the roster, which decides between equally good successors
+	Leader  string   // empty if there is no leader
+	Members []Member // in roster order, which breaks ties between successors
 	Links   Links
-	// Strangers are pairs of voters of which one does not know the other yet, so that they could not elect each other.
+	// Strangers lists pairs of voters in which one's roster does not include the other yet, so that they
+	// could not elect each other.
 	Strangers Links
 	Shards    []Shard
-	// Earlier is set if the picture is that of an earlier version, whose leaders do not hand over because of their links.
+	// Earlier is set if the cluster runs an earlier version, whose leaders do not transfer leadership because
+	// of bad links.
 	Earlier bool
 }
 
-// Member is a member by itself, whatever its links are. A voter shares its name with the learner that replaces it.
+// Member is a member's state, independent of its links. A voter shares its name with the learner that is
+// replacing it.
 type Member struct {
 	Name, ID       string
 	Voter, Learner bool
-	// Runs is set if it has an open replica, and Stores if that would also store an entry now.
+	// Runs is set if the member has an open replica, and Stores if that replica can currently store an entry.
 	Runs, Stores bool
 	// Quarantined is set if it may vote, but serves nothing and does not lead.
 	Quarantined bool
-	// Serves is set if it takes the requests of clients.
+	// Serves is set if the member accepts client requests.
 	Serves bool
-	// InTime is set if writes would continue in time if they depended on it.
+	// InTime is set if writes would still complete promptly if they depended on the member.
 	InTime bool
-	// Doubtful is set if it would be a poor leader, or would soon hand over.
+	// Doubtful is set if the member would be a poor leader, or would soon give up leadership.
 	Doubtful bool
 }
 
@@ -51,12 +53,12 @@ type Shard struct {
 	Placed  int      // how many members should have one
 }
 
-// Sound returns a member that works.
+// Sound returns a healthy member with the given name.
 func Sound(name string, voter bool) Member {
 	return Member{Name: name, Voter: voter, Runs: true, Stores: true, Serves: true, InTime: true}
 }
 
-// PictureOf returns the picture in a status. The status of an earlier version shows only the links that are down.
+// PictureOf builds a Picture from s. A status from an earlier version only reveals links that are down.
 func PictureOf(s api.Status) Picture {
 	p := Picture{Links: slices.Clone(s.BadLinks)}
 	if s.Leader != nil {
@@ -91,7 +93,8 @@ func memberOf(r api.Region, health api.Health) Member {
 	if r.Takes != nil {
 		m.Runs, m.Stores = r.Takes.Part, r.Takes.Entries
 	} else {
-		// An earlier version only says whether the member works with the present leader, unless a drill is the cause.
+		// Earlier versions only report whether the member works with the current leader, unless a drill is
+		// the cause.
 		left := r.Partitioned || r.Up != nil && !*r.Up
 		m.Runs = r.Reachable && (!left || len(r.Faults) > 0)
 		m.Stores = m.Runs && !r.ReseedRequired && (r.Quarantine == nil || r.Quarantine.Votes)
@@ -103,7 +106,7 @@ func memberOf(r api.Region, health api.Health) Member {
 	}
 	hangs := progress.Condition == api.ConditionStuck && (progress.Stage == api.StageSync || progress.Stage == api.StageApply)
 	m.Serves = m.Runs && !m.Quarantined && !hangs
-	m.InTime = progress.InTime && (r.Progress != nil || !r.Heard) // Of a member that is only heard, little may be known.
+	m.InTime = progress.InTime && (r.Progress != nil || !r.Heard) // Little may be known about a member that only others can reach.
 
 	wrongClock := slices.ContainsFunc(health.Reasons, func(x api.Reason) bool { return x.Code == api.ReasonClockSkew && x.Member == r.Name })
 	behind := r.Reachable && r.LagEvents != nil && *r.LagEvents > api.BehindEntries
@@ -111,7 +114,7 @@ func memberOf(r api.Region, health api.Health) Member {
 	return m
 }
 
-// streamsDown returns the links on which the row of an earlier version reports no stream.
+// streamsDown returns the links that r, a row from an earlier version, reports as having no stream.
 func streamsDown(r api.Region) (links Links) {
 	for _, l := range r.Links {
 		if !l.Up {
@@ -141,7 +144,7 @@ func DrillLinks(member string, faults []api.Fault) (links Links) {
 	return links
 }
 
-// member returns the member of a name. Of two, it is the one that runs. It is zero if there is none.
+// member returns the named member, or the zero Member. If two share the name, it returns the running one.
 func (p Picture) member(name string) (found Member) {
 	for _, m := range p.Members {
 		if m.Name == name && !found.Runs {
@@ -151,7 +154,7 @@ func (p Picture) member(name string) (found Member) {
 	return found
 }
 
-// having returns the members that have a property.
+// having returns the members for which has returns true.
 func (p Picture) having(has func(Member) bool) (members []Member) {
 	for _, m := range p.Members {
 		if has(m) {

@@ -7,12 +7,13 @@ import (
 	"github.com/tidaldb/tidal/daemon/api"
 )
 
-// Up returns the voters that would store a write of pivot. A pivot that is no member reaches all of them.
+// Up returns the voters that would store a write if pivot were the leader. A pivot that is not a member
+// reaches all voters.
 func (p Picture) Up(pivot string) []Member {
 	return p.having(func(m Member) bool { return m.Voter && m.Stores && !p.Links.Apart(m.Name, pivot) })
 }
 
-// Side counts the voters that would store a write of pivot. Its Spare does not consider the shards.
+// Side returns the quorum counts if pivot were the leader. Spare does not take shards into account.
 func (p Picture) Side(pivot string) api.Quorum {
 	p.Links = p.Links.distrusting(pivot)
 	up := p.Up(pivot)
@@ -34,7 +35,7 @@ func (p Picture) Side(pivot string) api.Quorum {
 		electable = min(electable, reached-strangers)
 	}
 
-	// Voters that all reach each other can also elect one of themselves, whatever the others have.
+	// Fully connected voters can also elect one of themselves, regardless of the others' logs.
 	if electable < inTime {
 		electable = max(electable, len(p.clique(up)))
 	}
@@ -43,8 +44,8 @@ func (p Picture) Side(pivot string) api.Quorum {
 	return q
 }
 
-// clique returns some of the voters that can all rely on each other. It drops the one with the most bad links until none is left, so
-// there may be a larger one.
+// clique returns a subset of voters that all have reliable links to each other. It greedily drops the voter
+// with the most bad links, so the result may not be the maximum clique.
 func (p Picture) clique(voters []Member) []Member {
 	clique := slices.DeleteFunc(slices.Clone(voters), func(m Member) bool { return !m.InTime })
 	badLinks := func(m Member) int {
@@ -63,7 +64,7 @@ func (p Picture) clique(voters []Member) []Member {
 	return clique
 }
 
-// reliableWith counts the members on which the writes of pivot could rely.
+// reliableWith counts the members that pivot could rely on for writes.
 func (p Picture) reliableWith(pivot string, members []Member) int {
 	return count(members, func(m Member) bool { return m.InTime && !p.Links.unreliable(m.Name, pivot) })
 }
@@ -77,7 +78,7 @@ func count(members []Member, has func(Member) bool) (n int) {
 	return n
 }
 
-// Pivot returns the voter that most voters reach; empty if none of them stores anything.
+// Pivot returns the voter that the most voters can reach, or "" if no voter can store entries.
 func (p Picture) Pivot() (pivot string) {
 	most := 0
 	for _, m := range p.voters() {
@@ -93,7 +94,7 @@ func (p Picture) canLead(m Member) bool {
 	return m.Voter && m.Stores && !m.Quarantined && len(p.Up(m.Name)) > len(p.voters())/2
 }
 
-// writers returns the members that would take writes under a leader.
+// writers returns the members that would accept writes under leader.
 func (p Picture) writers(leader Member) []string {
 	if !p.canLead(leader) {
 		return []string{}
@@ -101,8 +102,8 @@ func (p Picture) writers(leader Member) []string {
 	return names(p.having(func(m Member) bool { return m.Serves && !m.Learner && p.Links.forwards(m.Name, leader.Name) }))
 }
 
-// Compare orders two voters by how well they would lead, the better one first: by the members that would take writes, then by
-// their own condition, and then by their bad links. It returns 0 for equally good ones.
+// Compare orders voters a and b by their suitability as leader, best first. It compares how many members
+// would accept writes, then the voters' own health, and then their bad links. It returns 0 for a tie.
 func (p Picture) Compare(a, b string) int {
 	links := p.LiveLinks()
 	doubt := func(name string) int {
@@ -129,7 +130,7 @@ func (p Picture) ranked(voters []Member) []string {
 // Successors returns the voters to which the leader can transfer its leadership, the best first. Even the best one may lack a majority.
 func (p Picture) Successors() []string { return p.successorsIn(p) }
 
-// successorsIn is Successors for a leadership that is to work in a later picture.
+// successorsIn is like Successors, but ranks the voters by how well they would lead in later.
 func (p Picture) successorsIn(later Picture) []string {
 	successors := names(later.having(func(m Member) bool {
 		return m.Voter && m.Stores && !m.Quarantined && m.Name != p.Leader && p.Links.forwards(p.Leader, m.Name)
@@ -140,8 +141,9 @@ func (p Picture) successorsIn(later Picture) []string {
 	return successors
 }
 
-// Relief returns the voter to which the leader should hand over because it is to blame for bad links; empty if it should stay. That
-// voter has fewer bad links, so the leadership comes to rest even if the fault is on the other side.
+// Relief returns the voter that the leader should transfer to because the leader's links are bad, or "" if it
+// should stay. The target always has fewer bad links, so leadership stabilizes even if the fault was
+// misattributed.
 func (p Picture) Relief() string {
 	links := p.LiveLinks().Where(func(l api.BadLink) bool { return p.isVoter(l.From) && p.isVoter(l.To) })
 	blamed := links.Blame()
@@ -149,13 +151,14 @@ func (p Picture) Relief() string {
 		return ""
 	}
 
-	// A single slow link is more often the fault of the follower, whose other links carry too little to show it.
+	// A single slow link is more often the follower's fault, and its other links carry too little traffic to
+	// show that.
 	pressing := links.Where(func(l api.BadLink) bool {
 		return l.Broken() || l.NewFailure != "" || l.Failures > 0 || (l.Slow || l.Thin) && len(blamed) == 1
 	})
 
-	// A voter behind a slow link lags as long as the others commit without it, so Raft would give up each transfer to it, after
-	// holding writes up for an election timeout.
+	// A voter behind a slow link lags as long as the others commit without it. Raft would abort every
+	// transfer to it, after blocking writes for an election timeout.
 	lagging := links.Where(func(l api.BadLink) bool { return l.Slow }).Peers(p.Leader)
 	successors := slices.DeleteFunc(p.Successors(), func(name string) bool { return slices.Contains(lagging, name) })
 	if len(successors) == 0 {

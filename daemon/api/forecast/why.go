@@ -6,7 +6,8 @@ import (
 	"github.com/tidaldb/tidal/daemon/api"
 )
 
-// Objections returns the check of the links if it fails, and otherwise nothing. A command adds it to the checks of its own.
+// Objections returns the links check if it fails, and otherwise nothing. Commands append the result to their
+// own checks.
 func (r Result) Objections() []api.Check {
 	if c := r.LinksCheck(); !c.OK {
 		return []api.Check{c}
@@ -14,8 +15,8 @@ func (r Result) Objections() []api.Check {
 	return nil
 }
 
-// Explain returns w with the bad links that its member has in s. If the leader that has answered runs an earlier release, which does not
-// consult the forecast, Explain adds the objections too.
+// Explain returns w with the member's bad links from s added. If w came from a leader on an earlier release,
+// which does not consult the forecast, Explain also adds the forecast's objections.
 func Explain(w api.Why, s api.Status) api.Why {
 	w.Questions = slices.Clone(w.Questions)
 	if !w.Forecasted {
@@ -32,7 +33,8 @@ func Explain(w api.Why, s api.Status) api.Why {
 	return w
 }
 
-// Upgrade returns the response of an earlier release as a member of this one would give it. It changes no other response.
+// Upgrade converts a response from an earlier release to what this release would have returned. Other
+// responses are returned unchanged.
 func Upgrade(w api.Why, s api.Status) api.Why {
 	if w.Forecasted {
 		return w
@@ -40,7 +42,7 @@ func Upgrade(w api.Why, s api.Status) api.Why {
 	return Explain(w, s)
 }
 
-// objectTo returns a question of w with the objections of the forecast.
+// objectTo returns q, one of w's questions, with the forecast's objections added.
 func (p Picture) objectTo(q api.Question, w api.Why) api.Question {
 	var change Change
 	var refusal string

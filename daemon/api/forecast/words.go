@@ -9,10 +9,10 @@ import (
 	"github.com/tidaldb/tidal/daemon/api"
 )
 
-// mostNamed is how many members, shards or links a text names before it counts the rest.
+// mostNamed is how many members, shards or links a message lists before summarizing the rest as a count.
 const mostNamed = 3
 
-// describe returns the Text of an outlook, such as "db1 leads; 3 of 3 take writes; can lose 1".
+// describe returns the Text for o, such as "db1 leads; 3 of 3 accept writes; can lose 1".
 func (s settled) describe(o api.Outlook) string {
 	parts := []string{s.whyNoWrites(o.Quorum), "writes stop"}
 	if len(o.Writers) > 0 {
@@ -40,7 +40,7 @@ func (s settled) describe(o api.Outlook) string {
 	return strings.Join(parts, "; ")
 }
 
-// risk says why writes are late.
+// risk explains why writes would be slow.
 func (s settled) risk() string {
 	cause := s.unreliableLinks().Named()
 	if late := s.having(func(m Member) bool { return m.Voter && m.Stores && !m.InTime }); len(late) > 0 {
@@ -89,11 +89,12 @@ func (s settled) whyNoWrites(q api.Quorum) string {
 	return list(slices.Sorted(slices.Values(names(storing)))) + " have no majority"
 }
 
-// Describe says what is wrong with the links, such as "db2 and db3 cannot reach each other". It is empty if there are none.
+// Describe summarizes the links' faults, as in "db2 and db3 cannot reach each other". It returns "" if there
+// are no links.
 func (links Links) Describe() string {
 	pairs := links.pairs()
 
-	// The faults of one member are usually alike, and one sentence has them all.
+	// One member's faults are usually alike, so one sentence covers them all.
 	if blamed := links.Blame(); len(blamed) == 1 {
 		_, worst := links.worst()
 		if len(worst.pairs()) == len(pairs) {
@@ -112,13 +113,14 @@ func (links Links) Describe() string {
 	return strings.Join(parts, "; ")
 }
 
-// linkFault is a way in which a link can be bad, with its sentences. In those, the first %s is one member and the second the others.
+// linkFault is one type of link fault, with its format strings. Their first argument is a member, and the
+// second is its peers.
 type linkFault struct {
 	has                   func(api.BadLink) bool
 	both, outward, inward string
 }
 
-// linkFaults returns the ways in which a link can be bad, the worst first.
+// linkFaults returns the types of link fault, worst first.
 func linkFaults() []linkFault {
 	const (
 		fails = "the link between %s and %s keeps failing"
@@ -189,7 +191,8 @@ func (links Links) pairs() (pairs [][2]string) {
 	return pairs
 }
 
-// Named names the links for a sentence that says what to repair: "the link between db2 and db3", or "the links of db1".
+// Named returns a noun phrase for the links, for use in advice: "the link between db2 and db3", or "the links
+// of db1".
 func (links Links) Named() string {
 	blamed := links.Blame()
 	switch len(blamed) {

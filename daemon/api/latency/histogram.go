@@ -76,7 +76,8 @@ func (h *Histogram) Percentile(p uint64) time.Duration {
 	return h.AtRank((h.count*p + 99) / 100)
 }
 
-// AtRank estimates the latency with a rank from 1, the shortest, to Count. It returns 0 for a higher rank.
+// AtRank estimates the latency at rank, which runs from 1 (the shortest) to Count. It returns 0 for a higher
+// rank.
 func (h *Histogram) AtRank(rank uint64) time.Duration {
 	for _, b := range h.buckets {
 		if rank <= b.count {

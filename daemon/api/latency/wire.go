@@ -31,7 +31,7 @@ func (l *Live) Add(other *Live) {
 	}
 }
 
-// Take empties l, and returns the pairs of bucket and count that it had.
+// Take resets l, and returns its previous contents as pairs of a bucket and its count.
 func (l *Live) Take() (pairs []uint32) {
 	for b := range l.counts {
 		if n := l.counts[b].Swap(0); n > 0 {

@@ -1,4 +1,5 @@
-// Package position defines the ids of the lines of change feeds, and their order, for members and for consumers.
+// Package position defines change feed positions (line ids) and their ordering, for both members and
+// consumers.
 package position
 
 import (
@@ -13,13 +14,13 @@ import (
 // History names one history of one cluster: 8 hex digits. Positions of different histories cannot be compared.
 type History string
 
-// Position is a place in a change feed: after a record of a log entry, or after the whole entry; or within a snapshot,
-// which stands between the entry at which it began and the next one.
+// Position is an offset in a change feed. It points after a record within a log entry, after a whole entry,
+// or into a snapshot. A snapshot sorts between the entry at which it began and the next entry.
 type Position struct {
 	History History
-	Index   uint64 // of the entry
-	Record  uint64 // number of the change within the entry, see command.Records.Changes; Whole: after the entry
-	Row     string // key in the state of the last row of the snapshot that was sent; empty: not within a snapshot
+	Index   uint64 // the entry's log index
+	Record  uint64 // the change's number within the entry (see command.Records.Changes), or Whole
+	Row     string // state key of the last snapshot row sent; empty outside a snapshot
 }
 
 // BeginSnapshot is the Row of a position before every row.
@@ -91,7 +92,7 @@ func Parse(s string) (Position, error) {
 	if b, err := hex.DecodeString(row); err == nil && p.Record == Whole {
 		p.Row = string(b)
 	}
-	if p.String() != s { // another way to write the same position
+	if p.String() != s { // Reject non-canonical encodings.
 		return Position{}, bad
 	}
 	return p, nil
@@ -103,7 +104,8 @@ func RowOf(id string) string {
 	return row
 }
 
-// WithRow returns id with another row, which is a result of RowOf. An empty row gives the position after the whole snapshot.
+// WithRow returns id with its row replaced by row, which is in RowOf's format. An empty row gives the
+// position after the whole snapshot.
 func WithRow(id, row string) string {
 	place, _, _ := strings.Cut(id, "@")
 	if row == "" {

@@ -9,7 +9,7 @@ import (
 	"github.com/tidaldb/tidal/daemon/api"
 )
 
-// FS returns fs with delays in the syncs of its files.
+// FS wraps fs so that file syncs are delayed.
 func (t *Throttle) FS(fs vfs.FS) vfs.FS { return disk{fs, t} }
 
 type disk struct {

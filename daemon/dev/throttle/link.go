@@ -10,16 +10,18 @@ import (
 	"github.com/tidaldb/tidal/daemon/api"
 )
 
-// packetBytes is how much a thin link carries at once, so that a large message trickles and does not stall.
+// packetBytes is the chunk size on a throttled link, so that a large message trickles through rather than
+// stalling.
 const packetBytes = 1448
 
-// queuedPackets is the send buffer of a thin link. As with a socket, a write returns once its data is in there.
+// queuedPackets is the size of a throttled link's send buffer. As with a socket, a write returns once its
+// data is buffered.
 const queuedPackets = 1024
 
 // DialFunc opens a connection, as net.Dialer.DialContext does.
 type DialFunc = func(ctx context.Context, network, addr string) (net.Conn, error)
 
-// Dial returns dial with limits on the bandwidth of its connections. nil stands for the real network.
+// Dial wraps dial so that its connections' bandwidth is limited. A nil dial uses the real network.
 func (t *Throttle) Dial(dial DialFunc) DialFunc {
 	if dial == nil {
 		dial = new(net.Dialer).DialContext
@@ -39,7 +41,7 @@ type link struct {
 	addr     string
 
 	writing sync.Mutex
-	queue   chan []byte // nil until the link is first thin; from then on, all writes pass it to keep their order
+	queue   chan []byte // nil until the link is first throttled; then all writes use it, to stay in order
 
 	closing sync.Once
 	closed  chan struct{}
@@ -100,7 +102,7 @@ func (l *link) Close() error {
 
 func (l *link) isThin() bool { return l.throttle.current().BytesPerSecond[l.addr] > 0 }
 
-// carry waits for as long as so many bytes occupy the link.
+// carry sleeps for the time that the link takes to transmit the given number of bytes.
 func (l *link) carry(bytes int) {
 	l.throttle.wait(func(limits api.Throttle) time.Duration {
 		rate := limits.BytesPerSecond[l.addr]

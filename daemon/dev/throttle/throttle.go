@@ -1,7 +1,6 @@
-// Package throttle slows the disk and the links of a member as a file says; see api.Throttle. From outside the process, that would
-// need root. No request can reach it, and the rest of the member sees only a slow machine.
-//
-// Callers: package daemon, if drills are enabled.
+// Package throttle slows down a member's disk and network for drills, as specified in a file (see
+// api.Throttle). Doing so from outside the process would require root. It cannot be controlled through the
+// API, and to the rest of the member it looks like a slow machine.
 package throttle
 
 import (
@@ -16,7 +15,7 @@ import (
 	"github.com/tidaldb/tidal/daemon/beat"
 )
 
-// Throttle follows one file. It is safe for concurrent use.
+// Throttle applies the limits in one file. It is safe for concurrent use.
 type Throttle struct {
 	path    string
 	life    context.Context // ends with Release
@@ -27,7 +26,7 @@ type Throttle struct {
 	readAt time.Time
 }
 
-// Open returns the Throttle of a file, which it creates if it is missing.
+// Open returns a Throttle controlled by the file at path, creating the file if it is missing.
 func Open(path string) (*Throttle, error) {
 	f, err := os.OpenFile(path, os.O_CREATE|os.O_RDONLY, 0o600)
 	if err != nil {
@@ -39,7 +38,7 @@ func Open(path string) (*Throttle, error) {
 	return t, f.Close()
 }
 
-// Release ends all limits for good, so that the member can stop. t may be nil.
+// Release permanently lifts all limits, so that the member can stop. t may be nil.
 func (t *Throttle) Release() {
 	if t != nil {
 		t.release()
@@ -71,7 +70,8 @@ func read(path string) (limits api.Throttle) {
 	return limits
 }
 
-// wait sleeps for the delay of one call. It computes the delay repeatedly, so that the end of a fault frees the calls that wait.
+// wait sleeps for the duration that delay returns. It keeps re-evaluating delay, so that lifting a fault
+// unblocks waiting calls.
 func (t *Throttle) wait(delay func(api.Throttle) time.Duration) {
 	began := time.Now()
 	for {

@@ -19,8 +19,8 @@ const (
 	aclOther = 0x20
 )
 
-// grant gives a file an access control list with which one more user may read it or, if it is a directory, also write in it.
-// The owner of a file needs no privilege for that.
+// grant sets a POSIX ACL that lets user read file or, if it is a directory, also write to it. The file's
+// owner needs no privileges for this.
 func grant(file *os.File, user int, isDir bool) error {
 	const read, write, enter = 0o4, 0o2, 0o1
 	var reads, lent uint16 = read, read

@@ -8,8 +8,9 @@ import (
 	"strconv"
 )
 
-// Lend lets the owner of the directory top use a new file or directory below it that root could not give away. It tries an access control
-// list, and then the group of top. Neither admits anybody who cannot use top. The result is false if that owner remains locked out.
+// Lend gives the owner of directory top access to a new file or directory under it that root could not chown.
+// It tries an ACL, and then top's group. Neither grants access to anyone who cannot already use top. Lend
+// returns false if the owner is still locked out.
 func Lend(file *os.File, top fs.FileInfo) bool {
 	info, err := file.Stat()
 	if err != nil {
@@ -43,7 +44,8 @@ func isMember(of ids) bool {
 	return slices.Contains(append(groups, account.Gid), strconv.Itoa(of.group))
 }
 
-// Foreign reports whether this process is root, and a directory belongs to another user, to whom root's new files in it are due.
+// Foreign reports whether this process is root and another user owns dir, so that new files in it should be
+// chowned to that user.
 func Foreign(dir fs.FileInfo) bool {
 	has, known := idsOf(dir)
 	return known && heir(os.Geteuid(), has, dir.Mode()).user > 0

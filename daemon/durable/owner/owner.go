@@ -1,10 +1,9 @@
-// Package owner gives new files to the owner of their directory. Otherwise one command with sudo would leave files that a service, which
-// runs as a user of its own, can neither read nor replace.
+// Package owner makes new files inherit their directory's owner. Otherwise a single command run with sudo
+// would leave files that a service account can neither read nor replace.
 //
-// Root passes on the user and the group of the directory. Another user cannot give a file away, and passes on only the group, if that
-// may write in the directory. Nothing is passed on in a directory where everybody may write, such as /tmp.
-//
-// Callers: backup (a store in a directory), ctl/setup/bundle (the files of a member), and "tidalctl start" (its data).
+// Root sets both the directory's user and its group. Other users cannot chown a file, so they set only the
+// group, and only if the directory is group-writable. Nothing is inherited in a world-writable directory such
+// as /tmp.
 package owner
 
 import (
@@ -21,7 +20,8 @@ const unchanged = -1
 // ids are the user and the group of a file.
 type ids struct{ user, group int }
 
-// heir returns the ids that a process of a user gives to its new files in a directory.
+// heir returns the ids that a process running as user should give to new files in a directory with the given
+// owner and mode.
 func heir(user int, dir ids, mode fs.FileMode) ids {
 	everybodyWrites, groupWrites := mode&0o002 != 0, mode&0o020 != 0
 	switch {
@@ -35,7 +35,7 @@ func heir(user int, dir ids, mode fs.FileMode) ids {
 	return ids{unchanged, unchanged}
 }
 
-// Error reports that root cannot give a file to the owner of its directory, as on an NFS share with root_squash.
+// Error means that root cannot chown a file to its directory's owner, as on an NFS share with root_squash.
 type Error struct {
 	Dir  string
 	User int
@@ -47,10 +47,11 @@ func (e *Error) Error() string {
 		e.Dir, e.User, e.Err)
 }
 
-// Unwrap returns the error of the system.
+// Unwrap returns the underlying system error.
 func (e *Error) Unwrap() error { return e.Err }
 
-// Inherit gives a new file or directory to the owner of the directory that it is in. Errors: *Error, and those of the file system.
+// Inherit chowns a new file or directory to its parent directory's owner. It returns an *Error if root is not
+// allowed to.
 func Inherit(file *os.File) error {
 	dir := filepath.Dir(file.Name())
 	parent, err := os.Stat(dir)
@@ -64,11 +65,11 @@ func Inherit(file *os.File) error {
 	}
 
 	err = file.Chown(want.user, want.group)
-	if err == nil || want.user == unchanged { // Only a member of a group can pass it on.
+	if err == nil || want.user == unchanged { // Only a member of the group can assign it, so ignore that failure.
 		return nil
 	}
 
-	// A share may refuse every change of the owner, and give all files to one user itself.
+	// A network share may reject every chown, but assign all files to one user itself.
 	info, statErr := file.Stat()
 	if statErr != nil {
 		return statErr
@@ -79,14 +80,15 @@ func Inherit(file *os.File) error {
 	return &Error{Dir: dir, User: want.user, Err: errors.Unwrap(err)}
 }
 
-// MkdirAll is os.MkdirAll whose new directories Inherit. Those that others share get their mode whatever the umask is, and if the group
-// of the parent may write and mode lets it read, it may write in them too.
+// MkdirAll is like os.MkdirAll, but calls Inherit on each new directory. Shared directories get mode
+// regardless of the umask. They are also made group-writable if the parent is group-writable and mode is
+// group-readable.
 func MkdirAll(path string, mode fs.FileMode) error {
 	return MkdirAllWith(path, mode, func(_ *os.File, inherited error) error { return inherited })
 }
 
-// MkdirAllWith is MkdirAll for a caller that has further ways to admit the owner. It calls admit for each new directory, with the
-// result of Inherit, and removes the directory if admit returns an error.
+// MkdirAllWith is like MkdirAll, for callers that have other ways to grant the owner access. It calls admit
+// for each new directory with the result of Inherit, and removes the directory if admit returns an error.
 func MkdirAllWith(path string, mode fs.FileMode, admit func(dir *os.File, inherited error) error) error {
 	if info, err := os.Stat(path); err == nil && info.IsDir() {
 		return nil

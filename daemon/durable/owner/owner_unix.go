@@ -17,7 +17,8 @@ func idsOf(info fs.FileInfo) (ids, bool) {
 	return ids{int(s.Uid), int(s.Gid)}, true
 }
 
-// openNew opens what this process has just created. The owner of its directory could have put a link to any other file in its place.
+// openNew safely opens a path that this process has just created. The directory's owner could have replaced
+// it with a symlink to any other file.
 func openNew(path string) (*os.File, error) {
 	return os.OpenFile(path, os.O_RDONLY|syscall.O_NOFOLLOW, 0)
 }

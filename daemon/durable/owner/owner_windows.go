@@ -5,7 +5,7 @@ import (
 	"os"
 )
 
-// idsOf reports that files have no such owners. On Windows, they inherit their permissions anyway.
+// idsOf always returns false. Windows files have no Unix owners, and inherit their permissions anyway.
 func idsOf(fs.FileInfo) (ids, bool) { return ids{}, false }
 
 func openNew(path string) (*os.File, error) { return os.Open(path) }

@@ -6,8 +6,8 @@ import (
 	"os"
 )
 
-// Give gives a directory and all that is in it to a user and a group, and lets that user read and write it. It follows no link,
-// and returns how many files it has changed. The files may be in use.
+// Give recursively chowns dir to user and group, and makes it readable and writable by that user. It does not
+// follow symlinks, and returns the number of files changed. The files may be in use.
 func Give(dir string, user, group int) (changed int, err error) {
 	root, err := os.OpenRoot(dir)
 	if err != nil {

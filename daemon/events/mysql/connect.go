@@ -17,15 +17,15 @@ import (
 
 const (
 	connectTimeout = 5 * time.Second
-	queryTimeout   = 30 * time.Second // without a byte from the server
-	// connectionAge is when a connection is replaced, so that the pool follows the server's name to another address.
+	queryTimeout   = 30 * time.Second // maximum time without data from the server
+	// connectionAge is the maximum lifetime of a connection, so that the pool picks up DNS changes.
 	connectionAge = 3 * time.Minute
 )
 
-// Verify says how the certificate of the server is verified.
+// Verify configures verification of the server's certificate.
 type Verify struct {
-	CAFile     string // PEM, read for every connection; empty: the authorities of the system
-	ServerName string // empty: the host of the address
+	CAFile     string // PEM, reread for every connection; defaults to the system CAs
+	ServerName string // defaults to the host in the address
 }
 
 func (v *Verify) config(addr string) (*tls.Config, error) {
@@ -84,7 +84,7 @@ func open(o Options) (_ *database, err error) {
 	return &database{pool: pool, kubernetes: o.Kubernetes, zone: o.TimeZone, in: pool}, nil
 }
 
-// The numbers of errors, which are the same in MySQL and MariaDB.
+// Server error numbers, which are the same in MySQL and MariaDB.
 const (
 	erDBAccessDenied     = 1044
 	erAccessDenied       = 1045
@@ -94,7 +94,7 @@ const (
 	erNoSuchTable        = 1146
 )
 
-// explain puts the setting or the grant to correct before an error that has one.
+// explain prefixes err with the setting or grant that needs fixing, if that is known.
 func explain(err error, o *Options) error {
 	if _, ok := errors.AsType[*tls.CertificateVerificationError](err); ok {
 		return fmt.Errorf("the certificate of MySQL is not trusted; check mysql.ca_file and mysql.server_name: %w", err)
@@ -111,7 +111,7 @@ func explain(err error, o *Options) error {
 		return fmt.Errorf("wrong password or user: MySQL refuses %q; check mysql.user and mysql.password_file: %w", o.User, refused)
 	case erBadDB:
 		return fmt.Errorf("unknown database %q; check mysql.database: %w", o.Database, refused)
-	case erDBAccessDenied: // the server does not tell a user without grants which of the two it is
+	case erDBAccessDenied: // For a user without grants, the server does not distinguish the two cases.
 		return fmt.Errorf("unknown database %q, or %q has no grant on it; check mysql.database, and GRANT SELECT: %w", o.Database, o.User, refused)
 	case erTableAccessDenied, erColumnAccessDenied:
 		return fmt.Errorf("missing grant: %q needs SELECT on clusters and cluster_events in %q: %w", o.User, o.Database, refused)

@@ -16,18 +16,19 @@ import (
 	"github.com/tidaldb/tidal/daemon/events"
 )
 
-// maxKindBytes is what a column of 64 characters can hold. A wider one must not make a record too large for the log.
+// maxKindBytes is the capacity of a 64-character column. The limit stops a wider column from making a record
+// too large for the log.
 const maxKindBytes = 64 * utf8.UTFMax
 
 // event is a row of cluster_events, with the labels of its cluster.
 type event struct {
 	id              uint64
 	cluster, kind   string
-	at              int64  // Unix ms; 0: unknown
-	payload, labels []byte // JSON objects; may be anything else
+	at              int64  // Unix milliseconds, or 0 if unknown
+	payload, labels []byte // expected to be JSON objects, but not validated
 }
 
-// labelsOf returns the labels of a cluster as the hub has them: none if they are too large for a record of the log.
+// labelsOf converts a cluster's labels for the hub. It returns none if they are too large for a log record.
 func labelsOf(object []byte) map[string]string {
 	var values map[string]any
 	all := map[string]string{}
@@ -44,7 +45,8 @@ func labelsOf(object []byte) map[string]string {
 	return all
 }
 
-// hubEvent returns e as the hub has it. The payload is the state of the cluster, and may contain its health and a text.
+// hubEvent converts e to a hub event. The payload becomes the cluster's state, and may also supply its health
+// and text.
 func (e event) hubEvent() entity.HubEvent {
 	var payload map[string]any
 	_ = json.Unmarshal(e.payload, &payload) // anything else has no health
@@ -62,7 +64,7 @@ func (e event) hubEvent() entity.HubEvent {
 	case isObject(e.payload):
 		p.State = slices.Clone(e.payload) // it is compacted in place, and e may be a witness
 	case len(e.payload) > 0:
-		p.State, _ = json.Marshal(map[string]string{"payload": string(e.payload)}) // a text cannot fail
+		p.State, _ = json.Marshal(map[string]string{"payload": string(e.payload)}) // Encoding a string cannot fail.
 	}
 	if e.at != 0 {
 		at := time.UnixMilli(e.at)
@@ -73,8 +75,8 @@ func (e event) hubEvent() entity.HubEvent {
 	return out
 }
 
-// hubName returns the name of a cluster in the hub. MySQL limits names by characters and the hub by bytes, so a name may
-// be too long; it then ends with a digest of the whole, which keeps it apart from others with the same beginning.
+// hubName returns the hub's name for a cluster. MySQL limits names in characters and the hub in bytes, so a
+// name may be too long. It is then truncated and suffixed with a hash of the full name, to keep it unique.
 func hubName(name string) string {
 	if len(name) <= api.MaxIDBytes && utf8.ValidString(name) {
 		return name
@@ -84,7 +86,7 @@ func hubName(name string) string {
 	return strings.ToValidUTF8(name[:min(len(name), api.MaxIDBytes-len(suffix))], "") + suffix
 }
 
-// flaw says what of e the hub cannot hold as it is; empty: nothing.
+// flaw describes the part of e that the hub cannot store unchanged, or returns "".
 func (e event) flaw() string {
 	switch {
 	case len(e.cluster) > api.MaxIDBytes:
@@ -103,11 +105,12 @@ func (e event) flaw() string {
 	return ""
 }
 
-// isObject is as strict as the programs that read the hub: one state that they refuse would cost them a whole page.
+// isObject reports whether v is a valid JSON object. It is as strict as the hub's clients, for which one
+// invalid state would spoil a whole page.
 func isObject(v jsontext.Value) bool { return v.Kind() == '{' && v.IsValid() }
 
-// inZone returns the Unix ms at which a clock in zone shows what a clock in UTC shows at wall. It returns 0, which means
-// unknown, for 0 and for a time that RFC 3339 cannot express.
+// inZone reinterprets wall, a wall-clock time encoded as UTC milliseconds, as a time in zone, and returns it
+// in Unix milliseconds. It returns 0, meaning unknown, for 0 and for times that RFC 3339 cannot express.
 func inZone(wall int64, zone *time.Location) int64 {
 	w := time.UnixMilli(wall).UTC()
 	t := time.Date(w.Year(), w.Month(), w.Day(), w.Hour(), w.Minute(), w.Second(), w.Nanosecond(), zone).UTC()
@@ -117,7 +120,8 @@ func inZone(wall int64, zone *time.Location) int64 {
 	return t.UnixMilli()
 }
 
-// holds reports whether a row of the hub has the event e. An event without a time has the one at which it was copied.
+// holds reports whether the hub's row contains event e. An event without a timestamp is stored with the time
+// at which it was copied.
 func holds(row entity.EventRow, e entity.HubEvent) bool {
 	if e.At == 0 {
 		e.At = row.At

@@ -6,11 +6,13 @@ import (
 	"slices"
 )
 
-// verifyEvery is how often a scan compares the contents of events without a reason to: it finds rows that were changed in place.
+// verifyEvery is the number of scans between routine comparisons of the events' contents, which find rows
+// that were updated in place.
 const verifyEvery = 10
 
-// fetch reads events, and keeps the newest as a witness. A restore takes the newest events away first, so while the witnesses
-// are unchanged, an id that the hub has still names the same event.
+// fetch reads the events with the given ids, and keeps the newest as a witness for detecting a database
+// restore. A restore loses the newest events first, so as long as the witnesses are unchanged, every id in
+// the hub still refers to the same event.
 func (r *reader) fetch(ctx context.Context, from tables, ids []uint64) ([]event, error) {
 	found, err := from.events(ctx, ids)
 	if err != nil || len(found) == 0 {
@@ -22,8 +24,9 @@ func (r *reader) fetch(ctx context.Context, from tables, ids []uint64) ([]event,
 	return found, nil
 }
 
-// reused reports whether MySQL has given the id of a witness to another event. A witness that is gone proves nothing, as old
-// events may be deleted; the next scan then compares the contents of all events.
+// reused reports whether MySQL has assigned a witness's id to a different event. A missing witness proves
+// nothing, because old events may be deleted, so in that case the next scan compares the contents of all
+// events.
 func (r *reader) reused(ctx context.Context) (bool, error) {
 	if len(r.witnesses) == 0 {
 		return false, nil

@@ -11,10 +11,10 @@ import (
 	"github.com/tidaldb/tidal/daemon/closing"
 )
 
-// latestIndex is the usual name of the index by cluster.
+// latestIndex is the usual name of the per-cluster index.
 const latestIndex = "idx_namespace_name"
 
-// index is one of cluster_events.
+// index describes an index on cluster_events.
 type index struct {
 	name    string
 	columns []string // an expression has an empty name
@@ -25,7 +25,7 @@ func (x index) beginsWith(columns ...string) bool {
 	return len(x.columns) >= len(columns) && slices.Equal(x.columns[:len(columns)], columns)
 }
 
-// chooseIndex returns the name of the index by cluster, or an error if one that the queries need is missing.
+// chooseIndex returns the name of the per-cluster index, or an error if a required index is missing.
 func chooseIndex(all []index) (string, error) {
 	var chosen, hidden string
 	byID := false
@@ -53,7 +53,7 @@ func chooseIndex(all []index) (string, error) {
 
 // check adapts the queries to the tables. It returns an error if they cannot be read, or lack an index.
 func (d *database) check(ctx context.Context) error {
-	// Unlike information_schema, which only leaves a table out, these queries say why it cannot be read.
+	// These queries report why a table cannot be read, whereas information_schema just omits it.
 	if _, err := d.typeOf(ctx, "SELECT name, kubernetes, labels FROM clusters LIMIT 0"); err != nil {
 		return err
 	}
@@ -83,7 +83,8 @@ func (d *database) typeOf(ctx context.Context, text string) (_ string, err error
 	return types[0].DatabaseTypeName(), nil
 }
 
-// indexes reads the columns of the result by their names, because each kind and version of server has its own.
+// indexes lists the indexes on cluster_events. It reads the result columns by name, because they vary between
+// servers and versions.
 func (d *database) indexes(ctx context.Context) (all []index, err error) {
 	err = query(ctx, d.in, func(r *sql.Rows) error {
 		names, err := r.Columns()

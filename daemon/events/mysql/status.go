@@ -8,7 +8,7 @@ import (
 
 // progress is the state of Run that other goroutines can read.
 type progress struct {
-	due    time.Time // of the next poll; zero: this member does not lead
+	due    time.Time // when the next poll is due; zero unless this member leads
 	failed string    // the error of the last round
 }
 

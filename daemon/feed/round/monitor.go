@@ -14,22 +14,25 @@ import (
 const (
 	// Period is the time between rounds.
 	Period = 2 * time.Second
-	// offset is how long after the beginning of a period members ask for its round. It lets members whose clocks differ a
-	// little get the same one.
+	// offset is how far into a period members request its round, so that members with slightly skewed clocks
+	// get the same one.
 	offset = 250 * time.Millisecond
 )
 
-// Cluster reaches the members. Its methods return after a bounded time.
+// Cluster queries the other members. Its methods must return within a bounded time.
 type Cluster interface {
-	// Reports returns the names of all members but non-voters, and the reports of all that respond, including this one.
+	// Reports returns the names of all members except non-voters, and the reports from every responding
+	// member, including this one.
 	Reports(ctx context.Context) (members []string, reports []Report)
-	// LeaderRound returns the round of the leader; false if this member leads, or the leader gives none.
+	// LeaderRound returns the leader's round. It returns false if this member is the leader, or the leader
+	// does not provide one.
 	LeaderRound(ctx context.Context) (Round, bool)
 }
 
 // Feeds are the named feeds on this member.
 type Feeds interface {
-	// AnyNamed reports whether there is one. If there is none, changed returns when that may have changed, or ctx ends.
+	// AnyNamed reports whether any named feed exists. If none does, changed blocks until one may have been
+	// created or ctx ends.
 	AnyNamed() (found bool, changed func(ctx context.Context), err error)
 }
 
@@ -42,7 +45,7 @@ type Monitor struct {
 	published atomic.Pointer[Round]
 
 	mu     sync.Mutex // held during a collection, which all callers of the period then share
-	period time.Time  // in which own was collected
+	period time.Time  // the period in which own was collected
 	own    Round
 }
 
@@ -62,7 +65,7 @@ func (m *Monitor) Summary() *api.FeedSummary {
 	return nil
 }
 
-// Gather returns the round of the present period, for which it asks all members once.
+// Gather returns the current period's round, querying the members at most once per period.
 func (m *Monitor) Gather(ctx context.Context) Round {
 	m.mu.Lock()
 	defer m.mu.Unlock()
@@ -83,7 +86,7 @@ func (m *Monitor) Gather(ctx context.Context) Round {
 func (m *Monitor) Run(ctx context.Context) {
 	for ctx.Err() == nil {
 		switch found, changed, err := m.Feeds.AnyNamed(); {
-		case err != nil: // The replica is closed, and the other members speak for the feeds.
+		case err != nil: // The replica is closed, so leave reporting to the other members.
 			m.published.Store(nil)
 		case !found:
 			m.publish(Round{})

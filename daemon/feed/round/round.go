@@ -1,9 +1,11 @@
-// Package round combines what the members report about the named change feeds into one view, which every member publishes.
+// Package round aggregates the members' reports on the named change feeds into one cluster-wide view, which
+// every member publishes.
 //
-// A member knows only its own log and its own streams. The leader therefore asks all members for a Report every Period,
-// Merge makes a Round of them, and the other members copy that round. States come from whichever members respond, so that
-// an absent member hides no trouble. Lag comes only from a round in which every voter has reported, because the absent
-// one may have the stream that is furthest behind. A non-voter may be lost for long, and counts only while it reports.
+// A member only sees its own log and streams. The leader therefore collects a Report from every member each
+// Period, Merge combines them into a Round, and the other members copy it. Feed states come from whichever
+// members respond, so that an absent member cannot hide a problem. Lag is only updated when every voter has
+// reported, because the absent one may have the slowest stream. A non-voter can be gone for a long time, so
+// it only counts while it reports.
 package round
 
 import (
@@ -25,7 +27,7 @@ type Feed struct {
 	Partial bool `json:"partial,omitempty"`
 	// Streams, in a report, counts the streams of the feed on the member.
 	Streams int  `json:"streams,omitempty"`
-	Lag     *Lag `json:"lag,omitempty"` // nil: not known
+	Lag     *Lag `json:"lag,omitempty"` // nil if unknown
 }
 
 // Lag is a pair of lags from one reading, in milliseconds. A member computes it when it reports, by its own clock, so the
@@ -35,7 +37,7 @@ type Lag struct {
 	ResolvedMS   int64 `json:"resolved_ms"`
 }
 
-// Report is what one member knows about the named feeds.
+// Report is one member's view of the named feeds.
 type Report struct {
 	Member  string `json:"member"`
 	Cluster string `json:"cluster"`
@@ -46,12 +48,12 @@ type Report struct {
 	NonVoter bool `json:"-"`
 }
 
-// Round is the condition of the named feeds in the cluster. It is not changed once it is made.
+// Round is an immutable, cluster-wide view of the named feeds.
 type Round struct {
 	Cluster    string     `json:"cluster"`
 	Index      uint64     `json:"index"`
 	Feeds      []Feed     `json:"feeds"`                // sorted by name
-	LagAt      *time.Time `json:"lag_at,omitempty"`     // the time of the last complete round; nil: there was none
+	LagAt      *time.Time `json:"lag_at,omitempty"`     // time of the last complete round, or nil
 	Unreported []string   `json:"unreported,omitempty"` // members that are absent or cut off
 }
 
@@ -63,8 +65,9 @@ func find(feeds []Feed, name string) (Feed, bool) {
 	return feeds[i], true
 }
 
-// Merge returns the round that follows previous, given the members that must report and the reports of all that responded.
-// Unless each of those members has reported and is in contact with the leader, the lags stay those of previous.
+// Merge builds the round that follows previous from reports. members lists the members that must report.
+// Unless all of them have reported and are in contact with the leader, the lags are carried over from
+// previous.
 func Merge(previous Round, members []string, reports []Report, now time.Time) Round {
 	current := slices.DeleteFunc(slices.Clone(reports), func(r Report) bool { return r.CutOff })
 	next := Round{LagAt: previous.LagAt}
@@ -73,7 +76,7 @@ func Merge(previous Round, members []string, reports []Report, now time.Time) Ro
 			next.Unreported = append(next.Unreported, name)
 		}
 	}
-	if len(current) == 0 { // Without a leader, old knowledge is the best there is.
+	if len(current) == 0 { // Without a leader, stale reports are the best available.
 		current = slices.Clone(reports)
 	}
 	if len(current) == 0 {
@@ -85,7 +88,7 @@ func Merge(previous Round, members []string, reports []Report, now time.Time) Ro
 		next.LagAt = new(now.UTC())
 	}
 	slices.SortFunc(current, func(a, b Report) int { return strings.Compare(a.Member, b.Member) })
-	// The member that has applied the most knows which feeds there are, and their checkpoints.
+	// The most up-to-date member determines the set of feeds and their checkpoints.
 	newest := current[0]
 	for _, r := range current {
 		if r.Applied > newest.Applied {
@@ -117,7 +120,7 @@ func mergeFeed(newest Feed, reports []Report) Feed {
 			*to = &ms
 		}
 	}
-	var stream Feed // the worst trouble of a stream
+	var stream Feed // the worst state of any stream
 	read, partial := false, false
 	for _, r := range reports {
 		f, ok := find(r.Feeds, newest.Name)
@@ -137,7 +140,8 @@ func mergeFeed(newest Feed, reports []Report) Feed {
 			continue
 		}
 		if f.State == api.FeedExpired {
-			// No consumer depends on the log of a non-voter: it relays older changes from a voter, and no member asks it.
+			// No consumer depends on a non-voter's log: it relays older changes from a voter, and no member
+			// relays from it.
 			partial = true
 			if !r.NonVoter {
 				expiredOn = append(expiredOn, r.Member)
@@ -176,8 +180,9 @@ func mergeFeed(newest Feed, reports []Report) Feed {
 	return out
 }
 
-// Apply adds what the cluster knows to f, which is a feed as this member sees it now. What the replicated state says is
-// newer than the round and stays, so that a feed that was paused or rewound shows it at once.
+// Apply adds the cluster-wide information in r to f, this member's current view of a feed. Values from the
+// replicated state are newer than the round and take precedence, so that a pause or rewind is visible
+// immediately.
 func (r *Round) Apply(f *api.Feed) {
 	c, ok := find(r.Feeds, f.Name)
 	if !ok || f.Checkpoint == nil {
@@ -216,7 +221,7 @@ func (r *Round) Partial(f api.Feed) bool {
 
 func seconds(ms int64) float64 { return float64(ms) / 1000 }
 
-// Summary counts the feeds that are in trouble.
+// Summary counts the unhealthy feeds.
 func (r *Round) Summary() *api.FeedSummary {
 	s := &api.FeedSummary{Feeds: len(r.Feeds), Index: r.Index, LagAt: r.LagAt, Unreported: r.Unreported}
 	for _, f := range r.Feeds {

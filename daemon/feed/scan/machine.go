@@ -41,7 +41,7 @@ const (
 	classes
 )
 
-// Reason says why a scan does not start at once.
+// Reason explains why a scan was deferred.
 type Reason string
 
 // The reasons for which a scan is deferred.
@@ -59,7 +59,7 @@ const (
 	// writesLast is how long writes count as running after the log was seen to grow. It is short, so that an occasional
 	// write, such as a checkpoint, costs little.
 	writesLast = 50 * time.Millisecond
-	// maxRest bounds the pause after a scan that was slow for other reasons than its work.
+	// maxRest caps the pause after a scan, which may have been slow for reasons other than its own work.
 	maxRest = 500 * time.Millisecond
 	// sendPerByte estimates what it costs to send a byte. Sending cannot be timed, since a slow client would count as work.
 	sendPerByte = 4 * time.Nanosecond
@@ -67,7 +67,8 @@ const (
 
 // Limits bound the scans of a member.
 type Limits struct {
-	// Workers is how many scans run at once, at least 1. While all of them catch up, one more may run at the end of the log.
+	// Workers is the number of concurrent scans, at least 1. If all of them are catch-up scans, one extra
+	// scan may run at the end of the log.
 	Workers int
 	// CatchUpPercent is the share of the workers' time that catching up gets while writes run, from 1 to 100.
 	CatchUpPercent int
@@ -80,10 +81,11 @@ type Dispatcher struct {
 	ticket  uint64 // its place in the queue, which it keeps while its reader is away
 	counted bool   // this scan was reported as deferred
 	started time.Time
-	granted chan struct{} // of Scheduler
+	granted chan struct{} // used by Scheduler
 }
 
-// kind is what scans share a backoff by. An error ends a stream, so the backoff has to outlast the reader.
+// kind is the key under which scans share a backoff. An error ends a stream, so the backoff has to outlive
+// the reader.
 type kind struct {
 	feed  string
 	class Class
@@ -94,11 +96,11 @@ type backoff struct {
 	until time.Time
 }
 
-// Result is how a scan has ended.
+// Result is a scan's outcome.
 type Result struct {
 	Interrupted bool // it has used up its quota, and there is more to read
 	Failed      bool
-	Bytes       int    // that the reader is going to send
+	Bytes       int    // bytes that the reader will send
 	Applied     uint64 // the highest index that it saw applied
 }
 
@@ -117,7 +119,7 @@ type Machine struct {
 	restUntil   time.Time // nothing catches up until then
 }
 
-// Notify tells d that there is something to read.
+// Notify records that d has something to read.
 func (m *Machine) Notify(d *Dispatcher) {
 	switch d.state {
 	case Idle:
@@ -133,8 +135,8 @@ func (m *Machine) enqueue(d *Dispatcher) {
 	d.state, d.ticket, d.counted = Queued, m.tickets, false
 }
 
-// Attend says that the reader of d, which is queued, is ready to scan. Only then d can get a worker, so a reader that
-// still sends to a slow client holds none.
+// Attend marks the queued dispatcher d as ready to scan. Only then can it get a worker, so a reader that is
+// still sending to a slow client does not hold one.
 func (m *Machine) Attend(d *Dispatcher, feed string, class Class) {
 	if d.state == Queued && !slices.Contains(m.waiting, d) {
 		d.kind = kind{feed, class}
@@ -142,15 +144,15 @@ func (m *Machine) Attend(d *Dispatcher, feed string, class Class) {
 	}
 }
 
-// Leave undoes Attend. The machine forgets d, which stays queued and has its place again when it returns.
+// Leave undoes Attend. d stays queued, and regains its place in the queue when it attends again.
 func (m *Machine) Leave(d *Dispatcher) { m.waiting = without(m.waiting, d) }
 
 func without(all []*Dispatcher, d *Dispatcher) []*Dispatcher {
 	return slices.DeleteFunc(all, func(x *Dispatcher) bool { return x == d })
 }
 
-// Start gives a worker to the next dispatcher and returns it. If none can start, it returns nil and the time at which
-// to ask again; zero: after the next event.
+// Start assigns a worker to the next dispatcher and returns it. If none can start, it returns nil and the
+// time at which to try again, or the zero time to wait for the next event.
 func (m *Machine) Start(now time.Time) (next *Dispatcher, again time.Time) {
 	var first [classes]*Dispatcher
 	for _, d := range m.waiting {
@@ -182,7 +184,7 @@ func (m *Machine) Start(now time.Time) (next *Dispatcher, again time.Time) {
 	return next, time.Time{}
 }
 
-// obstacle returns what keeps d from starting, if anything, and when that ends, if time ends it.
+// obstacle returns the reason why d cannot start, if any, and when that reason expires if it is time-based.
 func (m *Machine) obstacle(d *Dispatcher, now time.Time) (Reason, time.Time) {
 	if until := m.backoffs[d.kind].until; now.Before(until) {
 		return Backoff, until
@@ -197,7 +199,8 @@ func (m *Machine) obstacle(d *Dispatcher, now time.Time) (Reason, time.Time) {
 	return "", time.Time{}
 }
 
-// Deferred returns why d, which attends, was not started. It does so once for each scan, and is empty otherwise.
+// Deferred returns why the attending dispatcher d was not started. It reports this once per scan, and returns
+// "" otherwise.
 func (m *Machine) Deferred(d *Dispatcher, now time.Time) Reason {
 	if d.state != Queued || d.counted {
 		return ""

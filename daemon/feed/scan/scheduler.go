@@ -50,7 +50,7 @@ func (s *Scheduler) Run(ctx context.Context, d *Dispatcher, feed string, class C
 	return true, false
 }
 
-// await reports whether d has got a worker.
+// await waits for a worker, and reports whether d got one.
 func (s *Scheduler) await(ctx context.Context, d *Dispatcher, feed string, class Class) bool {
 	s.mu.Lock()
 	if d.granted == nil {

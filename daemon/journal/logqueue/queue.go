@@ -1,7 +1,5 @@
-// Package logqueue keeps a process from waiting for the reader of its log. A member logs while it holds locks that writes need, so
-// a stalled log collector would otherwise stop the cluster.
-//
-// Callers: cmd/tidald, and daemon for the metric.
+// Package logqueue provides non-blocking log output. A member logs while holding locks that writes need, so a
+// stalled log collector would otherwise stop the cluster.
 package logqueue
 
 import (
@@ -30,7 +28,7 @@ type Queue struct {
 	mu      sync.Mutex
 	changed sync.Cond // signals a new line, or closed
 	lines   [][]byte  // oldest first
-	bytes   int       // of lines
+	bytes   int       // total size of lines
 	dropped uint64
 	closed  bool
 }
@@ -44,7 +42,7 @@ func NewQueue(out io.Writer, notices slog.Handler) *Queue {
 	return q
 }
 
-// Write queues one line, which is what a handler of slog writes in each call.
+// Write queues one line. slog handlers write exactly one line per call.
 func (q *Queue) Write(line []byte) (int, error) {
 	q.mu.Lock()
 	defer q.mu.Unlock()
@@ -67,8 +65,8 @@ func (q *Queue) Dropped() uint64 {
 	return q.dropped
 }
 
-// Close waits until the output has taken all lines, but no longer than limit. A blocked write cannot be interrupted, so the
-// goroutine then remains until the output takes the lines or the process exits.
+// Close waits up to limit for the queued lines to be written. A blocked write cannot be interrupted, so after
+// a timeout the goroutine lives on until the write completes or the process exits.
 func (q *Queue) Close(limit time.Duration) {
 	q.mu.Lock()
 	q.closed = true
@@ -127,7 +125,7 @@ func (q *Queue) pop() []byte {
 	return line
 }
 
-// report writes the notice of a gap, whatever the level of the log is.
+// report logs the number of dropped lines, regardless of the log level.
 func (q *Queue) report(lines uint64) error {
 	notice := slog.NewRecord(time.Now(), slog.LevelWarn, "log lines were dropped because the output was blocked or failed", 0)
 	notice.AddAttrs(slog.Uint64("lines", lines))

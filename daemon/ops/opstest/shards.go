@@ -8,7 +8,8 @@ import (
 	"github.com/tidaldb/tidal/daemon/shard"
 )
 
-// PlaceShards puts a placement of count shards into the log, so that sharded collections can be created. Nobody has copies of them.
+// PlaceShards writes a placement of count shards to the log, so that sharded collections can be created. No
+// member holds replicas of them.
 func (m *Member) PlaceShards(t testing.TB, count int) {
 	t.Helper()
 	m.mu.Lock()
