@@ -19,7 +19,7 @@ import (
 	"github.com/tidaldb/tidal/daemon/state"
 )
 
-// logEnd is a position that has every write that a majority acknowledged before until.
+// logEnd is a log position that includes every write acknowledged by a quorum before until.
 type logEnd struct {
 	state.Position
 	placement shard.Placement
@@ -58,7 +58,8 @@ func historyName(cluster ident.ClusterID, h ident.History) string {
 	return fmt.Sprintf("%s%08x%016x", cluster, h.Epoch, h.Nonce)
 }
 
-// sameHistory returns an error if the cluster was recovered since end was found: what was read meanwhile may be of either history.
+// sameHistory returns an error if the cluster has been recovered since end was determined, because data read
+// in the meantime could belong to either history.
 func (d *Data) sameHistory(end logEnd) error {
 	r, err := d.opts.Replica()
 	if err != nil {
@@ -71,9 +72,9 @@ func (d *Data) sameHistory(end logEnd) error {
 	return err
 }
 
-// logAfter returns the snapshot that consists of the log between an index and end. If maxBytes is not 0, it ends early with the
-// entry that brings it to that size, and the member keeps the log after the index for the caller's next request.
-// Otherwise the snapshot is a part of a backup, whose copies of shards must not be from before a reset.
+// logAfter returns a snapshot that consists of the log from index after to end. If maxBytes is not 0, it
+// stops at the entry that reaches that size, and the member retains the log after the index for the caller's
+// next request. Otherwise the snapshot is part of a backup, whose shard replicas must not predate a reset.
 func (d *Data) logAfter(ctx context.Context, end logEnd, after uint64, maxBytes int64) (api.Snapshot, error) {
 	e := snapshot.Entries{After: after, Last: end.Applied.Index}
 	from, err := d.logSource(e)
@@ -136,7 +137,8 @@ func (d *Data) logFile(ctx context.Context, id string, e snapshot.Entries) (size
 	}, nil
 }
 
-// logSource returns what reads the entries. Error: *api.NotFoundError, unless they are applied and still in the log.
+// logSource returns a reader for the entries in e. It returns an *api.NotFoundError unless they have been
+// applied and are still in the log.
 func (d *Data) logSource(e snapshot.Entries) (snapshot.EntrySource, error) {
 	if d.opts.Backups == nil {
 		return nil, logError(e, raft.ErrCompacted)

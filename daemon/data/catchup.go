@@ -2,8 +2,8 @@ package data
 
 import "context"
 
-// CatchUp returns once this member has applied everything that a majority had committed when it was called. Errors: those
-// of a linearizable read.
+// CatchUp waits until this member has applied everything that was committed when it was called. It fails in
+// the same cases as a linearizable read.
 func (d *Data) CatchUp(ctx context.Context) error {
 	r, err := d.opts.Replica()
 	if err != nil {
@@ -12,7 +12,8 @@ func (d *Data) CatchUp(ctx context.Context) error {
 	return d.await(ctx, r, Read{Linearizable: true})
 }
 
-// Confirm returns once a majority has confirmed a leader to this member. Unlike CatchUp it waits for no disk.
+// Confirm waits until a quorum has confirmed the leader to this member. Unlike CatchUp, it does not wait for
+// any disk.
 func (d *Data) Confirm(ctx context.Context) error {
 	r, err := d.opts.Replica()
 	if err == nil {

@@ -10,27 +10,30 @@ import (
 	"github.com/tidaldb/tidal/daemon/query"
 )
 
-// This file lets a read wait for what it must not lack. It has neither a view nor a core meanwhile, and each attempt has the whole time
-// that shards get.
+// This file lets a read wait until its result can be complete. While waiting, the read holds neither a view
+// nor a core, and each attempt gets the full shard deadline.
 
 const (
-	// A read looks at the index after firstIndexPoll, and then half as often each time, down to once in lastIndexPoll.
+	// A read polls the index with exponential backoff from firstIndexPoll to lastIndexPoll.
 	firstIndexPoll, lastIndexPoll = 2 * time.Millisecond, 100 * time.Millisecond
-	// A read gives up waiting when a part of its time is left, so that the client learns what it has waited for.
+	// A read stops waiting shortly before its deadline, so that the client gets an error that explains the
+	// wait.
 	reserveParts, maxReserve = 10, 250 * time.Millisecond
 
 	// buildingPoll is how long an exact feed waits after errBuilding.
 	buildingPoll = 50 * time.Millisecond
 )
 
-// errBuilding ends the read of an exact feed while a panel of users is being built.
+// errBuilding aborts an exact feed while a user panel is being built.
 var errBuilding = errors.New("the panel of users is being built")
 
-// mayBuild reports whether waiting gives all parts their panels. It does not beside an earlier version. The read has then considered all
-// items, and programs must work during an upgrade.
+// mayBuild reports whether all parts will eventually have their panels. They will not if a shard is on an
+// older member. The read then succeeds anyway: it has considered all items, and clients must keep working
+// during an upgrade.
 func (p *partSet) mayBuild() bool { return p.shards == nil || !p.shards.former }
 
-// copiesBehindError wraps the *ShardUnavailableError of shards whose holders seem to be well, so that they may yet reach an index.
+// copiesBehindError wraps a *ShardUnavailableError for shards whose replicas appear healthy, and so may still
+// catch up to index.
 type copiesBehindError struct {
 	error
 	index uint64
@@ -48,15 +51,15 @@ func (s *scatter) areOnlyBehind() bool {
 	return true
 }
 
-// readWaiting is readParts, but waits for the panel of users and for the items that are pending when the read arrives, if it needs them.
-// A client that names the index of its write also waits for copies of shards that are behind.
-// Errors: those of readParts. That is a *query.IndexBehindError if the deadline of ctx comes first.
+// readWaiting is like readParts, but waits, if necessary, for the user panel and for the items that were
+// pending when the read arrived. If the client passes the index of its write, it also waits for lagging shard
+// replicas. It returns a *query.IndexBehindError if indexing does not catch up before ctx's deadline.
 func (d *Data) readWaiting(ctx context.Context, how plan, run func(partSet) error) (Reflected, []api.UnavailableShard, error) {
 	var backlog query.Backlog
 	isWaiting, namesWrite := false, how.MinIndex > 0
 	attempt := func(p partSet) (err error) {
-		// Copies of shards index the items of a write when they apply it. They fall behind only for a change of the settings and for the
-		// removal of long texts, so a read of shards waits until they have caught up.
+		// Shard replicas index items as they apply each write. They fall behind only after a settings change
+		// or the removal of long texts, so a sharded read waits until they have fully caught up.
 		if !isWaiting || p.shards != nil {
 			return run(p)
 		}
@@ -84,7 +87,7 @@ func (d *Data) readWaiting(ctx context.Context, how plan, run func(partSet) erro
 
 		_, isBehind := errors.AsType[*query.IndexBehindError](err)
 		if copies, ok := errors.AsType[*copiesBehindError](err); ok {
-			// The target stays, or a copy with a steady lag would never reach it.
+			// Keep the same target, or a replica with a steady lag would never reach it.
 			err, isBehind, how.awaited = copies.error, namesWrite, copies.index
 		}
 		if !isBehind {
@@ -104,7 +107,8 @@ func (d *Data) readWaiting(ctx context.Context, how plan, run func(partSet) erro
 	}
 }
 
-// sleepBefore pauses a read that began at a time. It reports false once only the reserve of its time is left.
+// sleepBefore pauses a read that started at began. It returns false once only the read's reserve time is
+// left.
 func sleepBefore(ctx context.Context, began time.Time, pause time.Duration) bool {
 	if deadline, ends := ctx.Deadline(); ends {
 		pause = min(pause, time.Until(deadline)-min(deadline.Sub(began)/reserveParts, maxReserve))

@@ -12,33 +12,35 @@ import (
 	"github.com/tidaldb/tidal/daemon/query"
 )
 
-// A cursor says where the next page of a list begins. It contains nothing that is particular to a member. Its bytes, in URL-safe
-// base64, are the version, the hash of the request (8 bytes), the fields of that version, and a CRC-32 of all that. It grants no
-// access, so it is not signed.
+// A cursor identifies where the next page starts, and is valid on any member. It is the URL-safe base64
+// encoding of a version, an 8-byte hash of the request, the version's fields, and a CRC-32 of all of these.
+// It grants no access, so it is not signed.
 //
-//	version 1 | skip uvarint … |
-//	version 3 | parts uvarint | (skip uvarint | shown uvarint) … | hashes |
+//	version 1  | skip uvarint … |
+//	version 3  | parts uvarint | (skip uvarint | shown uvarint) … | hashes |
 //
-// The hashes are sorted, and their differences are Rice-coded, so 999 of them take less than 4,000 characters.
+// The hashes are sorted and their deltas are Rice-coded, so 999 of them take fewer than 4,000 characters.
 const (
 	skipCursorVersion  = 1
 	shownCursorVersion = 3 // needs ident.CapLasting, because any member may get the next request
 	cursorHeader       = 1 + 8
-	// maxPosition keeps the sum of a position and a limit within an int of 32 bits.
+	// maxPosition keeps the sum of a position and a limit within a 32-bit int.
 	maxPosition = math.MaxInt32 / 2
 )
 
-// cursor is a place in a ranked or sorted list, which has one part, or one for each shard.
+// cursor is a position in a ranked or sorted list. The list has one part per shard, or a single part if it is
+// not sharded.
 type cursor struct {
 	shown query.Shown // Its seed is the hash of the request.
-	// skips has, for each part, how many items precede the page besides the shown ones.
+	// skips holds, for each part, the number of items before the page, not counting those in shown.
 	skips []int
-	// counts has how many of the shown items are in each part; nil: the cursor does not remember items.
+	// counts holds the number of shown items in each part. It is nil if the cursor does not track items.
 	counts []int
 }
 
-// mayRemember reports whether the pages from this offset after c may remember their items. Deep in a list they must not: a hash
-// also leaves out the skipped items that share it, which shifts the next page, and their number grows with the depth.
+// mayRemember reports whether pages starting offset items after c may track the items shown. Deep pages must
+// not: a hash also excludes any skipped items that collide with it, which shifts the next page, and
+// collisions become likelier with depth.
 func (c cursor) mayRemember(offset int) bool {
 	skipped := offset
 	for _, skip := range c.skips {
@@ -47,12 +49,13 @@ func (c cursor) mayRemember(offset int) bool {
 	return skipped < api.MaxRemembered
 }
 
-// seal returns the cursor with these bytes and their checksum.
+// seal appends a checksum to b and encodes it as a cursor.
 func seal(b []byte) string {
 	return base64.RawURLEncoding.EncodeToString(binary.BigEndian.AppendUint32(b, crc32.ChecksumIEEE(b)))
 }
 
-// unseal returns the bytes of a cursor, which are more than its header; nil: it is damaged.
+// unseal decodes cursor and verifies its checksum. The result is longer than the header, or nil if the cursor
+// is corrupt.
 func unseal(cursor string) []byte {
 	b, err := base64.RawURLEncoding.Strict().DecodeString(cursor)
 	end := len(b) - crc32.Size
@@ -79,7 +82,7 @@ func (c cursor) encode() string {
 	return seal(appendHashes(b, c.shown.Hashes))
 }
 
-// decodeCursor returns the cursor for a list with so many parts. Error: *api.Problem.
+// decodeCursor decodes a cursor for the given list hash and number of parts. Errors are of type *api.Problem.
 func decodeCursor(text string, list uint64, parts int) (c cursor, err error) {
 	b := unseal(text)
 	if b == nil || b[0] != skipCursorVersion && b[0] != shownCursorVersion {
@@ -119,11 +122,11 @@ func decodeCursor(text string, list uint64, parts int) (c cursor, err error) {
 	return c, nil
 }
 
-// riceBits returns how many low bits of each difference between count sorted hashes are stored as they are. The rest is small, and
-// is stored as that many ones and a zero.
+// riceBits returns the Rice parameter for count sorted hashes: the number of low bits of each delta that are
+// stored verbatim. The rest is small and is stored in unary.
 func riceBits(count int) int { return 32 - bits.Len(uint(count)) }
 
-// appendHashes appends the Rice code of ascending hashes, from the lowest bit of each byte on.
+// appendHashes appends the Rice code of the sorted hashes, least significant bit first.
 func appendHashes(b []byte, hashes []uint32) []byte {
 	written := 8 * len(b)
 	write := func(bit uint32) {
@@ -185,7 +188,7 @@ func foreignCursor() error {
 	return api.BadField("next", "the cursor belongs to another query; send the same parameters for selecting and ordering the items, or start again without next")
 }
 
-// The cursor of a list in the order of ids has its own version, one position, and then the last id that was examined.
+// A cursor for a list in id order has its own version, followed by one position and the last id examined.
 const idCursorVersion = 2
 
 func encodeIDCursor(list uint64, position int, id string) string {
@@ -194,7 +197,8 @@ func encodeIDCursor(list uint64, position int, id string) string {
 	return seal(b)
 }
 
-// decodeIDCursor reads what encodeIDCursor wrote for a list. The empty cursor is the beginning. Error: *api.Problem.
+// decodeIDCursor is the inverse of encodeIDCursor. An empty cursor means the start of the list. Errors are of
+// type *api.Problem.
 func decodeIDCursor(cursor string, list uint64) (position int, id string, err error) {
 	if cursor == "" {
 		return 0, "", nil

@@ -18,7 +18,8 @@ const (
 	readRoundTrips = 12
 )
 
-// deadline returns the limit of a read of the shards of p. A limit that the operator has chosen is a guarantee to clients, and stays.
+// deadline returns the timeout for reading the shards in p. A timeout configured by the operator is a
+// guarantee to clients, and is never extended.
 func (s *Shards) deadline(p shard.Placement) time.Duration {
 	if s.Deadline != defaultDeadline || s.Distance == nil {
 		return s.Deadline
@@ -32,7 +33,8 @@ func (s *Shards) deadline(p shard.Placement) time.Duration {
 	return max(s.Deadline, readRoundTrips*min(farthest, peer.MaxRoundTrip))
 }
 
-// nearest returns the round trip to the nearest of the holders that run; 0 if none does, or if self is one.
+// nearest returns the round-trip time to the nearest running holder, or 0 if none is running or self is a
+// holder.
 func nearest(holders []ident.MemberID, self ident.MemberID, distance func(ident.MemberID) peer.Distance) (roundTrip time.Duration) {
 	if slices.Contains(holders, self) {
 		return 0

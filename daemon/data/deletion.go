@@ -12,18 +12,19 @@ import (
 	"github.com/tidaldb/tidal/daemon/proxy"
 )
 
-// DeletionRequest asks to delete the items with some ids, or those that match a filter.
+// DeletionRequest deletes items by id or by filter.
 type DeletionRequest struct {
 	Collection string
 	IDs        []string      // at most api.MaxDeleted
-	Filter     filter.Filter // used if there are no IDs; not empty then
+	Filter     filter.Filter // required if there are no IDs
 	Page       Page          // with Filter: where to continue
 	DryRun     bool
-	Key        *[16]byte       // with IDs: the hash of an idempotency key; nil: none
-	Hasher     *command.Hasher // that has made Key
+	Key        *[16]byte       // with IDs: optional hash of an idempotency key
+	Hasher     *command.Hasher // the hasher that produced Key
 }
 
-// Delete deletes items in one write, on the leader. The write is nil if none was needed. Errors: those of Items and of Write.
+// Delete deletes items in a single write, and must run on the leader. The returned write is nil if none was
+// needed. It fails in the same cases as Items and Write.
 func (d *Data) Delete(ctx context.Context, req DeletionRequest) (api.Deletion, *proxy.Written, error) {
 	list := ListRequest{Collection: req.Collection, Limit: api.MaxDeleted, Read: Read{Linearizable: true}, Page: req.Page}
 	list.Page.Fields = []string{}
@@ -58,7 +59,7 @@ func (d *Data) deleteIDs(ctx context.Context, list ListRequest, req DeletionRequ
 	}
 	res, err := d.Write(ctx, proxy.Write{Data: encoded, Ack: api.AckQuorum})
 	out := api.Deletion{Matched: len(found.Items), Index: res.ID.Index}
-	if res.ID.Index > ref.AppliedIndex { // otherwise this is a repetition
+	if res.ID.Index > ref.AppliedIndex { // otherwise this is a retry
 		out.Deleted = out.Matched
 	}
 	return out, &res, err

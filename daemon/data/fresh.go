@@ -11,9 +11,10 @@ import (
 	"github.com/tidaldb/tidal/daemon/beat"
 )
 
-// This file bounds the age of reads. The only evidence is a completed linearizable read: the state then has every write that was
-// acknowledged before that read began. Its beginning is measured here, before the request is sent, so a late response, a pause or a
-// slow apply makes the evidence older and never newer. Heartbeats prove nothing, because they may have been delayed.
+// This file implements bounded staleness reads. The only proof of freshness is a completed linearizable read,
+// after which the state includes every write acknowledged before that read started. The start is measured
+// locally, before the request is sent, so a late response, a pause or a slow apply can only make the proof
+// look older. Heartbeats prove nothing, because they may have been delayed.
 
 const (
 	// renewEvery is how often a member with bounded reads renews its confirmation, and renewFor how long after the last such read.
@@ -21,7 +22,7 @@ const (
 	renewFor   = 10 * time.Minute
 )
 
-// confirmation says that the state of replica has applied index, and so every write that was acknowledged before began.
+// confirmation records that replica has applied index, and therefore every write acknowledged before began.
 type confirmation struct {
 	replica Replica // A replica that is opened later may have an older state.
 	began   time.Time
@@ -33,15 +34,15 @@ func (c *confirmation) age() time.Duration {
 	return max(time.Since(c.began), time.Since(c.began.Round(0)))
 }
 
-// freshness is what bounded reads share.
+// freshness is the state shared by bounded staleness reads.
 type freshness struct {
-	latest atomic.Pointer[confirmation] // nil: there is none
+	latest atomic.Pointer[confirmation] // nil until the first confirmation
 	used   atomic.Bool                  // a bounded read has arrived since KeepFresh last looked
 	wanted chan struct{}                // wakes KeepFresh; capacity 1
 }
 
-// awaitFresh returns an index that r has applied, and that includes every write acknowledged more than maxLag before the call.
-// Errors: *api.Problem with api.CodeTooStale, those of the replica.
+// awaitFresh returns an index that r has applied and that includes every write acknowledged more than maxLag
+// before the call. If no quorum confirms one in time, it returns an *api.Problem with api.CodeTooStale.
 func (d *Data) awaitFresh(ctx context.Context, r Replica, maxLag time.Duration) (uint64, error) {
 	f := &d.freshness
 	f.used.Store(true)

@@ -16,7 +16,7 @@ import (
 type gathering struct {
 	q       ShardQuery
 	unasked map[int][]candidate // by shard, in the order in which they are asked
-	got     map[int]ShardPart   // the best part of each shard so far
+	got     map[int]ShardPart   // best response for each shard so far
 }
 
 // request asks a member for some of its shards.
@@ -25,12 +25,13 @@ type request struct {
 	tops   []ShardTop
 }
 
-// gather reads the shards of q, each from one of the members that hold it. It asks another holder after a failure, after a part
-// that does not reflect q.Hope, and after each quarter of the time that ctx leaves. The first part that reflects q.Hope counts,
-// or else the most advanced one. Shards without a response within three quarters of that time are missing in the result: the
-// others can still be asked for more.
+// gather reads each shard in q from one of its replicas, using hedged requests. It tries another replica
+// after a failure, after a response that has not reached q.Hope, and after each quarter of ctx's remaining
+// time. It keeps the first response that has reached q.Hope, or else the most advanced one. Shards that do
+// not respond within three quarters of the time are omitted, which leaves time for further rounds with the
+// others.
 //
-// preferred names, by shard, the holder to ask first. It may be nil.
+// preferred optionally maps shards to the member to try first.
 func (s *Shards) gather(ctx context.Context, p shard.Placement, q ShardQuery, preferred map[int]ident.MemberID) map[int]ShardPart {
 	g := gathering{q: q, unasked: map[int][]candidate{}, got: map[int]ShardPart{}}
 	for _, top := range q.Tops {
@@ -45,7 +46,7 @@ func (s *Shards) gather(ctx context.Context, p shard.Placement, q ShardQuery, pr
 	until, _ := ctx.Deadline()
 	left := time.Until(until)
 	ctx, cancel := context.WithTimeout(ctx, left*3/4)
-	defer cancel() // before the wait: what is late is not needed
+	defer cancel() // runs before the wait, since late responses are not needed
 
 	responses := make(chan []ShardPart)
 	pending := 0
@@ -95,7 +96,7 @@ func (g *gathering) unsettled() []ShardTop {
 	return slices.DeleteFunc(slices.Clone(g.q.Tops), func(top ShardTop) bool { return g.settled(top.Shard) })
 }
 
-// receive keeps the parts of a response that are better than the earlier ones, and returns those of its shards that are still
+// receive keeps any of parts that improve on earlier responses, and returns their shards that are still
 // unsettled.
 func (g *gathering) receive(parts []ShardPart) []ShardTop {
 	for _, part := range parts {
@@ -137,7 +138,7 @@ func (g *gathering) nextRequests(tops []ShardTop) (requests []request) {
 	return requests
 }
 
-// ask has a member read its copies.
+// ask runs q on member m's shard replicas.
 func (s *Shards) ask(ctx context.Context, m membership.Member, q ShardQuery) (parts []ShardPart) {
 	var err error
 	if m.Name == s.data.name {

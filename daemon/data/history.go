@@ -14,12 +14,12 @@ import (
 // HistoryRequest asks for a page of what a collection stores about a user.
 type HistoryRequest struct {
 	Collection, User string
-	Limit            int // of the interactions, and of the hidden items; from 1
+	Limit            int // applies to interactions and hidden items separately; at least 1
 	Read
 	Page Page // without Offset and Fields
 }
 
-// History returns the interactions and the hidden items of a user. Errors as of Items.
+// History returns a user's interactions and hidden items. It fails in the same cases as Items.
 func (d *Data) History(ctx context.Context, req HistoryRequest) (api.UserHistory, Reflected, error) {
 	skip, after, err := decodeIDCursor(req.Page.Next, req.Page.List)
 	if err != nil {

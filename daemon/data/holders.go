@@ -17,13 +17,13 @@ type rank int
 const (
 	rankPreferred rank = iota // the holder has served an earlier round of the same read
 	rankWell
-	rankCold // the holder is well, but is still warming its copy
+	rankCold // the holder is healthy, but is still warming its replica
 	rankSlow
-	rankStuck // or the holder has reported no healthy copy
+	rankStuck // also if the holder has not reported a healthy replica
 	rankLate  // the holder's last report is old, so it may not respond at all
 )
 
-// candidate is a member that the placement names as a holder of a shard.
+// candidate is a member that holds a shard according to the placement.
 type candidate struct {
 	membership.Member
 	rank rank
@@ -32,7 +32,7 @@ type candidate struct {
 // doubtful reports whether the member is worth asking only for a shard that would otherwise be missing.
 func (c candidate) doubtful() bool { return c.rank >= rankStuck }
 
-// rankOf ranks a holder by its report of the copy, which is nil if there is none, and by its progress.
+// rankOf ranks a holder by its progress and by its report on the replica, which may be nil.
 func rankOf(report *copies.Holder, progress api.MemberProgress) rank {
 	switch {
 	case report == nil:
@@ -49,8 +49,8 @@ func rankOf(report *copies.Holder, progress api.MemberProgress) rank {
 	return rankWell
 }
 
-// holders returns the members that hold a shard, in the order in which they are asked: by rank, and this member before others
-// of its rank. preferred is 0 if no holder is.
+// holders returns the members that hold a shard in the order to try them: by rank, with this member first
+// within its rank. preferred is 0 if there is no preference.
 func (s *Shards) holders(p shard.Placement, number int, preferred ident.MemberID) []candidate {
 	roster := s.data.opts.Member.Roster()
 	reports := s.Copies.Holders(p, number)

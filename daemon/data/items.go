@@ -16,23 +16,24 @@ import (
 	"github.com/tidaldb/tidal/daemon/state"
 )
 
-// A list of items is a scan of their keys in rounds, which skips to the matches of a filter if those are few. These limits bound the work
-// of one request.
+// Listing items scans their keys in rounds, seeking directly to a filter's matches if there are few. These
+// limits bound the work per request.
 const (
-	roundItems = 8192     // that one round examines in one store
+	roundItems = 8192     // examined per round and store
 	roundBytes = 16 << 20 // likewise
 	listRounds = 8
-	listTime   = time.Second // after which no further round begins
-	listBytes  = 4 << 20     // of attributes, after which a page ends
+	listTime   = time.Second // no new round starts after this
+	listBytes  = 4 << 20     // attribute bytes at which a page ends
 )
 
 // Selection chooses items by their attributes, or by their ids. Members exchange it as JSON.
 type Selection struct {
 	Filter filter.Filter `json:"filter,omitempty"`
-	IDs    []string      `json:"ids,omitempty"` // ascending; empty: any
+	IDs    []string      `json:"ids,omitempty"` // ascending; empty means any
 }
 
-// matcher returns a function that decodes the pair of an item, and reports whether s has it. The attributes alias value.
+// matcher returns a function that decodes an item's key and value and reports whether s selects it. The
+// attributes alias value.
 func (s Selection) matcher() func(key, value []byte) (api.ListedItem, bool, error) {
 	matches := s.Filter.Matcher()
 	return func(key, value []byte) (api.ListedItem, bool, error) {
@@ -93,13 +94,14 @@ func (s Selection) read(view *state.View, c entity.Collection, keys change.Range
 type ListRequest struct {
 	Collection string
 	Selection
-	Limit int // from 1
+	Limit int // at least 1
 	Read
 	Page Page // without Offset
 }
 
-// Items returns a page of items. Its cursor holds an id, so a walk returns each item that exists all the time exactly once. With
-// IDs, a page is only short if the list ends. Errors: *ShardUnavailableError, *api.Problem, those of package query and of a read.
+// Items returns a page of items. Its cursor holds an id, so paging returns every item that exists throughout
+// exactly once. With IDs, only the last page can be short. It returns a *ShardUnavailableError if a shard
+// does not respond.
 func (d *Data) Items(ctx context.Context, req ListRequest) (out api.ItemList, ref Reflected, err error) {
 	how := plan{collection: req.Collection, Read: req.Read, filter: req.Filter, queued: len(req.IDs) == 0}
 	ref, _, err = d.readParts(ctx, how, func(p partSet) (err error) {
@@ -162,7 +164,8 @@ func listItems(c entity.CollectionID, req ListRequest, read func(keys change.Ran
 	return out, nil
 }
 
-// mergePages returns the pairs of pages by key, as far as all stores were examined, and whether any store has more.
+// mergePages merges pages in key order, up to the last key that all stores have examined, and reports whether
+// any store has more.
 func mergePages(pages []change.Page) (pairs []change.Pair, more bool) {
 	var end []byte
 	for _, page := range pages {

@@ -18,13 +18,14 @@ const mergeBytes = 512 << 10
 // merger merges the patches of one write.
 type merger struct {
 	*Data
-	left    map[int]command.Item // The patches that are not decided, by their place in the write.
+	left    map[int]command.Item // remaining patches, by position in the write
 	written proxy.Written
 }
 
-// Merge is Begin, on the leader, for a write of items whose attributes are JSON Merge Patches. Each patch is atomic, as in Patch,
-// but creates an item that does not exist. Merge returns when all are decided. Errors: *api.Problem if the write has another
-// record, and those of Items and of Write.
+// Merge is like Begin, for a write of items whose attributes are JSON Merge Patches. It must run on the
+// leader. Each patch is atomic, as in Patch, but creates the item if it does not exist. Merge returns once
+// every patch has an outcome. It returns an *api.Problem if the write contains any other kind of record, and
+// otherwise fails in the same cases as Items and Write.
 func (d *Data) Merge(ctx context.Context, write proxy.Write) (func() (proxy.Written, error), error) {
 	m := merger{Data: d, left: map[int]command.Item{}}
 	for records := command.MakeRecords(write.Data); records.Next(); {
@@ -44,8 +45,8 @@ func (d *Data) Merge(ctx context.Context, write proxy.Write) (func() (proxy.Writ
 	return func() (proxy.Written, error) { return m.written, nil }, nil
 }
 
-// mergeSome commits one write with the first patch of some items of one collection. It leaves out the items that other clients
-// write meanwhile. Error: errWritten if no item remains.
+// mergeSome commits one write with the next patch for a batch of items in one collection. It skips items that
+// other clients write concurrently, and returns errWritten if none remain.
 func (m *merger) mergeSome(ctx context.Context) error {
 	var list ListRequest
 	first := map[string]int{}

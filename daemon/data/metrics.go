@@ -12,7 +12,7 @@ import (
 	"github.com/tidaldb/tidal/daemon/state/budget"
 )
 
-// metrics are those of searches and of reads of shards.
+// metrics holds the search and shard read metrics.
 type metrics struct {
 	complete, degraded, busy, refused, failed prometheus.Counter // searches
 	searchSeconds                             prometheus.Histogram

@@ -12,17 +12,18 @@ import (
 	"github.com/tidaldb/tidal/daemon/query"
 )
 
-// Near asks for the distances of the results from a point.
+// Near holds the geo search parameters. It requests each result's distance from a point.
 type Near struct {
 	Point  geo.Point
-	Radius *geo.Distance // leaves out the items that are farther away or have no place; nil: all stay
-	Place  []string      // the paths for filter.PlaceNamed; nil: the one of filter.UsualPlaces that items have
+	Radius *geo.Distance // if not nil, excludes items that are farther away or have no location
+	Place  []string      // paths for filter.PlaceNamed; if nil, detected from filter.UsualPlaces
 }
 
-// locate sets the origin for near, which may be nil, and returns the condition for its radius. Errors: *api.Problem, or those of the
-// store.
+// locate sets the origin for near, which may be nil, and returns its radius filter. It returns an
+// *api.Problem if the location attribute cannot be determined.
 //
-// Only the items and the attributes that the scope shows decide where the places are, so neither a result nor a refusal tells of others.
+// Detection considers only the items and attributes in scope, so neither results nor errors leak anything
+// about the rest.
 func (p *partSet) locate(near *Near) (circle filter.Filter, _ error) {
 	if near == nil {
 		return nil, nil
@@ -54,7 +55,8 @@ func (p *partSet) locate(near *Near) (circle filter.Filter, _ error) {
 	return filter.Filter{{Within: &filter.Circle{Origin: *p.origin, Radius: *near.Radius}}}, nil
 }
 
-// placesFor returns the places that near can mean, with the spellings that s shows. Error: *api.Problem.
+// placesFor returns the location attributes that near may refer to, restricted to the spellings visible in s.
+// Errors are of type *api.Problem.
 func (s *Scope) placesFor(near *Near) ([]filter.NamedPlace, error) {
 	var places []filter.NamedPlace
 	if near.Place != nil {
@@ -81,7 +83,7 @@ func (s *Scope) placesFor(near *Near) ([]filter.NamedPlace, error) {
 	return nil, api.NewProblem(api.CodeNotAllowed, "the token may not see any of the default location attributes; set place to an attribute that it may see")
 }
 
-// spellings returns how the items in all parts write some places. Errors: those of the store.
+// spellings returns which spellings of places the items in all parts use.
 func (p *partSet) spellings(places []filter.NamedPlace) (all query.Spellings, _ error) {
 	var candidates filter.Place
 	for _, named := range places {
@@ -98,7 +100,8 @@ func (p *partSet) spellings(places []filter.NamedPlace) (all query.Spellings, _ 
 	return all, nil
 }
 
-// usedPlaces returns those of some places that have any of the used spellings, with only these. It changes the places.
+// usedPlaces restricts each of places to the spellings in used, and drops any left with none. It modifies
+// places.
 func usedPlaces(places []filter.NamedPlace, used filter.Place) []filter.NamedPlace {
 	for i := range places {
 		places[i].Place = slices.DeleteFunc(places[i].Place, func(x filter.Spelling) bool { return !slices.Contains(used, x) })
@@ -106,8 +109,8 @@ func usedPlaces(places []filter.NamedPlace, used filter.Place) []filter.NamedPla
 	return slices.DeleteFunc(places, func(x filter.NamedPlace) bool { return len(x.Place) == 0 })
 }
 
-// severalPlaces returns the refusal for items that write their places in several ways, or an error of the store. It names an item for
-// each way, because a few stray items among many are hard to find.
+// severalPlaces returns the error for a collection with locations in several attributes. The error gives an
+// example item for each, because a few stray items are hard to find among many.
 func (p *partSet) severalPlaces(places []filter.NamedPlace) error {
 	var choices, examples []string
 	for _, named := range places {
@@ -144,7 +147,7 @@ func noPlace(collection string, near *Near) error {
 	return api.BadField("place", "no item in the collection %q has a latitude and a longitude at %q, in this order; %s", collection, named, ranges)
 }
 
-// measure gives an item that still has all its attributes its distance, if there is an origin.
+// measure sets item's distance if there is an origin. The item must still have all its attributes.
 func (p *partSet) measure(item *query.Ranked) {
 	if p.origin == nil || len(item.Attrs) == 0 {
 		return

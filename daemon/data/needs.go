@@ -7,15 +7,17 @@ import (
 	"github.com/tidaldb/tidal/daemon/query"
 )
 
-// This file names the parameters that cannot work, because no item has a value of a suitable kind in their attribute.
+// This file reports request parameters that cannot work because no item has a suitable value in their
+// attribute.
 
-// needs are those of the parameters of one request.
+// needs holds the preconditions of one request's parameters.
 type needs struct {
 	all        []query.Need
 	parameters []string // for each need: filter, boost, facets or bounds
 }
 
-// needsOf returns the needs of a request. Its filter must not include that of the scope, whose conditions a token must not learn.
+// needsOf returns r's needs. r's filter must not include the scope's filter, which must not be revealed to
+// the token holder.
 func needsOf(scope *Scope, r *query.SearchRequest) (n needs) {
 	add := func(parameter, path string, kinds filter.Kinds) {
 		if scope.Shows(path) {
@@ -44,8 +46,9 @@ func needsOf(scope *Scope, r *query.SearchRequest) (n needs) {
 	return n
 }
 
-// unmet returns the names of the needs that none of the parts of a collection meets, such as filter.price. It returns none if a survey
-// is nil, because that part may meet any need. Nor does it for a collection without items, in which no name is wrong yet.
+// unmet returns the names, such as filter.price, of the needs that no part of the collection meets. It
+// returns nothing if any survey is nil, because that part might meet any need, or if the collection is empty,
+// because no attribute name is wrong yet.
 func (n needs) unmet(parts []*query.Survey) (names []string) {
 	hasItems := func(s *query.Survey) bool { return s.HasItems }
 	if slices.Contains(parts, nil) || !slices.ContainsFunc(parts, hasItems) {
@@ -72,8 +75,8 @@ func (p *partSet) expect(r *query.SearchRequest) {
 	}
 }
 
-// unmetNeeds returns the names of the expected needs that no item in the scope meets, after some results were read. Errors: those of the
-// store.
+// unmetNeeds returns the names of the expected needs that no item in scope meets. It is called after results
+// have been read.
 func unmetNeeds[T any](p *partSet, results []T, attrsOf func(*T) []byte) ([]string, error) {
 	switch {
 	case len(p.needs.all) == 0:
@@ -81,7 +84,7 @@ func unmetNeeds[T any](p *partSet, results []T, attrsOf func(*T) []byte) ([]stri
 	case p.shards == nil:
 		survey, err := query.SurveyOf(p.view, &p.c, p.scope.ofIndex(), p.needs.all, query.Sample(results, attrsOf))
 		return p.needs.unmet([]*query.Survey{survey}), err
-	case p.shards.stale(): // A copy that is behind may lack the first item with an attribute.
+	case p.shards.stale(): // A lagging replica may not have the first item with an attribute yet.
 		return nil, nil
 	}
 	return p.needs.unmet(p.shards.surveys), nil

@@ -12,13 +12,14 @@ type hit struct {
 	tie tie
 }
 
-// tie orders hits with equal scores by text: by the order of their words, and then by age. Shards do not know in which order one
-// entry has created items, so ids decide there. An import or a copy creates items in that order, wherever its entries end.
+// tie orders hits with equal text scores by phrase proximity and then by age. The creation order within one
+// log entry is not comparable across shards, so ids break those ties. An import or copy creates items in id
+// order, regardless of entry boundaries.
 type tie struct {
 	words   uint8
 	created uint64
 	id      string
-	place   int // in the list of the shard
+	place   int // position in the shard's list
 }
 
 func (t tie) compare(other tie) int {

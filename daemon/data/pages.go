@@ -7,9 +7,9 @@ import (
 	"github.com/tidaldb/tidal/daemon/change"
 )
 
-// Pages returns the first pairs in a range of keys from every shard, for the snapshot of a change feed. Each page reflects the
-// index least or a later one, and together they usually have the first limit pairs. Errors: *ShardUnavailableError, *api.Problem,
-// those of the replica.
+// Pages returns the first key-value pairs in keys from every shard, for a change feed snapshot. Each page
+// reflects log index least or later, and together they usually cover the first limit pairs. It returns a
+// *ShardUnavailableError if a shard does not respond.
 func (s *Shards) Pages(collection string, keys change.Range, least uint64, limit int) ([]change.Page, error) {
 	p, err := s.Placement()
 	if err != nil {
@@ -18,8 +18,8 @@ func (s *Shards) Pages(collection string, keys change.Range, least uint64, limit
 	return s.over(context.Background(), p, ShardQuery{Collection: collection, Least: least}).pages(ShardQuery{Range: &keys}, limit)
 }
 
-// pages asks every shard for its share of limit pairs of q.Range. Each call is a read of its own, which has the whole deadline.
-// Errors: *ShardUnavailableError, *api.Problem.
+// pages asks every shard for its share of limit key-value pairs in q.Range. Each call is a separate read with
+// the full deadline. Errors are of type *ShardUnavailableError or *api.Problem.
 func (s *scatter) pages(q ShardQuery, limit int) ([]change.Page, error) {
 	s.began = time.Now()
 	got := s.ask(q, s.shares(limit))

@@ -9,22 +9,22 @@ import (
 	"github.com/tidaldb/tidal/daemon/query"
 )
 
-// Page selects a part of the list of a search or a feed. The zero Page is the first one, with all attributes.
+// Page selects a page of search or feed results. The zero Page is the first page, with all attributes.
 type Page struct {
 	Offset int      // number of items that precede the page, 0 to api.MaxOffset
 	Next   string   // the cursor of the previous page, instead of Offset
 	List   uint64   // hash of the parameters that select and order the items; it ties a cursor to them
-	Fields []string // attributes to return; nil: all
+	Fields []string // attributes to return; nil means all
 }
 
 // window is the plan for reading one page.
 type window struct {
 	Page
 	from   cursor   // where the page begins
-	shards *scatter // nil: the list has one part
+	shards *scatter // nil if not sharded
 	limit  int
-	// depth is how many items that were not shown a list has at most, if its items depend on each other, so that every page
-	// computes it from its start. 0: the list has no such end.
+	// depth is the maximum number of unshown items in a list whose items depend on each other, and which
+	// every page therefore recomputes from the start. It is 0 for other lists.
 	depth int
 	drop  int // number of items that are read and precede the page
 	// diverse reports that the limit also bounds how many items are examined. A page that drops nothing then reads no item beyond
@@ -32,8 +32,8 @@ type window struct {
 	diverse bool
 }
 
-// openPage plans the read of a page of at most limit items. depth is that of a list by vector, or 0. like says that the items are
-// like others. Error: *api.Problem.
+// openPage plans the read of a page of up to limit items. depth is the vector search depth, or 0. like is set
+// for a similar-items feed. Errors are of type *api.Problem.
 func (p *partSet) openPage(page Page, limit, depth int, like bool, d query.Diversity) (w window, err error) {
 	w = window{Page: page, limit: limit, depth: depth, drop: page.Offset, diverse: d != query.Diversity{}}
 	parts := 1
@@ -89,8 +89,8 @@ func (w window) reads() (limit, skip int) {
 	return w.drop + w.limit + 1, w.drop
 }
 
-// cut returns the page among the items that were read, and the cursor of the next page, if there is one. passed says that the
-// diversity has left out an item. short reports that the page has fewer items than its limit because it has reached the depth.
+// cut extracts the page from items and returns the next page's cursor, if any. passed means that the
+// diversity limit skipped an item. short reports that the page is not full because the depth was reached.
 func cut[T any](w window, items []T, passed bool, ranked func(*T) *query.Ranked) (page []T, next string, short bool) {
 	end, first := w.drop+w.limit, w.drop == 0 && w.from.shown.Len() == 0
 	if w.depth > 0 && !first && end > w.depth {
@@ -122,7 +122,7 @@ func cut[T any](w window, items []T, passed bool, ranked func(*T) *query.Ranked)
 	return page, next, short
 }
 
-// after returns the cursor that follows the items that were dropped and those of the page; empty: the list ends there.
+// after returns the cursor that follows ids, the dropped items and the page, or "" if the list ends there.
 func (w window) after(ids []string) string {
 	c := cursor{shown: w.from.shown, skips: slices.Clone(w.from.skips), counts: slices.Clone(w.from.counts)}
 	if w.shards == nil {
@@ -132,7 +132,7 @@ func (w window) after(ids []string) string {
 	skipped := w.drop
 	if c.counts == nil {
 		skipped = len(ids)
-	} else if w.diverse { // The next page has a diversity of its own, in which positions mean nothing.
+	} else if w.diverse { // Diversity is applied afresh on the next page, so positions do not carry over.
 		skipped = 0
 	}
 	for i, id := range ids {
@@ -229,7 +229,8 @@ func (p *partSet) feedPage(req FeedRequest) (query.Ranking, string, error) {
 	return ranking, next, nil
 }
 
-// ignored returns the keys of a sort, and the diversity, whose attribute none of the items has. That is usually a typo.
+// ignored returns the sort keys and the diversity parameter whose attribute none of items has, which usually
+// indicates a typo.
 func ignored(sort query.Sort, d query.Diversity, items []query.Ranked) (parameters []string) {
 	lacking := func(path string) bool {
 		for _, item := range items {
@@ -280,8 +281,8 @@ func (d *Data) sortedFeed(ctx context.Context, req FeedRequest) (api.FeedAnswer,
 	return out, ref, err
 }
 
-// sortedList is searchList for a search with Sort. The items of a shard are not in the list if those of another shard are better
-// matches.
+// sortedList is like searchList, for a search with Sort. A shard's items are omitted if another shard has
+// better matches.
 func sortedList(x *scatter, r query.SearchRequest) query.SearchResult {
 	compare := r.Sort.Comparer()
 	if r.Sort.Trending() {

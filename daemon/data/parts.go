@@ -23,53 +23,56 @@ import (
 type plan struct {
 	collection string
 	Read
-	filter     filter.Filter      // of the request
+	filter     filter.Filter      // the request's filter
 	waiting    outbox.Pending     // the writes with ack=local that the read includes, see Data.waiting
-	needs      ident.Capabilities // that the log must use, whichever collection is read
-	shardsNeed ident.Capabilities // that the log must use if the collection is sharded
+	needs      ident.Capabilities // required for any collection
+	shardsNeed ident.Capabilities // required if the collection is sharded
 	partial    bool               // the result may lack shards, and items that are not indexed yet
-	current    bool               // a shard without a current copy counts as missing
-	awaited    uint64             // with current: the index that makes a copy current; 0: the one that this member has applied
+	current    bool               // a shard without an up-to-date replica counts as missing
+	awaited    uint64             // with current: the index that a replica must reach; 0 means this member's applied index
 	queued     bool               // the read is charged to the budget of its request, see Data.inTurn
 }
 
-// partSet is the stores that have the items of a collection, during one read. A replicated collection has one part, which is the view
-// that its schema was read from. The parts of a sharded collection are its shards. Each method runs a query on all parts and merges
-// their results.
+// partSet represents the stores that hold a collection's items during one read. A replicated collection has a
+// single part, the view that its schema was read from. A sharded collection has one part per shard. Each
+// method runs a query on all parts and merges the results.
 type partSet struct {
 	c     entity.Collection
-	now   int64 // the time of the log, in Unix milliseconds
+	now   int64 // log time, in Unix milliseconds
 	scope Scope
-	// lasting reports that the log uses ident.CapLasting, so all members understand its cursors and its queries of shards.
+	// lasting reports that the log uses ident.CapLasting, so all members support its cursors and shard
+	// queries.
 	lasting bool
 	// weighted reports that the log uses ident.CapTitles, so all members weigh the words of a search alike.
 	weighted bool
-	// refined reports that the log uses ident.CapAnalyses, so all members know query.SearchRequest.Refined.
+	// refined reports that the log uses ident.CapAnalyses, so all members support
+	// query.SearchRequest.Refined.
 	refined bool
-	// grouped reports that the log uses ident.CapGroups, so all members know rank.SortKey.HighestFirst.
+	// grouped reports that the log uses ident.CapGroups, so all members support rank.SortKey.HighestFirst.
 	grouped bool
-	// ignored has the parameters that had no effect on the last page, see api.SearchAnswer.Ignored.
+	// ignored lists the parameters that had no effect on the last page. See api.SearchAnswer.Ignored.
 	ignored []string
-	// needs are those of the request, see expect.
+	// needs holds the request's needs. See expect.
 	needs needs
 	// hasWaited reports that all pending items were written after the read had arrived.
 	hasWaited bool
 
-	// origin is that from which the distances of the results are measured; nil: the request has none.
+	// origin is the point that distances are measured from, or nil if the request has none.
 	origin *filter.Origin
 
-	view    *state.View // nil: the collection is sharded
+	view    *state.View // nil if the collection is sharded
 	pending query.Pending
 
-	shards *scatter // nil: the collection is replicated
-	// older refuses a query that needs ident.CapFinding while a member without it may hold a shard, because that member would
-	// misread the query. It is nil otherwise, and always for a replicated collection.
+	shards *scatter // nil if the collection is replicated
+	// older is the error for queries that need ident.CapFinding while a member without it may hold a shard,
+	// because that member would misinterpret them. It is nil otherwise, and always for a replicated
+	// collection.
 	older error
 }
 
-// readParts waits for the state that a plan asks for, looks up the collection, and calls run with its parts. It returns the shards
-// that did not respond. Errors: *query.NoCollectionError, *membership.CapabilityMissingError, those of read, of readInTurn, of
-// scatter.end and of run.
+// readParts waits for the state that how requires, looks up the collection, and calls run with its parts. It
+// returns the shards that did not respond. Its errors include *query.NoCollectionError and
+// *membership.CapabilityMissingError.
 func (d *Data) readParts(ctx context.Context, how plan, run func(partSet) error) (ref Reflected, missing []api.UnavailableShard, err error) {
 	var p partSet
 	if how.Scope != nil {
@@ -77,7 +80,8 @@ func (d *Data) readParts(ctx context.Context, how plan, run func(partSet) error)
 	}
 	var placement shard.Placement
 	if how.filter.HasGroups() || p.scope.Items.HasGroups() {
-		// Any member may get the next request, and an earlier release takes some groups for the name of an attribute.
+		// Any member may get the next request, and earlier releases misread some filter groups as attribute
+		// names.
 		how.needs |= ident.CapGroups
 	}
 	open := func(view *state.View, now int64) (err error) {
@@ -134,7 +138,7 @@ func (d *Data) readParts(ctx context.Context, how plan, run func(partSet) error)
 	p.shards.partial, p.shards.common.Scope = how.partial, p.scope.ofIndex()
 
 	err = run(p)
-	if absent, ok := errors.AsType[*query.NoItemError](err); ok && p.shards.stale() { // The copy may not have the item yet.
+	if absent, ok := errors.AsType[*query.NoItemError](err); ok && p.shards.stale() { // The replica may not have the item yet.
 		err = &ShardUnavailableError{d.Shards.unavailable(placement, []int{p.shards.shardOf(absent.ID)})}
 	}
 	if err != nil {
@@ -148,8 +152,8 @@ func (d *Data) readParts(ctx context.Context, how plan, run func(partSet) error)
 	return ref, missing, err
 }
 
-// item returns one item with its totals. If its shard does not respond, the result is empty and the shard is missing. Errors:
-// *query.NoItemError, or those of the store.
+// item returns one item with its signal totals, or a *query.NoItemError. If its shard does not respond, the
+// result is empty and the shard is marked missing.
 func (p *partSet) item(id string) (api.ItemAnswer, error) {
 	x := p.shards
 	if x == nil {
@@ -167,7 +171,7 @@ func (p *partSet) item(id string) (api.ItemAnswer, error) {
 	case ok && part.Applied >= x.common.Hope:
 		return api.ItemAnswer{}, &query.NoItemError{ID: id}
 	}
-	x.missing[n] = true // a copy that is behind may not have the item yet
+	x.missing[n] = true // A lagging replica may not have the item yet.
 	return api.ItemAnswer{}, nil
 }
 
@@ -190,7 +194,7 @@ func (p *partSet) feed(req FeedRequest, skip int) (query.Ranking, error) {
 	out.Unindexed, out.Whole = x.unindexed(), false
 	for _, id := range req.Like {
 		if x.missing[x.shardOf(id)] {
-			x.partial = false // without the given items nothing is like them
+			x.partial = false // Similar items cannot be found without the seed items.
 		}
 	}
 	return out, err
@@ -238,8 +242,7 @@ func (p *partSet) history(r query.HistoryRequest) (all query.History, err error)
 	return all, nil
 }
 
-// pages returns the first selected pairs in a range of keys from each part, about limit in total. Errors: those of scatter.pages, or
-// of the store.
+// pages returns the first selected key-value pairs in keys from each part, about limit in total.
 func (p *partSet) pages(selection Selection, keys change.Range, limit int) ([]change.Page, error) {
 	if p.shards == nil {
 		page, err := selection.read(p.view, p.c, keys, limit, listBytes)

@@ -15,22 +15,26 @@ import (
 	"github.com/tidaldb/tidal/daemon/state"
 )
 
-// PatchRequest asks to replace the attributes of an item by a function of them, or to write a record on a condition.
+// PatchRequest describes a read-modify-write of an item's attributes, or a conditional write of a record.
 type PatchRequest struct {
 	Collection, ID string
 	// Change returns the new attributes, in canonical form like the present ones. It may be called several times.
 	Change func(attrs []byte) ([]byte, error)
-	// Record is written instead if Change is nil. Collection and ID are then those of TargetOf, and their target need not exist.
+	// Record is written instead if Change is nil. Collection and ID must then come from TargetOf, and the
+	// target need not exist.
 	Record command.Record
-	// Check refuses the request by the version that the write would replace, which is 0 if there is none. nil: there is no condition.
+	// Check is an optional precondition. It receives the version that the write would replace, or 0 if there
+	// is none.
 	Check func(version uint64) error
-	// Key makes a repetition take effect once; nil: none. Its Body must be a hash of the request, because the result can differ.
+	// Key is an optional idempotency key. Its Body must be a hash of the request, because the result can
+	// differ between retries.
 	Key *command.Key
-	// Hasher has made the Hash of Key.
+	// Hasher is the hasher that produced Key.Hash.
 	Hasher *command.Hasher
 }
 
-// turns let the patches of an item run one after the other, which would otherwise invalidate each other. Items share them by hash.
+// turns is a set of striped locks that serializes patches to an item, which would otherwise invalidate each
+// other.
 type turns struct {
 	seed  maphash.Seed
 	taken [512]chan struct{}
@@ -48,8 +52,9 @@ func (t *turns) of(item watched) chan struct{} {
 	return t.taken[maphash.Comparable(t.seed, item)%uint64(len(t.taken))]
 }
 
-// Patch changes an item atomically, on the leader. The log gets an ordinary item record with the result. Errors: *api.Problem if the
-// item is written too often, and those of Item, of req.Change, of req.Check and of Write.
+// Patch changes an item atomically, and must run on the leader. The result is logged as an ordinary item
+// record. It returns an *api.Problem if the item is too contended, and passes on errors from Item,
+// req.Change, req.Check and Write.
 func (d *Data) Patch(ctx context.Context, req PatchRequest) (proxy.Written, error) {
 	wait, err := d.beginPatch(ctx, req)
 	if err != nil {
@@ -58,7 +63,8 @@ func (d *Data) Patch(ctx context.Context, req PatchRequest) (proxy.Written, erro
 	return wait()
 }
 
-// beginPatch tries a patch until it is queued. Its turn ends then, so the barrier of the next patch can share an entry with it.
+// beginPatch retries a patch until it is queued. It then releases the item's lock, so the next patch's
+// barrier can share its log entry.
 func (d *Data) beginPatch(ctx context.Context, req PatchRequest) (wait func() (proxy.Written, error), err error) {
 	const tooOften = "the item or collection is written too often for the request to complete in %s"
 	item := watched{req.Collection, req.ID}
@@ -85,14 +91,14 @@ func (d *Data) beginPatch(ctx context.Context, req PatchRequest) (wait func() (p
 	}
 }
 
-// contended refuses a request that has had no effect, and may succeed later.
+// contended returns the error for a request that had no effect and may succeed if retried.
 func contended(format string, args ...any) *api.Problem {
 	p := api.NewProblem(api.CodeOverloaded, fmt.Sprintf(format, args...))
 	p.RetryAfterMS = 100
 	return p
 }
 
-// tryPatch is one attempt. Error: errWritten calls for another.
+// tryPatch makes one attempt. The caller should retry on errWritten.
 func (d *Data) tryPatch(ctx context.Context, item watched, req PatchRequest) (wait func() (proxy.Written, error), err error) {
 	w, err := d.watch(ctx, item)
 	if err != nil {
@@ -100,7 +106,7 @@ func (d *Data) tryPatch(ctx context.Context, item watched, req PatchRequest) (wa
 	}
 	defer d.watches.remove(w)
 	read := Read{MinIndex: w.barrier.Index}
-	if req.Key != nil { // a repetition gets the first outcome, even if the item is gone by now
+	if req.Key != nil { // A retry gets the original outcome, even if the item is gone by now.
 		used, err := d.usedKey(ctx, read, req)
 		if err != nil {
 			return nil, err
@@ -141,9 +147,9 @@ func (d *Data) current(ctx context.Context, req PatchRequest, read Read) (versio
 	return item.Version, item.Attrs, err
 }
 
-// usedKey returns the key under which the state has a receipt for req, or nil. That is the key of req even if it was used for another
-// request, but that of another secret only for the same request. The write itself needs no other keys, because the patches of an item
-// take turns.
+// usedKey returns the idempotency key under which a receipt for req is stored, or nil. req's own key matches
+// even if it was used for a different request, but a key hashed with another secret matches only the same
+// request. The write itself needs no alternative keys, because patches to an item are serialized.
 func (d *Data) usedKey(ctx context.Context, read Read, req PatchRequest) (used *command.Key, err error) {
 	_, err = d.read(ctx, read, func(view *state.View, _ int64) error {
 		var named []*entity.Collection

@@ -9,7 +9,8 @@ import (
 	"github.com/tidaldb/tidal/daemon/state/budget"
 )
 
-// responseBytes is the memory that the responses of reads share, see budget.NewPool. Half of it holds the largest page twice.
+// responseBytes is the memory shared by read responses (see budget.NewPool). Half of it fits two of the
+// largest pages.
 const responseBytes = 256 << 20
 
 // Open returns a context with the budget of a request that enters this member. The caller closes it when the response is sent.
@@ -17,13 +18,15 @@ func (d *Data) Open(ctx context.Context) (context.Context, *budget.Budget) {
 	return d.pool.Open(ctx, auth.KeyName(ctx))
 }
 
-// errNoCore makes a read give its view back.
+// errNoCore makes a read release its view.
 var errNoCore = errors.New("no core is free")
 
-// inTurn calls read, which waits for the state that it needs and passes a view of it to admit before it computes. If no core is
-// free, admit fails, and read is called again once one is. So a request has neither a core while it waits for the state, nor a view
-// while it waits to begin. With keep, what read has loaded stays charged to the budget of ctx. Errors: *budget.BusyError, the cause
-// of ctx, those of read.
+// inTurn runs read under admission control. read must wait for the state it needs and pass its view to admit
+// before doing any work. If no core is free, admit fails and read is called again once one is. A request thus
+// holds no core while waiting for state, and no view while waiting for a core.
+//
+// If keep is set, the memory that read loaded stays charged to ctx's budget. Besides read's errors, inTurn
+// may return a *budget.BusyError or ctx's cause.
 func (d *Data) inTurn(ctx context.Context, keep bool, read func(admit func(*state.View) error) error) (err error) {
 	b := budget.Of(ctx)
 	if b == nil {
@@ -49,7 +52,8 @@ func (d *Data) inTurn(ctx context.Context, keep bool, read func(admit func(*stat
 	return overdue(ctx, err)
 }
 
-// overdue returns the cause of ctx if that is why a read has failed: which key it was reading then is of no interest.
+// overdue replaces err with ctx's cause if that is why the read failed, since the key it happened to be
+// reading is irrelevant.
 func overdue(ctx context.Context, err error) error {
 	if cause := context.Cause(ctx); cause != nil && errors.Is(err, cause) {
 		return cause

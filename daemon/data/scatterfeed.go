@@ -10,8 +10,8 @@ import (
 	"github.com/tidaldb/tidal/daemon/vector"
 )
 
-// feedShards returns the feed over all shards, in the order that req asks for. It is the feed that a replicated collection with the
-// items of the responding shards has. Error: *query.NoItemError.
+// feedShards computes req's feed across all shards. The result is the same as for a replicated collection
+// with the responding shards' items. It returns a *query.NoItemError if a seed item does not exist.
 func feedShards(x *scatter, c entity.Collection, req FeedRequest) (query.Ranking, error) {
 	interactions := hasInteractions(&c)
 	if len(req.Like) > 0 {
@@ -33,7 +33,7 @@ func feedShards(x *scatter, c entity.Collection, req FeedRequest) (query.Ranking
 	return out, nil
 }
 
-// rankShards returns the feed over all shards by signals.
+// rankShards computes the popularity feed across all shards.
 func rankShards(x *scatter, req FeedRequest) query.Ranking {
 	return feedList(x, query.FeedRequest{User: req.User, Unseen: !req.Seen, Filter: req.Filter}, req, bySignals)
 }
@@ -42,8 +42,9 @@ func rankShards(x *scatter, req FeedRequest) query.Ranking {
 // ShardQuery.Overlap.
 func hasInteractions(c *entity.Collection) bool { return c.InteractionsFrom != 0 && !c.NoInteractions }
 
-// findNeighbours takes the steps of package recommend in all shards, and returns the request with which they rank their items by the
-// neighbours. It is nil if the user has no history, or if a shard has no panel, which building reports.
+// findNeighbours runs package recommend's steps on all shards, and returns the request that ranks their items
+// by the resulting neighbours. It returns nil if the user has no history, or if a shard has no panel, in
+// which case building is set.
 func findNeighbours(x *scatter, req FeedRequest) (_ *query.FeedRequest, building bool) {
 	common := &query.Common{}
 	r := query.FeedRequest{User: req.User, Personal: true, Like: req.Like, Explain: req.Explain, Exact: req.exact(), Shards: x.shards, Common: common}
@@ -68,7 +69,8 @@ func findNeighbours(x *scatter, req FeedRequest) (_ *query.FeedRequest, building
 	return &r, false
 }
 
-// personalShards returns the personal feed over all shards. It has no order if findNeighbours finds none.
+// personalShards computes the personalized feed across all shards. The result's order is unset if
+// findNeighbours returns nil.
 func personalShards(x *scatter, req FeedRequest) query.Ranking {
 	r, building := findNeighbours(x, req)
 	if r == nil {
@@ -131,8 +133,9 @@ func itemsOf(hits []query.Hit) []query.Ranked {
 	return items
 }
 
-// likeShards returns the items of all shards that are most similar to given items: by their texts, by their embeddings and, if
-// the shards store interactions, by their users. Error: *query.NoItemError.
+// likeShards finds the items most similar to the seed items across all shards, by text, by embedding and, if
+// interactions is set, by collaborative filtering. It returns a *query.NoItemError if a seed item does not
+// exist.
 func likeShards(x *scatter, req FeedRequest, interactions bool) (out query.Ranking, err error) {
 	var tops []ShardTop
 	for _, id := range req.Like {

@@ -10,7 +10,7 @@ import (
 	"github.com/tidaldb/tidal/daemon/query"
 )
 
-// Scope is what a scoped token may see of a collection. The zero Scope is all of it.
+// Scope is the part of a collection that a scoped token may see. The zero Scope is the whole collection.
 type Scope struct {
 	api.Scope
 	Items filter.Filter // the parsed Filter
@@ -21,8 +21,8 @@ func (s *Scope) ofIndex() query.Scope {
 	return query.Scope{Filter: s.Items, SomeAttributes: s.Attributes != nil, NoSKU: !s.Shows(entity.SKUAttribute)}
 }
 
-// checkTexts refuses to use the words of items if the collection searches an attribute that s hides. The index does not know which
-// attribute a word is from, so every match would tell of it.
+// checkTexts returns an error if c searches an attribute that s hides. The index does not record which
+// attribute a word came from, so any full-text match could leak its contents.
 func (s *Scope) checkTexts(c *entity.Collection) error {
 	if s.hidesTexts(c) {
 		return api.NewProblem(api.CodeNotAllowed, fmt.Sprintf("the collection %q searches attributes that the token may not see; "+
@@ -40,10 +40,10 @@ func (s *Scope) hidesTexts(c *entity.Collection) bool {
 	return len(fields) == 0 || slices.ContainsFunc(fields, func(f entity.SearchField) bool { return !s.Shows(f.Name) })
 }
 
-// inScope returns those of ids whose items the scope has, as far as their shards respond.
+// inScope returns the subset of ids that are in scope, omitting any whose shard does not respond.
 func (p *partSet) inScope(ids []string) (map[string]bool, error) {
 	if p.shards != nil {
-		p.shards.from = nil // this list is not the one that has pages
+		p.shards.from = nil // The page cursor does not apply to this lookup.
 	}
 	found, err := p.search(query.SearchRequest{Filter: filter.Filter{{Attribute: filter.ID, Values: ids}}, Limit: len(ids)})
 	have := map[string]bool{}
@@ -53,7 +53,7 @@ func (p *partSet) inScope(ids []string) (map[string]bool, error) {
 	return have, err
 }
 
-// checkLike refuses items like one that the scope hides, as if it did not exist.
+// checkLike rejects a seed item that the scope hides, with the same error as if it did not exist.
 func (p *partSet) checkLike(ids []string) error {
 	if len(ids) == 0 {
 		return nil

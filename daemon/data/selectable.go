@@ -10,8 +10,9 @@ import (
 // searcher returns the first hits of a search.
 type searcher = func(query.SearchRequest) (query.SearchResult, error)
 
-// selectable returns a searcher whose facets and bounds say what another choice for their attribute would find. For each
-// attribute with a choice in the filter, it searches once more without that choice. Negated conditions are no choices.
+// selectable wraps search to compute disjunctive (multi-select) facets and bounds, which show what choosing
+// another value would find. For each attribute that the filter chooses values for, it runs one more search
+// without those conditions. Negated conditions do not count as choices.
 func selectable(search searcher) searcher {
 	return func(r query.SearchRequest) (query.SearchResult, error) {
 		out, err := search(r)
@@ -52,7 +53,8 @@ func selectable(search searcher) searcher {
 	}
 }
 
-// withChosen adds to the wide values those narrow ones that are chosen and missing, so that a page can always show its choice.
+// withChosen adds any chosen values from narrow that are missing from wide, so that a page can always show
+// the current selection.
 func withChosen(wide, narrow []query.FacetValue, chosen []string) []query.FacetValue {
 	for _, v := range narrow {
 		if slices.Contains(chosen, v.Value) && !slices.ContainsFunc(wide, func(w query.FacetValue) bool { return w.Value == v.Value }) {

@@ -13,11 +13,11 @@ import (
 	"github.com/tidaldb/tidal/daemon/state"
 )
 
-// Sizes returns the collections of clients with the numbers of their items and their bytes. The numbers are those that the search index
-// maintains, so no item is read. Errors: those of a read.
+// Sizes returns the item count and size of each client collection. The counts come from the search index, so
+// no items are read.
 func (d *Data) Sizes(ctx context.Context, read Read) (api.Collections, Reflected, error) {
 	out := api.Collections{Collections: []api.CollectionSize{}}
-	sharded := map[int]entity.Collection{} // by the place in out
+	sharded := map[int]entity.Collection{} // by position in out
 	ref, err := d.read(ctx, read, func(view *state.View, _ int64) error {
 		all, err := apply.LoadSchemas(view)
 		if err != nil {
@@ -52,7 +52,7 @@ func (d *Data) Sizes(ctx context.Context, read Read) (api.Collections, Reflected
 	return out, ref, err
 }
 
-// count sets the sizes of sharded collections, by their places in sizes.
+// count fills in sizes for the collections in sharded, which is keyed by position in sizes.
 func (s *Shards) count(ctx context.Context, sharded map[int]entity.Collection, sizes []api.CollectionSize, read Read, ref *Reflected) error {
 	p, err := s.Placement()
 	if err != nil {
@@ -77,7 +77,7 @@ func (s *Shards) count(ctx context.Context, sharded map[int]entity.Collection, s
 	return nil
 }
 
-// bytes adds up the sizes of a collection in one copy of each shard that is not missing.
+// bytes sums the collection's size over one replica of each available shard.
 func (s *scatter) bytes() *uint64 {
 	var sum uint64
 	if tops := s.responding(s.all(0)); len(tops) > 0 {

@@ -11,7 +11,8 @@ import (
 	"github.com/tidaldb/tidal/daemon/state"
 )
 
-// Source returns how far a source is loaded. Errors: *api.NotFoundError, *query.NoCollectionError, those of a read.
+// Source returns a source's load progress. It returns an *api.NotFoundError or a *query.NoCollectionError if
+// the source or collection does not exist.
 func (d *Data) Source(ctx context.Context, collection, name string, read Read) (api.Source, Reflected, error) {
 	var out api.Source
 	ref, err := d.read(ctx, read, func(view *state.View, _ int64) error {
@@ -38,8 +39,8 @@ func (d *Data) Source(ctx context.Context, collection, name string, read Read) (
 	return out, ref, err
 }
 
-// Sources returns the first limit sources of a collection whose names sort after after. Errors: *query.NoCollectionError, those
-// of a read.
+// Sources returns up to limit of a collection's sources, starting after the given name. It returns a
+// *query.NoCollectionError if the collection does not exist.
 func (d *Data) Sources(ctx context.Context, collection, after string, limit int, read Read) (api.Sources, Reflected, error) {
 	out := api.Sources{Sources: []api.Source{}}
 	ref, err := d.read(ctx, read, func(view *state.View, _ int64) (err error) {
@@ -73,7 +74,7 @@ func sourceAnswer(collection, name string, s entity.Source) api.Source {
 	}
 }
 
-// LineRefusals returns refused lines of a source as clients get them.
+// LineRefusals converts a source's rejected lines to their API form.
 func LineRefusals(refused []entity.LineRefusal) (out []api.LineRefusal) {
 	for _, r := range refused {
 		out = append(out, api.LineRefusal{Line: r.Line, Code: api.Code(r.Code), Detail: r.Detail})

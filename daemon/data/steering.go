@@ -10,7 +10,8 @@ import (
 	"github.com/tidaldb/tidal/daemon/query"
 )
 
-// capSteering is what boosts, places and personal searches need in a sharded collection. A shard on an earlier release would ignore them.
+// capSteering is the capability that boosting, geo search and personalized search require in a sharded
+// collection. A shard on an earlier release would ignore them.
 const capSteering = ident.CapAnalyses
 
 // steers reports whether q has a part that needs capSteering.
@@ -21,7 +22,8 @@ func (q *ShardQuery) steers() bool {
 // hasScore reports whether the order of a list with these keys depends on scores.
 func hasScore(keys query.Sort) bool { return len(keys) == 0 || keys.HasScore() || keys.Trending() }
 
-// steer completes a search with what its boosts, its user and near, which may be nil, mean for the parts. Errors: those of locate.
+// steer prepares r's boosts, personalization and geo search for the parts. near may be nil. It fails in the
+// same cases as locate.
 func (p *partSet) steer(r *query.SearchRequest, near *Near, read Read) error {
 	if !hasScore(r.Sort) {
 		r.Boosts = nil
@@ -44,8 +46,8 @@ func (p *partSet) steer(r *query.SearchRequest, near *Near, read Read) error {
 	return nil
 }
 
-// addNeighbours gives a personal search the neighbours of its user in all shards. If there are none, it makes it a plain search.
-// building reports that a shard has no panel.
+// addNeighbours adds the user's neighbours from all shards to the personalized search r. If there are none,
+// it turns r into a plain search. building reports that a shard has no panel.
 func addNeighbours(x *scatter, c *entity.Collection, r *query.SearchRequest) (building bool) {
 	r.Personal = false
 	if !hasInteractions(c) {
@@ -60,7 +62,7 @@ func addNeighbours(x *scatter, c *entity.Collection, r *query.SearchRequest) (bu
 	return building
 }
 
-// boostExplanation returns that of an item with these factors; nil: no boost has applied to its order.
+// boostExplanation explains the boosts in f, or returns nil if boosting did not apply to the ranking.
 func boostExplanation(f query.Factors, boosts []query.Boost) *api.BoostExplanation {
 	if f.Boost == 0 {
 		return nil
@@ -89,7 +91,8 @@ func explainFactors(results []api.SearchItem, hits []query.Hit, boosts []query.B
 	}
 }
 
-// explainBoosts adds boost, which may be nil, to the result of a feed. One without an explanation has only its signals besides.
+// explainBoosts adds boost, which may be nil, to a feed result. If the result has no explanation yet, the
+// rest of its score comes from signals.
 func explainBoosts(result *api.FeedItem, boost *api.BoostExplanation) {
 	if boost == nil {
 		return
@@ -100,7 +103,7 @@ func explainBoosts(result *api.FeedItem, boost *api.BoostExplanation) {
 	result.Explanation.Boost = boost
 }
 
-// sumOfVoted returns query.Ranking.Voted for all shards, given that of each; nil: one of them has not counted.
+// sumOfVoted sums query.Ranking.Voted over shards. It returns nil if any shard did not report a count.
 func sumOfVoted(shards map[int]*int) *int {
 	sum := 0
 	for _, voted := range shards {
@@ -124,7 +127,8 @@ func (s shardStores) Resemble(r query.ResembleRequest) (parts []query.ResemblePa
 }
 
 func (s shardStores) Count(terms []string) (query.Statistics, error) {
-	// A personal feed does not wait for the index, so the items that this round finds pending must not count as lacking.
+	// A personalized feed does not wait for indexing, so pending items found in this round must not mark it
+	// incomplete.
 	behind := maps.Clone(s.behind)
 	all := s.statistics(ShardQuery{Terms: terms})
 	s.behind = behind

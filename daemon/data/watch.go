@@ -15,21 +15,22 @@ import (
 	"github.com/tidaldb/tidal/daemon/replica"
 )
 
-// A write that depends on items or on the settings of a collection, such as a patch or a write with If-Match,
-// uses optimistic concurrency control on the leader:
+// A write that depends on items or collection settings, such as a patch or a write with If-Match, uses
+// optimistic concurrency control on the leader.
 //
-//  1. It watches the items, and so learns of every later write to them that this member queues.
-//  2. It commits an empty write as a barrier. A state at that index has every earlier write, also those of former leaders.
-//  3. It reads the items at that index, and computes ordinary records from them.
-//  4. It queues the records unless the watch has seen a write, and only for the term of the barrier.
+// First it watches the items, to detect every later write to them that this member queues. It then commits an
+// empty write as a barrier: the state at that index includes every earlier write, even from previous leaders.
+// It reads the items at that index and computes ordinary records from them. Finally it queues the records,
+// but only if the watch has seen no write, and only for the barrier's term.
 //
-// The comparison cannot be left to apply: the replicated state does not have the items of sharded collections, and change feeds
-// must know from the log alone whether a record took effect. As a result, the log needs no new kind of record.
+// The check cannot be deferred to apply time, because the replicated state does not contain the items of
+// sharded collections, and change feeds must be able to determine from the log alone whether a record took
+// effect. As a result, the log needs no new record type.
 
 // maxWatchedWrites bounds the ids that the watch of a whole collection stores. Beyond it, every item counts as written.
 const maxWatchedWrites = 100_000
 
-// watched names an item or, without an id, all items of a collection.
+// watched identifies an item, or all items in a collection if id is empty.
 type watched struct{ collection, id string }
 
 // settingsID stands for the settings of a collection where an item's id is expected. It is not UTF-8, so no item has it.
@@ -69,7 +70,7 @@ func (w *watch) note(id string) {
 	}
 }
 
-// watches are the watches of a member. The zero value has none.
+// watches holds a member's active watches. The zero value is ready to use.
 type watches struct {
 	// mu is held while a write is noted and queued, so that no write is queued between the two. Only conditional writes and
 	// changes of the map hold it exclusively.
@@ -133,8 +134,8 @@ func (ws *watches) remove(w *watch) {
 	}
 }
 
-// watch begins a watch and commits its barrier. Unless there is an error, the caller must remove the watch. Errors:
-// that of readTimeout, and those of Write that have no effect.
+// watch starts a watch and commits its barrier. On success, the caller must remove the watch. An error,
+// including a readTimeout, means that nothing was changed.
 func (d *Data) watch(ctx context.Context, of watched) (*watch, error) {
 	w, start := d.watches.add(of), time.Now()
 	res, err := d.Write(ctx, proxy.Write{Data: command.EncodeWrite(command.Write{}), Ack: api.AckQuorum})
@@ -152,8 +153,8 @@ func (d *Data) watch(ctx context.Context, of watched) (*watch, error) {
 // errWritten reports that a conditional write was not queued, because what it depends on was written meanwhile.
 var errWritten = errors.New("the items were written meanwhile")
 
-// beginUnwritten is Begin for a write with one record for each of ids that was not written since w began. It returns their number.
-// Errors: errWritten if there is no such id, those of Begin.
+// beginUnwritten is like Begin, for a write with one record for each of ids that has not been written since w
+// started. It returns the number of records, or errWritten if there would be none.
 func (d *Data) beginUnwritten(ctx context.Context, w *watch, key *command.Key, ids []string, record func(id string) command.Record) (wait func() (proxy.Written, error), n int, err error) {
 	r, err := d.opts.Replica()
 	if err != nil {

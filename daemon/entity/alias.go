@@ -2,31 +2,31 @@ package entity
 
 import "encoding/binary"
 
-// An alias stands for an item in the records of interactions if a user sent a signal for it before it had a number. The item
-// keeps its alias until it is deleted, so no record has to be rewritten when the item arrives. Numbers are not handed out
-// early instead, because they are dense and tell the order in which items were created.
+// An alias identifies an item in interaction records if a signal for it arrived before it had a number. The
+// item keeps its alias until it is deleted, so no records need rewriting when the item is created. Numbers
+// are not assigned early instead, because they are dense and reflect creation order.
 //
-// A collection has three kinds of pairs about aliases, which need the capability finding:
+// A collection stores three kinds of alias records, all of which require the finding capability:
 //
-//	the count     how many aliases it has handed out: u32
-//	the id        of the item, for each alias in use
-//	blocks        the numbers of the items with AliasBlockItems consecutive aliases, each u32; 0: there is no such item
+//	count   the number of aliases assigned: u32
+//	id      the item's id, for each alias in use
+//	blocks  the item numbers for AliasBlockItems consecutive aliases, each u32; 0 if there is no such item
 //
-// Values are little-endian. A block of zeros is not stored.
+// Values are little-endian. All-zero blocks are not stored.
 const (
-	// FirstAlias is the lowest alias. Records of interactions have no number of an item from there on.
+	// FirstAlias is the lowest alias. Item numbers in interaction records are always below it.
 	FirstAlias = 1 << 31
 
 	AliasBlockItems = 256
 	AliasBlockBytes = AliasBlockItems * numberBytes
 )
 
-// AliasCountKey returns the key of the count of a collection's aliases.
+// AliasCountKey returns the key for a collection's alias count.
 func AliasCountKey(c CollectionID) []byte {
 	return appendPrefix(nil, tableAlias, c)
 }
 
-// AliasKey returns the key of the id of the item with an alias.
+// AliasKey returns the key that maps alias to an item id.
 func AliasKey(c CollectionID, alias uint32) []byte {
 	return binary.BigEndian.AppendUint32(AliasCountKey(c), alias)
 }
@@ -34,7 +34,7 @@ func AliasKey(c CollectionID, alias uint32) []byte {
 // AliasBlockKey returns the key of a block. It differs from every AliasKey, because block is below FirstAlias.
 func AliasBlockKey(c CollectionID, block uint32) []byte { return AliasKey(c, block) }
 
-// AliasPlace returns the block that has the number of the item with an alias, and its offset there in bytes.
+// AliasPlace returns the block and byte offset at which alias's item number is stored.
 func AliasPlace(alias uint32) (block uint32, offset int) {
 	return (alias - FirstAlias) / AliasBlockItems, int(alias%AliasBlockItems) * numberBytes
 }

@@ -23,15 +23,16 @@ const (
 	timeBytes = 6
 )
 
-// AppendArrival appends the interaction x to the record b; nil: the user has no interactions yet. If b has no times, its interactions
-// get the time began, in Unix milliseconds. Without b, the result can be appended to any record later.
+// AppendArrival appends interaction x to the record b, which is nil if the user has no interactions yet. If b
+// has no timestamps, its interactions are dated began, in Unix milliseconds. If b is nil, the result can
+// later be appended to any record.
 func AppendArrival(b []byte, x Interaction, began int64) []byte {
 	x.At, began = min(max(x.At, 1), lastInteraction), min(max(began, 1), lastInteraction)
 	b = x.append(binary.LittleEndian.AppendUint32(slices.Grow(b, ArrivalBytes), 0))
 	return binary.LittleEndian.AppendUint16(binary.LittleEndian.AppendUint32(b, uint32(began)), uint16(began>>32))
 }
 
-// ReadArrival returns the interaction in the first arrival of b; false: b does not begin with an arrival.
+// ReadArrival decodes the arrival at the start of b, or returns false if there is none.
 func ReadArrival(b []byte) (Interaction, bool) {
 	if len(b) < ArrivalBytes || binary.LittleEndian.Uint32(b) != 0 {
 		return Interaction{}, false
@@ -57,9 +58,9 @@ func SplitArrivals(b []byte) (ordered, arrivals []byte) {
 	return b, nil
 }
 
-// MergeArrivals returns the record b with its arrivals among the other interactions, in the order of their times; of equal ones, the
-// later arrival comes first. The record keeps at most MaxInteractions items. b is not changed; without arrivals, it is the result.
-// Error: *FormatError.
+// MergeArrivals returns record b with its arrivals merged into the other interactions by time. On a tie, the
+// later arrival comes first. At most MaxInteractions items are kept. b is not modified, and is returned as is
+// if it has no arrivals. Errors are of type *FormatError.
 func MergeArrivals(b []byte) ([]byte, error) {
 	ordered, arrivals := SplitArrivals(b)
 	if len(arrivals) == 0 {
@@ -91,8 +92,8 @@ func MergeArrivals(b []byte) ([]byte, error) {
 	return merged[:1+len(trim(merged[1:]))], nil
 }
 
-// replaces reports whether x replaces an interaction with the same item that arrived before it. That an item was merely seen
-// says less than any other signal; otherwise the later one holds.
+// replaces reports whether x replaces was, an interaction with the same item that arrived earlier. Any other
+// meaning takes precedence over Seen. Otherwise the later interaction wins.
 func (x Interaction) replaces(was Interaction) bool {
 	if (x.Meaning == Seen) != (was.Meaning == Seen) {
 		return was.Meaning == Seen
@@ -100,10 +101,10 @@ func (x Interaction) replaces(was Interaction) bool {
 	return x.At >= was.At
 }
 
-// latest has the arrival that holds for each item, in the order of arrival.
+// latest holds the winning arrival for each item, in arrival order.
 type latest struct {
 	all    []Interaction
-	filter [64]uint64 // has bit n%4096 for each item n: most searches are not necessary
+	filter [64]uint64 // bit n%4096 is set for each item n, which avoids most searches
 }
 
 // index returns the position of an item in l.all, or -1.
@@ -136,7 +137,8 @@ func (l *latest) read(arrivals []byte) (began int64, err error) {
 	return int64(binary.LittleEndian.Uint64(arrivals[ArrivalBytes-8:]) >> (64 - 8*timeBytes)), nil
 }
 
-// appendUnreplaced appends those of the earlier interactions olds that no arrival replaces, and removes the arrivals that lose to one.
+// appendUnreplaced appends to b the interactions in olds that no arrival replaces, and removes the arrivals
+// that lose to one of them.
 func (l *latest) appendUnreplaced(b, olds []byte) []byte {
 	from := 0
 	for at := 0; at < len(olds); at += timedBytes {
@@ -151,7 +153,7 @@ func (l *latest) appendUnreplaced(b, olds []byte) []byte {
 	return append(b, olds[from:]...)
 }
 
-// withTimes returns the interactions of an ordered part in the form that has times.
+// withTimes converts an ordered part to the timestamped format.
 func withTimes(ordered []byte, began int64) (all []byte, err error) {
 	if len(ordered) == 0 {
 		return nil, nil
@@ -180,7 +182,7 @@ func trim(all []byte) []byte {
 			seen++
 		}
 	}
-	keep := max(seen-(len(all)-most)/timedBytes, MaxInteractions/2) // of the seen ones
+	keep := max(seen-(len(all)-most)/timedBytes, MaxInteractions/2) // number of Seen interactions to keep
 	if seen <= keep {
 		return all[:most]
 	}

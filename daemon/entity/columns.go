@@ -1,35 +1,35 @@
 package entity
 
-// The tables of the stored columns, whose records package filter/column defines. Each member derives them from its items, so they are
-// not part of the digest, and releases that do not know them ignore them.
+// The tables for stored columns, whose records are defined in package filter/column. Each member derives them
+// from its items, so they are not part of the digest, and older releases ignore them.
 const (
 	tableColumnBlocks = 0x30
 	tableColumnBounds = 0x31
 	tableColumnStatus = 0x32
 )
 
-// AppendColumnBlocksPrefix appends the common prefix of the keys of a collection's blocks of columns.
+// AppendColumnBlocksPrefix appends the key prefix for c's column blocks.
 func AppendColumnBlocksPrefix(b []byte, c CollectionID) []byte {
 	return appendPrefix(b, tableColumnBlocks, c)
 }
 
-// AppendColumnBoundsPrefix appends the common prefix of the keys of the bounds of a collection's blocks.
+// AppendColumnBoundsPrefix appends the key prefix for c's column bounds.
 func AppendColumnBoundsPrefix(b []byte, c CollectionID) []byte {
 	return appendPrefix(b, tableColumnBounds, c)
 }
 
-// IsColumnBlock reports whether key is that of a block of a column.
+// IsColumnBlock reports whether key is a column block key.
 func IsColumnBlock(key []byte) bool { return len(key) > 0 && key[0] == tableColumnBlocks }
 
-// IsColumnBounds reports whether key is that of the bounds of some blocks of a column.
+// IsColumnBounds reports whether key is a column bounds key.
 func IsColumnBounds(key []byte) bool { return len(key) > 0 && key[0] == tableColumnBounds }
 
-// ColumnRanges returns the ranges of the keys of a collection's columns.
+// ColumnRanges returns the key ranges of c's columns.
 func ColumnRanges(c CollectionID) []KeyRange {
 	return rangesOf(c, tableColumnBlocks, tableColumnBounds)
 }
 
-// ColumnStatusKey returns the one key of the record that says which columns are complete.
+// ColumnStatusKey returns the key of the record that tracks which columns are complete.
 func ColumnStatusKey() []byte { return []byte{tableColumnStatus} }
 
 // AllColumnBounds returns the half-open range of the keys of all three tables.

@@ -13,10 +13,10 @@ import (
 // its tick, so shifting all later ticks by a constant lets every stored mass keep its score at the change and fade at the new rate,
 // and no row is rewritten. The zero Decay belongs to a collection whose half-life has not changed since its first signal.
 type Decay struct {
-	Changed int64 // Unix ms at which scores are the same under both half-lives; 1: only the retention has changed
+	Changed int64 // Unix ms at which both half-lives give the same scores; 1 if only the retention changed
 	Shift   Tick  // added to the ticks of the present half-life
 
-	// Generation is the generation of interactions that began again at the log time Began, in Unix ms.
+	// Generation is the interaction generation that was restarted at log time Began, in Unix milliseconds.
 	Generation uint32
 	Began      int64
 }
@@ -51,7 +51,7 @@ func (c *Collection) TrendsAt(latest int64) Moment {
 	return momentOf(c.Tick(latest))
 }
 
-// Reweighs reports whether want has another half-life than s, or another weight for one of its signal types.
+// Reweighs reports whether want differs from s in its half-life or in the weight of a signal type.
 func (s *Schema) Reweighs(want *Schema) bool {
 	return s.HalfLife != want.HalfLife || slices.ContainsFunc(want.Types, func(t SignalType) bool {
 		i, ok := s.Type(t.Name)
@@ -66,7 +66,7 @@ func (c *Collection) Reweigh(want Schema, at, now int64) (changed bool, err erro
 	if !c.InUse || !c.Reweighs(&want) {
 		return c.Declare(want)
 	}
-	if c.Sharded { // copies apply signals with later schemas
+	if c.Sharded { // Shard replicas may apply signals under a later schema.
 		return false, &InUseError{"the half-life and the weights of a sharded collection are fixed once it has signals"}
 	}
 	next := *c

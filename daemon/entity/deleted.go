@@ -42,13 +42,13 @@ func SweepKey(c CollectionID) []byte {
 // SweepBounds returns the half-open range of the keys of all sweeps.
 func SweepBounds() (lower, upper []byte) { return bounds(tableSweep) }
 
-// The record of a tombstone. Only a sharded collection keeps its schema, because a copy of a shard that is behind still has to apply
-// the writes from before the deletion.
+// The tombstone record. Only a sharded collection keeps its schema, because a lagging shard replica still has
+// to apply writes from before the deletion.
 //
-//	| 1 u8 | index uvarint | record uvarint | name text | the record of the collection, if it was sharded |
+//	| 1 u8 | index uvarint | record uvarint | name text | collection record, if sharded |
 const tombstoneVersion = 1
 
-// Tombstone returns the record of the tombstone of c, which is deleted at a place of the log.
+// Tombstone returns the tombstone record for c, deleted at the given log position.
 func (c *Collection) Tombstone(at Place) []byte {
 	b := binary.AppendUvarint(binary.AppendUvarint([]byte{tombstoneVersion}, at.Index), at.Record)
 	b = appendText(b, c.Name)
@@ -58,7 +58,8 @@ func (c *Collection) Tombstone(at Place) []byte {
 	return b
 }
 
-// DecodeTombstone returns a deleted collection. One that was replicated has only Name, ID and Deleted. Errors: *FormatError.
+// DecodeTombstone decodes a deleted collection. For a replicated collection, only Name, ID and Deleted are
+// set. Errors are of type *FormatError.
 func DecodeTombstone(id CollectionID, b []byte) (c Collection, err error) {
 	d := fields.MakeReader(b)
 	d.Version(tombstoneVersion, tombstoneVersion)

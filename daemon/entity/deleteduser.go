@@ -9,13 +9,13 @@ import (
 	"github.com/tidaldb/tidal/daemon/ident"
 )
 
-// tableDeletedUser is the table of the tombstones of users. It needs the capability applied.
+// tableDeletedUser holds user tombstones. It requires the applied capability.
 const tableDeletedUser = 0x2e
 
 // DeletedUserKey returns the key of a user's tombstone.
 func DeletedUserKey(user User) []byte { return append([]byte{tableDeletedUser}, user[:]...) }
 
-// DeletedUserBounds returns the half-open range of the keys of all tombstones of users. lower is their common prefix.
+// DeletedUserBounds returns the half-open key range of all user tombstones. lower is their common prefix.
 func DeletedUserBounds() (lower, upper []byte) { return bounds(tableDeletedUser) }
 
 // ParseDeletedUserKey returns the user in the key of a tombstone, or false for any other key.
@@ -29,8 +29,9 @@ func ParseDeletedUserKey(key []byte) (User, bool) {
 // DeletedUser is the tombstone of a user, which keeps earlier writes from storing the user again. It never expires, because a
 // backup of any age can be restored.
 type DeletedUser struct {
-	// Salted reports that the key was hashed with the cluster's salt, and not with the zero Salt. A deletion does not make a salt,
-	// because a cluster that has one can no longer take the interactions of another.
+	// Salted reports that the key was hashed with the cluster's salt rather than the zero Salt. A deletion
+	// does not create a salt, because a cluster that has one can no longer import another cluster's
+	// interactions.
 	Salted    bool
 	Deletions []Deletion
 }
@@ -102,8 +103,7 @@ func DecodeDeletedUser(b []byte) (DeletedUser, error) {
 	return u, finish(&d, "deleted user")
 }
 
-// DeletedAt returns the stamp of the last deletion of a user that applies to c, or 0 if there is none. Errors: those of state,
-// *FormatError.
+// DeletedAt returns the stamp of the latest deletion of user id that applies to c, or 0 if there is none.
 func DeletedAt(state Getter, c *Collection, id string) (last ident.Stamp, err error) {
 	salt, err := lookUp(state, SaltKey(), DecodeSalt)
 	if err != nil {

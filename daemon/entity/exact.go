@@ -18,8 +18,9 @@ func (m Mass) shifted(t Tick) Mass {
 // earlier changes of the half-life.
 func (c *Collection) Mantissa(m Mass) uint64 { return m.shifted(-c.Decay.Shift).Mant }
 
-// Refine returns the mass with a result of Mantissa that rounded is the rounding of. If there is none, it returns rounded: the mantissa
-// is missing, or the total was made for another half-life or weight, and then only its time has a meaning.
+// Refine restores the exact mass from its rounded value and a result of Mantissa. If the two are
+// inconsistent, it returns rounded. That happens when the mantissa is missing, or when the total was computed
+// for a different half-life or weight, so that only its time is meaningful.
 func (c *Collection) Refine(rounded Mass, mantissa uint64) Mass {
 	if rounded.Mant == 0 || mantissa>>63 == 0 {
 		return rounded

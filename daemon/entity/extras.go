@@ -13,14 +13,15 @@ import (
 //	| count uvarint | extra … |, by ascending tag
 //	extra | tag uvarint | length uvarint | value |
 type extra struct {
-	tag uint64 // from 1; it never changes its meaning
-	// encode returns the value of the setting; empty: it has its default, and is left out. Equal settings have equal values.
+	tag uint64 // starts at 1; never reused
+	// encode returns the setting's canonical encoding. It is empty for the default, which is then omitted.
 	encode func(s *Schema) []byte
-	// decode sets the setting from a value, which it must not keep; empty: to its default. The other fields of s are set.
+	// decode sets the setting from value, which it must not retain. An empty value means the default. The
+	// other fields of s are already set.
 	decode func(s *Schema, value []byte) error
 }
 
-// extras has every extra, by ascending tag.
+// extras lists all optional settings in ascending tag order.
 var extras = []extra{
 	{1, encodeSynonyms, decodeSynonyms},
 	meaningsExtra,
@@ -33,7 +34,7 @@ var extras = []extra{
 	switchExtra(10, func(s *Schema) *bool { return &s.Plain }),
 }
 
-// Extras returns the encoding of the optional settings of s; nil: all have their defaults.
+// Extras encodes the optional settings of s. It returns nil if all have their defaults.
 func (s *Schema) Extras() []byte {
 	var b []byte
 	count := uint64(0)

@@ -8,10 +8,11 @@ import (
 	"github.com/tidaldb/tidal/daemon/fields"
 )
 
-// Meaning is what a signal says about its user. Whatever it is, the item is left out of the user's feed.
+// Meaning is what a signal indicates about the user's preference. For every meaning, the item is excluded
+// from the user's feed.
 type Meaning uint8
 
-// The meanings. Records have their numbers.
+// Meaning values. They are stored in records, so they must not change.
 const (
 	Interest Meaning = 0 // the user wants more of the same
 	Seen     Meaning = 1 // nothing more is known
@@ -39,7 +40,7 @@ func ParseMeaning(name string) (m Meaning, ok bool) {
 	return Interest, false
 }
 
-// Meaning returns that of the signal type at this position: the declared one, or else Seen if the type has no weight.
+// Meaning returns the meaning of signal type typ. A type with no declared meaning and no weight means Seen.
 func (s *Schema) Meaning(typ int) Meaning {
 	t := &s.Types[typ]
 	m := s.Meanings[t.Name]

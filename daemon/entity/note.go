@@ -2,11 +2,11 @@ package entity
 
 import "github.com/tidaldb/tidal/daemon/fields"
 
-// A note has the details of the refusals in a receipt or a source. Details are prose, which another version may word differently,
-// so notes are not part of the digest and no decision depends on them. Their key is that of the record after the byte of their
-// own table. They need the capability notes.
+// A note holds the error messages for the rejections in a receipt or source. Other versions may word them
+// differently, so notes are not part of the digest and no decision depends on them. A note's key is the note
+// table's byte followed by the record's key. Notes require the notes capability.
 //
-//	| detail text … |     one for each refusal of the record, in its order
+//	| detail text … |  one for each rejection in the record, in order
 
 // NoteKey returns the key of the note of the receipt or source under key.
 func NoteKey(key []byte) []byte { return append([]byte{tableNote}, key...) }
@@ -42,8 +42,8 @@ func (d Details) Extract() (note []byte) {
 	return note
 }
 
-// Restore sets the details from the note of the record under key, which it reads with get. A record without a note, such as one
-// from before the capability notes, keeps the details that it has. Errors: those of get, *FormatError.
+// Restore fills in the details from the note for the record under key, which it reads with get. A record
+// without a note, such as one written before the notes capability, keeps its own details.
 func (d Details) Restore(key []byte, get func(key []byte) ([]byte, bool, error)) error {
 	if len(d) == 0 {
 		return nil

@@ -18,13 +18,14 @@ const (
 	MaxLikeMinUsers     = 100
 )
 
-// PanelLimit returns the number of interests of users from which personal feeds are made.
+// PanelLimit returns the maximum number of user interests that personalized feeds are computed from.
 func (s *Schema) PanelLimit() int { return cmp.Or(s.PanelEntries, DefaultPanelEntries) }
 
-// UsersForLike returns how many users an item needs to be in a list of what goes with other items.
+// UsersForLike returns the minimum number of shared users for collaborative filtering to list an item as
+// similar.
 func (s *Schema) UsersForLike() int { return cmp.Or(s.LikeMinUsers, DefaultLikeMinUsers) }
 
-// NeedsCatalog reports whether s has settings that the log may only have if it uses the capability catalog.
+// NeedsCatalog reports whether s has settings that require the catalog capability.
 func (s *Schema) NeedsCatalog() bool { return s.PanelEntries != 0 || s.LikeMinUsers != 0 }
 
 // countExtra stores a setting that is a number from least to most.

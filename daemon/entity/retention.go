@@ -28,8 +28,8 @@ func (s *Schema) generationMillis() int64 {
 	return GenerationHalfLives * s.HalfLife.Milliseconds()
 }
 
-// BeginGeneration makes a generation begin again at the log time now, in Unix milliseconds. After a change of the retention, that
-// keeps what is stored for at least the new one.
+// BeginGeneration restarts generation at log time now, in Unix milliseconds. After a retention change, this
+// keeps stored interactions for at least the new retention period.
 func (c *Collection) BeginGeneration(generation uint32, now int64) {
 	c.Decay.Changed = max(c.Decay.Changed, 1)
 	c.Decay.Generation, c.Decay.Began = generation, now

@@ -2,15 +2,16 @@ package entity
 
 import "bytes"
 
-// This file finds values in canonical JSON. A read of a path without a column does that in every item that has the path, so large
-// values are passed over with the vector instructions of package bytes.
+// This file finds values in canonical JSON. Reading a path without a column does this for every item that has
+// the path, so large values are skipped using the SIMD routines in package bytes.
 
 const (
 	// stretchBytes is how many bytes are passed over at once if they cannot change the nesting.
 	stretchBytes = 256
 	// shortBytes is the length up to which a value is read byte by byte, which is faster than any call.
 	shortBytes = 32
-	// comparedMembers is the number of members from which on a binary search for a key is faster than a comparison with each.
+	// comparedMembers is the object size at which a binary search for a key becomes faster than a linear
+	// scan.
 	comparedMembers = 16
 )
 
@@ -34,10 +35,10 @@ func Member(object, key []byte) (value []byte, ok bool) {
 	return nil, false
 }
 
-// searchMember looks for a member in the rest of an object, which begins between two of its members.
+// searchMember looks for key in rest, the remainder of an object starting between two members.
 //
-// It is a binary search that takes whatever follows a comma and a quote for a key. Inner objects and lists of texts can mislead it, so a
-// member that it does not find may exist all the same. What it finds is checked.
+// It is a binary search that assumes a key follows any comma and quote. Nested objects and string arrays can
+// mislead it, so it may miss a member that exists, but any match is verified.
 func searchMember(rest, key []byte) (value []byte, ok bool) {
 	const beforeKey, afterKey = `,"`, `":`
 	for low, high := 0, len(rest); low < high; {
@@ -73,7 +74,7 @@ func endsBetweenMembers(text []byte) bool {
 	return n.depth == 1 && !n.quoted
 }
 
-// valueEnd returns the length of the first value in b; 0: there is none.
+// valueEnd returns the length of the first value in b, or 0 if there is none.
 func valueEnd(b []byte) int {
 	if len(b) == 0 {
 		return 0
@@ -95,7 +96,7 @@ func valueEnd(b []byte) int {
 	return len(b)
 }
 
-// stringEnd returns the length of the string with which b begins; 0: it does not end.
+// stringEnd returns the length of the string at the start of b, or 0 if it is unterminated.
 func stringEnd(b []byte) int {
 	const denseBytes = 4
 	isDense := true
@@ -131,7 +132,7 @@ func stringEnd(b []byte) int {
 	return 0
 }
 
-// containerEnd returns the length of the object or array with which b begins; 0: it does not end.
+// containerEnd returns the length of the object or array at the start of b, or 0 if it is unterminated.
 func containerEnd(b []byte, closer byte) int {
 	n := nesting{opener: b[0], closer: closer, at: 1, depth: 1}
 	n.step(b[:min(len(b), shortBytes)])
@@ -145,12 +146,12 @@ func containerEnd(b []byte, closer byte) int {
 type nesting struct {
 	opener, closer byte
 
-	at     int // of the next byte
+	at     int // offset of the next byte
 	depth  int
 	quoted bool // the next byte is within a string
 }
 
-// advance moves to the end of a text, or behind the bracket that makes the depth 0.
+// advance moves just past the bracket that brings the depth to 0, or to the end of text.
 func (n *nesting) advance(text []byte) {
 	for n.at < len(text) && n.depth > 0 {
 		end := min(n.at+stretchBytes, len(text))

@@ -8,7 +8,7 @@ import (
 
 // Limits of sources. They determine the state, so all members must use the same ones.
 const (
-	MaxSources = 10_000 // of one collection, until the log uses the capability applied
+	MaxSources = 10_000 // per collection, until the log uses the applied capability
 
 	// A source stores at most MaxSourceRefusals refusals, all within its last SourceRefusalLines lines: those are the lines
 	// whose responses a client may have lost.
@@ -29,15 +29,16 @@ func SourceBounds(c CollectionID) (lower, upper []byte) {
 // SourceName returns the name in the key of a source.
 func SourceName(key []byte) string { return string(key[1+4:]) }
 
-// SourcePosition says how far a source is loaded. A source that does not exist is at the zero position.
+// SourcePosition records how much of a source has been loaded. A source that does not exist is at the zero
+// position.
 type SourcePosition struct {
 	Lines uint64 // applied or refused
-	Mark  string // the client's own text about these lines
+	Mark  string // the client's own marker for these lines
 }
 
 // Source is a sequence of lines that a client loads in parts, each exactly once.
 type Source struct {
-	Index uint64 // of the entry that last advanced it
+	Index uint64 // log index of the last advance
 	At    int64  // the time of that entry, Unix ms
 	SourcePosition
 	Refused uint64        // number of refused lines
@@ -51,7 +52,8 @@ type LineRefusal struct {
 	Detail string
 }
 
-// Advance moves s to a later position. refused has the refused lines in between, ascending.
+// Advance moves s forward to the given position. refused lists the lines rejected in between, in ascending
+// order.
 func (s *Source) Advance(to SourcePosition, refused []LineRefusal) {
 	s.SourcePosition = to
 	s.Refused += uint64(len(refused))
@@ -88,7 +90,7 @@ func DecodeSource(b []byte) (Source, error) {
 	return s, finish(&d, "source")
 }
 
-// SourceIndex returns the Index in the record of a source without reading the rest. Error: *FormatError.
+// SourceIndex decodes only the Index from a source record. Errors are of type *FormatError.
 func SourceIndex(b []byte) (uint64, error) {
 	d := fields.MakeReader(b)
 	d.Version(sourceVersion, sourceVersion)

@@ -7,7 +7,8 @@ import (
 	"github.com/tidaldb/tidal/daemon/fields"
 )
 
-// StartMass returns the mass with which an item begins that is created at a Unix time in milliseconds; see Schema.NewItemMilli.
+// StartMass returns the initial mass of an item created at the given time, in Unix milliseconds. See
+// Schema.NewItemMilli.
 func (c *Collection) StartMass(at int64) Mass {
 	return MakeMass(c.NewItemMilli*MilliPerWeight, c.Tick(at))
 }

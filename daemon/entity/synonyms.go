@@ -15,13 +15,14 @@ import (
 // Limits of Synonyms.
 const (
 	MaxSynonyms       = 1000     // entries
-	MaxSynonymTargets = 16       // of one entry
+	MaxSynonymTargets = 16       // per entry
 	MaxSynonymWords   = 8        // on either side
-	MaxSynonymBytes   = 32 << 10 // of all texts, and one more for each
+	MaxSynonymBytes   = 32 << 10 // total length of all strings, plus one byte each
 )
 
-// Synonyms say which other words a search for some words also finds. Every request decodes the schema of its collection, so they
-// stay in their encoding: a line for each entry, sorted, with its words and their synonyms separated by tabs. Empty: there are none.
+// Synonyms maps words to the other words that a search for them also finds. Every request decodes its
+// collection's schema, so synonyms stay in their encoded form: sorted lines, each with an entry's words and
+// synonyms separated by tabs. The empty string means none.
 type Synonyms string
 
 // MakeSynonyms returns the Synonyms with these entries, or an error that names the entry and the limit.
@@ -55,7 +56,7 @@ func MakeSynonyms(entries map[string][]string) (Synonyms, error) {
 	return s, s.validate()
 }
 
-// validate checks what All relies on, and nothing that depends on a version of the analysis.
+// validate checks only the invariants that All relies on, and nothing that depends on the analyzer version.
 func (s Synonyms) validate() error {
 	switch {
 	case len(s) > MaxSynonymBytes:
@@ -80,7 +81,7 @@ func (s Synonyms) All() iter.Seq2[string, []string] {
 	}
 }
 
-// Map returns the entries; nil: there are none.
+// Map returns the entries, or nil if there are none.
 func (s Synonyms) Map() (entries map[string][]string) {
 	for words, others := range s.All() {
 		if entries == nil {

@@ -7,13 +7,13 @@ import (
 	"github.com/tidaldb/tidal/daemon/text"
 )
 
-// These are part of the analysis, and never change.
+// These constants are part of the analyzer, and must never change.
 const (
-	// maxTextDepth is how deep in objects and arrays a text may be to be searched.
+	// maxTextDepth is the maximum nesting depth of a searchable string.
 	maxTextDepth = 32
 	// titleWeight is the weight of a title, unless the settings name the fields.
 	titleWeight = 3
-	// Of an item without a title, so many texts of at most so many bytes stand in for it.
+	// If an item has no title, up to maxStandIns strings of at most maxStandInBytes are used instead.
 	maxStandIns, maxStandInBytes = 8, 200
 )
 
@@ -22,29 +22,33 @@ func (c *Collection) Analyzer() *text.Analyzer {
 	return text.NewAnalyzerOf(c.Searched().Language, c.Analysis)
 }
 
-// TextSource says where a text of an item is from.
+// TextSource describes where in an item a string came from.
 type TextSource struct {
 	Weight int  // how often each of its words counts
-	Title  bool // from version 3 of the analysis on
+	Title  bool // in analyzer version 3 and later
 
 	attribute []byte
-	name      []byte // of the attribute, or of the member of an object
-	isField   bool   // The settings name its path, and not only the object that has it.
+	name      []byte // attribute or object member name
+	isField   bool   // The settings list its own path, not just an enclosing object.
 }
 
-// IsIn reports whether the text is in the attribute with a name.
+// IsIn reports whether the string is in the named attribute.
 func (s *TextSource) IsIn(attribute string) bool { return string(s.attribute) == attribute }
 
-// Texts returns the texts in the attributes of an item that are searched. From version 2 of the analysis on, these include texts in
-// objects and nested arrays. Such a text has the weight of the longest path to it that is a searched field, like "author.name" or
-// "author". From version 3 on, they are what a reader sees: they have no markup, and only the links that the settings ask for. From
-// version 4 on, a time is empty unless it is a title, its attribute is named like a code, or the settings name its path.
+// Texts iterates over the searchable strings in attrs.
+//
+// Since analyzer version 2, this includes strings in objects and nested arrays. Each gets the weight of the
+// longest searched field on its path, such as "author.name" or "author". Since version 3, only visible text
+// is returned: markup is stripped, as are links unless the settings keep them. Since version 4, a timestamp
+// is returned as empty unless it is a title, its attribute is named like a code, or the settings list its
+// path.
 func (c *Collection) Texts(attrs []byte) iter.Seq2[string, TextSource] {
 	return c.TextsWithin(attrs, len(attrs), nil)
 }
 
-// TextsWithin is Texts for the titles, and for the other texts that fit into so many stored bytes together. It passes each remaining text
-// to beyond as JSON has it between its quotes, with its escapes and its markup.
+// TextsWithin is like Texts, but yields only titles and as many other strings as fit in bytes of stored data.
+// It passes each remaining string to beyond in its raw JSON form, unquoted but with escapes and markup
+// intact.
 func (c *Collection) TextsWithin(attrs []byte, bytes int, beyond func(stored []byte)) iter.Seq2[string, TextSource] {
 	return func(yield func(string, TextSource) bool) {
 		w := textWalk{collection: c, settings: c.Searched(), yield: yield, room: bytes, beyond: beyond}
@@ -61,7 +65,7 @@ func (c *Collection) TextsWithin(attrs []byte, bytes int, beyond func(stored []b
 
 // AddTexts adds the Texts of an item to a document. a is an Analyzer of c.
 func (c *Collection) AddTexts(d *text.Document, a *text.Analyzer, attrs []byte) {
-	// Nobody has said what the title of an item without one is, so each text that looks like one is found as a whole.
+	// If an item has no title attribute, every string that looks like a title is indexed as one.
 	var standIns [maxStandIns]struct {
 		text   string
 		weight int
@@ -99,8 +103,8 @@ func mayStandIn(s string, name []byte) bool {
 	return isWords || isName
 }
 
-// Shown returns what a search sees of a text at a path, and where in the text that is. A text that is a link stays whole, because the
-// caller has asked for that path.
+// Shown returns the searchable text of the string stored at path, with a mapping back to its original
+// offsets. A string that is a link is kept whole, because the caller asked for that path.
 func (c *Collection) Shown(path, stored string) (string, text.Origins) {
 	if c.Analysis < text.Version3 {
 		return stored, nil
@@ -139,7 +143,7 @@ func (w *textWalk) sourceOf(path []byte) TextSource {
 	return from
 }
 
-// walk yields the texts in value, which is at path. false: the caller wants no more.
+// walk yields the strings in value, which is at path. It returns false if iteration was stopped.
 func (w *textWalk) walk(path, value []byte, from TextSource, depth int) bool {
 	nested := w.collection.Analysis >= text.Version2
 	switch {
@@ -171,7 +175,7 @@ func (w *textWalk) walk(path, value []byte, from TextSource, depth int) bool {
 	return true
 }
 
-// take passes one stored text on. false: the caller wants no more.
+// take yields one stored string. It returns false if iteration was stopped.
 func (w *textWalk) take(stored []byte, from TextSource) bool {
 	switch {
 	case from.Title:
@@ -184,7 +188,7 @@ func (w *textWalk) take(stored []byte, from TextSource) bool {
 	return w.yield(w.visible(Unescaped(stored), from), from)
 }
 
-// visible returns what is searched of a text.
+// visible returns the searchable text of stored.
 func (w *textWalk) visible(stored string, from TextSource) string {
 	c := w.collection
 	switch {
@@ -196,7 +200,7 @@ func (w *textWalk) visible(stored string, from TextSource) string {
 	return c.withoutLinks(c.Seen(stored, text.Reading{Title: from.Title}), from)
 }
 
-// Seen returns what a reader sees of a text, with its links. REQUIRES: c has at least version 3 of the analysis.
+// Seen returns the visible text of stored, including links. REQUIRES: c uses analyzer version 3 or later.
 func (c *Collection) Seen(stored string, how text.Reading) text.Seen {
 	switch {
 	case c.Plain:
@@ -208,7 +212,8 @@ func (c *Collection) Seen(stored string, how text.Reading) text.Seen {
 	return text.Seen{Text: visible, Origins: origins}
 }
 
-// withoutLinks keeps the links that a user wants to find: all if the settings say so, those in a title, and a field that is one.
+// withoutLinks strips links from seen, unless the settings keep all links, the text is a title, or it is a
+// searched field that consists of a link.
 func (c *Collection) withoutLinks(seen text.Seen, from TextSource) string {
 	switch {
 	case c.Links || from.Title || from.isField && text.IsLink(seen.Text):

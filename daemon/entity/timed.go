@@ -19,17 +19,17 @@ const (
 	lastInteraction = 1<<46 - 1
 )
 
-// Interaction is what is known about a user and an item.
+// Interaction records a user's interaction with an item.
 type Interaction struct {
 	Item    uint32 // its number, or its alias
-	At      int64  // Unix time in milliseconds, from 1; 0: the record has no times
+	At      int64  // Unix milliseconds; 0 if the record has no timestamps
 	Meaning Meaning
 }
 
 // Interactions is a valid record of a user's interactions. The zero value is empty.
 type Interactions struct {
 	all  []byte
-	size int // of one
+	size int // bytes per interaction
 }
 
 // ReadInteractions checks a record, and merges its arrivals. The result may be a part of b. Other bytes give a *FormatError.

@@ -8,19 +8,22 @@ import (
 	"github.com/tidaldb/tidal/daemon/text"
 )
 
-// This file says which attributes are titles or codes. It is part of versions 3 and 4 of the analysis, and never changes.
+// This file determines which attributes are titles or codes. It is part of analyzer versions 3 and 4, and
+// must never change.
 
 var (
-	// titleWords end the name of a title, in the languages of the stemmers.
+	// titleWords are the suffixes of title attribute names, in the stemmers' languages.
 	titleWords = strings.Split("title name headline titel titre titulo titolo otsikko nom nombre nome naam namn navn nimi bezeichnung", " ")
-	// titledThings may precede any of them. Other names, such as "brand_name", are those of something else than the item.
+	// titledThings may precede any of titleWords. Other names, such as "brand_name", refer to something other
+	// than the item.
 	titledThings = strings.Split("album app article artikel book business course display event film full game hotel item listing movie "+
 		"package place product produkt recipe restaurant song track video", " ")
-	// otherTitles precede "title" in the names of texts that a reader does not take for the title. Any other word may.
+	// otherTitles are the prefixes of "title" that do not indicate the item's title. Any other prefix does.
 	otherTitles = strings.Split("category image meta og option seo sub variant", " ")
 )
 
-// namesTitle reports whether the name of an attribute is that of a title: "title", "Product Name", "movieTitle" or "name_de".
+// namesTitle reports whether name looks like a title attribute, such as "title", "Product Name", "movieTitle"
+// or "name_de".
 func namesTitle(name []byte) bool {
 	qualifier, ok := titleQualifier(name)
 	if !ok || qualifier.of == "" {
@@ -32,19 +35,21 @@ func namesTitle(name []byte) bool {
 	return slices.Contains(titledThings, qualifier.of)
 }
 
-// laterTitles are the names of titles in the languages of version 4 of the analysis, as text.Fold returns them.
+// laterTitles are the title attribute names in the languages added in analyzer version 4, folded by
+// text.Fold.
 var laterTitles = strings.Split("baslik denumire nume teideal titlu заголовок название наименование العنوان عنوان தலைப்பு", " ")
 
 // namesLaterTitle reports whether the name of an attribute is one of laterTitles, in any case.
 func namesLaterTitle(name []byte) bool {
-	// Each attribute of each item is looked up, so few may be folded.
+	// This runs for every attribute of every item, so avoid folding most names.
 	mayBe := func(title string) bool {
 		return len(name) > 1 && (name[0] >= utf8.RuneSelf || name[0]|0x20 == title[0] && name[1]|0x20 == title[1])
 	}
 	return slices.ContainsFunc(laterTitles, mayBe) && slices.Contains(laterTitles, text.Fold(string(name)))
 }
 
-// codeEndings end the name of an attribute whose value is no time, even if it looks like one, as the version 2024.10.12 does.
+// codeEndings are the name suffixes of attributes whose values are not timestamps even if they look like one,
+// such as version 2024.10.12.
 var codeEndings = strings.Split("version versions number model code", " ")
 
 // namesCode reports whether the name of an attribute ends in one of codeEndings, in any case.
@@ -60,8 +65,8 @@ func namesCode(name []byte) bool {
 // qualified is a name that ends with one of titleWords.
 type qualified struct{ of, word string }
 
-// titleQualifier divides a name that ends with one of titleWords. It ignores case, accents, all but the letters from a to z, and the code of a
-// language at the end.
+// titleQualifier splits a name that ends with one of titleWords. It ignores case, accents, characters other
+// than a to z, and a trailing language code.
 func titleQualifier(name []byte) (_ qualified, ok bool) {
 	if n := len(name); n > 3 && (name[n-3] == '_' || name[n-3] == '-') && (name[n-2]|0x20 != 'i' || name[n-1]|0x20 != 'd') {
 		name = name[:n-3]
@@ -86,8 +91,8 @@ func titleQualifier(name []byte) (_ qualified, ok bool) {
 	return qualified{}, false
 }
 
-// isTitle reports whether a field of s with a weight is a title. It is if its name says so or, if that of no field does, if it has the
-// highest of several weights.
+// isTitle reports whether the searched field at path is a title, judging by its name. If no field has a title
+// name and the weights differ, the highest weight marks the title.
 func (s *Search) isTitle(path []byte, weight int) bool {
 	if namesTitle(path) {
 		return true
@@ -103,7 +108,8 @@ func (s *Search) isTitle(path []byte, weight int) bool {
 	return hasLower
 }
 
-// HasWordsAt reports whether an attribute is known to hold texts, because its name is that of a title or c names it as searched.
+// HasWordsAt reports whether the attribute at path is known to hold text, because it is named like a title or
+// is listed as a searched field.
 func (c *Collection) HasWordsAt(path string) bool {
 	return namesTitle([]byte(path)) || slices.ContainsFunc(c.Searched().Fields, func(f SearchField) bool { return f.Name == path })
 }

@@ -3,18 +3,20 @@ package entity
 import "math"
 
 const (
-	// RecentSpeed is how many times as fast as the score by signals the recent score decays. Rows depend on it.
+	// RecentSpeed is how many times faster the recent score decays than the signal score. Stored rows depend
+	// on it.
 	RecentSpeed = 8
-	// expectedShare is the part of its score by signals that an item's recent score must exceed for the item to trend. Steady
-	// signals give 1 / RecentSpeed; twice that leaves room for the rhythm of a day or a week, and for chance.
+	// expectedShare is the fraction of an item's signal score that its recent score must exceed for it to be
+	// trending. Steady signals give 1/RecentSpeed. Doubling that allows for daily and weekly cycles and for
+	// noise.
 	expectedShare = 2.0 / RecentSpeed
 )
 
-// Recent is the sum of an item's signals with a short half-life, that of the collection divided by RecentSpeed. The zero
-// Recent has no signals.
+// Recent is the sum of an item's signals, decayed with the collection's half-life divided by RecentSpeed. The
+// zero Recent has no signals.
 type Recent struct {
 	Mass   Mass  // at RecentSpeed times the ticks of the collection
-	Latest int64 // the greatest time of a signal, Unix ms
+	Latest int64 // time of the latest signal, Unix ms
 }
 
 // ObserveRecent adds a signal to r, given the arguments of Mass for a single signal.
@@ -29,13 +31,14 @@ func (c *Collection) ObserveRecent(r *Recent, typ int, milli uint64, at int64) {
 	r.Mass = r.Mass.Add(m)
 }
 
-// Trend compares the recent signals of an item with what its earlier ones explain.
+// Trend compares an item's recent signals with the level that its history predicts.
 type Trend struct {
-	Recent   float64 `json:"Recent"`   // the score by signals with the short half-life
+	Recent   float64 `json:"Recent"`   // signal score with the short half-life
 	Expected float64 `json:"Expected"` // the most that counts as steady
 }
 
-// Score returns by how much Recent exceeds Expected, in units of the chance variation of so many signals; 0 if it does not.
+// Score returns the amount by which Recent exceeds Expected, relative to the random variation for that many
+// signals, or 0 if it does not exceed it.
 func (t Trend) Score() float64 {
 	if t.Recent <= t.Expected {
 		return 0
@@ -43,11 +46,13 @@ func (t Trend) Score() float64 {
 	return (t.Recent - t.Expected) / math.Sqrt(t.Expected+1)
 }
 
-// TrendFall is the least rate at which the score of a trend falls without further signals, in halvings per half-life. Its numerator
-// falls at least at RecentSpeed, and its denominator at most half as fast as the score by signals.
+// TrendFall is the minimum rate at which a trend score falls without new signals, in halvings per half-life.
+// Its numerator falls at a rate of at least RecentSpeed, and its denominator at most half as fast as the
+// signal score.
 const TrendFall = RecentSpeed - 0.5
 
-// Lifetime returns after how many half-lives the score of t is 0 without further signals. REQUIRES: the score is above 0.
+// Lifetime returns the number of half-lives until t's score reaches 0 without new signals. REQUIRES: the
+// score is positive.
 func (t Trend) Lifetime() float64 { return math.Log2(t.Recent/t.Expected) / (RecentSpeed - 1) }
 
 // Moment evaluates trends at one time. Unlike Mass.Score it uses only operations that IEEE 754 rounds correctly, and none that a
@@ -58,12 +63,13 @@ func momentOf(t Tick) Moment {
 	return Moment{MakeMass(massUnits, t), MakeMass(massUnits, RecentSpeed*t)}
 }
 
-// Trend returns that of an item with Row.Recent.Mass and Row.Signals. None of its signals is later than m.
+// Trend returns an item's trend, given its Row.Recent.Mass and Row.Signals. None of its signals may be later
+// than m.
 func (m Moment) Trend(recent, signals Mass) Trend {
 	return Trend{Recent: recent.over(m.recent), Expected: float64(signals.over(m.signals) * expectedShare)}
 }
 
-// over returns m / unit. Quotients below 2^-64 are 0, and those above 2^512 stay there.
+// over returns m / unit. Results below 2^-64 are flushed to 0, and results above 2^512 are clamped.
 func (m Mass) over(unit Mass) float64 {
 	exp := m.Exp - unit.Exp
 	if m.Mant == 0 || exp < -64 {

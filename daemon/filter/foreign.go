@@ -7,9 +7,10 @@ import (
 	"strings"
 )
 
-// A text without quotes may contain nearly anything, so the syntax of another engine would be read as a name or a value that no
-// item has. The patterns in this file recognize such syntax. They are narrow, because "Alien (1979)", "Law and Order" and "A*"
-// are ordinary values. A text that a release has accepted must stay valid, so a further pattern can only apply within groups.
+// An unquoted string may contain almost anything, so another engine's filter syntax would be read as a name
+// or value that matches nothing. The patterns in this file detect such syntax. They are narrow, because
+// "Alien (1979)", "Law and Order" and "A*" are ordinary values. Any filter that a release has accepted must
+// stay valid, so new patterns may apply only inside groups.
 
 const (
 	joinHint = "separate conditions that must all hold with commas, and alternative values with |, as in genre:Drama|Crime,rating:7..; " +

@@ -15,7 +15,7 @@ func (c Condition) HasElement() bool {
 	return len(c.Element) > 0 || slices.ContainsFunc(c.Either, Condition.HasElement)
 }
 
-// HasGroups reports whether a member without ident.CapGroups would take f for another filter.
+// HasGroups reports whether f contains groups, which a member without ident.CapGroups would misinterpret.
 func (f Filter) HasGroups() bool { return slices.ContainsFunc(f, Condition.IsGroup) }
 
 // Flat returns the conditions in c.Element as conditions on the whole item, such as variants.size:L for variants{size:L}.
@@ -27,7 +27,7 @@ func (c Condition) Flat() Filter {
 	return flat
 }
 
-// Simple returns the conditions of f and of its groups that are no groups themselves, with the whole paths of their attributes.
+// Simple returns the leaf conditions of f and its groups, with full attribute paths.
 func (f Filter) Simple() (simple Filter) {
 	for _, c := range f {
 		switch {
@@ -42,8 +42,8 @@ func (f Filter) Simple() (simple Filter) {
 	return simple
 }
 
-// WithoutChoices returns f without the conditions that choose values of an attribute, and those conditions. Negated conditions are no
-// choices. Alternatives are only if all of them are about the attribute.
+// WithoutChoices splits f into the conditions that choose values for path, and the rest. Negated conditions
+// are not choices, and an OR group is one only if all its alternatives are on path.
 func (f Filter) WithoutChoices(path string) (rest, choices Filter) {
 	isChoice := func(c Condition) bool { return c.Attribute == path && !c.Not && !c.IsGroup() }
 	for _, c := range f {

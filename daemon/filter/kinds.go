@@ -11,16 +11,16 @@ type Kinds uint8
 
 // The kinds that conditions tell apart.
 const (
-	Numbers    Kinds = 1 << iota // also texts that are numbers
-	Times                        // also dates
-	Texts                        // that are neither numbers nor times
-	DigitTexts                   // those of Texts that begin with a digit, such as "12 kg"
+	Numbers    Kinds = 1 << iota // including numeric strings
+	Times                        // including dates
+	Texts                        // strings that are neither numbers nor timestamps
+	DigitTexts                   // Texts that start with a digit, such as "12 kg"
 	Booleans
 
 	AllKinds = Numbers | Times | Texts | Booleans
 )
 
-// kindSpans has the lowest and the highest abbreviation of each of the kinds.
+// kindSpans holds the abbreviation range of each kind.
 var kindSpans = []struct {
 	kind      Kinds
 	low, high value.Abbreviation
@@ -45,8 +45,8 @@ func (k Kinds) Overlaps(low, high value.Abbreviation) bool {
 	return false
 }
 
-// Kinds returns the kinds of scalars with which c, which is no group, makes sense. A scalar of another kind does not satisfy c, or only
-// by an accident of its bytes: every time of this century is above the bound 1700000000.
+// Kinds returns the kinds of scalars for which c, which must not be a group, makes sense. Other kinds satisfy
+// c only by an accident of byte order: every timestamp in this century sorts above the bound 1700000000.
 func (c Condition) Kinds() (kinds Kinds) {
 	if c.Any {
 		return AllKinds

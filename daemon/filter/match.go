@@ -12,7 +12,7 @@ import (
 // Matches reports whether an item satisfies all conditions. attrs is an object in canonical form. For many items, use Matcher.
 func (f Filter) Matches(id string, attrs []byte) bool { return f.Matcher()(id, attrs) }
 
-// Matcher returns Matches as a function that has read the conditions once. It is safe for concurrent use.
+// Matcher compiles f into a function equivalent to Matches. The function is safe for concurrent use.
 func (f Filter) Matcher() func(id string, attrs []byte) bool { return allOf(f.matchers()) }
 
 type matcher = func(id string, attrs []byte) bool
@@ -128,10 +128,10 @@ func scalars(value []byte, yield func([]byte) bool) bool {
 	return yield(value)
 }
 
-// Test returns a function that reports whether a scalar in canonical JSON satisfies c, which is no group, without regard to c.Not. That
-// function has read the values and bounds of c once, and is safe for concurrent use.
+// Test compiles c, which must not be a group, into a predicate on canonical JSON scalars. It ignores c.Not.
+// The predicate is safe for concurrent use.
 func (c Condition) Test() func(raw []byte) bool {
-	forms := make(map[string]bool, len(c.Values)) // true: also as a text; false: only as a number
+	forms := make(map[string]bool, len(c.Values)) // false if the value matches only as a number
 	var instants []*value.Value
 	for _, v := range c.Values {
 		if c.Attribute == ID { // 1.0 and 1 are different ids

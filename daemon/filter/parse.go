@@ -30,21 +30,21 @@ func (e *Error) Error() string {
 // Problem implements api.ClientError.
 func (e *Error) Problem() *api.Problem { return api.BadField("filter", "%v", e) }
 
-// Parse reads a filter like
+// Parse parses a filter such as
 //
 //	genre:Drama|Comedy, rating:7.., year<2000, brand.name:*, -distributor:"Paramount, Inc."
 //
-// Conditions are separated by commas and alternatives by |; .. makes a range, * is any value and - negates. Spaces around
-// names, values and bounds are ignored. A text in quotes has the escapes of JSON, and is never taken for an operator. There are two
-// kinds of groups:
+// Commas separate conditions and | separates alternative values; .. is a range, * is any value and - negates.
+// Spaces around names, values and bounds are ignored. A quoted string uses JSON escapes and is never treated
+// as an operator. There are two kinds of groups:
 //
 //	(owner:ann OR public:true), variants{size:L, stock>0}
 //
-// Groups are newer than the rest, and their signs used to be ordinary characters. So a text that is wrong if it is read with groups is read
-// without them, as in size{"cm"}:5, unless it looks like a mistyped group. Read as a name, variants{size:L would select nothing, and
-// its negation everything, also in a deletion.
+// Groups were added later, and their delimiters used to be ordinary characters. Input that fails to parse
+// with groups, such as size{"cm"}:5, is therefore parsed again without them, unless it looks like a mistyped
+// group. Read as a name, variants{size:L would match nothing and its negation everything, even in a deletion.
 //
-// Errors: *Error.
+// Errors are of type *Error.
 func Parse(s string) (Filter, error) {
 	for i, r := range s {
 		if r == utf8.RuneError && !strings.HasPrefix(s[i:], string(utf8.RuneError)) {
@@ -84,7 +84,7 @@ type parser struct {
 	at          int
 	readsGroups bool // otherwise brackets, braces and OR are ordinary text
 
-	within     string // the brackets or braces of the innermost open group; empty: there is none
+	within     string // delimiters of the innermost open group, or empty
 	conditions int    // so far
 
 	// A value may end with a bracket that it has not opened, as ":-)" does. See closesMistypedGroup.
@@ -266,7 +266,7 @@ func (p *parser) seesEndOfValue() bool { return p.sees(",", "|", "..") }
 // token reads a text, with or without quotes, up to where seesEnd is true, up to OR, or up to the end of its group.
 func (p *parser) token(seesEnd func() bool) (t token, err error) {
 	t = token{at: p.at, quoted: p.sees(`"`)}
-	depth := 0 // of the brackets in the text itself, as in Alien (1979)
+	depth := 0 // bracket nesting within the token, as in Alien (1979)
 	ends := func() bool {
 		if p.at == len(p.s) || seesEnd() {
 			return true

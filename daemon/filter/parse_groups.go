@@ -41,8 +41,8 @@ var opensBracket = regexp.MustCompile(`^(?:-[ \t\r\n]*)?\(`)
 // seesBracket reports whether the bracket that opens alternatives is next, or the minus before it.
 func (p *parser) seesBracket() bool { return p.readsGroups && opensBracket.MatchString(p.s[p.at:]) }
 
-// unbracketed reads a clause without brackets. It may have alternatives only if it is the whole filter, because nobody should have to
-// know whether a comma binds more tightly than OR.
+// unbracketed reads a clause without brackets. It may contain OR only if it is the whole filter, so that
+// users need not know whether a comma binds more tightly than OR.
 func (p *parser) unbracketed(isFirst bool) (Filter, error) {
 	start := p.at
 	alternatives, err := p.alternatives()
@@ -152,8 +152,8 @@ func (p *parser) noteName(name token) {
 	p.hasSpacedName = p.hasSpacedName || strings.Contains(name.text, " ")
 }
 
-// closesMistypedGroup reports whether a value ends with a bracket that is rather the rest of a group, as in variants(size:L) and
-// variants size:L}. That of full name:Ann :-) is not.
+// closesMistypedGroup reports whether a value's trailing bracket probably closes a mistyped group, as in
+// variants(size:L) and variants size:L}, but not in full name:Ann :-).
 func (p *parser) closesMistypedGroup() bool {
 	if p.stray == nil {
 		return false

@@ -11,17 +11,18 @@ import (
 	"github.com/tidaldb/tidal/daemon/filter/value"
 )
 
-// Members exchange the types of this file as JSON, so the names of their fields never change.
+// Members exchange the types in this file as JSON, so their field names must not change.
 
-// Spelling is one way in which items write their places. It has Lat and Lon, or one of the other paths.
+// Spelling is one format in which items store locations. Either Lat and Lon are set, or one of the other
+// paths is.
 type Spelling struct {
 	Lat     string `json:"Lat,omitempty"`
 	Lon     string `json:"Lon,omitempty"`
-	GeoJSON string `json:"GeoJSON,omitempty"` // of a Point or a MultiPoint
-	Text    string `json:"Text,omitempty"`    // of a text such as "52.52,13.40"
+	GeoJSON string `json:"GeoJSON,omitempty"` // path of a Point or MultiPoint
+	Text    string `json:"Text,omitempty"`    // path of a string such as "52.52,13.40"
 }
 
-// Place says where items have their places: in any of its spellings.
+// Place describes a location attribute as a list of accepted spellings.
 type Place []Spelling
 
 // Origin is the point from which the distances of items are measured.
@@ -30,13 +31,13 @@ type Origin struct {
 	Place Place     `json:"Place"`
 }
 
-// Circle has the items with a place that is at most Radius from its origin.
+// Circle is a radius filter. It matches items with a location within Radius of its origin.
 type Circle struct {
 	Origin
 	Radius geo.Distance `json:"Radius"`
 }
 
-// NamedPlace is a Place with the value of the parameter place that stands for it.
+// NamedPlace is a Place together with the value of the place parameter that selects it.
 type NamedPlace struct {
 	Name  string
 	Place Place
@@ -45,7 +46,7 @@ type NamedPlace struct {
 // usualPairs are the usual names of a latitude and its longitude.
 var usualPairs = [][2]string{{"latitude", "longitude"}, {"lat", "lon"}, {"lat", "lng"}, {"lat", "long"}}
 
-// UsualPlaces returns the places that are recognized without being named.
+// UsualPlaces returns the location attributes that are detected automatically.
 func UsualPlaces() (all []NamedPlace) {
 	for _, pair := range usualPairs {
 		all = append(all, PlaceNamed(pair[:]))
@@ -56,7 +57,8 @@ func UsualPlaces() (all []NamedPlace) {
 	return all
 }
 
-// PlaceNamed returns the place for the path of an object or a text, or for the paths of a latitude and a longitude.
+// PlaceNamed returns the location attribute for paths: either one object or string, or a latitude and a
+// longitude.
 func PlaceNamed(paths []string) NamedPlace {
 	if len(paths) == 1 {
 		return NamedPlace{paths[0], append(objectsAt(paths[0]), Spelling{Text: paths[0]})}
@@ -72,7 +74,7 @@ func objectsAt(path string) Place {
 	return place
 }
 
-// Paths returns those of the values from which s reads a place. An item without a value at the first one has none.
+// Paths returns the paths that s reads. An item without a value at the first path has no location.
 func (s Spelling) Paths() []string {
 	switch {
 	case s.GeoJSON != "":
@@ -83,7 +85,7 @@ func (s Spelling) Paths() []string {
 	return []string{s.Lat, s.Lon}
 }
 
-// Distance returns that of the nearest place of an item. If it has none, that is geo.Farthest.
+// Distance returns the distance to the nearest location in attrs, or geo.Farthest and false if there is none.
 func (o *Origin) Distance(attrs []byte) (nearest geo.Distance, hasPlace bool) {
 	nearest = geo.Farthest
 	for _, spelling := range o.Place {
@@ -105,7 +107,7 @@ func (f Filter) HasCircle() bool {
 	return slices.ContainsFunc(f, func(c Condition) bool { return c.Within != nil })
 }
 
-// Points returns the places of an item. Values that are no numbers, or out of range, make no place.
+// Points returns the locations in attrs, skipping values that are not numbers or are out of range.
 func (s Spelling) Points(attrs []byte) (points []geo.Point) {
 	add := func(point geo.Point, ok bool) {
 		if ok {
@@ -126,8 +128,9 @@ func (s Spelling) Points(attrs []byte) (points []geo.Point) {
 	return points
 }
 
-// eachPair finds the places below a value, given the Key of the path of their latitude and that of their longitude. It follows both paths
-// together as far as it can, so that the degrees of a place never come from different elements of an array.
+// eachPair finds the locations under value, given the Keys of the latitude and longitude paths. It follows
+// both paths together as far as possible, so that a location's coordinates never come from different array
+// elements.
 func eachPair(value, lat, lon []byte, add func(geo.Point, bool)) {
 	if len(value) > 0 && value[0] == '[' {
 		for element := range entity.Elements(value) {
@@ -182,7 +185,7 @@ func (s Spelling) Parent() (parent, lat, lon string) {
 	return s.Lat[:max(dot, 0)], s.Lat[dot+1:], s.Lon[dot+1:]
 }
 
-// onlyValue returns the value that all values are; nil: there is none, or they differ.
+// onlyValue returns the single distinct value in values, or nil if there is not exactly one.
 func onlyValue(values iter.Seq[[]byte]) (only []byte) {
 	for raw := range values {
 		if only != nil && !bytes.Equal(only, raw) {
@@ -208,7 +211,7 @@ func (s Spelling) eachGeoJSON(attrs []byte, add func(geo.Point, bool)) {
 	})
 }
 
-// positionOf reads a position of GeoJSON, which has a longitude, a latitude, and maybe an altitude.
+// positionOf parses a GeoJSON position: a longitude, a latitude and an optional altitude.
 func positionOf(array []byte) (geo.Point, bool) {
 	numbers := slices.Collect(entity.Elements(array))
 	if len(numbers) < 2 {
@@ -217,8 +220,8 @@ func positionOf(array []byte) (geo.Point, bool) {
 	return PointOf(numbers[1], numbers[0])
 }
 
-// maxDegreeBytes bounds a value that is read as a place or a part of one. Two floats with all their digits fit, and columns cut only
-// longer values.
+// maxDegreeBytes limits the length of a location or coordinate. It fits two full-precision floats, and
+// columns truncate only longer values.
 const maxDegreeBytes = 256
 
 // PointOf returns the point whose degrees are two scalars in canonical JSON, or false if there is none.
@@ -237,7 +240,7 @@ func PointOf(lat, lon []byte) (geo.Point, bool) {
 	return geo.PointAt(latitude, longitude)
 }
 
-// PointInText is PointOf for one text that has both, with a comma between them.
+// PointInText is like PointOf, for a single "lat,lon" string.
 func PointInText(raw []byte) (geo.Point, bool) {
 	if len(raw) > maxDegreeBytes {
 		return geo.Point{}, false

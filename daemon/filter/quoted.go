@@ -7,7 +7,7 @@ import (
 	"unicode/utf8"
 )
 
-// The escapes of JSON that have one character after the backslash, and what they stand for.
+// JSON's single-character escapes and their meanings.
 const (
 	escapeLetters = `"\/bfnrt`
 	escapedBytes  = "\"\\/\b\f\n\r\t"
@@ -32,8 +32,8 @@ func (p *parser) quotedText() (string, error) {
 	return b.String(), nil
 }
 
-// escape reads a backslash and what belongs to it. If that is no escape of JSON, it stands for the character after the backslash, so a
-// program may escape whatever it takes for an operator. REQUIRES: a byte follows.
+// escape reads a backslash escape. Anything that is not a JSON escape yields the character after the
+// backslash, so clients can safely escape whatever might be an operator. REQUIRES: a byte follows.
 func (p *parser) escape() rune {
 	start := p.at
 	if i := strings.IndexByte(escapeLetters, p.s[start+1]); i >= 0 {

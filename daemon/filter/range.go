@@ -7,11 +7,11 @@ import (
 	"github.com/tidaldb/tidal/daemon/filter/value"
 )
 
-// Range is the values between two bounds; an empty bound is none.
+// Range matches the values between two bounds. An empty bound is open-ended.
 //
-// If the bounds are numbers, they are compared with numbers and with texts that are numbers. A bound with a time of day is compared
-// with times and dates as an instant. All else is compared by its bytes. So a date bounds the days as they are written, each in the
-// zone of its own time.
+// Numeric bounds are compared with numbers and numeric strings. A bound with a time of day is compared with
+// timestamps and dates as an instant. Everything else is compared bytewise, so a date bound applies to each
+// timestamp's day as written, in its own time zone.
 type Range struct {
 	From string `json:"From"`
 	To   string `json:"To"`
@@ -46,8 +46,8 @@ func (x *interval) isReversed() bool {
 	return x.compare(&x.from, &x.to) > 0
 }
 
-// isOrderedAsText reports that the bounds of r ascend by their bytes, and that one of them is a time in another form than that of RFC 3339.
-// Earlier releases compared such bounds as texts, so the range is valid even if it is empty.
+// isOrderedAsText reports whether r's bounds are in ascending byte order and one of them is a non-RFC 3339
+// timestamp. Earlier releases compared such bounds as strings, so the range is valid even if it is empty.
 func (r Range) isOrderedAsText() bool {
 	return r.From <= r.To && (isTimeOfDatabase(r.From) || isTimeOfDatabase(r.To))
 }
@@ -76,7 +76,7 @@ func (x *interval) has(v *value.Value) bool {
 	case x.numeric && v.Kind != value.KindNumber && !beginsWithDigit:
 		return false // "unknown" is not above 10, but "2021-05-01" is above 2020
 	case x.timely && v.Text == "":
-		return false // A time that is missing has not passed.
+		return false // A missing timestamp is not in the past.
 	}
 
 	if x.From != "" {

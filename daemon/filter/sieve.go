@@ -6,7 +6,7 @@ import (
 	"github.com/tidaldb/tidal/daemon/filter/value"
 )
 
-// Sieve decides most values of a condition with ranges by their abbreviations.
+// Sieve evaluates a range condition for most values using only their abbreviations.
 type Sieve struct {
 	spans [value.Kinds][]span
 	whole bool // the spans are all of the condition
@@ -20,10 +20,10 @@ type edge struct{ low, high value.Abbreviation }
 
 func edgeAt(a value.Abbreviation) edge { return edge{a, a} }
 
-// anywhereIn returns the edge of a bound about which the abbreviations of a kind say nothing.
+// anywhereIn returns the edge for a bound that cannot be located among the abbreviations of kind k.
 func anywhereIn(k value.Kind) edge { return edge{k.Lowest(), k.Highest()} }
 
-// Sieve returns the Sieve of c, which is no group.
+// Sieve returns the Sieve for c, which must not be a group.
 func (c Condition) Sieve() Sieve {
 	s := Sieve{whole: !c.Any && len(c.Values) == 0}
 	for _, r := range c.Ranges {
@@ -74,7 +74,8 @@ func edgeOf(bound *value.Value, k value.Kind) edge {
 	return edge{day.Shifted(-value.MaxOffset), day.Shifted(24*time.Hour + value.MaxOffset)}
 }
 
-// Decide returns what the function of Condition.Test would for a value with this abbreviation, if it is sure.
+// Decide evaluates the condition, as Condition.Test would, for a value with abbreviation a. sure is false if
+// the abbreviation is inconclusive.
 func (s *Sieve) Decide(a value.Abbreviation) (holds, sure bool) {
 	sure = s.whole
 	for _, x := range s.spans[a.Kind()] {
@@ -86,7 +87,8 @@ func (s *Sieve) Decide(a value.Abbreviation) (holds, sure bool) {
 	return false, sure
 }
 
-// Excludes reports that no value with an abbreviation from low to high satisfies the condition. It may miss that.
+// Excludes reports whether no value with an abbreviation from low to high can satisfy the condition. It may
+// conservatively return false.
 func (s *Sieve) Excludes(low, high value.Abbreviation) bool {
 	for _, spans := range s.spans[low.Kind() : high.Kind()+1] {
 		for _, x := range spans {

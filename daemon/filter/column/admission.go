@@ -1,20 +1,22 @@
 package column
 
-// These limits decide which paths of an item get cells. The aim is that ordinary attributes always do, also beside a map with thousands
-// of keys, and that the keys of such a map only do if many items have them.
+// These limits determine which of an item's paths get cells. Ordinary attributes should always get them, even
+// alongside a map with thousands of keys, while the keys of such a map should only if many items share them.
 const (
-	// maxColumns bounds the attributes that have columns in a place, unless that is dense. It has room for a catalogue in which each of a
-	// hundred categories has its own attributes.
+	// maxColumns limits the attribute columns in a place that is not dense. It allows for a catalogue in
+	// which each of a hundred categories has its own attributes.
 	maxColumns = 2048
-	// Paths that may be the keys of a map get no new column beyond these numbers. So there is room for an attribute that is added later.
+	// Paths that may be map keys get no new columns beyond these limits, which reserves some for attributes
+	// added later.
 	maxNestedColumns  = maxColumns - 128
 	maxCrowdedColumns = 512
-	// freeColumns is how many columns go to ordinary paths as they come. The others are for frequent paths.
+	// freeColumns is the number of columns given to ordinary paths on first sight. The rest are reserved for
+	// frequent paths.
 	freeColumns = 128
 
-	// A place is dense for an item that has values in at least one of denseShare of its columns. That is so if the items share the keys of
-	// a map, such as the stock of each store. Each column then serves many items, so the work still follows their bytes, and the limits
-	// above rise by denseColumns.
+	// A place is dense for an item that has values in at least 1/denseShare of its columns. That happens when
+	// items share the keys of a map, such as stock per store. Each column then serves many items, so the work
+	// is still proportional to their size, and the limits above rise by denseColumns.
 	denseShare   = 3
 	denseColumns = 3072
 
@@ -25,9 +27,10 @@ const (
 	// maxPathBytes is the length above which a path is not worth hashing. No filter names a longer one, apart from its escapes.
 	maxPathBytes = 1024
 
-	// crowdedMembers is the number of keys above which an object is taken for a map. The paths below it are crowded.
+	// crowdedMembers is the number of keys above which an object is treated as a map. The paths under it are
+	// called crowded.
 	crowdedMembers = 64
-	// maxOrdinaryPaths is the number of paths of an item from which on the others are crowded too.
+	// maxOrdinaryPaths is the number of paths in an item after which the rest also count as crowded.
 	maxOrdinaryPaths = 512
 )
 
@@ -96,7 +99,7 @@ func (b *builder) isDense(needs *itemNeeds) bool {
 	return needs.dense
 }
 
-// columnLimit returns the number of columns in a place from which on the path gets no new one, unless the place is dense.
+// columnLimit returns the column count at which a place stops admitting this path, unless it is dense.
 func (n *node) columnLimit() int {
 	switch {
 	case n.crowded:
@@ -108,17 +111,18 @@ func (n *node) columnLimit() int {
 }
 
 const (
-	// frequentCount is in how many recent items a path must have been to count as frequent.
+	// frequentCount is the number of recent items in which a path must occur to count as frequent.
 	frequentCount = 8
 	// The buckets have room for several times the keys of the largest item, so its other keys do not displace a recurring one.
 	frequentBuckets = 2048
 	bucketPaths     = 8
 )
 
-// frequentPaths finds the paths that recur in a stream of paths, in constant memory. Each bucket is a summary of Misra and Gries. It
-// only informs a choice between two correct representations, so it may err, and a restart may forget it. The zero value is ready.
+// frequentPaths finds the heavy hitters in a stream of paths, in constant memory. Each bucket is a
+// Misra-Gries summary. It only chooses between two correct representations, so it may be inexact and need not
+// survive a restart. The zero value is ready to use.
 type frequentPaths struct {
-	buckets *[frequentBuckets][bucketPaths]pathCount // nil until an item needs it, which no ordinary one does
+	buckets *[frequentBuckets][bucketPaths]pathCount // allocated on first use; ordinary items never need it
 }
 
 type pathCount struct{ tag, count uint32 }
@@ -134,7 +138,7 @@ func (f *frequentPaths) note(hash uint64) bool {
 	for i := range bucket {
 		entry := &bucket[i]
 		if entry.tag == tag {
-			// With a limit, a path that has gone out of use gives way soon.
+			// Capping the count lets a disused path be evicted quickly.
 			entry.count = min(entry.count+1, 2*frequentCount)
 			return entry.count >= frequentCount
 		}

@@ -10,30 +10,32 @@ import (
 	"github.com/tidaldb/tidal/daemon/filter/value"
 )
 
-// BlockItems is how many consecutive item numbers a block has. Item n is at the offset n % BlockItems of block n / BlockItems.
+// BlockItems is the number of consecutive item numbers in a block. Item n is at offset n % BlockItems in
+// block n / BlockItems.
 const BlockItems = 1024
 
-// The cells of a Block. Any other cell is the code of the item's only value.
+// Special cell values in a Block. Any other cell is the code of the item's only value.
 const (
 	noValue = math.MaxUint32
 	listBit = 1 << 31 // the other bits are the position of a list
 )
 
-// Block has a dictionary of scalars in canonical JSON, and the codes of the values of each item. Codes mean nothing outside of it. The
-// dictionary may have a value several times, and values that no item has. Long texts are cut, see MayBeCut. The zero Block has no values.
+// Block is a dictionary-encoded block of a column: a dictionary of scalars in canonical JSON, plus each
+// item's codes. Codes are local to the block. The dictionary may contain duplicates and unused values. Long
+// strings are truncated (see MayBeCut). The zero Block is empty.
 type Block struct {
 	cells []uint32 // by offset
 	lists []uint32 // each is its length and then its codes
 
 	text  []byte   // the values, one after the other
-	ends  []uint32 // of each value in text
+	ends  []uint32 // end offset of each value in text
 	short []value.Abbreviation
 
-	sorted []value.Abbreviation // see SortAbbreviation; nil: they equal short
+	sorted []value.Abbreviation // see SortAbbreviation; nil if equal to short
 
 	referring Bits // the items whose cell is a reference
 
-	tails [value.Orders]atomic.Pointer[Tail] // nil: no sort has needed it yet
+	tails [value.Orders]atomic.Pointer[Tail] // computed on first use
 
 	segments int
 	removed  int // how many times a segment has taken all values from an item
@@ -42,7 +44,7 @@ type Block struct {
 // Len returns the size of the dictionary. All codes are below it.
 func (b *Block) Len() int { return len(b.ends) }
 
-// Value returns the scalar with a code. The caller must not change it.
+// Value returns the scalar for code. The caller must not modify it.
 func (b *Block) Value(code uint32) []byte {
 	var start uint32
 	if code > 0 {
@@ -51,7 +53,7 @@ func (b *Block) Value(code uint32) []byte {
 	return b.text[start:b.ends[code]:b.ends[code]]
 }
 
-// Abbreviation returns that of the value with a code.
+// Abbreviation returns the abbreviated key of the value for code.
 func (b *Block) Abbreviation(code uint32) value.Abbreviation { return b.short[code] }
 
 // SortAbbreviation returns the result of value.AbbreviateForSort for the value with a code.
@@ -87,8 +89,8 @@ func (b *Block) Having() (items Bits) {
 // Referring returns the items whose values are too large for the block, and must be derived. Their only code has an empty value.
 func (b *Block) Referring() *Bits { return &b.referring }
 
-// Select returns the items that have a value for whose code holds is true. It calls holds at most once for each code, and not for that
-// of a reference.
+// Select returns the items with a value whose code satisfies holds. It calls holds at most once per code, and
+// never for a reference.
 func (b *Block) Select(holds func(code uint32) bool) (items Bits) {
 	held := make([]bool, b.Len())
 	for code := range held {
@@ -104,13 +106,13 @@ func (b *Block) Select(holds func(code uint32) bool) (items Bits) {
 	return items
 }
 
-// Bytes returns about the memory of b.
+// Bytes returns the approximate memory used by b.
 func (b *Block) Bytes() int {
 	return 8*len(b.referring) + tailsBytes + 4*(cap(b.cells)+cap(b.lists)+cap(b.ends)) + 8*(cap(b.short)+cap(b.sorted)) + cap(b.text)
 }
 
-// FindTimes corrects the abbreviations of a block that Status.Current does not cover. Earlier releases took dates, and times that are
-// not in the form of RFC 3339, for texts.
+// FindTimes corrects the abbreviations in a block that Status.Current does not cover. Earlier releases
+// treated dates and non-RFC 3339 timestamps as plain strings.
 func (b *Block) FindTimes() {
 	for code, short := range b.short {
 		if textsLikeTimes.Low <= short && short <= textsLikeTimes.High {
@@ -129,8 +131,8 @@ func decodeBlock(record []byte) (*Block, error) {
 	return b, nil
 }
 
-// placeVagueDates fills b.sorted if b has vague dates. Their stored abbreviations are those of texts, which every release can read. It also
-// finds the times that FindTimes does.
+// placeVagueDates fills b.sorted if b contains vague dates, which are stored with string abbreviations so
+// that every release can read them. It also detects the same timestamps as FindTimes.
 func (b *Block) placeVagueDates() {
 	for code, short := range b.short {
 		if !short.MayBeVagueDate() {
@@ -148,13 +150,15 @@ func (b *Block) reset() {
 	*b = Block{cells: b.cells[:0], lists: b.lists[:0], text: b.text[:0], ends: b.ends[:0], short: b.short[:0]}
 }
 
-// The record of a block is a sequence of segments. A later segment replaces the values of the items that it has.
+// A block's record is a sequence of segments. A later segment replaces the values of the items that it
+// contains.
 //
-//	segment | values uvarint | bytes of their texts uvarint | items uvarint | value … | text … | item … |
-//	value   | abbreviation u64 | length of its text uvarint |
-//	item    | offset minus that of the item before it, svarint | cell uvarint | codes uvarint … |
+//	segment | values uvarint | total text bytes uvarint | items uvarint | value … | text … | item … |
+//	value   | abbreviation u64 | text length uvarint |
+//	item    | offset delta from the previous item, svarint | cell uvarint | codes uvarint … |
 //
-// The cell of an item with one value is twice its code plus 1. Otherwise it is twice the number of codes that follow.
+// For an item with one value, cell is twice its code plus 1. Otherwise it is twice the number of codes that
+// follow.
 
 // extend adds the segments in a record to b. It keeps no reference to the record.
 func (b *Block) extend(record []byte) error {

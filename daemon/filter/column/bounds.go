@@ -29,7 +29,7 @@ func (b Bounds) union(other Bounds) Bounds {
 	return Bounds{min(b.Low, other.Low), max(b.High, other.High)}
 }
 
-// textsLikeTimes encloses the texts that begin with a digit.
+// textsLikeTimes covers the strings that start with a digit.
 var textsLikeTimes = Bounds{value.AbbreviateText("0"), value.AbbreviateText(":")}
 
 // WithTimes widens the bounds of a block by the times that Block.FindTimes may find in it.
@@ -40,14 +40,14 @@ func (b Bounds) WithTimes() Bounds {
 	return b.union(Bounds{value.KindTime.Lowest(), value.KindTime.Highest()})
 }
 
-// GroupBlocks is how many consecutive blocks of a column have their bounds in one record. The bounds of a block are the union of its
-// entries, so a write widens them without reading the record.
+// GroupBlocks is the number of consecutive blocks whose bounds share a record. A block's bounds are the union
+// of its entries, so a write can widen them without reading the record.
 //
-//	key   | table and collection | column, 16 | block / GroupBlocks u32 |
-//	entry | block % GroupBlocks u8 | low u64 | high u64 |
+//	key    | table and collection | column, 16 | block / GroupBlocks u32 |
+//	entry  | block % GroupBlocks u8 | low u64 | high u64 |
 const GroupBlocks = 64
 
-// Group has the bounds of the blocks in one record.
+// Group holds the block bounds from one record.
 type Group [GroupBlocks]Bounds
 
 // Widen makes g include the entries in a record.
@@ -78,7 +78,7 @@ func appendEntry(b []byte, block uint32, bounds Bounds) []byte {
 	return binary.LittleEndian.AppendUint64(b, uint64(bounds.High))
 }
 
-// appendGroupKey appends the key of the record that has the bounds of the block k.
+// appendGroupKey appends the key of the bounds record for block k.
 func (k BlockKey) appendGroupKey(b []byte) []byte {
 	b = append(entity.AppendColumnBoundsPrefix(b, k.Collection), k.Column[:]...)
 	return binary.BigEndian.AppendUint32(b, k.Block/GroupBlocks)
@@ -90,8 +90,8 @@ func GroupKeys(c entity.CollectionID, column ID) (lower, upper []byte) {
 	return BlockKey{c, 0, column}.appendGroupKey(nil), append(last, 0)
 }
 
-// GroupPrefix returns the beginning that the key of a record of bounds has in common with the others of its column, or false for any
-// other key.
+// GroupPrefix returns the prefix that key shares with its column's other bounds keys, or false if it is not a
+// bounds key.
 func GroupPrefix(key []byte) ([]byte, bool) {
 	const prefixBytes = 1 + 4 + len(ID{})
 	if len(key) < prefixBytes || !entity.IsColumnBounds(key) {

@@ -8,22 +8,23 @@ import (
 	"github.com/tidaldb/tidal/daemon/entity"
 )
 
-// changedPlace has the new cells of the items of a place.
+// changedPlace buffers the new cells for a place.
 type changedPlace struct {
 	place
 	columns   map[ID]*changedColumn
-	directory *directory // with the new columns; nil: no change has needed it yet
+	directory *directory // includes new columns; loaded on first use
 
-	// spilled has at least the items that are spilled, if it is complete. Otherwise it lacks those of earlier batches.
+	// Once complete, spilled is a superset of the spilled items. Until then it omits items from earlier
+	// batches.
 	spilled  Bits
 	complete bool
 
 	deletions int
-	full      bool // it has got its last item
-	replaces  bool // the changes have all its items, so what is stored is void
+	full      bool // its last item has been created
+	replaces  bool // the changes cover all items and replace the stored data
 }
 
-// changedColumn has the new cells of a block, in the order of the changes.
+// changedColumn buffers a block's new cells, in order.
 type changedColumn struct {
 	cells   []changedCell
 	updates int // how many of them may replace stored ones
@@ -62,11 +63,12 @@ type builder struct {
 	maker   cellMaker
 	text    []byte
 	changed []int32
-	// reordered has the paths whose sets of values are the same, and whose cells must be written in the order of the new layout.
+	// reordered lists the paths whose value sets are unchanged, but whose cells must be rewritten in the new
+	// layout's order.
 	reordered []int32
 }
 
-// begin names the item to which the next calls refer.
+// begin selects the item that the following calls apply to.
 func (b *builder) begin(to *changedPlace, number uint32, updated bool) {
 	b.to = to
 	b.offset = number % BlockItems
@@ -111,8 +113,8 @@ func (b *builder) create(to *changedPlace, number uint32, id string, item *entit
 	b.paths.release()
 }
 
-// delete removes an item from the columns that say which items exist. A rewrite of the place removes its other cells, so the work does
-// not depend on its shape.
+// delete removes an item from the columns that record existence. Its other cells are removed when the place
+// is rewritten, so the cost does not depend on the item's shape.
 func (b *builder) delete(to *changedPlace, number uint32) {
 	b.begin(to, number, false)
 	to.deletions++
@@ -132,7 +134,7 @@ func (b *builder) setAll() {
 
 // itemNeeds collects what the cells of an item have used, and what they have left out.
 type itemNeeds struct {
-	bytes  int  // that count towards maxItemBytes
+	bytes  int  // counted towards maxItemBytes
 	spills bool // a changed path has no cell
 	refers bool // a changed path has a reference
 
@@ -188,8 +190,8 @@ func (b *builder) compare(before, after *entity.Item) (lost bool) {
 	return lost
 }
 
-// changedColumns returns the columns of the changed paths, ascending. Of more than Changes can list, it returns enough to show that,
-// and that of entity.SKUAttribute if it is among them.
+// changedColumns returns the sorted columns of the changed paths. If there are more than Changes can list, it
+// returns just enough to overflow it, including the entity.SKUAttribute column if that changed.
 func (b *builder) changedColumns() (columns []ID) {
 	for i, at := range b.changed {
 		n := &b.paths.nodes[at]
@@ -230,7 +232,7 @@ func (b *builder) update(to *changedPlace, number uint32) {
 		exists := to.has(column)
 		switch {
 		case !b.paths.has(at, present):
-			needs.spills = needs.spills || wasSpilled // A cache may have derived the former values.
+			needs.spills = needs.spills || wasSpilled // A cache may hold values derived from the previous version.
 			if exists {
 				b.set(column)
 			}
@@ -257,7 +259,7 @@ func (b *builder) compareLayouts() {
 	was, is := &b.layouts[former], &b.layouts[present]
 	b.rearranged = !slices.EqualFunc(was.of(&b.paths, former), is.of(&b.paths, present), bytes.Equal)
 
-	// Readers cache what they have learnt from an item whose layout lacks something, until that is written again.
+	// Readers cache results for an item with a partial layout until the layout is rewritten.
 	b.rearranged = b.rearranged || is.partial
 
 	b.reordered = b.reordered[:0]

@@ -6,12 +6,12 @@ import (
 	"github.com/tidaldb/tidal/daemon/filter/value"
 )
 
-// The cell of an item is its values in one column. Whole descriptions and long lists would double the size of the state, and are rarely
-// filtered, so a cell is bounded.
+// A cell holds one item's values in one column. Its size is limited, because full descriptions and long lists
+// would double the size of the state and are rarely filtered on.
 const (
-	// maxValueBytes is the size of a scalar in JSON above which only its beginning is stored.
+	// maxValueBytes is the JSON size above which a scalar is truncated.
 	maxValueBytes = 256
-	// maxCellBytes is the sum of the sizes of distinct values above which the cell is a reference.
+	// maxCellBytes is the total size of distinct values above which a cell is replaced by a reference.
 	maxCellBytes = 2048
 )
 
@@ -20,14 +20,15 @@ var reference = [][]byte{nil}
 
 func isReference(cell [][]byte) bool { return len(cell) == 1 && len(cell[0]) == 0 }
 
-// MayBeCut reports whether a value in the column of an attribute may stand for any text that begins with it.
+// MayBeCut reports whether raw, a value in an attribute column, may be a truncated string.
 //
-// Such a value compares with every different value of a column as the whole text would, and so it does with the values and bounds of
-// a filter, unless Beginning makes them equal to it. In these two cases readers need the item.
+// A truncated value compares with other column values, and with a filter's values and bounds, just as the
+// full string would. The exception is when the two are equal after truncation by Beginning, in which case
+// readers must load the item.
 func MayBeCut(raw []byte) bool { return len(raw) > maxValueBytes }
 
-// Beginning returns the shortest beginning of a text in canonical JSON that has more than maxValueBytes, again as JSON. A text without
-// such a beginning is returned as it is.
+// Beginning truncates a canonical JSON string to its shortest prefix that exceeds maxValueBytes, and returns
+// it as JSON. A shorter string is returned unchanged.
 func Beginning(text []byte) []byte {
 	end := 1
 	for end < maxValueBytes && end < len(text)-1 {
@@ -46,7 +47,7 @@ func Beginning(text []byte) []byte {
 	return append(text[:end:end], '"')
 }
 
-// cut returns the form in which a column has a scalar, or false if no short form would compare like it.
+// cut returns raw as a column stores it, or false if truncating it would change how it compares.
 func cut(raw []byte) ([]byte, bool) {
 	if len(raw) <= maxValueBytes {
 		return raw, true
@@ -55,7 +56,8 @@ func cut(raw []byte) ([]byte, bool) {
 		return nil, false
 	}
 
-	// Numbers and times are not compared by their bytes. So long a text can be one only if it consists of their characters.
+	// Numbers and timestamps are not compared bytewise. A string this long can be one only if it consists
+	// entirely of their characters.
 	beginning := Beginning(raw)
 	mayBeNumberOrTime := len(bytes.Trim(beginning, `"0123456789+-.,:eEtTzZ`)) == 0
 	if !mayBeNumberOrTime {

@@ -5,11 +5,11 @@ import (
 	"slices"
 )
 
-// Changes says in which columns a pending item differs from the version that the search index has. It is the value of the item's
-// pending key, and so part of the replicated state: neither its format nor the ID of a path may change. The empty Changes stands for
-// all columns, and is the only one that a log without ident.CapChanges has.
+// Changes records the columns in which a pending item differs from its indexed version. It is the value of
+// the item's pending key and thus part of the replicated state, so neither its format nor a path's ID may
+// change. An empty Changes means all columns, and is the only value used without ident.CapChanges.
 //
-//	| 1 u8 | the last 4 bytes of each ID, in the order of their first change |
+//	| 1 u8 | the last 4 bytes of each ID, in order of first change |
 type Changes []byte
 
 const (
@@ -43,7 +43,7 @@ func (c Changes) lists(column ID) bool {
 	return false
 }
 
-// With returns c with further columns, which are attributes or Words. It leaves c as it is.
+// With returns a copy of c with columns added, each of which is an attribute or Words.
 func (c Changes) With(columns ...ID) Changes {
 	c = slices.Clip(c)
 	for _, column := range columns {

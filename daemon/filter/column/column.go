@@ -1,28 +1,32 @@
-// Package column stores the values of items by item number, so that filters, facets and sorts need not read the items.
+// Package column is a column store indexed by item number, so that filters, facets and sorts need not read
+// whole items.
 //
-// A column has the values at one path, or the ids, or the order of creation. Users declare none of them. A column is cut into blocks of
-// consecutive numbers (block.go), and the bounds of each block let readers skip it (bounds.go). A write appends its changes to the
-// blocks without reading them (writer.go), and a block is rewritten once it has collected enough (commit.go).
+// A column holds the values at one path, the item ids, or the creation order. Users do not declare columns.
+// Each is split into blocks of consecutive item numbers (block.go), with per-block bounds that let readers
+// skip them (bounds.go). A write appends its changes to the blocks without reading them (writer.go), and a
+// block is compacted once enough changes have accumulated (commit.go).
 //
-// The work must follow the bytes of the items, whatever their shape. A stored value costs far more than its bytes if it has a block to
-// itself, as each key of a map keyed by user would. So columns have only a bounded part of an item:
+// The work must be proportional to the size of the items, whatever their shape. A value that gets a block to
+// itself, as each key of a per-user map would, costs far more than its size. Columns therefore store only a
+// bounded part of each item:
 //
-//   - The blocks with the same items, which are called a place, belong to a bounded number of paths (admission.go). That number is
-//     higher if the items share their paths. An item with values at other paths is spilled. It has a signature of its paths, by which
-//     readers find it (signature.go).
-//   - A long text is cut, and a long list is replaced by a reference to the item (cell.go).
+//   - The blocks that cover the same items are called a place, and a place has columns for a limited number
+//     of paths (admission.go). The limit is higher if the items share their paths. An item with values at
+//     other paths is spilled, and readers find it through a signature of its paths (signature.go).
+//   - Long strings are truncated, and long lists are replaced by a reference to the item (cell.go).
 //
-// A cell has the set of an item's values. Which of them are in the same element of an array is in a column of its own (layout.go).
+// A cell holds the set of an item's values. A separate column records which values belong to the same array
+// element (layout.go).
 //
-// Invariant: for each path at which an item has values, its cell in that column is current, or it has no cell there, is spilled, and its
-// signature has the path. Which of the two holds depends on the history of the member, and no result depends on it. A deleted item
-// loses only its cells in IDs and Created at once, so the values of other columns mean nothing for an item that does not exist.
+// Invariant: for each path at which an item has values, either its cell in that column is current, or it has
+// no cell there, is spilled, and its signature includes the path. Which case applies depends on the member's
+// history, and never affects results. Deleting an item immediately removes only its IDs and Created cells, so
+// other columns are meaningless for items that do not exist.
 //
-// Guarantees: the columns are those of the items in the same view, also of pending ones. They are derived, so they are not part of the
-// digest, and members may store equal values differently. They need no capability: Status tells each release whether it can use the
-// columns that it finds. Until a block is converted, readers derive it from the items (items.go).
-//
-// Callers: apply writes, converts and scrubs; query/columns reads.
+// Columns are consistent with the items in the same view, including pending ones. They are derived data, so
+// they are not part of the digest, and members may store the same values differently. They need no
+// capability, because each release checks Status to see whether it can use the stored columns. Until a block
+// is converted, readers derive it from the items (items.go).
 package column
 
 import (
@@ -36,22 +40,24 @@ import (
 	"github.com/tidaldb/tidal/daemon/filter"
 )
 
-// ID identifies a column within its collection. That of an attribute is a hash of its path, so all keys have one length.
+// ID identifies a column within its collection. An attribute's ID is a hash of its path, so all keys have the
+// same length.
 type ID [16]byte
 
-// These are no attributes, and sort before them. Changes uses the number 4, and Signatures the number 6.
+// Built-in columns, which sort before attributes. Changes uses number 4, and Signatures uses number 6.
 var (
-	// directoryID is no column. It has the place's directory.
+	// directoryID is not a column. Its key holds the place's directory.
 	directoryID = ID{}
-	// IDs has the id of each item as a JSON string.
+	// IDs holds each item's id as a JSON string.
 	IDs = ID{15: 1}
-	// Created has entity.Item.Created as a JSON number.
+	// Created holds entity.Item.Created as a JSON number.
 	Created = ID{15: 2}
 	// Words is not stored. It stands for the searched texts in Changes.
 	Words = ID{15: 3}
-	// Spilled has the value true for each spilled item. Its cell is written again whenever the item changes at a path without a cell.
+	// Spilled holds true for each spilled item. The cell is rewritten whenever the item changes at a path
+	// that has no cell.
 	Spilled = ID{15: 5}
-	// Layouts says which values of an item belong to which of its objects. Its values are no JSON.
+	// Layouts records which of an item's values belong to which of its objects. Its values are not JSON.
 	Layouts = ID{15: 7}
 )
 
@@ -66,7 +72,7 @@ func ofKey(key []byte) ID {
 	return ID(sum[:len(ID{})])
 }
 
-// IsAttribute reports whether the column is that of a path.
+// IsAttribute reports whether id is an attribute column rather than a built-in one.
 func (id ID) IsAttribute() bool { return [14]byte(id[:]) != [14]byte{} }
 
 func (id ID) compare(other ID) int {
@@ -76,7 +82,7 @@ func (id ID) compare(other ID) int {
 	return cmp.Compare(binary.BigEndian.Uint64(id[8:]), binary.BigEndian.Uint64(other[8:]))
 }
 
-// place identifies the blocks of all columns that have the same items.
+// place identifies the blocks, across all columns, that cover the same items, like a Parquet row group.
 type place struct {
 	collection entity.CollectionID
 	block      uint32

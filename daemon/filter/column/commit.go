@@ -9,17 +9,19 @@ import (
 	"github.com/tidaldb/tidal/daemon/state"
 )
 
-// A block is rewritten so that it has one segment again and no former values. All blocks of a place are rewritten when it gets its last
-// item, and after enough deletions. A single block is rewritten after enough updates, by chance, so that nothing is read to decide that.
+// Rewriting compacts a block into a single segment without stale values. All blocks in a place are rewritten
+// when it fills up, and after enough deletions. After updates, a single block is rewritten probabilistically,
+// so that the decision needs no reads.
 const (
-	// rewriteUpdates is after how many updates of its cells a block is rewritten on average.
+	// rewriteUpdates is the average number of cell updates between rewrites of a block.
 	rewriteUpdates = BlockItems / 2
 	// segmentUpdates is how many further updates each segment counts for, because a reader has to collect the segments.
 	segmentUpdates = 3
-	// A place is rewritten once its deleted items are a rewriteShare-th of the others. So a place without items disappears.
+	// A place is rewritten once its deleted items reach 1/rewriteShare of its live items, so an empty place
+	// disappears.
 	rewriteShare = 2
-	// maxRewrittenBytes is the size of the blocks that a batch has read, from which on it leaves rewrites to later changes. Deletions
-	// that are spread evenly would otherwise make it rewrite a whole collection.
+	// maxRewrittenBytes limits the block data that one batch reads for rewrites. Further rewrites are
+	// deferred, because evenly spread deletions would otherwise rewrite a whole collection at once.
 	maxRewrittenBytes = 16 << 20
 )
 
@@ -41,18 +43,18 @@ type scratch struct {
 	stored       Block
 	key, segment []byte
 
-	// enclosed has bounds that the stored ones of some blocks are known to include. Most new values fall within them, and so need no
-	// entry, which would double the keys in the batch of a single item.
+	// enclosed caches bounds that each block's stored bounds are known to include. Most new values fall
+	// within them and need no bounds entry, which would double the keys written for a single item.
 	enclosed map[BlockKey]Bounds
 }
 
-// maxEnclosed is the size at which scratch.enclosed begins again.
+// maxEnclosed is the size at which scratch.enclosed is cleared.
 const maxEnclosed = 2 * (maxColumns + denseColumns)
 
-// changedGroup has the changes of one record of bounds.
+// changedGroup buffers the changes to one bounds record.
 type changedGroup struct {
 	entries   []byte
-	rewritten []uint32 // the blocks whose former entries are void
+	rewritten []uint32 // blocks whose previous entries are obsolete
 }
 
 func (c *commit) writePlace(p *changedPlace) error {
@@ -98,7 +100,7 @@ func (c *commit) writeBlock(p *changedPlace, column ID) error {
 	return nil
 }
 
-// rewriteDue draws whether a block is rewritten with so many updates.
+// rewriteDue decides pseudo-randomly whether to rewrite block k after the given number of updates.
 func (c *commit) rewriteDue(k BlockKey, updates int) bool {
 	if updates == 0 || c.rewritten >= maxRewrittenBytes {
 		return false
@@ -168,7 +170,7 @@ func (c *commit) rewritePlace(p *changedPlace, absent Bits) error {
 	return nil
 }
 
-// decode makes c.stored the block in a record.
+// decode decodes record into c.stored.
 func (c *commit) decode(record []byte) error {
 	c.rewritten += len(record)
 	c.stored.reset()

@@ -8,7 +8,8 @@ import (
 	"github.com/tidaldb/tidal/daemon/state"
 )
 
-// Unconverted returns the next block that an earlier release has left without current columns; false: there is none.
+// Unconverted returns the next block that an earlier release left without current columns, or false if there
+// is none.
 func (w *Writer) Unconverted() (c entity.CollectionID, block uint32, ok bool) {
 	for id, p := range w.status.unconverted {
 		// The block with the lowest number comes first, so small collections do not wait for large ones.
@@ -19,13 +20,13 @@ func (w *Writer) Unconverted() (c entity.CollectionID, block uint32, ok bool) {
 	return c, block, ok
 }
 
-// missedChanges has the changes that the conversion of a collection's next block may not find in its view.
+// missedChanges tracks changes that may be missing from the view used to convert a collection's next block.
 type missedChanges struct {
-	items Bits // of that block
+	items Bits // changed items in that block
 	later bool // an item of a later block has changed
 }
 
-// noteMissed records the change of an item in a collection of which so many blocks are current.
+// noteMissed records a change to an item in c. current is the number of c's blocks that have been converted.
 func (w *Writer) noteMissed(c entity.CollectionID, number, current uint32) {
 	missed := w.missed[c]
 	if missed == nil {
@@ -43,14 +44,14 @@ func (w *Writer) noteMissed(c entity.CollectionID, number, current uint32) {
 // owned by one goroutine. The zero Converter is ready.
 type Converter struct{ builder builder }
 
-// Conversion has the cells of one place, as a view has its items.
+// Conversion holds the cells of one place, built from a view.
 type Conversion struct {
 	changes *changedPlace
 	last    bool // no later block has items
 }
 
-// Read makes the cells of a block, one item after the other. The view must be newer than the conversion of the block before it.
-// Errors: those of the store.
+// Read builds the cells for a block, one item at a time. view must be newer than the conversion of the
+// previous block.
 func (x *Converter) Read(view *state.View, c entity.CollectionID, block uint32) (*Conversion, error) {
 	changes := newChangedPlace(place{c, block})
 	changes.directory = &directory{changed: true}
@@ -73,8 +74,8 @@ func (b *builder) createAll(view *state.View, to *changedPlace, items *Bits) err
 	})
 }
 
-// Convert records the cells of x. It reads the items again that have changed since the view of x. It does nothing if the collection no
-// longer needs the block, because it was deleted. REQUIRES: the Writer has no other changes. Errors: those of the store.
+// Convert records x's cells, rereading any items that have changed since x's view. It does nothing if the
+// collection has been deleted. REQUIRES: the Writer has no other changes.
 func (w *Writer) Convert(x *Conversion) error {
 	changes, c := x.changes, x.changes.collection
 	if w.status.Current(c) != changes.block {

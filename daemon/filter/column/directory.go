@@ -10,14 +10,14 @@ import (
 
 // directory lists the attributes that have a column in a place. Only writers need it.
 //
-//	key   | that of a block, with the column 0 |
-//	value | column, 16 … |, ascending
+//	key    | a block key with column 0 |
+//	value  | column, 16 … |, ascending
 type directory struct {
 	columns []ID
-	changed bool // the store has another one
+	changed bool // differs from the stored directory
 }
 
-// loadDirectory returns the directory of a place. Errors: those of the store.
+// loadDirectory reads the directory of a place.
 func loadDirectory(store *state.Store, at place) (d *directory, err error) {
 	record, ok, err := store.Get(at.key(directoryID).append(nil))
 	if err != nil {

@@ -15,15 +15,16 @@ type ElementTest struct {
 	Held  []bool // by code: the value satisfies the condition, without regard to Not
 }
 
-// What the entry of a layout is about, unless it is the index of an ElementTest.
+// Special subjects of a layout entry. Any other value is the index of an ElementTest.
 const (
 	aboutNothing = -1 - iota
 	aboutObjects
 	aboutPartial
 )
 
-// SelectElements returns those of some items in which one object at a path satisfies all parts, and those for which a block of Layouts
-// cannot tell. The blocks of the parts must have all values of these items.
+// SelectElements returns the subset of items in which a single object at path satisfies all parts, and the
+// subset for which b, a Layouts block, is inconclusive. The parts' blocks must contain all values of these
+// items.
 func (b *Block) SelectElements(path string, parts []ElementTest, items *Bits) (selected, undecided Bits) {
 	s := elementSelection{layouts: b, parts: parts, pairs: make([][]byte, len(parts))}
 	s.readEntries(path)
@@ -47,7 +48,7 @@ type elementSelection struct {
 	first       []int  // by part: the first one with the same path
 	onlyNegated bool
 
-	pairs [][]byte // of the present item, by first part
+	pairs [][]byte // the current item's pairs, by first part
 }
 
 func (s *elementSelection) readEntries(path string) {

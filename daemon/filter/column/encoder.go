@@ -10,8 +10,8 @@ import (
 type encoder struct {
 	dictionary          valueSet
 	values, text, items []byte // as in the segment
-	count               int    // of the items
-	offset              uint32 // of the last item
+	count               int    // number of items
+	offset              uint32 // offset of the last item
 	bounds              Bounds
 
 	// Scratch.
@@ -19,7 +19,7 @@ type encoder struct {
 	recoded []uint32
 }
 
-// opaque is the abbreviation of values that are no JSON.
+// opaque is the abbreviation for non-JSON values.
 const opaque value.Abbreviation = 1
 
 // add adds an item with its cell in a column, which may be empty.
@@ -38,7 +38,7 @@ func (e *encoder) add(column ID, offset uint32, cell [][]byte) {
 
 // addBlock adds the items that have values in b, except those in dropped.
 func (e *encoder) addBlock(b *Block, dropped *Bits) {
-	// recoded has the new code plus 1 for each code of b, so each value is hashed once however many items have it.
+	// recoded maps each of b's codes to its new code plus 1, so each value is hashed only once.
 	e.recoded = append(e.recoded[:0], make([]uint32, b.Len())...)
 	for offset := range uint32(len(b.cells)) {
 		codes := b.Codes(offset)
@@ -57,7 +57,7 @@ func (e *encoder) addBlock(b *Block, dropped *Bits) {
 	}
 }
 
-// code returns the code of a value. short is its abbreviation; 0: it is not known yet.
+// code returns the dictionary code for raw. short is its abbreviation, or 0 if that has not been computed.
 func (e *encoder) code(raw []byte, short value.Abbreviation) uint32 {
 	code, added := e.dictionary.add(raw)
 	if !added {
@@ -91,7 +91,7 @@ func (e *encoder) endItem(offset uint32) {
 	}
 }
 
-// finish appends the segment to b, and returns the bounds of its values. e is empty then.
+// finish appends the segment to b, returns its bounds, and resets e.
 func (e *encoder) finish(b []byte) ([]byte, Bounds) {
 	for _, n := range []int{len(e.dictionary.values), len(e.text), e.count} {
 		b = binary.AppendUvarint(b, uint64(n))

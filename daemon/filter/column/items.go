@@ -20,8 +20,8 @@ type Getter interface {
 	Get(key []byte) (value []byte, ok bool, err error)
 }
 
-// Read returns a block that Status.Stored covers. It reads no item, so the block lacks the values of the items that are Block.Referring
-// or spilled. Errors: those of the store.
+// Read returns a block that Status.Stored covers. It reads no items, so the block lacks the values of spilled
+// and Block.Referring items.
 func Read(from Getter, k BlockKey) (*Block, error) {
 	record, _, err := from.Get(k.append(make([]byte, 0, blockKeyBytes)))
 	if err != nil {
@@ -30,7 +30,8 @@ func Read(from Getter, k BlockKey) (*Block, error) {
 	return decodeBlock(record)
 }
 
-// Source says where items have the values of a column. Source{Column: IDs} and Source{Column: Created} are valid too.
+// Source describes where a column's values come from in an item. Source{Column: IDs} and Source{Column:
+// Created} are also valid.
 type Source struct {
 	Column ID
 	key    []byte // the filter.Key of the path
@@ -53,7 +54,7 @@ func (s Source) Values(id string, item *entity.Item) iter.Seq[[]byte] {
 	return filter.ValuesAt(item.Attrs, s.key)
 }
 
-// Candidates returns those of some items that may have values, by a block of their Signatures.
+// Candidates returns the subset of items that may have values, according to a Signatures block.
 func (s Source) Candidates(signatures *Block, items *Bits) (found Bits) {
 	var hash uint64
 	for segment := range bytes.SplitSeq(s.key, []byte(".")) {
@@ -67,8 +68,8 @@ func (s Source) Candidates(signatures *Block, items *Bits) (found Bits) {
 	return found
 }
 
-// Derive returns a block with the values of some items, from the items themselves. It has no references, so its size is bounded only
-// by that of the items: derive one part at a time. Errors: those of the store.
+// Derive builds a block by reading the given items. The block contains no references and can be as large as
+// the items, so derive one part at a time.
 func (s Source) Derive(view *state.View, c entity.CollectionID, block uint32, items *Bits) (*Block, error) {
 	var (
 		e        encoder
@@ -101,7 +102,7 @@ func (s Source) Derive(view *state.View, c entity.CollectionID, block uint32, it
 	return decodeBlock(segment)
 }
 
-// Matching returns those of some items of a block for which matches is true, by reading them. Errors: those of the store.
+// Matching reads the given items in block and returns the ones that satisfy matches.
 func Matching(view *state.View, c entity.CollectionID, block uint32, items *Bits, matches func(id string, attrs []byte) bool) (found Bits, err error) {
 	err = eachItem(view, place{c, block}, items, func(number uint32, id string, item *entity.Item) error {
 		found.Set(number%BlockItems, matches(id, item.Attrs))
@@ -110,8 +111,8 @@ func Matching(view *state.View, c entity.CollectionID, block uint32, items *Bits
 	return found, err
 }
 
-// EachItem calls do with the attributes of those of some items of a block that exist, in no order. They are valid until do returns.
-// Errors: those of the store.
+// EachItem calls do with the attributes of each of items that exists, in no particular order. attrs is valid
+// until do returns.
 func EachItem(view *state.View, c entity.CollectionID, block uint32, items *Bits, do func(offset uint32, attrs []byte)) error {
 	return eachItem(view, place{c, block}, items, func(number uint32, _ string, item *entity.Item) error {
 		do(number%BlockItems, item.Attrs)
@@ -119,14 +120,15 @@ func EachItem(view *state.View, c entity.CollectionID, block uint32, items *Bits
 	})
 }
 
-// eachItem calls do with those of some items of a place that exist, in no order. The attributes are valid until do returns.
+// eachItem calls do for each item in wanted that exists, in no particular order. The attributes are valid
+// until do returns.
 func eachItem(view *state.View, at place, wanted *Bits, do func(number uint32, id string, item *entity.Item) error) (err error) {
 	items, err := idsOf(view, at, wanted)
 	if err != nil {
 		return err
 	}
 
-	// An iterator finds ascending keys several times as fast as others.
+	// Seeks are several times faster in ascending key order.
 	slices.SortFunc(items, func(a, b numberedID) int { return strings.Compare(a.id, b.id) })
 	it := view.Iter(entity.DataItem.Bounds(at.collection))
 	defer closing.Into(&err, it)
@@ -150,7 +152,7 @@ type numberedID struct {
 	number uint32
 }
 
-// idsOf returns the ids of those of some items of a place that exist.
+// idsOf returns the ids of the items in wanted that exist.
 func idsOf(view *state.View, at place, wanted *Bits) (items []numberedID, err error) {
 	it := view.Iter(entity.NumberBounds(at.collection))
 	defer closing.Into(&err, it)

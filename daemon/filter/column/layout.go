@@ -5,17 +5,18 @@ import (
 	"slices"
 )
 
-// The layout of an item is its cell in Layouts. It lets readers decide variants{size:L, stock>0} without the item, much as the
-// repetition levels of Dremel do. Its values are entries:
+// An item's layout is its cell in Layouts. Much like Dremel's repetition levels, it lets readers evaluate
+// variants{size:L, stock>0} without reading the item. Its values are entries of three kinds:
 //
-//	objects | key | their number u8 |           for a path with objects; the key is that of the path and itself
-//	pairs   | key | (object u8, value u8) … |   for a path with values below a path with several objects
-//	partial | 0 u8 |                            if entries are missing
+//	objects  | key | count u8 |                 for a path with objects; the key refers to that path twice
+//	pairs    | key | (object u8, value u8) … |  for a path with values below a path with several objects
+//	partial  | 0 u8 |                           if entries are missing
 //
-//	key     | beginning of the ID of the path, 8 | length of the path of the objects u16 |
+//	key      | prefix of the path's ID, 8 | length of the objects' path u16 |
 //
-// A pair says that an object has the value with this index in the item's cell. So such a cell is written again if the order of its
-// values changes. Most items have the same entries as others, and take about a byte for each.
+// A pair means that the object contains the value at that index in the item's cell, so the cell is rewritten
+// if the order of its values changes. Most items share their entries with others, and need about one byte per
+// entry.
 const (
 	layoutKeyBytes = 8 + 2
 
@@ -38,7 +39,7 @@ type layout struct {
 
 	// Scratch.
 	text     []byte
-	above    []int32 // for each node, the nearest one above it that has several objects; 0: there is none
+	above    []int32 // each node's nearest ancestor with several objects, or 0
 	distinct valueSet
 }
 

@@ -16,10 +16,11 @@ const (
 	versions
 )
 
-// paths has the scalars of an item by their paths, as filter.Values finds them.
+// paths indexes an item's scalars by path, as filter.Values finds them.
 //
-// It is a trie whose edges are the parts of a path between its dots. So it is built in time proportional to the bytes of the item,
-// although the paths themselves may have far more: thousands of them can begin with the same long key. The zero paths is ready.
+// It is a trie of dot-separated path segments, so it is built in time proportional to the item's size. The
+// full paths can be far larger, since thousands of them may share one long key. The zero value is ready to
+// use.
 type paths struct {
 	nodes  []node // each after its parent; the first one is the root
 	leaves []leaf // the first one is unused
@@ -27,7 +28,7 @@ type paths struct {
 	objects []object       // the first one is unused
 	dotted  [versions]bool // a key has a dot
 
-	// table finds a node by its hash, with linear probing. It has the indexes of nodes, and is at most half full.
+	// table is a hash table of node indexes with linear probing. It is at most half full.
 	table []int32
 
 	known *[knownColumns]knownColumn // nil until it is used
@@ -42,10 +43,10 @@ type node struct {
 	segment []byte // the part after the last dot
 	hash    uint64 // see extendHash
 	parent  int32
-	length  int32 // of the whole path
+	length  int32 // length of the full path
 
-	newest   [versions]int32 // the last of its leaves in each version; 0: it has no value
-	object   [versions]int32 // the last of its objects in each version; 0: there is none
+	newest   [versions]int32 // its last leaf in each version, or 0
+	object   [versions]int32 // its last object in each version, or 0
 	children int32
 	crowded  bool // see inOrderOfAdmission
 }
@@ -53,17 +54,18 @@ type node struct {
 // leaf is a scalar in canonical JSON. It aliases the attributes.
 type leaf struct {
 	raw     []byte
-	earlier int32 // the previous leaf with the same path and version; 0: there is none
+	earlier int32 // previous leaf with the same path and version, or 0
 }
 
 // object is an object below the top level. Its leaves are those from first up to end.
 type object struct {
 	first, end int32
-	earlier    int32 // the previous object with the same path and version; 0: there is none
-	index      int32 // among those, from 0
+	earlier    int32 // previous object with the same path and version, or 0
+	index      int32 // 0-based position among those objects
 }
 
-// extendHash returns the hash of a path from that of its parent, which is 0 for the root. Stored signatures depend on it.
+// extendHash computes a path's hash from its parent's, which is 0 for the root. Stored signatures depend on
+// it.
 func extendHash(parent uint64, segment []byte) uint64 {
 	return bits.RotateLeft64(parent, 29)*0x9e3779b97f4a7c15 + xxhash.Sum64(segment)
 }
@@ -157,7 +159,8 @@ func (p *paths) object(text []byte, at int32, version int) (rest []byte) {
 	return text[min(len(text), 1):]
 }
 
-// scalarEnd returns the length of the string, number or literal at the beginning of text, which is not empty; 0: there is none.
+// scalarEnd returns the length of the string, number or literal at the start of the non-empty text, or 0 if
+// there is none.
 func scalarEnd(text []byte) int {
 	if text[0] != '"' {
 		end := 0
@@ -255,7 +258,7 @@ func (p *paths) differs(at int32, set *valueSet) bool {
 		return true
 	}
 
-	// The lists differ, but they may only have another order, or other repetitions.
+	// The lists differ, but perhaps only in order or in duplicates.
 	return !p.includes(newest[former], is, set) || !p.includes(newest[present], was, set)
 }
 

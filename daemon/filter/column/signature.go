@@ -5,11 +5,13 @@ import (
 	"math/bits"
 )
 
-// A signature is a Bloom filter of all paths at which an item has values, as in the signature files of text retrieval. A reader of a
-// path without a column loads only the items whose signatures may have it. That is one in 1,400 of those that do not.
+// A signature is a Bloom filter of all the paths at which an item has values, as in text retrieval signature
+// files. To read a path without a column, a reader loads only the items whose signatures match. The false
+// positive rate is one in 1,400.
 //
-// The signature of an item is written again whenever its values change at a path that readers derive from the item, which includes those
-// whose cell is a reference. It begins with the item's version at that moment, which tells caches when their values are outdated.
+// A signature is rewritten whenever the item changes at a path that readers derive from the item, including
+// paths whose cell is a reference. It starts with the item's version at that time, which caches use for
+// invalidation.
 //
 //	| version u64 | bits |
 const (
@@ -19,24 +21,26 @@ const (
 	signatureProbes      = 7
 )
 
-// A part is the items of one word of Bits. Readers derive values part by part, which bounds their memory whatever the items contain, and
-// a write outdates only one part.
+// A part is the group of items in one word of Bits. Readers derive values one part at a time, which bounds
+// their memory use, and a write invalidates only one part.
 const (
 	PartItems  = 64
 	BlockParts = BlockItems / PartItems
 )
 
-// Signatures returns the column that has the signatures of one part of each block, from 0 to BlockParts-1. Its values are no JSON.
+// Signatures returns the column of signatures for the given part of each block, from 0 to BlockParts-1. Its
+// values are not JSON.
 func Signatures(part uint32) ID { return ID{14: byte(part), 15: 6} }
 
 func (id ID) hasSignatures() bool { return id == Signatures(uint32(id[14])) }
 
-// Stamp returns a number that is the same for two blocks of the Signatures of a part only if none of some items has changed between them
-// at a path that readers derive. items is their word of Bits. They must have such a path in both blocks, so that their versions only grow.
+// Stamp returns a version stamp for some items in a part, which changes whenever one of them changes at a
+// path that readers derive. items is the part's word of Bits. Two stamps are comparable only if the items
+// have such a path in both Signatures blocks, so that their versions only grow.
 func Stamp(signatures *Block, part uint32, items uint64) (stamp uint64) {
 	for ; items != 0; items &= items - 1 {
 		offset := part*PartItems + uint32(bits.TrailingZeros64(items))
-		for _, code := range signatures.Codes(offset) { // A reference of release 0.4.0 has no signature until it changes.
+		for _, code := range signatures.Codes(offset) { // A reference written by release 0.4.0 has no signature until it changes.
 			if signature := signatures.Value(code); len(signature) >= versionBytes {
 				stamp += binary.LittleEndian.Uint64(signature)
 			}

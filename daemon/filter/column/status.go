@@ -16,26 +16,27 @@ import (
 // AllBlocks is the result of Status.Stored for a collection whose columns are complete.
 const AllBlocks = math.MaxUint32
 
-// Status says which blocks of a state are stored. Each batch that changes items writes it with the sum of their digests. An earlier
-// release changes the digests without it, which voids all columns.
+// Status records which blocks are stored. Every batch that changes items rewrites it with the sum of their
+// digests. An earlier release changes the digests without updating it, which invalidates all columns.
 //
-// Release 0.4.0 has a column for every path, would miss the values of spilled items, and would not keep the layouts current. So the sum
-// is written with an offset, which voids the columns for that release. Its own columns satisfy the invariant of this package, and are
-// kept unless they are too many. But they are not current: they have no layouts, and abbreviate most times as texts. They serve reads
-// while they are converted.
+// Release 0.4.0 keeps a column for every path. It would miss the values of spilled items and would not
+// maintain layouts, so the sum is written with an offset that invalidates the columns for that release. Its
+// own columns satisfy this package's invariant, and are kept unless there are too many. They are not current,
+// however: they have no layouts, and abbreviate most timestamps as strings. They serve reads while being
+// converted.
 //
 //	| 1 u8 | sum, 32 | collection u32, blocks u32 … |
 //
-// The blocks are those that are stored or, with currentBit, those that are current if these are fewer.
+// blocks is the number of stored blocks or, with currentBit, the number of current blocks if that is lower.
 type Status struct {
 	void      bool
 	unbounded bool // release 0.4.0 has written the columns
 	outdated  bool // no block is current, in any collection
-	// unconverted has the collections that an earlier release has written, until all their blocks are current.
+	// unconverted tracks collections written by an earlier release until all their blocks are current.
 	unconverted map[entity.CollectionID]progress
 }
 
-// progress has numbers of blocks, from the first one on.
+// progress counts a collection's leading blocks that are stored and current.
 type progress struct{ stored, current uint32 }
 
 const (
@@ -53,7 +54,8 @@ var (
 // sumOf returns the part of a digest that changes whenever an item or its number does.
 func sumOf(d state.Digest) state.Sum { return d.Sums[entity.SumItems].Plus(d.Sums[entity.SumIndexes]) }
 
-// DecodeStatus returns the Status of a state with the digest d. record is under entity.ColumnStatusKey; empty: there is none.
+// DecodeStatus returns the Status of a state with digest d. record is the value of entity.ColumnStatusKey, or
+// empty if it is missing.
 func DecodeStatus(record []byte, d state.Digest) (Status, error) {
 	var s Status
 	var sum state.Sum
@@ -151,7 +153,7 @@ func (s *Status) append(b []byte, sum state.Sum) []byte {
 	return b
 }
 
-// Stored returns how many blocks of a collection are stored, from the first one on.
+// Stored returns the number of c's leading blocks that are stored.
 func (s *Status) Stored(c entity.CollectionID) uint32 {
 	if p, ok := s.unconverted[c]; ok || s.void {
 		return p.stored
@@ -159,8 +161,8 @@ func (s *Status) Stored(c entity.CollectionID) uint32 {
 	return AllBlocks
 }
 
-// Current returns how many blocks of a collection are stored as this release writes them, from the first one on. The layouts of the
-// others mean nothing, and readers correct their abbreviations with Block.FindTimes and Bounds.WithTimes.
+// Current returns the number of c's leading blocks that are stored in the current format. For other blocks,
+// layouts are meaningless, and readers must correct abbreviations with Block.FindTimes and Bounds.WithTimes.
 func (s *Status) Current(c entity.CollectionID) uint32 {
 	if s.void || s.outdated {
 		return 0

@@ -11,21 +11,22 @@ import (
 	"github.com/tidaldb/tidal/daemon/state"
 )
 
-// Sums compares the columns of a view with its items and their numbers: the sums over all their values must be equal.
+// Sums verifies a view's columns against its items by summing the hashes of all values on both sides.
 //
-// The pair of an item does not show which of its paths have cells. So it counts with all of them, or with none if they are more than
-// countedPaths. Such items and the spilled ones are read once more after their place, which corrects the sum and checks their signatures.
+// An item's record does not show which of its paths have cells, so all are counted, or none if there are more
+// than countedPaths. Those items and spilled items are reread after their place, to correct the sum and check
+// their signatures.
 type Sums struct {
 	view   *state.View
 	pace   func(bytes int) error
 	status Status
 	seed   maphash.Seed
 
-	differences map[entity.CollectionID]uint64 // the hashes of the items minus those of the columns
+	differences map[entity.CollectionID]uint64 // item hashes minus column hashes
 	numbered    map[entity.CollectionID]bool   // every item has a number
-	wrong       error                          // about the first pair that is malformed or contradicts another one
+	wrong       error                          // first malformed or inconsistent record
 
-	current *summedPlace // nil: the last pair was no block
+	current *summedPlace // nil if the last record was not a block
 
 	// Scratch.
 	paths  paths
@@ -36,19 +37,19 @@ type Sums struct {
 // countedPaths spares the keys of a map from being hashed twice, only to cancel each other.
 const countedPaths = 64
 
-// summedPlace has what the blocks of a place have shown so far.
+// summedPlace accumulates the contents of a place's blocks.
 type summedPlace struct {
 	place
-	directory  *directory         // nil: it has none
-	ids        [BlockItems]uint64 // the hash of each id; 0: the item does not exist
+	directory  *directory         // nil if there is none
+	ids        [BlockItems]uint64 // hash of each id; 0 if the item does not exist
 	having     map[ID]*Bits       // the items with a cell, by attribute
-	cells      [BlockItems]int    // the number of those of each item
+	cells      [BlockItems]int    // number of such cells per item
 	spilled    Bits
 	signatures [BlockItems][]byte
 }
 
-// NewSums returns empty Sums. pace is called with the size of each item that they read themselves; nil: there is no limit.
-// Errors: those of the store.
+// NewSums returns an empty Sums. If pace is not nil, it is called with the size of each item that Sums
+// rereads.
 func NewSums(view *state.View, pace func(bytes int) error) (*Sums, error) {
 	status, _, err := loadStatus(view, view.Position().Digest)
 	return &Sums{
@@ -57,7 +58,7 @@ func NewSums(view *state.View, pace func(bytes int) error) (*Sums, error) {
 	}, err
 }
 
-// Add adds the pair under key, if columns depend on it. Pairs come in the order of their keys. Errors: those of the store and of pace.
+// Add adds a record if it is relevant to columns. Records must be added in key order.
 func (s *Sums) Add(key, record []byte) error {
 	k, isBlock := ParseBlockKey(key)
 	at := place{k.Collection, k.Block}
@@ -115,9 +116,10 @@ func (s *Sums) addSource(key, record []byte) error {
 // hashID returns the hash of an id as a JSON string. It is never 0.
 func (s *Sums) hashID(quoted []byte) uint64 { return maphash.Bytes(s.seed, quoted) | 1 }
 
-// hashCell returns the hash of a cell of the item whose id has a hash.
+// hashCell hashes one of an item's cells. id is the hash of the item's id.
 //
-// Release 0.4.0 has a reference wherever this version cuts a value, so both count alike. Their bounds are checked all the same.
+// Release 0.4.0 stored a reference wherever this version truncates a value, so both hash the same. Their
+// bounds are still checked.
 func (s *Sums) hashCell(id uint64, column ID, cell [][]byte) uint64 {
 	if column.IsAttribute() && slices.ContainsFunc(cell, MayBeCut) {
 		cell = reference
@@ -210,7 +212,7 @@ func (s *Sums) addBlock(k BlockKey, record, bounds []byte) error {
 	return nil
 }
 
-// endPlace reads the items of the current place whose pairs have not counted with exactly their cells.
+// endPlace rereads the current place's items whose counted paths did not match their cells.
 func (s *Sums) endPlace() error {
 	p := s.current
 	s.current = nil
@@ -233,7 +235,8 @@ func (s *Sums) endPlace() error {
 	})
 }
 
-// correct makes an item count with exactly the paths at which it has cells, and checks that its signature has the others.
+// correct adjusts the sum to count only the paths at which item has cells, and checks that its signature
+// covers the rest.
 func (s *Sums) correct(p *summedPlace, offset uint32, item *entity.Item) error {
 	s.paths.split(nil, item.Attrs)
 	nodes := s.paths.inOrderOfAdmission()

@@ -7,19 +7,20 @@ import (
 )
 
 const (
-	// tailShare is the part of the values of a block that is in each of its tails: one of so many.
+	// Each tail holds 1/tailShare of a block's values.
 	tailShare = 32
-	// tailSample is how many items decide where the tails end. Any end is correct, and a sort of all values would cost more than it saves.
+	// tailSample is the number of items sampled to choose a tail's threshold. Any threshold is correct, and
+	// sorting all values would cost more than it saves.
 	tailSample = 128
 	// tailsBytes is the memory of the tails of a block.
 	tailsBytes = value.Orders * (BlockItems/8 + 16)
 )
 
-// Tail has the items of a block that come first in a sort. The bounds of a block say little if its values are in no order, because nearly
-// every block then has a value that is low enough. But few of the items that a search has found are in a tail.
+// Tail holds the items in a block that sort first. Bounds prune little when values are unordered, because
+// nearly every block then contains an extreme value, but few of a search's matches fall in a tail.
 type Tail struct {
 	Items Bits
-	// Best is the highest rank in the block, and Others is the rank that no value of the other items is above.
+	// Best is the highest rank in the block, and Others is an upper bound on the ranks outside the tail.
 	Best, Others value.Rank
 }
 

@@ -10,8 +10,8 @@ import (
 // which is a third of the cost of a new item's columns. The zero valueSet is empty.
 type valueSet struct {
 	values [][]byte
-	// table finds a value by its hash, with linear probing. It has each number plus 1, and is at most half full. It is empty while
-	// there are at most scannedValues.
+	// table is a hash table of value numbers plus 1, with linear probing. It is at most half full, and unused
+	// until there are more than scannedValues values.
 	table []uint32
 }
 

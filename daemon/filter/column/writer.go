@@ -13,19 +13,19 @@ type Writer struct {
 	store *state.Store // in the state before the batch
 
 	status Status
-	sum    state.Sum // with which the store has status
+	sum    state.Sum // the sum stored with status
 	moved  bool      // status has changed since
 
 	places  []*changedPlace // in the order of their first change
 	byPlace map[place]*changedPlace
-	missed  map[entity.CollectionID]*missedChanges // of the collections that are being converted
+	missed  map[entity.CollectionID]*missedChanges // for collections being converted
 
 	builder builder
 	scratch scratch
 }
 
-// LoadWriter returns a Writer for a store at pos with these indexes. It deletes the columns that it cannot use: all if an
-// earlier release has changed the items, and those of the collections that have too many. Errors: those of the store.
+// LoadWriter returns a Writer for store at pos. It deletes unusable columns: all of them if an earlier
+// release has changed the items, and otherwise the columns of any collection that has too many.
 func LoadWriter(store *state.Store, pos state.Position, indexes map[entity.CollectionID]entity.Index) (w *Writer, err error) {
 	view := store.NewView()
 	defer func() { err = errors.Join(err, view.Close()) }()
@@ -78,7 +78,7 @@ func (w *Writer) discard(ranges []entity.KeyRange, pos state.Position) error {
 	return errors.Join(err, batch.Close())
 }
 
-// Create records that an item gets its number. Errors: those of the store.
+// Create records that an item has been assigned its number.
 func (w *Writer) Create(c entity.CollectionID, number uint32, id string, item *entity.Item) error {
 	to := w.placeOf(c, number)
 	if to == nil {
@@ -91,9 +91,9 @@ func (w *Writer) Create(c entity.CollectionID, number uint32, id string, item *e
 	return nil
 }
 
-// Update records that the attributes of an item have changed, and returns the columns in which they have, ascending. Of more columns
-// than Changes can list, it returns only enough to show that, and that of entity.SKUAttribute if it is among them.
-// Errors: those of the store.
+// Update records a change to an item's attributes and returns the changed columns, sorted. If there are more
+// than Changes can list, it returns just enough to overflow it, including the entity.SKUAttribute column if
+// that changed.
 func (w *Writer) Update(c entity.CollectionID, number uint32, before, after *entity.Item) (changed []ID, err error) {
 	defer w.builder.paths.release()
 	lost := w.builder.compare(before, after)
@@ -124,7 +124,8 @@ func (w *Writer) Delete(c entity.CollectionID, number uint32) {
 	}
 }
 
-// placeOf returns the changes of the place of an item that changes; nil: the place is not stored, and its conversion will find the item.
+// placeOf returns the change buffer for an item's place. It returns nil if the place is not stored yet, in
+// which case its conversion will pick up the item.
 func (w *Writer) placeOf(c entity.CollectionID, number uint32) *changedPlace {
 	at := place{c, number / BlockItems}
 	if current := w.status.Current(c); at.block >= current {

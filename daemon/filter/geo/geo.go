@@ -1,8 +1,6 @@
-// Package geo measures distances on the earth, which it takes for a sphere.
+// Package geo computes great-circle distances on a spherical earth.
 //
-// Points and distances are whole numbers, so that equal places are equal, and orders by distance are total.
-//
-// Callers: filter, query and its stages, data, and httpd.
+// Points and distances are integers, so identical locations compare equal and ordering by distance is total.
 package geo
 
 import "math"
@@ -16,13 +14,14 @@ const (
 	radiansPerUnit = math.Pi / 180 / unitsPerDegree
 )
 
-// Point is a place on the earth, in ten millionths of a degree. Members exchange it as JSON, so the names of its fields never change.
+// Point is a location in units of 1e-7 degrees. Members exchange it as JSON, so its field names must not
+// change.
 type Point struct {
 	Lat int32 `json:"Lat"`
 	Lon int32 `json:"Lon"`
 }
 
-// PointAt returns the point with a latitude and a longitude in degrees, or false if either is out of its range or no number.
+// PointAt returns the point at lat and lon, in degrees, or false if either is out of range or NaN.
 func PointAt(lat, lon float64) (Point, bool) {
 	inRange := math.Abs(lat) <= MaxLatitude && math.Abs(lon) <= MaxLongitude
 	if !inRange {
@@ -37,14 +36,14 @@ type Distance int64
 const (
 	// Metre is the unit in which clients see distances.
 	Metre Distance = 100
-	// Farthest is above the distance of any two points.
+	// Farthest is greater than the distance between any two points.
 	Farthest = 20_100_000 * Metre
 
 	// radius is the mean radius of the earth, in centimetres.
 	radius = 637_100_880.0
 )
 
-// Metres returns the distance for so many metres, which are not negative. It is at most Farthest.
+// Metres converts a non-negative number of metres to a Distance, capped at Farthest.
 func Metres(metres float64) Distance {
 	return Distance(math.Round(min(metres*float64(Metre), float64(Farthest))))
 }
@@ -52,7 +51,7 @@ func Metres(metres float64) Distance {
 // Metres returns d in metres.
 func (d Distance) Metres() float64 { return float64(d) / float64(Metre) }
 
-// Between returns the distance of two points by the haversine formula.
+// Between returns the distance between a and b, using the haversine formula.
 func Between(a, b Point) Distance {
 	north := math.Sin((float64(b.Lat) - float64(a.Lat)) * radiansPerUnit / 2)
 	east := math.Sin((float64(b.Lon) - float64(a.Lon)) * radiansPerUnit / 2)
@@ -66,7 +65,7 @@ func Between(a, b Point) Distance {
 // trigonometry. Neither the date line nor the poles are special for it.
 type Vector struct{ X, Y, Z float32 }
 
-// Vector returns that of p.
+// Vector returns p as a unit vector.
 func (p Point) Vector() Vector {
 	sinLat, cosLat := math.Sincos(float64(p.Lat) * radiansPerUnit)
 	sinLon, cosLon := math.Sincos(float64(p.Lon) * radiansPerUnit)
@@ -79,11 +78,11 @@ func (v Vector) SquaredChord(o Vector) float32 {
 	return x*x + y*y + z*z
 }
 
-// chordError is above what the precision of a Vector adds to a chord. It is about six metres.
+// chordError is an upper bound on the rounding error of a chord, about six metres.
 const chordError = 1e-6
 
-// Chords returns two chords that enclose d. Points with a shorter chord than inner are closer than d, and those with a longer one than
-// outer are farther. Between decides about the others.
+// Chords returns two chord lengths that bracket d. A chord shorter than inner means a distance below d, and
+// one longer than outer means a distance above it. Use Between for anything in between.
 func (d Distance) Chords() (inner, outer float32) {
 	chord := 2 * math.Sin(min(float64(d)/radius, math.Pi)/2)
 	return float32(max(chord-chordError, 0)), float32(chord + chordError)

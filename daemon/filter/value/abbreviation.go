@@ -6,8 +6,9 @@ import (
 	"time"
 )
 
-// Abbreviation is the beginning of a scalar in 64 bits. If that of one scalar is below that of another, Value.Compare puts it
-// first too; equal ones decide nothing. So most comparisons of stored values need not parse them. It is never 0.
+// Abbreviation is an order-preserving 64-bit prefix of a scalar, like PostgreSQL's abbreviated keys.
+// Different abbreviations sort the same way as Value.Compare, and equal ones are inconclusive, so most
+// comparisons need not parse the stored values. It is never 0.
 type Abbreviation uint64
 
 // kindShift leaves the top bits of an Abbreviation to the kind of its scalar.
@@ -19,21 +20,21 @@ func Abbreviate(raw []byte) Abbreviation {
 	return v.Abbreviation()
 }
 
-// Kind returns that of the scalar.
+// Kind returns the kind of the abbreviated scalar.
 func (a Abbreviation) Kind() Kind { return Kind(a >> kindShift) }
 
-// Lowest returns an Abbreviation that no scalar of the kind is below.
+// Lowest returns a lower bound on the abbreviations of kind k.
 func (k Kind) Lowest() Abbreviation { return Abbreviation(k) << kindShift }
 
-// Highest returns an Abbreviation that no scalar of the kind is above.
+// Highest returns an upper bound on the abbreviations of kind k.
 func (k Kind) Highest() Abbreviation { return k.Lowest() | (1<<kindShift - 1) }
 
-// with returns the Abbreviation for a scalar of the kind whose place among these is order.
+// with returns the Abbreviation for kind k and the sort key order.
 func (k Kind) with(order uint64) Abbreviation {
 	return k.Lowest() | Abbreviation(order>>(64-kindShift))
 }
 
-// Abbreviation returns that of v.
+// Abbreviation returns v's abbreviated key.
 func (v *Value) Abbreviation() Abbreviation {
 	switch v.Kind {
 	case KindNumber:
@@ -48,12 +49,12 @@ func (v *Value) Abbreviation() Abbreviation {
 	return v.Kind.with(firstBytes(v.Text))
 }
 
-// Shifted returns the Abbreviation of the time that is so much later than v. REQUIRES: v is a time.
+// Shifted returns the Abbreviation of v plus the given duration. REQUIRES: v is a timestamp.
 func (v *Value) Shifted(by time.Duration) Abbreviation { return abbreviateTime(v.time.Add(by)) }
 
 func abbreviateTime(t time.Time) Abbreviation { return KindTime.with(uint64(t.UnixMicro()) ^ 1<<63) }
 
-// AbbreviateText returns the place of a text among those of KindText, even if it is a number or a time.
+// AbbreviateText abbreviates text as KindText, even if it is a number or a timestamp.
 func AbbreviateText(text string) Abbreviation { return KindText.with(firstBytes(text)) }
 
 func firstBytes(text string) uint64 {

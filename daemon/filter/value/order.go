@@ -14,8 +14,8 @@ const (
 	Ascending Order = iota
 	// Descending is its reverse, so texts precede numbers. It suits titles, among which "1917" is at the end.
 	Descending
-	// HighestFirst is Descending with times and numbers before the other kinds. So "", "Not yet rated" and false, which stand for a
-	// number that is missing, lead the numbers in neither direction.
+	// HighestFirst is like Descending, but puts timestamps and numbers before other kinds. Placeholders such
+	// as "", "Not yet rated" and false then follow the numbers in both directions.
 	HighestFirst
 
 	// Orders is the number of orders.
@@ -25,10 +25,10 @@ const (
 // wordsBit is set in the Abbreviation of a text or a boolean, and in no other.
 const wordsBit = 1 << 63
 
-// Rank is the place of an Abbreviation in an Order. A higher one comes earlier; equal ones decide nothing.
+// Rank is an Abbreviation's position in an Order. Higher ranks come first, and equal ranks are inconclusive.
 type Rank uint64
 
-// Rank returns that of a result of AbbreviateForSort.
+// Rank returns the rank of a, which must come from AbbreviateForSort.
 func (o Order) Rank(a Abbreviation) Rank {
 	switch o {
 	case Ascending:
@@ -39,7 +39,7 @@ func (o Order) Rank(a Abbreviation) Rank {
 	return Rank(a)
 }
 
-// Best returns a Rank that no scalar is above whose result of Abbreviate is from low to high.
+// Best returns an upper bound on the Rank of any scalar whose Abbreviate result is between low and high.
 func (o Order) Best(low, high Abbreviation) Rank {
 	best := o.bestWithin(low, high)
 	if earliest, latest, ok := vagueDatesWithin(low, high); ok {

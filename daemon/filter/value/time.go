@@ -5,7 +5,8 @@ import (
 	"time"
 )
 
-// maxTimeBytes bounds a time that is not in the form of RFC 3339. It is far below the length at which a column cuts a text.
+// maxTimeBytes limits the length of a non-RFC 3339 timestamp. It is well below the length at which columns
+// truncate strings.
 const maxTimeBytes = 80
 
 // MaxOffset is more than the offset of any time from UTC.
@@ -76,7 +77,7 @@ func (s *timeScanner) take(prefix string) bool {
 
 func (s *timeScanner) seesDigit() bool { return s.rest != "" && isDigit(s.rest[0]) }
 
-// field reads a separator, and a number of so many digits that is at most limit.
+// field reads separator followed by a number with the given count of digits, which must not exceed limit.
 func (s *timeScanner) field(separator string, digits, limit int) (n int) {
 	s.bad = !s.take(separator) || s.bad
 	for range digits {

@@ -5,16 +5,17 @@ import (
 	"time"
 )
 
-// A vague date is a text that is written like a date, but names no instant:
+// A vague date is a string that looks like a date but does not identify an instant:
 //
-//	2005-07                    a month
-//	2005-07-00, 2005-00-00     a month and a year, as MySQL writes them
-//	2005-07-08T09              an hour
-//	2005-07-08 09:00:00 CST    a time in an unknown zone
-//	2005-02-30, 2012-13        no date at all, or a season
+//	2005-07                  a month
+//	2005-07-00, 2005-00-00   a month and a year, as MySQL writes them
+//	2005-07-08T09            an hour
+//	2005-07-08 09:00:00 CST  a time in an unknown zone
+//	2005-02-30, 2012-13      an invalid date, or a season
 //
-// It is of KindText, so filters compare it by its bytes, and columns store it as a text. But a sort places it among the times, just before
-// the first one that is not below it as it is written. Impossible dates count too, so that seasons and codes of this form keep their order.
+// Its kind is KindText, so filters compare it bytewise and columns store it as a string. Sorts, however,
+// place it among the timestamps, just before the first one that is not lexically smaller. Invalid dates are
+// included so that seasons and codes of this form keep their order.
 
 // monthForm is the beginning of every vague date, with 0 for any digit.
 const monthForm = "0000-00"
@@ -50,7 +51,7 @@ func ofSort(raw []byte) Value {
 
 // placeVagueDate returns the time before which a text is sorted, or false if the text is not written like a date.
 func placeVagueDate(text string) (_ time.Time, ok bool) {
-	const missingDate = "0000-00-00" // of MySQL
+	const missingDate = "0000-00-00" // MySQL's zero date
 	if len(text) < len(monthForm) || len(text) > maxTimeBytes || strings.HasPrefix(text, missingDate) {
 		return time.Time{}, false
 	}

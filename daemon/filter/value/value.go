@@ -1,7 +1,5 @@
-// Package value says what a scalar of an item is, and how two compare. A text can be a number or a time, because files and databases
-// write those as texts. The stored bytes never change for that.
-//
-// Callers: filter and its columns, the sorts and bounds of package query, and the importer, which so sees a cell as a filter will.
+// Package value classifies and compares the scalars in items. A string can be a number or a timestamp,
+// because files and databases often write those as strings. The stored bytes are never changed.
 package value
 
 import (
@@ -20,8 +18,8 @@ type Kind uint8
 
 // The kinds of scalars.
 const (
-	KindNumber Kind = iota // also a text that is a number
-	KindTime               // also a date
+	KindNumber Kind = iota // including numeric strings
+	KindTime               // including dates
 	KindText
 	KindBool
 
@@ -53,7 +51,7 @@ func Of(raw []byte) Value {
 	return Read(string(raw))
 }
 
-// Read reads a text, which may be a number or a time.
+// Read parses a string, which may be a number or a timestamp.
 func Read(text string) Value {
 	if f, ok := parseNumber(text); ok {
 		return Value{Kind: KindNumber, Text: text, number: f}
@@ -72,7 +70,7 @@ func ReadBound(text string) Value {
 	return Read(text)
 }
 
-// Number returns the value of a scalar in canonical JSON that is a finite number, or a text that is one.
+// Number returns the value of a canonical JSON scalar that is a finite number or a numeric string.
 func Number(raw []byte) (float64, bool) {
 	v := Of(raw)
 	return v.number, v.Kind == KindNumber && !math.IsInf(v.number, 0)
@@ -116,8 +114,8 @@ func compareTimes(a, b *Value) int {
 // Compare orders scalars in canonical JSON as an ascending sort does.
 func Compare(a, b []byte) int { return Ascending.Compare(a, b) }
 
-// isPlainText reports that a scalar is a text without escapes that is neither a number nor a time, so that it need not be copied to be
-// compared. It may miss that.
+// isPlainText reports whether raw is a string without escapes that is neither a number nor a timestamp, and
+// so can be compared without copying. It may conservatively return false.
 func isPlainText(raw []byte) bool {
 	return len(raw) > 2 && raw[0] == '"' && raw[1] > '9' && bytes.IndexByte(raw, '\\') < 0
 }
